@@ -110,8 +110,8 @@ func (a *API) historyPreview(c *call) (answer, error) {
 	})
 }
 
-// historyRestore makes the configuration what it was at a revision. The body may say which
-// revision the client thinks is the newest: when it is not, nothing is changed.
+// historyRestore makes the configuration what it was at a revision. The body may have the
+// head of a preview: when that would show something else by now, nothing is changed.
 func (a *API) historyRestore(c *call) (answer, error) {
 	n, err := c.revisionNumber()
 	if err != nil {
@@ -132,8 +132,10 @@ func (a *API) historyRestore(c *call) (answer, error) {
 		summary += " of workspace " + c.space
 	}
 	p, changed, err := a.o.Catalog.Restore(c.ctx, summary, func(tx store.Tx) ([]catalog.Restored, error) {
-		if head := tx.Position().Revision; given && head != uint64(expected) { //nolint:gosec // not negative
-			return nil, refuse(http.StatusConflict, fmt.Sprintf("head: the newest revision is %d, not %d", head, expected))
+		if given {
+			if err := a.unchangedSince(tx, uint64(expected), c.within()); err != nil { //nolint:gosec // not negative
+				return nil, err
+			}
 		}
 		list, err := a.o.History.Undo(tx, n, c.within())
 		if err != nil {
@@ -157,6 +159,16 @@ func (a *API) historyRestore(c *call) (answer, error) {
 	return c.wrote(p, answer{status: http.StatusOK, body: schema.Object{
 		"restored": int64(n), "revision": int64(p.Revision), "changes": changed, //nolint:gosec // revisions are not that many
 	}})
+}
+
+// unchangedSince refuses unless all that a restore can change is what it was at head. Other
+// workspaces, and the tokens and sessions that nodes write all the time, are not among that.
+func (a *API) unchangedSince(tx store.Tx, head uint64, workspace *string) error {
+	since, err := a.o.History.Undo(tx, head, workspace)
+	if _, gone := errors.AsType[*history.GoneError](err); gone || errors.Is(err, history.ErrFuture) || len(since) > 0 {
+		return refuse(http.StatusConflict, fmt.Sprintf("head: the newest revision is %d, not %d", tx.Position().Revision, head))
+	}
+	return err //nolint:wrapcheck // fail logs it with the path
 }
 
 // restoreRefused says which entity stands against a restore.

@@ -180,6 +180,45 @@ func TestHistoryOfAWorkspace(t *testing.T) {
 	s.do("GET", "/workspaces/team", nil, "").is(404)
 }
 
+// TestRestoreWhileOthersWrite: head stops a restore that would undo what its preview did not
+// show, and no other.
+func TestRestoreWhileOthersWrite(t *testing.T) {
+	const (
+		service = `{"name":"two","host":"h"}`
+		app     = "0b6f5c1e-5d3c-4a53-9a55-0c1d8f1c7a01"
+		token   = `{"credential":{"id":"` + app + `"},"expires_in":7200}`
+	)
+	for name, test := range map[string]struct {
+		within, path, body string
+		status             int
+		host               string
+	}{
+		"another workspace":        {"/team", "/services", service, 200, "good.example"},
+		"the same workspace":       {"/team", "/team/services", service, 409, "bad.example"},
+		"one of all workspaces":    {"", "/services", service, 409, "bad.example"},
+		"a token":                  {"", "/team/oauth2_tokens", token, 200, "good.example"},
+		"a token in the workspace": {"/team", "/team/oauth2_tokens", token, 200, "good.example"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newServer(t, nil)
+			s.do("POST", "/workspaces", asJSON, `{"name":"team"}`).is(201)
+			s.do("POST", "/team/consumers", asJSON, `{"username":"luka"}`).is(201)
+			s.do("POST", "/team/consumers/luka/oauth2", asJSON, `{"name":"app","id":"`+app+`"}`).is(201)
+			s.do("POST", "/team/services", asJSON, `{"name":"one","host":"good.example"}`).is(201)
+			good := fmt.Sprint(test.within, "/history/", s.at().Revision)
+			s.do("PATCH", "/team/services/one", asJSON, `{"host":"bad.example"}`).is(200)
+			head := s.past(good + "/preview").Head
+			var made struct{ ID string }
+			s.do("POST", test.path, asJSON, test.body).is(201).into(&made)
+
+			s.do("POST", good+"/restore", asJSON, `{"head":9999}`).is(409).says("head: the newest revision is")
+			s.do("POST", good+"/restore", asJSON, fmt.Sprintf(`{"head":%d}`, head)).is(test.status)
+			s.do("GET", "/team/services/one", nil, "").is(200).says(test.host)
+			s.do("GET", test.path+"/"+made.ID, nil, "").is(200)
+		})
+	}
+}
+
 // TestWhoMaySeeAndRestore.
 func TestWhoMaySeeAndRestore(t *testing.T) {
 	g := newGuarded(t, nil)
