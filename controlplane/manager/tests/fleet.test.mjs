@@ -219,10 +219,18 @@ describe('pages of our own', () => {
       const modal = t.page.locator('.modal-container')
       await modal.getByText('0 new, 1 changed, 0 removed.').waitFor()
       await shot(t.page, 'own-history-restore')
+      // What is changed behind the preview is shown before it is undone.
+      await admin('PATCH', path, { host: 'meanwhile.test' })
+      await modal.getByTestId('modal-action-button').click()
+      await modal.getByText('meanwhile.test').waitFor()
+      await t.page.getByText('Nothing was restored').waitFor()
+      assert.equal((await admin('GET', path)).path, '/mistaken')
+      // Another workspace is not in the way.
+      await admin('PATCH', `/services/${service}`, { retries: 4 })
       await modal.getByTestId('modal-action-button').click()
       await eventually(async () => assert.equal((await admin('GET', path)).path, '/status'))
       await settled(t.page)
-      await t.check()
+      await t.check({ expect: [409] })
       await t.close()
       t = undefined
     } finally {

@@ -1,5 +1,6 @@
 <script setup lang="ts">
 // Revisions of the configuration: who changed what, who serves it, and the way back.
+import { AxiosError } from 'axios'
 import { computed, onMounted, ref } from 'vue'
 import { adminAPI, defaultWorkspace, messageOf, useWorkspace } from '@/api/client'
 import { useMay } from '@/api/rights'
@@ -91,9 +92,9 @@ async function show(r: Revision) {
 
 const preview = ref<Changes & { revision: number, head: number }>()
 const restoring = ref(false)
-async function look(r: Revision) {
+async function look(revision: number) {
   try {
-    preview.value = await adminAPI.get(`history/${r.revision}/preview`, { global: global.value })
+    preview.value = await adminAPI.get(`history/${revision}/preview`, { global: global.value })
   } catch (failure) {
     failed(messageOf(failure))
   }
@@ -112,7 +113,12 @@ async function restore() {
     open.value = undefined
     await load()
   } catch (failure) {
-    failed(messageOf(failure))
+    if (failure instanceof AxiosError && failure.response?.status === 409 && messageOf(failure).startsWith('head:')) {
+      await Promise.all([look(p.revision), load()])
+      failed('Nothing was restored: the configuration has changed meanwhile. Look at the changes again.')
+    } else {
+      failed(messageOf(failure))
+    }
   } finally {
     restoring.value = false
   }
@@ -199,7 +205,7 @@ function about(r: Revision): string {
             appearance="secondary"
             :data-testid="`revision-restore-${r.revision}`"
             size="small"
-            @click="look(r)"
+            @click="look(r.revision)"
           >
             Restore<span class="sluice-hidden"> revision {{ r.revision }}</span>
           </KButton>
