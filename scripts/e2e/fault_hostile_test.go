@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -134,6 +135,11 @@ func TestHostileNode(t *testing.T) {
 		conn.Close()
 		n.get("/one")
 	}
+	// The one that flooded counts for a moment longer, as any node that may come back.
+	r := c.must("POST", "/services/one/routes", form("paths[]", "/alone"), 201, headers{"X-Sluice-Wait", "all"})
+	if got := r.header.Get("X-Sluice-Applied"); got != "1/1" {
+		t.Errorf("X-Sluice-Applied after the flood is %q, want 1/1", got)
+	}
 	// Forged acks of what never was release nobody, and move no row.
 	id := uuid.NewString()
 	conn := c.hostile()
@@ -148,7 +154,7 @@ func TestHostileNode(t *testing.T) {
 		}
 	}()
 	eventually(t, soon, func() error {
-		if len(c.get("/clustering/data-planes").list("data")) < 2 {
+		if !slices.ContainsFunc(c.get("/clustering/data-planes").list("data"), func(row map[string]any) bool { return row["id"] == id }) {
 			return errors.New("the hostile node is not listed")
 		}
 		return nil
@@ -162,7 +168,7 @@ func TestHostileNode(t *testing.T) {
 			}
 		}
 	}
-	r := c.must("POST", "/services/one/routes", form("paths[]", "/waited"), 201, headers{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", "2"})
+	r = c.must("POST", "/services/one/routes", form("paths[]", "/waited"), 201, headers{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", "2"})
 	if got := r.header.Get("X-Sluice-Applied"); got != "1/2" {
 		t.Errorf("X-Sluice-Applied with forged acks is %q, want 1/2", got)
 	}
