@@ -1,9 +1,11 @@
 package tlsutil
 
 import (
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -24,7 +26,15 @@ const DefaultLife = 1095 * 24 * time.Hour
 // name and no alternative names as `kong hybrid gen_cert` does, whose P-384 costs both
 // sides ten times the CPU for a handshake: thousands of nodes come back at once.
 func Generate(name string, life time.Duration, now time.Time) (certificate, key []byte, err error) {
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	return generate(newECDSA, name, life, now)
+}
+
+func newECDSA() (crypto.Signer, error) { return ecdsa.GenerateKey(elliptic.P256(), rand.Reader) }
+
+func newRSA() (crypto.Signer, error) { return rsa.GenerateKey(rand.Reader, 2048) }
+
+func generate(newKey func() (crypto.Signer, error), name string, life time.Duration, now time.Time) (certificate, key []byte, err error) {
+	private, err := newKey()
 	if err != nil {
 		return nil, nil, fmt.Errorf("generate key: %w", err)
 	}
@@ -38,6 +48,9 @@ func Generate(name string, life time.Duration, now time.Time) (certificate, key 
 		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(life),
 		BasicConstraintsValid: true, IsCA: true,
 		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
+	}
+	if _, ok := private.(*rsa.PrivateKey); ok {
+		template.KeyUsage |= x509.KeyUsageKeyEncipherment // for the suites of ssl_cipher_suite = old
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	if err != nil {
@@ -85,12 +98,7 @@ func create(path string, b []byte, mode fs.FileMode) error {
 
 // Ensure reads cluster.crt and cluster.key in dir, and makes them when neither is there.
 func Ensure(dir string, now time.Time) (certificate, key []byte, made bool, err error) {
-	return EnsureNamed(dir, "cluster", Name, DefaultLife, now)
-}
-
-// EnsureNamed reads file.crt and file.key in dir, and makes them for a name when neither
-// is there.
-func EnsureNamed(dir, file, name string, life time.Duration, now time.Time) (certificate, key []byte, made bool, err error) {
+	const file = "cluster"
 	certificateFile, keyFile := filepath.Join(dir, file+".crt"), filepath.Join(dir, file+".key")
 	certificate, certErr := os.ReadFile(certificateFile)
 	key, keyErr := os.ReadFile(keyFile)
@@ -104,7 +112,7 @@ func EnsureNamed(dir, file, name string, life time.Duration, now time.Time) (cer
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, nil, false, fmt.Errorf("make certificate %s: %w", file, err)
 	}
-	if certificate, key, err = Generate(name, life, now); err != nil {
+	if certificate, key, err = Generate(Name, DefaultLife, now); err != nil {
 		return nil, nil, false, err
 	}
 	return certificate, key, true, WritePair(certificateFile, keyFile, certificate, key)
@@ -115,28 +123,22 @@ func EnsureNamed(dir, file, name string, life time.Duration, now time.Time) (cer
 const serverLife = 20 * 365 * 24 * time.Hour
 
 // ServerPairs reads certificates with their keys, in the same order, for clients of a
-// listener. Without any it reads, or makes once, a self-signed one in dir.
-//
-// Nobody trusts that one: where it is damaged, or half of it is missing because the first start
-// was cut off, another one is as good, for this run only when it can not be kept.
+// listener. Without any it reads, or makes once, two self-signed ones in dir, as Kong does:
+// file.crt with ECDSA, and behind it file-rsa.crt for clients that can't use that.
 func ServerPairs(certificates, keys [][]byte, dir, file string) ([]tls.Certificate, error) {
 	if len(certificates) != len(keys) {
 		return nil, fmt.Errorf("%d keys for %d certificates", len(keys), len(certificates))
 	}
 	if len(certificates) == 0 {
-		certificate, key, _, err := EnsureNamed(dir, file, "localhost", serverLife, time.Now())
-		if err == nil {
-			_, err = tls.X509KeyPair(certificate, key)
-		}
+		first, err := selfSigned(newECDSA, filepath.Join(dir, file))
 		if err != nil {
-			if certificate, key, err = Generate("localhost", serverLife, time.Now()); err != nil {
-				return nil, err
-			}
-			certificateFile, keyFile := filepath.Join(dir, file+".crt"), filepath.Join(dir, file+".key")
-			_, _ = os.Remove(certificateFile), os.Remove(keyFile)
-			_ = WritePair(certificateFile, keyFile, certificate, key)
+			return nil, err
 		}
-		certificates, keys = [][]byte{certificate}, [][]byte{key}
+		second, err := selfSigned(newRSA, filepath.Join(dir, file+"-rsa"))
+		if err != nil {
+			return nil, err
+		}
+		return []tls.Certificate{first, second}, nil
 	}
 	out := make([]tls.Certificate, len(certificates))
 	for i := range certificates {
@@ -146,4 +148,22 @@ func ServerPairs(certificates, keys [][]byte, dir, file string) ([]tls.Certifica
 		}
 	}
 	return out, nil
+}
+
+// selfSigned reads or makes path.crt and path.key. Nobody trusts that certificate: where it is
+// damaged, or half of it is missing because the first start was cut off, another one is as good,
+// for this run only when it can not be kept.
+func selfSigned(newKey func() (crypto.Signer, error), path string) (tls.Certificate, error) {
+	certificateFile, keyFile := path+".crt", path+".key"
+	if pair, err := tls.LoadX509KeyPair(certificateFile, keyFile); err == nil {
+		return pair, nil
+	}
+	certificate, key, err := generate(newKey, "localhost", serverLife, time.Now())
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	_ = os.MkdirAll(filepath.Dir(path), 0o700)
+	_, _ = os.Remove(certificateFile), os.Remove(keyFile)
+	_ = WritePair(certificateFile, keyFile, certificate, key)
+	return tls.X509KeyPair(certificate, key)
 }
