@@ -15,14 +15,15 @@ import (
 )
 
 // routeCounts are the sizes of the table of many routes; the first one is what the others
-// are compared with, round by round.
-var routeCounts = []int{1, 10_000, 100_000}
+// are compared with, round by round. A data plane remembers the routes of a thousand paths;
+// among a hundred thousand it searches each time, as it does where paths have ids in them.
+var routeCounts = []struct{ routes, called int }{{1, 1}, {10_000, 1000}, {100_000, 1000}, {100_000, 100_000}}
 
-// scaleRow is what a bare request costs among so many routes. The load calls a thousand
-// of them in turn, or as many as there are: few enough for the data plane to remember them,
-// so that it seldom searches.
+// scaleRow is what a bare request costs among so many routes.
 type scaleRow struct {
 	Routes int `json:"routes"`
+	// Called is how many of them the load calls in turn.
+	Called int `json:"called"`
 	// CPU of a request in each round, and what nginx, which has one location, took for its
 	// own in the same round.
 	CPU   []float64 `json:"cpu_us_per_request"`
@@ -43,23 +44,24 @@ func (s *stack) scale(ctx context.Context, rounds, connections int) (rows []scal
 			}
 		}
 	}()
-	for i, n := range routeCounts {
-		fmt.Printf("%d routes\n", n)
-		if sizes[i], err = s.beside(fmt.Sprintf("%d-routes", n)); err != nil {
+	for i, count := range routeCounts {
+		n, called := count.routes, count.called
+		name := fmt.Sprintf("%d of %d routes", called, n)
+		fmt.Println(name)
+		if sizes[i], err = s.beside(fmt.Sprintf("%d-of-%d", called, n)); err != nil {
 			return nil, err
 		}
 		if err := sizes[i].startSluice(ctx); err != nil {
 			return nil, err
 		}
-		called := min(n, 1000)
-		cases[i] = testCase{name: fmt.Sprintf("%d routes", n), proxy: sluice, config: s.config("", n, 1), script: routesScript(n, called), last: n - 1}
+		cases[i] = testCase{name: name, proxy: sluice, config: s.config("", n, 1), script: routesScript(n, called), last: n - 1}
 		if err := sizes[i].configure(ctx, cases[i]); err != nil {
 			return nil, err
 		}
 		if err := sizes[i].rest(syscall.SIGSTOP); err != nil {
 			return nil, err
 		}
-		rows = append(rows, scaleRow{Routes: n})
+		rows = append(rows, scaleRow{Routes: n, Called: called})
 	}
 	for round := range rounds {
 		fmt.Printf("many routes, round %d of %d\n", round+1, rounds)
@@ -102,7 +104,8 @@ func (s *stack) rest(signal syscall.Signal) error {
 	return nil
 }
 
-// routesScript makes wrk call some of n routes, evenly spread, in turn.
+// routesScript makes wrk call some of n routes, evenly spread, in turn. It steps by a prime, for
+// neighbours would find each other's part of the router in the processor's caches.
 func routesScript(n, called int) string {
 	return fmt.Sprintf(`
 local requests, i = {}, 0
@@ -112,7 +115,7 @@ function init()
   end
 end
 function request()
-  i = (i + 1) %% %d
+  i = (i + 7919) %% %d
   return requests[i]
 end
 `, called-1, n/called, called)
@@ -130,10 +133,10 @@ func (r *scaleRow) to(others []float64) float64 {
 func printScale(out io.Writer, rows []scaleRow) {
 	_, _ = fmt.Fprintln(out, "\nMany routes, bare; goal: within 1.05 of one route")
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(table, "routes\tCPU us/request\tto nginx\tto one route\tp99 us\t")
+	_, _ = fmt.Fprintln(table, "called\troutes\tCPU us/request\tto nginx\tto one route\tp99 us\t")
 	for i := range rows {
 		r := &rows[i]
-		_, _ = fmt.Fprintf(table, "%d\t%.1f\t%.2f\t%.2f\t%.0f\t\n", r.Routes, median(slices.Clone(r.CPU)), r.to(r.Nginx), r.to(rows[0].CPU), median(slices.Clone(r.P99)))
+		_, _ = fmt.Fprintf(table, "%d\t%d\t%.1f\t%.2f\t%.2f\t%.0f\t\n", r.Called, r.Routes, median(slices.Clone(r.CPU)), r.to(r.Nginx), r.to(rows[0].CPU), median(slices.Clone(r.P99)))
 	}
 	_ = table.Flush()
 }

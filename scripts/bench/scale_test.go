@@ -20,10 +20,10 @@ func TestManyRoutes(t *testing.T) {
 			t.Errorf("%d routes: %s", n, got)
 		}
 	}
-	rows := []scaleRow{{Routes: 1, CPU: []float64{10, 20, 10}, Nginx: []float64{8, 16, 8}, P99: []float64{1, 1, 1}}, {Routes: 10_000, CPU: []float64{11, 22, 33}, Nginx: []float64{8, 16, 8}, P99: []float64{1, 3, 2}}}
+	rows := []scaleRow{{Routes: 1, CPU: []float64{10, 20, 10}, Nginx: []float64{8, 16, 8}, P99: []float64{1, 1, 1}}, {Routes: 10_000, Called: 1000, CPU: []float64{11, 22, 33}, Nginx: []float64{8, 16, 8}, P99: []float64{1, 3, 2}}}
 	var out bytes.Buffer
 	printScale(&out, rows)
-	if fields := strings.Fields(strings.TrimSpace(out.String())); strings.Join(fields[len(fields)-5:], " ") != "10000 22.0 1.38 1.10 2" {
+	if fields := strings.Fields(strings.TrimSpace(out.String())); strings.Join(fields[len(fields)-6:], " ") != "1000 10000 22.0 1.38 1.10 2" {
 		t.Errorf("table:\n%s", out.String())
 	}
 }
