@@ -213,7 +213,10 @@ func report(peer *balancer.Peer, fault *transport.Error, status int) {
 }
 
 // pick chooses a peer, and the Host that it gets unless the route preserves the client's. It
-// waits for names until ctx ends.
+// waits for names until ctx ends. It is out of line, for its frame would lie below the whole
+// round trip: see TestIdleConnections in scripts/e2e.
+//
+//go:noinline
 func (p *Proxy) pick(ctx context.Context, w *walk, x *pdk.Exchange) (balancer.Peer, string, error) {
 	up := &x.Upstream
 	if u := w.up; u != nil {

@@ -24,13 +24,17 @@ const introduction = 30 * time.Second
 // serve finds out what a connection speaks and has it served.
 func (s *Server) serve(l *listener, nc net.Conn) {
 	if !l.TLS && !l.ProxyProtocol && !l.HTTP2 {
-		i := info(nc)
-		if preface := s.http1.Serve(nc, &i); preface != nil {
-			s.serveHTTP2(nc, preface, &i)
-		}
+		s.serveHTTP1(nc, info(nc))
 		return
 	}
 	s.serveIntroduced(l, nc)
+}
+
+// serveHTTP1 runs a connection's loop. Frames below that are memory that each connection takes.
+func (s *Server) serveHTTP1(nc net.Conn, i *http1.Info) {
+	if preface := s.http1.Serve(nc, i); preface != nil {
+		s.serveHTTP2(nc, preface, i)
+	}
 }
 
 // serveHTTP2 takes a client that began with the preface where only HTTP/1 was expected.
@@ -41,14 +45,17 @@ func (s *Server) serveHTTP2(nc net.Conn, preface []byte, i *http1.Info) {
 	s.http2.Serve(&prefixed{nc, preface}, multiplexed(i))
 }
 
-// serveIntroduced is for what has to be looked at first. Its frame is large, and frames
-// below a connection's loop are memory that each connection takes.
+// serveIntroduced is for what has to be looked at first. The connection goes on in another
+// goroutine, so that it does not keep the stack that a handshake needs.
+//
+//go:noinline
 func (s *Server) serveIntroduced(l *listener, nc net.Conn) {
 	if !s.meet(nc, &s.introducing) {
 		_ = nc.Close()
 		return
 	}
-	conn, i, h2, err := s.introduce(l, nc)
+	i := info(nc)
+	conn, h2, err := s.introduce(l, nc, i)
 	s.known(nc)
 	if err != nil {
 		if s.log.IsDebug() {
@@ -59,12 +66,10 @@ func (s *Server) serveIntroduced(l *listener, nc net.Conn) {
 	}
 	_ = nc.SetDeadline(time.Time{})
 	if h2 {
-		s.http2.Serve(conn, multiplexed(&i))
+		s.conns.Go(func() { s.http2.Serve(conn, multiplexed(i)) })
 		return
 	}
-	if preface := s.http1.Serve(conn, &i); preface != nil {
-		s.serveHTTP2(conn, preface, &i)
-	}
+	s.conns.Go(func() { s.serveHTTP1(conn, i) })
 }
 
 // meet bounds the time until a connection is known, and counts it as long. It returns false
@@ -89,12 +94,11 @@ func (s *Server) known(nc net.Conn) {
 
 // introduce reads the PROXY header, does the handshake and looks at what follows. What it
 // read too much goes into i.First, or comes again from conn.
-func (s *Server) introduce(l *listener, nc net.Conn) (conn net.Conn, i http1.Info, h2 bool, err error) {
-	i = info(nc)
+func (s *Server) introduce(l *listener, nc net.Conn, i *http1.Info) (conn net.Conn, h2 bool, err error) {
 	var read []byte
 	if l.ProxyProtocol {
 		if i.Client, read, err = proxyHeader(nc, i.Peer.Addr(), s.o.ProxiesTrusted); err != nil {
-			return nil, i, false, err
+			return nil, false, err
 		}
 	}
 	switch {
@@ -102,12 +106,12 @@ func (s *Server) introduce(l *listener, nc net.Conn) (conn net.Conn, i http1.Inf
 		return s.secure(l, nc, read, i)
 	case l.HTTP2:
 		if read, h2, err = preface(nc, read); h2 {
-			return &prefixed{nc, read}, i, true, err
+			return &prefixed{nc, read}, true, err
 		}
 		i.Prefaced = true
 	}
 	i.First = read
-	return nc, i, false, err
+	return nc, false, err
 }
 
 // proxyHeader reads the PROXY header. The client that it names is believed when a trusted
@@ -133,8 +137,8 @@ func proxyHeader(nc net.Conn, peer netip.Addr, trusted []netip.Prefix) (client n
 	return client, read, nil
 }
 
-// secure does the handshake. A client that speaks plain HTTP is told so in plain HTTP.
-func (s *Server) secure(l *listener, nc net.Conn, read []byte, i http1.Info) (conn net.Conn, _ http1.Info, h2 bool, err error) {
+// secure does the handshake and adds to i. A client that speaks plain HTTP is told so in plain HTTP.
+func (s *Server) secure(l *listener, nc net.Conn, read []byte, i *http1.Info) (conn net.Conn, h2 bool, err error) {
 	below := nc
 	if len(read) > 0 {
 		below = &prefixed{nc, read}
@@ -143,13 +147,13 @@ func (s *Server) secure(l *listener, nc net.Conn, read []byte, i http1.Info) (co
 	if err := tc.Handshake(); err != nil {
 		if wrong, ok := errors.AsType[tls.RecordHeaderError](err); ok && wrong.Conn != nil && plainHTTP(wrong.RecordHeader) {
 			i.Refuse = 400
-			return nc, i, false, nil
+			return nc, false, nil
 		}
-		return nil, i, false, fmt.Errorf("handshake: %w", err)
+		return nil, false, fmt.Errorf("handshake: %w", err)
 	}
 	state := tc.ConnectionState()
-	s.identify(&i, &state)
-	return tc, i, state.NegotiatedProtocol == "h2", nil
+	s.identify(i, &state)
+	return tc, state.NegotiatedProtocol == "h2", nil
 }
 
 // identify adds what a handshake has told.
@@ -196,8 +200,11 @@ func plainHTTP(record [5]byte) bool {
 	return false
 }
 
-func info(nc net.Conn) http1.Info {
-	return http1.Info{Peer: address(nc.RemoteAddr()), Local: address(nc.LocalAddr())}
+// info is out of line for the sake of serve's frame.
+//
+//go:noinline
+func info(nc net.Conn) *http1.Info {
+	return &http1.Info{Peer: address(nc.RemoteAddr()), Local: address(nc.LocalAddr())}
 }
 
 // address is that of this machine for what has none: the client of a unix socket.

@@ -116,7 +116,7 @@ type streamClient struct {
 	l     *listener
 	conn  net.Conn
 	ahead []byte // that was read already
-	info  http1.Info
+	info  *http1.Info
 
 	mu       sync.Mutex
 	upstream net.Conn
@@ -146,18 +146,18 @@ func (c *streamClient) introduce() (*pdk.Exchange, error) {
 
 // Secure follows proxy.StreamClient.
 func (c *streamClient) Secure(x *pdk.Exchange) error {
-	conn, i, _, err := c.s.secure(c.l, c.conn, c.ahead, c.info)
+	conn, _, err := c.s.secure(c.l, c.conn, c.ahead, c.info)
 	switch {
 	case err != nil:
 		return err
-	case i.Refuse != 0:
+	case c.info.Refuse != 0:
 		return errors.New("the client does not speak TLS")
 	}
 	c.mu.Lock()
 	c.conn, c.ahead = conn, nil
 	c.mu.Unlock()
 	q := &x.Request
-	q.TLSVersion, q.TLSCipher = i.Version, i.Cipher
+	q.TLSVersion, q.TLSCipher = c.info.Version, c.info.Cipher
 	return nil
 }
 

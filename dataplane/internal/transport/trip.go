@@ -233,7 +233,10 @@ func (t *trip) notFinal(x *pdk.Exchange, c *Call, head []byte, start int) (done 
 	return false, nil
 }
 
-// final makes the response of the last head; start is where its body begins.
+// final makes the response of the last head; start is where its body begins. Inlined by a
+// profile, its frame would lie below the parser's, and double the stack of each connection.
+//
+//go:noinline
 func (t *trip) final(x *pdk.Exchange, start int) {
 	r := &x.Response
 	r.Status, r.UpstreamStatus, r.Reason = t.resp.Status, t.resp.Status, t.resp.Reason

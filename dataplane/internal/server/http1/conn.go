@@ -20,7 +20,7 @@ type conn struct {
 	e    *Engine
 	nc   net.Conn
 	raw  syscall.RawConn // of a plain socket, else nil
-	info Info
+	info *Info
 	loop func(fd uintptr) bool // step, bound once
 
 	phase    atomic.Uint32 // of the connection, for the figures and for Drain
@@ -59,7 +59,7 @@ const (
 )
 
 func newConn(e *Engine, nc net.Conn, info *Info) *conn {
-	c := &conn{e: e, nc: nc, raw: rawio.Of(nc), info: *info, began: clock.Now()}
+	c := &conn{e: e, nc: nc, raw: rawio.Of(nc), info: info, began: clock.Now()}
 	c.loop = c.step
 	return c
 }

@@ -115,7 +115,7 @@ func New(o Options) *Engine {
 	return e
 }
 
-// Serve serves a connection until it ends, and closes it. It does not keep info. A connection that
+// Serve serves a connection until it ends, and closes it. info is its own until then. A connection that
 // begins with HTTP/2's preface is the caller's again, with what was read of it, where Options.HTTP2
 // says so.
 func (e *Engine) Serve(nc net.Conn, info *Info) (preface []byte) {

@@ -1,0 +1,61 @@
+package e2e
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+// An idle connection keeps the stack that its requests needed. The program is built by a profile,
+// with more inlining and so larger frames than the tests of its packages see: when this fails after
+// make pgo, compare the frames of both builds (go tool objdump) and keep out of line what has grown.
+func TestIdleConnections(t *testing.T) {
+	t.Setenv("GOGC", "off") // the collector shrinks stacks, and comes when it likes
+	c := newCluster(t, 0)
+	c.serve("one", newEcho(t, "up").URL, "/one")
+	c.must("POST", "/consumers", form("username", "luka"), 201)
+	c.must("POST", "/consumers/luka/key-auth", form("key", "k"), 201)
+	c.must("POST", "/plugins", form("name", "key-auth"), 201)
+	c.must("POST", "/plugins", form("name", "rate-limiting", "config.policy", "local", "config.hour", "1000000"), 201)
+	n, h2c := c.addPlain()
+	for name, address := range map[string]string{"plain": strings.TrimPrefix(n.base, "http://"), "http2": h2c} {
+		const count = 2000
+		leaveIdle(t, address, 100)
+		before := usageOf(t, n.proc.PID())
+		leaveIdle(t, address, count)
+		each := (usageOf(t, n.proc.PID()).resident - before.resident) / count
+		t.Logf("%s listener: %d bytes a connection", name, each)
+		if each > 8<<10 {
+			t.Errorf("%s listener: a connection takes more than 8 KiB", name)
+		}
+	}
+}
+
+// leaveIdle opens connections, has each answered twice, and leaves them open until the test ends.
+func leaveIdle(t *testing.T, address string, count int) {
+	t.Helper()
+	for range count {
+		conn, err := net.DialTimeout("tcp", address, soon)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = conn.Close() })
+		_ = conn.SetDeadline(time.Now().Add(soon))
+		for range 2 {
+			if _, err := io.WriteString(conn, "GET /one HTTP/1.1\r\nHost: h\r\napikey: k\r\n\r\n"); err != nil {
+				t.Fatal(err)
+			}
+			answer, err := http.ReadResponse(bufio.NewReader(conn), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := answer.Body.Close(); err != nil || answer.StatusCode != http.StatusOK {
+				t.Fatalf("got %s, %v", answer.Status, err)
+			}
+		}
+	}
+}
