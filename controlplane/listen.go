@@ -151,7 +151,7 @@ func loadable(registry *plugins.Registry, functions *lua.Pool) func(schema.Objec
 		if err != nil {
 			return err
 		}
-		_, err = p.Build(pdk.ValidatingEnv(nil, functions), raw)
+		_, err = p.Instantiate(pdk.ValidatingEnv(nil, functions), raw)
 		return err
 	}
 }

@@ -40,6 +40,17 @@ type Plugin struct {
 	Metrics func(node Node, b []byte) []byte
 }
 
+// Instantiate calls Build with a stored config, completed with the defaults that are not stored.
+func (p *Plugin) Instantiate(env Env, config json.RawMessage) (Phases, error) {
+	if p.Schema != nil {
+		var err error
+		if config, err = p.Schema.CompleteConfig(config); err != nil {
+			return Phases{}, fmt.Errorf("decode config: %w", err)
+		}
+	}
+	return p.Build(env, config)
+}
+
 // BuildFunc decodes config, a JSON object that has passed the schema, and makes
 // the phases. An error refuses the config; a *schema.Violation names fields.
 type BuildFunc func(env Env, config json.RawMessage) (Phases, error)
@@ -92,6 +103,16 @@ type Phases struct {
 	KeepsBody bool
 	// Log runs after the response was sent. It must not block.
 	Log func(x *Exchange)
+	// ClientCertificate, when not nil, makes TLS listeners request a client certificate for
+	// the server names of the routes that the config applies to. The plugin finds it in
+	// Request.ClientChain and verifies it by itself.
+	ClientCertificate *CertificateRequest
+}
+
+// CertificateRequest describes how a TLS handshake asks for a client certificate.
+type CertificateRequest struct {
+	// CAs are the ids of the ca_certificates whose names are sent to the client; nil sends none.
+	CAs []string
 }
 
 // Endpoint is an Admin API endpoint of a plugin.

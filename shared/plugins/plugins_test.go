@@ -16,13 +16,15 @@ import (
 )
 
 func TestPrioritiesAsRecorded(t *testing.T) {
-	data, err := os.ReadFile(filepath.Join(referencetest.Dir(t), "schemas", "priorities.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	var want map[string]int
-	if err := json.Unmarshal(data, &want); err != nil {
-		t.Fatal(err)
+	for _, dir := range []string{"newer/schemas", "schemas"} { // Kong 3.9 wins
+		data, err := os.ReadFile(filepath.Join(referencetest.Dir(t), dir, "priorities.json"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := json.Unmarshal(data, &want); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for _, p := range plugins.All {
 		if p.Priority != want[p.Name] {
@@ -62,7 +64,7 @@ func TestDescriptions(t *testing.T) {
 		config := p.Schema.Field("config")
 		for i := range config.Fields {
 			f := &config.Fields[i]
-			if f.Description == "" && f.Type != schema.Record || f.Description != "" && !strings.HasSuffix(f.Description, ".") {
+			if f.Description == "" && f.Type != schema.Record && !f.Unsupported || f.Description != "" && !strings.HasSuffix(f.Description, ".") {
 				t.Errorf("%s: config.%s is described as %q, which is no sentence", p.Name, f.Name, f.Description)
 			}
 		}

@@ -228,6 +228,9 @@ func (r *record) process(in Object, c *context) (out, why Object) {
 		if given {
 			known++
 		}
+		if f.Extra && v == nil || f.Unsupported && blank(v) && (f.Required || f.record != nil || f.Extra) && f.changed(v) == nil {
+			given = false
+		}
 		if f.Auto {
 			v, given = f.auto(v, given, c)
 		}
@@ -266,6 +269,11 @@ func (r *record) process(in Object, c *context) (out, why Object) {
 	}
 	for i := range r.checks {
 		why = r.checks[i].run(out, why, c)
+	}
+	for _, f := range r.fields {
+		if f.Extra && why == nil && f.unused(out[f.Name]) {
+			delete(out, f.Name)
+		}
 	}
 	return out, why
 }

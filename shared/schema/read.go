@@ -30,16 +30,13 @@ func (r *record) read(stored Object, shorthands bool) Object {
 		}
 		v, given := stored[f.Name]
 		switch {
-		case f.Transient && !given:
+		case f.Transient && !given, f.Extra && v == nil:
 			continue
 		case given && (v != nil || !f.Required):
 		case f.record != nil && f.record.defaults != nil:
 			v = Clone(f.record.defaults)
 		case f.hasDefault:
 			v = cloneValue(f.def)
-		}
-		if v == nil && f.Extra {
-			continue
 		}
 		out[f.Name] = f.read(v, shorthands)
 	}

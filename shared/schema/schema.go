@@ -119,9 +119,16 @@ type Field struct {
 	Indexed bool
 	// Hidden fields are never returned by the Admin API.
 	Hidden bool
-	// Extra fields are beyond what Kong's open edition has. While they are unset they are
-	// left out of answers, and always of /schemas: both stay as its clients know them.
+	// Extra fields do not exist in Kong 3.9. They are left out of /schemas and, while unset
+	// or at their default, of the store and of responses, so that dumps sync back to Kong.
+	// Plugins get their defaults through CompleteConfig.
 	Extra bool
+	// Unsupported fields accept only their default or null. See AsUnsupported.
+	Unsupported bool
+	// UnsupportedValues are valid in Kong and refused here. See Except.
+	UnsupportedValues []any
+	// Reach lists the resources outside its workspace that the field gives access to.
+	Reach Reach
 	// NullWith names a field of the same schema: where a subschema says that it must be
 	// null, this one must be, too.
 	NullWith string

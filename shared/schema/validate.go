@@ -16,6 +16,9 @@ func (f *field) process(v any, c *context) (out, why any) {
 	if f.Eq != nil && *f.Eq == nil {
 		return nil, f.err("value must be null")
 	}
+	if why := f.unsupported(v); why != nil {
+		return nil, why
+	}
 	switch f.Type {
 	case String:
 		s, ok := v.(string)

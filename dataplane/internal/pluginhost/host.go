@@ -124,7 +124,7 @@ func (h *Host) Build(p *pdk.Plugin, scope Scope, config json.RawMessage) (phases
 			env = nil
 		}
 	}()
-	phases, err = p.Build(env, config)
+	phases, err = p.Instantiate(env, config)
 	return phases, env, err
 }
 

@@ -102,7 +102,7 @@ func TryBuild(t testing.TB, o Options) (*Plugin, error) {
 	// Slots differ between the configs of a chain.
 	slots.Lock()
 	*env.slots = slots.next
-	phases, err := o.Plugin.Build(env, config)
+	phases, err := o.Plugin.Instantiate(env, config)
 	slots.next = *env.slots
 	slots.Unlock()
 	t.Cleanup(func() { stop(); env.running.Wait() })

@@ -3,6 +3,8 @@
 package render
 
 import (
+	"slices"
+
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -77,6 +79,15 @@ func attributes(f *schema.Field) schema.Object {
 	flag("abstract", f.Abstract)
 	flag("transient", f.Transient)
 	flag("indexed", f.Indexed)
+	flag("unsupported", f.Unsupported)
+	// Only values that one_of lists are named, so that the schemas of Kong 3.9 stay as they are.
+	listed := f.OneOf
+	if f.Elements != nil {
+		listed = f.Elements.OneOf
+	}
+	if slices.ContainsFunc(f.UnsupportedValues, func(v any) bool { return slices.Contains(listed, v) }) {
+		o["unsupported_values"] = f.UnsupportedValues
+	}
 	values(f, o)
 	if f.Elements != nil {
 		o["elements"] = field(f.Elements)

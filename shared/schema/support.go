@@ -1,0 +1,168 @@
+package schema
+
+import (
+	"fmt"
+	"slices"
+)
+
+// MsgUnsupported is the message for a value that Kong accepts and Sluice does not implement.
+const MsgUnsupported = "not supported by Sluice"
+
+// AsUnsupported returns the field as one that Sluice does not implement. It accepts its
+// default, null and empty containers, so that dumps load, and refuses every other value. A
+// record is checked field by field; one that lists no fields accepts any null members.
+func (f Field) AsUnsupported() Field { f.Unsupported = true; return f }
+
+// Except returns the field with values that Kong accepts and Sluice does not implement. On a
+// set or array it applies to the elements. The field's default is always accepted.
+func (f Field) Except(values ...any) Field { f.UnsupportedValues = values; return f }
+
+// AsExtra returns the field as one that Kong 3.9 lacks. See Field.Extra.
+func (f Field) AsExtra() Field { f.Extra = true; return f }
+
+// unsupported returns why a value is refused as not implemented, or nil.
+func (f *field) unsupported(v any) any {
+	if f.Unsupported {
+		return f.changed(v)
+	}
+	if f.UnsupportedValues == nil || f.isDefault(v) {
+		return nil
+	}
+	values, ok := asList(v)
+	if !ok {
+		values = []any{v}
+	}
+	for _, e := range values {
+		if contains(f.UnsupportedValues, e) {
+			return fmt.Sprintf("'%s' is %s", plain(e), MsgUnsupported)
+		}
+	}
+	return nil
+}
+
+// changed names the parts of a value that differ from the field's default.
+func (f *field) changed(v any) any {
+	if blank(v) && !nonEmpty(f.Default) || v == nil || f.isDefault(v) {
+		return nil
+	}
+	members, ok := v.(Object)
+	if !ok || f.record == nil || len(f.record.fields) == 0 {
+		return MsgUnsupported
+	}
+	why := Object{}
+	for _, member := range f.record.fields {
+		if message := member.changed(members[member.Name]); message != nil {
+			why[member.Name] = message
+		}
+	}
+	if len(why) == 0 {
+		return nil
+	}
+	return why
+}
+
+// blank reports whether a value configures nothing: null, an empty list, or an object of
+// blank members.
+func blank(v any) bool {
+	switch v := v.(type) {
+	case []any:
+		return len(v) == 0
+	case Object:
+		for _, member := range v {
+			if !blank(member) {
+				return false
+			}
+		}
+		return true
+	}
+	return v == nil
+}
+
+// isDefault reports whether v is the declared default. The order of a set does not count, nor
+// does that of a list that is not fully supported: dumps and documentation sort them differently.
+func (f *field) isDefault(v any) bool {
+	if f.Default == nil || f.Default == Null {
+		return false
+	}
+	def := anyValue(f.Default)
+	want, isList := def.([]any)
+	if !isList {
+		return equal(def, v)
+	}
+	got, ok := asList(v)
+	if !ok || len(got) != len(want) {
+		return false
+	}
+	if f.Type == Array && !f.Unsupported && f.UnsupportedValues == nil {
+		return equal(want, got)
+	}
+	return !slices.ContainsFunc(want, func(e any) bool { return !contains(got, e) })
+}
+
+// unused reports whether a valid value of an Extra field means the same as no value.
+func (f *field) unused(v any) bool {
+	if v == nil || f.Unsupported || f.isDefault(v) {
+		return true
+	}
+	members, ok := v.(Object)
+	if !ok || f.record == nil || f.record.defaults == nil {
+		return false
+	}
+	return !slices.ContainsFunc(f.record.fields, func(m *field) bool { return !m.unused(members[m.Name]) })
+}
+
+// CompleteConfig adds the defaults of Extra fields, which are not stored, to the JSON of a
+// plugin's config.
+func (s *Schema) CompleteConfig(config []byte) ([]byte, error) {
+	f := s.load().plain.index["config"]
+	if f == nil || !f.hasExtraDefaults() {
+		return config, nil
+	}
+	o, err := DecodeObject(config)
+	if err != nil {
+		return nil, err
+	}
+	f.fillExtras(o)
+	return EncodeJSON(o)
+}
+
+// extraDefault returns the default of a supported Extra field, or nil.
+func (f *field) extraDefault() any {
+	switch {
+	case !f.Extra || f.Unsupported:
+		return nil
+	case f.record != nil && f.record.defaults != nil:
+		return f.record.defaults
+	}
+	return f.def
+}
+
+func (f *field) hasExtraDefaults() bool {
+	return f != nil && (f.extraDefault() != nil || f.elements.hasExtraDefaults() || f.values.hasExtraDefaults() ||
+		f.record != nil && slices.ContainsFunc(f.record.fields, (*field).hasExtraDefaults))
+}
+
+func (f *field) fillExtras(v any) {
+	if f == nil {
+		return
+	}
+	switch v := v.(type) {
+	case []any:
+		for _, e := range v {
+			f.elements.fillExtras(e)
+		}
+	case Object:
+		if f.record == nil {
+			for _, e := range v {
+				f.values.fillExtras(e)
+			}
+			return
+		}
+		for _, member := range f.record.fields {
+			if def := member.extraDefault(); def != nil && v[member.Name] == nil {
+				v[member.Name] = cloneValue(def)
+			}
+			member.fillExtras(v[member.Name])
+		}
+	}
+}
