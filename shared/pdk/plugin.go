@@ -125,6 +125,8 @@ type Endpoint struct {
 	Timeout time.Duration
 	// Handle answers a request; params holds the {name} parts. A nil body sends none.
 	Handle func(ctx context.Context, fleet Fleet, params map[string]string, r *http.Request) (status int, body any, err error)
+	// Scope says whose data the endpoint serves. The zero value is treated as GatewayScope.
+	Scope EndpointScope
 }
 
 // NodeReply is one node's answer to a command.

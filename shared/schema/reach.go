@@ -1,5 +1,12 @@
 package schema
 
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+)
+
 // Reach is the set of resources outside its workspace that a field gives access to.
 type Reach uint8
 
@@ -15,3 +22,74 @@ const (
 
 // Reaching returns the field as one that gives access to resources outside its workspace.
 func (f Field) Reaching(r Reach) Field { f.Reach |= r; return f }
+
+// ReachingWhen is Reaching for a field whose reach depends on its siblings or on being unset,
+// such as a key that falls back to the node's cloud credentials. when gets the enclosing record.
+func (f Field) ReachingWhen(r Reach, when func(record Object) bool) Field {
+	f.Reach, f.ReachWhen = f.Reach|r, when
+	return f
+}
+
+// String lists the resources for an error message.
+func (r Reach) String() string {
+	var names []string
+	for i, name := range []string{"the node's files", "the node's environment", "the traffic of other workspaces"} {
+		if r&(1<<i) != 0 {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, " and ")
+}
+
+// FieldsOf returns the fields of an object. Those of its subschema replace the abstract ones.
+func (s *Schema) FieldsOf(o Object) []Field {
+	name, _ := o[s.SubschemaKey].(string)
+	if s.Subschema == nil {
+		return s.Fields
+	}
+	sub, known := s.Subschema(name)
+	if !known {
+		return s.Fields
+	}
+	own := slices.DeleteFunc(slices.Clone(s.Fields), func(f Field) bool { return sub.Field(f.Name) != nil })
+	return append(own, sub.Fields...)
+}
+
+// Reaches returns the first field of a processed object that gives access to resources outside
+// its workspace; the Reach is 0 for none. A marked field counts when its ReachWhen says so, or
+// without one when it is set to something other than its default, false or an empty container.
+func (s *Schema) Reaches(o Object) (path string, r Reach) { return recordReaches(s.FieldsOf(o), o) }
+
+func recordReaches(fields []Field, record Object) (string, Reach) {
+	for i := range fields {
+		f := &fields[i]
+		if below, r := f.reaches(record, record[f.Name]); r != 0 {
+			return strings.TrimSuffix(f.Name+"."+below, "."), r
+		}
+	}
+	return "", 0
+}
+
+func (f *Field) reaches(record Object, v any) (below string, r Reach) {
+	switch {
+	case f == nil || f.Unsupported:
+		return "", 0
+	case f.ReachWhen != nil:
+		if f.ReachWhen(record) {
+			return "", f.Reach
+		}
+	case f.Reach != 0 && !blank(v) && v != false && (f.Default == nil || f.Default == Null || !equal(anyValue(f.Default), v)):
+		return "", f.Reach
+	}
+	members, isObject := v.(Object)
+	if isObject && f.Values == nil {
+		return recordReaches(f.Fields, members)
+	}
+	elements, _ := v.([]any)
+	for _, e := range slices.AppendSeq(slices.Clip(elements), maps.Values(members)) {
+		if below, r = cmp.Or(f.Elements, f.Values).reaches(record, e); r != 0 {
+			return below, r
+		}
+	}
+	return "", 0
+}

@@ -129,6 +129,8 @@ type Field struct {
 	UnsupportedValues []any
 	// Reach lists the resources outside its workspace that the field gives access to.
 	Reach Reach
+	// ReachWhen decides from the enclosing record whether Reach applies. See ReachingWhen.
+	ReachWhen func(record Object) bool
 	// NullWith names a field of the same schema: where a subschema says that it must be
 	// null, this one must be, too.
 	NullWith string
