@@ -104,6 +104,11 @@ type Exchange struct {
 
 	// Retry replaces the service's retries for this exchange; nil keeps them.
 	Retry *RetryPolicy
+	// Failover redirects the request after a failed attempt; nil for none.
+	Failover Failover
+
+	// Meter counts the request's calls to language models, see llm.SetMeter.
+	Meter any
 
 	// Client knows whether anybody waits for the answer; nil where that can't be told, and in
 	// what Detach returns.

@@ -135,6 +135,8 @@ type errand struct {
 	up   *balancer.Upstream
 	peer balancer.Peer
 	held holds
+	// lastError is why the final try failed, nil if it did not.
+	lastError *transport.Error
 	// timing is nil for exchanges that nobody asks about.
 	timing *timing
 	// faults counts phases that failed.
@@ -251,7 +253,7 @@ func (p *Proxy) serve(w *walk, x *pdk.Exchange, r Responder) {
 	x.AccessDone = clock.Now()
 	if !x.Exited() {
 		w.forwarded(x)
-		if p.upstream(w, x, r) {
+		if p.upstream(w, x, r) || x.Failover != nil && p.failover(w, x, r) {
 			return
 		}
 		if x.Upstream.BufferResponse {

@@ -90,6 +90,7 @@ func (p *Proxy) upstream(w *walk, x *pdk.Exchange, r Responder) (ended bool) {
 			continue
 		}
 		last := &x.Tries[len(x.Tries)-1]
+		w.lastError = fault
 		level := hclog.Warn
 		if fault.Kind == transport.ErrClient {
 			level = hclog.Debug

@@ -1,0 +1,44 @@
+package proxy
+
+import (
+	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
+	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// failover reports each upstream attempt to x.Failover and makes the further attempts that it
+// asks for. Its result is that of upstream.
+func (p *Proxy) failover(w *walk, x *pdk.Exchange, r Responder) (ended bool) {
+	for w.route.Service != nil {
+		a := pdk.Attempt{Replayable: transport.Replayable(x)}
+		switch e := w.lastError; {
+		case !x.Exited():
+			a.Sent = true
+		case e == nil: // DNS failed, or the upstream has no healthy target or no capacity
+			a.Fault = pdk.FaultConnect
+		case faultOf(e.Kind) == 0: // caused by the client
+			return false
+		default:
+			a = pdk.Attempt{Fault: faultOf(e.Kind), Sent: e.Sent, Replayable: !e.BodyTaken}
+		}
+		redirect := x.Failover.Next(x, a)
+		if redirect == nil {
+			return false
+		}
+		w.leave()
+		if a.Fault == 0 {
+			x.Tries[len(x.Tries)-1].Err = "status"
+			transport.Discard(x)
+		} else {
+			x.ClearExit()
+			x.Response.Header.Reset()
+			x.Response.Status, x.Response.ContentLength, x.Response.Buffered = 0, 0, nil
+		}
+		x.Source, w.skip, w.lastError = pdk.SourceNone, balancer.Skip{}, nil
+		redirect(x)
+		if p.leaves(w, x) || p.upstream(w, x, r) {
+			return true
+		}
+	}
+	return false
+}
