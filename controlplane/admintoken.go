@@ -23,7 +23,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -112,22 +111,18 @@ func (c tokenWords) request(now time.Time) (access.Request, error) {
 
 func inStore(ctx context.Context, s *settings.Settings, c tokenWords, out io.Writer) (err error) {
 	if c.verb != "create" {
-		if err := haveStore(s); err != nil {
+		if err := haveStore(ctx, s); err != nil {
 			return err
 		}
 	} else if err := os.MkdirAll(s.Path("prefix"), 0o750); err != nil {
 		return err
 	}
-	options, err := storeOptions(s)
-	if err != nil {
-		return err
-	}
-	opened, err := bolt.Open(ctx, options)
+	opened, err := openStore(ctx, s, nil)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, opened.Close(), handOver(s.Path("prefix"))) }()
-	var written store.Store = opened
+	written := opened
 	if s.Bool("audit_log") {
 		log, err := newAudit(s, opened, entity.NewKinds(entity.Options{Plugins: plugins.Bundled().Schema, Extra: plugins.Bundled().Entities()}), hclog.NewNullLogger())
 		if err != nil {

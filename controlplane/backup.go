@@ -11,30 +11,8 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/identity"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
-	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
-
-// storeOptions say where the store is, and with which keys.
-func storeOptions(s *settings.Settings) (o bolt.Options, err error) {
-	o.Path = filepath.Join(s.Path("prefix"), StoreFile)
-	o.LogRevisions, o.LogBytes = uint64(max(0, s.Int("history_revisions"))), uint64(max(0, s.Size("history_size"))) //nolint:gosec // not negative
-	if o.Key, err = s.AESKey("store_encryption_key"); err != nil {
-		return o, err
-	}
-	o.PreviousKey, err = s.AESKey("store_encryption_key_previous")
-	return o, err
-}
-
-// haveStore refuses where there is no store, which opening would make.
-func haveStore(s *settings.Settings) error {
-	path := filepath.Join(s.Path("prefix"), StoreFile)
-	_, err := os.Stat(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("there is no store %s: say with --prefix where the control plane has it", path)
-	}
-	return err
-}
 
 // handOver gives what a command has made as root to whom the prefix belongs: the control
 // plane runs as that user and could not open it otherwise.
@@ -99,14 +77,10 @@ func Backup(ctx context.Context, s *settings.Settings, file string, out io.Write
 
 // stoppedStore reads a copy of the store of a control plane that does not run.
 func stoppedStore(ctx context.Context, s *settings.Settings) (io.ReadCloser, error) {
-	if err := haveStore(s); err != nil {
+	if err := haveStore(ctx, s); err != nil {
 		return nil, err
 	}
-	options, err := storeOptions(s)
-	if err != nil {
-		return nil, err
-	}
-	opened, err := bolt.Open(ctx, options)
+	opened, err := openStore(ctx, s, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +88,7 @@ func stoppedStore(ctx context.Context, s *settings.Settings) (io.ReadCloser, err
 	stop := context.AfterFunc(ctx, func() { _ = reader.CloseWithError(context.Cause(ctx)) })
 	done := make(chan error, 1)
 	go func() {
-		_, err := opened.Backup(writer)
+		_, err := opened.Backup(ctx, writer)
 		_ = writer.CloseWithError(err)
 		done <- opened.Close()
 	}()
@@ -148,11 +122,11 @@ func Restore(ctx context.Context, s *settings.Settings, file string) error {
 		}
 		defer func() { _ = in.Close() }()
 	}
-	options, err := storeOptions(s)
+	backend, err := backendOf(s, nil)
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
-	if _, err = bolt.Restore(ctx, in, options); err != nil {
+	if _, err = backend.Restore(ctx, in); err != nil {
 		return err //nolint:wrapcheck // it says what failed
 	}
 	if err = handOver(prefix); err != nil {

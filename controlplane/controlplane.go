@@ -31,7 +31,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/rpc"
 	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
@@ -65,7 +64,7 @@ type ControlPlane struct {
 	id, hostname string
 	closers      []func() error // in the order of opening
 
-	store    *bolt.Store
+	store    store.Store
 	kinds    *entity.Kinds
 	catalog  *catalog.Catalog
 	declared *declarative.Service
@@ -175,12 +174,7 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 		return nil, nil, err
 	}
 	c.onClose(unlock)
-	storeOptions, err := storeOptions(c.s)
-	if err != nil {
-		return nil, nil, err
-	}
-	storeOptions.Logger = c.log.Named("store")
-	c.store, err = bolt.Open(ctx, storeOptions)
+	c.store, err = openStore(ctx, c.s, c.log.Named("store"))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -264,7 +258,8 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		HideServer: !has("server_tokens", "server"), HideLatency: !has("latency_tokens", "x-kong-admin-latency"),
 		Catalog: entities, Kinds: kinds, Plugins: registry, Filters: c.filters, Fleet: c.hub, Desk: c.desk, Traffic: c.traffic, History: past, Declarative: c.declared, Whole: whole,
 		Tokens: c.tokens, Members: c.members, EnforceTokens: c.s.Bool("enforce_rbac"), TokenHeader: c.s.String("rbac_auth_header"), Audit: c.audit,
-		Configuration: c.s.Configuration, Position: c.store.Position, Health: c.store.ReadOnly, Trouble: c.store.Trouble,
+		Configuration: c.s.Configuration, Position: c.store.Position,
+		Health: func() error { return c.store.Health().Unavailable }, Trouble: func() error { return c.store.Health().LastWrite },
 		LogLevel: logging.LevelOf(c.log, c.s.String("log_level")), NodeID: c.id, Hostname: c.hostname,
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: unlimited(c.s.Size("nginx_admin_client_max_body_size")),
 		Logger: c.log.Named("admin"),

@@ -17,7 +17,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/identity"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -169,11 +168,11 @@ func eitherWay(ctx context.Context, s *settings.Settings, create bool, running f
 		return err //nolint:wrapcheck // it says what failed
 	}
 	if !create {
-		if err := haveStore(s); err != nil {
+		if err := haveStore(ctx, s); err != nil {
 			return err
 		}
 	}
-	return withStore(ctx, s, func(st *bolt.Store, written store.Store) error {
+	return withStore(ctx, s, func(st, written store.Store) error {
 		hostname, err := os.Hostname()
 		if err != nil {
 			return fmt.Errorf("read hostname: %w", err)
@@ -192,15 +191,11 @@ func eitherWay(ctx context.Context, s *settings.Settings, create bool, running f
 
 // withStore opens the store of a control plane that does not run, making one where there
 // is none. written is the one that records who did what.
-func withStore(ctx context.Context, s *settings.Settings, fn func(st *bolt.Store, written store.Store) error) (err error) {
+func withStore(ctx context.Context, s *settings.Settings, fn func(st, written store.Store) error) (err error) {
 	if err := os.MkdirAll(s.Path("prefix"), 0o750); err != nil {
 		return err
 	}
-	options, err := storeOptions(s)
-	if err != nil {
-		return err
-	}
-	opened, err := bolt.Open(ctx, options)
+	opened, err := openStore(ctx, s, nil)
 	if errors.Is(err, store.ErrInUse) {
 		return fmt.Errorf("%w, which can not be reached at %s", err, filepath.Join(s.Path("prefix"), local.File))
 	}

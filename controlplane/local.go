@@ -22,9 +22,9 @@ func (c *ControlPlane) local() http.Handler {
 
 // serveBackup writes a copy of the store while everything goes on. A copy that is cut off
 // ends without the last chunk, by which a client knows.
-func (c *ControlPlane) serveBackup(w http.ResponseWriter, _ *http.Request) {
+func (c *ControlPlane) serveBackup(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/octet-stream")
-	if n, err := c.store.Backup(w); err != nil {
+	if n, err := c.store.Backup(r.Context(), w); err != nil {
 		c.log.Error("backup failed", "bytes", n, "error", err)
 		if n == 0 {
 			http.Error(w, "the store can not be read", http.StatusInternalServerError)

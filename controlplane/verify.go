@@ -7,12 +7,10 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -35,7 +33,7 @@ type verdict struct {
 	Problems   []string `json:"problems"`
 }
 
-func verdictOf(r *bolt.Report, running bool) verdict {
+func verdictOf(r *store.Report, running bool) verdict {
 	return verdict{
 		Lineage: r.Position.Lineage, Generation: r.Position.Generation, Revision: r.Position.Revision, Root: r.Position.Root.String(),
 		Encrypted: r.Encrypted, Running: running, Entities: r.Entities, Locals: r.Locals, ChangeSets: r.ChangeSets,
@@ -81,22 +79,22 @@ func verify(ctx context.Context, s *settings.Settings, file string) (v verdict, 
 		if !errors.Is(err, local.ErrNobody) {
 			return v, err //nolint:wrapcheck // it says what failed
 		}
-		if err := haveStore(s); err != nil {
+		if err := haveStore(ctx, s); err != nil {
 			return v, err
 		}
-		file = filepath.Join(s.Path("prefix"), StoreFile)
+	} else if _, err := os.Stat(file); err != nil {
+		return v, err
 	}
-	options, err := storeOptions(s)
+	backend, err := backendOf(s, nil)
+	if file != "" {
+		backend, err = backupBackend(s, file)
+	}
 	if err != nil {
 		return v, err
 	}
-	if _, err := os.Stat(file); err != nil {
-		return v, err
-	}
-	options.Path = file
 	registry := plugins.Bundled()
 	kinds := entity.NewKinds(entity.Options{Flavor: entity.Flavor(s.String("router_flavor")), Plugins: registry.Schema, Extra: registry.Entities()})
-	report, err := bolt.Verify(ctx, options, examiner(kinds))
+	report, err := backend.Verify(ctx, examiner(kinds))
 	if err != nil {
 		return v, err //nolint:wrapcheck // it names the file
 	}

@@ -7,11 +7,13 @@ set -euo pipefail
 # program:package
 wanted=(curl:curl redis-server:redis-server slapd:slapd wrk:wrk nginx:nginx-light haproxy:haproxy
   dockerd:docker.io docker:docker-cli docker-compose:docker-compose iptables:iptables ip:iproute2 unshare:util-linux strace:strace
-  systemd-analyze:systemd promtool:prometheus chromium:chromium openssl:openssl)
+  systemd-analyze:systemd promtool:prometheus chromium:chromium openssl:openssl initdb:postgresql)
 
 PATH="$PATH:/usr/sbin:/sbin"
 missing() {
-  local pair
+  local pair bin
+  # Debian keeps the PostgreSQL server out of PATH.
+  for bin in /usr/lib/postgresql/*/bin; do PATH="$PATH:$bin"; done
   for pair in "${wanted[@]}"; do
     command -v "${pair%%:*}" >/dev/null 2>&1 || echo "$pair"
   done

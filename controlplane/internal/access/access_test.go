@@ -67,7 +67,7 @@ func TestTokens(t *testing.T) {
 	if _, err := again.Authenticate(token); err != nil {
 		t.Errorf("after a restart: %v", err)
 	}
-	if err := st.View(func(tx store.Tx) error {
+	if err := st.View(t.Context(), func(tx store.Tx) error {
 		return tx.List(access.Kind, "", 10, func(_ string, body []byte) bool {
 			if strings.Contains(string(body), token[len(known.Prefix)+1:]) {
 				t.Error("the token is in the store")

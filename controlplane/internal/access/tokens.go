@@ -47,7 +47,7 @@ func NewTokens(st store.Store, now func() time.Time) (*Tokens, error) {
 // them but Create and Revoke.
 func (t *Tokens) load() error {
 	byPrefix := map[string]*Token{}
-	err := t.store.View(func(tx store.Tx) error {
+	err := t.store.ViewCached(func(tx store.Tx) error {
 		var failed error
 		err := tx.List(Kind, "", int(^uint(0)>>1), func(id string, body []byte) bool {
 			token := new(Token)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"net/url"
@@ -24,7 +25,7 @@ func (a *API) addAudit() {
 	a.table.get("/audit/objects", auditLog(a.o.Audit.Objects, objectFilters))
 }
 
-func auditLog(read func(audit.Query) (audit.Page, error), filters []string) handler {
+func auditLog(read func(context.Context, audit.Query) (audit.Page, error), filters []string) handler {
 	return func(c *call) (answer, error) {
 		query := c.r.URL.Query()
 		q := audit.Query{Equal: map[string]string{}}
@@ -37,7 +38,7 @@ func auditLog(read func(audit.Query) (audit.Page, error), filters []string) hand
 				return answer{}, err
 			}
 		}
-		page, err := read(q)
+		page, err := read(c.ctx, q)
 		if errors.Is(err, audit.ErrOffset) {
 			return answer{}, invalidOffset(q.Offset)
 		}

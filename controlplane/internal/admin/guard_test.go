@@ -414,7 +414,7 @@ func TestNotEnforced(t *testing.T) {
 		if w.Code != 201 {
 			t.Fatalf("%d %s", w.Code, w.Body)
 		}
-		page, err := g.log.Objects(audit.Query{Equal: map[string]string{"request_id": w.Header().Get("X-Kong-Admin-Request-Id")}})
+		page, err := g.log.Objects(t.Context(), audit.Query{Equal: map[string]string{"request_id": w.Header().Get("X-Kong-Admin-Request-Id")}})
 		if err != nil || len(page.Lines) != 1 || fmt.Sprint(page.Lines[0]["rbac_user_name"]) != want {
 			t.Errorf("%v %v, want %s", page.Lines, err, want)
 		}

@@ -50,11 +50,11 @@ func (a *API) history(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	list, more, err := a.o.History.List(before, size, c.within())
+	list, more, err := a.o.History.List(c.ctx, before, size, c.within())
 	if err != nil {
 		return answer{}, err //nolint:wrapcheck // fail logs it with the path
 	}
-	oldest, err := a.o.History.Oldest()
+	oldest, err := a.o.History.Oldest(c.ctx)
 	if err != nil {
 		return answer{}, err //nolint:wrapcheck // as above
 	}
@@ -84,12 +84,12 @@ func (a *API) historyOf(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	changes, r, err := a.o.History.Changes(n, c.within())
+	changes, r, err := a.o.History.Changes(c.ctx, n, c.within())
 	if err != nil {
 		return answer{}, pastError(err)
 	}
 	row := showRevision(&r)
-	row["request"] = a.requestOf(&r)
+	row["request"] = a.requestOf(c.ctx, &r)
 	row["entities"] = c.spaceNames().changes(changes)
 	return ok(row)
 }
@@ -100,7 +100,7 @@ func (a *API) historyPreview(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	changes, head, err := a.o.History.Preview(n, c.within())
+	changes, head, err := a.o.History.Preview(c.ctx, n, c.within())
 	if err != nil {
 		return answer{}, pastError(err)
 	}

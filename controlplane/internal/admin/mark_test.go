@@ -26,7 +26,7 @@ type mark struct {
 func (s *server) marks() map[string]mark {
 	s.t.Helper()
 	out := map[string]mark{}
-	err := s.store.View(func(tx store.Tx) error {
+	err := s.store.View(s.t.Context(), func(tx store.Tx) error {
 		return tx.List("target_marks", "", 100, func(_ string, body []byte) bool {
 			var m mark
 			if err := json.Unmarshal(body, &m); err != nil {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strconv"
@@ -31,7 +32,7 @@ func (a *API) revisions(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	list, more, err := a.o.History.List(before, size, nil)
+	list, more, err := a.o.History.List(c.ctx, before, size, nil)
 	if err != nil {
 		return answer{}, err //nolint:wrapcheck // fail logs it with the path
 	}
@@ -118,7 +119,7 @@ func (a *API) revision(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	r, err := a.o.History.Find(n)
+	r, err := a.o.History.Find(c.ctx, n)
 	if err != nil {
 		return answer{}, pastError(err)
 	}
@@ -131,7 +132,7 @@ func (a *API) revision(c *call) (answer, error) {
 	row["applied"] = showNodes(became.Applied, r.At, false)
 	row["refused"] = showNodes(became.Refused, r.At, true)
 	row["missing"] = showNodes(became.Missing, r.At, false)
-	row["request"] = a.requestOf(&r)
+	row["request"] = a.requestOf(c.ctx, &r)
 	return ok(row)
 }
 
@@ -160,12 +161,12 @@ func showNodes(list []hub.NodeRevision, committed time.Time, refused bool) []any
 
 // requestOf looks in the audit log for the request that made a revision; nil when it is not
 // there.
-func (a *API) requestOf(r *history.Revision) any {
+func (a *API) requestOf(ctx context.Context, r *history.Revision) any {
 	if a.o.Audit == nil {
 		return nil
 	}
 	// The line of an object is of a moment before the commit.
-	page, err := a.o.Audit.Objects(audit.Query{
+	page, err := a.o.Audit.Objects(ctx, audit.Query{
 		Size: 1, After: r.At.Add(-time.Minute), Before: r.At.Add(time.Second), Equal: map[string]string{"revision": strconv.FormatUint(r.Position.Revision, 10)},
 	})
 	if err != nil || len(page.Lines) == 0 {

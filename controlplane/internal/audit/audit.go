@@ -211,7 +211,7 @@ func (l *Log) Flush(ctx context.Context) error {
 func (l *Log) Prune(ctx context.Context) error {
 	for _, kind := range []string{KindRequests, KindObjects} {
 		for {
-			ids, err := l.excess(kind)
+			ids, err := l.excess(ctx, kind)
 			if err != nil {
 				return fmt.Errorf("read audit log: %w", err)
 			}
@@ -234,12 +234,12 @@ func (l *Log) Prune(ctx context.Context) error {
 }
 
 // excess returns ids of records that are to be dropped, up to a batch of them.
-func (l *Log) excess(kind string) (ids []string, err error) {
+func (l *Log) excess(ctx context.Context, kind string) (ids []string, err error) {
 	take := func(id string, _ []byte) bool {
 		ids = append(ids, id)
 		return len(ids) < pruneBatch
 	}
-	err = l.o.Store.View(func(tx store.Tx) error {
+	err = l.o.Store.View(ctx, func(tx store.Tx) error {
 		// Keys count down, so that everything after this one is older.
 		if err := tx.List(kind, timeKey(l.o.Now().Add(-l.o.MaxAge)), pruneBatch, take); err != nil {
 			return err

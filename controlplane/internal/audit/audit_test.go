@@ -65,7 +65,7 @@ func (f *fixture) insert(ctx context.Context, kind string, o schema.Object) cata
 
 func (f *fixture) objects(q audit.Query) []schema.Object {
 	f.Helper()
-	page, err := f.log.Objects(q)
+	page, err := f.log.Objects(f.Context(), q)
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestChangesAreRecordedWithTheirRevision(t *testing.T) {
 	if r.Changed() != 3 {
 		t.Errorf("the request changed %d", r.Changed())
 	}
-	if err := f.store.View(func(tx store.Tx) error {
+	if err := f.store.View(t.Context(), func(tx store.Tx) error {
 		return tx.ChangeSets(w.Position.Revision-1, func(set *store.ChangeSet) bool {
 			if set.Actor != "luka" {
 				t.Errorf("revision %d is of %q", set.To.Revision, set.Actor)
@@ -190,7 +190,7 @@ func TestPagesAndFilters(t *testing.T) {
 	}
 	read := func(q audit.Query) audit.Page {
 		t.Helper()
-		p, err := f.log.Requests(q)
+		p, err := f.log.Requests(t.Context(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -222,7 +222,7 @@ func TestPagesAndFilters(t *testing.T) {
 		t.Errorf("from 5 to before 10: %v", p.Lines)
 	}
 	for _, bad := range []string{"x", "0000", strings.Repeat("z", 25)} {
-		if _, err := f.log.Requests(audit.Query{Offset: bad}); !errors.Is(err, audit.ErrOffset) {
+		if _, err := f.log.Requests(t.Context(), audit.Query{Offset: bad}); !errors.Is(err, audit.ErrOffset) {
 			t.Errorf("offset %q: %v", bad, err)
 		}
 	}
@@ -244,7 +244,7 @@ func TestRetention(t *testing.T) {
 		if err := f.log.Prune(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		p, err := f.log.Requests(audit.Query{})
+		p, err := f.log.Requests(t.Context(), audit.Query{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -288,7 +288,7 @@ func TestWhatIsRecorded(t *testing.T) {
 		{"POST", "/x/y", 200, false},
 		{"POST", "/xy", 200, true},
 	} {
-		before, err := f.log.Requests(audit.Query{})
+		before, err := f.log.Requests(t.Context(), audit.Query{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -296,7 +296,7 @@ func TestWhatIsRecorded(t *testing.T) {
 		if err := f.log.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		after, err := f.log.Requests(audit.Query{})
+		after, err := f.log.Requests(t.Context(), audit.Query{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -321,7 +321,7 @@ func TestAFloodIsBounded(t *testing.T) {
 	if err := f.log.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	p, err := f.log.Requests(audit.Query{Size: 1000})
+	p, err := f.log.Requests(t.Context(), audit.Query{Size: 1000})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -343,7 +343,7 @@ func TestAFloodIsBounded(t *testing.T) {
 	if r.Changed() != 1500 {
 		t.Errorf("the request changed %d", r.Changed())
 	}
-	page, err := f.log.Objects(audit.Query{Equal: map[string]string{"more": "500"}})
+	page, err := f.log.Objects(t.Context(), audit.Query{Equal: map[string]string{"more": "500"}})
 	if err != nil || len(page.Lines) != 1 {
 		t.Errorf("nothing says that there are 500 more: %v %v", page.Lines, err)
 	}

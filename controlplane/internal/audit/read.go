@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,12 +36,16 @@ type Page struct {
 var ErrOffset = errors.New("no such offset")
 
 // Requests returns a page of the log of requests.
-func (l *Log) Requests(q Query) (Page, error) { return l.read(KindRequests, q, l.showRequest) }
+func (l *Log) Requests(ctx context.Context, q Query) (Page, error) {
+	return l.read(ctx, KindRequests, q, l.showRequest)
+}
 
 // Objects returns a page of the log of changed objects.
-func (l *Log) Objects(q Query) (Page, error) { return l.read(KindObjects, q, l.showObject) }
+func (l *Log) Objects(ctx context.Context, q Query) (Page, error) {
+	return l.read(ctx, KindObjects, q, l.showObject)
+}
 
-func (l *Log) read(kind string, q Query, show func(id string, body []byte) (schema.Object, error)) (page Page, err error) {
+func (l *Log) read(ctx context.Context, kind string, q Query, show func(id string, body []byte) (schema.Object, error)) (page Page, err error) {
 	if q.Size <= 0 {
 		q.Size = 100
 	}
@@ -58,7 +63,7 @@ func (l *Log) read(kind string, q Query, show func(id string, body []byte) (sche
 	}
 	page.Lines = []schema.Object{}
 	last := ""
-	err = l.o.Store.View(func(tx store.Tx) error {
+	err = l.o.Store.View(ctx, func(tx store.Tx) error {
 		var failed error
 		if page.Total, failed = tx.Count(kind); failed != nil {
 			return failed

@@ -520,7 +520,7 @@ func TestIDsStoredInCapitals(t *testing.T) {
 			if err := change(w); err != nil {
 				t.Fatal(err)
 			}
-			if err := w.store.View(func(tx store.Tx) error {
+			if err := w.store.View(t.Context(), func(tx store.Tx) error {
 				return catalog.Examine(tx, w.kinds, func(problem string) { t.Error(problem) })
 			}); err != nil {
 				t.Fatal(err)

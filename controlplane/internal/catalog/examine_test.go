@@ -28,7 +28,7 @@ func TestExamine(t *testing.T) {
 	examine := func() []string {
 		t.Helper()
 		var problems []string
-		if err := st.View(func(tx store.Tx) error {
+		if err := st.View(t.Context(), func(tx store.Tx) error {
 			return catalog.Examine(tx, entity.NewKinds(entity.Options{}), func(p string) { problems = append(problems, p) })
 		}); err != nil {
 			t.Fatal(err)

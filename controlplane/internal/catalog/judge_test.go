@@ -179,7 +179,7 @@ func TestRestoredJudgement(t *testing.T) {
 	w := newWorld(t)
 	old := w.insert("plugins", function(nil))
 	var body []byte
-	if err := w.store.View(func(tx store.Tx) error {
+	if err := w.store.View(t.Context(), func(tx store.Tx) error {
 		b, err := tx.Get("plugins", old["id"].(string))
 		body = append(body, b...)
 		return err

@@ -14,12 +14,12 @@ import (
 )
 
 // Get implements API.
-func (c *Catalog) Get(_ context.Context, def *entity.Def, key Key, scope Scope) (out schema.Object, err error) {
+func (c *Catalog) Get(ctx context.Context, def *entity.Def, key Key, scope Scope) (out schema.Object, err error) {
 	k, err := c.kind(def)
 	if err != nil {
 		return nil, err
 	}
-	err = c.o.Store.View(func(tx store.Tx) error {
+	err = c.o.Store.View(ctx, func(tx store.Tx) error {
 		o, err := c.find(tx, k, key, scope)
 		if errors.Is(err, ErrNotFound) {
 			return ErrNotFound // reading says no more
@@ -34,12 +34,12 @@ func (c *Catalog) Get(_ context.Context, def *entity.Def, key Key, scope Scope) 
 }
 
 // Find implements API.
-func (c *Catalog) Find(_ context.Context, def *entity.Def, field, value string) (out schema.Object, err error) {
+func (c *Catalog) Find(ctx context.Context, def *entity.Def, field, value string) (out schema.Object, err error) {
 	k, err := c.kind(def)
 	if err != nil {
 		return nil, err
 	}
-	err = c.o.Store.View(func(tx store.Tx) error {
+	err = c.o.Store.View(ctx, func(tx store.Tx) error {
 		id, err := c.lookup(tx, k, field, value)
 		if err != nil {
 			return err
@@ -216,7 +216,7 @@ func pageSize(size int) (int, error) {
 }
 
 // List implements API.
-func (c *Catalog) List(_ context.Context, def *entity.Def, o ListOptions) (page Page, err error) {
+func (c *Catalog) List(ctx context.Context, def *entity.Def, o ListOptions) (page Page, err error) {
 	k, err := c.kind(def)
 	if err != nil {
 		return page, err
@@ -230,7 +230,7 @@ func (c *Catalog) List(_ context.Context, def *entity.Def, o ListOptions) (page 
 		return page, &Error{CodeInvalidOptions, "invalid options", "invalid option (name_contains: " + why + ")", schema.Object{"name_contains": why}}
 	}
 	if o.Newest {
-		err = c.o.Store.View(func(tx store.Tx) error {
+		err = c.o.Store.View(ctx, func(tx store.Tx) error {
 			page, err = c.newest(tx, k, &o, size)
 			return err
 		})
@@ -245,13 +245,13 @@ func (c *Catalog) List(_ context.Context, def *entity.Def, o ListOptions) (page 
 		after = parts[0]
 	}
 	if o.JSON && k.name != kindCertificates && k.schema.Answers() {
-		err = c.o.Store.View(func(tx store.Tx) error {
+		err = c.o.Store.View(ctx, func(tx store.Tx) error {
 			page, err = c.listJSON(tx, k, &o, size, after)
 			return err
 		})
 		return page, err
 	}
-	err = c.o.Store.View(func(tx store.Tx) error {
+	err = c.o.Store.View(ctx, func(tx store.Tx) error {
 		page.Entities = make([]schema.Object, 0, min(size, DefaultPageSize))
 		for {
 			ids, err := c.ids(tx, k, &o, after, size+1)
@@ -336,7 +336,7 @@ func (k *kind) matches(o *ListOptions, e schema.Object) bool {
 }
 
 // Tagged implements API.
-func (c *Catalog) Tagged(_ context.Context, tag string, size int, offset string) (page Page, err error) {
+func (c *Catalog) Tagged(ctx context.Context, tag string, size int, offset string) (page Page, err error) {
 	size, err = pageSize(size)
 	if err != nil {
 		return page, err
@@ -363,7 +363,7 @@ func (c *Catalog) Tagged(_ context.Context, tag string, size int, offset string)
 		return 1
 	})
 	page.Entities = []schema.Object{}
-	err = c.o.Store.View(func(tx store.Tx) error {
+	err = c.o.Store.View(ctx, func(tx store.Tx) error {
 		last := from
 		for _, k := range kinds {
 			if !k.tagged || k.name < from[0] {

@@ -115,7 +115,7 @@ func (c *Catalog) Expire(ctx context.Context) error {
 		id   string
 	}
 	var list []ended
-	err := c.o.Store.View(func(tx store.Tx) error {
+	err := c.o.Store.View(ctx, func(tx store.Tx) error {
 		for _, k := range c.kinds {
 			if !k.schema.TTL {
 				continue

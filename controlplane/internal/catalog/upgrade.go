@@ -29,7 +29,7 @@ func (c *Catalog) Upgrade(ctx context.Context) (int, error) {
 		now  schema.Object
 	}
 	var list []better
-	err := c.o.Store.View(func(tx store.Tx) error {
+	err := c.o.Store.View(ctx, func(tx store.Tx) error {
 		for _, k := range c.kinds {
 			if k.schema.Outdated == nil {
 				continue

@@ -33,12 +33,12 @@ func (c *Catalog) in(workspace string) *Catalog {
 }
 
 // Workspace implements API.
-func (c *Catalog) Workspace(_ context.Context, nameOrID string) (id, name string, err error) {
+func (c *Catalog) Workspace(ctx context.Context, nameOrID string) (id, name string, err error) {
 	k := c.byName[kindWorkspaces]
 	if k == nil {
 		return "", "", ErrNotFound
 	}
-	err = c.o.Store.View(func(tx store.Tx) error {
+	err = c.o.Store.View(ctx, func(tx store.Tx) error {
 		o, err := c.findWorkspace(tx, k, nameOrID)
 		if err == nil {
 			id = spaceOf(k, o)
@@ -238,9 +238,9 @@ func (c *Catalog) elsewhereReferenced(tx store.Tx, k *kind, id string) error {
 var spaceMark = []byte(`"` + schema.WorkspaceID + `":`) //nolint:gochecknoglobals // a constant
 
 // Counts implements API.
-func (c *Catalog) Counts(_ context.Context) (map[string]int, error) {
+func (c *Catalog) Counts(ctx context.Context) (map[string]int, error) {
 	counts := map[string]int{}
-	err := c.o.Store.View(func(tx store.Tx) error {
+	err := c.o.Store.View(ctx, func(tx store.Tx) error {
 		for _, k := range c.kinds {
 			if !k.spaced || k.local {
 				continue

@@ -145,7 +145,7 @@ func TestDefaultBodiesSayNoWorkspace(t *testing.T) {
 	w.insert("services", schema.Object{"name": "s", "host": "h"})
 	w.space("a").insert("services", schema.Object{"name": "s", "host": "h"})
 	said := 0
-	if err := w.store.View(func(tx store.Tx) error {
+	if err := w.store.View(t.Context(), func(tx store.Tx) error {
 		return tx.List("services", "", 10, func(_ string, body []byte) bool {
 			if strings.Contains(string(body), `"ws_id":`) {
 				said++
@@ -286,7 +286,7 @@ func TestNodesKnowNames(t *testing.T) {
 func TestIndexesAreThoseOfStoresBefore(t *testing.T) {
 	w := newWorld(t)
 	p := w.insert("plugins", schema.Object{"name": "key-auth", "instance_name": "i", "tags": []any{"t"}})
-	if err := w.store.View(func(tx store.Tx) error {
+	if err := w.store.View(t.Context(), func(tx store.Tx) error {
 		for index, key := range map[string]string{
 			"plugins.name.route.service.consumer": `/["key-auth",null,null,null]`, "plugins.instance_name": "/i",
 		} {

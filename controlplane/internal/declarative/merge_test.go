@@ -111,7 +111,7 @@ upstreams:
 				t.Errorf("%d revisions, want %d; %v", now.Revision-at.Revision, want, err)
 			}
 			problems := 0
-			if err := w.store.View(func(tx store.Tx) error {
+			if err := w.store.View(t.Context(), func(tx store.Tx) error {
 				return catalog.Examine(tx, w.kinds, func(p string) { problems++; t.Error(p) })
 			}); err != nil || problems > 0 {
 				t.Errorf("the store has %d problems, %v", problems, err)

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -41,8 +42,8 @@ var quiet = []string{"updated_at", "created_at", "id", schema.WorkspaceID} //nol
 
 // Changes returns what a revision changed, in the order of kinds and ids. A workspace
 // limits it as in List.
-func (h *History) Changes(n uint64, workspace *string) (out []Change, r Revision, err error) {
-	err = h.read(n, func(_ store.Tx, c *store.ChangeSet) error {
+func (h *History) Changes(ctx context.Context, n uint64, workspace *string) (out []Change, r Revision, err error) {
+	err = h.read(ctx, n, func(_ store.Tx, c *store.ChangeSet) error {
 		changes, some := h.within(c, workspace)
 		if !some {
 			return ErrFuture // nothing of it is there, as far as the workspace can see
@@ -277,8 +278,8 @@ func current(tx store.Tx, kind, id string) ([]byte, error) {
 
 // Preview returns what a restore of a revision would change now, and the head that it
 // would change.
-func (h *History) Preview(n uint64, workspace *string) (out []Change, head store.Position, err error) {
-	err = h.o.Store.View(func(tx store.Tx) error {
+func (h *History) Preview(ctx context.Context, n uint64, workspace *string) (out []Change, head store.Position, err error) {
+	err = h.o.Store.View(ctx, func(tx store.Tx) error {
 		head = tx.Position()
 		list, err := h.Undo(tx, n, workspace)
 		if err != nil {
@@ -298,8 +299,8 @@ func (h *History) Preview(n uint64, workspace *string) (out []Change, head store
 }
 
 // Oldest returns the oldest revision that can be restored.
-func (h *History) Oldest() (oldest uint64, err error) {
-	err = h.o.Store.View(func(tx store.Tx) error {
+func (h *History) Oldest(ctx context.Context) (oldest uint64, err error) {
+	err = h.o.Store.View(ctx, func(tx store.Tx) error {
 		kept, err := oldestKept(tx)
 		if err != nil {
 			return err

@@ -7,6 +7,7 @@ package history
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -84,8 +85,8 @@ type Revision struct {
 // List returns revisions before one, the newest first; 0 begins with the head. workspace
 // limits it to those that changed something in a workspace, by its id; nil does not. more
 // tells that there are older ones.
-func (h *History) List(before uint64, size int, workspace *string) (out []Revision, more bool, err error) {
-	err = h.o.Store.View(func(tx store.Tx) error {
+func (h *History) List(ctx context.Context, before uint64, size int, workspace *string) (out []Revision, more bool, err error) {
+	err = h.o.Store.View(ctx, func(tx store.Tx) error {
 		head := tx.Position().Revision
 		oldest, err := oldestKept(tx)
 		if err != nil {
@@ -146,8 +147,8 @@ func forward(tx store.Tx, first, last uint64, fn func(c *store.ChangeSet)) error
 func stretch(size int) uint64 { return uint64(max(size+1, 50)) } //nolint:gosec // the size of a page
 
 // Find returns a revision in short. Its error is ErrFuture or a *GoneError, or the store's.
-func (h *History) Find(n uint64) (out Revision, err error) {
-	err = h.read(n, func(_ store.Tx, c *store.ChangeSet) error {
+func (h *History) Find(ctx context.Context, n uint64) (out Revision, err error) {
+	err = h.read(ctx, n, func(_ store.Tx, c *store.ChangeSet) error {
 		out = h.short(c, c.Changes)
 		return nil
 	})
@@ -155,8 +156,8 @@ func (h *History) Find(n uint64) (out Revision, err error) {
 }
 
 // read calls fn for the change set that led to a revision.
-func (h *History) read(n uint64, fn func(tx store.Tx, c *store.ChangeSet) error) error {
-	return h.o.Store.View(func(tx store.Tx) error {
+func (h *History) read(ctx context.Context, n uint64, fn func(tx store.Tx, c *store.ChangeSet) error) error {
+	return h.o.Store.View(ctx, func(tx store.Tx) error {
 		head := tx.Position().Revision
 		if n > head {
 			return ErrFuture

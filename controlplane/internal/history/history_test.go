@@ -64,24 +64,24 @@ func TestCutLog(t *testing.T) {
 	for i := range 200 {
 		n = f.put("s", fmt.Sprint("host", i))
 	}
-	oldest, err := f.Oldest()
+	oldest, err := f.Oldest(t.Context())
 	if err != nil || oldest > n-10 || oldest < n-80 {
 		t.Fatalf("the oldest of %d is %d: %v", n, oldest, err)
 	}
-	_, _, err = f.Preview(oldest-1, nil)
+	_, _, err = f.Preview(t.Context(), oldest-1, nil)
 	f.gone(err, oldest)
-	list, head, err := f.Preview(oldest, nil)
+	list, head, err := f.Preview(t.Context(), oldest, nil)
 	if err != nil || len(list) != 1 || head.Revision != n || list[0].Fields[0].After != fmt.Sprint("host", oldest-1) {
 		t.Errorf("preview of the oldest: %+v %v", list, err)
 	}
-	_, _, err = f.Changes(oldest, nil)
+	_, _, err = f.Changes(t.Context(), oldest, nil)
 	f.gone(err, oldest+1)
-	if changes, r, err := f.Changes(oldest+1, nil); err != nil || len(changes) != 1 || r.Actor != "me" || r.Updated != 1 {
+	if changes, r, err := f.Changes(t.Context(), oldest+1, nil); err != nil || len(changes) != 1 || r.Actor != "me" || r.Updated != 1 {
 		t.Errorf("the oldest change: %+v %+v %v", changes, r, err)
 	}
 	seen, before := 0, uint64(0)
 	for {
-		list, more, err := f.List(before, 7, nil)
+		list, more, err := f.List(t.Context(), before, 7, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -109,28 +109,28 @@ func TestTooLargeToUndo(t *testing.T) {
 	f.put("s", strings.Repeat("x", 3000))
 	oneWay := f.put("s", strings.Repeat("y", 3000)) // with what was before it is too large
 	after := f.put("t", "small")
-	oldest, err := f.Oldest()
+	oldest, err := f.Oldest(t.Context())
 	if err != nil || oldest != oneWay {
 		t.Errorf("the oldest is %d, want %d: %v", oldest, oneWay, err)
 	}
-	_, _, err = f.Preview(oneWay-1, nil)
+	_, _, err = f.Preview(t.Context(), oneWay-1, nil)
 	f.gone(err, oneWay)
-	if list, _, err := f.Preview(oneWay, nil); err != nil || len(list) != 1 || list[0].Operation != history.Deleted {
+	if list, _, err := f.Preview(t.Context(), oneWay, nil); err != nil || len(list) != 1 || list[0].Operation != history.Deleted {
 		t.Errorf("preview behind it: %+v %v", list, err)
 	}
-	if changes, r, err := f.Changes(oneWay, nil); err != nil || r.Reversible || len(changes) != 1 || changes[0].Operation != "" {
+	if changes, r, err := f.Changes(t.Context(), oneWay, nil); err != nil || r.Reversible || len(changes) != 1 || changes[0].Operation != "" {
 		t.Errorf("what it changed: %+v %v", changes, err)
 	}
 	omitted := f.put("s", strings.Repeat("z", 6000))
 	last := f.put("t", "other")
-	if oldest, err := f.Oldest(); err != nil || oldest != omitted {
+	if oldest, err := f.Oldest(t.Context()); err != nil || oldest != omitted {
 		t.Errorf("the oldest is %d, want %d: %v", oldest, omitted, err)
 	}
-	list, more, err := f.List(0, 100, nil)
+	list, more, err := f.List(t.Context(), 0, 100, nil)
 	if err != nil || more || len(list) != int(last) || !list[1].Omitted || list[0].Omitted || list[2].Position.Revision != after {
 		t.Errorf("the list: %+v %v %v", list, more, err)
 	}
-	_, _, err = f.Preview(after, nil)
+	_, _, err = f.Preview(t.Context(), after, nil)
 	f.gone(err, omitted)
 }
 
@@ -147,7 +147,7 @@ func TestFields(t *testing.T) {
 	}
 	write("plugins", "p", `{"config":{"minute":5,"redis":{"host":"a","password":"old"}},"id":"p","name":"rate-limiting","updated_at":1}`)
 	n := write("plugins", "p", `{"config":{"hour":9,"minute":5,"redis":{"host":"b","password":"new"}},"id":"p","name":"rate-limiting","updated_at":2}`)
-	list, _, err := f.Changes(n, nil)
+	list, _, err := f.Changes(t.Context(), n, nil)
 	if err != nil || len(list) != 1 {
 		t.Fatal(list, err)
 	}
@@ -160,7 +160,7 @@ func TestFields(t *testing.T) {
 	}
 	// What can't be read is there without fields.
 	n = write("services", "broken", `{`)
-	if list, _, err := f.Changes(n, nil); err != nil || len(list) != 1 || list[0].Operation != history.Created || list[0].Fields != nil {
+	if list, _, err := f.Changes(t.Context(), n, nil); err != nil || len(list) != 1 || list[0].Operation != history.Created || list[0].Fields != nil {
 		t.Errorf("what can't be read: %+v %v", list, err)
 	}
 }

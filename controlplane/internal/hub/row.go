@@ -71,7 +71,7 @@ const metaNodes = "nodes"
 
 func (h *Hub) load() error {
 	var rows []Row
-	err := h.o.Store.View(func(tx store.Tx) error {
+	err := h.o.Store.ViewCached(func(tx store.Tx) error {
 		b, err := tx.Meta(metaNodes)
 		if errors.Is(err, store.ErrNotFound) || err == nil && len(b) == 0 {
 			return nil

@@ -109,7 +109,7 @@ func (a *Authority) Made() bool { return a.made }
 func (a *Authority) Pin() tlsutil.Pin { return a.ca.pin }
 
 func (a *Authority) load() error {
-	return a.o.Store.View(func(tx store.Tx) error {
+	return a.o.Store.ViewCached(func(tx store.Tx) error {
 		return errors.Join(read(tx, KindTokens, a.tokens), read(tx, KindNodes, a.nodes))
 	})
 }

@@ -168,7 +168,7 @@ func TestTokens(t *testing.T) {
 	c.is("revoke again", c.RevokeToken(t.Context(), fresh.TokenID), identity.ErrNotFound)
 	c.is("revoked", c.node().join(fresh), identity.ErrTokenUnknown)
 
-	if err := c.store.View(func(tx store.Tx) error {
+	if err := c.store.View(t.Context(), func(tx store.Tx) error {
 		return tx.List(identity.KindTokens, "", 100, func(_ string, body []byte) bool {
 			for _, l := range []tlsutil.JoinLine{line, many, old} {
 				if strings.Contains(string(body), l.Secret) {

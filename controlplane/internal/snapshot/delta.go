@@ -65,7 +65,7 @@ func (s *Source) delta(from, to store.Position, form Form) (*Step, error) {
 	m := newMerger(from)
 	var torn bool
 	var entities int
-	err := s.o.Store.View(func(tx store.Tx) (err error) {
+	err := s.o.Store.ViewCached(func(tx store.Tx) (err error) {
 		if entities, err = s.count(tx); err != nil {
 			return err
 		}

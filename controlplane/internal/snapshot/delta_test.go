@@ -16,8 +16,8 @@ type reading struct {
 	sets int
 }
 
-func (r *reading) View(fn func(store.Tx) error) error {
-	return r.Store.View(func(tx store.Tx) error { return fn(readingTx{tx, r}) })
+func (r *reading) ViewCached(fn func(store.Tx) error) error {
+	return r.Store.ViewCached(func(tx store.Tx) error { return fn(readingTx{tx, r}) })
 }
 
 type readingTx struct {

@@ -131,7 +131,7 @@ type Difference struct {
 func (s *Source) Compare(hashes []roothash.BucketHash) (d Difference, err error) {
 	s.indexMu.Lock()
 	defer s.indexMu.Unlock()
-	err = s.o.Store.View(func(tx store.Tx) error {
+	err = s.o.Store.ViewCached(func(tx store.Tx) error {
 		x, err := s.indexLocked(tx)
 		if err != nil {
 			return err
@@ -161,7 +161,7 @@ func (s *Source) Mend(from store.Position, d Difference, has map[uint32][]uint64
 	var entities int
 	var key [sha256.Size]byte
 	var known *Step
-	err := s.o.Store.View(func(tx store.Tx) error {
+	err := s.o.Store.ViewCached(func(tx store.Tx) error {
 		x, err := s.indexLocked(tx)
 		if err != nil {
 			return err

@@ -255,7 +255,7 @@ func held(head, from store.Position, what string) *Step {
 // store that is merely new says nothing about what nodes of another one should lose.
 func (s *Source) intended() (bool, error) {
 	found := false
-	err := s.o.Store.View(func(tx store.Tx) error {
+	err := s.o.Store.ViewCached(func(tx store.Tx) error {
 		err := tx.ChangeSets(0, func(c *store.ChangeSet) bool {
 			found = found || c.RemovalIntended
 			return !found

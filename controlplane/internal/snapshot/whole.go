@@ -50,7 +50,7 @@ func (s *Source) Whole(form Form, intended bool, serves, refused store.Position)
 	w := &Snapshot{form: form, intended: intended, made: now, used: now}
 	var parts []Part
 	m := &Manifest{Kinds: s.o.Kinds}
-	err = s.o.Store.View(func(tx store.Tx) error {
+	err = s.o.Store.ViewCached(func(tx store.Tx) error {
 		w.To = tx.Position()
 		var err error
 		parts, err = s.collect(tx, m, form)
@@ -84,7 +84,7 @@ func (s *Source) reusable(w *Snapshot, head store.Position, now time.Time) bool 
 		head.Revision-w.To.Revision > reuseRevisions || now.Sub(w.made) > reuse {
 		return false
 	}
-	err := s.o.Store.View(func(tx store.Tx) error {
+	err := s.o.Store.ViewCached(func(tx store.Tx) error {
 		return tx.ChangeSets(w.To.Revision, func(*store.ChangeSet) bool { return false })
 	})
 	return err == nil

@@ -1,6 +1,8 @@
 package store
 
-import "errors"
+import (
+	"errors"
+)
 
 // Sentinels of opening.
 var (
@@ -14,6 +16,10 @@ var (
 	// ErrNewer means that a newer version of the product wrote the store.
 	ErrNewer = errors.New("store was written by a newer version")
 )
+
+// ErrUnavailable means that the store's database is down or does not respond. The store
+// recovers by itself. A write that fails this way may still have been committed.
+var ErrUnavailable = errors.New("store is unavailable")
 
 // Sentinels of reads.
 var (

@@ -6,6 +6,7 @@ package store
 
 import (
 	"context"
+	"io"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/roothash"
@@ -58,8 +59,14 @@ type ChangeSet struct {
 // Store keeps entities, their indexes and the change log. It is safe for
 // concurrent use; Update calls run one after the other.
 type Store interface {
-	// View runs fn on a consistent state. What Tx returns is valid inside fn only.
-	View(fn func(Tx) error) error
+	// View runs fn on a consistent state that includes every write acknowledged by any
+	// control plane. What Tx returns is valid inside fn only.
+	View(ctx context.Context, fn func(Tx) error) error
+	// ViewCached is View on the state at Position. It never waits for the network, so it
+	// works during a database outage, but it may trail other control planes' writes.
+	ViewCached(fn func(Tx) error) error
+	// Sync brings ViewCached and Position up to date, and returns the head.
+	Sync(ctx context.Context) (Position, error)
 	// Update runs fn and commits, unless fn returns an error. When fn changed streamed
 	// entities the commit has a new revision and a change set, computed from what was
 	// written. It returns the position after the commit. A fn that panics leaves no
@@ -69,11 +76,21 @@ type Store interface {
 	// beside what there will be, however large that is. While it runs there are no other
 	// writes; fn must not call Update or Load.
 	Load(ctx context.Context, info Info, fn func(BulkTx) error) (Position, error)
-	// Position returns the head.
+	// Position returns the newest head that this process has seen.
 	Position() (Position, error)
 	// Notify returns a channel that gets a value (latest wins, capacity 1) after each
 	// commit that made a revision. Cancel ends it.
 	Notify() (ch <-chan Position, cancel func())
+	// Watch returns a channel (capacity 1) that gets a value after any control plane commits
+	// to one of the local kinds, once ViewCached shows it. Wake-ups may be spurious.
+	Watch(kinds ...string) (ch <-chan struct{}, cancel func())
+	// Backup writes a consistent copy that any Backend can restore. It does not block writes.
+	Backup(ctx context.Context, w io.Writer) (int64, error)
+	// Verify checks checksums, the root, indexes and the change log, then runs also unless it
+	// is nil. Damage goes into the report; an error means that the check could not run.
+	Verify(ctx context.Context, also Check) (*Report, error)
+	// Health returns the last known condition without blocking.
+	Health() Health
 	// Close waits for transactions to end.
 	Close() error
 }

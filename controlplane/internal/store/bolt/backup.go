@@ -17,7 +17,10 @@ import (
 
 // Backup writes a consistent copy of the file while reading and writing go on. A slow
 // writer w keeps the file from reusing space, nothing else.
-func (s *Store) Backup(w io.Writer) (int64, error) {
+func (s *Store) Backup(ctx context.Context, w io.Writer) (int64, error) {
+	if err := ctx.Err(); err != nil {
+		return 0, err
+	}
 	b, err := s.db.Begin(false)
 	if err != nil {
 		return 0, closedError(err)
@@ -53,7 +56,7 @@ func (s *Store) RaiseGeneration() (store.Position, error) {
 	}
 	s.head.Store(&next)
 	p := next.position(s.lineage)
-	s.notify.send(p)
+	s.notify.Moved(p)
 	return p, nil
 }
 

@@ -1,6 +1,7 @@
 package bolt
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -73,7 +74,7 @@ type Store struct {
 	file    *os.File // the file of db
 	lineage string
 	sealer  *sealer // nil when the file is not encrypted
-	notify  notifier
+	notify  store.Notifier
 
 	// read counts the bytes that were read since release.
 	read atomic.Int64
@@ -93,6 +94,8 @@ type Store struct {
 	writeMu sync.Mutex
 	// tree belongs to head.
 	tree *roothash.Tree
+	// written holds the local kinds that watchers have not been told about yet.
+	written map[string]bool
 	// staged tells that something may be below the bucket stage.
 	staged bool
 	// declared tells that the log is known to have a change set with RemovalIntended.
@@ -106,7 +109,15 @@ type Store struct {
 var _ store.Store = (*Store)(nil)
 
 // View implements store.Store.
-func (s *Store) View(fn func(store.Tx) error) error {
+func (s *Store) View(ctx context.Context, fn func(store.Tx) error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return s.ViewCached(fn)
+}
+
+// ViewCached implements store.Store.
+func (s *Store) ViewCached(fn func(store.Tx) error) error {
 	b, err := s.db.Begin(false)
 	if err != nil {
 		return closedError(err)
@@ -139,7 +150,18 @@ func closedError(err error) error {
 func (s *Store) Position() (store.Position, error) { return s.head.Load().position(s.lineage), nil }
 
 // Notify implements store.Store.
-func (s *Store) Notify() (<-chan store.Position, func()) { return s.notify.add() }
+func (s *Store) Notify() (<-chan store.Position, func()) { return s.notify.Notify() }
+
+// Watch implements store.Store.
+func (s *Store) Watch(kinds ...string) (<-chan struct{}, func()) { return s.notify.Watch(kinds...) }
+
+// Sync implements store.Store. A file has no other writers.
+func (s *Store) Sync(context.Context) (store.Position, error) { return s.Position() }
+
+// Health implements store.Store.
+func (s *Store) Health() store.Health {
+	return store.Health{Unavailable: s.ReadOnly(), LastWrite: s.Trouble()}
+}
 
 // ReadOnly returns why nothing is written any more, nil while it is.
 func (s *Store) ReadOnly() error {
@@ -162,7 +184,6 @@ func (s *Store) Trouble() error {
 func (s *Store) Close() error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
-	s.notify.close()
 	if err := s.db.Close(); err != nil {
 		return fmt.Errorf("close store %s: %w", s.o.Path, err)
 	}

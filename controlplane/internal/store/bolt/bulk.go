@@ -41,13 +41,8 @@ func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx)
 	if err := l.commit(&next, info); err != nil {
 		return store.Position{}, err
 	}
-	s.tree = tree
-	last := s.head.Swap(&next)
-	p := next.position(s.lineage)
-	if last.revision != next.revision {
-		s.notify.send(p)
-	}
-	return p, nil
+	s.publish(next, tree)
+	return next.position(s.lineage), nil
 }
 
 var errMerged = errors.New("the transaction is merged already")
@@ -207,7 +202,7 @@ func (l *bulkTx) last(st *stage, next *head, info store.Info) error {
 	for _, t := range l.order {
 		t.rebind(b)
 	}
-	if err := l.apply(); err != nil {
+	if err := l.apply(s); err != nil {
 		return fmt.Errorf("update store: %w", err)
 	}
 	if l.unsealed != nil {

@@ -101,7 +101,7 @@ func TestKill(t *testing.T) {
 		if p.Revision < acknowledged || p.Revision > acknowledged+8 {
 			t.Errorf("round %d: revision %d was acknowledged, the store is at %d", round, acknowledged, p.Revision)
 		}
-		if err := s.View(func(r store.Tx) error { return checkAcknowledged(t, r, acknowledged, root) }); err != nil {
+		if err := s.View(t.Context(), func(r store.Tx) error { return checkAcknowledged(t, r, acknowledged, root) }); err != nil {
 			t.Errorf("round %d: %v", round, err)
 		}
 		if err := s.Close(); err != nil {

@@ -44,7 +44,7 @@ func state(t *testing.T, s *Store) (store.Position, []string) {
 	t.Helper()
 	var ids []string
 	var p store.Position
-	if err := s.View(func(r store.Tx) error {
+	if err := s.View(t.Context(), func(r store.Tx) error {
 		p = r.Position()
 		return r.List("k", "", 100, func(id string, _ []byte) bool { ids = append(ids, id); return true })
 	}); err != nil {
@@ -348,7 +348,7 @@ func loadMany(t *testing.T, s *Store, n int, body string) error {
 // count returns the number of loaded entities and the body of one.
 func counted(t *testing.T, s *Store) (n int, body string) {
 	t.Helper()
-	if err := s.View(func(r store.Tx) (err error) {
+	if err := s.View(t.Context(), func(r store.Tx) (err error) {
 		n, err = r.Count("many")
 		b, getErr := r.Get("many", "00000000")
 		body = string(b)

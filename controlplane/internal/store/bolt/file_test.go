@@ -151,7 +151,7 @@ func TestOpenRefuses(t *testing.T) {
 			if err != nil {
 				continue
 			}
-			if err := s.View(func(r store.Tx) error {
+			if err := s.View(t.Context(), func(r store.Tx) error {
 				n, err := r.Count("k")
 				if n != 2000 && n != 0 {
 					t.Errorf("%d entities are left", n)
@@ -269,7 +269,7 @@ func TestOmitted(t *testing.T) {
 	var seen []string
 	read := func(after uint64) error {
 		seen = nil
-		return s.View(func(r store.Tx) error {
+		return s.View(t.Context(), func(r store.Tx) error {
 			return r.ChangeSets(after, func(c *store.ChangeSet) bool {
 				seen = append(seen, fmt.Sprint(c.To.Revision, len(c.Changes), c.Omitted))
 				return true
@@ -289,7 +289,7 @@ func TestOmitted(t *testing.T) {
 
 func reaches(t *testing.T, s *bolt.Store, after uint64) bool {
 	t.Helper()
-	err := s.View(func(r store.Tx) error {
+	err := s.View(t.Context(), func(r store.Tx) error {
 		return r.ChangeSets(after, func(*store.ChangeSet) bool { return true })
 	})
 	if err != nil && !errors.Is(err, store.ErrCompacted) {
@@ -301,7 +301,7 @@ func reaches(t *testing.T, s *bolt.Store, after uint64) bool {
 func backup(t *testing.T, s *bolt.Store) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	n, err := s.Backup(&b)
+	n, err := s.Backup(t.Context(), &b)
 	if err != nil || n != int64(b.Len()) {
 		t.Fatalf("backup of %d bytes, %d written: %v", n, b.Len(), err)
 	}

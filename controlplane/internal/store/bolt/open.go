@@ -69,7 +69,7 @@ func open(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{o: o, tree: tree, sealer: sealed, commit: (*bbolt.Tx).Commit, rewriteFrom: rewriteFrom}
+	s := &Store{o: o, written: map[string]bool{}, tree: tree, sealer: sealed, commit: (*bbolt.Tx).Commit, rewriteFrom: rewriteFrom}
 	s.db, err = bbolt.Open(o.Path, fileMode, &bbolt.Options{
 		Timeout: lockTimeout, FreelistType: bbolt.FreelistMapType, NoFreelistSync: true,
 		InitialMmapSize: mmapSize, NoStatistics: true,

@@ -11,37 +11,15 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
-// Report is what Verify has read.
-type Report struct {
-	Position  store.Position
-	Encrypted bool
-	// Entities are streamed ones, Locals those of the control plane itself, ChangeSets what
-	// the log keeps.
-	Entities, Locals, ChangeSets int
-	// Problems are what is wrong, in words, at most mostProblems of them.
-	Problems []string
-}
-
-const mostProblems = 1000
-
-func (r *Report) found(problem string) {
-	switch n := len(r.Problems); {
-	case n < mostProblems:
-		r.Problems = append(r.Problems, problem)
-	case n == mostProblems:
-		r.Problems = append(r.Problems, "and more")
-	}
-}
-
 // Verify reads all of a file that nobody has open, without changing it: the pages, the
 // checksums, the root over the bodies, the indexes and the change log, and what also finds
 // wrong with the entities; nil finds nothing. It returns an error when the file can't be
-// judged: it is not there, in use, or encrypted with another key.
-func Verify(ctx context.Context, o Options, also func(tx store.Tx, found func(problem string)) error) (*Report, error) {
+// reportDamaged: it is not there, in use, or encrypted with another key.
+func Verify(ctx context.Context, o Options, also store.Check) (*store.Report, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
 	}
-	r := &Report{}
+	r := &store.Report{}
 	info, err := os.Stat(o.Path)
 	switch {
 	case err != nil:
@@ -49,7 +27,7 @@ func Verify(ctx context.Context, o Options, also func(tx store.Tx, found func(pr
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("verify store %s: not a regular file", o.Path)
 	case info.Size() == 0:
-		r.found("the file is empty")
+		r.Found("the file is empty")
 		return r, nil
 	}
 	err = inspect(o.Path, func(b *bbolt.Tx) error {
@@ -57,9 +35,9 @@ func Verify(ctx context.Context, o Options, also func(tx store.Tx, found func(pr
 		if err != nil {
 			return err
 		}
-		return r.read(ctx, b, s, also)
+		return verifyFile(ctx, r, b, s, also)
 	})
-	if err = r.judge(err); err != nil {
+	if err = reportDamage(r, err); err != nil {
 		return nil, fmt.Errorf("verify store %s: %w", o.Path, err)
 	}
 	return r, nil
@@ -67,44 +45,44 @@ func Verify(ctx context.Context, o Options, also func(tx store.Tx, found func(pr
 
 // Verify does the same with a store that is open, in one transaction. Its pages are left
 // out, which are written meanwhile.
-func (s *Store) Verify(ctx context.Context, also func(tx store.Tx, found func(problem string)) error) (*Report, error) {
+func (s *Store) Verify(ctx context.Context, also store.Check) (*store.Report, error) {
 	b, err := s.db.Begin(false)
 	if err != nil {
 		return nil, closedError(err)
 	}
 	defer func() { _ = b.Rollback() }()
-	r := &Report{}
-	if err := r.judge(r.contents(ctx, b, s.sealer, also)); err != nil {
+	r := &store.Report{}
+	if err := reportDamage(r, verifyContents(ctx, r, b, s.sealer, also)); err != nil {
 		return nil, fmt.Errorf("verify store %s: %w", s.o.Path, err)
 	}
 	return r, nil
 }
 
-// judge makes damage a problem and leaves other errors.
-func (r *Report) judge(err error) error {
+// reportDamage makes damage a problem and leaves other errors.
+func reportDamage(r *store.Report, err error) error {
 	if errors.Is(err, store.ErrDamaged) {
-		r.found(err.Error())
+		r.Found(err.Error())
 		return nil
 	}
 	return err
 }
 
-func (r *Report) read(ctx context.Context, b *bbolt.Tx, s *sealer, also func(store.Tx, func(string)) error) error {
+func verifyFile(ctx context.Context, r *store.Report, b *bbolt.Tx, s *sealer, also store.Check) error {
 	// The contents first: what can't be read at all ends here, in this goroutine.
-	if err := r.contents(ctx, b, s, also); err != nil {
+	if err := verifyContents(ctx, r, b, s, also); err != nil {
 		return err
 	}
 	for problem := range b.Check() {
-		r.found(problem.Error())
+		r.Found(problem.Error())
 	}
 	return nil
 }
 
-func (r *Report) contents(ctx context.Context, b *bbolt.Tx, s *sealer, also func(store.Tx, func(string)) error) error {
+func verifyContents(ctx context.Context, r *store.Report, b *bbolt.Tx, s *sealer, also store.Check) error {
 	r.Encrypted = s != nil
 	_, err := verify(ctx, b, s)
 	if errors.Is(err, store.ErrDamaged) {
-		r.found(err.Error()) // the rest may still be read
+		r.Found(err.Error()) // the rest may still be read
 	} else if err != nil {
 		return err
 	}
@@ -136,7 +114,7 @@ func (r *Report) contents(ctx context.Context, b *bbolt.Tx, s *sealer, also func
 		return err
 	}
 	if err := derived(ctx, b, s, func(problem error) error {
-		r.found(problem.Error())
+		r.Found(problem.Error())
 		return nil
 	}); err != nil {
 		return err
@@ -144,5 +122,5 @@ func (r *Report) contents(ctx context.Context, b *bbolt.Tx, s *sealer, also func
 	if also == nil {
 		return nil
 	}
-	return t.outcome(also(t, r.found))
+	return t.outcome(also(t, r.Found))
 }

@@ -73,7 +73,7 @@ func keep(t *testing.T, s *bolt.Store, n int) store.Position {
 // kept compares what is there with what keep wrote.
 func kept(t *testing.T, s *bolt.Store, n int) {
 	t.Helper()
-	if err := s.View(func(r store.Tx) error {
+	if err := s.View(t.Context(), func(r store.Tx) error {
 		for i := range n {
 			id := fmt.Sprint(i)
 			if body, err := r.Get("k", id); err != nil || string(body) != secret+id {
@@ -216,7 +216,7 @@ func TestWritesAreEncrypted(t *testing.T) {
 	if _, err := s.Update(t.Context(), store.Info{}, func(w store.WriteTx) error { return w.Delete("k", "3") }); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.View(func(r store.Tx) error {
+	if err := s.View(t.Context(), func(r store.Tx) error {
 		_, err := r.Lookup("k.key", secret+"3")
 		return err
 	}); !errors.Is(err, store.ErrNotFound) {

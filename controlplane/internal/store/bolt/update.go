@@ -86,14 +86,20 @@ func (s *Store) run(batch []*request) {
 			return
 		}
 	}
-	s.tree = tree
-	last := s.head.Swap(&next)
+	s.publish(next, tree)
 	for _, r := range batch {
 		r.done = true
 	}
-	if last.revision != next.revision {
-		s.notify.send(next.position(s.lineage))
+}
+
+// publish makes a commit known to this process. s.writeMu is held.
+func (s *Store) publish(next head, tree *roothash.Tree) {
+	s.tree = tree
+	if p := next.position(s.lineage); s.head.Swap(&next).position(s.lineage) != p {
+		s.notify.Moved(p)
 	}
+	s.notify.Wrote(func(kind string) bool { return s.written[kind] })
+	clear(s.written)
 }
 
 // finish ends those requests that have not failed by themselves.
@@ -132,7 +138,7 @@ func (s *Store) runOne(b *bbolt.Tx, r *request, next *head, tree *roothash.Tree)
 	if err != nil {
 		return true, err
 	}
-	if err := w.apply(); err != nil {
+	if err := w.apply(s); err != nil {
 		return true, err
 	}
 	if w.unsealed != nil {
@@ -158,7 +164,7 @@ func (s *Store) declares(info store.Info) bool {
 	if !info.RemovalIntended || s.declared {
 		return false
 	}
-	err := s.View(func(t store.Tx) error {
+	err := s.ViewCached(func(t store.Tx) error {
 		return t.ChangeSets(0, func(c *store.ChangeSet) bool {
 			s.declared = c.RemovalIntended
 			return !s.declared
@@ -206,7 +212,7 @@ func outOfSpace(err error) bool {
 // headIsCurrent tells whether readers see what was committed last.
 func (s *Store) headIsCurrent() bool {
 	current := false
-	_ = s.View(func(t store.Tx) error {
+	_ = s.ViewCached(func(t store.Tx) error {
 		current = t.Position() == s.head.Load().position(s.lineage)
 		return nil
 	})

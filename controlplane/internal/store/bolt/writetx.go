@@ -214,8 +214,11 @@ func (w *writeTx) pending() bool {
 }
 
 // apply brings everything that was written into the file's buckets.
-func (w *writeTx) apply() error {
+func (w *writeTx) apply(s *Store) error {
 	for _, t := range w.order {
+		if len(t.pending) > 0 && bytes.Equal(t.top, bucketLocal) {
+			s.written[string(t.name)] = true
+		}
 		if err := t.apply(); err != nil {
 			return err
 		}

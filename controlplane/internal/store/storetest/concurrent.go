@@ -283,7 +283,7 @@ func testClose(t *testing.T, s store.Store) {
 	if err := <-closed; err != nil {
 		t.Error(err)
 	}
-	if err := s.View(func(store.Tx) error { return nil }); !errors.Is(err, store.ErrClosed) {
+	if err := s.View(t.Context(), func(store.Tx) error { return nil }); !errors.Is(err, store.ErrClosed) {
 		t.Errorf("view of a closed store gave %v", err)
 	}
 	if _, err := s.Update(t.Context(), store.Info{}, func(store.WriteTx) error { return nil }); !errors.Is(err, store.ErrClosed) {

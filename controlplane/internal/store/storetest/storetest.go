@@ -63,7 +63,7 @@ func update(t *testing.T, s store.Store, fn func(w store.WriteTx) error) store.P
 
 func view(t *testing.T, s store.Store, fn func(r store.Tx) error) {
 	t.Helper()
-	if err := s.View(fn); err != nil {
+	if err := s.View(t.Context(), fn); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -1,0 +1,57 @@
+package controlplane
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+// backendOf selects the store's backend. No other file knows which backends exist.
+func backendOf(s *settings.Settings, log hclog.Logger) (store.Backend, error) {
+	o, err := fileOptions(s, filepath.Join(s.Path("prefix"), StoreFile))
+	o.Logger = log
+	return bolt.Backend(o), err
+}
+
+// backupBackend gives access to a backup, which is a bbolt file whichever backend wrote it.
+func backupBackend(s *settings.Settings, file string) (store.Backend, error) {
+	o, err := fileOptions(s, file)
+	return bolt.Backend(o), err
+}
+
+func fileOptions(s *settings.Settings, path string) (o bolt.Options, err error) {
+	o.Path = path
+	o.LogRevisions, o.LogBytes = uint64(max(0, s.Int("history_revisions"))), uint64(max(0, s.Size("history_size"))) //nolint:gosec // not negative
+	if o.Key, err = s.AESKey("store_encryption_key"); err != nil {
+		return o, err
+	}
+	o.PreviousKey, err = s.AESKey("store_encryption_key_previous")
+	return o, err
+}
+
+// openStore opens the store, and creates it if there is none. log may be nil.
+func openStore(ctx context.Context, s *settings.Settings, log hclog.Logger) (store.Store, error) {
+	backend, err := backendOf(s, log)
+	if err != nil {
+		return nil, err
+	}
+	return backend.Open(ctx)
+}
+
+// haveStore returns an error if there is no store, for commands that must not create one.
+func haveStore(ctx context.Context, s *settings.Settings) error {
+	backend, err := backendOf(s, nil)
+	if err != nil {
+		return err
+	}
+	if exists, err := backend.Exists(ctx); exists || err != nil {
+		return err
+	}
+	return fmt.Errorf("there is no store %s: say with --prefix where the control plane has it", backend)
+}

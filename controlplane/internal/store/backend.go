@@ -1,0 +1,56 @@
+package store
+
+import (
+	"context"
+	"io"
+)
+
+// Backend is the place where a store is kept. It has the operations that need no open store.
+type Backend interface {
+	// Open opens the store, and creates it if there is none.
+	Open(ctx context.Context) (Store, error)
+	// Exists reports whether there is a store.
+	Exists(ctx context.Context) (bool, error)
+	// Restore replaces the store with a backup from any backend and raises the generation, so
+	// that nodes follow it. It returns ErrInUse while the store is open anywhere. A damaged
+	// backup changes nothing.
+	Restore(ctx context.Context, backup io.Reader) (Position, error)
+	// Verify is Store.Verify for a store that may be too damaged to open. It changes nothing.
+	Verify(ctx context.Context, also Check) (*Report, error)
+	// String names the place, without credentials.
+	String() string
+}
+
+// Health is the condition of a store. The zero value is healthy.
+type Health struct {
+	// Unavailable is why the store takes no writes: its disk failed or its database is down.
+	Unavailable error
+	// LastWrite is why the last commit failed. The next successful commit clears it.
+	LastWrite error
+}
+
+// Check inspects the entities during Verify and calls found for each problem.
+type Check = func(tx Tx, found func(problem string)) error
+
+// Report is the result of Verify.
+type Report struct {
+	Position  Position
+	Encrypted bool
+	// Entities counts streamed entities, Locals the control plane's own, and ChangeSets the
+	// revisions in the change log.
+	Entities, Locals, ChangeSets int
+	// Problems describes what is wrong.
+	Problems []string
+}
+
+const maxProblems = 1000
+
+// Found adds a problem. Only the first 1,000 are listed.
+func (r *Report) Found(problem string) {
+	switch n := len(r.Problems); {
+	case n < maxProblems:
+		r.Problems = append(r.Problems, problem)
+	case n == maxProblems:
+		r.Problems = append(r.Problems, "and more")
+	}
+}
