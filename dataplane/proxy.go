@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -195,9 +196,10 @@ func (d *DataPlane) openServer(prefix string) error {
 	}
 	d.server, err = server.New(server.Options{
 		Listeners: d.s.Listeners("proxy_listen"), Streams: d.s.Listeners("stream_listen"), Handler: d.proxy, Certificates: pairs,
-		Handshake:      d.proxy.Handshake,
-		Certificate:    func(hello *tls.ClientHelloInfo) *tls.Certificate { return d.plans.Current().Certificate(hello) },
-		ProxiesTrusted: proxies, StreamProxiesTrusted: trusted, ClientAuth: auth, ClientCAs: authorities,
+		Handshake:          d.proxy.Handshake,
+		Certificate:        func(hello *tls.ClientHelloInfo) *tls.Certificate { return d.plans.Current().Certificate(hello) },
+		CertificateRequest: func(name string) (*x509.CertPool, bool) { return d.plans.Current().ClientCertificateRequest(name) },
+		ProxiesTrusted:     proxies, StreamProxiesTrusted: trusted, ClientAuth: auth, ClientCAs: authorities,
 		MinTLS: terms.lowest, MaxTLS: terms.highest, Suites: terms.suites, NoTickets: d.s.String("ssl_session_tickets") == "off",
 		HeadTimeout: d.s.Duration("nginx_http_client_header_timeout"), BodyTimeout: d.s.Duration("nginx_http_client_body_timeout"),
 		WriteTimeout: d.s.Duration("nginx_http_send_timeout"), IdleTimeout: d.s.Duration("nginx_http_keepalive_timeout"), MaxRequests: requests,

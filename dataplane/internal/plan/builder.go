@@ -301,6 +301,7 @@ func (n *building) build(u config.Update) *Plan {
 	n.buildSpaces(&p)
 	n.buildGroups(&p)
 	n.buildPlugins(&p)
+	n.buildCertificateRequests(&p)
 	n.buildFilters(&p)
 	services := n.buildServices(&p)
 	n.buildRoutes(&p, services)

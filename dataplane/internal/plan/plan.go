@@ -11,6 +11,7 @@
 package plan
 
 import (
+	"crypto/x509"
 	"slices"
 	"strings"
 
@@ -45,6 +46,9 @@ type Plan struct {
 	upstreams    cow.Map[*balancer.Upstream] // by name
 	sealed       map[string]*sealed          // by kind/id
 	certificates *certificates
+	// certificatePlugins need client certificates; certificateRequests has their CAs by server name.
+	certificatePlugins  []*Instance
+	certificateRequests map[string]*x509.CertPool
 	// tls is for services of a plain protocol whose requests a plugin sends over TLS.
 	tls       *UpstreamTLS
 	instances cow.Map[*Instance]  // by plugin id

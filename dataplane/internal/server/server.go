@@ -52,6 +52,9 @@ type Options struct {
 	// not, and ClientCAs who has to have signed them.
 	ClientAuth tls.ClientAuthType
 	ClientCAs  *x509.CertPool
+	// CertificateRequest reports whether a plugin needs a client certificate for a server name,
+	// and the CAs to name in the request; nil means never.
+	CertificateRequest func(serverName string) (*x509.CertPool, bool)
 	// MinTLS and MaxTLS are versions; 0 means TLS 1.2 and the newest.
 	MinTLS, MaxTLS uint16
 	// Suites are the cipher suites of TLS 1.2 and before; nil means crypto/tls's choice.

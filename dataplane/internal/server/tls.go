@@ -51,6 +51,8 @@ func (s *Server) configs() *configs {
 	for _, c := range []*tls.Config{base, both, all} {
 		limit(c, s.o.SessionTimeout)
 	}
+	s.requestCertificates(base)
+	s.requestCertificates(both)
 	return &configs{onlyHTTP1: base, alsoHTTP2: both, anything: all}
 }
 
@@ -99,6 +101,9 @@ func (s *Server) SetClientCAs(pool *x509.CertPool) {
 		next[of] = c.Clone()
 		next[of].ClientCAs = pool
 		limit(next[of], s.o.SessionTimeout)
+		if of != anything {
+			s.requestCertificates(next[of])
+		}
 		if len(s.ticketKeys) > 0 {
 			next[of].SetSessionTicketKeys(s.ticketKeys)
 		}

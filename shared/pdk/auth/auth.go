@@ -79,6 +79,25 @@ func Consumer(x *pdk.Exchange, id string) *entity.Consumer {
 	return c
 }
 
+// ConsumerBy returns the first consumer that has value in one of the fields id, username or
+// custom_id, tried in the given order, or nil.
+func ConsumerBy(x *pdk.Exchange, value string, fields ...string) (c *entity.Consumer) {
+	if value == "" || x.View == nil {
+		return nil
+	}
+	for _, field := range fields {
+		if field == "id" {
+			c = Consumer(x, value)
+		} else {
+			c, _ = x.View.ByKey(entity.Consumers, field, value).(*entity.Consumer)
+		}
+		if c != nil {
+			break
+		}
+	}
+	return c
+}
+
 // Password takes a header apart that has a name and a password in the form of HTTP Basic,
 // after a scheme of any case.
 func Password(scheme, value string) (username, password string, ok bool) {
@@ -95,10 +114,7 @@ func Password(scheme, value string) (username, password string, ok bool) {
 }
 
 func succeedAnonymous(x *pdk.Exchange, name string) error {
-	c := Consumer(x, name)
-	if c == nil && x.View != nil {
-		c, _ = x.View.ByKey(entity.Consumers, "username", name).(*entity.Consumer)
-	}
+	c := ConsumerBy(x, name, "id", "username")
 	if c == nil {
 		return x.Fail(500, "")
 	}

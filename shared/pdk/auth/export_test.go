@@ -2,8 +2,8 @@ package auth
 
 // MostVerdicts is how many are remembered, MostWaiting how many may wait.
 const (
-	MostVerdicts = mostVerdicts
-	MostWaiting  = mostWaiting
+	MostVerdicts = maxVerdicts
+	MostWaiting  = maxWaiting
 )
 
 // Len counts what is remembered.

@@ -107,8 +107,14 @@ type Listener struct {
 func (s *Server) Listen(socket net.PacketConn) (*Listener, error) {
 	t := &quic.Transport{Conn: socket, VerifySourceAddress: s.doubt}
 	on, err := t.Listen(http3.ConfigureTLSConfig(&tls.Config{
-		MinVersion:         tls.VersionTLS13,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.o.TLS(), nil },
+		MinVersion: tls.VersionTLS13,
+		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			c := s.o.TLS()
+			if c.GetConfigForClient != nil {
+				return c.GetConfigForClient(hello)
+			}
+			return c, nil
+		},
 	}), &quic.Config{
 		MaxIncomingStreams: http2.MaxStreams, MaxIncomingUniStreams: 8,
 		// QUIC ends what is silent, even while an answer is waited for; without requests, sweep

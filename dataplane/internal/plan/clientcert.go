@@ -1,0 +1,87 @@
+package plan
+
+import (
+	"crypto/x509"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+)
+
+// anyServerName is the key of certificate requests that apply to every handshake.
+const anyServerName = "*"
+
+// ClientCertificateRequest reports whether a handshake for a server name must request a client
+// certificate, and which CAs it names. The pool may be empty.
+func (p *Plan) ClientCertificateRequest(serverName string) (*x509.CertPool, bool) {
+	if len(p.certificateRequests) == 0 {
+		return nil, false
+	}
+	cas, ok := p.certificateRequests[strings.ToLower(serverName)]
+	if !ok {
+		cas, ok = p.certificateRequests[anyServerName]
+	}
+	return cas, ok
+}
+
+// buildCertificateRequests maps server names to the CAs of the plugins that need client
+// certificates. Routing happens after the handshake, so a route without exact SNIs makes every
+// handshake request a certificate.
+func (n *building) buildCertificateRequests(p *Plan) {
+	if n.changes["plugins"] != nil {
+		p.certificatePlugins = nil
+		p.instances.All(func(_ string, i *Instance) bool {
+			if i.Phases.ClientCertificate != nil {
+				p.certificatePlugins = append(p.certificatePlugins, i)
+			}
+			return true
+		})
+	} else if len(p.certificatePlugins) == 0 || n.changes["routes"] == nil && n.changes["ca_certificates"] == nil {
+		return
+	}
+	ids := map[string][]string{}
+	for _, i := range p.certificatePlugins {
+		for _, name := range serverNamesOf(p, i.Entity) {
+			ids[name] = append(ids[name], i.Phases.ClientCertificate.CAs...)
+		}
+	}
+	p.certificateRequests = make(map[string]*x509.CertPool, len(ids))
+	pools := map[string]*x509.CertPool{} // names with the same CAs share a pool
+	for name, own := range ids {
+		all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(own, ids[anyServerName]))))
+		key := strings.Join(all, ",")
+		if pools[key] == nil {
+			pools[key] = x509.NewCertPool()
+			for _, id := range all {
+				if ca := get[entity.CACertificate](p, "ca_certificates", id); ca != nil {
+					pools[key].AppendCertsFromPEM([]byte(ca.Cert))
+				}
+			}
+		}
+		p.certificateRequests[name] = pools[key]
+	}
+}
+
+// serverNamesOf returns the SNIs of the routes that a plugin applies to.
+func serverNamesOf(p *Plan, e *entity.Plugin) (names []string) {
+	var routes []*entity.Route
+	switch {
+	case e.Route != nil:
+		if r := get[entity.Route](p, "routes", e.Route.ID); r != nil {
+			routes = append(routes, r)
+		}
+	case e.Service != nil:
+		routes = foreign[entity.Route](p, "routes", "service", e.Service.ID)
+	default:
+		return []string{anyServerName}
+	}
+	for _, r := range routes {
+		if len(r.SNIs) == 0 || slices.ContainsFunc(r.SNIs, func(name string) bool { return strings.Contains(name, "*") }) {
+			return []string{anyServerName}
+		}
+		for _, name := range r.SNIs {
+			names = append(names, strings.ToLower(strings.TrimSuffix(name, ".")))
+		}
+	}
+	return names
+}
