@@ -1,0 +1,58 @@
+package postgres
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// connectTimeout applies to each host, unless the URL has connect_timeout.
+const connectTimeout = 2 * time.Second
+
+// Config parses a PostgreSQL URL. Connections go to the first of its hosts that accepts writes.
+// Errors never quote the URL, which holds the password.
+func Config(url string) (*pgxpool.Config, error) {
+	const expected = "expected postgres://user:password@host[:port][,host...]/database, with special characters percent-encoded"
+	if !strings.HasPrefix(url, "postgres://") && !strings.HasPrefix(url, "postgresql://") {
+		return nil, errors.New(expected)
+	}
+	config, err := pgxpool.ParseConfig(url)
+	if err != nil {
+		// Errors about files and options are useful; those about syntax may quote the password.
+		base, _, _ := strings.Cut(url, "?")
+		if _, syntax := pgconn.ParseConfig(base); syntax == nil && strings.Count(base, "@") == strings.Count(url, "@") {
+			if _, why, ok := strings.Cut(err.Error(), "`: "); ok {
+				return nil, fmt.Errorf("invalid option: %s", why)
+			}
+		}
+		return nil, errors.New("invalid URL: " + expected)
+	}
+	c := config.ConnConfig
+	if strings.Contains(c.Host+c.Database, "@") { // an unescaped password has spilled into them
+		return nil, errors.New("invalid URL: " + expected)
+	}
+	c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+	if c.ConnectTimeout == 0 {
+		c.ConnectTimeout = connectTimeout
+	}
+	if c.RuntimeParams["application_name"] == "" {
+		c.RuntimeParams["application_name"] = "sluice"
+	}
+	return config, nil
+}
+
+// describe names the hosts and the database, without credentials.
+func describe(c *pgconn.Config) string {
+	hosts := []string{net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port)))}
+	for _, f := range c.Fallbacks {
+		hosts = append(hosts, net.JoinHostPort(f.Host, strconv.Itoa(int(f.Port))))
+	}
+	return "postgres://" + strings.Join(slices.Compact(hosts), ",") + "/" + c.Database
+}

@@ -1,0 +1,183 @@
+package postgrestest
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+// ErrNotInstalled means that the PostgreSQL server binaries were not found.
+var ErrNotInstalled = errors.New("PostgreSQL is not installed; scripts/deps.sh installs it")
+
+// nobody runs the server when the caller is root, which PostgreSQL refuses to run as.
+const nobody = 65534
+
+// Server is one PostgreSQL server. Starting and stopping are not safe for concurrent use.
+type Server struct {
+	bin, dir, port string
+	databases      atomic.Int64
+	process        *os.Process // nil while stopped
+	exited         chan struct{}
+}
+
+// Launch creates and starts a server with extra lines for postgresql.conf. The caller closes it.
+func Launch(settings ...string) (*Server, error) {
+	s, err := prepare()
+	if err != nil {
+		return nil, err
+	}
+	if err = s.initialize(settings); err == nil {
+		err = s.start()
+	}
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// Address returns host:port.
+func (s *Server) Address() string { return "127.0.0.1:" + s.port }
+
+// Stop shuts the server down cleanly, disconnecting its clients.
+func (s *Server) Stop() { s.stop(syscall.SIGINT) }
+
+// Crash stops the server without a checkpoint, so that the next start runs crash recovery.
+func (s *Server) Crash() { s.stop(syscall.SIGQUIT) }
+
+// Close stops the server and removes its files.
+func (s *Server) Close() {
+	s.Crash()
+	_ = os.RemoveAll(s.dir)
+}
+
+func (s *Server) stop(signal syscall.Signal) {
+	if s.process != nil {
+		_ = s.process.Signal(signal)
+		<-s.exited
+		s.process = nil
+	}
+}
+
+func prepare() (s *Server, err error) {
+	s = &Server{}
+	if s.bin, err = binaries(); err != nil {
+		return nil, err
+	}
+	if s.port, err = freePort(); err != nil {
+		return nil, err
+	}
+	root, parent := os.Geteuid() == 0, ""
+	if root {
+		parent = "/tmp" // root's TMPDIR may be closed to other users
+	}
+	if s.dir, err = os.MkdirTemp(parent, "sluice-postgres-"); err == nil && root {
+		err = os.Chown(s.dir, nobody, nobody)
+	}
+	return s, err
+}
+
+func binaries() (string, error) {
+	if debian, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb"); len(debian) > 0 {
+		return filepath.Dir(debian[len(debian)-1]), nil
+	}
+	path, err := exec.LookPath("initdb")
+	if err != nil {
+		return "", ErrNotInstalled
+	}
+	return filepath.Dir(path), nil
+}
+
+// freePort picks a port below the ephemeral range, so that no client takes it during a restart.
+func freePort() (port string, err error) {
+	for range 100 {
+		port = strconv.Itoa(10000 + rand.IntN(5000)) //nolint:gosec // not a secret
+		var l net.Listener
+		if l, err = net.Listen("tcp", "127.0.0.1:"+port); err == nil {
+			return port, l.Close()
+		}
+	}
+	return "", err
+}
+
+func (s *Server) initialize(settings []string) error {
+	if err := os.WriteFile(filepath.Join(s.dir, "password"), []byte(Password), 0o644); err != nil { //nolint:gosec // the folder is private
+		return err
+	}
+	if _, err := s.run("initdb", "-D", "data", "-U", role, "--pwfile=password", "--auth=scram-sha-256", "--encoding=UTF8", "--no-locale", "--no-sync"); err != nil {
+		return err
+	}
+	conf := append([]string{"listen_addresses = '127.0.0.1'", "unix_socket_directories = ''", "wal_retrieve_retry_interval = 100ms"}, settings...)
+	return os.WriteFile(filepath.Join(s.dir, "data", "postgresql.conf"), []byte(strings.Join(conf, "\n")+"\n"), 0o600)
+}
+
+func (s *Server) start() error {
+	log, err := os.Create(filepath.Join(s.dir, "log"))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = log.Close() }()
+	cmd := s.command("postgres", "-D", "data", "-p", s.port)
+	cmd.Stderr = log
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	exited := make(chan struct{})
+	s.process, s.exited = cmd.Process, exited
+	go func() {
+		_ = cmd.Wait()
+		close(exited)
+	}()
+	return s.await("SELECT true")
+}
+
+// await polls until a query returns true.
+func (s *Server) await(query string) error {
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
+	for deadline := time.Now().Add(time.Minute); ; {
+		out, err := s.sql(query)
+		if out == "t" {
+			return nil
+		}
+		select {
+		case <-s.exited:
+		case now := <-tick.C:
+			if now.Before(deadline) {
+				continue
+			}
+		}
+		log, _ := os.ReadFile(filepath.Join(s.dir, "log"))
+		return errors.Join(err, fmt.Errorf("wait for %q; server log:\n%s", query, log))
+	}
+}
+
+func (s *Server) sql(statement string) (string, error) {
+	return s.run("psql", "-XAtq", "-d", s.URL(), "-c", statement)
+}
+
+func (s *Server) run(name string, args ...string) (string, error) {
+	out, err := s.command(name, args...).CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w: %s", name, err, out)
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+func (s *Server) command(name string, args ...string) *exec.Cmd {
+	cmd := exec.Command(filepath.Join(s.bin, name), args...) //nolint:gosec // PostgreSQL's binaries
+	cmd.Dir, cmd.Env, cmd.SysProcAttr = s.dir, []string{"LC_ALL=C", "HOME=" + s.dir}, attributes()
+	if os.Geteuid() == 0 {
+		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: nobody, Gid: nobody}
+	}
+	return cmd
+}
