@@ -37,6 +37,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/keyauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/ldapauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/loggly"
+	"github.com/sluice-gateway/sluice/shared/plugins/mtlsauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/oauth2"
 	"github.com/sluice-gateway/sluice/shared/plugins/opentelemetry"
 	"github.com/sluice-gateway/sluice/shared/plugins/prometheus"
@@ -84,7 +85,9 @@ var All = []*pdk.Plugin{
 	jwt.Plugin,
 	keyauth.Plugin,
 	ldapauth.Plugin,
+	ldapauth.Advanced,
 	loggly.Plugin,
+	mtlsauth.Plugin,
 	oauth2.Plugin,
 	opentelemetry.Plugin,
 	prometheus.Plugin,

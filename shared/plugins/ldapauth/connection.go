@@ -30,6 +30,15 @@ func (c *connection) bind(name, password string, end time.Time) error {
 	return c.ldap.Bind(name, password)
 }
 
+// maxSearchResponse bounds the response to a search, in bytes: a user may be in thousands of groups.
+const maxSearchResponse = 1 << 20
+
+// search runs within the deadline of the preceding bind.
+func (c *connection) search(request *ldap.SearchRequest) (*ldap.SearchResult, error) {
+	c.left.Store(maxSearchResponse)
+	return c.ldap.Search(request)
+}
+
 // wake ends the wait of an idle connection and tells whether it is still there.
 func (c *connection) wake() bool { return (c.end == nil || c.end.Stop()) && !c.ldap.IsClosing() }
 

@@ -79,16 +79,25 @@ func (d *directory) knows(username, password string) (good bool, err error) {
 	return good, err
 }
 
-// ask binds as the user, which only who knows the password can.
+// ask checks a password by binding as the user.
 func (d *directory) ask(username, password string) (bool, error) {
-	name := d.Attribute + "=" + ldap.EscapeDN(username) + "," + d.BaseDN
+	return d.do(func(c *connection, end time.Time) error { return c.bind(d.userDN(username), password, end) })
+}
+
+func (d *directory) userDN(username string) string {
+	return d.Attribute + "=" + ldap.EscapeDN(username) + "," + d.BaseDN
+}
+
+// do runs LDAP operations on a pooled connection, and once more on a new one if that was stale.
+// It reports whether the server accepted them.
+func (d *directory) do(operations func(c *connection, end time.Time) error) (bool, error) {
 	end := time.Now().Add(d.timeout)
 	if !d.enter() {
 		return false, fmt.Errorf("ask %s: %w", d.address, errBusy)
 	}
 	defer func() { <-d.places }()
 	if c := d.take(); c != nil {
-		err := c.bind(name, password, end)
+		err := operations(c, end)
 		if answered(err) {
 			d.keep(c)
 			return d.verdict(err)
@@ -103,7 +112,7 @@ func (d *directory) ask(username, password string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if err = c.bind(name, password, end); answered(err) {
+	if err = operations(c, end); answered(err) {
 		d.keep(c)
 		return d.verdict(err)
 	}

@@ -1,6 +1,6 @@
-// Package ldapauth is the plugin ldap-auth: users show who they are with the name and the
-// password that a directory (LDAP) has of them. It owns the connections to directories and
-// what they said a moment ago. It refuses to know consumers: who a directory knows is none.
+// Package ldapauth has the plugins ldap-auth and ldap-auth-advanced, which check usernames and
+// passwords against an LDAP server. It owns the connection pools and the caches of results. Only
+// ldap-auth-advanced searches for users and maps them to groups and consumers.
 package ldapauth
 
 import (
@@ -49,21 +49,31 @@ type plugin struct {
 	refused   auth.Failure
 	attempt   func(x *pdk.Exchange) (auth.Failure, error)
 	directory *directory
+	// login checks one username and password, and authenticates the exchange on success.
+	login func(x *pdk.Exchange, username, password string) (auth.Failure, error)
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
+	p, err := newPlugin(env, c)
+	if err != nil {
+		return pdk.Phases{}, err
+	}
+	return pdk.Phases{Access: p.access}, nil
+}
+
+func newPlugin(env pdk.Env, c config) (*plugin, error) {
 	p := &plugin{config: c, scheme: c.HeaderType}
 	if p.scheme == "" || p.scheme == "ldap" {
 		p.scheme = "LDAP"
 	}
 	p.refused = auth.Failure{Status: 401, Message: "Unauthorized", Challenge: auth.Challenge(p.scheme, c.Realm)}
-	p.attempt = p.authenticate
+	p.attempt, p.login = p.authenticate, p.bind
 	key, err := pdk.SharedKey(c.server)
 	if err != nil {
-		return pdk.Phases{}, err
+		return nil, err
 	}
 	p.directory, _ = env.Shared(key, func() any { return newDirectory(c.server, env.TrustedRoots(), env.Logger()) }).(*directory)
-	return pdk.Phases{Access: p.access}, nil
+	return p, nil
 }
 
 func (p *plugin) access(x *pdk.Exchange) error { return auth.Access(x, p.Anonymous, p.attempt) }
@@ -72,24 +82,31 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	h := &x.Request.Header
 	for _, name := range [...]string{"Proxy-Authorization", "Authorization"} {
 		username, password, ok := auth.Password(p.scheme, h.Get(name))
-		if !ok || password == "" { // a directory lets everybody in without a password
+		if !ok || password == "" { // an empty password makes an anonymous bind, which succeeds
 			continue
 		}
-		good, err := p.directory.knows(username, password)
+		failure, err := p.login(x, username, password)
 		if err != nil {
 			return auth.Failure{}, err
 		}
-		if !good {
+		if failure.Status == p.refused.Status {
 			continue
 		}
 		if p.HideCredentials {
 			h.Del("Authorization")
 			h.Del("Proxy-Authorization")
 		}
-		auth.Succeed(x, nil, pdk.Credential{ID: p.id(username), Key: username})
-		return auth.Failure{}, nil
+		return failure, nil
 	}
 	return p.refused, nil
+}
+
+func (p *plugin) bind(x *pdk.Exchange, username, password string) (auth.Failure, error) {
+	if good, err := p.directory.knows(username, password); err != nil || !good {
+		return p.refused, err
+	}
+	auth.Succeed(x, nil, pdk.Credential{ID: p.id(username), Key: username})
+	return auth.Failure{}, nil
 }
 
 // id names a user of a directory on all nodes, such as to count requests by. It shows in

@@ -34,3 +34,37 @@ func pluginConfig() schema.Field {
 	}}}
 	return f
 }
+
+var advancedSchema = &schema.Schema{
+	Name:   "ldap-auth-advanced",
+	Fields: []schema.Field{schema.NoConsumer(), schema.ProtocolsHTTP(), advancedConfigField()},
+}
+
+func advancedConfigField() schema.Field {
+	f := pluginConfig()
+	for i := range f.Fields {
+		switch field := &f.Fields[i]; field.Name {
+		case "hide_credentials", "verify_ldap_host":
+			field.Default = true
+		case "anonymous":
+			field.Default, field.LenMin = "", new(0)
+		}
+	}
+	text := func(name, description string) schema.Field {
+		return schema.Field{Name: name, Type: schema.String, Description: description}
+	}
+	f.Fields = append(f.Fields,
+		text("bind_dn", "DN of the service account that searches for users below base_dn. Without it, users bind as attribute=username,base_dn.").AsReferenceable(),
+		text("ldap_password", "Password of the service account.").AsReferenceable().AsEncrypted(),
+		schema.ArrayOf(schema.OneOf("username", "custom_id")).Named("consumer_by").Defaults([]any{"username", "custom_id"}).
+			Described("Consumer fields that are compared with the username, in order."),
+		schema.Field{Name: "consumer_optional", Type: schema.Boolean, Default: false}.Described("Whether users are accepted without being mapped to a consumer."),
+		text("group_base_dn", "DN of the entry that directly contains the groups. Defaults to base_dn."),
+		text("group_name_attribute", "Attribute that names a group in its DN. Defaults to attribute."),
+		text("group_member_attribute", "Attribute of a user that lists the DNs of its groups.").Defaults("memberOf"),
+		schema.ArrayOf(schema.Field{Type: schema.String}).Named("groups_required").
+			Described("Groups that a user needs. One element must match; space-separated names in an element must all match."),
+		schema.Field{Name: "log_search_results", Type: schema.Boolean, Default: false}.Described("Whether the DN and groups of each search result are logged."),
+	)
+	return f
+}

@@ -200,9 +200,15 @@ func (s *Server) Add(user, base, password string) {
 // SetPassword changes the password of a user.
 func (s *Server) SetPassword(user, password string) {
 	s.t.Helper()
+	s.Set("cn="+ldap.EscapeDN(user)+","+BaseDN, "userPassword", password)
+}
+
+// Set replaces an attribute of an entry.
+func (s *Server) Set(dn, attribute string, values ...string) {
+	s.t.Helper()
 	s.as(func(c *ldap.Conn) error {
-		change := ldap.NewModifyRequest("cn="+ldap.EscapeDN(user)+","+BaseDN, nil)
-		change.Replace("userPassword", []string{password})
+		change := ldap.NewModifyRequest(dn, nil)
+		change.Replace(attribute, values)
 		return c.Modify(change)
 	})
 }

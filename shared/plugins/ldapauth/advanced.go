@@ -1,0 +1,124 @@
+package ldapauth
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/go-ldap/ldap/v3"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Advanced is ldap-auth-advanced.
+var Advanced = &pdk.Plugin{
+	Name:     "ldap-auth-advanced",
+	Priority: 1200,
+	Schema:   advancedSchema,
+	Build:    pdk.Build(buildAdvanced),
+}
+
+const (
+	headerGroups = "X-Authenticated-Groups"
+	// maxUsers bounds the cached logins of one config.
+	maxUsers = 20_000
+)
+
+type advancedConfig struct {
+	config
+	BindDN           string   `json:"bind_dn"`
+	BindPassword     string   `json:"ldap_password"`
+	ConsumerBy       []string `json:"consumer_by"`
+	ConsumerOptional bool     `json:"consumer_optional"`
+	GroupBaseDN      string   `json:"group_base_dn"`
+	GroupName        string   `json:"group_name_attribute"`
+	GroupMember      string   `json:"group_member_attribute"`
+	GroupsRequired   []string `json:"groups_required"`
+	LogSearches      bool     `json:"log_search_results"`
+}
+
+type advanced struct {
+	*plugin
+	c         advancedConfig
+	groupBase *ldap.DN
+	users     *auth.Results[*user] // nil when cache_ttl is 0
+}
+
+// user is a successful login.
+type user struct {
+	credentialID string
+	groups       []string
+	groupsHeader string
+	authorized   bool // by groups_required
+}
+
+func buildAdvanced(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
+	c.GroupName, c.GroupMember = cmp.Or(c.GroupName, c.Attribute), cmp.Or(c.GroupMember, "memberOf")
+	a := &advanced{c: c}
+	var err error
+	if a.groupBase, err = ldap.ParseDN(c.BaseDN); err != nil {
+		return pdk.Phases{}, schema.Violate("config.base_dn", "invalid DN: "+err.Error())
+	}
+	if c.GroupBaseDN != "" {
+		if a.groupBase, err = ldap.ParseDN(c.GroupBaseDN); err != nil {
+			return pdk.Phases{}, schema.Violate("config.group_base_dn", "invalid DN: "+err.Error())
+		}
+	}
+	if _, err := ldap.CompileFilter(a.filter("user")); err != nil {
+		return pdk.Phases{}, schema.Violate("config.attribute", "invalid attribute name")
+	}
+	if c.BindDN != "" && c.BindPassword == "" {
+		return pdk.Phases{}, schema.Violate("config.ldap_password", "required when bind_dn is set")
+	}
+	if a.plugin, err = newPlugin(env, c.config); err != nil {
+		return pdk.Phases{}, err
+	}
+	if c.CacheTTL > 0 {
+		a.users = auth.NewResults[*user](maxUsers, seconds(c.CacheTTL))
+	}
+	a.login = a.authorize
+	return pdk.Phases{Access: func(x *pdk.Exchange) error {
+		x.Request.Header.Del(headerGroups)
+		return a.access(x)
+	}}, nil
+}
+
+func (a *advanced) authorize(x *pdk.Exchange, username, password string) (auth.Failure, error) {
+	u, err := a.find(username, password)
+	if err != nil || u == nil {
+		return a.refused, err
+	}
+	if !u.authorized {
+		return auth.Failure{Status: 403, Message: "User not in authorized LDAP Group"}, nil
+	}
+	var consumer *entity.Consumer
+	credential := pdk.Credential{ID: u.credentialID, Key: username}
+	if !a.c.ConsumerOptional {
+		if consumer = auth.ConsumerBy(x, username, a.c.ConsumerBy...); consumer == nil {
+			if a.HideCredentials { // the password is valid, and the request may continue as anonymous
+				x.Request.Header.Del("Authorization")
+				x.Request.Header.Del("Proxy-Authorization")
+			}
+			return a.refused, nil
+		}
+		credential.ConsumerID = consumer.ID
+	}
+	if len(u.groups) > 0 {
+		x.Groups = slices.Clone(u.groups)
+		x.Request.Header.Set(headerGroups, u.groupsHeader)
+	}
+	auth.Succeed(x, consumer, credential)
+	return auth.Failure{}, nil
+}
+
+// inRequiredGroups reports whether groups satisfy one element of groups_required.
+func (a *advanced) inRequiredGroups(groups []string) bool {
+	missing := func(name string) bool { return !slices.Contains(groups, name) }
+	return len(a.c.GroupsRequired) == 0 || slices.ContainsFunc(a.c.GroupsRequired, func(element string) bool {
+		names := strings.Fields(element)
+		return !missing(element) || len(names) > 0 && !slices.ContainsFunc(names, missing)
+	})
+}

@@ -1,0 +1,102 @@
+package ldapauth
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/go-ldap/ldap/v3"
+)
+
+// find returns the user with that name and password, from the cache or the server, or nil.
+func (a *advanced) find(username, password string) (u *user, err error) {
+	if a.users == nil {
+		u, err = a.query(username, password)
+	} else {
+		u, err = a.users.Find(a.users.Key(username, password), func() (*user, error) { return a.query(username, password) })
+	}
+	if errors.Is(err, errRefused) {
+		return nil, nil
+	}
+	return u, err
+}
+
+// query searches for the user with the service account and binds as the result. Without a service
+// account it binds as the user first, and then reads the user's own entry.
+func (a *advanced) query(username, password string) (*user, error) {
+	var entry *ldap.Entry
+	var accountErr error
+	accepted, err := a.directory.do(func(c *connection, end time.Time) (err error) {
+		if a.c.BindDN == "" {
+			dn := a.directory.userDN(username)
+			if err := c.bind(dn, password, end); err != nil {
+				return err
+			}
+			if entry, err = a.search(c, dn, ldap.ScopeBaseObject, username); entry == nil && answered(err) {
+				entry, err = &ldap.Entry{DN: dn}, nil // the user may not read its entry, so it has no groups
+			}
+			return err
+		}
+		if accountErr = c.bind(a.c.BindDN, a.c.BindPassword, end); accountErr != nil {
+			return accountErr
+		}
+		if entry, err = a.search(c, a.BaseDN, ldap.ScopeWholeSubtree, username); entry == nil {
+			return err
+		}
+		return c.bind(entry.DN, password, end)
+	})
+	if accountErr != nil && answered(accountErr) {
+		return nil, fmt.Errorf("bind to %s as bind_dn: %w", a.directory.address, accountErr)
+	}
+	if err != nil || !accepted || entry == nil {
+		return nil, err
+	}
+	groups := a.groupsOf(entry)
+	return &user{
+		credentialID: a.id(strings.ToLower(entry.DN)), groups: groups, groupsHeader: strings.Join(groups, ", "),
+		authorized: a.inRequiredGroups(groups),
+	}, nil
+}
+
+func (a *advanced) filter(username string) string {
+	return "(" + a.c.Attribute + "=" + ldap.EscapeFilter(username) + ")"
+}
+
+// search returns the only entry of a user, or nil when there is none or more than one.
+func (a *advanced) search(c *connection, base string, scope int, username string) (*ldap.Entry, error) {
+	result, err := c.search(&ldap.SearchRequest{
+		BaseDN: base, Scope: scope, SizeLimit: 2, Filter: a.filter(username), Attributes: []string{a.c.GroupMember},
+	})
+	if err != nil || len(result.Entries) == 0 {
+		return nil, err
+	}
+	if a.c.LogSearches {
+		for _, e := range result.Entries {
+			a.directory.log.Info("LDAP search result", "dn", e.DN, "groups", e.GetEqualFoldAttributeValues(a.c.GroupMember))
+		}
+	}
+	if len(result.Entries) > 1 {
+		a.directory.log.Warn("more than one LDAP entry matches the username", "attribute", a.c.Attribute, "username", username)
+		return nil, nil
+	}
+	return result.Entries[0], nil
+}
+
+// groupsOf returns the names of the user's groups that are directly below group_base_dn. A name
+// with a comma is left out, because an upstream would read it as two groups.
+func (a *advanced) groupsOf(e *ldap.Entry) (names []string) {
+	for _, text := range e.GetEqualFoldAttributeValues(a.c.GroupMember) {
+		dn, err := ldap.ParseDN(text)
+		if err != nil || len(dn.RDNs) != len(a.groupBase.RDNs)+1 || !a.groupBase.AncestorOfFold(dn) {
+			continue
+		}
+		for _, name := range dn.RDNs[0].Attributes {
+			if strings.EqualFold(name.Type, a.c.GroupName) && !strings.ContainsFunc(name.Value, func(r rune) bool { return r == ',' || unicode.IsControl(r) }) {
+				names = append(names, name.Value)
+			}
+		}
+	}
+	return names
+}

@@ -1,0 +1,129 @@
+// Package mtlsauth is the plugin mtls-auth: it authenticates consumers by TLS client certificate.
+// It owns chain verification, OCSP and CRL checks, and the mapping of subject names to consumers.
+// The listener only requests the certificate.
+package mtlsauth
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+)
+
+// Plugin is mtls-auth.
+var Plugin = &pdk.Plugin{
+	Name:     "mtls-auth",
+	Priority: 1600,
+	Schema:   pluginSchema,
+	Build:    pdk.Build(build),
+	Entities: []*entity.Def{Credentials},
+}
+
+const (
+	headerDN  = "X-Client-Cert-Dn"
+	headerSAN = "X-Client-Cert-San"
+	// maxCertificates bounds the cached verifications and revocation statuses of one config.
+	maxCertificates = 10_000
+)
+
+type config struct {
+	revocationConfig
+	CAs             []string `json:"ca_certificates"`
+	PartialChain    bool     `json:"allow_partial_chain"`
+	SendCADN        bool     `json:"send_ca_dn"`
+	ConsumerBy      []string `json:"consumer_by"`
+	DefaultConsumer string   `json:"default_consumer"`
+	Anonymous       string   `json:"anonymous"`
+	SkipConsumer    bool     `json:"skip_consumer_lookup"`
+	GroupBy         string   `json:"authenticated_group_by"`
+	CacheTTL        float64  `json:"cache_ttl"`
+}
+
+type plugin struct {
+	config
+	log        hclog.Logger
+	verified   *auth.Results[*identity]
+	revocation *revocation // nil with SKIP
+}
+
+func build(env pdk.Env, c config) (pdk.Phases, error) {
+	p := &plugin{config: c, log: env.Logger(), verified: auth.NewResults[*identity](maxCertificates, 0)}
+	if c.Mode != modeSkip {
+		p.revocation = newRevocation(env, c.revocationConfig)
+	}
+	request := &pdk.CertificateRequest{}
+	if c.SendCADN {
+		request.CAs = c.CAs
+	}
+	return pdk.Phases{Access: p.access, ClientCertificate: request}, nil
+}
+
+func (p *plugin) access(x *pdk.Exchange) error {
+	x.Request.Header.Del(headerDN)
+	x.Request.Header.Del(headerSAN)
+	return auth.Access(x, p.Anonymous, p.authenticate)
+}
+
+func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
+	if len(x.Request.ClientChain) == 0 {
+		return auth.Failure{Status: 401, Message: "No required TLS certificate was sent"}, nil
+	}
+	id, err := p.identify(x)
+	if err != nil {
+		return auth.Failure{}, err
+	}
+	if id == nil {
+		return auth.Failure{Status: 401, Message: "TLS certificate failed verification"}, nil
+	}
+	if p.SkipConsumer {
+		x.Request.Header.Set(headerDN, id.dn)
+		if id.sanHeader != "" {
+			x.Request.Header.Set(headerSAN, id.sanHeader)
+		}
+		x.Groups = []string{id.commonName}
+		if p.GroupBy == "DN" {
+			x.Groups[0] = id.dn
+		}
+		if x.Credential == (pdk.Credential{}) {
+			auth.Succeed(x, nil, pdk.Credential{ID: cmp.Or(id.dn, id.sanHeader)})
+		}
+		return auth.Failure{}, nil
+	}
+	consumer, credential := p.consumerOf(x, id)
+	if consumer == nil {
+		return auth.Failure{Status: 401, Message: "Unauthorized"}, nil
+	}
+	credential.ConsumerID = consumer.ID
+	auth.Succeed(x, consumer, credential)
+	return auth.Failure{}, nil
+}
+
+// consumerOf tries credentials under the issuing CAs, credentials under any CA, consumer_by and
+// default_consumer, in that order. It is not cached, so a deleted credential fails at once.
+func (p *plugin) consumerOf(x *pdk.Exchange, id *identity) (*entity.Consumer, pdk.Credential) {
+	for _, key := range id.lookupKeys {
+		if c, _ := x.View.ByKey(Credentials, "lookup_key", key).(*Credential); c != nil {
+			return auth.Consumer(x, entity.RefID(c.Consumer)), pdk.Credential{ID: c.ID, Key: c.SubjectName, Entity: c}
+		}
+	}
+	for _, name := range id.names {
+		if consumer := auth.ConsumerBy(x, name, p.ConsumerBy...); consumer != nil {
+			return consumer, pdk.Credential{ID: name, Key: name}
+		}
+	}
+	return auth.ConsumerBy(x, p.DefaultConsumer, "id", "username"), pdk.Credential{ID: cmp.Or(id.dn, id.sanHeader)}
+}
+
+func seconds(n float64) time.Duration { return time.Duration(n * float64(time.Second)) }
+
+// earlier returns the earlier time; a zero b does not count.
+func earlier(a, b time.Time) time.Time {
+	if !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}

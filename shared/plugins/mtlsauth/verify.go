@@ -1,0 +1,156 @@
+package mtlsauth
+
+import (
+	"bytes"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// failureTTL is the longest time for which a rejection or an unavailable status is cached.
+const failureTTL = 5 * time.Second
+
+// identity is what a trusted certificate says about its holder.
+type identity struct {
+	dn, commonName, sanHeader string
+	// names are the subject alternative names, or the common name if there is no such extension.
+	names []string
+	// lookupKeys are the keys of the credentials that would match, most specific first.
+	lookupKeys []string
+}
+
+// identify returns the identity in the client's certificate, or nil if it is not trusted. The
+// cache key covers the CAs, so a changed or deleted CA takes effect with its revision.
+func (p *plugin) identify(x *pdk.Exchange) (*identity, error) {
+	cas, parts := make([]*entity.CACertificate, 0, 4), make([]string, 0, 8)
+	for _, id := range p.CAs {
+		if ca, _ := x.View.ByID(entity.CACertificates, id).(*entity.CACertificate); ca != nil {
+			cas, parts = append(cas, ca), append(parts, ca.ID, ca.Cert)
+		}
+	}
+	for _, c := range x.Request.ClientChain {
+		parts = append(parts, string(c.Raw))
+	}
+	return p.verified.FindUntil(p.verified.Key(parts...), func() (*identity, time.Time, error) {
+		expires := time.Now().Add(seconds(p.CacheTTL))
+		id, until, err := p.verify(x.Request.ClientChain, cas)
+		if err != nil {
+			p.log.Info("client certificate rejected", "subject", x.Request.ClientChain[0].Subject.String(), "error", err)
+			until = time.Now().Add(failureTTL)
+		}
+		return id, earlier(expires, until), nil
+	})
+}
+
+// verify checks the chain and its revocation status, and says until when the result holds.
+func (p *plugin) verify(sent []*x509.Certificate, cas []*entity.CACertificate) (id *identity, until time.Time, err error) {
+	if len(cas) == 0 {
+		return nil, until, errors.New("none of the plugin's ca_certificates exists")
+	}
+	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	ids := map[string]string{} // by DER
+	for _, ca := range cas {
+		block, _ := pem.Decode([]byte(ca.Cert))
+		if block == nil {
+			return nil, until, fmt.Errorf("CA certificate %s is not PEM", ca.ID)
+		}
+		c, err := x509.ParseCertificate(block.Bytes)
+		if err != nil {
+			return nil, until, fmt.Errorf("CA certificate %s: %w", ca.ID, err)
+		}
+		ids[string(c.Raw)] = ca.ID
+		if p.PartialChain || bytes.Equal(c.RawIssuer, c.RawSubject) {
+			options.Roots.AddCert(c)
+		}
+		options.Intermediates.AddCert(c)
+	}
+	for _, c := range sent[1:] {
+		options.Intermediates.AddCert(c)
+	}
+	chains, err := sent[0].Verify(options)
+	if err != nil {
+		return nil, until, err
+	}
+	chain := slices.MaxFunc(chains, func(a, b []*x509.Certificate) int { return len(a) - len(b) })
+	until = chain[0].NotAfter
+	var issuers []string
+	for i, c := range chain {
+		until = earlier(until, c.NotAfter)
+		if id := ids[string(c.Raw)]; id != "" {
+			issuers = append(issuers, id)
+		}
+		if p.revocation != nil && i+1 < len(chain) {
+			expires, err := p.revocation.check(c, chain[i+1], i == 0)
+			if err != nil {
+				return nil, until, err
+			}
+			until = earlier(until, expires)
+		}
+	}
+	id, err = identityOf(chain[0], issuers)
+	return id, until, err
+}
+
+var oidSubjectAltName = asn1.ObjectIdentifier{2, 5, 29, 17}
+
+func identityOf(c *x509.Certificate, issuers []string) (*identity, error) {
+	// Name.String would reorder the attributes.
+	var subject pkix.RDNSequence
+	if _, err := asn1.Unmarshal(c.RawSubject, &subject); err != nil {
+		return nil, fmt.Errorf("parse subject: %w", err)
+	}
+	id := &identity{dn: formatDN(subject), commonName: c.Subject.CommonName, names: slices.Concat(c.DNSNames, c.EmailAddresses)}
+	for _, uri := range c.URIs {
+		id.names = append(id.names, uri.String())
+	}
+	for _, ip := range c.IPAddresses {
+		id.names = append(id.names, ip.String())
+	}
+	id.sanHeader = strings.Join(id.names, ",")
+	if strings.ContainsFunc(id.dn+id.sanHeader, unicode.IsControl) {
+		return nil, errors.New("a subject name has control characters")
+	}
+	if !slices.ContainsFunc(c.Extensions, func(e pkix.Extension) bool { return e.Id.Equal(oidSubjectAltName) }) {
+		id.names = []string{id.commonName}
+	}
+	for _, ca := range append(issuers, "") {
+		for _, name := range id.names {
+			id.lookupKeys = append(id.lookupKeys, lookupKey(ca, name))
+		}
+	}
+	return id, nil
+}
+
+// openSSLNames are attribute names that OpenSSL prints and crypto/x509/pkix does not know.
+var openSSLNames = map[string]string{
+	"1.2.840.113549.1.9.1": "emailAddress", "0.9.2342.19200300.100.1.25": "DC", "0.9.2342.19200300.100.1.1": "UID",
+	"2.5.4.4": "SN", "2.5.4.5": "serialNumber", "2.5.4.9": "street", "2.5.4.12": "title", "2.5.4.17": "postalCode", "2.5.4.42": "GN",
+}
+
+// formatDN writes a DN in RFC 2253 form with OpenSSL's attribute names, as in nginx's
+// $ssl_client_s_dn, so that acl groups from Kong match.
+func formatDN(dn pkix.RDNSequence) string {
+	var rdns []string
+	for _, rdn := range slices.Backward(dn) {
+		var attributes []string
+		for _, a := range rdn {
+			text := pkix.RDNSequence{{a}}.String()
+			if value, ok := a.Value.(string); ok && value != "" && openSSLNames[a.Type.String()] != "" {
+				text = openSSLNames[a.Type.String()] + strings.TrimPrefix(pkix.Name{CommonName: value}.String(), "CN")
+			}
+			attributes = append(attributes, text)
+		}
+		rdns = append(rdns, strings.Join(attributes, "+"))
+	}
+	return strings.Join(rdns, ",")
+}
