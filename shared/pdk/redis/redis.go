@@ -1,19 +1,17 @@
-// Package redis connects plugins to Redis as the record "redis" of their configs says: a
-// server, one that Sentinels know, or a Cluster. Configs that say the same share their
-// connections. It owns the connections, and how a Redis that fails is left alone for a
-// moment: requests do not wait for it one after the other.
+// Package redis connects plugins to a Redis server, a master behind Sentinels or a Cluster.
+// Equal configs of a plugin share their connections. It owns TLS, authentication and failure
+// handling: each server has a circuit breaker, so a failed one is not waited for by every
+// request and does not affect the other shards. It does not know what plugins store.
 package redis
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
-	"errors"
-	"net"
-	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/redis/go-redis/v9/maintnotifications"
@@ -21,123 +19,130 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// Config is the record redis.
-type Config struct {
-	Host             string        `json:"host"`
-	Port             int           `json:"port"`
-	Timeout          int           `json:"timeout"`
-	Username         string        `json:"username"`
-	Password         string        `json:"password"`
-	Database         int           `json:"database"`
-	SSL              bool          `json:"ssl"`
-	SSLVerify        bool          `json:"ssl_verify"`
-	ServerName       string        `json:"server_name"`
-	ClusterNodes     []ClusterNode `json:"cluster_nodes"`
-	SentinelNodes    []Sentinel    `json:"sentinel_nodes"`
-	SentinelMaster   string        `json:"sentinel_master"`
-	SentinelRole     string        `json:"sentinel_role"`
-	SentinelUsername string        `json:"sentinel_username"`
-	SentinelPassword string        `json:"sentinel_password"`
-}
+// maxPoolSize caps keepalive_pool_size, for which go-redis allocates up front.
+const maxPoolSize = 4096
 
-// ClusterNode is a node of a Redis Cluster.
-type ClusterNode struct {
-	IP   string `json:"ip"`
-	Port int    `json:"port"`
-}
+// silenceLibrary turns off go-redis's own log, which repeats the errors that it returns.
+var silenceLibrary = sync.OnceFunc(logging.Disable)
 
-// Sentinel is a Redis Sentinel.
-type Sentinel struct {
-	Host string `json:"host"`
-	Port int    `json:"port"`
-}
-
-// Set tells whether the config names a Redis at all.
-func (c *Config) Set() bool {
-	return c.Host != "" || len(c.ClusterNodes) > 0 || len(c.SentinelNodes) > 0
-}
-
-// pause is how long a Redis that failed is left alone.
-const pause = time.Second
-
-// ErrPaused means that Redis failed a moment ago.
-var ErrPaused = errors.New("redis failed a moment ago")
-
-// Client is a Redis. It is safe for concurrent use.
+// Client is a go-redis client whose commands fail at once with ErrPaused while their server
+// is down. It is safe for concurrent use.
 type Client struct {
 	redis.UniversalClient
 	// Timeout bounds what one request may wait.
 	Timeout time.Duration
-	// failed is when it failed the last time, in nanoseconds since 1970.
-	failed atomic.Int64
+
+	breaker  *breaker // nil for a Cluster, which has one per node
+	evalOnly atomic.Bool
 }
 
-// Paused tells whether Redis is to be left alone.
-func (c *Client) Paused() bool { return time.Now().UnixNano()-c.failed.Load() < int64(pause) }
-
-// Failed notes that Redis failed.
-func (c *Client) Failed() { c.failed.Store(time.Now().UnixNano()) }
-
-// Shared returns the node's connections to the Redis of a config.
+// Shared returns the node's client for a config. The node closes it.
 func Shared(env pdk.Env, c *Config) *Client {
 	key, err := pdk.SharedKey(c)
 	if err != nil {
 		panic(err) // plain strings and numbers
 	}
-	client, _ := env.Shared("redis/"+key, func() any { return New(c, env.TrustedRoots()) }).(*Client)
+	client, _ := env.Shared("redis/"+key, func() any { return newClient(*c, env.TrustedRoots(), env.Logger()) }).(*Client)
 	return client
 }
 
-// New connects, when it is first used. roots verify its certificate where the config wants
-// that; nil means the machine's own. The client must be closed.
-func New(c *Config, roots *x509.CertPool) *Client {
-	logging.Disable() // errors are returned, and logged by whoever knows what they mean
-	timeout := time.Duration(c.Timeout) * time.Millisecond
-	if timeout <= 0 {
-		timeout = 2 * time.Second
-	}
+// New returns a client that connects on first use and must be closed. roots are the CAs for
+// ssl_verify; nil means the system CAs.
+func New(c *Config, roots *x509.CertPool) *Client { return newClient(*c, roots, hclog.NewNullLogger()) }
+
+func newClient(c Config, roots *x509.CertPool, log hclog.Logger) *Client {
+	silenceLibrary()
+	client := &Client{Timeout: max(c.timeout(c.ConnectTimeout), c.timeout(c.SendTimeout), c.timeout(c.ReadTimeout))}
+	client.evalOnly.Store(c.Proxied)
 	o := &redis.UniversalOptions{
+		Addrs: c.addresses(), Dialer: dialer{&c, roots}.dial,
 		Username: c.Username, Password: c.Password, DB: c.Database,
-		DialTimeout: timeout, ReadTimeout: timeout, WriteTimeout: timeout, PoolTimeout: timeout,
-		ContextTimeoutEnabled: true,
-		MaxRetries:            -1, // a request waits for one timeout at most
-		DialerRetries:         1,
-		Protocol:              2,
-		DisableIdentity:       true,
-		MaintNotificationsConfig: &maintnotifications.Config{
-			Mode: maintnotifications.ModeDisabled,
-		},
+		DialTimeout: c.timeout(c.ConnectTimeout), ReadTimeout: c.timeout(c.ReadTimeout), WriteTimeout: c.timeout(c.SendTimeout),
+		PoolSize: min(c.PoolSize, maxPoolSize), PoolTimeout: client.Timeout,
+		ContextTimeoutEnabled:    true,
+		MaxRetries:               -1, // a repeated write could count twice
+		DialerRetries:            1,
+		Protocol:                 2,
+		DisableIdentity:          true,
+		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}
-	name := c.Host
+	if c.Cloud.Provider != "" {
+		o.CredentialsProviderContext = c.Cloud.credentials(c.Username, client.Timeout)
+		o.ConnMaxLifetime = cloudConnLifetime
+	}
+	guard := func(server string) *breaker {
+		b := &breaker{log: log.With("server", server)}
+		if c.Backlog != nil {
+			b.maxActive = int64(o.PoolSize) + int64(*c.Backlog)
+		}
+		return b
+	}
 	switch {
 	case len(c.ClusterNodes) > 0:
-		for _, n := range c.ClusterNodes {
-			o.Addrs = append(o.Addrs, net.JoinHostPort(n.IP, strconv.Itoa(n.Port)))
-		}
-		name = c.ClusterNodes[0].IP
-		o.IsClusterMode, o.DB = true, 0
+		client.UniversalClient = newCluster(o.Cluster(), c.MaxRedirections, guard)
+		return client
 	case len(c.SentinelNodes) > 0:
-		for _, n := range c.SentinelNodes {
-			o.Addrs = append(o.Addrs, net.JoinHostPort(n.Host, strconv.Itoa(n.Port)))
-		}
-		name = c.SentinelNodes[0].Host
 		o.MasterName, o.SentinelUsername, o.SentinelPassword = c.SentinelMaster, c.SentinelUsername, c.SentinelPassword
+		// Dialling includes the master lookup, which waits three times for a Sentinel that hangs
+		// before it settles on another. It runs in the background; requests wait for Timeout.
+		o.DialTimeout = 5 * client.Timeout
+		client.UniversalClient, client.breaker = redis.NewFailoverClient(o.Failover()), guard(c.SentinelMaster)
 	default:
-		o.Addrs = []string{net.JoinHostPort(c.Host, strconv.Itoa(c.Port))}
+		client.UniversalClient, client.breaker = redis.NewClient(o.Simple()), guard(o.Addrs[0])
 	}
-	if c.ServerName != "" {
-		name = c.ServerName
-	}
-	if c.SSL {
-		o.TLSConfig = &tls.Config{
-			MinVersion: tls.VersionTLS12, ServerName: name, RootCAs: roots,
-			InsecureSkipVerify: !c.SSLVerify, //nolint:gosec // ssl_verify says so
+	client.AddHook(client.breaker)
+	return client
+}
+
+func newCluster(o *redis.ClusterOptions, redirections *int, guard func(server string) *breaker) *redis.ClusterClient {
+	if redirections != nil {
+		o.MaxRedirects = *redirections
+		if o.MaxRedirects <= 0 {
+			o.MaxRedirects = -1 // none; 0 is go-redis's default
 		}
 	}
-	return &Client{UniversalClient: redis.NewUniversalClient(o), Timeout: timeout}
+	o.DisableRoutingPolicies = true // they need COMMAND, which an ACL may deny
+	o.MinRetryBackoff, o.MaxRetryBackoff = 5*time.Millisecond, 20*time.Millisecond
+	cluster := redis.NewClusterClient(o)
+	cluster.OnNewNode(func(node *redis.Client) {
+		b := guard(node.Options().Addr)
+		// go-redis reloads slots only when it is redirected, and a dead master redirects nobody.
+		b.reloadSlots = cluster.ReloadState
+		node.AddHook(b)
+	})
+	return cluster
 }
 
 // Context bounds one use of Redis.
 func (c *Client) Context() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), c.Timeout)
+}
+
+// Paused reports whether every command would fail with ErrPaused. A Cluster is never paused
+// as a whole. Callers do not need to check.
+func (c *Client) Paused() bool { return c.breaker != nil && c.breaker.paused() }
+
+// Failed pauses a single server for a second. Callers do not need to report connection
+// errors or timeouts.
+func (c *Client) Failed() {
+	if c.breaker != nil && !c.breaker.paused() {
+		c.breaker.outage.Store(&outage{err: ErrPaused, until: time.Now().Add(timeoutPause)})
+	}
+}
+
+// EachMaster calls fn concurrently for every master of a Cluster, or once for the single
+// server. Commands without a key, such as SCAN, need it.
+func (c *Client) EachMaster(ctx context.Context, fn func(ctx context.Context, master *redis.Client) error) error {
+	if cluster, ok := c.UniversalClient.(*redis.ClusterClient); ok {
+		return cluster.ForEachMaster(ctx, fn)
+	}
+	return fn(ctx, c.UniversalClient.(*redis.Client))
+}
+
+// Master returns the server that holds a key.
+func (c *Client) Master(ctx context.Context, key string) (*redis.Client, error) {
+	if cluster, ok := c.UniversalClient.(*redis.ClusterClient); ok {
+		return cluster.MasterForKey(ctx, key)
+	}
+	return c.UniversalClient.(*redis.Client), nil
 }

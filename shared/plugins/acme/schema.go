@@ -80,22 +80,13 @@ func storageConfig() schema.Field {
 	}
 	token := schema.Field{Name: "token", Type: schema.String, Referenceable: true}.Described("Token that is sent along.")
 	timeout := schema.Field{Name: "timeout", Type: schema.Number}.Described("Milliseconds for a request; unset is 2000.")
-	redis := schema.RecordOf(
-		schema.Host().Named("host"),
-		schema.Port().Named("port").Defaults(6379),
-		schema.Timeout().Named("timeout").Defaults(2000),
-		schema.Field{Name: "username", Type: schema.String, Referenceable: true},
-		schema.Field{Name: "password", Type: schema.String, LenMin: new(0), Referenceable: true, Encrypted: true},
-		schema.Field{Name: "database", Type: schema.Integer, Default: 0},
-		schema.Field{Name: "ssl", Type: schema.Boolean, Default: false, NotRequired: true},
-		schema.Field{Name: "ssl_verify", Type: schema.Boolean, Default: false, NotRequired: true},
-		schema.SNI().Named("server_name").AsOptional(),
+	redis := schema.RecordOf(append(schema.RedisServer(),
 		schema.RecordOf(
 			schema.Field{Name: "namespace", Type: schema.String, Default: "", LenMin: new(0), Required: true, CheckName: "namespace", Check: checkNamespace}.
 				Described("What all keys begin with."),
 			schema.Field{Name: "scan_count", Type: schema.Number, Default: 10, NotRequired: true}.Described("Keys that Redis looks at in a step of a list."),
 		).Named("extra_options").AsRequired(),
-	).Named(storageRedis).AsRequired()
+	)...).Named(storageRedis).AsRequired()
 	redis.Shorthands = []schema.Shorthand{
 		moved("auth", schema.Field{Type: schema.String, LenMin: new(0)}, "password"),
 		moved("ssl_server_name", schema.Field{Type: schema.String}, "server_name"),

@@ -14,7 +14,8 @@ import (
 // Agrees fails the test unless the json tags of a struct and the fields of a schema
 // name the same things with types that fit. typed is a struct or a pointer to one.
 // Transient fields may be missing from the struct; except names others that may,
-// and members of the struct that are no fields, both as dotted paths.
+// and members of the struct that are no fields, both as dotted paths. A struct that decodes
+// several variants of a record tags the members that only some have with schema:"variant".
 func Agrees(t testing.TB, s *schema.Schema, typed any, except ...string) {
 	t.Helper()
 	allowed := append([]string{}, except...)
@@ -44,7 +45,7 @@ func agree(t testing.TB, where, path string, fields []schema.Field, typ reflect.
 		t.Errorf("%s: %s is no struct", where, typ)
 		return
 	}
-	members := map[string]reflect.Type{}
+	members := map[string]reflect.StructField{}
 	collect(typ, members)
 	for i := range fields {
 		f := &fields[i]
@@ -53,20 +54,20 @@ func agree(t testing.TB, where, path string, fields []schema.Field, typ reflect.
 		delete(members, f.Name)
 		switch {
 		case ok:
-			fit(t, where, name, f, m, except)
+			fit(t, where, name, f, m.Type, except)
 		case !f.Transient && !slices.Contains(except, name):
 			t.Errorf("%s: field %s is not in %s", where, name, typ)
 		}
 	}
-	for name := range members {
-		if !slices.Contains(except, join(path, name)) {
+	for name, m := range members {
+		if m.Tag.Get("schema") != "variant" && !slices.Contains(except, join(path, name)) {
 			t.Errorf("%s: %s has a member %s that is no field", where, typ, join(path, name))
 		}
 	}
 }
 
-// collect gathers the types of the members by json name, embedded ones included.
-func collect(typ reflect.Type, out map[string]reflect.Type) {
+// collect gathers the members by json name, embedded ones included.
+func collect(typ reflect.Type, out map[string]reflect.StructField) {
 	for m := range typ.Fields() {
 		tag, tagged := m.Tag.Lookup("json")
 		name, _, _ := strings.Cut(tag, ",")
@@ -74,7 +75,7 @@ func collect(typ reflect.Type, out map[string]reflect.Type) {
 		case m.Anonymous && !tagged && m.Type.Kind() == reflect.Struct:
 			collect(m.Type, out)
 		case name != "" && name != "-":
-			out[name] = m.Type
+			out[name] = m
 		}
 	}
 }

@@ -1,0 +1,51 @@
+package redis
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+)
+
+// dialer connects to the servers, Sentinels and Cluster nodes of one config.
+type dialer struct {
+	*Config
+	roots *x509.CertPool
+}
+
+func (d dialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	plain := &net.Dialer{Timeout: d.timeout(d.ConnectTimeout)}
+	name, fallback := d.names(address)
+	if d.Socket != "" {
+		network, address = "unix", strings.TrimPrefix(d.Socket, "unix:")
+	}
+	if !d.SSL {
+		return plain.DialContext(ctx, network, address)
+	}
+	handshake := func(name string) (net.Conn, error) {
+		config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: name, RootCAs: d.roots, InsecureSkipVerify: !d.SSLVerify}
+		return (&tls.Dialer{NetDialer: plain, Config: config}).DialContext(ctx, network, address)
+	}
+	conn, err := handshake(name)
+	if _, wrongName := errors.AsType[x509.HostnameError](err); wrongName && fallback != "" {
+		return handshake(fallback)
+	}
+	return conn, err
+}
+
+// names returns the name that a server's certificate must have, and another one that is as
+// good, if any.
+func (d dialer) names(address string) (name, fallback string) {
+	host, _, _ := net.SplitHostPort(address) // go-redis joined it
+	switch {
+	case len(d.SentinelNodes) > 0 && d.ServerName != "" && slices.Contains(d.addresses(), address):
+		fallback = host // server_name may be the name of the master alone
+	case len(d.ClusterNodes) > 0 && d.ServerName == "" && net.ParseIP(host) != nil && net.ParseIP(d.ClusterNodes[0].IP) == nil:
+		fallback = d.ClusterNodes[0].IP // a Cluster behind one DNS name announces its nodes by IP
+	}
+	return cmp.Or(d.ServerName, host), fallback
+}

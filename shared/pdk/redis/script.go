@@ -1,0 +1,86 @@
+package redis
+
+import (
+	"context"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// Script is a Lua script that returns a list of numbers, each as a string.
+type Script struct {
+	source, hash any // strings, boxed once
+}
+
+// NewScript returns the script with that source.
+func NewScript(source string) *Script { return &Script{source, redis.NewScript(source).Hash()} }
+
+// Call is one run of a Script.
+type Call struct {
+	// Args are the keys followed by the arguments; Keys is the number of keys.
+	Args []any
+	Keys int
+
+	// Result and Err are set by RunScript.
+	Result []float64
+	Err    error
+}
+
+// RunScript sends calls in one pipeline to the master that holds their keys. A call is repeated
+// only when Redis replies that it did not run it, so each runs at most once. It falls back from
+// EVALSHA to EVAL when the script is not cached or the command is not allowed.
+func (c *Client) RunScript(ctx context.Context, master *redis.Client, s *Script, calls ...*Call) {
+	s.pipeline(ctx, master, c.evalOnly.Load(), calls)
+	var unsent []*Call
+	for _, call := range calls {
+		switch {
+		case call.Err == nil:
+		case redis.HasErrorPrefix(call.Err, "NOSCRIPT"):
+			unsent = append(unsent, call)
+		case !unavailable(call.Err) && strings.Contains(strings.ToLower(call.Err.Error()), "evalsha"):
+			c.evalOnly.Store(true) // denied by an ACL, or renamed
+			unsent = append(unsent, call)
+		}
+	}
+	s.pipeline(ctx, master, true, unsent)
+	for _, call := range calls {
+		if call.Err != nil && redirected(call.Err) {
+			cmd := s.command(ctx, true, call)
+			call.Err = c.Process(ctx, cmd)
+			call.Result = cmd.Val()
+		}
+	}
+}
+
+func redirected(err error) bool {
+	_, moved := redis.IsMovedError(err)
+	_, ask := redis.IsAskError(err)
+	return moved || ask || redis.IsTryAgainError(err)
+}
+
+func (s *Script) pipeline(ctx context.Context, master *redis.Client, whole bool, calls []*Call) {
+	if len(calls) == 0 {
+		return
+	}
+	pipe := master.Pipeline()
+	for _, call := range calls {
+		_ = pipe.Process(ctx, s.command(ctx, whole, call)) // only queues
+	}
+	cmds, err := pipe.Exec(ctx)
+	for i, call := range calls {
+		call.Result, call.Err = cmds[i].(*redis.FloatSliceCmd).Result()
+		if call.Err == nil && call.Result == nil {
+			call.Err = err // a refused handshake is reported for the pipeline only
+		}
+	}
+}
+
+func (s *Script) command(ctx context.Context, whole bool, call *Call) *redis.FloatSliceCmd {
+	args := append(make([]any, 0, 3+len(call.Args)), "evalsha", s.hash, call.Keys)
+	if whole {
+		args[0], args[1] = "eval", s.source
+	}
+	cmd := redis.NewFloatSliceCmd(ctx, append(args, call.Args...)...)
+	cmd.SetFirstKeyPos(3)
+	return cmd
+}

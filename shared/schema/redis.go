@@ -1,0 +1,210 @@
+package schema
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"slices"
+	"strconv"
+)
+
+// Redis is the field "redis" of Kong's open-source plugins, plus the Sentinel and Cluster
+// fields of RedisEnterprise.
+func Redis() Field {
+	fields := RedisServer()
+	for _, f := range redisTopology(OneOf("master", "any")) {
+		f.LenMin = new(1)
+		fields = append(fields, f.AsExtra())
+	}
+	return redisRecord(fields)
+}
+
+// RedisServer returns the fields that describe a single Redis server.
+func RedisServer() []Field {
+	return []Field{
+		Host().Named("host").Described("Host name or IP address of the server."),
+		Port().Named("port").Defaults(6379).Described("Port of the server."),
+		Timeout().Named("timeout").Defaults(2000).Described("Timeout of a command, in milliseconds."),
+		{Name: "username", Type: String, Referenceable: true, Description: "ACL user name."},
+		{Name: "password", Type: String, LenMin: new(0), Referenceable: true, Encrypted: true, Description: "Password."},
+		{Name: "database", Type: Integer, Default: 0, Description: "Database number."},
+		{Name: "ssl", Type: Boolean, Default: false, NotRequired: true, Description: "Connect with TLS."},
+		{Name: "ssl_verify", Type: Boolean, Default: false, NotRequired: true, Description: "Verify the server's certificate against lua_ssl_trusted_certificate."},
+		SNI().Named("server_name").AsOptional().Described("Name for SNI and certificate verification. Defaults to each server's own host."),
+		redisCloud().AsExtra(),
+	}
+}
+
+// RedisEnterprise is the field "redis" of Kong's Enterprise plugins. more are the fields that
+// one plugin adds to it.
+func RedisEnterprise(more ...Field) Field {
+	var server []Field
+	for _, f := range RedisServer() {
+		switch f.Name {
+		case "timeout":
+			continue
+		case "host":
+			f = f.Defaults("127.0.0.1").AsReferenceable()
+		case "server_name":
+			f = f.AsReferenceable()
+		case "ssl_verify":
+			f = f.Defaults(true)
+		}
+		f.Extra = false
+		server = append(server, f)
+	}
+	f := redisRecord(slices.Concat(server, redisTopology(OneOf("master", "slave", "any").Except("slave")), []Field{
+		Timeout().Named("connect_timeout").Defaults(2000).Described("Timeout for connecting, in milliseconds."),
+		Timeout().Named("send_timeout").Defaults(2000).Described("Timeout for sending a command, in milliseconds."),
+		Timeout().Named("read_timeout").Defaults(2000).Described("Timeout for reading a reply, in milliseconds."),
+		{Name: "keepalive_pool_size", Type: Integer, Default: 256, Between: []float64{1, math.MaxInt32 - 1}, Description: "Maximum number of connections to each server."},
+		{Name: "keepalive_backlog", Type: Integer, Between: []float64{0, math.MaxInt32 - 1}, Description: "Maximum number of commands that wait for a free connection. Unlimited when unset."},
+		{Name: "cluster_max_redirections", Type: Integer, Default: 5, Description: "Maximum number of Cluster redirections that a command follows."},
+		{Name: "connection_is_proxied", Type: Boolean, Default: false, Description: "host is a Redis proxy: scripts are sent whole and related keys share a hash tag."},
+	}, more))
+	f.Shorthands = []Shorthand{
+		{Field: Timeout().Named("timeout"), Expand: func(v any) (Object, error) {
+			if v == nil {
+				return Object{}, nil
+			}
+			return Object{"connect_timeout": v, "send_timeout": v, "read_timeout": v}, nil
+		}},
+		redisAddresses("cluster", "ip"),
+		redisAddresses("sentinel", "host"),
+	}
+	return f
+}
+
+func redisRecord(fields []Field) Field {
+	f := RecordOf(fields...).Named("redis").AsRequired()
+	f.Check, f.CheckName = checkRedis, "redis_deployment"
+	return f
+}
+
+func redisTopology(role Field) []Field {
+	nodes := func(host string) Field {
+		f := ArrayOf(RecordOf(Host().Named(host).AsRequired().Defaults("127.0.0.1"), Port().Named("port").Defaults(6379)))
+		f.LenMin = new(1)
+		return f
+	}
+	return []Field{
+		nodes("ip").Named("cluster_nodes").Described("Seed nodes of a Redis Cluster. Replaces host and port."),
+		nodes("host").Named("sentinel_nodes").Described("Redis Sentinels. Replaces host and port."),
+		{Name: "sentinel_master", Type: String, Description: "Name of the master that the Sentinels monitor."},
+		role.Named("sentinel_role").Described("Role of the server to use. Both master and any select the master, because plugins write."),
+		{Name: "sentinel_username", Type: String, Referenceable: true, Description: "ACL user name for the Sentinels."},
+		{Name: "sentinel_password", Type: String, Referenceable: true, Encrypted: true, Description: "Password for the Sentinels."},
+	}
+}
+
+// redisAddresses is the older form of a node list: strings of host:port.
+func redisAddresses(kind, hostField string) Shorthand {
+	return Shorthand{Field: ArrayOf(Field{Type: String}).Named(kind + "_addresses"), Expand: func(v any) (Object, error) {
+		addresses, _ := asList(v)
+		if len(addresses) == 0 {
+			return Object{}, nil
+		}
+		nodes := make([]any, len(addresses))
+		for i, address := range addresses {
+			host, port, _ := net.SplitHostPort(fmt.Sprint(address)) // an error leaves the port empty
+			number, err := strconv.ParseInt(port, 10, 64)
+			if err != nil {
+				return nil, fmt.Errorf("expected host:port, got %q", address)
+			}
+			nodes[i] = Object{hostField: host, "port": number}
+		}
+		return Object{kind + "_nodes": nodes}, nil
+	}}
+}
+
+func redisCloud() Field {
+	text := func(name, description string) Field {
+		return Field{Name: name, Type: String, Referenceable: true, Description: description}
+	}
+	f := RecordOf(
+		OneOf("aws", "azure", "gcp").Named("auth_provider").AsReferenceable().Reaching(ReachEnvironment).
+			Described("Cloud whose short-lived tokens replace the password."),
+		text("aws_cache_name", "Name of the ElastiCache cache or replication group."),
+		text("aws_region", "Region of the cache. Defaults to AWS_REGION."),
+		Field{Name: "aws_is_serverless", Type: Boolean, Default: true, Description: "The cache is an ElastiCache Serverless cache."},
+		text("aws_access_key_id", "Access key ID. Defaults to the node's credentials.").AsEncrypted(),
+		text("aws_secret_access_key", "Secret access key.").AsEncrypted(),
+		text("aws_assume_role_arn", "IAM role to assume.").AsEncrypted(),
+		text("aws_role_session_name", "Session name for the assumed role.").AsEncrypted(),
+		text("gcp_service_account_json", "Service account key. Defaults to the node's service account.").AsEncrypted(),
+		text("azure_client_id", "Client ID of the service principal.").AsEncrypted(),
+		text("azure_client_secret", "Client secret of the service principal.").AsEncrypted(),
+		text("azure_tenant_id", "Tenant of the service principal.").AsEncrypted(),
+	).Named("cloud_authentication").Described("IAM authentication for a managed Redis.")
+	f.Check, f.CheckName = checkRedisCloud, "redis_cloud"
+	return f
+}
+
+func checkRedisCloud(v any) error {
+	o, _ := v.(Object)
+	switch provider := o["auth_provider"]; {
+	case provider == "aws" && o["aws_cache_name"] == nil:
+		return errors.New("aws_cache_name is required when auth_provider is aws")
+	case (o["aws_access_key_id"] == nil) != (o["aws_secret_access_key"] == nil):
+		return errors.New("aws_access_key_id and aws_secret_access_key must be set together")
+	case provider == "azure" && (o["azure_client_id"] == nil || o["azure_client_secret"] == nil || o["azure_tenant_id"] == nil):
+		return errors.New("azure_client_id, azure_client_secret and azure_tenant_id are required: managed identities are " + MsgUnsupported)
+	}
+	return nil
+}
+
+// RedisChecks are the checks of a plugin whose field config.policy may be redis.
+func RedisChecks() []EntityCheck {
+	list := make([]EntityCheck, 0, 3)
+	for _, name := range []string{"host", "port", "timeout"} {
+		list = append(list, EntityCheck{Conditional: &Conditional{
+			If: "config.policy", IfMatch: Field{Eq: Must("redis")},
+			Then: "config.redis." + name, ThenMatch: Field{Required: true},
+			Unless: []string{"config.redis.cluster_nodes", "config.redis.sentinel_nodes"},
+		}})
+	}
+	return list
+}
+
+// checkRedis wants one way to reach Redis, and all of it.
+func checkRedis(v any) error {
+	o, _ := v.(Object)
+	sentinels, cluster, master := o["sentinel_nodes"] != nil, o["cluster_nodes"] != nil, o["sentinel_master"] != nil
+	switch {
+	case sentinels && cluster:
+		return errors.New("sentinel_nodes and cluster_nodes can not both be set")
+	case sentinels != master:
+		return errors.New("sentinel_nodes and sentinel_master must be set together")
+	case cluster && o["database"] != nil && o["database"] != int64(0):
+		return errors.New("a Redis Cluster has database 0 only")
+	case o["connection_is_proxied"] == true && (sentinels || cluster):
+		return errors.New("connection_is_proxied cannot be used with sentinel_nodes or cluster_nodes")
+	}
+	return nil
+}
+
+// RedisShorthands are the flat fields that Redis replaced: redis_host and the
+// like, for the Shorthands of a PluginConfig.
+func RedisShorthands() []Shorthand {
+	moved := func(old, replacement string, f Field) Shorthand {
+		f.Name = old
+		f.Deprecation = &Deprecation{
+			Message:          "config." + old + " is deprecated, please use config.redis." + replacement + " instead",
+			RemovalInVersion: "4.0",
+			ReplacedWith:     []Replacement{{Path: []string{"redis", replacement}}},
+		}
+		return Shorthand{Field: f}
+	}
+	return []Shorthand{
+		moved("redis_host", "host", Field{Type: String}),
+		moved("redis_port", "port", Field{Type: Integer}),
+		moved("redis_password", "password", Field{Type: String, LenMin: new(0)}),
+		moved("redis_username", "username", Field{Type: String}),
+		moved("redis_ssl", "ssl", Field{Type: Boolean}),
+		moved("redis_ssl_verify", "ssl_verify", Field{Type: Boolean}),
+		moved("redis_server_name", "server_name", Field{Type: String}),
+		moved("redis_timeout", "timeout", Field{Type: Integer}),
+		moved("redis_database", "database", Field{Type: Integer}),
+	}
+}
