@@ -1,6 +1,15 @@
 package settings
 
-import "strings"
+import (
+	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// lineEnds turns CRLF and CR into LF. It also drops the byte order marks that concatenated
+// files have in the middle.
+var lineEnds = strings.NewReplacer("\r\n\ufeff", "\n", "\n\ufeff", "\n", "\r\n", "\n", "\r", "\n")
 
 // fileLine is a line of a kong.conf file.
 type fileLine struct {
@@ -11,7 +20,11 @@ type fileLine struct {
 // parseFile reads `key = value` lines. A # that no backslash precedes begins a
 // comment. Lines of another form are returned as bad.
 func parseFile(text string) (lines, bad []fileLine) {
-	for i, line := range strings.Split(text, "\n") {
+	// A byte order mark selects UTF-8 or UTF-16.
+	if decoded, _, err := transform.String(unicode.BOMOverride(transform.Nop), text); err == nil {
+		text = decoded
+	}
+	for i, line := range strings.Split(lineEnds.Replace(text), "\n") {
 		line = strings.TrimSpace(cutComment(line))
 		if line == "" {
 			continue

@@ -1,0 +1,23 @@
+package settings
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestFileEncodings(t *testing.T) {
+	const text = "log_level = warn\n# note\ndatabase = off\n"
+	want := []fileLine{{1, "log_level", "warn"}, {3, "database", "off"}}
+	for name, variant := range map[string]string{
+		"BOM":          "\ufeff" + text,
+		"concatenated": strings.Replace(text, "database", "\ufeffdatabase", 1),
+		"CR":           strings.ReplaceAll(text, "\n", "\r"),
+		"CRLF":         strings.ReplaceAll(text, "\n", "\r\n"),
+		"UTF-16":       "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00",
+	} {
+		if got, bad := parseFile(variant); !slices.Equal(got, want) || bad != nil {
+			t.Errorf("%s: got %v and bad lines %v, want %v", name, got, bad, want)
+		}
+	}
+}
