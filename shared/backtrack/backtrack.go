@@ -39,7 +39,7 @@ type Regexp struct {
 
 // Compile compiles a pattern. Errors are *SyntaxError.
 func Compile(pattern string) (*Regexp, error) {
-	p := &parser{text: pattern, names: []string{""}, byName: map[string]int{}}
+	p := newParser(pattern)
 	tree, err := p.parse()
 	if err != nil {
 		return nil, err
@@ -49,6 +49,20 @@ func Compile(pattern string) (*Regexp, error) {
 		return nil, err
 	}
 	return &Regexp{program: c.program, names: p.names, loops: c.loops, begins: begins(tree)}, nil
+}
+
+// Size returns the work of compiling a pattern, about one unit for each instruction. For an
+// invalid pattern it is the work up to the error.
+func Size(pattern string) int {
+	c := &compiler{}
+	if tree, err := newParser(pattern).parse(); err == nil {
+		_ = c.compile(tree) // Compile reports it
+	}
+	return max(c.visits, len(c.program))
+}
+
+func newParser(pattern string) *parser {
+	return &parser{text: pattern, names: []string{""}, byName: map[string]int{}}
 }
 
 // Names returns the names of the groups, "" for those without, starting with the whole

@@ -8,6 +8,10 @@ import (
 // maxProgram is the most instructions of a program: counted repeats are written out.
 const maxProgram = 1 << 16
 
+// maxVisits bounds the work of compiling. Nested repeats of an empty group emit no instructions,
+// so maxProgram does not stop them.
+const maxVisits = 16 * maxProgram
+
 type instOp uint8
 
 const (
@@ -48,6 +52,7 @@ type inst struct {
 type compiler struct {
 	program []inst
 	loops   int
+	visits  int
 }
 
 func (c *compiler) compile(tree *node) error {
@@ -69,6 +74,9 @@ func (c *compiler) put(i inst) error {
 func (c *compiler) here() int { return len(c.program) }
 
 func (c *compiler) add(n *node) error {
+	if c.visits++; c.visits > maxVisits {
+		return &SyntaxError{"regular expression is too large", 0}
+	}
 	switch n.op {
 	case opEmpty:
 		return nil

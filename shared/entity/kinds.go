@@ -15,6 +15,9 @@ type Options struct {
 	Expression func(expression string, protocols []string) error
 	// ExpressionHints says what the writer of an expression should know; nil nothing.
 	ExpressionHints func(expression string, protocols []string) []string
+	// ExpressionRegexSize measures the regular expressions in a route's expression or a plugin's
+	// condition; nil sets no limit on them.
+	ExpressionRegexSize func(expression string) int
 	// Filters are those in WebAssembly that filter_chains may have.
 	Filters FilterRules
 	// Extra kinds, such as the credentials that plugins bring along.
@@ -55,7 +58,7 @@ func NewKinds(o Options) *Kinds {
 func All(o Options) []*Def {
 	defs := []*Def{
 		Workspaces, CACertificates, Certificates, SNIs, KeySets, Keys, Vaults,
-		Services, routesOf(o), Upstreams, Targets, TargetMarks, Consumers, ConsumerGroups, GroupMembers, Plugins(o.Plugins, o.Expression),
+		Services, routesOf(o), Upstreams, Targets, TargetMarks, Consumers, ConsumerGroups, GroupMembers, pluginsOf(o),
 		FilterChains(o.Filters),
 	}
 	defs = append(defs, o.Extra...)
@@ -74,6 +77,15 @@ func (k *Kinds) ByCollection(name string) *Def { return k.byAdmin[name] }
 
 func routesOf(o Options) *Def {
 	d := Routes(o.Flavor, o.Expression)
-	d.Hints = routeHints(o.Flavor, o.ExpressionHints)
+	if f := d.Schema.Field("expression"); f != nil {
+		f.RegexSize = o.ExpressionRegexSize
+	}
+	d.Hints = routeHints(d.Schema, o.Flavor, o.ExpressionHints)
+	return d
+}
+
+func pluginsOf(o Options) *Def {
+	d := Plugins(o.Plugins, o.Expression)
+	d.Schema.Field("condition").RegexSize = o.ExpressionRegexSize
 	return d
 }

@@ -10,8 +10,11 @@ import (
 
 // routeHints says which regular expressions of a route need backtracking, and what the
 // expression's compiler has to say.
-func routeHints(flavor Flavor, expression func(string, []string) []string) func(schema.Object) []string {
+func routeHints(s *schema.Schema, flavor Flavor, expression func(string, []string) []string) func(schema.Object) []string {
 	return func(o schema.Object) []string {
+		if _, err := s.RegexSize(o); err != nil {
+			return nil
+		}
 		var out []string
 		regex := func(field, pattern string) {
 			if r, err := schema.CompileRegex(pattern); err == nil && r.Linear() == nil {

@@ -52,7 +52,7 @@ func Routes(flavor Flavor, expression func(expression string, protocols []string
 			schema.SetOf(schema.HTTPMethod()).Named("methods"),
 			schema.ArrayOf(schema.WildcardHost()).Named("hosts"),
 			schema.ArrayOf(schema.RouterPath()).Named("paths"),
-			schema.MapOf(routeHeaderName(), schema.ArrayOf(schema.Field{Type: schema.String})).Named("headers"),
+			schema.MapOf(routeHeaderName(), schema.ArrayOf(schema.Field{Type: schema.String, RegexSize: headerRegexSize})).Named("headers"),
 			{Name: "regex_priority", Type: schema.Integer, Default: 0},
 			schema.OneOf("v0", "v1").Named("path_handling").Defaults("v0"),
 		},
@@ -110,6 +110,15 @@ func routeHeaderName() schema.Field {
 		Err:     "cannot contain 'host' header, which must be specified in the 'hosts' attribute",
 	}}
 	return f
+}
+
+// headerRegexSize measures a header value such as ~*^a. Some flavors compile it in lower case.
+func headerRegexSize(value string) int {
+	pattern, ok := strings.CutPrefix(value, "~*")
+	if !ok {
+		return 0
+	}
+	return max(schema.RegexSize(pattern), schema.RegexSize(strings.ToLower(pattern)))
 }
 
 const expressionFailed = "Router Expression failed validation: "

@@ -179,6 +179,9 @@ func (c *compiler) term(t term) node {
 func (c *compiler) predicate(t term) *predicate {
 	p := &predicate{op: operators[t.op], source: t.left.name}
 	for _, call := range t.left.calls {
+		if c.err != nil {
+			break
+		}
 		switch name := c.source[call.name.start:call.name.end]; name {
 		case "lower":
 			p.lower = true
@@ -187,6 +190,9 @@ func (c *compiler) predicate(t term) *predicate {
 		default:
 			c.fail(errorIn(c.source, call.all, "unknown transformation function: "+name))
 		}
+	}
+	if c.err != nil {
+		return p // each further error would quote the whole line
 	}
 	c.literal(p, t)
 	if p.op == opRegex && c.err == nil {
@@ -288,6 +294,9 @@ func unescape(s string) string {
 
 // check looks at types.
 func (c *compiler) check(n *node, fields Set) {
+	if c.err != nil {
+		return
+	}
 	if n.kind != nodePredicate {
 		for i := range n.nodes {
 			c.check(&n.nodes[i], fields)

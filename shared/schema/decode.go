@@ -1,13 +1,16 @@
 package schema
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"math"
 	"strconv"
-	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+	"sync"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // MaxDepth bounds how deep JSON may be nested.
@@ -18,6 +21,8 @@ var (
 	ErrSyntax    = errors.New("malformed JSON")
 	ErrTooDeep   = errors.New("JSON is nested too deeply")
 	ErrNotObject = errors.New("JSON is not an object")
+	// ErrTooManyValues is returned by DecodeLimited only.
+	ErrTooManyValues = errors.New("JSON has too many values")
 )
 
 // DecodeObject reads JSON that is an object. An empty list is an empty object, as
@@ -40,277 +45,120 @@ func DecodeObject(data []byte) (Object, error) {
 
 // DecodeJSON reads one JSON value into the form of objects: numbers int64 when
 // whole and float64 otherwise. Of equal keys the last one counts.
-func DecodeJSON(data []byte) (any, error) {
-	d := decoder{data: data}
+func DecodeJSON(data []byte) (any, error) { return DecodeLimited(data, math.MaxInt) }
+
+// DecodeLimited is DecodeJSON for untrusted input. It stops with ErrTooManyValues after
+// maxValues values, containers included: a decoded value takes up to 100 times its text.
+func DecodeLimited(data []byte, maxValues int) (any, error) {
+	d, _ := decoders.Get().(*decoder)
+	defer func() {
+		d.reset(nil) // the pool must not keep data alive
+		decoders.Put(d)
+	}()
+	d.reset(data)
+	d.left = maxValues
 	v, err := d.value(0)
-	if err != nil {
+	switch {
+	case errors.Is(err, ErrTooManyValues):
+		return nil, fmt.Errorf("%w: the limit is %d", err, maxValues)
+	case errors.Is(err, ErrTooDeep):
 		return nil, err
-	}
-	if d.space(); d.pos < len(data) {
-		return nil, d.syntax("something follows the value")
+	case err != nil:
+		return nil, d.syntaxError(err)
+	case len(bytes.TrimLeft(data[d.tokens.InputOffset():], " \t\r\n")) > 0:
+		return nil, d.syntaxError(errors.New("unexpected data after the value"))
 	}
 	return v, nil
 }
 
+// decoder builds values from jsontext's tokens.
 type decoder struct {
-	data []byte
-	pos  int
+	input  bytes.Buffer // jsontext reads a bytes.Buffer in place
+	tokens jsontext.Decoder
+	left   int
 }
 
-func (d *decoder) syntax(what string) error {
-	return fmt.Errorf("%w at byte %d: %s", ErrSyntax, d.pos, what)
+var decoders = sync.Pool{New: func() any { return new(decoder) }}
+
+func (d *decoder) reset(data []byte) {
+	d.input = *bytes.NewBuffer(data[:len(data):len(data)])
+	d.tokens.Reset(&d.input, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 }
 
-func (d *decoder) space() {
-	for d.pos < len(d.data) {
-		switch d.data[d.pos] {
-		case ' ', '\t', '\n', '\r':
-			d.pos++
-		default:
-			return
-		}
+func (d *decoder) syntaxError(err error) error {
+	offset := d.tokens.InputOffset()
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		offset, err = syntax.ByteOffset, syntax.Err
 	}
+	if errors.Is(err, io.EOF) {
+		err = io.ErrUnexpectedEOF
+	}
+	return fmt.Errorf("%w at byte %d: %s", ErrSyntax, offset, err.Error())
 }
 
 func (d *decoder) value(depth int) (any, error) {
 	if depth > MaxDepth {
 		return nil, ErrTooDeep
 	}
-	d.space()
-	if d.pos == len(d.data) {
-		return nil, d.syntax("it ends early")
+	if d.left--; d.left < 0 {
+		return nil, ErrTooManyValues
 	}
-	switch c := d.data[d.pos]; {
-	case c == '{':
+	token, err := d.tokens.ReadToken()
+	if err != nil {
+		return nil, err
+	}
+	switch token.Kind() {
+	case '{':
 		return d.object(depth)
-	case c == '[':
+	case '[':
 		return d.list(depth)
-	case c == '"':
-		return d.text()
-	case c == '-' || isDigit(c):
-		return d.number()
+	case '"':
+		return token.String(), nil
+	case '0':
+		return parseNumber(token.String())
+	case 't', 'f':
+		return token.Bool(), nil
 	}
-	for _, word := range [...]struct {
-		text  string
-		value any
-	}{{"null", nil}, {"true", true}, {"false", false}} {
-		if strings.HasPrefix(string(d.data[d.pos:min(d.pos+5, len(d.data))]), word.text) {
-			d.pos += len(word.text)
-			return word.value, nil
-		}
-	}
-	return nil, d.syntax("a value is expected")
+	return nil, nil
 }
 
 func (d *decoder) object(depth int) (any, error) {
 	out := Object{}
-	d.pos++
-	for first := true; ; first = false {
-		d.space()
-		if first && d.next('}') {
-			return out, nil
+	for {
+		token, err := d.tokens.ReadToken()
+		if err != nil || token.Kind() == '}' {
+			return out, err
 		}
-		if d.pos == len(d.data) || d.data[d.pos] != '"' {
-			return nil, d.syntax("a key is expected")
-		}
-		key, err := d.text()
-		if err != nil {
+		name := token.String()
+		if out[name], err = d.value(depth + 1); err != nil {
 			return nil, err
-		}
-		if d.space(); !d.next(':') {
-			return nil, d.syntax("a colon is expected")
-		}
-		if out[key], err = d.value(depth + 1); err != nil {
-			return nil, err
-		}
-		d.space()
-		if d.next('}') {
-			return out, nil
-		}
-		if !d.next(',') {
-			return nil, d.syntax("a comma or } is expected")
 		}
 	}
 }
 
 func (d *decoder) list(depth int) (any, error) {
 	out := []any{}
-	d.pos++
-	if d.space(); d.next(']') {
-		return out, nil
-	}
-	for {
+	for d.tokens.PeekKind() != ']' {
 		v, err := d.value(depth + 1)
 		if err != nil {
 			return nil, err
 		}
 		out = append(out, v)
-		d.space()
-		if d.next(']') {
-			return out, nil
-		}
-		if !d.next(',') {
-			return nil, d.syntax("a comma or ] is expected")
-		}
 	}
+	_, err := d.tokens.ReadToken()
+	return out, err
 }
 
-// next skips a character if it is there.
-func (d *decoder) next(c byte) bool {
-	if d.pos < len(d.data) && d.data[d.pos] == c {
-		d.pos++
-		return true
-	}
-	return false
-}
-
-func (d *decoder) number() (any, error) {
-	start := d.pos
-	d.next('-')
-	if !d.next('0') && !d.digits() {
-		return nil, d.syntax("a digit is expected")
-	}
-	whole := true
-	if d.next('.') {
-		if whole = false; !d.digits() {
-			return nil, d.syntax("a digit is expected")
-		}
-	}
-	if d.next('e') || d.next('E') {
-		if whole = false; !d.next('+') {
-			d.next('-')
-		}
-		if !d.digits() {
-			return nil, d.syntax("a digit is expected")
-		}
-	}
-	text := string(d.data[start:d.pos])
-	if whole {
-		if n, err := strconv.ParseInt(text, 10, 64); err == nil {
-			return n, nil
-		}
+func parseNumber(text string) (any, error) {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return n, nil
 	}
 	f, err := strconv.ParseFloat(text, 64)
 	if err != nil {
-		return nil, d.syntax("a number is out of range")
+		return nil, errors.New("number is out of range")
 	}
 	n, _ := number(f)
 	return n, nil
-}
-
-func (d *decoder) digits() bool {
-	start := d.pos
-	for d.pos < len(d.data) && isDigit(d.data[d.pos]) {
-		d.pos++
-	}
-	return d.pos > start
-}
-
-// text reads a string; the position is at its opening quote.
-func (d *decoder) text() (string, error) {
-	d.pos++
-	for i := d.pos; i < len(d.data); i++ {
-		switch c := d.data[i]; {
-		case c == '"':
-			s := string(d.data[d.pos:i])
-			d.pos = i + 1
-			return s, nil
-		case c == '\\' || c >= utf8.RuneSelf:
-			return d.escaped()
-		case c < ' ':
-			d.pos = i
-			return "", d.syntax("a control character is in a string")
-		}
-	}
-	d.pos = len(d.data)
-	return "", d.syntax("a string does not end")
-}
-
-// escaped reads the rest of a string that needs care.
-func (d *decoder) escaped() (string, error) {
-	out := make([]byte, 0, 64)
-	for d.pos < len(d.data) {
-		c := d.data[d.pos]
-		switch {
-		case c == '"':
-			d.pos++
-			return string(out), nil
-		case c < ' ':
-			return "", d.syntax("a control character is in a string")
-		case c == '\\':
-			r, err := d.escape()
-			if err != nil {
-				return "", err
-			}
-			out = utf8.AppendRune(out, r)
-		case c < utf8.RuneSelf:
-			out = append(out, c)
-			d.pos++
-		default:
-			r, size := utf8.DecodeRune(d.data[d.pos:])
-			out = utf8.AppendRune(out, r)
-			d.pos += size
-		}
-	}
-	return "", d.syntax("a string does not end")
-}
-
-func (d *decoder) escape() (rune, error) {
-	if d.pos+1 >= len(d.data) {
-		return 0, d.syntax("a string does not end")
-	}
-	c := d.data[d.pos+1]
-	d.pos += 2
-	switch c {
-	case '"', '\\', '/':
-		return rune(c), nil
-	case 'b':
-		return '\b', nil
-	case 'f':
-		return '\f', nil
-	case 'n':
-		return '\n', nil
-	case 'r':
-		return '\r', nil
-	case 't':
-		return '\t', nil
-	case 'u':
-		r, ok := d.hex4()
-		if !ok {
-			return 0, d.syntax("four hex digits are expected")
-		}
-		if utf16.IsSurrogate(r) {
-			if d.pos+1 < len(d.data) && d.data[d.pos] == '\\' && d.data[d.pos+1] == 'u' {
-				saved := d.pos
-				d.pos += 2
-				if low, ok := d.hex4(); ok {
-					if both := utf16.DecodeRune(r, low); both != utf8.RuneError {
-						return both, nil
-					}
-				}
-				d.pos = saved
-			}
-			return utf8.RuneError, nil
-		}
-		return r, nil
-	}
-	d.pos--
-	return 0, d.syntax("an escape is unknown")
-}
-
-func (d *decoder) hex4() (rune, bool) {
-	if d.pos+4 > len(d.data) {
-		return 0, false
-	}
-	var r rune
-	for _, c := range d.data[d.pos : d.pos+4] {
-		if !isHex(c) {
-			return 0, false
-		}
-		r = r<<4 | rune(unhex(c))
-	}
-	d.pos += 4
-	return r, true
 }
 
 // Into decodes an object into a typed struct.

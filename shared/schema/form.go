@@ -76,11 +76,11 @@ func (n *formNode) add(p Pair) {
 // conflict finds a name that is given both as a value and as a table.
 func (n *formNode) conflict(path string) error {
 	for name, below := range n.fields {
-		at := join(path, name)
+		at := join(path, Shorten(name))
 		if len(below.values)+len(below.list) > 0 {
 			for key := range below.fields {
 				if _, err := strconv.Atoi(key); err != nil {
-					return Violate(at, "is given both as a value and as a table")
+					return Violate(Shorten(at), "is given both as a value and as a table")
 				}
 			}
 		}
@@ -136,7 +136,7 @@ func (f *field) form(n *formNode) any {
 		}
 	case JSON:
 		if len(n.values) == 1 && n.fields == nil && n.values[0] != "" {
-			if v, err := DecodeJSON([]byte(n.values[0])); err == nil {
+			if v, err := DecodeLimited([]byte(n.values[0]), MaxValues); err == nil {
 				return v
 			}
 		}

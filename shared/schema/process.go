@@ -44,6 +44,14 @@ type context struct {
 // that makes the stored form canonical and lets later versions add fields. The
 // error is a *Violation.
 func (s *Schema) Process(in Object, op Op, stored Object) (Object, error) {
+	out, err := s.process(in, op, stored)
+	if err != nil {
+		return nil, asViolation(err).Bounded()
+	}
+	return out, nil
+}
+
+func (s *Schema) process(in Object, op Op, stored Object) (Object, error) {
 	r, sub, err := s.pick(in, op, stored)
 	if err != nil {
 		return nil, err
@@ -73,6 +81,9 @@ func (s *Schema) Process(in Object, op Op, stored Object) (Object, error) {
 		merged = r.merge(in, stored)
 		_, given := in[WorkspaceID]
 		c.kept = s.Workspaceable && !given
+	}
+	if why := r.addRegexSizes(merged, new(int)); why != nil {
+		return nil, &Violation{Fields: why}
 	}
 	out, why := r.process(merged, &c)
 	if workspace := stored[WorkspaceID]; workspace != nil && op != Insert {

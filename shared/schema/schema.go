@@ -83,6 +83,9 @@ type Field struct {
 	Ne             *any
 	Contains       any
 	IsRegex        bool
+	// RegexSize returns the compiled size of the regular expressions in a string, for fields
+	// that hold some without being IsRegex. See AsRegex.
+	RegexSize func(value string) int
 	// MutuallyExclusiveSubsets of a Set: its elements come from one of them only.
 	MutuallyExclusiveSubsets [][]string
 	// Err is the message for a failed Match or OneOf when it is not the standard one.

@@ -79,7 +79,7 @@ func checkRouterPath(s string) error {
 	if !strings.HasPrefix(s, "~") {
 		return checkFixedPath(strings.TrimPrefix(s, "="))
 	}
-	if _, err := CompileRegex(s[1:]); err != nil {
+	if err := checkRegexSyntax(s[1:]); err != nil {
 		return fmt.Errorf("invalid regex: '%s' (PCRE returned: %w)", s[1:], err)
 	}
 	return nil

@@ -104,6 +104,7 @@ func RouterPath() Field {
 		MatchNone: []Pattern{{"//", "must not have empty segments"}},
 		Check:     onString(checkRouterPath),
 		CheckName: "router_path",
+		RegexSize: routerPathSize,
 	}
 }
 

@@ -91,11 +91,15 @@ func (f *field) list(v any, c *context) (any, any) {
 	if !ok {
 		return nil, typeMessage(f.Type)
 	}
+	if f.elements.Type == Record && len(in) > MaxRecords {
+		return nil, "length must be at most " + strconv.Itoa(MaxRecords)
+	}
 	if f.Type == Set {
 		in = distinct(in)
 	}
 	out := make([]any, 0, len(in))
 	var whys []any
+	failed := 0
 	for _, e := range in {
 		raw := e
 		e, why := f.elements.process(e, c)
@@ -108,6 +112,9 @@ func (f *field) list(v any, c *context) (any, any) {
 				whys = append(whys, nil)
 			}
 			whys = append(whys, why)
+			if failed++; failed > MaxErrors {
+				break
+			}
 		}
 	}
 	if whys != nil {
@@ -120,13 +127,14 @@ func (f *field) list(v any, c *context) (any, any) {
 // never equal each other, as tables of Lua.
 func distinct(in []any) []any {
 	out := make([]any, 0, len(in))
+	seen := map[any]bool{}
 	for _, e := range in {
-		switch e.(type) {
-		case Object, []any:
-		default:
-			if contains(out, e) {
+		switch key, _ := number(e); key.(type) {
+		case nil, string, int64, float64, bool:
+			if seen[key] {
 				continue
 			}
+			seen[key] = true
 		}
 		out = append(out, e)
 	}

@@ -95,7 +95,7 @@ func (f *field) text(s string) any {
 		return f.err(msgUUID)
 	}
 	if f.IsRegex {
-		if _, err := CompileRegex(s); err != nil {
+		if err := checkRegexSyntax(s); err != nil {
 			return f.err("not a valid regex: " + s)
 		}
 	}

@@ -1,0 +1,70 @@
+package schema
+
+import "strings"
+
+// Limits on what is written. Stored entities are not checked against them.
+const (
+	// MaxValues is the most JSON values in one entity or request body, containers included.
+	MaxValues = 200_000
+	// MaxRecords is the most elements in a list of records. Each grows by its defaults.
+	MaxRecords = 10_000
+	// MaxErrors is the most messages in one error response.
+	MaxErrors = 100
+
+	// maxMessage is the longest message or field name in an error, in bytes.
+	maxMessage = 1024
+)
+
+// MsgMoreErrors ends an error list that was cut at MaxErrors.
+const MsgMoreErrors = "too many errors: the rest are not listed"
+
+// Shorten cuts the middle out of a long message. Messages quote their input, and give the
+// reason before or after it.
+func Shorten(message string) string {
+	if len(message) <= maxMessage {
+		return message
+	}
+	const keep = maxMessage/2 - 2
+	return strings.ToValidUTF8(message[:keep]+"..."+message[len(message)-keep:], "")
+}
+
+// Bounded returns the violation with at most MaxErrors messages, each of them shortened.
+func (v *Violation) Bounded() *Violation {
+	left := MaxErrors
+	fields, _ := firstMessages(v.Fields, &left).(Object)
+	if left < 0 {
+		general, _ := fields["@entity"].([]any)
+		fields["@entity"] = append(general, MsgMoreErrors)
+	}
+	return &Violation{Fields: fields}
+}
+
+// firstMessages copies up to left messages. left becomes negative if there were more.
+func firstMessages(why any, left *int) any {
+	switch why := why.(type) {
+	case Object:
+		out := Object{}
+		for _, name := range sortedKeys(why) {
+			if *left <= 0 {
+				*left = -1
+				break
+			}
+			out[Shorten(name)] = firstMessages(why[name], left)
+		}
+		return out
+	case []any:
+		out := []any{}
+		for _, e := range why {
+			if *left <= 0 {
+				*left = -1
+				break
+			}
+			out = append(out, firstMessages(e, left))
+		}
+		return out
+	case string:
+		*left--
+		return Shorten(why)
+	}
+	return why
+}
