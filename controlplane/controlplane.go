@@ -188,7 +188,8 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 		return nil, nil, err
 	}
 	kinds := entity.NewKinds(entity.Options{
-		Filters: rules, Flavor: entity.Flavor(c.s.String("router_flavor")), Plugins: registry.Schema, Expression: expression.Validate, ExpressionHints: expression.Hints, Extra: registry.Entities(),
+		Filters: rules, Flavor: entity.Flavor(c.s.String("router_flavor")), Plugins: registry.Schema, Expression: expression.Validate, ExpressionHints: expression.Hints,
+		ExpressionRegexSize: expression.RegexSize, Extra: registry.Entities(),
 	})
 	c.kinds = kinds
 	written, err := c.openAudit(kinds)
@@ -339,11 +340,13 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 	for _, l := range c.adminOn {
 		server := &http.Server{Handler: c.admin, ConnState: c.admin.ConnState, ReadHeaderTimeout: headTimeout, IdleTimeout: 75 * time.Second}
 		server.RegisterOnShutdown(c.hub.StopWaiting)
+		server.RegisterOnShutdown(c.admin.StopLoads)
 		group.Add(lifecycle.HTTP("admin listener", server, l))
 	}
 	if c.localOn != nil {
 		server := &http.Server{Handler: c.local(), ReadHeaderTimeout: headTimeout}
 		server.RegisterOnShutdown(c.hub.StopWaiting)
+		server.RegisterOnShutdown(c.admin.StopLoads)
 		group.Add(lifecycle.HTTP("local socket", server, c.localOn))
 	}
 	p, err := c.store.Position()

@@ -7,8 +7,10 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strings"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
@@ -35,6 +37,9 @@ func CheckDeclared(ctx context.Context, s *settings.Settings, environ []string, 
 		return err //nolint:wrapcheck // it says what is wrong
 	}
 	c, err := New(ctx, Options{Settings: alone})
+	if refused, ok := errors.AsType[*declarative.Error](err); ok {
+		return fmt.Errorf("config parse: %s is invalid:\n  %s", file, strings.Join(refused.Lines, "\n  "))
+	}
 	if err != nil {
 		return err
 	}

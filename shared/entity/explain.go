@@ -27,8 +27,11 @@ func (k *Kinds) Explain(def *Def, in schema.Object, err error) error {
 		if _, named := v.Fields[f.Name].(schema.Object); !named {
 			continue // such as a scope that the plugin must not have
 		}
+		if _, tooLarge := target.Schema.RegexSize(ref); tooLarge != nil {
+			continue
+		}
 		if why := target.Schema.Partial(ref); why != nil {
-			v.Fields[f.Name] = why
+			v.Fields[f.Name] = (&schema.Violation{Fields: why}).Bounded().Fields
 		}
 	}
 	return err

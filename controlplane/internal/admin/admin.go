@@ -110,6 +110,7 @@ type API struct {
 
 	requests, accepted, handled, active, idle atomic.Int64
 
+	loads loads
 	level *logging.Switch // nil without Options.LogLevel
 }
 
@@ -279,7 +280,7 @@ func (a *API) answer(w http.ResponseWriter, r *http.Request, t *table, v *visit)
 			return out
 		}
 	}
-	if !found {
+	if !found || len(e.methods) == 0 && r.Method != http.MethodOptions {
 		return message(http.StatusNotFound, "Not found")
 	}
 	handle := e.methods[r.Method]

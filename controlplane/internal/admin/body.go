@@ -3,6 +3,7 @@ package admin
 import (
 	"compress/gzip"
 	"errors"
+	"fmt"
 	"io"
 	"mime"
 	"mime/multipart"
@@ -26,6 +27,8 @@ var yamlTypes = []string{"text/yaml", "application/yaml", "text/x-yaml", "applic
 const mostArguments = 1000
 
 const tooManyArguments = "Too many arguments"
+
+var errTooManyValues = refuse(http.StatusBadRequest, fmt.Sprintf("request body has too many JSON values: the limit is %d", schema.MaxValues))
 
 // tooMany counts what a form or query gives.
 func tooMany(encoded string) bool {
@@ -112,11 +115,13 @@ func jsonObject(body []byte) (schema.Object, error) {
 	if !utf8.Valid(body) { // else what can't be read would be stored as something else
 		return nil, refuse(http.StatusBadRequest, cannotRead)
 	}
-	in, err := schema.DecodeObject(body)
-	if err == nil {
+	v, err := schema.DecodeLimited(body, schema.MaxValues)
+	if in, ok := v.(schema.Object); ok {
 		return in, nil
 	}
-	v, err := schema.DecodeJSON(body)
+	if errors.Is(err, schema.ErrTooManyValues) {
+		return nil, errTooManyValues
+	}
 	if err != nil || v == false {
 		return nil, refuse(http.StatusBadRequest, cannotRead)
 	}
@@ -128,7 +133,7 @@ func jsonObject(body []byte) (schema.Object, error) {
 
 // unread is the error of a body that did not come whole.
 func unread(err error) error {
-	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok || errors.As(err, new(refusal)) {
 		return err
 	}
 	if errors.Is(err, gzip.ErrHeader) || errors.Is(err, gzip.ErrChecksum) {
@@ -145,12 +150,12 @@ func multipartPairs(body, boundary string) ([]schema.Pair, error) {
 		return nil, refuse(http.StatusBadRequest, "Content-Type multipart/form-data names no boundary")
 	}
 	var pairs []schema.Pair
-	for reader := multipart.NewReader(strings.NewReader(body), boundary); ; {
+	for reader, parts := multipart.NewReader(strings.NewReader(body), boundary), 0; ; parts++ {
 		part, err := reader.NextPart()
 		if errors.Is(err, io.EOF) && strings.Contains(body, "--"+boundary+"--") {
 			return pairs, nil
 		}
-		if err != nil || len(pairs) == mostArguments {
+		if err != nil || parts == mostArguments {
 			return nil, refuse(http.StatusBadRequest, "Cannot parse multipart body")
 		}
 		value, err := io.ReadAll(part)

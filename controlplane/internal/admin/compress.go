@@ -67,7 +67,7 @@ func (c *call) decompress() error {
 	case "", "identity":
 		return nil
 	case encodingGzip, "x-gzip":
-		c.r.Body = &gzipBody{body: c.r.Body}
+		c.r.Body = &gzipBody{body: creditedBody{c.r.Body, inflateBurst}}
 		c.r.ContentLength = -1
 		return nil
 	}
@@ -76,21 +76,47 @@ func (c *call) decompress() error {
 	return refusal{out}
 }
 
+// A compressed body may expand inflateRatio times, and inflateBurst bytes beyond that in any
+// stretch. A run of one byte expands about 1000 times.
+const (
+	inflateRatio = 250
+	inflateBurst = 12 << 20
+)
+
+var errInflated = refuse(http.StatusRequestEntityTooLarge,
+	fmt.Sprintf("compressed request body is too large: the limit is %d MiB plus %d times its compressed size; send it uncompressed", inflateBurst>>20, inflateRatio))
+
+// creditedBody is a token bucket that compressed bytes fill and decompressed bytes drain.
+type creditedBody struct {
+	io.ReadCloser
+	credit int
+}
+
+func (b *creditedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.credit = min(b.credit, inflateBurst) + n*inflateRatio
+	return n, err
+}
+
 // gzipBody decompresses a body as it is read.
 type gzipBody struct {
-	body   io.ReadCloser
+	body   creditedBody
 	reader *gzip.Reader
 }
 
 func (b *gzipBody) Read(p []byte) (int, error) {
 	if b.reader == nil {
-		reader, err := gzip.NewReader(b.body)
+		reader, err := gzip.NewReader(&b.body)
 		if err != nil {
 			return 0, fmt.Errorf("decompress body: %w", err)
 		}
 		b.reader = reader
 	}
-	return b.reader.Read(p) //nolint:wrapcheck // io.EOF must stay what it is
+	n, err := b.reader.Read(p)
+	if b.body.credit -= n; b.body.credit < 0 {
+		return 0, errInflated
+	}
+	return n, err
 }
 
 func (b *gzipBody) Close() error { return b.body.Close() } //nolint:wrapcheck // it is only passed on

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -46,7 +47,7 @@ type bodied interface {
 const noDeclarative = "this endpoint is only available when Kong is configured to not use a database"
 
 func (a *API) addConfig() {
-	a.table.add("/config", map[string]handler{http.MethodGet: a.export, http.MethodPost: a.load})
+	a.table.add("/config", map[string]handler{http.MethodGet: a.export, http.MethodPost: a.loads.stoppable(a.load)})
 }
 
 func (a *API) export(c *call) (answer, error) {
@@ -121,7 +122,14 @@ func (a *API) position() (store.Position, bool) {
 // "config" of a form. It is read as it comes.
 func (c *call) document() (document io.Reader, contentType string, err error) {
 	media, params := c.media()
-	body := bufio.NewReaderSize(clientBody{http.MaxBytesReader(c.w, c.r.Body, c.api.o.MaxConfig)}, 64<<10)
+	limit := c.api.o.MaxConfig
+	if media == mediaForm {
+		limit = min(limit, declarative.MaxEmbedded)
+	}
+	if c.r.ContentLength > limit {
+		return nil, "", &http.MaxBytesError{Limit: limit}
+	}
+	body := bufio.NewReaderSize(clientBody{http.MaxBytesReader(c.w, c.r.Body, limit)}, 64<<10)
 	missing := refuse(http.StatusBadRequest, "expected a declarative configuration")
 	switch media {
 	case mediaForm:
@@ -129,7 +137,11 @@ func (c *call) document() (document io.Reader, contentType string, err error) {
 		if err != nil {
 			return nil, "", err //nolint:wrapcheck // it is an answer
 		}
-		for _, pair := range schema.LastPairs(schema.ParseForm(string(text))) {
+		form := string(text)
+		if tooMany(form) {
+			return nil, "", refuse(http.StatusBadRequest, tooManyArguments)
+		}
+		for _, pair := range schema.LastPairs(schema.ParseForm(form)) {
 			if pair.Name == "config" {
 				return strings.NewReader(pair.Value), "", nil
 			}
@@ -139,7 +151,8 @@ func (c *call) document() (document io.Reader, contentType string, err error) {
 		if params["boundary"] == "" {
 			return nil, "", refuse(http.StatusBadRequest, "Content-Type multipart/form-data names no boundary")
 		}
-		for parts := multipart.NewReader(body, params["boundary"]); ; {
+		parts := multipart.NewReader(body, params["boundary"])
+		for range mostArguments {
 			part, err := parts.NextPart()
 			switch {
 			case errors.Is(err, io.EOF):
@@ -150,36 +163,35 @@ func (c *call) document() (document io.Reader, contentType string, err error) {
 				}
 				return nil, "", refuse(http.StatusBadRequest, "Cannot parse multipart body")
 			case part.FormName() == "config":
-				return formPart{part}, "", nil
+				return formPart{part, body}, "", nil
 			}
 		}
+		return nil, "", refuse(http.StatusBadRequest, tooManyArguments)
 	}
-	for indent := []byte(nil); ; {
-		next, err := body.ReadByte()
-		switch {
-		case errors.Is(err, io.EOF):
-			return nil, "", missing
-		case err != nil:
-			return nil, "", err //nolint:wrapcheck // it is an answer
-		case next == '\n' || next == '\r':
-			indent = indent[:0]
-			continue
-		case next == ' ' || next == '\t':
-			indent = append(indent, next) // that of a YAML document's first line matters
-			continue
-		}
-		if err := body.UnreadByte(); err != nil {
-			return nil, "", err //nolint:wrapcheck // there was a byte
-		}
-		return io.MultiReader(bytes.NewReader(indent), body), mime.FormatMediaType(media, nil), nil
+	// Leading blank lines are kept, because errors name line numbers.
+	switch start, err := body.Peek(body.Size()); {
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, "", err
+	case err != nil && len(bytes.TrimSpace(start)) == 0:
+		return nil, "", missing
 	}
+	return body, mime.FormatMediaType(media, nil), nil
 }
 
 // formPart is a part of a form, which may end before it should.
-type formPart struct{ io.Reader }
+type formPart struct {
+	io.Reader
+	body io.Reader
+}
 
 func (p formPart) Read(b []byte) (int, error) {
 	n, err := p.Reader.Read(b)
+	if errors.Is(err, io.EOF) {
+		// net/http notices that a client has left only after the end of the body.
+		if _, err := io.Copy(io.Discard, p.body); err != nil {
+			return n, err
+		}
+	}
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = refuse(http.StatusBadRequest, "Cannot parse multipart body")
 	}

@@ -116,6 +116,9 @@ func (c *call) question() (*ExplainArguments, error) {
 		if err != nil {
 			return nil, unread(err)
 		}
+		if _, err := schema.DecodeLimited(body, schema.MaxValues); errors.Is(err, schema.ErrTooManyValues) {
+			return nil, errTooManyValues
+		}
 		in := struct {
 			*ExplainArguments
 			Headers map[string]any `json:"headers"`

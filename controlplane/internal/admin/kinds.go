@@ -38,10 +38,16 @@ const (
 // unviewed are foreign fields whose entity has no view, as in Kong.
 var unviewed = map[string]bool{kindSNIs + ".certificate": true}
 
+// disabledPaths are listed by /endpoints but have no methods and respond 404, as in Kong.
+var disabledPaths = []string{"/snis/{snis}/certificate", "/targets", "/targets/{targets}", "/targets/{targets}/upstream"}
+
 // addKinds adds the paths of all kinds: collections and items at the top and below what
 // they refer to, and views of what an item refers to.
 func (a *API) addKinds() {
 	a.nested, a.docs = map[string]string{}, map[string]doc{}
+	for _, path := range disabledPaths {
+		a.table.add(path, nil)
+	}
 	for _, def := range a.o.Kinds.All() {
 		switch {
 		case def.Schema.NoAdmin:

@@ -289,7 +289,7 @@ func TestConfig(t *testing.T) {
 	for _, test := range []struct{ contentType, body, document, media string }{
 		{"application/json", `{"a":1}`, `{"a":1}`, "application/json"},
 		{"text/yaml; charset=utf-8", `a: 1`, `a: 1`, "text/yaml"},
-		{"text/yaml", "\n \n  a: 1\n  b: 2", "  a: 1\n  b: 2", "text/yaml"},
+		{"text/yaml", "\n \n  a: 1\n  b: 2", "\n \n  a: 1\n  b: 2", "text/yaml"},
 		{"application/x-www-form-urlencoded", "config=a%3A+1", `a: 1`, ""},
 		{"multipart/form-data; boundary=x", "--x\r\nContent-Disposition: form-data; name=\"config\"\r\n\r\na: 2\r\n--x--\r\n", "a: 2", ""},
 	} {

@@ -59,6 +59,8 @@ func (e *Error) Is(target error) bool { return target == ErrNotFound && e.Code =
 // ReplaceError lists the entities for which a Replace was refused.
 type ReplaceError struct {
 	Failures []Failure
+	// Truncated reports that more entities were refused than are listed.
+	Truncated bool
 }
 
 // Failure is an entity that was refused.

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"context"
 	"errors"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -107,7 +108,7 @@ type waiting struct {
 
 // settle looks at orderings once all plugins are known: those that are declared, and those that
 // stay.
-func (r *replacing) settle() error {
+func (r *replacing) settle(ctx context.Context) error {
 	if len(r.waiting) == 0 {
 		return nil
 	}
@@ -116,9 +117,12 @@ func (r *replacing) settle() error {
 	if err != nil {
 		return err
 	}
-	others = append(others, r.plugins...)
+	r.plugins.add(others...)
 	for _, w := range r.waiting {
-		if err := circleOf(w.ordered, others); err != nil {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := r.plugins.check(w.ordered); err != nil {
 			r.fail(k, w.index, w.given, err)
 		}
 	}

@@ -26,7 +26,9 @@ func (c *Catalog) checkOrdering(tx store.Tx, k *kind, o schema.Object) error {
 	if err != nil {
 		return err
 	}
-	return circleOf(own, others)
+	var index orderings
+	index.add(others...)
+	return index.check(own)
 }
 
 // orderedPlugins returns the stored plugins of the workspace but for some.
@@ -52,7 +54,7 @@ func (c *Catalog) orderedPlugins(tx store.Tx, k *kind, except func(id string) bo
 	}
 }
 
-// ordered is what circleOf needs of a plugin.
+// ordered is what the cycle check needs of a plugin.
 type ordered struct {
 	name, route, service string
 	ordering             *entity.Ordering
@@ -84,21 +86,43 @@ func namesOf(v any) map[string][]string {
 	return out
 }
 
-// circleOf looks at each route and service where the plugin may meet others that have an
-// ordering.
-func circleOf(own ordered, others []ordered) error {
-	all := append([]ordered{own}, others...)
+// orderings indexes plugins by scope, so that checking one does not visit all others.
+type orderings struct {
+	byScope map[pluginScope][]ordered
+	// routes and services are the first maxPairs that have a plugin with an ordering.
+	routes, services []string
+}
+
+type pluginScope struct{ route, service string }
+
+func (o *orderings) add(plugins ...ordered) {
+	if o.byScope == nil {
+		o.byScope = map[pluginScope][]ordered{}
+	}
+	note := func(ids []string, id string) []string {
+		if id == "" || len(ids) == maxPairs || slices.Contains(ids, id) {
+			return ids
+		}
+		return append(ids, id)
+	}
+	for _, p := range plugins {
+		scope := pluginScope{p.route, p.service}
+		o.byScope[scope] = append(o.byScope[scope], p)
+		if p.ordering != nil {
+			o.routes, o.services = note(o.routes, p.route), note(o.services, p.service)
+		}
+	}
+}
+
+// check looks for a cycle on each route and service where the plugin may meet others that have
+// an ordering.
+func (o *orderings) check(own ordered) error {
 	routes, services := []string{own.route}, []string{own.service}
-	for _, p := range others {
-		if p.ordering == nil {
-			continue
-		}
-		if own.route == "" && !slices.Contains(routes, p.route) {
-			routes = append(routes, p.route)
-		}
-		if own.service == "" && !slices.Contains(services, p.service) {
-			services = append(services, p.service)
-		}
+	if own.route == "" {
+		routes = append(routes, o.routes...)
+	}
+	if own.service == "" {
+		services = append(services, o.services...)
 	}
 	pairs := 0
 	for _, route := range routes {
@@ -106,6 +130,8 @@ func circleOf(own ordered, others []ordered) error {
 			if pairs++; pairs > maxPairs {
 				return nil // the node keeps to priorities where there is a circle
 			}
+			all := slices.Concat([]ordered{own}, o.byScope[pluginScope{route, service}],
+				o.byScope[pluginScope{route: route}], o.byScope[pluginScope{service: service}], o.byScope[pluginScope{}])
 			if circle := circleAt(all, route, service); circle != nil {
 				return schema.Violate("ordering", "plugins would wait for each other: "+strings.Join(circle, " before "))
 			}
@@ -159,10 +185,10 @@ func (r *replacing) checkOrdering(k *kind, p *pending) error {
 	case r.merges:
 		r.waiting = append(r.waiting, waiting{own, p.index, p.given}) // for which others stay
 	default:
-		if err := circleOf(own, r.plugins); err != nil {
+		if err := r.plugins.check(own); err != nil {
 			return err
 		}
 	}
-	r.plugins = append(r.plugins, own)
+	r.plugins.add(own)
 	return nil
 }

@@ -86,7 +86,7 @@ func (c *Catalog) Declare(ctx context.Context, d Declaration) (out Outcome, err 
 		if out.Workspace, err = c.ensureWorkspace(tx, d.Workspace); err != nil {
 			return err
 		}
-		return c.in(out.Workspace).replaceAll(tx, &d, func(_, _ string, before, after []byte) error {
+		return c.in(out.Workspace).replaceAll(ctx, tx, &d, func(_, _ string, before, after []byte) error {
 			out.count(before, after)
 			return nil
 		})
@@ -122,7 +122,7 @@ func (c *Catalog) Preview(ctx context.Context, d Declaration) (*Preview, error) 
 		if err != nil {
 			return err
 		}
-		if err := c.in(id).replaceAll(tx, &d, func(kind, id string, before, after []byte) error {
+		if err := c.in(id).replaceAll(ctx, tx, &d, func(kind, id string, before, after []byte) error {
 			change := store.Change{Op: store.Put, Kind: kind, ID: id}
 			if after == nil {
 				change.Op = store.Delete
@@ -152,7 +152,7 @@ func (c *Catalog) replace(ctx context.Context, entities Declared, op schema.Op) 
 	}
 	d := &Declaration{Entities: entities, Stored: op == schema.DeclareStored}
 	return c.load(ctx, replaceInfo, func(c *Catalog, tx store.BulkTx) error {
-		return c.replaceAll(tx, d, func(_, _ string, _, _ []byte) error { return nil })
+		return c.replaceAll(ctx, tx, d, func(_, _ string, _, _ []byte) error { return nil })
 	})
 }
 
@@ -167,15 +167,15 @@ func (c *Catalog) declarable(entities Declared) error {
 }
 
 // replaceAll calls changed for what differs from before.
-func (c *Catalog) replaceAll(tx store.BulkTx, d *Declaration, changed func(kind, id string, before, after []byte) error) error {
-	r := &replacing{c: c, tx: tx, op: d.op(), merges: d.Merge, names: map[string]*names{}, added: map[string]bool{}, listed: map[string]bool{}}
+func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaration, changed func(kind, id string, before, after []byte) error) error {
+	r := &replacing{c: c, tx: tx, op: d.op(), merges: d.Merge, names: map[string]*names{}, added: map[string]bool{}, listed: map[string]bool{}, repeats: map[nameHash]int{}}
 	var kinds []string
 	for _, k := range c.kinds {
 		if k.local {
 			continue
 		}
 		kinds = append(kinds, k.name)
-		if err := r.identify(k, d.Entities); err != nil {
+		if err := r.identify(ctx, k, d.Entities); err != nil {
 			return err
 		}
 	}
@@ -185,7 +185,7 @@ func (c *Catalog) replaceAll(tx store.BulkTx, d *Declaration, changed func(kind,
 			if k.local || k.mayTakeLong() != first {
 				continue
 			}
-			if err := r.processAll(k, d.Entities); err != nil {
+			if err := r.processAll(ctx, k, d.Entities); err != nil {
 				return err
 			}
 		}
@@ -193,11 +193,11 @@ func (c *Catalog) replaceAll(tx store.BulkTx, d *Declaration, changed func(kind,
 			return errLater
 		}
 	}
-	if err := r.settle(); err != nil {
+	if err := r.settle(ctx); err != nil {
 		return err
 	}
 	if len(r.failures) > 0 {
-		return &ReplaceError{Failures: r.failures}
+		return &ReplaceError{Failures: r.failures, Truncated: r.truncated}
 	}
 	d.Entities.Done()
 	if r.merges {
@@ -216,8 +216,15 @@ type replacing struct {
 	// names of the declared entities by kind.
 	names    map[string]*names
 	failures []Failure
+	// failedText is the size of the entities in failures; truncated is set once there are more.
+	failedText int
+	truncated  bool
+	// repeats holds the next counter for the ids of identical entities without a name.
+	repeats map[nameHash]int
+	// regexExcess is by how much the regular expressions so far pass their allowance.
+	regexExcess int
 	// plugins that were processed, for checkOrdering, and those that settle has to look at.
-	plugins []ordered
+	plugins orderings
 	waiting []waiting
 	// later tells that some entities have to be judged outside of the transaction.
 	later bool
@@ -226,13 +233,9 @@ type replacing struct {
 	added, listed map[string]bool
 }
 
-func (r *replacing) fail(k *kind, i int, in schema.Object, err error) {
-	r.failures = append(r.failures, Failure{Kind: k.name, Index: i, Entity: in, Err: err})
-}
-
 // identify gives each entity its id: the one that it says, the one that the store has for
 // its name, or one made from its name. What has none gets it in process.
-func (r *replacing) identify(k *kind, entities Declared) error {
+func (r *replacing) identify(ctx context.Context, k *kind, entities Declared) error {
 	n := newNames(entities.Len(k.name))
 	r.names[k.name] = n
 	fields := []string{k.pk}
@@ -243,6 +246,9 @@ func (r *replacing) identify(k *kind, entities Declared) error {
 		fields = append(fields, fieldSNIs)
 	}
 	return entities.Each(k.name, func(i int, entity []byte) error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		in := schema.Peek(entity, fields...)
 		id, _ := in[k.pk].(string)
 		id = canonical(id)
@@ -414,8 +420,12 @@ func (r *replacing) nameless(k *kind, p *pending, in schema.Object) (string, err
 		}
 		name = "body\x00" + string(b)
 	}
-	for n := 0; ; n++ {
+	key := hashOf(k.name, name)
+	for n := r.repeats[key]; ; n++ {
 		if id := r.id(k, fmt.Sprintf("%s\x00%d", name, n)); (k.tuple == nil || !r.kept(k, id)) && r.names[k.name].reserve(id) {
+			if n > 0 {
+				r.repeats[key] = n + 1
+			}
 			return id, nil
 		}
 	}

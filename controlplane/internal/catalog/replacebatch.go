@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -28,21 +29,29 @@ type pending struct {
 	err    error // why it is refused
 }
 
-// batch is how many entities are processed together.
-const batch = 256
+// A batch of entities is processed together. It ends at this count or size.
+const (
+	batch      = 256
+	batchBytes = 256 << 10
+)
 
 // processAll checks and completes the entities of a kind, on all processors: most of the
 // time goes there.
-func (r *replacing) processAll(k *kind, entities Declared) error {
+func (r *replacing) processAll(ctx context.Context, k *kind, entities Declared) error {
 	var list []*pending
+	size := 0
 	flush := func() error {
-		err := r.processBatch(k, list)
-		list = list[:0]
+		err := r.processBatch(ctx, k, list)
+		clear(list)
+		list, size = list[:0], 0
+		if err == nil && r.truncated {
+			return &ReplaceError{Failures: r.failures, Truncated: true}
+		}
 		return err
 	}
 	if err := entities.Each(k.name, func(i int, entity []byte) error {
 		list = append(list, &pending{index: i, text: bytes.Clone(entity)})
-		if len(list) < batch {
+		if size += len(entity); len(list) < batch && size < batchBytes {
 			return nil
 		}
 		return flush()
@@ -53,7 +62,7 @@ func (r *replacing) processAll(k *kind, entities Declared) error {
 }
 
 // processBatch leaves what depends on the entities before to one goroutine.
-func (r *replacing) processBatch(k *kind, list []*pending) error {
+func (r *replacing) processBatch(ctx context.Context, k *kind, list []*pending) error {
 	if err := inParallel(list, func(p *pending) (err error) {
 		p.given, err = schema.DecodeObject(p.text)
 		p.text = nil
@@ -62,6 +71,9 @@ func (r *replacing) processBatch(k *kind, list []*pending) error {
 		return err
 	}
 	for _, p := range list {
+		if err := r.chargeRegexes(k, p); err != nil {
+			return err
+		}
 		if err := r.address(k, p); err != nil {
 			return err
 		}
@@ -70,7 +82,7 @@ func (r *replacing) processBatch(k *kind, list []*pending) error {
 		if p.err == nil {
 			p.err = r.process(k, p)
 		}
-		return nil
+		return ctx.Err()
 	}); err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -192,9 +191,9 @@ func (c *Catalog) check(k *kind, o schema.Object) error {
 	}
 	if err := c.o.Check(o); err != nil {
 		if v, ok := errors.AsType[*schema.Violation](err); ok {
-			return v
+			return v.Bounded()
 		}
-		return schema.Violate("config", err.Error())
+		return schema.Violate("config", schema.Shorten(err.Error()))
 	}
 	return nil
 }
@@ -254,10 +253,13 @@ func (c *Catalog) write(tx store.WriteTx, k *kind, o, in schema.Object) (schema.
 	list, given := in[fieldSNIs]
 	names, _ := list.([]any) // null are none
 	if k.name == kindCertificates && given {
-		for i, name := range names {
-			if slices.Contains(names[:i], name) {
-				return nil, schema.Violate(fieldSNIs, fmt.Sprint(name)+" is duplicated")
+		seen := map[string]bool{}
+		for _, n := range names {
+			name := fmt.Sprint(n)
+			if seen[name] {
+				return nil, schema.Violate(fieldSNIs, name+" is duplicated")
 			}
+			seen[name] = true
 		}
 		if processed, ok := o[fieldSNIs].([]any); ok {
 			names = processed

@@ -125,21 +125,25 @@ func (s *Service) take(ctx context.Context, workspace string, document io.Reader
 	end := func() {}
 	defer func() { end() }()
 	sp := splitter{
-		kinds: func(name string) bool { return s.names[name] != nil }, codec: s.codec,
+		source: &source{ctx: ctx, r: document},
+		kinds:  func(name string) bool { return s.names[name] != nil }, codec: s.codec,
 		large: sync.OnceFunc(func() { end = spare() }),
 	}
-	d, err := sp.read(document)
+	top, err := sp.read()
 	var f *flat
 	if err == nil {
-		f, err = s.flatten(d)
+		f, err = s.flatten(top, sp.source)
 	}
 	if wrong, ok := errors.AsType[parseError](err); ok {
-		return nil, refuse(schema.Object{"error": "failed parsing declarative configuration: " + wrong.Error()})
+		return nil, refuse(schema.Object{"error": "failed parsing declarative configuration: " + schema.Shorten(wrong.Error())})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read document: %w", err)
 	}
-	says := catalog.Declaration{Workspace: f.workspace(d.top, workspace), Entities: f, Stored: d.top["_transform"] == false, Merge: merge}
+	says := catalog.Declaration{Workspace: f.workspace(top, workspace), Entities: f, Stored: top["_transform"] == false, Merge: merge}
+	if f.faults > schema.MaxErrors {
+		return nil, f.explain(nil, flatten)
+	}
 	if len(f.wrong) > 0 {
 		_, err = s.o.Catalog.Preview(ctx, says) // what else is wrong is said too
 	} else {

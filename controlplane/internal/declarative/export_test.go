@@ -9,9 +9,9 @@ import (
 // TakeApart makes all documents large, until the test ends.
 func TakeApart(t *testing.T) {
 	t.Helper()
-	before := smallDocument
-	smallDocument = 1
-	t.Cleanup(func() { smallDocument = before })
+	document, entity := smallDocument, smallEntity
+	smallDocument, smallEntity = 1, 1
+	t.Cleanup(func() { smallDocument, smallEntity = document, entity })
 }
 
 // WriteYAML writes an object as Export does.
@@ -25,4 +25,4 @@ func WriteYAML(o schema.Object) (string, error) {
 func PlainYAML(text []byte) (any, bool) { return plainYAML(text) }
 
 // AnyYAML reads a text with the library.
-func AnyYAML(text []byte) (any, error) { return parseAnyYAML(text) }
+func AnyYAML(text []byte) (any, error) { return newYAMLParser(&source{}).parseWithLibrary(text, 1) }

@@ -1,151 +1,47 @@
 package declarative
 
 import (
-	"bytes"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"sort"
 	"strconv"
-	"strings"
 
 	"github.com/google/uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/spool"
 	"github.com/sluice-gateway/sluice/shared/entity"
-	"github.com/sluice-gateway/sluice/shared/plugins/basicauth"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// place is where a document has an entity: keys and indexes from the top.
-type place []any
-
-// spot is a place that shares its beginning with others: there may be millions.
-type spot struct {
-	above *spot
-	key   string
-	index int // -1 for a key without an index
-}
-
-func (s *spot) place() place {
-	if s == nil {
-		return nil
-	}
-	at := append(s.above.place(), s.key)
-	if s.index >= 0 {
-		at = append(at, s.index)
-	}
-	return at
-}
-
-// declared is an entity that was taken out of its parent. There may be millions, so that
-// they are kept as records of a spool.
-type declared struct {
-	body  []byte // as given, without children
-	added string // fields that nesting adds and errors do not show, with spaces in between
-	place place
-	order int // in which errors are listed: children before their parents
-}
-
-// appendRecord appends an entity as a record: its order, field and spot, and the body.
-func appendRecord(b []byte, order int, added string, at *spot, body []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(order))
-	b = append(binary.AppendUvarint(b, uint64(len(added))), added...)
-	depth := uint64(0)
-	for s := at; s != nil; s = s.above {
-		depth++
-	}
-	b = binary.AppendUvarint(b, depth)
-	for s := at; s != nil; s = s.above { // the last first
-		b = append(binary.AppendUvarint(b, uint64(len(s.key))), s.key...)
-		b = binary.AppendUvarint(b, uint64(s.index+1))
-	}
-	return append(b, body...)
-}
-
-// record takes a record apart; its body is a view.
-type record struct{ rest []byte }
-
-func (r *record) uvarint() int {
-	v, n := binary.Uvarint(r.rest)
-	r.rest = r.rest[n:]
-	return int(v)
-}
-
-func (r *record) text() []byte {
-	n := r.uvarint()
-	out := r.rest[:n]
-	r.rest = r.rest[n:]
-	return out
-}
-
-func bodyOf(b []byte) []byte {
-	r := record{b}
-	r.uvarint()
-	r.text()
-	for n := r.uvarint(); n > 0; n-- {
-		r.text()
-		r.uvarint()
-	}
-	return r.rest
-}
-
-func declaredOf(b []byte) declared {
-	r := record{b}
-	d := declared{order: r.uvarint(), added: string(r.text())}
-	type step struct {
-		key   string
-		index int
-	}
-	steps := make([]step, r.uvarint())
-	for i := range steps {
-		steps[i] = step{string(r.text()), r.uvarint() - 1}
-	}
-	for _, s := range slices.Backward(steps) {
-		if d.place = append(d.place, s.key); s.index >= 0 {
-			d.place = append(d.place, s.index)
-		}
-	}
-	d.body = bytes.Clone(r.rest)
-	return d
-}
-
 // flat is a document as lists of entities.
 type flat struct {
-	s       *Service
-	version string
-	configs schema.Object // _plugin_configs
-	untold  bool          // it does not say whether it was transformed
-	info    info
-	found   map[string]*spool.Spool // records by kind
-	record  []byte
-	order   int
-	alike   map[uuid.UUID]int // how many parents without id and name said the same
-	wrong   schema.Object     // what is wrong with the document itself
-	members map[string]bool   // memberships that were taken
+	s        *Service
+	source   *source
+	version  string
+	configs  schema.Object // _plugin_configs
+	untold   bool          // it does not say whether it was transformed
+	info     info
+	found    map[string]*spool.Spool // records by kind
+	record   []byte
+	order    int
+	alike    map[uuid.UUID]int // how many parents without id and name said the same
+	wrong    schema.Object     // what is wrong with the document itself
+	members  map[string]bool   // memberships that were taken
+	faults   int               // calls of put
+	expanded int               // size of the entities so far
 	// What was found, once it is not needed any more.
 	count int
 	kinds []string
 }
 
-// flatten takes a document apart. Its error is that of a part which can't be parsed.
-func (s *Service) flatten(d *document) (*flat, error) {
-	f, err := s.flattenParts(d)
-	if err != nil && d.atOnce != nil {
-		if d, err = d.atOnce(); err == nil {
-			f, err = s.flattenParts(d)
-		}
-	}
-	return f, err
-}
+// errEnoughFaults stops flatten when no more errors would be listed.
+var errEnoughFaults = errors.New(schema.MsgMoreErrors)
 
-func (s *Service) flattenParts(d *document) (*flat, error) {
-	top := d.top
-	f := &flat{s: s, found: map[string]*spool.Spool{}, alike: map[uuid.UUID]int{}, wrong: schema.Object{}}
+// flatten takes the entities out of a document and out of each other.
+func (s *Service) flatten(top schema.Object, from *source) (*flat, error) {
+	f := &flat{s: s, source: from, found: map[string]*spool.Spool{}, alike: map[uuid.UUID]int{}, wrong: schema.Object{}}
 	switch version := top["_format_version"].(type) {
 	case nil:
 		f.wrong["_format_version"] = "required field missing"
@@ -172,22 +68,18 @@ func (s *Service) flattenParts(d *document) (*flat, error) {
 		empty, isObject := v.(schema.Object)
 		switch {
 		case s.names[name] == nil:
-			f.wrong[name] = "unknown field"
-		case v == nil, isObject && len(empty) == 0:
+			f.put(place{schema.Shorten(name)}, "unknown field")
+		case v == nil, isList(v), isObject && len(empty) == 0:
 		default:
 			f.wrong[name] = "expected an array"
 		}
 	}
 	for _, def := range s.kinds {
-		l := d.lists[def.Kind()]
-		if l == nil {
-			continue
-		}
-		delete(d.lists, def.Kind())
-		if err := l.take(func(i int, v any) { f.take(def, v, &spot{nil, def.Kind(), i}, nil) }); err != nil {
-			if wrong, ok := errors.AsType[parseError](err); ok {
-				return nil, parseError{fmt.Errorf("%s.%w", def.Kind(), wrong.error)}
-			}
+		items := top[def.Kind()]
+		delete(top, def.Kind())
+		if err := f.takeAll(def, items, nil, nil); errors.Is(err, errEnoughFaults) {
+			break
+		} else if err != nil {
 			return nil, err
 		}
 	}
@@ -211,19 +103,29 @@ type parent struct {
 	known bool
 }
 
+// takeAll adds the entities of a list.
+func (f *flat) takeAll(def *entity.Def, items any, at *spot, above *parent) error {
+	return eachItem(items, func(i int, v any) error {
+		if f.faults > schema.MaxErrors {
+			return errEnoughFaults
+		}
+		return f.take(def, v, &spot{at, def.Kind(), i}, above)
+	})
+}
+
 // take adds an entity and its children.
-func (f *flat) take(def *entity.Def, v any, at *spot, above *parent) {
+func (f *flat) take(def *entity.Def, v any, at *spot, above *parent) (err error) {
 	given, ok := v.(schema.Object)
 	if !ok {
 		if text, isText := v.(string); isText && above != nil && def.Schema.EndpointKey != "" {
 			given = schema.Object{def.Schema.EndpointKey: text}
 		} else {
 			f.put(at.place(), "expected a record")
-			return
+			return nil
 		}
 	}
 	own := schema.Object{}
-	children := map[*entity.Def][]any{}
+	children := map[*entity.Def]any{}
 	var order []*entity.Def
 	var members []nestedMembers
 	for _, name := range sorted(given) {
@@ -235,9 +137,14 @@ func (f *flat) take(def *entity.Def, v any, at *spot, above *parent) {
 			members = append(members, nested)
 			continue
 		}
+		if l, ok := v.(*list); ok && f.child(def, name, nil) == nil {
+			if v, err = l.values(); err != nil {
+				return err
+			}
+		}
 		if child := f.child(def, name, v); child != nil {
-			if list, ok := v.([]any); ok {
-				children[child] = list
+			if isList(v) {
+				children[child] = v
 				order = append(order, child)
 				continue
 			}
@@ -258,6 +165,9 @@ func (f *flat) take(def *entity.Def, v any, at *spot, above *parent) {
 	}
 	f.info.complete(def, own)
 	f.adapt(def, own, at)
+	if err := f.charge(own, at); err != nil {
+		return err
+	}
 	if len(order) > 0 {
 		known, said := isID(own["id"]), own["id"] != nil
 		p := &parent{def, f.reference(def, own), known}
@@ -265,15 +175,37 @@ func (f *flat) take(def *entity.Def, v any, at *spot, above *parent) {
 			added += " id"
 		}
 		for _, child := range order {
-			for i, e := range children[child] {
-				f.take(child, e, &spot{at, child.Kind(), i}, p)
+			if err := f.takeAll(child, children[child], at, p); err != nil {
+				return err
 			}
 		}
 	}
 	for _, nested := range members {
-		f.takeMembers(nested, given[nested.key], f.reference(def, own), &spot{at, nested.key, -1})
+		if err := f.takeMembers(nested, given[nested.key], f.reference(def, own), &spot{at, nested.key, -1}); err != nil {
+			return err
+		}
 	}
 	f.add(def, own, added, at)
+	return nil
+}
+
+// charge counts an entity against the limits of the document.
+func (f *flat) charge(own schema.Object, at *spot) error {
+	var s size
+	err := s.add(own, 0)
+	f.expanded += s.expanded()
+	switch {
+	case s.values > schema.MaxValues:
+		err = exceeded("too many values in one entity: the limit is %d", schema.MaxValues)
+	case f.expanded > f.source.maxExpanded():
+		err = errExpansion
+	case f.order > freeEntities+f.source.bytes/2:
+		err = exceeded("aliases repeat too many entities: the limit is %d plus one for every 2 bytes of the document", freeEntities)
+	}
+	if err != nil {
+		return parseError{fmt.Errorf("%s: %w", at.place(), err)}
+	}
+	return f.source.ctx.Err()
 }
 
 // add adds an entity that has no children any more.
@@ -346,88 +278,6 @@ func (f *flat) reference(def *entity.Def, own schema.Object) schema.Object {
 	return schema.Object{"id": id.String()}
 }
 
-// plainPath are paths that versions before 3.0 took as they are; others were regular
-// expressions. Either could have escapes that stood for the characters themselves.
-var (
-	plainPath = regexp.MustCompile(`^[a-zA-Z0-9._~/%-]*$`)
-	escaped   = regexp.MustCompile(`%[0-9a-fA-F]{2}`)
-)
-
-// adaptPath brings a path of such a version to the form of the newest.
-func adaptPath(path string) string {
-	switch {
-	case path == "" || path[0] == '~':
-		return path
-	case plainPath.MatchString(path):
-		return schema.NormalizePath(path)
-	}
-	return "~" + escaped.ReplaceAllStringFunc(path, func(e string) string {
-		b, _ := hex.DecodeString(e[1:]) // the expression has only such
-		switch {
-		case strings.IndexByte("!#$%&'()*+,/:;=?@[]", b[0]) >= 0:
-			return strings.ToUpper(e)
-		case strings.IndexByte(`.^-{}\|`, b[0]) >= 0:
-			return `\` + string(b)
-		}
-		return string(b)
-	})
-}
-
-// kongHash is the form of the hashes in Kong's dumps.
-var kongHash = regexp.MustCompile(`^[0-9a-f]{40}$`)
-
-// adapt brings an entity to the form of the newest version.
-func (f *flat) adapt(def *entity.Def, own schema.Object, at *spot) {
-	switch def.Kind() {
-	case "routes":
-		paths, ok := own["paths"].([]any)
-		if !ok || f.version == "3.0" {
-			return
-		}
-		paths = slices.Clone(paths)
-		for i, p := range paths {
-			if path, ok := p.(string); ok {
-				paths[i] = adaptPath(path)
-			}
-		}
-		own["paths"] = paths
-	case "basicauth_credentials":
-		// A dump does not say that its passwords are hashes, a document that is written by
-		// hand need not say that they are none: their form tells.
-		if password, ok := own["password"].(string); ok && f.untold && kongHash.MatchString(password) {
-			own["password"] = basicauth.KongMark + password
-		}
-	case "plugins":
-		name, ok := own["_config"].(string)
-		if !ok {
-			return
-		}
-		delete(own, "_config")
-		base, ok := f.configs[name].(schema.Object)
-		if !ok {
-			f.put(append(at.place(), "_config"), "no such entry in _plugin_configs: "+name)
-			return
-		}
-		over, _ := own["config"].(schema.Object)
-		own["config"] = merge(base, over)
-	}
-}
-
-// merge returns base with what over says besides.
-func merge(base, over schema.Object) schema.Object {
-	out := schema.Clone(base)
-	for name, v := range over {
-		a, isA := out[name].(schema.Object)
-		b, isB := v.(schema.Object)
-		if isA && isB {
-			out[name] = merge(a, b)
-		} else {
-			out[name] = v
-		}
-	}
-	return out
-}
-
 // Kinds implements catalog.Declared.
 func (f *flat) Kinds() []string { return slices.Collect(maps.Keys(f.found)) }
 
@@ -477,4 +327,8 @@ func (f *flat) Done() {
 }
 
 // put notes what is wrong at a place.
-func (f *flat) put(at place, message any) { putAt(f.wrong, at, message) }
+func (f *flat) put(at place, message string) {
+	if f.faults++; f.faults <= schema.MaxErrors {
+		putAt(f.wrong, at, schema.Shorten(message))
+	}
+}

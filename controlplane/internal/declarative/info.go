@@ -10,15 +10,17 @@ import (
 // info is what decK's _info says of all entities: tags that they have, which its dumps leave out
 // of them, and what they say unless they say something else.
 type info struct {
-	tags     []any
+	tags     []string
 	defaults map[string]schema.Object // by kind
 }
 
 func infoOf(top schema.Object) (out info) {
 	said, _ := top["_info"].(schema.Object)
 	tags, _ := said["select_tags"].([]any)
+	seen := map[string]bool{}
 	for _, tag := range tags {
-		if text, ok := tag.(string); ok {
+		if text, ok := tag.(string); ok && !seen[text] {
+			seen[text] = true
 			out.tags = append(out.tags, text)
 		}
 	}
@@ -45,8 +47,14 @@ func (n *info) complete(def *entity.Def, own schema.Object) {
 		return // which is refused
 	}
 	tags = slices.Clone(tags)
+	has := map[string]bool{}
+	for _, tag := range tags {
+		if text, ok := tag.(string); ok {
+			has[text] = true
+		}
+	}
 	for _, tag := range n.tags {
-		if !slices.Contains(tags, tag) {
+		if !has[tag] {
 			tags = append(tags, tag)
 		}
 	}

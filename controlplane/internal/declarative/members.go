@@ -33,15 +33,14 @@ func membership(def *entity.Def, key string) (nestedMembers, bool) {
 // takeMembers adds the memberships of a list. Entries are names, or objects that have an
 // id or a name; what else they say of the other end is said where that is declared. One
 // that both ends list is one.
-func (f *flat) takeMembers(n nestedMembers, v any, above schema.Object, at *spot) {
-	list, ok := v.([]any)
-	if !ok {
+func (f *flat) takeMembers(n nestedMembers, v any, above schema.Object, at *spot) error {
+	if !isList(v) {
 		if v != nil {
 			f.put(at.place(), "expected an array")
 		}
-		return
+		return nil
 	}
-	for i, e := range list {
+	return eachItem(v, func(i int, e any) error {
 		at := &spot{at.above, at.key, i}
 		below := schema.Object{}
 		switch e := e.(type) {
@@ -56,17 +55,21 @@ func (f *flat) takeMembers(n nestedMembers, v any, above schema.Object, at *spot
 		}
 		if len(below) == 0 {
 			f.put(at.place(), "expected a "+n.name+" or an object with id or "+n.name)
-			continue
+			return nil
 		}
 		own := schema.Object{n.above: above, n.below: below}
+		if err := f.charge(own, at); err != nil {
+			return err
+		}
 		seen := fmt.Sprint(own["consumer"], own["consumer_group"])
 		if f.members[seen] {
-			continue
+			return nil
 		}
 		if f.members == nil {
 			f.members = map[string]bool{}
 		}
 		f.members[seen] = true
 		f.add(f.s.names[kindMembers], own, "", at)
-	}
+		return nil
+	})
 }

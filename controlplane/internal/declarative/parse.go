@@ -4,133 +4,203 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// maxNodes bounds what a document may become when its aliases are followed.
-const maxNodes = 20_000_000
+// yamlParser turns the pieces of one YAML document into the values that JSON decodes to. An
+// alias shares the value of its anchor, which may be in an earlier piece.
+type yamlParser struct {
+	source  *source
+	names   anchorNames
+	anchors map[*yaml.Node]anchor
+	// expanded is the size of all values so far, with aliases written out.
+	expanded int
+	// kept counts the values below anchors, which stay in memory; open is how many enclose the current node.
+	kept, open int
 
-// parse reads a document. JSON is tried first where it looks like it, because it is many
-// times as fast.
-func parse(document []byte) (schema.Object, error) {
-	if text := bytes.TrimSpace(document); len(text) > 0 && text[0] == '{' {
-		if o, err := schema.DecodeObject(text); err == nil {
-			return o, nil
-		}
-	}
-	v, err := parseYAML(document)
-	if err != nil {
-		return nil, err
-	}
-	o, ok := v.(schema.Object)
-	if !ok {
-		return nil, errNoObject
-	}
-	return o, nil
+	// Of the current piece: the lines before it, and the members that merge keys have copied.
+	offset, merged int
 }
 
-// parseYAML reads any YAML but none.
-func parseYAML(text []byte) (any, error) {
+type anchor struct {
+	value    any
+	expanded int
+}
+
+func newYAMLParser(s *source) *yamlParser {
+	return &yamlParser{source: s, names: anchorNames{}, anchors: map[*yaml.Node]anchor{}}
+}
+
+// anchorNames is a yaml.AliasDataPlugin that keeps anchors from one piece to the next.
+type anchorNames map[string]*yaml.Node
+
+func (a anchorNames) NewAliasDataContext(yaml.AliasDataServices) (yaml.AliasDataContext, error) {
+	return a, nil
+}
+func (anchorNames) BeginDocument() error                           { return nil }
+func (anchorNames) EndDocument() error                             { return nil }
+func (a anchorNames) DefineAnchor(name string, n *yaml.Node) error { a[name] = n; return nil }
+func (a anchorNames) ResolveAlias(name string) (*yaml.Node, bool, error) {
+	return a[name], a[name] != nil, nil
+}
+
+// parse reads a piece that starts on the given line of the document.
+func (p *yamlParser) parse(text []byte, line int) (any, error) {
+	if len(text) > maxPieceValues && countMarks(text) > maxPieceValues {
+		return nil, atLine(line, errPieceValues)
+	}
 	if v, ok := plainYAML(text); ok {
 		return v, nil
 	}
-	return parseAnyYAML(text)
+	return p.parseWithLibrary(text, line)
 }
 
-// parseAnyYAML asks the library.
-func parseAnyYAML(text []byte) (any, error) {
+// version12 matches the start of a document up to the end of a "%YAML 1.2" directive.
+var version12 = regexp.MustCompile(`^(?:\s|[#%][^\r\n]*[\r\n])*%YAML[ \t]+1\.2\b`)
+
+func (p *yamlParser) parseWithLibrary(text []byte, line int) (any, error) {
+	// The library refuses the directive. Kong accepts it and still applies the rules of 1.1.
+	if bytes.Contains(text, []byte("%YAML")) {
+		if at := version12.FindIndex(text); at != nil {
+			text = bytes.Clone(text)
+			text[at[1]-1] = '1'
+		}
+	}
+	p.offset, p.merged = line-1, 0
+	loader, err := yaml.NewLoader(bytes.NewReader(text), yaml.WithPlugin(p.names))
+	if err != nil {
+		return nil, fmt.Errorf("create YAML loader: %w", err)
+	}
 	var root yaml.Node
-	if err := yaml.Unmarshal(text, &root); err != nil {
-		return nil, errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
-	}
-	if root.Kind == 0 {
+	if err := loader.Load(&root); errors.Is(err, io.EOF) {
 		return nil, errNoObject
+	} else if err != nil {
+		return nil, libraryError(err, text, p.offset)
 	}
-	r := reader{left: maxNodes}
-	return r.value(root.Content[0])
+	// A flow collection ends the document at its bracket. Only another document may follow.
+	if root.Content[0].Style&yaml.FlowStyle != 0 {
+		if err := loader.Load(new(yaml.Node)); err != nil && !errors.Is(err, io.EOF) {
+			return nil, libraryError(err, text, p.offset)
+		}
+	}
+	return p.value(root.Content[0], 0)
 }
 
-// reader turns nodes into what JSON would have been decoded to.
-type reader struct {
-	left  int
-	depth int
+func (p *yamlParser) fail(n *yaml.Node, message string) error {
+	return syntaxError(p.offset+n.Line, n.Column, message)
 }
 
-const maxDepth = 100
+// value converts a node within the limits, and remembers the result if the node has an anchor.
+func (p *yamlParser) value(n *yaml.Node, depth int) (any, error) {
+	before := p.expanded
+	p.expanded += valueBytes + len(n.Value) + p.anchors[n.Alias].expanded
+	if p.open > 0 || n.Anchor != "" {
+		p.kept++
+	}
+	switch line := p.offset + n.Line; {
+	case depth > maxDepth:
+		return nil, atLine(line, errTooDeep)
+	case p.expanded > p.source.maxExpanded():
+		return nil, atLine(line, errExpansion)
+	case p.kept > maxPieceValues:
+		return nil, atLine(line, exceeded("too many values below anchors: the limit is %d", maxPieceValues))
+	case n.Anchor == "":
+		return p.convert(n, depth)
+	}
+	p.open++
+	v, err := p.convert(n, depth)
+	p.open--
+	p.anchors[n], n.Content = anchor{v, p.expanded - before}, nil
+	return v, err
+}
 
-func (r *reader) value(n *yaml.Node) (any, error) {
-	if r.left--; r.left < 0 {
-		return nil, errors.New("too large when its aliases are followed")
-	}
-	if r.depth++; r.depth > maxDepth {
-		return nil, fmt.Errorf("%d:%d: nested too deeply", n.Line, n.Column)
-	}
-	defer func() { r.depth-- }()
+func (p *yamlParser) convert(n *yaml.Node, depth int) (_ any, err error) {
 	switch n.Kind {
 	case yaml.AliasNode:
-		return r.value(n.Alias)
+		a, complete := p.anchors[n.Alias]
+		if !complete {
+			return nil, p.fail(n, "alias *"+n.Value+" is inside its own anchor")
+		}
+		return a.value, nil
 	case yaml.MappingNode:
-		return r.mapping(n)
+		return p.mapping(n, depth)
 	case yaml.SequenceNode:
 		out := make([]any, len(n.Content))
 		for i, e := range n.Content {
-			var err error
-			if out[i], err = r.value(e); err != nil {
+			if out[i], err = p.value(e, depth+1); err != nil {
 				return nil, err
 			}
 		}
 		return out, nil
-	case yaml.ScalarNode:
-		return scalar(n)
-	default:
-		return nil, fmt.Errorf("%d:%d: unexpected content", n.Line, n.Column)
 	}
+	v, err := scalar(n)
+	if err != nil {
+		return nil, p.fail(n, err.Error())
+	}
+	return v, nil
 }
 
-func (r *reader) mapping(n *yaml.Node) (any, error) {
+func (p *yamlParser) mapping(n *yaml.Node, depth int) (any, error) {
 	out := make(schema.Object, len(n.Content)/2)
-	var merged []schema.Object
+	var bases []any
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key := n.Content[i]
-		v, err := r.value(n.Content[i+1])
+		if key.Kind != yaml.ScalarNode {
+			return nil, p.fail(key, "expected a string as key")
+		}
+		if p.expanded += len(key.Value); key.Anchor != "" {
+			if _, err := p.value(key, depth); err != nil {
+				return nil, err
+			}
+		}
+		v, err := p.value(n.Content[i+1], depth+1)
 		if err != nil {
 			return nil, err
 		}
-		if key.Kind != yaml.ScalarNode {
-			return nil, fmt.Errorf("%d:%d: a key is not a word", key.Line, key.Column)
-		}
-		if key.Tag == "!!merge" {
-			switch v := v.(type) {
-			case schema.Object:
-				merged = append(merged, v)
-			case []any:
-				for _, e := range v {
-					if o, ok := e.(schema.Object); ok {
-						merged = append(merged, o)
-					}
-				}
+		several, isList := v.([]any)
+		switch _, repeated := out[key.Value]; {
+		case key.Tag == "!!merge" && isList:
+			bases = append(bases, several...)
+		case key.Tag == "!!merge":
+			bases = append(bases, v)
+		case repeated:
+			first := 0
+			for n.Content[first].Value != key.Value {
+				first += 2
 			}
-			continue
-		}
-		if _, twice := out[key.Value]; twice {
-			return nil, fmt.Errorf("%d:%d: key %q is there twice", key.Line, key.Column, key.Value)
-		}
-		out[key.Value] = v
-	}
-	for _, m := range merged {
-		for k, v := range m {
-			if _, given := out[k]; !given {
-				out[k] = v
-			}
+			return nil, repeatedKey(key.Value, p.offset+n.Content[first].Line, p.offset+key.Line, key.Column)
+		default:
+			out[key.Value] = v
 		}
 	}
-	return out, nil
+	return out, atLine(p.offset+n.Line, p.merge(out, bases))
+}
+
+// merge applies merge keys: it adds the members of bases that out lacks.
+func (p *yamlParser) merge(out schema.Object, bases []any) error {
+	for _, base := range bases {
+		members, _ := base.(schema.Object)
+		if p.merged += len(members); p.merged > maxMerged {
+			return exceeded("merge keys copy too many values: the limit is %d", maxMerged)
+		}
+		if p.open > 0 {
+			p.kept += len(members)
+		}
+		for name, v := range members {
+			if _, given := out[name]; !given {
+				out[name] = v
+			}
+		}
+	}
+	return nil
 }
 
 func scalar(n *yaml.Node) (any, error) {
@@ -148,7 +218,7 @@ func scalar(n *yaml.Node) (any, error) {
 	case "!!bool":
 		var b bool
 		if err := n.Decode(&b); err != nil {
-			return nil, fmt.Errorf("%d:%d: %w", n.Line, n.Column, err)
+			return nil, fmt.Errorf("%q is not a boolean", n.Value)
 		}
 		return b, nil
 	case "!!int":
@@ -159,10 +229,10 @@ func scalar(n *yaml.Node) (any, error) {
 	case "!!float":
 		var f float64
 		if err := n.Decode(&f); err != nil {
-			return nil, fmt.Errorf("%d:%d: %w", n.Line, n.Column, err)
+			return nil, fmt.Errorf("%q is not a number", n.Value)
 		}
 		if math.IsInf(f, 0) || math.IsNaN(f) {
-			return nil, fmt.Errorf("%d:%d: number is not finite", n.Line, n.Column)
+			return nil, errors.New("number is not finite")
 		}
 		return f, nil
 	default:

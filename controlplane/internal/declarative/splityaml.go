@@ -4,208 +4,226 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
+	"maps"
 	"regexp"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/spool"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// A large YAML document is taken apart by its lines as they come: sections begin at the left
-// margin, entities of a list with a dash at the indent of its first. Anything that lines do
-// not tell (anchors, tags, several documents, quoted names, lists in brackets) makes the
-// document be parsed as one piece, as does a part that can't be parsed on its own.
+// A large YAML document is cut into pieces by indentation alone, and the pieces are parsed in
+// order. A cut inside a quoted string or flow collection leaves a piece that does not parse.
 
 var (
-	sectionLine = regexp.MustCompile(`^([A-Za-z_][A-Za-z0-9_]*):[ \t]*(#.*)?$`)
-	valueLine   = regexp.MustCompile(`^([A-Za-z_][A-Za-z0-9_]*):[ \t]+[^ \t#|>&*!\[{].*$`)
+	listKeyLine = regexp.MustCompile(`^(?:(\w+)|"(\w+)"|'(\w+)'):(?:[ \t]+(?:#.*)?)?$`)
+	blockEntity = regexp.MustCompile(`^ *-\s+["']?[\w<]+["']?:\s`)
 )
 
-// tangled finds anchors, aliases, tags and merge keys, and takes some harmless texts for
-// them. What is between quotes on one line is none of it.
-func tangled(line []byte) bool {
-	for at := 0; ; at++ {
-		n := bytes.IndexAny(line[at:], "&*!")
-		if n < 0 {
-			return bytes.Contains(line, []byte("<<:"))
+func (sp *splitter) readYAML(r io.Reader) (schema.Object, error) {
+	top := newYAMLMapping(sp, newYAMLParser(sp.source), 0)
+	lines := bufio.NewScanner(r)
+	lines.Buffer(make([]byte, 64<<10), maxPieceBytes)
+	lines.Split(lineSplitter())
+	for number := 1; lines.Scan() && lines.Err() == nil; number++ {
+		line := lines.Bytes()
+		started := top.indent >= 0
+		if startsWith(line, "---") || startsWith(line, "...") {
+			if started {
+				break // only the first document of a stream counts
+			}
+			line = line[3:]
 		}
-		if at += n; at+1 < len(line) && line[at+1] > ' ' && (at == 0 || bytes.IndexByte([]byte(" \n,[{-"), line[at-1]) >= 0) {
-			return true
-		}
-	}
-}
-
-// quotedLine is a line that ends in a quoted value, and has nothing else that could be tangled.
-var quotedLine = regexp.MustCompile(`^ *(?:- )*(?:[A-Za-z_][A-Za-z0-9_./-]*: )?(?:"(?:[^"\\]|\\.)*"|'(?:[^']|'')*')\n?$`)
-
-// yamlLines takes a document apart, a line at a time.
-type yamlLines struct {
-	sp *splitter
-	d  *document
-	// failed tells that lines do not tell enough.
-	failed bool
-	seen   map[string]bool
-	// name of the section that lines belong to; "" before the first.
-	name string
-	// list tells that the section may be a list, indent of its dashes, -1 before the first.
-	list   bool
-	indent int
-	// text is the section, or the entity of a list that is to be taken apart.
-	text  []byte
-	texts *spool.Spool // entities of a list that is taken apart, nil for other sections
-}
-
-func (sp *splitter) readYAML(r io.Reader) (*document, error) {
-	raw := sp.codec.New()
-	y := &yamlLines{sp: sp, d: newDocument(), seen: map[string]bool{}}
-	in := bufio.NewReaderSize(r, 64<<10)
-	for long := []byte(nil); ; {
-		line, err := in.ReadSlice('\n')
-		if errors.Is(err, bufio.ErrBufferFull) {
-			long = append(long, line...)
+		if !started && startsWith(line, "%YAML") {
 			continue
 		}
-		if err != nil && !errors.Is(err, io.EOF) {
+		if err := top.line(line, number); err != nil {
 			return nil, err
 		}
-		if len(long) > 0 {
-			line = append(long, line...)
-			long = nil
-		}
-		if len(line) > 0 {
-			raw.Append(line)
-			if !y.failed {
-				y.failed = !y.line(line)
-			}
-			if y.failed {
-				y.d = nil // its memory is needed for the other way
-			}
-		}
-		if err != nil {
-			break
-		}
 	}
-	atOnce := func() (*document, error) {
-		text := make([]byte, 0, raw.Bytes())
-		if err := raw.Drain(func(line []byte) error {
-			text = append(text, line...)
-			return nil
-		}); err != nil {
-			return nil, err //nolint:wrapcheck // it can't be
-		}
-		top, err := parse(text)
-		if err != nil {
-			return nil, parseError{err}
-		}
-		return sp.whole(top), nil
-	}
-	if y.failed || !y.end() {
-		return atOnce()
-	}
-	y.d.atOnce = atOnce
-	return y.d, nil
-}
-
-// line takes a line with its end. It returns false when lines do not tell enough.
-func (y *yamlLines) line(line []byte) bool {
-	if bytes.IndexByte(line, '\t') >= 0 || bytes.IndexByte(line, '\r') >= 0 || tangled(line) && !quotedLine.Match(line) {
-		return false
-	}
-	text := bytes.TrimRight(line, "\n")
-	switch {
-	case len(text) == 0 || text[0] == ' ' || text[0] == '#':
-	case text[0] == '-' && len(text) > 1 && text[1] == ' ' && y.list:
-	case text[0] == '-' && len(text) == 1 && y.list:
-	case y.name == "" && string(text) == "---":
-		return true
-	case sectionLine.Match(text):
-		return y.end() && y.begin(string(sectionLine.FindSubmatch(text)[1]), line, true)
-	case valueLine.Match(text):
-		return y.end() && y.begin(string(valueLine.FindSubmatch(text)[1]), line, false)
-	default:
-		return false
-	}
-	if y.name == "" { // a comment, unless the whole document is indented
-		trimmed := bytes.TrimLeft(text, " ")
-		return len(trimmed) == 0 || trimmed[0] == '#'
-	}
-	if y.texts == nil {
-		y.text = append(y.text, line...)
-		return true
-	}
-	return y.listLine(line)
-}
-
-// listLine takes a line of a list of entities.
-func (y *yamlLines) listLine(line []byte) bool {
-	trimmed := bytes.TrimLeft(line, " ")
-	depth := len(line) - len(trimmed)
-	switch {
-	case len(bytes.TrimSpace(trimmed)) == 0 || trimmed[0] == '#':
-	case y.indent < 0:
-		if !dash(trimmed) {
-			return false // it is no list
-		}
-		y.indent = depth
-		y.text = y.text[:0] // comments in front of the first
-	case depth < y.indent, depth == y.indent && !dash(trimmed):
-		return false
-	case depth == y.indent:
-		y.texts.Append(y.text)
-		y.text = y.text[:0]
-	}
-	y.text = append(y.text, line...)
-	return true
-}
-
-// begin begins a section with its first line.
-func (y *yamlLines) begin(name string, line []byte, list bool) bool {
-	if y.seen[name] {
-		return false
-	}
-	y.seen[name] = true
-	y.name, y.list, y.indent, y.texts = name, list, -1, nil
-	if y.text = y.text[:0]; list && y.sp.kinds(name) {
-		y.texts = y.sp.codec.New()
-	} else {
-		y.text = append(y.text, line...)
-	}
-	return true
-}
-
-// end ends the section, if there is one.
-func (y *yamlLines) end() bool {
-	switch {
-	case y.name == "":
-		return len(y.seen) == 0
-	case y.texts != nil:
-		if y.indent >= 0 {
-			y.texts.Append(y.text)
-		}
-		y.d.lists[y.name] = &list{texts: y.texts, parse: parseOne}
-		return true
-	}
-	top, err := parse(y.text)
-	if err != nil || len(top) != 1 {
-		return false
-	}
-	y.d.top[y.name] = top[y.name]
-	return true
-}
-
-func dash(line []byte) bool {
-	return line[0] == '-' && (len(line) == 1 || line[1] == ' ' || line[1] == '\n')
-}
-
-// parseOne parses a list of one.
-func parseOne(text []byte) (any, error) {
-	v, err := parseYAML(text)
-	if err != nil {
+	if err := lines.Err(); errors.Is(err, bufio.ErrTooLong) {
+		return nil, errPieceBytes
+	} else if err != nil {
 		return nil, err
 	}
-	values, ok := v.([]any)
-	if !ok || len(values) != 1 {
-		return nil, fmt.Errorf("expected one entity in %.40q", text)
+	if _, err := io.Copy(io.Discard, r); err != nil {
+		return nil, err
 	}
-	return values[0], nil
+	if top.indent < 0 {
+		return nil, errNoObject
+	}
+	err := top.endMember()
+	maps.Copy(top.fields, top.lists)
+	return top.fields, err
+}
+
+// lineSplitter splits at LF, CRLF and CR, and searches each byte of a long line only once.
+func lineSplitter() bufio.SplitFunc {
+	end := 0
+	return func(data []byte, atEOF bool) (int, []byte, error) {
+		for end < len(data) && data[end] != '\n' && data[end] != '\r' {
+			end++
+		}
+		if len(data) == 0 || !atEOF && end+1 >= len(data) {
+			return 0, nil, nil
+		}
+		line, next := data[:end], min(end+1, len(data))
+		if bytes.HasPrefix(data[end:], []byte("\r\n")) {
+			next++
+		}
+		end = 0
+		return next, line, nil
+	}
+}
+
+// startsWith reports whether text starts with a word that white space or nothing follows.
+func startsWith(text []byte, word string) bool {
+	n := len(word)
+	return len(text) >= n && string(text[:n]) == word && (len(text) == n || text[n] <= ' ')
+}
+
+// yamlMapping splits a block mapping: the document, or a large entity.
+type yamlMapping struct {
+	sp     *splitter
+	parser *yamlParser
+	depth  int
+	indent int // of the keys; -1 before the first
+
+	fields, lists schema.Object
+	size          size // of fields
+	keyLines      map[string]int
+
+	// piece is the current member, or the current entity of a list. It starts on line start.
+	piece []byte
+	start int
+	// kind is the key of the current member if a list of entities may follow it.
+	kind string
+	// list is set from the first dash of that list, which is at column dashes.
+	list   *list
+	dashes int
+	// entity takes over from piece when an entity is large.
+	entity *yamlMapping
+}
+
+func newYAMLMapping(sp *splitter, parser *yamlParser, depth int) *yamlMapping {
+	return &yamlMapping{
+		sp: sp, parser: parser, depth: depth, indent: -1,
+		fields: schema.Object{}, lists: schema.Object{}, keyLines: map[string]int{},
+	}
+}
+
+// line takes the next line, without its line end.
+func (m *yamlMapping) line(line []byte, number int) error {
+	text := bytes.TrimLeft(line, " ")
+	if content := bytes.TrimSpace(text); len(content) > 0 && content[0] != '#' {
+		if err := m.cut(text, len(line)-len(text), number); err != nil {
+			return err
+		}
+	}
+	if m.entity != nil {
+		return m.entity.line(line, number)
+	}
+	wasSmall := len(m.piece) <= smallEntity
+	if m.piece = append(append(m.piece, line...), '\n'); len(m.piece) > maxPieceBytes {
+		return atLine(max(m.start, 1), errPieceBytes)
+	}
+	if m.list != nil && wasSmall && len(m.piece) > smallEntity && blockEntity.Match(m.piece) {
+		return m.splitEntity()
+	}
+	return nil
+}
+
+// cut ends the current piece if a line with content starts the next one.
+func (m *yamlMapping) cut(text []byte, indent, number int) (err error) {
+	if m.indent < 0 {
+		m.indent = indent
+	}
+	dash := startsWith(text, "-")
+	switch {
+	case m.start == 0, indent == m.indent && !dash && text[0] != ']' && text[0] != '}':
+		err = m.endMember()
+		if key := listKeyLine.FindSubmatch(text); key != nil && m.depth < maxSplitDepth {
+			if name := string(bytes.Join(key[1:], nil)); m.sp.kinds(name) {
+				m.kind = name
+			}
+		}
+	case indent < m.indent, m.list != nil && (indent < m.dashes || indent == m.dashes && !dash):
+		return syntaxError(number, indent+1, "unexpected indentation")
+	case m.list != nil && indent == m.dashes:
+		err = m.endEntity()
+	case m.kind != "" && dash:
+		m.list, m.dashes = m.sp.newList(), indent
+		m.lists[m.kind], err = m.list, m.addKey(m.kind)
+		m.kind = ""
+	default:
+		m.kind = ""
+		return nil
+	}
+	m.piece, m.start = m.piece[:0], number
+	return err
+}
+
+func (m *yamlMapping) splitEntity() error {
+	m.entity = newYAMLMapping(m.sp, m.parser, m.depth+1)
+	m.piece[m.dashes] = ' '
+	number := m.start
+	for line := range bytes.Lines(m.piece) {
+		if err := m.entity.line(line[:len(line)-1], number); err != nil {
+			return err
+		}
+		number++
+	}
+	return nil
+}
+
+func (m *yamlMapping) endEntity() error {
+	if e := m.entity; e != nil {
+		m.entity = nil
+		if err := e.endMember(); err != nil {
+			return err
+		}
+		return atLine(m.start, m.list.addValue(e.fields, e.lists))
+	}
+	v, err := m.parser.parse(m.piece, m.start)
+	if err != nil {
+		return err
+	}
+	return atLine(m.start, eachItem(v, func(_ int, e any) error { return m.list.addValue(e, nil) }))
+}
+
+func (m *yamlMapping) endMember() error {
+	defer func() { m.list, m.kind = nil, "" }()
+	if m.list != nil {
+		return m.endEntity()
+	}
+	if m.start == 0 {
+		return nil
+	}
+	v, err := m.parser.parse(m.piece, m.start)
+	if err != nil {
+		return err
+	}
+	member, ok := v.(schema.Object)
+	if !ok {
+		return syntaxError(m.start, m.indent+1, "expected a key")
+	}
+	merges := startsWith(m.piece[m.indent:], "<<:")
+	for name, v := range member {
+		if !merges {
+			if err := m.addKey(name); err != nil {
+				return err
+			}
+		} else if _, given := m.fields[name]; given {
+			continue
+		}
+		m.fields[name] = v
+	}
+	return atLine(m.start, m.size.add(member, 0))
+}
+
+func (m *yamlMapping) addKey(name string) error {
+	if first, repeated := m.keyLines[name]; repeated {
+		return repeatedKey(name, first, m.start, m.indent+1)
+	}
+	m.keyLines[name] = m.start
+	return nil
 }

@@ -14,6 +14,8 @@ import (
 type regexes struct {
 	mu sync.Mutex
 	by map[string]*schema.Regex
+	// size is the sum of schema.RegexSize over by.
+	size int
 }
 
 var patterns = &regexes{by: map[string]*schema.Regex{}} //nolint:gochecknoglobals // a cache
@@ -24,11 +26,16 @@ func (r *regexes) get(pattern string) (*schema.Regex, error) {
 	if p, ok := r.by[pattern]; ok {
 		return p, nil
 	}
+	if err := schema.CheckRegexSize(pattern); err != nil {
+		return nil, err
+	}
 	p, err := schema.CompileRegex(pattern)
 	if err != nil {
 		return nil, err
 	}
-	if len(r.by) >= 1024 {
+	size := schema.RegexSize(pattern)
+	if r.size += size; len(r.by) >= 1024 || r.size > schema.MaxEntityRegexSize {
+		r.size = size
 		clear(r.by)
 	}
 	r.by[strings.Clone(pattern)] = p

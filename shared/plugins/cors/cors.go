@@ -35,7 +35,7 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.ArrayOf(schema.Field{Type: schema.String, Check: checkOrigin, CheckName: "origin"}).Named("origins").
+			schema.ArrayOf(schema.Field{Type: schema.String, RegexSize: schema.RegexSize, Check: checkOrigin, CheckName: "origin"}).Named("origins").
 				Described("Origins that may use answers: *, literally, or as regular expressions; unset means any."),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("headers").Described("Headers that requests may have; unset allows those that are asked for."),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("exposed_headers").Described("Headers of answers that pages may read."),

@@ -1,0 +1,60 @@
+package admin_test
+
+import (
+	"compress/gzip"
+	"context"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+func TestRequestLimits(t *testing.T) {
+	s := newServer(t, func(o *admin.Options) { o.Declarative = &document{} })
+	json := headers{"Content-Type": "application/json"}
+	pattern := strings.Repeat("a{1000}", 3000)
+	values := `{"tags":[` + strings.Repeat("{},", schema.MaxValues) + "{}]}"
+	for _, tt := range []struct{ path, body, want string }{
+		{"/services", values, "too many JSON values"},
+		{"/routes/explain", values, "too many JSON values"},
+		{"/schemas/routes/validate", `{"paths":["~/` + pattern + `"]}`, "paths.1: regular expression is too large"},
+		{"/routes", `{"headers":{"a":["~*` + pattern + `"]}}`, "too large"},
+		{"/plugins", `{"name":"cors","config":{"origins":["` + pattern + `"]}}`, "too large"},
+		{"/plugins", `{"name":"bot-detection","config":{"deny":["` + pattern + `"]}}`, "too large"},
+		{"/plugins", `{"name":"cors","condition":"http.path ~ \"` + pattern + `\""}`, "condition: regular expression is too large"},
+	} {
+		s.do("POST", tt.path, json, tt.body).is(400).says(tt.want)
+	}
+	s.do("POST", "/config", headers{"Content-Type": "application/x-www-form-urlencoded"}, strings.Repeat("a&", 1001)).is(400).says("Too many arguments")
+	s.do("POST", "/config", headers{"Content-Type": "multipart/form-data; boundary=x"}, strings.Repeat("--x\r\n\r\na\r\n", 1001)+"--x--").is(400).says("Too many arguments")
+
+	var spaces strings.Builder
+	w := gzip.NewWriter(&spaces)
+	_, _ = io.WriteString(w, strings.Repeat(" ", 32<<20))
+	_ = w.Close()
+	s.do("POST", "/config", headers{"Content-Type": "text/yaml", "Content-Encoding": "gzip"}, spaces.String()).is(413).says("its compressed size")
+}
+
+// endlessLoad runs until it is canceled.
+type endlessLoad struct {
+	document
+	started func()
+}
+
+func (l *endlessLoad) Load(ctx context.Context, _ string, _ io.Reader, _ string, _ bool) (any, store.Position, error) {
+	l.started()
+	<-ctx.Done()
+	return nil, store.Position{}, ctx.Err()
+}
+
+func TestShutdownCancelsLoads(t *testing.T) {
+	load := &endlessLoad{}
+	s := newServer(t, func(o *admin.Options) { o.Declarative = load })
+	load.started = s.api.StopLoads
+	for range 2 { // a running load, then a later one
+		s.do("POST", "/config", headers{"Content-Type": "text/yaml"}, "a: 1").is(503).says("shutting down")
+	}
+}

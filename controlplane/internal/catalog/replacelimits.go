@@ -1,0 +1,47 @@
+package catalog
+
+import (
+	"fmt"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const (
+	// maxFailedText bounds the text of the refused entities that an error repeats, in bytes.
+	maxFailedText = 1 << 20
+
+	// The regular expressions of a document may add up to freeRegexSize, plus regexAllowance for
+	// each entity that has any. Every data plane compiles them all.
+	freeRegexSize  = 2_000_000
+	regexAllowance = 1000
+)
+
+// fail records a refused entity, unless enough are listed.
+func (r *replacing) fail(k *kind, i int, in schema.Object, err error) {
+	if len(r.failures) == schema.MaxErrors || r.failedText > maxFailedText {
+		r.truncated = true
+		return
+	}
+	text, _ := schema.EncodeJSON(in) // it was decoded from JSON
+	r.failedText += len(text) + len(err.Error())
+	r.failures = append(r.failures, Failure{Kind: k.name, Index: i, Entity: in, Err: err})
+}
+
+// chargeRegexes counts the patterns of an entity before they are compiled. Past the limit it
+// returns the error that ends the load.
+func (r *replacing) chargeRegexes(k *kind, p *pending) error {
+	size, err := k.schema.RegexSize(p.given)
+	if size == 0 {
+		return nil
+	}
+	if r.regexExcess += min(size, schema.MaxEntityRegexSize) - regexAllowance; r.regexExcess <= freeRegexSize {
+		return nil
+	}
+	if err == nil {
+		err = &schema.Violation{Fields: schema.Object{"@entity": []any{fmt.Sprintf(
+			"the regular expressions of the document are too large: the limit is %d instructions plus %d for each entity that has any",
+			freeRegexSize, regexAllowance)}}}
+	}
+	r.fail(k, p.index, p.given, err)
+	return &ReplaceError{Failures: r.failures, Truncated: r.truncated}
+}

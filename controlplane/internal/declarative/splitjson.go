@@ -1,0 +1,157 @@
+package declarative
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// jsonSplitter copies the entities of a large JSON document into lists without decoding them.
+type jsonSplitter struct {
+	*splitter
+	in     io.Reader
+	tokens *jsontext.Decoder
+	read   int64
+	// embedded is set while the value of the top-level key "config" is read.
+	embedded bool
+}
+
+func (sp *splitter) readJSON(r io.Reader) (schema.Object, error) {
+	j := &jsonSplitter{splitter: sp, in: r}
+	j.tokens = jsontext.NewDecoder(j, jsontext.AllowDuplicateNames(true))
+	text, members, err := j.object(nil, 0)
+	if err == nil {
+		if _, err = j.tokens.ReadToken(); err == nil {
+			err = parseError{errors.New("unexpected data after the object")}
+		}
+	}
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return nil, parseError{fmt.Errorf("byte %d: %w", syntax.ByteOffset, syntax.Err)}
+	}
+	if !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	v, err := decodePiece(text)
+	if err != nil {
+		return nil, err
+	}
+	top, _ := v.(schema.Object)
+	maps.Copy(top, members)
+	return top, nil
+}
+
+// Read feeds the decoder, which buffers a whole value and the white space before it.
+func (j *jsonSplitter) Read(p []byte) (int, error) {
+	switch buffered := j.read - j.tokens.InputOffset(); {
+	case !j.embedded && buffered >= maxPieceBytes:
+		return 0, errPieceBytes
+	case buffered >= MaxEmbedded:
+		return 0, exceeded("config is too large: the limit is %d bytes; send the document as the request body", MaxEmbedded)
+	}
+	// Full reads keep the decoder from scanning a long token again for each network packet.
+	n := 0
+	var err error
+	for n < len(p) && err == nil {
+		var m int
+		m, err = j.in.Read(p[n:])
+		n += m
+	}
+	j.read += int64(n)
+	return n, err
+}
+
+// object appends the next object to text, except for the large members that it returns apart.
+func (j *jsonSplitter) object(text []byte, depth int) (_ []byte, apart schema.Object, err error) {
+	if token, err := j.tokens.ReadToken(); err != nil {
+		return nil, nil, err
+	} else if token.Kind() != '{' {
+		return nil, nil, errNoObject
+	}
+	text = append(text, '{')
+	for first := true; ; first = false {
+		token, err := j.tokens.ReadToken()
+		if err != nil || token.Kind() == '}' {
+			return append(text, '}'), apart, err
+		}
+		if !first {
+			text = append(text, ',')
+		}
+		name := token.String()
+		text, _ = jsontext.AppendQuote(text, name) // the decoder has checked its UTF-8
+		var large any
+		if text, large, err = j.member(append(text, ':'), name, depth); err != nil {
+			return nil, nil, err
+		}
+		if len(text) > maxPieceBytes {
+			return nil, nil, errPieceBytes
+		}
+		delete(apart, name) // the last of two equal keys counts
+		if large != nil {
+			if apart == nil {
+				apart = schema.Object{}
+			}
+			apart[name], text = large, append(text, "null"...)
+		}
+	}
+}
+
+// member appends the next value to text, or returns it as large.
+func (j *jsonSplitter) member(text []byte, name string, depth int) (_ []byte, large any, err error) {
+	switch kind := j.tokens.PeekKind(); {
+	case kind == '[' && depth < maxSplitDepth && j.kinds(name):
+		l, err := j.list(depth + 1)
+		if err != nil || depth == 0 || l.nested != nil || l.texts.Bytes() > smallEntity {
+			return text, l, err
+		}
+		text = append(text, '[')
+		separator := ""
+		err = l.texts.Each(func(item []byte) error {
+			text, separator = append(append(text, separator...), item...), ","
+			return nil
+		})
+		return append(text, ']'), nil, err
+	case kind == '{' && depth == 0 && j.kinds(name):
+		if _, err := j.tokens.ReadToken(); err != nil {
+			return nil, nil, err
+		}
+		token, err := j.tokens.ReadToken()
+		if err == nil && token.Kind() != '}' {
+			err = parseError{fmt.Errorf("%s: expected an array", name)}
+		}
+		return append(text, "{}"...), nil, err
+	case kind == '"' && depth == 0 && name == "config":
+		j.embedded = true
+		token, err := j.tokens.ReadToken()
+		j.embedded = false
+		return text, token.String(), err
+	}
+	value, err := j.tokens.ReadValue()
+	return append(text, value...), nil, err
+}
+
+func (j *jsonSplitter) list(depth int) (*list, error) {
+	l := j.newList()
+	var text []byte
+	_, err := j.tokens.ReadToken()
+	for err == nil {
+		var nested schema.Object
+		switch j.tokens.PeekKind() {
+		case ']':
+			_, err = j.tokens.ReadToken()
+			return l, err
+		case '{':
+			text, nested, err = j.object(text[:0], depth)
+		default:
+			text, _, err = j.member(text[:0], "", depth)
+		}
+		if err == nil {
+			err = l.add(text, nested)
+		}
+	}
+	return nil, err
+}

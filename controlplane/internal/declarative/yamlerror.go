@@ -1,0 +1,45 @@
+package declarative
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+)
+
+func syntaxError(line, column int, message string) error {
+	return parseError{fmt.Errorf("line %d:%d: %s", line, column, message)}
+}
+
+func repeatedKey(name string, first, line, column int) error {
+	return syntaxError(line, column, fmt.Sprintf("key %q is there twice, first on line %d", name, first))
+}
+
+// atLine adds a line number to an error, which may be nil.
+func atLine(line int, err error) error {
+	if err == nil {
+		return nil
+	}
+	return parseError{fmt.Errorf("line %d: %w", line, err)}
+}
+
+// libraryError rewrites an error of the YAML library for a text that follows offset lines.
+func libraryError(err error, text []byte, offset int) error {
+	e, ok := errors.AsType[*yaml.LoadError](err)
+	if !ok {
+		return atLine(offset+1, err)
+	}
+	at, message := e.Mark, e.Message
+	switch {
+	case at.Line == 0: // encoding errors have a byte offset only
+		before := text[:min(at.Index, len(text))]
+		at.Line, at.Column = 1+bytes.Count(before, []byte("\n")), len(before)-bytes.LastIndexByte(before, '\n')
+	case strings.Contains(e.ContextMsg, "simple key"): // a missing colon is noticed a line later
+		at = e.ContextMark
+	case e.ContextMark.Line != at.Line && (strings.Contains(e.ContextMsg, "flow") || strings.Contains(e.ContextMsg, "quoted")):
+		message += fmt.Sprintf(" %s that starts on line %d", e.ContextMsg, offset+e.ContextMark.Line)
+	}
+	return syntaxError(offset+at.Line, at.Column, message)
+}
