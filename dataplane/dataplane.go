@@ -157,14 +157,15 @@ func (d *DataPlane) open() error {
 // openPlans makes the builder and what outlives plans.
 func (d *DataPlane) openPlans(registry *plugins.Registry) (*balancer.Balancer, error) {
 	kinds := entity.NewKinds(entity.Options{Flavor: entity.Flavor(d.s.String("router_flavor")), Plugins: registry.Schema, Extra: registry.Entities()})
-	d.vaults = vault.New(vault.Options{
-		EnvPrefix: d.s.String("vault_env_prefix"), FilePath: d.s.Path("vault_file_path"), Logger: d.log.Named("vault"),
-	})
-	functions, err := d.functions()
+	roots, err := d.s.TrustedRoots()
 	if err != nil {
 		return nil, err
 	}
-	roots, err := d.s.TrustedRoots()
+	d.vaults = vault.New(vault.Options{
+		Settings: d.s.Vault, TrustedRoots: roots,
+		EnvPrefix: d.s.String("vault_env_prefix"), FilePath: d.s.Path("vault_file_path"), Logger: d.log.Named("vault"),
+	})
+	functions, err := d.functions()
 	if err != nil {
 		return nil, err
 	}

@@ -45,3 +45,19 @@ if [ -n "$lack" ]; then
     exit 1
   fi
 fi
+
+# program:package, for what Debian lacks. These come from conda-forge where micromamba is installed.
+forge=(vault:vault)
+for pair in "${forge[@]}"; do
+  program=${pair%%:*} prefix=/opt/sluice-deps/${pair#*:}
+  if ! command -v "$program" >/dev/null 2>&1 && [ "$(id -u)" = 0 ] && command -v micromamba >/dev/null 2>&1; then
+    echo "installing ${pair#*:}" >&2
+    if [ -x "$prefix/bin/$program" ] || micromamba create -q -y -p "$prefix" -c conda-forge "${pair#*:}" >&2; then
+      ln -sf "$prefix/bin/$program" /usr/local/bin/
+    fi
+  fi
+  if ! command -v "$program" >/dev/null 2>&1; then
+    echo "missing: $program - install the conda-forge package ${pair#*:}" >&2
+    [ "${CI:-}" != true ] || exit 1
+  fi
+done

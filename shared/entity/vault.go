@@ -54,6 +54,10 @@ func VaultSchema(name string) (*schema.Schema, bool) {
 		return envVault, true
 	case fileVault.Name:
 		return fileVault, true
+	case hcvVault.Name:
+		return hcvVault, true
+	case awsVault.Name:
+		return awsVault, true
 	}
 	return nil, false
 }

@@ -52,8 +52,8 @@ func ParseReference(s string) (r Reference, err error) {
 		}
 	}
 	var parts []string
-	for part := range strings.SplitSeq(u.Path, "/") {
-		if part != "" {
+	for part := range strings.SplitSeq(u.EscapedPath(), "/") { // %2F is part of a name
+		if part, _ = url.PathUnescape(part); part != "" {
 			parts = append(parts, part)
 		}
 	}

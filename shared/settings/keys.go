@@ -23,7 +23,7 @@ const proxyListen = "0.0.0.0:8000 reuseport backlog=16384, 0.0.0.0:8443 http2 ss
 
 // keys is every setting that has a meaning, in the order of --help. A name stands
 // twice where the planes have different defaults.
-var keys = []Key{
+var keys = append([]Key{
 	// Process.
 	{Name: "prefix", Kind: Path, Default: "/var/lib/sluice/controlplane", Planes: ControlPlane, Description: "Folder of the store, the cluster certificate and the logs."},
 	{Name: "prefix", Kind: Path, Default: "/var/lib/sluice/dataplane", Planes: DataPlane, Description: "Folder of the node's id, the cached configuration and the logs."},
@@ -202,4 +202,4 @@ var keys = []Key{
 	{Name: "resolver_stale_ttl", Kind: Duration, Default: "3600", Planes: DataPlane, Description: "With new_dns_client, how long an expired answer serves while a new one is fetched."},
 	{Name: "resolver_error_ttl", Kind: Duration, Default: "1", Planes: DataPlane, Description: "With new_dns_client, the lifetime of failed answers, also of names that do not exist."},
 	{Name: "resolver_lru_cache_size", Kind: Int, Default: "10000", Planes: DataPlane, Min: 1, Max: 1 << 30, Description: "With new_dns_client, names that are remembered at most."},
-}
+}, vaultKeys()...)

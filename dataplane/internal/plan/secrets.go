@@ -45,7 +45,8 @@ var errEmptySecret = errors.New("it is empty")
 
 // open puts secrets in the place of references. It returns nil for entities without.
 func (n *building) open(def *entity.Def, c *config.Change) ([]byte, *sealed) {
-	if n.b.options.Secrets == nil || !bytes.Contains(c.Body, sealMark) {
+	// A vault resolves the references in its own config.
+	if n.b.options.Secrets == nil || c.Kind == entity.Vaults.Kind() || !bytes.Contains(c.Body, sealMark) {
 		return c.Body, nil
 	}
 	o, err := schema.DecodeObject(c.Body)

@@ -43,17 +43,13 @@ func (v *Vaults) round() map[string]bool {
 		}
 	}
 	v.mu.Unlock()
-	changed := map[string]bool{}
 	for _, text := range due {
-		if s, different := v.refresh(text, now, true); different {
-			changed[text] = true
-			if s.err != nil {
-				v.log.Error("secret is gone", "reference", text, "error", s.err)
-			} else {
-				v.log.Info("secret changed", "reference", text)
-			}
-		}
+		v.refresh(text, now, true)
 	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	changed := v.rotated // also those that Get or Use found changed
+	v.rotated = map[string]bool{}
 	return changed
 }
 
@@ -62,6 +58,9 @@ func (v *Vaults) wait() time.Duration {
 	now := v.o.Now()
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	if len(v.rotated) > 0 {
+		return 0
+	}
 	wait := time.Hour
 	for _, s := range v.secrets {
 		if !s.due.IsZero() {

@@ -1,5 +1,6 @@
 // Package vault finds the secrets that configurations refer to: {vault://env/NAME},
-// {vault://file/path}, or {vault://prefix/...} for a vaults entity. Secrets are read on
+// {vault://file/path}, {vault://hcv/...} (HashiCorp Vault), {vault://aws/...} (Secrets Manager),
+// or {vault://prefix/...} for a vaults entity. Secrets are read on
 // the node only and kept in memory only.
 //
 // A secret is read when a configuration is built, and again when its ttl is over, both off
@@ -9,6 +10,7 @@
 package vault
 
 import (
+	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -41,6 +43,10 @@ type Options struct {
 	EnvPrefix string
 	// FilePath is the folder of {vault://file/...}; "" means /run/secrets.
 	FilePath string
+	// Settings returns the config of the built-in vault hcv or aws, by field; nil has none.
+	Settings func(kind string) map[string]string
+	// TrustedRoots verify remote vaults; nil means the system CAs.
+	TrustedRoots *x509.CertPool
 	// LookupEnv finds environment variables; nil means the process's own.
 	LookupEnv func(name string) (string, bool)
 	// Now is the time; nil means the clock's.
@@ -57,7 +63,10 @@ type Vaults struct {
 	mu       sync.Mutex
 	entities map[string]*entity.Vault // by prefix
 	secrets  map[string]*secret       // by reference
-	wake     chan struct{}
+	remotes  map[string]*remote       // by kind and config
+	// rotated are the used references whose value has changed since Run last reported any.
+	rotated map[string]bool
+	wake    chan struct{}
 }
 
 // secret is what is known of one reference.
@@ -83,7 +92,7 @@ func New(o Options) *Vaults {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
-	return &Vaults{o: o, log: o.Logger, entities: map[string]*entity.Vault{}, secrets: map[string]*secret{}, wake: make(chan struct{}, 1)}
+	return &Vaults{o: o, log: o.Logger, entities: map[string]*entity.Vault{}, secrets: map[string]*secret{}, rotated: map[string]bool{}, wake: make(chan struct{}, 1)}
 }
 
 // Configure replaces the vaults entities, by prefix. It reports the prefixes that lead
@@ -131,7 +140,7 @@ func (v *Vaults) get(text string, use bool) (string, error) {
 		}
 	}
 	v.mu.Unlock()
-	s, _ = v.refresh(text, now, use)
+	s = v.refresh(text, now, use)
 	return s.value, s.err
 }
 
@@ -140,8 +149,8 @@ func (s *secret) fresh(now time.Time) bool { return s.due.IsZero() || now.Before
 // maxSecrets bounds what kong.vault.get may make known.
 const maxSecrets = 10000
 
-// refresh reads a secret and keeps what came of it. It reports whether the value changed.
-func (v *Vaults) refresh(text string, now time.Time, use bool) (*secret, bool) {
+// refresh reads a secret and keeps what came of it.
+func (v *Vaults) refresh(text string, now time.Time, use bool) *secret {
 	value, c, err := v.read(text)
 	next := &secret{value: value, err: err, used: use, due: now.Add(seconds(c.TTL, DefaultTTL))}
 	if err != nil {
@@ -174,7 +183,15 @@ func (v *Vaults) refresh(text string, now time.Time, use bool) (*secret, bool) {
 	case v.wake <- struct{}{}:
 	default:
 	}
-	return next, old != nil && (old.value != next.value || (old.err == nil) != (next.err == nil))
+	if old != nil && old.used && (old.value != next.value || (old.err == nil) != (next.err == nil)) {
+		v.rotated[text] = true
+		if next.err != nil {
+			v.log.Error("secret is gone", "reference", text, "error", next.err)
+		} else {
+			v.log.Info("secret changed", "reference", text)
+		}
+	}
+	return next
 }
 
 func seconds(s *float64, otherwise time.Duration) time.Duration {
@@ -204,7 +221,7 @@ func (v *Vaults) read(text string) (value string, c entity.VaultConfig, err erro
 		}
 	case kind == "env":
 		c.Prefix = v.o.EnvPrefix
-	case kind == "file":
+	case kind == "file", isRemote(kind):
 	default:
 		return "", c, fmt.Errorf("could not find vault (%s)", r.Vault)
 	}
@@ -217,6 +234,8 @@ func (v *Vaults) read(text string) (value string, c entity.VaultConfig, err erro
 		value, err = v.env(&c, r)
 	case "file":
 		value, key, err = v.file(&c, r)
+	case "hcv", "aws":
+		value, err = v.readRemote(kind, e, r, &c)
 	default:
 		err = fmt.Errorf("could not find vault (%s)", kind)
 	}

@@ -90,6 +90,9 @@ func New(o Options) *Account {
 	return a
 }
 
+// Credentials returns the account's credentials, for clients of the AWS SDK.
+func (a *Account) Credentials() aws.CredentialsProvider { return a.from }
+
 // Sign adds to a request with a body what tells a service of a region who calls.
 func (a *Account) Sign(r *http.Request, body []byte, service, region string) error {
 	ctx, stop := context.WithTimeout(context.Background(), patience)

@@ -37,6 +37,9 @@ func Machine(env pdk.Env, region string, onlyTokens bool) aws.CredentialsProvide
 	return found
 }
 
+// NodeCredentials is Machine for callers that are not plugins.
+func NodeCredentials(region string) aws.CredentialsProvider { return newMachine(region, false) }
+
 // newMachine reads the environment.
 func newMachine(region string, onlyTokens bool) *kept {
 	m := machine{sources: []source{

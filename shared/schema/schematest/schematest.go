@@ -55,7 +55,7 @@ func agree(t testing.TB, where, path string, fields []schema.Field, typ reflect.
 		switch {
 		case ok:
 			fit(t, where, name, f, m.Type, except)
-		case !f.Transient && !slices.Contains(except, name):
+		case !f.Transient && !f.Unsupported && !slices.Contains(except, name):
 			t.Errorf("%s: field %s is not in %s", where, name, typ)
 		}
 	}

@@ -1,0 +1,71 @@
+package vault
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/secretsmanager"
+	"github.com/aws/aws-sdk-go-v2/service/secretsmanager/types"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/amazon"
+	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
+)
+
+// secretsManager reads from AWS Secrets Manager.
+type secretsManager struct{ client *secretsmanager.Client }
+
+func newAWS(config []byte, roots *x509.CertPool) (backend, error) {
+	c := struct {
+		Region      string  `json:"region"`
+		Endpoint    *string `json:"endpoint_url"`
+		Role        *string `json:"assume_role_arn"`
+		Session     string  `json:"role_session_name"`
+		STSEndpoint string  `json:"sts_endpoint_url"`
+		Verify      bool    `json:"ssl_verify"`
+	}{Verify: true}
+	if err := json.Unmarshal(config, &c); err != nil {
+		return nil, err
+	}
+	if c.Region = cmp.Or(c.Region, amazon.Region()); c.Region == "" {
+		return nil, errors.New("set config.region or AWS_REGION")
+	}
+	if c.Endpoint == nil {
+		roots = nil // AWS's own endpoints chain to the system CAs
+	}
+	account := amazon.New(amazon.Options{
+		Keys: amazon.Keys{Role: c.Role}, Machine: amazon.NodeCredentials(c.Region), Region: c.Region, Endpoint: c.STSEndpoint, Session: c.Session,
+	})
+	client := secretsmanager.New(secretsmanager.Options{
+		Region: c.Region, BaseEndpoint: c.Endpoint, Credentials: account.Credentials(), RetryMaxAttempts: 1,
+		HTTPClient: tlsclient.HTTP(tlsclient.HTTPOptions{Idle: time.Minute, Verify: c.Verify, Roots: roots, Proxy: http.ProxyFromEnvironment}),
+	})
+	return &secretsManager{client}, nil
+}
+
+func (s *secretsManager) read(ctx context.Context, r schema.Reference) (string, error) {
+	stage := "AWSCURRENT"
+	switch {
+	case r.Version == 2:
+		stage = "AWSPREVIOUS"
+	case r.Version > 2:
+		return "", errors.New("the version must be 1 (current) or 2 (previous)")
+	}
+	secret, err := s.client.GetSecretValue(ctx, &secretsmanager.GetSecretValueInput{SecretId: &r.Resource, VersionStage: &stage})
+	if missing, _ := errors.AsType[*types.ResourceNotFoundException](err); missing != nil {
+		return "", ErrNotFound
+	}
+	if err != nil {
+		return "", fmt.Errorf("read from Secrets Manager: %w", amazon.Plain(err))
+	}
+	if secret.SecretString != nil {
+		return *secret.SecretString, nil
+	}
+	return string(secret.SecretBinary), nil
+}

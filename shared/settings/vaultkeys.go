@@ -1,0 +1,46 @@
+package settings
+
+import (
+	"slices"
+	"strings"
+)
+
+// vaultFields are the settings vault_KIND_FIELD. They configure {vault://hcv/...} and
+// {vault://aws/...} as the config of a vaults entity does, and are checked by the same schema.
+var vaultFields = map[string][]string{
+	"aws": {"region", "endpoint_url", "assume_role_arn", "role_session_name", "sts_endpoint_url", "ttl", "neg_ttl", "resurrect_ttl", "decode_base64"},
+	"hcv": {
+		"protocol", "host", "port", "ssl_verify", "namespace", "mount", "kv", "auth_method", "token", "kube_role", "kube_auth_path",
+		"kube_api_token_file", "approle_auth_path", "approle_role_id", "approle_secret_id", "approle_secret_id_file", "approle_response_wrapping",
+		"cert_auth_role_name", "cert_auth_cert", "cert_auth_cert_key", "jwt_role", "oauth2_token_endpoint", "oauth2_client_id",
+		"oauth2_client_secret", "oauth2_audiences", "ttl", "neg_ttl", "resurrect_ttl", "decode_base64",
+	},
+}
+
+func vaultKeys() (list []Key) {
+	for _, kind := range []string{"aws", "hcv"} {
+		for _, field := range vaultFields[kind] {
+			list = append(list, Key{
+				Name: "vault_" + kind + "_" + field, Kind: String, Planes: DataPlane,
+				Secret:      slices.Contains([]string{"token", "approle_secret_id", "cert_auth_cert_key", "oauth2_client_secret"}, field),
+				Description: "Sets config." + vaultConfigName(field) + " of the built-in vault {vault://" + kind + "/...}.",
+			})
+		}
+	}
+	return list
+}
+
+func vaultConfigName(field string) string {
+	return strings.Replace(field, "decode_base64", "base64_decode", 1)
+}
+
+// Vault returns the settings of a built-in vault, hcv or aws, by the name of their config field.
+func (s *Settings) Vault(kind string) map[string]string {
+	fields := map[string]string{}
+	for _, field := range vaultFields[kind] {
+		if value := s.String("vault_" + kind + "_" + field); value != "" {
+			fields[vaultConfigName(field)] = value
+		}
+	}
+	return fields
+}
