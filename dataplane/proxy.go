@@ -42,7 +42,8 @@ func (d *DataPlane) openProxy(names *balancer.Balancer) error {
 	line := int(min(d.s.Size("nginx_proxy_proxy_buffer_size"), 16<<20))
 	up := transport.New(transport.Options{
 		MaxLine: line, MaxHead: max(line, 64<<10),
-		TempDir: spilled, MaxAhead: d.s.Size("nginx_proxy_proxy_max_temp_file_size"),
+		MaxBuffered: max(int(d.s.Size("client_body_buffer_size")), 64<<10),
+		TempDir:     spilled, MaxAhead: d.s.Size("nginx_proxy_proxy_max_temp_file_size"),
 		PoolSize: orNegative(pool), MaxRequests: orNegative(requests), IdleTimeout: orForever(d.s.Duration("upstream_keepalive_idle_timeout")),
 		Logger: d.log.Named("transport"),
 	})

@@ -1,19 +1,13 @@
 package lua
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math"
-	"strings"
+	"strconv"
 
 	glua "github.com/yuin/gopher-lua"
 )
-
-// maxDepth bounds how deep values nest in JSON, as cjson does.
-const maxDepth = 1000
 
 // nullValue is ngx.null and cjson.null, one for all machines: it has nothing to change.
 var nullValue = &glua.LUserData{Value: "null", Metatable: glua.LNil} //nolint:gochecknoglobals // a constant
@@ -30,10 +24,22 @@ func EmptyArray() glua.LValue { return emptyArrayValue }
 // MarkArray has a table be an array in JSON, as cjson.array_mt does.
 func MarkArray(l *glua.LState, t *glua.LTable) { t.Metatable = RunOf(l).m.arrayMeta }
 
-// EncodeJSON writes a value as cjson does: a table with the keys 1 to n is an array, an
-// empty one an object.
-func EncodeJSON(l *glua.LState, v glua.LValue) ([]byte, error) {
-	e := encoder{r: RunOf(l), l: l}
+// IsArray reports whether a table is marked as a JSON array.
+func IsArray(l *glua.LState, t *glua.LTable) bool {
+	return t.Metatable == glua.LValue(RunOf(l).m.arrayMeta)
+}
+
+// EncodeJSON encodes a value as Kong's PDK does. A table with the keys 1 to n is an array. An
+// empty table is an object unless it is marked as an array.
+func EncodeJSON(l *glua.LState, v glua.LValue) ([]byte, error) { return EncodeBody(l, v, nil) }
+
+// EncodeBody is EncodeJSON that writes remembered numbers with their original digits.
+func EncodeBody(l *glua.LState, v glua.LValue, numbers *Numbers) ([]byte, error) {
+	return encodeJSON(l, v, kongDefaults(), numbers)
+}
+
+func encodeJSON(l *glua.LState, v glua.LValue, s jsonSettings, numbers *Numbers) ([]byte, error) {
+	e := encoder{jsonSettings: s, numbers: numbers, r: RunOf(l), l: l}
 	held := e.r.held
 	if err := e.encode(v, 0); err != nil {
 		return nil, err
@@ -44,29 +50,27 @@ func EncodeJSON(l *glua.LState, v glua.LValue) ([]byte, error) {
 }
 
 type encoder struct {
-	l *glua.LState
-	r *Run
-	b []byte
+	jsonSettings
+	numbers *Numbers
+	l       *glua.LState
+	r       *Run
+	b       []byte
 }
 
 func (e *encoder) encode(v glua.LValue, depth int) error {
 	e.r.Work(e.l, 2)
-	if depth > maxDepth {
-		return fmt.Errorf("Cannot serialise, excessive depth (%d)", depth) //nolint:staticcheck // cjson's words
-	}
 	before := len(e.b)
 	switch v := v.(type) {
 	case glua.LString:
 		e.string(string(v))
 	case glua.LNumber:
-		if f := float64(v); math.IsNaN(f) || math.IsInf(f, 0) {
-			return errors.New("Cannot serialise number: must not be NaN or Infinity") //nolint:staticcheck // cjson's words
+		if err := e.number(float64(v)); err != nil {
+			return err
 		}
-		e.b = append(e.b, Number(float64(v))...)
 	case glua.LBool:
 		e.b = append(e.b, v.String()...)
 	case *glua.LTable:
-		return e.table(v, depth)
+		return e.table(v, depth+1)
 	default:
 		switch v {
 		case glua.LNil, nullValue:
@@ -89,7 +93,10 @@ func (e *encoder) string(s string) {
 		case '"', '\\':
 			e.b = append(e.b, '\\', c)
 		case '/':
-			e.b = append(e.b, '\\', '/')
+			if e.escapeSlash {
+				e.b = append(e.b, '\\')
+			}
+			e.b = append(e.b, c)
 		case '\b':
 			e.b = append(e.b, '\\', 'b')
 		case '\f':
@@ -111,7 +118,26 @@ func (e *encoder) string(s string) {
 	e.b = append(e.b, '"')
 }
 
-func (e *encoder) table(t *glua.LTable, depth int) error {
+func (e *encoder) number(f float64) error {
+	switch {
+	case !math.IsNaN(f) && !math.IsInf(f, 0):
+		e.b = strconv.AppendFloat(e.b, f, 'g', e.precision, 64)
+	case e.invalidAsNull:
+		e.b = append(e.b, "null"...)
+	case !e.encodeInvalid:
+		return errors.New("Cannot serialise number: must not be NaN or Infinity") //nolint:staticcheck // cjson's words
+	case f > 0:
+		e.b = append(e.b, "Infinity"...)
+	case f < 0:
+		e.b = append(e.b, "-Infinity"...)
+	default:
+		e.b = append(e.b, "NaN"...)
+	}
+	return nil
+}
+
+// arrayLength returns the length of a table that is encoded as an array, and -1 for an object.
+func (e *encoder) arrayLength(t *glua.LTable) (int, error) {
 	n, most, array := 0, 0.0, true
 	each(e.l, t, func(key, _ glua.LValue) {
 		k, ok := key.(glua.LNumber)
@@ -119,188 +145,83 @@ func (e *encoder) table(t *glua.LTable, depth int) error {
 		most = math.Max(most, float64(k))
 		n++
 	})
-	if t.Metatable == glua.LValue(e.r.m.arrayMeta) { // whatever else it has
-		n, most, array = max(t.Len(), 1), float64(t.Len()), true
-	}
-	if array && n > 0 {
-		if int(most) > 10 && int(most) > 2*n {
-			return errors.New("Cannot serialise table: excessively sparse array") //nolint:staticcheck // cjson's words
+	switch {
+	case IsArray(e.l, t):
+		if array && most == float64(n) {
+			return n, nil // Len stops at the interpreter's MaxArrayIndex
 		}
-		e.b = append(e.b, '[')
-		for i := 1; i <= int(most); i++ {
-			if i > 1 {
-				e.b = append(e.b, ',')
-			}
-			if err := e.encode(t.RawGetInt(i), depth+1); err != nil {
-				return err
-			}
-		}
-		e.b = append(e.b, ']')
-		return nil
+		return t.Len(), nil
+	case n == 0 && (!e.emptyAsObject || t.Metatable == glua.LValue(e.r.m.emptyArrayMeta)):
+		return 0, nil
+	case n == 0 || !array:
+		return -1, nil
+	case e.sparseRatio == 0 || most <= float64(max(e.sparseSafe, e.sparseRatio*n)):
+		return int(min(most, math.MaxInt32)), nil
+	case e.sparseAsObject:
+		return -1, nil
 	}
-	e.b = append(e.b, '{')
+	return 0, errors.New("Cannot serialise table: excessively sparse array") //nolint:staticcheck // cjson's words
+}
+
+func (e *encoder) table(t *glua.LTable, depth int) error {
+	if depth > min(e.encodeDepth, maxDepth) {
+		return fmt.Errorf("Cannot serialise, excessive nesting (%d)", depth) //nolint:staticcheck // cjson's words
+	}
+	length, err := e.arrayLength(t)
 	first := true
-	var err error
-	each(e.l, t, func(key, value glua.LValue) {
-		if err != nil {
+	member := func(key, value glua.LValue) {
+		if err != nil || e.skipUnsupported && !hasJSONForm(value) {
 			return
 		}
 		if !first {
 			e.b = append(e.b, ',')
 		}
 		first = false
-		switch k := key.(type) {
-		case glua.LString:
-			e.string(string(k))
-		case glua.LNumber:
-			e.string(Number(float64(k)))
-		default:
-			err = errors.New("Cannot serialise table: table key must be a number or string") //nolint:staticcheck // cjson's words
+		if length < 0 {
+			if err = e.key(key); err != nil {
+				return
+			}
+		}
+		if literal := e.numbers.Literal(t, key, value); literal != "" {
+			e.r.hold(e.l, len(literal))
+			e.b = append(e.b, literal...)
 			return
 		}
-		e.b = append(e.b, ':')
-		err = e.encode(value, depth+1)
-	})
-	e.b = append(e.b, '}')
+		err = e.encode(value, depth)
+	}
+	if length < 0 {
+		e.b = append(e.b, '{')
+		each(e.l, t, member)
+		e.b = append(e.b, '}')
+		return err
+	}
+	e.b = append(e.b, '[')
+	for i := 1; i <= length && err == nil; i++ {
+		key := glua.LValue(glua.LNumber(i))
+		member(key, t.RawGet(key))
+	}
+	e.b = append(e.b, ']')
 	return err
 }
 
-// DecodeJSON makes Lua values of JSON; null is Null.
-func DecodeJSON(l *glua.LState, text []byte) (glua.LValue, error) {
-	d := decoder{l: l, r: RunOf(l), d: json.NewDecoder(bytes.NewReader(text))}
-	d.d.UseNumber()
-	d.r.Work(l, len(text)/8)
-	v, err := d.value(0)
-	if err == nil {
-		if _, more := d.d.Token(); !errors.Is(more, io.EOF) {
-			err = errors.New("trailing data")
-		}
+func (e *encoder) key(key glua.LValue) error {
+	switch k := key.(type) {
+	case glua.LString:
+		e.r.hold(e.l, len(k))
+		e.string(string(k))
+	case glua.LNumber:
+		e.string(strconv.FormatFloat(float64(k), 'g', e.precision, 64))
+	default:
+		return errors.New("Cannot serialise table: table key must be a number or string") //nolint:staticcheck // cjson's words
 	}
-	if err != nil {
-		what := "invalid token"
-		if len(bytes.TrimSpace(text)) == 0 || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
-			what = "T_END"
-		}
-		return nil, fmt.Errorf("Expected value but found %s at character %d", what, d.d.InputOffset()+1) //nolint:staticcheck // cjson's words
-	}
-	return v, nil
+	e.b = append(e.b, ':')
+	return nil
 }
 
-type decoder struct {
-	l *glua.LState
-	r *Run
-	d *json.Decoder
-}
-
-func (d *decoder) value(depth int) (glua.LValue, error) {
-	token, err := d.d.Token()
-	if err != nil {
-		return nil, err
+func hasJSONForm(v glua.LValue) bool {
+	switch v.(type) {
+	case glua.LString, glua.LNumber, glua.LBool, *glua.LTable, *glua.LNilType:
+		return true
 	}
-	return d.from(token, depth)
-}
-
-func (d *decoder) from(token json.Token, depth int) (glua.LValue, error) {
-	d.r.Work(d.l, 4)
-	if depth > maxDepth {
-		return nil, errors.New("too many nested data structures")
-	}
-	switch v := token.(type) {
-	case nil:
-		return nullValue, nil
-	case bool:
-		return glua.LBool(v), nil
-	case string:
-		d.r.Alloc(d.l, len(v)+stringBytes)
-		return glua.LString(v), nil
-	case json.Number:
-		f, ok := parseNumber(v.String())
-		if !ok {
-			return nil, errors.New("number")
-		}
-		return glua.LNumber(f), nil
-	case json.Delim:
-		if v == '[' {
-			return d.array(depth)
-		}
-		return d.object(depth)
-	}
-	return nil, errors.New("token")
-}
-
-func (d *decoder) array(depth int) (glua.LValue, error) {
-	d.r.Alloc(d.l, tableBytes)
-	t := d.l.CreateTable(0, 0)
-	for i := 1; d.d.More(); i++ {
-		v, err := d.value(depth + 1)
-		if err != nil {
-			return nil, err
-		}
-		d.r.Alloc(d.l, slotBytes)
-		t.RawSetInt(i, v)
-	}
-	_, err := d.d.Token()
-	return t, err
-}
-
-func (d *decoder) object(depth int) (glua.LValue, error) {
-	d.r.Alloc(d.l, tableBytes)
-	t := d.l.CreateTable(0, 0)
-	for d.d.More() {
-		token, err := d.d.Token()
-		if err != nil {
-			return nil, err
-		}
-		key, _ := token.(string)
-		v, err := d.value(depth + 1)
-		if err != nil {
-			return nil, err
-		}
-		d.r.Alloc(d.l, entryBytes+len(key))
-		t.RawSetString(key, v)
-	}
-	_, err := d.d.Token()
-	return t, err
-}
-
-// openJSON makes cjson, or cjson.safe, whose functions return nil and a message.
-func openJSON(safe bool) glua.LGFunction {
-	fail := func(l *glua.LState, err error) int {
-		if !safe {
-			l.RaiseError("%s", err.Error())
-		}
-		l.Push(glua.LNil)
-		l.Push(glua.LString(err.Error()))
-		return 2
-	}
-	return func(l *glua.LState) int {
-		t := l.SetFuncs(l.NewTable(), map[string]glua.LGFunction{
-			"encode": func(l *glua.LState) int {
-				b, err := EncodeJSON(l, l.CheckAny(1))
-				if err != nil {
-					return fail(l, err)
-				}
-				return give(l, string(b))
-			},
-			"decode": func(l *glua.LState) int {
-				v, err := DecodeJSON(l, []byte(text(l, 1)))
-				if err != nil {
-					return fail(l, err)
-				}
-				l.Push(v)
-				return 1
-			},
-			"new": openJSON(safe),
-		})
-		for setting := range strings.FieldsSeq("decode_array_with_array_mt encode_empty_table_as_object encode_escape_forward_slash encode_keep_buffer encode_max_depth decode_max_depth encode_number_precision encode_invalid_numbers decode_invalid_numbers encode_sparse_array") {
-			t.RawSetString(setting, l.NewFunction(func(l *glua.LState) int { return l.GetTop() }))
-		}
-		t.RawSetString("null", nullValue)
-		t.RawSetString("empty_array", emptyArrayValue)
-		t.RawSetString("array_mt", RunOf(l).m.arrayMeta)
-		t.RawSetString("empty_array_mt", RunOf(l).m.arrayMeta)
-		t.RawSetString("_NAME", glua.LString("cjson"))
-		l.Push(t)
-		return 1
-	}
+	return v == nullValue || v == emptyArrayValue
 }

@@ -98,10 +98,11 @@ type Machine struct {
 	live, made, held int64
 	closed           int64 // as the pool's, when programs were forgotten last
 	safe             *glua.LTable
-	// arrayMeta marks tables that are arrays in JSON, as cjson.array_mt does.
-	arrayMeta *glua.LTable
-	modules   map[string]glua.LValue
-	patterns  map[string]*luapattern.Pattern
+	// arrayMeta marks tables that are arrays in JSON, as cjson.array_mt does, and
+	// emptyArrayMeta those that are arrays only while empty.
+	arrayMeta, emptyArrayMeta *glua.LTable
+	modules                   map[string]glua.LValue
+	patterns                  map[string]*luapattern.Pattern
 }
 
 func (p *Pool) newMachine(id int) *Machine {
@@ -113,7 +114,7 @@ func (p *Pool) newMachine(id int) *Machine {
 		SkipOpenLibs: true, CallStackSize: 2048, MinimizeStackMemory: true,
 		RegistrySize: 256, RegistryGrowStep: 256, RegistryMaxSize: 1 << 16,
 	})
-	m.arrayMeta = m.main.NewTable()
+	m.arrayMeta, m.emptyArrayMeta = m.main.NewTable(), m.main.NewTable()
 	m.open()
 	if p.options.Open != nil {
 		p.options.Open(m, m.main)

@@ -151,6 +151,6 @@ func ownModules() map[string]glua.LGFunction {
 		"bit": library("bit"), "string": library("string"), "table": library("table"), "math": library("math"),
 		"table.new": member("new"), "table.clear": member("clear"), "table.clone": member("clone"), "table.isempty": member("isempty"),
 		"table.isarray": member("isarray"), "table.nkeys": member("nkeys"),
-		"cjson": openJSON(false), "cjson.safe": openJSON(true),
+		"cjson": openJSON(false, cjsonDefaults()), "cjson.safe": openJSON(true, kongDefaults()),
 	}
 }

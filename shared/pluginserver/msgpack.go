@@ -248,9 +248,13 @@ func (k *pack) Write(p []byte) (int, error) {
 func plain(v any) any {
 	switch v := v.(type) {
 	case int64:
-		return float64(v)
+		if -1<<53 < v && v < 1<<53 { // a float64 would round larger ones
+			return float64(v)
+		}
 	case uint64:
-		return float64(v)
+		if v < 1<<53 {
+			return float64(v)
+		}
 	case float32:
 		return float64(v)
 	case []byte:
@@ -268,12 +272,17 @@ func plain(v any) any {
 }
 
 func appendPacked(b []byte, v any, depth int) []byte {
-	if depth > maxNesting {
+	const envelope = 4 // levels of the RPC message around a result
+	if depth > maxNesting+envelope {
 		return msgp.AppendNil(b)
 	}
 	switch v := v.(type) {
 	case bool:
 		return msgp.AppendBool(b, v)
+	case int64:
+		return msgp.AppendInt64(b, v)
+	case uint64:
+		return msgp.AppendUint64(b, v)
 	case float64:
 		if v == math.Trunc(v) && math.Abs(v) < 1<<53 {
 			return msgp.AppendInt64(b, int64(v))

@@ -33,6 +33,14 @@ func (s *stored) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// InMemory returns the body for $request_body. As in nginx, it is nil once a file is needed.
+func (s *stored) InMemory() []byte {
+	if s.file != nil {
+		return nil
+	}
+	return s.memory
+}
+
 func (s *stored) readAt(p []byte, at int64) (int, error) {
 	if at < int64(len(s.memory)) {
 		return copy(p, s.memory[at:]), nil

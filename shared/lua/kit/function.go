@@ -77,7 +77,7 @@ func (f *Function) Eval(x *pdk.Exchange, phase Phase) (v any, err error) {
 		switch {
 		case err != nil:
 		case isTree(result):
-			v = goValue(result, 0)
+			v = goValue(r.State(), result, 0)
 		default:
 			err = errNoValue
 		}
@@ -120,7 +120,7 @@ func once(t *glua.LTable, seen *map[*glua.LTable]bool, depth int) bool {
 }
 
 // goValue copies a value out of a machine.
-func goValue(v glua.LValue, depth int) any {
+func goValue(l *glua.LState, v glua.LValue, depth int) any {
 	switch v := v.(type) {
 	case glua.LString:
 		return string(v)
@@ -132,16 +132,19 @@ func goValue(v glua.LValue, depth int) any {
 		if depth > 32 {
 			return nil
 		}
-		if n := v.Len(); n > 0 {
+		if n := v.Len(); n > 0 || lua.IsArray(l, v) {
 			list := make([]any, n)
 			for i := range list {
-				list[i] = goValue(v.RawGetInt(i+1), depth+1)
+				list[i] = goValue(l, v.RawGetInt(i+1), depth+1)
 			}
 			return list
 		}
 		m := map[string]any{}
-		v.ForEach(func(key, value glua.LValue) { m[key.String()] = goValue(value, depth+1) })
+		v.ForEach(func(key, value glua.LValue) { m[key.String()] = goValue(l, value, depth+1) })
 		return m
+	}
+	if v == lua.EmptyArray() {
+		return []any{}
 	}
 	return nil
 }

@@ -174,7 +174,7 @@ func setSerializeValue(c call) int {
 	if !isTree(v) {
 		c.errorf("%s", errNoValue.Error())
 	}
-	c.s.x.SetLogValue(key, goValue(v, 0), mode)
+	c.s.x.SetLogValue(key, goValue(c.LState, v, 0), mode)
 	return 0
 }
 

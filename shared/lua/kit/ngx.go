@@ -317,14 +317,14 @@ func ngxRequestMethods() map[string]method {
 		},
 		"discard_body": func(c call) int { c.s.x.SetBody(nil); return 0 },
 		"get_body_data": func(c call) int {
-			if b := c.s.x.Request.Buffered; len(b) > 0 {
+			if b := bodyInMemory(c.s.x); len(b) > 0 {
 				return c.give(string(b))
 			}
 			return c.giveNil()
 		},
 		"get_body_file": func(c call) int { return c.giveNil() },
 		"set_body_data": func(c call) int { c.allow(toServer); c.s.x.SetBody([]byte(c.CheckString(1))); return 0 },
-		"get_post_args": func(c call) int { return c.args(string(c.s.x.Request.Buffered), c.count(1)) },
+		"get_post_args": func(c call) int { return c.args(string(bodyInMemory(c.s.x)), c.count(1)) },
 		"http_version":  func(c call) int { return c.giveNumber(httpVersion(c.s.x)) },
 		"start_time":    func(c call) int { return c.giveNumber(float64(c.s.x.Start.UnixMilli()) / 1000) },
 		"is_internal":   func(c call) int { return c.giveBool(false) },

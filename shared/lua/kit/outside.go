@@ -4,7 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"math"
+	"slices"
 	"strings"
 
 	glua "github.com/yuin/gopher-lua"
@@ -32,6 +32,7 @@ var ErrNoFunction = errors.New("there is no such function")
 
 // Call calls a function such as kong.request.get_header. Arguments and results are nil, bool,
 // float64, string, []any, map[string]any, or map[any]any where a table has keys of both kinds.
+// Bodies may also hold int64, uint64 and, in results, []byte.
 // ended tells that the function has answered the request: whoever called it has no more to say.
 func (c *Caller) Call(x *pdk.Exchange, phase Phase, name string, args []any) (results []any, ended bool, err error) {
 	err = onMachine(c.pool, x, func(s *session, r *lua.Run) error {
@@ -41,17 +42,14 @@ func (c *Caller) Call(x *pdk.Exchange, phase Phase, name string, args []any) (re
 		if fn == glua.LNil {
 			return ErrNoFunction
 		}
-		values := make([]glua.LValue, len(args))
-		for i, a := range args {
-			v, err := luaValue(l, a, 0)
-			if err != nil {
-				return err
-			}
-			values[i] = v
+		values, err := s.arguments(r, name, args)
+		if err != nil {
+			return err
 		}
+		out := converter{l: l, numbers: &s.numbers, body: strings.HasSuffix(name, ".get_body")}
 		returned, err := r.Apply(fn, values...)
 		for _, v := range returned {
-			value, err := outsideValue(v, 0)
+			value, err := out.fromLua(v, 0)
 			if err != nil {
 				return err
 			}
@@ -65,6 +63,18 @@ func (c *Caller) Call(x *pdk.Exchange, phase Phase, name string, args []any) (re
 		return nil, false, fmt.Errorf("%s: %w", name, err)
 	}
 	return results, ended, nil
+}
+
+// arguments copies the arguments of a function into the VM.
+func (s *session) arguments(r *lua.Run, function string, args []any) (values []glua.LValue, err error) {
+	values = make([]glua.LValue, len(args))
+	limit := r.Do(func(l *glua.LState) {
+		for i := 0; i < len(args) && err == nil; i++ {
+			body := i == 0 && function == "kong.service.request.set_body" || i == 1 && function == "kong.response.exit"
+			values[i], err = converter{l: l, numbers: &s.numbers, body: body}.toLua(args[i], 0)
+		}
+	})
+	return values, errors.Join(err, limit)
 }
 
 // outsideFunctions is where a machine keeps those functions that only callers from outside need.
@@ -147,6 +157,9 @@ func outsideMethods() map[string]method {
 func Follow(later, x *pdk.Exchange) {
 	to := sessionOf(later)
 	to.record = string(record.Append(nil, x))
+	if body := bodyInMemory(x); len(body) <= pdk.DefaultBodyBuffer {
+		later.Request.Buffered = slices.Clone(body) // for $request_body
+	}
 	from, ok := x.Script.(*session)
 	if !ok || from.shared == nil && from.ctx == nil {
 		return
@@ -159,109 +172,4 @@ func Follow(later, x *pdk.Exchange) {
 			to.machine.Keep(t)
 		}
 	}
-}
-
-// maxDepth bounds how deep tables from outside nest.
-const maxDepth = 32
-
-var errDeep = errors.New("the value is nested too deep")
-
-// luaValue brings a value onto a machine.
-func luaValue(l *glua.LState, v any, depth int) (glua.LValue, error) {
-	if depth > maxDepth {
-		return nil, errDeep
-	}
-	switch v := v.(type) {
-	case nil:
-		return glua.LNil, nil
-	case bool:
-		return glua.LBool(v), nil
-	case float64:
-		return glua.LNumber(v), nil
-	case string:
-		return glua.LString(v), nil
-	case []any:
-		t := l.CreateTable(len(v), 0)
-		for i, e := range v {
-			value, err := luaValue(l, e, depth+1)
-			if err != nil {
-				return nil, err
-			}
-			t.RawSetInt(i+1, value)
-		}
-		return t, nil
-	case map[string]any:
-		t := l.CreateTable(0, len(v))
-		for key, e := range v {
-			value, err := luaValue(l, e, depth+1)
-			if err != nil {
-				return nil, err
-			}
-			t.RawSetString(key, value)
-		}
-		return t, nil
-	}
-	return nil, fmt.Errorf("a %T has no meaning in Lua", v)
-}
-
-// outsideValue copies a value out of a machine. Unlike goValue it keeps all keys of a table that
-// is more than a list, as the captures of a path are, and refuses tables that lead back to
-// themselves: there may be many ways through them.
-func outsideValue(v glua.LValue, depth int) (_ any, err error) {
-	t, ok := v.(*glua.LTable)
-	if !ok {
-		return goValue(v, 0), nil
-	}
-	if depth > maxDepth {
-		return nil, errDeep
-	}
-	element := func(v glua.LValue) (e any) {
-		if err == nil {
-			e, err = outsideValue(v, depth+1)
-		}
-		return e
-	}
-	n, numbers, most := 0, 0, 0.0
-	t.ForEach(func(key, _ glua.LValue) {
-		if !hasMeaning(key) {
-			return
-		}
-		n++
-		if k, ok := key.(glua.LNumber); ok {
-			numbers++
-			if k < 1 || float64(k) != math.Trunc(float64(k)) {
-				most = math.Inf(1)
-			}
-			most = math.Max(most, float64(k))
-		}
-	})
-	switch {
-	case n > 0 && numbers == n && int(most) == n:
-		list := make([]any, n)
-		for i := range list {
-			list[i] = element(t.RawGetInt(i + 1))
-		}
-		return list, err
-	case numbers == 0:
-		m := make(map[string]any, n)
-		t.ForEach(func(key, value glua.LValue) {
-			if hasMeaning(key) {
-				m[key.String()] = element(value)
-			}
-		})
-		return m, err
-	}
-	m := make(map[any]any, n)
-	t.ForEach(func(key, value glua.LValue) {
-		if hasMeaning(key) {
-			m[goValue(key, 0)] = element(value)
-		}
-	})
-	return m, err
-}
-
-// hasMeaning tells whether a key means something outside of its machine, as tables do not.
-func hasMeaning(key glua.LValue) bool {
-	t := key.Type()
-	return t == glua.LTNumber || t == glua.LTString || t == glua.LTBool
 }

@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"bytes"
 	"errors"
 	"strings"
 
@@ -208,6 +209,14 @@ func (c call) body() ([]byte, string) {
 	return b, ""
 }
 
+// bodyInMemory returns the request body if a plugin or the proxy has read all of it into memory.
+func bodyInMemory(x *pdk.Exchange) []byte {
+	if stored, ok := x.Request.Body.(interface{ InMemory() []byte }); ok {
+		return stored.InMemory()
+	}
+	return x.Request.Buffered
+}
+
 func (c call) rawBody() int {
 	b, problem := c.body()
 	if problem != "" {
@@ -244,9 +253,13 @@ func (c call) parsed(b []byte, problem, contentType string, most int) int {
 	if problem == "" {
 		switch media {
 		case "application/x-www-form-urlencoded":
+			if c.Get(2) == glua.LNil && bytes.Count(b, []byte("&")) >= most {
+				problem = "too many arguments" // set_body would drop the rest
+				break
+			}
 			n = c.args(string(b), most)
 		case "application/json":
-			v, err := lua.DecodeJSON(c.LState, b)
+			v, err := lua.DecodeBody(c.LState, b, &c.s.numbers)
 			if t, ok := v.(*glua.LTable); ok && err == nil {
 				c.Push(t)
 				n = 1

@@ -192,6 +192,9 @@ func exit(c call) int {
 		c.errorf("body must be a nil, string or table")
 	}
 	h := &c.s.x.Response.Header
+	if text, ok := body.(glua.LString); c.s.x.Source == pdk.SourceUpstream && (!ok || string(text) != string(c.s.x.Response.Buffered)) {
+		h.Del("Content-Encoding") // described the body that is being replaced
+	}
 	hasType := c.exitHeaders(3)
 	if isCall(c.s.x) {
 		body = c.callBody(status, body)
@@ -203,7 +206,7 @@ func exit(c call) int {
 	case glua.LString:
 		b = []byte(v)
 	case *glua.LTable:
-		encoded, err := lua.EncodeJSON(c.LState, v)
+		encoded, err := lua.EncodeBody(c.LState, v, &c.s.numbers)
 		if err != nil {
 			c.errorf("body encoding failed while flushing response: %s", err.Error())
 		}
@@ -258,7 +261,7 @@ func exitError(c call) int {
 	case glua.LString:
 		message = string(v)
 	case *glua.LTable:
-		b, err := lua.EncodeJSON(c.LState, v)
+		b, err := lua.EncodeBody(c.LState, v, &c.s.numbers)
 		if err != nil {
 			c.errorf("could not JSON encode the error message: %s", err.Error())
 		}
@@ -266,6 +269,7 @@ func exitError(c call) int {
 	default:
 		c.errorf("message must be a nil, a string or a table")
 	}
+	c.s.x.Response.Header.Del("Content-Encoding")
 	if !c.exitHeaders(3) {
 		_ = c.s.x.Fail(status, message)
 	} else if wanted := c.s.x.Response.Header.Get("Content-Type"); !c.s.x.FailAs(status, message, wanted) {

@@ -242,26 +242,19 @@ func setBody(c call) int {
 	case "application/x-www-form-urlencoded":
 		body = []byte(c.encodeArgs(t))
 	case "application/json":
-		b, err := lua.EncodeJSON(c.LState, t)
+		b, err := lua.EncodeBody(c.LState, t, &c.s.numbers)
 		if err != nil {
 			c.errorf("%s", err.Error())
 		}
 		body = b
 	case "multipart/form-data":
 		_, boundary, _ := strings.Cut(contentType, "boundary=")
+		boundary, _, _ = strings.Cut(boundary, ";")
 		if boundary = strings.Trim(boundary, `"`); boundary == "" {
 			boundary = "8fd84e9444e3946c"
 			contentType = "multipart/form-data; boundary=" + boundary
 		}
-		var fields [][2]string
-		for key, v := t.Next(glua.LNil); key != glua.LNil; key, v = t.Next(key) {
-			value, ok := text(v)
-			if !ok {
-				c.errorf("invalid value %q: got %s, expected string, number or boolean", key.String(), v.Type().String())
-			}
-			fields = append(fields, [2]string{key.String(), value})
-		}
-		b, err := encodeParts(fields, boundary)
+		b, err := c.encodeParts(t, boundary)
 		if err != nil {
 			c.errorf("%s", err.Error())
 		}
@@ -270,6 +263,7 @@ func setBody(c call) int {
 		c.errorf("unsupported content type %s", contentType)
 	}
 	c.s.x.SetBody(body)
+	c.s.x.Request.Header.Del("Content-Encoding")
 	c.s.x.Request.Header.Set("Content-Type", contentType)
 	return c.giveBool(true)
 }
@@ -283,6 +277,9 @@ func upstreamResponseMethods() map[string]method {
 	}
 	return map[string]method{
 		"get_status": from(func(c call) int {
+			if x := c.s.x; x.Response.UpstreamStatus == 0 && x.Source == pdk.SourceUpstream {
+				return c.giveNumber(float64(x.Response.Status)) // a cache hit is filtered like the original
+			}
 			if c.s.x.Response.UpstreamStatus == 0 {
 				return c.giveNil()
 			}

@@ -3,6 +3,7 @@ package kit
 import (
 	"encoding/hex"
 	"fmt"
+	"net/textproto"
 	"strings"
 	"sync"
 
@@ -69,6 +70,10 @@ type session struct {
 	plugins  map[string]*glua.LTable
 	// record is what Follow has written of the exchange, "" without it.
 	record string
+	// numbers and parts keep what a Lua table cannot hold of a decoded body: the digits of long
+	// numbers, and the headers of multipart parts by name.
+	numbers lua.Numbers
+	parts   map[string][]textproto.MIMEHeader
 
 	// Of the run that goes on.
 	phase  Phase

@@ -61,7 +61,8 @@ var variables = map[string]Value{
 	"http3":          always(func(x *pdk.Exchange) string { return when(x.Request.Proto == 30, "h3") }),
 	"request_length": number(func(x *pdk.Exchange) int64 { return x.Request.Bytes }),
 	"request_body": func(x *pdk.Exchange) (string, bool) {
-		return string(x.Request.Buffered), x.Request.Body == nil && len(x.Request.Buffered) > 0
+		body := bodyInMemory(x)
+		return string(body), len(body) > 0
 	},
 	"content_type":    func(x *pdk.Exchange) (string, bool) { return line(&x.Request.Header, "content-type") },
 	"content_length":  func(x *pdk.Exchange) (string, bool) { return line(&x.Request.Header, "content-length") },

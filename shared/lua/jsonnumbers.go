@@ -1,0 +1,67 @@
+package lua
+
+import (
+	"math"
+	"strconv"
+	"weak"
+
+	glua "github.com/yuin/gopher-lua"
+)
+
+// exactDigits is how many decimal digits always survive a float64.
+const exactDigits = 15
+
+// Numbers remembers the source text of JSON numbers that a Lua number cannot hold, such as
+// 64-bit IDs, so that a decoded body is encoded with the same digits. The zero value is ready.
+// A nil *Numbers remembers nothing.
+type Numbers struct {
+	// byValue follows a number that is copied to another table.
+	byValue map[glua.LNumber]string
+	// byPosition tells apart literals that round to the same float64.
+	byPosition map[position]string
+}
+
+type position struct {
+	table weak.Pointer[glua.LTable]
+	key   glua.LValue
+	value glua.LNumber
+}
+
+// Remember records that t[key] was read from literal. The instruction limit bounds the entries.
+func (n *Numbers) Remember(l *glua.LState, t *glua.LTable, key glua.LValue, literal string) {
+	if n == nil {
+		return
+	}
+	value, _ := t.RawGet(key).(glua.LNumber)
+	f := float64(value)
+	if len(literal) <= exactDigits && !math.IsInf(f, 0) {
+		return
+	}
+	if n.byValue == nil {
+		n.byValue, n.byPosition = map[glua.LNumber]string{}, map[position]string{}
+	}
+	RunOf(l).Work(l, len(literal))
+	// A plain 1 elsewhere must not take the text of 1.000000000000000001.
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(f, 'g', exactDigits, 64), 64)
+	plain := rounded == f && math.Abs(f) < 1<<53
+	if known, ok := n.byValue[value]; !plain && (!ok || known == literal) {
+		n.byValue[value] = literal
+		return
+	}
+	RunOf(l).Work(l, len(key.String())+32)
+	n.byPosition[position{weak.Make(t), key, value}] = literal
+}
+
+// Literal returns the source text of v, the value of t[key], or "" if none was remembered.
+func (n *Numbers) Literal(t *glua.LTable, key, v glua.LValue) string {
+	value, ok := v.(glua.LNumber)
+	if n == nil || !ok {
+		return ""
+	}
+	if len(n.byPosition) > 0 {
+		if literal, ok := n.byPosition[position{weak.Make(t), key, value}]; ok {
+			return literal
+		}
+	}
+	return n.byValue[value]
+}
