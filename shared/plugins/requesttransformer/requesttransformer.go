@@ -21,9 +21,6 @@ var Plugin = &pdk.Plugin{
 	Build:    pdk.Build(build),
 }
 
-// MaxBody bounds a body that is edited, in bytes. Longer ones stay as they are.
-const MaxBody = 8 << 20
-
 type stepConfig struct {
 	Body        []string `json:"body"`
 	Headers     []string `json:"headers"`
@@ -125,7 +122,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		p.editQuery(s)
 	}
 	if !p.body.empty() {
-		p.editBody(s)
+		return p.editBody(s)
 	}
 	return nil
 }
@@ -139,7 +136,7 @@ func formToQuery(x *pdk.Exchange) {
 	if payload.KindOf(x.Request.Header.Get("Content-Type")) != payload.Form {
 		return
 	}
-	form, err := x.BufferBody(MaxBody)
+	form, err := payload.ReadRequest(x, MaxBody)
 	if err != nil || len(form) == 0 {
 		return
 	}
@@ -280,49 +277,4 @@ func (p *plugin) editQuery(s *scope) {
 		}
 	}
 	x.Upstream.RawQuery, x.Upstream.HasQuery = string(b), len(b) > 0
-}
-
-func (p *plugin) editBody(s *scope) {
-	x := s.x
-	contentType := x.Request.Header.Get("Content-Type")
-	if payload.KindOf(contentType) == payload.None {
-		return
-	}
-	raw, err := x.BufferBody(MaxBody)
-	if err != nil {
-		return
-	}
-	if len(raw) == 0 && payload.KindOf(contentType) == payload.JSON {
-		if len(p.body.add)+len(p.body.append) == 0 {
-			return
-		}
-		raw = []byte("{}")
-	}
-	body, err := payload.Parse(contentType, raw)
-	if err != nil {
-		return
-	}
-	for _, name := range p.body.remove {
-		body.Del(name)
-	}
-	for _, r := range p.body.rename {
-		body.Rename(r.name, r.value.value(s))
-	}
-	for _, r := range p.body.replace {
-		if body.Has(r.name) {
-			body.Set(r.name, r.value.value(s))
-		}
-	}
-	for _, a := range p.body.add {
-		if !body.Has(a.name) {
-			body.Set(a.name, a.value.value(s))
-		}
-	}
-	for _, a := range p.body.append {
-		if body.Kind() == payload.Multipart {
-			break // Kong appends to forms and JSON only
-		}
-		body.Add(a.name, a.value.value(s))
-	}
-	x.SetBody(body.Encode())
 }

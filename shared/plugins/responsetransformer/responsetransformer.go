@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -22,9 +24,6 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }
-
-// MaxBody bounds a body that is edited, in bytes. Longer ones stay as they are.
-const MaxBody = 8 << 20
 
 const pair = "^[^:]+:.*$"
 
@@ -107,6 +106,9 @@ func entries(texts, types []string) []entry {
 				if err != nil {
 					continue
 				}
+				if literal := []byte(strings.TrimSpace(value)); len(literal) > 15 && json.Valid(literal) {
+					b = literal // a float64 may round it
+				}
 				e.value, e.raw = string(b), true
 			case "boolean":
 				e.value, e.raw = strconv.FormatBool(strings.TrimSpace(value) == "true"), true
@@ -143,6 +145,8 @@ func (e *edits) empty() bool {
 type plugin struct {
 	headers, members edits
 	slot             int
+	editor           payload.Editor
+	log              hclog.Logger
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
@@ -158,17 +162,10 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	}
 	phases := pdk.Phases{HeaderFilter: p.headerFilter}
 	if !p.members.empty() {
-		p.slot = env.Slot()
+		p.slot, p.editor, p.log = env.Slot(), p.newEditor(), env.Logger()
 		phases.BodyFilter = p.bodyFilter
 	}
 	return phases, nil
-}
-
-// gathered is a body that is edited once it is whole.
-type gathered struct {
-	body []byte
-	// passed is set when it grew too large, and goes on as it is.
-	passed bool
 }
 
 // fields are the headers as the upstream sent them.
@@ -178,16 +175,18 @@ func (f fields) has(name string) bool {
 	return slices.ContainsFunc(f, func(field pdk.Field) bool { return called(field, name) })
 }
 
+func (f fields) get(name string) string {
+	for _, field := range f {
+		if called(field, name) {
+			return field.Value
+		}
+	}
+	return ""
+}
+
 // called tells whether a header is the one that somebody names, maybe with underscores for hyphens.
 func called(field pdk.Field, name string) bool {
 	return pdk.EqualFold(field.Name, name) || pdk.EqualFold(field.Name, pdk.Dashed(name))
-}
-
-// isJSON takes the types whose suffix is +json, too, such as application/problem+json.
-func isJSON(contentType string) bool {
-	media, _, _ := strings.Cut(contentType, ";")
-	media = strings.ToLower(strings.TrimSpace(media))
-	return media == "application/json" || strings.HasPrefix(media, "application/") && strings.HasSuffix(media, "+json")
 }
 
 func (p *plugin) headerFilter(x *pdk.Exchange) error {
@@ -222,62 +221,10 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	for _, a := range p.headers.append {
 		h.Add(a.name, a.value)
 	}
-	if !p.members.empty() && isJSON(h.Get("Content-Type")) && h.Get("Content-Encoding") == "" {
-		*x.Slot(p.slot) = &gathered{}
+	if !p.members.empty() {
+		if err := p.prepareBody(x, before); err != nil {
+			return p.withhold(x, err)
+		}
 	}
 	return nil
-}
-
-func (p *plugin) bodyFilter(x *pdk.Exchange, piece []byte, last bool) ([]byte, error) {
-	g, _ := (*x.Slot(p.slot)).(*gathered)
-	if g == nil || g.passed {
-		return piece, nil
-	}
-	g.body = append(g.body, piece...)
-	if len(g.body) > MaxBody {
-		g.passed = true
-		return g.body, nil
-	}
-	if !last {
-		return nil, nil
-	}
-	body, err := payload.Parse("application/json", g.body)
-	if err != nil {
-		return g.body, nil //nolint:nilerr // what is no object goes on as it is
-	}
-	p.edit(body)
-	return body.Encode(), nil
-}
-
-func (p *plugin) edit(body *payload.Payload) {
-	for _, name := range p.members.remove {
-		body.Del(name)
-	}
-	for _, r := range p.members.rename {
-		body.Rename(r.name, r.value)
-	}
-	set := func(e entry) {
-		if e.raw {
-			body.SetJSON(e.name, e.value)
-		} else {
-			body.Set(e.name, e.value)
-		}
-	}
-	for _, r := range p.members.replace {
-		if body.Has(r.name) {
-			set(r)
-		}
-	}
-	for _, a := range p.members.add {
-		if !body.Has(a.name) {
-			set(a)
-		}
-	}
-	for _, a := range p.members.append {
-		if a.raw {
-			body.AddJSON(a.name, a.value)
-		} else {
-			body.Add(a.name, a.value)
-		}
-	}
 }

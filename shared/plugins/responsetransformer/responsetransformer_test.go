@@ -25,7 +25,7 @@ func TestAnswers(t *testing.T) {
 		{"no number", `{"add":{"json":["a:x","b:1"],"json_types":["number","number"]}}`, "application/json", `{}`, `{"b":1}`},
 		{"no object", members, "application/json", `[1]`, `[1]`},
 		{"no JSON", members, "text/plain", `{"rm":1}`, `{"rm":1}`},
-		{"too large", members, "application/json", `{"rm":"` + strings.Repeat("x", responsetransformer.MaxBody) + `"}`, `{"rm":"` + strings.Repeat("x", responsetransformer.MaxBody) + `"}`},
+		{"streamed", members, "application/json", `{"rm":"` + strings.Repeat("x", responsetransformer.MaxBody) + `"}`, `{"added":1,"flag":true,"rep":"no","list":["x"]}`},
 		{"headers alone", `{"remove":{"headers":["x-rm"]}}`, "application/json", `{"rm":1}`, `{"rm":1}`},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -1,0 +1,134 @@
+package payload
+
+import (
+	"bufio"
+	"bytes"
+	"compress/flate"
+	"compress/gzip"
+	"compress/zlib"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/andybalholm/brotli"
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// ErrCoding is in the error for a Content-Encoding that cannot be decoded here.
+var ErrCoding = errors.New("unsupported Content-Encoding")
+
+const (
+	// maxCodings bounds stacked codings. Each holds a window and multiplies the expansion.
+	maxCodings = 2
+	// zstdWindow is the limit that RFC 9659 sets for HTTP.
+	zstdWindow = 8 << 20
+)
+
+// Codings returns the content codings in headers, in lower case and in the order of application.
+func Codings(headers []pdk.Field) (codings []string) {
+	for _, f := range headers {
+		if !pdk.EqualFold(f.Name, "Content-Encoding") {
+			continue
+		}
+		for name := range strings.SplitSeq(f.Value, ",") {
+			if name = strings.ToLower(strings.TrimSpace(name)); name != "" && name != "identity" {
+				codings = append(codings, name)
+			}
+		}
+	}
+	return codings
+}
+
+// NewDecoder undoes gzip, deflate, br and zstd. After ErrCoding, nothing has been read from r.
+func NewDecoder(r io.Reader, codings []string) (_ io.Reader, err error) {
+	if len(codings) > maxCodings || slices.ContainsFunc(codings, func(name string) bool { return decoders[name] == nil }) {
+		return nil, fmt.Errorf("%w %.64q", ErrCoding, strings.Join(codings, ", "))
+	}
+	for _, name := range slices.Backward(codings) {
+		buffered := bufio.NewReader(r)
+		if _, err := buffered.Peek(1); errors.Is(err, io.EOF) {
+			return bytes.NewReader(nil), nil // servers label empty bodies, too
+		}
+		if r, err = decoders[name](buffered); err != nil {
+			return nil, fmt.Errorf("%w: decode %s: %w", ErrMalformed, name, err)
+		}
+	}
+	return r, nil
+}
+
+var decoders = map[string]func(r *bufio.Reader) (io.Reader, error){
+	"gzip":   func(r *bufio.Reader) (io.Reader, error) { return gzip.NewReader(r) },
+	"x-gzip": func(r *bufio.Reader) (io.Reader, error) { return gzip.NewReader(r) },
+	"br":     func(r *bufio.Reader) (io.Reader, error) { return brotli.NewReader(r), nil },
+	"zstd": func(r *bufio.Reader) (io.Reader, error) {
+		// With a concurrency of 1 the decoder starts no goroutine and needs no Close.
+		return zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(zstdWindow))
+	},
+	"deflate": func(r *bufio.Reader) (io.Reader, error) {
+		// Some servers omit the zlib wrapper (RFC 1950), and browsers accept that.
+		if b, err := r.Peek(2); err == nil && b[0]&0x0f == 8 && (int(b[0])<<8|int(b[1]))%31 == 0 {
+			return zlib.NewReader(r)
+		}
+		return flate.NewReader(r), nil
+	},
+}
+
+// Decode undoes the Content-Encoding of a whole body. Output of more than limit bytes is
+// pdk.ErrBodyTooLarge.
+func Decode(h *pdk.Header, body []byte, limit int64) ([]byte, error) {
+	codings := Codings(h.Fields())
+	if len(codings) == 0 || len(body) == 0 {
+		return body, nil
+	}
+	r, err := NewDecoder(bytes.NewReader(body), codings)
+	if err != nil {
+		return nil, err
+	}
+	if body, err = io.ReadAll(io.LimitReader(r, limit+1)); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
+	}
+	if int64(len(body)) > limit {
+		return nil, pdk.ErrBodyTooLarge
+	}
+	return body, nil
+}
+
+// ReadRequest returns the decoded request body. The upstream still gets the client's bytes.
+func ReadRequest(x *pdk.Exchange, limit int64) ([]byte, error) {
+	body, err := x.BufferBody(limit)
+	if err != nil {
+		return nil, err
+	}
+	return Decode(&x.Request.Header, body, limit)
+}
+
+// Refusal returns the status and message for an error of ReadRequest or Parse.
+func Refusal(err error, limit int64) (status int, message string) {
+	switch {
+	case errors.Is(err, pdk.ErrBodyTooLarge):
+		return 413, fmt.Sprintf("request body is larger than %d bytes", limit)
+	case errors.Is(err, ErrCoding):
+		return 415, err.Error()
+	case errors.Is(err, ErrMalformed):
+		return 400, err.Error()
+	}
+	return 400, "request body could not be read"
+}
+
+// DropCoding removes the headers that described a body's bytes before it was decoded and edited.
+func DropCoding(h *pdk.Header) {
+	for _, name := range [...]string{"Content-Encoding", "Content-MD5", "Digest", "Content-Digest", "Repr-Digest"} {
+		h.Del(name)
+	}
+}
+
+// IsJSON reports whether a Content-Type is application/json or has the suffix +json.
+func IsJSON(contentType string) bool {
+	media, _, _ := strings.Cut(contentType, ";")
+	media = strings.ToLower(strings.TrimSpace(media))
+	return media == "application/json" || strings.HasPrefix(media, "application/") && strings.HasSuffix(media, "+json")
+}

@@ -1,0 +1,178 @@
+package payload
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// MaxHeld bounds what a stream holds in memory, in bytes: one JSON token, or the members to edit.
+const MaxHeld = 64 << 20
+
+var errHeld = fmt.Errorf("a JSON value is larger than %d bytes", MaxHeld)
+
+// Editor edits the top-level members of JSON objects of any size.
+type Editor struct {
+	// Remove names the members to drop. Touched names all others that Edit reads or writes.
+	Remove, Touched []string
+	// Hidden names the members whose original value must never pass: removed or replaced ones.
+	Hidden []string
+	// Edit applies all changes, the removals included.
+	Edit func(p *Payload)
+}
+
+// TrimBOM removes a UTF-8 byte order mark, which JSON parsers may ignore (RFC 8259).
+func TrimBOM(body []byte) []byte { return bytes.TrimPrefix(body, []byte("\ufeff")) }
+
+// Opens reports whether body starts with a delimiter, after optional white space.
+func Opens(body []byte, delimiter byte) bool {
+	body = bytes.TrimLeft(TrimBOM(body), " \t\r\n")
+	return len(body) > 0 && body[0] == delimiter
+}
+
+// Apply edits a whole body. Anything but an object is returned as it is, unless Check refuses it.
+func (e *Editor) Apply(body []byte) ([]byte, error) {
+	text := TrimBOM(body)
+	if p, err := Parse("application/json", text); err == nil {
+		e.Edit(p)
+		return p.Encode(), nil
+	}
+	if Opens(text, '{') && json.Valid(text) { // more than MaxArguments members
+		return io.ReadAll(e.Stream(bytes.NewReader(text)))
+	}
+	if err := e.Check(body); err != nil {
+		return nil, err
+	}
+	return body, nil
+}
+
+// Check refuses invalid JSON in which a more lenient parser could find a hidden member.
+func (e *Editor) Check(body []byte) error {
+	if len(e.Hidden) == 0 || json.Valid(TrimBOM(body)) || bytes.IndexByte(body, '{') < 0 {
+		return nil
+	}
+	disguised := bytes.ContainsAny(body, "\\\x00") // by escapes, or as UTF-16
+	if disguised || slices.ContainsFunc(e.Hidden, func(name string) bool { return bytes.Contains(body, []byte(name)) }) {
+		return fmt.Errorf("%w: invalid JSON", ErrMalformed)
+	}
+	return nil
+}
+
+// Stream edits an object while it is read. Touched members move to its end. Invalid JSON is a
+// read error.
+func (e *Editor) Stream(r io.Reader) io.Reader {
+	s := &stream{Editor: e, source: io.LimitedReader{R: r}, held: Payload{kind: JSON}}
+	s.in = jsontext.NewDecoder(&s.source, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	return s
+}
+
+type stream struct {
+	*Editor
+	source io.LimitedReader
+	in     *jsontext.Decoder
+	out    bytes.Buffer
+	err    error
+	held   Payload
+	// dropping is set inside a removed member, and wrote once a member has been written.
+	dropping, wrote bool
+	heldBytes       int
+}
+
+// Read implements io.Reader.
+func (s *stream) Read(p []byte) (int, error) {
+	for s.err == nil && s.out.Len() < len(p) {
+		s.source.N = MaxHeld
+		if s.err = s.step(); s.source.N == 0 || s.heldBytes > MaxHeld {
+			s.err = errHeld
+		}
+	}
+	if s.out.Len() > 0 {
+		return s.out.Read(p)
+	}
+	return 0, s.err
+}
+
+// step consumes one token.
+func (s *stream) step() error {
+	depth, next := s.in.StackDepth(), s.in.PeekKind()
+	container, count := s.in.StackIndex(depth)
+	switch {
+	case depth == 0 && next != '{':
+		return fmt.Errorf("%w: not a JSON object", ErrMalformed)
+	case depth == 1 && next == '}':
+		return s.finish()
+	case depth == 1 && count%2 == 0:
+		return s.member()
+	}
+	var token []byte
+	var err error
+	switch next {
+	case '{', '}', '[', ']':
+		token = []byte{byte(next)}
+		_, err = s.in.ReadToken()
+	default:
+		token, err = s.in.ReadValue()
+	}
+	switch {
+	case err != nil || s.dropping:
+		return err
+	case container == '{' && count%2 == 1:
+		s.out.WriteByte(':')
+	case count > 0 && next != '}' && next != ']':
+		s.out.WriteByte(',')
+	}
+	s.out.Write(token)
+	return nil
+}
+
+// member reads a top-level name and decides what happens to its value.
+func (s *stream) member() error {
+	quoted, err := s.in.ReadValue()
+	if err != nil {
+		return err
+	}
+	unquoted, _ := jsontext.AppendUnquote(nil, quoted) // only invalid UTF-8 is left to report
+	name := string(unquoted)
+	switch s.dropping = slices.Contains(s.Remove, name); {
+	case s.dropping:
+	case slices.Contains(s.Touched, name):
+		value, err := s.in.ReadValue()
+		s.heldBytes += len(value)
+		s.held.set(item{name: name, raw: string(value), text: value.Kind() == '"'})
+		return err
+	default:
+		s.writeName(quoted)
+	}
+	return nil
+}
+
+func (s *stream) writeName(quoted []byte) {
+	if s.wrote {
+		s.out.WriteByte(',')
+	}
+	s.wrote = true
+	s.out.Write(quoted)
+}
+
+func (s *stream) finish() error {
+	if _, err := s.in.ReadToken(); err != nil {
+		return err
+	}
+	if _, err := s.in.ReadToken(); !errors.Is(err, io.EOF) {
+		return errors.Join(fmt.Errorf("%w: the JSON object does not end the body", ErrMalformed), err)
+	}
+	s.Edit(&s.held)
+	for _, it := range s.held.items {
+		s.writeName(pdk.AppendQuoted(nil, it.name))
+		s.out.WriteString(":" + it.json())
+	}
+	s.out.WriteByte('}')
+	return io.EOF
+}

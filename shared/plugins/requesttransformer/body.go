@@ -1,0 +1,94 @@
+package requesttransformer
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+)
+
+// MaxBody bounds a body that is edited, in bytes, before and after decompression.
+const MaxBody = 8 << 20
+
+// editBody refuses a body that it cannot edit if the config removes or replaces arguments.
+// Otherwise a client could keep them by padding or compressing the body.
+func (p *plugin) editBody(s *scope) error {
+	if err := p.rewriteBody(s); err != nil && len(p.body.remove)+len(p.body.replace) > 0 {
+		return s.x.Exit(payload.Refusal(err, MaxBody))
+	}
+	return nil
+}
+
+func (p *plugin) rewriteBody(s *scope) error {
+	h := &s.x.Request.Header
+	contentType := h.Get("Content-Type")
+	if slices.ContainsFunc(h.Values(nil, "Content-Type"), func(other string) bool { return other != contentType }) {
+		return fmt.Errorf("%w: conflicting Content-Type headers", payload.ErrMalformed)
+	}
+	isJSON := payload.IsJSON(contentType)
+	if !isJSON && payload.KindOf(contentType) == payload.None {
+		return nil
+	}
+	raw, err := payload.ReadRequest(s.x, MaxBody)
+	if err != nil || len(raw) == 0 && len(p.body.add)+len(p.body.append) == 0 {
+		return err
+	}
+	if isJSON {
+		if len(raw) == 0 {
+			raw = []byte("{}")
+		}
+		if raw, err = p.editor(s).Apply(raw); err != nil {
+			return err
+		}
+	} else {
+		body, err := payload.Parse(contentType, raw)
+		if err != nil {
+			return err
+		}
+		p.editArguments(s, body)
+		raw = body.Encode()
+	}
+	s.x.SetBody(raw)
+	payload.DropCoding(h)
+	return nil
+}
+
+func (p *plugin) editor(s *scope) *payload.Editor {
+	b := &p.body
+	e := &payload.Editor{Remove: b.remove, Hidden: slices.Clone(b.remove), Edit: func(body *payload.Payload) { p.editArguments(s, body) }}
+	for _, r := range b.rename {
+		e.Touched = append(e.Touched, r.name, r.value.value(s))
+	}
+	for _, r := range b.replace {
+		e.Hidden = append(e.Hidden, r.name)
+	}
+	for _, r := range slices.Concat(b.replace, b.add, b.append) {
+		e.Touched = append(e.Touched, r.name)
+	}
+	return e
+}
+
+func (p *plugin) editArguments(s *scope, body *payload.Payload) {
+	for _, name := range p.body.remove {
+		body.Del(name)
+	}
+	for _, r := range p.body.rename {
+		body.Rename(r.name, r.value.value(s))
+	}
+	for _, r := range p.body.replace {
+		if body.Has(r.name) {
+			body.Set(r.name, r.value.value(s))
+		}
+	}
+	for _, a := range p.body.add {
+		if !body.Has(a.name) {
+			body.Set(a.name, a.value.value(s))
+		}
+	}
+	for _, a := range p.body.append {
+		if body.Kind() == payload.Multipart {
+			break // Kong appends to forms and JSON only
+		}
+		body.Add(a.name, a.value.value(s))
+	}
+}

@@ -1,0 +1,44 @@
+package requesttransformer_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/payload/payloadtest"
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/plugins/requesttransformer"
+)
+
+func TestRemovalNeverFailsOpen(t *testing.T) {
+	const sent, edited = `{"admin":true,"id":1234567890123456789,"l":[]}`, `{"id":1234567890123456789,"l":[]}`
+	padded := sent + strings.Repeat(" ", requesttransformer.MaxBody)
+	removes := pdktest.Build(t, pdktest.Options{Plugin: requesttransformer.Plugin, Config: `{"remove":{"body":["admin"]}}`})
+	adds := pdktest.Build(t, pdktest.Options{Plugin: requesttransformer.Plugin, Config: `{"add":{"body":["a:1"]}}`})
+	for _, test := range []struct {
+		subtype, encoding, body string
+		status                  int
+		want                    string
+	}{
+		{"json", "gzip", sent, 200, edited},
+		{"merge-patch+json", "zstd", sent, 200, edited},
+		{"json", "", "\ufeff" + sent, 200, edited},
+		{"json", "", "[1]", 200, "[1]"},
+		{"x-www-form-urlencoded", "br", "admin=1&b=2", 200, "b=2"},
+		{"x-www-form-urlencoded", "", strings.Repeat("b=2&", 1000) + "admin=1", 400, ""},
+		{"json", "", sent + "x", 400, ""},
+		{"json", "", padded, 413, ""},
+		{"json", "gzip", padded, 413, ""},
+		{"json", "compress", sent, 415, ""},
+	} {
+		request := pdktest.Request{
+			Method: "POST", Body: payloadtest.Encode(t, test.encoding, test.body),
+			Header: [][2]string{{"Content-Type", "application/" + test.subtype}, {"Content-Encoding", test.encoding}},
+		}
+		if r := removes.Do(request); r.Status != test.status || r.Upstream.Body != test.want || r.Upstream.Has("Content-Encoding") {
+			t.Errorf("%s %.60q: got %d %.60q, want %d %q", test.encoding, test.body, r.Status, r.Upstream.Body, test.status, test.want)
+		}
+		if test.status != 200 && adds.Do(request).Upstream.Body != request.Body {
+			t.Errorf("%s %.60q: a config without removals changed or refused the body", test.encoding, test.body)
+		}
+	}
+}

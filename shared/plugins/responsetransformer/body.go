@@ -1,0 +1,177 @@
+package responsetransformer
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+)
+
+// MaxBody is the largest body that is edited in memory, in bytes. Larger ones are streamed.
+const MaxBody = 8 << 20
+
+var (
+	errPartial  = errors.New("a byte range of a JSON body cannot be edited")
+	errTooLarge = fmt.Errorf("the body is larger than %d bytes and cannot be streamed", MaxBody)
+)
+
+// gathered is a body that is edited once it is whole.
+type gathered struct {
+	body []byte
+}
+
+func (p *plugin) newEditor() payload.Editor {
+	m := &p.members
+	e := payload.Editor{Remove: m.remove, Hidden: slices.Clone(m.remove), Edit: p.edit}
+	for _, r := range m.replace {
+		e.Hidden = append(e.Hidden, r.name)
+	}
+	for _, r := range m.rename {
+		e.Touched = append(e.Touched, r.value)
+	}
+	for _, r := range slices.Concat(m.rename, m.replace, m.add, m.append) {
+		e.Touched = append(e.Touched, r.name)
+	}
+	return e
+}
+
+// ifHiding returns err for a config that removes or replaces members. Other configs pass a body
+// that they cannot edit.
+func (p *plugin) ifHiding(err error) error {
+	if len(p.editor.Hidden) == 0 {
+		return nil
+	}
+	return err
+}
+
+// prepareBody runs before the headers are sent, so that a failure can still become a 502.
+// original are the headers before this plugin edited them.
+func (p *plugin) prepareBody(x *pdk.Exchange, original fields) error {
+	r := &x.Response
+	contentType := original.get("Content-Type")
+	if r.Status == 206 && strings.HasPrefix(strings.ToLower(contentType), "multipart/byteranges") {
+		return p.ifHiding(errPartial)
+	}
+	if !payload.IsJSON(contentType) && !payload.IsJSON(r.Header.Get("Content-Type")) {
+		return nil
+	}
+	if ranged := strings.ToLower(original.get("Content-Range")); r.Status == 206 && strings.HasPrefix(ranged, "bytes") {
+		var last, size int64
+		if _, err := fmt.Sscanf(ranged, "bytes 0-%d/%d", &last, &size); err != nil || last+1 != size {
+			return p.ifHiding(errPartial)
+		}
+		r.Status = 200
+		r.Header.Del("Content-Range")
+	}
+	r.Header.Del("Accept-Ranges")
+	if strings.HasPrefix(x.Upstream.Scheme, "grpc") { // an earlier body filter produces the JSON
+		*x.Slot(p.slot) = &gathered{}
+		return nil
+	}
+	return p.decode(x, payload.Codings(original))
+}
+
+func (p *plugin) decode(x *pdk.Exchange, codings []string) error {
+	r := &x.Response
+	var source io.Reader = r.Body
+	if r.Body == nil {
+		source = bytes.NewReader(r.Buffered)
+	}
+	decoded, err := payload.NewDecoder(source, codings)
+	if errors.Is(err, payload.ErrCoding) {
+		return p.ifHiding(err)
+	}
+	if err != nil {
+		return err
+	}
+	body, err := io.ReadAll(io.LimitReader(decoded, MaxBody+1))
+	if err != nil {
+		return err
+	}
+	payload.DropCoding(&r.Header)
+	if tag := r.Header.Get("ETag"); len(codings) > 0 && strings.HasPrefix(tag, `"`) {
+		r.Header.Set("ETag", x.Text.Concat("W/", tag))
+	}
+	if len(body) <= MaxBody {
+		// The edit waits for the body filter, which keeps the order of plugins.
+		r.Buffered, r.Body = body, nil
+		*x.Slot(p.slot) = &gathered{}
+		return p.editor.Check(body)
+	}
+	r.Buffered, r.Body = nil, io.MultiReader(bytes.NewReader(payload.TrimBOM(body)), decoded)
+	x.Upstream.BufferResponse = false
+	switch {
+	case payload.Opens(body, '{'):
+		r.Body = p.editor.Stream(r.Body)
+	case !payload.Opens(body, '['):
+		return p.ifHiding(errTooLarge)
+	}
+	return nil
+}
+
+// withhold replaces a response that could not be edited.
+func (p *plugin) withhold(x *pdk.Exchange, err error) error {
+	*x.Slot(p.slot) = nil
+	if x.Client != nil && !x.Client.Watch(nil) {
+		return pdk.ErrClientGone
+	}
+	p.log.Error("cannot transform the response body", "request_id", strings.Clone(x.ID), "error", err)
+	x.Response.Header.Reset()
+	return x.Fail(502, "the upstream response could not be transformed")
+}
+
+func (p *plugin) bodyFilter(x *pdk.Exchange, piece []byte, last bool) ([]byte, error) {
+	g, _ := (*x.Slot(p.slot)).(*gathered)
+	if g == nil {
+		return piece, nil
+	}
+	switch g.body = append(g.body, piece...); {
+	case len(g.body) > MaxBody:
+		if err := p.ifHiding(errTooLarge); err != nil {
+			return nil, err
+		}
+		*x.Slot(p.slot) = nil
+		return g.body, nil
+	case last:
+		return p.editor.Apply(g.body)
+	}
+	return nil, nil
+}
+
+func (p *plugin) edit(body *payload.Payload) {
+	for _, name := range p.members.remove {
+		body.Del(name)
+	}
+	for _, r := range p.members.rename {
+		body.Rename(r.name, r.value)
+	}
+	set := func(e entry) {
+		if e.raw {
+			body.SetJSON(e.name, e.value)
+		} else {
+			body.Set(e.name, e.value)
+		}
+	}
+	for _, r := range p.members.replace {
+		if body.Has(r.name) {
+			set(r)
+		}
+	}
+	for _, a := range p.members.add {
+		if !body.Has(a.name) {
+			set(a)
+		}
+	}
+	for _, a := range p.members.append {
+		if a.raw {
+			body.AddJSON(a.name, a.value)
+		} else {
+			body.Add(a.name, a.value)
+		}
+	}
+}
