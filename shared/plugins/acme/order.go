@@ -36,14 +36,6 @@ const (
 // zeroSSL gives keys for accounts to whoever has an address.
 const zeroSSL = "https://api.zerossl.com/acme/eab-credentials-email"
 
-// directory is api_uri, which may lack its end.
-func (c *config) directory() string {
-	if strings.HasSuffix(c.APIURI, "/directory") {
-		return c.APIURI
-	}
-	return strings.TrimSuffix(c.APIURI, "/") + "/directory"
-}
-
 // order has the authority make a certificate for a host and a key.
 func (j *job) order(ctx context.Context, host string, key crypto.Signer) (*pair, error) {
 	account, err := j.account(ctx)
@@ -56,16 +48,21 @@ func (j *job) order(ctx context.Context, host string, key crypto.Signer) (*pair,
 	}
 	defer transport.CloseIdleConnections()
 	web := &http.Client{Transport: limited{transport}, Timeout: 30 * time.Second}
-	ca := &acme.Client{
-		Key: account, DirectoryURL: j.directory(), HTTPClient: web, UserAgent: "sluice",
-		RetryBackoff: func(n int, _ *http.Request, _ *http.Response) time.Duration {
-			if n >= tries {
-				return 0
-			}
-			return time.Duration(n) * time.Second
-		},
+	ca, err := discover(ctx, j.APIURI, func(directory string) *acme.Client {
+		return &acme.Client{
+			Key: account, DirectoryURL: directory, HTTPClient: web, UserAgent: "sluice",
+			RetryBackoff: func(n int, _ *http.Request, _ *http.Response) time.Duration {
+				if n >= tries {
+					return 0
+				}
+				return time.Duration(n) * time.Second
+			},
+		}
+	})
+	if err == nil {
+		err = j.register(ctx, ca, web)
 	}
-	if err := j.register(ctx, ca, web); err != nil {
+	if err != nil {
 		return nil, fmt.Errorf("failed to create account: %w", err)
 	}
 	ids := acme.DomainIDs(host)

@@ -1,0 +1,40 @@
+package acme
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"golang.org/x/crypto/acme"
+)
+
+// discover returns a client for the directory at api_uri. RFC 8555 allows any URL, and Kong also
+// takes one that lacks its final /directory, so both are tried.
+func discover(ctx context.Context, apiURI string, newClient func(directory string) *acme.Client) (*acme.Client, error) {
+	candidates := []string{apiURI}
+	if u, err := url.Parse(apiURI); err == nil && !strings.HasSuffix(u.Path, "/directory") {
+		completed := u.JoinPath("directory").String()
+		if candidates = []string{apiURI, completed}; len(u.Path) <= 1 {
+			candidates = []string{completed, apiURI}
+		}
+	}
+	var failures error
+	for _, directory := range candidates {
+		ca := newClient(directory)
+		_, err := ca.Discover(ctx)
+		if err == nil {
+			return ca, nil
+		}
+		failures = errors.Join(failures, err)
+		// A CA that is down, or that refuses at the usual path, is not asked again.
+		_, unreachable := errors.AsType[*url.Error](err)
+		problem, refused := errors.AsType[*acme.Error](err)
+		if unreachable || refused && directory != apiURI && problem.StatusCode != http.StatusNotFound {
+			break
+		}
+	}
+	return nil, fmt.Errorf("read the directory: %w", failures)
+}
