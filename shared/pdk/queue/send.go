@@ -1,10 +1,25 @@
 package queue
 
 import (
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"time"
 )
+
+// Refusal is an error of Options.Send that tells the queue whether and when to retry.
+type Refusal struct {
+	Err error
+	// Permanent drops the batch at once, so that it does not hold up those behind it.
+	Permanent bool
+	// RetryAfter is the least time before the next attempt; 0 leaves it to the backoff.
+	RetryAfter time.Duration
+}
+
+func (r *Refusal) Error() string { return r.Err.Error() }
+
+// Unwrap returns the cause.
+func (r *Refusal) Unwrap() error { return r.Err }
 
 // run takes batches and sends them until the queue is closed and empty.
 func (q *Queue) run() {
@@ -108,14 +123,29 @@ func (q *Queue) deliver(batch []*Entry) {
 		if try == 1 {
 			q.log.Warn("entries were not taken", "entries", len(batch), "error", err)
 		}
-		// Whatever waits longer than the queue lives is lost either way.
-		if time.Since(began) > seconds(c.MaxRetryTime) || q.ctx.Err() != nil || !q.pause(min(delay, seconds(c.MaxRetryDelay))) {
+		if !q.backOff(err, min(delay, seconds(c.MaxRetryDelay)), seconds(c.MaxRetryTime)-time.Since(began)) {
 			q.lost.Add(int64(len(batch)))
 			q.log.Error("entries are lost", "entries", len(batch), "tries", try, "error", err)
 			return
 		}
 		delay = min(2*delay, seconds(c.MaxRetryDelay))
 	}
+}
+
+// backOff waits before the next attempt and reports whether to make it. left is what remains of
+// max_retry_time.
+func (q *Queue) backOff(err error, delay, left time.Duration) bool {
+	refusal, refused := errors.AsType[*Refusal](err)
+	switch {
+	case left < 0 || q.ctx.Err() != nil || refused && refusal.Permanent:
+		return false
+	case !refused:
+		return q.pause(delay)
+	case refusal.RetryAfter > left:
+		q.pause(left) // the batch expires, and the next one must not follow at once
+		return false
+	}
+	return q.pause(max(delay, refusal.RetryAfter))
 }
 
 // send calls Send; a panic there costs the batch, not the queue.

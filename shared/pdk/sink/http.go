@@ -12,8 +12,10 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 
+	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
@@ -35,6 +37,10 @@ type HTTPOptions struct {
 	TrustedRoots *x509.CertPool
 	// Taken tells which answers mean that a body was taken; nil means those below 300.
 	Taken func(status int) bool
+	// Retryable reports whether a failed status is retried; nil means 408, 429 and all outside 4xx.
+	Retryable func(status int) bool
+	// OnSuccess receives the body of a successful response; nil discards it.
+	OnSuccess func(body []byte)
 }
 
 // HTTP sends bodies to one URL. It is safe for concurrent use.
@@ -55,6 +61,9 @@ func NewHTTP(o HTTPOptions) *HTTP {
 	}
 	if o.Method == "" {
 		o.Method = http.MethodPost
+	}
+	if o.Retryable == nil {
+		o.Retryable = retryable
 	}
 	if o.Taken == nil {
 		o.Taken = func(status int) bool { return status < 300 }
@@ -81,17 +90,34 @@ func (h *HTTP) Send(ctx context.Context, body []byte) error {
 		return fmt.Errorf("send request to %s: %w", r.URL.Host, err)
 	}
 	defer func() { _ = answer.Body.Close() }()
-	start, err := io.ReadAll(io.LimitReader(answer.Body, shown))
-	if err == nil {
-		_, err = io.Copy(io.Discard, io.LimitReader(answer.Body, 1<<20))
-	}
+	// The status decides: a resend after a broken response body would duplicate the batch.
+	response, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<20))
 	if !h.o.Taken(answer.StatusCode) {
-		return fmt.Errorf("request returned status code %d and body %q", answer.StatusCode, start)
+		return &queue.Refusal{
+			Err:        fmt.Errorf("request returned status code %d and body %q", answer.StatusCode, response[:min(len(response), shown)]),
+			Permanent:  !h.o.Retryable(answer.StatusCode),
+			RetryAfter: retryAfter(answer.Header.Get("Retry-After")),
+		}
 	}
-	if err != nil && !errors.Is(err, io.EOF) {
-		return fmt.Errorf("read answer: %w", err)
+	if h.o.OnSuccess != nil {
+		h.o.OnSuccess(response)
 	}
 	return nil
+}
+
+func retryable(status int) bool {
+	return status/100 != 4 || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests
+}
+
+// retryAfter reads seconds or an HTTP date. Anything else is 0.
+func retryAfter(value string) time.Duration {
+	if n, err := strconv.ParseUint(value, 10, 32); err == nil {
+		return time.Duration(n) * time.Second
+	}
+	if at, err := http.ParseTime(value); err == nil {
+		return max(time.Until(at), 0)
+	}
+	return 0
 }
 
 // Close closes the connections.

@@ -93,7 +93,7 @@ func (p *plugin) feed(env pdk.Env, kind, endpoint string) (*sink.Feed, error) {
 		millis := func(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 		to := sink.NewHTTP(sink.HTTPOptions{
 			URL: endpoint, Header: header, Verify: true, TrustedRoots: env.TrustedRoots(), Connect: millis(p.ConnectTimeout), Send: millis(p.SendTimeout), Read: millis(p.ReadTimeout),
-			Taken: func(status int) bool { return status == http.StatusOK },
+			Retryable: retryable, OnSuccess: func(body []byte) { logPartialSuccess(env.Logger(), kind, body) },
 		})
 		resource := resource(env.ID(), p.ResourceAttributes)
 		send := func(ctx context.Context, batch []*queue.Entry) error { return to.Send(ctx, request(resource, batch)) }

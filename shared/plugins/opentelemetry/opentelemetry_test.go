@@ -265,19 +265,23 @@ func TestPropagationOnly(t *testing.T) {
 	}
 }
 
-// TestRetry: a collector that refuses gets the batch again.
+// TestRetry checks that only the statuses that OTLP lists cause a resend.
 func TestRetry(t *testing.T) {
-	url, next := collector(t, 503, 202)
-	p := pdktest.Build(t, pdktest.Options{Plugin: opentelemetry.Plugin, Config: `{"traces_endpoint":"` + url + `","sampling_rate":1,"queue":{"max_batch_size":4,"max_coalescing_delay":3600,"initial_retry_delay":0.001}}`})
-	x := traced(p, 1)
-	_ = p.Phases.Access(x)
-	end(x)
-	x.Tries = nil
-	p.Phases.Log(x)
-	_, first := next()
-	next()
-	if _, third := next(); string(first) != string(third) {
-		t.Error("the batch changed")
+	for status, want := range map[int]bool{202: false, 204: false, 400: false, 408: false, 500: false, 429: true, 502: true, 503: true, 504: true} {
+		url, next := collector(t, status)
+		p := pdktest.Build(t, pdktest.Options{Plugin: opentelemetry.Plugin, Config: `{"traces_endpoint":"` + url + `","sampling_rate":1,"queue":{"max_batch_size":4,"max_coalescing_delay":3600,"initial_retry_delay":0.001}}`})
+		for _, path := range []string{"/first", "/second"} {
+			x := traced(p, 1)
+			x.Request.RawPath = path
+			_ = p.Phases.Access(x)
+			end(x)
+			x.Tries = nil
+			p.Phases.Log(x)
+		}
+		_, first := next()
+		if _, second := next(); (string(first) == string(second)) != want {
+			t.Errorf("status %d: resent is %t, want %t", status, !want, want)
+		}
 	}
 }
 

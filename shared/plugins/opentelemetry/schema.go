@@ -27,7 +27,7 @@ func configField() schema.Field {
 	}
 	f := schema.PluginConfig(
 		schema.URL().Named("traces_endpoint").AsReferenceable().Described("Where spans are sent, as OTLP over HTTP."),
-		schema.URL().Named("logs_endpoint").AsReferenceable().Described("Where the node's own messages are sent, as OTLP over HTTP."),
+		schema.URL().Named("logs_endpoint").Reaching(schema.ReachAllTraffic).AsReferenceable().Described("Where the node's own messages are sent, as OTLP over HTTP."),
 		schema.MapOf(schema.HeaderName(), schema.Field{Type: schema.String, Referenceable: true}).Named("headers").Described("Headers of the requests, by name."),
 		attributes,
 		queue,
