@@ -92,6 +92,9 @@ type Phases struct {
 	// Response runs when the upstream has answered and before all header filters, if
 	// Upstream.BufferResponse has had the answer whole. Exit puts another one in its place.
 	Response func(x *Exchange) error
+	// Capture shows a cache the upstream's response after all Response phases and before any
+	// plugin's header or body filter. It may wrap Response.Body and must change nothing else.
+	Capture func(x *Exchange) error
 	// HeaderFilter runs when the response head is known and before it is written.
 	HeaderFilter func(x *Exchange) error
 	// BodyFilter sees each piece of the response body, may return another one in

@@ -173,6 +173,12 @@ func (u *Upstream) Pick(ctx context.Context, x *pdk.Exchange, skip *Skip) (Peer,
 	return Peer{Address: a.text, Host: a.host, Port: a.port, view: u, at: a}, nil
 }
 
+// Usable reports whether the upstream has a healthy target, or one that is not resolved yet.
+func (u *Upstream) Usable() bool {
+	l := u.live()
+	return len(l.usable) > 0 || l.unknown
+}
+
 // await resolves names that are not known yet, once, and looks again.
 func (u *Upstream) await(ctx context.Context) *live {
 	for _, t := range u.Targets {

@@ -143,6 +143,8 @@ type errand struct {
 	faults int
 	// logs tells that one of them has a log phase.
 	logs bool
+	// captures is set if a chosen config has a Capture phase.
+	captures bool
 	// stream is set for what is no request.
 	stream bool
 	// left tells that a plugin has found that the client has gone.
@@ -276,6 +278,9 @@ func (p *Proxy) answer(w *walk, x *pdk.Exchange, r Responder) {
 	via := p.responseHeaders(x)
 	body, keeps := false, true
 	w.timing.enter("header_filter")
+	if w.captures {
+		w.capture(x)
+	}
 	for _, i := range w.chosen {
 		if i.Phases.HeaderFilter != nil && !w.filterHeader(i) {
 			break
@@ -382,6 +387,7 @@ func (w *walk) global() {
 func (w *walk) choose(i *plan.Instance) {
 	w.chosen = append(w.chosen, i)
 	w.logs = w.logs || i.Phases.Log != nil
+	w.captures = w.captures || i.Phases.Capture != nil
 }
 
 // access chooses the config of each plugin of the route and runs its access phase, or its

@@ -181,6 +181,11 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 		}
 	}
 	for _, p := range chain {
+		if fn := p.Phases.Capture; fn != nil && !x.Exited() {
+			fault(fn(x))
+		}
+	}
+	for _, p := range chain {
 		if fn := p.Phases.HeaderFilter; fn != nil {
 			fault(fn(x))
 		}
