@@ -187,13 +187,10 @@ func (d *Desk) Lease(node, plugin string, requests []pdk.LeaseRequest) ([]pdk.Le
 		if r.End <= r.Start || len(r.Counter) > maxName {
 			return nil, fmt.Errorf("%w: lease request %d has no window or too long a name", ErrInvalid, i)
 		}
-		g, ok := d.o.Leases.Lease(node, nodes, lease.Request{
+		g := d.o.Leases.Lease(node, nodes, lease.Request{
 			Counter: strings.Join([]string{plugin, r.Counter}, "\x00"), Start: r.Start, End: r.End, Limit: r.Limit,
 			Used: r.Used, Held: r.Held, Waiting: r.Waiting, Ahead: r.Ahead,
 		})
-		if !ok {
-			return nil, ErrFull
-		}
 		out[i] = pdk.LeaseGrant{Granted: g.Granted, Taken: g.Taken, Ahead: g.Ahead, Nodes: nodes}
 	}
 	return out, nil

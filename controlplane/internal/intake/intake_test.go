@@ -206,7 +206,7 @@ func TestLease(t *testing.T) {
 		{"no window", "rate-limiting", []pdk.LeaseRequest{{Counter: "c", Limit: 1}}, intake.ErrInvalid},
 		{"no such plugin", "nope", []pdk.LeaseRequest{r}, intake.ErrForbidden},
 		{"one", "rate-limiting", []pdk.LeaseRequest{r}, nil},
-		{"another plugin's", "key-auth", []pdk.LeaseRequest{r}, intake.ErrFull},
+		{"another plugin's", "key-auth", []pdk.LeaseRequest{r}, nil},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			grants, err := d.Lease("node", test.plugin, test.requests)

@@ -11,13 +11,16 @@
 package lease
 
 import (
+	"hash/maphash"
+	"maps"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
 )
 
 const (
-	// MaxCounters bounds the windows that are counted, all plugins together: some 100 MiB.
-	MaxCounters = 1 << 18
 	// grace is how long a window is kept after its end: nodes' clocks differ.
 	grace = 10 * time.Second
 	// aheadShare is the part of a limit that all nodes may hold ahead of need.
@@ -47,7 +50,7 @@ type Grant struct {
 
 // Options of a Book.
 type Options struct {
-	// Max bounds the windows that are counted; 0 means MaxCounters.
+	// Max bounds the windows that are counted, over all plugins; 0 means eviction.DefaultMax.
 	Max int
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
@@ -55,9 +58,13 @@ type Options struct {
 
 // Book is who has taken what. It is safe for concurrent use.
 type Book struct {
-	max int
-	now func() time.Time
+	capacity eviction.Capacity
+	now      func() time.Time
+	seed     maphash.Seed
+	shards   []shard
+}
 
+type shard struct {
 	mu      sync.Mutex
 	windows map[key]*window
 	swept   time.Time
@@ -68,80 +75,117 @@ type key struct {
 	start, end int64
 }
 
-// window is one counter in one window: what each node has taken and holds.
+// window is one counter in one window.
 type window struct {
-	taken map[string]uint64
-	total uint64
-	asked time.Time
+	shares       []share
+	total, limit uint64
+	asked        int64 // Unix seconds
+	denied       bool
+}
+
+// share is what one node has reported as used, and that plus what it holds.
+type share struct {
+	node        string
+	used, taken uint64
 }
 
 // New makes a book.
 func New(o Options) *Book {
-	if o.Max == 0 {
-		o.Max = MaxCounters
-	}
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	return &Book{max: o.Max, now: o.Now, windows: map[key]*window{}}
+	b := &Book{capacity: eviction.Capacity{Max: o.Max}, now: o.Now, seed: maphash.MakeSeed()}
+	count, _ := b.capacity.Shards()
+	b.shards = make([]shard, count)
+	for i := range b.shards {
+		b.shards[i].windows = map[key]*window{}
+	}
+	return b
 }
 
-// Lease answers a node's request. nodes is how many are connected. ok is false when
-// no more windows can be counted.
-func (b *Book) Lease(node string, nodes int, r Request) (g Grant, ok bool) {
-	g.Ahead = r.Limit / aheadShare / uint64(max(1, nodes))
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	now := b.now()
+// Lease answers a node's request. nodes is how many are connected. A full book evicts the
+// windows that are furthest from their limit.
+func (b *Book) Lease(node string, nodes int, r Request) Grant {
+	g := Grant{Ahead: r.Limit / aheadShare / uint64(max(1, nodes))}
+	s := &b.shards[maphash.String(b.seed, r.Counter)%uint64(len(b.shards))]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, has := b.now(), saturated(r.Used, r.Held)
 	k := key{r.Counter, r.Start, r.End}
-	w := b.windows[k]
+	w := s.windows[k]
 	if w == nil {
-		b.sweepLocked(now)
-		if len(b.windows) >= b.max {
-			return Grant{}, false
+		if has == 0 && r.Waiting == 0 && r.Ahead == 0 {
+			return g // a read needs no entry
 		}
-		w = &window{taken: map[string]uint64{}}
-		b.windows[k] = w
+		s.makeRoomLocked(&b.capacity, now)
+		w = &window{}
+		s.windows[k] = w
 	}
-	w.asked = now
-	has := saturated(r.Used, r.Held)
-	w.set(node, has)
-	left := r.Limit - min(r.Limit, w.total)
+	own := w.shareOf(node)
+	w.total -= own.taken
+	if has == 0 {
+		// The node evicted its counter and starts again from zero; what it used stays counted.
+		w.total += min(own.used, maxCount)
+	}
+	left := r.Limit - min(r.Limit, w.total+has)
 	ahead := min(r.Ahead, g.Ahead-min(g.Ahead, r.Held))
 	g.Granted = min(left, saturated(r.Waiting, ahead))
-	w.set(node, saturated(has, g.Granted))
+	own.used, own.taken = r.Used, min(has+g.Granted, maxCount)
+	w.total += own.taken
+	w.asked, w.limit, w.denied = now.Unix(), r.Limit, w.denied || g.Granted < r.Waiting
 	g.Taken = w.total
-	return g, true
+	return g
 }
 
-func (w *window) set(node string, taken uint64) {
-	w.total -= w.taken[node]
-	w.taken[node] = min(taken, maxCount)
-	w.total += w.taken[node]
+func (w *window) shareOf(node string) *share {
+	i := slices.IndexFunc(w.shares, func(s share) bool { return s.node == node })
+	if i < 0 {
+		i, w.shares = len(w.shares), append(w.shares, share{node: node})
+	}
+	return &w.shares[i]
 }
 
-// maxCount keeps sums of what nodes say from going round.
+// maxCount keeps sums of what nodes report from overflowing.
 const maxCount = 1 << 48
 
 func saturated(a, b uint64) uint64 { return min(a, maxCount) + min(b, maxCount) }
 
-// sweepLocked drops windows that have passed: at once when there is no room, else now
-// and then.
-func (b *Book) sweepLocked(now time.Time) {
-	if len(b.windows) < b.max && now.Sub(b.swept) < grace {
+// makeRoomLocked drops expired windows periodically, and evicts when the shard is full.
+func (s *shard) makeRoomLocked(c *eviction.Capacity, now time.Time) {
+	_, size := c.Shards()
+	full := len(s.windows) >= size
+	if !full && now.Sub(s.swept) < grace {
 		return
 	}
-	b.swept = now
-	for k, w := range b.windows {
-		if now.Sub(time.Unix(k.end, 0)) > grace && now.Sub(w.asked) > grace {
-			delete(b.windows, k)
+	s.swept = now
+	expired := now.Add(-grace).Unix()
+	maps.DeleteFunc(s.windows, func(k key, w *window) bool { return max(k.end, w.asked) < expired })
+	if !full {
+		return
+	}
+	_, drop := eviction.Select(c, slices.Collect(maps.Keys(s.windows)), func(k key) eviction.Rank {
+		if k.end < now.Unix() {
+			return eviction.Rank{}
 		}
+		w := s.windows[k]
+		return eviction.RankOf(float64(w.total), float64(w.limit), w.denied, k.end, w.asked)
+	})
+	for _, k := range drop {
+		delete(s.windows, k)
 	}
 }
 
 // Len returns how many windows are counted.
 func (b *Book) Len() int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return len(b.windows)
+	n := 0
+	for i := range b.shards {
+		s := &b.shards[i]
+		s.mu.Lock()
+		n += len(s.windows)
+		s.mu.Unlock()
+	}
+	return n
 }
+
+// Evicted returns how many windows were dropped to make room.
+func (b *Book) Evicted() int64 { return b.capacity.Evicted.Load() }

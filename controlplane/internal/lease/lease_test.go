@@ -2,6 +2,7 @@ package lease_test
 
 import (
 	"math"
+	"strconv"
 	"testing"
 	"time"
 
@@ -24,20 +25,17 @@ func TestLimitIsNeverExceeded(t *testing.T) {
 	total := uint64(0)
 	for i := range 400 {
 		node := []string{"a", "a", "a", "a", "b", "b", "c"}[i%7]
-		g, ok := b.Lease(node, 3, ask("x", 100, used[node], 0, 1, 0))
-		if !ok {
-			t.Fatal("refused")
-		}
+		g := b.Lease(node, 3, ask("x", 100, used[node], 0, 1, 0))
 		used[node] += g.Granted
 		total += g.Granted
 	}
 	if total != 100 {
 		t.Errorf("granted %d of 100", total)
 	}
-	if g, _ := b.Lease("d", 3, ask("x", 100, 0, 0, 5, 5)); g.Granted != 0 || g.Taken != 100 {
+	if g := b.Lease("d", 3, ask("x", 100, 0, 0, 5, 5)); g.Granted != 0 || g.Taken != 100 {
 		t.Errorf("nothing is left, got %+v", g)
 	}
-	if g, _ := b.Lease("d", 3, ask("y", 100, 0, 0, 5, 0)); g.Granted != 5 {
+	if g := b.Lease("d", 3, ask("y", 100, 0, 0, 5, 0)); g.Granted != 5 {
 		t.Errorf("another counter: %+v", g)
 	}
 }
@@ -45,20 +43,20 @@ func TestLimitIsNeverExceeded(t *testing.T) {
 func TestAheadIsBounded(t *testing.T) {
 	_, now := clock()
 	b := lease.New(lease.Options{Now: now})
-	g, _ := b.Lease("a", 3, ask("x", 3000, 0, 0, 1, 1000))
+	g := b.Lease("a", 3, ask("x", 3000, 0, 0, 1, 1000))
 	if g.Ahead != 40 || g.Granted != 41 {
 		t.Errorf("got %+v, want 1 waited for and 40 ahead", g)
 	}
-	g, _ = b.Lease("a", 3, ask("x", 3000, 11, 30, 0, 1000))
+	g = b.Lease("a", 3, ask("x", 3000, 11, 30, 0, 1000))
 	if g.Granted != 10 {
 		t.Errorf("holding 30 of 40 it is granted %d more", g.Granted)
 	}
 	// What it gives back is there for others.
-	g, _ = b.Lease("a", 3, ask("x", 3000, 11, 0, 0, 0))
+	g = b.Lease("a", 3, ask("x", 3000, 11, 0, 0, 0))
 	if g.Granted != 0 || g.Taken != 11 {
 		t.Errorf("after giving back: %+v", g)
 	}
-	if g, _ = b.Lease("b", 3, ask("x", 10, 0, 0, 0, 5)); g.Ahead != 0 || g.Granted != 0 {
+	if g = b.Lease("b", 3, ask("x", 10, 0, 0, 0, 5)); g.Ahead != 0 || g.Granted != 0 {
 		t.Errorf("small limits are not held ahead of need: %+v", g)
 	}
 }
@@ -67,28 +65,41 @@ func TestNewBookLearns(t *testing.T) {
 	_, now := clock()
 	b := lease.New(lease.Options{Now: now})
 	b.Lease("a", 2, ask("x", 100, 60, 0, 0, 0))
-	if g, _ := b.Lease("b", 2, ask("x", 100, 30, 0, 20, 0)); g.Granted != 10 {
+	if g := b.Lease("b", 2, ask("x", 100, 30, 0, 20, 0)); g.Granted != 10 {
 		t.Errorf("90 are used, but %d were granted", g.Granted)
+	}
+}
+
+func TestUsageSurvivesEvictionOnTheNode(t *testing.T) {
+	_, now := clock()
+	b := lease.New(lease.Options{Now: now})
+	b.Lease("a", 1, ask("x", 10, 7, 0, 0, 0))
+	if g := b.Lease("a", 1, ask("x", 10, 0, 0, 5, 0)); g.Granted != 3 {
+		t.Errorf("granted %d with 7 of 10 used, want 3", g.Granted)
 	}
 }
 
 func TestBounds(t *testing.T) {
 	at, now := clock()
-	b := lease.New(lease.Options{Now: now, Max: 2})
-	for _, name := range []string{"x", "y"} {
-		if _, ok := b.Lease("a", 1, ask(name, 10, 0, 0, 1, 0)); !ok {
-			t.Errorf("%s is refused", name)
+	b := lease.New(lease.Options{Now: now, Max: 16})
+	b.Lease("a", 1, ask("over", 10, 0, 0, 11, 0))
+	for i := range 1000 {
+		if g := b.Lease("a", 1, ask(strconv.Itoa(i), 1, 0, 0, 1, 0)); g.Granted != 1 {
+			t.Fatalf("new key %d: %+v", i, g)
 		}
 	}
-	if _, ok := b.Lease("a", 1, ask("z", 10, 0, 0, 1, 0)); ok {
-		t.Error("a third counter has no room")
+	if b.Len() > 16 || b.Evicted() != int64(1001-b.Len()) {
+		t.Errorf("%d windows and %d evictions after 1001 keys", b.Len(), b.Evicted())
+	}
+	if g := b.Lease("b", 1, ask("over", 10, 0, 0, 1, 0)); g.Granted != 0 {
+		t.Error("a flood of keys reset a client that is over its limit")
 	}
 	*at = at.Add(time.Minute)
-	if _, ok := b.Lease("a", 1, ask("z", 10, 0, 0, 1, 0)); !ok || b.Len() != 1 {
-		t.Errorf("windows that have passed make room: %v, %d", ok, b.Len())
+	if b.Lease("a", 1, ask("z", 10, 0, 0, 1, 0)); b.Len() != 1 {
+		t.Errorf("%d windows are left after all but one expired", b.Len())
 	}
 	// Numbers that no node can mean do not go round.
-	if g, _ := b.Lease("a", 1, ask("z", 10, math.MaxUint64, math.MaxUint64, math.MaxUint64, 0)); g.Granted != 0 {
+	if g := b.Lease("a", 1, ask("z", 10, math.MaxUint64, math.MaxUint64, math.MaxUint64, 0)); g.Granted != 0 {
 		t.Errorf("granted %+v", g)
 	}
 }

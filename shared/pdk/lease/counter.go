@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
 )
 
 // patience is how long a request goes on asking while there is something left that others
@@ -23,6 +24,8 @@ type Counter struct {
 	// used was taken here, held was granted besides and is left; others is what other
 	// nodes have taken or hold, as last heard.
 	used, held, others uint64
+	// reported is the value of used that the control plane has, booked that of used + held.
+	reported, booked uint64
 	// ahead is how much may be held ahead of need.
 	ahead uint64
 	// waiting requests are woken by closing answered.
@@ -30,8 +33,10 @@ type Counter struct {
 	answered chan struct{}
 	// queued tells that it will be asked about, asking that it is.
 	queued, asking bool
-	// Until full nothing is asked, because nothing was left.
+	denied         bool // a request was denied in this window
+	// Until full, limits up to fullAt are denied without asking.
 	full        time.Time
+	fullAt      uint64
 	taken, told time.Time // when something was last taken here, and told
 }
 
@@ -42,31 +47,37 @@ func (c *Counter) Take(w Window, limit uint64) (before uint64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.openLocked(w, limit)
-	for began := time.Now(); ; {
+	limit = c.limit // other requests may bring other limits while this one waits
+	for began := time.Now(); c.used < limit; {
 		now := time.Now()
 		before = c.others + c.used
 		if c.held > 0 {
 			c.held--
 			c.used++
 			c.taken = now
-			if c.ahead > 1 && c.held < c.ahead/2 {
+			if c.used > 1 && c.held < c.ahead/2 && !now.Before(c.full) {
 				c.queueLocked()
 			}
-			return min(before, c.limit-1), true
+			return min(before, limit-1), true
 		}
 		if nodes := c.table.alone(now); nodes > 0 {
-			if c.used >= max(1, c.limit/uint64(nodes)) {
-				return c.limit, false
+			if before >= limit || c.used >= max(1, limit/uint64(nodes)) {
+				break
 			}
 			c.used++
 			c.taken = now
-			return min(before, c.limit-1), true
+			return before, true
 		}
-		if now.Before(c.full) || now.Sub(began) >= patience {
-			return c.limit, false
+		if now.Before(c.full) && limit <= max(c.fullAt, before) || now.Sub(began) >= patience {
+			break
 		}
+		c.limit = limit
+		c.waiting++
 		c.waitLocked()
+		c.waiting--
 	}
+	c.denied = true
+	return limit, false
 }
 
 // Undo gives back what Take took in the window.
@@ -85,17 +96,33 @@ func (c *Counter) Add(w Window, limit, n uint64) {
 	defer c.mu.Unlock()
 	c.openLocked(w, limit)
 	c.used += n
-	c.taken = time.Now()
 	c.queueLocked()
+}
+
+// Penalize counts a denied request. It is reported in the background, so a flood of denied
+// requests causes no calls to the control plane.
+func (c *Counter) Penalize(w Window, limit uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.window != w {
+		c.openLocked(w, limit)
+	}
+	c.used++
+	c.held -= min(c.held, 1)
 }
 
 // Count returns how many all nodes have taken in the window, as far as is known.
 func (c *Counter) Count(w Window, limit uint64) uint64 {
+	return c.CountSince(w, limit, time.Now().Add(-remind))
+}
+
+// CountSince is Count that asks the control plane when its last answer is older than since.
+func (c *Counter) CountSince(w Window, limit uint64, since time.Time) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	fresh := c.window != w
 	c.openLocked(w, limit)
-	if fresh && c.table.alone(time.Now()) == 0 {
+	// The first answer may be to a call that was already under way.
+	for i := 0; i < 2 && c.told.Before(since) && c.table.alone(time.Now()) == 0; i++ {
 		c.waitLocked()
 	}
 	return c.others + c.used
@@ -118,7 +145,8 @@ func (c *Counter) openLocked(w Window, limit uint64) {
 		return
 	}
 	c.window = w
-	c.used, c.held, c.others, c.full = 0, 0, 0, time.Time{}
+	c.used, c.held, c.others, c.reported, c.booked = 0, 0, 0, 0, 0
+	c.full, c.told, c.denied = time.Time{}, time.Time{}, false
 }
 
 // waitLocked waits for an answer of the control plane.
@@ -127,7 +155,6 @@ func (c *Counter) waitLocked() {
 		c.answered = make(chan struct{})
 	}
 	answered := c.answered
-	c.waiting++
 	c.queueLocked()
 	c.mu.Unlock()
 	timer := time.NewTimer(2 * askTimeout) // nobody asks any more when the config is gone
@@ -137,7 +164,6 @@ func (c *Counter) waitLocked() {
 	}
 	timer.Stop()
 	c.mu.Lock()
-	c.waiting--
 }
 
 func (c *Counter) queueLocked() {
@@ -151,32 +177,42 @@ func (c *Counter) queueLocked() {
 }
 
 // request puts a question together.
-func (c *Counter) request() pdk.LeaseRequest {
+func (c *Counter) request(now time.Time) pdk.LeaseRequest {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.queued, c.asking = false, true
-	r := pdk.LeaseRequest{Counter: c.name, Start: c.window.Start, End: c.window.End, Limit: c.limit, Used: c.used, Held: c.held, Waiting: c.waiting}
-	if now := time.Now(); now.Sub(c.taken) < idle || c.waiting > 0 {
+	active := now.Sub(c.taken) < idle
+	// An Undo is reported before the share is returned: a drop to nothing used and nothing held
+	// tells the control plane that the counter was evicted.
+	if !active && c.waiting == 0 && c.reported <= c.used {
+		c.held = 0
+	}
+	r := pdk.LeaseRequest{
+		Counter: c.name, Start: c.window.Start, End: c.window.End, Limit: c.limit,
+		Used: c.used, Held: c.held, Waiting: c.waiting - min(c.waiting, c.held),
+	}
+	if active || c.waiting > 1 { // a key that is seen once gets no share that it would have to return
 		r.Ahead = c.limit // the control plane says how much that may be
 	}
 	return r
 }
 
-func (c *Counter) granted(r *pdk.LeaseRequest, g *pdk.LeaseGrant, now time.Time) {
+func (c *Counter) granted(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.window.Start == r.Start && c.window.End == r.End {
 		c.held += g.Granted
-		c.others = g.Taken - min(g.Taken, r.Used+r.Held+g.Granted)
-		c.ahead, c.told = g.Ahead, now
+		c.booked = r.Used + r.Held + g.Granted
+		c.others = g.Taken - min(g.Taken, c.booked)
+		c.ahead, c.told, c.reported = g.Ahead, sent, r.Used
 		if g.Granted < r.Waiting {
-			c.full = now.Add(full)
+			c.full, c.fullAt = time.Now().Add(full), r.Limit
 		}
 	}
 	c.doneLocked()
 }
 
-func (c *Counter) failed(time.Time) {
+func (c *Counter) failed() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.doneLocked()
@@ -194,28 +230,23 @@ func (c *Counter) doneLocked() {
 	}
 }
 
-// look gives back an idle share, and reminds the control plane now and then.
-func (c *Counter) look(now time.Time) {
+// reportIfDue queues the counter when it has an idle share to return, usage that was not
+// granted, or usage last reported before stale.
+func (c *Counter) reportIfDue(now, stale time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch {
-	case now.Unix() >= c.window.End:
-	case c.held > 0 && now.Sub(c.taken) >= idle:
-		if !c.asking {
-			c.held = 0
-			c.queueLocked()
-		}
-	case c.used > 0 && now.Sub(c.told) >= remind:
+	due := now.Unix() < c.window.End &&
+		(c.held > 0 && now.Sub(c.taken) >= idle || c.used+c.held > c.booked || c.used+c.held > 0 && c.told.Before(stale))
+	if due {
 		c.queueLocked()
 	}
+	return due
 }
 
-func (c *Counter) remind() {
+func (c *Counter) rank() eviction.Rank {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.used > 0 || c.held > 0 {
-		c.queueLocked()
-	}
+	return eviction.RankOf(float64(c.others+c.used+c.waiting), float64(c.limit), c.denied, c.window.End, c.told.Unix())
 }
 
 // past tells whether the window has ended and nobody waits.

@@ -15,31 +15,35 @@ package lease
 import (
 	"context"
 	"hash/maphash"
+	"maps"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
 )
 
 const (
-	// MaxCounters bounds the counters of a Table; when it is reached, others go.
+	// MaxCounters bounds the counters of a Table made by New.
 	MaxCounters = 1 << 17
 
-	shards = 32
-	// batch is how many counters are asked about at once.
+	// batch is the most counters in one call to the control plane.
 	batch = 1024
-	// askTimeout bounds how long requests wait for the control plane.
+	// askTimeout bounds a call to the control plane.
 	askTimeout = time.Second
-	// tick is how often idle shares are looked for.
-	tick = 250 * time.Millisecond
-	// idle is how long a share is kept unused.
+	// tick is the interval of maintenance, which visits about scanBudget counters and reports
+	// about one batch of them, however large the table is.
+	tick       = 250 * time.Millisecond
+	scanBudget = 16 * batch
+	// idle is how long an unused share is kept.
 	idle = time.Second
-	// remind is how often a node says again what it has used: a control plane that was
-	// started anew does not know.
+	// remind is how often usage is reported again, for a control plane that has restarted.
 	remind = 10 * time.Second
-	// full is how long a counter of which nothing was left is not asked about.
+	// full is how long an exhausted counter denies without asking.
 	full = 50 * time.Millisecond
-	// away is how long a control plane that did not answer is not asked.
+	// away is how long a control plane that did not respond is not asked.
 	away = 500 * time.Millisecond
 )
 
@@ -50,18 +54,21 @@ type Window struct {
 
 // Table is the counters of one plugin config on this node. It is safe for concurrent use.
 type Table struct {
-	control pdk.Control
-	seed    maphash.Seed
-	shards  [shards]shard
+	control  pdk.Control
+	capacity *eviction.Capacity
+	seed     maphash.Seed
+	shards   []shard
 
-	running chan struct{} // held by Run
 	wake    chan struct{}
+	running chan struct{} // held by Run, which owns the next two fields
+	cursor  int           // the shard that maintenance visits next
+	// reconnected is when the last outage ended; the control plane may have lost earlier reports.
+	reconnected time.Time
 
-	mu     sync.Mutex
-	queue  []*Counter
-	nodes  int // connected ones when last heard of
-	gone   time.Time
-	missed bool // the control plane did not answer the last time
+	mu    sync.Mutex
+	queue []*Counter
+	nodes int       // connected nodes, as last heard
+	gone  time.Time // the control plane is not asked before; zero while it responds
 }
 
 type shard struct {
@@ -69,51 +76,48 @@ type shard struct {
 	counters map[string]*Counter
 }
 
-// New makes a table. Run must be called for it to work.
-func New(control pdk.Control) *Table {
-	t := &Table{control: control, seed: maphash.MakeSeed(), running: make(chan struct{}, 1), wake: make(chan struct{}, 1), nodes: 1}
-	for i := range t.shards {
-		t.shards[i].counters = map[string]*Counter{}
+// New makes a table of MaxCounters. Run must be called for it to work.
+func New(control pdk.Control) *Table { return NewSized(control, &eviction.Capacity{Max: MaxCounters}) }
+
+// NewSized is New with another capacity.
+func NewSized(control pdk.Control, capacity *eviction.Capacity) *Table {
+	count, _ := capacity.Shards()
+	return &Table{
+		control: control, capacity: capacity, seed: maphash.MakeSeed(), shards: make([]shard, count),
+		running: make(chan struct{}, 1), wake: make(chan struct{}, 1), nodes: 1,
 	}
-	return t
 }
 
 // Counter returns the counter of that name. All nodes' counters of one name in one plugin
 // are the same.
 func (t *Table) Counter(name string) *Counter {
-	s := &t.shards[maphash.String(t.seed, name)%shards]
+	s := &t.shards[maphash.String(t.seed, name)%uint64(len(t.shards))]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := s.counters[name]
-	if c == nil {
-		if len(s.counters) >= MaxCounters/shards {
-			s.makeRoomLocked()
-		}
-		c = &Counter{table: t, name: string([]byte(name))}
-		s.counters[c.name] = c
+	if c := s.counters[name]; c != nil {
+		return c
 	}
+	if s.counters == nil {
+		s.counters = map[string]*Counter{}
+	}
+	if _, size := t.capacity.Shards(); len(s.counters) >= size {
+		_, drop := eviction.Select(t.capacity, s.sweepLocked(time.Now()), (*Counter).rank)
+		for _, c := range drop {
+			delete(s.counters, c.name)
+		}
+	}
+	c := &Counter{table: t, name: strings.Clone(name)}
+	s.counters[c.name] = c
 	return c
 }
 
-// makeRoomLocked drops counters of windows that have passed, else some of the others.
-func (s *shard) makeRoomLocked() {
-	s.sweepLocked(time.Now().Unix())
-	drop := len(s.counters) - MaxCounters/shards*3/4
-	for name := range s.counters {
-		if drop <= 0 {
-			return
-		}
-		delete(s.counters, name)
-		drop--
+// sweepLocked drops expired counters and returns the others.
+func (s *shard) sweepLocked(now time.Time) []*Counter {
+	if len(s.counters) == 0 {
+		return nil
 	}
-}
-
-func (s *shard) sweepLocked(now int64) {
-	for name, c := range s.counters {
-		if c.past(now) {
-			delete(s.counters, name)
-		}
-	}
+	maps.DeleteFunc(s.counters, func(_ string, c *Counter) bool { return c.past(now.Unix()) })
+	return slices.Collect(maps.Values(s.counters))
 }
 
 // Len returns the number of counters.
@@ -137,32 +141,37 @@ func (t *Table) Run(ctx context.Context) {
 	defer func() { <-t.running }()
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
-	for {
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-			return
 		case <-t.wake:
-		case now := <-ticker.C:
-			t.look(now)
-		}
-		for t.ask(ctx) {
+			t.ask(context.WithoutCancel(ctx)) // a config change must not look like an outage
+		case <-ticker.C:
+			t.maintain(time.Now())
 		}
 	}
 }
 
-// look drops what has passed, and queues what is to be told without being asked.
-func (t *Table) look(now time.Time) {
-	for i := range t.shards {
-		s := &t.shards[i]
+// maintain drops expired counters and queues the reports that no request waits for.
+func (t *Table) maintain(now time.Time) {
+	t.mu.Lock()
+	queued := len(t.queue)
+	t.mu.Unlock()
+	stale := now.Add(-remind)
+	if t.reconnected.After(stale) {
+		stale = t.reconnected
+	}
+	for i, visited := 0, 0; i < len(t.shards) && visited < scanBudget && queued < batch; i++ {
+		s := &t.shards[t.cursor]
+		t.cursor = (t.cursor + 1) % len(t.shards)
 		s.mu.Lock()
-		s.sweepLocked(now.Unix())
-		all := make([]*Counter, 0, len(s.counters))
-		for _, c := range s.counters {
-			all = append(all, c)
-		}
+		live := s.sweepLocked(now)
 		s.mu.Unlock()
-		for _, c := range all {
-			c.look(now)
+		visited += len(live)
+		for _, c := range live {
+			if c.reportIfDue(now, stale) {
+				queued++
+			}
 		}
 	}
 }
@@ -171,81 +180,67 @@ func (t *Table) enqueue(c *Counter) {
 	t.mu.Lock()
 	t.queue = append(t.queue, c)
 	t.mu.Unlock()
+	t.signal()
+}
+
+func (t *Table) signal() {
 	select {
 	case t.wake <- struct{}{}:
 	default:
 	}
 }
 
-// ask asks about what is queued, and tells whether there was anything.
-func (t *Table) ask(ctx context.Context) bool {
+// ask sends one batch of the queue to the control plane.
+func (t *Table) ask(ctx context.Context) {
 	t.mu.Lock()
 	n := min(len(t.queue), batch)
 	list := t.queue[:n:n]
-	t.queue = t.queue[n:]
-	if len(t.queue) == 0 {
+	if t.queue = t.queue[n:]; len(t.queue) == 0 {
 		t.queue = nil
+	} else {
+		t.signal()
 	}
 	t.mu.Unlock()
 	if n == 0 {
-		return false
+		return
 	}
+	sent := time.Now()
 	requests := make([]pdk.LeaseRequest, n)
 	for i, c := range list {
-		requests[i] = c.request()
+		requests[i] = c.request(sent)
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	grants, err := t.control.Lease(ctx, requests)
-	cancel()
-	now := time.Now()
-	t.heard(grants, err, now)
+	grants, err := t.call(ctx, requests, sent)
 	for i, c := range list {
 		if err != nil {
-			c.failed(now)
+			c.failed()
 		} else {
-			c.granted(&requests[i], &grants[i], now)
+			c.granted(&requests[i], &grants[i], sent)
 		}
 	}
-	return true
 }
 
-// heard notes whether the control plane is there. When it comes back it is told of all
-// counters: it may have forgotten them.
-func (t *Table) heard(grants []pdk.LeaseGrant, err error, now time.Time) {
+// call asks the control plane unless it has just failed, and tracks whether it responds.
+func (t *Table) call(ctx context.Context, requests []pdk.LeaseRequest, now time.Time) ([]pdk.LeaseGrant, error) {
+	if t.alone(now) > 0 {
+		return nil, pdk.ErrControlAway
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	grants, err := t.control.Lease(ctx, requests)
 	t.mu.Lock()
-	back := err == nil && t.missed
-	t.missed = err != nil
+	defer t.mu.Unlock()
 	if err != nil {
-		t.gone = now.Add(away)
-	} else {
-		t.gone = time.Time{}
-		for i := range grants {
-			t.nodes = max(1, grants[i].Nodes)
-		}
+		t.gone = time.Now().Add(away)
+		return nil, err
 	}
-	t.mu.Unlock()
-	if back {
-		t.each((*Counter).remind)
+	if !t.gone.IsZero() {
+		t.gone, t.reconnected = time.Time{}, now
 	}
+	t.nodes = max(1, grants[0].Nodes)
+	return grants, nil
 }
 
-func (t *Table) each(fn func(c *Counter)) {
-	for i := range t.shards {
-		s := &t.shards[i]
-		s.mu.Lock()
-		all := make([]*Counter, 0, len(s.counters))
-		for _, c := range s.counters {
-			all = append(all, c)
-		}
-		s.mu.Unlock()
-		for _, c := range all {
-			fn(c)
-		}
-	}
-}
-
-// alone returns how many nodes there were while the control plane is away, 0 when it
-// is not.
+// alone returns the last known number of nodes while the control plane is unreachable, else 0.
 func (t *Table) alone(now time.Time) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()

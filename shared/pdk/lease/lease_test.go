@@ -156,8 +156,8 @@ func TestIdleSharesComeBack(t *testing.T) {
 		b := &book{nodes: 2}
 		tables := fleet(t, b)
 		w := window(60)
+		tables[0].Counter("c").Take(w, 1000)
 		tables[0].Counter("c").Take(w, 1000) // holds 20 ahead
-		tables[1].Counter("c").Take(w, 1000)
 		time.Sleep(3 * time.Second)
 		if got := load(tables, 1000, []int{0, 2000}, 1); got != 998 {
 			t.Errorf("%d came through on the other node, want 998", got)

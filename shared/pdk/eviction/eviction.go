@@ -1,0 +1,75 @@
+// Package eviction decides which rate limit counters a full table drops, on data planes and
+// on the control plane. Dropping a counter resets its client's limit, so the counters closest
+// to their limit go last. It does not hold the counters.
+package eviction
+
+import (
+	"cmp"
+	"slices"
+	"sync/atomic"
+)
+
+// DefaultMax is the default of the setting rate_limiting_max_keys.
+const DefaultMax = 1 << 18
+
+// Capacity is the size of each table that shares it, and their evictions.
+type Capacity struct {
+	// Max is the number of keys in one table; 0 means DefaultMax.
+	Max int
+	// Evicted counts the keys that were dropped before their windows ended.
+	Evicted atomic.Int64
+}
+
+// Shards returns how many shards a table has and how many keys each holds.
+func (c *Capacity) Shards() (count, size int) {
+	keys := cmp.Or(c.Max, DefaultMax)
+	count = min(max(1, keys/1024), 256)
+	return count, keys / count
+}
+
+// Rank is how much a counter is worth keeping. The zero Rank is that of an empty one.
+type Rank struct {
+	pressure      float64
+	end, lastUsed int64
+}
+
+// RankOf ranks a counter: first by whether it has denied a request, then by the part of its
+// limit that is used, by the end of its window, and by its last use.
+func RankOf(used, limit float64, denied bool, end, lastUsed int64) Rank {
+	switch {
+	case denied:
+		return Rank{2, end, lastUsed}
+	case used == 0:
+		return Rank{lastUsed: lastUsed}
+	}
+	return Rank{min(1, used/limit), end, lastUsed}
+}
+
+// Compare orders ranks, lowest first.
+func (r Rank) Compare(o Rank) int {
+	return cmp.Or(cmp.Compare(r.pressure, o.pressure), cmp.Compare(r.end, o.end), cmp.Compare(r.lastUsed, o.lastUsed))
+}
+
+// Select splits the live keys of a shard into those to keep and those to drop so that an eighth
+// of the shard is free, which amortizes the sort. It reorders keys and counts the evictions.
+func Select[K any](c *Capacity, keys []K, rank func(K) Rank) (keep, drop []K) {
+	_, size := c.Shards()
+	excess := len(keys) - size*7/8
+	if excess <= 0 {
+		return keys, nil
+	}
+	type ranked struct {
+		key  K
+		rank Rank
+	}
+	list := make([]ranked, len(keys))
+	for i, k := range keys {
+		list[i] = ranked{k, rank(k)}
+	}
+	slices.SortFunc(list, func(a, b ranked) int { return a.rank.Compare(b.rank) })
+	for i := range list {
+		keys[i] = list[i].key
+	}
+	c.Evicted.Add(int64(excess))
+	return keys[excess:], keys[:excess]
+}
