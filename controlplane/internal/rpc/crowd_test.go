@@ -3,8 +3,11 @@ package rpc_test
 import (
 	"crypto/tls"
 	"errors"
+	"io"
 	"net"
 	"os"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -33,15 +36,19 @@ func TestCrowdOfStrangers(t *testing.T) {
 		}
 		strangers = append(strangers, c)
 	}
-	left := 0
+	var left atomic.Int32
+	var reads sync.WaitGroup
 	for i := 0; i < len(strangers); i += 2 {
-		_ = strangers[i].SetReadDeadline(time.Now().Add(time.Millisecond))
-		if _, err := strangers[i].Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) {
-			left++
-		}
+		reads.Go(func() {
+			_ = strangers[i].SetReadDeadline(time.Now().Add(500 * time.Millisecond))
+			if _, err := io.Copy(io.Discard, strangers[i]); errors.Is(err, os.ErrDeadlineExceeded) {
+				left.Add(1)
+			}
+		})
 	}
-	if left == 0 || left > 256 {
-		t.Errorf("%d strangers are left", left)
+	reads.Wait()
+	if n := left.Load(); n == 0 || n > 256 {
+		t.Errorf("%d strangers are left", n)
 	}
 	p.connect(hello("shared")).hear()
 	if _, err := joined.stream(joined.tls(), joined.id); err != nil {

@@ -9,18 +9,21 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/keepalive"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
-	"github.com/sluice-gateway/sluice/controlplane/internal/wire"
 	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 )
@@ -39,43 +42,39 @@ type Options struct {
 	Members Members
 	// Audit records who joins and who may not; nil records nothing.
 	Audit *audit.Log
+	// Replicated tells nodes that other control planes may stand behind the same address.
+	Replicated bool
 	// Version of the product.
 	Version string
 	// Logger; nil logs nothing.
 	Logger hclog.Logger
 }
 
-// Server is the gRPC server of the link.
+// Server is the gRPC server of cluster_listen.
 type Server struct {
-	wire *wire.Server
-	hub  *hub.Hub
-	sync *service
+	// nodes serves peers with a client certificate, and anonymous the others.
+	nodes, anonymous *grpc.Server
+
+	tls     *tls.Config
+	health  *health.Server
+	limiter *connLimiter
+	sync    *service
 }
 
 const (
-	// A hello with labels and plugins, and a command's result, are the largest words of
-	// a node.
-	maxReceive = 4 << 20
-	// window is what a node may send ahead of being heard.
-	window = 64 << 10
-	// idle is how long a connection without a call stays.
-	idle = time.Minute
-	// visit is how long somebody may stay who may only join: as long as a node waits for that.
-	visit = 30 * time.Second
-	// mostBeginning and mostStrangers bound connections without a certificate, before and after
-	// the handshake; see wire.Options. A whole fleet that comes back at once begins at once.
-	mostBeginning, mostStrangers = 4096, 256
+	// maxReceive bounds a node's message; command results are the largest.
+	maxReceive          = 4 << 20
+	maxAnonymousReceive = 64 << 10
+	// window is the HTTP/2 receive window. It is static, as BDP estimation costs a ping per message.
+	window           = 64 << 10
+	maxStreams       = 4
+	maxHeaderBytes   = 16 << 10
+	handshakeTimeout = 20 * time.Second
+	// idleTimeout closes a connection without calls.
+	idleTimeout = time.Minute
+	// minPingInterval is well below the 15 s keepalive of nodes.
+	minPingInterval = 5 * time.Second
 )
-
-// crowds are mostBeginning and mostStrangers, or less where that would take the descriptors
-// that nodes need.
-func crowds() (beginning, strangers int) {
-	var files syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
-		return mostBeginning, mostStrangers
-	}
-	return int(min(mostBeginning, max(16, files.Cur/4))), int(min(mostStrangers, max(16, files.Cur/16))) //nolint:gosec // bounded
-}
 
 // New makes a server.
 func New(o Options) (*Server, error) {
@@ -85,24 +84,51 @@ func New(o Options) (*Server, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
-	beginning, strangers := crowds()
-	w, err := wire.New(wire.Options{
-		Credentials: linkCredentials{credentials.NewTLS(o.TLS)},
-		MaxMessage:  maxReceive, MaxStreams: 4, MaxHeader: 16 << 10, Window: window,
-		Known: hasShown, Handshake: 20 * time.Second, Idle: idle, Stall: stall,
-		MostBeginning: beginning, MostStrangers: strangers, Visit: visit,
-	})
-	if err != nil {
-		return nil, fmt.Errorf("make rpc server: %w", err)
+	s := &Server{
+		nodes: newGRPCServer(maxReceive), anonymous: newGRPCServer(maxAnonymousReceive),
+		tls: o.TLS.Clone(), health: health.NewServer(), limiter: newConnLimiter(connLimits()),
 	}
-	service := &service{hub: o.Hub, desk: o.Desk, traffic: o.Traffic, members: o.Members, version: o.Version, log: o.Logger, watch: newWatch()}
-	w.Stream(configv1.SyncService_Sync_FullMethodName, service.open)
-	if o.Members != nil {
-		clusterv1.RegisterJoinServiceServer(w, &joining{
-			members: o.Members, hub: o.Hub, audit: o.Audit, log: o.Logger, throttle: access.NewThrottle(nil), slots: make(chan struct{}, mostIssuing),
-		})
+	s.tls.NextProtos = []string{"h2"}
+	s.sync = &service{hub: o.Hub, desk: o.Desk, traffic: o.Traffic, members: o.Members, version: o.Version, features: features, log: o.Logger, watch: newWatch()}
+	if o.Replicated {
+		s.sync.features = append(slices.Clone(features), featureReplicated)
 	}
-	return &Server{wire: w, hub: o.Hub, sync: service}, nil
+	join := &joining{members: o.Members, hub: o.Hub, audit: o.Audit, log: o.Logger, throttle: access.NewThrottle(nil), slots: make(chan struct{}, mostIssuing)}
+	for _, server := range []*grpc.Server{s.nodes, s.anonymous} {
+		configv1.RegisterSyncServiceServer(server, s.sync)
+		healthpb.RegisterHealthServer(server, s.health)
+		if o.Members != nil {
+			clusterv1.RegisterJoinServiceServer(server, join)
+		}
+	}
+	s.SetServing(true)
+	return s, nil
+}
+
+func newGRPCServer(maxMessage int) *grpc.Server {
+	return grpc.NewServer(
+		grpc.Creds(linkCredentials{credentials.NewTLS(nil)}), grpc.InTapHandle(chargeCall), grpc.UnaryInterceptor(refundCall),
+		grpc.ForceServerCodecV2(newCodec()), grpc.WaitForHandlers(true),
+		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxConcurrentStreams(maxStreams), grpc.MaxHeaderListSize(maxHeaderBytes),
+		grpc.StaticStreamWindowSize(window), grpc.StaticConnWindowSize(window),
+		grpc.ReadBufferSize(0), // TLS already buffers a record
+		grpc.ConnectionTimeout(handshakeTimeout),
+		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: idleTimeout, Timeout: stall}),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval, PermitWithoutStream: true}),
+	)
+}
+
+// SetServing sets what the health service reports. Nodes leave a control plane that is not
+// serving when another one is.
+func (s *Server) SetServing(serving bool) {
+	state := healthpb.HealthCheckResponse_NOT_SERVING
+	if serving {
+		state = healthpb.HealthCheckResponse_SERVING
+	}
+	s.health.SetServingStatus("", state)
+	for name := range s.nodes.GetServiceInfo() {
+		s.health.SetServingStatus(name, state)
+	}
 }
 
 // Serve accepts nodes until Stop. It closes the listener.
@@ -112,16 +138,26 @@ func (s *Server) Serve(l net.Listener) error {
 	work.Go(func() { s.sync.watch.run(ctx) })
 	defer work.Wait()
 	defer stop()
-	if err := s.wire.Serve(l); !errors.Is(err, wire.ErrStopped) {
+	nodes, anonymous := newHandoff(l), newHandoff(l)
+	defer func() { _, _ = nodes.Close(), anonymous.Close() }()
+	work.Go(func() { _ = s.nodes.Serve(nodes) }) // a handoff fails only by being closed
+	work.Go(func() { _ = s.anonymous.Serve(anonymous) })
+	if err := s.accept(ctx, l, nodes, anonymous); !errors.Is(err, net.ErrClosed) {
 		return fmt.Errorf("serve data planes on %s: %w", l.Addr(), err)
 	}
 	return nil
 }
 
-// Stop says goodbye to all nodes, and parts from those that are still there when ctx
-// ends.
+// Stop sends all nodes a goodbye, and closes the connections that remain after goodbyeTime or
+// when ctx ends.
 func (s *Server) Stop(ctx context.Context) {
-	s.hub.Stop()
-	s.wire.Stop(ctx)
+	s.health.Shutdown()
+	s.sync.hub.Stop()
+	s.limiter.close()
+	ctx, cancel := context.WithTimeout(ctx, goodbyeTime)
+	defer cancel()
+	defer context.AfterFunc(ctx, s.limiter.closeAuthenticated)()
+	s.anonymous.Stop()
+	s.nodes.GracefulStop()
 	s.sync.work.Wait()
 }

@@ -2,51 +2,13 @@ package rpc
 
 import (
 	"context"
-	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc/credentials"
-
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 )
-
-// linkCredentials are TLS, and let the handler of a stream end its connection.
-type linkCredentials struct {
-	credentials.TransportCredentials
-}
-
-// linkInfo is what a handler learns of its connection.
-type linkInfo struct {
-	credentials.TLSInfo
-	conn net.Conn
-}
-
-// hasShown tells who has a certificate. The others may only join, and anybody may try.
-func hasShown(info credentials.AuthInfo) bool {
-	link, ok := info.(linkInfo)
-	return ok && len(link.State.PeerCertificates) > 0
-}
-
-// ServerHandshake implements credentials.TransportCredentials.
-func (c linkCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	conn, info, err := c.TransportCredentials.ServerHandshake(raw)
-	if err != nil {
-		return nil, nil, err
-	}
-	t, ok := info.(credentials.TLSInfo)
-	if !ok {
-		return nil, nil, errors.Join(errors.New("the link is not TLS"), conn.Close())
-	}
-	return conn, linkInfo{t, raw}, nil
-}
-
-// Clone implements credentials.TransportCredentials.
-func (c linkCredentials) Clone() credentials.TransportCredentials {
-	return linkCredentials{c.TransportCredentials.Clone()}
-}
 
 // vitals say whether a node lives: when it was heard last, and since when it does not read
 // what it is sent, both in nanoseconds since born, which a clock that is set does not change; 0

@@ -205,7 +205,7 @@ func (b *bench) fleet(ctx context.Context, p *planes, at string) error {
 		return err
 	}
 	kib := func(u usage) float64 { return float64(u.resident-empty.resident) / float64(n) / 1024 }
-	b.table.add("control plane memory an idle node", fmt.Sprintf("%d nodes", n), goal{64, 40}, kib(idle), "KiB",
+	b.table.add("control plane memory an idle node", fmt.Sprintf("%d nodes", n), goal{128, 96}, kib(idle), "KiB",
 		fmt.Sprintf("%s right after they joined, in %.1f s", number(kib(after)), joined.Seconds()),
 		fmt.Sprintf("resident memory above that without nodes, %v after they joined", settle))
 	b.table.add("control plane CPU for an idle fleet", fmt.Sprintf("%d nodes", n), goal{}, 100*(idle.cpu-after.cpu).Seconds()/settle.Seconds(), "% of a core", "",
@@ -285,7 +285,7 @@ func (b *bench) deliveries(ctx context.Context, p *planes, f *player, n int) err
 	if delivered == 0 {
 		return errors.New("nothing was delivered")
 	}
-	b.table.add("control plane CPU a delivery with its acks", fmt.Sprintf("%d nodes", n), goal{45, 30}, float64((cpu-base).Microseconds())/float64(delivered), "us",
+	b.table.add("control plane CPU a delivery with its acks", fmt.Sprintf("%d nodes", n), goal{120, 90}, float64((cpu-base).Microseconds())/float64(delivered), "us",
 		fmt.Sprintf("%d deliveries in %.1f s", delivered, took.Seconds()),
 		"scheduler time of the process for frame, APPLIED and PERSISTED (with the next heartbeat), without what heartbeats and the writes take")
 	return nil

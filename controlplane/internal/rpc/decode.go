@@ -1,0 +1,170 @@
+package rpc
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
+	"github.com/sluice-gateway/sluice/shared/roothash"
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
+)
+
+func hear(session *hub.Session, m *configv1.SyncRequest) error {
+	switch {
+	case m.GetBeat() != nil:
+		session.Beat(m.GetBeat().GetReport())
+	case m.GetCommandResult() != nil:
+		r := m.GetCommandResult()
+		var err error
+		if r.GetError() != "" {
+			err = errors.New(r.GetError())
+		}
+		session.Answered(r.GetId(), json.RawMessage(r.GetResult()), err)
+	case m.GetAck() != nil:
+		return acknowledge(session, m.GetAck())
+	case m.GetInventory() != nil:
+		in, err := inventory(session, m.GetInventory())
+		if err != nil {
+			return err
+		}
+		return session.Inventory(in)
+	}
+	return nil
+}
+
+// inventory reads what a node says that it has.
+func inventory(session *hub.Session, m *configv1.Inventory) (in hub.Inventory, err error) {
+	if in.Position, err = positionOf(session, m.GetPosition()); err != nil {
+		return in, fmt.Errorf("position of an inventory: %w", err)
+	}
+	in.Chunks, in.Last = m.GetHeldChunks(), m.GetLast()
+	if b := m.GetBucketHashes(); b != nil {
+		if len(b) != 8*roothash.Buckets {
+			return in, fmt.Errorf("bucket hashes of an inventory have %d bytes", len(b))
+		}
+		in.Hashes = make([]roothash.BucketHash, roothash.Buckets)
+		for i := range in.Hashes {
+			in.Hashes[i] = roothash.BucketHash(binary.LittleEndian.Uint64(b[8*i:]))
+		}
+	}
+	in.Entities = make(map[uint32][]uint64, len(m.GetEntities()))
+	for _, e := range m.GetEntities() {
+		b := e.GetHashes()
+		list := make([]uint64, len(b)/8)
+		for i := range list {
+			list[i] = binary.LittleEndian.Uint64(b[8*i:])
+		}
+		in.Entities[e.GetBucket()] = append(in.Entities[e.GetBucket()], list...)
+	}
+	return in, nil
+}
+
+// positionOf reads a position, a short one too.
+func positionOf(session *hub.Session, p *configv1.Position) (store.Position, error) {
+	if p != nil && p.GetLineage() == "" && len(p.GetRoot()) >= shortRoot {
+		return session.Known(p.GetRevision(), p.GetRoot()), nil
+	}
+	return fromProto(p)
+}
+
+func acknowledge(session *hub.Session, a *configv1.Ack) error {
+	p, err := positionOf(session, a.GetPosition())
+	if err != nil {
+		return fmt.Errorf("position of an ack: %w", err)
+	}
+	serving, err := positionOf(session, a.GetServing())
+	if err != nil {
+		return fmt.Errorf("serving position of an ack: %w", err)
+	}
+	switch a.GetState() {
+	case configv1.Ack_STATE_APPLIED:
+		session.Applied(p, time.Duration(min(a.GetApplyUs(), 1<<40))*time.Microsecond, refusals(a.GetErrors()))
+	case configv1.Ack_STATE_PERSISTED:
+		session.Persisted(p)
+	case configv1.Ack_STATE_REJECTED:
+		session.Rejected(p, serving, refusals(a.GetErrors()))
+	case configv1.Ack_STATE_DIVERGED:
+		session.Diverged(p, serving)
+	}
+	return nil
+}
+
+func refusals(errs []*configv1.EntityError) []hub.Refusal {
+	var why []hub.Refusal
+	for _, e := range errs[:min(len(errs), maxErrors)] {
+		why = append(why, hub.Refusal{Kind: cut(e.GetKind()), ID: cut(e.GetId()), Name: cut(e.GetName()), Field: cut(e.GetField()), Message: cut(e.GetMessage())})
+	}
+	return why
+}
+
+// cut bounds a text, and takes what is left of a rune off its end.
+func cut(s string) string { return strings.ToValidUTF8(s[:min(len(s), 4*maxText)], "") }
+
+// introduce checks what a node says about itself.
+func introduce(link linkInfo, m *configv1.Hello) (hub.Hello, error) {
+	h := hub.Hello{NodeID: m.GetNodeId(), BootID: m.GetBootId(), Hostname: m.GetHostname(), Version: m.GetVersion(), Source: m.GetSource(), Labels: m.GetLabels()}
+	if size := proto.Size(m); size > maxHello {
+		return h, fmt.Errorf("hello has %d bytes, at most %d are taken", size, maxHello)
+	}
+	if _, err := uuid.Parse(h.NodeID); err != nil || len(h.NodeID) != 36 {
+		return h, errors.New("node_id: is not a UUID")
+	}
+	for name, text := range map[string]string{"boot_id": h.BootID, "hostname": h.Hostname, "version": h.Version, "source": h.Source} {
+		if len(text) > maxText {
+			return h, fmt.Errorf("%s: %w", name, errTooLong)
+		}
+	}
+	if len(h.Labels) > maxLabels {
+		return h, fmt.Errorf("labels: more than %d", maxLabels)
+	}
+	for k, v := range h.Labels {
+		if len(k) > maxText || len(v) > maxText {
+			return h, fmt.Errorf("labels: %w", errTooLong)
+		}
+	}
+	var err error
+	if h.Position, err = fromProto(m.GetPosition()); err != nil {
+		return h, fmt.Errorf("position: %w", err)
+	}
+	if h.Refused, err = fromProto(m.GetRefused()); err != nil {
+		return h, fmt.Errorf("refused: %w", err)
+	}
+	h.Refusals = refusals(m.GetRefusals())
+	able(&h, m.GetFeatures())
+	h.IP, _, _ = net.SplitHostPort(link.conn.RemoteAddr().String())
+	if certs := link.State.PeerCertificates; len(certs) > 0 {
+		h.CertExpiry, h.Joined = certs[0].NotAfter, tlsutil.IsJoined(link.State.ServerName)
+	}
+	return h, nil
+}
+
+// able notes what the node can do.
+func able(h *hub.Hello, features []string) {
+	for _, f := range features {
+		switch f {
+		case encodingZstd:
+			h.Form |= snapshot.Zstd
+		case encodingZstd1:
+			h.Form |= snapshot.Dictionary
+		case featureShort:
+			h.Form |= snapshot.Short
+		case featureParts:
+			h.Form |= snapshot.Parts
+		case featureRepair:
+			h.Repair = true
+		case featureManifest:
+			h.Manifest = true
+		}
+	}
+}

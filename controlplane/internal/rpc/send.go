@@ -1,0 +1,94 @@
+package rpc
+
+import (
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
+	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
+)
+
+// send moves what the hub wants moved.
+func (t *nodeStream) send(session *hub.Session) error {
+	greeting, err := session.Greet()
+	if err != nil {
+		return status.Error(codes.Internal, err.Error())
+	}
+	welcome := &configv1.Welcome{
+		Protocol: Protocol, Plan: plans[greeting.Plan], Head: position(greeting.Head), Version: t.version, Features: t.features,
+		BeatIntervalMs: uint32(hub.BeatInterval.Milliseconds()), Reason: greeting.Reason, Place: uint32(greeting.Place),
+	}
+	if err := t.say(&configv1.SyncResponse{Message: &configv1.SyncResponse_Welcome{Welcome: welcome}}); err != nil {
+		return err
+	}
+	ticker := time.NewTicker(hub.BeatInterval)
+	defer ticker.Stop()
+	for {
+		d, err := session.Next(t.ctx, ticker.C)
+		if err != nil {
+			return err
+		}
+		if err := t.deliver(session, &d); err != nil {
+			return err
+		}
+		session.Sent(d)
+	}
+}
+
+// deliver sends one thing. errGoodbye means that nothing follows.
+func (t *nodeStream) deliver(session *hub.Session, d *hub.Delivery) error {
+	switch {
+	case d.Step != nil:
+		return t.writeAll(d.Step.Messages, nil)
+	case d.Snapshot != nil:
+		return t.writeAll(d.Snapshot.Messages, d.Skip)
+	case d.Manifest != nil:
+		return t.write(d.Manifest)
+	case d.Query != nil:
+		q := &configv1.InventoryQuery{Buckets: d.Query.Buckets}
+		return t.say(&configv1.SyncResponse{Message: &configv1.SyncResponse_InventoryQuery{InventoryQuery: q}})
+	case d.Command != nil:
+		c := &configv1.Command{Id: d.Command.ID, Target: d.Command.Target, Name: d.Command.Name, Arguments: d.Command.Arguments}
+		return t.say(&configv1.SyncResponse{Message: &configv1.SyncResponse_Command{Command: c}})
+	case d.Reply != nil:
+		if answer, ok := d.Reply.(*configv1.Answer); ok {
+			return t.say(&configv1.SyncResponse{Message: &configv1.SyncResponse_Answer{Answer: answer}})
+		}
+	case d.Goodbye != nil:
+		g := &configv1.Goodbye{Reason: d.Goodbye.Reason, RetryAfterMs: uint32(d.Goodbye.Retry.Milliseconds())}
+		if err := t.say(&configv1.SyncResponse{Message: &configv1.SyncResponse_Goodbye{Goodbye: g}}); err != nil {
+			return err
+		}
+		return errGoodbye
+	case d.Beat:
+		b := &configv1.Beat{Position: position(session.Head()), SentAtNs: time.Now().UnixNano()}
+		t.confirm(session, b)
+		return t.say(&configv1.SyncResponse{Message: &configv1.SyncResponse_Beat{Beat: b}})
+	}
+	return nil
+}
+
+// writeAll sends messages that were encoded before, without those whose bit is set in skip;
+// the last is always sent, so that the node knows the end.
+func (t *nodeStream) writeAll(messages [][]byte, skip []byte) error {
+	for i, b := range messages {
+		if i/8 < len(skip) && skip[i/8]&(1<<(i%8)) != 0 && i < len(messages)-1 {
+			continue
+		}
+		if err := t.write(b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+var plans = map[snapshot.Plan]configv1.Welcome_Plan{
+	snapshot.UpToDate: configv1.Welcome_PLAN_UP_TO_DATE,
+	snapshot.Delta:    configv1.Welcome_PLAN_DELTA,
+	snapshot.Whole:    configv1.Welcome_PLAN_SNAPSHOT,
+	snapshot.Repair:   configv1.Welcome_PLAN_REPAIR,
+	snapshot.Held:     configv1.Welcome_PLAN_HELD,
+}
