@@ -1,11 +1,11 @@
 package dataplane
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,7 +20,7 @@ import (
 // given, or with its own.
 type link struct {
 	address string
-	tls     *tls.Config
+	tls     func(host string) *tls.Config
 	expires time.Time          // of what was given
 	own     *identity.Identity // nil with what was given
 	broken  error              // why there is neither
@@ -125,12 +125,7 @@ func (d *DataPlane) givenLink() (*link, error) {
 	}
 	out := &link{address: d.s.String("cluster_control_plane")}
 	name := d.s.String("cluster_server_name")
-	if name == "" {
-		if name, _, err = net.SplitHostPort(out.address); err != nil {
-			return nil, fmt.Errorf("cluster_control_plane: %w", err)
-		}
-	}
-	out.tls = id.Client(name)
+	out.tls = func(host string) *tls.Config { return id.Client(cmp.Or(name, host)) }
 	if leaf := id.Certificate.Leaf; leaf != nil {
 		out.expires = leaf.NotAfter
 	}

@@ -60,7 +60,7 @@ func (d *DataPlane) openClient(prefix string, registry *plugins.Registry, host *
 	d.level = logging.NewSwitch(logging.LevelOf(d.log, d.s.String("log_level")))
 	d.onClose(d.level.Close)
 	options := controlclient.Options{
-		Address: link.address, Dial: dial, TLS: link.tls, Link: link.joined(), NodeID: d.id, BootID: uuid.NewString(), Hostname: d.hostname,
+		Address: link.address, Dial: dial, TLSFor: link.tls, Link: link.joined(), NodeID: d.id, BootID: uuid.NewString(), Hostname: d.hostname,
 		Version: version.Sluice(), Labels: d.s.Labels("cluster_dp_labels"), Plugins: known, Applier: d.plans, Cache: cache, Guard: d.guard, Fallback: d.fallback(key, previous),
 		Command: func(ctx context.Context, target, name string, arguments json.RawMessage) (any, error) {
 			if target == "balancer" {

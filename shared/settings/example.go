@@ -59,7 +59,7 @@ var forms = map[Kind]string{
 	Networks:  "IP addresses and CIDR ranges, separated by commas.",
 	Labels:    "Pairs, separated by commas.",
 	Listeners: "off, or addresses with flags, separated by commas: ip:port, unix:/path; ssl, http2, proxy_protocol, reuseport, backlog=N.",
-	Address:   "host:port.",
+	Address:   "host:port, or several separated by commas.",
 	URL:       "Begins with http:// or https://.",
 	PEM:       "A path, the PEM text itself, or the text in base64.",
 	PEMs:      "Paths, separated by commas, or PEM text.",

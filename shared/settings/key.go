@@ -49,7 +49,7 @@ const (
 	Labels
 	// Listeners is "off" or addresses with flags, as Kong writes them.
 	Listeners
-	// Address is host:port.
+	// Address is host:port, or several separated by commas.
 	Address
 	// URL is an absolute http or https URL.
 	URL

@@ -102,7 +102,7 @@ var keys = append([]Key{
 	{Name: "vault_file_path", Kind: Path, Default: "/run/secrets", Planes: DataPlane, Own: true, Description: "Folder of the secrets in {vault://file/...}."},
 
 	// The link between the planes.
-	{Name: "cluster_control_plane", Kind: Address, Default: "127.0.0.1:8005", Planes: DataPlane, Description: "Where the control plane's cluster_listen is reached."},
+	{Name: "cluster_control_plane", Kind: Address, Default: "127.0.0.1:8005", Planes: DataPlane, Description: "The cluster_listen addresses of the control planes, in order of preference. The node fails over between them, and between the addresses of one DNS name."},
 	{Name: "join", Kind: String, Planes: DataPlane, Secret: true, Own: true, Description: "Join line, TOKEN@host:port, that gives the node its own certificate, or the path of a file with it; sluice-controlplane token create prints one."},
 	{Name: "cluster_advertise", Kind: Address, Planes: ControlPlane, Own: true, Description: "Where nodes reach cluster_listen, as join lines name it; the machine's name and cluster_listen's port when unset."},
 	{Name: "cluster_node_cert_ttl", Kind: Duration, Default: "86400", Planes: ControlPlane, Own: true, Description: "How long the certificate of a node that has joined lives; it is renewed at half of that."},

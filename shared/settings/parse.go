@@ -53,7 +53,7 @@ func parse(k *Key, text string) (any, error) {
 	case Listeners:
 		return parseListeners(k, text)
 	case Address:
-		return text, checkAddress(text)
+		return text, checkAddresses(text)
 	case URL:
 		return text, checkURL(text)
 	case Path:
@@ -297,10 +297,19 @@ func isLabel(s string) bool {
 	return true
 }
 
-func checkAddress(text string) error {
+func checkAddresses(text string) error {
 	if text == "" {
 		return nil // unset
 	}
+	for address := range strings.SplitSeq(text, ",") {
+		if err := checkAddress(strings.TrimSpace(address)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkAddress(text string) error {
 	host, port, err := net.SplitHostPort(text)
 	if err != nil || host == "" || strings.ContainsAny(host, "/@ ") {
 		return errors.New("expected host:port")

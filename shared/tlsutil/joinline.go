@@ -14,7 +14,7 @@ type JoinLine struct {
 	// TokenID is no secret, Secret is.
 	TokenID, Secret string
 	Pin             Pin
-	// Address is host:port.
+	// Address is host:port, or several separated by commas.
 	Address string
 }
 
@@ -26,7 +26,9 @@ const (
 	tokenIDSize = 16 // 8 bytes in hex
 	secretSize  = 43 // 32 bytes in base64
 	// longestJoinLine bounds what is looked at.
-	longestJoinLine = 512
+	longestJoinLine = 1024
+	// longestAddresses leaves room for the token in a join line.
+	longestAddresses = 900
 )
 
 // Token is the line without the address.
@@ -61,7 +63,7 @@ func ParseJoinLine(text string) (l JoinLine, err error) {
 	if l.Pin, err = ParsePin(parts[3]); err != nil {
 		return JoinLine{}, fmt.Errorf("the hash of the authority: %w", err)
 	}
-	if err := CheckAddress(address); err != nil {
+	if err := CheckAddresses(address); err != nil {
 		return JoinLine{}, err
 	}
 	return l, nil
@@ -72,6 +74,28 @@ const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789
 
 func only(s, characters string) bool {
 	return strings.IndexFunc(s, func(r rune) bool { return !strings.ContainsRune(characters, r) }) < 0
+}
+
+// SplitAddresses returns the entries of a comma-separated list, without surrounding spaces.
+func SplitAddresses(list string) []string {
+	addresses := strings.Split(list, ",")
+	for i := range addresses {
+		addresses[i] = strings.TrimSpace(addresses[i])
+	}
+	return addresses
+}
+
+// CheckAddresses validates a comma-separated list of host:port for a join line.
+func CheckAddresses(list string) error {
+	if len(list) > longestAddresses {
+		return fmt.Errorf("the addresses have more than %d characters", longestAddresses)
+	}
+	for _, address := range SplitAddresses(list) {
+		if err := CheckAddress(address); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // CheckAddress tells whether an address is of the form host:port.

@@ -2,6 +2,7 @@ package controlclient
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -53,7 +54,11 @@ func (c control) Lease(ctx context.Context, requests []pdk.LeaseRequest) ([]pdk.
 			Used: r.Used, Held: r.Held, Waiting: r.Waiting, Ahead: r.Ahead,
 		})
 	}
-	a, err := c.ask(ctx, &configv1.Ask{Plugin: c.plugin, Question: &configv1.Ask_LeaseRequests{LeaseRequests: m}})
+	ask := &configv1.Ask{Plugin: c.plugin, Question: &configv1.Ask_LeaseRequests{LeaseRequests: m}}
+	a, err := c.ask(ctx, ask)
+	if errors.Is(err, pdk.ErrControlAway) && ctx.Err() == nil && c.client.canFailOver.Load() {
+		a, err = c.ask(ctx, ask) // lease requests are idempotent
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -68,9 +73,7 @@ func (c control) Lease(ctx context.Context, requests []pdk.LeaseRequest) ([]pdk.
 }
 
 func (c control) ask(ctx context.Context, m *configv1.Ask) (*configv1.Answer, error) {
-	c.client.mu.Lock()
-	live := c.client.live
-	c.client.mu.Unlock()
+	live := c.client.awaitLive(ctx)
 	if live == nil {
 		return nil, pdk.ErrControlAway
 	}
@@ -104,12 +107,6 @@ func outcome(a *configv1.Answer) error {
 		return err
 	}
 	return fmt.Errorf("%w: %s", err, a.GetError())
-}
-
-func (c *Client) setLive(s *session, a *asking) {
-	c.mu.Lock()
-	c.at, c.live = s, a
-	c.mu.Unlock()
 }
 
 // asking is the questions of one session.
@@ -153,6 +150,10 @@ func (a *asking) ask(ctx context.Context, m *configv1.Ask) (*configv1.Answer, er
 		a.mu.Unlock()
 	}()
 	if err := a.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: m}}); err != nil {
+		select { // a retry must not find this session again
+		case <-a.ended:
+		case <-ctx.Done():
+		}
 		return nil, fmt.Errorf("%w: %w", pdk.ErrControlAway, err)
 	}
 	select {

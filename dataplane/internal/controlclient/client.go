@@ -15,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,10 +36,12 @@ type Plugin struct {
 
 // Options of a Client.
 type Options struct {
-	// Address of the control plane, host:port.
+	// Address lists the control planes as host:port, separated by commas.
 	Address string
 	// TLS as tlsutil.Identity.Client makes it, where certificates do not change.
 	TLS *tls.Config
+	// TLSFor replaces TLS where the expected server name depends on the host that is dialed.
+	TLSFor func(host string) *tls.Config
 	// Dial reaches Address; nil means without a proxy.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// Link gives each session its TLS, and takes the place of TLS; nil means TLS.
@@ -106,7 +109,7 @@ type Facts struct {
 	promised config.Position // the head when the session began
 }
 
-// Client follows one control plane. Facts may be called at any time.
+// Client follows one control plane at a time. Facts may be called at any time.
 type Client struct {
 	o     Options
 	log   hclog.Logger
@@ -124,6 +127,10 @@ type Client struct {
 	// leftovers are the chunks of a snapshot that did not become complete, by checksum.
 	// Run owns them.
 	leftovers leftovers
+	// dialed is the address of the current or last session. Run owns it.
+	dialed string
+	// canFailOver reports that there may be other control planes.
+	canFailOver atomic.Bool
 
 	mu    sync.Mutex
 	facts Facts
@@ -131,6 +138,9 @@ type Client struct {
 	at    *session // the one that lives, nil for none
 	// hangUp ends the session that is or is being made, nil before the first.
 	hangUp context.CancelCauseFunc
+	// lost is when the last session ended; reconnected is closed when the next one begins.
+	lost        time.Time
+	reconnected chan struct{}
 }
 
 // New checks the options.
@@ -138,7 +148,7 @@ func New(o Options) (*Client, error) {
 	switch {
 	case o.Address == "":
 		return nil, errors.New("control client needs an address")
-	case o.TLS == nil && o.Link == nil:
+	case o.TLS == nil && o.TLSFor == nil && o.Link == nil:
 		return nil, errors.New("control client needs TLS")
 	case o.NodeID == "" || o.BootID == "":
 		return nil, errors.New("control client needs a node id and a boot id")
@@ -162,6 +172,7 @@ func New(o Options) (*Client, error) {
 	if c.decoder, err = newDecoder(); err != nil {
 		return nil, err
 	}
+	c.canFailOver.Store(strings.Contains(o.Address, ","))
 	c.saver = newSaver(o.Cache, o.Logger, c.everything)
 	return c, nil
 }
@@ -222,7 +233,7 @@ func (c *Client) Run(ctx context.Context) error {
 		if heard {
 			wait.reset()
 		}
-		d := max(wait.next(judged), hint)
+		d := c.retryDelay(wait.next(judged), hint, judged)
 		c.update(func(f *Facts) {
 			f.Connected, f.Behind = false, false
 			f.ControlError = "disconnected"

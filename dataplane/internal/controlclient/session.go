@@ -2,10 +2,8 @@ package controlclient
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"sync"
@@ -14,10 +12,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
@@ -32,7 +27,10 @@ func features() []string {
 	return []string{encodingZstd, encodingZstd1, "repair", "manifest", "parts", featureShort}
 }
 
-const featureShort = "short"
+const (
+	featureShort      = "short"
+	featureReplicated = "replicated"
+)
 
 const (
 	maxReceive = 16 << 20
@@ -40,10 +38,7 @@ const (
 	// window is what the control plane may send ahead of being read. It is fixed, for
 	// measuring what the network could take costs a ping a change; a snapshot of 20 MB
 	// fills a link of 100 Mbit/s and 80 ms with it.
-	window = 1 << 20
-	// connectTimeout bounds a handshake: when a whole fleet comes back the control plane
-	// needs some time for each, and one that was given up was in vain.
-	connectTimeout = 20 * time.Second
+	window         = 1 << 20
 	welcomeTimeout = 15 * time.Second
 	commandTimeout = 30 * time.Second
 	leaveTimeout   = 200 * time.Millisecond
@@ -63,6 +58,8 @@ type session struct {
 	head   config.Position // of the welcome
 	short  bool            // the control plane takes short positions
 	asking *asking
+	// replicated reports that the control plane shares its store with others.
+	replicated bool
 	// persisted is on disk, which the next beat takes along: a message of its own would cost
 	// the control plane half of what a change does. Only the first for some time goes at once,
 	// which is what saved is for.
@@ -85,26 +82,9 @@ type session struct {
 // session dials and follows until something ends it. heard tells whether the control
 // plane said anything, hint how long it wants the node to stay away.
 func (c *Client) session(ctx context.Context) (heard bool, hint time.Duration, err error) {
-	secure, err := c.tls(ctx)
+	conn, err := c.dial(ctx)
 	if err != nil {
 		return false, 0, err
-	}
-	target, dial := "dns:///"+c.o.Address, grpc.WithNoProxy()
-	if c.o.Dial != nil {
-		target, dial = "passthrough:///"+c.o.Address, grpc.WithContextDialer(c.o.Dial)
-	}
-	conn, err := grpc.NewClient(
-		target, dial,
-		grpc.WithTransportCredentials(credentials.NewTLS(secure)),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxReceive)),
-		grpc.WithReadBufferSize(bufferSize), grpc.WithWriteBufferSize(bufferSize),
-		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 15 * time.Second, Timeout: 10 * time.Second}),
-		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.DefaultConfig, MinConnectTimeout: connectTimeout}),
-		grpc.WithDisableServiceConfig(),
-	)
-	if err != nil {
-		return false, 0, fmt.Errorf("dial %s: %w", c.o.Address, err)
 	}
 	defer func() { _ = conn.Close() }()
 	stopping := ctx
@@ -121,6 +101,10 @@ func (c *Client) session(ctx context.Context) (heard bool, hint time.Duration, e
 	s := &session{c: c, stream: stream, began: time.Now(), slots: make(chan struct{}, maxCommands), saved: make(chan struct{}, 1)}
 	defer s.work.Wait()
 	defer cancel(nil)
+	monitor := func() { conn.Monitor(ctx, cancel) }
+	if conn.HasAlternatives {
+		s.work.Go(monitor)
+	}
 	if err := s.hello(); err != nil {
 		return false, 0, s.cause(ctx, err)
 	}
@@ -128,6 +112,10 @@ func (c *Client) session(ctx context.Context) (heard bool, hint time.Duration, e
 	if err != nil {
 		return false, 0, s.cause(ctx, err)
 	}
+	if s.replicated && !conn.HasAlternatives { // behind a load balancer, perhaps
+		s.work.Go(monitor)
+	}
+	c.canFailOver.Store(s.replicated || conn.HasAlternatives)
 	defer c.saver.onSaved(nil)
 	c.saver.onSaved(func(p config.Position) {
 		s.persisted.Store(&p)
@@ -186,13 +174,6 @@ func (c *Client) leave(cancel context.CancelCauseFunc) {
 	defer s.mu.Unlock()
 	s.left = true
 	_ = s.stream.CloseSend() // it never fails
-}
-
-func (c *Client) tls(ctx context.Context) (*tls.Config, error) {
-	if c.o.Link == nil {
-		return c.o.TLS.Clone(), nil
-	}
-	return c.o.Link.TLS(ctx) //nolint:wrapcheck // it says what failed
 }
 
 // cause prefers why a session was cancelled, and what the other side said, to how that
@@ -254,6 +235,7 @@ func (s *session) welcome(cancel context.CancelCauseFunc) (time.Duration, error)
 		return 0, status.Errorf(codes.InvalidArgument, "head of the control plane: %v", err)
 	}
 	s.head, s.short = head, slices.Contains(w.GetFeatures(), featureShort)
+	s.replicated = slices.Contains(w.GetFeatures(), featureReplicated)
 	held := ""
 	if w.GetPlan() == configv1.Welcome_PLAN_HELD {
 		held = w.GetReason()
@@ -264,7 +246,7 @@ func (s *session) welcome(cancel context.CancelCauseFunc) (time.Duration, error)
 		s.c.log.Log(level, "the control plane holds this node, which goes on with what it serves", "reason", held)
 	}
 	s.c.update(func(f *Facts) { f.Head, f.promised, f.Held = head, head, held })
-	s.c.log.Info("connected to the control plane", "address", s.c.o.Address, "version", w.GetVersion(), "plan", w.GetPlan().String(), "head", head.Revision)
+	s.c.log.Info("connected to the control plane", "address", s.c.dialed, "version", w.GetVersion(), "plan", w.GetPlan().String(), "head", head.Revision)
 	interval := time.Duration(w.GetBeatIntervalMs()) * time.Millisecond
 	return min(max(interval, 100*time.Millisecond), time.Minute), nil
 }

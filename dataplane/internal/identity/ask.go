@@ -15,9 +15,9 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/controldial"
 	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
@@ -108,20 +108,16 @@ func (i *Identity) request(key *ecdsa.PrivateKey) ([]byte, error) {
 // certificate that the stream began with.
 func (i *Identity) call(ctx context.Context, shown *tls.Certificate, ask func(context.Context, clusterv1.JoinServiceClient) error) error {
 	config := i.pin.Client(func() *tls.Certificate { return shown })
-	target, dial := "dns:///"+i.address, grpc.WithNoProxy()
-	if i.o.Dial != nil {
-		target, dial = "passthrough:///"+i.address, grpc.WithContextDialer(i.o.Dial)
-	}
-	conn, err := grpc.NewClient(
-		target, dial, grpc.WithTransportCredentials(credentials.NewTLS(config)),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxReceive)), grpc.WithDisableServiceConfig(),
-	)
-	if err != nil {
-		return fmt.Errorf("dial %s: %w", i.address, err)
-	}
-	defer func() { _ = conn.Close() }()
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
+	conn, err := controldial.Dial(ctx, controldial.Options{
+		Addresses: i.address, Proxy: i.o.Dial, TLS: func(string) *tls.Config { return config },
+		GRPC: []grpc.DialOption{grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxReceive))},
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
 	return ask(ctx, clusterv1.NewJoinServiceClient(conn))
 }
 

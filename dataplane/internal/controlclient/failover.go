@@ -1,0 +1,93 @@
+package controlclient
+
+import (
+	"context"
+	"crypto/tls"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/status"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/controldial"
+)
+
+const (
+	// failoverBackoff bounds the wait between attempts when there are several control planes.
+	failoverBackoff = 2 * time.Second
+	// restartHint is the retry delay that a stopping control plane asks for.
+	restartHint = time.Second
+	// failoverGrace is how long after losing a session plugins' requests wait for the next one.
+	failoverGrace = time.Second
+)
+
+// dial connects to a control plane, trying that of the last session last.
+func (c *Client) dial(ctx context.Context) (*controldial.Conn, error) {
+	config, tlsFor := c.o.TLS, c.o.TLSFor
+	if c.o.Link != nil {
+		var err error
+		if config, err = c.o.Link.TLS(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if config != nil {
+		tlsFor = func(string) *tls.Config { return config }
+	}
+	conn, err := controldial.Dial(ctx, controldial.Options{
+		Addresses: c.o.Address, Avoid: c.dialed, TLS: tlsFor, Proxy: c.o.Dial,
+		GRPC: []grpc.DialOption{
+			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxReceive)),
+			grpc.WithReadBufferSize(bufferSize), grpc.WithWriteBufferSize(bufferSize),
+			grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window),
+			grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 15 * time.Second, Timeout: 10 * time.Second}),
+		},
+	})
+	if err == nil {
+		c.dialed = conn.Address
+	}
+	return conn, err
+}
+
+// retryDelay combines the backoff with the delay that the control plane asked for. A node that
+// has other control planes does not wait for one to restart.
+func (c *Client) retryDelay(backoff, hint time.Duration, err error) time.Duration {
+	if !c.canFailOver.Load() || hint > restartHint {
+		return max(backoff, hint)
+	}
+	if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
+		return backoff % failoverBackoff // keeps the jitter
+	}
+	return backoff
+}
+
+// setLive publishes the current session, or nil for none.
+func (c *Client) setLive(s *session, a *asking) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.at, c.live = s, a
+	if s == nil {
+		c.lost, c.reconnected = time.Now(), make(chan struct{})
+	} else if c.reconnected != nil {
+		close(c.reconnected)
+		c.reconnected = nil
+	}
+}
+
+// awaitLive returns the current session's requests, or nil. It waits out a failover, so that
+// rate limits and tokens keep working through it.
+func (c *Client) awaitLive(ctx context.Context) *asking {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if reconnected := c.reconnected; reconnected != nil && c.canFailOver.Load() {
+		ctx, cancel := context.WithDeadline(ctx, c.lost.Add(failoverGrace))
+		defer cancel()
+		c.mu.Unlock()
+		select {
+		case <-reconnected:
+		case <-ctx.Done():
+		}
+		c.mu.Lock()
+	}
+	return c.live
+}
