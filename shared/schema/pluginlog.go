@@ -31,13 +31,13 @@ func LegacyQueue(plugin string) []Field {
 func Propagation(format string) Field {
 	formats := []string{"b3", "gcp", "b3-single", "jaeger", "aws", "ot", "w3c", "datadog"}
 	f := RecordOf(
-		ArrayOf(OneOf("b3", "gcp", "jaeger", "aws", "ot", "w3c", "datadog")).Named("extract").
+		ArrayOf(OneOf("b3", "gcp", "jaeger", "aws", "ot", "w3c", "datadog")).Except("instana").Named("extract").
 			Described("Formats in which the client's trace is looked for, in this order; none starts a new trace."),
 		ArrayOf(Field{Type: String, Check: onString(checkHeaderName), CheckName: "header_name"}).Named("clear").
 			Described("Headers that are removed after they were read."),
-		ArrayOf(OneOf(append([]string{"preserve"}, formats...)...)).Named("inject").
+		ArrayOf(OneOf(append([]string{"preserve"}, formats...)...)).Except("instana").Named("inject").
 			Described("Formats in which the upstream is told; preserve is the one that was found."),
-		OneOf(formats...).Named("default_format").AsRequired().
+		OneOf(formats...).Except("instana").Named("default_format").AsRequired().
 			Described("Format that preserve writes when none was found."),
 	).Named("propagation").AsRequired()
 	f.Default = Object{"default_format": format}
@@ -46,7 +46,7 @@ func Propagation(format string) Field {
 
 // HeaderType is the field that Propagation replaced.
 func HeaderType(plugin string) Field {
-	f := OneOf("preserve", "ignore", "b3", "b3-single", "w3c", "jaeger", "ot", "aws", "gcp", "datadog").Named("header_type").Defaults("preserve").
+	f := OneOf("preserve", "ignore", "b3", "b3-single", "w3c", "jaeger", "ot", "aws", "gcp", "datadog").Except("instana").Named("header_type").Defaults("preserve").
 		Described("Format of the tracing headers; the old name of propagation.")
 	f.Deprecation = &Deprecation{
 		Message: plugin + ": config.header_type is deprecated, please use config.propagation options instead", RemovalInVersion: "4.0", OldDefault: "preserve",

@@ -42,7 +42,7 @@ func (f *field) unsupported(v any) any {
 
 // changed names the parts of a value that differ from the field's default.
 func (f *field) changed(v any) any {
-	if blank(v) && !nonEmpty(f.Default) || v == nil || f.isDefault(v) {
+	if blank(v) && (f.Extra || !nonEmpty(f.Default)) || v == nil || f.isDefault(v) {
 		return nil
 	}
 	members, ok := v.(Object)

@@ -1,6 +1,7 @@
 package tlsclient
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"net"
 	"net/http"
@@ -18,6 +19,8 @@ type HTTPOptions struct {
 	// Verify checks certificates by Roots; nil means the machine's own.
 	Verify bool
 	Roots  *x509.CertPool
+	// ClientCertificate returns the certificate for mTLS; nil presents none.
+	ClientCertificate func(*tls.CertificateRequestInfo) (*tls.Certificate, error)
 	// Proxy tells what to go through; nil for no proxy.
 	Proxy func(*http.Request) (*url.URL, error)
 }
@@ -27,6 +30,7 @@ type HTTPOptions struct {
 func HTTP(o HTTPOptions) *http.Client {
 	secure := Config()
 	secure.RootCAs, secure.InsecureSkipVerify = o.Roots, !o.Verify
+	secure.GetClientCertificate = o.ClientCertificate
 	dialer := net.Dialer{Timeout: o.Connect}
 	return &http.Client{
 		Transport: &http.Transport{

@@ -6,6 +6,7 @@ package sink
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -35,6 +36,8 @@ type HTTPOptions struct {
 	// Verify checks the server's certificate by TrustedRoots; nil means the machine's own.
 	Verify       bool
 	TrustedRoots *x509.CertPool
+	// ClientCertificate returns the certificate for mTLS; nil presents none.
+	ClientCertificate func(*tls.CertificateRequestInfo) (*tls.Certificate, error)
 	// Taken tells which answers mean that a body was taken; nil means those below 300.
 	Taken func(status int) bool
 	// Retryable reports whether a failed status is retried; nil means 408, 429 and all outside 4xx.
@@ -69,7 +72,7 @@ func NewHTTP(o HTTPOptions) *HTTP {
 		o.Taken = func(status int) bool { return status < 300 }
 	}
 	return &HTTP{o: o, client: tlsclient.HTTP(tlsclient.HTTPOptions{
-		Connect: o.Connect, Read: o.Read, Idle: o.Idle, Verify: o.Verify, Roots: o.TrustedRoots,
+		Connect: o.Connect, Read: o.Read, Idle: o.Idle, Verify: o.Verify, Roots: o.TrustedRoots, ClientCertificate: o.ClientCertificate,
 	})}
 }
 

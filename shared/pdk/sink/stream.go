@@ -3,11 +3,14 @@ package sink
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"io"
 	"net"
 	"sync"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
 // StreamOptions of a Stream.
@@ -18,10 +21,12 @@ type StreamOptions struct {
 	Timeout time.Duration
 	// Idle is how long an unused connection stays; 0 means 60s.
 	Idle time.Duration
-	// TLS encrypts without checking the certificate; ServerName is the SNI, "" sends the
-	// host's.
+	// TLS encrypts the connection. ServerName is the SNI; "" means the host.
 	TLS        bool
 	ServerName string
+	// Verify checks the server's certificate against TrustedRoots; nil means the system CAs.
+	Verify       bool
+	TrustedRoots *x509.CertPool
 }
 
 // Stream writes to one address over a connection that it keeps. It is used by one
@@ -92,7 +97,7 @@ func (s *Stream) ready(ctx context.Context) (fresh bool, err error) {
 		if name == "" {
 			name, _, _ = net.SplitHostPort(s.o.Address)
 		}
-		secure := tls.Client(conn, &tls.Config{MinVersion: tls.VersionTLS12, ServerName: name, InsecureSkipVerify: true}) //nolint:gosec // as Kong: the plugin's documentation says so
+		secure := tls.Client(conn, tlsclient.For(name, s.o.TrustedRoots, s.o.Verify))
 		if err := secure.HandshakeContext(ctx); err != nil {
 			_ = conn.Close()
 			return false, fmt.Errorf("handshake with %s: %w", s.o.Address, err)

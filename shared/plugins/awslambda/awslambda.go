@@ -49,6 +49,10 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	began := time.Now()
 	answer, err := p.function.invoke(event)
 	x.Waited = max(time.Since(began), 1)
+	if err != nil && answer != nil && p.PreserveAPIError {
+		p.log.Error("Lambda API error", "request_id", strings.Clone(x.ID), "error", amazon.Plain(err))
+		return x.Fail(answer.Status, "")
+	}
 	if err != nil {
 		return amazon.Plain(err)
 	}

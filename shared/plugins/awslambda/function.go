@@ -66,15 +66,19 @@ func newFunction(env pdk.Env, c *config, keys amazon.Keys) (*function, error) {
 	f.header = http.Header{"X-Amz-Invocation-Type": {c.InvocationType}, "X-Amz-Log-Type": {c.LogType}}
 	machine := amazon.Machine(env, f.region, c.IMDSVersion == "v2")
 	key, err := pdk.SharedKey([]any{
-		c.Timeout, c.Keepalive, c.Key, c.Secret, c.RoleARN, c.RoleSession, c.STSEndpoint, f.region, c.ProxyURL, c.IMDSVersion, amazon.IsOwn(host),
+		c.Timeout, c.Keepalive, c.Key, c.Secret, c.RoleARN, c.RoleSession, c.STSEndpoint, f.region, c.ProxyURL, c.IMDSVersion, amazon.IsOwn(host), c.SSLVerify,
 	})
 	if err != nil {
 		return nil, err
 	}
 	f.service, _ = env.Shared(key, func() any {
 		millis := func(n float64) time.Duration { return time.Duration(n * float64(time.Millisecond)) }
+		options := relay.Options{Timeout: millis(c.Timeout), Idle: millis(c.Keepalive), Verify: amazon.IsOwn(host), Proxy: http.ProxyURL(proxy)}
+		if !options.Verify {
+			options.Verify, options.TrustedRoots = c.SSLVerify, env.TrustedRoots()
+		}
 		return &service{
-			client: relay.New(relay.Options{Timeout: millis(c.Timeout), Idle: millis(c.Keepalive), Verify: amazon.IsOwn(host), Proxy: http.ProxyURL(proxy)}),
+			client: relay.New(options),
 			account: amazon.New(amazon.Options{
 				Keys: keys, Machine: machine, Region: f.region, Endpoint: c.STSEndpoint, Session: c.RoleSession, Proxy: proxy,
 			}),
@@ -102,7 +106,7 @@ func address(host string, c *config) string {
 	return to
 }
 
-// invoke calls the function. An answer that says that AWS refuses is an error.
+// invoke calls the function. An error of the Lambda API is returned together with its response.
 func (f *function) invoke(event []byte) (*relay.Answer, error) {
 	if f.missing != nil {
 		return nil, f.missing
@@ -122,7 +126,7 @@ func (f *function) invoke(event []byte) (*relay.Answer, error) {
 	if answer.Status >= 400 {
 		var refusal struct{ Message string }
 		_ = json.Unmarshal(answer.Body, &refusal) // others than AWS may say it otherwise
-		return nil, fmt.Errorf("%s refuses to call the function: %d %s", r.URL.Host, answer.Status, refusal.Message)
+		return answer, fmt.Errorf("%s refuses to call the function: %d %s", r.URL.Host, answer.Status, refusal.Message)
 	}
 	return answer, nil
 }

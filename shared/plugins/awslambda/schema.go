@@ -40,7 +40,7 @@ func configField() schema.Field {
 			Described("Whether to wait for the function's answer, only to start it, or only to check that it may be called."),
 		schema.OneOf("Tail", "None").Named("log_type").AsRequired().Defaults("Tail").
 			Described("Tail sends clients the end of the function's log in X-Amz-Log-Result."),
-		schema.Host().Named("host").Described("Host to call instead of AWS's own. Its certificate is not checked, unless the name is AWS's."),
+		schema.Host().Named("host").Described("Host to call instead of AWS's own."),
 		schema.Port().Named("port").Defaults(443).Described("Port of the host."),
 		boolean("disable_https", false).Described("Call the host without TLS."),
 		schema.Field{Name: "unhandled_status", Type: schema.Integer, Between: []float64{100, 999}}.
@@ -58,6 +58,9 @@ func configField() schema.Field {
 			Described("How the instance is asked for credentials: v2 never does without its session token."),
 		schema.OneOf("legacy", "correct").Named("empty_arrays_mode").AsRequired().Defaults("legacy").
 			Described("Whether empty arrays in JSON of the function become objects, as they did in old versions, or stay."),
+		schema.SSLVerify().Described("Whether the certificate of a custom host is verified. Those of AWS's own hosts always are."),
+		boolean("preserve_lambda_api_error_code", false).AsExtra().Described("Whether clients get the status of an error of the Lambda API instead of 500."),
+		schema.OneOf("1.0", "2.0").Named("awsgateway_compatible_payload_version").Defaults("1.0").AsUnsupported().AsExtra(),
 	)
 }
 
@@ -98,4 +101,6 @@ type config struct {
 	Base64EncodeBody      bool    `json:"base64_encode_body"`
 	IMDSVersion           string  `json:"aws_imds_protocol_version"`
 	EmptyArraysMode       string  `json:"empty_arrays_mode"`
+	SSLVerify             bool    `json:"ssl_verify"`
+	PreserveAPIError      bool    `json:"preserve_lambda_api_error_code"`
 }

@@ -29,6 +29,11 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "anonymous", Type: schema.String}.Described("Id or username of the consumer for requests without a good password; unset answers them with 401."),
 			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.Described("Whether the upstream gets the request without the password."),
 			schema.Field{Name: "realm", Type: schema.String, Default: "service", Required: true}.Described("Realm in WWW-Authenticate."),
+			schema.Principals(),
+			schema.RecordOf(
+				schema.OneOf("off", "memory", "cluster", "redis").Named("strategy").Defaults("off"),
+				schema.RecordOf(newerRedis()...).Named("redis"),
+			).Named("brute_force_protection").AsUnsupported().AsExtra(),
 		),
 	},
 }
@@ -130,4 +135,15 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	}
 	auth.Succeed(x, consumer, pdk.Credential{ID: c.ID, ConsumerID: consumer.ID, Key: c.Username, Entity: c})
 	return auth.Failure{}, nil
+}
+
+// newerRedis is the Redis record with the defaults of Kong 3.15.
+func newerRedis() []schema.Field {
+	fields := schema.RedisServer()
+	for i := range fields {
+		if fields[i].Name == "ssl_verify" {
+			fields[i].Default = true
+		}
+	}
+	return fields
 }

@@ -44,6 +44,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "credentials", Type: schema.Boolean, Default: false, Required: true}.Described("Whether requests may carry cookies and the like."),
 			schema.Field{Name: "private_network", Type: schema.Boolean, Default: false, Required: true}.Described("Whether pages of public sites may ask a private network."),
 			schema.Field{Name: "preflight_continue", Type: schema.Boolean, Default: false, Required: true}.Described("Whether the upstream answers preflight requests."),
+			schema.Field{Name: "allow_origin_absent", Type: schema.Boolean, Default: true}.AsExtra().Described("Whether requests without an Origin header get CORS headers."),
 		),
 	},
 }
@@ -68,6 +69,7 @@ type config struct {
 	Credentials       bool     `json:"credentials"`
 	PrivateNetwork    bool     `json:"private_network"`
 	PreflightContinue bool     `json:"preflight_continue"`
+	AllowOriginAbsent bool     `json:"allow_origin_absent"`
 }
 
 // origin is one that is allowed.
@@ -165,6 +167,10 @@ func (p *plugin) access(x *pdk.Exchange) error {
 func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	if preflight(x) {
 		return nil // it is answered, or the upstream has answered it
+	}
+	if !p.AllowOriginAbsent && x.Request.Header.Get("Origin") == "" {
+		addVary(&x.Response.Header)
+		return nil
 	}
 	p.origin(x)
 	if p.exposed != "" {

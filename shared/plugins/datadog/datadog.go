@@ -67,6 +67,7 @@ func configField() schema.Field {
 			text("service_name_tag", "name", "Tag that names the service."),
 			text("status_tag", "status", "Tag that tells the status."),
 			text("consumer_tag", "consumer", "Tag that names the consumer."),
+			{Name: "route_name_tag", Type: schema.String, Extra: true, Description: "Tag for the name or ID of the route. Unset leaves it out."},
 		},
 		schema.LegacyQueue("datadog"),
 		[]schema.Field{
@@ -96,6 +97,7 @@ type config struct {
 	ServiceNameTag string       `json:"service_name_tag"`
 	StatusTag      string       `json:"status_tag"`
 	ConsumerTag    string       `json:"consumer_tag"`
+	RouteNameTag   string       `json:"route_name_tag"`
 	Queue          queue.Config `json:"queue"`
 	Metrics        []metric     `json:"metrics"`
 	queue.Legacy
@@ -208,6 +210,10 @@ func (p *plugin) append(b []byte, x *pdk.Exchange, m *metric) []byte {
 		if m.ConsumerIdentifier == "consumer_id" {
 			replace(b[from:], '-')
 		}
+	}
+	if p.RouteNameTag != "" && x.Route != nil {
+		b = append(append(append(b, ','), p.RouteNameTag...), ':')
+		b = append(b, cmp.Or(x.Route.Name, x.Route.ID)...)
 	}
 	return append(append(b, m.tags...), '\n')
 }

@@ -16,7 +16,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "anonymous", Type: schema.String}.Described("Id or username of the consumer for requests without a good signature; unset answers them with 401."),
 			schema.Field{Name: "validate_request_body", Type: schema.Boolean, Default: false, Required: true}.Described("Whether the Digest of the body is verified."),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("enforce_headers").Defaults([]any{}).Described("Headers that the signature must cover."),
-			schema.ArrayOf(schema.OneOf("hmac-sha1", "hmac-sha256", "hmac-sha384", "hmac-sha512")).Named("algorithms").
+			schema.ArrayOf(schema.OneOf("hmac-sha1", "hmac-sha256", "hmac-sha384", "hmac-sha512").And("hmac-sha224")).Named("algorithms").
 				Defaults([]any{"hmac-sha1", "hmac-sha256", "hmac-sha384", "hmac-sha512"}).Described("Algorithms that are accepted."),
 			schema.Field{Name: "realm", Type: schema.String}.AsOptional().Described("Realm in WWW-Authenticate."),
 		),

@@ -1,7 +1,7 @@
 // Package httplog is the plugin http-log: records of requests are sent to an HTTP
 // server, several at once as a JSON array when the queue batches. Answers below 300 take
 // them; others, and a server that is away, have them sent again for as long as the queue
-// says. The server's certificate is not checked, as in Kong.
+// says. The server's certificate is verified only with ssl_verify.
 package httplog
 
 import (
@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
@@ -34,12 +35,15 @@ type config struct {
 	Headers           map[string]string `json:"headers"`
 	Queue             queue.Config      `json:"queue"`
 	CustomFieldsByLua map[string]string `json:"custom_fields_by_lua"`
+	SSLVerify         bool              `json:"ssl_verify"`
+	ClientCertificate *entity.Ref       `json:"client_certificate"`
 	queue.Legacy
 }
 
 type plugin struct {
-	feed   *sink.Feed
-	custom func(x *pdk.Exchange)
+	feed        *sink.Feed
+	custom      func(x *pdk.Exchange)
+	certificate *clientCertificate // nil for none
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
@@ -55,11 +59,15 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		return pdk.Phases{}, err
 	}
 	p := &plugin{custom: custom}
-	p.feed, _ = env.Shared(key, func() any { return newFeed(env, &c) }).(*sink.Feed)
+	if c.ClientCertificate != nil {
+		key += env.PluginID() // a config of another workspace must not use its connections
+		p.certificate, _ = env.Shared("certificate "+key, func() any { return &clientCertificate{id: c.ClientCertificate.ID} }).(*clientCertificate)
+	}
+	p.feed, _ = env.Shared(key, func() any { return newFeed(env, &c, p.certificate) }).(*sink.Feed)
 	return pdk.Phases{Log: p.log}, nil
 }
 
-func newFeed(env pdk.Env, c *config) *sink.Feed {
+func newFeed(env pdk.Env, c *config, certificate *clientCertificate) *sink.Feed {
 	endpoint, user := userInfo(c.HTTPEndpoint)
 	header := http.Header{}
 	for name, value := range c.Headers {
@@ -73,10 +81,15 @@ func newFeed(env pdk.Env, c *config) *sink.Feed {
 		header.Set("User-Agent", "sluice/"+version.Sluice())
 	}
 	timeout := time.Duration(c.Timeout * float64(time.Millisecond))
-	to := sink.NewHTTP(sink.HTTPOptions{
+	options := sink.HTTPOptions{
 		URL: endpoint, Method: c.Method, Header: header, Connect: timeout, Send: timeout, Read: timeout,
-		Idle: time.Duration(c.Keepalive * float64(time.Millisecond)),
-	})
+		Idle:   time.Duration(c.Keepalive * float64(time.Millisecond)),
+		Verify: c.SSLVerify, TrustedRoots: env.TrustedRoots(),
+	}
+	if certificate != nil {
+		options.ClientCertificate = certificate.get
+	}
+	to := sink.NewHTTP(options)
 	send := sink.Joined("[", ",", "]", to.Send)
 	if c.Queue.MaxBatchSize <= 1 {
 		send = sink.Joined("", ",", "", to.Send)
@@ -87,6 +100,9 @@ func newFeed(env pdk.Env, c *config) *sink.Feed {
 func (p *plugin) log(x *pdk.Exchange) {
 	if p.custom != nil {
 		p.custom(x)
+	}
+	if p.certificate != nil {
+		p.certificate.update(x.View)
 	}
 	e := queue.NewEntry()
 	e.B = record.Append(e.B, x)

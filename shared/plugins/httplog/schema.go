@@ -37,6 +37,8 @@ func configField() schema.Field {
 			schema.MapOf(name, schema.Field{Type: schema.String, Referenceable: true}).Named("headers").Described("Headers of the requests, by name."),
 			schema.Queue(),
 			schema.CustomFieldsByLua(),
+			schema.SSLVerify(),
+			schema.ForeignTo("certificates", "").Named("client_certificate").AsExtra().Described("Certificate to present to the server (mTLS)."),
 		},
 	)...)
 	f.Check, f.CheckName = checkConfig, "http_log"

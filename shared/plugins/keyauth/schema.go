@@ -25,6 +25,11 @@ var pluginSchema = &schema.Schema{
 				Described("Whether keys are looked for in the body: a form, a JSON object or multipart."),
 			schema.Field{Name: "run_on_preflight", Type: schema.Boolean, Default: true, Required: true}.
 				Described("Whether OPTIONS requests need a key, too."),
+			schema.Principals(),
+			// Dumps of some versions spell the default out as the gateway's own consumers.
+			schema.ArrayOf(schema.RecordOf(
+				schema.Field{Name: "id", Type: schema.String}, schema.Field{Name: "region", Type: schema.String}, schema.OneOf("cp", "realm").Named("scope"),
+			)).Named("identity_realms").Defaults([]any{schema.Object{"id": nil, "region": nil, "scope": "cp"}}).AsUnsupported().AsExtra(),
 			schema.Field{Name: "realm", Type: schema.String}.AsOptional().
 				Described("Realm in WWW-Authenticate."),
 		),

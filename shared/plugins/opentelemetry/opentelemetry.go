@@ -38,6 +38,7 @@ type config struct {
 	ResponseHeader     string             `json:"http_response_header_for_traceid"`
 	HeaderType         string             `json:"header_type"`
 	SamplingRate       *float64           `json:"sampling_rate"`
+	SamplingStrategy   string             `json:"sampling_strategy"`
 	Propagation        propagation.Config `json:"propagation"`
 }
 
@@ -129,7 +130,8 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		if p.SamplingRate != nil {
 			rate = *p.SamplingRate
 		}
-		t.Sampled = c.Sampling != propagation.Dropped && t.TraceID.Sample(rate)
+		t.Sampled = c.Sampling != propagation.Dropped && t.TraceID.Sample(rate) ||
+			c.Sampling == propagation.Sampled && p.SamplingStrategy == followParent
 		c.Parent, c.Span = root.Parent, root.ID
 		if !t.Balancer.IsZero() {
 			c.Parent, c.Span = root.ID, t.Balancer

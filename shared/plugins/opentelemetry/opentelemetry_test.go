@@ -223,6 +223,7 @@ func TestSampling(t *testing.T) {
 		{"config over setting", `,"sampling_rate":0`, 1, nil, false},
 		{"client says no", `,"sampling_rate":1`, 1, []string{"b3", long + "-" + id + "-0"}, false},
 		{"client says yes, the rate no", `,"sampling_rate":0`, 1, []string{"b3", long + "-" + id + "-1"}, false},
+		{"parent over the rate", `,"sampling_rate":0,"sampling_strategy":"parent_probability_fallback"`, 1, []string{"b3", long + "-" + id + "-1"}, true},
 		{"client says yes", `,"sampling_rate":1`, 0, []string{"b3", long + "-" + id + "-1"}, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {

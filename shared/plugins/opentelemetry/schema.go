@@ -40,6 +40,10 @@ func configField() schema.Field {
 		header,
 		schema.Field{Name: "sampling_rate", Type: schema.Number, Between: []float64{0, 1}, NotRequired: true}.
 			Described("The part of traces that is sampled, over the setting tracing_sampling_rate."),
+		schema.OneOf("parent_drop_probability_fallback", followParent).Named("sampling_strategy").Defaults("parent_drop_probability_fallback").AsExtra().
+			Described("A trace that the client dropped is never sampled. With parent_probability_fallback, one that it sampled always is."),
+		schema.RecordOf().Named("access_logs").AsUnsupported().AsExtra(),
+		metricsField(),
 		schema.Propagation("w3c"),
 	)
 	f.Checks = []schema.EntityCheck{{AtLeastOneOf: []string{"traces_endpoint", "logs_endpoint"}}}
@@ -61,4 +65,14 @@ func notEmpty(v any) error {
 		}
 	}
 	return nil
+}
+
+const followParent = "parent_probability_fallback"
+
+func metricsField() schema.Field {
+	fields := []schema.Field{{Name: "endpoint", Type: schema.String}, {Name: "push_interval", Type: schema.Number, Default: 60}}
+	for _, name := range []string{"ai_metrics", "bandwidth_metrics", "consumer_attribute", "latency_metrics", "request_metrics", "upstream_health_metrics"} {
+		fields = append(fields, schema.Field{Name: "enable_" + name, Type: schema.Boolean, Default: false})
+	}
+	return schema.RecordOf(fields...).Named("metrics").AsUnsupported().AsExtra()
 }

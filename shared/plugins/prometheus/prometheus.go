@@ -34,6 +34,7 @@ var pluginSchema = &schema.Schema{
 			flag("latency_metrics").Described("Whether latencies are measured."),
 			flag("bandwidth_metrics").Described("Whether bytes are counted."),
 			flag("upstream_health_metrics").Described("Whether the health of targets is shown."),
+			flag("wasm_metrics").AsUnsupported().AsExtra(),
 		),
 	},
 }

@@ -1,5 +1,5 @@
 // Package tcplog is the plugin tcp-log: records of requests, a line each, are written to
-// a TCP server, over TLS when asked to; the certificate is not checked then, as in Kong.
+// a TCP server, over TLS when asked to; the certificate is verified only with ssl_verify.
 // A connection is kept. What can not be written is lost and counted.
 package tcplog
 
@@ -36,6 +36,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "tls", Type: schema.Boolean, Default: false, Required: true}.Described("Whether to speak TLS."),
 			schema.Field{Name: "tls_sni", Type: schema.String}.Described("Server name for TLS; the host when unset."),
 			schema.CustomFieldsByLua(),
+			schema.SSLVerify(),
 		),
 	},
 }
@@ -47,6 +48,7 @@ type config struct {
 	Keepalive         float64           `json:"keepalive"`
 	TLS               bool              `json:"tls"`
 	TLSSNI            string            `json:"tls_sni"`
+	SSLVerify         bool              `json:"ssl_verify"`
 	CustomFieldsByLua map[string]string `json:"custom_fields_by_lua"`
 }
 
@@ -72,6 +74,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p.feed, _ = env.Shared(key, func() any {
 		to := sink.NewStream(sink.StreamOptions{
 			Address: net.JoinHostPort(c.Host, strconv.Itoa(c.Port)), TLS: c.TLS, ServerName: c.TLSSNI,
+			Verify: c.SSLVerify, TrustedRoots: env.TrustedRoots(),
 			Timeout: time.Duration(c.Timeout * float64(time.Millisecond)), Idle: time.Duration(c.Keepalive * float64(time.Millisecond)),
 		})
 		return sink.NewFeed(queue.Options{Config: sink.Fire(batch), Send: sink.Joined("", "", "", to.Write), Logger: env.Logger()}, to)

@@ -26,7 +26,7 @@ func configField() schema.Field {
 	formats := []string{"b3", "b3-single", "w3c", "jaeger", "ot", "aws", "datadog", "gcp"}
 	header := schema.HeaderType("zipkin").AsRequired()
 	header.OneOf = schema.OneOf(append([]string{"preserve", "ignore"}, formats...)...).OneOf
-	fallback := schema.OneOf(formats...).Named("default_header_type").Defaults("b3").AsRequired().
+	fallback := schema.OneOf(formats...).Except("instana").Named("default_header_type").Defaults("b3").AsRequired().
 		Described("Format of the tracing headers when the client sent none; the old name of propagation.default_format.")
 	fallback.Deprecation = &schema.Deprecation{
 		Message:          "zipkin: config.default_header_type is deprecated, please use config.propagation.default_format instead",

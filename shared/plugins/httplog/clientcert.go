@@ -1,0 +1,32 @@
+package httplog
+
+import (
+	"crypto/tls"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// clientCertificate follows a certificates entity. The queue sends outside of any request, so it
+// uses the version that the last logged request saw.
+type clientCertificate struct {
+	id      string
+	current atomic.Pointer[entity.Certificate]
+}
+
+func (c *clientCertificate) update(view pdk.View) {
+	if e, _ := view.ByID(entity.Certificates, c.id).(*entity.Certificate); e != c.current.Load() {
+		c.current.Store(e)
+	}
+}
+
+func (c *clientCertificate) get(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+	e := c.current.Load()
+	if e == nil {
+		return nil, fmt.Errorf("client_certificate %s does not exist", c.id)
+	}
+	pair, err := tls.X509KeyPair([]byte(e.Cert), []byte(e.Key))
+	return &pair, err
+}

@@ -1,0 +1,143 @@
+package plugins_test
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/referencetest"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+func newerFile(t *testing.T, name string) string {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(referencetest.Dir(t), "newer", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
+}
+
+// accept validates a config as the Admin API does.
+func accept(t *testing.T, p *pdk.Plugin, config schema.Object) error {
+	text, _ := json.Marshal(config)
+	stored, err := pdktest.Config(p, string(text))
+	if err == nil {
+		_, err = p.Instantiate(pdk.ValidatingEnv(nil, pdktest.NewNode(t).Lua()), stored)
+	}
+	return err
+}
+
+// newerExamples returns the accepted examples of Kong's documentation and the errors of the others, by plugin.
+func newerExamples(t *testing.T) (accepted map[string][]schema.Object, refused map[string][]string) {
+	accepted, refused = map[string][]schema.Object{}, map[string][]string{}
+	for line := range strings.Lines(newerFile(t, "examples.jsonl")) {
+		e := struct {
+			Plugin, Example string
+			Config          schema.Object
+		}{}
+		if err := json.Unmarshal([]byte(line), &e); err != nil {
+			t.Fatal(err)
+		}
+		p := plugins.Bundled().ByName(e.Plugin)
+		if p == nil {
+			continue
+		}
+		if err := accept(t, p, e.Config); err != nil {
+			refused[e.Plugin] = append(refused[e.Plugin], e.Example+": "+strings.Join(strings.Fields(err.Error()), " "))
+		} else {
+			accepted[e.Plugin] = append(accepted[e.Plugin], e.Config)
+		}
+	}
+	return accepted, refused
+}
+
+// enterprise has the percentage of each Enterprise plugin's examples that must be accepted.
+var enterprise = map[string]int{
+	"openid-connect": 80, "ldap-auth-advanced": 80, "mtls-auth": 80, "rate-limiting-advanced": 80, "proxy-cache-advanced": 80,
+	"canary": 80, "request-validator": 80, "oas-validation": 80, "ai-rate-limiting-advanced": 80, "ai-proxy-advanced": 50,
+}
+
+func TestNewerExamples(t *testing.T) {
+	accepted, refused := newerExamples(t)
+	for name, percent := range enterprise {
+		if good, bad := len(accepted[name]), len(refused[name]); good == 0 || good*100 < (good+bad)*percent {
+			t.Errorf("%s: %d of %d examples are accepted, want %d%%", name, good, good+bad, percent)
+		}
+	}
+	for name, reasons := range refused {
+		t.Logf("%s: %d accepted; refused:\n%s", name, len(accepted[name]), strings.Join(reasons, "\n"))
+	}
+}
+
+// TestNewerDumps fills in every default of Kong 3.15, as `deck gateway dump` does.
+func TestNewerDumps(t *testing.T) {
+	accepted, _ := newerExamples(t)
+	for _, line := range strings.Split(strings.TrimSpace(newerFile(t, "fields.tsv")), "\n")[1:] {
+		row := strings.Split(line, "\t")
+		if row[2] == "enum" {
+			continue
+		}
+		if len(accepted[row[0]]) == 0 {
+			t.Errorf("%s has no accepted example", row[0])
+			continue
+		}
+		o, path := accepted[row[0]][0], strings.Split(row[1], ".")
+		for _, name := range path[:len(path)-1] {
+			if o[name] == nil {
+				o[name] = schema.Object{}
+			}
+			o = o[name].(schema.Object)
+		}
+		o[path[len(path)-1]] = json.RawMessage(row[3])
+	}
+	for name, configs := range accepted {
+		var described struct{ Config jsonSchema }
+		if enterprise[name] > 0 {
+			if err := json.Unmarshal([]byte(newerFile(t, "schemas/"+name+".json")), &described); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, config := range configs {
+			described.Config.fill(config)
+			if err := accept(t, plugins.Bundled().ByName(name), config); err != nil {
+				t.Errorf("%s: %v", name, err)
+				break
+			}
+		}
+	}
+}
+
+type jsonSchema struct {
+	Default    any
+	Required   []string
+	Properties map[string]*jsonSchema
+	Items      *jsonSchema
+}
+
+// fill adds the default or null of every missing field. Records without required fields are spelled out.
+func (s *jsonSchema) fill(v any) {
+	switch v := v.(type) {
+	case []any:
+		for _, e := range v {
+			if s.Items != nil {
+				s.Items.fill(e)
+			}
+		}
+	case schema.Object:
+		for name, field := range s.Properties {
+			if v[name] == nil {
+				v[name] = field.Default
+			}
+			if v[name] == nil && field.Properties != nil && field.Required == nil && field.Properties["id"] == nil {
+				v[name] = schema.Object{}
+			}
+			field.fill(v[name])
+		}
+	}
+}
