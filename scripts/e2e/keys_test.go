@@ -26,6 +26,11 @@ func TestSettingsAreObeyed(t *testing.T) {
 		"lua_ssl_trusted_certificate": ".TrustedRoots()", "pluginserver_names": ".PluginServers()", "pluginserver_xxx_socket": ".PluginServers()",
 		"pluginserver_xxx_start_cmd": ".PluginServers()", "pluginserver_xxx_query_cmd": ".PluginServers()",
 	}
+	for _, k := range settings.Keys(settings.DataPlane) {
+		if strings.HasPrefix(k.Name, "vault_hcv_") || strings.HasPrefix(k.Name, "vault_aws_") {
+			methods[k.Name] = ".s.Vault,"
+		}
+	}
 	for plane, folder := range map[settings.Plane]string{settings.ControlPlane: "controlplane", settings.DataPlane: "dataplane"} {
 		var source strings.Builder
 		err := filepath.WalkDir(filepath.Join("..", "..", folder), func(path string, d fs.DirEntry, err error) error {
