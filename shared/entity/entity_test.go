@@ -30,13 +30,15 @@ var beyondKong = map[string][]string{
 	"upstreams": {
 		"sticky_sessions_cookie", "sticky_sessions_cookie_path", "sticky_sessions_key", "slow_start", "zone_label", "outlier_detection", "limits",
 	},
-	"targets": {"failover"},
-	"plugins": {"consumer_group", "ordering", "condition"},
+	"targets":  {"failover"},
+	"plugins":  {"consumer_group", "ordering", "condition", "partials"},
+	"services": {"tls_sans"},
+	"keys":     {"x5t"},
 }
 
 func TestSchemasAsRecorded(t *testing.T) {
 	// Kinds beyond Kong's open edition have no recorded schema.
-	beyond := []string{"consumer_groups", "consumer_group_consumers", "workspace_names", "target_marks"}
+	beyond := []string{"consumer_groups", "consumer_group_consumers", "workspace_names", "target_marks", "partials"}
 	for _, d := range entity.NewKinds(entity.Options{}).All() {
 		if slices.Contains(beyond, d.Kind()) {
 			continue

@@ -17,6 +17,7 @@ type Key struct {
 	Set       *Ref     `json:"set"`
 	Name      string   `json:"name"`
 	KID       string   `json:"kid"`
+	X5T       string   `json:"x5t,omitempty"`
 	JWK       string   `json:"jwk"`
 	PEM       *PEMPair `json:"pem"`
 	Tags      []string `json:"tags"`
@@ -74,6 +75,7 @@ var Keys = &Def{
 			{Name: "kid", Type: schema.String, Required: true, NotUnique: true},
 			{Name: "jwk", Type: schema.String, Referenceable: true, Encrypted: true},
 			pemPair(),
+			own(schema.Field{Name: "x5t", Type: schema.String}, "SHA-1 thumbprint of the key's X.509 certificate."),
 			schema.Tags(),
 			schema.CreatedAt(),
 			schema.UpdatedAt(),
@@ -83,6 +85,7 @@ var Keys = &Def{
 			{AtLeastOneOf: []string{"jwk", "pem"}},
 			{Fields: []string{"jwk", "pem", "kid"}, FuncName: "jwk", Func: checkJWK},
 		},
+		Transform: checkThumbprint,
 	},
 }
 
@@ -141,14 +144,29 @@ func checkJWK(o schema.Object) error {
 	if text == "" {
 		return nil
 	}
-	jwk, err := schema.DecodeObject([]byte(text))
-	if err != nil {
+	jwk := decodeJWK(text)
+	if jwk == nil {
 		return errors.New("could not json decode jwk string")
 	}
 	if jwk["kid"] != o["kid"] {
 		return errors.New("kid in jwk.kid must be equal to keys.kid")
 	}
 	return checkJWKMembers(jwk)
+}
+
+// decodeJWK returns nil for a text that is not a JSON object.
+func decodeJWK(text string) schema.Object {
+	v, _ := schema.DecodeLimited([]byte(text), schema.MaxValues)
+	jwk, _ := v.(schema.Object)
+	return jwk
+}
+
+// checkThumbprint refuses an x5t that contradicts the JWK's own.
+func checkThumbprint(o schema.Object) error {
+	if inner := decodeJWK(schema.GetString(o, "jwk"))["x5t"]; o["x5t"] != nil && inner != nil && inner != o["x5t"] {
+		return schema.Violate("x5t", "must be equal to the x5t in jwk")
+	}
+	return nil
 }
 
 // errNotJWK is Kong's, which takes keys of these kinds only: a secret (oct) is none.

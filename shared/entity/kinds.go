@@ -58,7 +58,7 @@ func NewKinds(o Options) *Kinds {
 func All(o Options) []*Def {
 	defs := []*Def{
 		Workspaces, CACertificates, Certificates, SNIs, KeySets, Keys, Vaults,
-		Services, routesOf(o), Upstreams, Targets, TargetMarks, Consumers, ConsumerGroups, GroupMembers, pluginsOf(o),
+		Services, routesOf(o), Upstreams, Targets, TargetMarks, Consumers, ConsumerGroups, GroupMembers, Partials(o.Plugins), pluginsOf(o),
 		FilterChains(o.Filters),
 	}
 	defs = append(defs, o.Extra...)

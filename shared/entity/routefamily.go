@@ -52,10 +52,19 @@ func routeFamilies(flavor Flavor) map[string]*schema.Schema {
 		grpc.Fields = append(grpc.Fields, noFields(calls, "sources", "destinations")...)
 	}
 
+	webSocket := &schema.Schema{Name: "ws", Checks: []schema.EntityCheck{
+		oneOfWhen(contains("wss"), orExpression("hosts", "headers", "paths", "snis"), "must set one of %s when 'protocols' is 'wss'",
+			contains("ws"), orExpression("hosts", "headers", "paths"), "must set one of %s when 'protocols' is 'ws'"),
+	}}
+	if !expressions {
+		webSocket.Fields = noFields("'ws' or 'wss'", "sources", "destinations")
+	}
+
 	return map[string]*schema.Schema{
 		"http": http, "https": http,
 		"tcp": stream, "tls": stream, "udp": stream, "tls_passthrough": stream,
 		"grpc": grpc, "grpcs": grpc,
+		"ws": webSocket, "wss": webSocket,
 	}
 }
 

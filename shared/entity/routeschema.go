@@ -59,7 +59,7 @@ func Routes(flavor Flavor, expression func(expression string, protocols []string
 		Checks: []schema.EntityCheck{
 			{Conditional: &schema.Conditional{
 				If: "protocols", IfMatch: schema.Field{Elements: &schema.Field{
-					Type: schema.String, NotOneOf: []any{"grpcs", "https", "tls", "tls_passthrough"},
+					Type: schema.String, NotOneOf: []any{"grpcs", "https", "tls", "tls_passthrough"}, Check: notWSS,
 				}},
 				Then: "snis", ThenMatch: schema.Field{LenEq: new(0)},
 				ThenErr: "'snis' can only be set when 'protocols' is 'grpcs', 'https', 'tls' or 'tls_passthrough'",
@@ -94,6 +94,7 @@ func routeProtocols() schema.Field {
 	f := schema.Protocols(schema.AllProtocols, "http", "https")
 	f.LenMin = new(1)
 	f.MutuallyExclusiveSubsets = [][]string{{"http", "https"}, {"tcp", "tls", "udp"}, {"tls_passthrough"}, {"grpc", "grpcs"}}
+	f.ExtraSubsets = [][]string{{"ws", "wss"}}
 	return f
 }
 

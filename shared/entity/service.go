@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"errors"
 	"strconv"
 	"strings"
 
@@ -25,10 +26,28 @@ type Service struct {
 	TLSVerify         *bool    `json:"tls_verify"`
 	TLSVerifyDepth    *int     `json:"tls_verify_depth"`
 	CACertificates    []string `json:"ca_certificates"`
+	TLSSANs           *SANs    `json:"tls_sans,omitempty"`
 	CreatedAt         int64    `json:"created_at"`
 	UpdatedAt         int64    `json:"updated_at"`
 	// WorkspaceID is "" for the default workspace, whose id data planes do not know.
 	WorkspaceID string `json:"ws_id"`
+}
+
+// SANs are the subject alternative names that identify an upstream server besides its host.
+type SANs struct {
+	DNSNames []string `json:"dnsnames"`
+	URIs     []string `json:"uris"`
+}
+
+// Scheme returns the protocol that the service is called with. A WebSocket starts as HTTP.
+func (s *Service) Scheme() string {
+	switch s.Protocol {
+	case "ws":
+		return "http"
+	case "wss":
+		return "https"
+	}
+	return s.Protocol
 }
 
 // Services is the kind "services": what requests are sent to.
@@ -45,7 +64,7 @@ var Services = &Def{
 			schema.UpdatedAt(),
 			stated(schema.Name().Named("name").AsUnique()),
 			{Name: "retries", Type: schema.Integer, Default: 5, Between: []float64{0, 32767}},
-			stated(schema.OneOf(schema.AllProtocols...).Named("protocol").Defaults("http").AsRequired()),
+			stated(schema.OneOf(schema.AllProtocols...).And("ws", "wss").Named("protocol").Defaults("http").AsRequired()),
 			stated(schema.Host().Named("host").AsRequired()),
 			schema.Port().Named("port").Defaults(80).AsRequired(),
 			stated(schema.Path().Named("path")),
@@ -58,7 +77,12 @@ var Services = &Def{
 			{Name: "tls_verify_depth", Type: schema.Integer, Default: schema.Null, Between: []float64{0, 64}},
 			schema.ArrayOf(schema.UUID()).Named("ca_certificates"),
 			{Name: "enabled", Type: schema.Boolean, Default: true, Required: true},
+			own(schema.RecordOf(
+				schema.ArrayOf(schema.SNI()).Named("dnsnames").Described("DNS names."),
+				schema.ArrayOf(schema.URL()).Named("uris").Described("URIs, such as SPIFFE IDs."),
+			).Named("tls_sans"), "Subject alternative names that the upstream's certificate may have instead of the host."),
 		},
+		Transform: settleSANs,
 		Checks: []schema.EntityCheck{
 			{Conditional: &schema.Conditional{
 				If: "protocol", IfMatch: schema.Field{OneOf: []any{"tcp", "tls", "udp", "grpc", "grpcs"}},
@@ -84,9 +108,31 @@ func serviceTimeout(name string) schema.Field {
 
 func onlyWithTLS(field string) schema.EntityCheck {
 	return schema.EntityCheck{Conditional: &schema.Conditional{
-		If: "protocol", IfMatch: schema.Field{NotOneOf: []any{"https", "tls"}},
+		If: "protocol", IfMatch: schema.Field{NotOneOf: []any{"https", "tls"}, Check: notWSS},
 		Then: field, ThenMatch: schema.Field{Eq: schema.Must(nil)},
 	}}
+}
+
+// notWSS adds wss to a NotOneOf of TLS protocols, which /schemas shows as Kong 3.9 has it.
+func notWSS(protocol any) error {
+	if protocol == "wss" {
+		return errors.New("must not be wss")
+	}
+	return nil
+}
+
+// settleSANs drops a tls_sans without names, and refuses names where there is no TLS.
+func settleSANs(o schema.Object) error {
+	sans, _ := o["tls_sans"].(schema.Object)
+	if len(texts(sans["dnsnames"]))+len(texts(sans["uris"])) == 0 {
+		delete(o, "tls_sans")
+		return nil
+	}
+	switch o["protocol"] {
+	case "https", "grpcs", "tls", "wss":
+		return nil
+	}
+	return schema.Violate("tls_sans", "can only be set when 'protocol' is 'https', 'grpcs', 'tls' or 'wss'")
 }
 
 // expandURL takes a URL apart. What it does not hold is unset, or has its default.
@@ -133,7 +179,7 @@ func expandURL(v any) (schema.Object, error) {
 		out["port"] = n
 	case hasPort:
 		out["port"] = port
-	case out["protocol"] == "https":
+	case out["protocol"] == "https", out["protocol"] == "wss":
 		out["port"] = int64(443)
 	default:
 		out["port"] = int64(80)

@@ -37,7 +37,7 @@ var Targets = &Def{
 			{Name: "target", Type: schema.String, Required: true, Check: checkTarget, CheckName: "target"},
 			{Name: "weight", Type: schema.Integer, Default: 100, Between: []float64{0, 65535}},
 			schema.Tags(),
-			own(schema.Field{Name: "failover", Type: schema.Boolean}, "Whether the target gets requests only while none of the others can take them."),
+			own(schema.Field{Name: "failover", Type: schema.Boolean, Default: false}, "Whether the target gets requests only while none of the others can take them."),
 		},
 		Transform: func(o schema.Object) error {
 			s, _ := o["target"].(string)

@@ -95,6 +95,9 @@ func settleAlgorithm(o schema.Object) error {
 	on, _ := o["hash_on"].(string)
 	hashes := on != "" && on != "none"
 	if o["algorithm"] != stickySessions {
+		if o["sticky_sessions_cookie_path"] == "/" { // newer Kong dumps this default for every upstream
+			delete(o, "sticky_sessions_cookie_path")
+		}
 		for _, name := range []string{"sticky_sessions_cookie", "sticky_sessions_cookie_path", "sticky_sessions_key"} {
 			if o[name] != nil {
 				return schema.Violate(name, "unknown field") // as in Kong's open edition

@@ -100,10 +100,14 @@ func Compile(source string, fields Set) (*Program, error) {
 // netPort is the old name of net.dst.port.
 var netPort = regexp.MustCompile(`(net\.port)(\s*)([=><!])`)
 
-// Validate tells whether an expression compiles for a route with these protocols. It
-// fits entity.Options.Expression.
+// Validate tells whether an expression compiles for a route with these protocols, or with
+// nil protocols as the condition of a plugin. It fits entity.Options.Expression.
 func Validate(source string, protocols []string) error {
-	_, err := Compile(source, SetOf(protocols))
+	fields := SetOf(protocols)
+	if protocols == nil {
+		fields = Condition
+	}
+	_, err := Compile(source, fields)
 	return err
 }
 

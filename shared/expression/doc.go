@@ -13,7 +13,7 @@
 // It is used by routes, and by whatever else asks a question about a request, such
 // as the condition of a plugin:
 //
-//	program, err := expression.Compile(source, expression.HTTP) // at write time and at Build
+//	program, err := expression.Compile(source, expression.Condition) // at write time and at Build
 //	...
 //	var q expression.Request // keep it with the exchange: it holds memory to reuse
 //	q.Load(x)                // *pdk.Exchange; or fill the fields yourself

@@ -14,6 +14,8 @@ type Set uint8
 const (
 	HTTP Set = iota
 	Stream
+	// Condition is HTTP plus the matched route and service and the authenticated consumer.
+	Condition
 )
 
 // SetOf returns the fields that a route with these protocols may ask about.
@@ -43,6 +45,9 @@ const (
 	fieldSourcePort
 	fieldDestinationIP
 	fieldDestinationPort
+	fieldRouteName
+	fieldServiceName
+	fieldConsumerUsername
 )
 
 type valueType uint8
@@ -78,8 +83,18 @@ var plainFields = map[string]field{ //nolint:gochecknoglobals // a constant
 	"http.path.segments.len": {kind: fieldSegmentCount, typ: typeInt},
 }
 
+var conditionFields = map[string]fieldKind{
+	"route.name": fieldRouteName, "service.name": fieldServiceName, "consumer.username": fieldConsumerUsername,
+}
+
 // lookup finds a field by its name. wellFormed is false for segments that can not be.
 func (s Set) lookup(name string) (f field, known, wellFormed bool) {
+	if s == Condition {
+		if kind, ok := conditionFields[name]; ok {
+			return field{kind: kind}, true, true
+		}
+		s = HTTP
+	}
 	if f, known = plainFields[name]; known {
 		return f, s == HTTP || !strings.HasPrefix(name, "http."), true
 	}

@@ -80,6 +80,8 @@ func (p *predicate) match(q *Request, r *Result) bool {
 		return p.header(q, r)
 	case fieldQuery:
 		return p.query(q, r)
+	case fieldRouteName, fieldServiceName, fieldConsumerUsername:
+		return p.present(q, q.entityName(p.field.kind), r)
 	case fieldSourceIP:
 		return p.address(q.Source.Addr())
 	case fieldSourcePort:

@@ -31,6 +31,9 @@ type Request struct {
 	Source, Destination netip.AddrPort
 	Port                int
 
+	// Exchange has the route, service and consumer as far as they are known; nil has none.
+	Exchange *pdk.Exchange
+
 	// Texts made from the request's, overwritten by the next predicate.
 	decoded, lowered []byte
 	// spent is set when a regular expression has taken too many steps.
@@ -62,8 +65,22 @@ func (q *Request) Load(x *pdk.Exchange) {
 	*q = Request{
 		Protocol: r.Scheme, SNI: r.SNI, Method: r.Method, Host: LowerHost(&x.Text, host), HostHeader: r.Host, Path: r.Path,
 		RawQuery: r.RawQuery, Header: &r.Header, Source: r.Client, Destination: r.Local, Port: port,
-		decoded: q.decoded, lowered: q.lowered,
+		Exchange: x, decoded: q.decoded, lowered: q.lowered,
 	}
+}
+
+// entityName returns the value of one of conditionFields, "" when it is absent.
+func (q *Request) entityName(kind fieldKind) string {
+	switch x := q.Exchange; {
+	case x == nil:
+	case kind == fieldRouteName && x.Route != nil:
+		return x.Route.Name
+	case kind == fieldServiceName && x.Service != nil:
+		return x.Service.Name
+	case kind == fieldConsumerUsername && x.Consumer != nil:
+		return x.Consumer.Username
+	}
+	return ""
 }
 
 // Reset empties the request and keeps its memory.

@@ -85,7 +85,7 @@ func (f *field) template() (out templateField, ok bool) {
 // JSON, without decoding it. It is false, and dst as it was, for schemas whose answers must
 // be computed, and for JSON that is not canonical.
 func (s *Schema) AppendAnswer(dst, stored []byte) ([]byte, bool) {
-	if s.TTL {
+	if s.TTL || s.Present != nil && bytes.Contains(stored, []byte(s.PresentOn)) {
 		return dst, false
 	}
 	r := s.load().plain

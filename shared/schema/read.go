@@ -12,6 +12,9 @@ func (s *Schema) Read(stored Object) Object {
 		// The plugin or vault that refines it is gone: show what there is.
 		r = s.load().plain
 	}
+	if s.Present != nil && stored[s.PresentOn] != nil {
+		stored = s.Present(stored)
+	}
 	out := r.read(stored, true)
 	if s.TTL {
 		out["ttl"] = nil

@@ -88,6 +88,8 @@ type Field struct {
 	RegexSize func(value string) int
 	// MutuallyExclusiveSubsets of a Set: its elements come from one of them only.
 	MutuallyExclusiveSubsets [][]string
+	// ExtraSubsets are further such subsets that Kong 3.9 lacks. They are not rendered.
+	ExtraSubsets [][]string
 	// Err is the message for a failed Match or OneOf when it is not the standard one.
 	Err string
 	// Check is a code check that runs last; its error's text becomes the message, and
@@ -232,6 +234,11 @@ type Schema struct {
 	Upgrade  func(o Object) Object
 	// Normalize changes an object as it was given, before defaults, merging and checks.
 	Normalize func(o Object) error
+
+	// Present adapts a stored object for responses, without changing it. It is called for objects
+	// that have the field PresentOn.
+	Present   func(stored Object) Object
+	PresentOn string
 
 	// Subschema tells which other schema refines the Abstract fields, by the value
 	// of a field: plugins by name, vaults by name.

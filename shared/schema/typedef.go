@@ -1,6 +1,9 @@
 package schema
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // Typed fields that recur in entities and plugins. Each returns a Field without a
 // name: schema.Port().Named("port").Defaults(8000).
@@ -135,9 +138,13 @@ func Certificate() Field {
 // Key is a private key in PEM.
 func Key() Field { return Field{Type: String, Check: onString(checkKey), CheckName: "key"} }
 
-// Protocols is the field "protocols": a set of some of the known ones.
+// Protocols is the field "protocols": a set of some of the known ones. ws and wss are
+// accepted wherever http is.
 func Protocols(known []string, defaults ...string) Field {
 	f := SetOf(OneOf(known...)).Named("protocols").AsRequired()
+	if slices.Contains(known, "http") {
+		f.Elements.OneOfExtra = []any{"ws", "wss"}
+	}
 	list := make([]any, len(defaults))
 	for i, d := range defaults {
 		list[i] = d

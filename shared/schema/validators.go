@@ -3,6 +3,7 @@ package schema
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -153,7 +154,7 @@ func matchesAny(patterns []*luapattern.Pattern, s string) bool {
 // subsets: the elements come from one subset only.
 func (f *field) subsets(list []any) any {
 	var used []string
-	for _, subset := range f.MutuallyExclusiveSubsets {
+	for _, subset := range slices.Concat(f.MutuallyExclusiveSubsets, f.ExtraSubsets) {
 		for _, member := range subset {
 			if contains(list, member) {
 				used = append(used, "("+quotedList(subset)+")")

@@ -9,6 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -48,6 +50,19 @@ var suites = func() (out []uint16) {
 // number of authorities between it and a root, less than 0 for none. The name may be an
 // address, which is not in the handshake's own state.
 func Verify(state *tls.ConnectionState, name string, roots *x509.CertPool, depth int) error {
+	return VerifyAny(state, name, AltNames{}, roots, depth)
+}
+
+// AltNames are subject alternative names that identify a server besides its host name.
+type AltNames struct{ DNSNames, URIs []string }
+
+func (a AltNames) match(leaf *x509.Certificate) bool {
+	return slices.ContainsFunc(a.DNSNames, func(name string) bool { return leaf.VerifyHostname(name) == nil }) ||
+		slices.ContainsFunc(leaf.URIs, func(u *url.URL) bool { return slices.Contains(a.URIs, u.String()) })
+}
+
+// VerifyAny is Verify for a certificate that is for name or for one of alt.
+func VerifyAny(state *tls.ConnectionState, name string, alt AltNames, roots *x509.CertPool, depth int) error {
 	if name == "" {
 		return errors.New("there is no name to verify the server's certificate for")
 	}
@@ -63,7 +78,7 @@ func Verify(state *tls.ConnectionState, name string, roots *x509.CertPool, depth
 	if err != nil {
 		return err
 	}
-	if err := leaf.VerifyHostname(name); err != nil && !namedBySubject(chains, name) {
+	if err := leaf.VerifyHostname(name); err != nil && !namedBySubject(chains, name) && !alt.match(leaf) {
 		return err
 	}
 	if depth < 0 {

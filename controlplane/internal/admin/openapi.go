@@ -148,6 +148,9 @@ func (a *API) variants(def *entity.Def) []*schema.Schema {
 		return nil
 	}
 	names := a.o.Plugins.Names()
+	if def.Kind() == kindPartials {
+		names = []string{entity.PartialRedisCE, entity.PartialRedisEE, entity.PartialModel}
+	}
 	if f := def.Schema.Field("prefix"); f != nil {
 		names = nil // vaults: their prefix may not be the name of one
 		for _, name := range f.NotOneOf {

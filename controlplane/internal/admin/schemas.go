@@ -26,6 +26,7 @@ func (a *API) addSchemas() {
 	}})
 	a.addRefined("plugins", "plugin")
 	a.addRefined("vaults", "vault")
+	a.addPartials()
 	a.table.get("/schemas/filters/{name}", func(c *call) (answer, error) {
 		if s, found := a.o.Filters.Schema(c.values[0]); found {
 			return ok(s)
@@ -59,7 +60,11 @@ func (a *API) addRefined(kindName, noun string) {
 		if !found {
 			return answer{}, refuse(http.StatusNotFound, "No "+noun+" named '"+c.values[0]+"'")
 		}
-		return pageAnswer(render.Schema(s))
+		rendered := render.Schema(s)
+		if err := c.addSupportedPartials(rendered, s.Name); err != nil {
+			return answer{}, err
+		}
+		return pageAnswer(rendered)
 	})
 	a.table.add("/schemas/"+kindName+"/validate", map[string]handler{http.MethodPost: func(c *call) (answer, error) {
 		return a.validate(c, def)

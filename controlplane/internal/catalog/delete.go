@@ -77,7 +77,7 @@ func (c *Catalog) remove(tx store.WriteTx, k *kind, id string) error {
 			return err
 		}
 		if other != "" {
-			return stillReferenced(id, s.kind.name, other)
+			return stillReferenced(k, id, s.kind.name, other)
 		}
 	}
 	for _, r := range k.referrers {

@@ -133,10 +133,11 @@ func referencedBy(kind, other string) error {
 	}
 }
 
-func stillReferenced(id, kind, other string) error {
+func stillReferenced(k *kind, id, kind, other string) error {
+	noun := strings.ReplaceAll(strings.TrimSuffix(k.name, "s"), "_", " ")
 	return &Error{
 		CodeReferencedByOthers, "referenced by others",
-		fmt.Sprintf("ca certificate %s is still referenced by %s (id = %s)", id, kind, other), nil,
+		fmt.Sprintf("%s %s is still referenced by %s (id = %s)", noun, id, kind, other), nil,
 	}
 }
 

@@ -107,11 +107,8 @@ func (k *kind) indexes(o schema.Object) ([]store.Index, error) {
 		}
 	}
 	for _, path := range k.softFields {
-		list, _ := schema.Get(o, path).([]any)
-		for _, v := range list {
-			if id, ok := v.(string); ok {
-				out = append(out, store.Index{Name: k.name + "." + path, Key: id})
-			}
+		for _, id := range linkedIDs(schema.Get(o, path)) {
+			out = append(out, store.Index{Name: k.name + "." + path, Key: id})
 		}
 	}
 	if tags, _ := o[fieldTags].([]any); k.tagged && len(tags) > 0 {

@@ -117,14 +117,15 @@ func (k *kind) compile(byName map[string]*kind) error {
 		case f.Name == fieldTags:
 			k.tagged = true
 		case f.Name == kindCACertificates && (f.Type == schema.Array || f.Type == schema.Set):
-			k.addSoft(byName, f.Name)
+			k.addSoft(byName[kindCACertificates], f.Name)
 		}
 		if f.Unique && f.Name != k.pk {
 			k.uniques = append(k.uniques, uniqueField{f.Name, k.name + "." + f.Name, f.UniqueAcrossWS || !k.spaced})
 		}
 	}
 	if k.name == kindPlugins {
-		k.addSoft(byName, "config."+kindCACertificates)
+		k.addSoft(byName[kindCACertificates], "config."+kindCACertificates)
+		k.addSoft(byName[kindPartials], fieldPartials)
 	}
 	if tuple := k.schema.CacheKey; len(tuple) > 1 {
 		k.tuple, k.tupleIndex, k.unnamed = tuple, k.name, map[string]bool{}
@@ -144,8 +145,8 @@ func (k *kind) compile(byName map[string]*kind) error {
 	return nil
 }
 
-func (k *kind) addSoft(byName map[string]*kind, path string) {
-	if target := byName[kindCACertificates]; target != nil {
+func (k *kind) addSoft(target *kind, path string) {
+	if target != nil {
 		k.softFields = append(k.softFields, path)
 		target.softReferrers = append(target.softReferrers, softReference{k, k.name + "." + path})
 	}

@@ -41,7 +41,7 @@ func (c *Catalog) checkProtocols(tx store.Tx, k *kind, o, in schema.Object, fiel
 		if err != nil {
 			return err
 		}
-		if its, _ := route["protocols"].([]any); slices.ContainsFunc(its, func(p any) bool { return slices.Contains(own, p) }) {
+		if its, _ := route["protocols"].([]any); slices.ContainsFunc(its, func(p any) bool { return runsOn(own, p) }) {
 			return nil
 		}
 	}
@@ -49,4 +49,9 @@ func (c *Catalog) checkProtocols(tx store.Tx, k *kind, o, in schema.Object, fiel
 		return nil
 	}
 	return schema.Violate("protocols", why)
+}
+
+// runsOn reports whether a plugin covers a route's protocol. A WebSocket handshake is HTTP.
+func runsOn(plugin []any, route any) bool {
+	return slices.Contains(plugin, route) || route == "ws" && slices.Contains(plugin, "http") || route == "wss" && slices.Contains(plugin, "https")
 }

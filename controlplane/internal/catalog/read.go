@@ -316,7 +316,7 @@ func (k *kind) matches(o *ListOptions, e schema.Object) bool {
 	if o.NameContains != "" && !k.nameContains(e, o.NameContains) {
 		return false
 	}
-	if o.Scope.Field != "" && refID(e, o.Scope.Field) != o.Scope.ParentID {
+	if o.Scope.Field != "" && refID(e, o.Scope.Field) != o.Scope.ParentID && !slices.Contains(linkedIDs(e[o.Scope.Field]), o.Scope.ParentID) {
 		return false
 	}
 	if len(o.Tags) == 0 {

@@ -168,7 +168,7 @@ func (c *Catalog) declarable(entities Declared) error {
 
 // replaceAll calls changed for what differs from before.
 func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaration, changed func(kind, id string, before, after []byte) error) error {
-	r := &replacing{c: c, tx: tx, op: d.op(), merges: d.Merge, names: map[string]*names{}, added: map[string]bool{}, listed: map[string]bool{}, repeats: map[nameHash]int{}}
+	r := &replacing{c: c, tx: tx, op: d.op(), merges: d.Merge, names: map[string]*names{}, added: map[string]bool{}, listed: map[string]bool{}, repeats: map[nameHash]int{}, partials: map[string]*pending{}}
 	var kinds []string
 	for _, k := range c.kinds {
 		if k.local {
@@ -182,7 +182,7 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 	// Those first for which others may have to be asked, and all of it done again.
 	for _, first := range []bool{true, false} {
 		for _, k := range c.kinds {
-			if k.local || k.mayTakeLong() != first {
+			if k.local || (k.mayTakeLong() || k.name == kindPartials) != first { // plugins need their partials
 				continue
 			}
 			if err := r.processAll(ctx, k, d.Entities); err != nil {
@@ -192,6 +192,9 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 		if r.later {
 			return errLater
 		}
+	}
+	if err := r.refreshStaying(); err != nil {
+		return err
 	}
 	if err := r.settle(ctx); err != nil {
 		return err
@@ -219,6 +222,8 @@ type replacing struct {
 	// failedText is the size of the entities in failures; truncated is set once there are more.
 	failedText int
 	truncated  bool
+	// partials are the valid ones of the document, by id.
+	partials map[string]*pending
 	// repeats holds the next counter for the ids of identical entities without a name.
 	repeats map[nameHash]int
 	// regexExcess is by how much the regular expressions so far pass their allowance.

@@ -101,6 +101,9 @@ func (r *replacing) processBatch(ctx context.Context, k *kind, list []*pending) 
 			r.fail(k, p.index, p.given, p.err)
 			continue
 		}
+		if k.name == kindPartials {
+			r.partials[p.id] = p
+		}
 		if err := r.add(k, p.index, p.id, p.out, p.body); err != nil {
 			return err
 		}
@@ -188,7 +191,9 @@ func (r *replacing) address(k *kind, p *pending) error {
 		return nil
 	}
 	p.in, p.id, p.stored = in, id, stored
-	p.err = r.seized(k, p)
+	if p.err = r.seized(k, p); p.err == nil && k.name == kindPlugins {
+		p.in, _, p.err = r.c.o.Kinds.LinkPartials(in, r.op, stored, r.findPartial)
+	}
 	return nil
 }
 

@@ -172,6 +172,14 @@ func (r *restoring) references(k *kind, e *restored) error {
 			return err
 		}
 	}
+	if k.name == kindPartials {
+		return in.refreshLinks(r.tx, e.ID)
+	}
+	if k.name == kindPlugins && e.o[fieldPartials] != nil {
+		if err := in.refreshStored(r.tx, []string{e.ID}); err != nil {
+			return err
+		}
+	}
 	return in.checkOrdering(r.tx, k, e.o)
 }
 
@@ -184,7 +192,7 @@ func (r *restoring) unreferenced(k *kind, e *restored) error {
 			return err
 		}
 		if len(ids) > 0 {
-			return stillReferenced(e.ID, s.kind.name, ids[0])
+			return stillReferenced(k, e.ID, s.kind.name, ids[0])
 		}
 	}
 	for _, f := range k.referrers {

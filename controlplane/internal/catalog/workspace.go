@@ -17,7 +17,7 @@ const defaultName = "default"
 // name could not be told from them.
 var reservedNames = map[string]bool{ //nolint:gochecknoglobals // a constant
 	"admin-tokens": true, "audit": true, "cache": true, "clustering": true, "config": true, "debug": true, "endpoints": true, "history": true, "kong": true, "metrics": true,
-	"openapi.json": true, "schemas": true, "status": true, "timers": true, "tokens": true,
+	"openapi.json": true, "rbac": true, "schemas": true, "status": true, "timers": true, "tokens": true,
 }
 
 // In implements API.
@@ -226,7 +226,7 @@ func (c *Catalog) elsewhereReferenced(tx store.Tx, k *kind, id string) error {
 				return err
 			}
 			if !s.kind.in(o, c.workspace) {
-				return stillReferenced(id, s.kind.name, other)
+				return stillReferenced(k, id, s.kind.name, other)
 			}
 		}
 	}

@@ -29,7 +29,7 @@ func (c *Catalog) Insert(ctx context.Context, def *entity.Def, in schema.Object)
 
 // insert stores a new entity.
 func (c *Catalog) insert(tx store.WriteTx, k *kind, in schema.Object) (schema.Object, error) {
-	o, err := c.process(k, in, schema.Insert, nil)
+	o, err := c.processLinked(c.storedPartials(tx), k, in, schema.Insert, nil)
 	if err != nil {
 		return nil, c.o.Kinds.Explain(k.def, in, err)
 	}
@@ -68,7 +68,7 @@ func (c *Catalog) Update(ctx context.Context, def *entity.Def, key Key, scope Sc
 		if err != nil {
 			return err
 		}
-		o, err := c.process(k, in, schema.Update, stored)
+		o, err := c.processLinked(c.storedPartials(tx), k, in, schema.Update, stored)
 		if err != nil {
 			return c.o.Kinds.Explain(k.def, in, err)
 		}
@@ -116,7 +116,7 @@ func (c *Catalog) Upsert(ctx context.Context, def *entity.Def, key Key, scope Sc
 			return err
 		}
 		k.address(in, key, scope, stored)
-		o, err := c.process(k, in, schema.Upsert, stored)
+		o, err := c.processLinked(c.storedPartials(tx), k, in, schema.Upsert, stored)
 		if err != nil {
 			return c.o.Kinds.Explain(k.def, in, err)
 		}
@@ -173,6 +173,11 @@ func (c *Catalog) Validate(def *entity.Def, in schema.Object) error {
 	k, err := c.kind(def)
 	if err != nil {
 		return err
+	}
+	if k.name == kindPlugins {
+		if in, err = c.withStandIns(in); err != nil {
+			return err
+		}
 	}
 	o, err := k.schema.Process(in, schema.Insert, nil)
 	if err == nil && k.schema.TTL && in["ttl"] != nil {
@@ -270,6 +275,11 @@ func (c *Catalog) write(tx store.WriteTx, k *kind, o, in schema.Object) (schema.
 	}
 	if err := k.put(tx, o); err != nil {
 		return nil, err
+	}
+	if k.name == kindPartials {
+		if err := c.refreshLinks(tx, k.id(o)); err != nil {
+			return nil, err
+		}
 	}
 	if k.name == kindWorkspaces {
 		if err := c.announce(tx, k, o); err != nil {

@@ -36,6 +36,9 @@ type flat struct {
 	kinds []string
 }
 
+// unsupportedLists are the lists in decK's files that Sluice accepts only when they are empty.
+var unsupportedLists = []string{"ai_models", "cloned_plugins", "custom_entities", "custom_plugins", "licenses", "rbac_roles", "service_packages"}
+
 // errEnoughFaults stops flatten when no more errors would be listed.
 var errEnoughFaults = errors.New(schema.MsgMoreErrors)
 
@@ -67,6 +70,10 @@ func (s *Service) flatten(top schema.Object, from *source) (*flat, error) {
 		v := top[name]
 		empty, isObject := v.(schema.Object)
 		switch {
+		case s.names[name] == nil && slices.Contains(unsupportedLists, name):
+			if items, ok := v.([]any); v != nil && (!ok || len(items) > 0) {
+				f.put(place{name}, schema.MsgUnsupported)
+			}
 		case s.names[name] == nil:
 			f.put(place{schema.Shorten(name)}, "unknown field")
 		case v == nil, isList(v), isObject && len(empty) == 0:

@@ -375,14 +375,14 @@ func (n *building) instance(e *entity.Plugin, space string) *Instance {
 	var condition *expression.Program
 	if e.Condition != "" {
 		var err error
-		if condition, err = expression.Compile(e.Condition, expression.HTTP); err != nil {
+		if condition, err = expression.Compile(e.Condition, expression.Condition); err != nil {
 			n.fail("plugins", e.ID, e.Name, "condition", err.Error())
 			return nil
 		}
 	}
 	if i, ok := n.old.instances.Get(e.ID); ok && i.Workspace == space && sameConfig(i.Entity, e) {
 		same := *i
-		same.Entity, same.Condition = e, condition
+		same.Entity, same.Condition, same.WebSocketOnly = e, condition, webSocketOnly(e)
 		return &same
 	}
 	plugin, ok := n.b.options.Plugin(e.Name)
@@ -412,7 +412,7 @@ func (n *building) instance(e *entity.Plugin, space string) *Instance {
 		}
 		return nil
 	}
-	i := &Instance{Plugin: plugin, Entity: e, Workspace: space, Phases: phases, Condition: condition, env: env}
+	i := &Instance{Plugin: plugin, Entity: e, Workspace: space, Phases: phases, Condition: condition, WebSocketOnly: webSocketOnly(e), env: env}
 	n.made = append(n.made, i)
 	return i
 }
@@ -424,8 +424,14 @@ func isFor(e *entity.Plugin, of family) bool {
 		return of == requests
 	}
 	return slices.ContainsFunc(e.Protocols, func(p string) bool {
-		return (strings.HasPrefix(p, "http") || strings.HasPrefix(p, "grpc")) == (of == requests)
+		return (strings.HasPrefix(p, "http") || strings.HasPrefix(p, "grpc") || isWebSocket(p)) == (of == requests)
 	})
+}
+
+func isWebSocket(protocol string) bool { return protocol == "ws" || protocol == "wss" }
+
+func webSocketOnly(e *entity.Plugin) bool {
+	return len(e.Protocols) > 0 && !slices.ContainsFunc(e.Protocols, func(p string) bool { return !isWebSocket(p) })
 }
 
 func sameConfig(a, b *entity.Plugin) bool {

@@ -20,7 +20,9 @@ type Instance struct {
 	Phases    pdk.Phases
 	// Condition is true for the requests that the config is for; nil is all of them.
 	Condition *expression.Program
-	env       *pluginhost.Env
+	// WebSocketOnly limits the config to ws and wss routes.
+	WebSocketOnly bool
+	env           *pluginhost.Env
 }
 
 // rank is a place in the order in which scopes go before each other. Lower ones win.

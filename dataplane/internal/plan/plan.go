@@ -119,6 +119,8 @@ type Terms struct {
 	Workspace string
 	// What Protocols allow.
 	HTTP, HTTPS, GRPC, GRPCS bool
+	// WebSocket is set for ws and wss, which allow only handshakes over HTTP and HTTPS.
+	WebSocket bool
 	// PathV1 is path_handling v1, which only the traditional router heeds.
 	PathV1 bool
 	// Of the entity.
@@ -245,6 +247,10 @@ func newRoute(flavor entity.Flavor, r *entity.Route, s *Service) *Route {
 			route.HTTP = true
 		case "https":
 			route.HTTPS = true
+		case "ws":
+			route.HTTP, route.WebSocket = true, true
+		case "wss":
+			route.HTTPS, route.WebSocket = true, true
 		case "grpc":
 			route.GRPC = true
 		case "grpcs":

@@ -28,6 +28,7 @@ type UpstreamTLS struct {
 	verify bool
 	roots  *x509.CertPool
 	depth  int
+	sans   tlsclient.AltNames
 }
 
 // Config returns a client config of its own for a server name.
@@ -35,7 +36,9 @@ func (u *UpstreamTLS) Config(serverName string) *tls.Config {
 	c := u.config.Clone()
 	c.ServerName = serverName
 	if u.verify {
-		c.VerifyConnection = func(state tls.ConnectionState) error { return tlsclient.Verify(&state, serverName, u.roots, u.depth) }
+		c.VerifyConnection = func(state tls.ConnectionState) error {
+			return tlsclient.VerifyAny(&state, serverName, u.sans, u.roots, u.depth)
+		}
 	}
 	return c
 }
@@ -113,7 +116,7 @@ func secure(scheme string) bool { return scheme == "https" || scheme == "grpcs" 
 
 // upstreamTLS makes the TLS side of a service, nil for plain protocols.
 func (b *Builder) upstreamTLS(p *Plan, s *entity.Service) (*UpstreamTLS, error) {
-	if !secure(s.Protocol) {
+	if !secure(s.Scheme()) {
 		return nil, nil //nolint:nilnil // nil is what plain protocols have
 	}
 	c := tlsclient.Config()
@@ -144,6 +147,10 @@ func (b *Builder) upstreamTLS(p *Plan, s *entity.Service) (*UpstreamTLS, error) 
 	u := &UpstreamTLS{config: c, verify: verify, roots: roots, depth: -1}
 	if s.TLSVerifyDepth != nil {
 		u.depth = *s.TLSVerifyDepth
+	}
+	if s.TLSSANs != nil {
+		u.sans = tlsclient.AltNames(*s.TLSSANs)
+		_, _ = fmt.Fprintf(id, " sans %q", u.sans)
 	}
 	if verify {
 		_, _ = fmt.Fprintf(id, " depth %d", u.depth)

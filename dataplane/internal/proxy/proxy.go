@@ -227,6 +227,9 @@ func (p *Proxy) serve(w *walk, x *pdk.Exchange, r Responder) {
 
 	w.timing.enter("rewrite")
 	for _, i := range w.plan.Rewrites {
+		if i.WebSocketOnly && !asksForWebSocket(&x.Request) {
+			continue
+		}
 		if i.Condition != nil {
 			// It is before routing, which fills the query for all others.
 			if w.query.Load(x); !i.Condition.Match(&w.query.Request) {
@@ -374,7 +377,7 @@ func (w *walk) global() {
 		chain = &w.plan.GlobalStreams
 	}
 	for i := range chain.Steps {
-		if b := chain.Steps[i].Base; b != nil && (b.Condition == nil || b.Condition.Match(&w.query.Request)) {
+		if b := chain.Steps[i].Base; b != nil && !b.WebSocketOnly && (b.Condition == nil || b.Condition.Match(&w.query.Request)) {
 			w.choose(b)
 		}
 	}
@@ -397,7 +400,7 @@ func (w *walk) access() {
 	steps := w.route.Chain.Steps
 	for i := range steps {
 		inst := steps[i].For(w.x.Consumer, w.x.ConsumerGroups)
-		if inst == nil || inst.Condition != nil && !inst.Condition.Match(&w.query.Request) {
+		if inst == nil || inst.WebSocketOnly && !w.route.WebSocket || inst.Condition != nil && !inst.Condition.Match(&w.query.Request) {
 			continue
 		}
 		w.choose(inst)

@@ -23,7 +23,7 @@ func (w *walk) request(x *pdk.Exchange) {
 	up, base := &x.Upstream, "/"
 	if s := route.Service; s != nil {
 		x.Service, base = s.Entity, s.Base
-		up.Scheme, up.Host, up.Port = s.Entity.Protocol, s.Entity.Host, s.Entity.Port
+		up.Scheme, up.Host, up.Port = s.Entity.Scheme(), s.Entity.Host, s.Entity.Port
 	}
 	asked(x)
 	if route.StripPath {
@@ -199,11 +199,15 @@ func dropListed(h *pdk.Header) {
 	}
 }
 
+func asksForWebSocket(q *pdk.Request) bool {
+	return q.WebSocket || q.Proto == 11 && pdk.EqualFold(q.Header.Get("Upgrade"), "websocket") && hasToken(&q.Header, "Connection", "upgrade")
+}
+
 // hopByHop removes what is only for this connection, and tells whether the client asks
 // for a WebSocket.
 func (w *walk) hopByHop(x *pdk.Exchange) (upgrade bool) {
 	h := &x.Request.Header
-	upgrade = x.Request.WebSocket || x.Request.Proto == 11 && pdk.EqualFold(h.Get("Upgrade"), "websocket") && hasToken(h, "Connection", "upgrade")
+	upgrade = asksForWebSocket(&x.Request)
 	fields := h.Fields()
 	special := false
 	for i := range fields {

@@ -89,6 +89,11 @@ func (w *walk) protocol(x *pdk.Exchange) (ended bool) {
 		page(x, status)
 		return true
 	}
+	if r.WebSocket && !asksForWebSocket(q) {
+		x.Response.Header.Set("Connection", "Upgrade")
+		x.Response.Header.Set("Upgrade", "websocket")
+		return fail(426, "Please use WebSocket protocol")
+	}
 	return false
 }
 

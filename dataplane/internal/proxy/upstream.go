@@ -253,7 +253,7 @@ func (w *walk) endpoint(s *plan.Service, up *pdk.Upstream, peer balancer.Peer) *
 	key := peer.Address
 	server := ""
 	var client *balancer.ClientCertificate
-	settings, other := s.TLS, up.Scheme != s.Entity.Protocol
+	settings, other := s.TLS, up.Scheme != s.Entity.Scheme()
 	if other {
 		settings = w.plan.TLS(s, up.Scheme) // a plugin chose the scheme
 	}

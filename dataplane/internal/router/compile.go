@@ -91,14 +91,14 @@ func (c *compiler) stream() bool { return expression.SetOf(c.route.Protocols) ==
 // protocols are those that a route matches over. One for https alone matches over http, too,
 // to redirect, and one for TLS streams over listeners that do not look for TLS.
 func protocols(list []string) (set protocolSet) {
-	if len(list) == 1 && list[0] == "https" {
+	if len(list) == 1 && (list[0] == "https" || list[0] == "wss") {
 		return 0
 	}
 	for _, p := range list {
 		switch p {
-		case "http", "grpc":
+		case "http", "grpc", "ws":
 			set |= overHTTP
-		case "https", "grpcs":
+		case "https", "grpcs", "wss":
 			set |= overHTTPS
 		case "tcp":
 			set |= overTCP

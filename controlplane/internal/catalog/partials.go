@@ -1,0 +1,160 @@
+package catalog
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// A plugin is stored with the values of its partials filled in. A write to a partial rewrites
+// its plugins in the same change set, so data planes and history see ordinary plugin changes.
+
+const (
+	kindPartials  = "partials"
+	fieldPartials = "partials"
+	linkIndex     = kindPlugins + "." + fieldPartials
+)
+
+// storedPartials finds partials in the workspace.
+func (c *Catalog) storedPartials(tx store.Tx) entity.FindPartial {
+	return func(id, name string) (schema.Object, error) {
+		if id == "" && name == "" {
+			return nil, nil
+		}
+		o, err := c.find(tx, c.byName[kindPartials], Key{ID: canonical(id), Value: name}, Scope{})
+		if errors.Is(err, ErrNotFound) {
+			return nil, nil
+		}
+		return o, err
+	}
+}
+
+// processLinked is process for an entity that may link to partials.
+func (c *Catalog) processLinked(find entity.FindPartial, k *kind, in schema.Object, op schema.Op, stored schema.Object) (_ schema.Object, err error) {
+	if k.name == kindPlugins {
+		if in, stored, err = c.o.Kinds.LinkPartials(in, op, stored, find); err != nil {
+			return nil, err
+		}
+	}
+	return c.process(k, in, op, stored)
+}
+
+// withStandIns links a plugin for Validate, which does not look references up.
+func (c *Catalog) withStandIns(plugin schema.Object) (schema.Object, error) {
+	slot, _ := entity.PartialSlotOf(schema.GetString(plugin, "name"))
+	config := schema.Object{"host": "partial.invalid"}
+	if slot.Type == entity.PartialModel {
+		config = schema.Object{
+			"route_type": "llm/v1/chat", "model": schema.Object{"provider": "openai", "name": "partial"},
+			"auth": schema.Object{"header_name": "Authorization", "header_value": "partial"},
+		}
+	}
+	linked, _, err := c.o.Kinds.LinkPartials(plugin, schema.Upsert, nil, func(_, _ string) (schema.Object, error) {
+		return schema.Object{"type": slot.Type, "config": config}, nil
+	})
+	return linked, err
+}
+
+// refreshLinks rewrites the plugins that link to a partial that was just written.
+func (c *Catalog) refreshLinks(tx store.WriteTx, partial string) error {
+	ids, err := scanAll(tx, linkIndex, partial)
+	if err != nil {
+		return err
+	}
+	return c.refreshStored(tx, ids)
+}
+
+func (c *Catalog) refreshStored(tx store.WriteTx, ids []string) error {
+	return c.refresh(tx, ids, c.storedPartials(tx), func(o schema.Object) error { return c.byName[kindPlugins].put(tx, o) })
+}
+
+// refresh fills plugins from their partials again, and saves those that change.
+func (c *Catalog) refresh(tx store.Tx, ids []string, find entity.FindPartial, save func(schema.Object) error) (later error) {
+	k := c.byName[kindPlugins]
+	for _, id := range ids {
+		stored, err := k.load(tx, id)
+		if err != nil {
+			return err
+		}
+		o, err := c.processLinked(find, k, schema.Object{}, schema.Update, stored)
+		switch v, invalid := errors.AsType[*schema.Violation](err); {
+		case errors.Is(err, errLater):
+			later = err // ask about all of them before the transaction is retried
+		case invalid:
+			return schema.Violate("config", schema.Shorten(fmt.Sprintf("linked plugin %v (id = %s) would be invalid: %v", stored["name"], id, v)))
+		case err != nil:
+			return err
+		case !reflect.DeepEqual(o["config"], stored["config"]) || !reflect.DeepEqual(o[fieldPartials], stored[fieldPartials]):
+			if err := save(o); err != nil {
+				return err
+			}
+		}
+	}
+	return later
+}
+
+// findPartial finds a partial of the document or, in a merge, of the store. A dump may have an
+// id in a link and none in the partial, so the name counts where the id is unknown.
+func (r *replacing) findPartial(id, name string) (schema.Object, error) {
+	k := r.c.byName[kindPartials]
+	for _, ref := range []schema.Object{{"id": id}, {"name": name}} {
+		found, ok := r.resolve(k, ref)
+		switch {
+		case r.partials[found] != nil:
+			return r.partials[found].out, nil
+		case ok && r.merges:
+			return r.c.storedPartials(r.tx)(found, "")
+		}
+	}
+	return nil, nil
+}
+
+// refreshStaying rewrites the plugins that a merge does not mention, for the partials that it does.
+func (r *replacing) refreshStaying() error {
+	if !r.merges {
+		return nil
+	}
+	k := r.c.byName[kindPlugins]
+	seen := map[string]bool{}
+	for _, partial := range slices.Sorted(maps.Keys(r.partials)) {
+		ids, err := scanAll(r.tx, linkIndex, partial)
+		if err != nil {
+			return err
+		}
+		ids = slices.DeleteFunc(ids, func(id string) bool { return seen[id] || r.names[k.name].hasID(id) })
+		err = r.c.refresh(r.tx, ids, r.findPartial, func(o schema.Object) error {
+			seen[k.id(o)] = true
+			body, err := k.schema.Encode(o)
+			if err != nil {
+				return err
+			}
+			return r.add(k, 0, k.id(o), o, body)
+		})
+		if _, invalid := errors.AsType[*schema.Violation](err); invalid {
+			r.fail(r.c.byName[kindPartials], r.partials[partial].index, r.partials[partial].given, err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// linkedIDs returns the ids in a list of ids or of links.
+func linkedIDs(v any) (ids []string) {
+	list, _ := v.([]any)
+	for _, e := range list {
+		if link, ok := e.(schema.Object); ok {
+			e = link["id"]
+		}
+		if id, ok := e.(string); ok {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,156 @@
+package entity
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Partial is a typed partials entity. Data planes do not need its config: the control plane
+// copies that into every plugin that links to it.
+type Partial struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+	Type string `json:"type"`
+}
+
+// Types of partials.
+const (
+	PartialRedisCE = "redis-ce"
+	PartialRedisEE = "redis-ee"
+	PartialModel   = "model"
+)
+
+// PartialSlot is the place in a plugin that a partial fills.
+type PartialSlot struct {
+	Type string
+	// Path names a record, or with "[]" at its end a list that the partial is appended to.
+	Path string
+}
+
+var partialSlots = map[string]PartialSlot{
+	"acme":                      {PartialRedisCE, "config.storage_config.redis"},
+	"rate-limiting":             {PartialRedisCE, "config.redis"},
+	"response-ratelimiting":     {PartialRedisCE, "config.redis"},
+	"ai-rate-limiting-advanced": {PartialRedisEE, "config.redis"},
+	"openid-connect":            {PartialRedisEE, "config.redis"},
+	"proxy-cache-advanced":      {PartialRedisEE, "config.redis"},
+	"rate-limiting-advanced":    {PartialRedisEE, "config.redis"},
+	"ai-proxy-advanced":         {PartialModel, "config.targets[]"},
+	"ai-request-transformer":    {PartialModel, "config.llm"},
+	"ai-response-transformer":   {PartialModel, "config.llm"},
+}
+
+// PartialSlotOf returns where a plugin takes partials, if it does.
+func PartialSlotOf(plugin string) (PartialSlot, bool) {
+	slot, ok := partialSlots[plugin]
+	return slot, ok
+}
+
+func (s PartialSlot) appends() bool { return strings.HasSuffix(s.Path, "[]") }
+
+func (s PartialSlot) steps() []string { return strings.Split(strings.TrimSuffix(s.Path, "[]"), ".") }
+
+// record returns the field of a plugin's schema that a partial's config must fit, or nil.
+func (s PartialSlot) record(plugin *schema.Schema) *schema.Field {
+	f := &schema.Field{Fields: plugin.Fields}
+	for _, name := range s.steps() {
+		if f = memberOf(f, name); f == nil {
+			return nil
+		}
+	}
+	if s.appends() {
+		return f.Elements
+	}
+	return f
+}
+
+func memberOf(record *schema.Field, name string) *schema.Field {
+	if i := slices.IndexFunc(record.Fields, func(f schema.Field) bool { return f.Name == name }); i >= 0 {
+		return &record.Fields[i]
+	}
+	return nil
+}
+
+// Partials is the kind "partials": a block of configuration that several plugins share. lookup
+// finds the schema of a plugin; nil knows none.
+func Partials(lookup func(name string) (*schema.Schema, bool)) *Def {
+	types := partialTypes(lookup)
+	kind := schema.OneOf(PartialRedisCE, PartialRedisEE, PartialModel).Named("type").AsRequired().Described("What the partial configures. It cannot be changed.")
+	kind.Immutable = true
+	return &Def{
+		New: func() any { return new(Partial) },
+		Schema: &schema.Schema{
+			Name:          "partials",
+			PrimaryKey:    []string{"id"},
+			EndpointKey:   "name",
+			Workspaceable: true,
+			Fields: []schema.Field{
+				schema.ID(),
+				schema.Name().Named("name").AsUnique(),
+				kind,
+				{Name: "config", Type: schema.Record, Abstract: true},
+				schema.Tags(),
+				schema.CreatedAt(),
+				schema.UpdatedAt(),
+			},
+			SubschemaKey:   "type",
+			Subschema:      func(name string) (*schema.Schema, bool) { return types[name], types[name] != nil },
+			SubschemaError: "'%s' is " + schema.MsgUnsupported + "; expected one of: redis-ce, redis-ee, model",
+		},
+	}
+}
+
+func partialTypes(lookup func(name string) (*schema.Schema, bool)) map[string]*schema.Schema {
+	types := map[string]*schema.Schema{}
+	add := func(name string, config schema.Field) {
+		config.Check = withinSize(config.Check)
+		types[name] = &schema.Schema{Name: name, Fields: []schema.Field{config.Named("config").AsRequired()}}
+	}
+	add(PartialRedisCE, schema.Redis())
+	add(PartialRedisEE, schema.RedisEnterprise())
+	if lookup == nil {
+		return types
+	}
+	// A model has the fields of the first of these plugins that is enabled.
+	for _, name := range []string{"ai-proxy-advanced", "ai-request-transformer", "ai-response-transformer"} {
+		if plugin, ok := lookup(name); ok {
+			if record := partialSlots[name].record(plugin); record != nil {
+				add(PartialModel, *record)
+				break
+			}
+		}
+	}
+	return types
+}
+
+// maxPartialBytes bounds a partial's config as JSON, which each of its plugins repeats.
+const maxPartialBytes = 16 << 10
+
+// withinSize adds that limit to a check, which may be nil.
+func withinSize(check func(any) error) func(any) error {
+	return func(config any) error {
+		if text, _ := schema.EncodeJSON(config); len(text) > maxPartialBytes {
+			return fmt.Errorf("too large: the limit is %d bytes", maxPartialBytes)
+		}
+		if check == nil {
+			return nil
+		}
+		return check(config)
+	}
+}
+
+// maxLinks bounds the partials of one plugin.
+const maxLinks = 100
+
+func partialsField() schema.Field {
+	f := schema.ArrayOf(schema.RecordOf(
+		schema.UUID().Named("id").Described("ID of the partial."),
+		schema.Name().Named("name").Described("Name of the partial, instead of its ID."),
+		schema.Field{Name: "path", Type: schema.String, Description: "Part of the plugin that the partial fills, such as config.redis."},
+	)).Named("partials")
+	f.LenMax = new(maxLinks)
+	return own(f, "Partials whose configuration the plugin uses.")
+}

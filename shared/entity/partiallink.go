@@ -1,0 +1,226 @@
+package entity
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// FindPartial returns the stored form of the partial that a link names, or nil.
+type FindPartial func(id, name string) (schema.Object, error)
+
+// LinkPartials prepares the arguments of Process for a plugin. It returns in with its links
+// completed and the partials' values copied into its config. For an Update it returns stored
+// without the values of its former partials. The arguments are not changed.
+func (k *Kinds) LinkPartials(in schema.Object, op schema.Op, stored schema.Object, find FindPartial) (linked, base schema.Object, err error) {
+	var kept schema.Object // what an Update falls back on
+	if op == schema.Update {
+		kept = stored
+	}
+	if in["partials"] == nil && kept["partials"] == nil {
+		return in, stored, nil
+	}
+	given, replaced := in["partials"]
+	if !replaced {
+		given = kept["partials"]
+	}
+	plugins := k.ByKind("plugins").Schema
+	if why := plugins.Partial(schema.Object{"partials": given}); why != nil {
+		return nil, nil, (&schema.Violation{Fields: why}).Bounded()
+	}
+	linked, base = schema.Clone(in), stored
+	if kept["partials"] != nil {
+		kept = k.withoutPartials(kept)
+		base = kept
+	}
+	linked["partials"] = nil
+	name := cmp.Or(schema.GetString(in, "name"), schema.GetString(kept, "name"))
+	plugin, known := plugins.Subschema(name)
+	links, _ := given.([]any)
+	if len(links) == 0 || !known {
+		return linked, base, nil
+	}
+	slot, ok := partialSlots[name]
+	if !ok || slot.record(plugin) == nil {
+		return nil, nil, schema.Violate("partials", "plugin '"+name+"' does not take partials")
+	}
+	links, configs, err := slot.resolve(links, find)
+	if err != nil {
+		return nil, nil, err
+	}
+	linked["partials"] = links
+	if slot.appends() {
+		k.appendConfigs(slot, linked, kept, configs)
+		return linked, base, nil
+	}
+	// PUT and documents bring dumps, which repeat the partial's values as they were.
+	strict := op == schema.Insert || op == schema.Update
+	return linked, base, slot.fill(plugin, linked, k.partialFields(slot), configs[0], strict)
+}
+
+// resolve returns links with id, name and path, and the configs of their partials.
+func (s PartialSlot) resolve(given []any, find FindPartial) (links []any, configs []schema.Object, err error) {
+	for i, v := range given {
+		link, _ := v.(schema.Object)
+		id, name := schema.GetString(link, "id"), schema.GetString(link, "name")
+		partial, err := find(id, name)
+		why := ""
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case id == "" && name == "":
+			why = "expected the id or name of a partial"
+		case partial == nil:
+			why = "partial '" + cmp.Or(id, name) + "' does not exist"
+		case partial["type"] != s.Type:
+			why = fmt.Sprintf("expected a partial of type %s, not %v", s.Type, partial["type"])
+		case link["path"] != nil && link["path"] != s.Path:
+			why = "path must be " + s.Path
+		case i > 0 && !s.appends():
+			why = "only one partial can fill " + s.Path
+		}
+		if why != "" {
+			return nil, nil, &schema.Violation{Fields: schema.Object{"partials": append(make([]any, i), schema.Shorten(why))}}
+		}
+		config, _ := partial["config"].(schema.Object)
+		links = append(links, schema.Object{"id": partial["id"], "name": partial["name"], "path": s.Path})
+		configs = append(configs, config)
+	}
+	return links, configs, nil
+}
+
+// partialFields returns the fields that a partial in the slot decides.
+func (k *Kinds) partialFields(s PartialSlot) []schema.Field {
+	if sub, ok := k.ByKind("partials").Schema.Subschema(s.Type); ok {
+		return sub.Field("config").Fields
+	}
+	return nil
+}
+
+// targetOnly are the fields of a model that only matter among several targets.
+var targetOnly = []string{"weight", "description", "metadata"}
+
+// fill copies a partial's config into the slot. With strict it refuses other values there,
+// except for defaults.
+func (s PartialSlot) fill(plugin *schema.Schema, in schema.Object, fields []schema.Field, config schema.Object, strict bool) error {
+	record, values := s.record(plugin), recordAt(in, s.steps())
+	for _, f := range fields {
+		if memberOf(record, f.Name) == nil && slices.Contains(targetOnly, f.Name) {
+			continue
+		}
+		v, set := config[f.Name]
+		// Deprecated spellings, such as config.redis_host, are the same field.
+		inline := append(takeAliases(&schema.Field{Fields: plugin.Fields}, in, append(s.steps(), f.Name)), values[f.Name])
+		if strict && slices.ContainsFunc(inline, func(given any) bool { return contradicts(&f, given, v) }) {
+			return schema.Violate(s.Path+"."+f.Name, "is set by a partial: change the partial, or remove it from partials")
+		}
+		if delete(values, f.Name); set {
+			values[f.Name] = v
+		}
+	}
+	for _, shorthand := range record.Shorthands {
+		if !strict && shorthand.Expand != nil {
+			delete(values, shorthand.Field.Name)
+		}
+	}
+	return nil
+}
+
+// takeAliases removes the deprecated fields that stand for a path, and returns their values.
+func takeAliases(record *schema.Field, o schema.Object, path []string) (values []any) {
+	for ; record != nil && len(path) > 0; path = path[1:] {
+		for _, s := range record.Shorthands {
+			if d := cmp.Or(s.Deprecation, s.Field.Deprecation); d != nil && len(d.ReplacedWith) > 0 && slices.Equal(d.ReplacedWith[0].Path, path) {
+				values = append(values, o[s.Field.Name])
+				delete(o, s.Field.Name)
+			}
+		}
+		record = memberOf(record, path[0])
+		o, _ = o[path[0]].(schema.Object)
+	}
+	return values
+}
+
+// contradicts reports whether a given value is neither null, the default nor the partial's.
+func contradicts(f *schema.Field, given, partial any) bool {
+	if members, ok := given.(schema.Object); ok && f.Type == schema.Record {
+		want, _ := partial.(schema.Object)
+		return slices.ContainsFunc(f.Fields, func(m schema.Field) bool { return contradicts(&m, members[m.Name], want[m.Name]) })
+	}
+	return given != nil && !reflect.DeepEqual(given, partial) && fmt.Sprint(given) != fmt.Sprint(f.Default)
+}
+
+// appendConfigs puts the partials' configs after the plugin's own elements. An element that
+// equals one of them is a copy from a dump, and is dropped.
+func (k *Kinds) appendConfigs(s PartialSlot, in, kept schema.Object, configs []schema.Object) {
+	parent, name := s.listIn(in)
+	given, ok := parent[name]
+	if !ok && kept != nil {
+		before, _ := s.listIn(schema.Clone(kept))
+		given = before[name]
+	}
+	list, ok := given.([]any)
+	if !ok && given != nil || len(list) > schema.MaxRecords {
+		return // Process refuses it
+	}
+	list = slices.DeleteFunc(list, func(e any) bool {
+		o, err := k.ByKind("partials").Schema.Process(schema.Object{"type": s.Type, "config": e}, schema.Insert, nil)
+		return err == nil && slices.ContainsFunc(configs, func(c schema.Object) bool { return reflect.DeepEqual(o["config"], c) })
+	})
+	for _, config := range configs {
+		list = append(list, config)
+	}
+	parent[name] = list
+}
+
+// withoutPartials returns a copy of a stored plugin without what its partials put there.
+func (k *Kinds) withoutPartials(stored schema.Object) schema.Object {
+	out := schema.Clone(withoutAppended(stored))
+	if slot, ok := partialSlots[schema.GetString(stored, "name")]; ok && !slot.appends() {
+		fields := &schema.Field{Fields: k.partialFields(slot)}
+		maps.DeleteFunc(recordAt(out, slot.steps()), func(name string, _ any) bool { return memberOf(fields, name) != nil })
+	}
+	return out
+}
+
+// withoutAppended leaves out the list elements that come from partials. Responses do not show
+// them, because a client would write them back as the plugin's own.
+func withoutAppended(stored schema.Object) schema.Object {
+	slot := partialSlots[schema.GetString(stored, "name")]
+	if !slot.appends() {
+		return stored
+	}
+	out := schema.Clone(stored)
+	parent, name := slot.listIn(out)
+	links, _ := out["partials"].([]any)
+	list, _ := parent[name].([]any)
+	if parent[name] = nil; len(list) > len(links) {
+		parent[name] = list[:len(list)-len(links)]
+	}
+	return out
+}
+
+// listIn returns the record that holds the slot's list, and the list's name.
+func (s PartialSlot) listIn(plugin schema.Object) (schema.Object, string) {
+	steps := s.steps()
+	return recordAt(plugin, steps[:len(steps)-1]), steps[len(steps)-1]
+}
+
+// recordAt returns the record at a path, and creates it where there is nothing. A value of
+// another type stays for Process to refuse.
+func recordAt(o schema.Object, path []string) schema.Object {
+	for _, name := range path {
+		next, ok := o[name].(schema.Object)
+		if !ok {
+			if next = (schema.Object{}); o[name] == nil {
+				o[name] = next
+			}
+		}
+		o = next
+	}
+	return o
+}
