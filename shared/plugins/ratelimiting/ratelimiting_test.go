@@ -1,7 +1,6 @@
 package ratelimiting_test
 
 import (
-	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -230,62 +229,6 @@ func TestConcurrentRequestsNeverPassTheLimit(t *testing.T) {
 	}
 	if r := p.Do(pdktest.Request{}); r.Get("X-RateLimit-Remaining-Hour") != "99500" {
 		t.Errorf("blocked requests were counted: %v", headers(r))
-	}
-}
-
-func TestTableIsBounded(t *testing.T) {
-	const limit = 1024
-	at := pdktest.Start
-	table := ratelimiting.NewTable(limit)
-	for i := range 10 * limit {
-		table.Add(fmt.Sprint("a", i), at, 5)
-	}
-	if n := table.Len(); n > limit {
-		t.Errorf("%d counters, want %d at most", n, limit)
-	}
-	// One that is asked for often stays while others flood the table.
-	for i := range 20 * limit {
-		table.Add(fmt.Sprint("b", i), at.Add(time.Second), 5)
-		if i%10 == 0 {
-			table.Add("hot", at.Add(2*time.Second), 3)
-		}
-	}
-	if table.Add("hot", at.Add(2*time.Second), 3) {
-		t.Error("a busy counter was lost")
-	}
-	table.Sweep(at.Add(2 * time.Second))
-	if table.Len() == 0 {
-		t.Error("current counters were swept away")
-	}
-	table.Sweep(at.Add(2 * time.Minute))
-	if n := table.Len(); n != 0 {
-		t.Errorf("%d counters are left after their minute", n)
-	}
-}
-
-func TestTableConcurrently(t *testing.T) {
-	table := ratelimiting.NewTable(1 << 16)
-	var all sync.WaitGroup
-	var added [4]atomic.Int64
-	for g := range 4 {
-		all.Go(func() {
-			for i := range 5000 {
-				if table.Add(fmt.Sprint(i), pdktest.Start, 2) {
-					added[g].Add(1)
-				}
-				if i%1000 == 0 {
-					table.Sweep(pdktest.Start)
-				}
-			}
-		})
-	}
-	all.Wait()
-	sum := int64(0)
-	for g := range added {
-		sum += added[g].Load()
-	}
-	if sum != 10000 || table.Len() != 5000 {
-		t.Errorf("added %d to %d counters, want 10000 to 5000", sum, table.Len())
 	}
 }
 

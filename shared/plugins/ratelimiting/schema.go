@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/calendar"
+	"github.com/sluice-gateway/sluice/shared/pdk/counter"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -22,7 +23,7 @@ func configField() schema.Field {
 	limit := func(name string) schema.Field {
 		return schema.Field{Name: name, Type: schema.Number, Gt: new(float64(0))}.Described("Requests allowed in a " + name + ".")
 	}
-	policy := schema.OneOf(policyLocal, policyCluster, policyRedis).Named("policy").Defaults(policyLocal).
+	policy := schema.OneOf(counter.Local, counter.Cluster, counter.Redis).Named("policy").Defaults(counter.Local).
 		Described("Where requests are counted: on each node, across the cluster, or in Redis.")
 	policy.LenMin = new(0)
 	f := schema.PluginConfig(
@@ -69,7 +70,7 @@ func checkConfig(v any) error {
 	rate, ok := schema.Float(o["sync_rate"])
 	switch {
 	case !ok || rate == syncAlways:
-	case o["policy"] != policyRedis:
+	case o["policy"] != counter.Redis:
 		return errors.New("sync_rate can only be used with the redis policy")
 	case rate < 0.02:
 		return errors.New("sync_rate must be greater than 0.02, or -1 to disable")

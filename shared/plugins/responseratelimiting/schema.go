@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/calendar"
+	"github.com/sluice-gateway/sluice/shared/pdk/counter"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -31,7 +32,7 @@ func configField() schema.Field {
 			Described("The header in which an upstream tells what a request has used: name=value, separated by commas."),
 		schema.OneOf("consumer", "credential", "ip").Named("limit_by").Defaults("consumer").
 			Described("Whose requests are counted together; the client's address stands in where that is not known."),
-		schema.OneOf(policyLocal, policyCluster, policyRedis).Named("policy").Defaults(policyLocal).
+		schema.OneOf(counter.Local, counter.Cluster, counter.Redis).Named("policy").Defaults(counter.Local).
 			Described("Where is counted: on each node, across the cluster, or in Redis."),
 		schema.Field{Name: "fault_tolerant", Type: schema.Boolean, Default: true, Required: true}.
 			Described("Whether requests pass uncounted, instead of 500, while Redis can not be reached."),

@@ -1,0 +1,101 @@
+package counter
+
+import (
+	"math"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/lease"
+)
+
+const (
+	// maxLeaseName is the longest counter name that is not hashed.
+	maxLeaseName = 512
+	// settleSeconds is how long the total of a finished window may change, as nodes return shares.
+	settleSeconds = 3
+)
+
+// clusterStore counts with leases from the control plane. For a sliding window it leases the
+// part of the limit that the previous window leaves.
+type clusterStore struct {
+	leases *lease.Table
+	prefix string
+	maxAge time.Duration
+}
+
+// counter returns the counter of a window (back is 0) or of the one before it (back is 1).
+func (s *clusterStore) counter(u *Usage, w *Window, back int) (*lease.Counter, lease.Window) {
+	suffix := ""
+	if w.sliding {
+		suffix = [...]string{":0", ":1"}[w.parity^back]
+	}
+	name := s.prefix + u.key + ":" + w.Name + suffix
+	if len(name) > maxLeaseName {
+		name = digest(name)
+	}
+	start := w.start - int64(back)*w.size
+	return s.leases.Counter(name), lease.Window{Start: start, End: w.expiry(start)}
+}
+
+// units converts an amount to what leases count, rounding up.
+func (l *Limit) units(amount float64) uint64 {
+	return uint64(min(max(0, math.Ceil(amount*l.scale-1e-6)), 1<<62))
+}
+
+func (s *clusterStore) readPrevious(u *Usage, w *Window) {
+	if w.sliding {
+		c, window := s.counter(u, w, 1)
+		since := time.Unix(min(u.at.Unix(), w.start+settleSeconds), 0)
+		w.previous = float64(c.CountSince(window, w.units(w.Max), since)) / w.scale
+	}
+}
+
+func (s *clusterStore) Take(u *Usage) error {
+	denied := -1
+	for i := len(u.Windows) - 1; i >= 0; i-- {
+		w := &u.Windows[i]
+		s.readPrevious(u, w)
+		c, window := s.counter(u, w, 0)
+		room := uint64(0)
+		if denied < 0 {
+			if room = w.units(w.threshold - w.previous*w.weight); room > 0 {
+				if before, ok := c.Take(window, room); ok {
+					w.current = float64(before + 1)
+					continue
+				}
+			}
+			denied = i
+		}
+		if u.Penalty {
+			c.Penalize(window, w.units(w.Max))
+		}
+		w.current = float64(max(room, c.Known(window)))
+	}
+	if u.Denied = denied >= 0; u.Denied && !u.Penalty {
+		for i := denied + 1; i < len(u.Windows); i++ {
+			c, window := s.counter(u, &u.Windows[i], 0)
+			c.Undo(window)
+			u.Windows[i].current--
+		}
+	}
+	return nil
+}
+
+func (s *clusterStore) Read(u *Usage) error {
+	since := time.Now().Add(-s.maxAge)
+	for i := range u.Windows {
+		w := &u.Windows[i]
+		s.readPrevious(u, w)
+		c, window := s.counter(u, w, 0)
+		w.current = float64(c.CountSince(window, w.units(w.Max), since)) / w.scale
+	}
+	return nil
+}
+
+func (s *clusterStore) Add(u *Usage) {
+	for i := range u.Windows {
+		if w := &u.Windows[i]; w.Amount > 0 {
+			c, window := s.counter(u, w, 0)
+			c.Add(window, w.units(w.Max), w.units(w.Amount))
+		}
+	}
+}

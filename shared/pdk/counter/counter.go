@@ -1,0 +1,119 @@
+// Package counter is the counter engine of the rate limiting plugins. It owns fixed, sliding
+// and calendar windows and the stores that count in them: node memory, Redis, and leases from
+// the control plane. Counters of different workspaces never mix. It does not decide what a
+// request costs or what happens to one that is denied.
+package counter
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
+	"github.com/sluice-gateway/sluice/shared/pdk/lease"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+)
+
+// Strategies, as configs name them.
+const (
+	Local   = "local"
+	Cluster = "cluster"
+	Redis   = "redis"
+)
+
+// Store counts usage. It is safe for concurrent use and keeps no reference to a Usage. Only a
+// Redis store that is not Buffered returns errors, and it has logged them.
+type Store interface {
+	// Take counts one request in all windows, or sets Denied when one of them is exhausted. A
+	// denied request is counted only with Penalty.
+	Take(u *Usage) error
+	// Read fills in the usage of all windows and counts nothing.
+	Read(u *Usage) error
+	// Add counts each window's Amount, whatever its limit. It does not wait for the network.
+	Add(u *Usage)
+}
+
+// Host is what an Env provides beyond pdk.Env on a data plane.
+type Host interface {
+	// CounterScope returns the IDs of the config's workspace ("" for the default one) and
+	// consumer group ("" for none).
+	CounterScope() (workspaceID, consumerGroupID string)
+	// CounterCapacity returns the capacity of the plugin's tables.
+	CounterCapacity() *eviction.Capacity
+}
+
+// Options of Open.
+type Options struct {
+	// Strategy is Local, Cluster or Redis; "" means Local.
+	Strategy string
+	// Namespace is shared by the configs that count together; "" means the plugin's ID.
+	Namespace string
+	// SyncRate is how old a node's view of shared counts may be, where it keeps one.
+	SyncRate time.Duration
+
+	// Redis is the server of that strategy, and RedisPrefix starts its keys.
+	Redis       *redis.Config
+	RedisPrefix string
+	// KongKeys names Redis keys as Kong's open-source plugins do, so that both gateways count
+	// together: by route and service instead of Namespace, and without the kind of identity.
+	KongKeys bool
+	// Buffered keeps counts on the node between synchronizations and while Redis is down.
+	Buffered bool
+	// MaxDrift is the part of a limit that a Buffered store admits before it synchronizes early.
+	MaxDrift float64
+}
+
+// Open returns the store of a plugin config, or nil when env is only validating. Counts survive
+// changes of the config.
+func Open(env pdk.Env, o Options) Store {
+	if env.Validating() {
+		return nil
+	}
+	workspace, capacity := "", new(eviction.Capacity)
+	if h, ok := env.(Host); ok {
+		if id, _ := h.CounterScope(); id != "" {
+			workspace = "ws:" + id + ":"
+		}
+		capacity = h.CounterCapacity()
+	}
+	name := env.PluginID() // unique across workspaces
+	if o.Namespace != "" {
+		name = workspace + "ns:" + digest(o.Namespace)
+	}
+	switch o.Strategy {
+	case Cluster:
+		leases, _ := env.Shared("leases/"+name, func() any { return lease.NewSized(env.Control(), capacity) }).(*lease.Table)
+		env.Go(leases.Run)
+		return &clusterStore{leases: leases, prefix: name + ":", maxAge: o.SyncRate}
+	case Redis:
+		server, _ := pdk.SharedKey(o.Redis) // redis.Shared reports a failure
+		remote := openRedis(env, &o, server, redisPrefix(env, &o, workspace, name))
+		if !o.Buffered {
+			return remote
+		}
+		if o.Namespace != "" {
+			name += "/" + server // other configs of the namespace may use another Redis
+		}
+		return openBuffered(env, &o, openTable(env, name, capacity), remote)
+	}
+	return localStore{openTable(env, name, capacity)}
+}
+
+func redisPrefix(env pdk.Env, o *Options, workspace, name string) string {
+	if !o.KongKeys {
+		return o.RedisPrefix + ":" + name + ":"
+	}
+	const noID = "00000000-0000-0000-0000-000000000000"
+	route, service, _ := env.Scope()
+	if route != "" || service != "" {
+		workspace = "" // their IDs are unique across workspaces
+	}
+	return o.RedisPrefix + ":" + workspace + cmp.Or(route, noID) + ":" + cmp.Or(service, noID) + ":"
+}
+
+func openTable(env pdk.Env, name string, capacity *eviction.Capacity) *table {
+	t, _ := env.Shared("counters/"+name, func() any { return newTable(capacity) }).(*table)
+	env.Every(sweepInterval, func(context.Context) { t.sweep(time.Now().Unix()) })
+	return t
+}

@@ -1,0 +1,101 @@
+package counter
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// A key starts with its kind, so that a header value cannot pose as an address or a consumer.
+const (
+	kindAddress  = "0:"
+	kindEntity   = "1:"
+	kindHeader   = "2:"
+	kindPath     = "3:"
+	kindName     = "4:"
+	kindCompound = "5:"
+	kindLength   = 2
+)
+
+// maxKey is the longest identity that is not hashed, in bytes.
+const maxKey = 128
+
+// Identity decides whose requests are counted together.
+type Identity struct {
+	// Header and Path are the parameters of the identifiers of those names.
+	Header, Path string
+	// ConsumerKey is consumer.username or consumer.custom_id; anything else means the ID.
+	ConsumerKey string
+	// Group is the ID of the config's consumer group; "" means the consumer's first group.
+	Group string
+}
+
+// Key returns a request's key for an identifier, or for the client's address when the request
+// has no such identity. It lives as long as the exchange.
+func (id *Identity) Key(x *pdk.Exchange, identifier string) string {
+	if kind, value := id.find(x, identifier); value != "" {
+		return key(x, kind, value)
+	}
+	return x.Text.Keep(x.Request.Client.Addr().Unmap().AppendTo(append(x.Text.Room(48), kindAddress...)))
+}
+
+func (id *Identity) find(x *pdk.Exchange, identifier string) (kind, value string) {
+	switch identifier {
+	case "consumer":
+		switch c := x.Consumer; {
+		case c == nil:
+			return kindEntity, x.Credential.ID
+		case id.ConsumerKey == "consumer.username" && c.Username != "":
+			return kindName, c.Username
+		case id.ConsumerKey == "consumer.custom_id" && c.CustomID != "":
+			return kindName, c.CustomID
+		}
+		return kindEntity, x.Consumer.ID
+	case "credential":
+		return kindEntity, x.Credential.ID
+	case "consumer-group":
+		if id.Group == "" && len(x.ConsumerGroups) > 0 {
+			return kindEntity, x.ConsumerGroups[0].ID
+		}
+		return kindEntity, id.Group
+	case "service":
+		if x.Service != nil {
+			return kindEntity, x.Service.ID
+		}
+	case "route":
+		if x.Route != nil {
+			return kindEntity, x.Route.ID
+		}
+	case "header":
+		return kindHeader, x.Request.Header.Get(x.Request.Header.Named(id.Header))
+	case "path":
+		if x.Request.Path == id.Path {
+			return kindPath, id.Path
+		}
+	}
+	return "", ""
+}
+
+// Join returns one key for a pair of texts. Different pairs have different keys.
+func Join(x *pdk.Exchange, first, second string) string {
+	b := strconv.AppendInt(x.Text.Room(len(first)+len(second)+12), int64(len(first)), 10)
+	return key(x, kindCompound, x.Text.Keep(append(append(append(b, ':'), first...), second...)))
+}
+
+// key hashes a value that is long, or that a protobuf string cannot carry.
+func key(x *pdk.Exchange, kind, value string) string {
+	if len(value) <= maxKey && utf8.ValidString(value) {
+		return x.Text.Concat(kind, value)
+	}
+	sum := sha256.Sum256(append(x.Text.Room(len(value)), value...))
+	return x.Text.Keep(hex.AppendEncode(append(x.Text.Room(kindLength+2*sha256.Size), kind...), sum[:]))
+}
+
+// digest returns a fixed-length name for a text from a config.
+func digest(s string) string {
+	sum := sha256.Sum256([]byte(s))
+	return hex.EncodeToString(sum[:12])
+}

@@ -1,0 +1,105 @@
+package counter
+
+import (
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/calendar"
+)
+
+// Limit is how much one key may use in a window. It must not change once a Store has seen it.
+type Limit struct {
+	// Name identifies the counter among those of a key.
+	Name string
+	// Max is the limit, and Text the same in decimal.
+	Max  float64
+	Text string
+	// Label names the window in headers, such as "Minute" or "30".
+	Label string
+	// LimitHeader and RemainingHeader are the names of the window's response headers.
+	LimitHeader, RemainingHeader string
+
+	size, ttl int64 // seconds
+	months    int   // length of a calendar month or year, else 0
+	sliding   bool
+	// threshold is the usage at which the limit is exhausted.
+	threshold float64
+	// scale converts usage to the integers that leases count.
+	scale float64
+}
+
+// Every returns a request limit for windows of so many seconds, aligned to the Unix epoch.
+// A sliding one uses the sliding window counter algorithm: the previous window counts with the
+// part of it that is still within one window size of now.
+func Every(seconds int64, limit float64, sliding bool) Limit {
+	l := Limit{
+		Name: strconv.FormatInt(seconds, 10), Max: limit, Text: strconv.FormatFloat(limit, 'f', -1, 64),
+		size: seconds, ttl: 2 * seconds, sliding: sliding, scale: 1,
+		// This rounds the weighted count. Rounding it down would admit an extra request at each
+		// window's edge; rounding it up would never let a steady client reach its limit.
+		threshold: math.Ceil(limit) - 0.5,
+	}
+	l.Label = l.Name
+	for _, p := range calendar.Periods {
+		if p.Length == seconds {
+			l.Label = p.Label
+		}
+	}
+	l.LimitHeader, l.RemainingHeader = "X-RateLimit-Limit-"+l.Label, "X-RateLimit-Remaining-"+l.Label
+	return l
+}
+
+// Budget is Every for amounts that may be fractions, such as costs.
+func Budget(seconds int64, limit float64, sliding bool) Limit {
+	l := Every(seconds, limit, sliding)
+	l.threshold = limit * (1 - 1e-12) // ten times 0.1 exhausts a budget of 1
+	if limit <= 1e8 {                 // leases count up to 2^48
+		l.scale = 1e6
+	}
+	return l
+}
+
+// Periods are limits by the UTC calendar, as configs give them; 0 means none.
+type Periods struct {
+	Second float64 `json:"second"`
+	Minute float64 `json:"minute"`
+	Hour   float64 `json:"hour"`
+	Day    float64 `json:"day"`
+	Month  float64 `json:"month"`
+	Year   float64 `json:"year"`
+}
+
+// Limits returns the limits that are set, shortest first, each named for its period.
+func (p Periods) Limits() []Limit {
+	var limits []Limit
+	months := [calendar.Count]int{calendar.Month: 1, calendar.Year: 12}
+	for i, limit := range []float64{p.Second, p.Minute, p.Hour, p.Day, p.Month, p.Year} {
+		if limit > 0 {
+			l := Every(calendar.Periods[i].Length, limit, false)
+			l.Name, l.ttl, l.months = calendar.Periods[i].Name, calendar.Expiry(calendar.Period(i)), months[i]
+			limits = append(limits, l)
+		}
+	}
+	return limits
+}
+
+// window returns the start of the window that contains a Unix time, and whether it is an even
+// or odd one.
+func (l *Limit) window(now int64) (start int64, parity int) {
+	if l.months == 0 {
+		index := now / l.size
+		return index * l.size, int(index & 1)
+	}
+	year, month, _ := time.Unix(now, 0).UTC().Date()
+	index := (year*12 + int(month) - 1) / l.months
+	return time.Date(0, time.Month(index*l.months+1), 1, 0, 0, 0, 0, time.UTC).Unix(), index & 1
+}
+
+// expiry returns a time from which the count of a window no longer matters.
+func (l *Limit) expiry(start int64) int64 {
+	if l.sliding || l.months > 0 {
+		return start + l.ttl
+	}
+	return start + l.size
+}

@@ -1,0 +1,166 @@
+package counter
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+)
+
+// script decides several requests of one key at once, as if they came one after another.
+//
+//	KEYS:   per window, its key, then the previous window's if that has a weight
+//	ARGV:   requests, penalty, then per window: threshold, weight, TTL, amount to add regardless
+//	result: admitted requests, then per window: its count before the requests, the previous count
+//
+// For whole numbers it uses only GET, INCRBY and EXPIRE, which an ACL written for Kong allows.
+var script = redis.NewScript(`
+local requests = tonumber(ARGV[1])
+local admitted, result, windows, k = requests, {''}, {}, 1
+for a = 3, #ARGV, 4 do
+  local w = {key = KEYS[k], ttl = ARGV[a + 2], amount = tonumber(ARGV[a + 3])}
+  w.stored = redis.call('GET', w.key)
+  local count, previous, weight = (w.stored or 0) + w.amount, '0', tonumber(ARGV[a + 1])
+  if weight > 0 then
+    k = k + 1
+    previous = redis.call('GET', KEYS[k]) or '0'
+  end
+  k = k + 1
+  admitted = math.min(admitted, math.ceil(ARGV[a] - count - previous * weight))
+  windows[#windows + 1] = w
+  result[#result + 1] = string.format('%.17g', count)
+  result[#result + 1] = previous
+end
+admitted = math.max(0, admitted)
+for _, w in ipairs(windows) do
+  local n = w.amount + (ARGV[2] == '1' and requests or admitted)
+  if n ~= 0 then
+    local whole = n % 1 == 0 and not string.find(w.stored or '', '.', 1, true)
+    redis.call(whole and 'INCRBY' or 'INCRBYFLOAT', w.key, n)
+    if not w.stored then redis.call('EXPIRE', w.key, w.ttl) end
+  end
+end
+result[1] = tostring(admitted)
+return result
+`)
+
+// redisStore asks Redis for every request.
+type redisStore struct {
+	batcher *batcher
+	// A Redis key is prefix, the usage's key from skip on, suffix, and the window.
+	prefix, suffix string
+	skip           int
+}
+
+func openRedis(env pdk.Env, o *Options, server, prefix string) *redisStore {
+	client := redis.Shared(env, o.Redis)
+	s := &redisStore{prefix: prefix}
+	s.batcher, _ = env.Shared("batcher/"+server, func() any { return newBatcher(client, env.Logger()) }).(*batcher)
+	if o.Redis.Sharded() { // a hash tag keeps the windows of a key in one slot
+		s.prefix, s.suffix = "{"+prefix, "}"
+	}
+	if o.KongKeys {
+		s.skip = kindLength
+	}
+	return s
+}
+
+// operation is one Take, Read or Add on its way to Redis. Each adds its windows' Amount.
+type operation struct {
+	store  *redisStore
+	usage  *Usage
+	take   bool
+	queued time.Time
+	// next is the following Take of the same script call.
+	next *operation
+	// settle, if set, gets the outcome first, in the order in which Redis ran the operations.
+	settle func(error)
+	done   chan error // nil when nobody waits
+}
+
+var operations = sync.Pool{New: func() any { return &operation{done: make(chan error, 1)} }}
+
+func (s *redisStore) Take(u *Usage) error { return s.run(u, true, nil) }
+func (s *redisStore) Read(u *Usage) error { return s.run(u, false, nil) }
+func (s *redisStore) Add(u *Usage)        { s.start(u.clone(), nil) }
+
+// run waits for an operation.
+func (s *redisStore) run(u *Usage, take bool, settle func(error)) error {
+	op := operations.Get().(*operation)
+	defer operations.Put(op)
+	*op = operation{store: s, usage: u, take: take, settle: settle, done: op.done}
+	s.batcher.submit(op)
+	return <-op.done
+}
+
+// start begins an Add and keeps u.
+func (s *redisStore) start(u *Usage, settle func(error)) {
+	s.batcher.submit(&operation{store: s, usage: u, settle: settle})
+}
+
+// clone returns a copy that may outlive the exchange.
+func (u *Usage) clone() *Usage {
+	return &Usage{key: strings.Clone(u.key), at: u.at, Windows: slices.Clone(u.Windows)}
+}
+
+func (s *redisStore) key(u *Usage, w *Window, start int64) string {
+	var digits [20]byte
+	return s.prefix + u.key[s.skip:] + s.suffix + ":" + string(strconv.AppendInt(digits[:0], start*1000, 10)) + ":" + w.Name
+}
+
+// call returns the script call for an operation and those chained to it.
+func (op *operation) call() *redis.Call {
+	u := op.usage
+	args := make([]any, 0, 2+6*len(u.Windows))
+	for i := range u.Windows {
+		w := &u.Windows[i]
+		args = append(args, op.store.key(u, w, w.start))
+		if w.weight > 0 {
+			args = append(args, op.store.key(u, w, w.start-w.size))
+		}
+	}
+	keys, requests := len(args), 0
+	for o := op; o != nil && o.take; o = o.next {
+		requests++
+	}
+	args = append(args, requests, u.Penalty)
+	for i := range u.Windows {
+		w, amount := &u.Windows[i], 0.0
+		for o := op; o != nil; o = o.next {
+			amount += o.usage.Windows[i].Amount
+		}
+		args = append(args, w.threshold, w.weight, w.ttl, amount)
+	}
+	return &redis.Call{Args: args, Keys: keys}
+}
+
+// finish hands the result of a call to an operation and those chained to it.
+func (op *operation) finish(result []float64, err error) {
+	if want := 1 + 2*len(op.usage.Windows); err == nil && len(result) != want {
+		err = fmt.Errorf("redis returned %d values, expected %d", len(result), want)
+	}
+	for o, counted := op, 0.0; o != nil; {
+		if u := o.usage; err == nil {
+			u.Denied = o.take && counted >= result[0]
+			if o.take && (!u.Denied || u.Penalty) {
+				counted++
+			}
+			for i := range u.Windows {
+				u.Windows[i].current, u.Windows[i].previous = result[1+2*i]+counted, result[2+2*i]
+			}
+		}
+		if o.settle != nil {
+			o.settle(err)
+		}
+		done := o.done
+		o = o.next // the operation is reused once its caller has the result
+		if done != nil {
+			done <- err
+		}
+	}
+}

@@ -1,0 +1,119 @@
+package counter
+
+import (
+	"math"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// Usage is what one request knows of the counters of one key.
+type Usage struct {
+	// Windows has one entry per limit.
+	Windows []Window
+	// Penalty makes Take count a request that it denies.
+	Penalty bool
+	// Jitter is added to Retry-After, in seconds.
+	Jitter int64
+	// Denied is set by Take.
+	Denied bool
+
+	key string
+	at  time.Time
+}
+
+// Window is the current window of a limit.
+type Window struct {
+	*Limit
+	// Amount is what Add counts.
+	Amount float64
+
+	start             int64
+	parity            int
+	weight            float64 // of the previous window
+	current, previous float64 // counts, including this request once it is counted
+	series            *series // set by table.bind
+}
+
+var usages = sync.Pool{New: func() any { return new(Usage) }}
+
+// NewUsage returns a pooled Usage. key comes from an Identity or from Join.
+func NewUsage(key string, limits []Limit, at time.Time) *Usage {
+	u := usages.Get().(*Usage)
+	*u = Usage{key: key, at: at, Windows: u.Windows[:0]}
+	now := at.Unix()
+	for i := range limits {
+		w := Window{Limit: &limits[i]}
+		w.start, w.parity = w.window(now)
+		if w.sliding {
+			w.weight = 1 - (float64(now-w.start)+float64(at.Nanosecond())/1e9)/float64(w.size)
+		}
+		u.Windows = append(u.Windows, w)
+	}
+	return u
+}
+
+// Pop removes the Usage from a slot of the exchange and returns it, or nil.
+func Pop(x *pdk.Exchange, slot int) *Usage {
+	u, _ := (*x.Slot(slot)).(*Usage)
+	*x.Slot(slot) = nil
+	return u
+}
+
+// Release returns the Usage to the pool.
+func (u *Usage) Release() { usages.Put(u) }
+
+// Used returns how much of the limit is used.
+func (w *Window) Used() float64 { return w.current + w.previous*w.weight }
+
+// Exhausted reports whether the next request would be denied.
+func (w *Window) Exhausted() bool { return w.Used() >= w.threshold }
+
+// Reset returns the seconds until a window ends or, if it is an exhausted sliding window, until
+// it admits a request again.
+func (u *Usage) Reset(w *Window) int64 {
+	if !w.sliding || !w.Exhausted() {
+		return max(1, w.start+w.size-u.at.Unix())
+	}
+	var windows float64
+	if w.current < w.threshold {
+		windows = w.weight - (w.threshold-w.current)/w.previous
+	} else {
+		windows = w.weight + 1 - w.threshold/w.current
+	}
+	return int64(windows*float64(w.size)) + 1
+}
+
+// SetHeaders sets the response headers for the result of Take. Those without a window in their
+// name describe the window with the least left, and of those the last to reset.
+func (u *Usage) SetHeaders(x *pdk.Exchange) {
+	h := &x.Response.Header
+	least, reset := math.Inf(1), int64(0)
+	var limit, remaining string
+	for i := range u.Windows {
+		w := &u.Windows[i]
+		left := max(0, w.Max-math.Round(w.Used()))
+		text := Decimal(x, left)
+		h.Set(w.LimitHeader, w.Text)
+		h.Set(w.RemainingHeader, text)
+		if seconds := u.Reset(w); left < least || left == least && seconds >= reset {
+			least, reset, limit, remaining = left, seconds, w.Text, text
+		}
+	}
+	h.Set("RateLimit-Limit", limit)
+	h.Set("RateLimit-Remaining", remaining)
+	h.Set("RateLimit-Reset", x.Text.Int(reset))
+	if u.Denied {
+		h.Set("Retry-After", x.Text.Int(reset+u.Jitter))
+	}
+}
+
+// Decimal formats a number for a header without allocating.
+func Decimal(x *pdk.Exchange, f float64) string {
+	if n := int64(f); float64(n) == f {
+		return x.Text.Int(n)
+	}
+	return x.Text.Keep(strconv.AppendFloat(x.Text.Room(24), f, 'f', -1, 64))
+}
