@@ -3,12 +3,14 @@ package controlplane
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/postgres"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -16,7 +18,19 @@ import (
 func backendOf(s *settings.Settings, log hclog.Logger) (store.Backend, error) {
 	o, err := fileOptions(s, filepath.Join(s.Path("prefix"), StoreFile))
 	o.Logger = log
-	return bolt.Backend(o), err
+	url := s.String("store_url")
+	if url == "" || err != nil {
+		return bolt.Backend(o), err
+	}
+	if _, err := os.Stat(o.Path); err == nil && log != nil {
+		log.Warn("store_url is set, so the store file is not used; backup and restore move its contents", "path", o.Path)
+	}
+	o.Path = s.Path("prefix")
+	backend, err := postgres.New(postgres.Options{URL: url, Replica: o})
+	if err != nil {
+		return nil, fmt.Errorf("store_url: %w", err)
+	}
+	return backend, nil
 }
 
 // backupBackend gives access to a backup, which is a bbolt file whichever backend wrote it.
@@ -52,6 +66,9 @@ func haveStore(ctx context.Context, s *settings.Settings) error {
 	}
 	if exists, err := backend.Exists(ctx); exists || err != nil {
 		return err
+	}
+	if s.String("store_url") != "" {
+		return fmt.Errorf("store_url: there is no store in %s", backend)
 	}
 	return fmt.Errorf("there is no store %s: say with --prefix where the control plane has it", backend)
 }

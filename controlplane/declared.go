@@ -23,7 +23,8 @@ func CheckDeclared(ctx context.Context, s *settings.Settings, environ []string, 
 		return fmt.Errorf("config parse: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(prefix)) }()
-	args := []string{"--prefix=" + prefix, "--declarative_config=" + file}
+	// Without clearing store_url, the file would replace the shared configuration.
+	args := []string{"--prefix=" + prefix, "--store_url=", "--declarative_config=" + file}
 	if s.File() != "" {
 		args = append(args, "--conf="+s.File())
 	}

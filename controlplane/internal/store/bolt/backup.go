@@ -35,7 +35,10 @@ func (s *Store) Backup(ctx context.Context, w io.Writer) (int64, error) {
 
 // RaiseGeneration makes nodes follow this store although they may have seen later
 // revisions of its lineage. It is what an operator wants after restoring a backup.
-func (s *Store) RaiseGeneration() (store.Position, error) {
+func (s *Store) RaiseGeneration() (store.Position, error) { return s.RaiseGenerationAbove(0) }
+
+// RaiseGenerationAbove is RaiseGeneration to a generation that is also higher than floor.
+func (s *Store) RaiseGenerationAbove(floor uint64) (store.Position, error) {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	if err := s.ReadOnly(); err != nil {
@@ -47,17 +50,12 @@ func (s *Store) RaiseGeneration() (store.Position, error) {
 	}
 	defer func() { _ = b.Rollback() }()
 	next := *s.head.Load()
-	next.generation++
-	if err := b.Bucket(bucketMeta).Put(keyHead, next.encode()); err != nil {
-		return store.Position{}, fmt.Errorf("raise generation: %w", err)
-	}
-	if err := s.commitTo(b); err != nil {
+	next.generation = max(next.generation, floor) + 1
+	if err := s.commitHead(b, &next); err != nil {
 		return store.Position{}, err
 	}
-	s.head.Store(&next)
-	p := next.position(s.lineage)
-	s.notify.Moved(p)
-	return p, nil
+	s.publish(next, s.tree)
+	return next.position(s.lineage), nil
 }
 
 // Restore puts a backup in the place of the file at path, if any, with its generation
@@ -66,10 +64,17 @@ func (s *Store) RaiseGeneration() (store.Position, error) {
 // least the time, in seconds since 1970. The store must not be open. A damaged backup, or one
 // with another key than those of the options, changes nothing.
 func Restore(ctx context.Context, backup io.Reader, o Options) (store.Position, error) {
-	path := o.Path
-	fail := func(err error) (store.Position, error) {
-		return store.Position{}, fmt.Errorf("restore store %s: %w", path, err)
+	p, err := RestoreAbove(ctx, backup, o, 0)
+	if err != nil {
+		return p, fmt.Errorf("restore store %s: %w", o.Path, err)
 	}
+	return p, nil
+}
+
+// RestoreAbove is Restore to a generation that is also higher than floor.
+func RestoreAbove(ctx context.Context, backup io.Reader, o Options, floor uint64) (store.Position, error) {
+	path := o.Path
+	fail := func(err error) (store.Position, error) { return store.Position{}, err }
 	temporary := path + ".restore"
 	if err := copyInto(backup, temporary); err != nil {
 		return fail(err)
@@ -88,10 +93,7 @@ func Restore(ctx context.Context, backup io.Reader, o Options) (store.Position, 
 	if err != nil {
 		return fail(err)
 	}
-	next := *s.head.Load()
-	next.generation = max(next.generation, before.generation, uint64(max(0, time.Now().Unix()))) //nolint:gosec // not negative
-	s.head.Store(&next)
-	p, err := s.RaiseGeneration()
+	p, err := s.RaiseGenerationAbove(max(floor, before.generation, uint64(max(0, time.Now().Unix())))) //nolint:gosec // not negative
 	if err != nil {
 		return fail(err)
 	}

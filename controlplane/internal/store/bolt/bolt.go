@@ -14,7 +14,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/spool"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/shared/roothash"
 )
 
 // Options say where the file is and how much of the change log it keeps.
@@ -74,7 +73,7 @@ type Store struct {
 	file    *os.File // the file of db
 	lineage string
 	sealer  *sealer // nil when the file is not encrypted
-	notify  store.Notifier
+	notify  *store.Notifier
 
 	// read counts the bytes that were read since release.
 	read atomic.Int64
@@ -87,13 +86,14 @@ type Store struct {
 	// commit is tx.Commit, but for tests of faults.
 	commit func(tx *bbolt.Tx) error
 
-	queueMu sync.Mutex
-	queue   []*request
+	queue store.Queue
+	// journal gets the writes of a Replica; it is nil otherwise.
+	journal Journal
 
 	// writeMu makes writers take turns.
 	writeMu sync.Mutex
 	// tree belongs to head.
-	tree *roothash.Tree
+	tree *store.Tree
 	// written holds the local kinds that watchers have not been told about yet.
 	written map[string]bool
 	// staged tells that something may be below the bucket stage.

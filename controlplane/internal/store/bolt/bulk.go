@@ -12,7 +12,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/spool"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/shared/roothash"
 )
 
 // Load implements store.Store. What is added is kept compressed until Merge compares it
@@ -59,7 +58,7 @@ type bulkTx struct {
 	merged bool
 	// differ counts the entities that differ from before.
 	differ int
-	tree   *roothash.Tree
+	tree   *store.Tree
 	set    changeList
 }
 
@@ -220,10 +219,7 @@ func (l *bulkTx) last(st *stage, next *head, info store.Info) error {
 			return fmt.Errorf("update store: %w", err)
 		}
 	}
-	if err := s.writeHead(b, next); err != nil {
-		return fmt.Errorf("update store: %w", err)
-	}
-	return s.commitTo(b)
+	return s.commitHead(b, next)
 }
 
 // largestBulk is how many bytes the change set of a Load may have. Who follows the store

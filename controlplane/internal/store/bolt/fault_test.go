@@ -169,8 +169,8 @@ func TestBatch(t *testing.T) {
 	commits := 0
 	s.commit = func(b *bbolt.Tx) error { commits++; return b.Commit() }
 	failure := errors.New("no")
-	put := func(id string, err error, panicked bool) *request {
-		return &request{ctx: t.Context(), info: store.Info{Summary: id}, fn: func(w store.WriteTx) error {
+	put := func(id string, err error, panicked bool) *store.Request {
+		return &store.Request{Ctx: t.Context(), Info: store.Info{Summary: id}, Fn: func(w store.WriteTx) error {
 			if err := w.Put("k", id, []byte(id), []store.Index{{Name: "u", Key: "same", Exclusive: true}}); err != nil {
 				return err
 			}
@@ -180,21 +180,21 @@ func TestBatch(t *testing.T) {
 			return err
 		}}
 	}
-	batch := []*request{put("a", failure, false), put("b", nil, true), put("c", nil, false), put("d", nil, false)}
-	batch = append(batch, &request{ctx: t.Context(), fn: func(w store.WriteTx) error { return w.Delete("k", "c") }})
+	batch := []*store.Request{put("a", failure, false), put("b", nil, true), put("c", nil, false), put("d", nil, false)}
+	batch = append(batch, &store.Request{Ctx: t.Context(), Fn: func(w store.WriteTx) error { return w.Delete("k", "c") }})
 	batch = append(batch, put("e", nil, false))
 	s.writeMu.Lock()
-	s.run(batch)
+	store.Finish(batch, s.run(batch))
 	s.writeMu.Unlock()
 	if commits != 1 {
 		t.Errorf("there were %d commits", commits)
 	}
-	if !errors.Is(batch[0].err, failure) || batch[1].panicked != "b" || !errors.Is(batch[3].err, store.ErrConflict) {
-		t.Errorf("got %v, %v, %v", batch[0].err, batch[1].panicked, batch[3].err)
+	if !errors.Is(batch[0].Err, failure) || batch[1].Panicked != "b" || !errors.Is(batch[3].Err, store.ErrConflict) {
+		t.Errorf("got %v, %v, %v", batch[0].Err, batch[1].Panicked, batch[3].Err)
 	}
 	for i, want := range map[int]uint64{2: 1, 4: 2, 5: 3} {
-		if r := batch[i]; r.err != nil || r.position.Revision != before.Revision+want {
-			t.Errorf("request %d is at %d with %v", i, r.position.Revision, r.err)
+		if r := batch[i]; r.Err != nil || r.Position.Revision != before.Revision+want {
+			t.Errorf("request %d is at %d with %v", i, r.Position.Revision, r.Err)
 		}
 	}
 	if _, ids := state(t, s); !cmp.Equal(ids, []string{"1", "e"}) {
@@ -204,12 +204,12 @@ func TestBatch(t *testing.T) {
 		t.Error(err)
 	}
 	s.commit = func(*bbolt.Tx) error { return syscall.EIO }
-	batch = []*request{put("f", failure, false), {ctx: t.Context(), fn: func(w store.WriteTx) error { return w.Delete("k", "e") }}}
+	batch = []*store.Request{put("f", failure, false), {Ctx: t.Context(), Fn: func(w store.WriteTx) error { return w.Delete("k", "e") }}}
 	s.writeMu.Lock()
-	s.run(batch)
+	store.Finish(batch, s.run(batch))
 	s.writeMu.Unlock()
-	if !errors.Is(batch[0].err, store.ErrConflict) || !errors.Is(batch[1].err, store.ErrReadOnly) || batch[1].position != (store.Position{}) {
-		t.Errorf("got %v and %v", batch[0].err, batch[1].err)
+	if !errors.Is(batch[0].Err, store.ErrConflict) || !errors.Is(batch[1].Err, store.ErrReadOnly) || batch[1].Position != (store.Position{}) {
+		t.Errorf("got %v and %v", batch[0].Err, batch[1].Err)
 	}
 }
 

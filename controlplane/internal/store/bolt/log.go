@@ -35,6 +35,7 @@ func (s *Store) appendLog(b *bbolt.Tx, next *head, set *store.ChangeSet) error {
 	if err := log.Put(logKey(next.revision), value); err != nil {
 		return fmt.Errorf("log revision %d: %w", next.revision, err)
 	}
+	s.record(bucketLog, nil, logKey(next.revision), value)
 	next.logBytes += uint64(len(value))
 	return nil
 }
@@ -55,6 +56,7 @@ func (s *Store) compact(b *bbolt.Tx, next *head) error {
 		kept--
 	}
 	for _, k := range drop {
+		s.record(bucketLog, nil, k, nil)
 		if err := log.Delete(k); err != nil {
 			return fmt.Errorf("drop revision %d: %w", binary.BigEndian.Uint64(k), err)
 		}

@@ -17,7 +17,6 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/shared/roothash"
 )
 
 // Keys of the bucket meta.
@@ -69,18 +68,9 @@ func open(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{o: o, written: map[string]bool{}, tree: tree, sealer: sealed, commit: (*bbolt.Tx).Commit, rewriteFrom: rewriteFrom}
-	s.db, err = bbolt.Open(o.Path, fileMode, &bbolt.Options{
-		Timeout: lockTimeout, FreelistType: bbolt.FreelistMapType, NoFreelistSync: true,
-		InitialMmapSize: mmapSize, NoStatistics: true,
-		OpenFile: func(name string, flag int, mode os.FileMode) (*os.File, error) {
-			f, err := openQuietly(name, flag, mode)
-			s.file = f
-			return f, err
-		},
-	})
+	s, err := attach(o, sealed, tree)
 	if err != nil {
-		return nil, lockError(err)
+		return nil, err
 	}
 	if err := s.load(ctx); err != nil {
 		_ = s.db.Close()
@@ -96,9 +86,27 @@ func open(ctx context.Context, o Options) (*Store, error) {
 	return s, nil
 }
 
+// attach opens the file for writing.
+func attach(o Options, sealed *sealer, tree *store.Tree) (s *Store, err error) {
+	s = &Store{o: o, notify: &store.Notifier{}, written: map[string]bool{}, tree: tree, sealer: sealed, commit: (*bbolt.Tx).Commit, rewriteFrom: rewriteFrom}
+	s.db, err = bbolt.Open(o.Path, fileMode, &bbolt.Options{
+		Timeout: lockTimeout, FreelistType: bbolt.FreelistMapType, NoFreelistSync: true,
+		InitialMmapSize: mmapSize, NoStatistics: true,
+		OpenFile: func(name string, flag int, mode os.FileMode) (*os.File, error) {
+			f, err := openQuietly(name, flag, mode)
+			s.file = f
+			return f, err
+		},
+	})
+	if err != nil {
+		return nil, lockError(err)
+	}
+	return s, nil
+}
+
 // unseal finds the file's key, reads all of it, and writes it again when it is to have
 // another key.
-func unseal(ctx context.Context, o *Options) (s *sealer, tree *roothash.Tree, err error) {
+func unseal(ctx context.Context, o *Options) (s *sealer, tree *store.Tree, err error) {
 	if err := inspect(o.Path, func(b *bbolt.Tx) (err error) {
 		s, err = sealerIn(b, o)
 		return err
@@ -190,14 +198,21 @@ func create(path string) error {
 	return moveInto(temporary, path)
 }
 
-func initialize(b *bbolt.Tx) error {
+func createBuckets(b *bbolt.Tx) error {
 	for _, name := range topBuckets {
 		if _, err := b.CreateBucket(name); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+func initialize(b *bbolt.Tx) error {
+	if err := createBuckets(b); err != nil {
+		return err
+	}
 	meta := b.Bucket(bucketMeta)
-	h := head{generation: 1, root: roothash.New().Root(), logFirst: 1}
+	h := head{generation: 1, root: new(store.Tree).Root(), logFirst: 1}
 	if err := meta.Put(keyLineage, []byte(uuid.NewString())); err != nil {
 		return err
 	}

@@ -66,14 +66,7 @@ func recodeInto(ctx context.Context, path, temporary string, from, to *sealer) (
 		return lockError(err)
 	}
 	defer func() { err = errors.Join(err, dst.Close()) }()
-	if err := dst.Update(func(b *bbolt.Tx) error {
-		for _, name := range topBuckets {
-			if _, err := b.CreateBucket(name); err != nil {
-				return err
-			}
-		}
-		return nil
-	}); err != nil {
+	if err := dst.Update(createBuckets); err != nil {
 		return err
 	}
 	if err := src.View(func(b *bbolt.Tx) error {

@@ -108,20 +108,15 @@ func (st *stage) note(kind, id string, old, value []byte) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", id, err)
 	}
-	l := st.l
-	switch {
-	case before == nil:
-		l.tree.Put(kind, id, after)
-	case after == nil:
-		l.tree.Delete(kind, id, before)
-		l.set.add(store.Change{Op: store.Delete, Kind: kind, ID: id, Before: before})
-		return nil
-	case bytes.Equal(before, after):
-		return nil
-	default:
-		l.tree.Replace(kind, id, before, after)
+	if change, ok := st.l.tree.Track(kind, id, before, after); ok {
+		st.l.set.add(change)
 	}
-	l.set.add(store.Change{Op: store.Put, Kind: kind, ID: id, Body: after, Before: before})
+	if s := st.l.s; s.journal != nil && !bytes.Equal(old, value) {
+		if value != nil {
+			value = s.sealer.seal(bucketEntity, []byte(kind), []byte(id), value)
+		}
+		s.record(bucketEntity, []byte(kind), []byte(id), value)
+	}
 	return nil
 }
 

@@ -168,12 +168,16 @@ func (t *table) each(after, prefix []byte, fn func(key, value []byte) bool) {
 
 // apply brings the changes into the bucket. What is there already is not written, so
 // that its page need not be.
-func (t *table) apply() error {
+func (t *table) apply(s *Store) error {
 	for _, k := range t.keys(nil, nil) {
 		key, v := []byte(k), t.pending[k]
 		if stored := t.stored(key); (stored == nil) == (v == nil) && bytes.Equal(stored, v) {
 			continue
 		}
+		if v != nil {
+			v = t.sealer.seal(t.top, t.name, key, v)
+		}
+		s.record(t.top, t.name, key, v)
 		if err := t.write(key, v); err != nil {
 			return fmt.Errorf("write %q to bucket %s: %w", k, t.name, err)
 		}
@@ -197,9 +201,6 @@ func (t *table) write(key, value []byte) error {
 			return fmt.Errorf("make bucket: %w", err)
 		}
 		t.bucket = b
-	}
-	if t.sealer != nil {
-		value = t.sealer.seal(t.top, t.name, key, value)
 	}
 	return t.bucket.Put(key, value)
 }

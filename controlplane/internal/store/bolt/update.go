@@ -10,61 +10,23 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/shared/roothash"
 )
-
-var errAbandoned = errors.New("update was abandoned by another writer")
-
-// request is one call of Update.
-type request struct {
-	ctx  context.Context //nolint:containedctx // lives as long as the call that made it
-	info store.Info
-	fn   func(store.WriteTx) error
-
-	done     bool
-	position store.Position
-	err      error
-	panicked any
-}
 
 // Update implements store.Store. Writers that wait for their turn together share a
 // commit: the first of them runs the functions of all, one after the other, each with
 // its own revision, so that the disk is waited for once. fn must not call Update.
 func (s *Store) Update(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
-	r := &request{ctx: ctx, info: info, fn: fn}
-	s.queueMu.Lock()
-	s.queue = append(s.queue, r)
-	s.queueMu.Unlock()
-
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
-	if !r.done {
-		s.queueMu.Lock()
-		batch := s.queue
-		s.queue = nil
-		s.queueMu.Unlock()
-		s.run(batch)
-	}
-	switch {
-	case r.panicked != nil:
-		panic(r.panicked)
-	case !r.done:
-		// A function of the batch that r was in ended its goroutine.
-		return store.Position{}, errAbandoned
-	}
-	return r.position, r.err
+	return s.queue.Do(&store.Request{Ctx: ctx, Info: info, Fn: fn}, &s.writeMu, s.run)
 }
 
 // run runs the functions of a batch and commits what those did that returned nil.
-func (s *Store) run(batch []*request) {
+func (s *Store) run(batch []*store.Request) error {
 	if err := s.ReadOnly(); err != nil {
-		finish(batch, fmt.Errorf("%w: %w", store.ErrReadOnly, err))
-		return
+		return fmt.Errorf("%w: %w", store.ErrReadOnly, err)
 	}
 	b, err := s.db.Begin(true)
 	if err != nil {
-		finish(batch, closedError(err))
-		return
+		return closedError(err)
 	}
 	defer func() { _ = b.Rollback() }() // after a commit it does nothing
 	next, tree, written := *s.head.Load(), s.tree.Clone(), false
@@ -72,28 +34,20 @@ func (s *Store) run(batch []*request) {
 		wrote, err := s.runOne(b, r, &next, tree)
 		written = written || wrote
 		if err != nil { // of the store, not of the function: the transaction can't be trusted
-			finish(batch, fmt.Errorf("update store: %w", err))
-			return
+			return fmt.Errorf("update store: %w", err)
 		}
 	}
 	if written {
-		if err := s.writeHead(b, &next); err != nil {
-			finish(batch, fmt.Errorf("update store: %w", err))
-			return
-		}
-		if err := s.commitTo(b); err != nil {
-			finish(batch, err)
-			return
+		if err := s.commitHead(b, &next); err != nil {
+			return err
 		}
 	}
 	s.publish(next, tree)
-	for _, r := range batch {
-		r.done = true
-	}
+	return nil
 }
 
 // publish makes a commit known to this process. s.writeMu is held.
-func (s *Store) publish(next head, tree *roothash.Tree) {
+func (s *Store) publish(next head, tree *store.Tree) {
 	s.tree = tree
 	if p := next.position(s.lineage); s.head.Swap(&next).position(s.lineage) != p {
 		s.notify.Moved(p)
@@ -102,35 +56,25 @@ func (s *Store) publish(next head, tree *roothash.Tree) {
 	clear(s.written)
 }
 
-// finish ends those requests that have not failed by themselves.
-func finish(batch []*request, err error) {
-	for _, r := range batch {
-		r.done = true
-		if r.err == nil && r.panicked == nil {
-			r.position, r.err = store.Position{}, err
-		}
-	}
-}
-
 // runOne runs one function and brings what it wrote into the transaction, its change
 // set included. The error is the store's own; the function's is in r.
-func (s *Store) runOne(b *bbolt.Tx, r *request, next *head, tree *roothash.Tree) (wrote bool, err error) {
-	if r.err = r.ctx.Err(); r.err != nil {
+func (s *Store) runOne(b *bbolt.Tx, r *store.Request, next *head, tree *store.Tree) (wrote bool, err error) {
+	if r.Err = r.Ctx.Err(); r.Err != nil {
 		return false, nil
 	}
 	w := &writeTx{&tx{b: b, lineage: s.lineage, head: *next, sealer: s.sealer}}
 	func() {
-		defer func() { r.panicked = recover() }()
-		r.err = r.fn(w)
+		defer func() { r.Panicked = recover() }()
+		r.Err = r.Fn(w)
 	}()
-	if w.unsealed != nil && r.panicked == nil {
-		r.err = w.unsealed
+	if w.unsealed != nil && r.Panicked == nil {
+		r.Err = w.unsealed
 	}
-	if r.err != nil || r.panicked != nil {
+	if r.Err != nil || r.Panicked != nil {
 		return false, nil
 	}
-	r.position = next.position(s.lineage)
-	declared := s.declares(r.info)
+	r.Position = next.position(s.lineage)
+	declared := s.declares(r.Info)
 	if !w.pending() && !declared {
 		return false, nil
 	}
@@ -150,10 +94,10 @@ func (s *Store) runOne(b *bbolt.Tx, r *request, next *head, tree *roothash.Tree)
 	from := next.position(s.lineage)
 	next.revision++
 	next.root = tree.Root()
-	r.position = next.position(s.lineage)
+	r.Position = next.position(s.lineage)
 	return true, s.appendLog(b, next, &store.ChangeSet{
-		From: from, To: r.position, At: time.Now(), Changes: changes,
-		Actor: r.info.Actor, Summary: r.info.Summary, RemovalIntended: r.info.RemovalIntended, Reversible: true,
+		From: from, To: r.Position, At: time.Now(), Changes: changes,
+		Actor: r.Info.Actor, Summary: r.Info.Summary, RemovalIntended: r.Info.RemovalIntended, Reversible: true,
 	})
 }
 
@@ -174,11 +118,22 @@ func (s *Store) declares(info store.Info) bool {
 	return !s.declared
 }
 
-func (s *Store) writeHead(b *bbolt.Tx, next *head) error {
+// commitHead completes a write: it stores the head, then commits the journal and the file.
+func (s *Store) commitHead(b *bbolt.Tx, next *head) error {
 	if err := s.compact(b, next); err != nil {
 		return fmt.Errorf("compact change log: %w", err)
 	}
-	return b.Bucket(bucketMeta).Put(keyHead, next.encode())
+	value := next.encode()
+	if err := b.Bucket(bucketMeta).Put(keyHead, value); err != nil {
+		return fmt.Errorf("update store: %w", err)
+	}
+	if s.journal != nil {
+		s.record(bucketMeta, nil, keyHead, value)
+		if err := s.journal.Commit(); err != nil {
+			return err
+		}
+	}
+	return s.commitTo(b)
 }
 
 // commitTo commits. When the disk fails, nothing is written any more and readers go on

@@ -11,12 +11,11 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/shared/roothash"
 )
 
 // examine reads the whole file without changing it, and returns the tree over its
 // entities. bbolt trusts its pages: opening a torn file for writing ends the process.
-func examine(ctx context.Context, path string, s *sealer) (tree *roothash.Tree, err error) {
+func examine(ctx context.Context, path string, s *sealer) (tree *store.Tree, err error) {
 	err = inspect(path, func(b *bbolt.Tx) error {
 		tree, err = verify(ctx, b, s)
 		return err
@@ -55,7 +54,7 @@ func inspect(path string, fn func(b *bbolt.Tx) error) (err error) {
 
 // verify reads everything, checks the change sets' checksums and compares the root over
 // the bodies with the stored one.
-func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*roothash.Tree, error) {
+func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*store.Tree, error) {
 	damaged := func(format string, arguments ...any) error {
 		return fmt.Errorf("%w: "+format, append([]any{store.ErrDamaged}, arguments...)...)
 	}
@@ -76,7 +75,7 @@ func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*roothash.Tree, error)
 	if len(meta.Get(keyLineage)) == 0 {
 		return nil, damaged("there is no lineage")
 	}
-	tree := roothash.New()
+	tree := new(store.Tree)
 	err = eachBucket(ctx, b, func(top, name, key, value []byte) error {
 		if isSealed(top) {
 			if value, err = s.open(top, name, key, value); err != nil {
@@ -96,7 +95,7 @@ func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*roothash.Tree, error)
 		if err != nil {
 			return damaged("%s %s: %w", name, key, err)
 		}
-		tree.Put(string(name), string(key), content)
+		tree.Track(string(name), string(key), nil, content)
 		return nil
 	})
 	if err != nil {

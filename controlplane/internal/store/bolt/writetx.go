@@ -10,7 +10,6 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/shared/roothash"
 )
 
 var errEmptyName = errors.New("kinds, ids, indexes and their keys must not be empty")
@@ -154,7 +153,7 @@ func (w *writeTx) SetMeta(key string, value []byte) error {
 
 // changes compares the streamed entities that were written with what was there
 // before, in the order of kinds and ids, and brings the tree up to date.
-func (w *writeTx) changes(tree *roothash.Tree) ([]store.Change, error) {
+func (w *writeTx) changes(tree *store.Tree) ([]store.Change, error) {
 	var kinds []string
 	for key := range w.tables {
 		if key.top == string(bucketEntity) {
@@ -174,17 +173,8 @@ func (w *writeTx) changes(tree *roothash.Tree) ([]store.Change, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s %s: %w", kind, id, err)
 			}
-			switch {
-			case before == nil && after == nil:
-			case before == nil:
-				tree.Put(kind, id, after)
-				out = append(out, store.Change{Op: store.Put, Kind: kind, ID: id, Body: after})
-			case after == nil:
-				tree.Delete(kind, id, before)
-				out = append(out, store.Change{Op: store.Delete, Kind: kind, ID: id, Before: before})
-			case !bytes.Equal(before, after):
-				tree.Replace(kind, id, before, after)
-				out = append(out, store.Change{Op: store.Put, Kind: kind, ID: id, Body: after, Before: before})
+			if change, ok := tree.Track(kind, id, before, after); ok {
+				out = append(out, change)
 			}
 		}
 	}
@@ -219,7 +209,7 @@ func (w *writeTx) apply(s *Store) error {
 		if len(t.pending) > 0 && bytes.Equal(t.top, bucketLocal) {
 			s.written[string(t.name)] = true
 		}
-		if err := t.apply(); err != nil {
+		if err := t.apply(s); err != nil {
 			return err
 		}
 	}

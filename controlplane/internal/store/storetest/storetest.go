@@ -39,6 +39,8 @@ func Run(t *testing.T, open func(t *testing.T) store.Store) {
 		{"bad names", testBadNames},
 		{"copies", testCopies},
 		{"notify", testNotify},
+		{"watch", testWatch},
+		{"canceled view", testCanceledView},
 		{"isolation", testIsolation},
 		{"concurrent updates", testConcurrent},
 		{"random", testRandom},

@@ -1,0 +1,60 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// lockNotAvailable is the SQLSTATE of lock_timeout.
+const lockNotAvailable = "55P03"
+
+var (
+	errTimeout  = fmt.Errorf("%w: PostgreSQL timed out", store.ErrUnavailable)
+	errBusy     = fmt.Errorf("%w: another control plane has held the PostgreSQL write lock for %s", store.ErrUnavailable, maxLockWait)
+	errTooLarge = errors.New("too many changes to apply in memory")
+)
+
+func sqlState(err error) string {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return e.Code
+	}
+	return ""
+}
+
+// unavailable turns a failure into store.ErrUnavailable with its cause on one line. The cause is
+// not wrapped, so that callers cannot mistake it for the end of their own context or input.
+func unavailable(err error) error {
+	_, connecting := errors.AsType[*pgconn.ConnectError](err)
+	switch {
+	case err == nil, errors.Is(err, store.ErrUnavailable):
+		return err
+	case errors.Is(err, context.DeadlineExceeded) && !connecting:
+		return errTimeout
+	}
+	return fmt.Errorf("%w: PostgreSQL: %s", store.ErrUnavailable, strings.Join(strings.Fields(err.Error()), " "))
+}
+
+// lastError is an error that is safe for concurrent use.
+type lastError struct{ p atomic.Pointer[error] }
+
+func (l *lastError) get() error {
+	if err := l.p.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// set reports whether the state changed between failing and working.
+func (l *lastError) set(err error) bool {
+	if err == nil {
+		return l.p.Swap(nil) != nil
+	}
+	return l.p.Swap(&err) == nil
+}

@@ -1,0 +1,137 @@
+package postgres
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+)
+
+const (
+	// chunkBytes is how much of a large write goes into one statement.
+	chunkBytes = 2 << 20
+	// recordOverhead approximates the cost of a record beyond its value.
+	recordOverhead = 200
+
+	channel = "sluice_store"
+
+	upsertRecords = `INSERT INTO sluice.records (bucket, kind, key, value, seq)
+		SELECT *, $5::bigint FROM unnest($1::text[], $2::text[], $3::bytea[], $4::bytea[])
+		ON CONFLICT (bucket, kind, key) DO UPDATE SET value = excluded.value, seq = excluded.seq`
+)
+
+type recordKey struct{ bucket, kind, key string }
+
+// journal implements bolt.Journal on a transaction that holds the write lock.
+type journal struct {
+	b   *Backend
+	ctx context.Context //nolint:containedctx // lives as long as the transaction
+	id  commitID
+
+	// connMu serializes statements with the keepalive.
+	connMu sync.Mutex
+	conn   *pgx.Conn
+
+	// The columns of the unsent records, and each record's row in them.
+	buckets, kinds []string
+	keys, values   [][]byte
+	rows           map[recordKey]int
+	size           int
+
+	timeout   time.Duration
+	err       error
+	committed bool
+}
+
+func (b *Backend) newJournal(ctx context.Context, conn *pgx.Conn, after commitID) *journal {
+	id := commitID{after.seq + 1, rand.Int64()} //nolint:gosec // not a secret
+	return &journal{b: b, ctx: ctx, conn: conn, id: id, rows: map[recordKey]int{}, timeout: b.o.Timeout}
+}
+
+// Add implements bolt.Journal.
+func (j *journal) Add(r bolt.Record) {
+	if j.err != nil {
+		return
+	}
+	key := recordKey{r.Bucket, r.Kind, string(r.Key)}
+	if row, ok := j.rows[key]; ok { // one statement cannot update a row twice
+		j.values[row] = bytes.Clone(r.Value)
+	} else {
+		j.rows[key] = len(j.keys)
+		j.buckets, j.kinds = append(j.buckets, r.Bucket), append(j.kinds, r.Kind)
+		j.keys, j.values = append(j.keys, bytes.Clone(r.Key)), append(j.values, bytes.Clone(r.Value))
+	}
+	if j.size += len(r.Value) + recordOverhead; j.size >= chunkBytes {
+		j.timeout = bulkTimeout
+		j.err = j.send(j.drain())
+	}
+}
+
+// Commit implements bolt.Journal in one round trip.
+func (j *journal) Commit() error {
+	if j.err != nil {
+		return j.err
+	}
+	batch := j.drain()
+	batch.Queue("INSERT INTO sluice.commits VALUES ($1, $2)", j.id.seq, j.id.token)
+	if keep := j.b.keepCommits; j.id.seq > keep && j.id.seq%(keep/100+1) == 0 {
+		j.timeout = bulkTimeout
+		batch.Queue("DELETE FROM sluice.records WHERE value IS NULL AND seq BETWEEN (SELECT min(seq) FROM sluice.commits) AND $1", j.id.seq-keep)
+		batch.Queue("DELETE FROM sluice.commits WHERE seq < $1", j.id.seq-keep)
+	}
+	batch.Queue("SELECT pg_notify($1, $2)", channel, strconv.FormatInt(j.id.token, 10))
+	batch.Queue("COMMIT")
+	if err := j.send(batch); err != nil {
+		j.err = fmt.Errorf("%w; the write may or may not have been committed", err)
+	}
+	j.committed = j.err == nil
+	return j.err
+}
+
+// drain moves the unsent records into a batch.
+func (j *journal) drain() *pgx.Batch {
+	batch := &pgx.Batch{}
+	batch.Queue(upsertRecords, j.buckets, j.kinds, j.keys, j.values, j.id.seq)
+	j.buckets, j.kinds, j.keys, j.values, j.size = nil, nil, nil, nil, 0
+	clear(j.rows)
+	return batch
+}
+
+func (j *journal) send(batch *pgx.Batch) error {
+	j.connMu.Lock()
+	defer j.connMu.Unlock()
+	ctx, cancel := context.WithTimeout(j.ctx, j.timeout)
+	defer cancel()
+	return unavailable(j.conn.SendBatch(ctx, batch).Close())
+}
+
+// keepAlive keeps the server from ending the transaction as idle while this process works on it.
+func (j *journal) keepAlive() (stop func()) {
+	done := make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		tick := time.NewTicker(j.b.o.Timeout / 4)
+		defer tick.Stop()
+		for {
+			select {
+			case <-done:
+				return
+			case <-tick.C:
+				j.connMu.Lock()
+				_ = j.b.exec(j.ctx, j.conn, "SELECT") // after a failure the commit fails too
+				j.connMu.Unlock()
+			}
+		}
+	})
+	return func() {
+		close(done)
+		wg.Wait()
+	}
+}

@@ -1,0 +1,79 @@
+package postgres
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+)
+
+const pollInterval = 250 * time.Millisecond
+
+// poll keeps the replica and the health current until ctx ends.
+func (s *Store) poll(ctx context.Context, wake <-chan struct{}) {
+	tick := time.NewTicker(pollInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		case <-wake:
+		}
+		if s.refresh(ctx) == nil && s.position().Generation <= s.lostGeneration.Load() {
+			s.raiseGeneration(ctx)
+		}
+	}
+}
+
+// raiseGeneration makes nodes that serve lost revisions follow the database again. A failure
+// shows in Health, and the next poll tries again.
+func (s *Store) raiseGeneration(ctx context.Context) {
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
+	_ = s.write(ctx.Err, func(r *bolt.Replica) (err error) { //nolint:contextcheck // writes run under s.life
+		if lost := s.lostGeneration.Load(); s.position().Generation <= lost { // or another control plane did it
+			_, err = r.RaiseGenerationAbove(lost)
+		}
+		return err
+	})
+}
+
+// listen wakes the poll when another control plane commits. Failures only add latency.
+func (s *Store) listen(ctx context.Context, wake chan<- struct{}) {
+	retry := time.NewTicker(2 * pollInterval)
+	defer retry.Stop()
+	for {
+		err := s.b.session(ctx, "listen to", func(conn *pgx.Conn) error { return s.receive(ctx, conn, wake) })
+		select {
+		case <-ctx.Done():
+			return
+		case <-retry.C:
+			s.b.log.Debug("reconnecting for notifications", "error", err)
+		}
+	}
+}
+
+func (s *Store) receive(ctx context.Context, conn *pgx.Conn, wake chan<- struct{}) error {
+	if err := s.b.exec(ctx, conn, "LISTEN "+channel); err != nil {
+		return err
+	}
+	for {
+		waiting, cancel := context.WithTimeout(ctx, s.b.o.Timeout)
+		n, err := conn.WaitForNotification(waiting)
+		cancel()
+		if err != nil { // the connection is quiet or dead
+			if err := s.b.exec(ctx, conn, "SELECT"); err != nil {
+				return err
+			}
+		} else if n.Payload != strconv.FormatInt(s.ownToken.Load(), 10) {
+			select {
+			case wake <- struct{}{}:
+			default:
+			}
+		}
+	}
+}

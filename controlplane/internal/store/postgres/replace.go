@@ -1,0 +1,132 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+)
+
+// Restore implements store.Backend.
+func (b *Backend) Restore(ctx context.Context, backup io.Reader) (p store.Position, err error) {
+	err = b.session(ctx, "restore", func(conn *pgx.Conn) error {
+		// This comes before the write lock, so that a refused restore does not delay writers.
+		if err := excludeOthers(ctx, conn); err != nil {
+			return err
+		}
+		meta, err := lockSchema(ctx, conn)
+		if err != nil {
+			return err
+		}
+		return b.replace(ctx, conn, func(o bolt.Options) (err error) {
+			p, err = bolt.RestoreAbove(ctx, backup, o, meta.Generation())
+			return err
+		})
+	})
+	return p, err
+}
+
+// prepare creates the store if there is none, and re-encrypts it if the key has changed.
+func (b *Backend) prepare(ctx context.Context, conn *pgx.Conn) error {
+	meta, err := existingMeta(ctx, conn)
+	if err != nil {
+		return err
+	}
+	if ready, err := meta.HasKey(b.o.Replica); err != nil || ready && meta != nil {
+		return err
+	}
+	// Check again under the lock: other control planes may be starting at the same time.
+	if meta, err = lockSchema(ctx, conn); err != nil {
+		return err
+	}
+	if meta == nil {
+		b.log.Info("creating a new store", "database", b.String())
+		return b.replace(ctx, conn, func(o bolt.Options) error { return os.Remove(o.Path) })
+	}
+	if ready, err := meta.HasKey(b.o.Replica); err != nil || ready {
+		return err
+	}
+	if err := excludeOthers(ctx, conn); err != nil {
+		return fmt.Errorf("change the encryption key: %w", err)
+	}
+	b.log.Info("changing the store's encryption key", "encrypted", b.o.Replica.Key != nil)
+	return b.replace(ctx, conn, func(o bolt.Options) error {
+		r, err := b.download(ctx, conn, &store.Notifier{})
+		if err != nil {
+			return err
+		}
+		defer func() { _ = r.Close() }()
+		f, err := os.OpenFile(o.Path, os.O_WRONLY, 0)
+		if err != nil {
+			return err
+		}
+		_, err = r.Backup(ctx, f)
+		return errors.Join(err, f.Close())
+	})
+}
+
+// existingMeta returns nil if there is no store.
+func existingMeta(ctx context.Context, conn *pgx.Conn) (bolt.Meta, error) {
+	if exists, err := hasSchema(ctx, conn); !exists || err != nil {
+		return nil, err
+	}
+	return readMeta(ctx, conn)
+}
+
+// lockSchema begins a transaction with the write lock. If there is no store it creates the
+// tables and returns nil.
+func lockSchema(ctx context.Context, conn *pgx.Conn) (bolt.Meta, error) {
+	if _, err := conn.Exec(ctx, "BEGIN; SELECT pg_advisory_xact_lock"+writeLock); err != nil {
+		return nil, err
+	}
+	meta, err := existingMeta(ctx, conn)
+	if meta == nil && err == nil {
+		err = createSchema(ctx, conn)
+	}
+	return meta, err
+}
+
+// excludeOthers keeps the store from being opened until conn closes. It waits briefly for the
+// connections of a control plane that has just stopped.
+func excludeOthers(ctx context.Context, conn *pgx.Conn) error {
+	_, err := conn.Exec(ctx, "SET lock_timeout = '1s'; SELECT pg_advisory_lock"+openLock+"; SET lock_timeout = 0")
+	if sqlState(err) == lockNotAvailable {
+		return fmt.Errorf("%w: stop all control planes first", store.ErrInUse)
+	}
+	return err
+}
+
+// replace commits, as the whole store, the file that fill leaves at o.Path. Opening that file
+// verifies it, encrypts it with the current key, and creates it if it is missing.
+func (b *Backend) replace(ctx context.Context, conn *pgx.Conn, fill func(o bolt.Options) error) error {
+	o, remove, err := b.temporary()
+	if err != nil {
+		return err
+	}
+	defer remove()
+	if err := fill(o); err != nil {
+		return err
+	}
+	file, err := bolt.Open(ctx, o)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }()
+	if _, err := conn.Exec(ctx, "TRUNCATE sluice.commits, sluice.records"); err != nil {
+		return err
+	}
+	j := b.newJournal(ctx, conn, commitID{})
+	if err := file.Export(ctx, func(r bolt.Record) error {
+		j.Add(r)
+		return j.err
+	}); err != nil {
+		return err
+	}
+	return j.Commit()
+}

@@ -1,0 +1,116 @@
+package postgres
+
+import (
+	"context"
+	_ "embed" // for the schema
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+)
+
+const schemaVersion = 1
+
+//go:embed schema.sql
+var schemaSQL string
+
+// Advisory locks, as SQL arguments. The first key is "SLCE" in ASCII.
+const (
+	// writeLock serializes all writers.
+	writeLock = "(1397506885, 1)"
+	// openLock is shared by the connections of open stores, and exclusive while a store is replaced.
+	openLock = "(1397506885, 2)"
+)
+
+// hasSchema reports whether the tables exist, and refuses a newer version of them.
+func hasSchema(ctx context.Context, conn *pgx.Conn) (exists bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, bulkTimeout)
+	defer cancel()
+	err = conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_tables WHERE schemaname = 'sluice' AND tablename = 'schema_version')").Scan(&exists)
+	if err != nil || !exists {
+		return false, err
+	}
+	var version int
+	if err := conn.QueryRow(ctx, "SELECT version FROM sluice.schema_version").Scan(&version); err != nil {
+		return false, fmt.Errorf("read schema version: %w", err)
+	}
+	return true, checkVersion(version)
+}
+
+func checkVersion(version int) error {
+	if version > schemaVersion {
+		return fmt.Errorf("%w: schema version %d, expected %d", store.ErrNewer, version, schemaVersion)
+	}
+	return nil
+}
+
+func createSchema(ctx context.Context, conn *pgx.Conn) error {
+	// IF NOT EXISTS would need the CREATE privilege even if an administrator made the schema.
+	var exists bool
+	err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_namespace WHERE nspname = 'sluice')").Scan(&exists)
+	if err == nil && !exists {
+		_, err = conn.Exec(ctx, "CREATE SCHEMA sluice")
+	}
+	if err == nil {
+		_, err = conn.Exec(ctx, schemaSQL)
+	}
+	if err != nil {
+		return fmt.Errorf("create schema sluice: %w", err)
+	}
+	return nil
+}
+
+func readMeta(ctx context.Context, conn *pgx.Conn) (bolt.Meta, error) {
+	meta := bolt.Meta{}
+	rows, _ := conn.Query(ctx, selectRecords+"WHERE bucket = 'meta'") // rows has the error
+	return meta, eachRecord(rows, func(r bolt.Record) error {
+		meta[string(r.Key)] = r.Value
+		return nil
+	})
+}
+
+const selectRecords = "SELECT bucket, kind, key, value FROM sluice.records "
+
+func eachRecord(rows pgx.Rows, yield func(bolt.Record) error) error {
+	var r bolt.Record
+	_, err := pgx.ForEachRow(rows, []any{&r.Bucket, &r.Kind, &r.Key, &r.Value}, func() error { return yield(r) })
+	return err
+}
+
+// commitID identifies a commit, even across databases that have diverged.
+type commitID struct{ seq, token int64 }
+
+// head is the database's newest commit, as seen from a replica.
+type head struct {
+	commitID
+	// follows means that the database still has the replica's last commit.
+	follows bool
+}
+
+// selectHead takes the replica's last commit.
+const selectHead = `SELECT seq, token, EXISTS (SELECT FROM sluice.commits WHERE seq = $1 AND token = $2),
+	(SELECT version FROM sluice.schema_version) FROM sluice.commits ORDER BY seq DESC LIMIT 1`
+
+func (h *head) scan(row pgx.Row) error {
+	var version int
+	err := row.Scan(&h.seq, &h.token, &h.follows, &version)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return fmt.Errorf("%w: sluice.commits is empty", store.ErrDamaged)
+	}
+	if err != nil {
+		return err
+	}
+	return checkVersion(version)
+}
+
+// sessionSQL prepares a connection. Cached plans must use indexes even if they were made while
+// the tables were small. Commits must be durable. The server must notice a lost client soon,
+// because it may hold locks.
+const sessionSQL = `SET enable_seqscan = off; SET enable_bitmapscan = off; SET enable_sort = off; SET jit = off;
+	SET plan_cache_mode = force_generic_plan; SET default_transaction_isolation = 'read committed';
+	SET statement_timeout = 0; SET lock_timeout = 0; SET idle_in_transaction_session_timeout = 0;
+	SET tcp_keepalives_idle = 5; SET tcp_keepalives_interval = 2; SET tcp_keepalives_count = 3;
+	SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off';`

@@ -1,0 +1,20 @@
+CREATE TABLE sluice.schema_version (version integer NOT NULL);
+INSERT INTO sluice.schema_version VALUES (1);
+
+-- The recent commits. Unlike revisions, they also count writes that are not streamed.
+CREATE TABLE sluice.commits (
+    seq   bigint PRIMARY KEY,
+    token bigint NOT NULL
+);
+
+-- Entities, history and metadata. seq is the commit that last wrote the row. A NULL value is a
+-- tombstone, which is pruned with that commit.
+CREATE TABLE sluice.records (
+    bucket text COLLATE "C" NOT NULL,
+    kind   text COLLATE "C" NOT NULL,
+    key    bytea NOT NULL,
+    value  bytea,
+    seq    bigint NOT NULL,
+    PRIMARY KEY (bucket, kind, key)
+) WITH (autovacuum_vacuum_scale_factor = 0.02);
+CREATE INDEX records_seq ON sluice.records (seq);

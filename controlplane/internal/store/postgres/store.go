@@ -1,0 +1,207 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// Store implements store.Store.
+type Store struct {
+	store.Notifier
+	b    *Backend
+	pool *pgxpool.Pool
+
+	// life ends at Close. Work that several callers share runs under it.
+	life       context.Context //nolint:containedctx // see above
+	stop       context.CancelFunc
+	background sync.WaitGroup
+	closeOnce  sync.Once
+
+	replica atomic.Pointer[replica]
+	// changing is a semaphore, held while the replica is changed or replaced.
+	changing chan struct{}
+	// rebuildErr is returned in place of another rebuild until rebuildAfter. changing guards both.
+	rebuildErr   error
+	rebuildAfter time.Time
+
+	queue   store.Queue
+	writeMu sync.Mutex
+	// ownToken is that of this process's last commit, whose notification needs no poll.
+	ownToken atomic.Int64
+	// lostGeneration is the last generation in which the database lost revisions.
+	lostGeneration atomic.Uint64
+
+	down, lastWrite lastError
+}
+
+// Open implements store.Backend.
+func (b *Backend) Open(ctx context.Context) (store.Store, error) {
+	started := time.Now()
+	if err := b.session(ctx, "open", func(conn *pgx.Conn) error { return b.prepare(ctx, conn) }); err != nil {
+		return nil, err
+	}
+	s := &Store{b: b, changing: make(chan struct{}, 1)}
+	if err := s.connect(ctx); err != nil {
+		return nil, fmt.Errorf("open store %s: %w", b, err)
+	}
+	life, stop := context.WithCancel(context.WithoutCancel(ctx))
+	s.life, s.stop = life, stop
+	wake := make(chan struct{}, 1)
+	s.background.Go(func() { s.listen(life, wake) })
+	s.background.Go(func() { s.poll(life, wake) })
+	p := s.position()
+	b.log.Info("store is open", "database", b.String(), "lineage", p.Lineage, "generation", p.Generation,
+		"revision", p.Revision, "duration_ms", time.Since(started).Milliseconds())
+	return s, nil
+}
+
+// connect makes the pool and the first replica.
+func (s *Store) connect(ctx context.Context) (err error) {
+	config := s.b.config.Copy()
+	// A writer holds one connection while the replica catches up on another.
+	config.MaxConns = min(max(config.MaxConns, 4), 8)
+	// The server ends the transaction of a frozen control plane, which releases the write lock.
+	timeout := s.b.o.Timeout.Milliseconds()
+	setup := sessionSQL + fmt.Sprintf("SELECT pg_advisory_lock_shared%s; SET lock_timeout = %d; SET idle_in_transaction_session_timeout = %d", openLock, timeout/2, timeout*2)
+	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error { return s.b.exec(ctx, conn, setup) }
+	if s.pool, err = pgxpool.NewWithConfig(ctx, config); err != nil {
+		return err
+	}
+	err = s.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+		r, err := s.b.snapshot(ctx, conn.Conn(), &s.Notifier)
+		s.replica.Store(r)
+		return err
+	})
+	if err != nil {
+		s.pool.Close()
+	}
+	return err
+}
+
+// View implements store.Store.
+func (s *Store) View(ctx context.Context, fn func(store.Tx) error) error {
+	if _, err := s.Sync(ctx); err != nil {
+		return err
+	}
+	return s.ViewCached(fn)
+}
+
+// ViewCached implements store.Store.
+func (s *Store) ViewCached(fn func(store.Tx) error) error {
+	return s.read(func(r *replica) error { return r.ViewCached(fn) })
+}
+
+// read calls fn with the replica, and again if that was replaced before fn could begin.
+func (s *Store) read(fn func(*replica) error) error {
+	for {
+		r := s.replica.Load()
+		if err := fn(r); !errors.Is(err, store.ErrClosed) || s.replica.Load() == r {
+			return err
+		}
+	}
+}
+
+// Position implements store.Store.
+func (s *Store) Position() (store.Position, error) { return s.position(), nil }
+
+func (s *Store) position() store.Position {
+	p, _ := s.replica.Load().Position() // read from memory
+	return p
+}
+
+// Backup implements store.Store.
+func (s *Store) Backup(ctx context.Context, w io.Writer) (n int64, err error) {
+	if _, err := s.Sync(ctx); err != nil {
+		return 0, err
+	}
+	err = s.read(func(r *replica) error {
+		n, err = r.Backup(ctx, w)
+		return err
+	})
+	return n, err
+}
+
+// Verify implements store.Store.
+func (s *Store) Verify(ctx context.Context, also store.Check) (*store.Report, error) {
+	return s.b.Verify(ctx, also)
+}
+
+// Health implements store.Store.
+func (s *Store) Health() store.Health {
+	down := s.down.get()
+	return store.Health{Unavailable: down, LastWrite: cmp.Or(down, s.lastWrite.get())}
+}
+
+// Close implements store.Store.
+func (s *Store) Close() (err error) {
+	s.closeOnce.Do(func() {
+		s.stop()
+		s.changing <- struct{}{} // never released
+		s.background.Wait()
+		err = s.replica.Load().Close()
+		// pgx takes up to 15s to give up on connections to a server that hangs.
+		closed, done := context.WithTimeout(context.Background(), time.Second)
+		go func() {
+			defer done()
+			s.pool.Close()
+		}()
+		<-closed.Done()
+	})
+	return err
+}
+
+// usable fails fast while the database hangs, so that callers do not each wait for a timeout.
+func (s *Store) usable() error {
+	if s.life.Err() != nil {
+		return store.ErrClosed
+	}
+	if err := s.down.get(); errors.Is(err, errTimeout) {
+		return err
+	}
+	return nil
+}
+
+// observe records the outcome of a database operation and returns the error for the caller.
+func (s *Store) observe(ctx context.Context, err error) error {
+	switch {
+	case err == nil:
+		if s.down.set(nil) {
+			s.lastWrite.set(nil)
+			s.b.log.Info("store is available again")
+		}
+		return nil
+	case s.life.Err() != nil:
+		return store.ErrClosed
+	case ctx.Err() != nil:
+		return ctx.Err()
+	}
+	if err = unavailable(err); s.down.set(err) {
+		s.b.log.Error("store is unavailable", "error", err)
+		s.pool.Reset() // the other connections go to the same server
+	}
+	return err
+}
+
+// attempt runs one repeatable round trip. If a pooled connection turns out to be dead, it tries
+// once more on a new one.
+func (s *Store) attempt(ctx context.Context, fn func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, s.b.o.Timeout)
+	defer cancel()
+	err := fn(ctx)
+	if err == nil || ctx.Err() != nil || errors.Is(err, errBusy) || s.down.get() != nil {
+		return err
+	}
+	s.pool.Reset()
+	return fn(ctx)
+}

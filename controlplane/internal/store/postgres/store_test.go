@@ -1,0 +1,203 @@
+package postgres
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/storetest"
+	"github.com/sluice-gateway/sluice/shared/postgrestest"
+)
+
+func TestConformance(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.New(t)
+	for name, key := range map[string][]byte{"plain": nil, "encrypted": key1} {
+		t.Run(name, func(t *testing.T) {
+			storetest.Run(t, func(t *testing.T) store.Store {
+				server.SQL(t, "DROP SCHEMA IF EXISTS sluice CASCADE")
+				b := backend(t, server.URL(), bolt.Options{Key: key})
+				follower := storetest.Open(t, b)
+				first := follower.(*Store).replica.Load().Replica
+				t.Cleanup(func() {
+					consistent(t, follower)
+					if follower.(*Store).replica.Load().Replica != first {
+						t.Error("the follower was rebuilt instead of applying the changes")
+					}
+				})
+				return storetest.Open(t, b)
+			})
+		})
+	}
+}
+
+func TestSeveralControlPlanes(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.New(t)
+	b := backend(t, server.URL(), bolt.Options{Key: key1, LogRevisions: 10})
+	stores, errs := make([]store.Store, 3), make([]error, 3)
+	var wg sync.WaitGroup
+	for i := range stores { // simultaneous first starts
+		wg.Go(func() { stores[i], errs[i] = b.Open(t.Context()) })
+	}
+	wg.Wait()
+	must(t, errors.Join(errs...))
+	for _, s := range stores {
+		t.Cleanup(func() { _ = s.Close() })
+	}
+
+	t.Run("no lost updates", func(t *testing.T) {
+		for i := range 9 {
+			wg.Go(func() {
+				for range 20 {
+					p, err := stores[i%3].Update(t.Context(), store.Info{}, func(w store.WriteTx) error {
+						old, _ := w.Get("k", "counter")
+						return w.Put("k", "counter", []byte(string(old)+"x"), nil)
+					})
+					if seen, syncErr := stores[(i+1)%3].Sync(t.Context()); err != nil || seen.Revision < p.Revision {
+						t.Errorf("wrote revision %d (%v), then read %d (%v)", p.Revision, err, seen.Revision, syncErr)
+					}
+				}
+			})
+		}
+		wg.Wait()
+		wantBody(t, stores[0], "counter", strings.Repeat("x", 180))
+		consistent(t, stores...)
+	})
+	t.Run("notifications", func(t *testing.T) {
+		positions, cancel := stores[1].Notify()
+		defer cancel()
+		tokens, cancel := stores[1].Watch("tokens")
+		defer cancel()
+		must(t, put(t, stores[0], "a", "1"))
+		_, err := stores[0].Update(t.Context(), store.Info{}, func(w store.WriteTx) error { return w.PutLocal("tokens", "1", nil, nil) })
+		must(t, err)
+		eventually(t, "both wake-ups", func() bool { return len(positions) == 1 && len(tokens) == 1 })
+	})
+	t.Run("bulk loads", func(t *testing.T) {
+		small := backend(t, server.URL(), bolt.Options{Key: key1})
+		small.maxDelta = 1 << 16
+		all := append(slices.Clone(stores), storetest.Open(t, small))
+		for round, n := range []int{6000, 3000, 0} {
+			_, err := stores[round].Load(t.Context(), store.Info{}, func(w store.BulkTx) error {
+				for i := range n {
+					name := store.Index{Name: "bulk.name", Key: strconv.Itoa(i + round), Exclusive: true}
+					must(t, w.Add("bulk", strconv.Itoa(i), fmt.Appendf(nil, "%300d", i%2*round), []store.Index{name}))
+				}
+				return w.Merge([]string{"bulk"}, func(string, string, []byte) (bool, error) { return false, nil },
+					func(string, string, []byte, []byte) error { return nil })
+			})
+			must(t, err)
+			consistent(t, all...)
+		}
+	})
+	if files, _ := os.ReadDir(b.o.Replica.Path); len(files) > 0 {
+		t.Errorf("files were left behind: %v", files)
+	}
+}
+
+func TestRoundTrips(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t, postgrestest.New(t))
+	s := open(t, r.url)
+	// The minimum leaves out the poll and the preparation of statements.
+	write, read := int64(99), int64(99)
+	for i := range 20 {
+		r.sent.Store(0)
+		must(t, put(t, s, "a", strconv.Itoa(i)))
+		write = min(write, r.sent.Swap(0))
+		wantBody(t, s, "a", strconv.Itoa(i))
+		read = min(read, r.sent.Load())
+	}
+	if write != 2 || read != 1 {
+		t.Errorf("a write takes %d round trips and a read %d, want 2 and 1", write, read)
+	}
+}
+
+func TestBackupAndRestore(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.New(t)
+	for name, keys := range map[string][2][]byte{"plain": {}, "encrypted": {key1, key1}, "new key": {key1, key2}} {
+		from, to := bolt.Options{Key: keys[0]}, bolt.Options{Key: keys[1], PreviousKey: keys[0]}
+		from.Path, to.Path = filepath.Join(t.TempDir(), "db"), filepath.Join(t.TempDir(), "db")
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			storetest.Transfer(t, bolt.Backend(from), backend(t, server.Database(t), to))
+			storetest.Transfer(t, backend(t, server.Database(t), from), bolt.Backend(to))
+		})
+	}
+}
+
+func TestEncryption(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.New(t)
+	refused := func(o bolt.Options, want error) {
+		t.Helper()
+		if _, err := backend(t, server.URL(), o).Open(t.Context()); !errors.Is(err, want) {
+			t.Fatalf("got %v, want %v", err, want)
+		}
+	}
+	s := open(t, server.URL())
+	must(t, put(t, s, "a", "hunter2"))
+	refused(bolt.Options{Key: key1}, store.ErrInUse)
+	for _, o := range []bolt.Options{{Key: key1}, {Key: key2, PreviousKey: key1}, {PreviousKey: key2}} {
+		must(t, s.Close())
+		s = storetest.Open(t, backend(t, server.URL(), o))
+		wantBody(t, s, "a", "hunter2")
+		must(t, put(t, s, fmt.Sprint(o.Key), "hunter2"))
+		consistent(t, s)
+		n := server.SQL(t, "SELECT count(*) FROM sluice.records WHERE position('hunter2' IN key || value) > 0")
+		if (n == "0") != (o.Key != nil) {
+			t.Errorf("%s rows are readable with key %x", n, o.Key)
+		}
+		if o.Key != nil {
+			refused(bolt.Options{Key: o.PreviousKey}, store.ErrKey)
+		}
+	}
+}
+
+func TestRefusesDamagedAndNewerStores(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.New(t)
+	// A role that owns only its schema is enough.
+	server.SQL(t, "CREATE ROLE limited LOGIN PASSWORD '"+postgrestest.Password+"'; CREATE SCHEMA sluice AUTHORIZATION limited")
+	b := backend(t, strings.Replace(server.URL(), "//sluice:", "//limited:", 1), bolt.Options{})
+	s := storetest.Open(t, b)
+	must(t, put(t, s, "a", "1"))
+	server.SQL(t, "UPDATE sluice.records SET value = value || 'x' WHERE bucket = 'entity'")
+	if report, err := s.Verify(t.Context(), nil); err != nil || len(report.Problems) != 1 {
+		t.Errorf("Verify = %+v, %v; want one problem", report, err)
+	}
+	if _, err := b.Open(t.Context()); !errors.Is(err, store.ErrDamaged) {
+		t.Errorf("got %v, want ErrDamaged", err)
+	}
+	server.SQL(t, "UPDATE sluice.schema_version SET version = 2")
+	if _, err := b.Open(t.Context()); !errors.Is(err, store.ErrNewer) {
+		t.Errorf("got %v, want ErrNewer", err)
+	}
+	wantUnavailable(t, put(t, s, "b", "1"), "schema version 2")
+}
+
+func TestConfigErrorsHideThePassword(t *testing.T) {
+	for url, want := range map[string]string{
+		"mysql://u:hunter2@h/d":                                  "expected postgres://",
+		"postgres://u:hunter2@h:port/d":                          "invalid URL",
+		"postgres://u:hunter2%zz@h/d":                            "invalid URL",
+		"postgres://u:hunter2/x@h/d":                             "invalid URL",
+		"postgres://u:12/hunter2@h/d":                            "invalid URL",
+		"postgres://u:hunter2@h/d?sslmode=maybe":                 "sslmode",
+		"postgres://u@h/d?password=hunter2%zz&sslmode=sometimes": "invalid",
+	} {
+		if _, err := Config(url); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: got %v, want %q and no password", url, err, want)
+		}
+	}
+}

@@ -1,0 +1,175 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+)
+
+// Sync implements store.Store.
+func (s *Store) Sync(ctx context.Context) (store.Position, error) {
+	if err := s.usable(); err != nil {
+		return store.Position{}, err
+	}
+	if err := s.refresh(ctx); err != nil {
+		return store.Position{}, err
+	}
+	return s.Position()
+}
+
+func (s *Store) refresh(ctx context.Context) error {
+	var h head
+	err := s.attempt(ctx, func(ctx context.Context) error {
+		at := s.replica.Load().at
+		return h.scan(s.pool.QueryRow(ctx, selectHead, at.seq, at.token))
+	})
+	if err == nil {
+		err = s.catchUp(ctx, h)
+	}
+	return s.observe(ctx, err)
+}
+
+// catchUp returns once the replica includes h.
+func (s *Store) catchUp(ctx context.Context, h head) error {
+	reached := func() bool {
+		at := s.replica.Load().at
+		return at == h.commitID || h.follows && at.seq > h.seq
+	}
+	if reached() {
+		return nil
+	}
+	wasUsable := s.usable() == nil
+	if err := s.lockReplica(ctx); err != nil {
+		return err
+	}
+	if reached() {
+		s.unlockReplica()
+		return nil
+	}
+	if err := s.usable(); err != nil && wasUsable { // the pull before this one timed out
+		s.unlockReplica()
+		return err
+	}
+	done := make(chan error, 1)
+	s.background.Go(func() { //nolint:contextcheck // other callers need the result even if this one leaves
+		defer s.unlockReplica()
+		done <- s.observe(s.life, s.pull(s.life))
+	})
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s *Store) lockReplica(ctx context.Context) error {
+	select {
+	case s.changing <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-s.life.Done():
+		return store.ErrClosed
+	}
+}
+
+func (s *Store) unlockReplica() { <-s.changing }
+
+// pull applies the records written since the replica's last commit, or else rebuilds it.
+func (s *Store) pull(ctx context.Context) error {
+	if time.Now().Before(s.rebuildAfter) {
+		return s.rebuildErr
+	}
+	r := s.replica.Load()
+	h, records, err := s.delta(ctx, r.at)
+	switch {
+	case errors.Is(err, errTooLarge):
+		return s.rebuild(ctx, err.Error())
+	case err != nil:
+		return err
+	case !h.follows:
+		return s.rebuild(ctx, "its last commit is not in the database")
+	}
+	if err := r.Apply(records); err != nil {
+		return s.rebuild(ctx, err.Error())
+	}
+	s.replica.Store(&replica{r.Replica, h.commitID})
+	return nil
+}
+
+// delta reads the head and the records written after a commit, in one round trip.
+func (s *Store) delta(ctx context.Context, after commitID) (h head, records []bolt.Record, err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stalled := time.AfterFunc(s.b.o.Timeout, func() { cancel(errTimeout) })
+	defer stalled.Stop()
+	batch, size := &pgx.Batch{}, 0
+	batch.Queue(beginSnapshot)
+	batch.Queue(selectHead, after.seq, after.token).QueryRow(h.scan)
+	batch.Queue(selectRecords+"WHERE seq > $1", after.seq).Query(func(rows pgx.Rows) error {
+		return eachRecord(rows, func(r bolt.Record) error {
+			stalled.Reset(s.b.o.Timeout)
+			if size += len(r.Value) + recordOverhead; size > s.b.maxDelta {
+				cancel(errTooLarge) // or closing the rows would read the rest
+				return errTooLarge
+			}
+			records = append(records, r)
+			return nil
+		})
+	})
+	batch.Queue("COMMIT")
+	if err = s.pool.SendBatch(ctx, batch).Close(); err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return h, records, err
+}
+
+// rebuild replaces the replica. Cached reads use the old one until the new one is complete.
+func (s *Store) rebuild(ctx context.Context, reason string) error {
+	s.b.log.Info("rebuilding the local replica", "reason", reason)
+	var next *replica
+	if err := s.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) (err error) {
+		next, err = s.b.snapshot(ctx, conn.Conn(), &s.Notifier)
+		return err
+	}); err != nil {
+		s.rebuildErr, s.rebuildAfter = fmt.Errorf("rebuild local replica: %w", err), time.Now().Add(s.b.o.Timeout)
+		return s.rebuildErr
+	}
+	before := s.position()
+	if next.lost(before) {
+		s.b.log.Error("PostgreSQL has lost revisions; data planes will follow its current state", "last_seen_revision", before.Revision)
+		s.lostGeneration.Store(before.Generation)
+	}
+	old := s.replica.Swap(next)
+	s.background.Go(func() { _ = old.Close() }) // waits for its readers
+	if p := s.position(); p != before {
+		s.Moved(p)
+	}
+	s.Wrote(func(string) bool { return true })
+	return nil
+}
+
+// lost reports whether a position that was once committed is missing from the replica's history,
+// as after the promotion of a lagging standby.
+func (r *replica) lost(p store.Position) (lost bool) {
+	_ = r.ViewCached(func(tx store.Tx) error { // a compacted history proves nothing
+		now := tx.Position()
+		if now == p || now.Lineage != p.Lineage || now.Generation > p.Generation {
+			return nil
+		}
+		lost = now.Generation < p.Generation || now.Revision <= p.Revision
+		return tx.ChangeSets(p.Revision, func(c *store.ChangeSet) bool {
+			lost = lost || c.From.Root != p.Root
+			return false
+		})
+	})
+	return lost
+}

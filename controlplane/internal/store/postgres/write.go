@@ -1,0 +1,139 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+)
+
+// maxLockWait bounds the wait for another control plane's write, which may be a bulk load.
+const maxLockWait = time.Minute
+
+// Update implements store.Store. Writers that wait together share one PostgreSQL transaction.
+//
+//nolint:contextcheck // one caller's context must not abort the shared transaction
+func (s *Store) Update(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
+	return s.queue.Do(&store.Request{Ctx: ctx, Info: info, Fn: fn}, &s.writeMu, func(batch []*store.Request) error {
+		abandoned := func() error {
+			if slices.ContainsFunc(batch, func(r *store.Request) bool { return r.Ctx.Err() == nil }) {
+				return nil
+			}
+			return ctx.Err()
+		}
+		return s.write(abandoned, func(r *bolt.Replica) error { return r.Run(batch) })
+	})
+}
+
+// Load implements store.Store.
+//
+//nolint:contextcheck // canceling a commit would leave its outcome unknown
+func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx) error) (p store.Position, err error) {
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
+	err = s.write(ctx.Err, func(r *bolt.Replica) error {
+		p, err = r.Load(ctx, info, fn)
+		return err
+	})
+	return p, err
+}
+
+// write runs fn on an up-to-date replica under the write lock, and sends its commit to PostgreSQL.
+// abandoned returns an error once nobody waits for the result. s.writeMu is held.
+func (s *Store) write(abandoned func() error, fn func(*bolt.Replica) error) error {
+	ctx := context.WithoutCancel(s.life) // Close lets a running transaction finish
+	conn, h, err := s.begin(s.life, abandoned)
+	if err != nil {
+		return err
+	}
+	defer s.release(ctx, conn)
+	j := s.b.newJournal(ctx, conn.Conn(), h.commitID)
+	defer j.keepAlive()()
+	if err := s.catchUp(ctx, h); err != nil {
+		return err
+	}
+	if err := s.lockReplica(ctx); err != nil {
+		return err
+	}
+	defer s.unlockReplica()
+	r := s.replica.Load()
+	if r.at != h.commitID {
+		return unavailable(errors.New("the connection with the write lock was lost"))
+	}
+	s.ownToken.Store(j.id.token)
+	err = r.Journaled(j, func() error { return fn(r.Replica) })
+	switch {
+	case j.err != nil:
+		s.lastWrite.set(j.err)
+		s.pool.Reset() // the server may no longer be the primary
+	case j.committed && err == nil:
+		s.lastWrite.set(nil)
+		s.replica.Store(&replica{r.Replica, j.id})
+	case j.committed: // the next poll fetches the commit
+		return fmt.Errorf("%w: the write was committed, but the local replica failed: %s", store.ErrUnavailable, err.Error())
+	case r.ReadOnly() != nil:
+		s.replica.Store(&replica{Replica: r.Replica}) // the next poll rebuilds it
+	}
+	return err
+}
+
+// begin waits for the write lock in short attempts, which tells a busy lock from a hung server.
+func (s *Store) begin(ctx context.Context, abandoned func() error) (conn *pgxpool.Conn, h head, err error) {
+	for deadline := time.Now().Add(maxLockWait); time.Now().Before(deadline); {
+		if err := s.usable(); err != nil {
+			return nil, h, err
+		}
+		if err := abandoned(); err != nil {
+			return nil, h, err
+		}
+		err = s.attempt(ctx, func(ctx context.Context) (err error) {
+			conn, h, err = s.tryLock(ctx)
+			return err
+		})
+		if err == nil {
+			return conn, h, nil
+		}
+		if !errors.Is(err, errBusy) {
+			return nil, h, s.observe(ctx, err)
+		}
+	}
+	s.lastWrite.set(errBusy)
+	return nil, h, errBusy
+}
+
+// tryLock begins a transaction, takes the write lock and reads the head, in one round trip.
+func (s *Store) tryLock(ctx context.Context) (conn *pgxpool.Conn, h head, err error) {
+	if conn, err = s.pool.Acquire(ctx); err != nil {
+		return nil, h, err
+	}
+	batch, at := &pgx.Batch{}, s.replica.Load().at
+	batch.Queue("BEGIN")
+	batch.Queue("SELECT pg_advisory_xact_lock" + writeLock).QueryRow(func(row pgx.Row) error {
+		err := row.Scan(nil)
+		if sqlState(err) == lockNotAvailable {
+			return errBusy
+		}
+		return err
+	})
+	batch.Queue(selectHead, at.seq, at.token).QueryRow(h.scan)
+	if err := conn.SendBatch(ctx, batch).Close(); err != nil {
+		s.release(ctx, conn)
+		return nil, h, err
+	}
+	return conn, h, nil
+}
+
+// release rolls back an unfinished transaction. If that fails, the pool closes the connection.
+func (s *Store) release(ctx context.Context, conn *pgxpool.Conn) {
+	if conn.Conn().PgConn().TxStatus() != 'I' {
+		_ = s.b.exec(ctx, conn.Conn(), "ROLLBACK")
+	}
+	conn.Release()
+}

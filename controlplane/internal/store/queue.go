@@ -1,0 +1,63 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"sync"
+)
+
+var errAbandoned = errors.New("update was abandoned by another writer")
+
+// Request is one call of Update, and its result.
+type Request struct {
+	Ctx  context.Context //nolint:containedctx // lives as long as the call that made it
+	Info Info
+	Fn   func(WriteTx) error
+
+	Position Position
+	Err      error
+	Panicked any
+	done     bool
+}
+
+// Queue implements group commit for a backend: writers that wait together share one commit.
+// The zero value is ready to use.
+type Queue struct {
+	mu      sync.Mutex
+	waiting []*Request
+}
+
+// Do queues r and returns its result. The first writer to get turn calls commit with every
+// waiting request.
+func (q *Queue) Do(r *Request, turn sync.Locker, commit func([]*Request) error) (Position, error) {
+	q.mu.Lock()
+	q.waiting = append(q.waiting, r)
+	q.mu.Unlock()
+
+	turn.Lock()
+	defer turn.Unlock()
+	if !r.done {
+		q.mu.Lock()
+		batch := q.waiting
+		q.waiting = nil
+		q.mu.Unlock()
+		Finish(batch, commit(batch))
+	}
+	switch {
+	case r.Panicked != nil:
+		panic(r.Panicked)
+	case !r.done: // a function in r's batch exited its goroutine
+		return Position{}, errAbandoned
+	}
+	return r.Position, r.Err
+}
+
+// Finish completes a batch. An error fails the requests that have not failed by themselves.
+func Finish(batch []*Request, err error) {
+	for _, r := range batch {
+		r.done = true
+		if err != nil && r.Err == nil {
+			r.Position, r.Err = Position{}, err
+		}
+	}
+}
