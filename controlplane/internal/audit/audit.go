@@ -42,6 +42,7 @@ const (
 	mostObjects = 1000
 	// queueSize bounds the requests whose record is not written yet.
 	queueSize     = 4096
+	flushBatch    = 512
 	flushEvery    = time.Second
 	pruneEvery    = time.Minute
 	pruneBatch    = 2000
@@ -71,8 +72,12 @@ type Log struct {
 	log   hclog.Logger
 	queue chan record
 	// dropped counts requests for whose record there was no room.
-	dropped atomic.Int64
-	serial  atomic.Uint32
+	dropped  atomic.Int64
+	maskPath func(path string) string
+
+	// flushing guards unwritten, the batch that the store has not accepted yet.
+	flushing  sync.Mutex
+	unwritten []record
 }
 
 // New makes an audit log on a store.
@@ -92,7 +97,7 @@ func New(o Options) (*Log, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
-	return &Log{o: o, log: o.Logger, queue: make(chan record, queueSize)}, nil
+	return &Log{o: o, log: o.Logger, queue: make(chan record, queueSize), maskPath: PathMasker(o.Kinds)}, nil
 }
 
 // Request is one request to the Admin API, as far as it is known.
@@ -175,36 +180,35 @@ func (l *Log) Run(ctx context.Context) error {
 			warn("audit records are lost", l.Flush(context.WithoutCancel(ctx)))
 			return nil
 		case <-flush.C:
-			warn("audit records are lost", l.Flush(ctx))
+			warn("audit records are not written yet", l.Flush(ctx))
 		case <-prune.C:
 			warn("old audit records are not dropped", l.Prune(ctx))
 		}
 	}
 }
 
-// Flush writes the records of requests that are waiting.
+// Flush writes the records of requests that are waiting. After an error the next call retries them.
 func (l *Log) Flush(ctx context.Context) error {
-	for len(l.queue) > 0 || l.dropped.Load() > 0 {
-		batch := make([]record, 0, min(len(l.queue)+1, 512))
-		for len(batch) < cap(batch)-1 && len(l.queue) > 0 {
-			batch = append(batch, <-l.queue)
+	l.flushing.Lock()
+	defer l.flushing.Unlock()
+	for {
+		for len(l.unwritten) < flushBatch && len(l.queue) > 0 {
+			l.unwritten = append(l.unwritten, <-l.queue)
 		}
-		if n := l.dropped.Swap(0); n > 0 {
-			batch = append(batch, l.droppedRecord(n))
+		if len(l.unwritten) < flushBatch && l.dropped.Load() > 0 {
+			l.unwritten = append(l.unwritten, l.droppedRecord(l.dropped.Swap(0)))
+		}
+		if len(l.unwritten) == 0 {
+			return nil
 		}
 		_, err := l.o.Store.Update(ctx, store.Info{Summary: "audit log"}, func(tx store.WriteTx) error {
-			for _, r := range batch {
-				if err := tx.PutLocal(KindRequests, r.key, r.body, nil); err != nil {
-					return err
-				}
-			}
-			return nil
+			return putRecords(tx, KindRequests, l.unwritten)
 		})
 		if err != nil {
 			return fmt.Errorf("write audit log: %w", err)
 		}
+		l.unwritten = nil
 	}
-	return nil
 }
 
 // Prune drops records that are too old or too many.

@@ -1,6 +1,8 @@
 package audit
 
 import (
+	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,45 +14,39 @@ import (
 // Masked stands for a secret.
 const Masked = "******"
 
-// secretParts are what names of secret fields have in them; publicNames are not secret
-// although they do.
 var (
-	secretParts = []string{"password", "secret", "token", "private", "hash", "api_key", "apikey", "auth_value", "header_value", "param_value"}
-	publicNames = []string{
-		"hash_on", "hash_fallback", "hash_secret", "hash_subject", "token_expiration", "refresh_token_ttl", "hide_credentials",
-		"reuse_refresh_token", "secret_is_base64", "key_claim_name", "token_type",
+	// secretNames catches secrets that Kong's schemas, or those of external plugins, do not mark.
+	secretNames = regexp.MustCompile(`passw|passphrase|secret|token|private|hash|authorization|credentials|apikey|.+_key$|(auth|header|param)_value|_values$`)
+	// publicNames are not secret, although they match secretNames or accept vault references.
+	publicNames = regexp.MustCompile(`^(hash_on|hash_fallback|cert$|cert_alt$|host$|username$|client_id$|issuer$|token_endpoint$)|(_names?|public_key)$`)
+	// secretFields are secrets whose names do not say so.
+	secretFields = map[string][]string{
+		"keyauth_credentials": {"key"}, "certificates": {"key", "key_alt"}, "plugins": {"key"}, "acme_storage": {"value"},
+		"sessions": {"session_id", "data"}, "oauth2_authorization_codes": {"code", "challenge"},
 	}
-	// secretKeys are kinds whose field "key" is a secret.
-	secretKeys = []string{"keyauth_credentials", "certificates"}
+	// entryLists hold name:value entries that are put into requests or responses.
+	entryLists = regexp.MustCompile(`(^|\.)(add|append|replace)\.\w+\.\d+$`)
+
+	userinfo    = regexp.MustCompile(`(://)[^/?#\s]+(@)`)
+	queryValues = regexp.MustCompile(`([?&][^=&]*=)[^&#}]+`)
+	// comparisons are the literals that an expression compares headers and query arguments with.
+	comparisons = regexp.MustCompile(`(?s)(http\.(?:headers|queries)\.[^"]*?)(?:r#".*?"#|"(?:[^"\\]|\\.)*")`)
 )
 
-// secretName tells by its name whether a field of a kind is a secret.
-func secretName(kind, name string) bool {
-	if slices.Contains(publicNames, name) || strings.HasPrefix(name, "hash_on") || strings.HasPrefix(name, "hash_fallback") {
-		return false
-	}
-	if kind == "acme_storage" && name == "value" {
-		return true // some are private keys
-	}
-	if name == "key" || name == "key_alt" {
-		return slices.Contains(secretKeys, kind) || kind == "plugins"
-	}
-	return slices.ContainsFunc(secretParts, func(part string) bool { return strings.Contains(name, part) })
+// SecretName reports whether a field of a kind is a secret, judging by its name.
+func SecretName(kind, name string) bool {
+	name = strings.ReplaceAll(strings.ToLower(name), "-", "_")
+	return slices.Contains(secretFields[kind], name) || secretNames.MatchString(name) && !publicNames.MatchString(name)
 }
 
-// Mask returns an object of a kind without its secrets, and the paths of those.
+// Mask returns a copy of an entity with its secrets masked, and the paths of those.
 func Mask(kinds *entity.Kinds, kind string, o schema.Object) (schema.Object, []string) {
 	m := masking{kind: kind}
-	var fields []schema.Field
+	var root schema.Field
 	if def := kinds.ByKind(kind); def != nil {
-		fields = def.Schema.Fields
-		if name, ok := o[def.Schema.SubschemaKey].(string); ok && def.Schema.Subschema != nil {
-			if sub, ok := def.Schema.Subschema(name); ok {
-				fields = slices.Concat(sub.Fields, fields)
-			}
-		}
+		root.Fields, root.Shorthands = def.Schema.FieldsOf(o), def.Schema.Shorthands
 	}
-	return m.record("", fields, o), m.removed
+	return m.object("", &root, o, false), m.removed
 }
 
 type masking struct {
@@ -58,74 +54,94 @@ type masking struct {
 	removed []string
 }
 
-// record masks the fields of a record. Fields that the schema does not know are judged by
-// their names.
-func (m *masking) record(path string, fields []schema.Field, o schema.Object) schema.Object {
-	out := make(schema.Object, len(o))
-	for _, name := range sorted(o) {
-		var f *schema.Field
-		for i := range fields {
-			if fields[i].Name == name {
-				f = &fields[i]
-				break
-			}
+// unknownField describes a value that the schema does not know.
+var unknownField = &schema.Field{}
+
+func member(f *schema.Field, name string) *schema.Field {
+	for i := range f.Fields {
+		if f.Fields[i].Name == name {
+			return &f.Fields[i]
 		}
-		out[name] = m.value(join(path, name), name, f, o[name])
+	}
+	for i := range f.Shorthands {
+		if f.Shorthands[i].Field.Name == name {
+			return &f.Shorthands[i].Field
+		}
+	}
+	if f.Values != nil {
+		return f.Values
+	}
+	return unknownField
+}
+
+func (m *masking) object(path string, f *schema.Field, o schema.Object, secret bool) schema.Object {
+	out := make(schema.Object, len(o))
+	for _, name := range slices.Sorted(maps.Keys(o)) {
+		switch v := o[name]; v.(type) {
+		case string, []any, schema.Object:
+			out[name] = m.value(strings.TrimPrefix(path+"."+name, "."), name, member(f, name), v, secret)
+		default:
+			out[name] = v
+		}
 	}
 	return out
 }
 
-func (m *masking) value(path, name string, f *schema.Field, v any) any {
-	secret := secretName(m.kind, name) || f != nil && f.Encrypted
+// value masks v. Everything inside a secret container is secret.
+func (m *masking) value(path, name string, f *schema.Field, v any, secret bool) any {
+	secret = secret || m.holdsSecrets(name, f)
 	switch v := v.(type) {
 	case string:
-		if !secret || v == "" || strings.HasPrefix(v, "{vault://") {
-			return v
+		masked := maskText(path, v, secret && f.OneOf == nil)
+		if masked != v {
+			m.removed = append(m.removed, path)
 		}
-		m.removed = append(m.removed, path)
-		return Masked
+		return masked
 	case schema.Object:
-		if f == nil {
-			return m.record(path, nil, v)
-		}
-		if f.Values != nil { // a map: its keys are no fields
-			out := make(schema.Object, len(v))
-			for _, k := range sorted(v) {
-				under := name
-				if !secret {
-					under = strings.ToLower(k)
-				}
-				out[k] = m.value(join(path, k), under, f.Values, v[k])
-			}
-			return out
-		}
-		return m.record(path, f.Fields, v)
+		return m.object(path, f, v, secret)
 	case []any:
+		elements := f.Elements
+		if elements == nil {
+			elements = unknownField
+		}
 		out := make([]any, len(v))
 		for i, e := range v {
-			var elements *schema.Field
-			if f != nil {
-				elements = f.Elements
-			}
-			out[i] = m.value(join(path, strconv.Itoa(i+1)), name, elements, e)
+			out[i] = m.value(path+"."+strconv.Itoa(i+1), name, elements, e, secret)
 		}
 		return out
 	}
 	return v
 }
 
-func join(path, name string) string {
-	if path == "" {
-		return name
+func (m *masking) holdsSecrets(name string, f *schema.Field) bool {
+	switch {
+	case f.Encrypted, f.Abstract, f.Type == schema.JSON: // the last two have no schema to go by
+		return true
+	case f.Type == schema.Record, f.Type == schema.Foreign, f.Elements != nil && f.Elements.Type == schema.Record:
+		return false
+	case f.Type == schema.Map && strings.HasSuffix(name, "headers"):
+		return true
+	case f.Reach == schema.ReachEnvironment|schema.ReachAllTraffic && f.ReachWhen == nil: // Lua code
+		return true
 	}
-	return path + "." + name
+	return f.Referenceable && !publicNames.MatchString(name) || SecretName(m.kind, name)
 }
 
-func sorted(o schema.Object) []string {
-	out := make([]string, 0, len(o))
-	for name := range o {
-		out = append(out, name)
+// maskText masks a secret whole, and in any other text the parts that can hold one.
+func maskText(path, text string, secret bool) string {
+	switch {
+	case text == "":
+		return text
+	case secret && !schema.IsReference(text):
+		return Masked
+	case path == "expression" || path == "condition":
+		return comparisons.ReplaceAllString(text, `${1}"`+Masked+`"`)
 	}
-	slices.Sort(out)
-	return out
+	if name, _, isEntry := strings.Cut(text, ":"); isEntry && !schema.IsReference(text) && entryLists.MatchString(path) {
+		return name + ":" + Masked
+	}
+	if strings.Contains(text, "://") || text[0] == '/' {
+		return queryValues.ReplaceAllString(userinfo.ReplaceAllString(text, "${1}"+Masked+"${2}"), "${1}"+Masked)
+	}
+	return text
 }

@@ -85,6 +85,7 @@ func (l *Log) read(ctx context.Context, kind string, q Query, show func(id strin
 				return false
 			}
 			last = id
+			l.maskAgain(line)
 			page.Lines = append(page.Lines, line)
 			return true
 		})
@@ -94,6 +95,22 @@ func (l *Log) read(ctx context.Context, kind string, q Query, show func(id strin
 		return page, fmt.Errorf("read audit log: %w", err)
 	}
 	return page, nil
+}
+
+// maskAgain hides secrets in the entity of a record that an older version wrote.
+func (l *Log) maskAgain(line schema.Object) {
+	text, isObject := line["entity"].(string)
+	if !isObject {
+		return
+	}
+	line["entity"] = nil
+	if o, err := schema.DecodeObject([]byte(text)); err == nil {
+		kind, _ := line["dao_name"].(string)
+		o, _ = Mask(l.o.Kinds, kind, o)
+		if masked, err := schema.EncodeJSON(o); err == nil {
+			line["entity"] = string(masked)
+		}
+	}
 }
 
 func (q *Query) matches(line schema.Object) bool {
@@ -112,7 +129,7 @@ func (l *Log) showRequest(_ string, body []byte) (schema.Object, error) {
 	}
 	return schema.Object{
 		"request_id": null(r.RequestID), "request_timestamp": r.At / int64(time.Second), "ttl": l.ttl(r.At),
-		"client_ip": null(r.ClientIP), "method": null(r.Method), "path": null(r.Path), "status": int64(r.Status),
+		"client_ip": null(r.ClientIP), "method": null(r.Method), "path": null(l.maskPath(r.Path)), "status": int64(r.Status),
 		"rbac_user_id": null(r.UserID), "rbac_user_name": null(r.UserName), "workspace": null(r.Workspace),
 		"payload": nil, "removed_from_payload": nil, "request_source": nil, "signature": nil,
 		"revision": number(r.Revision), "changes": int64(r.Changes), "reason": null(r.Reason),
@@ -130,7 +147,7 @@ func (l *Log) showObject(id string, body []byte) (schema.Object, error) {
 		"expire": expire / int64(time.Millisecond), "dao_name": o.Kind, "entity_key": o.ID, "entity_name": null(o.Name),
 		"operation": o.Operation, "entity": null(o.Entity), "removed_from_entity": list(o.Removed), "changed": list(o.Changed),
 		"rbac_user_id": null(o.UserID), "rbac_user_name": null(o.UserName), "workspace": null(o.Workspace), "signature": nil,
-		"client_ip": null(o.ClientIP), "method": null(o.Method), "path": null(o.Path), "summary": null(o.Summary),
+		"client_ip": null(o.ClientIP), "method": null(o.Method), "path": null(l.maskPath(o.Path)), "summary": null(o.Summary),
 		"revision": number(o.Revision), "more": int64(o.More),
 	}, nil
 }

@@ -4,12 +4,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"strconv"
+	"strings"
 	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
 // record is one line of a log on its way into the store.
 type record struct {
-	key  string
+	at   time.Time
 	body []byte
 }
 
@@ -62,16 +66,40 @@ func timeKey(at time.Time) string {
 	return fmt.Sprintf("%016x", math.MaxUint64-uint64(at.UnixNano()))
 }
 
-// nextKey makes keys of one time differ.
-func (l *Log) nextKey(at time.Time) string {
-	return timeKey(at) + fmt.Sprintf("-%08x", math.MaxUint32-l.serial.Add(1))
+// putRecords stores records under free keys. Transactions are serialized across control planes,
+// so records of the same instant cannot overwrite each other.
+func putRecords(tx store.WriteTx, kind string, records []record) error {
+	last := map[string]uint64{} // serial numbers by instant; they count down
+	for _, r := range records {
+		prefix := timeKey(r.at) + "-"
+		if _, known := last[prefix]; known {
+			continue
+		}
+		last[prefix] = math.MaxUint32
+		if err := tx.List(kind, prefix, 1, func(id string, _ []byte) bool {
+			if serial, same := strings.CutPrefix(id, prefix); same {
+				last[prefix], _ = strconv.ParseUint(serial, 16, 32) // written below
+			}
+			return false
+		}); err != nil {
+			return err
+		}
+	}
+	for _, r := range records {
+		prefix := timeKey(r.at) + "-"
+		last[prefix]--
+		if err := tx.PutLocal(kind, fmt.Sprintf("%s%08x", prefix, last[prefix]), r.body, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (l *Log) requestRecord(r *Request, status int, why string) record {
 	r.mu.Lock()
 	line := RequestLine{
-		RequestID: r.ID, At: r.At.UnixNano(), ClientIP: r.ClientIP, Method: r.Method, Path: short(r.Path), Status: status,
-		UserID: r.UserID, UserName: r.UserName, Workspace: short(r.Workspace), Revision: r.revision, Changes: r.changes, Reason: why,
+		RequestID: r.ID, At: r.At.UnixNano(), ClientIP: r.ClientIP, Method: r.Method, Path: l.maskPath(short(r.Path)), Status: status,
+		UserID: r.UserID, UserName: r.UserName, Workspace: l.maskPath(short(r.Workspace)), Revision: r.revision, Changes: r.changes, Reason: why,
 	}
 	r.mu.Unlock()
 	return l.encode(r.At, line)
@@ -87,7 +115,7 @@ func (l *Log) encode(at time.Time, line any) record {
 	if err != nil {
 		panic(err) // texts and numbers always encode
 	}
-	return record{l.nextKey(at), body}
+	return record{at, body}
 }
 
 // longestPath bounds what a client can make a record hold.

@@ -208,17 +208,18 @@ func (l *Log) record(tx store.WriteTx, w *writes, r *Request, info store.Info) e
 	if streamed {
 		revision++ // the store counts it up when the transaction ends
 	}
+	records := make([]record, len(lines))
 	for i := range lines {
 		line := &lines[i]
 		line.Revision = revision
 		if r != nil {
-			line.RequestID, line.ClientIP, line.Method, line.Path = r.ID, r.ClientIP, r.Method, short(r.Path)
+			line.RequestID, line.ClientIP, line.Method, line.Path = r.ID, r.ClientIP, r.Method, l.maskPath(short(r.Path))
 			line.UserID, line.UserName, line.Workspace = r.UserID, r.UserName, short(r.Workspace)
 		}
-		rec := l.encode(at, line)
-		if err := tx.PutLocal(KindObjects, rec.key, rec.body, nil); err != nil {
-			return err
-		}
+		records[i] = l.encode(at, line)
+	}
+	if err := putRecords(tx, KindObjects, records); err != nil {
+		return err
 	}
 	if r != nil {
 		r.changed(revision, len(lines)+w.more)
@@ -237,7 +238,7 @@ func (l *Log) describe(line *ObjectLine, before, after []byte) {
 		return
 	}
 	for _, field := range []string{"name", "username", "prefix", "key", "target", "group", "custom_id"} {
-		if name, ok := o[field].(string); ok && name != "" && !secretName(line.Kind, field) {
+		if name, ok := o[field].(string); ok && name != "" && !SecretName(line.Kind, field) {
 			line.Name = name
 			break
 		}

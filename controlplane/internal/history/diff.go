@@ -225,6 +225,9 @@ func (h *History) Undo(tx store.Tx, n uint64, workspace *string) ([]Undo, error)
 			return nil, err
 		}
 		was := first[k]
+		if was != nil && !h.undoneIn(k.kind, nil, was, workspace) {
+			was = nil // the id belonged to another workspace then
+		}
 		if string(now) == string(was) && (now == nil) == (was == nil) || !h.undoneIn(k.kind, now, was, workspace) {
 			continue
 		}

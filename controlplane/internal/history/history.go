@@ -256,7 +256,11 @@ func (h *History) within(c *store.ChangeSet, workspace *string) ([]store.Change,
 	var out []store.Change
 	for i := range c.Changes {
 		if h.isIn(&c.Changes[i], *workspace) {
-			out = append(out, c.Changes[i])
+			change := c.Changes[i]
+			if change.Before != nil && !h.undoneIn(change.Kind, nil, change.Before, workspace) {
+				change.Before = nil // the id belonged to another workspace before
+			}
+			out = append(out, change)
 		}
 	}
 	return out, len(out) > 0

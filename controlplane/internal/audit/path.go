@@ -1,0 +1,38 @@
+package audit
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+)
+
+// adminTokens matches an admin token that was pasted into a path, and captures its public prefix.
+var adminTokens = regexp.MustCompile(`(sluice_[0-9a-f]{16}_)[\w-]+`)
+
+// PathMasker returns a function that masks the secrets in a path of the Admin API, such as the
+// key in /key-auths/{key}. It also works on paths that match no endpoint.
+func PathMasker(kinds *entity.Kinds) func(path string) string {
+	keyed := map[string]bool{}
+	for _, def := range kinds.All() {
+		if SecretKey(def) {
+			keyed[def.Schema.Collection()], keyed[def.Schema.Nested()] = true, true
+		}
+	}
+	return func(path string) string {
+		parts := strings.Split(adminTokens.ReplaceAllString(path, "${1}"+Masked), "/")
+		for i := 1; i < len(parts); i++ {
+			// A key can contain slashes, so the whole rest is masked.
+			if keyed[parts[i-1]] && (parts[i] != "" || i < len(parts)-1) {
+				parts = append(parts[:i], Masked)
+			}
+		}
+		return strings.Join(parts, "/")
+	}
+}
+
+// SecretKey reports whether entities of a kind are addressed by a secret.
+func SecretKey(def *entity.Def) bool {
+	f := def.Schema.Field(def.Schema.EndpointKey)
+	return f != nil && (f.Encrypted || SecretName(def.Kind(), f.Name))
+}
