@@ -29,7 +29,7 @@ import (
 )
 
 // AdminTokenUsage says how AdminToken is called.
-const AdminTokenUsage = "admin-token create NAME [role=read-only|editor|admin] [workspace=NAME] [expires=30d] [comment=TEXT], admin-token list, or admin-token revoke NAME"
+const AdminTokenUsage = "admin-token create NAME [role=observer|read-only|editor|admin] [workspace=NAME] [expires=30d] [comment=TEXT], admin-token list, or admin-token revoke NAME"
 
 // AdminToken manages the tokens of the Admin API from the command line: in the store, or
 // through the Admin API when a control plane has the store open. words follow the name of
@@ -131,26 +131,26 @@ func inStore(ctx context.Context, s *settings.Settings, c tokenWords, out io.Wri
 		written = log.Store()
 		ctx = audit.With(ctx, &audit.Request{UserName: "command line", Path: "admin-token " + c.verb})
 	}
-	tokens, err := access.NewTokens(written, nil)
-	if err != nil {
-		return err
-	}
+	tokens := access.NewDirectory(written, nil)
 	switch c.verb {
 	case "list":
+		all, err := tokens.Tokens(ctx)
+		if err != nil {
+			return err
+		}
 		rows := make([]tokenRow, 0)
-		for _, t := range tokens.List() {
+		for _, t := range all {
 			rows = append(rows, tokenRow{t.Name, string(t.Role), t.Workspace, t.Prefix, t.CreatedAt, t.ExpiresAt, t.Expired(time.Now())})
 		}
 		return printTokens(rows, out)
 	case "revoke":
-		_, err := tokens.Revoke(ctx, c.name)
-		return err
+		return tokens.RevokeToken(ctx, c.name)
 	}
 	request, err := c.request(time.Now())
 	if err != nil {
 		return err
 	}
-	_, token, err := tokens.Create(ctx, request)
+	_, token, err := tokens.CreateToken(ctx, request)
 	if err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ type ControlPlane struct {
 	catalog  *catalog.Catalog
 	declared *declarative.Service
 	audit    *audit.Log // nil when audit_log is off
-	tokens   *access.Tokens
+	tokens   *access.Directory
 	hub      *hub.Hub
 	members  members
 	rpc      *rpc.Server

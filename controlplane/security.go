@@ -16,6 +16,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -29,23 +30,31 @@ const TokenFile = "admin.token"
 // through.
 func (c *ControlPlane) openAudit(kinds *entity.Kinds) (store.Store, error) {
 	if !c.s.Bool("audit_log") {
-		return audit.Attributed(c.store), nil
+		return isolation.Store(audit.Attributed(c.store), kinds), nil
 	}
 	var err error
 	if c.audit, err = newAudit(c.s, c.store, kinds, c.log.Named("audit")); err != nil {
 		return nil, err
 	}
-	return c.audit.Store(), nil
+	return isolation.Store(c.audit.Store(), kinds), nil
 }
 
-func (c *ControlPlane) openTokens(ctx context.Context, written store.Store, prefix string) (err error) {
-	if c.tokens, err = access.NewTokens(written, nil); err != nil {
-		return err
+// openTokens also creates the first admin token when RBAC is enforced and nobody could create one.
+func (c *ControlPlane) openTokens(ctx context.Context, written store.Store, prefix string) error {
+	c.tokens = access.NewDirectory(written, nil)
+	if !c.s.Bool("enforce_rbac") {
+		return nil
 	}
-	if c.s.Bool("enforce_rbac") && !c.tokens.HasAdmin() {
-		if err := c.firstToken(ctx, prefix); err != nil {
-			return fmt.Errorf("enforce_rbac: %w", err)
-		}
+	path, created := filepath.Join(prefix, TokenFile), ""
+	ctx = audit.With(ctx, &audit.Request{UserName: "control plane", Path: "start"})
+	if err := c.tokens.Bootstrap(ctx, c.s.String("password"), func(name, token string) error {
+		created = name
+		return writeSecret(path, token+"\n")
+	}); err != nil {
+		return fmt.Errorf("enforce_rbac: %w", err)
+	}
+	if created != "" {
+		c.log.Info("made the first admin token", "name", created, "file", path)
 	}
 	return nil
 }
@@ -59,26 +68,6 @@ func newAudit(s *settings.Settings, st store.Store, kinds *entity.Kinds, log hcl
 		Store: st, Kinds: kinds, MaxAge: s.Duration("audit_log_record_ttl"), MaxRecords: s.Int("audit_log_max_records"),
 		IgnoreMethods: methods, IgnorePaths: s.List("audit_log_ignore_paths"), IgnoreKinds: s.List("audit_log_ignore_tables"), Logger: log,
 	})
-}
-
-// firstToken makes an admin token when there is none, for otherwise nobody could make one.
-func (c *ControlPlane) firstToken(ctx context.Context, prefix string) error {
-	name := "first"
-	for n := 2; c.tokens.Get(name) != nil; n++ {
-		name = fmt.Sprintf("first-%d", n)
-	}
-	path := filepath.Join(prefix, TokenFile)
-	ctx = audit.With(ctx, &audit.Request{UserName: "control plane", Path: "start"})
-	known, token, err := c.tokens.Create(ctx, access.Request{Name: name, Role: access.Admin, Comment: "made at the start", By: "control plane"})
-	if err != nil {
-		return err
-	}
-	if err := writeSecret(path, token+"\n"); err != nil {
-		_, revoke := c.tokens.Revoke(ctx, known.ID)
-		return errors.Join(err, revoke)
-	}
-	c.log.Info("made the first admin token", "name", name, "file", path)
-	return nil
 }
 
 // writeSecret replaces a file that only its owner reads.
@@ -177,6 +166,9 @@ func (c *ControlPlane) checkAdminListeners() error {
 			c.log.Warn("everybody who reaches the Admin API can change the configuration: set enforce_rbac, ask for certificates, or listen on 127.0.0.1",
 				"admin_listen", l.Address)
 		}
+	}
+	if len(c.s.Listeners("admin_listen")) > 0 && len(c.s.List("admin_gui_url")) == 0 && !c.s.Bool("enforce_rbac") {
+		c.log.Warn("the Admin API accepts requests from any origin, so any web page can change the configuration: set admin_gui_url or enforce_rbac")
 	}
 	if verify != "off" && !secure {
 		return errors.New("nginx_admin_ssl_verify_client: no address of admin_listen has the flag ssl")

@@ -1,59 +1,51 @@
-// Package access decides who may use the Admin API for what. It owns tokens (how they
-// look, how they are kept and how long they are good), roles, and how quickly somebody
-// may try again who had none that is good. It refuses to know HTTP: the Admin API says
-// what a request is about, and is told whether it may be.
-//
-// A token is 256 random bits, so that it can't be guessed however fast somebody tries:
-// what is kept is its SHA-256, which is compared in constant time.
+// Package access authenticates and authorizes callers of the Admin API. There is one model:
+// a principal has roles, and a role has endpoint rules. An admin token is a principal with one
+// built-in role. Tokens, users and roles are read from the store on every request, so a change
+// by another control plane applies at once. The package does not know HTTP.
 package access
 
 import (
+	"context"
 	"errors"
-	"fmt"
-	"slices"
-	"time"
 )
 
-// Role says what somebody may do.
-type Role string
-
-// Roles, each of which may all that the one before may.
-const (
-	// ReadOnly sees the configuration, the nodes and the schemas.
-	ReadOnly Role = "read-only"
-	// Editor changes the configuration.
-	Editor Role = "editor"
-	// Admin changes workspaces, tokens and what the process logs, and sees the audit log.
-	Admin Role = "admin"
-)
-
-// Roles lists them, the least powerful first.
-func Roles() []Role { return []Role{ReadOnly, Editor, Admin} }
-
-// Area is what a path of the Admin API is about.
+// Area classifies the endpoints of the Admin API.
 type Area uint8
 
-// Areas. The zero value is invalid, and only an unbound admin may use it.
+// Areas. The zero value means undeclared: only a super-admin may use it.
 const (
-	// Information is about the product: schemas, status, what there is. Everybody with a
-	// token sees it.
+	// Information describes the product: schemas, version, status.
 	Information Area = iota + 1
-	// Entities belong to a workspace.
+	// Entities belong to one workspace.
 	Entities
-	// Configuration is all workspaces at once, and what is kept of it.
+	// Configuration is whole configurations, their history, and entities that workspaces share.
 	Configuration
-	// Operations are about the process and its nodes.
+	// Operations is the control plane process and its data planes.
 	Operations
-	// Workspaces are the list of workspaces itself.
+	// Workspaces is the list of workspaces.
 	Workspaces
-	// Security is tokens and the audit log.
+	// Security is admin tokens, join tokens and the audit log.
 	Security
+	// RBAC is the users and roles of one workspace.
+	RBAC
 )
+
+// Areas lists the valid areas.
+func Areas() []Area {
+	return []Area{Information, Entities, Configuration, Operations, Workspaces, Security, RBAC}
+}
+
+func (a Area) String() string {
+	return [...]string{"undeclared", "information", "entities", "configuration", "operations", "workspaces", "security", "rbac"}[a]
+}
 
 // DefaultWorkspace is the workspace of paths that name none.
 const DefaultWorkspace = "default"
 
-// Action is what is done, in the words of Kong's refusals.
+// Any is the wildcard for a workspace, an endpoint or a path segment.
+const Any = "*"
+
+// Action is what a request does, in Kong's terms.
 type Action string
 
 // Actions.
@@ -64,110 +56,69 @@ const (
 	Delete Action = "delete"
 )
 
-// Use is what a request is about.
+// Actions lists all actions.
+func Actions() []Action { return []Action{Read, Create, Update, Delete} }
+
+// Use describes a request for authorization.
 type Use struct {
 	Action Action
 	Area   Area
 	// Workspace by name; "" means the default one.
 	Workspace string
+	// Path is the decoded segments of the path, without the workspace.
+	Path []string
+	// Aliases are other names of the entity in Path[1], such as its id. Negative rules match them.
+	Aliases []string
+	// Bulk marks an endpoint that covers entities of all kinds, such as /config.
+	Bulk bool
+	// Unmaskable marks an endpoint whose response may hold secrets that cannot be masked.
+	Unmaskable bool
 }
 
-// Allows tells whether the owner of a token may do something.
-func (t *Token) Allows(u Use) bool {
-	if t.Workspace != "" {
-		return t.allowsBound(u)
-	}
-	switch u.Area {
-	case Information, Entities, Configuration:
-		return u.Action == Read || t.Role == Editor || t.Role == Admin
-	case Operations, Workspaces:
-		return u.Action == Read || t.Role == Admin
-	default:
-		return t.Role == Admin
-	}
-}
-
-// allowsBound is Allows for a token of one workspace: it never leads out of it, whatever
-// its role.
-func (t *Token) allowsBound(u Use) bool {
-	switch u.Area {
-	case Information:
-		return u.Action == Read
-	case Entities:
-		workspace := u.Workspace
-		if workspace == "" {
-			workspace = DefaultWorkspace
-		}
-		return workspace == t.Workspace && (u.Action == Read || t.Role == Editor || t.Role == Admin)
-	default:
-		return false
-	}
-}
-
-// Reasons why a token is not good. What a client is told does not differ.
+// Authentication errors. Clients get the same response for all of them.
 var (
 	// ErrNone means that a request had no token.
 	ErrNone = errors.New("no token was given")
 	// ErrUnknown means that nobody has the token, or that it was revoked.
 	ErrUnknown = errors.New("the token is unknown or was revoked")
-	// ErrExpired means that the time of a token is over.
+	// ErrExpired means that the token has expired.
 	ErrExpired = errors.New("the token has expired")
+	// ErrDisabled means that the token's user is disabled.
+	ErrDisabled = errors.New("the user is disabled")
 )
 
-// Errors of creating and revoking.
+// Errors of changes to tokens, users and roles.
 var (
-	ErrNotFound  = errors.New("there is no such token")
-	ErrNameTaken = errors.New("a token of that name exists")
+	ErrNotFound    = errors.New("there is no such token, user or role")
+	ErrNameTaken   = errors.New("the name is already in use")
+	ErrIDTaken     = errors.New("the id is already in use")
+	ErrTokenTaken  = errors.New("the user_token is already in use")
+	ErrNoWorkspace = errors.New("there is no such workspace")
+	ErrBuiltin     = errors.New("built-in roles cannot be changed or deleted")
+	ErrLastAdmin   = errors.New("this is the last token that can manage tokens: create another one first")
+	ErrEscalation  = errors.New("you cannot grant, change or remove permissions that you do not have")
 )
 
-// Request is what a new token should be.
-type Request struct {
-	Name string
-	Role Role
-	// Workspace that the token is bound to, by name; "" for none.
-	Workspace string
-	// ExpiresAt ends the token; the zero time does not.
-	ExpiresAt time.Time
-	// Comment is free text.
-	Comment string
-	// By is who creates it.
-	By string
+// Grant is the authorization of one request.
+type Grant struct {
+	Principal *Principal
+	Use       Use
+	// Confined callers are trusted with Use.Workspace only, not with the nodes.
+	Confined bool
+	// Masked callers must not see secrets.
+	Masked bool
 }
 
-const (
-	longestName    = 128
-	longestComment = 1024
-)
+type grantKey struct{}
 
-// Check says what is wrong with a request, and with which field.
-func (r *Request) Check(now time.Time) (field string, err error) {
-	switch {
-	case r.Name == "":
-		return "name", errors.New("required field missing")
-	case len(r.Name) > longestName:
-		return "name", fmt.Errorf("length must be at most %d", longestName)
-	case !plain(r.Name):
-		return "name", errors.New("expected letters, digits and any of . - _ ~ @")
-	case r.Role == "":
-		return "role", errors.New("required field missing")
-	case !slices.Contains(Roles(), r.Role):
-		return "role", errors.New("expected one of: read-only, editor, admin")
-	case !r.ExpiresAt.IsZero() && !r.ExpiresAt.After(now):
-		return "expires_at", errors.New("must be in the future")
-	case len(r.Comment) > longestComment:
-		return "comment", fmt.Errorf("length must be at most %d", longestComment)
-	}
-	return "", nil
+// WithGrant returns a context whose writes are checked against g.
+func WithGrant(ctx context.Context, g *Grant) context.Context {
+	return context.WithValue(ctx, grantKey{}, g)
 }
 
-func plain(s string) bool {
-	for _, c := range []byte(s) {
-		switch {
-		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9':
-		case c == '.' || c == '-' || c == '_' || c == '~' || c == '@':
-		default:
-			return false
-		}
-	}
-	return true
+// GrantOf returns the grant of a context. It is nil when RBAC is not enforced, and when the
+// control plane acts on its own.
+func GrantOf(ctx context.Context) *Grant {
+	g, _ := ctx.Value(grantKey{}).(*Grant)
+	return g
 }

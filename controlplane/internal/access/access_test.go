@@ -33,18 +33,15 @@ func TestTokens(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s.db")
 	st := open(t, path)
 	c := &clock{time.Unix(1_800_000_000, 0)}
-	tokens, err := access.NewTokens(st, c.now)
+	tokens := access.NewDirectory(st, c.now)
+	known, token, err := tokens.CreateToken(t.Context(), access.Request{Name: "ci", Role: access.Editor, ExpiresAt: c.at.Add(time.Hour)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	known, token, err := tokens.Create(t.Context(), access.Request{Name: "ci", Role: access.Editor, ExpiresAt: c.at.Add(time.Hour)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, err := tokens.Authenticate(token); err != nil || got.ID != known.ID {
+	if got, err := tokens.Authenticate(t.Context(), token); err != nil || got.ID != known.ID {
 		t.Fatalf("the token is not good: %v", err)
 	}
-	if _, _, err := tokens.Create(t.Context(), access.Request{Name: "ci", Role: access.Admin}); !errors.Is(err, access.ErrNameTaken) {
+	if _, _, err := tokens.CreateToken(t.Context(), access.Request{Name: "ci", Role: access.Admin}); !errors.Is(err, access.ErrNameTaken) {
 		t.Errorf("a name twice: %v", err)
 	}
 	last := token[len(token)-1]
@@ -53,22 +50,19 @@ func TestTokens(t *testing.T) {
 		"another end": flipped, "cut": token[:len(token)-1], "longer": token + "A", "prefix only": known.Prefix, "other mark": "x" + token[1:],
 		"unknown prefix": "sluice_0000000000000000" + token[len(known.Prefix):], "endless": token + strings.Repeat("a", 1<<20), "spaces": " " + token,
 	} {
-		if _, err := tokens.Authenticate(wrong); !errors.Is(err, access.ErrUnknown) {
+		if _, err := tokens.Authenticate(t.Context(), wrong); !errors.Is(err, access.ErrUnknown) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, err := tokens.Authenticate(""); !errors.Is(err, access.ErrNone) {
+	if _, err := tokens.Authenticate(t.Context(), ""); !errors.Is(err, access.ErrNone) {
 		t.Errorf("no token: %v", err)
 	}
-	again, err := access.NewTokens(st, c.now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := again.Authenticate(token); err != nil {
+	again := access.NewDirectory(st, c.now)
+	if _, err := again.Authenticate(t.Context(), token); err != nil {
 		t.Errorf("after a restart: %v", err)
 	}
 	if err := st.View(t.Context(), func(tx store.Tx) error {
-		return tx.List(access.Kind, "", 10, func(_ string, body []byte) bool {
+		return tx.List(access.KindTokens, "", 10, func(_ string, body []byte) bool {
 			if strings.Contains(string(body), token[len(known.Prefix)+1:]) {
 				t.Error("the token is in the store")
 			}
@@ -78,17 +72,17 @@ func TestTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.at = c.at.Add(time.Hour)
-	if got, err := tokens.Authenticate(token); !errors.Is(err, access.ErrExpired) || got == nil {
+	if got, err := tokens.Authenticate(t.Context(), token); !errors.Is(err, access.ErrExpired) || got == nil {
 		t.Errorf("expired: %v", err)
 	}
 	c.at = c.at.Add(-time.Hour)
-	if _, err := tokens.Revoke(t.Context(), "ci"); err != nil {
+	if err := tokens.RevokeToken(t.Context(), "ci"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := tokens.Authenticate(token); !errors.Is(err, access.ErrUnknown) {
+	if _, err := tokens.Authenticate(t.Context(), token); !errors.Is(err, access.ErrUnknown) {
 		t.Errorf("revoked: %v", err)
 	}
-	if _, err := tokens.Revoke(t.Context(), "ci"); !errors.Is(err, access.ErrNotFound) {
+	if err := tokens.RevokeToken(t.Context(), "ci"); !errors.Is(err, access.ErrNotFound) {
 		t.Errorf("revoked twice: %v", err)
 	}
 	if p, err := st.Position(); err != nil || p.Revision != 0 {
@@ -125,28 +119,30 @@ func TestRequestsAreChecked(t *testing.T) {
 // TestRoles spells the whole matrix out: r, e and a are the roles that may, b an admin who
 // is bound to the workspace "team".
 func TestRoles(t *testing.T) {
-	type use = access.Use
+	use := func(action access.Action, area access.Area, workspace string) access.Use {
+		return access.Use{Action: action, Area: area, Workspace: workspace}
+	}
 	for _, test := range []struct {
-		use  use
+		use  access.Use
 		want string
 	}{
-		{use{access.Read, access.Information, ""}, "reab"},
-		{use{access.Create, access.Information, ""}, "ea"},
-		{use{access.Read, access.Entities, ""}, "rea"},
-		{use{access.Read, access.Entities, "team"}, "reab"},
-		{use{access.Create, access.Entities, "team"}, "eab"},
-		{use{access.Update, access.Entities, "team"}, "eab"},
-		{use{access.Delete, access.Entities, "other"}, "ea"},
-		{use{access.Delete, access.Entities, "default"}, "ea"},
-		{use{access.Read, access.Configuration, "team"}, "rea"},
-		{use{access.Create, access.Configuration, ""}, "ea"},
-		{use{access.Read, access.Operations, ""}, "rea"},
-		{use{access.Update, access.Operations, ""}, "a"},
-		{use{access.Read, access.Workspaces, ""}, "rea"},
-		{use{access.Create, access.Workspaces, ""}, "a"},
-		{use{access.Read, access.Security, ""}, "a"},
-		{use{access.Delete, access.Security, "team"}, "a"},
-		{use{access.Read, 0, ""}, "a"},
+		{use(access.Read, access.Information, ""), "reab"},
+		{use(access.Create, access.Information, ""), "ea"},
+		{use(access.Read, access.Entities, ""), "rea"},
+		{use(access.Read, access.Entities, "team"), "reab"},
+		{use(access.Create, access.Entities, "team"), "eab"},
+		{use(access.Update, access.Entities, "team"), "eab"},
+		{use(access.Delete, access.Entities, "other"), "ea"},
+		{use(access.Delete, access.Entities, "default"), "ea"},
+		{use(access.Read, access.Configuration, "team"), "rea"},
+		{use(access.Create, access.Configuration, ""), "ea"},
+		{use(access.Read, access.Operations, ""), "rea"},
+		{use(access.Update, access.Operations, ""), "a"},
+		{use(access.Read, access.Workspaces, ""), "rea"},
+		{use(access.Create, access.Workspaces, ""), "a"},
+		{use(access.Read, access.Security, ""), "a"},
+		{use(access.Delete, access.Security, "team"), "a"},
+		{use(access.Read, 0, ""), "a"},
 	} {
 		got := ""
 		for _, who := range []struct {
@@ -158,7 +154,7 @@ func TestRoles(t *testing.T) {
 			{"a", access.Token{Role: access.Admin}},
 			{"b", access.Token{Role: access.Admin, Workspace: "team"}},
 		} {
-			if who.token.Allows(test.use) {
+			if who.token.Principal().Allows(test.use) {
 				got += who.mark
 			}
 		}
@@ -167,10 +163,10 @@ func TestRoles(t *testing.T) {
 		}
 	}
 	inDefault := access.Token{Role: access.ReadOnly, Workspace: "default"}
-	if !inDefault.Allows(use{access.Read, access.Entities, ""}) || inDefault.Allows(use{access.Create, access.Entities, ""}) {
+	if !inDefault.Principal().Allows(use(access.Read, access.Entities, "")) || inDefault.Principal().Allows(use(access.Create, access.Entities, "")) {
 		t.Error("a reader of the default workspace")
 	}
-	if (&access.Token{Role: "x"}).Allows(use{access.Create, access.Entities, ""}) {
+	if (&access.Token{Role: "x"}).Principal().Allows(use(access.Create, access.Entities, "")) {
 		t.Error("an unknown role writes")
 	}
 }

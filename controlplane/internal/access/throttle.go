@@ -19,7 +19,7 @@ const (
 	// forget is how long an address must be quiet to begin afresh.
 	forget = 10 * time.Minute
 	// mostHeld bounds the answers that are held for one address: more requests without a
-	// token that is good are refused without being looked at.
+	// token that is good are refused at once.
 	mostHeld = 4
 	// mostAddresses bounds the memory; the address that failed longest ago is forgotten.
 	mostAddresses = 10_000
@@ -54,8 +54,8 @@ func NewThrottle(now func() time.Time) *Throttle {
 	return &Throttle{now: now, addresses: map[netip.Addr]*list.Element{}, recent: list.New()}
 }
 
-// Blocked tells whether so many answers are held for an address that no more of its
-// tokens are looked at, and after how long it should try again.
+// Blocked reports whether further bad tokens from an address are refused at once, and after
+// how long it should try again.
 func (t *Throttle) Blocked(address netip.Addr) (time.Duration, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -25,10 +25,27 @@ type Token struct {
 	Prefix string `json:"prefix"`
 	// Hash is the SHA-256 of the whole token, in hex.
 	Hash string `json:"hash"`
+	// Pending marks a token that was created ahead of its workspace.
+	Pending bool `json:"pending,omitempty"`
 }
 
 // Expired tells whether the time of the token is over.
 func (t *Token) Expired(now time.Time) bool { return t.ExpiresAt != 0 && now.Unix() >= t.ExpiresAt }
+
+// Principal returns the token as a user with one built-in role.
+func (t *Token) Principal() *Principal {
+	p := &Principal{ID: t.ID, Name: t.Name, Workspace: t.Workspace, Token: t}
+	role := string(t.Role)
+	if t.Role == Admin && t.Workspace == "" {
+		role = SuperAdmin
+	}
+	for _, b := range builtins {
+		if b.name == role && t.Workspace != Any { // older versions stored * as a plain name
+			p.Roles, p.Rules = []string{b.nameIn(t.Workspace)}, b.rules(t.Workspace)
+		}
+	}
+	return p
+}
 
 const (
 	// mark begins every token, so that scanners of leaked secrets know it.

@@ -11,8 +11,6 @@ import (
 	"errors"
 	"net"
 	"net/http"
-	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -61,8 +59,8 @@ type Options struct {
 	Health func() error
 	// Trouble says why the last write did not reach the disk; nil means that all do.
 	Trouble func() error
-	// Tokens serve /admin-tokens and say who somebody is; nil answers 404 there.
-	Tokens *access.Tokens
+	// Tokens authenticate callers and serve /admin-tokens and /rbac; nil answers 404 there.
+	Tokens *access.Directory
 	// EnforceTokens refuses requests without a token that allows them.
 	EnforceTokens bool
 	// TokenHeader is where a token is, beside Authorization; "" means Kong-Admin-Token.
@@ -103,6 +101,7 @@ type API struct {
 	started time.Time
 	// throttle slows those down who try tokens.
 	throttle *access.Throttle
+	maskPath func(path string) string
 	nested   map[string]string // path of a collection below a parent -> the kind's name
 	docs     map[string]doc    // what the paths of kinds are, for the description of the API
 	// sides are the paths of memberships.
@@ -144,7 +143,7 @@ func New(o Options) (*API, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
-	a := &API{o: o, log: o.Logger, started: time.Now(), throttle: access.NewThrottle(nil)}
+	a := &API{o: o, log: o.Logger, started: time.Now(), throttle: access.NewThrottle(nil), maskPath: audit.PathMasker(o.Kinds)}
 	a.addNode()
 	a.addOpenAPI()
 	a.addSchemas()
@@ -156,6 +155,7 @@ func New(o Options) (*API, error) {
 	a.addPlugins()
 	if o.Tokens != nil {
 		a.addTokens()
+		a.addRBAC()
 	}
 	if o.Members != nil {
 		a.addMembers()
@@ -163,6 +163,7 @@ func New(o Options) (*API, error) {
 	if o.Audit != nil {
 		a.addAudit()
 	}
+	a.declareScopes()
 	return a, nil
 }
 
@@ -234,36 +235,10 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, t *table) {
 	answer.write(w, r)
 }
 
-// origins cuts URLs to what browsers call an origin.
-func origins(urls []string) []string {
-	out := make([]string, len(urls))
-	for i, s := range urls {
-		out[i] = s
-		if u, err := url.Parse(s); err == nil && u.Host != "" {
-			out[i] = u.Scheme + "://" + u.Host
-		}
-	}
-	return out
-}
-
-// origin returns the origin that may read the answer.
-func (a *API) origin(asked string) string {
-	if slices.Contains(a.o.AllowedOrigins, asked) {
-		return asked
-	}
-	switch {
-	case len(a.o.AllowedOrigins) > 0:
-		return a.o.AllowedOrigins[0]
-	case asked != "":
-		return asked
-	}
-	return "*"
-}
-
 func (a *API) answer(w http.ResponseWriter, r *http.Request, t *table, v *visit) (out answer) {
 	defer func() {
 		if p := recover(); p != nil {
-			a.log.Error("request panicked", "method", r.Method, "path", r.URL.Path, "panic", p)
+			a.log.Error("request panicked", "method", r.Method, "path", a.maskPath(r.URL.Path), "panic", p)
 			out = message(http.StatusInternalServerError, unexpected)
 		}
 	}()
@@ -274,10 +249,10 @@ func (a *API) answer(w http.ResponseWriter, r *http.Request, t *table, v *visit)
 	}
 	c := &call{api: a, w: w, r: r, ctx: r.Context(), visit: v}
 	e, found := c.route(t)
-	entered := c.enter()                                       // who is not let in is not told whether there is such a workspace
-	if !t.open && !t.local && r.Method != http.MethodOptions { // browsers ask without a token whether they may bring one
-		if out, in := a.admit(v, r, c.use(e)); !in {
-			return out
+	entered := c.enter() // who is not let in is not told whether there is such a workspace
+	if !t.open {
+		if err := c.admit(t, e); err != nil {
+			return a.fail(r, err)
 		}
 	}
 	if !found || len(e.methods) == 0 && r.Method != http.MethodOptions {
@@ -312,7 +287,7 @@ func (a *API) answer(w http.ResponseWriter, r *http.Request, t *table, v *visit)
 	}
 	out, err := handle(c)
 	if err != nil {
-		return a.fail(r, err)
+		return a.fail(r, c.explainIsolation(err))
 	}
 	return out
 }

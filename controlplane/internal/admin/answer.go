@@ -227,10 +227,10 @@ func (a *API) fail(r *http.Request, err error) answer {
 	case r.Context().Err() != nil:
 		return message(499, "client closed the request") // nobody reads it
 	case errors.Is(err, store.ErrReadOnly), errors.Is(err, store.ErrFull), errors.Is(err, store.ErrClosed), errors.Is(err, store.ErrUnavailable):
-		a.log.Error("store refused", "method", r.Method, "path", r.URL.Path, "error", err)
+		a.log.Error("store refused", "method", r.Method, "path", a.maskPath(r.URL.Path), "error", err)
 		return message(http.StatusServiceUnavailable, err.Error())
 	}
-	a.log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
+	a.log.Error("request failed", "method", r.Method, "path", a.maskPath(r.URL.Path), "error", err)
 	return message(http.StatusInternalServerError, unexpected)
 }
 

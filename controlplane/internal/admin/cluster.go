@@ -85,6 +85,9 @@ func (a *API) addPlugins() {
 			a.table.add(e.Path, map[string]handler{e.Method: func(c *call) (answer, error) {
 				ctx, cancel := context.WithTimeout(c.ctx, cmp.Or(e.Timeout, commandTime))
 				defer cancel()
+				if workspace := c.within(); workspace != nil {
+					ctx = pdk.WithEndpointWorkspace(ctx, *workspace)
+				}
 				values := make(map[string]string, len(params))
 				for i, name := range params {
 					values[name] = c.values[i]

@@ -222,7 +222,11 @@ func TestOrigins(t *testing.T) {
 		if asked != "" {
 			h["Origin"] = asked
 		}
-		if got := s.do("GET", "/services", h, "").is(200).header.Get("Access-Control-Allow-Origin"); got != want {
+		status := 200
+		if asked == "http://evil" {
+			status = 403
+		}
+		if got := s.do("GET", "/services", h, "").is(status).header.Get("Access-Control-Allow-Origin"); got != want {
 			t.Errorf("%q: got %q, want %q", asked, got, want)
 		}
 	}

@@ -15,8 +15,8 @@ import (
 )
 
 // TargetRouter is the target of commands about routing, and CommandExplain asks what
-// would become of a request. Its arguments are ExplainArguments; its result is shown as
-// it is.
+// would become of a request. Its arguments are ExplainArguments; its result is limited
+// to what the caller may see.
 const (
 	TargetRouter   = "router"
 	CommandExplain = "explain"
@@ -36,6 +36,8 @@ type ExplainArguments struct {
 	Port        int    `json:"port,omitempty"`
 	HTTP        string `json:"http,omitempty"`
 	Consumer    string `json:"consumer,omitempty"`
+	// Workspace is the id of the workspace of Consumer.
+	Workspace string `json:"workspace,omitempty"`
 }
 
 // addExplain adds GET and POST /routes/explain. A route of that name still answers to its
@@ -66,13 +68,18 @@ func (a *API) explain(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+	arguments.Workspace = c.workspace
 	ctx, cancel := context.WithTimeout(c.ctx, commandTime)
 	defer cancel()
 	replies := a.o.Fleet.Broadcast(ctx, TargetRouter, CommandExplain, arguments)
 	if len(replies) == 0 {
 		return answer{}, refuse(http.StatusServiceUnavailable, "no data plane is connected that could explain the request")
 	}
-	return newest(replies)
+	out, err := newest(replies)
+	if body, found := out.body.(schema.Object); found {
+		err = c.limitExplanation(body)
+	}
+	return out, err
 }
 
 // newest returns the explanation of the highest revision.

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"net/netip"
 	"strconv"
@@ -12,12 +13,15 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // What those are told who may not. The texts are those of Kong Enterprise.
 const (
 	badCredentials = "Invalid RBAC credentials"
-	noPermission   = ", you do not have permissions to %s this resource"
+	noPermission   = "%s, you do not have permissions to %s this resource"
 	tooManyTries   = "too many tokens were tried that are not good"
 )
 
@@ -28,7 +32,7 @@ const (
 
 // visit is who makes a request, and what will be recorded of it.
 type visit struct {
-	token   *access.Token // nil for nobody
+	grant   *access.Grant // nil unless RBAC is enforced
 	request *audit.Request
 	// refused is why the request was not let in.
 	refused string
@@ -54,47 +58,77 @@ func hostOf(address string) string {
 	return address
 }
 
-// admit is the one place where it is decided whether somebody may do something. Without
-// enforcement everybody may, and a token only tells who it was.
-func (a *API) admit(v *visit, r *http.Request, use access.Use) (answer, bool) {
-	if a.o.Tokens == nil {
-		return answer{}, true
+// admit is the one place that decides whether a request may reach its endpoint. What a write
+// may change is checked by package isolation, against the grant that admit puts in the context.
+func (c *call) admit(t *table, e *endpoint) error {
+	a, v := c.api, c.visit
+	if a.fromForeignOrigin(c.r) {
+		v.refused = foreignOrigin
+		return refuse(http.StatusForbidden, foreignOrigin)
 	}
+	if a.o.Tokens == nil || c.r.Method == http.MethodOptions { // a CORS preflight has no token
+		return nil
+	}
+	use := c.use(e)
 	v.request.Workspace = use.Workspace
-	address, _ := netip.ParseAddr(v.request.ClientIP)
-	if a.o.EnforceTokens {
-		if _, blocked := a.throttle.Blocked(address); blocked {
-			return a.tooMany(v, address), false
+	p, err := c.authenticate(t, &use)
+	if err != nil || !a.o.EnforceTokens {
+		return err
+	}
+	if p.HasNegativeRules() {
+		if use.Aliases, err = c.aliases(use.Path); err != nil {
+			return err
 		}
 	}
-	token, err := a.o.Tokens.Authenticate(a.tokenOf(r))
-	if token != nil {
-		v.request.UserID, v.request.UserName = token.ID, token.Name
+	if v.grant = p.Authorize(use); v.grant == nil && c.pattern == pathWhoami && use.Action == access.Read {
+		v.grant = &access.Grant{Principal: p, Use: use, Confined: true, Masked: true}
+	}
+	if v.grant == nil {
+		v.refused = "roles [" + strings.Join(p.Roles, ", ") + "]"
+		if p.Token != nil {
+			v.refused = "role " + string(p.Token.Role)
+		}
+		if p.Workspace != "" {
+			v.refused += " of workspace " + p.Workspace
+		}
+		return refuse(http.StatusForbidden, fmt.Sprintf(noPermission, p.Name, use.Action))
+	}
+	c.ctx = access.WithGrant(c.ctx, v.grant)
+	return nil
+}
+
+// authenticate identifies the caller. Without enforcement a token only names it in the audit log.
+func (c *call) authenticate(t *table, use *access.Use) (*access.Principal, error) {
+	a, v := c.api, c.visit
+	if t.local {
+		return (&access.Token{Name: v.request.UserName, Role: access.Admin}).Principal(), nil
+	}
+	p, err := a.o.Tokens.Authenticate(c.ctx, a.tokenOf(c.r))
+	if errors.Is(err, store.ErrUnavailable) && use.Action == access.Read && (use.Area == access.Information || use.Area == access.Operations) {
+		// Monitoring keeps working during an outage. Everything else could miss a revocation.
+		p, err = a.o.Tokens.AuthenticateCached(a.tokenOf(c.r))
+	}
+	if p != nil {
+		v.request.UserID, v.request.UserName = p.ID, p.Name
 	}
 	switch {
+	case err == nil:
+		return p, nil
 	case !a.o.EnforceTokens:
-		if err != nil {
-			v.request.UserID = "" // nobody showed to be that
-		}
-		return answer{}, true
-	case err != nil:
-		v.refused = err.Error()
-		if !errors.Is(err, access.ErrNone) && !a.throttle.Hold(r.Context(), address) {
-			return a.tooMany(v, address), false
-		}
-		m := message(http.StatusUnauthorized, badCredentials)
-		m.header = [][2]string{{"WWW-Authenticate", "Bearer"}}
-		return m, false
+		v.request.UserID = ""
+		return nil, nil
+	case p == nil && !errors.Is(err, access.ErrNone) && !errors.Is(err, access.ErrUnknown):
+		return nil, err
 	}
-	v.token = token
-	if token.Allows(use) {
-		return answer{}, true
+	// Only failures are throttled: a good token from the same address is never delayed.
+	v.refused = err.Error()
+	address, _ := netip.ParseAddr(v.request.ClientIP)
+	if !errors.Is(err, access.ErrNone) && !a.throttle.Hold(c.ctx, address) {
+		return nil, refusal{a.tooMany(v, address)}
 	}
-	v.refused = "role " + string(token.Role)
-	if token.Workspace != "" {
-		v.refused += " of workspace " + token.Workspace
-	}
-	return message(http.StatusForbidden, token.Name+strings.Replace(noPermission, "%s", string(use.Action), 1)), false
+	m := message(http.StatusUnauthorized, badCredentials)
+	m.header = [][2]string{{"WWW-Authenticate", "Bearer"}}
+	return nil, refusal{m}
 }
 
 // tooMany is the answer for an address that tries too many tokens.
@@ -118,49 +152,22 @@ func (a *API) tokenOf(r *http.Request) string {
 	return ""
 }
 
-// useOf tells what a request to an endpoint is about; e is nil where there is none.
-func useOf(r *http.Request, e *endpoint) access.Use {
-	u := access.Use{Action: access.Read, Area: access.Information}
-	if e != nil {
-		u.Area = areaOf(e.pattern)
-	}
-	switch r.Method {
-	case http.MethodGet, http.MethodHead, http.MethodOptions:
-	case http.MethodPost:
-		u.Action = access.Create
-	case http.MethodDelete:
-		u.Action = access.Delete
-	default:
-		u.Action = access.Update
-	}
-	if e != nil && strings.HasPrefix(e.pattern, "/schemas/") {
-		u.Action = access.Read // validating changes nothing
-	}
-	return u
-}
+// confined reports whether the caller is limited to the workspace of the path.
+func (c *call) confined() bool { return c.visit.grant != nil && c.visit.grant.Confined }
 
-// areas of paths by their first part. What is not listed is a kind of entities, or belongs
-// to a plugin: it is written by those who write entities.
-var areas = map[string]access.Area{
-	"": access.Information, "endpoints": access.Information, "openapi.json": access.Information, "schemas": access.Information,
-	"status": access.Information, "timers": access.Information, "metrics": access.Information, "whoami": access.Information,
-	"cache": access.Configuration, "config": access.Configuration, "history": access.Configuration,
-	"acme": access.Configuration, "acme_storage": access.Configuration, // private keys for the names of all workspaces
-	"clustering": access.Operations, "debug": access.Operations,
-	"workspaces":   access.Workspaces,
-	"admin-tokens": access.Security, "audit": access.Security,
-}
-
-func areaOf(pattern string) access.Area {
-	first, rest, _ := strings.Cut(strings.TrimPrefix(pattern, "/"), "/")
-	if first == "plugins" && (rest == "enabled" || strings.HasPrefix(rest, "schema/")) {
-		return access.Information
+// explainIsolation turns a write that would leave the caller's workspace into a 403 or 409.
+func (c *call) explainIsolation(err error) error {
+	e, refused := errors.AsType[*isolation.Error](err)
+	if !refused {
+		return err
 	}
-	if first == "clustering" && (rest == "tokens" || strings.HasPrefix(rest, "tokens/")) {
-		return access.Security
+	c.visit.refused = e.Error()
+	status, body := http.StatusConflict, schema.Object{"message": e.Error()}
+	if !e.Conflict {
+		status, body["message"] = http.StatusForbidden, fmt.Sprintf(noPermission+" (%v)", c.visit.request.UserName, e.Action, e)
 	}
-	if area, ok := areas[first]; ok {
-		return area
+	if v, ok := errors.AsType[*schema.Violation](schema.Violate(e.Field, e.Reason)); ok && e.Field != "" {
+		body["fields"] = v.Fields
 	}
-	return access.Entities
+	return refusal{answer{status: status, body: body}}
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
@@ -26,13 +28,13 @@ import (
 type guarded struct {
 	*testing.T
 	api    *admin.API
-	tokens *access.Tokens
+	tokens *access.Directory
 	log    *audit.Log
 }
 
 func newGuarded(t *testing.T, change func(*admin.Options)) *guarded {
 	t.Helper()
-	kinds := entity.NewKinds(entity.Options{Plugins: plugins.Bundled().Schema, Extra: plugins.Bundled().Entities()})
+	kinds := entity.NewKinds(entity.Options{Flavor: entity.Expressions, Plugins: plugins.Bundled().Schema, Extra: plugins.Bundled().Entities()})
 	st, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(t.TempDir(), "s.db")})
 	if err != nil {
 		t.Fatal(err)
@@ -42,16 +44,15 @@ func newGuarded(t *testing.T, change func(*admin.Options)) *guarded {
 	if g.log, err = audit.New(audit.Options{Store: st, Kinds: kinds, IgnoreMethods: []string{"GET", "HEAD"}}); err != nil {
 		t.Fatal(err)
 	}
-	if g.tokens, err = access.NewTokens(g.log.Store(), nil); err != nil {
-		t.Fatal(err)
-	}
-	c, err := catalog.New(t.Context(), catalog.Options{Store: g.log.Store(), Kinds: kinds})
+	g.tokens = access.NewDirectory(g.log.Store(), nil)
+	c, err := catalog.New(t.Context(), catalog.Options{Store: isolation.Store(g.log.Store(), kinds), Kinds: kinds})
 	if err != nil {
 		t.Fatal(err)
 	}
 	o := admin.Options{
 		Catalog: c, Kinds: kinds, Plugins: plugins.Bundled(), Fleet: &fleet{}, LogLevel: &level{now: "notice"}, Position: st.Position,
 		Tokens: g.tokens, EnforceTokens: true, Audit: g.log, History: newHistory(t, st, kinds),
+		Declarative: declarative.New(declarative.Options{Catalog: c, Kinds: kinds}),
 	}
 	if change != nil {
 		change(&o)
@@ -68,7 +69,7 @@ func (g *guarded) token(r access.Request) string {
 	if r.Name == "" {
 		r.Name = string(r.Role) + r.Workspace
 	}
-	_, token, err := g.tokens.Create(g.Context(), r)
+	_, token, err := g.tokens.CreateToken(g.Context(), r)
 	if err != nil {
 		g.Fatal(err)
 	}
@@ -98,7 +99,7 @@ func TestTokensAreAskedFor(t *testing.T) {
 	g := newGuarded(t, nil)
 	good := g.token(access.Request{Role: access.Admin})
 	revoked := g.token(access.Request{Name: "gone", Role: access.Admin})
-	if _, err := g.tokens.Revoke(t.Context(), "gone"); err != nil {
+	if err := g.tokens.RevokeToken(t.Context(), "gone"); err != nil {
 		t.Fatal(err)
 	}
 	for name, token := range map[string]string{"none": "", "wrong": good + "x", "revoked": revoked, "word": "secret"} {
@@ -216,8 +217,7 @@ func TestRolesByMethodAndPath(t *testing.T) {
 	}
 }
 
-// TestEveryEndpointHasAnArea keeps the list of what is not entities in sight: a new path
-// at the top is writable by editors unless it is put elsewhere.
+// TestEveryEndpointHasAnArea lists what an editor may not read.
 func TestEveryEndpointHasAnArea(t *testing.T) {
 	g := newGuarded(t, nil)
 	admin := g.token(access.Request{Role: access.Admin})
@@ -229,7 +229,7 @@ func TestEveryEndpointHasAnArea(t *testing.T) {
 	}
 	for _, pattern := range endpoints.Data {
 		path := strings.NewReplacer("{", "", "}", "").Replace(pattern)
-		secured := strings.HasPrefix(pattern, "/admin-tokens") || strings.HasPrefix(pattern, "/audit")
+		secured := strings.HasPrefix(pattern, "/admin-tokens") || strings.HasPrefix(pattern, "/audit") || strings.HasPrefix(pattern, "/rbac")
 		if got := g.ask("GET", path, editor, "").Code == 403; got != secured {
 			t.Errorf("GET %s by an editor: refused is %v", pattern, got)
 		}
@@ -248,7 +248,7 @@ func TestTokensByAPI(t *testing.T) {
 	for body, want := range map[string]string{
 		`{"role":"admin"}`:           `"name":"required field missing"`,
 		`{"name":"x"}`:               `"role":"required field missing"`,
-		`{"name":"x","role":"root"}`: `"role":"expected one of: read-only, editor, admin"`,
+		`{"name":"x","role":"root"}`: `"role":"expected one of: observer, read-only, editor, admin"`,
 		`{"name":"x","role":"admin","workspace":"nowhere"}`:  `"workspace":"there is no workspace 'nowhere'"`,
 		`{"name":"x","role":"admin","ttl":0}`:                `"ttl":"value must be greater than 0"`,
 		`{"name":"x","role":"admin","ttl":1,"expires_at":9}`: `only one or none of these fields must be set`,
@@ -339,6 +339,10 @@ func TestGuessingIsSlowedDown(t *testing.T) {
 		var wait sync.WaitGroup
 		for range 20 {
 			wait.Go(func() { codes <- g.ask("GET", "/", "guess", "").Code })
+		}
+		synctest.Wait()
+		if w := g.ask("GET", "/", good, ""); w.Code != 200 || time.Since(start) != 0 {
+			t.Errorf("a good token while its address is throttled: %d after %v", w.Code, time.Since(start))
 		}
 		wait.Wait()
 		close(codes)

@@ -5,14 +5,11 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
-	"strings"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -29,16 +26,9 @@ func (a *API) addHistory() {
 	a.table.add(pathHistory+"/{revision}/restore", map[string]handler{http.MethodPost: a.historyRestore})
 }
 
-// scoped tells whether a path that is about what happens in all workspaces is, behind the
-// name of one, about that alone: who may read or write a workspace may use it there.
-func scoped(pattern string, action access.Action) bool {
-	first, _, _ := strings.Cut(strings.TrimPrefix(pattern, "/"), "/")
-	return pattern == pathTraffic && action == access.Read || "/"+first == pathHistory
-}
-
 // within is the workspace that the path is about, nil for all of them.
 func (c *call) within() *string {
-	if c.prefix == "" {
+	if c.prefix == "" && !c.confined() {
 		return nil
 	}
 	return &c.workspace
@@ -143,9 +133,6 @@ func (a *API) historyRestore(c *call) (answer, error) {
 		}
 		out := make([]catalog.Restored, len(list))
 		for i, u := range list {
-			if u.Kind == entity.WorkspaceNames.Kind() && c.visit.token != nil && !c.visit.token.Allows(access.Use{Action: access.Update, Area: access.Workspaces}) {
-				return nil, refuse(http.StatusForbidden, "restoring this revision makes or removes workspaces, which "+c.visit.token.Name+" may not")
-			}
 			out[i] = catalog.Restored{Kind: u.Kind, ID: u.ID, Body: u.Body}
 		}
 		return out, nil

@@ -17,6 +17,7 @@ type endpoint struct {
 	methods map[string]handler
 	// allow lists the methods, HEAD and OPTIONS included.
 	allow string
+	scope scope
 }
 
 // table finds endpoints by path. A segment that is spelt out goes before a {name}.

@@ -6,17 +6,16 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
-	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // tokenSchema is what a client says of a token that it wants.
 var tokenSchema = &schema.Schema{
-	Name: access.Kind,
+	Name: access.KindTokens,
 	Fields: []schema.Field{
 		{Name: "name", Type: schema.String, Required: true, Description: "Unique name of the token, which refusals and the audit log show."},
 		{
-			Name: "role", Type: schema.String, Required: true, OneOf: []any{string(access.ReadOnly), string(access.Editor), string(access.Admin)},
+			Name: "role", Type: schema.String, Required: true, OneOf: []any{string(access.Observer), string(access.ReadOnly), string(access.Editor), string(access.Admin)},
 			Description: "What the owner may do.",
 		},
 		{Name: "workspace", Type: schema.String, Description: "Name of the only workspace that the token is good for; unset means all."},
@@ -48,18 +47,22 @@ func showToken(t *access.Token) schema.Object {
 	return out
 }
 
-func (a *API) listTokens(*call) (answer, error) {
+func (a *API) listTokens(c *call) (answer, error) {
+	tokens, err := a.o.Tokens.Tokens(c.ctx)
+	if err != nil {
+		return answer{}, err
+	}
 	list := []any{}
-	for _, t := range a.o.Tokens.List() {
+	for _, t := range tokens {
 		list = append(list, showToken(t))
 	}
 	return ok(schema.Object{"data": list, "next": nil})
 }
 
 func (a *API) getToken(c *call) (answer, error) {
-	t := a.o.Tokens.Get(c.values[0])
-	if t == nil {
-		return answer{}, errNotFound
+	t, err := a.o.Tokens.Token(c.ctx, c.values[0])
+	if err != nil {
+		return answer{}, accessError(err, nil)
 	}
 	return ok(showToken(t))
 }
@@ -77,6 +80,7 @@ func (a *API) createToken(c *call) (answer, error) {
 	text := func(name string) string { s, _ := o[name].(string); return s }
 	request := access.Request{
 		Name: text("name"), Role: access.Role(text("role")), Workspace: text("workspace"), Comment: text("comment"), By: c.visit.request.UserName,
+		MustExist: true,
 	}
 	if at, given := o["expires_at"].(int64); given {
 		request.ExpiresAt = time.Unix(at, 0)
@@ -87,60 +91,21 @@ func (a *API) createToken(c *call) (answer, error) {
 	if field, err := request.Check(time.Now()); err != nil {
 		return answer{}, schema.Violate(field, err.Error())
 	}
-	if err := a.checkWorkspace(c, request.Workspace); err != nil {
-		return answer{}, err
-	}
-	known, token, err := a.o.Tokens.Create(c.ctx, request)
-	if errors.Is(err, access.ErrNameTaken) {
-		return answer{}, &catalog.Error{
-			Code: catalog.CodeUniqueViolation, Name: "unique constraint violation",
-			Message: `UNIQUE violation detected on '{name="` + request.Name + `"}'`, Fields: schema.Object{"name": request.Name},
-		}
+	known, token, err := a.o.Tokens.CreateToken(c.ctx, request)
+	if errors.Is(err, access.ErrNoWorkspace) {
+		return answer{}, schema.Violate("workspace", "there is no workspace '"+request.Workspace+"'")
 	}
 	if err != nil {
-		return answer{}, err //nolint:wrapcheck // fail logs it
+		return answer{}, accessError(err, o)
 	}
 	body := showToken(known)
 	body["token"] = token
 	return answer{status: http.StatusCreated, body: body, header: [][2]string{{"Cache-Control", "no-store"}}}, nil
 }
 
-// checkWorkspace refuses to bind a token to a workspace that is not there.
-func (a *API) checkWorkspace(c *call, name string) error {
-	def := a.o.Kinds.ByKind("workspaces")
-	if name == "" || def == nil {
-		return nil
-	}
-	_, err := a.o.Catalog.Get(c.ctx, def, catalog.Key{Value: name}, catalog.Scope{})
-	if isNotFound(err) {
-		return schema.Violate("workspace", "there is no workspace '"+name+"'")
-	}
-	return err
-}
-
 func (a *API) revokeToken(c *call) (answer, error) {
-	t := a.o.Tokens.Get(c.values[0])
-	if t == nil {
-		return answer{status: http.StatusNoContent}, nil
-	}
-	if a.o.EnforceTokens && lastAdmin(a.o.Tokens.List(), t) {
-		return answer{}, refuse(http.StatusBadRequest, "this is the last token that can manage tokens: create another one first")
-	}
-	if _, err := a.o.Tokens.Revoke(c.ctx, t.ID); err != nil && !errors.Is(err, access.ErrNotFound) {
-		return answer{}, err //nolint:wrapcheck // fail logs it
+	if err := a.o.Tokens.RevokeToken(c.ctx, c.values[0]); err != nil && !errors.Is(err, access.ErrNotFound) {
+		return answer{}, accessError(err, nil)
 	}
 	return answer{status: http.StatusNoContent}, nil
-}
-
-// lastAdmin tells whether nobody but t could make tokens.
-func lastAdmin(all []*access.Token, t *access.Token) bool {
-	able := func(t *access.Token) bool {
-		return t.Role == access.Admin && t.Workspace == "" && !t.Expired(time.Now())
-	}
-	for _, other := range all {
-		if other.ID != t.ID && able(other) {
-			return false
-		}
-	}
-	return able(t)
 }

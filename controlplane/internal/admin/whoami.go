@@ -2,6 +2,8 @@ package admin
 
 import (
 	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -9,41 +11,48 @@ import (
 
 const pathWhoami = "/whoami"
 
-// shownAreas are what permissions are told of, by the names that clients see.
-var shownAreas = []struct {
-	name string
-	area access.Area
-}{
-	{"entities", access.Entities},
-	{"configuration", access.Configuration},
-	{"operations", access.Operations},
-	{"workspaces", access.Workspaces},
-	{"security", access.Security},
+// shownAreas are the areas that /whoami reports on, each with the endpoint that represents it.
+var shownAreas = []access.Use{
+	{Area: access.Entities, Path: []string{kindServices}},
+	{Area: access.Configuration, Path: []string{"config"}, Bulk: true},
+	{Area: access.Operations, Path: []string{"clustering", "data-planes"}},
+	{Area: access.Workspaces, Path: []string{kindWorkspaces}},
+	{Area: access.Security, Path: []string{"admin-tokens"}},
+	{Area: access.RBAC, Path: []string{"rbac", "users"}},
 }
 
-// whoami tells whose token a request has and what it may do in the workspace of the path,
-// so that a client offers nothing that would be refused.
+// whoami reports who the caller is and what it may do in the workspace of the path, so that a
+// client can hide what would be refused.
 func (a *API) whoami(c *call) (answer, error) {
-	body := schema.Object{"enforced": a.o.EnforceTokens, "name": nil, "role": nil, "workspace": nil, "expires_at": nil}
-	token := c.visit.token
-	if token != nil {
-		known := showToken(token)
-		for _, field := range []string{"name", "role", "workspace", "expires_at"} {
-			body[field] = known[field]
+	body := schema.Object{"enforced": a.o.EnforceTokens, "name": nil, "role": nil, "roles": []string{}, "workspace": nil, "expires_at": nil}
+	g := c.visit.grant
+	if g != nil {
+		p := g.Principal
+		body["name"], body["workspace"], body["roles"] = p.Name, orNull(p.Workspace), append([]string{}, p.Roles...)
+		body["role"] = orNull(strings.Join(p.Roles, ", "))
+		if p.Token != nil {
+			body["role"], body["expires_at"] = string(p.Token.Role), showToken(p.Token)["expires_at"]
 		}
 	}
 	may := schema.Object{}
-	for _, s := range shownAreas {
-		actions := []any{}
-		for _, action := range []access.Action{access.Read, access.Create, access.Update, access.Delete} {
-			if !a.o.EnforceTokens || token.Allows(access.Use{Action: action, Area: s.area, Workspace: c.space}) {
-				actions = append(actions, string(action))
-			}
-		}
-		may[s.name] = actions
+	for _, use := range shownAreas {
+		use.Workspace = c.space
+		may[use.Area.String()] = slices.DeleteFunc(access.Actions(), func(action access.Action) bool {
+			use.Action = action
+			return g != nil && !a.allowsSome(g.Principal, use)
+		})
 	}
 	body["may"] = may
 	return answer{status: http.StatusOK, body: body, header: [][2]string{{"Cache-Control", "no-store"}}}, nil
+}
+
+// allowsSome reports whether p may use the given endpoint, or another of its area that a rule names.
+func (a *API) allowsSome(p *access.Principal, use access.Use) bool {
+	return p.Allows(use) || slices.ContainsFunc(p.Rules, func(r access.Rule) bool {
+		e, _, found := a.table.find(r.Endpoint)
+		use.Path = split(strings.TrimSuffix(r.Endpoint, "/"))
+		return found && e.scope.area == use.Area && p.Allows(use)
+	})
 }
 
 // whoamiSchema describes the answer.
@@ -54,13 +63,14 @@ func whoamiSchema() schema.Object {
 	}}
 	properties, required := schema.Object{}, []any{}
 	for _, s := range shownAreas {
-		properties[s.name] = actions
-		required = append(required, s.name)
+		properties[s.Area.String()] = actions
+		required = append(required, s.Area.String())
 	}
 	return schema.Object{
 		"type": "object", "required": []any{"enforced", "name", "role", "workspace", "expires_at", "may"},
 		"properties": schema.Object{
 			"enforced": schema.Object{"type": "boolean"}, "name": text(), "role": text(), "workspace": text(),
+			"roles":      schema.Object{"type": "array", "items": schema.Object{"type": "string"}},
 			"expires_at": schema.Object{"type": []any{"integer", "null"}},
 			"may":        schema.Object{"type": "object", "required": required, "properties": properties},
 		},

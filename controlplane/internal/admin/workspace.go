@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -15,7 +14,7 @@ import (
 // route finds the endpoint of the path. A path that is none by itself may have the name or
 // id of a workspace in front.
 func (c *call) route(t *table) (e *endpoint, found bool) {
-	path := c.r.URL.EscapedPath()
+	path := escapeRulePath(c.r.URL.EscapedPath())
 	if e, c.values, found = t.find(path); found {
 		c.pattern = e.pattern
 		return e, true
@@ -48,37 +47,16 @@ func (c *call) enter() error {
 	return err //nolint:wrapcheck // fail logs it with the path
 }
 
-// use tells what the request is about, in which workspace. What is no workspace's own is
-// written by those who may write all of them.
-func (c *call) use(e *endpoint) access.Use {
-	u := useOf(c.r, e)
-	u.Workspace = c.space
-	if e == nil {
-		return u
-	}
-	first, rest, _ := strings.Cut(strings.TrimPrefix(e.pattern, "/"), "/")
-	def := c.api.o.Kinds.ByCollection(first)
-	switch {
-	case def == nil:
-		if c.space != "" && scoped(e.pattern, u.Action) {
-			u.Area = access.Entities // of the workspace alone
-		}
-	case def.Kind() == kindWorkspaces:
-		if c.space != "" && rest == strings.TrimPrefix(item(def), "/") && c.values[0] == c.space && u.Action == access.Read {
-			u.Area = access.Entities // clients ask so whether their workspace is there
-		}
-	case u.Area == access.Entities && !def.Schema.Workspaceable && u.Action != access.Read:
-		u.Area = access.Configuration
-	}
-	return u
-}
-
-// catalog is the configuration of the workspace that the path is about.
+// catalog is the configuration of the path's workspace, as the caller may see it.
 func (c *call) catalog() catalog.API {
-	if c.workspace == "" {
-		return c.api.o.Catalog
+	in := c.api.o.Catalog
+	if c.workspace != "" {
+		in = in.In(c.workspace)
 	}
-	return c.api.o.Catalog.In(c.workspace)
+	if g := c.visit.grant; g != nil && g.Masked {
+		return maskedCatalog{in, c.api.o.Kinds}
+	}
+	return in
 }
 
 // spaces returns what the catalog calls all workspaces.

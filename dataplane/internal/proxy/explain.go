@@ -38,6 +38,8 @@ type Question struct {
 	HTTP string `json:"http"`
 	// Consumer is the id or username of the consumer that the request authenticates.
 	Consumer string `json:"consumer"`
+	// Workspace is the id of the workspace of Consumer, "" for the default one.
+	Workspace string `json:"workspace"`
 }
 
 // Explanation says what would become of a request. Plugins are not run: what they would
@@ -127,8 +129,9 @@ func (p *Proxy) Explain(q *Question) (*Explanation, error) {
 	x.View = w.plan
 	p.client(x)
 	if q.Consumer != "" {
-		c := consumer(w.plan, q.Consumer)
-		if c == nil {
+		x.View, _ = w.plan.View(q.Workspace)
+		c := consumer(x.View, q.Consumer)
+		if c == nil || c.WorkspaceID != q.Workspace {
 			return nil, fmt.Errorf("consumer: there is no consumer %s", q.Consumer)
 		}
 		x.Authenticate(c, pdk.Credential{})
@@ -253,7 +256,7 @@ func end(name, text string) (netip.AddrPort, error) {
 	return a, nil
 }
 
-func consumer(p *plan.Plan, name string) *entity.Consumer {
+func consumer(p pdk.View, name string) *entity.Consumer {
 	if c, ok := p.ByID(entity.Consumers, name).(*entity.Consumer); ok && c != nil {
 		return c
 	}

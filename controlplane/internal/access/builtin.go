@@ -1,0 +1,95 @@
+package access
+
+import (
+	"cmp"
+
+	"github.com/google/uuid"
+)
+
+// Role names the built-in role of an admin token.
+type Role string
+
+// Roles of admin tokens. Each includes the one before.
+const (
+	// Observer is ReadOnly with credentials and other secrets masked.
+	Observer Role = "observer"
+	// ReadOnly reads the configuration, including credentials, and the nodes.
+	ReadOnly Role = "read-only"
+	// Editor changes the configuration.
+	Editor Role = "editor"
+	// Admin is the RBAC role super-admin, or workspace-admin for a workspace-bound token.
+	Admin Role = "admin"
+)
+
+// Roles lists the roles of admin tokens, the least powerful first.
+func Roles() []Role { return []Role{Observer, ReadOnly, Editor, Admin} }
+
+// SuperAdmin is the built-in role without limits.
+const SuperAdmin = "super-admin"
+
+// areaSet is a bit set of areas.
+type areaSet uint16
+
+const (
+	allAreas           = ^areaSet(0)
+	configAreas        = areaSet(1<<Information | 1<<Entities | 1<<Configuration)
+	unprivilegedAreas  = configAreas | 1<<Operations | 1<<Workspaces
+	workspaceOnlyAreas = areaSet(1<<Information | 1<<Entities | 1<<RBAC)
+)
+
+// builtin is a role that every workspace has. In the default workspace it covers all workspaces.
+type builtin struct {
+	name, comment string
+	read, write   areaSet
+	masked        bool
+	// extra roles do not exist in Kong, so a custom role may take their name.
+	extra bool
+}
+
+var builtins = []builtin{
+	{name: SuperAdmin, comment: "Full access, including RBAC", read: allAreas, write: allAreas},
+	{name: string(Admin), comment: "Full access except RBAC, tokens and the audit log", read: unprivilegedAreas, write: unprivilegedAreas},
+	{name: string(Editor), comment: "Changes the configuration", read: unprivilegedAreas, write: configAreas, extra: true},
+	{name: string(ReadOnly), comment: "Reads the configuration, including credentials", read: unprivilegedAreas},
+	{name: string(Observer), comment: "Reads the configuration with secrets masked", read: unprivilegedAreas, masked: true, extra: true},
+}
+
+// nameIn returns the name of the role when it is bound to a workspace; "" means unbound.
+func (b builtin) nameIn(workspace string) string {
+	if workspace == "" {
+		return b.name
+	}
+	return "workspace-" + b.name
+}
+
+func (b builtin) rules(workspace string) []Rule {
+	rule := func(areas areaSet, actions ...Action) Rule {
+		if workspace != "" {
+			areas &= workspaceOnlyAreas
+		}
+		return Rule{Workspace: cmp.Or(workspace, Any), Endpoint: Any, Actions: actions, areas: areas, masked: b.masked}
+	}
+	switch b.write {
+	case 0:
+		return []Rule{rule(b.read, Read)}
+	case b.read:
+		return []Rule{rule(b.read, Actions()...)}
+	}
+	return []Rule{rule(b.read, Read), rule(b.write, Create, Update, Delete)}
+}
+
+// builtinRoles returns the built-in roles of a workspace. They are not stored.
+func builtinRoles(w *workspace) []*RBACRole {
+	bound := w.Name
+	if bound == DefaultWorkspace {
+		bound = ""
+	}
+	roles := make([]*RBACRole, len(builtins))
+	for i, b := range builtins {
+		roles[i] = &RBACRole{Builtin: true, extra: b.extra, Rules: b.rules(bound), Record: Record{
+			ID: uuid.NewSHA1(uuid.NameSpaceOID, []byte(w.ID+"/"+b.name)).String(), WorkspaceID: w.ID,
+			Name: b.nameIn(bound), Comment: b.comment, CreatedAt: w.CreatedAt, UpdatedAt: w.CreatedAt,
+		}}
+	}
+	return roles
+}

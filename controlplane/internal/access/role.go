@@ -1,0 +1,126 @@
+package access
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// maxRules bounds the rules of a role, which are read on every request of its users.
+const maxRules = 1000
+
+// RBACRole is a named set of rules.
+type RBACRole struct {
+	Record
+	Rules   []Rule `json:"endpoints"`
+	Builtin bool   `json:"-"`
+	extra   bool   // see builtin
+}
+
+// Roles lists the custom and built-in roles.
+func (r *Realm) Roles() ([]*RBACRole, error) {
+	roles, err := scan[RBACRole](r.tx, KindRoles, workspaceIndex, r.home.ID)
+	for _, b := range builtinRoles(r.home) {
+		if !slices.ContainsFunc(roles, func(custom *RBACRole) bool { return custom.Name == b.Name }) {
+			roles = append(roles, b)
+		}
+	}
+	return roles, err
+}
+
+// Role finds a role by id or name, or returns ErrNotFound.
+func (r *Realm) Role(key string) (*RBACRole, error) {
+	role, err := find[RBACRole](r, KindRoles, key)
+	for _, b := range builtinRoles(r.home) {
+		if b.ID == key || b.Name == key && errors.Is(err, ErrNotFound) {
+			return b, nil
+		}
+	}
+	return role, err
+}
+
+// SaveRole creates or updates a custom role.
+func (r *Realm) SaveRole(role *RBACRole) error {
+	if role.Builtin {
+		return ErrBuiltin
+	}
+	for _, b := range builtinRoles(r.home) {
+		switch {
+		case b.ID == role.ID:
+			return ErrIDTaken
+		case b.Name == role.Name && !b.extra:
+			return ErrNameTaken
+		}
+	}
+	stored, err := stamp[RBACRole](r, KindRoles, &role.Record)
+	if err != nil {
+		return err
+	}
+	affected := role.Rules
+	if stored != nil {
+		affected = slices.Concat(stored.Rules, role.Rules)
+	}
+	if err := r.grant.mayManage(affected); err != nil {
+		return err
+	}
+	return role.putAs(r.write, KindRoles, role)
+}
+
+// AddRule adds a rule to a role and saves it. The rule's workspace may be an id; "" means the
+// role's own. A second rule for the same workspace and endpoint is ErrNameTaken.
+func (r *Realm) AddRule(role *RBACRole, rule *Rule) error {
+	if rule.Workspace == "" || rule.Workspace == r.home.ID {
+		rule.Workspace = r.home.Name
+	}
+	// This comes first so that a confined caller cannot probe for workspace names.
+	if err := r.grant.mayManage([]Rule{*rule}); err != nil {
+		return err
+	}
+	switch {
+	case role.Builtin:
+		return ErrBuiltin
+	case len(role.Rules) >= maxRules:
+		return schema.Violate("endpoint", fmt.Sprintf("a role can have at most %d endpoints", maxRules))
+	case r.home.Name != DefaultWorkspace && rule.Workspace != r.home.Name:
+		return schema.Violate("workspace", "expected '"+r.home.Name+"': only roles of the default workspace can cover other workspaces")
+	}
+	name, err := r.WorkspaceName(rule.Workspace)
+	if errors.Is(err, ErrNoWorkspace) {
+		return schema.Violate("workspace", "there is no workspace '"+rule.Workspace+"'")
+	}
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(role.Rules, func(other Rule) bool { return other.Is(name, rule.Endpoint) }) {
+		return ErrNameTaken
+	}
+	now := r.d.now().Unix()
+	rule.Workspace, rule.CreatedAt, rule.UpdatedAt = name, now, now
+	role.Rules = append(role.Rules, *rule)
+	return r.SaveRole(role)
+}
+
+// DeleteRole deletes a custom role and removes it from its users.
+func (r *Realm) DeleteRole(role *RBACRole) error {
+	if role.Builtin {
+		return ErrBuiltin
+	}
+	if err := r.grant.mayManage(role.Rules); err != nil {
+		return err
+	}
+	users, err := r.Users()
+	if err != nil {
+		return err
+	}
+	for _, u := range users {
+		if i := slices.Index(u.Roles, role.ID); i >= 0 {
+			u.Roles = slices.Delete(u.Roles, i, i+1)
+			if err := u.put(r.write); err != nil {
+				return err
+			}
+		}
+	}
+	return r.write.DeleteLocal(KindRoles, role.ID)
+}

@@ -1,0 +1,145 @@
+package access
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// Rule allows or, when negative, denies actions on an endpoint in a workspace.
+type Rule struct {
+	// Workspace by name, or Any.
+	Workspace string `json:"workspace"`
+	// Endpoint is Any, or a path in which Any stands for one segment.
+	Endpoint  string   `json:"endpoint"`
+	Actions   []Action `json:"actions"`
+	Negative  bool     `json:"negative,omitempty"`
+	Comment   string   `json:"comment,omitempty"`
+	CreatedAt int64    `json:"created_at"`
+	UpdatedAt int64    `json:"updated_at"`
+
+	// areas limits a built-in rule; 0 means all.
+	areas areaSet
+	// masked rules do not allow reading secrets.
+	masked bool
+}
+
+// gatewayRoots are the first segments of gateway-wide endpoints. A rule of the default workspace
+// grants one only by naming it.
+var gatewayRoots = []string{
+	"acme", "acme_storage", "admin-tokens", "audit", "ca_certificates", "cache", "clustering", "config", "debug", "history", "sessions", "workspaces",
+}
+
+// nonEntityRoots are the first segments of endpoints whose data bulk endpoints do not expose.
+var nonEntityRoots = []string{
+	"", "admin-tokens", "admins", "audit", "cache", "clustering", "debug", "metrics", "rbac", "schemas", "status", "timers", "workspaces",
+}
+
+// Covers reports whether the rule applies to an area. Only built-in rules are limited to some.
+func (r *Rule) Covers(a Area) bool { return r.areaSet()&(1<<a) != 0 }
+
+func (r *Rule) areaSet() areaSet { return cmp.Or(r.areas, allAreas) }
+
+// Is reports whether the rule has a workspace and an endpoint, ignoring a trailing slash.
+func (r *Rule) Is(workspace, endpoint string) bool {
+	return r.Workspace == workspace && strings.TrimRight(r.Endpoint, "/") == strings.TrimRight(endpoint, "/")
+}
+
+// segments returns the path of the rule, without the workspace if it starts with that.
+func (r *Rule) segments() []string {
+	parts := strings.FieldsFunc(r.Endpoint, func(c rune) bool { return c == '/' })
+	if len(parts) > 1 && parts[0] == r.Workspace && r.Workspace != Any {
+		return parts[1:]
+	}
+	return parts
+}
+
+func (r *Rule) root() string {
+	if parts := r.segments(); len(parts) > 0 {
+		return parts[0]
+	}
+	return ""
+}
+
+func (r *Rule) namesGatewayEndpoint() bool {
+	return r.Workspace == DefaultWorkspace && slices.Contains(gatewayRoots, r.root())
+}
+
+// hidesEntities reports whether the rule denies something that a bulk endpoint would expose.
+func (r *Rule) hidesEntities() bool { return r.Negative && !slices.Contains(nonEntityRoots, r.root()) }
+
+func (u *Use) gatewayWide() bool {
+	return u.Area != Entities && u.Area != RBAC && (u.Area != Information || u.Action != Read)
+}
+
+func (r *Rule) matches(u *Use) bool {
+	return slices.Contains(r.Actions, u.Action) && r.Covers(u.Area) && r.matchesWorkspace(u) && r.matchesPath(u)
+}
+
+func (r *Rule) matchesWorkspace(u *Use) bool {
+	switch {
+	case r.Workspace == Any:
+		return true
+	case r.Negative:
+		// A workspace prefix does not change what a gateway-wide endpoint does.
+		return r.Workspace == u.Workspace || u.gatewayWide() && r.Workspace == DefaultWorkspace
+	case u.gatewayWide():
+		return u.Area != 0 && u.Workspace == DefaultWorkspace && r.namesGatewayEndpoint()
+	}
+	return r.Workspace == u.Workspace || u.Area == Information
+}
+
+func (r *Rule) matchesPath(u *Use) bool {
+	if r.Endpoint == Any {
+		return true
+	}
+	parts := r.segments()
+	if len(parts) != len(u.Path) {
+		return false
+	}
+	for i, part := range parts {
+		alias := r.Negative && i == 1 && slices.Contains(u.Aliases, part)
+		if part != Any && part != u.Path[i] && !alias {
+			return false
+		}
+	}
+	return true
+}
+
+// precedence orders matching rules as Kong does: a named endpoint before Any, then a named
+// workspace before Any. Among equals a path without wildcards wins, and then a negative rule.
+func (r *Rule) precedence() (n int) {
+	for _, bit := range []bool{r.Endpoint != Any, r.Workspace != Any, !strings.Contains(r.Endpoint, Any), r.Negative} {
+		if n <<= 1; bit {
+			n++
+		}
+	}
+	return n
+}
+
+// includes reports whether r matches every request that other does, actions aside.
+func (r *Rule) includes(other *Rule) bool {
+	switch {
+	case r.masked && !other.masked:
+		return false
+	case r.Workspace != Any && (r.Workspace != other.Workspace || other.namesGatewayEndpoint() && !r.namesGatewayEndpoint()):
+		return false
+	}
+	needed := other.areaSet()
+	if other.Workspace != Any && !other.namesGatewayEndpoint() {
+		needed &= workspaceOnlyAreas
+	}
+	return needed&^r.areaSet() == 0 && (r.Endpoint == Any || other.Endpoint != Any &&
+		slices.EqualFunc(r.segments(), other.segments(), func(a, b string) bool { return a == Any || a == b }))
+}
+
+// mayOverlap reports whether other could grant something that the negative rule r denies.
+func (r *Rule) mayOverlap(other *Rule) bool {
+	if r.hidesEntities() && (other.root() == "config" || other.root() == "history") {
+		return true
+	}
+	if r.Workspace != Any && other.Workspace != Any && r.Workspace != other.Workspace {
+		return false
+	}
+	return r.root() == Any || other.root() == Any || r.root() == other.root()
+}

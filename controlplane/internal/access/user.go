@@ -1,0 +1,111 @@
+package access
+
+import (
+	"errors"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// User is an RBAC user.
+type User struct {
+	Record
+	Enabled bool `json:"enabled"`
+	// Roles are ids of roles of the same workspace.
+	Roles       []string `json:"roles"`
+	TokenHash   string   `json:"token_hash"`
+	TokenBucket string   `json:"token_bucket"`
+}
+
+// TokenIdent returns a short value that changes with the token and reveals nothing about it.
+func (u *User) TokenIdent() string { return digest(u.TokenHash)[:5] }
+
+func (u *User) put(tx store.WriteTx) error {
+	return u.putAs(tx, KindUsers, u, store.Index{Name: KindUsers + bucketIndex, Key: u.TokenBucket})
+}
+
+func (u *User) principal(tx store.Tx) (*Principal, error) {
+	p := &Principal{ID: u.ID, Name: u.Name}
+	home, err := get[workspace](tx, kindWorkspaces, u.WorkspaceID)
+	if errors.Is(err, ErrNotFound) {
+		return p, nil // a version without RBAC deleted the workspace
+	}
+	if err != nil {
+		return nil, err
+	}
+	if home.Name != DefaultWorkspace {
+		p.Workspace = home.Name
+	}
+	roles, err := (&Realm{tx: tx, home: home}).RolesOf(u)
+	for _, role := range roles {
+		p.Roles, p.Rules = append(p.Roles, role.Name), append(p.Rules, role.Rules...)
+	}
+	return p, err
+}
+
+// Users lists the users.
+func (r *Realm) Users() ([]*User, error) {
+	return scan[User](r.tx, KindUsers, workspaceIndex, r.home.ID)
+}
+
+// User finds a user by id or name, or returns ErrNotFound.
+func (r *Realm) User(key string) (*User, error) { return find[User](r, KindUsers, key) }
+
+// RolesOf returns the roles of a user.
+func (r *Realm) RolesOf(u *User) (roles []*RBACRole, err error) {
+	roles = make([]*RBACRole, len(u.Roles))
+	for i, id := range u.Roles {
+		if roles[i], err = r.Role(id); err != nil {
+			return nil, err
+		}
+	}
+	return roles, nil
+}
+
+// SaveUser creates or updates a user. A nil token keeps the current one.
+func (r *Realm) SaveUser(u *User, token *UserToken) error {
+	stored, err := stamp[User](r, KindUsers, &u.Record)
+	if err != nil {
+		return err
+	}
+	if err := r.mayManageUsers(stored, u); err != nil {
+		return err
+	}
+	if token == nil {
+		return u.put(r.write)
+	}
+	u.TokenHash, u.TokenBucket = token.hash, bucketOf(token.clear)
+	if err := u.put(r.write); err != nil {
+		return err
+	}
+	others, err := scan[User](r.tx, KindUsers, bucketIndex, u.TokenBucket)
+	for _, other := range others {
+		if other.ID != u.ID && r.d.verifier.verify(other.TokenHash, token.clear) {
+			return ErrTokenTaken
+		}
+	}
+	return err
+}
+
+// DeleteUser deletes a user.
+func (r *Realm) DeleteUser(u *User) error {
+	if err := r.mayManageUsers(u); err != nil {
+		return err
+	}
+	return r.write.DeleteLocal(KindUsers, u.ID)
+}
+
+func (r *Realm) mayManageUsers(users ...*User) error {
+	for _, u := range users {
+		if u == nil {
+			continue
+		}
+		p, err := u.principal(r.tx)
+		if err != nil {
+			return err
+		}
+		if err := r.grant.mayManage(p.Rules); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,63 @@
+package access
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"unicode"
+
+	"golang.org/x/crypto/bcrypt"
+)
+
+const (
+	bcryptCost = 9 // as in Kong
+	// maxVerified bounds the cache of bcrypt results.
+	maxVerified = 4096
+)
+
+// UserToken is the token of an RBAC user. People choose these, so they are hashed with bcrypt.
+type UserToken struct{ clear, hash string }
+
+// NewUserToken validates and hashes a token. It is slow: call it outside of transactions.
+func NewUserToken(token string) (*UserToken, error) {
+	switch {
+	case len(token) > longestToken:
+		return nil, fmt.Errorf("length must be at most %d", longestToken)
+	case token == "" || strings.TrimSpace(token) != token || strings.ContainsFunc(token, unicode.IsControl):
+		return nil, errors.New("must be a valid header value without leading or trailing spaces")
+	}
+	// bcrypt reads 72 bytes at most, so it gets the digest.
+	hash, err := bcrypt.GenerateFromPassword([]byte(digest(token)), bcryptCost)
+	if err != nil {
+		return nil, fmt.Errorf("hash token: %w", err)
+	}
+	return &UserToken{token, string(hash)}, nil
+}
+
+// bucketOf returns 16 bits of a token's digest, which select the users to compare it with.
+func bucketOf(token string) string { return digest(token)[:4] }
+
+// verifier caches bcrypt comparisons. Entries depend on the stored hash, so they cannot go stale.
+type verifier struct {
+	mu      sync.Mutex
+	results map[[2]string]bool
+}
+
+func (v *verifier) verify(hash, token string) bool {
+	key := [2]string{hash, digest(token)}
+	v.mu.Lock()
+	match, known := v.results[key]
+	v.mu.Unlock()
+	if known {
+		return match
+	}
+	match = bcrypt.CompareHashAndPassword([]byte(hash), []byte(key[1])) == nil
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.results == nil || len(v.results) >= maxVerified {
+		v.results = map[[2]string]bool{}
+	}
+	v.results[key] = match
+	return match
+}

@@ -1,0 +1,107 @@
+package access
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+const kindWorkspaces = "workspaces"
+
+type workspace struct {
+	ID        string `json:"id"`
+	Name      string `json:"name"`
+	CreatedAt int64  `json:"created_at"`
+}
+
+func findWorkspace(tx store.Tx, name string) (*workspace, error) {
+	all, err := readAll[workspace](tx, kindWorkspaces, "")
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range all {
+		if w.Name == name {
+			return w, nil
+		}
+	}
+	return nil, ErrNoWorkspace
+}
+
+// WorkspaceName returns what rules call a workspace that is given by name, by id or as Any.
+func (r *Realm) WorkspaceName(key string) (string, error) {
+	if key == Any {
+		return Any, nil
+	}
+	w, err := findWorkspace(r.tx, key)
+	if errors.Is(err, ErrNoWorkspace) {
+		if w, err = get[workspace](r.tx, kindWorkspaces, key); errors.Is(err, ErrNotFound) {
+			err = ErrNoWorkspace
+		}
+	}
+	if err != nil {
+		return "", err
+	}
+	return w.Name, nil
+}
+
+// WorkspaceChanged must be called in the transaction that creates (before is ""), renames or
+// deletes (after is "") a workspace. Permissions follow a rename and end with the workspace, so
+// they never pass to a later workspace of the same name.
+func WorkspaceChanged(tx store.WriteTx, id, before, after string) error {
+	if before == after {
+		return nil
+	}
+	if err := moveTokens(tx, before, after); err != nil || before == "" {
+		return err
+	}
+	if after == "" {
+		for _, kind := range []string{KindUsers, KindRoles} {
+			records, err := scan[Record](tx, kind, workspaceIndex, id)
+			for _, record := range records {
+				err = errors.Join(err, tx.DeleteLocal(kind, record.ID))
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return moveRules(tx, before, after)
+}
+
+func moveTokens(tx store.WriteTx, before, after string) error {
+	tokens, err := readAll[Token](tx, KindTokens, "")
+	for _, t := range tokens {
+		switch {
+		case t.Workspace == "" || t.Workspace != before && t.Workspace != after:
+		case after == "", t.Workspace == after && !t.Pending && after != DefaultWorkspace:
+			// The second case is a token that an older version left behind.
+			err = errors.Join(err, tx.DeleteLocal(KindTokens, t.ID))
+		default:
+			t.Workspace, t.Pending = after, false
+			err = errors.Join(err, t.put(tx))
+		}
+	}
+	return err
+}
+
+func moveRules(tx store.WriteTx, before, after string) error {
+	roles, err := readAll[RBACRole](tx, KindRoles, "")
+	for _, role := range roles {
+		changed := false
+		for i := range role.Rules {
+			if rule := &role.Rules[i]; rule.Workspace == before {
+				if rest, prefixed := strings.CutPrefix(rule.Endpoint, "/"+before+"/"); prefixed {
+					rule.Endpoint = "/" + rest
+				}
+				rule.Workspace, changed = after, true
+			}
+		}
+		if changed {
+			role.Rules = slices.DeleteFunc(role.Rules, func(r Rule) bool { return r.Workspace == "" })
+			err = errors.Join(err, role.putAs(tx, KindRoles, role))
+		}
+	}
+	return err
+}

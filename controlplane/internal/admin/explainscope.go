@@ -1,0 +1,99 @@
+package admin
+
+import (
+	"maps"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// explanation limits a data plane's explanation to what the caller may see.
+type explanation struct {
+	c    *call
+	body schema.Object
+	// spaces are the workspaces that the caller may see.
+	spaces []string
+	// err is the first error of the store.
+	err error
+}
+
+func (c *call) limitExplanation(body schema.Object) error {
+	e := &explanation{c: c, body: body, spaces: []string{c.workspace}}
+	if c.confined() {
+		e.dropForeignRoutes()
+	} else {
+		e.spaces, e.err = c.api.spaces(c)
+	}
+	e.useStoredConfigs()
+	return e.err
+}
+
+// stored returns the entity that a part of the explanation names, or nil when it is not visible.
+func (e *explanation) stored(kind string, part any) schema.Object {
+	named, _ := part.(schema.Object)
+	id, _ := named["id"].(string)
+	for _, space := range e.spaces {
+		if id == "" || e.err != nil {
+			break
+		}
+		o, err := e.c.catalog().In(space).Get(e.c.ctx, e.c.api.o.Kinds.ByKind(kind), catalog.Key{ID: id}, catalog.Scope{})
+		if !isNotFound(err) {
+			e.err = err
+			return o
+		}
+	}
+	return nil
+}
+
+func (e *explanation) dropForeignRoutes() {
+	own := e.stored(kindRoutes, e.body["route"]) != nil
+	all, _ := e.body["candidates"].([]any)
+	candidates := []any{}
+	for _, v := range all {
+		if candidate, _ := v.(schema.Object); e.stored(kindRoutes, candidate["route"]) != nil {
+			if !own {
+				candidate["lost"] = "a route of another workspace has precedence"
+			}
+			candidates = append(candidates, candidate)
+		}
+	}
+	if !own && e.body["route"] != nil {
+		for name := range e.body {
+			if name != "revision" && name != "path" && name != "node" {
+				e.body[name] = nil
+			}
+		}
+		maps.Copy(e.body, schema.Object{"matched": false, "matched_prefix": "", "uri_captures": []any{}})
+	}
+	e.body["candidates"] = candidates
+}
+
+// useStoredConfigs replaces the data plane's plugin configs, in which vault references are resolved.
+func (e *explanation) useStoredConfigs() {
+	all, _ := e.body["plugins"].([]any)
+	steps := []any{}
+	for _, v := range all {
+		step, isObject := v.(schema.Object)
+		plugin := e.stored("plugins", step)
+		if !isObject || plugin == nil && e.c.confined() {
+			continue
+		}
+		step["config"] = nil
+		if id, found := plugin["id"].(string); found && e.mayRead("plugins") && e.mayRead("plugins", id) {
+			step["config"] = plugin["config"]
+		}
+		steps = append(steps, step)
+	}
+	e.body["plugins"] = steps
+}
+
+// mayRead reports whether the caller could read a path on the terms of this request.
+func (e *explanation) mayRead(path ...string) bool {
+	mine := e.c.visit.grant
+	if mine == nil {
+		return true
+	}
+	g := mine.Principal.Authorize(access.Use{Action: access.Read, Area: access.Entities, Workspace: e.c.space, Path: path})
+	return g != nil && (!g.Masked || mine.Masked) && (!g.Confined || mine.Confined)
+}

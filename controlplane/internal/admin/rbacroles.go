@@ -1,0 +1,189 @@
+package admin
+
+import (
+	"errors"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+var (
+	roleSchema = &schema.Schema{Name: access.KindRoles, Fields: []schema.Field{rbacID, rbacName, rbacComment}}
+	ruleSchema = &schema.Schema{Name: "rbac_role_endpoints", Fields: []schema.Field{
+		{Name: "workspace", Type: schema.String, LenMax: new(256)},
+		{Name: "endpoint", Type: schema.String, Required: true, LenMax: new(1024), Check: checkEndpoint},
+		{Name: "actions", Type: schema.Array, Elements: new(schema.OneOf(access.Any, "read", "create", "update", "delete")), Required: true, LenMin: new(1), LenMax: new(16)},
+		{Name: "negative", Type: schema.Boolean},
+		rbacComment,
+	}}
+	endpointForm = regexp.MustCompile(`^(\*|(/(\*|[^/*?]+))*/?)$`)
+)
+
+// checkEndpoint refuses patterns that would never match: as a negative rule they would deny nothing.
+func checkEndpoint(v any) error {
+	if text, _ := v.(string); !endpointForm.MatchString(text) {
+		return errors.New("expected * or a path starting with /, in which * stands for a whole segment")
+	}
+	return nil
+}
+
+// inRole is inRealm for the paths below a role.
+func inRole(s *schema.Schema, fn func(*rbacCall, *access.RBACRole) (answer, error)) handler {
+	return inRealm(s, func(c *rbacCall) (answer, error) {
+		role, err := c.realm.Role(c.values[0])
+		if err != nil {
+			return answer{}, err
+		}
+		return fn(c, role)
+	})
+}
+
+func showRole(r *access.RBACRole) schema.Object {
+	out := showRecord(&r.Record)
+	out["is_default"], out["builtin"] = false, r.Builtin
+	return out
+}
+
+func listRoles(c *rbacCall) (answer, error) { return pageOf(c, c.realm.Roles, showRole) }
+
+func getRole(_ *rbacCall, role *access.RBACRole) (answer, error) { return ok(showRole(role)) }
+
+func saveRole(c *rbacCall) (answer, error) {
+	role, err := target(c, c.realm.Role)
+	if err != nil {
+		return answer{}, err
+	}
+	c.assignRecord(&role.Record)
+	err = c.realm.SaveRole(role)
+	return c.respond(showRole(role)), err
+}
+
+func deleteRole(c *rbacCall) (answer, error) {
+	return deleteRecord(c, c.realm.Role, c.realm.DeleteRole)
+}
+
+func roleEntities(c *rbacCall, _ *access.RBACRole) (answer, error) {
+	if c.r.Method == http.MethodPost {
+		return answer{}, schema.Violate("entity_id", "entity permissions are "+schema.MsgUnsupported)
+	}
+	return ok(schema.Object{"data": []any{}, "next": nil})
+}
+
+func showRule(role *access.RBACRole, r *access.Rule) schema.Object {
+	out := schema.Object{
+		"role": schema.Object{"id": role.ID}, "workspace": r.Workspace, "endpoint": r.Endpoint, "actions": r.Actions, "negative": r.Negative,
+		"comment": orNull(r.Comment), "created_at": max(r.CreatedAt, role.CreatedAt), "updated_at": max(r.UpdatedAt, role.CreatedAt),
+	}
+	if role.Builtin {
+		var names []string
+		for _, area := range access.Areas() {
+			if r.Covers(area) {
+				names = append(names, area.String())
+			}
+		}
+		out["scopes"] = names
+	}
+	return out
+}
+
+func listRules(_ *rbacCall, role *access.RBACRole) (answer, error) {
+	list := make([]any, len(role.Rules))
+	for i := range role.Rules {
+		list[i] = showRule(role, &role.Rules[i])
+	}
+	return ok(schema.Object{"data": list, "next": nil})
+}
+
+func (c *rbacCall) assignRule(r *access.Rule) {
+	assign(c, "negative", &r.Negative, false)
+	assign(c, "comment", &r.Comment, "")
+	if given, changed := c.in["actions"].([]any); changed {
+		r.Actions = slices.DeleteFunc(access.Actions(), func(a access.Action) bool {
+			return !slices.Contains(given, any(access.Any)) && !slices.Contains(given, any(string(a)))
+		})
+	}
+}
+
+func addRule(c *rbacCall, role *access.RBACRole) (answer, error) {
+	rule := new(access.Rule)
+	assign(c, "workspace", &rule.Workspace, "")
+	assign(c, "endpoint", &rule.Endpoint, "")
+	c.assignRule(rule)
+	err := c.realm.AddRule(role, rule)
+	if errors.Is(err, access.ErrNameTaken) {
+		err = uniqueViolation("endpoint", rule.Endpoint)
+	}
+	return c.respond(showRule(role, rule)), err
+}
+
+var rulePath = regexp.MustCompile(`^((?:/[^/]+)?/rbac/roles/[^/]+/endpoints/[^/]+/)(.*)$`)
+
+// escapeRulePath makes one segment of the endpoint that ends the path of a rule.
+func escapeRulePath(path string) string {
+	if m := rulePath.FindStringSubmatch(path); m != nil {
+		return m[1] + strings.ReplaceAll("/"+m[2], "/", "%2F")
+	}
+	return path
+}
+
+// oneRule reads, changes or deletes the rule for a workspace and an endpoint.
+func oneRule(c *rbacCall, role *access.RBACRole) (answer, error) {
+	workspace, err := c.realm.WorkspaceName(c.values[1])
+	if err != nil {
+		return answer{}, err
+	}
+	// Clients join workspace and endpoint with one slash or with two.
+	i := slices.IndexFunc(role.Rules, func(r access.Rule) bool { return r.Is(workspace, c.values[2][1:]) })
+	if i < 0 {
+		i = slices.IndexFunc(role.Rules, func(r access.Rule) bool { return r.Is(workspace, c.values[2]) })
+	}
+	if i < 0 {
+		return answer{}, errNotFound
+	}
+	rule := &role.Rules[i]
+	switch c.r.Method {
+	case http.MethodDelete:
+		role.Rules = slices.Delete(role.Rules, i, i+1)
+		return c.respond(nil), c.realm.SaveRole(role)
+	case http.MethodPatch:
+		for field, stored := range map[string]string{"workspace": rule.Workspace, "endpoint": rule.Endpoint} {
+			if v := c.in[field]; v != nil && v != stored {
+				return answer{}, schema.Violate(field, "cannot be changed: delete the rule and add a new one")
+			}
+		}
+		c.assignRule(rule)
+		rule.UpdatedAt = time.Now().Unix()
+		err = c.realm.SaveRole(role)
+	}
+	return c.respond(showRule(role, rule)), err
+}
+
+func rolePermissions(_ *rbacCall, role *access.RBACRole) (answer, error) {
+	return ok(showPermissions(role))
+}
+
+// showPermissions merges rules by workspace, endpoint and action.
+func showPermissions(roles ...*access.RBACRole) schema.Object {
+	endpoints := schema.Object{}
+	for _, role := range roles {
+		for _, r := range role.Rules {
+			for _, action := range r.Actions {
+				at := endpoints
+				for _, key := range []string{r.Workspace, r.Endpoint, "actions", string(action)} {
+					if at[key] == nil {
+						at[key] = schema.Object{}
+					}
+					at, _ = at[key].(schema.Object)
+				}
+				denied, _ := at["negative"].(bool)
+				at["negative"] = denied || r.Negative
+			}
+		}
+	}
+	return schema.Object{"endpoints": endpoints, "entities": schema.Object{}}
+}

@@ -1,0 +1,241 @@
+package isolation
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const needsOperator = ", which needs a role that covers all workspaces"
+
+// header is the part of an entity that says what it is called and where it belongs.
+type header struct {
+	ID        string `json:"id"`
+	Name      string `json:"name"`
+	Prefix    string `json:"prefix"`
+	Workspace string `json:"ws_id"`
+}
+
+// decode returns the zero value for a nil body.
+func decode[T any](body []byte) (*T, error) {
+	v := new(T)
+	if body == nil {
+		return v, nil
+	}
+	return v, json.Unmarshal(body, v)
+}
+
+// versions decodes both sides of a change.
+func versions[T any](c *change) (before, after *T, err error) {
+	if before, err = decode[T](c.before); err == nil {
+		after, err = decode[T](c.after)
+	}
+	return before, after, err
+}
+
+// existing calls fn for the entities of a kind as they were before the transaction.
+func existing[T any](t *tracker, kind string, fn func(*T)) error {
+	var failed error
+	visit := func(body []byte) bool {
+		v, err := decode[T](body)
+		if failed = errors.Join(failed, err); err == nil && body != nil {
+			fn(v)
+		}
+		return failed == nil
+	}
+	for _, c := range t.changes {
+		if c.kind == kind {
+			visit(c.before)
+		}
+	}
+	err := t.List(kind, "", math.MaxInt, func(id string, body []byte) bool { return t.byKey[entityKey{kind, id}] != nil || visit(body) })
+	if err = errors.Join(err, failed); err != nil {
+		return fmt.Errorf("read %s: %w", kind, err)
+	}
+	return nil
+}
+
+// settle checks the changes recorded so far and forgets them.
+func (t *tracker) settle(ctx context.Context) error {
+	if len(t.changes) == 0 {
+		return nil
+	}
+	in, err := t.confinement()
+	if err != nil {
+		return err
+	}
+	for _, c := range t.changes {
+		switch {
+		case bytes.Equal(c.before, c.after):
+		case c.kind == kindWorkspaces:
+			err = t.workspaceChanged(c)
+		default:
+			err = in.check(ctx, c)
+		}
+		if refused, ok := errors.AsType[*Error](err); ok {
+			refused.Action = c.action()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	t.changes, t.byKey = nil, nil
+	return nil
+}
+
+func (t *tracker) workspaceChanged(c *change) error {
+	before, after, err := versions[header](c)
+	if err != nil {
+		return err
+	}
+	if t.grant != nil && t.grant.Use.Area != access.Workspaces {
+		use := access.Use{Action: c.action(), Area: access.Workspaces, Path: []string{kindWorkspaces}, Aliases: []string{c.id}}
+		if c.before != nil {
+			use.Path = append(use.Path, before.Name)
+		}
+		if !t.grant.Principal.Allows(use) {
+			return &Error{Reason: fmt.Sprintf("the request would %s a workspace", use.Action)}
+		}
+	}
+	return access.WorkspaceChanged(t.WriteTx, c.id, before.Name, after.Name)
+}
+
+// confinement checks the changes of a confined caller.
+type confinement struct {
+	*tracker
+	// workspace is the ws_id of the caller's entities, "" in the default workspace.
+	workspace string
+	// vaults are the prefixes of the workspace's vaults.
+	vaults []string
+	// routes is loaded on first use.
+	routes *routeTable
+}
+
+func (t *tracker) confinement() (*confinement, error) {
+	in := &confinement{tracker: t}
+	if !t.confined() {
+		return in, nil
+	}
+	if name := t.grant.Use.Workspace; name != access.DefaultWorkspace {
+		if err := existing(t, kindWorkspaces, func(w *header) {
+			if w.Name == name {
+				in.workspace = w.ID
+			}
+		}); err != nil {
+			return nil, err
+		}
+		if in.workspace == "" {
+			return nil, &Error{Action: t.grant.Use.Action, Reason: "the workspace no longer exists"}
+		}
+	}
+	return in, existing(t, entity.Vaults.Kind(), func(v *header) {
+		if v.Workspace == in.workspace {
+			in.vaults = append(in.vaults, v.Prefix)
+		}
+	})
+}
+
+func (in *confinement) check(ctx context.Context, c *change) error {
+	def := in.kinds.ByKind(c.kind)
+	if def == nil || !def.Schema.Workspaceable {
+		if use := &in.grant.Use; def != nil && use.Area == access.Configuration && slices.Index(use.Path, def.Schema.Collection()) == 0 {
+			return nil // a rule names this endpoint
+		}
+		return &Error{Reason: "the request changes " + c.kind + needsOperator}
+	}
+	var o schema.Object
+	for _, body := range [][]byte{c.before, c.after} {
+		if body == nil {
+			continue
+		}
+		var err error
+		if o, err = def.Schema.Decode(body); err != nil {
+			return fmt.Errorf("read %s %s: %w", c.kind, c.id, err)
+		}
+		if workspace, _ := o[schema.WorkspaceID].(string); workspace != in.workspace {
+			return &Error{Reason: "the request changes another workspace" + needsOperator}
+		}
+	}
+	switch {
+	case def == entity.Vaults:
+		// Prefixes are global, so even deleting a vault changes what references resolve to.
+		return &Error{Field: "name", Reason: "a vault reads secrets with the node's permissions" + needsOperator}
+	case c.after == nil:
+		return nil
+	}
+	if err := in.checkFields(def.Schema, o); err != nil {
+		return err
+	}
+	switch c.kind {
+	case kindRoutes:
+		return in.checkRoute(ctx, c)
+	case entity.SNIs.Kind():
+		return in.checkSNI(c)
+	}
+	return nil
+}
+
+// checkFields looks at the whole entity, not only at what changed: a new endpoint beside an
+// operator's secret would leak it as well.
+func (in *confinement) checkFields(s *schema.Schema, o schema.Object) error {
+	unresolved, err := in.withoutReferences("", o)
+	if err != nil {
+		return err
+	}
+	// A missing secret leaves its field empty, which can select the node's own credentials.
+	for _, variant := range []schema.Object{o, unresolved.(schema.Object)} {
+		if field, reach := s.Reaches(variant); reach != 0 {
+			return &Error{Field: field, Reason: "gives access to " + reach.String() + needsOperator}
+		}
+	}
+	return nil
+}
+
+// withoutReferences checks the vault references in a value and returns a copy where they are null.
+func (in *confinement) withoutReferences(path string, v any) (_ any, err error) {
+	switch v := v.(type) {
+	case string:
+		if schema.IsReference(v) {
+			return nil, in.checkReference(strings.TrimPrefix(path, "."), v)
+		}
+	case []any:
+		out := make([]any, len(v))
+		for i := range v {
+			if out[i], err = in.withoutReferences(path, v[i]); err != nil {
+				return nil, err
+			}
+		}
+		return out, nil
+	case schema.Object:
+		out := make(schema.Object, len(v))
+		for name := range v {
+			if out[name], err = in.withoutReferences(path+"."+name, v[name]); err != nil {
+				return nil, err
+			}
+		}
+		return out, nil
+	}
+	return v, nil
+}
+
+func (in *confinement) checkReference(field, text string) error {
+	r, err := schema.ParseReference(text)
+	if err != nil || !slices.Contains(in.vaults, r.Vault) || slices.Contains(strings.Split(r.Path, "/"), "..") {
+		return &Error{Field: field, Reason: "refers to a secret outside the vaults of this workspace" + needsOperator}
+	}
+	for option := range r.Options {
+		if !slices.Contains([]string{"ttl", "neg_ttl", "resurrect_ttl", "base64_decode"}, option) {
+			return &Error{Field: field, Reason: "overrides the vault's " + option + needsOperator}
+		}
+	}
+	return nil
+}

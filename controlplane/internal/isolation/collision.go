@@ -1,0 +1,82 @@
+package isolation
+
+import (
+	"context"
+	"reflect"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+)
+
+const kindRoutes = "routes"
+
+// routeTable is the routes before the transaction: the caller's, and those of other workspaces.
+type routeTable struct{ own, foreign []region }
+
+func (in *confinement) loadRoutes() error {
+	if in.routes != nil {
+		return nil
+	}
+	in.routes = &routeTable{}
+	return existing(in.tracker, kindRoutes, func(r *route) {
+		if r.Workspace == in.workspace {
+			in.routes.own = append(in.routes.own, r.regions()...)
+		} else {
+			in.routes.foreign = append(in.routes.foreign, r.regions()...)
+		}
+	})
+}
+
+// checkRoute refuses a route that could take requests from a route of another workspace.
+func (in *confinement) checkRoute(ctx context.Context, c *change) error {
+	before, after, err := versions[route](c)
+	if err != nil || reflect.DeepEqual(before, after) {
+		return err
+	}
+	if err := in.loadRoutes(); err != nil {
+		return err
+	}
+	for _, mine := range after.regions() {
+		for i := range in.routes.foreign {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			theirs := &in.routes.foreign[i]
+			if !mine.overlaps(theirs) || theirs.outranks(&mine) && !mine.imitates(theirs) {
+				continue
+			}
+			// Requests that already go to this workspace are its own to subdivide.
+			if !slices.ContainsFunc(in.routes.own, func(own region) bool { return own.contains(&mine) && own.outranks(theirs) }) {
+				return &Error{Conflict: true, Reason: "API route collides with an existing API: a route of another workspace matches the same requests"}
+			}
+		}
+	}
+	return nil
+}
+
+// checkSNI refuses a server name whose certificate would be served for another workspace.
+func (in *confinement) checkSNI(c *change) error {
+	before, after, err := versions[header](c)
+	if err != nil || before.Name == after.Name {
+		return err
+	}
+	if after.Name == "*" {
+		return &Error{Field: "name", Reason: "sets the default certificate" + needsOperator}
+	}
+	if err := in.loadRoutes(); err != nil {
+		return err
+	}
+	name, taken := hostPatterns([]string{after.Name}), false
+	if err := existing(in.tracker, entity.SNIs.Kind(), func(other *header) {
+		taken = taken || other.Workspace != in.workspace && other.Name != "*" && intersect(name, hostPatterns([]string{other.Name}), hostsOverlap)
+	}); err != nil {
+		return err
+	}
+	if taken || slices.ContainsFunc(in.routes.foreign, func(r region) bool {
+		names := slices.Concat(r.hosts, r.snis)
+		return len(names) > 0 && intersect(name, names, hostsOverlap)
+	}) {
+		return &Error{Conflict: true, Field: "name", Reason: "another workspace uses the server name " + after.Name}
+	}
+	return nil
+}

@@ -1,0 +1,160 @@
+// Package isolation keeps a caller's writes inside its workspace, as SECURITY.md describes. It
+// wraps the store and checks the net effect of each transaction, so the same rules hold for
+// every write path: single entities, nested endpoints, /config and rollbacks. It does not
+// validate entities or authorize endpoints.
+package isolation
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/entity"
+)
+
+// Error is a write that would leave the caller's workspace. It names nothing of other workspaces.
+type Error struct {
+	// Conflict is set when the write collides with another workspace; otherwise it is forbidden.
+	Conflict bool
+	Action   access.Action
+	// Field is the path of the offending field, "" for the whole entity.
+	Field  string
+	Reason string
+}
+
+func (e *Error) Error() string {
+	if e.Field == "" {
+		return e.Reason
+	}
+	return e.Field + ": " + e.Reason
+}
+
+// Store returns a store that checks writes against the access.Grant of their context, and ends
+// the permissions on a workspace together with the workspace.
+func Store(st store.Store, kinds *entity.Kinds) store.Store { return &guarded{st, kinds} }
+
+type guarded struct {
+	store.Store
+	kinds *entity.Kinds
+}
+
+// Update implements store.Store.
+func (s *guarded) Update(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
+	return s.Store.Update(ctx, info, func(tx store.WriteTx) error {
+		t := &tracker{WriteTx: tx, kinds: s.kinds, grant: access.GrantOf(ctx)}
+		if err := fn(t); err != nil {
+			return err
+		}
+		return t.settle(ctx)
+	})
+}
+
+// Load implements store.Store.
+func (s *guarded) Load(ctx context.Context, info store.Info, fn func(store.BulkTx) error) (store.Position, error) {
+	return s.Store.Load(ctx, info, func(tx store.BulkTx) error {
+		t := &tracker{WriteTx: tx, kinds: s.kinds, grant: access.GrantOf(ctx)}
+		if err := fn(&bulkTracker{t, tx, func() error { return t.settle(ctx) }}); err != nil {
+			return err
+		}
+		return t.settle(ctx)
+	})
+}
+
+const kindWorkspaces = "workspaces"
+
+type entityKey struct{ kind, id string }
+
+// change is the net effect of a transaction on one entity. A nil body means absent.
+type change struct {
+	entityKey
+	before, after []byte
+}
+
+func (c *change) action() access.Action {
+	switch {
+	case c.before == nil:
+		return access.Create
+	case c.after == nil:
+		return access.Delete
+	}
+	return access.Update
+}
+
+// tracker records changes to workspaces and, for a confined caller, to streamed entities.
+type tracker struct {
+	store.WriteTx
+	kinds   *entity.Kinds
+	grant   *access.Grant
+	changes []*change
+	byKey   map[entityKey]*change
+}
+
+// confined is false for requests to /workspaces: deleting one includes its entities.
+func (t *tracker) confined() bool {
+	return t.grant != nil && t.grant.Confined && t.grant.Use.Area != access.Workspaces
+}
+
+func (t *tracker) note(key entityKey, before, after []byte) {
+	c := t.byKey[key]
+	if c == nil {
+		if t.byKey == nil {
+			t.byKey = map[entityKey]*change{}
+		}
+		c = &change{entityKey: key, before: bytes.Clone(before)}
+		t.byKey[key], t.changes = c, append(t.changes, c)
+	}
+	c.after = bytes.Clone(after)
+}
+
+func (t *tracker) write(track bool, key entityKey, after []byte, write func() error) error {
+	if track {
+		before, err := t.Get(key.kind, key.id)
+		if err != nil && !errors.Is(err, store.ErrNotFound) {
+			return err
+		}
+		t.note(key, before, after)
+	}
+	return write()
+}
+
+func (t *tracker) Put(kind, id string, body []byte, indexes []store.Index) error {
+	return t.write(t.confined(), entityKey{kind, id}, body, func() error { return t.WriteTx.Put(kind, id, body, indexes) })
+}
+
+func (t *tracker) Delete(kind, id string) error {
+	return t.write(t.confined(), entityKey{kind, id}, nil, func() error { return t.WriteTx.Delete(kind, id) })
+}
+
+func (t *tracker) PutLocal(kind, id string, body []byte, indexes []store.Index) error {
+	return t.write(kind == kindWorkspaces, entityKey{kind, id}, body, func() error { return t.WriteTx.PutLocal(kind, id, body, indexes) })
+}
+
+func (t *tracker) DeleteLocal(kind, id string) error {
+	return t.write(kind == kindWorkspaces, entityKey{kind, id}, nil, func() error { return t.WriteTx.DeleteLocal(kind, id) })
+}
+
+type bulkTracker struct {
+	*tracker
+	bulk store.BulkTx
+	// merged checks the changes right after Merge, because a dry run never reaches the commit.
+	merged func() error
+}
+
+func (t *bulkTracker) Add(kind, id string, body []byte, indexes []store.Index) error {
+	return t.bulk.Add(kind, id, body, indexes)
+}
+
+func (t *bulkTracker) Merge(kinds []string, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
+	err := t.bulk.Merge(kinds, keep, func(kind, id string, before, after []byte) error {
+		if t.confined() {
+			t.note(entityKey{kind, id}, before, after)
+		}
+		return changed(kind, id, before, after)
+	})
+	if err != nil {
+		return err
+	}
+	return t.merged()
+}

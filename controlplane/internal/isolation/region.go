@@ -1,0 +1,202 @@
+package isolation
+
+import (
+	"math/bits"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/expression"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// route holds the fields that decide which requests a route gets.
+type route struct {
+	Workspace                              string `json:"ws_id"`
+	Protocols, Methods, Hosts, Paths, SNIs []string
+	Headers                                map[string][]string
+	Sources, Destinations                  []entity.Endpoint
+	Expression                             string
+	Priority                               uint64
+	RegexPriority                          int `json:"regex_priority"`
+}
+
+// region is a superset of the requests that one path of a route matches, or one alternative of
+// an expression. Every comparison errs towards a collision, under all router flavors.
+type region struct {
+	*route
+	// hosts and snis are lower-case patterns without ports; none means any.
+	hosts, snis []string
+	// prefix starts every matching path. Unless regex is set, every such path matches.
+	prefix string
+	regex  bool
+}
+
+func (r *route) regions() (out []region) {
+	if r.Expression != "" {
+		return r.expressionRegions()
+	}
+	base := region{route: r, hosts: hostPatterns(r.Hosts), snis: hostPatterns(r.SNIs)}
+	if len(r.Paths) == 0 {
+		return []region{base}
+	}
+	for _, path := range r.Paths {
+		if path, base.regex = strings.CutPrefix(path, "~"); base.regex {
+			base.prefix = unambiguous(schema.LiteralPrefix("^" + path))
+		} else {
+			base.prefix = schema.NormalizePath(path)
+		}
+		out = append(out, base)
+	}
+	return out
+}
+
+func (r *route) expressionRegions() (out []region) {
+	program, err := expression.Compile(r.Expression, expression.SetOf(r.Protocols))
+	if err != nil {
+		return []region{{route: r, regex: true}}
+	}
+	for _, a := range program.Anchors() {
+		hosts := map[expression.HostKind][]string{
+			expression.ExactHost: {a.Host}, expression.HostSuffix: {"*" + a.Host}, expression.HostPrefix: {a.Host + "*"},
+		}[a.Kind]
+		out = append(out, region{route: r, hosts: hostPatterns(hosts), prefix: unambiguous(a.Path), regex: true})
+	}
+	return out
+}
+
+// unambiguous cuts a prefix before the first character that has more than one spelling.
+func unambiguous(prefix string) string {
+	if i := strings.IndexFunc(prefix, func(c rune) bool { return c == '%' || c <= ' ' || c > '~' }); i >= 0 {
+		return prefix[:i]
+	}
+	return prefix
+}
+
+func hostPatterns(hosts []string) (out []string) {
+	for _, host := range hosts {
+		if name, _, err := net.SplitHostPort(host); err == nil {
+			host = name
+		}
+		out = append(out, strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), ".")))
+	}
+	return out
+}
+
+func (r *route) stream() bool { return expression.SetOf(r.Protocols) == expression.Stream }
+
+func (r *route) uses(protocols ...string) bool {
+	return slices.ContainsFunc(r.Protocols, func(p string) bool { return slices.Contains(protocols, p) })
+}
+
+// overlaps reports whether one request could match both regions. Headers never separate two
+// routes, since a request can carry those of both.
+func (r *region) overlaps(o *region) bool {
+	if !strings.HasPrefix(r.prefix, o.prefix) && !strings.HasPrefix(o.prefix, r.prefix) || r.stream() != o.stream() {
+		return false
+	}
+	both := func(protocols ...string) bool { return r.uses(protocols...) && o.uses(protocols...) }
+	if r.stream() && !both("udp") && !both("tcp", "tls", "tls_passthrough") {
+		return false
+	}
+	// Without TLS the router ignores snis.
+	plaintext := o.uses("http", "grpc", "ws", "tcp", "udp")
+	return intersect(r.hosts, o.hosts, hostsOverlap) && (plaintext || intersect(r.snis, o.snis, hostsOverlap)) &&
+		intersect(r.Methods, o.Methods, strings.EqualFold) &&
+		intersect(r.Sources, o.Sources, endpointsOverlap) && intersect(r.Destinations, o.Destinations, endpointsOverlap)
+}
+
+// imitates reports whether r claims the same or a longer path than an overlapping region. That is
+// refused even where r loses today.
+func (r *region) imitates(o *region) bool {
+	return strings.HasPrefix(r.prefix, o.prefix) && (len(o.prefix) > 1 || len(r.hosts) > 0)
+}
+
+// Bits of conditions that outranks treats specially.
+const (
+	hasSNIs = 1 << iota
+	hasHosts
+)
+
+func (r *route) conditions() (set uint) {
+	for i, n := range []int{len(r.SNIs), len(r.Hosts), len(r.Paths), len(r.Methods), len(r.Headers), len(r.Sources), len(r.Destinations)} {
+		if n > 0 {
+			set |= 1 << i
+		}
+	}
+	return set
+}
+
+func (r *region) wildcard() bool {
+	return slices.ContainsFunc(r.hosts, func(host string) bool { return strings.Contains(host, "*") })
+}
+
+// outranks reports whether r is certain to win a request that both regions match.
+func (r *region) outranks(o *region) bool {
+	if r.Expression != "" || o.Expression != "" {
+		return r.Expression != "" && (o.Expression == "" || r.Priority > o.Priority)
+	}
+	mine, theirs := r.conditions(), o.conditions()
+	if r.stream() || (mine|theirs)&hasSNIs != 0 {
+		return false // the order depends on the flavor and on the listener
+	}
+	switch more := bits.OnesCount(mine) - bits.OnesCount(theirs); {
+	case more != 0:
+		return more > 0
+	case mine != theirs:
+		return mine&^theirs&hasHosts != 0 && !r.wildcard()
+	case r.wildcard() || o.wildcard():
+		return !r.wildcard()
+	}
+	return len(r.Headers) == len(o.Headers) && !o.regex && (r.regex || len(r.prefix) > len(o.prefix))
+}
+
+// contains reports whether r is certain to match every request of o.
+func (r *region) contains(o *region) bool {
+	return !r.regex && !r.stream() && len(r.Headers)+len(r.SNIs) == 0 && strings.HasPrefix(o.prefix, r.prefix) &&
+		subset(o.Hosts, r.Hosts) && subset(o.Methods, r.Methods) && subset(o.Protocols, r.Protocols)
+}
+
+// subset and intersect compare conditions, where an empty list matches everything.
+func subset(a, of []string) bool {
+	return len(of) == 0 || len(a) > 0 && !slices.ContainsFunc(a, func(s string) bool { return !slices.Contains(of, s) })
+}
+
+func intersect[T any](a, b []T, overlap func(a, b T) bool) bool {
+	return len(a) == 0 || len(b) == 0 || slices.ContainsFunc(a, func(x T) bool {
+		return slices.ContainsFunc(b, func(y T) bool { return overlap(x, y) })
+	})
+}
+
+func hostsOverlap(a, b string) bool {
+	aStart, aEnd, aWild := strings.Cut(a, "*")
+	bStart, bEnd, bWild := strings.Cut(b, "*")
+	switch {
+	case aWild && bWild:
+		return (strings.HasPrefix(aStart, bStart) || strings.HasPrefix(bStart, aStart)) && (strings.HasSuffix(aEnd, bEnd) || strings.HasSuffix(bEnd, aEnd))
+	case aWild:
+		return strings.HasPrefix(b, aStart) && strings.HasSuffix(b, aEnd)
+	case bWild:
+		return hostsOverlap(b, a)
+	}
+	return a == b
+}
+
+func endpointsOverlap(a, b entity.Endpoint) bool {
+	x, y := network(a.IP), network(b.IP)
+	return (a.Port == 0 || b.Port == 0 || a.Port == b.Port) && (!x.IsValid() || !y.IsValid() || x.Overlaps(y))
+}
+
+// network returns an invalid prefix, meaning any address, for "" and for IPv4-mapped addresses.
+func network(text string) netip.Prefix {
+	p, _ := netip.ParsePrefix(text)
+	if addr, err := netip.ParseAddr(text); err == nil {
+		p = netip.PrefixFrom(addr, addr.BitLen())
+	}
+	if p.Addr().Is4In6() {
+		return netip.Prefix{}
+	}
+	return p
+}
