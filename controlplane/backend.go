@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -71,4 +72,15 @@ func haveStore(ctx context.Context, s *settings.Settings) error {
 		return fmt.Errorf("store_url: there is no store in %s", backend)
 	}
 	return fmt.Errorf("there is no store %s: say with --prefix where the control plane has it", backend)
+}
+
+// latestPosition includes other control planes' writes. During a database outage it falls back to
+// the last known position, so that /status and /metrics keep responding.
+func (c *ControlPlane) latestPosition() (store.Position, error) {
+	if c.store.Health().Unavailable == nil {
+		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+		defer cancel()
+		_, _ = c.store.Sync(ctx) // Health reports failures
+	}
+	return c.store.Position()
 }

@@ -259,7 +259,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		HideServer: !has("server_tokens", "server"), HideLatency: !has("latency_tokens", "x-kong-admin-latency"),
 		Catalog: entities, Kinds: kinds, Plugins: registry, Filters: c.filters, Fleet: c.hub, Desk: c.desk, Traffic: c.traffic, History: past, Declarative: c.declared, Whole: whole,
 		Tokens: c.tokens, Members: c.members, EnforceTokens: c.s.Bool("enforce_rbac"), TokenHeader: c.s.String("rbac_auth_header"), Audit: c.audit,
-		Configuration: c.s.Configuration, Position: c.store.Position,
+		Configuration: c.s.Configuration, Position: c.latestPosition,
 		Health: func() error { return c.store.Health().Unavailable }, Trouble: func() error { return c.store.Health().LastWrite },
 		LogLevel: logging.LevelOf(c.log, c.s.String("log_level")), NodeID: c.id, Hostname: c.hostname,
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: unlimited(c.s.Size("nginx_admin_client_max_body_size")),
