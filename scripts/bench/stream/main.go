@@ -31,6 +31,8 @@ type options struct {
 	only    string
 	nodes   int
 	bin     string
+
+	postgresRoutes int
 }
 
 func main() {
@@ -44,11 +46,12 @@ func main() {
 	// A child ends with the thread that started it, so that thread must stay.
 	runtime.LockOSThread()
 	var o options
-	flag.IntVar(&o.seconds, "seconds", 240, "about how long all of it may take; what does not fit is named")
+	flag.IntVar(&o.seconds, "seconds", 240, "about how long all but the PostgreSQL rows may take; what does not fit is named")
 	flag.BoolVar(&o.full, "full", false, "measure with a million routes as well, and more often; takes half an hour and 12 GB")
 	flag.StringVar(&o.only, "only", "", "run only the parts whose name holds this: "+strings.Join(names(), ", "))
 	flag.IntVar(&o.nodes, "nodes", 5000, "how many nodes the largest fleet has")
 	flag.StringVar(&o.bin, "bin", "bin", "folder of the built programs")
+	flag.IntVar(&o.postgresRoutes, "postgres-routes", 100_000, "how many routes the PostgreSQL rows are measured with, at least 100")
 	flag.Parse()
 	if err := run(o); err != nil {
 		fmt.Fprintln(os.Stderr, "bench-stream:", err)
@@ -99,6 +102,13 @@ type bench struct {
 }
 
 func (b *bench) all(ctx context.Context) error {
+	if strings.Contains(postgresPart, b.o.only) {
+		began := time.Now()
+		if err := b.postgres(ctx); err != nil {
+			return fmt.Errorf("with PostgreSQL: %w", err)
+		}
+		b.until = b.until.Add(time.Since(began))
+	}
 	sizes := []int{1_000, 100_000}
 	if b.o.full {
 		sizes = append(sizes, 1_000_000)
@@ -136,7 +146,7 @@ func names() (out []string) {
 	for _, p := range parts {
 		out = append(out, p.name)
 	}
-	return out
+	return append(out, postgresPart)
 }
 
 // size measures with a configuration of some size.

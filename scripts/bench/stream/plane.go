@@ -35,13 +35,14 @@ type planes struct {
 const perService = 100
 
 // startPlanes starts both planes and loads a configuration of so many routes.
-func startPlanes(ctx context.Context, dir, bin string, routes int) (*planes, error) {
+func startPlanes(ctx context.Context, dir, bin string, routes int, settings ...string) (*planes, error) {
 	p := &planes{
 		dir: dir, bin: bin, admin: process.FreeAddress(), stream: process.FreeAddress(), proxy: process.FreeAddress(), status: process.FreeAddress(),
 		routes: routes, http: &http.Client{Timeout: 20 * time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 64}},
 	}
 	control := filepath.Join(dir, "cp")
 	p.controlArgs = []string{"--prefix", control, "--admin_listen", p.admin, "--cluster_listen", p.stream, "--status_listen", "off", "--log_level", "warn"}
+	p.controlArgs = append(p.controlArgs, settings...)
 	if err := p.startControl(ctx); err != nil {
 		return p, err
 	}

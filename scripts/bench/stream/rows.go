@@ -124,22 +124,11 @@ func (b *bench) latency(ctx context.Context, p *planes, at string) error {
 func (b *bench) toServed(ctx context.Context, p *planes, at string) error {
 	var took []time.Duration
 	for i := range 60 {
-		path := fmt.Sprintf("/fresh-%d-%d", time.Now().UnixNano(), i)
-		_, _, err := p.call(ctx, "PATCH", fmt.Sprintf("http://%s/routes/r0-%d", p.admin, 1+i%50), map[string]any{"paths": []string{path}}, 200)
+		_, propagation, err := p.newPath(ctx, i)
 		if err != nil {
 			return err
 		}
-		written := time.Now()
-		for {
-			_, _, err := p.call(ctx, "GET", "http://"+p.proxy+path, nil, 200)
-			if err == nil {
-				break
-			}
-			if time.Since(written) > 20*time.Second {
-				return err
-			}
-		}
-		took = append(took, time.Since(written))
+		took = append(took, propagation)
 	}
 	b.table.add("Admin answer to the first 200 of a new path, p99", at, goal{10, 5}, ms(quantile(took, 0.99)), "ms",
 		fmt.Sprintf("p50 %s", number(ms(quantile(took, 0.5)))), "the real data plane, asked without a pause; 60 changes")

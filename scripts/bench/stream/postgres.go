@@ -1,0 +1,75 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/postgrestest"
+)
+
+// postgresPart has its own processes, so it is not among parts.
+const postgresPart = "postgres"
+
+// postgres measures two control planes on one database: writes go to A, and the node is on B.
+func (b *bench) postgres(ctx context.Context) (err error) {
+	at := short(b.o.postgresRoutes) + " routes"
+	db, err := postgrestest.Launch()
+	if errors.Is(err, postgrestest.ErrNotInstalled) {
+		b.table.skip(postgresPart, at, err.Error())
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	fmt.Printf("%s: loading into PostgreSQL\n", at)
+	planeB, err := startPlanes(ctx, filepath.Join(b.dir, "postgres-b"), b.o.bin, b.o.postgresRoutes, "--store_url", db.URL())
+	defer func() { err = errors.Join(err, planeB.stop()) }()
+	if err != nil {
+		return err
+	}
+	planeA := &planes{dir: filepath.Join(b.dir, "postgres-a"), bin: b.o.bin, admin: process.FreeAddress(), http: planeB.http, proxy: planeB.proxy}
+	planeA.controlArgs = slices.Concat(planeB.controlArgs, []string{"--prefix", planeA.dir, "--admin_listen", planeA.admin, "--cluster_listen", process.FreeAddress()})
+	defer func() { err = errors.Join(err, planeA.stop()) }()
+	began := time.Now()
+	if err := planeA.startControl(ctx); err != nil {
+		return err
+	}
+	b.table.add("PostgreSQL: bulk load", at, goal{}, planeB.loaded.Seconds(), "s", "", "POST /config into an empty store")
+	b.table.add("PostgreSQL: control plane start", at, goal{}, time.Since(began).Seconds(), "s", "", "until the Admin API responds")
+
+	var writes, served []time.Duration
+	for i := range 300 {
+		write, propagation, err := planeA.newPath(ctx, i)
+		if err != nil {
+			return err
+		}
+		writes, served = append(writes, write), append(served, write+propagation)
+		time.Sleep(2 * time.Millisecond) // one at a time
+	}
+	b.table.add("PostgreSQL: durable Admin write, p50", at, goal{10, 4}, ms(quantile(writes, 0.5)), "ms", "p99 "+number(ms(quantile(writes, 0.99))),
+		"300 sequential PATCHes of a route; PostgreSQL on loopback with fsync")
+	b.table.add("PostgreSQL: write on A to serving on B's node, p99", at, goal{50, 20}, ms(quantile(served, 0.99)), "ms", "p50 "+number(ms(quantile(served, 0.5))),
+		"from sending each PATCH to the first 200 of the new path")
+	return nil
+}
+
+// newPath changes a route's path. It returns how long the write took, and how much longer it took
+// until the data plane served the path.
+func (p *planes) newPath(ctx context.Context, i int) (write, propagation time.Duration, err error) {
+	began := time.Now()
+	path := fmt.Sprintf("/fresh-%d-%d", began.UnixNano(), i)
+	if _, _, err := p.call(ctx, "PATCH", fmt.Sprintf("http://%s/routes/r0-%d", p.admin, 1+i%50), map[string]any{"paths": []string{path}}, 200); err != nil {
+		return 0, 0, err
+	}
+	for written := time.Now(); ; {
+		if _, _, err := p.call(ctx, "GET", "http://"+p.proxy+path, nil, 200); err == nil || time.Since(written) > 20*time.Second {
+			return written.Sub(began), time.Since(written), err
+		}
+	}
+}
