@@ -106,7 +106,7 @@ func New(o Options) *Book {
 // Lease answers a node's request. nodes is how many are connected. A full book evicts the
 // windows that are furthest from their limit.
 func (b *Book) Lease(node string, nodes int, r Request) Grant {
-	g := Grant{Ahead: r.Limit / aheadShare / uint64(max(1, nodes))}
+	g := Grant{Ahead: r.AheadLimit(nodes)}
 	s := &b.shards[maphash.String(b.seed, r.Counter)%uint64(len(b.shards))]
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -125,12 +125,11 @@ func (b *Book) Lease(node string, nodes int, r Request) Grant {
 	w.total -= own.taken
 	if has == 0 {
 		// The node evicted its counter and starts again from zero; what it used stays counted.
-		w.total += min(own.used, maxCount)
+		w.total += min(own.used, MaxCount)
 	}
 	left := r.Limit - min(r.Limit, w.total+has)
-	ahead := min(r.Ahead, g.Ahead-min(g.Ahead, r.Held))
-	g.Granted = min(left, saturated(r.Waiting, ahead))
-	own.used, own.taken = r.Used, min(has+g.Granted, maxCount)
+	g.Granted = min(left, r.Wanted(nodes))
+	own.used, own.taken = r.Used, min(has+g.Granted, MaxCount)
 	w.total += own.taken
 	w.asked, w.limit, w.denied = now.Unix(), r.Limit, w.denied || g.Granted < r.Waiting
 	g.Taken = w.total
@@ -145,10 +144,10 @@ func (w *window) shareOf(node string) *share {
 	return &w.shares[i]
 }
 
-// maxCount keeps sums of what nodes report from overflowing.
-const maxCount = 1 << 48
+// MaxCount keeps sums of what nodes report from overflowing.
+const MaxCount = 1 << 48
 
-func saturated(a, b uint64) uint64 { return min(a, maxCount) + min(b, maxCount) }
+func saturated(a, b uint64) uint64 { return min(a, MaxCount) + min(b, MaxCount) }
 
 // makeRoomLocked drops expired windows periodically, and evicts when the shard is full.
 func (s *shard) makeRoomLocked(c *eviction.Capacity, now time.Time) {

@@ -1,0 +1,195 @@
+// Package cluster coordinates the control planes that share a store. It owns membership, messages
+// between control planes and leadership, all through a Backend: control planes never connect to
+// each other. Without a Backend it is a cluster of one. It does not know what messages mean.
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/hashicorp/go-hclog"
+)
+
+const (
+	heartbeatInterval = 500 * time.Millisecond
+	// DownAfter is how long a control plane may miss heartbeats before it counts as down.
+	DownAfter = 3 * time.Second
+	// pollInterval bounds the delay of a message whose notification is lost.
+	pollInterval = 250 * time.Millisecond
+	// retryInterval is the pause before Backend.Listen or Backend.Lead is called again.
+	retryInterval = 500 * time.Millisecond
+	// transferTimeout bounds one Backend.Send or Backend.Receive.
+	transferTimeout = 5 * time.Second
+)
+
+// Backend is the shared service that control planes coordinate through. It is safe for concurrent
+// use, and every method returns when its context ends.
+type Backend interface {
+	// Heartbeat registers a member and returns the others, with Age set by the backend's clock.
+	Heartbeat(ctx context.Context, self Member) ([]Member, error)
+	// Leave removes a member.
+	Leave(ctx context.Context, id string) error
+	// Send queues a payload for one member, or for all but the sender when to is "".
+	Send(ctx context.Context, from, to string, payload []byte) error
+	// Receive removes and returns what is queued for a member, oldest first.
+	Receive(ctx context.Context, id string) ([]Delivery, error)
+	// Listen calls wake when something may be queued for a member, until it fails.
+	Listen(ctx context.Context, id string, wake func()) error
+	// Lead waits for the leader lock and runs fn. The context of fn ends before the lock can time
+	// out; Lead returns after fn has.
+	Lead(ctx context.Context, fn func(context.Context)) error
+}
+
+// Delivery is a received payload and how long it was queued.
+type Delivery struct {
+	Payload []byte
+	Age     time.Duration
+}
+
+// Options of a Cluster.
+type Options struct {
+	// Backend is nil for a cluster of one.
+	Backend Backend
+	// Key has 32 bytes and encrypts messages. All members need the same.
+	Key []byte
+	// Describe returns this control plane's current details. It is required.
+	Describe func() Details
+	// OnReachable is called when the backend becomes unreachable or reachable again; it may be nil.
+	OnReachable func(bool)
+	// Logger; nil logs nothing.
+	Logger hclog.Logger
+}
+
+// Cluster is one control plane's membership. Register handlers before Join; after that it is safe
+// for concurrent use.
+type Cluster struct {
+	o       Options
+	id      string
+	started time.Time
+	codec   *codec
+	leader  atomic.Bool
+	work    sync.WaitGroup
+
+	handlers map[string]func(context.Context, *message)
+	onPeer   []func(id string, up bool)
+	// dispatching serializes subscribers and onPeer. It is taken before mu.
+	dispatching sync.Mutex
+
+	mu          sync.Mutex
+	peers       map[string]*peer // those that are up
+	members     []Member         // of the last successful heartbeat
+	heartbeatAt time.Time
+	failedAt    time.Time // of the last failed heartbeat
+	unreachable error
+	calls       map[string]chan *message
+}
+
+// New makes a cluster that has not been joined yet.
+func New(o Options) (*Cluster, error) {
+	if o.Describe == nil {
+		return nil, errors.New("cluster needs a description of this control plane")
+	}
+	if o.Logger == nil {
+		o.Logger = hclog.NewNullLogger()
+	}
+	c := &Cluster{
+		o: o, id: uuid.NewString(), started: time.Now(),
+		handlers: map[string]func(context.Context, *message){}, peers: map[string]*peer{}, calls: map[string]chan *message{},
+	}
+	var err error
+	if c.Shared() {
+		c.codec, err = newCodec(o.Key)
+	}
+	return c, err
+}
+
+// Shared reports whether there can be other control planes. It is false for a nil Cluster.
+func (c *Cluster) Shared() bool { return c != nil && c.o.Backend != nil }
+
+// Join registers this control plane, and sends heartbeats and receives messages until leave is called.
+func (c *Cluster) Join(ctx context.Context) (leave func(), err error) {
+	if !c.Shared() {
+		return func() {}, nil
+	}
+	if err := c.heartbeat(ctx); err != nil {
+		return nil, fmt.Errorf("join the other control planes: %w", err)
+	}
+	// An empty message announces this member before the others' next heartbeat would.
+	_ = c.send(ctx, "", &message{})
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	wake := make(chan struct{}, 1)
+	c.work.Go(func() { repeat(ctx, heartbeatInterval, nil, c.checkMembers) })
+	c.work.Go(func() { repeat(ctx, pollInterval, wake, c.receive) })
+	c.work.Go(func() { repeat(ctx, retryInterval, nil, func(ctx context.Context) { c.listen(ctx, wake) }) })
+	return func() {
+		cancel()
+		c.work.Wait()
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		if err := errors.Join(c.o.Backend.Leave(ctx, c.id), c.send(ctx, "", &message{Leaving: true})); err != nil {
+			c.o.Logger.Warn("could not leave the cluster; this control plane will be listed as down", "error", err)
+		}
+	}, nil
+}
+
+func (c *Cluster) listen(ctx context.Context, wake chan<- struct{}) {
+	err := c.o.Backend.Listen(ctx, c.id, func() {
+		select {
+		case wake <- struct{}{}:
+		default:
+		}
+	})
+	c.o.Logger.Debug("stopped listening for notifications", "error", err)
+}
+
+// Lead runs the jobs whenever this control plane is the leader, until ctx ends. A job runs until
+// its context ends. When the backend fails over, two leaders may overlap briefly, so jobs must
+// check their preconditions in the store's transactions.
+func (c *Cluster) Lead(ctx context.Context, jobs ...func(context.Context) error) error {
+	run := func(ctx context.Context) {
+		c.leader.Store(true)
+		var work sync.WaitGroup
+		for _, job := range jobs {
+			work.Go(func() {
+				if err := job(ctx); err != nil && ctx.Err() == nil {
+					c.o.Logger.Error("leader job failed", "error", err)
+				}
+			})
+		}
+		<-ctx.Done()
+		c.leader.Store(false)
+		work.Wait()
+	}
+	if !c.Shared() {
+		run(ctx)
+		return nil
+	}
+	repeat(ctx, retryInterval, nil, func(ctx context.Context) {
+		err := c.o.Backend.Lead(ctx, func(ctx context.Context) {
+			c.o.Logger.Info("this control plane is the leader")
+			run(ctx)
+			c.o.Logger.Info("this control plane is no longer the leader", "reason", context.Cause(ctx))
+		})
+		c.o.Logger.Debug("left the leader election", "error", err)
+	})
+	return nil
+}
+
+// repeat calls fn now, then at each interval and wake-up, until ctx ends.
+func repeat(ctx context.Context, interval time.Duration, wake <-chan struct{}, fn func(context.Context)) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for ctx.Err() == nil {
+		fn(ctx)
+		select {
+		case <-ctx.Done():
+		case <-ticker.C:
+		case <-wake:
+		}
+	}
+}

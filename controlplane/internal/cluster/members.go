@@ -1,0 +1,195 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Details are what a control plane publishes about itself.
+type Details struct {
+	// NodeID survives restarts.
+	NodeID   string `json:"node_id"`
+	Hostname string `json:"hostname"`
+	Version  string `json:"version"`
+	// Address is where data planes reach it, and DataPlanes how many are connected there.
+	Address    string `json:"address"`
+	DataPlanes int    `json:"data_planes"`
+	// Revision and Root are the newest configuration that it has seen.
+	Revision uint64 `json:"revision"`
+	Root     string `json:"root"`
+}
+
+// Member is one control plane process.
+type Member struct {
+	Details
+	// ID is random per process.
+	ID        string    `json:"id"`
+	StartedAt time.Time `json:"started_at"`
+	Leader    bool      `json:"leader"`
+	// Age is the time since its last heartbeat.
+	Age time.Duration `json:"-"`
+	// Self marks the member that was asked.
+	Self bool `json:"-"`
+}
+
+// Up reports whether the member sends heartbeats.
+func (m *Member) Up() bool { return m.Age < DownAfter }
+
+// peer is another member that is up.
+type peer struct {
+	seen time.Time
+	down chan struct{} // closed when it no longer is
+}
+
+// OnPeer registers fn for other control planes that come up or go down. It must not block, and
+// never runs concurrently with a subscriber.
+func (c *Cluster) OnPeer(fn func(id string, up bool)) { c.onPeer = append(c.onPeer, fn) }
+
+// Peers returns the ids of the other control planes that are up.
+func (c *Cluster) Peers() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Sorted(maps.Keys(c.peers))
+}
+
+// Unreachable returns why heartbeats have failed for DownAfter, or nil.
+func (c *Cluster) Unreachable() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.unreachable
+}
+
+// Settled reports that no heartbeat has failed lately. After an outage of the backend, messages sent
+// before that may miss members that have not reconnected yet.
+func (c *Cluster) Settled() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Since(c.failedAt) > DownAfter
+}
+
+// Members returns this control plane and the others as of the last heartbeat, by node id. A
+// process that is down is left out once a newer one has its node id.
+func (c *Cluster) Members() []Member {
+	all := []Member{c.self()}
+	c.mu.Lock()
+	for _, m := range c.members {
+		m.Age += time.Since(c.heartbeatAt)
+		if !m.Up() {
+			m.Leader, m.DataPlanes = false, 0
+		}
+		all = append(all, m)
+	}
+	c.mu.Unlock()
+	slices.SortFunc(all, func(a, b Member) int { return cmp.Or(cmp.Compare(a.NodeID, b.NodeID), cmp.Compare(a.Age, b.Age)) })
+	var out []Member
+	for i, m := range all {
+		if i == 0 || m.Up() || all[i-1].NodeID != m.NodeID {
+			out = append(out, m)
+		}
+	}
+	return out
+}
+
+func (c *Cluster) self() Member {
+	return Member{Details: c.o.Describe(), ID: c.id, StartedAt: c.started, Leader: c.leader.Load() || !c.Shared(), Self: true}
+}
+
+func (c *Cluster) heartbeat(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, DownAfter)
+	defer cancel()
+	members, err := c.o.Backend.Heartbeat(ctx, c.self())
+	if err != nil {
+		return err
+	}
+	c.dispatching.Lock()
+	defer c.dispatching.Unlock()
+	c.mu.Lock()
+	c.members, c.heartbeatAt = members, time.Now()
+	c.mu.Unlock()
+	for _, m := range members {
+		c.markSeen(m.ID, m.Age)
+	}
+	return nil
+}
+
+// checkMembers sends a heartbeat and drops the peers that have sent none.
+func (c *Cluster) checkMembers(ctx context.Context) {
+	err := c.heartbeat(ctx)
+	if ctx.Err() != nil {
+		return
+	}
+	c.dispatching.Lock()
+	defer c.dispatching.Unlock()
+	c.mu.Lock()
+	if err != nil {
+		c.failedAt = time.Now()
+	}
+	if time.Since(c.heartbeatAt) < DownAfter {
+		err = nil
+	}
+	changed := (err == nil) != (c.unreachable == nil)
+	c.unreachable = err
+	var down []string
+	for id, p := range c.peers {
+		if time.Since(p.seen) >= DownAfter {
+			down = append(down, id)
+		}
+	}
+	c.mu.Unlock()
+	for _, id := range down {
+		c.markDown(id)
+	}
+	switch {
+	case !changed:
+		return
+	case err != nil:
+		c.o.Logger.Error("cannot coordinate with other control planes", "error", err)
+	default:
+		c.o.Logger.Info("coordination with other control planes has recovered")
+	}
+	if c.o.OnReachable != nil {
+		c.o.OnReachable(err == nil)
+	}
+}
+
+// markSeen records a sign of life of the given age; c.dispatching is held.
+func (c *Cluster) markSeen(id string, age time.Duration) {
+	if age >= DownAfter {
+		return
+	}
+	c.mu.Lock()
+	p, known := c.peers[id]
+	if !known {
+		p = &peer{down: make(chan struct{})}
+		c.peers[id] = p
+	}
+	if at := time.Now().Add(-age); at.After(p.seen) {
+		p.seen = at
+	}
+	c.mu.Unlock()
+	if !known {
+		c.notify(id, true)
+	}
+}
+
+// markDown drops a peer; c.dispatching is held.
+func (c *Cluster) markDown(id string) {
+	c.mu.Lock()
+	p := c.peers[id]
+	delete(c.peers, id)
+	c.mu.Unlock()
+	if p != nil {
+		close(p.down)
+		c.notify(id, false)
+	}
+}
+
+func (c *Cluster) notify(id string, up bool) {
+	c.o.Logger.Info("control plane membership changed", "instance_id", id, "up", up)
+	for _, fn := range c.onPeer {
+		fn(id, up)
+	}
+}

@@ -1,0 +1,141 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	_ "embed" // leases.sql
+	"github.com/hashicorp/go-hclog"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/lease"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
+)
+
+//go:embed leases.sql
+var leaseSchema string
+
+const (
+	// leaseTimeout is as long as a node waits for a grant.
+	leaseTimeout  = time.Second
+	sweepInterval = 5 * time.Second
+	sweepTimeout  = 30 * time.Second
+	// sweepBatch bounds the rows that one statement deletes, and so how long it blocks grants.
+	sweepBatch = 20_000
+)
+
+// LeaseOptions configure Leases.
+type LeaseOptions struct {
+	// Key is the HMAC key for counter names, which can contain client addresses and credentials.
+	Key []byte
+	// Max bounds the windows that remain after a sweep; 0 means eviction.DefaultMax.
+	Max int
+	// Logger is required.
+	Logger hclog.Logger
+}
+
+// Leases implements lease.Ledger. A grant is committed before the node hears of it, so it survives
+// the control plane that made it.
+type Leases struct {
+	o       LeaseOptions
+	pool    *pgxpool.Pool // its own, so that traffic cannot delay heartbeats
+	evicted atomic.Int64
+}
+
+var _ lease.Ledger = (*Leases)(nil)
+
+// OpenLeases connects, and creates the table if it is missing.
+func OpenLeases(ctx context.Context, config *pgxpool.Config, o LeaseOptions) (*Leases, error) {
+	// A plan cached while the table was empty would scan it for each key.
+	pool, err := openPool(ctx, config, "SET enable_seqscan = off; SET jit = off", "sluice.cluster_leases", leaseSchema)
+	if err != nil {
+		return nil, err
+	}
+	o.Max = cmp.Or(o.Max, eviction.DefaultMax)
+	return &Leases{o: o, pool: pool}, nil
+}
+
+// Close closes the connections.
+func (l *Leases) Close() { closePool(l.pool) }
+
+// Evicted implements lease.Ledger.
+func (l *Leases) Evicted() int64 { return l.evicted.Load() }
+
+// LeaseAll implements lease.Ledger.
+func (l *Leases) LeaseAll(ctx context.Context, holder lease.Holder, nodes int, requests []lease.Request) ([]lease.Grant, error) {
+	grants := make([]lease.Grant, len(requests))
+	var keys [][]byte
+	var ends, quotas, useds, owns, wants []int64
+	count := func(n uint64) int64 { return int64(min(n, lease.MaxCount)) }
+	mac := hmac.New(sha256.New, l.o.Key)
+	for i, r := range requests {
+		mac.Reset()
+		_, _ = fmt.Fprintf(mac, "%d %d %s", r.Start, r.End, r.Counter)
+		grants[i].Ahead = r.AheadLimit(nodes)
+		keys, ends, quotas = append(keys, mac.Sum(nil)[:16]), append(ends, r.End), append(quotas, count(r.Limit))
+		useds, owns, wants = append(useds, count(r.Used)), append(owns, count(r.Used)+count(r.Held)), append(wants, count(r.Wanted(nodes)))
+	}
+	process := sha256.Sum256([]byte(holder.Process))
+	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
+	defer cancel()
+	rows, _ := l.pool.Query(ctx, `
+		SELECT array_agg(granted ORDER BY ordinal), array_agg(taken ORDER BY ordinal) FROM sluice.cluster_lease($1, $2, $3, $4, $5, $6, $7, $8)`,
+		hex.EncodeToString(process[:8]), holder.Sequence, keys, ends, quotas, useds, owns, wants)
+	result, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[struct{ Granted, Taken []int64 }])
+	if err != nil {
+		return nil, fmt.Errorf("lease: %w: %w", store.ErrUnavailable, err)
+	}
+	for i := range grants {
+		grants[i].Granted, grants[i].Taken = uint64(result.Granted[i]), uint64(result.Taken[i])
+	}
+	return grants, nil
+}
+
+// Run sweeps until ctx ends. It is a job of the leader.
+func (l *Leases) Run(ctx context.Context) error {
+	ticker := time.NewTicker(sweepInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+			if err := l.Sweep(ctx); err != nil && ctx.Err() == nil {
+				l.o.Logger.Warn("could not drop expired rate-limit windows", "error", err)
+			}
+		}
+	}
+}
+
+// Sweep drops expired windows, and beyond Max those that are furthest from their limit.
+func (l *Leases) Sweep(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	_, err := l.drop(ctx, `WHERE window_end < (SELECT extract(epoch FROM now())::bigint - 10) AND asked_at < now() - interval '10 seconds' LIMIT $1`, sweepBatch)
+	if err != nil {
+		return err
+	}
+	n, err := l.drop(ctx, `ORDER BY window_end >= extract(epoch FROM now()), total::float8 / greatest(quota, 1), asked_at
+		LIMIT least($1, greatest(0, (SELECT count(*) FROM sluice.cluster_leases) - $2))`, sweepBatch, l.o.Max)
+	l.evicted.Add(n)
+	return err
+}
+
+// drop deletes the rows that a clause selects, batch by batch.
+func (l *Leases) drop(ctx context.Context, clause string, args ...any) (total int64, err error) {
+	for {
+		tag, err := l.pool.Exec(ctx, `DELETE FROM sluice.cluster_leases
+			WHERE key = ANY (ARRAY(SELECT key FROM sluice.cluster_leases `+clause+` FOR UPDATE SKIP LOCKED))`, args...)
+		if total += tag.RowsAffected(); err != nil || tag.RowsAffected() < sweepBatch {
+			return total, err
+		}
+	}
+}

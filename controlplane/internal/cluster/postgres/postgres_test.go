@@ -1,0 +1,186 @@
+package postgres_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/cluster/postgres"
+	"github.com/sluice-gateway/sluice/controlplane/internal/lease"
+	"github.com/sluice-gateway/sluice/shared/postgrestest"
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func await(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(20 * time.Second); !condition(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting for %s", what)
+		}
+	}
+}
+
+func database(t *testing.T) (*postgrestest.Server, *pgxpool.Config) {
+	t.Helper()
+	server := postgrestest.New(t)
+	server.SQL(t, "CREATE SCHEMA sluice")
+	config, err := pgxpool.ParseConfig(server.URL())
+	check(t, err)
+	return server, config
+}
+
+// withoutNotifications is a backend on which every NOTIFY is lost.
+type withoutNotifications struct{ cluster.Backend }
+
+func (withoutNotifications) Listen(ctx context.Context, _ string, _ func()) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestMessagesAndLeadership(t *testing.T) {
+	server, config := database(t)
+	var leaders, received atomic.Int64
+	join := func(name string) (*cluster.Cluster, func()) {
+		backend, err := postgres.Open(t.Context(), config)
+		check(t, err)
+		c, err := cluster.New(cluster.Options{
+			Backend: withoutNotifications{backend}, Key: make([]byte, 32), Describe: func() cluster.Details { return cluster.Details{NodeID: name} },
+		})
+		check(t, err)
+		cluster.Serve(c, "echo", func(_ context.Context, text string) string { return name + text })
+		cluster.Subscribe(c, "count", func(_ string, n int64) {
+			if want := received.Add(1); n != want {
+				t.Errorf("got message %d, want %d", n, want)
+			}
+		})
+		leave, err := c.Join(t.Context())
+		check(t, err)
+		ctx, cancel := context.WithCancel(t.Context())
+		var work sync.WaitGroup
+		work.Go(func() {
+			_ = c.Lead(ctx, func(ctx context.Context) error {
+				if leaders.Add(1) > 1 {
+					t.Error("there are two leaders")
+				}
+				<-ctx.Done()
+				leaders.Add(-1)
+				return nil
+			})
+		})
+		stop := sync.OnceFunc(func() { cancel(); work.Wait(); leave(); backend.Close() })
+		t.Cleanup(stop)
+		return c, stop
+	}
+	_, stopA := join("a")
+	await(t, "a leader", func() bool { return leaders.Load() == 1 })
+	b, _ := join("b")
+	a := b.Peers()[0]
+	for n := range 50 {
+		check(t, b.Publish(t.Context(), "count", n+1))
+	}
+	echo := func() error {
+		sent, got := strings.Repeat("x", 1<<20), ""
+		err := b.Call(t.Context(), a, "echo", sent, &got)
+		if err == nil && got != "a"+sent {
+			t.Errorf("got a response of %d bytes", len(got))
+		}
+		return err
+	}
+	if check(t, echo()); received.Load() != 50 {
+		t.Errorf("%d of 50 messages arrived", received.Load())
+	}
+
+	server.Crash()
+	await(t, "the leader to step down", func() bool { return leaders.Load() == 0 && b.Unreachable() != nil })
+	server.Start(t)
+	await(t, "recovery", func() bool { return leaders.Load() == 1 && b.Unreachable() == nil && echo() == nil })
+
+	stopA()
+	await(t, "b to lead alone", func() bool { m := b.Members(); return len(m) == 1 && m[0].Leader })
+	if err := echo(); !errors.Is(err, cluster.ErrPeerDown) {
+		t.Errorf("call to a member that left: got %v, want ErrPeerDown", err)
+	}
+}
+
+func TestLeases(t *testing.T) {
+	server, config := database(t)
+	var ledgers [2]*postgres.Leases
+	for i := range ledgers {
+		var err error
+		ledgers[i], err = postgres.OpenLeases(t.Context(), config, postgres.LeaseOptions{Max: 10, Logger: hclog.NewNullLogger()})
+		check(t, err)
+		t.Cleanup(ledgers[i].Close)
+	}
+	end := time.Now().Unix() + 3600
+	ask := func(t *testing.T, node string, sequence int, requests ...lease.Request) []lease.Grant {
+		t.Helper()
+		grants, err := ledgers[sequence%2].LeaseAll(t.Context(), lease.Holder{Process: node, Sequence: int64(sequence)}, 3, requests)
+		if err != nil {
+			t.Error(err)
+			return make([]lease.Grant, len(requests))
+		}
+		return grants
+	}
+	t.Run("equal to a book", func(t *testing.T) {
+		book, random := lease.New(lease.Options{}), rand.New(rand.NewPCG(1, 2))
+		amount := func() uint64 { return random.Uint64N(2) * random.Uint64N(60) }
+		for i := range 200 {
+			node, batch := fmt.Sprint(random.IntN(3)), make([]lease.Request, 4)
+			for j := range batch {
+				batch[j] = lease.Request{Counter: fmt.Sprint("\x00", random.IntN(20)), End: end, Limit: 300, Used: amount(), Held: amount(), Waiting: amount(), Ahead: amount()}
+			}
+			want, _ := book.LeaseAll(t.Context(), lease.Holder{Process: node}, 3, batch)
+			if got := ask(t, node, i, batch...); !slices.Equal(got, want) {
+				t.Fatalf("call %d, %+v: got %+v, want %+v", i, batch, got, want)
+			}
+		}
+	})
+	t.Run("concurrent batches in opposite orders", func(t *testing.T) {
+		var granted atomic.Uint64
+		var work sync.WaitGroup
+		for i := range 16 {
+			work.Go(func() {
+				x := lease.Request{Counter: fmt.Sprint(i % 2), End: end, Limit: 50, Waiting: 7}
+				y := lease.Request{Counter: fmt.Sprint(1 - i%2), End: end, Limit: 50, Waiting: 7}
+				for _, g := range ask(t, fmt.Sprint(i), i, x, y) {
+					granted.Add(g.Granted)
+				}
+			})
+		}
+		if work.Wait(); granted.Load() != 100 {
+			t.Errorf("granted %d, want 100", granted.Load())
+		}
+	})
+	t.Run("neither a late request nor a sweep frees a full window", func(t *testing.T) {
+		server.SQL(t, "UPDATE sluice.cluster_leases SET window_end = 0, asked_at = now() - interval '1 hour'")
+		ask(t, "a", 2, lease.Request{Counter: "full", End: end, Limit: 10, Used: 4, Waiting: 6})
+		ask(t, "a", 1, lease.Request{Counter: "full", End: end, Limit: 10, Used: 1})
+		for i := range 29 {
+			ask(t, "a", 3, lease.Request{Counter: fmt.Sprint("flood", i), End: end, Limit: 10, Waiting: 1})
+		}
+		check(t, ledgers[0].Sweep(t.Context()))
+		if n := ledgers[0].Evicted(); n != 20 {
+			t.Errorf("evicted %d windows, want 20", n)
+		}
+		if g := ask(t, "b", 1, lease.Request{Counter: "full", End: end, Limit: 10, Waiting: 5})[0]; g.Granted != 0 || g.Taken != 10 {
+			t.Errorf("got %+v, want nothing granted and 10 taken", g)
+		}
+	})
+}

@@ -1,0 +1,101 @@
+package postgres
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// Listen implements cluster.Backend.
+func (b *Backend) Listen(ctx context.Context, id string, wake func()) error {
+	return b.withSession(ctx, "LISTEN "+channel, func(conn *pgx.Conn) error {
+		wake() // for what was sent before LISTEN
+		return keepAlive(ctx, conn, func(n *pgconn.Notification) {
+			if n.Payload == id {
+				wake()
+			}
+		})
+	})
+}
+
+// Lead implements cluster.Backend with a session-level advisory lock. It polls for the lock, as a
+// blocked statement would hold back vacuum and not notice a dead server.
+func (b *Backend) Lead(ctx context.Context, fn func(context.Context)) error {
+	// Servers before version 14 lack the setting; there a frozen leader keeps the lock.
+	const setup = "SELECT set_config(name, '" + leaderTimeout + "', false) FROM pg_settings WHERE name = 'idle_session_timeout'"
+	return b.withSession(ctx, setup, func(conn *pgx.Conn) error {
+		if err := awaitLock(ctx, conn); err != nil {
+			return err
+		}
+		ctx, cancel := context.WithCancelCause(ctx)
+		var work sync.WaitGroup
+		work.Go(func() { cancel(keepAlive(ctx, conn, func(*pgconn.Notification) {})) })
+		fn(ctx)
+		cancel(nil)
+		work.Wait()
+		return context.Cause(ctx)
+	})
+}
+
+func awaitLock(ctx context.Context, conn *pgx.Conn) error {
+	ticker := time.NewTicker(pingInterval)
+	defer ticker.Stop()
+	for {
+		var locked bool
+		limited, cancel := context.WithTimeout(ctx, pingTimeout)
+		err := conn.QueryRow(limited, "SELECT pg_try_advisory_lock($1, $2)", lockClass, leaderLock).Scan(&locked)
+		cancel()
+		if locked || err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-ticker.C:
+		}
+	}
+}
+
+// withSession runs setup and then fn on a dedicated connection.
+func (b *Backend) withSession(ctx context.Context, setup string, fn func(*pgx.Conn) error) error {
+	conn, err := pgx.ConnectConfig(ctx, b.pool.Config().ConnConfig)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pingTimeout)
+		defer cancel()
+		_ = conn.Close(ctx)
+	}()
+	limited, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
+	if _, err := conn.Exec(limited, setup); err != nil {
+		return err
+	}
+	return fn(conn)
+}
+
+// keepAlive passes on notifications and pings in between, until the connection fails or ctx ends.
+func keepAlive(ctx context.Context, conn *pgx.Conn, notified func(*pgconn.Notification)) error {
+	for {
+		limited, cancel := context.WithTimeout(ctx, pingInterval)
+		n, err := conn.WaitForNotification(limited)
+		cancel()
+		if err == nil {
+			notified(n)
+			continue
+		}
+		if !pgconn.Timeout(err) {
+			return err
+		}
+		limited, cancel = context.WithTimeout(ctx, pingTimeout)
+		err = conn.Ping(limited)
+		cancel()
+		if err != nil {
+			return err
+		}
+	}
+}
