@@ -9,6 +9,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
+	clusterpg "github.com/sluice-gateway/sluice/controlplane/internal/cluster/postgres"
+	"github.com/sluice-gateway/sluice/controlplane/internal/lease"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/postgres"
@@ -32,6 +35,35 @@ func backendOf(s *settings.Settings, log hclog.Logger) (store.Backend, error) {
 		return nil, fmt.Errorf("store_url: %w", err)
 	}
 	return backend, nil
+}
+
+// sharedStore reports whether other control planes may use the store.
+func sharedStore(s *settings.Settings) bool { return s.String("store_url") != "" }
+
+// openCoordination opens the counterpart of the store's backend. With bbolt all of it is in memory.
+func (c *ControlPlane) openCoordination(ctx context.Context) (out coordination, err error) {
+	if !sharedStore(c.s) {
+		return coordination{leases: lease.New(lease.Options{})}, nil
+	}
+	config, err := postgres.Config(c.s.String("store_url"))
+	if err != nil {
+		return out, fmt.Errorf("store_url: %w", err)
+	}
+	if out.key, err = cluster.LoadKey(ctx, c.store); err != nil {
+		return out, err
+	}
+	backend, err := clusterpg.Open(ctx, config)
+	if err != nil {
+		return out, fmt.Errorf("store_url: %w", err)
+	}
+	c.onClose(func() error { backend.Close(); return nil })
+	leases, err := clusterpg.OpenLeases(ctx, config, clusterpg.LeaseOptions{Key: out.key, Logger: c.log.Named("lease")})
+	if err != nil {
+		return out, fmt.Errorf("store_url: %w", err)
+	}
+	c.onClose(func() error { leases.Close(); return nil })
+	out.backend, out.leases, out.jobs = backend, leases, append(out.jobs, leases.Run)
+	return out, nil
 }
 
 // backupBackend gives access to a backup, which is a bbolt file whichever backend wrote it.

@@ -22,12 +22,12 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/filters"
 	"github.com/sluice-gateway/sluice/controlplane/internal/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
-	"github.com/sluice-gateway/sluice/controlplane/internal/lease"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rpc"
 	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -74,10 +74,13 @@ type ControlPlane struct {
 	members  members
 	rpc      *rpc.Server
 	desk     *intake.Desk
-	traffic  *traffic.Store
+	traffic  *traffic.Replica
 	filters  *filters.Filters // nil when wasm is off
 	admin    *admin.API
 	ui       http.Handler // of admin_gui_listen; nil when nothing listens there
+
+	cluster      *cluster.Cluster
+	coordination coordination
 
 	adminOn, clusterOn, statusOn, managerOn []net.Listener
 	localOn                                 net.Listener // nil when there is none
@@ -144,6 +147,9 @@ func (c *ControlPlane) open(ctx context.Context) error {
 	if err := c.openTokens(ctx, written, prefix); err != nil {
 		return err
 	}
+	if err := c.openCluster(ctx); err != nil {
+		return err
+	}
 	if err := c.openHub(registry); err != nil {
 		return err
 	}
@@ -159,7 +165,10 @@ func (c *ControlPlane) open(ctx context.Context) error {
 	if err := c.checkAdminListeners(); err != nil {
 		return err
 	}
-	return c.listen(prefix)
+	if err := c.listen(ctx, prefix); err != nil {
+		return err
+	}
+	return c.joinCluster(ctx)
 }
 
 // openCatalog opens the store, and what it takes to change the configuration in it. It returns
@@ -222,19 +231,20 @@ func (c *ControlPlane) openHub(registry *plugins.Registry) error {
 		return err
 	}
 	c.hub, err = hub.New(hub.Options{
-		Store: c.store, Source: source, PurgeDelay: c.s.Duration("cluster_data_plane_purge_delay"), Logger: c.log.Named("hub"),
+		Store: c.store, Source: source, Cluster: c.cluster, ControlPlane: c.id,
+		PurgeDelay: c.s.Duration("cluster_data_plane_purge_delay"), Logger: c.log.Named("hub"),
 	})
 	if err != nil {
 		return err
 	}
-	c.traffic = traffic.New(traffic.Options{MaxBytes: c.s.Size("traffic_memory")})
+	c.traffic = traffic.NewReplica(traffic.New(traffic.Options{MaxBytes: c.s.Size("traffic_memory")}), c.cluster)
 	roots, err := c.s.TrustedRoots()
 	if err != nil {
 		return err
 	}
 	c.desk, err = intake.New(intake.Options{
-		Catalog: c.catalog, Hub: c.hub, Plugins: registry, Leases: lease.New(lease.Options{}), Kinds: c.kinds, TrustedRoots: roots,
-		Logger: c.log.Named("intake"),
+		Catalog: c.catalog, Hub: c.hub, Plugins: registry, Leases: c.coordination.leases, Kinds: c.kinds, TrustedRoots: roots,
+		Cluster: c.cluster, Logger: c.log.Named("intake"),
 	})
 	return err
 }
@@ -257,13 +267,13 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 	}
 	c.admin, err = admin.New(admin.Options{
 		HideServer: !has("server_tokens", "server"), HideLatency: !has("latency_tokens", "x-kong-admin-latency"),
-		Catalog: entities, Kinds: kinds, Plugins: registry, Filters: c.filters, Fleet: c.hub, Desk: c.desk, Traffic: c.traffic, History: past, Declarative: c.declared, Whole: whole,
+		Catalog: entities, Kinds: kinds, Plugins: registry, Filters: c.filters, Fleet: c.hub, Desk: c.desk, Traffic: c.traffic.Store, History: past, Declarative: c.declared, Whole: whole,
 		Tokens: c.tokens, Members: c.members, EnforceTokens: c.s.Bool("enforce_rbac"), TokenHeader: c.s.String("rbac_auth_header"), Audit: c.audit,
 		Configuration: c.s.Configuration, Position: c.latestPosition,
 		Health: func() error { return c.store.Health().Unavailable }, Trouble: func() error { return c.store.Health().LastWrite },
 		LogLevel: logging.LevelOf(c.log, c.s.String("log_level")), NodeID: c.id, Hostname: c.hostname,
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: unlimited(c.s.Size("nginx_admin_client_max_body_size")),
-		Logger: c.log.Named("admin"),
+		ControlPlanes: c.cluster.Members, Logger: c.log.Named("admin"),
 	})
 	if err != nil {
 		return err
@@ -316,9 +326,8 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 	if c.audit != nil {
 		group.Add(lifecycle.Func("audit log", c.audit.Run)) //nolint:contextcheck // actors end by Interrupt, in their order
 	}
-	group.Add(lifecycle.Func("catalog", c.catalog.Run)) //nolint:contextcheck // actors end by Interrupt, in their order
-	group.Add(lifecycle.Func("hub", c.hub.Run))         //nolint:contextcheck // as above
-	group.Add(lifecycle.Func("plugins", c.desk.Run))    //nolint:contextcheck // as above
+	group.Add(lifecycle.Func("hub", c.hub.Run))        //nolint:contextcheck // as above
+	group.Add(lifecycle.Func("cluster", c.runCluster)) //nolint:contextcheck // as above
 	for i, l := range c.clusterOn {
 		last := i == len(c.clusterOn)-1 // which is stopped first
 		group.Add(lifecycle.Actor{

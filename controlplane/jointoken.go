@@ -181,7 +181,7 @@ func eitherWay(ctx context.Context, s *settings.Settings, create bool, running f
 		if err != nil {
 			return err
 		}
-		authority, err := newAuthority(s, written, st, identity.Options{})
+		authority, err := newAuthority(ctx, s, written, st, identity.Options{})
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -21,14 +22,14 @@ import (
 )
 
 // listen opens all listeners.
-func (c *ControlPlane) listen(prefix string) error {
-	identity, err := c.identity(prefix)
+func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
+	identity, err := c.identity(ctx, prefix)
 	if err != nil {
 		return err
 	}
 	c.rpc, err = rpc.New(rpc.Options{
 		Hub: c.hub, Desk: c.desk, Traffic: c.traffic, TLS: c.members.Server(identity.Server()), Members: c.members, Audit: c.audit,
-		Version: version.Sluice(), Logger: c.log.Named("rpc"),
+		Replicated: c.cluster.Shared(), Version: version.Sluice(), Logger: c.log.Named("rpc"),
 	})
 	if err != nil {
 		return err
@@ -65,7 +66,7 @@ func (c *ControlPlane) listen(prefix string) error {
 }
 
 // identity is the certificate of the link, made on the first start when none is set.
-func (c *ControlPlane) identity(prefix string) (*tlsutil.Identity, error) {
+func (c *ControlPlane) identity(ctx context.Context, prefix string) (*tlsutil.Identity, error) {
 	var texts [3][]byte
 	for i, key := range []string{"cluster_cert", "cluster_cert_key", "cluster_ca_cert"} {
 		var err error
@@ -74,15 +75,21 @@ func (c *ControlPlane) identity(prefix string) (*tlsutil.Identity, error) {
 		}
 	}
 	if texts[0] == nil && texts[1] == nil {
-		cert, key, made, err := tlsutil.Ensure(prefix, time.Now())
+		var made bool
+		err := storedPair(c.s, c.store, "cluster", c.log).Open(ctx, func() (_ bool, err error) {
+			if texts[0], texts[1], made, err = tlsutil.Ensure(prefix, time.Now()); err != nil {
+				return false, fmt.Errorf("%w; copy the file from a data plane or a backup, or move the other one away, too, to have both made again for all data planes", err)
+			}
+			_, err = tlsutil.Load(tlsutil.Shared, texts[0], texts[1], nil) // a damaged pair must not reach the store
+			return made, err
+		})
 		if err != nil {
-			return nil, fmt.Errorf("cluster_cert: %w; copy the file from a data plane or a backup, or move the other one away, too, to have both made again for all data planes", err)
+			return nil, fmt.Errorf("cluster_cert: %w", err)
 		}
 		if made {
 			c.log.Info("made the certificate of the link: give both files to the data planes",
 				"files", filepath.Join(prefix, "cluster.crt")+", "+filepath.Join(prefix, "cluster.key"))
 		}
-		texts[0], texts[1] = cert, key
 	}
 	id, err := tlsutil.Load(tlsutil.Mode(c.s.String("cluster_mtls")), texts[0], texts[1], texts[2])
 	if err != nil {

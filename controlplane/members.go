@@ -1,15 +1,18 @@
 package controlplane
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
@@ -40,10 +43,10 @@ func (m members) JoinLine(known *identity.Token, secret, address string) (token,
 	if address == "" {
 		address = m.advertised
 	}
-	if err := tlsutil.CheckAddress(address); err != nil {
+	if err := tlsutil.CheckAddresses(address); err != nil {
 		return "", "", err //nolint:wrapcheck // it names the address
 	}
-	l := m.Authority.JoinLine(known, secret, address)
+	l := m.Authority.JoinLine(known, secret, strings.Join(tlsutil.SplitAddresses(address), ","))
 	return l.Token(), l.String(), nil
 }
 
@@ -81,6 +84,15 @@ func (m members) Forget(ctx context.Context, id string) error {
 	return err //nolint:wrapcheck // ErrNotFound or nil
 }
 
+// disconnect closes the session of a node that another control plane has revoked or forgotten.
+func (m members) disconnect(n *identity.Node) {
+	if n.RevokedAt != 0 {
+		m.hub.Evict(n.ID, identity.ErrRevoked.Error(), revokedRetry)
+	} else {
+		m.hub.Evict(n.ID, "the node was forgotten", 0)
+	}
+}
+
 // Drain implements admin.Members.
 func (m members) Drain(ctx context.Context, id string, on bool) error {
 	_, err := m.hub.Command(ctx, id, "node", "drain", map[string]any{"on": on})
@@ -89,13 +101,23 @@ func (m members) Drain(ctx context.Context, id string, on bool) error {
 
 // newAuthority opens the cluster's authority. written is the store that records who did
 // what.
-func newAuthority(s *settings.Settings, written, quiet store.Store, o identity.Options) (*identity.Authority, error) {
+func newAuthority(ctx context.Context, s *settings.Settings, written, quiet store.Store, o identity.Options) (*identity.Authority, error) {
 	o.Dir, o.Store, o.Quiet = s.Path("prefix"), written, quiet
 	o.Life, o.Grace = s.Duration("cluster_node_cert_ttl"), s.Duration("cluster_node_cert_grace")
 	if o.Life < shortestCertificate {
 		return nil, fmt.Errorf("cluster_node_cert_ttl: must be at least %v", shortestCertificate)
 	}
-	return identity.New(o) //nolint:wrapcheck // it says what failed
+	var authority *identity.Authority
+	err := storedPair(s, quiet, identity.CAPair, o.Logger).Open(ctx, func() (generated bool, err error) {
+		authority, err = identity.New(o)
+		return err == nil && authority.Made(), err
+	})
+	return authority, err
+}
+
+// storedPair names a certificate of the prefix that is also kept in the store. log may be nil.
+func storedPair(s *settings.Settings, st store.Store, name string, log hclog.Logger) identity.Pair {
+	return identity.Pair{Store: st, Shared: sharedStore(s), Dir: s.Path("prefix"), Name: name, Logger: cmp.Or(log, hclog.NewNullLogger())}
 }
 
 // shortestCertificate is what X.509, which counts in seconds, leaves room for.
@@ -107,7 +129,7 @@ func (c *ControlPlane) openMembers(ctx context.Context, written store.Store) err
 	if err != nil {
 		return err
 	}
-	authority, err := newAuthority(c.s, written, c.store, identity.Options{Logger: c.log.Named("identity")})
+	authority, err := newAuthority(ctx, c.s, written, c.store, identity.Options{Logger: c.log.Named("identity")})
 	if err != nil {
 		return err
 	}
@@ -130,7 +152,7 @@ func (c *ControlPlane) openMembers(ctx context.Context, written store.Store) err
 	if err != nil {
 		return fmt.Errorf("cluster_advertise: %w", err)
 	}
-	c.log.Info("made the cluster's authority: back this file up with the store", "file", filepath.Join(c.s.Path("prefix"), identity.CAKeyFile))
+	c.log.Info("created the cluster CA", "file", filepath.Join(c.s.Path("prefix"), identity.CAKeyFile))
 	c.log.Info("data planes join with: sluice-dataplane --join "+line, "uses", known.Uses, "expires", time.Unix(known.ExpiresAt, 0).UTC().Format(time.RFC3339))
 	return nil
 }
@@ -143,7 +165,7 @@ const (
 // advertised is where nodes reach cluster_listen.
 func advertised(s *settings.Settings, hostname string) (string, error) {
 	if address := s.String("cluster_advertise"); address != "" {
-		if err := tlsutil.CheckAddress(address); err != nil {
+		if err := tlsutil.CheckAddresses(address); err != nil {
 			return "", fmt.Errorf("cluster_advertise: %w", err)
 		}
 		return address, nil

@@ -158,8 +158,7 @@ admin-token revoke NAME   end a token`,
 	},
 	{
 		words: "backup", args: []string{"FILE"}, about: "copy the store, while the control plane runs or not",
-		help: `FILE must not exist; "-" writes to standard output. Keep cluster-ca.key, cluster.crt and cluster.key of the prefix beside it: without
-the first all nodes that have joined have to join again.`,
+		help: `FILE must not exist; "-" writes to standard output. The backup includes the cluster CA, so protect it like a private key.`,
 		run: func(ctx context.Context, c *call) error {
 			// Who interrupts it gets no half of a copy.
 			ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)

@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/filters"
 	"github.com/sluice-gateway/sluice/controlplane/internal/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
@@ -38,6 +39,8 @@ type Options struct {
 	Kinds   *entity.Kinds
 	Plugins *plugins.Registry
 	Fleet   Fleet
+	// ControlPlanes lists those that share the store; nil leaves the endpoint and its metrics out.
+	ControlPlanes func() []cluster.Member
 	// Filters are those in WebAssembly; nil means that wasm is off.
 	Filters *filters.Filters
 	// Desk lends entities to the endpoints of plugins; without it those that need them fail.

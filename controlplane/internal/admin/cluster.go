@@ -20,6 +20,9 @@ const pathTraffic = "/clustering/traffic"
 func (a *API) addCluster() {
 	a.table.get("/clustering/data-planes", a.dataPlanes)
 	a.table.get("/clustering/status", a.clusterStatus)
+	if a.o.ControlPlanes != nil {
+		a.table.get("/clustering/control-planes", a.controlPlanes)
+	}
 	if a.o.History != nil {
 		a.table.get("/clustering/revisions", a.revisions)
 		a.table.get("/clustering/revisions/{revision}", a.revision)

@@ -14,6 +14,8 @@ import (
 // Members are the nodes as far as they are known by certificates, and the tokens that let
 // them join. It is safe for concurrent use.
 type Members interface {
+	// Sync makes the other methods see what all control planes have written.
+	Sync(ctx context.Context) error
 	Tokens() []*identity.Token
 	Token(id string) *identity.Token
 	CreateToken(ctx context.Context, r identity.TokenRequest) (known *identity.Token, secret string, err error)
@@ -41,16 +43,26 @@ var joinTokenSchema = &schema.Schema{
 		{Name: "ttl", Type: schema.Integer, Gt: new(float64), Description: "How long the token is good, in seconds; an hour when unset."},
 		{Name: "uses", Type: schema.Integer, Between: []float64{0, 1 << 30}, Description: "How many nodes may join with it; 0 is any number, one when unset."},
 		{Name: "comment", Type: schema.String, Description: "Free text."},
-		{Name: "address", Type: schema.String, Description: "Where nodes reach the control plane, host:port; cluster_advertise when unset."},
+		{Name: "address", Type: schema.String, Description: "Where nodes reach the control planes, as host:port separated by commas; cluster_advertise when unset."},
 	},
 }
 
 func (a *API) addMembers() {
-	a.table.add("/clustering/tokens", map[string]handler{http.MethodGet: a.listJoinTokens, http.MethodPost: a.createJoinToken})
-	a.table.add("/clustering/tokens/{join_tokens}", map[string]handler{http.MethodGet: a.getJoinToken, http.MethodDelete: a.revokeJoinToken})
-	a.table.add("/clustering/data-planes/{data_planes}", map[string]handler{http.MethodGet: a.dataPlane, http.MethodDelete: a.forgetNode})
-	a.table.add("/clustering/data-planes/{data_planes}/revoke", map[string]handler{http.MethodPost: a.revokeNode})
+	a.table.add("/clustering/tokens", map[string]handler{http.MethodGet: a.synced(a.listJoinTokens), http.MethodPost: a.createJoinToken})
+	a.table.add("/clustering/tokens/{join_tokens}", map[string]handler{http.MethodGet: a.synced(a.getJoinToken), http.MethodDelete: a.revokeJoinToken})
+	a.table.add("/clustering/data-planes/{data_planes}", map[string]handler{http.MethodGet: a.dataPlane, http.MethodDelete: a.synced(a.forgetNode)})
+	a.table.add("/clustering/data-planes/{data_planes}/revoke", map[string]handler{http.MethodPost: a.synced(a.revokeNode)})
 	a.table.add("/clustering/data-planes/{data_planes}/drain", map[string]handler{http.MethodPost: a.drain(true), http.MethodDelete: a.drain(false)})
+}
+
+// synced runs a handler on up-to-date tokens and nodes.
+func (a *API) synced(h handler) handler {
+	return func(c *call) (answer, error) {
+		if err := a.o.Members.Sync(c.ctx); err != nil {
+			return answer{}, err
+		}
+		return h(c)
+	}
 }
 
 func showJoinToken(t *identity.Token) schema.Object {

@@ -17,6 +17,9 @@ func (a *API) metrics(*call) (answer, error) {
 	b := a.ownMetrics(nil)
 	rows := a.o.Fleet.Nodes()
 	b = appendFleet(b, a.o.Fleet.Figures())
+	if a.o.ControlPlanes != nil {
+		b = appendControlPlanes(b, a.o.ControlPlanes())
+	}
 	b = appendNodes(b, rows, "sluice_data_plane_lag_revisions", "Revisions that the data plane is behind.", func(row map[string]any) (string, string) {
 		return "", number(row["lag"])
 	})

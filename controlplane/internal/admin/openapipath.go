@@ -166,7 +166,7 @@ var other = map[string]string{
 	"GET /schemas/filters/{name}": "Read the schema of a filter", "GET /plugins/schema/{name}": "Read the config of a plugin's schema",
 	"POST /schemas/{db_entity_name}/validate": "Check an entity without storing it", "POST /schemas/plugins/validate": "Check a plugin without storing it",
 	"POST /schemas/vaults/validate": "Check a vault without storing it", "GET /tags": "List what is tagged", "GET /tags/{tags}": "List what has a tag",
-	"GET /clustering/data-planes": "List data planes", "GET /clustering/status": "List data planes by id",
+	"GET /clustering/data-planes": "List data planes", "GET /clustering/status": "List data planes by id", "GET /clustering/control-planes": "List control planes",
 	"GET /clustering/revisions": "List revisions and how many data planes have applied them", "GET /clustering/revisions/{revision}": "Read which data planes have applied a revision, and when",
 	"GET /history": "List what was changed, by whom and when", "GET /history/{revision}": "Read what a revision changed, field by field",
 	"GET /history/{revision}/preview": "Read what restoring a revision would change", "POST /history/{revision}/restore": "Bring entities back to what they were at a revision",

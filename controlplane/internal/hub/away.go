@@ -61,7 +61,7 @@ func (h *Hub) forgetLocked() {
 	var away, passing []*node
 	for _, n := range h.nodes {
 		switch {
-		case n.session != nil:
+		case n.online():
 		case n.LastSeen.Before(oldest):
 			h.dropLocked(n)
 		case n.known() < settled:

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -21,6 +22,10 @@ import (
 type Options struct {
 	Store  store.Store
 	Source *snapshot.Source
+	// Cluster shares the nodes with other control planes; nil means that there are none.
+	Cluster *cluster.Cluster
+	// ControlPlane is the node id of this control plane.
+	ControlPlane string
 	// PurgeDelay is how long a node that went away stays listed; 0 means 14 days. Of those
 	// that were there for minutes only, just the last ones stay.
 	PurgeDelay time.Duration
@@ -34,6 +39,9 @@ type Options struct {
 type Hub struct {
 	o   Options
 	log hclog.Logger
+
+	publishSoon chan struct{} // capacity 1
+	publishing  sync.Mutex    // keeps updates in order; taken before mu
 
 	mu      sync.Mutex
 	nodes   map[string]*node
@@ -51,6 +59,8 @@ type Hub struct {
 	commands uint64
 	// connected is how many nodes have a session.
 	connected int
+	remote    int // nodes connected to other control planes
+	outbox    outbox
 	passed    int // how many have gone since the list was looked through
 	ledger    ledger
 	sent      sent
@@ -59,12 +69,13 @@ type Hub struct {
 // node is a row of the fleet, connected or not.
 type node struct {
 	Row
-	session *Session  // nil when not connected
-	boot    string    // the process that it was last
-	parted  bool      // it was sent away or has stopped, and nobody waits for it
-	facts   Facts     // what it has told last
-	number  uint32    // in the ledger
-	warned  time.Time // when it was last logged that it diverges
+	session *Session       // nil when not connected here
+	remote  *remoteSession // nil when not connected elsewhere
+	boot    string         // the process that it was last
+	parted  bool           // it was sent away or has stopped, and nobody waits for it
+	facts   Facts          // what it has told last
+	number  uint32         // in the ledger
+	warned  time.Time      // when it was last logged that it diverges
 	// double names another process that uses the node's id, doubled is when it tried last.
 	double  string
 	doubled time.Time
@@ -93,6 +104,9 @@ func New(o Options) (*Hub, error) {
 		return nil, err
 	}
 	h.target, h.due = h.head, o.Now().Add(returnTime)
+	if o.Cluster.Shared() {
+		h.subscribe()
+	}
 	return h, h.load()
 }
 
@@ -108,6 +122,9 @@ func (h *Hub) Run(ctx context.Context) error {
 	defer cancel()
 	var work sync.WaitGroup
 	work.Go(func() { h.keep(ctx) })
+	if h.o.Cluster.Shared() {
+		work.Go(func() { h.replicate(ctx) })
+	}
 	ticker := time.NewTicker(persistEvery)
 	defer ticker.Stop()
 	late := time.NewTimer(roundTime)
@@ -120,7 +137,14 @@ func (h *Hub) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			work.Wait()
-			return h.persist(context.WithoutCancel(ctx))
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), persistEvery)
+			defer cancel()
+			err := h.persist(ctx)
+			if err != nil && h.o.Cluster.Shared() { // a database outage is no reason for an unclean exit
+				h.log.Warn("list of nodes is not stored", "error", err)
+				return nil
+			}
+			return err
 		case p := <-positions:
 			if !h.lead(p) {
 				late.Reset(roundTime)

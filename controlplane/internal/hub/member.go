@@ -2,9 +2,7 @@ package hub
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"time"
 )
 
@@ -14,12 +12,12 @@ var (
 	ErrNotConnected = errors.New("the node is not connected")
 )
 
-// Online tells whether a node has a session.
+// Online tells whether a node is connected to any control plane.
 func (h *Hub) Online(id string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	n := h.nodes[id]
-	return n != nil && n.session != nil
+	return n != nil && n.online()
 }
 
 // Known tells whether a node is listed.
@@ -30,11 +28,27 @@ func (h *Hub) Known(id string) bool {
 }
 
 // Renewed notes when a node's new certificate expires. Its stream goes on with the old one.
-func (h *Hub) Renewed(id string, expires time.Time) {
+func (h *Hub) Renewed(ctx context.Context, id string, expires time.Time) {
+	h.renewed("", renewal{id, expires})
+	if h.o.Cluster.Shared() { // the node's stream may be elsewhere
+		if err := h.o.Cluster.Publish(ctx, topicRenewed, renewal{id, expires}); err != nil {
+			h.log.Debug("could not publish a renewal", "node_id", id, "error", err)
+		}
+	}
+}
+
+const topicRenewed = "nodes.renewed"
+
+type renewal struct {
+	ID      string    `json:"id"`
+	Expires time.Time `json:"expires"`
+}
+
+func (h *Hub) renewed(_ string, r renewal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if n := h.nodes[id]; n != nil {
-		n.CertExpiry = expires
+	if n := h.nodes[r.ID]; n != nil {
+		n.CertExpiry = r.Expires
 		h.dirty = true
 	}
 }
@@ -49,7 +63,7 @@ func (h *Hub) Evict(id, reason string, retry time.Duration) {
 		return
 	}
 	n.parted = true
-	if n.session != nil {
+	if n.session != nil && !n.session.ended {
 		h.log.Warn("node is parted with", "node_id", id, "hostname", n.Hostname, "reason", reason)
 		n.session.end(reason, retry)
 		h.ledger.leftBy(n.number)
@@ -65,7 +79,7 @@ func (h *Hub) Remove(id string) bool {
 	if n == nil || n.session != nil && !n.session.ended {
 		return false
 	}
-	h.dropLocked(n)
+	h.removeLocked(n)
 	h.announceLocked()
 	return true
 }
@@ -76,43 +90,8 @@ func (h *Hub) dropLocked(n *node) {
 		n.session = nil
 		h.connected--
 	}
+	h.setRemoteLocked(n, nil)
 	delete(h.nodes, n.ID)
 	h.ledger.forget(n.number)
 	h.dirty = true
-}
-
-// Command asks one connected node, and waits for its answer until ctx ends.
-func (h *Hub) Command(ctx context.Context, id, target, name string, arguments any) (json.RawMessage, error) {
-	encoded, err := json.Marshal(arguments)
-	if err != nil {
-		return nil, fmt.Errorf("encode arguments of %s %s: %w", target, name, err)
-	}
-	h.mu.Lock()
-	n := h.nodes[id]
-	if n == nil || n.session == nil || n.session.ended {
-		h.mu.Unlock()
-		if n == nil {
-			return nil, ErrUnknown
-		}
-		return nil, ErrNotConnected
-	}
-	session := n.session
-	c := h.askLocked(session, target, name, encoded)
-	h.mu.Unlock()
-	select {
-	case <-c.done:
-		return c.result, c.err
-	case <-ctx.Done():
-		session.forget(c)
-		return nil, fmt.Errorf("no answer from the node: %w", ctx.Err())
-	}
-}
-
-// askLocked has a session ask its node; h.mu is held.
-func (h *Hub) askLocked(s *Session, target, name string, arguments json.RawMessage) *Command {
-	h.commands++
-	c := &Command{ID: h.commands, Target: target, Name: name, Arguments: arguments, done: make(chan struct{})}
-	s.commands = append(s.commands, c)
-	s.wake()
-	return c
 }

@@ -1,6 +1,8 @@
 package hub
 
-import "time"
+import (
+	"time"
+)
 
 // maxUnsent bounds the answers that a node does not take.
 const maxUnsent = 256
@@ -23,14 +25,24 @@ func (s *Session) Reply(answer any) {
 }
 
 // NodeID returns the id of the node.
-func (s *Session) NodeID() string { return s.node.ID }
+func (s *Session) NodeID() string { return s.nodeID }
 
 // Process names the process that the node is now: what one that has ended took of a
 // counter stays taken.
-func (s *Session) Process() string { return s.node.ID + "/" + s.boot }
+func (s *Session) Process() string { return s.nodeID + "/" + s.boot }
 
-// Connected returns how many nodes are connected.
+// Connection orders the sessions of a node across control planes; see Row.Connection.
+func (s *Session) Connection() int64 { return s.connection }
+
+// Connected returns how many nodes are connected to any control plane.
 func (h *Hub) Connected() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.connected + h.remote
+}
+
+// ConnectedHere returns how many nodes are connected to this control plane.
+func (h *Hub) ConnectedHere() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.connected

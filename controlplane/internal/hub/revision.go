@@ -47,7 +47,7 @@ func (h *Hub) Revision(n uint64) Revision {
 		out.Known, out.Noted, out.Last = true, e.noted, e.last
 	}
 	for _, node := range h.nodes {
-		at := NodeRevision{ID: node.ID, Hostname: node.Hostname, Connected: node.session != nil, Serving: node.Position}
+		at := NodeRevision{ID: node.ID, Hostname: node.Hostname, Connected: node.online(), Serving: node.Position}
 		state := notConcerned
 		if e != nil {
 			state = e.get(node.number)
@@ -83,7 +83,7 @@ func (h *Hub) Revision(n uint64) Revision {
 func (h *Hub) hasLocked(n *node, revision uint64) bool {
 	p := n.Position
 	return p.Lineage == h.head.Lineage && p.Generation == h.head.Generation && p.Revision >= revision && p.Revision <= h.head.Revision &&
-		(n.session == nil || n.session.known)
+		(!n.online() || n.verified())
 }
 
 // saidNoLocked tells whether a revision is what a node has refused last. It may have told
@@ -134,7 +134,9 @@ func (h *Hub) RevisionCounts(revisions []uint64) []Counts {
 func (h *Hub) concernedLocked(head store.Position) []uint32 {
 	out := make([]uint32, 0, h.connected)
 	for _, n := range h.nodes {
-		if s := n.session; s != nil && !s.ended && !s.held && n.Position != head {
+		p := n.Position
+		has := p == head || p.Lineage == head.Lineage && p.Generation == head.Generation && p.Revision > head.Revision
+		if s := n.session; (n.remote != nil || s != nil && !s.ended) && !n.held() && !has {
 			out = append(out, n.number)
 		}
 	}
@@ -166,7 +168,7 @@ func (h *Hub) Figures() Figures {
 	l := &h.ledger
 	f := Figures{
 		Bounds: histogramBounds[:], ToEach: slices.Clone(l.toEach.buckets[:]), ToLast: slices.Clone(l.toLast.buckets[:]),
-		ToEachSum: l.toEach.sum, ToLastSum: l.toLast.sum, Connected: h.connected, Refused: l.refused,
+		ToEachSum: l.toEach.sum, ToLastSum: l.toLast.sum, Connected: h.connected + h.remote, Refused: l.refused,
 		States: map[State]int{Syncing: 0, Applied: 0, Refused: 0, Held: 0, Away: 0},
 		Sent:   map[string]uint64{"delta": h.sent.deltas.Load(), "repair": h.sent.repairs.Load(), "snapshot": h.sent.snapshots.Load()}, SentBytes: h.sent.bytes.Load(),
 	}

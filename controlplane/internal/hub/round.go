@@ -56,6 +56,11 @@ func (h *Hub) nextRoundLocked() {
 		if s == nil || s.ended {
 			continue
 		}
+		if s.held && n.Position == h.head { // the store has caught up with it
+			s.held, s.known, n.Reason = false, true, ""
+			h.changedLocked(n, stateChanged)
+			h.announceLocked()
+		}
 		if _, idle := s.needLocked(); !idle {
 			s.round = h.round.number
 			h.round.left++

@@ -65,6 +65,10 @@ type Row struct {
 	Joined bool `json:"joined,omitempty"`
 	// Due tells that the node was connected when this was stored.
 	Due bool `json:"due,omitempty"`
+	// ControlPlane is the node id of the control plane that the node last connected to.
+	ControlPlane string `json:"control_plane,omitempty"`
+	// Connection orders a node's connections: a hybrid logical clock, in nanoseconds since 1970.
+	Connection int64 `json:"connection,omitempty"`
 }
 
 const metaNodes = "nodes"
@@ -105,7 +109,7 @@ func (h *Hub) persist(ctx context.Context) error {
 	rows := make([]Row, 0, len(h.nodes))
 	for _, n := range h.nodes {
 		row := n.Row
-		row.Due = n.Due || n.session != nil
+		row.Due = n.Due || n.online()
 		rows = append(rows, row)
 	}
 	h.dirty = false
@@ -128,9 +132,9 @@ func (h *Hub) persist(ctx context.Context) error {
 // state of a node; h.mu is held.
 func (h *Hub) stateLocked(n *node) State {
 	switch {
-	case n.session == nil:
+	case !n.online():
 		return Away
-	case n.session.held:
+	case n.held():
 		return Held
 	case n.Position == h.head:
 		return Applied
@@ -164,7 +168,7 @@ func (h *Hub) showLocked(n *node) map[string]any {
 		hash = n.Position.Root.String()[:32]
 	}
 	seen := n.LastSeen
-	if n.session != nil {
+	if n.online() {
 		seen = h.o.Now()
 	}
 	ttl := max(0, int64(h.o.PurgeDelay.Seconds()-h.o.Now().Sub(seen).Seconds()))
@@ -180,7 +184,7 @@ func (h *Hub) showLocked(n *node) map[string]any {
 		"id": n.ID, "hostname": n.Hostname, "ip": n.IP, "version": version.Kong, "sluice_version": n.Version, "sync_status": "normal",
 		"config_hash": hash, "last_seen": n.LastSeen.Unix(), "updated_at": n.LastSeen.Unix(), "created_at": n.CreatedAt.Unix(),
 		"ttl": ttl, "labels": labels, "cert_details": cert, "rpc_capabilities": []any{},
-		"joined": n.Joined, "connected": n.session != nil, "state": string(h.stateLocked(n)), "source": n.Source,
+		"joined": n.Joined, "connected": n.online(), "state": string(h.stateLocked(n)), "source": n.Source,
 		"position": ShowPosition(n.Position), "persisted": ShowPosition(n.Persisted), "lag": h.lagLocked(n),
 		"applied_at": nil, "apply_time_us": n.ApplyTime.Microseconds(), "reason": nil, "refused": nil, "left_out": emptyNotNil(n.LeftOut),
 	}
@@ -195,7 +199,11 @@ func (h *Hub) showLocked(n *node) map[string]any {
 	if n.Position != (store.Position{}) {
 		row["applied_revision"] = n.Position.Revision
 	}
-	row["draining"] = n.session != nil && n.facts.Draining
+	row["draining"] = n.online() && n.facts.Draining
+	row["control_plane"] = nil
+	if n.online() {
+		row["control_plane"] = n.ControlPlane
+	}
 	row["configuration"] = nil
 	if n.facts.Configuration != nil {
 		row["configuration"] = *n.facts.Configuration

@@ -2,7 +2,6 @@ package hub
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // Spec says how many of the connected nodes a write waits for.
@@ -176,10 +174,10 @@ func (h *Hub) countLocked(p store.Position) (r Result, never int, again time.Dur
 		q := n.Position
 		ahead := q.Lineage == p.Lineage && (q.Generation > p.Generation || q.Generation == p.Generation && q.Revision > p.Revision)
 		applied := ahead || q.Lineage == p.Lineage && q.Generation == p.Generation && q.Revision == p.Revision
-		if n.parted || n.session == nil && applied {
+		if n.parted || !n.online() && applied {
 			continue
 		}
-		if n.session == nil {
+		if !n.online() {
 			left := h.absentLocked(n)
 			if left <= 0 {
 				continue
@@ -187,13 +185,13 @@ func (h *Hub) countLocked(p store.Position) (r Result, never int, again time.Dur
 			again = min(again, left)
 		}
 		r.Total++
-		if applied && n.session.known {
+		if applied && n.verified() {
 			r.Applied++
 			continue
 		}
 		r.Missing = append(r.Missing, n.ID)
 		switch {
-		case ahead && n.session != nil && n.session.held:
+		case ahead && n.held():
 			never++ // until the store has caught up
 		case n.RefusedAt != nil && n.RefusedAt.Lineage == p.Lineage && n.RefusedAt.Generation == p.Generation && n.RefusedAt.Revision >= p.Revision:
 			never++
@@ -209,49 +207,4 @@ func (h *Hub) countLocked(p store.Position) (r Result, never int, again time.Dur
 	}
 	slices.Sort(r.Missing)
 	return r, never, again
-}
-
-// Broadcast follows pdk.Fleet: it asks all connected nodes and waits for their answers
-// until ctx ends.
-func (h *Hub) Broadcast(ctx context.Context, target, name string, arguments any) []pdk.NodeReply {
-	encoded, err := json.Marshal(arguments)
-	if err != nil {
-		return []pdk.NodeReply{{Err: fmt.Errorf("encode arguments of %s %s: %w", target, name, err)}}
-	}
-	type asked struct {
-		reply   pdk.NodeReply
-		session *Session
-		command *Command
-	}
-	h.mu.Lock()
-	var all []asked
-	for _, n := range h.nodes {
-		if n.session == nil || n.session.ended {
-			continue
-		}
-		c := h.askLocked(n.session, target, name, encoded)
-		all = append(all, asked{pdk.NodeReply{NodeID: n.ID, Hostname: n.Hostname}, n.session, c})
-	}
-	h.mu.Unlock()
-	slices.SortFunc(all, func(a, b asked) int { return strings.Compare(a.reply.NodeID, b.reply.NodeID) })
-	replies := make([]pdk.NodeReply, len(all))
-	for i, a := range all {
-		replies[i] = a.reply
-		select {
-		case <-a.command.done:
-			replies[i].Result, replies[i].Err = a.command.result, a.command.err
-		case <-ctx.Done():
-			replies[i].Err = fmt.Errorf("no answer from the node: %w", ctx.Err())
-			a.session.forget(a.command)
-		}
-	}
-	return replies
-}
-
-// forget drops a command that nobody waits for any more.
-func (s *Session) forget(c *Command) {
-	s.hub.mu.Lock()
-	defer s.hub.mu.Unlock()
-	delete(s.pending, c.ID)
-	s.commands = slices.DeleteFunc(s.commands, func(other *Command) bool { return other == c })
 }

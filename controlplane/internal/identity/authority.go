@@ -17,7 +17,6 @@ package identity
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -67,18 +66,12 @@ type Authority struct {
 	ca   *ca
 	made bool
 
-	// writing makes writers take turns, so that what is in memory is what was committed.
-	writing sync.Mutex
-	pruned  time.Time // by writers
-
-	mu      sync.RWMutex
-	tokens  map[string]*Token // none of them is changed
-	nodes   map[string]*Node  // none of them is changed
+	mu      sync.Mutex
+	pruned  time.Time
 	renewed map[string]time.Time
 }
 
-// New reads the authority and what is kept of tokens and nodes. Without an authority it
-// makes one.
+// New reads the CA from Dir, or generates it there. Use Pair to share it through the store.
 func New(o Options) (*Authority, error) {
 	if o.Dir == "" || o.Store == nil {
 		return nil, errors.New("authority needs a folder and a store")
@@ -94,12 +87,12 @@ func New(o Options) (*Authority, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
-	a := &Authority{o: o, log: o.Logger, tokens: map[string]*Token{}, nodes: map[string]*Node{}, renewed: map[string]time.Time{}}
+	a := &Authority{o: o, log: o.Logger, renewed: map[string]time.Time{}}
 	var err error
 	if a.ca, a.made, err = openCA(o.Dir, o.Now()); err != nil {
 		return nil, err
 	}
-	return a, a.load()
+	return a, nil
 }
 
 // Made tells whether New has made the authority.
@@ -107,137 +100,6 @@ func (a *Authority) Made() bool { return a.made }
 
 // Pin is what nodes know the authority by.
 func (a *Authority) Pin() tlsutil.Pin { return a.ca.pin }
-
-func (a *Authority) load() error {
-	return a.o.Store.ViewCached(func(tx store.Tx) error {
-		return errors.Join(read(tx, KindTokens, a.tokens), read(tx, KindNodes, a.nodes))
-	})
-}
-
-func read[T any](tx store.Tx, kind string, into map[string]*T) error {
-	var failed error
-	err := tx.List(kind, "", int(^uint(0)>>1), func(id string, body []byte) bool {
-		v := new(T)
-		if err := json.Unmarshal(body, v); err != nil {
-			failed = fmt.Errorf("read %s %s: %w", kind, id, err)
-			return false
-		}
-		into[id] = v
-		return true
-	})
-	return errors.Join(err, failed)
-}
-
-// writes collects what a transaction has written, to take it over after the commit.
-type writes struct {
-	tx     store.WriteTx
-	tokens map[string]*Token // nil for removed
-	nodes  map[string]*Node
-}
-
-func (w *writes) token(t *Token) error { return put(w.tx, KindTokens, t.ID, t, w.tokens) }
-func (w *writes) node(n *Node) error   { return put(w.tx, KindNodes, n.ID, n, w.nodes) }
-
-func put[T any](tx store.WriteTx, kind, id string, v *T, into map[string]*T) error {
-	body, err := json.Marshal(v)
-	if err != nil {
-		return fmt.Errorf("encode %s %s: %w", kind, id, err)
-	}
-	into[id] = v
-	return tx.PutLocal(kind, id, body, nil)
-}
-
-func remove[T any](tx store.WriteTx, kind, id string, into map[string]*T) error {
-	into[id] = nil
-	if err := tx.DeleteLocal(kind, id); err != nil && !errors.Is(err, store.ErrNotFound) {
-		return err
-	}
-	return nil
-}
-
-// pruneEvery is how often what nobody needs is looked for, when something is written.
-const pruneEvery = time.Hour
-
-// update runs fn in a transaction, and makes what it wrote count.
-func (a *Authority) update(ctx context.Context, to store.Store, summary string, fn func(w *writes) error) error {
-	a.writing.Lock()
-	defer a.writing.Unlock()
-	w := &writes{}
-	_, err := to.Update(ctx, store.Info{Summary: summary}, func(tx store.WriteTx) error {
-		*w = writes{tx: tx, tokens: map[string]*Token{}, nodes: map[string]*Node{}}
-		return fn(w)
-	})
-	if err != nil {
-		return err
-	}
-	a.mu.Lock()
-	take(a.tokens, w.tokens)
-	take(a.nodes, w.nodes)
-	a.mu.Unlock()
-	if now := a.o.Now(); now.Sub(a.pruned).Abs() >= pruneEvery {
-		a.pruned = now
-		if err := a.pruneLocked(ctx, now); err != nil {
-			a.log.Warn("what is kept of old nodes and tokens is not dropped", "error", err)
-		}
-	}
-	return nil
-}
-
-func take[T any](all, written map[string]*T) {
-	for id, v := range written {
-		if v == nil {
-			delete(all, id)
-		} else {
-			all[id] = v
-		}
-	}
-}
-
-// keptTokens is how long a token stays listed after its time is over.
-const keptTokens = 7 * 24 * time.Hour
-
-// pruneLocked drops what is over; a.writing is held.
-func (a *Authority) pruneLocked(ctx context.Context, now time.Time) error {
-	w := &writes{tokens: map[string]*Token{}, nodes: map[string]*Node{}}
-	a.mu.Lock()
-	for id, t := range a.tokens {
-		if now.After(time.Unix(t.ExpiresAt, 0).Add(keptTokens)) {
-			w.tokens[id] = nil
-		}
-	}
-	for id, n := range a.nodes {
-		if n.over(now, a.o.Grace) {
-			w.nodes[id] = nil
-		}
-	}
-	for id, at := range a.renewed {
-		if now.Sub(at).Abs() > time.Minute {
-			delete(a.renewed, id)
-		}
-	}
-	a.mu.Unlock()
-	if len(w.tokens)+len(w.nodes) == 0 {
-		return nil
-	}
-	_, err := a.o.Quiet.Update(ctx, store.Info{Summary: "drop old nodes and join tokens"}, func(tx store.WriteTx) error {
-		var errs []error
-		for id := range w.tokens {
-			errs = append(errs, remove(tx, KindTokens, id, w.tokens))
-		}
-		for id := range w.nodes {
-			errs = append(errs, remove(tx, KindNodes, id, w.nodes))
-		}
-		return errors.Join(errs...)
-	})
-	if err != nil {
-		return err
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	take(a.tokens, w.tokens)
-	take(a.nodes, w.nodes)
-	return nil
-}
 
 // CreateToken makes a token and returns its secret, once.
 func (a *Authority) CreateToken(ctx context.Context, r TokenRequest) (known *Token, secret string, err error) {
@@ -250,7 +112,7 @@ func (a *Authority) CreateToken(ctx context.Context, r TokenRequest) (known *Tok
 		ID: id, Hash: digest(secret), Comment: r.Comment, CreatedAt: now.Unix(), CreatedBy: r.By,
 		ExpiresAt: now.Add(cmp.Or(r.Life, defaultTokenLife)).Unix(), Uses: max(0, cmp.Or(r.Uses, 1)),
 	}
-	err = a.update(ctx, a.o.Store, "create join token "+id, func(w *writes) error { return w.token(known) })
+	err = a.update(ctx, a.o.Store, "create join token "+id, func(tx store.WriteTx) error { return put(tx, KindTokens, id, known) })
 	if err != nil {
 		return nil, "", fmt.Errorf("create join token: %w", err)
 	}
@@ -259,10 +121,10 @@ func (a *Authority) CreateToken(ctx context.Context, r TokenRequest) (known *Tok
 
 // RevokeToken ends a token. Nodes that have joined with it stay.
 func (a *Authority) RevokeToken(ctx context.Context, id string) error {
-	if a.Token(id) == nil {
+	err := a.update(ctx, a.o.Store, "revoke join token "+id, func(tx store.WriteTx) error { return tx.DeleteLocal(KindTokens, id) })
+	if errors.Is(err, store.ErrNotFound) {
 		return ErrNotFound
 	}
-	err := a.update(ctx, a.o.Store, "revoke join token "+id, func(w *writes) error { return remove(w.tx, KindTokens, id, w.tokens) })
 	if err != nil {
 		return fmt.Errorf("revoke join token: %w", err)
 	}
@@ -271,19 +133,12 @@ func (a *Authority) RevokeToken(ctx context.Context, id string) error {
 
 // Token returns a token by its id, nil when there is none.
 func (a *Authority) Token(id string) *Token {
-	a.mu.RLock()
-	defer a.mu.RUnlock()
-	return a.tokens[id]
+	return read[Token](a, KindTokens, id)
 }
 
 // Tokens lists all tokens, the newest first.
 func (a *Authority) Tokens() []*Token {
-	a.mu.RLock()
-	defer a.mu.RUnlock()
-	out := make([]*Token, 0, len(a.tokens))
-	for _, t := range a.tokens {
-		out = append(out, t)
-	}
+	out := readAll[Token](a, KindTokens)
 	slices.SortFunc(out, func(x, y *Token) int { return cmp.Or(cmp.Compare(y.CreatedAt, x.CreatedAt), cmp.Compare(x.ID, y.ID)) })
 	return out
 }

@@ -24,8 +24,9 @@ import (
 
 // Files of the authority in the prefix.
 const (
-	CAFile    = "cluster-ca.crt"
-	CAKeyFile = "cluster-ca.key"
+	CAPair    = "cluster-ca"
+	CAFile    = CAPair + ".crt"
+	CAKeyFile = CAPair + ".key"
 )
 
 const (
@@ -37,7 +38,7 @@ const (
 )
 
 // ca signs the certificates of nodes. Its certificate is renewed by itself, its key never:
-// to have another one, move both files away and start the control plane. Nodes go on
+// to have another one, change the files as Pair describes. Nodes go on
 // proxying then, and follow again once they have joined with a line of the new authority.
 //
 // It signs the certificate, too, that the control plane shows to nodes that have joined.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -80,8 +81,15 @@ func (a *Authority) Join(ctx context.Context, r JoinRequest) (*Issued, error) {
 	}
 	now := a.o.Now()
 	var issued *Issued
-	err = a.update(ctx, a.o.Store, "node "+r.NodeID+" joins with token "+known.ID, func(w *writes) error {
-		token, node := a.Token(known.ID), a.Node(r.NodeID) // a.update lets nobody else write
+	err = a.update(ctx, a.o.Store, "node "+r.NodeID+" joins with token "+known.ID, func(tx store.WriteTx) error {
+		token, err := get[Token](tx, KindTokens, known.ID)
+		if err != nil {
+			return err
+		}
+		node, err := get[Node](tx, KindNodes, r.NodeID)
+		if err != nil {
+			return err
+		}
 		if token == nil {
 			return ErrTokenUnknown
 		}
@@ -108,15 +116,14 @@ func (a *Authority) Join(ctx context.Context, r JoinRequest) (*Issued, error) {
 			next.Epoch++
 			used := *token
 			used.Used++
-			if err := w.token(&used); err != nil {
+			if err := put(tx, KindTokens, used.ID, &used); err != nil {
 				return err
 			}
 		}
-		var err error
 		if issued, err = a.issue(r.NodeID, next.Epoch, key, now); err != nil {
 			return err
 		}
-		return w.node(next)
+		return put(tx, KindNodes, next.ID, next)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("join: %w", err)
@@ -134,7 +141,9 @@ func (a *Authority) Renew(ctx context.Context, shown *x509.Certificate, request 
 		return nil, ErrNoCertificate
 	}
 	now := a.o.Now()
-	id, epoch, err := a.good(shown)
+	var id string
+	var epoch uint64
+	err := a.o.Store.ViewCached(func(tx store.Tx) (err error) { id, epoch, err = a.good(tx, shown); return err })
 	if err != nil {
 		return nil, err
 	}
@@ -149,21 +158,24 @@ func (a *Authority) Renew(ctx context.Context, shown *x509.Certificate, request 
 		return nil, err
 	}
 	var issued *Issued
-	err = a.update(ctx, a.o.Quiet, "node "+id+" renews", func(w *writes) error {
+	err = a.update(ctx, a.o.Quiet, "node "+id+" renews", func(tx store.WriteTx) error {
 		// It may have been revoked in the meantime.
-		if _, _, err := a.good(shown); err != nil {
+		if _, _, err := a.good(tx, shown); err != nil {
 			return err
 		}
-		var err error
+		known, err := get[Node](tx, KindNodes, id)
+		if err != nil {
+			return err
+		}
 		if issued, err = a.issue(id, epoch, key, now); err != nil {
 			return err
 		}
 		next := Node{ID: id, JoinedAt: now.Unix()} // nothing is kept of it: see the package comment
-		if known := a.Node(id); known != nil {
+		if known != nil {
 			next = *known
 		}
 		next.Epoch, next.ExpiresAt = epoch, issued.Expires.Unix()
-		return w.node(&next)
+		return put(tx, KindNodes, id, &next)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("renew: %w", err)
@@ -191,12 +203,14 @@ func (a *Authority) issue(id string, epoch uint64, key crypto.PublicKey, now tim
 }
 
 // good returns the node of a certificate that the authority has signed, whatever its time.
-func (a *Authority) good(shown *x509.Certificate) (id string, epoch uint64, err error) {
+func (a *Authority) good(tx store.Tx, shown *x509.Certificate) (id string, epoch uint64, err error) {
 	id, epoch, ok := tlsutil.NodeOf(shown)
 	if !ok || !a.ca.issued(shown) {
 		return "", 0, ErrNoCertificate
 	}
-	switch known := a.Node(id); {
+	switch known, err := get[Node](tx, KindNodes, id); {
+	case err != nil:
+		return "", 0, err
 	case known == nil:
 	case known.RevokedAt != 0:
 		return "", 0, ErrRevoked

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -15,8 +16,14 @@ import (
 // and with which certificate. shared and pki nodes have shown theirs in the handshake; a
 // certificate of this authority counts as that even where pki would take it for another.
 func (a *Authority) Admit(s tls.ConnectionState, nodeID string) error {
+	return a.o.Store.ViewCached(func(tx store.Tx) error { return a.admit(tx, s, nodeID) })
+}
+
+func (a *Authority) admit(tx store.Tx, s tls.ConnectionState, nodeID string) error {
 	if !tlsutil.IsJoined(s.ServerName) && (len(s.PeerCertificates) == 0 || !a.ca.issued(s.PeerCertificates[0])) {
-		switch known := a.Node(nodeID); {
+		switch known, err := get[Node](tx, KindNodes, nodeID); {
+		case err != nil:
+			return err
 		case known == nil || known.over(a.o.Now(), a.o.Grace):
 		case known.RevokedAt != 0:
 			return ErrRevoked
@@ -29,7 +36,7 @@ func (a *Authority) Admit(s tls.ConnectionState, nodeID string) error {
 		return ErrNoCertificate
 	}
 	leaf := s.PeerCertificates[0]
-	id, _, err := a.good(leaf)
+	id, _, err := a.good(tx, leaf)
 	switch {
 	case err != nil:
 		return err
@@ -43,35 +50,28 @@ func (a *Authority) Admit(s tls.ConnectionState, nodeID string) error {
 
 // Node returns what is kept of a node, nil for nothing.
 func (a *Authority) Node(id string) *Node {
-	a.mu.RLock()
-	defer a.mu.RUnlock()
-	return a.nodes[id]
+	return read[Node](a, KindNodes, id)
 }
 
 // Nodes lists what is kept of nodes that were not forgotten, by id.
 func (a *Authority) Nodes() []*Node {
-	a.mu.RLock()
-	defer a.mu.RUnlock()
-	out := make([]*Node, 0, len(a.nodes))
-	for _, n := range a.nodes {
-		if n.ForgottenAt == 0 {
-			out = append(out, n)
-		}
-	}
-	slices.SortFunc(out, func(x, y *Node) int { return cmp.Compare(x.ID, y.ID) })
-	return out
+	return slices.DeleteFunc(readAll[Node](a, KindNodes), func(n *Node) bool { return n.ForgottenAt != 0 })
 }
 
 // Revoke makes all certificates of a node worthless and keeps it from joining, until it
 // is forgotten. A node with a certificate for all can be revoked, too, by its id.
 func (a *Authority) Revoke(ctx context.Context, id string) error {
-	err := a.update(ctx, a.o.Store, "revoke node "+id, func(w *writes) error {
+	err := a.update(ctx, a.o.Store, "revoke node "+id, func(tx store.WriteTx) error {
 		next := Node{ID: id}
-		if known := a.Node(id); known != nil {
+		known, err := get[Node](tx, KindNodes, id)
+		if err != nil {
+			return err
+		}
+		if known != nil {
 			next = *known
 		}
 		next.RevokedAt, next.ForgottenAt = a.o.Now().Unix(), 0
-		return w.node(&next)
+		return put(tx, KindNodes, id, &next)
 	})
 	if err != nil {
 		return fmt.Errorf("revoke node: %w", err)
@@ -93,11 +93,11 @@ func (a *Authority) Adopt(ctx context.Context, s tls.ConnectionState) error {
 	if !ok || a.Node(id) != nil {
 		return nil
 	}
-	err := a.update(ctx, a.o.Quiet, "node "+id+" is known again", func(w *writes) error {
-		if a.Node(id) != nil {
-			return nil
+	err := a.update(ctx, a.o.Quiet, "node "+id+" is known again", func(tx store.WriteTx) error {
+		if known, err := get[Node](tx, KindNodes, id); known != nil || err != nil {
+			return err
 		}
-		return w.node(&Node{ID: id, Epoch: epoch, JoinedAt: leaf.NotBefore.Unix(), ExpiresAt: leaf.NotAfter.Unix()})
+		return put(tx, KindNodes, id, &Node{ID: id, Epoch: epoch, JoinedAt: leaf.NotBefore.Unix(), ExpiresAt: leaf.NotAfter.Unix()})
 	})
 	if err != nil {
 		return fmt.Errorf("keep node %s: %w", id, err)
@@ -108,19 +108,20 @@ func (a *Authority) Adopt(ctx context.Context, s tls.ConnectionState) error {
 // Forget makes all certificates of a node worthless and lets it join again. It is
 // ErrNotFound when nothing is kept of it.
 func (a *Authority) Forget(ctx context.Context, id string) error {
-	if known := a.Node(id); known == nil || known.ForgottenAt != 0 {
-		return ErrNotFound
-	}
-	err := a.update(ctx, a.o.Store, "forget node "+id, func(w *writes) error {
-		known, now := a.Node(id), a.o.Now()
-		if known == nil {
-			return nil // it was dropped in the meantime
+	err := a.update(ctx, a.o.Store, "forget node "+id, func(tx store.WriteTx) error {
+		known, err := get[Node](tx, KindNodes, id)
+		if err != nil {
+			return err
 		}
+		if known == nil || known.ForgottenAt != 0 {
+			return ErrNotFound
+		}
+		now := a.o.Now()
 		// A tombstone lasts as long as a certificate could, to know it by. Of a node that
 		// was revoked unseen nobody knows the epoch.
 		next := &Node{ID: id, Epoch: cmp.Or(known.Epoch, unseen) + 1, ForgottenAt: now.Unix()}
 		next.ExpiresAt = cmp.Or(known.ExpiresAt, now.Add(a.o.Life).Unix())
-		return w.node(next)
+		return put(tx, KindNodes, id, next)
 	})
 	if err != nil {
 		return fmt.Errorf("forget node: %w", err)

@@ -22,8 +22,10 @@ import (
 // maxWritten bounds the changes of nodes that a plugin's work here has not seen yet.
 const maxWritten = 256
 
-// Run does the work that plugins have at the control plane, until ctx ends.
+// Run does the work that plugins have at the control plane, until ctx ends. Only the leader runs it.
 func (d *Desk) Run(ctx context.Context) error {
+	d.setLeading(true)
+	defer d.setLeading(false)
 	var work sync.WaitGroup
 	for name, written := range d.written {
 		p := d.o.Plugins.ByName(name)
@@ -44,17 +46,6 @@ func (d *Desk) background(ctx context.Context, p *pdk.Plugin, written <-chan pdk
 		}
 	}()
 	p.Background(ctx, at, written)
-}
-
-// tell lets a plugin's work here know what a node or an endpoint has written.
-func (d *Desk) tell(plugin string, writes []pdk.EntityWrite) {
-	written := d.written[plugin]
-	for _, w := range writes {
-		select {
-		case written <- w:
-		default: // there is no such work, or it is behind
-		}
-	}
 }
 
 // Fleet is what a plugin can do here.
@@ -159,7 +150,7 @@ func (h home) Write(ctx context.Context, wait time.Duration, writes ...pdk.Entit
 		return known(err)
 	}
 	if h.tells {
-		h.d.tell(h.plugin, writes)
+		h.d.tell(ctx, h.plugin, writes)
 	}
 	if wait <= 0 {
 		return nil

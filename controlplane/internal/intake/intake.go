@@ -11,12 +11,14 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/lease"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -50,7 +52,9 @@ type Options struct {
 	Catalog *catalog.Catalog
 	Hub     *hub.Hub
 	Plugins *plugins.Registry
-	Leases  *lease.Book
+	Leases  lease.Ledger
+	// Cluster reaches the other control planes; nil means that there are none.
+	Cluster *cluster.Cluster
 	// Kinds that plugins at the control plane can read and write; nil when none will.
 	Kinds *entity.Kinds
 	// TrustedRoots verify the servers that these call; nil means the machine's own.
@@ -70,6 +74,10 @@ type Desk struct {
 	late atomic.Int64
 	// written is what nodes have written, for plugins that work here.
 	written map[string]chan pdk.EntityWrite
+
+	mu      sync.Mutex
+	leading bool         // Run is running
+	recent  []writeEvent // received while not leading
 }
 
 // New makes a desk.
@@ -86,6 +94,9 @@ func New(o Options) (*Desk, error) {
 		if p.Background != nil {
 			d.written[p.Name] = make(chan pdk.EntityWrite, maxWritten)
 		}
+	}
+	if o.Cluster.Shared() {
+		cluster.Subscribe(o.Cluster, topicWrites, d.receive)
 	}
 	return d, err
 }
@@ -113,7 +124,7 @@ func (d *Desk) Write(ctx context.Context, plugin string, writes []pdk.EntityWrit
 	}
 	at, err := d.batch.write(ctx, changes)
 	if err == nil {
-		d.tell(plugin, writes)
+		d.tell(ctx, plugin, writes)
 	}
 	if err != nil || wait <= 0 {
 		return at, err
@@ -170,11 +181,8 @@ func change(def *entity.Def, w *pdk.EntityWrite) (catalog.Change, error) {
 	return c, nil
 }
 
-// ErrFull means that no more counters can be shared.
-var ErrFull = errors.New("too many counters are shared")
-
 // Lease answers a node's requests for shares of a plugin's counters.
-func (d *Desk) Lease(node, plugin string, requests []pdk.LeaseRequest) ([]pdk.LeaseGrant, error) {
+func (d *Desk) Lease(ctx context.Context, holder lease.Holder, plugin string, requests []pdk.LeaseRequest) ([]pdk.LeaseGrant, error) {
 	if len(requests) == 0 || len(requests) > MaxLeases {
 		return nil, fmt.Errorf("%w: %d lease requests, 1 to %d can be made at once", ErrInvalid, len(requests), MaxLeases)
 	}
@@ -182,15 +190,22 @@ func (d *Desk) Lease(node, plugin string, requests []pdk.LeaseRequest) ([]pdk.Le
 		return nil, fmt.Errorf("%w: there is no plugin %.64q", ErrForbidden, plugin)
 	}
 	nodes := max(1, d.o.Hub.Connected())
-	out := make([]pdk.LeaseGrant, len(requests))
+	batch := make([]lease.Request, len(requests))
 	for i, r := range requests {
 		if r.End <= r.Start || len(r.Counter) > maxName {
 			return nil, fmt.Errorf("%w: lease request %d has no window or too long a name", ErrInvalid, i)
 		}
-		g := d.o.Leases.Lease(node, nodes, lease.Request{
+		batch[i] = lease.Request{
 			Counter: strings.Join([]string{plugin, r.Counter}, "\x00"), Start: r.Start, End: r.End, Limit: r.Limit,
 			Used: r.Used, Held: r.Held, Waiting: r.Waiting, Ahead: r.Ahead,
-		})
+		}
+	}
+	grants, err := d.o.Leases.LeaseAll(ctx, holder, nodes, batch)
+	if err != nil {
+		return nil, err
+	}
+	out := make([]pdk.LeaseGrant, len(grants))
+	for i, g := range grants {
 		out[i] = pdk.LeaseGrant{Granted: g.Granted, Taken: g.Taken, Ahead: g.Ahead, Nodes: nodes}
 	}
 	return out, nil

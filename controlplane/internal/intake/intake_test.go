@@ -209,7 +209,7 @@ func TestLease(t *testing.T) {
 		{"another plugin's", "key-auth", []pdk.LeaseRequest{r}, nil},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			grants, err := d.Lease("node", test.plugin, test.requests)
+			grants, err := d.Lease(t.Context(), lease.Holder{Process: "node"}, test.plugin, test.requests)
 			if !errors.Is(err, test.err) {
 				t.Fatalf("got %v, want %v", err, test.err)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
+	"github.com/sluice-gateway/sluice/controlplane/internal/lease"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -25,7 +26,7 @@ const (
 // Desk answers what nodes ask, see intake.
 type Desk interface {
 	Write(ctx context.Context, plugin string, writes []pdk.EntityWrite, wait time.Duration) (store.Position, error)
-	Lease(node, plugin string, requests []pdk.LeaseRequest) ([]pdk.LeaseGrant, error)
+	Lease(ctx context.Context, holder lease.Holder, plugin string, requests []pdk.LeaseRequest) ([]pdk.LeaseGrant, error)
 }
 
 // questions are those of one session.
@@ -35,7 +36,7 @@ type questions struct {
 	slots   chan struct{} // capacity maxAsking; made with the first that needs one
 }
 
-// take answers a question: leases at once, writes in a goroutine of their own.
+// take answers a question, in a goroutine if it needs the disk or the database.
 func (q *questions) take(ctx context.Context, m *configv1.Ask) {
 	if q.service.desk == nil {
 		q.session.Reply(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_FORBIDDEN, Error: "this control plane answers no questions"})
@@ -43,30 +44,40 @@ func (q *questions) take(ctx context.Context, m *configv1.Ask) {
 	}
 	switch question := m.GetQuestion().(type) {
 	case *configv1.Ask_LeaseRequests:
-		q.session.Reply(q.lease(m, question.LeaseRequests))
+		answer := func(ctx context.Context) *configv1.Answer { return q.lease(ctx, m, question.LeaseRequests) }
+		if q.service.replicated {
+			q.background(ctx, m, answer)
+		} else {
+			q.session.Reply(answer(ctx))
+		}
 	case *configv1.Ask_EntityWrites:
-		if q.slots == nil { // most nodes never ask
-			q.slots = make(chan struct{}, maxAsking)
-		}
-		select {
-		case q.slots <- struct{}{}:
-		default:
-			q.session.Reply(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_BUSY, Error: "the node asks too much at once"})
-			return
-		}
-		q.service.work.Go(func() {
-			defer func() { <-q.slots }()
-			// What was asked is done, also when the node goes in the middle of it.
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout)
-			defer cancel()
-			q.session.Reply(q.write(ctx, m, question.EntityWrites))
-		})
+		q.background(ctx, m, func(ctx context.Context) *configv1.Answer { return q.write(ctx, m, question.EntityWrites) })
 	default:
 		q.session.Reply(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_INVALID, Error: "this control plane does not know the question"})
 	}
 }
 
-func (q *questions) lease(m *configv1.Ask, list *configv1.LeaseRequests) *configv1.Answer {
+// background answers in a goroutine, which finishes even if the node disconnects.
+func (q *questions) background(ctx context.Context, m *configv1.Ask, answer func(context.Context) *configv1.Answer) {
+	if q.slots == nil { // most nodes never ask
+		q.slots = make(chan struct{}, maxAsking)
+	}
+	select {
+	case q.slots <- struct{}{}:
+	default:
+		q.session.Reply(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_BUSY, Error: "the node asks too much at once"})
+		return
+	}
+	q.service.work.Go(func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout)
+		defer cancel()
+		a := answer(ctx)
+		<-q.slots // before the reply, which lets the node ask again
+		q.session.Reply(a)
+	})
+}
+
+func (q *questions) lease(ctx context.Context, m *configv1.Ask, list *configv1.LeaseRequests) *configv1.Answer {
 	requests := make([]pdk.LeaseRequest, len(list.GetRequests()))
 	for i, r := range list.GetRequests() {
 		requests[i] = pdk.LeaseRequest{
@@ -75,7 +86,9 @@ func (q *questions) lease(m *configv1.Ask, list *configv1.LeaseRequests) *config
 		}
 	}
 	a := &configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_DONE}
-	grants, err := q.service.desk.Lease(q.session.Process(), m.GetPlugin(), requests)
+	// Ids count up within a session, far slower than the nanoseconds between sessions.
+	holder := lease.Holder{Process: q.session.Process(), Sequence: q.session.Connection() + int64(min(m.GetId(), 1<<48))}
+	grants, err := q.service.desk.Lease(ctx, holder, m.GetPlugin(), requests)
 	if err != nil {
 		a.Outcome, a.Error = q.judge(err)
 		return a
@@ -116,8 +129,9 @@ func (q *questions) judge(err error) (configv1.Answer_Outcome, string) {
 		return configv1.Answer_OUTCOME_NOT_FOUND, ""
 	case errors.Is(err, intake.ErrForbidden):
 		return configv1.Answer_OUTCOME_FORBIDDEN, cut(err.Error())
-	case errors.Is(err, intake.ErrFull):
-		return configv1.Answer_OUTCOME_BUSY, cut(err.Error())
+	case errors.Is(err, store.ErrUnavailable):
+		q.service.log.Debug("request of a node needs the database", "node_id", q.session.NodeID(), "error", err)
+		return configv1.Answer_OUTCOME_BUSY, store.ErrUnavailable.Error()
 	case isError && (refused.Code == catalog.CodeUniqueViolation || refused.Code == catalog.CodePrimaryKeyViolation):
 		return configv1.Answer_OUTCOME_CONFLICT, cut(err.Error())
 	case isError || isViolation || errors.Is(err, intake.ErrInvalid):

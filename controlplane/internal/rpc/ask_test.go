@@ -19,7 +19,7 @@ import (
 type desk struct{ at store.Position }
 
 var refusals = map[string]error{
-	"gone": catalog.ErrNotFound, "forbidden": intake.ErrForbidden, "nonsense": intake.ErrInvalid, "full": intake.ErrFull,
+	"gone": catalog.ErrNotFound, "forbidden": intake.ErrForbidden, "nonsense": intake.ErrInvalid, "full": store.ErrUnavailable,
 	"taken":   &catalog.Error{Code: catalog.CodeUniqueViolation, Message: "taken"},
 	"foreign": &catalog.Error{Code: catalog.CodeForeignKeyViolation, Message: "leads nowhere"},
 	"invalid": schema.Violate("config", "bad"), "broken": errors.New("a secret of the disk"),
@@ -99,5 +99,18 @@ func TestQuestions(t *testing.T) {
 				t.Errorf("%s: %v, want %v", plugin, a, want)
 			}
 		}
+	}
+}
+
+// Lease requests follow client traffic, so no amount of them may disconnect a node.
+func TestManyLeaseRequestsKeepTheStream(t *testing.T) {
+	p := start(t)
+	p.desk.Store(&desk{})
+	n := p.connect(hello("n"))
+	requests := &configv1.LeaseRequests{Requests: []*configv1.LeaseRequest{{Counter: strings.Repeat("c", 1<<20)}}}
+	for id := range uint64(48) {
+		ask := &configv1.Ask{Id: id, Plugin: "nonsense", Question: &configv1.Ask_LeaseRequests{LeaseRequests: requests}}
+		n.say(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: ask}})
+		n.answer(id)
 	}
 }

@@ -14,7 +14,7 @@ var errTooMuch = errors.New("the node says too much")
 
 const (
 	// A node that keeps to the protocol says some words a second: two acknowledgements of
-	// what it is sent, a beat now and then, and questions of plugins, which are most.
+	// what it is sent, and a beat now and then.
 	wordsPerSecond, wordsAtOnce = 5000, 20_000
 	// bytesPerSecond and bytesAtOnce bound the same in bytes: inventories and reports.
 	bytesPerSecond, bytesAtOnce = 1 << 20, 32 << 20
@@ -36,6 +36,22 @@ func (b *budget) take(now time.Time, size int) bool {
 	b.words = min(b.words+passed*wordsPerSecond, wordsAtOnce) - 1
 	b.bytes = min(b.bytes+passed*bytesPerSecond, bytesAtOnce) - float64(size)
 	return b.words >= 0 && b.bytes >= 0
+}
+
+// Plugins' requests follow client traffic, so they never end the stream: beyond these rates they
+// are read more slowly.
+const asksPerSecond, askBytesPerSecond = 50_000, 32 << 20
+
+// pacer is the generic cell rate algorithm (GCRA) with a burst of one second.
+type pacer struct{ next time.Time }
+
+// delay returns how long a request of a size must wait.
+func (p *pacer) delay(now time.Time, size int) time.Duration {
+	if p.next.Before(now) {
+		p.next = now
+	}
+	p.next = p.next.Add(max(time.Second/asksPerSecond, time.Duration(size)*time.Second/askBytesPerSecond))
+	return max(0, p.next.Sub(now)-time.Second)
 }
 
 const (

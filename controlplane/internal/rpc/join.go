@@ -23,6 +23,7 @@ import (
 
 // Members says who nodes are; see identity.Authority. It is safe for concurrent use.
 type Members interface {
+	Sync(ctx context.Context) error
 	Admit(s tls.ConnectionState, nodeID string) error
 	Adopt(ctx context.Context, s tls.ConnectionState) error
 	Authenticate(tokenID, secret string) (*identity.Token, error)
@@ -85,6 +86,9 @@ var (
 )
 
 func (j *joining) join(ctx context.Context, m *clusterv1.JoinRequest, r *audit.Request, address netip.Addr) (*clusterv1.Issued, error) {
+	if err := j.members.Sync(ctx); err != nil { // another control plane may just have made the token
+		return nil, err
+	}
 	token, err := j.members.Authenticate(cut(m.GetTokenId()), m.GetSecret())
 	if token != nil {
 		r.UserID, r.UserName = token.ID, "join token "+token.ID
@@ -136,7 +140,7 @@ func (j *joining) Renew(ctx context.Context, m *clusterv1.RenewRequest) (*cluste
 		j.log.Warn("a certificate is not renewed", "ip", addressOf(ctx).String(), "error", err)
 		return nil, joinStatus(err)
 	}
-	j.hub.Renewed(issued.NodeID, issued.Expires)
+	j.hub.Renewed(ctx, issued.NodeID, issued.Expires)
 	return &clusterv1.RenewResponse{Issued: issuedProto(issued)}, nil
 }
 

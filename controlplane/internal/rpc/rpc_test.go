@@ -25,6 +25,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	members "github.com/sluice-gateway/sluice/controlplane/internal/identity"
+	"github.com/sluice-gateway/sluice/controlplane/internal/lease"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rpc"
 	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -58,8 +59,8 @@ func (p *plane) Write(ctx context.Context, plugin string, writes []pdk.EntityWri
 }
 
 // Lease implements rpc.Desk.
-func (p *plane) Lease(node, plugin string, requests []pdk.LeaseRequest) ([]pdk.LeaseGrant, error) {
-	return p.desk.Load().Lease(node, plugin, requests)
+func (p *plane) Lease(_ context.Context, holder lease.Holder, plugin string, requests []pdk.LeaseRequest) ([]pdk.LeaseGrant, error) {
+	return p.desk.Load().Lease(holder.Process, plugin, requests)
 }
 
 func start(t *testing.T) *plane {

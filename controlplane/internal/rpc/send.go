@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -18,8 +19,11 @@ func (t *nodeStream) send(session *hub.Session) error {
 		return status.Error(codes.Internal, err.Error())
 	}
 	welcome := &configv1.Welcome{
-		Protocol: Protocol, Plan: plans[greeting.Plan], Head: position(greeting.Head), Version: t.version, Features: t.features,
+		Protocol: Protocol, Plan: plans[greeting.Plan], Head: position(greeting.Head), Version: t.version, Features: features,
 		BeatIntervalMs: uint32(hub.BeatInterval.Milliseconds()), Reason: greeting.Reason, Place: uint32(greeting.Place),
+	}
+	if t.replicated {
+		welcome.Features = append(slices.Clone(features), featureReplicated)
 	}
 	if err := t.say(&configv1.SyncResponse{Message: &configv1.SyncResponse_Welcome{Welcome: welcome}}); err != nil {
 		return err

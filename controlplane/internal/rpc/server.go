@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -23,7 +22,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
-	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
 	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 )
@@ -34,7 +32,7 @@ type Options struct {
 	// Desk answers what nodes ask; nil refuses.
 	Desk Desk
 	// Traffic takes what nodes have counted; nil forgets it.
-	Traffic *traffic.Store
+	Traffic Traffic
 	// TLS demands and judges nodes' certificates; see tlsutil.Identity.Server, and
 	// identity.Authority.Server where nodes may join.
 	TLS *tls.Config
@@ -89,10 +87,7 @@ func New(o Options) (*Server, error) {
 		tls: o.TLS.Clone(), health: health.NewServer(), limiter: newConnLimiter(connLimits()),
 	}
 	s.tls.NextProtos = []string{"h2"}
-	s.sync = &service{hub: o.Hub, desk: o.Desk, traffic: o.Traffic, members: o.Members, version: o.Version, features: features, log: o.Logger, watch: newWatch()}
-	if o.Replicated {
-		s.sync.features = append(slices.Clone(features), featureReplicated)
-	}
+	s.sync = &service{hub: o.Hub, desk: o.Desk, traffic: o.Traffic, members: o.Members, version: o.Version, replicated: o.Replicated, log: o.Logger, watch: newWatch()}
 	join := &joining{members: o.Members, hub: o.Hub, audit: o.Audit, log: o.Logger, throttle: access.NewThrottle(nil), slots: make(chan struct{}, mostIssuing)}
 	for _, server := range []*grpc.Server{s.nodes, s.anonymous} {
 		configv1.RegisterSyncServiceServer(server, s.sync)

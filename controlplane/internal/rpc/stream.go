@@ -16,7 +16,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/identity"
-	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 )
 
@@ -57,15 +56,15 @@ var errGoodbye = errors.New("the control plane closed the session")
 type service struct {
 	configv1.UnimplementedSyncServiceServer
 
-	features []string
-	hub      *hub.Hub
-	desk     Desk
-	traffic  *traffic.Store
-	members  Members // nil where nobody joins
-	version  string
-	log      hclog.Logger
-	watch    *watch
-	work     sync.WaitGroup // receivers and answers
+	replicated bool
+	hub        *hub.Hub
+	desk       Desk
+	traffic    Traffic
+	members    Members // nil where nobody joins
+	version    string
+	log        hclog.Logger
+	watch      *watch
+	work       sync.WaitGroup // receivers and answers
 }
 
 // nodeStream is one node's Sync call. The handler's goroutine sends, and a second one receives.
@@ -83,6 +82,7 @@ type nodeStream struct {
 	session *hub.Session // nil before the hello
 	asked   questions
 	budget  budget
+	pacer   pacer
 }
 
 // Sync implements configv1.SyncServiceServer.
@@ -163,7 +163,9 @@ func (t *nodeStream) handle(message []byte) error {
 	}
 	now := time.Now()
 	t.life.heard.Store(t.life.at(now))
-	if !t.budget.take(now, len(message)) {
+	if m.GetAsk() != nil {
+		time.Sleep(t.pacer.delay(now, len(message)))
+	} else if !t.budget.take(now, len(message)) {
 		return status.Error(codes.ResourceExhausted, errTooMuch.Error())
 	}
 	var err error
@@ -228,6 +230,7 @@ func (t *nodeStream) begin(first *configv1.SyncRequest) error {
 	if err := t.admit(t.link, h.NodeID); err != nil {
 		return err
 	}
+	t.hub.CatchUp(t.ctx, h.Position)
 	session, err := t.hub.Connect(h)
 	switch {
 	case errors.Is(err, hub.ErrDuplicate):

@@ -9,6 +9,12 @@ import (
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 )
 
+// Traffic stores the nodes' metrics; see traffic.Store. It is safe for concurrent use.
+type Traffic interface {
+	Add(node, processID string, list []traffic.Slice)
+	Sequence(processID string) uint64
+}
+
 // counted takes what a node has counted.
 func (s *service) counted(session *hub.Session, m *configv1.Traffic) error {
 	session.Heard()

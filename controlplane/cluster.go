@@ -1,0 +1,68 @@
+package controlplane
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/lease"
+	"github.com/sluice-gateway/sluice/shared/version"
+)
+
+// bootstrapTimeout bounds how long a starting control plane waits for the state of the others.
+const bootstrapTimeout = 5 * time.Second
+
+// coordination is what the store's backend offers to several control planes.
+type coordination struct {
+	backend cluster.Backend // nil for a cluster of one
+	key     []byte
+	leases  lease.Ledger
+	// jobs run on the leader.
+	jobs []func(context.Context) error
+}
+
+// openCluster prepares the membership, so that other parts can register their handlers.
+func (c *ControlPlane) openCluster(ctx context.Context) (err error) {
+	if c.coordination, err = c.openCoordination(ctx); err != nil {
+		return err
+	}
+	c.cluster, err = cluster.New(cluster.Options{
+		Backend: c.coordination.backend, Key: c.coordination.key, Describe: c.describe,
+		OnReachable: func(ok bool) { c.rpc.SetServing(ok) }, Logger: c.log.Named("cluster"),
+	})
+	return err
+}
+
+func (c *ControlPlane) describe() cluster.Details {
+	head, _ := c.store.Position() // zero when the store is damaged, which /status reports
+	return cluster.Details{
+		NodeID: c.id, Hostname: c.hostname, Version: version.Sluice(), Address: c.members.advertised,
+		DataPlanes: c.hub.ConnectedHere(), Revision: head.Revision, Root: head.Root.String(),
+	}
+}
+
+// joinCluster announces this control plane, and fetches what the others keep in memory.
+func (c *ControlPlane) joinCluster(ctx context.Context) error {
+	leave, err := c.cluster.Join(ctx)
+	if err != nil {
+		return err
+	}
+	c.onClose(func() error { leave(); return nil })
+	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
+	defer cancel()
+	c.hub.Bootstrap(ctx)
+	c.traffic.Bootstrap(ctx)
+	return nil
+}
+
+// runCluster runs the leader's jobs when elected, and shares state with the others, until ctx ends.
+func (c *ControlPlane) runCluster(ctx context.Context) error {
+	var work sync.WaitGroup
+	defer work.Wait()
+	if c.cluster.Shared() {
+		work.Go(func() { c.traffic.Run(ctx) })
+		work.Go(func() { c.members.Follow(ctx, c.members.disconnect) })
+	}
+	return c.cluster.Lead(ctx, append(c.coordination.jobs, c.catalog.Run, c.desk.Run)...)
+}

@@ -1,0 +1,171 @@
+package hub
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// Known returns the position that a node means with a revision and the start of a root.
+func (s *Session) Known(revision uint64, root []byte) store.Position {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	for _, p := range []store.Position{s.outstanding, s.node.Position} {
+		if p.Revision == revision && bytes.HasPrefix(p.Root[:], root) {
+			return p
+		}
+	}
+	return store.Position{Revision: revision}
+}
+
+// Applied notes that the node serves a position that it was sent, and what of it the node
+// leaves out.
+func (s *Session) Applied(p store.Position, took time.Duration, leftOut []Refusal) {
+	h := s.hub
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	s.seenLocked()
+	if s.ended || p != s.outstanding || p == (store.Position{}) {
+		return // of another try, or made up
+	}
+	n := s.node
+	s.outstanding, s.skip, s.known, s.diverged = store.Position{}, store.Position{}, true, 0
+	h.appliedLocked(n, p, took, leftOut)
+	if len(leftOut) > 0 {
+		h.changedLocked(n, stateChanged)
+	} else {
+		h.changedLocked(n, positionChanged)
+	}
+	h.slots.leaveLocked(s, n.LastSeen)
+	h.dirty = true
+	h.advanceLocked()
+	if p != h.target {
+		s.wake()
+	}
+}
+
+func (h *Hub) appliedLocked(n *node, p store.Position, took time.Duration, leftOut []Refusal) {
+	h.ledger.appliedBy(n.number, n.Position, p, n.LastSeen)
+	n.Position, n.Source, n.AppliedAt, n.ApplyTime = p, "stream", n.LastSeen, took
+	n.RefusedAt, n.Refusals, n.Reason, n.LeftOut = nil, nil, "", leftOut
+}
+
+// Persisted notes what the node has on disk: what it serves, or served a moment ago.
+func (s *Session) Persisted(p store.Position) {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	s.seenLocked()
+	at := s.node.Position
+	before := p.Lineage == at.Lineage && p.Generation == at.Generation && p.Revision < at.Revision
+	if !s.ended && (p == at || before) {
+		s.node.Persisted = p
+	}
+}
+
+// Rejected notes that the node does not use a position, and why.
+func (s *Session) Rejected(p, serving store.Position, why []Refusal) {
+	h := s.hub
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	s.seenLocked()
+	if s.ended || p != s.outstanding || p == (store.Position{}) {
+		return
+	}
+	s.refusedLocked(p, why)
+	message := "no reason given"
+	if len(why) > 0 {
+		message = why[0].Message
+	}
+	h.log.Warn("node refuses configuration", "node_id", s.node.ID, "hostname", s.node.Hostname, "revision", p.Revision, "serving", serving.Revision, "errors", len(why), "first", message)
+}
+
+func (s *Session) refusedLocked(p store.Position, why []Refusal) {
+	s.outstanding, s.skip, s.diverged = store.Position{}, p, 0
+	s.node.RefusedAt, s.node.Refusals = &p, why
+	s.hub.ledger.declinedBy(s.node.number, s.node.Position, p, why, s.node.LastSeen)
+	s.hub.slots.leaveLocked(s, s.node.LastSeen)
+	s.hub.dirty = true
+	s.hub.changedLocked(s.node, stateChanged)
+	s.hub.announceLocked()
+	s.wake() // there may be something later
+}
+
+// warnEvery is how often it is logged that a node diverges, however often it says so.
+const warnEvery = time.Minute
+
+// Diverged notes that what the node has is not what its position says: p is what it was
+// sent and can not prove, or what it serves. A repair comes first, then a snapshot, and
+// when that does not help, nothing until the next change.
+func (s *Session) Diverged(p, serving store.Position) {
+	h := s.hub
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	s.seenLocked()
+	if s.ended {
+		return
+	}
+	answers := s.outstanding != store.Position{} && p == s.outstanding
+	if !answers && s.transfer != nil {
+		return // that is what the transfer is for
+	}
+	plan := snapshot.Repair
+	if answers {
+		h.slots.leaveLocked(s, s.node.LastSeen)
+		s.outstanding = store.Position{}
+		switch s.sent {
+		case snapshot.Whole:
+			s.refusedLocked(p, []Refusal{{Message: "the node computes another root from the whole configuration"}})
+			h.log.Error("node diverges after a snapshot", "node_id", s.node.ID, "revision", p.Revision)
+			return
+		case snapshot.Repair:
+			plan = snapshot.Whole
+		}
+	}
+	if serving.Lineage == h.head.Lineage || serving == (store.Position{}) {
+		s.node.Position = serving
+	}
+	s.known = false
+	h.changedLocked(s.node, stateChanged)
+	s.diverged = max(s.diverged, plan)
+	if s.diverged == snapshot.Repair && !s.repair {
+		s.diverged = snapshot.Whole
+	}
+	if s.node.LastSeen.Sub(s.node.warned) >= warnEvery {
+		s.node.warned = s.node.LastSeen
+		h.log.Warn("node diverged and is repaired", "node_id", s.node.ID, "revision", p.Revision, "serving", serving.Revision, "by", s.diverged.String())
+	}
+	s.wake()
+}
+
+// Beat notes that the node lives, and what it tells about itself: nothing when nothing
+// has changed.
+func (s *Session) Beat(told []byte) {
+	r := report(told)
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	s.seenLocked()
+	if len(told) > 0 {
+		s.node.facts.Draining = r.Draining
+		s.hub.changedLocked(s.node, stateChanged)
+	}
+	if r.Balancer != nil {
+		s.node.facts.Balancer = r.Balancer
+	}
+	if r.Configuration != nil {
+		s.node.facts.Configuration = r.Configuration
+	}
+	if r.Integrity != nil {
+		s.node.facts.Integrity = r.Integrity
+	}
+}
+
+// Heard notes that the node lives.
+func (s *Session) Heard() {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	s.seenLocked()
+}
+
+func (s *Session) seenLocked() { s.node.LastSeen = s.hub.o.Now() }

@@ -1,0 +1,201 @@
+package hub
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+const topicCommand = "nodes.command"
+
+// commandRequest is a command for one node, or for all when Node is "".
+type commandRequest struct {
+	Node      string          `json:"node,omitempty"`
+	Target    string          `json:"target"`
+	Name      string          `json:"name"`
+	Arguments json.RawMessage `json:"arguments"`
+}
+
+// commandReply is a pdk.NodeReply between control planes.
+type commandReply struct {
+	NodeID   string `json:"node_id"`
+	Hostname string `json:"hostname"`
+	Result   []byte `json:"result,omitempty"` // a node may send invalid JSON
+	Error    string `json:"error,omitempty"`
+}
+
+// Command asks one node, whichever control plane it is connected to, and waits for its reply until
+// ctx ends.
+func (h *Hub) Command(ctx context.Context, id, target, name string, arguments any) (json.RawMessage, error) {
+	encoded, err := json.Marshal(arguments)
+	if err != nil {
+		return nil, fmt.Errorf("encode arguments of %s %s: %w", target, name, err)
+	}
+	h.mu.Lock()
+	n, peer := h.nodes[id], ""
+	if n != nil && n.remote != nil {
+		peer = n.remote.peer
+	}
+	h.mu.Unlock()
+	var replies []pdk.NodeReply
+	switch r := (commandRequest{id, target, name, encoded}); {
+	case n == nil:
+		return nil, ErrUnknown
+	case peer != "":
+		replies = h.askPeer(ctx, peer, r)
+	default:
+		replies = h.askLocal(ctx, r)
+	}
+	if len(replies) == 0 {
+		return nil, ErrNotConnected
+	}
+	return replies[0].Result, replies[0].Err
+}
+
+// Broadcast follows pdk.Fleet: it asks the nodes of all control planes and waits for their replies
+// until ctx ends.
+func (h *Hub) Broadcast(ctx context.Context, target, name string, arguments any) []pdk.NodeReply {
+	encoded, err := json.Marshal(arguments)
+	if err != nil {
+		return []pdk.NodeReply{{Err: fmt.Errorf("encode arguments of %s %s: %w", target, name, err)}}
+	}
+	r := commandRequest{Target: target, Name: name, Arguments: encoded}
+	var peers []string
+	var replies []pdk.NodeReply
+	if c := h.o.Cluster; c.Shared() {
+		peers = c.Peers()
+		if err := c.Unreachable(); err != nil && len(c.Members()) > 1 {
+			replies = append(replies, pdk.NodeReply{Err: fmt.Errorf("reach the nodes of other control planes: %w", err)})
+		}
+	}
+	remote := make(chan []pdk.NodeReply)
+	for _, peer := range peers {
+		go func() { remote <- h.askPeer(ctx, peer, r) }()
+	}
+	replies = append(replies, h.askLocal(ctx, r)...)
+	for range peers {
+		replies = append(replies, <-remote...)
+	}
+	// A node that is failing over may have been asked twice; a success counts.
+	byNode := make(map[string]pdk.NodeReply, len(replies))
+	for _, reply := range replies {
+		if _, twice := byNode[reply.NodeID]; !twice || reply.Err == nil {
+			byNode[reply.NodeID] = reply
+		}
+	}
+	return slices.SortedFunc(maps.Values(byNode), func(a, b pdk.NodeReply) int { return strings.Compare(a.NodeID, b.NodeID) })
+}
+
+// askPeer forwards a command. If the peer fails, so does each of its nodes.
+func (h *Hub) askPeer(ctx context.Context, peer string, r commandRequest) []pdk.NodeReply {
+	var expected []pdk.NodeReply
+	h.mu.Lock()
+	for id, n := range h.nodes {
+		if n.connectedTo(peer) && (r.Node == "" || r.Node == id) {
+			expected = append(expected, pdk.NodeReply{NodeID: id, Hostname: n.Hostname})
+		}
+	}
+	h.mu.Unlock()
+	var forwarded []commandReply
+	if err := h.o.Cluster.Call(ctx, peer, topicCommand, r, &forwarded); err != nil {
+		for i := range expected {
+			expected[i].Err = fmt.Errorf("reach the node's control plane: %w", err)
+		}
+		return expected
+	}
+	replies := make([]pdk.NodeReply, len(forwarded))
+	for i, f := range forwarded {
+		replies[i] = pdk.NodeReply{NodeID: f.NodeID, Hostname: f.Hostname, Result: f.Result}
+		if f.Error != "" {
+			replies[i].Err = errors.New(f.Error)
+		}
+	}
+	return replies
+}
+
+func (h *Hub) serveCommand(ctx context.Context, r commandRequest) (out []commandReply) {
+	for _, reply := range h.askLocal(ctx, r) {
+		f := commandReply{NodeID: reply.NodeID, Hostname: reply.Hostname, Result: reply.Result}
+		if reply.Err != nil {
+			f.Error = reply.Err.Error()
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+// askLocal sends a command to the nodes that are connected to this control plane.
+func (h *Hub) askLocal(ctx context.Context, r commandRequest) []pdk.NodeReply {
+	var replies []pdk.NodeReply
+	var sessions []*Session
+	var commands []*Command
+	h.mu.Lock()
+	for id, n := range h.nodes {
+		s := n.session
+		if s == nil || s.ended || r.Node != "" && r.Node != id {
+			continue
+		}
+		h.commands++
+		c := &Command{ID: h.commands, Target: r.Target, Name: r.Name, Arguments: r.Arguments, done: make(chan struct{})}
+		s.commands = append(s.commands, c)
+		s.wake()
+		replies, sessions, commands = append(replies, pdk.NodeReply{NodeID: id, Hostname: n.Hostname}), append(sessions, s), append(commands, c)
+	}
+	h.mu.Unlock()
+	for i, c := range commands {
+		replies[i].Result, replies[i].Err = sessions[i].await(ctx, c)
+	}
+	return replies
+}
+
+// await returns a command's result. One that has arrived counts even if ctx has ended.
+func (s *Session) await(ctx context.Context, c *Command) (json.RawMessage, error) {
+	select {
+	case <-c.done:
+	case <-ctx.Done():
+	}
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	select {
+	case <-c.done:
+		return c.result, c.err
+	default:
+	}
+	delete(s.pending, c.ID)
+	s.commands = slices.DeleteFunc(s.commands, func(other *Command) bool { return other == c })
+	return nil, fmt.Errorf("no answer from the node: %w", ctx.Err())
+}
+
+// Command is a question to a node.
+type Command struct {
+	ID           uint64
+	Target, Name string
+	Arguments    json.RawMessage
+
+	done chan struct{}
+	// set before done is closed
+	result json.RawMessage
+	err    error
+}
+
+func (c *Command) answer(result json.RawMessage, err error) {
+	c.result, c.err = result, err
+	close(c.done)
+}
+
+// Answered notes the answer to a command.
+func (s *Session) Answered(id uint64, result json.RawMessage, err error) {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	s.seenLocked()
+	if c := s.pending[id]; c != nil {
+		delete(s.pending, id)
+		c.answer(result, err)
+	}
+}

@@ -1,0 +1,211 @@
+package hub
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// Delivery is what a node is to be sent. One field is set, and Skip with Snapshot.
+type Delivery struct {
+	Step *snapshot.Step
+	// Snapshot is sent without the chunks whose bit is set in Skip.
+	Snapshot *snapshot.Snapshot
+	Skip     []byte
+	Manifest []byte
+	Query    *Query
+	Command  *Command
+	// Reply is what was given to Session.Reply.
+	Reply   any
+	Beat    bool
+	Goodbye *Goodbye
+}
+
+func (d *Delivery) empty() bool {
+	return d.Step == nil && d.Snapshot == nil && d.Manifest == nil && d.Query == nil && d.Command == nil && d.Reply == nil && !d.Beat && d.Goodbye == nil
+}
+
+// Goodbye ends a session.
+type Goodbye struct {
+	Reason string
+	Retry  time.Duration
+}
+
+// Head returns what the control plane's beats carry.
+func (s *Session) Head() store.Position {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	return s.hub.head
+}
+
+// Next waits for something to send. beat asks for a heartbeat. After a Goodbye or an
+// error there is nothing more.
+func (s *Session) Next(ctx context.Context, beat <-chan time.Time) (Delivery, error) {
+	for {
+		if !s.rests {
+			d, err := s.due()
+			if err != nil || !d.empty() {
+				return d, err
+			}
+		}
+		s.rests = false
+		select {
+		case <-ctx.Done():
+			return Delivery{}, ctx.Err()
+		case <-s.signal:
+		case <-beat:
+			return Delivery{Beat: true}, nil
+		}
+	}
+}
+
+// due returns what is to be sent now. The step is made outside of the lock.
+func (s *Session) due() (Delivery, error) {
+	h := s.hub
+	h.mu.Lock()
+	if s.ended && !s.Ended() {
+		defer h.mu.Unlock()
+		return Delivery{}, ErrClosed // there is nobody to say goodbye to, and no reason for it
+	}
+	if s.ended {
+		defer h.mu.Unlock()
+		return Delivery{Goodbye: &Goodbye{s.goodbye, s.retry}}, nil
+	}
+	if len(s.commands) > 0 {
+		defer h.mu.Unlock()
+		c := s.commands[0]
+		s.commands = s.commands[1:]
+		s.pending[c.ID] = c
+		return Delivery{Command: c}, nil
+	}
+	if len(s.replies) > 0 {
+		defer h.mu.Unlock()
+		r := s.replies[0]
+		s.replies = s.replies[1:]
+		return Delivery{Reply: r}, nil
+	}
+	if d := s.readyLocked(); d != nil {
+		defer h.mu.Unlock()
+		return *d, nil
+	}
+	need, idle := s.needLocked()
+	h.leaveRoundLocked(s)
+	h.mu.Unlock()
+	if idle {
+		return Delivery{}, nil
+	}
+	step, err := h.o.Source.Step(need)
+	if err != nil {
+		return Delivery{}, fmt.Errorf("prepare configuration: %w", err)
+	}
+	h.mu.Lock()
+	if !s.takesLocked(step) {
+		h.mu.Unlock()
+		return Delivery{}, nil
+	}
+	if step.Plan == snapshot.Delta {
+		s.sendLocked(snapshot.Delta, step.To)
+		s.rests = true // what has come meanwhile has woken it
+		h.mu.Unlock()
+		return Delivery{Step: step}, nil
+	}
+	h.mu.Unlock()
+	return s.begin(step)
+}
+
+// readyLocked returns what a transfer has prepared.
+func (s *Session) readyLocked() *Delivery {
+	d := s.ready
+	if d == nil {
+		return nil
+	}
+	s.ready = nil
+	switch {
+	case d.Step != nil:
+		s.sendLocked(snapshot.Repair, d.Step.To)
+	case d.Snapshot != nil:
+		s.sendLocked(snapshot.Whole, d.Snapshot.To)
+	}
+	return d
+}
+
+// needLocked tells what the node needs, if anything.
+func (s *Session) needLocked() (need snapshot.Need, idle bool) {
+	h := s.hub
+	if s.transfer != nil {
+		if h.o.Now().Sub(s.transfer.asked) > inventoryTime {
+			s.end("the node does not tell what it has", time.Second)
+		}
+		return need, true
+	}
+	from := s.node.Position
+	idle = s.outstanding != store.Position{} || s.queued || s.diverged == 0 && from == h.target || s.skip != store.Position{} && s.skip == h.target
+	return snapshot.Need{
+		From: from, To: h.target, Form: s.form, Repair: s.repair, Diverged: s.diverged == snapshot.Repair, Whole: s.diverged == snapshot.Whole,
+	}, idle
+}
+
+// takesLocked notes what a step tells of the node, and tells whether it is sent.
+func (s *Session) takesLocked(step *snapshot.Step) bool {
+	h := s.hub
+	if s.ended {
+		return false
+	}
+	if step.Plan == snapshot.Held {
+		s.node.Reason = step.Reason // which has the revisions
+		if !s.held {
+			h.log.Error("node is ahead of the store and held", "node_id", s.node.ID, "reason", step.Reason)
+			s.held = true
+			h.changedLocked(s.node, stateChanged)
+			h.announceLocked()
+		}
+	}
+	s.held = step.Plan == snapshot.Held
+	switch step.Plan {
+	case snapshot.UpToDate, snapshot.Delta:
+		if !s.known {
+			s.known = true
+			h.changedLocked(s.node, stateChanged)
+			h.announceLocked()
+		}
+	case snapshot.Whole, snapshot.Repair:
+		s.known = false
+		return h.slots.takeLocked(s, h.o.Now())
+	case snapshot.Held:
+		s.known = false
+	}
+	return step.Plan == snapshot.Delta && step.To != s.skip
+}
+
+// Greeting is what a node is told first.
+type Greeting struct {
+	Plan   snapshot.Plan
+	Head   store.Position
+	Reason string
+	// Place in the queue for a snapshot, from 1; 0 when the node does not wait.
+	Place int
+}
+
+// Greet tells how the node will get to the head.
+func (s *Session) Greet() (Greeting, error) {
+	h := s.hub
+	h.mu.Lock()
+	need, _ := s.needLocked()
+	h.mu.Unlock()
+	step, err := h.o.Source.Step(need)
+	if err != nil {
+		return Greeting{}, err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	g := Greeting{Plan: step.Plan, Head: h.head, Reason: step.Reason}
+	s.takesLocked(step)
+	if s.queued {
+		g.Plan, g.Place = snapshot.Held, h.slots.placeLocked(s)
+		g.Reason = fmt.Sprintf("%d other nodes are sent a snapshot before this one", g.Place+maxTransfers-1)
+	}
+	return g, nil
+}

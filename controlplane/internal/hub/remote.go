@@ -1,0 +1,151 @@
+package hub
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// remoteSession is a node's session with another control plane.
+type remoteSession struct {
+	peer        string
+	known, held bool // as in Session
+}
+
+// online reports whether the node is connected to any control plane.
+func (n *node) online() bool { return n.session != nil || n.remote != nil }
+
+// verified reports whether the node is connected and its position is one of this store's.
+func (n *node) verified() bool {
+	return n.session != nil && n.session.known || n.remote != nil && n.remote.known
+}
+
+// held reports whether the node is connected and ahead of the store.
+func (n *node) held() bool {
+	return n.session != nil && n.session.held || n.remote != nil && n.remote.held
+}
+
+func (n *node) connectedTo(peer string) bool { return n.remote != nil && n.remote.peer == peer }
+
+func (h *Hub) setRemoteLocked(n *node, r *remoteSession) {
+	if n.remote != nil {
+		h.remote--
+	}
+	if n.remote = r; r != nil {
+		h.remote++
+	}
+}
+
+// CatchUp refreshes the store when a node is ahead of it, as one that comes from another control
+// plane can be.
+func (h *Hub) CatchUp(ctx context.Context, at store.Position) {
+	if head, err := h.o.Store.Position(); err == nil && at.Generation <= head.Generation && at.Revision <= head.Revision {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_, _ = h.o.Store.Sync(ctx) // on failure the node is held until the store has caught up
+}
+
+func (h *Hub) peerChanged(peer string, up bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if up {
+		h.outbox.connected, h.outbox.away, h.outbox.resync = true, true, true
+		h.wakePublisher()
+		return
+	}
+	h.disconnectLocked(peer, nil)
+	h.announceLocked()
+}
+
+// disconnectLocked marks a peer's nodes as away, except those in keep.
+func (h *Hub) disconnectLocked(peer string, keep map[string]bool) {
+	for id, n := range h.nodes {
+		if n.connectedTo(peer) && !keep[id] {
+			h.setRemoteLocked(n, nil)
+			h.ledger.leftBy(n.number)
+			n.LastSeen, h.dirty = h.o.Now(), true
+		}
+	}
+}
+
+// merge applies another control plane's update.
+func (h *Hub) merge(peer string, u update) {
+	if !slices.Contains(h.o.Cluster.Peers(), peer) {
+		return // an old update of a peer that is down by now
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	now := h.o.Now()
+	for id, connection := range u.Removed {
+		if n := h.nodes[id]; n != nil && n.Connection <= connection {
+			if n.session != nil {
+				n.session.end("the node was forgotten", 0)
+			}
+			h.removeLocked(n) // passed on, as an update of ours may have listed it again
+		}
+	}
+	connected := make(map[string]bool, len(u.Nodes))
+	for i := range u.Nodes {
+		connected[u.Nodes[i].Row.ID] = u.Nodes[i].Connected
+		h.mergeNodeLocked(peer, &u.Nodes[i], now)
+	}
+	if u.Complete {
+		h.disconnectLocked(peer, connected)
+	}
+	for _, a := range u.Applied {
+		for id, took := range a.ApplyTimes {
+			if n := h.nodes[id]; n != nil && n.connectedTo(peer) {
+				n.LastSeen, n.remote.known = now, true
+				h.appliedLocked(n, a.Position, took, nil)
+			}
+		}
+	}
+	if u.Resync {
+		h.outbox.connected, h.outbox.away = true, true
+		h.wakePublisher()
+	}
+	h.announceLocked()
+}
+
+func (h *Hub) mergeNodeLocked(peer string, s *nodeState, now time.Time) {
+	n := h.nodes[s.Row.ID]
+	switch {
+	case n == nil:
+		n = &node{number: h.ledger.number()}
+		h.nodes[s.Row.ID] = n
+	case !s.supersedes(n, peer):
+		return
+	}
+	if n.session != nil {
+		n.session.end("the node has connected to another control plane", 0)
+		n.session = nil
+		h.connected--
+	}
+	if n.Position != s.Row.Position && s.Known {
+		h.ledger.appliedBy(n.number, n.Position, s.Row.Position, now)
+	}
+	if at := s.Row.RefusedAt; at != nil && n.remote != nil && (n.RefusedAt == nil || *n.RefusedAt != *at) {
+		h.ledger.declinedBy(n.number, s.Row.Position, *at, s.Row.Refusals, now)
+	}
+	n.Row, n.facts, n.boot, n.parted = s.Row, s.Facts, s.Boot, s.Parted
+	n.LastSeen, n.Due = now.Add(-s.Silence), false
+	if s.Connected {
+		h.setRemoteLocked(n, &remoteSession{peer: peer, known: s.Known, held: s.Held})
+	} else {
+		h.setRemoteLocked(n, nil)
+		h.ledger.leftBy(n.number)
+	}
+}
+
+// supersedes decides between a peer's view of a node and ours. A node's latest connection wins,
+// and only the control plane that has a connection may declare it closed.
+func (s *nodeState) supersedes(n *node, peer string) bool {
+	if !n.online() {
+		return s.Connected || s.Row.Connection >= n.Connection
+	}
+	return n.connectedTo(peer) || s.Connected && s.Row.Connection > n.Connection
+}

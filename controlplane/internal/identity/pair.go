@@ -1,0 +1,150 @@
+package identity
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// Pair is a certificate and key that live both in the prefix and in the store, so that all control
+// planes use the same and backups carry them.
+//
+// A marker file records what the prefix and the store last agreed on. When they differ:
+//
+//	the store has none                          the files win, or are generated
+//	one control plane, a file is present        the files win
+//	one control plane, files were moved away    a new pair is generated
+//	shared store, files were replaced           the files win
+//	otherwise                                   the store wins
+type Pair struct {
+	Store store.Store
+	// Shared reports that other control planes may use the store.
+	Shared bool
+	// Dir holds Name.crt and Name.key.
+	Dir, Name string
+	Logger    hclog.Logger
+}
+
+type pairPEM struct {
+	Certificate string `json:"certificate"`
+	Key         string `json:"key"`
+}
+
+func (p pairPEM) digest() string { return digest(p.Certificate + p.Key) }
+
+var errRaced = errors.New("another control plane stored a certificate first")
+
+// Open reconciles the files with the store. load must validate the files, or generate them if both
+// are missing; it is called again if another control plane wins a race to store them.
+func (p Pair) Open(ctx context.Context, load func() (generated bool, err error)) error {
+	for {
+		var stored pairPEM
+		if err := p.Store.View(ctx, func(tx store.Tx) (err error) { stored, err = p.stored(tx); return err }); err != nil {
+			return fmt.Errorf("read %s from the store: %w", p.Name, err)
+		}
+		if err := p.install(stored); err != nil {
+			return err
+		}
+		generated, err := load()
+		if err != nil {
+			return err
+		}
+		switch err := p.save(ctx, stored); {
+		case errors.Is(err, errRaced):
+			if generated {
+				_, _ = os.Remove(p.path(".crt")), os.Remove(p.path(".key")) // or install moves them aside
+			}
+		case err != nil && !p.Shared: // a full disk must not keep the control plane from starting
+			p.Logger.Warn("could not copy a certificate to the store, so backups lack it", "name", p.Name, "error", err)
+			return nil
+		default:
+			return err
+		}
+	}
+}
+
+func (p Pair) path(suffix string) string { return filepath.Join(p.Dir, p.Name+suffix) }
+func (p Pair) metaKey() string           { return "certificate/" + p.Name }
+
+const markerSuffix = ".stored"
+
+// file returns a file's content, "" if it cannot be read; load reports why.
+func (p Pair) file(suffix string) string {
+	b, _ := os.ReadFile(p.path(suffix))
+	return string(b)
+}
+
+func (p Pair) exists(suffix string) bool {
+	_, err := os.Lstat(p.path(suffix))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+func (p Pair) files() pairPEM { return pairPEM{p.file(".crt"), p.file(".key")} }
+
+func (p Pair) stored(tx store.Tx) (out pairPEM, err error) {
+	b, err := tx.Meta(p.metaKey())
+	if errors.Is(err, store.ErrNotFound) {
+		return out, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(b, &out)
+	}
+	return out, err
+}
+
+// install writes the stored pair to the prefix if the store wins.
+func (p Pair) install(stored pairPEM) error {
+	files := p.files()
+	changedHere := p.file(markerSuffix) == stored.digest()
+	switch {
+	case stored == pairPEM{} || stored == files:
+		return nil
+	case !p.Shared && (changedHere || p.exists(".crt") || p.exists(".key")):
+		return nil
+	case changedHere && p.exists(".key") && (files.Key != stored.Key || p.exists(".crt")):
+		return nil
+	}
+	if p.exists(".key") && files.Key != stored.Key {
+		aside := ".replaced-" + files.digest()[:8]
+		p.Logger.Warn("the store has another certificate than the prefix, and replaces it", "name", p.Name, "old_key", p.path(".key"+aside))
+		for _, suffix := range []string{".crt", ".key"} {
+			if err := os.Rename(p.path(suffix), p.path(suffix+aside)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+		}
+	}
+	return errors.Join(replaceFile(p.path(".key"), []byte(stored.Key), 0o600), replaceFile(p.path(".crt"), []byte(stored.Certificate), 0o644))
+}
+
+// save copies the files to the store, if it still has what was read before.
+func (p Pair) save(ctx context.Context, before pairPEM) error {
+	files := p.files()
+	if files != before {
+		_, err := p.Store.Update(ctx, store.Info{Summary: "certificate " + p.Name}, func(tx store.WriteTx) error {
+			if now, err := p.stored(tx); err != nil || now != before {
+				return cmp.Or(err, errRaced)
+			}
+			b, err := json.Marshal(files)
+			if err != nil {
+				return err
+			}
+			return tx.SetMeta(p.metaKey(), b)
+		})
+		if err != nil {
+			return fmt.Errorf("store %s: %w", p.Name, err)
+		}
+	}
+	if p.file(markerSuffix) == files.digest() {
+		return nil
+	}
+	return replaceFile(p.path(markerSuffix), []byte(files.digest()), 0o644)
+}

@@ -1,0 +1,156 @@
+package identity
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// Tokens and nodes are not cached: other control planes write them too. Decisions that change
+// them are made inside the store's transaction.
+
+const (
+	// pruneEvery is how often expired records are looked for, when something is written.
+	pruneEvery = time.Hour
+	// keptTokens is how long a token stays listed after it has expired.
+	keptTokens = 7 * 24 * time.Hour
+	// followPause bounds how often Follow reads all nodes.
+	followPause = 100 * time.Millisecond
+	syncTimeout = 5 * time.Second
+)
+
+// Sync makes reads reflect what other control planes have written so far. Without it they may trail briefly.
+func (a *Authority) Sync(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
+	_, err := a.o.Store.Sync(ctx)
+	return err
+}
+
+// Follow calls ended for each node that any control plane revokes or forgets, until ctx ends.
+func (a *Authority) Follow(ctx context.Context, ended func(*Node)) {
+	changes, cancel := a.o.Store.Watch(KindNodes)
+	defer cancel()
+	pause := time.NewTicker(followPause)
+	defer pause.Stop()
+	var before map[Node]bool
+	for {
+		now := map[Node]bool{}
+		for _, n := range readAll[Node](a, KindNodes) {
+			// The id of a node that was forgotten before the start may be in use again.
+			if n.RevokedAt != 0 || n.ForgottenAt != 0 && before != nil && !before[*n] {
+				ended(n)
+			}
+			now[*n] = true
+		}
+		before = now
+		select {
+		case <-ctx.Done():
+			return
+		case <-changes:
+			<-pause.C
+		}
+	}
+}
+
+// get returns a record, or nil if there is none.
+func get[T any](tx store.Tx, kind, id string) (*T, error) {
+	body, err := tx.Get(kind, id)
+	if errors.Is(err, store.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return decode[T](kind, id, body)
+}
+
+func decode[T any](kind, id string, body []byte) (*T, error) {
+	v := new(T)
+	if err := json.Unmarshal(body, v); err != nil {
+		return nil, fmt.Errorf("read %s %s: %w", kind, id, err)
+	}
+	return v, nil
+}
+
+func list[T any](tx store.Tx, kind string) (all []*T, err error) {
+	var failed error
+	err = tx.List(kind, "", math.MaxInt, func(id string, body []byte) bool {
+		var v *T
+		if v, failed = decode[T](kind, id, body); failed == nil {
+			all = append(all, v)
+		}
+		return failed == nil
+	})
+	return all, errors.Join(err, failed)
+}
+
+func put(tx store.WriteTx, kind, id string, v any) error {
+	body, err := json.Marshal(v)
+	if err != nil {
+		return fmt.Errorf("encode %s %s: %w", kind, id, err)
+	}
+	return tx.PutLocal(kind, id, body, nil)
+}
+
+// read is get outside a transaction, for callers to which a failure means "not found".
+func read[T any](a *Authority, kind, id string) (v *T) {
+	a.view(func(tx store.Tx) (err error) { v, err = get[T](tx, kind, id); return err })
+	return v
+}
+
+func readAll[T any](a *Authority, kind string) (all []*T) {
+	a.view(func(tx store.Tx) (err error) { all, err = list[T](tx, kind); return err })
+	return all
+}
+
+func (a *Authority) view(fn func(store.Tx) error) {
+	if err := a.o.Store.ViewCached(fn); err != nil {
+		a.log.Error("could not read nodes or join tokens", "error", err)
+	}
+}
+
+// update runs fn in a transaction, and now and then drops expired records.
+func (a *Authority) update(ctx context.Context, to store.Store, summary string, fn func(store.WriteTx) error) error {
+	if _, err := to.Update(ctx, store.Info{Summary: summary}, fn); err != nil {
+		return err
+	}
+	now := a.o.Now()
+	a.mu.Lock()
+	due := now.Sub(a.pruned).Abs() >= pruneEvery
+	if due {
+		a.pruned = now
+		maps.DeleteFunc(a.renewed, func(_ string, at time.Time) bool { return now.Sub(at).Abs() > time.Minute })
+	}
+	a.mu.Unlock()
+	if due {
+		if _, err := a.o.Quiet.Update(ctx, store.Info{Summary: "drop old nodes and join tokens"}, a.prune); err != nil {
+			a.log.Warn("could not drop expired nodes and join tokens", "error", err)
+		}
+	}
+	return nil
+}
+
+func (a *Authority) prune(tx store.WriteTx) error {
+	now := a.o.Now()
+	tokens, tokensErr := list[Token](tx, KindTokens)
+	nodes, nodesErr := list[Node](tx, KindNodes)
+	errs := []error{tokensErr, nodesErr}
+	for _, t := range tokens {
+		if now.After(time.Unix(t.ExpiresAt, 0).Add(keptTokens)) {
+			errs = append(errs, tx.DeleteLocal(KindTokens, t.ID))
+		}
+	}
+	for _, n := range nodes {
+		if n.over(now, a.o.Grace) {
+			errs = append(errs, tx.DeleteLocal(KindNodes, n.ID))
+		}
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,67 @@
+package intake
+
+import (
+	"context"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// Plugins' background jobs run on the leader only, so the writes that they react to are sent to all
+// control planes. The others keep them briefly, in case the leader has just died.
+const (
+	topicWrites = "plugin.writes"
+	replayAge   = 10 * time.Second
+)
+
+type writeEvent struct {
+	Plugin string            `json:"plugin"`
+	Writes []pdk.EntityWrite `json:"writes"`
+
+	at time.Time
+}
+
+// tell passes what a node or an endpoint has written to the plugin's background job, if it has one.
+func (d *Desk) tell(ctx context.Context, plugin string, writes []pdk.EntityWrite) {
+	if d.written[plugin] == nil {
+		return
+	}
+	e := writeEvent{Plugin: plugin, Writes: writes}
+	d.receive("", e)
+	if d.o.Cluster.Shared() {
+		if err := d.o.Cluster.Publish(ctx, topicWrites, e); err != nil {
+			d.log.Warn("could not notify the leader of a plugin's write", "plugin", plugin, "error", err)
+		}
+	}
+}
+
+func (d *Desk) receive(_ string, e writeEvent) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.leading || !d.o.Cluster.Shared() {
+		d.deliver(e)
+		return
+	}
+	e.at = time.Now()
+	d.recent = append(d.recent[max(0, len(d.recent)+1-maxWritten):], e)
+}
+
+func (d *Desk) setLeading(leading bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, e := range d.recent {
+		if time.Since(e.at) < replayAge {
+			d.deliver(e)
+		}
+	}
+	d.leading, d.recent = leading, nil
+}
+
+func (d *Desk) deliver(e writeEvent) {
+	for _, w := range e.Writes {
+		select {
+		case d.written[e.Plugin] <- w:
+		default: // the job is behind
+		}
+	}
+}

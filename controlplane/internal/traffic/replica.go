@@ -1,0 +1,149 @@
+package traffic
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
+)
+
+const (
+	topicReports = "traffic"
+	topicHistory = "traffic.history"
+	forwardEvery = 250 * time.Millisecond
+	// maxQueuedCells bounds the reports kept for other control planes during a database outage.
+	maxQueuedCells = 5 * MaxCells
+)
+
+// report is one call of Add.
+type report struct {
+	Node    string  `json:"node"`
+	Process string  `json:"process"`
+	Slices  []Slice `json:"slices"`
+
+	at time.Time // what the ages of Slices refer to
+}
+
+func (r *report) cells() (n int) {
+	for i := range r.Slices {
+		n += 1 + len(r.Slices[i].Cells)
+	}
+	return n
+}
+
+// refresh adds the time that the report has been queued to the ages of its slices.
+func (r *report) refresh() {
+	waited := time.Since(r.at)
+	r.at = r.at.Add(waited)
+	for i := range r.Slices {
+		r.Slices[i].Age += waited
+	}
+}
+
+// Replica is a Store that forwards its nodes' reports to the other control planes and adds theirs.
+// Sequence numbers keep a report from counting twice when its node fails over and repeats it.
+type Replica struct {
+	*Store
+	cluster *cluster.Cluster
+
+	mu     sync.Mutex
+	queue  []report
+	queued int // cells in queue
+	// early holds the peers' reports until Bootstrap is done.
+	early []report
+	ready bool
+}
+
+// NewReplica connects a store to the cluster. Call Bootstrap after joining, and before Add.
+func NewReplica(s *Store, c *cluster.Cluster) *Replica {
+	r := &Replica{Store: s, cluster: c}
+	cluster.Subscribe(c, topicReports, r.receive)
+	cluster.Serve(c, topicHistory, func(context.Context, struct{}) *history {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if !r.ready {
+			return nil
+		}
+		return s.export()
+	})
+	return r
+}
+
+// Bootstrap copies the last hour from the first other control plane that sends it.
+func (r *Replica) Bootstrap(ctx context.Context) {
+	for _, peer := range r.cluster.Peers() {
+		var h *history
+		if err := r.cluster.Call(ctx, peer, topicHistory, struct{}{}, &h); err == nil && h != nil {
+			r.restore(h)
+			break
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range r.early {
+		e.refresh()
+		r.Store.Add(e.Node, e.Process, e.Slices)
+	}
+	r.early, r.ready = nil, true
+}
+
+func (r *Replica) receive(_ string, reports []report) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range reports {
+		if r.ready {
+			r.Store.Add(e.Node, e.Process, e.Slices)
+		} else {
+			e.at = time.Now()
+			r.early = append(r.early, e)
+		}
+	}
+}
+
+// Add is Store.Add for all control planes. It takes ownership of list.
+func (r *Replica) Add(node, processID string, list []Slice) {
+	r.Store.Add(node, processID, list)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.cluster.Shared() && len(list) > 0 && r.queued < maxQueuedCells {
+		e := report{node, processID, list, time.Now()}
+		r.queue, r.queued = append(r.queue, e), r.queued+e.cells()
+	}
+}
+
+// Run forwards reports until ctx ends.
+func (r *Replica) Run(ctx context.Context) {
+	ticker := time.NewTicker(forwardEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+			defer cancel()
+			r.forward(ctx)
+			return
+		case <-ticker.C:
+			r.forward(ctx)
+		}
+	}
+}
+
+func (r *Replica) forward(ctx context.Context) {
+	if !r.cluster.Settled() {
+		return
+	}
+	r.mu.Lock()
+	for i := range r.queue {
+		r.queue[i].refresh()
+	}
+	batch, cells := r.queue, r.queued
+	r.mu.Unlock()
+	if len(batch) == 0 || r.cluster.Publish(ctx, topicReports, batch) != nil {
+		return // the next tick retries
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.queue, r.queued = slices.Delete(r.queue, 0, len(batch)), r.queued-cells
+}
