@@ -104,6 +104,9 @@ type Phases struct {
 	BodyFilter func(x *Exchange, piece []byte, last bool) ([]byte, error)
 	// KeepsBody says that BodyFilter returns each piece as it got it.
 	KeepsBody bool
+	// SkipsCacheHits says that HeaderFilter and BodyFilter leave cached responses alone. On a
+	// route with a cache they then run before Capture, so that their output is stored.
+	SkipsCacheHits bool
 	// Log runs after the response was sent. It must not block.
 	Log func(x *Exchange)
 	// ClientCertificate, when not nil, makes TLS listeners request a client certificate for

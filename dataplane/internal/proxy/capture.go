@@ -16,8 +16,11 @@ func (w *walk) capture(x *pdk.Exchange) {
 	if x.Exited() || x.Source != pdk.SourceUpstream {
 		return
 	}
-	if f := w.route.Chain.Filters; f == w.chosen[0] {
-		w.applyFilters(x, f)
+	for n, i := range w.chosen {
+		if i.Phases.SkipsCacheHits || i == w.route.Chain.Filters {
+			w.chosen[n] = &plan.Instance{Plugin: i.Plugin, Entity: i.Entity, Phases: pdk.Phases{Log: i.Phases.Log}}
+			w.applyFilters(x, i)
+		}
 	}
 	for _, i := range w.chosen {
 		if i.Phases.Capture != nil && !x.Exited() {
@@ -26,10 +29,9 @@ func (w *walk) capture(x *pdk.Exchange) {
 	}
 }
 
-// applyFilters makes the route's WebAssembly filters part of the upstream's response. They do not
-// run on a cache hit, so a cache must store their output.
+// applyFilters makes filters that do not run on a cache hit, such as those in WebAssembly, part
+// of the upstream's response.
 func (w *walk) applyFilters(x *pdk.Exchange, f *plan.Instance) {
-	w.chosen[0] = &plan.Instance{Plugin: f.Plugin, Entity: f.Entity, Phases: pdk.Phases{Log: f.Phases.Log}}
 	if f.Phases.HeaderFilter != nil && !w.filterHeader(f) || f.Phases.BodyFilter == nil {
 		return
 	}

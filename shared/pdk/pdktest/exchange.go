@@ -180,6 +180,17 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 			}
 		}
 	}
+	cached := !x.Exited() && slices.ContainsFunc(chain, func(p *Plugin) bool { return p.Phases.Capture != nil })
+	for i, p := range chain {
+		if !cached || !p.Phases.SkipsCacheHits {
+			continue
+		}
+		chain[i] = &Plugin{Phases: pdk.Phases{Log: p.Phases.Log}}
+		if fn := p.Phases.HeaderFilter; fn != nil {
+			fault(fn(x))
+		}
+		x.Response.Buffered, x.Response.Body = []byte(filter(t, x, []*Plugin{p})), nil
+	}
 	for _, p := range chain {
 		if fn := p.Phases.Capture; fn != nil && !x.Exited() {
 			fault(fn(x))
