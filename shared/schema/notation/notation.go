@@ -1,0 +1,287 @@
+// Package notation reads schemas that are written in Kong's notation as JSON, as plugin servers
+// and request-validator supply them. It refuses attributes that need Lua functions.
+package notation
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Read makes a schema of Kong's notation as JSON. Errors name what is wrong, or what has no
+// meaning outside of Lua.
+func Read(name string, o schema.Object) (s *schema.Schema, err error) {
+	r := &reader{}
+	s = &schema.Schema{Name: name}
+	for key, v := range o {
+		switch key {
+		case "name":
+		case "fields":
+			s.Fields = r.fields("schema", v)
+		case "entity_checks":
+			s.Checks = r.checks("schema.entity_checks", v)
+		default:
+			r.fail("schema."+key, "this part of a schema can't be given as JSON")
+		}
+	}
+	if len(r.problems) > 0 {
+		slices.Sort(r.problems)
+		return nil, errors.New(strings.Join(r.problems, "; "))
+	}
+	// Compile panics for schemas that contradict themselves, which is a mistake in code elsewhere.
+	defer func() {
+		if p := recover(); p != nil {
+			s, err = nil, fmt.Errorf("schema: %v", p)
+		}
+	}()
+	s.Compile()
+	return s, nil
+}
+
+type reader struct{ problems []string }
+
+func (r *reader) fail(path, format string, args ...any) {
+	r.problems = append(r.problems, path+": "+fmt.Sprintf(format, args...))
+}
+
+// fields reads a list of objects with one field each.
+func (r *reader) fields(path string, v any) []schema.Field {
+	out := []schema.Field{}
+	for _, e := range r.list(path+".fields", v) {
+		o, ok := e.(schema.Object)
+		if !ok || len(o) != 1 {
+			r.fail(path+".fields", "each entry must be an object with one field")
+			continue
+		}
+		for name, definition := range o {
+			out = append(out, r.field(path+"."+name, definition).Named(name))
+		}
+	}
+	return out
+}
+
+func (r *reader) list(path string, v any) []any {
+	list, ok := v.([]any)
+	if o, isObject := v.(schema.Object); !ok && (!isObject || len(o) > 0) { // Lua writes an empty list as {}
+		r.fail(path, "expected an array")
+	}
+	return list
+}
+
+// containers are what types must say beside their names.
+var containers = map[schema.Type][]string{
+	schema.Array: {"elements"}, schema.Set: {"elements"}, schema.Map: {"keys", "values"}, schema.Record: {"fields"}, schema.Foreign: {"reference"},
+}
+
+var types = []schema.Type{schema.String, schema.Integer, schema.Number, schema.Boolean, schema.Set, schema.Array, schema.Map, schema.Record, schema.Foreign, schema.Any}
+
+func (r *reader) field(path string, v any) schema.Field {
+	o, ok := v.(schema.Object)
+	if !ok {
+		r.fail(path, "expected an object")
+		return schema.Field{}
+	}
+	f := r.attributes(path, o)
+	switch {
+	case o["type"] == nil:
+		r.fail(path, "missing type declaration")
+	case !slices.Contains(types, f.Type):
+		r.fail(path, "fields of the type %v can't be given as JSON", o["type"])
+	}
+	for _, needed := range containers[f.Type] {
+		if o[needed] == nil {
+			r.fail(path, "field of type '%s' must declare '%s'", f.Type, needed)
+		}
+	}
+	return f
+}
+
+// attributes reads what is said of a field, or what a condition asks of one.
+func (r *reader) attributes(path string, o schema.Object) (f schema.Field) {
+	for _, key := range slices.Sorted(maps.Keys(o)) {
+		v, at := o[key], path+"."+key
+		switch key {
+		case "type":
+			f.Type = schema.Type(r.text(at, v))
+		case "required":
+			f.Required = r.yes(at, v)
+			f.NotRequired = !f.Required
+		case "default":
+			if f.Default = v; v == nil {
+				f.Default = schema.Null
+			}
+		case "eq":
+			f.Eq = schema.Must(v)
+		case "ne":
+			f.Ne = schema.Must(v)
+		case "contains":
+			f.Contains = v
+		case "one_of":
+			f.OneOf = r.list(at, v)
+		case "not_one_of":
+			f.NotOneOf = r.list(at, v)
+		case "between":
+			for _, n := range r.list(at, v) {
+				f.Between = append(f.Between, r.number(at, n))
+			}
+			if len(f.Between) != 2 {
+				r.fail(at, "expected two numbers")
+			}
+		case "gt":
+			f.Gt = new(r.number(at, v))
+		case "len_eq":
+			f.LenEq = new(int(r.number(at, v)))
+		case "len_min":
+			f.LenMin = new(int(r.number(at, v)))
+		case "len_max":
+			f.LenMax = new(int(r.number(at, v)))
+		case "elements":
+			f.Elements = new(r.field(at, v))
+		case "keys":
+			f.Keys = new(r.field(at, v))
+		case "values":
+			f.Values = new(r.field(at, v))
+		case "fields":
+			f.Fields = r.fields(path, v)
+		case "entity_checks":
+			f.Checks = r.checks(at, v)
+		case "match_all", "match_none":
+			var patterns []schema.Pattern
+			for _, e := range r.list(at, v) {
+				p, _ := e.(schema.Object)
+				patterns = append(patterns, schema.Pattern{Pattern: r.text(at+".pattern", p["pattern"]), Err: r.optional(at+".err", p["err"])})
+			}
+			if key == "match_all" {
+				f.MatchAll = patterns
+			} else {
+				f.MatchNone = patterns
+			}
+		case "match_any":
+			p, _ := v.(schema.Object)
+			f.MatchAny = &schema.PatternSet{Patterns: r.texts(at+".patterns", p["patterns"]), Err: r.optional(at+".err", p["err"])}
+		case "mutually_exclusive_subsets":
+			for _, e := range r.list(at, v) {
+				f.MutuallyExclusiveSubsets = append(f.MutuallyExclusiveSubsets, r.texts(at, e))
+			}
+		case "examples", "generate_admin_api":
+		default:
+			r.plain(at, key, v, &f)
+		}
+	}
+	return f
+}
+
+// plain reads attributes that are a text or a switch.
+func (r *reader) plain(at, key string, v any, f *schema.Field) {
+	texts := map[string]*string{
+		"description": &f.Description, "match": &f.Match, "not_match": &f.NotMatch, "starts_with": &f.StartsWith, "err": &f.Err,
+		"reference": &f.Reference, "on_delete": &f.OnDelete,
+	}
+	switches := map[string]*bool{
+		"auto": &f.Auto, "uuid": &f.UUID, "timestamp": &f.Timestamp, "is_regex": &f.IsRegex, "referenceable": &f.Referenceable,
+		"encrypted": &f.Encrypted, "immutable": &f.Immutable, "unique": &f.Unique, "unique_across_ws": &f.UniqueAcrossWS,
+	}
+	if to := texts[key]; to != nil {
+		*to = r.text(at, v)
+	} else if to := switches[key]; to != nil {
+		*to = r.yes(at, v)
+	} else {
+		r.fail(at, "this attribute is unknown, or is a function, which JSON can't express")
+	}
+}
+
+// checks reads rules across fields.
+func (r *reader) checks(path string, v any) []schema.EntityCheck {
+	var out []schema.EntityCheck
+	for _, e := range r.list(path, v) {
+		o, _ := e.(schema.Object)
+		if len(o) != 1 {
+			r.fail(path, "each entry must be an object with one rule")
+		}
+		for name, rule := range o {
+			out = append(out, r.check(path+"."+name, name, rule))
+		}
+	}
+	return out
+}
+
+func (r *reader) check(path, name string, v any) (c schema.EntityCheck) {
+	o, _ := v.(schema.Object)
+	match := func(key string) schema.Field {
+		m, _ := o[key].(schema.Object)
+		return r.attributes(path+"."+key, m)
+	}
+	switch name {
+	case "at_least_one_of":
+		c.AtLeastOneOf = r.texts(path, v)
+	case "only_one_of":
+		c.OnlyOneOf = r.texts(path, v)
+	case "mutually_exclusive":
+		c.MutuallyExclusive = r.texts(path, v)
+	case "mutually_required":
+		c.MutuallyRequired = r.texts(path, v)
+	case "distinct":
+		c.Distinct = r.texts(path, v)
+	case "conditional":
+		c.Conditional = &schema.Conditional{
+			If: r.text(path+".if_field", o["if_field"]), IfMatch: match("if_match"),
+			Then: r.text(path+".then_field", o["then_field"]), ThenMatch: match("then_match"), ThenErr: r.optional(path+".then_err", o["then_err"]),
+		}
+	case "conditional_at_least_one_of":
+		c.ConditionalAtLeastOneOf = &schema.ConditionalAtLeastOneOf{
+			If: r.text(path+".if_field", o["if_field"]), IfMatch: match("if_match"),
+			ThenAtLeastOneOf: r.texts(path+".then_at_least_one_of", o["then_at_least_one_of"]), ThenErr: r.optional(path+".then_err", o["then_err"]),
+		}
+		if o["else_match"] != nil {
+			c.ConditionalAtLeastOneOf.ElseMatch = new(match("else_match"))
+			c.ConditionalAtLeastOneOf.ElseAtLeastOneOf = r.texts(path+".else_then_at_least_one_of", o["else_then_at_least_one_of"])
+			c.ConditionalAtLeastOneOf.ElseErr = r.optional(path+".else_then_err", o["else_then_err"])
+		}
+	default:
+		r.fail(path, "this rule is unknown, or is a function, which JSON can't express")
+	}
+	return c
+}
+
+func (r *reader) text(path string, v any) string {
+	s, ok := v.(string)
+	if !ok {
+		r.fail(path, "expected a string")
+	}
+	return s
+}
+
+func (r *reader) optional(path string, v any) string {
+	if v == nil {
+		return ""
+	}
+	return r.text(path, v)
+}
+
+func (r *reader) texts(path string, v any) []string {
+	var out []string
+	for _, e := range r.list(path, v) {
+		out = append(out, r.text(path, e))
+	}
+	return out
+}
+
+func (r *reader) yes(path string, v any) bool {
+	b, ok := v.(bool)
+	if !ok {
+		r.fail(path, "expected a boolean")
+	}
+	return b
+}
+
+func (r *reader) number(path string, v any) float64 {
+	n, ok := schema.Float(v)
+	if !ok {
+		r.fail(path, "expected a number")
+	}
+	return n
+}
