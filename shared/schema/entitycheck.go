@@ -61,6 +61,9 @@ func compileMatch(path string, r *record, at []string, match Field) *field {
 		base = *f.Field
 		base.Required, base.Default = base.Required && !match.Required, nil
 	}
+	if match.OneOf != nil {
+		base.OneOfExtra = nil // or they would match every condition
+	}
 	merged := overlay(base, match)
 	merged.Default = nil
 	return compileField(path+"."+strings.Join(at, "."), &merged)
