@@ -153,18 +153,7 @@ func TestPluginServers(t *testing.T) {
 
 // TestPluginsInJavaScript runs a plugin with Kong's own kit for JavaScript.
 func TestPluginsInJavaScript(t *testing.T) {
-	needs(t, "npm")
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "jsplugin"))); err != nil {
-		t.Fatal(err)
-	}
-	install := exec.Command("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund")
-	install.Dir = dir
-	if out, err := install.CombinedOutput(); err != nil && os.Getenv("CI") != "true" {
-		t.Skipf("skipped: no packages from npm: %v\n%s", err, out)
-	} else if err != nil {
-		t.Fatalf("npm ci: %v\n%s", err, out)
-	}
+	dir := npmProject(t, "jsplugin")
 	server := filepath.Join(dir, "node_modules", ".bin", "kong-js-pluginserver") + " -d " + filepath.Join(dir, "plugins")
 	settings := []string{
 		"--plugins", "bundled,js-hello", "--pluginserver_names", "js", "--pluginserver_js_socket", filepath.Join(dir, "js.sock"),
@@ -187,4 +176,22 @@ func TestPluginsInJavaScript(t *testing.T) {
 			t.Errorf("got %d %s", r.status, r.body)
 		}
 	}
+}
+
+// npmProject copies a folder of testdata, installs its npm packages and returns the copy.
+func npmProject(t *testing.T, name string) string {
+	t.Helper()
+	needs(t, "npm")
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", name))); err != nil {
+		t.Fatal(err)
+	}
+	install := exec.Command("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund")
+	install.Dir = dir
+	if out, err := install.CombinedOutput(); err != nil && os.Getenv("CI") != "true" {
+		t.Skipf("skipped: no packages from npm: %v\n%s", err, out)
+	} else if err != nil {
+		t.Fatalf("npm ci: %v\n%s", err, out)
+	}
+	return dir
 }
