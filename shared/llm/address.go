@@ -1,6 +1,7 @@
 package llm
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -9,103 +10,197 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// place is where a provider has its operations.
-type place struct{ host, chat, completions string }
-
-var places = map[string]place{
-	"openai":      {"https://api.openai.com", "/v1/chat/completions", "/v1/completions"},
-	"anthropic":   {"https://api.anthropic.com", "/v1/messages", "/v1/complete"},
-	"cohere":      {"https://api.cohere.com", "/v1/chat", "/v1/generate"},
-	"azure":       {"", "/chat/completions", "/completions"},
-	"mistral":     {"https://api.mistral.ai", "/v1/chat/completions", "/"},
-	"huggingface": {"https://api-inference.huggingface.co", "/v1/chat/completions", ""},
+// provider says where a provider's operations are.
+type provider struct {
+	// origin is "" where it depends on the config.
+	origin string
+	// root is the path of the OpenAI-compatible API.
+	root string
+	// paths are the operations outside it, by route type.
+	paths map[string]string
+	// newer providers were added after Kong 3.9.
+	newer bool
 }
 
-// URL is where the call goes. path is the client's, escaped, which preserve keeps; region is
-// that of the machine, for Bedrock.
+var providers = map[string]provider{
+	"openai":      {origin: "https://api.openai.com", root: "/v1"},
+	"anthropic":   {origin: "https://api.anthropic.com", paths: map[string]string{Chat: "/v1/messages", Completions: "/v1/complete"}},
+	"cohere":      {origin: "https://api.cohere.com", paths: map[string]string{Chat: "/v1/chat", Completions: "/v1/generate", Embeddings: "/v2/embed"}},
+	"gemini":      {origin: "https://generativelanguage.googleapis.com"},
+	"huggingface": {origin: "https://router.huggingface.co", root: "/v1"},
+	"llama2":      {root: "/v1"},
+	"mistral":     {origin: "https://api.mistral.ai", root: "/v1", paths: map[string]string{Completions: "/"}},
+	"cerebras":    {origin: "https://api.cerebras.ai", root: "/v1", newer: true},
+	"dashscope":   {origin: "https://dashscope-intl.aliyuncs.com", root: "/compatible-mode/v1", newer: true},
+	"databricks":  {root: "/serving-endpoints", newer: true},
+	"deepseek":    {origin: "https://api.deepseek.com", root: "/v1", paths: map[string]string{Completions: "/beta/completions"}, newer: true},
+	"ollama":      {root: "/v1", paths: map[string]string{Chat: "/api/chat", Completions: "/api/generate", Embeddings: "/api/embed"}, newer: true},
+	"vllm":        {root: "/v1", newer: true},
+	"xai":         {origin: "https://api.x.ai", root: "/v1", newer: true},
+}
+
+// URL returns the address of the call. path is the client's escaped path; region is the AWS
+// region, for Bedrock. Call it after Request, which may choose the API version.
 func (c *Call) URL(path, region string) (*url.URL, error) {
 	o := &c.Model.Options
-	address, prefix, err := c.base(region)
+	address, query, _ := strings.Cut(o.UpstreamURL, "?")
+	host, err := c.origin(region)
 	if err != nil {
 		return nil, err
 	}
-	switch provider := c.Model.Provider; {
-	case provider == "huggingface":
-	case o.UpstreamPath != "" && (o.UpstreamURL == "" || provider == "gemini" || provider == "bedrock"):
-		address = origin(address) + prefix + "/" + strings.TrimLeft(o.UpstreamPath, "/")
+	switch name := c.Model.Provider; {
+	case name == "huggingface" && address != "":
+		address = strings.TrimRight(address, "/") + c.operation
+		if chat := "/v1/chat/completions"; c.operation == "" && (c.RouteType == Chat || c.RouteType == Preserve) {
+			address = strings.TrimSuffix(address, chat) + chat
+		}
+	case o.UpstreamPath != "" && (address == "" || name == "gemini" || name == "bedrock"):
+		address, query = host+c.azureRoot()+"/"+strings.TrimLeft(o.UpstreamPath, "/"), ""
 	case c.RouteType == Preserve && o.UpstreamPath == "":
-		address = origin(address) + path
+		address, query = host+path, ""
+	case address == "" || strings.TrimSuffix(address, "/") == host && c.completesOrigin():
+		operation, err := c.path()
+		if err != nil {
+			return nil, err
+		}
+		address = host + operation
+	}
+	if address, err = c.adjust(address, path); err != nil {
+		return nil, err
 	}
 	u, err := url.Parse(address)
 	if err != nil {
-		return nil, errors.New("address of the model is no URL") // which may have what a client sent
+		return nil, errors.New("the model's address is not a valid URL") // it may contain client input
 	}
-	if u.Path == "" {
-		u.Path = "/"
-	}
+	u.Path, u.RawQuery = cmp.Or(u.Path, "/"), cmp.Or(query, u.RawQuery)
 	return u, nil
 }
 
-// base is the address without what a config or client puts in place of its path, but for prefix.
-func (c *Call) base(region string) (address, prefix string, err error) {
-	m, o := &c.Model, &c.Model.Options
-	p := places[m.Provider]
-	operation := p.chat
-	if c.RouteType == Completions {
-		operation = p.completions
-	}
-	if o.UpstreamURL != "" {
-		if m.Provider == "huggingface" {
-			return strings.TrimRight(o.UpstreamURL, "/") + operation, "", nil
-		}
-		return o.UpstreamURL, "", nil
-	}
-	name, err := escapePath(m.Name)
-	if err != nil {
-		return "", "", fmt.Errorf("name of the model %w", err)
-	}
-	segment := func(s string) string { return string(pdk.AppendEscaped(nil, s)) }
-	switch m.Provider {
-	case "azure":
-		if strings.Contains(o.AzureInstance, ".") || checkHost(o.AzureInstance) != nil {
-			return "", "", errors.New("azure_instance is no name of an instance")
-		}
-		prefix = "/openai/deployments/" + segment(o.AzureDeploymentID)
-		return "https://" + o.AzureInstance + ".openai.azure.com" + prefix + operation, prefix, nil
-	case "huggingface":
-		return p.host + "/models/" + name + operation, "", nil
-	case "gemini":
-		verb := ":generateContent"
-		if c.Stream {
-			verb = ":streamGenerateContent"
-		}
-		g := &o.Gemini
-		if g.APIEndpoint == "" {
-			return "https://generativelanguage.googleapis.com/v1beta/models/" + name + verb, "", nil
-		}
-		if checkHost(g.APIEndpoint) != nil {
-			return "", "", errors.New("api_endpoint is no name of a host")
-		}
-		return "https://" + g.APIEndpoint + "/v1/projects/" + segment(g.ProjectID) + "/locations/" + segment(g.LocationID) +
-			"/publishers/google/models/" + name + verb, "", nil
-	case "bedrock":
-		verb := "/converse"
-		if c.Stream {
-			verb = "/converse-stream"
-		}
-		if strings.Contains(region, ".") || checkHost(region) != nil {
-			return "", "", errors.New("aws_region is no name of a region")
-		}
-		return "https://bedrock-runtime." + region + ".amazonaws.com/model/" + segment(m.Name) + verb, "", nil
-	}
-	return p.host + operation, "", nil
+// completesOrigin reports whether an upstream_url without a path gets the provider's path.
+// Configs that Kong 3.9 accepts are sent to "/", as they are there.
+func (c *Call) completesOrigin() bool {
+	return providers[c.Model.Provider].newer || c.operation != "" || c.RouteType != Chat && c.RouteType != Completions && c.RouteType != Preserve
 }
 
-// origin is what comes before the path of a URL.
-func origin(address string) string {
-	scheme, rest, _ := strings.Cut(address, "://")
-	if i := strings.IndexAny(rest, "/?#"); i >= 0 {
-		rest = rest[:i]
+// adjust replaces the last part of an address where the operation depends on the request.
+func (c *Call) adjust(address, clientPath string) (string, error) {
+	replace := func(with string, endings ...string) (string, error) {
+		for _, ending := range endings {
+			if rest, ok := strings.CutSuffix(address, ending); ok {
+				return rest + with, nil
+			}
+		}
+		return address, nil
 	}
-	return scheme + "://" + rest
+	r := routes[c.RouteType]
+	switch resource, name := r.resource(clientPath), c.Model.Provider; {
+	case strings.ContainsAny(resource, `%\;`) || strings.Contains(resource, ".."):
+		return "", errors.New("the request path contains an invalid object id")
+	case resource != "" && strings.HasSuffix(address, r.path):
+		return replace(resource, r.path)
+	case resource != "":
+		return address + strings.TrimPrefix(resource, r.path), nil
+	case c.RouteType != Chat:
+		return address, nil
+	case name == "gemini" || name == "bedrock":
+		return replace(c.verb(), ":generateContent", ":streamGenerateContent", "/converse", "/converse-stream")
+	case c.operation != "":
+		return replace(c.operation, "/v1/chat", "/v2/chat", "/v1/messages")
+	}
+	return address, nil
 }
+
+// origin returns the scheme and host of the call.
+func (c *Call) origin(region string) (string, error) {
+	subdomain := func(prefix, label, suffix, message string) (string, error) {
+		if strings.Contains(label, ".") || checkHost(label) != nil {
+			return "", errors.New(message)
+		}
+		return "https://" + prefix + label + suffix, nil
+	}
+	switch name, o := c.Model.Provider, &c.Model.Options; {
+	case o.UpstreamURL != "":
+		scheme, rest, _ := strings.Cut(o.UpstreamURL, "://")
+		if i := strings.IndexAny(rest, "/?#"); i >= 0 {
+			rest = rest[:i]
+		}
+		return scheme + "://" + rest, nil
+	case name == "azure":
+		return subdomain("", o.AzureInstance, ".openai.azure.com", "azure_instance is no name of an instance")
+	case name == "bedrock":
+		return subdomain("bedrock-runtime.", region, ".amazonaws.com", "aws_region is not a valid region")
+	case name == "databricks":
+		return subdomain("", o.Databricks.WorkspaceInstanceID, ".cloud.databricks.com", "workspace_instance_id is not a valid DNS label")
+	case name == "dashscope" && o.Dashscope.International != nil && !*o.Dashscope.International:
+		return "https://dashscope.aliyuncs.com", nil
+	case c.vertex():
+		if checkHost(o.Gemini.APIEndpoint) != nil {
+			return "", errors.New("api_endpoint is not a valid host name")
+		}
+		return "https://" + o.Gemini.APIEndpoint, nil
+	}
+	return providers[c.Model.Provider].origin, nil
+}
+
+// path returns the provider's default path for the call.
+func (c *Call) path() (string, error) {
+	m, g := &c.Model, &c.Model.Options.Gemini
+	name, err := escapePath(m.Name)
+	if err != nil {
+		return "", fmt.Errorf("name of the model %w", err)
+	}
+	p := providers[m.Provider]
+	switch {
+	case m.Provider == "azure":
+		p.root = c.azureRoot()
+	case m.Provider == "bedrock":
+		return "/model/" + segment(m.Name) + c.verb(), nil
+	case c.vertex():
+		return "/v1/projects/" + segment(g.ProjectID) + "/locations/" + segment(g.LocationID) + "/publishers/google/models/" + name + c.verb(), nil
+	case m.Provider == "gemini":
+		return "/v1beta/models/" + name + c.verb(), nil
+	case m.Provider == "huggingface" && c.RouteType == Embeddings:
+		return "/hf-inference/models/" + name + "/pipeline/feature-extraction", nil
+	case m.Provider == "huggingface" && (c.RouteType == Completions || c.operation != ""):
+		return "/hf-inference/models/" + name, nil
+	case m.format() == "ollama" && c.RouteType == Embeddings:
+		p = providers["ollama"]
+	}
+	return cmp.Or(p.paths[c.RouteType], p.root+routes[c.RouteType].path), nil
+}
+
+// verb returns what follows the model in the paths of Bedrock and Gemini.
+func (c *Call) verb() string {
+	buffered, streamed, embed := ":generateContent", ":streamGenerateContent", ":batchEmbedContents"
+	if c.Model.Provider == "bedrock" {
+		buffered, streamed, embed = "/converse", "/converse-stream", "/invoke"
+	} else if c.vertex() {
+		embed = ":predict"
+	}
+	switch {
+	case c.RouteType == Embeddings:
+		return embed
+	case c.Stream:
+		return streamed
+	}
+	return buffered
+}
+
+// azureRoot returns the path prefix of an Azure operation, "" for other providers.
+func (c *Call) azureRoot() string {
+	switch {
+	case c.Model.Provider != "azure":
+		return ""
+	case c.RouteType == Responses:
+		return "/openai/v1"
+	case routes[c.RouteType].collections != nil:
+		return "/openai"
+	}
+	return "/openai/deployments/" + segment(c.Model.Options.AzureDeploymentID)
+}
+
+func (c *Call) vertex() bool {
+	return c.Model.Provider == "gemini" && c.Model.Options.Gemini.APIEndpoint != ""
+}
+
+func segment(s string) string { return string(pdk.AppendEscaped(nil, s)) }

@@ -30,7 +30,16 @@ func TestAddresses(t *testing.T) {
 		{"gemini led elsewhere", llm.Chat, `{"provider":"gemini","name":"a/../../x"}`, false, "name of the model is no path"},
 		{"gemini with a question", llm.Chat, `{"provider":"gemini","name":"a?b#c%2f"}`, false, "https://generativelanguage.googleapis.com/v1beta/models/a%3Fb%23c%252f:generateContent"},
 		{"bedrock", llm.Chat, `{"provider":"bedrock","name":"anthropic.claude-v2:1"}`, true, "https://bedrock-runtime.eu-west-1.amazonaws.com/model/anthropic.claude-v2%3A1/converse-stream"},
-		{"huggingface", llm.Chat, `{"provider":"huggingface","name":"org/m"}`, false, "https://api-inference.huggingface.co/models/org/m/v1/chat/completions"},
+		{"huggingface", llm.Chat, `{"provider":"huggingface","name":"org/m"}`, false, "https://router.huggingface.co/v1/chat/completions"},
+		{"cerebras chat", llm.Chat, `{"provider":"cerebras","name":"m","options":{}}`, false, "https://api.cerebras.ai/v1/chat/completions"},
+		{"deepseek chat", llm.Chat, `{"provider":"deepseek","name":"m","options":{}}`, false, "https://api.deepseek.com/v1/chat/completions"},
+		{"xai responses", llm.Responses, `{"provider":"xai","name":"m","options":{}}`, false, "https://api.x.ai/v1/responses"},
+		{"dashscope chat", llm.Chat, `{"provider":"dashscope","name":"m","options":{}}`, false, "https://dashscope-intl.aliyuncs.com/compatible-mode/v1/chat/completions"},
+		{"dashscope embeddings", llm.Embeddings, `{"provider":"dashscope","name":"m","options":{"dashscope":{"international":false}}}`, false, "https://dashscope.aliyuncs.com/compatible-mode/v1/embeddings"},
+		{"databricks chat", llm.Chat, `{"provider":"databricks","name":"m","options":{"databricks":{"workspace_instance_id":"w"}}}`, false, "https://w.cloud.databricks.com/serving-endpoints/chat/completions"},
+		{"ollama chat", llm.Chat, `{"provider":"ollama","name":"m","options":{"upstream_url":"http://h:1"}}`, false, "http://h:1/api/chat"},
+		{"vllm chat", llm.Chat, `{"provider":"vllm","name":"m","options":{"upstream_url":"http://h:1/"}}`, false, "http://h:1/v1/chat/completions"},
+		{"huggingface completions", llm.Completions, `{"provider":"huggingface","name":"m","options":{}}`, false, "https://router.huggingface.co/hf-inference/models/m"},
 		{"huggingface elsewhere", llm.Completions, `{"provider":"huggingface","options":{"upstream_url":"http://h/x/"}}`, false, "http://h/x"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

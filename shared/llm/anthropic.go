@@ -5,24 +5,37 @@ import (
 	"strings"
 )
 
+// anthropicMaxTokens is the default for max_tokens, which only Anthropic requires. All of its
+// models accept this value.
+const anthropicMaxTokens int64 = 4096
+
 func toAnthropic(c *Call, r Object) (Object, error) {
 	out := put(Object{"model": c.Model.Name, "stream": c.Stream}, "temperature", r["temperature"], "top_p", r["top_p"], "top_k", r["top_k"])
 	if c.RouteType == Completions {
 		put(out, "prompt", "Human: "+text(r["prompt"])+"\n\nAssistant:", "max_tokens_to_sample", r["max_tokens"], "stop_sequences", stops(r))
 		return out, nil
 	}
-	put(out, "max_tokens", r["max_tokens"], "stop_sequences", stops(r))
+	put(out, "max_tokens", first(r["max_tokens"], anthropicMaxTokens), "stop_sequences", stops(r))
+	if isJSON, schema := responseFormat(r); schema != nil {
+		out["output_config"] = Object{"format": Object{"type": "json_schema", "schema": schema}}
+	} else if isJSON {
+		return nil, errSchemaRequired
+	}
 	var system []string
 	messages := []any{}
-	for _, v := range list(r["messages"]) {
+	for i, v := range list(r["messages"]) {
 		m := object(v)
 		switch role := text(m["role"]); role {
 		case "assistant", "user":
-			messages = append(messages, Object{"role": role, "content": anthropicContent(m)})
+			content, err := anthropicContent(m)
+			if err != nil {
+				return nil, err
+			}
+			messages = append(messages, Object{"role": role, "content": content})
 		case "tool":
-			messages = append(messages, Object{"role": "user", "content": []any{
+			messages = appendTurn(messages, at(r, "messages", i-1, "role") == "tool", "user", "content", []any{
 				put(Object{"type": "tool_result"}, "tool_use_id", m["tool_call_id"], "content", m["content"]),
-			}})
+			})
 		default:
 			system = append(system, plain(m["content"]))
 		}
@@ -32,40 +45,34 @@ func toAnthropic(c *Call, r Object) (Object, error) {
 		out["system"] = strings.Join(system, "\n")
 	}
 	tools := functions(r, func(f Object) Object {
-		schema := f["parameters"]
-		if schema == nil {
-			schema = Object{"type": "object"}
-		}
-		return put(Object{"input_schema": schema}, "name", f["name"], "description", f["description"])
+		return put(Object{"input_schema": parameters(f)}, "name", f["name"], "description", f["description"])
 	})
 	if tools != nil {
-		put(out, "tools", tools, "tool_choice", anthropicChoice(r["tool_choice"]))
+		put(out, "tools", tools, "tool_choice", anthropicChoice(r))
 	}
 	return out, nil
 }
 
-// stops are the texts that end an answer, as a list.
-func stops(r Object) any {
-	if s, ok := r["stop"].(string); ok {
-		return []any{s}
-	}
-	return r["stop"]
+// toolUse converts a tool call to a content block.
+func toolUse(call any) (Object, error) {
+	input, err := arguments(call)
+	return put(Object{"type": "tool_use", "input": input}, "id", at(call, "id"), "name", at(call, "function", "name")), err
 }
 
-func anthropicContent(m Object) any {
+func anthropicContent(m Object) (any, error) {
 	var parts []any
-	for _, call := range list(m["tool_calls"]) {
-		input := decoded(at(call, "function", "arguments"))
-		if object(input) == nil {
-			input = Object{}
+	if calls := list(m["tool_calls"]); len(calls) > 0 {
+		if content := plain(m["content"]); strings.TrimSpace(content) != "" {
+			parts = append(parts, Object{"type": "text", "text": content})
 		}
-		parts = append(parts, put(Object{"type": "tool_use", "input": input}, "id", at(call, "id"), "name", at(call, "function", "name")))
-	}
-	if parts != nil {
-		if said := plain(m["content"]); said != "" {
-			parts = append([]any{Object{"type": "text", "text": said}}, parts...)
+		for _, call := range calls {
+			block, err := toolUse(call)
+			if err != nil {
+				return nil, err
+			}
+			parts = append(parts, block)
 		}
-		return parts
+		return parts, nil
 	}
 	for _, part := range list(m["content"]) {
 		if url := text(at(part, "image_url", "url")); url != "" {
@@ -78,22 +85,27 @@ func anthropicContent(m Object) any {
 		parts = append(parts, part)
 	}
 	if parts != nil {
-		return parts
+		return parts, nil
 	}
-	return m["content"]
+	return m["content"], nil
 }
 
-func anthropicChoice(v any) any {
-	switch v {
-	case "auto", "none":
-		return Object{"type": v}
-	case "required":
-		return Object{"type": "any"}
+func anthropicChoice(r Object) any {
+	serial := r["parallel_tool_calls"] == false || at(r, "tool_choice", "disable_parallel_tool_use") == true
+	if r["tool_choice"] == nil && !serial {
+		return nil
 	}
-	if name := at(v, "function", "name"); name != nil {
-		return Object{"type": "tool", "name": name}
+	mode, name := toolChoice(r)
+	out := Object{"type": mode}
+	if name != "" {
+		out["type"], out["name"] = "tool", name
+	} else if mode == "required" {
+		out["type"] = "any"
 	}
-	return v
+	if serial && mode != "none" {
+		out["disable_parallel_tool_use"] = true
+	}
+	return out
 }
 
 func fromAnthropic(c *Call, v any) (Object, error) {
@@ -103,7 +115,7 @@ func fromAnthropic(c *Call, v any) (Object, error) {
 		if !ok {
 			return nil, errors.New("'completion' not in anthropic://llm/v1/chat response")
 		}
-		out = c.said(Object{"content": said}, at(v, "stop_reason"), nil)
+		out = c.completion(Object{"content": said}, at(v, "stop_reason"), nil)
 	} else {
 		content, ok := at(v, "content").([]any)
 		if !ok {
@@ -113,13 +125,13 @@ func fromAnthropic(c *Call, v any) (Object, error) {
 		var tools []any
 		for _, part := range content {
 			if at(part, "type") == "tool_use" {
-				tools = append(tools, tool(at(part, "id"), at(part, "name"), encoded(at(part, "input"))))
+				tools = append(tools, tool(at(part, "id"), at(part, "name"), encodedArguments(at(part, "input"))))
 			}
 		}
 		if tools != nil {
 			message["tool_calls"] = tools
 		}
-		out = c.said(message, at(v, "stop_reason"), usage(at(v, "usage", "input_tokens"), at(v, "usage", "output_tokens")))
+		out = c.completion(message, at(v, "stop_reason"), usage(v))
 	}
 	return put(out, "model", at(v, "model"), "id", at(v, "id")), nil
 }
@@ -133,37 +145,40 @@ func fromAnthropicEvent(s *Stream, e *event) {
 	if kind == "" {
 		kind = text(at(v, "type"))
 	}
-	// What a message took so far is said again and again.
-	if n := number(at(v, "message", "usage", "input_tokens")); n > 0 {
-		s.Usage.Prompt = n
-	}
-	if n := max(number(at(v, "message", "usage", "output_tokens")), number(at(v, "usage", "output_tokens"))); n > 0 {
-		s.Usage.Completion = n
+	// Counts are cumulative, and later events may repeat only some of them.
+	if counts := first(at(v, "message", "usage"), at(v, "usage")); counts != nil {
+		for _, name := range []string{"input_tokens", "output_tokens", "cache_read_input_tokens", "cache_creation_input_tokens"} {
+			s.counts[name] = max(number(s.counts[name]), number(at(counts, name)))
+		}
+		s.count(s.counts)
 	}
 	switch kind {
 	case "message_start":
-		s.id, s.model = at(v, "message", "id"), text(at(v, "message", "model"))
-		s.say(put(Object{"content": ""}, "role", at(v, "message", "role")), nil)
+		s.id = at(v, "message", "id")
+		s.setModel(at(v, "message", "model"))
+		s.delta(put(Object{"content": ""}, "role", at(v, "message", "role")), nil)
 	case "content_block_start":
 		if block := object(at(v, "content_block")); block["type"] == "tool_use" {
 			s.tool(number(at(v, "index")), tool(block["id"], block["name"], ""))
 			return
 		}
-		s.say(Object{"content": text(at(v, "content_block", "text"))}, nil)
+		s.delta(Object{"content": text(at(v, "content_block", "text"))}, nil)
 	case "content_block_delta":
 		if part, ok := at(v, "delta", "partial_json").(string); ok {
-			s.tool(number(at(v, "index")), Object{"function": Object{"arguments": part}})
+			s.toolArguments(number(at(v, "index")), part)
 			return
 		}
 		if said, ok := at(v, "delta", "text").(string); ok {
-			s.say(Object{"content": said}, nil)
+			s.delta(Object{"content": said}, nil)
 		}
+	case "content_block_stop":
+		s.endBlock(number(at(v, "index")))
 	case "message_delta":
 		if reason := at(v, "delta", "stop_reason"); reason != nil {
-			s.say(Object{}, reason)
+			s.delta(Object{}, reason)
 		}
 	case "completion":
-		s.say(Object{"content": text(at(v, "completion"))}, at(v, "stop_reason"))
+		s.delta(Object{"content": text(at(v, "completion"))}, at(v, "stop_reason"))
 	case "message_stop":
 		s.end()
 	case "error":

@@ -46,6 +46,7 @@ type Asker struct {
 // NewAsker makes the asker of a plugin's config.
 func NewAsker(env pdk.Env, plugin string, c AskConfig) (*Asker, error) {
 	a := &Asker{AskConfig: c, plugin: plugin, id: env.PluginID(), log: env.Logger()}
+	a.MaxRequestBodySize = BodyLimit(env, c.MaxRequestBodySize)
 	if c.ExtractPattern != "" {
 		var err error
 		if a.extract, err = schema.CompileRegex("(?im)" + c.ExtractPattern); err != nil {
@@ -85,6 +86,14 @@ func (a *Asker) Ask(x *pdk.Exchange, body, sent []byte) (answer string, ok bool)
 	if err == nil {
 		return answer, true
 	}
+	if errors.Is(err, errOverBudget) {
+		if x.Source == pdk.SourceUpstream {
+			x.Response.Header.Reset()
+		}
+		if err = MeterOf(x).Reject(x); err == nil {
+			return "", false
+		}
+	}
 	a.log.Error("model did not help", "request_id", string([]byte(x.ID)), "provider", a.LLM.Model.Provider, "error", err)
 	status, message := 400, err.Error()
 	if errors.Is(err, ErrIdentity) {
@@ -95,6 +104,8 @@ func (a *Asker) Ask(x *pdk.Exchange, body, sent []byte) (answer string, ok bool)
 	_ = Refuse(x, status, message)
 	return "", false
 }
+
+var errOverBudget = errors.New("the meter refused the call")
 
 // awayError tells clients less than the log.
 type awayError struct {
@@ -109,6 +120,10 @@ func (a *Asker) ask(x *pdk.Exchange, said string, sent []byte) (string, error) {
 	c := &Call{Config: &a.LLM, Model: a.LLM.Model}
 	if err := c.Model.resolve(x); err != nil {
 		return "", err
+	}
+	meter := MeterOf(x)
+	if meter != nil && !meter.Admit(x, c.Target()) {
+		return "", errOverBudget
 	}
 	messages := []any{Object{"role": "system", "content": a.Prompt}, Object{"role": "user", "content": said}}
 	if c.Model.Provider == "bedrock" && systemless.MatchString(c.Model.Name) {
@@ -129,6 +144,11 @@ func (a *Asker) ask(x *pdk.Exchange, said string, sent []byte) (string, error) {
 		return "", err
 	}
 	latency := time.Since(began).Milliseconds()
+	if meter != nil {
+		u, _ := UsageOf(raw)
+		u = c.Guess(u, Object{"messages": messages}, nil)
+		meter.Record(x, Result{c.Target(), u, c.Cost(u)})
+	}
 	if v, err := schema.DecodeJSON(raw); err == nil && c.Model.Provider == "gemini" && at(v, "candidates", 0, "finishReason") == "SAFETY" {
 		return "", errors.New("failed to convert AI response to Kong format: transformation generation candidate breached Gemini content safety")
 	}
@@ -213,7 +233,7 @@ func (a *Asker) record(x *pdk.Exchange, c *Call, whole, sent []byte, latency int
 	if model == "" {
 		model = c.Model.Name
 	}
-	tokens := u.object()
+	tokens := u.Object()
 	tokens["time_per_token"] = int64(0)
 	if u.Completion > 0 {
 		tokens["time_per_token"] = latency / u.Completion

@@ -27,7 +27,8 @@ func toBedrock(c *Call, r Object) (Object, error) {
 		if err != nil {
 			return nil, err
 		}
-		messages = append(messages, Object{"role": role, "content": content})
+		// Roles must alternate, and parallel tool results must share a message.
+		messages = appendTurn(messages, at(messages, len(messages)-1, "role") == role, role, "content", content)
 	}
 	if system != nil && systemless.MatchString(c.Model.Name) {
 		return nil, errors.New("system prompts are unsupported for model '" + c.Model.Name + "'")
@@ -41,32 +42,65 @@ func toBedrock(c *Call, r Object) (Object, error) {
 	if system != nil {
 		out["system"] = system
 	}
+	if isJSON, schema := responseFormat(r); schema != nil {
+		definition := put(Object{"schema": encoded(schema)}, "name", at(r, "response_format", "json_schema", "name"))
+		out["outputConfig"] = Object{"textFormat": Object{"type": "json_schema", "structure": Object{"jsonSchema": definition}}}
+	} else if isJSON {
+		return nil, errSchemaRequired
+	}
+	tools, err := bedrockTools(r)
+	if err != nil {
+		return nil, err
+	}
+	return put(out, "toolConfig", tools, "performanceConfig", c.performanceConfig(r),
+		"guardrailConfig", r["guardrailConfig"], "additionalModelRequestFields", own["additionalModelRequestFields"]), nil
+}
+
+func (c *Call) performanceConfig(r Object) any {
+	if latency := c.Model.Options.AWS.Latency; latency != "" {
+		return Object{"latency": latency}
+	}
+	return r["performanceConfig"]
+}
+
+// bedrockTools returns the toolConfig of a request, or nil.
+func bedrockTools(r Object) (any, error) {
 	tools := functions(r, func(f Object) Object {
-		return Object{"toolSpec": put(Object{"inputSchema": put(Object{}, "json", f["parameters"])}, "name", f["name"], "description", f["description"])}
+		spec := Object{"name": f["name"], "inputSchema": Object{"json": parameters(f)}}
+		if text(f["description"]) != "" {
+			spec["description"] = f["description"]
+		}
+		return Object{"toolSpec": spec}
 	})
-	config := object(own["toolConfig"])
-	if tools != nil {
+	if tools == nil {
+		return at(r, "bedrock", "toolConfig"), nil
+	}
+	var config any
+	switch mode, name := toolChoice(r); {
+	case name != "":
+		config = Object{"tools": tools, "toolChoice": Object{"tool": Object{"name": name}}}
+	case mode == "required":
+		config = Object{"tools": tools, "toolChoice": Object{"any": Object{}}}
+	case mode == "auto":
 		config = Object{"tools": tools}
+	case hasToolResults(r):
+		// Omitting the tools is the only way to forbid them, but tool results require them.
+		return nil, errors.New("tool_choice none is not supported after tool calls")
 	}
-	if config != nil {
-		out["toolConfig"] = config
-	}
-	return put(out, "guardrailConfig", r["guardrailConfig"], "additionalModelRequestFields", own["additionalModelRequestFields"]), nil
+	return config, nil
 }
 
 func bedrockContent(m Object) ([]any, error) {
 	if m["role"] == "tool" {
-		result := decoded(m["content"])
-		switch {
-		case result == nil:
-			return nil, errors.New("failed to decode function response arguments, not JSON format")
-		case object(result) == nil:
-			result = Object{"result": result}
+		content := plain(m["content"])
+		result := Object{"text": content}
+		if o := object(first(decoded(content), m["content"])); o != nil {
+			result = Object{"json": o}
 		}
-		return []any{Object{"toolResult": put(Object{"content": []any{Object{"json": result}}}, "toolUseId", m["tool_call_id"], "status", m["status"])}}, nil
+		return []any{Object{"toolResult": put(Object{"content": []any{result}}, "toolUseId", m["tool_call_id"], "status", m["status"])}}, nil
 	}
 	var out []any
-	if said, ok := m["content"].(string); ok && (said != "" || m["tool_calls"] == nil) {
+	if said, ok := m["content"].(string); ok && (strings.TrimSpace(said) != "" || m["tool_calls"] == nil) {
 		out = append(out, Object{"text": said})
 	}
 	for _, part := range list(m["content"]) {
@@ -76,16 +110,16 @@ func bedrockContent(m Object) ([]any, error) {
 		case "image_url":
 			mediaType, data, ok := picture(text(at(part, "image_url", "url")))
 			if !ok {
-				return nil, errors.New("pictures must be in the message, as data URLs")
+				return nil, errImageURL
 			}
 			part = Object{"image": Object{"format": strings.TrimPrefix(mediaType, "image/"), "source": Object{"bytes": data}}}
 		}
 		out = append(out, part)
 	}
 	for _, call := range list(m["tool_calls"]) {
-		input := decoded(at(call, "function", "arguments"))
-		if object(input) == nil {
-			return nil, errors.New("failed to decode function response arguments from assistant's message, not JSON format")
+		input, err := arguments(call)
+		if err != nil {
+			return nil, err
 		}
 		out = append(out, Object{"toolUse": put(Object{"input": input}, "toolUseId", at(call, "id"), "name", at(call, "function", "name"))})
 	}
@@ -95,37 +129,20 @@ func bedrockContent(m Object) ([]any, error) {
 	return out, nil
 }
 
-func bedrockReason(v any) any {
-	switch v {
-	case "max_tokens":
-		return "length"
-	case "tool_use":
-		return "tool_calls"
-	case "guardrail_intervened":
-		return v
-	}
-	return "stop"
-}
-
 func fromBedrock(c *Call, v any) (Object, error) {
 	content := list(at(v, "output", "message", "content"))
-	if len(content) == 0 {
+	if len(content) == 0 && at(v, "stopReason") == nil {
 		return nil, errors.New("no generation candidates received from Bedrock, or max_tokens too short")
 	}
-	message := Object{}
+	var texts strings.Builder
 	var tools []any
 	for _, part := range content {
-		if said, ok := at(part, "text").(string); ok && message["content"] == nil {
-			message["content"] = said
-		}
+		texts.WriteString(text(at(part, "text")))
 		if use := at(part, "toolUse"); use != nil {
-			tools = append(tools, tool(at(use, "toolUseId"), at(use, "name"), encoded(at(use, "input"))))
+			tools = append(tools, tool(at(use, "toolUseId"), at(use, "name"), encodedArguments(at(use, "input"))))
 		}
 	}
-	if tools != nil {
-		message["tool_calls"] = tools
-	}
-	out := c.said(message, bedrockReason(at(v, "stopReason")), usage(at(v, "usage", "inputTokens"), at(v, "usage", "outputTokens")))
+	out := c.completion(assistantMessage(texts.String(), tools), first(at(v, "stopReason"), "stop"), usage(v))
 	return put(out, "trace", at(v, "trace")), nil
 }
 
@@ -137,21 +154,23 @@ func fromBedrockEvent(s *Stream, e *event) {
 	index := number(at(v, "contentBlockIndex"))
 	switch e.name {
 	case "messageStart":
-		s.say(put(Object{"content": ""}, "role", at(v, "role")), nil)
+		s.delta(put(Object{"content": ""}, "role", at(v, "role")), nil)
 	case "contentBlockStart":
 		if use := at(v, "start", "toolUse"); use != nil {
 			s.tool(index, tool(at(use, "toolUseId"), at(use, "name"), ""))
 		}
 	case "contentBlockDelta":
 		if use := at(v, "delta", "toolUse"); use != nil {
-			s.tool(index, Object{"function": Object{"arguments": text(at(use, "input"))}})
+			s.toolArguments(index, text(at(use, "input")))
 			return
 		}
-		s.say(Object{"content": text(at(v, "delta", "text"))}, nil)
+		s.delta(Object{"content": text(at(v, "delta", "text"))}, nil)
+	case "contentBlockStop":
+		s.endBlock(index)
 	case "messageStop":
-		s.say(Object{}, bedrockReason(at(v, "stopReason")))
+		s.delta(Object{}, first(at(v, "stopReason"), "stop"))
 	case "metadata":
-		s.Usage = Usage{number(at(v, "usage", "inputTokens")), number(at(v, "usage", "outputTokens"))}
+		s.count(v)
 		s.end()
 	default:
 		if e.failed {

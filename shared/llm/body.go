@@ -1,6 +1,8 @@
 package llm
 
 import (
+	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -11,40 +13,83 @@ import (
 // BodySize is the field max_request_body_size.
 func BodySize() schema.Field {
 	return schema.Field{Name: "max_request_body_size", Type: schema.Integer, Default: 8192, Gt: new(0.0)}.
-		Described("The most bytes of a request that are read.")
+		Described("Largest request body in bytes. A larger client_body_buffer_size also applies.")
 }
 
-// Body returns the request as an object: JSON, or what a form has of one. It is nil for
-// everything else, and for what is longer than limit.
-func Body(x *pdk.Exchange, limit int64) Object {
-	raw, err := x.BufferBody(limit)
-	if err != nil {
-		return nil // too long, or the client did not send it whole
+// BodyLimit returns the request size limit of a plugin: its max_request_body_size, or
+// client_body_buffer_size where that has been raised beyond it.
+func BodyLimit(node pdk.Node, configured int64) int64 {
+	if buffer := node.BodyBuffer(); buffer > pdk.DefaultBodyBuffer {
+		return max(configured, buffer)
 	}
+	return configured
+}
+
+// ReadBody buffers the request body. An error is for the client, and names the limit.
+func ReadBody(x *pdk.Exchange, limit int64) ([]byte, error) {
+	raw, err := x.BufferBody(limit)
+	switch {
+	case errors.Is(err, pdk.ErrBodyTooLarge):
+		return nil, fmt.Errorf("request body exceeds the limit of %d bytes: raise max_request_body_size or client_body_buffer_size", limit)
+	case err != nil:
+		return nil, errors.New("request body could not be read")
+	}
+	return raw, nil
+}
+
+// Body is DecodeBody without the error.
+func Body(x *pdk.Exchange, limit int64) Object {
+	o, _ := DecodeBody(x, limit)
+	return o
+}
+
+// DecodeBody returns a JSON request, or the relevant fields of a form, as an object. It returns
+// nil for other bodies. An error is that of ReadBody.
+func DecodeBody(x *pdk.Exchange, limit int64) (Object, error) {
+	raw, err := ReadBody(x, limit)
+	if err != nil {
+		return nil, err
+	}
+	return decodeBody(x, raw)
+}
+
+func decodeBody(x *pdk.Exchange, raw []byte) (Object, error) {
 	contentType := x.Request.Header.Get("Content-Type")
 	switch payload.KindOf(contentType) {
 	case payload.Form, payload.Multipart:
 		form, err := payload.Parse(contentType, raw)
 		if err != nil {
-			return nil
+			return nil, nil
 		}
 		out := Object{}
 		for _, name := range []string{"model", "prompt", "stream"} {
+			if form.Count(name) > 1 {
+				return nil, nil // the provider might read another value than the gateway
+			}
 			if v, _, ok := form.Get(name); ok {
 				out[name] = v
 			}
 		}
-		return out
+		return out, nil
 	case payload.None:
 		if contentType != "" && !strings.Contains(strings.ToLower(contentType), "json") {
-			return nil
+			return nil, nil
 		}
 	}
-	o, err := schema.DecodeObject(raw)
-	if err != nil {
-		return nil
+	return DecodeJSON(raw)
+}
+
+// maxValues bounds the JSON values of a request, and so the memory that it decodes to.
+const maxValues = 500_000
+
+// DecodeJSON decodes a client's JSON object, and returns nil for anything else. An error is for
+// the client, and names the limit.
+func DecodeJSON(raw []byte) (Object, error) {
+	v, err := schema.DecodeLimited(raw, maxValues)
+	if err != nil && !errors.Is(err, schema.ErrSyntax) {
+		return nil, fmt.Errorf("request body: %w", err)
 	}
-	return o
+	return object(v), nil
 }
 
 // SetBody replaces the request by an object.

@@ -1,12 +1,25 @@
 package llm
 
-import "errors"
+import (
+	"errors"
+	"slices"
+	"strings"
+)
 
-// toCohere makes a request of its first API. One with tools goes as it is, to an address where
-// OpenAI's form is understood.
+const cohereV2 = "/v2/chat"
+
+// toCohere builds a request for Cohere's v1 API, or for v2 where tools or upstream_url need it.
 func toCohere(c *Call, r Object) (Object, error) {
-	if r["tools"] != nil {
-		return toOpenAI(c, r)
+	isJSON, schema := responseFormat(r)
+	if c.RouteType == Chat && (len(list(r["tools"])) > 0 || hasToolResults(r) || strings.HasSuffix(c.Model.Options.UpstreamURL, cohereV2)) {
+		c.operation = cohereV2
+		return toCohereV2(r), nil
+	}
+	for _, name := range []string{"response_format", "stream_options", "tools", "tool_choice", "parallel_tool_calls", "n"} {
+		delete(r, name)
+	}
+	if isJSON {
+		r["response_format"] = put(Object{"type": "json_object"}, "schema", schema)
 	}
 	put(r, "p", r["top_p"], "k", r["top_k"], "stop_sequences", stops(r))
 	delete(r, "top_p")
@@ -32,12 +45,43 @@ func toCohere(c *Call, r Object) (Object, error) {
 	return r, nil
 }
 
-func fromCohere(c *Call, v any) (Object, error) {
-	billed := at(v, "meta", "billed_units")
-	if billed == nil {
-		billed = at(v, "usage", "billed_units")
+func toCohereV2(r Object) Object {
+	out := put(Object{}, "p", r["top_p"], "k", r["top_k"], "stop_sequences", stops(r))
+	for _, name := range []string{"model", "stream", "max_tokens", "temperature", "seed", "frequency_penalty", "presence_penalty", "documents", "citation_options", "safety_mode", "strict_tools", "thinking"} {
+		put(out, name, r[name])
 	}
-	tokens := usage(at(billed, "input_tokens"), at(billed, "output_tokens"))
+	for _, m := range list(r["messages"]) {
+		message := put(Object{}, "role", at(m, "role"), "content", at(m, "content"), "tool_call_id", at(m, "tool_call_id"))
+		var calls []any
+		for _, call := range list(at(m, "tool_calls")) {
+			calls = append(calls, tool(at(call, "id"), at(call, "function", "name"), text(at(call, "function", "arguments"))))
+		}
+		if calls != nil {
+			message = Object{"role": "assistant", "tool_calls": calls}
+			if plan := plain(at(m, "content")); plan != "" {
+				message["tool_plan"] = plan
+			}
+		}
+		out["messages"] = append(list(out["messages"]), message)
+	}
+	tools := functions(r, func(f Object) Object {
+		return Object{"type": "function", "function": put(Object{"name": f["name"], "parameters": parameters(f)}, "description", f["description"])}
+	})
+	if mode, name := toolChoice(r); tools != nil {
+		// A function is forced by offering no other.
+		out["tools"] = slices.DeleteFunc(tools, func(t any) bool { return name != "" && at(t, "function", "name") != name })
+		if mode != "auto" {
+			out["tool_choice"] = strings.ToUpper(mode)
+		}
+	}
+	if isJSON, schema := responseFormat(r); isJSON {
+		out["response_format"] = put(Object{"type": "json_object"}, "json_schema", schema)
+	}
+	return out
+}
+
+func fromCohere(c *Call, v any) (Object, error) {
+	tokens := usage(v)
 	if generations := list(at(v, "generations")); generations != nil {
 		out := Object{"object": "text_completion", "model": c.Model.Name}
 		var choices []any
@@ -51,17 +95,14 @@ func fromCohere(c *Call, v any) (Object, error) {
 		return put(out, "id", at(v, "id")), nil
 	}
 	if said, ok := at(v, "text").(string); ok {
-		if tokens == nil {
-			tokens = usage(at(v, "token_count", "prompt_tokens"), at(v, "token_count", "response_tokens"))
-		}
-		return put(c.said(Object{"content": said}, "stop", tokens), "id", at(v, "generation_id")), nil
+		return put(c.completion(Object{"content": said}, first(at(v, "finish_reason"), "stop"), tokens), "id", at(v, "generation_id")), nil
 	}
 	if message := object(at(v, "message")); message != nil { // the second API
 		said := message["tool_plan"]
 		if said == nil {
 			said = plain(message["content"])
 		}
-		out := c.said(put(Object{"content": said}, "tool_calls", message["tool_calls"]), at(v, "finish_reason"), tokens)
+		out := c.completion(put(Object{"content": said}, "tool_calls", message["tool_calls"]), at(v, "finish_reason"), tokens)
 		return put(out, "id", at(v, "id")), nil
 	}
 	return nil, errors.New("'text' or 'generations' missing from cohere response body")
@@ -72,8 +113,13 @@ func fromCohereEvent(s *Stream, e *event) {
 	if v == nil {
 		return
 	}
-	count := func(billed any) {
-		s.Usage = Usage{number(at(billed, "input_tokens")), number(at(billed, "output_tokens"))}
+	finish := func(reason any) {
+		if reason == "ERROR" || reason == "TIMEOUT" {
+			s.failed(first(at(v, "delta", "error"), "the model failed while generating"))
+			return
+		}
+		s.delta(Object{}, first(reason, "stop"))
+		s.end()
 	}
 	kind := text(at(v, "event_type"))
 	if kind == "" {
@@ -82,26 +128,25 @@ func fromCohereEvent(s *Stream, e *event) {
 	switch kind {
 	case "stream-start":
 		s.id = at(v, "generation_id")
-		s.say(Object{"content": "", "role": "assistant"}, nil)
+		s.delta(Object{"content": "", "role": "assistant"}, nil)
 	case "text-generation":
-		s.say(Object{"content": text(at(v, "text"))}, nil)
+		s.delta(Object{"content": text(at(v, "text"))}, nil)
 	case "stream-end":
-		if billed := at(v, "response", "meta", "billed_units"); billed != nil {
-			count(billed)
-		} else if n := at(v, "response", "token_count"); n != nil {
-			s.Usage = Usage{number(at(n, "prompt_tokens")), number(at(n, "response_tokens"))}
-		}
-		s.end()
+		s.count(at(v, "response"))
+		finish(at(v, "finish_reason"))
 	case "message-start":
 		s.id = at(v, "id")
-		s.say(Object{"content": "", "role": "assistant"}, nil)
+		s.delta(Object{"content": "", "role": "assistant"}, nil)
 	case "content-delta":
-		s.say(Object{"content": text(at(v, "delta", "message", "content", "text"))}, nil)
+		s.delta(Object{"content": text(at(v, "delta", "message", "content", "text"))}, nil)
 	case "tool-call-start", "tool-call-delta":
 		s.tool(number(at(v, "index")), object(at(v, "delta", "message", "tool_calls")))
+	case "tool-plan-delta":
+		s.delta(Object{"content": text(at(v, "delta", "message", "tool_plan"))}, nil)
+	case "tool-call-end":
+		s.endBlock(number(at(v, "index")))
 	case "message-end":
-		count(at(v, "delta", "usage", "billed_units"))
-		s.say(Object{}, at(v, "delta", "finish_reason"))
-		s.end()
+		s.count(at(v, "delta"))
+		finish(at(v, "delta", "finish_reason"))
 	}
 }

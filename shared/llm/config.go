@@ -1,5 +1,7 @@
 package llm
 
+import "encoding/json"
+
 // What clients ask for: the values of route_type.
 const (
 	Chat        = "llm/v1/chat"
@@ -27,6 +29,8 @@ type Auth struct {
 	AWSAccessKeyID        *string `json:"aws_access_key_id"`
 	AWSSecretAccessKey    *string `json:"aws_secret_access_key"`
 	AllowOverride         bool    `json:"allow_override"`
+	GCPMetadataURL        *string `json:"gcp_metadata_url"`
+	GCPOAuthTokenURL      *string `json:"gcp_oauth_token_url"`
 }
 
 // Model is a model of a provider.
@@ -34,6 +38,8 @@ type Model struct {
 	Provider string  `json:"provider"`
 	Name     string  `json:"name"`
 	Options  Options `json:"options"`
+	// Alias is another name that clients may use for the model.
+	Alias string `json:"model_alias"`
 }
 
 // Options of a model; nil and "" are not set.
@@ -64,6 +70,51 @@ type Options struct {
 		UseCache     bool `json:"use_cache"`
 		WaitForModel bool `json:"wait_for_model"`
 	} `json:"huggingface"`
+
+	CacheReadCost        *float64          `json:"cache_read_cost"`
+	CacheWriteCost       *float64          `json:"cache_write_cost"`
+	EmbeddingsDimensions *int64            `json:"embeddings_dimensions"`
+	Cohere               CohereOptions     `json:"cohere"`
+	Dashscope            DashscopeOptions  `json:"dashscope"`
+	Databricks           DatabricksOptions `json:"databricks"`
+	// AWS holds the rest of the bedrock record: the type of Bedrock is published API.
+	AWS AWSOptions `json:"-"`
+}
+
+// CohereOptions apply to Cohere's models.
+type CohereOptions struct {
+	EmbeddingInputType string `json:"embedding_input_type"`
+}
+
+// DashscopeOptions apply to Alibaba Cloud DashScope.
+type DashscopeOptions struct {
+	// International selects the endpoint outside China; nil means true.
+	International *bool `json:"international"`
+}
+
+// DatabricksOptions apply to Databricks.
+type DatabricksOptions struct {
+	WorkspaceInstanceID string `json:"workspace_instance_id"`
+}
+
+// AWSOptions apply to Bedrock.
+type AWSOptions struct {
+	AssumeRoleARN       *string `json:"aws_assume_role_arn"`
+	RoleSessionName     string  `json:"aws_role_session_name"`
+	STSEndpointURL      string  `json:"aws_sts_endpoint_url"`
+	EmbeddingsNormalize bool    `json:"embeddings_normalize"`
+	Latency             string  `json:"performance_config_latency"`
+}
+
+// UnmarshalJSON decodes the bedrock record into both Bedrock and AWS.
+func (o *Options) UnmarshalJSON(data []byte) error {
+	type fields Options
+	if err := json.Unmarshal(data, (*fields)(o)); err != nil {
+		return err
+	}
+	return json.Unmarshal(data, &struct {
+		AWS *AWSOptions `json:"bedrock"`
+	}{&o.AWS})
 }
 
 // Logging says what records of requests have of a call.
@@ -78,6 +129,6 @@ func (m *Model) texts() []*string {
 	o := &m.Options
 	return []*string{
 		&m.Name, &o.AnthropicVersion, &o.AzureInstance, &o.AzureAPIVersion, &o.AzureDeploymentID,
-		&o.Gemini.APIEndpoint, &o.Gemini.ProjectID, &o.Gemini.LocationID, &o.Bedrock.AWSRegion,
+		&o.Gemini.APIEndpoint, &o.Gemini.ProjectID, &o.Gemini.LocationID, &o.Bedrock.AWSRegion, &o.Databricks.WorkspaceInstanceID,
 	}
 }

@@ -58,7 +58,7 @@ func TestRequests(t *testing.T) {
 			"anthropic with tools", llm.Chat, `{"provider":"anthropic","name":"claude"}`, used,
 			`{"messages":[{"role":"user","content":[{"type":"text","text":"Add"},{"type":"image","source":{"type":"base64","media_type":"image/png","data":"QUJD"}}]},` +
 				`{"role":"assistant","content":[{"type":"tool_use","id":"c1","name":"add","input":{"a":1}}]},{"role":"user","content":[{"type":"tool_result","tool_use_id":"c1","content":"{\"sum\":3}"}]}],` +
-				`"tools":[{"name":"add","description":"adds","input_schema":{"type":"object"}}],"tool_choice":{"type":"auto"},"model":"claude","stream":false}`,
+				`"tools":[{"name":"add","description":"adds","input_schema":{"type":"object"}}],"tool_choice":{"type":"auto"},"max_tokens":4096,"model":"claude","stream":false}`,
 		},
 		{"anthropic completion", llm.Completions, `{"provider":"anthropic","name":"claude"}`, text, `{"prompt":"Human: Say hi\n\nAssistant:","max_tokens_to_sample":10,"model":"claude","stream":false}`},
 		{
@@ -87,8 +87,8 @@ func TestRequests(t *testing.T) {
 		},
 		{
 			"gemini with tools", llm.Chat, `{"provider":"gemini","name":"gemini-1.5"}`, used,
-			`{"contents":[{"role":"user","parts":[{"text":"Add"},{"inlineData":{"mimeType":"image/png","data":"QUJD"}}]},{"role":"model","parts":[{"functionCall":{"name":"add","args":{"a":1}}}]},` +
-				`{"role":"user","parts":[{"functionResponse":{"name":"add","response":{"content":"{\"sum\":3}"}}}]}],"tools":[{"function_declarations":[{"name":"add","description":"adds","parameters":{"type":"object"}}]}],"generationConfig":{}}`,
+			`{"contents":[{"role":"user","parts":[{"text":"Add"},{"inlineData":{"mimeType":"image/png","data":"QUJD"}}]},{"role":"model","parts":[{"functionCall":{"id":"c1","name":"add","args":{"a":1}}}]},` +
+				`{"role":"user","parts":[{"functionResponse":{"id":"c1","name":"add","response":{"content":"{\"sum\":3}"}}}]}],"tools":[{"function_declarations":[{"name":"add","description":"adds","parameters":{"type":"object"}}]}],"generationConfig":{}}`,
 		},
 		{"old gemini", llm.Chat, `{"provider":"gemini","name":"gemini-1.0-pro"}`, chat, "error transforming to gemini://llm/v1/chat: system prompts aren't supported on gemini-1.0 models"},
 		{"gemini completion", llm.Completions, `{"provider":"gemini","name":"g"}`, text, "no transformer for gemini://llm/v1/completions"},
@@ -137,11 +137,11 @@ func TestAnswers(t *testing.T) {
 	}{
 		{
 			"anthropic", llm.Chat, `{"provider":"anthropic","name":"c"}`, `{"id":"msg_1","type":"message","role":"assistant","model":"claude-3","content":[{"type":"text","text":"Hi"},{"type":"tool_use","id":"t1","name":"add","input":{"a":1}}],"stop_reason":"tool_use","usage":{"input_tokens":2,"output_tokens":3}}`,
-			`{"id":"msg_1","object":"chat.completion","model":"claude-3","choices":[{"index":0,"finish_reason":"tool_use","message":{"role":"assistant","content":"Hi","tool_calls":[{"id":"t1","type":"function","function":{"name":"add","arguments":"{\"a\":1}"}}]}}],` + usage + `}`,
+			`{"id":"msg_1","object":"chat.completion","model":"claude-3","choices":[{"index":0,"finish_reason":"tool_calls","message":{"role":"assistant","content":"Hi","tool_calls":[{"id":"t1","type":"function","function":{"name":"add","arguments":"{\"a\":1}"}}]}}],` + usage + `}`,
 		},
 		{
 			"anthropic completion", llm.Completions, `{"provider":"anthropic","name":"c"}`, `{"type":"completion","id":"compl_1","completion":" Hi","stop_reason":"stop_sequence","model":"claude-2"}`,
-			`{"id":"compl_1","object":"text_completion","model":"claude-2","choices":[{"index":0,"text":" Hi","finish_reason":"stop_sequence"}]}`,
+			`{"id":"compl_1","object":"text_completion","model":"claude-2","choices":[{"index":0,"text":" Hi","finish_reason":"stop"}]}`,
 		},
 		{"anthropic error", llm.Chat, `{"provider":"anthropic"}`, `{"type":"error"}`, `'content' not in anthropic://llm/v1/chat response`},
 		{
@@ -154,12 +154,12 @@ func TestAnswers(t *testing.T) {
 		},
 		{
 			"cohere's second API", llm.Chat, `{"provider":"cohere","name":"command"}`, `{"id":"g1","finish_reason":"COMPLETE","message":{"role":"assistant","content":[{"type":"text","text":"Hi"}]},"usage":{"billed_units":{"input_tokens":2,"output_tokens":3}}}`,
-			`{"id":"g1","object":"chat.completion","model":"command","choices":[{"index":0,"finish_reason":"COMPLETE","message":{"role":"assistant","content":"Hi"}}],` + usage + `}`,
+			`{"id":"g1","object":"chat.completion","model":"command","choices":[{"index":0,"finish_reason":"stop","message":{"role":"assistant","content":"Hi"}}],` + usage + `}`,
 		},
 		{"cohere error", llm.Chat, `{"provider":"cohere"}`, `{"oops":1}`, `'text' or 'generations' missing from cohere response body`},
 		{
 			"ollama", llm.Chat, `{"provider":"llama2","options":{"llama2_format":"ollama","max_tokens":3}}`, `{"model":"llama2","created_at":"2024-01-15T08:13:38Z","message":{"role":"assistant","content":"Hi"},"done":true,"prompt_eval_count":2,"eval_count":3}`,
-			`{"object":"chat.completion","model":"llama2","created":"2024-01-15T08:13:38Z","choices":[{"index":0,"finish_reason":"length","message":{"role":"assistant","content":"Hi"}}],` + usage + `}`,
+			`{"object":"chat.completion","model":"llama2","created":1705306418,"choices":[{"index":0,"finish_reason":"length","message":{"role":"assistant","content":"Hi"}}],` + usage + `}`,
 		},
 		{
 			"ollama completion", llm.Completions, `{"provider":"mistral","options":{"mistral_format":"ollama"}}`, `{"model":"m","response":"Hi","done":true,"prompt_eval_count":2,"eval_count":3}`,
@@ -179,8 +179,8 @@ func TestAnswers(t *testing.T) {
 			`{"object":"chat.completion","model":"g","choices":[{"index":0,"finish_reason":"stop","message":{"role":"assistant","content":"Hi"}}],` + usage + `}`,
 		},
 		{
-			"gemini with a call", llm.Chat, `{"provider":"gemini","name":"g"}`, `{"candidates":[{"content":{"parts":[{"functionCall":{"name":"add","args":{"a":1}}}]}}]}`,
-			`{"object":"chat.completion","model":"g","choices":[{"index":0,"message":{"role":"assistant","tool_calls":[{"type":"function","function":{"name":"add","arguments":"{\"a\":1}"}}]}}]}`,
+			"gemini with a call", llm.Chat, `{"provider":"gemini","name":"g"}`, `{"candidates":[{"content":{"parts":[{"functionCall":{"id":"c1","name":"add","args":{"a":1}}}]}}]}`,
+			`{"object":"chat.completion","model":"g","choices":[{"index":0,"finish_reason":"tool_calls","message":{"role":"assistant","tool_calls":[{"id":"c1","type":"function","function":{"name":"add","arguments":"{\"a\":1}"}}]}}]}`,
 		},
 		{"gemini says nothing", llm.Chat, `{"provider":"gemini"}`, `{"promptFeedback":{"blockReason":"SAFETY"}}`, `no generation candidates received from Gemini, or max_tokens too short`},
 		{
@@ -190,11 +190,11 @@ func TestAnswers(t *testing.T) {
 		{"bedrock says nothing", llm.Chat, `{"provider":"bedrock"}`, `{}`, `no generation candidates received from Bedrock, or max_tokens too short`},
 		{
 			"huggingface", llm.Chat, `{"provider":"huggingface","name":"h"}`, `{"object":"chat.completion","model":"x","choices":[{"index":0,"message":{"role":"assistant","content":"Hi"},"finish_reason":"stop"}],` + usage + `}`,
-			`{"object":"chat.completion","model":"h","choices":[{"index":0,"finish_reason":"complete","message":{"role":"assistant","content":"Hi"}}],` + usage + `}`,
+			`{"object":"chat.completion","model":"h","choices":[{"index":0,"finish_reason":"stop","message":{"role":"assistant","content":"Hi"}}],` + usage + `}`,
 		},
 		{
 			"huggingface completion", llm.Completions, `{"provider":"huggingface","name":"h"}`, `[{"generated_text":"Hi"}]`,
-			`{"object":"llm/v1/completions","model":"h","choices":[{"index":0,"finish_reason":"complete","text":"Hi","message":{"role":"assistant","content":"Hi"}}],"usage":{}}`,
+			`{"object":"llm/v1/completions","model":"h","choices":[{"index":0,"finish_reason":"stop","text":"Hi","message":{"role":"assistant","content":"Hi"}}],"usage":{}}`,
 		},
 		{"huggingface error", llm.Chat, `{"provider":"huggingface"}`, `{"error":"Model is loading"}`, `API error: Model is loading`},
 		{"openai error", llm.Chat, `{"provider":"openai"}`, `{"error":1}`, `'choices' not in llm/v1/chat response`},

@@ -1,7 +1,8 @@
-// Package llm knows how to talk to language models: the forms in which providers take requests
-// and answer, whole or in streams, where they are found, how one shows who one is, and what an
-// answer has cost. Clients speak OpenAI's form, or a provider's own where a config says so.
+// Package llm translates requests, responses and streams between clients and language model
+// providers. It also resolves provider URLs, authenticates calls and counts tokens and cost.
+// Clients use OpenAI's format unless a config names another.
 //
-// A provider is a line in a table and functions over decoded JSON. The plugins of the
-// family ai- share the package; it refuses to know their phases.
+// A provider is a table entry plus functions over decoded JSON. Translation never changes the
+// nested values of a request, so that one request can be sent to several providers. The plugin
+// phases are in the subpackage proxy.
 package llm

@@ -139,19 +139,29 @@ func values(r *bufio.Reader) func() (event, error) {
 		}
 		if inList && !d.More() {
 			if _, err := d.Token(); err != nil {
-				return event{}, fmt.Errorf("read JSON: %w", err)
+				return event{}, truncated(err)
 			}
 			inList = false
 		}
 		var data json.RawMessage
 		if err := d.Decode(&data); err != nil {
-			if errors.Is(err, io.EOF) {
+			if errors.Is(err, io.EOF) && !inList {
 				return event{}, io.EOF
 			}
-			return event{}, fmt.Errorf("read JSON: %w", err)
+			return event{}, truncated(err)
 		}
 		return event{data: data}, nil
 	}
+}
+
+// errTruncated means that the body ended within a JSON value.
+var errTruncated = errors.New("the stream is truncated")
+
+func truncated(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return errTruncated
+	}
+	return fmt.Errorf("read JSON: %w", err)
 }
 
 // messages reads those of AWS's event streams.

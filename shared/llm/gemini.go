@@ -7,57 +7,61 @@ import (
 )
 
 func toGemini(c *Call, r Object) (Object, error) {
-	var system strings.Builder
-	contents := []any{}
-	names := map[any]any{} // of functions, by the ids of their calls
-	var last any
-	for i, v := range list(r["messages"]) {
-		m := object(v)
-		role := "user"
-		var parts []any
-		switch m["role"] {
-		case "system":
-			system.WriteString(plain(m["content"]))
-			continue
-		case "tool":
-			name := m["name"]
-			if name == nil {
-				name = names[m["tool_call_id"]]
-			}
-			if name == nil {
-				name = last
-			}
-			parts = []any{Object{"functionResponse": put(Object{"response": Object{"content": m["content"]}}, "name", name)}}
-		case "assistant":
-			role = "model"
-		}
-		if parts == nil {
-			var err error
-			if parts, err = geminiParts(m["content"], i+1); err != nil {
-				return nil, err
-			}
-		}
-		for _, call := range list(m["tool_calls"]) {
-			last = at(call, "function", "name")
-			if id, ok := at(call, "id").(string); ok {
-				names[id] = last
-			}
-			parts = append(parts, Object{"functionCall": put(Object{}, "name", last, "args", decoded(at(call, "function", "arguments")))})
-		}
-		contents = append(contents, Object{"role": role, "parts": parts})
+	contents, system, err := c.geminiContents(list(r["messages"]))
+	if err != nil {
+		return nil, err
 	}
-	out := Object{"contents": contents, "generationConfig": put(Object{},
-		"maxOutputTokens", r["max_tokens"], "stopSequences", stops(r), "temperature", r["temperature"], "topK", r["top_k"], "topP", r["top_p"])}
-	if system.Len() > 0 {
+	config := put(Object{}, "maxOutputTokens", r["max_tokens"], "stopSequences", stops(r), "temperature", r["temperature"], "topK", r["top_k"], "topP", r["top_p"])
+	if isJSON, schema := responseFormat(r); isJSON {
+		config["responseMimeType"] = "application/json"
+		putSchema(config, schema, "responseSchema", "responseJsonSchema")
+	}
+	out := Object{"contents": contents, "generationConfig": config}
+	if instruction := strings.Join(system, "\n"); instruction != "" {
 		if strings.HasPrefix(c.Model.Name, "gemini-1.0") {
 			return nil, errors.New("system prompts aren't supported on gemini-1.0 models")
 		}
-		out["systemInstruction"] = Object{"parts": []any{Object{"text": system.String()}}}
+		out["systemInstruction"] = Object{"parts": []any{Object{"text": instruction}}}
 	}
-	if tools := functions(r, func(f Object) Object { return f }); tools != nil {
-		out["tools"] = []any{Object{"function_declarations": tools}}
+	geminiTools(out, r)
+	return out, nil
+}
+
+func (c *Call) geminiContents(messages []any) (contents []any, system []string, err error) {
+	contents = []any{}
+	var calls, results []any
+	for i, m := range messages {
+		role := "user"
+		var parts []any
+		switch at(m, "role") {
+		case "system":
+			system = append(system, plain(at(m, "content")))
+			continue
+		case "tool":
+			if results = append(results, m); at(messages, i+1, "role") == "tool" {
+				continue
+			}
+			parts, err = c.geminiResults(results, calls)
+			results, calls = nil, nil
+		case "assistant":
+			role = "model"
+			if calls = list(at(m, "tool_calls")); len(calls) > 0 {
+				parts, err = c.geminiCalls(calls)
+				if content := plain(at(m, "content")); content != "" {
+					parts = append([]any{Object{"text": content}}, parts...)
+				}
+				break
+			}
+			fallthrough
+		default:
+			parts, err = geminiParts(at(m, "content"), i+1)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		contents = append(contents, Object{"role": role, "parts": parts})
 	}
-	return put(out, "tool_config", r["tool_config"]), nil
+	return contents, system, nil
 }
 
 // geminiParts are the parts of the message at a position.
@@ -101,71 +105,46 @@ func geminiParts(content any, position int) ([]any, error) {
 	return out, nil
 }
 
-// geminiSaid is the message of the first candidate; nil when it has none.
-func geminiSaid(v any) Object {
-	var words strings.Builder
-	var tools []any
-	parts := list(at(v, "candidates", 0, "content", "parts"))
-	for _, part := range parts {
-		words.WriteString(text(at(part, "text")))
-		if call := at(part, "functionCall"); call != nil {
-			tools = append(tools, tool(at(call, "id"), at(call, "name"), encoded(at(call, "args"))))
+// geminiCandidate returns the text, tool calls and stop reason of the first candidate.
+func geminiCandidate(v any) (content string, calls []any, reason any) {
+	var texts strings.Builder
+	for _, part := range list(at(v, "candidates", 0, "content", "parts")) {
+		if at(part, "thought") != true {
+			texts.WriteString(text(at(part, "text")))
+		}
+		if f := at(part, "functionCall"); f != nil {
+			calls = append(calls, addSignature(tool(at(f, "id"), at(f, "name"), encodedArguments(at(f, "args"))), text(at(part, "thoughtSignature"))))
 		}
 	}
-	switch {
-	case len(parts) == 0:
-		return nil
-	case tools == nil:
-		return Object{"content": words.String()}
-	case words.Len() == 0:
-		return Object{"tool_calls": tools}
-	}
-	return Object{"content": words.String(), "tool_calls": tools}
-}
-
-func geminiReason(v any) any {
-	if reason := text(at(v, "candidates", 0, "finishReason")); reason != "" {
-		return strings.ToLower(reason)
-	}
-	return nil
-}
-
-func geminiUsage(v any) Object {
-	return usage(at(v, "usageMetadata", "promptTokenCount"), at(v, "usageMetadata", "candidatesTokenCount"))
+	return texts.String(), calls, at(v, "candidates", 0, "finishReason")
 }
 
 func fromGemini(c *Call, v any) (Object, error) {
 	if len(list(at(v, "candidates"))) == 0 {
 		return nil, errors.New("no generation candidates received from Gemini, or max_tokens too short")
 	}
-	said := geminiSaid(v)
-	if said == nil {
-		said = Object{"content": ""} // it was stopped before it said anything
-	}
-	return c.said(said, geminiReason(v), geminiUsage(v)), nil
+	content, calls, reason := geminiCandidate(v)
+	return put(c.completion(assistantMessage(content, calls), first(reason, "stop"), usage(v)), "id", at(v, "responseId")), nil
 }
 
 func fromGeminiEvent(s *Stream, e *event) {
 	v := e.decode(s)
-	if v == nil {
+	if cause := at(v, "error"); cause != nil {
+		s.failed(cause)
 		return
 	}
-	if complaint := at(v, "error"); complaint != nil {
-		s.failed(complaint)
-		return
+	s.count(v) // cumulative
+	s.id = first(s.id, at(v, "responseId"))
+	content, calls, reason := geminiCandidate(v)
+	if at(v, "promptFeedback", "blockReason") != nil {
+		reason = "safety"
 	}
-	if u := geminiUsage(v); u != nil { // each event says what it was so far
-		s.Usage = Usage{number(u["prompt_tokens"]), number(u["completion_tokens"])}
+	if calls != nil && content != "" {
+		s.delta(Object{"content": content}, nil)
+		content = ""
 	}
-	said, reason := geminiSaid(v), geminiReason(v)
-	if said == nil && reason == nil {
-		return
+	s.wholeTools(calls)
+	if content != "" || reason != nil {
+		s.delta(Object{"content": content}, reason)
 	}
-	if said == nil {
-		said = Object{}
-	}
-	for i, t := range list(said["tool_calls"]) {
-		t.(Object)["index"] = int64(i)
-	}
-	s.say(put(said, "role", "assistant"), reason)
 }

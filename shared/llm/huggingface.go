@@ -11,10 +11,8 @@ func toHuggingface(c *Call, r Object) (Object, error) {
 	if c.RouteType == Chat {
 		return r, nil
 	}
-	parameters := object(r["parameters"])
-	if parameters == nil {
-		parameters = Object{}
-	}
+	delete(r, "stream_options")
+	parameters := cloned(r["parameters"])
 	for from, to := range map[string]string{"top_k": "top_k", "top_p": "top_p", "temperature": "temperature", "max_tokens": "max_new_tokens"} {
 		if parameters[to] == nil {
 			put(parameters, to, r[from])
@@ -54,13 +52,14 @@ func fromHuggingface(c *Call, v any) (Object, error) {
 	choices := make([]any, len(said))
 	for i, m := range said {
 		message := put(Object{"role": "assistant", "content": plain(at(m, "content"))}, "tool_calls", at(m, "tool_calls"))
-		choices[i] = Object{"index": int64(i), "finish_reason": "complete", "message": message}
+		reason := finishReason(first(at(v, "choices", i, "finish_reason"), at(v, i, "details", "finish_reason"), "stop"), at(m, "tool_calls", 0) != nil)
+		choices[i] = Object{"index": int64(i), "finish_reason": reason, "message": message}
 		if c.RouteType == Completions {
 			choices[i].(Object)["text"] = message["content"]
 		}
 	}
 	out["choices"] = choices
-	return put(out, "object", at(v, "object")), nil
+	return put(out, "object", at(v, "object"), "id", at(v, "id"), "created", at(v, "created")), nil
 }
 
 // fromHuggingfaceEvent reads what its inference servers send, also for Llama 2.
@@ -77,18 +76,22 @@ func fromHuggingfaceEvent(s *Stream, e *event) {
 		s.failed(complaint)
 		return
 	}
-	if name := text(at(v, "model")); name != "" {
-		s.model = name
-	}
-	if u := at(v, "usage"); u != nil {
-		s.Usage = Usage{number(at(u, "prompt_tokens")), number(at(u, "completion_tokens"))}
-	}
+	s.setModel(at(v, "model"))
+	s.count(v)
 	if token := at(v, "token"); token != nil {
 		if at(token, "special") != true {
-			s.say(Object{"content": text(at(token, "text"))}, nil)
+			s.delta(Object{"content": text(at(token, "text"))}, nil)
+		}
+		if at(v, "generated_text") != nil { // the last event
+			s.delta(Object{}, first(at(v, "details", "finish_reason"), "stop"))
 		}
 		return
 	}
-	delta := at(v, "choices", 0, "delta")
-	s.say(put(Object{"content": text(at(delta, "content")), "role": "assistant"}, "tool_calls", at(delta, "tool_calls")), at(v, "choices", 0, "finish_reason"))
+	choice := at(v, "choices", 0)
+	for _, call := range listed(at(choice, "delta", "tool_calls")) {
+		s.tool(number(at(call, "index")), object(call))
+	}
+	if content, reason := at(choice, "delta", "content"), at(choice, "finish_reason"); content != nil || reason != nil {
+		s.delta(Object{"content": text(content)}, reason)
+	}
 }

@@ -3,6 +3,7 @@ package llm
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/amazon"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
 // identityTimeout bounds the wait for a cloud to say who one is.
@@ -40,18 +42,26 @@ type Identity struct {
 // NewIdentity returns the identity that a config gives. Secrets that could not be resolved are
 // an error: what the machine has must not take their place.
 func NewIdentity(env pdk.Env, c *Config) (*Identity, error) {
-	auth := &c.Auth
-	keys := amazon.Keys{ID: auth.AWSAccessKeyID, Secret: auth.AWSSecretAccessKey}
+	auth, aws := &c.Auth, &c.Model.Options.AWS
+	keys := amazon.Keys{ID: auth.AWSAccessKeyID, Secret: auth.AWSSecretAccessKey, Role: aws.AssumeRoleARN}
 	if err := keys.Check(); err != nil {
 		return nil, err
 	}
 	if key := auth.GCPServiceAccountJSON; key != nil && *key == "" {
 		return nil, errors.New("the key file of the service account is empty")
 	}
+	for _, address := range []*string{auth.GCPMetadataURL, auth.GCPOAuthTokenURL} {
+		if address != nil && *address == "" {
+			return nil, errors.New("gcp_metadata_url or gcp_oauth_token_url is empty")
+		}
+	}
 	i := &Identity{config: c}
 	if c.Model.Provider == "bedrock" && !env.Validating() {
 		region := amazon.Region()
-		i.amazon = amazon.New(amazon.Options{Keys: keys, Region: region, Machine: amazon.Machine(env, region, false)})
+		if own := c.Model.Options.Bedrock.AWSRegion; checkHost(own) == nil { // not a template
+			region = cmp.Or(region, own)
+		}
+		i.amazon = amazon.New(amazon.Options{Keys: keys, Region: region, Endpoint: aws.STSEndpointURL, Session: aws.RoleSessionName, Machine: amazon.Machine(env, region, false)})
 	}
 	return i, nil
 }
@@ -132,6 +142,9 @@ func (i *Identity) account() (oauth2.TokenSource, error) {
 	if own := i.config.Auth.GCPServiceAccountJSON; own != nil {
 		key = *own
 	}
+	if address := i.config.Auth.GCPMetadataURL; key == "" && address != nil {
+		return metadataTokens(*address), nil
+	}
 	if key == "" {
 		return google.ComputeTokenSource("", scope), nil
 	}
@@ -139,6 +152,33 @@ func (i *Identity) account() (oauth2.TokenSource, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: key file of the service account is none", ErrIdentity) // and may be told nobody
 	}
+	if address := i.config.Auth.GCPOAuthTokenURL; address != nil {
+		account.Audience, account.TokenURL = account.TokenURL, *address
+	}
 	ctx := context.WithValue(context.Background(), oauth2.HTTPClient, &http.Client{Timeout: identityTimeout})
 	return account.TokenSource(ctx), nil
+}
+
+// metadataTokens is the URL of a metadata server's token endpoint. Google's library takes
+// another server only from the environment, for the whole process.
+type metadataTokens string
+
+// Token follows oauth2.TokenSource.
+func (m metadataTokens) Token() (*oauth2.Token, error) {
+	r, err := http.NewRequestWithContext(context.Background(), http.MethodGet, string(m), nil)
+	if err != nil {
+		return nil, errors.New("gcp_metadata_url is not a valid URL")
+	}
+	r.Header.Set("Metadata-Flavor", "Google")
+	r.Close = true
+	response, err := relay.New(relay.Options{Timeout: identityTimeout, Verify: true}).Do(r)
+	if err != nil {
+		return nil, err
+	}
+	token := new(oauth2.Token)
+	if response.Status != http.StatusOK || json.Unmarshal(response.Body, token) != nil || token.AccessToken == "" {
+		return nil, fmt.Errorf("the metadata server sent status %d and no token", response.Status)
+	}
+	token.Expiry = time.Now().Add(time.Duration(token.ExpiresIn) * time.Second)
+	return token, nil
 }

@@ -1,6 +1,10 @@
 package llm
 
-import "github.com/sluice-gateway/sluice/shared/schema"
+import (
+	"maps"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
 
 // Object is a decoded JSON object.
 type Object = schema.Object
@@ -13,7 +17,7 @@ func at(v any, path ...any) any {
 			v = object(v)[step]
 		case int:
 			l := list(v)
-			if step >= len(l) {
+			if step < 0 || step >= len(l) {
 				return nil
 			}
 			v = l[step]
@@ -68,9 +72,26 @@ func encoded(v any) string {
 
 // decoded reads JSON in a text; nil when there is none.
 func decoded(s any) any {
-	v, err := schema.DecodeJSON([]byte(text(s)))
+	v, err := schema.DecodeLimited([]byte(text(s)), maxValues)
 	if err != nil {
 		return nil
 	}
 	return v
+}
+
+// first returns the first value that is not nil.
+func first(values ...any) any {
+	for _, v := range values {
+		if v != nil {
+			return v
+		}
+	}
+	return nil
+}
+
+// cloned returns a shallow copy of an object, or an empty object for any other value.
+func cloned(v any) Object {
+	out := Object{}
+	maps.Copy(out, object(v))
+	return out
 }

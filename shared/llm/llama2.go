@@ -7,6 +7,9 @@ import (
 
 // toInstructions writes a chat as the one text that Llama 2 was trained with.
 func toInstructions(c *Call, r Object) (Object, error) {
+	if isJSON, _ := responseFormat(r); isJSON || len(list(r["tools"])) > 0 {
+		return nil, errors.New("tools, tool_choice and response_format are not supported in the raw format")
+	}
 	messages := list(r["messages"])
 	if c.RouteType == Completions {
 		messages = []any{Object{"role": "system", "content": "You are a helpful assistant."}, Object{"role": "user", "content": r["prompt"]}}
@@ -51,5 +54,5 @@ func fromInstructions(c *Call, v any) (Object, error) {
 	if i := strings.LastIndex(said, "[/INST]"); i >= 0 { // some servers say the question again
 		said = said[i+len("[/INST]"):]
 	}
-	return c.said(Object{"content": strings.TrimSpace(said)}, nil, object(at(v, "usage"))), nil
+	return c.completion(Object{"content": strings.TrimSpace(said)}, nil, object(at(v, "usage"))), nil
 }

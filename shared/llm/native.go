@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -35,36 +36,91 @@ func Named(format string, x *pdk.Exchange) (model string, stream bool) {
 	return model, operation == "converse-stream" || operation == "streamGenerateContent"
 }
 
-// Tune sets the config's options in a native request.
+// nativeOperations match the operations that clients of the other native formats may choose.
+var nativeOperations = map[string]*regexp.Regexp{
+	Anthropic:   regexp.MustCompile(`/v1/messages/count_tokens$`),
+	Cohere:      regexp.MustCompile(`/v[12]/(chat|rerank|embed)$`),
+	Huggingface: regexp.MustCompile(`/generate(_stream)?$`),
+}
+
+var errNoPrompt = errors.New("request body doesn't contain valid prompts")
+
+// Wanted returns the model that a request names and whether it asks for a stream.
+func Wanted(format string, x *pdk.Exchange, r Object) (model string, stream bool) {
+	if operations[format] != nil {
+		return Named(format, x)
+	}
+	return text(r["model"]), r["stream"] == true || r["stream"] == "true" || format == Huggingface && strings.HasSuffix(x.Request.Path, "/generate_stream")
+}
+
+// FitsNative is Fits for a format other than OpenAI's. It also selects the operation, from the
+// client's path or the shape of the body.
+func (c *Call) FitsNative(format, path string, r Object) error {
+	if pattern := nativeOperations[format]; pattern != nil {
+		c.operation = pattern.FindString(path)
+	}
+	messages, _ := Messages(format, r)
+	switch {
+	case c.FromMessages && c.operation != "":
+		return errors.New("count_tokens needs the anthropic provider")
+	case format == Cohere && first(r["message"], r["query"], r["texts"], r["inputs"]) != nil:
+		c.Stream = c.Stream && r["message"] != nil
+	case format == Huggingface && r["inputs"] != nil:
+		if c.operation = "/generate"; c.Stream {
+			c.operation = "/generate_stream"
+		}
+	case len(messages) == 0:
+		return errNoPrompt
+	case format == Cohere:
+		c.operation = cohereV2
+	case format == Anthropic && c.operation != "":
+		c.Stream = false
+	}
+	return nil
+}
+
+// Free reports whether the operation consumes no tokens.
+func (c *Call) Free() bool { return strings.HasSuffix(c.operation, "/count_tokens") }
+
+// Tune applies the config to the top level of a native request.
 func (c *Call) Tune(format string, r Object) {
-	name, most := "inferenceConfig", "maxTokens"
-	if format == Gemini {
-		name, most = "generationConfig", "maxOutputTokens"
+	o := &c.Model.Options
+	nested := func(name, maxTokens, topP, topK string) {
+		config := cloned(r[name])
+		if o.apply(config, maxTokens, topP, topK); len(config) > 0 {
+			r[name] = config
+		}
 	}
-	o, config := &c.Model.Options, object(r[name])
-	if config == nil {
-		config = Object{}
+	switch {
+	case format == Gemini:
+		nested("generationConfig", "maxOutputTokens", "topP", "topK")
+		return
+	case format == Bedrock:
+		nested("inferenceConfig", "maxTokens", "topP", "")
+		put(r, "performanceConfig", c.performanceConfig(r))
+		return
+	case format == Huggingface && c.operation != "":
+		nested("parameters", "max_new_tokens", "top_p", "top_k")
+	case format == Cohere && first(r["message"], r["messages"]) != nil:
+		o.apply(r, "max_tokens", "p", "k")
+	case c.operation == "":
+		o.apply(r, "max_tokens", "top_p", "top_k")
 	}
-	if o.MaxTokens != nil {
-		config[most] = *o.MaxTokens
-	}
-	if o.Temperature != nil {
-		config["temperature"] = *o.Temperature
-	}
-	if o.TopP != nil {
-		config["topP"] = *o.TopP
-	}
-	if o.TopK != nil && format == Gemini {
-		config["topK"] = *o.TopK
-	}
-	if len(config) > 0 {
-		r[name] = config
+	if r["model"] = c.Model.Name; c.Stream {
+		r["stream"] = true
 	}
 }
 
 // Fits tells whether a request in OpenAI's form is what the route is for. An error is for the
 // client.
 func (c *Config) Fits(r Object) error {
+	switch {
+	case c.RouteType == Embeddings && text(r["input"]) == "" && len(list(r["input"])) == 0,
+		c.RouteType == Responses && first(r["input"], r["prompt"], r["previous_response_id"], r["conversation"]) == nil:
+		return errors.New("request body doesn't contain a valid input")
+	case c.RouteType != Chat && c.RouteType != Completions && r != nil:
+		return nil
+	}
 	chat, completion := len(list(r["messages"])) > 0, false
 	if _, ok := r["prompt"].(string); ok {
 		completion = true
@@ -75,7 +131,7 @@ func (c *Config) Fits(r Object) error {
 	}
 	switch {
 	case !chat && !completion:
-		return errors.New("request body doesn't contain valid prompts")
+		return errNoPrompt
 	case chat && completion:
 		return errors.New("request matches multiple LLM request formats")
 	case kind != c.RouteType:

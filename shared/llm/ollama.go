@@ -1,28 +1,78 @@
 package llm
 
-import "errors"
+import (
+	"errors"
+	"time"
+)
 
 func toOllama(c *Call, r Object) (Object, error) {
-	out := put(Object{"model": c.Model.Name, "stream": c.Stream}, "messages", r["messages"], "prompt", r["prompt"], "tools", r["tools"], "tool_choice", r["tool_choice"])
-	options := put(Object{}, "num_predict", r["max_tokens"], "temperature", r["temperature"], "top_p", r["top_p"], "top_k", r["top_k"], "stop", stops(r))
+	out := put(Object{"model": c.Model.Name, "stream": c.Stream}, "prompt", r["prompt"])
+	switch mode, _ := toolChoice(r); mode {
+	case "required":
+		return nil, errors.New("tool_choice must be auto or none")
+	case "auto":
+		put(out, "tools", r["tools"])
+	}
+	if isJSON, schema := responseFormat(r); isJSON {
+		out["format"] = first(schema, "json")
+	}
+	names := Object{} // of functions, by call id
+	for _, v := range list(r["messages"]) {
+		m, err := ollamaMessage(object(v), names)
+		if err != nil {
+			return nil, err
+		}
+		out["messages"] = append(list(out["messages"]), m)
+	}
+	options := put(Object{}, "num_predict", r["max_tokens"], "temperature", r["temperature"], "top_p", r["top_p"], "top_k", r["top_k"], "stop", stops(r), "seed", r["seed"])
 	if len(options) > 0 {
 		out["options"] = options
 	}
 	return out, nil
 }
 
-func fromOllama(c *Call, v any) (Object, error) {
-	tokens := Object{
-		"prompt_tokens": number(at(v, "prompt_eval_count")), "completion_tokens": number(at(v, "eval_count")),
-		"total_tokens": number(at(v, "prompt_eval_count")) + number(at(v, "eval_count")),
+func ollamaMessage(m, names Object) (Object, error) {
+	out := Object{"role": m["role"], "content": plain(m["content"])}
+	if m["role"] == "tool" {
+		put(out, "tool_name", first(m["tool_name"], names[text(m["tool_call_id"])]))
 	}
-	reason := at(v, "finish_reason")
-	if reason == nil {
-		reason = "stop"
-		if most := c.Model.Options.MaxTokens; at(v, "done_reason") == "length" || most != nil && number(at(v, "eval_count")) == *most {
-			reason = "length"
+	for _, part := range list(m["content"]) {
+		if url := text(at(part, "image_url", "url")); url != "" {
+			_, data, ok := picture(url)
+			if !ok {
+				return nil, errImageURL
+			}
+			out["images"] = append(list(out["images"]), data)
 		}
 	}
+	for _, call := range list(m["tool_calls"]) {
+		args, err := arguments(call)
+		if err != nil {
+			return nil, err
+		}
+		name := at(call, "function", "name")
+		names[text(at(call, "id"))] = name
+		out["tool_calls"] = append(list(out["tool_calls"]), Object{"function": Object{"name": name, "arguments": args}})
+	}
+	return put(out, "images", m["images"]), nil
+}
+
+func ollamaCalls(v any) []any {
+	var out []any
+	for _, t := range list(at(v, "message", "tool_calls")) {
+		out = append(out, tool(at(t, "id"), at(t, "function", "name"), encodedArguments(at(t, "function", "arguments"))))
+	}
+	return out
+}
+
+func (c *Call) ollamaReason(v any) any {
+	if limit := c.Model.Options.MaxTokens; at(v, "done_reason") == "length" || limit != nil && number(at(v, "eval_count")) == *limit {
+		return "length"
+	}
+	return first(at(v, "finish_reason"), "stop")
+}
+
+func fromOllama(c *Call, v any) (Object, error) {
 	message := object(at(v, "message"))
 	if c.RouteType == Completions {
 		message = put(Object{}, "content", at(v, "response"))
@@ -30,26 +80,31 @@ func fromOllama(c *Call, v any) (Object, error) {
 	if len(message) == 0 {
 		return nil, errors.New("'message' or 'response' missing from ollama response body")
 	}
-	return put(c.said(message, reason, tokens), "model", at(v, "model"), "created", at(v, "created_at")), nil
+	if calls := ollamaCalls(v); calls != nil {
+		message["tool_calls"] = calls
+	}
+	u, _ := readUsage(v)
+	out := c.completion(message, c.ollamaReason(v), u.Object())
+	if created, err := time.Parse(time.RFC3339, text(at(v, "created_at"))); err == nil {
+		out["created"] = created.Unix()
+	}
+	return put(out, "model", at(v, "model")), nil
 }
 
 func fromOllamaEvent(s *Stream, e *event) {
 	v := e.decode(s)
-	if v == nil {
+	if cause := at(v, "error"); cause != nil {
+		s.failed(cause)
 		return
 	}
-	s.model = text(at(v, "model"))
-	said := text(at(v, "message", "content")) + text(at(v, "response"))
-	tools := list(at(v, "message", "tool_calls"))
-	for i, t := range tools {
-		s.tool(int64(i), tool(nil, at(t, "function", "name"), encoded(at(t, "function", "arguments"))))
+	s.setModel(at(v, "model"))
+	if content := text(at(v, "message", "content")) + text(at(v, "response")); content != "" {
+		s.delta(Object{"content": content}, nil)
 	}
-	done := at(v, "done") == true
-	if said != "" || !done && tools == nil {
-		s.say(Object{"content": said}, nil)
-	}
-	if done {
-		s.Usage = Usage{number(at(v, "prompt_eval_count")), number(at(v, "eval_count"))}
+	s.wholeTools(ollamaCalls(v))
+	if at(v, "done") == true {
+		s.count(v)
+		s.delta(Object{}, s.call.ollamaReason(v))
 		s.end()
 	}
 }

@@ -1,13 +1,39 @@
 package llm
 
-import "bytes"
+import (
+	"bytes"
+	"regexp"
+	"strings"
+)
 
-// terminator ends a stream of OpenAI's form.
+// terminator ends a stream in OpenAI's format.
 const terminator = "[DONE]"
 
-func toOpenAI(_ *Call, r Object) (Object, error) {
-	delete(r, "top_k") // which it does not know
+// reasoningModel matches the OpenAI models that reject max_tokens.
+var reasoningModel = regexp.MustCompile(`^(o\d|gpt-[5-9])`)
+
+func toOpenAI(c *Call, r Object) (Object, error) {
+	if p := c.Model.Provider; p != "vllm" && p != "dashscope" {
+		delete(r, "top_k")
+	}
+	switch {
+	case c.Model.Provider == "mistral": // rejects the field, and always reports usage
+		delete(r, "stream_options")
+	case c.Stream && c.CountTokens && !c.includeUsage && c.takesStreamOptions():
+		r["stream_options"], c.hideUsage = put(cloned(r["stream_options"]), "include_usage", true), true
+	}
 	return r, nil
+}
+
+// takesStreamOptions reports whether the provider is known to accept stream_options.
+func (c *Call) takesStreamOptions() bool {
+	switch c.Model.Provider {
+	case "azure":
+		return c.Model.Options.AzureAPIVersion >= "2024-09"
+	case "openai", "dashscope", "deepseek", "vllm", "xai":
+		return true
+	}
+	return false
 }
 
 func fromOpenAIEvent(s *Stream, e *event) {
@@ -19,15 +45,53 @@ func fromOpenAIEvent(s *Stream, e *event) {
 	if v == nil {
 		return
 	}
-	for _, choice := range list(at(v, "choices")) {
-		s.heard(text(at(choice, "delta", "content")) + text(at(choice, "text")))
-		s.reason(at(choice, "finish_reason"))
+	if s.raw && at(v, "type") != nil { // the Responses API on a preserve route
+		countEvent(s, e)
+		return
 	}
-	if u := at(v, "usage"); u != nil {
-		s.Usage = Usage{number(at(u, "prompt_tokens")), number(at(u, "completion_tokens"))}
+	choices := list(at(v, "choices"))
+	for _, choice := range choices {
+		s.observe(at(choice, "delta"), text(at(choice, "delta", "content"))+text(at(choice, "text")), at(choice, "finish_reason"))
 	}
-	if name := text(at(v, "model")); name != "" {
-		s.model = name
+	s.setModel(at(v, "model"))
+	if s.count(v) && len(choices) == 0 && s.call.hideUsage {
+		return
 	}
 	s.data(e.data)
+	if at(v, "error") != nil {
+		s.done = true
+	}
+}
+
+// countEvent reads usage from the events of route types that are not translated.
+func countEvent(s *Stream, e *event) {
+	if bytes.Equal(e.data, []byte(terminator)) {
+		return
+	}
+	v := e.decode(s)
+	if kind := text(at(v, "type")); strings.HasSuffix(kind, "text.delta") || strings.HasSuffix(kind, "arguments.delta") {
+		s.observe(nil, text(at(v, "delta")), nil)
+	}
+	v = first(at(v, "response"), v)
+	s.setModel(at(v, "model"))
+	s.count(v)
+}
+
+// Complete applies the config to a request of a route type that is not translated, and returns
+// the value for its model field.
+func (c *Call) Complete(r Object) (model string) {
+	switch o := c.Model.Options; c.RouteType {
+	case Responses:
+		o.apply(r, "max_output_tokens", "top_p", "")
+		if c.Stream {
+			r["stream"] = true
+		}
+	case assistants:
+		o.MaxTokens = nil
+		o.apply(r, "", "top_p", "")
+	}
+	if c.Model.Provider == "azure" && routes[c.RouteType].collections != nil {
+		return c.Model.Options.AzureDeploymentID // these paths do not name the deployment
+	}
+	return c.Model.Name
 }

@@ -9,14 +9,17 @@ import (
 
 // Forms that clients speak.
 const (
-	OpenAI  = "openai"
-	Bedrock = "bedrock"
-	Gemini  = "gemini"
+	OpenAI      = "openai"
+	Bedrock     = "bedrock"
+	Gemini      = "gemini"
+	Anthropic   = "anthropic"
+	Cohere      = "cohere"
+	Huggingface = "huggingface"
 )
 
 // Format is the field llm_format.
 func Format() schema.Field {
-	return schema.OneOf(OpenAI, Bedrock, Gemini).Named("llm_format").AsOptional().Defaults(OpenAI).
+	return schema.OneOf(OpenAI, Bedrock, Gemini).And(Anthropic, Cohere, Huggingface).Named("llm_format").AsOptional().Defaults(OpenAI).
 		Described("The form in which clients send requests and get answers.")
 }
 
@@ -44,14 +47,18 @@ type members struct {
 }
 
 var native = map[string]members{
-	Bedrock: {messages: "messages", content: "content", system: []string{"system"}, assistant: "assistant"},
-	Gemini:  {messages: "contents", content: "parts", system: []string{"system_instruction", "systemInstruction"}, assistant: "model"},
+	Anthropic: {messages: "messages", content: "content", system: []string{"system"}, assistant: "assistant"},
+	Bedrock:   {messages: "messages", content: "content", system: []string{"system"}, assistant: "assistant"},
+	Gemini:    {messages: "contents", content: "parts", system: []string{"system_instruction", "systemInstruction"}, assistant: "model"},
 }
 
 // Messages returns the messages of a chat in one of the forms, instructions first. ok is false
 // when there are none or one is no message.
 func Messages(format string, request Object) (out []Message, ok bool) {
 	form, own := native[format]
+	if !own && request["input"] != nil {
+		return inputMessages(request)
+	}
 	if !own {
 		form = members{messages: "messages", content: "content"}
 	}
@@ -87,8 +94,37 @@ func Messages(format string, request Object) (out []Message, ok bool) {
 	return out, true
 }
 
+// inputItems returns the input of a Responses request as a list.
+func inputItems(request Object) []any {
+	if s, ok := request["input"].(string); ok {
+		return []any{Object{"role": "user", "content": s}}
+	}
+	return list(request["input"])
+}
+
+// inputMessages is Messages for the Responses API.
+func inputMessages(request Object) (out []Message, ok bool) {
+	if s := text(request["instructions"]); s != "" {
+		out = append(out, Message{Role: "system", Text: s})
+	}
+	for _, item := range inputItems(request) {
+		switch role := text(at(item, "role")); {
+		case role != "":
+			out = append(out, message(role, instructions(at(item, "content"))))
+		case at(item, "type") == nil:
+			return nil, false
+		default: // tool calls, their results and reasoning
+			out = append(out, Message{Role: "tool", Text: encoded(item)})
+		}
+	}
+	return out, len(inputItems(request)) > 0 && request["messages"] == nil
+}
+
 // instructions are the parts of what a form keeps apart.
 func instructions(v any) []any {
+	if s := text(v); s != "" {
+		return []any{Object{"type": "text", "text": s}}
+	}
 	if parts := at(v, "parts"); parts != nil {
 		return listed(parts)
 	}
@@ -120,7 +156,16 @@ func message(role string, parts []any) Message {
 				words, found = append(words, encoded(o[name])), true
 			}
 		}
+		if kind := o["type"]; kind == "tool_use" || kind == "tool_result" || kind == "thinking" {
+			words, found = append(words, encoded(first(o["input"], o["content"], o["thinking"]))), true
+		}
 		m.Opaque = m.Opaque || !found
+	}
+	// Text beside a tool result is still its author's.
+	if slices.ContainsFunc(parts, func(part any) bool { return at(part, "text") != nil }) {
+		m.Role = role
+	} else if at(parts, 0, "type") == "tool_result" && !m.Opaque {
+		m.Role = "tool"
 	}
 	m.Text = strings.Join(words, " ")
 	return m
@@ -131,26 +176,38 @@ func message(role string, parts []any) Message {
 func Decorate(format string, request Object, before, after []Prompt) bool {
 	form, own := native[format]
 	if !own {
-		old := list(request["messages"])
+		key, old := "messages", list(request["messages"])
+		if request["input"] != nil {
+			if old != nil {
+				return false // one of the two would pass undecorated
+			}
+			key, old = "input", inputItems(request)
+		}
 		if len(old) == 0 {
 			return false
 		}
 		wrap := func(p Prompt) (any, bool) { return Object{"role": p.Role, "content": p.Content}, true }
-		request["messages"] = slices.Concat(each(before, wrap), old, each(after, wrap))
+		request[key] = slices.Concat(each(before, wrap), old, each(after, wrap))
 		return true
 	}
 	old := listed(request[form.messages])
 	if len(old) == 0 {
 		return false
 	}
+	part := func(p Prompt) Object {
+		if format == Anthropic {
+			return Object{"type": "text", "text": p.Content}
+		}
+		return Object{"text": p.Content}
+	}
 	chat := func(p Prompt) (any, bool) {
 		role := p.Role
 		if role == "assistant" {
 			role = form.assistant
 		}
-		return Object{"role": role, form.content: []any{Object{"text": p.Content}}}, p.Role != "system"
+		return Object{"role": role, form.content: []any{part(p)}}, p.Role != "system"
 	}
-	system := func(p Prompt) (any, bool) { return Object{"text": p.Content}, p.Role == "system" }
+	system := func(p Prompt) (any, bool) { return part(p), p.Role == "system" }
 	request[form.messages] = slices.Concat(each(before, chat), old, each(after, chat))
 	name := form.system[0]
 	for _, other := range form.system[1:] {

@@ -1,6 +1,10 @@
 package llm
 
-import "github.com/sluice-gateway/sluice/shared/pdk"
+import (
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
 
 // Argument is one of a query that a call needs. Those with Keep leave what is there.
 type Argument struct {
@@ -11,7 +15,9 @@ type Argument struct {
 // Arguments are those that the provider needs besides the client's.
 func (c *Call) Arguments() []Argument {
 	var out []Argument
-	if c.Model.Provider == "azure" {
+	// Azure's v1 API has no dated versions.
+	url := c.Model.Options.UpstreamURL
+	if v1 := c.RouteType == Responses && !strings.Contains(url, "/openai/responses"); c.Model.Provider == "azure" && !v1 {
 		out = append(out, Argument{"api-version", c.Model.Options.AzureAPIVersion, true})
 	}
 	if a := &c.Auth; a.ParamLocation == "query" && a.ParamName != "" {

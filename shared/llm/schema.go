@@ -9,13 +9,17 @@ import (
 // Fields are those of Config, with more behind them.
 func Fields(more ...schema.Field) schema.Field {
 	f := schema.RecordOf(append([]schema.Field{
-		schema.OneOf(Chat, Completions, Preserve).Named("route_type").AsRequired().
+		schema.OneOf(Chat, Completions, Preserve).
+			And(Embeddings, Responses, assistants, batches, files, speech, transcriptions, translations, images, imageEdits, videos, realtime).
+			Except(realtime).Named("route_type").AsRequired().
 			Described("What clients ask for; preserve passes requests and answers on as they are."),
 		auth(),
 		schema.RecordOf(
 			schema.OneOf("openai", "azure", "anthropic", "cohere", "mistral", "llama2", "gemini", "bedrock", "huggingface").
+				And("cerebras", "dashscope", "databricks", "deepseek", "ollama", "vllm", "xai").
 				Named("provider").AsRequired().Described("Who runs the model, or in whose form it is talked to."),
 			optional("name", schema.String, "Name of the model; without one, requests name it."),
+			optional("model_alias", schema.String, "Another name that requests may use for this model.").AsExtra(),
 			options(),
 		).Named("model").AsRequired(),
 		schema.RecordOf(
@@ -23,7 +27,7 @@ func Fields(more ...schema.Field) schema.Field {
 			schema.Field{Name: "log_payloads", Type: schema.Boolean, Default: false}.AsRequired().Described("Whether records of requests have what was said."),
 		).Named("logging").AsRequired(),
 	}, more...)...)
-	f.Checks = checks()
+	f.Checks, f.Check, f.CheckName = checks(), checkTarget, "llm_target"
 	return f
 }
 
@@ -46,7 +50,13 @@ func auth() schema.Field {
 		secret("aws_access_key_id", "Key for Bedrock; without both, what the machine has: variables, files or a role."),
 		secret("aws_secret_access_key", "The secret of the key."),
 		optional("allow_override", schema.Boolean, "Whether what a client sends in the same header or parameter is kept.").Defaults(false),
-	).Named("auth").AsOptional()
+		optional("gcp_metadata_url", schema.String, "Token URL of a metadata server, used instead of Google's.").AsReferenceable().AsExtra(),
+		optional("gcp_oauth_token_url", schema.String, "OAuth token URL, used instead of the one in the key file.").AsReferenceable().AsExtra(),
+		unsupported("azure_use_managed_identity", schema.Boolean).Defaults(false),
+		unsupported("azure_client_id", schema.String),
+		unsupported("azure_client_secret", schema.String).AsEncrypted(),
+		unsupported("azure_tenant_id", schema.String),
+	).Named("auth").AsOptional().ReachingWhen(schema.ReachEnvironment, usesNodeCredentials)
 }
 
 func options() schema.Field {
@@ -64,9 +74,10 @@ func options() schema.Field {
 		optional("api_endpoint", schema.String, "Host of Vertex AI."),
 		optional("project_id", schema.String, "Project on Vertex AI."),
 		optional("location_id", schema.String, "Location on Vertex AI."),
+		unsupported("endpoint_id", schema.String),
 	).Named("gemini").AsOptional()
 	gemini.Checks = []schema.EntityCheck{{MutuallyRequired: []string{"api_endpoint", "project_id", "location_id"}}}
-	return schema.RecordOf(
+	return schema.RecordOf(append([]schema.Field{
 		optional("max_tokens", schema.Integer, "The most tokens of an answer."),
 		cost("input_cost", "What a million tokens of prompts cost."),
 		cost("output_cost", "What a million tokens of answers cost."),
@@ -82,12 +93,12 @@ func options() schema.Field {
 		schema.URL().Named("upstream_url").AsOptional().Described("Where the model is, in place of the provider's own address."),
 		optional("upstream_path", schema.String, "Path of the operation, in place of the provider's."),
 		gemini,
-		schema.RecordOf(optional("aws_region", schema.String, "Region of Bedrock; without it, the variable AWS_REGION.")).Named("bedrock").AsOptional(),
+		bedrockOptions(),
 		schema.RecordOf(
 			optional("use_cache", schema.Boolean, "Whether answers may come from a cache."),
 			optional("wait_for_model", schema.Boolean, "Whether to wait while a model is loaded."),
 		).Named("huggingface").AsOptional(),
-	).Named("options").AsOptional().Described("How the model is asked.")
+	}, newerOptions()...)...).Named("options").AsOptional().Described("How the model is asked.")
 }
 
 func checks() []schema.EntityCheck {
@@ -136,7 +147,7 @@ func Asking() []schema.Field {
 		schema.Port().Named("http_proxy_port").Described("Its port."),
 		schema.Host().Named("https_proxy_host").Described("Proxy on the way to models that are called with TLS."),
 		schema.Port().Named("https_proxy_port").Described("Its port."),
-		Fields().Named("llm").AsRequired(),
+		transformerTarget().Named("llm").AsRequired(),
 	}
 }
 

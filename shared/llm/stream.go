@@ -1,13 +1,11 @@
 package llm
 
 import (
-	"bytes"
 	"compress/gzip"
 	"errors"
 	"io"
 	"strings"
-
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"time"
 )
 
 // Stream is the body of an answer that comes in pieces: it turns a provider's events into those
@@ -20,6 +18,8 @@ type Stream struct {
 	Broken int
 	// Err is why the stream could not be read to its end, nil while nothing is wrong.
 	Err error
+	// OnEnd, if set, is called once when Usage is final.
+	OnEnd func()
 
 	call *Call
 	next func() (event, error)
@@ -28,7 +28,14 @@ type Stream struct {
 	keep bool // what is said is kept
 	out  []byte
 	at   int
-	done bool // the end was told
+	done bool // a terminator or an error was sent
+
+	started, complete bool
+	created           int64
+	calls             map[int64]streamedCall // by the provider's block index
+	counts            Object                 // Anthropic's usage fields so far
+	messages          *messageWriter         // nil for OpenAI clients
+	readErr           error                  // how a raw body ended; events may still be buffered
 
 	id, finish any
 	model      string
@@ -41,7 +48,10 @@ const maxSaid = 1 << 20
 
 // NewStream reads from. native clients get what it has; keep is for who asks for Whole.
 func (c *Call) NewStream(from io.Reader, contentType, encoding string, native, keep bool) *Stream {
-	s := &Stream{call: c, from: from, raw: native, keep: keep, model: c.Model.Name}
+	s := &Stream{call: c, from: from, raw: native, keep: keep, model: c.Model.Name, created: time.Now().Unix(), calls: map[int64]streamedCall{}, counts: Object{}}
+	if c.FromMessages {
+		s.messages = &messageWriter{s: s, tools: map[int64]int64{}}
+	}
 	if native {
 		from = &recorded{s}
 	}
@@ -68,6 +78,10 @@ func (s *Stream) Read(p []byte) (int, error) {
 		}
 		s.out, s.at = s.out[:0], 0
 		s.step()
+		if onEnd := s.OnEnd; onEnd != nil && (s.done || s.Err != nil) {
+			s.OnEnd = nil
+			onEnd()
+		}
 	}
 	n := copy(p, s.out[s.at:])
 	s.at += n
@@ -77,17 +91,20 @@ func (s *Stream) Read(p []byte) (int, error) {
 func (s *Stream) step() {
 	e, err := s.next()
 	switch {
+	case err == nil && !s.call.Translated() && s.call.RouteType != Preserve:
+		countEvent(s, &e)
 	case err == nil:
 		s.call.Model.dialect().event(s, &e)
 	case s.raw:
 		s.next = nil // the rest passes uncounted
-		if s.Err == nil {
+		if s.Err = s.readErr; s.Err == nil {
 			s.Broken++
 		}
+	case errors.Is(err, errTruncated):
+		s.cut()
+		s.Err = io.EOF
 	case errors.Is(err, io.EOF):
-		if s.call.Model.dialect().answer != nil {
-			s.end() // not all providers say that it is
-		}
+		s.eof()
 		s.Err = io.EOF
 	default:
 		s.Err = err
@@ -98,84 +115,23 @@ func (s *Stream) step() {
 func (s *Stream) Whole(u Usage) Object {
 	said := s.said.String()
 	return Object{
-		"object": "chat.completion", "usage": u.object(), "response": said,
+		"object": "chat.completion", "usage": u.Object(), "response": said,
 		"choices": []any{Object{"index": int64(0), "finish_reason": s.finish, "logprobs": nil, "message": Object{"role": "assistant", "content": said}}},
 	}
 }
 
-func (s *Stream) heard(said string) {
-	s.length += len(said)
-	if s.keep && s.said.Len()+len(said) <= maxSaid {
-		s.said.WriteString(said)
-	}
-}
+// Model returns the model that the stream named, or else the requested one.
+func (s *Stream) Model() string { return s.model }
 
-func (s *Stream) reason(v any) {
-	if v != nil {
-		s.finish = v
-	}
-}
-
-// data passes an event on.
-func (s *Stream) data(b []byte) {
-	if s.raw || s.done {
-		return
-	}
-	for line := range bytes.SplitSeq(b, []byte{'\n'}) { // some servers indent
-		s.out = append(append(append(s.out, "data: "...), line...), '\n')
-	}
-	s.out = append(s.out, '\n')
-}
-
-// say tells what is new of the message.
-func (s *Stream) say(delta Object, reason any) {
-	said := text(delta["content"])
-	s.heard(said)
-	s.reason(reason)
-	choice := Object{"index": int64(0), "finish_reason": reason, "logprobs": nil}
-	chunk := put(Object{"object": "chat.completion.chunk", "model": s.model, "choices": []any{choice}}, "id", s.id)
-	if s.call.RouteType == Completions {
-		choice["text"], chunk["object"] = said, "text_completion"
-	} else {
-		choice["delta"] = delta
-	}
-	b, err := schema.EncodeJSON(chunk)
-	if err != nil {
-		s.Broken++
-		return
-	}
-	s.data(b)
-}
-
-// tool tells what is new of a call of a function.
-func (s *Stream) tool(index int64, t Object) {
-	if t == nil {
-		return
-	}
-	t["index"] = index
-	s.say(Object{"tool_calls": []any{t}}, nil)
-}
-
-// failed tells what went wrong at the provider after it had begun.
-func (s *Stream) failed(complaint any) {
-	if message, ok := complaint.(string); ok {
-		complaint = Object{"message": message}
-	}
-	s.data([]byte(encoded(Object{"error": complaint})))
-}
-
-// end tells that there is no more.
-func (s *Stream) end() {
-	s.data([]byte(terminator))
-	s.done = true
-}
+// Failed reports whether the provider sent an error or cut the stream.
+func (s *Stream) Failed() bool { return s.done && !s.complete }
 
 // recorded keeps what is read, to be passed on, and how it ended.
 type recorded struct{ s *Stream }
 
 func (r *recorded) Read(p []byte) (int, error) {
 	n, err := r.s.from.Read(p)
-	r.s.out, r.s.Err = append(r.s.out, p[:n]...), err
+	r.s.out, r.s.readErr = append(r.s.out, p[:n]...), err
 	return n, err
 }
 

@@ -110,17 +110,17 @@ data: {"type":"message_delta","delta":{"stop_reason":"end_turn"},"usage":{"outpu
 event: message_stop
 data: {"type":"message_stop"}
 
-`, "||Hi|(add )|( {})|/end_turn|[DONE]", llm.Usage{Prompt: 2, Completion: 3}},
-		{"anthropic is busy", llm.Chat, `{"provider":"anthropic"}`, events, "event: error\ndata: {\"type\":\"error\",\"error\":{\"type\":\"overloaded_error\"}}\n\n", `{"error":{"type":"overloaded_error"}}|[DONE]`, llm.Usage{}},
+`, "||Hi|(add )|( {})|/tool_calls|[DONE]", llm.Usage{Prompt: 2, Completion: 3}},
+		{"anthropic is busy", llm.Chat, `{"provider":"anthropic"}`, events, "event: error\ndata: {\"type\":\"error\",\"error\":{\"type\":\"overloaded_error\"}}\n\n", `{"error":{"type":"overloaded_error"}}`, llm.Usage{}},
 		{
 			"cohere", llm.Chat, `{"provider":"cohere"}`, "application/stream+json",
 			`{"is_finished":false,"event_type":"stream-start","generation_id":"g"}` + "\n" + `{"event_type":"text-generation","text":"Hi"}` + "\n" + `{"is_finished":true,"event_type":"stream-end","response":{"meta":{"billed_units":{"input_tokens":2,"output_tokens":3}}}}` + "\n",
-			"|Hi|[DONE]",
+			"|Hi|/stop|[DONE]",
 			llm.Usage{Prompt: 2, Completion: 3},
 		},
 		{
 			"ollama", llm.Completions, `{"provider":"llama2","options":{"llama2_format":"ollama"}}`, lines,
-			`{"model":"l","response":"Hi","done":false}` + "\n" + `{"model":"l","response":"","done":true,"prompt_eval_count":2,"eval_count":3}`, "Hi|[DONE]",
+			`{"model":"l","response":"Hi","done":false}` + "\n" + `{"model":"l","response":"","done":true,"prompt_eval_count":2,"eval_count":3}`, "Hi|/stop|[DONE]",
 			llm.Usage{Prompt: 2, Completion: 3},
 		},
 		{
@@ -134,11 +134,11 @@ data: {"type":"message_stop"}
 				"messageStart", `{"role":"assistant"}`, "contentBlockDelta", `{"contentBlockIndex":0,"delta":{"text":"Hi"}}`, "contentBlockStop", `{"contentBlockIndex":0}`,
 				"contentBlockStart", `{"contentBlockIndex":1,"start":{"toolUse":{"toolUseId":"t","name":"add"}}}`, "contentBlockDelta", `{"contentBlockIndex":1,"delta":{"toolUse":{"input":"{}"}}}`,
 				"messageStop", `{"stopReason":"end_turn"}`, "metadata", `{"usage":{"inputTokens":2,"outputTokens":3}}`),
-			"|Hi|(add )|( {})|/stop|[DONE]",
+			"|Hi|(add )|( {})|/tool_calls|[DONE]",
 			llm.Usage{Prompt: 2, Completion: 3},
 		},
-		{"bedrock is busy", llm.Chat, `{"provider":"bedrock"}`, "application/vnd.amazon.eventstream", amazon(t, "throttlingException", `{"message":"slow down"}`), `{"error":{"message":"slow down","type":"throttlingException"}}|[DONE]`, llm.Usage{}},
-		{"huggingface", llm.Completions, `{"provider":"huggingface"}`, events, "data:{\"token\":{\"text\":\"Hi\"}}\n\ndata:{\"token\":{\"text\":\"</s>\",\"special\":true},\"generated_text\":\"Hi\"}\n\n", "Hi|[DONE]", llm.Usage{}},
+		{"bedrock is busy", llm.Chat, `{"provider":"bedrock"}`, "application/vnd.amazon.eventstream", amazon(t, "throttlingException", `{"message":"slow down"}`), `{"error":{"message":"slow down","type":"throttlingException"}}`, llm.Usage{}},
+		{"huggingface", llm.Completions, `{"provider":"huggingface"}`, events, "data:{\"token\":{\"text\":\"Hi\"}}\n\ndata:{\"token\":{\"text\":\"</s>\",\"special\":true},\"generated_text\":\"Hi\"}\n\n", "Hi|/stop|[DONE]", llm.Usage{}},
 		{"huggingface chat", llm.Chat, `{"provider":"huggingface"}`, events, "data: {\"choices\":[{\"delta\":{\"content\":\"Hi\"}}]}\n\ndata: [DONE]\n\n", "Hi|[DONE]", llm.Usage{}},
 		{"broken event", llm.Chat, `{"provider":"anthropic"}`, events, "data: {\n\ndata: {\"type\":\"message_stop\"}\n\n", "[DONE]", llm.Usage{}},
 		{"other type", llm.Chat, `{"provider":"openai"}`, "text/html", "<html>", `{"error": true, "message": "empty or unsupported transformer response"}`, llm.Usage{}},
@@ -201,8 +201,10 @@ func FuzzStream(f *testing.F) {
 	f.Add("application/json", `[{"candidates":[{"content":{"parts":[{"text":"x"}]}}]}]`)
 	f.Add("application/vnd.amazon.eventstream", amazon(f, "messageStop", `{}`))
 	f.Fuzz(func(t *testing.T, contentType, stream string) {
-		for _, provider := range []string{"openai", "anthropic", "cohere", "gemini", "bedrock", "huggingface"} {
+		for _, provider := range []string{"openai", "anthropic", "cohere", "gemini", "bedrock", "huggingface", "ollama"} {
 			c := call(t, llm.Chat, `{"provider":"`+provider+`"}`, true)
+			_, _ = io.ReadAll(c.NewStream(strings.NewReader(stream), contentType, "", false, true))
+			c.FromMessages = true
 			_, _ = io.ReadAll(c.NewStream(strings.NewReader(stream), contentType, "", false, true))
 			if own, err := io.ReadAll(c.NewStream(strings.NewReader(stream), contentType, "", true, false)); err != nil || string(own) != stream {
 				t.Errorf("%s: a native stream changed: %q, %v", provider, own, err)

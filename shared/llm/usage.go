@@ -1,6 +1,7 @@
 package llm
 
 import (
+	"cmp"
 	"math"
 	"strings"
 
@@ -8,66 +9,128 @@ import (
 )
 
 // Usage is how many tokens a call took.
-type Usage struct{ Prompt, Completion int64 }
-
-func (u Usage) object() Object {
-	return Object{"prompt_tokens": u.Prompt, "completion_tokens": u.Completion, "total_tokens": u.Prompt + u.Completion}
+type Usage struct {
+	// Prompt includes CacheRead and CacheWrite; Completion includes Reasoning.
+	Prompt, Completion int64
+	// CacheRead and CacheWrite are the tokens read from and written to the provider's cache.
+	CacheRead, CacheWrite int64
+	// Reasoning is the tokens that the model spent thinking.
+	Reasoning int64
 }
 
-// UsageOf reads what an answer says, in OpenAI's form or a provider's own.
+// Object returns the usage in OpenAI's format.
+func (u Usage) Object() Object {
+	out := Object{"prompt_tokens": u.Prompt, "completion_tokens": u.Completion, "total_tokens": u.Prompt + u.Completion}
+	if u.CacheWrite > 0 {
+		out["prompt_tokens_details"] = Object{"cached_tokens": u.CacheRead, "cache_write_tokens": u.CacheWrite}
+	} else if u.CacheRead > 0 {
+		out["prompt_tokens_details"] = Object{"cached_tokens": u.CacheRead}
+	}
+	if u.Reasoning > 0 {
+		out["completion_tokens_details"] = Object{"reasoning_tokens": u.Reasoning}
+	}
+	return out
+}
+
+func (u Usage) uncached() int64 { return max(u.Prompt-u.CacheRead-u.CacheWrite, 0) }
+
+// UsageOf reads the usage and model of a response in any provider's format.
 func UsageOf(body []byte) (u Usage, model string) {
 	v, err := schema.DecodeJSON(body)
 	if err != nil {
 		return u, ""
 	}
-	first := func(paths ...[2]string) int64 {
-		for _, p := range paths {
-			if n := number(at(v, p[0], p[1])); n > 0 {
-				return n
+	u, _ = readUsage(v)
+	return u, text(first(at(v, "model"), at(v, "modelVersion")))
+}
+
+// readUsage reads the usage of a decoded response or event, and reports whether it has any.
+func readUsage(v any) (u Usage, found bool) {
+	o := object(first(at(v, "meta", "billed_units"), at(v, "usage", "billed_units"), at(v, "usage"), at(v, "usageMetadata"), at(v, "token_count"), at(v, "details"), v))
+	count := func(in any, names ...string) int64 {
+		for _, name := range names {
+			if n := at(in, name); n != nil {
+				found = true
+				return min(max(number(n), 0), math.MaxInt32)
 			}
 		}
 		return 0
 	}
-	u.Prompt = first([2]string{"usage", "prompt_tokens"}, [2]string{"usage", "input_tokens"}, [2]string{"usage", "inputTokens"}, [2]string{"usageMetadata", "promptTokenCount"})
-	u.Completion = first([2]string{"usage", "completion_tokens"}, [2]string{"usage", "output_tokens"}, [2]string{"usage", "outputTokens"}, [2]string{"usageMetadata", "candidatesTokenCount"})
-	if model = text(at(v, "model")); model == "" {
-		model = text(at(v, "modelVersion"))
+	// Anthropic and Bedrock report cached tokens beside the prompt, Gemini thinking beside the completion.
+	u.CacheRead = count(o, "cache_read_input_tokens", "cacheReadInputTokens")
+	u.CacheWrite = count(o, "cache_creation_input_tokens", "cacheWriteInputTokens")
+	u.Reasoning = count(o, "thoughtsTokenCount")
+	u.Prompt = count(o, "prompt_tokens", "input_tokens", "inputTokens", "promptTokenCount", "prompt_eval_count", "inputTextTokenCount") + count(o, "toolUsePromptTokenCount")
+	if o["prompt_tokens"] == nil {
+		u.Prompt += u.CacheRead + u.CacheWrite
 	}
-	return u, model
+	u.Completion = u.Reasoning + count(o, "completion_tokens", "output_tokens", "outputTokens", "candidatesTokenCount", "eval_count", "response_tokens", "generated_tokens")
+
+	// These are included in the totals already.
+	details := first(o["prompt_tokens_details"], o["input_tokens_details"])
+	u.CacheRead = max(u.CacheRead, count(details, "cached_tokens"), count(o, "cachedContentTokenCount", "prompt_cache_hit_tokens"))
+	u.CacheWrite = max(u.CacheWrite, count(details, "cache_write_tokens"))
+	reasoning := count(first(o["completion_tokens_details"], o["output_tokens_details"]), "reasoning_tokens")
+	if count(o, "total_tokens") == u.Prompt+u.Completion+reasoning { // except at xAI
+		u.Completion += reasoning
+	}
+	u.Reasoning += reasoning
+	return u, found
+}
+
+// usage returns the usage of a response in OpenAI's format, or nil.
+func usage(v any) Object {
+	if u, found := readUsage(v); found {
+		return u.Object()
+	}
+	return nil
 }
 
 // Guess fills in what a provider did not say: of the prompt by its words, of a stream by its
 // letters, as Kong does.
 func (c *Call) Guess(u Usage, request Object, s *Stream) Usage {
-	if u.Prompt == 0 && !c.Model.dialect().counts {
+	if u.Prompt == 0 && (!c.Model.dialect().counts || c.RouteType == Embeddings || s != nil && !s.complete) {
 		factor := 1.0
 		if c.Stream {
 			factor = 1.8
 		}
 		u.Prompt = int64(math.Floor(float64(words(request))*factor + 0.5))
 	}
-	if u.Completion == 0 && s != nil {
-		u.Completion = int64((s.length + 3) / 4)
+	// The count of an interrupted Anthropic stream is still that of its first event.
+	if s != nil && (u.Completion == 0 || c.Model.dialect().terminated && s.finish == nil) {
+		u.Completion = max(u.Completion, int64((s.length+3)/4))
 	}
 	return u
 }
 
-func words(request Object) int {
-	n := len(strings.Fields(text(request["prompt"])))
-	for _, m := range list(request["messages"]) {
-		n += len(strings.Fields(plain(at(m, "content"))))
+// words counts the words in the prompt of a request in any format.
+func words(v any) (n int) {
+	switch v := v.(type) {
+	case string:
+		for range strings.FieldsSeq(v) {
+			n++
+		}
+	case []any:
+		for _, e := range v {
+			n += words(e)
+		}
+	case Object:
+		for _, key := range []string{"prompt", "input", "inputs", "instructions", "system", "message", "messages", "contents", "content", "parts", "text"} {
+			n += words(v[key])
+		}
 	}
 	return n
 }
 
-// Cost of tokens by the prices of the model, 0 without both of them.
+// Cost applies the model's prices. Cached tokens without a price of their own cost input_cost.
 func (c *Call) Cost(u Usage) float64 {
 	o := &c.Model.Options
-	if o.InputCost == 0 || o.OutputCost == 0 {
-		return 0
-	}
-	return (float64(u.Prompt)*o.InputCost + float64(u.Completion)*o.OutputCost) / 1e6
+	cached := float64(u.CacheRead)**cmp.Or(o.CacheReadCost, &o.InputCost) + float64(u.CacheWrite)**cmp.Or(o.CacheWriteCost, &o.InputCost)
+	return (float64(u.uncached())*o.InputCost + cached + float64(u.Completion)*o.OutputCost) / 1e6
 }
+
+// Target returns the provider and model of the call.
+func (c *Call) Target() Target { return Target{c.Model.Provider, c.Model.Name} }
 
 // Meta is what records of requests tell of a call besides its usage. latency is in milliseconds.
 func (c *Call) Meta(pluginID, requested, answered string, latency int64) Object {

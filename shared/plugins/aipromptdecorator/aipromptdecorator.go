@@ -35,7 +35,7 @@ var pluginSchema = &schema.Schema{
 				prompts("append", "Messages behind those of the client, in this order."),
 			).Named("prompts").AsOptional(),
 			llm.BodySize(),
-			llm.Format(),
+			llm.Format().Except(llm.Cohere, llm.Huggingface),
 		),
 	},
 	Checks: []schema.EntityCheck{{AtLeastOneOf: []string{"config.prompts.prepend", "config.prompts.append"}}},
@@ -50,10 +50,16 @@ type config struct {
 	LLMFormat          string `json:"llm_format"`
 }
 
-func build(_ pdk.Env, c config) (pdk.Phases, error) { return pdk.Phases{Access: c.access}, nil }
+func build(env pdk.Env, c config) (pdk.Phases, error) {
+	c.MaxRequestBodySize = llm.BodyLimit(env, c.MaxRequestBodySize)
+	return pdk.Phases{Access: c.access}, nil
+}
 
 func (c *config) access(x *pdk.Exchange) error {
-	request := llm.Body(x, c.MaxRequestBodySize)
+	request, err := llm.DecodeBody(x, c.MaxRequestBodySize)
+	if err != nil {
+		return llm.Refuse(x, 400, err.Error())
+	}
 	if !llm.Decorate(c.LLMFormat, request, c.Prompts.Prepend, c.Prompts.Append) {
 		return llm.Refuse(x, 400, "this LLM route only supports llm/chat type requests")
 	}

@@ -48,6 +48,12 @@ func TestMessages(t *testing.T) {
 			"gemini", "gemini", "application/json", `{"systemInstruction":{"parts":{"text":"S"}},"contents":{"parts":[{"text":"Hi"}]}}`,
 			`{"contents":[{"parts":[{"text":"Yes."}],"role":"model"},{"parts":[{"text":"Hi"}]},{"parts":[{"text":"Thanks."}],"role":"user"}],"systemInstruction":{"parts":[{"text":"Be kind."},{"text":"S"}]}}`,
 		},
+		{"responses", "openai", "", `{"input":"x"}`, `{"input":[{"content":"Be kind.","role":"system"},{"content":"Yes.","role":"assistant"},{"content":"x","role":"user"},{"content":"Thanks.","role":"user"}]}`},
+		{
+			"anthropic", "anthropic", "", `{"system":"S","messages":[{"role":"user","content":"Hi"}]}`,
+			`{"messages":[{"content":[{"text":"Yes.","type":"text"}],"role":"assistant"},{"content":"Hi","role":"user"},{"content":[{"text":"Thanks.","type":"text"}],"role":"user"}],"system":[{"text":"Be kind.","type":"text"},{"text":"S","type":"text"}]}`,
+		},
+		{"input and messages", "openai", "", `{"input":"x","messages":[{"role":"user","content":"x"}]}`, ""},
 		{"no messages", "openai", "application/json", `{"prompt":"Hi"}`, ""},
 		{"empty messages", "openai", "application/json", `{"messages":[]}`, ""},
 		{"no JSON", "openai", "application/json", `{"messages":`, ""},
@@ -62,7 +68,11 @@ func TestMessages(t *testing.T) {
 			}
 			got := p.Do(r)
 			if test.want == "" {
-				if got.Status != 400 || got.Body != `{"error":{"message":"this LLM route only supports llm/chat type requests"}}` {
+				message := "this LLM route only supports llm/chat type requests"
+				if len(test.body) > 400 {
+					message = "request body exceeds the limit of 400 bytes: raise max_request_body_size or client_body_buffer_size"
+				}
+				if got.Status != 400 || got.Body != `{"error":{"message":"`+message+`"}}` {
 					t.Errorf("got %d %s", got.Status, got.Body)
 				}
 				return

@@ -21,7 +21,7 @@ var Plugin = &pdk.Plugin{
 }
 
 func patterns(name, description string) schema.Field {
-	f := schema.ArrayOf(schema.Field{Type: schema.String, LenMin: new(1), LenMax: new(500)}).Named(name).AsOptional().Described(description)
+	f := schema.ArrayOf(schema.Field{Type: schema.String, LenMin: new(1), LenMax: new(500)}.AsRegex()).Named(name).AsOptional().Described(description)
 	f.LenMax = new(10)
 	return f
 }
@@ -38,7 +38,8 @@ var pluginSchema = &schema.Schema{
 			llm.BodySize(),
 			schema.Field{Name: "match_all_roles", Type: schema.Boolean, Default: false}.AsRequired().
 				Described("Whether messages of all roles count, and not the user's alone."),
-			llm.Format(),
+			llm.Format().Except(llm.Cohere, llm.Huggingface),
+			llm.Category().AsExtra().Except("audio/transcription", "realtime/generation"),
 		),
 	},
 	Checks: []schema.EntityCheck{
@@ -57,6 +58,7 @@ type config struct {
 	MaxRequestBodySize          int64    `json:"max_request_body_size"`
 	MatchAllRoles               bool     `json:"match_all_roles"`
 	LLMFormat                   string   `json:"llm_format"`
+	Category                    string   `json:"genai_category"`
 }
 
 type plugin struct {
@@ -68,6 +70,7 @@ type plugin struct {
 // build takes patterns that are none, as Kong does: each request that comes to one gets 500.
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p := &plugin{config: c, log: env.Logger()}
+	p.MaxRequestBodySize = llm.BodyLimit(env, c.MaxRequestBodySize)
 	p.allow, p.deny = p.compile(c.AllowPatterns), p.compile(c.DenyPatterns)
 	return pdk.Phases{Access: p.access}, nil
 }
@@ -86,7 +89,11 @@ func (p *plugin) compile(list []string) []*schema.Regex {
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
-	said, ok := p.said(llm.Body(x, p.MaxRequestBodySize))
+	request, err := llm.DecodeBody(x, p.MaxRequestBodySize)
+	if err != nil {
+		return llm.Refuse(x, 400, err.Error())
+	}
+	said, ok := p.said(request)
 	if !ok {
 		return refuse(x)
 	}
@@ -114,9 +121,18 @@ func refuse(x *pdk.Exchange) error { return llm.Refuse(x, 400, "bad request") }
 
 // said joins what counts, the latest first. What can't be read is not ok.
 func (p *plugin) said(request llm.Object) (said string, ok bool) {
+	if inputs, isList := request["input"].([]any); isList && p.Category == "text/embeddings" {
+		texts := make([]string, len(inputs))
+		for i, input := range inputs {
+			if texts[i], ok = input.(string); !ok {
+				return "", false // token ids cannot be checked
+			}
+		}
+		return strings.Join(texts, " "), request["messages"] == nil && request["prompt"] == nil
+	}
 	if prompt := request["prompt"]; prompt != nil {
 		said, ok = prompt.(string)
-		return said, ok && request["messages"] == nil // of two, one would pass unread
+		return said, ok && request["messages"] == nil && request["input"] == nil && request["contents"] == nil // of two, one would pass unread
 	}
 	messages, ok := llm.Messages(p.LLMFormat, request)
 	if !ok {

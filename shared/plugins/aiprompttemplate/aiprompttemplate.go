@@ -52,16 +52,25 @@ type config struct {
 	MaxRequestBodySize       int64      `json:"max_request_body_size"`
 }
 
-func build(_ pdk.Env, c config) (pdk.Phases, error) { return pdk.Phases{Access: c.access}, nil }
+func build(env pdk.Env, c config) (pdk.Phases, error) {
+	c.MaxRequestBodySize = llm.BodyLimit(env, c.MaxRequestBodySize)
+	return pdk.Phases{Access: c.access}, nil
+}
 
 func (c *config) access(x *pdk.Exchange) error {
 	refuse := func(message string) error { return llm.Refuse(x, 400, message) }
-	raw, err := x.BufferBody(c.MaxRequestBodySize)
-	if err == nil && c.LogOriginalRequest {
+	raw, err := llm.ReadBody(x, c.MaxRequestBodySize)
+	if err != nil {
+		return refuse(err.Error())
+	}
+	if c.LogOriginalRequest {
 		x.SetLogText("ai.payload.original_request", string(raw))
 	}
-	request, wrong := schema.DecodeObject(raw)
-	if err != nil || wrong != nil {
+	request, err := llm.DecodeJSON(raw)
+	if err != nil {
+		return refuse(err.Error())
+	}
+	if request == nil {
 		return refuse("this LLM route only supports application/json requests")
 	}
 	reference := request["messages"]

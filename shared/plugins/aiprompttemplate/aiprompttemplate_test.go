@@ -33,7 +33,7 @@ func TestRequests(t *testing.T) {
 		{"both", ``, `{"messages":"{template://dev}","prompt":"{template://dev}"}`, "cannot run 'messages' and 'prompt' templates at the same time"},
 		{"neither", ``, `{"input":"x"}`, "only 'llm/v1/chat' and 'llm/v1/completions' formats are supported for templating"},
 		{"no JSON", ``, `what: x`, "this LLM route only supports application/json requests"},
-		{"too long", ``, `{"messages":"` + strings.Repeat("x", 300) + `"}`, "this LLM route only supports application/json requests"},
+		{"too long", ``, `{"messages":"` + strings.Repeat("x", 300) + `"}`, "request body exceeds the limit of 200 bytes: raise max_request_body_size or client_body_buffer_size"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{Plugin: aiprompttemplate.Plugin, Config: `{"max_request_body_size":200,` + test.config + templates + `}`})

@@ -25,7 +25,9 @@ import (
 
 func TestSchema(t *testing.T) {
 	schematest.AsRecorded(t, aiproxy.Plugin.Schema, "plugins/ai-proxy.json")
-	schematest.ConfigAgrees(t, aiproxy.Plugin.Schema, aiproxy.Config{})
+	const aws = "model.options.bedrock." // decoded into llm.Options.AWS
+	schematest.ConfigAgrees(t, aiproxy.Plugin.Schema, aiproxy.Config{},
+		aws+"aws_assume_role_arn", aws+"aws_role_session_name", aws+"aws_sts_endpoint_url", aws+"embeddings_normalize", aws+"performance_config_latency")
 }
 
 func TestConfigs(t *testing.T) {
@@ -94,7 +96,7 @@ func TestRequests(t *testing.T) {
 		{"no prompt", openAI, pdktest.Request{Body: `{}`}, "", "request body doesn't contain valid prompts", [2]string{}},
 		{"no JSON", openAI, pdktest.Request{Body: `{`}, "", "request body doesn't contain valid prompts", [2]string{}},
 		{"no body", openAI, pdktest.Request{}, "", "request body doesn't contain valid prompts", [2]string{}},
-		{"too long", `"max_request_body_size":10,` + openAI, pdktest.Request{Body: hi}, "", "request body doesn't contain valid prompts", [2]string{}},
+		{"too long", `"max_request_body_size":10,` + openAI, pdktest.Request{Body: hi}, "", "request body exceeds the limit of 10 bytes: raise max_request_body_size or client_body_buffer_size", [2]string{}},
 		{"stream refused", `"response_streaming":"deny",` + openAI, pdktest.Request{Body: `{"stream":true,` + hi[1:]}, "", "response streaming is not enabled for this LLM", [2]string{}},
 		{"stream always", `"response_streaming":"always",` + openAI, pdktest.Request{Body: hi}, "https://api.openai.com /v1/chat/completions", `{"messages":[{"content":"Say hi to me","role":"user"}],"model":"gpt","stream":true}`, [2]string{"Accept-Encoding", "identity"}},
 		{"made of the request", `"route_type":"llm/v1/chat","model":{"provider":"openai","name":"$(headers.x-model)"}`, pdktest.Request{Body: hi}, "", "headers key x-model was not provided", [2]string{}},
@@ -144,11 +146,11 @@ func TestGoogleAccount(t *testing.T) {
 		t.Fatal(err)
 	}
 	asked, status := 0, 200
-	tokens := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	tokens := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked++
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(status)
-		_, _ = io.WriteString(w, `{"access_token":"T","token_type":"Bearer","expires_in":3600}`)
+		_, _ = io.WriteString(w, `{"access_token":"T`+r.URL.RawQuery+`","token_type":"Bearer","expires_in":3600}`)
 	}))
 	defer tokens.Close()
 	account, err := json.Marshal(map[string]string{
@@ -170,6 +172,10 @@ func TestGoogleAccount(t *testing.T) {
 	}
 	if asked != 1 {
 		t.Errorf("a token was asked for %d times", asked)
+	}
+	other := strings.Replace(config(string(account)), `"auth":{`, `"auth":{"gcp_oauth_token_url":"`+tokens.URL+`?2",`, 1)
+	if r, _ := send(t, other, pdktest.Request{Body: hi}, pdktest.Response{}); r.Upstream.Get("Authorization") != "Bearer T2" {
+		t.Errorf("with gcp_oauth_token_url: got %q", r.Upstream.Get("Authorization"))
 	}
 	status = 403
 	for name, account := range map[string]string{"refused": string(account), "no key file": "x"} {
@@ -193,7 +199,7 @@ func TestAnswers(t *testing.T) {
 		anthropic = `{"route_type":"llm/v1/chat","model":{"provider":"anthropic","name":"c","options":{"anthropic_version":"v"}}}`
 		openAI    = `{"route_type":"llm/v1/chat","model":{"provider":"openai","name":"gpt"}}`
 		preserve  = `{"route_type":"preserve","model":{"provider":"openai"}}`
-		said      = `{"choices":[{"finish_reason":"end_turn","index":0,"message":{"content":"Hi","role":"assistant"}}],"model":"c","object":"chat.completion"}`
+		said      = `{"choices":[{"finish_reason":"stop","index":0,"message":{"content":"Hi","role":"assistant"}}],"model":"c","object":"chat.completion"}`
 	)
 	stream := `{"stream":true,` + hi[1:]
 	for _, test := range []struct {

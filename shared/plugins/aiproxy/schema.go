@@ -1,7 +1,10 @@
 package aiproxy
 
 import (
+	"maps"
+
 	"github.com/sluice-gateway/sluice/shared/llm"
+	"github.com/sluice-gateway/sluice/shared/llm/proxy"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -9,19 +12,26 @@ var pluginSchema = &schema.Schema{
 	Name: "ai-proxy",
 	Fields: []schema.Field{
 		schema.ProtocolsHTTP(),
-		llm.Fields(
-			schema.OneOf("allow", "deny", "always").Named("response_streaming").AsOptional().Defaults("allow").
-				Described("Whether clients may have answers in pieces, or always get them so."),
-			llm.BodySize(),
-			schema.Field{Name: "model_name_header", Type: schema.Boolean, Default: true}.Described("Whether X-Kong-LLM-Model tells clients who answered."),
-			llm.Format(),
-		).Named("config").AsRequired(),
+		configField(),
 	},
 	Checks: []schema.EntityCheck{
 		native([]any{"bedrock", "gemini"}, "config.route_type", llm.Chat, "native provider options in llm_format can only be used with the 'llm/v1/chat' route_type"),
 		native(nil, "config.model.provider", "bedrock", "native llm_format 'bedrock' can only be used with the 'bedrock' model.provider"),
 		native(nil, "config.model.provider", "gemini", "native llm_format 'gemini' can only be used with the 'gemini' model.provider"),
 	},
+}
+
+func configField() schema.Field {
+	f := llm.Fields(proxy.Fields(8192)...).Named("config").AsRequired()
+	f.Check = func(v any) error {
+		config, _ := v.(schema.Object)
+		if format := config["llm_format"]; format == llm.Bedrock || format == llm.Gemini {
+			config = maps.Clone(config)
+			delete(config, "llm_format") // the schema's checks have Kong's messages for these
+		}
+		return llm.CheckProxy(config, config)
+	}
+	return f
 }
 
 // native wants a value of a field where llm_format is one of formats, or that value itself.

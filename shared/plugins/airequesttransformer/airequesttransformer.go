@@ -25,7 +25,7 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.PluginConfig(slices.Concat([]schema.Field{
 			schema.Field{Name: "prompt", Type: schema.String}.AsRequired().Described("What the model is to do with the body."),
-			schema.Field{Name: "transformation_extract_pattern", Type: schema.String}.AsOptional().
+			schema.Field{Name: "transformation_extract_pattern", Type: schema.String}.AsRegex().AsOptional().
 				Described("A regular expression: what it finds in the answer is the new body, and an answer without it is refused."),
 		}, llm.Asking())...),
 	},
@@ -45,9 +45,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 }
 
 func (p plugin) access(x *pdk.Exchange) error {
-	body, err := x.BufferBody(p.MaxRequestBodySize)
+	body, err := llm.ReadBody(x, p.MaxRequestBodySize)
 	if err != nil {
-		return llm.Refuse(x, 400, "request body is broken, or too large for the model")
+		return llm.Refuse(x, 400, err.Error())
 	}
 	if answer, ok := p.Ask(x, body, body); ok {
 		x.SetBody([]byte(answer))

@@ -16,7 +16,9 @@ import (
 
 func TestSchema(t *testing.T) {
 	schematest.AsRecorded(t, airequesttransformer.Plugin.Schema, "plugins/ai-request-transformer.json")
-	schematest.ConfigAgrees(t, airequesttransformer.Plugin.Schema, airequesttransformer.Config{})
+	const aws = "llm.model.options.bedrock." // decoded into llm.Options.AWS
+	schematest.ConfigAgrees(t, airequesttransformer.Plugin.Schema, airequesttransformer.Config{}, "llm.description",
+		aws+"aws_assume_role_arn", aws+"aws_role_session_name", aws+"aws_sts_endpoint_url", aws+"embeddings_normalize", aws+"performance_config_latency")
 }
 
 func TestConfigs(t *testing.T) {
@@ -74,7 +76,7 @@ func TestRequests(t *testing.T) {
 		{"nonsense", "", "openai", s.URL + "/nonsense", `{"n":1}`, "failed to convert AI response to Kong format: transformation failed from type openai://llm/v1/chat: failed to decode llm/v1/chat response"},
 		{"silent", "", "openai", s.URL + "/silent", `{"n":1}`, "no 'choices' in upstream AI service response"},
 		{"away", "", "openai", gone.URL, `{"n":1}`, "failed to introspect request with AI service: request to ai service failed"},
-		{"too long", `"max_request_body_size":3,`, "openai", s.URL + "/chat", `{"n":1}`, "request body is broken, or too large for the model"},
+		{"too long", `"max_request_body_size":3,`, "openai", s.URL + "/chat", `{"n":1}`, "request body exceeds the limit of 3 bytes: raise max_request_body_size or client_body_buffer_size"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			p := pdktest.Build(t, pdktest.Options{Plugin: airequesttransformer.Plugin, Config: `{"prompt":"Double it.",` + test.more + `"llm":{"route_type":"llm/v1/chat","logging":{"log_statistics":true},` + auth +

@@ -25,7 +25,7 @@ var pluginSchema = &schema.Schema{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(slices.Concat([]schema.Field{
 			schema.Field{Name: "prompt", Type: schema.String}.AsRequired().Described("What the model is to do with the body."),
-			schema.Field{Name: "transformation_extract_pattern", Type: schema.String}.AsOptional().
+			schema.Field{Name: "transformation_extract_pattern", Type: schema.String}.AsRegex().AsOptional().
 				Described("A regular expression: what it finds in the model's answer is the new body, and an answer without it is refused."),
 			schema.Field{Name: "parse_llm_response_json_instructions", Type: schema.Boolean, Default: false}.AsRequired().
 				Described("Whether the model answers with a JSON object that has status, headers and body."),

@@ -1,0 +1,181 @@
+// Package balancer chooses among the models of an AI proxy and keeps a circuit breaker for each.
+// Targets are indexes; the package knows nothing of requests or providers. State is per node.
+package balancer
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"math"
+	"strconv"
+	"sync"
+	"time"
+)
+
+// Algorithms.
+const (
+	RoundRobin        = "round-robin"
+	Priority          = "priority"
+	ConsistentHashing = "consistent-hashing"
+	LeastConnections  = "least-connections"
+	LowestLatency     = "lowest-latency"
+	LowestUsage       = "lowest-usage"
+)
+
+const (
+	// probeInterval is how many picks lowest-latency makes per one that goes to the least
+	// recently used target, so that it notices when a slow target recovers.
+	probeInterval = 20
+	// smoothing is the weight of a new sample in a moving average (EWMA).
+	smoothing = 0.5
+	// usageHalfLife is how fast lowest-usage forgets.
+	usageHalfLife = time.Minute
+)
+
+// Options of a Balancer.
+type Options struct {
+	Algorithm string
+	Targets   []Target
+	// Slots is the number of buckets that consistent hashing divides keys into; at least 1.
+	Slots int
+	// MaxFails failures take a target out for FailTimeout; 0 disables the circuit breaker.
+	MaxFails    int
+	FailTimeout time.Duration
+}
+
+// Target is one choice.
+type Target struct {
+	// Name keeps a target's hash slots when others are added or removed.
+	Name string
+	// Weight is at least 1.
+	Weight int
+}
+
+// Balancer is safe for concurrent use.
+type Balancer struct {
+	o Options
+
+	mu      sync.Mutex
+	targets []target
+	picks   uint64
+	decayed time.Time
+}
+
+type target struct {
+	Target
+	credit   int // of smooth weighted round-robin
+	active   int
+	lastPick uint64
+
+	average  float64 // EWMA of the samples
+	measured bool
+	usage    float64 // decaying sum of the samples
+
+	fails    int
+	lastFail time.Time
+	probing  bool // a request is testing an open circuit
+}
+
+// New returns a balancer with no history.
+func New(o Options) *Balancer {
+	b := &Balancer{o: o, targets: make([]target, len(o.Targets)), decayed: time.Now()}
+	seen := map[string]int{}
+	for i, t := range o.Targets {
+		seen[t.Name]++
+		b.targets[i].Target = Target{t.Name + " " + strconv.Itoa(seen[t.Name]), t.Weight}
+	}
+	return b
+}
+
+// Pick leases the best healthy candidate, or returns nil. key is what consistent hashing hashes;
+// without one it falls back to round-robin.
+func (b *Balancer) Pick(candidates []int, key string) *Lease {
+	if key != "" {
+		key = strconv.FormatUint(hash(key)%uint64(b.o.Slots), 10)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.picks++
+	b.decayLocked()
+	var best []int
+	lowest := math.Inf(1)
+	for _, i := range candidates {
+		t := &b.targets[i]
+		if b.open(t) && (t.probing || time.Since(t.lastFail) < b.o.FailTimeout) {
+			continue
+		}
+		if score := b.scoreLocked(t, key); score < lowest {
+			lowest, best = score, append(best[:0], i)
+		} else if score == lowest {
+			best = append(best, i)
+		}
+	}
+	if best == nil {
+		return nil
+	}
+	index := b.roundRobinLocked(best)
+	t := &b.targets[index]
+	t.active++
+	t.lastPick, t.probing = b.picks, b.open(t)
+	return &Lease{Index: index, b: b, t: t, probe: t.probing}
+}
+
+func (b *Balancer) open(t *target) bool { return b.o.MaxFails > 0 && t.fails >= b.o.MaxFails }
+
+// scoreLocked ranks a target; lower is better, and round-robin breaks ties.
+func (b *Balancer) scoreLocked(t *target, slot string) float64 {
+	switch weight := float64(t.Weight); b.o.Algorithm {
+	case Priority:
+		return -weight
+	case LeastConnections:
+		return float64(t.active) / weight
+	case LowestUsage:
+		return (t.usage + float64(t.active)*t.average) / weight
+	case LowestLatency:
+		switch {
+		case t.lastPick == 0:
+			return -1
+		case b.picks%probeInterval == 0:
+			return float64(t.lastPick)
+		case !t.measured:
+			return math.Inf(1)
+		}
+		return t.average
+	case ConsistentHashing:
+		if slot != "" { // weighted rendezvous hashing
+			return -math.Log(float64(hash(slot+" "+t.Name)>>11+1)/(1<<53)) / weight
+		}
+	}
+	return 0
+}
+
+// roundRobinLocked is smooth weighted round-robin.
+func (b *Balancer) roundRobinLocked(among []int) int {
+	best, total := among[0], 0
+	for _, i := range among {
+		t := &b.targets[i]
+		t.credit += t.Weight
+		total += t.Weight
+		if t.credit > b.targets[best].credit {
+			best = i
+		}
+	}
+	b.targets[best].credit -= total
+	return best
+}
+
+func (b *Balancer) decayLocked() {
+	age := time.Since(b.decayed)
+	if age < time.Second {
+		return
+	}
+	b.decayed = b.decayed.Add(age)
+	for i := range b.targets {
+		b.targets[i].usage *= math.Exp2(-age.Seconds() / usageHalfLife.Seconds())
+	}
+}
+
+// hash is the same on every node.
+func hash(s string) uint64 {
+	sum := sha256.Sum256([]byte(s))
+	return binary.BigEndian.Uint64(sum[:])
+}

@@ -1,0 +1,65 @@
+package balancer
+
+import "time"
+
+// Lease is one request's use of a target. It is not safe for concurrent use.
+type Lease struct {
+	// Index is the target's position in Options.Targets.
+	Index int
+
+	b               *Balancer
+	t               *target
+	probe, released bool
+}
+
+// Report tells the circuit breaker whether the attempt failed. Failures add up until a success
+// that comes FailTimeout after the last of them.
+func (l *Lease) Report(failed bool) {
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	if failed {
+		l.t.fails++
+		l.t.lastFail = time.Now()
+	} else if time.Since(l.t.lastFail) >= l.b.o.FailTimeout {
+		l.t.fails = 0
+	}
+}
+
+// Observe records the latency or usage of a successful call.
+func (l *Lease) Observe(sample float64) {
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	t := l.t
+	if !t.measured {
+		t.average, t.measured = sample, true
+	}
+	t.average += smoothing * (sample - t.average)
+	t.usage += sample
+}
+
+// Demote ranks a target last after an error. Errors are fast and use no tokens, so a broken
+// target would otherwise attract all traffic.
+func (l *Lease) Demote() {
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	l.t.measured = false
+	for i := range l.b.targets {
+		if other := &l.b.targets[i]; other.measured {
+			l.t.usage = max(l.t.usage, (other.usage+probeInterval*other.average)/float64(other.Weight)*float64(l.t.Weight))
+		}
+	}
+}
+
+// Release ends the lease. Further calls do nothing.
+func (l *Lease) Release() {
+	if l.released {
+		return
+	}
+	l.released = true
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	l.t.active--
+	if l.probe {
+		l.t.probing = false
+	}
+}

@@ -1,0 +1,118 @@
+package llm
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"math"
+	"slices"
+	"strings"
+)
+
+// embeddingsRequest converts a request to OpenAI's embeddings API.
+func (c *Call) embeddingsRequest(r Object) (Object, error) {
+	m, o := &c.Model, &c.Model.Options
+	if o.EmbeddingsDimensions != nil {
+		r["dimensions"] = *o.EmbeddingsDimensions
+	}
+	r["model"], c.base64 = m.Name, r["encoding_format"] == "base64"
+	dimensions := r["dimensions"]
+	if m.format() == "openai" {
+		if m.Provider == "mistral" {
+			delete(r, "dimensions")
+			put(r, "output_dimension", dimensions)
+		}
+		if m.Provider == "mistral" || m.Provider == "dashscope" { // floats are their one reliable encoding
+			delete(r, "encoding_format")
+		}
+		return r, nil
+	}
+	inputs := list(r["input"])
+	if inputs == nil {
+		inputs = []any{r["input"]}
+	}
+	if slices.ContainsFunc(inputs, func(v any) bool { return text(v) == "" }) {
+		return nil, errors.New("input must be a string or a list of strings")
+	}
+	inputType := first(r["input_type"], cmp.Or(o.Cohere.EmbeddingInputType, "classification"))
+	switch format := m.format(); {
+	case format == "cohere":
+		return put(Object{"model": m.Name, "texts": inputs, "input_type": inputType, "embedding_types": []any{"float"}}, "output_dimension", dimensions), nil
+	case format == "ollama":
+		return put(Object{"model": m.Name, "input": inputs}, "dimensions", dimensions), nil
+	case format == "gemini":
+		return c.geminiEmbeddings(inputs, dimensions), nil
+	case format == "bedrock" && strings.Contains(m.Name, "cohere."):
+		return put(Object{"texts": inputs, "input_type": inputType}, "output_dimension", dimensions), nil
+	case format == "bedrock" && len(inputs) != 1:
+		return nil, errors.New("input must be a single string for this model")
+	case format == "bedrock":
+		out := put(Object{"inputText": inputs[0]}, "dimensions", dimensions)
+		if o.AWS.EmbeddingsNormalize || strings.Contains(m.Name, "titan-embed-text-v2") { // v1 rejects the field
+			out["normalize"] = o.AWS.EmbeddingsNormalize
+		}
+		return out, nil
+	}
+	return put(Object{"inputs": inputs}, "dimensions", dimensions), nil
+}
+
+func (c *Call) geminiEmbeddings(inputs []any, dimensions any) Object {
+	items := make([]any, len(inputs))
+	if c.vertex() {
+		for i, input := range inputs {
+			items[i] = Object{"content": input}
+		}
+		return Object{"instances": items, "parameters": put(Object{}, "outputDimensionality", dimensions)}
+	}
+	for i, input := range inputs {
+		items[i] = put(Object{"model": "models/" + c.Model.Name, "content": Object{"parts": []any{Object{"text": input}}}}, "outputDimensionality", dimensions)
+	}
+	return Object{"requests": items}
+}
+
+// embeddingsResponse converts a response, of which v is the decoded body, to OpenAI's format.
+func (c *Call) embeddingsResponse(body []byte, v any) ([]byte, error) {
+	if vector := at(v, "data", 0, "embedding"); vector != nil && (!c.base64 || text(vector) != "") {
+		return body, nil
+	}
+	items := list(first(at(v, "data"), at(v, "embeddings", "float"), at(v, "embeddings"), at(v, "predictions"), v))
+	if at(v, "embedding") != nil {
+		items = []any{v}
+	}
+	if len(items) == 0 {
+		return nil, errors.New("the response contains no embeddings")
+	}
+	u, _ := readUsage(v)
+	data := make([]any, len(items))
+	for i, item := range items {
+		u.Prompt += number(at(item, "embeddings", "statistics", "token_count"))
+		vector := first(at(item, "embedding"), at(item, "values"), at(item, "embeddings", "values"), item)
+		packed, ok := packFloats(list(vector))
+		if !ok {
+			return nil, errors.New("an embedding is not a list of numbers")
+		}
+		if c.base64 { // the default of OpenAI's SDKs
+			vector = base64.StdEncoding.EncodeToString(packed)
+		}
+		data[i] = Object{"object": "embedding", "index": first(at(item, "index"), int64(i)), "embedding": vector}
+	}
+	return []byte(encoded(Object{
+		"object": "list", "data": data, "model": first(at(v, "model"), c.Model.Name), "usage": Object{"prompt_tokens": u.Prompt, "total_tokens": u.Prompt},
+	})), nil
+}
+
+// packFloats encodes numbers as little-endian float32.
+func packFloats(vector []any) ([]byte, bool) {
+	out := make([]byte, 0, 4*len(vector))
+	for _, v := range vector {
+		f, ok := v.(float64)
+		if n, whole := v.(int64); whole {
+			f = float64(n)
+		} else if !ok {
+			return nil, false
+		}
+		out = binary.LittleEndian.AppendUint32(out, math.Float32bits(float32(f)))
+	}
+	return out, len(out) > 0
+}

@@ -1,0 +1,141 @@
+package llm
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// signingModel matches the Gemini models that reject function calls without a signature.
+var signingModel = regexp.MustCompile(`^gemini-[3-9]`)
+
+// noSignature is Google's placeholder for calls that another model made.
+const noSignature = "skip_thought_signature_validator"
+
+// geminiID returns the id to send for a call, or nil. Vertex AI has no such field.
+func (c *Call) geminiID(v any) any {
+	if id, _ := splitCallID(v); id != "" && !strings.HasPrefix(id, generatedCall) && !c.vertex() {
+		return id
+	}
+	return nil
+}
+
+func (c *Call) geminiCalls(calls []any) ([]any, error) {
+	var parts []any
+	for i, call := range calls {
+		args, err := arguments(call)
+		if err != nil {
+			return nil, err
+		}
+		_, signature := splitCallID(at(call, "id"))
+		signature = first(signature, at(call, "extra_content", "google", "thought_signature"))
+		if signature == nil && i == 0 && signingModel.MatchString(c.Model.Name) {
+			signature = noSignature
+		}
+		function := put(Object{"args": args}, "name", at(call, "function", "name"), "id", c.geminiID(at(call, "id")))
+		parts = append(parts, put(Object{"functionCall": function}, "thoughtSignature", signature))
+	}
+	return parts, nil
+}
+
+// geminiResults converts the tool messages that answer calls. Gemini wants them in one turn
+// and in the order of the calls.
+func (c *Call) geminiResults(results, calls []any) ([]any, error) {
+	positions := make(map[string]int, len(calls))
+	for i, call := range calls {
+		positions[text(at(call, "id"))] = i
+	}
+	delete(positions, "")
+	results = slices.Clone(results)
+	slices.SortStableFunc(results, func(a, b any) int {
+		return cmp.Compare(positions[text(at(a, "tool_call_id"))], positions[text(at(b, "tool_call_id"))])
+	})
+	for i, m := range results {
+		position, known := positions[text(at(m, "tool_call_id"))]
+		if !known {
+			position = i
+		}
+		name := first(at(m, "name"), at(calls, position, "function", "name"))
+		if name == nil {
+			return nil, fmt.Errorf("tool_call_id %q matches no preceding tool call", text(at(m, "tool_call_id")))
+		}
+		content := at(m, "content")
+		if object(content) == nil {
+			content = plain(content)
+		}
+		results[i] = Object{"functionResponse": put(Object{"name": name, "response": Object{"content": content}}, "id", c.geminiID(at(calls, position, "id")))}
+	}
+	return results, nil
+}
+
+// geminiTools adds the tools and tool_choice of a request.
+func geminiTools(out, r Object) {
+	put(out, "tool_config", r["tool_config"])
+	tools := functions(r, func(f Object) Object {
+		return putSchema(put(Object{}, "name", f["name"], "description", f["description"]), f["parameters"], "parameters", "parametersJsonSchema")
+	})
+	if tools == nil {
+		return
+	}
+	out["tools"] = []any{Object{"function_declarations": tools}}
+	mode, name := toolChoice(r)
+	if mode == "auto" || r["tool_config"] != nil {
+		return
+	}
+	config := Object{"mode": "ANY"}
+	if mode == "none" {
+		config["mode"] = "NONE"
+	} else if name != "" {
+		config["allowedFunctionNames"] = []any{name}
+	}
+	out["toolConfig"] = Object{"functionCallingConfig": config}
+}
+
+// putSchema sets a JSON Schema under subsetKey if Gemini's OpenAPI subset can express it, and
+// otherwise under fullKey, which older models lack.
+func putSchema(o Object, schema any, subsetKey, fullKey string) Object {
+	if subset, ok := openAPISubset(schema); ok {
+		return put(o, subsetKey, subset)
+	}
+	return put(o, fullKey, schema)
+}
+
+func openAPISubset(schema any) (Object, bool) {
+	out := Object{}
+	for key, v := range object(schema) {
+		ok := true
+		switch key {
+		case "$schema", "strict":
+			continue
+		case "additionalProperties":
+			if v == false { // which the subset implies
+				continue
+			}
+			ok = false
+		case "description", "title", "required", "nullable", "default", "minimum", "maximum", "minItems", "maxItems", "minLength", "maxLength", "pattern", "propertyOrdering":
+		case "type":
+			ok = text(v) != ""
+		case "enum":
+			ok = !slices.ContainsFunc(list(v), func(e any) bool { return text(e) == "" })
+		case "items":
+			v, ok = openAPISubset(v)
+		case "properties":
+			properties := Object{}
+			for name, property := range object(v) {
+				if properties[name], ok = openAPISubset(property); !ok {
+					return nil, false
+				}
+			}
+			v, ok = properties, len(properties) > 0
+		default:
+			ok = false
+		}
+		if !ok {
+			return nil, false
+		}
+		out[key] = v
+	}
+	return out, out["type"] != nil
+}

@@ -1,0 +1,152 @@
+package llm
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// This file serves clients of Anthropic's Messages API from other providers, by way of OpenAI's
+// format.
+
+// fromMessages converts a Messages request to a chat completion request.
+func fromMessages(r Object) (Object, error) {
+	var messages, tools []any
+	if system := plain(r["system"]); system != "" {
+		messages = append(messages, Object{"role": "system", "content": system})
+	}
+	for i, m := range list(r["messages"]) {
+		converted, err := fromMessage(object(m))
+		if err != nil {
+			return nil, fmt.Errorf("messages[%d]: %w", i, err)
+		}
+		messages = append(messages, converted...)
+	}
+	out := put(Object{"messages": messages}, "max_tokens", r["max_tokens"], "temperature", r["temperature"], "top_p", r["top_p"], "top_k", r["top_k"], "stop", r["stop_sequences"])
+	for i, t := range list(r["tools"]) {
+		if at(t, "input_schema") == nil {
+			return nil, fmt.Errorf("tools[%d] has no input_schema: built-in tools need the anthropic provider", i)
+		}
+		tools = append(tools, Object{"type": "function", "function": put(Object{}, "name", at(t, "name"), "description", at(t, "description"), "parameters", at(t, "input_schema"))})
+	}
+	if tools != nil {
+		mode, name := toolChoice(r)
+		if mode == "" {
+			return nil, errors.New("tool_choice must be auto, none, any or a tool")
+		}
+		out["tools"], out["tool_choice"] = tools, mode
+		if name != "" {
+			out["tool_choice"] = Object{"type": "function", "function": Object{"name": name}}
+		}
+		if at(r, "tool_choice", "disable_parallel_tool_use") == true {
+			out["parallel_tool_calls"] = false
+		}
+	}
+	if format := at(r, "output_config", "format", "schema"); format != nil {
+		out["response_format"] = Object{"type": "json_schema", "json_schema": Object{"name": "response", "schema": format}}
+	}
+	return out, nil
+}
+
+// fromMessage converts one message. Its tool results become messages of their own.
+func fromMessage(m Object) (out []any, err error) {
+	if content, ok := m["content"].(string); ok {
+		return []any{Object{"role": m["role"], "content": content}}, nil
+	}
+	var parts, calls []any
+	hasImage := false
+	addImage := func(source any) {
+		url := first(at(source, "url"), "data:"+text(at(source, "media_type"))+";base64,"+text(at(source, "data")))
+		parts, hasImage = append(parts, Object{"type": "image_url", "image_url": Object{"url": url}}), true
+	}
+	for _, block := range list(m["content"]) {
+		switch kind := text(at(block, "type")); kind {
+		case "text":
+			parts = append(parts, Object{"type": "text", "text": at(block, "text")})
+		case "image":
+			addImage(at(block, "source"))
+		case "tool_use":
+			calls = append(calls, tool(at(block, "id"), at(block, "name"), encodedArguments(at(block, "input"))))
+		case "tool_result":
+			out = append(out, Object{"role": "tool", "tool_call_id": at(block, "tool_use_id"), "content": plain(at(block, "content"))})
+			for _, part := range list(at(block, "content")) {
+				if at(part, "type") == "image" { // tool messages hold only text
+					addImage(at(part, "source"))
+				}
+			}
+		case "thinking", "redacted_thinking": // valid only for the model that signed them
+		default:
+			return nil, fmt.Errorf("content of type %q needs the anthropic provider", kind)
+		}
+	}
+	message := Object{"role": m["role"], "content": plain(parts)}
+	if hasImage {
+		message["content"] = parts
+	}
+	if calls != nil {
+		message["tool_calls"] = calls
+	} else if parts == nil {
+		return out, nil
+	}
+	return append(out, message), nil
+}
+
+// toMessage converts a chat completion to a Messages response.
+func toMessage(body []byte) ([]byte, error) {
+	v, err := schema.DecodeJSON(body)
+	if err != nil {
+		return nil, err
+	}
+	choice, content := at(v, "choices", 0), []any{}
+	if s := plain(first(at(choice, "message", "content"), at(choice, "message", "refusal"))); s != "" {
+		content = append(content, Object{"type": "text", "text": s})
+	}
+	calls := list(at(choice, "message", "tool_calls"))
+	for _, call := range calls {
+		block, err := toolUse(call)
+		if err == nil {
+			content = append(content, block)
+		} else if at(choice, "finish_reason") != "length" {
+			return nil, err
+		}
+	}
+	u, _ := readUsage(v)
+	return schema.EncodeJSON(put(emptyMessage(v, u), "content", content, "stop_reason", stopReason(at(choice, "finish_reason"), len(calls) > 0)))
+}
+
+func emptyMessage(completion any, u Usage) Object {
+	return Object{
+		"id": cmp.Or(text(at(completion, "id")), newID("msg_")), "type": "message", "role": "assistant", "model": at(completion, "model"),
+		"content": []any{}, "stop_reason": nil, "stop_sequence": nil, "usage": u.anthropic(),
+	}
+}
+
+func (u Usage) anthropic() Object {
+	return Object{"input_tokens": u.uncached(), "output_tokens": u.Completion, "cache_read_input_tokens": u.CacheRead, "cache_creation_input_tokens": u.CacheWrite}
+}
+
+func stopReason(reason any, toolCalls bool) string {
+	switch {
+	case reason == "length":
+		return "max_tokens"
+	case reason == "content_filter", reason == "guardrail_intervened":
+		return "refusal"
+	case toolCalls:
+		return "tool_use"
+	}
+	return "end_turn"
+}
+
+var errorTypes = map[int]string{
+	400: "invalid_request_error", 401: "authentication_error", 403: "permission_error", 404: "not_found_error", 413: "request_too_large", 429: "rate_limit_error",
+}
+
+// MessagesError converts a provider's error body to that of Anthropic's API.
+func MessagesError(status int, body []byte) []byte {
+	v := decoded(string(body))
+	message := cmp.Or(text(at(v, "error", "message")), text(at(v, 0, "error", "message")), text(at(v, "message")), text(at(v, "error")), http.StatusText(status))
+	return []byte(encoded(Object{"type": "error", "error": Object{"type": cmp.Or(errorTypes[status], "api_error"), "message": message}}))
+}

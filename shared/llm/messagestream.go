@@ -1,0 +1,67 @@
+package llm
+
+// messageWriter converts chat completion chunks to the events of Anthropic's Messages API.
+type messageWriter struct {
+	s       *Stream
+	started bool
+	// blocks counts the content blocks; inText is set while the last one is text.
+	blocks int64
+	inText bool
+	// tools maps the index of a tool call to its block.
+	tools map[int64]int64
+}
+
+func (w *messageWriter) write(chunk []byte) {
+	v := decoded(string(chunk))
+	if at(v, "error") != nil {
+		w.event("error", object(decoded(string(MessagesError(502, chunk)))))
+		return
+	}
+	if !w.started {
+		w.started = true
+		w.event("message_start", Object{"message": put(emptyMessage(v, Usage{}), "model", w.s.model)})
+	}
+	if string(chunk) == terminator {
+		w.closeBlock()
+		w.event("message_delta", Object{"delta": Object{"stop_reason": stopReason(w.s.finish, len(w.tools) > 0), "stop_sequence": nil}, "usage": w.s.Usage.anthropic()})
+		w.event("message_stop", Object{})
+		return
+	}
+	delta := at(v, "choices", 0, "delta")
+	if content := text(at(delta, "content")) + text(at(delta, "refusal")); content != "" {
+		if !w.inText {
+			w.openBlock(Object{"type": "text", "text": ""})
+		}
+		w.event("content_block_delta", Object{"index": w.blocks - 1, "delta": Object{"type": "text_delta", "text": content}})
+	}
+	for _, call := range list(at(delta, "tool_calls")) {
+		index := number(at(call, "index"))
+		if _, known := w.tools[index]; !known {
+			if len(w.tools) == maxToolCalls {
+				w.s.failed("the model made too many tool calls")
+				return
+			}
+			w.tools[index] = w.blocks
+			w.openBlock(Object{"type": "tool_use", "id": at(call, "id"), "name": at(call, "function", "name"), "input": Object{}})
+		}
+		if part := text(at(call, "function", "arguments")); part != "" {
+			w.event("content_block_delta", Object{"index": w.tools[index], "delta": Object{"type": "input_json_delta", "partial_json": part}})
+		}
+	}
+}
+
+func (w *messageWriter) openBlock(block Object) {
+	w.closeBlock()
+	w.event("content_block_start", Object{"index": w.blocks, "content_block": block})
+	w.blocks, w.inText = w.blocks+1, block["type"] == "text"
+}
+
+func (w *messageWriter) closeBlock() {
+	if w.blocks > 0 {
+		w.event("content_block_stop", Object{"index": w.blocks - 1})
+	}
+}
+
+func (w *messageWriter) event(name string, o Object) {
+	w.s.out = append(w.s.out, "event: "+name+"\ndata: "+encoded(put(o, "type", name))+"\n\n"...)
+}

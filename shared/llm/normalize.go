@@ -1,0 +1,184 @@
+package llm
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// apply overrides a request's sampling parameters with the configured ones, under the
+// names given. An empty name leaves the option out.
+func (o *Options) apply(r Object, maxTokens, topP, topK string) {
+	if o.MaxTokens != nil {
+		r[maxTokens] = *o.MaxTokens
+	}
+	if o.Temperature != nil {
+		r["temperature"] = *o.Temperature
+	}
+	if o.TopP != nil {
+		r[topP] = *o.TopP
+	}
+	if o.TopK != nil && topK != "" {
+		r[topK] = *o.TopK
+	}
+}
+
+// normalize applies the config to a request and rewrites what only OpenAI itself understands.
+func (c *Call) normalize(r Object) {
+	m := &c.Model
+	openAI := slices.Contains(openAIAndAzure, m.Provider)
+	limit, other := "max_tokens", "max_completion_tokens"
+	tokens := first(r[other], r[limit])
+	if openAI && c.RouteType == Chat && (r[other] != nil || reasoningModel.MatchString(m.Name)) {
+		limit, other = other, limit
+	}
+	delete(r, other)
+	put(r, limit, tokens)
+	m.Options.apply(r, limit, "top_p", "top_k")
+	r["model"], r["stream"] = m.Name, c.Stream
+	c.includeUsage = at(r, "stream_options", "include_usage") == true
+	if !c.Stream {
+		delete(r, "stream_options")
+	}
+	messages := slices.Clone(list(r["messages"]))
+	for i, v := range messages {
+		if object(v) == nil {
+			continue
+		}
+		message := maps.Clone(object(v))
+		if message["role"] == "developer" && !openAI {
+			message["role"] = "system"
+		}
+		if m.Provider != "gemini" {
+			dropSignatures(message)
+		}
+		messages[i] = message
+	}
+	if messages != nil {
+		r["messages"] = messages
+	}
+}
+
+// checkTranslatable refuses requests that no other format can express.
+func checkTranslatable(r Object) error {
+	if number(r["n"]) > 1 {
+		return errors.New("n must be 1")
+	}
+	if r["functions"] != nil {
+		return errors.New("functions is not supported: use tools")
+	}
+	for i, t := range list(r["tools"]) {
+		if text(at(t, "function", "name")) == "" {
+			return fmt.Errorf("tools[%d] must be a function with a name", i)
+		}
+	}
+	for i, m := range list(r["messages"]) {
+		if object(m) == nil {
+			return fmt.Errorf("messages[%d] must be an object", i)
+		}
+	}
+	switch mode, _ := toolChoice(r); {
+	case mode == "":
+		return errors.New("tool_choice must be auto, none, required or a function")
+	case mode == "required" && len(list(r["tools"])) == 0:
+		return errors.New("tool_choice requires tools")
+	}
+	if isJSON, _ := responseFormat(r); !isJSON && r["response_format"] != nil && at(r, "response_format", "type") != "text" {
+		return errors.New("response_format must be text, json_object, or json_schema with a schema")
+	}
+	return nil
+}
+
+// toolChoice returns auto, none or required, or "" for an invalid tool_choice. name is the one
+// function that is required, if any. Anthropic's spelling is accepted too.
+func toolChoice(r Object) (mode, name string) {
+	v := r["tool_choice"]
+	if name = text(first(at(v, "function", "name"), at(v, "name"))); name != "" {
+		return "required", name
+	}
+	switch first(at(v, "type"), v) {
+	case nil, "auto":
+		return "auto", ""
+	case "none":
+		return "none", ""
+	case "required", "any":
+		return "required", ""
+	}
+	return "", ""
+}
+
+// responseFormat reports whether a request asks for JSON, and returns its JSON Schema, if any.
+func responseFormat(r Object) (isJSON bool, schema any) {
+	switch f := r["response_format"]; at(f, "type") {
+	case "json_object":
+		return true, at(f, "schema")
+	case "json_schema":
+		schema = at(f, "json_schema", "schema")
+	}
+	return schema != nil, schema
+}
+
+var errSchemaRequired = errors.New("response_format json_object is not supported: use json_schema")
+
+// arguments decodes the arguments of a tool call.
+func arguments(call any) (Object, error) {
+	v := at(call, "function", "arguments")
+	if v == nil || v == "" {
+		return Object{}, nil
+	}
+	if o := object(first(decoded(v), v)); o != nil {
+		return o, nil
+	}
+	return nil, errors.New("the arguments of a tool call must be a JSON object")
+}
+
+func hasToolResults(r Object) bool {
+	return slices.ContainsFunc(list(r["messages"]), func(m any) bool { return at(m, "role") == "tool" })
+}
+
+// parameters returns the JSON Schema of a function, which OpenAI lets clients omit.
+func parameters(function Object) any {
+	return first(function["parameters"], Object{"type": "object", "properties": Object{}})
+}
+
+// stops returns the stop sequences as a list.
+func stops(r Object) any {
+	if s, ok := r["stop"].(string); ok {
+		return []any{s}
+	}
+	return r["stop"]
+}
+
+// appendTurn adds a message, or with merge adds its parts to the previous one.
+func appendTurn(messages []any, merge bool, role, key string, parts []any) []any {
+	if !merge {
+		return append(messages, Object{"role": role, key: parts})
+	}
+	last := object(messages[len(messages)-1])
+	last[key] = append(list(last[key]), parts...)
+	return messages
+}
+
+// finishReason maps a provider's stop reason to OpenAI's. Several providers report a normal
+// stop after tool calls.
+func finishReason(reason any, toolCalls bool) any {
+	switch s := strings.ToLower(text(reason)); s {
+	case "":
+		return nil
+	case "stop", "end_turn", "stop_sequence", "complete", "eos", "eos_token", "pause_turn":
+		if toolCalls {
+			return "tool_calls"
+		}
+		return "stop"
+	case "tool_use", "tool_call":
+		return "tool_calls"
+	case "max_tokens", "model_context_window_exceeded", "error_limit":
+		return "length"
+	case "refusal", "safety", "recitation", "blocklist", "prohibited_content", "spii", "image_safety", "content_filtered", "error_toxic":
+		return "content_filter"
+	default:
+		return s // a failure must not look like a normal stop
+	}
+}

@@ -1,0 +1,130 @@
+package proxy
+
+import (
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/llm"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// address gives an attempt its URL, headers and credentials.
+func (r *request) address(x *pdk.Exchange, a *attempt, identity *llm.Identity) error {
+	region, err := identity.Region(&a.Model)
+	if err != nil {
+		return err
+	}
+	if a.url, err = a.URL(schema.EscapePath(x.Request.Path), region); err != nil {
+		return err
+	}
+	query, add := r.query, a.Arguments()
+	if a.FromMessages {
+		query = pdk.WithoutQueryArg(&x.Text, query, "beta") // from Anthropic's SDKs; Google rejects it
+	}
+	for arg, rest, more := pdk.NextArg(a.url.RawQuery); more; arg, rest, more = pdk.NextArg(rest) {
+		add = append(add, llm.Argument{Name: pdk.Unescape(&x.Text, arg.Name), Value: pdk.Unescape(&x.Text, arg.Value)})
+	}
+	a.url.RawQuery = llm.Query(&x.Text, query, add)
+
+	auth := &a.Auth
+	if a.Model.Provider == "gemini" && a.translate && auth.HeaderName+auth.ParamName != "" {
+		a.setHeader("Authorization", "") // OpenAI's SDKs always send one, and Google would check it
+	}
+	if auth.HeaderName != "" && !(auth.AllowOverride && r.clientSent(x, auth.HeaderName)) {
+		a.setHeader(auth.HeaderName, auth.HeaderValue)
+	}
+	if a.Model.Provider == "anthropic" {
+		a.setHeader("anthropic-version", a.Model.Options.AnthropicVersion)
+	}
+	if a.Translated() || (a.CountTokens || a.Logging.LogPayloads) && !a.Binary() {
+		encodings := "gzip, identity"
+		if a.Stream || a.Model.Provider == "gemini" || !r.gzip && !a.Translated() || a.RouteType == llm.Embeddings { // large responses pass as they are
+			encodings = "identity"
+		}
+		a.setHeader("Accept-Encoding", encodings)
+		a.buffer = !a.Stream
+	}
+	fields, err := identity.Fields(x.Upstream.Method, a.url, a.body, region)
+	a.headers = append(a.headers, fields...)
+	return err
+}
+
+// clientSent reports whether the request had a header before any attempt was applied.
+func (r *request) clientSent(x *pdk.Exchange, name string) bool {
+	if a := r.current; a != nil && a.setsHeader(name) {
+		return slices.ContainsFunc(a.replaced, func(f pdk.Field) bool { return pdk.EqualFold(f.Name, name) })
+	}
+	return x.Request.Header.Has(name)
+}
+
+func (a *attempt) setHeader(name, value string) {
+	a.headers = append(a.headers, [2]string{name, value})
+}
+
+func (a *attempt) setsHeader(name string) bool {
+	return slices.ContainsFunc(a.headers, func(h [2]string) bool { return pdk.EqualFold(h[0], name) })
+}
+
+// apply rewrites the exchange's request. It first undoes the previous attempt, if any, so that
+// no provider gets another's credentials.
+func (a *attempt) apply(x *pdk.Exchange, previous *attempt) {
+	up, h := &x.Upstream, &x.Request.Header
+	if previous != nil {
+		h.DelFunc(func(f *pdk.Field) bool { return previous.setsHeader(f.Name) })
+		for _, f := range previous.replaced {
+			h.Add(f.Name, f.Value)
+		}
+	}
+	for _, f := range h.Fields() {
+		if a.setsHeader(f.Name) {
+			a.replaced = append(a.replaced, f)
+		}
+	}
+	for _, f := range a.headers {
+		if f[1] == "" {
+			h.Del(f[0])
+		} else {
+			h.Set(f[0], f[1])
+		}
+	}
+	if a.body != nil {
+		x.SetBody(a.body)
+	}
+	up.Scheme, up.Host, up.Port, up.HostHeader = a.url.Scheme, a.url.Hostname(), port(a.url), ""
+	if a.Model.Provider == "bedrock" {
+		up.HostHeader = a.url.Host // it is signed
+	}
+	up.Path, up.RawQuery, up.HasQuery = a.url.EscapedPath(), a.url.RawQuery, a.url.RawQuery != ""
+	up.BufferResponse = up.BufferResponse || a.buffer
+	a.start = time.Now()
+	a.redact(x, previous != nil)
+}
+
+// redact keeps the provider's credentials out of log entries, which omit Authorization anyway.
+func (a *attempt) redact(x *pdk.Exchange, retry bool) {
+	for _, name := range []string{a.Auth.HeaderName, "X-Amz-Security-Token"} {
+		if name != "" && !strings.EqualFold(name, "Authorization") && x.Request.Header.Has(name) {
+			x.SetLogValue("request.headers."+strings.ToLower(name), "REDACTED", pdk.LogReplace)
+		}
+	}
+	if a.Auth.ParamLocation == "query" || retry { // a retry replaces the previous attempt's values
+		shown := pdk.WithoutQueryArg(&x.Text, x.Upstream.RawQuery, a.Auth.ParamName)
+		x.SetLogValue("request.querystring", payload.Query(shown), pdk.LogReplace)
+		x.SetLogValue("upstream_uri", strings.TrimSuffix(x.Text.Concat(x.Upstream.Path, "?", shown), "?"), pdk.LogReplace)
+	}
+}
+
+func port(u *url.URL) int {
+	if n, err := strconv.Atoi(u.Port()); err == nil {
+		return n
+	}
+	if u.Scheme == "http" {
+		return 80
+	}
+	return 443
+}

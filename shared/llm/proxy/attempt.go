@@ -1,0 +1,170 @@
+package proxy
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/llm"
+	"github.com/sluice-gateway/sluice/shared/llm/balancer"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// attempt is the request as one target gets it, and that target's response.
+type attempt struct {
+	*llm.Call
+	lease *balancer.Lease
+	// translate is set when the bodies are converted between formats.
+	translate bool
+
+	url     *url.URL
+	headers [][2]string // an empty value removes the header
+	body    []byte      // nil streams the client's body
+	logged  []byte      // the body without credentials
+	buffer  bool
+	// replaced are the header lines that apply overwrote.
+	replaced []pdk.Field
+	start    time.Time
+
+	succeeded, counted bool
+	usage              llm.Usage
+	responseModel      string
+	response           []byte
+	stream             *llm.Stream
+}
+
+// prepare builds an attempt without changing the exchange.
+func (r *request) prepare(x *pdk.Exchange, lease *balancer.Lease) (*attempt, error) {
+	t := &r.Targets[lease.Index]
+	call, err := t.For(x)
+	if err != nil {
+		return nil, err
+	}
+	a := &attempt{Call: call, lease: lease}
+	a.Model.Name = cmp.Or(a.Model.Name, r.model)
+	a.FromMessages = r.LLMFormat == llm.Anthropic && a.Model.Provider != llm.Anthropic
+	a.translate = a.FromMessages || r.LLMFormat == llm.OpenAI && a.Translated()
+	a.CountTokens = a.FromMessages || a.Logging.LogStatistics || r.meter != nil || r.Balancing.needsUsage()
+	if err := r.check(x, a); err != nil {
+		return nil, err
+	}
+	if err := r.encode(x, a); err != nil {
+		return nil, err
+	}
+	if r.meter != nil && !r.meter.Admit(x, a.Target()) {
+		return nil, errOverBudget
+	}
+	return a, r.address(x, a, t.identity)
+}
+
+// check validates the request for a target and decides whether it streams.
+func (r *request) check(x *pdk.Exchange, a *attempt) (err error) {
+	needsModel := a.NeedsModel(x.Upstream.Method, x.Request.Path)
+	generatesText := a.RouteType == llm.Chat || a.RouteType == llm.Completions || a.RouteType == llm.Responses && needsModel
+	a.Stream = r.stream && a.RouteType != llm.Embeddings || r.ResponseStreaming == "always" && (generatesText || a.RouteType == llm.Preserve)
+	if value, _ := pdk.QueryValue(r.query, "stream"); a.RouteType == llm.Responses && !needsModel && value == "true" {
+		a.Stream = true // resumes a stored response
+	}
+	switch {
+	case a.Opaque():
+	case r.bodyErr != nil:
+		err = r.bodyErr
+	case r.LLMFormat != llm.OpenAI:
+		err = a.FitsNative(r.LLMFormat, x.Request.Path, r.body)
+	case needsModel:
+		err = a.Fits(r.body)
+	case r.body == nil && len(r.raw) > 0:
+		err = errors.New("request body must be a JSON object or a form")
+	}
+	switch {
+	case err != nil:
+		return err
+	case needsModel && a.Model.Name == "":
+		return errors.New("model parameter not found in request, nor in gateway configuration")
+	case a.Stream && r.ResponseStreaming == "deny":
+		return errors.New("response streaming is not enabled for this LLM")
+	}
+	return nil
+}
+
+// encode builds the body for a target.
+func (r *request) encode(x *pdk.Exchange, a *attempt) (err error) {
+	if r.ClientSampling {
+		yieldSampling(&a.Model.Options, r.body)
+	}
+	body := maps.Clone(r.body)
+	switch kind := payload.KindOf(r.contentType); {
+	case a.translate:
+		if body, err = a.Request(body); err != nil {
+			return err
+		}
+	case r.LLMFormat != llm.OpenAI:
+		a.Tune(r.LLMFormat, body)
+	case !a.NeedsModel(x.Upstream.Method, x.Request.Path):
+		if r.model == "" || a.Opaque() && r.model == a.Model.Name {
+			return r.forward(x, a, "")
+		}
+		return r.forward(x, a, a.Complete(body))
+	case kind == payload.Form || kind == payload.Multipart:
+		return r.forward(x, a, a.Complete(body))
+	default:
+		body["model"] = a.Complete(body)
+	}
+	if a.Logging.LogPayloads {
+		logged := maps.Clone(body)
+		if a.Auth.ParamLocation == "body" {
+			delete(logged, a.Auth.ParamName)
+		}
+		a.logged, _ = schema.EncodeJSON(logged) // the encoding below reports the error
+	}
+	a.Credential(body, r.body)
+	a.setHeader("Content-Type", "application/json")
+	a.body, err = schema.EncodeJSON(body)
+	return err
+}
+
+// yieldSampling drops the sampling options that the request sets itself.
+func yieldSampling(o *llm.Options, body llm.Object) {
+	if body["temperature"] != nil {
+		o.Temperature = nil
+	}
+	if body["top_p"] != nil {
+		o.TopP = nil
+	}
+	if body["top_k"] != nil {
+		o.TopK = nil
+	}
+}
+
+// forward keeps the client's body, except for the credential and, unless it is "", the model.
+func (r *request) forward(x *pdk.Exchange, a *attempt, model string) error {
+	a.body, a.logged = r.raw, r.raw
+	auth := &a.Auth
+	if model == "" && auth.ParamLocation != "body" || x.Request.Body == nil && len(r.raw) == 0 {
+		return nil
+	}
+	body, err := payload.Parse(cmp.Or(r.contentType, "application/json"), r.raw)
+	if err != nil || r.bodyErr != nil {
+		return cmp.Or(r.bodyErr, fmt.Errorf("request body has no place for %s", cmp.Or(auth.ParamName, "model")))
+	}
+	if model != "" {
+		body.Set("model", model)
+	}
+	switch {
+	case auth.ParamLocation != "body":
+	case auth.AllowOverride && body.Has(auth.ParamName):
+		a.logged = nil // it contains the client's key
+	default:
+		if body.Del(auth.ParamName) {
+			a.logged = body.Encode()
+		}
+		body.Set(auth.ParamName, auth.ParamValue)
+	}
+	a.body = body.Encode()
+	return nil
+}

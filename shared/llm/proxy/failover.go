@@ -1,0 +1,131 @@
+package proxy
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/llm"
+	"github.com/sluice-gateway/sluice/shared/llm/balancer"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// Balancing is the balancer record of ai-proxy-advanced. Timeouts are in milliseconds.
+type Balancing struct {
+	Algorithm           string   `json:"algorithm"`
+	HashOnHeader        string   `json:"hash_on_header"`
+	Slots               int      `json:"slots"`
+	LatencyStrategy     string   `json:"latency_strategy"`
+	TokensCountStrategy string   `json:"tokens_count_strategy"`
+	Retries             int      `json:"retries"`
+	FailoverCriteria    []string `json:"failover_criteria"`
+	MaxFails            int      `json:"max_fails"`
+	FailTimeout         int      `json:"fail_timeout"`
+	ConnectTimeout      int      `json:"connect_timeout"`
+	WriteTimeout        int      `json:"write_timeout"`
+	ReadTimeout         int      `json:"read_timeout"`
+}
+
+// DefaultWeight and DefaultSlots also stand in for null.
+const (
+	DefaultWeight = 100
+	DefaultSlots  = 10000
+)
+
+func milliseconds(n int) time.Duration { return time.Duration(n) * time.Millisecond }
+
+// newBalancer returns a balancer whose state lasts while the plugin's config is unchanged.
+func (p *proxy) newBalancer(env pdk.Env) (*balancer.Balancer, error) {
+	var o balancer.Options
+	for i := range p.Targets {
+		m := &p.Targets[i].Model
+		name := []string{m.Provider, m.Name, m.Options.UpstreamURL, m.Options.AzureInstance, m.Options.AzureDeploymentID, m.Options.Bedrock.AWSRegion}
+		o.Targets = append(o.Targets, balancer.Target{Name: strings.Join(name, " "), Weight: cmp.Or(p.Targets[i].Weight, DefaultWeight)})
+	}
+	b := p.Balancing
+	if b == nil || env.Validating() {
+		return balancer.New(o), nil
+	}
+	o.Algorithm, o.Slots, o.MaxFails, o.FailTimeout = b.Algorithm, cmp.Or(b.Slots, DefaultSlots), b.MaxFails, milliseconds(b.FailTimeout)
+	key, err := pdk.SharedKey([]any{p.id, p.Options})
+	if err != nil {
+		return nil, err
+	}
+	shared, _ := env.Shared(key, func() any { return balancer.New(o) }).(*balancer.Balancer)
+	return shared, nil
+}
+
+// enableFailover replaces the service's timeouts and retries with the balancer's.
+func (r *request) enableFailover(x *pdk.Exchange) {
+	b, up := r.Balancing, &x.Upstream
+	up.ConnectTimeout, up.WriteTimeout, up.ReadTimeout = milliseconds(b.ConnectTimeout), milliseconds(b.WriteTimeout), milliseconds(b.ReadTimeout)
+	up.Retries, up.HasRetries = 0, true
+	x.Failover = r
+	if b.Algorithm == balancer.ConsistentHashing {
+		r.hashKey = x.Request.Header.Get(b.HashOnHeader)
+	}
+}
+
+// Next follows pdk.Failover. The criteria work as in nginx's proxy_next_upstream.
+func (r *request) Next(x *pdk.Exchange, result pdk.Attempt) func(*pdk.Exchange) {
+	b, previous, status := r.Balancing, r.current, x.Response.Status
+	outcome := criterion(result.Fault, status)
+	listed := slices.Contains(b.FailoverCriteria, outcome)
+	previous.lease.Report(result.Fault != 0 || listed && status != 403 && status != 404)
+	if result.Fault != 0 || status >= 500 || slices.Contains([]int{401, 403, 404, 429}, status) {
+		previous.lease.Demote()
+	}
+	repeatable := !result.Sent || !slices.Contains([]string{"POST", "PATCH", "LOCK"}, x.Upstream.Method) || slices.Contains(b.FailoverCriteria, "non_idempotent")
+	if !listed || !repeatable || !result.Replayable || r.retries >= b.Retries {
+		return nil
+	}
+	next, _ := r.pick(x)
+	if next == nil { // every target was tried: start over
+		r.untried = r.tiers
+		if next, _ = r.pick(x); next == nil {
+			return nil // the last failure tells the client more than the reason for stopping
+		}
+	}
+	r.log.Warn("failing over to another model", "request_id", strings.Clone(x.ID), "reason", outcome, "from_target", previous.lease.Index, "to_target", next.lease.Index)
+	previous.lease.Release()
+	r.retries++
+	r.current = next
+	return func(x *pdk.Exchange) { next.apply(x, previous) }
+}
+
+// criterion names the result of an attempt as failover_criteria does.
+func criterion(fault pdk.Fault, status int) string {
+	switch fault {
+	case 0:
+		return "http_" + strconv.Itoa(status)
+	case pdk.FaultTimeout:
+		return "timeout"
+	case pdk.FaultInvalid:
+		return "invalid_header"
+	}
+	return "error"
+}
+
+// needsUsage reports whether the algorithm depends on token counts. b may be nil.
+func (b *Balancing) needsUsage() bool {
+	return b != nil && (b.Algorithm == balancer.LowestUsage || b.Algorithm == balancer.LowestLatency && b.LatencyStrategy != "e2e")
+}
+
+// sample returns what the algorithm measures of a call.
+func (b *Balancing) sample(r llm.Result, elapsed time.Duration) float64 {
+	switch {
+	case b.Algorithm == balancer.LowestLatency && b.LatencyStrategy == "e2e":
+		return elapsed.Seconds()
+	case b.Algorithm == balancer.LowestLatency:
+		return elapsed.Seconds() / float64(max(r.Usage.Completion, 1))
+	case b.TokensCountStrategy == "cost":
+		return r.Cost
+	case b.TokensCountStrategy == "prompt-tokens":
+		return float64(r.Usage.Prompt)
+	case b.TokensCountStrategy == "completion-tokens":
+		return float64(r.Usage.Completion)
+	}
+	return float64(r.Usage.Prompt + r.Usage.Completion)
+}

@@ -1,0 +1,144 @@
+// Package proxy implements the phases of ai-proxy and ai-proxy-advanced. It picks a target,
+// rewrites the request for it, fails over, and translates and counts the response. The data
+// plane makes the connections.
+package proxy
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/llm"
+	"github.com/sluice-gateway/sluice/shared/llm/balancer"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// Options of a proxy.
+type Options struct {
+	Settings
+	// Targets must not be empty.
+	Targets []Target
+	// Balancing is nil for a single target with the service's timeouts and retries.
+	Balancing *Balancing
+	// ClientSampling lets a request's temperature, top_p and top_k override the config's.
+	ClientSampling bool
+}
+
+// Target is a model that requests may be sent to.
+type Target struct {
+	llm.Config
+	Weight int `json:"weight"`
+
+	identity *llm.Identity
+}
+
+type proxy struct {
+	Options
+	balancer *balancer.Balancer
+	id       string
+	slot     int
+	log      hclog.Logger
+}
+
+// New builds the phases of a plugin config.
+func New(env pdk.Env, o Options) (pdk.Phases, error) {
+	p := &proxy{Options: o, id: env.PluginID(), log: env.Logger()}
+	p.LLMFormat = cmp.Or(p.LLMFormat, llm.OpenAI)
+	p.MaxRequestBodySize = llm.BodyLimit(env, p.MaxRequestBodySize)
+	var err error
+	for i := range p.Targets {
+		t := &p.Targets[i]
+		if t.identity, err = llm.NewIdentity(env, &t.Config); err != nil {
+			return pdk.Phases{}, err
+		}
+	}
+	if p.balancer, err = p.newBalancer(env); err != nil {
+		return pdk.Phases{}, err
+	}
+	p.slot = env.Slot()
+	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter, Log: p.logPhase}, nil
+}
+
+// request is a client's request, kept unchanged for every attempt.
+type request struct {
+	*proxy
+	meter llm.Meter
+
+	body        llm.Object
+	bodyErr     error
+	raw         []byte
+	contentType string
+	query       string
+	model       string
+	stream      bool
+	gzip        bool
+
+	hashKey string
+	// tiers are the eligible targets: the preferred ones, then the fallbacks.
+	tiers [2][]int
+	// untried is what is left of tiers in this round of attempts.
+	untried [2][]int
+	retries int
+	current *attempt
+}
+
+func (p *proxy) access(x *pdk.Exchange) error {
+	r := &request{proxy: p, meter: llm.MeterOf(x), gzip: acceptsGzip(x), query: x.Upstream.RawQuery, contentType: x.Request.Header.Get("Content-Type")}
+	r.body, r.bodyErr = llm.DecodeBody(x, p.MaxRequestBodySize)
+	r.raw = x.Request.Buffered
+	r.model, r.stream = llm.Wanted(p.LLMFormat, x, r.body)
+	if p.Balancing != nil {
+		r.enableFailover(x)
+	}
+	err := r.selectTargets(x)
+	if err == nil {
+		r.current, err = r.pick(x)
+	}
+	switch {
+	case errors.Is(err, errOverBudget):
+		return r.meter.Reject(x)
+	case errors.Is(err, errUnhealthy):
+		return llm.Refuse(x, 500, err.Error())
+	case errors.Is(err, llm.ErrIdentity):
+		return llm.Refuse(x, 500, "LLM request failed before proxying")
+	case err != nil:
+		return llm.Refuse(x, 400, err.Error())
+	}
+	*x.Slot(p.slot) = r
+	r.current.apply(x, nil)
+	return nil
+}
+
+var (
+	errOverBudget = errors.New("the meter refused every target")
+	errUnhealthy  = errors.New("no healthy target: the circuit breaker of every model is open")
+)
+
+// pick prepares an attempt at the best untried target that can take the request.
+func (r *request) pick(x *pdk.Exchange) (*attempt, error) {
+	var refusal error
+	for tier := range r.untried {
+		for len(r.untried[tier]) > 0 {
+			lease := r.balancer.Pick(r.untried[tier], r.hashKey)
+			if lease == nil {
+				break
+			}
+			r.untried[tier] = slices.DeleteFunc(slices.Clone(r.untried[tier]), func(i int) bool { return i == lease.Index })
+			a, err := r.prepare(x, lease)
+			if err == nil {
+				return a, nil
+			}
+			if errors.Is(err, llm.ErrIdentity) {
+				r.log.Error("cannot get credentials for the provider", "provider", r.Targets[lease.Index].Model.Provider, "error", err)
+				lease.Report(true)
+			}
+			lease.Release()
+			if refusal == nil || errors.Is(err, errOverBudget) {
+				refusal = err
+			}
+		}
+	}
+	return nil, cmp.Or(refusal, errUnhealthy)
+}

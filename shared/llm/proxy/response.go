@@ -1,0 +1,140 @@
+package proxy
+
+import (
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"io"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/llm"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+func acceptsGzip(x *pdk.Exchange) bool {
+	for _, line := range x.Request.Header.Values(nil, "Accept-Encoding") {
+		for coding := range strings.SplitSeq(line, ",") {
+			coding, weight, _ := strings.Cut(strings.ReplaceAll(coding, " ", ""), ";")
+			if strings.EqualFold(coding, "gzip") {
+				return weight == "" || strings.Trim(weight, "q=0.") != ""
+			}
+		}
+	}
+	return false
+}
+
+func (p *proxy) headerFilter(x *pdk.Exchange) error {
+	r, _ := (*x.Slot(p.slot)).(*request)
+	if r == nil || !llm.Answered(x) {
+		return nil
+	}
+	a, h := r.current, &x.Response.Header
+	a.succeeded = x.Response.Status == 200
+	if a.succeeded && p.ModelNameHeader && a.Model.Name != "" {
+		h.Set("X-Kong-LLM-Model", a.Model.Provider+"/"+a.Model.Name)
+	}
+	if a.RouteType != llm.Preserve {
+		h.DelFunc(func(f *pdk.Field) bool {
+			return pdk.EqualFold(f.Name, "Set-Cookie") && ofHost(f.Value, x.Upstream.Host)
+		})
+	}
+	// A body that was too large to read may have asked for a stream.
+	streamed := a.Stream || !a.Translated() && strings.HasPrefix(h.Get("Content-Type"), "text/event-stream")
+	switch {
+	case streamed && a.succeeded:
+		if a.RouteType != llm.Preserve || a.CountTokens {
+			r.streamResponse(x)
+		}
+	case streamed && a.FromMessages:
+		if body := x.Response.Body; body != nil {
+			x.Response.Buffered, _ = io.ReadAll(io.LimitReader(body, maxErrorBody)) // the status alone will do
+			x.Response.Body = nil
+		}
+		return r.bufferedResponse(x)
+	case !a.buffer:
+	case x.Response.Body == nil:
+		return r.bufferedResponse(x)
+	case a.Translated() && !(a.RouteType == llm.Embeddings && a.OpenAICompatible()):
+		p.log.Error("the model's response is too large", "limit", pdk.MaxBufferedResponse)
+		return llm.Refuse(x, 500, "the model's response exceeds the limit of 16 MiB")
+	}
+	return nil
+}
+
+// maxErrorBody bounds how much of a streamed error response is read, in bytes.
+const maxErrorBody = 64 << 10
+
+// ofHost tells whether a cookie is for the domain of a host: a provider's own, which clients
+// of the gateway can't use. Those of other plugins stay.
+func ofHost(cookie, host string) bool {
+	for attribute := range strings.SplitSeq(cookie, ";") {
+		name, domain, _ := strings.Cut(strings.TrimSpace(attribute), "=")
+		if domain = strings.TrimPrefix(domain, "."); strings.EqualFold(name, "Domain") && domain != "" {
+			return strings.HasSuffix("."+host, "."+strings.ToLower(domain))
+		}
+	}
+	return false
+}
+
+// streamResponse translates or counts a stream as the client reads it.
+func (r *request) streamResponse(x *pdk.Exchange) {
+	a, out := r.current, &x.Response
+	from := io.Reader(out.Body)
+	if out.Body == nil {
+		from = bytes.NewReader(out.Buffered)
+	}
+	a.stream = a.NewStream(from, out.Header.Get("Content-Type"), out.Header.Get("Content-Encoding"), !a.translate, a.Logging.LogPayloads)
+	a.stream.OnEnd = func() { r.count(x, a.stream.Err == nil || errors.Is(a.stream.Err, io.EOF)) }
+	out.Header.Del("Content-Length")
+	if a.translate {
+		out.Header.Del("Content-Encoding")
+		out.Header.Set("Content-Type", "text/event-stream")
+	}
+	if out.Body == nil { // another plugin has buffered it
+		out.Buffered, _ = io.ReadAll(a.stream) // a broken stream ends without its terminator
+		out.ContentLength = int64(len(out.Buffered))
+		return
+	}
+	out.Body, out.ContentLength = a.stream, -1
+}
+
+// bufferedResponse translates and counts a complete response.
+func (r *request) bufferedResponse(x *pdk.Exchange) error {
+	a, out := r.current, &x.Response
+	body, err := llm.Inflate(out.Buffered, out.Header.Get("Content-Encoding"))
+	switch {
+	case err != nil && !a.Translated():
+		return nil // it passes unchanged
+	case err == nil && a.succeeded && a.translate:
+		body, err = a.Answer(body)
+	case !a.succeeded && a.FromMessages:
+		body, err = llm.MessagesError(out.Status, body), nil
+		out.Header.Set("Content-Type", pdk.JSONType)
+	}
+	if err != nil {
+		r.log.Error("invalid response from the model", "provider", a.Model.Provider, "error", err)
+		a.lease.Demote()
+		out.Status, a.succeeded = 500, false
+		out.Header.Set("Content-Type", pdk.JSONType)
+		if body, err = schema.EncodeJSON(llm.ErrorBody(err.Error())); err != nil {
+			return err
+		}
+	}
+	if a.response = body; a.CountTokens {
+		a.usage, a.responseModel = llm.UsageOf(body)
+	}
+	r.count(x, true)
+	out.Header.Del("Content-Encoding")
+	if r.gzip && len(body) > 0 {
+		var b bytes.Buffer
+		w := gzip.NewWriter(&b)
+		_, _ = w.Write(body) // writing to a buffer cannot fail
+		_ = w.Close()
+		body = b.Bytes()
+		out.Header.Set("Content-Encoding", "gzip")
+	}
+	out.Header.Del("Content-Length")
+	out.Buffered, out.ContentLength = body, int64(len(body))
+	return nil
+}

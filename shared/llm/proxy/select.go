@@ -1,0 +1,62 @@
+package proxy
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// selectTargets finds the targets that may serve the request. An alias selects the targets that
+// have it and no others. A model name prefers its targets, and falls back to those without an
+// alias. An error is for the client.
+func (r *request) selectTargets(x *pdk.Exchange) error {
+	var aliased, named, others []int
+	var choices []string
+	all := r.targetsForPath(x.Request.Path)
+	for _, i := range all {
+		t := &r.Targets[i]
+		call, err := t.For(x) // prepare reports the error
+		switch m := &call.Model; {
+		case m.Alias != "" && m.Alias == r.model:
+			aliased = append(aliased, i)
+		case r.model != "" && (err != nil || m.Name == "" || m.Name == r.model):
+			named = append(named, i)
+		case m.Alias == "":
+			others, choices = append(others, i), append(choices, m.Name)
+		default:
+			choices = append(choices, m.Alias)
+		}
+	}
+	switch {
+	case aliased != nil:
+		r.tiers[0] = aliased
+	case named != nil:
+		r.tiers = [2][]int{named, others}
+	case r.model != "":
+		slices.Sort(choices)
+		return errors.New("cannot use own model - must be: " + strings.Join(slices.Compact(choices), ", "))
+	case others != nil:
+		r.tiers[0] = others
+	default:
+		r.tiers[0] = all
+	}
+	r.untried = r.tiers
+	return nil
+}
+
+// targetsForPath returns the targets whose route type the path names, or else all.
+func (p *proxy) targetsForPath(path string) []int {
+	var all, matching []int
+	for i := range p.Targets {
+		all = append(all, i)
+		if p.Targets[i].MatchesPath(path) {
+			matching = append(matching, i)
+		}
+	}
+	if matching != nil {
+		return matching
+	}
+	return all
+}

@@ -1,0 +1,79 @@
+package proxy
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/llm"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// count settles the usage of the final attempt, once, and reports it to the meter and the
+// balancer. finished is false when the response was interrupted.
+func (r *request) count(x *pdk.Exchange, finished bool) {
+	a := r.current
+	if a.counted {
+		return
+	}
+	a.counted = true
+	defer a.lease.Release()
+	if a.stream != nil {
+		a.usage, a.responseModel = a.stream.Usage, a.stream.Model()
+	}
+	if a.Free() || !a.Translated() && x.Upstream.Method != "POST" {
+		a.usage = llm.Usage{} // a stored response repeats the usage of its creation
+		return
+	}
+	if a.CountTokens || a.Logging.LogPayloads {
+		a.usage = a.Guess(a.usage, r.body, a.stream)
+	}
+	if !a.succeeded {
+		return
+	}
+	result := llm.Result{Target: a.Target(), Usage: a.usage, Cost: a.Cost(a.usage)}
+	if r.meter != nil {
+		r.meter.Record(x, result)
+	}
+	switch {
+	case r.Balancing == nil:
+	case a.stream != nil && a.stream.Failed():
+		a.lease.Demote()
+	case finished:
+		a.lease.Observe(r.Balancing.sample(result, time.Since(a.start)))
+	}
+}
+
+// logPhase adds the call's statistics and payloads to the log entry.
+func (p *proxy) logPhase(x *pdk.Exchange) {
+	r, _ := (*x.Slot(p.slot)).(*request)
+	if r == nil {
+		return
+	}
+	a := r.current
+	r.count(x, a.stream == nil)
+	if !llm.Answered(x) {
+		return
+	}
+	if a.stream != nil && a.stream.Broken > 0 {
+		p.log.Warn("skipped invalid events in the model's stream", "provider", a.Model.Provider, "events", a.stream.Broken)
+	}
+	if a.Logging.LogStatistics {
+		latency := x.UpstreamFirst.Sub(x.UpstreamSent).Milliseconds()
+		usage := a.usage.Object()
+		usage["cost"], usage["time_per_token"] = a.Cost(a.usage), 0.0
+		if a.usage.Completion > 0 {
+			usage["time_per_token"] = float64(latency) / float64(a.usage.Completion)
+		}
+		requested := cmp.Or(a.Model.Name, llm.Unspecified)
+		x.SetLogValue("ai.proxy.meta", a.Meta(p.id, requested, cmp.Or(a.responseModel, requested), latency), pdk.LogSet)
+		x.SetLogValue("ai.proxy.usage", usage, pdk.LogSet)
+	}
+	if a.Logging.LogPayloads {
+		if a.stream != nil {
+			a.response, _ = schema.EncodeJSON(a.stream.Whole(a.usage)) // strings and integers always encode
+		}
+		x.SetLogText("ai.proxy.payload.request", string(a.logged))
+		x.SetLogText("ai.proxy.payload.response", string(a.response))
+	}
+}

@@ -1,0 +1,140 @@
+package llm
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// This file has the fields and checks that Kong added after 3.9.
+
+// Category is the field genai_category.
+func Category() schema.Field {
+	return schema.OneOf(TextGeneration, "text/embeddings", "audio/speech", "audio/transcription", "image/generation", "video/generation", "realtime/generation").
+		Except("realtime/generation").Named("genai_category").Defaults(TextGeneration).Described("The kind of content that requests ask for.")
+}
+
+// BalancedTarget is the record of one of several models.
+func BalancedTarget() schema.Field {
+	f := Fields(targetFields()...)
+	for _, check := range f.Checks {
+		// Kong 3.9's form of this check also refuses a target without auth.
+		if c := check.Conditional; c != nil && c.Then == "auth.allow_override" {
+			*c = schema.Conditional{If: c.Then, IfMatch: schema.Field{Eq: schema.Must(true)}, Then: c.If, ThenMatch: schema.Field{NotOneOf: c.IfMatch.OneOf}, ThenErr: c.ThenErr}
+		}
+	}
+	return f
+}
+
+func targetFields() []schema.Field {
+	return []schema.Field{
+		schema.Field{Name: "weight", Type: schema.Integer, Default: 100, Between: []float64{1, 65535}}.
+			Described("Share of requests; with the priority algorithm, higher weights are tried first."),
+		optional("description", schema.String, "A note for operators."),
+		schema.RecordOf().Named("metadata").AsOptional().AsUnsupported().AsExtra(),
+	}
+}
+
+// transformerTarget is the one model of a transformer, which is neither balanced nor named by clients.
+func transformerTarget() schema.Field {
+	more := targetFields()
+	for i := range more {
+		more[i].Extra = true
+	}
+	f := Fields(more...)
+	member(&f, "weight").Unsupported = true
+	member(member(&f, "model"), "model_alias").Unsupported = true
+	return f
+}
+
+func member(record *schema.Field, name string) *schema.Field {
+	return &record.Fields[slices.IndexFunc(record.Fields, func(f schema.Field) bool { return f.Name == name })]
+}
+
+func unsupported(name string, kind schema.Type) schema.Field {
+	f := schema.Field{Name: name, Type: kind}
+	if kind == schema.Array {
+		f.Elements = new(schema.RecordOf())
+	}
+	return f.AsUnsupported().AsExtra()
+}
+
+func bedrockOptions() schema.Field {
+	return schema.RecordOf(
+		optional("aws_region", schema.String, "AWS region; defaults to the variable AWS_REGION."),
+		optional("aws_assume_role_arn", schema.String, "IAM role to assume before calling Bedrock.").AsExtra(),
+		optional("aws_role_session_name", schema.String, "Session name for the assumed role.").AsExtra(),
+		optional("aws_sts_endpoint_url", schema.String, "STS endpoint for assuming the role.").AsExtra(),
+		optional("embeddings_normalize", schema.Boolean, "Whether Titan normalizes embeddings.").Defaults(false).AsExtra(),
+		optional("performance_config_latency", schema.String, "Latency profile for all chat requests: standard or optimized.").AsExtra(),
+		unsupported("batch_bucket_prefix", schema.String),
+		unsupported("batch_role_arn", schema.String),
+		unsupported("video_output_s3_uri", schema.String),
+	).Named("bedrock").AsOptional()
+}
+
+func newerOptions() []schema.Field {
+	price := schema.Field{Type: schema.Number, Between: []float64{0, 1e9}}.AsExtra()
+	return []schema.Field{
+		price.Named("cache_read_cost").Described("Price of a million prompt tokens read from the cache; defaults to input_cost."),
+		price.Named("cache_write_cost").Described("Price of a million prompt tokens written to the cache; defaults to input_cost."),
+		unsupported("cache_write_cost_list", schema.Array),
+		unsupported("context_window_factor", schema.Array),
+		unsupported("service_tier_factor", schema.Array),
+		schema.Field{Name: "embeddings_dimensions", Type: schema.Integer, Gt: new(0.0)}.AsExtra().Described("Length of the embedding vectors."),
+		schema.RecordOf(
+			schema.OneOf("classification", "clustering", "image", "search_document", "search_query").Except("image").
+				Named("embedding_input_type").Defaults("classification").Described("What the embeddings are for, unless a request has input_type."),
+			unsupported("wait_for_model", schema.Boolean),
+		).Named("cohere").AsExtra(),
+		schema.RecordOf(
+			optional("international", schema.Boolean, "Whether to use the endpoint outside mainland China.").Defaults(true),
+		).Named("dashscope").AsExtra(),
+		schema.RecordOf(
+			optional("workspace_instance_id", schema.String, "The workspace's subdomain of cloud.databricks.com."),
+		).Named("databricks").AsExtra(),
+	}
+}
+
+// usesNodeCredentials reports whether a target falls back to the node's cloud identity.
+func usesNodeCredentials(target Object) bool {
+	switch auth := object(target["auth"]); at(target, "model", "provider") {
+	case "bedrock":
+		return auth["aws_access_key_id"] == nil || auth["aws_secret_access_key"] == nil
+	case "gemini":
+		return auth["gcp_use_service_account"] == true && auth["gcp_service_account_json"] == nil
+	}
+	return false
+}
+
+// checkTarget refuses a route type that the provider lacks, and a provider without an address.
+func checkTarget(v any) error {
+	provider, routeType, options := text(at(v, "model", "provider")), text(at(v, "route_type")), at(v, "model", "options")
+	switch offered := routes[routeType].providers; {
+	case offered != nil && !slices.Contains(offered, provider):
+		return schema.Violate("route_type", fmt.Sprintf("'%s' with provider '%s' is %s", routeType, provider, schema.MsgUnsupported))
+	case at(options, "upstream_url") != nil:
+	case provider == "ollama" || provider == "vllm":
+		return schema.Violate("model.options.upstream_url", "required for the self-hosted provider "+provider)
+	case provider == "databricks" && at(options, "databricks", "workspace_instance_id") == nil:
+		return schema.Violate("model.options.databricks.workspace_instance_id", "required for the databricks provider")
+	}
+	return nil
+}
+
+// CheckProxy checks a target against the llm_format and genai_category of a proxy's config.
+func CheckProxy(config, target any) error {
+	format, category := text(at(config, "llm_format")), text(at(config, "genai_category"))
+	provider, routeType := text(at(target, "model", "provider")), text(at(target, "route_type"))
+	switch {
+	case category != "" && category != TextGeneration && routeType != Preserve && category != routes[routeType].category:
+		return schema.Violate("genai_category", fmt.Sprintf("'%s' does not match route_type '%s'", category, routeType))
+	case format == "" || format == OpenAI:
+	case routeType != Chat:
+		return schema.Violate("llm_format", fmt.Sprintf("'%s' with route_type '%s' is %s", format, routeType, schema.MsgUnsupported))
+	case format != Anthropic && format != provider:
+		return schema.Violate("llm_format", fmt.Sprintf("'%s' cannot be used with provider '%s'", format, provider))
+	}
+	return checkTarget(target)
+}

@@ -1,0 +1,26 @@
+// Package aiproxyadvanced is the plugin ai-proxy-advanced: ai-proxy for several models, with
+// load balancing, failover and circuit breakers. Semantic routing is not supported.
+package aiproxyadvanced
+
+import (
+	"github.com/sluice-gateway/sluice/shared/llm/proxy"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// Plugin is ai-proxy-advanced.
+var Plugin = &pdk.Plugin{
+	Name:     "ai-proxy-advanced",
+	Priority: 770,
+	Schema:   pluginSchema,
+	Build:    pdk.Build(build),
+}
+
+type config struct {
+	proxy.Settings
+	Balancer proxy.Balancing `json:"balancer"`
+	Targets  []proxy.Target  `json:"targets"`
+}
+
+func build(env pdk.Env, c config) (pdk.Phases, error) {
+	return proxy.New(env, proxy.Options{Settings: c.Settings, Targets: c.Targets, Balancing: &c.Balancer, ClientSampling: true})
+}

@@ -1,0 +1,93 @@
+package aiproxyadvanced
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/llm"
+	"github.com/sluice-gateway/sluice/shared/llm/balancer"
+	"github.com/sluice-gateway/sluice/shared/llm/proxy"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// maxTargets bounds the work of choosing a target, which is linear.
+const maxTargets = 1000
+
+var pluginSchema = &schema.Schema{
+	Name:   "ai-proxy-advanced",
+	Fields: []schema.Field{schema.ProtocolsHTTP(), configField()},
+}
+
+func configField() schema.Field {
+	targets := schema.ArrayOf(llm.BalancedTarget()).Named("targets").AsRequired().Described("The models that requests are balanced over.")
+	targets.LenMin, targets.LenMax = new(1), new(maxTargets)
+	f := schema.PluginConfig(append([]schema.Field{targets, balancerField()}, proxy.Fields(1<<20)...)...)
+	for _, name := range []string{"embeddings", "vectordb", "acls"} {
+		f.Fields = append(f.Fields, schema.RecordOf().Named(name).AsOptional().AsUnsupported())
+	}
+	f.Check, f.CheckName = checkConfig, "llm_targets"
+	publish(&f)
+	return f
+}
+
+// publish shows the fields and values that ai-proxy hides for the sake of Kong 3.9's schema.
+func publish(f *schema.Field) {
+	f.Extra = false
+	f.OneOf, f.OneOfExtra = slices.Concat(f.OneOf, f.OneOfExtra), nil
+	f.Encrypted = f.Encrypted || f.Name == "gcp_service_account_json"
+	if f.Elements != nil {
+		publish(f.Elements)
+	}
+	for i := range f.Fields {
+		publish(&f.Fields[i])
+	}
+}
+
+func balancerField() schema.Field {
+	integer := func(name string, value int, low, high float64, description string) schema.Field {
+		return schema.Field{Name: name, Type: schema.Integer, Default: value, Between: []float64{low, high}}.Described(description)
+	}
+	const maxTimeout = math.MaxInt32 - 1
+	return schema.RecordOf(
+		schema.OneOf(balancer.RoundRobin, balancer.Priority, balancer.ConsistentHashing, balancer.LeastConnections, balancer.LowestLatency, balancer.LowestUsage, "semantic").
+			Except("semantic").Named("algorithm").Defaults(balancer.RoundRobin).Described("How a target is chosen."),
+		schema.HeaderName().Named("hash_on_header").Defaults("X-Kong-LLM-Request-ID").Described("The header that consistent-hashing hashes."),
+		integer("slots", proxy.DefaultSlots, 10, 65536, "Number of hash buckets for consistent-hashing."),
+		schema.OneOf("tpot", "e2e").Named("latency_strategy").Defaults("tpot").Described("What lowest-latency measures: time per output token, or total time."),
+		schema.OneOf("total-tokens", "prompt-tokens", "completion-tokens", "cost", "llm-accuracy").Except("llm-accuracy").
+			Named("tokens_count_strategy").Defaults("total-tokens").Described("What lowest-usage measures."),
+		integer("retries", 5, 0, math.MaxInt16, "Further attempts after a failure."),
+		schema.ArrayOf(schema.OneOf("error", "timeout", "invalid_header", "http_403", "http_404", "http_429", "http_500", "http_502", "http_503", "http_504", "non_idempotent")).
+			Named("failover_criteria").Defaults([]any{"error", "timeout"}).
+			Described("Failures that lead to another attempt. A POST that was already sent is repeated only with non_idempotent."),
+		integer("max_fails", 0, 0, math.MaxInt16, "Failures that open a target's circuit breaker; 0 disables it."),
+		integer("fail_timeout", 10000, 1, maxTimeout, "Milliseconds that a circuit breaker stays open."),
+		integer("connect_timeout", 60000, 1, maxTimeout, "Connect timeout in milliseconds."),
+		integer("write_timeout", 60000, 1, maxTimeout, "Write timeout in milliseconds."),
+		integer("read_timeout", 60000, 1, maxTimeout, "Read timeout in milliseconds."),
+	).Named("balancer").AsRequired()
+}
+
+func checkConfig(v any) error {
+	config, _ := v.(schema.Object)
+	targets, _ := config["targets"].([]any)
+	byCost := member(config, "balancer", "algorithm") == balancer.LowestUsage && member(config, "balancer", "tokens_count_strategy") == "cost"
+	for i, target := range targets {
+		if err := llm.CheckProxy(config, target); err != nil {
+			return err
+		}
+		if options := member(target, "model", "options"); byCost && member(options, "input_cost") == nil && member(options, "output_cost") == nil {
+			return schema.Violate("balancer.tokens_count_strategy", fmt.Sprintf("'cost' requires input_cost or output_cost in target %d", i+1))
+		}
+	}
+	return nil
+}
+
+func member(v any, path ...string) any {
+	for _, name := range path {
+		o, _ := v.(schema.Object)
+		v = o[name]
+	}
+	return v
+}
