@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/aipromptguard"
 	"github.com/sluice-gateway/sluice/shared/plugins/aiprompttemplate"
 	"github.com/sluice-gateway/sluice/shared/plugins/aiproxy"
+	"github.com/sluice-gateway/sluice/shared/plugins/aiproxyadvanced"
 	"github.com/sluice-gateway/sluice/shared/plugins/airequesttransformer"
 	"github.com/sluice-gateway/sluice/shared/plugins/airesponsetransformer"
 	"github.com/sluice-gateway/sluice/shared/plugins/awslambda"
@@ -67,6 +68,7 @@ var All = []*pdk.Plugin{
 	aipromptguard.Plugin,
 	aiprompttemplate.Plugin,
 	aiproxy.Plugin,
+	aiproxyadvanced.Plugin,
 	airequesttransformer.Plugin,
 	airesponsetransformer.Plugin,
 	awslambda.Plugin,
