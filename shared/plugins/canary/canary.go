@@ -1,0 +1,140 @@
+// Package canary is the plugin canary: it sends a share of a route's traffic to another upstream.
+// The decision depends only on the config, the request and the clock, so nodes share no state.
+package canary
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"math"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/acl"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Plugin is canary.
+var Plugin = &pdk.Plugin{Name: "canary", Priority: 20, Schema: pluginSchema, Build: pdk.Build(build)}
+
+// Values of config.hash.
+const (
+	byConsumer = "consumer"
+	byIP       = "ip"
+	byHeader   = "header"
+	allow      = "allow"
+	deny       = "deny"
+)
+
+type config struct {
+	UpstreamHost     string   `json:"upstream_host"`
+	UpstreamPort     int      `json:"upstream_port"`
+	UpstreamURI      string   `json:"upstream_uri"`
+	UpstreamFallback bool     `json:"upstream_fallback"`
+	Percentage       *float64 `json:"percentage"`
+	Start            float64  `json:"start"`
+	Duration         float64  `json:"duration"`
+	Steps            float64  `json:"steps"`
+	Hash             string   `json:"hash"`
+	HashHeader       string   `json:"hash_header"`
+	Groups           []string `json:"groups"`
+	OverrideHeader   string   `json:"canary_by_header_name"`
+}
+
+type plugin struct {
+	config
+	steps uint64
+	// turn counts the requests that have nothing to hash.
+	turn atomic.Uint64
+}
+
+func build(_ pdk.Env, c config) (pdk.Phases, error) {
+	switch {
+	case c.Hash == byHeader && c.HashHeader == "":
+		return pdk.Phases{}, schema.Violate("config.hash_header", "required when hash is header")
+	case c.UpstreamFallback && c.UpstreamHost == "":
+		return pdk.Phases{}, schema.Violate("config.upstream_host", "required when upstream_fallback is true")
+	case strings.ContainsAny(c.UpstreamURI, "?#"):
+		return pdk.Phases{}, schema.Violate("config.upstream_uri", "expected a path without a query or fragment")
+	case c.UpstreamURI != "":
+		c.UpstreamURI = schema.EscapePath("/" + strings.TrimPrefix(c.UpstreamURI, "/"))
+	}
+	// An explicit null leaves these at zero.
+	c.Hash, c.Duration = cmp.Or(c.Hash, byConsumer), cmp.Or(c.Duration, 3600)
+	p := &plugin{config: c, steps: uint64(cmp.Or(c.Steps, 1000))}
+	return pdk.Phases{Access: p.access}, nil
+}
+
+func (p *plugin) access(x *pdk.Exchange) error {
+	if !p.selects(x) {
+		return nil
+	}
+	if health, ok := x.View.(pdk.HealthView); ok && p.UpstreamFallback && !health.UpstreamHealthy(p.UpstreamHost) {
+		return nil
+	}
+	up := &x.Upstream
+	up.Host, up.Port, up.Path = cmp.Or(p.UpstreamHost, up.Host), cmp.Or(p.UpstreamPort, up.Port), cmp.Or(p.UpstreamURI, up.Path)
+	return nil
+}
+
+func (p *plugin) selects(x *pdk.Exchange) bool {
+	h := &x.Request.Header
+	if override := h.Get(h.Named(p.OverrideHeader)); override == "always" || override == "never" {
+		return override == "always"
+	}
+	if p.Hash == allow || p.Hash == deny {
+		return p.inGroups(x) == (p.Hash == allow)
+	}
+	moved := p.movedBuckets(x)
+	if identity := p.identity(x); len(identity) > 0 {
+		sum := sha256.Sum256(identity)
+		return binary.BigEndian.Uint64(sum[:])%p.steps < moved
+	}
+	// Bresenham's algorithm interleaves the two sides, so even a few requests split evenly.
+	return p.turn.Add(1)%p.steps*moved%p.steps < moved
+}
+
+// movedBuckets is how many buckets go to the canary now.
+func (p *plugin) movedBuckets(x *pdk.Exchange) uint64 {
+	share := (float64(x.Start.UnixMilli())/1000 - p.Start) / p.Duration
+	if p.Percentage != nil {
+		share = *p.Percentage / 100
+	}
+	const roundingError = 1e-6 // 0.29 * 100 is just below 29
+	return uint64(math.Floor(min(max(share, 0), 1)*float64(p.steps) + roundingError))
+}
+
+// identity falls back from the header to the consumer to the IP address.
+func (p *plugin) identity(x *pdk.Exchange) []byte {
+	b, h := x.Text.Room(64), &x.Request.Header
+	switch p.Hash {
+	case byHeader:
+		if value := h.Get(h.Named(p.HashHeader)); value != "" {
+			return append(b, value...)
+		}
+		fallthrough
+	case byConsumer:
+		if x.Consumer != nil {
+			return append(b, x.Consumer.ID...)
+		}
+		if x.Credential.ID != "" {
+			return append(b, x.Credential.ID...)
+		}
+		fallthrough
+	case byIP:
+		return x.Request.Client.Addr().Unmap().AppendTo(b)
+	}
+	return nil
+}
+
+func (p *plugin) inGroups(x *pdk.Exchange) bool {
+	if slices.ContainsFunc(x.Groups, func(group string) bool { return slices.Contains(p.Groups, group) }) {
+		return true
+	}
+	return x.Consumer != nil && slices.ContainsFunc(x.View.ByForeign(acl.Groups, "consumer", x.Consumer.ID), func(v any) bool {
+		g, ok := v.(*acl.Group)
+		return ok && slices.Contains(p.Groups, g.Group)
+	})
+}

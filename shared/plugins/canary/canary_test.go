@@ -1,0 +1,105 @@
+package canary_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/plugins/acl"
+	"github.com/sluice-gateway/sluice/shared/plugins/canary"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const tester = "00000000-0000-4000-8000-0000000000aa"
+
+// route sends 1,000 requests and returns the numbers of those that reach the canary.
+func route(t *testing.T, config string, prepare func(x *pdk.Exchange, i int)) map[int]bool {
+	t.Helper()
+	view := pdktest.NewView(pdktest.Of(t, acl.Groups, schema.Object{"group": "beta", "consumer": schema.Object{"id": tester}}))
+	p := pdktest.Build(t, pdktest.Options{Plugin: canary.Plugin, Config: `{"upstream_host":"new",` + config + `}`, View: view})
+	moved := map[int]bool{}
+	for i := range 1000 {
+		x := p.NewExchange(pdktest.Request{Client: fmt.Sprintf("10.0.%d.%d", i/256, i%256)})
+		if prepare != nil {
+			prepare(x, i)
+		}
+		if err := p.Phases.Access(x); err != nil {
+			t.Fatal(err)
+		}
+		if x.Upstream.Host == "new" {
+			moved[i] = true
+		}
+	}
+	return moved
+}
+
+func header(value string) func(*pdk.Exchange, int) {
+	return func(x *pdk.Exchange, _ int) { x.Request.Header.Set("X-A", value) }
+}
+
+func asTester(x *pdk.Exchange, _ int) { x.Consumer = &entity.Consumer{ID: tester} }
+
+func TestShares(t *testing.T) {
+	at := func(when time.Time) func(*pdk.Exchange, int) { return func(x *pdk.Exchange, _ int) { x.Start = when } }
+	const rollout = `"hash":"none","start":1000,"duration":100,"steps":10`
+	for _, test := range []struct {
+		config          string
+		prepare         func(*pdk.Exchange, int)
+		want, tolerance int
+	}{
+		{`"percentage":0`, nil, 0, 0},
+		{`"percentage":100`, nil, 1000, 0},
+		{`"percentage":29,"steps":100,"hash":"none"`, nil, 290, 0},
+		{`"percentage":30,"hash":"ip"`, asTester, 300, 40},
+		{`"percentage":30,"hash":"header","hash_header":"x-a"`, nil, 300, 40},
+		{rollout, at(time.Unix(900, 0)), 0, 0},
+		{rollout, at(time.Unix(1039, 0)), 300, 0},
+		{rollout, at(time.Unix(1100, 0)), 1000, 0},
+		{`"hash":"none"`, at(time.Now().Add(30 * time.Minute)), 500, 20},
+		{`"hash":"none","start":null`, at(time.Now().Add(30 * time.Minute)), 500, 20},
+		{`"percentage":0,"canary_by_header_name":"x-a"`, header("always"), 1000, 0},
+		{`"percentage":100,"canary_by_header_name":"x-a"`, header("never"), 0, 0},
+		{`"hash":"allow","groups":["beta"]`, asTester, 1000, 0},
+		{`"hash":"allow","groups":["beta"]`, func(x *pdk.Exchange, _ int) { x.Groups = []string{"beta"} }, 1000, 0},
+		{`"hash":"allow","groups":["beta"]`, nil, 0, 0},
+		{`"hash":"deny","groups":["beta"]`, asTester, 0, 0},
+		{`"hash":"deny","groups":["other"]`, asTester, 1000, 0},
+	} {
+		if got := len(route(t, test.config, test.prepare)); got < test.want-test.tolerance || got > test.want+test.tolerance {
+			t.Errorf("%s: got %d of 1000, want %d", test.config, got, test.want)
+		}
+	}
+}
+
+func TestClientsStayOnTheirSide(t *testing.T) {
+	for config, prepare := range map[string]func(*pdk.Exchange, int){`"hash":"consumer"`: asTester, `"hash":"header","hash_header":"x-a"`: header("u")} {
+		if got := len(route(t, `"percentage":50,`+config, prepare)); got%1000 != 0 {
+			t.Errorf("%s: one client was split %d to %d", config, got, 1000-got)
+		}
+	}
+	later := route(t, `"percentage":40`, nil)
+	for i := range route(t, `"percentage":20`, nil) {
+		if !later[i] {
+			t.Fatalf("client %d left the canary as the percentage rose", i)
+		}
+	}
+}
+
+func TestTarget(t *testing.T) {
+	p := pdktest.Build(t, pdktest.Options{Plugin: canary.Plugin, Config: `{"percentage":100,"upstream_port":81,"upstream_uri":"/v 2"}`})
+	if r := p.Do(pdktest.Request{Path: "/old?a=1"}); r.Upstream.URL != "/v%202?a=1" || r.Exchange.Upstream.Port != 81 {
+		t.Errorf("got %+v", r.Exchange.Upstream)
+	}
+	for config, want := range map[string]string{
+		`{}`: "upstream_host", `{"upstream_port":1,"hash":"header"}`: "hash_header",
+		`{"upstream_port":1,"upstream_fallback":true}`: "upstream_host", `{"upstream_uri":"/?a"}`: "upstream_uri",
+	} {
+		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: canary.Plugin, Config: config}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", config, err, want)
+		}
+	}
+}
