@@ -24,6 +24,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/azurefunctions"
 	"github.com/sluice-gateway/sluice/shared/plugins/basicauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/botdetection"
+	"github.com/sluice-gateway/sluice/shared/plugins/canary"
 	"github.com/sluice-gateway/sluice/shared/plugins/correlationid"
 	"github.com/sluice-gateway/sluice/shared/plugins/cors"
 	"github.com/sluice-gateway/sluice/shared/plugins/datadog"
@@ -39,6 +40,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/ldapauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/loggly"
 	"github.com/sluice-gateway/sluice/shared/plugins/mtlsauth"
+	"github.com/sluice-gateway/sluice/shared/plugins/oasvalidation"
 	"github.com/sluice-gateway/sluice/shared/plugins/oauth2"
 	"github.com/sluice-gateway/sluice/shared/plugins/opentelemetry"
 	"github.com/sluice-gateway/sluice/shared/plugins/prometheus"
@@ -48,6 +50,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/requestsizelimiting"
 	"github.com/sluice-gateway/sluice/shared/plugins/requesttermination"
 	"github.com/sluice-gateway/sluice/shared/plugins/requesttransformer"
+	"github.com/sluice-gateway/sluice/shared/plugins/requestvalidator"
 	"github.com/sluice-gateway/sluice/shared/plugins/responseratelimiting"
 	"github.com/sluice-gateway/sluice/shared/plugins/responsetransformer"
 	"github.com/sluice-gateway/sluice/shared/plugins/retry"
@@ -75,6 +78,7 @@ var All = []*pdk.Plugin{
 	azurefunctions.Plugin,
 	basicauth.Plugin,
 	botdetection.Plugin,
+	canary.Plugin,
 	correlationid.Plugin,
 	cors.Plugin,
 	datadog.Plugin,
@@ -90,6 +94,7 @@ var All = []*pdk.Plugin{
 	ldapauth.Advanced,
 	loggly.Plugin,
 	mtlsauth.Plugin,
+	oasvalidation.Plugin,
 	oauth2.Plugin,
 	opentelemetry.Plugin,
 	prometheus.Plugin,
@@ -99,6 +104,7 @@ var All = []*pdk.Plugin{
 	requestsizelimiting.Plugin,
 	requesttermination.Plugin,
 	requesttransformer.Plugin,
+	requestvalidator.Plugin,
 	responseratelimiting.Plugin,
 	responsetransformer.Plugin,
 	retry.Plugin,

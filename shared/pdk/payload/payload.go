@@ -94,6 +94,15 @@ func (p *Payload) Get(name string) (value string, text, ok bool) {
 	return "", false, false
 }
 
+// All yields the arguments in order, with values as Get returns them.
+func (p *Payload) All(yield func(name, value string) bool) {
+	for i := range p.items {
+		if !yield(p.items[i].name, p.items[i].value) {
+			return
+		}
+	}
+}
+
 // Count returns the number of arguments of that name.
 func (p *Payload) Count(name string) int {
 	n := 0

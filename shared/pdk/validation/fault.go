@@ -1,0 +1,91 @@
+package validation
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/go-openapi/jsonpointer"
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/santhosh-tekuri/jsonschema/v6/kind"
+	"golang.org/x/text/language"
+	"golang.org/x/text/message"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Fault is one reason why a value is invalid, in JSON Schema's output format.
+type Fault struct {
+	// Location is nil for a fault that precedes schema validation.
+	*Location
+	Message string `json:"error"`
+}
+
+// Location has JSON Pointers to an invalid value and to the keyword that it breaks.
+type Location struct {
+	Instance string `json:"instanceLocation"`
+	Keyword  string `json:"keywordLocation"`
+}
+
+// Faults are at most schema.MaxErrors reasons. Nil means valid.
+type Faults []Fault
+
+// Invalid returns a single fault without a location.
+func Invalid(reason string) Faults { return Faults{{Message: schema.Shorten(reason)}} }
+
+func (faults Faults) String() string {
+	texts := make([]string, len(faults))
+	for i, f := range faults {
+		if texts[i] = f.Message; f.Location != nil && f.Instance != "" {
+			texts[i] = f.Instance + ": " + f.Message
+		}
+	}
+	return strings.Join(texts, "; ")
+}
+
+// Validate checks a decoded value.
+func (s *Schema) Validate(v any) Faults {
+	failure, ok := errors.AsType[*jsonschema.ValidationError](s.compiled.Validate(v))
+	if !ok {
+		return nil
+	}
+	faults := collect(nil, failure, failure.SchemaURL, "")
+	// The library visits properties in map order.
+	slices.SortStableFunc(faults, func(a, b Fault) int { return cmp.Compare(a.Instance, b.Instance) })
+	return faults
+}
+
+var english = message.NewPrinter(language.English)
+
+// collect appends the leaves of an error tree. path leads to the schema at parentURL.
+func collect(faults Faults, e *jsonschema.ValidationError, parentURL, path string) Faults {
+	if len(faults) == schema.MaxErrors {
+		return faults
+	}
+	if below, ok := strings.CutPrefix(e.SchemaURL, parentURL); ok {
+		path += below
+	}
+	if len(e.Causes) == 0 {
+		return append(faults, Fault{
+			Location: &Location{Instance: pointer(e.InstanceLocation), Keyword: path + pointer(e.ErrorKind.KeywordPath())},
+			Message:  schema.Shorten(e.ErrorKind.LocalizedString(english)),
+		})
+	}
+	parentURL = e.SchemaURL
+	if ref, ok := e.ErrorKind.(*kind.Reference); ok {
+		parentURL, path = ref.URL, path+"/"+ref.Keyword
+	}
+	for _, cause := range e.Causes {
+		faults = collect(faults, cause, parentURL, path)
+	}
+	return faults
+}
+
+func pointer(tokens []string) string {
+	var b strings.Builder
+	for _, token := range tokens {
+		b.WriteString("/" + jsonpointer.Escape(schema.Shorten(token)))
+	}
+	return schema.Shorten(b.String())
+}

@@ -1,0 +1,65 @@
+package validation
+
+import (
+	"net/url"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// Locations of a parameter, as OpenAPI names them.
+const (
+	InPath   = "path"
+	InQuery  = "query"
+	InHeader = "header"
+	InCookie = "cookie"
+)
+
+// Input has the parameters of one request. Names and values are decoded.
+type Input struct {
+	Path, Query url.Values
+	request     *pdk.Request
+}
+
+// NewInput reads the query that the upstream will get. path has the path parameters.
+func NewInput(x *pdk.Exchange, path *pdk.Captures) *Input {
+	in := &Input{Path: url.Values{}, Query: url.Values{}, request: &x.Request}
+	for arg, rest, ok := pdk.NextArg(x.Upstream.RawQuery); ok; arg, rest, ok = pdk.NextArg(rest) {
+		in.Query.Add(pdk.Unescape(&x.Text, arg.Name), pdk.Unescape(&x.Text, arg.Value))
+	}
+	for i, name := range path.Names {
+		if name != "" && path.Has(i) {
+			in.Path.Set(name, unescapePath(path.Values[i]))
+		}
+	}
+	return in
+}
+
+// unescapePath is lenient, and keeps "+".
+func unescapePath(s string) string {
+	return string(pdk.AppendUnescaped(nil, strings.ReplaceAll(s, "+", "%2B")))
+}
+
+// source returns the values in a parameter's location.
+func (in *Input) source(p *Parameter) url.Values {
+	h := &in.request.Header
+	switch p.In {
+	case InPath:
+		return in.Path
+	case InQuery:
+		return in.Query
+	case InCookie:
+		// net/http drops malformed cookies, which would then reach the upstream unchecked.
+		cookies := url.Values{}
+		for pair := range strings.SplitSeq(strings.Join(h.Values(nil, "Cookie"), ";"), ";") {
+			if name, value, ok := strings.Cut(pair, "="); ok {
+				cookies.Add(strings.TrimSpace(name), unescapePath(strings.Trim(value, `" `)))
+			}
+		}
+		return cookies
+	}
+	if pdk.EqualFold(p.Name, "Host") {
+		return url.Values{p.Name: {in.request.Host}}
+	}
+	return url.Values{p.Name: h.Values(nil, h.Named(p.Name))}
+}

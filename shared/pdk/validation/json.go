@@ -1,0 +1,69 @@
+package validation
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+
+	"github.com/go-json-experiment/json/jsontext"
+	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const (
+	// MaxBody is the largest request body that is validated, in bytes, before and after decompression.
+	MaxBody = 8 << 20
+	// maxDepth bounds nesting.
+	maxDepth = 64
+)
+
+// number matches what is cheap in exact arithmetic: 1e999999 would take a million digits.
+var number = regexp.MustCompile(`^[-+]?\d{1,100}(\.\d{1,100})?([eE][-+]?\d{1,3})?$`)
+
+// CheckJSON refuses JSON that is invalid, past a limit, or ambiguous: of two members with the same
+// name, the upstream might use the one that was not validated.
+func CheckJSON(text []byte) error {
+	in := jsontext.NewDecoder(bytes.NewBuffer(text))
+	for values := 0; values == 0 || in.StackDepth() > 0; {
+		container, count := in.StackIndex(in.StackDepth())
+		token, err := in.ReadToken()
+		if err != nil {
+			return fmt.Errorf("invalid JSON: %w", err)
+		}
+		if token.Kind() != ']' && (container != '{' || count%2 == 1) {
+			values++
+		}
+		switch {
+		case values > schema.MaxValues:
+			return fmt.Errorf("JSON has more than %d values", schema.MaxValues)
+		case in.StackDepth() > maxDepth:
+			return fmt.Errorf("JSON is nested more than %d levels deep", maxDepth)
+		case token.Kind() == '0' && !number.MatchString(token.String()):
+			return errors.New("a JSON number has more than 100 digits or an exponent beyond 999")
+		}
+	}
+	if _, err := in.ReadToken(); !errors.Is(err, io.EOF) {
+		return errors.New("invalid JSON: data follows the value")
+	}
+	return nil
+}
+
+// DecodeJSON decodes what CheckJSON accepts. Numbers are json.Number.
+func DecodeJSON(text []byte) (any, error) {
+	if err := CheckJSON(text); err != nil {
+		return nil, err
+	}
+	return jsonschema.UnmarshalJSON(bytes.NewReader(text))
+}
+
+// ValidateJSON decodes and checks a JSON text.
+func (s *Schema) ValidateJSON(text []byte) Faults {
+	v, err := DecodeJSON(text)
+	if err != nil {
+		return Invalid(err.Error())
+	}
+	return s.Validate(v)
+}

@@ -1,0 +1,192 @@
+package validation
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// Styles lists the serialization styles of each location. The first is the default.
+var Styles = map[string][]string{
+	InPath:   {"simple", "label", "matrix"},
+	InQuery:  {"form", "spaceDelimited", "pipeDelimited", "deepObject"},
+	InHeader: {"simple"},
+	InCookie: {"form"},
+}
+
+// Parameter is an OpenAPI parameter. It is safe for concurrent use.
+type Parameter struct {
+	Name, In, Style               string
+	Explode, Required, AllowEmpty bool
+	// JSON is set if the value is a JSON text and has no style.
+	JSON bool
+	// Schema is nil if only presence is checked.
+	Schema *Schema
+}
+
+// CheckStyle refuses a style that the location does not have.
+func (p *Parameter) CheckStyle() error {
+	if !slices.Contains(Styles[p.In], p.Style) {
+		return fmt.Errorf("style '%s' is not valid for a %s parameter", p.Style, p.In)
+	}
+	return nil
+}
+
+// Failure describes the faults of a parameter.
+func (p *Parameter) Failure(faults Faults) string {
+	return fmt.Sprintf("%s '%s' validation failed with error: '%s'", p.In, p.Name, faults)
+}
+
+// spread reports whether the properties of an object are sent as separate arguments.
+func (p *Parameter) spread() bool {
+	return p.Style == "form" && p.Explode && !p.JSON && p.Schema != nil && p.Schema.shape.allows("object")
+}
+
+// Owns reports whether a header or argument name belongs to the parameter.
+func (p *Parameter) Owns(name string) bool {
+	switch {
+	case p.In == InHeader:
+		return pdk.EqualFold(name, p.Name)
+	case p.Style == "deepObject":
+		return name == p.Name || strings.HasPrefix(name, p.Name+"[")
+	case p.spread():
+		return p.Schema.shape.declares(name) || len(p.Schema.shape.property(name)) > 0 || p.Schema.shape.freeForm()
+	}
+	return name == p.Name
+}
+
+// Validate checks the parameter in a request. all are the operation's parameters, whose
+// arguments an object with additional properties must leave alone.
+func (p *Parameter) Validate(in *Input, all []*Parameter) Faults {
+	sent := url.Values{}
+	for name, texts := range in.source(p) {
+		taken := func(other *Parameter) bool { return other.In == p.In && !other.spread() && other.Owns(name) }
+		if len(texts) > 0 && p.Owns(name) && (!p.spread() || p.Schema.shape.declares(name) || !slices.ContainsFunc(all, taken)) {
+			sent[name] = texts
+		}
+	}
+	switch {
+	case len(sent) == 0 && p.Required:
+		return Invalid("required parameter value not found in request")
+	case len(sent) == 0, p.Schema == nil, p.AllowEmpty && len(sent) == 1 && slices.Equal(sent[p.Name], []string{""}):
+		return nil
+	}
+	v, err := p.decode(sent)
+	if err != nil {
+		return Invalid(err.Error())
+	}
+	return p.Schema.Validate(v)
+}
+
+var errStyle = errors.New("the value does not have the parameter's style")
+
+func (p *Parameter) decode(sent url.Values) (any, error) {
+	sh, texts := p.Schema.shape, sent[p.Name]
+	array, object := !p.JSON && sh.allows("array"), !p.JSON && sh.allows("object")
+	switch {
+	case p.spread():
+		return sh.object(sent), nil
+	case p.Style == "deepObject":
+		return deepObject(sh, sent, p.Name, 0)
+	case array && p.Explode && (p.In == InQuery || p.In == InCookie):
+		return sh.value(texts), nil
+	case len(texts) > 1 && (p.In != InHeader || !array && !object):
+		return nil, errors.New("the parameter must not be repeated")
+	case p.JSON:
+		return DecodeJSON([]byte(texts[0]))
+	}
+	prefix, separator := p.delimiters(object)
+	text, ok := strings.CutPrefix(strings.Join(texts, ","), prefix)
+	if !ok {
+		return nil, errStyle
+	}
+	if !array && !object {
+		return sh.scalar(text), nil
+	}
+	if p.Style == "label" && !strings.Contains(text, separator) {
+		separator = "." // as OpenAPI had it before 3.0.4
+	}
+	var parts []string
+	if text != "" {
+		parts = strings.Split(text, separator)
+	}
+	for i := 0; p.In == InHeader && i < len(parts); i++ {
+		parts[i] = strings.TrimSpace(parts[i])
+	}
+	if array {
+		return sh.value(parts), nil
+	}
+	return p.pairs(parts)
+}
+
+// delimiters returns what precedes a value and what separates its parts (RFC 6570).
+func (p *Parameter) delimiters(object bool) (prefix, separator string) {
+	named := ";" + p.Name + "="
+	switch {
+	case p.Style == "spaceDelimited":
+		return "", " "
+	case p.Style == "pipeDelimited":
+		return "", "|"
+	case p.Style == "label" && p.Explode:
+		return ".", "."
+	case p.Style == "label":
+		return ".", ","
+	case p.Style != "matrix":
+		return "", ","
+	case !p.Explode:
+		return named, ","
+	case object:
+		return ";", ";"
+	}
+	return named, named
+}
+
+// pairs reads an object from "name=value" parts, or from alternating names and values.
+func (p *Parameter) pairs(parts []string) (any, error) {
+	fields := url.Values{}
+	for i := 0; i < len(parts); i++ {
+		name, value, ok := strings.Cut(parts[i], "=")
+		switch {
+		case p.Explode && ok:
+			fields.Add(name, value)
+		case !p.Explode && i+1 < len(parts):
+			fields.Add(parts[i], parts[i+1])
+			i++
+		default:
+			return nil, errStyle
+		}
+	}
+	return p.Schema.shape.object(fields), nil
+}
+
+// deepObject reads the arguments prefix[a][b]=value.
+func deepObject(sh shape, sent url.Values, prefix string, depth int) (any, error) {
+	if texts := slices.Concat(sent[prefix], sent[prefix+"[]"]); len(texts) > 0 && len(sent) == 1 {
+		return sh.value(texts), nil
+	}
+	groups := map[string]url.Values{}
+	for name, texts := range sent {
+		rest, opened := strings.CutPrefix(name, prefix+"[")
+		property, _, closed := strings.Cut(rest, "]")
+		if !opened || !closed || depth == maxDepth {
+			return nil, errStyle
+		}
+		if groups[property] == nil {
+			groups[property] = url.Values{}
+		}
+		groups[property][name] = texts
+	}
+	o := make(map[string]any, len(groups))
+	for property, group := range groups {
+		v, err := deepObject(sh.property(property), group, prefix+"["+property+"]", depth+1)
+		if err != nil {
+			return nil, err
+		}
+		o[property] = v
+	}
+	return o, nil
+}

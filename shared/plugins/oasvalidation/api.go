@@ -1,0 +1,190 @@
+package oasvalidation
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/getkin/kin-openapi/openapi3"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/pdk/validation"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// api is a compiled document. It is immutable.
+type api struct {
+	bases []string
+	paths []*pathItem
+	// implied are known to every operation: credentials and allowed_header_parameters.
+	implied []*validation.Parameter
+}
+
+type operation struct {
+	parameters   []*validation.Parameter
+	body         content
+	bodyRequired bool
+	// responses are keyed by "200", "2XX" or "DEFAULT". buffers is set if one may be JSON.
+	responses map[string]content
+	buffers   bool
+}
+
+// content maps media types and ranges to their schemas, which may be nil.
+type content map[string]*validation.Schema
+
+func (c content) find(contentType string) (*validation.Schema, bool) {
+	name := mediaType(contentType)
+	major, _, _ := strings.Cut(name, "/")
+	for _, key := range []string{name, major + "/*", "*/*"} {
+		if s, ok := c[key]; ok {
+			return s, true
+		}
+	}
+	return nil, false
+}
+
+func mediaType(contentType string) string {
+	name, _, _ := strings.Cut(contentType, ";")
+	return strings.ToLower(strings.TrimSpace(name))
+}
+
+type builder struct {
+	// responses is nil unless they are validated.
+	requests, responses *validation.Compiler
+	// parts counts parameters and media types, which references can multiply.
+	parts int
+}
+
+func compile(c *config) (_ *api, err error) {
+	defer func() { // kin-openapi leaves nil where a document has null
+		if r := recover(); r != nil {
+			err = fmt.Errorf("malformed document: %v", r)
+		}
+	}()
+	text, err := specJSON(c.APISpec, c.APISpecEncoded)
+	if err != nil {
+		return nil, err
+	}
+	d, err := readDocument(text)
+	if err != nil {
+		return nil, err
+	}
+	spec, err := d.resolve()
+	if err != nil {
+		return nil, err
+	}
+	var b builder
+	if b.requests, err = d.compiler("readOnly"); err != nil {
+		return nil, err
+	}
+	defer b.requests.Close()
+	if c.ValidateResponse {
+		if d, err = readDocument(text); err != nil {
+			return nil, err
+		}
+		if b.responses, err = d.compiler("writeOnly"); err != nil {
+			return nil, err
+		}
+		defer b.responses.Close()
+	}
+	return b.api(c, spec)
+}
+
+func (b *builder) api(c *config, spec *openapi3.T) (_ *api, err error) {
+	if spec.Paths == nil {
+		return nil, errors.New("the document has no paths")
+	}
+	a := &api{implied: impliedParameters(c, spec)}
+	for template, from := range spec.Paths.Map() {
+		item, err := newPathItem(template)
+		if err != nil {
+			return nil, err
+		}
+		for method, op := range from.Operations() {
+			if item.operations[method], err = b.operation(op, from.Parameters); err != nil {
+				return nil, fmt.Errorf("%s %s: %w", method, template, err)
+			}
+		}
+		a.paths = append(a.paths, item)
+	}
+	slices.SortFunc(a.paths, func(a, b *pathItem) int { return cmp.Or(cmp.Compare(a.rank, b.rank), slices.Compare(a.names, b.names)) })
+	a.bases, err = c.basePaths(spec.Servers)
+	return a, err
+}
+
+func (b *builder) operation(from *openapi3.Operation, inherited openapi3.Parameters) (_ *operation, err error) {
+	op := &operation{responses: map[string]content{}}
+	seen := map[[2]string]bool{}
+	for _, ref := range slices.Concat(from.Parameters, inherited) {
+		p, err := b.parameter(ref.Value)
+		if err != nil {
+			return nil, fmt.Errorf("parameter %q: %w", ref.Value.Name, err)
+		}
+		if id := [2]string{p.In, p.Name}; !seen[id] {
+			op.parameters, seen[id] = append(op.parameters, p), true
+		}
+	}
+	if body := from.RequestBody; body != nil {
+		op.bodyRequired = body.Value.Required
+		if op.body, err = b.content(b.requests, body.Value.Content); err != nil {
+			return nil, fmt.Errorf("request body: %w", err)
+		}
+	}
+	if b.responses == nil {
+		return op, nil
+	}
+	for status, response := range from.Responses.Map() {
+		if op.responses[strings.ToUpper(status)], err = b.content(b.responses, response.Value.Content); err != nil {
+			return nil, fmt.Errorf("response %s: %w", status, err)
+		}
+		for name := range response.Value.Content {
+			op.buffers = op.buffers || payload.IsJSON(name) || strings.HasSuffix(mediaType(name), "/*")
+		}
+	}
+	return op, nil
+}
+
+func (b *builder) parameter(from *openapi3.Parameter) (*validation.Parameter, error) {
+	method, err := from.SerializationMethod()
+	if err != nil {
+		return nil, err
+	}
+	p := &validation.Parameter{
+		Name: from.Name, In: from.In, Required: from.Required, AllowEmpty: from.AllowEmptyValue,
+		Style: method.Style, Explode: *cmp.Or(from.Explode, new(method.Style == "form")),
+	}
+	ref := from.Schema
+	for name, media := range from.Content { // has one entry at most
+		ref, p.JSON = media.Schema, payload.IsJSON(name)
+	}
+	p.Schema, err = b.schema(b.requests, ref)
+	return p, errors.Join(err, p.CheckStyle())
+}
+
+func (b *builder) content(compiler *validation.Compiler, from openapi3.Content) (_ content, err error) {
+	b.parts++
+	c := content{}
+	for name, media := range from {
+		if c[mediaType(name)], err = b.schema(compiler, cmp.Or(media, &openapi3.MediaType{}).Schema); err != nil {
+			return nil, err
+		}
+	}
+	return c, b.checkSize()
+}
+
+func (b *builder) schema(compiler *validation.Compiler, stub *openapi3.SchemaRef) (*validation.Schema, error) {
+	b.parts++
+	if err := b.checkSize(); err != nil || stub == nil {
+		return nil, err
+	}
+	return compiler.Compile("/$defs/" + stub.Value.Title)
+}
+
+func (b *builder) checkSize() error {
+	if b.parts > schema.MaxValues {
+		return errSpecSize
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package oasvalidation
+
+import (
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/pdk/validation"
+)
+
+// checkBody validates JSON, URL-encoded and multipart bodies. Other declared types pass unread.
+func (op *operation) checkBody(x *pdk.Exchange) (status int, _ validation.Faults) {
+	q := &x.Request
+	if q.ContentLength < 0 {
+		_, _ = x.BufferBody(1) // learns whether a chunked body is empty; an error recurs when it is read
+	}
+	if q.ContentLength == 0 && op.bodyRequired {
+		return 400, validation.Invalid("request body is required")
+	}
+	if q.ContentLength == 0 || len(op.body) == 0 {
+		return 0, nil
+	}
+	contentType := strings.Join(q.Header.Values(nil, "Content-Type"), ", ")
+	s, ok := op.body.find(contentType)
+	if !ok || q.Header.Count("Content-Type") > 1 {
+		return 400, unsupportedType(contentType)
+	}
+	if s == nil || !payload.IsJSON(contentType) && payload.KindOf(contentType) == payload.None {
+		return 0, nil
+	}
+	body, err := payload.ReadRequest(x, validation.MaxBody)
+	if err != nil {
+		status, message := payload.Refusal(err, validation.MaxBody)
+		return status, validation.Invalid(message)
+	}
+	if payload.IsJSON(contentType) {
+		return 400, s.ValidateJSON(payload.TrimBOM(body))
+	}
+	form, err := payload.Parse(contentType, body)
+	if err != nil {
+		return 400, validation.Invalid(err.Error())
+	}
+	fields := url.Values{}
+	for name, value := range form.All {
+		fields.Add(name, value)
+	}
+	return 400, s.ValidateForm(fields)
+}
+
+func (op *operation) checkResponse(r *pdk.Response) validation.Faults {
+	var declared content
+	status := strconv.Itoa(r.Status)
+	for _, key := range []string{status, status[:1] + "XX", "DEFAULT"} {
+		if declared = op.responses[key]; declared != nil {
+			break
+		}
+	}
+	if len(declared) == 0 || r.Status < 200 || r.Status == 204 || r.Status == 304 {
+		return nil
+	}
+	contentType := r.Header.Get("Content-Type")
+	s, ok := declared.find(contentType)
+	switch {
+	case !ok:
+		return unsupportedType(contentType)
+	case s == nil || !payload.IsJSON(contentType):
+		return nil
+	}
+	body, err := payload.Decode(&r.Header, r.Buffered, pdk.MaxBufferedResponse)
+	if err != nil || r.Body != nil {
+		return validation.Invalid(fmt.Sprintf("the body cannot be decoded or is larger than %d bytes", pdk.MaxBufferedResponse))
+	}
+	return s.ValidateJSON(payload.TrimBOM(body))
+}
+
+func unsupportedType(contentType string) validation.Faults {
+	return validation.Invalid("content-type '" + contentType + "' is not supported")
+}

@@ -1,0 +1,165 @@
+package oasvalidation
+
+import (
+	"maps"
+	"math"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/validation"
+)
+
+const (
+	componentsPrefix = "#/components/schemas/"
+	defsPrefix       = "#/$defs/"
+)
+
+// compiler rewrites the document's schemas to JSON Schema 2020-12, in place. absent marks the
+// properties that a message does not carry: readOnly for requests, writeOnly for responses.
+func (d *document) compiler(absent string) (*validation.Compiler, error) {
+	for _, pass := range []func(object){func(s object) { d.unrequire(s, absent) }, func(s object) { d.translate(s, absent) }} {
+		for _, s := range d.schemas {
+			validation.Walk(s, pass)
+		}
+	}
+	// Under $defs the library indexes all schemas at once, and finds their anchors.
+	maps.Copy(d.schemas, asObject(d.root["$defs"]))
+	d.root["$defs"] = d.schemas
+	delete(d.root, "$schema")
+	return validation.NewCompiler(d.root, jsonschema.Draft2020)
+}
+
+func (d *document) unrequire(s object, absent string) {
+	required, ok := s["required"].([]any)
+	if !ok {
+		return
+	}
+	parts := d.parts(s)
+	s["required"] = slices.DeleteFunc(required, func(v any) bool {
+		name, _ := v.(string)
+		return slices.ContainsFunc(parts, func(part object) bool {
+			return slices.ContainsFunc(d.parts(asObject(part["properties"])[name]), func(property object) bool { return property[absent] == true })
+		})
+	})
+}
+
+// parts returns a schema and those that it includes by $ref and allOf, up to a bound that ends cycles.
+func (d *document) parts(s any) (parts []object) {
+	const limit = 16
+	for todo := []any{s}; len(todo) > 0 && len(parts) < limit; todo = todo[1:] {
+		if part := asObject(todo[0]); part != nil {
+			ref, _ := part["$ref"].(string)
+			all, _ := part["allOf"].([]any)
+			todo = append(append(todo, d.schemas[strings.TrimPrefix(ref, componentsPrefix)]), all[:min(len(all), limit)]...)
+			parts = append(parts, part)
+		}
+	}
+	return parts
+}
+
+func (d *document) translate(s object, absent string) {
+	if ref, ok := s["$ref"].(string); ok {
+		s["$ref"] = relocate(ref)
+		if !d.modern { // 3.0 ignores the siblings of $ref
+			maps.DeleteFunc(s, func(keyword string, _ any) bool { return keyword != "$ref" && keyword != "nullable" })
+		}
+	}
+	// Annotations have no effect, and real documents often get their types wrong.
+	for _, keyword := range []string{"examples", "description", "title"} {
+		delete(s, keyword)
+	}
+	if dialect, _ := s["$schema"].(string); strings.HasPrefix(dialect, "https://spec.openapis.org/") {
+		delete(s, "$schema")
+	}
+	for exclusive, bound := range map[string]string{"exclusiveMinimum": "minimum", "exclusiveMaximum": "maximum"} {
+		if on, ok := s[exclusive].(bool); ok {
+			if delete(s, exclusive); on && s[bound] != nil {
+				s[exclusive] = s[bound]
+			}
+		}
+	}
+	if s["format"] == "int32" && s["type"] == "integer" {
+		require(s, object{"minimum": math.MinInt32, "maximum": math.MaxInt32})
+	}
+	if d.modern && s[absent] == true {
+		require(s, false)
+	}
+	discriminate(s)
+	if s["nullable"] == true {
+		allowNull(s)
+	}
+}
+
+func relocate(ref string) string {
+	if name, ok := strings.CutPrefix(ref, componentsPrefix); ok {
+		return defsPrefix + name
+	}
+	return ref
+}
+
+// require adds a schema that values must match as well.
+func require(s object, also any) {
+	all, _ := s["allOf"].([]any)
+	s["allOf"] = append(all, also)
+}
+
+func allowNull(s object) {
+	if name, ok := s["type"].(string); ok && name != "null" {
+		s["type"] = []any{name, "null"}
+	}
+	if values, ok := s["enum"].([]any); ok {
+		s["enum"] = append(values, nil)
+	}
+	unlessNull := object{}
+	for _, keyword := range []string{"$ref", "allOf", "anyOf", "oneOf"} {
+		if v, ok := s[keyword]; ok {
+			unlessNull[keyword] = v
+			delete(s, keyword)
+		}
+	}
+	if len(unlessNull) > 0 {
+		require(s, object{"if": object{"type": "null"}, "else": unlessNull})
+	}
+}
+
+// discriminate replaces a oneOf or anyOf of references with a choice by the discriminator.
+func discriminate(s object) {
+	keyword := "oneOf"
+	if s[keyword] == nil {
+		keyword = "anyOf"
+	}
+	discriminator := asObject(s["discriminator"])
+	property, _ := discriminator["propertyName"].(string)
+	branches, _ := s[keyword].([]any)
+	if property == "" || len(branches) == 0 {
+		return
+	}
+	targets := map[string]string{}
+	for _, branch := range branches {
+		ref, ok := asObject(branch)["$ref"].(string)
+		if !ok {
+			return // an inline branch has no name
+		}
+		targets[path.Base(ref)] = ref
+	}
+	for value, target := range asObject(discriminator["mapping"]) {
+		ref, _ := target.(string)
+		if !strings.Contains(ref, "/") {
+			ref = componentsPrefix + ref
+		}
+		targets[value] = relocate(ref)
+	}
+	delete(s, keyword)
+	having := func(values ...any) object {
+		return object{"type": "object", "required": []any{property}, "properties": object{property: object{"enum": values}}}
+	}
+	var values []any
+	for _, value := range slices.Sorted(maps.Keys(targets)) {
+		values = append(values, value)
+		require(s, object{"if": having(value), "then": object{"$ref": targets[value]}})
+	}
+	require(s, having(values...))
+}

@@ -1,0 +1,141 @@
+package oasvalidation
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/getkin/kin-openapi/openapi2"
+	"github.com/getkin/kin-openapi/openapi2conv"
+	"github.com/getkin/kin-openapi/openapi3"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/validation"
+)
+
+type object = map[string]any
+
+func asObject(v any) object { o, _ := v.(object); return o }
+
+// document is an OpenAPI 3 document. kin-openapi reads and resolves its structure. Its schemas
+// go to the JSON Schema library directly: kin-openapi would compile those of 3.1 for each request.
+type document struct {
+	root object
+	// schemas has the component schemas by name and the inline ones under generated names.
+	schemas object
+	// outline is root with each inline schema replaced by {"title": generated name}.
+	outline any
+	// modern is set for OpenAPI 3.1.
+	modern bool
+}
+
+func readDocument(text []byte) (*document, error) {
+	decoded, err := validation.DecodeJSON(text)
+	if err != nil {
+		return nil, err
+	}
+	root := asObject(decoded)
+	if err := checkReferences(root); err != nil {
+		return nil, err
+	}
+	delete(root, "info") // unused, and often has a number as its version
+	if version := fmt.Sprint(root["swagger"]); root["openapi"] == nil && (version == "2.0" || version == "2") {
+		return readSwagger(root)
+	}
+	version := fmt.Sprint(root["openapi"])
+	d := &document{root: root, schemas: object{}, modern: strings.HasPrefix(version, "3.1")}
+	if !d.modern && !strings.HasPrefix(version, "3.0") && version != "3" {
+		return nil, errors.New("expected an OpenAPI 3.0, OpenAPI 3.1 or Swagger 2.0 document")
+	}
+	root["openapi"] = version
+	maps.Copy(d.schemas, asObject(asObject(root["components"])["schemas"]))
+	d.outline = d.extractSchemas(root, "")
+	return d, nil
+}
+
+func readSwagger(root object) (*document, error) {
+	root["swagger"] = "2.0"
+	var swagger openapi2.T
+	text, err := json.Marshal(root)
+	if err == nil {
+		err = json.Unmarshal(text, &swagger)
+	}
+	if err != nil {
+		return nil, err
+	}
+	converted, err := openapi2conv.ToV3WithLoader(&swagger, newLoader(), nil)
+	if err != nil {
+		return nil, err
+	}
+	if text, err = json.Marshal(converted); err != nil {
+		return nil, err
+	}
+	return readDocument(text)
+}
+
+// resolve returns the document's structure with its references followed.
+func (d *document) resolve() (*openapi3.T, error) {
+	text, err := json.Marshal(d.outline)
+	if err != nil {
+		return nil, err
+	}
+	return newLoader().LoadFromData(text)
+}
+
+func newLoader() *openapi3.Loader {
+	loader := openapi3.NewLoader()
+	loader.ReadFromURIFunc = func(*openapi3.Loader, *url.URL) ([]byte, error) { return nil, validation.ErrExternalRef }
+	return loader
+}
+
+// checkReferences reports an external $ref even in a part that this config does not use.
+func checkReferences(node any) error {
+	children, _ := node.([]any)
+	for name, child := range asObject(node) {
+		if ref, ok := child.(string); ok && name == "$ref" && !strings.HasPrefix(ref, "#") {
+			return fmt.Errorf("$ref %q: %w", ref, validation.ErrExternalRef)
+		}
+		if name != "example" && name != "examples" {
+			children = append(children, child)
+		}
+	}
+	for _, child := range children {
+		if err := checkReferences(child); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// extractSchemas returns the outline of node, which is the member key of its parent. The order is
+// fixed, so that two readings of a document generate the same names.
+func (d *document) extractSchemas(node any, key string) any {
+	switch node := node.(type) {
+	case []any:
+		out := make([]any, len(node))
+		for i, child := range node {
+			out[i] = d.extractSchemas(child, "")
+		}
+		return out
+	case object:
+		out := object{}
+		userNamed := slices.Contains([]string{"parameters", "headers", "responses", "requestBodies", "securitySchemes", "pathItems", "variables"}, key)
+		for _, name := range slices.Sorted(maps.Keys(node)) {
+			switch {
+			case userNamed:
+				out[name] = d.extractSchemas(node[name], "")
+			case name == "schema":
+				generated := "inline:" + strconv.Itoa(len(d.schemas))
+				d.schemas[generated], out[name] = node[name], object{"title": generated}
+			case !strings.HasPrefix(name, "x-") && !slices.Contains([]string{"schemas", "example", "examples", "links", "encoding", "tags"}, name):
+				out[name] = d.extractSchemas(node[name], name)
+			}
+		}
+		return out
+	}
+	return node
+}

@@ -1,0 +1,177 @@
+package oasvalidation_test
+
+import (
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload/payloadtest"
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/plugins/oasvalidation"
+)
+
+//go:embed testdata/orders.yaml
+var orders string
+
+func options(spec, more string) pdktest.Options {
+	quoted, _ := json.Marshal(spec)
+	return pdktest.Options{Plugin: oasvalidation.Plugin, Config: fmt.Sprintf(`{"api_spec":%s,"verbose_response":true%s}`, quoted, more)}
+}
+
+func get(path string, header ...string) pdktest.Request {
+	if header == nil {
+		return pdktest.Request{Path: path}
+	}
+	return pdktest.Request{Path: path, Header: [][2]string{[2]string(header)}}
+}
+
+func postAs(contentType, body string) pdktest.Request {
+	return pdktest.Request{Method: "POST", Path: "/orders", Body: body, Chunked: true, Header: [][2]string{{"Content-Type", contentType}}}
+}
+
+func post(body string) pdktest.Request { return postAs("application/json; charset=utf-8", body) }
+
+// check expects a 400 that contains want, or the unchanged request upstream if want is "".
+func check(t *testing.T, o pdktest.Options, request pdktest.Request, want string) {
+	t.Helper()
+	r := pdktest.Build(t, o).Do(request)
+	if want == "" && (!r.Called || r.Upstream.Body != request.Body) || want != "" && (r.Status != 400 || !strings.Contains(r.Body, want)) {
+		t.Errorf("%s %v %s: got %d %s, want %q", request.Path, request.Header, request.Body, r.Status, r.Body, want)
+	}
+}
+
+func TestRequests(t *testing.T) {
+	const twoFaults = `{"item":1,"pin":"x"}`
+	for _, test := range []struct {
+		config  string
+		request pdktest.Request
+		want    string
+	}{
+		{"", get("/orders?limit=9&day=2024-01-01&other=1", "X-Other", "1"), ""},
+		{"", get("/orders?limit=10"), "query 'limit'"},
+		{"", get("/orders?filter={}"), "missing property 'a'"},
+		{`,"validate_request_query_params":false`, get("/orders?limit=10"), ""},
+		{"", get("/orders", "x-count", "x"), "header 'X-Count'"},
+		{"", get("/orders", "Cookie", "page=x"), "cookie 'page'"},
+		{`,"validate_request_header_params":false`, get("/orders", "x-count", "x"), ""},
+		{"", get("/orders/7"), ""},
+		{"", get("/orders/latest"), ""},
+		{"", get("/orders/3000000000"), "path 'order-id'"},
+		{`,"validate_request_uri_params":false`, get("/orders/x"), ""},
+		{"", pdktest.Request{Method: "PUT", Path: "/orders"}, "path not found"},
+		{"", get("/v1/orders"), "path not found"},
+		{`,"include_base_path":true`, get("/v1/orders"), ""},
+		{`,"include_base_path":true`, get("/orders"), "path not found"},
+		{`,"include_base_path":true,"custom_base_path":"/shop/"`, get("/shop/orders/7"), ""},
+		{`,"query_parameter_check":true`, get("/orders?limit=1&other=1"), "'other' does not exist"},
+		{`,"header_parameter_check":true`, get("/orders", "X-Other", "1"), "'X-Other' does not exist"},
+		{`,"header_parameter_check":true`, get("/orders", "apikey", "1"), ""},
+		{`,"header_parameter_check":true,"allowed_header_parameters":"a, x-other"`, get("/orders", "X-Other", "1"), ""},
+		{"", post(`{"item":"tea","pin":1,"parent":null,"payment":{"kind":"card","number":1}}`), ""},
+		{"", post(`{"item":"tea","pin":1,"parent":{"pin":1}}`), "/parent: missing property 'item'"},
+		{"", post(`{"item":"tea","pin":1,"payment":{"kind":"card"}}`), "number"},
+		{"", post(`{"item":"tea","pin":1,"payment":{"kind":"gold"}}`), "/payment/kind"},
+		{"", post(""), "body is required"},
+		{"", postAs("text/plain", "x"), "'text/plain' is not supported"},
+		{"", postAs("application/x-www-form-urlencoded", "item=tea&pin=1"), ""},
+		{"", postAs("multipart/form-data; boundary=b", "--b\r\nContent-Disposition: form-data; name=\"pin\"\r\n\r\n1\r\n--b--"), "missing property 'item'"},
+		{`,"validate_request_body":false`, post(twoFaults), ""},
+		{`,"notify_only_request_validation_failure":true`, post(twoFaults), ""},
+		{`,"verbose_response":false`, post(twoFaults), `{"message":"request body doesn't conform to schema"}`},
+		{"", post(twoFaults), `'/item: got number, want string'"`},
+		{`,"collect_all_errors":true`, post(twoFaults), "want string; /pin: got string"},
+		{`,"structured_errors":true`, post(twoFaults), `{"instanceLocation":"/pin","keywordLocation":"/$ref/properties/pin/type","error":`},
+		{`,"structured_errors":true,"max_structured_errors":1`, post(twoFaults), `want string"}]`},
+		{`,"structured_errors":true`, get("/"), `"errors":[{"error":"path not found`},
+	} {
+		for _, version := range []string{"3.0.3", "3.1.0"} {
+			check(t, options(strings.Replace(orders, "3.0.3", version, 1), test.config), test.request, test.want)
+		}
+	}
+}
+
+func withBody(schema string) string {
+	return `{"openapi":"3.1.0","components":{"schemas":{"S":{"type":"string"}}},
+	"paths":{"/orders":{"post":{"requestBody":{"content":{"application/json":{"schema":` + schema + `}}}}}}}`
+}
+
+func TestDocumentFormats(t *testing.T) {
+	const order = `{"item":"tea","pin":1}`
+	const swagger = `{"swagger":"2.0","consumes":["application/json"],"definitions":{"O":{"required":["a"]}},
+	"paths":{"/orders":{"post":{"parameters":[{"in":"body","name":"b","schema":{"$ref":"#/definitions/O"}}],"responses":{"200":{"description":""}}}}}}`
+	for _, test := range []struct{ spec, valid, invalid string }{
+		{url.QueryEscape(orders), order, `{}`},
+		{url.PathEscape(orders), order, `{}`},
+		{"\ufeff" + strings.ReplaceAll(orders, "\n", "\r\n"), order, `{}`},
+		{swagger, `{"a":1}`, `{}`},
+		{withBody(`{"type":["integer","null"],"exclusiveMinimum":1}`), `null`, `1`},
+		{withBody(`{"prefixItems":[{"const":null}],"unevaluatedItems":false}`), `[null]`, `[null,1]`},
+		{withBody(`{"$ref":"#/components/schemas/S","maxLength":1}`), `"a"`, `"ab"`},
+		{withBody(`{"properties":{"id":{"readOnly":true}}}`), `{}`, `{"id":1}`},
+	} {
+		check(t, options(test.spec, ""), post(test.valid), "")
+		check(t, options(test.spec, ""), post(test.invalid), "request body validation failed")
+	}
+}
+
+func TestResponses(t *testing.T) {
+	const on = `,"validate_response_body":true`
+	for _, test := range []struct {
+		config, encoding, body string
+		status, want           int
+	}{
+		{"", "", `{}`, 200, 200},
+		{on, "br", `{"id":1,"item":"tea"}`, 200, 200},
+		{on, "gzip", `{"item":"tea"}`, 200, 406},
+		{on, "compress", `{"id":1,"item":"tea"}`, 200, 406},
+		{on, "", `{}`, 404, 406},
+		{on, "", `{}`, 500, 500},
+		{on + `,"notify_only_response_body_validation_failure":true`, "", `{}`, 200, 200},
+	} {
+		body := payloadtest.Encode(t, test.encoding, test.body)
+		r := pdktest.Build(t, options(orders, test.config)).DoWith(get("/orders"), func(*pdk.Exchange) pdktest.Response {
+			return pdktest.Response{Status: test.status, Body: body, Header: [][2]string{{"Content-Type", "application/json"}, {"Content-Encoding", test.encoding}}}
+		})
+		if r.Status != test.want || r.Status != 406 && r.Body != body || r.Status == 406 && r.Get("Content-Encoding") != "" {
+			t.Errorf("%+v: got %d %q", test, r.Status, r.Body)
+		}
+	}
+}
+
+func TestRefusedDocuments(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a reference was fetched") }))
+	defer server.Close()
+	file := filepath.Join(t.TempDir(), "schema.json")
+	if err := os.WriteFile(file, []byte("{}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var aliases strings.Builder
+	for i := range 30 {
+		fmt.Fprintf(&aliases, "a%d: &a%[1]d [*a%d, *a%[2]d]\n", i+1, i)
+	}
+	for spec, want := range map[string]string{
+		withBody(`{"$ref":"` + server.URL + `"}`):                         "not supported by Sluice",
+		withBody(`{"$dynamicRef":"file://` + file + `"}`):                 "not supported by Sluice",
+		withBody(`{"properties":{"example":{"$ref":"` + file + `"}}}`):    "not supported by Sluice",
+		`{"openapi":"3.0.0","paths":{"/":{"$ref":"` + server.URL + `"}}}`: "not supported by Sluice",
+		withBody(`{"$ref":"#/components/schemas/Missing"}`):               "Missing",
+		withBody(`{"type":"text"}`):                                       "type",
+		`{"openapi":"3.0.0","paths":{"/":{"get":{"parameters":[null]}}}}`: "api_spec",
+		`{"openapi":"3.0.0","paths":{"/":{"get":{"parameters":[{"$ref":"#/components/parameters/a"}]}}},"components":{"parameters":{"a":{"$ref":"#/components/parameters/a"}}}}`: "api_spec",
+		"a0: &a0 1\n" + aliases.String(): "exceeds",
+		"a: [":                           "line 1",
+		url.QueryEscape(orders):          "expected an OpenAPI",
+	} {
+		if _, err := pdktest.TryBuild(t, options(spec, `,"api_spec_encoded":false`)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%.200s: got %v, want %s", spec, err, want)
+		}
+	}
+}

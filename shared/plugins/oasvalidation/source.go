@@ -1,0 +1,115 @@
+package oasvalidation
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// maxSpec bounds a document in bytes, also with its YAML aliases expanded.
+const maxSpec = 8 << 20
+
+var errSpecSize = fmt.Errorf("the document exceeds %d bytes or %d values", maxSpec, schema.MaxValues)
+
+// specJSON returns api_spec as JSON.
+func specJSON(source string, encoded bool) ([]byte, error) {
+	// api_spec_encoded is on by default, and decoding plain text would corrupt patterns like a+.
+	if trimmed := strings.TrimSpace(source); encoded && !strings.ContainsAny(trimmed, "\" \r\n") {
+		if strings.Contains(trimmed, "%20") || strings.HasPrefix(trimmed, "%7B") && strings.Contains(trimmed, ":") {
+			trimmed = strings.ReplaceAll(trimmed, "+", "%2B") // this encoder does not write spaces as +
+		}
+		source = string(pdk.AppendUnescaped(nil, trimmed))
+	}
+	text := payload.TrimBOM([]byte(source))
+	if len(text) > maxSpec {
+		return nil, errSpecSize
+	}
+	if json.Valid(text) {
+		return text, nil
+	}
+	// The parser builds its whole tree before values can be counted. Each follows an indicator.
+	indicators := 0
+	for _, indicator := range []string{":", ",", "-", "?", "[", "{"} {
+		indicators += strings.Count(source, indicator)
+	}
+	if indicators > 2*schema.MaxValues {
+		return nil, errSpecSize
+	}
+	var root yaml.Node
+	if err := yaml.Unmarshal(text, &root); err != nil {
+		return nil, err
+	}
+	if len(root.Content) == 0 {
+		return nil, errors.New("the document is empty")
+	}
+	v, err := new(expansion).value(root.Content[0], 0)
+	if err != nil {
+		return nil, err
+	}
+	return pdk.EncodeJSON(v)
+}
+
+// expansion converts YAML nodes to JSON values and counts what aliases expand to. Keys such as
+// 200 and dates stay strings, as OpenAPI requires.
+type expansion struct{ values, bytes int }
+
+func (e *expansion) value(n *yaml.Node, depth int) (v any, err error) {
+	e.values++
+	if e.bytes += len(n.Value); e.values > schema.MaxValues || e.bytes > maxSpec || depth > 200 {
+		return nil, errSpecSize
+	}
+	switch {
+	case n.Kind == yaml.AliasNode:
+		return e.value(n.Alias, depth+1)
+	case n.Kind == yaml.MappingNode:
+		return e.mapping(n, depth)
+	case n.Kind == yaml.SequenceNode:
+		list := make([]any, len(n.Content))
+		for i := 0; i < len(list) && err == nil; i++ {
+			list[i], err = e.value(n.Content[i], depth+1)
+		}
+		return list, err
+	case n.Tag == "!!timestamp":
+		return n.Value, nil
+	}
+	err = n.Decode(&v)
+	return v, err
+}
+
+func (e *expansion) mapping(n *yaml.Node, depth int) (any, error) {
+	o := object{}
+	var merged []any
+	for i := 0; i+1 < len(n.Content); i += 2 {
+		key := n.Content[i]
+		e.bytes += len(key.Value)
+		v, err := e.value(n.Content[i+1], depth+1)
+		_, repeated := o[key.Value]
+		switch list, isList := v.([]any); {
+		case err != nil:
+			return nil, err
+		case repeated || key.Kind != yaml.ScalarNode:
+			return nil, fmt.Errorf("line %d: key %q is repeated or not a string", key.Line, key.Value)
+		case key.Tag != "!!merge":
+			o[key.Value] = v
+		case isList:
+			merged = append(merged, list...)
+		default:
+			merged = append(merged, v)
+		}
+	}
+	for _, defaults := range merged {
+		for name, v := range asObject(defaults) {
+			if _, set := o[name]; !set {
+				o[name] = v
+			}
+		}
+	}
+	return o, nil
+}

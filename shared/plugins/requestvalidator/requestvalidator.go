@@ -1,0 +1,108 @@
+// Package requestvalidator is the plugin request-validator: it refuses requests whose parameters
+// or JSON body do not match a schema. It never changes a request.
+package requestvalidator
+
+import (
+	"fmt"
+	"maps"
+	"mime"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/pdk/validation"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Plugin is request-validator.
+var Plugin = &pdk.Plugin{Name: "request-validator", Priority: 999, Schema: pluginSchema, Build: pdk.Build(build)}
+
+type plugin struct {
+	config
+	parameters []*validation.Parameter
+	types      []mediaType
+	// validateBody is nil without a body_schema.
+	validateBody func(body []byte) validation.Faults
+}
+
+func build(_ pdk.Env, c config) (_ pdk.Phases, err error) {
+	p := &plugin{config: c}
+	for _, from := range c.ParameterSchema {
+		parameter, err := c.compileParameter(&from)
+		if err != nil {
+			return pdk.Phases{}, schema.Violate("config.parameter_schema", fmt.Sprintf("parameter %q: %v", from.Name, err)).Bounded()
+		}
+		p.parameters = append(p.parameters, parameter)
+	}
+	for _, text := range c.AllowedContentTypes {
+		allowed, ok := parseMediaType(text)
+		if !ok {
+			return pdk.Phases{}, schema.Violate("config.allowed_content_types", fmt.Sprintf("%.100q is not a media type", text))
+		}
+		p.types = append(p.types, allowed)
+	}
+	if c.BodySchema != "" {
+		if p.validateBody, err = c.compileBody(); err != nil {
+			return pdk.Phases{}, schema.Violate("config.body_schema", err.Error()).Bounded()
+		}
+	}
+	return pdk.Phases{Access: p.access}, nil
+}
+
+func (p *plugin) access(x *pdk.Exchange) error {
+	in := validation.NewInput(x, &x.Captures)
+	for _, parameter := range p.parameters {
+		if faults := parameter.Validate(in, p.parameters); faults != nil {
+			return p.refuse(x, "request param doesn't conform to schema", parameter.Failure(faults))
+		}
+	}
+	if p.validateBody == nil {
+		return nil
+	}
+	contentType := x.Request.Header.Get("Content-Type")
+	if x.Request.Header.Count("Content-Type") != 1 || !p.allows(contentType) {
+		return x.Exit(400, "specified Content-Type is not allowed")
+	}
+	if !payload.IsJSON(contentType) {
+		return nil
+	}
+	body, err := payload.ReadRequest(x, validation.MaxBody)
+	if err != nil {
+		return x.Exit(payload.Refusal(err, validation.MaxBody))
+	}
+	if faults := p.validateBody(payload.TrimBOM(body)); faults != nil {
+		return p.refuse(x, "request body doesn't conform to schema", faults.String())
+	}
+	return nil
+}
+
+func (p *plugin) refuse(x *pdk.Exchange, summary, details string) error {
+	if p.VerboseResponse {
+		return x.Exit(400, details)
+	}
+	return x.Exit(400, summary)
+}
+
+type mediaType struct {
+	name       string
+	parameters map[string]string
+}
+
+func parseMediaType(text string) (mediaType, bool) {
+	name, parameters, err := mime.ParseMediaType(text)
+	if charset, ok := parameters["charset"]; ok {
+		parameters["charset"] = strings.ToLower(charset)
+	}
+	delete(parameters, "boundary") // differs with each request
+	return mediaType{name, parameters}, err == nil && strings.Contains(name, "/")
+}
+
+func (p *plugin) allows(contentType string) bool {
+	sent, ok := parseMediaType(contentType)
+	major, _, _ := strings.Cut(sent.name, "/")
+	return ok && slices.ContainsFunc(p.types, func(allowed mediaType) bool {
+		return (allowed.name == sent.name || allowed.name == major+"/*" || allowed.name == "*/*") &&
+			(!p.MatchTypeParameters || maps.Equal(allowed.parameters, sent.parameters))
+	})
+}
