@@ -1,95 +1,102 @@
 package e2e
 
 import (
-	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
 
-	"github.com/pb33f/libopenapi"
-	validator "github.com/pb33f/libopenapi-validator"
-	"github.com/pb33f/libopenapi-validator/config"
-	problems "github.com/pb33f/libopenapi-validator/errors"
+	"github.com/getkin/kin-openapi/openapi3"
+	"github.com/getkin/kin-openapi/openapi3filter"
+	"github.com/getkin/kin-openapi/routers"
 )
 
-// checkedClient makes calls of which requests and answers must be as the API describes them.
+// checkedClient validates its requests and their responses against the Admin API's OpenAPI document.
 type checkedClient struct {
-	t    *testing.T
-	base string
-	v    validator.Validator
+	t        *testing.T
+	base     string
+	document *openapi3.T
 }
 
-// newCheckedClient reads the description that a control plane gives of its API.
 func newCheckedClient(t *testing.T, base string) *checkedClient {
 	t.Helper()
-	c := &client{t: t, base: base}
-	document, err := libopenapi.NewDocument(c.get("/openapi.json").body)
+	document, err := openapi3.NewLoader().LoadFromData((&client{t: t, base: base}).get("/openapi.json").body)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := document.BuildV3Model(); err != nil {
-		t.Fatalf("the description has no model: %v", err)
+	if err := document.Validate(t.Context()); err != nil {
+		t.Errorf("the document is invalid: %.600v", err)
 	}
-	v, errs := validator.NewValidator(document, config.WithSchemaCache(nil)) // it would compile all of them
-	if len(errs) > 0 {
-		t.Fatalf("the description is not valid: %v", errs)
-	}
-	checked := &checkedClient{t: t, base: base, v: v}
-	if ok, errs := v.ValidateDocument(); !ok {
-		checked.tell("the description", errs)
-	}
-	return checked
+	return &checkedClient{t: t, base: base, document: document}
 }
 
-// do makes a call. A request that is wrong on purpose is not checked.
-func (c *checkedClient) do(method, path, body string, status int) []byte {
+func (c *checkedClient) do(method, path, body string, want int) []byte {
 	c.t.Helper()
-	newRequest := func() *http.Request {
-		request, err := http.NewRequestWithContext(c.t.Context(), method, c.base+path, strings.NewReader(body))
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		if body != "" {
-			request.Header.Set("Content-Type", "application/json")
-		}
-		return request
-	}
-	answer, err := transport.Do(newRequest())
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer func() { _ = answer.Body.Close() }()
-	got, err := io.ReadAll(answer.Body)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	if answer.StatusCode != status {
-		c.t.Fatalf("%s %s: %d %s, want %d", method, path, answer.StatusCode, got, status)
-	}
-	if status < 300 {
-		if ok, errs := c.v.ValidateHttpRequest(newRequest()); !ok {
-			c.tell("request "+method+" "+path+" "+body, errs)
-		}
-	}
-	answer.Body = io.NopCloser(bytes.NewReader(got))
-	if ok, errs := c.v.ValidateHttpResponse(newRequest(), answer); !ok {
-		c.tell("answer to "+method+" "+path+" "+string(got), errs)
+	status, got := c.call(method, path, body)
+	if status != want {
+		c.t.Fatalf("%s %s: %d %s, want %d", method, path, status, got, want)
 	}
 	return got
 }
 
-// tell reports what is wrong, as far as one wants to read it.
-func (c *checkedClient) tell(what string, errs []*problems.ValidationError) {
+// call validates the response, and the request if it succeeded.
+func (c *checkedClient) call(method, path, body string) (int, []byte) {
 	c.t.Helper()
-	for _, e := range errs {
-		c.t.Errorf("%.300s: %s: %s", what, e.Message, e.Reason)
-		for _, s := range e.SchemaValidationErrors[:min(3, len(e.SchemaValidationErrors))] {
-			c.t.Errorf("  %s at %s", s.Reason, s.FieldPath)
+	request, err := http.NewRequestWithContext(c.t.Context(), method, c.base+path, strings.NewReader(body))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if body != "" {
+		request.Header.Set("Content-Type", "application/json")
+	}
+	response, err := transport.Do(request)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer func() { _ = response.Body.Close() }()
+	got, err := io.ReadAll(response.Body)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if response.StatusCode == http.StatusMethodNotAllowed {
+		return response.StatusCode, got
+	}
+	request.Body, _ = request.GetBody()
+	in := c.route(request)
+	if response.StatusCode < 300 {
+		if err := openapi3filter.ValidateRequest(c.t.Context(), in); err != nil {
+			c.t.Errorf("request %s %s %s: %.600v", method, path, body, err)
 		}
 	}
+	out := &openapi3filter.ResponseValidationInput{RequestValidationInput: in, Status: response.StatusCode, Header: response.Header, Options: in.Options}
+	if err := openapi3filter.ValidateResponse(c.t.Context(), out.SetBodyBytes(got)); err != nil {
+		c.t.Errorf("response %d to %s %s: %.200s: %.600v", response.StatusCode, method, path, got, err)
+	}
+	return response.StatusCode, got
+}
+
+// route finds the operation with the fewest path parameters that matches a request.
+func (c *checkedClient) route(r *http.Request) *openapi3filter.RequestValidationInput {
+	c.t.Helper()
+	segments := strings.Split(r.URL.Path, "/")
+	for _, template := range c.document.Paths.InMatchingOrder() {
+		item, parts, params := c.document.Paths.Value(template), strings.Split(template, "/"), map[string]string{}
+		for i := range min(len(parts), len(segments)) {
+			if strings.HasPrefix(parts[i], "{") {
+				params[strings.Trim(parts[i], "{}")], parts[i] = segments[i], segments[i]
+			}
+		}
+		if operation := item.GetOperation(r.Method); operation != nil && strings.Join(parts, "/") == r.URL.Path {
+			return &openapi3filter.RequestValidationInput{
+				Request: r, PathParams: params,
+				Route:   &routers.Route{Spec: c.document, Path: template, PathItem: item, Method: r.Method, Operation: operation},
+				Options: &openapi3filter.Options{IncludeResponseStatus: true, SkipSettingDefaults: true, AuthenticationFunc: openapi3filter.NoopAuthenticationFunc},
+			}
+		}
+	}
+	c.t.Fatalf("%s %s is not in the document", r.Method, r.URL.Path)
+	return nil
 }
 
 // TestOpenAPI asks for the description of the Admin API, has it judged, and makes calls
@@ -180,41 +187,11 @@ func (c *checkedClient) everyGet(paths []string) {
 				}
 			}
 		}
-		asked += c.get(strings.Join(parts, "/"))
+		if status, _ := c.call("GET", strings.Join(parts, "/"), ""); status == http.StatusOK {
+			asked++
+		}
 	}
 	if asked < 60 {
 		c.t.Errorf("only %d paths could be read", asked)
 	}
-}
-
-// get has the answer to a GET judged, whatever it is, and counts it when there is one.
-func (c *checkedClient) get(path string) (found int) {
-	c.t.Helper()
-	newRequest := func() *http.Request {
-		request, err := http.NewRequestWithContext(c.t.Context(), "GET", c.base+path, nil)
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		return request
-	}
-	answer, err := transport.Do(newRequest())
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer func() { _ = answer.Body.Close() }()
-	got, err := io.ReadAll(answer.Body)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	if answer.StatusCode == http.StatusMethodNotAllowed {
-		return 0 // nothing is there to read
-	}
-	if answer.StatusCode == http.StatusOK {
-		found = 1
-	}
-	answer.Body = io.NopCloser(bytes.NewReader(got))
-	if ok, errs := c.v.ValidateHttpResponse(newRequest(), answer); !ok {
-		c.tell(fmt.Sprintf("answer %d to GET %s: %s", answer.StatusCode, path, got), errs)
-	}
-	return found
 }
