@@ -99,6 +99,7 @@ var All = []*pdk.Plugin{
 	opentelemetry.Plugin,
 	prometheus.Plugin,
 	proxycache.Plugin,
+	proxycache.Advanced,
 	ratelimiting.Plugin,
 	redirect.Plugin,
 	requestsizelimiting.Plugin,

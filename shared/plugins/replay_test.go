@@ -322,6 +322,9 @@ func compareResponse(t *testing.T, e referencetest.Exchange, got *pdktest.Result
 		t.Errorf("%d %s: got %d, %v, recorded %d", e.N, e.Request.Path, got.Status, got.Err, e.Response.Status)
 	}
 	want, have := others(e.Response.Headers, hostHeaders), others(got.Header, hostHeaders)
+	if header(want, "x-cache-status") == "Hit" {
+		want = others(want, []string{"set-cookie"}) // Kong replays it to other clients
+	}
 	for i := range min(len(want), len(have)) {
 		a, b := &want[i], &have[i]
 		if a[0] != b[0] {

@@ -58,7 +58,7 @@ func New(env pdk.Env, o Options) (pdk.Phases, error) {
 		return pdk.Phases{}, err
 	}
 	p.slot = env.Slot()
-	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter, Log: p.logPhase}, nil
+	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter, SkipsCacheHits: true, Log: p.logPhase}, nil
 }
 
 // request is a client's request, kept unchanged for every attempt.

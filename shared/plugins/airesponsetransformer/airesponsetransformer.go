@@ -51,7 +51,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		return pdk.Phases{}, err
 	}
 	p := &plugin{Asker: a, instructions: c.Instructions, slot: env.Slot()}
-	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
+	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter, SkipsCacheHits: true}, nil
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {

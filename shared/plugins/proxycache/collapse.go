@@ -8,17 +8,17 @@ import (
 )
 
 const (
-	// collapseTimeout bounds how long a request waits for another's answer.
+	// collapseTimeout bounds how long a request waits for another's response.
 	collapseTimeout = 5 * time.Second
-	// passTime is how long requests do not wait for each other after an answer that could
+	// passTime is how long requests do not wait for each other after a response that could
 	// not be stored.
 	passTime = 10 * time.Second
 	// maxPassing bounds what is known of that.
 	maxPassing = 4096
 )
 
-// flights are the answers that are on their way to the memory: of several requests that
-// miss the same answer at the same time, one asks the upstream. It is safe for
+// flights are the responses that are on their way to the memory: of several requests that
+// miss the same response at the same time, one asks the upstream. It is safe for
 // concurrent use.
 type flights struct {
 	mu      sync.Mutex
@@ -26,7 +26,7 @@ type flights struct {
 	passing map[key]time.Time
 }
 
-// flight is one answer on its way. done is closed when it is stored, or will not be.
+// flight is one response on its way. done is closed when it is stored, or will not be.
 type flight struct {
 	key  key
 	done chan struct{}
@@ -72,7 +72,7 @@ func (f *flights) land(own *flight, stored bool, now time.Time) {
 	f.passing[own.key] = now.Add(passTime)
 }
 
-// wait waits for another's answer.
+// wait waits for another's response.
 func (f *flight) wait() {
 	timer := time.NewTimer(collapseTimeout)
 	defer timer.Stop()
@@ -82,20 +82,18 @@ func (f *flight) wait() {
 	}
 }
 
-// collapse has a request that misses an answer wait for another that has asked for it
-// already. It returns the answer if it is there then, else the flight that the request
+// collapse has a request that misses a response wait for another that has asked for it
+// already. It returns the response if it is there then, else the flight that the request
 // is on, nil for none.
-func (p *plugin) collapse(x *pdk.Exchange, k *key, d *directives) (*entry, *flight) {
-	own, other := p.memory.flights.board(k, x.Start)
+func (p *plugin) collapse(x *pdk.Exchange, a address, d *directives) (*entry, *flight) {
+	own, other := p.flights.board(&a.id, x.Start)
 	if other == nil {
 		return nil, own
 	}
 	other.wait()
-	e := p.memory.get(k, x.Start)
-	if p.CacheControl {
-		e = e.pick(&x.Request.Header, x.Start)
-	}
-	if e != nil && p.fresh(e, d, x) {
+	e, err := p.store.load(a, x.Start)
+	p.report(err)
+	if e = e.pick(&x.Request.Header, x.Start); e != nil && p.fresh(e, d, x) {
 		return e, nil
 	}
 	return nil, nil

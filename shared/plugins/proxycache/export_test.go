@@ -1,6 +1,7 @@
 package proxycache
 
 import (
+	"context"
 	"encoding/hex"
 	"time"
 
@@ -18,20 +19,26 @@ func NewMemory(limit int64) Memory { return Memory{newMemory(limit)} }
 
 // Put stores a body under a number.
 func (m Memory) Put(n int, body []byte, expires time.Time) {
-	m.m.put(&entry{key: number(n), body: body, expires: expires})
+	_ = m.m.save(&entry{address: address{key: number(n), id: number(n)}, body: body, expires: expires})
 }
 
 // Has tells whether a number is stored.
-func (m Memory) Has(n int, now time.Time) bool { k := number(n); return m.m.get(&k, now) != nil }
+func (m Memory) Has(n int, now time.Time) bool {
+	e, _ := m.m.load(address{key: number(n), id: number(n)}, now)
+	return e != nil
+}
 
 // Remove drops a number.
-func (m Memory) Remove(n int) bool { k := number(n); return m.m.remove(&k) }
+func (m Memory) Remove(n int) bool {
+	ok, _ := m.m.evict(context.Background(), &selection{Key: HexKey(n), key: number(n)})
+	return ok
+}
 
 // Sweep drops what is past its time.
 func (m Memory) Sweep(now time.Time) { m.m.sweep(now) }
 
 // Purge drops all.
-func (m Memory) Purge() { m.m.purge() }
+func (m Memory) Purge() { _, _ = m.m.evict(context.Background(), &selection{}) }
 
 // Used returns the bytes in use, and the number of entries and of links between them.
 func (m Memory) Used() (bytes int64, entries, links int) {

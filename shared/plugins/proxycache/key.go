@@ -2,6 +2,7 @@ package proxycache
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"slices"
 	"strings"
@@ -9,7 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// key is the SHA-256 of what tells answers apart, as Kong forms it:
+// key is the SHA-256 of what tells responses apart, as Kong forms it:
 //
 //	consumer:route|method|request line up to the query|query arguments|headers
 //
@@ -30,7 +31,7 @@ func parseKey(s string) (k key, ok bool) {
 	return k, err == nil
 }
 
-func (p *plugin) key(x *pdk.Exchange) key {
+func (p *plugin) locate(x *pdk.Exchange) address {
 	var room [16]argument
 	arguments := room[:0]
 	if x.Upstream.RawQuery != "" {
@@ -67,7 +68,38 @@ func (p *plugin) key(x *pdk.Exchange) key {
 	b = appendArguments(b, arguments)
 	b = append(b, '|')
 	b = p.appendHeaders(b, x)
-	return sha256.Sum256(b)
+	a := address{key: sha256.Sum256(b), workspace: x.Workspace}
+	a.id = sha256.Sum256(p.appendIdentity(append(b[:0], a.key[:]...), x, arguments))
+	return a
+}
+
+// appendIdentity appends what Kong's key leaves out or runs together. Lengths are enough to tell
+// a=1:b=2 from a=1&b=2. The port is left out, because nodes that share Redis may differ in it.
+func (p *plugin) appendIdentity(b []byte, x *pdk.Exchange, arguments []argument) []byte {
+	q, start := &x.Request, len(b)
+	for _, s := range [...]string{x.Workspace, q.ForwardedProto, pdk.HostName(q.Host), pdk.HostName(q.ForwardedHost)} {
+		b = append(append(b, s...), 0)
+	}
+	lower(b[start:])
+	b = binary.AppendUvarint(b, uint64(len(q.RawPath)))
+	b = binary.AppendUvarint(b, uint64(len(arguments)))
+	for i := range arguments {
+		b = binary.AppendUvarint(b, uint64(len(arguments[i].name)))
+		b = binary.AppendUvarint(b, uint64(len(arguments[i].value)))
+	}
+	for _, name := range p.VaryHeaders {
+		size := 0
+		for _, f := range q.Header.Fields() {
+			if pdk.EqualFold(f.Name, name) {
+				size += len(f.Value) + len(",")
+			}
+		}
+		b = binary.AppendUvarint(b, uint64(size))
+	}
+	for _, g := range x.ConsumerGroups {
+		b = append(b, g.ID...)
+	}
+	return b
 }
 
 func lower(b []byte) {
@@ -86,7 +118,7 @@ type argument struct {
 	order int
 }
 
-// arguments appends those that tell answers apart, sorted.
+// arguments appends those that tell responses apart, sorted.
 func (p *plugin) arguments(x *pdk.Exchange, list []argument) []argument {
 	for arg, rest, ok := pdk.NextArg(x.Upstream.RawQuery); ok; arg, rest, ok = pdk.NextArg(rest) {
 		a := argument{name: pdk.Unescape(&x.Text, arg.Name), value: pdk.Unescape(&x.Text, arg.Value), hasValue: arg.HasValue}

@@ -1,7 +1,7 @@
 package proxycache
 
 import (
-	"slices"
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,27 +13,29 @@ const (
 	shards = 16
 	// entryCost is what an entry takes besides its texts, in bytes.
 	entryCost = 512
-	// maxVariants bounds the answers under one key.
+	// maxVariants bounds the responses under one key.
 	maxVariants = 16
-	// sweepInterval is how often answers that are past their time are dropped.
+	// sweepInterval is how often responses that are past their time are dropped.
 	sweepInterval = 30 * time.Second
 )
 
-// entry is one stored answer. It is immutable but for its place in the list.
+// entry is one stored response. It is immutable but for its place in the list.
 type entry struct {
-	key    key
+	address
 	status int
 	header []pdk.Field
 	body   []byte
-	// stored is when the answer came, less the age that it had then. It is fresh for
+	// stored is when the response came, less the age that it had then. It is fresh for
 	// ttl and kept until expires.
 	stored, expires time.Time
 	ttl             time.Duration
 	mustRevalidate  bool
-	// vary holds the request headers that the answer's Vary named, with the values that
+	// vary holds the request headers that the response's Vary named, with the values that
 	// they had.
 	vary []pdk.Field
-	// next is another answer under the same key, for other values of those headers. own is
+	// codings are those of Content-Encoding, which a client must accept.
+	codings []string
+	// next is another response under the same key, for other values of those headers. own is
 	// what one takes, size what all of them take.
 	next      *entry
 	size, own int64
@@ -41,8 +43,8 @@ type entry struct {
 	newer, older *entry
 }
 
-// memory is a node's store for the answers of all configs, bounded in bytes. The
-// answers that were not asked for the longest make room. It is safe for concurrent use.
+// memory is a node's store for the responses of all configs, bounded in bytes. The
+// responses that were not asked for the longest make room. It is safe for concurrent use.
 type memory struct {
 	limit  int64
 	used   atomic.Int64
@@ -69,48 +71,50 @@ func newMemory(limit int64) *memory {
 	return m
 }
 
-// maxEntry is the largest answer that is stored, in bytes.
+// maxEntry is the largest response that is stored, in bytes.
 func (m *memory) maxEntry() int64 { return m.limit / 4 }
 
 func (m *memory) shard(k *key) *shard { return &m.shards[k[0]%shards] }
 
-// get returns a stored answer, fresh or not, or nil.
-func (m *memory) get(k *key, now time.Time) *entry {
-	s := m.shard(k)
+func (m *memory) load(a address, now time.Time) (*entry, error) {
+	s := m.shard(&a.key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := s.entries[*k]
+	e := s.entries[a.id]
 	if e == nil {
-		return nil
+		return nil, nil
 	}
 	if !now.Before(e.expires) {
 		m.dropLocked(s, e)
-		return nil
+		return nil, nil
 	}
 	e.unlink()
 	s.pushLocked(e)
-	return e
+	return e, nil
 }
 
-// put stores an answer in place of an older one.
-func (m *memory) put(e *entry) {
+// measure sets the sizes of an entry that is not chained yet.
+func (e *entry) measure() {
 	e.size = entryCost + int64(len(e.body))
 	for _, list := range [][]pdk.Field{e.header, e.vary} {
 		for _, f := range list {
 			e.size += int64(len(f.Name) + len(f.Value) + 32)
 		}
 	}
-	if e.size > m.maxEntry() {
-		return
-	}
 	e.own = e.size
+}
+
+func (m *memory) save(e *entry) error {
+	if e.measure(); e.size > m.maxEntry() {
+		return nil
+	}
 	s := m.shard(&e.key)
 	s.mu.Lock()
-	if old := s.entries[e.key]; old != nil {
+	if old := s.entries[e.id]; old != nil {
 		e.join(old, m.maxEntry())
 		m.dropLocked(s, old)
 	}
-	s.entries[e.key] = e
+	s.entries[e.id] = e
 	s.pushLocked(e)
 	m.used.Add(e.size)
 	m.shrinkLocked(s, e)
@@ -121,6 +125,7 @@ func (m *memory) put(e *entry) {
 		m.shrinkLocked(other, e)
 		other.mu.Unlock()
 	}
+	return nil
 }
 
 // shrinkLocked drops the oldest entries but keep until the memory is within its limit.
@@ -134,46 +139,52 @@ func (m *memory) shrinkLocked(s *shard, keep *entry) {
 	}
 }
 
-// remove drops an answer and tells whether it was there.
-func (m *memory) remove(k *key) bool {
-	s := m.shard(k)
+func (m *memory) find(_ context.Context, which *selection) (newest *entry, _ error) {
+	s, now := m.shard(&which.key), time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := s.entries[*k]
-	if e == nil {
-		return false
+	for _, e := range s.entries {
+		if which.covers(&e.address) && now.Before(e.expires) && (newest == nil || e.stored.After(newest.stored)) {
+			newest = e
+		}
 	}
-	m.dropLocked(s, e)
-	return true
+	return newest, nil
 }
 
-// purge drops all answers.
-func (m *memory) purge() { m.drop(func(*entry) bool { return true }) }
+func (m *memory) evict(_ context.Context, which *selection) (bool, error) {
+	in := m.shards[:]
+	if which.Key != "" {
+		in = in[which.key[0]%shards:][:1]
+	}
+	return m.drop(in, func(e *entry) bool { return which.covers(&e.address) }), nil
+}
 
-// sweep drops the answers that are past their time, when it is time to.
+// sweep drops the responses that are past their time, when it is time to.
 func (m *memory) sweep(now time.Time) {
 	last := m.swept.Load()
 	if now.UnixNano()-last < int64(sweepInterval) || !m.swept.CompareAndSwap(last, now.UnixNano()) {
 		return
 	}
-	m.drop(func(e *entry) bool { return !now.Before(e.expires) })
+	m.drop(m.shards[:], func(e *entry) bool { return !now.Before(e.expires) })
 }
 
-func (m *memory) drop(which func(e *entry) bool) {
-	for i := range m.shards {
-		s := &m.shards[i]
+func (m *memory) drop(in []shard, which func(e *entry) bool) (dropped bool) {
+	for i := range in {
+		s := &in[i]
 		s.mu.Lock()
 		for _, e := range s.entries {
 			if which(e) {
 				m.dropLocked(s, e)
+				dropped = true
 			}
 		}
 		s.mu.Unlock()
 	}
+	return dropped
 }
 
 func (m *memory) dropLocked(s *shard, e *entry) {
-	delete(s.entries, e.key)
+	delete(s.entries, e.id)
 	e.unlink()
 	m.used.Add(-e.size)
 }
@@ -187,45 +198,4 @@ func (s *shard) pushLocked(e *entry) {
 
 func (e *entry) unlink() {
 	e.newer.older, e.older.newer = e.older, e.newer
-}
-
-// join takes over the answers for other values of the headers that the answer varies by.
-// Those who read the old ones go on doing so.
-func (e *entry) join(old *entry, limit int64) {
-	if len(e.vary) == 0 {
-		return
-	}
-	tail, n := &e.next, 1
-	for v := old; v != nil && n < maxVariants; v = v.next {
-		if !e.stored.Before(v.expires) || len(v.vary) == 0 || v.sameVariant(e) || e.size+v.own > limit {
-			continue
-		}
-		kept := *v
-		kept.next, kept.newer, kept.older = nil, nil, nil
-		*tail, tail, n = &kept, &kept.next, n+1
-		e.size += v.own
-	}
-}
-
-func (e *entry) sameVariant(other *entry) bool {
-	return slices.EqualFunc(e.vary, other.vary, func(a, b pdk.Field) bool { return pdk.EqualFold(a.Name, b.Name) && a.Value == b.Value })
-}
-
-// pick returns the answer for a request's headers, nil when there is none. e may be nil.
-func (e *entry) pick(h *pdk.Header, now time.Time) *entry {
-	for v := e; v != nil; v = v.next {
-		if v.suits(h) && now.Before(v.expires) {
-			return v
-		}
-	}
-	return nil
-}
-
-func (e *entry) suits(h *pdk.Header) bool {
-	for i := range e.vary {
-		if h.Get(e.vary[i].Name) != e.vary[i].Value {
-			return false
-		}
-	}
-	return true
 }

@@ -1,23 +1,25 @@
-// Package proxycache is the plugin proxy-cache: answers of upstreams are kept in the
-// node's memory and served from there, without an upstream call.
+// Package proxycache is the plugins proxy-cache and proxy-cache-advanced, which serve upstream
+// responses from the node's memory or from Redis.
 //
-// All configs of a node share one memory, bounded by mem_cache_size: the answers that
-// were not asked for the longest make room. With cache_control the freshness rules of
-// RFC 9111 hold for a shared cache; without it an answer is fresh for cache_ttl. Of
-// several requests that miss the same answer at the same time one asks the upstream; the
-// others wait for it, for five seconds at most, and go on by themselves when it can not
-// be stored. The Admin endpoints under /proxy-cache ask all connected nodes.
+// All configs of a plugin share one LRU memory, bounded by mem_cache_size. With cache_control,
+// the freshness rules of RFC 9111 for shared caches apply; otherwise a response is fresh for
+// cache_ttl. Concurrent misses for one resource are collapsed into one upstream request.
 //
-// It refuses to store answers to HEAD, parts (206), 304 and answers with trailers.
+// It never stores Set-Cookie, responses to HEAD, 206, 304 or responses with trailers.
 package proxycache
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 const pluginName = "proxy-cache"
@@ -28,7 +30,7 @@ var Plugin = &pdk.Plugin{
 	Priority:  100,
 	Schema:    pluginSchema,
 	Build:     pdk.Build(build),
-	Endpoints: endpoints,
+	Endpoints: adminAPI(pluginName).endpoints(),
 	Command:   command,
 }
 
@@ -70,37 +72,50 @@ const memoryKey = "memory"
 
 type plugin struct {
 	config
-	types  []mediaType
-	slot   int
-	memory *memory
+	types       []mediaType
+	slot        int
+	store       store
+	flights     *flights
+	maxEntry    int64
+	bypassOnErr bool
+	logger      hclog.Logger
 }
 
-func build(env pdk.Env, c config) (pdk.Phases, error) {
-	p := &plugin{config: c, slot: env.Slot()}
+func build(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
+	if c.Strategy == strategyRedis && !c.Redis.Set() {
+		return pdk.Phases{}, schema.Violate("config.redis", "host, sentinel_nodes or cluster_nodes is required for the redis strategy")
+	}
+	p := &plugin{config: c.config, bypassOnErr: c.BypassOnErr, logger: env.Logger(), slot: env.Slot()}
 	for _, s := range c.ContentType {
-		// A type that can not be read matches no answer.
+		// A type that can not be read matches no response.
 		if m, ok := parseMediaType(s); ok {
 			p.types = append(p.types, m)
 		}
 	}
 	if !env.Validating() {
-		p.memory, _ = env.Shared(memoryKey, func() any { return newMemory(env.CacheSize()) }).(*memory)
-		env.Every(sweepInterval, func(context.Context) { p.memory.sweep(time.Now()) })
+		m, _ := env.Shared(memoryKey, func() any { return newMemory(env.CacheSize()) }).(*memory)
+		env.Every(sweepInterval, func(context.Context) { m.sweep(time.Now()) })
+		p.store, p.flights, p.maxEntry = m, m.flights, m.maxEntry()
+		if c.Strategy == strategyRedis {
+			var err error
+			if p.store, err = openRedis(env, &c.Redis, p.maxEntry); err != nil {
+				return pdk.Phases{}, err
+			}
+		}
 	}
 	return pdk.Phases{
-		Access: p.access, HeaderFilter: p.headerFilter, BodyFilter: p.bodyFilter, KeepsBody: true, Log: p.log,
+		Access: p.access, Capture: p.capture, HeaderFilter: p.headerFilter, BodyFilter: p.bodyFilter, KeepsBody: true, Log: p.log,
 	}, nil
 }
 
 // pending is what one exchange will tell and store. It is pooled.
 type pending struct {
 	status  string
-	key     key
+	address address
 	keyText string
-	// storing is set while the answer's body is gathered.
-	storing bool
-	answer  *entry
-	body    []byte
+	// entry and recorder are set once the response is captured.
+	entry    *entry
+	recorder *recorder
 	// flight is what others wait for, nil when nobody does.
 	flight *flight
 }
@@ -116,14 +131,19 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		p.wait(x, statusBypass)
 		return nil
 	}
-	k := p.key(x)
-	e := p.memory.get(&k, x.Start)
-	status := statusMiss
-	if e != nil {
-		status = statusRefresh
+	a := p.locate(x)
+	variants, err := p.store.load(a, x.Start)
+	if err != nil {
+		p.report(err)
+		if !p.bypassOnErr {
+			return x.Fail(502, "the cache is unavailable")
+		}
+		p.wait(x, statusBypass)
+		return nil
 	}
-	if p.CacheControl {
-		e = e.pick(&x.Request.Header, x.Start)
+	e, status := variants.pick(&x.Request.Header, x.Start), statusMiss
+	if e != nil || variants != nil && p.CacheControl {
+		status = statusRefresh
 	}
 	usable := e != nil && p.fresh(e, &d, x)
 	switch {
@@ -131,27 +151,26 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return p.serve(x, e)
 	case d.onlyIfCached:
 		if p.ResponseHeaders.Key || debugs(x) {
-			x.Response.Header.Set("X-Cache-Key", k.text(&x.Text))
+			x.Response.Header.Set("X-Cache-Key", a.key.text(&x.Text))
 		}
 		return x.FailWithDefault(504, "", pdk.ErrorText)
 	}
-	e, own := p.collapse(x, &k, &d)
+	e, own := p.collapse(x, a, &d)
 	if e != nil {
 		return p.serve(x, e)
 	}
 	w := p.wait(x, status)
-	w.key, w.keyText, w.flight = k, k.text(&x.Text), own
+	w.address, w.keyText, w.flight = a, a.key.text(&x.Text), own
 	return nil
 }
 
 // debugs tells whether the client asks for the headers that the config leaves out.
 func debugs(x *pdk.Exchange) bool { return x.Request.Header.Has("Kong-Debug") }
 
-// land lets those go on who wait for this exchange's answer.
-func (p *plugin) land(x *pdk.Exchange, w *pending, stored bool) {
-	if w.flight != nil {
-		p.memory.flights.land(w.flight, stored, x.Start)
-		w.flight = nil
+// report logs a store error. The Redis client has already logged an outage.
+func (p *plugin) report(err error) {
+	if err != nil && !errors.Is(err, redis.ErrPaused) {
+		p.logger.Error("cache store failed", "error", err)
 	}
 }
 
@@ -162,7 +181,7 @@ func (p *plugin) wait(x *pdk.Exchange, status string) *pending {
 	return w
 }
 
-// fresh tells whether a stored answer may be served.
+// fresh tells whether a stored response may be served.
 func (p *plugin) fresh(e *entry, d *directives, x *pdk.Exchange) bool {
 	age := x.Start.Sub(e.stored)
 	if !p.CacheControl {
@@ -180,7 +199,7 @@ func (p *plugin) fresh(e *entry, d *directives, x *pdk.Exchange) bool {
 	return true
 }
 
-// serve ends the exchange with a stored answer.
+// serve ends the exchange with a stored response.
 func (p *plugin) serve(x *pdk.Exchange, e *entry) error {
 	h := &x.Response.Header
 	if h.Len() > 0 {
@@ -192,7 +211,7 @@ func (p *plugin) serve(x *pdk.Exchange, e *entry) error {
 		h.Add(e.header[i].Name, e.header[i].Value)
 	}
 	if p.ResponseHeaders.Age || debugs(x) {
-		// An answer that was waited for is younger than the request.
+		// A response that was waited for is younger than the request.
 		h.Set("age", x.Text.Int(int64(max(0, x.Start.Sub(e.stored))/time.Second)))
 	}
 	if p.ResponseHeaders.Status || debugs(x) {
@@ -204,64 +223,4 @@ func (p *plugin) serve(x *pdk.Exchange, e *entry) error {
 	err := x.ExitBody(e.status, "", e.body)
 	x.Source = pdk.SourceUpstream
 	return err
-}
-
-func (p *plugin) headerFilter(x *pdk.Exchange) error {
-	w, _ := (*x.Slot(p.slot)).(*pending)
-	if w == nil {
-		return nil
-	}
-	if w.keyText != "" {
-		if w.answer = p.storable(x, w.key); w.answer == nil {
-			w.status = statusBypass
-		}
-		length := x.Response.ContentLength
-		w.storing = w.answer != nil && x.Request.Method != "HEAD" && length <= p.memory.maxEntry()
-		if w.storing && length > 0 {
-			w.body = make([]byte, 0, length)
-		}
-		if !w.storing {
-			p.land(x, w, false)
-		}
-		if p.ResponseHeaders.Key || debugs(x) {
-			x.Response.Header.Set("X-Cache-Key", w.keyText)
-		}
-	}
-	if p.ResponseHeaders.Status || debugs(x) {
-		x.Response.Header.Set("X-Cache-Status", w.status)
-	}
-	return nil
-}
-
-func (p *plugin) bodyFilter(x *pdk.Exchange, piece []byte, last bool) ([]byte, error) {
-	w, _ := (*x.Slot(p.slot)).(*pending)
-	if w == nil || !w.storing {
-		return piece, nil
-	}
-	if int64(len(w.body)+len(piece)) > p.memory.maxEntry() {
-		w.storing, w.body = false, nil
-		p.land(x, w, false)
-		return piece, nil
-	}
-	w.body = append(w.body, piece...)
-	if last {
-		w.storing = false
-		length := x.Response.ContentLength
-		if x.Response.Trailer.Len() == 0 && (length < 0 || length == int64(len(w.body))) {
-			w.answer.body = slices.Clip(w.body)
-			p.memory.put(w.answer)
-			p.land(x, w, true)
-		}
-	}
-	return piece, nil
-}
-
-func (p *plugin) log(x *pdk.Exchange) {
-	slot := x.Slot(p.slot)
-	if w, ok := (*slot).(*pending); ok {
-		p.land(x, w, false)
-		*w = pending{}
-		*slot = nil
-		pendings.Put(w)
-	}
 }

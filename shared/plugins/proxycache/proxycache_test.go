@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -219,7 +220,7 @@ func TestAnswers(t *testing.T) {
 	hit := p.DoWith(pdktest.Request{}, answer)
 	key := miss.Get("X-Cache-Key")
 	want := [][2]string{
-		{"Content-Type", "text/plain"}, {"Set-Cookie", "a=b"}, {"Set-Cookie", "c=d"}, {"age", "0"}, {"X-Cache-Status", "Hit"}, {"X-Cache-Key", key},
+		{"Content-Type", "text/plain"}, {"age", "0"}, {"X-Cache-Status", "Hit"}, {"X-Cache-Key", key},
 	}
 	if diff := cmp.Diff(want, hit.Header); diff != "" || hit.Body != upstream.Body || hit.Status != 200 || len(key) != 64 {
 		t.Errorf("hit: %d, %d bytes, header (-want +got):\n%s", hit.Status, len(hit.Body), diff)
@@ -275,7 +276,10 @@ func TestStoresNothingUnfit(t *testing.T) {
 		}
 		x.Source, x.Response.Status, x.Response.ContentLength = pdk.SourceUpstream, 200, 10
 		x.Response.Header.Add("Content-Type", "text/plain")
+		x.Response.Body = strings.NewReader("12345")
+		_ = p.Phases.Capture(x)
 		_ = p.Phases.HeaderFilter(x)
+		_, _ = io.ReadAll(x.Response.Body)
 		_, _ = p.Phases.BodyFilter(x, []byte("12345"), false)
 		_, _ = p.Phases.BodyFilter(x, nil, true)
 		p.Phases.Log(x)
@@ -462,7 +466,7 @@ type fleet struct {
 func (f fleet) Broadcast(ctx context.Context, target, name string, arguments any) []pdk.NodeReply {
 	var out []pdk.NodeReply
 	raw, err := json.Marshal(arguments)
-	if err != nil || target != "proxy-cache" {
+	if err != nil || !strings.HasPrefix(target, "proxy-cache") {
 		panic(target)
 	}
 	for i, n := range f.nodes {

@@ -110,7 +110,9 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	}
 	defer u.Release()
 	h := &x.Response.Header
-	p.read(h, u)
+	if cached := x.Exited() && x.Source == pdk.SourceUpstream; !cached {
+		p.read(h, u)
+	}
 	denied, used := false, false
 	for _, q := range p.quotas {
 		for _, w := range u.Windows[q.from:q.to] {

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+	"github.com/sluice-gateway/sluice/shared/plugins/proxycache"
 	"github.com/sluice-gateway/sluice/shared/plugins/responseratelimiting"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 )
@@ -43,6 +44,19 @@ func TestSchema(t *testing.T) {
 	} {
 		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: responseratelimiting.Plugin, Config: config}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", config, err, want)
+		}
+	}
+}
+
+func TestCacheHitsUseNothing(t *testing.T) {
+	cache := pdktest.Build(t, pdktest.Options{Plugin: proxycache.Plugin, Config: `{"strategy":"memory"}`})
+	chain := []*pdktest.Plugin{cache, build(t, `{"limits":{"videos":{"minute":1}}}`)}
+	for i := range 3 {
+		r := pdktest.Run(t, cache.NewExchange(pdktest.Request{}), chain, func(*pdk.Exchange) pdktest.Response {
+			return pdktest.Response{Header: [][2]string{{"Content-Type", "text/plain"}, {"X-Kong-Limit", "videos=1"}}}
+		})
+		if r.Status != 200 || r.Get("X-Kong-Limit") != "" {
+			t.Errorf("request %d: got %d %v", i, r.Status, r.Header)
 		}
 	}
 }

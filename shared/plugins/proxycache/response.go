@@ -7,31 +7,32 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 )
 
-// storable returns the entry for an answer, still without its body, or nil when it
-// must not be stored.
-func (p *plugin) storable(x *pdk.Exchange, k key) *entry {
+// storable decides whether a captured response is stored, and for how long. It goes by the headers
+// as earlier plugins left them, so that a transformer can set Cache-Control.
+func (p *plugin) storable(x *pdk.Exchange, e *entry) bool {
 	r := &x.Response
-	if x.Source != pdk.SourceUpstream || r.Status == 206 || r.Status == 304 ||
-		!slices.Contains(p.ResponseCode, r.Status) || !p.wantsType(&r.Header) {
-		return nil
+	if x.Source != pdk.SourceUpstream || !slices.Contains(p.ResponseCode, r.Status) || !p.wantsType(&r.Header) ||
+		!e.varyBy(e.header, &x.Request.Header) {
+		return false
 	}
 	now := x.UpstreamFirst
 	if now.IsZero() {
 		now = x.Start
 	}
-	e := &entry{key: k, status: r.Status, stored: now, ttl: time.Duration(p.CacheTTL) * time.Second}
+	e.stored, e.ttl = now, time.Duration(p.CacheTTL)*time.Second
 	if p.CacheControl && !p.obey(x, e, now) {
-		return nil
+		return false
 	}
 	keep := e.ttl
 	if p.StorageTTL > 0 {
 		keep = time.Duration(p.StorageTTL) * time.Second
 	}
 	e.expires = now.Add(keep)
-	e.header = storedHeader(&r.Header)
-	return e
+	e.codings = payload.Codings(e.header)
+	return true
 }
 
 func (p *plugin) wantsType(h *pdk.Header) bool {
@@ -42,7 +43,7 @@ func (p *plugin) wantsType(h *pdk.Header) bool {
 	return ok && slices.ContainsFunc(p.types, func(want mediaType) bool { return want.matches(&m) })
 }
 
-// obey follows what the answer says about its storage, as RFC 9111 demands of a
+// obey follows what the response says about its storage, as RFC 9111 demands of a
 // shared cache.
 func (p *plugin) obey(x *pdk.Exchange, e *entry, now time.Time) bool {
 	h := &x.Response.Header
@@ -58,26 +59,15 @@ func (p *plugin) obey(x *pdk.Exchange, e *entry, now time.Time) bool {
 	if age, err := strconv.ParseInt(h.Get("Age"), 10, 32); err == nil && age > 0 {
 		e.stored = e.stored.Add(-time.Duration(age) * time.Second)
 	}
-	var lines []string
-	for _, line := range h.Values(lines, "Vary") {
-		for name := range strings.SplitSeq(line, ",") {
-			name = strings.TrimSpace(name)
-			switch {
-			case name == "*":
-				return false
-			case name != "":
-				e.vary = append(e.vary, pdk.Field{Name: strings.Clone(name), Value: strings.Clone(x.Request.Header.Get(name))})
-			}
-		}
-	}
-	return true
+	return e.varyBy(h.Fields(), &x.Request.Header)
 }
 
-// transient headers are about one connection or one exchange.
+// transient headers are about one connection, one exchange or one client.
 var transient = []string{
 	"Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authorization", "Proxy-Connection", "TE", "Trailer", "Trailers",
 	"Transfer-Encoding", "Upgrade", "Content-Length", "Date", "Via", "Age", "X-Cache-Status", "X-Cache-Key",
 	"X-Kong-Upstream-Latency", "X-Kong-Proxy-Latency", "X-Kong-Response-Latency", "X-Kong-Request-Id", "X-Kong-Upstream-Status",
+	"Set-Cookie", "Set-Cookie2", "Authentication-Info", "Kong-Route-Id", "Kong-Route-Name", "Kong-Service-Id", "Kong-Service-Name",
 }
 
 // storedHeader copies the lines that are stored.

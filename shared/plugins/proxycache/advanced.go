@@ -1,0 +1,45 @@
+package proxycache
+
+import (
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const (
+	advancedName  = "proxy-cache-advanced"
+	strategyRedis = "redis"
+)
+
+// Advanced is proxy-cache-advanced: proxy-cache with a Redis store that all nodes share.
+var Advanced = &pdk.Plugin{
+	Name:      advancedName,
+	Priority:  100,
+	Schema:    advancedSchema(),
+	Build:     pdk.Build(build),
+	Endpoints: adminAPI(advancedName).endpoints(),
+	Command:   command,
+}
+
+type advancedConfig struct {
+	config
+	Redis       redis.Config `json:"redis"`
+	BypassOnErr bool         `json:"bypass_on_err"`
+}
+
+func advancedSchema() *schema.Schema {
+	fields := slices.Concat(configFields("memory", strategyRedis), []schema.Field{
+		schema.RedisEnterprise(),
+		{
+			Name: "bypass_on_err", Type: schema.Boolean, Default: false,
+			Description: "Proxy the request when Redis fails, instead of responding with 502.",
+		},
+	})
+	return &schema.Schema{
+		Name:   advancedName,
+		Fields: []schema.Field{schema.ProtocolsHTTP(), schema.PluginConfig(fields...)},
+		Checks: pluginSchema.Checks,
+	}
+}

@@ -1,0 +1,66 @@
+package proxycache
+
+import (
+	"github.com/tinylib/msgp/msgp"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+)
+
+// encodeVariants writes a chain of entries as a MessagePack sequence.
+func encodeVariants(e *entry) []byte {
+	b := make([]byte, 0, e.size)
+	for ; e != nil; e = e.next {
+		b = msgp.AppendInt(b, e.status)
+		b = msgp.AppendTime(msgp.AppendTime(b, e.stored), e.expires)
+		b = msgp.AppendBool(msgp.AppendDuration(b, e.ttl), e.mustRevalidate)
+		for _, fields := range [][]pdk.Field{e.header, e.vary} {
+			b = msgp.AppendInt(b, len(fields))
+			for _, f := range fields {
+				b = msgp.AppendString(msgp.AppendString(b, f.Name), f.Value)
+			}
+		}
+		b = msgp.AppendBytes(b, e.body)
+	}
+	return b
+}
+
+// decodeVariants returns nil for damaged data, which the next miss overwrites.
+func decodeVariants(b []byte, a address) (first *entry) {
+	in := &input{rest: b}
+	for tail, n := &first, 0; len(in.rest) > 0 && n < maxVariants; n++ {
+		e := &entry{
+			address: a, status: next(in, msgp.ReadIntBytes),
+			stored: next(in, msgp.ReadTimeBytes), expires: next(in, msgp.ReadTimeBytes),
+			ttl: next(in, msgp.ReadDurationBytes), mustRevalidate: next(in, msgp.ReadBoolBytes),
+			header: in.fields(), vary: in.fields(), body: next(in, msgp.ReadBytesZC),
+		}
+		if in.err != nil || e.status < 200 || e.status > 999 {
+			return nil
+		}
+		e.codings = payload.Codings(e.header)
+		e.measure()
+		*tail, tail = e, &e.next
+	}
+	return first
+}
+
+// input keeps the first error, so that callers check once.
+type input struct {
+	rest []byte
+	err  error
+}
+
+func next[T any](in *input, read func([]byte) (T, []byte, error)) (v T) {
+	if in.err == nil {
+		v, in.rest, in.err = read(in.rest)
+	}
+	return v
+}
+
+func (in *input) fields() (fields []pdk.Field) {
+	for n := next(in, msgp.ReadIntBytes); n > 0 && in.err == nil; n-- {
+		fields = append(fields, pdk.Field{Name: next(in, msgp.ReadStringBytes), Value: next(in, msgp.ReadStringBytes)})
+	}
+	return fields
+}

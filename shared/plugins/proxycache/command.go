@@ -1,0 +1,115 @@
+package proxycache
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+)
+
+// Commands that the control plane sends to nodes.
+const (
+	commandGet    = "get"
+	commandDelete = "delete"
+	commandPurge  = "purge"
+	// inWorkspace ends the name of a command that is limited to a workspace. Older nodes refuse
+	// the name, whereas they would ignore the argument.
+	inWorkspace = "-in-workspace"
+)
+
+// errStore hides the address of a server that may belong to another workspace.
+var errStore = errors.New("a Redis store failed; see the data plane's log")
+
+// command runs an Admin API call on a node. Redis is reached from here, too: the control plane
+// may have neither a route to it nor its secrets.
+func command(ctx context.Context, node pdk.Node, name string, arguments json.RawMessage) (any, error) {
+	name = strings.TrimSuffix(name, inWorkspace)
+	if name != commandGet && name != commandDelete && name != commandPurge {
+		return nil, fmt.Errorf("unknown cache command %q", name)
+	}
+	var which selection
+	if len(arguments) > 0 {
+		if err := json.Unmarshal(arguments, &which); err != nil {
+			return nil, fmt.Errorf("decode arguments of %s: %w", name, err)
+		}
+	}
+	var valid bool
+	if which.key, valid = parseKey(which.Key); !valid && name != commandPurge {
+		return nil, nil
+	}
+	var result any
+	var failure error
+	for _, s := range storesOf(node, which.Plugin) {
+		var e *entry
+		var evicted bool
+		var err error
+		if name == commandGet {
+			e, err = s.find(ctx, &which)
+		} else {
+			evicted, err = s.evict(ctx, &which)
+		}
+		switch {
+		case err != nil:
+			node.Logger().Error("cache command failed", "command", name, "error", err)
+			failure = errStore
+		case e != nil:
+			return e.show(), nil
+		case evicted:
+			result = true
+		}
+	}
+	return result, failure
+}
+
+// storesOf returns the node's memory and each Redis that a config, or any for "", uses.
+func storesOf(node pdk.Node, pluginID string) (stores []store) {
+	seen := map[*redis.Client]bool{}
+	node.Each(func(_ string, state any) {
+		switch s := state.(type) {
+		case *memory:
+			stores = append(stores, s)
+		case *redisStore:
+			if s.users.Load() > 0 && !seen[s.client] && (pluginID == "" || pluginID == s.pluginID) {
+				stores, seen[s.client] = append(stores, s), true
+			}
+		}
+	})
+	return stores
+}
+
+// Answer is a cached response as GET /proxy-cache/{key} shows it.
+type Answer struct {
+	Status int `json:"status"`
+	// Headers by name: a string, or a list when there are several lines. X-Cache-Key is among them.
+	Headers map[string]any `json:"headers"`
+	Body    string         `json:"body"`
+	BodyLen int            `json:"body_len"`
+	// Timestamp is when it was stored, in seconds since 1970; TTL how long it is fresh.
+	Timestamp int64 `json:"timestamp"`
+	TTL       int64 `json:"ttl"`
+	Version   int   `json:"version"`
+}
+
+func (e *entry) show() Answer {
+	a := Answer{
+		Status: e.status, Headers: map[string]any{"X-Cache-Key": hex.EncodeToString(e.key[:])}, Body: string(e.body), BodyLen: len(e.body),
+		Timestamp: e.stored.Unix(), TTL: int64(e.ttl / time.Second), Version: 1,
+	}
+	for _, f := range e.header {
+		switch old := a.Headers[f.Name].(type) {
+		case nil:
+			a.Headers[f.Name] = f.Value
+		case string:
+			a.Headers[f.Name] = []string{old, f.Value}
+		case []string:
+			a.Headers[f.Name] = append(old, f.Value)
+		}
+	}
+	return a
+}

@@ -1,0 +1,136 @@
+package proxycache
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	goredis "github.com/redis/go-redis/v9"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+)
+
+const (
+	// redisPrefix has the version of the entry format.
+	redisPrefix = "sluice:proxy-cache:1:"
+	// maxResources bounds the hosts under one cache key, whose expiry each write renews.
+	maxResources = 4096
+)
+
+// redisStore keeps one hash per cache key: "workspace:resource ID" -> encoded variants.
+type redisStore struct {
+	client   *redis.Client
+	pluginID string
+	maxEntry int64
+	// users counts the live configs. A node keeps the store for a while after the last one.
+	users atomic.Int32
+}
+
+func openRedis(env pdk.Env, c *redis.Config, maxEntry int64) (*redisStore, error) {
+	name, err := pdk.SharedKey([]any{env.PluginID(), c})
+	if err != nil {
+		return nil, err
+	}
+	client := redis.Shared(env, c)
+	s, _ := env.Shared(name, func() any { return &redisStore{client: client, pluginID: env.PluginID(), maxEntry: maxEntry} }).(*redisStore)
+	s.users.Add(1)
+	env.Go(func(ctx context.Context) {
+		<-ctx.Done()
+		s.users.Add(-1)
+	})
+	return s, nil
+}
+
+func (k *key) redisKey() string { return redisPrefix + hex.EncodeToString(k[:]) }
+
+func (a *address) redisField() string { return a.workspace + ":" + hex.EncodeToString(a.id[:]) }
+
+func (s *redisStore) load(a address, _ time.Time) (*entry, error) {
+	ctx, cancel := s.client.Context()
+	defer cancel()
+	return s.read(ctx, a, a.redisField())
+}
+
+func (s *redisStore) read(ctx context.Context, a address, field string) (*entry, error) {
+	b, err := s.client.HGet(ctx, a.key.redisKey(), field).Bytes()
+	if err != nil && !errors.Is(err, goredis.Nil) {
+		return nil, err
+	}
+	return decodeVariants(b, a), nil
+}
+
+func (s *redisStore) save(e *entry) error {
+	ctx, cancel := s.client.Context()
+	defer cancel()
+	name, field := e.key.redisKey(), e.redisField()
+	if e.measure(); e.negotiated() {
+		old, err := s.read(ctx, e.address, field) // a lost race costs one more miss
+		if err != nil {
+			return err
+		}
+		e.join(old, s.maxEntry)
+	}
+	pipe := s.client.Pipeline()
+	pipe.HSet(ctx, name, field, encodeVariants(e))
+	pipe.PExpire(ctx, name, max(time.Until(e.expires), time.Millisecond))
+	resources := pipe.HLen(ctx, name)
+	if _, err := pipe.Exec(ctx); err != nil || resources.Val() <= maxResources {
+		return err
+	}
+	return s.client.Unlink(ctx, name).Err()
+}
+
+// selected returns the fields of a hash that belong to the selection's workspace.
+func (s *selection) selected(fields []string) []string {
+	return slices.DeleteFunc(fields, func(field string) bool { return s.Workspace != nil && !strings.HasPrefix(field, *s.Workspace+":") })
+}
+
+func (s *redisStore) find(ctx context.Context, which *selection) (*entry, error) {
+	fields, err := s.client.HKeys(ctx, which.key.redisKey()).Result()
+	for _, field := range which.selected(fields) {
+		if e, err := s.read(ctx, address{key: which.key}, field); err != nil || e != nil && time.Now().Before(e.expires) {
+			return e, err
+		}
+	}
+	return nil, err
+}
+
+func (s *redisStore) evict(ctx context.Context, which *selection) (bool, error) {
+	if which.Key != "" {
+		return s.evictKeys(ctx, which, which.key.redisKey())
+	}
+	return true, s.client.EachMaster(ctx, func(ctx context.Context, master *goredis.Client) error {
+		for cursor := uint64(0); ; {
+			names, next, err := master.Scan(ctx, cursor, redisPrefix+"*", 1000).Result()
+			if err == nil {
+				_, err = s.evictKeys(ctx, which, names...)
+			}
+			if cursor = next; err != nil || cursor == 0 {
+				return err
+			}
+		}
+	})
+}
+
+func (s *redisStore) evictKeys(ctx context.Context, which *selection, names ...string) (bool, error) {
+	pipe := s.client.Pipeline()
+	listed := make([]*goredis.StringSliceCmd, len(names))
+	for i, name := range names {
+		listed[i] = pipe.HKeys(ctx, name)
+	}
+	if _, err := pipe.Exec(ctx); err != nil {
+		return false, err
+	}
+	for i, name := range names {
+		if fields := which.selected(listed[i].Val()); len(fields) > 0 {
+			pipe.HDel(ctx, name, fields...)
+		}
+	}
+	deletions, err := pipe.Exec(ctx)
+	return len(deletions) > 0, err
+}

@@ -1,0 +1,42 @@
+package proxycache
+
+import (
+	"context"
+	"time"
+)
+
+// store keeps entries in memory or in Redis. It is safe for concurrent use.
+type store interface {
+	// load returns the variants of a resource, fresh or not, or nil.
+	load(a address, now time.Time) (*entry, error)
+	// save adds a variant. The store owns e afterwards.
+	save(e *entry) error
+	// find returns an entry under a selection's key, or nil.
+	find(ctx context.Context, s *selection) (*entry, error)
+	// evict drops the selected entries and reports whether there were any.
+	evict(ctx context.Context, s *selection) (bool, error)
+}
+
+// address locates a resource in a store.
+type address struct {
+	// key is Kong's cache key, which clients and the Admin API see. It leaves out the host and
+	// is ambiguous for some queries, so resources are told apart by id.
+	key, id   key
+	workspace string
+}
+
+// selection is the part of the cache that an Admin API call is about.
+type selection struct {
+	// Key is a cache key in hexadecimal; "" selects all.
+	Key string `json:"key"`
+	// Plugin limits the call to the store of one config; "" means all stores.
+	Plugin string `json:"plugin,omitempty"`
+	// Workspace is nil for all workspaces.
+	Workspace *string `json:"workspace,omitempty"`
+
+	key key
+}
+
+func (s *selection) covers(a *address) bool {
+	return (s.Key == "" || s.key == a.key) && (s.Workspace == nil || *s.Workspace == a.workspace)
+}

@@ -1,0 +1,108 @@
+package proxycache
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// join chains the other variants of a resource behind e. It copies them, because readers may
+// still hold the old chain.
+func (e *entry) join(old *entry, limit int64) {
+	if !e.negotiated() {
+		return
+	}
+	tail, n := &e.next, 1
+	for v := old; v != nil && n < maxVariants; v = v.next {
+		if !e.stored.Before(v.expires) || !v.negotiated() || v.sameVariant(e) || e.size+v.own > limit {
+			continue
+		}
+		kept := *v
+		kept.next, kept.newer, kept.older = nil, nil, nil
+		*tail, tail, n = &kept, &kept.next, n+1
+		e.size += v.own
+	}
+}
+
+// negotiated reports whether the entry suits only some requests for its resource.
+func (e *entry) negotiated() bool { return len(e.vary)+len(e.codings) > 0 }
+
+func (e *entry) sameVariant(other *entry) bool {
+	return slices.Equal(e.codings, other.codings) &&
+		slices.EqualFunc(e.vary, other.vary, func(a, b pdk.Field) bool { return pdk.EqualFold(a.Name, b.Name) && a.Value == b.Value })
+}
+
+// pick returns the variant for a request's headers, or nil. e may be nil.
+func (e *entry) pick(h *pdk.Header, now time.Time) *entry {
+	for v := e; v != nil; v = v.next {
+		if v.suits(h) && now.Before(v.expires) {
+			return v
+		}
+	}
+	return nil
+}
+
+func (e *entry) suits(h *pdk.Header) bool {
+	for i := range e.vary {
+		if combined(h, e.vary[i].Name) != e.vary[i].Value {
+			return false
+		}
+	}
+	for _, coding := range e.codings { // upstreams often compress without sending Vary
+		if !accepts(combined(h, "Accept-Encoding"), coding) {
+			return false
+		}
+	}
+	return true
+}
+
+// varyBy records the request headers that a response's Vary names. It reports false for "*".
+func (e *entry) varyBy(response []pdk.Field, request *pdk.Header) bool {
+	for _, f := range response {
+		if !pdk.EqualFold(f.Name, "Vary") {
+			continue
+		}
+		for name := range strings.SplitSeq(f.Value, ",") {
+			switch name = strings.ToLower(strings.TrimSpace(name)); name {
+			case "*":
+				return false
+			case "", "x-forwarded-proto", "x-forwarded-host": // part of the resource ID
+			default:
+				if !slices.ContainsFunc(e.vary, func(f pdk.Field) bool { return f.Name == name }) {
+					e.vary = append(e.vary, pdk.Field{Name: strings.Clone(name), Value: strings.Clone(combined(request, name))})
+				}
+			}
+		}
+	}
+	return true
+}
+
+// combined joins all lines of a header.
+func combined(h *pdk.Header, name string) string {
+	if h.Count(name) < 2 {
+		return h.Get(name)
+	}
+	return strings.Join(h.Values(nil, name), ", ")
+}
+
+// accepts reports whether an Accept-Encoding value allows a coding. An empty one allows none.
+func accepts(accept, coding string) (wildcard bool) {
+	for item := range strings.SplitSeq(accept, ",") {
+		name, parameter, _ := strings.Cut(item, ";")
+		allowed := true
+		if _, weight, ok := strings.Cut(parameter, "="); ok {
+			q, _ := strconv.ParseFloat(strings.TrimSpace(weight), 64)
+			allowed = q > 0
+		}
+		switch name = strings.TrimSpace(name); {
+		case pdk.EqualFold(name, coding):
+			return allowed
+		case name == "*":
+			wildcard = allowed
+		}
+	}
+	return wildcard
+}
