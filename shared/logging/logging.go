@@ -39,6 +39,9 @@ func New(o Options) (hclog.Logger, error) {
 	if o.Output == nil {
 		o.Output = os.Stderr
 	}
+	if !o.JSON {
+		o.Output = lineWriter{o.Output}
+	}
 	inner := hclog.NewInterceptLogger(&hclog.LoggerOptions{
 		Name:       o.Name,
 		Level:      level,

@@ -1,0 +1,32 @@
+package logging
+
+import (
+	"bytes"
+	"io"
+	"strconv"
+	"unicode"
+	"unicode/utf8"
+)
+
+// lineWriter keeps each text entry on one line, so that text from clients, plugins or nodes can
+// neither forge an entry nor control a terminal. It relies on hclog writing an entry at once.
+type lineWriter struct{ out io.Writer }
+
+func (w lineWriter) Write(p []byte) (int, error) {
+	rest := bytes.TrimRight(p, "\n ")
+	line := make([]byte, 0, len(p)+1)
+	for len(rest) > 0 {
+		r, size := utf8.DecodeRune(rest)
+		if unicode.IsControl(r) && r != '\t' || r == '\u2028' || r == '\u2029' || r == utf8.RuneError {
+			quoted := strconv.Quote(string(rest[:size]))
+			line = append(line, quoted[1:len(quoted)-1]...)
+		} else {
+			line = append(line, rest[:size]...)
+		}
+		rest = rest[size:]
+	}
+	if _, err := w.out.Write(append(line, '\n')); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
