@@ -162,7 +162,7 @@ func (d *DataPlane) openPlans(registry *plugins.Registry) (*balancer.Balancer, e
 		return nil, err
 	}
 	d.vaults = vault.New(vault.Options{
-		Settings: d.s.Vault, TrustedRoots: roots,
+		Settings: d.s.Vault, Own: d.s, TrustedRoots: roots,
 		EnvPrefix: d.s.String("vault_env_prefix"), FilePath: d.s.Path("vault_file_path"), Logger: d.log.Named("vault"),
 	})
 	functions, err := d.functions()

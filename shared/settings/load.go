@@ -50,6 +50,8 @@ type Settings struct {
 	args     []string
 	warnings []string
 	servers  []PluginServer
+	// mounted are the files of KONG_*_FILE variables that hold secrets.
+	mounted []string
 }
 
 // Load reads, merges and checks. Its errors are ErrHelp, ErrVersion, an *Error
@@ -162,6 +164,9 @@ func (l *loader) readEnviron() {
 		}
 		key = strings.ToLower(key)
 		inFile, isFile := strings.CutSuffix(key, "_file")
+		if isFile && l.SecretVariable(strings.TrimSuffix(name, "_FILE")) {
+			l.mounted = append(l.mounted, text)
+		}
 		isFile = isFile && lookup(BothPlanes, inFile) != nil && !lookup(BothPlanes, inFile).Own
 		switch k := lookup(l.plane, key); {
 		case k != nil && !k.Own:

@@ -22,6 +22,9 @@ func (v *Vaults) env(c *entity.VaultConfig, r schema.Reference) (string, error) 
 	if r.Version == 2 {
 		name += "_PREVIOUS"
 	}
+	if v.o.Own != nil && v.o.Own.SecretVariable(name) {
+		return "", ErrOwnSecret
+	}
 	value, ok := v.o.LookupEnv(name)
 	if !ok {
 		return "", ErrNotFound
@@ -41,15 +44,18 @@ func (v *Vaults) file(c *entity.VaultConfig, r schema.Reference) (value, key str
 		return "", "", fmt.Errorf("no value found (%w)", reason(err))
 	}
 	defer func() { _ = root.Close() }() // it was only read
-	value, err = readFile(root, r.Path)
-	if err == nil || r.Key == "" {
+	value, err = v.readFile(root, r.Path)
+	if err == nil || r.Key == "" || errors.Is(err, ErrOwnSecret) {
 		return value, "", err
 	}
-	value, err = readFile(root, r.Resource)
+	value, err = v.readFile(root, r.Resource)
 	return value, r.Key, err
 }
 
-func readFile(root *os.Root, name string) (string, error) {
+func (v *Vaults) readFile(root *os.Root, name string) (string, error) {
+	if v.ownFile(root.Name() + "/" + name) { // not cleaned, since ".." may follow a link
+		return "", ErrOwnSecret
+	}
 	info, err := root.Stat(name)
 	if err == nil && !info.Mode().IsRegular() {
 		return "", errors.New("no value found (not a regular file)")

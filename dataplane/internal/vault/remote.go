@@ -125,10 +125,11 @@ func (v *Vaults) remoteConfig(kind string, e *entity.Vault, options map[string]s
 		err = errors.Join(err, failure)
 		return value
 	})
-	if err != nil {
+	config, _ = o["config"].(schema.Object)
+	if err = errors.Join(err, v.checkLoginFiles(kind, config)); err != nil {
 		return nil, err
 	}
-	return schema.EncodeJSON(o["config"])
+	return schema.EncodeJSON(config)
 }
 
 // local resolves a reference in a vault's own config. Remote vaults are refused, which rules out cycles.

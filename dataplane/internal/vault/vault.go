@@ -47,6 +47,8 @@ type Options struct {
 	Settings func(kind string) map[string]string
 	// TrustedRoots verify remote vaults; nil means the system CAs.
 	TrustedRoots *x509.CertPool
+	// Own are the secrets that no reference may read; nil means none.
+	Own OwnSecrets
 	// LookupEnv finds environment variables; nil means the process's own.
 	LookupEnv func(name string) (string, bool)
 	// Now is the time; nil means the clock's.

@@ -1,0 +1,100 @@
+package settings
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+var (
+	// kongSecrets are secret settings that Sluice ignores but a migrated environment may still have.
+	kongSecrets = []string{"pg_password", "pg_ro_password", "license_data", "admin_gui_session_conf", "admin_gui_auth_conf", "admin_gui_ssl_cert_key", "status_ssl_cert_key"}
+	// prefixSecrets are the files and folders with secrets that either plane keeps in its prefix.
+	prefixSecrets = []string{
+		".request_debug_token", "admin.token*", "cache", "cluster-ca.key", "cluster-identity.*", "cluster.key", "sluice.db*", "ssl/default*.key", "ssl/admin-default*.key", "tmp",
+	}
+)
+
+// SecretVariable reports whether an environment variable holds a secret setting of either plane,
+// directly or through a reference. Vaults must not read it.
+func (s *Settings) SecretVariable(name string) bool {
+	for _, prefix := range []string{"SLUICE_", "KONG_"} {
+		if key, found := strings.CutPrefix(name, prefix); found {
+			key = strings.ToLower(key)
+			if k := lookup(BothPlanes, key); k != nil && k.Secret || slices.Contains(kongSecrets, key) {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(keys, func(k Key) bool {
+		text := s.values[k.Name].text
+		if !k.Secret || !strings.HasPrefix(text, "{vault://") {
+			return false
+		}
+		_, err := dereference(text, []string{name + "="})
+		return err == nil
+	})
+}
+
+// SecretFile reports whether a file holds the gateway's own secrets, under whichever link it is
+// reached. Vaults must not read it.
+func (s *Settings) SecretFile(path string) bool {
+	info, err := os.Stat(path)
+	if err != nil {
+		// A vault may still open a path that is too long to check here.
+		return errors.Is(err, syscall.ENAMETOOLONG) || errors.Is(err, syscall.ELOOP)
+	}
+	for _, secret := range s.secretFiles() {
+		if other, err := os.Stat(secret); err == nil && os.SameFile(info, other) {
+			return true
+		}
+	}
+	if path, err = filepath.EvalSymlinks(path); err == nil {
+		path, err = filepath.Abs(path)
+	}
+	// /proc has the environment and the command line.
+	return err != nil || strings.HasPrefix(path, "/proc/") || inPrefix(path)
+}
+
+// secretFiles returns the settings files and every secret value, since many can be paths.
+func (s *Settings) secretFiles() []string {
+	files := append([]string{s.file}, s.mounted...)
+	for i := range keys {
+		k := &keys[i]
+		keyFile := k.Kind == Path && strings.HasSuffix(k.Name, "_key") || strings.HasPrefix(k.Name, "vault_") && strings.HasSuffix(k.Name, "_file")
+		if !k.Secret && !keyFile {
+			continue
+		}
+		switch v := s.parsed[k.Name].(type) {
+		case string:
+			files = append(files, v)
+		case []string:
+			files = append(files, v...)
+		}
+	}
+	return files
+}
+
+// inPrefix reports whether path is among the secrets of a prefix. A prefix is recognized by its
+// lock file, which also covers the other plane on the same machine.
+func inPrefix(path string) bool {
+	for dir := path; dir != filepath.Dir(dir); {
+		dir = filepath.Dir(dir)
+		if !slices.ContainsFunc([]string{"sluice-dataplane.lock", "sluice-controlplane.lock"}, func(lock string) bool {
+			_, err := os.Stat(filepath.Join(dir, lock))
+			return err == nil
+		}) {
+			continue
+		}
+		below, _ := filepath.Rel(dir, path) // both are absolute
+		for _, pattern := range prefixSecrets {
+			if match, _ := filepath.Match(pattern, below); match || strings.HasPrefix(below, pattern+"/") {
+				return true
+			}
+		}
+	}
+	return false
+}
