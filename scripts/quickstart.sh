@@ -120,6 +120,7 @@ start_local() {
   trap 'say "it did not start; the logs are in $home/logs"; stop_local' ERR
   launch sluice-controlplane --prefix "$home/controlplane" --admin_listen "127.0.0.1:$admin" \
     --admin_gui_listen "127.0.0.1:$manager" --admin_gui_api_url "http://localhost:$admin" \
+    --admin_gui_url "http://localhost:$manager,http://127.0.0.1:$manager" \
     --cluster_listen "127.0.0.1:$cluster" --status_listen "127.0.0.1:$control_status"
   wait_for "http://127.0.0.1:$admin/" 'the Admin API'
   launch sluice-dataplane --prefix "$home/dataplane" --proxy_listen "127.0.0.1:$proxy, 127.0.0.1:$tls ssl http2" \
@@ -161,7 +162,7 @@ start_docker() {
   docker run --detach "${safe[@]}" "${certificate[@]}" --name "$name-controlplane" --network-alias controlplane \
     --volume "$name-controlplane:/var/lib/sluice" --publish "127.0.0.1:$admin:8001" --env SLUICE_ADMIN_LISTEN=0.0.0.0:8001 \
     --publish "127.0.0.1:$manager:8002" --env SLUICE_ADMIN_GUI_LISTEN=0.0.0.0:8002 --env "SLUICE_ADMIN_GUI_API_URL=http://localhost:$admin" \
-    sluice/controlplane >/dev/null
+    --env "SLUICE_ADMIN_GUI_URL=http://localhost:$manager,http://127.0.0.1:$manager" sluice/controlplane >/dev/null
   docker run --detach "${safe[@]}" --name "$name-upstream" --network-alias upstream sluice/demo >/dev/null
   docker run --detach "${safe[@]}" "${certificate[@]}" --name "$name-dataplane" --volume "$name-dataplane:/var/lib/sluice" \
     --publish "127.0.0.1:$proxy:8000" --publish "127.0.0.1:$tls:8443" --env SLUICE_CLUSTER_CONTROL_PLANE=controlplane:8005 \

@@ -28,6 +28,7 @@ configMapGenerator:
       - SLUICE_CLUSTER_CERT=/etc/sluice/cluster/tls.crt
       - SLUICE_CLUSTER_CERT_KEY=/etc/sluice/cluster/tls.key
       - SLUICE_ENFORCE_RBAC=on
+      - SLUICE_ADMIN_GUI_URL=http://localhost:8002,http://127.0.0.1:8002
       - SLUICE_LOG_FORMAT=json
       - GOMEMLIMIT=460MiB
   - name: sluice-dataplane
