@@ -12,7 +12,7 @@ import (
 func TestMTLSAuth(t *testing.T) {
 	c := newCluster(t, 0)
 	n := c.addNode()
-	wait := headers{"X-Sluice-Wait": "all"}
+	wait := headers{"X-Sluice-Wait", "all"}
 	ca := newAuthority(t, "ours")
 	text, err := os.ReadFile(ca.file)
 	if err != nil {
