@@ -21,6 +21,7 @@ type checkedClient struct {
 
 func newCheckedClient(t *testing.T, base string) *checkedClient {
 	t.Helper()
+	openapi3filter.RegisterBodyDecoder("text/html", openapi3filter.PlainBodyDecoder)
 	document, err := openapi3.NewLoader().LoadFromData((&client{t: t, base: base}).get("/openapi.json").body)
 	if err != nil {
 		t.Fatal(err)
@@ -178,6 +179,9 @@ func (c *checkedClient) everyGet(paths []string) {
 	}
 	asked := 0
 	for _, path := range paths {
+		if len(c.document.Paths.Value(path).Operations()) == 0 {
+			continue // listed but disabled, as in Kong
+		}
 		parts := strings.Split(path, "/")
 		for i, part := range parts {
 			if kind, ok := strings.CutPrefix(part, "{"); ok {
