@@ -50,8 +50,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: sluice-controlplane, instance: c}
             exp_annotations:
-              summary: The control plane does not answer
-              description: Traffic is served on, but the configuration can not be changed, and new nodes get none.
+              summary: Control plane c is down
+              description: Its data planes keep serving and fail over. If no control plane is left, the configuration cannot change and new nodes get none.
   - name: a node lost its way to a control plane that is there
     interval: 1m
     input_series:
@@ -116,3 +116,46 @@ tests:
             exp_annotations:
               summary: The certificate of data plane shared ends in 9d 12h 0m 0s
               description: Give both planes a new cluster_cert, or let the node join with a token.
+  - name: the leader loses its database and nobody takes over, then both control planes go down in turn
+    interval: 1m
+    input_series:
+      - {series: 'up{job="sluice-controlplane", instance="a"}', values: 1x12 0x20}
+      - {series: 'up{job="sluice-controlplane", instance="b"}', values: 1x20 0x12}
+      - {series: 'sluice_control_planes{instance="b", state="down"}', values: 0x5 1x15}
+      - {series: 'sluice_controlplane_leader{instance="a"}', values: 1x5 0x6}
+      - {series: 'sluice_controlplane_leader{instance="b"}', values: 0x20}
+      - {series: 'sluice_controlplane_revision{instance="a"}', values: 0+10x5 50x6}
+      - {series: 'sluice_controlplane_revision{instance="b"}', values: 1+10x20}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: SluiceNoControlPlane}
+      - eval_time: 25m
+        alertname: SluiceNoControlPlane
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: All control planes are down
+              description: Data planes keep serving, but writes, new nodes and new OAuth2 tokens fail, and cluster rate limits are enforced per node.
+      - {eval_time: 5m, alertname: SluiceControlPlaneMissing}
+      - eval_time: 11m
+        alertname: SluiceControlPlaneMissing
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations:
+              summary: A control plane has stopped sending heartbeats
+              description: It has crashed or cannot reach PostgreSQL. See /clustering/control-planes of the Admin API.
+      - {eval_time: 5m, alertname: SluiceLeaderCount}
+      - eval_time: 11m
+        alertname: SluiceLeaderCount
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations:
+              summary: The control planes do not have exactly one leader
+              description: With none, ACME renewals and expiry stop. With several, they use different stores or a transaction pooler.
+      - {eval_time: 5m, alertname: SluiceControlPlaneBehind}
+      - eval_time: 11m
+        alertname: SluiceControlPlaneBehind
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations:
+              summary: A control plane is more than a minute behind
+              description: Its data planes get an old configuration. Check its connection to PostgreSQL.

@@ -22,15 +22,43 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: The control plane does not answer
-          description: Traffic is served on, but the configuration can not be changed, and new nodes get none.
+          summary: Control plane {{ $labels.instance }} is down
+          description: Its data planes keep serving and fail over. If no control plane is left, the configuration cannot change and new nodes get none.
+      - alert: SluiceNoControlPlane
+        expr: max(up{job="sluice-controlplane"}) == 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: All control planes are down
+          description: Data planes keep serving, but writes, new nodes and new OAuth2 tokens fail, and cluster rate limits are enforced per node.
+      - alert: SluiceControlPlaneMissing
+        expr: min(sluice_control_planes{state="down"}) > 0
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: A control plane has stopped sending heartbeats
+          description: It has crashed or cannot reach PostgreSQL. See /clustering/control-planes of the Admin API.
+      - alert: SluiceLeaderCount
+        expr: sum(sluice_controlplane_leader) != 1
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: The control planes do not have exactly one leader
+          description: With none, ACME renewals and expiry stop. With several, they use different stores or a transaction pooler.
+      - alert: SluiceControlPlaneBehind
+        expr: sluice_controlplane_revision < on() group_left() max(sluice_controlplane_revision offset 1m)
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: A control plane is more than a minute behind
+          description: Its data planes get an old configuration. Check its connection to PostgreSQL.
       - alert: SluiceStoreUnreadable
         expr: kong_datastore_reachable{job="sluice-controlplane"} == 0
         for: 1m
         labels: {severity: page}
         annotations:
           summary: The control plane can not read its store
-          description: See its log; a backup is taken back with `sluice-controlplane restore`.
+          description: PostgreSQL is unreachable or the store is damaged. The cause is at /status and in the log.
       - alert: SluiceStoreNotWritable
         expr: sluice_store_writable == 0
         for: 1m
@@ -39,7 +67,7 @@ groups:
           summary: The control plane can not write its store
           description: Changes are refused, traffic and the nodes go on. Why is at /status of the control plane; a full disk passes when there is room.
       - alert: SluiceNodeDisconnected
-        expr: kong_control_plane_connected == 0 unless on() (up{job="sluice-controlplane"} == 0)
+        expr: kong_control_plane_connected == 0 unless on() (max(up{job="sluice-controlplane"}) == 0)
         for: 5m
         labels: {severity: ticket}
         annotations:
