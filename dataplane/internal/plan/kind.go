@@ -135,6 +135,8 @@ type table struct {
 	// for by one. indexing is held while it is made.
 	index    atomic.Pointer[index]
 	indexing sync.Mutex
+	// usernames is used by the table of consumers only.
+	usernames usernameIndex
 }
 
 // served is an entity, and what its marker said of it when it was decoded; 0 for one that
