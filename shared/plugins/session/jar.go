@@ -2,13 +2,14 @@ package session
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/base64"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/websession"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -21,43 +22,50 @@ const (
 
 var errCookie = errors.New("the session is too large for a cookie; use storage kong")
 
+// state is one session.
+type state struct {
+	websession.Session
+	Consumer   string   `json:"u,omitempty"`
+	Credential string   `json:"c,omitempty"`
+	Groups     []string `json:"g,omitempty"`
+}
+
 // jar is one of the two cookies: its words, how long it lives and where its sessions are.
 type jar struct {
 	name string
-	span
+	span websession.Timeouts
 	// attributes end a Set-Cookie line; lasting cookies outlive the browser's session.
 	attributes string
 	lasting    bool
-	seal       *seal
+	cipher     *websession.Cipher
+	// bind lists the request properties that a cookie is bound to.
+	bind []string
 	// control keeps sessions at the control plane, nil keeps them in the cookie.
 	control  pdk.Control
 	staleTTL int64
+	// storeMetadata stores the audience and subject unencrypted; hashSubject hashes the latter.
+	storeMetadata, hashSubject bool
 }
 
-// cookie returns the value of the jar's cookie, "" for none.
-func (j *jar) cookie(h *pdk.Header) string {
-	fields := h.Fields()
-	for i := range fields {
-		if !pdk.EqualFold(fields[i].Name, "Cookie") {
-			continue
-		}
-		for part := range strings.SplitSeq(fields[i].Value, ";") {
-			if name, value, ok := strings.Cut(strings.TrimSpace(part), "="); ok && name == j.name {
-				return value
-			}
-		}
-	}
-	return ""
-}
-
-// load returns the session that a request shows, nil for none that is good.
-func (j *jar) load(x *pdk.Exchange, audience string, now int64) *state {
-	text := j.cookie(&x.Request.Header)
+// open decrypts the jar's cookie; nil means that it is missing or not authentic.
+func (j *jar) open(x *pdk.Exchange) *state {
+	text := websession.Cookie(&x.Request.Header, j.name)
 	if text == "" {
 		return nil
 	}
-	s, err := j.seal.open(text, j.name)
-	if err != nil {
+	s := new(state)
+	if !j.cipher.OpenJSON(text, j.cipherContext(x), s) {
+		return nil
+	}
+	return s
+}
+
+func (j *jar) cipherContext(x *pdk.Exchange) string { return j.name + websession.Binding(x, j.bind) }
+
+// load returns the request's valid session, or nil.
+func (j *jar) load(x *pdk.Exchange, audience string, now int64) *state {
+	s := j.open(x)
+	if s == nil {
 		return nil
 	}
 	if j.control != nil {
@@ -65,11 +73,11 @@ func (j *jar) load(x *pdk.Exchange, audience string, now int64) *state {
 		if stored == nil {
 			return nil
 		}
-		if s, err = j.seal.open(stored.Data, s.ID); err != nil {
+		if !j.cipher.OpenJSON(stored.Data, s.ID, s) {
 			return nil
 		}
 	}
-	if s.Audience != audience || s.ended(j.span, now) {
+	if s.Audience != audience || s.Expired(j.span, now) {
 		return nil
 	}
 	return s
@@ -88,17 +96,17 @@ func (j *jar) stored(x *pdk.Exchange, id string) *Stored {
 func (j *jar) save(x *pdk.Exchange, s *state, old string, now int64) (string, error) {
 	value := ""
 	if j.control == nil {
-		value = j.seal.close(s, j.name)
+		value = j.cipher.SealJSON(s, j.cipherContext(x))
 	} else {
-		value = j.seal.close(&state{ID: s.ID}, j.name)
+		value = j.cipher.SealJSON(websession.Session{ID: s.ID}, j.cipherContext(x))
 		if err := j.write(x, s, old, now); err != nil {
 			return "", err
 		}
 	}
 	line := j.name + "=" + value + j.attributes
 	if j.lasting {
-		if n, ends := s.remaining(j.span, now); ends {
-			line += "; Expires=" + time.Unix(now+n, 0).UTC().Format("Mon, 02 Jan 2006 15:04:05 GMT") + "; Max-Age=" + strconv.FormatInt(n, 10)
+		if n, ends := s.Remaining(j.span, now); ends {
+			line += websession.Persistent(now, n)
 		}
 	}
 	if len(line) > maxCookie {
@@ -128,8 +136,15 @@ func (j *jar) write(x *pdk.Exchange, s *state, old string, now int64) error {
 
 // body is a session as it is stored, and how long, -1 for ever.
 func (j *jar) body(s *state, now int64) (body []byte, ttl int64) {
-	o := schema.Object{"session_id": s.ID, "data": j.seal.close(s, s.ID)}
-	ttl, ends := s.remaining(j.span, now)
+	o := schema.Object{"session_id": s.ID, "data": j.cipher.SealJSON(s, s.ID)}
+	if j.storeMetadata {
+		o["audience"], o["subject"] = s.Audience, s.Subject
+		if j.hashSubject {
+			sum := sha256.Sum256([]byte(s.Subject))
+			o["subject"] = base64.RawURLEncoding.EncodeToString(sum[:])
+		}
+	}
+	ttl, ends := s.Remaining(j.span, now)
 	if ends {
 		o["ttl"], o["expires"] = ttl, now+ttl
 	} else {
@@ -160,15 +175,15 @@ func (j *jar) remove(x *pdk.Exchange) error {
 	if j.control == nil {
 		return nil
 	}
-	s, err := j.seal.open(j.cookie(&x.Request.Header), j.name)
-	if err != nil {
-		return nil //nolint:nilerr // what can not be opened leads nowhere
+	s := j.open(x)
+	if s == nil {
+		return nil
 	}
 	stored := j.stored(x, s.ID)
 	if stored == nil {
 		return nil
 	}
-	err = j.ask(context.Background(), pdk.EntityWrite{Op: pdk.WriteDelete, Kind: Sessions.Kind(), ID: stored.ID})
+	err := j.ask(context.Background(), pdk.EntityWrite{Op: pdk.WriteDelete, Kind: Sessions.Kind(), ID: stored.ID})
 	if errors.Is(err, pdk.ErrWriteGone) {
 		return nil
 	}
@@ -177,5 +192,5 @@ func (j *jar) remove(x *pdk.Exchange) error {
 
 // expired returns the Set-Cookie line that takes the cookie away.
 func (j *jar) expired() string {
-	return j.name + "=" + j.attributes + "; Expires=Thu, 01 Jan 1970 00:00:01 GMT; Max-Age=0"
+	return j.name + "=" + j.attributes + websession.Expired
 }

@@ -2,6 +2,7 @@ package session
 
 import (
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk/websession"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -28,7 +29,6 @@ func configField(secret string) schema.Field {
 	flag := func(name string, value bool, text string) schema.Field {
 		return schema.Field{Name: name, Type: schema.Boolean, Default: value}.Described(text)
 	}
-	facts := schema.OneOf("id", "audience", "subject", "timeout", "idling-timeout", "rolling-timeout", "absolute-timeout")
 	f := schema.PluginConfig(
 		schema.Field{Name: "secret", Type: schema.String, Default: secret, Referenceable: true, Encrypted: true}.AsOptional().
 			Described("What cookies and stored sessions are encrypted with."),
@@ -50,13 +50,16 @@ func configField(secret string) schema.Field {
 		text("remember_cookie_name", "remember", "Name of the second cookie."),
 		seconds("remember_rolling_timeout", 604800, "Seconds after which the second cookie must have been renewed; 0 never."),
 		seconds("remember_absolute_timeout", 2592000, "Seconds that the second cookie and what it is renewed to live; 0 is forever."),
-		schema.SetOf(facts).Named("response_headers").Described("What clients are told of their session, in Session-* headers."),
-		schema.SetOf(facts).Named("request_headers").Described("What upstreams are told of the session, in Session-* headers."),
+		websession.HeadersField("response_headers").Described("What clients are told of their session, in Session-* headers."),
+		websession.HeadersField("request_headers").Described("What upstreams are told of the session, in Session-* headers."),
 		flag("read_body_for_logout", false, "Whether the body is looked at for logout_post_arg."),
 		schema.SetOf(schema.OneOf("GET", "POST", "DELETE")).Named("logout_methods").Defaults([]any{"POST", "DELETE"}).
 			Described("Methods with which a session can be ended."),
 		text("logout_query_arg", "session_logout", "Query argument that ends the session."),
 		text("logout_post_arg", "session_logout", "Argument of the body that ends the session."),
+		websession.BindField("bind").AsExtra(),
+		flag("store_metadata", false, "With storage kong, records each session's audience and subject, which GET /sessions then shows.").AsExtra(),
+		flag("hash_subject", false, "Makes store_metadata record the SHA-256 hash of the subject instead of the subject.").AsExtra(),
 	)
 	f.Shorthands = shorthands()
 	return f
@@ -101,6 +104,9 @@ type Stored struct {
 	Expires   int64  `json:"expires"`
 	Data      string `json:"data"`
 	CreatedAt int64  `json:"created_at"`
+	// Audience and Subject are set with store_metadata.
+	Audience string `json:"audience"`
+	Subject  string `json:"subject"`
 	// ExpiresAt is in seconds since 1970, 0 for never.
 	ExpiresAt float64 `json:"expires_at"`
 }
@@ -122,6 +128,8 @@ var Sessions = &entity.Def{
 			{Name: "expires", Type: schema.Integer},
 			{Name: "data", Type: schema.String},
 			schema.CreatedAt(),
+			{Name: "audience", Type: schema.String, LenMin: new(0), Extra: true},
+			{Name: "subject", Type: schema.String, Extra: true},
 		},
 	},
 }

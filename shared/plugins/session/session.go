@@ -24,6 +24,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/pdk/websession"
 )
 
 const (
@@ -70,11 +71,15 @@ type config struct {
 	LogoutMethods           []string `json:"logout_methods"`
 	LogoutQueryArg          string   `json:"logout_query_arg"`
 	LogoutPostArg           string   `json:"logout_post_arg"`
+	Bind                    []string `json:"bind"`
+	HashSubject             bool     `json:"hash_subject"`
+	StoreMetadata           bool     `json:"store_metadata"`
 }
 
 type plugin struct {
 	config
 	jar, remembered jar
+	private         []string // response headers that must not be cached
 	slot            int
 	touches         chan touch
 	log             hclog.Logger
@@ -90,46 +95,28 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if c.Secret == "" {
 		c.Secret = defaultSecret
 	}
-	seal, err := newSeal(c.Secret)
+	cipher, err := websession.NewCipher(c.Secret)
 	if err != nil {
 		return pdk.Phases{}, err
 	}
 	p := &plugin{config: c, slot: env.Slot(), log: env.Logger().With("plugin_id", env.PluginID())}
+	p.private = append(websession.HeaderNames(c.ResponseHeaders), "Set-Cookie")
 	p.jar = jar{
-		name: c.CookieName, span: span{seconds(c.IdlingTimeout), seconds(c.RollingTimeout), seconds(c.AbsoluteTimeout)},
-		attributes: attributes(&c), seal: seal, staleTTL: seconds(c.StaleTTL),
+		name: c.CookieName, cipher: cipher, bind: c.Bind, staleTTL: int64(c.StaleTTL), storeMetadata: c.StoreMetadata, hashSubject: c.HashSubject,
+		span: websession.Timeouts{Idling: int64(c.IdlingTimeout), Rolling: int64(c.RollingTimeout), Absolute: int64(c.AbsoluteTimeout)},
+		attributes: websession.Attributes{
+			Path: c.CookiePath, Domain: c.CookieDomain, SameSite: c.CookieSameSite, Secure: c.CookieSecure, HTTPOnly: c.CookieHTTPOnly,
+		}.String(),
 	}
 	p.remembered = p.jar
 	p.remembered.name, p.remembered.lasting, p.remembered.staleTTL = c.RememberCookieName, true, 0
-	p.remembered.span = span{rolling: seconds(c.RememberRollingTimeout), absolute: seconds(c.RememberAbsoluteTimeout)}
+	p.remembered.span = websession.Timeouts{Rolling: int64(c.RememberRollingTimeout), Absolute: int64(c.RememberAbsoluteTimeout)}
 	if c.Storage == storageKong {
 		p.jar.control, p.remembered.control = env.Control(), env.Control()
 		p.touches = make(chan touch, maxTouches)
 		env.Go(p.touch)
 	}
 	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
-}
-
-// attributes end a Set-Cookie line.
-func attributes(c *config) string {
-	var b strings.Builder
-	add := func(name, value string) {
-		if value != "" {
-			b.WriteString("; " + name + "=" + value)
-		}
-	}
-	add("Path", c.CookiePath)
-	add("Domain", c.CookieDomain)
-	if c.CookieSameSite != "Default" {
-		add("SameSite", c.CookieSameSite)
-	}
-	if c.CookieSecure {
-		b.WriteString("; Secure")
-	}
-	if c.CookieHTTPOnly {
-		b.WriteString("; HttpOnly")
-	}
-	return b.String()
 }
 
 // visit is what one exchange knows of its session.
@@ -169,7 +156,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if s != nil {
 		p.refresh(x, v, now)
 	}
-	v.state.tell(x, &x.Request.Header, p.RequestHeaders, p.jar.span, now)
+	v.state.SetHeaders(x, &x.Request.Header, p.RequestHeaders, p.jar.span, now)
 	auth.Succeed(x, consumer, pdk.Credential{ID: v.state.Credential, ConsumerID: consumer.ID, Key: v.state.Credential})
 	x.Groups = v.state.Groups
 	if len(x.Groups) > 0 {
@@ -183,7 +170,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 // begin makes a new session of another one.
 func (p *plugin) begin(s *state, now int64) *state {
 	next := *s
-	next.ID, next.Created, next.Rolled, next.Touched = newID(), now, now, now
+	next.ID, next.Created, next.Rolled, next.Touched = websession.NewID(), now, now, now
 	return &next
 }
 
@@ -199,11 +186,11 @@ func (p *plugin) keep(x *pdk.Exchange, s *state, old string, now int64) []string
 		return lines
 	}
 	before := p.remembered.load(x, p.Audience, now)
-	if before != nil && before.Consumer == s.Consumer && before.Credential == s.Credential && !before.worn(p.remembered.span, now) {
+	if before != nil && before.Consumer == s.Consumer && before.Credential == s.Credential && !before.NeedsRenewal(p.remembered.span, now) {
 		return lines
 	}
 	long, oldLong := *s, ""
-	long.ID, long.Rolled, long.Touched, long.Created = newID(), now, now, now
+	long.ID, long.Rolled, long.Touched, long.Created = websession.NewID(), now, now, now
 	if before != nil {
 		oldLong = before.ID
 		if before.Consumer == s.Consumer {
@@ -220,13 +207,13 @@ func (p *plugin) keep(x *pdk.Exchange, s *state, old string, now int64) []string
 // refresh renews a session that is worn, and notes that it is used.
 func (p *plugin) refresh(x *pdk.Exchange, v *visit, now int64) {
 	switch s := v.state; {
-	case s.worn(p.jar.span, now):
+	case s.NeedsRenewal(p.jar.span, now):
 		next := *s
-		next.ID, next.Rolled, next.Touched = newID(), now, now
+		next.ID, next.Rolled, next.Touched = websession.NewID(), now, now
 		if lines := p.keep(x, &next, s.ID, now); lines != nil {
 			v.state, v.lines = &next, lines
 		}
-	case s.stale(p.jar.span, now):
+	case s.NeedsTouch(p.jar.span, now):
 		s.Touched = now
 		if p.touches == nil {
 			if line, err := p.jar.save(x, s, "", now); err == nil {
@@ -316,7 +303,8 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 				old = v.state.ID
 			}
 			s := p.begin(&state{
-				Audience: p.Audience, Subject: subject(x.Consumer), Consumer: x.Consumer.ID, Credential: strings.Clone(id), Groups: cloned(x.Groups),
+				Session:  websession.Session{Audience: p.Audience, Subject: subject(x.Consumer)},
+				Consumer: x.Consumer.ID, Credential: strings.Clone(id), Groups: cloned(x.Groups),
 			}, now)
 			v.state, v.lines = s, p.keep(x, s, old, now)
 			if v.lines == nil {
@@ -324,11 +312,14 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 			}
 		}
 	}
+	if v.state != nil || v.lines != nil {
+		x.Response.MarkPrivate(p.private)
+	}
 	for _, line := range v.lines {
 		x.Response.Header.Add("Set-Cookie", line)
 	}
 	if v.state != nil {
-		v.state.tell(x, &x.Response.Header, p.ResponseHeaders, p.jar.span, now)
+		v.state.SetHeaders(x, &x.Response.Header, p.ResponseHeaders, p.jar.span, now)
 	}
 	*slot = nil
 	return nil

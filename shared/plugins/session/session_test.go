@@ -126,7 +126,7 @@ func TestSchema(t *testing.T) {
 		t.Fatalf("the recorded secret is %q", secret)
 	}
 	schematest.AsRecorded(t, session.SchemaWith(secret), "plugins/session.json")
-	schematest.AsRecorded(t, session.Sessions.Schema, "entities/sessions.json")
+	schematest.AsRecorded(t, session.Sessions.Schema, "entities/sessions.json", "audience", "subject")
 	schematest.ConfigAgrees(t, session.Plugin.Schema, session.Config{})
 	schematest.Agrees(t, session.Sessions.Schema, session.Stored{}, "expires_at")
 	got, err := pdktest.Config(session.Plugin, `{"cookie_lifetime":1,"cookie_idletime":2,"cookie_renew":3,"cookie_discard":4,"cookie_samesite":"off","cookie_httponly":false,"cookie_persistent":true}`)

@@ -1,0 +1,102 @@
+package websession
+
+import (
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Session is the identity and the timestamps of a session.
+type Session struct {
+	ID       string `json:"i"`
+	Audience string `json:"a"`
+	Subject  string `json:"s,omitempty"`
+	// Created, Rolled and Touched are the Unix times of the login, the last renewal and the
+	// last recorded use.
+	Created int64 `json:"b"`
+	Rolled  int64 `json:"r"`
+	Touched int64 `json:"t"`
+}
+
+// Timeouts are in seconds, counted from Touched, Rolled and Created; 0 disables one.
+type Timeouts struct {
+	Idling, Rolling, Absolute int64
+}
+
+// touchEvery is the longest interval between recorded uses of an active session, in seconds.
+const touchEvery = 60
+
+// left returns the seconds that are left of one timeout, and false when it is off.
+func left(from, timeout, now int64) (int64, bool) {
+	if timeout <= 0 {
+		return 0, false
+	}
+	return max(0, from+timeout-now), true
+}
+
+// Remaining returns the seconds until the session ends, false for never.
+func (s *Session) Remaining(t Timeouts, now int64) (int64, bool) {
+	least, ends := int64(0), false
+	for _, p := range [][2]int64{{s.Touched, t.Idling}, {s.Rolled, t.Rolling}, {s.Created, t.Absolute}} {
+		if n, on := left(p[0], p[1], now); on && (!ends || n < least) {
+			least, ends = n, true
+		}
+	}
+	return least, ends
+}
+
+// Expired reports whether a timeout has passed.
+func (s *Session) Expired(t Timeouts, now int64) bool {
+	n, ends := s.Remaining(t, now)
+	return ends && n == 0
+}
+
+// NeedsRenewal reports whether the session is in the last quarter of its rolling timeout.
+func (s *Session) NeedsRenewal(t Timeouts, now int64) bool {
+	n, on := left(s.Rolled, t.Rolling, now)
+	return on && n <= max(1, t.Rolling/4)
+}
+
+// NeedsTouch reports whether Touched is due for an update.
+func (s *Session) NeedsTouch(t Timeouts, now int64) bool {
+	return t.Idling > 0 && now-s.Touched >= min(touchEvery, max(1, t.Idling/4))
+}
+
+// SetHeaders sets the Session-* headers of the listed properties.
+func (s *Session) SetHeaders(x *pdk.Exchange, h *pdk.Header, properties []string, t Timeouts, now int64) {
+	set := func(name, property, value string) {
+		if slices.Contains(properties, property) {
+			h.Set(name, value)
+		}
+	}
+	seconds := func(name, property string, from, timeout int64) {
+		if n, on := left(from, timeout, now); on && slices.Contains(properties, property) {
+			h.Set(name, x.Text.Int(n))
+		}
+	}
+	set("Session-Id", "id", s.ID)
+	set("Session-Audience", "audience", s.Audience)
+	if s.Subject != "" {
+		set("Session-Subject", "subject", s.Subject)
+	}
+	if n, ends := s.Remaining(t, now); ends {
+		set("Session-Timeout", "timeout", x.Text.Int(n))
+	}
+	seconds("Session-Idling-Timeout", "idling-timeout", s.Touched, t.Idling)
+	seconds("Session-Rolling-Timeout", "rolling-timeout", s.Rolled, t.Rolling)
+	seconds("Session-Absolute-Timeout", "absolute-timeout", s.Created, t.Absolute)
+}
+
+// HeadersField is the schema of the properties that SetHeaders takes.
+func HeadersField(name string) schema.Field {
+	return schema.SetOf(schema.OneOf("id", "audience", "subject", "timeout", "idling-timeout", "rolling-timeout", "absolute-timeout")).Named(name)
+}
+
+// HeaderNames returns the headers that SetHeaders may set, in lower case.
+func HeaderNames(properties []string) (names []string) {
+	for _, property := range properties {
+		names = append(names, "session-"+property)
+	}
+	return names
+}
