@@ -31,6 +31,13 @@ func publicPEM(t *testing.T, key any) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: b}))
 }
 
+type renamed struct {
+	gojwt.SigningMethod
+	name string
+}
+
+func (r renamed) Alg() string { return r.name }
+
 // All algorithms that a credential may have, with a good signature, another key's and one
 // that was changed.
 func TestAlgorithms(t *testing.T) {
@@ -64,6 +71,10 @@ func TestAlgorithms(t *testing.T) {
 		"PS256": {rsaKey, otherRSA}, "PS384": {rsaKey, otherRSA}, "PS512": {rsaKey, otherRSA},
 		"ES256": {ec(elliptic.P256()), ec(elliptic.P256())}, "ES384": {ec(elliptic.P384()), ec(elliptic.P384())}, "ES512": {ec(elliptic.P521()), ec(elliptic.P521())},
 		"EdDSA": {edKey, otherEd},
+	}
+	aliases := map[string]string{"ESP256": "ES256", "ESP384": "ES384", "ESP512": "ES512", "Ed25519": "EdDSA"}
+	for alias, name := range aliases {
+		pairs[alias] = pairs[name]
 	}
 	consumer := schema.Object{"id": "00000000-0000-4000-8000-0000000000b0"}
 	entities := []pdktest.Entity{pdktest.Of(t, entity.Consumers, schema.Object{"id": consumer["id"], "username": "bob"})}
@@ -103,6 +114,9 @@ func TestAlgorithms(t *testing.T) {
 	}
 	for name, p := range pairs {
 		method := gojwt.GetSigningMethod(name)
+		if method == nil {
+			method = renamed{gojwt.GetSigningMethod(aliases[name]), name}
+		}
 		good := sign(t, method, p.key, gojwt.MapClaims{"iss": name})
 		check("", good, 200, "")
 		check("", sign(t, method, p.other, gojwt.MapClaims{"iss": name}), 401, "Invalid signature")

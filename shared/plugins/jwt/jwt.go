@@ -4,24 +4,15 @@
 package jwt
 
 import (
-	"crypto/ecdsa"
-	"crypto/ed25519"
-	"crypto/rsa"
-	"crypto/x509"
-	"encoding/base64"
-	"encoding/json"
-	"encoding/pem"
-	"errors"
 	"fmt"
+	"strconv"
 	"strings"
-	"sync"
-	"time"
-
-	gojwt "github.com/golang-jwt/jwt/v5"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
+	"github.com/sluice-gateway/sluice/shared/pdk/websession"
 )
 
 // Plugin is jwt.
@@ -49,11 +40,18 @@ type config struct {
 type plugin struct {
 	config
 	attempt func(x *pdk.Exchange) (auth.Failure, error)
-	keys    sync.Map // PEM text -> public key
+	scope   tokencache.Scope
+	tokens  *tokencache.Cache[verified]
+	keys    *tokencache.Cache[any] // parsed public keys by their PEM text
 }
 
-func build(_ pdk.Env, c config) (pdk.Phases, error) {
-	p := &plugin{config: c}
+func build(env pdk.Env, c config) (pdk.Phases, error) {
+	p := &plugin{
+		config: c,
+		scope:  tokencache.Scope(0).With(c.KeyClaimName).With(strconv.FormatBool(c.SecretIsBase64)),
+		tokens: tokencache.Shared[verified](env, "tokens"),
+		keys:   tokencache.Shared[any](env, "keys"),
+	}
 	p.attempt = p.authenticate
 	return pdk.Phases{Access: p.access}, nil
 }
@@ -87,44 +85,25 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	case count == 0:
 		return p.failure("Unauthorized", false), nil
 	}
-	token, err := parse(text)
-	if err != nil {
-		return p.failure("Bad token; "+err.Error(), true), nil
+	// Entities are immutable, so an edited or deleted credential is no longer the cached pointer.
+	scope := p.scope.With(x.Workspace)
+	token, hit := p.tokens.Get(scope, text)
+	if !hit || x.View.ByKey(Credentials, "key", token.credential.Key) != token.credential {
+		var message string
+		if token, message = p.verify(x.View, text); message != "" {
+			return p.failure(message, true), nil
+		}
+		p.tokens.Put(scope, text, token, 0)
 	}
-	key, present := token.claims[p.KeyClaimName]
-	if !present {
-		key, present = token.header[p.KeyClaimName]
-	}
-	name, isText := key.(string)
-	switch {
-	case !present || key == nil:
-		return p.failure(fmt.Sprintf("No mandatory '%s' in claims", p.KeyClaimName), true), nil
-	case !isText || name == "":
-		return p.failure(fmt.Sprintf("Invalid '%s' in claims", p.KeyClaimName), true), nil
-	}
-	c, _ := x.View.ByKey(Credentials, "key", name).(*Credential)
-	if c == nil || c.Consumer == nil {
-		return p.failure(fmt.Sprintf("No credentials found for given '%s'", p.KeyClaimName), true), nil
-	}
-	algorithm, _ := token.header["alg"].(string)
-	if algorithm != c.Algorithm {
-		return p.failure("Invalid algorithm", true), nil
-	}
-	secret, ok := p.key(c)
-	if !ok {
-		return p.failure("Invalid key/secret", true), nil
-	}
-	if err := gojwt.GetSigningMethod(algorithm).Verify(token.signed, token.signature, secret); err != nil {
-		return p.failure("Invalid signature", true), nil
-	}
-	if wrong := p.wrong(token, x.Start); len(wrong) > 0 {
+	c := token.credential
+	if wrong := p.checkTimes(token, x.Start); wrong != nil {
 		f := p.failure("", true)
 		f.Body = wrong // said claim by claim
 		return f, nil
 	}
 	consumer := auth.Consumer(x, c.Consumer.ID)
 	if consumer == nil {
-		return p.failure(fmt.Sprintf("Could not find consumer for '%s=%s'", p.KeyClaimName, name), true), nil
+		return p.failure(fmt.Sprintf("Could not find consumer for '%s=%s'", p.KeyClaimName, c.Key), true), nil
 	}
 	auth.Succeed(x, consumer, pdk.Credential{ID: c.ID, ConsumerID: consumer.ID, Key: c.Key, Token: text, Entity: c})
 	return auth.Failure{}, nil
@@ -151,7 +130,7 @@ func (p *plugin) find(x *pdk.Exchange) (token string, count int) {
 		}
 	}
 	for _, name := range p.CookieNames {
-		add(cookie(&q.Header, name))
+		add(websession.CookieFold(&q.Header, name))
 	}
 	for _, name := range p.HeaderNames {
 		const scheme = "bearer "
@@ -160,124 +139,4 @@ func (p *plugin) find(x *pdk.Exchange) (token string, count int) {
 		}
 	}
 	return token, count
-}
-
-// cookie returns the value of the first cookie of that name in any case, "" for none.
-// Browsers send several when they were set for several paths.
-func cookie(h *pdk.Header, name string) string {
-	for _, line := range h.Values(nil, "Cookie") {
-		for pair := range strings.SplitSeq(line, ";") {
-			if k, v, ok := strings.Cut(strings.TrimSpace(pair), "="); ok && pdk.EqualFold(k, name) {
-				return v
-			}
-		}
-	}
-	return ""
-}
-
-// token is one that was taken apart.
-type token struct {
-	header, claims map[string]any
-	signed         string
-	signature      []byte
-}
-
-func parse(text string) (*token, error) {
-	parts := strings.SplitN(text, ".", 3)
-	if len(parts) != 3 {
-		return nil, errors.New("invalid JSON")
-	}
-	t := &token{signed: text[:len(text)-len(parts[2])-1]}
-	for i, into := range []*map[string]any{&t.header, &t.claims} {
-		b, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(parts[i], "="))
-		if err != nil || json.Unmarshal(b, into) != nil {
-			return nil, errors.New("invalid JSON")
-		}
-	}
-	algorithm, _ := t.header["alg"].(string)
-	if algorithm == "none" || gojwt.GetSigningMethod(algorithm) == nil {
-		return nil, errors.New("invalid alg")
-	}
-	var err error
-	if t.signature, err = base64.RawURLEncoding.DecodeString(strings.TrimRight(parts[2], "=")); err != nil {
-		return nil, errors.New("invalid signature")
-	}
-	return t, nil
-}
-
-// key returns what the signatures of a credential are verified with.
-func (p *plugin) key(c *Credential) (any, bool) {
-	if strings.HasPrefix(c.Algorithm, "HS") {
-		if !p.SecretIsBase64 {
-			return []byte(c.Secret), true
-		}
-		text := strings.TrimRight(strings.NewReplacer("-", "+", "_", "/").Replace(c.Secret), "=")
-		b, err := base64.RawStdEncoding.DecodeString(text)
-		return b, err == nil
-	}
-	if k, ok := p.keys.Load(c.RSAPublicKey); ok {
-		return k, true
-	}
-	k, err := publicKey(c.RSAPublicKey)
-	if err != nil {
-		return nil, false
-	}
-	switch k.(type) {
-	case *rsa.PublicKey:
-		if c.Algorithm[0] != 'R' && c.Algorithm[0] != 'P' {
-			return nil, false
-		}
-	case *ecdsa.PublicKey:
-		if c.Algorithm[:2] != "ES" {
-			return nil, false
-		}
-	case ed25519.PublicKey:
-		if c.Algorithm != "EdDSA" {
-			return nil, false
-		}
-	}
-	p.keys.Store(c.RSAPublicKey, k)
-	return k, true
-}
-
-// publicKey reads a public key or a certificate in PEM.
-func publicKey(text string) (any, error) {
-	block, _ := pem.Decode([]byte(text))
-	if block == nil {
-		return nil, errors.New("no PEM")
-	}
-	if k, err := x509.ParsePKIXPublicKey(block.Bytes); err == nil {
-		return k, nil
-	}
-	if k, err := x509.ParsePKCS1PublicKey(block.Bytes); err == nil {
-		return k, nil
-	}
-	c, err := x509.ParseCertificate(block.Bytes)
-	if err != nil {
-		return nil, fmt.Errorf("read public key: %w", err)
-	}
-	return c.PublicKey, nil
-}
-
-// wrong says which claims about time do not hold.
-func (p *plugin) wrong(t *token, now time.Time) map[string]string {
-	out := map[string]string{}
-	seconds := float64(now.UnixMilli()) / 1000
-	for _, name := range p.ClaimsToVerify {
-		v, ok := t.claims[name].(float64)
-		switch {
-		case !ok:
-			out[name] = "must be a number"
-		case name == "exp" && v <= seconds:
-			out[name] = "token expired"
-		case name == "nbf" && v > seconds:
-			out[name] = "token not valid yet"
-		}
-	}
-	if exp, ok := t.claims["exp"].(float64); p.MaximumExpiration > 0 && len(out) == 0 {
-		if !ok || exp-seconds > p.MaximumExpiration {
-			out["exp"] = "exceeds maximum allowed expiration"
-		}
-	}
-	return out
 }

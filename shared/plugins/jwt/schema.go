@@ -62,6 +62,8 @@ var Credentials = &entity.Def{
 			{Name: "secret", Type: schema.String, Auto: true},
 			{Name: "rsa_public_key", Type: schema.String},
 			schema.OneOf("HS256", "HS384", "HS512", "RS256", "RS384", "RS512", "ES256", "ES384", "ES512", "PS256", "PS384", "PS512", "EdDSA").
+				And("ESP256", "ESP384", "ESP512", "Ed25519", "ES256K", "ESB256", "ESB320", "ESB384", "ESB512", "Ed448").
+				Except("ES256K", "ESB256", "ESB320", "ESB384", "ESB512", "Ed448").
 				Named("algorithm").Defaults("HS256"),
 			schema.Tags(),
 		},
