@@ -43,7 +43,8 @@ func Start(t testing.TB) *Server {
 func start(t testing.TB, port int, arguments ...string) *Server {
 	t.Helper()
 	arguments = append([]string{
-		"--port", fmt.Sprint(port), "--bind", "127.0.0.1", "--save", "", "--requirepass", Password, "--masterauth", Password,
+		"--port", fmt.Sprint(port), "--bind", "127.0.0.1", "--save", "", "--repl-diskless-sync-delay", "0",
+		"--requirepass", Password, "--masterauth", Password,
 		"--dir", t.TempDir(), "--logfile", filepath.Join(t.TempDir(), "log"),
 	}, arguments...)
 	return run(t, port, arguments...)
@@ -185,13 +186,15 @@ func (w *Watched) Config() string {
 		strings.Join(nodes, ","), Master, Password, Password)
 }
 
+var clusterArguments = []string{"--cluster-enabled", "yes", "--cluster-node-timeout", "2000"}
+
 // StartCluster starts a Cluster of three masters, and waits until it works.
 func StartCluster(t testing.TB) []*Server {
 	t.Helper()
 	const slots = 16384
 	var servers []*Server
 	for range 3 {
-		servers = append(servers, start(t, freePort(t), "--cluster-enabled", "yes", "--cluster-node-timeout", "2000"))
+		servers = append(servers, start(t, freePort(t), clusterArguments...))
 	}
 	for i, s := range servers {
 		first, last := i*slots/len(servers), (i+1)*slots/len(servers)-1

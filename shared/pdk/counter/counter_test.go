@@ -1,0 +1,241 @@
+package counter
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// host is the Env of a config in a workspace.
+type host struct {
+	*pdktest.Env
+	workspace string
+	capacity  eviction.Capacity
+}
+
+func (h *host) CounterScope() (workspace, group string) { return h.workspace, "" }
+func (h *host) CounterCapacity() *eviction.Capacity     { return &h.capacity }
+
+// ledger grants leases as a control plane does, with nothing ahead of need.
+type ledger struct {
+	mu    sync.Mutex
+	total map[string]uint64
+}
+
+type ledgerClient struct {
+	pdk.NoControl
+	*ledger
+	own map[string]uint64
+}
+
+func (c ledgerClient) Lease(_ context.Context, requests []pdk.LeaseRequest) (grants []pdk.LeaseGrant, _ error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range requests {
+		key := fmt.Sprint(r.Counter, r.Start, r.End)
+		total := c.total[key] - c.own[key] + r.Used + r.Held
+		granted := min(r.Waiting, r.Limit-min(r.Limit, total))
+		c.own[key], c.total[key] = r.Used+r.Held+granted, total+granted
+		grants = append(grants, pdk.LeaseGrant{Granted: granted, Taken: total + granted, Nodes: 1})
+	}
+	return grants, nil
+}
+
+// fleet returns the hosts of n nodes with one control plane.
+func fleet(t testing.TB, n int) (hosts []*host) {
+	plugin := &pdk.Plugin{
+		Name: "test", Schema: &schema.Schema{Name: "test", Fields: []schema.Field{schema.PluginConfig()}},
+		Build: func(pdk.Env, json.RawMessage) (pdk.Phases, error) { return pdk.Phases{}, nil },
+	}
+	l := &ledger{total: map[string]uint64{}}
+	for range n {
+		node := pdktest.NewNode(t).WithControl(ledgerClient{ledger: l, own: map[string]uint64{}})
+		hosts = append(hosts, &host{Env: pdktest.Build(t, pdktest.Options{Plugin: plugin, Node: node}).Env})
+	}
+	return hosts
+}
+
+func inRedis(t testing.TB, record string) Options {
+	o := Options{Strategy: Redis, RedisPrefix: t.Name(), MaxDrift: advancedDrift}
+	if err := json.Unmarshal([]byte(record), &o.Redis); err != nil {
+		t.Fatal(err)
+	}
+	o.Redis.Timeout = 10000
+	return o
+}
+
+func eachStore(t *testing.T, test func(t *testing.T, o Options)) {
+	for _, name := range []string{Local, Cluster, Redis, "buffered", "sync_rate"} {
+		t.Run(name, func(t *testing.T) {
+			o := Options{Strategy: name}
+			if name != Local && name != Cluster {
+				o = inRedis(t, redistest.Start(t).Config())
+				o.Buffered = name != Redis
+			}
+			if name == "sync_rate" {
+				o.SyncRate = time.Hour
+			}
+			test(t, o)
+		})
+	}
+}
+
+// admitted sends n requests and returns how many were counted and admitted.
+func admitted(s Store, key string, limits []Limit, at time.Time, n int, penalty bool) (count int) {
+	for range n {
+		u := NewUsage(kindHeader+key, limits, at)
+		if u.Penalty = penalty; s.Take(u) == nil && !u.Denied {
+			count++
+		}
+		u.Release()
+	}
+	return count
+}
+
+func await(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(30 * time.Second); !done(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("timed out waiting for", what)
+		}
+	}
+}
+
+// edge is the start of a window that has not expired while the tests run.
+var edge = time.Now().Truncate(time.Hour).Add(2 * time.Hour)
+
+func TestWindowEdge(t *testing.T) {
+	eachStore(t, func(t *testing.T, o Options) {
+		s := Open(fleet(t, 1)[0], o)
+		for _, test := range []struct {
+			name             string
+			sliding, penalty bool
+			want             [4]int
+		}{
+			{"fixed", false, false, [4]int{10, 10, 0, 10}},
+			{"sliding", true, false, [4]int{10, 0, 5, 10}},
+			{"penalty", true, true, [4]int{10, 0, 0, 10}},
+		} {
+			limits := []Limit{Every(60, 10, test.sliding), Every(3600, 1000, test.sliding)}
+			var got [4]int
+			for i, offset := range []time.Duration{-1, 1, 30, 121} {
+				got[i] = admitted(s, test.name, limits, edge.Add(offset*time.Second), 12, test.penalty)
+			}
+			if got != test.want {
+				t.Errorf("%s: admitted %v, want %v", test.name, got, test.want)
+			}
+		}
+	})
+}
+
+func TestUnevenNodes(t *testing.T) {
+	eachStore(t, func(t *testing.T, o Options) {
+		hosts, most := fleet(t, 3), int64(1000)
+		if o.Strategy == Local {
+			hosts[1], hosts[2] = hosts[0], hosts[0]
+		}
+		if o.SyncRate > 0 {
+			most = 1050
+		}
+		limits := []Limit{Every(60, 1000, true)}
+		var total atomic.Int64
+		var clients sync.WaitGroup
+		for i, each := range []int{80, 20, 5} {
+			s := Open(hosts[i], o)
+			for range 16 {
+				clients.Go(func() { total.Add(int64(admitted(s, "k", limits, edge, each, false))) })
+			}
+		}
+		if clients.Wait(); total.Load() < 1000 || total.Load() > most {
+			t.Errorf("admitted %d, want 1000 to %d", total.Load(), most)
+		}
+	})
+}
+
+func TestFractionalBudget(t *testing.T) {
+	eachStore(t, func(t *testing.T, o Options) {
+		hosts, limits := fleet(t, 2), []Limit{Budget(60, 2, true)}
+		if o.Strategy == Local || o.SyncRate > 0 {
+			hosts[1] = hosts[0]
+		}
+		writer, reader := Open(hosts[0], o), Open(hosts[1], o)
+		sum := 0.0
+		for i, amount := range []float64{0.00001, 1, 0.3, 0.69999} {
+			u := NewUsage("1:k", limits, edge)
+			u.Windows[0].Amount = amount
+			writer.Add(u)
+			sum += amount
+			await(t, fmt.Sprint("a usage of ", sum), func() bool {
+				u = NewUsage("1:k", limits, edge)
+				return reader.Read(u) == nil && math.Abs(u.Windows[0].Used()-sum) < 1e-9
+			})
+			if got := u.Windows[0].Exhausted(); got != (i == 3) {
+				t.Errorf("exhausted is %v at %v", got, sum)
+			}
+		}
+	})
+}
+
+func TestWorkspacesDoNotMix(t *testing.T) {
+	eachStore(t, func(t *testing.T, o Options) {
+		env := fleet(t, 1)[0].Env
+		for _, o.KongKeys = range []bool{false, true} {
+			o.Namespace = fmt.Sprint(o.KongKeys)
+			var got [4]int
+			for i, workspace := range []string{"", "a", "b", "a"} {
+				got[i] = admitted(Open(&host{Env: env, workspace: workspace}, o), "k", Periods{Day: 2}.Limits(), edge, 3, false)
+			}
+			if got != [4]int{2, 2, 2, 0} {
+				t.Errorf("Kong's keys %v: admitted %v", o.KongKeys, got)
+			}
+		}
+	})
+}
+
+func TestKeyFloodKeepsDeniedClients(t *testing.T) {
+	for _, strategy := range []string{Local, Cluster} {
+		for _, limit := range []float64{1, 5} {
+			h := fleet(t, 1)[0]
+			h.capacity.Max = 64
+			s, limits := Open(h, Options{Strategy: strategy}), Periods{Day: limit}.Limits()
+			admitted(s, "over", limits, edge, 6, false)
+			for i := range 1000 {
+				if admitted(s, strconv.Itoa(i), limits, edge.Add(time.Minute), 1, false) != 1 {
+					t.Fatalf("%s: new client %d is denied", strategy, i)
+				}
+			}
+			if got := admitted(s, "over", limits, edge.Add(time.Minute), 1, false); got != 0 || h.capacity.Evicted.Load() < 1001-64 {
+				t.Errorf("%s, limit %v: admitted %d after %d evictions", strategy, limit, got, h.capacity.Evicted.Load())
+			}
+		}
+	}
+}
+
+func TestLongMonthsLastToTheirEnd(t *testing.T) {
+	last := time.Date(2028, 12, 31, 23, 59, 59, 0, time.UTC)
+	for _, w := range NewUsage("", Periods{Month: 1, Year: 1}.Limits(), last).Windows {
+		if w.expiry(w.start) <= last.Unix() {
+			t.Errorf("the %s expires before its last second", w.Name)
+		}
+	}
+}
+
+func TestKeysAreDistinctAndValidText(t *testing.T) {
+	x := new(pdk.Exchange)
+	if Join(x, "a", "bc") == Join(x, "ab", "c") || Join(x, "", "\xff") == Join(x, "", "\xfe") || !utf8.ValidString(key(x, kindHeader, "\xff")) {
+		t.Error("keys collide or are not UTF-8")
+	}
+}

@@ -1,0 +1,154 @@
+package counter
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+)
+
+func scriptCalls(s *redistest.Server) (total int) {
+	for _, m := range regexp.MustCompile(`cmdstat_eval(?:sha)?:calls=(\d+)`).FindAllStringSubmatch(s.Must("INFO", "commandstats"), -1) {
+		n, _ := strconv.Atoi(m[1])
+		total += n
+	}
+	return total
+}
+
+func TestCoalescedCountsAreExact(t *testing.T) {
+	server := redistest.Start(t)
+	o, limits := inRedis(t, server.Config()), Periods{Minute: 1500, Hour: 1e6}.Limits()
+	o.KongKeys = true
+	var seen [2][1501]atomic.Int32 // by key, how often each count was reported
+	var clients sync.WaitGroup
+	for _, h := range fleet(t, 2) {
+		s := Open(h, o)
+		for c := range 64 {
+			clients.Go(func() {
+				for i := range 30 {
+					if c == 0 && i == 10 {
+						_, _ = server.Do("SCRIPT", "FLUSH")
+					}
+					u := NewUsage(kindHeader+strconv.Itoa(c%2), limits, edge)
+					if err := s.Take(u); err != nil {
+						t.Error(err)
+					} else if !u.Denied {
+						seen[c%2][int(u.Windows[0].Used())].Add(1)
+					}
+				}
+			})
+		}
+	}
+	clients.Wait()
+	for key := range seen {
+		for count := 1; count <= 1500; count++ {
+			if n := seen[key][count].Load(); n != 1 {
+				t.Fatalf("key %d: %d requests were admitted as number %d", key, n, count)
+			}
+		}
+		name := fmt.Sprintf("%s:%s%d:%d:hour", t.Name(), strings.Repeat("00000000-0000-0000-0000-000000000000:", 2), key, edge.UnixMilli())
+		if got, ttl := server.Must("GET", name), server.Must("TTL", name); got != "1500" || ttl == "-1" {
+			t.Errorf("%s is %s with TTL %s", name, got, ttl)
+		}
+	}
+	if calls, connections := scriptCalls(server), strings.Count(server.Must("CLIENT", "LIST"), "cmd=eval"); calls > 3840/2 || connections > 2 {
+		t.Errorf("3840 requests took %d script calls on %d connections", calls, connections)
+	}
+}
+
+// restrict adds a user that may run EVAL but not EVALSHA, and makes o use it.
+func restrict(o *Options, servers ...*redistest.Server) {
+	o.Redis.Username = "limited"
+	for _, s := range servers {
+		s.Must("ACL", "SETUSER", "limited", "on", ">"+redistest.Password, "~*", "+eval", "+get", "+incrby", "+expire", "+cluster|slots")
+	}
+}
+
+func TestACLWithoutEvalsha(t *testing.T) {
+	server := redistest.Start(t)
+	o := inRedis(t, server.Config())
+	restrict(&o, server)
+	if got := admitted(Open(fleet(t, 1)[0], o), "k", Periods{Hour: 3}.Limits(), edge, 5, false); got != 3 {
+		t.Errorf("admitted %d, want 3", got)
+	}
+}
+
+func TestClusterCountsThroughFailovers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for failovers")
+	}
+	masters := redistest.StartCluster(t)
+	replica := masters[0].AddReplica(masters)
+	o, limits := inRedis(t, redistest.ClusterConfig(masters)), []Limit{Every(60, 1e6, true), Every(3600, 1e6, true)}
+	restrict(&o, append(masters, replica)...)
+	s := Open(fleet(t, 1)[0], o)
+	round := func() (counted int) {
+		for key := range 30 {
+			counted += admitted(s, strconv.Itoa(key), limits, edge, 1, false)
+		}
+		return counted
+	}
+	before := round()
+	replica.Must("CLUSTER", "FAILOVER")
+	await(t, "the roles to swap", func() bool { return strings.Contains(masters[0].Must("INFO", "replication"), "master_link_status:up") })
+	if after := round(); before != 30 || after != 30 {
+		t.Errorf("counted %d of 30 before a planned failover and %d after it", before, after)
+	}
+	replica.Stop()
+	if n := round(); n < 10 || n == 30 {
+		t.Errorf("counted %d of 30 with one of three masters down", n)
+	}
+	await(t, "all shards to count", func() bool { return round() == 30 })
+}
+
+func TestBufferedSurvivesAnOutage(t *testing.T) {
+	server, hosts := redistest.Start(t), fleet(t, 2)
+	o, limits := inRedis(t, server.Config()), []Limit{Every(60, 5, true)}
+	o.Buffered = true
+	s := Open(hosts[0], o)
+	admitted(s, "k", limits, edge, 2, false)
+	server.Must("SAVE")
+	server.Stop()
+	if got := admitted(s, "k", limits, edge, 9, false); got != 3 {
+		t.Errorf("admitted %d without Redis, want the remaining 3", got)
+	}
+	server.Restart()
+	other := Open(hosts[1], o)
+	await(t, "the counts to reach Redis", func() bool {
+		hosts[0].Tick()
+		u := NewUsage(kindHeader+"k", limits, edge)
+		return other.Read(u) == nil && u.Windows[0].Used() == 5
+	})
+}
+
+func TestSyncRateSparesRedis(t *testing.T) {
+	server := redistest.Start(t)
+	o := inRedis(t, server.Config())
+	o.Buffered, o.SyncRate = true, time.Second
+	got := admitted(Open(fleet(t, 1)[0], o), "k", []Limit{Every(60, 1e6, true)}, edge, 1000, false)
+	if calls := scriptCalls(server); got != 1000 || calls > 2 {
+		t.Errorf("admitted %d with %d script calls", got, calls)
+	}
+}
+
+func BenchmarkRedis(b *testing.B) {
+	for _, keys := range []int64{1, 1000} {
+		b.Run(fmt.Sprint(keys, " keys"), func(b *testing.B) {
+			s, limits := Open(fleet(b, 1)[0], inRedis(b, redistest.Start(b).Config())), Periods{Hour: 1e12}.Limits()
+			var next atomic.Int64
+			b.SetParallelism(32)
+			b.ResetTimer()
+			b.RunParallel(func(pb *testing.PB) {
+				for pb.Next() {
+					admitted(s, strconv.FormatInt(next.Add(1)%keys, 10), limits, edge, 1, false)
+				}
+			})
+		})
+	}
+}

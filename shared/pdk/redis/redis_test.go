@@ -1,0 +1,199 @@
+package redis
+
+import (
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+)
+
+// connect makes a client from an Enterprise record.
+func connect(t *testing.T, roots *x509.CertPool, record string) *Client {
+	t.Helper()
+	o, err := schema.DecodeObject([]byte(record))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &schema.Schema{Name: "test", Fields: []schema.Field{schema.RedisEnterprise()}}
+	if o, err = s.Process(schema.Object{"redis": o}, schema.Insert, nil); err != nil {
+		t.Fatal(err)
+	}
+	var config Config
+	if err := schema.Into(o["redis"].(schema.Object), &config); err != nil {
+		t.Fatal(err)
+	}
+	c := New(&config, roots)
+	t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+func write(c *Client, key string) error {
+	ctx, stop := c.Context()
+	defer stop()
+	return c.Incr(ctx, key).Err()
+}
+
+func awaitWrite(t *testing.T, c *Client, key string) {
+	t.Helper()
+	for deadline := time.Now().Add(30 * time.Second); write(c, key) != nil; time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("%s is not writable: %v", key, write(c, key))
+		}
+	}
+}
+
+func TestConfigDecodesBothRecords(t *testing.T) {
+	for _, f := range []schema.Field{schema.Redis(), schema.RedisEnterprise()} {
+		schematest.Agrees(t, &schema.Schema{Name: "redis", Fields: f.Fields}, Config{})
+	}
+}
+
+func TestTLSVerifiesEachServerByItsOwnName(t *testing.T) {
+	for _, test := range []struct {
+		master, more string
+		ok           bool
+	}{
+		{"127.0.0.1", "", true},
+		{"localhost", "", false},
+		{"localhost", `,"ssl_verify":false`, true},
+		{"redis.test", `,"server_name":"redis.test"`, true},
+		{"127.0.0.1", `,"server_name":"redis.test"`, false},
+	} {
+		roots := x509.NewCertPool()
+		sentinel := redistest.StartTLSSentinel(t, roots, "localhost", redistest.StartTLS(t, roots, test.master))
+		c := connect(t, roots, fmt.Sprintf(`{"sentinel_addresses":["localhost:%d"],"sentinel_master":"main","password":"secret","ssl":true%s}`, sentinel.Port, test.more))
+		err := write(c, "k")
+		if _, wrongName := errors.AsType[x509.HostnameError](err); test.ok && err != nil || !test.ok && !wrongName {
+			t.Errorf("%+v: %v", test, err)
+		}
+	}
+}
+
+func TestClusterNodeNames(t *testing.T) {
+	d := dialer{Config: &Config{ClusterNodes: []ClusterNode{{IP: "seed.test"}}}}
+	for address, want := range map[string][2]string{"b.test:1": {"b.test", ""}, "127.0.0.2:1": {"127.0.0.2", "seed.test"}} {
+		if name, fallback := d.names(address); [2]string{name, fallback} != want {
+			t.Errorf("%s: got %q and %q, want %q", address, name, fallback, want)
+		}
+	}
+}
+
+func TestClusterFailover(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for failovers")
+	}
+	t.Parallel()
+	for name, fail := range map[string]func(*redistest.Server){"killed": (*redistest.Server).Stop, "hung": (*redistest.Server).Freeze} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			masters := redistest.StartCluster(t)
+			for _, s := range append(masters, masters[0].AddReplica(masters)) {
+				s.Must("CONFIG", "SET", "cluster-require-full-coverage", "no")
+			}
+			c := connect(t, nil, redistest.ClusterConfig(masters))
+			const lost, healthy = "b", "a" // slots 3300 and 15495
+			awaitWrite(t, c, lost)
+			fail(masters[0])
+			if write(c, lost) == nil {
+				t.Fatal("the key is not on the failed master")
+			}
+			if err := write(c, healthy); err != nil {
+				t.Errorf("a healthy shard: %v", err)
+			}
+			awaitWrite(t, c, lost)
+		})
+	}
+}
+
+func TestSentinelHangsWithTheMaster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for a failover")
+	}
+	t.Parallel()
+	w := redistest.StartWatched(t)
+	c := connect(t, nil, w.Config())
+	awaitWrite(t, c, "k")
+	for i, deadline := 0, time.Now().Add(20*time.Second); ; i++ { // the one that the client listens to
+		if s := w.Sentinels[i%3]; strings.Contains(s.Must("CLIENT", "LIST"), "flags=P") {
+			s.Freeze()
+			break
+		}
+		if time.Now().After(deadline) {
+			t.Fatal("the client subscribes to no Sentinel")
+		}
+	}
+	w.Master.Freeze()
+	awaitWrite(t, c, "k")
+}
+
+func TestBacklog(t *testing.T) {
+	s := redistest.Start(t)
+	c := connect(t, nil, fmt.Sprintf(`{"port":%d,"password":"secret","database":2,"keepalive_pool_size":1,"keepalive_backlog":1}`, s.Port))
+	awaitWrite(t, c, "k")
+	s.Freeze()
+	errs := make(chan error, 3)
+	for range 3 {
+		go func() { errs <- write(c, "k") }()
+	}
+	if err := <-errs; !errors.Is(err, errBacklog) {
+		t.Errorf("got %v, want %v", err, errBacklog)
+	}
+}
+
+func TestCloudTokenIsThePassword(t *testing.T) {
+	issuer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.FormValue("assertion") == "" && (r.URL.Path != "/tenant/oauth2/v2.0/token" || r.FormValue("client_secret") != "s") {
+			http.Error(w, "echoed secret", http.StatusUnauthorized)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write([]byte(`{"access_token":"secret","expires_in":3600}`))
+	}))
+	defer issuer.Close()
+	t.Setenv("AZURE_AUTHORITY_HOST", issuer.URL)
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		t.Fatal(err)
+	}
+	account, _ := json.Marshal(map[string]string{
+		"type": "service_account", "token_uri": issuer.URL,
+		"private_key": string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})),
+	})
+	s := redistest.Start(t)
+	const azure = `"azure","azure_client_id":"c","azure_tenant_id":"tenant","azure_client_secret":`
+	for fields, want := range map[string]string{
+		azure + `"s"`:     "<nil>",
+		azure + `"wrong"`: "401 Unauthorized",
+		fmt.Sprintf(`"gcp","gcp_service_account_json":%q`, account): "<nil>",
+	} {
+		err := write(connect(t, nil, fmt.Sprintf(`{"port":%d,"cloud_authentication":{"auth_provider":%s}}`, s.Port, fields)), "k")
+		if !strings.HasSuffix(fmt.Sprint(err), want) {
+			t.Errorf("%.90s: got %v, want %s", fields, err, want)
+		}
+	}
+}
+
+func TestElastiCacheToken(t *testing.T) {
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	c := Cloud{AWSCacheName: "Cache", AWSRegion: "eu-west-1", AWSServerless: true, AWSAccessKeyID: new("id"), AWSSecretAccessKey: new("key")}
+	user, token, err := c.elastiCache("app")(t.Context())
+	host, query, _ := strings.Cut(token, "/?")
+	q, _ := url.ParseQuery(query)
+	if err != nil || user != "app" || host != "cache" || q.Get("User") != "app" || q.Get("ResourceType") != "ServerlessCache" ||
+		!strings.HasSuffix(q.Get("X-Amz-Credential"), "/eu-west-1/elasticache/aws4_request") || len(q.Get("X-Amz-Signature")) != 64 {
+		t.Errorf("got %q, %q, %v", user, token, err)
+	}
+}
