@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/aiprompttemplate"
 	"github.com/sluice-gateway/sluice/shared/plugins/aiproxy"
 	"github.com/sluice-gateway/sluice/shared/plugins/aiproxyadvanced"
+	"github.com/sluice-gateway/sluice/shared/plugins/airatelimitingadvanced"
 	"github.com/sluice-gateway/sluice/shared/plugins/airequesttransformer"
 	"github.com/sluice-gateway/sluice/shared/plugins/airesponsetransformer"
 	"github.com/sluice-gateway/sluice/shared/plugins/awslambda"
@@ -46,6 +47,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/prometheus"
 	"github.com/sluice-gateway/sluice/shared/plugins/proxycache"
 	"github.com/sluice-gateway/sluice/shared/plugins/ratelimiting"
+	"github.com/sluice-gateway/sluice/shared/plugins/ratelimitingadvanced"
 	"github.com/sluice-gateway/sluice/shared/plugins/redirect"
 	"github.com/sluice-gateway/sluice/shared/plugins/requestsizelimiting"
 	"github.com/sluice-gateway/sluice/shared/plugins/requesttermination"
@@ -72,6 +74,7 @@ var All = []*pdk.Plugin{
 	aiprompttemplate.Plugin,
 	aiproxy.Plugin,
 	aiproxyadvanced.Plugin,
+	airatelimitingadvanced.Plugin,
 	airequesttransformer.Plugin,
 	airesponsetransformer.Plugin,
 	awslambda.Plugin,
@@ -101,6 +104,7 @@ var All = []*pdk.Plugin{
 	proxycache.Plugin,
 	proxycache.Advanced,
 	ratelimiting.Plugin,
+	ratelimitingadvanced.Plugin,
 	redirect.Plugin,
 	requestsizelimiting.Plugin,
 	requesttermination.Plugin,

@@ -29,6 +29,7 @@ func (a *API) addGroups() {
 	if consumers == nil || groups == nil || members == nil {
 		return
 	}
+	a.addGroupOverrides(groups)
 	a.sides = map[string]side{}
 	for _, s := range []side{
 		{members, groups, consumers, "consumer_group", "consumer", named("consumer"), "consumer_group", kindConsumers},
@@ -174,6 +175,10 @@ func showGroup(c *call) (answer, error) {
 		return answer{}, err
 	}
 	body := schema.Object{"consumer_group": group}
+	id, _ := group["id"].(string)
+	if err := showOverrides(c, id, body); err != nil {
+		return answer{}, err
+	}
 	switch text := c.r.URL.Query().Get("list_consumers"); text {
 	case "false":
 		return ok(body)
@@ -181,7 +186,6 @@ func showGroup(c *call) (answer, error) {
 	default:
 		return answer{}, refuse(http.StatusBadRequest, "list_consumers: expected true or false")
 	}
-	id, _ := group["id"].(string)
 	s := side{below: c.api.o.Kinds.ByKind(kindConsumers), belowField: "consumer"}
 	consumers := []any{}
 	err = each(c, c.catalog(), members, catalog.ListOptions{Scope: catalog.Scope{Field: "consumer_group", ParentID: id}}, func(m schema.Object) error {

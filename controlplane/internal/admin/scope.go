@@ -39,6 +39,7 @@ var scopes = map[string]scope{
 	"/timers":                {area: access.Information},
 	pathWhoami:               {area: access.Information},
 
+	pathGroupOverride:                                              {area: access.Entities},
 	"/filter-chains/*":                                             {area: access.Entities},
 	"/partials/{partials}/links":                                   {area: access.Entities},
 	"/routes/explain":                                              {area: access.Entities},

@@ -1,0 +1,73 @@
+// Package airatelimitingadvanced is the plugin ai-rate-limiting-advanced: token and cost budgets
+// per provider or per policy. A model call is admitted while its budgets are not exhausted and
+// charged when it completes, so calls in flight can exceed a budget. The plugins that call models
+// report usage through llm.Meter; this one does not read bodies.
+package airatelimitingadvanced
+
+import (
+	"github.com/sluice-gateway/sluice/shared/llm"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/counter"
+)
+
+// Plugin is ai-rate-limiting-advanced.
+var Plugin = &pdk.Plugin{
+	Name:     "ai-rate-limiting-advanced",
+	Priority: 905,
+	Schema:   pluginSchema,
+	Build:    pdk.Build(build),
+}
+
+type config struct {
+	counter.Config
+	Providers     []provider `json:"llm_providers"`
+	Policies      []policy   `json:"policies"`
+	Measure       string     `json:"tokens_count_strategy"`
+	WindowType    string     `json:"window_type"`
+	JitterMax     float64    `json:"retry_after_jitter_max"`
+	HideProviders bool       `json:"error_hide_providers"`
+}
+
+type plugin struct {
+	config
+	rules    []*rule
+	identity counter.Identity
+	store    counter.Store
+}
+
+func build(env pdk.Env, c config) (pdk.Phases, error) {
+	if err := c.Check(c.Identifier); err != nil {
+		return pdk.Phases{}, err
+	}
+	rules, err := c.compile()
+	if err != nil {
+		return pdk.Phases{}, err
+	}
+	p := &plugin{config: c, rules: rules}
+	p.store, p.identity = c.Open(env, "ai-ratelimit")
+	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
+}
+
+// access matches the request before an AI proxy rewrites it. Conditions on the provider and
+// model wait until a target is chosen.
+func (p *plugin) access(x *pdk.Exchange) error {
+	m := &meter{plugin: p}
+	for _, r := range p.rules {
+		key := r.id
+		if r.perClient {
+			key = counter.Join(x, key, p.identity.Key(x, p.Identifier))
+		}
+		if key, ok := match(x, r.onRequest, llm.Target{}, counter.Join(x, key, "")); ok {
+			m.candidates = append(m.candidates, budget{rule: r, key: key})
+		}
+	}
+	llm.SetMeter(x, m)
+	return nil
+}
+
+func (p *plugin) headerFilter(x *pdk.Exchange) error {
+	if m, ok := llm.MeterOf(x).(*meter); ok && !p.HideClientHeaders {
+		m.setHeaders(x)
+	}
+	return nil
+}

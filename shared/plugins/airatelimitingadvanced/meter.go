@@ -1,0 +1,131 @@
+package airatelimitingadvanced
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/llm"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/counter"
+)
+
+// maxAmount bounds what one call is charged, whatever a provider reports.
+const maxAmount = 1e12
+
+// budget is the counters of one rule for one key.
+type budget struct {
+	*rule
+	key   string
+	usage *counter.Usage // nil until it is read
+}
+
+// wait returns the seconds until the budget admits a call, or 0 when it does now.
+func (b budget) wait() (seconds int64) {
+	for i := range b.usage.Windows {
+		if w := &b.usage.Windows[i]; w.Exhausted() {
+			seconds = max(seconds, b.usage.Reset(w))
+		}
+	}
+	return seconds
+}
+
+// meter is the llm.Meter of one request.
+type meter struct {
+	*plugin
+	// candidates match the request, and may or may not match a target.
+	candidates []budget
+	checked    []budget
+	// wait is the seconds until the first of the refused targets is admitted.
+	wait     int64
+	rejected bool
+}
+
+// budgets returns all budgets that match a target, or the fallbacks when none does.
+func (m *meter) budgets(x *pdk.Exchange, t llm.Target) []budget {
+	var matched, fallbacks []budget
+	for _, b := range m.candidates {
+		if b.fallback() {
+			fallbacks = append(fallbacks, b)
+		} else if key, ok := match(x, b.onTarget, t, b.key); ok {
+			matched = append(matched, budget{rule: b.rule, key: key})
+		}
+	}
+	if matched == nil {
+		return fallbacks
+	}
+	return matched
+}
+
+func (m *meter) Admit(x *pdk.Exchange, t llm.Target) bool {
+	var wait int64
+	for _, b := range m.budgets(x, t) {
+		b.usage = counter.NewUsage(b.key, b.limits, time.Now())
+		_ = m.store.Read(b.usage) // falls back to local counters instead of failing
+		m.checked = append(m.checked, b)
+		wait = max(wait, b.wait())
+	}
+	if wait > 0 && (m.wait == 0 || wait < m.wait) {
+		m.wait = wait
+	}
+	return wait == 0
+}
+
+func (m *meter) Reject(x *pdk.Exchange) error {
+	m.rejected = true
+	if m.HideProviders {
+		return x.Exit(int(m.ErrorCode), strings.TrimRight(m.ErrorMessage, ": "))
+	}
+	var names []string
+	for _, b := range m.checked {
+		if b.wait() > 0 && !slices.Contains(names, b.name) {
+			names = append(names, b.name)
+		}
+	}
+	return x.Exit(int(m.ErrorCode), m.ErrorMessage+strings.Join(names, ", "))
+}
+
+func (m *meter) Record(x *pdk.Exchange, r llm.Result) {
+	for _, b := range m.budgets(x, r.Target) {
+		u := counter.NewUsage(b.key, b.limits, time.Now()) // a stream may end in a later window
+		for i := range u.Windows {
+			if n := amount(u.Windows[i].Limit, &r); n > 0 {
+				u.Windows[i].Amount = min(n, maxAmount)
+			}
+		}
+		m.store.Add(u)
+		u.Release()
+	}
+}
+
+// setHeaders reports the budgets as they were before this request.
+func (m *meter) setHeaders(x *pdk.Exchange) {
+	h, jitter := &x.Response.Header, counter.Jitter(m.JitterMax)
+	for _, b := range m.checked {
+		var shown *counter.Window
+		for i := range b.usage.Windows {
+			w := &b.usage.Windows[i]
+			// Limits of one window size share their headers, which describe the one most used.
+			if shown != nil && shown.Label == w.Label && shown.Used()/shown.Max >= w.Used()/w.Max {
+				continue
+			}
+			shown = w
+			precision := 1.0
+			if measureOf(w.Limit) == "cost" {
+				precision = 1e9
+			}
+			h.Set(w.LimitHeader, w.Text)
+			h.Set(w.RemainingHeader, counter.Decimal(x, max(0, math.Round((w.Max-w.Used())*precision)/precision)))
+			if m.rejected && w.Exhausted() {
+				h.Set("X-AI-RateLimit-Reset-"+w.Label, x.Text.Int(b.usage.Reset(w)))
+				h.Set("X-AI-RateLimit-Retry-After-"+w.Label, x.Text.Int(b.usage.Reset(w)+jitter))
+			}
+		}
+	}
+	if m.rejected {
+		h.Set("X-AI-RateLimit-Reset", x.Text.Int(m.wait))
+		h.Set("X-AI-RateLimit-Retry-After", x.Text.Int(m.wait+jitter))
+		h.Set("Retry-After", x.Text.Int(m.wait+jitter))
+	}
+}

@@ -1,0 +1,109 @@
+// Package ratelimitingadvanced is the plugin rate-limiting-advanced: request limits in sliding
+// or fixed windows of any size, with shared namespaces, overrides for consumer groups, and
+// throttling. The package counter does the counting.
+package ratelimitingadvanced
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/counter"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const name = "rate-limiting-advanced"
+
+// Plugin is rate-limiting-advanced.
+var Plugin = &pdk.Plugin{
+	Name:     name,
+	Priority: 910,
+	Schema:   pluginSchema,
+	Build:    pdk.Build(build),
+	Entities: []*entity.Def{Overrides},
+}
+
+type config struct {
+	counter.Config
+	Windows
+	CompoundIdentifier    []string   `json:"compound_identifier"`
+	CounterKey            string     `json:"counter_key"`
+	DisablePenalty        bool       `json:"disable_penalty"`
+	EnforceConsumerGroups bool       `json:"enforce_consumer_groups"`
+	ConsumerGroups        []string   `json:"consumer_groups"`
+	Throttling            throttling `json:"throttling"`
+}
+
+type plugin struct {
+	config
+	tier        *tier
+	identifiers []string
+	identity    counter.Identity
+	store       counter.Store
+	slot        int
+	waiting     *atomic.Int64 // throttled requests on this node
+}
+
+func build(env pdk.Env, c config) (pdk.Phases, error) {
+	p := &plugin{config: c, tier: c.compile(), identifiers: c.CompoundIdentifier, slot: env.Slot()}
+	if len(p.identifiers) == 0 {
+		p.identifiers = []string{c.Identifier}
+	}
+	if err := c.Check(p.identifiers...); err != nil {
+		return pdk.Phases{}, err
+	}
+	if c.EnforceConsumerGroups && len(c.ConsumerGroups) == 0 {
+		return pdk.Phases{}, schema.Violate("config.consumer_groups", "required when enforce_consumer_groups is true")
+	}
+	p.store, p.identity = c.Open(env, "ratelimit-advanced")
+	p.identity.ConsumerKey = c.CounterKey
+	if c.Throttling.Enabled {
+		p.waiting, _ = env.Shared("throttled/"+env.PluginID(), func() any { return new(atomic.Int64) }).(*atomic.Int64)
+	}
+	if c.HideClientHeaders {
+		return pdk.Phases{Access: p.access}, nil
+	}
+	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
+}
+
+func (p *plugin) access(x *pdk.Exchange) error {
+	key := p.identity.Key(x, p.identifiers[0])
+	for _, identifier := range p.identifiers[1:] {
+		key = counter.Join(x, key, p.identity.Key(x, identifier))
+	}
+	t := p.tierOf(x)
+	u := p.take(key, t, x.Start, !p.Throttling.Enabled)
+	if u.Denied && p.Throttling.Enabled {
+		u.Release()
+		if u = p.throttle(x, key, t); u == nil {
+			return pdk.ErrClientGone
+		}
+	}
+	if p.HideClientHeaders {
+		defer u.Release()
+	} else {
+		*x.Slot(p.slot) = u
+	}
+	if !u.Denied {
+		return nil
+	}
+	u.Jitter = counter.Jitter(t.jitter)
+	return x.Exit(int(p.ErrorCode), p.ErrorMessage)
+}
+
+// take tries to count the request. Only its last attempt is penalized, so it counts once.
+func (p *plugin) take(key string, t *tier, at time.Time, last bool) *counter.Usage {
+	u := counter.NewUsage(key, t.limits, at)
+	u.Penalty = last && t.sliding && !p.DisablePenalty
+	_ = p.store.Take(u) // falls back to local counters instead of failing
+	return u
+}
+
+func (p *plugin) headerFilter(x *pdk.Exchange) error {
+	if u := counter.Pop(x, p.slot); u != nil {
+		u.SetHeaders(x)
+		u.Release()
+	}
+	return nil
+}

@@ -1,0 +1,50 @@
+package ratelimitingadvanced
+
+import (
+	"context"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/counter"
+)
+
+type throttling struct {
+	Enabled    bool    `json:"enabled"`
+	Interval   float64 `json:"interval"`
+	QueueLimit float64 `json:"queue_limit"`
+	RetryTimes float64 `json:"retry_times"`
+}
+
+// onGone is a pdk.Watcher that calls itself.
+type onGone func()
+
+func (f *onGone) Gone() { (*f)() }
+
+// throttle holds a denied request and retries it. It returns nil when the client disconnects.
+func (p *plugin) throttle(x *pdk.Exchange, key string, t *tier) *counter.Usage {
+	if float64(p.waiting.Add(1)) > p.Throttling.QueueLimit {
+		p.waiting.Add(-1)
+		return p.take(key, t, time.Now(), true)
+	}
+	defer p.waiting.Add(-1)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	if x.Client != nil {
+		x.Client.Watch(new(onGone(cancel)))
+		defer x.Client.Watch(nil)
+	}
+	ticker := time.NewTicker(counter.Seconds(p.Throttling.Interval))
+	defer ticker.Stop()
+	for left := int(p.Throttling.RetryTimes); ; left-- {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+		}
+		u := p.take(key, t, time.Now(), left <= 1)
+		if !u.Denied || left <= 1 {
+			return u
+		}
+		u.Release()
+	}
+}
