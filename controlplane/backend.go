@@ -43,7 +43,7 @@ func sharedStore(s *settings.Settings) bool { return s.String("store_url") != ""
 // openCoordination opens the counterpart of the store's backend. With bbolt all of it is in memory.
 func (c *ControlPlane) openCoordination(ctx context.Context) (out coordination, err error) {
 	if !sharedStore(c.s) {
-		return coordination{leases: lease.New(lease.Options{})}, nil
+		return coordination{leases: lease.New(lease.Options{Max: c.s.Int("rate_limiting_max_keys")})}, nil
 	}
 	config, err := postgres.Config(c.s.String("store_url"))
 	if err != nil {
@@ -57,7 +57,7 @@ func (c *ControlPlane) openCoordination(ctx context.Context) (out coordination, 
 		return out, fmt.Errorf("store_url: %w", err)
 	}
 	c.onClose(func() error { backend.Close(); return nil })
-	leases, err := clusterpg.OpenLeases(ctx, config, clusterpg.LeaseOptions{Key: out.key, Logger: c.log.Named("lease")})
+	leases, err := clusterpg.OpenLeases(ctx, config, clusterpg.LeaseOptions{Max: c.s.Int("rate_limiting_max_keys"), Key: out.key, Logger: c.log.Named("lease")})
 	if err != nil {
 		return out, fmt.Errorf("store_url: %w", err)
 	}

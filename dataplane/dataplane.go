@@ -173,8 +173,9 @@ func (d *DataPlane) openPlans(registry *plugins.Registry) (*balancer.Balancer, e
 		return nil, err
 	}
 	host := pluginhost.New(pluginhost.Options{
-		Lua:    functions,
-		NodeID: d.id, CacheSize: d.s.Size("mem_cache_size"), BodyBuffer: d.s.Size("client_body_buffer_size"), TrustedRoots: roots,
+		Lua:              functions,
+		MaxRateLimitKeys: d.s.Int("rate_limiting_max_keys"),
+		NodeID:           d.id, CacheSize: d.s.Size("mem_cache_size"), BodyBuffer: d.s.Size("client_body_buffer_size"), TrustedRoots: roots,
 		Logger: d.log.Named("plugin"),
 		// Configs are built when the client is there.
 		Control: func(plugin string) pdk.Control { return d.client.Control(plugin) },

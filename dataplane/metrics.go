@@ -14,7 +14,7 @@ func (d *DataPlane) metrics(b []byte) []byte {
 	for _, p := range d.registry.Ordered() {
 		b = d.host.Metrics(p, b)
 	}
-	return d.host.Sinks(d.filters.Metrics(b))
+	return d.host.Sinks(d.host.Evictions(d.filters.Metrics(b)))
 }
 
 // targets are shown when a config of the plugin prometheus asks for their health.

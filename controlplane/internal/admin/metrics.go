@@ -96,6 +96,11 @@ func (a *API) ownMetrics(b []byte) []byte {
 		writable = 1
 	}
 	line("sluice_store_writable", "", writable)
+	if a.o.Desk != nil {
+		const name = "sluice_controlplane_rate_limiting_evictions_total"
+		b = pdk.AppendMetric(b, name, "counter", "Cluster rate limit counters dropped early because rate_limiting_max_keys was reached.")
+		line(name, "", a.o.Desk.EvictedLeases())
+	}
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	b = pdk.AppendMetric(b, "kong_memory_workers_lua_vms_bytes", "gauge", "Bytes on the heap of the process, which takes the place of Kong's workers.")

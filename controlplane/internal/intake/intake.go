@@ -210,3 +210,6 @@ func (d *Desk) Lease(ctx context.Context, holder lease.Holder, plugin string, re
 	}
 	return out, nil
 }
+
+// EvictedLeases returns how many shared counters were dropped to make room.
+func (d *Desk) EvictedLeases() int64 { return d.o.Leases.Evicted() }

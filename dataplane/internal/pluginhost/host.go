@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 )
 
@@ -30,6 +31,8 @@ type Options struct {
 	NodeID string
 	// CacheSize in bytes, see pdk.Node; 0 means pdk.DefaultCacheSize.
 	CacheSize int64
+	// MaxRateLimitKeys bounds each table of counters; 0 means eviction.DefaultMax.
+	MaxRateLimitKeys int
 	// TrustedRoots, see pdk.Node.
 	TrustedRoots *x509.CertPool
 	// BodyBuffer in bytes, see pdk.Node; 0 means pdk.DefaultBodyBuffer.
@@ -47,14 +50,15 @@ type Host struct {
 	options Options
 	log     hclog.Logger
 
-	mu      sync.Mutex
-	nodes   map[string]*node
-	slots   map[slotKey]int
-	nextID  int
-	closing bool
-	work    sync.WaitGroup
-	ctx     context.Context //nolint:containedctx // bounds background work, ended by Close
-	stop    context.CancelFunc
+	mu         sync.Mutex
+	nodes      map[string]*node
+	slots      map[slotKey]int
+	capacities map[string]*eviction.Capacity // by plugin
+	nextID     int
+	closing    bool
+	work       sync.WaitGroup
+	ctx        context.Context //nolint:containedctx // bounds background work, ended by Close
+	stop       context.CancelFunc
 }
 
 type slotKey struct {
@@ -80,7 +84,7 @@ func New(o Options) *Host {
 		}
 		o.Lua = functions
 	}
-	h := &Host{options: o, log: o.Logger, nodes: map[string]*node{}, slots: map[slotKey]int{}}
+	h := &Host{options: o, log: o.Logger, nodes: map[string]*node{}, slots: map[slotKey]int{}, capacities: map[string]*eviction.Capacity{}}
 	h.ctx, h.stop = context.WithCancel(context.Background())
 	h.work.Go(h.sweep)
 	return h

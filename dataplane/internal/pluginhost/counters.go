@@ -1,0 +1,44 @@
+package pluginhost
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/counter"
+	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
+)
+
+var _ counter.Host = (*Env)(nil)
+
+// CounterScope implements counter.Host.
+func (e *Env) CounterScope() (workspaceID, consumerGroupID string) {
+	return e.scope.WorkspaceID, e.scope.ConsumerGroupID
+}
+
+// CounterCapacity implements counter.Host.
+func (e *Env) CounterCapacity() *eviction.Capacity {
+	h := e.host
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.capacities[e.plugin] == nil {
+		h.capacities[e.plugin] = &eviction.Capacity{Max: h.options.MaxRateLimitKeys}
+	}
+	return h.capacities[e.plugin]
+}
+
+// Evictions appends the metric of evicted rate limit keys.
+func (h *Host) Evictions(b []byte) []byte {
+	const name = "sluice_dataplane_rate_limiting_evictions_total"
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if len(h.capacities) > 0 {
+		b = pdk.AppendMetric(b, name, "counter", "Rate limit keys dropped early because rate_limiting_max_keys was reached.")
+	}
+	for _, plugin := range slices.Sorted(maps.Keys(h.capacities)) {
+		b = append(pdk.AppendLabel(append(b, name+"{"...), "plugin", plugin), "} "...)
+		b = append(strconv.AppendInt(b, h.capacities[plugin].Evicted.Load(), 10), '\n')
+	}
+	return b
+}
