@@ -24,6 +24,7 @@ type Compiler struct {
 	compiler  *jsonschema.Compiler
 	patterns  map[string]jsonschema.Regexp
 	regexSize int
+	budget    budget
 }
 
 // Schema is a compiled schema. It is safe for concurrent use.
@@ -35,6 +36,7 @@ type Schema struct {
 // NewCompiler takes a document from DecodeJSON. draft applies unless it has a $schema.
 func NewCompiler(document any, draft *jsonschema.Draft) (*Compiler, error) {
 	c := &Compiler{compiler: jsonschema.NewCompiler(), patterns: map[string]jsonschema.Regexp{}}
+	c.budget = budget{document: document, counted: map[string]bool{}}
 	c.compiler.DefaultDraft(draft)
 	c.compiler.AssertFormat()
 	c.compiler.UseLoader(noLoader{})
@@ -44,6 +46,9 @@ func NewCompiler(document any, draft *jsonschema.Draft) (*Compiler, error) {
 
 // Compile compiles the schema at a JSON Pointer; "" is the whole document.
 func (c *Compiler) Compile(pointer string) (*Schema, error) {
+	if err := c.budget.spend("#" + pointer); err != nil {
+		return nil, err
+	}
 	compiled, err := c.compiler.Compile(documentURL + "#" + pointer)
 	if err != nil {
 		message := strings.ReplaceAll(err.Error(), documentURL, "")
@@ -53,7 +58,7 @@ func (c *Compiler) Compile(pointer string) (*Schema, error) {
 }
 
 // Close must be called before the schemas are used.
-func (c *Compiler) Close() { c.compiler, c.patterns = nil, nil }
+func (c *Compiler) Close() { *c = Compiler{} }
 
 type noLoader struct{}
 

@@ -15,10 +15,13 @@ import (
 // their shape decides which JSON type the text stands for.
 type shape []*jsonschema.Schema
 
+// maxShape bounds the schemas that are consulted for a type. Validation still applies all.
+const maxShape = 128
+
 // with adds a schema and those that it refers to or combines. Anything else is skipped.
 func (sh shape) with(v any) shape {
 	s, _ := v.(*jsonschema.Schema)
-	if s == nil || slices.Contains(sh, s) {
+	if s == nil || len(sh) == maxShape || slices.Contains(sh, s) {
 		return sh
 	}
 	sh = append(sh, s).with(s.Ref).with(s.Then).with(s.Else)

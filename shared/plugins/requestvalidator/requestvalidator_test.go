@@ -105,6 +105,7 @@ func TestRefusedConfigs(t *testing.T) {
 		{"draft4", `{"$ref":"` + file + `"}`, "", "not supported by Sluice"},
 		{"draft4", `{"type":"text"}`, "", "config.body_schema"},
 		{"draft4", `{"pattern":"` + strings.Repeat("a{1000}", 3000) + `"}`, "", "config.body_schema"},
+		{"draft4", `{"allOf":[` + strings.Repeat("{},", 30_000) + `{}]}`, "", "too complex"},
 		{"kong", `{"type":"object"}`, "", "expected an array of fields"},
 		{"kong", `[{"a":{"type":"array"}}]`, "", "must declare 'elements'"},
 		{"draft4", `{}`, `,"allowed_content_types":["json"]`, "config.allowed_content_types"},

@@ -1,0 +1,63 @@
+package validation
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/go-openapi/jsonpointer"
+)
+
+// maxLinked bounds the subschemas that are compiled in one step. The library's time grows with
+// the square of their number, so all steps of a document share the square of this limit.
+const maxLinked = 15_000
+
+var errTooComplex = fmt.Errorf("too complex: the limit is about %d linked subschemas", maxLinked)
+
+// budget estimates the work of compiling the schemas of one document.
+type budget struct {
+	document any
+	// counted has the references whose targets are compiled already.
+	counted map[string]bool
+	spent   int
+}
+
+// spend accounts for the schema at a reference and for all that it reaches for the first time.
+func (b *budget) spend(ref string) error {
+	n := 0
+	for todo := []any{b.follow(ref)}; len(todo) > 0; todo = todo[1:] {
+		switch node := todo[0].(type) {
+		case bool:
+			n++
+		case []any:
+			todo = append(todo, node...)
+		case map[string]any:
+			n++
+			for name, child := range node {
+				if ref, ok := child.(string); ok && (name == "$ref" || name == "$dynamicRef" || name == "$recursiveRef") {
+					child = b.follow(ref)
+				}
+				todo = append(todo, child)
+			}
+		}
+		if b.spent+n*n > maxLinked*maxLinked {
+			return errTooComplex
+		}
+	}
+	b.spent += n * n
+	return nil
+}
+
+// follow returns the target of a reference, once. What is not a plain JSON Pointer, such as an
+// anchor, counts as the whole document.
+func (b *budget) follow(ref string) any {
+	if b.counted[ref] || b.counted["#"] {
+		return nil
+	}
+	b.counted[ref] = true
+	if pointer, err := jsonpointer.New(unescapePath(strings.TrimPrefix(ref, "#"))); err == nil {
+		if target, _, err := pointer.Get(b.document); err == nil {
+			return target
+		}
+	}
+	return b.follow("#")
+}
