@@ -226,6 +226,7 @@ func replace(b []byte, c byte) {
 	}
 }
 
+// consumerOf identifies a consumer. A line break would start another metric.
 func consumerOf(c *entity.Consumer, by string) string {
 	if c == nil {
 		return ""
@@ -234,9 +235,9 @@ func consumerOf(c *entity.Consumer, by string) string {
 	case "consumer_id":
 		return c.ID
 	case "custom_id":
-		return c.CustomID
+		return strings.ReplaceAll(c.CustomID, "\n", "_")
 	case "username":
-		return c.Username
+		return strings.ReplaceAll(c.Username, "\n", "_")
 	}
 	return ""
 }

@@ -321,6 +321,7 @@ func (p *plugin) workspaceOf(x *pdk.Exchange, m *metric) string {
 	return record.Workspace(x)
 }
 
+// consumerOf identifies a consumer. A line break would start another metric.
 func consumerOf(c *entity.Consumer, by string) string {
 	switch {
 	case c == nil:
@@ -328,9 +329,9 @@ func consumerOf(c *entity.Consumer, by string) string {
 	case by == "consumer_id":
 		return c.ID
 	case by == "username":
-		return c.Username
+		return strings.ReplaceAll(c.Username, "\n", "_")
 	}
-	return c.CustomID
+	return strings.ReplaceAll(c.CustomID, "\n", "_")
 }
 
 func first(a, b string) string {
