@@ -5,7 +5,7 @@ package schema
 // CustomFieldsByLua is the field of that name: what a plugin adds to its records.
 func CustomFieldsByLua() Field {
 	code := Field{Type: String, LenMin: new(1)}
-	return MapOf(code, code).Named("custom_fields_by_lua").
+	return MapOf(code, code).Named("custom_fields_by_lua").Reaching(ReachEnvironment | ReachAllTraffic).
 		Described("Fields of the record by name, as Lua code that returns their values; nil removes a field, a dot in a name leads into an object.")
 }
 

@@ -23,10 +23,10 @@ const probeAnswer = "Not found\n"
 
 // endpoints of the Admin API.
 var endpoints = []pdk.Endpoint{
-	{Method: http.MethodPost, Path: "/acme", Timeout: orderTimeout + time.Minute, Handle: create},
-	{Method: http.MethodPatch, Path: "/acme", Handle: renewAll},
-	{Method: http.MethodGet, Path: "/acme/certificates", Timeout: time.Minute, Handle: list},
-	{Method: http.MethodGet, Path: "/acme/certificates/{host}", Handle: show},
+	{Method: http.MethodPost, Path: "/acme", Timeout: orderTimeout + time.Minute, Scope: pdk.GatewayScope, Handle: create},
+	{Method: http.MethodPatch, Path: "/acme", Scope: pdk.GatewayScope, Handle: renewAll},
+	{Method: http.MethodGet, Path: "/acme/certificates", Timeout: time.Minute, Scope: pdk.GatewayScope, Handle: list},
+	{Method: http.MethodGet, Path: "/acme/certificates/{host}", Scope: pdk.GatewayScope, Handle: show},
 }
 
 type message struct {

@@ -42,7 +42,7 @@ var pluginSchema = &schema.Schema{
 			storageConfig(),
 			schema.Field{Name: "preferred_chain", Type: schema.String}.Described("Name of the root that certificates should lead to, where there is a choice."),
 			schema.Field{Name: "enable_ipv4_common_name", Type: schema.Boolean, Default: true}.Described("Whether an IPv4 address counts as a name."),
-		),
+		).Reaching(schema.ReachFiles | schema.ReachAllTraffic), // jwt_path, and every TLS handshake
 	},
 	Checks: []schema.EntityCheck{
 		{Conditional: &schema.Conditional{

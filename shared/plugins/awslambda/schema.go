@@ -27,7 +27,7 @@ func configField() schema.Field {
 		schema.Field{Name: "timeout", Type: schema.Number, Required: true, Default: 60000}.
 			Described("Milliseconds for connecting, for the function to answer, and for its answer's body, each."),
 		schema.Field{Name: "keepalive", Type: schema.Number, Required: true, Default: 60000}.Described("Milliseconds that an unused connection stays open."),
-		secret("aws_key").Described("Access key id. Without it the data plane takes the credentials that its machine has: from the environment, "+
+		secret("aws_key").ReachingWhen(schema.ReachEnvironment, usesNodeCredentials).Described("Access key id. Without it the data plane takes the credentials that its machine has: from the environment, "+
 			"the shared files, the container, a web identity or the instance, the first that there are."),
 		secret("aws_secret").Described("Secret access key of aws_key."),
 		secret("aws_assume_role_arn").Described("Role to take on before the function is called."),
@@ -103,4 +103,8 @@ type config struct {
 	EmptyArraysMode       string  `json:"empty_arrays_mode"`
 	SSLVerify             bool    `json:"ssl_verify"`
 	PreserveAPIError      bool    `json:"preserve_lambda_api_error_code"`
+}
+
+func usesNodeCredentials(config schema.Object) bool {
+	return config["aws_key"] == nil || config["aws_secret"] == nil
 }

@@ -17,7 +17,7 @@ var Plugin = &pdk.Plugin{
 	Schema: &schema.Schema{
 		Name: "grpc-gateway",
 		Fields: []schema.Field{schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...), schema.PluginConfig(
-			schema.Field{Name: "proto", Type: schema.String, NotRequired: true}.
+			schema.Field{Name: "proto", Type: schema.String, NotRequired: true, Reach: schema.ReachFiles}.
 				Described("A .proto file on the data planes, which describes the services and their HTTP paths."),
 		)},
 	},

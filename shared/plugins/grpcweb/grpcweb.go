@@ -24,7 +24,7 @@ var Plugin = &pdk.Plugin{
 	Schema: &schema.Schema{
 		Name: "grpc-web",
 		Fields: []schema.Field{schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...), schema.PluginConfig(
-			schema.Field{Name: "proto", Type: schema.String, NotRequired: true}.
+			schema.Field{Name: "proto", Type: schema.String, NotRequired: true, Reach: schema.ReachFiles}.
 				Described("A .proto file on the data planes, which describes the services; needed for JSON."),
 			schema.Field{Name: "pass_stripped_path", Type: schema.Boolean, NotRequired: true}.
 				Described("Sends the path on without what strip_path removes."),

@@ -2,6 +2,8 @@ package requesttransformer
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -50,7 +52,27 @@ func checkHeader(v any) error {
 // step is a record of entries with a name and a value each.
 func step(name, description string, header func(v any) error, more ...schema.Field) schema.Field {
 	fields := append([]schema.Field{entries("body", "", checkValue), entries("headers", pair, header), entries("querystring", "", checkValue)}, more...)
-	return schema.RecordOf(fields...).Named(name).AsRequired().Described(description)
+	return schema.RecordOf(fields...).Named(name).AsRequired().Described(description).
+		ReachingWhen(schema.ReachEnvironment|schema.ReachAllTraffic, func(config schema.Object) bool { return runsLua(config[name]) })
+}
+
+// runsLua reports whether a value holds a template that is evaluated as Lua code.
+func runsLua(v any) bool {
+	switch v := v.(type) {
+	case schema.Object:
+		return runsLua(slices.Collect(maps.Values(v)))
+	case []any:
+		return slices.ContainsFunc(v, runsLua)
+	case string:
+		// The template is the whole text for uri, and the value for entries.
+		var scripts []string
+		_, value := schema.SplitEntry(v)
+		for _, text := range []string{v, value} {
+			_, _ = parseTemplate(text, &scripts) // checkTemplate reports errors
+		}
+		return len(scripts) > 0
+	}
+	return false
 }
 
 var pluginSchema = &schema.Schema{
