@@ -69,6 +69,9 @@ func (a *API) load(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+	if c.confined() {
+		c.space = c.visit.grant.Use.Workspace // the document cannot name another
+	}
 	query := c.r.URL.Query()
 	merge, flatten := truthy(query.Get("merge")), truthy(query.Get("flatten_errors"))
 	switch {

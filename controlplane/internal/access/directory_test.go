@@ -1,0 +1,67 @@
+package access_test
+
+import (
+	"errors"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+func TestControlPlanesShareTheDirectory(t *testing.T) {
+	st := open(t, filepath.Join(t.TempDir(), "s.db"))
+	if _, err := st.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
+		return tx.PutLocal("workspaces", "w", []byte(`{"id":"w","name":"default"}`), nil)
+	}); err != nil {
+		t.Fatal(err)
+	}
+	a, b := access.NewDirectory(st, nil), access.NewDirectory(st, nil)
+	saved := make(chan string, 2)
+	var starts sync.WaitGroup
+	for _, d := range []*access.Directory{a, b} {
+		starts.Go(func() {
+			if err := d.Bootstrap(t.Context(), "password", func(_, token string) error { saved <- token; return nil }); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	starts.Wait()
+	if len(saved) != 1 {
+		t.Fatalf("%d first tokens, want 1", len(saved))
+	}
+	tokens := []string{<-saved, "password"}
+	for _, token := range tokens {
+		if p, err := b.Authenticate(t.Context(), token); err != nil || !p.Allows(access.Use{Action: access.Create, Area: access.Security}) {
+			t.Fatalf("got %+v, %v, want a super-admin", p, err)
+		}
+	}
+	if err := errors.Join(a.RevokeToken(t.Context(), "first"), a.Update(t.Context(), "default", "", func(r *access.Realm) error {
+		u, err := r.User("kong_admin")
+		if err != nil {
+			return err
+		}
+		return r.DeleteUser(u)
+	})); err != nil {
+		t.Fatal(err)
+	}
+	for _, token := range tokens {
+		if _, err := b.Authenticate(t.Context(), token); !errors.Is(err, access.ErrUnknown) {
+			t.Errorf("after the revocation: %v", err)
+		}
+	}
+}
+
+func TestLeftoverTokenDoesNotEnterANewWorkspace(t *testing.T) {
+	st := open(t, filepath.Join(t.TempDir(), "s.db"))
+	if _, err := st.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
+		return errors.Join(tx.PutLocal(access.KindTokens, "t", []byte(`{"id":"t","name":"old","role":"editor","workspace":"team"}`), nil),
+			access.WorkspaceChanged(tx, "w", "", "team"))
+	}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := access.NewDirectory(st, nil).Token(t.Context(), "old"); !errors.Is(err, access.ErrNotFound) {
+		t.Errorf("got %v, want ErrNotFound", err)
+	}
+}

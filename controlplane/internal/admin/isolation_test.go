@@ -1,0 +1,156 @@
+package admin_test
+
+import (
+	"testing"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+)
+
+func logWith(header string) string {
+	return `{"name":"http-log","config":{"http_endpoint":"http://log.test","headers":{"A":"` + header + `"}}}`
+}
+
+func TestBoundTokensCannotReachTheNode(t *testing.T) {
+	g := newTenants(t, nil)
+	g.want(201, g.root, `POST /team/vaults {"name":"env","prefix":"ours","config":{"prefix":"TEAM_"}}`, `POST /pay/vaults {"name":"env","prefix":"theirs"}`)
+	g.want(201, g.team, `POST /team/services {"name":"s","host":"h"}`)
+	for body, field := range map[string]string{
+		logWith("{vault://env/home}"):         "config.headers.A",
+		logWith("{vault://hcv/a/b}"):          "config.headers.A",
+		logWith("{vault://theirs/a}"):         "config.headers.A",
+		logWith("{vault://ours/a?prefix=X_}"): "config.headers.A",
+		logWith("{vault://ours/%2e%2e/a}"):    "config.headers.A",
+
+		`{"name":"file-log","config":{"path":"/x"}}`:                                                         "config.path",
+		`{"name":"syslog"}`:                                                                                  "config",
+		`{"name":"grpc-web","config":{"proto":"/x"}}`:                                                        "config.proto",
+		`{"name":"post-function","config":{"log":["return"]}}`:                                               "config.log",
+		`{"name":"opentelemetry","config":{"logs_endpoint":"http://o.test"}}`:                                "config.logs_endpoint",
+		`{"name":"udp-log","config":{"host":"h","port":1,"custom_fields_by_lua":{"a":"return 1"}}}`:          "config.custom_fields_by_lua",
+		`{"name":"request-transformer","config":{"add":{"headers":["a:$(kong.node.get_id())"]}}}`:            "config.add",
+		`{"name":"aws-lambda","config":{"aws_region":"r"}}`:                                                  "config.aws_key",
+		`{"name":"aws-lambda","config":{"aws_key":"{vault://ours/missing}","aws_secret":"a"}}`:               "config.aws_key",
+		`{"name":"ai-proxy","config":{"route_type":"llm/v1/chat","auth":{},"model":{"provider":"bedrock"}}}`: "config.auth",
+	} {
+		for _, path := range []string{"POST /team/plugins ", "POST /team/services/s/plugins ", "PUT /team/plugins/p "} {
+			g.want(403, g.team, path+body).says("(" + field + ": ")
+		}
+		revision := g.want(200, g.root, "PUT /team/plugins/p "+body).header.Get("X-Sluice-Revision")
+		g.want(403, g.team, `PATCH /team/plugins/p {"tags":["a"]}`)
+		g.want(204, g.team, "DELETE /team/plugins/p")
+		g.want(403, g.team, "POST /team/history/"+revision+"/restore")
+	}
+	g.want(403, g.team, `POST /team/vaults {"name":"file","prefix":"mine"}`, `PATCH /team/vaults/ours {"config":{"prefix":"X_"}}`, "DELETE /team/vaults/ours",
+		`POST /team/certificates {"cert":"{vault://file/c}","key":"{vault://file/k}"}`, `POST /team/plugins {"name":"acme","config":{"account_email":"a@b.test","tos_accepted":true,"storage":"kong"}}`)
+	g.want(201, g.team, "POST /team/plugins "+logWith("{vault://ours/a?ttl=5}"), `POST /team/plugins {"name":"grpc-web"}`,
+		`POST /team/plugins {"name":"request-transformer","config":{"add":{"headers":["a:$(headers.b or 'c')"]}}}`,
+		`POST /team/plugins {"name":"aws-lambda","config":{"aws_key":"a","aws_secret":"b"}}`, `POST /team/plugins {"name":"rate-limiting","config":{"minute":1}}`)
+}
+
+func TestRouteCollisions(t *testing.T) {
+	g := newTenants(t, nil)
+	const api = `"hosts":["api.test"],"paths":["/pay"]`
+	for _, test := range []struct {
+		pay, team string
+		want      int
+	}{
+		{api, api, 409},
+		{api, `"hosts":["API.test:80"],"paths":["/team","/pay/v1"]`, 409},
+		{api, `"hosts":["*.test"],"paths":["/pay"]`, 409},
+		{api, `"hosts":["api.*"],"paths":["/"],"methods":["GET"]`, 409},
+		{api, `"hosts":["api.test"],"paths":["~/p.y"]`, 409},
+		{api, `"hosts":["api.test"],"paths":["~/team|/pay"]`, 409},
+		{api, `"hosts":["api.test"],"headers":{"apikey":["~*."]}`, 409},
+		{api, `"snis":["team.test"],"paths":["/"],"methods":["GET"]`, 409},
+		{api, `"expression":"http.path ^= \"/\""`, 409},
+		{api, `"expression":"!(http.host == \"team.test\")"`, 409},
+		{api, `"expression":"http.host == \"team.test\" || http.path ^= \"/team\""`, 200},
+		{api, `"hosts":["team.test"],"paths":["/pay"]`, 200},
+		{api, `"hosts":["api.test"],"paths":["/team","~/team/\\d+"]`, 200},
+		{api, `"hosts":["api.test"],"paths":["/"]`, 200},
+		{api, `"protocols":["tcp"],"destinations":[{"port":1}]`, 200},
+		{`"paths":["/pay"]`, `"hosts":["api.test"]`, 409},
+		{`"hosts":["*.pay.test"]`, `"hosts":["eu.pay.test"]`, 409},
+		{`"hosts":["pay.test"]`, `"paths":["/team"]`, 200},
+		{`"paths":["/a"],"methods":["GET"]`, `"paths":["/a"],"methods":["POST"]`, 200},
+		{`"expression":"http.path ^= \"/pay\"","priority":1`, `"expression":"http.path ^= \"/\"","priority":2`, 409},
+		{`"protocols":["tcp"],"destinations":[{"port":1}]`, `"protocols":["tcp"],"sources":[{"ip":"10.0.0.0/8"}]`, 409},
+		{`"protocols":["tcp"],"destinations":[{"port":1}]`, `"protocols":["tcp"],"destinations":[{"port":2}]`, 200},
+		{`"protocols":["tcp"],"destinations":[{"port":1}]`, `"protocols":["udp"],"destinations":[{"port":1}]`, 200},
+		{`"protocols":["tls"],"snis":["db.test"]`, `"protocols":["tls_passthrough"],"snis":["*.test"]`, 409},
+		{`"protocols":["tls"],"snis":["db.test"]`, `"protocols":["tls"],"snis":["team.test"]`, 200},
+	} {
+		id := g.want(200, g.root, "PUT /pay/routes/r {"+test.pay+"}").id()
+		g.want(test.want, g.team, "PUT /team/routes/r {"+test.team+"}").hides(id)
+		g.want(204, g.root, "DELETE /team/routes/r", "DELETE /pay/routes/r")
+	}
+}
+
+func TestCollisionsOnEveryWritePath(t *testing.T) {
+	g := newTenants(t, nil)
+	revision := g.want(201, g.team, `POST /team/services {"name":"s","host":"h"}`, `POST /team/routes {"name":"r","paths":["/pay"]}`).header.Get("X-Sluice-Revision")
+	g.want(200, g.team, `PATCH /team/routes/r {"paths":["/team"]}`, `PUT /team/routes/r/plugins/p {"name":"cors"}`)
+	g.want(201, g.root, `POST /pay/routes {"paths":["/pay"]}`)
+	g.want(409, g.team, `PATCH /team/routes/r {"paths":["/pay"]}`, `POST /team/services/s/routes {"paths":["/pay"]}`,
+		`PATCH /team/plugins/p/route {"paths":["/pay"]}`, "POST /team/history/"+revision+"/restore")
+	// An operator delegates a path, which the team can then edit and subdivide, but not widen.
+	g.want(200, g.root, `PATCH /team/routes/r {"paths":["/pay/team"]}`)
+	g.want(200, g.team, `PATCH /team/routes/r {"strip_path":false}`, `PUT /team/routes/below {"paths":["/pay/team/v2"]}`)
+	g.want(409, g.team, `PATCH /team/routes/r {"paths":["/pay/t"]}`)
+}
+
+func TestServerNameCollisions(t *testing.T) {
+	g := newTenants(t, nil)
+	with := func(name string) string {
+		return `/certificates {"cert":"{vault://ours/c}","key":"{vault://ours/k}","snis":["` + name + `"]}`
+	}
+	g.want(201, g.root, `POST /team/vaults {"name":"env","prefix":"ours"}`, "POST /pay"+with("*.pay.test"), `POST /pay/routes {"hosts":["api.shop.test"]}`)
+	g.want(409, g.team, "POST /team"+with("eu.pay.test"), "POST /team"+with("*.shop.test"))
+	g.want(403, g.team, "POST /team"+with("*"))
+	g.want(201, g.team, "POST /team"+with("team.test"))
+	g.want(409, g.team, `PATCH /team/snis/team.test {"name":"api.shop.test"}`)
+}
+
+func TestPermissionsEndWithTheWorkspace(t *testing.T) {
+	g := newTenants(t, nil)
+	g.want(201, g.root, `POST /team/rbac/users {"name":"workspace-admin","user_token":"inside"}`)
+	g.user("outside", `"workspace":"team","endpoint":"*","actions":"*"`)
+	id := g.want(200, g.root, "GET /workspaces/team").id()
+	g.want(200, g.root, "PUT /workspaces/"+id+` {"name":"renamed"}`, "PUT /workspaces/team {}")
+	for _, token := range []string{g.team, "inside", "outside"} {
+		g.want(200, token, "GET /renamed/services")
+		g.want(403, token, "GET /team/services")
+	}
+	g.want(204, g.root, "DELETE /workspaces/renamed")
+	g.want(200, g.root, "PUT /workspaces/"+id+` {"name":"renamed"}`)
+	for token, status := range map[string]int{g.team: 401, "inside": 401, "outside": 403} {
+		g.want(status, token, "GET /renamed/services")
+	}
+	// The command line can create a token ahead of its workspace. A rollback deletes both.
+	early := g.token(access.Request{Role: access.Editor, Workspace: "later"})
+	g.want(201, g.root, `POST /workspaces {"name":"later"}`)
+	g.want(200, early, "GET /later/services")
+	g.want(200, g.root, "POST /history/0/restore", "PUT /workspaces/later {}")
+	g.want(401, early, "GET /later/services")
+}
+
+func TestConfigCreatesWorkspacesForAdminsOnly(t *testing.T) {
+	g := newTenants(t, nil)
+	editor := g.token(access.Request{Role: access.Editor})
+	const document = ` {"_format_version":"3.0","_workspace":"fresh"}`
+	g.want(403, editor, "POST /config"+document, "POST /config?merge=1"+document, "POST /config?dry_run=1"+document)
+	g.want(404, g.root, "GET /workspaces/fresh")
+	g.want(201, g.root, "POST /config"+document)
+	g.want(201, editor, "POST /config"+document)
+}
+
+func TestHistoryOfAReusedID(t *testing.T) {
+	g := newTenants(t, nil)
+	created := g.want(201, g.root, `POST /pay/services {"host":"private.test"}`)
+	g.want(204, g.root, "DELETE /pay/services/"+created.id())
+	g.want(200, g.team, "PUT /team/services/"+created.id()+` {"host":"h"}`)
+	history := "/team/history/" + created.header.Get("X-Sluice-Revision")
+	g.want(200, g.team, "GET "+history+"/preview").hides("private.test")
+	g.want(200, g.team, "POST "+history+"/restore")
+	g.want(404, g.root, "GET /pay/services/"+created.id())
+}

@@ -1,0 +1,131 @@
+package admin_test
+
+import (
+	"strings"
+	"testing"
+)
+
+// user creates a role with rules in the default workspace, and a user of it whose token is the name.
+func (g *tenants) user(name string, rules ...string) string {
+	g.Helper()
+	g.want(201, g.root, `POST /rbac/roles {"name":"`+name+`"}`, `POST /rbac/users {"name":"`+name+`","user_token":"`+name+`"}`)
+	for _, rule := range rules {
+		g.want(201, g.root, "POST /rbac/roles/"+name+"/endpoints {"+rule+"}")
+	}
+	return name
+}
+
+const everything = `"workspace":"*","endpoint":"*","actions":"*"`
+
+func TestRBACLifecycle(t *testing.T) {
+	g := newTenants(t, nil)
+	g.want(201, g.root, `POST /rbac/users/ {"name":"ci","user_token":"first"}`).hides("first").says(`"enabled":true`)
+	g.want(403, "first", "GET /services", "GET /")
+	g.want(201, g.root, `POST /rbac/roles {"name":"dev"}`, `POST /rbac/roles/dev/endpoints {"endpoint":"/services/","workspace":"default","actions":["*"]}`).
+		says(`"actions":["read","create","update","delete"]`)
+	g.want(201, g.root, `POST /rbac/users/ci/roles {"roles":"dev"}`).says(`"role_source":"local"`)
+	g.want(201, "first", `POST /services {"name":"s","host":"h"}`)
+	g.want(403, "first", "GET /services/s", "GET /team/services", "GET /routes").says(`"ci, you do not have permissions to read this resource"`)
+	g.want(200, "first", "GET /whoami").says(`"roles":["dev"]`)
+	g.want(200, g.root, "GET /rbac/roles/dev/endpoints/default/services", `PATCH /rbac/roles/dev/endpoints/default//services/ {"actions":"read,delete"}`,
+		"GET /rbac/users/ci/permissions").says(`"default":{"/services/":{"actions":{"delete":{"negative":false},"read":`)
+	g.want(403, "first", `POST /services {"host":"h"}`)
+
+	g.want(200, g.root, `PATCH /rbac/users/ci {"user_token":"second"}`, `PUT /rbac/users/ci {"user_token":"******","comment":"c"}`)
+	g.want(401, "first", "GET /services")
+	g.want(200, "second", "GET /services")
+	for _, removal := range []string{`/users/ci/roles {"roles":["dev"]}`, "/roles/dev/endpoints/default/services/", "/roles/dev"} {
+		g.want(201, g.root, `POST /rbac/users/ci/roles {"roles":"dev"}`)
+		g.want(204, g.root, "DELETE /rbac"+removal)
+		g.want(403, "second", "GET /services")
+	}
+	g.want(200, g.root, `PATCH /rbac/users/ci {"enabled":false}`).says(`"comment":"c"`)
+	g.want(401, "second", "GET /whoami")
+	g.want(204, g.root, "DELETE /rbac/users/ci", "DELETE /rbac/users/ci")
+	g.want(404, g.root, "GET /rbac/users/ci", "PATCH /rbac/roles/dev {}")
+
+	seen := 0
+	for next := "/rbac/roles?size=2"; next != ""; {
+		var page struct {
+			Data []any
+			Next string
+		}
+		g.want(200, g.root, "GET "+next).into(&page)
+		seen, next = seen+len(page.Data), page.Next
+	}
+	if seen != 5 {
+		t.Errorf("paged through %d built-in roles, want 5", seen)
+	}
+}
+
+func TestRBACRefusesBadInput(t *testing.T) {
+	g := newTenants(t, nil)
+	g.user("r", everything)
+	for request, text := range map[string]string{
+		`POST /rbac/users {"name":"a"}`:                                                     `"user_token":"required`,
+		`PUT /rbac/users/a {}`:                                                              `"user_token":"required`,
+		`POST /rbac/users {"name":"a","user_token":"a\nb"}`:                                 `"user_token":`,
+		`PATCH /rbac/users/r {"name":null}`:                                                 `"name":"required`,
+		`PATCH /rbac/users/r {"enabled":"no"}`:                                              `"enabled":`,
+		`POST /rbac/roles {"name":"a,b"}`:                                                   `"name":`,
+		`POST /rbac/roles {"name":"a","id":"1"}`:                                            `"id":`,
+		`POST /rbac/roles {"name":"a","colour":1}`:                                          `"colour":"unknown field"`,
+		"PUT /rbac/roles/" + strings.Repeat("a", 200) + " {}":                               `"name":`,
+		`POST /rbac/users/r/roles {"roles":"admin,none"}`:                                   `'none'`,
+		`POST /rbac/roles/r/endpoints {"endpoint":"/a*","actions":"*"}`:                     `"endpoint":`,
+		`POST /rbac/roles/r/endpoints {"endpoint":"/a","actions":"write"}`:                  `"actions":`,
+		`POST /rbac/roles/r/endpoints {"endpoint":"/a"}`:                                    `"actions":"required`,
+		`POST /rbac/roles/r/endpoints {"endpoint":"*","actions":"*","workspace":"nowhere"}`: `"workspace":`,
+		`POST /rbac/roles/r/entities {}`:                                                    "not supported by Sluice",
+		`DELETE /rbac/roles/read-only/endpoints/*/*`:                                        "built-in",
+		`DELETE /rbac/roles/super-admin`:                                                    "built-in",
+		`POST /workspaces {"name":"rbac"}`:                                                  `"name":`,
+	} {
+		g.want(400, g.root, request).says(text)
+	}
+	g.want(200, g.root, "GET /rbac/users/r/roles").hides(`"admin"`)
+	g.want(409, g.root, `POST /rbac/users {"name":"r","user_token":"x"}`, `POST /team/rbac/users {"name":"x","user_token":"r"}`,
+		`POST /rbac/roles {"name":"admin"}`, "POST /rbac/roles/r/endpoints {"+everything+"}")
+	g.want(201, g.root, `POST /rbac/roles {"name":"editor"}`)
+	g.want(204, "r", "DELETE /admin-tokens/root")
+	g.want(400, "r", "DELETE /rbac/users/r", `PATCH /rbac/users/r {"enabled":false}`, "DELETE /rbac/roles/r").says("last token")
+}
+
+func TestNegativeRules(t *testing.T) {
+	g := newTenants(t, nil)
+	id := g.want(200, g.root, `PUT /services/hidden {"host":"h"}`).id()
+	const deny = `,"actions":"*","negative":true`
+	u := g.user("u", everything, `"workspace":"pay","endpoint":"*"`+deny, `"workspace":"*","endpoint":"/routes","actions":"read"`,
+		`"endpoint":"/services/hidden"`+deny, `"endpoint":"/workspaces"`+deny, `"workspace":"*","endpoint":"/consumers/*","actions":"delete","negative":true`,
+		`"workspace":"team","endpoint":"/consumers/*","actions":"delete"`)
+	g.want(200, u, "GET /services", "GET /team/services", "GET /pay/routes", "PUT /consumers/c {}")
+	g.want(204, u, "DELETE /team/consumers/c")
+	g.want(403, u, "GET /pay/services", "GET /"+g.want(200, g.root, "GET /workspaces/pay").id()+"/services", "DELETE /consumers/c",
+		"HEAD /services/hidden", "GET /default/%73ervices/hidde%6e/", "GET /services/"+strings.ToUpper(id), "GET /team/workspaces",
+		"GET /config", "GET /history", "POST /team/history/1/restore", `POST /team/plugins {"name":"syslog"}`,
+		"DELETE /rbac/roles/u/endpoints/pay/*", `POST /rbac/users {"name":"super-admin","user_token":"x"}`, `POST /admin-tokens {"name":"x","role":"editor"}`)
+}
+
+func TestWorkspaceAdminsCannotEscalate(t *testing.T) {
+	g := newTenants(t, nil)
+	boss := g.want(201, g.root, `POST /rbac/users {"name":"super-admin","user_token":"boss"}`).id()
+	g.want(201, "boss", `POST /team/rbac/users {"name":"lead","user_token":"lead"}`, `POST /team/rbac/users/lead/roles {"roles":"workspace-super-admin"}`)
+	g.want(201, "lead", `POST /team/rbac/roles {"name":"dev"}`, `POST /team/rbac/roles/dev/endpoints {"endpoint":"*","actions":"*"}`,
+		`POST /team/rbac/roles/dev/endpoints {"endpoint":"/rbac/*","actions":"*","negative":true}`, `POST /team/rbac/users {"name":"dev","user_token":"dev"}`)
+	g.want(201, "dev", `POST /team/services {"host":"h"}`)
+	g.want(403, "dev", "GET /team/rbac/users", `PATCH /team/rbac/users/lead {"user_token":"x"}`, `POST /team/rbac/users/dev/roles {"roles":"workspace-super-admin"}`)
+	g.want(403, "lead", "GET /rbac/users", "GET /pay/rbac/users", "GET /team/admin-tokens", "GET /team/workspaces", "POST /team/rbac/roles/dev/endpoints {"+everything+"}")
+	g.want(400, "boss", "POST /team/rbac/roles/dev/endpoints {"+everything+"}")
+	g.want(400, "lead", `POST /team/rbac/users/dev/roles {"roles":"`+g.want(200, g.root, "GET /rbac/roles/super-admin").id()+`"}`)
+	g.want(404, "lead", "GET /team/rbac/users/"+boss)
+	g.want(409, "lead", "PUT /team/rbac/users/"+boss+` {"name":"x","user_token":"x"}`)
+
+	local := g.user("local", `"endpoint":"*","actions":"*"`)
+	g.want(403, local, "GET /workspaces", "GET /config", `PATCH /rbac/users/super-admin {"user_token":"x"}`, `POST /rbac/users/local/roles {"roles":"read-only"}`,
+		`POST /rbac/roles/local/endpoints {"endpoint":"/admin-tokens","actions":"*"}`)
+	deployer := g.user("deployer", `"endpoint":"/config","actions":"*"`)
+	const load = `POST /config {"_format_version":"3.0",`
+	g.want(201, deployer, load+`"services":[{"host":"h"}]}`)
+	g.want(403, deployer, "GET /team/config", load+`"plugins":[{"name":"syslog"}]}`)
+	g.want(400, deployer, load+`"_workspace":"team"}`).says("_workspace")
+}

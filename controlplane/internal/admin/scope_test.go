@@ -1,0 +1,203 @@
+package admin_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
+	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+)
+
+// tenants is an Admin API with the workspaces team and pay, and tokens of an operator and of team.
+type tenants struct {
+	*guarded
+	root, team string
+}
+
+func newTenants(t *testing.T, change func(*admin.Options)) *tenants {
+	t.Helper()
+	g := &tenants{guarded: newGuarded(t, change)}
+	g.root = g.token(access.Request{Name: "root", Role: access.Admin})
+	g.want(201, g.root, `POST /workspaces {"name":"team"}`, `POST /workspaces {"name":"pay"}`)
+	g.team = g.token(access.Request{Name: "dev", Role: access.Editor, Workspace: "team"})
+	return g
+}
+
+// want sends requests of the form "METHOD path body" and returns the last response.
+func (g *tenants) want(status int, token string, requests ...string) (last *response) {
+	g.Helper()
+	for _, request := range requests {
+		method, rest, _ := strings.Cut(request, " ")
+		path, body, _ := strings.Cut(rest, " ")
+		w := g.ask(method, path, token, body)
+		if w.Code != status {
+			g.Errorf("%s: got %d %s, want %d", request, w.Code, w.Body, status)
+		}
+		last = &response{t: g.T, what: request, status: w.Code, header: w.Header(), body: w.Body.String()}
+	}
+	return last
+}
+
+func (r *response) hides(text string) *response {
+	r.t.Helper()
+	if i := strings.Index(r.body, text); i >= 0 {
+		r.t.Errorf("%s shows %s", r.what, r.body[max(0, i-200):i+len(text)])
+	}
+	return r
+}
+
+func (r *response) id() string {
+	r.t.Helper()
+	var e struct{ ID string }
+	r.into(&e)
+	return e.ID
+}
+
+var pathParameter = regexp.MustCompile(`\{\w+\}`)
+
+func TestEveryEndpointDeclaresItsScope(t *testing.T) {
+	g := newTenants(t, func(o *admin.Options) {
+		o.Members, o.Traffic = struct{ admin.Members }{}, traffic.New(traffic.Options{})
+	})
+	for pattern, area := range g.api.Areas() {
+		if area == 0 {
+			t.Errorf("%s has no scope: add it to scopes in scope.go", pattern)
+		}
+	}
+	for _, p := range plugins.All {
+		for _, e := range p.Endpoints {
+			if e.Scope == 0 {
+				t.Errorf("%s %s of plugin %s has no Scope", e.Method, e.Path, p.Name)
+			}
+		}
+	}
+	g.api.AddUndeclared("/routes/forgotten")
+	g.want(403, g.team, "GET /team/routes/forgotten")
+	g.want(403, g.token(access.Request{Role: access.Editor}), "GET /routes/forgotten")
+	g.want(200, g.root, "GET /routes/forgotten")
+}
+
+// seed creates entities that all have the same id, with a marker in their secrets.
+func (g *tenants) seed(prefix, id, secret string) {
+	g.Helper()
+	for _, request := range []string{
+		`services {"host":"h"`, `services/ID/routes {"paths":["/ID"]`, `consumers {"username":"c"`, `consumer_groups {"name":"g"`,
+		`upstreams {"name":"u","healthchecks":{"active":{"headers":{"X-Any":["SECRET"]}}}`, `upstreams/ID/targets {"target":"t.test:1"`,
+		`routes/ID/plugins {"name":"http-log","config":{"http_endpoint":"http://log.test/SECRET","headers":{"Authorization":"SECRET"}}`,
+		`consumers/ID/key-auth {"key":"SECRET"`, `consumers/ID/jwt {"secret":"SECRET"`, `consumers/ID/hmac-auth {"username":"h","secret":"SECRET"`,
+		`consumers/ID/oauth2 {"name":"app","client_secret":"SECRET"`,
+	} {
+		g.want(201, g.root, strings.NewReplacer("ID", id, "SECRET", secret).Replace("POST "+prefix+"/"+request+`,"id":"ID","tags":["seeded"]}`))
+	}
+	g.want(201, g.root, fmt.Sprintf(`POST /sessions {"id":%q,"session_id":"%s%[1]s","data":%[2]q}`, id, secret))
+}
+
+func TestNoEndpointLeavesTheWorkspace(t *testing.T) {
+	g := newTenants(t, nil)
+	ids := []string{uuid.NewString(), uuid.NewString()}
+	g.seed("/pay", ids[0], "s3cr3t")
+	g.seed("/default", ids[1], "s3cr3t")
+	dump := func() string {
+		return g.want(200, g.root, "GET /pay/config").body + g.want(200, g.root, "GET /config").body
+	}
+	before := dump()
+	bound := g.token(access.Request{Role: access.Admin, Workspace: "team"})
+	for pattern, area := range g.api.Areas() {
+		for _, value := range append(ids, "5") {
+			path := pathParameter.ReplaceAllString(pattern, value)
+			for _, method := range []string{"GET", "POST", "PUT", "PATCH", "DELETE"} {
+				const body = `{"tags":["changed"]}`
+				w := g.ask(method, "/team"+path, bound, body)
+				(&response{t: t, what: method + " /team" + path, body: w.Body.String()}).hides("s3cr3t").hides("seeded")
+				if area != access.Information {
+					g.want(403, bound, method+" /pay"+path+" "+body, method+" "+path+" "+body)
+				}
+			}
+		}
+	}
+	if after := dump(); after != before {
+		t.Errorf("other workspaces changed:\n%s\n%s", before, after)
+	}
+}
+
+func TestObserverSeesNoSecrets(t *testing.T) {
+	g := newTenants(t, nil)
+	id := uuid.NewString()
+	g.seed("/pay", id, "s3cr3t")
+	observer := g.token(access.Request{Role: access.Observer})
+	for pattern := range g.api.Areas() {
+		path := "/pay" + pathParameter.ReplaceAllString(pattern, id)
+		(&response{t: t, what: path, body: g.ask("GET", path, observer, "").Body.String()}).hides("s3cr3t")
+	}
+	g.want(200, observer, "GET /pay/key-auths").says(`"key":"******"`).says("seeded")
+	g.want(403, observer, "GET /pay/config", "GET /pay/key-auths?name_contains=s3", "GET /proxy-cache/x", `POST /services {"host":"h"}`)
+	g.want(200, g.token(access.Request{Role: access.ReadOnly}), "GET /pay/key-auths").says("s3cr3t")
+}
+
+func TestExplainStaysInTheWorkspace(t *testing.T) {
+	id := uuid.NewString()
+	g := newTenants(t, func(o *admin.Options) {
+		o.Fleet = &fleet{replies: func(string, string) []pdk.NodeReply {
+			return []pdk.NodeReply{{Result: json.RawMessage(strings.ReplaceAll(`{"matched":true,"route":{"id":"ID"},"service":{"id":"ID"},
+				"upstream":{"host":"ID"},"candidates":[{"route":{"id":"ID"}}],"plugins":[{"id":"ID","config":{"a":"from-vault"}}]}`, "ID", id))}}
+		}}
+	})
+	g.seed("/pay", id, "s3cr3t")
+	g.want(200, g.team, "GET /team/routes/explain?path=/").says(`"matched":false`).hides(id).hides("s3cr3t").hides("from-vault")
+	g.want(200, g.root, "GET /routes/explain?path=/").says("s3cr3t").hides("from-vault")
+	g.want(200, g.token(access.Request{Role: access.ReadOnly, Workspace: "pay"}), "GET /pay/routes/explain?path=/").says("s3cr3t").hides("from-vault")
+	g.want(200, g.token(access.Request{Role: access.Observer}), "GET /routes/explain?path=/").says("Authorization").hides("s3cr3t")
+}
+
+func TestNoSecretsInHistoryOrAudit(t *testing.T) {
+	g := newTenants(t, nil)
+	g.seed("", uuid.NewString(), "s3cr3t")
+	for name, config := range map[string]string{
+		"request-transformer":  `{"add":{"headers":["X-Shown:s3cr3t"],"querystring":["k:s3cr3t"]},"replace":{"uri":"/a?k=s3cr3t"}}`,
+		"response-transformer": `{"append":{"json":["k:s3cr3t"]}}`,
+		"zipkin":               `{"http_endpoint":"http://user:s3cr3t@shown.test/?key=s3cr3t"}`,
+		"opentelemetry":        `{"traces_endpoint":"http://o.test","headers":{"X-Team":"s3cr3t","B":"{vault://s3cr3t"}}`,
+		"pre-function":         `{"access":["local k = 's3cr3t'"]}`,
+		"udp-log":              `{"host":"h","port":1,"custom_fields_by_lua":{"a":"return 's3cr3t'"}}`,
+		"rate-limiting":        `{"minute":1,"redis_password":"s3cr3t"}`,
+	} {
+		g.want(201, g.root, `POST /plugins {"name":"`+name+`","config":`+config+`}`)
+	}
+	g.want(201, g.root, `POST /rbac/users {"name":"u","user_token":"s3cr3t"}`, `POST /routes {"headers":{"x-key":["s3cr3t"]}}`,
+		`POST /routes {"expression":"http.headers.x_key == \"s3cr3t\""}`)
+	g.want(200, g.root, `PUT /consumers/c/key-auth/a%2Fs3cr3t {}`)
+	g.want(403, g.team, "GET /oauth2_tokens/s3cr3t", "DELETE /admin-tokens/"+g.root)
+	last := g.want(204, g.root, "DELETE /default/key-auths/s3cr3t?x=s3cr3t").header.Get("X-Sluice-Revision")
+	if err := g.log.Flush(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	g.want(200, g.root, "GET /audit/objects").hides("s3cr3t").hides("$2a$").says("X-Shown:").says("shown.test")
+	g.want(200, g.root, "GET /audit/requests").hides("s3cr3t").hides(g.root).says("/default/key-auths/******")
+	for n := 1; fmt.Sprint(n-1) != last && !t.Failed(); n++ {
+		for _, path := range []string{"/history/%d", "/history/%d/preview", "/clustering/revisions/%d"} {
+			g.want(200, g.root, "GET "+fmt.Sprintf(path, n)).hides("s3cr3t")
+		}
+	}
+}
+
+func TestForeignOriginsCannotWrite(t *testing.T) {
+	s := newServer(t, func(o *admin.Options) { o.AllowedOrigins = []string{"https://GUI.test:443/ui"} })
+	form := func(origin string) headers {
+		return headers{"Origin": origin, "Content-Type": "application/x-www-form-urlencoded"}
+	}
+	for _, origin := range []string{"https://other.test", "null", "http://gui.test", "https://gui.test:8443", "https://gui.test.other.test", s.URL} {
+		s.do("POST", "/services", form(origin), "host=h").is(403).says("admin_gui_url")
+		s.do("OPTIONS", "/services", form(origin), "").is(403)
+	}
+	s.do("GET", "/services", nil, "").is(200).says(`"data":[]`)
+	s.do("POST", "/services", form("https://gui.test"), "host=h").is(201)
+	newServer(t, nil).do("POST", "/services", form("https://other.test"), "host=h").is(201)
+}
