@@ -364,8 +364,6 @@ type Response struct {
 	Bytes int64
 	// KeepAlive tells whether the client's connection goes on. Set when the head is sent.
 	KeepAlive bool
-
-	private []string // see MarkPrivate
 }
 
 // Slot returns the place for per-exchange state that Env.Slot reserved. It is nil

@@ -42,12 +42,3 @@ func TestStoreMetadata(t *testing.T) {
 		}
 	}
 }
-
-func TestSessionHeadersAreNotCacheable(t *testing.T) {
-	r, _ := open(t, newPlane(t), `,"response_headers":["id"]`).call(pdktest.Request{}, bob)
-	for name, want := range map[string]bool{"Set-Cookie": true, "Session-Id": true, "Content-Type": false} {
-		if got := r.Exchange.Response.IsPrivate(name); got != want {
-			t.Errorf("%s is private: %v, want %v", name, got, want)
-		}
-	}
-}

@@ -79,7 +79,6 @@ type config struct {
 type plugin struct {
 	config
 	jar, remembered jar
-	private         []string // response headers that must not be cached
 	slot            int
 	touches         chan touch
 	log             hclog.Logger
@@ -100,7 +99,6 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		return pdk.Phases{}, err
 	}
 	p := &plugin{config: c, slot: env.Slot(), log: env.Logger().With("plugin_id", env.PluginID())}
-	p.private = append(websession.HeaderNames(c.ResponseHeaders), "Set-Cookie")
 	p.jar = jar{
 		name: c.CookieName, cipher: cipher, bind: c.Bind, staleTTL: int64(c.StaleTTL), storeMetadata: c.StoreMetadata, hashSubject: c.HashSubject,
 		span: websession.Timeouts{Idling: int64(c.IdlingTimeout), Rolling: int64(c.RollingTimeout), Absolute: int64(c.AbsoluteTimeout)},
@@ -311,9 +309,6 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 				v.state = nil
 			}
 		}
-	}
-	if v.state != nil || v.lines != nil {
-		x.Response.MarkPrivate(p.private)
 	}
 	for _, line := range v.lines {
 		x.Response.Header.Add("Set-Cookie", line)
