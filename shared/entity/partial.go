@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,9 +12,20 @@ import (
 // Partial is a typed partials entity. Data planes do not need its config: the control plane
 // copies that into every plugin that links to it.
 type Partial struct {
+	ID        string          `json:"id"`
+	Name      string          `json:"name"`
+	Type      string          `json:"type"`
+	Config    json.RawMessage `json:"config"`
+	Tags      []string        `json:"tags"`
+	CreatedAt int64           `json:"created_at"`
+	UpdatedAt int64           `json:"updated_at"`
+}
+
+// PartialLink is a plugin's reference to a partial.
+type PartialLink struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
-	Type string `json:"type"`
+	Path string `json:"path"`
 }
 
 // Types of partials.

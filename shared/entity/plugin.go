@@ -26,6 +26,8 @@ type Plugin struct {
 	Tags      []string        `json:"tags"`
 	CreatedAt int64           `json:"created_at"`
 	UpdatedAt int64           `json:"updated_at"`
+	// Partials are already part of Config.
+	Partials []PartialLink `json:"partials,omitempty"`
 }
 
 // Plugins is the kind "plugins": a config of a plugin, for all requests or for a

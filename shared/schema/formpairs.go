@@ -76,7 +76,7 @@ func formParts(name string) (parts []string, list bool) {
 		rest = rest[end:]
 		for strings.HasPrefix(rest, "[") {
 			inside, after, ok := strings.Cut(rest[1:], "]")
-			if !ok {
+			if !ok || len(parts) > maxFormParts {
 				return nil, false
 			}
 			rest = after

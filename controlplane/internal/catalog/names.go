@@ -28,7 +28,7 @@ const (
 )
 
 func newNames(n int) *names {
-	return &names{at: make(map[nameHash]uint32, 2*n), ids: make([]uuid.UUID, n)}
+	return &names{at: make(map[nameHash]uint32, min(2*n, 1<<18)), ids: make([]uuid.UUID, n)}
 }
 
 func hashOf(field, value string) nameHash {

@@ -104,12 +104,18 @@ func (s *size) add(v any, depth int) error {
 	return nil
 }
 
+// flowMarks is the weight of a comma or bracket. The library may queue all tokens of a flow
+// collection before it builds the nodes.
+const flowMarks = 3
+
 // countMarks estimates the nodes of a YAML or JSON text from its punctuation. The YAML library
 // allocates about 200 bytes for a node and has no limit of its own.
 func countMarks(text []byte) (n int) {
 	for i, c := range text {
 		switch c {
-		case '\n', ',', '[', '{':
+		case ',', '[', '{':
+			n += flowMarks
+		case '\n':
 			n++
 		case ':', '-', '?':
 			if i+1 == len(text) || text[i+1] <= ' ' || text[i+1] >= 0x80 {

@@ -54,7 +54,7 @@ func (a anchorNames) ResolveAlias(name string) (*yaml.Node, bool, error) {
 
 // parse reads a piece that starts on the given line of the document.
 func (p *yamlParser) parse(text []byte, line int) (any, error) {
-	if len(text) > maxPieceValues && countMarks(text) > maxPieceValues {
+	if len(text) > maxPieceValues/flowMarks && countMarks(text) > maxPieceValues {
 		return nil, atLine(line, errPieceValues)
 	}
 	if v, ok := plainYAML(text); ok {

@@ -3,6 +3,7 @@ package kit
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	glua "github.com/yuin/gopher-lua"
@@ -29,6 +30,11 @@ type Function struct {
 // Compile makes a function of a source. Errors are *lua.SyntaxError or lua.ErrDisabled. The
 // function goes with the config.
 func Compile(env pdk.Env, plugin, field, source string) (*Function, error) {
+	if env.Validating() {
+		if err := lua.CheckSize(source); err != nil {
+			return nil, err
+		}
+	}
 	program, err := env.Lua().Compile(source)
 	if err != nil {
 		return nil, err
@@ -155,6 +161,11 @@ func goValue(l *glua.LState, v glua.LValue, depth int) any {
 func CustomFields(env pdk.Env, plugin string, fields map[string]string) (func(x *pdk.Exchange), error) {
 	if len(fields) == 0 {
 		return nil, nil
+	}
+	if env.Validating() {
+		if err := lua.CheckSize(slices.Collect(maps.Values(fields))...); err != nil {
+			return nil, schema.Violate("config.custom_fields_by_lua", err.Error())
+		}
 	}
 	var functions []*Function
 	names := make([]string, 0, len(fields))

@@ -63,18 +63,12 @@ func (w *writeTx) put(top, other []byte, kind, id string, content []byte, indexe
 
 // distinct leaves out entries that are there twice.
 func distinct(indexes []store.Index) []store.Index {
-	for i := range indexes {
-		if slices.Contains(indexes[:i], indexes[i]) {
-			out := slices.Clone(indexes[:i])
-			for _, entry := range indexes[i:] {
-				if !slices.Contains(out, entry) {
-					out = append(out, entry)
-				}
-			}
-			return out
-		}
-	}
-	return indexes
+	seen := map[store.Index]bool{}
+	return slices.DeleteFunc(slices.Clone(indexes), func(entry store.Index) bool {
+		repeated := seen[entry]
+		seen[entry] = true
+		return repeated
+	})
 }
 
 func checkNames(kind, id string, indexes []store.Index) error {

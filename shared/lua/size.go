@@ -1,0 +1,52 @@
+package lua
+
+import "fmt"
+
+// Limits on the Lua code of one plugin. The compiler reserves about 17 KB for each function
+// and searches its constants linearly.
+const (
+	maxFunctions = 2000
+	maxTokens    = 200_000
+	maxDistinct  = 10_000
+)
+
+// CheckSize refuses sources that together are too costly to compile. It is for new
+// configurations only, and leaves syntax errors to Check.
+func CheckSize(sources ...string) error {
+	size := codeSize{distinct: map[string]bool{}}
+	for _, source := range sources {
+		if size.add(source); size.exceeded() {
+			return fmt.Errorf("too much Lua code: the limit is %d functions and %d tokens, %d of them distinct", maxFunctions, maxTokens, maxDistinct)
+		}
+	}
+	return nil
+}
+
+type codeSize struct {
+	functions, tokens int
+	distinct          map[string]bool
+}
+
+func (c *codeSize) exceeded() bool {
+	return c.functions > maxFunctions || c.tokens > maxTokens || len(c.distinct) > maxDistinct
+}
+
+func (c *codeSize) add(source string) {
+	if c.functions++; len(source) > MaxSource {
+		return // it is refused unread
+	}
+	defer func() {
+		r := recover()
+		if _, syntax := r.(*SyntaxError); r != nil && !syntax {
+			panic(r)
+		}
+	}()
+	s := scanner{src: source}
+	for t := s.next(); t.kind != kindEnd && !c.exceeded(); t = s.next() {
+		c.tokens++
+		c.distinct[t.text] = true
+		if t.kind == "function" {
+			c.functions++
+		}
+	}
+}
