@@ -1,0 +1,133 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+)
+
+func TestAdvancedRateLimiting(t *testing.T) {
+	c, up := newCluster(t, 3), newEcho(t, "up")
+	redis := json.RawMessage(fmt.Sprintf(`{"port":%d,"password":%q}`, redistest.Start(t).Port, redistest.Password))
+	wait := headers{"X-Sluice-Wait", "all"}
+	// limited adds the route /name with a limit per day in a sliding window.
+	limited := func(workspace, name string, limit int, config object) {
+		c.must("POST", workspace+"/services", object{"name": name, "url": up.URL}, 201)
+		c.must("POST", workspace+"/services/"+name+"/routes", object{"paths": []string{"/" + name}}, 201)
+		config["limit"], config["window_size"], config["redis"] = []int{limit}, []int{86400}, redis
+		c.must("POST", workspace+"/services/"+name+"/plugins", object{"name": "rate-limiting-advanced", "config": config}, 201, wait)
+	}
+
+	for name, config := range map[string]object{
+		"leased": {"strategy": "cluster", "sync_rate": 10}, "exact": {"strategy": "redis"}, "buffered": {"strategy": "redis", "sync_rate": 10},
+	} {
+		limited("", name, 300, config)
+		got := burst(t, c.nodes, []int{400, 100, 10}, "/"+name)
+		t.Logf("%v: admitted %d of 300", name, got)
+		if got < 285 || got > 315 {
+			t.Errorf("%s: admitted %d, want 300 within 5%%", name, got)
+		}
+	}
+
+	c.must("POST", "/workspaces", object{"name": "team"}, 201)
+	for _, strategy := range []string{"local", "cluster", "redis"} {
+		for i, workspace := range []string{"", "/team", "/team"} {
+			name := fmt.Sprint(strategy, i)
+			limited(workspace, name, 1, object{"strategy": strategy, "namespace": "same"})
+			c.nodes[0].must("GET", "/"+name, nil, []int{200, 200, 429}[i])
+		}
+	}
+
+	limited("", "tiers", 100, object{"enforce_consumer_groups": true, "consumer_groups": []string{"gold"}})
+	c.must("POST", "/services/tiers/plugins", object{"name": "key-auth"}, 201)
+	c.must("POST", "/consumer_groups", object{"name": "gold"}, 201)
+	for _, name := range []string{"one", "two"} {
+		c.must("POST", "/consumers", object{"username": name}, 201)
+		c.must("POST", "/consumers/"+name+"/key-auth", object{"key": name}, 201)
+		c.must("POST", "/consumer_groups/gold/consumers", object{"consumer": name}, 201)
+	}
+	hasLimit := func(want string) {
+		t.Helper()
+		if got := c.nodes[0].get("/tiers?apikey=one").header.Get("RateLimit-Limit"); got != want {
+			t.Errorf("the limit is %s, want %s", got, want)
+		}
+	}
+	const override = "/consumer_groups/gold/overrides/plugins/rate-limiting-advanced"
+	c.must("PUT", override, form("config.limit", "7"), 400)
+	c.must("PUT", "/team"+override, form("config.limit", "7", "config.window_size", "60"), 404)
+	for _, limit := range []string{"7", "8"} {
+		c.must("PUT", override, form("config.limit", limit, "config.window_size", "60"), 201, wait)
+		hasLimit(limit)
+	}
+	if got := c.get("/consumer_groups/gold").list("plugins"); len(got) != 1 {
+		t.Errorf("the group shows the overrides %v", got)
+	}
+	dump := c.get("/config").text("config")
+	c.must("DELETE", override, nil, 204, wait)
+	hasLimit("100")
+	c.must("POST", "/config", object{"config": dump}, 201, wait)
+	hasLimit("8")
+	c.must("POST", "/consumer_groups/gold/plugins",
+		form("name", "rate-limiting-advanced", "config.limit", "1", "config.window_size", "86400", "config.identifier", "consumer-group"), 201, wait)
+	hasLimit("1")
+	c.nodes[0].must("GET", "/tiers?apikey=two", nil, 429)
+}
+
+func TestRateLimitKeyFlood(t *testing.T) {
+	const setting = "--rate_limiting_max_keys=32"
+	c, up := newCluster(t, 0, setting), newEcho(t, "up")
+	n := c.addNode(setting)
+	for _, policy := range []string{"local", "cluster"} {
+		c.serve(policy, up.URL, "/"+policy)
+		c.must("POST", "/services/"+policy+"/plugins", object{"name": "rate-limiting", "config": object{
+			"year": 2, "policy": policy, "limit_by": "header", "header_name": "X-Who",
+		}}, 201, headers{"X-Sluice-Wait", "all"})
+		burst(t, []*node{n}, []int{3}, "/"+policy, headers{"X-Who", "over"})
+		for i := range 200 {
+			n.get("/"+policy, headers{"X-Who", fmt.Sprint("not UTF-8 \xff", i)})
+		}
+		n.must("GET", "/"+policy, nil, 429, headers{"X-Who", "over"})
+	}
+	for _, plane := range []*client{c.client, n.status} {
+		if !regexp.MustCompile(`rate_limiting_evictions_total\S* \d{3}\n`).Match(plane.get("/metrics").body) {
+			t.Errorf("%s does not count the evictions", plane.base)
+		}
+	}
+}
+
+func TestTokenBudgetAcrossNodes(t *testing.T) {
+	c := newCluster(t, 2)
+	model := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		const reply = `{"choices":[{"index":0,"%s":{"role":"assistant","content":"hi"},"finish_reason":"stop"}],"usage":{"prompt_tokens":30,"completion_tokens":10,"total_tokens":40}}`
+		var request struct{ Stream bool }
+		if json.NewDecoder(r.Body).Decode(&request) == nil && request.Stream {
+			w.Header().Set("Content-Type", "text/event-stream")
+			_, _ = fmt.Fprintf(w, "data: "+reply+"\n\ndata: [DONE]\n\n", "delta")
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = fmt.Fprintf(w, reply, "message")
+	}))
+	defer model.Close()
+	c.serve("chat", model.URL, "/chat")
+	c.must("POST", "/plugins", object{"name": "ai-proxy", "config": object{
+		"route_type": "llm/v1/chat", "auth": object{"header_name": "Authorization", "header_value": "Bearer test"},
+		"model": object{"provider": "openai", "name": "m", "options": object{"upstream_url": model.URL, "input_cost": 1000, "output_cost": 2000}},
+	}}, 201)
+	c.must("POST", "/plugins", `{"name":"ai-rate-limiting-advanced","config":{"strategy":"cluster","policies":[{"limits":[
+		{"limit":1000,"window_size":86400},{"limit":0.09,"window_size":2592000,"tokens_count_strategy":"cost"}]}]}}`, 201, headers{"X-Sluice-Wait", "all"})
+	for i, step := range []struct {
+		node, status int
+		left         string
+	}{{0, 200, "1000 0.09"}, {0, 200, "960 0.04"}, {0, 429, "920 0"}, {1, 429, "920 0"}} {
+		h := c.nodes[step.node].must("POST", "/chat", object{"stream": i == 1, "messages": []object{{"role": "user", "content": "hi"}}}, step.status).header
+		if got := h.Get("X-AI-RateLimit-Remaining-day-policy-1") + " " + h.Get("X-AI-RateLimit-Remaining-month-policy-1"); got != step.left {
+			t.Errorf("call %d: %s left, want %s", i, got, step.left)
+		}
+	}
+}
