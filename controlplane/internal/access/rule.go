@@ -86,7 +86,7 @@ func (r *Rule) matchesWorkspace(u *Use) bool {
 	case u.gatewayWide():
 		return u.Area != 0 && u.Workspace == DefaultWorkspace && r.namesGatewayEndpoint()
 	}
-	return r.Workspace == u.Workspace || u.Area == Information
+	return r.Workspace == u.Workspace || u.Area == Information && u.Workspace == DefaultWorkspace
 }
 
 func (r *Rule) matchesPath(u *Use) bool {

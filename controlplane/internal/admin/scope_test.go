@@ -118,7 +118,10 @@ func TestNoEndpointLeavesTheWorkspace(t *testing.T) {
 				w := g.ask(method, "/team"+path, bound, body)
 				(&response{t: t, what: method + " /team" + path, body: w.Body.String()}).hides("s3cr3t").hides("seeded")
 				if area != access.Information {
-					g.want(403, bound, method+" /pay"+path+" "+body, method+" "+path+" "+body)
+					g.want(403, bound, method+" "+path+" "+body)
+				}
+				if path != "/" && path != "/whoami" {
+					g.want(403, bound, method+" /pay"+path+" "+body)
 				}
 			}
 		}

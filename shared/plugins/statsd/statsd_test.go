@@ -78,6 +78,16 @@ func TestNames(t *testing.T) {
 	}
 }
 
+func TestConsumerStaysOnOneLine(t *testing.T) {
+	port, next := server(t)
+	config := fmt.Sprintf(`{"host":"127.0.0.1","port":%d,"metrics":[{"name":"unique_users","stat_type":"set"}]}`, port)
+	p := pdktest.Build(t, pdktest.Options{Plugin: statsd.Plugin, Route: route, Service: service, Config: config})
+	p.Phases.Log(exchange(p, &entity.Consumer{CustomID: "a\nb"}))
+	if got, want := next(), "kong.service.my_service.user.uniques:a_b|s"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestVariants(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {
