@@ -25,14 +25,18 @@ func BodyLimit(node pdk.Node, configured int64) int64 {
 	return configured
 }
 
-// ReadBody buffers the request body. An error is for the client, and names the limit.
+// ReadBody buffers and decompresses the request body. An error is for the client, and names the limit.
 func ReadBody(x *pdk.Exchange, limit int64) ([]byte, error) {
-	raw, err := x.BufferBody(limit)
+	raw, err := payload.ReadRequest(x, limit)
 	switch {
 	case errors.Is(err, pdk.ErrBodyTooLarge):
 		return nil, fmt.Errorf("request body exceeds the limit of %d bytes: raise max_request_body_size or client_body_buffer_size", limit)
 	case err != nil:
-		return nil, errors.New("request body could not be read")
+		_, message := payload.Refusal(err, limit)
+		return nil, errors.New(message)
+	case x.Request.Header.Has("Content-Encoding"):
+		x.SetBody(raw)
+		payload.DropCoding(&x.Request.Header)
 	}
 	return raw, nil
 }

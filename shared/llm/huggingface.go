@@ -9,6 +9,7 @@ func toHuggingface(c *Call, r Object) (Object, error) {
 	h := c.Model.Options.Huggingface
 	r["options"] = Object{"use_cache": h.UseCache, "wait_for_model": h.WaitForModel}
 	if c.RouteType == Chat {
+		c.requestUsage(r)
 		return r, nil
 	}
 	delete(r, "stream_options")

@@ -1,30 +1,38 @@
 package llm
 
 import (
-	"bytes"
-	"compress/gzip"
 	"errors"
 	"io"
-	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 )
 
-// Inflate decodes a body, up to what an answer may have.
+// Inflate undoes the Content-Encoding of a response body, up to pdk.MaxBufferedResponse.
 func Inflate(body []byte, encoding string) ([]byte, error) {
-	if encoding == "" || strings.EqualFold(encoding, "identity") || len(body) == 0 {
-		return body, nil
-	}
-	if !strings.EqualFold(encoding, "gzip") {
-		return nil, errors.New("answer has an encoding that was not asked for")
-	}
-	r, err := gzip.NewReader(bytes.NewReader(body))
-	if err != nil {
+	var h pdk.Header
+	h.Add("Content-Encoding", encoding)
+	out, err := payload.Decode(&h, body, pdk.MaxBufferedResponse)
+	switch {
+	case errors.Is(err, payload.ErrMalformed):
 		return nil, errors.New("answer is not compressed as it says")
+	case errors.Is(err, pdk.ErrBodyTooLarge):
+		return nil, errors.New("the decompressed response exceeds the limit of 16 MiB")
 	}
-	out, err := io.ReadAll(io.LimitReader(r, pdk.MaxBufferedResponse+1))
-	if err != nil || len(out) > pdk.MaxBufferedResponse {
-		return nil, errors.New("answer is broken or too long")
+	return out, err
+}
+
+// inflater undoes the Content-Encoding of a stream. It reads nothing before the first Read.
+type inflater struct {
+	from, decoded io.Reader
+	encoding      string
+}
+
+func (i *inflater) Read(p []byte) (_ int, err error) {
+	if i.decoded == nil {
+		if i.decoded, err = payload.NewDecoder(i.from, payload.Codings([]pdk.Field{{Name: "Content-Encoding", Value: i.encoding}})); err != nil {
+			return 0, err
+		}
 	}
-	return out, nil
+	return i.decoded.Read(p)
 }

@@ -16,13 +16,18 @@ func toOpenAI(c *Call, r Object) (Object, error) {
 	if p := c.Model.Provider; p != "vllm" && p != "dashscope" {
 		delete(r, "top_k")
 	}
-	switch {
-	case c.Model.Provider == "mistral": // rejects the field, and always reports usage
+	if c.Model.Provider == "mistral" { // rejects the field, and always reports usage
 		delete(r, "stream_options")
-	case c.Stream && c.CountTokens && !c.includeUsage && c.takesStreamOptions():
+	}
+	c.requestUsage(r)
+	return r, nil
+}
+
+// requestUsage asks for the usage of a stream when only the gateway needs it.
+func (c *Call) requestUsage(r Object) {
+	if c.Stream && c.CountTokens && !c.includeUsage && c.takesStreamOptions() {
 		r["stream_options"], c.hideUsage = put(cloned(r["stream_options"]), "include_usage", true), true
 	}
-	return r, nil
 }
 
 // takesStreamOptions reports whether the provider is known to accept stream_options.
@@ -30,7 +35,7 @@ func (c *Call) takesStreamOptions() bool {
 	switch c.Model.Provider {
 	case "azure":
 		return c.Model.Options.AzureAPIVersion >= "2024-09"
-	case "openai", "dashscope", "deepseek", "vllm", "xai":
+	case "openai", "dashscope", "deepseek", "huggingface", "vllm", "xai":
 		return true
 	}
 	return false

@@ -1,7 +1,6 @@
 package llm
 
 import (
-	"compress/gzip"
 	"errors"
 	"io"
 	"strings"
@@ -55,8 +54,8 @@ func (c *Call) NewStream(from io.Reader, contentType, encoding string, native, k
 	if native {
 		from = &recorded{s}
 	}
-	if strings.EqualFold(encoding, "gzip") {
-		from = &unzipped{from: from}
+	if encoding != "" {
+		from = &inflater{from: from, encoding: encoding}
 	}
 	var ok bool
 	if s.next, ok = events(contentType, from); !ok && !native {
@@ -133,20 +132,4 @@ func (r *recorded) Read(p []byte) (int, error) {
 	n, err := r.s.from.Read(p)
 	r.s.out, r.s.readErr = append(r.s.out, p[:n]...), err
 	return n, err
-}
-
-// unzipped reads what is compressed, and waits for nothing before it is asked.
-type unzipped struct {
-	from io.Reader
-	gzip *gzip.Reader
-}
-
-func (u *unzipped) Read(p []byte) (int, error) {
-	if u.gzip == nil {
-		var err error
-		if u.gzip, err = gzip.NewReader(u.from); err != nil {
-			return 0, err
-		}
-	}
-	return u.gzip.Read(p)
 }

@@ -161,3 +161,15 @@ func TestCloudCredentialEndpoints(t *testing.T) {
 		t.Errorf("Bedrock got %q and %s", got, r.Upstream.Body)
 	}
 }
+
+func TestCompressedRequestAndStream(t *testing.T) {
+	const events = "data: [DONE]\n\n"
+	gzip, config := [][2]string{{"Content-Encoding", "gzip"}}, configOf("", "openai", llm.Chat)
+	r, _ := send(t, config, pdktest.Request{Header: gzip, Body: zipped(`{"stream":true,` + hi[1:])}, pdktest.Response{Header: gzip, Body: zipped(events)})
+	if !strings.Contains(r.Upstream.Body, "Say hi") || r.Upstream.Has("Content-Encoding") || r.Body != events {
+		t.Errorf("sent %+v, returned %q", r.Upstream, r.Body)
+	}
+	if r, _ = send(t, config, pdktest.Request{Header: gzip, Body: zipped(hi + strings.Repeat(" ", 9000))}, pdktest.Response{}); !strings.Contains(r.Body, "limit of 8192 bytes") {
+		t.Errorf("a body that expands past the limit got %s", r.Body)
+	}
+}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sluice-gateway/sluice/shared/llm"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/pdk/record"
 	"github.com/sluice-gateway/sluice/shared/plugins/airequesttransformer"
@@ -124,5 +126,31 @@ func TestTrustedCertificate(t *testing.T) {
 		"llm":{"route_type":"llm/v1/chat","model":{"provider":"openai","name":"gpt","options":{"upstream_url":"` + s.URL + `"}}}}`})
 	if r := p.Do(pdktest.Request{Method: "POST", Body: "x"}); r.Upstream.Body != "ok" {
 		t.Errorf("got %d %s, the upstream gets %s", r.Status, r.Body, r.Upstream.Body)
+	}
+}
+
+// budget is a meter that admits calls until it is used up.
+type budget int64
+
+func (b *budget) Admit(*pdk.Exchange, llm.Target) bool { return *b > 0 }
+func (*budget) Reject(x *pdk.Exchange) error           { return x.Exit(429, "") }
+func (b *budget) Record(_ *pdk.Exchange, r llm.Result) { *b -= budget(r.Usage.Completion) }
+
+func TestCallsAreMetered(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write([]byte(`{"message":{"content":"new"},"eval_count":3}`))
+	}))
+	defer server.Close()
+	p := pdktest.Build(t, pdktest.Options{
+		Plugin: airequesttransformer.Plugin,
+		Config: `{"prompt":"p","llm":{"route_type":"llm/v1/chat","model":{"provider":"ollama","name":"m","options":{"upstream_url":"` + server.URL + `"}}}}`,
+	})
+	left := budget(5)
+	for _, want := range []int{200, 200, 429} {
+		x := p.NewExchange(pdktest.Request{Method: "POST", Body: "old"})
+		llm.SetMeter(x, &left)
+		if r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} }); r.Status != want {
+			t.Errorf("got %d %s, want %d", r.Status, r.Body, want)
+		}
 	}
 }
