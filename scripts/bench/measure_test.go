@@ -91,7 +91,7 @@ func TestEveryPluginIsMeasured(t *testing.T) {
 		"acme":         true, // works beside requests
 		"grpc-gateway": true, // calls gRPC only, which the upstream here does not speak
 		// These wait for somebody else's service.
-		"ai-proxy": true, "ai-request-transformer": true, "ai-response-transformer": true, "aws-lambda": true, "azure-functions": true,
+		"ai-proxy": true, "ai-proxy-advanced": true, "ai-request-transformer": true, "ai-response-transformer": true, "aws-lambda": true, "azure-functions": true,
 	}
 	for _, c := range s.pluginCases() {
 		if document := c.document(s); !json.Valid([]byte(document)) {
