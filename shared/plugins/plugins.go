@@ -43,6 +43,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/mtlsauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/oasvalidation"
 	"github.com/sluice-gateway/sluice/shared/plugins/oauth2"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect"
 	"github.com/sluice-gateway/sluice/shared/plugins/opentelemetry"
 	"github.com/sluice-gateway/sluice/shared/plugins/prometheus"
 	"github.com/sluice-gateway/sluice/shared/plugins/proxycache"
@@ -99,6 +100,7 @@ var All = []*pdk.Plugin{
 	mtlsauth.Plugin,
 	oasvalidation.Plugin,
 	oauth2.Plugin,
+	openidconnect.Plugin,
 	opentelemetry.Plugin,
 	prometheus.Plugin,
 	proxycache.Plugin,

@@ -1,0 +1,162 @@
+package openidconnect
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+)
+
+// checkClaims applies the claim requirements. Its result is cached with the identity.
+func (c *config) checkClaims(id *identity) error {
+	for _, rule := range []struct {
+		name           string
+		required, path []string
+		find           func(...string) gjson.Result
+		fallback       string
+	}{
+		{"scopes", c.ScopesRequired, c.ScopesClaim, id.accessClaim, id.Scope},
+		{"audience", c.AudienceRequired, c.AudienceClaim, id.accessClaim, ""},
+		{"groups", c.GroupsRequired, c.GroupsClaim, id.claim, ""},
+		{"roles", c.RolesRequired, c.RolesClaim, id.claim, ""},
+		{"domain", c.Domains, []string{"hd"}, id.claim, ""},
+	} {
+		if len(rule.required) == 0 {
+			continue
+		}
+		have := claimValues(rule.find(rule.path...))
+		if len(have) == 0 && id.accessClaims == "" && id.Introspection == "" {
+			have = strings.Fields(rule.fallback)
+		}
+		if !slices.ContainsFunc(rule.required, func(entry string) bool { return satisfies(have, entry) }) {
+			return forbiddenError("required " + rule.name + " not found")
+		}
+	}
+	for _, name := range c.ClaimsForbidden {
+		if id.claim(name).Exists() {
+			return forbiddenError("forbidden claim " + name)
+		}
+	}
+	return nil
+}
+
+// satisfies reports whether have contains every word of entry, or entry itself, such as a
+// group with a space in its name.
+func satisfies(have []string, entry string) bool {
+	words := strings.Fields(entry)
+	return slices.Contains(have, entry) || len(words) > 0 && !slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(have, w) })
+}
+
+func (r *request) expired(id *identity) bool {
+	return id.Expires != 0 && r.now >= id.Expires+int64(r.Leeway)
+}
+
+// checkTimes runs on every request, cached or not.
+func (r *request) checkTimes(id *identity) error {
+	switch {
+	case r.expired(id):
+		return errExpired
+	case r.now+int64(r.Leeway) < id.notBefore:
+		return errNotYetValid
+	case r.MaxAge != nil && (id.IDToken != "" || id.authTime != 0) && r.now > id.authTime+int64(*r.MaxAge+r.Leeway):
+		return errors.New("auth_time is missing or older than max_age")
+	}
+	return nil
+}
+
+// authorize returns the consumer, if any, and the consumer groups if the claims add some.
+func (r *request) authorize(id *identity) (*entity.Consumer, []*entity.ConsumerGroup, error) {
+	if err := cmp.Or(r.checkTimes(id), r.checkPossession(id), id.forbidden); err != nil {
+		return nil, nil, err
+	}
+	consumer := r.findConsumer(id)
+	if consumer == nil && len(r.ConsumerClaims) > 0 && !r.ConsumerOptional {
+		return nil, nil, forbiddenError("no matching consumer")
+	}
+	if len(r.ConsumerGroupsClaim) == 0 {
+		return consumer, nil, nil
+	}
+	groups := r.findConsumerGroups(id, consumer)
+	if groups == nil && !r.ConsumerGroupsOptional {
+		return nil, nil, forbiddenError("no matching consumer group")
+	}
+	return consumer, groups, nil
+}
+
+// checkPossession verifies that the caller holds the cookie or certificate (RFC 8705) that
+// the token is bound to.
+func (r *request) checkPossession(id *identity) error {
+	if r.JWTSessionCookie != "" && id.Method == byBearer && (id.sessionClaim == "" || id.sessionClaim != r.lookup("cookie", r.JWTSessionCookie)) {
+		return errors.New("jwt_session_cookie does not match the token")
+	}
+	exempt := !r.ProofAuthMethodsValidation && id.Method&(byBearer|byIntrospection) == 0
+	if r.ProofMTLS == "off" || exempt || r.ProofMTLS == "optional" && id.thumbprint == "" {
+		return nil
+	}
+	if chain := r.x.Request.ClientChain; len(chain) > 0 {
+		sum := sha256.Sum256(chain[0].Raw)
+		if string(base64.RawURLEncoding.AppendEncode(make([]byte, 0, 64), sum[:])) == id.thumbprint {
+			return nil
+		}
+	}
+	return errors.New("the token is not bound to the client certificate")
+}
+
+func (r *request) findConsumer(id *identity) (c *entity.Consumer) {
+	if id.gatewayToken != nil {
+		if application := r.application(id.gatewayToken); application != nil {
+			return auth.Consumer(r.x, entity.RefID(application.Consumer))
+		}
+	}
+	for _, name := range id.consumerNames {
+		for _, field := range r.ConsumerBy {
+			if field == "id" {
+				c = auth.Consumer(r.x, name)
+			} else {
+				c, _ = r.x.View.ByKey(entity.Consumers, field, name).(*entity.Consumer)
+			}
+			if view, ok := r.x.View.(pdk.UsernameFolder); ok && c == nil && field == "username" && r.ByUsernameIgnoreCase {
+				c = view.ConsumerByFoldedUsername(name)
+			}
+			if c != nil {
+				return c
+			}
+		}
+	}
+	return nil
+}
+
+// findConsumerGroups returns the claimed groups that exist together with the consumer's own,
+// sorted by name. It returns nil if no claimed group exists.
+func (r *request) findConsumerGroups(id *identity, consumer *entity.Consumer) []*entity.ConsumerGroup {
+	var space [16]*entity.ConsumerGroup
+	groups := space[:0]
+	for _, name := range id.consumerGroupNames {
+		if g, ok := r.x.View.ByKey(entity.ConsumerGroups, "name", name).(*entity.ConsumerGroup); ok {
+			groups = append(groups, g)
+		}
+	}
+	if len(groups) == 0 {
+		return nil
+	}
+	if consumer != nil {
+		groups = append(groups, r.x.View.ConsumerGroups(consumer.ID)...)
+	}
+	slices.SortFunc(groups, func(a, b *entity.ConsumerGroup) int { return strings.Compare(a.Name, b.Name) })
+	groups = slices.Compact(groups)
+	if last := id.consumerGroups.Load(); last != nil && slices.Equal(*last, groups) {
+		return *last
+	}
+	kept := make([]*entity.ConsumerGroup, len(groups))
+	copy(kept, groups)
+	id.consumerGroups.Store(&kept)
+	return kept
+}

@@ -1,0 +1,155 @@
+package openidconnect
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins/oauth2"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+)
+
+// verifyBearer authenticates an access token that the caller presented.
+func (r *request) verifyBearer(token string) (*identity, error) {
+	return r.cached("bearer", token, func() (*identity, error) {
+		if len(token) > maxCredential || strings.ContainsFunc(token, func(c rune) bool { return c <= ' ' || c > '~' }) {
+			return nil, errors.New("malformed token")
+		}
+		return r.verifyAccessToken(strings.Clone(token), r.AuthMethods)
+	})
+}
+
+// verifyAccessToken uses the first of the methods that applies. A rejection is final.
+func (r *request) verifyAccessToken(token string, methods methodSet) (*identity, error) {
+	id := r.newIdentity(tokenSet{Client: r.clients[r.client].ID, Access: token})
+	var err error
+	switch {
+	case methods.has(byBearer) && idp.IsJWT(token):
+		err = r.verifyLocally(id)
+	case methods.has(byKongOAuth2) && r.gatewayToken(token) != nil:
+		err = r.describeGatewayToken(id)
+	default:
+		err = r.verifyRemotely(id, methods)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.complete(id)
+}
+
+func (r *request) verifyLocally(id *identity) error {
+	id.Method = byBearer
+	if err := r.readAccessToken(id, true); err != nil {
+		return err
+	}
+	if err := r.checkIssuer(gjson.Get(id.accessClaims, "iss").Str, r.VerifyClaims); err != nil {
+		return err
+	}
+	if r.VerifyClaims && gjson.Get(id.accessClaims, "exp").Type != gjson.Number {
+		return errors.New("the token has no numeric exp claim")
+	}
+	if r.IntrospectJWTTokens {
+		return r.introspect(id)
+	}
+	return nil
+}
+
+func (r *request) verifyRemotely(id *identity, methods methodSet) error {
+	err := fmt.Errorf("no method in auth_methods can verify the token: %w", idp.ErrNoEndpoint)
+	// Providers refuse anonymous introspection, so without a client userinfo goes first.
+	if methods.has(byIntrospection) && (id.Client != "" || r.Introspection != "" || !methods.has(byUserInfo)) {
+		id.Method = byIntrospection
+		err = r.introspect(id)
+	}
+	if methods.has(byUserInfo) && errors.Is(err, idp.ErrNoEndpoint) {
+		id.Method = byUserInfo
+		err = r.fetchUserInfo(id)
+	}
+	if err == nil && idp.IsJWT(id.Access) {
+		err = r.readAccessToken(id, !r.IgnoreSignature.has(id.Method))
+	}
+	if issuer := id.accessClaim("iss"); err == nil && issuer.Exists() {
+		return r.checkIssuer(issuer.Str, r.VerifyClaims && id.Method == byIntrospection)
+	}
+	return err
+}
+
+func (r *request) readAccessToken(id *identity, verify bool) error {
+	t, key, err := r.parseJWT(id.Access, verify)
+	if err != nil {
+		return fmt.Errorf("access token: %w", err)
+	}
+	id.accessClaims, id.accessKey = t.Claims, key
+	return nil
+}
+
+func (r *request) parseJWT(token string, verify bool) (*idp.JWT, *idp.Key, error) {
+	t, err := idp.ParseJWT(token)
+	if err != nil || !verify || !r.VerifySignature {
+		return t, nil, err
+	}
+	secret := ""
+	if r.EnableHSSignatures {
+		secret = r.clients[r.client].Secret
+	}
+	key, err := r.provider.Verify(r.x.Start, t, secret)
+	return t, key, err
+}
+
+// checkIssuer applies issuers_allowed. Without that list, mustBeProvider requires the
+// configured or the discovered issuer.
+func (r *request) checkIssuer(issuer string, mustBeProvider bool) error {
+	allowed := r.IssuersAllowed
+	if len(allowed) == 0 {
+		if !mustBeProvider || issuer != "" && issuer == r.provider.Issuer {
+			return nil
+		}
+		m, err := r.provider.Metadata(r.x.Start)
+		if err != nil && r.JWKSEndpoint == "" { // with jwks_endpoint there may be no discovery
+			return err
+		} else if err == nil {
+			allowed = []string{m.Issuer}
+		}
+	}
+	if issuer == "" || !slices.Contains(allowed, issuer) {
+		return fmt.Errorf("issuer %.200q is not allowed", issuer)
+	}
+	return nil
+}
+
+// gatewayToken returns a token that the oauth2 plugin issued for this service, or nil.
+func (r *request) gatewayToken(text string) *oauth2.Token {
+	t, _ := r.x.View.ByKey(oauth2.Tokens, "access_token", text).(*oauth2.Token)
+	if t == nil || t.Service != nil && (r.x.Service == nil || r.x.Service.ID != t.Service.ID) {
+		return nil
+	}
+	return t
+}
+
+// describeGatewayToken gives a token of the oauth2 plugin the claims of an introspection response.
+func (r *request) describeGatewayToken(id *identity) error {
+	t := r.gatewayToken(id.Access)
+	id.Method, id.gatewayToken, id.Expires = byKongOAuth2, t, int64(t.ExpiresAt)
+	application := r.application(t)
+	if application == nil {
+		return errInactive
+	}
+	claims := map[string]any{"active": true, "client_id": application.ClientID, "scope": t.Scope, "sub": cmp.Or(t.AuthenticatedUserID, application.ClientID)}
+	if t.ExpiresIn > 0 {
+		claims["exp"] = t.CreatedAt + t.ExpiresIn
+	}
+	b, err := json.Marshal(claims)
+	id.Introspection = string(b)
+	return err
+}
+
+func (r *request) application(t *oauth2.Token) *oauth2.Credential {
+	c, _ := r.x.View.ByID(oauth2.Credentials, entity.RefID(t.Credential)).(*oauth2.Credential)
+	return c
+}

@@ -1,0 +1,155 @@
+package openidconnect
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"net/url"
+	"strconv"
+	"sync/atomic"
+
+	"golang.org/x/sync/singleflight"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
+	"github.com/sluice-gateway/sluice/shared/pdk/websession"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+)
+
+// identityCache is shared by all configs on a node.
+type identityCache struct {
+	*tokencache.Cache[cacheEntry]
+	loads         singleflight.Group
+	lastOutageLog atomic.Int64
+}
+
+// cacheEntry is an identity or a rejection.
+type cacheEntry struct {
+	id    *identity
+	err   error
+	until int64 // Unix seconds
+}
+
+// cached returns the identity for a key of some kind, calling load on a miss. Concurrent misses
+// share one load.
+func (r *request) cached(kind, key string, load func() (*identity, error)) (*identity, error) {
+	scope := r.baseScope.With(kind).With(r.x.Workspace) + tokencache.Scope(r.client)
+	for _, name := range r.calls.copiedHeaders {
+		scope = scope.With(r.lookup("header", name))
+	}
+	for _, name := range r.calls.copiedArgs {
+		scope = scope.With(r.argument(name))
+	}
+	return r.cachedIn(scope, key, load)
+}
+
+func (r *request) cachedIn(scope tokencache.Scope, key string, load func() (*identity, error)) (*identity, error) {
+	old, found := r.cache.Get(scope, key)
+	if !found || old.id != nil && !r.stillTrusted(old.id) {
+		old = cacheEntry{}
+	}
+	if r.now < old.until {
+		return old.id, old.err
+	}
+	v, err, _ := r.cache.loads.Do(strconv.FormatUint(uint64(scope), 36)+" "+key, func() (any, error) {
+		if e, _ := r.cache.Get(scope, key); e.id != nil && r.now < e.until && r.stillTrusted(e.id) {
+			return e.id, nil // another load has just finished
+		}
+		id, err := load()
+		switch {
+		case err == nil && r.now < id.freshUntil:
+			r.cache.Put(scope, key, cacheEntry{id: id, until: id.freshUntil}, id.size())
+		case isOutage(err) && old.id != nil && r.now < old.until+int64(r.CacheTTLResurrect):
+			return old.id, nil
+		case err != nil && !isOutage(err) && (found || r.CacheTTLNeg > 0):
+			r.cache.Put(scope, key, cacheEntry{err: err, until: r.now + int64(r.CacheTTLNeg)}, len(err.Error()))
+		}
+		return id, err
+	})
+	id, _ := v.(*identity)
+	return id, err
+}
+
+// stillTrusted reports whether nothing that a cached identity depends on was withdrawn.
+func (r *request) stillTrusted(id *identity) bool {
+	if id.provider != r.provider || id.gatewayToken != nil && r.gatewayToken(id.Access) != id.gatewayToken {
+		return false
+	}
+	for _, key := range [...]*idp.Key{id.accessKey, id.idKey} {
+		if key != nil && !r.provider.Trusts(r.x.Start, key) {
+			return false
+		}
+	}
+	return !r.records.has(r.x, id.revocationKey)
+}
+
+// cacheUntil returns how long to reuse a response about a token; expires is 0 if unknown.
+func (r *request) cacheUntil(enabled bool, expires int64) int64 {
+	if !enabled {
+		return 0
+	}
+	ttl := int64(max(r.CacheTTL, r.CacheTTLMin))
+	if expires != 0 {
+		ttl = expires - r.now
+	}
+	if r.CacheTTLMax > 0 {
+		ttl = min(ttl, int64(r.CacheTTLMax))
+	}
+	return r.now + ttl
+}
+
+// digest hashes strings that must not be stored as they are.
+func digest(parts ...string) string {
+	h := sha256.New()
+	for _, part := range parts {
+		h.Write(binary.AppendUvarint(nil, uint64(len(part))))
+		h.Write([]byte(part))
+	}
+	return base64.RawURLEncoding.EncodeToString(h.Sum(nil))
+}
+
+type introspectionResult struct {
+	Body  string `json:"body"`
+	Until int64  `json:"until"`
+}
+
+// clusterEntry is an introspection response in Redis, encrypted under the token and the
+// client secret. A nil entry, like a Redis failure, is a miss.
+type clusterEntry struct {
+	client *redis.Client
+	key    string
+	cipher *websession.Cipher
+}
+
+func (r *request) sharedIntrospection(c *idp.Call) *clusterEntry {
+	if r.clusterCache == nil {
+		return nil
+	}
+	secret := digest(r.x.Workspace, r.Issuer, r.Introspection, r.CacheTokensSalt, c.Client.ID, c.Client.Secret,
+		c.Args.Encode(), url.Values(c.Header).Encode(), fmt.Sprint(r.CacheTTL, r.CacheTTLMin, r.CacheTTLMax))
+	cipher, err := websession.NewCipher(secret)
+	if err != nil {
+		return nil
+	}
+	return &clusterEntry{r.clusterCache, "oidc:introspection:" + digest(secret), cipher}
+}
+
+func (e *clusterEntry) load(now int64) (result introspectionResult, found bool) {
+	if e == nil {
+		return result, false
+	}
+	ctx, stop := e.client.Context()
+	defer stop()
+	found = e.cipher.OpenJSON(e.client.Get(ctx, e.key).Val(), e.key, &result)
+	return result, found && now < result.Until
+}
+
+func (e *clusterEntry) store(result introspectionResult, now int64) {
+	if e == nil || result.Until <= now {
+		return
+	}
+	ctx, stop := e.client.Context()
+	defer stop()
+	e.client.Set(ctx, e.key, e.cipher.SealJSON(result, e.key), idp.Seconds(float64(result.Until-now)))
+}

@@ -1,0 +1,160 @@
+package openidconnect
+
+import (
+	"cmp"
+	"crypto/subtle"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/websession"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+)
+
+// finishLogin redeems an authorization code. Both results are nil unless the request's state
+// belongs to a login that this browser started.
+func (r *request) finishLogin() (*identity, error) {
+	logins := r.pendingLogins()
+	i := slices.IndexFunc(logins, func(l pendingLogin) bool {
+		return subtle.ConstantTimeCompare([]byte(l.State), []byte(r.callbackArg("state"))) == 1
+	})
+	if i < 0 {
+		return nil, nil
+	}
+	r.login = new(logins[i])
+	if err := r.writeLogins(slices.Delete(logins, i, i+1)); err != nil {
+		return nil, err
+	}
+	if err := r.checkCallback(); err != nil {
+		return nil, err
+	}
+	c := r.tokenCall("authorization_code")
+	c.Args.Set("code", r.callbackArg("code"))
+	c.Args.Set("redirect_uri", r.login.RedirectURI)
+	if r.login.Verifier != "" {
+		c.Args.Set("code_verifier", r.login.Verifier)
+	}
+	granted, err := r.grant(byCode, c)
+	if err != nil {
+		return nil, err
+	}
+	if r.VerifyNonce && gjson.Get(granted.idClaims, "nonce").Str != r.login.Nonce {
+		return nil, errors.New("the ID token is missing or has the wrong nonce")
+	}
+	// Only now, so that anonymous callers cannot cause writes at the control plane.
+	if r.sessions.redis == nil && !r.records.mark(r.x, stateKey(r.login.State), r.login.Expires-r.now) {
+		return nil, errState
+	}
+	return r.identify(granted.tokenSet, r.verifiesAgain(byCode))
+}
+
+func (r *request) checkCallback() error {
+	if !r.useClient(r.login.Client) || r.records.has(r.x, stateKey(r.login.State)) {
+		return errState
+	}
+	if r.callbackArg("code") == "" {
+		return fmt.Errorf("the provider returned error %.64q", r.callbackArg("error"))
+	}
+	if issuer := r.callbackArg("iss"); issuer != "" { // RFC 9207
+		if err := r.checkIssuer(issuer, r.VerifyClaims); err != nil {
+			return err
+		}
+	}
+	unused, err := r.acquire("state", r.login.State, time.Duration(r.login.Expires-r.now)*time.Second)
+	if err == nil && !unused {
+		return errState
+	}
+	return err
+}
+
+// restoreRequest turns a callback into a plain GET request for the upstream.
+func (r *request) restoreRequest() {
+	x := r.x
+	for _, name := range []string{"code", "state", "session_state", "iss"} {
+		x.RemoveQueryArg(name)
+	}
+	if r.login.Query != "" {
+		x.Upstream.RawQuery, x.Upstream.HasQuery = r.login.Query, true
+	}
+	if r.ResponseMode == "form_post" && x.Request.Method == "POST" {
+		x.Upstream.Method = "GET"
+		x.Request.Header.Del("Content-Type")
+		x.SetBody(nil)
+	}
+	websession.RemoveCookies(x, r.sessions.login.names...)
+}
+
+// respondToLogin carries out login_action response or redirect.
+func (r *request) respondToLogin(id *identity) error {
+	tokens, err := r.loginTokens(id)
+	if err != nil {
+		return err
+	}
+	if r.LoginAction == "response" {
+		r.x.Response.Header.Set("Cache-Control", "no-store")
+		return r.x.ExitJSON(200, tokens)
+	}
+	target := cmp.Or(nth(r.LoginRedirectURI, r.client), r.returnURL())
+	if target == "" {
+		return nil // the caller is already at the URL that it wanted
+	}
+	args := url.Values{}
+	for name, value := range tokens {
+		args.Set(name, fmt.Sprintf("%s", value))
+	}
+	if r.LoginRedirectMode == "query" {
+		target = idp.WithQuery(target, args)
+	} else if len(args) > 0 {
+		target, _, _ = strings.Cut(target, "#")
+		target += "#" + args.Encode()
+	}
+	r.redirect(target)
+	return nil
+}
+
+// returnURL is where the login began. It stays on the callback's host unless the login
+// cookie is shared with the other host, so it cannot become an open redirect.
+func (r *request) returnURL() string {
+	if r.login == nil {
+		return ""
+	}
+	target, err := url.Parse(r.login.RedirectURI)
+	if err != nil {
+		return ""
+	}
+	if start, err := url.Parse(r.login.Origin); err == nil {
+		domain := strings.TrimPrefix(r.AuthorizationCookieDomain, ".")
+		sameHost := start.Scheme == target.Scheme && start.Hostname() == target.Hostname()
+		if sameHost || domain != "" && strings.HasSuffix("."+start.Hostname(), "."+domain) {
+			target.Host = start.Host
+		}
+	}
+	origin := target.Scheme + "://" + target.Host
+	if r.login.Query == "" {
+		return origin + r.login.Path
+	}
+	return origin + r.login.Path + "?" + r.login.Query
+}
+
+// loginTokens returns the values of login_tokens that exist, as strings and raw JSON objects.
+func (r *request) loginTokens(id *identity) (map[string]any, error) {
+	all := map[string]any{"access_token": id.Access, "id_token": id.IDToken, "refresh_token": id.Refresh, "scope": id.Scope, "token_type": "Bearer"}
+	maps.DeleteFunc(all, func(_ string, v any) bool { return v == "" })
+	if id.Expires != 0 {
+		all["expires_in"] = id.Expires - r.now
+	}
+	response, err := json.Marshal(all)
+	all["tokens"] = json.RawMessage(response)
+	if id.Introspection != "" {
+		all["introspection"] = json.RawMessage(id.Introspection)
+	}
+	maps.DeleteFunc(all, func(name string, _ any) bool { return !slices.Contains(r.LoginTokens, name) })
+	return all, err
+}

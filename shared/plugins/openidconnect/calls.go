@@ -1,0 +1,142 @@
+package openidconnect
+
+import (
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+)
+
+// extraValues are configured additions to a call: fixed pairs, and names copied from the request.
+type extraValues struct{ names, values, copied []string }
+
+// extras is what the config adds to the calls to one endpoint.
+type extras struct {
+	auth          string
+	headers, args extraValues
+	headersAsArgs []string
+}
+
+type callExtras struct {
+	authorization, token, introspection, userInfo, revocation extras
+	// copiedHeaders and copiedArgs can change the provider's response, so they are in cache keys.
+	copiedHeaders, copiedArgs []string
+}
+
+func newCallExtras(c *config) callExtras {
+	return callExtras{
+		authorization: extras{
+			auth: c.PARAuthMethod,
+			args: extraValues{c.AuthorizationQueryArgsNames, c.AuthorizationQueryArgsValues, c.AuthorizationQueryArgsClient},
+		},
+		token: extras{
+			auth:    c.TokenEndpointAuthMethod,
+			headers: extraValues{c.TokenHeadersNames, c.TokenHeadersValues, c.TokenHeadersClient},
+			args:    extraValues{c.TokenPostArgsNames, c.TokenPostArgsValues, c.TokenPostArgsClient},
+		},
+		introspection: extras{
+			auth:          c.IntrospectionEndpointAuthMethod,
+			headers:       extraValues{c.IntrospectionHeadersNames, c.IntrospectionHeadersValues, c.IntrospectionHeadersClient},
+			args:          extraValues{c.IntrospectionPostArgsNames, c.IntrospectionPostArgsValues, c.IntrospectionPostArgsClient},
+			headersAsArgs: c.IntrospectionPostArgsClientHeaders,
+		},
+		userInfo: extras{
+			auth:    c.TokenEndpointAuthMethod, // a token obtained over mTLS may be bound to it
+			headers: extraValues{c.UserinfoHeadersNames, c.UserinfoHeadersValues, c.UserinfoHeadersClient},
+			args:    extraValues{c.UserinfoQueryArgsNames, c.UserinfoQueryArgsValues, c.UserinfoQueryArgsClient},
+		},
+		revocation:    extras{auth: c.RevocationEndpointAuthMethod},
+		copiedHeaders: slices.Concat(c.TokenHeadersClient, c.IntrospectionHeadersClient, c.IntrospectionPostArgsClientHeaders, c.UserinfoHeadersClient),
+		copiedArgs:    slices.Concat(c.TokenPostArgsClient, c.IntrospectionPostArgsClient, c.UserinfoQueryArgsClient),
+	}
+}
+
+// newCall prepares a call as the selected client. Callers set the protocol's arguments
+// afterwards, so a request cannot override those.
+func (r *request) newCall(e *extras) *idp.Call {
+	c := &idp.Call{Now: r.x.Start, Client: &r.clients[r.client], Auth: e.auth, Args: url.Values{}, Header: http.Header{}}
+	if r.TLSClientAuthCertID != "" {
+		c.Certificate, _ = r.x.View.ByID(entity.Certificates, r.TLSClientAuthCertID).(*entity.Certificate)
+	}
+	for i, name := range e.headers.names {
+		c.Header.Add(name, e.headers.values[i])
+	}
+	for i, name := range e.args.names {
+		c.Args.Add(name, e.args.values[i])
+	}
+	header := func(name string) string { return r.lookup("header", name) }
+	copyValues(e.headers.copied, header, c.Header.Set)
+	copyValues(e.args.copied, r.argument, c.Args.Set)
+	copyValues(e.headersAsArgs, header, c.Args.Set)
+	return c
+}
+
+func copyValues(names []string, get func(string) string, set func(name, value string)) {
+	for _, name := range names {
+		if value := get(name); value != "" {
+			set(name, strings.Clone(value))
+		}
+	}
+}
+
+// addScopes adds the configured scopes and audience unless extra arguments have set them.
+func (r *request) addScopes(args url.Values) {
+	for name, values := range map[string][]string{"scope": r.Scopes, "audience": r.Audience} {
+		if len(values) > 0 && !args.Has(name) {
+			args.Set(name, strings.Join(values, " "))
+		}
+	}
+}
+
+func (r *request) introspectionCall(token string) *idp.Call {
+	c := r.newCall(&r.calls.introspection)
+	c.Args.Set(r.IntrospectionTokenParamName, token)
+	if r.IntrospectionHint != "" {
+		c.Args.Set("token_type_hint", r.IntrospectionHint)
+	}
+	return c
+}
+
+// introspect adds the introspection response to an identity, or fails if its token is not active.
+func (r *request) introspect(id *identity) error {
+	c := r.introspectionCall(id.Access)
+	shared := r.sharedIntrospection(c)
+	result, found := shared.load(r.now)
+	if !found {
+		var err error
+		if result.Body, err = r.provider.Introspect(c); err != nil {
+			return err
+		}
+		result.Until = r.cacheUntil(r.CacheIntrospection, gjson.Get(result.Body, "exp").Int())
+	}
+	if active := gjson.Get(result.Body, "active").Type; active == gjson.False || r.IntrospectionCheckActive && active != gjson.True {
+		return errInactive
+	}
+	if strings.HasPrefix(strings.ToLower(gjson.Get(result.Body, "token_type").Str), "refresh") {
+		return errors.New("a refresh token is not an access token")
+	}
+	if !found {
+		shared.store(result, r.now)
+	}
+	id.Introspection, id.freshUntil = result.Body, min(id.freshUntil, result.Until)
+	return nil
+}
+
+// fetchUserInfo adds the userinfo response to an identity.
+func (r *request) fetchUserInfo(id *identity) error {
+	body, err := r.provider.UserInfo(r.newCall(&r.calls.userInfo), id.Access)
+	if err != nil {
+		return err
+	}
+	if id.idClaims != "" && gjson.Get(body, "sub").String() != gjson.Get(id.idClaims, "sub").String() {
+		return errors.New("userinfo and ID token have different subjects")
+	}
+	id.userInfo, id.freshUntil = body, min(id.freshUntil, r.cacheUntil(r.CacheUserInfo, id.Expires))
+	return nil
+}

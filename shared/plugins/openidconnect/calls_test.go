@@ -1,0 +1,161 @@
+package openidconnect_test
+
+import (
+	"crypto/tls"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
+)
+
+func TestRevocationShowsWhenTheCacheExpires(t *testing.T) {
+	for config, cachedFor := range map[string]int{
+		`"auth_methods":["introspection"]`:                              300,
+		`"auth_methods":["introspection"],"cache_ttl_max":10`:           10,
+		`"auth_methods":["introspection"],"cache_introspection":false`:  0,
+		`"introspect_jwt_tokens":true,"cache_ttl_max":10`:               10,
+		`"auth_methods":["userinfo"],"cache_ttl":20`:                    20,
+		`"auth_methods":["userinfo"],"cache_ttl":20,"cache_ttl_min":40`: 40,
+		`"auth_methods":["userinfo"],"cache_user_info":false`:           0,
+	} {
+		t.Run(config, func(t *testing.T) {
+			p := newProvider(t)
+			g, r := p.gateway(config), bearer(p.token(nil))
+			equal(t, g.expect(200, r).Upstream.Get("Authorization"), r.Header[0][1])
+			clear(p.active)
+			if cachedFor > 0 {
+				p.advance(cachedFor - 1)
+				g.expect(200, r)
+				p.advance(1)
+			}
+			g.expect(401, r)
+		})
+	}
+}
+
+func TestIntrospection(t *testing.T) {
+	p := newProvider(t)
+	p.opaque = true
+	g, r := p.gateway(`"cache_ttl_neg":5,"cache_ttl_max":10,"cache_ttl_resurrect":10`), bearer(p.token(nil))
+	var clients sync.WaitGroup
+	for range 10 {
+		clients.Go(func() { g.expect(200, r) })
+		g.expect(401, bearer("unknown"))
+	}
+	clients.Wait()
+	equal(t, p.calls("/introspection", 2).Form.Get("token_type_hint"), "access_token")
+	for _, claims := range []object{{"iss": "other"}, {"active": "true"}, {"token_type": "refresh_token"}, {"exp": 1}} {
+		g.expect(401, bearer(p.token(claims)))
+	}
+	p.active["silent"] = object{"active": nil}
+	g.expect(401, bearer("silent"))
+	p.gateway(`"introspection_check_active":false`).expect(200, bearer("silent"))
+	p.change(func() { p.down = true })
+	p.advance(15)
+	g.expect(200, r)
+	p.advance(5)
+	g.expect(503, r)
+}
+
+func TestClusterCache(t *testing.T) {
+	p := newProvider(t)
+	config, r := `"auth_methods":["introspection"],"cluster_cache_strategy":"redis","cluster_cache_redis":`+redistest.Start(t).Config(), bearer(p.token(nil))
+	p.gateway(config).expect(200, r)
+	p.gateway(config).expect(200, r)
+	p.calls("/introspection", 1)
+	p.gateway(config+`,"cache_tokens_salt":"new"`).expect(200, r)
+	p.calls("/introspection", 2)
+}
+
+func TestGrants(t *testing.T) {
+	p := newProvider(t)
+	g := p.gateway(`"scopes":["openid","a"],"audience":["api"],"refresh_token_param_name":"refresh_token","downstream_refresh_token_header":"r"`)
+	g.expect(200, alice)
+	refresh := g.expect(200, alice).Get("r")
+	contains(t, p.calls("/token", 1).Form.Encode(), "audience=api", "scope=openid+a")
+	p.advance(300)
+	g.expect(200, alice)
+	p.calls("/token", 2)
+	g.expect(200, get("/", "Refresh-Token", refresh))
+	g.expect(401, get("/?refresh_token=wrong"))
+	g.expect(401, basic("alice:wrong"))
+
+	p = newProvider(t)
+	g = p.gateway(`"cache_tokens":false,"auth_methods":["client_credentials"],"client_auth":["client_secret_jwt"]`)
+	g.expect(200, basic("machine:machine-secret"))
+	g.expect(200, basic("machine:machine-secret"))
+	g.expect(401, basic("app:guess"))
+	equal(t, p.calls("/token", 3).Form.Has("client_assertion"), false) // the gateway does not vouch for callers
+}
+
+func TestExtraHeadersAndArguments(t *testing.T) {
+	p := newProvider(t)
+	config := `"introspect_jwt_tokens":true,"search_user_info":true,"keepalive":false,"introspection_post_args_client_headers":["h"],` +
+		`"discovery_headers_names":["fixed"],"discovery_headers_values":["1"],"token_endpoint_auth_method":"client_secret_post","introspection_endpoint_auth_method":"none"`
+	for prefix := range strings.FieldsSeq("token_headers token_post_args introspection_headers introspection_post_args userinfo_headers userinfo_query_args") {
+		config += strings.ReplaceAll(`,"@_names":["fixed"],"@_values":["1"],"@_client":["tenant","grant_type"]`, "@", prefix)
+	}
+	g := p.gateway(config)
+	for i, tenant := range []string{"a", "b"} { // each has its own cache entries
+		g.expect(200, basic("alice:pass word", "Tenant", tenant, "H", "2", "grant_type", "client_credentials"))
+		for _, path := range []string{"/token", "/introspection", "/userinfo"} {
+			r := p.calls(path, i+1)
+			equal(t, [...]any{r.Header.Get("fixed"), r.Form.Get("fixed"), r.Header.Get("tenant"), r.Form.Get("tenant"), r.Close}, [...]any{"1", "1", tenant, tenant, true})
+		}
+	}
+	equal(t, p.calls("/jwks", 1).Header.Get("fixed"), "1")
+	contains(t, p.calls("/token", 2).Form.Encode(), "grant_type=password", "client_secret="+clientSecret)
+	contains(t, p.calls("/introspection", 2).Form.Encode(), "&h=2", "client_id=app")
+	p.gateway(`"introspection_endpoint":"$IDP/custom","introspection_token_param_name":"t","introspection_hint":null`).expect(401, bearer("x"))
+	equal(t, p.calls("/custom", 1).Form.Encode(), "t=x")
+}
+
+func TestTLS(t *testing.T) {
+	cert, key, err := tlsutil.Generate("gateway", time.Hour, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newProvider(t, pdktest.Entity{Def: entity.Certificates, Value: &entity.Certificate{ID: aliceID, Cert: string(cert), Key: string(key)}})
+	secure := httptest.NewUnstartedServer(p)
+	secure.TLS = &tls.Config{ClientAuth: tls.RequestClientCert}
+	secure.StartTLS()
+	defer secure.Close()
+	p.gateway(`"issuer":"`+secure.URL+`"`).expect(503, home)
+	p.gateway(`"issuer":"`+secure.URL+`","ssl_verify":false`).expect(302, home)
+
+	config := `"client_auth":["tls_client_auth"],"tls_client_auth_cert_id":"` + aliceID + `","introspect_jwt_tokens":true,` +
+		`"logout_query_arg":"out","logout_revoke":true,"logout_revoke_access_token":false`
+	endpoints := []string{"token", "introspection", "revocation"}
+	for _, name := range endpoints {
+		config += `,"mtls_` + name + `_endpoint":"` + secure.URL + "/" + name + `"`
+	}
+	p.gateway(config).expect(503, alice)
+	g := p.gateway(config + `,"tls_client_auth_ssl_verify":false`).with(jar{})
+	g.expect(200, alice)
+	g.expect(302, post("/?out", ""))
+	for _, name := range endpoints {
+		r := p.calls("/"+name, 1)
+		equal(t, r.TLS.PeerCertificates[0].Subject.CommonName+" "+r.Form.Get("client_id")+r.Header.Get("Authorization"), "gateway app")
+	}
+	g.prepare = func(x *pdk.Exchange) { x.View = pdktest.NewView() } // the certificate is deleted
+	g.expect(503, bearer("opaque"))
+}
+
+func TestForwardProxy(t *testing.T) {
+	const discovery = "/.well-known/openid-configuration"
+	p, proxy := newProvider(t), newProvider(t)
+	config := `"http_proxy":"` + proxy.URL + `","http_proxy_authorization":"plain","https_proxy":"` + proxy.URL + `","https_proxy_authorization":"secure"`
+	p.gateway(config).expect(302, home)
+	equal(t, proxy.calls(discovery, 1).Header.Get("Proxy-Authorization"), "plain")
+	p.gateway(config+`,"no_proxy":"a.test, 127.0.0.1"`).expect(302, home)
+	equal(t, p.calls(discovery, 1).Header.Get("Proxy-Authorization"), "")
+	p.gateway(config+`,"issuer":"https://`+p.Listener.Addr().String()+`"`).expect(503, home)
+	equal(t, proxy.calls("", 1).Header.Get("Proxy-Authorization"), "secure") // CONNECT, which it refuses
+}

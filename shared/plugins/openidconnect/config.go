@@ -1,0 +1,204 @@
+package openidconnect
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+type config struct {
+	idp.Config
+	clientConfig
+	cacheConfig
+	credentialConfig
+	claimConfig
+	headerConfig
+	errorConfig
+	loginConfig
+	sessionConfig
+}
+
+type redisConfig struct {
+	redis.Config
+	Prefix string `json:"prefix"`
+}
+
+type claimHeader struct {
+	Header string   `json:"header"`
+	Path   []string `json:"path"`
+}
+
+// method is a way to authenticate. Sessions store its value.
+type method uint16
+
+// The methods, in the order of methodNames.
+const (
+	byCode method = 1 << iota
+	byBearer
+	byClientCredentials
+	byIntrospection
+	byKongOAuth2
+	byPassword
+	byRefreshToken
+	bySession
+	byUserInfo
+
+	// byAccessToken are the methods in which the caller presents an access token. In the
+	// others the gateway gets it from the token endpoint.
+	byAccessToken = byBearer | byKongOAuth2 | byIntrospection | byUserInfo
+)
+
+var methodNames = []string{
+	"authorization_code", "bearer", "client_credentials", "introspection", "kong_oauth2", "password", "refresh_token", "session", "userinfo",
+}
+
+// methodSet is a bit set that decodes from a list of method names.
+type methodSet method
+
+// has reports whether the set contains any of the methods in m.
+func (s *methodSet) has(m method) bool { return method(*s)&m != 0 }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (s *methodSet) UnmarshalJSON(b []byte) error {
+	var names []string
+	err := json.Unmarshal(b, &names)
+	for i, name := range methodNames {
+		if slices.Contains(names, name) {
+			*s |= 1 << i
+		}
+	}
+	return err
+}
+
+// nullable are the fields with a default that null turns off. Elsewhere null means the
+// default, so that it can never disable a check.
+var nullable = []string{"credential_claim", "introspection_hint", "login_tokens", "scopes", "upstream_access_token_header"}
+
+func decodeConfig(raw json.RawMessage, into *config) error {
+	o, err := schema.DecodeObject(raw)
+	if err != nil {
+		return err
+	}
+	for _, f := range pluginSchema.Field("config").Fields {
+		if o[f.Name] == nil && f.Default != nil && !slices.Contains(nullable, f.Name) {
+			o[f.Name] = f.Default
+		}
+	}
+	if raw, err = json.Marshal(o); err != nil {
+		return err
+	}
+	return json.Unmarshal(raw, into)
+}
+
+// checkConfig holds the rules across fields. They are in the schema because the control
+// plane does not build configs that contain vault references.
+func checkConfig(v any) error {
+	o, _ := v.(schema.Object)
+	return cmp.Or(checkPairs(o), checkHeaderNames(o), checkClients(o), checkProof(o))
+}
+
+func elements(v any) []any {
+	if values, isList := v.([]any); isList || v == nil {
+		return values
+	}
+	return []any{v}
+}
+
+func checkPairs(o schema.Object) error {
+	for _, field := range slices.Sorted(maps.Keys(o)) {
+		prefix, suffix := field[:strings.LastIndexByte(field, '_')+1], "values"
+		if strings.HasSuffix(prefix, "stream_headers_") {
+			suffix = "claims"
+		}
+		if len(elements(o[prefix+"names"])) != len(elements(o[prefix+suffix])) {
+			return schema.Violate(prefix+suffix, "must have as many entries as "+prefix+"names")
+		}
+	}
+	return nil
+}
+
+func checkHeaderNames(o schema.Object) error {
+	for _, field := range slices.Sorted(maps.Keys(o)) {
+		if !strings.HasSuffix(field, "_header") && !strings.HasSuffix(field, "_headers_names") {
+			continue
+		}
+		for _, v := range elements(o[field]) {
+			spec, isText := v.(string)
+			if name, _ := splitHeaderSpec(spec); isText && !httpguts.ValidHeaderFieldName(name) {
+				return schema.Violate(field, fmt.Sprintf("%q is not a valid header name", spec))
+			}
+		}
+	}
+	return nil
+}
+
+func checkClients(o schema.Object) error {
+	for i := range elements(o["client_id"]) {
+		for _, m := range []any{
+			nth(elements(o["client_auth"]), i), o["token_endpoint_auth_method"], o["introspection_endpoint_auth_method"],
+			o["revocation_endpoint_auth_method"], o["pushed_authorization_request_endpoint_auth_method"],
+		} {
+			switch {
+			case m == idp.PrivateKeyJWT && len(elements(o["client_jwk"])) == 0:
+				return schema.Violate("client_jwk", "required for private_key_jwt: generated client keys are "+schema.MsgUnsupported)
+			case (m == idp.TLS || m == idp.SelfSignedTLS) && o["tls_client_auth_cert_id"] == nil:
+				return schema.Violate("tls_client_auth_cert_id", fmt.Sprint("required for ", m))
+			}
+		}
+	}
+	return nil
+}
+
+func checkProof(o schema.Object) error {
+	if mode := o["proof_of_possession_mtls"]; mode == nil || mode == "off" || o["proof_of_possession_auth_methods_validation"] == false {
+		return nil
+	}
+	unable := func(m any) bool { return m != "bearer" && m != "introspection" && m != "session" }
+	if o["auth_methods"] == nil || slices.ContainsFunc(elements(o["auth_methods"]), unable) {
+		return schema.Violate("auth_methods", "proof_of_possession_mtls works with bearer, introspection and session only")
+	}
+	return nil
+}
+
+// nth returns a client's entry of a per-client list. A short list falls back to its first entry.
+func nth[T any](values []T, i int) (v T) {
+	switch {
+	case i < len(values):
+		return values[i]
+	case len(values) > 0:
+		return values[0]
+	}
+	return v
+}
+
+// newClients returns at least one client, which has no ID if none is configured.
+func newClients(c *config) ([]idp.Client, error) {
+	clients := make([]idp.Client, max(1, len(c.ClientID)))
+	for i, id := range c.ClientID {
+		client := idp.Client{ID: id, Auth: nth(c.ClientAuth, i), Algorithm: nth(c.ClientAlg, i), JWK: nth(c.ClientJWK, i)}
+		if i < len(c.ClientSecret) {
+			client.Secret = c.ClientSecret[i]
+		}
+		used := []string{client.Auth, c.TokenEndpointAuthMethod, c.IntrospectionEndpointAuthMethod, c.RevocationEndpointAuthMethod, c.PARAuthMethod}
+		for m, field := range map[string]string{idp.PrivateKeyJWT: "config.client_jwk", idp.SecretJWT: "config.client_secret"} {
+			if !slices.Contains(used, m) {
+				continue
+			}
+			if _, err := client.Assertion(m, c.Issuer, time.Now()); err != nil {
+				return nil, schema.Violate(field, fmt.Sprintf("client %d cannot sign an assertion: %v", i+1, err))
+			}
+		}
+		clients[i] = client
+	}
+	return clients, nil
+}

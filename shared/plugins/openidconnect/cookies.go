@@ -1,0 +1,188 @@
+package openidconnect
+
+import (
+	"bytes"
+	"compress/flate"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+	"github.com/sluice-gateway/sluice/shared/pdk/websession"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+)
+
+const (
+	// Browsers keep 4,096 bytes per cookie, so longer values are split into name, name_2, ...
+	chunkSize = 3800
+	maxChunks = 4
+)
+
+// cookie describes one of the plugin's cookies.
+type cookie struct {
+	names      []string // of the chunks
+	attributes websession.Attributes
+	secure     *bool // nil follows the request's scheme
+	timeouts   websession.Timeouts
+}
+
+type sessionSettings struct {
+	login, cookie, remember cookie
+	// cipher is that of session_secret, or nil.
+	cipher *websession.Cipher
+	// context is authenticated with all that is sealed: only configs that agree on it share sessions.
+	context string
+	// redis stores the sessions' tokens; nil keeps them in the cookie.
+	redis *redis.Client
+}
+
+func chunkNames(name string) []string {
+	names := []string{name}
+	for i := 2; i <= maxChunks; i++ {
+		names = append(names, name+"_"+strconv.Itoa(i))
+	}
+	return names
+}
+
+func (p *plugin) buildSessions(env pdk.Env) (err error) {
+	s := &p.sessions
+	s.login = cookie{names: chunkNames(p.AuthorizationCookieName), secure: p.AuthorizationCookieSecure, attributes: websession.Attributes{
+		Path: p.AuthorizationCookiePath, Domain: p.AuthorizationCookieDomain, SameSite: p.AuthorizationCookieSameSite, HTTPOnly: p.AuthorizationCookieHTTPOnly,
+	}}
+	s.cookie = cookie{names: chunkNames(p.SessionCookieName), secure: p.SessionCookieSecure, attributes: websession.Attributes{
+		Path: p.SessionCookiePath, Domain: p.SessionCookieDomain, SameSite: p.SessionCookieSameSite, HTTPOnly: p.SessionCookieHTTPOnly,
+	}}
+	s.remember = s.cookie
+	s.remember.names = chunkNames(p.SessionRememberCookieName)
+	s.cookie.timeouts = websession.Timeouts{
+		Idling: int64(p.SessionIdlingTimeout), Rolling: int64(p.SessionRollingTimeout), Absolute: int64(p.SessionAbsoluteTimeout),
+	}
+	s.remember.timeouts = websession.Timeouts{Rolling: int64(p.SessionRememberRollingTimeout), Absolute: int64(p.SessionRememberAbsoluteTimeout)}
+	if p.SessionStorage == "redis" {
+		s.redis = redis.Shared(env, &p.Redis.Config)
+	}
+	s.context = digest(strings.TrimSuffix(p.provider.Issuer, "/"), p.SessionAudience, p.SessionStorage)
+	switch {
+	case p.SessionSecret == nil:
+		// All configs share the generated key, so one that gets its tokens elsewhere must not
+		// be able to issue sessions for this one.
+		s.context = digest(s.context, p.Token, p.MTLSToken)
+	case *p.SessionSecret != "": // "" is an unresolved vault reference, which leaves no key
+		s.cipher, err = websession.NewCipher(*p.SessionSecret)
+	}
+	return err
+}
+
+// cipherFor returns the cipher of a key name, or nil, and the context for a purpose.
+func (r *request) cipherFor(key, purpose string) (*websession.Cipher, string) {
+	if r.SessionSecret != nil {
+		return r.sessions.cipher, r.x.Text.Concat(r.sessions.context, key, "\n", purpose)
+	}
+	return r.records.cipher(r.x, key), r.x.Text.Concat(r.sessions.context, r.x.Workspace, "\n", purpose)
+}
+
+// seal encrypts plain and returns "key~ciphertext".
+func (r *request) seal(plain []byte, purpose string) (string, error) {
+	key := "s"
+	if r.SessionSecret == nil {
+		key = r.records.currentKey(r.x)
+	}
+	cipher, associated := r.cipherFor(key, purpose)
+	if cipher == nil {
+		return "", idp.Unavailable("encrypt cookie", errors.New("session_secret is not resolved"))
+	}
+	return key + "~" + cipher.Seal(plain, associated), nil
+}
+
+// open reverses seal. It returns nil if text is not authentic.
+func (r *request) open(text, purpose string) []byte {
+	key, sealed, _ := strings.Cut(text, "~")
+	cipher, associated := r.cipherFor(key, purpose)
+	if cipher == nil {
+		return nil
+	}
+	plain, _ := cipher.Open(sealed, associated)
+	return plain
+}
+
+func (r *request) sealJSON(v any, purpose string) (string, error) {
+	plain, err := pdk.EncodeJSON(v)
+	if err != nil {
+		return "", err
+	}
+	return r.seal(plain, purpose)
+}
+
+// Huffman coding alone takes back the base64 overhead of tokens. Without back-references,
+// the length does not reveal matches between a secret and chosen text.
+var compressors = sync.Pool{New: func() any {
+	w, _ := flate.NewWriter(nil, flate.HuffmanOnly) // the level is valid
+	return w
+}}
+
+func (r *request) sealTokens(t tokenSet, sessionID string) (string, error) {
+	if t.Method&byAccessToken != 0 || r.IntrospectJWTTokens && idp.IsJWT(t.Access) {
+		t.Introspection = "" // fetched again when the session is resumed
+	}
+	var b bytes.Buffer
+	w, _ := compressors.Get().(*flate.Writer)
+	defer compressors.Put(w)
+	w.Reset(&b)
+	if err := errors.Join(json.NewEncoder(w).Encode(t), w.Close()); err != nil {
+		return "", err
+	}
+	return r.seal(b.Bytes(), "tokens "+sessionID)
+}
+
+func (r *request) openTokens(s *session) (t tokenSet, err error) {
+	if json.NewDecoder(flate.NewReader(bytes.NewReader(r.open(s.tokens, "tokens "+s.ID)))).Decode(&t) != nil {
+		return t, errors.New("invalid session")
+	}
+	return t, nil
+}
+
+// readCookie joins a cookie's chunks.
+func (r *request) readCookie(c *cookie) string {
+	value := r.lookup("cookie", c.names[0])
+	for i := 1; i < maxChunks && len(value) == i*chunkSize; i++ {
+		value = r.x.Text.Concat(value, r.lookup("cookie", c.names[i]))
+	}
+	return value
+}
+
+func (r *request) isHTTPS() bool {
+	scheme := r.x.Request.ForwardedProto
+	return scheme == "https" || scheme == "grpcs"
+}
+
+// writeCookie sets a cookie and deletes the chunks that it no longer needs. An empty value
+// deletes the cookie. lifetime is appended to the attributes.
+func (r *request) writeCookie(c *cookie, value, lifetime string) error {
+	if len(value) > chunkSize*maxChunks {
+		return idp.Unavailable("set cookie "+c.names[0], fmt.Errorf("%d bytes exceed the limit of %d; use session_storage redis", len(value), chunkSize*maxChunks))
+	}
+	a := c.attributes
+	if a.Secure = r.isHTTPS(); c.secure != nil {
+		a.Secure = *c.secure
+	}
+	if c == &r.sessions.login && r.ResponseMode == "form_post" && a.Secure && a.SameSite == "Default" {
+		a.SameSite = "None" // the callback is a cross-site POST
+	}
+	for _, name := range c.names {
+		r.cookies = slices.DeleteFunc(r.cookies, func(line string) bool { return strings.HasPrefix(line, name+"=") })
+		if n := min(len(value), chunkSize); n > 0 {
+			r.cookies = append(r.cookies, name+"="+value[:n]+a.String()+lifetime)
+			value = value[n:]
+		} else if r.lookup("cookie", name) != "" {
+			r.cookies = append(r.cookies, name+"="+a.String()+websession.Expired)
+		}
+	}
+	return nil
+}
+
+func (r *request) deleteCookie(c *cookie) { _ = r.writeCookie(c, "", "") } // cannot be too long

@@ -1,0 +1,168 @@
+package openidconnect
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/pdk/websession"
+)
+
+const (
+	// maxBody is the largest request body that is searched for arguments, in bytes.
+	maxBody = 1 << 20
+	// maxCredential is the longest token or password, in bytes.
+	maxCredential = 32 << 10
+)
+
+// source is where a credential was found: a place, and up to two names in it.
+type source struct {
+	place string
+	names [2]string
+}
+
+// lookup returns a header, cookie, query argument or body argument, or "".
+func (r *request) lookup(place, name string) string {
+	q := &r.x.Request
+	switch place {
+	case "header":
+		return q.Header.Get(q.Header.Named(name))
+	case "cookie":
+		return websession.Cookie(&q.Header, name)
+	case "query":
+		value, _ := pdk.QueryValue(q.RawQuery, name)
+		return pdk.Unescape(&r.x.Text, value)
+	}
+	if body := r.parsedBody(); body != nil {
+		if value, isText, _ := body.Get(name); isText {
+			return value
+		}
+	}
+	return ""
+}
+
+func (r *request) parsedBody() *payload.Payload {
+	if r.bodyRead {
+		return r.body
+	}
+	r.bodyRead = true
+	if contentType := r.x.Request.Header.Get("Content-Type"); payload.KindOf(contentType) != payload.None && !r.x.IsGRPC() {
+		if raw, err := r.x.BufferBody(maxBody); err == nil && len(raw) > 0 {
+			r.body, _ = payload.Parse(contentType, raw) // a malformed body has no arguments
+		}
+	}
+	return r.body
+}
+
+// find returns a value from the first of the places that is allowed and has it.
+func (r *request) find(name string, allowed []string, order ...string) (string, source) {
+	for _, place := range order {
+		if name != "" && slices.Contains(allowed, place) {
+			if value := r.lookup(place, name); value != "" {
+				return value, source{place, [2]string{name}}
+			}
+		}
+	}
+	return "", source{}
+}
+
+// argument returns a value from the headers, the query or the body.
+func (r *request) argument(name string) string {
+	value, _ := r.find(name, places, "header", "query", "body")
+	return value
+}
+
+func (r *request) selectClient() {
+	if len(r.clients) == 1 {
+		return
+	}
+	name, _ := r.find(r.ClientArg, places, "header", "query")
+	if name == "" || r.useClient(name) {
+		return
+	}
+	if n, err := strconv.Atoi(name); err == nil && n >= 1 && n <= len(r.clients) {
+		r.client = n - 1
+	}
+}
+
+// useClient selects a configured client by ID and reports whether it exists.
+func (r *request) useClient(id string) bool {
+	for i := range r.clients {
+		if r.clients[i].ID == id {
+			r.client = i
+			return true
+		}
+	}
+	return false
+}
+
+func (r *request) bearerToken() (token string) {
+	const scheme = "bearer "
+	headers := []string{"Authorization", "Access-Token", "X-Access-Token"}
+	if r.BearerTokenHeaderName != "" {
+		headers = []string{r.BearerTokenHeaderName}
+	}
+	for _, name := range headers {
+		token, r.source = r.find(name, r.BearerTokenParamType, "header")
+		if len(token) > len(scheme) && pdk.EqualFold(token[:len(scheme)], scheme) {
+			return strings.TrimSpace(token[len(scheme):])
+		}
+		if token != "" && !pdk.EqualFold(name, "Authorization") {
+			return token
+		}
+	}
+	if token, r.source = r.find(r.BearerTokenCookieName, r.BearerTokenParamType, "cookie"); token == "" {
+		token, r.source = r.find("access_token", r.BearerTokenParamType, "query", "body")
+	}
+	return token
+}
+
+// secretPair is a username and password, or a client ID and secret.
+type secretPair struct {
+	name, secret string
+	source       source
+}
+
+// findPair reads Basic authentication or two arguments. The name is "" if there is no pair.
+func (r *request) findPair(m method, allowed []string, nameArg, secretArg string) (p secretPair) {
+	if !r.AuthMethods.has(m) {
+		return p
+	}
+	header, from := r.find("Authorization", allowed, "header")
+	if name, secret, ok := auth.Password("Basic", header); ok && secret != "" {
+		return secretPair{name, secret, from}
+	}
+	if p.secret, p.source = r.find(secretArg, allowed, "query", "body"); p.secret != "" {
+		p.name, p.source.names[1] = r.lookup(p.source.place, nameArg), nameArg
+	}
+	return p
+}
+
+func (r *request) hideCredential() {
+	if r.method == bySession {
+		websession.RemoveCookies(r.x, r.sessions.cookie.names...)
+		if r.SessionRemember {
+			websession.RemoveCookies(r.x, r.sessions.remember.names...)
+		}
+		return
+	}
+	for _, name := range r.source.names {
+		if name == "" {
+			break
+		}
+		switch h := &r.x.Request.Header; r.source.place {
+		case "header":
+			h.Del(h.Named(name))
+		case "cookie":
+			websession.RemoveCookies(r.x, name)
+		case "query":
+			r.x.RemoveQueryArg(name)
+		case "body":
+			r.body.Del(name)
+			r.x.SetBody(r.body.Encode())
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package openidconnect
+
+import (
+	"errors"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+)
+
+// An error becomes 503 if it wraps idp.ErrUnavailable, 403 if it is a forbiddenError, and
+// otherwise 401. Its text is shown with display_errors, so it never contains a credential.
+var (
+	errNoCredential = errors.New("no credentials")
+	errExpired      = errors.New("token expired")
+	errNotYetValid  = errors.New("token not valid yet")
+	errRevoked      = errors.New("token revoked")
+	errInactive     = errors.New("token not active")
+	errState        = errors.New("unknown, expired or replayed login state")
+)
+
+// forbiddenError is why an authenticated caller has no access.
+type forbiddenError string
+
+func (e forbiddenError) Error() string { return string(e) }
+
+func isOutage(err error) bool { return errors.Is(err, idp.ErrUnavailable) }
+
+// logOutage logs at most one failure per second and node.
+func (r *request) logOutage(err error) {
+	if r.cache.lastOutageLog.Swap(r.now) != r.now {
+		r.log.Error("authentication dependency failed", "error", err)
+	}
+}
+
+// refuse turns an error into a failure, or ends the exchange with a configured redirect.
+func (r *request) refuse(err error) auth.Failure {
+	f := auth.Failure{Status: 401, Message: r.UnauthorizedErrorMessage, Challenge: auth.Challenge("Bearer", r.realm)}
+	code, redirects, destroy := "invalid_token", r.UnauthorizedRedirectURI, r.UnauthorizedDestroySession
+	if _, forbidden := errors.AsType[forbiddenError](err); forbidden {
+		f.Status, f.Message = 403, r.ForbiddenErrorMessage
+		code, redirects, destroy = "insufficient_scope", r.ForbiddenRedirectURI, r.ForbiddenDestroySession
+	}
+	if r.ExposeErrorCode && !errors.Is(err, errNoCredential) {
+		f.Challenge += `, error="` + code + `"`
+	}
+	if isOutage(err) {
+		f, redirects, destroy = auth.Failure{Status: 503, Message: "Authentication is unavailable"}, r.UnexpectedRedirectURI, false
+		r.logOutage(err)
+	} else if r.log.IsDebug() {
+		r.log.Debug("request refused", "status", f.Status, "error", err)
+	}
+	if destroy {
+		r.discardSession()
+	}
+	if target := nth(redirects, r.client); target != "" && r.Anonymous == "" && !r.x.IsGRPC() {
+		r.redirect(target)
+		return auth.Failure{}
+	}
+	if r.DisplayErrors {
+		f.Message += " (" + err.Error() + ")"
+	}
+	f.Body = map[string]string{"message": f.Message}
+	return f
+}
+
+func (r *request) redirect(location string) {
+	r.x.Response.Header.Set("Location", location)
+	r.x.Response.Header.Set("Cache-Control", "no-store")
+	_ = r.x.ExitBody(302, "", nil) // always nil
+}

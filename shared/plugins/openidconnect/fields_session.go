@@ -1,0 +1,138 @@
+package openidconnect
+
+import (
+	"github.com/sluice-gateway/sluice/shared/pdk/websession"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// loginFields control the authorization code flow and logout.
+func loginFields() []schema.Field {
+	return []schema.Field{
+		addresses("redirect_uri", "Callback URL of each client; unset means the requested URL."),
+		schema.OneOf("form_post", "form_post.jwt", "fragment", "fragment.jwt", "jwt", "query", "query.jwt").Defaults("query").
+			Except("form_post.jwt", "fragment", "fragment.jwt", "jwt", "query.jwt").Named("response_mode").
+			Described("How the provider delivers the authorization code."),
+		list("authorization_query_args_names", "Extra arguments of authorization requests."),
+		list("authorization_query_args_values", "Values of authorization_query_args_names, in order."),
+		list("authorization_query_args_client", "Request arguments to copy to authorization requests."),
+		flag("require_proof_key_for_code_exchange", nil, "Uses PKCE; unset means true."),
+		flag("require_pushed_authorization_requests", nil, "Uses pushed authorization requests; unset follows discovery."),
+		flag("verify_nonce", true, "Requires the ID token to repeat the login's nonce."),
+		flag("verify_parameters", false, "Refuses to start a login with scopes or a response mode that discovery does not list."),
+		number("authorization_rolling_timeout", 600, "Seconds that a login may take; 0 means a day."),
+		schema.CookieName().Defaults("authorization").Named("authorization_cookie_name").Described("Name of the login cookie."),
+		schema.Path().Defaults("/").Named("authorization_cookie_path").Described("Path of the login cookie."),
+		text("authorization_cookie_domain", nil, "Domain of the login cookie."),
+		choice("authorization_cookie_same_site", "Default", "SameSite attribute of the login cookie.", sameSite...),
+		flag("authorization_cookie_http_only", true, "Hides the login cookie from scripts."),
+		flag("authorization_cookie_secure", nil, "Restricts the login cookie to HTTPS; unset follows the request."),
+		flag("preserve_query_args", false, "Restores the original query string after a login."),
+		choices("login_methods", []string{"authorization_code"}, "Methods that trigger login_action.", methodNames...),
+		choice("login_action", "upstream", "After a login: proxy the request, respond with login_tokens, or redirect.", "redirect", "response", "upstream"),
+		choices("login_tokens", []string{"id_token"}, "What the login response or redirect contains.", "access_token", "id_token", "introspection", "refresh_token", "tokens"),
+		addresses("login_redirect_uri", "Redirect target after a login; unset means the URL first requested."),
+		choice("login_redirect_mode", "fragment", "Part of the redirect URL that carries login_tokens.", "fragment", "query"),
+		choices("logout_methods", []string{"DELETE", "POST"}, "HTTP methods that can log out.", "DELETE", "GET", "POST"),
+		text("logout_uri_suffix", nil, "Path suffix that logs out."),
+		text("logout_query_arg", nil, "Query argument that logs out."),
+		text("logout_post_arg", nil, "Body argument that logs out."),
+		addresses("logout_redirect_uri", "Redirect target after a logout."),
+		flag("logout_revoke", false, "Revokes the session's tokens on logout."),
+		flag("logout_revoke_access_token", true, "Includes the access token in logout_revoke."),
+		flag("logout_revoke_refresh_token", true, "Includes the refresh token in logout_revoke."),
+	}
+}
+
+type loginConfig struct {
+	RedirectURI                  []string  `json:"redirect_uri"`
+	ResponseMode                 string    `json:"response_mode"`
+	AuthorizationQueryArgsNames  []string  `json:"authorization_query_args_names"`
+	AuthorizationQueryArgsValues []string  `json:"authorization_query_args_values"`
+	AuthorizationQueryArgsClient []string  `json:"authorization_query_args_client"`
+	RequirePKCE                  *bool     `json:"require_proof_key_for_code_exchange"`
+	RequirePAR                   *bool     `json:"require_pushed_authorization_requests"`
+	VerifyNonce                  bool      `json:"verify_nonce"`
+	VerifyParameters             bool      `json:"verify_parameters"`
+	AuthorizationRollingTimeout  float64   `json:"authorization_rolling_timeout"`
+	AuthorizationCookieName      string    `json:"authorization_cookie_name"`
+	AuthorizationCookiePath      string    `json:"authorization_cookie_path"`
+	AuthorizationCookieDomain    string    `json:"authorization_cookie_domain"`
+	AuthorizationCookieSameSite  string    `json:"authorization_cookie_same_site"`
+	AuthorizationCookieHTTPOnly  bool      `json:"authorization_cookie_http_only"`
+	AuthorizationCookieSecure    *bool     `json:"authorization_cookie_secure"`
+	PreserveQueryArgs            bool      `json:"preserve_query_args"`
+	LoginMethods                 methodSet `json:"login_methods"`
+	LoginAction                  string    `json:"login_action"`
+	LoginTokens                  []string  `json:"login_tokens"`
+	LoginRedirectURI             []string  `json:"login_redirect_uri"`
+	LoginRedirectMode            string    `json:"login_redirect_mode"`
+	LogoutMethods                []string  `json:"logout_methods"`
+	LogoutURISuffix              string    `json:"logout_uri_suffix"`
+	LogoutQueryArg               string    `json:"logout_query_arg"`
+	LogoutPostArg                string    `json:"logout_post_arg"`
+	LogoutRedirectURI            []string  `json:"logout_redirect_uri"`
+	LogoutRevoke                 bool      `json:"logout_revoke"`
+	LogoutRevokeAccessToken      bool      `json:"logout_revoke_access_token"`
+	LogoutRevokeRefreshToken     bool      `json:"logout_revoke_refresh_token"`
+}
+
+// sessionFields control sessions.
+func sessionFields() []schema.Field {
+	return []schema.Field{
+		text("session_secret", nil, "Encrypts cookies and stored sessions; unset uses a random key that all data planes share.").AsReferenceable().AsEncrypted(),
+		schema.OneOf("cookie", "memcache", "memcached", "redis").Defaults("cookie").Except("memcache", "memcached").Named("session_storage").
+			Described("Where a session's tokens are stored."),
+		schema.RedisEnterprise(
+			text("prefix", nil, "Prefix of session keys."),
+			text("socket", nil, "Unix socket to use instead of host and port.").Reaching(schema.ReachFiles),
+		).Named("redis").Described("Redis for session_storage."),
+		flag("session_hash_storage_key", false, "Hashes session IDs in Redis keys."),
+		text("session_audience", "default", "Sessions are valid only for configs with the same audience."),
+		choices("disable_session", nil, "Methods that do not start a session.", methodNames...),
+		schema.CookieName().Defaults("session").Named("session_cookie_name").Described("Name of the session cookie."),
+		schema.Path().Defaults("/").Named("session_cookie_path").Described("Path of the session cookie."),
+		text("session_cookie_domain", nil, "Domain of the session cookie."),
+		choice("session_cookie_same_site", "Lax", "SameSite attribute of the session cookie.", sameSite...),
+		flag("session_cookie_http_only", true, "Hides the session cookie from scripts."),
+		flag("session_cookie_secure", nil, "Restricts the session cookie to HTTPS; unset follows the request."),
+		websession.BindField("session_bind"),
+		number("session_idling_timeout", 900, "Seconds of inactivity after which a session expires; 0 disables."),
+		number("session_rolling_timeout", 3600, "Seconds after which a session expires unless a request renewed it; 0 disables."),
+		number("session_absolute_timeout", 86400, "Seconds after the login at which a session expires; 0 disables."),
+		flag("session_remember", false, "Sets a persistent cookie that restores the session."),
+		schema.CookieName().Defaults("remember").Named("session_remember_cookie_name").Described("Name of the persistent cookie."),
+		number("session_remember_rolling_timeout", 604800, "Rolling timeout of the persistent cookie, in seconds."),
+		number("session_remember_absolute_timeout", 2592000, "Absolute timeout of the persistent cookie, in seconds."),
+		websession.HeadersField("session_request_headers").Described("Session-* headers to send upstream."),
+		websession.HeadersField("session_response_headers").Described("Session-* headers to send to the client."),
+		flag("refresh_tokens", true, "Refreshes a session's expired access token."),
+		flag("reverify", false, "Requires the signing keys of a session's tokens to be still published."),
+	}
+}
+
+type sessionConfig struct {
+	SessionSecret                  *string     `json:"session_secret"`
+	SessionStorage                 string      `json:"session_storage"`
+	Redis                          redisConfig `json:"redis"`
+	SessionHashStorageKey          bool        `json:"session_hash_storage_key"`
+	SessionAudience                string      `json:"session_audience"`
+	DisableSession                 methodSet   `json:"disable_session"`
+	SessionCookieName              string      `json:"session_cookie_name"`
+	SessionCookiePath              string      `json:"session_cookie_path"`
+	SessionCookieDomain            string      `json:"session_cookie_domain"`
+	SessionCookieSameSite          string      `json:"session_cookie_same_site"`
+	SessionCookieHTTPOnly          bool        `json:"session_cookie_http_only"`
+	SessionCookieSecure            *bool       `json:"session_cookie_secure"`
+	SessionBind                    []string    `json:"session_bind"`
+	SessionIdlingTimeout           float64     `json:"session_idling_timeout"`
+	SessionRollingTimeout          float64     `json:"session_rolling_timeout"`
+	SessionAbsoluteTimeout         float64     `json:"session_absolute_timeout"`
+	SessionRemember                bool        `json:"session_remember"`
+	SessionRememberCookieName      string      `json:"session_remember_cookie_name"`
+	SessionRememberRollingTimeout  float64     `json:"session_remember_rolling_timeout"`
+	SessionRememberAbsoluteTimeout float64     `json:"session_remember_absolute_timeout"`
+	SessionRequestHeaders          []string    `json:"session_request_headers"`
+	SessionResponseHeaders         []string    `json:"session_response_headers"`
+	RefreshTokens                  bool        `json:"refresh_tokens"`
+	Reverify                       bool        `json:"reverify"`
+}

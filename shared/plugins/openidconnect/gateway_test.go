@@ -1,0 +1,156 @@
+package openidconnect_test
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// gateway is one data plane with one config. It keeps cookies if it has a jar.
+type gateway struct {
+	*pdktest.Plugin
+	provider *provider
+	jar      jar
+	chain    []*pdktest.Plugin
+	prepare  func(*pdk.Exchange)
+}
+
+type jar map[string]string
+
+// config completes JSON members with the issuer and a client. $IDP is the provider's URL.
+func (p *provider) config(members string) string {
+	o := object{"issuer": p.URL, "client_id": []string{"app"}, "client_secret": []string{clientSecret}}
+	maps.Copy(o, must(schema.DecodeObject([]byte("{"+strings.ReplaceAll(strings.Trim(members, ","), "$IDP", p.URL)+"}"))))
+	return string(must(json.Marshal(o)))
+}
+
+func (p *provider) gateway(members string) *gateway {
+	p.t.Helper()
+	node := pdktest.NewNode(p.t).WithControl(p.plane)
+	built := pdktest.Build(p.t, pdktest.Options{Plugin: openidconnect.Plugin, Config: p.config(members), View: p.plane, Node: node})
+	return &gateway{Plugin: built, provider: p, chain: []*pdktest.Plugin{built}}
+}
+
+// with returns the same gateway as a browser with these cookies sees it.
+func (g *gateway) with(cookies jar) *gateway {
+	browser := *g
+	browser.jar = cookies
+	return &browser
+}
+
+func (g *gateway) do(r pdktest.Request) *pdktest.Result {
+	r.At = g.provider.now
+	x := g.NewExchange(r)
+	for name, value := range g.jar {
+		x.Request.Header.Add("Cookie", name+"="+value)
+	}
+	if g.prepare != nil {
+		g.prepare(x)
+	}
+	result := pdktest.Run(g.provider.t, x, g.chain, func(*pdk.Exchange) pdktest.Response {
+		return pdktest.Response{Header: [][2]string{{"Content-Type", "text/plain"}}}
+	})
+	for _, line := range x.Response.Header.Values(nil, "Set-Cookie") {
+		if c := must(http.ParseSetCookie(line)); c.MaxAge < 0 {
+			delete(g.jar, c.Name)
+		} else if g.jar != nil && len(line) <= 4096 {
+			g.jar[c.Name] = c.Value
+		}
+	}
+	return result
+}
+
+func (g *gateway) expect(status int, r pdktest.Request) *pdktest.Result {
+	g.provider.t.Helper()
+	result := g.do(r)
+	if result.Status != status || result.Err != nil || result.Called && status != 200 {
+		g.provider.t.Errorf("status %d, want %d: %s %v", result.Status, status, result.Body, result.Err)
+	}
+	return result
+}
+
+// login runs the authorization code flow and expects a status from the callback.
+func (g *gateway) login(status int, start pdktest.Request) *pdktest.Result {
+	g.provider.t.Helper()
+	return g.expect(status, g.provider.approve(g.expect(302, start)))
+}
+
+func get(path string, header ...string) pdktest.Request {
+	r := pdktest.Request{Path: path}
+	for pair := range slices.Chunk(header, 2) {
+		r.Header = append(r.Header, [2]string(pair))
+	}
+	return r
+}
+
+func post(path, form string) pdktest.Request {
+	r := get(path, "Content-Type", "application/x-www-form-urlencoded")
+	r.Method, r.Body = "POST", form
+	return r
+}
+
+func bearer(token string, header ...string) pdktest.Request {
+	return get("/", append(header, "Authorization", "Bearer "+token)...)
+}
+
+func basic(pair string, header ...string) pdktest.Request {
+	return get("/", append(header, "Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(pair)))...)
+}
+
+var (
+	home  = get("/")
+	alice = basic("alice:pass word")
+)
+
+func equal[T comparable](t *testing.T, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Errorf("got %#v, want %#v", got, want)
+	}
+}
+
+func contains(t *testing.T, got string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(got, part) {
+			t.Errorf("%q does not contain %q", got, part)
+		}
+	}
+}
+
+func TestRefusedConfigs(t *testing.T) {
+	p := newProvider(t)
+	for members, field := range map[string]string{
+		`"proof_of_possession_dpop":"strict"`:                            "proof_of_possession_dpop: not supported by Sluice",
+		`"session_storage":"memcached"`:                                  "not supported by Sluice",
+		`"proof_of_possession_mtls":"strict"`:                            "auth_methods",
+		`"upstream_headers_names":["a"]`:                                 "upstream_headers_claims",
+		`"token_post_args_values":["a"]`:                                 "token_post_args_names",
+		`"upstream_id_token_header":"a b"`:                               "upstream_id_token_header",
+		`"client_auth":["tls_client_auth"]`:                              "tls_client_auth_cert_id",
+		`"client_auth":["private_key_jwt"]`:                              "client_jwk",
+		`"client_auth":["private_key_jwt"],"client_jwk":[{"kty":"RSA"}]`: "client_jwk",
+		`"timeout":0`: "timeout",
+	} {
+		_, err := pdktest.TryBuild(t, pdktest.Options{Plugin: openidconnect.Plugin, Config: p.config(members)})
+		contains(t, fmt.Sprint(err), field)
+	}
+}
+
+func TestOlderFieldNames(t *testing.T) {
+	config := must(pdktest.Config(openidconnect.Plugin, newProvider(t).config(
+		`"session_redis_host":"r.test","session_redis_port":null,"session_cookie_lifetime":5,"session_cookie_samesite":"off"`)))
+	equal(t, gjson.GetBytes(config, "[redis.host,redis.port,session_rolling_timeout,session_cookie_same_site]").Raw, `["r.test",6379,5,"Default"]`)
+}

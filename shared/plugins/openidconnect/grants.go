@@ -1,0 +1,199 @@
+package openidconnect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+)
+
+// tryGrants exchanges a refresh token, a password or client credentials for tokens.
+func (r *request) tryGrants() (*identity, error) {
+	var refresh string
+	if r.AuthMethods.has(byRefreshToken) {
+		refresh, r.source = r.find(r.RefreshTokenParamName, r.RefreshTokenParamType, "header", "query", "body")
+	}
+	user := r.findPair(byPassword, r.PasswordParamType, "username", "password")
+	caller := r.findPair(byClientCredentials, r.ClientCredentialsParamType, "client_id", "client_secret")
+	if refresh == "" && user.name == "" && caller.name == "" {
+		return nil, errNoCredential
+	}
+	if max(len(refresh), len(user.name)+len(user.secret), len(caller.name)+len(caller.secret)) > maxCredential {
+		return nil, errors.New("credential too long")
+	}
+	granted, err := r.cached("grant", digest(refresh, user.name, user.secret, caller.name, caller.secret), func() (*identity, error) {
+		if refresh != "" {
+			return r.refreshGrant(strings.Clone(refresh))
+		}
+		// Basic authentication may be either. A configured client's ID is not tried as a username.
+		if user.name != "" && (user != caller || !slices.Contains(r.ClientID, user.name)) {
+			if id, err := r.passwordGrant(user); err == nil || isOutage(err) || user != caller {
+				return id, err
+			}
+		}
+		return r.clientCredentialsGrant(caller)
+	})
+	if err != nil {
+		return nil, err
+	}
+	switch granted.Method {
+	case byPassword:
+		r.source = user.source
+	case byClientCredentials:
+		r.source = caller.source
+	}
+	// A separate entry, because introspection and userinfo have their own cache settings.
+	return r.cached("granted", r.x.Text.Concat(granted.Access, " ", granted.IDToken, " ", granted.Refresh), func() (*identity, error) {
+		id, err := r.identify(granted.tokenSet, !r.IgnoreSignature.has(granted.Method))
+		if err == nil {
+			id.freshUntil = min(id.freshUntil, granted.freshUntil)
+		}
+		return id, err
+	})
+}
+
+func (r *request) tokenCall(grantType string) *idp.Call {
+	c := r.newCall(&r.calls.token)
+	c.Args.Set("grant_type", grantType)
+	return c
+}
+
+func (r *request) refreshGrant(token string) (*identity, error) {
+	c := r.tokenCall("refresh_token")
+	c.Args.Set("refresh_token", token)
+	return r.grant(byRefreshToken, c)
+}
+
+func (r *request) passwordGrant(user secretPair) (*identity, error) {
+	c := r.tokenCall("password")
+	c.Args.Set("username", user.name)
+	c.Args.Set("password", user.secret)
+	r.addScopes(c.Args)
+	return r.grant(byPassword, c)
+}
+
+// clientCredentialsGrant forwards the caller's secret. It must never authenticate with the
+// gateway's own key or certificate, which would admit anyone who knows the client ID.
+func (r *request) clientCredentialsGrant(caller secretPair) (*identity, error) {
+	c := r.tokenCall("client_credentials")
+	if c.Auth = cmp.Or(c.Auth, c.Client.Auth, nth(r.ClientAuth, 0)); c.Auth != idp.SecretPost {
+		c.Auth = idp.SecretBasic
+	}
+	c.Client = &idp.Client{ID: caller.name, Secret: caller.secret, Auth: c.Auth}
+	r.addScopes(c.Args)
+	return r.grant(byClientCredentials, c)
+}
+
+// grant calls the token endpoint and verifies the tokens. Pass the result's tokenSet to identify.
+func (r *request) grant(m method, c *idp.Call) (*identity, error) {
+	token, err := r.provider.Grant(c)
+	if err != nil {
+		return nil, err
+	}
+	id := r.newIdentity(tokenSet{Method: m, Client: r.clients[r.client].ID, Access: token.AccessToken, Refresh: token.RefreshToken})
+	id.IDToken, _ = token.Extra("id_token").(string)
+	id.Scope, _ = token.Extra("scope").(string)
+	if !token.Expiry.IsZero() {
+		id.Expires = r.now + int64(time.Until(token.Expiry).Round(time.Second).Seconds())
+	}
+	if err := r.readTokens(id, !r.IgnoreSignature.has(m)); err != nil {
+		return nil, err
+	}
+	if id.IDToken != "" && r.VerifyClaims {
+		if err := r.checkIDToken(id, c.Client.ID); err != nil {
+			return nil, fmt.Errorf("ID token: %w", err)
+		}
+	}
+	if id.accessClaims == "" && r.readsClaims() {
+		// An opaque token has claims only through introspection, where the provider offers it.
+		call := r.introspectionCall(id.Access)
+		if m == byClientCredentials {
+			call.Client, call.Auth = c.Client, ""
+		}
+		body, err := r.provider.Introspect(call)
+		if isOutage(err) {
+			return nil, err
+		}
+		if gjson.Get(body, "active").Bool() {
+			id.Introspection = body
+		}
+	}
+	if err := id.readTimes(); err != nil {
+		return nil, err
+	}
+	id.freshUntil = r.cacheUntil(r.CacheTokens, id.Expires)
+	return id, nil
+}
+
+// readsClaims reports whether the config uses claims beyond the subject.
+func (c *config) readsClaims() bool {
+	lists := slices.Concat(c.ScopesRequired, c.AudienceRequired, c.GroupsRequired, c.RolesRequired, c.ClaimsForbidden,
+		c.ConsumerGroupsClaim, c.AuthenticatedGroupsClaim, c.UpstreamHeadersClaims, c.DownstreamHeadersClaims)
+	return len(lists)+len(c.ConsumerClaims)+len(c.UpstreamHeaders)+len(c.DownstreamHeaders) > 0 ||
+		c.UpstreamIntrospectionHeader != "" || c.DownstreamIntrospectionHeader != "" || slices.Contains(c.LoginTokens, "introspection") ||
+		len(c.CredentialClaim) > 0 && c.CredentialClaim[0] != "sub"
+}
+
+// identify returns the identity of tokens that grant has verified, now or for a session.
+func (r *request) identify(t tokenSet, verify bool) (*identity, error) {
+	id := r.newIdentity(t)
+	if err := r.readTokens(id, verify); err != nil {
+		return nil, err
+	}
+	if r.IntrospectJWTTokens && id.accessClaims != "" && !r.expired(id) {
+		if err := r.introspect(id); err != nil {
+			return nil, err
+		}
+	}
+	return r.complete(id)
+}
+
+func (r *request) readTokens(id *identity, verify bool) error {
+	if idp.IsJWT(id.Access) {
+		if err := r.readAccessToken(id, verify); err != nil {
+			return err
+		}
+		// Entra ID's v2 token endpoint returns access tokens under its v1 issuer.
+		if err := r.checkIssuer(gjson.Get(id.accessClaims, "iss").Str, false); err != nil {
+			return err
+		}
+	}
+	if id.IDToken == "" {
+		return nil
+	}
+	t, key, err := r.parseJWT(id.IDToken, verify)
+	if err != nil {
+		return fmt.Errorf("ID token: %w", err)
+	}
+	id.idClaims, id.idKey = t.Claims, key
+	return r.checkIssuer(gjson.Get(id.idClaims, "iss").Str, false)
+}
+
+// checkIDToken validates a new ID token's claims (OpenID Connect Core, section 3.1.3.7).
+// readTokens has checked its signature, against keys whose refetches are bounded.
+func (r *request) checkIDToken(id *identity, clientID string) error {
+	token, err := oidc.NewVerifier("", nil, &oidc.Config{
+		ClientID: clientID, SupportedSigningAlgs: algorithmNames(), SkipIssuerCheck: true, InsecureSkipSignatureCheck: true,
+		Now: func() time.Time { return r.x.Start.Add(-idp.Seconds(r.Leeway)) },
+	}).Verify(context.Background(), id.IDToken)
+	if err != nil {
+		return err
+	}
+	if party := gjson.Get(id.idClaims, "azp"); token.Subject == "" || party.Exists() && party.Str != clientID {
+		return errors.New("sub is missing or azp is another client")
+	}
+	if token.AccessTokenHash != "" && id.idKey != nil {
+		if err := token.VerifyAccessToken(id.Access); err != nil {
+			return err
+		}
+	}
+	return r.checkIssuer(token.Issuer, true)
+}

@@ -1,0 +1,185 @@
+package openidconnect
+
+import (
+	"encoding/base64"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/pdk/websession"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+)
+
+const headerGroups = "X-Authenticated-Groups"
+
+// consumerHeaders are set by whichever plugin authenticates the request.
+var consumerHeaders = []string{auth.HeaderID, auth.HeaderCustomID, auth.HeaderUsername, auth.HeaderCredential, auth.HeaderAnonymous}
+
+// headerRule sets a header from an identity, unless the value is "".
+type headerRule struct {
+	name, scheme string
+	value        func(*identity) string
+}
+
+// splitHeaderSpec reads a header name, or Kong's authorization:bearer and authorization:basic.
+func splitHeaderSpec(spec string) (name, scheme string) {
+	switch name, suffix, _ := strings.Cut(spec, ":"); strings.ToLower(suffix) {
+	case "bearer":
+		return http.CanonicalHeaderKey(name), "Bearer "
+	case "basic":
+		return http.CanonicalHeaderKey(name), "Basic "
+	}
+	return spec, ""
+}
+
+func (p *plugin) buildHeaderRules() {
+	add := func(upstream, downstream string, value func(*identity) string) {
+		if name, scheme := splitHeaderSpec(upstream); name != "" {
+			p.upstreamRules = append(p.upstreamRules, headerRule{name, scheme, value})
+			// Authorization is overwritten on success, and otherwise left for other plugins.
+			if !pdk.EqualFold(name, "Authorization") {
+				p.reserved = append(p.reserved, name)
+			}
+		}
+		if name, scheme := splitHeaderSpec(downstream); name != "" {
+			p.downstreamRules = append(p.downstreamRules, headerRule{name, scheme, value})
+		}
+	}
+	add(p.UpstreamAccessTokenHeader, p.DownstreamAccessTokenHeader, func(id *identity) string { return id.Access })
+	add(p.UpstreamIDTokenHeader, p.DownstreamIDTokenHeader, func(id *identity) string { return id.IDToken })
+	add(p.UpstreamRefreshTokenHeader, p.DownstreamRefreshTokenHeader, func(id *identity) string { return id.Refresh })
+	add(p.UpstreamAccessTokenJWKHeader, p.DownstreamAccessTokenJWKHeader, func(id *identity) string { return encodeKey(id.accessKey) })
+	add(p.UpstreamIDTokenJWKHeader, p.DownstreamIDTokenJWKHeader, func(id *identity) string { return encodeKey(id.idKey) })
+	add(p.UpstreamIntrospectionHeader, p.DownstreamIntrospectionHeader, func(id *identity) string { return encodeJSON(id.Introspection) })
+	add(p.UpstreamUserInfoHeader, p.DownstreamUserInfoHeader, func(id *identity) string { return encodeJSON(id.userInfo) })
+	p.upstreamRules = append(p.upstreamRules, headerRule{name: headerGroups, value: func(id *identity) string { return strings.Join(id.groups, ", ") }})
+
+	claim := func(path ...string) func(*identity) string {
+		return func(id *identity) string { return headerValue(id.claim(path...)) }
+	}
+	for i, name := range p.UpstreamHeadersNames {
+		add(name, "", claim(p.UpstreamHeadersClaims[i]))
+	}
+	for i, name := range p.DownstreamHeadersNames {
+		add("", name, claim(p.DownstreamHeadersClaims[i]))
+	}
+	for _, h := range p.UpstreamHeaders {
+		add(h.Header, "", claim(h.Path...))
+	}
+	for _, h := range p.DownstreamHeaders {
+		add("", h.Header, claim(h.Path...))
+	}
+	p.reserved = slices.Concat(p.reserved, websession.HeaderNames(p.SessionRequestHeaders), []string{p.UpstreamSessionIDHeader, "X-Consumer-Groups"})
+}
+
+func encodeJSON(object string) string { return base64.StdEncoding.EncodeToString([]byte(object)) }
+
+func encodeKey(k *idp.Key) string {
+	if k == nil {
+		return ""
+	}
+	return encodeJSON(string(k.JSON))
+}
+
+// headerValue joins arrays with commas and encodes objects in base64. A value with control
+// characters becomes "".
+func headerValue(claim gjson.Result) string {
+	switch {
+	case claim.IsObject():
+		return encodeJSON(claim.Raw)
+	case claim.IsArray():
+		var values []string
+		for _, element := range claim.Array() {
+			values = append(values, headerValue(element))
+		}
+		return strings.Join(values, ", ")
+	case httpguts.ValidHeaderFieldValue(claim.String()):
+		return claim.String()
+	}
+	return ""
+}
+
+func applyRules(rules []headerRule, id *identity) (fields []pdk.Field) {
+	for _, rule := range rules {
+		if value := rule.value(id); value != "" && httpguts.ValidHeaderFieldValue(value) {
+			fields = append(fields, pdk.Field{Name: rule.name, Value: rule.scheme + value})
+		}
+	}
+	return fields
+}
+
+// stripReserved removes identity headers that the client sent. It keeps those that an
+// authentication plugin has set, which never contain underscores.
+func (p *plugin) stripReserved(x *pdk.Exchange) {
+	identified := x.Consumer != nil || x.Credential.ID != "" || x.Credential.Token != ""
+	x.Request.Header.DelFunc(func(f *pdk.Field) bool {
+		switch {
+		case f.Name == "":
+			return false
+		case matchesHeader(f.Name, p.reserved...):
+			return true
+		case f.Name[0]|0x20 != 'x':
+			return false
+		case matchesHeader(f.Name, consumerHeaders...):
+			return !identified || strings.Contains(f.Name, "_")
+		}
+		return matchesHeader(f.Name, headerGroups) && (len(x.Groups) == 0 || strings.Contains(f.Name, "_"))
+	})
+}
+
+// matchesHeader compares like CGI-style upstreams do, for which X_User and X-User are the same.
+func matchesHeader(name string, candidates ...string) bool {
+	fold := func(c byte) byte {
+		if c == '_' {
+			return '-'
+		}
+		return c | 0x20
+	}
+	for _, candidate := range candidates {
+		same := len(candidate) == len(name)
+		for i := 0; same && i < len(name); i++ {
+			same = fold(name[i]) == fold(candidate[i])
+		}
+		if same {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *request) setUpstreamHeaders(id *identity) {
+	r.x.Groups = nil
+	r.stripReserved(r.x)
+	r.x.Groups = id.groups
+	r.setHeaders(&r.x.Request.Header, id.upstream, r.UpstreamSessionIDHeader, r.SessionRequestHeaders)
+}
+
+func (r *request) setResponseHeaders() {
+	response := &r.x.Response
+	for _, cookie := range r.cookies {
+		response.Header.Add("Set-Cookie", cookie)
+	}
+	if r.admitted != nil {
+		r.setHeaders(&response.Header, r.admitted.downstream, r.DownstreamSessionIDHeader, r.SessionResponseHeaders)
+	}
+}
+
+func (r *request) setHeaders(h *pdk.Header, fields []pdk.Field, sessionIDHeader string, sessionProperties []string) {
+	for _, f := range fields {
+		h.Set(f.Name, f.Value)
+	}
+	if r.session.ID == "" {
+		return
+	}
+	if sessionIDHeader != "" {
+		h.Set(sessionIDHeader, r.session.ID)
+	}
+	if len(sessionProperties) > 0 {
+		r.session.SetHeaders(r.x, h, sessionProperties, r.sessions.cookie.timeouts, r.now)
+	}
+}

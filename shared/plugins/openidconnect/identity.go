@@ -1,0 +1,182 @@
+package openidconnect
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/oauth2"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+)
+
+// tokenSet is the result of authentication, and what a session stores.
+type tokenSet struct {
+	Method method `json:"m"`
+	// Client is the ID of the configured client that was selected.
+	Client  string `json:"c,omitempty"`
+	Access  string `json:"a"`
+	IDToken string `json:"i,omitempty"`
+	Refresh string `json:"r,omitempty"`
+	// Expires is the access token's expiry in Unix seconds, 0 if unknown.
+	Expires int64 `json:"e,omitempty"`
+	// Scope is what the token endpoint granted.
+	Scope string `json:"s,omitempty"`
+	// Introspection is a JSON object, or "".
+	Introspection string `json:"n,omitempty"`
+}
+
+// identity is a verified tokenSet and all that one config derives from it. It is shared
+// between requests, and immutable except for its atomic fields.
+type identity struct {
+	tokenSet
+	accessClaims, idClaims, userInfo string // JSON objects, or ""
+
+	// What the verification depends on.
+	provider         *idp.Provider
+	accessKey, idKey *idp.Key
+	gatewayToken     *oauth2.Token
+	revocationKey    string
+	freshUntil       int64
+
+	// What is checked on every request.
+	notBefore, authTime int64
+	thumbprint          string // of the certificate that the token is bound to
+	sessionClaim        string
+	forbidden           error
+	consumerNames       []string
+	consumerGroupNames  []string
+
+	credential           pdk.Credential
+	groups               []string
+	upstream, downstream []pdk.Field
+
+	// Results of earlier requests, reused to avoid allocations.
+	consumerGroups atomic.Pointer[[]*entity.ConsumerGroup]
+	issued         atomic.Pointer[issuedSession]
+}
+
+// issuanceSkew is how far ahead the provider's clock may be when it issues a token, in seconds.
+const issuanceSkew = 60
+
+func (r *request) newIdentity(t tokenSet) *identity {
+	return &identity{tokenSet: t, provider: r.provider, freshUntil: math.MaxInt64, revocationKey: r.revocationKey(t.Access)}
+}
+
+// size estimates the memory of an identity, including a session issued for it.
+func (id *identity) size() int {
+	n := 1024 + 4*(len(id.Access)+len(id.IDToken)+len(id.Refresh)+len(id.Introspection)) + len(id.userInfo)
+	for _, f := range slices.Concat(id.upstream, id.downstream) {
+		n += 32 + len(f.Value)
+	}
+	return n + 16*(len(id.groups)+len(id.consumerGroupNames))
+}
+
+// accessClaim returns a claim about the access token.
+func (id *identity) accessClaim(path ...string) gjson.Result {
+	return findClaim(path, id.Introspection, id.accessClaims)
+}
+
+// claim returns a claim about the access token or the user.
+func (id *identity) claim(path ...string) gjson.Result {
+	return findClaim(path, id.Introspection, id.accessClaims, id.idClaims, id.userInfo)
+}
+
+func findClaim(path []string, objects ...string) gjson.Result {
+	for _, object := range objects {
+		if object == "" || len(path) == 0 {
+			continue
+		}
+		v := gjson.Parse(object)
+		for _, name := range path {
+			if v.Type != gjson.JSON { // gjson would search the text of a string
+				v = gjson.Result{}
+				break
+			}
+			v = v.Get(gjson.Escape(name))
+		}
+		if v.Type != gjson.Null {
+			return v
+		}
+	}
+	return gjson.Result{}
+}
+
+// claimValues returns the elements of an array, or the words of a scalar.
+func claimValues(v gjson.Result) (values []string) {
+	if v.Type != gjson.JSON {
+		return strings.FieldsFunc(v.String(), func(c rune) bool { return c == ' ' })
+	}
+	for _, element := range v.Array() {
+		if element.Type != gjson.JSON && element.String() != "" {
+			values = append(values, element.String())
+		}
+	}
+	return values
+}
+
+// readTimes narrows the identity's validity to the time claims of its access token.
+func (id *identity) readTimes() error {
+	for _, object := range []string{id.accessClaims, id.Introspection} {
+		for _, name := range []string{"exp", "nbf", "iat"} {
+			v := gjson.Get(object, name)
+			at := int64(min(max(v.Num, 1), 1<<40))
+			switch {
+			case v.Type == gjson.Null:
+			case v.Type != gjson.Number:
+				return fmt.Errorf("the %s claim is not a number", name)
+			case name == "exp":
+				id.Expires = min(at, cmp.Or(id.Expires, at))
+			case name == "nbf" && id.Method&byAccessToken != 0:
+				id.notBefore = max(id.notBefore, at)
+			default:
+				id.notBefore = max(id.notBefore, at-issuanceSkew)
+			}
+		}
+	}
+	return nil
+}
+
+// complete derives the rest of an identity from its verified tokens.
+func (r *request) complete(id *identity) (*identity, error) {
+	if r.records.has(r.x, id.revocationKey) {
+		return nil, errRevoked
+	}
+	if err := id.readTimes(); err != nil {
+		return nil, err
+	}
+	wantsUserInfo := r.SearchUserInfo || r.UpstreamUserInfoHeader != "" || r.DownstreamUserInfoHeader != ""
+	if wantsUserInfo && id.userInfo == "" && id.Method != byKongOAuth2 && !r.expired(id) {
+		// Tokens without a user are refused there, and simply have no such claims.
+		if err := r.fetchUserInfo(id); isOutage(err) {
+			return nil, err
+		}
+	}
+	if r.MaxAge != nil {
+		id.authTime = id.claim("auth_time").Int()
+	}
+	if r.ProofMTLS != "off" {
+		id.thumbprint = id.accessClaim("cnf", "x5t#S256").String()
+	}
+	if r.JWTSessionCookie != "" {
+		id.sessionClaim = id.accessClaim(r.JWTSessionClaim).String()
+	}
+	id.forbidden = r.checkClaims(id)
+	for _, path := range r.ConsumerClaims {
+		if v := id.claim(path...); v.Type == gjson.String || v.Type == gjson.Number {
+			id.consumerNames = append(id.consumerNames, v.String())
+		}
+	}
+	id.consumerGroupNames = claimValues(id.claim(r.ConsumerGroupsClaim...))
+	id.groups = slices.Clip(claimValues(id.claim(r.AuthenticatedGroupsClaim...)))
+	name := headerValue(id.claim(r.CredentialClaim...))
+	id.credential = pdk.Credential{ID: name, Key: name, Token: id.Access}
+	id.upstream, id.downstream = applyRules(r.upstreamRules, id), applyRules(r.downstreamRules, id)
+	return id, nil
+}

@@ -1,0 +1,129 @@
+package idp
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/tidwall/gjson"
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+)
+
+// Call is one request to an endpoint. Args and Header must not be nil, and are modified.
+type Call struct {
+	Now    time.Time
+	Client *Client
+	// Auth overrides the client's authentication method.
+	Auth string
+	// Certificate is presented with the mTLS methods.
+	Certificate *entity.Certificate
+	Args        url.Values
+	Header      http.Header
+}
+
+// Grant calls the token endpoint with the grant_type in c.Args.
+func (p *Provider) Grant(c *Call) (*oauth2.Token, error) {
+	address, client, err := p.connect(c, func(e *Endpoints) string { return e.Token })
+	if err == nil {
+		err = c.authenticate(address)
+	}
+	if err != nil {
+		return nil, err
+	}
+	// This is the one x/oauth2 entry point that takes any grant type with extra arguments.
+	grant := clientcredentials.Config{TokenURL: address, EndpointParams: c.Args, AuthStyle: oauth2.AuthStyleInParams}
+	token, err := grant.Token(context.WithValue(p.ctx, oauth2.HTTPClient, client))
+	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		return nil, statusError("token endpoint", refused.Response.StatusCode, refused.ErrorCode)
+	}
+	if err != nil {
+		return nil, Unavailable("token endpoint", err)
+	}
+	return token, nil
+}
+
+// Introspect returns the introspection response (RFC 7662) as a JSON object.
+func (p *Provider) Introspect(c *Call) (string, error) {
+	return object(p.post(c, "introspection endpoint", func(e *Endpoints) string { return e.Introspection }))
+}
+
+// Revoke revokes a token (RFC 7009).
+func (p *Provider) Revoke(c *Call) error {
+	_, err := p.post(c, "revocation endpoint", func(e *Endpoints) string { return e.Revocation })
+	return err
+}
+
+// PushAuthorization sends an authorization request (RFC 9126) and returns its request_uri.
+func (p *Provider) PushAuthorization(c *Call) (string, error) {
+	body, err := object(p.post(c, "pushed authorization endpoint", func(e *Endpoints) string { return e.PushedAuthorization }))
+	return gjson.Get(body, "request_uri").Str, err
+}
+
+// UserInfo returns the claims about an access token's user as a JSON object.
+func (p *Provider) UserInfo(c *Call, token string) (string, error) {
+	address, client, err := p.connect(c, func(e *Endpoints) string { return e.UserInfo })
+	if err != nil {
+		return "", err
+	}
+	c.Header.Set("Authorization", "Bearer "+token)
+	return object(p.exchange("userinfo endpoint", client, WithQuery(address, c.Args), nil))
+}
+
+func (p *Provider) connect(c *Call, pick func(*Endpoints) string) (string, *http.Client, error) {
+	mutualTLS := c.method() == TLS || c.method() == SelfSignedTLS
+	address, err := p.Endpoint(c.Now, mutualTLS, pick)
+	if err != nil {
+		return "", nil, err
+	}
+	t := p.plain
+	if mutualTLS {
+		if t, err = p.transportWith(c.Certificate); err != nil {
+			return "", nil, Unavailable("tls_client_auth_cert_id", err)
+		}
+	}
+	return address, p.client(t, c.Header), nil
+}
+
+func (p *Provider) post(c *Call, name string, pick func(*Endpoints) string) ([]byte, error) {
+	address, client, err := p.connect(c, pick)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.authenticate(address); err != nil {
+		return nil, err
+	}
+	return p.exchange(name, client, address, c.Args)
+}
+
+func (p *Provider) exchange(name string, client *http.Client, address string, form url.Values) ([]byte, error) {
+	status, body, err := p.send(client, address, form)
+	if err != nil {
+		return nil, Unavailable(name, err)
+	}
+	if status/100 != 2 {
+		return nil, statusError(name, status, gjson.GetBytes(body, "error").Str)
+	}
+	return body, nil
+}
+
+// statusError tells a rejected credential from a failing provider.
+func statusError(name string, status int, code string) error {
+	err := fmt.Errorf("status %d, error %.64q", status, code)
+	if status >= 500 || status == http.StatusTooManyRequests {
+		return Unavailable(name, err)
+	}
+	return fmt.Errorf("%s: %w", name, err)
+}
+
+func object(body []byte, err error) (string, error) {
+	if err == nil && !isObject(body) {
+		return "", Unavailable("read provider response", errors.New("not a JSON object"))
+	}
+	return string(body), err
+}

@@ -1,0 +1,95 @@
+package idp
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// minFetchInterval separates scheduled fetches, and retries of a document that never loaded.
+const minFetchInterval = time.Second
+
+// document is a remote resource, cached with stale-while-revalidate and stale-if-error. At
+// most one fetch runs at a time.
+type document[T any] struct {
+	provider *Provider
+	fetch    func(now time.Time, old *T) (*T, error)
+
+	value atomic.Pointer[T]
+	due   atomic.Int64 // of the next fetch, in Unix nanoseconds
+
+	mu       sync.Mutex
+	inFlight chan struct{} // closed when the running fetch ends
+	forced   time.Time
+	err      error
+}
+
+// get returns the cached value. It waits for a fetch only when there is none.
+func (d *document[T]) get(now time.Time) (*T, error) {
+	if v := d.cached(now); v != nil {
+		return v, nil
+	}
+	return d.await(d.start(now, false))
+}
+
+// cached returns the value or nil, and revalidates a stale one in the background.
+func (d *document[T]) cached(now time.Time) *T {
+	v := d.value.Load()
+	if v != nil && now.UnixNano() >= d.due.Load() {
+		d.start(now, false)
+	}
+	return v
+}
+
+// start begins a fetch if one is due. With force it also refetches a fresh value, once per
+// rediscovery_lifetime. It returns the running fetch, or nil.
+func (d *document[T]) start(now time.Time, force bool) <-chan struct{} {
+	c := &d.provider.config
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	old := d.value.Load()
+	switch {
+	case d.inFlight != nil:
+		return d.inFlight
+	case force && old != nil && now.Sub(d.forced) >= Seconds(c.RediscoveryLifetime):
+		d.forced = now
+	case now.UnixNano() < d.due.Load():
+		return nil
+	}
+	schedule := func(after time.Duration) { d.due.Store(now.Add(max(after, minFetchInterval)).UnixNano()) }
+	schedule(Seconds(c.CacheTTL))
+	d.inFlight = make(chan struct{})
+	d.provider.fetches.Go(func() {
+		began := time.Now()
+		v, err := d.fetch(now, old)
+		if err != nil {
+			d.provider.log.Warn("cannot fetch provider metadata or keys", "issuer", d.provider.Issuer, "cached", old != nil, "error", err)
+		}
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		switch {
+		case err == nil:
+			d.value.Store(v)
+		case old == nil:
+			schedule(time.Since(began) + minFetchInterval)
+		default:
+			schedule(time.Since(began) + Seconds(c.RediscoveryLifetime))
+		}
+		close(d.inFlight)
+		d.inFlight, d.err = nil, err
+	})
+	return d.inFlight
+}
+
+// await returns the value after a fetch that start returned. It fails only if there is none.
+func (d *document[T]) await(fetch <-chan struct{}) (*T, error) {
+	if fetch != nil {
+		<-fetch
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if v := d.value.Load(); v != nil {
+		return v, nil
+	}
+	return nil, d.err
+}

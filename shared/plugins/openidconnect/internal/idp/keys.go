@@ -1,0 +1,196 @@
+package idp
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+	"github.com/tidwall/gjson"
+)
+
+// Algorithms are the accepted signature algorithms. "none" is never accepted.
+var Algorithms = []jose.SignatureAlgorithm{
+	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512,
+	jose.ES256, jose.ES384, jose.ES512, jose.EdDSA, jose.HS256, jose.HS384, jose.HS512,
+}
+
+var errSignature = errors.New("invalid signature")
+
+// Key is a public signing key of the provider.
+type Key struct {
+	// JSON is the JWK as published.
+	JSON []byte
+
+	jwk     jose.JSONWebKey
+	retired atomic.Bool
+}
+
+// Trusts reports whether the provider still publishes a key, as far as is known, and
+// revalidates stale key sets in the background. It does not allocate.
+func (p *Provider) Trusts(now time.Time, k *Key) bool {
+	for _, set := range p.keySets {
+		set.cached(now)
+	}
+	return !k.retired.Load()
+}
+
+// fetchKeys loads a key set; address "" is the discovered one. Keys of old that are no longer
+// in it are retired.
+func (p *Provider) fetchKeys(now time.Time, address string, old *[]*Key) (*[]*Key, error) {
+	var keys, before []*Key
+	if old != nil {
+		before = *old
+	}
+	primary := address == p.config.JWKSEndpoint
+	if address == "" {
+		m, err := p.Metadata(now)
+		if err != nil {
+			return nil, err
+		}
+		if address = m.JWKSURI; address == "" {
+			return &before, nil
+		}
+	} else if !strings.Contains(address, "://") {
+		address = "https://" + address
+	}
+	var set struct {
+		Keys []json.RawMessage `json:"keys"`
+	}
+	if err := p.getJSON(address, primary, &set); err != nil {
+		return nil, Unavailable("fetch JWKS", err)
+	}
+	if set.Keys == nil {
+		return nil, Unavailable("fetch JWKS", errors.New(`the document has no "keys"`))
+	}
+	for _, raw := range set.Keys {
+		k := &Key{JSON: raw}
+		if i := slices.IndexFunc(before, func(k *Key) bool { return bytes.Equal(k.JSON, raw) }); i >= 0 {
+			keys = append(keys, before[i])
+		} else if k.jwk.UnmarshalJSON(raw) == nil && k.jwk.IsPublic() && k.jwk.Use != "enc" {
+			keys = append(keys, k) // RFC 7517, section 5: keys that are not understood are skipped
+		}
+	}
+	for _, k := range before {
+		k.retired.Store(!slices.Contains(keys, k))
+	}
+	return &keys, nil
+}
+
+// JWT is a parsed token whose signature has not been verified.
+type JWT struct {
+	// Claims is a JSON object.
+	Claims string
+
+	signed *jose.JSONWebSignature
+}
+
+// IsJWT tells a JWS, valid or not, from an opaque token.
+func IsJWT(token string) bool {
+	header, rest, _ := strings.Cut(token, ".")
+	b, err := base64.RawURLEncoding.DecodeString(header)
+	return err == nil && strings.Count(rest, ".") == 1 && isObject(b)
+}
+
+// ParseJWT parses a compact JWS.
+func ParseJWT(token string) (*JWT, error) {
+	signed, err := jose.ParseSignedCompact(token, Algorithms)
+	if err != nil {
+		return nil, errors.New("malformed token or unsupported algorithm")
+	}
+	claims := signed.UnsafePayloadWithoutVerification()
+	if !isObject(claims) {
+		return nil, errors.New("the token's claims are not a JSON object")
+	}
+	return &JWT{Claims: string(claims), signed: signed}, nil
+}
+
+func isObject(b []byte) bool {
+	return bytes.HasPrefix(bytes.TrimSpace(b), []byte("{")) && gjson.ValidBytes(b)
+}
+
+// Algorithm returns the token's alg header.
+func (t *JWT) Algorithm() string { return t.signed.Signatures[0].Header.Algorithm }
+
+// Symmetric reports whether the token claims an HMAC signature.
+func (t *JWT) Symmetric() bool { return strings.HasPrefix(t.Algorithm(), "HS") }
+
+// Verify checks a token's signature and returns the key that made it. HMAC signatures are
+// checked against secret only, never against a published key, and have a nil Key. Keys and
+// URLs in the token's own header are ignored.
+func (p *Provider) Verify(now time.Time, t *JWT, secret string) (*Key, error) {
+	if t.Symmetric() {
+		if _, err := t.signed.Verify([]byte(secret)); err != nil || secret == "" {
+			return nil, errSignature
+		}
+		return nil, nil
+	}
+	tried := make([]*[]*Key, len(p.keySets))
+	for i, set := range p.keySets {
+		tried[i] = set.cached(now)
+		if k := t.signer(tried[i]); k != nil {
+			return k, nil
+		}
+	}
+	// The key may be new. A bad signature under a known kid must not use up the refetch.
+	unknown := !slices.ContainsFunc(tried, t.namesKeyOf)
+	type result struct {
+		keys *[]*Key
+		err  error
+	}
+	results := make(chan result, len(p.keySets))
+	for _, set := range p.keySets {
+		// Concurrently, so that a key server that hangs does not delay the others.
+		p.fetches.Go(func() {
+			keys, err := set.await(set.start(now, unknown))
+			results <- result{keys, err}
+		})
+	}
+	var outage error
+	loaded := false
+	for range p.keySets {
+		r := <-results
+		if r.err != nil {
+			outage = r.err
+			continue
+		}
+		loaded = loaded || len(*r.keys) > 0
+		if slices.Contains(tried, r.keys) {
+			continue
+		}
+		if k := t.signer(r.keys); k != nil {
+			return k, nil
+		}
+	}
+	if outage != nil && !loaded {
+		return nil, outage
+	}
+	return nil, errSignature
+}
+
+func (t *JWT) namesKeyOf(keys *[]*Key) bool {
+	id := t.signed.Signatures[0].Header.KeyID
+	return keys != nil && id != "" && slices.ContainsFunc(*keys, func(k *Key) bool { return k.jwk.KeyID == id })
+}
+
+// signer returns the key that verifies the token, or nil.
+func (t *JWT) signer(keys *[]*Key) *Key {
+	if keys == nil {
+		return nil
+	}
+	header := &t.signed.Signatures[0].Header
+	matches := func(a, b string) bool { return a == b || a == "" || b == "" }
+	for _, k := range *keys {
+		if matches(k.jwk.KeyID, header.KeyID) && matches(k.jwk.Algorithm, header.Algorithm) {
+			if _, err := t.signed.Verify(k.jwk.Key); err == nil {
+				return k
+			}
+		}
+	}
+	return nil
+}

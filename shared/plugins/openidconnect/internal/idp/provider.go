@@ -1,0 +1,194 @@
+// Package idp is the client of an OpenID provider: discovery, signing keys, and the token,
+// introspection, userinfo, revocation and pushed authorization endpoints. It knows nothing
+// about proxied requests or sessions.
+package idp
+
+import (
+	"context"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+)
+
+// ErrUnavailable marks errors that say nothing about the credential: a server is down, timed
+// out or sent an unusable response.
+var ErrUnavailable = errors.New("dependency unavailable")
+
+// ErrNoEndpoint means that an endpoint is neither configured nor discovered.
+var ErrNoEndpoint = errors.New("the provider has no such endpoint")
+
+// Unavailable wraps the error of an operation in ErrUnavailable.
+func Unavailable(operation string, err error) error {
+	if u, ok := errors.AsType[*url.Error](err); ok {
+		err = u.Err // the URL may hold secrets
+	}
+	return fmt.Errorf("%w: %s: %w", ErrUnavailable, operation, err)
+}
+
+// Config holds the plugin fields that describe the provider. Plugin configs that agree on
+// them share one Provider. Timeout is in milliseconds, other durations in seconds.
+type Config struct {
+	Endpoints
+	Issuer                  string   `json:"issuer"`
+	UsingPseudoIssuer       bool     `json:"using_pseudo_issuer"`
+	DiscoveryHeadersNames   []string `json:"discovery_headers_names"`
+	DiscoveryHeadersValues  []string `json:"discovery_headers_values"`
+	JWKSEndpoint            string   `json:"jwks_endpoint"`
+	ExtraJWKSURIs           []string `json:"extra_jwks_uris"`
+	MTLSToken               string   `json:"mtls_token_endpoint"`
+	MTLSIntrospection       string   `json:"mtls_introspection_endpoint"`
+	MTLSRevocation          string   `json:"mtls_revocation_endpoint"`
+	RediscoveryLifetime     float64  `json:"rediscovery_lifetime"`
+	CacheTTL                float64  `json:"cache_ttl"`
+	Timeout                 float64  `json:"timeout"`
+	Keepalive               bool     `json:"keepalive"`
+	SSLVerify               bool     `json:"ssl_verify"`
+	TLSClientAuthCertID     string   `json:"tls_client_auth_cert_id"`
+	TLSClientAuthSSLVerify  bool     `json:"tls_client_auth_ssl_verify"`
+	HTTPProxy               string   `json:"http_proxy"`
+	HTTPProxyAuthorization  string   `json:"http_proxy_authorization"`
+	HTTPSProxy              string   `json:"https_proxy"`
+	HTTPSProxyAuthorization string   `json:"https_proxy_authorization"`
+	NoProxy                 string   `json:"no_proxy"`
+}
+
+// Endpoints have the same names in the plugin's config and in the discovery document.
+type Endpoints struct {
+	Authorization       string `json:"authorization_endpoint"`
+	PushedAuthorization string `json:"pushed_authorization_request_endpoint"`
+	Token               string `json:"token_endpoint"`
+	Introspection       string `json:"introspection_endpoint"`
+	UserInfo            string `json:"userinfo_endpoint"`
+	Revocation          string `json:"revocation_endpoint"`
+	EndSession          string `json:"end_session_endpoint"`
+}
+
+// Metadata is the discovery document (RFC 8414).
+type Metadata struct {
+	Endpoints
+	Issuer        string    `json:"issuer"`
+	JWKSURI       string    `json:"jwks_uri"`
+	MTLSAliases   Endpoints `json:"mtls_endpoint_aliases"`
+	RequirePAR    bool      `json:"require_pushed_authorization_requests"`
+	Scopes        []string  `json:"scopes_supported"`
+	ResponseModes []string  `json:"response_modes_supported"`
+}
+
+// Provider is one OpenID provider. It is safe for concurrent use.
+type Provider struct {
+	// Issuer is the configured issuer without a /.well-known/ suffix.
+	Issuer string
+	// Timeout bounds each call.
+	Timeout time.Duration
+
+	config    Config
+	roots     *x509.CertPool
+	log       hclog.Logger
+	plain     *http.Transport
+	mutual    atomic.Pointer[mutualTransport]
+	discovery *document[Metadata]
+	keySets   []*document[[]*Key]
+
+	ctx     context.Context //nolint:containedctx // the lifetime of background fetches
+	stop    context.CancelFunc
+	fetches sync.WaitGroup
+}
+
+// New returns a provider that is contacted on first use. Nil roots are the system CAs.
+func New(c *Config, roots *x509.CertPool, log hclog.Logger) *Provider {
+	p := &Provider{config: *c, roots: roots, log: log, Timeout: Seconds(c.Timeout / 1000)}
+	p.Issuer, _, _ = strings.Cut(c.Issuer, "/.well-known/")
+	p.ctx, p.stop = context.WithCancel(context.Background())
+	p.plain = p.newTransport(c.SSLVerify)
+	p.discovery = &document[Metadata]{provider: p, fetch: p.discover}
+	for _, address := range append([]string{c.JWKSEndpoint}, c.ExtraJWKSURIs...) {
+		p.keySets = append(p.keySets, &document[[]*Key]{provider: p, fetch: func(now time.Time, old *[]*Key) (*[]*Key, error) {
+			return p.fetchKeys(now, address, old)
+		}})
+	}
+	return p
+}
+
+// Close cancels fetches and closes connections.
+func (p *Provider) Close() error {
+	p.stop()
+	p.fetches.Wait()
+	p.plain.CloseIdleConnections()
+	if m := p.mutual.Load(); m != nil {
+		m.CloseIdleConnections()
+	}
+	return nil
+}
+
+// Seconds converts a config value, capped at a century.
+func Seconds(n float64) time.Duration { return time.Duration(min(n, 3e9) * float64(time.Second)) }
+
+// Metadata returns the discovery document, which is empty for a pseudo issuer.
+func (p *Provider) Metadata(now time.Time) (*Metadata, error) { return p.discovery.get(now) }
+
+func (p *Provider) discover(time.Time, *Metadata) (*Metadata, error) {
+	m := new(Metadata)
+	if p.config.UsingPseudoIssuer {
+		return m, nil
+	}
+	address := p.config.Issuer
+	if address == p.Issuer {
+		address = strings.TrimSuffix(address, "/") + "/.well-known/openid-configuration"
+	}
+	if err := p.getJSON(address, true, m); err != nil {
+		return nil, Unavailable("discovery", err)
+	}
+	if m.Issuer == "" {
+		return nil, Unavailable("discovery", errors.New("the document has no issuer"))
+	}
+	return m, nil
+}
+
+func (p *Provider) getJSON(address string, discoveryHeaders bool, into any) error {
+	header := http.Header{}
+	if discoveryHeaders {
+		for i, name := range p.config.DiscoveryHeadersNames {
+			header.Add(name, p.config.DiscoveryHeadersValues[i])
+		}
+	}
+	status, body, err := p.send(p.client(p.plain, header), address, nil)
+	if err != nil {
+		return err
+	}
+	if status != http.StatusOK {
+		return fmt.Errorf("status %d", status)
+	}
+	return json.Unmarshal(body, into)
+}
+
+// Endpoint returns the URL that pick selects. The config overrides discovery, and with
+// mutualTLS an alias (RFC 8705) overrides the plain endpoint.
+func (p *Provider) Endpoint(now time.Time, mutualTLS bool, pick func(*Endpoints) string) (string, error) {
+	choose := func(plain, aliases *Endpoints) string {
+		if alias := pick(aliases); mutualTLS && alias != "" {
+			return alias
+		}
+		return pick(plain)
+	}
+	c := &p.config
+	if address := choose(&c.Endpoints, &Endpoints{Token: c.MTLSToken, Introspection: c.MTLSIntrospection, Revocation: c.MTLSRevocation}); address != "" {
+		return address, nil
+	}
+	m, err := p.Metadata(now)
+	if err != nil {
+		return "", err
+	}
+	if address := choose(&m.Endpoints, &m.MTLSAliases); address != "" {
+		return address, nil
+	}
+	return "", ErrNoEndpoint
+}

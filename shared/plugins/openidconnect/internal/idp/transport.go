@@ -1,0 +1,137 @@
+package idp
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
+)
+
+const (
+	// maxResponse bounds a response body, in bytes.
+	maxResponse = 1 << 20
+	// maxConnections bounds concurrent calls to one host. More wait, within their timeout.
+	maxConnections = 256
+)
+
+func (p *Provider) newTransport(verify bool) *http.Transport {
+	t, _ := tlsclient.HTTP(tlsclient.HTTPOptions{
+		Connect: p.Timeout, Idle: 30 * time.Second, Verify: verify, Roots: p.roots, Proxy: p.proxy,
+	}).Transport.(*http.Transport)
+	t.DisableKeepAlives, t.MaxConnsPerHost = !p.config.Keepalive, maxConnections
+	if value := p.config.HTTPSProxyAuthorization; value != "" {
+		t.ProxyConnectHeader = http.Header{"Proxy-Authorization": {value}}
+	}
+	return t
+}
+
+// proxy returns the forward proxy for a request, or nil.
+func (p *Provider) proxy(r *http.Request) (*url.URL, error) {
+	address := p.config.HTTPProxy
+	if r.URL.Scheme == "https" {
+		address = p.config.HTTPSProxy
+	}
+	for domain := range strings.SplitSeq(strings.ToLower(p.config.NoProxy), ",") {
+		domain = strings.Trim(domain, " .")
+		if domain == "*" || domain != "" && strings.HasSuffix("."+strings.ToLower(r.URL.Hostname()), "."+domain) {
+			address = ""
+		}
+	}
+	if address == "" {
+		return nil, nil
+	}
+	return url.Parse(address)
+}
+
+// mutualTransport presents one version of a certificate entity.
+type mutualTransport struct {
+	*http.Transport
+	certificate *entity.Certificate
+}
+
+func (p *Provider) transportWith(c *entity.Certificate) (*http.Transport, error) {
+	if c == nil {
+		return nil, fmt.Errorf("certificate %s does not exist", p.config.TLSClientAuthCertID)
+	}
+	if m := p.mutual.Load(); m != nil && m.certificate == c {
+		return m.Transport, nil
+	}
+	pair, err := tls.X509KeyPair([]byte(c.Cert), []byte(c.Key))
+	if err != nil {
+		return nil, fmt.Errorf("load certificate %s: %w", c.ID, err)
+	}
+	t := p.newTransport(p.config.TLSClientAuthSSLVerify)
+	t.TLSClientConfig.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+	if old := p.mutual.Swap(&mutualTransport{t, c}); old != nil {
+		old.CloseIdleConnections()
+	}
+	return t, nil
+}
+
+type roundTripper func(*http.Request) (*http.Response, error)
+
+func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+// client returns a client that adds header to each request and follows no redirects.
+func (p *Provider) client(t *http.Transport, header http.Header) *http.Client {
+	return &http.Client{
+		Timeout:       p.Timeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
+			r = r.Clone(r.Context())
+			r.Header.Set("Accept", "application/json")
+			maps.Copy(r.Header, header)
+			if host := header.Get("Host"); host != "" {
+				r.Host = host
+			}
+			if proxy, _ := p.proxy(r); proxy != nil && r.URL.Scheme == "http" && p.config.HTTPProxyAuthorization != "" {
+				r.Header.Set("Proxy-Authorization", p.config.HTTPProxyAuthorization)
+			}
+			return t.RoundTrip(r)
+		}),
+	}
+}
+
+// send posts a form, or makes a GET request if form is nil.
+func (p *Provider) send(client *http.Client, address string, form url.Values) (status int, body []byte, err error) {
+	r, err := http.NewRequestWithContext(p.ctx, http.MethodGet, address, strings.NewReader(form.Encode()))
+	if err != nil {
+		return 0, nil, err
+	}
+	if form != nil {
+		r.Method = http.MethodPost
+		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	}
+	response, err := client.Do(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer func() { _ = response.Body.Close() }()
+	body, err = io.ReadAll(io.LimitReader(response.Body, maxResponse+1))
+	if len(body) > maxResponse {
+		err = fmt.Errorf("response is larger than %d bytes", maxResponse)
+	}
+	return response.StatusCode, body, err
+}
+
+// WithQuery appends arguments to the query of a URL.
+func WithQuery(address string, args url.Values) string {
+	if len(args) == 0 {
+		return address
+	}
+	address, fragment, hasFragment := strings.Cut(address, "#")
+	if hasFragment {
+		fragment = "#" + fragment
+	}
+	if strings.Contains(address, "?") {
+		return address + "&" + args.Encode() + fragment
+	}
+	return address + "?" + args.Encode() + fragment
+}

@@ -1,0 +1,94 @@
+package openidconnect_test
+
+import (
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+)
+
+func TestAuthorizationRequest(t *testing.T) {
+	p := newProvider(t)
+	r := p.gateway(`"authorization_endpoint":"$IDP/a?p=1","max_age":5,"authorization_query_args_names":["prompt"],"authorization_query_args_values":["login"],`+
+		`"authorization_query_args_client":["login_hint","redirect_uri"],"authorization_cookie_name":"a","authorization_cookie_path":"/app",`+
+		`"authorization_cookie_secure":true,"response_mode":"form_post"`).expect(302, get("/app?login_hint=al&redirect_uri=x"))
+	contains(t, r.Get("Location"), "/a?p=1&", "max_age=5", "prompt=login", "login_hint=al", "nonce=", "code_challenge_method=S256", "redirect_uri=http%3A%2F%2Fproxy.test%2Fapp&")
+	contains(t, r.Get("Set-Cookie"), "a=", "; Path=/app; SameSite=None; Secure; HttpOnly", "Max-Age=600")
+	equal(t, strings.Contains(p.gateway(`"require_proof_key_for_code_exchange":false`).expect(302, home).Get("Location"), "code_challenge"), false)
+	p.gateway(`"verify_parameters":true`).expect(302, home)
+	p.gateway(`"verify_parameters":true,"scopes":["unlisted"]`).expect(503, home)
+	p.gateway(``).expect(401, get("/"+strings.Repeat("a", 5000)))
+}
+
+func TestSeveralClients(t *testing.T) {
+	p := newProvider(t)
+	g := p.gateway(`"client_id":["app","two"],"client_secret":["s1","s2"],"client_arg":"c","redirect_uri":["http://proxy.test/1","http://proxy.test/2"]`)
+	for i, start := range []pdktest.Request{get("/?c=two"), get("/", "C", "2")} {
+		equal(t, g.with(jar{}).login(200, start).Upstream.URL, "/2")
+		_, secret, _ := p.calls("/token", i+1).BasicAuth()
+		equal(t, secret, "s2")
+	}
+}
+
+func TestLoginActions(t *testing.T) {
+	p := newProvider(t)
+	for _, mode := range []string{"query", "form_post"} {
+		sent := p.gateway(`"preserve_query_args":true,"response_mode":"`+mode+`"`).with(jar{}).login(200, get("/page?a=1")).Upstream
+		equal(t, sent.Method+" "+sent.URL+sent.Body+sent.Get("Cookie"), "GET /page?a=1")
+	}
+	for config, want := range map[string]string{
+		``: "http://proxy.test/page#id_token=ey",
+		`"login_redirect_uri":["http://app.test/?x"],"login_redirect_mode":"query","login_tokens":["access_token"]`: "http://app.test/?x&access_token=ey",
+	} {
+		contains(t, p.gateway(`"login_action":"redirect",`+config).with(jar{}).login(302, get("/page?a=1")).Get("Location"), want)
+	}
+	r := p.gateway(`"login_action":"response","login_methods":["password"],"login_tokens":["tokens"]`).expect(200, alice)
+	contains(t, r.Body, `{"tokens":{"access_token":"ey`, `"expires_in":`)
+}
+
+func TestNoOpenRedirect(t *testing.T) {
+	g := newProvider(t).gateway(`"login_action":"redirect","login_tokens":null,"redirect_uri":["http://app.test/cb"],"authorization_cookie_domain":".app.test"`)
+	for want, start := range map[string]pdktest.Request{
+		"http://app.test/evil.test/a": get("//evil.test/a"),
+		"http://app.test/evil.test/b": get(`/\evil.test/b`),
+		"http://app.test/c":           get("/c?redirect_uri=//evil.test", "X-Forwarded-Host", "x.app.test", "X-Forwarded-Path", "/x"),
+		"http://app.test/d":           {Host: "evilapp.test", Path: "/d"},
+		"http://www.app.test/e":       {Host: "www.app.test", Path: "/e"},
+	} {
+		equal(t, g.with(jar{}).login(302, start).Get("Location"), want)
+	}
+}
+
+func TestInvalidIDToken(t *testing.T) {
+	p := newProvider(t)
+	for _, claims := range []object{{"aud": "other"}, {"azp": "other"}, {"iss": "other"}, {"exp": 1}, {"sub": nil}, {"at_hash": "x"}, {"nonce": nil}, {"nonce": "x"}} {
+		p.idClaims = claims
+		g := p.gateway(``).with(jar{})
+		g.login(401, home)
+		equal(t, len(g.jar), 0)
+	}
+	p.gateway(`"verify_nonce":false`).with(jar{}).login(200, home)
+}
+
+func TestLoginState(t *testing.T) {
+	eachStorage(t, func(_ *testing.T, p *provider, config string) {
+		cookies := jar{}
+		a, b := p.gateway(config).with(cookies), p.gateway(config).with(cookies)
+		first, second, late := a.expect(302, home), a.expect(302, home), a.expect(302, home)
+		saved, callback := maps.Clone(cookies), p.approve(first)
+		b.with(jar{}).expect(401, callback) // another browser
+		b.expect(401, get(callback.Path+"x"))
+		b.with(maps.Clone(saved)).expect(401, get(callback.Path+"&iss=other"))
+		b.with(maps.Clone(saved)).expect(401, get(strings.Replace(callback.Path, "code=", "error=", 1)))
+		b.expect(200, callback)
+		a.expect(200, p.approve(second))
+		for _, g := range []*gateway{a, b} {
+			g.with(maps.Clone(saved)).expect(401, callback)
+			g.with(maps.Clone(saved)).expect(401, p.approve(first)) // a new code for the used state
+		}
+		p.advance(600)
+		a.with(saved).expect(401, p.approve(late))
+		p.calls("/token", 2)
+	})
+}

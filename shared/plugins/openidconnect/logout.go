@@ -1,0 +1,86 @@
+package openidconnect
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+)
+
+func (r *request) wantsLogout() bool {
+	q := &r.x.Request
+	return slices.Contains(r.LogoutMethods, q.Method) && (r.LogoutURISuffix != "" && strings.HasSuffix(q.Path, r.LogoutURISuffix) ||
+		r.LogoutQueryArg != "" && pdk.QueryCount(q.RawQuery, r.LogoutQueryArg) > 0 ||
+		r.LogoutPostArg != "" && r.parsedBody() != nil && r.body.Has(r.LogoutPostArg))
+}
+
+// logout ends the session on all data planes, then sends the browser to the provider's logout.
+func (r *request) logout() error {
+	if err := r.loadSession(); err != nil {
+		return err
+	}
+	var tokens tokenSet
+	if r.session.ID != "" {
+		if err := r.deleteStored(); err != nil {
+			return err
+		}
+		tokens, _ = r.openTokens(&r.session) // without them there is nothing to revoke
+		// A copy of the cookie must stop working, and an issuedSession must not be handed out again.
+		// Other routes may allow the session a longer idle time than this one.
+		if r.sessions.redis == nil || tokens.Method != byCode {
+			r.records.mark(r.x, sessionKey(r.session.ID), max(r.sessionTTL(), r.session.Created+int64(r.SessionAbsoluteTimeout)-r.now))
+		}
+		if r.LogoutRevoke {
+			r.revokeTokens(&tokens)
+		}
+	}
+	r.deleteSessionCookies()
+	if target := r.logoutURL(tokens.IDToken); target != "" {
+		r.redirect(target)
+		return nil
+	}
+	r.x.Response.Header.Set("Cache-Control", "no-store")
+	return r.x.ExitBody(200, "", nil)
+}
+
+// revokeTokens is best effort: a logout succeeds while the provider is down.
+func (r *request) revokeTokens(t *tokenSet) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	revoke := func(token, hint string) {
+		c := r.newCall(&r.calls.revocation)
+		c.Args.Set(r.RevocationTokenParamName, token)
+		c.Args.Set("token_type_hint", hint)
+		calls.Go(func() {
+			if err := r.provider.Revoke(c); err != nil {
+				r.log.Warn("token not revoked", "type", hint, "error", err)
+			}
+		})
+	}
+	if r.LogoutRevokeRefreshToken && t.Refresh != "" {
+		revoke(t.Refresh, "refresh_token")
+	}
+	if r.LogoutRevokeAccessToken && t.Access != "" {
+		revoke(t.Access, "access_token")
+		// Otherwise caches and signature checks would accept the token until it expires.
+		if ttl := cmp.Or(t.Expires, r.cacheUntil(true, 0)) + int64(r.Leeway) - r.now; ttl > 0 {
+			r.records.mark(r.x, r.revocationKey(t.Access), ttl)
+		}
+	}
+}
+
+func (r *request) logoutURL(idToken string) string {
+	after := nth(r.LogoutRedirectURI, r.client)
+	endpoint, err := r.provider.Endpoint(r.x.Start, false, func(e *idp.Endpoints) string { return e.EndSession })
+	if err != nil {
+		return after
+	}
+	args := url.Values{"id_token_hint": {idToken}, "client_id": {r.clients[r.client].ID}, "post_logout_redirect_uri": {after}}
+	maps.DeleteFunc(args, func(_ string, v []string) bool { return v[0] == "" })
+	return idp.WithQuery(endpoint, args)
+}

@@ -1,0 +1,227 @@
+// Package openidconnect is the openid-connect plugin: an OAuth 2.0 resource server and an
+// OpenID Connect relying party.
+//
+// A request passes three steps. authenticate turns a credential into an identity, which holds
+// everything that follows from the tokens and is cached. authorize checks what can change
+// between requests: the time, the client certificate, consumers. admit then starts a session
+// and sets headers. A cached bearer token passes all three without a lock or an allocation.
+package openidconnect
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"sync"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+)
+
+// Plugin is openid-connect.
+var Plugin = &pdk.Plugin{
+	Name:     "openid-connect",
+	Priority: 1050,
+	Schema:   pluginSchema,
+	Build:    build,
+	Entities: []*entity.Def{Records},
+}
+
+type plugin struct {
+	config
+	log      hclog.Logger
+	slot     int
+	provider *idp.Provider
+	clients  []idp.Client
+	calls    callExtras
+	realm    string
+
+	baseScope    tokencache.Scope
+	cache        *identityCache
+	clusterCache *redis.Client // nil when off
+
+	records  *recordStore
+	sessions sessionSettings
+
+	upstreamRules, downstreamRules []headerRule
+	// reserved are the request headers that only the plugin may set.
+	reserved []string
+}
+
+func build(env pdk.Env, raw json.RawMessage) (pdk.Phases, error) {
+	p := &plugin{log: env.Logger().With("plugin_id", env.PluginID()), slot: env.Slot()}
+	if err := decodeConfig(raw, &p.config); err != nil {
+		return pdk.Phases{}, fmt.Errorf("decode config: %w", err)
+	}
+	var err error
+	if p.clients, err = newClients(&p.config); err != nil || env.Validating() {
+		return pdk.Phases{}, err
+	}
+	key, err := pdk.SharedKey(&p.Config)
+	if err != nil {
+		return pdk.Phases{}, err
+	}
+	roots, log, control, size := env.TrustedRoots(), env.Logger(), env.Control(), env.CacheSize()/4
+	p.provider, _ = env.Shared("provider/"+key, func() any { return idp.New(&p.Config, roots, log) }).(*idp.Provider)
+	p.records, _ = env.Shared("records", func() any { return newRecordStore(control, log) }).(*recordStore)
+	p.cache, _ = env.Shared("identities", func() any { return &identityCache{Cache: tokencache.New[cacheEntry](size)} }).(*identityCache)
+	// Equal configs share entries, and any edit discards them.
+	p.baseScope = p.baseScope.With(string(raw))
+	if p.ClusterCacheStrategy == "redis" && p.CacheIntrospection && len(p.ClusterCacheItems) > 0 {
+		p.clusterCache = redis.Shared(env, &p.ClusterCacheRedis)
+	}
+	if len(p.ConsumerClaim) > 0 {
+		p.ConsumerClaims = append(p.ConsumerClaims, p.ConsumerClaim)
+	}
+	if u, err := url.Parse(p.Issuer); err == nil {
+		p.realm = u.Hostname()
+	}
+	p.calls = newCallExtras(&p.config)
+	p.buildHeaderRules()
+	if err := p.buildSessions(env); err != nil {
+		return pdk.Phases{}, err
+	}
+	phases := pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}
+	if p.ProofMTLS != "off" {
+		phases.ClientCertificate = &pdk.CertificateRequest{}
+	}
+	return phases, nil
+}
+
+// request is the plugin's state for one exchange, from access to the header filter.
+type request struct {
+	*plugin
+	x      *pdk.Exchange
+	now    int64 // Unix seconds
+	client int   // index into clients
+
+	body     *payload.Payload
+	bodyRead bool
+
+	// method authenticated the request, with the credential found at source.
+	method method
+	source source
+	// login is the pending login that this request completes.
+	login *pendingLogin
+	// session is the current session; its ID is "" if there is none.
+	session session
+	// admitted is the identity of a request that passed, and cookies are Set-Cookie values.
+	admitted *identity
+	cookies  []string
+}
+
+var requests = sync.Pool{New: func() any { return new(request) }}
+
+func (p *plugin) access(x *pdk.Exchange) error {
+	if !p.RunOnPreflight && x.Request.Method == "OPTIONS" {
+		p.stripReserved(x)
+		return nil
+	}
+	r, _ := requests.Get().(*request)
+	r.plugin, r.x, r.now = p, x, x.Start.Unix()
+	*x.Slot(p.slot) = r
+	err := auth.Access(x, p.Anonymous, func(*pdk.Exchange) (auth.Failure, error) {
+		if err := r.handle(); err != nil {
+			return r.refuse(err), nil
+		}
+		return auth.Failure{}, nil
+	})
+	if r.admitted == nil {
+		p.stripReserved(x)
+	}
+	return err
+}
+
+func (r *request) handle() error {
+	r.selectClient()
+	if r.wantsLogout() {
+		return r.logout()
+	}
+	id, err := r.authenticate()
+	if err != nil {
+		if errors.Is(err, errNoCredential) && r.canLogin() {
+			return r.startLogin()
+		}
+		return err
+	}
+	consumer, groups, err := r.authorize(id)
+	if err != nil {
+		return err
+	}
+	return r.admit(id, consumer, groups)
+}
+
+// authenticate uses the first credential that it finds, in Kong's order.
+func (r *request) authenticate() (*identity, error) {
+	if r.AuthMethods.has(byCode) {
+		// Before the session: another tab may have logged in since this login began.
+		if id, err := r.finishLogin(); id != nil || err != nil {
+			return id, err
+		}
+	}
+	if r.AuthMethods.has(bySession) {
+		if id, err := r.resumeSession(); id != nil || err != nil {
+			return id, err
+		}
+	}
+	if r.AuthMethods.has(byAccessToken) {
+		if token := r.bearerToken(); token != "" {
+			return r.verifyBearer(token)
+		}
+	}
+	return r.tryGrants()
+}
+
+func (r *request) admit(id *identity, consumer *entity.Consumer, groups []*entity.ConsumerGroup) error {
+	if r.method == 0 {
+		r.method = id.Method
+	}
+	if r.method != bySession && r.AuthMethods.has(bySession) && !r.DisableSession.has(r.method) {
+		// Only a browser login depends on its session; other callers send their credential again.
+		if err := r.startSession(id); err != nil && r.method == byCode {
+			return err
+		} else if err != nil {
+			r.logOutage(err)
+		}
+	}
+	r.admitted = id
+	if r.HideCredentials {
+		r.hideCredential()
+	}
+	credential := id.credential
+	if consumer != nil {
+		credential.ConsumerID = consumer.ID
+	}
+	auth.Succeed(r.x, consumer, credential)
+	if groups != nil {
+		r.x.ConsumerGroups = groups
+	}
+	r.setUpstreamHeaders(id)
+	if r.LoginAction != "upstream" && r.LoginMethods.has(r.method) {
+		return r.respondToLogin(id)
+	}
+	if r.login != nil {
+		r.restoreRequest()
+	}
+	return nil
+}
+
+func (p *plugin) headerFilter(x *pdk.Exchange) error {
+	slot := x.Slot(p.slot)
+	r, _ := (*slot).(*request)
+	if r == nil {
+		return nil
+	}
+	r.setResponseHeaders()
+	clear(r.cookies)
+	*slot, *r = nil, request{cookies: r.cookies[:0]}
+	requests.Put(r)
+	return nil
+}

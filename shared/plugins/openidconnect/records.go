@@ -1,0 +1,157 @@
+package openidconnect
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
+	"github.com/sluice-gateway/sluice/shared/pdk/websession"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Record is an oic_records entity: a generated cookie key, or an expiring mark for a used
+// login state, an ended session or a revoked token.
+type Record struct {
+	ID     string `json:"id"`
+	Name   string `json:"name"`
+	Secret string `json:"secret"`
+}
+
+// Records is the kind "oic_records". Data planes write it to share state without Redis. It
+// has no Admin API and is not in dumps.
+var Records = &entity.Def{
+	New: func() any { return new(Record) },
+	Schema: &schema.Schema{
+		Name:        "oic_records",
+		PrimaryKey:  []string{"id"},
+		TTL:         true,
+		NoAdmin:     true,
+		NotExported: true,
+		Runtime:     true,
+		Fields: []schema.Field{
+			schema.ID(),
+			{Name: "name", Type: schema.String, Unique: true, Required: true},
+			{Name: "secret", Type: schema.String, Encrypted: true},
+		},
+	},
+}
+
+const (
+	// writeTimeout bounds the wait for the control plane.
+	writeTimeout = 3 * time.Second
+	// maxMarkTTL bounds the life of a mark, in seconds.
+	maxMarkTTL = 90 * 24 * 3600
+	// localMarkBytes bounds the marks that a node keeps itself.
+	localMarkBytes = 4 << 20
+	// firstKey names the cookie key that all nodes prefer.
+	firstKey = "0"
+)
+
+func sessionKey(id string) string  { return "session:" + id }
+func stateKey(state string) string { return "state:" + state }
+
+// revocationKey names a token's mark. For a JWT it covers the decoded claims, as one JWT has
+// several valid spellings.
+func (r *request) revocationKey(token string) string {
+	if parts := strings.Split(token, "."); len(parts) == 3 && idp.IsJWT(token) {
+		if claims, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(parts[1], "=")); err == nil {
+			return "jwt:" + digest(r.x.Workspace, string(claims))
+		}
+	}
+	return "token:" + digest(r.x.Workspace, token)
+}
+
+// recordStore reads records from the plan and writes them through the control plane. While
+// that is unreachable, new records hold on this node only.
+type recordStore struct {
+	control pdk.Control
+	log     hclog.Logger
+	marks   *tokencache.Cache[int64] // expiry by name
+	ciphers *tokencache.Cache[*websession.Cipher]
+
+	// own is the key that this node offers while it sees no shared one.
+	own       Record
+	mu        sync.Mutex
+	published time.Time // last attempt
+}
+
+func newRecordStore(control pdk.Control, log hclog.Logger) *recordStore {
+	return &recordStore{
+		control: control, log: log, own: Record{Name: rand.Text()[:10], Secret: rand.Text() + rand.Text()},
+		marks: tokencache.New[int64](localMarkBytes), ciphers: tokencache.New[*websession.Cipher](1 << 20),
+	}
+}
+
+// has reports whether a mark exists. It does not allocate.
+func (s *recordStore) has(x *pdk.Exchange, name string) bool {
+	expires, _ := s.marks.Get(0, name)
+	return x.Start.Unix() < expires || x.View.ByKey(Records, "name", name) != nil
+}
+
+// mark sets a mark for ttl seconds and reports whether it is new.
+func (s *recordStore) mark(x *pdk.Exchange, name string, ttl int64) bool {
+	if s.has(x, name) {
+		return false
+	}
+	ttl = min(max(ttl, 1), maxMarkTTL)
+	s.marks.Put(0, name, x.Start.Unix()+ttl, 0)
+	return !errors.Is(s.insert(schema.Object{"name": name, "ttl": ttl}), pdk.ErrWriteConflict)
+}
+
+func (s *recordStore) insert(record schema.Object) error {
+	body, err := schema.EncodeJSON(record)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
+	defer cancel()
+	err = s.control.Write(ctx, pdk.EntityWrite{Op: pdk.WriteInsert, Kind: Records.Kind(), Body: body})
+	if err != nil && !errors.Is(err, pdk.ErrWriteConflict) {
+		s.log.Warn("session state applies to this data plane only", "error", err)
+	}
+	return err
+}
+
+// currentKey returns the name of the key for new cookies. The first node that needs one
+// publishes its own as firstKey. It also publishes it under a unique name, and uses that until
+// its plan shows who won, so cookies made during the race are valid everywhere.
+func (s *recordStore) currentKey(x *pdk.Exchange) string {
+	if x.View.ByKey(Records, "name", "key:"+firstKey) != nil {
+		return firstKey
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if x.Start.Sub(s.published) > 10*writeTimeout {
+		s.published = x.Start
+		if err := s.insert(schema.Object{"name": "key:" + s.own.Name, "secret": s.own.Secret}); err == nil || errors.Is(err, pdk.ErrWriteConflict) {
+			_ = s.insert(schema.Object{"name": "key:" + firstKey, "secret": s.own.Secret}) // logged, and retried while it is missing
+		}
+	}
+	return s.own.Name
+}
+
+// cipher returns the cipher of a generated key, or nil.
+func (s *recordStore) cipher(x *pdk.Exchange, name string) *websession.Cipher {
+	key := &s.own
+	if name != key.Name {
+		if key, _ = x.View.ByKey(Records, "name", x.Text.Concat("key:", name)).(*Record); key == nil || key.Secret == "" {
+			return nil
+		}
+	}
+	c, ok := s.ciphers.Get(0, key.Secret)
+	if !ok {
+		c, _ = websession.NewCipher(key.Secret) // nil on failure
+		s.ciphers.Put(0, key.Secret, c, 1024)
+	}
+	return c
+}

@@ -1,0 +1,61 @@
+package openidconnect
+
+import (
+	"cmp"
+	"errors"
+	"math"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
+)
+
+// refreshGrace is how long requests with the previous cookie get the result of a refresh, in
+// seconds. Providers that rotate refresh tokens treat a second use as theft.
+const refreshGrace = 30
+
+func (r *request) needsRefresh(id *identity) bool {
+	return r.RefreshTokens && id.Refresh != "" && id.Expires != 0 && r.now >= id.Expires
+}
+
+// refreshSession replaces the session's expired tokens. The refresh token is used once per
+// node, and with Redis once in all.
+func (r *request) refreshSession(old *identity) (*identity, error) {
+	unlock, err := r.lockSession()
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	before := r.session.tokens
+	if err := r.loadStored(); err != nil {
+		return nil, err
+	}
+	if r.session.tokens != before {
+		return r.sessionIdentity() // another request was first
+	}
+	// The scope leaves the config out: routes that share a session share its refresh.
+	scope := tokencache.Scope(0).With(r.sessions.context).With(r.x.Workspace)
+	fresh, err := r.cachedIn(scope, digest(old.Refresh, old.Access), func() (*identity, error) {
+		id, err := r.refreshGrant(old.Refresh)
+		if err == nil {
+			id.freshUntil = min(r.now+refreshGrace, cmp.Or(id.Expires, math.MaxInt64))
+		}
+		return id, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if fresh.idClaims != "" && old.idClaims != "" && gjson.Get(fresh.idClaims, "sub").Str != gjson.Get(old.idClaims, "sub").Str {
+		return nil, errors.New("the refreshed ID token has another subject")
+	}
+	t := fresh.tokenSet
+	t.Method, t.IDToken, t.Scope = old.Method, cmp.Or(t.IDToken, old.IDToken), cmp.Or(t.Scope, old.Scope)
+	if err := r.storeTokens(t, false); err != nil {
+		return nil, err
+	}
+	// The old refresh token is spent, so the cookie goes out even if the request fails later.
+	if err := r.writeSession(); err != nil {
+		return nil, err
+	}
+	return r.sessionIdentity()
+}

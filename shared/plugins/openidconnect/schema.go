@@ -1,0 +1,189 @@
+package openidconnect
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+var (
+	places            = []string{"body", "header", "query"}
+	sameSite          = []string{"Default", "Lax", "None", "Strict"}
+	clientAuthMethods = []string{idp.SecretBasic, idp.SecretJWT, idp.SecretPost, idp.None, idp.PrivateKeyJWT, idp.SelfSignedTLS, idp.TLS}
+)
+
+var pluginSchema = &schema.Schema{
+	Name:   "openid-connect",
+	Fields: []schema.Field{schema.NoConsumer(), schema.ProtocolsHTTP(), configField()},
+}
+
+func configField() schema.Field {
+	fields := slices.Concat(
+		credentialFields(), claimFields(), loginFields(), sessionFields(), headerFields(), errorFields(),
+		clientFields(), providerFields(), cacheFields(), unsupportedFields(),
+	)
+	// Forms follow the schema's order, so the fields that everybody sets come first.
+	first := []string{"issuer", "client_id", "client_secret", "client_auth", "auth_methods", "scopes", "redirect_uri", "audience_required"}
+	slices.Reverse(first)
+	slices.SortStableFunc(fields, func(a, b schema.Field) int { return slices.Index(first, b.Name) - slices.Index(first, a.Name) })
+	f := schema.PluginConfig(fields...)
+	f.Shorthands = renamedFields()
+	f.Check, f.CheckName = checkConfig, "openid_connect"
+	return f
+}
+
+func unsupportedFields() []schema.Field {
+	fields := []schema.Field{
+		list("response_type", "Response type of authorization requests.", "code"),
+		text("id_token_param_name", nil, "Header or argument that carries an ID token."),
+		choices("id_token_param_type", places, "Where to look for an ID token.", places...),
+		text("introspection_accept", "application/json", "Media type of introspection responses."),
+		text("userinfo_accept", "application/json", "Media type of userinfo responses."),
+		text("upstream_introspection_jwt_header", nil, "Request header for a signed introspection response."),
+		text("downstream_introspection_jwt_header", nil, "Response header for a signed introspection response."),
+		text("upstream_user_info_jwt_header", nil, "Request header for a signed userinfo response."),
+		text("downstream_user_info_jwt_header", nil, "Response header for a signed userinfo response."),
+		list("token_headers_replay", "Headers of token responses to copy to the client."),
+		list("token_headers_grants", "Grants that token_headers_replay applies to."),
+		text("token_headers_prefix", nil, "Prefix for the names in token_headers_replay."),
+		flag("resolve_distributed_claims", false, "Fetches the claims that _claim_sources refers to."),
+		number("http_version", 1.1, "HTTP version of calls to the provider."),
+		choice("proof_of_possession_dpop", "off", "Checks DPoP proofs.", "off", "optional", "strict"),
+		number("dpop_proof_lifetime", 300, "Lifetime of a DPoP proof, in seconds."),
+		flag("dpop_use_nonce", false, "Requires a server nonce in DPoP proofs."),
+		schema.RecordOf().Named("proof_of_possession_mtls_from_header").Described("Reads the client certificate from a header."),
+		schema.RecordOf().Named("token_exchange").Described("Exchanges tokens (RFC 8693)."),
+		address("token_exchange_endpoint", "Endpoint of the legacy token exchange."),
+		flag("cache_token_exchange", true, "Caches responses of the legacy token exchange."),
+		schema.RecordOf(
+			flag("enabled", false, ""), text("directory", "default", ""), text("principal_by", nil, ""), list("principal_claim", ""),
+			flag("error_on_miss", true, ""), flag("match_consumer", true, ""), flag("match_consumer_groups", true, ""),
+		).Named("principals").Described("Looks up principals in Kong Identity."),
+		flag("session_enforce_same_subject", false, "Requires all audiences in one cookie to have the same subject."),
+		flag("session_store_metadata", false, "Indexes stored sessions by subject."),
+		flag("session_hash_subject", false, "Hashes the subject in that index."),
+		text("session_memcached_host", "127.0.0.1", "Memcached host."),
+		schema.Port().Named("session_memcached_port").Defaults(11211).Described("Memcached port."),
+		text("session_memcached_socket", nil, "Memcached Unix socket."),
+		text("session_memcached_prefix", nil, "Prefix of Memcached keys."),
+		flag("session_memcached_ssl_verify", true, "Verifies Memcached's TLS certificate."),
+	}
+	for i := range fields {
+		fields[i] = fields[i].AsUnsupported()
+	}
+	return append(fields,
+		flag("session_memcached_ssl", nil, "Connects to Memcached with TLS.").Except(true),
+		flag("require_signed_request_object", nil, "Signs authorization requests (RFC 9101).").Except(true),
+	)
+}
+
+// renamedFields accepts the names that older Kong versions use.
+func renamedFields() []schema.Shorthand {
+	var all []schema.Shorthand
+	rename := func(old string, kind schema.Type, path ...string) {
+		f := schema.Field{Name: old, Type: kind}
+		if kind == schema.Array {
+			f.Elements = &schema.Field{Type: schema.Any}
+		}
+		all = append(all, schema.Shorthand{Field: f, Expand: func(v any) (schema.Object, error) {
+			switch {
+			case v == nil: // dumps list unused old names as null
+				return schema.Object{}, nil
+			case len(path) == 2:
+				v = schema.Object{path[1]: v}
+			case v == "off" && strings.HasSuffix(old, "_samesite"):
+				v = "Default"
+			}
+			return schema.Object{path[0]: v}, nil
+		}})
+	}
+	for _, cookie := range []string{"authorization", "session"} {
+		rename(cookie+"_cookie_lifetime", schema.Number, cookie+"_rolling_timeout")
+		rename(cookie+"_cookie_samesite", schema.String, cookie+"_cookie_same_site")
+		rename(cookie+"_cookie_httponly", schema.Boolean, cookie+"_cookie_http_only")
+	}
+	rename("session_cookie_idletime", schema.Number, "session_idling_timeout")
+	for _, name := range []string{"host", "socket", "prefix", "username", "password", "server_name"} {
+		rename("session_redis_"+name, schema.String, "redis", name)
+	}
+	for _, name := range []string{"port", "connect_timeout", "read_timeout", "send_timeout", "cluster_max_redirections"} {
+		rename("session_redis_"+name, schema.Integer, "redis", name)
+	}
+	rename("session_redis_ssl", schema.Boolean, "redis", "ssl")
+	rename("session_redis_ssl_verify", schema.Boolean, "redis", "ssl_verify")
+	rename("session_redis_cluster_nodes", schema.Array, "redis", "cluster_nodes")
+	return all
+}
+
+func jwkRecord() schema.Field {
+	fields := []schema.Field{list("key_ops", ""), list("x5c", "")}
+	for name := range strings.FieldsSeq("issuer kty use alg kid crv x y n e x5u x5t x5t#S256") {
+		fields = append(fields, text(name, nil, ""))
+	}
+	for name := range strings.FieldsSeq("k d p q dp dq qi oth r t") {
+		fields = append(fields, text(name, nil, "").AsReferenceable().AsEncrypted())
+	}
+	return schema.RecordOf(fields...)
+}
+
+func claimHeaders() schema.Field {
+	path := list("path", "Path of the claim.").AsRequired()
+	path.LenMin = new(1)
+	return schema.ArrayOf(schema.RecordOf(schema.HeaderName().Named("header").AsRequired().Described("Header name."), path))
+}
+
+func algorithmNames() (names []string) {
+	for _, a := range idp.Algorithms {
+		names = append(names, string(a))
+	}
+	return names
+}
+
+func text(name string, value any, description string) schema.Field {
+	return schema.Field{Name: name, Type: schema.String, Default: value, Description: description}
+}
+
+func flag(name string, value any, description string) schema.Field {
+	return schema.Field{Name: name, Type: schema.Boolean, Default: value, Description: description}
+}
+
+func number(name string, value any, description string) schema.Field {
+	return schema.Field{Name: name, Type: schema.Number, Default: value, Description: description, Between: []float64{0, math.MaxInt32}}
+}
+
+func address(name, description string) schema.Field {
+	return schema.URL().Named(name).Described(description)
+}
+
+func addresses(name, description string) schema.Field {
+	return schema.ArrayOf(schema.URL().AsReferenceable()).Named(name).Described(description)
+}
+
+func references(name, description string) schema.Field {
+	return schema.ArrayOf(schema.Field{Type: schema.String, Referenceable: true}).Named(name).Described(description)
+}
+
+func list(name, description string, defaults ...string) schema.Field {
+	f := schema.ArrayOf(schema.Field{Type: schema.String}).Named(name).Described(description)
+	if defaults == nil {
+		return f
+	}
+	values := make([]any, len(defaults))
+	for i, v := range defaults {
+		values[i] = v
+	}
+	return f.Defaults(values)
+}
+
+func choice(name string, value any, description string, values ...string) schema.Field {
+	return schema.OneOf(values...).Named(name).Defaults(value).Described(description)
+}
+
+func choices(name string, defaults []string, description string, values ...string) schema.Field {
+	f := list(name, description, defaults...)
+	f.Elements = new(schema.OneOf(values...))
+	return f
+}

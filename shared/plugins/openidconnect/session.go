@@ -1,0 +1,212 @@
+package openidconnect
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/websession"
+)
+
+// session is the first part of a session cookie. The tokens are sealed separately and follow
+// after a dot, or are in Redis. Extending a session therefore never rewrites them.
+type session struct {
+	websession.Session
+	Client string `json:"c,omitempty"`
+	// LoggedIn differs from Created in a session that the remember cookie restored.
+	LoggedIn int64 `json:"l"`
+
+	tokens   string // sealed
+	restored bool
+}
+
+// issuedSession is a new session with its Set-Cookie values. API clients ignore cookies and
+// would start a session with every request, so they get the same one for a short while.
+type issuedSession struct {
+	session
+	cookies []string
+	mark    string
+	binding string
+	https   bool
+}
+
+const (
+	// reissueWindow is how long an issuedSession is handed out, in seconds.
+	reissueWindow = 60
+	// maxSessionTTL limits cookies and Redis keys of sessions without a timeout, in seconds.
+	maxSessionTTL = 400 * 24 * 3600
+)
+
+func (r *request) startSession(id *identity) error {
+	if id.Method == byKongOAuth2 {
+		return nil // such a token is looked up locally, and may be bound to one service
+	}
+	binding, timeouts := websession.Binding(r.x, r.SessionBind), r.sessions.cookie.timeouts
+	reusable := r.method != byCode && len(r.cookies) == 0
+	if s := id.issued.Load(); reusable && s != nil && s.binding == binding && s.https == r.isHTTPS() {
+		left, ends := s.Remaining(timeouts, r.now)
+		if age := r.now - s.Created; age < reissueWindow && (!ends || 10*age < left) && !r.records.has(r.x, s.mark) {
+			r.session, r.cookies = s.session, append(r.cookies, s.cookies...)
+			return nil
+		}
+	}
+	r.session = session{Client: id.Client, LoggedIn: r.now, Session: websession.Session{
+		ID: websession.NewID(), Audience: r.SessionAudience, Subject: headerValue(id.claim("sub")), Created: r.now, Rolled: r.now, Touched: r.now,
+	}}
+	err := r.storeTokens(id.tokenSet, true)
+	if err == nil {
+		err = r.writeSession()
+	}
+	if err != nil {
+		r.session = session{}
+	} else if reusable {
+		id.issued.Store(&issuedSession{r.session, slices.Clone(r.cookies), sessionKey(r.session.ID), binding, r.isHTTPS()})
+	}
+	return err
+}
+
+// resumeSession returns the identity of the request's session. Both results are nil if there
+// is no usable session, so that other methods get their turn.
+func (r *request) resumeSession() (*identity, error) {
+	if err := r.loadSession(); err != nil || r.session.ID == "" {
+		return nil, err
+	}
+	s, timeouts := &r.session, r.sessions.cookie.timeouts
+	changed := s.restored || s.NeedsTouch(timeouts, r.now) || s.NeedsRenewal(timeouts, r.now)
+	id, err := r.sessionIdentity()
+	if err == nil && r.needsRefresh(id) {
+		id, err = r.refreshSession(id)
+		changed = true
+	}
+	if err == nil {
+		err = r.checkTimes(id)
+	}
+	if isOutage(err) {
+		return nil, err
+	}
+	if err != nil {
+		r.log.Debug("session is no longer valid", "error", err)
+		if r.UnauthorizedDestroySession {
+			r.discardSession()
+		}
+		r.session = session{}
+		return nil, nil
+	}
+	r.method = bySession
+	if !changed {
+		return id, nil
+	}
+	s.Rolled, s.Touched = r.now, r.now
+	return id, errors.Join(r.extendStored(), r.writeSession())
+}
+
+func (r *request) sessionIdentity() (*identity, error) {
+	s := &r.session
+	return r.cached(s.ID, s.tokens, func() (*identity, error) {
+		t, err := r.openTokens(s)
+		if err != nil {
+			return nil, err
+		}
+		if t.Method&byAccessToken != 0 {
+			return r.verifyAccessToken(t.Access, methodSet(t.Method))
+		}
+		return r.identify(t, r.verifiesAgain(t.Method))
+	})
+}
+
+// verifiesAgain reports whether a session's tokens need their signing keys.
+func (c *config) verifiesAgain(origin method) bool {
+	keyHeader := cmp.Or(c.UpstreamAccessTokenJWKHeader, c.UpstreamIDTokenJWKHeader, c.DownstreamAccessTokenJWKHeader, c.DownstreamIDTokenJWKHeader)
+	return (c.Reverify || keyHeader != "") && !c.IgnoreSignature.has(bySession|origin)
+}
+
+// loadSession sets r.session from the cookies, if they hold a live session.
+func (r *request) loadSession() error {
+	if !r.readSession(&r.sessions.cookie) {
+		if !r.SessionRemember || !r.readSession(&r.sessions.remember) {
+			return nil
+		}
+		r.session.Created, r.session.restored = r.now, true
+	}
+	err := r.loadStored()
+	if r.session.tokens == "" {
+		r.session = session{}
+		if err == nil {
+			r.deleteSessionCookies()
+		}
+	}
+	return err
+}
+
+func (r *request) cookiePurpose(c *cookie) string {
+	return r.x.Text.Concat("session ", c.names[0], websession.Binding(r.x, r.SessionBind))
+}
+
+func (r *request) readSession(c *cookie) bool {
+	value := r.readCookie(c)
+	if value == "" {
+		return false
+	}
+	s := &r.session
+	value, s.tokens, _ = strings.Cut(value, ".")
+	if json.Unmarshal(r.open(value, r.cookiePurpose(c)), s) != nil || s.Expired(c.timeouts, r.now) ||
+		r.records.has(r.x, sessionKey(s.ID)) || !r.useClient(s.Client) {
+		*s = session{}
+	}
+	return s.ID != ""
+}
+
+func (r *request) writeSession() error {
+	write := func(c *cookie, s session, lifetime string) error {
+		value, err := r.sealJSON(s, r.cookiePurpose(c))
+		if err != nil {
+			return err
+		}
+		if r.sessions.redis == nil {
+			value += "." + s.tokens
+		}
+		return r.writeCookie(c, value, lifetime)
+	}
+	if err := write(&r.sessions.cookie, r.session, ""); err != nil || !r.SessionRemember {
+		return err
+	}
+	remembered := r.session
+	remembered.Created = remembered.LoggedIn
+	return write(&r.sessions.remember, remembered, websession.Persistent(r.now, r.sessionTTL()))
+}
+
+// sessionTTL returns how many seconds any cookie of the session can stay valid without a request.
+func (r *request) sessionTTL() int64 {
+	remaining := func(c *cookie, created int64) int64 {
+		s := websession.Session{Created: created, Rolled: r.now, Touched: r.now}
+		if n, ends := s.Remaining(c.timeouts, r.now); ends {
+			return max(n, 1)
+		}
+		return maxSessionTTL
+	}
+	ttl := remaining(&r.sessions.cookie, r.session.Created)
+	if r.SessionRemember {
+		return max(ttl, remaining(&r.sessions.remember, r.session.LoggedIn))
+	}
+	return ttl
+}
+
+func (r *request) deleteSessionCookies() {
+	r.deleteCookie(&r.sessions.cookie)
+	if r.SessionRemember {
+		r.deleteCookie(&r.sessions.remember)
+	}
+}
+
+// discardSession deletes the cookies and stored tokens of a session that was refused.
+func (r *request) discardSession() {
+	if r.session.ID == "" {
+		return
+	}
+	r.deleteSessionCookies()
+	if err := r.deleteStored(); err != nil {
+		r.logOutage(err)
+	}
+}

@@ -1,0 +1,94 @@
+package openidconnect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	goredis "github.com/redis/go-redis/v9"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+)
+
+// lockPoll is how often a node retries the lock of a session that another node is refreshing.
+const lockPoll = 25 * time.Millisecond
+
+// withRedis runs a command on the key of an ID. It does nothing with cookie storage.
+func (r *request) withRedis(kind, id string, command func(ctx context.Context, c *redis.Client, key string) error) error {
+	c := r.sessions.redis
+	if c == nil {
+		return nil
+	}
+	if r.SessionHashStorageKey {
+		id = digest(id)
+	}
+	ctx, stop := c.Context()
+	defer stop()
+	if err := command(ctx, c, cmp.Or(r.Redis.Prefix, "oidc")+":"+kind+":"+id); err != nil && !errors.Is(err, goredis.Nil) {
+		return idp.Unavailable("session storage", err)
+	}
+	return nil
+}
+
+// loadStored replaces the session's tokens with those in Redis, "" if there are none.
+func (r *request) loadStored() error {
+	return r.withRedis("session", r.session.ID, func(ctx context.Context, c *redis.Client, key string) (err error) {
+		r.session.tokens, err = c.Get(ctx, key).Result()
+		return err
+	})
+}
+
+// storeTokens seals the session's tokens. An update does not revive a deleted session.
+func (r *request) storeTokens(t tokenSet, create bool) (err error) {
+	if r.session.tokens, err = r.sealTokens(t, r.session.ID); err != nil {
+		return err
+	}
+	return r.withRedis("session", r.session.ID, func(ctx context.Context, c *redis.Client, key string) error {
+		args := goredis.SetArgs{Mode: "XX", TTL: time.Duration(r.sessionTTL()) * time.Second}
+		if create {
+			args.Mode = "NX"
+		}
+		return c.SetArgs(ctx, key, r.session.tokens, args).Err()
+	})
+}
+
+func (r *request) extendStored() error {
+	return r.withRedis("session", r.session.ID, func(ctx context.Context, c *redis.Client, key string) error {
+		return c.Expire(ctx, key, time.Duration(r.sessionTTL())*time.Second).Err()
+	})
+}
+
+func (r *request) deleteStored() error { return r.deleteKey("session", r.session.ID) }
+
+func (r *request) deleteKey(kind, id string) error {
+	return r.withRedis(kind, id, func(ctx context.Context, c *redis.Client, key string) error { return c.Del(ctx, key).Err() })
+}
+
+// acquire creates a Redis key and reports whether it is new. With cookie storage it always is.
+func (r *request) acquire(kind, id string, ttl time.Duration) (created bool, err error) {
+	created = true
+	err = r.withRedis(kind, id, func(ctx context.Context, c *redis.Client, key string) error {
+		err := c.SetArgs(ctx, key, "1", goredis.SetArgs{Mode: "NX", TTL: ttl}).Err()
+		created = err == nil
+		return err
+	})
+	return created, err
+}
+
+// lockSession waits until no other node is refreshing the session.
+func (r *request) lockSession() (unlock func(), err error) {
+	ttl := 2 * r.provider.Timeout
+	for began := time.Now(); time.Since(began) < r.provider.Timeout; time.Sleep(lockPoll) {
+		expires := time.Now().Add(ttl)
+		if locked, err := r.acquire("lock", r.session.ID, ttl); locked || err != nil {
+			return func() {
+				if time.Now().Before(expires) { // later it may be another node's
+					_ = r.deleteKey("lock", r.session.ID) // expires anyway
+				}
+			}, err
+		}
+	}
+	return nil, idp.Unavailable("refresh session", errors.New("timed out waiting for another data plane"))
+}
