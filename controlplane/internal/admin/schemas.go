@@ -43,7 +43,8 @@ func (a *API) addSchemas() {
 }
 
 func (a *API) kindNamed(name string) (*entity.Def, error) {
-	if def := a.o.Kinds.ByKind(name); def != nil {
+	// decK asks for the schema of group overrides on every sync; open-source Kong has none.
+	if def := a.o.Kinds.ByKind(name); def != nil && name != kindGroupOverrides {
 		return def, nil
 	}
 	return nil, refuse(http.StatusNotFound, "No entity named '"+name+"'")
