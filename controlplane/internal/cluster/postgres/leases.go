@@ -73,7 +73,7 @@ func (l *Leases) Evicted() int64 { return l.evicted.Load() }
 func (l *Leases) LeaseAll(ctx context.Context, holder lease.Holder, nodes int, requests []lease.Request) ([]lease.Grant, error) {
 	grants := make([]lease.Grant, len(requests))
 	var keys [][]byte
-	var ends, quotas, useds, owns, wants []int64
+	var ends, quotas, useds, owns, wants, waits []int64
 	count := func(n uint64) int64 { return int64(min(n, lease.MaxCount)) }
 	mac := hmac.New(sha256.New, l.o.Key)
 	for i, r := range requests {
@@ -82,13 +82,14 @@ func (l *Leases) LeaseAll(ctx context.Context, holder lease.Holder, nodes int, r
 		grants[i].Ahead = r.AheadLimit(nodes)
 		keys, ends, quotas = append(keys, mac.Sum(nil)[:16]), append(ends, r.End), append(quotas, count(r.Limit))
 		useds, owns, wants = append(useds, count(r.Used)), append(owns, count(r.Used)+count(r.Held)), append(wants, count(r.Wanted(nodes)))
+		waits = append(waits, count(r.Waiting))
 	}
 	process := sha256.Sum256([]byte(holder.Process))
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
 	rows, _ := l.pool.Query(ctx, `
-		SELECT array_agg(granted ORDER BY ordinal), array_agg(taken ORDER BY ordinal) FROM sluice.cluster_lease($1, $2, $3, $4, $5, $6, $7, $8)`,
-		hex.EncodeToString(process[:8]), holder.Sequence, keys, ends, quotas, useds, owns, wants)
+		SELECT array_agg(granted ORDER BY ordinal), array_agg(taken ORDER BY ordinal) FROM sluice.cluster_lease($1, $2, $3, $4, $5, $6, $7, $8, $9)`,
+		hex.EncodeToString(process[:8]), holder.Sequence, keys, ends, quotas, useds, owns, wants, waits)
 	result, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[struct{ Granted, Taken []int64 }])
 	if err != nil {
 		return nil, fmt.Errorf("lease: %w: %w", store.ErrUnavailable, err)
@@ -115,7 +116,8 @@ func (l *Leases) Run(ctx context.Context) error {
 	}
 }
 
-// Sweep drops expired windows, and beyond Max those that are furthest from their limit.
+// Sweep drops expired windows, and beyond Max those that are furthest from their limit. Windows
+// that have denied a request go last.
 func (l *Leases) Sweep(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
@@ -123,7 +125,7 @@ func (l *Leases) Sweep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n, err := l.drop(ctx, `ORDER BY window_end >= extract(epoch FROM now()), total::float8 / greatest(quota, 1), asked_at
+	n, err := l.drop(ctx, `ORDER BY window_end >= extract(epoch FROM now()), denied, total::float8 / greatest(quota, 1), window_end, asked_at
 		LIMIT least($1, greatest(0, (SELECT count(*) FROM sluice.cluster_leases) - $2))`, sweepBatch, l.o.Max)
 	l.evicted.Add(n)
 	return err

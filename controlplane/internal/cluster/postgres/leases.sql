@@ -4,13 +4,14 @@ CREATE TABLE sluice.cluster_leases (
     shares     jsonb NOT NULL DEFAULT '{}',
     total      bigint NOT NULL DEFAULT 0,
     quota      bigint NOT NULL DEFAULT 0,
+    denied     boolean NOT NULL DEFAULT false,
     window_end bigint NOT NULL,
     asked_at   timestamptz NOT NULL DEFAULT now()
 ) WITH (fillfactor = 70, vacuum_truncate = false);
 
 -- The rule of lease.Book for a batch of requests. Rows are locked in key order, so batches cannot deadlock.
 CREATE OR REPLACE FUNCTION sluice.cluster_lease(
-    holder text, seq bigint, keys bytea[], ends bigint[], quotas bigint[], useds bigint[], owns bigint[], wants bigint[]
+    holder text, seq bigint, keys bytea[], ends bigint[], quotas bigint[], useds bigint[], owns bigint[], wants bigint[], waits bigint[]
 ) RETURNS TABLE (ordinal bigint, granted bigint, taken bigint) LANGUAGE plpgsql AS $lease$
 DECLARE
     r record;
@@ -20,7 +21,7 @@ DECLARE
     was_seq bigint;
 BEGIN
     FOR r IN
-        SELECT * FROM unnest(keys, ends, quotas, useds, owns, wants) WITH ORDINALITY AS u (key, window_end, quota, used, own, want, n)
+        SELECT * FROM unnest(keys, ends, quotas, useds, owns, wants, waits) WITH ORDINALITY AS u (key, window_end, quota, used, own, want, waiting, n)
         ORDER BY u.key, u.n
     LOOP
         ordinal := r.n;
@@ -45,8 +46,8 @@ BEGIN
         taken := taken + r.own + granted;
         UPDATE sluice.cluster_leases l SET
             shares = l.shares || jsonb_build_object(holder, ARRAY[r.used, r.own + granted, greatest(seq, was_seq)]),
-            total = taken, quota = r.quota, asked_at = now()
-        WHERE l.key = r.key AND (share IS NOT NULL OR r.own + granted > 0);
+            total = taken, quota = r.quota, denied = l.denied OR granted < r.waiting, asked_at = now()
+        WHERE l.key = r.key AND (share IS NOT NULL OR r.own + r.want > 0);
         RETURN NEXT;
     END LOOP;
 END

@@ -170,10 +170,10 @@ func TestLeases(t *testing.T) {
 	})
 	t.Run("neither a late request nor a sweep frees a full window", func(t *testing.T) {
 		server.SQL(t, "UPDATE sluice.cluster_leases SET window_end = 0, asked_at = now() - interval '1 hour'")
-		ask(t, "a", 2, lease.Request{Counter: "full", End: end, Limit: 10, Used: 4, Waiting: 6})
+		ask(t, "a", 2, lease.Request{Counter: "full", End: end, Limit: 10, Used: 4, Waiting: 7})
 		ask(t, "a", 1, lease.Request{Counter: "full", End: end, Limit: 10, Used: 1})
 		for i := range 29 {
-			ask(t, "a", 3, lease.Request{Counter: fmt.Sprint("flood", i), End: end, Limit: 10, Waiting: 1})
+			ask(t, "a", 3, lease.Request{Counter: fmt.Sprint("flood", i), End: end, Limit: 1, Waiting: 1})
 		}
 		check(t, ledgers[0].Sweep(t.Context()))
 		if n := ledgers[0].Evicted(); n != 20 {
