@@ -97,6 +97,9 @@ describe('pages of our own', () => {
     await row.getByText('up to date').waitFor()
     await t.page.getByTestId(`data-plane-details-${node.id}`).click()
     await t.page.getByText(node.position.lineage).waitFor()
+    const { data: [plane] } = await admin('GET', '/clustering/control-planes')
+    await t.page.getByTestId('control-planes-table').getByText('up, leader').waitFor()
+    await t.page.getByText(`${plane.hostname} (${plane.cluster_address})`).waitFor()
     for (const [action, state] of [['drain', 'draining'], ['undrain', 'up to date']]) {
       await t.page.getByTestId(`data-plane-${action}-${node.id}`).click()
       await t.page.locator('.k-prompt').getByTestId('modal-action-button').click()

@@ -72,6 +72,8 @@ export interface DataPlane {
   sluice_version: string
   labels: Record<string, string> | null
   connected: boolean
+  /** The id of the control plane that it is connected to. */
+  control_plane: string | null
   state: string
   sync_status: string
   reason: string | null
@@ -103,3 +105,23 @@ export async function dataPlanes(): Promise<DataPlane[]> {
   } while (offset)
   return all
 }
+
+export interface ControlPlane {
+  id: string
+  instance_id: string
+  hostname: string
+  cluster_address: string
+  sluice_version: string
+  state: 'up' | 'down'
+  /** It is the one that responded. */
+  self: boolean
+  leader: boolean
+  revision: number
+  data_planes: number
+  started_at: number
+  last_seen: number
+}
+
+/** The control planes that share the store. */
+export const controlPlanes = async (): Promise<ControlPlane[]> =>
+  (await adminAPI.get<{ data: ControlPlane[] }>('clustering/control-planes', { global: true })).data

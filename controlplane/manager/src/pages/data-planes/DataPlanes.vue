@@ -1,17 +1,23 @@
 <script setup lang="ts">
 import { computed, ref } from 'vue'
 import { adminAPI, messageOf } from '@/api/client'
-import { dataPlanes, type DataPlane, type Refusal } from '@/api/fleet'
+import { controlPlanes, dataPlanes, type DataPlane, type Refusal } from '@/api/fleet'
 import { useMay } from '@/api/rights'
 import PageHeader from '@/components/PageHeader.vue'
 import PlainTable from '@/components/PlainTable.vue'
 import { useNotify } from '@/composables/useNotify'
 import { usePolling } from '@/composables/usePolling'
 import { count, milliseconds, moment, relative } from '@/format'
+import ControlPlanes from './ControlPlanes.vue'
 
 const mayOperate = useMay('operations', 'create')
 const { done, failed } = useNotify()
 const { data, error, refresh } = usePolling(dataPlanes, 2000)
+const { data: planes, error: planesError } = usePolling(controlPlanes, 2000)
+function connectedTo(n: DataPlane): string {
+  const plane = planes.value?.find((c) => c.id === n.control_plane)
+  return plane ? `${plane.hostname} (${plane.cluster_address})` : '–'
+}
 const search = ref('')
 const open = ref<string>()
 
@@ -97,10 +103,14 @@ const labels = (n: DataPlane) => Object.entries(n.labels ?? {}).map(([k, v]) => 
     </label>
   </PageHeader>
   <KAlert
-    v-if="error"
+    v-if="error || planesError"
     appearance="danger"
     class="alert"
-    :message="error"
+    :message="error || planesError"
+  />
+  <ControlPlanes
+    v-if="planes"
+    :rows="planes"
   />
   <KSkeleton
     v-if="!data && !error"
@@ -177,6 +187,8 @@ const labels = (n: DataPlane) => Object.entries(n.labels ?? {}).map(([k, v]) => 
           <dl class="sluice-facts">
             <dt>Id</dt>
             <dd><code>{{ n.id }}</code></dd>
+            <dt>Control plane</dt>
+            <dd>{{ connectedTo(n) }}</dd>
             <dt>Root of the configuration</dt>
             <dd><code>{{ n.position?.root ?? '–' }}</code></dd>
             <dt>Generation, lineage</dt>
