@@ -1,0 +1,177 @@
+package e2e
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/postgrestest"
+)
+
+// becomes waits until get returns want.
+func becomes(t testing.TB, what string, want any, get func() any) {
+	t.Helper()
+	eventually(t, soon, func() error {
+		if got := get(); got != want {
+			return fmt.Errorf("%s: got %v, want %v", what, got, want)
+		}
+		return nil
+	})
+}
+
+// controlPlane returns a field of other's row in c's list of control planes.
+func (c *cluster) controlPlane(other *cluster, field string) any {
+	c.t.Helper()
+	for _, row := range c.get("/clustering/control-planes").list("data") {
+		if row["cluster_address"] == other.stream {
+			return row[field]
+		}
+	}
+	return nil
+}
+
+func (c *cluster) awaitLeadership() {
+	c.t.Helper()
+	becomes(c.t, "leader", true, func() any { return c.controlPlane(c, "leader") })
+}
+
+// appliedBy makes a write that waits for nodes, and returns its X-Sluice-Applied header.
+func (c *cluster) appliedBy(wait ...string) string {
+	c.t.Helper()
+	return c.must("POST", "/services", object{"host": "127.0.0.1"}, 201, append(headers{"X-Sluice-Wait"}, wait...)).header.Get("X-Sluice-Applied")
+}
+
+func (p *program) sendSignal(s syscall.Signal) {
+	p.t.Helper()
+	if err := p.proc.Signal(s); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// Whatever is asked of control plane a reaches the node of control plane b, and the reverse.
+func TestControlPlanesShareState(t *testing.T) {
+	url := postgrestest.New(t).URL()
+	a := newCluster(t, 0, "--store_url", url)
+	a.awaitLeadership()
+	b := newCluster(t, 0, "--store_url", url)
+
+	// The CA, the shared certificate and join tokens.
+	onA := b.addNode("--cluster_control_plane", a.stream)
+	token := a.must("POST", "/clustering/tokens", object{"address": b.stream}, 201)
+	b.get("/clustering/tokens/" + token.text("id"))
+	onB := b.joining(token.text("join"), "--plugins", "proxy-cache")
+	if got := a.get("/clustering/tokens/" + token.text("id")).text("state"); got != "used up" {
+		t.Errorf("a token that was used on the other control plane is %q", got)
+	}
+	a.must("DELETE", "/clustering/tokens/"+token.text("id"), nil, 204)
+	b.must("GET", "/clustering/tokens/"+token.text("id"), nil, 404)
+
+	// The lists of nodes and control planes.
+	a.is(onB, "applied")
+	b.is(onA, "applied")
+	becomes(t, "nodes of b", 1.0, func() any { return a.controlPlane(b, "data_planes") })
+	if got, want := a.row(onB)["control_plane"], a.controlPlane(b, "id"); got != want {
+		t.Errorf("the node's control plane is %v, want %v", got, want)
+	}
+	for _, line := range []string{`sluice_control_planes{state="up"} 2`, "sluice_controlplane_leader 0", "sluice_data_planes_connected 2"} {
+		if !strings.Contains(string(b.get("/metrics").body), line+"\n") {
+			t.Errorf("the metrics lack %s", line)
+		}
+	}
+
+	// X-Sluice-Wait.
+	onB.sendSignal(syscall.SIGSTOP)
+	frozen := a.appliedBy("all", "X-Sluice-Wait-Timeout", "1")
+	onB.sendSignal(syscall.SIGCONT)
+	if thawed := a.appliedBy("all"); frozen != "1/2" || thawed != "2/2" {
+		t.Errorf("applied by %s and then %s, want 1/2 and 2/2", frozen, thawed)
+	}
+
+	// Traffic, also on a control plane that starts later.
+	up := newEcho(t, "up")
+	target := strings.TrimPrefix(up.URL, "http://")
+	a.must("POST", "/upstreams", object{"name": "pool", "healthchecks": object{"passive": object{"unhealthy": object{"tcp_failures": 5}}}}, 201)
+	a.must("POST", "/upstreams/pool/targets", object{"target": target}, 201)
+	a.must("POST", "/services", object{"name": "one", "host": "pool"}, 201)
+	a.must("POST", "/services/one/routes", object{"paths": []string{"/one"}}, 201, atOnce)
+	for _, n := range []*node{onB, onB, onA} {
+		n.get("/one")
+	}
+	a.seen("/clustering/traffic", 3)
+	b.seen("/clustering/traffic", 3)
+	late := newCluster(t, 0, "--store_url", url)
+	if requests, applied := late.get("/clustering/traffic").number("total", "requests"), late.appliedBy("all"); requests != 3 || applied != "2/2" {
+		t.Errorf("a new control plane has %v requests and waits for %s, want 3 and 2/2", requests, applied)
+	}
+	late.control.stop()
+	becomes(t, "a stopped control plane", nil, func() any { return a.controlPlane(late, "state") })
+
+	// Health marks, cache purge and drain.
+	a.must("PUT", "/upstreams/pool/targets/"+target+"/unhealthy", nil, 204, atOnce)
+	onB.must("GET", "/one", nil, 503)
+	b.must("PUT", "/upstreams/pool/targets/"+target+"/healthy", nil, 204, atOnce)
+	onA.get("/one")
+	a.must("POST", "/plugins", object{"name": "proxy-cache", "config": object{"strategy": "memory"}}, 201, atOnce)
+	entry := "/proxy-cache/" + onB.get("/one").header.Get("X-Cache-Key")
+	eventually(t, soon, func() error { return a.try("GET", entry, nil).is(200) })
+	a.must("DELETE", "/proxy-cache", nil, 204)
+	if got := onB.get("/one").header.Get("X-Cache-Status"); got != "Miss" {
+		t.Errorf("after a purge: %s", got)
+	}
+	path := "/clustering/data-planes/" + onB.nodeID()
+	a.must("POST", path+"/drain", nil, 204)
+	onB.status.must("GET", "/status/ready", nil, 503)
+	a.must("DELETE", path+"/drain", nil, 204)
+	onB.status.get("/status/ready")
+
+	// A refusal, and a second process with the id of a node.
+	if r := a.must("POST", "/plugins", object{"name": "key-auth"}, 201, atOnce); r.header.Get("X-Sluice-Refused") != onB.nodeID() {
+		t.Errorf("a plugin that the other control plane's node lacks: %v", r.header)
+	}
+	twin := b.newNode("--node_id", onA.nodeID())
+	twin.start()
+	twin.says("another process with this node id")
+
+	// Revoking and forgetting.
+	a.must("POST", path+"/revoke", nil, 204)
+	revoked := time.Now()
+	becomes(t, "connected", false, func() any { return onB.status.get("/status").at("control_plane", "connected") })
+	t.Logf("revocation took %v", time.Since(revoked))
+	b.is(onB, "revoked")
+	a.must("DELETE", path, nil, 204)
+	becomes(t, "a forgotten node", 0, func() any { return len(a.row(onB)) + len(b.row(onB)) })
+}
+
+// The leader makes certificates for the nodes of other control planes, and a frozen leader is replaced.
+func TestLeaderJobs(t *testing.T) {
+	t.Setenv("ACME_HMAC", eabKey)
+	url := postgrestest.New(t).URL()
+	b := newCluster(t, 0, "--store_url", url)
+	b.control.stop()
+	n := b.newNode()
+	ca := newPebble(t, strings.TrimPrefix(n.base, "http://"))
+	a := newCluster(t, 0, "--store_url", url, "--lua_ssl_trusted_certificate", ca.root)
+	a.awaitLeadership()
+	b.control.start() // it does not trust the ACME server, so only a can make certificates
+	b.up()
+	n.start()
+	n.ready()
+	b.must("POST", "/plugins", object{"name": "acme", "config": object{
+		"account_email": "a@b.co", "storage": "kong", "api_uri": ca.directory, "domains": []string{"api.test"}, "cert_type": "ecc",
+		"eab_kid": eabKID, "eab_hmac_key": "{vault://env/acme-hmac}",
+	}}, 201, atOnce)
+	ca.served(n, "api.test")
+
+	b.must("POST", "/consumers", object{"username": "u"}, 201)
+	a.control.sendSignal(syscall.SIGSTOP)
+	defer a.control.sendSignal(syscall.SIGCONT)
+	b.awaitLeadership()
+	becomes(t, "the frozen control plane", "down", func() any { return b.controlPlane(a, "state") })
+	written, _ := strconv.ParseFloat(b.must("POST", "/consumers/u/key-auth", object{"ttl": 1}, 201).header.Get("X-Sluice-Revision"), 64)
+	becomes(t, "a revision that removes the expired key", true, func() any { return b.controlPlane(b, "revision").(float64) > written })
+	a.control.sendSignal(syscall.SIGCONT)
+	a.control.says("no longer the leader")
+}

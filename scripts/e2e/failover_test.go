@@ -1,0 +1,81 @@
+package e2e
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/scripts/e2e/relay"
+	"github.com/sluice-gateway/sluice/shared/postgrestest"
+)
+
+// A node moves between two control planes as each fails in another way. It catches up by delta, and
+// no part of a cluster rate limit is granted twice.
+func TestControlPlaneFailover(t *testing.T) {
+	through := func(address string) *relay.Relay {
+		r, err := relay.New(address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = r.Close() })
+		return r
+	}
+	db := postgrestest.New(t)
+	dbLink := through(db.Address())
+	a := newCluster(t, 0, "--store_url", strings.Replace(db.URL(), db.Address(), dbLink.Address(), 1))
+	b := newCluster(t, 0, "--store_url", db.URL())
+	linkB := through(b.stream)
+	linkB.Set(relay.Refuse)
+	n := a.joining(b.run("token", "create", "--address", a.stream+", "+linkB.Address()))
+	linkB.Set(relay.Pass)
+	a.serve("one", newEcho(t, "up").URL, "/one")
+	a.must("POST", "/plugins", object{"name": "rate-limiting", "config": object{"year": 20, "policy": "cluster"}}, 201, atOnce)
+	// Only the database remembers what this node has used.
+	other := b.addNode()
+	passed := burst(t, []*node{n, other}, []int{3, 12}, "/one")
+	other.stop()
+
+	failsOver := func(fault string, to *cluster) {
+		t.Helper()
+		began := time.Now()
+		becomes(t, fault, 1.0, func() any { return to.controlPlane(to, "data_planes") })
+		t.Logf("%s: failover took %v", fault, time.Since(began))
+		if got := to.appliedBy("all"); got != "1/1" {
+			t.Errorf("%s: applied by %s, want 1/1", fault, got)
+		}
+	}
+	recovers := func(c *cluster) {
+		t.Helper()
+		becomes(t, "the stale session", 0.0, func() any { return c.controlPlane(c, "data_planes") })
+		c.is(n, "applied")
+	}
+	a.control.sendSignal(syscall.SIGSTOP)
+	defer a.control.sendSignal(syscall.SIGCONT)
+	failsOver("frozen", b)
+	n.says("has not responded for 3s")
+	a.control.sendSignal(syscall.SIGCONT)
+	recovers(a)
+
+	linkB.Set(relay.Stall)
+	a.appliedBy("0")
+	failsOver("black hole", a)
+	n.says("plan=PLAN_DELTA")
+	recovers(b)
+	linkB.Set(relay.Pass)
+
+	dbLink.Set(relay.Refuse)
+	failsOver("cut off from the database", b)
+	dbLink.Set(relay.Pass)
+	a.control.says("coordination with other control planes has recovered")
+	recovers(a)
+
+	b.control.kill()
+	if passed += burst(t, []*node{n}, []int{40}, "/one"); passed != 20 {
+		t.Errorf("%d requests passed a limit of 20", passed)
+	}
+	failsOver("killed", a)
+	if log := n.proc.Output(); strings.Count(log, "plan=PLAN_SNAPSHOT") != 1 || strings.Contains(log, "plan=PLAN_REPAIR") {
+		t.Errorf("the node got more than its first snapshot:\n%s", log)
+	}
+}
