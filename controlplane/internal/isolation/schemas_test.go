@@ -27,8 +27,9 @@ var (
 	// harmless fields look suspect and are not.
 	harmless = regexp.MustCompile(strings.Join([]string{
 		`^(services|plugins\.partials|(ai-)?rate-limiting(-advanced)?\.config)\.path$`, `(cookie|http|upstream|base)_path$`, // paths of URLs and fields
-		`^aws-lambda\.config\.aws_region$`, // falls back to the node's region
-		`^datadog\.config\.host$`,          // falls back to the agent's address, which is not revealed
+		`^aws-lambda\.config\.aws_region$`,                        // falls back to the node's region
+		`^openid-connect\.config\.(up|down)stream_headers\.path$`, // paths of claims
+		`^datadog\.config\.host$`,                                 // falls back to the agent's address, which is not revealed
 	}, "|"))
 )
 
