@@ -19,7 +19,7 @@ import (
 // load reads files as `docker compose` v2 does, with all profiles.
 func load(t *testing.T, dir string, files ...string) *types.Project {
 	t.Helper()
-	details := types.ConfigDetails{WorkingDir: dir, Environment: map[string]string{}}
+	details := types.ConfigDetails{WorkingDir: dir, Environment: map[string]string{"STORE_PASSWORD": os.Getenv("STORE_PASSWORD")}}
 	for _, name := range files {
 		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: dir + "/" + name})
 	}
