@@ -60,6 +60,18 @@ func TestOutageAndPromotion(t *testing.T) {
 	}
 }
 
+func TestUnreplicatedCommitIsNotAcknowledged(t *testing.T) {
+	t.Parallel()
+	primary := postgrestest.New(t)
+	standby := primary.Standby(t)
+	s := openImpatient(t, primary.URL())
+	standby.Stop()
+	wantUnavailable(t, put(t, s, "a", "1"), "may or may not")
+	standby.Start(t)
+	eventually(t, "the next write", func() bool { return put(t, s, "a", "2") == nil })
+	consistent(t, s)
+}
+
 func TestLostCommitsRaiseTheGeneration(t *testing.T) {
 	t.Parallel()
 	primary := postgrestest.New(t)
