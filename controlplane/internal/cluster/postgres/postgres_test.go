@@ -184,3 +184,24 @@ func TestLeases(t *testing.T) {
 		}
 	})
 }
+
+func TestMessagesAfterPromotion(t *testing.T) {
+	primary, _ := database(t)
+	standby := primary.Standby(t) // before the tables exist, so that it gets them through the WAL
+	config, err := pgxpool.ParseConfig(primary.URL(standby))
+	check(t, err)
+	backend, err := postgres.Open(t.Context(), config)
+	check(t, err)
+	defer backend.Close()
+	primary.SQL(t, "CREATE TABLE replicated ()") // waits for the standby
+	primary.Crash()
+	standby.Promote(t)
+	await(t, "a heartbeat", func() bool {
+		_, err := backend.Heartbeat(t.Context(), cluster.Member{ID: "b"})
+		return err == nil
+	})
+	check(t, backend.Send(t.Context(), "a", "b", []byte("hello")))
+	if got, err := backend.Receive(t.Context(), "b"); err != nil || len(got) != 1 {
+		t.Errorf("got %v, %v; want one message", got, err)
+	}
+}
