@@ -28,8 +28,10 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
+	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rpc"
 	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -88,10 +90,7 @@ type ControlPlane struct {
 }
 
 // StoreFile is the name of the store in the prefix.
-const StoreFile = "sluice.db"
-
-// program has the lock of the prefix.
-const program = "sluice-controlplane"
+const StoreFile = state.StoreFile
 
 // New opens the store and the listeners. Its errors name the setting that is wrong. A
 // control plane that is not run must be closed.
@@ -178,12 +177,12 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 	if err := os.MkdirAll(prefix, 0o750); err != nil {
 		return nil, nil, fmt.Errorf("prefix: %w", err)
 	}
-	unlock, err := lifecycle.Lock(prefix, program, c.log)
+	unlock, err := lifecycle.Lock(prefix, state.LockName, c.log)
 	if err != nil {
 		return nil, nil, err
 	}
 	c.onClose(unlock)
-	c.store, err = openStore(ctx, c.s, c.log.Named("store"))
+	c.store, err = state.Open(ctx, c.s, c.log.Named("store"))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -353,7 +352,7 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 		group.Add(lifecycle.HTTP("admin listener", server, l))
 	}
 	if c.localOn != nil {
-		server := &http.Server{Handler: c.local(), ReadHeaderTimeout: headTimeout}
+		server := &http.Server{Handler: ops.Handler(c.admin.Local(), c.store, c.kinds, c.log), ReadHeaderTimeout: headTimeout}
 		server.RegisterOnShutdown(c.hub.StopWaiting)
 		server.RegisterOnShutdown(c.admin.StopLoads)
 		group.Add(lifecycle.HTTP("local socket", server, c.localOn))

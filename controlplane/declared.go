@@ -8,16 +8,17 @@ import (
 	"net/http"
 	"os"
 	"strings"
-	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
-	"github.com/sluice-gateway/sluice/controlplane/internal/local"
+	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
-// CheckDeclared tells whether a file in the declarative format could be the configuration of
-// a control plane with these settings. It makes it that of one that is thrown away.
-func CheckDeclared(ctx context.Context, s *settings.Settings, environ []string, file string) (err error) {
+// Validate checks a declarative file by loading it into a temporary control plane.
+func Validate(ctx context.Context, o Options, environ []string, file string) (err error) {
+	s := o.Settings
 	prefix, err := os.MkdirTemp("", "sluice-parse-")
 	if err != nil {
 		return fmt.Errorf("config parse: %w", err)
@@ -37,7 +38,7 @@ func CheckDeclared(ctx context.Context, s *settings.Settings, environ []string, 
 	if err != nil {
 		return err //nolint:wrapcheck // it says what is wrong
 	}
-	c, err := New(ctx, Options{Settings: alone})
+	c, err := New(ctx, Options{Settings: alone, Registry: o.Registry})
 	if refused, ok := errors.AsType[*declarative.Error](err); ok {
 		return fmt.Errorf("config parse: %s is invalid:\n  %s", file, strings.Join(refused.Lines, "\n  "))
 	}
@@ -47,33 +48,31 @@ func CheckDeclared(ctx context.Context, s *settings.Settings, environ []string, 
 	return c.Close()
 }
 
-// ExportDeclared writes the configuration of the control plane that runs as a document in
-// the declarative format to a file that must not exist, or to out for "-".
-func ExportDeclared(ctx context.Context, s *settings.Settings, file string, out io.Writer) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
-	defer cancel()
-	client, err := local.Dial(ctx, s.Path("prefix"))
-	if err != nil {
-		return err //nolint:wrapcheck // it says what failed
+// Import merges a declarative file ("-" for standard input) into the configuration, in one
+// revision. The control plane may be running or stopped.
+func Import(ctx context.Context, o Options, file string, out io.Writer) error {
+	return ops.ImportDeclared(ctx, o.Settings, file, out, func(document io.Reader) (int, int, error) {
+		return importStopped(ctx, o, document)
+	})
+}
+
+// importStopped merges a document into the store of a stopped control plane.
+func importStopped(ctx context.Context, o Options, document io.Reader) (created, updated int, err error) {
+	if o.Settings.String("database") == "off" {
+		return 0, 0, declarative.ErrWhole
 	}
-	defer client.Close()
-	var answer struct {
-		Config string `json:"config"`
-	}
-	if err := client.Call(ctx, http.MethodGet, "/config", nil, &answer); err != nil {
-		return err
-	}
-	if file != "-" {
-		// Credentials are in it.
-		f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600) //nolint:gosec // the operator's path
-		if err != nil {
-			return fmt.Errorf("config db_export: %w", err)
+	c := prepare(o)
+	defer func() {
+		if err = errors.Join(err, c.Close()); err == nil {
+			err = state.RestoreOwner(c.s.Path("prefix"))
 		}
-		_, err = f.WriteString(answer.Config)
-		return errors.Join(err, f.Close())
+	}()
+	if _, _, err := c.openCatalog(ctx); err != nil {
+		return 0, 0, err
 	}
-	_, err = io.WriteString(out, answer.Config)
-	return err
+	ctx = audit.With(ctx, &audit.Request{UserName: "command line", Method: http.MethodPost, Path: "/config"})
+	done, err := c.declared.Merge(ctx, "", document, true)
+	return done.Created, done.Updated, err
 }
 
 // Reload reads the certificates of admin_ssl_cert and the authorities of clients again, and makes

@@ -2,7 +2,6 @@ package controlplane
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
 	"net"
 	"net/http"
@@ -12,11 +11,11 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/manager"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rpc"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/schema"
-	"github.com/sluice-gateway/sluice/shared/settings"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
@@ -76,7 +75,7 @@ func (c *ControlPlane) identity(ctx context.Context, prefix string) (*tlsutil.Id
 	}
 	if texts[0] == nil && texts[1] == nil {
 		var made bool
-		err := storedPair(c.s, c.store, "cluster", c.log).Open(ctx, func() (_ bool, err error) {
+		err := state.StoredPair(c.s, c.store, "cluster", c.log).Open(ctx, func() (_ bool, err error) {
 			if texts[0], texts[1], made, err = tlsutil.Ensure(prefix, time.Now()); err != nil {
 				return false, fmt.Errorf("%w; copy the file from a data plane or a backup, or move the other one away, too, to have both made again for all data planes", err)
 			}
@@ -96,23 +95,6 @@ func (c *ControlPlane) identity(ctx context.Context, prefix string) (*tlsutil.Id
 		return nil, fmt.Errorf("cluster_cert: %w", err)
 	}
 	return id, nil
-}
-
-// adminPairs are those of admin_ssl_cert, else one that is made once.
-func adminPairs(s *settings.Settings, prefix string) ([]tls.Certificate, error) {
-	certs, err := s.PEMs("admin_ssl_cert")
-	if err != nil {
-		return nil, err
-	}
-	keys, err := s.PEMs("admin_ssl_cert_key")
-	if err != nil {
-		return nil, err
-	}
-	pairs, err := tlsutil.ServerPairs(certs, keys, filepath.Join(prefix, "ssl"), "admin-default")
-	if err != nil {
-		return nil, fmt.Errorf("admin_ssl_cert: %w", err)
-	}
-	return pairs, nil
 }
 
 // manager is the handler of admin_gui_listen.

@@ -1,26 +1,20 @@
 package controlplane
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/identity"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/shared/settings"
-	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
 // members is what the Admin API asks about nodes by their certificates: the authority,
@@ -40,14 +34,7 @@ const revokedRetry = 10 * time.Second
 
 // JoinLine implements admin.Members.
 func (m members) JoinLine(known *identity.Token, secret, address string) (token, line string, err error) {
-	if address == "" {
-		address = m.advertised
-	}
-	if err := tlsutil.CheckAddresses(address); err != nil {
-		return "", "", err //nolint:wrapcheck // it names the address
-	}
-	l := m.Authority.JoinLine(known, secret, strings.Join(tlsutil.SplitAddresses(address), ","))
-	return l.Token(), l.String(), nil
+	return state.Issuer{Authority: m.Authority, Address: m.advertised}.JoinLine(known, secret, address)
 }
 
 // Revoke implements admin.Members.
@@ -99,37 +86,13 @@ func (m members) Drain(ctx context.Context, id string, on bool) error {
 	return err //nolint:wrapcheck // it says what failed
 }
 
-// newAuthority opens the cluster's authority. written is the store that records who did
-// what.
-func newAuthority(ctx context.Context, s *settings.Settings, written, quiet store.Store, o identity.Options) (*identity.Authority, error) {
-	o.Dir, o.Store, o.Quiet = s.Path("prefix"), written, quiet
-	o.Life, o.Grace = s.Duration("cluster_node_cert_ttl"), s.Duration("cluster_node_cert_grace")
-	if o.Life < shortestCertificate {
-		return nil, fmt.Errorf("cluster_node_cert_ttl: must be at least %v", shortestCertificate)
-	}
-	var authority *identity.Authority
-	err := storedPair(s, quiet, identity.CAPair, o.Logger).Open(ctx, func() (generated bool, err error) {
-		authority, err = identity.New(o)
-		return err == nil && authority.Made(), err
-	})
-	return authority, err
-}
-
-// storedPair names a certificate of the prefix that is also kept in the store. log may be nil.
-func storedPair(s *settings.Settings, st store.Store, name string, log hclog.Logger) identity.Pair {
-	return identity.Pair{Store: st, Shared: sharedStore(s), Dir: s.Path("prefix"), Name: name, Logger: cmp.Or(log, hclog.NewNullLogger())}
-}
-
-// shortestCertificate is what X.509, which counts in seconds, leaves room for.
-const shortestCertificate = 2 * time.Second
-
 // openMembers opens the authority, and makes a token when there was none.
 func (c *ControlPlane) openMembers(ctx context.Context, written store.Store) error {
-	advertised, err := advertised(c.s, c.hostname)
+	advertised, err := state.Advertised(c.s, c.hostname)
 	if err != nil {
 		return err
 	}
-	authority, err := newAuthority(ctx, c.s, written, c.store, identity.Options{Logger: c.log.Named("identity")})
+	authority, err := state.OpenAuthority(ctx, c.s, written, c.store, identity.Options{Logger: c.log.Named("identity")})
 	if err != nil {
 		return err
 	}
@@ -161,24 +124,3 @@ const (
 	firstTokenLife = time.Hour
 	firstTokenUses = 10
 )
-
-// advertised is where nodes reach cluster_listen.
-func advertised(s *settings.Settings, hostname string) (string, error) {
-	if address := s.String("cluster_advertise"); address != "" {
-		if err := tlsutil.CheckAddresses(address); err != nil {
-			return "", fmt.Errorf("cluster_advertise: %w", err)
-		}
-		return address, nil
-	}
-	for _, l := range s.Listeners("cluster_listen") {
-		if l.Network == "unix" {
-			continue
-		}
-		host := l.IP
-		if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() {
-			host = hostname
-		}
-		return net.JoinHostPort(host, strconv.Itoa(l.Port)), nil
-	}
-	return net.JoinHostPort(hostname, "8005"), nil
-}

@@ -9,22 +9,19 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
-
-	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
-	"github.com/sluice-gateway/sluice/shared/settings"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
 // TokenFile is where the first admin token is kept, in the prefix.
-const TokenFile = "admin.token"
+const TokenFile = state.TokenFile
 
 // openAudit opens the audit log. What it returns is the store to write the configuration
 // through.
@@ -33,7 +30,7 @@ func (c *ControlPlane) openAudit(kinds *entity.Kinds) (store.Store, error) {
 		return isolation.Store(audit.Attributed(c.store), kinds), nil
 	}
 	var err error
-	if c.audit, err = newAudit(c.s, c.store, kinds, c.log.Named("audit")); err != nil {
+	if c.audit, err = state.OpenAudit(c.s, c.store, kinds, c.log.Named("audit")); err != nil {
 		return nil, err
 	}
 	return isolation.Store(c.audit.Store(), kinds), nil
@@ -57,17 +54,6 @@ func (c *ControlPlane) openTokens(ctx context.Context, written store.Store, pref
 		c.log.Info("made the first admin token", "name", created, "file", path)
 	}
 	return nil
-}
-
-func newAudit(s *settings.Settings, st store.Store, kinds *entity.Kinds, log hclog.Logger) (*audit.Log, error) {
-	methods := s.List("audit_log_ignore_methods")
-	for i := range methods {
-		methods[i] = strings.ToUpper(methods[i])
-	}
-	return audit.New(audit.Options{
-		Store: st, Kinds: kinds, MaxAge: s.Duration("audit_log_record_ttl"), MaxRecords: s.Int("audit_log_max_records"),
-		IgnoreMethods: methods, IgnorePaths: s.List("audit_log_ignore_paths"), IgnoreKinds: s.List("audit_log_ignore_tables"), Logger: log,
-	})
 }
 
 // writeSecret replaces a file that only its owner reads.
@@ -125,7 +111,7 @@ func (c *ControlPlane) renewCertificates() {
 // adminTLS is how the ssl addresses of the Admin API, the manager and the status are served. Only
 // the Admin API asks for certificates of clients.
 func (c *ControlPlane) adminTLS(askClients bool) (*tls.Config, error) {
-	pairs, err := adminPairs(c.s, c.s.Path("prefix"))
+	pairs, err := state.AdminCertificates(c.s, c.s.Path("prefix"))
 	if err != nil {
 		return nil, err
 	}

@@ -78,10 +78,10 @@ func TestFloors(t *testing.T) {
 			from: "dataplane", to: module + "proto/gen", why: "generated proto stays at the edge",
 			except: []string{"dataplane/internal/controlclient", "dataplane/internal/identity"},
 		},
-		{from: "deploy", to: module + "controlplane", why: "deploy has files for both planes, and no code of theirs"},
-		{from: "deploy", to: module + "dataplane", why: "deploy has files for both planes, and no code of theirs"},
-		{from: "scripts/bench", to: module + "controlplane", why: "only scripts/e2e sees both planes"},
-		{from: "scripts/bench", to: module + "dataplane", why: "only scripts/e2e sees both planes"},
+		{from: "deploy", to: module + "controlplane", why: "only the single-process binary links both planes", except: []string{"deploy/sluice/gateway"}},
+		{from: "deploy", to: module + "dataplane", why: "only the single-process binary links both planes", except: []string{"deploy/sluice/gateway"}},
+		{from: "scripts/bench", to: module + "controlplane", why: "benchmarks run the binaries"},
+		{from: "scripts/bench", to: module + "dataplane", why: "benchmarks run the binaries"},
 	}
 	for _, p := range packages(t) {
 		for _, imported := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
@@ -101,9 +101,12 @@ func TestArrowsPointDown(t *testing.T) {
 	for _, floors := range [][][]string{
 		{
 			{"controlplane/cmd"},
+			{"controlplane/cli"},
 			{"controlplane"},
+			{"controlplane/internal/ops", "controlplane/internal/migrate"},
+			{"controlplane/internal/state"},
 			{"controlplane/internal/admin", "controlplane/internal/rpc", "controlplane/internal/manager", "controlplane/internal/local"},
-			{"controlplane/internal/intake"},
+			{"controlplane/internal/declarative", "controlplane/internal/intake"},
 			{"controlplane/internal/catalog", "controlplane/internal/isolation", "controlplane/internal/hub"},
 			{"controlplane/internal/snapshot", "controlplane/internal/history", "controlplane/internal/access", "controlplane/internal/audit", "controlplane/internal/identity", "controlplane/internal/traffic", "controlplane/internal/filters"},
 			{"controlplane/internal/cluster"},
@@ -112,6 +115,7 @@ func TestArrowsPointDown(t *testing.T) {
 		},
 		{
 			{"dataplane/cmd"},
+			{"dataplane/cli"},
 			{"dataplane"},
 			{"dataplane/internal/server", "dataplane/internal/status"},
 			{"dataplane/internal/controlclient", "dataplane/internal/proxy"},

@@ -165,7 +165,7 @@ func TestWrongSettings(t *testing.T) {
 // --help and --version answer without starting anything.
 func TestHelpAndVersion(t *testing.T) {
 	for _, name := range []string{"sluice-controlplane", "sluice-dataplane"} {
-		for flag, want := range map[string]string{"--help": "cluster_mtls", "--version": "."} {
+		for flag, want := range map[string]string{"--help": "...]\n\nCommands:\n  start", "config": "cluster_mtls", "--version": "."} {
 			p := &program{t: t, name: name, args: []string{flag}}
 			p.start()
 			if code := p.proc.ExitCode(); code != 0 || !strings.Contains(p.proc.Output(), want) {

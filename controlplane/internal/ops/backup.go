@@ -1,4 +1,4 @@
-package controlplane
+package ops
 
 import (
 	"context"
@@ -6,35 +6,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"syscall"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/identity"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
-
-// handOver gives what a command has made as root to whom the prefix belongs: the control
-// plane runs as that user and could not open it otherwise.
-func handOver(prefix string) error {
-	if os.Geteuid() != 0 {
-		return nil
-	}
-	folder, err := os.Stat(prefix)
-	if err != nil {
-		return err
-	}
-	owner, ok := folder.Sys().(*syscall.Stat_t)
-	if !ok || owner.Uid == 0 {
-		return nil
-	}
-	for _, name := range []string{StoreFile, identity.CAFile, identity.CAKeyFile, program + ".lock"} {
-		if err := os.Lchown(filepath.Join(prefix, name), int(owner.Uid), int(owner.Gid)); err != nil && !errors.Is(err, os.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
-}
 
 // standard is a file name for standard input or output.
 const standard = "-"
@@ -77,10 +53,10 @@ func Backup(ctx context.Context, s *settings.Settings, file string, out io.Write
 
 // stoppedStore reads a copy of the store of a control plane that does not run.
 func stoppedStore(ctx context.Context, s *settings.Settings) (io.ReadCloser, error) {
-	if err := haveStore(ctx, s); err != nil {
+	if err := state.Require(ctx, s); err != nil {
 		return nil, err
 	}
-	opened, err := openStore(ctx, s, nil)
+	opened, err := state.Open(ctx, s, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -122,14 +98,14 @@ func Restore(ctx context.Context, s *settings.Settings, file string) error {
 		}
 		defer func() { _ = in.Close() }()
 	}
-	backend, err := backendOf(s, nil)
+	backend, err := state.Backend(s, nil)
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
 	if _, err = backend.Restore(ctx, in); err != nil {
 		return err //nolint:wrapcheck // it says what failed
 	}
-	if err = handOver(prefix); err != nil {
+	if err = state.RestoreOwner(prefix); err != nil {
 		return fmt.Errorf("restore: give the store to the user of the control plane: %w", err)
 	}
 	return nil

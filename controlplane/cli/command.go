@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -27,10 +28,16 @@ type verb struct {
 
 // call is a verb with what it was given.
 type call struct {
+	o         Options
 	s         *settings.Settings
 	args      []string
 	flags     *flag.FlagSet
 	out, errs io.Writer
+}
+
+// plane returns the options of the control plane that the command addresses.
+func (c *call) plane() controlplane.Options {
+	return controlplane.Options{Settings: c.s, Registry: c.o.Registry}
 }
 
 // is tells whether a flag that takes no value was given.
@@ -119,9 +126,9 @@ func (c *verb) parse(words []string) (args []string, flags *flag.FlagSet, err er
 }
 
 // usage is what --help of a command says.
-func (c *verb) usage() string {
+func (c *verb) usage(name string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Usage: %s %s", program, c.synopsis())
+	fmt.Fprintf(&b, "Usage: %s %s", name, c.synopsis())
 	flags := flag.NewFlagSet(c.words, flag.ContinueOnError)
 	if c.flags != nil {
 		c.flags(flags)
@@ -138,7 +145,7 @@ func (c *verb) usage() string {
 			fmt.Fprintf(&b, "  --%-20s %s\n", strings.TrimSpace(f.Name+" "+value), text)
 		})
 	}
-	b.WriteString("\nSettings such as --prefix say which control plane is meant, as for a start.\n")
+	b.WriteString("\nPass the same settings (-c, --prefix) that the control plane runs with.\n")
 	return b.String()
 }
 
@@ -167,14 +174,12 @@ func group(words []string) string {
 
 func (c *verb) line(b *strings.Builder) { fmt.Fprintf(b, "  %-32s %s\n", c.synopsis(), c.about) }
 
-// list is the part of --help that names the commands.
-func list() string {
+// Commands lists the commands for --help, one per line.
+func Commands() string {
 	var b strings.Builder
-	b.WriteString("\nCommands (each has --help):\n")
 	for i := range commands {
 		commands[i].line(&b)
 	}
-	b.WriteString("\nExit codes: 0 done, 1 failed, 2 wrong words on the command line, 3 verify found something wrong.\n")
 	return b.String()
 }
 

@@ -1,4 +1,4 @@
-package controlplane
+package ops
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/identity"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
@@ -68,7 +69,7 @@ func CreateJoinToken(ctx context.Context, s *settings.Settings, t JoinToken, asJ
 			}
 		}
 		return c.Call(ctx, http.MethodPost, "/clustering/tokens", body, &row)
-	}, func(m members) error {
+	}, func(m state.Issuer) error {
 		if _, _, err := m.JoinLine(&identity.Token{}, "", t.Address); err != nil {
 			return fmt.Errorf("--address: %w", err)
 		}
@@ -97,7 +98,7 @@ func ListJoinTokens(ctx context.Context, s *settings.Settings, asJSON bool, out 
 	}
 	err := eitherWay(ctx, s, false, func(c *local.Client) error {
 		return c.Call(ctx, http.MethodGet, "/clustering/tokens", nil, &list)
-	}, func(m members) error {
+	}, func(m state.Issuer) error {
 		list.Data = []joinTokenRow{}
 		for _, t := range m.Tokens() {
 			list.Data = append(list.Data, rowOf(t))
@@ -130,7 +131,7 @@ func RevokeJoinToken(ctx context.Context, s *settings.Settings, id string) error
 			return err
 		}
 		return c.Call(ctx, http.MethodDelete, path, nil, nil)
-	}, func(m members) error {
+	}, func(m state.Issuer) error {
 		return m.RevokeToken(audited(ctx, "token revoke"), id)
 	})
 	if refused, ok := errors.AsType[*local.Answer](err); ok && refused.Status == http.StatusNotFound || errors.Is(err, identity.ErrNotFound) {
@@ -158,7 +159,7 @@ func audited(ctx context.Context, command string) context.Context {
 
 // eitherWay asks the control plane that runs with the settings, or opens what a control
 // plane that does not run would open. create tells whether that may be nothing so far.
-func eitherWay(ctx context.Context, s *settings.Settings, create bool, running func(*local.Client) error, stopped func(members) error) error {
+func eitherWay(ctx context.Context, s *settings.Settings, create bool, running func(*local.Client) error, stopped func(state.Issuer) error) error {
 	client, err := local.Dial(ctx, s.Path("prefix"))
 	switch {
 	case err == nil:
@@ -168,7 +169,7 @@ func eitherWay(ctx context.Context, s *settings.Settings, create bool, running f
 		return err //nolint:wrapcheck // it says what failed
 	}
 	if !create {
-		if err := haveStore(ctx, s); err != nil {
+		if err := state.Require(ctx, s); err != nil {
 			return err
 		}
 	}
@@ -177,15 +178,15 @@ func eitherWay(ctx context.Context, s *settings.Settings, create bool, running f
 		if err != nil {
 			return fmt.Errorf("read hostname: %w", err)
 		}
-		address, err := advertised(s, hostname)
+		address, err := state.Advertised(s, hostname)
 		if err != nil {
 			return err
 		}
-		authority, err := newAuthority(ctx, s, written, st, identity.Options{})
+		authority, err := state.OpenAuthority(ctx, s, written, st, identity.Options{})
 		if err != nil {
 			return err
 		}
-		return stopped(members{Authority: authority, advertised: address})
+		return stopped(state.Issuer{Authority: authority, Address: address})
 	})
 }
 
@@ -195,18 +196,18 @@ func withStore(ctx context.Context, s *settings.Settings, fn func(st, written st
 	if err := os.MkdirAll(s.Path("prefix"), 0o750); err != nil {
 		return err
 	}
-	opened, err := openStore(ctx, s, nil)
+	opened, err := state.Open(ctx, s, nil)
 	if errors.Is(err, store.ErrInUse) {
 		return fmt.Errorf("%w, which can not be reached at %s", err, filepath.Join(s.Path("prefix"), local.File))
 	}
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, opened.Close(), handOver(s.Path("prefix"))) }()
+	defer func() { err = errors.Join(err, opened.Close(), state.RestoreOwner(s.Path("prefix"))) }()
 	if !s.Bool("audit_log") {
 		return fn(opened, opened)
 	}
-	log, err := newAudit(s, opened, entity.NewKinds(entity.Options{Plugins: plugins.Bundled().Schema, Extra: plugins.Bundled().Entities()}), hclog.NewNullLogger())
+	log, err := state.OpenAudit(s, opened, entity.NewKinds(entity.Options{Plugins: plugins.Bundled().Schema, Extra: plugins.Bundled().Entities()}), hclog.NewNullLogger())
 	if err != nil {
 		return err
 	}

@@ -1,8 +1,13 @@
-package controlplane
+package ops
 
 import (
 	"encoding/json"
 	"net/http"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/entity"
 )
 
 // Paths of the local socket beside those of the Admin API.
@@ -11,10 +16,17 @@ const (
 	localVerify = "/local/verify"
 )
 
-// local is the handler of the socket in the prefix.
-func (c *ControlPlane) local() http.Handler {
+type handler struct {
+	store store.Store
+	kinds *entity.Kinds
+	log   hclog.Logger
+}
+
+// Handler serves the local socket: the Admin API, plus backup and verify.
+func Handler(admin http.Handler, st store.Store, kinds *entity.Kinds, log hclog.Logger) http.Handler {
+	c := &handler{store: st, kinds: kinds, log: log}
 	mux := http.NewServeMux()
-	mux.Handle("/", c.admin.Local())
+	mux.Handle("/", admin)
 	mux.HandleFunc("GET "+localBackup, c.serveBackup)
 	mux.HandleFunc("GET "+localVerify, c.serveVerify)
 	return mux
@@ -22,7 +34,7 @@ func (c *ControlPlane) local() http.Handler {
 
 // serveBackup writes a copy of the store while everything goes on. A copy that is cut off
 // ends without the last chunk, by which a client knows.
-func (c *ControlPlane) serveBackup(w http.ResponseWriter, r *http.Request) {
+func (c *handler) serveBackup(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	if n, err := c.store.Backup(r.Context(), w); err != nil {
 		c.log.Error("backup failed", "bytes", n, "error", err)
@@ -36,7 +48,7 @@ func (c *ControlPlane) serveBackup(w http.ResponseWriter, r *http.Request) {
 }
 
 // serveVerify reads all of the store in one transaction, and tells what is wrong.
-func (c *ControlPlane) serveVerify(w http.ResponseWriter, r *http.Request) {
+func (c *handler) serveVerify(w http.ResponseWriter, r *http.Request) {
 	report, err := c.store.Verify(r.Context(), examiner(c.kinds))
 	if err != nil {
 		c.log.Error("verify failed", "error", err)

@@ -1,4 +1,4 @@
-package controlplane
+package ops
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
@@ -79,15 +80,15 @@ func verify(ctx context.Context, s *settings.Settings, file string) (v verdict, 
 		if !errors.Is(err, local.ErrNobody) {
 			return v, err //nolint:wrapcheck // it says what failed
 		}
-		if err := haveStore(ctx, s); err != nil {
+		if err := state.Require(ctx, s); err != nil {
 			return v, err
 		}
 	} else if _, err := os.Stat(file); err != nil {
 		return v, err
 	}
-	backend, err := backendOf(s, nil)
+	backend, err := state.Backend(s, nil)
 	if file != "" {
-		backend, err = backupBackend(s, file)
+		backend, err = state.BackupBackend(s, file)
 	}
 	if err != nil {
 		return v, err

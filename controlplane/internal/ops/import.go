@@ -1,4 +1,4 @@
-package controlplane
+package ops
 
 import (
 	"context"
@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -23,7 +22,7 @@ import (
 // "-", over those with the same ids or names and leaves all others as they are: through the
 // control plane that runs with the same prefix, or into the store of one that does not run,
 // which is made when there is none. All of it is one change, or nothing is.
-func ImportDeclared(ctx context.Context, s *settings.Settings, file string, out io.Writer) error {
+func ImportDeclared(ctx context.Context, s *settings.Settings, file string, out io.Writer, offline func(io.Reader) (created, updated int, err error)) error {
 	document := io.Reader(os.Stdin)
 	if file != standard {
 		f, err := os.Open(file) //nolint:gosec // the operator's path
@@ -41,32 +40,13 @@ func ImportDeclared(ctx context.Context, s *settings.Settings, file string, out 
 		// A buffer of its own keeps the client from closing the file, or standard input.
 		err = client.Call(ctx, http.MethodPost, "/config?merge=1&flatten_errors=1", io.MultiReader(document), &done)
 	case errors.Is(err, local.ErrNobody):
-		done.Created, done.Updated, err = importStopped(ctx, s, document)
+		done.Created, done.Updated, err = offline(document)
 	}
 	if err != nil {
 		return fmt.Errorf("config db_import: %s: %w", file, explained(err))
 	}
 	_, err = fmt.Fprintf(out, "parse successful\nimport successful: %d created, %d updated\n", done.Created, done.Updated)
 	return err
-}
-
-// importStopped does it for a control plane that does not run.
-func importStopped(ctx context.Context, s *settings.Settings, document io.Reader) (created, updated int, err error) {
-	if s.String("database") == "off" {
-		return 0, 0, declarative.ErrWhole
-	}
-	c := prepare(Options{Settings: s})
-	defer func() {
-		if err = errors.Join(err, c.Close()); err == nil {
-			err = handOver(s.Path("prefix"))
-		}
-	}()
-	if _, _, err := c.openCatalog(ctx); err != nil {
-		return 0, 0, err
-	}
-	ctx = audit.With(ctx, &audit.Request{UserName: "command line", Method: http.MethodPost, Path: "/config"})
-	done, err := c.declared.Merge(ctx, "", document, true)
-	return done.Created, done.Updated, err
 }
 
 // refusal is what an answer says of a document that is refused.

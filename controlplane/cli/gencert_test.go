@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"bytes"
@@ -15,7 +15,7 @@ func TestGenerate(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := filepath.Join(dir, "a.crt"), filepath.Join(dir, "a.key")
 	var out bytes.Buffer
-	if err := run([]string{"kong", "hybrid", "gen_cert", "-d", "10", cert, key}, &out, nil); err != nil {
+	if err := run(Options{Args: []string{"kong", "hybrid", "gen_cert", "-d", "10", cert, key}, Stdout: &out}); err != nil {
 		t.Fatal(err)
 	}
 	if want := "cluster_cert: " + cert + "\ncluster_cert_key: " + key + "\n"; out.String() != want {
@@ -36,10 +36,10 @@ func TestGenerate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := run([]string{"hybrid", "gen_cert", cert, key}, &out, nil); err == nil || !strings.Contains(err.Error(), "exists") {
+	if err := run(Options{Args: []string{"hybrid", "gen_cert", cert, key}, Stdout: &out}); err == nil || !strings.Contains(err.Error(), "exists") {
 		t.Errorf("without --keep: %v", err)
 	}
-	if err := run([]string{"hybrid", "gen_cert", "--keep", cert, key}, &out, nil); err != nil {
+	if err := run(Options{Args: []string{"hybrid", "gen_cert", "--keep", cert, key}, Stdout: &out}); err != nil {
 		t.Errorf("with --keep: %v", err)
 	}
 	if after, err := os.ReadFile(key); err != nil || !bytes.Equal(before, after) {
@@ -49,7 +49,7 @@ func TestGenerate(t *testing.T) {
 	if err := os.Remove(cert); err != nil {
 		t.Fatal(err)
 	}
-	if err := run([]string{"hybrid", "gen_cert", "--keep", cert, key}, &out, nil); err == nil {
+	if err := run(Options{Args: []string{"hybrid", "gen_cert", "--keep", cert, key}, Stdout: &out}); err == nil {
 		t.Error("a key without its certificate was taken")
 	}
 }

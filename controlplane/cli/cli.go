@@ -1,0 +1,119 @@
+// Package cli is the command line of sluice-controlplane: commands, flags, help and exit codes.
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"sync/atomic"
+
+	"github.com/sluice-gateway/sluice/controlplane"
+	"github.com/sluice-gateway/sluice/shared/command"
+	"github.com/sluice-gateway/sluice/shared/lifecycle"
+	"github.com/sluice-gateway/sluice/shared/logging"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/version"
+)
+
+const program = "sluice-controlplane"
+
+// ExitCodes documents the exit codes for --help.
+const ExitCodes = "\nExit codes: 0 success, 1 failure, 2 usage error, 3 a check found problems.\n"
+
+// Options of Run.
+type Options struct {
+	// Name of the binary in messages; "" means sluice-controlplane.
+	Name string
+	// Args is the command line without the binary's name.
+	Args []string
+	// Registry holds the available plugins; nil means plugins.Bundled.
+	Registry *plugins.Registry
+	// Stdout and Stderr are required.
+	Stdout, Stderr io.Writer
+}
+
+// Run executes a command line and returns its exit code.
+func Run(o Options) int {
+	o.Name = cmp.Or(o.Name, program)
+	err := run(o)
+	if err == nil {
+		return 0
+	}
+	_, _ = fmt.Fprintf(o.Stderr, "%s: %v\n", o.Name, err)
+	if _, ok := errors.AsType[*usageError](err); ok {
+		return exitUsage
+	}
+	if errors.Is(err, controlplane.ErrWrong) {
+		return exitFound
+	}
+	return exitFailed
+}
+
+func run(o Options) error {
+	args, out, errs := o.Args, o.Stdout, o.Stderr
+	if words := command.Words(args); len(words) >= 2 && words[0] == "hybrid" && words[1] == "gen_cert" && !slices.Contains(words, "--help") {
+		return generate(words[2:], out) // it needs no settings, and has flags of its own
+	}
+	s, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Args: args, Environ: os.Environ(), Pass: flagNames()})
+	switch {
+	case errors.Is(err, settings.ErrHelp):
+		_, err = fmt.Fprint(out, command.Help(o.Name, Commands(), "start --prefix ./state", "token create --prefix ./state", "backup --help"), ExitCodes)
+		return err
+	case errors.Is(err, settings.ErrVersion):
+		return printVersion(o.Name, out)
+	case err != nil:
+		return err
+	}
+	if text := group(command.Words(s.Args())); text != "" {
+		_, err = fmt.Fprint(out, "Commands (each has --help):\n"+text)
+		return err
+	}
+	found, words, err := find(command.Words(s.Args()))
+	if err != nil {
+		return err
+	}
+	rest, flags, err := found.parse(words)
+	if errors.Is(err, flag.ErrHelp) {
+		_, err = fmt.Fprint(out, found.usage(o.Name))
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	return found.run(context.Background(), &call{o: o, s: s, args: rest, flags: flags, out: out, errs: errs})
+}
+
+func printVersion(name string, out io.Writer) error {
+	_, err := fmt.Fprintf(out, "%s %s (Kong's Admin API %s)\n", name, version.Sluice(), version.Kong)
+	return err
+}
+
+func serve(c *call) error {
+	s, errs := c.s, c.errs
+	logger, err := logging.New(logging.Options{Name: "cp", Level: s.String("log_level"), JSON: s.String("log_format") == "json", Output: errs})
+	if err != nil {
+		return err
+	}
+	for _, warning := range s.Warnings() {
+		logger.Warn(warning)
+	}
+	var started atomic.Pointer[controlplane.ControlPlane]
+	ctx, stop := lifecycle.Signals(context.Background(), func() {
+		if plane := started.Load(); plane != nil { // else everything is being read anyway
+			plane.Reload(context.Background())
+		}
+	})
+	defer stop()
+	plane, err := controlplane.New(ctx, controlplane.Options{Settings: s, Registry: c.o.Registry, Logger: logger})
+	if err != nil {
+		return err
+	}
+	started.Store(plane)
+	return plane.Run(ctx)
+}

@@ -1,0 +1,90 @@
+package controlplane
+
+import (
+	"context"
+	"io"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+// This file keeps the released names of commands that package ops implements.
+
+// AdminTokenUsage is the synopsis of AdminToken.
+const AdminTokenUsage = ops.AdminTokenUsage
+
+// ErrWrong means that Verify found and reported damage.
+var ErrWrong = ops.ErrWrong
+
+// JoinToken describes a join token to create.
+type JoinToken = ops.JoinToken
+
+// AdminToken runs the "admin-token" command.
+func AdminToken(ctx context.Context, s *settings.Settings, words []string, out io.Writer) error {
+	return ops.AdminToken(ctx, s, words, out)
+}
+
+// CreateJoinToken runs the "token create" command.
+func CreateJoinToken(ctx context.Context, s *settings.Settings, t JoinToken, asJSON bool, out io.Writer) error {
+	return ops.CreateJoinToken(ctx, s, t, asJSON, out)
+}
+
+// ListJoinTokens runs the "token list" command.
+func ListJoinTokens(ctx context.Context, s *settings.Settings, asJSON bool, out io.Writer) error {
+	return ops.ListJoinTokens(ctx, s, asJSON, out)
+}
+
+// RevokeJoinToken runs the "token revoke" command.
+func RevokeJoinToken(ctx context.Context, s *settings.Settings, id string) error {
+	return ops.RevokeJoinToken(ctx, s, id)
+}
+
+// ListNodes runs the "nodes" command.
+func ListNodes(ctx context.Context, s *settings.Settings, asJSON bool, out io.Writer) error {
+	return ops.ListNodes(ctx, s, asJSON, out)
+}
+
+// RevokeNode runs the "nodes revoke" command.
+func RevokeNode(ctx context.Context, s *settings.Settings, id string) error {
+	return ops.RevokeNode(ctx, s, id)
+}
+
+// ForgetNode runs the "nodes forget" command.
+func ForgetNode(ctx context.Context, s *settings.Settings, id string) error {
+	return ops.ForgetNode(ctx, s, id)
+}
+
+// DrainNode runs the "nodes drain" command.
+func DrainNode(ctx context.Context, s *settings.Settings, id string, off bool) error {
+	return ops.DrainNode(ctx, s, id, off)
+}
+
+// Backup runs the "backup" command.
+func Backup(ctx context.Context, s *settings.Settings, file string, out io.Writer) error {
+	return ops.Backup(ctx, s, file, out)
+}
+
+// Restore runs the "restore" command.
+func Restore(ctx context.Context, s *settings.Settings, file string) error {
+	return ops.Restore(ctx, s, file)
+}
+
+// Verify runs the "verify" command.
+func Verify(ctx context.Context, s *settings.Settings, file string, asJSON bool, out io.Writer) error {
+	return ops.Verify(ctx, s, file, asJSON, out)
+}
+
+// ExportDeclared runs the "config db_export" command.
+func ExportDeclared(ctx context.Context, s *settings.Settings, file string, out io.Writer) error {
+	return ops.ExportDeclared(ctx, s, file, out)
+}
+
+// CheckDeclared is Validate with the bundled plugins.
+func CheckDeclared(ctx context.Context, s *settings.Settings, environ []string, file string) error {
+	return Validate(ctx, Options{Settings: s}, environ, file)
+}
+
+// ImportDeclared is Import with the bundled plugins.
+func ImportDeclared(ctx context.Context, s *settings.Settings, file string, out io.Writer) error {
+	return Import(ctx, Options{Settings: s}, file, out)
+}

@@ -1,0 +1,115 @@
+package ops
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+// callAPI makes one call to the Admin API of the same settings, with admin_token or the
+// token in the prefix.
+func callAPI(ctx context.Context, s *settings.Settings, method, path string, in, into any) error {
+	var body []byte
+	if in != nil {
+		var err error
+		if body, err = json.Marshal(in); err != nil {
+			return err
+		}
+	}
+	token := s.String("admin_token")
+	if token == "" {
+		if text, err := os.ReadFile(filepath.Join(s.Path("prefix"), state.TokenFile)); err == nil {
+			token = strings.TrimSpace(string(text))
+		}
+	}
+	client, base, err := apiClient(s)
+	if err != nil {
+		return err
+	}
+	defer client.CloseIdleConnections()
+	request, err := http.NewRequestWithContext(ctx, method, base+path, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	if token != "" {
+		request.Header.Set(s.String("rbac_auth_header"), token)
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return fmt.Errorf("ask the control plane that runs: %w", err)
+	}
+	defer func() { _ = response.Body.Close() }()
+	text, err := io.ReadAll(io.LimitReader(response.Body, 16<<20))
+	if err != nil {
+		return fmt.Errorf("ask the control plane that runs: %w", err)
+	}
+	if response.StatusCode >= 300 {
+		return fmt.Errorf("the control plane that runs answers %s: %s", response.Status, text)
+	}
+	if into == nil || len(text) == 0 {
+		return nil
+	}
+	return json.Unmarshal(text, into)
+}
+
+// apiClient leads to the first address of admin_listen, one without TLS if there is any.
+func apiClient(s *settings.Settings) (*http.Client, string, error) {
+	listeners := s.Listeners("admin_listen")
+	if len(listeners) == 0 {
+		return nil, "", errors.New("a control plane runs, and admin_listen is off")
+	}
+	l := listeners[0]
+	for _, other := range listeners {
+		if !other.TLS {
+			l = other
+			break
+		}
+	}
+	address := l.Address
+	if l.Network != "unix" {
+		host := l.IP
+		if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
+			host = "localhost"
+		}
+		address = net.JoinHostPort(host, strconv.Itoa(l.Port))
+	}
+	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return (&net.Dialer{Timeout: 5 * time.Second}).DialContext(ctx, l.Network, address)
+	}}
+	client := &http.Client{Timeout: 30 * time.Second, Transport: transport}
+	if !l.TLS {
+		return client, "http://admin", nil
+	}
+	// The other side must have the very certificate that these settings name.
+	pairs, err := state.AdminCertificates(s, s.Path("prefix"))
+	if err != nil {
+		return nil, "", err
+	}
+	transport.TLSClientConfig = &tls.Config{
+		MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, //nolint:gosec // verified below
+		VerifyConnection: func(conn tls.ConnectionState) error {
+			for _, pair := range pairs {
+				if len(conn.PeerCertificates) > 0 && bytes.Equal(pair.Certificate[0], conn.PeerCertificates[0].Raw) {
+					return nil
+				}
+			}
+			return errors.New("the certificate is not one of admin_ssl_cert")
+		},
+	}
+	return client, "https://admin", nil
+}

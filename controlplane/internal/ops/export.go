@@ -1,0 +1,43 @@
+package ops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/local"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+// ExportDeclared writes the configuration of the control plane that runs as a document in
+// the declarative format to a file that must not exist, or to out for "-".
+func ExportDeclared(ctx context.Context, s *settings.Settings, file string, out io.Writer) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	defer cancel()
+	client, err := local.Dial(ctx, s.Path("prefix"))
+	if err != nil {
+		return err //nolint:wrapcheck // it says what failed
+	}
+	defer client.Close()
+	var answer struct {
+		Config string `json:"config"`
+	}
+	if err := client.Call(ctx, http.MethodGet, "/config", nil, &answer); err != nil {
+		return err
+	}
+	if file != "-" {
+		// Credentials are in it.
+		f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600) //nolint:gosec // the operator's path
+		if err != nil {
+			return fmt.Errorf("config db_export: %w", err)
+		}
+		_, err = f.WriteString(answer.Config)
+		return errors.Join(err, f.Close())
+	}
+	_, err = io.WriteString(out, answer.Config)
+	return err
+}

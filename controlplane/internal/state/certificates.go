@@ -1,0 +1,99 @@
+package state
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/identity"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
+)
+
+// shortestCertificate is what X.509, which counts in seconds, leaves room for.
+const shortestCertificate = 2 * time.Second
+
+// OpenAuthority opens the cluster CA. Writes to written are audited; writes to quiet are not.
+func OpenAuthority(ctx context.Context, s *settings.Settings, written, quiet store.Store, o identity.Options) (*identity.Authority, error) {
+	o.Dir, o.Store, o.Quiet = s.Path("prefix"), written, quiet
+	o.Life, o.Grace = s.Duration("cluster_node_cert_ttl"), s.Duration("cluster_node_cert_grace")
+	if o.Life < shortestCertificate {
+		return nil, fmt.Errorf("cluster_node_cert_ttl: must be at least %v", shortestCertificate)
+	}
+	var authority *identity.Authority
+	err := StoredPair(s, quiet, identity.CAPair, o.Logger).Open(ctx, func() (generated bool, err error) {
+		authority, err = identity.New(o)
+		return err == nil && authority.Made(), err
+	})
+	return authority, err
+}
+
+// StoredPair names a certificate of the prefix that is also kept in the store. log may be nil.
+func StoredPair(s *settings.Settings, st store.Store, name string, log hclog.Logger) identity.Pair {
+	return identity.Pair{Store: st, Shared: Shared(s), Dir: s.Path("prefix"), Name: name, Logger: cmp.Or(log, hclog.NewNullLogger())}
+}
+
+// Issuer is the cluster CA with the address that its join lines advertise.
+type Issuer struct {
+	*identity.Authority
+	Address string
+}
+
+// JoinLine returns a token and its join line. An empty address means the advertised one.
+func (m Issuer) JoinLine(known *identity.Token, secret, address string) (token, line string, err error) {
+	if address == "" {
+		address = m.Address
+	}
+	if err := tlsutil.CheckAddresses(address); err != nil {
+		return "", "", err //nolint:wrapcheck // it names the address
+	}
+	l := m.Authority.JoinLine(known, secret, strings.Join(tlsutil.SplitAddresses(address), ","))
+	return l.Token(), l.String(), nil
+}
+
+// Advertised returns the address at which data planes reach cluster_listen.
+func Advertised(s *settings.Settings, hostname string) (string, error) {
+	if address := s.String("cluster_advertise"); address != "" {
+		if err := tlsutil.CheckAddresses(address); err != nil {
+			return "", fmt.Errorf("cluster_advertise: %w", err)
+		}
+		return address, nil
+	}
+	for _, l := range s.Listeners("cluster_listen") {
+		if l.Network == "unix" {
+			continue
+		}
+		host := l.IP
+		if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() {
+			host = hostname
+		}
+		return net.JoinHostPort(host, strconv.Itoa(l.Port)), nil
+	}
+	return net.JoinHostPort(hostname, "8005"), nil
+}
+
+// AdminCertificates returns the certificates of admin_ssl_cert, or a self-signed one kept in the prefix.
+func AdminCertificates(s *settings.Settings, prefix string) ([]tls.Certificate, error) {
+	certs, err := s.PEMs("admin_ssl_cert")
+	if err != nil {
+		return nil, err
+	}
+	keys, err := s.PEMs("admin_ssl_cert_key")
+	if err != nil {
+		return nil, err
+	}
+	pairs, err := tlsutil.ServerPairs(certs, keys, filepath.Join(prefix, "ssl"), "admin-default")
+	if err != nil {
+		return nil, fmt.Errorf("admin_ssl_cert: %w", err)
+	}
+	return pairs, nil
+}

@@ -1,0 +1,129 @@
+// Package state opens a control plane's persistent state as its settings describe it: the store,
+// the audit log and the certificates. The server and the offline commands share it.
+package state
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/identity"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/postgres"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+// Files in the prefix.
+const (
+	// StoreFile is the bbolt store.
+	StoreFile = "sluice.db"
+	// TokenFile holds the first admin token.
+	TokenFile = "admin.token"
+	// LockName names the lock that a running control plane holds.
+	LockName = "sluice-controlplane"
+)
+
+// Backend selects the store's backend. log may be nil.
+func Backend(s *settings.Settings, log hclog.Logger) (store.Backend, error) {
+	o, err := fileOptions(s, filepath.Join(s.Path("prefix"), StoreFile))
+	o.Logger = log
+	url := s.String("store_url")
+	if url == "" || err != nil {
+		return bolt.Backend(o), err
+	}
+	if _, err := os.Stat(o.Path); err == nil && log != nil {
+		log.Warn("store_url is set, so the store file is not used; backup and restore move its contents", "path", o.Path)
+	}
+	o.Path = s.Path("prefix")
+	backend, err := postgres.New(postgres.Options{URL: url, Replica: o})
+	if err != nil {
+		return nil, fmt.Errorf("store_url: %w", err)
+	}
+	return backend, nil
+}
+
+// Shared reports whether other control planes may use the store.
+func Shared(s *settings.Settings) bool { return s.String("store_url") != "" }
+
+// BackupBackend gives access to a backup, which is a bbolt file whichever backend wrote it.
+func BackupBackend(s *settings.Settings, file string) (store.Backend, error) {
+	o, err := fileOptions(s, file)
+	return bolt.Backend(o), err
+}
+
+func fileOptions(s *settings.Settings, path string) (o bolt.Options, err error) {
+	o.Path = path
+	o.LogRevisions, o.LogBytes = uint64(max(0, s.Int("history_revisions"))), uint64(max(0, s.Size("history_size"))) //nolint:gosec // not negative
+	if o.Key, err = s.AESKey("store_encryption_key"); err != nil {
+		return o, err
+	}
+	o.PreviousKey, err = s.AESKey("store_encryption_key_previous")
+	return o, err
+}
+
+// Open opens the store, and creates it if there is none. log may be nil.
+func Open(ctx context.Context, s *settings.Settings, log hclog.Logger) (store.Store, error) {
+	backend, err := Backend(s, log)
+	if err != nil {
+		return nil, err
+	}
+	return backend.Open(ctx)
+}
+
+// Require returns an error if there is no store, for commands that must not create one.
+func Require(ctx context.Context, s *settings.Settings) error {
+	backend, err := Backend(s, nil)
+	if err != nil {
+		return err
+	}
+	if exists, err := backend.Exists(ctx); exists || err != nil {
+		return err
+	}
+	if s.String("store_url") != "" {
+		return fmt.Errorf("store_url: there is no store in %s", backend)
+	}
+	return fmt.Errorf("there is no store %s: say with --prefix where the control plane has it", backend)
+}
+
+// OpenAudit opens the audit log of a store.
+func OpenAudit(s *settings.Settings, st store.Store, kinds *entity.Kinds, log hclog.Logger) (*audit.Log, error) {
+	methods := s.List("audit_log_ignore_methods")
+	for i := range methods {
+		methods[i] = strings.ToUpper(methods[i])
+	}
+	return audit.New(audit.Options{
+		Store: st, Kinds: kinds, MaxAge: s.Duration("audit_log_record_ttl"), MaxRecords: s.Int("audit_log_max_records"),
+		IgnoreMethods: methods, IgnorePaths: s.List("audit_log_ignore_paths"), IgnoreKinds: s.List("audit_log_ignore_tables"), Logger: log,
+	})
+}
+
+// RestoreOwner gives the files that a command created as root to the owner of the prefix, so that
+// the control plane can open them.
+func RestoreOwner(prefix string) error {
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	folder, err := os.Stat(prefix)
+	if err != nil {
+		return err
+	}
+	owner, ok := folder.Sys().(*syscall.Stat_t)
+	if !ok || owner.Uid == 0 {
+		return nil
+	}
+	for _, name := range []string{StoreFile, identity.CAFile, identity.CAKeyFile, LockName + ".lock"} {
+		if err := os.Lchown(filepath.Join(prefix, name), int(owner.Uid), int(owner.Gid)); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,175 @@
+// Package cli is the command line of sluice-dataplane: commands, flags, help and exit codes.
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log" //nolint:depguard // where libraries write that have no logger of ours
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/dataplane"
+	"github.com/sluice-gateway/sluice/shared/command"
+	"github.com/sluice-gateway/sluice/shared/lifecycle"
+	"github.com/sluice-gateway/sluice/shared/logging"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/version"
+)
+
+const program = "sluice-dataplane"
+
+// Options of Run.
+type Options struct {
+	// Name of the binary in messages; "" means sluice-dataplane.
+	Name string
+	// Args is the command line without the binary's name.
+	Args []string
+	// Registry holds the available plugins; nil means plugins.Bundled.
+	Registry *plugins.Registry
+	// OnStart, if set, runs before the node starts; stop runs after it has shut down.
+	OnStart func() (stop func(), err error)
+	// Stdout and Stderr are required.
+	Stdout, Stderr io.Writer
+}
+
+// Run executes a command line and returns its exit code.
+func Run(o Options) int {
+	o.Name = cmp.Or(o.Name, program)
+	if err := run(o); err != nil {
+		_, _ = fmt.Fprintf(o.Stderr, "%s: %v\n", o.Name, err)
+		return 1
+	}
+	return 0
+}
+
+func run(o Options) error {
+	args, out := o.Args, o.Stdout
+	flags := flag.NewFlagSet("quit", flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	command.QuitFlags(flags)
+	var pass []string
+	flags.VisitAll(func(f *flag.Flag) { pass = append(pass, f.Name) })
+	s, err := settings.Load(settings.Options{Plane: settings.DataPlane, Args: args, Environ: os.Environ(), Pass: pass})
+	switch {
+	case errors.Is(err, settings.ErrHelp):
+		_, err = fmt.Fprint(out, command.Help(o.Name, commands, "start --prefix ./node --join TOKEN@controlplane:8005", "quit --prefix ./node --wait 5"))
+		return err
+	case errors.Is(err, settings.ErrVersion):
+		return printVersion(o.Name, out)
+	case err != nil:
+		return err
+	}
+	switch words := command.Words(s.Args()); {
+	case len(words) == 0, len(words) == 1 && words[0] == "start":
+		return serve(s, o)
+	case len(words) == 1 && words[0] == "version":
+		return printVersion(o.Name, out)
+	case len(words) == 1 && words[0] == "health":
+		return command.Health(context.Background(), s.Listeners("status_listen"), s.Listeners("proxy_listen"), out)
+	case words[0] == "drain":
+		return command.Drain(context.Background(), words[1:], s.Listeners("status_listen"), out)
+	case words[0] == "quit":
+		if err := flags.Parse(words[1:]); err != nil || flags.NArg() > 0 {
+			return fmt.Errorf("quit: want --wait SECONDS and --timeout SECONDS at most, not %q", words[1:])
+		}
+		return command.Quit(context.Background(), flags, s.Path("prefix"), program, out)
+	case len(words) == 1 && words[0] == "reload":
+		return command.Reload(s.Path("prefix"), program, out)
+	case len(words) == 2 && words[0] == "check":
+		return command.Check(settings.DataPlane, words[1], os.Environ(), out)
+	case len(words) == 1 && words[0] == "config":
+		_, err = io.WriteString(out, settings.Example(settings.DataPlane, program))
+		return err
+	case words[0] == "migrations":
+		return command.Migrations(words[1:], out)
+	default:
+		return fmt.Errorf("unknown command %q\n%s", strings.Join(words, " "), commands)
+	}
+}
+
+const commands = `  start            run in the foreground (the default command)
+  version          print the version
+  health           check that the running process is ready
+  drain [SECONDS]  fail readiness checks, then wait for load balancers to notice (default: 5)
+  quit             shut down gracefully (alias: stop), after --wait SECONDS (default: 0)
+                   and within --timeout SECONDS (default: 10)
+  reload           reopen log files and reload certificates
+  check FILE       validate a settings file
+  config           list all settings, with descriptions and defaults
+`
+
+func printVersion(name string, out io.Writer) error {
+	_, err := fmt.Fprintf(out, "%s %s\n", name, version.Sluice())
+	return err
+}
+
+func serve(s *settings.Settings, o Options) error {
+	target := o.Stderr
+	var file *reopened
+	if log := s.Log("proxy_error_log"); s.IsSet("proxy_error_log") && !log.Off {
+		var err error
+		if file, err = openLog(log.Path); err != nil {
+			return fmt.Errorf("proxy_error_log: %w", err)
+		}
+		defer func() { _ = file.Close() }()
+		target = file
+	}
+	logger, err := logging.New(logging.Options{Name: "dp", Level: s.String("log_level"), JSON: s.String("log_format") == "json", Output: target})
+	if err != nil {
+		return err
+	}
+	// quic-go says there that the system's buffers are small.
+	log.SetFlags(0)
+	log.SetOutput(logger.StandardWriter(&hclog.StandardLoggerOptions{ForceLevel: hclog.Warn}))
+	for _, warning := range s.Warnings() {
+		logger.Warn(warning)
+	}
+	if o.OnStart != nil {
+		stop, err := o.OnStart()
+		if err != nil {
+			return err
+		}
+		defer stop()
+	}
+	// From here on no signal ends the process in the middle of what it writes.
+	var started atomic.Pointer[dataplane.DataPlane]
+	ctx, stop := lifecycle.Signals(context.Background(), func() {
+		if node := started.Load(); node != nil { // else everything is being read anyway
+			reload(node, file, logger)
+		}
+	})
+	defer stop()
+	node, err := dataplane.New(dataplane.Options{Settings: s, Registry: o.Registry, Logger: logger})
+	if err != nil {
+		return err
+	}
+	started.Store(node)
+	return node.Run(ctx)
+}
+
+func reload(node *dataplane.DataPlane, file *reopened, logger hclog.Logger) {
+	if file != nil {
+		if err := file.Reopen(); err != nil {
+			logger.Error("error log is not reopened", "error", err)
+		}
+	}
+	node.Reload()
+}
+
+// openLog opens a log file with its folder.
+func openLog(path string) (*reopened, error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
+		return nil, err
+	}
+	r := &reopened{path: path}
+	return r, r.Reopen()
+}
