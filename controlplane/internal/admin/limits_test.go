@@ -21,6 +21,7 @@ func TestRequestLimits(t *testing.T) {
 		{"/services", values, "too many JSON values"},
 		{"/routes/explain", values, "too many JSON values"},
 		{"/schemas/routes/validate", `{"paths":["~/` + pattern + `"]}`, "paths.1: regular expression is too large"},
+		{"/plugins", `{"name":"pre-function","config":{"log":[` + strings.Repeat(`"f()",`, 2000) + `"f()"]}}`, "too much Lua code"},
 		{"/routes", `{"headers":{"a":["~*` + pattern + `"]}}`, "too large"},
 		{"/plugins", `{"name":"cors","config":{"origins":["` + pattern + `"]}}`, "too large"},
 		{"/plugins", `{"name":"bot-detection","config":{"deny":["` + pattern + `"]}}`, "too large"},

@@ -2,6 +2,8 @@ package admin
 
 import (
 	"context"
+	"errors"
+	"io"
 	"net/http"
 	"sync"
 	"time"
@@ -30,7 +32,7 @@ func (a *API) StopLoads() {
 
 // stoppable runs a handler until it returns or StopLoads is called.
 func (l *loads) stoppable(handle handler) handler {
-	return func(c *call) (_ answer, err error) {
+	return func(c *call) (out answer, err error) {
 		if !l.start(c) {
 			return answer{}, errShuttingDown
 		}
@@ -42,7 +44,10 @@ func (l *loads) stoppable(handle handler) handler {
 				err = errShuttingDown
 			}
 		}()
-		return handle(c)
+		if out, err = handle(c); errors.As(err, new(bodied)) || errors.As(err, new(refusal)) {
+			c.discardBody()
+		}
+		return out, err
 	}
 }
 
@@ -58,4 +63,22 @@ func (l *loads) start(c *call) bool {
 	// A large response is streamed after the handler returns, so the context ends with the request.
 	c.ctx, l.running[c] = context.WithCancel(c.ctx)
 	return true
+}
+
+// discardTime bounds how long the rest of a refused document is read.
+const discardTime = time.Second
+
+// discardBody reads what is left of a body, without decompressing it. A client that is still
+// sending would otherwise see a connection reset instead of the response.
+func (c *call) discardBody() {
+	body, conn := c.r.Body, http.NewResponseController(c.w)
+	if compressed, ok := body.(*gzipBody); ok {
+		body = compressed.body.ReadCloser
+	}
+	if conn.SetReadDeadline(time.Now().Add(discardTime)) != nil {
+		return
+	}
+	if _, err := io.Copy(io.Discard, body); err == nil {
+		_ = conn.SetReadDeadline(time.Time{})
+	}
 }

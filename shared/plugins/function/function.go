@@ -51,11 +51,28 @@ func newSchema(name string) *schema.Schema {
 		paths[i] = "config." + phase
 	}
 	return &schema.Schema{
-		Name:   name,
-		Slow:   schema.Always, // Lua takes a millisecond for each few lines
-		Fields: []schema.Field{schema.NoConsumer(), schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...), schema.PluginConfig(fields...)},
-		Checks: []schema.EntityCheck{{AtLeastOneOf: paths}},
+		Name:      name,
+		Slow:      schema.Always, // Lua takes a millisecond for each few lines
+		Fields:    []schema.Field{schema.NoConsumer(), schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...), schema.PluginConfig(fields...)},
+		Checks:    []schema.EntityCheck{{AtLeastOneOf: paths}},
+		Normalize: func(o schema.Object) error { return checkSize(o, paths) },
 	}
+}
+
+// checkSize runs before the functions are compiled one by one.
+func checkSize(o schema.Object, paths []string) error {
+	var sources []string
+	for _, path := range paths {
+		list, _ := schema.Get(o, path).([]any)
+		for _, v := range list {
+			source, _ := v.(string)
+			sources = append(sources, source)
+		}
+	}
+	if err := lua.CheckSize(sources...); err != nil {
+		return schema.Violate("config", err.Error())
+	}
+	return nil
 }
 
 type config struct {
