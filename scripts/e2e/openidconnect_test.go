@@ -1,0 +1,203 @@
+package e2e
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+
+	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
+)
+
+const oidcSecret = "a-client-secret-of-more-than-32-bytes"
+
+// oidcClients are named after their authentication methods. Each has a route of its name.
+var oidcClients = []string{"client_secret_basic", "client_secret_post", "client_secret_jwt", "private_key_jwt", "tls_client_auth", "none"}
+
+// oidcSetup is a cluster of two data planes and the npm package oidc-provider.
+type oidcSetup struct {
+	*cluster
+	provider          *program
+	project, upstream string
+	issuer, mtlsURL   string
+	cert, key         []byte // for the provider's TLS listener and for its mTLS client
+	clientKey         jose.JSONWebKey
+}
+
+func newOIDCSetup(t *testing.T) *oidcSetup {
+	needs(t, "node")
+	s := &oidcSetup{project: npmProject(t, "oidc"), cluster: newCluster(t, 2), upstream: newEcho(t, "up").URL}
+	var err error
+	if s.cert, s.key, err = tlsutil.Generate("oidc", time.Hour, time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	if s.clientKey.Key, err = rsa.GenerateKey(rand.Reader, 2048); err != nil {
+		t.Fatal(err)
+	}
+	_, port, _ := net.SplitHostPort(process.FreeAddress())
+	_, tlsPort, _ := net.SplitHostPort(process.FreeAddress())
+	// For a browser, localhost and the gateway's 127.0.0.1 are different sites.
+	s.issuer, s.mtlsURL = "http://localhost:"+port, "https://127.0.0.1:"+tlsPort
+	redirects := []string{s.nodes[0].base + "/bye"}
+	for _, name := range oidcClients {
+		redirects = append(redirects, s.nodes[1].base+"/"+name+"/callback")
+	}
+	settings, _ := json.Marshal(object{
+		"port": port, "tlsPort": tlsPort, "cert": string(s.cert), "key": string(s.key), "clientKey": s.clientKey.Public(), "secret": oidcSecret, "redirects": redirects,
+	})
+	node, _ := exec.LookPath("node")
+	s.provider = &program{t: t, dir: filepath.Dir(node), name: "node", args: []string{filepath.Join(s.project, "provider.js")}, env: []string{"SETTINGS=" + string(settings)}}
+	s.startProvider()
+	return s
+}
+
+// startProvider starts the provider with a new signing key.
+func (s *oidcSetup) startProvider() {
+	s.provider.start()
+	eventually(s.t, 3*soon, func() error { return (&client{t: s.t, base: s.issuer}).try("GET", "/jwks", nil).is(200) }, s.provider)
+}
+
+func (s *oidcSetup) protect(route string, configs ...object) {
+	config := object{"issuer": s.issuer, "client_id": oidcClients[:1], "client_secret": []string{oidcSecret}, "display_errors": true}
+	for _, more := range configs {
+		maps.Copy(config, more)
+	}
+	s.serve(route, s.upstream, "/"+route)
+	s.must("POST", "/routes/"+route+"/plugins", object{"name": "openid-connect", "config": config}, 201, headers{"X-Sluice-Wait", "all"})
+}
+
+// token returns a JWT for a resource, or an opaque token for "".
+func (s *oidcSetup) token(resource string) headers {
+	r := (&client{t: s.t, base: s.issuer}).must("POST", "/token", form(
+		"grant_type", "client_credentials", "client_id", "client_secret_post", "client_secret", oidcSecret, "resource", resource), 200)
+	return headers{"Authorization", "Bearer " + r.text("access_token")}
+}
+
+func TestOpenIDConnectLogin(t *testing.T) {
+	needs(t, "chromium")
+	s := newOIDCSetup(t)
+	s.must("POST", "/consumers", form("username", "Alice"), 201)
+	s.serve("bye", s.upstream, "/bye")
+	variants := map[string]object{
+		"client_secret_post": {"response_mode": "form_post", "session_storage": "redis", "redis": json.RawMessage(redistest.Start(t).Config())},
+		"client_secret_jwt":  {"session_secret": "shared", "session_remember": true},
+		"private_key_jwt":    {"client_jwk": []any{s.clientKey}, "require_pushed_authorization_requests": true},
+		"tls_client_auth": {
+			"tls_client_auth_cert_id": s.must("POST", "/certificates", form("cert", string(s.cert), "key", string(s.key)), 201).text("id"),
+			"mtls_token_endpoint":     s.mtlsURL + "/token", "mtls_introspection_endpoint": s.mtlsURL + "/token/introspection",
+			"mtls_revocation_endpoint": s.mtlsURL + "/token/revocation", "userinfo_endpoint": s.mtlsURL + "/me", "tls_client_auth_ssl_verify": false,
+		},
+	}
+	for _, name := range oidcClients {
+		s.protect(name, object{
+			"client_id": []string{name}, "client_auth": []string{name}, "auth_methods": []string{"authorization_code", "session"},
+			"redirect_uri": []string{s.nodes[1].base + "/" + name + "/callback"}, "login_action": "redirect", "login_tokens": nil, "preserve_query_args": true,
+			"scopes": []string{"openid", "email"}, "scopes_required": []string{"email"}, "search_user_info": true,
+			"upstream_headers": []object{{"header": "X-Email", "path": []string{"email"}}}, "consumer_claim": []string{"sub"}, "by_username_ignore_case": true,
+			"logout_uri_suffix": "/logout", "logout_methods": []string{"GET"}, "logout_revoke": true, "logout_redirect_uri": []string{s.nodes[0].base + "/bye"},
+		}, variants[name])
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Minute)
+	defer cancel()
+	browser := exec.CommandContext(ctx, "node", append([]string{"browser.js", s.nodes[0].base, s.nodes[1].base}, oidcClients...)...)
+	browser.Dir, browser.WaitDelay = s.project, 5*time.Second
+	if out, err := browser.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
+
+func TestOpenIDConnectTokens(t *testing.T) {
+	s := newOIDCSetup(t)
+	n := s.nodes[0]
+	s.protect("jwt", object{"auth_methods": []string{"bearer"}, "audience_required": []string{"urn:api"}})
+	s.protect("any")
+	old := s.token("urn:api")
+	n.get("/jwt", old)
+	n.must("GET", "/jwt", nil, 401, s.token(""))
+	n.must("GET", "/jwt", nil, 403, s.token("urn:other"))
+	n.get("/any", s.token(""))
+	n.must("GET", "/any", nil, 401, headers{"Authorization", "Bearer unknown"})
+	n.must("POST", "/any", form("client_id", oidcClients[0], "client_secret", "wrong"), 401)
+	if got := n.must("POST", "/any", form("a", "b", "client_id", oidcClients[0], "client_secret", oidcSecret), 200).echoed(t).Body; got != "a=b" {
+		t.Errorf("the upstream got the body %q, want a=b", got)
+	}
+
+	// A claim selects a consumer group, and with it the group's plugins.
+	group := s.must("POST", "/consumer_groups", form("name", "client_secret_post"), 201).text("id")
+	s.must("POST", "/plugins", object{"name": "request-termination", "consumer_group": object{"id": group}, "config": object{"status_code": 418}}, 201)
+	s.protect("group", object{"consumer_groups_claim": []string{"client_id"}})
+	n.must("GET", "/group", nil, 418, old)
+
+	checkCertificateBinding(t, s)
+
+	// Cached keys outlast the provider, and a node starts without it.
+	unseen := s.token("urn:api")
+	s.provider.kill()
+	n.get("/jwt", unseen)
+	late := s.addNode()
+	late.must("GET", "/jwt", nil, 503, unseen)
+
+	s.startProvider()
+	rotated := s.token("urn:api")
+	n.get("/jwt", rotated)
+	n.must("GET", "/jwt", nil, 401, old)
+	eventually(t, soon, func() error { return late.try("GET", "/jwt", nil, rotated).is(200) }, late.program)
+}
+
+func checkCertificateBinding(t *testing.T, s *oidcSetup) {
+	s.protect("bound", object{"auth_methods": []string{"bearer"}, "proof_of_possession_mtls": "strict"})
+	pair, err := tls.X509KeyPair(s.cert, s.key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	post := func(address string, args url.Values, certificates ...tls.Certificate) *response {
+		secure := &tls.Config{InsecureSkipVerify: true, ServerName: "gateway.test", Certificates: certificates}
+		r, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: secure, DisableKeepAlives: true}}).PostForm(address, args)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(r.Body)
+		return &response{what: address, status: r.StatusCode, body: body, err: errors.Join(err, r.Body.Close())}
+	}
+	issued := post(s.mtlsURL+"/token", form("grant_type", "client_credentials", "client_id", "tls_client_auth", "resource", "urn:api"), pair)
+	address, token := "https://"+s.nodes[0].tls+"/bound", form("access_token", issued.text("access_token"))
+	if err := errors.Join(issued.is(200), post(address, token, pair).is(200), post(address, token).is(401)); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestCachedJWTFailsWithTheRevisionThatChangesItsCredential(t *testing.T) {
+	c, wait := newCluster(t, 1), headers{"X-Sluice-Wait", "all"}
+	c.serve("up", newEcho(t, "up").URL, "/up")
+	c.must("POST", "/plugins", form("name", "jwt"), 201)
+	c.must("POST", "/consumers", form("username", "bob"), 201)
+	// {"iss":"k"}, signed with the secret "old".
+	const token = "eyJhbGciOiJIUzI1NiJ9.eyJpc3MiOiJrIn0.mkRQite3U2AIhXwh_dYAlcyPp4iAUWWSK3B3AMWgD5k"
+	for _, step := range []struct {
+		method, path, secret string
+		admin, proxy         int
+	}{
+		{"POST", "", "old", 201, 200},
+		{"PATCH", "/k", "new", 200, 401},
+		{"PATCH", "/k", "old", 200, 200},
+		{"DELETE", "/k", "", 204, 401},
+	} {
+		c.must(step.method, "/consumers/bob/jwt"+step.path, form("key", "k", "secret", step.secret), step.admin, wait)
+		c.nodes[0].must("GET", "/up?jwt="+token, nil, step.proxy)
+	}
+}
