@@ -213,30 +213,33 @@ func TestCertificateBoundTokens(t *testing.T) {
 // reuse returns a function that sends the next of 1,000 cached tokens among ten other headers.
 func reuse(t testing.TB, config string) func() {
 	p := newProvider(t, directory(t)...)
-	g := p.gateway(`"consumer_claim":["sub"],"consumer_groups_claim":["tier"],"audience_required":["api"],` +
-		`"upstream_headers":[{"header":"X-User","path":["sub"]}],` + config)
+	g := p.gateway(`"audience_required":["api"],` + config)
 	var values []string
 	for range 1000 {
 		r := bearer(p.token(object{"tier": "gold", "padding": strings.Repeat("x", 400)}))
 		g.expect(200, r)
 		values = append(values, r.Header[0][1])
 	}
+	others := strings.Fields("Accept Accept-Encoding Accept-Language Cookie Origin Referer Sec-Fetch-Dest Sec-Fetch-Mode Priority User-Agent")
 	x, next := new(pdk.Exchange), 0
 	return func() {
 		x.Reset()
 		x.View, x.Start = p.plane, p.now
-		for name := range strings.FieldsSeq("Accept Accept-Encoding Accept-Language Cookie Origin Referer Sec-Fetch-Dest Sec-Fetch-Mode Priority User-Agent") {
+		for _, name := range others {
 			x.Request.Header.Add(name, "a=b")
 		}
 		next++
 		x.Request.Header.Add("Authorization", values[next%len(values)])
-		if g.Phases.Access(x) != nil || g.Phases.HeaderFilter(x) != nil || x.Consumer == nil {
+		if g.Phases.Access(x) != nil || g.Phases.HeaderFilter(x) != nil || x.Credential.ID != "alice" {
 			t.Fatal("not authenticated")
 		}
 	}
 }
 
-var reuseConfigs = map[string]string{"bearer": `"auth_methods":["bearer"]`, "all methods": ``}
+var reuseConfigs = map[string]string{
+	"bearer":                   `"auth_methods":["bearer"]`,
+	"all methods and mappings": `"consumer_claim":["sub"],"consumer_groups_claim":["tier"],"upstream_headers":[{"header":"X-User","path":["sub"]}]`,
+}
 
 func TestReusedTokenDoesNotAllocate(t *testing.T) {
 	for _, config := range reuseConfigs {

@@ -75,6 +75,17 @@ func (p *plugin) buildHeaderRules() {
 		add("", h.Header, claim(h.Path...))
 	}
 	p.reserved = slices.Concat(p.reserved, websession.HeaderNames(p.SessionRequestHeaders), []string{p.UpstreamSessionIDHeader, "X-Consumer-Groups"})
+	for _, name := range slices.Concat(p.reserved, consumerHeaders) {
+		p.initials |= initialBit(name)
+	}
+}
+
+// initialBit maps the first character of a name to a bit, equal for names that matchesHeader equates.
+func initialBit(name string) uint32 {
+	if name == "" || name[0] == '_' || name[0] == '-' {
+		return 1
+	}
+	return 1 << (name[0] & 31)
 }
 
 func encodeJSON(object string) string { return base64.StdEncoding.EncodeToString([]byte(object)) }
@@ -119,12 +130,10 @@ func (p *plugin) stripReserved(x *pdk.Exchange) {
 	identified := x.Consumer != nil || x.Credential.ID != "" || x.Credential.Token != ""
 	x.Request.Header.DelFunc(func(f *pdk.Field) bool {
 		switch {
-		case f.Name == "":
+		case initialBit(f.Name)&p.initials == 0:
 			return false
 		case matchesHeader(f.Name, p.reserved...):
 			return true
-		case f.Name[0]|0x20 != 'x':
-			return false
 		case matchesHeader(f.Name, consumerHeaders...):
 			return !identified || strings.Contains(f.Name, "_")
 		}

@@ -53,6 +53,8 @@ type plugin struct {
 	upstreamRules, downstreamRules []headerRule
 	// reserved are the request headers that only the plugin may set.
 	reserved []string
+	// initials has the initialBit of every header that stripReserved may remove.
+	initials uint32
 }
 
 func build(env pdk.Env, raw json.RawMessage) (pdk.Phases, error) {

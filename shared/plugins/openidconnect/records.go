@@ -7,6 +7,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -53,6 +54,9 @@ const (
 	maxMarkTTL = 90 * 24 * 3600
 	// localMarkBytes bounds the marks that a node keeps itself.
 	localMarkBytes = 4 << 20
+	// maxDailyMarks bounds the marks that a node shares per day, so that a login loop cannot
+	// fill the store. Further marks hold on this node only.
+	maxDailyMarks = 100_000
 	// firstKey names the cookie key that all nodes prefer.
 	firstKey = "0"
 )
@@ -78,6 +82,8 @@ type recordStore struct {
 	log     hclog.Logger
 	marks   *tokencache.Cache[int64] // expiry by name
 	ciphers *tokencache.Cache[*websession.Cipher]
+
+	day, marksToday atomic.Int64
 
 	// own is the key that this node offers while it sees no shared one.
 	own       Record
@@ -105,6 +111,15 @@ func (s *recordStore) mark(x *pdk.Exchange, name string, ttl int64) bool {
 	}
 	ttl = min(max(ttl, 1), maxMarkTTL)
 	s.marks.Put(0, name, x.Start.Unix()+ttl, 0)
+	if day := x.Start.Unix() / (24 * 3600); s.day.Swap(day) != day {
+		s.marksToday.Store(0)
+	}
+	if n := s.marksToday.Add(1); n > maxDailyMarks {
+		if n == maxDailyMarks+1 {
+			s.log.Warn("too many logins and logouts to share with other data planes today; use session_storage redis", "limit", maxDailyMarks)
+		}
+		return true
+	}
 	return !errors.Is(s.insert(schema.Object{"name": name, "ttl": ttl}), pdk.ErrWriteConflict)
 }
 
