@@ -1,11 +1,9 @@
 package admin
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
-	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -28,25 +26,4 @@ func memberState(m *cluster.Member) string {
 		return "up"
 	}
 	return "down"
-}
-
-// appendControlPlanes appends the membership metrics.
-func appendControlPlanes(b []byte, members []cluster.Member) []byte {
-	states, leader, nodes := map[string]int{}, 0, 0
-	for _, m := range members {
-		states[memberState(&m)]++
-		if m.Self {
-			if nodes = m.DataPlanes; m.Leader {
-				leader = 1
-			}
-		}
-	}
-	b = pdk.AppendMetric(b, "sluice_control_planes", "gauge", "Control planes that share the store, by state, as this one sees them.")
-	for _, state := range []string{"down", "up"} {
-		b = fmt.Appendf(b, "sluice_control_planes{state=%q} %d\n", state, states[state])
-	}
-	b = pdk.AppendMetric(b, "sluice_controlplane_leader", "gauge", "Whether this control plane runs the ACME and expiry jobs.")
-	b = fmt.Appendf(b, "sluice_controlplane_leader %d\n", leader)
-	b = pdk.AppendMetric(b, "sluice_controlplane_data_planes", "gauge", "Data planes that are connected to this control plane.")
-	return fmt.Appendf(b, "sluice_controlplane_data_planes %d\n", nodes)
 }

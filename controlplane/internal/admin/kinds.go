@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/openapi"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -66,7 +67,7 @@ func (a *API) addKinds() {
 			k := kind{def: def}
 			a.table.add(top, k.collection())
 			a.table.add(top+item(def), itemOf(k))
-			a.docs[top], a.docs[top+item(def)] = doc{def, roleCollection, nil}, doc{def, roleItem, nil}
+			a.docs[top], a.docs[top+item(def)] = doc{def, openapi.Collection, nil}, doc{def, openapi.Item, nil}
 		}
 		for i := range def.Schema.Fields {
 			f := &def.Schema.Fields[i]
@@ -80,7 +81,7 @@ func (a *API) addKinds() {
 			a.addBelow(kind{def: def, parent: parent, field: f.Name})
 			if !def.Schema.NoTopLevel && !unviewed[def.Kind()+"."+f.Name] {
 				a.table.add(top+item(def)+"/"+f.Name, view{def: def, field: f.Name, target: parent}.methods())
-				a.docs[top+item(def)+"/"+f.Name] = doc{parent, roleView, def}
+				a.docs[top+item(def)+"/"+f.Name] = doc{parent, openapi.Reference, def}
 			}
 		}
 	}
@@ -111,12 +112,12 @@ func (a *API) addBelow(k kind) {
 	a.nested[path] = k.def.Kind()
 	a.table.add(path, k.collection())
 	a.table.add(path+item(k.def), k.item())
-	a.docs[path], a.docs[path+item(k.def)] = doc{k.def, roleCollection, k.parent}, doc{k.def, roleItem, k.parent}
+	a.docs[path], a.docs[path+item(k.def)] = doc{k.def, openapi.Collection, k.parent}, doc{k.def, openapi.Item, k.parent}
 	if k.def.Kind() == kindTargets {
 		all := k
 		all.all = true
 		a.table.get(path+"/all", all.list)
-		a.docs[path+"/all"] = doc{k.def, roleCollection, k.parent}
+		a.docs[path+"/all"] = doc{k.def, openapi.Collection, k.parent}
 	}
 }
 

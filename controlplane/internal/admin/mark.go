@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/health"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -85,7 +86,7 @@ func markedAddress(target schema.Object, text string) (string, error) {
 	if plain, err := url.PathUnescape(text); err == nil {
 		text = plain
 	}
-	host, port := targetAddress(target)
+	host, port := health.TargetAddress(target)
 	at, err := netip.ParseAddrPort(text)
 	if err != nil {
 		ip, ipErr := netip.ParseAddr(trimBrackets(text))

@@ -1,4 +1,4 @@
-package admin
+package metrics
 
 import (
 	"maps"
@@ -10,8 +10,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// appendFleet appends what the link to the data planes has done.
-func appendFleet(b []byte, f hub.Figures) []byte {
+// appendStream appends the metrics of the config stream.
+func appendStream(b []byte, f hub.Figures) []byte {
 	b = appendHistogram(b, "sluice_config_applied_seconds", "Time from a commit to its acknowledgement, for each data plane that was connected.", f.Bounds, f.ToEach, f.ToEachSum)
 	b = appendHistogram(b, "sluice_config_applied_by_all_seconds", "Time from a commit to the last acknowledgement of the data planes that were connected.", f.Bounds, f.ToLast, f.ToLastSum)
 	value := func(name, kind, help string, n uint64) {

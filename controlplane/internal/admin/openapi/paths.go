@@ -1,10 +1,11 @@
-package admin
+package openapi
 
 import (
 	"net/http"
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -20,33 +21,32 @@ func refs(kind string, names ...string) []any {
 
 // pathItem describes the methods of a path. HEAD and OPTIONS, which all paths have, go
 // without saying.
-func (a *API) pathItem(e *endpoint) schema.Object {
+func (a *API) pathItem(e *Endpoint) schema.Object {
 	out := schema.Object{}
 	var list []any
-	for _, name := range names(e.pattern) {
+	for _, name := range e.PathParameters {
 		list = append(list, schema.Object{
-			"name": name, "in": "path", "required": true, "schema": schema.Object{"type": "string", "minLength": 1}, "description": a.partText(name),
+			"name": name, "in": "path", "required": true, "schema": schema.Object{"type": "string", "minLength": 1}, "description": a.parameterDescription(name),
 		})
 	}
 	if list != nil {
 		out["parameters"] = list
 	}
-	d, known := a.docs[e.pattern]
-	for method := range e.methods {
-		o := schema.Object{"operationId": operationID(method, e.pattern)}
-		if known {
-			a.describeKind(o, method, d)
+	for _, method := range e.Methods {
+		o := schema.Object{"operationId": operationID(method, e.Pattern)}
+		if e.Entity != nil {
+			a.describeKind(o, method, e)
 		} else {
-			a.describeOther(o, method, e.pattern)
+			a.describeOther(o, method, e)
 		}
 		out[strings.ToLower(method)] = o
 	}
 	return out
 }
 
-// partText says what a part of a path names.
-func (a *API) partText(name string) string {
-	def := a.o.Kinds.ByKind(name)
+// parameterDescription says what a part of a path names.
+func (a *API) parameterDescription(name string) string {
+	def := a.Kinds.ByKind(name)
 	switch {
 	case def == nil:
 		return "The " + strings.ReplaceAll(name, "_", " ") + " that is meant."
@@ -57,14 +57,14 @@ func (a *API) partText(name string) string {
 }
 
 // describeKind completes the operation of a path of a kind.
-func (a *API) describeKind(o schema.Object, method string, d doc) {
-	kind := d.def.Kind()
+func (a *API) describeKind(o schema.Object, method string, e *Endpoint) {
+	kind := e.Entity.Kind()
 	o["tags"] = []any{kind}
 	responses := schema.Object{"400": ref("responses/BadRequest"), "default": ref("responses/Error")}
 	o["responses"] = responses
-	answers := schema.Object{"schema": ref("schemas/" + kind)}
+	content := schema.Object{"schema": ref("schemas/" + kind)}
 	headers := schema.Object{"ETag": ref("headers/ETag")}
-	if d.role != roleCollection || d.other != nil {
+	if e.Role != Collection || e.Parent != nil {
 		responses["404"] = ref("responses/NotFound")
 	}
 	if !bodyless[method] {
@@ -78,43 +78,43 @@ func (a *API) describeKind(o schema.Object, method string, d doc) {
 		headers["X-Sluice-Revision"] = ref("headers/Revision")
 	}
 	switch {
-	case d.role == roleCollection && method == http.MethodGet:
+	case e.Role == Collection && method == http.MethodGet:
 		o["summary"] = "List " + kind
 		list := []string{"size", "offset"}
-		if d.other == nil {
+		if e.Parent == nil {
 			list = append(list, "tags")
 		}
-		if d.def.Schema.EndpointKey != "" || d.def.Schema.Field("name") != nil {
+		if e.Entity.Schema.EndpointKey != "" || e.Entity.Schema.Field("name") != nil {
 			list = append(list, "name_contains")
 		}
 		o["parameters"] = refs("parameters", append(list, "If-None-Match")...)
-		answers["schema"] = listOf(ref("schemas/" + kind))
-		responses["200"] = success("One page of "+kind+".", answers, headers)
+		content["schema"] = listOf(ref("schemas/" + kind))
+		responses["200"] = success("One page of "+kind+".", content, headers)
 		responses["304"] = ref("responses/NotModified")
 	case method == http.MethodPost:
 		o["summary"] = "Make one of the " + kind
 		o["parameters"] = refs("parameters", "Wait")
-		responses["201"] = success("What was made.", answers, headers)
+		responses["201"] = success("What was made.", content, headers)
 	case method == http.MethodGet:
 		o["summary"] = "Read one of the " + kind
 		o["parameters"] = refs("parameters", "If-None-Match")
-		if kind == kindConsumerGroups && d.role == roleItem {
+		if kind == entity.ConsumerGroups.Kind() && e.Role == Item {
 			o["summary"] = "Read a consumer group and who is in it"
-			o["parameters"] = []any{truth("list_consumers", "Whether consumers are listed; true unless said otherwise."), ref("parameters/If-None-Match")}
-			answers["schema"] = groupSchema()
+			o["parameters"] = []any{boolParameter("list_consumers", "Whether consumers are listed; true unless said otherwise."), ref("parameters/If-None-Match")}
+			content["schema"] = groupSchema()
 		}
-		responses["200"] = success("The entity.", answers, headers)
+		responses["200"] = success("The entity.", content, headers)
 		responses["304"] = ref("responses/NotModified")
 	case method == http.MethodDelete:
 		o["summary"] = "Delete one of the " + kind
-		if d.role == roleView {
+		if e.Role == Reference {
 			o["summary"] = "Refuse to delete one of the " + kind
 			responses["405"] = ref("responses/Error")
 			return
 		}
 		o["parameters"] = refs("parameters", "If-Match", "Wait")
-		if kind == kindWorkspaces {
-			o["parameters"] = []any{truth("cascade", "Delete the entities of the workspace too; refused otherwise when there are any."), ref("parameters/Wait")}
+		if kind == entity.Workspaces.Kind() {
+			o["parameters"] = []any{boolParameter("cascade", "Delete the entities of the workspace too; refused otherwise when there are any."), ref("parameters/Wait")}
 		}
 		responses["204"] = schema.Object{"description": "It is not there (any more).", "headers": schema.Object{"X-Sluice-Revision": ref("headers/Revision")}}
 		responses["412"] = ref("responses/PreconditionFailed")
@@ -124,7 +124,7 @@ func (a *API) describeKind(o schema.Object, method string, d doc) {
 			o["summary"] = "Replace or make one of the " + kind
 		}
 		o["parameters"] = refs("parameters", "If-Match", "If-None-Match", "Wait")
-		responses["200"] = success("What it is now.", answers, headers)
+		responses["200"] = success("What it is now.", content, headers)
 		responses["412"] = ref("responses/PreconditionFailed")
 	}
 }
@@ -154,9 +154,8 @@ func listOf(items schema.Object) schema.Object {
 	}
 }
 
-// other tells of the paths that are no kind's own what they are for: by pattern, then by
-// method, as far as one word is not enough.
-var other = map[string]string{
+// summaries describe the operations that are not generated from an entity schema.
+var summaries = map[string]string{
 	"GET /": "Read what this control plane is", "GET /status": "Read how this control plane is", "GET /endpoints": "List all paths",
 	"GET /whoami": "Read whose token this is, and what it may do", "GET /openapi.json": "Read this description", "GET /timers": "Read what runs", "GET /plugins/enabled": "List the names of plugins",
 	"GET /status/dns": "Read how names are resolved", "DELETE /cache": "Forget what is cached", "GET /cache/{key}": "Read what is cached",
@@ -177,13 +176,14 @@ var other = map[string]string{
 }
 
 // describeOther completes the operation of a path that is no kind's own.
-func (a *API) describeOther(o schema.Object, method, pattern string) {
-	if s, ok := a.sides[pattern]; ok {
-		s.describe(o, method, strings.HasSuffix(pattern, "}"))
+func (a *API) describeOther(o schema.Object, method string, e *Endpoint) {
+	pattern := e.Pattern
+	if e.Membership != nil {
+		e.Membership.describe(o, method, strings.HasSuffix(pattern, "}"))
 		return
 	}
 	o["tags"] = []any{tagNode}
-	o["summary"] = other[method+" "+pattern]
+	o["summary"] = summaries[method+" "+pattern]
 	if o["summary"] == "" {
 		verbs := map[string]string{http.MethodGet: "Read", http.MethodPost: "Run", http.MethodPut: "Set", http.MethodPatch: "Change", http.MethodDelete: "Delete"}
 		o["summary"] = verbs[method] + " " + strings.Trim(pattern, "/")
@@ -196,18 +196,15 @@ func (a *API) describeOther(o schema.Object, method, pattern string) {
 	if !bodyless[method] {
 		o["requestBody"] = bodyOf(schema.Object{})
 	}
-	if pattern == "/routes/"+CommandExplain && method == http.MethodGet {
-		o["parameters"] = explainParameters()
+	if e.Query != nil && method == http.MethodGet {
+		o["parameters"] = e.Query
 	}
-	if pattern == pathWhoami {
-		anything["content"] = schema.Object{mediaJSON: schema.Object{"schema": whoamiSchema()}}
-	}
-	if pattern == pathTraffic {
-		o["parameters"] = queryParameters(trafficParameters)
+	if e.Response != nil {
+		anything["content"] = schema.Object{mediaJSON: schema.Object{"schema": e.Response}}
 	}
 	if pattern == "/config" && method == http.MethodPost {
 		content, _ := o["requestBody"].(schema.Object)["content"].(schema.Object)
-		for _, yaml := range yamlTypes {
+		for _, yaml := range a.YAMLTypes {
 			content[yaml] = schema.Object{"schema": schema.Object{"type": "string"}}
 		}
 		o["parameters"] = []any{
@@ -217,7 +214,7 @@ func (a *API) describeOther(o schema.Object, method, pattern string) {
 			flag("merge", "Write the document over what has the same ids or names, leave the rest as it is, and answer 200 with how much has changed."),
 		}
 	}
-	if slices.Contains([]string{"/tags", "/tags/{tags}", "/clustering/data-planes", "/clustering/revisions", pathHistory, "/upstreams/{upstreams}/health"}, pattern) && method == http.MethodGet {
+	if slices.Contains([]string{"/tags", "/tags/{tags}", "/clustering/data-planes", "/clustering/revisions", "/history", "/upstreams/{upstreams}/health"}, pattern) && method == http.MethodGet {
 		o["parameters"] = refs("parameters", "size", "offset")
 		responses, _ := o["responses"].(schema.Object)
 		responses["200"] = schema.Object{"description": "One page.", "content": schema.Object{mediaJSON: schema.Object{"schema": listOf(schema.Object{"type": "object"})}}}
@@ -229,8 +226,8 @@ func flag(name, description string) schema.Object {
 	return schema.Object{"name": name, "in": "query", "description": description, "schema": schema.Object{"enum": []any{"0", "1"}}}
 }
 
-// truth is a query that is true or false.
-func truth(name, description string) schema.Object {
+// boolParameter is a query that is true or false.
+func boolParameter(name, description string) schema.Object {
 	return schema.Object{"name": name, "in": "query", "description": description, "schema": schema.Object{"enum": []any{"true", "false"}}}
 }
 
@@ -239,16 +236,16 @@ func groupSchema() schema.Object {
 	return schema.Object{
 		"type": "object", "required": []any{"consumer_group"},
 		"properties": schema.Object{
-			"consumer_group": ref("schemas/" + kindConsumerGroups),
-			kindConsumers:    schema.Object{"type": "array", "items": ref("schemas/" + kindConsumers)},
+			"consumer_group":        ref("schemas/" + entity.ConsumerGroups.Kind()),
+			entity.Consumers.Kind(): schema.Object{"type": "array", "items": ref("schemas/" + entity.Consumers.Kind())},
 		},
 		"additionalProperties": false,
 	}
 }
 
 // describe completes the operation of a path of memberships.
-func (s side) describe(o schema.Object, method string, item bool) {
-	above, below := s.above.Kind(), s.below.Kind()
+func (s *Membership) describe(o schema.Object, method string, item bool) {
+	above, below := s.Parent, s.Member
 	o["tags"] = []any{above}
 	responses := schema.Object{"400": ref("responses/BadRequest"), "404": ref("responses/NotFound"), "default": ref("responses/Error")}
 	o["responses"] = responses
@@ -263,7 +260,7 @@ func (s side) describe(o schema.Object, method string, item bool) {
 		o["parameters"] = refs("parameters", "size", "offset")
 		responses["200"] = success("One page of "+below+".", schema.Object{"schema": listOf(ref("schemas/" + below))}, schema.Object{})
 	case method == http.MethodPost:
-		argument := s.argument.Fields[0].Name
+		argument := s.Argument
 		o["summary"] = "Add one of the " + below
 		o["parameters"] = refs("parameters", "Wait")
 		o["requestBody"] = bodyOf(schema.Object{
@@ -271,8 +268,8 @@ func (s side) describe(o schema.Object, method string, item bool) {
 			"properties": schema.Object{argument: schema.Object{"type": "string", "description": "The id or name of what is added."}},
 		})
 		responses["201"] = success("Both ends of the membership.", schema.Object{"schema": schema.Object{
-			"type": "object", "required": []any{s.one, s.many}, "additionalProperties": false,
-			"properties": schema.Object{s.one: ref("schemas/" + above), s.many: schema.Object{"type": "array", "items": ref("schemas/" + below)}},
+			"type": "object", "required": []any{s.ParentField, s.MembersField}, "additionalProperties": false,
+			"properties": schema.Object{s.ParentField: ref("schemas/" + above), s.MembersField: schema.Object{"type": "array", "items": ref("schemas/" + below)}},
 		}}, revision)
 		responses["409"], responses["413"], responses["415"] = ref("responses/Conflict"), ref("responses/TooLarge"), ref("responses/UnsupportedMediaType")
 	default:

@@ -1,0 +1,81 @@
+package metrics
+
+import (
+	"math/big"
+	"strconv"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+func appendDataPlanes(b []byte, rows []map[string]any) []byte {
+	b = appendNodes(b, rows, "sluice_data_plane_lag_revisions", "Revisions that the data plane is behind.", func(row map[string]any) (string, string) {
+		return "", number(row["lag"])
+	})
+	b = appendNodes(b, rows, "sluice_data_plane_lag_seconds", "For how long there has been something that the data plane does not serve.", func(row map[string]any) (string, string) {
+		return "", number(row["lag_seconds"])
+	})
+	b = appendNodes(b, rows, "sluice_data_plane_connected", "Whether the data plane is connected.", func(row map[string]any) (string, string) {
+		if row["connected"] == true {
+			return "", "1"
+		}
+		return "", "0"
+	})
+	b = appendNodes(b, rows, "kong_data_plane_last_seen", "When the data plane was heard of last, in seconds since 1970.", func(row map[string]any) (string, string) {
+		return "", number(row["last_seen"])
+	})
+	b = appendNodes(b, rows, "kong_data_plane_config_hash", "Hash of the configuration that the data plane has, as a number.", func(row map[string]any) (string, string) {
+		hash, _ := row["config_hash"].(string)
+		n, ok := new(big.Int).SetString(hash, 16)
+		if !ok {
+			return "", ""
+		}
+		return "", new(big.Float).SetInt(n).Text('g', 17)
+	})
+	b = appendNodes(b, rows, "kong_data_plane_version_compatible", "Whether the data plane can have the configuration; 0 when it is too old for it.", func(row map[string]any) (string, string) {
+		v, _ := row["version"].(string)
+		compatible := "1"
+		switch row["sync_status"] {
+		case "kong_version_incompatible", "plugin_set_incompatible", "plugin_version_incompatible":
+			compatible = "0"
+		}
+		return string(pdk.AppendLabel([]byte(","), "kong_version", v)[1:]), compatible
+	})
+	return b
+}
+
+// appendNodes appends a gauge with a series for each data plane. value returns further
+// labels, with their comma, and the value; "" leaves the node out.
+func appendNodes(b []byte, rows []map[string]any, name, help string, value func(row map[string]any) (labels, value string)) []byte {
+	headed := false
+	for _, row := range rows {
+		labels, v := value(row)
+		if v == "" {
+			continue
+		}
+		if !headed {
+			b = pdk.AppendMetric(b, name, "gauge", help)
+			headed = true
+		}
+		b = append(b, name+"{"...)
+		for _, label := range [][2]string{{"node_id", "id"}, {"hostname", "hostname"}, {"ip", "ip"}} {
+			text, _ := row[label[1]].(string)
+			b = pdk.AppendLabel(b, label[0], text)
+		}
+		b = append(append(append(append(b, labels...), "} "...), v...), '\n')
+	}
+	return b
+}
+
+func number(v any) string {
+	switch v := v.(type) {
+	case int64:
+		return strconv.FormatInt(v, 10)
+	case uint64:
+		return strconv.FormatUint(v, 10)
+	case int:
+		return strconv.Itoa(v)
+	case float64:
+		return strconv.FormatFloat(v, 'f', -1, 64)
+	}
+	return ""
+}
