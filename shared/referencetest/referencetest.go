@@ -1,7 +1,6 @@
-// Package referencetest finds the recorded facts about Kong that tests compare
-// with. They live beside the repository, in shared/reference, or where the
-// environment variable SLUICE_REFERENCE says. Tests skip without them, and fail
-// when CI=true.
+// Package referencetest reads the exchanges and schemas recorded from Kong, for tests. They are in
+// SLUICE_REFERENCE or in ../shared/reference beside the repository. A clone that has neither
+// skips these tests; one that has ../shared without the reference fails them in CI.
 package referencetest
 
 import (
@@ -49,22 +48,22 @@ func Dir(t testing.TB) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for {
-		candidate := filepath.Join(dir, "shared", "reference", "exchanges")
-		if info, err := os.Stat(candidate); err == nil && info.IsDir() {
-			return filepath.Dir(candidate)
-		}
-		parent := filepath.Dir(dir)
-		if parent == dir {
-			break
-		}
-		dir = parent
+	for !exists(filepath.Join(dir, "go.work")) && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
 	}
-	if os.Getenv("CI") == "true" {
-		t.Fatal("no shared/reference beside the repository and no SLUICE_REFERENCE, which CI must have")
+	reference := filepath.Join(filepath.Dir(dir), "shared", "reference")
+	if !exists(filepath.Join(reference, "exchanges")) {
+		if exists(filepath.Dir(reference)) && os.Getenv("CI") == "true" {
+			t.Fatalf("%s has no recorded exchanges", reference)
+		}
+		t.Skip("skipped: needs the recordings from Kong in ../shared/reference or SLUICE_REFERENCE")
 	}
-	t.Skip("skipped: needs the recorded facts in shared/reference beside the repository (or SLUICE_REFERENCE)")
-	return ""
+	return reference
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // Exchanges reads a file of recorded exchanges in order.
