@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -53,15 +54,15 @@ func keyPair(cert, key, message string) func(schema.Object) error {
 		if c == "" || k == "" {
 			return nil
 		}
-		list, err := schema.ParseCertificates(c)
+		list, err := pemdata.ParseCertificates(c)
 		if err != nil {
 			return err
 		}
-		private, err := schema.ParseKey(k)
+		private, err := pemdata.ParseKey(k)
 		if err != nil {
 			return err
 		}
-		if !schema.KeyMatches(list[0], private) {
+		if !pemdata.KeyMatches(list[0], private) {
 			return errors.New(message)
 		}
 		return nil
@@ -74,11 +75,11 @@ func differentTypes(o schema.Object) error {
 	if a == "" || b == "" {
 		return nil
 	}
-	first, err := schema.ParseCertificates(a)
+	first, err := pemdata.ParseCertificates(a)
 	if err != nil {
 		return err
 	}
-	second, err := schema.ParseCertificates(b)
+	second, err := pemdata.ParseCertificates(b)
 	if err != nil {
 		return err
 	}
@@ -131,7 +132,7 @@ var CACertificates = &Def{
 		Checks: []schema.EntityCheck{{Fields: []string{"cert"}, FuncName: "ca_certificate", Func: checkCA}},
 		Transform: func(o schema.Object) error {
 			cert, _ := o["cert"].(string)
-			list, err := schema.ParseCertificates(cert)
+			list, err := pemdata.ParseCertificates(cert)
 			if err != nil {
 				return err
 			}
@@ -144,7 +145,7 @@ var CACertificates = &Def{
 
 func checkCA(o schema.Object) error {
 	cert, _ := o["cert"].(string)
-	list, err := schema.ParseCertificates(cert)
+	list, err := pemdata.ParseCertificates(cert)
 	switch {
 	case err != nil:
 		return err

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -124,7 +125,7 @@ func checkPEM(v any) error {
 		}
 	}
 	if private != "" {
-		key, err := schema.ParseKey(private)
+		key, err := pemdata.ParseKey(private)
 		if err != nil {
 			return errors.New("could not load private key")
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -267,7 +268,7 @@ func keyPair(t *testing.T, life time.Duration, ca bool) (certificate, key string
 
 func public(t *testing.T, key string) string {
 	t.Helper()
-	private, err := schema.ParseKey(key)
+	private, err := pemdata.ParseKey(key)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // templated tells whether something of the model is made of requests.
@@ -113,6 +113,6 @@ func escapePath(s string) (string, error) {
 			return "", errors.New("is no path")
 		}
 	}
-	s = schema.EscapePath(strings.ReplaceAll(s, "%", "%25"))
+	s = urlpath.Escape(strings.ReplaceAll(s, "%", "%25"))
 	return strings.NewReplacer("?", "%3F", "#", "%23").Replace(s), nil
 }

@@ -101,3 +101,10 @@ func formParts(name string) (parts []string, list bool) {
 		rest = rest[1:]
 	}
 }
+
+func unhex(c byte) byte {
+	if isDigit(c) {
+		return c - '0'
+	}
+	return c | 0x20 - 'a' + 10
+}

@@ -1,89 +1,33 @@
 package schema
 
 import (
-	"bytes"
 	"crypto"
 	"crypto/x509"
-	"encoding/pem"
-	"errors"
 	"fmt"
-	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
-// ParseCertificates reads the certificates of a PEM text, the leaf first.
+// ParseCertificates is the former name of pemdata.ParseCertificates.
 func ParseCertificates(text string) ([]*x509.Certificate, error) {
-	var out []*x509.Certificate
-	for rest := []byte(text); ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			break
-		}
-		if block.Type != "CERTIFICATE" && block.Type != "X509 CERTIFICATE" && block.Type != "TRUSTED CERTIFICATE" {
-			continue
-		}
-		c, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("parse certificate: %w", err)
-		}
-		out = append(out, c)
-	}
-	if len(out) == 0 {
-		return nil, errors.New("no certificate in PEM form found")
-	}
-	return out, nil
+	return pemdata.ParseCertificates(text)
 }
 
-// ParseKey reads the first private key of a PEM text.
-func ParseKey(text string) (crypto.Signer, error) {
-	for rest := []byte(text); ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			return nil, errors.New("no private key in PEM form found")
-		}
-		if !strings.HasSuffix(block.Type, "PRIVATE KEY") {
-			continue
-		}
-		return parseKey(block.Bytes)
-	}
-}
+// ParseKey is the former name of pemdata.ParseKey.
+func ParseKey(text string) (crypto.Signer, error) { return pemdata.ParseKey(text) }
 
-func parseKey(der []byte) (crypto.Signer, error) {
-	if k, err := x509.ParsePKCS1PrivateKey(der); err == nil {
-		return k, nil
-	}
-	if k, err := x509.ParseECPrivateKey(der); err == nil {
-		return k, nil
-	}
-	k, err := x509.ParsePKCS8PrivateKey(der)
-	if err != nil {
-		return nil, fmt.Errorf("parse private key: %w", err)
-	}
-	signer, ok := k.(crypto.Signer)
-	if !ok {
-		return nil, errors.New("private key cannot sign")
-	}
-	return signer, nil
-}
-
-// KeyMatches tells whether a private key belongs to a certificate.
-func KeyMatches(c *x509.Certificate, key crypto.Signer) bool {
-	a, err := x509.MarshalPKIXPublicKey(c.PublicKey)
-	if err != nil {
-		return false
-	}
-	b, err := x509.MarshalPKIXPublicKey(key.Public())
-	return err == nil && bytes.Equal(a, b)
-}
+// KeyMatches is the former name of pemdata.KeyMatches.
+func KeyMatches(c *x509.Certificate, key crypto.Signer) bool { return pemdata.KeyMatches(c, key) }
 
 func checkCertificate(s string) error {
-	if _, err := ParseCertificates(s); err != nil {
+	if _, err := pemdata.ParseCertificates(s); err != nil {
 		return fmt.Errorf("invalid certificate: %w", err)
 	}
 	return nil
 }
 
 func checkKey(s string) error {
-	if _, err := ParseKey(s); err != nil {
+	if _, err := pemdata.ParseKey(s); err != nil {
 		return fmt.Errorf("invalid key: %w", err)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins/basicauth"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // plainPath are paths that versions before 3.0 took as they are; others were regular
@@ -24,7 +25,7 @@ func adaptPath(path string) string {
 	case path == "" || path[0] == '~':
 		return path
 	case plainPath.MatchString(path):
-		return schema.NormalizePath(path)
+		return urlpath.Normalize(path)
 	}
 	return "~" + escaped.ReplaceAllStringFunc(path, func(e string) string {
 		b, _ := hex.DecodeString(e[1:]) // the expression has only such

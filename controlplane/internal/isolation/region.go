@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // route holds the fields that decide which requests a route gets.
@@ -46,7 +47,7 @@ func (r *route) regions() (out []region) {
 		if path, base.regex = strings.CutPrefix(path, "~"); base.regex {
 			base.prefix = unambiguous(schema.LiteralPrefix("^" + path))
 		} else {
-			base.prefix = schema.NormalizePath(path)
+			base.prefix = urlpath.Normalize(path)
 		}
 		out = append(out, base)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // client fills what follows from the connection and from trusted proxies.
@@ -18,7 +18,7 @@ func (p *Proxy) client(x *pdk.Exchange) {
 	}
 	// A peer on a unix socket has no port.
 	q.Trusted = p.trusted(q.Peer.Addr()) || p.o.TrustUnix && q.Peer.Port() == 0
-	q.Path = schema.NormalizePath(q.RawPath)
+	q.Path = urlpath.Normalize(q.RawPath)
 	q.Port = p.port(q.Local.Port())
 	q.ForwardedProto, q.ForwardedHost, q.ForwardedPort = q.Scheme, forwardedHost(&x.Text, q.Host), q.Port
 	if !q.Trusted {

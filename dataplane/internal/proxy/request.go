@@ -6,7 +6,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/message"
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // asked has the upstream get what the client asked for. It is done before the first plugin, and
@@ -29,7 +29,7 @@ func (w *walk) request(x *pdk.Exchange) {
 	if route.StripPath {
 		x.MatchedPrefix = w.match.Prefix
 	}
-	up.Path = schema.EscapePath(upstreamPath(&x.Text, base, q.Path, x.MatchedPrefix, route.StripPath, route.PathV1))
+	up.Path = urlpath.Escape(upstreamPath(&x.Text, base, q.Path, x.MatchedPrefix, route.StripPath, route.PathV1))
 	if route.PreserveHost {
 		up.HostHeader = q.Host
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/llm"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // address gives an attempt its URL, headers and credentials.
@@ -19,7 +19,7 @@ func (r *request) address(x *pdk.Exchange, a *attempt, identity *llm.Identity) e
 	if err != nil {
 		return err
 	}
-	if a.url, err = a.URL(schema.EscapePath(x.Request.Path), region); err != nil {
+	if a.url, err = a.URL(urlpath.Escape(x.Request.Path), region); err != nil {
 		return err
 	}
 	query, add := r.query, a.Arguments()

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // Start is when exchanges start that do not say when.
@@ -105,7 +105,7 @@ func Fill(x *pdk.Exchange, r Request) {
 	path, query, hasQuery := strings.Cut(or(r.Path, "/"), "?")
 	q := &x.Request
 	q.Method, q.Scheme, q.Host = or(r.Method, "GET"), "http", or(r.Host, "proxy.test")
-	q.RawPath, q.Path, q.RawQuery, q.HasQuery = path, schema.NormalizePath(path), query, hasQuery
+	q.RawPath, q.Path, q.RawQuery, q.HasQuery = path, urlpath.Normalize(path), query, hasQuery
 	q.Proto = 11
 	if r.Proto != 0 {
 		q.Proto = r.Proto

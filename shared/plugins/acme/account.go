@@ -15,6 +15,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -35,7 +36,7 @@ func (j *job) account(ctx context.Context) (crypto.Signer, error) {
 		if json.Unmarshal([]byte(text), &kept) != nil || kept.Key == "" {
 			return nil, errors.New("the stored account has no key")
 		}
-		return schema.ParseKey(kept.Key)
+		return pemdata.ParseKey(kept.Key)
 	}
 	key, err := j.newAccountKey(ctx)
 	if err != nil {
@@ -113,7 +114,7 @@ func privateKey(k *entity.Key) (crypto.Signer, error) {
 	case schema.IsReference(text):
 		return nil, fmt.Errorf("key %s is in a vault, which only data planes can read", k.ID)
 	case k.PEM != nil:
-		return schema.ParseKey(text)
+		return pemdata.ParseKey(text)
 	}
 	return parseJWK(text)
 }

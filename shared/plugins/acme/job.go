@@ -15,7 +15,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
 const (
@@ -267,7 +267,7 @@ func (j *job) due(p *pair) bool {
 
 // again has a certificate made with the key of the one before.
 func (j *job) again(ctx context.Context, host string, before *pair) error {
-	key, err := schema.ParseKey(before.Key)
+	key, err := pemdata.ParseKey(before.Key)
 	if err != nil {
 		key = nil
 	}

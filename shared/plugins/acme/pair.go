@@ -13,7 +13,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
 // pair is a certificate with those that lead to its root, and its key, in PEM.
@@ -46,7 +46,7 @@ func parsePair(text string) (*tls.Certificate, error) {
 
 // leaf is the certificate itself.
 func (p *pair) leaf() (*x509.Certificate, error) {
-	list, err := schema.ParseCertificates(p.Cert)
+	list, err := pemdata.ParseCertificates(p.Cert)
 	if err != nil {
 		return nil, err
 	}

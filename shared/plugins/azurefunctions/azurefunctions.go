@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // MaxBody bounds a request body, in bytes.
@@ -108,7 +109,7 @@ func (c *config) address() (*url.URL, error) {
 		return nil, schema.Violate("config.appname", "makes no host together with hostdomain")
 	}
 	// What is escaped already stays so.
-	if u, err = u.Parse(strings.ReplaceAll(schema.EscapePath(path), "#", "%23")); err != nil {
+	if u, err = u.Parse(strings.ReplaceAll(urlpath.Escape(path), "#", "%23")); err != nil {
 		return nil, schema.Violate("config.functionname", "makes no path together with routeprefix")
 	}
 	return u, nil

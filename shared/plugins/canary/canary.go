@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/acl"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // Plugin is canary.
@@ -59,7 +60,7 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 	case strings.ContainsAny(c.UpstreamURI, "?#"):
 		return pdk.Phases{}, schema.Violate("config.upstream_uri", "expected a path without a query or fragment")
 	case c.UpstreamURI != "":
-		c.UpstreamURI = schema.EscapePath("/" + strings.TrimPrefix(c.UpstreamURI, "/"))
+		c.UpstreamURI = urlpath.Escape("/" + strings.TrimPrefix(c.UpstreamURI, "/"))
 	}
 	// An explicit null leaves these at zero.
 	c.Hash, c.Duration = cmp.Or(c.Hash, byConsumer), cmp.Or(c.Duration, 3600)

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/transcode"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // Plugin is grpc-web.
@@ -101,7 +102,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	c := &call{contentType: x.Request.Header.Get("Content-Type")}
 	*x.Slot(p.slot) = c
 	if !p.PassStrippedPath {
-		x.Upstream.Path = schema.EscapePath(x.Request.Path)
+		x.Upstream.Path = urlpath.Escape(x.Request.Path)
 	}
 	media, _, _ := strings.Cut(c.contentType, ";")
 	known := false

@@ -10,7 +10,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // pathItem is one path template and its operations by method.
@@ -31,7 +31,7 @@ func newPathItem(template string) (_ *pathItem, err error) {
 	if !strings.HasPrefix(template, "/") || len(template) > 2048 {
 		return nil, fmt.Errorf("path %.100q must start with / and have at most 2048 bytes", template)
 	}
-	literals := placeholder.Split(schema.NormalizePath(template), -1)
+	literals := placeholder.Split(urlpath.Normalize(template), -1)
 	item := &pathItem{rank: strings.Join(literals, "\xfe") + "\xff", prefix: literals[0], operations: map[string]*operation{}}
 	for _, name := range placeholder.FindAllString(template, -1) {
 		item.names = append(item.names, strings.Trim(name, "{}"))
@@ -84,7 +84,7 @@ func (c *config) basePaths(servers openapi3.Servers) (bases []string, _ error) {
 		if err != nil {
 			return nil, fmt.Errorf("servers: %w", err)
 		}
-		bases = append(bases, strings.TrimSuffix(schema.NormalizePath("/"+base), "/"))
+		bases = append(bases, strings.TrimSuffix(urlpath.Normalize("/"+base), "/"))
 	}
 	slices.SortFunc(bases, func(a, b string) int { return len(b) - len(a) })
 	return slices.Compact(bases), nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // Plugin is redirect.
@@ -61,7 +62,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	location := p.location
 	if p.origin != "" {
 		q := &x.Request
-		location = x.Text.Concat(p.origin, schema.EscapePath(q.Path))
+		location = x.Text.Concat(p.origin, urlpath.Escape(q.Path))
 		if q.HasQuery && q.RawQuery != "" {
 			location = x.Text.Concat(location, "?", q.RawQuery)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // Plugin is request-transformer.
@@ -112,7 +112,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 			if path[0] != '/' {
 				path = "/" + path
 			}
-			x.Upstream.Path = schema.EscapePath(ends.Replace(path))
+			x.Upstream.Path = urlpath.Escape(ends.Replace(path))
 		}
 	}
 	if !p.headers.empty() {

@@ -1,0 +1,124 @@
+// Package urlpath normalizes and escapes URL paths as Kong does, so that route validation and
+// request matching agree.
+package urlpath
+
+import (
+	"encoding/hex"
+	"strings"
+)
+
+// Normalize returns the form of a path that routes match: dot segments resolved, double slashes
+// merged, and percent-escapes decoded, except those of reserved characters, which are upper-cased.
+// The result may contain any byte; Escape makes it valid in a URL again.
+func Normalize(s string) string {
+	if !needsNormalizing(s) {
+		return s
+	}
+	s = normalizeEscapes(s)
+	out := make([]byte, 0, len(s))
+	for i := 0; i < len(s); {
+		if s[i] != '/' {
+			out = append(out, s[i])
+			i++
+			continue
+		}
+		for i < len(s) && s[i] == '/' {
+			i++
+		}
+		end := strings.IndexByte(s[i:], '/')
+		if end < 0 {
+			end = len(s) - i
+		}
+		switch segment := s[i : i+end]; segment {
+		case ".":
+			i += end
+			if i == len(s) {
+				out = append(out, '/')
+			}
+		case "..":
+			if j := strings.LastIndexByte(string(out), '/'); j >= 0 {
+				out = out[:j]
+			}
+			i += end
+			if i == len(s) {
+				out = append(out, '/')
+			}
+		default:
+			out = append(out, '/')
+		}
+	}
+	if len(out) == 0 {
+		return "/"
+	}
+	return string(out)
+}
+
+// Escape escapes each byte of a path that no URL has, such as spaces, quotes, braces and all
+// beyond ASCII. Escapes stay. A path without such bytes costs one look at each.
+func Escape(s string) string {
+	for i := range len(s) {
+		if !urlBytes[s[i]] {
+			return escape(s)
+		}
+	}
+	return s
+}
+
+// urlBytes are those that a URL may have: letters, digits, and marks with or without a meaning.
+var urlBytes = func() (t [256]bool) {
+	for c := range t {
+		t[c] = c > ' ' && c < 0x7f && !strings.ContainsRune("\"<>\\^`{|}", rune(c))
+	}
+	return t
+}()
+
+func escape(s string) string {
+	const digits = "0123456789ABCDEF"
+	b := make([]byte, 0, len(s)+16)
+	for i := range len(s) {
+		if c := s[i]; urlBytes[c] {
+			b = append(b, c)
+		} else {
+			b = append(b, '%', digits[c>>4], digits[c&15])
+		}
+	}
+	return string(b)
+}
+
+func needsNormalizing(s string) bool {
+	return strings.Contains(s, "//") || strings.Contains(s, "/.") || strings.Contains(s, "%")
+}
+
+// reserved are the characters that mean something else when they are not escaped.
+const reserved = "!*'();:@&=+$,/?%#[]"
+
+func normalizeEscapes(s string) string {
+	if !strings.Contains(s, "%") {
+		return s
+	}
+	var b strings.Builder
+	for i := 0; i < len(s); i++ {
+		c, ok := decodeEscape(s[i:])
+		if !ok {
+			b.WriteByte(s[i])
+			continue
+		}
+		if strings.IndexByte(reserved, c) >= 0 {
+			b.WriteString(strings.ToUpper(s[i : i+3]))
+		} else {
+			b.WriteByte(c)
+		}
+		i += 2
+	}
+	return b.String()
+}
+
+// decodeEscape decodes the percent-escape at the start of s.
+func decodeEscape(s string) (byte, bool) {
+	if len(s) < 3 || s[0] != '%' {
+		return 0, false
+	}
+	var c [1]byte
+	_, err := hex.Decode(c[:], []byte{s[1], s[2]})
+	return c[0], err == nil
+}
