@@ -27,7 +27,7 @@ func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
 		return err
 	}
 	c.rpc, err = rpc.New(rpc.Options{
-		Hub: c.hub, Desk: c.desk, Traffic: c.traffic, TLS: c.members.Server(identity.Server()), Members: c.members, Audit: c.audit,
+		Hub: c.hub, Desk: c.desk, Traffic: c.traffic, TLS: withInProcess(c.members.Server(identity.Server())), Members: c.members, Audit: c.audit,
 		Replicated: c.cluster.Shared(), Version: version.Sluice(), Logger: c.log.Named("rpc"),
 	})
 	if err != nil {
@@ -85,7 +85,7 @@ func (c *ControlPlane) identity(ctx context.Context, prefix string) (*tlsutil.Id
 		if err != nil {
 			return nil, fmt.Errorf("cluster_cert: %w", err)
 		}
-		if made {
+		if made && len(c.s.Listeners("cluster_listen")) > 0 {
 			c.log.Info("made the certificate of the link: give both files to the data planes",
 				"files", filepath.Join(prefix, "cluster.crt")+", "+filepath.Join(prefix, "cluster.key"))
 		}

@@ -97,7 +97,10 @@ func (c *ControlPlane) openMembers(ctx context.Context, written store.Store) err
 		return err
 	}
 	c.members = members{authority, c.hub, advertised}
-	if len(c.s.Listeners("cluster_listen")) == 0 { // which says nothing to a Kong that carries the traffic itself
+	if len(c.s.Listeners("cluster_listen")) == 0 {
+		if c.s.SingleProcess() {
+			return nil // no other node can join, so no token is needed
+		}
 		c.log.Warn("no data plane can connect, for cluster_listen is off")
 	}
 	if !authority.Made() {

@@ -51,6 +51,8 @@ type Options struct {
 	StopTimeout time.Duration
 	// Logger; nil logs nothing.
 	Logger hclog.Logger
+	// InProcess, if set, replaces the control plane that the settings name.
+	InProcess InProcess
 }
 
 // DataPlane is one node. New opens everything that can be wrong, Run serves.
@@ -246,7 +248,13 @@ func (d *DataPlane) Run(ctx context.Context) error {
 		group.Add(lifecycle.HTTP("status listener", server, l))
 	}
 	group.Add(lifecycle.Actor{
-		Name: "proxy listeners", Execute: d.server.Serve,
+		Name: "proxy listeners",
+		Execute: func() error {
+			if d.o.InProcess != nil {
+				d.awaitFirstSync(ctx)
+			}
+			return d.server.Serve()
+		},
 		Interrupt: func(ctx context.Context) {
 			d.status.Drain(true)
 			if err := d.server.Shutdown(ctx); err != nil {

@@ -61,6 +61,10 @@ func (l *link) certificate() (expires time.Time, trouble string) {
 // else what it has joined with, or will. A node that has something to serve does so although
 // the files of its certificate are lost or damaged.
 func (d *DataPlane) openLink(prefix string, serves bool) (*link, error) {
+	if d.o.InProcess != nil {
+		d.link = &link{address: "in-process:1", tls: d.o.InProcess.TLS}
+		return d.link, nil
+	}
 	text, given := d.s.String("join"), d.s.IsSet("cluster_cert")
 	if text != "" && given {
 		return nil, errors.New("join: a node that joins gets its own certificate: cluster_cert must not be set")

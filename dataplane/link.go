@@ -57,6 +57,9 @@ func (d *DataPlane) openClient(prefix string, registry *plugins.Registry, host *
 	if err != nil {
 		return err
 	}
+	if d.o.InProcess != nil {
+		dial = d.o.InProcess.Dial
+	}
 	d.level = logging.NewSwitch(logging.LevelOf(d.log, d.s.String("log_level")))
 	d.onClose(d.level.Close)
 	options := controlclient.Options{

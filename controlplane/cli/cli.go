@@ -34,6 +34,8 @@ type Options struct {
 	Args []string
 	// Registry holds the available plugins; nil means plugins.Bundled.
 	Registry *plugins.Registry
+	// SingleProcess addresses a control plane that shares its process and settings with a data plane.
+	SingleProcess bool
 	// Stdout and Stderr are required.
 	Stdout, Stderr io.Writer
 }
@@ -60,7 +62,7 @@ func run(o Options) error {
 	if words := command.Words(args); len(words) >= 2 && words[0] == "hybrid" && words[1] == "gen_cert" && !slices.Contains(words, "--help") {
 		return generate(words[2:], out) // it needs no settings, and has flags of its own
 	}
-	s, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Args: args, Environ: os.Environ(), Pass: flagNames()})
+	s, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Args: args, Environ: os.Environ(), Pass: flagNames(), SingleProcess: o.SingleProcess})
 	switch {
 	case errors.Is(err, settings.ErrHelp):
 		_, err = fmt.Fprint(out, command.Help(o.Name, Commands(), "start --prefix ./state", "token create --prefix ./state", "backup --help"), ExitCodes)

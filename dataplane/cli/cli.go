@@ -8,18 +8,13 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"log" //nolint:depguard // where libraries write that have no logger of ours
 	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
-
-	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/dataplane"
 	"github.com/sluice-gateway/sluice/shared/command"
 	"github.com/sluice-gateway/sluice/shared/lifecycle"
-	"github.com/sluice-gateway/sluice/shared/logging"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/settings"
 	"github.com/sluice-gateway/sluice/shared/version"
@@ -113,23 +108,12 @@ func printVersion(name string, out io.Writer) error {
 }
 
 func serve(s *settings.Settings, o Options) error {
-	target := o.Stderr
-	var file *reopened
-	if log := s.Log("proxy_error_log"); s.IsSet("proxy_error_log") && !log.Off {
-		var err error
-		if file, err = openLog(log.Path); err != nil {
-			return fmt.Errorf("proxy_error_log: %w", err)
-		}
-		defer func() { _ = file.Close() }()
-		target = file
-	}
-	logger, err := logging.New(logging.Options{Name: "dp", Level: s.String("log_level"), JSON: s.String("log_format") == "json", Output: target})
+	errorLog, err := OpenErrorLog(s, o.Stderr)
 	if err != nil {
 		return err
 	}
-	// quic-go says there that the system's buffers are small.
-	log.SetFlags(0)
-	log.SetOutput(logger.StandardWriter(&hclog.StandardLoggerOptions{ForceLevel: hclog.Warn}))
+	defer errorLog.Close()
+	logger := errorLog.Logger
 	for _, warning := range s.Warnings() {
 		logger.Warn(warning)
 	}
@@ -144,7 +128,8 @@ func serve(s *settings.Settings, o Options) error {
 	var started atomic.Pointer[dataplane.DataPlane]
 	ctx, stop := lifecycle.Signals(context.Background(), func() {
 		if node := started.Load(); node != nil { // else everything is being read anyway
-			reload(node, file, logger)
+			errorLog.Reopen()
+			node.Reload()
 		}
 	})
 	defer stop()
@@ -154,22 +139,4 @@ func serve(s *settings.Settings, o Options) error {
 	}
 	started.Store(node)
 	return node.Run(ctx)
-}
-
-func reload(node *dataplane.DataPlane, file *reopened, logger hclog.Logger) {
-	if file != nil {
-		if err := file.Reopen(); err != nil {
-			logger.Error("error log is not reopened", "error", err)
-		}
-	}
-	node.Reload()
-}
-
-// openLog opens a log file with its folder.
-func openLog(path string) (*reopened, error) {
-	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
-		return nil, err
-	}
-	r := &reopened{path: path}
-	return r, r.Reopen()
 }

@@ -16,7 +16,11 @@ func Example(plane Plane, program string) string {
 	b.WriteString("# Every line that begins with # is a comment; what is behind a key is its default. Remove the # and\n" +
 		"# change the value. Each key can be set in the environment as well (SLUICE_ and the key in upper\n" +
 		"# case; KONG_ for the keys that Kong has), and as a flag (--key value), which win over this file.\n")
-	for _, k := range Keys(plane) {
+	listed := Keys(plane)
+	if plane == BothPlanes {
+		listed = singleKeys()
+	}
+	for _, k := range listed {
 		b.WriteString("\n")
 		text := k.Description
 		if len(k.OneOf) > 0 {

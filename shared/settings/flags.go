@@ -50,6 +50,9 @@ func (l *loader) readFlags(args []string) (flagSet, error) {
 			name = "prefix"
 		}
 		key := lookup(l.plane, name)
+		if key == nil && l.single {
+			key = lookup(BothPlanes, name)
+		}
 		if key == nil && name != "conf" {
 			if next := i + 1; !inline && next < len(args) && !strings.HasPrefix(args[next], "-") {
 				i = next

@@ -34,6 +34,9 @@ type Options struct {
 	// Pass are names of flags that belong to a command. Behind the first argument they are
 	// left among the arguments, as they are.
 	Pass []string
+	// SingleProcess means that both planes run in this process: the other plane's settings are
+	// accepted, and some defaults differ.
+	SingleProcess bool
 }
 
 // value is a key's text and the place that it came from.
@@ -44,6 +47,7 @@ type value struct {
 // Settings are the checked settings of one plane. They do not change.
 type Settings struct {
 	plane    Plane
+	single   bool
 	values   map[string]value
 	parsed   map[string]any
 	file     string
@@ -52,6 +56,8 @@ type Settings struct {
 	servers  []PluginServer
 	// mounted are the files of KONG_*_FILE variables that hold secrets.
 	mounted []string
+	// sibling holds the control plane's settings when it shares the process with this data plane.
+	sibling *Settings
 }
 
 // Load reads, merges and checks. Its errors are ErrHelp, ErrVersion, an *Error
@@ -60,7 +66,7 @@ func Load(o Options) (*Settings, error) {
 	if o.Plane != ControlPlane && o.Plane != DataPlane {
 		panic("settings: Load needs one plane")
 	}
-	l := loader{Settings: Settings{plane: o.Plane, values: map[string]value{}, parsed: map[string]any{}}, environ: o.Environ, pass: o.Pass}
+	l := loader{Settings: Settings{plane: o.Plane, single: o.SingleProcess, values: map[string]value{}, parsed: map[string]any{}}, environ: o.Environ, pass: o.Pass}
 	flags, err := l.readFlags(o.Args)
 	if err != nil {
 		return nil, err
@@ -191,7 +197,9 @@ func (l *loader) readEnviron() {
 		case mine:
 			l.set(key, text, "environment "+name)
 		case others:
-			ignored = append(ignored, name)
+			if !l.single {
+				ignored = append(ignored, name)
+			}
 		case isKongs:
 			l.problem(key, "environment "+name, "this setting of Kong has no meaning in Sluice")
 		case unknown:
@@ -250,6 +258,9 @@ func (l *loader) check() {
 		v, ok := l.innermost(k)
 		if !ok {
 			v = value{text: k.Default, source: "default"}
+		}
+		if l.single {
+			v = l.singleValue(k.Name, v)
 		}
 		l.values[k.Name] = v
 		text, err := dereference(v.text, l.environ)

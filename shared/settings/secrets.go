@@ -21,6 +21,9 @@ var (
 // SecretVariable reports whether an environment variable holds a secret setting of either plane,
 // directly or through a reference. Vaults must not read it.
 func (s *Settings) SecretVariable(name string) bool {
+	if s.sibling != nil && s.sibling.SecretVariable(name) {
+		return true
+	}
 	for _, prefix := range []string{"SLUICE_", "KONG_"} {
 		if key, found := strings.CutPrefix(name, prefix); found {
 			key = strings.ToLower(key)
@@ -62,6 +65,9 @@ func (s *Settings) SecretFile(path string) bool {
 // secretFiles returns the settings files and every secret value, since many can be paths.
 func (s *Settings) secretFiles() []string {
 	files := append([]string{s.file}, s.mounted...)
+	if s.sibling != nil {
+		files = append(files, s.sibling.secretFiles()...)
+	}
 	for i := range keys {
 		k := &keys[i]
 		keyFile := k.Kind == Path && strings.HasSuffix(k.Name, "_key") || strings.HasPrefix(k.Name, "vault_") && strings.HasSuffix(k.Name, "_file")

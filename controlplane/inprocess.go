@@ -1,0 +1,83 @@
+package controlplane
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"time"
+
+	"google.golang.org/grpc/test/bufconn"
+
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
+)
+
+const (
+	inProcessBuffer = 256 << 10
+	// The certificate exists only in memory and is never renewed, so it must outlive the process.
+	inProcessCertificateLife = 100 * 365 * 24 * time.Hour
+)
+
+// InProcess carries the gRPC stream to a data plane in the same process, through memory. Pass it
+// to the options of the data plane.
+type InProcess struct {
+	listener *bufconn.Listener
+	identity *tlsutil.Identity
+}
+
+// ListenInProcess opens a link with its own mTLS certificate. Call it before Run.
+func (c *ControlPlane) ListenInProcess() (*InProcess, error) {
+	certificate, key, err := tlsutil.Generate(tlsutil.Name, inProcessCertificateLife, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	id, err := tlsutil.Load(tlsutil.Shared, certificate, key, nil)
+	if err != nil {
+		return nil, err
+	}
+	listener, server := bufconn.Listen(inProcessBuffer), id.Server()
+	server.NextProtos = []string{"h2"}
+	c.clusterOn = append(c.clusterOn, inProcessListener{listener, server})
+	c.onClose(listener.Close)
+	return &InProcess{listener: listener, identity: id}, nil
+}
+
+// Dial connects to the control plane, whatever the address.
+func (p *InProcess) Dial(ctx context.Context, _ string) (net.Conn, error) {
+	return p.listener.DialContext(ctx)
+}
+
+// TLS returns the data plane's TLS configuration.
+func (p *InProcess) TLS(host string) *tls.Config { return p.identity.Client(host) }
+
+// withInProcess uses a link's certificate for its own connections, and network for all others.
+func withInProcess(network *tls.Config) *tls.Config {
+	out := network.Clone()
+	out.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if conn, ok := hello.Conn.(inProcessConn); ok {
+			return conn.config, nil
+		}
+		return network.GetConfigForClient(hello)
+	}
+	return out
+}
+
+type inProcessListener struct {
+	net.Listener
+	config *tls.Config
+}
+
+func (l inProcessListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, net.ErrClosed // bufconn has no other failure
+	}
+	return inProcessConn{conn, l.config}, nil
+}
+
+// inProcessConn reports a loopback peer, which the list of data planes shows.
+type inProcessConn struct {
+	net.Conn
+	config *tls.Config
+}
+
+func (inProcessConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }

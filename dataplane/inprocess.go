@@ -1,0 +1,38 @@
+package dataplane
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"time"
+)
+
+// InProcess connects to a control plane in the same process; see ControlPlane.ListenInProcess.
+type InProcess interface {
+	// Dial opens a connection.
+	Dial(ctx context.Context, address string) (net.Conn, error)
+	// TLS returns the client's TLS configuration.
+	TLS(host string) *tls.Config
+}
+
+// firstSyncTimeout bounds how long clients wait in the listen backlog at startup.
+const firstSyncTimeout = 30 * time.Second
+
+// awaitFirstSync delays serving until the node has applied or refused the in-process control
+// plane's configuration. Otherwise the first requests after a restart would see the cached one.
+func (d *DataPlane) awaitFirstSync(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, firstSyncTimeout)
+	defer cancel()
+	poll := time.NewTicker(2 * time.Millisecond)
+	defer poll.Stop()
+	for {
+		if f := d.client.Facts(); f.Connected && !f.Head.IsZero() && (f.Position == f.Head || f.Refused == f.Head || f.Held != "") {
+			return
+		}
+		select {
+		case <-poll.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}

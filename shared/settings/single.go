@@ -1,0 +1,102 @@
+package settings
+
+import (
+	"cmp"
+)
+
+// singleDefaults replace the planes' defaults when both run in one process.
+var singleDefaults = map[string]string{
+	"prefix":         "/var/lib/sluice/gateway",
+	"role":           "traditional",
+	"cluster_listen": "off",
+}
+
+// Peek returns the role ("" if unset) and the command words without validating anything else, so
+// that a binary with both planes can choose which to load. It ignores o.Plane.
+func Peek(o Options) (role string, args []string, err error) {
+	l := loader{Settings: Settings{plane: BothPlanes, values: map[string]value{}}, environ: o.Environ, pass: o.Pass}
+	flags, err := l.readFlags(o.Args)
+	if err != nil {
+		return "", nil, err
+	}
+	if err := l.readFiles(flags.conf, o.Files); err != nil {
+		return "", nil, err
+	}
+	l.readEnviron()
+	for _, f := range flags.values {
+		l.set(f.name, f.text, "flag --"+f.name)
+	}
+	v, key := l.values["role"], singleRole()
+	if role, err = dereference(v.text, o.Environ); err == nil && role != "" {
+		_, err = parse(&key, role)
+	}
+	if err != nil {
+		l.problems = nil
+		l.problem("role", v.source, "%q: %s", v.text, err)
+		return "", nil, &Error{Problems: l.problems}
+	}
+	return role, l.args, nil
+}
+
+// LoadSingle loads the settings of both planes for one process. It ignores o.Plane.
+func LoadSingle(o Options) (control, data *Settings, err error) {
+	o.SingleProcess, o.Plane = true, ControlPlane
+	if control, err = Load(o); err != nil {
+		return nil, nil, err
+	}
+	o.Plane = DataPlane
+	if data, err = Load(o); err != nil {
+		return nil, nil, err
+	}
+	if data.IsSet("join") {
+		return nil, nil, &Error{Problems: []Problem{{Key: "join", Source: data.Source("join"), Message: "requires role = data_plane"}}}
+	}
+	if data.IsSet("cluster_control_plane") {
+		data.warnings = append(data.warnings, "ignored cluster_control_plane: it requires role = data_plane")
+	}
+	// The cache holds the same secrets as the store next to it.
+	if cache, store := "cache_encryption_key", "store_encryption_key"; !data.IsSet(cache) {
+		data.values[cache], data.parsed[cache] = control.values[store], control.parsed[store]
+	}
+	data.sibling = control
+	return control, data, nil
+}
+
+// SingleProcess reports whether both planes run in this process.
+func (s *Settings) SingleProcess() bool { return s.single }
+
+func (l *loader) singleValue(name string, v value) value {
+	if name == "status_listen" && l.plane == ControlPlane {
+		v.text = "off" // the data plane serves it
+	} else if text, ok := singleDefaults[name]; ok && v.source == "default" {
+		v.text = text
+	}
+	return v
+}
+
+func singleRole() Key {
+	return Key{
+		Name: "role", Kind: String, OneOf: []string{"traditional", "control_plane", "data_plane"},
+		Description: "Planes to run: both (traditional), or one, with that plane's own defaults.",
+	}
+}
+
+// singleKeys lists each setting once, as the plane that acts on it defines it.
+func singleKeys() []Key {
+	var out []Key
+	for _, k := range keys {
+		owner := DataPlane
+		if k.Name == "prefix" || k.Name == "database" || k.Name == "cluster_cert" {
+			owner = ControlPlane
+		}
+		if k.Planes&owner == 0 && lookup(owner, k.Name) != nil {
+			continue
+		}
+		if k.Name == "role" {
+			k = singleRole()
+		}
+		k.Default = cmp.Or(singleDefaults[k.Name], k.Default)
+		out = append(out, k)
+	}
+	return out
+}

@@ -1,0 +1,22 @@
+package settings
+
+import (
+	"fmt"
+	"maps"
+)
+
+// With returns a copy in which one setting has another value. Rules that span settings are not checked.
+func (s *Settings) With(name, text string) (*Settings, error) {
+	k := lookup(s.plane, name)
+	if k == nil {
+		return nil, fmt.Errorf("unknown setting %s", name)
+	}
+	parsed, err := parse(k, text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	out := *s
+	out.values, out.parsed = maps.Clone(s.values), maps.Clone(s.parsed)
+	out.values[k.Name], out.parsed[k.Name] = value{text: text, source: "override"}, parsed
+	return &out, nil
+}
