@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
@@ -67,6 +68,7 @@ type ControlPlane struct {
 	closers      []func() error // in the order of opening
 
 	store    store.Store
+	batches  *batch.Store
 	kinds    *entity.Kinds
 	catalog  *catalog.Catalog
 	declared *declarative.Service
@@ -272,7 +274,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		Health: func() error { return c.store.Health().Unavailable }, Trouble: func() error { return c.store.Health().LastWrite },
 		LogLevel: logging.LevelOf(c.log, c.s.String("log_level")), NodeID: c.id, Hostname: c.hostname,
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: unlimited(c.s.Size("nginx_admin_client_max_body_size")),
-		ControlPlanes: c.cluster.Members, Logger: c.log.Named("admin"),
+		Batches: c.batches, ControlPlanes: c.cluster.Members, Logger: c.log.Named("admin"),
 	})
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -26,14 +27,15 @@ const TokenFile = state.TokenFile
 // openAudit opens the audit log. What it returns is the store to write the configuration
 // through.
 func (c *ControlPlane) openAudit(kinds *entity.Kinds) (store.Store, error) {
-	if !c.s.Bool("audit_log") {
-		return isolation.Store(audit.Attributed(c.store), kinds), nil
+	c.batches = &batch.Store{Store: audit.Attributed(c.store)}
+	if c.s.Bool("audit_log") {
+		var err error
+		if c.audit, err = state.OpenAudit(c.s, c.store, kinds, c.log.Named("audit")); err != nil {
+			return nil, err
+		}
+		c.batches.Store = c.audit.Store()
 	}
-	var err error
-	if c.audit, err = state.OpenAudit(c.s, c.store, kinds, c.log.Named("audit")); err != nil {
-		return nil, err
-	}
-	return isolation.Store(c.audit.Store(), kinds), nil
+	return isolation.Store(c.batches, kinds), nil
 }
 
 // openTokens also creates the first admin token when RBAC is enforced and nobody could create one.

@@ -20,6 +20,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/filters"
@@ -45,6 +46,8 @@ type Options struct {
 	Filters *filters.Filters
 	// Desk lends entities to the endpoints of plugins; without it those that need them fail.
 	Desk *intake.Desk
+	// Batches is the store below Catalog. It serves /batch, with History; nil leaves that out.
+	Batches *batch.Store
 	// History is what was; nil answers 404 to who asks for it.
 	History *history.History
 	// Traffic is what data planes have counted; nil answers 404 to who asks for it.
@@ -165,6 +168,9 @@ func New(o Options) (*API, error) {
 	}
 	if o.Audit != nil {
 		a.addAudit()
+	}
+	if o.Batches != nil {
+		a.table.add(pathBatch, map[string]handler{http.MethodPost: a.batch})
 	}
 	a.declareScopes()
 	return a, nil

@@ -12,8 +12,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/impact"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -102,15 +104,13 @@ func truthy(text string) bool {
 
 // previewConfig answers with what a document would change, field by field without secrets.
 func (a *API) previewConfig(c *call, document io.Reader, merge, flatten bool) (answer, error) {
-	preview, err := a.o.Declarative.Preview(c.ctx, c.space, document, merge, flatten)
+	touched := &batch.Recorder{Keep: impact.Relevant}
+	preview, err := a.o.Declarative.Preview(batch.RecordLoad(c.ctx, touched), c.space, document, merge, flatten)
 	if err != nil {
 		return answer{}, err //nolint:wrapcheck // fail makes the answer of it
 	}
-	return ok(schema.Object{
-		"created": preview.Created, "updated": preview.Updated, "deleted": preview.Deleted,
-		"changes":  preview.Created + preview.Updated + preview.Deleted,
-		"entities": c.spaceNames().changes(a.o.History.Compare(preview.Changes)),
-	})
+	body := c.showPreview(preview)
+	return answer{status: http.StatusOK, body: body}, c.addImpact(body, touched.Changes())
 }
 
 func (a *API) position() (store.Position, bool) {

@@ -75,12 +75,18 @@ func (c *call) admit(t *table, e *endpoint) error {
 	if err != nil || !a.o.EnforceTokens {
 		return err
 	}
+	return c.authorize(p, use)
+}
+
+// authorize checks a request, or one operation of a batch, against the caller's rules.
+func (c *call) authorize(p *access.Principal, use access.Use) (err error) {
+	v := c.visit
 	if p.HasNegativeRules() {
 		if use.Aliases, err = c.aliases(use.Path); err != nil {
 			return err
 		}
 	}
-	if v.grant = p.Authorize(use); v.grant == nil && c.pattern == pathWhoami && use.Action == access.Read {
+	if v.grant = p.Authorize(use); v.grant == nil && (c.pattern == pathWhoami && use.Action == access.Read || c.pattern == pathBatch && p.MayBatch(use)) {
 		v.grant = &access.Grant{Principal: p, Use: use, Confined: true, Masked: true}
 	}
 	if v.grant == nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
@@ -45,13 +46,14 @@ func newGuarded(t *testing.T, change func(*admin.Options)) *guarded {
 		t.Fatal(err)
 	}
 	g.tokens = access.NewDirectory(g.log.Store(), nil)
-	c, err := catalog.New(t.Context(), catalog.Options{Store: isolation.Store(g.log.Store(), kinds), Kinds: kinds})
+	batches := &batch.Store{Store: g.log.Store()}
+	c, err := catalog.New(t.Context(), catalog.Options{Store: isolation.Store(batches, kinds), Kinds: kinds})
 	if err != nil {
 		t.Fatal(err)
 	}
 	o := admin.Options{
 		Catalog: c, Kinds: kinds, Plugins: plugins.Bundled(), Fleet: &fleet{}, LogLevel: &level{now: "notice"}, Position: st.Position,
-		Tokens: g.tokens, EnforceTokens: true, Audit: g.log, History: newHistory(t, st, kinds),
+		Batches: batches, Tokens: g.tokens, EnforceTokens: true, Audit: g.log, History: newHistory(t, st, kinds),
 		Declarative: declarative.New(declarative.Options{Catalog: c, Kinds: kinds}),
 	}
 	if change != nil {

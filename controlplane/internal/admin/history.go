@@ -94,10 +94,15 @@ func (a *API) historyPreview(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, pastError(err)
 	}
-	return ok(schema.Object{
+	body := schema.Object{
 		"revision": int64(n), "head": int64(head.Revision), "position": hub.ShowPosition(head), //nolint:gosec // revisions are not that many
 		"changes": len(changes), "entities": c.spaceNames().changes(changes),
-	})
+	}
+	stored := make([]store.Change, len(changes))
+	for i := range changes {
+		stored[i] = changes[i].Stored
+	}
+	return answer{status: http.StatusOK, body: body}, c.addImpact(body, stored)
 }
 
 // historyRestore makes the configuration what it was at a revision. The body may have the

@@ -37,6 +37,7 @@ var scopes = map[string]scope{
 	"/status":                {area: access.Information},
 	"/status/dns":            {area: access.Information},
 	"/timers":                {area: access.Information},
+	pathBatch:                {area: access.Information}, // each operation has its own scope
 	pathWhoami:               {area: access.Information},
 
 	pathGroupOverride:                                              {area: access.Entities},

@@ -105,6 +105,20 @@ type Preview struct {
 	Tally
 	// Changes are the first of them, with what is there now in Before.
 	Changes []store.Change
+	size    int
+}
+
+// Add counts a change, and lists it while there is room. A nil body means absent.
+func (p *Preview) Add(kind, id string, before, after []byte) {
+	change := store.Change{Op: store.Put, Kind: kind, ID: id}
+	if after == nil {
+		change.Op = store.Delete
+	}
+	p.count(before, after)
+	if p.size += len(before) + len(after); len(p.Changes) < mostPreviewed && p.size <= mostPreviewedBytes {
+		change.Body, change.Before = bytes.Clone(after), bytes.Clone(before)
+		p.Changes = append(p.Changes, change)
+	}
 }
 
 // errPreviewed ends a change set that is not meant.
@@ -116,22 +130,14 @@ func (c *Catalog) Preview(ctx context.Context, d Declaration) (*Preview, error) 
 	if err := c.declarable(d.Entities); err != nil {
 		return nil, err
 	}
-	out, size := &Preview{}, 0
+	out := &Preview{}
 	_, err := c.load(ctx, d.info(), func(c *Catalog, tx store.BulkTx) error {
 		id, err := c.ensureWorkspace(tx, d.Workspace)
 		if err != nil {
 			return err
 		}
 		if err := c.in(id).replaceAll(ctx, tx, &d, func(kind, id string, before, after []byte) error {
-			change := store.Change{Op: store.Put, Kind: kind, ID: id}
-			if after == nil {
-				change.Op = store.Delete
-			}
-			out.count(before, after)
-			if size += len(before) + len(after); len(out.Changes) < mostPreviewed && size <= mostPreviewedBytes {
-				change.Body, change.Before = bytes.Clone(after), bytes.Clone(before)
-				out.Changes = append(out.Changes, change)
-			}
+			out.Add(kind, id, before, after)
 			return nil
 		}); err != nil {
 			return err

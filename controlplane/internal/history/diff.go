@@ -27,6 +27,8 @@ type Change struct {
 	Workspace string
 	// Fields that changed, by their paths; all that are set of an entity that is new or gone.
 	Fields []Field
+	// Stored has the unmasked bodies. Only Preview sets it.
+	Stored store.Change `json:"-"`
 }
 
 // Field is a field that changed. Secrets are masked.
@@ -293,7 +295,9 @@ func (h *History) Preview(ctx context.Context, n uint64, workspace *string) (out
 			if err != nil {
 				return err
 			}
-			out = append(out, h.change(u.Kind, u.ID, now, u.Body))
+			change := h.change(u.Kind, u.ID, now, u.Body)
+			change.Stored = store.Change{Kind: u.Kind, ID: u.ID, Before: slices.Clone(now), Body: u.Body}
+			out = append(out, change)
 		}
 		return nil
 	})

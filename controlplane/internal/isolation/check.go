@@ -66,10 +66,10 @@ func existing[T any](t *tracker, kind string, fn func(*T)) error {
 
 // settle checks the changes recorded so far and forgets them.
 func (t *tracker) settle(ctx context.Context) error {
-	if len(t.changes) == 0 {
+	if len(t.changes) == 0 && t.confined() {
 		return nil
 	}
-	in, err := t.confinement()
+	in, err := t.cachedConfinement(ctx) // an unconfined write clears the cache
 	if err != nil {
 		return err
 	}

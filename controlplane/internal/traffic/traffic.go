@@ -95,6 +95,8 @@ type Store struct {
 	kept        int
 	processes   map[string]*process
 	aged        int64 // the minute in which that was looked through last
+	// lastLongSlice is when a node last reported several seconds as one slice.
+	lastLongSlice time.Time
 }
 
 // nodeKey is a key at a node.
@@ -229,6 +231,9 @@ func Interval(nodes int) time.Duration {
 }
 
 func (s *Store) addLocked(node string, now time.Time, c *Slice) {
+	if c.Length > longSlice/2 {
+		s.lastLongSlice = now
+	}
 	// A slice of several seconds counts in its middle one.
 	at := now.Add(-c.Age - c.Length/2).Unix()
 	at = min(at, now.Unix())

@@ -1,0 +1,23 @@
+package access
+
+import (
+	"cmp"
+	"slices"
+)
+
+// MayBatch reports whether the principal may send a batch that no rule allows by name. Each of its
+// operations is authorized on its own, so any write permission will do unless a rule denies u.
+func (p *Principal) MayBatch(u Use) bool {
+	workspace := u.Workspace
+	u.Workspace = cmp.Or(workspace, DefaultWorkspace)
+	writes := false
+	for i := range p.Rules {
+		switch r := &p.Rules[i]; {
+		case r.Negative && r.Endpoint != Any && r.matches(&u):
+			return false
+		case !r.Negative && (workspace == "" || r.Workspace == Any || r.Workspace == workspace):
+			writes = writes || slices.ContainsFunc(r.Actions, func(a Action) bool { return a != Read })
+		}
+	}
+	return writes
+}

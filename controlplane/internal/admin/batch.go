@@ -1,0 +1,204 @@
+package admin
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
+	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const pathBatch = "/batch"
+
+// batch applies operations as one revision.
+func (a *API) batch(c *call) (answer, error) {
+	var in struct {
+		Operations json.RawMessage `json:"operations"`
+	}
+	dryRun, err := c.flag("dry_run")
+	if err != nil {
+		return answer{}, err
+	}
+	if err := c.decodeJSON(a.o.MaxBody, &in); err != nil {
+		return answer{}, err
+	}
+	run, err := c.newBatch(in.Operations)
+	if err != nil {
+		return answer{}, err
+	}
+	if dryRun {
+		recorded, err := a.o.Batches.DryRun(c.ctx, run.apply)
+		if err != nil {
+			return answer{}, err
+		}
+		return c.dryRun(recorded)
+	}
+	p, err := a.o.Batches.Run(c.ctx, store.Info{Summary: fmt.Sprintf("batch of %d operations", len(run.operations))}, run.apply)
+	if err != nil {
+		return answer{}, err
+	}
+	return c.wrote(p, answer{
+		status: http.StatusOK, header: [][2]string{{headerETag, revisionTag(p)}},
+		body: text{typeJSON, fmt.Sprintf(`{"revision":%d,"results":[%s]}`, p.Revision, run.results[1:])},
+	})
+}
+
+// batchRun is the operations of one request.
+type batchRun struct {
+	*call
+	operations []batch.Operation
+	results    []byte // JSON objects, each after a comma
+}
+
+func (c *call) newBatch(list json.RawMessage) (*batchRun, error) {
+	operations, err := batch.Parse(list)
+	if failed, ok := errors.AsType[*batch.OperationError](err); ok {
+		return nil, withIndex(c.api.fail(c.r, failed.Err), failed.Index)
+	}
+	if errors.Is(err, batch.ErrTooMany) {
+		return nil, refuse(http.StatusRequestEntityTooLarge, err.Error())
+	}
+	return &batchRun{call: c, operations: operations}, err
+}
+
+func (b *batchRun) apply(ctx context.Context, tx store.WriteTx) error {
+	if err := b.matchRevision(tx.Position()); err != nil {
+		return err
+	}
+	ctx, began := isolation.InBatch(ctx), time.Now()
+	for i := range b.operations {
+		out, err := b.dispatch(ctx, &b.operations[i])
+		if err != nil {
+			out = b.api.fail(b.r, b.explainIsolation(err))
+		}
+		if out.status >= http.StatusBadRequest {
+			return withIndex(out, i)
+		}
+		body, err := encode(out.body)
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return err
+		}
+		b.results = fmt.Appendf(b.results, `,{"status":%d,"body":%s}`, out.status, body)
+		if len(b.results) > batch.MaxResults || time.Since(began) > batch.MaxDuration {
+			return withIndex(message(http.StatusRequestEntityTooLarge,
+				fmt.Sprintf("the batch exceeds the limit of %v or %d MiB of results: split it", batch.MaxDuration, batch.MaxResults>>20)), i)
+		}
+	}
+	return nil
+}
+
+// dispatch authorizes and runs an operation as if it were a request of its own.
+func (b *batchRun) dispatch(ctx context.Context, op *batch.Operation) (answer, error) {
+	c, e, err := b.subcall(ctx, op)
+	if err != nil {
+		return answer{}, err
+	}
+	handle := e.methods[op.Method]
+	if handle == nil {
+		return message(http.StatusMethodNotAllowed, notAllowed), nil
+	}
+	// Other endpoints have effects that a transaction cannot undo.
+	_, generated := b.api.docs[e.pattern]
+	_, membership := b.api.sides[e.pattern]
+	if e.scope.unmaskable || !generated && !membership && e.pattern != pathGroupOverride {
+		return answer{}, schema.Violate("path", "only entity endpoints can be part of a batch, not "+e.pattern)
+	}
+	out, err := handle(c)
+	if h := b.w.Header(); len(h[headerWarning]) > mostWarnings {
+		h[headerWarning] = h[headerWarning][:mostWarnings]
+	}
+	return out, err
+}
+
+// subcall routes and authorizes an operation. A path without a workspace inherits that of c.
+func (c *call) subcall(ctx context.Context, op *batch.Operation) (*call, *endpoint, error) {
+	sub := &call{api: c.api, w: c.w, ctx: ctx, visit: &visit{request: c.visit.request}, r: &http.Request{
+		Method: op.Method, URL: op.URL, Header: http.Header{"Content-Type": {mediaJSON}}, Body: io.NopCloser(bytes.NewReader(op.Body)),
+	}}
+	e, found := sub.route(&c.api.table)
+	if !found || len(e.methods) == 0 {
+		return nil, nil, errNotFound
+	}
+	if sub.prefix == "" {
+		sub.prefix = c.prefix
+	}
+	entered := sub.enter() //nolint:contextcheck // sub has ctx
+	if g := c.visit.grant; g != nil {
+		if err := sub.authorize(g.Principal, sub.use(e)); err != nil { //nolint:contextcheck // as above
+			c.visit.refused = sub.visit.refused
+			return nil, nil, err
+		}
+	}
+	return sub, e, entered
+}
+
+// withIndex makes an operation's error response that of the batch.
+func withIndex(out answer, index int) error {
+	body, isObject := out.body.(schema.Object)
+	if !isObject {
+		body = schema.Object{"message": http.StatusText(out.status)}
+	}
+	body = schema.Clone(body) // some responses are shared
+	body["index"] = index
+	return refusal{answer{status: out.status, body: body}}
+}
+
+func revisionTag(p store.Position) string { return `"` + strconv.FormatUint(p.Revision, 10) + `"` }
+
+// matchRevision checks If-Match, which has revisions with or without quotes.
+func (c *call) matchRevision(p store.Position) error {
+	header, given := c.said(headerMatch)
+	if !given {
+		return nil
+	}
+	if _, err := strconv.ParseUint(header, 10, 64); err == nil {
+		header = `"` + header + `"`
+	}
+	tags, err := parseTags(headerMatch, header)
+	if err != nil || tags.has(revisionTag(p)) {
+		return err
+	}
+	return refusal{answer{status: http.StatusPreconditionFailed, header: [][2]string{{headerETag, revisionTag(p)}}, body: schema.Object{
+		"message": fmt.Sprintf("%s: the current revision is %d", headerMatch, p.Revision), "revision": int64(p.Revision),
+	}}}
+}
+
+// flag reads a boolean query parameter strictly: a misspelled dry run must not become a write.
+func (c *call) flag(name string) (bool, error) {
+	query := c.r.URL.Query()
+	value := strings.ToLower(query.Get(name))
+	if query.Has(name) && !truthy(value) && value != "0" && value != "false" {
+		return false, refuse(http.StatusBadRequest, name+": expected 1, true, 0 or false")
+	}
+	return truthy(value), nil
+}
+
+// decodeJSON reads the body into a struct and refuses unknown fields.
+func (c *call) decodeJSON(limit int64, into any) error {
+	body, err := c.read(limit)
+	if err != nil {
+		return unread(err)
+	}
+	if media, _ := c.media(); media != mediaJSON {
+		return refuse(http.StatusBadRequest, "expected a body with Content-Type: "+mediaJSON)
+	}
+	d := json.NewDecoder(bytes.NewReader(body))
+	d.DisallowUnknownFields()
+	if err := d.Decode(into); err != nil {
+		return batch.Violation("body", err)
+	}
+	if len(bytes.TrimSpace(body[d.InputOffset():])) > 0 {
+		return refuse(http.StatusBadRequest, cannotRead)
+	}
+	return nil
+}

@@ -1,0 +1,132 @@
+package admin_test
+
+import (
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
+	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
+	"github.com/sluice-gateway/sluice/controlplane/internal/impact"
+	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
+)
+
+// operations makes a batch of requests of the form "METHOD path body".
+func operations(requests ...string) string {
+	list := make([]string, len(requests))
+	for i, request := range requests {
+		parts := append(strings.SplitN(request, " ", 3), "null")
+		list[i] = fmt.Sprintf(`{"method":%q,"path":%q,"body":%s}`, parts[0], parts[1], parts[2])
+	}
+	return `{"operations":[` + strings.Join(list, ",") + `]}`
+}
+
+func TestBatchIsOneRevision(t *testing.T) {
+	g := newTenants(t, nil) // at revision 2
+	body := operations(`POST /workspaces {"name":"new"}`, `POST /new/services {"name":"s","host":"h"}`, `POST /new/services/s/routes {"paths":["/"]}`,
+		`PATCH /new/services/s {"port":81}`, `PUT /consumers/c`, `POST /consumers/c/basic-auth {"username":"u","password":"s3cr3t"}`,
+		`POST /consumers/c/key-auth {"key":"s3cr3t"}`, `PUT /consumers/temporary`, `DELETE /consumers/temporary`)
+	g.want(200, g.root, "POST /batch?dry_run=1 "+body).says(`"created":6`).says(`"revision":2`).says(`"after":81`).hides("s3cr3t").hides("temporary")
+	g.want(404, g.root, "GET /consumers/c")
+	g.want(200, g.root, "POST /batch "+body).says(`"revision":3,`).says(`{"status":204,"body":null}]`)
+	g.want(200, g.root, "GET /history/3").says(`"created":6`).says(`"actor":"root"`)
+	g.want(200, g.root, "GET /audit/objects?revision=3").says("/batch").says("keyauth_credentials").hides("s3cr3t")
+	for tag, want := range map[string]int{"3": 200, `"3"`: 200, `"1", W/"3"`: 200, "*": 200, "2": 412, `"4"`: 412, "x": 400} {
+		r := httptest.NewRequestWithContext(t.Context(), "POST", "/batch", strings.NewReader(operations("DELETE /services/none")))
+		r.Header = map[string][]string{"If-Match": {tag}, "Content-Type": {"application/json"}, "Kong-Admin-Token": {g.root}}
+		w := httptest.NewRecorder()
+		if g.api.ServeHTTP(w, r); w.Code != want {
+			t.Errorf("If-Match %s: got %d %s, want %d", tag, w.Code, w.Body, want)
+		}
+	}
+}
+
+func TestBatchFailureChangesNothing(t *testing.T) {
+	g := newTenants(t, nil)
+	const first = `POST /services {"name":"s","host":"h"}`
+	for second, status := range map[string]int{
+		first: 409, `POST /services {"port":"x"}`: 400, `PATCH /routes/none {}`: 404, `POST /nowhere`: 404, `POST /none/services`: 404,
+		`DELETE /services`: 405, `GET /services`: 400, `POST services`: 400, `POST /services [1]`: 400, `DELETE /services/s?dry_run=1`: 400,
+		`POST /batch`: 400, `POST /config`: 400, `POST /admin-tokens`: 400, `POST /rbac/users`: 400, `DELETE /proxy-cache`: 400,
+	} {
+		g.want(status, g.root, "POST /batch "+operations(first, second)).says(`"index":1`)
+	}
+	for _, body := range []string{``, `{}`, `[]`, `{"operations":[]}`, `{"operations":{}}`, `{"operations":[1]}`, `{"operations":[null]}`, `{"":1}`, operations(first) + "x"} {
+		g.want(400, g.root, "POST /batch "+body)
+	}
+	g.want(400, g.root, "POST /batch?dry_run=ture "+operations(first))
+	g.want(413, g.root, "POST /batch "+operations(strings.Split(strings.Repeat(first+"\n", batch.MaxOperations)+first, "\n")...)).says("20000")
+	g.want(404, g.root, "GET /services/s", "GET /history/3")
+	g.want(404, g.root, "GET /services/s").hides("index")
+}
+
+func TestBatchAuthorizesEachOperation(t *testing.T) {
+	g := newTenants(t, nil)
+	g.want(201, g.root, `POST /pay/routes {"paths":["/pay"]}`)
+	const own = `POST /routes {"name":"r","paths":["/team"]}`
+	for second, status := range map[string]int{
+		`PUT /pay/consumers/c`: 403, `PUT /default/consumers/c`: 403, `PUT /none/consumers/c`: 403, `POST /workspaces {"name":"w"}`: 403,
+		`POST /plugins {"name":"file-log","config":{"path":"/tmp/x"}}`: 403, `POST /routes {"paths":["/pay/x"]}`: 409,
+	} {
+		g.want(status, g.team, "POST /team/batch?dry_run=1 "+operations(own, second), "POST /team/batch "+operations(own, second)).says(`"index":1`)
+	}
+	g.want(403, g.team, "POST /batch "+operations(own))
+	g.want(403, g.token(access.Request{Role: access.ReadOnly}), "POST /batch "+operations(own))
+	g.want(200, g.team, "POST /team/batch "+operations(own), "POST /batch "+operations("PUT /team/consumers/c"), "GET /team/routes/r")
+
+	g.want(201, g.root, `POST /rbac/users {"name":"u","user_token":"limited"}`, `POST /rbac/roles {"name":"r"}`, `POST /rbac/users/u/roles {"roles":"r"}`,
+		`POST /rbac/roles/r/endpoints {"endpoint":"/consumers/*","actions":"update,delete"}`, `POST /consumers {"username":"c"}`, `POST /consumers/c/acls {"group":"unseen"}`)
+	g.want(200, "limited", "POST /batch?dry_run=1 "+operations("DELETE /consumers/c")).says(`"deleted":2`).hides("unseen")
+	g.want(403, "limited", "POST /batch "+operations("DELETE /consumers/c", own)).says(`"index":1`)
+	g.want(201, g.root, `POST /rbac/roles/r/endpoints {"endpoint":"/batch","actions":"create","negative":true}`)
+	g.want(403, "limited", "POST /batch "+operations("DELETE /consumers/c"))
+}
+
+func TestBatchOfTenThousand(t *testing.T) {
+	g := newTenants(t, nil)
+	var create, remove []string
+	for i := range 5000 {
+		create = append(create, fmt.Sprintf(`PUT /services/s%d {"host":"h"}`, i), fmt.Sprintf(`POST /services/s%d/routes {"name":"r%[1]d","paths":["/%[1]d"]}`, i))
+		remove = append(remove, fmt.Sprintf("DELETE /routes/r%d", i), fmt.Sprintf("DELETE /services/s%d", i))
+	}
+	g.want(200, g.team, "POST /team/batch "+operations(create...), "GET /team/routes/r4999")
+	g.want(200, g.team, "POST /team/batch "+operations(remove...), "GET /team/services").says(`"data":[]`)
+}
+
+func TestDryRunsShowImpact(t *testing.T) {
+	metrics := traffic.New(traffic.Options{})
+	g := newTenants(t, func(o *admin.Options) { o.Traffic = metrics })
+	g.want(201, g.root, `POST /upstreams {"name":"a.pool"}`)
+	for name, n := range map[string]uint32{"a": 70, "b": 5} {
+		key := traffic.Key{
+			Service: g.want(200, g.root, `PUT /services/`+name+` {"host":"`+name+`.pool"}`).id(),
+			Route:   g.want(200, g.root, `PUT /services/`+name+`/routes/`+name+` {"paths":["/"]}`).id(),
+		}
+		metrics.Add("node", name, []traffic.Slice{{Sequence: 1, Cells: []traffic.Cell{{Key: key, Statuses: []traffic.Count{{Of: 200, N: n}}}}}})
+	}
+	const dryRun = "POST /batch?dry_run=1 "
+	for request, want := range map[string][]string{
+		dryRun + operations(`DELETE /routes/a`):                                {"a delete 70"},
+		dryRun + operations(`PATCH /services/b {"port":1}`):                    {"b affected 5"},
+		dryRun + operations(`POST /routes/b/plugins {"name":"key-auth"}`):      {"b affected 5"},
+		dryRun + operations(`POST /upstreams/a.pool/targets {"target":"t:1"}`): {"a affected 70"},
+		dryRun + operations(`POST /plugins {"name":"key-auth"}`):               {"a affected 70", "b affected 5"},
+		dryRun + operations(`POST /team/plugins {"name":"key-auth"}`):          nil,
+		`POST /config?dry_run=1 {"_format_version":"3.0"}`:                     {"a delete 70", "b delete 5"},
+		`GET /history/2/preview`:                                               {"a delete 70", "b delete 5"},
+	} {
+		var out struct{ Impact impact.Report }
+		g.want(200, g.root, request).into(&out)
+		var got []string
+		for _, e := range out.Impact.Routes {
+			got = append(got, fmt.Sprint(e.Name, " ", e.Operation, " ", e.Requests))
+		}
+		if !cmp.Equal(got, want) || len(out.Impact.Services) != len(want) {
+			t.Errorf("%s: got %v and %d services, want %v", request, got, len(out.Impact.Services), want)
+		}
+	}
+}

@@ -1,0 +1,110 @@
+package batch
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// Recorder collects the net effect of one transaction. The zero value is ready to use.
+type Recorder struct {
+	// Keep selects the changes to record; nil records all.
+	Keep func(kind string, before []byte) bool
+	// Base is the position that the transaction started from.
+	Base store.Position
+	// LocalKind names a written kind that is not sent to data planes, "" for none.
+	LocalKind string
+
+	changes []store.Change
+	index   map[[2]string]int
+}
+
+// Changes returns each changed entity once, with its body before and after.
+func (r *Recorder) Changes() []store.Change {
+	return slices.DeleteFunc(slices.Clone(r.changes), func(c store.Change) bool { return bytes.Equal(c.Before, c.Body) })
+}
+
+// Track discards what was recorded and returns a transaction that records its writes.
+func (r *Recorder) Track(tx store.WriteTx) store.WriteTx {
+	*r = Recorder{Keep: r.Keep, Base: tx.Position(), index: map[[2]string]int{}}
+	return &recordingTx{tx, r}
+}
+
+// TrackBulk is Track for a bulk load. merged, unless nil, runs after Merge and can fail it.
+func (r *Recorder) TrackBulk(tx store.BulkTx, merged func() error) store.BulkTx {
+	return &recordingLoad{r.Track(tx), tx, r, merged}
+}
+
+func (r *Recorder) record(kind, id string, before, after []byte) {
+	if r.Keep != nil && !r.Keep(kind, before) {
+		return
+	}
+	key := [2]string{kind, id}
+	i, seen := r.index[key]
+	if !seen {
+		i = len(r.changes)
+		r.index[key], r.changes = i, append(r.changes, store.Change{Kind: kind, ID: id, Before: bytes.Clone(before)})
+	}
+	c := &r.changes[i]
+	if c.Op, c.Body = store.Put, bytes.Clone(after); after == nil {
+		c.Op = store.Delete
+	}
+}
+
+type recordingTx struct {
+	store.WriteTx
+	r *Recorder
+}
+
+func (t *recordingTx) write(kind, id string, body []byte, write func() error) error {
+	before, err := t.Get(kind, id)
+	if err == nil || errors.Is(err, store.ErrNotFound) {
+		err = write()
+	}
+	if err == nil {
+		t.r.record(kind, id, before, body)
+	}
+	return err
+}
+
+func (t *recordingTx) Put(kind, id string, body []byte, indexes []store.Index) error {
+	return t.write(kind, id, body, func() error { return t.WriteTx.Put(kind, id, body, indexes) })
+}
+
+func (t *recordingTx) Delete(kind, id string) error {
+	return t.write(kind, id, nil, func() error { return t.WriteTx.Delete(kind, id) })
+}
+
+func (t *recordingTx) PutLocal(kind, id string, body []byte, indexes []store.Index) error {
+	t.r.LocalKind = kind
+	return t.WriteTx.PutLocal(kind, id, body, indexes)
+}
+
+func (t *recordingTx) DeleteLocal(kind, id string) error {
+	t.r.LocalKind = kind
+	return t.WriteTx.DeleteLocal(kind, id)
+}
+
+type recordingLoad struct {
+	store.WriteTx
+	bulk   store.BulkTx
+	r      *Recorder
+	merged func() error
+}
+
+func (t *recordingLoad) Add(kind, id string, body []byte, indexes []store.Index) error {
+	return t.bulk.Add(kind, id, body, indexes)
+}
+
+func (t *recordingLoad) Merge(kinds []string, keep func(string, string, []byte) (bool, error), changed func(string, string, []byte, []byte) error) error {
+	err := t.bulk.Merge(kinds, keep, func(kind, id string, before, after []byte) error {
+		t.r.record(kind, id, before, after)
+		return changed(kind, id, before, after)
+	})
+	if err != nil || t.merged == nil {
+		return err
+	}
+	return t.merged()
+}

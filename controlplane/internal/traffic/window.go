@@ -1,0 +1,48 @@
+package traffic
+
+import (
+	"slices"
+	"time"
+)
+
+// Each calls fn for what each node counted in the whole seconds from from up to to. The cell is
+// valid during the call. Each returns how much of that time the store covers.
+func (s *Store) Each(from, to time.Time, fn func(node string, c *Cell)) time.Duration {
+	first, end := from.Add(time.Second-1).Unix(), to.Unix()
+	var parts [][]byte // slots only grow, so they can be read without the lock
+	s.mu.Lock()
+	for minute, c := range s.minutes {
+		if minute*60 >= first && minute*60+60 <= end {
+			parts = append(parts, c.cells)
+		}
+	}
+	for second, c := range s.seconds {
+		if second >= first && second < end {
+			parts = append(parts, c.cells)
+		}
+	}
+	keys, covered := slices.Clip(s.keys), end-max(first, s.since, s.lost)
+	s.mu.Unlock()
+	var c Cell
+	for _, cells := range parts {
+		each(cells, func(key uint32, rest []byte) {
+			decode(rest, &c)
+			c.Key = keys[key].Key
+			fn(keys[key].node, &c)
+		})
+	}
+	return time.Duration(max(0, covered)) * time.Second
+}
+
+// longSlice is the length of the slices of a node with many busy routes.
+const longSlice = 5 * time.Second
+
+// Resolution is the length of the slices that nodes currently report.
+func (s *Store) Resolution() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.o.Now().Sub(s.lastLongSlice) < time.Minute {
+		return longSlice
+	}
+	return time.Second
+}
