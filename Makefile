@@ -14,6 +14,9 @@ ldflags := -s -w -X $(ROOT)/shared/version.version=$(VERSION)$(if $(commit),+$(c
 # Without grpc's traces, whose HTML templates call methods by name, the linker leaves out what nobody calls: a quarter
 # of each program.
 build   := CGO_ENABLED=0 go build -tags grpcnotrace -trimpath
+# Tests, tools and the builds inside tests use the same flags, so that each package is compiled once.
+export CGO_ENABLED := 0
+export GOFLAGS := $(sort $(shell go env GOFLAGS) -trimpath -tags=grpcnotrace)
 # The modules of go.work, and the packages but for the tests with real processes.
 modules  = $$(go list -m -f '{{.Dir}}')
 packages = $$(go list work | grep -v '/scripts/e2e$$')
@@ -68,14 +71,12 @@ bin/upstream bin/run:
 .PHONY: test
 test: build bin/upstream bin/run ## Run every test of every module, then those with real processes
 	@scripts/deps.sh
-	go vet $(packages) ./scripts/e2e/...
-	go test -shuffle=on -timeout 15m $(packages)
-	$(MAKE) --no-print-directory e2e
+	scripts/test.sh unit e2e
 
 .PHONY: e2e
 e2e: build bin/upstream bin/run ## Run the tests with real processes
 	@scripts/deps.sh
-	E2E_BIN=$(CURDIR)/bin go test -shuffle=on -count=1 -timeout 30m ./scripts/e2e
+	scripts/test.sh e2e
 
 .PHONY: release
 release: manager ## Build archives for Linux and macOS into bin/release, the same bytes each time
@@ -106,7 +107,7 @@ chaos: build bin/upstream ## Break planes and links at random for CHAOS_TIME, ki
 
 .PHONY: race
 race: ## Run the short tests with the race detector
-	go test -race -short -shuffle=on -timeout 25m $(packages)
+	CGO_ENABLED=1 go test -race -short -shuffle=on -timeout 25m $(packages)
 
 .PHONY: cover
 cover: ## Measure which code the tests of the modules reach
