@@ -363,6 +363,6 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.log.Info("control plane runs", "node_id", c.id, "version", version.Sluice(), "revision", p.Revision, "lineage", p.Lineage)
+	c.log.Info("control plane started", "node_id", c.id, "version", version.Sluice(), "revision", p.Revision, "lineage", p.Lineage)
 	return group.Run(ctx)
 }

@@ -84,8 +84,8 @@ func (c *ControlPlane) Reload(ctx context.Context) {
 		return
 	}
 	if err := c.declare(ctx); err != nil {
-		c.log.Error("the configuration stays as it is", "error", err)
+		c.log.Error("reload failed; the configuration is unchanged", "error", err)
 		return
 	}
-	c.log.Info("declarative_config is read again", "file", c.s.Path("declarative_config"))
+	c.log.Info("reloaded declarative_config", "file", c.s.Path("declarative_config"))
 }

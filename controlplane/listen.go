@@ -34,7 +34,7 @@ func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
 		return err
 	}
 	if c.localOn, err = local.Listen(prefix); err != nil {
-		c.log.Warn("commands of this program can not reach the control plane while it runs", "error", err)
+		c.log.Warn("CLI commands cannot reach the running control plane", "error", err)
 	} else {
 		c.onClose(func() error { _ = c.localOn.Close(); return nil })
 	}
@@ -77,7 +77,7 @@ func (c *ControlPlane) identity(ctx context.Context, prefix string) (*tlsutil.Id
 		var made bool
 		err := state.StoredPair(c.s, c.store, "cluster", c.log).Open(ctx, func() (_ bool, err error) {
 			if texts[0], texts[1], made, err = tlsutil.Ensure(prefix, time.Now()); err != nil {
-				return false, fmt.Errorf("%w; copy the file from a data plane or a backup, or move the other one away, too, to have both made again for all data planes", err)
+				return false, fmt.Errorf("%w; copy the file from a data plane or a backup, or remove the other file too to generate a new pair for all data planes", err)
 			}
 			_, err = tlsutil.Load(tlsutil.Shared, texts[0], texts[1], nil) // a damaged pair must not reach the store
 			return made, err
@@ -86,7 +86,7 @@ func (c *ControlPlane) identity(ctx context.Context, prefix string) (*tlsutil.Id
 			return nil, fmt.Errorf("cluster_cert: %w", err)
 		}
 		if made && len(c.s.Listeners("cluster_listen")) > 0 {
-			c.log.Info("made the certificate of the link: give both files to the data planes",
+			c.log.Info("created the cluster certificate: copy both files to the data planes",
 				"files", filepath.Join(prefix, "cluster.crt")+", "+filepath.Join(prefix, "cluster.key"))
 		}
 	}

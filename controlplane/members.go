@@ -101,13 +101,13 @@ func (c *ControlPlane) openMembers(ctx context.Context, written store.Store) err
 		if c.s.SingleProcess() {
 			return nil // no other node can join, so no token is needed
 		}
-		c.log.Warn("no data plane can connect, for cluster_listen is off")
+		c.log.Warn("no data plane can connect because cluster_listen is off")
 	}
 	if !authority.Made() {
 		return nil
 	}
 	ctx = audit.With(ctx, &audit.Request{UserName: "control plane", Path: "start"})
-	request := identity.TokenRequest{Life: firstTokenLife, Uses: firstTokenUses, Comment: "made at the first start", By: "control plane"}
+	request := identity.TokenRequest{Life: firstTokenLife, Uses: firstTokenUses, Comment: "created at first startup", By: "control plane"}
 	known, secret, err := authority.CreateToken(ctx, request)
 	if err != nil {
 		return err //nolint:wrapcheck // it says what failed

@@ -53,7 +53,7 @@ func (c *ControlPlane) openTokens(ctx context.Context, written store.Store, pref
 		return fmt.Errorf("enforce_rbac: %w", err)
 	}
 	if created != "" {
-		c.log.Info("made the first admin token", "name", created, "file", path)
+		c.log.Info("created the first admin token", "name", created, "file", path)
 	}
 	return nil
 }
@@ -107,7 +107,7 @@ func (c *ControlPlane) renewCertificates() {
 	for i, s := range c.secured {
 		s.config.Store(configs[i])
 	}
-	c.log.Info("certificates are read again")
+	c.log.Info("certificates reloaded")
 }
 
 // adminTLS is how the ssl addresses of the Admin API, the manager and the status are served. Only
@@ -127,12 +127,12 @@ func (c *ControlPlane) adminTLS(askClients bool) (*tls.Config, error) {
 		return nil, err
 	}
 	if len(authorities) == 0 {
-		return nil, errors.New("nginx_admin_ssl_verify_client: nginx_admin_ssl_client_certificate must name the authorities of clients")
+		return nil, errors.New("nginx_admin_ssl_verify_client: nginx_admin_ssl_client_certificate must be set to the client CAs")
 	}
 	config.ClientCAs = x509.NewCertPool()
 	for _, text := range authorities {
 		if !config.ClientCAs.AppendCertsFromPEM(text) {
-			return nil, errors.New("nginx_admin_ssl_client_certificate: there is no certificate in it")
+			return nil, errors.New("nginx_admin_ssl_client_certificate: no certificate found")
 		}
 	}
 	config.ClientAuth = tls.RequireAndVerifyClientCert
@@ -151,7 +151,7 @@ func (c *ControlPlane) checkAdminListeners() error {
 		secure = secure || l.TLS
 		protected := c.s.Bool("enforce_rbac") || l.TLS && verify == "on"
 		if l.Network != "unix" && !isLoopback(l.IP) && !protected {
-			c.log.Warn("everybody who reaches the Admin API can change the configuration: set enforce_rbac, ask for certificates, or listen on 127.0.0.1",
+			c.log.Warn("anyone who can reach the Admin API can change the configuration: set enforce_rbac, require client certificates (mTLS), or listen on 127.0.0.1",
 				"admin_listen", l.Address)
 		}
 	}
@@ -159,7 +159,7 @@ func (c *ControlPlane) checkAdminListeners() error {
 		c.log.Warn("the Admin API accepts requests from any origin, so any web page can change the configuration: set admin_gui_url or enforce_rbac")
 	}
 	if verify != "off" && !secure {
-		return errors.New("nginx_admin_ssl_verify_client: no address of admin_listen has the flag ssl")
+		return errors.New("nginx_admin_ssl_verify_client: no admin_listen address has the ssl flag")
 	}
 	return nil
 }

@@ -89,7 +89,7 @@ func customSuites(text string) ([]uint16, error) {
 		}
 	}
 	if len(list) == 0 {
-		return nil, errors.New("ssl_ciphers: names no cipher suite that this program has")
+		return nil, errors.New("ssl_ciphers: contains no supported cipher suite")
 	}
 	return list, nil
 }

@@ -28,7 +28,7 @@ func TestTerms(t *testing.T) {
 		},
 		{[]string{"--ssl_cipher_suite=custom"}, tls.VersionTLS12, tls.VersionTLS13, good, old, ""},
 		{[]string{"--ssl_cipher_suite=custom", "--ssl_ciphers=nonsense"}, 0, 0, 0, 0, `ssl_ciphers: "nonsense" is not`},
-		{[]string{"--ssl_cipher_suite=custom", "--ssl_ciphers=TLS_AES_128_GCM_SHA256"}, 0, 0, 0, 0, "ssl_ciphers: names no cipher suite"},
+		{[]string{"--ssl_cipher_suite=custom", "--ssl_ciphers=TLS_AES_128_GCM_SHA256"}, 0, 0, 0, 0, "ssl_ciphers: contains no supported cipher suite"},
 	} {
 		s, err := settings.Load(settings.Options{Plane: settings.DataPlane, Args: tt.args})
 		if err != nil {

@@ -33,7 +33,7 @@ func authoritiesIn(s *settings.Settings, name string) (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s: no certificate in it", name)
+		return nil, fmt.Errorf("%s: no certificate found", name)
 	}
 	return pool, nil
 }

@@ -24,7 +24,7 @@ func TestErrorTemplates(t *testing.T) {
 		{"error_template_json", write("j", `"%s %s"`), "application/json", `"m id"`, ""},
 		{"error_template_xml", write("x", "<m>%s</m>"), "application/xml", "<m>m</m>", ""},
 		{"error_template_plain", write("p", "oh: %s"), "text/plain", "oh: m", ""},
-		{"error_template_plain", write("bad", "%d"), "", "", "error_template_plain: " + folder + "/bad: may have one %s"},
+		{"error_template_plain", write("bad", "%d"), "", "", "error_template_plain: " + folder + "/bad: may contain one %s"},
 		{"error_template_json", folder + "/none", "", "", "error_template_json: open " + folder + "/none"},
 	} {
 		s, err := settings.Load(settings.Options{Plane: settings.DataPlane, Args: []string{"--" + tt.setting, tt.path}})

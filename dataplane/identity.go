@@ -73,7 +73,7 @@ func (d *DataPlane) openLink(prefix string, serves bool) (*link, error) {
 	switch {
 	case err != nil && isFile(text) && identity.Exists(prefix):
 		// Whoever takes care removes the token once it was used.
-		d.log.Warn("the join line can not be read, and the node goes on with the certificate that it has", "error", err)
+		d.log.Warn("cannot read the join token; continuing with the current certificate", "error", err)
 	case err != nil:
 		return nil, fmt.Errorf("join: %w", err)
 	}
@@ -83,7 +83,7 @@ func (d *DataPlane) openLink(prefix string, serves bool) (*link, error) {
 		d.link, err = d.givenLink()
 	}
 	if err != nil && serves {
-		d.log.Error("the node serves what is on its disk, and follows no control plane until it is started again with this put right, or with a join line", "error", err)
+		d.log.Error("serving the cached configuration without a control plane; fix the error or set a join token, then restart", "error", err)
 		d.link, err = &link{address: d.s.String("cluster_control_plane"), broken: err}, nil
 	}
 	return d.link, err
@@ -114,7 +114,7 @@ func (d *DataPlane) givenLink() (*link, error) {
 		}
 	}
 	if texts[0] == nil || texts[1] == nil {
-		return nil, errors.New("join must be set to a join line, which sluice-controlplane token create prints, or cluster_cert and cluster_cert_key, which the control plane makes in its prefix on its first start")
+		return nil, errors.New("join must be set to the output of sluice-controlplane token create, or cluster_cert and cluster_cert_key to the files that the control plane creates in its prefix at first startup")
 	}
 	mode := tlsutil.Mode(d.s.String("cluster_mtls"))
 	var id *tlsutil.Identity
@@ -141,7 +141,7 @@ func (d *DataPlane) givenLink() (*link, error) {
 func (d *DataPlane) trusting(certificate, key []byte) (*tlsutil.Identity, error) {
 	pair, err := tls.X509KeyPair(certificate, key)
 	if err != nil {
-		return nil, fmt.Errorf("read certificate of the link: %w", err)
+		return nil, fmt.Errorf("read cluster certificate: %w", err)
 	}
 	roots, err := d.s.TrustedRoots()
 	if err != nil {

@@ -116,7 +116,7 @@ func (d *DataPlane) watchCrashes() {
 		_ = f.Close() // the runtime has its own
 	}
 	if err != nil {
-		d.log.Warn("a crash would leave no words in the prefix", "error", err)
+		d.log.Warn("cannot save crash output in the prefix", "error", err)
 	}
 }
 
@@ -149,11 +149,11 @@ func (d *DataPlane) nodeCommand(name string, arguments json.RawMessage) (any, er
 	case "log-level":
 		return map[string]any{"level": a.Level}, d.level.Set(a.Level, time.Duration(a.Seconds*float64(time.Second)))
 	default:
-		return nil, fmt.Errorf("a node knows no command %s", name)
+		return nil, fmt.Errorf("unknown node command %s", name)
 	}
 	d.status.Drain(a.On)
 	d.server.Part(a.On)
-	d.log.Warn("the control plane wants this node to take traffic or not", "drained", a.On)
+	d.log.Warn("the control plane changed this node's drain state", "drained", a.On)
 	return map[string]any{"drained": a.On}, nil
 }
 
@@ -166,7 +166,7 @@ func (d *DataPlane) balancerCommand(name string, arguments json.RawMessage) (any
 		return nil, fmt.Errorf("arguments of balancer %s: %w", name, err)
 	}
 	if name != "health" {
-		return nil, fmt.Errorf("the balancer knows no command %s", name)
+		return nil, fmt.Errorf("unknown balancer command %s", name)
 	}
 	u, ok := d.plans.Current().UpstreamByID(a.Upstream)
 	if !ok {
@@ -178,7 +178,7 @@ func (d *DataPlane) balancerCommand(name string, arguments json.RawMessage) (any
 // routerCommand explains what would become of a request.
 func (d *DataPlane) routerCommand(name string, arguments json.RawMessage) (any, error) {
 	if name != "explain" {
-		return nil, fmt.Errorf("the router knows no command %s", name)
+		return nil, fmt.Errorf("unknown router command %s", name)
 	}
 	var q proxy.Question
 	if err := json.Unmarshal(arguments, &q); err != nil {

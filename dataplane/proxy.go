@@ -36,7 +36,7 @@ func (d *DataPlane) openProxy(names *balancer.Balancer) error {
 	pool, requests := d.s.Int("upstream_keepalive_pool_size"), d.s.Int("upstream_keepalive_max_requests")
 	spilled := filepath.Join(d.s.Path("prefix"), "tmp")
 	if err := os.MkdirAll(spilled, 0o700); err != nil {
-		d.log.Warn("large bodies are kept in the system's folder for temporary files", "error", err)
+		d.log.Warn("buffering large bodies in the system's temporary directory", "error", err)
 		spilled = ""
 	}
 	line := int(min(d.s.Size("nginx_proxy_proxy_buffer_size"), 16<<20))
@@ -69,7 +69,7 @@ func (d *DataPlane) openProxy(names *balancer.Balancer) error {
 	}
 	form, ok := pdk.ParseErrorType(d.s.String("error_default_type"))
 	if !ok {
-		return fmt.Errorf("error_default_type: %q is not known", d.s.String("error_default_type"))
+		return fmt.Errorf("error_default_type: unknown type %q", d.s.String("error_default_type"))
 	}
 	ports, err := portMaps(d.s.List("port_maps"))
 	if err != nil {
@@ -126,7 +126,7 @@ func (d *DataPlane) openAccessLog(setting string) (*accesslog.Log, error) {
 		return nil, fmt.Errorf("%s: %w", setting, err)
 	default:
 		// Nobody asked for it, and the disk is full or read-only.
-		d.log.Warn("there is no access log until the next start", "setting", setting, "error", err)
+		d.log.Warn("the access log is disabled until restart", "setting", setting, "error", err)
 	}
 	return log, nil
 }
@@ -148,18 +148,18 @@ func (d *DataPlane) formatAccessLog(log *accesslog.Log) error {
 		}
 	}
 	if format == nil || format.Name != name {
-		d.log.Warn("lines of the access log have the usual format: nginx_http_log_format does not describe the one that proxy_access_log names", "format", name)
+		d.log.Warn("using the default access log format: nginx_http_log_format does not define the format named in proxy_access_log", "format", name)
 		return nil
 	}
 	names := kit.VariableNames()
 	for _, variable := range format.Without {
 		switch near := settings.Nearest(strings.ToLower(variable), names); near {
 		case "":
-			d.log.Warn("unknown variable in nginx_http_log_format: its place stays empty", "variable", "$"+variable)
+			d.log.Warn("unknown variable in nginx_http_log_format is logged as empty", "variable", "$"+variable)
 		case strings.ToLower(variable):
-			d.log.Warn("variable of nginx without a meaning here in nginx_http_log_format: its place stays empty", "variable", "$"+variable)
+			d.log.Warn("unsupported nginx variable in nginx_http_log_format is logged as empty", "variable", "$"+variable)
 		default:
-			d.log.Warn("unknown variable in nginx_http_log_format: its place stays empty", "variable", "$"+variable, "did_you_mean", "$"+near)
+			d.log.Warn("unknown variable in nginx_http_log_format is logged as empty", "variable", "$"+variable, "did_you_mean", "$"+near)
 		}
 	}
 	log.Format = format
@@ -269,7 +269,7 @@ func (d *DataPlane) debugToken() string {
 	token := rand.Text()
 	if err := os.WriteFile(filepath.Join(d.s.Path("prefix"), ".request_debug_token"), []byte(token), 0o600); err != nil {
 		// Nobody will know it, which is as if request_debug were off for other machines.
-		d.log.Warn("request_debug_token: the token of this run is not written", "error", err)
+		d.log.Warn("request_debug_token: failed to save the generated token", "error", err)
 	}
 	return token
 }
@@ -297,7 +297,7 @@ func portMaps(list []string) (map[uint16]uint16, error) {
 		o, errO := strconv.ParseUint(outside, 10, 16)
 		i, errI := strconv.ParseUint(inside, 10, 16)
 		if errO != nil || errI != nil || o == 0 || i == 0 {
-			return nil, fmt.Errorf("port_maps: %q is not two ports with a colon between them, such as 80:8000", pair)
+			return nil, fmt.Errorf("port_maps: %q is not of the form port:port, such as 80:8000", pair)
 		}
 		if _, twice := out[uint16(i)]; twice {
 			return nil, fmt.Errorf("port_maps: port %d is mapped twice", i)
@@ -418,7 +418,7 @@ func tlsVersions(text string) (lowest, highest uint16, err error) {
 		highest = max(highest, v)
 	}
 	if lowest == 0 {
-		return 0, 0, errors.New("ssl_protocols: names no version")
+		return 0, 0, errors.New("ssl_protocols: expected at least one version")
 	}
 	return lowest, highest, nil
 }

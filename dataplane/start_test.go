@@ -165,9 +165,9 @@ func TestUnknownLogVariables(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"unknown variable in nginx_http_log_format: its place stays empty: variable=\"$upstream_respnse_time\" did_you_mean=\"$upstream_response_time\"\n",
-		"variable of nginx without a meaning here in nginx_http_log_format: its place stays empty: variable=\"$gzip_ratio\"\n",
-		"unknown variable in nginx_http_log_format: its place stays empty: variable=\"$my_own_thing\"\n",
+		"unknown variable in nginx_http_log_format is logged as empty: variable=\"$upstream_respnse_time\" did_you_mean=\"$upstream_response_time\"\n",
+		"unsupported nginx variable in nginx_http_log_format is logged as empty: variable=\"$gzip_ratio\"\n",
+		"unknown variable in nginx_http_log_format is logged as empty: variable=\"$my_own_thing\"\n",
 	} {
 		if !strings.Contains(log, want) {
 			t.Errorf("no %q in %s", want, log)

@@ -22,7 +22,7 @@ func ticketKey(s *settings.Settings) (*[32]byte, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if len(b) != 48 && len(b) != 80 {
-		return nil, fmt.Errorf("%s: %s has %d bytes; it has to have 48 or 80", name, path, len(b))
+		return nil, fmt.Errorf("%s: %s has %d bytes, expected 48 or 80", name, path, len(b))
 	}
 	key := sha256.Sum256(b)
 	return &key, nil

@@ -25,7 +25,7 @@ func TestTicketKey(t *testing.T) {
 		{"", ""},
 		{file("a", 48), ""},
 		{file("b", 80), ""},
-		{file("c", 32), "nginx_proxy_ssl_session_ticket_key: " + folder + "/c has 32 bytes; it has to have 48 or 80"},
+		{file("c", 32), "nginx_proxy_ssl_session_ticket_key: " + folder + "/c has 32 bytes, expected 48 or 80"},
 		{folder + "/none", "nginx_proxy_ssl_session_ticket_key: open " + folder + "/none"},
 	} {
 		var args []string

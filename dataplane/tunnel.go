@@ -31,7 +31,7 @@ func dialer(s *settings.Settings) (func(ctx context.Context, address string) (ne
 	}
 	proxy, err := url.Parse(s.String("proxy_server"))
 	if err != nil {
-		return nil, errors.New("proxy_server: is no URL") // err has the password
+		return nil, errors.New("proxy_server: invalid URL") // err has the password
 	}
 	t := &tunnel{address: net.JoinHostPort(proxy.Hostname(), proxy.Port()), header: http.Header{}}
 	if proxy.Port() == "" {
@@ -73,19 +73,19 @@ func (t *tunnel) dial(ctx context.Context, address string) (net.Conn, error) {
 func (t *tunnel) connect(conn net.Conn, address string) error {
 	request := &http.Request{Method: http.MethodConnect, URL: &url.URL{Host: address}, Host: address, Header: t.header}
 	if err := request.Write(conn); err != nil {
-		return fmt.Errorf("ask for %s: %w", address, err)
+		return fmt.Errorf("CONNECT to %s: %w", address, err)
 	}
 	r := bufio.NewReader(conn)
 	answer, err := http.ReadResponse(r, request)
 	if err != nil {
-		return fmt.Errorf("ask for %s: %w", address, err)
+		return fmt.Errorf("CONNECT to %s: %w", address, err)
 	}
 	_ = answer.Body.Close() // a tunnel has none
 	switch {
 	case answer.StatusCode/100 != 2:
-		return fmt.Errorf("it answers %s to CONNECT %s", answer.Status, address)
+		return fmt.Errorf("proxy returned %s for CONNECT %s", answer.Status, address)
 	case r.Buffered() > 0:
-		return errors.New("it says more than that there is a tunnel") // the control plane never speaks first
+		return errors.New("unexpected data after the CONNECT response") // the control plane never speaks first
 	}
 	return nil
 }

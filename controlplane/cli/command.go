@@ -80,7 +80,7 @@ func find(words []string) (*verb, []string, error) {
 		if best != nil {
 			below = slices.Insert(below, 0, best.words)
 		}
-		return nil, nil, &usageError{fmt.Sprintf("%s: want one of: %s", words[0], strings.Join(below, ", "))}
+		return nil, nil, &usageError{fmt.Sprintf("%s: expected one of: %s", words[0], strings.Join(below, ", "))}
 	}
 	if best != nil {
 		return best, words[size:], nil
@@ -120,7 +120,7 @@ func (c *verb) parse(words []string) (args []string, flags *flag.FlagSet, err er
 		}
 	}
 	if len(args) > len(c.args) {
-		return nil, nil, &usageError{fmt.Sprintf("%s: %q is too much", c.words, args[len(c.args)])}
+		return nil, nil, &usageError{fmt.Sprintf("%s: unexpected argument %q", c.words, args[len(c.args)])}
 	}
 	return args, flags, nil
 }

@@ -76,7 +76,7 @@ func readCertificateRequest(args []string) (certificateRequest, error) {
 	case 2:
 		r.cert, r.key = words[0], words[1]
 	default:
-		return r, errors.New("give both files or none")
+		return r, errors.New("specify both files or none")
 	}
 	if days != "" {
 		n, err := strconv.Atoi(days)

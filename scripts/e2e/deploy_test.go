@@ -207,10 +207,10 @@ func TestKongsCommands(t *testing.T) {
 	}
 	c.get("/services/first")
 	declare("second")
-	does(c.control, "reads again", "kong", "reload")
+	does(c.control, "is reloading", "kong", "reload")
 	eventually(t, soon, func() error { return c.try("GET", "/services/second", nil).is(200) }, c.control)
 	c.must("GET", "/services/first", nil, 404)
-	does(n.program, "reads again", "kong", "reload")
+	does(n.program, "is reloading", "kong", "reload")
 	n.says("certificates read again")
 
 	does(c.control, "parse successful", "kong", "config", "parse", document)
@@ -239,10 +239,10 @@ func TestKongsCommands(t *testing.T) {
 	}
 
 	refuses(n.program, "wait", "kong", "quit", "--wait=soon")
-	does(n.program, "has ended", "kong", "quit", "--wait=0.2", "--timeout", "5")
+	does(n.program, "has stopped", "kong", "quit", "--wait=0.2", "--timeout", "5")
 	n.ends(soon)
 	refuses(n.program, "is not running", "kong", "quit")
-	does(c.control, "has ended", "kong", "stop")
+	does(c.control, "has stopped", "kong", "stop")
 	c.control.ends(soon)
 	refuses(c.control, "is not running", "kong", "reload")
 }

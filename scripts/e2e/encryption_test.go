@@ -62,11 +62,11 @@ func TestEncryptedAtRest(t *testing.T) {
 		t.Error("the store is in clear")
 	}
 	with()
-	if out := c.control.fails(); !strings.Contains(out, "can't be decrypted") || !strings.Contains(out, "no key is given") {
+	if out := c.control.fails(); !strings.Contains(out, "cannot be decrypted") || !strings.Contains(out, "no key is configured") {
 		t.Errorf("without the key: %s", out)
 	}
 	with("--store_encryption_key", second)
-	if out := c.control.fails(); !strings.Contains(out, "can't be decrypted") || strings.Contains(out, second) {
+	if out := c.control.fails(); !strings.Contains(out, "cannot be decrypted") || strings.Contains(out, second) {
 		t.Errorf("with another key: %s", out)
 	}
 	with("--store_encryption_key", "not-a-key")

@@ -231,7 +231,7 @@ func TestBomb(t *testing.T) {
 	far := &configv1.Position{Lineage: strings.Repeat("b", 32), Generation: 1, Revision: 77, Root: make([]byte, 32)}
 	// What the node says of each, by which it has looked at what is wrong.
 	told := map[string]string{
-		"frame that says so": "it would have 1073741824 bytes", "frame that does not": "size exceeds", "chunk": "size exceeds", "chunks beyond any number": "2147483648 chunks",
+		"frame that says so": "decompressed size of 1073741824 bytes", "frame that does not": "size exceeds", "chunk": "size exceeds", "chunks beyond any number": "2147483648 chunks",
 	}
 	for name, m := range map[string]*configv1.SyncResponse{
 		"frame that says so":       {Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{To: far, Encoding: "zstd", Payload: bomb, RawLength: 1 << 30, RemovalIntended: true}}},

@@ -417,7 +417,7 @@ func TestEmptyConfiguration(t *testing.T) {
 	c.control.start()
 	c.up()
 	row := c.state(n, soon, "refused")
-	if !strings.Contains(fmt.Sprint(row["refused"]), "takes most entities away") {
+	if !strings.Contains(fmt.Sprint(row["refused"]), "deletes most entities") {
 		t.Errorf("refused with %v", row["refused"])
 	}
 	n.get("/one")

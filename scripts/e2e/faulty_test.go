@@ -57,7 +57,7 @@ func TestCrashLoop(t *testing.T) {
 			return fmt.Errorf("state %v, connected %v", row["state"], row["connected"])
 		}
 		why := fmt.Sprint(row["refused"])
-		for _, want := range []string{"ended 3 times within a minute", "panic: as the configuration says"} {
+		for _, want := range []string{"exited 3 times within a minute", "panic: as the configuration says"} {
 			if !strings.Contains(why, want) {
 				return fmt.Errorf("it does not say %q: %s", want, why)
 			}

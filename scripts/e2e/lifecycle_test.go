@@ -289,7 +289,7 @@ func TestHalfACertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	out := c.control.fails()
-	for _, want := range []string{"cluster_cert", lost, "copy the file", "move the other one away"} {
+	for _, want := range []string{"cluster_cert", lost, "copy the file", "remove the other file"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the error does not say %q:\n%s", want, out)
 		}

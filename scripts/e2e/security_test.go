@@ -227,9 +227,9 @@ func TestAdminMutualTLS(t *testing.T) {
 		t.Errorf("with both: %d %v", code, err)
 	}
 	for want, bad := range map[string][]string{
-		"no address of admin_listen has the flag ssl": {"--admin_listen", process.FreeAddress(), "--nginx_admin_ssl_verify_client", "on"},
-		"must name the authorities":                   {"--admin_listen", process.FreeAddress() + " ssl", "--nginx_admin_ssl_verify_client", "on"},
-		"expected one of: off, on, optional":          {"--nginx_admin_ssl_verify_client", "maybe"},
+		"no admin_listen address has the ssl flag": {"--admin_listen", process.FreeAddress(), "--nginx_admin_ssl_verify_client", "on"},
+		"must be set to the client CAs":            {"--admin_listen", process.FreeAddress() + " ssl", "--nginx_admin_ssl_verify_client", "on"},
+		"expected one of: off, on, optional":       {"--nginx_admin_ssl_verify_client", "maybe"},
 	} {
 		args := append([]string{"--prefix", filepath.Join(t.TempDir(), "cp"), "--cluster_listen", process.FreeAddress(), "--status_listen", "off"}, bad...)
 		if out, err := tool(t, args...); err == nil || !strings.Contains(out, want) {

@@ -190,7 +190,7 @@ func TestTranscoding(t *testing.T) {
 		}
 		return cc.Invoke(ctx, "/books.Books/Get", new(emptypb.Empty), new(emptypb.Empty))
 	}, n.program)
-	if !strings.Contains(n.proc.Output(), "proto file can't be used") {
+	if !strings.Contains(n.proc.Output(), "proto file cannot be used") {
 		t.Error("the log does not say that a file is missing")
 	}
 }

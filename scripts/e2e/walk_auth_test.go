@@ -47,7 +47,7 @@ func TestWalkLDAP(t *testing.T) {
 	if got := n.must("GET", "/one", nil, 500, login("other", "x")).text("message"); got != "An unexpected error occurred" {
 		t.Errorf("the directory is away: %q", got)
 	}
-	n.says("connect to the directory")
+	n.says("connect to the LDAP server")
 	directory.Restart()
 	n.must("GET", "/one", nil, 401, login("other", "x"))
 }

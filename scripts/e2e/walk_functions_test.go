@@ -308,7 +308,7 @@ func TestWalkOrderingAndCondition(t *testing.T) {
 	}, 201).text("id")
 	n.answers("/one", 403, "closed")
 	circle := c.must("PATCH", "/plugins/"+id, object{"ordering": object{"before": object{"access": []string{"request-termination"}}}}, 400)
-	if got := circle.text("message"); !strings.Contains(got, "ordering: plugins would wait for each other: request-termination before request-termination") {
+	if got := circle.text("message"); !strings.Contains(got, "ordering: circular plugin ordering: request-termination before request-termination") {
 		t.Errorf("refused with %q", got)
 	}
 	c.must("PATCH", "/plugins/"+id, object{"condition": `http.headers.x_closed == "1"`}, 200)

@@ -381,7 +381,7 @@ func TestWalkWrongCluster(t *testing.T) {
 	line := c.run("token", "create", "--address", stranger.stream)
 	lost := c.newNodeOf([]string{"--join", line})
 	lost.start()
-	lost.says("the control plane is another cluster's")
+	lost.says("the control plane belongs to another cluster")
 	if used := stranger.get("/audit/requests").list("data"); len(used) != 0 {
 		t.Errorf("the other cluster has heard of the token: %v", used)
 	}
@@ -393,7 +393,7 @@ func TestWalkWrongCluster(t *testing.T) {
 	n.args = append(without(n.args, "--join"), "--cluster_control_plane", stranger.stream)
 	n.start()
 	n.ready()
-	n.says("the control plane is another cluster's")
+	n.says("the control plane belongs to another cluster")
 	n.get("/one")
 	if rows := stranger.get("/clustering/data-planes").list("data"); len(rows) != 0 {
 		t.Errorf("the other cluster lists %v", rows)
@@ -595,7 +595,7 @@ func TestWalkCommandLine(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{"nodes"}, 1, "no control plane runs"},
+		{[]string{"nodes"}, 1, "no control plane is running"},
 		{[]string{"nodes"}, 1, prefix},
 		{[]string{"nodes", "evict", "x"}, 2, "nodes revoke"},
 		{[]string{"nodes", "list"}, 2, "one of: nodes, nodes revoke"},
@@ -758,7 +758,7 @@ func TestWalkVerify(t *testing.T) {
 	check(0, "good: lineage", file)
 	check(1, "in use", filepath.Join(c.prefix, "sluice.db"))
 	check(1, "no such file", file+".none")
-	check(2, "too much", file, file)
+	check(2, "unexpected argument", file, file)
 	c.control.stop()
 	check(0, `"running": false`, "--json")
 

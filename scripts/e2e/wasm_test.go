@@ -98,7 +98,7 @@ func TestWasm(t *testing.T) {
 		{"/services/two/filter-chains", object{"filters": []any{object{"name": "none"}}}, "message", "no such filter"},
 		{"/services/two/filter-chains", object{"filters": []any{object{"name": "strict", "config": object{}}}}, "message", "property add is required"},
 		{"/services/two/filter-chains", object{"filters": []any{object{"name": "probe", "config": object{}}}}, "message", "wrong type: expected one of string, null, got object"},
-		{"/services/two/filter-chains", object{"filters": []any{object{"name": "probe", "config": "configure refuse not so"}}}, "message", "refuses its configuration: not so"},
+		{"/services/two/filter-chains", object{"filters": []any{object{"name": "probe", "config": "configure refuse not so"}}}, "message", "rejected its configuration: not so"},
 		{"/services/two/plugins", object{"name": "strict", "config": object{}}, "message", "property add is required"},
 		{"/plugins", object{"name": "probe"}, "message", "at least one of these fields must be non-empty: 'service', 'route'"},
 	} {

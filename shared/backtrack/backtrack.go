@@ -26,7 +26,7 @@ const (
 )
 
 // ErrSteps means that a match was given up: it is neither known to match nor not to.
-var ErrSteps = errors.New("the match needs too many steps")
+var ErrSteps = errors.New("the match exceeded the step limit")
 
 // Regexp is a compiled pattern. It is safe for concurrent use.
 type Regexp struct {

@@ -124,7 +124,7 @@ func (c *compiler) add(n *node) error {
 	case opAssert:
 		return c.put(inst{op: instAssert, at: n.at})
 	}
-	panic("backtrack: a node that nobody knows")
+	panic("backtrack: unknown node type")
 }
 
 // alternatives tries one after the other.

@@ -48,12 +48,12 @@ func Check(plane settings.Plane, file string, environ []string, out io.Writer) e
 // something.
 func Migrations(words []string, out io.Writer) error {
 	if len(words) == 0 {
-		return errors.New("migrations: want bootstrap, up, finish, list or status")
+		return errors.New("migrations: expected bootstrap, up, finish, list or status")
 	}
 	switch words[0] {
 	case "bootstrap", "up", "finish", "list", "status":
-		_, err := fmt.Fprintf(out, "migrations %s: nothing to do, for there is no database: the control plane makes its store at its first start\n", words[0])
+		_, err := fmt.Fprintf(out, "migrations %s: nothing to do: the control plane creates its store at first startup\n", words[0])
 		return err
 	}
-	return fmt.Errorf("migrations %s: there is no database that this could be done to", strings.Join(words, " "))
+	return fmt.Errorf("migrations %s: not supported: the control plane manages its own store", strings.Join(words, " "))
 }

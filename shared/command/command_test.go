@@ -106,7 +106,7 @@ func TestHealth(t *testing.T) {
 			}
 			// Without the status listener, another one that takes connections will do.
 			out.Reset()
-			if err := command.Health(t.Context(), nil, l, &out); err != nil || !strings.Contains(out.String(), "takes connections") {
+			if err := command.Health(t.Context(), nil, l, &out); err != nil || !strings.Contains(out.String(), "accepts connections") {
 				t.Errorf("other: %v, printed %q", err, out.String())
 			}
 		})

@@ -28,13 +28,13 @@ func Health(ctx context.Context, status, other []settings.Listener, out io.Write
 	if len(status) == 0 {
 		i := slices.IndexFunc(other, func(l settings.Listener) bool { return l.Network != "udp" })
 		if i < 0 {
-			return errors.New("health: no address listens that could be asked")
+			return errors.New("health: no listener to check")
 		}
 		conn, err := dial(ctx, other[i])
 		if err != nil {
 			return fmt.Errorf("health: %w", err)
 		}
-		_, err = fmt.Fprintf(out, "%s takes connections; status_listen is off\n", other[i].Address)
+		_, err = fmt.Fprintf(out, "%s accepts connections; status_listen is off\n", other[i].Address)
 		return errors.Join(err, conn.Close())
 	}
 	code, body, err := ask(ctx, status[0], http.MethodGet, nil)
@@ -63,7 +63,7 @@ func Drain(ctx context.Context, args []string, status []settings.Listener, out i
 			return fmt.Errorf("drain: %q is %w", args[0], err)
 		}
 	default:
-		return errors.New("drain: want at most a number of seconds")
+		return errors.New("drain: expected at most one argument, a number of seconds")
 	}
 	if len(status) == 0 {
 		return errors.New("drain: status_listen is off")
@@ -77,7 +77,7 @@ func Drain(ctx context.Context, args []string, status []settings.Listener, out i
 	if code != http.StatusNoContent {
 		return fmt.Errorf("drain: %d: %s", code, body)
 	}
-	if _, err := fmt.Fprintf(out, "not ready from now on; waiting %v\n", wait); err != nil {
+	if _, err := fmt.Fprintf(out, "marked as not ready; waiting %v\n", wait); err != nil {
 		return err
 	}
 	timer := time.NewTimer(wait)

@@ -24,10 +24,10 @@ const (
 // QuitFlags adds the flags of Quit, under Kong's names.
 func QuitFlags(f *flag.FlagSet) {
 	wait, timeout := seconds(0), seconds(defaultQuit)
-	f.Var(&wait, "wait", "serve on for so many `SECONDS` before, so that load balancers notice")
-	f.Var(&wait, "w", "the same")
-	f.Var(&timeout, "timeout", "end it at once when it is still there `SECONDS` after that, 10 by default")
-	f.Var(&timeout, "t", "the same")
+	f.Var(&wait, "wait", "keep serving for `SECONDS` first, so that load balancers notice")
+	f.Var(&wait, "w", "alias for --wait")
+	f.Var(&timeout, "timeout", "kill the process if it is still running `SECONDS` later (default: 10)")
+	f.Var(&timeout, "t", "alias for --timeout")
 }
 
 // Quit ends the program that runs with a prefix as SIGTERM does, and returns when it has
@@ -43,7 +43,7 @@ func Quit(ctx context.Context, flags *flag.FlagSet, prefix, program string, out 
 		return err
 	}
 	if ended {
-		return say(out, program+" has ended by itself")
+		return say(out, program+" has stopped already")
 	}
 	if err := process.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("quit: %w", err)
@@ -53,12 +53,12 @@ func Quit(ctx context.Context, flags *flag.FlagSet, prefix, program string, out 
 		return err
 	}
 	if ended {
-		return say(out, program+" has ended")
+		return say(out, program+" has stopped")
 	}
 	if err := process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("quit: %w", err)
 	}
-	return say(out, program+" did not end in time, and was killed")
+	return say(out, program+" did not stop in time and was killed")
 }
 
 // seconds is a flag with a time of up to an hour.
@@ -112,7 +112,7 @@ func Reload(prefix, program string, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("reload: %w", err)
 	}
-	return say(out, program+" reads again what it can while it runs")
+	return say(out, program+" is reloading")
 }
 
 func say(out io.Writer, text string) error {

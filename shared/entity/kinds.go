@@ -37,7 +37,7 @@ func NewKinds(o Options) *Kinds {
 	k := &Kinds{byKind: map[string]*Def{}, byAdmin: map[string]*Def{}}
 	for _, d := range All(o) {
 		if k.byKind[d.Kind()] != nil {
-			panic("two kinds of entities are named " + d.Kind())
+			panic("duplicate entity type " + d.Kind())
 		}
 		d.Schema.Compile()
 		k.all = append(k.all, d)
@@ -47,7 +47,7 @@ func NewKinds(o Options) *Kinds {
 		}
 		name := d.Schema.Collection()
 		if k.byAdmin[name] != nil {
-			panic("two kinds of entities have the Admin collection " + name)
+			panic("two entity types use the Admin collection " + name)
 		}
 		k.byAdmin[name] = d
 	}

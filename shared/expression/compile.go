@@ -76,7 +76,7 @@ type Program struct {
 // Compile compiles an expression about the fields of a set. An error is an *Error.
 func Compile(source string, fields Set) (*Program, error) {
 	if len(source) > MaxLen {
-		return nil, errorAt(source[:80], 0, "expressions have "+strconv.Itoa(MaxLen)+" bytes at most")
+		return nil, errorAt(source[:80], 0, "expressions can have "+strconv.Itoa(MaxLen)+" bytes at most")
 	}
 	source = netPort.ReplaceAllString(source, "net.dst.port${2}${3}")
 	tree, parseErr := parse(source)

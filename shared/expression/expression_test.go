@@ -128,7 +128,7 @@ func TestErrors(t *testing.T) {
 		`http.path.segments.x == "a"`:       "illformed http.path.segments.* field",
 		`http.path.segments.1_ == "a"`:      "illformed http.path.segments.* field",
 		`http.path.segments.0_0 == "a"`:     "illformed http.path.segments.* field",
-		strings.Repeat("(", 300) + `a == 1`: at("1:200", strings.Repeat("(", 300)+`a == 1`, strings.Repeat(" ", 199)+"^---", "parentheses nest too deep"),
+		strings.Repeat("(", 300) + `a == 1`: at("1:200", strings.Repeat("(", 300)+`a == 1`, strings.Repeat(" ", 199)+"^---", "parentheses are nested too deeply"),
 	} {
 		_, err := expression.Compile(source, expression.HTTP)
 		if err == nil {

@@ -104,7 +104,7 @@ func parse(source string) (*sequence, *Error) {
 		}
 	}
 	if p.tooFar {
-		return nil, errorAt(source, p.furthest, "parentheses nest too deep")
+		return nil, errorAt(source, p.furthest, "parentheses are nested too deeply")
 	}
 	slices.Sort(p.tried)
 	names := make([]string, 0, len(p.tried))

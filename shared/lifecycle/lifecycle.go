@@ -97,7 +97,7 @@ func (g *Group) Run(ctx context.Context) error {
 	defer cancel()
 	for i, a := range slices.Backward(g.actors) {
 		if err := g.stop(stop, a, done[i]); err != nil {
-			log.Error("actor did not stop", "actor", a.Name, "timeout", timeout)
+			log.Error("component did not stop", "actor", a.Name, "timeout", timeout)
 			first = errors.Join(first, err)
 		}
 	}

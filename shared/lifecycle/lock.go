@@ -32,7 +32,7 @@ func Lock(prefix, program string, log hclog.Logger) (unlock func() error, err er
 	path := lockFile(prefix, program)
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o640)
 	if err != nil {
-		log.Warn("the prefix is not locked: nothing keeps another "+program+" from using it", "error", err)
+		log.Warn("the prefix is not locked: nothing prevents another "+program+" from using it", "error", err)
 		return func() error { return nil }, nil
 	}
 	for end := time.Now().Add(lockPatience); ; time.Sleep(lockRetry) {
@@ -45,7 +45,7 @@ func Lock(prefix, program string, log hclog.Logger) (unlock func() error, err er
 	case errors.Is(err, syscall.EWOULDBLOCK):
 		return nil, errors.Join(fmt.Errorf("prefix: %s is in use by another %s%s: stop it, or give this one a prefix of its own", prefix, program, holder(f)), f.Close())
 	case err != nil:
-		log.Warn("the prefix is not locked: nothing keeps another "+program+" from using it", "path", path, "error", err)
+		log.Warn("the prefix is not locked: nothing prevents another "+program+" from using it", "path", path, "error", err)
 		return f.Close, nil
 	}
 	// For the error of the next one. On a full disk that has to do without.
@@ -72,7 +72,7 @@ func Running(prefix, program string) (*os.Process, error) {
 		return nil, fmt.Errorf("%s %w with the prefix %s", program, ErrNotRunning, prefix)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("find the %s that runs: %w", program, err)
+		return nil, fmt.Errorf("find the running %s: %w", program, err)
 	}
 	defer func() { _ = f.Close() }()
 	// Who gets the lock knows that nobody has it, whatever is in the file. A process that
@@ -82,15 +82,15 @@ func Running(prefix, program string) (*os.Process, error) {
 		return nil, fmt.Errorf("%s %w with the prefix %s", program, ErrNotRunning, prefix)
 	}
 	if !errors.Is(err, syscall.EWOULDBLOCK) {
-		return nil, fmt.Errorf("find the %s that runs: %w", program, err)
+		return nil, fmt.Errorf("find the running %s: %w", program, err)
 	}
 	var pid int
 	var host string
 	if _, err := fmt.Fscanf(f, held, &pid, &host); err != nil || pid < 1 {
-		return nil, fmt.Errorf("find the %s that runs: %s does not say its process", program, f.Name())
+		return nil, fmt.Errorf("find the running %s: %s contains no process id", program, f.Name())
 	}
 	if here, _ := os.Hostname(); host != here {
-		return nil, fmt.Errorf("find the %s that runs: it is on %s, and this is %s", program, host, here)
+		return nil, fmt.Errorf("find the running %s: it is on host %s, but this is %s", program, host, here)
 	}
 	return os.FindProcess(pid)
 }

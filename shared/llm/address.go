@@ -126,7 +126,7 @@ func (c *Call) origin(region string) (string, error) {
 		}
 		return scheme + "://" + rest, nil
 	case name == "azure":
-		return subdomain("", o.AzureInstance, ".openai.azure.com", "azure_instance is no name of an instance")
+		return subdomain("", o.AzureInstance, ".openai.azure.com", "azure_instance is not a valid instance name")
 	case name == "bedrock":
 		return subdomain("bedrock-runtime.", region, ".amazonaws.com", "aws_region is not a valid region")
 	case name == "databricks":
@@ -147,7 +147,7 @@ func (c *Call) path() (string, error) {
 	m, g := &c.Model, &c.Model.Options.Gemini
 	name, err := escapePath(m.Name)
 	if err != nil {
-		return "", fmt.Errorf("name of the model %w", err)
+		return "", fmt.Errorf("model name %w", err)
 	}
 	p := providers[m.Provider]
 	switch {

@@ -94,7 +94,7 @@ func (a *Asker) Ask(x *pdk.Exchange, body, sent []byte) (answer string, ok bool)
 			return "", false
 		}
 	}
-	a.log.Error("model did not help", "request_id", string([]byte(x.ID)), "provider", a.LLM.Model.Provider, "error", err)
+	a.log.Error("model request failed", "request_id", string([]byte(x.ID)), "provider", a.LLM.Model.Provider, "error", err)
 	status, message := 400, err.Error()
 	if errors.Is(err, ErrIdentity) {
 		status, message = 500, "LLM request failed before proxying"

@@ -128,7 +128,7 @@ func (i *Identity) onGoogle() (string, error) {
 		if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok && refused.Response != nil {
 			err = errors.New(refused.Response.Status) // the rest may be anything
 		}
-		i.failed, i.why = time.Now(), fmt.Errorf("%w: get a token of Google Cloud: %w", ErrIdentity, err)
+		i.failed, i.why = time.Now(), fmt.Errorf("%w: get a Google Cloud token: %w", ErrIdentity, err)
 		return "", i.why
 	}
 	i.token = token
@@ -150,7 +150,7 @@ func (i *Identity) account() (oauth2.TokenSource, error) {
 	}
 	account, err := google.JWTConfigFromJSON([]byte(key), scope)
 	if err != nil {
-		return nil, fmt.Errorf("%w: key file of the service account is none", ErrIdentity) // and may be told nobody
+		return nil, fmt.Errorf("%w: invalid service account key file", ErrIdentity) // and may be told nobody
 	}
 	if address := i.config.Auth.GCPOAuthTokenURL; address != nil {
 		account.Audience, account.TokenURL = account.TokenURL, *address

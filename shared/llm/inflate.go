@@ -15,7 +15,7 @@ func Inflate(body []byte, encoding string) ([]byte, error) {
 	out, err := payload.Decode(&h, body, pdk.MaxBufferedResponse)
 	switch {
 	case errors.Is(err, payload.ErrMalformed):
-		return nil, errors.New("answer is not compressed as it says")
+		return nil, errors.New("response body does not match its Content-Encoding")
 	case errors.Is(err, pdk.ErrBodyTooLarge):
 		return nil, errors.New("the decompressed response exceeds the limit of 16 MiB")
 	}

@@ -69,7 +69,7 @@ func expand(x *pdk.Exchange, s *string, escape func(before, value string) (strin
 			return fmt.Errorf("%s key %s was not provided", source, key)
 		}
 		if strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-			return fmt.Errorf("%s key %s has characters that it must not have", source, key)
+			return fmt.Errorf("%s key %s contains invalid characters", source, key)
 		}
 		if value, err = escape(out.String(), value); err != nil {
 			return fmt.Errorf("%s key %s %w", source, key, err)
@@ -101,7 +101,7 @@ func lookUp(x *pdk.Exchange, source, key string) (value string, ok bool, err err
 // checkHost refuses what is no part of a host's name.
 func checkHost(s string) error {
 	if s == "" || strings.Trim(strings.ToLower(s), "abcdefghijklmnopqrstuvwxyz0123456789-.") != "" {
-		return errors.New("is no name of a host")
+		return errors.New("is not a valid host name")
 	}
 	return nil
 }
@@ -110,7 +110,7 @@ func checkHost(s string) error {
 func escapePath(s string) (string, error) {
 	for segment := range strings.SplitSeq(s, "/") {
 		if segment == "." || segment == ".." {
-			return "", errors.New("is no path")
+			return "", errors.New("is not a valid path")
 		}
 	}
 	s = urlpath.Escape(strings.ReplaceAll(s, "%", "%25"))

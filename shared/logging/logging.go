@@ -34,7 +34,7 @@ func New(o Options) (hclog.Logger, error) {
 	}
 	level, ok := Level(o.Level)
 	if !ok {
-		return nil, fmt.Errorf("log level %q is not one of Kong's", o.Level)
+		return nil, fmt.Errorf("unknown log level %q", o.Level)
 	}
 	if o.Output == nil {
 		o.Output = os.Stderr

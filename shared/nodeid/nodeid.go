@@ -46,9 +46,9 @@ func Load(prefix, set, known string, log hclog.Logger) (string, error) {
 	}
 	switch {
 	case err != nil:
-		log.Warn("the id of this process can not be kept: it has another one after a restart", "file", path, "id", id, "error", err)
+		log.Warn("cannot save the node id; it will change after a restart", "file", path, "id", id, "error", err)
 	case damaged:
-		log.Warn("the file with the id of this process was damaged: it has another one from now on", "file", path, "id", id)
+		log.Warn("the node id file was corrupted; generated a new id", "file", path, "id", id)
 	}
 	return id, nil
 }

@@ -4,7 +4,7 @@ import "errors"
 
 // ErrClientGone is what a phase returns that has ended because nobody waits for the answer any
 // more. It is no fault: nothing is sent, and the logs have the status 499.
-var ErrClientGone = errors.New("the client has gone")
+var ErrClientGone = errors.New("the client disconnected")
 
 // Client knows whether anybody waits for an answer.
 type Client interface {

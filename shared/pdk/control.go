@@ -10,15 +10,15 @@ import (
 var (
 	// ErrControlAway means that no control plane is connected, or that it did not answer in
 	// time. Whether what was asked was done is not known in the second case.
-	ErrControlAway = errors.New("the control plane is away")
+	ErrControlAway = errors.New("the control plane is unreachable")
 	// ErrControlBusy means that too much is asked at once.
 	ErrControlBusy = errors.New("the control plane is busy")
 	// ErrWriteGone means that an entity to update or delete is not there.
-	ErrWriteGone = errors.New("the entity is not there")
+	ErrWriteGone = errors.New("the entity does not exist")
 	// ErrWriteConflict means that a unique value is taken.
-	ErrWriteConflict = errors.New("a unique value is taken")
+	ErrWriteConflict = errors.New("a unique value is already in use")
 	// ErrWriteRefused means that a write is not valid or not the plugin's to make.
-	ErrWriteRefused = errors.New("the control plane refuses the write")
+	ErrWriteRefused = errors.New("the control plane rejected the write")
 )
 
 // Control is what the control plane does for a plugin on a node. Calls wait for the

@@ -16,7 +16,7 @@ type errorTemplate struct {
 	pieces []string
 }
 
-var errTemplate = errors.New("may have one %s for the message, a second one for the request's id, and %% for a percent sign")
+var errTemplate = errors.New("may contain one %s for the message, a second for the request id, and %% for a percent sign")
 
 // Set replaces the body of a form. In text, the first %s is the message and a second one the
 // request's id; %% is a percent sign.

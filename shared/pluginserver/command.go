@@ -71,7 +71,7 @@ func dump(ctx context.Context, line string) ([]byte, error) {
 	err = cmd.Run()
 	switch {
 	case ctx.Err() != nil:
-		return nil, fmt.Errorf("did not end within %s", queryTime)
+		return nil, fmt.Errorf("timed out after %s", queryTime)
 	case out.full:
 		return nil, fmt.Errorf("printed more than %d bytes", maxDump)
 	case err != nil && complaints.b.Len() > 0:

@@ -37,10 +37,10 @@ const (
 var (
 	// errForgotten means that the server does not know the instance, or has hung up before the
 	// plugin asked for anything.
-	errForgotten = errors.New("the plugin server does not know the instance")
-	errStopped   = errors.New("the plugin server is being stopped")
-	errPanicked  = errors.New("the conversation with the plugin server panicked")
-	errBusy      = errors.New("the plugin server has too much to do")
+	errForgotten = errors.New("plugin server instance not found")
+	errStopped   = errors.New("the plugin server is shutting down")
+	errPanicked  = errors.New("the plugin server call panicked")
+	errBusy      = errors.New("the plugin server is overloaded")
 )
 
 // host is one plugin server on a node. It runs while somebody uses it.
@@ -210,7 +210,7 @@ func (l *life) talk(w *watch, fn func(c *conn) (rest func() error, err error)) e
 func (l *life) attempt(c *conn, fn func(c *conn) (func() error, error)) (rest func() error, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			l.log.Error("conversation with the plugin server panicked", "panic", r, "stack", string(debug.Stack()))
+			l.log.Error("plugin server call panicked", "panic", r, "stack", string(debug.Stack()))
 			rest, err = nil, errPanicked
 		}
 	}()

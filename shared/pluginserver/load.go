@@ -34,7 +34,7 @@ func load(ctx context.Context, server settings.PluginServer, wanted func(name st
 	key := "pluginserver_" + strings.ReplaceAll(server.Name, "-", "_") + "_query_cmd"
 	text, err := dump(ctx, server.Query)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s: %s: %w (the program must be here as well as on the data planes; where it can't be, save what the command prints in a file, and give its path, which must end in .json)", key, program(server.Query), err)
+		return nil, nil, fmt.Errorf("%s: %s: %w (the binary must be installed here as well as on the data planes; alternatively, save the command's output in a .json file and set its path)", key, program(server.Query), err)
 	}
 	plugins, h, err := parse(text, server, wanted) //nolint:contextcheck // phases have a life of their own
 	if err != nil {
@@ -47,7 +47,7 @@ func load(ctx context.Context, server settings.PluginServer, wanted func(name st
 func parse(text []byte, server settings.PluginServer, wanted func(name string) bool) ([]*pdk.Plugin, *host, error) {
 	v, err := schema.DecodeJSON(text)
 	if err != nil {
-		return nil, nil, fmt.Errorf("what it prints is no JSON: %w", err)
+		return nil, nil, fmt.Errorf("the output is not valid JSON: %w", err)
 	}
 	p, list := protocol(&msgpackProtocol{}), v
 	if o, ok := v.(schema.Object); ok {
@@ -62,14 +62,14 @@ func parse(text []byte, server settings.PluginServer, wanted func(name string) b
 	}
 	all, _ := list.([]any)
 	if len(all) == 0 {
-		return nil, nil, errors.New("what it prints has no plugins")
+		return nil, nil, errors.New("the output lists no plugins")
 	}
 	h := newHost(server, p)
 	var out []*pdk.Plugin
 	for i, one := range all {
 		o, ok := one.(schema.Object)
 		if !ok {
-			return nil, nil, fmt.Errorf("plugin %d is no object", i+1)
+			return nil, nil, fmt.Errorf("plugin %d is not an object", i+1)
 		}
 		if name, _ := o["Name"].(string); name != "" && !wanted(name) {
 			continue
@@ -93,7 +93,7 @@ func describe(o schema.Object, h *host) (*pdk.Plugin, error) {
 	}
 	priority, ok := schema.Float(o["Priority"])
 	if !ok || priority != float64(int(priority)) {
-		return nil, fmt.Errorf("its Priority is not a whole number: %v", o["Priority"])
+		return nil, fmt.Errorf("its Priority is not an integer: %v", o["Priority"])
 	}
 	version, _ := o["Version"].(string)
 	number := strings.Trim(versionNumber.FindString(version), ".")
@@ -113,7 +113,7 @@ func describe(o schema.Object, h *host) (*pdk.Plugin, error) {
 	for _, v := range list {
 		phase, _ := v.(string)
 		if _, known := phaseNames[phase]; !known {
-			return nil, fmt.Errorf("plugins of other processes have no phase %v", v)
+			return nil, fmt.Errorf("external plugins do not support phase %v", v)
 		}
 		phases = append(phases, phase)
 	}

@@ -15,7 +15,7 @@ func readSchema(name string, o schema.Object) (*schema.Schema, error) {
 	}
 	config := s.Field("config")
 	if config == nil || config.Type != schema.Record {
-		return nil, errors.New("schema.config: there must be a record of this name")
+		return nil, errors.New("schema.config: expected a record with this name")
 	}
 	return s, nil
 }

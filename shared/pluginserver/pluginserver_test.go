@@ -105,11 +105,11 @@ func TestBadDescriptions(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"hello":                              "no JSON",
-		"[]":                                 "has no plugins",
+		"[]":                                 "lists no plugins",
 		dump("Thrift:1", "[]"):               "the protocol Thrift:1 is neither",
 		dump("MsgPack:1", `["body_filter"]`): "have no phase body_filter",
 		strings.Replace(dump("MsgPack:1", "[]"), `"0.3"`, `"new"`, 1): "Version is not of the form",
-		strings.Replace(dump("MsgPack:1", "[]"), `:5,`, `:5.5,`, 1):   "Priority is not a whole number",
+		strings.Replace(dump("MsgPack:1", "[]"), `:5,`, `:5.5,`, 1):   "Priority is not an integer",
 		field(`{"type":"function"}`):                                  "schema.config.message: fields of the type function",
 		field(`{"type":"string","custom_validator":"f"}`):             "schema.config.message.custom_validator: this attribute is unknown, or is a function",
 		field(`{"type":"array"}`):                                     "schema.config.message: field of type 'array' must declare 'elements'",
@@ -136,7 +136,7 @@ func TestUnwanted(t *testing.T) {
 
 func TestQueryCommand(t *testing.T) {
 	for command, want := range map[string]string{
-		"/none/such --secret=x":                       "the program must be here as well as on the data planes",
+		"/none/such --secret=x":                       "the binary must be installed here as well as on the data planes",
 		"echo oops >&2; exit 3":                       "exit status 3: oops",
 		"echo '" + dump("MsgPack:1", `["log"]`) + "'": "",
 	} {

@@ -82,7 +82,7 @@ func (p *process) keep(ctx context.Context) {
 			pause += rand.N(backoff / 4) //nolint:gosec // to spread starts, not to hide them
 			p.hope.Store(0)              // who needs it now is told at once
 		}
-		p.log.Error("plugin server has ended", "error", err, "next_start_ms", pause.Milliseconds())
+		p.log.Error("plugin server exited", "error", err, "next_start_ms", pause.Milliseconds())
 		backoff = min(backoff*2, lastBackoff)
 		timer := time.NewTimer(pause)
 		select {
@@ -94,7 +94,7 @@ func (p *process) keep(ctx context.Context) {
 	}
 }
 
-var errEnded = errors.New("it has ended by itself")
+var errEnded = errors.New("it exited unexpectedly")
 
 // run starts the process once and waits for its end.
 func (p *process) run(ctx context.Context) error {
@@ -127,7 +127,7 @@ func (p *process) run(ctx context.Context) error {
 		return ctx.Err()
 	}
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 127 {
-		return errors.New("there is no program " + program(line))
+		return errors.New("executable not found: " + program(line))
 	}
 	if err == nil {
 		return errEnded
@@ -148,7 +148,7 @@ func (p *process) interrupt(ctx context.Context, pid int, over <-chan struct{}) 
 	select {
 	case <-over:
 	case <-timer.C:
-		p.log.Warn("plugin server does not stop: it is killed", "pid", pid)
+		p.log.Warn("plugin server did not stop; killing it", "pid", pid)
 		_ = syscall.Kill(-pid, syscall.SIGKILL) // as above
 	}
 }
@@ -159,7 +159,7 @@ func (p *process) repeat(out io.Reader, pid int) {
 	for {
 		line, cut, err := r.ReadLine()
 		if len(line) > 0 {
-			p.log.Info("plugin server says", "pid", pid, "line", string(line))
+			p.log.Info("plugin server output", "pid", pid, "line", string(line))
 		}
 		for cut && err == nil { // the rest of a line that is too long
 			_, cut, err = r.ReadLine()

@@ -76,7 +76,7 @@ func (protobufProtocol) event(c *conn, id int64, phase string, ask asker) (rest 
 		}
 		f, ok := functions[string(name)]
 		if !ok {
-			return nil, fmt.Errorf("the plugin calls %q, which is no function", name)
+			return nil, fmt.Errorf("the plugin called unknown function %q", name)
 		}
 		args, err := f.takes.decode(arguments)
 		if err != nil {

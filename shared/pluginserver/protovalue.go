@@ -68,7 +68,7 @@ func appendDouble(b []byte, number protowire.Number, v float64) []byte {
 // maxNesting bounds values in values.
 const maxNesting = 32
 
-var errDeep = errors.New("a value is nested too deep")
+var errDeep = errors.New("a value is nested too deeply")
 
 // Numbers of the fields of google.protobuf.Value.
 const (

@@ -42,7 +42,7 @@ func (r Root) IsZero() bool { return r == Root{} }
 func RootFrom(b []byte) (Root, error) {
 	var r Root
 	if len(b) != Size {
-		return r, fmt.Errorf("root has %d bytes, want %d", len(b), Size)
+		return r, fmt.Errorf("root has %d bytes, expected %d", len(b), Size)
 	}
 	copy(r[:], b)
 	return r, nil
@@ -233,7 +233,7 @@ func (t *Tree) Bucket(dst []byte, i int) []byte { return t.buckets[i].append(dst
 // of entities is not part of it, see SetCount.
 func (t *Tree) SetBucket(i int, sum []byte) error {
 	if len(sum) != BucketSize {
-		return fmt.Errorf("bucket %d has %d bytes, want %d", i, len(sum), BucketSize)
+		return fmt.Errorf("bucket %d has %d bytes, expected %d", i, len(sum), BucketSize)
 	}
 	var now lanes
 	now.set(sum)

@@ -214,7 +214,7 @@ func (f *field) compileDefault(path string) {
 	}
 	def, why := f.process(f.Default, &context{op: Insert})
 	if why != nil {
-		panic(fmt.Sprintf("%s: the default is refused: %v", path, why))
+		panic(fmt.Sprintf("%s: invalid default: %v", path, why))
 	}
 	f.def = def
 }

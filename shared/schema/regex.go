@@ -37,8 +37,8 @@ func CompileRegex(pattern string) (*Regex, error) {
 
 // Backtracking warns of a pattern that needs backtracking.
 func Backtracking(pattern string) string {
-	return fmt.Sprintf("the regular expression %q needs backtracking (look-around, back-references or the like): "+
-		"a match is given up after %d steps and then counts as none", pattern, backtrack.Steps)
+	return fmt.Sprintf("the regular expression %q needs backtracking (such as look-around or back-references): matching stops after %d "+
+		"steps and counts as no match", pattern, backtrack.Steps)
 }
 
 // Linear returns Go's own regexp, or nil when the pattern needs backtracking.

@@ -19,7 +19,7 @@ func readAESKey(key, text string) ([]byte, error) {
 	}
 	data, err := os.ReadFile(text) //nolint:gosec // the operator's path
 	if err != nil {
-		return nil, fmt.Errorf("%s: neither 32 bytes in hex or base64 nor a file that can be read", key)
+		return nil, fmt.Errorf("%s: expected 32 bytes in hex or base64, or a readable file", key)
 	}
 	if len(data) == aesKeySize {
 		return data, nil
@@ -27,7 +27,7 @@ func readAESKey(key, text string) ([]byte, error) {
 	if decoded := decodeAESKey(strings.TrimSpace(string(data))); decoded != nil {
 		return decoded, nil
 	}
-	return nil, fmt.Errorf("%s: the file does not hold 32 bytes, in hex, in base64 or as they are", key)
+	return nil, fmt.Errorf("%s: the file must contain 32 bytes: hex, base64 or raw", key)
 }
 
 func decodeAESKey(text string) []byte {

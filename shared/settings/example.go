@@ -13,9 +13,9 @@ const exampleWidth = 100
 func Example(plane Plane, program string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Settings of %s, in the syntax of kong.conf.\n#\n", program)
-	b.WriteString("# Every line that begins with # is a comment; what is behind a key is its default. Remove the # and\n" +
-		"# change the value. Each key can be set in the environment as well (SLUICE_ and the key in upper\n" +
-		"# case; KONG_ for the keys that Kong has), and as a flag (--key value), which win over this file.\n")
+	b.WriteString("# Lines that start with # are comments, and the values shown are the defaults. To change a setting,\n" +
+		"# remove the # and edit the value. Environment variables (SLUICE_ plus the key in upper case, or\n" +
+		"# KONG_ for keys that Kong has) and flags (--key value) override this file.\n")
 	listed := Keys(plane)
 	if plane == BothPlanes {
 		listed = singleKeys()
@@ -48,7 +48,7 @@ func Example(plane Plane, program string) string {
 
 func oneOf(k *Key) string {
 	if k.Kind == List {
-		return "A list of these: "
+		return "A list of: "
 	}
 	return "One of: "
 }
@@ -57,7 +57,7 @@ func oneOf(k *Key) string {
 var forms = map[Kind]string{
 	Bool:      "on or off.",
 	Share:     "A number from 0 to 1.",
-	Duration:  "Seconds, or a time such as 500ms, 30s, 5m, 1h or 1d.",
+	Duration:  "Seconds, or a duration such as 500ms, 30s, 5m, 1h or 1d.",
 	Size:      "Bytes, or a size such as 8k, 10m or 1g.",
 	Buffers:   "A number and a size, such as 4 8k.",
 	Networks:  "IP addresses and CIDR ranges, separated by commas.",
@@ -65,7 +65,7 @@ var forms = map[Kind]string{
 	Listeners: "off, or addresses with flags, separated by commas: ip:port, unix:/path; ssl, http2, proxy_protocol, reuseport, backlog=N.",
 	Address:   "host:port, or several separated by commas.",
 	URL:       "Begins with http:// or https://.",
-	PEM:       "A path, the PEM text itself, or the text in base64.",
+	PEM:       "A path, inline PEM, or base64-encoded PEM.",
 	PEMs:      "Paths, separated by commas, or PEM text.",
 }
 

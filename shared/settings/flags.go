@@ -110,7 +110,7 @@ func (l *loader) unknownFlag(name string) {
 	case others:
 		l.problem(name, source, "is a setting of the other plane")
 	case isKongs:
-		l.problem(name, source, "this setting of Kong has no meaning in Sluice")
+		l.problem(name, source, "this Kong setting has no effect in Sluice")
 	default:
 		l.unknown(name, source, name)
 	}

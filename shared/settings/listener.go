@@ -124,9 +124,9 @@ func (l *Listener) checkUDP() error {
 		switch {
 		case slices.Contains([]string{"udp", "reuseport", "bind", "ipv6only=on", "ipv6only=off"}, flag), flag == "quic" && !datagrams:
 		case datagrams:
-			return fmt.Errorf("%s: udp does not go with %s", l.Address, flag)
+			return fmt.Errorf("%s: udp cannot be combined with %s", l.Address, flag)
 		default:
-			return fmt.Errorf("%s: quic is on UDP and does not go with %s; give the address again for TCP, as in 0.0.0.0:8443 ssl http2, 0.0.0.0:8443 quic", l.Address, flag)
+			return fmt.Errorf("%s: quic uses UDP and cannot be combined with %s; repeat the address for TCP, as in 0.0.0.0:8443 ssl http2, 0.0.0.0:8443 quic", l.Address, flag)
 		}
 	}
 	return nil
@@ -140,12 +140,12 @@ func (l *Listener) flag(flag string) error {
 		l.HTTP2 = true
 	case "quic":
 		if l.Network == "unix" {
-			return errors.New("a unix socket can't speak quic")
+			return errors.New("a unix socket does not support quic")
 		}
 		l.Network, l.TLS = "udp", true
 	case "udp":
 		if l.Network == "unix" {
-			return errors.New("a unix socket takes no datagrams")
+			return errors.New("a unix socket does not support udp")
 		}
 		l.Network = "udp"
 	case "proxy_protocol":
@@ -162,7 +162,7 @@ func (l *Listener) flag(flag string) error {
 		if n, ok := strings.CutPrefix(flag, "backlog="); ok {
 			backlog, err := strconv.Atoi(n)
 			if err != nil || backlog < 1 {
-				return fmt.Errorf("%q is not a backlog", n)
+				return fmt.Errorf("%q is not a valid backlog", n)
 			}
 			l.Backlog = backlog
 			return nil
@@ -171,7 +171,7 @@ func (l *Listener) flag(flag string) error {
 			l.KeepAlive = v
 			return nil
 		}
-		return fmt.Errorf("unknown flag %q; known are ssl, http2, quic, udp, proxy_protocol, reuseport, bind, deferred, backlog=N, ipv6only=on|off, so_keepalive=on|off|idle:interval:count", flag)
+		return fmt.Errorf("unknown flag %q; expected ssl, http2, quic, udp, proxy_protocol, reuseport, bind, deferred, backlog=N, ipv6only=on|off, so_keepalive=on|off|idle:interval:count", flag)
 	}
 	return nil
 }

@@ -148,7 +148,7 @@ func (l *loader) setFromFile(key, path, name string, environ []string) {
 	}
 	source := "environment " + name
 	if without := strings.TrimSuffix(name, "_FILE"); slices.ContainsFunc(environ, func(pair string) bool { return strings.HasPrefix(pair, without+"=") && pair != without+"=" }) {
-		l.problem(key, source, "%s is set, too", without)
+		l.problem(key, source, "%s is also set", without)
 		return
 	}
 	text, err := os.ReadFile(path)
@@ -201,7 +201,7 @@ func (l *loader) readEnviron() {
 				ignored = append(ignored, name)
 			}
 		case isKongs:
-			l.problem(key, "environment "+name, "this setting of Kong has no meaning in Sluice")
+			l.problem(key, "environment "+name, "this Kong setting has no effect in Sluice")
 		case unknown:
 			l.unknown(key, "environment "+name, name)
 		}
@@ -219,7 +219,7 @@ var outside = []string{"REFERENCE"}
 func (l *loader) ignore(what string, names []string) {
 	if len(names) > 0 {
 		sort.Strings(names)
-		l.warnings = append(l.warnings, fmt.Sprintf("ignored %s without a meaning here: %s", what, strings.Join(slices.Compact(names), ", ")))
+		l.warnings = append(l.warnings, fmt.Sprintf("ignored %s that have no effect here: %s", what, strings.Join(slices.Compact(names), ", ")))
 	}
 }
 

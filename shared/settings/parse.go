@@ -77,11 +77,11 @@ func parseListeners(k *Key, text string) ([]Listener, error) {
 	for _, l := range listeners {
 		switch {
 		case l.Network == "udp" && l.TLS && k.Name != "proxy_listen":
-			return nil, fmt.Errorf("%s: only proxy_listen speaks quic", l.Address)
+			return nil, fmt.Errorf("%s: only proxy_listen supports quic", l.Address)
 		case l.Network == "udp" && !l.TLS && !streams:
-			return nil, fmt.Errorf("%s: only stream_listen takes udp", l.Address)
+			return nil, fmt.Errorf("%s: only stream_listen supports udp", l.Address)
 		case l.HTTP2 && streams:
-			return nil, fmt.Errorf("%s: streams have no http2", l.Address)
+			return nil, fmt.Errorf("%s: streams do not support http2", l.Address)
 		}
 	}
 	return listeners, err
@@ -147,7 +147,7 @@ func parseDuration(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
-	wrong := errors.New("expected seconds, or a time such as 500ms, 30s, 5m, 1h or 1d")
+	wrong := errors.New("expected seconds, or a duration such as 500ms, 30s, 5m, 1h or 1d")
 	if seconds, err := strconv.ParseFloat(text, 64); err == nil {
 		return scale(seconds, time.Second, wrong)
 	}
@@ -214,7 +214,7 @@ func parseBuffers(text string) (BufferSet, error) {
 	n, err := strconv.Atoi(number)
 	bytes, sizeErr := parseSize(strings.TrimSpace(size))
 	if err != nil || sizeErr != nil || n < 1 || bytes < 1 || bytes > maxBuffers/int64(n) {
-		return BufferSet{}, errors.New("expected a number and a size such as 4 8k, which are 16m at most")
+		return BufferSet{}, errors.New("expected a number and a size such as 4 8k, at most 16m in total")
 	}
 	return BufferSet{Number: n, Size: int(bytes)}, nil
 }
@@ -246,7 +246,7 @@ func parseList(k *Key, text string) ([]string, error) {
 	case !slices.Contains(out, "off") || len(out) == 1:
 		return out, nil
 	case !strings.HasPrefix(k.Name, "headers"):
-		return nil, errors.New("off stands alone")
+		return nil, errors.New("off cannot be combined with other values")
 	case out[0] == "off": // Kong lets the first word decide, and passes over off behind it
 		return out[:1], nil
 	}
@@ -263,7 +263,7 @@ func parseNetworks(text string) ([]string, error) {
 			continue
 		}
 		if _, err := netip.ParseAddr(part); err != nil {
-			return nil, fmt.Errorf("%q is neither an IP address nor a CIDR range nor the word unix:, which stands for sockets", part)
+			return nil, fmt.Errorf("%q is not an IP address, a CIDR range or unix: (for Unix sockets)", part)
 		}
 	}
 	return out, nil

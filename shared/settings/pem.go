@@ -25,7 +25,7 @@ func readPEM(key, text string) ([]byte, error) {
 		return nil, fmt.Errorf("read %s: %w", key, err)
 	}
 	if !strings.Contains(string(data), pemBegin) {
-		return nil, fmt.Errorf("read %s: %s holds no PEM block", key, text)
+		return nil, fmt.Errorf("read %s: %s contains no PEM block", key, text)
 	}
 	return data, nil
 }

@@ -19,7 +19,7 @@ func dereference(text string, environ []string) (string, error) {
 		return "", errors.New("is not of the form {vault://env/name}")
 	}
 	if vault != "env" {
-		return "", fmt.Errorf("vault %q can not be used for settings, only env", vault)
+		return "", fmt.Errorf("vault %q cannot be used for settings, only env", vault)
 	}
 	name = strings.ToUpper(strings.NewReplacer("-", "_", "/", "_").Replace(name))
 	for _, pair := range environ {
@@ -27,5 +27,5 @@ func dereference(text string, environ []string) (string, error) {
 			return strings.TrimSpace(value), nil
 		}
 	}
-	return "", fmt.Errorf("the environment has no %s", name)
+	return "", fmt.Errorf("environment variable %s is not set", name)
 }

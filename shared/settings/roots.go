@@ -19,7 +19,7 @@ func (s *Settings) TrustedRoots() (*x509.CertPool, error) {
 	if s.HasSystem(name) {
 		system, err := x509.SystemCertPool()
 		if err != nil {
-			return nil, fmt.Errorf("%s: read the machine's authorities: %w", name, err)
+			return nil, fmt.Errorf("%s: read the system CAs: %w", name, err)
 		}
 		pool = system
 	}

@@ -127,7 +127,7 @@ func TestRefused(t *testing.T) {
 		{name: "unknown flag", plane: cp, args: []string{"--admin-lisen", "off"}, want: "unknown setting admin_lisen; did you mean admin_listen? (flag --admin_lisen)"},
 		{name: "unknown in the file", plane: cp, file: "\nlog_levle = info", want: "unknown setting log_levle; did you mean log_level? (FILE:2)"},
 		{name: "far from any", plane: cp, environ: "SLUICE_ZZZZZZ=1", want: "zzzzzz: unknown setting SLUICE_ZZZZZZ (environment SLUICE_ZZZZZZ)"},
-		{name: "meaningless under our prefix", plane: cp, environ: "SLUICE_PG_HOST=db", want: "pg_host: this setting of Kong has no meaning in Sluice (environment SLUICE_PG_HOST)"},
+		{name: "meaningless under our prefix", plane: cp, environ: "SLUICE_PG_HOST=db", want: "pg_host: this Kong setting has no effect in Sluice (environment SLUICE_PG_HOST)"},
 		{name: "flag of the other plane", plane: cp, args: []string{"--trusted_ips=::1"}, want: "trusted_ips: is a setting of the other plane (flag --trusted_ips)"},
 		{name: "flag without value", plane: cp, args: []string{"--log_level"}, want: "log_level: needs a value"},
 		{name: "bad line", plane: cp, file: "what is this", want: `"what is this" is not of the form key = value (FILE:1)`},
@@ -135,21 +135,21 @@ func TestRefused(t *testing.T) {
 		{name: "wrong bool", plane: dp, environ: "KONG_ALLOW_DEBUG_HEADER=maybe", want: `allow_debug_header: "maybe": expected on, off, true, false, yes or no`},
 		{name: "wrong number", plane: dp, environ: "SLUICE_UPSTREAM_KEEPALIVE_POOL_SIZE=many", want: `"many": expected a whole number`},
 		{name: "number out of range", plane: dp, environ: "SLUICE_UPSTREAM_KEEPALIVE_POOL_SIZE=-1", want: "expected a number between 0 and"},
-		{name: "wrong duration", plane: dp, environ: "SLUICE_DNS_STALE_TTL=5 years", want: "expected seconds, or a time"},
-		{name: "endless duration", plane: dp, environ: "SLUICE_DNS_STALE_TTL=1e300", want: "expected seconds, or a time"},
+		{name: "wrong duration", plane: dp, environ: "SLUICE_DNS_STALE_TTL=5 years", want: "expected seconds, or a duration"},
+		{name: "endless duration", plane: dp, environ: "SLUICE_DNS_STALE_TTL=1e300", want: "expected seconds, or a duration"},
 		{name: "wrong size", plane: dp, environ: "SLUICE_NGINX_HTTP_CLIENT_MAX_BODY_SIZE=8q", want: "expected a number of bytes"},
-		{name: "no buffers", plane: dp, environ: "KONG_NGINX_PROXY_LARGE_CLIENT_HEADER_BUFFERS=8k", want: "nginx_http_large_client_header_buffers: \"8k\": expected a number and a size such as 4 8k, which are 16m at most (environment KONG_NGINX_PROXY_"},
-		{name: "too much for a head", plane: dp, environ: "KONG_NGINX_HTTP_LARGE_CLIENT_HEADER_BUFFERS=64 1m", want: "which are 16m at most"},
-		{name: "wrong network", plane: dp, environ: "SLUICE_TRUSTED_IPS=10.0.0.0/8,me", want: `"me" is neither an IP address nor a CIDR range`},
+		{name: "no buffers", plane: dp, environ: "KONG_NGINX_PROXY_LARGE_CLIENT_HEADER_BUFFERS=8k", want: `nginx_http_large_client_header_buffers: "8k": expected a number and a size such as 4 8k, at most 16m in total (environment KONG_NGINX_PROXY_`},
+		{name: "too much for a head", plane: dp, environ: "KONG_NGINX_HTTP_LARGE_CLIENT_HEADER_BUFFERS=64 1m", want: "at most 16m in total"},
+		{name: "wrong network", plane: dp, environ: "SLUICE_TRUSTED_IPS=10.0.0.0/8,me", want: `"me" is not an IP address, a CIDR range`},
 		{name: "wrong label", plane: dp, environ: "SLUICE_CLUSTER_DP_LABELS=zone", want: `"zone" is not of the form key:value`},
 		{name: "wrong header", plane: dp, environ: "SLUICE_HEADERS=X-Other", want: `"X-Other" is not one of: server_tokens`},
-		{name: "off with others", plane: dp, environ: "SLUICE_TRACING_INSTRUMENTATIONS=off,request", want: "off stands alone"},
+		{name: "off with others", plane: dp, environ: "SLUICE_TRACING_INSTRUMENTATIONS=off,request", want: "off cannot be combined with other values"},
 		{name: "wrong address", plane: dp, environ: "SLUICE_CLUSTER_CONTROL_PLANE=cp", want: "expected host:port"},
 		{name: "wrong port", plane: dp, environ: "SLUICE_CLUSTER_CONTROL_PLANE=cp:x", want: `"x" is not a port`},
 		{name: "wrong log", plane: dp, environ: "SLUICE_PROXY_ACCESS_LOG=a b c", want: "expected off, or a path and at most one format name"},
 		{name: "wrong tls version", plane: dp, environ: "SLUICE_SSL_PROTOCOLS=TLSv1.2 SSLv3", want: `"SSLv3" is not one of`},
 		{name: "wrong listener", plane: dp, environ: "SLUICE_PROXY_LISTEN=8000", want: "8000 is not of the form ip:port"},
-		{name: "quic elsewhere", plane: dp, environ: "SLUICE_STATUS_LISTEN=127.0.0.1:8100 quic", want: "127.0.0.1:8100: only proxy_listen speaks quic"},
+		{name: "quic elsewhere", plane: dp, environ: "SLUICE_STATUS_LISTEN=127.0.0.1:8100 quic", want: "127.0.0.1:8100: only proxy_listen supports quic"},
 		{name: "role of the other plane", plane: cp, environ: "KONG_ROLE=data_plane", want: "expected one of: traditional, control_plane"},
 		{name: "certificate without key", plane: dp, environ: "KONG_CLUSTER_CERT=/a.crt", want: "cluster_cert_key: must be set with cluster_cert (environment KONG_CLUSTER_CERT)"},
 		{name: "two certificates, one key", plane: dp, args: []string{"--ssl_cert=/a,/b", "--ssl_cert_key=/a"}, want: "has 1 entries and ssl_cert has 2"},
@@ -157,8 +157,8 @@ func TestRefused(t *testing.T) {
 		{name: "pki without authority on a control plane", plane: cp, environ: "KONG_CLUSTER_MTLS=pki", want: "cluster_ca_cert: must be set when cluster_mtls is pki"},
 		{name: "proxy without address", plane: dp, environ: "KONG_CLUSTER_USE_PROXY=on", want: "proxy_server: must be set with cluster_use_proxy"},
 		{name: "proxy that is none", plane: dp, environ: "KONG_PROXY_SERVER=socks://u:geheim@p", want: "proxy_server: the value: expected a URL that begins with http://"},
-		{name: "unknown vault", plane: dp, environ: "KONG_PREFIX={vault://hcv/x}", want: `vault "hcv" can not be used`},
-		{name: "empty vault variable", plane: dp, environ: "KONG_PREFIX={vault://env/not-there}", want: "the environment has no NOT_THERE"},
+		{name: "unknown vault", plane: dp, environ: "KONG_PREFIX={vault://hcv/x}", want: `vault "hcv" cannot be used`},
+		{name: "empty vault variable", plane: dp, environ: "KONG_PREFIX={vault://env/not-there}", want: "environment variable NOT_THERE is not set"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			args := test.args
@@ -201,9 +201,9 @@ func TestIgnoredIsOneWarning(t *testing.T) {
 		"KONG_PROXY_PORT_80_TCP_ADDR=10.0.0.1", "PATH=/bin",
 	}, "-c", file)
 	want := []string{
-		"ignored settings in " + file + " without a meaning here: nginx_http_brotli, openresty_path, pg_host",
-		"ignored environment variables without a meaning here: KONG_ANYTHING, KONG_PG_PASSWORD",
-		"ignored environment variables of the other plane without a meaning here: SLUICE_ADMIN_LISTEN",
+		"ignored settings in " + file + " that have no effect here: nginx_http_brotli, openresty_path, pg_host",
+		"ignored environment variables that have no effect here: KONG_ANYTHING, KONG_PG_PASSWORD",
+		"ignored environment variables of the other plane that have no effect here: SLUICE_ADMIN_LISTEN",
 	}
 	if diff := cmp.Diff(want, s.Warnings()); diff != "" {
 		t.Errorf("warnings (-want +got):\n%s", diff)
@@ -219,7 +219,7 @@ func TestIgnoredIsOneWarning(t *testing.T) {
 func TestTLSSettingsWithoutAMeaning(t *testing.T) {
 	file := write(t, "ssl_dhparam = /x/dh.pem\nssl_prefer_server_ciphers = on\nssl_session_cache_size = 10m\nssl_session_timeout = 2h\nport_maps = 80:8000\n")
 	s := mustLoad(t, settings.DataPlane, nil, "-c", file)
-	want := []string{"ignored settings in " + file + " without a meaning here: ssl_dhparam, ssl_prefer_server_ciphers, ssl_session_cache_size"}
+	want := []string{"ignored settings in " + file + " that have no effect here: ssl_dhparam, ssl_prefer_server_ciphers, ssl_session_cache_size"}
 	if diff := cmp.Diff(want, s.Warnings()); diff != "" {
 		t.Errorf("warnings (-want +got):\n%s", diff)
 	}
@@ -323,7 +323,7 @@ func TestPEM(t *testing.T) {
 	if _, err := s.PEM("cluster_cert"); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("PEM of a missing file: %v", err)
 	}
-	if _, err := s.PEM("cluster_cert_key"); err == nil || !strings.Contains(err.Error(), "holds no PEM block") {
+	if _, err := s.PEM("cluster_cert_key"); err == nil || !strings.Contains(err.Error(), "contains no PEM block") {
 		t.Errorf("PEM of another file: %v", err)
 	}
 	if _, err := s.PEMs("ssl_cert"); !errors.Is(err, os.ErrNotExist) {
@@ -433,7 +433,7 @@ func TestKongsFileVariables(t *testing.T) {
 	if s, err = load("KONG_ADMIN_LISTEN_FILE=/run/secrets/none"); err != nil || len(s.Warnings()) > 0 {
 		t.Errorf("the other plane's: %v, %v", s.Warnings(), err)
 	}
-	if _, err := load("KONG_LOG_LEVEL_FILE="+secret, "KONG_LOG_LEVEL=info"); err == nil || !strings.Contains(err.Error(), "KONG_LOG_LEVEL is set, too") {
+	if _, err := load("KONG_LOG_LEVEL_FILE="+secret, "KONG_LOG_LEVEL=info"); err == nil || !strings.Contains(err.Error(), "KONG_LOG_LEVEL is also set") {
 		t.Errorf("both: %v", err)
 	}
 	if _, err := load("KONG_LOG_LEVEL_FILE=" + secret + "x"); err == nil {

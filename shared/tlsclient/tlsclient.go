@@ -64,7 +64,7 @@ func (a AltNames) match(leaf *x509.Certificate) bool {
 // VerifyAny is Verify for a certificate that is for name or for one of alt.
 func VerifyAny(state *tls.ConnectionState, name string, alt AltNames, roots *x509.CertPool, depth int) error {
 	if name == "" {
-		return errors.New("there is no name to verify the server's certificate for")
+		return errors.New("no server name to verify the certificate against")
 	}
 	if len(state.PeerCertificates) == 0 {
 		return errors.New("the server sent no certificate")

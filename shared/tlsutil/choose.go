@@ -34,6 +34,6 @@ func Chooser(list []tls.Certificate) func(*tls.ClientHelloInfo) (*tls.Certificat
 		if c := Choose(hello, list); c != nil {
 			return c, nil
 		}
-		return nil, errors.New("there is no certificate")
+		return nil, errors.New("no certificate is available")
 	}
 }

@@ -110,7 +110,7 @@ func Ensure(dir string, now time.Time) (certificate, key []byte, made bool, err 
 		return nil, nil, false, fmt.Errorf("read certificate %s in %s: %w", file, dir, errors.Join(certErr, keyErr))
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, nil, false, fmt.Errorf("make certificate %s: %w", file, err)
+		return nil, nil, false, fmt.Errorf("create certificate %s: %w", file, err)
 	}
 	if certificate, key, err = Generate(Name, DefaultLife, now); err != nil {
 		return nil, nil, false, err

@@ -43,11 +43,11 @@ func (l JoinLine) String() string { return l.Token() + "@" + l.Address }
 func ParseJoinLine(text string) (l JoinLine, err error) {
 	text = strings.TrimSpace(text)
 	if len(text) > longestJoinLine {
-		return l, fmt.Errorf("a join line has at most %d characters", longestJoinLine)
+		return l, fmt.Errorf("a join token can have at most %d characters", longestJoinLine)
 	}
 	token, address, found := strings.Cut(text, "@")
 	if !found {
-		return l, errors.New("want TOKEN@host:port")
+		return l, errors.New("expected TOKEN@host:port")
 	}
 	parts := strings.Split(token, ".")
 	if len(parts) != 4 || parts[0] != joinMark {
@@ -58,10 +58,10 @@ func ParseJoinLine(text string) (l JoinLine, err error) {
 	case len(l.TokenID) != tokenIDSize || !only(l.TokenID, "0123456789abcdef"):
 		return JoinLine{}, errors.New("the token's id is not 16 hexadecimal digits")
 	case len(l.Secret) != secretSize || !only(l.Secret, alphabet):
-		return JoinLine{}, errors.New("the token's secret is cut or has other characters")
+		return JoinLine{}, errors.New("the token's secret is truncated or has invalid characters")
 	}
 	if l.Pin, err = ParsePin(parts[3]); err != nil {
-		return JoinLine{}, fmt.Errorf("the hash of the authority: %w", err)
+		return JoinLine{}, fmt.Errorf("CA hash: %w", err)
 	}
 	if err := CheckAddresses(address); err != nil {
 		return JoinLine{}, err

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrPin means that the control plane's authority is not the one that was pinned.
-var ErrPin = errors.New("the control plane is another cluster's, or its authority was made anew")
+var ErrPin = errors.New("the control plane belongs to another cluster, or its CA was replaced")
 
 // Pin is the SHA-256 of an authority's public key (SubjectPublicKeyInfo in DER). It
 // stays the same when the authority's certificate is made again with the same key.
@@ -29,7 +29,7 @@ func (p Pin) String() string { return base64.RawURLEncoding.EncodeToString(p[:])
 func ParsePin(text string) (p Pin, err error) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(text)
 	if err != nil || len(b) != len(p) {
-		return p, errors.New("it is not a SHA-256 in base64")
+		return p, errors.New("expected a base64-encoded SHA-256 hash")
 	}
 	return Pin(b), nil
 }
@@ -78,17 +78,17 @@ func (p Pin) verify(s tls.ConnectionState) error {
 	leaf := s.PeerCertificates[0]
 	at := slices.IndexFunc(s.PeerCertificates[1:], func(c *x509.Certificate) bool { return PinOf(c) == p })
 	if at < 0 {
-		shown := "no authority"
+		shown := "no CA"
 		if n := len(s.PeerCertificates); n > 1 {
 			shown = PinOf(s.PeerCertificates[n-1]).String()
 		}
-		return fmt.Errorf("%w: pinned is the key %s, shown was %s", ErrPin, p, shown)
+		return fmt.Errorf("%w: expected the pinned key %s, got %s", ErrPin, p, shown)
 	}
 	if err := leaf.CheckSignatureFrom(s.PeerCertificates[1+at]); err != nil {
 		return fmt.Errorf("%w: %w", ErrPin, err)
 	}
 	if !slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageServerAuth) {
-		return fmt.Errorf("%w: the certificate is not for servers", ErrPin)
+		return fmt.Errorf("%w: not a server certificate", ErrPin)
 	}
 	return nil
 }

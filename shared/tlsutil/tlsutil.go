@@ -31,8 +31,8 @@ const (
 
 // Errors of a handshake.
 var (
-	ErrNoCertificate = errors.New("the other side has no certificate")
-	ErrOther         = errors.New("the other side's certificate is not the cluster's")
+	ErrNoCertificate = errors.New("the peer sent no certificate")
+	ErrOther         = errors.New("the peer's certificate does not belong to this cluster")
 )
 
 // Identity is one side's certificate, and how it knows the other side.
@@ -47,7 +47,7 @@ type Identity struct {
 func Load(mode Mode, certificate, key, authority []byte) (*Identity, error) {
 	pair, err := tls.X509KeyPair(certificate, key)
 	if err != nil {
-		return nil, fmt.Errorf("read certificate of the link: %w", err)
+		return nil, fmt.Errorf("read cluster certificate: %w", err)
 	}
 	id := &Identity{Mode: mode, Certificate: pair}
 	switch mode {
@@ -55,10 +55,10 @@ func Load(mode Mode, certificate, key, authority []byte) (*Identity, error) {
 	case PKI:
 		id.Authorities = x509.NewCertPool()
 		if !id.Authorities.AppendCertsFromPEM(authority) {
-			return nil, errors.New("read authority of the link: no certificate in it")
+			return nil, errors.New("read cluster CA: no certificate found")
 		}
 	default:
-		return nil, fmt.Errorf("mode of the link is %q, want shared or pki", mode)
+		return nil, fmt.Errorf("cluster mTLS mode is %q, expected shared or pki", mode)
 	}
 	return id, nil
 }

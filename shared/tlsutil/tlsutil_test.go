@@ -180,7 +180,7 @@ func TestLoadRefuses(t *testing.T) {
 	}
 	for name, load := range map[string]func() (*tlsutil.Identity, error){
 		"key of another":   func() (*tlsutil.Identity, error) { return tlsutil.Load(tlsutil.Shared, cert, otherKey, nil) },
-		"no authority":     func() (*tlsutil.Identity, error) { return tlsutil.Load(tlsutil.PKI, cert, key, []byte("x")) },
+		"no CA":            func() (*tlsutil.Identity, error) { return tlsutil.Load(tlsutil.PKI, cert, key, []byte("x")) },
 		"unknown mode":     func() (*tlsutil.Identity, error) { return tlsutil.Load("both", cert, key, nil) },
 		"not even PEM":     func() (*tlsutil.Identity, error) { return tlsutil.Load(tlsutil.Shared, nil, nil, nil) },
 		"key is what's it": func() (*tlsutil.Identity, error) { return tlsutil.Load(tlsutil.Shared, key, cert, nil) },

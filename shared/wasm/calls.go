@@ -164,7 +164,7 @@ func (c *call) later(work func(ctx context.Context) *answer) bool {
 		return true // it calls nobody
 	}
 	if g.pending >= maxCalls || r.calls.waiting.Load() >= maxWaiting {
-		r.log.Error("too many calls of filters are on their way", "filter", g.f.Name)
+		r.log.Error("too many filter calls in flight", "filter", g.f.Name)
 		return false
 	}
 	deliver := func(a *answer) { g.enter(func() error { return g.give(a) }) }
@@ -267,7 +267,7 @@ func (s *caller) do(r *http.Request) (*answer, error) {
 		return nil, err
 	}
 	if len(body) > maxBody {
-		return nil, errors.New("the answer is too long")
+		return nil, errors.New("the LDAP response is too large")
 	}
 	header := append([]pdk.Field{{Name: ":status", Value: strconv.Itoa(back.StatusCode)}}, fields(back.Header)...)
 	return &answer{header: header, body: body, trailer: fields(back.Trailer)}, nil

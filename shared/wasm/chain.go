@@ -193,7 +193,7 @@ func (c chain) header(x *pdk.Exchange) error {
 			return r.fail(g, err)
 		}
 		if paused && !r.replied {
-			g.log(hclog.Warn, "filter paused a response, which can not be: it goes on")
+			g.log(hclog.Warn, "filter paused a response, which is not supported; continuing")
 		}
 	}
 	return nil
@@ -234,7 +234,7 @@ func (r *run) responseBody(g *guest, piece []byte, last bool) ([]byte, error) {
 	}
 	switch {
 	case paused && g.full:
-		g.log(hclog.Error, "filter wants to hold a response's body again, which goes on")
+		g.log(hclog.Error, "filter tried to buffer the response body again; continuing")
 	case paused && !last:
 		g.held, g.holds = append(g.held, r.piece...), true
 		return nil, nil
@@ -255,7 +255,7 @@ func (c chain) log(x *pdk.Exchange) {
 	for i := range r.guests {
 		if g := &r.guests[i]; g.i != nil && !r.failed {
 			if _, err := g.visit(func(i *instance) api.Function { return i.logged }, false); err != nil {
-				g.log(hclog.Error, "filter failed while it logged", "error", err)
+				g.log(hclog.Error, "filter failed in the log phase", "error", err)
 			}
 		}
 	}

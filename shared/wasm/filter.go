@@ -123,7 +123,7 @@ func (i *instance) root(f *Filter) (*guest, error) {
 		fn     api.Function
 		size   int
 		refuse string
-	}{{i.started, 0, "does not start"}, {i.configured, len(f.config), "refuses its configuration"}} {
+	}{{i.started, 0, "failed to start"}, {i.configured, len(f.config), "rejected its configuration"}} {
 		if step.fn == nil {
 			continue
 		}

@@ -50,7 +50,7 @@ const maxPause = time.Minute
 const actionPause = 1
 
 var (
-	errStuck = errors.New("it paused the request, and nothing is left that could let it go on")
+	errStuck = errors.New("it paused the request with nothing pending that could resume it")
 	errPause = fmt.Errorf("it paused the request for more than %v", maxPause)
 	errLost  = errors.New("it was stopped while the request waited")
 )

@@ -178,7 +178,7 @@ func (c *call) give(address, length int, b []byte) status {
 	return statusOK
 }
 
-var errMemory = errors.New("it wants too much memory")
+var errMemory = errors.New("it exceeded its memory limit")
 
 // bound ends the call of a filter that has the host keep more for a request than its own memory
 // may hold.

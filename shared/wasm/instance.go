@@ -140,7 +140,7 @@ func (i *instance) end() {
 // plain says why a call failed, for people who know the filter but not the interpreter.
 func (i *instance) plain(err error) error {
 	if e, ok := errors.AsType[*sys.ExitError](err); ok && e.ExitCode() == sys.ExitCodeDeadlineExceeded {
-		return fmt.Errorf("it ran for more than %v", i.m.r.o.MaxTime)
+		return fmt.Errorf("it timed out after %v", i.m.r.o.MaxTime)
 	}
 	return plain(err)
 }

@@ -48,7 +48,7 @@ func (m *module) prepare() error {
 	if err != nil && keeps { // its file may be bad, or the disk full
 		why := err
 		if compiled, err = m.compile(code, false); err == nil {
-			m.r.log.Warn("a compiled filter is not kept", "filter", m.file.Name, "error", why)
+			m.r.log.Warn("failed to cache a compiled filter", "filter", m.file.Name, "error", why)
 		}
 	}
 	if err != nil {
@@ -123,7 +123,7 @@ func (m *module) grow() {
 	_ = m.r.background(func(context.Context) { // at the end none is needed
 		defer m.growing.Store(false)
 		if err := m.add(); err != nil { //nolint:contextcheck // what a filter does is bounded by its own time
-			m.r.log.Error("no further instance of a filter", "filter", m.file.Name, "error", err)
+			m.r.log.Error("cannot create another filter instance", "filter", m.file.Name, "error", err)
 		}
 	})
 }

@@ -107,7 +107,7 @@ func (r *Runtime) Warm() {
 				return
 			}
 			if err := m.prepare(); err != nil {
-				r.log.Error("a filter can not be used", "filter", m.file.Name, "error", err)
+				r.log.Error("a filter cannot be used", "filter", m.file.Name, "error", err)
 			}
 		}
 	})
@@ -162,7 +162,7 @@ func (r *Runtime) start(keeps bool) (wazero.Runtime, error) {
 	if keeps {
 		cache, err := wazero.NewCompilationCacheWithDir(r.o.Cache)
 		if err != nil {
-			r.log.Warn("compiled filters are not kept", "error", err)
+			r.log.Warn("cannot cache compiled filters", "error", err)
 		} else {
 			r.cache, config = cache, config.WithCompilationCache(cache)
 		}
@@ -182,13 +182,13 @@ func (r *Runtime) start(keeps bool) (wazero.Runtime, error) {
 		host.NewFunctionBuilder().WithGoModuleFunction(f.enter(), params, []api.ValueType{api.ValueTypeI32}).Export(f.name)
 	}
 	if _, err := host.Instantiate(ctx); err != nil {
-		return nil, fmt.Errorf("make the filters' host: %w", err)
+		return nil, fmt.Errorf("create the filter host: %w", err)
 	}
 	for _, name := range []string{wasi_snapshot_preview1.ModuleName, "wasi_unstable"} { // the second is what older filters know
 		wasi := engine.NewHostModuleBuilder(name)
 		wasi_snapshot_preview1.NewFunctionExporter().ExportFunctions(wasi)
 		if _, err := wasi.Instantiate(ctx); err != nil {
-			return nil, fmt.Errorf("make the filters' host: %w", err)
+			return nil, fmt.Errorf("create the filter host: %w", err)
 		}
 	}
 	*to = engine

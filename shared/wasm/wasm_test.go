@@ -244,7 +244,7 @@ func TestCommands(t *testing.T) {
 func TestLoop(t *testing.T) {
 	r, _ := host(t, func(o *wasm.Options) { o.MaxTime = 2 * time.Second })
 	p := chain(t, r, "")
-	if got := p.Do(pdktest.Request{Header: [][2]string{{"X-Probe", "request loop now"}}}); got.Err == nil || !strings.Contains(got.Err.Error(), "it ran for more than 2s") {
+	if got := p.Do(pdktest.Request{Header: [][2]string{{"X-Probe", "request loop now"}}}); got.Err == nil || !strings.Contains(got.Err.Error(), "it timed out after 2s") {
 		t.Errorf("got %v", got.Err)
 	}
 	if got := p.Do(pdktest.Request{}); got.Err != nil || got.Status != 200 {
@@ -281,7 +281,7 @@ func TestTooMuchKept(t *testing.T) {
 	r, _ := host(t, nil)
 	p := chain(t, r, "")
 	for _, do := range []string{"flood", "swell"} {
-		if got := p.Do(pdktest.Request{Header: [][2]string{{"X-Probe", "request " + do + " it"}}}); got.Err == nil || !strings.Contains(got.Err.Error(), "it wants too much memory") {
+		if got := p.Do(pdktest.Request{Header: [][2]string{{"X-Probe", "request " + do + " it"}}}); got.Err == nil || !strings.Contains(got.Err.Error(), "it exceeded its memory limit") {
 			t.Errorf("%s: got %v", do, got.Err)
 		}
 	}
@@ -291,9 +291,9 @@ func TestRefusedConfigs(t *testing.T) {
 	r, _ := host(t, func(o *wasm.Options) { o.MaxTime = 2 * time.Second })
 	env := pdk.ValidatingEnv(nil, nil)
 	for config, want := range map[string]string{
-		`"configure refuse no such thing"`: "filter probe refuses its configuration: no such thing",
+		`"configure refuse no such thing"`: "filter probe rejected its configuration: no such thing",
 		`"configure trap now"`:             "as it was told",
-		`"configure loop now"`:             "it ran for more than 2s",
+		`"configure loop now"`:             "it timed out after 2s",
 		`"configure tick 5"`:               "",
 		`null`:                             "",
 		`{"any":["thing"]}`:                "",
@@ -404,7 +404,7 @@ func TestPausedForGood(t *testing.T) {
 		if x.IsGRPC() {
 			x.Upstream.Scheme = "grpc"
 		}
-		if got := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} }); got.Called || got.Err == nil || !strings.Contains(got.Err.Error(), "nothing is left that could let it go on") {
+		if got := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} }); got.Called || got.Err == nil || !strings.Contains(got.Err.Error(), "nothing pending that could resume it") {
 			t.Errorf("%s: called %t, %v", request.Method, got.Called, got.Err)
 		}
 	}
@@ -481,7 +481,7 @@ func TestBadCache(t *testing.T) {
 		}
 	}
 	r, log := host(t, func(o *wasm.Options) { o.Cache = dir })
-	if got := chain(t, r, "").Do(pdktest.Request{}); got.Err != nil || !strings.Contains(log.String(), "a compiled filter is not kept") {
+	if got := chain(t, r, "").Do(pdktest.Request{}); got.Err != nil || !strings.Contains(log.String(), "failed to cache a compiled filter") {
 		t.Errorf("got %v, log %s", got.Err, log)
 	}
 }

@@ -119,7 +119,7 @@ func (d *Directory) Bootstrap(ctx context.Context, password string, save func(na
 				return fmt.Errorf("password: %w", err)
 			}
 		}
-		known, token := d.newToken(&Request{Name: "first", Role: Admin, Comment: "made at the start", By: "control plane"})
+		known, token := d.newToken(&Request{Name: "first", Role: Admin, Comment: "created at startup", By: "control plane"})
 		for n := 2; ; n++ {
 			if _, err := r.tx.Lookup(KindTokens+nameIndex, known.Name); err != nil {
 				break

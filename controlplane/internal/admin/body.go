@@ -147,7 +147,7 @@ func multipartPairs(body, boundary string) ([]schema.Pair, error) {
 		return nil, nil
 	}
 	if boundary == "" {
-		return nil, refuse(http.StatusBadRequest, "Content-Type multipart/form-data names no boundary")
+		return nil, refuse(http.StatusBadRequest, "Content-Type multipart/form-data has no boundary")
 	}
 	var pairs []schema.Pair
 	for reader, parts := multipart.NewReader(strings.NewReader(body), boundary), 0; ; parts++ {

@@ -152,7 +152,7 @@ func (c *call) document() (document io.Reader, contentType string, err error) {
 		return nil, "", missing
 	case mediaMultipart:
 		if params["boundary"] == "" {
-			return nil, "", refuse(http.StatusBadRequest, "Content-Type multipart/form-data names no boundary")
+			return nil, "", refuse(http.StatusBadRequest, "Content-Type multipart/form-data has no boundary")
 		}
 		parts := multipart.NewReader(body, params["boundary"])
 		for range mostArguments {

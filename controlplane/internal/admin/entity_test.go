@@ -141,7 +141,7 @@ func TestBodies(t *testing.T) {
 	s.do("POST", "/services", asJSON, `[]`).is(400).says("host: required field missing")
 	s.do("POST", "/services", asJSON, "{\"name\":\"M\xfcller\",\"host\":\"h\"}").is(400).says("Cannot parse JSON body")
 	s.do("POST", "/services", headers{"Content-Type": "multipart/form-data"}, ``).is(400).says("host: required field missing")
-	s.do("POST", "/services", headers{"Content-Type": "multipart/form-data"}, `x`).is(400).says("names no boundary")
+	s.do("POST", "/services", headers{"Content-Type": "multipart/form-data"}, `x`).is(400).says("has no boundary")
 	s.do("POST", "/services", headers{"Content-Type": "multipart/form-data; boundary=y"}, `x`).is(400).says("Cannot parse multipart body")
 	s.do("POST", "/services", headers{"Content-Type": "text/plain"}, `name=a`).is(415).says("<h1>415 Unsupported Media Type</h1>")
 	s.do("POST", "/services", asForm, `name=a&name[b]=c&host=h`).is(400).says("is given both as a value and as a table")

@@ -58,12 +58,12 @@ func parseTags(name, text string) (etags, error) {
 		rest = strings.TrimPrefix(rest, "W/")
 		end := strings.IndexByte(strings.TrimPrefix(rest, `"`), '"') + 2
 		if rest == "" || rest[0] != '"' || end < 2 {
-			return etags{}, refuse(http.StatusBadRequest, fmt.Sprintf("%s: %q is no list of entity tags, such as \"abc\", \"def\"", name, text))
+			return etags{}, refuse(http.StatusBadRequest, fmt.Sprintf(`%s: %q is not a list of entity tags, such as "abc", "def"`, name, text))
 		}
 		out.list = append(out.list, rest[:end])
 		rest = strings.TrimLeft(rest[end:], " \t")
 		if rest != "" && rest[0] != ',' {
-			return etags{}, refuse(http.StatusBadRequest, fmt.Sprintf("%s: %q is no list of entity tags, such as \"abc\", \"def\"", name, text))
+			return etags{}, refuse(http.StatusBadRequest, fmt.Sprintf(`%s: %q is not a list of entity tags, such as "abc", "def"`, name, text))
 		}
 		rest = strings.TrimLeft(rest, ", \t")
 	}
@@ -92,7 +92,7 @@ func (c *call) precondition() (func(now schema.Object) error, error) {
 	return func(now schema.Object) error {
 		if now == nil {
 			if len(match) > 0 {
-				return refuse(http.StatusPreconditionFailed, headerMatch+": there is no such entity")
+				return refuse(http.StatusPreconditionFailed, headerMatch+": the entity does not exist")
 			}
 			return nil
 		}
@@ -103,9 +103,9 @@ func (c *call) precondition() (func(now schema.Object) error, error) {
 		why := ""
 		switch {
 		case len(match) > 0 && !wanted.has(tag):
-			why = headerMatch + ": the entity is another one by now, its " + headerETag + " is " + tag
+			why = headerMatch + ": the entity has changed, its " + headerETag + " is " + tag
 		case len(noneMatch) > 0 && unwanted.has(tag):
-			why = headerNoneMatch + ": the entity is there, its " + headerETag + " is " + tag
+			why = headerNoneMatch + ": the entity exists, its " + headerETag + " is " + tag
 		default:
 			return nil
 		}

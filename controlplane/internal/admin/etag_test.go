@@ -38,7 +38,7 @@ func TestETag(t *testing.T) {
 		t.Errorf("ETag of the status is %q", got)
 	}
 
-	failed := s.do("PATCH", "/services/s", with(asJSON, headers{"If-Match": `"x"`}), `{"port":81}`).is(412).says("If-Match: the entity is another one by now")
+	failed := s.do("PATCH", "/services/s", with(asJSON, headers{"If-Match": `"x"`}), `{"port":81}`).is(412).says("If-Match: the entity has changed")
 	if failed.header.Get("ETag") != first {
 		t.Errorf("a refusal says ETag %q", failed.header.Get("ETag"))
 	}
@@ -48,9 +48,9 @@ func TestETag(t *testing.T) {
 	}
 	s.do("PUT", "/services/s", with(asJSON, headers{"If-Match": first}), `{"host":"i"}`).is(412)
 	third := s.do("PUT", "/services/s", with(asJSON, headers{"If-Match": "W/" + second}), `{"host":"i"}`).is(200).header.Get("ETag")
-	s.do("PUT", "/services/s", with(asJSON, headers{"If-None-Match": "*"}), `{"host":"j"}`).is(412).says("If-None-Match: the entity is there")
+	s.do("PUT", "/services/s", with(asJSON, headers{"If-None-Match": "*"}), `{"host":"j"}`).is(412).says("If-None-Match: the entity exists")
 	s.do("PUT", "/services/new", with(asJSON, headers{"If-None-Match": "*"}), `{"host":"j"}`).is(200)
-	s.do("PUT", "/services/none", with(asJSON, headers{"If-Match": "*"}), `{"host":"j"}`).is(412).says("there is no such entity")
+	s.do("PUT", "/services/none", with(asJSON, headers{"If-Match": "*"}), `{"host":"j"}`).is(412).says("the entity does not exist")
 	s.do("GET", "/services/none", nil, "").is(404)
 	s.do("DELETE", "/services/s", headers{"If-Match": second}, "").is(412)
 	s.do("DELETE", "/services/none", headers{"If-Match": second}, "").is(412)
@@ -58,7 +58,7 @@ func TestETag(t *testing.T) {
 	s.do("DELETE", "/services/s", headers{"If-Match": third}, "").is(204)
 	s.do("DELETE", "/services/new", headers{"If-Match": "*"}, "").is(204)
 	for _, bad := range []string{"x", `"x`, `"x" "y"`, `W/`, `"x", *`} {
-		s.do("DELETE", "/services/none", headers{"If-Match": bad}, "").is(400).says("is no list of entity tags")
+		s.do("DELETE", "/services/none", headers{"If-Match": bad}, "").is(400).says("is not a list of entity tags")
 		s.do("PATCH", "/services/none", with(asJSON, headers{"If-None-Match": bad}), `{}`).is(400)
 	}
 }

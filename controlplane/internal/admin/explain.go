@@ -73,7 +73,7 @@ func (a *API) explain(c *call) (answer, error) {
 	defer cancel()
 	replies := a.o.Fleet.Broadcast(ctx, TargetRouter, CommandExplain, arguments)
 	if len(replies) == 0 {
-		return answer{}, refuse(http.StatusServiceUnavailable, "no data plane is connected that could explain the request")
+		return answer{}, refuse(http.StatusServiceUnavailable, "no data plane is connected to explain the request")
 	}
 	out, err := newest(replies)
 	if body, found := out.body.(schema.Object); found {
@@ -105,7 +105,7 @@ func newest(replies []pdk.NodeReply) (answer, error) {
 	case best != nil:
 		return ok(best)
 	case errors.Is(failed, context.DeadlineExceeded):
-		return answer{}, refuse(http.StatusGatewayTimeout, "no data plane has explained the request in time")
+		return answer{}, refuse(http.StatusGatewayTimeout, "timed out waiting for a data plane to explain the request")
 	}
 	return answer{}, refuse(http.StatusBadRequest, failed.Error())
 }
@@ -132,7 +132,7 @@ func (c *call) question() (*ExplainArguments, error) {
 		}{ExplainArguments: q}
 		if err := json.Unmarshal(body, &in); err != nil {
 			if t, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && t.Field != "" {
-				return nil, refuse(http.StatusBadRequest, t.Field+": a "+t.Value+" is not what it takes")
+				return nil, refuse(http.StatusBadRequest, t.Field+": a "+t.Value+" is not a valid type for this field")
 			}
 			return nil, refuse(http.StatusBadRequest, cannotRead)
 		}
@@ -204,15 +204,15 @@ func (q *ExplainArguments) fromQuery(query url.Values) error {
 // explainParameters describes the query of GET /routes/explain.
 func explainParameters() []any {
 	return queryParameters([][2]string{
-		{"path", "The path, with a query behind a question mark; streams have none."},
-		{"method", "The method; GET when there is none."},
-		{"scheme", "http, which is the default, https, or tcp, tls or udp for a stream."},
+		{"path", "Request path, with an optional query string. Not used for streams."},
+		{"method", "Request method. Defaults to GET."},
+		{"scheme", "http (default) or https; tcp, tls or udp for a stream."},
 		{"host", "The Host header, with port."},
-		{"header", "A header as name:value; it may be given several times."},
-		{"sni", "The server name of a TLS client."},
-		{"source", "The address of the client."},
-		{"destination", "The address that the client called."},
-		{"port", "The port of the listener."},
+		{"header", "Request header as name:value. Repeatable."},
+		{"sni", "TLS server name (SNI)."},
+		{"source", "Client address."},
+		{"destination", "Destination address of the client's connection."},
+		{"port", "Listener port."},
 		{"http", "1.0, 1.1, 2 or 3."},
 		{"consumer", "The id or username of the consumer that would be authenticated."},
 	})

@@ -47,7 +47,7 @@ func TestExplain(t *testing.T) {
 		s.do("GET", "/routes/explain?"+query, nil, "").is(400).says(says)
 	}
 	f.replies = func(string, string) []pdk.NodeReply {
-		return []pdk.NodeReply{{NodeID: "n", Err: errors.New("consumer: there is no consumer c")}}
+		return []pdk.NodeReply{{NodeID: "n", Err: errors.New("consumer: c not found")}}
 	}
 	s.do("GET", "/routes/explain?path=/", nil, "").is(400).says("no consumer c")
 	f.replies = func(string, string) []pdk.NodeReply {

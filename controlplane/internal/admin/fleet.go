@@ -97,7 +97,7 @@ func (c *call) wrote(p store.Position, out answer) (answer, error) {
 	result, err := c.api.o.Fleet.Wait(ctx, p, c.wait.spec)
 	if err != nil && !errors.Is(err, hub.ErrNotApplied) {
 		// What was written is written: saying otherwise would make the client do it again.
-		c.api.log.Warn("waiting for data planes ended", "revision", p.Revision, "error", err)
+		c.api.log.Warn("stopped waiting for data planes", "revision", p.Revision, "error", err)
 	}
 	out.header = append(out.header, [2]string{headerApplied, fmt.Sprintf("%d/%d", result.Applied, result.Total)})
 	if len(result.Missing) > 0 {

@@ -119,7 +119,7 @@ func (a *API) historyRestore(c *call) (answer, error) {
 	expected, given := int64(0), false
 	for name, v := range in {
 		if expected, given = v.(int64); name != "head" || !given || expected < 0 {
-			return answer{}, refuse(http.StatusBadRequest, name+": expected the number of the newest revision as head, or nothing")
+			return answer{}, refuse(http.StatusBadRequest, name+": expected an empty body, or head with the latest revision number")
 		}
 	}
 	summary := fmt.Sprintf("restore revision %d", n)

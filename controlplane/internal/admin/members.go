@@ -34,16 +34,16 @@ type Members interface {
 }
 
 // ErrStays means that a node is connected with the certificate that all nodes have.
-var ErrStays = errors.New("the node is connected with a certificate that is not its own and would be listed again: stop it, or revoke it")
+var ErrStays = errors.New("the node is connected with a shared certificate and would be listed again: stop or revoke it")
 
 // joinTokenSchema is what a client says of a join token that it wants.
 var joinTokenSchema = &schema.Schema{
 	Name: identity.KindTokens,
 	Fields: []schema.Field{
-		{Name: "ttl", Type: schema.Integer, Gt: new(float64), Description: "How long the token is good, in seconds; an hour when unset."},
-		{Name: "uses", Type: schema.Integer, Between: []float64{0, 1 << 30}, Description: "How many nodes may join with it; 0 is any number, one when unset."},
+		{Name: "ttl", Type: schema.Integer, Gt: new(float64), Description: "Token lifetime in seconds. Defaults to one hour."},
+		{Name: "uses", Type: schema.Integer, Between: []float64{0, 1 << 30}, Description: "Maximum number of nodes that can join; 0 is unlimited. Defaults to 1."},
 		{Name: "comment", Type: schema.String, Description: "Free text."},
-		{Name: "address", Type: schema.String, Description: "Where nodes reach the control planes, as host:port separated by commas; cluster_advertise when unset."},
+		{Name: "address", Type: schema.String, Description: "Comma-separated host:port addresses at which nodes reach the control planes. Defaults to cluster_advertise."},
 	},
 }
 

@@ -67,7 +67,7 @@ func (t *table) add(pattern string, methods map[string]handler) {
 	}
 	for method, h := range methods {
 		if s.endpoint.methods[method] != nil {
-			panic("two endpoints of the Admin API are " + method + " " + pattern)
+			panic("duplicate Admin API endpoint " + method + " " + pattern)
 		}
 		s.endpoint.methods[method] = h
 	}

@@ -13,15 +13,15 @@ import (
 var tokenSchema = &schema.Schema{
 	Name: access.KindTokens,
 	Fields: []schema.Field{
-		{Name: "name", Type: schema.String, Required: true, Description: "Unique name of the token, which refusals and the audit log show."},
+		{Name: "name", Type: schema.String, Required: true, Description: "Unique token name, shown in authorization errors and the audit log."},
 		{
 			Name: "role", Type: schema.String, Required: true, OneOf: []any{string(access.Observer), string(access.ReadOnly), string(access.Editor), string(access.Admin)},
-			Description: "What the owner may do.",
+			Description: "Role granted to the token.",
 		},
-		{Name: "workspace", Type: schema.String, Description: "Name of the only workspace that the token is good for; unset means all."},
+		{Name: "workspace", Type: schema.String, Description: "Workspace that the token is limited to; unset means all."},
 		{Name: "comment", Type: schema.String, Description: "Free text."},
-		{Name: "expires_at", Type: schema.Integer, Gt: new(float64), Description: "When the token ends, in seconds since 1970; unset means never."},
-		{Name: "ttl", Type: schema.Integer, Gt: new(float64), Description: "The same in seconds from now."},
+		{Name: "expires_at", Type: schema.Integer, Gt: new(float64), Description: "Expiry as Unix time in seconds; unset means never."},
+		{Name: "ttl", Type: schema.Integer, Gt: new(float64), Description: "Expiry in seconds from now."},
 	},
 	Checks: []schema.EntityCheck{{MutuallyExclusive: []string{"expires_at", "ttl"}}},
 }

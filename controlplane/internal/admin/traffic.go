@@ -52,13 +52,13 @@ type trafficTotal struct {
 
 // trafficParameters are those of the query, with what they are for.
 var trafficParameters = [][2]string{
-	{"window", "How many seconds back, up to 3600; 300 when there is none."},
-	{"step", "How many seconds a point is; a sixtieth of the window when there is none. What is longer ago than some minutes has whole minutes."},
-	{"service", "Only this service, by its id or name."},
-	{"route", "Only this route, by its id or name."},
-	{"node", "Only this data plane, by its id or hostname."},
-	{"by", "What has points of its own beside the total: service, route or node."},
-	{"top", "How many services, routes and data planes are listed, the busiest first; 10 when there is none."},
+	{"window", "Time window in seconds, up to 3600. Defaults to 300."},
+	{"step", "Seconds per data point. Defaults to 1/60 of the window. Data older than a few minutes has one-minute resolution."},
+	{"service", "Filter by service id or name."},
+	{"route", "Filter by route id or name."},
+	{"node", "Filter by data plane id or hostname."},
+	{"by", "Return a series per service, route or node in addition to the total."},
+	{"top", "Number of services, routes and data planes to list, busiest first. Defaults to 10."},
 }
 
 // traffic shows what the nodes have counted. In a workspace it is what is of that one.

@@ -173,16 +173,16 @@ func (l *Log) Run(ctx context.Context) error {
 			l.log.Warn(what, "error", err)
 		}
 	}
-	warn("old audit records are not dropped", l.Prune(ctx))
+	warn("failed to prune old audit entries", l.Prune(ctx))
 	for {
 		select {
 		case <-ctx.Done():
-			warn("audit records are lost", l.Flush(context.WithoutCancel(ctx)))
+			warn("audit entries were lost", l.Flush(context.WithoutCancel(ctx)))
 			return nil
 		case <-flush.C:
-			warn("audit records are not written yet", l.Flush(ctx))
+			warn("failed to write audit entries; will retry", l.Flush(ctx))
 		case <-prune.C:
-			warn("old audit records are not dropped", l.Prune(ctx))
+			warn("failed to prune old audit entries", l.Prune(ctx))
 		}
 	}
 }

@@ -327,7 +327,7 @@ func TestAFloodIsBounded(t *testing.T) {
 	}
 	told := false
 	for _, line := range p.Lines {
-		told = told || line["reason"] == "904 requests came too fast to be recorded"
+		told = told || line["reason"] == "904 requests arrived too fast to be recorded"
 	}
 	if p.Total != 4097 || !told {
 		t.Errorf("%d records, told: %v", p.Total, told)

@@ -107,7 +107,7 @@ func (l *Log) requestRecord(r *Request, status int, why string) record {
 
 func (l *Log) droppedRecord(n int64) record {
 	at := l.o.Now()
-	return l.encode(at, RequestLine{At: at.UnixNano(), Reason: fmt.Sprintf("%d requests came too fast to be recorded", n)})
+	return l.encode(at, RequestLine{At: at.UnixNano(), Reason: fmt.Sprintf("%d requests arrived too fast to be recorded", n)})
 }
 
 func (l *Log) encode(at time.Time, line any) record {

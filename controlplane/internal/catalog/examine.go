@@ -32,7 +32,7 @@ func Examine(tx store.Tx, kinds *entity.Kinds, found func(problem string)) error
 func examine(tx store.Tx, k *kind, id string, body []byte, found func(problem string)) error {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(body, &fields); err != nil {
-		found(fmt.Sprintf("%s %s is no JSON object: %v", k.name, id, err))
+		found(fmt.Sprintf("%s %s is not a JSON object: %v", k.name, id, err))
 		return nil
 	}
 	var own string
@@ -53,7 +53,7 @@ func examine(tx store.Tx, k *kind, id string, body []byte, found func(problem st
 		}
 		_, err := tx.Get(r.target.name, to.ID)
 		if errors.Is(err, store.ErrNotFound) {
-			found(fmt.Sprintf("%s %s refers to %s %s in %s, which is not there", k.name, id, r.target.name, to.ID, r.field))
+			found(fmt.Sprintf("%s %s refers to %s %s in %s, which does not exist", k.name, id, r.target.name, to.ID, r.field))
 		} else if err != nil {
 			return err
 		}

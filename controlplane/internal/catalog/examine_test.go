@@ -46,7 +46,7 @@ func TestExamine(t *testing.T) {
 	write("targets", a, `{"id":"`+a+`","upstream":"x"}`)
 	got := strings.Join(examine(), "\n")
 	for _, want := range []string{
-		"routes " + b + ` has "` + a + `" as its id`, "routes " + b + " refers to services " + b + " in service", "upstreams " + a + " is no JSON",
+		"routes " + b + ` has "` + a + `" as its id`, "routes " + b + " refers to services " + b + " in service", "upstreams " + a + " is not a JSON",
 		"targets " + a + " has no reference in upstream",
 	} {
 		if !strings.Contains(got, want) {

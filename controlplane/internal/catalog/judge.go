@@ -13,7 +13,7 @@ import (
 )
 
 // errLater ends a transaction that needs to know what its judge does not know yet.
-var errLater = errors.New("this takes long to judge")
+var errLater = errors.New("validation is slow")
 
 // judge finds out for one write what takes long: whether a filter in WebAssembly takes its
 // configuration, whether a large function in Lua compiles, the hash of a password. That must
@@ -48,7 +48,7 @@ func (j *judge) ask(find func() (schema.Object, error), about ...any) (schema.Ob
 	for _, v := range about {
 		b, err := schema.EncodeJSON(v)
 		if err != nil {
-			return nil, fmt.Errorf("encode what is to be judged: %w", err)
+			return nil, fmt.Errorf("encode entity for validation: %w", err)
 		}
 		_ = binary.Write(h, binary.BigEndian, uint64(len(b))) // a hash never fails
 		_, _ = h.Write(b)

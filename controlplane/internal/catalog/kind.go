@@ -106,7 +106,7 @@ func (k *kind) compile(byName map[string]*kind) error {
 		case f.Type == schema.Foreign:
 			target := byName[f.Reference]
 			if target == nil {
-				return fmt.Errorf("field %s refers to %s, which is no kind", f.Name, f.Reference)
+				return fmt.Errorf("field %s refers to unknown entity type %s", f.Name, f.Reference)
 			}
 			r := reference{kind: k, field: f.Name, target: target, onDelete: f.OnDelete, index: k.name + "." + f.Name}
 			if k.name == kindSNIs && target.name == kindCertificates {
@@ -133,7 +133,7 @@ func (k *kind) compile(byName map[string]*kind) error {
 			f := k.schema.Field(name)
 			switch {
 			case f == nil:
-				return fmt.Errorf("the fields that are unique together name %s, which is no field", name)
+				return fmt.Errorf("unique constraint refers to unknown field %s", name)
 			case f.Extra:
 				// It came later: entities without it keep their index entries.
 				k.unnamed[name] = true

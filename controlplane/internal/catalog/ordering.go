@@ -133,7 +133,7 @@ func (o *orderings) check(own ordered) error {
 			all := slices.Concat([]ordered{own}, o.byScope[pluginScope{route, service}],
 				o.byScope[pluginScope{route: route}], o.byScope[pluginScope{service: service}], o.byScope[pluginScope{}])
 			if circle := circleAt(all, route, service); circle != nil {
-				return schema.Violate("ordering", "plugins would wait for each other: "+strings.Join(circle, " before "))
+				return schema.Violate("ordering", "circular plugin ordering: "+strings.Join(circle, " before "))
 			}
 		}
 	}

@@ -25,7 +25,7 @@ func TestOrderingWithoutCircles(t *testing.T) {
 	refused := func(o schema.Object, circle string) {
 		t.Helper()
 		_, err := w.Insert(t.Context(), w.def("plugins"), o)
-		if err == nil || !strings.Contains(err.Error(), "ordering: plugins would wait for each other: "+circle) {
+		if err == nil || !strings.Contains(err.Error(), "ordering: circular plugin ordering: "+circle) {
 			t.Errorf("%v: got %v, want %s", o, err, circle)
 		}
 	}

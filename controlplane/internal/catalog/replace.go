@@ -166,7 +166,7 @@ func (c *Catalog) replace(ctx context.Context, entities Declared, op schema.Op) 
 func (c *Catalog) declarable(entities Declared) error {
 	for _, name := range entities.Kinds() {
 		if k := c.byName[name]; k == nil || k.local {
-			return fmt.Errorf("kind %s can't be declared", name)
+			return fmt.Errorf("entity type %s cannot be declared", name)
 		}
 	}
 	return nil

@@ -67,7 +67,7 @@ func (r *restoring) take(list []Restored) error {
 	for _, e := range list {
 		k := r.c.byName[e.Kind]
 		if k == nil {
-			return &RestoreError{e.Kind, e.ID, errors.New("this control plane does not know the kind any more")}
+			return &RestoreError{e.Kind, e.ID, errors.New("this control plane no longer supports the entity type")}
 		}
 		one := &restored{Restored: e}
 		if e.Body != nil {

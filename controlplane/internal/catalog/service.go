@@ -83,7 +83,7 @@ func (c *Catalog) Streamed() []string {
 func (c *Catalog) kind(def *entity.Def) (*kind, error) {
 	k := c.byName[def.Kind()]
 	if k == nil {
-		return nil, fmt.Errorf("kind %s is not of this catalog", def.Kind())
+		return nil, fmt.Errorf("entity type %s is not in this catalog", def.Kind())
 	}
 	return k, nil
 }
@@ -99,10 +99,10 @@ func (c *Catalog) Run(ctx context.Context) error {
 			return nil
 		case <-ticker.C:
 			if err := c.Expire(ctx); err != nil && ctx.Err() == nil {
-				c.log.Warn("entities that have ended are not removed", "error", err)
+				c.log.Warn("failed to remove expired entities", "error", err)
 			}
 			if _, err := c.Upgrade(ctx); err != nil && ctx.Err() == nil {
-				c.log.Warn("stored passwords are not upgraded", "error", err)
+				c.log.Warn("failed to upgrade stored passwords", "error", err)
 			}
 		}
 	}
@@ -138,7 +138,7 @@ func (c *Catalog) Expire(ctx context.Context) error {
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	_, err = c.o.Store.Update(ctx, store.Info{Summary: "entities that have ended"}, func(tx store.WriteTx) error {
+	_, err = c.o.Store.Update(ctx, store.Info{Summary: "expired entities"}, func(tx store.WriteTx) error {
 		for _, e := range list {
 			o, err := e.kind.load(tx, e.id)
 			if errors.Is(err, store.ErrNotFound) || err == nil && !c.ended(e.kind, o) {

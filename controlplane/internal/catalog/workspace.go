@@ -133,7 +133,7 @@ func (c *Catalog) makeWorkspace(ctx context.Context) error {
 		return nil
 	}
 	if _, err := c.EnsureWorkspace(ctx, defaultName); err != nil {
-		return fmt.Errorf("make default workspace: %w", err)
+		return fmt.Errorf("create default workspace: %w", err)
 	}
 	return nil
 }

@@ -167,7 +167,7 @@ func (f *flat) workspace(top schema.Object, asked string) string {
 	case !ok:
 		f.wrong["_workspace"] = "expected a string"
 	case asked != "" && asked != name:
-		f.wrong["_workspace"] = "expected " + asked + ", the workspace that was asked for"
+		f.wrong["_workspace"] = "expected " + asked + ", the requested workspace"
 	}
 	if name == "" {
 		return defaultWorkspace

@@ -256,7 +256,7 @@ func TestRefusals(t *testing.T) {
 		"bad: [yaml": "failed parsing declarative configuration",
 		"7":          "expected an object",
 		"":           "expected an object",
-		"a: 1\na: 2": "is there twice",
+		"a: 1\na: 2": "duplicate key",
 	} {
 		_, err := w.load(text)
 		refused, ok := errors.AsType[*declarative.Error](err)

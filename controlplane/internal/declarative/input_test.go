@@ -55,8 +55,8 @@ func TestErrorsNameTheirLine(t *testing.T) {
 	long := strings.Repeat("  - host: c #"+strings.Repeat(",", 1000)+"\n", 600)
 	for mistake, want := range map[string]string{
 		"   port: 81\n":              "line 6:4",
-		"    host: c\n":              `line 6:5: key "host" is there twice, first on line 5`,
-		"services:\n":                `line 6:1: key "services" is there twice, first on line 3`,
+		"    host: c\n":              `line 6:5: duplicate key "host", first defined on line 5`,
+		"services:\n":                `line 6:1: duplicate key "services", first defined on line 3`,
 		"    port 81\n    name: b\n": "line 6:5",
 		"    name: \"open\n":         "on line 6",
 		"    name: caf\xe9 x\n":      "line 6:",

@@ -80,7 +80,7 @@ upstreams:
 		{"a key that is taken", "consumers: [{username: v, keyauth_credentials: [{key: k, id: 22222222-2222-4222-8222-222222222222}]}]", 0, 0, "UNIQUE violation", "consumers", "username", "u"},
 		{"a key that the document moves", "consumers: [{username: v, keyauth_credentials: [{key: k}]}]", 1, 1, "", "consumers", "username", "u v"},
 		{"a login that the document moves", "consumers: [{username: v, basicauth_credentials: [{username: l, password: p}]}]", 1, 1, "", "consumers", "username", "u v"},
-		{"a circle with what stays", "plugins: [{name: cors, ordering: {before: {access: [request-size-limiting]}}}]", 0, 0, "plugins would wait for each other", "plugins", "name", "cors request-size-limiting"},
+		{"a circle with what stays", "plugins: [{name: cors, ordering: {before: {access: [request-size-limiting]}}}]", 0, 0, "circular plugin ordering", "plugins", "name", "cors request-size-limiting"},
 		{"one of them bad", "services: [{name: c, host: c}, {name: d, host: d, port: -1}]", 0, 0, `services={[2]={port="value should be between 0 and 65535"}}`, "services", "name", "a b"},
 		{"bad by itself", "services: [{name: c, host: c}]\ncolours: []", 0, 0, "colours", "services", "name", "a b"},
 	} {

@@ -14,7 +14,7 @@ func syntaxError(line, column int, message string) error {
 }
 
 func repeatedKey(name string, first, line, column int) error {
-	return syntaxError(line, column, fmt.Sprintf("key %q is there twice, first on line %d", name, first))
+	return syntaxError(line, column, fmt.Sprintf("duplicate key %q, first defined on line %d", name, first))
 }
 
 // atLine adds a line number to an error, which may be nil.

@@ -86,7 +86,9 @@ func (f *Filters) Check(name string, config any) error {
 // nowhere loads nothing: a schema has all that it refers to.
 type nowhere struct{}
 
-func (nowhere) Load(url string) (any, error) { return nil, errors.New(url + " is not read") }
+func (nowhere) Load(url string) (any, error) {
+	return nil, errors.New(url + " cannot be loaded: external references are not supported")
+}
 
 func compile(file wasm.File) (*filter, error) {
 	f := &filter{shown: entity.AnyFilterConfig()}

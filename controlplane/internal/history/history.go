@@ -48,7 +48,7 @@ func New(o Options) (*History, error) {
 }
 
 // ErrFuture means that there is no such revision yet.
-var ErrFuture = errors.New("there is no such revision yet")
+var ErrFuture = errors.New("the revision does not exist yet")
 
 // GoneError means that the log does not reach back as far.
 type GoneError struct {
@@ -58,7 +58,7 @@ type GoneError struct {
 }
 
 func (e *GoneError) Error() string {
-	return fmt.Sprintf("revision %d is not kept any more; the oldest is %d", e.Revision, e.Oldest)
+	return fmt.Sprintf("revision %d is no longer retained; the oldest is %d", e.Revision, e.Oldest)
 }
 
 // Revision is a change set in short.

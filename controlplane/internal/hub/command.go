@@ -169,7 +169,7 @@ func (s *Session) await(ctx context.Context, c *Command) (json.RawMessage, error
 	}
 	delete(s.pending, c.ID)
 	s.commands = slices.DeleteFunc(s.commands, func(other *Command) bool { return other == c })
-	return nil, fmt.Errorf("no answer from the node: %w", ctx.Err())
+	return nil, fmt.Errorf("no response from the node: %w", ctx.Err())
 }
 
 // Command is a question to a node.

@@ -8,7 +8,7 @@ import (
 
 // Errors of asking for one node.
 var (
-	ErrUnknown      = errors.New("there is no such node")
+	ErrUnknown      = errors.New("node not found")
 	ErrNotConnected = errors.New("the node is not connected")
 )
 
@@ -64,7 +64,7 @@ func (h *Hub) Evict(id, reason string, retry time.Duration) {
 	}
 	n.parted = true
 	if n.session != nil && !n.session.ended {
-		h.log.Warn("node is parted with", "node_id", id, "hostname", n.Hostname, "reason", reason)
+		h.log.Warn("closing the node's session", "node_id", id, "hostname", n.Hostname, "reason", reason)
 		n.session.end(reason, retry)
 		h.ledger.leftBy(n.number)
 	}

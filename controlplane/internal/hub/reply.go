@@ -17,7 +17,7 @@ func (s *Session) Reply(answer any) {
 	}
 	if len(s.replies) == maxUnsent {
 		s.replies = nil
-		s.end("the node asks and does not listen", time.Second)
+		s.end("the node is not reading responses to its requests", time.Second)
 		return
 	}
 	s.replies = append(s.replies, answer)

@@ -89,11 +89,11 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	}
 	if n.online() && n.boot != hello.BootID && now.Sub(n.LastSeen) < 2*BeatInterval {
 		n.double, n.doubled = fmt.Sprintf("another process uses the same node id: %s at %s", hello.Hostname, hello.IP), now
-		h.log.Warn("two processes use one node id", "node_id", hello.NodeID, "hostname", hello.Hostname, "ip", hello.IP, "other_ip", n.IP)
+		h.log.Warn("duplicate node id", "node_id", hello.NodeID, "hostname", hello.Hostname, "ip", hello.IP, "other_ip", n.IP)
 		return nil, ErrDuplicate
 	}
 	if old := n.session; old != nil {
-		old.end("the node has connected again", 0)
+		old.end("the node has reconnected", 0)
 		h.leaveRoundLocked(old)
 		h.slots.leaveLocked(old, now)
 	}

@@ -36,7 +36,7 @@ func TestWhoDoesNotListenIsEnded(t *testing.T) {
 	if !s.Ended() {
 		t.Error("a hundred thousand answers wait for a node")
 	}
-	if d, err := s.Next(t.Context(), nil); d.Goodbye == nil || d.Goodbye.Reason != "the node asks and does not listen" {
+	if d, err := s.Next(t.Context(), nil); d.Goodbye == nil || d.Goodbye.Reason != "the node is not reading responses to its requests" {
 		t.Errorf("the node is sent %+v, %v", d, err)
 	}
 }

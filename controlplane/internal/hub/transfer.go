@@ -24,7 +24,7 @@ const (
 	maxAskedEntities = maxInventory / 2
 )
 
-var errInventory = errors.New("the node tells what it was not asked for")
+var errInventory = errors.New("the node sent an unsolicited inventory")
 
 // transfer is a snapshot or a repair that is prepared with a node.
 type transfer struct {

@@ -66,7 +66,7 @@ type Result struct {
 }
 
 // ErrNotApplied means that fewer nodes than asked for have applied the position.
-var ErrNotApplied = errors.New("not applied by as many nodes as asked for")
+var ErrNotApplied = errors.New("not applied by the requested number of nodes")
 
 // Wait returns when as many connected nodes as spec says serve p or something later of
 // the same lineage, with ErrNotApplied when ctx ends before or so many refuse or are held

@@ -59,20 +59,20 @@ func openCA(dir string, now time.Time) (c *ca, made bool, err error) {
 	switch {
 	case errors.Is(certErr, fs.ErrNotExist) && errors.Is(keyErr, fs.ErrNotExist):
 		if err := c.create(certFile, keyFile, now); err != nil {
-			return nil, false, fmt.Errorf("make cluster authority: %w", err)
+			return nil, false, fmt.Errorf("create cluster CA: %w", err)
 		}
 		made = true
 	case keyErr != nil:
-		return nil, false, fmt.Errorf("read cluster authority: %w; without its key no node can join or renew: restore the file, or move %s away to begin with a new authority that all nodes have to join", keyErr, certFile)
+		return nil, false, fmt.Errorf("read cluster CA: %w; nodes cannot join or renew without its key: restore the file, or move %s away to create a new CA, which all nodes must rejoin", keyErr, certFile)
 	default:
 		// The certificate follows from the key: one that was lost is made again.
 		if err := c.read(cert, certErr, key, certFile, now); err != nil {
-			return nil, false, fmt.Errorf("read cluster authority: %w", err)
+			return nil, false, fmt.Errorf("read cluster CA: %w", err)
 		}
 	}
 	c.pin = tlsutil.PinOf(c.cert)
 	if err := c.makeServer(now); err != nil {
-		return nil, false, fmt.Errorf("make the control plane's certificate: %w", err)
+		return nil, false, fmt.Errorf("create the control plane's certificate: %w", err)
 	}
 	return c, made, nil
 }
@@ -104,7 +104,7 @@ func (c *ca) read(cert []byte, certErr error, key []byte, certFile string, now t
 	}
 	signer, ok := private.(*ecdsa.PrivateKey)
 	if !ok {
-		return fmt.Errorf("%s: it is a %T, want an EC key", CAKeyFile, private)
+		return fmt.Errorf("%s: expected an EC key, got %T", CAKeyFile, private)
 	}
 	c.key = signer
 	if block, _ := pem.Decode(cert); certErr == nil && block != nil {
@@ -112,7 +112,7 @@ func (c *ca) read(cert []byte, certErr error, key []byte, certFile string, now t
 			return fmt.Errorf("%s: %w", CAFile, err)
 		}
 		if !signer.PublicKey.Equal(c.cert.PublicKey) {
-			return fmt.Errorf("%s is not of the key in %s", CAFile, CAKeyFile)
+			return fmt.Errorf("%s does not match the key in %s", CAFile, CAKeyFile)
 		}
 		if c.cert.NotAfter.Sub(now) > caRenew {
 			return nil

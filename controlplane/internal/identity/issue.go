@@ -128,7 +128,7 @@ func (a *Authority) Join(ctx context.Context, r JoinRequest) (*Issued, error) {
 	if err != nil {
 		return nil, fmt.Errorf("join: %w", err)
 	}
-	a.log.Info("node joins", "node_id", r.NodeID, "hostname", r.Hostname, "with", known.ID, "expires", issued.Expires.UTC().Format(time.RFC3339))
+	a.log.Info("node joined", "node_id", r.NodeID, "hostname", r.Hostname, "with", known.ID, "expires", issued.Expires.UTC().Format(time.RFC3339))
 	return issued, nil
 }
 
@@ -180,7 +180,7 @@ func (a *Authority) Renew(ctx context.Context, shown *x509.Certificate, request 
 	if err != nil {
 		return nil, fmt.Errorf("renew: %w", err)
 	}
-	a.log.Debug("node renews", "node_id", id, "expires", issued.Expires.UTC().Format(time.RFC3339))
+	a.log.Debug("node renewed its certificate", "node_id", id, "expires", issued.Expires.UTC().Format(time.RFC3339))
 	return issued, nil
 }
 
@@ -223,7 +223,7 @@ func (a *Authority) good(tx store.Tx, shown *x509.Certificate) (id string, epoch
 // publicKey returns the key of a request that its owner has signed.
 func publicKey(request []byte) (crypto.PublicKey, error) {
 	if len(request) > longestRequest {
-		return nil, fmt.Errorf("%w: it has more than %d bytes", ErrRequest, longestRequest)
+		return nil, fmt.Errorf("%w: larger than %d bytes", ErrRequest, longestRequest)
 	}
 	r, err := x509.ParseCertificateRequest(request)
 	if err != nil {
@@ -232,11 +232,11 @@ func publicKey(request []byte) (crypto.PublicKey, error) {
 	switch key := r.PublicKey.(type) {
 	case *ecdsa.PublicKey:
 		if key.Curve != elliptic.P256() && key.Curve != elliptic.P384() {
-			return nil, fmt.Errorf("%w: its curve is %s", ErrRequest, key.Curve.Params().Name)
+			return nil, fmt.Errorf("%w: unsupported curve %s", ErrRequest, key.Curve.Params().Name)
 		}
 	case ed25519.PublicKey:
 	default:
-		return nil, fmt.Errorf("%w: want an EC key or Ed25519", ErrRequest)
+		return nil, fmt.Errorf("%w: expected an EC or Ed25519 key", ErrRequest)
 	}
 	if err := r.CheckSignature(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRequest, err)

@@ -93,14 +93,14 @@ func (a *Authority) Adopt(ctx context.Context, s tls.ConnectionState) error {
 	if !ok || a.Node(id) != nil {
 		return nil
 	}
-	err := a.update(ctx, a.o.Quiet, "node "+id+" is known again", func(tx store.WriteTx) error {
+	err := a.update(ctx, a.o.Quiet, "node "+id+" is registered again", func(tx store.WriteTx) error {
 		if known, err := get[Node](tx, KindNodes, id); known != nil || err != nil {
 			return err
 		}
 		return put(tx, KindNodes, id, &Node{ID: id, Epoch: epoch, JoinedAt: leaf.NotBefore.Unix(), ExpiresAt: leaf.NotAfter.Unix()})
 	})
 	if err != nil {
-		return fmt.Errorf("keep node %s: %w", id, err)
+		return fmt.Errorf("store node %s: %w", id, err)
 	}
 	return nil
 }

@@ -115,7 +115,7 @@ func (p Pair) install(stored pairPEM) error {
 	}
 	if p.exists(".key") && files.Key != stored.Key {
 		aside := ".replaced-" + files.digest()[:8]
-		p.Logger.Warn("the store has another certificate than the prefix, and replaces it", "name", p.Name, "old_key", p.path(".key"+aside))
+		p.Logger.Warn("replacing the certificate in the prefix with the one from the store", "name", p.Name, "old_key", p.path(".key"+aside))
 		for _, suffix := range []string{".crt", ".key"} {
 			if err := os.Rename(p.path(suffix), p.path(suffix+aside)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return err

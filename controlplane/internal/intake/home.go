@@ -42,7 +42,7 @@ func (d *Desk) background(ctx context.Context, p *pdk.Plugin, written <-chan pdk
 	at := d.home(p, false)
 	defer func() {
 		if fault := recover(); fault != nil {
-			at.log.Error("plugin panicked, and does no more work here until the next start", "panic", fmt.Sprint(fault), "stack", string(debug.Stack()))
+			at.log.Error("plugin panicked; its control plane work is disabled until restart", "panic", fmt.Sprint(fault), "stack", string(debug.Stack()))
 		}
 	}()
 	p.Background(ctx, at, written)
@@ -88,7 +88,7 @@ func (h home) kind(name string) (*entity.Def, error) {
 	if def := h.d.o.Kinds.ByKind(name); def != nil {
 		return def, nil
 	}
-	return nil, fmt.Errorf("there is no kind %s", name)
+	return nil, fmt.Errorf("unknown entity type %s", name)
 }
 
 // Find follows pdk.Records.
@@ -159,7 +159,7 @@ func (h home) Write(ctx context.Context, wait time.Duration, writes ...pdk.Entit
 	defer cancel()
 	r, err := h.d.o.Hub.Wait(ctx, at, h.d.all)
 	if errors.Is(err, hub.ErrNotApplied) {
-		h.log.Warn("some data planes do not serve yet what was written", "revision", at.Revision, "missing", r.Missing)
+		h.log.Warn("some data planes have not applied the write yet", "revision", at.Revision, "missing", r.Missing)
 		return nil
 	}
 	return err

@@ -42,10 +42,10 @@ const (
 )
 
 // ErrForbidden means that the plugin that a node names may not do what it asks.
-var ErrForbidden = errors.New("not for this plugin")
+var ErrForbidden = errors.New("not allowed for this plugin")
 
 // ErrInvalid means that a question makes no sense.
-var ErrInvalid = errors.New("the question makes no sense")
+var ErrInvalid = errors.New("invalid node request")
 
 // Options of a Desk.
 type Options struct {
@@ -106,11 +106,11 @@ func New(o Options) (*Desk, error) {
 // this package. Writes at the same time share a transaction.
 func (d *Desk) Write(ctx context.Context, plugin string, writes []pdk.EntityWrite, wait time.Duration) (store.Position, error) {
 	if len(writes) == 0 || len(writes) > MaxWrites {
-		return store.Position{}, fmt.Errorf("%w: %d writes, 1 to %d can be done at once", ErrInvalid, len(writes), MaxWrites)
+		return store.Position{}, fmt.Errorf("%w: got %d writes, expected 1 to %d", ErrInvalid, len(writes), MaxWrites)
 	}
 	p := d.o.Plugins.ByName(plugin)
 	if p == nil {
-		return store.Position{}, fmt.Errorf("%w: there is no plugin %.64q", ErrForbidden, plugin)
+		return store.Position{}, fmt.Errorf("%w: unknown plugin %.64q", ErrForbidden, plugin)
 	}
 	changes := make([]catalog.Change, len(writes))
 	for i := range writes {
@@ -137,7 +137,7 @@ func (d *Desk) Write(ctx context.Context, plugin string, writes []pdk.EntityWrit
 	defer cancel()
 	if r, err := d.o.Hub.Wait(ctx, at, d.all); err != nil {
 		d.late.Store(time.Now().UnixNano())
-		d.log.Debug("nodes do not yet serve what a node wrote", "plugin", plugin, "revision", at.Revision, "applied", r.Applied, "nodes", r.Total)
+		d.log.Debug("some nodes have not applied a node's write yet", "plugin", plugin, "revision", at.Revision, "applied", r.Applied, "nodes", r.Total)
 	}
 	return at, nil
 }
@@ -149,7 +149,7 @@ func kindOf(p *pdk.Plugin, name string) (*entity.Def, error) {
 			return def, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: %s brings no %.64q along", ErrForbidden, p.Name, name)
+	return nil, fmt.Errorf("%w: %s does not define the entity type %.64q", ErrForbidden, p.Name, name)
 }
 
 func change(def *entity.Def, w *pdk.EntityWrite) (catalog.Change, error) {
@@ -165,7 +165,7 @@ func change(def *entity.Def, w *pdk.EntityWrite) (catalog.Change, error) {
 	case pdk.WriteDelete:
 		c.Op = catalog.DeleteChange
 	default:
-		return c, fmt.Errorf("%w: %s: it does not say what to do", ErrInvalid, w.Kind)
+		return c, fmt.Errorf("%w: %s: operation is missing", ErrInvalid, w.Kind)
 	}
 	if w.Op != pdk.WriteInsert && w.ID == "" {
 		return c, fmt.Errorf("%w: %s: id is missing", ErrInvalid, w.Kind)
@@ -184,16 +184,16 @@ func change(def *entity.Def, w *pdk.EntityWrite) (catalog.Change, error) {
 // Lease answers a node's requests for shares of a plugin's counters.
 func (d *Desk) Lease(ctx context.Context, holder lease.Holder, plugin string, requests []pdk.LeaseRequest) ([]pdk.LeaseGrant, error) {
 	if len(requests) == 0 || len(requests) > MaxLeases {
-		return nil, fmt.Errorf("%w: %d lease requests, 1 to %d can be made at once", ErrInvalid, len(requests), MaxLeases)
+		return nil, fmt.Errorf("%w: got %d lease requests, expected 1 to %d", ErrInvalid, len(requests), MaxLeases)
 	}
 	if d.o.Plugins.ByName(plugin) == nil {
-		return nil, fmt.Errorf("%w: there is no plugin %.64q", ErrForbidden, plugin)
+		return nil, fmt.Errorf("%w: unknown plugin %.64q", ErrForbidden, plugin)
 	}
 	nodes := max(1, d.o.Hub.Connected())
 	batch := make([]lease.Request, len(requests))
 	for i, r := range requests {
 		if r.End <= r.Start || len(r.Counter) > maxName {
-			return nil, fmt.Errorf("%w: lease request %d has no window or too long a name", ErrInvalid, i)
+			return nil, fmt.Errorf("%w: lease request %d has no window, or its name is too long", ErrInvalid, i)
 		}
 		batch[i] = lease.Request{
 			Counter: strings.Join([]string{plugin, r.Counter}, "\x00"), Start: r.Start, End: r.End, Limit: r.Limit,

@@ -23,7 +23,7 @@ import (
 const File = "control.sock"
 
 // ErrNobody means that no control plane listens.
-var ErrNobody = errors.New("no control plane runs")
+var ErrNobody = errors.New("no control plane is running")
 
 // Listen makes the socket. A left one of an earlier process is replaced: whoever calls has
 // the store open, so that there is no other process. Closing the listener removes it.
@@ -31,17 +31,17 @@ func Listen(prefix string) (net.Listener, error) {
 	// It gets its mode where nobody else can come before it is under its name.
 	folder, err := os.MkdirTemp(prefix, ".control-")
 	if err != nil {
-		return nil, fmt.Errorf("make %s: %w", File, err)
+		return nil, fmt.Errorf("create %s: %w", File, err)
 	}
 	defer func() { _ = os.RemoveAll(folder) }()
 	l, err := listenIn(folder)
 	if err != nil {
-		return nil, fmt.Errorf("make %s: %w", File, err)
+		return nil, fmt.Errorf("create %s: %w", File, err)
 	}
 	path := filepath.Join(prefix, File)
 	err = errors.Join(os.Chmod(filepath.Join(folder, File), 0o600), os.Rename(filepath.Join(folder, File), path))
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("make %s: %w", File, err), l.Close())
+		return nil, errors.Join(fmt.Errorf("create %s: %w", File, err), l.Close())
 	}
 	return &listener{l, path}, nil
 }
@@ -107,9 +107,9 @@ func dial(ctx context.Context, prefix string) (conn net.Conn, err error) {
 	})
 	switch {
 	case errors.Is(err, os.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
-		return nil, fmt.Errorf("%w with the prefix %s: start it, or say with --prefix which one is meant", ErrNobody, prefix)
+		return nil, fmt.Errorf("%w with the prefix %s: start it, or select another with --prefix", ErrNobody, prefix)
 	case errors.Is(err, os.ErrPermission):
-		return nil, fmt.Errorf("%s can only be used by the user of the control plane: %w", filepath.Join(prefix, File), err)
+		return nil, fmt.Errorf("%s is accessible only to the control plane's user: %w", filepath.Join(prefix, File), err)
 	}
 	return conn, err
 }
@@ -131,7 +131,7 @@ func (a *Answer) Error() string {
 	if json.Unmarshal(a.Body, &body) == nil && body.Message != "" {
 		return body.Message
 	}
-	return fmt.Sprintf("the control plane answers %d: %s", a.Status, a.Body)
+	return fmt.Sprintf("the control plane returned %d: %s", a.Status, a.Body)
 }
 
 const longestAnswer = 64 << 20
@@ -154,13 +154,13 @@ func (c *Client) Call(ctx context.Context, method, path string, body, into any) 
 	defer func() { _ = answer.Close() }()
 	text, err := io.ReadAll(io.LimitReader(answer, longestAnswer))
 	if err != nil {
-		return fmt.Errorf("ask the control plane that runs: %w", err)
+		return fmt.Errorf("contact the running control plane: %w", err)
 	}
 	if into == nil || len(text) == 0 {
 		return nil
 	}
 	if err := json.Unmarshal(text, into); err != nil {
-		return fmt.Errorf("read the control plane's answer: %w", err)
+		return fmt.Errorf("read the control plane's response: %w", err)
 	}
 	return nil
 }
@@ -173,14 +173,14 @@ func (c *Client) Get(ctx context.Context, path string) (io.ReadCloser, error) {
 func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (io.ReadCloser, error) {
 	request, err := http.NewRequestWithContext(ctx, method, "http://local"+path, body)
 	if err != nil {
-		return nil, fmt.Errorf("ask the control plane that runs: %w", err)
+		return nil, fmt.Errorf("contact the running control plane: %w", err)
 	}
 	if body != nil {
 		request.Header.Set("Content-Type", "application/json")
 	}
 	response, err := c.http.Do(request)
 	if err != nil {
-		return nil, fmt.Errorf("ask the control plane that runs: %w", err)
+		return nil, fmt.Errorf("contact the running control plane: %w", err)
 	}
 	if response.StatusCode >= http.StatusMultipleChoices {
 		defer func() { _ = response.Body.Close() }()

@@ -51,15 +51,15 @@ func callAPI(ctx context.Context, s *settings.Settings, method, path string, in,
 	}
 	response, err := client.Do(request)
 	if err != nil {
-		return fmt.Errorf("ask the control plane that runs: %w", err)
+		return fmt.Errorf("contact the running control plane: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	text, err := io.ReadAll(io.LimitReader(response.Body, 16<<20))
 	if err != nil {
-		return fmt.Errorf("ask the control plane that runs: %w", err)
+		return fmt.Errorf("contact the running control plane: %w", err)
 	}
 	if response.StatusCode >= 300 {
-		return fmt.Errorf("the control plane that runs answers %s: %s", response.Status, text)
+		return fmt.Errorf("the running control plane returned %s: %s", response.Status, text)
 	}
 	if into == nil || len(text) == 0 {
 		return nil
@@ -71,7 +71,7 @@ func callAPI(ctx context.Context, s *settings.Settings, method, path string, in,
 func apiClient(s *settings.Settings) (*http.Client, string, error) {
 	listeners := s.Listeners("admin_listen")
 	if len(listeners) == 0 {
-		return nil, "", errors.New("a control plane runs, and admin_listen is off")
+		return nil, "", errors.New("a control plane is running, but admin_listen is off")
 	}
 	l := listeners[0]
 	for _, other := range listeners {
@@ -108,7 +108,7 @@ func apiClient(s *settings.Settings) (*http.Client, string, error) {
 					return nil
 				}
 			}
-			return errors.New("the certificate is not one of admin_ssl_cert")
+			return errors.New("the certificate does not match admin_ssl_cert")
 		},
 	}
 	return client, "https://admin", nil

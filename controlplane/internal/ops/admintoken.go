@@ -32,7 +32,7 @@ const AdminTokenUsage = "admin-token create NAME [role=observer|read-only|editor
 func AdminToken(ctx context.Context, s *settings.Settings, words []string, out io.Writer) error {
 	command, ok := tokenCommand(words)
 	if !ok {
-		return fmt.Errorf("admin-token: want %s", AdminTokenUsage)
+		return fmt.Errorf("admin-token: expected %s", AdminTokenUsage)
 	}
 	client, err := local.Dial(ctx, s.Path("prefix"))
 	if err == nil {

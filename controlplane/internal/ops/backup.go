@@ -36,7 +36,7 @@ func Backup(ctx context.Context, s *settings.Settings, file string, out io.Write
 	}
 	if file == standard {
 		if _, err = io.Copy(out, from); err != nil {
-			err = fmt.Errorf("backup: what was written is not whole: %w", err)
+			err = fmt.Errorf("backup: the output is incomplete: %w", err)
 		}
 		return errors.Join(err, from.Close())
 	}
@@ -106,7 +106,7 @@ func Restore(ctx context.Context, s *settings.Settings, file string) error {
 		return err //nolint:wrapcheck // it says what failed
 	}
 	if err = state.RestoreOwner(prefix); err != nil {
-		return fmt.Errorf("restore: give the store to the user of the control plane: %w", err)
+		return fmt.Errorf("restore: change the store's owner to the control plane's user: %w", err)
 	}
 	return nil
 }

@@ -39,12 +39,12 @@ func (c *handler) serveBackup(w http.ResponseWriter, r *http.Request) {
 	if n, err := c.store.Backup(r.Context(), w); err != nil {
 		c.log.Error("backup failed", "bytes", n, "error", err)
 		if n == 0 {
-			http.Error(w, "the store can not be read", http.StatusInternalServerError)
+			http.Error(w, "the store cannot be read", http.StatusInternalServerError)
 			return
 		}
 		panic(http.ErrAbortHandler)
 	}
-	c.log.Info("backup was taken")
+	c.log.Info("backup completed")
 }
 
 // serveVerify reads all of the store in one transaction, and tells what is wrong.
@@ -52,7 +52,7 @@ func (c *handler) serveVerify(w http.ResponseWriter, r *http.Request) {
 	report, err := c.store.Verify(r.Context(), examiner(c.kinds))
 	if err != nil {
 		c.log.Error("verify failed", "error", err)
-		http.Error(w, "the store can not be read", http.StatusInternalServerError)
+		http.Error(w, "the store cannot be read", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

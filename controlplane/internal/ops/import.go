@@ -76,7 +76,7 @@ func explained(err error) error {
 	if json.Unmarshal(body, &r) != nil || r.Fields == nil {
 		return err
 	}
-	lines := []string{"the document is refused, and nothing has changed:"}
+	lines := []string{"the document was rejected, and nothing has changed:"}
 	for _, e := range r.Flattened {
 		for _, wrong := range e.Errors {
 			line := "  " + strings.TrimSpace(e.Type+" "+nameOf(e.Entity)) + ": "

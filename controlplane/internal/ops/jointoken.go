@@ -115,7 +115,7 @@ func ListJoinTokens(ctx context.Context, s *settings.Settings, asJSON bool, out 
 	for _, r := range list.Data {
 		used := fmt.Sprintf("%d of %d", r.Used, r.Uses)
 		if r.Uses == 0 {
-			used = fmt.Sprintf("%d of any", r.Used)
+			used = fmt.Sprintf("%d of unlimited", r.Used)
 		}
 		table.row(r.ID, r.State, used, at(r.ExpiresAt), at(r.CreatedAt), text(r.CreatedBy), text(r.Comment))
 	}
@@ -124,7 +124,7 @@ func ListJoinTokens(ctx context.Context, s *settings.Settings, asJSON bool, out 
 
 // RevokeJoinToken ends a join token; nodes that have joined with it stay.
 func RevokeJoinToken(ctx context.Context, s *settings.Settings, id string) error {
-	unknown := fmt.Errorf("there is no join token %q", id)
+	unknown := fmt.Errorf("join token %q not found", id)
 	err := eitherWay(ctx, s, false, func(c *local.Client) error {
 		path := "/clustering/tokens/" + url.PathEscape(id)
 		if err := c.Call(ctx, http.MethodGet, path, nil, nil); err != nil {
@@ -198,7 +198,7 @@ func withStore(ctx context.Context, s *settings.Settings, fn func(st, written st
 	}
 	opened, err := state.Open(ctx, s, nil)
 	if errors.Is(err, store.ErrInUse) {
-		return fmt.Errorf("%w, which can not be reached at %s", err, filepath.Join(s.Path("prefix"), local.File))
+		return fmt.Errorf("%w, which is unreachable at %s", err, filepath.Join(s.Path("prefix"), local.File))
 	}
 	if err != nil {
 		return err

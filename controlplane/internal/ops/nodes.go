@@ -62,7 +62,7 @@ func ListNodes(ctx context.Context, s *settings.Settings, asJSON bool, out io.Wr
 	for _, raw := range all {
 		var r nodeRow
 		if err := json.Unmarshal(raw, &r); err != nil {
-			return fmt.Errorf("read the control plane's answer: %w", err)
+			return fmt.Errorf("read the control plane's response: %w", err)
 		}
 		revision, lag, seen, identity := "-", "-", at(r.LastSeen), "shared"
 		if r.Position != nil {
@@ -110,7 +110,7 @@ func aboutNode(ctx context.Context, s *settings.Settings, method, id, what strin
 	defer client.Close()
 	err = client.Call(ctx, method, "/clustering/data-planes/"+url.PathEscape(id)+what, nil, nil)
 	if refused, ok := errors.AsType[*local.Answer](err); ok && refused.Status == http.StatusNotFound {
-		return fmt.Errorf("there is no node %q", id)
+		return fmt.Errorf("node %q not found", id)
 	}
 	return err
 }

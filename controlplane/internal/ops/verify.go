@@ -18,7 +18,7 @@ import (
 )
 
 // ErrWrong means that Verify has found something wrong, and written what.
-var ErrWrong = errors.New("the store is not what it should be")
+var ErrWrong = errors.New("the store failed verification")
 
 // verdict is what Verify writes as JSON.
 type verdict struct {

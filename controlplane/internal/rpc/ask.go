@@ -39,7 +39,7 @@ type questions struct {
 // take answers a question, in a goroutine if it needs the disk or the database.
 func (q *questions) take(ctx context.Context, m *configv1.Ask) {
 	if q.service.desk == nil {
-		q.session.Reply(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_FORBIDDEN, Error: "this control plane answers no questions"})
+		q.session.Reply(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_FORBIDDEN, Error: "this control plane does not accept node requests"})
 		return
 	}
 	switch question := m.GetQuestion().(type) {
@@ -53,7 +53,7 @@ func (q *questions) take(ctx context.Context, m *configv1.Ask) {
 	case *configv1.Ask_EntityWrites:
 		q.background(ctx, m, func(ctx context.Context) *configv1.Answer { return q.write(ctx, m, question.EntityWrites) })
 	default:
-		q.session.Reply(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_INVALID, Error: "this control plane does not know the question"})
+		q.session.Reply(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_INVALID, Error: "this control plane does not support the request"})
 	}
 }
 
@@ -65,7 +65,7 @@ func (q *questions) background(ctx context.Context, m *configv1.Ask, answer func
 	select {
 	case q.slots <- struct{}{}:
 	default:
-		q.session.Reply(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_BUSY, Error: "the node asks too much at once"})
+		q.session.Reply(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_BUSY, Error: "too many concurrent requests from the node"})
 		return
 	}
 	q.service.work.Go(func() {
@@ -130,13 +130,13 @@ func (q *questions) judge(err error) (configv1.Answer_Outcome, string) {
 	case errors.Is(err, intake.ErrForbidden):
 		return configv1.Answer_OUTCOME_FORBIDDEN, cut(err.Error())
 	case errors.Is(err, store.ErrUnavailable):
-		q.service.log.Debug("request of a node needs the database", "node_id", q.session.NodeID(), "error", err)
+		q.service.log.Debug("node request needs the database", "node_id", q.session.NodeID(), "error", err)
 		return configv1.Answer_OUTCOME_BUSY, store.ErrUnavailable.Error()
 	case isError && (refused.Code == catalog.CodeUniqueViolation || refused.Code == catalog.CodePrimaryKeyViolation):
 		return configv1.Answer_OUTCOME_CONFLICT, cut(err.Error())
 	case isError || isViolation || errors.Is(err, intake.ErrInvalid):
 		return configv1.Answer_OUTCOME_INVALID, cut(err.Error())
 	}
-	q.service.log.Error("question of a node fails", "node_id", q.session.NodeID(), "error", err)
-	return configv1.Answer_OUTCOME_FAILED, "the control plane failed"
+	q.service.log.Error("node request failed", "node_id", q.session.NodeID(), "error", err)
+	return configv1.Answer_OUTCOME_FAILED, "internal control plane error"
 }

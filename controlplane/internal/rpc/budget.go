@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
 )
 
-var errTooMuch = errors.New("the node says too much")
+var errTooMuch = errors.New("the node exceeded its data rate limit")
 
 const (
 	// A node that keeps to the protocol says some words a second: two acknowledgements of

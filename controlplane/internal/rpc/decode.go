@@ -115,7 +115,7 @@ func cut(s string) string { return strings.ToValidUTF8(s[:min(len(s), 4*maxText)
 func introduce(link linkInfo, m *configv1.Hello) (hub.Hello, error) {
 	h := hub.Hello{NodeID: m.GetNodeId(), BootID: m.GetBootId(), Hostname: m.GetHostname(), Version: m.GetVersion(), Source: m.GetSource(), Labels: m.GetLabels()}
 	if size := proto.Size(m); size > maxHello {
-		return h, fmt.Errorf("hello has %d bytes, at most %d are taken", size, maxHello)
+		return h, fmt.Errorf("hello has %d bytes; the limit is %d", size, maxHello)
 	}
 	if _, err := uuid.Parse(h.NodeID); err != nil || len(h.NodeID) != 36 {
 		return h, errors.New("node_id: is not a UUID")

@@ -41,12 +41,12 @@ type Encoder struct {
 func NewEncoder(must []string) (*Encoder, error) {
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))
 	if err != nil {
-		return nil, fmt.Errorf("make compressor: %w", err)
+		return nil, fmt.Errorf("create compressor: %w", err)
 	}
 	small, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest),
 		zstd.WithEncoderCRC(false), zstd.WithEncoderDict(dictionary.One))
 	if err != nil {
-		return nil, fmt.Errorf("make compressor with dictionary 1: %w", err)
+		return nil, fmt.Errorf("create compressor with dictionary 1: %w", err)
 	}
 	e := &Encoder{zstd: z, small: small, must: map[string]bool{}}
 	for _, kind := range must {

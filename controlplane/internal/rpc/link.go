@@ -45,7 +45,7 @@ type linkInfo struct {
 func (c linkCredentials) ServerHandshake(accepted net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, ok := accepted.(*meteredConn)
 	if !ok {
-		return nil, nil, errors.New("the connection has had no TLS handshake")
+		return nil, nil, errors.New("the TLS handshake has not completed")
 	}
 	info := credentials.TLSInfo{State: conn.ConnectionState()}
 	info.SecurityLevel = credentials.PrivacyAndIntegrity

@@ -149,14 +149,14 @@ func (t *nodeStream) handle(message []byte) error {
 		return context.Cause(t.ctx)
 	}
 	if t.session == nil && len(message) > maxHello {
-		return status.Errorf(codes.InvalidArgument, "hello has %d bytes, at most %d are taken", len(message), maxHello)
+		return status.Errorf(codes.InvalidArgument, "hello has %d bytes; the limit is %d", len(message), maxHello)
 	}
 	m := &configv1.SyncRequest{}
 	if tooMany(message, m, t.session == nil) {
 		return status.Error(codes.InvalidArgument, "a message has too many parts")
 	}
 	if err := proto.Unmarshal(message, m); err != nil {
-		return status.Errorf(codes.InvalidArgument, "a message can't be decoded: %v", err)
+		return status.Errorf(codes.InvalidArgument, "cannot decode message: %v", err)
 	}
 	if t.session == nil {
 		return t.begin(m)
@@ -225,7 +225,7 @@ func (t *nodeStream) begin(first *configv1.SyncRequest) error {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
 	if hello.GetProtocolMin() > Protocol || hello.GetProtocolMax() < Protocol {
-		return status.Errorf(codes.FailedPrecondition, "the control plane speaks protocol %d, the node %d to %d", Protocol, hello.GetProtocolMin(), hello.GetProtocolMax())
+		return status.Errorf(codes.FailedPrecondition, "the control plane uses protocol %d, but the node supports %d to %d", Protocol, hello.GetProtocolMin(), hello.GetProtocolMax())
 	}
 	if err := t.admit(t.link, h.NodeID); err != nil {
 		return err
@@ -245,7 +245,7 @@ func (t *nodeStream) begin(first *configv1.SyncRequest) error {
 	}
 	if t.members != nil {
 		if err := t.members.Adopt(t.stream.Context(), t.link.State); err != nil {
-			t.log.Warn("a node that has joined is not kept", "error", err)
+			t.log.Warn("failed to store a joined node", "error", err)
 		}
 	}
 	t.life.session.Store(session)
@@ -261,7 +261,7 @@ func (s *service) admit(link linkInfo, nodeID string) error {
 		return nil
 	}
 	if err := s.members.Admit(link.State, nodeID); err != nil {
-		s.log.Warn("a node is refused", "node_id", nodeID, "error", err)
+		s.log.Warn("node rejected", "node_id", nodeID, "error", err)
 		return joinStatus(err)
 	}
 	return nil

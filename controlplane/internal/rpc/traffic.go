@@ -40,11 +40,11 @@ func (s *service) confirm(session *hub.Session, b *configv1.Beat) {
 	}
 }
 
-var errPairs = errors.New("traffic with half a pair")
+var errPairs = errors.New("traffic report has an incomplete pair")
 
 func toSlices(m *configv1.Traffic) ([]traffic.Slice, error) {
 	if len(m.GetSlices()) > traffic.MaxSlices {
-		return nil, errors.New("traffic has too many slices")
+		return nil, errors.New("traffic report has too many slices")
 	}
 	out := make([]traffic.Slice, len(m.GetSlices()))
 	for i, in := range m.GetSlices() {

@@ -34,14 +34,14 @@ func (v *vitals) judge(now time.Time) string {
 		return "no heartbeat"
 	}
 	if since := v.sending.Load(); since != 0 && time.Duration(at-since) > stall {
-		return "the node does not read what it is sent"
+		return "the node is not reading its stream"
 	}
 	if s := v.session.Load(); s != nil && s.Ended() {
 		if v.over.IsZero() {
 			v.over = now
 		}
 		if now.Sub(v.over) > goodbyeTime {
-			return "the session is over"
+			return "the session has ended"
 		}
 	}
 	return ""

@@ -9,8 +9,8 @@ import (
 
 // Reasons against a delta.
 var (
-	errTorn  = errors.New("the position is of another past")
-	errLarge = errors.New("the delta is large")
+	errTorn  = errors.New("the position belongs to a different history")
+	errLarge = errors.New("the delta is too large")
 )
 
 // frames are the deltas that are kept encoded: nodes that lag do so by different

@@ -74,7 +74,7 @@ func (s *Spool) close() {
 }
 
 // errTorn can't happen: what is read was written by the same process.
-var errTorn = errors.New("spool is torn")
+var errTorn = errors.New("spool is truncated")
 
 // Each calls fn with the records in their order, until it returns an error. A record is
 // valid during the call.

@@ -91,7 +91,7 @@ func Require(ctx context.Context, s *settings.Settings) error {
 	if s.String("store_url") != "" {
 		return fmt.Errorf("store_url: there is no store in %s", backend)
 	}
-	return fmt.Errorf("there is no store %s: say with --prefix where the control plane has it", backend)
+	return fmt.Errorf("there is no store %s: set --prefix to the control plane's prefix", backend)
 }
 
 // OpenAudit opens the audit log of a store.

@@ -12,7 +12,7 @@ var (
 	// ErrInUse means that another process has the store open.
 	ErrInUse = errors.New("store is in use by another process")
 	// ErrKey means that the store is encrypted with another key than those given.
-	ErrKey = errors.New("store can't be decrypted")
+	ErrKey = errors.New("store cannot be decrypted")
 	// ErrNewer means that a newer version of the product wrote the store.
 	ErrNewer = errors.New("store was written by a newer version")
 )
@@ -38,7 +38,7 @@ var (
 	ErrFull = errors.New("no disk space is left for the store")
 	// ErrWrongKind means that a streamed kind was written as a local one, or the
 	// other way round.
-	ErrWrongKind = errors.New("kind is kept the other way")
+	ErrWrongKind = errors.New("mismatch between local and replicated entity type")
 )
 
 // ConflictError says which exclusive index entry belongs to another entity.

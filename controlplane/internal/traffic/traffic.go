@@ -135,16 +135,16 @@ func New(o Options) *Store {
 // Check says what is wrong with slices of a node.
 func Check(list []Slice) error {
 	if len(list) > MaxSlices {
-		return fmt.Errorf("traffic has %d slices, more than %d", len(list), MaxSlices)
+		return fmt.Errorf("traffic report has %d slices; the limit is %d", len(list), MaxSlices)
 	}
 	n := 0
 	for i := range list {
 		s := &list[i]
 		if s.Sequence == 0 || s.Age < 0 || s.Length < 0 {
-			return errors.New("traffic has a slice without sequence or with a negative time")
+			return errors.New("traffic report has a slice without a sequence number or with a negative time")
 		}
 		if n += len(s.Cells); n > MaxCells {
-			return fmt.Errorf("traffic has more than %d series", MaxCells)
+			return fmt.Errorf("traffic report has more than %d series", MaxCells)
 		}
 		for j := range s.Cells {
 			if err := s.Cells[j].check(); err != nil {
@@ -158,18 +158,18 @@ func Check(list []Slice) error {
 func (c *Cell) check() error {
 	for _, id := range []string{c.Workspace, c.Service, c.Route} {
 		if len(id) > 36 {
-			return errors.New("traffic of an id that is none")
+			return errors.New("traffic report has an invalid id")
 		}
 	}
 	for _, s := range c.Statuses {
 		if s.Of > 999 {
-			return fmt.Errorf("traffic of the status %d", s.Of)
+			return fmt.Errorf("traffic report has invalid status %d", s.Of)
 		}
 	}
 	for _, list := range [][]Count{c.Total, c.Upstream, c.Gateway} {
 		for i, b := range list {
 			if b.Of >= sketch.Buckets || i > 0 && list[i-1].Of >= b.Of {
-				return errors.New("traffic with a latency in no bucket")
+				return errors.New("traffic report has an invalid latency bucket")
 			}
 		}
 	}

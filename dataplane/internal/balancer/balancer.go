@@ -90,7 +90,7 @@ func systemResolver(log hclog.Logger) *resolver.Resolver {
 	o := resolver.Options{Hosts: "/etc/hosts", Logger: log}
 	r, err := resolver.New(o)
 	if err != nil {
-		log.Warn("name servers are not known", "error", err)
+		log.Warn("cannot determine the DNS servers", "error", err)
 		o.ResolvConf = os.DevNull
 		if r, err = resolver.New(o); err != nil {
 			panic(err) // an empty file can be read

@@ -350,7 +350,7 @@ func TestOutliers(t *testing.T) {
 		if !out(1) {
 			t.Error("three failures in a row do not eject")
 		}
-		if h := stateOf(u, "t1"); h.Health != balancer.Unhealthy || h.Why != "outlier detection" || h.Detail != "3 failures in a row" {
+		if h := stateOf(u, "t1"); h.Health != balancer.Unhealthy || h.Why != "outlier detection" || h.Detail != "3 consecutive failures" {
 			t.Errorf("%+v", h)
 		}
 		for range 10 {

@@ -48,7 +48,7 @@ func (u *Upstream) judge(d *entity.OutlierDetection, a *address, failed bool) {
 		o.bad++
 		switch {
 		case d.ConsecutiveErrors > 0 && o.inARow >= d.ConsecutiveErrors:
-			detail = fmt.Sprintf("%d failures in a row", o.inARow)
+			detail = fmt.Sprintf("%d consecutive failures", o.inARow)
 		case d.ErrorPercent > 0 && o.all >= d.MinRequests && float64(o.bad)*100 >= d.ErrorPercent*float64(o.all):
 			detail = fmt.Sprintf("%d of %d requests failed", o.bad, o.all)
 		}
@@ -86,7 +86,7 @@ func (u *Upstream) eject(d *entity.OutlierDetection, a *address, detail string, 
 	o.inARow, o.all, o.bad, o.from = 0, 0, 0, time.Time{}
 	if float64(out)*100 > d.MaxEjectedPercent*float64(total) {
 		if u.group.b.log.IsDebug() {
-			u.group.b.log.Debug("target is not ejected, too much of its upstream would be", "upstream", u.Entity.Name, "target", s.key.target, "address", s.address, "detail", detail)
+			u.group.b.log.Debug("target not ejected: the upstream's ejection limit is reached", "upstream", u.Entity.Name, "target", s.key.target, "address", s.address, "detail", detail)
 		}
 		return
 	}
@@ -101,5 +101,5 @@ func (u *Upstream) eject(d *entity.OutlierDetection, a *address, detail string, 
 	s.rampFrom.Store(until.UnixNano())
 	s.ejected.Store(until.UnixNano())
 	u.group.changed()
-	u.group.b.log.Warn("target is ejected", "upstream", u.Entity.Name, "target", s.key.target, "address", s.address, "detail", detail, "for", took.String())
+	u.group.b.log.Warn("target ejected", "upstream", u.Entity.Name, "target", s.key.target, "address", s.address, "detail", detail, "for", took.String())
 }

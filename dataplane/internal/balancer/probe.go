@@ -111,7 +111,7 @@ func (p *prober) check(ctx context.Context, u *Upstream, s *state) {
 		outcome = Failed
 	}
 	if err != nil && u.group.b.log.IsDebug() {
-		u.group.b.log.Debug("check failed", "upstream", u.Entity.Name, "target", s.key.target, "address", s.address, "error", err)
+		u.group.b.log.Debug("health check failed", "upstream", u.Entity.Name, "target", s.key.target, "address", s.address, "error", err)
 	}
 	if s.health.note(s, outcome, code, &c.Healthy, &c.Unhealthy, byChecks) {
 		u.changed(s)
@@ -134,7 +134,7 @@ func (p *prober) probe(ctx context.Context, u *Upstream, s *state) (code int, er
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.Type+"://"+s.address+c.HTTPPath, nil)
 	if err != nil {
-		return 0, fmt.Errorf("make check: %w", err)
+		return 0, fmt.Errorf("create health check: %w", err)
 	}
 	req.Header.Set("User-Agent", "") // checks have the user's fields only, as Kong's
 	for name, values := range c.Headers {
@@ -170,7 +170,7 @@ func (p *prober) probeGRPC(ctx context.Context, c *entity.ActiveCheck, u *Upstre
 		grpc.WithAuthority(u.checkHost(s)),
 	)
 	if err != nil {
-		return 0, fmt.Errorf("make check: %w", err)
+		return 0, fmt.Errorf("create health check: %w", err)
 	}
 	defer func() { _ = conn.Close() }()
 	for name, values := range c.Headers {

@@ -63,7 +63,7 @@ func (c control) Lease(ctx context.Context, requests []pdk.LeaseRequest) ([]pdk.
 		return nil, err
 	}
 	if len(a.GetGrants()) != len(requests) {
-		return nil, fmt.Errorf("the control plane answers %d of %d lease requests", len(a.GetGrants()), len(requests))
+		return nil, fmt.Errorf("the control plane responded to %d of %d lease requests", len(a.GetGrants()), len(requests))
 	}
 	out := make([]pdk.LeaseGrant, len(requests))
 	for i, g := range a.GetGrants() {
@@ -101,7 +101,7 @@ func outcome(a *configv1.Answer) error {
 	case configv1.Answer_OUTCOME_BUSY:
 		err = pdk.ErrControlBusy
 	default:
-		return fmt.Errorf("ask the control plane: %s", a.GetError())
+		return fmt.Errorf("control plane request: %s", a.GetError())
 	}
 	if a.GetError() == "" {
 		return err
@@ -162,7 +162,7 @@ func (a *asking) ask(ctx context.Context, m *configv1.Ask) (*configv1.Answer, er
 	case <-a.ended:
 		return nil, pdk.ErrControlAway
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: no answer: %w", pdk.ErrControlAway, ctx.Err())
+		return nil, fmt.Errorf("%w: no response: %w", pdk.ErrControlAway, ctx.Err())
 	}
 }
 

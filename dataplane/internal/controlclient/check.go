@@ -128,7 +128,7 @@ func (c *Client) checkBucket(ctx context.Context, number int, scratch *roothash.
 			wrong = []key{{}}
 		}
 		for _, k := range wrong {
-			c.found(k, "its bytes in memory have changed")
+			c.found(k, "its data is corrupted in memory")
 		}
 		if c.state.position == before {
 			// The bytes are what they were: a hash had changed, and has been computed anew.
@@ -164,16 +164,16 @@ func (c *Client) checkBucket(ctx context.Context, number int, scratch *roothash.
 	u := config.Update{From: before, To: c.state.position, Changes: heal, Source: c.Facts().Source}
 	reasons, err := c.build(ctx, u)
 	if err != nil {
-		c.log.Error("what differs in memory can not be built again", "error", err, "reason", first(reasons))
+		c.log.Error("failed to rebuild entities corrupted in memory", "error", err, "reason", first(reasons))
 		return false, done
 	}
-	c.log.Info("what differed in memory was built again", "entities", len(heal))
+	c.log.Info("rebuilt entities corrupted in memory", "entities", len(heal))
 	c.update(func(f *Facts) { f.Integrity.Repaired += len(heal) })
 	return false, done
 }
 
 func (c *Client) found(k key, what string) {
-	c.log.Error("an entity is not what was applied", "kind", k.kind, "id", k.id, "reason", what)
+	c.log.Error("entity differs from the applied configuration", "kind", k.kind, "id", k.id, "reason", what)
 	c.update(func(f *Facts) {
 		f.Integrity.Found++
 		f.Integrity.Last = config.EntityError{Kind: k.kind, ID: k.id, Message: what}

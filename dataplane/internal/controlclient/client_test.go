@@ -332,7 +332,7 @@ func TestWhatIsNotApplied(t *testing.T) {
 		"another start":  {func(s *stream) { s.frame(at(7, base), at(8, base), put("9", "x")) }, configv1.Ack_STATE_DIVERGED, ""},
 		"another root":   {func(s *stream) { s.frame(at(1, base), at(2, entities{"9": "y"}), put("9", "x")) }, configv1.Ack_STATE_DIVERGED, ""},
 		"can't be built": {func(s *stream) { s.snapshot(2, entities{"bad": "x", "1": "a", "2": "b", "3": "c"}, true) }, configv1.Ack_STATE_REJECTED, "no such thing"},
-		"nothing left":   {func(s *stream) { s.snapshot(2, entities{}, false) }, configv1.Ack_STATE_REJECTED, "does not say that this is meant"},
+		"nothing left":   {func(s *stream) { s.snapshot(2, entities{}, false) }, configv1.Ack_STATE_REJECTED, "without confirmation"},
 		"little left":    {func(s *stream) { s.snapshot(2, entities{"1": "a"}, false) }, configv1.Ack_STATE_REJECTED, "3 of 4"},
 		"twice in a whole": {func(s *stream) {
 			s.say(&configv1.SyncResponse{Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: &configv1.SnapshotChunk{

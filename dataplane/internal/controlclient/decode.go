@@ -32,7 +32,7 @@ type decoder struct {
 func newDecoder() (*decoder, error) {
 	z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxRaw), zstd.WithDecoderDicts(dictionary.One))
 	if err != nil {
-		return nil, fmt.Errorf("make decompressor: %w", err)
+		return nil, fmt.Errorf("create decompressor: %w", err)
 	}
 	return &decoder{zstd: z, kinds: map[string]string{}}, nil
 }
@@ -45,20 +45,20 @@ func (d *decoder) decode(plain []*configv1.Change, encoding string, payload []by
 		return d.convert(plain)
 	case encodingZstd, encodingZstd1:
 	default:
-		return nil, fmt.Errorf("encoding %q is not known", encoding)
+		return nil, fmt.Errorf("unknown encoding %q", encoding)
 	}
 	if rawLength > maxRaw {
-		return nil, fmt.Errorf("it would have %d bytes", rawLength)
+		return nil, fmt.Errorf("decompressed size of %d bytes is too large", rawLength)
 	}
 	raw, err := d.zstd.DecodeAll(payload, make([]byte, 0, rawLength))
 	if err != nil {
 		return nil, fmt.Errorf("decompress: %w", err)
 	}
 	if uint64(len(raw)) != rawLength {
-		return nil, fmt.Errorf("it has %d bytes decompressed, not %d", len(raw), rawLength)
+		return nil, fmt.Errorf("decompressed to %d bytes, expected %d", len(raw), rawLength)
 	}
 	if sum := sha256.Sum256(raw); checksum != nil && !bytes.Equal(sum[:], checksum) {
-		return nil, errors.New("checksum differs")
+		return nil, errors.New("checksum mismatch")
 	}
 	list := &configv1.ChangeList{}
 	if err := proto.Unmarshal(raw, list); err != nil {
@@ -77,7 +77,7 @@ func (d *decoder) convert(in []*configv1.Change) ([]config.Change, error) {
 		case configv1.Change_OP_DELETE:
 			out[i].Op, out[i].Body = config.Delete, nil
 		default:
-			return nil, fmt.Errorf("change %d of %s %s says not what to do", i, c.GetKind(), c.GetId())
+			return nil, fmt.Errorf("change %d of %s %s has no operation", i, c.GetKind(), c.GetId())
 		}
 	}
 	return out, nil

@@ -78,7 +78,7 @@ func sortShorts(b []byte) {
 func (s *session) tellBuckets() error {
 	s.c.lock()
 	if wrong := s.c.state.proveAll(); wrong > 0 {
-		s.c.log.Error("entities are not what was applied", "entities", wrong)
+		s.c.log.Error("entities differ from the applied configuration", "entities", wrong)
 		at := s.c.state.position
 		s.c.update(func(f *Facts) {
 			f.Position = at
@@ -128,7 +128,7 @@ func (s *session) manifest(m *configv1.Manifest) error {
 	}
 	for _, c := range m.GetChunks() {
 		if int(c.GetFirstKind()) >= len(m.GetKinds()) {
-			return badMessage("manifest", fmt.Errorf("there is no kind %d", c.GetFirstKind()))
+			return badMessage("manifest", fmt.Errorf("unknown entity type %d", c.GetFirstKind()))
 		}
 	}
 	a := &assembly{to: to, chunks: make([]chunk, len(m.GetChunks()))}

@@ -22,7 +22,7 @@ const maxChunks = 1 << 16
 // errNotMeant is the reason against a snapshot that takes away more than half of what there is,
 // however little that is, and does not bring as much, from a control plane that does not say
 // that this is meant.
-var errNotMeant = errors.New("the snapshot takes most entities away and does not say that this is meant")
+var errNotMeant = errors.New("the snapshot deletes most entities without confirmation")
 
 // assembly is a snapshot, or a large delta, of which some chunks are there.
 type assembly struct {
@@ -86,7 +86,7 @@ func (s *session) chunk(ctx context.Context, m *configv1.SnapshotChunk) error {
 		a.dropped = m.GetDropped()
 	}
 	if m.GetIndex() < a.next || m.GetIndex() >= uint32(len(a.chunks)) {
-		return badMessage("snapshot", errors.New("chunks are not in order"))
+		return badMessage("snapshot", errors.New("chunks are out of order"))
 	}
 	changes, err := s.c.decoder.decode(m.GetChanges(), m.GetEncoding(), m.GetPayload(), m.GetRawLength(), m.GetChecksum())
 	if err != nil {
@@ -152,17 +152,17 @@ func (s *session) applyLocked(ctx context.Context, u *config.Update, dropped []b
 		return configv1.Ack_STATE_REJECTED, []config.EntityError{{Message: why}}, nil
 	}
 	if at := c.state.position; u.To.Lineage == at.Lineage && u.To.Generation < at.Generation {
-		return configv1.Ack_STATE_REJECTED, []config.EntityError{{Message: fmt.Sprintf("the generation %d is lower than that of what is served, %d", u.To.Generation, at.Generation)}}, nil
+		return configv1.Ack_STATE_REJECTED, []config.EntityError{{Message: fmt.Sprintf("generation %d is lower than the active generation %d", u.To.Generation, at.Generation)}}, nil
 	}
 	s.drop(u, dropped)
 	next, err := c.state.next(u)
 	if err != nil {
-		c.log.Warn("configuration is not what it says; asking for a repair", "revision", u.To.Revision, "error", err)
+		c.log.Warn("configuration failed verification; requesting a repair", "revision", u.To.Revision, "error", err)
 		return configv1.Ack_STATE_DIVERGED, nil, nil
 	}
 	if u.Whole && !meant {
 		if had, lost := c.state.count(), c.state.losing(next); lost*2 > had && next.count() < had {
-			return configv1.Ack_STATE_REJECTED, []config.EntityError{{Message: fmt.Sprintf("%v: %d of %d; to say it, load the configuration with POST /config", errNotMeant, lost, had)}}, nil
+			return configv1.Ack_STATE_REJECTED, []config.EntityError{{Message: fmt.Sprintf("%v: %d of %d; to confirm, load the configuration with POST /config", errNotMeant, lost, had)}}, nil
 		}
 	}
 	reasons, err := c.build(ctx, *u)

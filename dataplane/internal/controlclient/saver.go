@@ -170,7 +170,7 @@ func (s *saver) robbed(now time.Time) bool {
 	if s.cache == nil || s.cache.There() {
 		return false
 	}
-	s.log.Warn("files of the disk cache are gone, and are written again")
+	s.log.Warn("disk cache files are missing; rewriting them")
 	return true
 }
 
@@ -221,7 +221,7 @@ func (s *saver) save(u unsaved, c *Client) {
 
 func (s *saver) failed(err error, c *Client) {
 	if !s.broken {
-		s.log.Error("configuration is not on disk: a restart without the control plane would serve an older one", "error", err)
+		s.log.Error("failed to save the configuration to disk: a restart without the control plane would serve an older one", "error", err)
 	}
 	s.broken, s.again = true, time.Now().Add(retrySave)
 	s.written = config.Position{}
@@ -241,7 +241,7 @@ func (s *saver) sync(c *Client) {
 	}
 	s.onDisk(p)
 	if s.broken {
-		s.log.Info("configuration is on disk again", "revision", p.Revision)
+		s.log.Info("disk cache writes have recovered", "revision", p.Revision)
 	}
 	s.broken = false
 	c.update(func(f *Facts) { f.CacheError = "" })

@@ -16,8 +16,8 @@ import (
 
 // Errors that make the node ask for a repair.
 var (
-	errStart = errors.New("frame does not start at the position that is served")
-	errRoot  = errors.New("entities have another root than the position says")
+	errStart = errors.New("frame does not start at the current position")
+	errRoot  = errors.New("the entities do not match the position's root hash")
 )
 
 type key struct{ kind, id string }
@@ -93,7 +93,7 @@ func (s *state) next(u *config.Update) (*state, error) {
 		return s.whole(u)
 	}
 	if u.From != s.position {
-		return nil, fmt.Errorf("%w: it starts at %s, served is %s", errStart, u.From, s.position)
+		return nil, fmt.Errorf("%w: it starts at %s, expected %s", errStart, u.From, s.position)
 	}
 	sum := s.tree.Sum()
 	n := &state{position: u.To, tree: s.tree, buckets: s.buckets, sequence: s.sequence + 1, pending: make([]pending, 0, len(u.Changes))}
@@ -138,7 +138,7 @@ func (s *state) whole(u *config.Update) (*state, error) {
 		before := len(b)
 		b[key{c.Kind, c.ID}] = entry{hash: hashes[i], body: c.Body, must: c.MustUnderstand}
 		if len(b) == before || c.Op != config.Put {
-			return nil, fmt.Errorf("%w: %s %s is there twice or removed", errRoot, c.Kind, c.ID)
+			return nil, fmt.Errorf("%w: %s %s is duplicated or deleted", errRoot, c.Kind, c.ID)
 		}
 		n.tree.Add(c.Kind, c.ID, hashes[i])
 	}

@@ -169,9 +169,9 @@ func (g *Guard) trip() {
 			first = min(first, r.Crashes[i].Revision)
 		}
 	}
-	reason := fmt.Sprintf("the process has ended %d times within a minute of applying it", len(r.Crashes))
+	reason := fmt.Sprintf("the process exited %d times within a minute of applying it", len(r.Crashes))
 	if said := g.lastWords(); said != "" {
-		reason += ", the last time with: " + said
+		reason += ", most recently with: " + said
 	}
 	r.Refused, r.Crashes = &refused{first, last, reason}, nil
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/roothash"
 )
 
-var errShort = errors.New("record ends early")
+var errShort = errors.New("truncated record")
 
 func appendText[T string | []byte](b []byte, s T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)

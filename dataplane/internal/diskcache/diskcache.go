@@ -333,14 +333,14 @@ func (c *Cache) base(p config.Position, changes []config.Change) error {
 	c.serial, c.mostLog, c.position = serial, max(size/2, leastLog), p
 	f, err := os.OpenFile(c.path(serial, "log"), os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
-		return fmt.Errorf("make disk cache log: %w", err)
+		return fmt.Errorf("create disk cache log: %w", err)
 	}
 	if _, err = f.WriteString(c.sealer.logMagic()); err == nil {
 		err = f.Sync()
 	}
 	if err != nil {
 		_ = f.Close()
-		return fmt.Errorf("make disk cache log: %w", err)
+		return fmt.Errorf("create disk cache log: %w", err)
 	}
 	c.log, c.logSize = f, int64(len(logMagic))
 	if err := syncDir(c.dir); err != nil {
@@ -428,7 +428,7 @@ func readRecord(r io.Reader) ([]byte, error) {
 		}
 	}
 	if crc32.Checksum(payload, table) != binary.LittleEndian.Uint32(head[4:]) {
-		return nil, errors.New("checksum differs")
+		return nil, errors.New("checksum mismatch")
 	}
 	return payload, nil
 }

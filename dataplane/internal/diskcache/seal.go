@@ -15,9 +15,9 @@ const (
 )
 
 var (
-	errNotSealed = errors.New("it is not encrypted, although a key is set (cache_encryption_key); cache_encryption_key_previous=none takes it")
+	errNotSealed = errors.New("it is not encrypted, but cache_encryption_key is set; set cache_encryption_key_previous=none to migrate it")
 	errSealed    = errors.New("it is encrypted, and no key is set (cache_encryption_key, cache_encryption_key_previous)")
-	errOpen      = errors.New("it was changed, or encrypted with another key than cache_encryption_key; cache_encryption_key_previous takes the one before")
+	errOpen      = errors.New("it was modified, or encrypted with another key; set cache_encryption_key_previous to the key used before cache_encryption_key")
 )
 
 // sealer encrypts the payloads of records with AES-256-GCM; a nil one does not. Each is
@@ -29,7 +29,7 @@ func newSealer(key []byte) (*sealer, error) {
 		return nil, nil //nolint:nilnil // a nil sealer is one
 	}
 	if len(key) != 32 {
-		return nil, fmt.Errorf("the key has %d bytes, want 32", len(key))
+		return nil, fmt.Errorf("the key has %d bytes, expected 32", len(key))
 	}
 	block, err := aes.NewCipher(key)
 	if err != nil {

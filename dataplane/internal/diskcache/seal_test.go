@@ -77,7 +77,7 @@ func TestCacheInClearIsNotTrusted(t *testing.T) {
 	dir := t.TempDir()
 	newWriter(t, dir).put(true, "one")
 	got := loadKeyed(t, dir, keyA)
-	if !got.Update.To.IsZero() || len(got.Faults) != 1 || !strings.Contains(got.Faults[0], "not encrypted, although a key is set") {
+	if !got.Update.To.IsZero() || len(got.Faults) != 1 || !strings.Contains(got.Faults[0], "not encrypted, but cache_encryption_key is set") {
 		t.Errorf("loaded %v %v", got.Update.To, got.Faults)
 	}
 }

@@ -97,7 +97,7 @@ func decodeBase(r io.Reader, sealed *sealer) (*state, error) {
 		n += len(p.changes)
 	}
 	if uint64(n) != count {
-		return nil, fmt.Errorf("%d entities, the header says %d", n, count)
+		return nil, fmt.Errorf("found %d entities, but the header declares %d", n, count)
 	}
 	s.changes, s.hashes = make([]config.Change, 0, n), make([]roothash.Hash, 0, n)
 	for _, p := range portions {
@@ -107,7 +107,7 @@ func decodeBase(r io.Reader, sealed *sealer) (*state, error) {
 		}
 	}
 	if s.tree.Root() != s.position.Root {
-		return nil, errors.New("the entities do not have the root that the header names")
+		return nil, errors.New("the entities do not match the header's root hash")
 	}
 	return s, nil
 }
@@ -125,7 +125,7 @@ func (p *portion) decode() {
 	for len(d.b) > 0 && d.err == nil {
 		c := d.change()
 		if d.err == nil && c.Op != config.Put {
-			d.err = errors.New("an entity is removed")
+			d.err = errors.New("unexpected entity deletion")
 		}
 		if d.err == nil {
 			p.changes, p.hashes = append(p.changes, c), append(p.hashes, roothash.Entity(c.Kind, c.ID, c.Body))
@@ -187,7 +187,7 @@ func (s *state) replay(path string, sealed *sealer, exclude func(config.Position
 			return good, ""
 		}
 		if err != nil {
-			return good, fmt.Sprintf("disk cache %s: cut after %d bytes: %v", name, good, err)
+			return good, fmt.Sprintf("disk cache %s: truncated after %d bytes: %v", name, good, err)
 		}
 		d := decoder{b: payload}
 		from, to := d.position(), d.position()
@@ -196,7 +196,7 @@ func (s *state) replay(path string, sealed *sealer, exclude func(config.Position
 			changes = append(changes, d.change())
 		}
 		if d.err != nil || from != s.position {
-			return good, fmt.Sprintf("disk cache %s: cut after %d bytes: the update does not follow", name, good)
+			return good, fmt.Sprintf("disk cache %s: truncated after %d bytes: the update is out of sequence", name, good)
 		}
 		if exclude(to) {
 			return good, ""
@@ -204,7 +204,7 @@ func (s *state) replay(path string, sealed *sealer, exclude func(config.Position
 		undo := s.applyAll(changes)
 		if s.tree.Root() != to.Root {
 			undo()
-			return good, fmt.Sprintf("disk cache %s: cut after %d bytes: the entities do not have the update's root", name, good)
+			return good, fmt.Sprintf("disk cache %s: truncated after %d bytes: the entities do not match the update's root hash", name, good)
 		}
 		s.position = to
 		good += size

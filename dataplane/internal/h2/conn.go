@@ -479,10 +479,10 @@ func (c *Conn) handleAll(wantPreface *bool) error {
 	}
 	if len(c.out) > 4*maxPending && err == nil {
 		// Answers to pings and the like that the peer does not read.
-		err = &ConnError{EnhanceYourCalm, "too much is asked for and not read"}
+		err = &ConnError{EnhanceYourCalm, "too many queued frames: peer is not reading"}
 	}
 	if c.o.Server && c.vain > VainStreams*c.o.MaxStreams && err == nil {
-		err = &ConnError{EnhanceYourCalm, "streams are reset faster than they could be answered"}
+		err = &ConnError{EnhanceYourCalm, "too many rapid stream resets"}
 	}
 	c.flushSoonLocked()
 	c.mu.Unlock()

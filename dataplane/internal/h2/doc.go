@@ -54,15 +54,15 @@ var (
 	ErrClosed = errors.New("connection is closed")
 	// ErrUnsent means that the peer has not handled anything of the stream: it may be sent
 	// again.
-	ErrUnsent = errors.New("peer did not take the stream")
+	ErrUnsent = errors.New("peer refused the stream")
 	// ErrTimeout means that nothing moved in time.
-	ErrTimeout = errors.New("peer is silent")
+	ErrTimeout = errors.New("timed out reading from peer")
 	// ErrStalled means that the peer does not take what is sent to it.
-	ErrStalled = errors.New("peer does not take what is sent")
+	ErrStalled = errors.New("timed out writing to peer")
 	// ErrTooLarge means that a response's head is larger than allowed.
-	ErrTooLarge = errors.New("head of the response is too large")
+	ErrTooLarge = errors.New("response headers are too large")
 	// ErrMalformed means that a client does not send the body that it has announced.
-	ErrMalformed = errors.New("body has another length than was announced")
+	ErrMalformed = errors.New("body length does not match Content-Length")
 	// ErrEnded means that this side has ended the stream already.
 	ErrEnded = errors.New("stream has ended")
 )

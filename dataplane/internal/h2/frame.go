@@ -82,7 +82,7 @@ func (f *frame) unpad() ([]byte, *ConnError) {
 		return p, nil
 	}
 	if len(p) == 0 {
-		return nil, &ConnError{FrameSizeError, "padded frame without a length of padding"}
+		return nil, &ConnError{FrameSizeError, "padded frame has no pad length"}
 	}
 	n := int(p[0])
 	if p = p[1:]; n > len(p) {

@@ -10,7 +10,7 @@ func (c *Conn) handleLocked(f *frame) *ConnError {
 	case !c.settled && (f.kind != frameSettings || f.has(flagAck)):
 		return protocol("the first frame is not SETTINGS")
 	case c.block.open && (f.kind != frameContinuation || f.stream != c.block.stream):
-		return protocol("a head is cut by another frame")
+		return protocol("header block interrupted by another frame")
 	}
 	switch f.kind {
 	case frameData:
@@ -32,7 +32,7 @@ func (c *Conn) handleLocked(f *frame) *ConnError {
 	case frameWindow:
 		return c.windowLocked(f)
 	case framePushPromise:
-		return protocol("a push that nobody asked for")
+		return protocol("unexpected PUSH_PROMISE")
 	}
 	return nil // of an extension
 }
@@ -87,12 +87,12 @@ func (c *Conn) dataLocked(f *frame) *ConnError {
 	size := len(f.payload)
 	switch {
 	case f.stream == 0:
-		return protocol("DATA without a stream")
+		return protocol("DATA on stream 0")
 	case c.idle(f.stream):
-		return protocol("DATA of a stream that was not opened")
+		return protocol("DATA on an idle stream")
 	}
 	if c.window -= int64(size); c.window < 0 {
-		return &ConnError{FlowControlError, "more is sent than the connection has room for"}
+		return &ConnError{FlowControlError, "connection flow-control window exceeded"}
 	}
 	p, err := f.unpad()
 	if err != nil {
@@ -165,7 +165,7 @@ func (c *Conn) endInLocked(s *Stream) {
 
 func (c *Conn) headersLocked(f *frame) *ConnError {
 	if f.stream == 0 || c.o.Server && f.stream%2 == 0 {
-		return protocol("HEADERS of stream %d", f.stream)
+		return protocol("unexpected HEADERS on stream %d", f.stream)
 	}
 	p, err := f.unpad()
 	if err != nil {
@@ -176,7 +176,7 @@ func (c *Conn) headersLocked(f *frame) *ConnError {
 	b.stream, b.end, b.frames = f.stream, f.has(flagEndStream), 0
 	if f.has(flagPriority) {
 		if len(p) < prioritySize {
-			return &ConnError{FrameSizeError, "HEADERS without their priority"}
+			return &ConnError{FrameSizeError, "HEADERS with truncated priority fields"}
 		}
 		b.selfish = binary.BigEndian.Uint32(p)&maxID == f.stream
 		p = p[prioritySize:]
@@ -192,11 +192,11 @@ func (c *Conn) headersLocked(f *frame) *ConnError {
 func (c *Conn) continuationLocked(f *frame) *ConnError {
 	b := &c.block
 	if !b.open {
-		return protocol("CONTINUATION of nothing")
+		return protocol("unexpected CONTINUATION")
 	}
 	b.frames++
 	if b.bytes = append(b.bytes, f.payload...); len(b.bytes) > maxBlock || b.frames > maxContinuations {
-		return &ConnError{EnhanceYourCalm, "head is too large"}
+		return &ConnError{EnhanceYourCalm, "header block is too large"}
 	}
 	if !f.has(flagEndHeaders) {
 		return nil
@@ -223,11 +223,11 @@ func (c *Conn) headedLocked(block []byte) *ConnError {
 	case s == nil && c.idle(b.stream) && c.o.Server:
 		return c.requestLocked()
 	case s == nil && c.idle(b.stream):
-		return protocol("HEADERS of a stream that was not opened")
+		return protocol("HEADERS on an idle stream")
 	case s == nil && (!c.o.Server || c.wasReset(b.stream) || b.stream > c.lastID):
 		return nil
 	case s == nil:
-		return &ConnError{StreamClosed, "HEADERS of a stream that has ended"}
+		return &ConnError{StreamClosed, "HEADERS on a closed stream"}
 	case s.malformed:
 	case s.inEnded:
 		c.spoilLocked(b.stream, StreamClosed)
@@ -259,7 +259,7 @@ func (c *Conn) requestLocked() *ConnError {
 		c.spoilLocked(b.stream, ProtocolError)
 		return nil
 	case c.running >= 4*c.o.MaxStreams:
-		return &ConnError{EnhanceYourCalm, "streams are opened and reset faster than they end"}
+		return &ConnError{EnhanceYourCalm, "streams are opened and reset faster than they complete"}
 	case c.remote >= c.o.MaxStreams:
 		c.spoilLocked(b.stream, RefusedStream)
 		return nil
@@ -314,15 +314,15 @@ const maxInterim = 16
 func (c *Conn) priorityLocked(f *frame) *ConnError {
 	switch {
 	case f.stream == 0:
-		return protocol("PRIORITY without a stream")
+		return protocol("PRIORITY on stream 0")
 	case len(f.payload) != prioritySize:
 		if c.idle(f.stream) {
-			return &ConnError{FrameSizeError, "PRIORITY of another size"}
+			return &ConnError{FrameSizeError, "invalid PRIORITY length"}
 		}
 		c.spoilLocked(f.stream, FrameSizeError)
 	case binary.BigEndian.Uint32(f.payload)&maxID == f.stream:
 		if c.idle(f.stream) {
-			return protocol("stream that depends on itself")
+			return protocol("stream depends on itself")
 		}
 		c.spoilLocked(f.stream, ProtocolError)
 	}
@@ -332,9 +332,9 @@ func (c *Conn) priorityLocked(f *frame) *ConnError {
 func (c *Conn) peerResetLocked(f *frame) *ConnError {
 	switch {
 	case f.stream == 0 || c.idle(f.stream):
-		return protocol("reset of stream %d", f.stream)
+		return protocol("unexpected RST_STREAM on stream %d", f.stream)
 	case len(f.payload) != 4:
-		return &ConnError{FrameSizeError, "RST_STREAM of another size"}
+		return &ConnError{FrameSizeError, "invalid RST_STREAM length"}
 	}
 	s := c.streams[f.stream]
 	if s == nil {
@@ -356,9 +356,9 @@ func (c *Conn) peerResetLocked(f *frame) *ConnError {
 func (c *Conn) settingsLocked(f *frame) *ConnError {
 	switch {
 	case f.stream != 0:
-		return protocol("SETTINGS of a stream")
+		return protocol("SETTINGS on a non-zero stream")
 	case f.has(flagAck) && len(f.payload) != 0, len(f.payload)%settingSize != 0:
-		return &ConnError{FrameSizeError, "SETTINGS of another size"}
+		return &ConnError{FrameSizeError, "invalid SETTINGS length"}
 	case f.has(flagAck):
 		return nil
 	}
@@ -418,9 +418,9 @@ func (c *Conn) settingLocked(id uint16, v uint32) *ConnError {
 func (c *Conn) pingLocked(f *frame) *ConnError {
 	switch {
 	case f.stream != 0:
-		return protocol("PING of a stream")
+		return protocol("PING on a non-zero stream")
 	case len(f.payload) != pingSize:
-		return &ConnError{FrameSizeError, "PING of another size"}
+		return &ConnError{FrameSizeError, "invalid PING length"}
 	case !f.has(flagAck):
 		c.out = append(appendFrameHead(c.out, pingSize, framePing, flagAck, 0), f.payload...)
 	}
@@ -430,9 +430,9 @@ func (c *Conn) pingLocked(f *frame) *ConnError {
 func (c *Conn) peerGoesLocked(f *frame) *ConnError {
 	switch {
 	case f.stream != 0:
-		return protocol("GOAWAY of a stream")
+		return protocol("GOAWAY on a non-zero stream")
 	case len(f.payload) < 8:
-		return &ConnError{FrameSizeError, "GOAWAY of another size"}
+		return &ConnError{FrameSizeError, "invalid GOAWAY length"}
 	}
 	c.away = true
 	last := binary.BigEndian.Uint32(f.payload) & maxID
@@ -448,15 +448,15 @@ func (c *Conn) peerGoesLocked(f *frame) *ConnError {
 
 func (c *Conn) windowLocked(f *frame) *ConnError {
 	if len(f.payload) != windowBytes {
-		return &ConnError{FrameSizeError, "WINDOW_UPDATE of another size"}
+		return &ConnError{FrameSizeError, "invalid WINDOW_UPDATE length"}
 	}
 	n := int64(binary.BigEndian.Uint32(f.payload) & maxID)
 	switch {
 	case f.stream == 0 && n == 0, f.stream != 0 && c.idle(f.stream):
-		return protocol("WINDOW_UPDATE of stream %d by %d", f.stream, n)
+		return protocol("invalid WINDOW_UPDATE on stream %d with increment %d", f.stream, n)
 	case f.stream == 0:
 		if c.sendWindow += n; c.sendWindow > maxWindow {
-			return &ConnError{FlowControlError, "window of the connection is too large"}
+			return &ConnError{FlowControlError, "connection flow-control window is too large"}
 		}
 		for _, s := range c.streams {
 			s.signalWrite()

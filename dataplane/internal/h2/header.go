@@ -84,24 +84,24 @@ func ReadHead(limit int, trailers, cut bool, next func() (f hpack.HeaderField, o
 func (b *headerBlock) check(f *hpack.HeaderField) {
 	switch {
 	case f.Name == "":
-		b.malformed = "field without a name"
+		b.malformed = "empty header name"
 	case f.Name[0] == ':':
 		bit := pseudoBit(f.Name)
 		switch {
 		case b.regular:
-			b.malformed = "pseudo-header behind a field"
+			b.malformed = "pseudo-header after a regular header"
 		case bit == 0:
 			b.malformed = "unknown pseudo-header"
 		case b.pseudo&bit != 0:
-			b.malformed = "pseudo-header twice"
+			b.malformed = "duplicate pseudo-header"
 		}
 		b.pseudo |= bit
 	default:
 		b.regular = true
 		if !lowerToken(f.Name) {
-			b.malformed = "name of a field"
+			b.malformed = "invalid header name"
 		} else if connectionField(f.Name) || f.Name == "te" && f.Value != "trailers" {
-			b.malformed = "field of a connection"
+			b.malformed = "connection-specific header"
 		} else if f.Name == "content-length" {
 			n, err := strconv.ParseUint(f.Value, 10, 63)
 			if err != nil || b.length >= 0 && b.length != int64(n) { //nolint:gosec // 63 bits
@@ -112,7 +112,7 @@ func (b *headerBlock) check(f *hpack.HeaderField) {
 		}
 	}
 	if b.malformed == "" && !plainValue(f.Value) {
-		b.malformed = "value of a field"
+		b.malformed = "invalid header value"
 	}
 }
 
@@ -189,7 +189,7 @@ func (b *headerBlock) requestMalformed() string {
 	case b.malformed != "":
 		return b.malformed
 	case b.pseudo&pseudoStatus != 0:
-		return "pseudo-header of a response"
+		return "response pseudo-header in a request"
 	case b.pseudo&pseudoMethod == 0:
 		return "no :method"
 	}
@@ -226,7 +226,7 @@ func (b *headerBlock) responseMalformed() (status int, why string) {
 	case b.malformed != "":
 		return 0, b.malformed
 	case b.pseudo != pseudoStatus:
-		return 0, "pseudo-headers of a response"
+		return 0, "invalid response pseudo-headers"
 	}
 	for i := range b.fields {
 		if b.fields[i].Name == ":status" {

@@ -65,7 +65,7 @@ func (i *Identity) join(ctx context.Context) error {
 	if i.take(next) {
 		_ = os.Remove(filepath.Join(i.o.Dir, pendingFile))
 	}
-	i.log.Info("the node has joined the cluster", "address", i.address, "expires", next.leaf.NotAfter.UTC().Format(time.RFC3339))
+	i.log.Info("joined the cluster", "address", i.address, "expires", next.leaf.NotAfter.UTC().Format(time.RFC3339))
 	return nil
 }
 
@@ -91,7 +91,7 @@ func (i *Identity) renew(ctx context.Context, have *kept) error {
 	if err != nil {
 		return err
 	}
-	i.log.Info("the node's certificate is renewed", "expires", next.leaf.NotAfter.UTC().Format(time.RFC3339))
+	i.log.Info("node certificate renewed", "expires", next.leaf.NotAfter.UTC().Format(time.RFC3339))
 	i.take(next)
 	return nil
 }
@@ -99,7 +99,7 @@ func (i *Identity) renew(ctx context.Context, have *kept) error {
 func (i *Identity) request(key *ecdsa.PrivateKey) ([]byte, error) {
 	request, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: pkix.Name{CommonName: i.o.NodeID}}, key)
 	if err != nil {
-		return nil, fmt.Errorf("make the request for a certificate: %w", err)
+		return nil, fmt.Errorf("create certificate signing request: %w", err)
 	}
 	return request, nil
 }
@@ -125,13 +125,13 @@ func (i *Identity) call(ctx context.Context, shown *tls.Certificate, ask func(co
 func (i *Identity) read(key *ecdsa.PrivateKey, issued *clusterv1.Issued) (*kept, error) {
 	next, err := assemble(key, issued.GetCertificate(), issued.GetAuthority())
 	if err != nil {
-		return nil, fmt.Errorf("read what was issued: %w", err)
+		return nil, fmt.Errorf("read the issued certificate: %w", err)
 	}
 	if next.pin != i.pin {
-		return nil, fmt.Errorf("read what was issued: %w", tlsutil.ErrPin)
+		return nil, fmt.Errorf("read the issued certificate: %w", tlsutil.ErrPin)
 	}
 	if id, _, ok := tlsutil.NodeOf(next.leaf); !ok || id != i.o.NodeID {
-		return nil, errors.New("read what was issued: it is for another node")
+		return nil, errors.New("read the issued certificate: it is for another node")
 	}
 	next.life = min(max(time.Duration(min(issued.GetLifeMs(), 1<<50))*time.Millisecond, shortestLife), longestLife)
 	return next, nil

@@ -107,7 +107,7 @@ func Open(o Options) (*Identity, error) {
 	default:
 		i.pin = o.Join.Pin
 		if !errors.Is(err, errNone) {
-			i.log.Warn("the node joins anew", "because", reason(err))
+			i.log.Warn("rejoining the cluster", "because", reason(err))
 		}
 	}
 	switch {
@@ -119,7 +119,7 @@ func Open(o Options) (*Identity, error) {
 		i.address = found.address
 	}
 	if i.address == "" {
-		return nil, errors.New("the control plane's address is not known")
+		return nil, errors.New("the control plane's address is unknown")
 	}
 	return i, nil
 }
@@ -128,7 +128,7 @@ func reason(err error) string {
 	if err != nil {
 		return err.Error()
 	}
-	return "the join line is of another cluster than the certificate"
+	return "the join token and the certificate belong to different clusters"
 }
 
 // Address of the control plane.
@@ -225,7 +225,7 @@ func (i *Identity) take(next *kept) (saved bool) {
 	err := next.save(filepath.Join(i.o.Dir, File))
 	if err != nil {
 		// It is good until the process ends.
-		i.log.Error("the node's certificate is not written", "error", err)
+		i.log.Error("failed to save the node's certificate", "error", err)
 	}
 	i.mu.Lock()
 	i.kept, i.stale, i.trouble = next, false, ""
@@ -296,7 +296,7 @@ func (i *Identity) Run(ctx context.Context) error {
 		}
 		if err := i.refresh(ctx, have); err != nil && ctx.Err() == nil {
 			failed++
-			i.log.Warn("the node's certificate is not renewed, and the node goes on with it", "expires", have.leaf.NotAfter.UTC().Format(time.RFC3339), "tries", failed, "error", err)
+			i.log.Warn("failed to renew the node's certificate; continuing with the current one", "expires", have.leaf.NotAfter.UTC().Format(time.RFC3339), "tries", failed, "error", err)
 		} else {
 			failed = 0
 		}

@@ -81,7 +81,7 @@ func (n *building) filterSet(key string, at config.EntityError, scope pluginhost
 		f, err := n.filter(scope, e)
 		if err != nil {
 			why := at
-			why.Message = fmt.Sprintf("filter %d (%s): %v; requests through it are answered with 500", i+1, e.Name, err)
+			why.Message = fmt.Sprintf("filter %d (%s): %v; its requests fail with status 500", i+1, e.Name, err)
 			set.errs = append(set.errs, why)
 		}
 		set.list = append(set.list, f)

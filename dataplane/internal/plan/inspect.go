@@ -14,8 +14,8 @@ var _ config.Inspector = (*Builder)(nil)
 
 // Reasons of Inspect.
 var (
-	errNotServed = errors.New("it is not served")
-	errOther     = errors.New("what is served of it has changed in memory")
+	errNotServed = errors.New("it is missing from the active configuration")
+	errOther     = errors.New("its active copy is corrupted in memory")
 )
 
 // Inspect follows config.Inspector. What refers to secrets is not compared: it is served

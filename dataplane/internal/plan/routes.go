@@ -47,7 +47,7 @@ func (n *building) buildRouting(p *Plan, of family, reached []change) {
 		if e.Service != nil {
 			s, _ = p.services.Get(e.Service.ID)
 			if s == nil {
-				n.fail("routes", c.id, e.Name, "service", "there is no service "+e.Service.ID)
+				n.fail("routes", c.id, e.Name, "service", "unknown service "+e.Service.ID)
 				continue
 			}
 		}

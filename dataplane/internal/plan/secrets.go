@@ -62,7 +62,7 @@ func (n *building) open(def *entity.Def, c *config.Change) ([]byte, *sealed) {
 		}
 		if err != nil {
 			s.missing = append(s.missing, reference)
-			n.b.log.Warn("secret can not be resolved, the field is empty", "kind", c.Kind, "id", c.ID, "reference", reference, "error", err)
+			n.b.log.Warn("cannot resolve secret; the field is empty", "kind", c.Kind, "id", c.ID, "reference", reference, "error", err)
 			return ""
 		}
 		return value
@@ -106,7 +106,7 @@ func (p *Plan) secretless(kind, id string) bool {
 // not be resolved: its requests are answered with 500 until they can.
 func withoutSecrets(p *pdk.Plugin, missing []string) *pdk.Plugin {
 	stub := *p
-	err := fmt.Errorf("secrets can not be resolved: %s", strings.Join(missing, ", "))
+	err := fmt.Errorf("cannot resolve secrets: %s", strings.Join(missing, ", "))
 	stub.Build = func(pdk.Env, json.RawMessage) (pdk.Phases, error) {
 		return pdk.Phases{Access: func(*pdk.Exchange) error { return err }}, nil
 	}
@@ -215,7 +215,7 @@ func (b *Builder) Refresh(ctx context.Context, references map[string]bool) error
 	slices.SortFunc(changes, func(a, b config.Change) int { return strings.Compare(a.Kind+a.ID, b.Kind+b.ID) })
 	errs, err := b.apply(ctx, config.Update{From: p.Position, To: p.Position, Source: p.Source, Changes: changes})
 	for _, e := range errs {
-		b.log.Error("a changed secret does not work, the one before is used on", "entity", e.Error())
+		b.log.Error("changed secret is invalid; keeping the previous value", "entity", e.Error())
 	}
 	return err
 }

@@ -237,7 +237,7 @@ func buildCertificates(p *Plan) (*certificates, []config.EntityError) {
 		if !ok {
 			e := get[entity.Certificate](p, "certificates", id)
 			if e == nil {
-				errs = append(errs, config.EntityError{Kind: "snis", ID: sni.ID, Name: sni.Name, Field: "certificate", Message: "there is no certificate " + id})
+				errs = append(errs, config.EntityError{Kind: "snis", ID: sni.ID, Name: sni.Name, Field: "certificate", Message: "unknown certificate " + id})
 				return true
 			}
 			for _, pem := range [][2]string{{e.CertAlt, e.KeyAlt}, {e.Cert, e.Key}} {

@@ -121,7 +121,7 @@ func (h *Host) Build(p *pdk.Plugin, scope Scope, config json.RawMessage) (phases
 	env.ctx, env.stop = context.WithCancel(h.ctx)
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("plugin %s panicked while it was built: %v", p.Name, r)
+			err = fmt.Errorf("plugin %s panicked during initialization: %v", p.Name, r)
 		}
 		if err != nil {
 			env.Drop()
@@ -135,7 +135,7 @@ func (h *Host) Build(p *pdk.Plugin, scope Scope, config json.RawMessage) (phases
 // Command has a plugin answer a control plane's command.
 func (h *Host) Command(ctx context.Context, p *pdk.Plugin, name string, arguments json.RawMessage) (any, error) {
 	if p.Command == nil {
-		return nil, fmt.Errorf("plugin %s takes no commands", p.Name)
+		return nil, fmt.Errorf("plugin %s does not accept commands", p.Name)
 	}
 	return p.Command(ctx, h.node(p.Name), name, arguments)
 }

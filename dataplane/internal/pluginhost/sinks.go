@@ -33,7 +33,7 @@ func (h *Host) Sinks(b []byte) []byte {
 	const total, waiting = "sluice_dataplane_log_entries_total", "sluice_dataplane_log_entries_waiting"
 	for i, name := range names {
 		if i == 0 {
-			b = pdk.AppendMetric(b, total, "counter", "Entries of plugins that log, by what became of them: sent, dropped to make room, or lost with a sink that was away.")
+			b = pdk.AppendMetric(b, total, "counter", "Log plugin entries by outcome: sent, dropped from a full queue, or lost because the destination was unreachable.")
 		}
 		c := all[name]
 		for _, r := range []struct {
@@ -46,7 +46,7 @@ func (h *Host) Sinks(b []byte) []byte {
 	}
 	for i, name := range names {
 		if i == 0 {
-			b = pdk.AppendMetric(b, waiting, "gauge", "Entries that wait to be sent.")
+			b = pdk.AppendMetric(b, waiting, "gauge", "Log entries waiting to be sent.")
 		}
 		b = append(pdk.AppendLabel(append(b, waiting+"{"...), "plugin", name), "} "...)
 		b = append(strconv.AppendInt(b, int64(all[name].Waiting), 10), '\n')

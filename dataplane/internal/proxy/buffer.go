@@ -41,7 +41,7 @@ func (w *walk) buffer(x *pdk.Exchange) (there bool) {
 			x.Source = pdk.SourceError
 			return true
 		case len(body) > pdk.MaxBufferedResponse:
-			w.p.log.Warn("response is too long to be buffered", "request_id", strings.Clone(x.ID), "limit", pdk.MaxBufferedResponse)
+			w.p.log.Warn("response is too large to buffer", "request_id", strings.Clone(x.ID), "limit", pdk.MaxBufferedResponse)
 			x.Upstream.BufferResponse = false
 			r.Body = &begun{read: body, rest: r.Body}
 			return true

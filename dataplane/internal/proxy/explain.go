@@ -132,7 +132,7 @@ func (p *Proxy) Explain(q *Question) (*Explanation, error) {
 		x.View, _ = w.plan.View(q.Workspace)
 		c := consumer(x.View, q.Consumer)
 		if c == nil || c.WorkspaceID != q.Workspace {
-			return nil, fmt.Errorf("consumer: there is no consumer %s", q.Consumer)
+			return nil, fmt.Errorf("consumer: %s not found", q.Consumer)
 		}
 		x.Authenticate(c, pdk.Credential{})
 	}

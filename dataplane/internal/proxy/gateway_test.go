@@ -90,7 +90,7 @@ func (g *gateway) change(kind string, o schema.Object) config.Change {
 	g.t.Helper()
 	def := g.kinds.ByKind(kind)
 	if def == nil {
-		g.t.Fatalf("there is no kind %s", kind)
+		g.t.Fatalf("unknown entity type %s", kind)
 	}
 	whole, err := def.Schema.Process(o, schema.Declare, nil)
 	if err != nil {

@@ -130,7 +130,7 @@ func (t *timing) header(x *pdk.Exchange) {
 	out := t.text(x)
 	if len(out) >= maxDebugOutput && !t.local {
 		t.log = true
-		out = `{"truncated":true,"request_id":"` + x.ID + `","message":"the output is too long for a header: the log has it, under this request_id"}`
+		out = `{"truncated":true,"request_id":"` + x.ID + `","message":"the output is too long for a header: see the log entry with this request_id"}`
 	}
 	x.Response.Header.Set(debugHeaderOutput, out)
 }

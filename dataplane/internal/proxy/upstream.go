@@ -349,7 +349,7 @@ func (p *Proxy) tunnel(w *walk, x *pdk.Exchange, r Responder) {
 	}
 	conn, ahead, err := r.Hijack(x)
 	if err != nil {
-		p.log.Warn("no tunnel", "request_id", strings.Clone(x.ID), "error", errors.Join(err, w.call.Upgraded.Close()))
+		p.log.Warn("failed to open tunnel", "request_id", strings.Clone(x.ID), "error", errors.Join(err, w.call.Upgraded.Close()))
 		p.finish(w, x)
 		return
 	}

@@ -24,7 +24,7 @@ func newHangupSet(told func(id int32)) (*hangupSet, error) {
 	}
 	if err := unix.SetNonblock(fd, true); err != nil { // without it the poller does not take it
 		_ = unix.Close(fd)
-		return nil, fmt.Errorf("make epoll set pollable: %w", err)
+		return nil, fmt.Errorf("create epoll set pollable: %w", err)
 	}
 	h := &hangupSet{fd: fd, file: os.NewFile(uintptr(fd), "hangups"), done: make(chan struct{})}
 	raw, err := h.file.SyscallConn()

@@ -80,7 +80,7 @@ func prefer(addrs []netip.Addr, order []Type) []netip.Addr {
 // stand for.
 func (r *Resolver) search(ctx context.Context, name string, last Type, depth int) (*Answer, error) {
 	if depth > maxDepth {
-		return nil, fmt.Errorf("%w: %s leads too far", ErrServer, name)
+		return nil, fmt.Errorf("%w: too many levels of indirection for %s", ErrServer, name)
 	}
 	names := r.system.conf.candidates(name)
 	gone := make(map[string]bool, len(names))
@@ -114,7 +114,7 @@ func (r *Resolver) search(ctx context.Context, name string, last Type, depth int
 }
 
 // errNoName means that a name has no records of any type.
-var errNoName = fmt.Errorf("%w at all", ErrNotFound)
+var errNoName = fmt.Errorf("%w for any record type", ErrNotFound)
 
 // types returns the types that are asked for, each once.
 func (r *Resolver) types(name string, last Type) []Type {

@@ -46,12 +46,12 @@ func readSystem(resolvConf, hosts string) (*system, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		s.conf = parseResolvConf(strings.NewReader(""))
 	case err != nil:
-		return nil, fmt.Errorf("read name servers: %w", err)
+		return nil, fmt.Errorf("read DNS servers: %w", err)
 	default:
 		defer func() { _ = f.Close() }()
 		text, err := io.ReadAll(f)
 		if err != nil {
-			return nil, fmt.Errorf("read name servers: %w", err)
+			return nil, fmt.Errorf("read DNS servers: %w", err)
 		}
 		s.conf = parseResolvConf(bytes.NewReader(text))
 	}

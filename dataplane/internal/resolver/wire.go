@@ -53,7 +53,7 @@ func (r *Resolver) exchange(ctx context.Context, name string, code uint16) (*dns
 	m.SetQuestion(name, code)
 	m.SetEdns0(udpSize, false)
 	if _, ok := dns.IsDomainName(name); !ok {
-		return nil, fmt.Errorf("%w: %q is no domain name", ErrNotFound, name)
+		return nil, fmt.Errorf("%w: %q is not a domain name", ErrNotFound, name)
 	}
 	var errs []error
 	for attempt := range r.system.conf.attempts {
@@ -94,9 +94,9 @@ func (r *Resolver) askServer(ctx context.Context, s *server, m *dns.Msg) (*dns.M
 	}
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("ask %s: %w", s.address, err)
+		return nil, fmt.Errorf("request to %s: %w", s.address, err)
 	case answer.Rcode != dns.RcodeSuccess && answer.Rcode != dns.RcodeNameError:
-		return nil, fmt.Errorf("ask %s: it answers %s", s.address, dns.RcodeToString[answer.Rcode])
+		return nil, fmt.Errorf("query %s: server returned %s", s.address, dns.RcodeToString[answer.Rcode])
 	}
 	return answer, nil
 }
@@ -121,11 +121,11 @@ func (r *Resolver) send(ctx context.Context, network, address string, m *dns.Msg
 		return nil, err
 	}
 	if !answer.Response || len(answer.Question) > 0 && (answer.Question[0].Qtype != m.Question[0].Qtype || !equalName(answer.Question[0].Name, m.Question[0].Name)) {
-		return nil, errors.New("the answer is to another question")
+		return nil, errors.New("DNS response does not match the query")
 	}
 	return answer, nil
 }
 
-var errMalformed = errors.New("answer is malformed")
+var errMalformed = errors.New("malformed DNS response")
 
 func equalName(a, b string) bool { return dns.CanonicalName(a) == dns.CanonicalName(b) }

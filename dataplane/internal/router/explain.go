@@ -58,7 +58,7 @@ func (t *Table) lost(winner, loser *entry) string {
 		}
 		return fmt.Sprintf("%s: %s, the other has %s", a[i].name, b[i].text, a[i].text)
 	}
-	return "the same place in the order of precedence"
+	return "equal precedence"
 }
 
 // aspect is one step of the order of precedence, with what an entry has there.
@@ -80,7 +80,7 @@ func (t *Table) explained(e *entry) []aspect {
 	named := func(name string, a aspect) aspect { a.name = name; return a }
 	if t.flavor == entity.Expressions && r.Expression != "" {
 		return []aspect{
-			named("expression routes go before classic ones", yes(true)),
+			named("expression routes before traditional routes", yes(true)),
 			named("higher priority first", aspect{text: fmt.Sprint(r.Priority), value: r.Priority}),
 			named("larger id first", aspect{text: r.ID, value: e.tie.high}),
 			{name: "larger id first", text: r.ID, value: e.tie.low},
@@ -118,7 +118,7 @@ func (t *Table) explained(e *entry) []aspect {
 		out = append(append(out, rest...), named("a host with its port first", yes(e.tie.high&portFirst != 0)), named("older created_at first", aspect{text: fmt.Sprint(r.CreatedAt), value: e.tie.high}))
 	} else {
 		if t.flavor == entity.Expressions {
-			out = append(out, named("expression routes go before classic ones", yes(false)))
+			out = append(out, named("expression routes before traditional routes", yes(false)))
 		}
 		out = append(append(out, kinds, plain, headers, isRegex), rest...)
 		out = append(out, named("larger id first", aspect{text: r.ID, value: e.tie.high}))

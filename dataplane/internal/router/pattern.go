@@ -35,7 +35,7 @@ func (p *pattern) regex() *schema.Regex {
 	}
 	r, err := schema.CompileRegex(p.source)
 	if err != nil {
-		panic("a pattern that compiled does not: " + p.source)
+		panic("failed to recompile pattern: " + p.source)
 	}
 	p.engine.Store(r)
 	return r

@@ -223,7 +223,7 @@ func explained(t *testing.T, n *naive, table *router.Table, q *router.Request, w
 	var got []string
 	for i, c := range table.Explain(q) {
 		got = append(got, c.Route().ID)
-		if (c.Lost == "") != (i == 0) || c.Lost == "the same place in the order of precedence" {
+		if (c.Lost == "") != (i == 0) || c.Lost == "equal precedence" {
 			t.Fatalf("%s: candidate %d lost: %q", describe(q), i, c.Lost)
 		}
 		if i == 0 && (c.Route().ID != winner.route || c.Prefix != winner.prefix) {

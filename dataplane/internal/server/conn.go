@@ -59,7 +59,7 @@ func (s *Server) serveIntroduced(l *listener, nc net.Conn) {
 	s.known(nc)
 	if err != nil {
 		if s.log.IsDebug() {
-			s.log.Debug("connection not taken", "peer", nc.RemoteAddr().String(), "error", err)
+			s.log.Debug("connection setup failed", "peer", nc.RemoteAddr().String(), "error", err)
 		}
 		_ = nc.Close()
 		return

@@ -58,7 +58,7 @@ func newPackets(l settings.Listener) (*packets, error) {
 	}
 	conn, ok := socket.(*net.UDPConn)
 	if !ok {
-		return nil, errors.Join(fmt.Errorf("%s is no UDP address", l.Address), socket.Close())
+		return nil, errors.Join(fmt.Errorf("%s is not a UDP address", l.Address), socket.Close())
 	}
 	p := &packets{conn: conn, sessions: map[sides]*packetClient{}}
 	if at, ok := conn.LocalAddr().(*net.UDPAddr); ok {

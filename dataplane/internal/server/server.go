@@ -304,7 +304,7 @@ func (s *Server) accept(l *listener) error {
 		default:
 			// Such as too many open files: connections that end make room.
 			wait = min(max(2*wait, 5*time.Millisecond), time.Second)
-			s.log.Warn("connection not accepted", "address", l.on.Addr().String(), "error", err, "retry_in", wait.String())
+			s.log.Warn("failed to accept connection", "address", l.on.Addr().String(), "error", err, "retry_in", wait.String())
 			timer := time.NewTimer(wait)
 			select {
 			case <-timer.C:

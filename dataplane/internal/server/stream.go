@@ -90,7 +90,7 @@ func (s *Server) stream(l *listener, nc net.Conn) {
 	s.known(nc)
 	if err != nil {
 		if s.log.IsDebug() {
-			s.log.Debug("stream not taken", "peer", nc.RemoteAddr().String(), "error", err)
+			s.log.Debug("stream setup failed", "peer", nc.RemoteAddr().String(), "error", err)
 		}
 		return
 	}
@@ -103,7 +103,7 @@ func (s *Server) walk(x *pdk.Exchange, c proxy.StreamClient) {
 	defer s.streams.open.Add(-1)
 	defer func() {
 		if fault := recover(); fault != nil {
-			s.log.Error("handler of a stream panicked", "panic", fmt.Sprint(fault), "stack", string(debug.Stack()))
+			s.log.Error("stream handler panicked", "panic", fmt.Sprint(fault), "stack", string(debug.Stack()))
 		}
 	}()
 	s.o.Handler.Stream(s.streams.ctx, x, c)
@@ -151,7 +151,7 @@ func (c *streamClient) Secure(x *pdk.Exchange) error {
 	case err != nil:
 		return err
 	case c.info.Refuse != 0:
-		return errors.New("the client does not speak TLS")
+		return errors.New("the client did not start a TLS handshake")
 	}
 	c.mu.Lock()
 	c.conn, c.ahead = conn, nil

@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
-var errNoCertificate = errors.New("no certificate for the name")
+var errNoCertificate = errors.New("no certificate for the server name")
 
 // configs are what handshakes go by, by what is spoken.
 type configs map[spoken]*tls.Config

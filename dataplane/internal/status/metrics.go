@@ -40,7 +40,7 @@ func (h *Handler) figures(b []byte) []byte {
 		}
 		b = append(strconv.AppendInt(append(b, ' '), value, 10), '\n')
 	}
-	gauge("kong_nginx_connections_total", "gauge", "Clients' connections by state; accepted, handled and total count since the start.")
+	gauge("kong_nginx_connections_total", "gauge", "Client connections by state; accepted, handled and total are cumulative.")
 	connections := func(subsystem string, c *Connections, total int64) {
 		for _, s := range []struct {
 			state string
@@ -61,36 +61,36 @@ func (h *Handler) figures(b []byte) []byte {
 	if f.Streams != nil {
 		connections("stream", f.Streams, f.Streams.Accepted)
 	}
-	gauge("kong_nginx_requests_total", "gauge", "Requests, and streams, since the node started.")
+	gauge("kong_nginx_requests_total", "gauge", "Total requests and streams.")
 	line("kong_nginx_requests_total", node+`,subsystem="http"`, f.Requests)
 	if f.Streams != nil {
 		line("kong_nginx_requests_total", node+`,subsystem="stream"`, f.Streams.Accepted)
 	}
-	gauge("kong_node_info", "gauge", "What the node is: its id and the version of Kong that it stands for.")
+	gauge("kong_node_info", "gauge", "Node id and compatible Kong version.")
 	line("kong_node_info", node+`,version="`+version.Kong+`"`, 1)
-	gauge("kong_datastore_reachable", "gauge", "Whether the node can keep its configuration on disk.")
+	gauge("kong_datastore_reachable", "gauge", "Whether the node can save its configuration to disk.")
 	line("kong_datastore_reachable", "", truth(f.CacheError == ""))
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	gauge("kong_memory_workers_lua_vms_bytes", "gauge", "Bytes on the heap of the process, which takes the place of Kong's workers.")
+	gauge("kong_memory_workers_lua_vms_bytes", "gauge", "Heap bytes of the process, reported in place of Kong's workers.")
 	line("kong_memory_workers_lua_vms_bytes", node+`,pid="`+strconv.Itoa(os.Getpid())+`",kong_subsystem="http"`, int64(m.HeapAlloc))
 	gauge("kong_control_plane_connected", "gauge", "Whether the node is connected to the control plane.")
 	line("kong_control_plane_connected", "", truth(f.Connected))
 	if !f.CertificateExpires.IsZero() {
-		gauge("kong_data_plane_cluster_cert_expiry_timestamp", "gauge", "When the certificate of the link to the control plane ends, in seconds since 1970.")
+		gauge("kong_data_plane_cluster_cert_expiry_timestamp", "gauge", "Unix time at which the node's cluster certificate expires.")
 		line("kong_data_plane_cluster_cert_expiry_timestamp", "", f.CertificateExpires.Unix())
 	}
 	for _, g := range []struct {
 		name, kind, help string
 		value            int64
 	}{
-		{"sluice_dataplane_revision", "gauge", "Revision of the configuration that is served.", int64(f.Position.Revision)},
-		{"sluice_dataplane_head_revision", "gauge", "Revision that the control plane has, as far as known.", int64(f.Head.Revision)},
-		{"sluice_dataplane_requests_active", "gauge", "Requests under way.", f.Active},
+		{"sluice_dataplane_revision", "gauge", "Revision of the active configuration.", int64(f.Position.Revision)},
+		{"sluice_dataplane_head_revision", "gauge", "Last known revision of the control plane.", int64(f.Head.Revision)},
+		{"sluice_dataplane_requests_active", "gauge", "Requests in flight.", f.Active},
 		{"sluice_dataplane_plugin_panics_total", "counter", "Plugin phases that panicked.", f.Panics},
 		{"sluice_dataplane_routes", "gauge", "Routes in the router.", int64(f.Routes)},
-		{"sluice_dataplane_integrity_found_total", "counter", "Entities that were not in memory what was applied.", int64(f.Integrity.Found)},
-		{"sluice_dataplane_integrity_repaired_total", "counter", "Those of them that are again.", int64(f.Integrity.Repaired)},
+		{"sluice_dataplane_integrity_found_total", "counter", "Entities found corrupted in memory.", int64(f.Integrity.Found)},
+		{"sluice_dataplane_integrity_repaired_total", "counter", "Corrupted entities that were repaired.", int64(f.Integrity.Repaired)},
 		{"sluice_dataplane_entities", "gauge", "Entities in the configuration.", int64(f.Entities)},
 	} {
 		gauge(g.name, g.kind, g.help)
@@ -115,7 +115,7 @@ func appendTargets(b []byte, targets []Target) []byte {
 	for i := range targets {
 		t := &targets[i]
 		if i == 0 {
-			b = pdk.AppendMetric(b, name, "gauge", "Health of targets: 1 for the state that a target is in, 0 for the others.")
+			b = pdk.AppendMetric(b, name, "gauge", "Target health: 1 for the current state, 0 for the others.")
 		}
 		for _, state := range healths {
 			b = append(b, name+"{"...)

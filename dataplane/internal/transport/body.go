@@ -189,7 +189,7 @@ func (s *stored) spill(p []byte, dir string) error {
 	n, err := s.file.Write(p)
 	s.inFile += int64(n)
 	if err != nil {
-		return fmt.Errorf("write file for a body: %w", err)
+		return fmt.Errorf("write temporary body file: %w", err)
 	}
 	return nil
 }
@@ -198,11 +198,11 @@ func (s *stored) spill(p []byte, dir string) error {
 func nameless(dir string) (*os.File, error) {
 	f, err := os.CreateTemp(dir, "sluice-body-")
 	if err != nil {
-		return nil, fmt.Errorf("create file for a body: %w", err)
+		return nil, fmt.Errorf("create temporary body file: %w", err)
 	}
 	if err := os.Remove(f.Name()); err != nil {
 		_ = f.Close()
-		return nil, fmt.Errorf("unlink file for a body: %w", err)
+		return nil, fmt.Errorf("unlink temporary body file: %w", err)
 	}
 	return f, nil
 }

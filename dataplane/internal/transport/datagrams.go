@@ -26,7 +26,7 @@ const datagram = 64 << 10
 
 var datagrams = sync.Pool{New: func() any { return new([datagram]byte) }}
 
-var errNoDatagrams = errors.New("the connection to the upstream has no datagrams")
+var errNoDatagrams = errors.New("the upstream connection does not support datagrams")
 
 // Datagrams passes datagrams both ways between the client and the upstream until the upstream
 // can't be reached, the session is closed or nothing moves for the read timeout, and closes

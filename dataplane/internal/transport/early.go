@@ -13,7 +13,7 @@ import (
 
 var (
 	// errAnswered ends the sending of a body that the upstream does not want any more.
-	errAnswered  = errors.New("upstream answered before it had the whole request")
+	errAnswered  = errors.New("upstream responded before the request was complete")
 	zeroDeadline rawio.Deadline
 	past         = time.Unix(1, 0)
 )

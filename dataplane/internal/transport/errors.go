@@ -37,7 +37,7 @@ func (e *Error) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-var errClient = errors.New("client has gone")
+var errClient = errors.New("client disconnected")
 
 // ofClient makes an error that of a client who does not wait any more.
 func (e *Error) ofClient() *Error {

@@ -94,7 +94,7 @@ func (h *http2Client) take(c *Call) (cn *h2.Conn, reused bool, fault *Error) {
 		case <-ctx.Done():
 			return nil, false, &Error{Kind: ErrConnect, Err: ctx.Err()}
 		case <-over:
-			return nil, false, &Error{Kind: ErrConnectTimeout, Err: errors.New("no connection in time")}
+			return nil, false, &Error{Kind: ErrConnectTimeout, Err: errors.New("timed out waiting for a connection")}
 		}
 	}
 }
@@ -148,7 +148,7 @@ func (h *http2Client) dial(ctx context.Context, timeout time.Duration) (*h2.Conn
 	if tc, ok := cn.Conn.(*tls.Conn); ok {
 		if p := tc.ConnectionState().NegotiatedProtocol; p != "h2" {
 			cn.close()
-			return nil, &Error{Kind: ErrTLS, Err: fmt.Errorf("upstream does not speak HTTP/2 (ALPN %q)", p)}
+			return nil, &Error{Kind: ErrTLS, Err: fmt.Errorf("upstream does not support HTTP/2 (ALPN %q)", p)}
 		}
 	}
 	c := h2.New(cn.Conn, h2.Options{MaxHead: h.e.transport.options.MaxHead})
@@ -204,7 +204,7 @@ func (h *http2Client) roundTrip(x *pdk.Exchange, c *Call) *Error {
 			continue // it was taken by others meanwhile
 		}
 		if !ok {
-			return &Error{Kind: ErrConnect, Err: errors.New("upstream takes no streams")}
+			return &Error{Kind: ErrConnect, Err: errors.New("upstream does not accept streams")}
 		}
 		if fault == nil {
 			x.OnRelease(s)

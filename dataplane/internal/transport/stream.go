@@ -25,8 +25,8 @@ type stream struct {
 }
 
 var (
-	errSilence = errors.New("upstream is silent")
-	errStalled = errors.New("upstream does not take the request")
+	errSilence = errors.New("timed out reading from upstream")
+	errStalled = errors.New("timed out sending the request to upstream")
 	errEnded   = errors.New("upstream closed the connection")
 )
 

@@ -20,10 +20,10 @@ const (
 )
 
 var (
-	errHead       = errors.New("response head is larger than allowed")
-	errUnasked    = errors.New("upstream switches protocols without being asked")
+	errHead       = errors.New("response headers are too large")
+	errUnasked    = errors.New("upstream switched protocols without an upgrade request")
 	errInterims   = errors.New("too many interim responses")
-	errUnexpected = errors.New("upstream closed the connection before it answered")
+	errUnexpected = errors.New("upstream closed the connection before responding")
 )
 
 // trip is one request and its response on a connection. It is held by the exchange,

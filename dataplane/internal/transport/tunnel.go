@@ -48,7 +48,7 @@ const (
 // parting is how long a side may be silent behind the end of the other one.
 const parting = 5 * time.Second
 
-var errTunnelIdle = errors.New("nothing moved through the tunnel in time")
+var errTunnelIdle = errors.New("tunnel idle timeout")
 
 // Tunnel copies both ways between the client and the upgraded upstream until both sides
 // have ended, one of them fails or nothing moves for the read or write timeout, and

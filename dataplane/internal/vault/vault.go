@@ -170,7 +170,7 @@ func (v *Vaults) refresh(text string, now time.Time, use bool) *secret {
 			if !old.end.IsZero() && old.end.Before(next.due) {
 				next.due = old.end
 			}
-			v.log.Warn("secret can not be read again, the one before is used on", "reference", text, "error", err)
+			v.log.Warn("failed to refresh secret; keeping the previous value", "reference", text, "error", err)
 		}
 	}
 	if old == nil && len(v.secrets) >= maxSecrets {
@@ -188,7 +188,7 @@ func (v *Vaults) refresh(text string, now time.Time, use bool) *secret {
 	if old != nil && old.used && (old.value != next.value || (old.err == nil) != (next.err == nil)) {
 		v.rotated[text] = true
 		if next.err != nil {
-			v.log.Error("secret is gone", "reference", text, "error", next.err)
+			v.log.Error("secret is no longer available", "reference", text, "error", next.err)
 		} else {
 			v.log.Info("secret changed", "reference", text)
 		}
@@ -247,7 +247,7 @@ func (v *Vaults) read(text string) (value string, c entity.VaultConfig, err erro
 	if err == nil && c.Base64Decode {
 		var b []byte
 		if b, err = base64.StdEncoding.DecodeString(value); err != nil {
-			err = errors.New("the secret is not in Base64")
+			err = errors.New("the secret is not valid Base64")
 		}
 		value = string(b)
 	}
@@ -268,7 +268,7 @@ func override(c *entity.VaultConfig, options map[string]string) error {
 		case "ttl", "neg_ttl", "resurrect_ttl":
 			n, err := strconv.ParseFloat(text, 64)
 			if err != nil || n <= 0 {
-				return fmt.Errorf("%s of the reference is no number of seconds", name)
+				return fmt.Errorf("%s of the reference is not a number of seconds", name)
 			}
 			switch name {
 			case "ttl":

@@ -77,7 +77,7 @@ func TestGet(t *testing.T) {
 		"{vault://env/my-secret/key}":                "unable to json decode",
 		"{vault://my-env/db/none}":                   "subfield none not found",
 		"{vault://my-env/db/n}":                      "unexpected value",
-		"{vault://env/my-secret?base64_decode=true}": "not in Base64",
+		"{vault://env/my-secret?base64_decode=true}": "not valid Base64",
 		"{vault://env/my-secret?ttl=x}":              "ttl",
 		"{vault://nope/x}":                           "could not find vault (nope)",
 		"{vault://strange/x}":                        "could not find vault (gcp)",

@@ -72,7 +72,7 @@ func (m machine) Retrieve(ctx context.Context) (aws.Credentials, error) {
 		}
 	}
 	if len(errs) == 0 {
-		return aws.Credentials{}, errors.New("this machine has none")
+		return aws.Credentials{}, errors.New("none found on this host")
 	}
 	return aws.Credentials{}, joined(errs)
 }
@@ -135,14 +135,14 @@ func container() aws.CredentialsProvider {
 func allowed(address string) error {
 	u, err := url.Parse(address)
 	if err != nil {
-		return errors.New("AWS_CONTAINER_CREDENTIALS_FULL_URI is no URL")
+		return errors.New("AWS_CONTAINER_CREDENTIALS_FULL_URI is not a valid URL")
 	}
 	host := u.Hostname()
 	ip := net.ParseIP(host)
 	if u.Scheme == "https" || host == "localhost" || ip.IsLoopback() || ip.IsLinkLocalUnicast() || host == "fd00:ec2::23" {
 		return nil
 	}
-	return fmt.Errorf("AWS_CONTAINER_CREDENTIALS_FULL_URI is neither https nor on this machine: %s", host)
+	return fmt.Errorf("AWS_CONTAINER_CREDENTIALS_FULL_URI is neither https nor local: %s", host)
 }
 
 // instance asks EC2's metadata service.

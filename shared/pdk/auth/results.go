@@ -13,7 +13,7 @@ import (
 const maxWaiting = 512
 
 // ErrBusy means that too many secrets wait to be checked.
-var ErrBusy = errors.New("too many secrets are being checked")
+var ErrBusy = errors.New("too many concurrent credential checks")
 
 // Results is a bounded two-generation cache for the results of slow credential checks.
 // Concurrent checks of the same key run once. A key is a keyed hash of the secret and of
@@ -133,7 +133,7 @@ func (c *Results[V]) FindUntil(k VerdictKey, check func() (V, time.Time, error))
 	f := c.inFlight[k]
 	mine := f == nil
 	if mine {
-		f = &flight[V]{done: make(chan struct{}), err: errors.New("the check has panicked")}
+		f = &flight[V]{done: make(chan struct{}), err: errors.New("the credential check panicked")}
 		c.inFlight[k] = f
 	}
 	c.mu.Unlock()

@@ -24,7 +24,7 @@ const (
 	maxLanes = 1024
 )
 
-var errOverloaded = errors.New("redis does not keep up with the requests")
+var errOverloaded = errors.New("redis cannot keep up with the request rate")
 
 // batcher is group commit for counters. Each Redis master has one pipeline in flight; what
 // arrives meanwhile forms the next one, in which the requests of one key are a single script
@@ -169,7 +169,7 @@ func (b *batcher) send(master *goredis.Client, heads []*operation) {
 func (b *batcher) finish(op *operation, result []float64, err error) {
 	if err != nil {
 		if now := time.Now().Unix(); b.logged.Swap(now) != now {
-			b.log.Error("requests are not counted in redis", "error", err)
+			b.log.Error("failed to count requests in redis", "error", err)
 		}
 	}
 	op.finish(result, err)

@@ -24,7 +24,7 @@ func (p *Payload) parseMultipart(body string) error {
 		}
 		start, ok := strings.CutPrefix(strings.TrimLeft(body, " \t"), "\r\n")
 		if !ok {
-			return fmt.Errorf("%w: multipart boundary is followed by something else", ErrMalformed)
+			return fmt.Errorf("%w: unexpected data after a multipart boundary", ErrMalformed)
 		}
 		raw, after, ok := strings.Cut(start, "\r\n"+delimiter)
 		if !ok {

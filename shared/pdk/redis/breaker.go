@@ -20,7 +20,7 @@ const (
 )
 
 // ErrPaused means that the command was not sent because its server failed a moment ago.
-var ErrPaused = errors.New("redis failed a moment ago")
+var ErrPaused = errors.New("redis failed recently")
 
 var errBacklog = errors.New("more commands wait for a connection than keepalive_backlog allows")
 

@@ -66,18 +66,18 @@ func (c *Client) Do(r *http.Request) (*Answer, error) {
 		if u, ok := errors.AsType[*url.Error](err); ok {
 			err = u.Err // the URL may hold what a client sent
 		}
-		return nil, fmt.Errorf("ask %s: %w", r.URL.Host, err)
+		return nil, fmt.Errorf("request to %s: %w", r.URL.Host, err)
 	}
 	defer func() { _ = answer.Body.Close() }()
 	if answer.StatusCode < http.StatusOK {
-		return nil, fmt.Errorf("ask %s: it wants to go on with status %d", r.URL.Host, answer.StatusCode)
+		return nil, fmt.Errorf("request to %s: unexpected interim status %d", r.URL.Host, answer.StatusCode)
 	}
 	body, err := io.ReadAll(io.LimitReader(answer.Body, MaxAnswer+1))
 	if err != nil {
-		return nil, fmt.Errorf("read answer of %s: %w", r.URL.Host, err)
+		return nil, fmt.Errorf("read response from %s: %w", r.URL.Host, err)
 	}
 	if len(body) > MaxAnswer {
-		return nil, fmt.Errorf("read answer of %s: it has more than %d bytes", r.URL.Host, MaxAnswer)
+		return nil, fmt.Errorf("read response from %s: larger than %d bytes", r.URL.Host, MaxAnswer)
 	}
 	return &Answer{Status: answer.StatusCode, Header: answer.Header, Body: body, length: answer.ContentLength}, nil
 }

@@ -23,7 +23,7 @@ func TestNoAnswers(t *testing.T) {
 			for range relay.MaxAnswer/len(piece) + 1 {
 				_, _ = w.Write(piece)
 			}
-		}, "has more than 16777216 bytes"},
+		}, "larger than 16777216 bytes"},
 		{"another protocol", func(w http.ResponseWriter, _ *http.Request) {
 			c, _, err := http.NewResponseController(w).Hijack()
 			if err != nil {
@@ -32,7 +32,7 @@ func TestNoAnswers(t *testing.T) {
 			}
 			defer func() { _ = c.Close() }()
 			_, _ = io.WriteString(c.(*net.TCPConn), "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: x\r\n\r\n")
-		}, "wants to go on with status 101"},
+		}, "unexpected interim status 101"},
 		{"nonsense", func(w http.ResponseWriter, _ *http.Request) {
 			c, _, err := http.NewResponseController(w).Hijack()
 			if err != nil {

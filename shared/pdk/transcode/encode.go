@@ -25,7 +25,7 @@ func ReadJSON(body []byte) (v any, err error) {
 		return nil, err
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("there is more behind the value")
+		return nil, errors.New("unexpected data after the value")
 	}
 	return v, nil
 }

@@ -108,13 +108,13 @@ func (f *File[T]) read(old *state[T]) *state[T] {
 	switch {
 	case err == nil:
 		s.made = f.of(methods)
-		f.log.Info("proto file read", "path", f.path, "methods", len(methods))
+		f.log.Info("proto file loaded", "path", f.path, "methods", len(methods))
 	case old != nil && old.err == nil:
 		s.made = old.made
-		f.log.Error("proto file has changed and can't be used, the old one stays", "path", f.path, "error", err)
+		f.log.Error("changed proto file is invalid; keeping the previous version", "path", f.path, "error", err)
 	default:
 		s.err = fmt.Errorf("read proto file: %w", err)
-		f.log.Error("proto file can't be used", "path", f.path, "error", err)
+		f.log.Error("proto file cannot be used", "path", f.path, "error", err)
 	}
 	f.now.Store(s)
 	return s
@@ -185,9 +185,9 @@ func (r *reader) source(paths []string) (found protocompile.SearchResult, err er
 		case err != nil:
 			return found, err
 		case !info.Mode().IsRegular():
-			return found, fmt.Errorf("%s is no regular file", path)
+			return found, fmt.Errorf("%s is not a regular file", path)
 		case r.read >= maxAll:
-			return found, fmt.Errorf("more than %d bytes are imported", maxAll)
+			return found, fmt.Errorf("imports exceed %d bytes", maxAll)
 		}
 		data, err := readSome(path)
 		r.read += len(data)

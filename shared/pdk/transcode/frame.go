@@ -16,7 +16,7 @@ const headSize = 5
 var (
 	errLong       = errors.New("message is longer than allowed")
 	errCompressed = errors.New("message is compressed")
-	errCut        = errors.New("message has not come whole")
+	errCut        = errors.New("message is incomplete")
 )
 
 // AppendFrame appends a message with its frame.

@@ -198,7 +198,7 @@ func TestFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, dir, "long.proto", strings.Repeat(" ", 4<<20+1), "self.proto", `syntax = "proto3"; import "self.proto";`)
-	for name, want := range map[string]string{"pipe.proto": "no regular file", ".": "no regular file", "long.proto": "more than", "self.proto": "cycle"} {
+	for name, want := range map[string]string{"pipe.proto": "not a regular file", ".": "not a regular file", "long.proto": "more than", "self.proto": "cycle"} {
 		f, _ := open(t, filepath.Join(dir, name))
 		if _, err := f.Get(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", name, err)

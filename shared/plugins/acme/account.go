@@ -54,7 +54,7 @@ func (j *job) account(ctx context.Context) (crypto.Signer, error) {
 		return j.account(ctx)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("keep the account: %w", err)
+		return nil, fmt.Errorf("store the account: %w", err)
 	}
 	return key, nil
 }
@@ -79,7 +79,7 @@ func findKey(ctx context.Context, fleet pdk.Records, wanted *accountKey) (crypto
 			return nil, err
 		}
 		if body == nil {
-			return nil, fmt.Errorf("could not load keyset: there is no key set %q", wanted.KeySet)
+			return nil, fmt.Errorf("could not load keyset: key set %q not found", wanted.KeySet)
 		}
 		var s entity.KeySet
 		if err := json.Unmarshal(body, &s); err != nil {
@@ -94,13 +94,13 @@ func findKey(ctx context.Context, fleet pdk.Records, wanted *accountKey) (crypto
 	for _, body := range all {
 		var k entity.Key
 		if err := json.Unmarshal(body, &k); err != nil {
-			return nil, errors.New("decode a key: it is not as it should be")
+			return nil, errors.New("decode key: invalid format")
 		}
 		if k.KID == wanted.KeyID && entity.RefID(k.Set) == set {
 			return privateKey(&k)
 		}
 	}
-	return nil, fmt.Errorf("there is no key with kid %q", wanted.KeyID)
+	return nil, fmt.Errorf("no key found with kid %q", wanted.KeyID)
 }
 
 func privateKey(k *entity.Key) (crypto.Signer, error) {
@@ -142,7 +142,7 @@ func parseJWK(text string) (crypto.Signer, error) {
 		Q     number `json:"q"`
 	}
 	if err := json.Unmarshal([]byte(text), &k); err != nil {
-		return nil, errors.New("the JWK can't be read")
+		return nil, errors.New("the JWK cannot be read")
 	}
 	curves := map[string]elliptic.Curve{"P-256": elliptic.P256(), "P-384": elliptic.P384(), "P-521": elliptic.P521()}
 	switch curve := curves[k.Curve]; {
@@ -155,10 +155,10 @@ func parseJWK(text string) (crypto.Signer, error) {
 			PublicKey: rsa.PublicKey{N: k.N.int(), E: int(k.E.int().Int64())}, D: k.D.int(), Primes: []*big.Int{k.P.int(), k.Q.int()},
 		}
 		if err := key.Validate(); err != nil {
-			return nil, fmt.Errorf("the JWK is no good: %w", err)
+			return nil, fmt.Errorf("invalid JWK: %w", err)
 		}
 		key.Precompute()
 		return key, nil
 	}
-	return nil, fmt.Errorf("a JWK of kind %q %q can't be an account's", k.Kind, k.Curve)
+	return nil, fmt.Errorf("a JWK of type %q %q cannot be an account key", k.Kind, k.Curve)
 }

@@ -185,7 +185,7 @@ func command(_ context.Context, node pdk.Node, name string, _ json.RawMessage) (
 		}
 	})
 	if name != commandConfig || c == nil {
-		return nil, errors.New("there is no such thing on this node")
+		return nil, errors.New("not found on this node")
 	}
 	return c, nil
 }
@@ -230,7 +230,7 @@ func (n *node) certificate(x *pdk.Exchange) error {
 	}
 	s.once.Do(func() { s.pair, s.err = parsePair(s.Value) })
 	if s.err != nil {
-		n.log.Warn("the stored certificate is no good, the default one is served", "host", host, "error", s.err)
+		n.log.Warn("the stored certificate is invalid; serving the default certificate", "host", host, "error", s.err)
 		return nil
 	}
 	x.Certificate = s.pair
@@ -277,7 +277,7 @@ func (n *node) ask(ctx context.Context) {
 				cancel()
 			}
 			if err != nil && !errors.Is(err, pdk.ErrWriteConflict) && ctx.Err() == nil {
-				n.log.Warn("the control plane can't be asked for a certificate, the default one is served", "host", host, "error", err)
+				n.log.Warn("cannot request a certificate from the control plane; serving the default certificate", "host", host, "error", err)
 			}
 		}
 		timer.Reset(pace)

@@ -222,7 +222,7 @@ func TestEndpoints(t *testing.T) {
 		{"POST", "/acme", nil, 400, "host must be provided and containing a single domain"},
 		{"POST", "/acme", url.Values{"host": {"a", "b"}}, 400, "host must be provided and containing a single domain"},
 		{"POST", "/acme", url.Values{"host": {"a.test:80"}}, 400, "port is not allowed in host"},
-		{"POST", "/acme", url.Values{"host": {"a/b"}}, 400, "host is no name of a server"},
+		{"POST", "/acme", url.Values{"host": {"a/b"}}, 400, "host is not a valid server name"},
 		{"POST", "/acme", url.Values{"host": {"b.test"}, "test_http_challenge_flow": {"true"}}, 400, "problem found running sanity check for b.test: host is not included in plugin config.domains"},
 		{"POST", "/acme", url.Values{"host": {"b.test"}}, 500, "failed to update certificate: could not create certificate for host: b.test err: "},
 		{"POST", "/acme", url.Values{"host": {"b.test"}}, 500, "because of previous failure; this is configurable with config.fail_backoff_minutes"},
@@ -327,11 +327,11 @@ func TestAccountKey(t *testing.T) {
 		{"pem", "mine", ""},
 		{"rsa", "", ""},
 		{"ec", "", ""},
-		{"pem", "", "there is no key with kid"},
+		{"pem", "", "no key found with kid"},
 		{"pem", "other", "could not load keyset"},
 		{"public", "", "has no private key"},
 		{"sealed", "", "only data planes can read"},
-		{"okp", "", "can't be an account's"},
+		{"okp", "", "cannot be an account key"},
 	} {
 		got, err := findKey(t.Context(), h, &accountKey{test.kid, test.set})
 		if (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {

@@ -83,7 +83,7 @@ func create(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *http.R
 	case strings.Contains(host, ":"):
 		return say(http.StatusBadRequest, "port is not allowed in host")
 	case !isHost(strings.ToLower(host)):
-		return say(http.StatusBadRequest, "host is no name of a server")
+		return say(http.StatusBadRequest, "host is not a valid server name")
 	}
 	host = strings.ToLower(host)
 	if test := args["test_http_challenge_flow"]; test == true || test == "true" {
@@ -122,7 +122,7 @@ func (j *job) probe(ctx context.Context, host string) error {
 	case string(body) == probeAnswer:
 		return nil
 	case strings.Contains(string(body), "no Route matched with those values"):
-		return fmt.Errorf("%s* arrives at a gateway on which the plugin acme does not run", at)
+		return fmt.Errorf("%s* reaches a gateway that does not run the acme plugin", at)
 	case response.StatusCode != http.StatusNotFound:
 		return fmt.Errorf("unexpected response: \"%s\", unexpected status code: %d", body, response.StatusCode)
 	}
@@ -198,7 +198,7 @@ func list(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *http.Req
 			return refused(err)
 		}
 		if p == nil {
-			j.log.Warn("a certificate that is to be renewed is gone", "host", host)
+			j.log.Warn("certificate due for renewal not found", "host", host)
 			continue
 		}
 		d, err := describe(host, p)

@@ -80,7 +80,7 @@ func renewals(ctx context.Context, fleet pdk.Fleet, now <-chan struct{}) {
 			j.close()
 		}
 		if err != nil && !errors.Is(err, errNone) && ctx.Err() == nil {
-			fleet.Logger().Error("certificates are not renewed", "error", err)
+			fleet.Logger().Error("failed to renew certificates", "error", err)
 		}
 		timer.Reset(renewEvery)
 	}
@@ -104,7 +104,7 @@ func (j *job) renew(ctx context.Context) error {
 		switch {
 		case err != nil:
 		case p == nil:
-			j.log.Warn("a certificate that is to be renewed is gone, it is forgotten", "host", host)
+			j.log.Warn("certificate due for renewal not found; removing its renewal entry", "host", host)
 			err = j.storage.remove(ctx, key)
 		case j.due(p):
 			err = j.again(ctx, host, p)
@@ -131,7 +131,7 @@ func provide(ctx context.Context, fleet pdk.Fleet, host string) {
 	switch {
 	case err == nil, ctx.Err() != nil:
 	case errors.Is(err, errPaused): // what has failed was said
-		fleet.Logger().Debug("a certificate is not made yet", "host", host, "error", err)
+		fleet.Logger().Debug("certificate not issued yet", "host", host, "error", err)
 	default:
 		fleet.Logger().Error("failed to update certificate", "host", host, "error", err)
 	}
@@ -139,7 +139,7 @@ func provide(ctx context.Context, fleet pdk.Fleet, host string) {
 
 func (j *job) provide(ctx context.Context, host string) error {
 	if !isHost(host) || !j.allows(host) {
-		return errors.New("a data plane asks for a name that is not allowed")
+		return errors.New("a data plane requested a domain that is not allowed")
 	}
 	text, err := j.storage.get(ctx, pairPrefix+host)
 	if err != nil {

@@ -40,7 +40,7 @@ func (c *consulStorage) find(ctx context.Context, key string) (e *consulEntry, g
 	}
 	var list []consulEntry
 	if err := json.Unmarshal(answer, &list); err != nil {
-		return nil, false, fmt.Errorf("consul: decode the answer: %w", err)
+		return nil, false, fmt.Errorf("consul: decode response: %w", err)
 	}
 	if len(list) == 0 {
 		return nil, false, nil
@@ -67,7 +67,7 @@ func (c *consulStorage) put(ctx context.Context, key, value string, ttl time.Dur
 		return false, err
 	}
 	if err := json.Unmarshal(answer, &done); err != nil {
-		return false, fmt.Errorf("consul: decode the answer: %w", err)
+		return false, fmt.Errorf("consul: decode response: %w", err)
 	}
 	return done, nil
 }
@@ -111,7 +111,7 @@ func (c *consulStorage) list(ctx context.Context, prefix string) ([]string, erro
 	}
 	var keys []string
 	if err := json.Unmarshal(answer, &keys); err != nil {
-		return nil, fmt.Errorf("consul: decode the answer: %w", err)
+		return nil, fmt.Errorf("consul: decode response: %w", err)
 	}
 	return below(keys, prefix), nil
 }

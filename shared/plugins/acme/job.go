@@ -43,7 +43,7 @@ type job struct {
 var errPaused = errors.New("because of previous failure")
 
 // errNone means that the plugin is not configured.
-var errNone = errors.New("the plugin acme is not configured")
+var errNone = errors.New("the acme plugin is not configured")
 
 // open finds the plugin's config and its storage. The job must be closed.
 func open(ctx context.Context, fleet pdk.Fleet, disabledToo bool) (*job, error) {
@@ -85,7 +85,7 @@ func configOf(ctx context.Context, fleet pdk.Fleet, disabledToo bool) (*config, 
 		}
 		c := new(config)
 		if err := json.Unmarshal(raw, c); err != nil {
-			return nil, errors.New("decode the config of acme: it is not as it should be")
+			return nil, errors.New("decode acme config: invalid format")
 		}
 		return c, nil
 	}
@@ -101,7 +101,7 @@ func unsealed(ctx context.Context, fleet pdk.Fleet) (json.RawMessage, error) {
 			return reply.Result, nil
 		}
 	}
-	return nil, errors.New("the config refers to secrets, which only data planes can read, and none has answered")
+	return nil, errors.New("the config refers to secrets that only data planes can read, and no data plane responded")
 }
 
 // update has a certificate made for a host, with a new key if there is none. It does nothing
@@ -118,7 +118,7 @@ func (j *job) update(ctx context.Context, host string, key crypto.Signer) error 
 	}
 	err := j.storage.add(ctx, lockPrefix+host, "placeholder", orderTimeout)
 	if errors.Is(err, errExists) {
-		j.log.Info("the certificate is being made already", "host", host)
+		j.log.Info("the certificate is already being issued", "host", host)
 		return nil
 	}
 	if err != nil {
@@ -127,9 +127,9 @@ func (j *job) update(ctx context.Context, host string, key crypto.Signer) error 
 	within, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
 	if err = j.make(within, host, key); err == nil {
-		j.log.Info("a certificate was made", "host", host)
+		j.log.Info("certificate issued", "host", host)
 		if err := j.storage.set(ctx, lockPrefix+host, "placeholder", lockRest); err != nil {
-			j.log.Warn("the lock of a host stays for a while", "host", host, "error", err)
+			j.log.Warn("failed to release the host's lock; it will expire", "host", host, "error", err)
 		}
 		return nil
 	}
@@ -138,11 +138,11 @@ func (j *job) update(ctx context.Context, host string, key crypto.Signer) error 
 	if pause := time.Duration(j.FailBackoffMinutes * float64(time.Minute)); pause > 0 && ctx.Err() == nil {
 		until := strconv.FormatInt(time.Now().Add(pause).Unix(), 10)
 		if err := j.storage.set(tidy, backoffPrefix+host, until, pause); err != nil {
-			j.log.Warn("a host that failed may be tried again at once", "host", host, "error", err)
+			j.log.Warn("failed to store the backoff; the host may be retried immediately", "host", host, "error", err)
 		}
 	}
 	if err := j.storage.remove(tidy, lockPrefix+host); err != nil {
-		j.log.Warn("the lock of a host stays for a while", "host", host, "error", err)
+		j.log.Warn("failed to release the host's lock; it will expire", "host", host, "error", err)
 	}
 	return err
 }
@@ -152,7 +152,7 @@ func (j *job) make(ctx context.Context, host string, key crypto.Signer) error {
 	if key == nil {
 		var err error
 		if key, err = j.newKey(); err != nil {
-			return fmt.Errorf("make a key: %w", err)
+			return fmt.Errorf("create a key: %w", err)
 		}
 	}
 	p, err := j.order(ctx, host, key)
@@ -241,7 +241,7 @@ func (j *job) read(ctx context.Context, kind, field, value string, into any) (fo
 		return false, err
 	}
 	if json.Unmarshal(body, into) != nil {
-		return false, fmt.Errorf("decode one of %s: it is not as it should be", kind)
+		return false, fmt.Errorf("decode an entry of %s: invalid format", kind)
 	}
 	return true, nil
 }

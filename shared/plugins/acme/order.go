@@ -107,7 +107,7 @@ func (j *job) register(ctx context.Context, ca *acme.Client, web *http.Client) e
 	kid, secret := j.EABKID, j.EABHMACKey
 	if known.ExternalAccountRequired && (kid == "" || secret == "") {
 		if site, err := url.Parse(known.Website); err != nil || site.Host != "zerossl.com" {
-			return errors.New("the authority wants to know you already: eab_kid and eab_hmac_key must be set")
+			return errors.New("the CA requires external account binding: eab_kid and eab_hmac_key must be set")
 		}
 		if kid, secret, err = introduce(ctx, web, zeroSSL, j.AccountEmail); err != nil {
 			return err
@@ -117,7 +117,7 @@ func (j *job) register(ctx context.Context, ca *acme.Client, web *http.Client) e
 	if kid != "" && secret != "" {
 		key, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(strings.NewReplacer("+", "-", "/", "_").Replace(secret), "="))
 		if err != nil {
-			return errors.New("eab_hmac_key is no base64url")
+			return errors.New("eab_hmac_key is not valid base64url")
 		}
 		account.ExternalAccountBinding = &acme.ExternalAccountBinding{KID: kid, Key: key}
 	}
@@ -136,7 +136,7 @@ func introduce(ctx context.Context, web *http.Client, at, email string) (kid, ke
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	response, err := web.Do(request)
 	if err != nil {
-		return "", "", fmt.Errorf("ask for the binding of an account: %w", err)
+		return "", "", fmt.Errorf("request external account binding: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	var answer struct {
@@ -144,7 +144,7 @@ func introduce(ctx context.Context, web *http.Client, at, email string) (kid, ke
 		Key string `json:"eab_hmac_key"`
 	}
 	if err := json.NewDecoder(response.Body).Decode(&answer); err != nil || answer.KID == "" || answer.Key == "" {
-		return "", "", fmt.Errorf("ask for the binding of an account: there is none in the answer, which has status %d", response.StatusCode)
+		return "", "", fmt.Errorf("request external account binding: missing from the response (status %d)", response.StatusCode)
 	}
 	return answer.KID, answer.Key, nil
 }
@@ -172,7 +172,7 @@ func (j *job) authorize(ctx context.Context, ca *acme.Client, at string) error {
 		}
 		defer func() {
 			if err := nodes.remove(context.WithoutCancel(ctx), c.Token+challengeMark); err != nil {
-				j.log.Warn("a challenge is left behind, it ends by itself", "error", err)
+				j.log.Warn("failed to remove a challenge; it will expire", "error", err)
 			}
 		}()
 		if _, err := ca.Accept(ctx, c); err != nil {
@@ -198,7 +198,7 @@ func (j *job) prefer(ctx context.Context, ca *acme.Client, chain [][]byte, at st
 			return c
 		}
 	}
-	j.log.Warn("the authority has no chain as preferred_chain says, the usual one is taken", "preferred_chain", j.PreferredChain, "error", err)
+	j.log.Warn("the CA offers no chain that matches preferred_chain; using the default chain", "preferred_chain", j.PreferredChain, "error", err)
 	return chain
 }
 

@@ -26,10 +26,10 @@ type pair struct {
 func readPair(text string) (*pair, error) {
 	p := new(pair)
 	if err := json.Unmarshal([]byte(text), p); err != nil {
-		return nil, errors.New("decode the stored certificate: it is no JSON object") // the error may quote a key
+		return nil, errors.New("decode the stored certificate: not a JSON object") // the error may quote a key
 	}
 	if p.Cert == "" || p.Key == "" {
-		return nil, errors.New("the stored certificate lacks its key, or itself")
+		return nil, errors.New("the stored certificate or its key is missing")
 	}
 	return p, nil
 }

@@ -124,13 +124,13 @@ func (r *rest) call(ctx context.Context, method, path string, body []byte) (answ
 	answer, err = io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
 	switch {
 	case err != nil:
-		return nil, false, fmt.Errorf("%s: read the answer: %w", r.name, err)
+		return nil, false, fmt.Errorf("%s: read response: %w", r.name, err)
 	case len(answer) > maxAnswer:
-		return nil, false, fmt.Errorf("%s: the answer is longer than %d bytes", r.name, maxAnswer)
+		return nil, false, fmt.Errorf("%s: the response is larger than %d bytes", r.name, maxAnswer)
 	case response.StatusCode == http.StatusNotFound, response.StatusCode == http.StatusNoContent:
 		return answer, false, nil
 	case response.StatusCode != http.StatusOK:
-		return nil, false, fmt.Errorf("%s answers %d: %.200q", r.name, response.StatusCode, answer)
+		return nil, false, fmt.Errorf("%s returned %d: %.200q", r.name, response.StatusCode, answer)
 	}
 	return answer, true, nil
 }

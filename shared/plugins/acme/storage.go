@@ -49,7 +49,7 @@ func openStorage(ctx context.Context, fleet pdk.Records, c *config) (storage, er
 	case storageVault:
 		return newVault(ctx, &c.StorageConfig.Vault, fleet.TrustedRoots())
 	}
-	return nil, fmt.Errorf("there is no storage %q here", c.Storage)
+	return nil, fmt.Errorf("storage %q is not available", c.Storage)
 }
 
 // records is the storage kong: the entities of the control plane.
@@ -65,7 +65,7 @@ func (r records) find(ctx context.Context, key string) (*Stored, error) {
 	}
 	s := new(Stored)
 	if err := json.Unmarshal(body, s); err != nil {
-		return nil, fmt.Errorf("decode what is stored as %s: %w", key, err)
+		return nil, fmt.Errorf("decode stored value %s: %w", key, err)
 	}
 	return s, nil
 }
@@ -139,7 +139,7 @@ func (r records) list(ctx context.Context, prefix string) ([]string, error) {
 	for _, body := range all {
 		var s struct{ Key string }
 		if err := json.Unmarshal(body, &s); err != nil {
-			return nil, fmt.Errorf("decode what is stored: %w", err)
+			return nil, fmt.Errorf("decode stored value: %w", err)
 		}
 		if strings.HasPrefix(s.Key, prefix) {
 			out = append(out, s.Key)

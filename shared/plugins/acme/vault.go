@@ -62,7 +62,7 @@ func (v *vaultStorage) login(ctx context.Context, r *remote) (string, error) {
 		return "", fmt.Errorf("log in: %w", err)
 	}
 	if answer.Auth.ClientToken == "" {
-		return "", errors.New("vault: log in: there is no token in the answer")
+		return "", errors.New("vault: log in: the response has no token")
 	}
 	return answer.Auth.ClientToken, nil
 }
@@ -80,7 +80,7 @@ func (v *vaultStorage) ask(ctx context.Context, method, path string, question, i
 		return false, err
 	}
 	if err := json.Unmarshal(answer, into); err != nil {
-		return false, fmt.Errorf("vault: decode the answer: %w", err)
+		return false, fmt.Errorf("vault: decode response: %w", err)
 	}
 	return true, nil
 }
@@ -99,7 +99,7 @@ func (v *vaultStorage) find(ctx context.Context, key string) (value string, vers
 	}
 	// What was deleted or has ended is 404, and still has a version.
 	if err := json.Unmarshal(body, &answer); err != nil && found {
-		return "", 0, fmt.Errorf("vault: decode the answer: %w", err)
+		return "", 0, fmt.Errorf("vault: decode response: %w", err)
 	}
 	return answer.Data.Data.Value, answer.Data.Metadata.Version, nil
 }

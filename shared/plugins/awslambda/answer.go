@@ -161,7 +161,7 @@ func headersOf(raw json.RawMessage) (http.Header, error) {
 			switch text := string(value); {
 			case text == "null":
 			case text[0] == '{' || text[0] == '[':
-				return nil, errors.New("a header is no text")
+				return nil, errors.New("a header value is not a string")
 			default:
 				_ = json.Unmarshal(value, &text) // numbers and booleans stay as written
 				h.Add(name, text)

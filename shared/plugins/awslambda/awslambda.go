@@ -58,7 +58,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	}
 	if p.IsProxyIntegration {
 		if err := integrate(answer); err != nil {
-			p.log.Error("answer of the function has not the form that is_proxy_integration asks for", "request_id", strings.Clone(x.ID), "error", err)
+			p.log.Error("the function's response is not in the format that is_proxy_integration requires", "request_id", strings.Clone(x.ID), "error", err)
 			return x.ExitJSON(502, badGateway{"Bad Gateway", "could not JSON decode Lambda function response: " + err.Error()})
 		}
 		return answer.Exit(x)

@@ -83,7 +83,7 @@ func TestCredentials(t *testing.T) {
 		{name: "credentials file", env: append([]string{"AWS_SHARED_CREDENTIALS_FILE", file("credentials", keys("[default]", "FILE"))}, box...), key: "FILE"},
 		{name: "profile of the config file", env: []string{"AWS_PROFILE", "x", "AWS_CONFIG_FILE", file("config", keys("[profile x]", "FILE"))}, key: "FILE"},
 		{name: "container before web identity", env: append(box, web...), key: "BOX", token: "token-BOX"},
-		{name: "container elsewhere in clear", env: []string{"AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://192.0.2.1/"}, err: "neither https nor on this machine"},
+		{name: "container elsewhere in clear", env: []string{"AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://192.0.2.1/"}, err: "neither https nor local"},
 		{name: "web identity", env: web, key: "WEB", token: "token-WEB-"},
 		{name: "instance", env: ec2(true), key: "EC2", token: "token-EC2"},
 		{name: "instance without session tokens", env: ec2(false), key: "EC2", token: "token-EC2"},
@@ -91,7 +91,7 @@ func TestCredentials(t *testing.T) {
 		{name: "v2", config: `,"aws_imds_protocol_version":"v2"`, env: ec2(true), key: "EC2", token: "token-EC2"},
 		{name: "role", config: role + `,"aws_key":"OWN","aws_secret":"own-secret","aws_sts_endpoint_url":"` + cloud.URL + `"`, key: "ROLE", token: "token-ROLE-OWN"},
 		{name: "role by web identity", config: role, env: web, key: "ROLE", token: "token-ROLE-WEB"},
-		{name: "none", err: "this machine has none"},
+		{name: "none", err: "none found on this host"},
 		{name: "wrong secret", config: `,"aws_key":"OWN","aws_secret":"wrong"`, err: "403 The signature does not match. (cut)"},
 		{name: "wrong secret with a session", env: []string{"AWS_ACCESS_KEY_ID", "ENV", "AWS_SECRET_ACCESS_KEY", "wrong", "AWS_SESSION_TOKEN", "hidden"}, err: "does not match. (cut)"},
 	} {

@@ -84,7 +84,7 @@ func (p *plugin) body(x *pdk.Exchange) ([]byte, error) {
 	case !p.SkipLargeBodies:
 		return nil, fmt.Errorf("request body has more than %d bytes", limit)
 	}
-	p.log.Error("request body is larger than client_body_buffer_size, the function is called without it", "request_id", strings.Clone(x.ID), "limit", limit)
+	p.log.Error("request body is larger than client_body_buffer_size; invoking the function without it", "request_id", strings.Clone(x.ID), "limit", limit)
 	return nil, nil
 }
 

@@ -46,7 +46,7 @@ func newFunction(env pdk.Env, c *config, keys amazon.Keys) (*function, error) {
 	if c.ProxyURL != "" {
 		var err error
 		if proxy, err = url.Parse(c.ProxyURL); err != nil {
-			return nil, schema.Violate("config.proxy_url", "is no URL")
+			return nil, schema.Violate("config.proxy_url", "is not a valid URL")
 		}
 	}
 	f := &function{region: cmp.Or(c.Region, amazon.Region())}
@@ -126,7 +126,7 @@ func (f *function) invoke(event []byte) (*relay.Answer, error) {
 	if answer.Status >= 400 {
 		var refusal struct{ Message string }
 		_ = json.Unmarshal(answer.Body, &refusal) // others than AWS may say it otherwise
-		return answer, fmt.Errorf("%s refuses to call the function: %d %s", r.URL.Host, answer.Status, refusal.Message)
+		return answer, fmt.Errorf("%s refused to invoke the function: %d %s", r.URL.Host, answer.Status, refusal.Message)
 	}
 	return answer, nil
 }

@@ -51,7 +51,7 @@ func conceal(o schema.Object, op schema.Op, stored schema.Object) error {
 			o["password"] = was
 		}
 	case op == schema.DeclareStored:
-		return schema.Violate("password", "expected a hash, because the document says that it has been transformed")
+		return schema.Violate("password", "expected a hash, because the document is marked as already transformed")
 	case op == schema.Declare:
 		o["password"] = digest(password, consumerID)
 		if same && isOf(was, password, consumerID) {

@@ -45,7 +45,7 @@ const (
 
 var (
 	errForm    = errors.New("the hash is malformed")
-	errTooMuch = fmt.Errorf("the hash takes too much to check: at most %d KiB, %d passes and %d threads of argon2id, and cost %d of bcrypt are allowed", maxMemory, maxPasses, maxThreads, maxCost)
+	errTooMuch = fmt.Errorf("the hash is too expensive to verify: the limits are %d KiB, %d passes and %d threads for argon2id, and cost %d for bcrypt", maxMemory, maxPasses, maxThreads, maxCost)
 )
 
 // derived is an Argon2id hash, taken apart.

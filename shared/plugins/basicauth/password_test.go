@@ -117,7 +117,7 @@ func TestHashesThatAreRefused(t *testing.T) {
 		"$sha1+argon2id$v=19$m=8,t=1,p=255$" + salt + "$" + key, "$2b$31$" + strings.Repeat("a", 53),
 	} {
 		for _, op := range []schema.Op{schema.Insert, schema.Declare, schema.DeclareStored} {
-			if _, err := process(t, costly, op, nil); err == nil || !strings.Contains(err.Error(), "takes too much to check") {
+			if _, err := process(t, costly, op, nil); err == nil || !strings.Contains(err.Error(), "too expensive to verify") {
 				t.Errorf("%s: %v", costly, err)
 			}
 		}

@@ -114,7 +114,7 @@ func TestRefused(t *testing.T) {
 		{file, "application/json", "", "{", 400, "decode json err: unexpected EOF"},
 		{file, "application/json", "", "[]", 400, "body must be a table"},
 		{file, "application/json", "", `{"text":1}`, 400, "failed to encode payload: text: value does not fit the type"},
-		{file, "application/grpc-web+json", "", "{}", 400, "message has not come whole"},
+		{file, "application/grpc-web+json", "", "{}", 400, "message is incomplete"},
 		{file, "application/grpc-web-text", "", "!", 400, "decode base64 err: illegal base64 data at input byte 0"},
 		{file, "application/json", "", strings.Repeat("x", transcode.MaxBody+1), 413, "Payload too large"},
 		{`{"proto":"/does/not/exist.proto"}`, "application/json", "", "{}", 500, "An unexpected error occurred"},

@@ -12,7 +12,7 @@ import (
 // mostAnswer bounds what a directory may say at a time, in bytes.
 const mostAnswer = 64 << 10
 
-var errTooLong = errors.New("the answer is too long")
+var errTooLong = errors.New("the LDAP response is too large")
 
 // connection is one to a directory, for one who asks at a time.
 type connection struct {

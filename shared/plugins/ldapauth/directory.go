@@ -25,7 +25,7 @@ var (
 	errBusy = errors.New("all connections are in use")
 	// errRefused means that the directory was asked, and that what it said is not about the
 	// password and may be over in a moment.
-	errRefused = errors.New("the directory does not say")
+	errRefused = errors.New("the LDAP server could not verify the password")
 )
 
 // directory asks one server about passwords. It is safe for concurrent use.
@@ -93,7 +93,7 @@ func (d *directory) userDN(username string) string {
 func (d *directory) do(operations func(c *connection, end time.Time) error) (bool, error) {
 	end := time.Now().Add(d.timeout)
 	if !d.enter() {
-		return false, fmt.Errorf("ask %s: %w", d.address, errBusy)
+		return false, fmt.Errorf("request to %s: %w", d.address, errBusy)
 	}
 	defer func() { <-d.places }()
 	if c := d.take(); c != nil {
@@ -105,7 +105,7 @@ func (d *directory) do(operations func(c *connection, end time.Time) error) (boo
 		c.close()
 		d.drop() // the others are as old
 		if !time.Now().Before(end) {
-			return false, fmt.Errorf("ask %s: %w", d.address, err)
+			return false, fmt.Errorf("request to %s: %w", d.address, err)
 		}
 	}
 	c, err := d.dial(end)
@@ -117,7 +117,7 @@ func (d *directory) do(operations func(c *connection, end time.Time) error) (boo
 		return d.verdict(err)
 	}
 	c.close()
-	return false, fmt.Errorf("ask %s: %w", d.address, err)
+	return false, fmt.Errorf("request to %s: %w", d.address, err)
 }
 
 // enter waits for a place among those who ask.
@@ -151,7 +151,7 @@ func (d *directory) verdict(err error) (bool, error) {
 	case ldap.IsErrorAnyOf(err, ldap.LDAPResultInvalidCredentials, ldap.LDAPResultNoSuchObject):
 		return false, nil
 	}
-	d.log.Warn("the directory refuses to check a password", "address", d.address, "error", err)
+	d.log.Warn("the LDAP server refused to verify a password", "address", d.address, "error", err)
 	if ldap.IsErrorAnyOf(err, ldap.LDAPResultBusy, ldap.LDAPResultUnavailable, ldap.LDAPResultOther) {
 		return false, errRefused
 	}
@@ -162,7 +162,7 @@ func (d *directory) verdict(err error) (bool, error) {
 func (d *directory) dial(end time.Time) (*connection, error) {
 	plain, err := (&net.Dialer{Deadline: end}).Dial("tcp", d.address)
 	if err != nil {
-		return nil, fmt.Errorf("connect to the directory: %w", err)
+		return nil, fmt.Errorf("connect to the LDAP server: %w", err)
 	}
 	c := &connection{raw: plain}
 	_ = plain.SetDeadline(end)
@@ -191,7 +191,7 @@ func (d *directory) dial(end time.Time) (*connection, error) {
 
 // insecure tells of a handshake that failed. Clients get 401 then, as from Kong.
 func (d *directory) insecure(err error) error {
-	d.log.Error("no TLS with the directory", "address", d.address, "error", err)
+	d.log.Error("cannot establish TLS with the LDAP server", "address", d.address, "error", err)
 	return errRefused
 }
 

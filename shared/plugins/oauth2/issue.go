@@ -77,7 +77,7 @@ func (p *plugin) write(writes ...pdk.EntityWrite) error {
 	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
 	if err := p.control.Write(ctx, writes...); err != nil {
-		return fmt.Errorf("have a token written: %w", err)
+		return fmt.Errorf("store token: %w", err)
 	}
 	return nil
 }
@@ -89,5 +89,5 @@ func (p *plugin) unavailable(x *pdk.Exchange, err error) error {
 	}
 	noStore(x)
 	x.Response.Header.Set("Retry-After", "1")
-	return x.ExitJSON(503, failure{"temporarily_unavailable", "No tokens can be issued now, because the control plane can not be reached"})
+	return x.ExitJSON(503, failure{"temporarily_unavailable", "Tokens cannot be issued because the control plane is unreachable"})
 }

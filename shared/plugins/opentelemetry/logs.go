@@ -29,7 +29,7 @@ func (p *plugin) openLogs(env pdk.Env) error {
 	}
 	logger, ok := env.Logger().(tapped)
 	if !ok {
-		env.Logger().Warn("the node's messages can not be read along", "plugin_id", env.PluginID())
+		env.Logger().Warn("cannot subscribe to the node's log", "plugin_id", env.PluginID())
 		return nil
 	}
 	reader := &messages{feed: feed, log: env.Logger()}

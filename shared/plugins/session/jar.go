@@ -165,7 +165,7 @@ func (j *jar) ask(ctx context.Context, writes ...pdk.EntityWrite) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	if err := j.control.Write(ctx, writes...); err != nil {
-		return fmt.Errorf("have a session written: %w", err)
+		return fmt.Errorf("store session: %w", err)
 	}
 	return nil
 }

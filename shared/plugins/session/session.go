@@ -146,7 +146,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if consumer == nil {
 		v.state = nil
 		if err := errors.Join(p.jar.remove(x), p.remembered.remove(x)); err != nil {
-			p.log.Warn("session of a consumer that is gone stays", "error", err)
+			p.log.Warn("failed to remove the session of a deleted consumer", "error", err)
 		}
 		v.lines = []string{p.jar.expired()}
 		return nil
@@ -176,7 +176,7 @@ func (p *plugin) begin(s *state, now int64) *state {
 func (p *plugin) keep(x *pdk.Exchange, s *state, old string, now int64) []string {
 	line, err := p.jar.save(x, s, old, now)
 	if err != nil {
-		p.log.Error("session is not kept", "error", err)
+		p.log.Error("failed to save session", "error", err)
 		return nil
 	}
 	lines := []string{line}
@@ -196,7 +196,7 @@ func (p *plugin) keep(x *pdk.Exchange, s *state, old string, now int64) []string
 		}
 	}
 	if line, err = p.remembered.save(x, &long, oldLong, now); err != nil {
-		p.log.Error("session is not remembered", "error", err)
+		p.log.Error("failed to save persistent session", "error", err)
 		return lines
 	}
 	return append(lines, line)
@@ -240,7 +240,7 @@ func (p *plugin) touch(ctx context.Context) {
 		case t := <-p.touches:
 			err := p.jar.ask(ctx, pdk.EntityWrite{Op: pdk.WriteUpdate, Kind: Sessions.Kind(), ID: t.id, Body: t.body})
 			if err != nil && !errors.Is(err, pdk.ErrWriteGone) && !errors.Is(err, pdk.ErrControlAway) {
-				p.log.Warn("session is not noted as used", "error", err)
+				p.log.Warn("failed to update the session's last use", "error", err)
 			}
 		}
 	}
@@ -277,8 +277,8 @@ func (p *plugin) logout(x *pdk.Exchange) error {
 		x.Response.Header.Add("Set-Cookie", p.remembered.expired())
 	}
 	if err != nil {
-		p.log.Warn("session is not ended", "error", err)
-		return x.Fail(503, "The session can not be ended now")
+		p.log.Warn("failed to end session", "error", err)
+		return x.Fail(503, "The session cannot be ended now")
 	}
 	return x.ExitBody(200, "", nil)
 }

@@ -152,7 +152,7 @@ func (p *plugin) describe(x *pdk.Exchange, t *trace) {
 		t.tags.set(p.StaticTags[i].Name, p.StaticTags[i].Value)
 	}
 	if bad := t.tags.addSent(t.lines); bad > 0 && p.env.Logger().IsDebug() {
-		p.env.Logger().Debug("tags of a client are not understood, or are too many", "request_id", strings.Clone(x.ID), "header", p.TagsHeader, "tags", bad)
+		p.env.Logger().Debug("client tags are invalid or too many", "request_id", strings.Clone(x.ID), "header", p.TagsHeader, "tags", bad)
 	}
 	if p.PhaseDurationFlavor == "tags" && !stream {
 		t.tags.set("kong.rewrite.duration_ms", x.Text.Int(max(0, t.began(x).Sub(x.Start).Milliseconds())))

@@ -8,10 +8,10 @@ import (
 )
 
 func appendDataPlanes(b []byte, rows []map[string]any) []byte {
-	b = appendNodes(b, rows, "sluice_data_plane_lag_revisions", "Revisions that the data plane is behind.", func(row map[string]any) (string, string) {
+	b = appendNodes(b, rows, "sluice_data_plane_lag_revisions", "Number of revisions by which the data plane lags.", func(row map[string]any) (string, string) {
 		return "", number(row["lag"])
 	})
-	b = appendNodes(b, rows, "sluice_data_plane_lag_seconds", "For how long there has been something that the data plane does not serve.", func(row map[string]any) (string, string) {
+	b = appendNodes(b, rows, "sluice_data_plane_lag_seconds", "Time for which the data plane has been out of date.", func(row map[string]any) (string, string) {
 		return "", number(row["lag_seconds"])
 	})
 	b = appendNodes(b, rows, "sluice_data_plane_connected", "Whether the data plane is connected.", func(row map[string]any) (string, string) {
@@ -20,10 +20,10 @@ func appendDataPlanes(b []byte, rows []map[string]any) []byte {
 		}
 		return "", "0"
 	})
-	b = appendNodes(b, rows, "kong_data_plane_last_seen", "When the data plane was heard of last, in seconds since 1970.", func(row map[string]any) (string, string) {
+	b = appendNodes(b, rows, "kong_data_plane_last_seen", "Unix time at which the data plane was last seen.", func(row map[string]any) (string, string) {
 		return "", number(row["last_seen"])
 	})
-	b = appendNodes(b, rows, "kong_data_plane_config_hash", "Hash of the configuration that the data plane has, as a number.", func(row map[string]any) (string, string) {
+	b = appendNodes(b, rows, "kong_data_plane_config_hash", "Numeric hash of the data plane's configuration.", func(row map[string]any) (string, string) {
 		hash, _ := row["config_hash"].(string)
 		n, ok := new(big.Int).SetString(hash, 16)
 		if !ok {
@@ -31,7 +31,7 @@ func appendDataPlanes(b []byte, rows []map[string]any) []byte {
 		}
 		return "", new(big.Float).SetInt(n).Text('g', 17)
 	})
-	b = appendNodes(b, rows, "kong_data_plane_version_compatible", "Whether the data plane can have the configuration; 0 when it is too old for it.", func(row map[string]any) (string, string) {
+	b = appendNodes(b, rows, "kong_data_plane_version_compatible", "Whether the data plane is compatible with the configuration; 0 if its version is too old.", func(row map[string]any) (string, string) {
 		v, _ := row["version"].(string)
 		compatible := "1"
 		switch row["sync_status"] {

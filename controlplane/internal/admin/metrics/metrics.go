@@ -52,7 +52,7 @@ func (s *Snapshot) appendProcess(b []byte) []byte {
 		}
 		b = append(strconv.AppendInt(append(b, ' '), value, 10), '\n')
 	}
-	b = pdk.AppendMetric(b, "kong_nginx_connections_total", "gauge", "Connections of the Admin API by state; accepted, handled and total count since the start.")
+	b = pdk.AppendMetric(b, "kong_nginx_connections_total", "gauge", "Admin API connections by state; accepted, handled and total are cumulative.")
 	active, waiting := s.Active, max(0, s.Idle)
 	for _, c := range []struct {
 		state string
@@ -68,9 +68,9 @@ func (s *Snapshot) appendProcess(b []byte) []byte {
 	} {
 		line("kong_nginx_connections_total", id+`,subsystem="http",state="`+c.state+`"`, c.n)
 	}
-	b = pdk.AppendMetric(b, "kong_nginx_requests_total", "gauge", "Requests to the Admin API since the start.")
+	b = pdk.AppendMetric(b, "kong_nginx_requests_total", "gauge", "Total Admin API requests.")
 	line("kong_nginx_requests_total", id+`,subsystem="http"`, s.Requests)
-	b = pdk.AppendMetric(b, "kong_node_info", "gauge", "What the node is: its id and the version of Kong that it stands for.")
+	b = pdk.AppendMetric(b, "kong_node_info", "gauge", "Node id and compatible Kong version.")
 	line("kong_node_info", id+`,version="`+version.Kong+`"`, 1)
 	b = pdk.AppendMetric(b, "kong_datastore_reachable", "gauge", "Whether the store can be read.")
 	reachable := int64(0)
@@ -78,7 +78,7 @@ func (s *Snapshot) appendProcess(b []byte) []byte {
 		reachable = 1
 	}
 	line("kong_datastore_reachable", "", reachable)
-	b = pdk.AppendMetric(b, "sluice_store_writable", "gauge", "Whether the last write reached the disk; /status says why it did not.")
+	b = pdk.AppendMetric(b, "sluice_store_writable", "gauge", "Whether the last write reached the disk; /status reports the error.")
 	writable := int64(0)
 	if s.StoreWritable {
 		writable = 1
@@ -89,7 +89,7 @@ func (s *Snapshot) appendProcess(b []byte) []byte {
 	line(name, "", s.EvictedLeases)
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	b = pdk.AppendMetric(b, "kong_memory_workers_lua_vms_bytes", "gauge", "Bytes on the heap of the process, which takes the place of Kong's workers.")
+	b = pdk.AppendMetric(b, "kong_memory_workers_lua_vms_bytes", "gauge", "Heap bytes of the process, reported in place of Kong's workers.")
 	line("kong_memory_workers_lua_vms_bytes", id+`,pid="`+strconv.Itoa(os.Getpid())+`",kong_subsystem="http"`, int64(m.HeapAlloc))
 	if s.Revision != nil {
 		b = pdk.AppendMetric(b, "sluice_controlplane_revision", "gauge", "Revision of the configuration.")

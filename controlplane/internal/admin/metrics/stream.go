@@ -12,27 +12,27 @@ import (
 
 // appendStream appends the metrics of the config stream.
 func appendStream(b []byte, f hub.Figures) []byte {
-	b = appendHistogram(b, "sluice_config_applied_seconds", "Time from a commit to its acknowledgement, for each data plane that was connected.", f.Bounds, f.ToEach, f.ToEachSum)
-	b = appendHistogram(b, "sluice_config_applied_by_all_seconds", "Time from a commit to the last acknowledgement of the data planes that were connected.", f.Bounds, f.ToLast, f.ToLastSum)
+	b = appendHistogram(b, "sluice_config_applied_seconds", "Time from a commit to its acknowledgement, per connected data plane.", f.Bounds, f.ToEach, f.ToEachSum)
+	b = appendHistogram(b, "sluice_config_applied_by_all_seconds", "Time from a commit until all connected data planes acknowledged it.", f.Bounds, f.ToLast, f.ToLastSum)
 	value := func(name, kind, help string, n uint64) {
 		b = pdk.AppendMetric(b, name, kind, help)
 		b = append(strconv.AppendUint(append(append(b, name...), ' '), n, 10), '\n')
 	}
-	value("sluice_data_planes_connected", "gauge", "Data planes that are connected.", uint64(max(0, f.Connected))) //nolint:gosec // not negative
+	value("sluice_data_planes_connected", "gauge", "Connected data planes.", uint64(max(0, f.Connected))) //nolint:gosec // not negative
 	const states = "sluice_data_planes"
-	b = pdk.AppendMetric(b, states, "gauge", "Data planes that are listed, by state.")
+	b = pdk.AppendMetric(b, states, "gauge", "Known data planes by state.")
 	for _, state := range slices.Sorted(maps.Keys(f.States)) {
 		b = pdk.AppendLabel(append(b, states+"{"...), "state", string(state))
 		b = append(strconv.AppendInt(append(b, "} "...), int64(f.States[state]), 10), '\n')
 	}
-	value("sluice_config_refused_total", "counter", "Refusals of revisions by data planes.", f.Refused)
+	value("sluice_config_refused_total", "counter", "Revisions rejected by data planes.", f.Refused)
 	const sent = "sluice_config_sent_total"
-	b = pdk.AppendMetric(b, sent, "counter", "Configuration that was sent to a data plane, by how.")
+	b = pdk.AppendMetric(b, sent, "counter", "Configuration updates sent to data planes, by type.")
 	for _, plan := range slices.Sorted(maps.Keys(f.Sent)) {
 		b = pdk.AppendLabel(append(b, sent+"{"...), "plan", plan)
 		b = append(strconv.AppendUint(append(b, "} "...), f.Sent[plan], 10), '\n')
 	}
-	value("sluice_config_sent_bytes_total", "counter", "Bytes of configuration that were sent to data planes.", f.SentBytes)
+	value("sluice_config_sent_bytes_total", "counter", "Configuration bytes sent to data planes.", f.SentBytes)
 	return b
 }
 

@@ -22,8 +22,8 @@ func (a *API) Document() schema.Object {
 		"openapi": "3.1.0",
 		"info": schema.Object{
 			"title": "Sluice Admin API", "version": version.Sluice(),
-			"summary":     "The configuration of a gateway, in the form of Kong's Admin API.",
-			"description": "Compatible with the Admin API of Kong " + version.Kong + ". Entities are found by their id or by their key, such as a name.",
+			"summary":     "Gateway configuration through a Kong-compatible Admin API.",
+			"description": "Compatible with the Admin API of Kong " + version.Kong + ". Entities are addressed by id or by a unique key, such as the name.",
 			"license":     schema.Object{"name": "Apache License 2.0", "identifier": "Apache-2.0"},
 		},
 		"servers": []any{
@@ -42,7 +42,7 @@ func (a *API) Document() schema.Object {
 
 // tagList names the groups of paths: the kinds, and the rest.
 func (a *API) tagList() []any {
-	out := []any{schema.Object{"name": tagNode, "description": "What is no entity: this control plane, its data planes, schemas."}}
+	out := []any{schema.Object{"name": tagNode, "description": "Control plane information, data planes and schemas."}}
 	seen := map[string]bool{}
 	for _, e := range a.Endpoints {
 		if e.Entity != nil && !seen[e.Entity.Kind()] {
@@ -70,12 +70,12 @@ func (a *API) components() schema.Object {
 		"parameters": a.parameters(),
 		"responses":  errorResponses(),
 		"headers": schema.Object{
-			"ETag":     schema.Object{"description": "The tag of the content, for If-Match.", "schema": schema.Object{"type": "string"}},
-			"Revision": schema.Object{"description": "The revision of the configuration that has the write.", "schema": schema.Object{"type": "integer"}},
+			"ETag":     schema.Object{"description": "Entity tag of the content, for If-Match.", "schema": schema.Object{"type": "string"}},
+			"Revision": schema.Object{"description": "Configuration revision that contains the write.", "schema": schema.Object{"type": "integer"}},
 		},
 		"securitySchemes": schema.Object{
-			"token":  schema.Object{"type": "apiKey", "in": "header", "name": a.TokenHeader, "description": "A token, where tokens are enforced."},
-			"bearer": schema.Object{"type": "http", "scheme": "bearer", "description": "The same token as Authorization: Bearer."},
+			"token":  schema.Object{"type": "apiKey", "in": "header", "name": a.TokenHeader, "description": "Admin token, required when RBAC is enforced."},
+			"bearer": schema.Object{"type": "http", "scheme": "bearer", "description": "The admin token, sent as Authorization: Bearer."},
 		},
 	}
 }
@@ -93,7 +93,7 @@ func (a *API) addKindSchemas(schemas schema.Object, def *entity.Def) {
 		base := render.JSONSchema(def.Schema, form)
 		nameReferences(base, def, a.Kinds, form)
 		if def.Schema.TTL {
-			ttl := schema.Object{"type": []any{"integer", "null"}, "minimum": 0, "maximum": 100_000_000, "description": "Seconds until the entity ends."}
+			ttl := schema.Object{"type": []any{"integer", "null"}, "minimum": 0, "maximum": 100_000_000, "description": "Seconds until the entity expires."}
 			put(base, "ttl", ttl)
 		}
 		name := def.Kind() + suffix
@@ -155,13 +155,13 @@ func nameReferences(object schema.Object, def *entity.Def, kinds *entity.Kinds, 
 }
 
 func errorSchema() schema.Object {
-	messages := schema.Object{"type": "object", "description": "Messages by field; @entity lists those across fields.", "additionalProperties": true}
+	messages := schema.Object{"type": "object", "description": "Errors by field; @entity lists errors that span fields.", "additionalProperties": true}
 	return schema.Object{
 		"type": "object", "required": []any{"message"},
 		"properties": schema.Object{
 			"message": schema.Object{"type": "string"},
-			"name":    schema.Object{"type": "string", "description": "The sort of the error, such as schema violation."},
-			"code":    schema.Object{"type": "integer", "description": "Kong's number of the sort."},
+			"name":    schema.Object{"type": "string", "description": "Error type, such as schema violation."},
+			"code":    schema.Object{"type": "integer", "description": "Kong's numeric error code."},
 			"fields":  messages,
 			"options": messages,
 		},
@@ -177,13 +177,13 @@ func (a *API) parameters() schema.Object {
 		return schema.Object{"name": name, "in": "header", "description": description, "schema": schema.Object{"type": "string"}}
 	}
 	return schema.Object{
-		"size":          query("size", "How many entities a page has.", schema.Object{"type": "integer", "minimum": 1, "maximum": a.MaxPageSize, "default": a.PageSize}),
-		"offset":        query("offset", "The offset of the page before, which leads to the next one.", schema.Object{"type": "string", "minLength": 1}),
-		"tags":          query("tags", "Tags of the entities: a,b for those with both, a/b for those with any; "+strconv.Itoa(a.MaxTags)+" at most.", schema.Object{"type": "string", "minLength": 1}),
-		"name_contains": query("name_contains", "A part of the name, in any case of letters.", schema.Object{"type": "string"}),
-		"If-Match":      header("If-Match", "Write only what still has one of these ETags."),
-		"If-None-Match": header("If-None-Match", "Answer 304 when the content has one of these ETags; on writes, * writes only what is not there."),
-		"Wait":          header("X-Sluice-Wait", "Answer when all connected data planes, or as many as that, serve the write."),
+		"size":          query("size", "Number of entities per page.", schema.Object{"type": "integer", "minimum": 1, "maximum": a.MaxPageSize, "default": a.PageSize}),
+		"offset":        query("offset", "Pagination cursor: the offset returned with the previous page.", schema.Object{"type": "string", "minLength": 1}),
+		"tags":          query("tags", "Filter by tags: a,b matches all tags, a/b matches any; "+strconv.Itoa(a.MaxTags)+" at most.", schema.Object{"type": "string", "minLength": 1}),
+		"name_contains": query("name_contains", "Case-insensitive substring of the name.", schema.Object{"type": "string"}),
+		"If-Match":      header("If-Match", "Write only if the current ETag is one of these."),
+		"If-None-Match": header("If-None-Match", "Return 304 if the current ETag is one of these. On writes, * requires that the entity does not exist."),
+		"Wait":          header("X-Sluice-Wait", "Wait until all connected data planes, or the given number, have applied the write."),
 	}
 }
 
@@ -191,8 +191,8 @@ func (a *API) parameters() schema.Object {
 func errorResponses() schema.Object {
 	out := schema.Object{}
 	for name, description := range map[string]string{
-		"BadRequest": "What was given is refused; fields tell why.", "NotFound": "There is no such entity or path.",
-		"Conflict": "Another entity has a value that must be unique.", "PreconditionFailed": "The entity is another one than If-Match says.",
+		"BadRequest": "Invalid input; see fields for details.", "NotFound": "Entity or path not found.",
+		"Conflict": "Unique constraint violation.", "PreconditionFailed": "The entity does not match If-Match.",
 		"TooLarge": "The body is too large.",
 	} {
 		out[name] = schema.Object{
@@ -201,7 +201,7 @@ func errorResponses() schema.Object {
 		}
 	}
 	// Some refusals are pages of the server below the API.
-	for name, description := range map[string]string{"UnsupportedMediaType": "The body is in no known form.", "Error": "The request was refused or failed."} {
+	for name, description := range map[string]string{"UnsupportedMediaType": "Unsupported content type.", "Error": "The request was refused or failed."} {
 		out[name] = schema.Object{
 			"description": description, "content": schema.Object{
 				"text/html": schema.Object{"schema": schema.Object{"type": "string"}},
@@ -209,7 +209,7 @@ func errorResponses() schema.Object {
 			},
 		}
 	}
-	out["NotModified"] = schema.Object{"description": "The content is what the reader has."}
+	out["NotModified"] = schema.Object{"description": "Not modified."}
 	return out
 }
 

@@ -49,7 +49,7 @@ func (a *API) parameterDescription(name string) string {
 	def := a.Kinds.ByKind(name)
 	switch {
 	case def == nil:
-		return "The " + strings.ReplaceAll(name, "_", " ") + " that is meant."
+		return "The " + strings.ReplaceAll(name, "_", " ") + " to operate on."
 	case def.Schema.EndpointKey == "":
 		return "The id of one of the " + name + "."
 	}
@@ -92,15 +92,15 @@ func (a *API) describeKind(o schema.Object, method string, e *Endpoint) {
 		responses["200"] = success("One page of "+kind+".", content, headers)
 		responses["304"] = ref("responses/NotModified")
 	case method == http.MethodPost:
-		o["summary"] = "Make one of the " + kind
+		o["summary"] = "Create one of the " + kind
 		o["parameters"] = refs("parameters", "Wait")
-		responses["201"] = success("What was made.", content, headers)
+		responses["201"] = success("The created entity.", content, headers)
 	case method == http.MethodGet:
-		o["summary"] = "Read one of the " + kind
+		o["summary"] = "Get one of the " + kind
 		o["parameters"] = refs("parameters", "If-None-Match")
 		if kind == entity.ConsumerGroups.Kind() && e.Role == Item {
-			o["summary"] = "Read a consumer group and who is in it"
-			o["parameters"] = []any{boolParameter("list_consumers", "Whether consumers are listed; true unless said otherwise."), ref("parameters/If-None-Match")}
+			o["summary"] = "Get a consumer group and its members"
+			o["parameters"] = []any{boolParameter("list_consumers", "Whether to list consumers. Defaults to true."), ref("parameters/If-None-Match")}
 			content["schema"] = groupSchema()
 		}
 		responses["200"] = success("The entity.", content, headers)
@@ -114,17 +114,17 @@ func (a *API) describeKind(o schema.Object, method string, e *Endpoint) {
 		}
 		o["parameters"] = refs("parameters", "If-Match", "Wait")
 		if kind == entity.Workspaces.Kind() {
-			o["parameters"] = []any{boolParameter("cascade", "Delete the entities of the workspace too; refused otherwise when there are any."), ref("parameters/Wait")}
+			o["parameters"] = []any{boolParameter("cascade", "Also delete the workspace's entities. Without it, the workspace must be empty."), ref("parameters/Wait")}
 		}
-		responses["204"] = schema.Object{"description": "It is not there (any more).", "headers": schema.Object{"X-Sluice-Revision": ref("headers/Revision")}}
+		responses["204"] = schema.Object{"description": "Deleted, or did not exist.", "headers": schema.Object{"X-Sluice-Revision": ref("headers/Revision")}}
 		responses["412"] = ref("responses/PreconditionFailed")
 	default:
-		o["summary"] = "Change one of the " + kind
+		o["summary"] = "Update one of the " + kind
 		if method == http.MethodPut {
-			o["summary"] = "Replace or make one of the " + kind
+			o["summary"] = "Create or replace one of the " + kind
 		}
 		o["parameters"] = refs("parameters", "If-Match", "If-None-Match", "Wait")
-		responses["200"] = success("What it is now.", content, headers)
+		responses["200"] = success("The updated entity.", content, headers)
 		responses["412"] = ref("responses/PreconditionFailed")
 	}
 }
@@ -137,7 +137,7 @@ func success(description string, content, headers schema.Object) schema.Object {
 func bodyOf(object schema.Object) schema.Object {
 	form := schema.Object{"schema": schema.Object{
 		"type": "object", "additionalProperties": true,
-		"description": "The same as a form: config.minute=5, paths[]=/a, headers.x-a=1; an empty value is null.",
+		"description": "Form encoding of the same fields: config.minute=5, paths[]=/a, headers.x-a=1; an empty value is null.",
 	}}
 	return schema.Object{"content": schema.Object{mediaJSON: schema.Object{"schema": object}, mediaForm: form, mediaMultipart: form}}
 }
@@ -148,7 +148,7 @@ func listOf(items schema.Object) schema.Object {
 		"properties": schema.Object{
 			"data":   schema.Object{"type": "array", "items": items},
 			"next":   schema.Object{"type": []any{"string", "null"}, "description": "The path of the next page."},
-			"offset": schema.Object{"type": "string", "description": "What leads to the next page; absent on the last one."},
+			"offset": schema.Object{"type": "string", "description": "Cursor of the next page; absent on the last page."},
 		},
 		"additionalProperties": true,
 	}
@@ -156,23 +156,23 @@ func listOf(items schema.Object) schema.Object {
 
 // summaries describe the operations that are not generated from an entity schema.
 var summaries = map[string]string{
-	"GET /": "Read what this control plane is", "GET /status": "Read how this control plane is", "GET /endpoints": "List all paths",
-	"GET /whoami": "Read whose token this is, and what it may do", "GET /openapi.json": "Read this description", "GET /timers": "Read what runs", "GET /plugins/enabled": "List the names of plugins",
-	"GET /status/dns": "Read how names are resolved", "DELETE /cache": "Forget what is cached", "GET /cache/{key}": "Read what is cached",
-	"DELETE /cache/{key}": "Forget something that is cached", "GET /config": "Export the whole configuration",
-	"POST /config": "Replace the whole configuration", "GET /schemas/{name}": "Read the schema of a kind",
-	"GET /schemas/plugins/{name}": "Read the schema of a plugin", "GET /schemas/vaults/{name}": "Read the schema of a vault",
-	"GET /schemas/filters/{name}": "Read the schema of a filter", "GET /plugins/schema/{name}": "Read the config of a plugin's schema",
-	"POST /schemas/{db_entity_name}/validate": "Check an entity without storing it", "POST /schemas/plugins/validate": "Check a plugin without storing it",
-	"POST /schemas/vaults/validate": "Check a vault without storing it", "GET /tags": "List what is tagged", "GET /tags/{tags}": "List what has a tag",
+	"GET /": "Get control plane information", "GET /status": "Get control plane status", "GET /endpoints": "List all endpoints",
+	"GET /whoami": "Get the current token's identity and permissions", "GET /openapi.json": "Get this OpenAPI document", "GET /timers": "Get timer statistics", "GET /plugins/enabled": "List plugin names",
+	"GET /status/dns": "Get DNS status", "DELETE /cache": "Purge the cache", "GET /cache/{key}": "Get a cache entry",
+	"DELETE /cache/{key}": "Delete a cache entry", "GET /config": "Export the whole configuration",
+	"POST /config": "Replace the whole configuration", "GET /schemas/{name}": "Get an entity schema",
+	"GET /schemas/plugins/{name}": "Get a plugin schema", "GET /schemas/vaults/{name}": "Get a vault schema",
+	"GET /schemas/filters/{name}": "Get a filter schema", "GET /plugins/schema/{name}": "Get a plugin's config schema",
+	"POST /schemas/{db_entity_name}/validate": "Validate an entity without storing it", "POST /schemas/plugins/validate": "Validate a plugin without storing it",
+	"POST /schemas/vaults/validate": "Validate a vault without storing it", "GET /tags": "List tagged entities", "GET /tags/{tags}": "List entities by tag",
 	"GET /clustering/data-planes": "List data planes", "GET /clustering/status": "List data planes by id", "GET /clustering/control-planes": "List control planes",
-	"GET /clustering/revisions": "List revisions and how many data planes have applied them", "GET /clustering/revisions/{revision}": "Read which data planes have applied a revision, and when",
-	"GET /history": "List what was changed, by whom and when", "GET /history/{revision}": "Read what a revision changed, field by field",
-	"GET /history/{revision}/preview": "Read what restoring a revision would change", "POST /history/{revision}/restore": "Bring entities back to what they were at a revision",
-	"GET /clustering/traffic": "Read what data planes have counted in the last hour",
-	"GET /routes/explain":     "Explain what would become of a request", "POST /routes/explain": "Explain what would become of a request",
-	"GET /upstreams/{upstreams}/health": "Read how data planes see the targets of an upstream",
-	"GET /debug/node/log-level":         "Read what is logged", "PUT /debug/node/log-level/{log_level}": "Change what is logged for a while",
+	"GET /clustering/revisions": "List revisions and how many data planes have applied them", "GET /clustering/revisions/{revision}": "Get which data planes applied a revision, and when",
+	"GET /history": "List changes with their author and time", "GET /history/{revision}": "Get a revision's field-level diff",
+	"GET /history/{revision}/preview": "Preview a rollback to a revision", "POST /history/{revision}/restore": "Roll back to a revision",
+	"GET /clustering/traffic": "Get traffic metrics for the last hour",
+	"GET /routes/explain":     "Explain how a request would be handled", "POST /routes/explain": "Explain how a request would be handled",
+	"GET /upstreams/{upstreams}/health": "Get an upstream's target health as seen by data planes",
+	"GET /debug/node/log-level":         "Get the log level", "PUT /debug/node/log-level/{log_level}": "Change the log level temporarily",
 }
 
 // describeOther completes the operation of a path that is no kind's own.
@@ -208,10 +208,10 @@ func (a *API) describeOther(o schema.Object, method string, e *Endpoint) {
 			content[yaml] = schema.Object{"schema": schema.Object{"type": "string"}}
 		}
 		o["parameters"] = []any{
-			flag("check_hash", "Answer 304 when the document is what is configured."),
-			flag("flatten_errors", "List what is wrong entity by entity."),
-			flag("dry_run", "Change nothing, and answer 200 with what would change, field by field."),
-			flag("merge", "Write the document over what has the same ids or names, leave the rest as it is, and answer 200 with how much has changed."),
+			flag("check_hash", "Return 304 if the document matches the current configuration."),
+			flag("flatten_errors", "List errors by entity."),
+			flag("dry_run", "Dry run: change nothing and return 200 with a field-level diff."),
+			flag("merge", "Merge: overwrite entities with the same id or name, keep the rest, and return 200 with change counts."),
 		}
 	}
 	if slices.Contains([]string{"/tags", "/tags/{tags}", "/clustering/data-planes", "/clustering/revisions", "/history", "/upstreams/{upstreams}/health"}, pattern) && method == http.MethodGet {
@@ -253,8 +253,8 @@ func (s *Membership) describe(o schema.Object, method string, item bool) {
 	revision := schema.Object{"X-Sluice-Revision": ref("headers/Revision")}
 	switch {
 	case method == http.MethodGet && item:
-		o["summary"] = "Read one of the " + below + ", when it is a member"
-		responses["200"] = success("The entity at the other end.", one, schema.Object{})
+		o["summary"] = "Get one of the " + below + ", when it is a member"
+		responses["200"] = success("The related entity.", one, schema.Object{})
 	case method == http.MethodGet:
 		o["summary"] = "List the " + below + " of one of the " + above
 		o["parameters"] = refs("parameters", "size", "offset")
@@ -265,9 +265,9 @@ func (s *Membership) describe(o schema.Object, method string, item bool) {
 		o["parameters"] = refs("parameters", "Wait")
 		o["requestBody"] = bodyOf(schema.Object{
 			"type": "object", "required": []any{argument}, "additionalProperties": false,
-			"properties": schema.Object{argument: schema.Object{"type": "string", "description": "The id or name of what is added."}},
+			"properties": schema.Object{argument: schema.Object{"type": "string", "description": "The id or name of the entity to add."}},
 		})
-		responses["201"] = success("Both ends of the membership.", schema.Object{"schema": schema.Object{
+		responses["201"] = success("Both entities of the membership.", schema.Object{"schema": schema.Object{
 			"type": "object", "required": []any{s.ParentField, s.MembersField}, "additionalProperties": false,
 			"properties": schema.Object{s.ParentField: ref("schemas/" + above), s.MembersField: schema.Object{"type": "array", "items": ref("schemas/" + below)}},
 		}}, revision)
@@ -278,6 +278,6 @@ func (s *Membership) describe(o schema.Object, method string, item bool) {
 			o["summary"] = "Remove all of the " + below
 		}
 		o["parameters"] = refs("parameters", "Wait")
-		responses["204"] = schema.Object{"description": "It is no member (any more).", "headers": revision}
+		responses["204"] = schema.Object{"description": "Removed, or was not a member.", "headers": revision}
 	}
 }

@@ -48,7 +48,7 @@ func (o *Options) complete() error {
 	}
 	for name, key := range map[string][]byte{"key": o.Key, "previous key": o.PreviousKey} {
 		if key != nil && len(key) != keyBytes {
-			return fmt.Errorf("open store: the %s has %d bytes, want %d", name, len(key), keyBytes)
+			return fmt.Errorf("open store: the %s has %d bytes, expected %d", name, len(key), keyBytes)
 		}
 	}
 	if o.LogRevisions == 0 {

@@ -12,7 +12,7 @@ import (
 )
 
 // errCodec means that a value in the file is not what was written there.
-var errCodec = errors.New("value is malformed")
+var errCodec = errors.New("malformed value")
 
 // reader takes a value apart. Its first mistake sticks.
 type reader struct {

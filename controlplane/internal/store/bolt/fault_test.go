@@ -265,7 +265,7 @@ func TestMigrations(t *testing.T) {
 	}
 	for from := range uint32(layoutVersion) {
 		if from > 0 && (int(from) > len(migrations) || migrations[from-1].from != from) {
-			t.Errorf("no migration leads away from layout %d", from)
+			t.Errorf("no migration from layout %d", from)
 		}
 	}
 }

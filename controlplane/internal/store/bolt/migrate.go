@@ -25,15 +25,15 @@ var migrations []migration
 func readVersion(b *bbolt.Tx) (uint32, error) {
 	meta := b.Bucket(bucketMeta)
 	if meta == nil {
-		return 0, fmt.Errorf("%w: there is no bucket meta", store.ErrDamaged)
+		return 0, fmt.Errorf("%w: bucket meta is missing", store.ErrDamaged)
 	}
 	v := meta.Get(keyVersion)
 	if len(v) != 4 {
-		return 0, fmt.Errorf("%w: there is no layout version", store.ErrDamaged)
+		return 0, fmt.Errorf("%w: the layout version is missing", store.ErrDamaged)
 	}
 	version := binary.BigEndian.Uint32(v)
 	if version > layoutVersion {
-		return version, fmt.Errorf("%w: layout %d, this one knows %d", store.ErrNewer, version, layoutVersion)
+		return version, fmt.Errorf("%w: layout %d, but this version supports %d", store.ErrNewer, version, layoutVersion)
 	}
 	return version, nil
 }
@@ -55,7 +55,7 @@ func migrate(db *bbolt.DB, steps []migration, to uint32) (migrated bool, err err
 			}
 		}
 		if step < 0 {
-			return migrated, fmt.Errorf("no migration leads away from layout %d", version)
+			return migrated, fmt.Errorf("no migration from layout %d", version)
 		}
 		err := db.Update(func(b *bbolt.Tx) error {
 			if err := steps[step].run(b); err != nil {

@@ -41,7 +41,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	}
 	s, err := open(ctx, o)
 	if errors.Is(err, store.ErrDamaged) {
-		return nil, fmt.Errorf("open store %s: %w; it was left as it is, to go back to a backup run %q", o.Path, err, o.RestoreCommand)
+		return nil, fmt.Errorf("open store %s: %w; the file is unchanged; to restore a backup, run %q", o.Path, err, o.RestoreCommand)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open store %s: %w", o.Path, err)
@@ -56,7 +56,7 @@ func open(ctx context.Context, o Options) (*Store, error) {
 		if err := create(o.Path); err != nil {
 			return nil, err
 		}
-		o.Logger.Info("made a new store", "path", o.Path)
+		o.Logger.Info("created a new store", "path", o.Path)
 	case err != nil:
 		return nil, err
 	case !info.Mode().IsRegular():
@@ -81,7 +81,7 @@ func open(ctx context.Context, o Options) (*Store, error) {
 		return nil
 	})
 	p := s.head.Load().position(s.lineage)
-	o.Logger.Info("store is open", "path", o.Path, "lineage", p.Lineage, "generation", p.Generation,
+	o.Logger.Info("store opened", "path", o.Path, "lineage", p.Lineage, "generation", p.Generation,
 		"revision", p.Revision, "entities", s.tree.Count(), "duration_ms", time.Since(started).Milliseconds())
 	return s, nil
 }
@@ -123,7 +123,7 @@ func unseal(ctx context.Context, o *Options) (s *sealer, tree *store.Tree, err e
 	if err != nil {
 		return nil, nil, err
 	}
-	o.Logger.Info("writing the store again under another key", "path", o.Path, "encrypted_before", s != nil, "encrypted", next != nil)
+	o.Logger.Info("re-encrypting the store with a new key", "path", o.Path, "encrypted_before", s != nil, "encrypted", next != nil)
 	if err := recode(ctx, o, s, next); err != nil {
 		return nil, nil, fmt.Errorf("change the key: %w", err)
 	}

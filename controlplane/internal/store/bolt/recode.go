@@ -35,7 +35,7 @@ func recode(ctx context.Context, o *Options, from, to *sealer) error {
 	}
 	after, err := examine(ctx, temporary, to)
 	if err == nil && after.Root() != before.Root() {
-		err = fmt.Errorf("%w: the entities have root %s after, %s before", store.ErrDamaged, after.Root(), before.Root())
+		err = fmt.Errorf("%w: the root hash is %s, but was %s before", store.ErrDamaged, after.Root(), before.Root())
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(temporary))

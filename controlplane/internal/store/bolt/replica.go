@@ -131,7 +131,7 @@ func (r *Replica) Apply(records []Record) error {
 		return err
 	}
 	if tree.Root() != next.root {
-		return fmt.Errorf("%w: the entities have root %s, revision %d has %s", store.ErrDamaged, tree.Root(), next.revision, next.root)
+		return fmt.Errorf("%w: the entities have root hash %s, but revision %d has %s", store.ErrDamaged, tree.Root(), next.revision, next.root)
 	}
 	if err := r.commitTo(b); err != nil {
 		return err

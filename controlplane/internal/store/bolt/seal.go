@@ -101,14 +101,14 @@ func openSealer(meta []byte, keys ...[]byte) (*sealer, error) {
 		}
 		data, err := outer.Open(nil, nil, sealed, keyCipher)
 		if err != nil || len(data) != 2*keyBytes {
-			return nil, fmt.Errorf("%w: the data key was changed", store.ErrDamaged)
+			return nil, fmt.Errorf("%w: the data key was modified", store.ErrDamaged)
 		}
 		return sealerOf(data, bytes.Clone(meta))
 	}
 	if len(given) == 0 {
-		return nil, fmt.Errorf("%w: it is encrypted with key %x, and no key is given", store.ErrKey, id)
+		return nil, fmt.Errorf("%w: it is encrypted with key %x, but no key is configured", store.ErrKey, id)
 	}
-	return nil, fmt.Errorf("%w: it is encrypted with key %x, given is %s", store.ErrKey, id, given[0])
+	return nil, fmt.Errorf("%w: it is encrypted with key %x, but got %s", store.ErrKey, id, given[0])
 }
 
 // opens tells whether an operator's key is the one of this sealer.
@@ -132,7 +132,7 @@ func (s *sealer) seal(top, name, key, value []byte) []byte {
 	return s.aead.Seal(make([]byte, 0, len(value)+s.aead.Overhead()), nil, value, place(top, name, key))
 }
 
-var errSealed = errors.New("the value was changed, or belongs elsewhere")
+var errSealed = errors.New("the value was modified or belongs to another record")
 
 func (s *sealer) open(top, name, key, value []byte) ([]byte, error) {
 	if s == nil || value == nil {

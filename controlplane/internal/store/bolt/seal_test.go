@@ -188,7 +188,7 @@ func TestKeys(t *testing.T) {
 			t.Errorf("%s: left behind are %v", step.name, left)
 		}
 	}
-	if _, err := openKeyed(t, path, []byte("short"), nil); err == nil || !strings.Contains(err.Error(), "the key has 5 bytes, want 32") {
+	if _, err := openKeyed(t, path, []byte("short"), nil); err == nil || !strings.Contains(err.Error(), "the key has 5 bytes, expected 32") {
 		t.Errorf("a short key: %v", err)
 	}
 }

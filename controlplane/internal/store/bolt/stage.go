@@ -301,7 +301,7 @@ func (s *Store) unstage(why error) error {
 	}
 	s.staged = true
 	if err := s.dropStage(); err != nil {
-		s.o.Logger.Warn("what a change that failed has written stays in the store until the next one", "error", err)
+		s.o.Logger.Warn("data of a failed write remains in the store until the next write", "error", err)
 	}
 	return why
 }

@@ -198,7 +198,7 @@ func (t *table) write(key, value []byte) error {
 	if t.bucket == nil {
 		b, err := t.parent.CreateBucketIfNotExists(t.name)
 		if err != nil {
-			return fmt.Errorf("make bucket: %w", err)
+			return fmt.Errorf("create bucket: %w", err)
 		}
 		t.bucket = b
 	}

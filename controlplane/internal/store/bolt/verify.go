@@ -60,7 +60,7 @@ func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*store.Tree, error) {
 	}
 	for _, name := range topBuckets {
 		if b.Bucket(name) == nil {
-			return nil, damaged("there is no bucket %s", name)
+			return nil, damaged("bucket %s is missing", name)
 		}
 	}
 	version, err := readVersion(b)
@@ -73,7 +73,7 @@ func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*store.Tree, error) {
 		return nil, damaged("%w", err)
 	}
 	if len(meta.Get(keyLineage)) == 0 {
-		return nil, damaged("there is no lineage")
+		return nil, damaged("the lineage is missing")
 	}
 	tree := new(store.Tree)
 	err = eachBucket(ctx, b, func(top, name, key, value []byte) error {
@@ -102,7 +102,7 @@ func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*store.Tree, error) {
 		return nil, err
 	}
 	if version == layoutVersion && tree.Root() != h.root {
-		return nil, damaged("the entities have root %s, revision %d has %s", tree.Root(), h.revision, h.root)
+		return nil, damaged("the entities have root hash %s, but revision %d has %s", tree.Root(), h.revision, h.root)
 	}
 	return tree, nil
 }
@@ -124,7 +124,7 @@ func eachBucket(ctx context.Context, b *bbolt.Tx, fn func(top, name, key, value 
 			}
 			if value == nil {
 				if name != nil {
-					return fmt.Errorf("%w: %s %s has a bucket inside", store.ErrDamaged, top, name)
+					return fmt.Errorf("%w: %s %s contains a nested bucket", store.ErrDamaged, top, name)
 				}
 				if err := walk(bucket.Bucket(key), top, key); err != nil {
 					return err
@@ -136,7 +136,7 @@ func eachBucket(ctx context.Context, b *bbolt.Tx, fn func(top, name, key, value 
 			}
 		}
 		if counted := bytes.Equal(top, bucketEntity) || bytes.Equal(top, bucketLocal); counted && name != nil && bucket.Sequence() != uint64(n) {
-			return fmt.Errorf("%w: %s %s has %d keys, counted were %d", store.ErrDamaged, top, name, n, bucket.Sequence())
+			return fmt.Errorf("%w: %s %s has %d keys, expected %d", store.ErrDamaged, top, name, n, bucket.Sequence())
 		}
 		return nil
 	}
@@ -181,7 +181,7 @@ func derived(ctx context.Context, b *bbolt.Tx, s *sealer, found func(problem err
 			logged++
 			logBytes += uint64(len(value))
 			if binary.BigEndian.Uint64(key) != want {
-				return found(fmt.Errorf("%w: change log has revision %x in place of %d", store.ErrDamaged, key, want))
+				return found(fmt.Errorf("%w: change log has revision %x, expected %d", store.ErrDamaged, key, want))
 			}
 		case "entity", "local":
 			value, err := s.open(top, name, key, value)
@@ -200,10 +200,10 @@ func derived(ctx context.Context, b *bbolt.Tx, s *sealer, found func(problem err
 		return nil
 	})
 	if err == nil && entries != expected {
-		err = found(fmt.Errorf("%w: there are %d index entries, entities know of %d", store.ErrDamaged, entries, expected))
+		err = found(fmt.Errorf("%w: found %d index entries, but entities refer to %d", store.ErrDamaged, entries, expected))
 	}
 	if err == nil && (logged != h.revision+1-h.logFirst || logBytes != h.logBytes) {
-		err = found(fmt.Errorf("%w: change log has %d revisions and %d bytes, counted were %d and %d",
+		err = found(fmt.Errorf("%w: change log has %d revisions and %d bytes, expected %d and %d",
 			store.ErrDamaged, logged, logBytes, h.revision+1-h.logFirst, h.logBytes))
 	}
 	return err
@@ -219,10 +219,10 @@ func checkIndexes(b *bbolt.Tx, s *sealer, kind, id string, indexes []store.Index
 		}
 		bucket := b.Bucket(top).Bucket([]byte(entry.Name))
 		if bucket == nil {
-			return fmt.Errorf("%w: there is no index %s, which %s %s is in", store.ErrDamaged, entry.Name, kind, id)
+			return fmt.Errorf("%w: missing index %s, used by %s %s", store.ErrDamaged, entry.Name, kind, id)
 		}
 		if got := bucket.Get([]byte(key)); got == nil || string(got) != want || seen[entry] {
-			return fmt.Errorf("%w: index %s has %q for %q, want %s %s once", store.ErrDamaged, entry.Name, got, entry.Key, kind, id)
+			return fmt.Errorf("%w: index %s has %q for %q, expected %s %s once", store.ErrDamaged, entry.Name, got, entry.Key, kind, id)
 		}
 		seen[entry] = true
 	}

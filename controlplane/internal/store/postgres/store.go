@@ -61,7 +61,7 @@ func (b *Backend) Open(ctx context.Context) (store.Store, error) {
 	s.background.Go(func() { s.listen(life, wake) })
 	s.background.Go(func() { s.poll(life, wake) })
 	p := s.position()
-	b.log.Info("store is open", "database", b.String(), "lineage", p.Lineage, "generation", p.Generation,
+	b.log.Info("store opened", "database", b.String(), "lineage", p.Lineage, "generation", p.Generation,
 		"revision", p.Revision, "duration_ms", time.Since(started).Milliseconds())
 	return s, nil
 }

@@ -32,9 +32,9 @@ func (c *conn) Informational(status int, header *pdk.Header) error {
 }
 
 var (
-	errInside = errors.New("request does not ask for an upgrade")
-	errLeft   = errors.New("client has gone")
-	errUnread = errors.New("request has a body that was not read to its end")
+	errInside = errors.New("not an upgrade request")
+	errLeft   = errors.New("client disconnected")
+	errUnread = errors.New("request body was not fully read")
 )
 
 // Hijack implements proxy.Responder.

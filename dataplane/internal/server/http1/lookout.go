@@ -102,7 +102,7 @@ func (l *lookout) add(c *conn) int32 {
 	}
 	id, err := l.hangups.Add(socket, c.left)
 	if err != nil && !errors.Is(err, net.ErrClosed) { // closed meanwhile
-		l.log.Debug("client that goes away is not noticed", "error", err)
+		l.log.Debug("cannot detect client disconnects", "error", err)
 	}
 	return id
 }

@@ -15,7 +15,7 @@ import (
 
 var _ proxy.Responder = (*conn)(nil)
 
-var errPreface = errors.New("connection begins with a wrong preface")
+var errPreface = errors.New("invalid connection preface")
 
 // streamSize is how much of a body is moved at once.
 const streamSize = 64 << 10

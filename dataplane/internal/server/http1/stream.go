@@ -14,8 +14,8 @@ import (
 type finisher interface{ Done() bool }
 
 var (
-	errShort = errors.New("body is shorter than announced")
-	errLong  = errors.New("body is longer than announced")
+	errShort = errors.New("body is shorter than Content-Length")
+	errLong  = errors.New("body is longer than Content-Length")
 )
 
 // stream copies a body that nobody filters.

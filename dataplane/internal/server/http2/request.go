@@ -201,7 +201,7 @@ func digits(s string) (n int64) {
 }
 
 // errSlow is as for HTTP/1: the client takes too long with its body.
-var errSlow = fmt.Errorf("client is too slow with the request body: %w", os.ErrDeadlineExceeded)
+var errSlow = fmt.Errorf("timed out reading the request body: %w", os.ErrDeadlineExceeded)
 
 // requestBody is the body of a stream.
 type requestBody struct {

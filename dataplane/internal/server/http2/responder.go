@@ -135,8 +135,8 @@ func (r *responder) Send(x *pdk.Exchange, filter func(piece []byte, last bool) (
 const pieceSize = 32 << 10
 
 var (
-	errShort = errors.New("body is shorter than announced")
-	errLong  = errors.New("body is longer than announced")
+	errShort = errors.New("body is shorter than Content-Length")
+	errLong  = errors.New("body is longer than Content-Length")
 )
 
 // ready is a body that knows whether its Read would wait.

@@ -35,8 +35,8 @@ func proof(key string) string {
 }
 
 var (
-	errNoHijack = errors.New("a stream of HTTP/2 can not be handed over")
-	errProof    = errors.New("upstream does not prove that it speaks WebSocket")
+	errNoHijack = errors.New("an HTTP/2 stream cannot be hijacked")
+	errProof    = errors.New("invalid WebSocket handshake from upstream")
 )
 
 // Hijack implements proxy.Responder: the 101 becomes a 200, and the stream goes on as a

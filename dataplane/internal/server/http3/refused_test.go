@@ -38,7 +38,7 @@ func TestRefusedRequests(t *testing.T) {
 		{"long path", pseudo("GET", "/"+strings.Repeat("~", 9000), "a.test"), ":status: 414"},
 		{"very long path", pseudo("GET", "/"+strings.Repeat("~", 90_000), "a.test"), ":status: 414"},
 		{"long field", get("x", strings.Repeat("~", 9000)), ":status: 494"},
-		{"field of a connection", get("connection", "close"), ":status: 400"},
+		{"connection-specific header", get("connection", "close"), ":status: 400"},
 		{"line end", get("x", "a\r\nb: c"), ":status: 400"},
 		{"capitals", get("X", "a"), ":status: 400"},
 		{"length", get("content-length", "+1"), ":status: 400"},

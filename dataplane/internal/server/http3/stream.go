@@ -53,9 +53,9 @@ var _ http2.Stream = (*stream)(nil)
 const maxHeld = 4 << 10
 
 var (
-	errFrame     = errors.New("frame that may not be there")
+	errFrame     = errors.New("unexpected frame")
 	errMalformed = errors.New("malformed request")
-	errLength    = errors.New("request's body has another length than was announced")
+	errLength    = errors.New("request body length does not match Content-Length")
 )
 
 func newStream(c *conn, on *quic.Stream) *stream {
