@@ -6,17 +6,9 @@ SHELL := bash
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-builtin-rules --warn-undefined-variables
 
-ROOT    := github.com/sluice-gateway/sluice
 # The version without a tag; the commit is stamped behind it.
 VERSION ?= 0.1.0-dev
-commit  := $(shell git rev-parse --short=12 HEAD 2>/dev/null || true)
-ldflags := -s -w -X $(ROOT)/shared/version.version=$(VERSION)$(if $(commit),+$(commit))
-# Without grpc's traces, whose HTML templates call methods by name, the linker leaves out what nobody calls: a quarter
-# of each program.
-build   := CGO_ENABLED=0 go build -tags grpcnotrace -trimpath
-# Tests, tools and the builds inside tests use the same flags, so that each package is compiled once.
-export CGO_ENABLED := 0
-export GOFLAGS := $(sort $(shell go env GOFLAGS) -trimpath -tags=grpcnotrace)
+build    = VERSION='$(VERSION)' PGO='$(PGO)' scripts/build.sh
 # The modules of go.work, and the packages but for the tests with real processes.
 modules  = $$(go list -m -f '{{.Dir}}')
 packages = $$(go list work | grep -v '/scripts/e2e$$')
@@ -32,8 +24,7 @@ RUN_ARGS ?=
 BENCH_SECONDS ?= 240
 BENCH_ARGS ?=
 PGO_SECONDS ?= 55
-# Whether the data plane is built by its profile (auto or off): all that it is made of is compiled by it then, for a
-# minute the first time, which somebody who only looks does not wait for.
+# Profile-guided optimization: auto or off.
 PGO ?= auto
 # What buf breaking compares with: see scripts/base.sh.
 BASE ?=
@@ -44,11 +35,12 @@ help: ## List the targets
 
 .PHONY: run
 run: PGO = off
-run: build bin/upstream bin/run ## Start both planes and an example upstream until Ctrl-C
+run: bin/sluice-controlplane bin/sluice-dataplane bin/upstream bin/run ## Start both planes and an example upstream until Ctrl-C
 	@exec bin/run $(RUN_ARGS)
 
 .PHONY: build
-build: bin/sluice-controlplane bin/sluice-dataplane ## Build both programs into bin/
+build: web ## Build sluice, sluice-controlplane and sluice-dataplane into bin/
+	@$(build) bin sluice sluice-controlplane sluice-dataplane
 
 # The web UI is built when its sources changed, and left out where there is no Node.js.
 .PHONY: web
@@ -60,13 +52,10 @@ manager: ## Build the web UI that the control plane embeds (needs Node.js)
 	@scripts/manager.sh --required
 
 # go build knows what changed; make does not have to.
-.PHONY: bin/sluice-controlplane bin/sluice-dataplane bin/upstream bin/run
-bin/sluice-controlplane: web
-	@$(build) -ldflags '$(ldflags)' -o $@ ./controlplane/cmd/sluice-controlplane
-bin/sluice-dataplane:
-	@$(build) -pgo=$(PGO) -ldflags '$(ldflags)' -o $@ ./dataplane/cmd/sluice-dataplane
-bin/upstream bin/run:
-	@$(build) -o $@ ./scripts/e2e/cmd/$(notdir $@)
+.PHONY: bin/sluice bin/sluice-controlplane bin/sluice-dataplane bin/upstream bin/run
+bin/sluice bin/sluice-controlplane: web
+bin/sluice bin/sluice-controlplane bin/sluice-dataplane bin/upstream bin/run:
+	@$(build) bin $(notdir $@)
 
 .PHONY: test
 test: build bin/upstream bin/run ## Run every test of every module, then those with real processes
@@ -79,11 +68,23 @@ e2e: build bin/upstream bin/run ## Run the tests with real processes
 	scripts/test.sh e2e
 
 .PHONY: release
-release: manager ## Build archives for Linux and macOS into bin/release, the same bytes each time
-	@VERSION='$(VERSION)' scripts/release.sh bin/release
+release: manager ## Build reproducible archives, deb and rpm packages, SBOMs and checksums into bin/release
+	@VERSION='$(VERSION)' PGO='$(PGO)' scripts/release.sh bin/release
+
+.PHONY: release-tags
+release-tags: manager ## Tag VERSION so that go install and go get resolve it (pushes nothing)
+	@scripts/tag.sh '$(VERSION)'
+
+.PHONY: release-test
+release-test: web bin/upstream ## Test a release for this machine: reproducibility, packages and Go module tags
+	@scripts/deps.sh
+	export RELEASE_DIR='$(CURDIR)/bin/release-test' TOOLS='$(tools)' PGO='$(PGO)' PLATFORMS=linux/$$(go env GOARCH)
+	export VERSION=1.2.3-test COMMIT=0123456789ab SOURCE_DATE_EPOCH=1000000000
+	scripts/release.sh "$$RELEASE_DIR"
+	E2E_BIN='$(CURDIR)/bin' go test -count=1 -v -timeout 20m -run '^TestRelease[A-Z]' ./deploy ./scripts/e2e
 
 .PHONY: images
-images: web ## Build container images of both planes and of the demo with Docker, pulling nothing
+images: web ## Build the container images with Docker, pulling nothing
 	@VERSION='$(VERSION)' scripts/images.sh
 
 .PHONY: demo
@@ -211,6 +212,6 @@ vuln: ## Look for known vulnerabilities (advisory: needs the network)
 
 .PHONY: clean
 clean: ## Remove what was built, but not the tools and not the state of make run
-	rm -f bin/sluice-controlplane bin/sluice-dataplane bin/upstream bin/run .run/cover.out
+	rm -f bin/sluice bin/sluice-controlplane bin/sluice-dataplane bin/upstream bin/run .run/cover.out
 	rm -rf controlplane/manager/dist
 	find controlplane/internal/manager/dist -mindepth 1 ! -name README.md -delete

@@ -27,7 +27,7 @@ const worstExposure = "20"
 // TestUnits lets systemd read the units: without a warning, and with little exposed.
 func TestUnits(t *testing.T) {
 	needs(t, "systemd-analyze")
-	for _, name := range []string{"sluice-controlplane", "sluice-dataplane"} {
+	for _, name := range []string{"sluice", "sluice-controlplane", "sluice-dataplane"} {
 		t.Run(name, func(t *testing.T) {
 			text, err := os.ReadFile(filepath.Join("systemd", name+".service"))
 			if err != nil {

@@ -56,7 +56,7 @@ var bin = sync.OnceValues(func() (string, error) {
 
 func build(dir string) error {
 	for _, from := range []string{
-		"controlplane/cmd/sluice-controlplane", "dataplane/cmd/sluice-dataplane", "scripts/e2e/cmd/upstream", "scripts/e2e/cmd/run",
+		"deploy/sluice", "controlplane/cmd/sluice-controlplane", "dataplane/cmd/sluice-dataplane", "scripts/e2e/cmd/upstream", "scripts/e2e/cmd/run",
 	} {
 		command := exec.Command("go", "build", "-o", filepath.Join(dir, filepath.Base(from)), "./"+from)
 		command.Dir = filepath.Join("..", "..")

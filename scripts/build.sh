@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# Builds binaries for make build, releases and images. They all use these flags and one PGO profile, because
+# every other combination recompiles all packages.
+#
+#   scripts/build.sh FOLDER NAME...    NAME is sluice, sluice-controlplane, sluice-dataplane or a folder in scripts/e2e/cmd
+#   scripts/build.sh --flags           prints GOFLAGS that share the build cache with these builds
+#
+# VERSION and COMMIT are stamped into the binaries. PGO=off builds without the profile.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+profile=${PGO:-auto}
+if [ "$profile" = auto ]; then profile=$PWD/dataplane/cmd/sluice-dataplane/default.pgo; fi
+# grpcnotrace leaves out gRPC's trace pages, whose templates disable the linker's removal of unused methods.
+flags=(-tags=grpcnotrace -trimpath -buildvcs=false "-pgo=$profile")
+if [ "$1" = --flags ]; then
+  printf "'%s' " "${flags[@]}"
+  exit
+fi
+
+packages=()
+for name in "${@:2}"; do
+  case $name in
+    sluice) packages+=(./deploy/sluice) ;;
+    sluice-*) packages+=("./${name#sluice-}/cmd/$name") ;;
+    *) packages+=("./scripts/e2e/cmd/$name") ;;
+  esac
+done
+commit=${COMMIT-$(git rev-parse --short=12 HEAD 2>/dev/null || true)}
+version=${VERSION:-0.1.0-dev}${commit:+"+$commit"}
+CGO_ENABLED=0 exec go build "${flags[@]}" -ldflags "-s -w ${EXTRA_LDFLAGS:-} -X github.com/sluice-gateway/sluice/shared/version.version=$version" \
+  -o "$1/" "${packages[@]}"

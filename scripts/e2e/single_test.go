@@ -1,0 +1,160 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+)
+
+// gateway is the sluice binary with both planes, configured as a Kong container is.
+type gateway struct {
+	*program
+	admin, proxy *client
+	prefix       string
+}
+
+func newGateway(t *testing.T, env ...string) *gateway {
+	t.Helper()
+	dir, err := bin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	admin, proxy, prefix := process.FreeAddress(), process.FreeAddress(), filepath.Join(t.TempDir(), "prefix")
+	return &gateway{
+		admin: &client{t: t, base: "http://" + admin}, proxy: &client{t: t, base: "http://" + proxy}, prefix: prefix,
+		program: &program{t: t, name: "sluice", dir: dir, args: []string{"kong", "docker-start"}, env: append([]string{
+			"KONG_PREFIX=" + prefix, "KONG_ADMIN_LISTEN=" + admin, "KONG_PROXY_LISTEN=" + proxy, "KONG_ADMIN_GUI_LISTEN=off", "KONG_STATUS_LISTEN=" + process.FreeAddress(),
+		}, env...)},
+	}
+}
+
+// cli runs a command with the gateway's settings.
+func (g *gateway) cli(args ...string) (output string, code int) {
+	command := exec.CommandContext(g.t.Context(), filepath.Join(g.dir, g.name), args...)
+	command.Env = append(process.Environ(), g.env...)
+	out, _ := command.CombinedOutput()
+	return string(out), command.ProcessState.ExitCode()
+}
+
+// expect runs a command and checks its exit code and parts of its output.
+func (g *gateway) expect(line string, code int, parts ...string) string {
+	g.t.Helper()
+	out, got := g.cli(strings.Fields(line)...)
+	if got != code {
+		g.t.Fatalf("sluice %s: exit code %d, want %d:\n%s", line, got, code, out)
+	}
+	for _, part := range parts {
+		if !strings.Contains(out, part) {
+			g.t.Errorf("sluice %s: output lacks %q:\n%s", line, part, out)
+		}
+	}
+	return out
+}
+
+func (g *gateway) up() *gateway {
+	g.t.Helper()
+	g.start()
+	eventually(g.t, soon, func() error {
+		if out, code := g.cli("health"); code != 0 {
+			return fmt.Errorf("health: %s", out)
+		}
+		return nil
+	}, g.program)
+	return g
+}
+
+func (g *gateway) await(path string, status int) {
+	g.t.Helper()
+	eventually(g.t, soon, func() error { return g.proxy.try("GET", path, nil).is(status) }, g.program)
+}
+
+func saveText(t *testing.T, path, text string) string {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestSingleProcessDBLess(t *testing.T) {
+	needs(t, "ss")
+	up, file := newEcho(t, "up"), filepath.Join(t.TempDir(), "kong.yml")
+	declare := func(path string) {
+		saveText(t, file, fmt.Sprintf("_format_version: '3.0'\nservices:\n- name: s\n  url: %s\n  routes:\n  - paths: [%s]\n", up.URL, path))
+	}
+	declare("/first")
+	g := newGateway(t, "KONG_DATABASE=off", "KONG_DECLARATIVE_CONFIG="+file, "KONG_ADMIN_LISTEN=off", "KONG_STATUS_LISTEN=off").up()
+	g.proxy.get("/first")
+	sockets, err := exec.CommandContext(t.Context(), "ss", "-ltnp").Output()
+	if n := strings.Count(string(sockets), fmt.Sprintf("pid=%d,", g.proc.PID())); err != nil || n != 1 {
+		t.Errorf("%d listening sockets (%v), want only the proxy's", n, err)
+	}
+	if log := g.proc.Output(); strings.Contains(log, "WARN") || strings.Contains(log, "--join") {
+		t.Errorf("a plain start logs a warning or a join token:\n%s", log)
+	}
+	declare("/reloaded")
+	g.expect("kong reload", 0)
+	g.await("/reloaded", 200)
+	g.expect("quit", 0)
+	if code := g.proc.ExitCode(); code != 0 {
+		t.Errorf("exit code %d", code)
+	}
+
+	// No response after a restart comes from the cached configuration.
+	declare("/restarted")
+	g.start()
+	var first *response
+	eventually(t, soon, func() error { first = g.proxy.try("GET", "/restarted", nil); return first.err }, g.program)
+	if err := first.is(200); err != nil {
+		t.Error(err)
+	}
+	g.stop()
+	declare("no-slash")
+	g.expect("start", 1, "declarative_config", "paths")
+}
+
+func TestSingleProcessWithStore(t *testing.T) {
+	g := newGateway(t, "KONG_CLUSTER_LISTEN="+process.FreeAddress()).up()
+	g.admin.must("POST", "/services", form("name", "s", "url", newEcho(t, "up").URL), 201)
+	g.admin.must("POST", "/services/s/routes", form("paths[]", "/s"), 201, headers{"X-Sluice-Wait", "all"})
+	g.proxy.get("/s")
+	joined := newGateway(t, "KONG_ROLE=data_plane", "SLUICE_JOIN="+strings.TrimSpace(g.expect("token create", 0))).up()
+	joined.proxy.get("/s")
+	if joined.admin.try("GET", "/", nil).err == nil {
+		t.Error("role=data_plane serves the Admin API")
+	}
+	g.sendSignal(syscall.SIGKILL)
+	g.proc.ExitCode()
+	g.env = append(g.env, "SLUICE_STORE_ENCRYPTION_KEY="+strings.Repeat("ab", 32))
+	g.up().proxy.get("/s")
+	g.expect("drain 0", 0)
+	g.expect("health", 1, "503")
+	g.stop()
+
+	g.env = append(g.env, "KONG_ROLE=control_plane")
+	g.up().admin.get("/services/s")
+	if g.proxy.try("GET", "/s", nil).err == nil {
+		t.Error("role=control_plane proxies")
+	}
+}
+
+func TestSingleProcessCommands(t *testing.T) {
+	g, conf := newGateway(t), filepath.Join(t.TempDir(), "kong.conf")
+	g.expect("--help", 0, "Commands:\n  start", "Examples:\n  sluice start")
+	g.expect("backup --help", 0, "Usage: sluice backup FILE")
+	g.expect("--version", 0, "sluice ")
+	g.expect("config", 0, "#cluster_listen = off", "#port_maps =")
+	g.expect("frobnicate", 2, "unknown command")
+	g.expect("--role both", 1, "role", "data_plane", "control_plane")
+	g.expect("--join x", 1, "requires role = data_plane")
+	g.expect("check "+saveText(t, conf, "role = data_plane\n"), 0, "is valid")
+	g.expect("check "+saveText(t, conf, "mem_cache_size = much\n"), 1, "mem_cache_size")
+	// A Kong node may serve the Admin API only.
+	newGateway(t, "KONG_PROXY_LISTEN=off").up().admin.get("/services")
+}

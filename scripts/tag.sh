@@ -1,0 +1,53 @@
+#!/usr/bin/env bash
+# Tags HEAD as a release that go install and go get can resolve. Nothing is pushed.
+#
+#   scripts/tag.sh 1.2.3
+#
+# The tags point to commits on top of HEAD that belong to no branch. In them the modules require each other by
+# version instead of by replace lines, and the built web UI is committed. The branch and working tree do not change.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+repository=$PWD root=github.com/sluice-gateway/sluice version=${1:-}
+tag=v${version#v} ui=controlplane/internal/manager/dist
+# In dependency order: a module's go.sum holds the hashes of those tagged before it.
+modules=(proto shared controlplane dataplane deploy/sluice)
+
+fail() {
+  echo "tag: $*" >&2
+  exit 1
+}
+[[ $tag =~ ^v[01](\.(0|[1-9][0-9]*)){2}(-[0-9A-Za-z.-]+)?$ && $tag != *-dev ]] ||
+  fail "expected a release version below 2.0.0, such as VERSION=1.2.3, not '$version'"
+git diff --quiet HEAD || fail 'the working tree has uncommitted changes'
+[ -z "$(git tag --list "$tag" "*/$tag")" ] || fail "$tag already exists"
+
+stage=$(mktemp -d)
+trap 'rm -rf "$stage"' EXIT
+git clone --quiet --no-tags --no-checkout . "$stage/clone"
+cd "$stage/clone"
+git checkout --quiet -B release "$(git -C "$repository" rev-parse HEAD)"
+for key in user.name user.email; do
+  if value=$(git -C "$repository" config "$key"); then git config "$key" "$value"; fi
+done
+cp -R "$repository/$ui/." "$ui/"
+cp dataplane/cmd/sluice-dataplane/default.pgo deploy/sluice/
+sed "s/^var version string\$/var version = \"${tag#v}\"/" "$repository/shared/version/version.go" >shared/version/version.go
+git add --force "$ui" deploy/sluice/default.pgo
+
+# Go fetches the new tags from the clone, into a temporary module cache, since they are not published yet.
+GOPROXY=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
+export GOPROXY GOMODCACHE=$stage/modules GOPRIVATE=$root GOWORK=off GOFLAGS=-modcacherw
+export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://$PWD.insteadOf GIT_CONFIG_VALUE_0=https://$root
+for module in "${modules[@]}"; do
+  for dependency in "${modules[@]}"; do
+    if grep -q "$root/$dependency v" "$module/go.mod"; then
+      go -C "$module" mod edit -dropreplace "$root/$dependency" -require "$root/$dependency@$tag"
+    fi
+  done
+  go -C "$module" list -mod=mod -deps ./... >/dev/null # completes go.mod and go.sum
+  git commit --quiet --all --allow-empty --message "$module: release $tag"
+  git tag "$module/$tag"
+done
+git tag "$tag"
+git -C "$repository" fetch --quiet --atomic "$PWD" 'refs/tags/*:refs/tags/*'
+echo "Publish with: git push --atomic origin $(git tag | xargs)"
