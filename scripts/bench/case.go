@@ -17,9 +17,12 @@ const (
 
 // testCase is one line of the table.
 type testCase struct {
-	name  string
-	proxy proxyKind
-	tls   bool
+	// id selects a row of the main table. base is the id of the row that it is compared with,
+	// if that is not plain nginx.
+	id, base string
+	name     string
+	proxy    proxyKind
+	tls      bool
 	// config is what Sluice is to have, "" for the others.
 	config string
 	// path, headers and body of the request; script makes many of them instead.
@@ -29,8 +32,25 @@ type testCase struct {
 	script  string
 	// last is the number of the last route and key of a script's config.
 	last int
-	// target is the ratio to nginx's CPU per request that performance.md asks for.
+	// target is the goal for the ratio of CPU time to the baseline.
 	target float64
+
+	// The remaining fields are for the main table, where path follows the route's prefix.
+
+	address          string // of a listener other than the proxy's usual one
+	routes, keys     int    // numbers of routes and API keys in rotation
+	connections      int    // 0 means the -connections flag
+	hmac             bool   // HS256 tokens instead of RS256
+	http2, reconnect bool
+	// settings are flags for both planes, nodeSettings for the data plane alone.
+	settings, nodeSettings []string
+	// suspend stops the data plane between rounds, so that its background work disturbs no other row.
+	suspend bool
+
+	// Evidence that the proxy does the work: it refuses a request without a token, responds with
+	// a header or a text, and logs every request to a file.
+	authenticates             bool
+	wantHeader, wantBody, log string
 }
 
 // keyAndLimit are the two plugins of Kong's own benchmark.
@@ -40,36 +60,6 @@ const keyAndLimit = `"plugins":[
 ],`
 
 const cache = `"plugins":[{"name":"proxy-cache","config":{"strategy":"memory","content_type":["text/plain"],"cache_ttl":3600}}],`
-
-func (s *stack) cases() []testCase {
-	one := []string{"apikey: key-0"}
-	bare, both := s.config("", 1, 1), s.config(keyAndLimit, 1, 1)
-	return []testCase{
-		{name: "bare", proxy: nginx, path: "/r0"},
-		{name: "bare", proxy: haproxy, path: "/r0"},
-		{name: "bare route", proxy: sluice, config: bare, path: "/r0", target: 1.15},
-		{name: "key-auth + rate-limiting", proxy: sluice, config: both, path: "/r0", headers: one, target: 1.40},
-		{name: "100 routes, 100 consumers, both plugins", proxy: sluice, config: s.config(keyAndLimit, 100, 100), script: manyScript, last: 99, target: 1.44},
-		{name: "proxy-cache hit", proxy: sluice, config: s.config(cache, 1, 1), path: "/r0", target: 0.60},
-		{name: "bare, HTTPS", proxy: nginx, tls: true, path: "/r0"},
-		{name: "bare route, HTTPS", proxy: sluice, tls: true, config: bare, path: "/r0", target: 1.25},
-		{name: "key-auth + rate-limiting, HTTPS", proxy: sluice, tls: true, config: both, path: "/r0", headers: one, target: 1.50},
-	}
-}
-
-// manyScript makes wrk call 100 routes with 100 keys in turn.
-const manyScript = `
-local requests, i = {}, 0
-function init()
-  for n = 0, 99 do
-    requests[n] = wrk.format("GET", "/r" .. n, { ["apikey"] = "key-" .. n })
-  end
-end
-function request()
-  i = (i + 1) % 100
-  return requests[i]
-end
-`
 
 // config is a declarative configuration with routes /r0.. and consumers with keys
 // key-0.. .

@@ -8,6 +8,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"math/big"
+	"path/filepath"
 	"strings"
 	"time"
 )
@@ -19,7 +20,7 @@ daemon off;
 worker_processes WORKERS;
 pid NAME.pid;
 error_log stderr crit;
-events { worker_connections 4096; }
+events { worker_connections 16384; }
 http {
   access_log off;
   client_body_temp_path NAME-body;
@@ -35,6 +36,12 @@ func nginxConf(name, workers, rest string) string {
 	return strings.NewReplacer("NAME", name, "WORKERS", workers).Replace(nginxHead) + rest + "}\n"
 }
 
+// The upstream serves 100 items of 100 bytes at documentPath.
+const (
+	documentPath = "/document"
+	documentItem = `{"id":123456,"name":"Stainless steel water bottle","price":19.99,"tags":["home","new"],"sale":true}`
+)
+
 func (s *stack) upstreamConf() string {
 	return nginxConf("upstream", "1", `
   server {
@@ -42,6 +49,16 @@ func (s *stack) upstreamConf() string {
     location / {
       default_type text/plain;
       return 200 "`+s.answer+`";
+    }
+    default_type application/json;
+    location = /idp/.well-known/openid-configuration {
+      return 200 '{"issuer":"`+s.issuer()+`","jwks_uri":"`+s.issuer()+`/keys"}';
+    }
+    location = /idp/keys { return 200 '`+s.tokens.jwks+`'; }
+    location = /v1/traces { return 200; }
+    location ~ `+documentPath+`$ {
+      set $items '`+strings.Repeat(documentItem+",", 25)+`';
+      return 200 '{"answer":"`+s.answer+`","internal":true,"items":[$items$items$items$items{}]}';
     }
   }
 `)
@@ -53,16 +70,24 @@ func (s *stack) nginxConf() string {
 	return nginxConf("nginx", "2", `
   upstream backend {
     server `+s.upstream+`;
-    keepalive 128;
+    keepalive 256;
     keepalive_requests 1000000000;
   }
   server {
     listen `+s.clear[nginx]+` backlog=4096 reuseport;
-    listen `+s.secure[nginx]+` ssl backlog=4096 reuseport;
+    listen `+s.secure[nginx]+` ssl http2 backlog=4096 reuseport;
     ssl_certificate cert.pem;
     ssl_certificate_key key.pem;
     ssl_protocols TLSv1.2 TLSv1.3;
-`+s.nginxFlows()+`    location / {
+`+s.nginxFlows()+nginxLocation+`  }
+  server {
+    listen `+s.logging+` backlog=4096 reuseport;
+    access_log nginx-access.log;
+`+nginxLocation+`  }
+`+s.nginxRPC())
+}
+
+const nginxLocation = `    location / {
       proxy_pass http://backend/;
       proxy_http_version 1.1;
       proxy_set_header Connection "";
@@ -73,9 +98,7 @@ func (s *stack) nginxConf() string {
       proxy_set_header X-Forwarded-Port $server_port;
       proxy_set_header X-Forwarded-Prefix /;
     }
-  }
-`+s.nginxRPC())
-}
+`
 
 func (s *stack) haproxyConf() string {
 	return `
@@ -91,14 +114,21 @@ defaults
   http-reuse always
 frontend front
   bind ` + s.clear[haproxy] + `
+  default_backend back
+frontend verifying
+  bind ` + s.verifying + `
+  http-request set-var(txn.now) date
+  http-request deny deny_status 401 unless { http_auth_bearer,jwt_verify(RS256,"` + filepath.Join(s.dir, "jwt.pem") + `") -m int 1 }
+  http-request deny deny_status 401 unless { http_auth_bearer,jwt_payload_query('$.exp','int'),sub(txn.now) -m int gt 0 }
+  http-request deny deny_status 401 unless { http_auth_bearer,jwt_payload_query('$.nbf','int'),sub(txn.now) -m int le 0 }
+  default_backend back
+backend back
   option forwardfor
   http-request set-header X-Real-IP %[src]
   http-request set-header X-Forwarded-Proto http
   http-request set-header X-Forwarded-Host %[req.hdr(host)]
   http-request set-header X-Forwarded-Port %[dst_port]
   http-request set-header X-Forwarded-Prefix /
-  default_backend back
-backend back
   server upstream ` + s.upstream + ` pool-max-conn 128
 `
 }

@@ -16,7 +16,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"syscall"
 	"time"
 )
@@ -34,16 +33,24 @@ type options struct {
 	write       bool
 	routers     bool
 	scale       int
+	each        int
+	rate        float64
+	markdown    bool
+	profile     string
 }
 
 func main() {
 	// A child ends with the thread that started it, so that thread must stay.
 	runtime.LockOSThread()
 	var o options
-	flag.IntVar(&o.seconds, "seconds", 240, "about how long all of it may take")
-	flag.IntVar(&o.rounds, "rounds", 5, "rounds; the medians of them are printed")
+	flag.IntVar(&o.seconds, "seconds", 240, "approximate duration of the main table")
+	flag.IntVar(&o.rounds, "rounds", 3, "rounds; the medians of them are printed")
 	flag.IntVar(&o.connections, "connections", 64, "keep-alive connections of the load")
-	flag.StringVar(&o.only, "case", "", "run only the cases whose name holds this")
+	flag.StringVar(&o.only, "case", "", "run only these rows and their baselines: ids separated by commas")
+	flag.IntVar(&o.each, "each", 0, "seconds of full load per row and round; 0 derives it from -seconds")
+	flag.Float64Var(&o.rate, "rate", 2000, "requests per second at which p99 is measured; 0 skips that")
+	flag.BoolVar(&o.markdown, "markdown", false, "also print the table for docs/performance.md")
+	flag.StringVar(&o.profile, "profile", "", "existing directory for each row's profiles; needs a data plane built with -tags profile")
 	flag.BoolVar(&o.plugins, "plugins", false, "measure what each plugin adds, and nothing else")
 	flag.BoolVar(&o.changes, "changes", false, "measure the latency while the configuration changes, and nothing else")
 	flag.BoolVar(&o.many, "many", false, "measure what requests cost among many routes, and nothing else")
@@ -64,10 +71,18 @@ func main() {
 }
 
 func run(o options) (err error) {
-	for _, tool := range []string{"wrk", "nginx", "haproxy"} {
+	for _, tool := range []string{"wrk", "nginx", "haproxy", "h2load", "redis-server"} {
 		if _, err := lookTool(tool); err != nil {
 			return fmt.Errorf("%w; scripts/deps.sh installs it", err)
 		}
+	}
+	// Go raises its own limit of open files; child processes inherit that only once it is set explicitly.
+	var files syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
+		return err
+	}
+	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
+		return err
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
@@ -106,26 +121,21 @@ func run(o options) (err error) {
 		}
 		return err
 	}
-	cases := selected(s.cases(), o.only)
-	if len(cases) == 0 {
-		return fmt.Errorf("no case has %q in its name", o.only)
+	cases, err := selected(s.cases(), o.only)
+	if err != nil {
+		return err
 	}
-	// wrk takes whole seconds. One of each run warms up, and a twentieth of the time is
-	// for the start and for the latency of writes.
-	each := o.seconds*19/20/(o.rounds*len(cases)) - 1
-	if each < 1 {
-		return fmt.Errorf("%d s are too short for %d rounds of %d cases", o.seconds, o.rounds, len(cases))
+	if o.each == 0 { // warm-up and the fixed rate take over a second
+		o.each = max(1, o.seconds/(o.rounds*len(cases))-1)
 	}
-	r := &result{Machine: machine(), Connections: o.connections, Rounds: o.rounds, Seconds: each}
-	for round := range o.rounds {
-		fmt.Printf("round %d of %d: %d cases of %d s\n", round+1, o.rounds, len(cases), each)
-		for _, c := range cases {
-			m, err := s.measure(ctx, c, each, o.connections)
-			if err != nil {
-				return fmt.Errorf("%s: %w", c.name, err)
-			}
-			r.add(c, m)
-		}
+	r := &result{Machine: machine(), Connections: o.connections, Rounds: o.rounds, Seconds: o.each, Rate: o.rate}
+	failed := s.measureRows(ctx, cases, o, r)
+	r.print(os.Stdout)
+	if o.markdown {
+		r.printMarkdown(os.Stdout)
+	}
+	if failed != nil {
+		return failed
 	}
 	if !o.noFlows && o.only == "" {
 		if r.Flows, err = s.measureFlows(ctx, flows(), min(3, o.rounds), 3*time.Second); err != nil {
@@ -143,26 +153,15 @@ func run(o options) (err error) {
 		if r.Changes, err = s.changes(ctx, min(3, o.rounds), 4*time.Second); err != nil {
 			return err
 		}
+		if r.Write, err = s.writeLatency(ctx, 60); err != nil {
+			return err
+		}
+		r.printOthers(os.Stdout)
 	}
-	if r.Write, err = s.writeLatency(ctx, 60); err != nil {
-		return err
-	}
-	r.print(os.Stdout)
 	if o.write {
 		return r.save(filepath.Join("scripts", "bench", "results"))
 	}
 	return nil
-}
-
-func selected(cases []testCase, only string) []testCase {
-	var out []testCase
-	for _, c := range cases {
-		// The baselines are always needed.
-		if only == "" || c.proxy == nginx || strings.Contains(c.name, only) {
-			out = append(out, c)
-		}
-	}
-	return out
 }
 
 // lookTool finds a program also where Debian keeps those of the administrator.

@@ -22,6 +22,8 @@ type measurement struct {
 	CPU float64 `json:"cpu_us_per_request"`
 	P50 float64 `json:"p50_us"`
 	P99 float64 `json:"p99_us"`
+	// FixedP99 is the latency at the fixed rate; P50 and P99 are under wrk's full load.
+	FixedP99 float64 `json:"fixed_rate_p99_us,omitempty"`
 }
 
 func (s *stack) measure(ctx context.Context, c testCase, seconds, connections int) (measurement, error) {
@@ -33,12 +35,17 @@ func (s *stack) measure(ctx context.Context, c testCase, seconds, connections in
 	if _, err := s.load(ctx, c, 1, connections); err != nil {
 		return measurement{}, err
 	}
-	pid := s.measured[c.proxy].PID()
+	return s.timed(c.proxy, func() (measurement, error) { return s.load(ctx, c, seconds, connections) })
+}
+
+// timed runs a load and adds the proxy's CPU time per request to its result.
+func (s *stack) timed(proxy proxyKind, load func() (measurement, error)) (measurement, error) {
+	pid := s.measured[proxy].PID()
 	before, err := cpuTime(pid)
 	if err != nil {
 		return measurement{}, err
 	}
-	m, err := s.load(ctx, c, seconds, connections)
+	m, err := load()
 	if err != nil {
 		return m, err
 	}
@@ -71,7 +78,7 @@ func (s *stack) load(ctx context.Context, c testCase, seconds, connections int) 
 
 // wrk runs wrk once.
 func (s *stack) wrk(ctx context.Context, url string, seconds, connections int, args ...string) (measurement, error) {
-	args = append([]string{"-t", "1", "-c", strconv.Itoa(connections), "-d", strconv.Itoa(seconds), "--latency"}, args...)
+	args = append([]string{"-t", "1", "-c", strconv.Itoa(connections), "-d", strconv.Itoa(seconds), "--latency", "--timeout", "30"}, args...)
 	out, err := exec.CommandContext(ctx, "wrk", append(args, url)...).CombinedOutput()
 	if err != nil {
 		return measurement{}, fmt.Errorf("wrk: %w\n%s", err, out)

@@ -73,8 +73,29 @@ func TestRatiosAreOfTheSameRound(t *testing.T) {
 	}
 }
 
+func TestSelectedRowsAndMarkdown(t *testing.T) {
+	all := new(stack).cases()
+	if _, err := selected(all, "stack,nope"); err == nil || !strings.Contains(err.Error(), `"nope"`) {
+		t.Errorf("unknown id: %v", err)
+	}
+	cases, err := selected(all, "h2")
+	if err != nil || len(cases) != 3 {
+		t.Fatalf("%d rows, %v; want the row and two baselines", len(cases), err)
+	}
+	var r result
+	for i, c := range cases {
+		r.add(c, measurement{CPU: float64(10 * (i + 1)), FixedP99: 250})
+	}
+	r.summarize()
+	var out strings.Builder
+	r.printMarkdown(&out)
+	if want := "| `h2` | Sluice: HTTP/2 clients | 30.0 µs | 1.50 | `nginx-h2` | 0.25 ms |\n"; !strings.HasSuffix(out.String(), want) {
+		t.Errorf("table:\n%s", out.String())
+	}
+}
+
 func TestConfigsAreJSON(t *testing.T) {
-	s := &stack{upstream: "127.0.0.1:1"}
+	s := &stack{upstream: "127.0.0.1:1", redis: "127.0.0.1:2"}
 	for _, c := range s.cases() {
 		if c.config != "" && !json.Valid([]byte(c.config)) {
 			t.Errorf("%s: %s", c.name, c.config)
@@ -87,9 +108,11 @@ func TestConfigsAreJSON(t *testing.T) {
 func TestEveryPluginIsMeasured(t *testing.T) {
 	s := &stack{upstream: "127.0.0.1:1", backend: "127.0.0.1:2", drain: "127.0.0.1:3", directory: "127.0.0.1:4"}
 	measured := map[string]bool{
-		"syslog":       true, // where the machine has one
-		"acme":         true, // works beside requests
-		"grpc-gateway": true, // calls gRPC only, which the upstream here does not speak
+		"syslog":                    true, // where the machine has one
+		"acme":                      true, // works beside requests
+		"grpc-gateway":              true, // calls gRPC only, which the upstream here does not speak
+		"mtls-auth":                 true, // wrk has no client certificates
+		"ai-rate-limiting-advanced": true, // counts the tokens of an AI proxy
 		// These wait for somebody else's service.
 		"ai-proxy": true, "ai-proxy-advanced": true, "ai-request-transformer": true, "ai-response-transformer": true, "aws-lambda": true, "azure-functions": true,
 	}
@@ -117,7 +140,7 @@ func TestEveryPluginIsMeasured(t *testing.T) {
 
 // TestBaselinesAreMeasured runs the load against nginx and HAProxy for a second.
 func TestBaselinesAreMeasured(t *testing.T) {
-	for _, tool := range []string{"wrk", "nginx", "haproxy"} {
+	for _, tool := range []string{"wrk", "nginx", "haproxy", "h2load"} {
 		if _, err := lookTool(tool); err != nil && os.Getenv("CI") == "true" {
 			t.Fatalf("%v, which CI must have (scripts/deps.sh installs it)", err)
 		} else if err != nil {
@@ -146,8 +169,9 @@ func TestBaselinesAreMeasured(t *testing.T) {
 		if c.proxy == sluice {
 			continue
 		}
-		m, err := s.measure(t.Context(), c, 1, 8)
-		if err != nil || m.CPU <= 0 || m.PerSecond <= 0 || m.P99 < m.P50 {
+		c.connections = min(c.connections, 100)
+		m, err := s.measureRow(t.Context(), c, options{each: 1, connections: 8, rate: 200})
+		if err != nil || m.CPU <= 0 || m.PerSecond <= 0 || m.P99 < m.P50 || m.FixedP99 <= 0 {
 			t.Errorf("%s %s: %+v, %v", c.proxy, c.name, m, err)
 		}
 		t.Logf("%s %s: %+v", c.proxy, c.name, m)

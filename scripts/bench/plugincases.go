@@ -41,6 +41,7 @@ func (s *stack) pluginCases() []pluginCase {
 	host, port, _ := net.SplitHostPort(s.drain)
 	_, ldapPort, _ := net.SplitHostPort(s.directory)
 	const chat = `{"messages":[{"role":"user","content":"Hello"}]}`
+	const spec = `{"openapi":"3.0.3","info":{"title":"t","version":"1"},"paths":{"/r0":{"get":{"responses":{"200":{"description":"ok"}}}}}}`
 	isJSON := []string{"Content-Type: application/json"}
 	cases := []pluginCase{
 		{name: "acl", config: `{"name":"key-auth"},{"name":"acl","config":{"allow":["g"]}}`, consumer: `"keyauth_credentials":[{"key":"k"}],"acls":[{"group":"g"}]`, headers: []string{"apikey: k"}},
@@ -49,6 +50,7 @@ func (s *stack) pluginCases() []pluginCase {
 		{name: "ai-prompt-template", config: `{"name":"ai-prompt-template","config":{"templates":[{"name":"t","template":"{}"}]}}`, body: chat, headers: isJSON},
 		{name: "basic-auth", config: `{"name":"basic-auth"}`, consumer: `"basicauth_credentials":[{"username":"u","password":"p"}]`, headers: []string{"Authorization: Basic dTpw"}},
 		{name: "bot-detection", config: `{"name":"bot-detection"}`, headers: []string{"User-Agent: Mozilla/5.0"}},
+		{name: "canary", config: `{"name":"canary","config":{"percentage":50,"hash":"none","upstream_uri":"/canary"}}`},
 		{name: "correlation-id", config: `{"name":"correlation-id","config":{"header_name":"X-Correlation","echo_downstream":true}}`},
 		{name: "cors", config: `{"name":"cors"}`, headers: []string{"Origin: http://a.example"}},
 		{name: "datadog", config: `{"name":"datadog","config":{"host":"` + host + `","port":` + port + `}}`},
@@ -64,24 +66,37 @@ func (s *stack) pluginCases() []pluginCase {
 			config:  `{"name":"ldap-auth","config":{"ldap_host":"127.0.0.1","ldap_port":` + ldapPort + `,"base_dn":"dc=test","attribute":"cn","cache_ttl":3600}}`,
 			headers: []string{"Authorization: LDAP dTpw"},
 		},
+		{
+			name:    "ldap-auth-advanced",
+			config:  `{"name":"ldap-auth-advanced","config":{"ldap_host":"127.0.0.1","ldap_port":` + ldapPort + `,"base_dn":"dc=test","attribute":"cn","cache_ttl":3600,"consumer_optional":true}}`,
+			headers: []string{"Authorization: LDAP dTpw"},
+		},
 		{name: "loggly", config: `{"name":"loggly","config":{"key":"k","host":"` + host + `","port":` + port + `}}`},
+		{name: "oas-validation", config: `{"name":"oas-validation","config":{"api_spec_encoded":false,"api_spec":` + strconv.Quote(spec) + `}}`},
 		{
 			name: "oauth2", config: `{"name":"oauth2","config":{"enable_client_credentials":true,"provision_key":"p","global_credentials":true}}`,
 			consumer: `"oauth2_credentials":[{"id":"` + clientID + `","name":"app","client_id":"app","client_secret":"s","redirect_uris":["http://a.example"]}]`,
 			entities: `"oauth2_tokens":[{"access_token":"token","expires_in":0,"token_type":"bearer","credential":{"id":"` + clientID + `"}}]`,
 			headers:  []string{"Authorization: Bearer token"},
 		},
+		{name: "openid-connect", config: s.oidcPlugin(), headers: []string{"Authorization: Bearer " + s.tokens.rs256[0]}},
 		{name: "opentelemetry", config: `{"name":"opentelemetry","config":{"traces_endpoint":"http://` + sink + `/v1/traces","sampling_rate":0.01}}`},
 		{name: "post-function", config: `{"name":"post-function","config":{"header_filter":["kong.response.set_header('x-lua', '1')"]}}`},
 		{name: "pre-function", config: `{"name":"pre-function","config":{"access":["kong.service.request.set_header('x-lua', kong.request.get_method())"]}}`},
 		{name: "prometheus", config: `{"name":"prometheus","config":{"status_code_metrics":true,"latency_metrics":true,"bandwidth_metrics":true}}`},
 		{name: "proxy-cache", config: strings.TrimSuffix(strings.TrimPrefix(cache, `"plugins":[`), `],`)},
+		{name: "proxy-cache-advanced", config: `{"name":"proxy-cache-advanced","config":{"strategy":"memory","content_type":["text/plain"]}}`},
+		{name: "rate-limiting-advanced", config: slidingLimit},
 		{name: "rate-limiting local", config: `{"name":"rate-limiting","config":{"policy":"local","hour":1000000000}}`},
 		{name: "rate-limiting cluster", config: `{"name":"rate-limiting","config":{"policy":"cluster","hour":1000000000}}`},
 		{name: "redirect", config: `{"name":"redirect","config":{"status_code":302,"location":"http://` + s.upstream + `/"}}`},
 		{name: "request-size-limiting", config: `{"name":"request-size-limiting"}`},
 		{name: "request-termination", config: `{"name":"request-termination","config":{"status_code":200,"content_type":"text/plain","body":"` + s.answer + `"}}`},
 		{name: "request-transformer", config: `{"name":"request-transformer","config":{"add":{"headers":["X-A:b"]},"remove":{"headers":["X-C"]}}}`},
+		{
+			name: "request-validator", body: chat, headers: isJSON,
+			config: `{"name":"request-validator","config":{"version":"draft4","body_schema":"{\"required\":[\"messages\"]}"}}`,
+		},
 		{name: "response-ratelimiting", config: `{"name":"response-ratelimiting","config":{"limits":{"video":{"hour":1000000000}}}}`},
 		{name: "response-transformer", config: `{"name":"response-transformer","config":{"add":{"headers":["X-A:b"]},"remove":{"headers":["X-C"]}}}`},
 		{name: "retry", config: `{"name":"retry"}`},

@@ -20,6 +20,7 @@ type result struct {
 	Connections int               `json:"connections"`
 	Rounds      int               `json:"rounds"`
 	Seconds     int               `json:"seconds_each"`
+	Rate        float64           `json:"fixed_rate"`
 	Rows        []*row            `json:"rows"`
 	Flows       []*flowRow        `json:"flows,omitempty"`
 	Low         []latencyRow      `json:"latency_at_low_load,omitempty"`
@@ -31,18 +32,21 @@ type result struct {
 
 // row is a case with its measurements, one a round.
 type row struct {
+	ID     string        `json:"id"`
+	Base   string        `json:"baseline,omitempty"`
 	Name   string        `json:"case"`
 	Proxy  proxyKind     `json:"proxy"`
 	TLS    bool          `json:"tls"`
 	Target float64       `json:"target_ratio,omitempty"`
 	Runs   []measurement `json:"runs"`
-	// Medians over the rounds; ratios are those to nginx in the same round.
+	// Medians over the rounds; ratios are those to the baseline in the same round.
 	CPU       float64 `json:"cpu_us_per_request"`
-	CPURatio  float64 `json:"cpu_to_nginx"`
+	CPURatio  float64 `json:"cpu_to_baseline"`
 	PerSecond float64 `json:"requests_per_second"`
-	RateRatio float64 `json:"requests_to_nginx"`
+	RateRatio float64 `json:"requests_to_baseline"`
 	P50       float64 `json:"p50_us"`
 	P99       float64 `json:"p99_us"`
+	FixedP99  float64 `json:"fixed_rate_p99_us"`
 }
 
 func (r *result) add(c testCase, m measurement) {
@@ -52,22 +56,18 @@ func (r *result) add(c testCase, m measurement) {
 			return
 		}
 	}
-	r.Rows = append(r.Rows, &row{Name: c.name, Proxy: c.proxy, TLS: c.tls, Target: c.target, Runs: []measurement{m}})
+	r.Rows = append(r.Rows, &row{ID: c.id, Base: c.base, Name: c.name, Proxy: c.proxy, TLS: c.tls, Target: c.target, Runs: []measurement{m}})
 }
 
-func (r *result) baseline(tls bool) *row {
-	for _, candidate := range r.Rows {
-		if candidate.Proxy == nginx && candidate.TLS == tls {
-			return candidate
-		}
-	}
-	return nil
+// baseline returns the row that another is compared with. The first row is plain nginx.
+func (r *result) baseline(of *row) *row {
+	return r.Rows[max(0, slices.IndexFunc(r.Rows, func(candidate *row) bool { return candidate.ID == of.Base }))]
 }
 
 // summarize fills the medians.
 func (r *result) summarize() {
 	for _, current := range r.Rows {
-		base := r.baseline(current.TLS)
+		base := r.baseline(current)
 		over := func(value func(i int) float64) float64 {
 			values := make([]float64, len(current.Runs))
 			for i := range values {
@@ -79,6 +79,7 @@ func (r *result) summarize() {
 		current.PerSecond = over(func(i int) float64 { return current.Runs[i].PerSecond })
 		current.P50 = over(func(i int) float64 { return current.Runs[i].P50 })
 		current.P99 = over(func(i int) float64 { return current.Runs[i].P99 })
+		current.FixedP99 = over(func(i int) float64 { return current.Runs[i].FixedP99 })
 		current.CPURatio = over(func(i int) float64 { return current.Runs[i].CPU / base.Runs[i].CPU })
 		current.RateRatio = over(func(i int) float64 { return current.Runs[i].PerSecond / base.Runs[i].PerSecond })
 	}
@@ -98,23 +99,40 @@ func (r *result) print(out io.Writer) {
 	_, _ = fmt.Fprintf(out, "\n%s, %s, %s; %d connections, medians of %d rounds of %d s\n\n",
 		r.Machine["cpu"], r.Machine["cores"]+" cores", r.Machine["commit"], r.Connections, r.Rounds, r.Seconds)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(table, "case\tproxy\tCPU us/request\tto nginx\tgoal\trequests/s\tto nginx\tp50 us\tp99 us\t")
+	_, _ = fmt.Fprintln(table, "case\tbaseline\tCPU us/request\tratio\tgoal\trequests/s\tratio\tfixed-rate p99 us\t")
 	for _, current := range r.Rows {
 		goal := "-"
 		if current.Target > 0 {
 			goal = fmt.Sprintf("%.2f", current.Target)
 		}
-		_, _ = fmt.Fprintf(table, "%s\t%s\t%.1f\t%.2f\t%s\t%.0f\t%.2f\t%.0f\t%.0f\t\n",
-			current.Name, current.Proxy, current.CPU, current.CPURatio, goal, current.PerSecond, current.RateRatio, current.P50, current.P99)
+		_, _ = fmt.Fprintf(table, "%s\t%s\t%.1f\t%.2f\t%s\t%.0f\t%.2f\t%.0f\t\n",
+			current.ID, r.baseline(current).ID, current.CPU, current.CPURatio, goal, current.PerSecond, current.RateRatio, current.FixedP99)
 	}
 	_ = table.Flush()
-	if len(r.Flows) > 0 {
-		printFlows(out, r.Flows)
-		printLow(out, r.Low)
-		printIdle(out, r.Idle)
-		printScale(out, r.Scale)
-		printChanges(out, r.Changes)
+}
+
+// printMarkdown prints the summarized rows as docs/performance.md has them.
+func (r *result) printMarkdown(out io.Writer) {
+	_, _ = fmt.Fprintf(out, "\n%s, %s cores, %s. Medians of %d rounds of %d s; p99 at %.0f requests per second.\n\n",
+		r.Machine["cpu"], r.Machine["cores"], r.Machine["go"], r.Rounds, r.Seconds, r.Rate)
+	_, _ = fmt.Fprint(out, "| id | case | CPU per request | ratio | compared with | p99 |\n|---|---|---:|---:|---|---:|\n")
+	for _, current := range r.Rows {
+		p99 := "-"
+		if current.FixedP99 > 0 {
+			p99 = fmt.Sprintf("%.2f ms", current.FixedP99/1000)
+		}
+		_, _ = fmt.Fprintf(out, "| `%s` | %s: %s | %.1f µs | %.2f | `%s` | %s |\n",
+			current.ID, current.Proxy, current.Name, current.CPU, current.CPURatio, r.baseline(current).ID, p99)
 	}
+}
+
+// printOthers prints what is measured after the main table.
+func (r *result) printOthers(out io.Writer) {
+	printFlows(out, r.Flows)
+	printLow(out, r.Low)
+	printIdle(out, r.Idle)
+	printScale(out, r.Scale)
+	printChanges(out, r.Changes)
 	_, _ = fmt.Fprintf(out, "\n%d new routes: Admin API answers in %.1f ms, and the route serves %.1f ms later (medians; 90 of 100 within %.1f ms; goal 20 ms)\n",
 		r.Write.Count, r.Write.AdminP50, r.Write.ServedP50, r.Write.ServedP90)
 }

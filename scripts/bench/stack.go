@@ -2,10 +2,9 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -38,11 +37,14 @@ type stack struct {
 	answer string
 	// loaded is the configuration that Sluice has.
 	loaded string
-}
 
-var client = &http.Client{
-	Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, MaxIdleConnsPerHost: 4},
-	Timeout:   time.Minute, // a configuration may have 100,000 routes
+	// Addresses of Redis, of nginx with an access log, and of HAProxy with jwt_verify.
+	redis, logging, verifying string
+	tokens                    tokenSet
+	// dedicated are the planes of rows that do not share them, by id.
+	dedicated map[string]*stack
+	// Additional flags of both planes and of the data plane, and additional environment variables.
+	settings, nodeSettings, env []string
 }
 
 // prepare chooses addresses and the answer.
@@ -50,6 +52,8 @@ func (s *stack) prepare() {
 	s.upstream, s.admin, s.cluster = process.FreeAddress(), process.FreeAddress(), process.FreeAddress()
 	s.backend, s.rpcBackend = process.FreeAddress(), process.FreeAddress()
 	s.drain, s.directory = process.FreeAddress(), process.FreeAddress()
+	s.redis, s.logging, s.verifying = process.FreeAddress(), process.FreeAddress(), process.FreeAddress()
+	s.dedicated = map[string]*stack{}
 	s.h2c = map[proxyKind]string{nginx: process.FreeAddress(), sluice: process.FreeAddress()}
 	s.clear, s.secure, s.measured = map[proxyKind]string{}, map[proxyKind]string{}, map[proxyKind]*process.Process{}
 	for _, p := range []proxyKind{nginx, haproxy, sluice} {
@@ -65,7 +69,7 @@ func (s *stack) start(ctx context.Context) error {
 	if err := s.writeFiles(); err != nil {
 		return err
 	}
-	for _, start := range []func(context.Context) error{s.startUpstream, s.startBackend, s.startNginx, s.startHAProxy, s.startSluice} {
+	for _, start := range []func(context.Context) error{s.startUpstream, s.startBackend, s.startRedis, s.startNginx, s.startHAProxy, s.startSluice} {
 		if err := start(ctx); err != nil {
 			return err
 		}
@@ -74,7 +78,7 @@ func (s *stack) start(ctx context.Context) error {
 }
 
 func (s *stack) launch(name, path string, args ...string) (*process.Process, error) {
-	p, err := process.Start(process.Options{Name: name, Path: path, Args: args})
+	p, err := process.Start(process.Options{Name: name, Path: path, Args: args, Env: append(process.Environ(), s.env...)})
 	if err == nil {
 		s.running = append(s.running, p)
 	}
@@ -98,6 +102,12 @@ func (s *stack) startUpstream(ctx context.Context) error {
 	return s.answers(ctx, "http://"+s.upstream+"/", nil)
 }
 
+func (s *stack) startRedis(context.Context) error {
+	host, port, _ := net.SplitHostPort(s.redis)
+	_, err := s.launchTool("redis-server", "--bind", host, "--port", port, "--dir", s.dir, "--save", "")
+	return err
+}
+
 func (s *stack) startNginx(ctx context.Context) (err error) {
 	if s.measured[nginx], err = s.launchTool("nginx", "-p", s.dir, "-c", "nginx.conf"); err != nil {
 		return err
@@ -117,8 +127,9 @@ func (s *stack) startHAProxy(ctx context.Context) (err error) {
 
 func (s *stack) startSluice(ctx context.Context) error {
 	control := filepath.Join(s.dir, "controlplane")
-	_, err := s.launch("sluice-controlplane", filepath.Join(s.bin, "sluice-controlplane"),
-		"--prefix", control, "--admin_listen", s.admin, "--cluster_listen", s.cluster, "--status_listen", "off", "--admin_gui_listen", "off", "--log_level", "warn")
+	_, err := s.launch("sluice-controlplane", filepath.Join(s.bin, "sluice-controlplane"), append([]string{
+		"--prefix", control, "--admin_listen", s.admin, "--cluster_listen", s.cluster, "--status_listen", "off", "--admin_gui_listen", "off", "--log_level", "warn",
+	}, s.settings...)...)
 	if err != nil {
 		return err
 	}
@@ -135,21 +146,31 @@ func (s *stack) startSluice(ctx context.Context) error {
 // launchNode starts a data plane whose prefix has a name.
 func (s *stack) launchNode(name, control, listen string) (*process.Process, error) {
 	cluster := filepath.Join(s.dir, "controlplane")
-	return s.launch("sluice-dataplane", filepath.Join(s.bin, "sluice-dataplane"),
+	return s.launch("sluice-dataplane", filepath.Join(s.bin, "sluice-dataplane"), slices.Concat([]string{
 		"--prefix", filepath.Join(s.dir, name), "--proxy_listen", listen, "--status_listen", "off",
 		"--cluster_control_plane", control, "--proxy_access_log", "off", "--log_level", "warn",
 		"--upstream_keepalive_max_requests", "0", "--nginx_http_keepalive_requests", "1000000000",
-		"--cluster_cert", filepath.Join(cluster, process.ClusterCert), "--cluster_cert_key", filepath.Join(cluster, process.ClusterKey))
+		"--cluster_cert", filepath.Join(cluster, process.ClusterCert), "--cluster_cert_key", filepath.Join(cluster, process.ClusterKey),
+	}, s.settings, s.nodeSettings)...)
+}
+
+// postConfig replaces the configuration, unless the control plane already has it.
+func (s *stack) postConfig(ctx context.Context, config string) error {
+	if config == s.loaded {
+		return nil
+	}
+	_, err := fetch(ctx, "POST", "http://"+s.admin+"/config", config, []string{"Content-Type: application/json"}, http.StatusCreated)
+	if err == nil {
+		s.loaded = config
+	}
+	return err
 }
 
 // configure gives Sluice a configuration and waits until it serves.
 func (s *stack) configure(ctx context.Context, c testCase) error {
 	changed := c.config != s.loaded
-	if changed {
-		if _, err := fetch(ctx, "POST", "http://"+s.admin+"/config", c.config, []string{"Content-Type: application/json"}, http.StatusCreated); err != nil {
-			return err
-		}
-		s.loaded = c.config
+	if err := s.postConfig(ctx, c.config); err != nil {
+		return err
 	}
 	path, headers := c.path, c.headers
 	if path == "" {
@@ -187,6 +208,9 @@ func (s *stack) settle(ctx context.Context) error {
 }
 
 func (s *stack) url(c testCase) string {
+	if c.address != "" {
+		return "http://" + c.address
+	}
 	if c.tls {
 		return "https://" + s.secure[c.proxy]
 	}
@@ -210,37 +234,14 @@ func (s *stack) answersTo(ctx context.Context, url, body string, headers []strin
 }
 
 func (s *stack) poll(ctx context.Context, check func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	return process.Poll(ctx, check, s.running...)
 }
 
-func fetch(ctx context.Context, method, url, body string, headers []string, want int) (string, error) {
-	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
-	if err != nil {
-		return "", err
-	}
-	for _, h := range headers {
-		name, value, _ := strings.Cut(h, ": ")
-		request.Header.Set(name, value)
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return "", err
-	}
-	data, err := io.ReadAll(response.Body)
-	if err := errors.Join(err, response.Body.Close()); err != nil {
-		return "", err
-	}
-	if response.StatusCode != want {
-		return "", fmt.Errorf("%s %s answers %d: %.200s", method, url, response.StatusCode, data)
-	}
-	return string(data), nil
-}
-
 // stop ends what was started, the last first.
 func (s *stack) stop() error {
-	var failed []error
+	failed := []error{s.stopDedicated()}
 	for _, p := range slices.Backward(s.running) {
 		err := p.Stop(15 * time.Second)
 		// HAProxy ends by the signal itself.
@@ -259,8 +260,16 @@ func (s *stack) writeFiles() error {
 	if err != nil {
 		return err
 	}
+	if s.tokens, err = newTokenSet(s.issuer()); err != nil {
+		return err
+	}
+	const plugin = "kong/plugins/set-header/"
+	if err := os.MkdirAll(filepath.Join(s.dir, plugin), 0o700); err != nil {
+		return err
+	}
 	for name, text := range map[string]string{
-		"cert.pem": cert, "key.pem": key, "both.pem": cert + key,
+		"cert.pem": cert, "key.pem": key, "both.pem": cert + key, "jwt.pem": s.tokens.publicKey,
+		plugin + "handler.lua": luaHandler, plugin + "schema.lua": luaSchema,
 		"upstream.conf": s.upstreamConf(), "nginx.conf": s.nginxConf(), "haproxy.cfg": s.haproxyConf(),
 	} {
 		if err := os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o600); err != nil {

@@ -22,6 +22,8 @@ import (
 type Load struct {
 	Address, Path string
 	Connections   int
+	// Send, if set, makes each request instead; Connections is then the number of concurrent callers.
+	Send func(context.Context) error
 }
 
 // Run sends rate requests a second for a while, or as many as it can when rate is 0, and
@@ -48,6 +50,9 @@ func (l *Load) Run(ctx context.Context, rate float64, length time.Duration) ([]t
 
 // one sends requests over one connection.
 func (l *Load) one(ctx context.Context, between time.Duration, due, until time.Time) (took []time.Duration, err error) {
+	if l.Send != nil {
+		return repeat(ctx, between, due, until, l.Send)
+	}
 	nc, err := new(net.Dialer).DialContext(ctx, "tcp", l.Address)
 	if err != nil {
 		return nil, err
@@ -56,25 +61,35 @@ func (l *Load) one(ctx context.Context, between time.Duration, due, until time.T
 	_ = nc.SetDeadline(until.Add(10 * time.Second))
 	request := []byte("GET " + l.Path + " HTTP/1.1\r\nHost: bench\r\n\r\n")
 	in := bufio.NewReaderSize(nc, 4<<10)
+	return repeat(ctx, between, due, until, func(context.Context) error {
+		if _, err := nc.Write(request); err != nil {
+			return err
+		}
+		resp, err := http.ReadResponse(in, nil)
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(io.Discard, resp.Body)
+		if err := errors.Join(err, resp.Body.Close()); err != nil {
+			return err
+		}
+		if resp.StatusCode != http.StatusOK {
+			return fmt.Errorf("answer with status %d", resp.StatusCode)
+		}
+		return nil
+	})
+}
+
+// repeat calls send on a schedule and returns the latencies.
+func repeat(ctx context.Context, between time.Duration, due, until time.Time, send func(context.Context) error) (took []time.Duration, err error) {
 	for due.Before(until) && ctx.Err() == nil {
 		began := due
 		if d := time.Until(due); d > 0 {
 			time.Sleep(d)
 			began = time.Now()
 		}
-		if _, err := nc.Write(request); err != nil {
+		if err := send(ctx); err != nil {
 			return took, err
-		}
-		resp, err := http.ReadResponse(in, nil)
-		if err != nil {
-			return took, err
-		}
-		_, err = io.Copy(io.Discard, resp.Body)
-		if err := errors.Join(err, resp.Body.Close()); err != nil {
-			return took, err
-		}
-		if resp.StatusCode != http.StatusOK {
-			return took, fmt.Errorf("answer with status %d", resp.StatusCode)
 		}
 		now := time.Now()
 		took = append(took, now.Sub(began))

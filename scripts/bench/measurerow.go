@@ -1,0 +1,170 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+// handshakeRateDivisor lowers the fixed rate of the rows that connect for each request.
+const handshakeRateDivisor = 5
+
+// measureRows runs the rows in interleaved rounds. A row that fails is left out of later rounds,
+// as are those compared with it; the others are still measured.
+func (s *stack) measureRows(ctx context.Context, cases []testCase, o options, r *result) (failures error) {
+	failed := map[string]bool{}
+	for round := range o.rounds {
+		fmt.Printf("round %d of %d: %d cases of %d s\n", round+1, o.rounds, len(cases), o.each)
+		for _, c := range cases {
+			if failed[c.id] || failed[c.base] || failed["nginx"] || ctx.Err() != nil {
+				continue
+			}
+			m, err := s.measureRow(ctx, c, o)
+			if failed[c.id] = err != nil; err != nil {
+				fmt.Println(c.id, "failed")
+				failures = errors.Join(failures, fmt.Errorf("%s, round %d: %w", c.id, round+1, err))
+				continue
+			}
+			r.add(c, m)
+		}
+	}
+	return errors.Join(failures, ctx.Err(), s.stopDedicated())
+}
+
+// measureRow runs one round of a row: CPU time under full load, then latency at a fixed rate.
+func (s *stack) measureRow(ctx context.Context, c testCase, o options) (m measurement, err error) {
+	planes, err := s.planesFor(ctx, c, o.profile)
+	if err != nil {
+		return m, err
+	}
+	if c.suspend {
+		defer func() { err = errors.Join(err, planes.rest(syscall.SIGSTOP)) }()
+	}
+	requests := planes.newRowClient(c)
+	defer requests.transport.CloseIdleConnections()
+	if err := planes.warmUp(ctx, requests); err != nil {
+		return m, err
+	}
+	if c.connections > 0 {
+		requests.pool, err = planes.openPool(ctx, c)
+		defer requests.pool.close()
+		if err != nil {
+			return m, err
+		}
+		if _, err := requests.run(ctx, 0, 500*time.Millisecond); err != nil { // opens the upstream connections
+			return m, err
+		}
+	}
+	m, err = planes.timed(c.proxy, func() (measurement, error) {
+		return requests.saturate(ctx, o.each, o.connections)
+	})
+	if err == nil && o.rate > 0 {
+		m.FixedP99, err = fixedRateP99(ctx, requests, o.rate)
+	}
+	if err == nil && c.log != "" {
+		err = planes.drainLog(ctx, c.log, m.Requests+requests.sent.Load())
+	}
+	return m, err
+}
+
+// planesFor returns the stack that serves a row. A row gets planes of its own if it needs other
+// settings, is suspended between rounds, or is profiled.
+func (s *stack) planesFor(ctx context.Context, c testCase, profiles string) (*stack, error) {
+	if c.proxy != sluice || c.settings == nil && c.nodeSettings == nil && !c.suspend && profiles == "" {
+		return s, nil
+	}
+	if own := s.dedicated[c.id]; own != nil {
+		return own, own.rest(syscall.SIGCONT)
+	}
+	own, err := s.beside(c.id)
+	if err != nil {
+		return nil, err
+	}
+	own.settings, own.nodeSettings, own.tokens = c.settings, c.nodeSettings, s.tokens
+	if profiles != "" {
+		own.env = []string{"PROFILE_PREFIX=" + filepath.Join(profiles, c.id)}
+	}
+	s.dedicated[c.id] = own
+	return own, own.startSluice(ctx)
+}
+
+func (s *stack) stopDedicated() (err error) {
+	for _, own := range s.dedicated {
+		err = errors.Join(err, own.rest(syscall.SIGCONT), own.stop())
+	}
+	clear(s.dedicated)
+	return err
+}
+
+// warmUp configures the proxy, checks that it does what the row says, and sends each token once.
+func (s *stack) warmUp(ctx context.Context, requests *rowClient) error {
+	c := requests.row
+	if c.proxy == sluice {
+		if err := s.postConfig(ctx, c.config); err != nil {
+			return err
+		}
+		if err := s.settle(ctx); err != nil {
+			return err
+		}
+	}
+	if err := s.poll(ctx, func() error { return requests.send(ctx) }); err != nil {
+		return err
+	}
+	if c.suspend { // a large configuration is written to disk after it serves
+		if err := s.settle(ctx); err != nil {
+			return err
+		}
+	}
+	if c.authenticates {
+		if _, err := fetch(ctx, http.MethodGet, s.requestURL(c, 0), "", nil, http.StatusUnauthorized); err != nil {
+			return fmt.Errorf("request without a token: %w", err)
+		}
+	}
+	for requests.sent.Store(0); !c.reconnect && requests.sent.Load() < tokenCount; {
+		if _, err := requests.run(ctx, 0, 50*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fixedRateP99 measures latency for a second.
+func fixedRateP99(ctx context.Context, requests *rowClient, rate float64) (float64, error) {
+	if requests.row.reconnect {
+		rate /= handshakeRateDivisor
+	}
+	if _, err := requests.run(ctx, rate, 100*time.Millisecond); err != nil { // while the full load's connections close
+		return 0, err
+	}
+	took, err := requests.run(ctx, rate, time.Second)
+	if err != nil {
+		return 0, err
+	}
+	return percentile(took, 99), nil
+}
+
+// drainLog checks that no CPU time was saved by dropping log lines, and empties the file.
+func (s *stack) drainLog(ctx context.Context, path string, requests int64) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	lines, buf := int64(0), make([]byte, 1<<20)
+	err = s.poll(ctx, func() error {
+		for lines < requests {
+			n, err := f.Read(buf)
+			if err != nil {
+				return fmt.Errorf("%s has %d lines for %d requests: %w", path, lines, requests, err)
+			}
+			lines += int64(bytes.Count(buf[:n], []byte("\n")))
+		}
+		return nil
+	})
+	return errors.Join(err, f.Close(), os.Truncate(path, 0))
+}

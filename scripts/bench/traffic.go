@@ -1,0 +1,161 @@
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/sluice-gateway/sluice/scripts/bench/pace"
+)
+
+// browserHeaders are sent with every request of the main table, to every proxy.
+var browserHeaders = []string{
+	"User-Agent: Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Safari/537.36",
+	"Accept: application/json, text/plain, */*",
+	"Accept-Language: en-US,en;q=0.9",
+	"Accept-Encoding: gzip, deflate, br, zstd",
+	"Origin: https://app.example.com",
+	"Referer: https://app.example.com/orders",
+	"Sec-Fetch-Dest: empty",
+	"Sec-Fetch-Mode: cors",
+	"Sec-Fetch-Site: same-site",
+	"Cookie: theme=dark; _ga=GA1.1.1234567890.1700000000",
+}
+
+const (
+	// routeStep is a prime: neighboring routes would find each other's memory in the CPU cache.
+	routeStep = 7919
+	// http2Streams is the number of concurrent requests on an HTTP/2 connection.
+	http2Streams = 4
+)
+
+// requestHeaders returns the headers of a row's nth request.
+func (s *stack) requestHeaders(c testCase, n int) []string {
+	tokens := &s.tokens.rs256
+	if c.hmac {
+		tokens = &s.tokens.hs256
+	}
+	lines := slices.Concat(browserHeaders, c.headers, []string{"Authorization: Bearer " + tokens[n%len(tokens)]})
+	if c.keys > 0 {
+		lines = append(lines, "apikey: key-"+strconv.Itoa(n%c.keys))
+	}
+	return lines
+}
+
+func (s *stack) requestURL(c testCase, n int) string {
+	return s.url(c) + "/r" + strconv.Itoa(n*routeStep%max(1, c.routes)) + c.path
+}
+
+// afterPrefix returns the text of a request that follows the route's prefix.
+func (s *stack) afterPrefix(c testCase, n int) string {
+	return c.path + " HTTP/1.1\r\nHost: api.example.com\r\n" + strings.Join(s.requestHeaders(c, n), "\r\n") + "\r\n\r\n"
+}
+
+// rotationScript makes wrk send the requests of a row.
+func (s *stack) rotationScript(c testCase) string {
+	var b strings.Builder
+	b.WriteString("local n, rest = 0, {\n")
+	for n := range tokenCount {
+		fmt.Fprintf(&b, "%q,\n", s.afterPrefix(c, n))
+	}
+	fmt.Fprintf(&b, "}\nfunction request()\n  n = n + 1\n  return 'GET /r' .. n * %d %% %d .. rest[n %% #rest + 1]\nend\n", routeStep, max(1, c.routes))
+	return b.String()
+}
+
+// rowClient sends the requests of a row and checks each response.
+type rowClient struct {
+	stack     *stack
+	row       testCase
+	transport *http.Transport
+	pool      connPool // of a row with its own number of connections
+	sent      atomic.Int64
+}
+
+func (s *stack) newRowClient(c testCase) *rowClient {
+	return &rowClient{stack: s, row: c, transport: &http.Transport{
+		// Full handshakes, with a key exchange that every proxy has.
+		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true, CurvePreferences: []tls.CurveID{tls.X25519}},
+		ForceAttemptHTTP2: c.http2, DisableKeepAlives: c.reconnect, MaxIdleConnsPerHost: 64, ResponseHeaderTimeout: 30 * time.Second,
+	}}
+}
+
+func (r *rowClient) send(ctx context.Context) error {
+	s, c, n := r.stack, r.row, int(r.sent.Add(1))
+	request, err := newRequest(ctx, http.MethodGet, s.requestURL(c, n), "", s.requestHeaders(c, n))
+	if err != nil {
+		return err
+	}
+	request.Host = "api.example.com"
+	response, err := r.transport.RoundTrip(request)
+	if err != nil {
+		return err
+	}
+	data, err := io.ReadAll(response.Body)
+	if err := errors.Join(err, response.Body.Close()); err != nil {
+		return err
+	}
+	switch body := string(data); {
+	case response.StatusCode != http.StatusOK || !strings.Contains(body, s.answer) || !strings.Contains(body, c.wantBody):
+		return fmt.Errorf("unexpected response %d: %.200s", response.StatusCode, body)
+	case c.wantHeader != "" && response.Header.Get(c.wantHeader) == "":
+		return fmt.Errorf("the response has no %s header", c.wantHeader)
+	case c.http2 != (response.ProtoMajor == 2):
+		return fmt.Errorf("unexpected protocol %s", response.Proto)
+	}
+	return nil
+}
+
+// run sends rate requests per second, or as many as it can if rate is 0, and returns their latencies.
+func (r *rowClient) run(ctx context.Context, rate float64, length time.Duration) ([]time.Duration, error) {
+	load := pace.Load{Connections: 16, Send: r.send}
+	if r.pool != nil {
+		if load.Send = r.pool.send; rate == 0 {
+			load.Connections = cap(r.pool)
+		}
+	}
+	return load.Run(ctx, rate, length)
+}
+
+// saturate sends as many requests as the proxy takes.
+func (r *rowClient) saturate(ctx context.Context, seconds, connections int) (measurement, error) {
+	s, c := r.stack, r.row
+	switch {
+	case c.reconnect, r.pool != nil: // wrk has no option for full TLS handshakes
+		began := time.Now()
+		took, err := r.run(ctx, 0, time.Duration(seconds)*time.Second)
+		return measurement{Requests: int64(len(took)), PerSecond: float64(len(took)) / time.Since(began).Seconds()}, err
+	case c.http2:
+		args := []string{"-D", strconv.Itoa(seconds), "-c", strconv.Itoa(max(1, connections/http2Streams)), "-m", strconv.Itoa(http2Streams)}
+		for _, line := range s.requestHeaders(c, 0) {
+			args = append(args, "-H", line)
+		}
+		out, err := exec.CommandContext(ctx, "h2load", append(args, s.requestURL(c, 0))...).CombinedOutput()
+		if err != nil {
+			return measurement{}, fmt.Errorf("h2load: %w\n%s", err, out)
+		}
+		return parseH2load(string(out), seconds)
+	}
+	c.script = s.rotationScript(c)
+	return s.load(ctx, c, seconds, connections)
+}
+
+var h2loadTotal = regexp.MustCompile(` ([1-9]\d*) succeeded, 0 failed, 0 errored`)
+
+func parseH2load(out string, seconds int) (measurement, error) {
+	total := h2loadTotal.FindStringSubmatch(out)
+	if total == nil {
+		return measurement{}, fmt.Errorf("h2load had failed requests:\n%s", out)
+	}
+	n, err := strconv.ParseInt(total[1], 10, 64)
+	return measurement{Requests: n, PerSecond: float64(n) / float64(seconds)}, err
+}
