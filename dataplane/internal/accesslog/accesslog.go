@@ -10,7 +10,6 @@ import (
 	"bytes"
 	"fmt"
 	"os"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -19,8 +18,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/logging"
-	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 const (
@@ -42,14 +41,12 @@ type Log struct {
 	// Format of the lines of requests, nil for ours. It is set before the first one.
 	Format *Format
 
+	formatters []formatter
+
 	mu sync.Mutex
 	// buffer has the lines that are not written yet; spare is another one, for those that come
 	// while it is.
 	buffer, spare []byte
-	// moment is how a second of a time zone is written.
-	moment []byte
-	second int64
-	zone   *time.Location
 
 	// writing is held while lines are written to the file, and while another takes its place.
 	writing sync.Mutex
@@ -70,6 +67,7 @@ func Open(path string, log hclog.Logger) (*Log, error) {
 		log = hclog.NewNullLogger()
 	}
 	l := &Log{path: path, log: log, wake: make(chan struct{}, 1), stop: make(chan struct{})}
+	l.formatters = make([]formatter, percpu.Shards())
 	if err := l.Reopen(); err != nil {
 		return nil, err
 	}
@@ -164,20 +162,29 @@ func (l *Log) tell(err error) {
 
 // Write adds the line of an exchange.
 func (l *Log) Write(x *pdk.Exchange) {
+	w := &l.formatters[percpu.Index(len(l.formatters))]
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if l.Format != nil && !x.Request.IsStream() {
+		w.line = w.appendFormat(w.line[:0], l.Format, x)
+	} else {
+		w.line = w.appendLine(w.line[:0], x)
+	}
+	l.add(w.line)
+	if cap(w.line) > flushSize {
+		w.line = nil
+	}
+}
+
+func (l *Log) add(line []byte) {
 	l.mu.Lock()
 	if len(l.buffer) > maxSize {
 		l.mu.Unlock()
 		l.Dropped.Add(1)
 		return
 	}
-	var b []byte
-	if l.Format != nil && !x.Request.IsStream() {
-		b = l.appendFormat(l.buffer, x)
-	} else {
-		b = l.appendLine(l.buffer, x)
-	}
-	l.buffer = b
-	full := len(b) > flushSize
+	l.buffer = append(l.buffer, line...)
+	full := len(l.buffer) > flushSize
 	l.mu.Unlock()
 	if full {
 		select {
@@ -185,88 +192,4 @@ func (l *Log) Write(x *pdk.Exchange) {
 		default:
 		}
 	}
-}
-
-func (l *Log) appendLine(b []byte, x *pdk.Exchange) []byte {
-	b = x.Request.Client.Addr().Unmap().AppendTo(b)
-	if x.Request.IsStream() {
-		b = l.appendStream(b, x)
-	} else {
-		b = l.appendRequest(b, x)
-	}
-	b = append(b, x.ID...)
-	b = append(b, `" sluice_revision: `...)
-	b = strconv.AppendUint(b, x.Revision, 10)
-	return append(b, '\n')
-}
-
-func (l *Log) appendRequest(b []byte, x *pdk.Exchange) []byte {
-	user, _ := kit.Variable(x, "remote_user")
-	b = append(b, " - "...)
-	b = appendOr(b, user)
-	b = append(b, " ["...)
-	b = l.appendTime(b, x.Done)
-	b = append(b, `] "`...)
-	b = appendEscaped(b, x.Request.Method)
-	b = append(b, ' ')
-	b = appendEscaped(b, x.Request.RawPath)
-	if x.Request.HasQuery {
-		b = append(b, '?')
-		b = appendEscaped(b, x.Request.RawQuery)
-	}
-	b = append(b, ' ')
-	b = append(b, x.Request.Protocol()...)
-	b = append(b, `" `...)
-	b = strconv.AppendInt(b, int64(x.Response.Status), 10)
-	b = append(b, ' ')
-	b = strconv.AppendInt(b, x.Response.Sent, 10)
-	b = append(b, ` "`...)
-	b = appendOr(b, x.Request.Header.Get("Referer"))
-	b = append(b, `" "`...)
-	b = appendOr(b, x.Request.Header.Get("User-Agent"))
-	return append(b, `" kong_request_id: "`...)
-}
-
-func (l *Log) appendStream(b []byte, x *pdk.Exchange) []byte {
-	b = append(b, " ["...)
-	b = l.appendTime(b, x.Done)
-	if x.Request.Scheme == "udp" {
-		b = append(b, "] UDP "...)
-	} else {
-		b = append(b, "] TCP "...)
-	}
-	b = append(strconv.AppendInt(b, int64(x.Response.Status), 10), ' ')
-	b = append(strconv.AppendInt(b, x.Response.Bytes, 10), ' ')
-	b = append(strconv.AppendInt(b, x.Request.Bytes, 10), ' ')
-	b = strconv.AppendFloat(b, x.Done.Sub(x.Start).Seconds(), 'f', 3, 64)
-	return append(b, ` kong_request_id: "`...)
-}
-
-// appendTime writes when a request ended, as nginx does. That is the same for all of a second.
-func (l *Log) appendTime(b []byte, t time.Time) []byte {
-	if t.Unix() != l.second || t.Location() != l.zone || l.moment == nil {
-		l.second, l.zone = t.Unix(), t.Location()
-		l.moment = t.AppendFormat(l.moment[:0], "02/Jan/2006:15:04:05 -0700")
-	}
-	return append(b, l.moment...)
-}
-
-func appendOr(b []byte, s string) []byte {
-	if s == "" {
-		return append(b, '-')
-	}
-	return appendEscaped(b, s)
-}
-
-// appendEscaped writes s so that it can end neither the field nor the line.
-func appendEscaped(b []byte, s string) []byte {
-	const hex = "0123456789ABCDEF"
-	plain := 0 // where what was not written yet begins
-	for i := 0; i < len(s); i++ {
-		if c := s[i]; c < ' ' || c >= 0x7f || c == '"' || c == '\\' {
-			b = append(append(b, s[plain:i]...), '\\', 'x', hex[c>>4], hex[c&15])
-			plain = i + 1
-		}
-	}
-	return append(b, s[plain:]...)
 }

@@ -133,11 +133,10 @@ func splitWords(text string) (words []string, err error) {
 	}
 }
 
-func (l *Log) appendFormat(b []byte, x *pdk.Exchange) []byte {
-	f := l.Format
+func (w *formatter) appendFormat(b []byte, f *Format, x *pdk.Exchange) []byte {
 	for i := range f.parts {
 		if p := &f.parts[i]; p.local {
-			b = l.appendTime(b, x.Done)
+			b = w.appendTime(b, x.Done)
 		} else if p.value == nil {
 			b = append(b, p.text...)
 		} else if value, ok := p.value(x); ok {

@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/router"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // Options of a Proxy.
@@ -89,7 +90,7 @@ type Proxy struct {
 
 // Counters are what the node has done since its start.
 type Counters struct {
-	Requests, Panics, Active atomic.Int64
+	Requests, Panics, Active percpu.Counter
 }
 
 // New makes a proxy.

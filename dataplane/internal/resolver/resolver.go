@@ -24,6 +24,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/cow"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // Reasons for which a name has no addresses.
@@ -92,9 +93,9 @@ type question struct {
 // entry is what is known of a name. Answers are replaced, the counters stay.
 type entry struct {
 	answer    atomic.Pointer[Answer]
-	used      atomic.Int64 // when it was looked up last, in seconds
-	hits      atomic.Int64 // look-ups that an answer was there for
-	stale     atomic.Int64 // those of hits that were answered with one that had ended
+	used      atomic.Int64   // when it was looked up last, in seconds
+	hits      percpu.Counter // look-ups that an answer was there for
+	stale     atomic.Int64   // those of hits that were answered with one that had ended
 	questions atomic.Int64
 	failures  atomic.Int64
 	lastError atomic.Pointer[string]
@@ -345,6 +346,9 @@ func (a *Answer) fixed() bool { return a.Type == Hosts }
 
 // Next returns the place of the next record in turn, of service records by weight.
 func (a *Answer) Next() int {
+	if len(a.Records) == 1 {
+		return 0 // without writing to memory that all requests share
+	}
 	n := a.next.Add(1) - 1
 	if a.Type != SRV {
 		return int(n % uint32(len(a.Records)))

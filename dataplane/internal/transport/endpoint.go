@@ -6,12 +6,12 @@ import (
 	"errors"
 	"net"
 	"os"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/clock"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // Endpoint is one place that requests are sent to, with its connections. It is safe
@@ -27,13 +27,11 @@ type Endpoint struct {
 	forgotten atomic.Bool // not swept any more
 	unusedFor int         // sweeps without use; the sweeper's
 
-	mu     sync.Mutex
-	idle   []*conn // the one used last is at the end
-	closed bool
+	idle *idlePool
 }
 
 func newEndpoint(t *Transport, key EndpointKey, tlsConfig TLSConfig) *Endpoint {
-	e := &Endpoint{key: key, transport: t, tlsConfig: tlsConfig}
+	e := &Endpoint{key: key, transport: t, tlsConfig: tlsConfig, idle: newIdlePool(t.options.PoolSize, percpu.Shards())}
 	e.touched.Store(true)
 	if key.Protocol == H2 || key.Protocol == H2C {
 		e.http2 = newHTTP2Client(e)
@@ -147,14 +145,7 @@ func repeatable(method string) bool {
 // take returns the connection that was used last, or a new one.
 func (e *Endpoint) take(c *Call, fresh bool) (cn *conn, reused bool, err *Error) {
 	if !fresh {
-		e.mu.Lock()
-		if n := len(e.idle); n > 0 {
-			cn = e.idle[n-1]
-			e.idle[n-1] = nil
-			e.idle = e.idle[:n-1]
-		}
-		e.mu.Unlock()
-		if cn != nil {
+		if cn = e.idle.take(); cn != nil {
 			return cn, true, nil
 		}
 	}
@@ -174,40 +165,20 @@ func (e *Endpoint) put(cn *conn) {
 		cn.close()
 		return
 	}
-	var drop *conn
-	e.mu.Lock()
-	switch {
-	case e.closed || o.PoolSize < 0:
-		drop = cn
-	case len(e.idle) >= o.PoolSize:
-		drop = e.idle[0] // the one that was idle for longest
-		copy(e.idle, e.idle[1:])
-		e.idle[len(e.idle)-1] = cn
-	default:
-		e.idle = append(e.idle, cn)
-	}
-	e.mu.Unlock()
-	if drop != nil {
+	if drop := e.idle.put(cn); drop != nil {
 		drop.close()
 	}
 }
 
 func (e *Endpoint) open() {
-	e.mu.Lock()
-	e.closed = false
-	e.mu.Unlock()
+	e.idle.closed.Store(false)
 	e.forgotten.Store(false)
 }
 
 func (e *Endpoint) close() {
 	e.forgotten.Store(true)
-	e.mu.Lock()
-	idle := e.idle
-	e.idle, e.closed = nil, true
-	e.mu.Unlock()
-	for _, cn := range idle {
-		cn.close()
-	}
+	e.idle.closed.Store(true)
+	e.idle.closeIf(func(*conn) bool { return true })
 	if e.http2 != nil {
 		e.http2.close()
 	}
@@ -226,22 +197,7 @@ func (e *Endpoint) unused() bool {
 // sweep closes what is too old, and what the peer has closed.
 func (e *Endpoint) sweep(now time.Time, interval time.Duration) {
 	limit, busy := now.Add(-e.transport.options.IdleTimeout), now.Add(-interval)
-	var drop []*conn
-	e.mu.Lock()
-	kept := e.idle[:0]
-	for _, cn := range e.idle {
-		if cn.idleSince.Before(limit) || cn.idleSince.Before(busy) && cn.dead() {
-			drop = append(drop, cn)
-		} else {
-			kept = append(kept, cn)
-		}
-	}
-	clear(e.idle[len(kept):])
-	e.idle = kept
-	e.mu.Unlock()
-	for _, cn := range drop {
-		cn.close()
-	}
+	e.idle.closeIf(func(cn *conn) bool { return cn.idleSince.Before(limit) || cn.idleSince.Before(busy) && cn.dead() })
 	if e.http2 != nil {
 		e.http2.sweep(now)
 	}

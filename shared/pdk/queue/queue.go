@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // Config is the field "queue" of a plugin's config.
@@ -96,14 +98,18 @@ type Queue struct {
 	o        Options
 	log      hclog.Logger
 	maxBytes int64
+	made     time.Time
+	stages   []stage     // nil in a small queue
+	closed   atomic.Bool // set under mu
 
 	mu      sync.Mutex
 	ring    []*Entry
 	head, n int
 	bytes   int64
-	closed  bool
+	merged  []stagedEntry // scratch space
 	// full and warned tell what was logged already.
-	full, warned bool
+	full, warned                 bool
+	becameFull, becameNearlyFull bool
 
 	sent, dropped, lost atomic.Int64
 
@@ -132,6 +138,9 @@ func New(o Options) *Queue {
 	q := &Queue{o: o, log: o.Logger, maxBytes: int64(c.MaxBytes), closing: make(chan struct{})}
 	if q.maxBytes <= 0 {
 		q.maxBytes = int64(c.MaxEntries) * bytesPerEntry
+		if c.MaxEntries >= stagedFrom {
+			q.made, q.stages = time.Now(), make([]stage, min(maxStages, percpu.Shards()))
+		}
 	}
 	q.wake = make(chan struct{}, n)
 	q.ctx, q.stop = context.WithCancel(context.Background())
@@ -146,43 +155,47 @@ func (q *Queue) Put(e *Entry) {
 	if cap(e.B) > 4*len(e.B)+1<<10 {
 		e.B = append(make([]byte, 0, len(e.B)), e.B...) // a large buffer is not kept for a small entry
 	}
-	size := int64(cap(e.B))
-	q.mu.Lock()
-	if q.closed || size > q.maxBytes {
-		closed := q.closed
-		q.mu.Unlock()
+	switch {
+	case int64(cap(e.B)) > q.maxBytes:
 		q.dropped.Add(1)
-		if !closed {
+		if !q.closed.Load() {
 			q.log.Error("entry is larger than the queue", "bytes", len(e.B), "max_bytes", q.maxBytes)
 		}
 		e.Free()
 		return
+	case q.stages == nil:
+		q.lock()
+		q.pushLocked(e)
+		q.unlock()
+	case !q.stage(e):
+		q.lock()
+		q.unlock()
 	}
-	before := q.dropped.Load()
+	select {
+	case q.wake <- struct{}{}:
+	default:
+	}
+}
+
+// pushLocked appends an entry to the ring.
+func (q *Queue) pushLocked(e *Entry) {
+	if q.closed.Load() {
+		q.dropped.Add(1)
+		e.Free()
+		return
+	}
+	size := int64(cap(e.B))
 	for q.n >= q.o.Config.MaxEntries || q.n > 0 && q.bytes+size > q.maxBytes {
 		q.takeLocked().Free()
 		q.dropped.Add(1)
+		q.becameFull, q.full = q.becameFull || !q.full, true
 	}
 	q.growLocked()
 	q.ring[(q.head+q.n)%len(q.ring)] = e
 	q.n++
 	q.bytes += size
-	full := !q.full && q.dropped.Load() > before
-	q.full = q.full || full
 	near := q.n*5 >= q.o.Config.MaxEntries*4 && q.o.Config.MaxEntries > 1
-	warn := near && !q.warned
-	q.warned = near
-	q.mu.Unlock()
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
-	switch {
-	case full:
-		q.log.Error("queue full, dropping old entries until processing is successful again", "max_entries", q.o.Config.MaxEntries, "max_bytes", q.maxBytes)
-	case warn:
-		q.log.Warn("queue at 80% capacity", "max_entries", q.o.Config.MaxEntries)
-	}
+	q.becameNearlyFull, q.warned = q.becameNearlyFull || near && !q.warned, near
 }
 
 // growLocked makes room in the ring, which is as large as what waits needs it to be.
@@ -212,32 +225,31 @@ func (q *Queue) takeLocked() *Entry {
 
 // Counts returns the counts of now.
 func (q *Queue) Counts() Counts {
-	q.mu.Lock()
-	defer q.mu.Unlock()
+	q.lock()
+	defer q.unlock()
 	return Counts{Sent: q.sent.Load(), Dropped: q.dropped.Load(), Lost: q.lost.Load(), Waiting: q.n, Bytes: q.bytes}
 }
 
 // Close sends what waits, for as long as FlushTimeout, and ends the queue. What is left
 // then is lost and counted.
 func (q *Queue) Close() {
-	q.mu.Lock()
-	if q.closed {
-		q.mu.Unlock()
+	q.lock()
+	closed := q.closed.Swap(true)
+	q.unlock()
+	if closed {
 		return
 	}
-	q.closed = true
-	q.mu.Unlock()
 	close(q.closing)
 	timer := time.AfterFunc(q.o.FlushTimeout, q.stop)
 	q.work.Wait()
 	timer.Stop()
 	q.stop()
-	q.mu.Lock()
+	q.lock()
 	left := q.n
 	for q.n > 0 {
 		q.takeLocked().Free()
 	}
-	q.mu.Unlock()
+	q.unlock()
 	if left > 0 {
 		q.lost.Add(int64(left))
 	}

@@ -69,19 +69,18 @@ func (q *Queue) collect(batch []*Entry) []*Entry {
 	}
 	delay := seconds(q.o.Config.MaxCoalescingDelay)
 	by := time.Now().Add(delay)
-	timer := time.NewTimer(delay)
-	defer timer.Stop()
 	if delay > 0 && delay <= brief {
-		select {
-		case <-timer.C:
-		case <-q.closing:
-		}
+		q.linger(delay)
 		return q.take(batch, size)
 	}
+	timer := time.NewTimer(delay)
+	defer timer.Stop()
 	for len(batch) < size && time.Until(by) >= tooSoon {
 		select {
 		case <-q.wake:
-			batch = q.take(batch, size)
+			if batch = q.take(batch, size); len(batch) < size && q.stages != nil {
+				q.linger(time.Millisecond) // cheaper than being woken by each entry, and a large queue has the room
+			}
 		case <-timer.C:
 		case <-q.closing:
 			return q.take(batch, size)
@@ -90,15 +89,25 @@ func (q *Queue) collect(batch []*Entry) []*Entry {
 	return batch
 }
 
+// linger lets entries accumulate, unless the queue is closing.
+func (q *Queue) linger(d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-q.closing:
+	}
+}
+
 // take moves entries into the batch until that has size. A sender that leaves some wakes
 // the next one.
 func (q *Queue) take(batch []*Entry, size int) []*Entry {
-	q.mu.Lock()
+	q.lock()
 	for len(batch) < size && q.n > 0 {
 		batch = append(batch, q.takeLocked())
 	}
 	left := q.n > 0
-	q.mu.Unlock()
+	q.unlock()
 	if left {
 		select {
 		case q.wake <- struct{}{}:

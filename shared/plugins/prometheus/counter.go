@@ -1,17 +1,16 @@
 package prometheus
 
 import (
-	"math/bits"
-	"math/rand/v2"
-	"runtime"
 	"sync/atomic"
+
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // shards is a power of two: as many as there are processors, but not more than 8.
-var shards = min(8, 1<<bits.Len(uint(runtime.GOMAXPROCS(0)-1)))
+var shards = min(8, percpu.Shards())
 
-// shard picks one at random: two processors seldom meet in one.
-func shard() int { return int(rand.Uint32()) & (shards - 1) }
+// shard returns the calling processor's, whose cache lines it is likely to hold.
+func shard() int { return percpu.Index(shards) }
 
 // counter counts up.
 type counter struct{ cells []cell }
@@ -58,7 +57,9 @@ func (h *histogram) observe(v int64) {
 	}
 	at := shard() * h.width
 	h.cells[at+i].Add(1)
-	h.cells[at+len(h.bounds)+1].Add(uint64(v))
+	if v != 0 {
+		h.cells[at+len(h.bounds)+1].Add(uint64(v))
+	}
 }
 
 // read adds all shards up: the values in each bucket alone, those above all, the sum.

@@ -1,0 +1,106 @@
+package accesslog
+
+import (
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/lua/kit"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/percpu"
+)
+
+// formatter builds the lines of one processor, outside the lock of the shared buffer.
+type formatter struct {
+	mu   sync.Mutex
+	line []byte
+	// moment is how a second of a time zone is written.
+	moment []byte
+	second int64
+	zone   *time.Location
+	_      percpu.Pad
+}
+
+func (w *formatter) appendLine(b []byte, x *pdk.Exchange) []byte {
+	b = x.Request.Client.Addr().Unmap().AppendTo(b)
+	if x.Request.IsStream() {
+		b = w.appendStream(b, x)
+	} else {
+		b = w.appendRequest(b, x)
+	}
+	b = append(b, x.ID...)
+	b = append(b, `" sluice_revision: `...)
+	b = strconv.AppendUint(b, x.Revision, 10)
+	return append(b, '\n')
+}
+
+func (w *formatter) appendRequest(b []byte, x *pdk.Exchange) []byte {
+	user, _ := kit.Variable(x, "remote_user")
+	b = append(b, " - "...)
+	b = appendOr(b, user)
+	b = append(b, " ["...)
+	b = w.appendTime(b, x.Done)
+	b = append(b, `] "`...)
+	b = appendEscaped(b, x.Request.Method)
+	b = append(b, ' ')
+	b = appendEscaped(b, x.Request.RawPath)
+	if x.Request.HasQuery {
+		b = append(b, '?')
+		b = appendEscaped(b, x.Request.RawQuery)
+	}
+	b = append(b, ' ')
+	b = append(b, x.Request.Protocol()...)
+	b = append(b, `" `...)
+	b = strconv.AppendInt(b, int64(x.Response.Status), 10)
+	b = append(b, ' ')
+	b = strconv.AppendInt(b, x.Response.Sent, 10)
+	b = append(b, ` "`...)
+	b = appendOr(b, x.Request.Header.Get("Referer"))
+	b = append(b, `" "`...)
+	b = appendOr(b, x.Request.Header.Get("User-Agent"))
+	return append(b, `" kong_request_id: "`...)
+}
+
+func (w *formatter) appendStream(b []byte, x *pdk.Exchange) []byte {
+	b = append(b, " ["...)
+	b = w.appendTime(b, x.Done)
+	if x.Request.Scheme == "udp" {
+		b = append(b, "] UDP "...)
+	} else {
+		b = append(b, "] TCP "...)
+	}
+	b = append(strconv.AppendInt(b, int64(x.Response.Status), 10), ' ')
+	b = append(strconv.AppendInt(b, x.Response.Bytes, 10), ' ')
+	b = append(strconv.AppendInt(b, x.Request.Bytes, 10), ' ')
+	b = strconv.AppendFloat(b, x.Done.Sub(x.Start).Seconds(), 'f', 3, 64)
+	return append(b, ` kong_request_id: "`...)
+}
+
+// appendTime writes when a request ended, as nginx does. That is the same for all of a second.
+func (w *formatter) appendTime(b []byte, t time.Time) []byte {
+	if t.Unix() != w.second || t.Location() != w.zone || w.moment == nil {
+		w.second, w.zone = t.Unix(), t.Location()
+		w.moment = t.AppendFormat(w.moment[:0], "02/Jan/2006:15:04:05 -0700")
+	}
+	return append(b, w.moment...)
+}
+
+func appendOr(b []byte, s string) []byte {
+	if s == "" {
+		return append(b, '-')
+	}
+	return appendEscaped(b, s)
+}
+
+// appendEscaped writes s so that it can end neither the field nor the line.
+func appendEscaped(b []byte, s string) []byte {
+	const hex = "0123456789ABCDEF"
+	plain := 0 // where what was not written yet begins
+	for i := 0; i < len(s); i++ {
+		if c := s[i]; c < ' ' || c >= 0x7f || c == '"' || c == '\\' {
+			b = append(append(b, s[plain:i]...), '\\', 'x', hex[c>>4], hex[c&15])
+			plain = i + 1
+		}
+	}
+	return append(b, s[plain:]...)
+}

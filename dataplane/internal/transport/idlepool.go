@@ -1,0 +1,104 @@
+package transport
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/sluice-gateway/sluice/shared/percpu"
+)
+
+// minShardSize is the fewest connections that are worth a shard.
+const minShardSize = 32
+
+// idlePool holds the idle connections of an endpoint in per-CPU stacks. A processor turns to the
+// others when its own is empty or full, so the shards behave as one pool of the configured size.
+type idlePool struct {
+	shards []idleShard
+	closed atomic.Bool
+}
+
+type idleShard struct {
+	mu    sync.Mutex
+	conns []*conn      // the most recently used is last
+	count atomic.Int32 // len(conns), to skip the shard without locking it
+	limit int
+	_     percpu.Pad
+}
+
+// newIdlePool returns a pool for size connections. shards is a power of two.
+func newIdlePool(size, shards int) *idlePool {
+	for shards > 1 && size/shards < minShardSize {
+		shards /= 2
+	}
+	p := &idlePool{shards: make([]idleShard, shards)}
+	for i := range p.shards {
+		p.shards[i].limit = (size + i) / shards
+	}
+	return p
+}
+
+func (p *idlePool) shard(i int) *idleShard { return &p.shards[i&(len(p.shards)-1)] }
+
+func (s *idleShard) unlock() {
+	s.count.Store(int32(len(s.conns)))
+	s.mu.Unlock()
+}
+
+// take returns a recently used connection, or nil.
+func (p *idlePool) take() (cn *conn) {
+	home := percpu.Index(len(p.shards))
+	for i := 0; i < len(p.shards) && cn == nil; i++ {
+		s := p.shard(home + i)
+		if s.count.Load() == 0 {
+			continue
+		}
+		s.mu.Lock()
+		if last := len(s.conns) - 1; last >= 0 {
+			cn, s.conns[last] = s.conns[last], nil
+			s.conns = s.conns[:last]
+		}
+		s.unlock()
+	}
+	return cn
+}
+
+// put adds a connection. It returns the one that the caller must close, if any.
+func (p *idlePool) put(cn *conn) (evicted *conn) {
+	home := percpu.Index(len(p.shards))
+	s := p.shard(home)
+	for i := 1; i <= len(p.shards) && int(s.count.Load()) >= s.limit; i++ {
+		s = p.shard(home + i)
+	}
+	s.mu.Lock()
+	defer s.unlock()
+	if p.closed.Load() || s.limit <= 0 {
+		return cn
+	}
+	if len(s.conns) >= s.limit {
+		evicted = s.conns[0]
+		s.conns = slices.Delete(s.conns, 0, 1)
+	}
+	s.conns = append(s.conns, cn)
+	return evicted
+}
+
+// closeIf removes and closes the connections that match.
+func (p *idlePool) closeIf(match func(*conn) bool) {
+	var removed []*conn
+	for i := range p.shards {
+		s := &p.shards[i]
+		s.mu.Lock()
+		s.conns = slices.DeleteFunc(s.conns, func(cn *conn) bool {
+			if !match(cn) {
+				return false
+			}
+			removed = append(removed, cn)
+			return true
+		})
+		s.unlock()
+	}
+	for _, cn := range removed {
+		cn.close()
+	}
+}

@@ -1,0 +1,75 @@
+package queue
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/percpu"
+)
+
+// A large queue stages new entries in per-CPU buffers, so that requests do not share its lock.
+// They move to the ring, in the order of their Puts, when a buffer is full or the ring is read.
+const (
+	// stagedFrom is the MaxEntries from which a queue without MaxBytes stages entries.
+	stagedFrom = 10_000
+	stageSize  = 32
+	maxStages  = 16
+)
+
+type stage struct {
+	mu      sync.Mutex
+	entries []stagedEntry
+	_       percpu.Pad
+}
+
+type stagedEntry struct {
+	entry *Entry
+	at    time.Duration // since the queue was made
+}
+
+// stage buffers an entry and reports whether it may stay there until the sender comes.
+func (q *Queue) stage(e *Entry) bool {
+	small := cap(e.B) <= bytesPerEntry
+	s, at := &q.stages[percpu.Index(len(q.stages))], time.Since(q.made)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.entries = append(s.entries, stagedEntry{e, at})
+	return small && len(s.entries) < stageSize && !q.closed.Load()
+}
+
+// lock locks the ring and moves the staged entries to it.
+func (q *Queue) lock() {
+	q.mu.Lock()
+	for i := range q.stages { // all at once, or an entry could overtake an earlier one
+		q.stages[i].mu.Lock()
+	}
+	merged := q.merged[:0]
+	for i := range q.stages {
+		s := &q.stages[i]
+		merged = append(merged, s.entries...)
+		clear(s.entries)
+		s.entries = s.entries[:0]
+		s.mu.Unlock()
+	}
+	slices.SortStableFunc(merged, func(a, b stagedEntry) int { return cmp.Compare(a.at, b.at) })
+	for _, staged := range merged {
+		q.pushLocked(staged.entry)
+	}
+	clear(merged)
+	q.merged = merged
+}
+
+// unlock unlocks the ring, and then logs if it has become full or nearly so.
+func (q *Queue) unlock() {
+	full, near := q.becameFull, q.becameNearlyFull
+	q.becameFull, q.becameNearlyFull = false, false
+	q.mu.Unlock()
+	switch {
+	case full:
+		q.log.Error("queue full, dropping old entries until processing is successful again", "max_entries", q.o.Config.MaxEntries, "max_bytes", q.maxBytes)
+	case near:
+		q.log.Warn("queue at 80% capacity", "max_entries", q.o.Config.MaxEntries)
+	}
+}

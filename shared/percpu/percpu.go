@@ -1,0 +1,66 @@
+// Package percpu shards state that every request writes, so that cores do not compete for one
+// lock or cache line. A shard is only a preference: any goroutine may use any of them.
+package percpu
+
+import (
+	"math/bits"
+	"runtime"
+	"sync"
+	"sync/atomic"
+)
+
+const maxShards = 64
+
+// Pad keeps the fields before it and after it on different cache lines.
+type Pad [64]byte
+
+// Shards returns GOMAXPROCS rounded up to a power of two, and at most 64.
+func Shards() int { return min(maxShards, 1<<bits.Len(uint(runtime.GOMAXPROCS(0)-1))) }
+
+// A sync.Pool has a private slot for each processor, so a processor keeps getting the same number.
+// A byte in an interface does not allocate.
+var (
+	issued  atomic.Uint32
+	indexes = sync.Pool{New: func() any { return uint8(issued.Add(1)) }}
+)
+
+// Index returns the calling processor's shard among n, which must be a power of two.
+func Index(n int) int {
+	boxed := indexes.Get()
+	indexes.Put(boxed)
+	return int(boxed.(uint8)) & (n - 1)
+}
+
+// Counter is a striped counter: one word until two writers collide, then one for each processor.
+// The zero value is ready to use.
+type Counter struct {
+	base  atomic.Int64
+	cells atomic.Pointer[[]cell]
+}
+
+type cell struct {
+	n atomic.Int64
+	_ Pad
+}
+
+// Add adds n, which may be negative to undo an earlier Add.
+func (c *Counter) Add(n int64) {
+	if cells := c.cells.Load(); cells != nil {
+		(*cells)[Index(len(*cells))].n.Add(n)
+	} else if old := c.base.Load(); !c.base.CompareAndSwap(old, old+n) {
+		c.base.Add(n)
+		cells := make([]cell, Shards())
+		c.cells.CompareAndSwap(nil, &cells)
+	}
+}
+
+// Load returns the sum. It may miss concurrent Adds, but is never negative.
+func (c *Counter) Load() int64 {
+	sum := c.base.Load()
+	if cells := c.cells.Load(); cells != nil {
+		for i := range *cells {
+			sum += (*cells)[i].n.Load()
+		}
+	}
+	return max(0, sum)
+}
