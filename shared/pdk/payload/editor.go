@@ -2,7 +2,6 @@ package payload
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -44,7 +43,7 @@ func (e *Editor) Apply(body []byte) ([]byte, error) {
 		e.Edit(p)
 		return p.Encode(), nil
 	}
-	if Opens(text, '{') && json.Valid(text) { // more than MaxArguments members
+	if Opens(text, '{') && validJSON(text) { // more than MaxArguments members
 		return io.ReadAll(e.Stream(bytes.NewReader(text)))
 	}
 	if err := e.Check(body); err != nil {
@@ -55,7 +54,7 @@ func (e *Editor) Apply(body []byte) ([]byte, error) {
 
 // Check refuses invalid JSON in which a more lenient parser could find a hidden member.
 func (e *Editor) Check(body []byte) error {
-	if len(e.Hidden) == 0 || json.Valid(TrimBOM(body)) || bytes.IndexByte(body, '{') < 0 {
+	if len(e.Hidden) == 0 || validJSON(TrimBOM(body)) || bytes.IndexByte(body, '{') < 0 {
 		return nil
 	}
 	disguised := bytes.ContainsAny(body, "\\\x00") // by escapes, or as UTF-16
@@ -69,7 +68,7 @@ func (e *Editor) Check(body []byte) error {
 // read error.
 func (e *Editor) Stream(r io.Reader) io.Reader {
 	s := &stream{Editor: e, source: io.LimitedReader{R: r}, held: Payload{kind: JSON}}
-	s.in = jsontext.NewDecoder(&s.source, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	s.in = jsontext.NewDecoder(&s.source, lenient...)
 	return s
 }
 

@@ -2,57 +2,73 @@ package payload
 
 import (
 	"bytes"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
+// lenient accepts what encoding/json accepts.
+var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
+
+func validJSON(text []byte) bool { return jsontext.Value(text).IsValid(lenient...) }
+
 func (p *Payload) parseJSON(body []byte) error {
-	d := json.NewDecoder(bytes.NewReader(body))
-	open, err := d.Token()
-	if err != nil {
+	if err := p.readMembers(jsontext.NewDecoder(bytes.NewBuffer(body), lenient...)); err != nil { // reads a Buffer in place
 		return fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
-	if open != json.Delim('{') {
-		return fmt.Errorf("%w: not a JSON object", ErrMalformed)
+	return nil
+}
+
+func (p *Payload) readMembers(d *jsontext.Decoder) error {
+	open, err := d.ReadToken()
+	if err != nil {
+		return err
 	}
-	for d.More() {
-		key, err := d.Token()
+	if open.Kind() != '{' {
+		return errors.New("not a JSON object")
+	}
+	for {
+		key, err := d.ReadToken()
 		if err != nil {
-			return fmt.Errorf("%w: %w", ErrMalformed, err)
+			return err
 		}
-		var value json.RawMessage
-		if err := d.Decode(&value); err != nil {
-			return fmt.Errorf("%w: %w", ErrMalformed, err)
+		if key.Kind() == '}' {
+			break
+		}
+		it := item{name: key.String()}
+		value, err := d.ReadValue()
+		if err != nil {
+			return err
 		}
 		if len(p.items) == MaxArguments {
-			return fmt.Errorf("%w: more than %d arguments", ErrMalformed, MaxArguments)
+			return fmt.Errorf("more than %d arguments", MaxArguments)
 		}
-		it := item{name: key.(string), value: string(value), raw: string(value)}
-		if value[0] == '"' {
-			if err := json.Unmarshal(value, &it.value); err != nil {
-				return fmt.Errorf("%w: %w", ErrMalformed, err)
-			}
-			it.text = true
+		it.raw, it.text = string(value), value.Kind() == '"'
+		if it.value = it.raw; it.text {
+			text, _ := jsontext.AppendUnquote(nil, value) // fails only for invalid UTF-8, which it replaces
+			it.value = string(text)
 		}
 		// Of names that repeat the last one counts, as everywhere in JSON.
 		p.Del(it.name)
 		p.items = append(p.items, it)
 	}
-	if _, err := d.Token(); err != nil {
-		return fmt.Errorf("%w: %w", ErrMalformed, err)
-	}
-	if _, err := d.Token(); err != io.EOF {
-		return fmt.Errorf("%w: something follows the JSON object", ErrMalformed)
+	if _, err := d.ReadToken(); !errors.Is(err, io.EOF) {
+		return errors.New("something follows the JSON object")
 	}
 	return nil
 }
 
 func (p *Payload) encodeJSON() []byte {
-	b := []byte{'{'}
+	size := len("{}")
+	for i := range p.items {
+		size += len(`"":"",`) + len(p.items[i].name) + max(len(p.items[i].raw), len(p.items[i].value))
+	}
+	b := append(make([]byte, 0, size), '{')
 	for i := range p.items {
 		if i > 0 {
 			b = append(b, ',')

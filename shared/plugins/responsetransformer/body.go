@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
@@ -22,7 +23,29 @@ var (
 
 // gathered is a body that is edited once it is whole.
 type gathered struct {
-	body []byte
+	read bytes.Buffer // from the upstream
+	body []byte       // from the earlier body filters
+}
+
+// maxReused is the most buffer memory that one exchange passes on to the next, in bytes.
+const maxReused = 256 << 10
+
+var gatherings = sync.Pool{New: func() any { return new(gathered) }}
+
+// gather returns empty buffers that are valid until the exchange ends.
+func gather(x *pdk.Exchange) *gathered {
+	g := gatherings.Get().(*gathered)
+	x.OnRelease(g)
+	return g
+}
+
+// Release implements pdk.Releaser.
+func (g *gathered) Release() {
+	if g.read.Cap()+cap(g.body) <= maxReused {
+		g.read.Reset()
+		g.body = g.body[:0]
+		gatherings.Put(g)
+	}
 }
 
 func (p *plugin) newEditor() payload.Editor {
@@ -70,7 +93,7 @@ func (p *plugin) prepareBody(x *pdk.Exchange, original fields) error {
 	}
 	r.Header.Del("Accept-Ranges")
 	if strings.HasPrefix(x.Upstream.Scheme, "grpc") { // an earlier body filter produces the JSON
-		*x.Slot(p.slot) = &gathered{}
+		*x.Slot(p.slot) = gather(x)
 		return nil
 	}
 	return p.decode(x, payload.Codings(original))
@@ -89,10 +112,11 @@ func (p *plugin) decode(x *pdk.Exchange, codings []string) error {
 	if err != nil {
 		return err
 	}
-	body, err := io.ReadAll(io.LimitReader(decoded, MaxBody+1))
-	if err != nil {
+	g := gather(x)
+	if _, err := g.read.ReadFrom(io.LimitReader(decoded, MaxBody+1)); err != nil {
 		return err
 	}
+	body := g.read.Bytes()
 	payload.DropCoding(&r.Header)
 	if tag := r.Header.Get("ETag"); len(codings) > 0 && strings.HasPrefix(tag, `"`) {
 		r.Header.Set("ETag", x.Text.Concat("W/", tag))
@@ -100,7 +124,7 @@ func (p *plugin) decode(x *pdk.Exchange, codings []string) error {
 	if len(body) <= MaxBody {
 		// The edit waits for the body filter, which keeps the order of plugins.
 		r.Buffered, r.Body = body, nil
-		*x.Slot(p.slot) = &gathered{}
+		*x.Slot(p.slot) = g
 		return p.editor.Check(body)
 	}
 	r.Buffered, r.Body = nil, io.MultiReader(bytes.NewReader(payload.TrimBOM(body)), decoded)
