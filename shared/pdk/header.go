@@ -118,6 +118,9 @@ func (h *Header) index(name string) int {
 }
 
 func (h *Header) deleteFrom(from int, name string) {
+	for from < len(h.fields) && !EqualFold(h.fields[from].Name, name) {
+		from++ // lines before the first match stay where they are
+	}
 	kept := h.fields[:from]
 	for i := from; i < len(h.fields); i++ {
 		if !EqualFold(h.fields[i].Name, name) {

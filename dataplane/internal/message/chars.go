@@ -43,13 +43,15 @@ var classes = func() (t [256]uint8) {
 
 func is(c byte, class uint8) bool { return classes[c]&class != 0 }
 
+// all reports whether every byte is of one class.
 func all(s string, class uint8) bool {
-	for i := range len(s) {
-		if classes[s[i]]&class == 0 {
-			return false
-		}
+	for ; len(s) >= 4; s = s[4:] {
+		class &= classes[s[0]] & classes[s[1]] & classes[s[2]] & classes[s[3]]
 	}
-	return true
+	for i := range len(s) {
+		class &= classes[s[i]]
+	}
+	return class != 0
 }
 
 // ValidName tells whether s may be the name of a field.
@@ -63,21 +65,25 @@ func PlainName(s string) bool { return all(s, className) }
 // ValidValue tells whether s may be the value of a field: no control bytes other
 // than the tab.
 func ValidValue(s string) bool {
-	const (
-		low  = 0x0101010101010101
-		high = 0x8080808080808080
-	)
-	i := 0
-	for ; i+8 <= len(s); i += 8 {
-		w := binary.LittleEndian.Uint64(unsafe.Slice(unsafe.StringData(s[i:]), 8))
-		below := (w - low*0x20) &^ w // high bit where a byte may be < 0x20
-		del := w ^ low*0x7f          // zero where a byte is 0x7f
-		del = (del - low) &^ del     // high bit where it is
-		if (below|del)&high != 0 && !plain(s[i:i+8]) {
-			return false
-		}
+	if len(s) < 8 {
+		return plain(s)
 	}
-	return plain(s[i:])
+	b := unsafe.Slice(unsafe.StringData(s), len(s))
+	found := unprintable(b[len(b)-8:])
+	for ; len(b) > 32; b = b[32:] {
+		found |= unprintable(b) | unprintable(b[8:]) | unprintable(b[16:]) | unprintable(b[24:])
+	}
+	for ; len(b) > 8; b = b[8:] {
+		found |= unprintable(b)
+	}
+	return found&0x8080808080808080 == 0 || plain(s)
+}
+
+// unprintable sets the high bit of some byte if any of the first eight is below 0x20 or above 0x7e (SWAR).
+func unprintable(b []byte) uint64 {
+	const ones = 0x0101010101010101
+	w := binary.LittleEndian.Uint64(b)
+	return (w - ones*0x20) | (w + ones)
 }
 
 // PlainValue returns s with the control bytes that no value may have written as %0D and the

@@ -3,7 +3,6 @@ package record
 import (
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -61,9 +60,15 @@ func appendResponseHeaders(b []byte, x *pdk.Exchange) []byte {
 // times as arrays. without is a name that is left out.
 func appendHeaders(b []byte, fields []pdk.Field, comma bool, without string) []byte {
 	n := min(len(fields), maxItems)
+	// A Bloom filter spares most names the search for other lines of that name.
+	var counts [256]uint8
+	for i := range n {
+		counts[nameHash(fields[i].Name)]++
+	}
 	for i := range n {
 		f := &fields[i]
-		if without != "" && pdk.EqualFold(f.Name, without) || has(fields[:i], f.Name) {
+		mayRepeat := counts[nameHash(f.Name)] > 1
+		if without != "" && pdk.EqualFold(f.Name, without) || mayRepeat && has(fields[:i], f.Name) {
 			continue
 		}
 		if comma {
@@ -77,7 +82,7 @@ func appendHeaders(b []byte, fields []pdk.Field, comma bool, without string) []b
 			b = append(b, `"REDACTED"`...)
 			continue
 		}
-		if !has(fields[i+1:n], f.Name) {
+		if !mayRepeat || !has(fields[i+1:n], f.Name) {
 			b = AppendString(b, f.Value)
 			continue
 		}
@@ -92,6 +97,14 @@ func appendHeaders(b []byte, fields []pdk.Field, comma bool, without string) []b
 		b = append(b, ']')
 	}
 	return b
+}
+
+// nameHash ignores case.
+func nameHash(name string) uint8 {
+	if name == "" {
+		return 0
+	}
+	return uint8(len(name))*29 + (name[0]|0x20)*7 + (name[len(name)-1] | 0x20)
 }
 
 func has(fields []pdk.Field, name string) bool {
@@ -166,65 +179,6 @@ func appendUnescaped(b []byte, s string) []byte {
 		s = string(pdk.AppendUnescaped(space[:0], s))
 	}
 	return AppendString(b, s)
-}
-
-// AppendString appends s as JSON. What is no UTF-8 becomes U+FFFD: a record is valid JSON
-// whatever a client sends.
-func AppendString(b []byte, s string) []byte {
-	b = append(b, '"')
-	b = appendText(b, s, false)
-	return append(b, '"')
-}
-
-// escaped are the bytes that do not stand for themselves in a JSON string.
-var escaped = func() (t [256]bool) {
-	for c := range t {
-		t[c] = c < 0x20 || c == '"' || c == '\\' || c >= 0x7f
-	}
-	return t
-}()
-
-// appendText appends what stands between the quotes, in lower case when asked to.
-func appendText(b []byte, s string, lower bool) []byte {
-	const hex = "0123456789abcdef"
-	for i := 0; i < len(s); {
-		from := i
-		for i < len(s) && !escaped[s[i]] {
-			i++
-		}
-		at := len(b)
-		b = append(b, s[from:i]...)
-		if lower {
-			for k := at; k < len(b); k++ {
-				if c := b[k]; c >= 'A' && c <= 'Z' {
-					b[k] = c + 'a' - 'A'
-				}
-			}
-		}
-		if i == len(s) {
-			break
-		}
-		switch c := s[i]; c {
-		case '"', '\\':
-			b = append(b, '\\', c)
-		case '\n':
-			b = append(b, '\\', 'n')
-		case '\r':
-			b = append(b, '\\', 'r')
-		case '\t':
-			b = append(b, '\\', 't')
-		default:
-			if c >= utf8.RuneSelf {
-				r, size := utf8.DecodeRuneInString(s[i:])
-				b = utf8.AppendRune(b, r)
-				i += size - 1
-			} else {
-				b = append(b, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
-			}
-		}
-		i++
-	}
-	return b
 }
 
 // appendMember appends a key, with its comma and colon, and a string, unless that is empty.

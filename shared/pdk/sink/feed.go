@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"io"
+	"sync"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 )
@@ -39,6 +40,27 @@ func Joined(before, comma, after string, send func(ctx context.Context, body []b
 			body = append(body, e.B...)
 		}
 		return send(ctx, append(body, after...))
+	}
+}
+
+// maxReused is the largest buffer that Concatenated keeps, in bytes.
+const maxReused = 1 << 20
+
+var bodies = sync.Pool{New: func() any { return new([]byte) }}
+
+// Concatenated is Joined without separators, for a sink that does not use the body after it
+// returns, such as a file. It reuses its buffers.
+func Concatenated(write func(ctx context.Context, body []byte) error) func(ctx context.Context, batch []*queue.Entry) error {
+	return func(ctx context.Context, batch []*queue.Entry) error {
+		body := bodies.Get().(*[]byte)
+		*body = (*body)[:0]
+		for _, e := range batch {
+			*body = append(*body, e.B...)
+		}
+		if cap(*body) <= maxReused {
+			defer bodies.Put(body)
+		}
+		return write(ctx, *body)
 	}
 }
 

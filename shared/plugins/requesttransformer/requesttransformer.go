@@ -5,6 +5,7 @@
 package requesttransformer
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/lua/kit"
@@ -53,10 +54,12 @@ type plugin struct {
 	headers, query, body edits
 	// script computes what the templates leave to Lua, nil for nothing.
 	script *kit.Function
+	// templated is set if any value has a template.
+	templated bool
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
-	p := &plugin{method: c.HTTPMethod}
+	p := &plugin{method: c.HTTPMethod, templated: hasTemplate(c.Replace.URI)}
 	var err error
 	var scripts []string
 	if c.Replace.URI != "" {
@@ -75,6 +78,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 				err = compileErr
 			}
 			*step.into = list
+			p.templated = p.templated || slices.ContainsFunc(of(step.from), hasTemplate)
 		}
 		return e
 	}
@@ -93,7 +97,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 func (p *plugin) access(x *pdk.Exchange) error {
 	// Templates see the headers as they came.
 	s := &scope{x: x}
-	s.header.CopyFrom(&x.Request.Header)
+	if p.templated {
+		s.header.CopyFrom(&x.Request.Header)
+	}
 	if p.script != nil {
 		values, err := p.script.Eval(x, kit.Access)
 		if err != nil {

@@ -44,6 +44,8 @@ type operand struct {
 
 var tables = map[string]bool{"headers": true, "query_params": true, "uri_captures": true, "consumer": true}
 
+func hasTemplate(text string) bool { return strings.Contains(text, "$(") }
+
 // parseTemplate appends the expressions that only Lua can compute to scripts.
 func parseTemplate(text string, scripts *[]string) (*template, error) {
 	t := &template{}

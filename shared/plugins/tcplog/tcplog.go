@@ -77,7 +77,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 			Verify: c.SSLVerify, TrustedRoots: env.TrustedRoots(),
 			Timeout: time.Duration(c.Timeout * float64(time.Millisecond)), Idle: time.Duration(c.Keepalive * float64(time.Millisecond)),
 		})
-		return sink.NewFeed(queue.Options{Config: sink.Fire(batch), Send: sink.Joined("", "", "", to.Write), Logger: env.Logger()}, to)
+		return sink.NewFeed(queue.Options{Config: sink.Fire(batch), Send: sink.Concatenated(to.Write), Logger: env.Logger()}, to)
 	}).(*sink.Feed)
 	return pdk.Phases{Log: p.log}, nil
 }

@@ -1,0 +1,91 @@
+package record
+
+import (
+	"encoding/binary"
+	"slices"
+	"unicode/utf8"
+	"unsafe"
+)
+
+// AppendString appends s as JSON. What is no UTF-8 becomes U+FFFD: a record is valid JSON
+// whatever a client sends.
+func AppendString(b []byte, s string) []byte {
+	b = append(b, '"')
+	b = appendText(b, s, false)
+	return append(b, '"')
+}
+
+// escaped are the bytes that do not stand for themselves in a JSON string.
+var escaped = func() (t [256]bool) {
+	for c := range t {
+		t[c] = c < 0x20 || c == '"' || c == '\\' || c >= 0x7f
+	}
+	return t
+}()
+
+// appendText appends what stands between the quotes, in lower case when asked to.
+// Plain ASCII is checked, converted and copied eight bytes at a time (SWAR).
+func appendText(b []byte, s string, lower bool) []byte {
+	const ones, high = 0x0101010101010101, 0x8080808080808080
+	if len(s) < 8 {
+		return appendEscaping(b, s, lower)
+	}
+	b = slices.Grow(b, len(s))
+	from, to := unsafe.Slice(unsafe.StringData(s), len(s)), b[len(b):len(b)+len(s)]
+	for i := 0; i < len(s); i += 8 {
+		at := min(i, len(s)-8) // the last word overlaps the one before
+		w := binary.LittleEndian.Uint64(from[at : at+8])
+		// A high bit is set by a byte above 0x7e, one below 0x20, a quote or a backslash.
+		if (w|(w+ones)|(w-ones*0x20)|((w^ones*'"')-ones)|((w^ones*'\\')-ones))&high != 0 {
+			return appendEscaping(b[:len(b)+i], s[i:], lower)
+		}
+		if lower {
+			w |= ((w + ones*(0x80-'A')) &^ (w + ones*(0x7f-'Z')) & high) >> 2
+		}
+		binary.LittleEndian.PutUint64(to[at:at+8], w)
+	}
+	return b[:len(b)+len(s)]
+}
+
+// appendEscaping is appendText, byte by byte.
+func appendEscaping(b []byte, s string, lower bool) []byte {
+	const hex = "0123456789abcdef"
+	for i := 0; i < len(s); {
+		from := i
+		for i < len(s) && !escaped[s[i]] {
+			i++
+		}
+		at := len(b)
+		b = append(b, s[from:i]...)
+		if lower {
+			for k := at; k < len(b); k++ {
+				if c := b[k]; c >= 'A' && c <= 'Z' {
+					b[k] = c + 'a' - 'A'
+				}
+			}
+		}
+		if i == len(s) {
+			break
+		}
+		switch c := s[i]; c {
+		case '"', '\\':
+			b = append(b, '\\', c)
+		case '\n':
+			b = append(b, '\\', 'n')
+		case '\r':
+			b = append(b, '\\', 'r')
+		case '\t':
+			b = append(b, '\\', 't')
+		default:
+			if c >= utf8.RuneSelf {
+				r, size := utf8.DecodeRuneInString(s[i:])
+				b = utf8.AppendRune(b, r)
+				i += size - 1
+			} else {
+				b = append(b, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
+			}
+		}
+		i++
+	}
+	return b
+}

@@ -1,0 +1,22 @@
+package record
+
+import (
+	"bytes"
+	"testing"
+)
+
+func TestEveryByteAtEveryPosition(t *testing.T) {
+	const text = "@AZ[`az{ ~Content-Type:09"
+	for size := range len(text) + 1 {
+		for at := range size {
+			for c := range 256 {
+				s := text[:at] + string([]byte{byte(c)}) + text[at+1:size]
+				for _, lower := range []bool{false, true} {
+					if got, want := appendText([]byte("X"), s, lower), appendEscaping([]byte("X"), s, lower); !bytes.Equal(got, want) {
+						t.Fatalf("%q, lower %v: got %q, want %q", s, lower, got, want)
+					}
+				}
+			}
+		}
+	}
+}
