@@ -2,14 +2,16 @@ package lua
 
 import (
 	"fmt"
+	"math"
 	"os"
+	"slices"
 	"strings"
 
 	glua "github.com/yuin/gopher-lua"
 )
 
 // open makes the globals of a machine. What reaches files or processes is not there in
-// any mode.
+// any mode; see openInstalled for plugins.
 func (m *Machine) open() {
 	l := m.main
 	for _, library := range []struct {
@@ -26,6 +28,9 @@ func (m *Machine) open() {
 	set := func(name string, fn glua.LGFunction) { l.SetGlobal(name, l.NewFunction(fn)) }
 	set("tostring", func(l *glua.LState) int { l.CheckAny(1); return give(l, ToString(l, l.Get(1))) })
 	set("tonumber", toNumber(global(l, "tonumber")))
+	set("pcall", pcall)
+	set("xpcall", xpcall)
+	asTable(l.GetGlobal("math")).RawSetString("huge", glua.LNumber(math.Inf(1)))
 	set("print", printed)
 	set("unpack", unpack)
 	set("require", require)
@@ -124,7 +129,9 @@ func printed(l *glua.LState) int {
 }
 
 // load compiles a string, or what a function gives in pieces.
-func load(l *glua.LState) int {
+func load(l *glua.LState) int { return loadInto(l, RunOf(l).m.environment()) }
+
+func loadInto(l *glua.LState, env *glua.LTable) int {
 	r := RunOf(l)
 	var source string
 	if fn, ok := l.Get(1).(*glua.LFunction); ok {
@@ -152,7 +159,7 @@ func load(l *glua.LState) int {
 		return 2
 	}
 	fn := l.NewFunctionFromProto(proto)
-	fn.Env = r.m.environment()
+	fn.Env = env
 	if env, ok := l.Get(4).(*glua.LTable); ok {
 		fn.Env = env
 	}
@@ -170,11 +177,15 @@ func require(l *glua.LState) int {
 		l.Push(v)
 		return 1
 	}
-	open, ok := m.pool.options.Modules[name]
-	if !ok {
-		if open, ok = ownModules()[name]; !ok {
-			l.RaiseError("module '%s' not found: it does not come with this gateway", name)
-		}
+	open := m.native(name)
+	switch {
+	case strings.HasPrefix(name, "sluice."):
+		l.RaiseError("module '%s' is internal", name)
+	case open != nil: // an instance apart from that of installed code
+	case slices.Contains(standardLibraries, name):
+		return Return(l, l.GetGlobal(name))
+	default:
+		return Return(l, Require(l, name))
 	}
 	l.SetTop(0)
 	open(l)

@@ -23,6 +23,11 @@ func DecodeJSON(l *glua.LState, text []byte) (glua.LValue, error) { return Decod
 func DecodeBody(l *glua.LState, text []byte, numbers *Numbers) (glua.LValue, error) {
 	s := kongDefaults()
 	s.markArrays, s.decodeInvalid = true, false
+	if numbers == nil && len(text) <= smallJSON {
+		if v := decodeSmall(l, string(text), &s); v != nil {
+			return v, nil
+		}
+	}
 	return decodeJSON(l, text, s, numbers)
 }
 
@@ -135,7 +140,9 @@ func (d *decoder) table(array bool, depth int) (glua.LValue, error) {
 	}
 	d.r.Alloc(d.l, tableBytes)
 	t := d.l.CreateTable(0, 0)
-	if array && d.markArrays {
+	if !array {
+		d.r.m.pool.window.prepare(t, glua.LNil)
+	} else if d.markArrays {
 		MarkArray(d.l, t)
 	}
 	for i := 1; d.tokens.More(); i++ {

@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"context"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -38,6 +39,10 @@ type Options struct {
 	// Worn is told that a machine was replaced because what its functions keep came
 	// near the limit.
 	Worn func(live int64)
+	// Loader finds modules that are written in Lua; nil finds none.
+	Loader *Loader
+	// Host is what Pool.Host returns.
+	Host any
 }
 
 // Pool is the machines of a node. It is safe for concurrent use.
@@ -50,6 +55,8 @@ type Pool struct {
 	turn     atomic.Uint32
 	// closed counts the programs that were closed.
 	closed atomic.Int64
+	ctx    context.Context //nolint:containedctx // interrupts waits, ended by Close
+	cancel context.CancelFunc
 }
 
 // globals sets what the interpreter keeps for the whole process, once. A number up to
@@ -76,8 +83,25 @@ func NewPool(o Options) (*Pool, error) {
 	if o.Limits.Time == 0 {
 		o.Limits.Time = 10 * time.Second
 	}
-	return &Pool{options: o, limits: o.Limits, sandbox: o.Sandbox, window: w, machines: make([]atomic.Pointer[Machine], o.Machines)}, nil
+	if o.Loader == nil {
+		o.Loader = &Loader{}
+	}
+	p := &Pool{options: o, limits: o.Limits, sandbox: o.Sandbox, window: w, machines: make([]atomic.Pointer[Machine], o.Machines)}
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	return p, nil
 }
+
+// Host returns Options.Host.
+func (p *Pool) Host() any { return p.options.Host }
+
+// Size returns the number of VMs.
+func (p *Pool) Size() int { return len(p.machines) }
+
+// Close kills the runs that wait, now or later.
+func (p *Pool) Close() { p.cancel() }
+
+// Retired reports whether another VM has replaced this one.
+func (m *Machine) Retired() bool { return m.pool.machines[m.ID].Load() != m }
 
 // Machine is a Lua state with its libraries, the programs that ran on it and what they
 // keep. One run uses it at a time.
@@ -85,6 +109,8 @@ type Machine struct {
 	pool *Pool
 	// ID is the machine's number, as ngx.worker.id gives it.
 	ID int
+	// Value is for the state that Options.Open keeps per VM.
+	Value any
 
 	mu     sync.Mutex
 	main   *glua.LState
@@ -103,6 +129,11 @@ type Machine struct {
 	arrayMeta, emptyArrayMeta *glua.LTable
 	modules                   map[string]glua.LValue
 	patterns                  map[string]*luapattern.Pattern
+
+	// installed holds the globals of code from files, and packages its table "package".
+	installed, packages *glua.LTable
+	loading             []string // modules, innermost last
+	exclusive           int      // depth of Exclusively
 }
 
 func (p *Pool) newMachine(id int) *Machine {
@@ -119,6 +150,7 @@ func (p *Pool) newMachine(id int) *Machine {
 	if p.options.Open != nil {
 		p.options.Open(m, m.main)
 	}
+	m.openInstalled()
 	m.live, _ = m.measure()
 	return m
 }
@@ -142,17 +174,18 @@ func (p *Pool) Run(pinned *Machine, value any, fn func(r *Run) error) (*Machine,
 // requests meet the same machines so, whose programs have run before.
 func (p *Pool) take() *Machine {
 	for i := range p.machines {
-		m := p.machine(i)
+		m := p.Machine(i)
 		if m.mu.TryLock() {
 			return m
 		}
 	}
-	m := p.machine(int(p.turn.Add(1)) % len(p.machines))
+	m := p.Machine(int(p.turn.Add(1)) % len(p.machines))
 	m.mu.Lock()
 	return m
 }
 
-func (p *Pool) machine(i int) *Machine {
+// Machine returns the VM with an ID below Size, creating it if needed.
+func (p *Pool) Machine(i int) *Machine {
 	if m := p.machines[i].Load(); m != nil {
 		return m
 	}
@@ -184,19 +217,26 @@ func (m *Machine) begin(value any) *Run {
 		m.made += threadBytes
 	}
 	r.Value, r.stop, r.busy = value, nil, true
-	r.left, r.tick = m.pool.limits.Instructions, 0
-	r.until = time.Now().Add(m.pool.limits.Time)
+	r.tick = min(slice, m.pool.limits.Instructions)
+	r.left, r.until = m.pool.limits.Instructions-r.tick, time.Time{}
 	r.state.G.CurrentThread = r.state
 	return r
 }
 
+// maxIdle bounds the runs that a VM keeps for reuse.
+const maxIdle = 256
+
 func (m *Machine) end(r *Run) {
 	memory := r.stop == ErrMemory //nolint:errorlint // halt keeps the value itself
-	r.Value, r.busy = nil, false
+	r.Value, r.busy, r.Background, r.group, r.traceback = nil, false, false, nil, ""
+	if r.cancel != nil {
+		r.cancel()
+		r.ctx, r.cancel = nil, nil
+	}
 	r.release(int(r.held)) // of calls that failed
 	clear(r.coroutines)
 	r.coroutines = r.coroutines[:0]
-	if registers, _ := m.pool.window.registers(r.state); memory || cap(registers) > 4096 {
+	if registers, _ := m.pool.window.registers(r.state); memory || cap(registers) > 4096 || len(m.idle) >= maxIdle {
 		m.forget(r)
 	} else {
 		r.state.SetTop(0)

@@ -27,7 +27,7 @@ func (m *meter) pay(fn *glua.LFunction, instruction uint32) bool {
 	switch int(instruction >> 26) {
 	case opNewTable:
 		n = tableBytes + b*slotBytes + c*entryBytes
-	case opSetGlobal, opSetTableKS:
+	case opSetGlobal:
 		n = entryBytes
 	case opClosure:
 		n = closureBytes + int(fn.Proto.FunctionPrototypes[instruction&0x3ffff].NumUpvalues)*upvalueBytes
@@ -52,7 +52,7 @@ func (m *meter) pay(fn *glua.LFunction, instruction uint32) bool {
 			}
 		}
 		n += stringBytes
-	case opSetTable, opLen:
+	case opSetTable, opSetTableKS, opLen:
 		return m.payTable(fn, instruction, a, b)
 	}
 	return r.m.alloc(r, int64(n))
@@ -85,6 +85,9 @@ func (m *meter) payTable(fn *glua.LFunction, instruction uint32, a, b int) bool 
 	}
 	k, ok := key.(glua.LNumber)
 	t, isTable := get(a).(*glua.LTable)
+	if isTable && (!ok || k >= glua.LNumber(glua.MaxArrayIndex)) {
+		r.m.pool.window.prepare(t, key)
+	}
 	if !ok || !isTable {
 		return r.m.alloc(r, entryBytes)
 	}

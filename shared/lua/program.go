@@ -3,6 +3,7 @@ package lua
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"sync/atomic"
 
@@ -26,13 +27,16 @@ func Check(source string) error {
 	return err
 }
 
-func compile(source string) (proto *glua.FunctionProto, err error) {
+func compile(source string) (*glua.FunctionProto, error) {
+	return compileNamed(chunkName(source), source)
+}
+
+func compileNamed(name, source string) (proto *glua.FunctionProto, err error) {
 	globals()
-	name := chunkName(source)
 	if len(source) > MaxSource {
 		return nil, &SyntaxError{Chunk: name, Line: 1, Message: fmt.Sprintf("the function is longer than %d bytes", MaxSource)}
 	}
-	if err := checkSyntax(source); err != nil {
+	if err := checkSyntax(name, source); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -41,8 +45,9 @@ func compile(source string) (proto *glua.FunctionProto, err error) {
 			proto, err = nil, &SyntaxError{Chunk: name, Line: 1, Message: fmt.Sprint(r)}
 		}
 	}()
-	chunk, err := parse.Parse(strings.NewReader(source), name)
+	chunk, err := parse.Parse(strings.NewReader(decimalEscapes(source)), name)
 	if err == nil {
+		rewrite(reflect.ValueOf(chunk))
 		proto, err = glua.Compile(chunk, name)
 	}
 	if err != nil {
@@ -125,7 +130,7 @@ func (r *Run) Apply(fn glua.LValue, args ...glua.LValue) ([]glua.LValue, error) 
 	for _, a := range args {
 		l.Push(a)
 	}
-	if err := l.PCall(len(args), glua.MultRet, nil); err != nil {
+	if err := r.protect(len(args), glua.MultRet); err != nil {
 		return nil, r.fault(err)
 	}
 	results := make([]glua.LValue, l.GetTop()-top)
@@ -145,13 +150,29 @@ func (r *Run) Do(fn func(l *glua.LState)) error {
 func (r *Run) call(fn *glua.LFunction) (glua.LValue, error) {
 	l := r.state
 	l.Push(fn)
-	if err := l.PCall(0, 1, nil); err != nil {
+	if err := r.protect(0, 1); err != nil {
 		return glua.LNil, r.fault(err)
 	}
 	v := l.Get(-1)
 	l.Pop(1)
 	return v, nil
 }
+
+// protect calls the function on the stack and waits for the threads that it spawns.
+func (r *Run) protect(arguments, results int) error {
+	err := r.state.PCall(arguments, results, nil)
+	r.join(err != nil)
+	if err == nil {
+		return r.stop // set by a thread, or caught by a pcall in tail position
+	}
+	if e, ok := errors.AsType[*glua.ApiError](err); ok {
+		r.traceback = e.StackTrace
+	}
+	return err
+}
+
+// Traceback returns the Lua stack of the last call that failed.
+func (r *Run) Traceback() string { return r.traceback }
 
 // fault says why a call failed: nil when it was by Exit.
 func (r *Run) fault(err error) error {

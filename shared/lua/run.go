@@ -16,6 +16,8 @@ const slice = 1024
 type Run struct {
 	// Value is what the caller of Machine.Run gave: what kong and ngx work on.
 	Value any
+	// Background marks work such as a timer's loop, whose limits start anew after each wait.
+	Background bool
 
 	m     *Machine
 	state *glua.LState
@@ -29,6 +31,13 @@ type Run struct {
 	// held are bytes that a library has in hand.
 	held int64
 	busy bool
+
+	traceback string
+	group     *threadGroup
+	// yielded is closed when a new thread gives up the VM for the first time.
+	yielded chan struct{}
+	ctx     context.Context //nolint:containedctx // interrupts waits; made on first use
+	cancel  context.CancelFunc
 }
 
 // RunOf returns the run that l belongs to.
@@ -79,6 +88,9 @@ func (r *Run) Alloc(l *glua.LState, n int) {
 // over is called at the end of a slice. It reports whether the run is over, and gives it
 // another slice when it is not.
 func (r *Run) over() bool {
+	if r.until.IsZero() { // most runs end within their first slice and never read the clock
+		r.until = time.Now().Add(r.m.pool.limits.Time)
+	}
 	switch {
 	case r.stop != nil:
 	case r.left <= 0:
@@ -97,12 +109,23 @@ func (r *Run) over() bool {
 // Block runs fn, which may wait for a client or the like, while other runs use the
 // machine. The time does not count.
 func (r *Run) Block(fn func()) {
+	if r.IsExclusive() {
+		fn()
+		return
+	}
 	current := r.state.G.CurrentThread
 	began := time.Now()
-	r.m.mu.Unlock()
+	r.unlock()
 	defer func() {
 		r.m.mu.Lock()
-		r.until = r.until.Add(time.Since(began))
+		if r.Background {
+			r.left, r.until = r.m.pool.limits.Instructions, time.Time{}
+			if r.m.Retired() {
+				r.halt(ErrKilled)
+			}
+		} else if !r.until.IsZero() {
+			r.until = r.until.Add(time.Since(began))
+		}
 		r.state.G.CurrentThread = current
 	}()
 	fn()

@@ -154,3 +154,15 @@ func ownModules() map[string]glua.LGFunction {
 		"cjson": openJSON(false, cjsonDefaults()), "cjson.safe": openJSON(true, kongDefaults()),
 	}
 }
+
+// LoadUntrusted compiles a source into a function with the globals that untrusted_lua allows.
+func LoadUntrusted(l *glua.LState, source string) (*glua.LFunction, error) {
+	r := RunOf(l)
+	r.Work(l, 8*len(source))
+	r.Alloc(l, 32*len(source))
+	p, err := r.m.pool.Compile(source)
+	if err != nil {
+		return nil, err
+	}
+	return &glua.LFunction{Proto: p.proto, Env: r.m.environment()}, nil
+}

@@ -171,6 +171,10 @@ func (s *scanner) quoted(quote byte) token {
 		case '\\':
 			if s.pos++; s.pos < len(s.src) && s.src[s.pos] == '\n' {
 				s.line++
+			} else if s.pos < len(s.src) && s.src[s.pos] == 'z' {
+				end := len(s.src) - len(strings.TrimLeft(s.src[s.pos+1:], " \t\r\n"))
+				s.line += strings.Count(s.src[s.pos:end], "\n")
+				s.pos = end - 1
 			}
 		}
 	}

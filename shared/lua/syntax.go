@@ -1,11 +1,13 @@
 package lua
 
-import "fmt"
+import (
+	"fmt"
+)
 
 // checkSyntax reads a function as LuaJIT does and returns what it would complain about:
 // users know its messages, and the interpreter's own parser bounds no depth.
-func checkSyntax(source string) (err error) {
-	p := &syntax{scanner: scanner{chunk: chunkName(source), src: source, line: 1}}
+func checkSyntax(name, source string) (err error) {
+	p := &syntax{scanner: scanner{chunk: name, src: source, line: 1}}
 	defer func() {
 		if r := recover(); r != nil {
 			e, ok := r.(*SyntaxError)

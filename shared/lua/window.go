@@ -19,6 +19,9 @@ type window struct {
 	fn, pc, localBase uintptr // in callFrame
 	array, top        uintptr // in registry
 	tableArray, keys  uintptr // in LTable
+
+	upvalues, hasErrorFunc       uintptr // in LState
+	byString, byValue, positions uintptr // in LTable
 }
 
 func newWindow() (w window, err error) {
@@ -39,6 +42,11 @@ func newWindow() (w window, err error) {
 	table := reflect.TypeFor[glua.LTable]()
 	w.tableArray = exact(table, "array", reflect.TypeFor[[]glua.LValue]())
 	w.keys = exact(table, "keys", reflect.TypeFor[[]glua.LValue]())
+	w.byString = exact(table, "strdict", reflect.TypeFor[map[string]glua.LValue]())
+	w.byValue = exact(table, "dict", reflect.TypeFor[map[glua.LValue]glua.LValue]())
+	w.positions = exact(table, "k2i", reflect.TypeFor[map[glua.LValue]int]())
+	w.upvalues = exact(state, "uvcache", reflect.TypeFor[*glua.Upvalue]())
+	w.hasErrorFunc = exact(state, "hasErrorFunc", reflect.TypeFor[bool]())
 	return w, nil
 }
 

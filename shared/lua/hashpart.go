@@ -1,0 +1,43 @@
+package lua
+
+import (
+	"slices"
+	"unsafe"
+
+	glua "github.com/yuin/gopher-lua"
+)
+
+const (
+	// smallHash is the initial size of a hash part. The interpreter's own is 32, which takes 2 KB.
+	smallHash = 4
+	// compactFrom is the number of keys from which deleted ones are reclaimed.
+	compactFrom = 256
+)
+
+// at returns the field of an interpreter struct at an offset that newWindow has checked.
+func at[F, S any](s *S, offset uintptr) *F { return (*F)(unsafe.Add(unsafe.Pointer(s), offset)) }
+
+// prepare readies the hash part of a table for an assignment to key. The interpreter remembers
+// every key that a table ever had, so a table used as a cache would grow forever. Deleted keys are
+// dropped when a new one is added, which Lua forbids during a traversal.
+func (w *window) prepare(t *glua.LTable, key glua.LValue) {
+	keys, positions := at[[]glua.LValue](t, w.keys), at[map[glua.LValue]int](t, w.positions)
+	byString := at[map[string]glua.LValue](t, w.byString)
+	if *keys == nil {
+		*keys, *positions = make([]glua.LValue, 0, smallHash), map[glua.LValue]int{}
+	}
+	if *byString == nil {
+		*byString = map[string]glua.LValue{}
+	}
+	if len(*keys) < compactFrom || 2*(len(*byString)+len(*at[map[glua.LValue]glua.LValue](t, w.byValue))) > len(*keys) {
+		return
+	}
+	if _, known := (*positions)[key]; known {
+		return
+	}
+	*keys = slices.DeleteFunc(*keys, func(k glua.LValue) bool { return t.RawGetH(k) == glua.LNil })
+	clear(*positions)
+	for i, k := range *keys {
+		(*positions)[k] = i
+	}
+}

@@ -1,0 +1,185 @@
+package lua
+
+import (
+	"os"
+	"slices"
+	"strings"
+
+	glua "github.com/yuin/gopher-lua"
+)
+
+// standardLibraries are the globals that installed code can also require.
+var standardLibraries = []string{"_G", "bit", "coroutine", "debug", "io", "jit", "math", "os", "package", "string", "table"}
+
+// IsStandard reports whether a module is part of the language.
+func IsStandard(name string) bool {
+	return slices.Contains(standardLibraries, name) || ownModules()[name] != nil
+}
+
+// openInstalled makes the globals of code that is loaded from files. They add file access, and
+// hold copies of kong and ngx, so that sandboxed code cannot replace what a plugin calls.
+func (m *Machine) openInstalled() {
+	l := m.main
+	m.installed = l.NewTable()
+	env := m.installed
+	m.Keep(env)
+	l.G.Global.ForEach(func(name, v glua.LValue) {
+		if name == glua.LString("kong") || name == glua.LString("ngx") || name == glua.LString("os") {
+			v = copyLibrary(l, v)
+		}
+		env.RawSet(name, v)
+	})
+	env.RawSetString("_G", env)
+	for name, open := range map[string]glua.LGFunction{"io": glua.OpenIo, "debug": glua.OpenDebug} {
+		restricted := l.GetGlobal(name)
+		l.SetGlobal(name, glua.LNil)
+		l.Push(l.NewFunction(open))
+		l.Call(0, 0)
+		env.RawSetString(name, l.GetGlobal(name))
+		l.SetGlobal(name, restricted)
+	}
+	asTable(env.RawGetString("io")).RawSetString("popen", glua.LNil)
+	l.SetFuncs(asTable(env.RawGetString("os")), map[string]glua.LGFunction{
+		"remove": func(l *glua.LState) int { return Result(l, glua.LTrue, os.Remove(l.CheckString(1))) },
+		"rename": func(l *glua.LState) int { return Result(l, glua.LTrue, os.Rename(l.CheckString(1), l.CheckString(2))) },
+	})
+	m.packages = texts(l, map[string]string{"path": strings.Join(m.pool.options.Loader.Path, ";"), "cpath": "", "config": "/\n;\n?\n!\n-\n"})
+	env.RawSetString("package", m.packages)
+	loaded := l.NewTable()
+	for _, name := range standardLibraries {
+		loaded.RawSetString(name, env.RawGetString(name))
+	}
+	m.packages.RawSetString("loaded", loaded)
+	m.packages.RawSetString("preload", l.NewTable())
+	loadString := func(l *glua.LState) int { return loadInto(l, env) }
+	l.SetFuncs(env, map[string]glua.LGFunction{
+		"require": func(l *glua.LState) int { l.Push(Require(l, l.CheckString(1))); return 1 },
+		"load":    loadString, "loadstring": loadString,
+		"pairs": overridable(l, "pairs"), "ipairs": overridable(l, "ipairs"),
+		"loadfile": func(l *glua.LState) int {
+			fn, err := m.loadFile(l.CheckString(1))
+			return Result(l, fn, err)
+		},
+		"dofile": func(l *glua.LState) int {
+			fn, err := m.loadFile(l.CheckString(1))
+			if err != nil {
+				l.RaiseError("%s", err)
+			}
+			l.SetTop(0)
+			l.Push(fn)
+			l.Call(0, glua.MultRet)
+			return l.GetTop()
+		},
+		// Go collects the garbage; every option reports the kilobytes in use.
+		"collectgarbage": func(l *glua.LState) int { l.Push(glua.LNumber(m.live+m.made) / 1024); return 1 },
+	})
+}
+
+func (m *Machine) loadFile(file string) (*glua.LFunction, error) {
+	source, err := readSource(file)
+	if err != nil {
+		return nil, err
+	}
+	proto, err := compileNamed(file, source)
+	return &glua.LFunction{Proto: proto, Env: m.installed}, err
+}
+
+// overridable returns pairs or ipairs with support for the metamethod of that name.
+func overridable(l *glua.LState, name string) glua.LGFunction {
+	original, metamethod := l.GetGlobal(name), "__"+name
+	return func(l *glua.LState) int {
+		fn := l.GetMetaField(l.Get(1), metamethod)
+		if fn == glua.LNil {
+			l.CheckTable(1)
+			fn = original
+		}
+		l.Push(fn)
+		l.Push(l.Get(1))
+		l.Call(1, 3)
+		return 3
+	}
+}
+
+func copyLibrary(l *glua.LState, v glua.LValue) glua.LValue {
+	t := asTable(v)
+	if t == nil {
+		return v
+	}
+	out := l.CreateTable(0, 1)
+	out.Metatable = copyLibrary(l, t.Metatable)
+	t.ForEach(func(key, member glua.LValue) { out.RawSet(key, copyLibrary(l, member)) })
+	return out
+}
+
+// Require loads a module as installed code does, once per VM. It raises a Lua error on failure.
+func Require(l *glua.LState, name string) glua.LValue {
+	r := RunOf(l)
+	m := r.m
+	loaded := m.packages.RawGetString("loaded")
+	if v := l.GetField(loaded, name); glua.LVAsBool(v) {
+		return v
+	}
+	if slices.Contains(m.loading, name) {
+		l.RaiseError("loop loading module '%s'", name)
+	}
+	m.loading = append(m.loading, name)
+	defer func() { m.loading = m.loading[:len(m.loading)-1] }()
+
+	if preload := l.GetField(m.packages.RawGetString("preload"), name); preload != glua.LNil {
+		l.Push(preload)
+	} else if open := m.native(name); open != nil {
+		l.Push(l.NewFunction(open))
+	} else {
+		proto, err := m.pool.options.Loader.load(name, m.packages.RawGetString("path").String())
+		if err != nil {
+			l.RaiseError("%s", err)
+		}
+		l.Push(&glua.LFunction{Proto: proto, Env: m.installed})
+	}
+	l.Push(glua.LString(name))
+	r.Exclusively(func() { l.Call(1, 1) })
+	v := l.Get(-1)
+	l.Pop(1)
+	if v == glua.LNil {
+		if v = l.GetField(loaded, name); v == glua.LNil {
+			v = glua.LTrue
+		}
+	}
+	l.SetField(loaded, name, v)
+	return v
+}
+
+// native returns the opener of a module that is written in Go, or nil.
+func (m *Machine) native(name string) glua.LGFunction {
+	if open := m.pool.options.Modules[name]; open != nil {
+		return open
+	}
+	return ownModules()[name]
+}
+
+// Result pushes v, or nil and the message of err, and returns the number of values.
+func Result(l *glua.LState, v glua.LValue, err error) int {
+	if err != nil {
+		return Return(l, glua.LNil, glua.LString(err.Error()))
+	}
+	return Return(l, v)
+}
+
+// Return pushes the results of a library function and returns their number.
+func Return(l *glua.LState, values ...glua.LValue) int {
+	for _, v := range values {
+		if s, ok := v.(glua.LString); ok {
+			RunOf(l).Alloc(l, len(s)+stringBytes)
+		}
+		l.Push(v)
+	}
+	return len(values)
+}
+
+// Arguments returns the arguments of a library function from position first on.
+func Arguments(l *glua.LState, first int) (values []glua.LValue) {
+	for i := first; i <= l.GetTop(); i++ {
+		values = append(values, l.Get(i))
+	}
+	return values
+}

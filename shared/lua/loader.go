@@ -1,0 +1,179 @@
+package lua
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	glua "github.com/yuin/gopher-lua"
+)
+
+// Loader finds and compiles Lua modules. Each file is read once, so that all VMs run the same
+// code. It is safe for concurrent use.
+type Loader struct {
+	// Path and CPath are templates with "?" for the module's name. CPath serves only to recognize
+	// C modules in error messages.
+	Path, CPath []string
+	// Bundled holds modules as NAME.lua. They take precedence over Path; nil has none.
+	Bundled fs.FS
+
+	compiled sync.Map // *glua.FunctionProto by module name
+}
+
+// Reasons why a module cannot be loaded.
+var (
+	ErrFFI      = errors.New("LuaJIT's FFI is not supported")
+	ErrCModule  = errors.New("C modules are not supported")
+	ErrNoModule = errors.New("it does not come with this gateway and is not in lua_package_path")
+)
+
+// Find returns the file of a module, or "" for a bundled one.
+func (d *Loader) Find(name string) (string, error) {
+	if name == "ffi" {
+		return "", ErrFFI
+	}
+	if d.Bundled != nil {
+		if _, err := fs.Stat(d.Bundled, name+".lua"); err == nil {
+			return "", nil
+		}
+	}
+	if file := searchPath(d.Path, name); file != "" {
+		return file, nil
+	}
+	if file := searchPath(slices.Concat(d.CPath, sharedObjects(d.Path)), name); file != "" {
+		return "", fmt.Errorf("%w (%s)", ErrCModule, file)
+	}
+	return "", ErrNoModule
+}
+
+func sharedObjects(path []string) (templates []string) {
+	for _, template := range path {
+		templates = append(templates, strings.TrimSuffix(template, ".lua")+".so")
+	}
+	return templates
+}
+
+func searchPath(templates []string, name string) string {
+	for _, template := range templates {
+		file := strings.ReplaceAll(template, "?", strings.ReplaceAll(name, ".", "/"))
+		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() {
+			return file
+		}
+	}
+	return ""
+}
+
+// Loaded returns the sorted names of the modules that were compiled so far.
+func (d *Loader) Loaded() (names []string) {
+	for name := range d.compiled.Range {
+		names = append(names, fmt.Sprint(name))
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (d *Loader) load(name, packagePath string) (*glua.FunctionProto, error) {
+	cached, _ := d.compiled.Load(name)
+	if proto, ok := cached.(*glua.FunctionProto); ok {
+		return proto, nil
+	}
+	file, err := d.Find(name)
+	if err != nil {
+		// Some plugins extend package.path to find the libraries that they ship.
+		if file = searchPath(strings.Split(packagePath, ";"), name); file == "" {
+			return nil, fmt.Errorf("module '%s' not found: %w", name, err)
+		}
+	}
+	var source string
+	if file == "" {
+		var b []byte
+		file = name + ".lua"
+		b, err = fs.ReadFile(d.Bundled, file)
+		source = string(b)
+	} else {
+		source, err = readSource(file)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("load module '%s': %w", name, err)
+	}
+	proto, err := compileNamed(file, source)
+	if err != nil {
+		return nil, fmt.Errorf("load module '%s': %w", name, err)
+	}
+	d.compiled.Store(name, proto)
+	return proto, nil
+}
+
+// readSource reads a Lua file without its byte order mark and "#!" line.
+func readSource(file string) (string, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = f.Close() }()
+	b, err := io.ReadAll(io.LimitReader(f, MaxSource+1))
+	if len(b) > MaxSource {
+		return "", fmt.Errorf("%s is larger than %d bytes", file, MaxSource)
+	}
+	source := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(string(b), "\ufeff"))
+	if strings.HasPrefix(source, "#") {
+		source = "--" + source
+	}
+	return source, err
+}
+
+// Dependency is a call of require with a literal name.
+type Dependency struct {
+	Module string
+	Line   int
+	// Conditional is set for calls inside an if statement or after "and" or "or".
+	Conditional bool
+}
+
+// Dependencies lists what a file requires, without running it. Calls under pcall are left out:
+// the file handles their failure.
+func Dependencies(file string) ([]Dependency, error) {
+	source, err := readSource(file)
+	if err != nil {
+		return nil, err
+	}
+	return SourceDependencies(file, source)
+}
+
+// SourceDependencies is Dependencies for a source that errors call name.
+func SourceDependencies(name, source string) (found []Dependency, err error) {
+	if _, err := compileNamed(name, source); err != nil {
+		return nil, err
+	}
+	var blocks []string
+	var previous, beforePrevious token
+	s := scanner{src: source, line: 1}
+	for t := s.next(); t.kind != kindEnd; beforePrevious, previous, t = previous, t, s.next() {
+		switch {
+		case t.kind == "function" && strings.HasSuffix(beforePrevious.text, "pcall") && previous.kind == "(":
+			blocks = append(blocks, "pcall")
+		case t.kind == "function", t.kind == "if", t.kind == "do":
+			blocks = append(blocks, t.kind)
+		case t.kind == "end":
+			blocks = blocks[:len(blocks)-1]
+		case t.text == "require" && previous.kind != "." && previous.kind != ":" && !slices.Contains(blocks, "pcall"):
+			ahead := s
+			argument := ahead.next()
+			if argument.kind == "(" {
+				if argument = ahead.next(); ahead.next().kind != ")" {
+					continue
+				}
+			}
+			if argument.kind == kindString {
+				conditional := slices.Contains(blocks, "if") || previous.kind == "and" || previous.kind == "or"
+				found = append(found, Dependency{strings.Trim(argument.text, `"'[]=`), t.line, conditional})
+			}
+		}
+	}
+	return found, nil
+}

@@ -1,0 +1,199 @@
+package lua
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	glua "github.com/yuin/gopher-lua"
+)
+
+const (
+	// maxThreads bounds the unfinished light threads of one run.
+	maxThreads = 1024
+	// spawnCost is what starting one costs, in instructions.
+	spawnCost = 1000
+)
+
+// ErrKilled stops a light thread that was killed or whose run has ended.
+var ErrKilled = errors.New("killed")
+
+// Thread is a light thread as in ngx.thread: it shares the VM and the Value of the run that
+// spawned it, and runs while that one waits. The VM's lock guards its fields.
+type Thread struct {
+	// Done is set when the function has ended, with Results or Err.
+	Done    bool
+	Results []glua.LValue
+	Err     error
+
+	run *Run
+}
+
+// threadGroup is a run and its unfinished threads.
+type threadGroup struct {
+	root    *Run
+	running map[*Thread]struct{}
+	// ended is closed and replaced whenever a thread ends.
+	ended chan struct{}
+}
+
+// Spawn runs fn in a new thread until it ends or waits for the first time. The run ends only
+// after its threads. failed is called with the error of a thread that throws.
+func (r *Run) Spawn(l *glua.LState, fn glua.LValue, args []glua.LValue, failed func(error)) *Thread {
+	if r.IsExclusive() {
+		l.RaiseError("threads cannot be spawned while a module or worker is initialized")
+	}
+	if r.group == nil {
+		r.group = &threadGroup{root: r, running: map[*Thread]struct{}{}, ended: make(chan struct{})}
+	}
+	m, g := r.m, r.group
+	if len(g.running) >= maxThreads {
+		l.RaiseError("too many threads: the limit is %d", maxThreads)
+	}
+	r.Work(l, spawnCost)
+	child, yielded := m.begin(r.Value), make(chan struct{})
+	t, budget := &Thread{run: child}, min(r.left, g.root.left)
+	child.group, child.left, child.yielded, child.Background = g, budget, yielded, r.Background
+	g.running[t] = struct{}{}
+	go func() { // it inherits the VM's lock; join waits for it
+		t.Results, t.Err = child.Apply(fn, args...)
+		t.Done = true
+		g.root.left -= max(budget-child.left, 0)
+		switch {
+		case errors.Is(child.stop, ErrKilled):
+		case child.stop != nil: // an exit or a limit ends the whole run
+			g.root.interrupt(child.stop)
+		case t.Err != nil:
+			failed(t.Err)
+		}
+		delete(g.running, t)
+		close(g.ended)
+		g.ended = make(chan struct{})
+		m.end(child)
+		child.unlock()
+	}()
+	<-yielded
+	l.G.CurrentThread = l
+	return t
+}
+
+// unlock releases the VM. A new thread hands it straight back to the run that spawned it.
+func (r *Run) unlock() {
+	if yielded := r.yielded; yielded != nil {
+		r.yielded = nil
+		close(yielded)
+		return
+	}
+	r.m.mu.Unlock()
+}
+
+// Kill stops the thread and interrupts what it waits for.
+func (t *Thread) Kill() {
+	if !t.Done {
+		t.run.interrupt(ErrKilled)
+	}
+}
+
+// Wait returns the index of the first of the threads that ends, or -1 if none can.
+func (r *Run) Wait(threads []*Thread) int {
+	for r.stop == nil && r.group != nil && !r.IsExclusive() {
+		for i, t := range threads {
+			if t.Done {
+				return i
+			}
+			if t.run.group != r.group || t.run == r {
+				return -1
+			}
+		}
+		r.awaitThread()
+	}
+	return -1
+}
+
+func (r *Run) awaitThread() {
+	ended := r.group.ended
+	r.Await(func(ctx context.Context) {
+		select {
+		case <-ended:
+		case <-ctx.Done():
+		}
+	})
+}
+
+// join waits for the threads of a run, or kills them if the run has failed or exited.
+func (r *Run) join(kill bool) {
+	g := r.group
+	if g == nil || g.root != r {
+		return
+	}
+	for len(g.running) > 0 {
+		if kill || r.stop != nil {
+			for t := range g.running {
+				t.Kill()
+			}
+		}
+		ended := g.ended
+		r.Block(func() { <-ended })
+	}
+}
+
+func (r *Run) interrupt(why error) {
+	r.halt(why)
+	if r.cancel != nil {
+		r.cancel()
+	}
+}
+
+// Await is Block for waits that can be interrupted: ctx ends when the run is killed or the pool
+// is closed.
+func (r *Run) Await(fn func(ctx context.Context)) {
+	if r.ctx == nil {
+		r.ctx, r.cancel = context.WithCancel(r.m.pool.ctx)
+	}
+	ctx := r.ctx
+	r.Block(func() { fn(ctx) })
+	if ctx.Err() != nil {
+		r.halt(ErrKilled)
+	}
+}
+
+// Sleep waits for d, or until wake is closed.
+func (r *Run) Sleep(d time.Duration, wake <-chan struct{}) {
+	r.Await(func(ctx context.Context) {
+		timer := time.NewTimer(d)
+		defer timer.Stop()
+		select {
+		case <-timer.C:
+		case <-wake:
+		case <-ctx.Done():
+		}
+	})
+}
+
+// Exclusively runs fn without ever releasing the VM, so that no request sees it half done.
+func (r *Run) Exclusively(fn func()) {
+	r.m.exclusive++
+	defer func() { r.m.exclusive-- }()
+	fn()
+}
+
+// IsExclusive reports whether the run is inside Exclusively, where it must not wait for other runs.
+func (r *Run) IsExclusive() bool { return r.m.exclusive > 0 }
+
+// Nested runs fn as a run of its own, with its own limits, while r keeps the VM.
+func (r *Run) Nested(value any, fn func(r *Run) error) (err error) {
+	current := r.state.G.CurrentThread
+	inner := r.m.begin(value)
+	defer func() {
+		r.m.end(inner)
+		r.state.G.CurrentThread = current
+	}()
+	r.Exclusively(func() { err = fn(inner) })
+	return err
+}
+
+// Seconds converts a Lua duration, capped so that it cannot overflow.
+func Seconds(n float64) time.Duration {
+	return time.Duration(min(n, math.MaxInt32) * float64(time.Second))
+}
