@@ -1,0 +1,192 @@
+package resty
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/gomodule/redigo/redis"
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+)
+
+// maxResponseHeaders bounds the header section of an HTTP response, in bytes.
+const maxResponseHeaders = 1 << 20
+
+// httpRequest takes method, target, headers and body. It returns the response without its body.
+func httpRequest(s *socket, l *glua.LState) int {
+	request, err := newRequest(l)
+	if err != nil {
+		return status(l, err)
+	}
+	var response *http.Response
+	err = s.await(l, reading|writing, func(c *connection) (err error) {
+		if c.body != nil {
+			return errors.New("the previous response is not fully read")
+		}
+		c.budget = maxResponseHeaders
+		if err := request.Write(c); err != nil {
+			return err
+		}
+		for response == nil || response.StatusCode < http.StatusOK && response.StatusCode != http.StatusSwitchingProtocols {
+			if response, err = http.ReadResponse(c.reader, request); err != nil { //nolint:bodyclose // the socket owns the connection
+				return err
+			}
+		}
+		if response.Body != http.NoBody {
+			c.body = response.Body
+		}
+		return nil
+	})
+	if err != nil {
+		return status(l, err)
+	}
+	headers := l.CreateTable(0, len(response.Header))
+	for name, values := range response.Header {
+		list := l.CreateTable(len(values), 0)
+		for _, value := range values {
+			lua.RunOf(l).Alloc(l, entrySize+len(value))
+			list.Append(glua.LString(value))
+		}
+		if headers.RawSetString(name, list); len(values) == 1 {
+			headers.RawSetString(name, list.RawGetInt(1))
+		}
+	}
+	_, reason, _ := strings.Cut(response.Status, " ")
+	t := l.CreateTable(0, 8)
+	t.RawSetString("status", glua.LNumber(response.StatusCode))
+	t.RawSetString("reason", glua.LString(reason))
+	t.RawSetString("headers", headers)
+	t.RawSetString("has_body", glua.LBool(response.Body != http.NoBody))
+	return lua.Return(l, t, glua.LNil, glua.LBool(response.Close))
+}
+
+func newRequest(l *glua.LState) (*http.Request, error) {
+	request, err := http.NewRequest(l.CheckString(2), "/", bytes.NewReader(flatten(l, nil, l.CheckAny(5), 0)))
+	if err != nil {
+		return nil, err
+	}
+	if request.URL, err = url.ParseRequestURI(strings.ReplaceAll(l.CheckString(3), " ", "%20")); err != nil {
+		return nil, err
+	}
+	l.CheckTable(4).ForEach(func(name, value glua.LValue) {
+		if list, ok := value.(*glua.LTable); ok {
+			list.ForEach(func(_, v glua.LValue) { request.Header.Add(name.String(), lua.ToString(l, v)) })
+		} else {
+			request.Header.Add(name.String(), lua.ToString(l, value))
+		}
+	})
+	request.Host = request.Header.Get("Host")
+	return request, nil
+}
+
+// httpBody returns up to the given number of bytes of the body, or all of it. At its end it
+// returns "".
+func httpBody(s *socket, l *glua.LState) int {
+	size := l.OptInt(2, 0)
+	return s.read(l, func(c *connection) (data []byte, err error) {
+		switch {
+		case c.body == nil:
+		case size > 0:
+			if data, err = readSome(c.body, size); errors.Is(err, io.EOF) {
+				c.body, err = nil, nil
+			}
+		default:
+			if data, err = io.ReadAll(c.body); err == nil {
+				c.body = nil
+			}
+		}
+		return data, err
+	})
+}
+
+// lineReader returns at most one line per read, so that the Redis codec never buffers a part of
+// the next reply and the socket can tell whether data is unread.
+type lineReader struct{ *connection }
+
+func (r lineReader) Read(p []byte) (int, error) {
+	if _, err := r.reader.Peek(1); err != nil {
+		return 0, err
+	}
+	buffered, _ := r.reader.Peek(min(len(p), r.reader.Buffered()))
+	if end := bytes.IndexByte(buffered, '\n'); end >= 0 {
+		p = p[:end+1]
+	}
+	return r.reader.Read(p)
+}
+
+// redisRoundTrip sends a list of commands and returns their replies. Without commands it waits
+// for one reply, and a timeout leaves the connection open.
+func redisRoundTrip(s *socket, l *glua.LState) int {
+	var commands [][]any
+	d := reading
+	l.CheckTable(2).ForEach(func(_, v glua.LValue) {
+		var command []any
+		if t, ok := v.(*glua.LTable); ok && t.Len() > 0 {
+			t.ForEach(func(_, argument glua.LValue) { command = append(command, argument.String()) })
+			commands, d = append(commands, command), reading|writing
+		}
+	})
+	var replies []any
+	if err := s.await(l, d, func(c *connection) (err error) { replies, err = c.exchangeRedis(commands); return err }); err != nil {
+		return status(l, err)
+	}
+	return lua.Return(l, redisValue(l, replies))
+}
+
+func (c *connection) exchangeRedis(commands [][]any) (replies []any, err error) {
+	if c.redis == nil {
+		c.redis = redis.NewConn(lineReader{c}, 0, 0)
+	}
+	for _, command := range commands {
+		if err := c.redis.Send(fmt.Sprint(command[0]), command[1:]...); err != nil {
+			return nil, err
+		}
+	}
+	if err := c.redis.Flush(); err != nil {
+		return nil, err
+	}
+	for range max(len(commands), 1) {
+		if _, err := c.reader.Peek(1); err != nil {
+			return nil, err
+		}
+		reply, err := c.redis.Receive()
+		if refusal, ok := errors.AsType[redis.Error](err); ok {
+			reply = refusal
+		} else if err != nil {
+			return nil, err
+		}
+		replies = append(replies, reply)
+	}
+	return replies, nil
+}
+
+// redisValue converts a reply. An error becomes {false, message}.
+func redisValue(l *glua.LState, reply any) glua.LValue {
+	switch reply := reply.(type) {
+	case string:
+		return glua.LString(reply)
+	case []byte:
+		lua.RunOf(l).Alloc(l, len(reply))
+		return glua.LString(reply)
+	case int64:
+		return glua.LNumber(reply)
+	case bool:
+		return glua.LBool(reply)
+	case redis.Error:
+		return redisValue(l, []any{false, string(reply)})
+	case []any:
+		lua.RunOf(l).Alloc(l, entrySize+32*len(reply))
+		t := l.CreateTable(len(reply), 0)
+		for _, element := range reply {
+			t.Append(redisValue(l, element))
+		}
+		return t
+	}
+	return lua.Null()
+}

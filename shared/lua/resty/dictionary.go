@@ -1,0 +1,168 @@
+package resty
+
+import (
+	"math"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+)
+
+// entrySize is the overhead that is counted for each entry of a dictionary or table, in bytes.
+const entrySize = 128
+
+// dictionary is a member of ngx.shared: an LRU cache of scalars and lists, bounded in bytes.
+type dictionary struct {
+	capacity int64
+
+	mu      sync.Mutex
+	used    int64
+	entries *simplelru.LRU[entryKey, *entry]
+}
+
+type entryKey struct{ namespace, name string }
+
+type entry struct {
+	value   glua.LValue // nil for a list
+	list    []glua.LValue
+	flags   int
+	size    int64
+	expires time.Time
+}
+
+func (e *entry) expired() bool { return !e.expires.IsZero() && !time.Now().Before(e.expires) }
+
+func newDictionary(capacity int64) *dictionary {
+	d := &dictionary{capacity: capacity}
+	d.entries, _ = simplelru.NewLRU(math.MaxInt, func(_ entryKey, e *entry) { d.used -= e.size }) // the size is positive
+	return d
+}
+
+// keyedMethod runs with the lock held. e is nil if the key is absent or expired.
+type keyedMethod func(l *glua.LState, key entryKey, e *entry) int
+
+func (d *dictionary) methods() functions {
+	methods := functions{
+		"capacity":   func(l *glua.LState) int { return lua.Return(l, glua.LNumber(d.capacity)) },
+		"free_space": d.locked(func(l *glua.LState) int { return lua.Return(l, glua.LNumber(d.capacity-d.used)) }),
+		"get_keys": d.locked(func(l *glua.LState) int {
+			keys := l.CreateTable(0, 0)
+			d.each(l, false, l.OptInt(2, 1024), func(key entryKey, _ *entry) { keys.Append(glua.LString(key.name)) })
+			return lua.Return(l, keys)
+		}),
+		"flush_all": d.locked(func(l *glua.LState) int {
+			d.each(l, false, 0, func(_ entryKey, e *entry) { e.expires = time.Unix(1, 0) })
+			return 0
+		}),
+		"flush_expired": d.locked(func(l *glua.LState) int {
+			return lua.Return(l, glua.LNumber(d.each(l, true, l.OptInt(2, 0), func(key entryKey, _ *entry) { d.entries.Remove(key) })))
+		}),
+	}
+	for name, method := range map[string]keyedMethod{
+		"get": get, "get_stale": d.getStale, "incr": d.increment, "ttl": timeToLive, "expire": expire,
+		"set": d.set(true), "safe_set": d.set(false), "add": ifAbsent(d.set(true)), "safe_add": ifAbsent(d.set(false)),
+		"replace": func(l *glua.LState, key entryKey, e *entry) int {
+			if e == nil {
+				return notStored(l, "not found")
+			}
+			return d.set(true)(l, key, e)
+		},
+		"delete": func(l *glua.LState, key entryKey, _ *entry) int {
+			d.entries.Remove(key)
+			return lua.Return(l, glua.LTrue)
+		},
+		"lpush": onList(d.push(true)), "rpush": onList(d.push(false)), "lpop": onList(d.pop(true)), "rpop": onList(d.pop(false)),
+		"llen": onList(func(l *glua.LState, _ entryKey, e *entry) int { return lua.Return(l, glua.LNumber(len(e.list))) }),
+	} {
+		methods[name] = d.keyed(method)
+	}
+	return methods
+}
+
+func (d *dictionary) locked(fn glua.LGFunction) glua.LGFunction {
+	return func(l *glua.LState) int {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		return fn(l)
+	}
+}
+
+func (d *dictionary) keyed(method keyedMethod) glua.LGFunction {
+	return d.locked(func(l *glua.LState) int {
+		key := entryKey{callerOf(l).Namespace(), l.Get(2).String()}
+		switch {
+		case l.Get(2) == glua.LNil:
+			return fail(l, "nil key")
+		case key.name == "":
+			return fail(l, "empty key")
+		case len(key.name) > math.MaxUint16:
+			return fail(l, "key too long")
+		}
+		e, ok := d.entries.Get(key)
+		if ok && e.expired() {
+			e = nil
+		}
+		return method(l, key, e)
+	})
+}
+
+// each visits the caller's expired or live entries, up to limit unless that is 0, and counts them.
+func (d *dictionary) each(l *glua.LState, expired bool, limit int, visit func(entryKey, *entry)) (n int) {
+	lua.RunOf(l).Work(l, d.entries.Len())
+	namespace := callerOf(l).Namespace()
+	for _, key := range d.entries.Keys() {
+		if e, _ := d.entries.Peek(key); key.namespace == namespace && e.expired() == expired {
+			visit(key, e)
+			if n++; n == limit {
+				break
+			}
+		}
+	}
+	return n
+}
+
+// store adds an entry. forcible reports that live entries were evicted for it.
+func (d *dictionary) store(key entryKey, e *entry, evict bool) (stored, forcible bool) {
+	if e.size > d.capacity {
+		return false, false
+	}
+	d.entries.Remove(key)
+	for d.used+e.size > d.capacity {
+		if _, oldest, _ := d.entries.GetOldest(); !oldest.expired() {
+			if forcible = true; !evict {
+				return false, false
+			}
+		}
+		d.entries.RemoveOldest()
+	}
+	key.name = strings.Clone(key.name)
+	d.entries.Add(key, e)
+	d.used += e.size
+	return true, forcible
+}
+
+// scalar returns a copy of a value that a dictionary can hold, and its size; 0 for other types.
+func scalar(v glua.LValue) (glua.LValue, int64) {
+	switch v := v.(type) {
+	case glua.LString:
+		return glua.LString(strings.Clone(string(v))), entrySize + int64(len(v))
+	case glua.LNumber, glua.LBool:
+		return v, entrySize
+	}
+	return v, 0
+}
+
+func expiryAt(l *glua.LState, n int) time.Time {
+	seconds := float64(glua.LVAsNumber(l.Get(n)))
+	if seconds < 0 {
+		l.RaiseError(`bad "exptime" argument`)
+	}
+	if seconds == 0 {
+		return time.Time{}
+	}
+	return time.Now().Add(lua.Seconds(seconds))
+}

@@ -1,0 +1,24 @@
+local now_ms = require("kong.tools.time").get_now_ms
+
+local DAY = 86400
+-- Larger timestamps are in milliseconds: as seconds they would be after the year 9999.
+local MAX_SECONDS = 253402300800
+
+local M = { get_utc_ms = now_ms }
+
+function M.get_utc() return ngx.time() * 1000 end
+
+-- Returns the start of each period in UTC, in milliseconds.
+function M.get_timestamps(at)
+  at = at or ngx.time()
+  at = math.floor(at > MAX_SECONDS and at / 1000 or at)
+  local starts = {}
+  for period, length in pairs { second = 1, minute = 60, hour = 3600, day = DAY } do
+    starts[period] = (at - at % length) * 1000
+  end
+  starts.month = starts.day - (os.date("!*t", at).day - 1) * DAY * 1000
+  starts.year = ngx.parse_http_time(os.date("!Mon, 01 Jan %Y 00:00:00 GMT", at)) * 1000
+  return starts
+end
+
+return M

@@ -1,0 +1,1 @@
+return { yield = function() ngx.sleep(0) end }

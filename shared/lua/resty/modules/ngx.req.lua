@@ -1,0 +1,1 @@
+return { add_header = kong.service.request.add_header }

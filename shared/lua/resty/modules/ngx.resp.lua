@@ -1,0 +1,1 @@
+return { add_header = kong.response.add_header }

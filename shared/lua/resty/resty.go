@@ -1,0 +1,123 @@
+// Package resty implements the libraries that Lua plugins expect of OpenResty, LuaSocket and
+// Kong's tools: cosockets, HTTP and Redis clients, shared dictionaries and cryptography. Protocols
+// and algorithms come from Go libraries; the files in modules/ adapt them to the Lua interfaces.
+// The package knows nothing of requests or entities, which belong to shared/lua/kit.
+package resty
+
+import (
+	"crypto/x509"
+	"embed"
+	"io/fs"
+
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+)
+
+//go:embed modules/*.lua
+var sources embed.FS
+
+// Sources returns the modules that are written in Lua, for lua.Loader.
+func Sources() fs.FS {
+	sub, _ := fs.Sub(sources, "modules") // the name is valid
+	return sub
+}
+
+// Caller describes the code that is running. The Value of each lua.Run must implement it.
+type Caller interface {
+	// Sandboxed reports whether the code came through the Admin API.
+	Sandboxed() bool
+	// Namespace separates the shared state and pooled connections of workspaces.
+	Namespace() string
+	// Sockets returns the set that is closed when the request or timer ends.
+	Sockets() *Sockets
+}
+
+func callerOf(l *glua.LState) Caller {
+	c, ok := lua.RunOf(l).Value.(Caller)
+	if !ok {
+		l.RaiseError("no request found")
+	}
+	return c
+}
+
+// Options of a Library.
+type Options struct {
+	// Roots verify TLS servers; nil means the system CAs.
+	Roots *x509.CertPool
+	// Dictionaries are the sizes of ngx.shared's members in bytes, by name.
+	Dictionaries map[string]int64
+	// SandboxNetwork lets sandboxed code open TCP and UDP sockets.
+	SandboxNetwork bool
+}
+
+// Library is the state that all VMs of a node share. It is safe for concurrent use.
+type Library struct {
+	options      Options
+	idle         keepalive
+	dictionaries map[string]*dictionary
+}
+
+// builtinDictionarySize is the size of the dictionaries that Kong always has.
+const builtinDictionarySize = 12 << 20
+
+// New makes a library.
+func New(o Options) *Library {
+	b := &Library{options: o, dictionaries: map[string]*dictionary{}}
+	for _, name := range []string{"kong", "kong_locks", "kong_rate_limiting_counters", "kong_db_cache", "kong_db_cache_miss", "kong_core_db_cache", "prometheus_metrics"} {
+		b.dictionaries[name] = newDictionary(builtinDictionarySize)
+	}
+	for name, size := range o.Dictionaries {
+		b.dictionaries[name] = newDictionary(size)
+	}
+	return b
+}
+
+// Close closes the idle connections.
+func (b *Library) Close() { b.idle.close() }
+
+type functions = map[string]glua.LGFunction
+
+// Open adds ngx.socket and ngx.shared.
+func (b *Library) Open(l *glua.LState, ngx *glua.LTable) {
+	tcp := b.socketClass(l, tcpMethods())
+	ngx.RawSetString("socket", l.SetFuncs(l.NewTable(), functions{"tcp": tcp, "stream": tcp, "udp": b.socketClass(l, udpMethods())}))
+	shared := l.NewTable()
+	for name, d := range b.dictionaries {
+		shared.RawSetString(name, l.SetFuncs(l.NewTable(), d.methods()))
+	}
+	ngx.RawSetString("shared", shared)
+}
+
+// Modules returns the modules that are written in Go.
+func Modules() map[string]glua.LGFunction {
+	return functions{
+		"sluice.crypto": module(cryptoFunctions), "sluice.pkey": module(keyFunctions), "sluice.tools": module(toolFunctions),
+		"lfs": module(fileFunctions),
+	}
+}
+
+func module(members func() functions) glua.LGFunction {
+	return func(l *glua.LState) int { return lua.Return(l, l.SetFuncs(l.NewTable(), members())) }
+}
+
+func fail(l *glua.LState, message string) int { return lua.Return(l, glua.LNil, glua.LString(message)) }
+
+// bytesAt returns a string argument and pays for processing it.
+func bytesAt(l *glua.LState, n int) []byte {
+	s := l.CheckString(n)
+	lua.RunOf(l).Work(l, len(s)/16)
+	return []byte(s)
+}
+
+// stringTable converts a map, leaving out empty values.
+func stringTable(l *glua.LState, members map[string]string) *glua.LTable {
+	t := l.CreateTable(0, len(members))
+	for name, value := range members {
+		if value != "" {
+			lua.RunOf(l).Alloc(l, entrySize+len(value))
+			t.RawSetString(name, glua.LString(value))
+		}
+	}
+	return t
+}

@@ -1,0 +1,250 @@
+package resty
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+)
+
+const (
+	defaultTimeout = time.Minute
+	// maxRead bounds what one call returns, in bytes.
+	maxRead = 32 << 20
+	// maxSockets bounds the open sockets of one request or timer.
+	maxSockets = 1024
+)
+
+var (
+	errTooLarge = fmt.Errorf("more than %d bytes in one read", maxRead)
+	errBusy     = errors.New("socket busy")
+)
+
+// Sockets are the open sockets of a request or timer. The VM's lock guards them.
+type Sockets struct{ open []*socket }
+
+// Len returns the number of open sockets.
+func (set *Sockets) Len() int { return len(set.open) }
+
+// Close closes all of them.
+func (set *Sockets) Close() {
+	for len(set.open) > 0 {
+		set.open[0].close()
+	}
+}
+
+// connection is what outlives a socket in a keepalive pool.
+type connection struct {
+	net.Conn
+	reader *bufio.Reader
+	// budget is what the current operation may still read.
+	budget      int
+	readTimeout time.Duration
+	reused      int
+	verified    bool // TLS with a verified certificate
+	redis       redis.Conn
+	body        io.Reader // of an HTTP response that is not read to its end
+}
+
+// Read applies the timeout to each wait for data, as nginx does.
+func (c *connection) Read(p []byte) (int, error) {
+	if c.budget <= 0 {
+		return 0, errTooLarge
+	}
+	_ = c.SetReadDeadline(time.Now().Add(c.readTimeout)) // Read reports a closed connection
+	n, err := c.Conn.Read(p)
+	c.budget -= n
+	return n, err
+}
+
+// direction is a set of the halves of a socket. One thread may read while another one writes.
+type direction uint8
+
+const (
+	reading direction = 1 << iota
+	writing
+)
+
+// socket is a cosocket.
+type socket struct {
+	library *Library
+	conn    *connection
+	owner   *Sockets
+	busy    direction
+	host    string
+	pool    poolKey
+	// poolSize is the option pool_size, 0 if unset.
+	poolSize int
+
+	connectTimeout, sendTimeout, readTimeout time.Duration
+}
+
+type socketMethods = map[string]func(s *socket, l *glua.LState) int
+
+// socketClass returns the constructor of sockets with these methods.
+func (b *Library) socketClass(l *glua.LState, methods socketMethods) glua.LGFunction {
+	index, meta := l.NewTable(), l.NewTable()
+	meta.RawSetString("__index", index)
+	meta.RawSetString("__metatable", glua.LFalse)
+	for name, method := range methods {
+		index.RawSetString(name, l.NewFunction(func(l *glua.LState) int {
+			s, ok := l.CheckUserData(1).Value.(*socket)
+			if !ok {
+				l.ArgError(1, "socket expected")
+			}
+			return method(s, l)
+		}))
+	}
+	return func(l *glua.LState) int {
+		if callerOf(l).Sandboxed() && !b.options.SandboxNetwork {
+			l.RaiseError("sockets are not allowed within sandbox: add ngx.socket to untrusted_lua_sandbox_requires")
+		}
+		s := &socket{library: b, connectTimeout: defaultTimeout, sendTimeout: defaultTimeout, readTimeout: defaultTimeout}
+		return lua.Return(l, &glua.LUserData{Value: s, Metatable: meta})
+	}
+}
+
+// connect takes host, port and options, or "unix:PATH" and options.
+func (s *socket) connect(l *glua.LState, network string) int {
+	caller := callerOf(l)
+	s.host = strings.Trim(l.CheckString(2), "[]")
+	address, unix := strings.CutPrefix(s.host, "unix:")
+	switch {
+	case s.busy != 0:
+		return status(l, errBusy)
+	case caller.Sockets().Len() >= maxSockets:
+		return fail(l, "too many open sockets")
+	case !unix:
+		address = net.JoinHostPort(s.host, strconv.Itoa(int(l.CheckNumber(3))))
+	case caller.Sandboxed():
+		return fail(l, "unix sockets are not allowed within sandbox")
+	case network == "udp":
+		network = "unixgram"
+	default:
+		network = "unix"
+	}
+	s.close()
+	s.pool = poolKey{sandboxed: caller.Sandboxed(), namespace: caller.Namespace(), network: network, name: address}
+	if options, ok := l.Get(l.GetTop()).(*glua.LTable); ok {
+		s.pool.name = cmp.Or(glua.LVAsString(options.RawGetString("pool")), address)
+		s.poolSize = int(glua.LVAsNumber(options.RawGetString("pool_size")))
+	}
+	var c *connection
+	var err error
+	dialer, key := net.Dialer{Timeout: s.connectTimeout}, s.pool
+	s.busy = reading | writing
+	lua.RunOf(l).Await(func(ctx context.Context) {
+		if c = s.library.idle.take(key); c == nil {
+			c = &connection{}
+			c.reader = bufio.NewReader(c)
+			c.Conn, err = dialer.DialContext(ctx, network, address)
+		}
+	})
+	s.busy = 0
+	if err == nil {
+		s.conn, s.owner = c, caller.Sockets()
+		s.owner.open = append(s.owner.open, s)
+	}
+	return status(l, err)
+}
+
+// await runs an operation on the connection while other requests use the VM.
+func (s *socket) await(l *glua.LState, d direction, operation func(c *connection) error) (err error) {
+	c := s.conn
+	if c == nil {
+		return net.ErrClosed
+	}
+	if s.busy&d != 0 {
+		return errBusy
+	}
+	if d&reading != 0 {
+		c.readTimeout, c.budget = s.readTimeout, maxRead
+	}
+	if d&writing != 0 {
+		_ = c.SetWriteDeadline(time.Now().Add(s.sendTimeout)) // the write reports a closed connection
+	}
+	s.busy |= d
+	raw := c.Conn
+	lua.RunOf(l).Await(func(ctx context.Context) {
+		defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
+		err = operation(c)
+	})
+	s.busy &^= d
+	if err != nil && (d != reading || !os.IsTimeout(err)) {
+		s.close()
+	}
+	return err
+}
+
+func (s *socket) detach() *connection {
+	c := s.conn
+	s.owner.open = slices.DeleteFunc(s.owner.open, func(other *socket) bool { return other == s })
+	s.conn, s.owner = nil, nil
+	return c
+}
+
+func (s *socket) close() {
+	if s.conn != nil {
+		_ = s.detach().Close()
+	}
+}
+
+func closeSocket(s *socket, l *glua.LState) int {
+	if s.conn == nil {
+		return status(l, net.ErrClosed)
+	}
+	s.close()
+	return status(l, nil)
+}
+
+func setTimeout(s *socket, l *glua.LState) int {
+	d := timeoutAt(l, 2)
+	s.connectTimeout, s.sendTimeout, s.readTimeout = d, d, d
+	return 0
+}
+
+// timeoutAt reads milliseconds; nil and 0 mean the default.
+func timeoutAt(l *glua.LState, n int) time.Duration {
+	ms := glua.LVAsNumber(l.Get(n))
+	if ms < 0 || ms > math.MaxInt32 {
+		l.RaiseError("bad timeout value")
+	}
+	return cmp.Or(time.Duration(ms)*time.Millisecond, defaultTimeout)
+}
+
+// status returns 1, or nil and the error.
+func status(l *glua.LState, err error) int {
+	if err != nil {
+		return fail(l, errorText(err))
+	}
+	return lua.Return(l, glua.LNumber(1))
+}
+
+// errorText returns the strings that plugins compare socket errors with.
+func errorText(err error) string {
+	if e, ok := errors.AsType[net.Error](err); ok && e.Timeout() {
+		return "timeout"
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) {
+		return "closed"
+	}
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return errno.Error()
+	}
+	return err.Error()
+}

@@ -1,0 +1,188 @@
+package resty
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"io"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+)
+
+const (
+	// maxChunk bounds a datagram and what receiveany returns, in bytes.
+	maxChunk = 64 << 10
+	// maxFragmentDepth bounds the nesting of the tables that send takes.
+	maxFragmentDepth = 32
+)
+
+func tcpMethods() socketMethods {
+	return socketMethods{
+		"connect": func(s *socket, l *glua.LState) int { return s.connect(l, "tcp") },
+		"close":   closeSocket, "settimeout": setTimeout, "sslhandshake": handshake, "setkeepalive": setKeepalive,
+		"send": send, "receive": receive, "receiveany": receiveAny, "receiveuntil": receiveUntil,
+		"settimeouts": func(s *socket, l *glua.LState) int {
+			s.connectTimeout, s.sendTimeout, s.readTimeout = timeoutAt(l, 2), timeoutAt(l, 3), timeoutAt(l, 4)
+			return 0
+		},
+		"getreusedtimes": func(s *socket, l *glua.LState) int {
+			if s.conn == nil {
+				return status(l, net.ErrClosed)
+			}
+			return lua.Return(l, glua.LNumber(s.conn.reused))
+		},
+		// The protocol codecs of resty.http and resty.redis.
+		"_http_request": httpRequest, "_http_body": httpBody, "_redis": redisRoundTrip,
+	}
+}
+
+func udpMethods() socketMethods {
+	return socketMethods{
+		"setpeername": func(s *socket, l *glua.LState) int { return s.connect(l, "udp") },
+		"close":       closeSocket, "settimeout": setTimeout, "send": send,
+		"receive": func(s *socket, l *glua.LState) int {
+			size := l.OptInt(2, maxChunk)
+			return s.read(l, func(c *connection) ([]byte, error) { return readSome(c, size) })
+		},
+	}
+}
+
+// handshake is sslhandshake(session, server_name, verify, status_request). The HTTP clients add
+// CAs, a client certificate and its key, all in PEM.
+func handshake(s *socket, l *glua.LState) int {
+	verify := l.ToBool(4)
+	config := &tls.Config{ServerName: cmp.Or(l.ToString(3), s.host), RootCAs: s.library.options.Roots, InsecureSkipVerify: !verify}
+	if cas := l.ToString(6); cas != "" {
+		config.RootCAs = x509.NewCertPool()
+		config.RootCAs.AppendCertsFromPEM([]byte(cas))
+	}
+	if certificate := l.ToString(7); certificate != "" {
+		pair, err := tls.X509KeyPair([]byte(certificate), bytesAt(l, 8))
+		if err != nil {
+			return status(l, err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	if s.conn == nil {
+		return status(l, net.ErrClosed)
+	}
+	if _, done := s.conn.Conn.(*tls.Conn); done {
+		if verify && !s.conn.verified {
+			s.close()
+			return fail(l, "the pooled connection was made without certificate verification")
+		}
+		return lua.Return(l, glua.LTrue)
+	}
+	c, client, deadline := s.conn, tls.Client(s.conn.Conn, config), time.Now().Add(s.connectTimeout)
+	if err := s.await(l, reading|writing, func(*connection) error { return errors.Join(client.SetDeadline(deadline), client.Handshake()) }); err != nil {
+		return status(l, err)
+	}
+	c.Conn, c.verified = client, verify
+	return lua.Return(l, glua.LTrue)
+}
+
+func send(s *socket, l *glua.LState) int {
+	data := flatten(l, nil, l.CheckAny(2), 0)
+	if err := s.await(l, writing, func(c *connection) error { _, err := c.Write(data); return err }); err != nil {
+		return status(l, err)
+	}
+	return lua.Return(l, glua.LNumber(len(data)))
+}
+
+// flatten appends a value, or the fragments in nested arrays.
+func flatten(l *glua.LState, b []byte, v glua.LValue, depth int) []byte {
+	lua.RunOf(l).Work(l, 1)
+	if depth > maxFragmentDepth || len(b) > maxRead {
+		l.RaiseError("the data to send is too large or nested too deep")
+	}
+	t, ok := v.(*glua.LTable)
+	if !ok {
+		return append(b, lua.ToString(l, v)...)
+	}
+	for i := range t.Len() {
+		b = flatten(l, b, t.RawGetInt(i+1), depth+1)
+	}
+	return b
+}
+
+// read returns the data, or nil, the error and the partial data.
+func (s *socket) read(l *glua.LState, operation func(c *connection) ([]byte, error)) int {
+	var data []byte
+	if err := s.await(l, reading, func(c *connection) (err error) { data, err = operation(c); return err }); err != nil {
+		return status(l, err) + lua.Return(l, glua.LString(data))
+	}
+	return lua.Return(l, glua.LString(data))
+}
+
+func receive(s *socket, l *glua.LState) int {
+	pattern := cmp.Or(l.ToString(2), "*l")
+	size, err := strconv.ParseUint(pattern, 10, 31)
+	line, all := strings.HasPrefix(pattern, "*l"), strings.HasPrefix(pattern, "*a")
+	if err != nil && !line && !all {
+		l.ArgError(2, "bad pattern argument: "+pattern)
+	}
+	return s.read(l, func(c *connection) ([]byte, error) {
+		switch {
+		case all:
+			return io.ReadAll(c.reader)
+		case line:
+			data, err := c.reader.ReadBytes('\n')
+			return bytes.TrimRight(data, "\r\n"), err
+		}
+		var data bytes.Buffer
+		_, err := io.CopyN(&data, c.reader, int64(size))
+		return data.Bytes(), err
+	})
+}
+
+func receiveAny(s *socket, l *glua.LState) int {
+	size := l.CheckInt(2)
+	return s.read(l, func(c *connection) ([]byte, error) { return readSome(c.reader, size) })
+}
+
+func readSome(r io.Reader, size int) ([]byte, error) {
+	data := make([]byte, min(max(size, 1), maxChunk))
+	n, err := r.Read(data)
+	return data[:n], err
+}
+
+// receiveUntil returns an iterator over the data between delimiters. Called with a size, it
+// returns pieces, and then nil for the delimiter.
+func receiveUntil(s *socket, l *glua.LState) int {
+	delimiter := bytesAt(l, 2)
+	if len(delimiter) == 0 {
+		return fail(l, "pattern is empty")
+	}
+	options := l.OptTable(3, nil)
+	inclusive, found := options != nil && glua.LVAsBool(options.RawGetString("inclusive")), false
+	return lua.Return(l, l.NewFunction(func(l *glua.LState) int {
+		size := l.OptInt(1, 0)
+		if found {
+			found = false
+			return lua.Return(l, glua.LNil)
+		}
+		return s.read(l, func(c *connection) (data []byte, _ error) {
+			for size <= 0 || len(data) < size {
+				next, err := c.reader.Peek(len(delimiter))
+				if err != nil || bytes.Equal(next, delimiter) {
+					if found = err == nil && size > 0; inclusive || err != nil {
+						data = append(data, next...)
+					}
+					_, _ = c.reader.Discard(len(next)) // they are buffered
+					return data, err
+				}
+				data = append(data, next[0])
+				_, _ = c.reader.Discard(1) // it is buffered
+			}
+			return data, nil
+		})
+	}))
+}
