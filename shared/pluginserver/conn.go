@@ -29,7 +29,7 @@ type protocol interface {
 	event(c *conn, id int64, phase string, ask asker) (rest func() error, err error)
 }
 
-// asker calls a function for the plugin, see kit.Caller.
+// asker calls a function for the plugin, see ops.Dispatcher.
 type asker func(function string, args []any) (results []any, ended bool, err error)
 
 // conn is a connection to a server. One conversation at a time uses it.

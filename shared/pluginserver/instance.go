@@ -5,17 +5,18 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 )
 
 // instance is one config at its server. It is started when an event needs it, again when the
 // server has forgotten it, and closed when the config and the last event are gone.
 type instance struct {
-	life   *life
-	plugin string
-	config []byte
-	caller *kit.Caller
+	life       *life
+	plugin     string
+	config     []byte
+	dispatcher ops.Dispatcher
+	scope      *ops.Scope
 
 	// mu guards what follows.
 	mu      sync.Mutex
@@ -43,7 +44,7 @@ const tries = 3
 var errGivenUp = errors.New("the plugin server forgets the instance each time that it is started, or ends")
 
 // event runs a phase at the server.
-func (i *instance) event(x *pdk.Exchange, phase kit.Phase, name string) error {
+func (i *instance) event(x *pdk.Exchange, phase ops.Phase, name string) error {
 	began, waited := time.Now(), time.Duration(0)
 	w := watched(x)
 	defer w.end()
@@ -51,7 +52,7 @@ func (i *instance) event(x *pdk.Exchange, phase kit.Phase, name string) error {
 		return func(function string, args []any) ([]any, bool, error) {
 			at := time.Now()
 			i.life.pause(c) // the server waits for us now
-			results, ended, err := i.caller.Call(x, phase, function, args)
+			results, ended, err := i.dispatcher.Call(x, i.scope, phase, function, args)
 			err = errors.Join(err, i.life.resume(c))
 			took := time.Since(at)
 			waited, c.until = waited+took, c.until.Add(took) // which is not the server's time

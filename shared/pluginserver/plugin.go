@@ -3,19 +3,18 @@ package pluginserver
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"sync"
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // phaseNames are the phases that plugins of other processes have.
-var phaseNames = map[string]kit.Phase{
-	"certificate": kit.Certificate, "rewrite": kit.Rewrite, "access": kit.Access, "response": kit.Response, "preread": kit.Preread, "log": kit.Log,
+var phaseNames = map[string]ops.Phase{
+	"certificate": ops.Certificate, "rewrite": ops.Rewrite, "access": ops.Access, "response": ops.Response, "preread": ops.Preread, "log": ops.Log,
 }
 
 func newPlugin(h *host, name, version string, priority int, s *schema.Schema, phases []string) *pdk.Plugin {
@@ -53,8 +52,8 @@ func (u *used) Close() error {
 }
 
 func build(h *host, env pdk.Env, name string, phases []string, config json.RawMessage) (p pdk.Phases, err error) {
-	i := &instance{plugin: name, caller: kit.NewCaller(env, name)}
-	if i.config, err = configFor(env, config); err != nil {
+	i := &instance{plugin: name, dispatcher: ops.Of(env), scope: &ops.Scope{Plugin: name, ID: env.PluginID()}}
+	if i.config, err = ops.PluginConfig(env, config); err != nil {
 		return p, err
 	}
 	u, _ := env.Shared("server", func() any { return &used{host: h} }).(*used)
@@ -80,50 +79,8 @@ func build(h *host, env pdk.Env, name string, phases []string, config json.RawMe
 			p.Log = i.later
 		}
 	}
-	if access := p.Access; p.Response != nil {
-		p.Access = func(x *pdk.Exchange) error {
-			x.Upstream.BufferResponse = true
-			if access == nil {
-				return nil
-			}
-			return access(x)
-		}
-	}
+	ops.BufferForResponse(&p)
 	return p, nil
-}
-
-// configFor is the config as Kong hands it to plugins: without what is null, and with what it is
-// attached to.
-func configFor(env pdk.Env, config json.RawMessage) ([]byte, error) {
-	o, err := schema.DecodeObject(config)
-	if err != nil {
-		return nil, fmt.Errorf("decode config: %w", err)
-	}
-	withoutNull(o)
-	route, service, consumer := env.Scope()
-	for key, id := range map[string]string{"__plugin_id": env.PluginID(), "route_id": route, "service_id": service, "consumer_id": consumer} {
-		if id != "" {
-			o[key] = id
-		}
-	}
-	return schema.EncodeJSON(o) //nolint:wrapcheck // it can't fail for what was JSON
-}
-
-func withoutNull(v any) {
-	switch v := v.(type) {
-	case schema.Object:
-		for key, e := range v {
-			if e == nil {
-				delete(v, key)
-			} else {
-				withoutNull(e)
-			}
-		}
-	case []any:
-		for _, e := range v {
-			withoutNull(e)
-		}
-	}
 }
 
 const (
@@ -150,11 +107,11 @@ func (i *instance) later(x *pdk.Exchange) {
 		return
 	}
 	copied := x.Detach()
-	kit.Follow(copied, x)
+	i.dispatcher.Follow(copied, x)
 	if !l.background(func() {
 		defer over()
 		defer copied.Reset()
-		if err := i.event(copied, kit.Log, "log"); err != nil && due(&l.counters.unlogged) {
+		if err := i.event(copied, ops.Log, "log"); err != nil && due(&l.counters.unlogged) {
 			l.log.Error("log phase failed", "plugin", i.plugin, "request_id", copied.ID, "error", err)
 		}
 	}) {

@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 )
 
 // Kinds of header maps.
@@ -163,7 +163,7 @@ func (c *call) change(h *pdk.Header, kind uint32, e edit) status {
 		return pseudo(x, kind, e)
 	case kind == mapRequest && pdk.EqualFold(e.name, "host"):
 		if e.op != editRemove {
-			x.Upstream.HostHeader, _ = kit.HeaderValue("host", e.value)
+			x.Upstream.HostHeader, _ = ops.HeaderValue("host", e.value)
 		}
 		return statusOK
 	case kind == mapResponse && c.g.run.step < stepResponse:
@@ -179,7 +179,7 @@ func (c *call) change(h *pdk.Header, kind uint32, e edit) status {
 // pseudo changes what is no line of a head.
 func pseudo(x *pdk.Exchange, kind uint32, e edit) status {
 	up := &x.Upstream
-	value, _ := kit.HeaderValue("x", e.value)
+	value, _ := ops.HeaderValue("x", e.value)
 	switch name := strings.ToLower(e.name); {
 	case e.op == editRemove:
 	case kind == mapRequest && name == ":path":
@@ -192,7 +192,7 @@ func pseudo(x *pdk.Exchange, kind uint32, e edit) status {
 		}
 		up.RawQuery, up.HasQuery = query, has
 	case kind == mapRequest && name == ":method":
-		if _, ok := kit.HeaderValue(value, ""); !ok {
+		if _, ok := ops.HeaderValue(value, ""); !ok {
 			return statusBadArgument
 		}
 		up.Method = value
@@ -211,7 +211,7 @@ func pseudo(x *pdk.Exchange, kind uint32, e edit) status {
 // apply makes a change. Lines that say where a message ends are not the filter's: they stay
 // true whatever it does. It is false for a name that none can have.
 func (e *edit) apply(h *pdk.Header) bool {
-	value, ok := kit.HeaderValue(e.name, e.value)
+	value, ok := ops.HeaderValue(e.name, e.value)
 	switch {
 	case !ok:
 		return false

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
-	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
@@ -55,10 +55,10 @@ func getProperty(c *call) status {
 func (c *call) property(path string) (string, bool) {
 	x := c.exchange()
 	if name, ok := attributes[path]; ok {
-		return kit.Variable(x, name)
+		return ops.Variable(x, name)
 	}
 	if name, ok := strings.CutPrefix(path, "ngx."); ok {
-		return kit.Variable(x, name)
+		return ops.Variable(x, name)
 	}
 	if name, ok := strings.CutPrefix(path, "kong."); ok {
 		return c.kong(x, name)
@@ -94,7 +94,7 @@ func (c *call) property(path string) (string, bool) {
 // kong are the properties that only Kong has, after "kong.".
 func (c *call) kong(x *pdk.Exchange, name string) (string, bool) {
 	if key, ok := strings.CutPrefix(name, "ctx.shared."); ok {
-		return kit.Shared(c.g.f.env.Lua(), x, key)
+		return ops.Of(c.g.f.env).Shared(x, key)
 	}
 	if key, ok := strings.CutPrefix(name, "configuration."); ok {
 		v, ok := c.i.m.r.o.Settings[key]
@@ -189,7 +189,7 @@ func setProperty(c *call) status {
 		if c.arg(2) == 0 {
 			kept = nil
 		}
-		if err := kit.SetShared(c.g.f.env.Lua(), x, name, kept); err != nil {
+		if err := ops.Of(c.g.f.env).SetShared(x, name, kept); err != nil {
 			return c.wrong("set " + path + ": " + err.Error())
 		}
 		return statusOK

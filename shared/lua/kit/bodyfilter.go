@@ -24,12 +24,8 @@ func Filter(functions []*Function, x *pdk.Exchange, kept *Collected, piece []byt
 		return nil, nil
 	}
 	for _, f := range functions {
-		err := f.run(x, BodyFilter, func(r *lua.Run, s *session) error {
-			s.piece, s.last, s.chunk, s.finished = piece, last, nil, false
-			s.collected = kept
-			err := r.CallKept(f.program)
-			piece, last = s.out(), last || s.finished
-			s.piece, s.collected, s.chunk = nil, nil, nil
+		err := f.run(x, BodyFilter, func(r *lua.Run, s *session) (err error) {
+			piece, last, err = s.filter(kept, piece, last, func() error { return r.CallKept(f.program) })
 			return err
 		})
 		if err != nil {
@@ -38,6 +34,26 @@ func Filter(functions []*Function, x *pdk.Exchange, kept *Collected, piece []byt
 	}
 	kept.ended = last
 	return piece, nil
+}
+
+// CollectedIn returns the Collected that an exchange keeps in a slot.
+func CollectedIn(x *pdk.Exchange, slot int) *Collected {
+	at := x.Slot(slot)
+	kept, ok := (*at).(*Collected)
+	if !ok {
+		kept = new(Collected)
+		*at = kept
+	}
+	return kept
+}
+
+// filter offers a piece to run as ngx.arg, and returns what it left there.
+func (s *session) filter(kept *Collected, piece []byte, last bool, run func() error) ([]byte, bool, error) {
+	s.piece, s.last, s.chunk, s.finished, s.collected = piece, last, nil, false, kept
+	err := run()
+	piece = s.out()
+	s.piece, s.collected, s.chunk = nil, nil, nil
+	return piece, last || s.finished, err
 }
 
 // out is the piece that a function left.

@@ -2,7 +2,6 @@ package kit
 
 import (
 	"cmp"
-	"encoding/json"
 	"encoding/pem"
 	"os"
 	"runtime"
@@ -40,9 +39,9 @@ func clientMethods() map[string]method {
 			if _, err := uuid.Parse(id); err != nil && !byName {
 				c.errorf("cannot load a consumer with an id that is not a uuid")
 			}
-			found := c.consumer(id)
-			if found == nil && byName && c.s.x.View != nil {
-				found, _ = c.s.x.View.ByKey(entity.Consumers, "username", id).(*entity.Consumer)
+			found := c.findConsumer("id", id)
+			if found == nil && byName {
+				found = c.findConsumer("username", id)
 			}
 			if found == nil {
 				return c.giveNil()
@@ -55,20 +54,7 @@ func clientMethods() map[string]method {
 			if who == nil && credential == nil {
 				c.errorf("either credential or consumer must be provided")
 			}
-			var consumer *entity.Consumer
-			if who != nil {
-				if consumer = c.consumer(field(who, "id")); consumer == nil { // one that only the function knows
-					consumer = &entity.Consumer{ID: field(who, "id"), Username: field(who, "username"), CustomID: field(who, "custom_id")}
-					consumer.ID = cmp.Or(consumer.ID, consumer.Username, consumer.CustomID) // by which plugins tell users apart
-				}
-			}
-			cr := pdk.Credential{ID: field(credential, "id"), Key: field(credential, "key")}
-			if consumer != nil && consumer.ID != "" {
-				cr.ConsumerID = consumer.ID
-			} else {
-				cr.ConsumerID = field(credential, "consumer_id")
-			}
-			c.s.x.Authenticate(consumer, cr)
+			c.authenticate(who, credential)
 			return 0
 		},
 		"get_protocol": func(c call) int {
@@ -82,6 +68,32 @@ func clientMethods() map[string]method {
 			}
 			return c.give(q.Scheme)
 		},
+	}
+}
+
+func (c call) authenticate(who, credential *glua.LTable) {
+	var consumer *entity.Consumer
+	if who != nil {
+		if consumer = c.findConsumer("id", field(who, "id")); consumer == nil { // one that only the function knows
+			consumer = &entity.Consumer{ID: field(who, "id"), Username: field(who, "username"), CustomID: field(who, "custom_id")}
+			consumer.ID = cmp.Or(consumer.ID, consumer.Username, consumer.CustomID) // by which plugins tell users apart
+		}
+	}
+	cr := pdk.Credential{ID: field(credential, "id"), Key: field(credential, "key")}
+	if consumer != nil && consumer.ID != "" {
+		cr.ConsumerID = consumer.ID
+	} else {
+		cr.ConsumerID = field(credential, "consumer_id")
+	}
+	c.s.x.Authenticate(consumer, cr)
+}
+
+// takeConsumer authenticates whom a plugin has put into ngx.ctx, as plugins did before the PDK.
+func (c call) takeConsumer() {
+	who, _ := c.s.ctx.RawGetString("authenticated_consumer").(*glua.LTable)
+	credential, _ := c.s.ctx.RawGetString("authenticated_credential").(*glua.LTable)
+	if (who != nil || credential != nil) && c.s.x.Consumer == nil && c.s.x.Credential.ID == "" {
+		c.authenticate(who, credential)
 	}
 }
 
@@ -121,14 +133,6 @@ func field(t *glua.LTable, name string) string {
 	return string(s)
 }
 
-func (c call) consumer(id string) *entity.Consumer {
-	if c.s.x.View == nil {
-		return nil
-	}
-	found, _ := c.s.x.View.ByID(entity.Consumers, id).(*entity.Consumer)
-	return found
-}
-
 // credential pushes the credential as its plugin knows it, with consumer_id.
 func (c call) credential() int {
 	cr := &c.s.x.Credential
@@ -153,27 +157,27 @@ func (c call) credential() int {
 }
 
 // entity pushes an entity as a table without what is not set.
-func (c call) entity(e any) int {
-	b, err := json.Marshal(e)
-	if err != nil {
-		c.errorf("%s", err.Error())
+func (c call) entity(e any) int { return lua.Return(c.LState, c.value(e)) }
+
+// value converts through JSON. It drops null members, and the empty strings that stand for null
+// at the top level of an entity.
+func (c call) value(e any) glua.LValue {
+	v, err := lua.DecodeJSON(c.LState, encodeEntity(e))
+	if err != nil || v == lua.Null() {
+		return glua.LNil
 	}
-	v, err := lua.DecodeJSON(c.LState, b)
-	t, ok := v.(*glua.LTable)
-	if err != nil || !ok {
-		return c.giveNil()
+	dropUnset(v, glua.LString(""))
+	return v
+}
+
+func dropUnset(v, unset glua.LValue) {
+	if t, ok := v.(*glua.LTable); ok {
+		t.ForEach(func(key, member glua.LValue) {
+			if dropUnset(member, nil); key.Type() == glua.LTString && (member == lua.Null() || member == unset) {
+				t.RawSet(key, glua.LNil)
+			}
+		})
 	}
-	var empty []glua.LValue
-	t.ForEach(func(key, value glua.LValue) {
-		if value == lua.Null() || value == glua.LString("") {
-			empty = append(empty, key)
-		}
-	})
-	for _, key := range empty {
-		t.RawSet(key, glua.LNil)
-	}
-	c.Push(t)
-	return 1
 }
 
 func routerMethods() map[string]method {

@@ -1,7 +1,9 @@
 package kit
 
 import (
+	"cmp"
 	"strings"
+	"time"
 
 	glua "github.com/yuin/gopher-lua"
 
@@ -30,6 +32,22 @@ func contextGet(c call) int {
 		}
 	case "authenticated_credential":
 		return c.credential()
+	case "authenticated_jwt_token":
+		return lua.Return(c.LState, c.shared().RawGetString("authenticated_jwt_token"))
+	case "workspace":
+		return c.give(cmp.Or(x.Workspace, defaultWorkspace))
+	case "balancer_data":
+		if x.Route != nil {
+			return c.balancerData()
+		}
+	case "KONG_PROCESSING_START":
+		return c.giveNumber(float64(x.Start.UnixMilli()))
+	case "KONG_PROXY_LATENCY":
+		return c.elapsed(x.Start, x.UpstreamSent)
+	case "KONG_WAITING_TIME":
+		return c.elapsed(x.UpstreamSent, x.UpstreamFirst)
+	case "KONG_RECEIVE_TIME":
+		return c.elapsed(x.UpstreamFirst, x.Done)
 	case "router_matches":
 		if x.Route != nil {
 			t := c.CreateTable(0, 1)
@@ -43,6 +61,14 @@ func contextGet(c call) int {
 		}
 	}
 	return c.giveNil()
+}
+
+// elapsed returns milliseconds, or nil unless the request has reached both points.
+func (c call) elapsed(from, to time.Time) int {
+	if from.IsZero() || to.IsZero() {
+		return c.giveNil()
+	}
+	return c.giveNumber(float64(to.Sub(from).Milliseconds()))
 }
 
 // fillCaptures puts what the route's path has captured into tables, by name and by number.

@@ -132,10 +132,20 @@ func modules() map[string]glua.LGFunction {
 			"to_hex": pure(func(s string) (string, bool) { return hex.EncodeToString([]byte(s)), true }),
 		}),
 		"kong.plugins.jwt.jwt_parser": openTokens,
-		"kong.tools.uuid": library(map[string]glua.LGFunction{
-			"uuid": func(l *glua.LState) int { l.Push(glua.LString(uuid.NewString())); return 1 },
-		}),
+		"kong.tools.uuid":             library(map[string]glua.LGFunction{"uuid": newUUID, "is_valid_uuid": isUUID}),
+		"resty.jit-uuid": func(l *glua.LState) int {
+			seed := func(*glua.LState) int { return 0 } // crypto/rand needs none
+			t := l.SetFuncs(l.NewTable(), map[string]glua.LGFunction{"generate_v4": newUUID, "is_valid": isUUID, "seed": seed})
+			meta(l, t).RawSetString("__call", t.RawGetString("generate_v4"))
+			return lua.Return(l, t)
+		},
 	}
+}
+
+func newUUID(l *glua.LState) int { return lua.Return(l, glua.LString(uuid.NewString())) }
+
+func isUUID(l *glua.LState) int {
+	return lua.Return(l, glua.LBool(len(l.ToString(1)) == 36 && uuid.Validate(l.ToString(1)) == nil))
 }
 
 // newDigest makes the object that resty.sha256 and the like return.

@@ -5,13 +5,11 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 )
 
 // What others than functions in Lua see of an exchange as these do: filters in WebAssembly
 // read the same variables, and share kong.ctx.shared with them.
-
-// Variable returns one of nginx' variables that has a meaning here, such as remote_addr.
-func Variable(x *pdk.Exchange, name string) (string, bool) { return variable(x, name) }
 
 // Shared returns what kong.ctx.shared has under a name, as text.
 func Shared(pool *lua.Pool, x *pdk.Exchange, name string) (value string, ok bool) {
@@ -54,6 +52,20 @@ func onMachine(pool *lua.Pool, x *pdk.Exchange, fn func(s *session, r *lua.Run) 
 	return err
 }
 
-// HeaderValue returns a value for a header line in the form that functions may set: it never
-// is more than one line. It is false for a name that none can have.
-func HeaderValue(name, value string) (string, bool) { return clean(value), validName(name) }
+var _ ops.Dispatcher = (*kit)(nil)
+
+// Call implements ops.Dispatcher.
+func (k *kit) Call(x *pdk.Exchange, scope *Scope, phase Phase, name string, args []any) ([]any, bool, error) {
+	return (&Caller{pool: k.pool, scope: scope}).Call(x, phase, name, args)
+}
+
+// Shared implements ops.Dispatcher.
+func (k *kit) Shared(x *pdk.Exchange, name string) (string, bool) { return Shared(k.pool, x, name) }
+
+// SetShared implements ops.Dispatcher.
+func (k *kit) SetShared(x *pdk.Exchange, name string, value *string) error {
+	return SetShared(k.pool, x, name, value)
+}
+
+// Follow implements ops.Dispatcher.
+func (k *kit) Follow(later, x *pdk.Exchange) { Follow(later, x) }

@@ -13,12 +13,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// Scope is the plugin config that functions belong to.
-type Scope struct {
-	// Plugin is the plugin's name, ID the config's id.
-	Plugin, ID string
-}
-
 // Function is a function of a plugin's config. It is safe for concurrent use.
 type Function struct {
 	field   string

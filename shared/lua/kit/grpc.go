@@ -7,6 +7,7 @@ import (
 	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 )
 
 // grpcNames are the names of the codes of gRPC.
@@ -41,7 +42,7 @@ func (c call) callBody(status int, body glua.LValue) glua.LString {
 	}
 	text, said := body.(glua.LString)
 	if said && !speaks {
-		h.Set("grpc-message", clean(string(text)))
+		h.Set("grpc-message", ops.SingleLine(string(text)))
 		text = ""
 	}
 	if code := pdk.GRPCStatus(status); !h.Has("grpc-status") {

@@ -5,20 +5,28 @@
 // share (kong.ctx.shared, ngx.ctx) lives on the machine that the exchange began on and
 // ends with it. Strings that a function gets are its own: it may keep them.
 //
-// The package refuses what would reach past the exchange: files, processes, sockets.
+// A Handler runs an installed plugin. Each VM stands for an nginx worker, with its own modules,
+// timers and event handlers. Sandboxed code gets no files and sees only its own workspace.
 package kit
 
 import (
+	"cmp"
+	"crypto/x509"
 	"encoding/json"
-	"math"
 	"net/netip"
 	"os"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
 	glua "github.com/yuin/gopher-lua"
 
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/lua/resty"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
 
@@ -44,6 +52,22 @@ type Options struct {
 	Settings map[string]any
 	// Logger gets what functions log; nil logs nothing.
 	Logger hclog.Logger
+
+	// Loader finds Lua modules, see NewLoader; nil finds only the bundled ones.
+	Loader *lua.Loader
+	// Modules are further modules that are written in Go.
+	Modules map[string]glua.LGFunction
+	// Plugins are the names of the installed plugins, by priority, and Schema finds their schemas.
+	Plugins []string
+	Schema  func(plugin string) (*schema.Schema, bool)
+	// Kinds are the entities of kong.db; nil has none.
+	Kinds *entity.Kinds
+	// Dictionaries are the sizes of ngx.shared's members in bytes, by name.
+	Dictionaries map[string]int64
+	// Roots verify TLS servers; nil means the system CAs.
+	Roots *x509.CertPool
+	// CacheSize bounds kong.cache in bytes; 0 means pdk.DefaultCacheSize.
+	CacheSize int64
 }
 
 // kit is what all machines of a pool share.
@@ -51,7 +75,16 @@ type kit struct {
 	o        Options
 	log      hclog.Logger
 	hostname string
-	modules  map[string]glua.LGFunction
+	pool     *lua.Pool
+	resty    *resty.Library
+	cache    *nodeCache
+
+	snapshot   atomic.Pointer[snapshot]
+	handlers   handlerSet
+	background background
+	eventQueue func() chan<- event
+	// subscribed is set once any worker has an event handler.
+	subscribed atomic.Bool
 }
 
 // NewPool makes a pool of machines with kong and ngx.
@@ -61,9 +94,13 @@ func NewPool(o Options) (*lua.Pool, error) {
 		k.log = hclog.NewNullLogger()
 	}
 	k.hostname, _ = os.Hostname()
-	k.modules = modules()
-	return lua.NewPool(lua.Options{
-		Limits: o.Limits, Sandbox: o.Sandbox, Machines: o.Machines, Open: k.open, Modules: k.modules,
+	k.resty = resty.New(resty.Options{Roots: o.Roots, Dictionaries: o.Dictionaries, SandboxNetwork: allowsNetwork(o.Sandbox)})
+	k.cache = newNodeCache(int(cmp.Or(o.CacheSize, pdk.DefaultCacheSize)))
+	k.handlers.byID, k.background.exiting, k.eventQueue = map[string][]*Handler{}, make(chan struct{}), sync.OnceValue(k.startEvents)
+	var err error
+	k.pool, err = lua.NewPool(lua.Options{
+		Limits: o.Limits, Sandbox: o.Sandbox, Machines: o.Machines, Open: k.open, Modules: k.allModules(),
+		Loader: cmp.Or(o.Loader, NewLoader(nil, nil)), Host: k,
 		Print: func(r *lua.Run, text string) {
 			if s, ok := r.Value.(*session); ok {
 				s.log(k, hclog.Info, text)
@@ -71,8 +108,13 @@ func NewPool(o Options) (*lua.Pool, error) {
 		},
 		Worn: func(live int64) {
 			k.log.Warn("functions in Lua keep too much from request to request: what they kept is dropped", "bytes", live)
+			k.cache.forgetRetired()
+			if len(o.Plugins) > 0 {
+				k.background.start(func() { k.eachWorker(k.startWorker) })
+			}
 		},
 	})
+	return k.pool, err
 }
 
 // call is one call of a function of the kit.
@@ -85,12 +127,13 @@ type call struct {
 type method func(c call) int
 
 // open makes kong and ngx on a machine.
-func (k *kit) open(_ *lua.Machine, l *glua.LState) {
+func (k *kit) open(m *lua.Machine, l *glua.LState) {
+	m.Value = &worker{}
 	kong := l.NewTable()
 	l.SetGlobal("kong", kong)
 	kong.RawSetString("version", glua.LString(version.Kong))
 	kong.RawSetString("version_num", glua.LNumber(3009003))
-	kong.RawSetString("default_workspace", glua.LString("0dfbdb24-1111-5a35-9d3f-5f1b9f7f3d3e"))
+	kong.RawSetString("default_workspace", glua.LString(defaultWorkspace))
 	configuration := l.NewTable()
 	k.index(l, configuration, setting, nil)
 	kong.RawSetString("configuration", configuration)
@@ -99,6 +142,7 @@ func (k *kit) open(_ *lua.Machine, l *glua.LState) {
 		"service.response": upstreamResponseMethods(), "client": clientMethods(), "client.tls": tlsMethods(), "router": routerMethods(),
 		"node": nodeMethods(), "cluster": clusterMethods(), "ip": ipMethods(), "nginx": nginxMethods(), "plugin": pluginMethods(),
 		"vault": vaultMethods(), "table": tableMethods(), "log": logMethods(), "log.inspect": {}, "log.deprecation": {}, "cache": cacheMethods(),
+		"core_cache": cacheMethods(), "worker_events": eventMethods(), "cluster_events": clusterEventMethods(),
 	} {
 		k.library(l, at(l, kong, path), library)
 	}
@@ -108,6 +152,7 @@ func (k *kit) open(_ *lua.Machine, l *glua.LState) {
 	k.openTracing(l, at(l, kong, "tracing"))
 	ctx := at(l, kong, "ctx")
 	k.index(l, ctx, ctxGet, ctxSet)
+	k.index(l, at(l, kong, "db"), daoGet, nil)
 	k.openNgx(l)
 	outside := l.NewTable()
 	k.library(l, outside, outsideMethods())
@@ -185,91 +230,4 @@ func (k *kit) index(l *glua.LState, t *glua.LTable, get, set method) {
 	if set != nil {
 		meta(l, t).RawSetString("__newindex", l.NewFunction(k.wrap(set)))
 	}
-}
-
-// give pushes a string of the exchange as one that the function may keep.
-func (c call) give(s string) int {
-	lua.RunOf(c.LState).Alloc(c.LState, len(s)+24)
-	c.Push(glua.LString(strings.Clone(s)))
-	return 1
-}
-
-func (c call) giveNumber(n float64) int {
-	c.Push(glua.LNumber(n))
-	return 1
-}
-
-func (c call) giveBool(v bool) int {
-	c.Push(glua.LBool(v))
-	return 1
-}
-
-func (c call) giveNil() int {
-	c.Push(glua.LNil)
-	return 1
-}
-
-// fail pushes nil and a message.
-func (c call) fail(message string) int {
-	c.Push(glua.LNil)
-	c.Push(glua.LString(message))
-	return 2
-}
-
-// errorf raises an error at the caller's line.
-func (c call) errorf(format string, args ...any) { c.RaiseError(format, args...) }
-
-// str is an argument that must be a string.
-func (c call) str(n int, what string) string {
-	s, ok := c.Get(n).(glua.LString)
-	if !ok {
-		c.errorf("%s must be a string", what)
-	}
-	return string(s)
-}
-
-// text is an argument that is a string, or what may stand for one.
-func text(v glua.LValue) (string, bool) {
-	switch v := v.(type) {
-	case glua.LString:
-		return string(v), true
-	case glua.LNumber:
-		return lua.Number(float64(v)), true
-	case glua.LBool:
-		return v.String(), true
-	}
-	return "", false
-}
-
-// maxFields is how many headers or arguments functions see that name no number: what Kong shows with lua_max_req_headers
-// and its like at their highest.
-const maxFields = 1000
-
-// bounded is an optional count between 1 and 1000.
-func (c call) bounded(n int, name string) int {
-	switch v := c.Get(n).(type) {
-	case *glua.LNilType:
-		return maxFields
-	case glua.LNumber:
-		if v < 1 {
-			c.errorf("%s must be >= 1", name)
-		}
-		if v > maxFields {
-			c.errorf("%s must be <= %d", name, maxFields)
-		}
-		return int(v)
-	}
-	c.errorf("%s must be a number", name)
-	return 0
-}
-
-// count is an optional count as nginx' own functions take it: 0 is all there are.
-func (c call) count(n int) int {
-	switch v := c.OptInt(n, maxFields); {
-	case v < 0:
-		return maxFields
-	case v > 0:
-		return v
-	}
-	return math.MaxInt
 }

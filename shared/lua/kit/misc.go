@@ -3,7 +3,6 @@ package kit
 import (
 	"net/netip"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 	glua "github.com/yuin/gopher-lua"
@@ -176,66 +175,4 @@ func setSerializeValue(c call) int {
 	}
 	c.s.x.SetLogValue(key, goValue(c.LState, v, 0), mode)
 	return 0
-}
-
-// cacheMethods are kong.cache: values that a machine keeps between requests.
-func cacheMethods() map[string]method {
-	return map[string]method{
-		// get(self, key, opts, cb, ...) returns what is there, or calls cb for it.
-		"get": func(c call) int {
-			key := c.CheckString(2)
-			store := cacheOf(c)
-			now := float64(time.Now().UnixNano()) / 1e9
-			if e, ok := store.RawGetString(key).(*glua.LTable); ok {
-				if until, _ := e.RawGetString("until").(glua.LNumber); until == 0 || float64(until) > now {
-					c.Push(e.RawGetString("value"))
-					return 1
-				}
-			}
-			fn, ok := c.Get(4).(*glua.LFunction)
-			if !ok {
-				return c.giveNil()
-			}
-			top := c.GetTop()
-			c.Push(fn)
-			for i := 5; i <= top; i++ {
-				c.Push(c.Get(i))
-			}
-			c.Call(max(top-4, 0), 2)
-			value, problem := c.Get(-2), c.Get(-1)
-			if problem != glua.LNil {
-				c.Push(glua.LNil)
-				c.Push(problem)
-				return 2
-			}
-			e := c.CreateTable(0, 2)
-			e.RawSetString("value", value)
-			if options, ok := c.Get(3).(*glua.LTable); ok {
-				if ttl, ok := options.RawGetString("ttl").(glua.LNumber); ok && ttl > 0 {
-					e.RawSetString("until", glua.LNumber(now+float64(ttl)))
-				}
-			}
-			lua.RunOf(c.LState).Alloc(c.LState, 600+len(key))
-			store.RawSetString(key, e)
-			c.Push(value)
-			return 1
-		},
-		"invalidate_local": cacheInvalidate,
-		"invalidate":       cacheInvalidate,
-	}
-}
-
-func cacheInvalidate(c call) int {
-	cacheOf(c).RawSetString(c.CheckString(2), glua.LNil)
-	return 0
-}
-
-func cacheOf(c call) *glua.LTable {
-	const key = "sluice.cache"
-	t, ok := c.G.Registry.RawGetString(key).(*glua.LTable)
-	if !ok {
-		t = c.CreateTable(0, 0)
-		c.G.Registry.RawSetString(key, t)
-	}
-	return t
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 )
 
 // ngxNumbers are the constants of ngx.
@@ -38,11 +39,12 @@ func (k *kit) openNgx(l *glua.LState) {
 		"req": ngxRequestMethods(), "resp": {"get_headers": func(c call) int {
 			return c.headers(&c.s.x.Response.Header, c.count(1), "")
 		}},
-		"re": reMethods(), "worker": workerMethods(), "timer": {"at": noTimer, "every": noTimer},
+		"re": reMethods(), "worker": workerMethods(), "timer": timerMethods(), "thread": threadMethods(),
 	} {
 		k.library(l, at(l, ngx, path), library)
 	}
 	k.library(l, ngx, ngxMethods())
+	k.resty.Open(l, ngx)
 	for name, fn := range encodings() {
 		ngx.RawSetString(name, l.NewFunction(fn))
 	}
@@ -120,16 +122,12 @@ func ngxSet(c call) int {
 	return 0
 }
 
-func noTimer(c call) int {
-	return c.fail("timers are not available: functions run within requests")
-}
-
 func workerMethods() map[string]method {
 	return map[string]method{
 		"id":      func(c call) int { return c.giveNumber(float64(lua.RunOf(c.LState).Machine().ID)) },
 		"pid":     func(c call) int { return c.giveNumber(float64(os.Getpid())) },
-		"count":   func(c call) int { return c.giveNumber(1) },
-		"exiting": func(c call) int { return c.giveBool(false) },
+		"count":   func(c call) int { return c.giveNumber(float64(c.k.pool.Size())) },
+		"exiting": func(c call) int { return c.giveBool(c.k.background.isExiting()) },
 	}
 }
 
@@ -160,22 +158,14 @@ func ngxMethods() map[string]method {
 		"exit":         ngxExit,
 		"redirect":     ngxRedirect,
 		"send_headers": func(c call) int { return c.giveNumber(1) },
-		"sleep": func(c call) int {
-			c.allow(toServer)
-			d := time.Duration(float64(c.CheckNumber(1)) * float64(time.Second))
-			if d < 0 || d > time.Minute {
-				c.errorf("invalid sleep duration %s", lua.ToString(c.LState, c.Get(1)))
-			}
-			lua.RunOf(c.LState).Block(func() { time.Sleep(d) })
-			return 0
-		},
-		"get_phase":   func(c call) int { return c.give(c.s.phase.String()) },
-		"now":         func(c call) int { return c.giveNumber(float64(time.Now().UnixMilli()) / 1000) },
-		"time":        func(c call) int { return c.giveNumber(float64(time.Now().Unix())) },
-		"update_time": func(call) int { return 0 },
-		"today":       now(func(t time.Time) string { return t.Format(time.DateOnly) }),
-		"localtime":   now(func(t time.Time) string { return t.Format(time.DateTime) }),
-		"utctime":     now(func(t time.Time) string { return t.UTC().Format(time.DateTime) }),
+		"sleep":        sleep,
+		"get_phase":    func(c call) int { return c.give(c.s.phaseName()) },
+		"now":          func(c call) int { return c.giveNumber(float64(time.Now().UnixMilli()) / 1000) },
+		"time":         func(c call) int { return c.giveNumber(float64(time.Now().Unix())) },
+		"update_time":  func(call) int { return 0 },
+		"today":        now(func(t time.Time) string { return t.Format(time.DateOnly) }),
+		"localtime":    now(func(t time.Time) string { return t.Format(time.DateTime) }),
+		"utctime":      now(func(t time.Time) string { return t.UTC().Format(time.DateTime) }),
 		"http_time": func(c call) int {
 			return c.give(time.Unix(int64(c.CheckNumber(1)), 0).UTC().Format("Mon, 02 Jan 2006 15:04:05 GMT"))
 		},
@@ -246,6 +236,9 @@ func (s *session) respond(status int) error {
 func ngxExit(c call) int {
 	status := c.CheckInt(1)
 	x := c.s.x
+	if status == 200 && c.s.phase&toServer != 0 {
+		status = max(x.Response.Status, status) // ngx.exit(ngx.HTTP_OK) keeps ngx.status
+	}
 	switch {
 	case c.s.said && c.s.phase&mayAnswer != 0:
 		if status < 100 {
@@ -270,72 +263,6 @@ func ngxRedirect(c call) int {
 	default:
 		c.errorf("only ngx.HTTP_MOVED_TEMPORARILY, ngx.HTTP_MOVED_PERMANENTLY, ngx.HTTP_PERMANENT_REDIRECT, ngx.HTTP_SEE_OTHER, and ngx.HTTP_TEMPORARY_REDIRECT are allowed")
 	}
-	c.s.x.Response.Header.Set("Location", clean(uri))
+	c.s.x.Response.Header.Set("Location", ops.SingleLine(uri))
 	return c.leaveWith(func(x *pdk.Exchange) error { return x.ExitStatus(status) })
-}
-
-func ngxRequestMethods() map[string]method {
-	return map[string]method{
-		"get_method": func(c call) int { return c.give(c.s.x.Upstream.Method) },
-		"set_method": func(c call) int {
-			n := c.CheckInt(1)
-			for name, number := range ngxNumbers {
-				if number == n && strings.HasPrefix(name, "HTTP_") && n >= 2 && n <= 32768 && n&(n-1) == 0 {
-					c.setMethod(name[len("HTTP_"):])
-					return 0
-				}
-			}
-			c.errorf("unsupported HTTP method: %d", n)
-			return 0
-		},
-		"get_headers": func(c call) int {
-			return c.headers(&c.s.x.Request.Header, c.count(1), c.s.x.Request.Host)
-		},
-		"set_header":   func(c call) int { c.allow(toServer); c.setRequestHeader(); return 0 },
-		"clear_header": func(c call) int { c.allow(toServer); delHeader(&c.s.x.Request.Header, c.CheckString(1)); return 0 },
-		"get_uri_args": func(c call) int { return c.args(c.s.x.Upstream.RawQuery, c.count(1)) },
-		"set_uri_args": func(c call) int {
-			c.allow(toServer)
-			if t, ok := c.Get(1).(*glua.LTable); ok {
-				c.setQuery(c.encodeArgs(t))
-			} else {
-				c.setQuery(escapeQuery(c.CheckString(1)))
-			}
-			return 0
-		},
-		"set_uri": func(c call) int {
-			c.allow(toServer)
-			c.s.x.Upstream.Path = escapePath(c.CheckString(1))
-			return 0
-		},
-		"read_body": func(c call) int {
-			c.allow(toServer)
-			if _, problem := c.body(); problem != "" {
-				c.errorf("%s", problem)
-			}
-			return 0
-		},
-		"discard_body": func(c call) int { c.s.x.SetBody(nil); return 0 },
-		"get_body_data": func(c call) int {
-			if b := bodyInMemory(c.s.x); len(b) > 0 {
-				return c.give(string(b))
-			}
-			return c.giveNil()
-		},
-		"get_body_file": func(c call) int { return c.giveNil() },
-		"set_body_data": func(c call) int { c.allow(toServer); c.s.x.SetBody([]byte(c.CheckString(1))); return 0 },
-		"get_post_args": func(c call) int { return c.args(string(bodyInMemory(c.s.x)), c.count(1)) },
-		"http_version":  func(c call) int { return c.giveNumber(httpVersion(c.s.x)) },
-		"start_time":    func(c call) int { return c.giveNumber(float64(c.s.x.Start.UnixMilli()) / 1000) },
-		"is_internal":   func(c call) int { return c.giveBool(false) },
-	}
-}
-
-func (c call) setRequestHeader() {
-	name := c.headerName(1)
-	if c.Get(2) == glua.LNil {
-		delHeader(&c.s.x.Request.Header, name)
-		return
-	}
-	c.upstreamHeader(name, c.headerValue(2))
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 	"github.com/sluice-gateway/sluice/shared/pdk/record"
 )
 
@@ -26,9 +27,6 @@ type Caller struct {
 func NewCaller(env pdk.Env, plugin string) *Caller {
 	return &Caller{pool: env.Lua(), scope: &Scope{Plugin: plugin, ID: env.PluginID()}}
 }
-
-// ErrNoFunction is for names that are no function of the kit.
-var ErrNoFunction = errors.New("there is no such function")
 
 // Call calls a function such as kong.request.get_header. Arguments and results are nil, bool,
 // float64, string, []any, map[string]any, or map[any]any where a table has keys of both kinds.
@@ -131,7 +129,7 @@ func outsideMethods() map[string]method {
 		"kong.ctx.shared.get": get(call.shared), "kong.ctx.shared.set": set(call.shared),
 		"kong.nginx.get_ctx": get(call.ngxCtx), "kong.nginx.set_ctx": set(call.ngxCtx),
 		"kong.nginx.get_var": func(c call) int {
-			if v, ok := variable(c.s.x, c.str(1, "variable name")); ok {
+			if v, ok := ops.Variable(c.s.x, c.str(1, "variable name")); ok {
 				return c.give(v)
 			}
 			return c.giveNil()
@@ -157,7 +155,7 @@ func outsideMethods() map[string]method {
 func Follow(later, x *pdk.Exchange) {
 	to := sessionOf(later)
 	to.record = string(record.Append(nil, x))
-	if body := bodyInMemory(x); len(body) <= pdk.DefaultBodyBuffer {
+	if body := ops.BodyInMemory(x); len(body) <= pdk.DefaultBodyBuffer {
 		later.Request.Buffered = slices.Clone(body) // for $request_body
 	}
 	from, ok := x.Script.(*session)

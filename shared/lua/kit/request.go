@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -21,10 +22,10 @@ func requestMethods() map[string]method {
 	}
 	return map[string]method{
 		"get_scheme":           get(func(x *pdk.Exchange) string { return x.Request.Scheme }),
-		"get_host":             get(func(x *pdk.Exchange) string { return hostOf(x.Request.Host) }),
+		"get_host":             get(func(x *pdk.Exchange) string { return ops.Host(x.Request.Host) }),
 		"get_port":             func(c call) int { return c.giveNumber(float64(c.s.x.Request.Local.Port())) },
 		"get_forwarded_scheme": get(func(x *pdk.Exchange) string { return strings.ToLower(x.Request.ForwardedProto) }),
-		"get_forwarded_host":   get(func(x *pdk.Exchange) string { return hostOf(x.Request.ForwardedHost) }),
+		"get_forwarded_host":   get(func(x *pdk.Exchange) string { return ops.Host(x.Request.ForwardedHost) }),
 		"get_forwarded_port":   func(c call) int { return c.giveNumber(float64(c.s.x.Request.ForwardedPort)) },
 		"get_forwarded_path":   get(forwardedPath),
 		"get_forwarded_prefix": func(c call) int {
@@ -41,7 +42,7 @@ func requestMethods() map[string]method {
 		"get_method":          get(func(x *pdk.Exchange) string { return x.Upstream.Method }),
 		"get_path":            get(func(x *pdk.Exchange) string { return schema.NormalizePath(x.Request.RawPath) }),
 		"get_raw_path":        get(func(x *pdk.Exchange) string { return x.Request.RawPath }),
-		"get_path_with_query": get(requestURI),
+		"get_path_with_query": get(ops.RequestURI),
 		"get_raw_query":       get(func(x *pdk.Exchange) string { return x.Upstream.RawQuery }),
 		"get_query_arg": func(c call) int {
 			name := c.str(1, "query argument name")
@@ -66,10 +67,6 @@ func requestMethods() map[string]method {
 	}
 }
 
-func hostOf(host string) string {
-	return strings.ToLower(strings.Trim(pdk.HostName(host), "[]"))
-}
-
 func httpVersion(x *pdk.Exchange) float64 {
 	switch x.Request.Proto {
 	case 10:
@@ -87,13 +84,6 @@ func forwardedPath(x *pdk.Exchange) string {
 		return v
 	}
 	return schema.NormalizePath(x.Request.RawPath)
-}
-
-func requestURI(x *pdk.Exchange) string {
-	if x.Request.HasQuery {
-		return x.Text.Concat(x.Request.RawPath, "?", x.Request.RawQuery)
-	}
-	return x.Request.RawPath
 }
 
 func (c call) header(h *pdk.Header, name, host string) int {
@@ -207,14 +197,6 @@ func (c call) body() ([]byte, string) {
 		return nil, "request body could not be read: " + err.Error()
 	}
 	return b, ""
-}
-
-// bodyInMemory returns the request body if a plugin or the proxy has read all of it into memory.
-func bodyInMemory(x *pdk.Exchange) []byte {
-	if stored, ok := x.Request.Body.(interface{ InMemory() []byte }); ok {
-		return stored.InMemory()
-	}
-	return x.Request.Buffered
 }
 
 func (c call) rawBody() int {

@@ -1,12 +1,11 @@
 package kit
 
 import (
-	"strings"
-
 	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 )
 
 func responseMethods() map[string]method {
@@ -88,6 +87,10 @@ func (c call) headerName(n int) string {
 
 // headerValue is a string, number or boolean, or an array of them.
 func (c call) headerValue(n int) []string {
+	if s, ok := text(c.Get(n)); ok {
+		c.s.value[0] = ops.SingleLine(s)
+		return c.s.value[:]
+	}
 	values, problem := valuesOf(c.Get(n))
 	if problem != "" {
 		c.errorf("invalid header value for %q: got %s, expected array of string, string, number or boolean", c.Get(n-1).String(), problem)
@@ -97,7 +100,7 @@ func (c call) headerValue(n int) []string {
 
 func valuesOf(v glua.LValue) (values []string, problem string) {
 	if s, ok := text(v); ok {
-		return []string{clean(s)}, ""
+		return []string{ops.SingleLine(s)}, ""
 	}
 	t, ok := v.(*glua.LTable)
 	if !ok {
@@ -108,17 +111,9 @@ func valuesOf(v glua.LValue) (values []string, problem string) {
 		if !ok {
 			return nil, "array with a " + t.RawGetInt(i).Type().String()
 		}
-		values = append(values, clean(s))
+		values = append(values, ops.SingleLine(s))
 	}
 	return values, ""
-}
-
-// clean keeps a value from being more than one line.
-func clean(s string) string {
-	if !strings.ContainsAny(s, "\r\n\x00") {
-		return s
-	}
-	return strings.NewReplacer("\r", "%0D", "\n", "%0A", "\x00", "%00").Replace(s)
 }
 
 // eachHeader reads a table of headers.
@@ -146,7 +141,7 @@ func (c call) answerHeader(name string, values []string) {
 }
 
 func setHeader(c call, h *pdk.Header, name string, values []string) {
-	if !validName(name) {
+	if !ops.IsToken(name) {
 		c.errorf("invalid header name %q", name)
 	}
 	if n := pdk.Dashed(name); pdk.EqualFold(n, "transfer-encoding") {
@@ -161,18 +156,6 @@ func setHeader(c call, h *pdk.Header, name string, values []string) {
 	for _, v := range values[1:] {
 		h.Add(name, v)
 	}
-}
-
-func validName(name string) bool {
-	if name == "" {
-		return false
-	}
-	for i := range len(name) {
-		if c := name[i]; c <= ' ' || c >= 0x7f || strings.IndexByte("\"(),/:;<=>?@[\\]{}", c) >= 0 {
-			return false
-		}
-	}
-	return true
 }
 
 func delHeader(h *pdk.Header, name string) {

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 )
 
 func serviceMethods() map[string]method {
@@ -103,7 +104,7 @@ func upstreamMethods() map[string]method {
 		"set_raw_query": in(func(c call) int { c.setQuery(escapeQuery(c.str(1, "query"))); return 0 }),
 		"set_method": in(func(c call) int {
 			method := c.str(1, "method")
-			if !validName(method) || method != strings.ToUpper(method) {
+			if !ops.IsToken(method) || method != strings.ToUpper(method) {
 				c.errorf("invalid method: %s", method)
 			}
 			c.setMethod(method)

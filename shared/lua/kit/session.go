@@ -1,33 +1,24 @@
 package kit
 
 import (
+	"cmp"
 	"encoding/hex"
 	"fmt"
 	"net/textproto"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/lua/resty"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// Phase that a function runs in.
-type Phase uint8
-
-// Phases, as bits of what a method allows.
+// Sets of phases that methods allow.
 const (
-	Rewrite Phase = 1 << iota
-	Access
-	HeaderFilter
-	BodyFilter
-	Log
-	Certificate
-	Response
-	Preread
-
 	anyPhase  = Rewrite | Access | Response | HeaderFilter | BodyFilter | Log
 	afterAuth = Access | Response | HeaderFilter | BodyFilter | Log
 	toClient  = Response | HeaderFilter | BodyFilter | Log
@@ -36,28 +27,6 @@ const (
 	hasBody   = Rewrite | Access | Response
 	hasTarget = Rewrite | Access | Preread
 )
-
-func (p Phase) String() string {
-	var names []string
-	for _, named := range []struct {
-		phase Phase
-		name  string
-	}{
-		{Certificate, "certificate"},
-		{Rewrite, "rewrite"},
-		{Access, "access"},
-		{Response, "response"},
-		{HeaderFilter, "header_filter"},
-		{BodyFilter, "body_filter"},
-		{Log, "log"},
-		{Preread, "preread"},
-	} {
-		if p&named.phase != 0 {
-			names = append(names, named.name)
-		}
-	}
-	return strings.Join(names, ", ")
-}
 
 // session is what one exchange has in Lua.
 type session struct {
@@ -78,6 +47,18 @@ type session struct {
 	// Of the run that goes on.
 	phase  Phase
 	plugin *Scope
+	// installed is set while the code of an installed plugin runs.
+	installed bool
+	// value saves an allocation for a header with one value.
+	value [1]string
+
+	// context names work without a request, such as "timer"; finally runs after it.
+	context string
+	finally *glua.LFunction
+
+	sockets    resty.Sockets
+	loads      []*cacheLoad
+	firstSleep time.Time
 
 	// Of a body filter.
 	piece     []byte
@@ -106,13 +87,9 @@ func sessionOf(x *pdk.Exchange) *session {
 
 // Release follows pdk.Releaser: the exchange is over.
 func (s *session) Release() {
-	if s.shared != nil || s.ctx != nil || len(s.plugins) > 0 {
+	if s.shared != nil || s.ctx != nil || len(s.plugins) > 0 || s.sockets.Len() > 0 {
 		s.machine.Lock()
-		for _, t := range s.plugins {
-			s.machine.Forget(t)
-		}
-		s.machine.Forget(s.shared)
-		s.machine.Forget(s.ctx)
+		s.releaseLocked()
 		s.machine.Unlock()
 	}
 	plugins, printed := s.plugins, s.printed[:0]
@@ -123,6 +100,21 @@ func (s *session) Release() {
 	*s = session{plugins: plugins, printed: printed}
 	sessions.Put(s)
 }
+
+// releaseLocked frees what the session holds on its VM.
+func (s *session) releaseLocked() {
+	s.sockets.Close()
+	if s.machine == nil {
+		return
+	}
+	for _, t := range s.plugins {
+		s.machine.Forget(t)
+	}
+	s.machine.Forget(s.shared)
+	s.machine.Forget(s.ctx)
+}
+
+func (s *session) phaseName() string { return cmp.Or(s.context, s.phase.String()) }
 
 // table makes a table of the exchange that lives until it ends.
 func (s *session) table(l *glua.LState) *glua.LTable {
@@ -150,7 +142,7 @@ func (s *session) log(k *kit, level hclog.Level, message string, args ...any) {
 // allow raises Kong's error for methods that a phase does not have.
 func (c call) allow(phases Phase) {
 	if c.s.phase&phases == 0 {
-		c.errorf("function cannot be called in %s phase (only in: %s)", c.s.phase, phases)
+		c.errorf("function cannot be called in %s phase (only in: %s)", c.s.phaseName(), phases)
 	}
 }
 

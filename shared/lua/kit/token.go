@@ -9,16 +9,16 @@ import (
 	"github.com/sluice-gateway/sluice/shared/lua"
 )
 
-// openTokens makes kong.plugins.jwt.jwt_parser as far as it takes tokens apart, which functions
-// read claims with. It verifies none: the plugin jwt does.
+// openTokens makes kong.plugins.jwt.jwt_parser. The module sluice.jws has its other methods.
 func openTokens(l *glua.LState) int {
-	t := l.NewTable()
-	t.RawSetString("new", l.NewFunction(newToken))
-	l.Push(t)
-	return 1
+	t, tokens := l.NewTable(), l.NewTable()
+	meta(l, t).RawSetString("__index", lua.Require(l, "sluice.jws"))
+	tokens.RawSetString("__index", t)
+	t.RawSetString("new", l.NewFunction(func(l *glua.LState) int { return newToken(l, tokens) }))
+	return lua.Return(l, t)
 }
 
-func newToken(l *glua.LState) int {
+func newToken(l *glua.LState, metatable *glua.LTable) int {
 	text := l.CheckString(2)
 	lua.RunOf(l).Alloc(l, 3*len(text)+256)
 	fail := func(message string) int {
@@ -30,7 +30,8 @@ func newToken(l *glua.LState) int {
 	if len(parts) != 3 {
 		return fail("invalid JSON")
 	}
-	t := l.NewTable()
+	t := l.CreateTable(0, 7)
+	t.Metatable = metatable
 	t.RawSetString("token", glua.LString(text))
 	for i, name := range []string{"header", "claims", "signature"} {
 		decoded, ok := decodeBase64(base64.RawURLEncoding, parts[i])

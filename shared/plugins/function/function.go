@@ -105,13 +105,7 @@ func build(env pdk.Env, name string, c config) (phases pdk.Phases, err error) {
 	if functions := compile("body_filter", c.BodyFilter); len(functions) > 0 {
 		slot := env.Slot()
 		phases.BodyFilter = func(x *pdk.Exchange, piece []byte, last bool) ([]byte, error) {
-			at := x.Slot(slot)
-			kept, ok := (*at).(*kit.Collected)
-			if !ok {
-				kept = new(kit.Collected)
-				*at = kept
-			}
-			return kit.Filter(functions, x, kept, piece, last)
+			return kit.Filter(functions, x, kit.CollectedIn(x, slot), piece, last)
 		}
 	}
 	if log := running(compile("log", c.Log), kit.Log); log != nil {

@@ -1,0 +1,78 @@
+package kit
+
+import (
+	"encoding/json"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
+	"github.com/sluice-gateway/sluice/shared/pdk/record"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// balancerData is ngx.ctx.balancer_data, through which plugins read and change the target.
+func (c call) balancerData() int {
+	t := c.CreateTable(0, 0)
+	t.Metatable = c.CreateTable(0, 2)
+	c.k.index(c.LState, t, balancerGet, balancerSet)
+	return lua.Return(c.LState, t)
+}
+
+func timeoutNamed(up *pdk.Upstream, name string) *time.Duration {
+	return map[string]*time.Duration{"connect_timeout": &up.ConnectTimeout, "send_timeout": &up.WriteTimeout, "read_timeout": &up.ReadTimeout}[name]
+}
+
+func balancerGet(c call) int {
+	x, name := c.s.x, c.ToString(2)
+	switch up, timeout := &x.Upstream, timeoutNamed(&x.Upstream, name); {
+	case name == "host":
+		return c.give(up.Host)
+	case name == "port":
+		return c.giveNumber(float64(up.Port))
+	case name == "scheme":
+		return c.give(up.Scheme)
+	case name == "try_count":
+		return c.giveNumber(float64(len(x.Tries)))
+	case name == "ip" && len(x.Tries) > 0:
+		return c.give(pdk.HostName(x.Tries[len(x.Tries)-1].Address))
+	case name == "tries":
+		return c.member(record.Append(nil, x), name)
+	case name == "retries" && up.HasRetries:
+		return c.giveNumber(float64(up.Retries))
+	case timeout != nil && *timeout > 0:
+		return c.giveNumber(float64(timeout.Milliseconds()))
+	case timeout != nil, name == "retries":
+		return c.member(encodeEntity(x.Service), strings.Replace(name, "send", "write", 1))
+	}
+	return c.giveNil()
+}
+
+func balancerSet(c call) int {
+	up, name := &c.s.x.Upstream, c.ToString(2)
+	switch timeout := timeoutNamed(up, name); {
+	case name == "host":
+		up.Host = ops.SingleLine(c.str(3, name))
+	case name == "port":
+		up.Port = c.integer(3, name, 0, math.MaxUint16)
+	case name == "retries":
+		up.Retries, up.HasRetries = c.integer(3, name, 0, math.MaxInt16), true
+	case timeout != nil:
+		*timeout = time.Duration(c.integer(3, name, 1, math.MaxInt32)) * time.Millisecond
+	default:
+		c.errorf("setting ngx.ctx.balancer_data.%s is %s", name, schema.MsgUnsupported)
+	}
+	return 0
+}
+
+// member returns the value at a path of a JSON document.
+func (c call) member(document []byte, path string) int {
+	if v := gjson.GetBytes(document, path); v.Exists() {
+		return lua.Return(c.LState, c.value(json.RawMessage(v.Raw)))
+	}
+	return c.giveNil()
+}

@@ -1,0 +1,138 @@
+package kit
+
+import (
+	"slices"
+	"time"
+
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+)
+
+// cacheWait is how long a request waits for another one that loads the same key.
+const cacheWait = 5 * time.Second
+
+func cacheMethods() map[string]method {
+	invalidate := func(c call) int { c.k.cache.invalidate(c.cacheKey()); return c.giveBool(true) }
+	return map[string]method{
+		"get": cacheGet, "invalidate": invalidate, "invalidate_local": invalidate,
+		"renew": func(c call) int { c.k.cache.invalidate(c.cacheKey()); return cacheGet(c) },
+		"purge": func(c call) int { c.k.cache.purge(c.s.Namespace()); return c.giveBool(true) },
+		"safe_set": func(c call) int {
+			c.k.cache.invalidate(c.cacheKey())
+			load, _ := c.k.cache.begin(c.cacheKey(), false)
+			defer c.k.cache.finish(load)
+			load.entry = c.newCacheEntry(c.Get(3), 0)
+			return c.giveBool(true)
+		},
+		"probe": func(c call) int {
+			e, v := c.cached(c.cacheKey(), glua.LNil)
+			if e == nil {
+				return c.giveNil()
+			}
+			return lua.Return(c.LState, glua.LNumber(max(time.Until(e.expires).Seconds(), 0)), glua.LNil, v)
+		},
+	}
+}
+
+func (c call) cacheKey() cacheKey { return cacheKey{c.s.Namespace(), c.str(2, "key")} }
+
+// cached returns an entry and this VM's copy of its value, or nil.
+func (c call) cached(key cacheKey, serializer glua.LValue) (*cacheEntry, glua.LValue) {
+	m := lua.RunOf(c.LState).Machine()
+	e, v := c.k.cache.get(key, m)
+	if e == nil || v == nil && e.frozen == nil {
+		return nil, nil
+	}
+	if v == nil {
+		if v = c.serialized(c.thaw(e.frozen), serializer); e.serialized == (serializer != glua.LNil) {
+			c.k.cache.setLocal(key, e, m, v)
+		}
+	}
+	c.s.dependOn(e.kinds...)
+	return e, v
+}
+
+// serialized applies the option l1_serializer.
+func (c call) serialized(v, serializer glua.LValue) glua.LValue {
+	if serializer == glua.LNil || v == glua.LNil {
+		return v
+	}
+	c.Call(lua.Return(c.LState, serializer, v)-1, 1)
+	defer c.Pop(1)
+	return c.Get(-1)
+}
+
+func (c call) cacheOption(name string) glua.LValue {
+	if options, ok := c.Get(3).(*glua.LTable); ok {
+		return options.RawGetString(name)
+	}
+	return glua.LNil
+}
+
+// cacheGet is get(key, options, callback, ...). Concurrent misses share one call of the callback.
+func cacheGet(c call) int {
+	r, key := lua.RunOf(c.LState), c.cacheKey()
+	for waited := r.IsExclusive(); ; waited = true {
+		if e, v := c.cached(key, c.cacheOption("l1_serializer")); e != nil {
+			c.Push(v)
+			return 1
+		}
+		if c.Get(4) == glua.LNil {
+			return c.giveNil()
+		}
+		load, own := c.k.cache.begin(key, !waited)
+		if own {
+			return c.loadEntry(load)
+		}
+		r.Sleep(cacheWait, load.done)
+	}
+}
+
+func (c call) loadEntry(load *cacheLoad) int {
+	defer c.k.cache.finish(load)
+	c.s.loads = append(c.s.loads, load)
+	failure, failed := lua.PCall(c.LState, c.GetTop()-4, 3, nil)
+	c.s.loads = slices.DeleteFunc(c.s.loads, func(other *cacheLoad) bool { return other == load })
+	if failed {
+		return c.fail("failed to get from node cache: callback threw an error: " + failure.String())
+	}
+	v, problem, ttl := c.Get(-3), c.Get(-2), c.Get(-1)
+	if glua.LVAsBool(problem) {
+		return lua.Return(c.LState, glua.LNil, problem)
+	}
+	if ttl.Type() != glua.LTNumber {
+		if ttl = c.cacheOption("neg_ttl"); ttl == glua.LNil || v != glua.LNil {
+			ttl = c.cacheOption("ttl")
+		}
+	}
+	seconds, serializer := float64(glua.LVAsNumber(ttl)), c.cacheOption("l1_serializer")
+	e := c.newCacheEntry(v, seconds)
+	v, e.serialized = c.serialized(v, serializer), serializer != glua.LNil
+	e.local[lua.RunOf(c.LState).Machine()] = v
+	if seconds >= 0 {
+		load.entry = e
+	}
+	c.Push(v)
+	return 1
+}
+
+func (c call) newCacheEntry(v glua.LValue, ttl float64) *cacheEntry {
+	e := &cacheEntry{local: map[*lua.Machine]glua.LValue{lua.RunOf(c.LState).Machine(): v}}
+	e.frozen, e.size = c.freeze(v)
+	if ttl > 0 {
+		e.expires = time.Now().Add(lua.Seconds(ttl))
+	}
+	return e
+}
+
+// dependOn records that the cache callbacks in progress have read entities of these kinds.
+func (s *session) dependOn(kinds ...string) {
+	for _, load := range s.loads {
+		for _, kind := range kinds {
+			if !slices.Contains(load.kinds, kind) {
+				load.kinds = append(load.kinds, kind)
+			}
+		}
+	}
+}

@@ -1,0 +1,171 @@
+package kit
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+)
+
+// nodeCache backs kong.cache: an LRU cache for all VMs, bounded in bytes. An entry whose callback
+// read entities is stale once an entity of such a kind changes, whatever its key.
+type nodeCache struct {
+	capacity int
+
+	mu      sync.Mutex
+	used    int
+	entries *simplelru.LRU[cacheKey, *cacheEntry]
+	loads   map[cacheKey]*cacheLoad
+	// revision counts entity changes; changed has that of each kind's last one.
+	revision uint64
+	changed  map[string]uint64
+}
+
+type cacheKey struct{ namespace, name string }
+
+type cacheEntry struct {
+	// frozen is nil for a value that cannot leave its VM.
+	frozen glua.LValue
+	// local are the VMs' copies, guarded by the cache's lock. serialized is set if they have
+	// passed an l1_serializer.
+	local      map[*lua.Machine]glua.LValue
+	serialized bool
+	size       int // of one copy
+	expires    time.Time
+	kinds      []string
+	revision   uint64
+}
+
+func (e *cacheEntry) bytes(key cacheKey) int { return 512 + len(key.name) + e.size*(1+len(e.local)) }
+
+// cacheLoad is a callback in progress.
+type cacheLoad struct {
+	key      cacheKey
+	revision uint64
+	kinds    []string
+	entry    *cacheEntry // nil stores nothing
+	done     chan struct{}
+}
+
+func newNodeCache(capacity int) *nodeCache {
+	n := &nodeCache{capacity: capacity, loads: map[cacheKey]*cacheLoad{}, changed: map[string]uint64{}}
+	n.entries, _ = simplelru.NewLRU(math.MaxInt, func(key cacheKey, e *cacheEntry) { n.used -= e.bytes(key) }) // the size is positive
+	return n
+}
+
+func (n *nodeCache) get(key cacheKey, m *lua.Machine) (*cacheEntry, glua.LValue) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	e, ok := n.entries.Get(key)
+	if !ok {
+		return nil, nil
+	}
+	if !e.expires.IsZero() && time.Now().After(e.expires) || slices.ContainsFunc(e.kinds, func(kind string) bool { return n.changed[kind] > e.revision }) {
+		n.entries.Remove(key)
+		return nil, nil
+	}
+	return e, e.local[m]
+}
+
+func (n *nodeCache) setLocal(key cacheKey, e *cacheEntry, m *lua.Machine, v glua.LValue) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if current, _ := n.entries.Peek(key); current == e {
+		n.entries.Remove(key)
+		e.local[m] = v
+		n.addLocked(key, e)
+	}
+}
+
+func (n *nodeCache) addLocked(key cacheKey, e *cacheEntry) {
+	key.name = strings.Clone(key.name)
+	n.entries.Add(key, e)
+	for n.used += e.bytes(key); n.used > n.capacity; {
+		n.entries.RemoveOldest()
+	}
+}
+
+// begin starts a load. With share it returns the one in progress instead, if there is one.
+func (n *nodeCache) begin(key cacheKey, share bool) (load *cacheLoad, own bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	running := n.loads[key]
+	if running != nil && share {
+		return running, false
+	}
+	load = &cacheLoad{key: key, revision: n.revision, done: make(chan struct{})}
+	if running == nil {
+		n.loads[key] = load
+	}
+	return load, true
+}
+
+// finish stores the result of a load, unless its key was invalidated meanwhile.
+func (n *nodeCache) finish(load *cacheLoad) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	close(load.done)
+	if n.loads[load.key] != load {
+		return
+	}
+	delete(n.loads, load.key)
+	if e := load.entry; e != nil {
+		e.kinds, e.revision = load.kinds, load.revision
+		if old, ok := n.entries.Peek(load.key); ok && old.frozen == nil && e.frozen == nil {
+			maps.Copy(e.local, old.local) // each VM loads such a value for itself
+			e.expires = old.expires
+			e.revision = old.revision
+		}
+		n.entries.Remove(load.key)
+		n.addLocked(load.key, e)
+	}
+}
+
+func (n *nodeCache) invalidate(key cacheKey) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.entries.Remove(key)
+	delete(n.loads, key)
+}
+
+func (n *nodeCache) invalidateKind(kind string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.revision++
+	n.changed[kind] = n.revision
+}
+
+func (n *nodeCache) purge(namespace string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	maps.DeleteFunc(n.loads, func(key cacheKey, _ *cacheLoad) bool { return key.namespace == namespace })
+	for _, key := range n.entries.Keys() {
+		if key.namespace == namespace {
+			n.entries.Remove(key)
+		}
+	}
+}
+
+// forgetRetired drops the copies that would keep replaced VMs alive.
+func (n *nodeCache) forgetRetired() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, e := range n.entries.Values() {
+		before := len(e.local)
+		maps.DeleteFunc(e.local, func(m *lua.Machine, _ glua.LValue) bool { return m.Retired() })
+		n.used -= e.size * (before - len(e.local))
+	}
+}
+
+func (n *nodeCache) isEmpty() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.entries.Len() == 0 && len(n.loads) == 0
+}

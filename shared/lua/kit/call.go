@@ -1,0 +1,97 @@
+package kit
+
+import (
+	"math"
+	"strings"
+
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+)
+
+// give pushes a string of the exchange as one that the function may keep.
+func (c call) give(s string) int {
+	lua.RunOf(c.LState).Alloc(c.LState, len(s)+24)
+	c.Push(glua.LString(strings.Clone(s)))
+	return 1
+}
+
+func (c call) giveNumber(n float64) int {
+	c.Push(glua.LNumber(n))
+	return 1
+}
+
+func (c call) giveBool(v bool) int {
+	c.Push(glua.LBool(v))
+	return 1
+}
+
+func (c call) giveNil() int {
+	c.Push(glua.LNil)
+	return 1
+}
+
+// fail pushes nil and a message.
+func (c call) fail(message string) int {
+	c.Push(glua.LNil)
+	c.Push(glua.LString(message))
+	return 2
+}
+
+// errorf raises an error at the caller's line.
+func (c call) errorf(format string, args ...any) { c.RaiseError(format, args...) }
+
+// str is an argument that must be a string.
+func (c call) str(n int, what string) string {
+	s, ok := c.Get(n).(glua.LString)
+	if !ok {
+		c.errorf("%s must be a string", what)
+	}
+	return string(s)
+}
+
+// text is an argument that is a string, or what may stand for one.
+func text(v glua.LValue) (string, bool) {
+	switch v := v.(type) {
+	case glua.LString:
+		return string(v), true
+	case glua.LNumber:
+		return lua.Number(float64(v)), true
+	case glua.LBool:
+		return v.String(), true
+	}
+	return "", false
+}
+
+// maxFields is how many headers or arguments functions see that name no number: what Kong shows with lua_max_req_headers
+// and its like at their highest.
+const maxFields = 1000
+
+// bounded is an optional count between 1 and 1000.
+func (c call) bounded(n int, name string) int {
+	switch v := c.Get(n).(type) {
+	case *glua.LNilType:
+		return maxFields
+	case glua.LNumber:
+		if v < 1 {
+			c.errorf("%s must be >= 1", name)
+		}
+		if v > maxFields {
+			c.errorf("%s must be <= %d", name, maxFields)
+		}
+		return int(v)
+	}
+	c.errorf("%s must be a number", name)
+	return 0
+}
+
+// count is an optional count as nginx' own functions take it: 0 is all there are.
+func (c call) count(n int) int {
+	switch v := c.OptInt(n, maxFields); {
+	case v < 0:
+		return maxFields
+	case v > 0:
+		return v
+	}
+	return math.MaxInt
+}

@@ -1,0 +1,221 @@
+package kit
+
+import (
+	"cmp"
+	"encoding/json"
+	"iter"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidwall/gjson"
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// defaultWorkspace is kong.default_workspace.
+const defaultWorkspace = "0dfbdb24-1111-5a35-9d3f-5f1b9f7f3d3e"
+
+// Snapshot is one version of a node's configuration. It is immutable.
+type Snapshot interface {
+	// Select returns the entities of a workspace ("" for the default one) whose field has a value.
+	// If the field has no index it returns all of them, ordered by id, and false.
+	Select(def *entity.Def, workspace, field, value string) (entities []any, indexed bool)
+	// Configs returns the enabled configs of a plugin.
+	Configs(plugin string) []*entity.Plugin
+}
+
+type snapshot struct{ Snapshot }
+
+// Change is an entity that was created (Old is nil), updated or deleted (New is nil).
+type Change struct {
+	Def       *entity.Def
+	Workspace string
+	Old, New  any
+}
+
+// Publish gives the Lua code of a pool the next configuration, before requests are served with it.
+// It invalidates kong.cache, posts CRUD events and calls configure. The first call starts the
+// workers. Calls must not overlap.
+func Publish(pool *lua.Pool, next Snapshot, changes iter.Seq[Change]) {
+	k := kitOf(pool)
+	first := k.snapshot.Swap(&snapshot{next}) == nil
+	installed, watched := len(k.o.Plugins) > 0, k.subscribed.Load() || !k.cache.isEmpty()
+	if first && installed {
+		k.eachWorker(k.startWorker)
+	}
+	if first || !installed && !watched {
+		return
+	}
+	reconfigure := false
+	for change := range changes {
+		reconfigure = reconfigure || installed && change.Def.Kind() == "plugins"
+		if watched {
+			k.invalidate(change)
+		}
+	}
+	if reconfigure {
+		k.eachWorker(func(r *lua.Run) {
+			if workerOf(r).started {
+				k.configure(r)
+			}
+		})
+	}
+}
+
+func (k *kit) invalidate(change Change) {
+	k.cache.invalidateKind(change.Def.Kind())
+	var keys []string
+	for _, e := range []any{change.Old, change.New} {
+		if e != nil {
+			keys = append(keys, entityCacheKey(change.Def, change.Workspace, encodeEntity(e)))
+		}
+	}
+	keys = slices.Compact(keys)
+	for _, key := range keys {
+		k.cache.invalidate(cacheKey{"", key})
+		k.cache.invalidate(cacheKey{change.Workspace, key})
+	}
+	if k.subscribed.Load() {
+		k.announce(change, keys)
+	}
+}
+
+func encodeEntity(e any) json.RawMessage {
+	b, _ := json.Marshal(e) // it was decoded from JSON
+	return b
+}
+
+// columnOf returns a field of an entity as text; for a foreign key, its id.
+func columnOf(encoded []byte, field string) string {
+	v := gjson.GetBytes(encoded, gjson.Escape(field))
+	if v.IsObject() {
+		v = v.Get("id")
+	}
+	return v.String()
+}
+
+func cacheKeyFields(def *entity.Def) []string {
+	switch {
+	case len(def.Schema.CacheKey) > 0:
+		return def.Schema.CacheKey
+	case def.Kind() == "keyauth_credentials":
+		return []string{"key"}
+	}
+	return def.Schema.PrimaryKey
+}
+
+func entityCacheKey(def *entity.Def, workspace string, encoded []byte) string {
+	var values []string
+	for _, field := range cacheKeyFields(def) {
+		values = append(values, columnOf(encoded, field))
+	}
+	return formatCacheKey(def, workspace, values)
+}
+
+// formatCacheKey has Kong's layout, which some plugins parse: the kind, five values and the workspace.
+func formatCacheKey(def *entity.Def, workspace string, values []string) string {
+	parts := [7]string{def.Kind()}
+	copy(parts[1:6], values)
+	if def.Schema.Workspaceable {
+		parts[6] = cmp.Or(workspace, defaultWorkspace)
+	}
+	return strings.Join(parts[:], ":")
+}
+
+// daoGet makes kong.db.KIND on first use.
+func daoGet(c call) int {
+	if c.Get(2) == glua.LString("strategy") {
+		return c.give("off")
+	}
+	if c.k.o.Kinds != nil && c.k.o.Kinds.ByKind(c.ToString(2)) == nil {
+		return c.giveNil()
+	}
+	c.Call(lua.Return(c.LState, lua.Require(c.LState, "sluice.dao"), c.Get(2))-1, 1)
+	c.CheckTable(1).RawSet(c.Get(2), c.Get(-1))
+	return 1
+}
+
+func (c call) kind() *entity.Def {
+	if c.k.o.Kinds == nil {
+		c.errorf("kong.db is available only on a running data plane")
+	}
+	return c.k.o.Kinds.ByKind(c.CheckString(1))
+}
+
+// daoCacheKey takes a kind, and an entity or the values of its key.
+func daoCacheKey(c call) int {
+	def, arguments := c.kind(), lua.Arguments(c.LState, 2)
+	if t, ok := c.Get(2).(*glua.LTable); ok {
+		arguments = nil
+		for _, name := range cacheKeyFields(def) {
+			arguments = append(arguments, t.RawGetString(name))
+		}
+	}
+	values := make([]string, len(arguments))
+	for i, v := range arguments {
+		if t, ok := v.(*glua.LTable); ok {
+			v = t.RawGetString("id")
+		}
+		values[i], _ = text(v)
+	}
+	return c.give(formatCacheKey(def, c.s.x.Workspace, values))
+}
+
+// daoFind takes a kind, and optionally a field or "cache_key" and its value.
+func daoFind(c call) int {
+	def, field, value := c.kind(), c.ToString(2), c.ToString(3)
+	rows, workspace := c.CreateTable(1, 0), c.s.x.Workspace
+	if !c.s.installed && !def.Schema.Workspaceable && def != entity.CACertificates {
+		c.errorf("kong.db.%s is not allowed within sandbox", def.Kind())
+	}
+	c.s.dependOn(def.Kind())
+	current := c.k.snapshot.Load()
+	if current == nil || field != "" && value == "" {
+		return lua.Return(c.LState, rows)
+	}
+	index, key := field, value
+	if parts := strings.Split(value, ":"); field == "cache_key" && len(parts) == 7 && parts[1] != "" {
+		index, key = cacheKeyFields(def)[0], parts[1]
+	}
+	candidates, _ := current.Select(def, workspace, index, key)
+	for _, e := range candidates {
+		lua.RunOf(c.LState).Work(c.LState, 50)
+		encoded := encodeEntity(e)
+		matches := field == "" || columnOf(encoded, field) == value || field == "cache_key" && entityCacheKey(def, workspace, encoded) == value
+		expires := gjson.GetBytes(encoded, schema.ExpiresAt).Float()
+		left, expiring := expires-float64(time.Now().UnixMilli())/1000, def.Schema.TTL && expires > 0
+		if !matches || expiring && left <= 0 {
+			continue
+		}
+		row := c.value(encoded)
+		if expiring {
+			c.SetField(row, "ttl", glua.LNumber(math.Ceil(left)))
+		}
+		rows.Append(row)
+	}
+	return lua.Return(c.LState, rows)
+}
+
+// findConsumer looks in the newest configuration, so that a request that began under an older one
+// cannot put a deleted consumer back into kong.cache.
+func (c call) findConsumer(field, value string) *entity.Consumer {
+	c.s.dependOn(entity.Consumers.Kind())
+	var found any
+	switch current, view := c.k.snapshot.Load(), c.s.x.View; {
+	case current != nil:
+		if list, indexed := current.Select(entity.Consumers, c.s.x.Workspace, field, value); indexed && len(list) > 0 {
+			found = list[0]
+		}
+	case view != nil && field == "id":
+		found = view.ByID(entity.Consumers, value)
+	case view != nil:
+		found = view.ByKey(entity.Consumers, field, value)
+	}
+	consumer, _ := found.(*entity.Consumer)
+	return consumer
+}

@@ -1,0 +1,173 @@
+package kit
+
+import (
+	"slices"
+	"strings"
+
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const (
+	// maxSubscriptions bounds the event handlers of a worker.
+	maxSubscriptions = 4096
+	// maxEvents bounds the events that wait for delivery, and maxEventSize each one's bytes.
+	maxEvents    = 4096
+	maxEventSize = 256 << 10
+)
+
+// subscription is a call of kong.worker_events.register. "" matches any source or name.
+type subscription struct {
+	origin
+	source, name string
+	fn           *glua.LFunction
+}
+
+type event struct {
+	source, name, workspace string
+	sender                  int
+	// data makes the payload on the VM that receives it.
+	data func(c call) glua.LValue
+	// only is the one VM that gets the event; nil means all.
+	only *lua.Machine
+}
+
+func eventMethods() map[string]method {
+	return map[string]method{
+		"register": subscribe, "register_weak": subscribe,
+		"unregister": func(c call) int {
+			w, gone := workerOf(lua.RunOf(c.LState)), c.subscriptions()
+			before := len(w.subscriptions)
+			w.subscriptions = slices.DeleteFunc(slices.Clone(w.subscriptions), func(s subscription) bool {
+				return slices.ContainsFunc(gone, func(g subscription) bool { return g.fn == s.fn && g.source == s.source && g.name == s.name })
+			})
+			return c.giveBool(len(w.subscriptions) < before)
+		},
+		// A fourth argument asks that only one worker handles the event.
+		"post":       func(c call) int { return c.post(c.ToBool(4)) },
+		"post_local": func(c call) int { return c.post(true) },
+		"poll":       func(c call) int { return c.give("done") },
+	}
+}
+
+// clusterEventMethods do what they do on a data plane of Kong, which has no database to carry events.
+func clusterEventMethods() map[string]method {
+	accept := func(c call) int { return c.giveBool(true) }
+	return map[string]method{"subscribe": accept, "broadcast": accept}
+}
+
+// subscriptions reads the arguments handler, source and any number of event names.
+func (c call) subscriptions() (list []subscription) {
+	for i := 3; i <= max(c.GetTop(), 3); i++ {
+		list = append(list, subscription{c.s.origin(), strings.Trim(c.ToString(2), "*"), strings.Trim(c.ToString(i), "*"), c.CheckFunction(1)})
+	}
+	return list
+}
+
+func subscribe(c call) int {
+	w := workerOf(lua.RunOf(c.LState))
+	if len(w.subscriptions) >= maxSubscriptions {
+		c.errorf("too many event handlers: the limit is %d", maxSubscriptions)
+	}
+	c.k.subscribed.Store(true)
+	w.subscriptions = append(w.subscriptions, c.subscriptions()...)
+	return c.giveBool(true)
+}
+
+func (c call) post(local bool) int {
+	m, k := lua.RunOf(c.LState).Machine(), c.k
+	data, size := c.freeze(c.Get(3))
+	if data == nil || size > maxEventSize {
+		return c.fail("the event's data is too large or cannot be serialized")
+	}
+	e := event{source: c.CheckString(1), name: c.CheckString(2), workspace: c.s.origin().workspace, sender: m.ID}
+	e.data = func(c call) glua.LValue { return c.thaw(data) }
+	if local {
+		e.only = m
+	}
+	select {
+	case k.eventQueue() <- e:
+		return c.giveBool(true)
+	default:
+		return c.fail("queue overflow")
+	}
+}
+
+// startEvents starts the goroutine that delivers posted events in order.
+func (k *kit) startEvents() chan<- event {
+	queue := make(chan event, maxEvents)
+	k.background.start(func() {
+		for {
+			select {
+			case e := <-queue:
+				k.deliver(e)
+			case <-k.background.exiting:
+				return
+			}
+		}
+	})
+	return queue
+}
+
+// deliver calls the handlers of events. Sandboxed code gets only those of its own workspace.
+func (k *kit) deliver(events ...event) {
+	for id := range k.pool.Size() {
+		var subscriptions []subscription
+		m, _ := k.pool.Run(k.pool.Machine(id), nil, func(r *lua.Run) error {
+			k.startWorker(r)
+			subscriptions = workerOf(r).subscriptions
+			return nil
+		})
+		for _, e := range events {
+			for _, sub := range subscriptions {
+				if !sub.matches(e) || e.only != nil && e.only != m {
+					continue
+				}
+				s := origin{sub.scope, sub.installed, e.workspace}.session("timer")
+				_, _ = k.pool.Run(m, s, k.detached(s, func(l *glua.LState) { // detached logs
+					invoke(l, sub.fn, e.data(call{l, s, k}), glua.LString(e.name), glua.LString(e.source), glua.LNumber(e.sender))
+				}))
+			}
+		}
+	}
+}
+
+func (s subscription) matches(e event) bool {
+	return (s.source == "" || s.source == e.source) && (s.name == "" || s.name == e.name) && (s.installed || s.workspace == e.workspace)
+}
+
+// announce delivers the events that Kong posts for a changed entity.
+func (k *kit) announce(change Change, cacheKeys []string) {
+	kind, operation := change.Def.Kind(), "update"
+	payload := schema.Object{"schema": schema.Object{"name": kind}, "entity": change.New}
+	switch {
+	case change.Old == nil:
+		operation = "create"
+	case change.New == nil:
+		operation, payload["entity"] = "delete", change.Old
+	default:
+		payload["old_entity"] = change.Old
+	}
+	payload["operation"] = operation
+	data := func(c call) glua.LValue {
+		t := c.CreateTable(0, len(payload))
+		for name, member := range payload {
+			t.RawSetString(name, c.value(member))
+		}
+		return t
+	}
+	events := []event{{source: "dao:crud", name: operation, data: data}, {source: "crud", name: kind, data: data}, {source: "crud", name: kind + ":" + operation, data: data}}
+	channel := "mlcache:invalidations:kong_db_cache"
+	if slices.Contains([]string{"certificates", "plugins", "routes", "services", "snis", "targets", "upstreams"}, kind) {
+		channel = "mlcache:invalidations:kong_core_db_cache"
+	}
+	for _, key := range cacheKeys {
+		events = append(events, event{source: "mlcache", name: channel, data: func(call) glua.LValue { return glua.LString(key) }})
+	}
+	for i := range events {
+		events[i].workspace = change.Workspace
+	}
+	k.deliver(events...)
+}

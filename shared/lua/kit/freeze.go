@@ -1,0 +1,67 @@
+package kit
+
+import (
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+)
+
+// valueSize is what each value of a frozen table counts as, in bytes, beside the text of strings.
+const valueSize = 80
+
+// freeze copies a value out of its VM, so that others can thaw it, and estimates its size. The
+// copy is nil for a value with functions, userdata or cycles.
+func (c call) freeze(v glua.LValue) (frozen glua.LValue, size int) {
+	ok := true
+	open := map[*glua.LTable]bool{}
+	var walk func(v glua.LValue) glua.LValue
+	walk = func(v glua.LValue) glua.LValue {
+		lua.RunOf(c.LState).Work(c.LState, 4)
+		lua.RunOf(c.LState).Alloc(c.LState, valueSize)
+		size += valueSize
+		switch v := v.(type) {
+		case *glua.LNilType, glua.LBool, glua.LNumber:
+		case glua.LString:
+			size += len(v)
+		case *glua.LTable:
+			if open[v] || len(open) > maxDepth {
+				ok = false
+				return v
+			}
+			open[v] = true
+			defer delete(open, v)
+			t := copyTable(c.LState, v, walk)
+			t.Metatable = glua.LBool(lua.IsArray(c.LState, v))
+			return t
+		default:
+			ok = ok && (v == lua.Null() || v == lua.EmptyArray())
+		}
+		return v
+	}
+	if frozen = walk(v); !ok {
+		return nil, size
+	}
+	return frozen, size
+}
+
+// thaw copies a frozen value into the VM.
+func (c call) thaw(frozen glua.LValue) glua.LValue {
+	lua.RunOf(c.LState).Alloc(c.LState, valueSize)
+	from, ok := frozen.(*glua.LTable)
+	if !ok {
+		return frozen
+	}
+	t := copyTable(c.LState, from, c.thaw)
+	if from.Metatable == glua.LTrue {
+		lua.MarkArray(c.LState, t)
+	}
+	return t
+}
+
+func copyTable(l *glua.LState, from *glua.LTable, convert func(glua.LValue) glua.LValue) *glua.LTable {
+	t := l.CreateTable(from.Len(), 1)
+	for key, v := from.Next(glua.LNil); key != glua.LNil; key, v = from.Next(key) {
+		t.RawSet(convert(key), convert(v))
+	}
+	return t
+}

@@ -1,0 +1,176 @@
+package kit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Handler runs the handler.lua of an installed plugin with one config. It is safe for concurrent use.
+type Handler struct {
+	kit    *kit
+	scope  *Scope
+	config []byte
+	// bindings are indexed by the ID of the VM.
+	bindings []atomic.Pointer[binding]
+}
+
+// binding is the module and the config table on one VM. The table is the same for all requests,
+// because plugins use it as a key and cache values in it.
+type binding struct {
+	machine        *lua.Machine
+	module, config glua.LValue
+}
+
+// NewHandler makes the handler of a config, which is a JSON object.
+func NewHandler(env pdk.Env, plugin string, config []byte) *Handler {
+	h := &Handler{
+		kit: kitOf(env.Lua()), scope: &Scope{Plugin: plugin, ID: env.PluginID()}, config: config,
+		bindings: make([]atomic.Pointer[binding], env.Lua().Size()),
+	}
+	h.kit.handlers.add(h)
+	env.Go(func(ctx context.Context) {
+		<-ctx.Done()
+		h.kit.handlers.remove(h)
+	})
+	return h
+}
+
+func (h *Handler) bound(m *lua.Machine) *binding {
+	if b := h.bindings[m.ID].Load(); b != nil && b.machine == m {
+		return b
+	}
+	return nil
+}
+
+func (h *Handler) bind(l *glua.LState) *binding {
+	m := lua.RunOf(l).Machine()
+	if b := h.bound(m); b != nil {
+		return b
+	}
+	config, err := lua.DecodeJSON(l, h.config)
+	if err != nil {
+		l.RaiseError("decode config: %s", err)
+	}
+	if lookup := h.kit.o.Schema; lookup != nil {
+		if s, ok := lookup(h.scope.Plugin); ok {
+			indexSets(l, s.Field("config"), config)
+		}
+	}
+	l.SetField(config, "__key__", glua.LString("plugins:"+h.scope.Plugin+":"+h.scope.ID))
+	b := &binding{m, lua.Require(l, PluginModule(h.scope.Plugin, "handler")), config}
+	h.bindings[m.ID].Store(b)
+	return b
+}
+
+// indexSets makes set[member] true for the members of each set in a config, as Kong does.
+func indexSets(l *glua.LState, f *schema.Field, v glua.LValue) {
+	t, ok := v.(*glua.LTable)
+	if !ok || f == nil {
+		return
+	}
+	for i := range f.Fields {
+		indexSets(l, &f.Fields[i], t.RawGetString(f.Fields[i].Name))
+	}
+	members := l.CreateTable(0, 1)
+	t.ForEach(func(_, member glua.LValue) {
+		indexSets(l, cmp.Or(f.Elements, f.Values), member)
+		if f.Type == schema.Set && member.Type() == glua.LTString {
+			members.RawSet(member, member)
+		}
+	})
+	if f.Type == schema.Set && t.Len() > 0 {
+		t.Metatable = l.CreateTable(0, 1)
+		l.SetField(t.Metatable, "__index", members)
+	}
+}
+
+// Phase returns the function that runs one phase. For the body filter, use Filter.
+func (h *Handler) Phase(phase Phase) func(x *pdk.Exchange) error {
+	name := phase.String()
+	return func(x *pdk.Exchange) error {
+		return onMachine(h.kit.pool, x, func(s *session, r *lua.Run) error {
+			if err := h.call(s, r, phase, name); err != nil {
+				return err
+			}
+			s.takeGroups()
+			if phase == Access && s.ctx != nil {
+				call{r.State(), s, h.kit}.takeConsumer()
+			}
+			return s.answer(r)
+		})
+	}
+}
+
+// Filter runs body_filter over a piece of the response and returns what is sent on.
+func (h *Handler) Filter(x *pdk.Exchange, kept *Collected, piece []byte, last bool) ([]byte, error) {
+	if kept.ended {
+		return nil, nil
+	}
+	err := onMachine(h.kit.pool, x, func(s *session, r *lua.Run) (err error) {
+		piece, kept.ended, err = s.filter(kept, piece, last, func() error { return h.call(s, r, BodyFilter, "body_filter") })
+		return err
+	})
+	return piece, err
+}
+
+func (h *Handler) call(s *session, r *lua.Run, phase Phase, name string) (err error) {
+	h.kit.startWorker(r)
+	s.phase, s.plugin, s.installed = phase, h.scope, true
+	defer func() { s.installed = false }()
+	b := h.bound(r.Machine())
+	if b == nil {
+		if b, err = h.bindProtected(r); b == nil {
+			return traced(r, cmp.Or(err, errors.New("the handler exited while it was loaded")))
+		}
+	}
+	if _, err := r.Apply(r.State().GetField(b.module, name), b.module, b.config); err != nil {
+		return traced(r, err)
+	}
+	return nil
+}
+
+func (h *Handler) bindProtected(r *lua.Run) (b *binding, err error) {
+	err = r.Do(func(l *glua.LState) { b = h.bind(l) })
+	return b, err
+}
+
+// handlerSet holds the handlers that exist, by the id of their config. An id has two while its
+// config is being replaced.
+type handlerSet struct {
+	mu   sync.Mutex
+	byID map[string][]*Handler
+}
+
+func (set *handlerSet) add(h *Handler) {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	set.byID[h.scope.ID] = append(set.byID[h.scope.ID], h)
+}
+
+func (set *handlerSet) remove(h *Handler) {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	id := h.scope.ID
+	if set.byID[id] = slices.DeleteFunc(set.byID[id], func(other *Handler) bool { return other == h }); len(set.byID[id]) == 0 {
+		delete(set.byID, id)
+	}
+}
+
+func (set *handlerSet) newest(id string) *Handler {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	if list := set.byID[id]; len(list) > 0 {
+		return list[len(list)-1]
+	}
+	return nil
+}

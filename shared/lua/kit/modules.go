@@ -1,0 +1,82 @@
+package kit
+
+import (
+	"maps"
+	"slices"
+
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/lua/resty"
+)
+
+// NewLoader returns a loader of the bundled modules and of those that the templates lead to.
+func NewLoader(path, cpath []string) *lua.Loader {
+	return &lua.Loader{Path: path, CPath: cpath, Bundled: resty.Sources()}
+}
+
+// IsNative reports whether a module is written in Go, so that no loader needs to find it.
+func IsNative(name string) bool { return lua.IsStandard(name) || new(kit).allModules()[name] != nil }
+
+func (k *kit) allModules() map[string]glua.LGFunction {
+	all := modules()
+	maps.Copy(all, resty.Modules())
+	maps.Copy(all, k.o.Modules)
+	all["sluice.node"] = func(l *glua.LState) int {
+		t := l.NewTable()
+		k.library(l, t, internalMethods())
+		return lua.Return(l, t)
+	}
+	return all
+}
+
+// internalMethods are what the bundled Lua modules need of the node.
+func internalMethods() map[string]method {
+	return map[string]method{
+		"find": daoFind, "cache_key": daoCacheKey, "compile": compileUntrusted,
+		"sandboxed": func(c call) int { return c.giveBool(c.s.Sandboxed()) },
+		"workspace": func(c call) int { return c.give(c.s.x.Workspace) },
+		"finally":   func(c call) int { c.s.finally = c.CheckFunction(1); return 0 },
+	}
+}
+
+// compileUntrusted makes a function that has the rights of a pre-function, whoever calls it.
+func compileUntrusted(c call) int {
+	fn, err := lua.LoadUntrusted(c.LState, c.CheckString(1))
+	if err != nil {
+		return c.fail(err.Error())
+	}
+	if globals, ok := c.Get(2).(*glua.LTable); ok {
+		globals.ForEach(fn.Env.RawSet)
+	}
+	return lua.Return(c.LState, c.NewFunction(c.k.wrap(func(c call) int {
+		defer func(installed bool) { c.s.installed = installed }(c.s.installed)
+		c.s.installed = false
+		c.Insert(fn, 1)
+		c.Call(c.GetTop()-1, glua.MultRet)
+		return c.GetTop()
+	})))
+}
+
+// allowsNetwork reports whether the operator lets sandboxed code use a network module.
+func allowsNetwork(sandbox lua.Sandbox) bool {
+	return sandbox.Mode == lua.On || slices.ContainsFunc(sandbox.Requires, func(name string) bool {
+		return slices.Contains([]string{"ngx.socket", "resty.http", "resty.redis", "socket", "socket.http", "ssl.https"}, name)
+	})
+}
+
+var _ resty.Caller = (*session)(nil)
+
+// Sandboxed implements resty.Caller.
+func (s *session) Sandboxed() bool { return !s.installed }
+
+// Namespace implements resty.Caller. Installed plugins share theirs with the default workspace.
+func (s *session) Namespace() string {
+	if s.installed {
+		return ""
+	}
+	return s.x.Workspace
+}
+
+// Sockets implements resty.Caller.
+func (s *session) Sockets() *resty.Sockets { return &s.sockets }

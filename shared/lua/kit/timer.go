@@ -1,0 +1,203 @@
+package kit
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+)
+
+const (
+	// maxTimers bounds the pending and running timers of a node.
+	maxTimers = 16384
+	// maxSleep bounds the total that one request may sleep, so that a loop around ngx.sleep ends.
+	maxSleep = time.Minute
+	// shutdownGrace is how long timers may flush their data when the node stops.
+	shutdownGrace = 3 * time.Second
+)
+
+// background owns the goroutines of timers and events.
+type background struct {
+	pending, running atomic.Int64
+	exiting          chan struct{}
+	work             sync.WaitGroup
+
+	mu     sync.Mutex
+	closed bool
+}
+
+// start runs fn in a goroutine, unless the node is stopping.
+func (b *background) start(fn func()) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.closed {
+		b.work.Go(fn)
+	}
+	return !b.closed
+}
+
+func (b *background) isExiting() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.closed
+}
+
+// StopTimers fires the pending timers of a pool as premature, and refuses new ones.
+func StopTimers(pool *lua.Pool) {
+	b := &kitOf(pool).background
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.closed {
+		b.closed = true
+		close(b.exiting)
+	}
+}
+
+// Close stops the timers of a pool, waits briefly for them, and closes its connections.
+func Close(pool *lua.Pool) {
+	StopTimers(pool)
+	k := kitOf(pool)
+	kill := time.AfterFunc(shutdownGrace, pool.Close)
+	k.background.work.Wait()
+	kill.Stop()
+	pool.Close()
+	k.resty.Close()
+}
+
+func timerMethods() map[string]method {
+	return map[string]method{
+		"at":            func(c call) int { return c.startTimer(false) },
+		"every":         func(c call) int { return c.startTimer(true) },
+		"pending_count": func(c call) int { return c.giveNumber(float64(c.k.background.pending.Load())) },
+		"running_count": func(c call) int { return c.giveNumber(float64(c.k.background.running.Load())) },
+	}
+}
+
+// timer is a call of ngx.timer.at or ngx.timer.every. It runs on the VM that made it.
+type timer struct {
+	origin
+	machine *lua.Machine
+	delay   time.Duration
+	repeat  bool
+	fn      glua.LValue
+	args    []glua.LValue
+}
+
+func (c call) startTimer(repeat bool) int {
+	r, k := lua.RunOf(c.LState), c.k
+	t := &timer{c.s.origin(), r.Machine(), lua.Seconds(float64(c.CheckNumber(1))), repeat, c.CheckFunction(2), lua.Arguments(c.LState, 3)}
+	if repeat && t.delay < time.Millisecond {
+		c.errorf("delay cannot be zero")
+	}
+	if k.background.pending.Load()+k.background.running.Load() >= maxTimers {
+		return c.fail("too many pending timers")
+	}
+	held := c.CreateTable(c.GetTop(), 0) // counts what the timer refers to
+	for _, v := range lua.Arguments(c.LState, 2) {
+		held.Append(v)
+	}
+	if !k.background.start(func() { k.runTimer(t, held) }) {
+		return c.fail("process exiting")
+	}
+	k.background.pending.Add(1)
+	t.machine.Keep(held)
+	return c.giveBool(true)
+}
+
+func (k *kit) runTimer(t *timer, held *glua.LTable) {
+	b, clock := &k.background, time.NewTimer(t.delay)
+	defer clock.Stop()
+	for again := true; again; {
+		premature := false
+		select {
+		case <-clock.C:
+		case <-b.exiting:
+			premature = t.delay > 0
+		}
+		if t.machine.Retired() {
+			break // its successor has run init_worker again
+		}
+		clock.Reset(t.delay)
+		b.pending.Add(-1)
+		b.running.Add(1)
+		s := t.session("timer")
+		_, _ = k.pool.Run(t.machine, s, k.detached(s, func(l *glua.LState) { // detached logs
+			lua.RunOf(l).Background = t.installed
+			invoke(l, t.fn, append([]glua.LValue{glua.LBool(premature)}, t.args...)...)
+		}))
+		b.running.Add(-1)
+		b.pending.Add(1)
+		again = t.repeat && !premature
+	}
+	t.machine.Lock()
+	defer t.machine.Unlock()
+	b.pending.Add(-1)
+	t.machine.Forget(held)
+}
+
+func sleep(c call) int {
+	r, d := lua.RunOf(c.LState), lua.Seconds(float64(c.CheckNumber(1)))
+	if c.s.context == "" {
+		c.allow(hasBody | Certificate | Preread)
+	}
+	if d < 0 || d > maxSleep && !r.Background {
+		c.errorf("invalid sleep duration %s", lua.ToString(c.LState, c.Get(1)))
+	}
+	if c.s.firstSleep.IsZero() {
+		c.s.firstSleep = time.Now()
+	} else if !r.Background && time.Since(c.s.firstSleep) > maxSleep {
+		c.errorf("still sleeping after %s", maxSleep)
+	}
+	r.Work(c.LState, 100)
+	r.Sleep(d, nil)
+	return 0
+}
+
+func threadMethods() map[string]method {
+	return map[string]method{
+		"spawn": func(c call) int {
+			t := lua.RunOf(c.LState).Spawn(c.LState, c.CheckFunction(1), lua.Arguments(c.LState, 2), func(err error) {
+				c.s.log(c.k, hclog.Error, "Lua thread failed", "error", err)
+			})
+			return lua.Return(c.LState, &glua.LUserData{Value: t, Metatable: glua.LNil})
+		},
+		"wait": waitForThread,
+		"kill": func(c call) int {
+			handle := c.CheckUserData(1)
+			t, ok := handle.Value.(*lua.Thread)
+			if !ok || t.Done {
+				return c.fail("already terminated")
+			}
+			handle.Value = nil
+			t.Kill()
+			return c.giveBool(true)
+		},
+	}
+}
+
+func waitForThread(c call) int {
+	var threads []*lua.Thread
+	var handles []*glua.LUserData
+	for i := range c.GetTop() {
+		handle := c.CheckUserData(i + 1)
+		if t, ok := handle.Value.(*lua.Thread); ok {
+			threads, handles = append(threads, t), append(handles, handle)
+		}
+	}
+	if len(threads) == 0 {
+		return c.fail("already waited or killed")
+	}
+	first := lua.RunOf(c.LState).Wait(threads)
+	if first < 0 {
+		c.errorf("only the request or timer that spawned a thread can wait for it")
+	}
+	handles[first].Value = nil
+	if err := threads[first].Err; err != nil {
+		return c.giveBool(false) + c.give(err.Error())
+	}
+	return c.giveBool(true) + lua.Return(c.LState, threads[first].Results...)
+}

@@ -1,0 +1,131 @@
+package kit
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/go-hclog"
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// worker is the state of one VM, which stands for an nginx worker. The VM's lock guards it.
+type worker struct {
+	started bool
+	// subscriptions is replaced on change, so that handlers may register others.
+	subscriptions []subscription
+}
+
+func workerOf(r *lua.Run) *worker {
+	w, _ := r.Machine().Value.(*worker)
+	return w
+}
+
+// origin is the code that asked for work outside of a request. That work gets the same rights.
+type origin struct {
+	scope     *Scope
+	installed bool
+	workspace string
+}
+
+func (s *session) origin() origin { return origin{s.plugin, s.installed, strings.Clone(s.x.Workspace)} }
+
+// session returns a session without a request. name is what ngx.get_phase returns in it.
+func (o origin) session(name string) *session {
+	return &session{x: &pdk.Exchange{Workspace: o.workspace}, plugin: o.scope, installed: o.installed, context: name}
+}
+
+// detached wraps work for a session without a request: it logs a failure and releases the session.
+func (k *kit) detached(s *session, fn func(l *glua.LState)) func(r *lua.Run) error {
+	return func(r *lua.Run) error {
+		if err := r.Do(fn); err != nil && !errors.Is(err, lua.ErrKilled) {
+			s.log(k, hclog.Error, "Lua code failed", "phase", s.context, "error", traced(r, err))
+		}
+		if finally := s.finally; finally != nil {
+			s.finally = nil
+			return r.Nested(s, k.detached(s, func(l *glua.LState) { invoke(l, finally) }))
+		}
+		s.releaseLocked()
+		return nil
+	}
+}
+
+func invoke(l *glua.LState, fn glua.LValue, args ...glua.LValue) {
+	l.Push(fn)
+	l.Call(lua.Return(l, args...), 0)
+}
+
+func traced(r *lua.Run, err error) error { return fmt.Errorf("%w\n%s", err, r.Traceback()) }
+
+// startWorker runs init_worker and configure of all installed plugins, once per VM. As in Kong, a
+// failure is logged and the plugin still serves.
+func (k *kit) startWorker(r *lua.Run) {
+	w := workerOf(r)
+	if w.started {
+		return
+	}
+	w.started = true
+	for _, name := range k.o.Plugins {
+		k.callHook(r, name, "init_worker", func(*glua.LState) glua.LValue { return glua.LNil })
+	}
+	k.configure(r)
+}
+
+// configure calls each plugin's configure with all its configs, or with nil if it has none.
+func (k *kit) configure(r *lua.Run) {
+	current := k.snapshot.Load()
+	if current == nil {
+		return
+	}
+	for _, name := range k.o.Plugins {
+		k.callHook(r, name, "configure", func(l *glua.LState) glua.LValue {
+			configs := l.CreateTable(0, 0)
+			for _, config := range current.Configs(name) {
+				if h := k.handlers.newest(config.ID); h != nil {
+					configs.Append(h.bind(l).config)
+				}
+			}
+			if configs.Len() == 0 {
+				return glua.LNil
+			}
+			return configs
+		})
+	}
+}
+
+func (k *kit) callHook(r *lua.Run, plugin, hook string, argument func(l *glua.LState) glua.LValue) {
+	s := origin{scope: &Scope{Plugin: plugin}, installed: true}.session(hook)
+	_ = r.Nested(s, k.detached(s, func(l *glua.LState) { // detached logs
+		handler := lua.Require(l, PluginModule(plugin, "handler"))
+		if fn := l.GetField(handler, hook); glua.LVAsBool(fn) {
+			invoke(l, fn, handler, argument(l))
+		}
+	}))
+}
+
+func (k *kit) eachWorker(fn func(r *lua.Run)) {
+	for id := range k.pool.Size() {
+		_, _ = k.pool.Run(k.pool.Machine(id), nil, func(r *lua.Run) error { fn(r); return nil })
+	}
+}
+
+// PluginModule returns the module name of a plugin's file, such as "handler".
+func PluginModule(plugin, file string) string { return "kong.plugins." + plugin + "." + file }
+
+func kitOf(pool *lua.Pool) *kit {
+	k, _ := pool.Host().(*kit)
+	return k
+}
+
+// Inspect runs fn as code of an installed plugin outside of any request or worker, for reading
+// its modules and calling its validators. m is the VM of an earlier call, or nil.
+func Inspect(pool *lua.Pool, m *lua.Machine, plugin string, fn func(l *glua.LState)) (*lua.Machine, error) {
+	s := origin{scope: &Scope{Plugin: plugin}, installed: true}.session("init")
+	return pool.Run(m, s, func(r *lua.Run) error {
+		defer s.releaseLocked()
+		return r.Do(fn)
+	})
+}

@@ -1,0 +1,56 @@
+package ops
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// PluginConfig is the config as Kong hands it to plugins: without what is null, and with what it is
+// attached to.
+func PluginConfig(env pdk.Env, config json.RawMessage) ([]byte, error) {
+	o, err := schema.DecodeObject(config)
+	if err != nil {
+		return nil, fmt.Errorf("decode config: %w", err)
+	}
+	withoutNull(o)
+	route, service, consumer := env.Scope()
+	for key, id := range map[string]string{"__plugin_id": env.PluginID(), "route_id": route, "service_id": service, "consumer_id": consumer} {
+		if id != "" {
+			o[key] = id
+		}
+	}
+	return schema.EncodeJSON(o) //nolint:wrapcheck // it can't fail for what was JSON
+}
+
+func withoutNull(v any) {
+	switch v := v.(type) {
+	case schema.Object:
+		for key, e := range v {
+			if e == nil {
+				delete(v, key)
+			} else {
+				withoutNull(e)
+			}
+		}
+	case []any:
+		for _, e := range v {
+			withoutNull(e)
+		}
+	}
+}
+
+// BufferForResponse makes the access phase ask for a buffered response if there is a response phase.
+func BufferForResponse(p *pdk.Phases) {
+	if access := p.Access; p.Response != nil {
+		p.Access = func(x *pdk.Exchange) error {
+			x.Upstream.BufferResponse = true
+			if access == nil {
+				return nil
+			}
+			return access(x)
+		}
+	}
+}

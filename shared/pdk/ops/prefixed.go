@@ -1,0 +1,95 @@
+package ops
+
+import (
+	"encoding/base64"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// Variable returns one of nginx's variables, such as remote_addr.
+func Variable(x *pdk.Exchange, name string) (string, bool) {
+	if value := Lookup(name); value != nil {
+		return value(x)
+	}
+	return "", false
+}
+
+// basicUser is the user that credentials with the scheme Basic name, whether they are right or
+// not.
+func basicUser(credentials string) (string, bool) {
+	const scheme = "Basic "
+	if len(credentials) < len(scheme) || !pdk.EqualFold(credentials[:len(scheme)], scheme) {
+		return "", false
+	}
+	decoded, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(strings.TrimLeft(credentials[len(scheme):], " "), "="))
+	if err != nil {
+		return "", false
+	}
+	user, _, ok := strings.Cut(string(decoded), ":")
+	return user, ok && user != ""
+}
+
+// prefixed are the variables http_NAME, arg_NAME, cookie_NAME and the like, nil for others.
+func prefixed(name string) Value {
+	prefix, n, _ := strings.Cut(name, "_")
+	switch {
+	case n == "":
+	case prefix == "http":
+		n = pdk.Dashed(n)
+		return func(x *pdk.Exchange) (string, bool) { return line(x.Request.Logged(), n) }
+	case prefix == "arg":
+		return func(x *pdk.Exchange) (string, bool) {
+			for arg, rest, more := pdk.NextArg(x.Upstream.RawQuery); more; arg, rest, more = pdk.NextArg(rest) {
+				if pdk.EqualFold(arg.Name, n) {
+					return arg.Value, true
+				}
+			}
+			return "", false
+		}
+	case prefix == "cookie":
+		return func(x *pdk.Exchange) (string, bool) { return cookie(&x.Request.Header, n) }
+	}
+	for _, of := range []struct {
+		prefix string
+		header func(x *pdk.Exchange) *pdk.Header
+	}{
+		{"sent_http_", func(x *pdk.Exchange) *pdk.Header { return &x.Response.Header }},
+		{"upstream_http_", func(x *pdk.Exchange) *pdk.Header { return &x.Response.Header }},
+		{"sent_trailer_", func(x *pdk.Exchange) *pdk.Header { return &x.Response.Trailer }},
+		{"upstream_trailer_", func(x *pdk.Exchange) *pdk.Header { return &x.Response.Trailer }},
+	} {
+		if n, ok := strings.CutPrefix(name, of.prefix); ok && n != "" {
+			n = pdk.Dashed(n)
+			return func(x *pdk.Exchange) (string, bool) { return line(of.header(x), n) }
+		}
+	}
+	return nil
+}
+
+func cookie(h *pdk.Header, name string) (string, bool) {
+	for _, f := range h.Fields() {
+		if !pdk.EqualFold(f.Name, "cookie") {
+			continue
+		}
+		for part := range strings.SplitSeq(f.Value, ";") {
+			key, value, _ := strings.Cut(strings.TrimSpace(part), "=")
+			if pdk.EqualFold(key, name) {
+				return value, true
+			}
+		}
+	}
+	return "", false
+}
+
+// line is a header's value, or all of them in one.
+func line(h *pdk.Header, name string) (string, bool) {
+	if h.Count(name) < 2 {
+		return h.Get(name), h.Has(name)
+	}
+	separator := ", "
+	if name == "cookie" {
+		separator = "; "
+	}
+	return strings.Join(h.Values(nil, name), separator), true
+}
