@@ -137,7 +137,7 @@ func (d *DataPlane) open() error {
 	if d.id, err = nodeid.Load(prefix, d.s.String("node_id"), identity.NodeID(prefix), d.log); err != nil {
 		return err
 	}
-	if d.registry, err = plugins.Enabled(context.Background(), d.o.Registry, d.s.List("plugins"), d.s.PluginServers(), d.log); err != nil {
+	if d.registry, err = plugins.Load(context.Background(), d.o.Registry, d.s, d.log); err != nil {
 		return err
 	}
 	names, err := d.openPlans(d.registry)
@@ -167,7 +167,7 @@ func (d *DataPlane) openPlans(registry *plugins.Registry) (*balancer.Balancer, e
 		Settings: d.s.Vault, Own: d.s, TrustedRoots: roots,
 		EnvPrefix: d.s.String("vault_env_prefix"), FilePath: d.s.Path("vault_file_path"), Logger: d.log.Named("vault"),
 	})
-	functions, err := d.functions()
+	functions, err := d.functions(registry, kinds)
 	if err != nil {
 		return nil, err
 	}
@@ -206,6 +206,7 @@ func (d *DataPlane) openPlans(registry *plugins.Registry) (*balancer.Balancer, e
 		roots = upstreams
 	}
 	d.plans = plan.New(plan.Options{
+		Lua:             functions,
 		Filters:         d.filters,
 		VerifyUpstreams: d.s.Bool("nginx_proxy_proxy_ssl_verify"), ClientCertificate: d.shown,
 		Flavor: entity.Flavor(d.s.String("router_flavor")),

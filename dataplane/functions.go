@@ -3,36 +3,33 @@ package dataplane
 import (
 	"context"
 	"net/netip"
+	"slices"
 
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/lua/kit"
+	"github.com/sluice-gateway/sluice/shared/plugins"
 )
 
-// functions makes the machines on which functions in Lua run.
-func (d *DataPlane) functions() (*lua.Pool, error) {
-	mode, _ := lua.ParseMode(d.s.String("untrusted_lua")) // settings allow no other
+// functions makes the VMs that run Lua functions and plugins.
+func (d *DataPlane) functions(registry *plugins.Registry, kinds *entity.Kinds) (*lua.Pool, error) {
 	trusted, err := networks(d.s.List("trusted_ips"))
 	if err != nil {
 		return nil, err
 	}
-	return kit.NewPool(kit.Options{
-		Limits: lua.Limits{Instructions: d.s.Int("untrusted_lua_max_instructions"), Memory: d.s.Size("untrusted_lua_max_memory")},
-		Sandbox: lua.Sandbox{
-			Mode: mode, Requires: d.s.List("untrusted_lua_sandbox_requires"), Environment: d.s.List("untrusted_lua_sandbox_environment"),
-		},
-		NodeID: d.id, ClusterID: func() string { return d.plans.Current().Position.Lineage },
-		Trusted: func(a netip.Addr) bool {
-			for _, t := range trusted {
-				if t.Contains(a) {
-					return true
-				}
-			}
-			return false
-		},
-		Vault:    d.vaults.Get,
-		Settings: d.s.Configuration(),
-		Logger:   d.log.Named("plugin.lua"),
-	})
+	o := registry.LuaOptions()
+	o.Limits = lua.Limits{Instructions: d.s.Int("untrusted_lua_max_instructions"), Memory: d.s.Size("untrusted_lua_max_memory")}
+	o.NodeID, o.Kinds, o.Vault, o.CacheSize = d.id, kinds, d.vaults.Get, d.s.Size("mem_cache_size")
+	o.ClusterID = func() string { return d.plans.Current().Position.Lineage }
+	o.Trusted = func(a netip.Addr) bool {
+		return slices.ContainsFunc(trusted, func(network netip.Prefix) bool { return network.Contains(a) })
+	}
+	pool, err := kit.NewPool(o)
+	if err != nil {
+		return nil, err
+	}
+	d.onClose(func() error { kit.Close(pool); return nil })
+	return pool, nil
 }
 
 // watchSecrets builds again what refers to secrets that change.

@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane"
 	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
 	"github.com/sluice-gateway/sluice/shared/command"
+	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -44,8 +45,8 @@ var commands = []verb{
 	},
 	{
 		words: "check", args: []string{"FILE"}, about: "validate a settings file",
-		run: func(_ context.Context, c *call) error {
-			return command.Check(settings.ControlPlane, c.args[0], os.Environ(), c.out)
+		run: func(ctx context.Context, c *call) error {
+			return plugins.Check(ctx, c.o.Registry, settings.ControlPlane, c.args[0], os.Environ(), c.out)
 		},
 	},
 	{

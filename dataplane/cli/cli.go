@@ -80,7 +80,7 @@ func run(o Options) error {
 	case len(words) == 1 && words[0] == "reload":
 		return command.Reload(s.Path("prefix"), program, out)
 	case len(words) == 2 && words[0] == "check":
-		return command.Check(settings.DataPlane, words[1], os.Environ(), out)
+		return plugins.Check(context.Background(), o.Registry, settings.DataPlane, words[1], os.Environ(), out)
 	case len(words) == 1 && words[0] == "config":
 		_, err = io.WriteString(out, settings.Example(settings.DataPlane, program))
 		return err

@@ -128,9 +128,10 @@ func TestArrowsPointDown(t *testing.T) {
 		},
 		{
 			{"shared/plugins"},
-			{"shared/llm", "shared/pluginserver", "shared/wasm"},
+			{"shared/llm", "shared/luaplugin", "shared/pluginserver", "shared/wasm"},
 			{"shared/pdk/pdktest"},
 			{"shared/lua/kit"},
+			{"shared/lua/resty"},
 			{"shared/pdk"},
 			{"shared/entity"},
 			{"shared/lua"},

@@ -11,6 +11,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
+const notInstalled = "the setting plugins names a plugin that is not here: configurations with it are refused"
+
 // Enabled returns those plugins that the setting plugins names: "bundled" is all that are compiled
 // in, "off" none, and what is not compiled in is looked for at the plugin servers, which are asked
 // only then.
@@ -49,7 +51,9 @@ func Enabled(ctx context.Context, compiled *Registry, names []string, servers []
 		list = append(list, found...)
 	}
 	for _, name := range missing {
-		log.Warn("the setting plugins names a plugin that is not here: configurations with it are refused", "plugin", name)
+		log.Warn(notInstalled, "plugin", name, "hint", "install kong/plugins/"+name+"/handler.lua in lua_package_path")
 	}
-	return NewRegistry(list), nil
+	r := NewRegistry(list)
+	r.missing = missing
+	return r, nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -16,6 +17,8 @@ import (
 type Registry struct {
 	ordered []*pdk.Plugin
 	byName  map[string]*pdk.Plugin
+	lua     kit.Options
+	missing []string
 }
 
 // NewRegistry makes a registry. It panics when two plugins share a name, an entity or

@@ -74,13 +74,16 @@ var keys = append([]Key{
 	{Name: "nginx_admin_client_max_body_size", Kind: Size, Default: "10m", Planes: ControlPlane, Description: "Largest request body of the Admin API but for /config; 0 is any."},
 
 	// Plugins.
-	{Name: "plugins", Kind: List, Default: "bundled", Planes: BothPlanes, Description: "Plugins that configurations may use: bundled is all that come with the program, off is none, other names are those of plugin servers; the same on both planes."},
+	{Name: "plugins", Kind: List, Default: "bundled", Planes: BothPlanes, Description: "Plugins that configurations may use: bundled is all that come with the program, off is none, other names are those of Lua plugins and plugin servers; the same on both planes."},
 	{Name: "pluginserver_names", Kind: List, Planes: BothPlanes, Description: "Names of plugin servers: programs with plugins in Go, JavaScript or Python, written for Kong. Each has three settings of its own, with its name in place of xxx and _ for -."},
 	{Name: "pluginserver_xxx_socket", Kind: String, Planes: BothPlanes, Description: "Unix socket that the plugin server listens at; xxx.socket in the prefix when unset."},
 	{Name: "pluginserver_xxx_start_cmd", Kind: String, Planes: BothPlanes, Description: "Command by which a data plane runs the plugin server while a configuration needs it; when unset, /usr/local/bin/xxx if that is there, else somebody else runs it."},
 	{Name: "pluginserver_xxx_query_cmd", Kind: String, Planes: BothPlanes, Description: "Command that prints as JSON what the plugin server has, or a file that ends in .json with what it printed; when unset, /usr/local/bin/xxx -dump."},
 
 	// Functions in Lua.
+	{Name: "lua_package_path", Kind: String, Default: "./?.lua;./?/init.lua;", Planes: BothPlanes, Description: "Templates for the files of Lua plugins and modules, separated by semicolons, such as /opt/?.lua. The directories of LuaRocks and Kong's images are searched afterwards."},
+	{Name: "lua_package_cpath", Kind: String, Planes: BothPlanes, Description: "Templates for C modules. They cannot run; this path only lets error messages name them."},
+	{Name: "nginx_http_lua_shared_dict", Kind: String, Planes: BothPlanes, Description: "Dictionaries of ngx.shared as names and sizes, separated by semicolons, such as tokens 10m; locks 1m."},
 	{Name: "untrusted_lua", Kind: String, Default: "sandbox", Planes: BothPlanes, OneOf: []string{"sandbox", "on", "off"}, Description: "What functions that users write in Lua may do: what a sandbox has, all that the machine has, or not run at all; the same on both planes."},
 	{Name: "untrusted_lua_sandbox_requires", Kind: List, Planes: BothPlanes, Description: "Modules that sandboxed functions may require, such as cjson.safe."},
 	{Name: "untrusted_lua_sandbox_environment", Kind: List, Planes: BothPlanes, Description: "Globals that sandboxed functions see beside the usual ones, such as setmetatable."},

@@ -23,6 +23,8 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/router"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
+	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/wasm"
@@ -38,6 +40,8 @@ type Options struct {
 	Plugin func(name string) (*pdk.Plugin, bool)
 	// Filters are those in WebAssembly that this node has; nil has none.
 	Filters *wasm.Runtime
+	// Lua is told of each configuration before it serves; nil tells nobody.
+	Lua *lua.Pool
 	// Host and Balancer own what outlives plans.
 	Host     *pluginhost.Host
 	Balancer *balancer.Balancer
@@ -123,6 +127,9 @@ func (b *Builder) apply(ctx context.Context, u config.Update) ([]config.EntityEr
 	p := n.build(u) //nolint:contextcheck // filters live longer than the build
 	if len(n.errs) > 0 {
 		return n.refuse()
+	}
+	if b.options.Lua != nil {
+		kit.Publish(b.options.Lua, p, n.differences(p)) //nolint:contextcheck // Lua code has limits of its own
 	}
 	b.current.Store(p)
 	n.drop(p)

@@ -1,5 +1,5 @@
 // Package notation reads schemas that are written in Kong's notation as JSON, as plugin servers
-// and request-validator supply them. It refuses attributes that need Lua functions.
+// and request-validator supply them. Schemas of Lua plugins may also hold a Function or a Typedef.
 package notation
 
 import (
@@ -24,10 +24,13 @@ func Read(name string, o schema.Object) (s *schema.Schema, err error) {
 			s.Fields = r.fields("schema", v)
 		case "entity_checks":
 			s.Checks = r.checks("schema.entity_checks", v)
+		case "shorthand_fields":
+			s.Shorthands = r.shorthands("schema.shorthand_fields", v)
 		default:
 			r.fail("schema."+key, "this part of a schema can't be given as JSON")
 		}
 	}
+	showNulls(s.Fields, s.Checks)
 	if len(r.problems) > 0 {
 		slices.Sort(r.problems)
 		return nil, errors.New(strings.Join(r.problems, "; "))
@@ -86,6 +89,18 @@ func (r *reader) field(path string, v any) schema.Field {
 		return schema.Field{}
 	}
 	f := r.attributes(path, o)
+	if o["entity_checks"] != nil {
+		showNulls(f.Fields, f.Checks)
+	}
+	if check := f.Check; o["custom_validator"] != nil {
+		f.Check = func(v any) error { return check(withNulls(&f, v)) }
+	}
+	if o["default"] != nil {
+		f.Default = withLists(&f, f.Default)
+	}
+	if _, ok := o[Typedef].(schema.Field); ok {
+		return f
+	}
 	switch {
 	case o["type"] == nil:
 		r.fail(path, "missing type declaration")
@@ -102,6 +117,7 @@ func (r *reader) field(path string, v any) schema.Field {
 
 // attributes reads what is said of a field, or what a condition asks of one.
 func (r *reader) attributes(path string, o schema.Object) (f schema.Field) {
+	f, _ = o[Typedef].(schema.Field)
 	for _, key := range slices.Sorted(maps.Keys(o)) {
 		v, at := o[key], path+"."+key
 		switch key {
@@ -167,7 +183,14 @@ func (r *reader) attributes(path string, o schema.Object) (f schema.Field) {
 			for _, e := range r.list(at, v) {
 				f.MutuallyExclusiveSubsets = append(f.MutuallyExclusiveSubsets, r.texts(at, e))
 			}
-		case "examples", "generate_admin_api":
+		case "custom_validator":
+			f.Check, f.CheckName = r.function(at, v).check, ""
+		case "shorthand_fields":
+			f.Shorthands = r.shorthands(at, v)
+		case "deprecation":
+			d, _ := v.(schema.Object)
+			f.Deprecation = &schema.Deprecation{Message: r.optional(at, d["message"]), RemovalInVersion: r.optional(at, d["removal_in_version"]), OldDefault: d["old_default"]}
+		case Typedef, "examples", "generate_admin_api", "indexed", "legacy":
 		default:
 			r.plain(at, key, v, &f)
 		}
@@ -192,59 +215,6 @@ func (r *reader) plain(at, key string, v any, f *schema.Field) {
 	} else {
 		r.fail(at, "this attribute is unknown, or is a function, which JSON can't express")
 	}
-}
-
-// checks reads rules across fields.
-func (r *reader) checks(path string, v any) []schema.EntityCheck {
-	var out []schema.EntityCheck
-	for _, e := range r.list(path, v) {
-		o, _ := e.(schema.Object)
-		if len(o) != 1 {
-			r.fail(path, "each entry must be an object with one rule")
-		}
-		for name, rule := range o {
-			out = append(out, r.check(path+"."+name, name, rule))
-		}
-	}
-	return out
-}
-
-func (r *reader) check(path, name string, v any) (c schema.EntityCheck) {
-	o, _ := v.(schema.Object)
-	match := func(key string) schema.Field {
-		m, _ := o[key].(schema.Object)
-		return r.attributes(path+"."+key, m)
-	}
-	switch name {
-	case "at_least_one_of":
-		c.AtLeastOneOf = r.texts(path, v)
-	case "only_one_of":
-		c.OnlyOneOf = r.texts(path, v)
-	case "mutually_exclusive":
-		c.MutuallyExclusive = r.texts(path, v)
-	case "mutually_required":
-		c.MutuallyRequired = r.texts(path, v)
-	case "distinct":
-		c.Distinct = r.texts(path, v)
-	case "conditional":
-		c.Conditional = &schema.Conditional{
-			If: r.text(path+".if_field", o["if_field"]), IfMatch: match("if_match"),
-			Then: r.text(path+".then_field", o["then_field"]), ThenMatch: match("then_match"), ThenErr: r.optional(path+".then_err", o["then_err"]),
-		}
-	case "conditional_at_least_one_of":
-		c.ConditionalAtLeastOneOf = &schema.ConditionalAtLeastOneOf{
-			If: r.text(path+".if_field", o["if_field"]), IfMatch: match("if_match"),
-			ThenAtLeastOneOf: r.texts(path+".then_at_least_one_of", o["then_at_least_one_of"]), ThenErr: r.optional(path+".then_err", o["then_err"]),
-		}
-		if o["else_match"] != nil {
-			c.ConditionalAtLeastOneOf.ElseMatch = new(match("else_match"))
-			c.ConditionalAtLeastOneOf.ElseAtLeastOneOf = r.texts(path+".else_then_at_least_one_of", o["else_then_at_least_one_of"])
-			c.ConditionalAtLeastOneOf.ElseErr = r.optional(path+".else_then_err", o["else_then_err"])
-		}
-	default:
-		r.fail(path, "this rule is unknown, or is a function, which JSON can't express")
-	}
-	return c
 }
 
 func (r *reader) text(path string, v any) string {

@@ -1,0 +1,90 @@
+package plan
+
+import (
+	"cmp"
+	"iter"
+	"reflect"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/lua/kit"
+)
+
+var _ kit.Snapshot = (*Plan)(nil)
+
+// Select implements kit.Snapshot.
+func (p *Plan) Select(def *entity.Def, workspace, field, value string) (entities []any, indexed bool) {
+	t := p.tables[def.Kind()]
+	if t == nil {
+		return nil, true
+	}
+	if !def.Schema.Workspaceable {
+		workspace = ""
+	}
+	named := func(c column) bool { return c.name == field }
+	indexed = true
+	switch {
+	case field == "id":
+		entities = []any{p.byID(def, workspace, value)}
+	case slices.ContainsFunc(t.shape.keys, named):
+		entities = []any{p.byKey(def, workspace, field, value)}
+	case slices.ContainsFunc(t.shape.refs, named):
+		for _, e := range p.ByForeign(def, field, value) {
+			entities = append(entities, p.byID(def, workspace, t.shape.id.text(e)))
+		}
+	default:
+		indexed = false
+		for id, e := range t.byID.All {
+			if of, _ := t.spaces.Get(id); of == workspace {
+				entities = append(entities, e.value)
+			}
+		}
+		sortByID(entities, t.shape.id)
+	}
+	return slices.DeleteFunc(entities, func(e any) bool { return e == nil }), indexed
+}
+
+// differences yields the entities in which the next plan differs from the one that serves.
+func (n *building) differences(next *Plan) iter.Seq[kit.Change] {
+	return func(yield func(kit.Change) bool) {
+		for _, def := range n.b.options.Kinds.All() {
+			before, after := n.old.tables[def.Kind()], next.tables[def.Kind()]
+			if before == after {
+				continue
+			}
+			var ids []string
+			for _, c := range n.changes[def.Kind()] {
+				ids = append(ids, c.id)
+			}
+			if n.whole && before != nil {
+				for id := range before.byID.All {
+					if e, _ := after.lookup(id); e == nil {
+						ids = append(ids, id)
+					}
+				}
+			}
+			for _, id := range ids {
+				old, oldWorkspace := before.lookup(id)
+				current, workspace := after.lookup(id)
+				if old != nil && current != nil && oldWorkspace != workspace { // moved: each workspace sees its half
+					if !yield(kit.Change{Def: def, Workspace: oldWorkspace, Old: old}) {
+						return
+					}
+					old, oldWorkspace = nil, ""
+				}
+				if !reflect.DeepEqual(old, current) && !yield(kit.Change{Def: def, Workspace: cmp.Or(workspace, oldWorkspace), Old: old, New: current}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (t *table) lookup(id string) (value any, workspace string) {
+	if t == nil {
+		return nil, ""
+	}
+	e, _ := t.byID.Get(id)
+	workspace, _ = t.spaces.Get(id)
+	return e.value, workspace
+}

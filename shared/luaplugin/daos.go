@@ -1,0 +1,137 @@
+package luaplugin
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/schema/notation"
+)
+
+// daoAttributes are the parts of an entity's definition beside its fields and checks.
+type daoAttributes struct {
+	Name          string   `json:"name"`
+	PrimaryKey    []string `json:"primary_key"`
+	EndpointKey   string   `json:"endpoint_key"`
+	CacheKey      []string `json:"cache_key"`
+	AdminName     string   `json:"admin_api_name"`
+	NestedName    string   `json:"admin_api_nested_name"`
+	GenerateAdmin bool     `json:"generate_admin_api"`
+	Export        bool     `json:"db_export"`
+	Workspaceable bool     `json:"workspaceable"`
+	TTL           bool     `json:"ttl"`
+}
+
+var kindName = regexp.MustCompile(`^[A-Za-z][\w-]*$`)
+
+// readDAOs reads a list of entities, or the table by name that older plugins return.
+func readDAOs(daos any) (defs []*entity.Def, err error) {
+	list, _ := daos.([]any)
+	byName, _ := daos.(schema.Object)
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		list = append(list, byName[name])
+	}
+	for _, dao := range list {
+		o, _ := dao.(schema.Object)
+		s, err := readDAO(maps.Clone(o))
+		if err != nil {
+			return nil, fmt.Errorf("entity %v: %w", o["name"], err)
+		}
+		row := rowType(s)
+		defs = append(defs, &entity.Def{Schema: s, New: func() any { return reflect.New(row).Interface() }})
+	}
+	return defs, nil
+}
+
+func readDAO(o schema.Object) (*schema.Schema, error) {
+	attributes := schema.Object{}
+	for f := range reflect.TypeFor[daoAttributes]().Fields() {
+		name := f.Tag.Get("json")
+		attributes[name] = o[name]
+		delete(o, name)
+	}
+	a := daoAttributes{GenerateAdmin: true, Export: true}
+	if err := schema.Into(attributes, &a); err != nil {
+		return nil, err
+	}
+	if !kindName.MatchString(a.Name) || len(a.PrimaryKey) == 0 {
+		return nil, errors.New("expected a name and a primary_key")
+	}
+	for _, name := range []string{"dao", "transformations", "subschema_key"} {
+		if o[name] != nil {
+			return nil, fmt.Errorf("%s is %s", name, schema.MsgUnsupported)
+		}
+	}
+	read, err := notation.Read(a.Name, o)
+	if err != nil {
+		return nil, err
+	}
+	s := &schema.Schema{
+		Name: a.Name, PrimaryKey: []string{"id"}, EndpointKey: a.EndpointKey, CacheKey: a.CacheKey,
+		AdminName: a.AdminName, AdminNestedName: a.NestedName, NoAdmin: !a.GenerateAdmin, NotExported: !a.Export,
+		Workspaceable: a.Workspaceable, TTL: a.TTL, Fields: slices.Clone(read.Fields), Checks: read.Checks, Shorthands: read.Shorthands,
+	}
+	for _, name := range slices.Concat(a.PrimaryKey, a.CacheKey, strings.Fields(a.EndpointKey)) {
+		if s.Field(name) == nil {
+			return nil, fmt.Errorf("the key %q is not a field", name)
+		}
+	}
+	for _, f := range s.Fields {
+		// What belongs to a workspace's entity must not be visible in the other workspaces.
+		s.Workspaceable = s.Workspaceable || f.Type == schema.Foreign
+	}
+	return s, surrogateKey(s, a.PrimaryKey)
+}
+
+// surrogateKey adds the UUID that the store needs to an entity with another primary key, which
+// becomes a unique key.
+func surrogateKey(s *schema.Schema, primary []string) error {
+	if id := s.Field("id"); id == nil {
+		s.Fields = append(s.Fields, schema.ID())
+	} else if !id.UUID {
+		return fmt.Errorf("an id that is not a UUID is %s", schema.MsgUnsupported)
+	}
+	if slices.Equal(primary, s.PrimaryKey) {
+		return nil
+	}
+	s.CacheKey = primary
+	for _, name := range primary {
+		f := s.Field(name)
+		f.Required, f.NotRequired = true, false
+		if len(primary) == 1 && f.Type == schema.String {
+			f.Unique, s.EndpointKey = true, cmp.Or(s.EndpointKey, name)
+		}
+	}
+	return nil
+}
+
+// rowType returns the struct that data planes decode an entity into. They index its keys and
+// references by reflection.
+func rowType(s *schema.Schema) reflect.Type {
+	var columns []reflect.StructField
+	add := func(name string, t reflect.Type) {
+		columns = append(columns, reflect.StructField{Name: fmt.Sprint("F", len(columns)), Type: t, Tag: reflect.StructTag(fmt.Sprintf("json:%q", name))})
+	}
+	for _, f := range s.Fields {
+		switch {
+		case f.Type == schema.Foreign:
+			add(f.Name, reflect.TypeFor[*entity.Ref]())
+		case f.Type == schema.String && (f.Unique || f.Name == "id" || f.Name == s.EndpointKey):
+			add(f.Name, reflect.TypeFor[string]())
+		default:
+			add(f.Name, reflect.TypeFor[json.RawMessage]())
+		}
+	}
+	if s.TTL && s.Field(schema.ExpiresAt) == nil {
+		add(schema.ExpiresAt, reflect.TypeFor[*float64]())
+	}
+	return reflect.StructOf(columns)
+}

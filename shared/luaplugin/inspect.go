@@ -1,0 +1,116 @@
+package luaplugin
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/lua/kit"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+// Problem is a module that cannot run.
+type Problem struct {
+	// Plugin is "" for an entry of untrusted_lua_sandbox_requires.
+	Plugin string
+	// File and Line locate the call of require; File is "" if there is none.
+	File           string
+	Line           int
+	Module, Reason string
+	// Fatal is false if the plugin may work without the module.
+	Fatal bool
+}
+
+func (p Problem) Error() string {
+	where := "untrusted_lua_sandbox_requires"
+	if p.Plugin != "" {
+		where = fmt.Sprintf("plugin %q", p.Plugin)
+	}
+	if p.File != "" {
+		where += fmt.Sprintf(": %s:%d", p.File, p.Line)
+	}
+	return fmt.Sprintf("%s: module '%s' cannot run: %s", where, p.Module, p.Reason)
+}
+
+// Inspect reports the modules that the named plugins and untrusted_lua_sandbox_requires need and
+// that cannot run. It reads their files and runs none of them.
+func Inspect(s *settings.Settings, names []string) []Problem { return inspect(searchOptions(s), names) }
+
+func inspect(o kit.Options, names []string) (problems []Problem) {
+	for _, name := range names {
+		walk := walker{options: o, seen: map[string]bool{}}
+		roots := []string{kit.PluginModule(name, "handler")}
+		if Installed(o, name) {
+			roots = append(roots, kit.PluginModule(name, "schema"))
+		}
+		if hasFile(o, name, "daos") {
+			roots = append(roots, kit.PluginModule(name, "daos"))
+		}
+		for _, module := range o.Loader.Loaded() {
+			if _, err := o.Loader.Find(module); err == nil && strings.HasPrefix(module, kit.PluginModule(name, "")) {
+				roots = append(roots, module)
+			}
+		}
+		for _, module := range roots {
+			walk.visit(Problem{Plugin: name, Module: module, Fatal: true}, true)
+		}
+		problems = append(problems, walk.problems...)
+		if hasFile(o, name, "api") {
+			problems = append(problems, Problem{Plugin: name, Module: kit.PluginModule(name, "api"), Reason: "custom Admin API endpoints are not supported"})
+		}
+	}
+	if o.Sandbox.Mode != lua.Sandboxed {
+		return problems
+	}
+	walk := walker{options: o, seen: map[string]bool{}}
+	for _, module := range o.Sandbox.Requires {
+		walk.visit(Problem{Module: module, Fatal: true}, true)
+	}
+	return append(problems, walk.problems...)
+}
+
+// walker follows calls of require depth-first.
+type walker struct {
+	options kit.Options
+	// seen tells for each visited module whether it is certainly needed.
+	seen     map[string]bool
+	problems []Problem
+}
+
+// visit checks the module of p. own is set if the plugin itself requires it, and not a library:
+// libraries test for the FFI before they use it, while a plugin's conditions depend on traffic.
+func (w *walker) visit(p Problem, own bool) {
+	if needed, ok := w.seen[p.Module]; ok && (needed || !p.Fatal) || kit.IsNative(p.Module) || w.options.Modules[p.Module] != nil {
+		return
+	}
+	var dependencies []lua.Dependency
+	file, err := w.options.Loader.Find(p.Module)
+	if file != "" {
+		w.seen[p.Module] = p.Fatal
+		dependencies, err = lua.Dependencies(file)
+	}
+	if err != nil {
+		missing := errors.Is(err, lua.ErrNoModule)
+		p.Reason, p.Fatal = err.Error(), p.Fatal || own && !missing
+		if missing && slices.Contains(w.options.Loader.Loaded(), p.Module) {
+			return // found through package.path
+		}
+		w.problems = append(w.problems, p)
+	}
+	for _, d := range dependencies {
+		next := Problem{Plugin: p.Plugin, File: file, Line: d.Line, Module: d.Module, Fatal: p.Fatal && !d.Conditional}
+		w.visit(next, strings.HasPrefix(p.Module, "kong.plugins."))
+	}
+}
+
+func fatal(problems []Problem) error {
+	var errs []error
+	for _, p := range problems {
+		if p.Fatal {
+			errs = append(errs, p)
+		}
+	}
+	return errors.Join(errs...)
+}

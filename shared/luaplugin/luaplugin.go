@@ -1,0 +1,138 @@
+// Package luaplugin turns Kong plugins that are installed as Lua files into pdk.Plugin values: it
+// finds them, reports the modules that cannot run, and reads schema.lua and daos.lua. Their phases
+// run in shared/lua/kit. It refuses plugins that need LuaJIT's FFI or C modules.
+package luaplugin
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/lua/kit"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
+)
+
+// Installed reports whether a plugin's handler.lua is on the path of o.
+func Installed(o kit.Options, name string) bool { return hasFile(o, name, "handler") }
+
+func hasFile(o kit.Options, plugin, file string) bool {
+	_, err := o.Loader.Find(kit.PluginModule(plugin, file))
+	return err == nil
+}
+
+// Load reads installed plugins. It runs the top level of their modules in a VM of its own, which
+// later runs their validators. Nodes need a pool with the Loader and Modules of o.
+func Load(o kit.Options, names []string) ([]*pdk.Plugin, error) {
+	o.Machines = 1
+	pool, err := kit.NewPool(o)
+	if err != nil {
+		return nil, err
+	}
+	kit.StopTimers(pool)
+	var list []*pdk.Plugin
+	for _, name := range names {
+		p, err := (&source{options: o, pool: pool, name: name}).load()
+		if err != nil {
+			return nil, cmp.Or(fatal(inspect(o, names)), fmt.Errorf("load plugin %q: %w", name, err))
+		}
+		list = append(list, p)
+	}
+	problems := inspect(o, names) // after loading, to include the modules whose names were computed
+	for _, problem := range problems {
+		if !problem.Fatal && o.Logger != nil {
+			o.Logger.Warn("a part of a Lua plugin cannot run", "error", problem)
+		}
+	}
+	return list, fatal(problems)
+}
+
+// source reads the modules of one plugin.
+type source struct {
+	options kit.Options
+	pool    *lua.Pool
+	machine *lua.Machine
+	name    string
+}
+
+func (s *source) load() (p *pdk.Plugin, err error) {
+	p = &pdk.Plugin{Name: s.name}
+	var phases []kit.Phase
+	var definition, daos any
+	s.machine, err = kit.Inspect(s.pool, nil, s.name, func(l *glua.LState) {
+		handler := s.require(l, "handler")
+		priority, ok := l.GetField(handler, "PRIORITY").(glua.LNumber)
+		if !ok {
+			l.Error(glua.LString("handler.lua: PRIORITY must be a number"), 0)
+		}
+		p.Priority, p.Version = int(priority), glua.LVAsString(l.GetField(handler, "VERSION"))
+		for phase := kit.Phase(1); phase != 0; phase <<= 1 {
+			if glua.LVAsBool(l.GetField(handler, phase.String())) {
+				phases = append(phases, phase)
+			}
+		}
+		definition = s.fromLua(l, s.require(l, "schema"), 0)
+		if hasFile(s.options, s.name, "daos") {
+			daos = s.fromLua(l, s.require(l, "daos"), 0)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	if p.Schema, err = readSchema(s.name, definition); err != nil {
+		return nil, fmt.Errorf("schema.lua: %w", err)
+	}
+	if p.Entities, err = readDAOs(daos); err != nil {
+		return nil, fmt.Errorf("daos.lua: %w", err)
+	}
+	p.Build = func(env pdk.Env, config json.RawMessage) (pdk.Phases, error) {
+		return build(env, s.name, phases, config)
+	}
+	return p, nil
+}
+
+func (s *source) require(l *glua.LState, file string) glua.LValue {
+	module := lua.Require(l, kit.PluginModule(s.name, file))
+	if module.Type() != glua.LTTable {
+		l.Error(glua.LString(file+".lua must return a table"), 0)
+	}
+	return module
+}
+
+func build(env pdk.Env, name string, phases []kit.Phase, config []byte) (p pdk.Phases, err error) {
+	if env.Validating() {
+		return p, nil // the schema has checked the config
+	}
+	if config, err = ops.PluginConfig(env, config); err != nil {
+		return p, err
+	}
+	h := kit.NewHandler(env, name, config)
+	var log func(x *pdk.Exchange) error
+	for phase, into := range map[kit.Phase]*func(x *pdk.Exchange) error{
+		kit.Certificate: &p.Certificate, kit.Rewrite: &p.Rewrite, kit.Access: &p.Access, kit.Preread: &p.Preread,
+		kit.Response: &p.Response, kit.HeaderFilter: &p.HeaderFilter, kit.Log: &log,
+	} {
+		if slices.Contains(phases, phase) {
+			*into = h.Phase(phase)
+		}
+	}
+	if slices.Contains(phases, kit.BodyFilter) {
+		slot := env.Slot()
+		p.BodyFilter = func(x *pdk.Exchange, piece []byte, last bool) ([]byte, error) {
+			return h.Filter(x, kit.CollectedIn(x, slot), piece, last)
+		}
+	}
+	if log != nil {
+		p.Log = func(x *pdk.Exchange) {
+			if err := log(x); err != nil {
+				env.Logger().Error("plugin failed", "phase", "log", "plugin_id", env.PluginID(), "error", err)
+			}
+		}
+	}
+	ops.BufferForResponse(&p)
+	return p, nil
+}

@@ -1,0 +1,158 @@
+package luaplugin_test
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/lua/kit"
+	"github.com/sluice-gateway/sluice/shared/luaplugin"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+type files = map[string]string
+
+// install writes the files of the plugin "mine" and returns settings that find them.
+func install(t testing.TB, content files, args ...string) *settings.Settings {
+	t.Helper()
+	root := t.TempDir()
+	dir := filepath.Join(root, "kong/plugins/mine")
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		t.Fatal(err)
+	}
+	all := files{"handler.lua": "return {PRIORITY = 1}", "schema.lua": `return {fields = {{config = {type = "record", fields = {}}}}}`}
+	maps.Copy(all, content)
+	for name, text := range all {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	args = append([]string{"--lua_package_path", root + "/?.lua;testdata/?.lua", "--nginx_http_lua_shared_dict", "small 4k; lua_shared_dict big 1m"}, args...)
+	s, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Args: args})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func load(s *settings.Settings) (*pdk.Plugin, kit.Options, error) {
+	o, err := luaplugin.Options(s)
+	if err != nil {
+		return nil, o, err
+	}
+	list, err := luaplugin.Load(o, []string{"mine"})
+	if err != nil {
+		return nil, o, err
+	}
+	return list[0], o, nil
+}
+
+// start returns the plugin and a node that runs it.
+func start(t testing.TB, content files, args ...string) pdktest.Options {
+	t.Helper()
+	p, o, err := load(install(t, content, args...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.Plugins, o.Machines, o.Limits = []string{"mine"}, 2, lua.Limits{Instructions: 2_000_000, Memory: 8 << 20}
+	node := pdktest.NewNode(t).WithLua(t, o)
+	t.Cleanup(func() { kit.Close(node.Lua()) })
+	return pdktest.Options{Plugin: p, Node: node, Config: "{}"}
+}
+
+func access(code string) files {
+	return files{"handler.lua": "return {PRIORITY = 1, access = function(self, conf) " + code + "\nend}"}
+}
+
+func wantError(t *testing.T, err error, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if err == nil || !strings.Contains(err.Error(), part) {
+			t.Errorf("got error %v, want one with %q", err, part)
+		}
+	}
+}
+
+func TestRefusedAtLoad(t *testing.T) {
+	for want, content := range map[string]files{
+		"handler.lua:1: module 'ffi' cannot run": access(`if conf.x then require "ffi" end`),
+		"deep.lua:2: module 'ffi' cannot run":    {"handler.lua": `require("kong.plugins.mine." .. "deep") return {PRIORITY = 1}`, "deep.lua": "return function()\nrequire('ffi') end"},
+		"C modules are not supported":            {"handler.lua": `require "kong.plugins.mine.fast"`, "fast.so": ""},
+		"module 'absent' cannot run":             access(`require "absent"`),
+		"handler.lua:1: unexpected symbol":       {"handler.lua": "return = 1"},
+		"must return a table":                    {"handler.lua": ""},
+		"PRIORITY":                               {"handler.lua": "return {}"},
+		"loop loading":                           {"handler.lua": `require "kong.plugins.mine.handler"`},
+		"schema.config.colour":                   {"schema.lua": `return {fields = {{config = {type = "record", fields = {}, colour = 1}}}}`},
+		`the key "x" is not a field`:             {"daos.lua": `return {{name = "things", primary_key = {"x"}, fields = {}}}`},
+	} {
+		_, _, err := load(install(t, content))
+		wantError(t, err, `plugin "mine"`, want)
+	}
+	_, _, err := load(install(t, nil, "--untrusted_lua_sandbox_requires", "resty.http,resty.absent"))
+	wantError(t, err, "untrusted_lua_sandbox_requires: module 'resty.absent'")
+	_, _, err = load(install(t, nil, "--nginx_http_lua_shared_dict", "sizeless"))
+	wantError(t, err, `nginx_http_lua_shared_dict: got "sizeless"`)
+
+	guarded := access(`pcall(require, "ffi") pcall(function() require "ffi" end) -- require "ffi"`)
+	guarded["handler.lua"] = "\ufeff#!/bin/lua\r\n" + guarded["handler.lua"]
+	if problems := luaplugin.Inspect(install(t, guarded), []string{"mine"}); len(problems) > 0 {
+		t.Errorf("optional modules are reported: %v", problems)
+	}
+}
+
+func TestSchema(t *testing.T) {
+	p := start(t, files{"schema.lua": `local typedefs = require "kong.db.schema.typedefs"
+	return {name = "other", fields = {{consumer = typedefs.no_consumer}, {config = {type = "record", fields = {
+		{port = typedefs.port {default = 80}},
+		{list = {type = "array", elements = typedefs.header_name, default = {}}},
+		{nested = {type = "record", fields = {{n = {type = "number", default = 1.5, between = {0, math.huge}}}}}},
+		{word = {type = "string", custom_validator = function(v) assert(v ~= "throw", "thrown") return v ~= "bad", "is a bad word" end}},
+	}, shorthand_fields = {{old = {type = "integer", func = function(v) return {port = v} end}}}}}},
+	entity_checks = {{custom_entity_check = {field_sources = {"config"}, fn = function(e)
+		return e.config.port ~= 13 or e.config.word ~= ngx.null, "13 needs a word" end}}}}`}).Plugin
+	for config, want := range map[string]string{
+		`{}`: `{"list":[],"nested":{"n":1.5},"port":80}`, `{"old":81}`: `"port":81`, `{"port":13,"word":"x"}`: `"port":13`,
+		`{"port":70000}`: "between 0 and 65535", `{"list":["a b"]}`: "bad header name", `{"word":"bad"}`: "config.word: is a bad word",
+		`{"word":"throw"}`: "thrown", `{"port":13}`: "13 needs a word",
+	} {
+		if got, err := pdktest.Config(p, config); !strings.Contains(fmt.Sprint(string(got), err), want) {
+			t.Errorf("%s: got %s, %v, want %s", config, got, err, want)
+		}
+	}
+}
+
+func TestFailuresEndOnlyTheirRequest(t *testing.T) {
+	for code, want := range map[string]string{
+		`error("boom")`:     "handler.lua:1: boom",
+		`while true do end`: "more instructions",
+		`return pcall(function() while true do end end)`:                        "more instructions",
+		`ngx.thread.spawn(function() ngx.sleep(0) while true do end end)`:       "more instructions",
+		`local t = {} while true do t[#t + 1] = ("x"):rep(1e5) end`:             "more memory",
+		`while true do self[#self + 1] = ("x"):rep(1e5) end`:                    "more memory",
+		`return kong.cache:get("k", nil, function() return ("x"):rep(1e8) end)`: "more memory",
+	} {
+		p := pdktest.Build(t, start(t, access(`if kong.request.get_path() == "/bad" then `+code+` end`)))
+		r := p.Do(pdktest.Request{Path: "/bad"})
+		if wantError(t, r.Err, want); r.Status != 500 || r.Called {
+			t.Errorf("%s: got status %d, upstream called: %v", code, r.Status, r.Called)
+		}
+		if r := p.Do(pdktest.Request{Path: "/good"}); r.Err != nil || !r.Called {
+			t.Errorf("%s: the next request failed: %v", code, r.Err)
+		}
+	}
+}
+
+func TestExitInThread(t *testing.T) {
+	p := pdktest.Build(t, start(t, access(`ngx.thread.spawn(ngx.sleep, 59)
+		ngx.thread.spawn(function() ngx.sleep(0) kong.response.exit(403) end) ngx.sleep(59) error("not reached")`)))
+	if r := p.Do(pdktest.Request{Path: "/"}); r.Status != 403 || r.Called {
+		t.Errorf("got %d, %v, want 403", r.Status, r.Err)
+	}
+}

@@ -1,0 +1,81 @@
+package luaplugin
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/lua/kit"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+// Where LuaRocks, Kong's images and Debian install modules. They are searched after the settings.
+var (
+	moduleDirectories = []string{
+		"/usr/local/share/lua/5.1", "/usr/local/openresty/site/lualib", "/usr/local/openresty/lualib",
+		"/usr/local/openresty/luajit/share/lua/5.1", "/usr/share/lua/5.1",
+	}
+	cModuleTemplates = []string{
+		"/usr/local/lib/lua/5.1/?.so", "/usr/lib/lua/5.1/?.so",
+		"/usr/lib/x86_64-linux-gnu/lua/5.1/?.so", "/usr/lib/aarch64-linux-gnu/lua/5.1/?.so",
+	}
+)
+
+// Options returns the options of a Lua pool that follow from the settings of either plane.
+func Options(s *settings.Settings) (o kit.Options, err error) {
+	o = searchOptions(s)
+	o.Settings = s.Configuration()
+	if o.Dictionaries, err = dictionaries(s.String("nginx_http_lua_shared_dict")); err != nil {
+		return o, err
+	}
+	o.Roots, err = s.TrustedRoots()
+	return o, err
+}
+
+func searchOptions(s *settings.Settings) kit.Options {
+	path, directories := templates(s.String("lua_package_path")+";"+os.Getenv("LUA_PATH")), moduleDirectories
+	if home, err := os.UserHomeDir(); err == nil {
+		directories = append([]string{filepath.Join(home, ".luarocks/share/lua/5.1")}, directories...)
+	}
+	for _, directory := range directories {
+		path = append(path, directory+"/?.lua", directory+"/?/init.lua")
+	}
+	mode, _ := lua.ParseMode(s.String("untrusted_lua")) // settings allow no other
+	return kit.Options{
+		Loader:  kit.NewLoader(path, append(templates(s.String("lua_package_cpath")), cModuleTemplates...)),
+		Modules: schemaModules(),
+		Sandbox: lua.Sandbox{Mode: mode, Requires: s.List("untrusted_lua_sandbox_requires"), Environment: s.List("untrusted_lua_sandbox_environment")},
+	}
+}
+
+func templates(path string) (list []string) {
+	for template := range strings.SplitSeq(path, ";") {
+		if strings.Contains(template, "?") {
+			list = append(list, strings.TrimSpace(template))
+		}
+	}
+	return list
+}
+
+// dictionaryPattern also takes the repeated directive with which Kong users declare several.
+var dictionaryPattern = regexp.MustCompile(`^(?:lua_shared_dict\s+)?(\S+)\s+([1-9]\d{0,8})([kKmMgG]?)$`)
+
+func dictionaries(setting string) (map[string]int64, error) {
+	sizes := map[string]int64{}
+	for entry := range strings.SplitSeq(strings.ReplaceAll(setting, ",", ";"), ";") {
+		if entry = strings.TrimSpace(entry); entry == "" {
+			continue
+		}
+		m := dictionaryPattern.FindStringSubmatch(entry)
+		if m == nil {
+			return nil, fmt.Errorf(`nginx_http_lua_shared_dict: got %q, expected a name and a size such as "tokens 10m"`, entry)
+		}
+		size, _ := strconv.ParseInt(m[2], 10, 64) // at most nine digits
+		sizes[m[1]] = size << map[string]int{"k": 10, "m": 20, "g": 30}[strings.ToLower(m[3])]
+	}
+	return sizes, nil
+}

@@ -1,0 +1,22 @@
+local port, password = ...
+local client = require("resty.redis"):new()
+
+assert(client:connect("127.0.0.1", port))
+assert(client:auth(password))
+eq("OK a\r\nb true", client:set("k", "a\r\nb"), client:get("k"), client:get("absent") == ngx.null)
+eq("false ERR value is not an integer or out of range", client:incr("k"))
+client:init_pipeline()
+client:hmset("h", { field = 1 })
+client:incr("h")
+client:hgetall("h")
+local replies = assert(client:commit_pipeline())
+eq("OK false 1", replies[1], replies[2][1], client:array_to_hash(replies[3]).field)
+eq("1 1 1", client:set_keepalive(), client:connect("127.0.0.1", port), client:get_reused_times())
+
+local publisher = require("resty.redis"):new()
+assert(publisher:connect("127.0.0.1", port))
+assert(publisher:auth(password))
+assert(client:subscribe("news"))
+publisher:publish("news", "one")
+publisher:publish("news", "two")
+eq("one two", client:read_reply()[3], client:read_reply()[3])

@@ -1,0 +1,33 @@
+local dict = ngx.shared.small
+eq("true nil false", dict:set("a", "x", 0, 7))
+eq("x 7", dict:get("a"))
+eq("false exists false", dict:add("a", 1))
+eq("nil not a number", dict:incr("a", 1))
+eq("5 nil false", dict:incr("n", 2, 3))
+eq("nil bad value type", dict:set("t", {}))
+eq("1 2 l r nil", dict:rpush("q", "r"), dict:lpush("q", "l"), dict:lpop("q"), dict:rpop("q"), dict:lpop("q"))
+eq("false no memory false", dict:safe_set("large", ("x"):rep(3900)))
+eq("true nil true", dict:set("large", ("x"):rep(3900)))
+eq("large", unpack(dict:get_keys()))
+dict:set("large", 1, 0.001)
+ngx.sleep(0.002)
+eq("nil 1 nil true", dict:get("large"), dict:get_stale("large"))
+eq("1 4096", dict:flush_expired(), dict:free_space())
+
+local lru = require("resty.lrucache").new(2)
+lru:set("a", 1)
+lru:set("b", 2)
+lru:get("a")
+lru:set("c", 3)
+eq("c a", unpack(lru:get_keys()))
+
+local lock = require "resty.lock"
+local first, second = lock:new("big"), lock:new("big", { timeout = 0.002 })
+eq("0 nil timeout", first:lock("k"), second:lock("k"))
+eq("1 0", first:unlock(), second:lock("k"))
+
+eq("nil down", kong.cache:get("k", nil, function() return nil, "down" end))
+eq("1 1", kong.cache:get("k", nil, tostring, 1), kong.cache:get("k", nil, tostring, 2))
+eq("0 nil 1", kong.cache:probe("k"))
+kong.cache:invalidate("k")
+eq("2 nil", kong.cache:get("k", nil, function() kong.cache:invalidate("k") return 2 end), kong.cache:probe("k"))

@@ -1,0 +1,116 @@
+package plugins
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/command"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/lua/kit"
+	"github.com/sluice-gateway/sluice/shared/luaplugin"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+// Load is Enabled with the Lua plugins that are installed. It fails if one of them, or an entry of
+// untrusted_lua_sandbox_requires, cannot run.
+func Load(ctx context.Context, compiled *Registry, s *settings.Settings, log hclog.Logger) (*Registry, error) {
+	return load(ctx, compiled, s, s.PluginServers(), log)
+}
+
+func load(ctx context.Context, compiled *Registry, s *settings.Settings, servers []settings.PluginServer, log hclog.Logger) (*Registry, error) {
+	o, err := luaplugin.Options(s)
+	if err != nil {
+		return nil, err
+	}
+	o.Logger = log.Named("plugin.lua")
+	var installed, others []string
+	names := s.List("plugins")
+	for _, name := range names {
+		if names[0] == "off" || compiled.ByName(name) != nil || !luaplugin.Installed(o, name) {
+			others = append(others, name)
+		} else if !slices.Contains(installed, name) {
+			installed = append(installed, name)
+		}
+	}
+	custom, err := luaplugin.Load(o, installed) //nolint:contextcheck // Lua code has limits of its own
+	if err != nil {
+		return nil, err
+	}
+	enabled, err := Enabled(ctx, compiled, others, servers, log)
+	if err != nil {
+		return nil, err
+	}
+	r, err := enabled.with(custom)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(custom, ByPriority)
+	for _, p := range custom {
+		o.Plugins = append(o.Plugins, p.Name)
+	}
+	o.Schema = r.Schema
+	r.lua = o
+	return r, nil
+}
+
+// with returns a copy with more plugins. The conflicts that NewRegistry and NewKinds panic for are
+// errors here, because installed files cause them.
+func (r *Registry) with(custom []*pdk.Plugin) (out *Registry, err error) {
+	defer func() {
+		if conflict := recover(); conflict != nil {
+			out, err = nil, fmt.Errorf("load Lua plugins: %v", conflict)
+		}
+	}()
+	out = NewRegistry(slices.Concat(r.ordered, custom))
+	out.missing = r.missing
+	for _, p := range custom {
+		for _, def := range p.Entities {
+			kinds := entity.NewKinds(entity.Options{Plugins: out.Schema, Extra: out.Entities()})
+			for _, f := range def.Schema.Fields {
+				if f.Reference != "" && kinds.ByKind(f.Reference) == nil {
+					return nil, fmt.Errorf("load plugin %q: daos.lua: %s.%s refers to the unknown entity %q", p.Name, def.Kind(), f.Name, f.Reference)
+				}
+			}
+		}
+	}
+	return out, nil
+}
+
+// LuaOptions returns the options of a pool that runs the Lua plugins of a registry from Load.
+func (r *Registry) LuaOptions() kit.Options { return r.lua }
+
+// ExplainMissing rewords the error for unknown plugins if the setting plugins names some that were
+// not found, so that it does not tell users to add what is there. Call it before kinds is in use.
+func (r *Registry) ExplainMissing(kinds *entity.Kinds) {
+	if len(r.missing) > 0 {
+		kinds.ByKind("plugins").Schema.SubschemaError = "plugin '%s' not enabled or not installed; listed in 'plugins' but not found in 'lua_package_path' or at a plugin server: " +
+			strings.ReplaceAll(strings.Join(r.missing, ", "), "%", "%%")
+	}
+}
+
+// Check is command.Check that also loads the Lua plugins and modules that the file names. A nil
+// registry means Bundled.
+func Check(ctx context.Context, compiled *Registry, plane settings.Plane, file string, environ []string, out io.Writer) error {
+	s, err := settings.Load(settings.Options{Plane: plane, Args: []string{"--conf=" + file}, Environ: environ})
+	if err != nil {
+		return fmt.Errorf("check: %w", err)
+	}
+	log := hclog.New(&hclog.LoggerOptions{
+		Output: out, Level: hclog.Warn, DisableTime: true,
+		// Plugin servers are not started to ask for their plugins.
+		Exclude: func(_ hclog.Level, message string, _ ...any) bool {
+			return message == notInstalled && len(s.PluginServers()) > 0
+		},
+	})
+	if _, err := load(ctx, cmp.Or(compiled, Bundled()), s, nil, log); err != nil {
+		return fmt.Errorf("check: %w", err)
+	}
+	return command.Check(plane, file, environ, out)
+}

@@ -1,0 +1,142 @@
+package notation
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Typedef is the attribute whose value, a schema.Field, the other attributes refine.
+const Typedef = "__typedef"
+
+// Function stands for a Lua function in a schema: a validator, which returns why it refuses a
+// value, or a shorthand, which returns the fields that a value stands for.
+type Function func(value any) (any, error)
+
+func (r *reader) function(path string, v any) Function {
+	fn, ok := v.(Function)
+	if !ok {
+		r.fail(path, "this attribute is unknown, or is a function, which JSON can't express")
+	}
+	return fn
+}
+
+func (fn Function) check(value any) error {
+	_, err := fn(value)
+	return err
+}
+
+func (r *reader) customCheck(path string, o schema.Object) schema.EntityCheck {
+	fn, ok := o["fn"].(Function)
+	if !ok {
+		r.fail(path, "this rule is unknown, or is a function, which JSON can't express")
+		return schema.EntityCheck{}
+	}
+	return schema.EntityCheck{
+		Fields: r.texts(path+".field_sources", o["field_sources"]), Func: func(o schema.Object) error { return fn.check(o) },
+		RunWithMissing: o["run_with_missing_fields"] == true, RunWithInvalid: o["run_with_invalid_fields"] == true,
+	}
+}
+
+func (r *reader) exclusiveSets(path string, o schema.Object) schema.EntityCheck {
+	first, second := r.texts(path+".set1", o["set1"]), r.texts(path+".set2", o["set2"])
+	return schema.EntityCheck{Fields: slices.Concat(first, second), RunWithMissing: true, Func: func(o schema.Object) error {
+		set := func(names []string) string {
+			return strings.Join(slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+				v := schema.Get(o, name)
+				list, isList := v.([]any)
+				return v == nil || v == "" || isList && len(list) == 0
+			}), "', '")
+		}
+		if a, b := set(first), set(second); a != "" && b != "" {
+			return fmt.Errorf("these sets are mutually exclusive: ('%s'), ('%s')", a, b)
+		}
+		return nil
+	}}
+}
+
+func (r *reader) shorthands(path string, v any) (out []schema.Shorthand) {
+	for _, e := range r.list(path, v) {
+		entry, _ := e.(schema.Object)
+		for name, definition := range entry {
+			o, _ := definition.(schema.Object)
+			o, at := maps.Clone(o), path+"."+name
+			fn, back := r.function(at+".func", o["func"]), o["translate_backwards"]
+			delete(o, "func")
+			delete(o, "translate_backwards")
+			s := schema.Shorthand{Field: r.field(at, o).Named(name), Expand: func(value any) (schema.Object, error) {
+				result, err := fn(value)
+				fields, _ := result.(schema.Object)
+				return fields, err
+			}}
+			if back != nil {
+				source := strings.Join(r.texts(at+".translate_backwards", back), ".")
+				s.Translate = func(record schema.Object) any { return schema.Get(record, source) }
+			}
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+// withLists turns the empty objects in a default into lists where the field wants one: Lua writes
+// both as {}.
+func withLists(f *schema.Field, v any) any {
+	if f == nil {
+		return v
+	}
+	switch v := v.(type) {
+	case []any:
+		for i := range v {
+			v[i] = withLists(f.Elements, v[i])
+		}
+	case schema.Object:
+		if len(v) == 0 && f.Elements != nil {
+			return []any{}
+		}
+		for name := range v {
+			member := f.Values
+			if at := slices.IndexFunc(f.Fields, func(m schema.Field) bool { return m.Name == name }); at >= 0 {
+				member = &f.Fields[at]
+			}
+			v[name] = withLists(member, v[name])
+		}
+	}
+	return v
+}
+
+// showNulls makes the functions among checks see unset fields as null, as they do in Kong.
+func showNulls(fields []schema.Field, checks []schema.EntityCheck) {
+	for i, c := range checks {
+		if c.Func != nil {
+			checks[i].Func = func(o schema.Object) error { return c.Func(recordWithNulls(fields, o)) }
+		}
+	}
+}
+
+func recordWithNulls(fields []schema.Field, o schema.Object) schema.Object {
+	out := schema.Object{}
+	maps.Copy(out, o)
+	for i := range fields {
+		out[fields[i].Name] = withNulls(&fields[i], o[fields[i].Name])
+	}
+	return out
+}
+
+func withNulls(f *schema.Field, v any) any {
+	if o, ok := v.(schema.Object); ok {
+		return recordWithNulls(f.Fields, o)
+	}
+	list, ok := v.([]any)
+	if !ok || f.Elements == nil {
+		return v
+	}
+	out := make([]any, len(list))
+	for i, element := range list {
+		out[i] = withNulls(f.Elements, element)
+	}
+	return out
+}
