@@ -14,7 +14,7 @@ import (
 // their keys. Its transient field "snis" stands for rows of the kind "snis".
 var Certificates = &Def{
 	New: func() any { return new(Certificate) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(certificatesDescriptions, &schema.Schema{
 		Name:          "certificates",
 		PrimaryKey:    []string{"id"},
 		Workspaceable: true,
@@ -38,7 +38,7 @@ var Certificates = &Def{
 			},
 			{Fields: []string{"cert", "cert_alt"}, FuncName: "different_types", Func: differentTypes},
 		},
-	},
+	}),
 }
 
 func transientSNIs() schema.Field {
@@ -93,7 +93,7 @@ func differentTypes(o schema.Object) error {
 // SNIs is the kind "snis": which certificate a server name gets.
 var SNIs = &Def{
 	New: func() any { return new(SNI) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(snisDescriptions, &schema.Schema{
 		Name:          "snis",
 		PrimaryKey:    []string{"id"},
 		EndpointKey:   "name",
@@ -107,7 +107,7 @@ var SNIs = &Def{
 			// Kong's rows go with their certificate through its snis list.
 			schema.ForeignTo("certificates", "").Named("certificate").AsRequired(),
 		},
-	},
+	}),
 }
 
 func uniqueEverywhere(f schema.Field) schema.Field {
@@ -118,7 +118,7 @@ func uniqueEverywhere(f schema.Field) schema.Field {
 // CACertificates is the kind "ca_certificates": whom the gateway trusts.
 var CACertificates = &Def{
 	New: func() any { return new(CACertificate) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(caCertificatesDescriptions, &schema.Schema{
 		Name:       "ca_certificates",
 		PrimaryKey: []string{"id"},
 		Fields: []schema.Field{
@@ -140,7 +140,7 @@ var CACertificates = &Def{
 			o["cert_digest"] = hex.EncodeToString(digest[:])
 			return nil
 		},
-	},
+	}),
 }
 
 func checkCA(o schema.Object) error {

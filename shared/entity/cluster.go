@@ -13,7 +13,7 @@ type Parameter struct {
 var Parameters = &Def{
 	New:    func() any { return new(Parameter) },
 	Hidden: true,
-	Schema: &schema.Schema{
+	Schema: schema.Describe(parametersDescriptions, &schema.Schema{
 		Name:        "parameters",
 		PrimaryKey:  []string{"key"},
 		EndpointKey: "key",
@@ -25,7 +25,7 @@ var Parameters = &Def{
 			{Name: "key", Type: schema.String, Required: true, Unique: true},
 			{Name: "value", Type: schema.String, Required: true},
 		},
-	},
+	}),
 }
 
 // DataPlane is a typed clustering_data_planes entity: what the control plane knows
@@ -54,7 +54,7 @@ type CertDetails struct {
 var ClusteringDataPlanes = &Def{
 	New:    func() any { return new(DataPlane) },
 	Hidden: true,
-	Schema: &schema.Schema{
+	Schema: schema.Describe(clusteringDataPlanesDescriptions, &schema.Schema{
 		Name:        "clustering_data_planes",
 		PrimaryKey:  []string{"id"},
 		NoAdmin:     true,
@@ -83,5 +83,5 @@ var ClusteringDataPlanes = &Def{
 				Named("cert_details").AsRequired(),
 			schema.SetOf(schema.Field{Type: schema.String}).Named("rpc_capabilities"),
 		},
-	},
+	}),
 }

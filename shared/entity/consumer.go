@@ -17,7 +17,7 @@ type Consumer struct {
 // Consumers is the kind "consumers": who calls.
 var Consumers = &Def{
 	New: func() any { return new(Consumer) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(consumersDescriptions, &schema.Schema{
 		Name:          "consumers",
 		PrimaryKey:    []string{"id"},
 		EndpointKey:   "username",
@@ -31,5 +31,5 @@ var Consumers = &Def{
 			schema.Tags(),
 		},
 		Checks: []schema.EntityCheck{{AtLeastOneOf: []string{"custom_id", "username"}}},
-	},
+	}),
 }

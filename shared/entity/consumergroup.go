@@ -15,7 +15,7 @@ type ConsumerGroup struct {
 // beyond Kong's open edition, in the shape of its documentation.
 var ConsumerGroups = &Def{
 	New: func() any { return new(ConsumerGroup) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(consumerGroupsDescriptions, &schema.Schema{
 		Name:          "consumer_groups",
 		PrimaryKey:    []string{"id"},
 		EndpointKey:   "name",
@@ -27,7 +27,7 @@ var ConsumerGroups = &Def{
 			schema.Name().Named("name").AsUnique().AsRequired(),
 			schema.Tags(),
 		},
-	},
+	}),
 }
 
 // GroupMember is a typed consumer_group_consumers entity: a consumer in a group.
@@ -43,7 +43,7 @@ type GroupMember struct {
 // as consumers of a group and groups of a consumer.
 var GroupMembers = &Def{
 	New: func() any { return new(GroupMember) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(consumerGroupConsumersDescriptions, &schema.Schema{
 		Name:          "consumer_group_consumers",
 		PrimaryKey:    []string{"id"},
 		CacheKey:      []string{"consumer", "consumer_group"},
@@ -56,5 +56,5 @@ var GroupMembers = &Def{
 			schema.ForeignTo("consumers", "cascade").Named("consumer").AsRequired(),
 			schema.ForeignTo("consumer_groups", "cascade").Named("consumer_group").AsRequired(),
 		},
-	},
+	}),
 }

@@ -45,7 +45,7 @@ func FilterChains(r FilterRules) *Def {
 	}
 	return &Def{
 		New: func() any { return new(FilterChain) },
-		Schema: &schema.Schema{
+		Schema: schema.Describe(filterChainsDescriptions, &schema.Schema{
 			Name:          "filter_chains",
 			PrimaryKey:    []string{"id"},
 			EndpointKey:   "name",
@@ -73,7 +73,7 @@ func FilterChains(r FilterRules) *Def {
 					return nil
 				}},
 			},
-		},
+		}),
 	}
 }
 

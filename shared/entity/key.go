@@ -44,7 +44,7 @@ type KeySet struct {
 // KeySets is the kind "key_sets".
 var KeySets = &Def{
 	New: func() any { return new(KeySet) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(keySetsDescriptions, &schema.Schema{
 		Name:          "key_sets",
 		PrimaryKey:    []string{"id"},
 		EndpointKey:   "name",
@@ -57,13 +57,13 @@ var KeySets = &Def{
 			schema.CreatedAt(),
 			schema.UpdatedAt(),
 		},
-	},
+	}),
 }
 
 // Keys is the kind "keys".
 var Keys = &Def{
 	New: func() any { return new(Key) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(keysDescriptions, &schema.Schema{
 		Name:          "keys",
 		PrimaryKey:    []string{"id"},
 		EndpointKey:   "name",
@@ -87,7 +87,7 @@ var Keys = &Def{
 			{Fields: []string{"jwk", "pem", "kid"}, FuncName: "jwk", Func: checkJWK},
 		},
 		Transform: checkThumbprint,
-	},
+	}),
 }
 
 func pemPair() schema.Field {

@@ -39,7 +39,7 @@ func orderingField(lookup func(name string) (*schema.Schema, bool)) schema.Field
 		side("before", "Plugins that run after this one, by phase."),
 		side("after", "Plugins that run before this one, by phase."),
 	).Named("ordering")
-	f.Extra, f.Description = true, "Where the plugin runs among the others, in place of its priority."
+	f.Extra, f.Description = true, "Execution order relative to other plugins. Overrides the priority."
 	return f
 }
 
@@ -47,7 +47,7 @@ func orderingField(lookup func(name string) (*schema.Schema, bool)) schema.Field
 func conditionField(compile func(expression string, protocols []string) error) schema.Field {
 	return schema.Field{
 		Name: "condition", Type: schema.String, Extra: true,
-		Description: "Expression in the language of routes: the plugin runs for requests for which it is true.",
+		Description: "Route expression that a request must match for the plugin to run.",
 		Check: func(v any) error {
 			text, ok := v.(string)
 			if !ok || compile == nil {

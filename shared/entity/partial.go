@@ -94,7 +94,7 @@ func Partials(lookup func(name string) (*schema.Schema, bool)) *Def {
 	kind.Immutable = true
 	return &Def{
 		New: func() any { return new(Partial) },
-		Schema: &schema.Schema{
+		Schema: schema.Describe(partialsDescriptions, &schema.Schema{
 			Name:          "partials",
 			PrimaryKey:    []string{"id"},
 			EndpointKey:   "name",
@@ -111,7 +111,7 @@ func Partials(lookup func(name string) (*schema.Schema, bool)) *Def {
 			SubschemaKey:   "type",
 			Subschema:      func(name string) (*schema.Schema, bool) { return types[name], types[name] != nil },
 			SubschemaError: "'%s' is " + schema.MsgUnsupported + "; expected one of: redis-ce, redis-ee, model",
-		},
+		}),
 	}
 }
 

@@ -39,7 +39,7 @@ func Plugins(lookup func(name string) (*schema.Schema, bool), compile func(expre
 	}
 	return &Def{
 		New: func() any { return new(Plugin) },
-		Schema: &schema.Schema{
+		Schema: schema.Describe(pluginsDescriptions, &schema.Schema{
 			Name:          "plugins",
 			PrimaryKey:    []string{"id"},
 			EndpointKey:   "instance_name",
@@ -68,7 +68,7 @@ func Plugins(lookup func(name string) (*schema.Schema, bool), compile func(expre
 			SubschemaKey:   "name",
 			Subschema:      lookup,
 			SubschemaError: "plugin '%s' not enabled; add it to the 'plugins' configuration property",
-		},
+		}),
 	}
 }
 

@@ -87,7 +87,7 @@ func Routes(flavor Flavor, expression func(expression string, protocols []string
 			schema.Field{Name: "priority", Type: schema.Integer, Required: true, Default: 0, Between: []float64{0, 1<<46 - 1}},
 		)
 	}
-	return &Def{Schema: s, New: func() any { return new(Route) }}
+	return &Def{Schema: schema.Describe(routesDescriptions, s), New: func() any { return new(Route) }}
 }
 
 func routeProtocols() schema.Field {

@@ -53,7 +53,7 @@ func (s *Service) Scheme() string {
 // Services is the kind "services": what requests are sent to.
 var Services = &Def{
 	New: func() any { return new(Service) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(servicesDescriptions, &schema.Schema{
 		Name:          "services",
 		PrimaryKey:    []string{"id"},
 		EndpointKey:   "name",
@@ -96,7 +96,7 @@ var Services = &Def{
 		Shorthands: []schema.Shorthand{
 			{Field: schema.Field{Name: "url", Type: schema.String}, Expand: expandURL},
 		},
-	},
+	}),
 }
 
 // stated spells out the least length of strings, which /schemas/services does.

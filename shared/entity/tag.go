@@ -14,7 +14,7 @@ type Tag struct {
 var Tags = &Def{
 	New:    func() any { return new(Tag) },
 	Hidden: true,
-	Schema: &schema.Schema{
+	Schema: schema.Describe(tagsDescriptions, &schema.Schema{
 		Name:        "tags",
 		PrimaryKey:  []string{"tag"},
 		EndpointKey: "tag",
@@ -24,5 +24,5 @@ var Tags = &Def{
 			{Name: "entity_name", Type: schema.String, Required: true},
 			{Name: "entity_id", Type: schema.String, UUID: true, Auto: true, Required: true},
 		},
-	},
+	}),
 }

@@ -22,7 +22,7 @@ type Target struct {
 // Targets is the kind "targets": the machines behind an upstream.
 var Targets = &Def{
 	New: func() any { return new(Target) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(targetsDescriptions, &schema.Schema{
 		Name:          "targets",
 		PrimaryKey:    []string{"id"},
 		EndpointKey:   "target",
@@ -37,14 +37,14 @@ var Targets = &Def{
 			{Name: "target", Type: schema.String, Required: true, Check: checkTarget, CheckName: "target"},
 			{Name: "weight", Type: schema.Integer, Default: 100, Between: []float64{0, 65535}},
 			schema.Tags(),
-			own(schema.Field{Name: "failover", Type: schema.Boolean, Default: false}, "Whether the target gets requests only while none of the others can take them."),
+			own(schema.Field{Name: "failover", Type: schema.Boolean, Default: false}, "Use this target only while no regular target is available."),
 		},
 		Transform: func(o schema.Object) error {
 			s, _ := o["target"].(string)
 			o["target"] = CanonicalTarget(s)
 			return nil
 		},
-	},
+	}),
 }
 
 // defaultTargetPort is the port of a target that names none.

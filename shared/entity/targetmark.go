@@ -21,7 +21,7 @@ type TargetMark struct {
 // /upstreams/{upstream}/targets/{target}/healthy and unhealthy.
 var TargetMarks = &Def{
 	New: func() any { return new(TargetMark) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(nil, &schema.Schema{
 		Name:          "target_marks",
 		PrimaryKey:    []string{"id"},
 		Workspaceable: true,
@@ -33,9 +33,9 @@ var TargetMarks = &Def{
 			schema.TimestampMillis().Named("created_at"),
 			schema.TimestampMillis().Named("updated_at"),
 			schema.ForeignTo("targets", "cascade").Named("target").AsRequired().Described("The target that was marked."),
-			{Name: "address", Type: schema.String, Description: "The address of the target that was marked, as ip:port; all of them when it is not set."},
+			{Name: "address", Type: schema.String, Description: "Marked address, as ip:port. Unset marks all addresses of the target."},
 			{Name: "healthy", Type: schema.Boolean, Required: true, Description: "Whether the target was marked as healthy."},
-			{Name: "at", Type: schema.Integer, Required: true, Description: "When the target was marked, in milliseconds since 1970."},
+			{Name: "at", Type: schema.Integer, Required: true, Description: "Time of the mark, in Unix milliseconds."},
 		},
-	},
+	}),
 }

@@ -9,7 +9,7 @@ import (
 // Upstreams is the kind "upstreams": a name that stands for targets.
 var Upstreams = &Def{
 	New: func() any { return new(Upstream) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(upstreamsDescriptions, &schema.Schema{
 		Name:          "upstreams",
 		PrimaryKey:    []string{"id"},
 		EndpointKey:   "name",
@@ -21,7 +21,7 @@ var Upstreams = &Def{
 			schema.UpdatedAt(),
 			schema.OneOf("consistent-hashing", "least-connections", "round-robin", "latency").Named("algorithm").Defaults("round-robin").
 				And(stickySessions).
-				Described("How a target is chosen. Besides those that are listed, sticky-sessions keeps each client at the target that its signed cookie names."),
+				Described("Load balancing algorithm. sticky-sessions is also accepted, and pins each client to a target with a signed cookie."),
 			schema.OneOf(hashOn...).Named("hash_on").Defaults("none"),
 			schema.OneOf(hashOn...).Named("hash_fallback").Defaults("none"),
 			schema.HeaderName().Named("hash_on_header"),
@@ -38,18 +38,18 @@ var Upstreams = &Def{
 			schema.HostWithOptionalPort().Named("host_header"),
 			schema.ForeignTo("certificates", "").Named("client_certificate"),
 			{Name: "use_srv_name", Type: schema.Boolean, Default: false},
-			own(schema.CookieName().Named("sticky_sessions_cookie"), "Name of the cookie that holds a client at its target, with the algorithm sticky-sessions."),
-			own(schema.Path().Named("sticky_sessions_cookie_path"), "Path of that cookie, / when it is not set."),
-			own(schema.Field{Name: "sticky_sessions_key", Type: schema.String, LenMin: new(16)}, "Secret that signs the cookie; one that the nodes of a cluster have in common is used when it is not set."),
-			own(schema.Field{Name: "slow_start", Type: schema.Number, Between: []float64{0, 3600}}, "Seconds over which a target that is new or has recovered gets to its full share."),
-			own(schema.Field{Name: "zone_label", Type: schema.String}, "Label of the nodes that names their zone, such as zone: targets with a tag like zone:eu-1 that fits the node's own label are preferred."),
+			own(schema.CookieName().Named("sticky_sessions_cookie"), "Name of the cookie for sticky-sessions."),
+			own(schema.Path().Named("sticky_sessions_cookie_path"), "Path of the sticky session cookie. Defaults to /."),
+			own(schema.Field{Name: "sticky_sessions_key", Type: schema.String, LenMin: new(16)}, "Secret that signs the cookie. Defaults to a cluster-wide secret."),
+			own(schema.Field{Name: "slow_start", Type: schema.Number, Between: []float64{0, 3600}}, "Seconds over which a new or recovered target ramps up to its full weight."),
+			own(schema.Field{Name: "zone_label", Type: schema.String}, "Node label that contains the zone. With zone, a node in eu-1 prefers targets tagged zone:eu-1."),
 			outlierDetection(),
 			limits(),
 		},
 		Checks:    upstreamChecks(),
 		Normalize: chooseHashing,
 		Transform: settleAlgorithm,
-	},
+	}),
 }
 
 var hashOn = []string{"none", "consumer", "ip", "header", "cookie", "path", "query_arg", "uri_capture"}
@@ -138,15 +138,15 @@ func outlierDetection() schema.Field {
 	}
 	return own(
 		schema.RecordOf(
-			schema.Field{Name: "consecutive_errors", Type: schema.Integer, Default: 5, Between: []float64{0, 65535}, Description: "Failures in a row, statuses from 500 to 599 among them, after which a target is ejected; 0 switches the rule off."},
-			schema.Field{Name: "error_percent", Type: schema.Number, Default: 0, Between: []float64{0, 100}, Description: "Share of failures in an interval from which on a target is ejected; 0 switches the rule off."},
-			schema.Field{Name: "min_requests", Type: schema.Integer, Default: 20, Between: []float64{1, 1000000}, Description: "Requests that an interval must have for error_percent to count."},
-			seconds("interval", 10, "Seconds over which error_percent is counted."),
-			seconds("ejection_time", 30, "Seconds for which a target is ejected the first time; each further time takes as much longer."),
-			seconds("max_ejection_time", 300, "The most seconds for which a target is ejected."),
-			schema.Field{Name: "max_ejected_percent", Type: schema.Number, Default: 50, Between: []float64{0, 100}, Description: "The most of an upstream, by weight, that is ejected at the same time."},
+			schema.Field{Name: "consecutive_errors", Type: schema.Integer, Default: 5, Between: []float64{0, 65535}, Description: "Consecutive failures, including 5xx responses, that eject a target. 0 disables this rule."},
+			schema.Field{Name: "error_percent", Type: schema.Number, Default: 0, Between: []float64{0, 100}, Description: "Failure percentage per interval that ejects a target. 0 disables this rule."},
+			schema.Field{Name: "min_requests", Type: schema.Integer, Default: 20, Between: []float64{1, 1000000}, Description: "Minimum requests per interval for error_percent to apply."},
+			seconds("interval", 10, "Window for error_percent, in seconds."),
+			seconds("ejection_time", 30, "Base ejection time in seconds, multiplied by the number of ejections."),
+			seconds("max_ejection_time", 300, "Maximum ejection time, in seconds."),
+			schema.Field{Name: "max_ejected_percent", Type: schema.Number, Default: 50, Between: []float64{0, 100}, Description: "Maximum percentage of the upstream's weight that can be ejected at once."},
 		).Named("outlier_detection"),
-		"Takes targets out for a while that fail more than they should.",
+		"Temporarily ejects targets that fail too often.",
 	)
 }
 
@@ -156,12 +156,12 @@ func limits() schema.Field {
 	}
 	return own(
 		schema.RecordOf(
-			count("max_connections", "Connections that a node uses at the same time; further requests wait for one. Over HTTP/2, where requests share connections, each request counts as one. 0 is any number."),
-			count("max_pending", "Requests that wait for a connection; further ones are answered with 503."),
-			count("max_requests", "Requests under way at the same time, those that wait among them; further ones are answered with 503. 0 is any number."),
-			schema.Field{Name: "pending_timeout", Type: schema.Number, Default: 1, Between: []float64{0, 3600}, Description: "Seconds for which a request waits at most."},
+			count("max_connections", "Maximum connections in use per node; further requests wait. Each HTTP/2 request counts as one. 0 is unlimited."),
+			count("max_pending", "Maximum requests waiting for a connection. Further requests get 503."),
+			count("max_requests", "Maximum concurrent requests, including waiting ones. Further requests get 503; 0 is unlimited."),
+			schema.Field{Name: "pending_timeout", Type: schema.Number, Default: 1, Between: []float64{0, 3600}, Description: "Maximum wait for a connection, in seconds."},
 		).Named("limits"),
-		"Bounds what one node does at the upstream at the same time.",
+		"Concurrency limits per node.",
 	)
 }
 

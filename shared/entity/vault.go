@@ -21,7 +21,7 @@ type Vault struct {
 // Vaults is the kind "vaults".
 var Vaults = &Def{
 	New: func() any { return new(Vault) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(vaultsDescriptions, &schema.Schema{
 		Name:          "vaults",
 		PrimaryKey:    []string{"id"},
 		EndpointKey:   "prefix",
@@ -43,7 +43,7 @@ var Vaults = &Def{
 		SubschemaKey:   "name",
 		Subschema:      VaultSchema,
 		SubschemaError: "vault '%s' is not installed",
-	},
+	}),
 }
 
 // VaultSchema returns the schema of a vault's config, as /schemas/vaults/{name}
@@ -85,10 +85,10 @@ func secretFields(own ...schema.Field) []schema.Field {
 		return schema.Field{Name: name, Type: schema.Number, Gt: new(0.0), Extra: true, Description: description}
 	}
 	return append(own,
-		seconds("ttl", "Seconds for which a secret is used before it is read again."),
-		seconds("neg_ttl", "Seconds for which a secret that is not there is not looked for again."),
-		seconds("resurrect_ttl", "Seconds for which a secret is used on when it can not be read again."),
-		schema.Field{Name: "base64_decode", Type: schema.Boolean, Extra: true, Description: "Secrets are in Base64 and are decoded."},
+		seconds("ttl", "Seconds until a secret is read again."),
+		seconds("neg_ttl", "Seconds until a failed read is retried."),
+		seconds("resurrect_ttl", "Seconds for which an expired secret stays in use while it cannot be read."),
+		schema.Field{Name: "base64_decode", Type: schema.Boolean, Extra: true, Description: "Decode secrets from base64."},
 	)
 }
 
@@ -97,7 +97,7 @@ var fileVault = &schema.Schema{
 	Name: "file",
 	Fields: []schema.Field{
 		schema.PluginConfig(secretFields(schema.Field{
-			Name: "path", Type: schema.String, Match: "^/", Description: "Folder of the secrets on each data plane; the setting vault_file_path when it is not given.",
+			Name: "path", Type: schema.String, Match: "^/", Description: "Directory of the secrets on each data plane. Defaults to the vault_file_path setting.",
 		})...),
 	},
 }
@@ -106,6 +106,6 @@ var fileVault = &schema.Schema{
 var envVault = &schema.Schema{
 	Name: "env",
 	Fields: []schema.Field{
-		schema.PluginConfig(secretFields(schema.Field{Name: "prefix", Type: schema.String, Match: `^[%a_-][%a%d_-]*$`})...),
+		schema.PluginConfig(secretFields(schema.Field{Name: "prefix", Type: schema.String, Match: `^[%a_-][%a%d_-]*$`, Description: "Prefix of the variable names."})...),
 	},
 }

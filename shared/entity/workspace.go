@@ -32,7 +32,7 @@ type WorkspaceConfig struct {
 var Workspaces = &Def{
 	New:    func() any { return new(Workspace) },
 	Hidden: true,
-	Schema: &schema.Schema{
+	Schema: schema.Describe(workspacesDescriptions, &schema.Schema{
 		Name:        "workspaces",
 		PrimaryKey:  []string{"id"},
 		EndpointKey: "name",
@@ -45,15 +45,15 @@ var Workspaces = &Def{
 			schema.CreatedAt(),
 			schema.UpdatedAt(),
 			schema.RecordOf(
-				schema.Field{Name: "color", Type: schema.String, Extra: true, Description: "Color in which people see the workspace."},
-				schema.Field{Name: "thumbnail", Type: schema.String, Extra: true, Description: "Address of a picture for the workspace."},
+				schema.Field{Name: "color", Type: schema.String, Extra: true, Description: "Display color of the workspace."},
+				schema.Field{Name: "thumbnail", Type: schema.String, Extra: true, Description: "URL of the workspace's image."},
 			).Named("meta").AsRequired(),
 			schema.RecordOf(
-				workspaceConfig("meta", schema.MapOf(schema.Field{Type: schema.String}, schema.Field{Type: schema.String}), "Values that clients keep with the workspace."),
-				workspaceConfig("portal", schema.Field{Type: schema.Boolean}, "Kept for clients that set it; there is no developer portal."),
+				workspaceConfig("meta", schema.MapOf(schema.Field{Type: schema.String}, schema.Field{Type: schema.String}), "Arbitrary metadata for API clients."),
+				workspaceConfig("portal", schema.Field{Type: schema.Boolean}, "Stored for compatibility. Sluice has no developer portal."),
 			).Named("config").AsRequired(),
 		},
-	},
+	}),
 }
 
 func workspaceConfig(name string, f schema.Field, description string) schema.Field {
@@ -82,7 +82,7 @@ type WorkspaceName struct {
 // so that configurations that know no other stay as they are.
 var WorkspaceNames = &Def{
 	New: func() any { return new(WorkspaceName) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(nil, &schema.Schema{
 		Name:        "workspace_names",
 		PrimaryKey:  []string{"id"},
 		NoAdmin:     true,
@@ -92,5 +92,5 @@ var WorkspaceNames = &Def{
 			schema.ID(),
 			{Name: "name", Type: schema.String, Required: true, Description: "Name of the workspace with the same id."},
 		},
-	},
+	}),
 }

@@ -20,7 +20,7 @@ const (
 // Format is the field llm_format.
 func Format() schema.Field {
 	return schema.OneOf(OpenAI, Bedrock, Gemini).And(Anthropic, Cohere, Huggingface).Named("llm_format").AsOptional().Defaults(OpenAI).
-		Described("The form in which clients send requests and get answers.")
+		Described("API format of client requests and responses.")
 }
 
 // Prompt is a message that a config adds.

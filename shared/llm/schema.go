@@ -12,20 +12,20 @@ func Fields(more ...schema.Field) schema.Field {
 		schema.OneOf(Chat, Completions, Preserve).
 			And(Embeddings, Responses, assistants, batches, files, speech, transcriptions, translations, images, imageEdits, videos, realtime).
 			Except(realtime).Named("route_type").AsRequired().
-			Described("What clients ask for; preserve passes requests and answers on as they are."),
+			Described("Operation that clients call. preserve passes requests and responses through unchanged."),
 		auth(),
 		schema.RecordOf(
 			schema.OneOf("openai", "azure", "anthropic", "cohere", "mistral", "llama2", "gemini", "bedrock", "huggingface").
 				And("cerebras", "dashscope", "databricks", "deepseek", "ollama", "vllm", "xai").
-				Named("provider").AsRequired().Described("Who runs the model, or in whose form it is talked to."),
-			optional("name", schema.String, "Name of the model; without one, requests name it."),
+				Named("provider").AsRequired().Described("Model provider, or the provider whose API the server implements."),
+			optional("name", schema.String, "Model name. When unset, requests must specify it."),
 			optional("model_alias", schema.String, "Another name that requests may use for this model.").AsExtra(),
 			options(),
-		).Named("model").AsRequired(),
+		).Named("model").Described("Model to call.").AsRequired(),
 		schema.RecordOf(
-			schema.Field{Name: "log_statistics", Type: schema.Boolean, Default: false}.AsRequired().Described("Whether records of requests have tokens, cost and latency."),
-			schema.Field{Name: "log_payloads", Type: schema.Boolean, Default: false}.AsRequired().Described("Whether records of requests have what was said."),
-		).Named("logging").AsRequired(),
+			schema.Field{Name: "log_statistics", Type: schema.Boolean, Default: false}.AsRequired().Described("Include tokens, cost and latency in log entries."),
+			schema.Field{Name: "log_payloads", Type: schema.Boolean, Default: false}.AsRequired().Described("Include prompts and responses in log entries."),
+		).Named("logging").Described("What log entries include.").AsRequired(),
 	}, more...)...)
 	f.Checks, f.Check, f.CheckName = checks(), checkTarget, "llm_target"
 	return f
@@ -40,23 +40,23 @@ func auth() schema.Field {
 		return optional(name, schema.String, description).AsReferenceable().AsEncrypted()
 	}
 	return schema.RecordOf(
-		optional("header_name", schema.String, "Header that tells who calls, such as Authorization.").AsReferenceable(),
-		secret("header_value", "All of its value, such as Bearer and a key."),
-		optional("param_name", schema.String, "Parameter that tells who calls.").AsReferenceable(),
-		secret("param_value", "Its value."),
-		schema.OneOf("query", "body").Named("param_location").AsOptional().Described("Where the parameter is."),
-		optional("gcp_use_service_account", schema.Boolean, "Whether Gemini is called with a service account of Google Cloud.").Defaults(false),
-		optional("gcp_service_account_json", schema.String, "The key file of the account; without it, the variable GCP_SERVICE_ACCOUNT or the machine's own account.").AsReferenceable(),
-		secret("aws_access_key_id", "Key for Bedrock; without both, what the machine has: variables, files or a role."),
-		secret("aws_secret_access_key", "The secret of the key."),
-		optional("allow_override", schema.Boolean, "Whether what a client sends in the same header or parameter is kept.").Defaults(false),
+		optional("header_name", schema.String, "Name of the authentication header, such as Authorization.").AsReferenceable(),
+		secret("header_value", "Full value of the authentication header, such as Bearer followed by the key."),
+		optional("param_name", schema.String, "Name of the authentication parameter.").AsReferenceable(),
+		secret("param_value", "Value of the authentication parameter."),
+		schema.OneOf("query", "body").Named("param_location").AsOptional().Described("Location of the authentication parameter."),
+		optional("gcp_use_service_account", schema.Boolean, "Authenticate to Gemini with a Google Cloud service account.").Defaults(false),
+		optional("gcp_service_account_json", schema.String, "Service account key, as JSON. Defaults to GCP_SERVICE_ACCOUNT, then to the node's own account.").AsReferenceable(),
+		secret("aws_access_key_id", "Access key ID for Bedrock. Defaults to the node's AWS credentials."),
+		secret("aws_secret_access_key", "Secret access key for Bedrock."),
+		optional("allow_override", schema.Boolean, "Keep credentials that the client sends in the same header or parameter.").Defaults(false),
 		optional("gcp_metadata_url", schema.String, "Token URL of a metadata server, used instead of Google's.").AsReferenceable().AsExtra(),
 		optional("gcp_oauth_token_url", schema.String, "OAuth token URL, used instead of the one in the key file.").AsReferenceable().AsExtra(),
 		unsupported("azure_use_managed_identity", schema.Boolean).Defaults(false),
 		unsupported("azure_client_id", schema.String),
 		unsupported("azure_client_secret", schema.String).AsEncrypted(),
 		unsupported("azure_tenant_id", schema.String),
-	).Named("auth").AsOptional().ReachingWhen(schema.ReachEnvironment, usesNodeCredentials)
+	).Named("auth").Described("Credentials for the provider.").AsOptional().ReachingWhen(schema.ReachEnvironment, usesNodeCredentials)
 }
 
 func options() schema.Field {
@@ -71,34 +71,34 @@ func options() schema.Field {
 		return f
 	}
 	gemini := schema.RecordOf(
-		optional("api_endpoint", schema.String, "Host of Vertex AI."),
-		optional("project_id", schema.String, "Project on Vertex AI."),
-		optional("location_id", schema.String, "Location on Vertex AI."),
+		optional("api_endpoint", schema.String, "Vertex AI host."),
+		optional("project_id", schema.String, "Vertex AI project ID."),
+		optional("location_id", schema.String, "Vertex AI location."),
 		unsupported("endpoint_id", schema.String),
-	).Named("gemini").AsOptional()
+	).Named("gemini").Described("Gemini and Vertex AI options.").AsOptional()
 	gemini.Checks = []schema.EntityCheck{{MutuallyRequired: []string{"api_endpoint", "project_id", "location_id"}}}
 	return schema.RecordOf(append([]schema.Field{
-		optional("max_tokens", schema.Integer, "The most tokens of an answer."),
-		cost("input_cost", "What a million tokens of prompts cost."),
-		cost("output_cost", "What a million tokens of answers cost."),
-		number("temperature", schema.Number, 0, 5, "How freely the model chooses."),
-		number("top_p", schema.Number, 0, 1, "The part of likely tokens that it chooses from."),
-		number("top_k", schema.Integer, 0, 500, "How many tokens it chooses from."),
+		optional("max_tokens", schema.Integer, "Maximum number of tokens in a response."),
+		cost("input_cost", "Cost per million input tokens."),
+		cost("output_cost", "Cost per million output tokens."),
+		number("temperature", schema.Number, 0, 5, "Sampling temperature."),
+		number("top_p", schema.Number, 0, 1, "Probability mass for nucleus sampling."),
+		number("top_k", schema.Integer, 0, 500, "Number of most likely tokens to sample from."),
 		optional("anthropic_version", schema.String, "Version of Anthropic's API."),
 		optional("azure_instance", schema.String, "Name of the Azure resource."),
 		optional("azure_api_version", schema.String, "Version of Azure's API.").Defaults("2023-05-15"),
 		optional("azure_deployment_id", schema.String, "Name of the deployment on Azure."),
-		schema.OneOf("raw", "openai", "ollama").Named("llama2_format").AsOptional().Described("Form in which a Llama 2 server is talked to."),
-		schema.OneOf("openai", "ollama").Named("mistral_format").AsOptional().Described("Form in which a Mistral server is talked to."),
-		schema.URL().Named("upstream_url").AsOptional().Described("Where the model is, in place of the provider's own address."),
-		optional("upstream_path", schema.String, "Path of the operation, in place of the provider's."),
+		schema.OneOf("raw", "openai", "ollama").Named("llama2_format").AsOptional().Described("API format of the Llama 2 server."),
+		schema.OneOf("openai", "ollama").Named("mistral_format").AsOptional().Described("API format of the Mistral server."),
+		schema.URL().Named("upstream_url").AsOptional().Described("URL that replaces the provider's default endpoint."),
+		optional("upstream_path", schema.String, "Path that replaces the provider's default path."),
 		gemini,
 		bedrockOptions(),
 		schema.RecordOf(
-			optional("use_cache", schema.Boolean, "Whether answers may come from a cache."),
-			optional("wait_for_model", schema.Boolean, "Whether to wait while a model is loaded."),
-		).Named("huggingface").AsOptional(),
-	}, newerOptions()...)...).Named("options").AsOptional().Described("How the model is asked.")
+			optional("use_cache", schema.Boolean, "Allow cached responses."),
+			optional("wait_for_model", schema.Boolean, "Wait for the model to load."),
+		).Named("huggingface").Described("Hugging Face options.").AsOptional(),
+	}, newerOptions()...)...).Named("options").AsOptional().Described("Model parameters and provider options.")
 }
 
 func checks() []schema.EntityCheck {
@@ -139,15 +139,15 @@ func checkStatistics(o Object) error {
 func Asking() []schema.Field {
 	return []schema.Field{
 		schema.Field{Name: "http_timeout", Type: schema.Integer, Default: 60000}.AsRequired().
-			Described("Milliseconds for connecting to the model, sending and its answer, each."),
+			Described("Connect, send and read timeout for the model, in milliseconds."),
 		schema.Field{Name: "https_verify", Type: schema.Boolean, Default: true}.AsRequired().
-			Described("Whether the certificate of the model's server is checked."),
+			Described("Verify the model server's TLS certificate."),
 		BodySize(),
-		schema.Host().Named("http_proxy_host").Described("Proxy on the way to models that are called without TLS."),
-		schema.Port().Named("http_proxy_port").Described("Its port."),
-		schema.Host().Named("https_proxy_host").Described("Proxy on the way to models that are called with TLS."),
-		schema.Port().Named("https_proxy_port").Described("Its port."),
-		transformerTarget().Named("llm").AsRequired(),
+		schema.Host().Named("http_proxy_host").Described("Proxy host for HTTP calls to the model."),
+		schema.Port().Named("http_proxy_port").Described("Proxy port."),
+		schema.Host().Named("https_proxy_host").Described("Proxy host for HTTPS calls to the model."),
+		schema.Port().Named("https_proxy_port").Described("Proxy port."),
+		transformerTarget().Named("llm").Described("Model that transforms the body.").AsRequired(),
 	}
 }
 

@@ -71,7 +71,7 @@ func bedrockOptions() schema.Field {
 		unsupported("batch_bucket_prefix", schema.String),
 		unsupported("batch_role_arn", schema.String),
 		unsupported("video_output_s3_uri", schema.String),
-	).Named("bedrock").AsOptional()
+	).Named("bedrock").Described("Amazon Bedrock options.").AsOptional()
 }
 
 func newerOptions() []schema.Field {
@@ -87,13 +87,13 @@ func newerOptions() []schema.Field {
 			schema.OneOf("classification", "clustering", "image", "search_document", "search_query").Except("image").
 				Named("embedding_input_type").Defaults("classification").Described("What the embeddings are for, unless a request has input_type."),
 			unsupported("wait_for_model", schema.Boolean),
-		).Named("cohere").AsExtra(),
+		).Named("cohere").Described("Cohere options.").AsExtra(),
 		schema.RecordOf(
 			optional("international", schema.Boolean, "Whether to use the endpoint outside mainland China.").Defaults(true),
-		).Named("dashscope").AsExtra(),
+		).Named("dashscope").Described("DashScope options.").AsExtra(),
 		schema.RecordOf(
 			optional("workspace_instance_id", schema.String, "The workspace's subdomain of cloud.databricks.com."),
-		).Named("databricks").AsExtra(),
+		).Named("databricks").Described("Databricks options.").AsExtra(),
 	}
 }
 

@@ -6,7 +6,7 @@ package schema
 func CustomFieldsByLua() Field {
 	code := Field{Type: String, LenMin: new(1)}
 	return MapOf(code, code).Named("custom_fields_by_lua").Reaching(ReachEnvironment | ReachAllTraffic).
-		Described("Fields of the record by name, as Lua code that returns their values; nil removes a field, a dot in a name leads into an object.")
+		Described("Map of log field names to Lua code that returns the value. nil removes a field; dots address nested fields.")
 }
 
 // LegacyQueue are the fields retry_count, queue_size and flush_timeout, which Queue
@@ -19,11 +19,11 @@ func LegacyQueue(plugin string) []Field {
 	}
 	return []Field{
 		moved("retry_count", Integer, 10, " no longer works, please use config.queue.max_retry_time instead").
-			Described("Accepted and without effect; queue.max_retry_time bounds the retries."),
+			Described("Deprecated and ignored. Use queue.max_retry_time."),
 		moved("queue_size", Integer, 1, " is deprecated, please use config.queue.max_batch_size instead").
-			Described("Entries in a batch; the old name of queue.max_batch_size."),
+			Described("Deprecated alias of queue.max_batch_size."),
 		moved("flush_timeout", Number, 2, " is deprecated, please use config.queue.max_coalescing_delay instead").
-			Described("Seconds that a batch waits to fill; the old name of queue.max_coalescing_delay."),
+			Described("Deprecated alias of queue.max_coalescing_delay."),
 	}
 }
 
@@ -32,14 +32,14 @@ func Propagation(format string) Field {
 	formats := []string{"b3", "gcp", "b3-single", "jaeger", "aws", "ot", "w3c", "datadog"}
 	f := RecordOf(
 		ArrayOf(OneOf("b3", "gcp", "jaeger", "aws", "ot", "w3c", "datadog")).Except("instana").Named("extract").
-			Described("Formats in which the client's trace is looked for, in this order; none starts a new trace."),
+			Described("Formats to extract the trace context from, in order. Without any, a new trace starts."),
 		ArrayOf(Field{Type: String, Check: onString(checkHeaderName), CheckName: "header_name"}).Named("clear").
-			Described("Headers that are removed after they were read."),
+			Described("Headers to remove after extraction."),
 		ArrayOf(OneOf(append([]string{"preserve"}, formats...)...)).Except("instana").Named("inject").
-			Described("Formats in which the upstream is told; preserve is the one that was found."),
+			Described("Formats to inject into the upstream request. preserve uses the incoming format."),
 		OneOf(formats...).Except("instana").Named("default_format").AsRequired().
-			Described("Format that preserve writes when none was found."),
-	).Named("propagation").AsRequired()
+			Described("Format that preserve uses when the request has no trace context."),
+	).Named("propagation").Described("Trace context propagation.").AsRequired()
 	f.Default = Object{"default_format": format}
 	return f
 }
@@ -47,7 +47,7 @@ func Propagation(format string) Field {
 // HeaderType is the field that Propagation replaced.
 func HeaderType(plugin string) Field {
 	f := OneOf("preserve", "ignore", "b3", "b3-single", "w3c", "jaeger", "ot", "aws", "gcp", "datadog").Except("instana").Named("header_type").Defaults("preserve").
-		Described("Format of the tracing headers; the old name of propagation.")
+		Described("Trace header format. Deprecated: use propagation.")
 	f.Deprecation = &Deprecation{
 		Message: plugin + ": config.header_type is deprecated, please use config.propagation options instead", RemovalInVersion: "4.0", OldDefault: "preserve",
 	}

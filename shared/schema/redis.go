@@ -77,14 +77,17 @@ func RedisEnterprise(more ...Field) Field {
 }
 
 func redisRecord(fields []Field) Field {
-	f := RecordOf(fields...).Named("redis").AsRequired()
+	f := RecordOf(fields...).Named("redis").AsRequired().Described("Redis connection.")
 	f.Check, f.CheckName = checkRedis, "redis_deployment"
 	return f
 }
 
 func redisTopology(role Field) []Field {
 	nodes := func(host string) Field {
-		f := ArrayOf(RecordOf(Host().Named(host).AsRequired().Defaults("127.0.0.1"), Port().Named("port").Defaults(6379)))
+		f := ArrayOf(RecordOf(
+			Host().Named(host).AsRequired().Defaults("127.0.0.1").Described("Host name or IP address of the node."),
+			Port().Named("port").Defaults(6379).Described("Port of the node."),
+		))
 		f.LenMin = new(1)
 		return f
 	}

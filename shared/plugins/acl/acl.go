@@ -25,13 +25,13 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.ArrayOf(schema.Field{Type: schema.String}).Named("allow").Described("Groups whose consumers are let in."),
-			schema.ArrayOf(schema.Field{Type: schema.String}).Named("deny").Described("Groups whose consumers are kept out."),
-			schema.Field{Name: "hide_groups_header", Type: schema.Boolean, Default: false, Required: true}.Described("Whether the upstream is not told the consumer's groups."),
+			schema.ArrayOf(schema.Field{Type: schema.String}).Named("allow").Described("Groups to allow."),
+			schema.ArrayOf(schema.Field{Type: schema.String}).Named("deny").Described("Groups to deny."),
+			schema.Field{Name: "hide_groups_header", Type: schema.Boolean, Default: false, Required: true}.Described("Do not send the consumer's groups upstream."),
 			schema.Field{Name: "always_use_authenticated_groups", Type: schema.Boolean, Default: false, Required: true}.
-				Described("Whether groups that an authentication plugin has found count even when there is a consumer."),
+				Described("Use the groups from an authentication plugin even when the request has a consumer."),
 			schema.Field{Name: "include_consumer_groups", Type: schema.Boolean, Extra: true}.
-				Described("Whether the consumer groups that a consumer is in count, too, by their names."),
+				Described("Also match the names of the consumer's consumer groups."),
 		),
 	},
 	Checks: []schema.EntityCheck{
@@ -52,7 +52,7 @@ type Group struct {
 // Groups is the kind "acls".
 var Groups = &entity.Def{
 	New: func() any { return new(Group) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(aclsDescriptions, &schema.Schema{
 		Name:          "acls",
 		PrimaryKey:    []string{"id"},
 		CacheKey:      []string{"consumer", "group"},
@@ -64,7 +64,7 @@ var Groups = &entity.Def{
 			{Name: "group", Type: schema.String, Required: true},
 			schema.Tags(),
 		},
-	},
+	}),
 }
 
 type config struct {

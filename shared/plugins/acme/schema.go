@@ -11,37 +11,37 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-var pluginSchema = &schema.Schema{
+var pluginSchema = schema.Describe(acmeDescriptions, &schema.Schema{
 	Name: "acme",
 	Fields: []schema.Field{
 		schema.NoConsumer(), schema.NoService(), schema.NoRoute(), schema.ProtocolsHTTP(),
 		schema.PluginConfig(
 			schema.Field{Name: "account_email", Type: schema.String, Match: "%w*%p*@+%w*%.?%w*", Required: true, Referenceable: true, Encrypted: true}.
-				Described("Address that the account at the authority is for."),
+				Described("Email address of the ACME account."),
 			schema.RecordOf(
-				schema.Field{Name: "key_id", Type: schema.String, Required: true}.Described("The kid of an entity of the kind keys."),
-				schema.Field{Name: "key_set", Type: schema.String}.Described("Name of the key set that it is in."),
-			).Named("account_key").AsOptional().Described("Private key of the account; unset makes one."),
+				schema.Field{Name: "key_id", Type: schema.String, Required: true}.Described("The kid of a key entity."),
+				schema.Field{Name: "key_set", Type: schema.String}.Described("Name of the key set that contains the key."),
+			).Named("account_key").AsOptional().Described("Private key of the ACME account. Generated when unset."),
 			schema.URL().Named("api_uri").Defaults("https://acme-v02.api.letsencrypt.org/directory").
-				Described("Directory of the authority."),
-			schema.Field{Name: "tos_accepted", Type: schema.Boolean, Default: false}.Described("Whether you agree to the terms of Let's Encrypt."),
+				Described("ACME directory URL."),
+			schema.Field{Name: "tos_accepted", Type: schema.Boolean, Default: false}.Described("Accept the Let's Encrypt terms of service."),
 			schema.Field{Name: "eab_kid", Type: schema.String, Referenceable: true, Encrypted: true}.
-				Described("Number that the authority knows you by already, for those that ask for it."),
+				Described("Key ID for external account binding (EAB)."),
 			schema.Field{Name: "eab_hmac_key", Type: schema.String, Referenceable: true, Encrypted: true}.
-				Described("Key that goes with eab_kid, in base64url."),
-			schema.OneOf("rsa", "ecc").Named("cert_type").Defaults("rsa").Described("Kind of the certificates' keys."),
+				Described("EAB HMAC key, in base64url."),
+			schema.OneOf("rsa", "ecc").Named("cert_type").Defaults("rsa").Described("Key type of issued certificates."),
 			schema.Field{Name: "rsa_key_size", Type: schema.Number, Default: 4096, OneOf: []any{2048, 3072, 4096}}.
-				Described("Bits of the certificates' keys, for rsa."),
+				Described("RSA key size, in bits."),
 			schema.Field{Name: "renew_threshold_days", Type: schema.Number, Default: 14}.
-				Described("Days before its end from which on a certificate is renewed."),
-			schema.ArrayOf(schema.WildcardHost()).Named("domains").Described("Names that certificates are made for; *.example.com allows all below it."),
-			schema.Field{Name: "allow_any_domain", Type: schema.Boolean, Default: false}.Described("Whether certificates are made for every name that clients ask for."),
-			schema.Field{Name: "fail_backoff_minutes", Type: schema.Number, Default: 5}.Described("Minutes that a name is left alone after a failure."),
+				Described("Renew a certificate this many days before it expires."),
+			schema.ArrayOf(schema.WildcardHost()).Named("domains").Described("Domains to issue certificates for. *.example.com allows all subdomains."),
+			schema.Field{Name: "allow_any_domain", Type: schema.Boolean, Default: false}.Described("Issue a certificate for any domain that a client requests."),
+			schema.Field{Name: "fail_backoff_minutes", Type: schema.Number, Default: 5}.Described("Minutes to wait before retrying a failed domain."),
 			schema.OneOf("kong", "shm", "redis", "consul", "vault").Named("storage").Defaults("shm").
-				Described("Where accounts and certificates are kept: kong is the control plane itself; shm is not possible here."),
+				Described("Storage for accounts and certificates. kong is the control plane's store; shm is not supported."),
 			storageConfig(),
-			schema.Field{Name: "preferred_chain", Type: schema.String}.Described("Name of the root that certificates should lead to, where there is a choice."),
-			schema.Field{Name: "enable_ipv4_common_name", Type: schema.Boolean, Default: true}.Described("Whether an IPv4 address counts as a name."),
+			schema.Field{Name: "preferred_chain", Type: schema.String}.Described("Name of the preferred root, if the CA offers several chains."),
+			schema.Field{Name: "enable_ipv4_common_name", Type: schema.Boolean, Default: true}.Described("Allow an IPv4 address as the common name."),
 		).Reaching(schema.ReachFiles | schema.ReachAllTraffic), // jwt_path, and every TLS handshake
 	},
 	Checks: []schema.EntityCheck{
@@ -54,7 +54,7 @@ var pluginSchema = &schema.Schema{
 		redisNeeds("host"), redisNeeds("port"),
 		{Fields: []string{"config.storage"}, FuncName: "storage", Func: checkStorage},
 	},
-}
+})
 
 func redisNeeds(name string) schema.EntityCheck {
 	return schema.EntityCheck{Conditional: &schema.Conditional{
@@ -78,13 +78,13 @@ func storageConfig() schema.Field {
 	flag := func(name string, value bool) schema.Field {
 		return schema.Field{Name: name, Type: schema.Boolean, Default: value}
 	}
-	token := schema.Field{Name: "token", Type: schema.String, Referenceable: true}.Described("Token that is sent along.")
-	timeout := schema.Field{Name: "timeout", Type: schema.Number}.Described("Milliseconds for a request; unset is 2000.")
+	token := schema.Field{Name: "token", Type: schema.String, Referenceable: true}.Described("Authentication token.")
+	timeout := schema.Field{Name: "timeout", Type: schema.Number}.Described("Request timeout, in milliseconds. Defaults to 2000.")
 	redis := schema.RecordOf(append(schema.RedisServer(),
 		schema.RecordOf(
 			schema.Field{Name: "namespace", Type: schema.String, Default: "", LenMin: new(0), Required: true, CheckName: "namespace", Check: checkNamespace}.
-				Described("What all keys begin with."),
-			schema.Field{Name: "scan_count", Type: schema.Number, Default: 10, NotRequired: true}.Described("Keys that Redis looks at in a step of a list."),
+				Described("Prefix of all keys."),
+			schema.Field{Name: "scan_count", Type: schema.Number, Default: 10, NotRequired: true}.Described("COUNT hint for Redis SCAN."),
 		).Named("extra_options").AsRequired(),
 	)...).Named(storageRedis).AsRequired()
 	redis.Shorthands = []schema.Shorthand{
@@ -94,23 +94,23 @@ func storageConfig() schema.Field {
 		moved("scan_count", schema.Field{Type: schema.Integer}, "extra_options", "scan_count"),
 	}
 	return schema.RecordOf(
-		schema.RecordOf(text("shm_name", "Not used.").Defaults("kong")).Named("shm").AsRequired(),
+		schema.RecordOf(text("shm_name", "Unused, because shm storage is not supported.").Defaults("kong")).Named("shm").AsRequired(),
 		schema.RecordOf().Named(storageKong).AsRequired(),
 		redis,
 		schema.RecordOf(
 			flag("https", false), schema.Host().Named("host"), schema.Port().Named("port"),
-			text("kv_path", "Folder of the keys; unset is acme."), timeout, token,
+			text("kv_path", "Key prefix. Defaults to acme."), timeout, token,
 		).Named(storageConsul).AsRequired(),
 		schema.RecordOf(
 			flag("https", false), schema.Host().Named("host"), schema.Port().Named("port"),
-			text("kv_path", "Mount and folder of the secrets (KV version 2); unset is acme."), timeout, token,
-			flag("tls_verify", true), text("tls_server_name", "Name in the server's certificate; unset is host."),
+			text("kv_path", "Mount and path of the secrets (KV version 2). Defaults to acme."), timeout, token,
+			flag("tls_verify", true), text("tls_server_name", "Name expected in the server's certificate. Defaults to host."),
 			schema.OneOf("token", "kubernetes").Named("auth_method").Defaults("token"),
-			text("auth_path", "Path of the method kubernetes; unset is kubernetes."),
+			text("auth_path", "Mount path of the Kubernetes auth method. Defaults to kubernetes."),
 			text("auth_role", "Role to log in as."),
-			text("jwt_path", "File with the token of the service account."),
+			text("jwt_path", "Path of the service account token file."),
 		).Named(storageVault).AsRequired(),
-	).Named("storage_config").AsRequired()
+	).Named("storage_config").Described("Options of each storage backend.").AsRequired()
 }
 
 // moved is what a field of redis was called before.
@@ -152,7 +152,7 @@ type Stored struct {
 // serve, and with storage kong all else.
 var Storage = &entity.Def{
 	New: func() any { return new(Stored) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(acmeStorageDescriptions, &schema.Schema{
 		Name:       "acme_storage",
 		PrimaryKey: []string{"id"},
 		CacheKey:   []string{"key"},
@@ -164,5 +164,5 @@ var Storage = &entity.Def{
 			{Name: "value", Type: schema.String, Required: true, Auto: true},
 			schema.CreatedAt(),
 		},
-	},
+	}),
 }

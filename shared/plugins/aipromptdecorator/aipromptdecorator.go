@@ -18,8 +18,8 @@ var Plugin = &pdk.Plugin{
 
 func prompts(name, description string) schema.Field {
 	f := schema.ArrayOf(schema.RecordOf(
-		schema.OneOf("system", "assistant", "user").Named("role").AsRequired().Defaults("system").Described("Who says it."),
-		schema.Field{Name: "content", Type: schema.String, LenMin: new(1), LenMax: new(500)}.AsRequired().Described("What is said."),
+		schema.OneOf("system", "assistant", "user").Named("role").AsRequired().Defaults("system").Described("Role of the message."),
+		schema.Field{Name: "content", Type: schema.String, LenMin: new(1), LenMax: new(500)}.AsRequired().Described("Text of the message."),
 	).AsOptional()).Named(name).AsOptional().Described(description)
 	f.LenMax = new(15)
 	return f
@@ -31,9 +31,9 @@ var pluginSchema = &schema.Schema{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
 			schema.RecordOf(
-				prompts("prepend", "Messages before those of the client, in this order."),
-				prompts("append", "Messages behind those of the client, in this order."),
-			).Named("prompts").AsOptional(),
+				prompts("prepend", "Messages to insert before the client's, in order."),
+				prompts("append", "Messages to insert after the client's, in order."),
+			).Named("prompts").Described("Messages to add to each chat.").AsOptional(),
 			llm.BodySize(),
 			llm.Format().Except(llm.Cohere, llm.Huggingface),
 		),

@@ -31,13 +31,13 @@ var pluginSchema = &schema.Schema{
 	Fields: []schema.Field{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			patterns("allow_patterns", "Regular expressions of which one must match."),
-			patterns("deny_patterns", "Regular expressions of which none may match. They count before those that allow."),
+			patterns("allow_patterns", "Regular expressions, one of which the prompt must match."),
+			patterns("deny_patterns", "Regular expressions that the prompt must not match. They take precedence over allow_patterns."),
 			schema.Field{Name: "allow_all_conversation_history", Type: schema.Boolean, Default: false}.AsRequired().
-				Described("Whether only the last message counts, and not what was said before."),
+				Described("Check only the last message, not the conversation history."),
 			llm.BodySize(),
 			schema.Field{Name: "match_all_roles", Type: schema.Boolean, Default: false}.AsRequired().
-				Described("Whether messages of all roles count, and not the user's alone."),
+				Described("Check the messages of all roles, not only user."),
 			llm.Format().Except(llm.Cohere, llm.Huggingface),
 			llm.Category().AsExtra().Except("audio/transcription", "realtime/generation"),
 		),

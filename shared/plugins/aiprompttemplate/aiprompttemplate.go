@@ -28,13 +28,13 @@ var pluginSchema = &schema.Schema{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
 			schema.ArrayOf(schema.RecordOf(
-				schema.Field{Name: "name", Type: schema.String}.AsRequired().Described("What requests call it by, as {template://name}."),
-				schema.Field{Name: "template", Type: schema.String}.AsRequired().Described("The request that it makes, as JSON with places such as {{language}} in texts."),
-			).AsRequired()).Named("templates").AsRequired().Described("What requests can be made of."),
+				schema.Field{Name: "name", Type: schema.String}.AsRequired().Described("Template name, referenced as {template://name}."),
+				schema.Field{Name: "template", Type: schema.String}.AsRequired().Described("JSON request body, with placeholders such as {{language}} in its strings."),
+			).AsRequired()).Named("templates").AsRequired().Described("Templates available to clients."),
 			schema.Field{Name: "allow_untemplated_requests", Type: schema.Boolean, Default: true}.AsRequired().
-				Described("Whether requests pass that name no template."),
+				Described("Allow requests that use no template."),
 			schema.Field{Name: "log_original_request", Type: schema.Boolean, Default: false}.AsRequired().
-				Described("Whether records of requests have the body that the client sent."),
+				Described("Include the client's original body in log entries."),
 			llm.BodySize(),
 		),
 	},

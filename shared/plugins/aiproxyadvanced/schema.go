@@ -66,7 +66,7 @@ func balancerField() schema.Field {
 		integer("connect_timeout", 60000, 1, maxTimeout, "Connect timeout in milliseconds."),
 		integer("write_timeout", 60000, 1, maxTimeout, "Write timeout in milliseconds."),
 		integer("read_timeout", 60000, 1, maxTimeout, "Read timeout in milliseconds."),
-	).Named("balancer").AsRequired()
+	).Named("balancer").Described("Load balancing and failover across targets.").AsRequired()
 }
 
 func checkConfig(v any) error {

@@ -24,9 +24,9 @@ var pluginSchema = &schema.Schema{
 		schema.ProtocolsHTTP(),
 		schema.NoConsumer(),
 		schema.PluginConfig(slices.Concat([]schema.Field{
-			schema.Field{Name: "prompt", Type: schema.String}.AsRequired().Described("What the model is to do with the body."),
+			schema.Field{Name: "prompt", Type: schema.String}.AsRequired().Described("Instruction that tells the model how to transform the body."),
 			schema.Field{Name: "transformation_extract_pattern", Type: schema.String}.AsRegex().AsOptional().
-				Described("A regular expression: what it finds in the answer is the new body, and an answer without it is refused."),
+				Described("Regular expression that extracts the new body from the model's response. The request fails if it does not match."),
 		}, llm.Asking())...),
 	},
 	Checks: llm.AskingChecks(),

@@ -24,11 +24,11 @@ var pluginSchema = &schema.Schema{
 	Fields: []schema.Field{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(slices.Concat([]schema.Field{
-			schema.Field{Name: "prompt", Type: schema.String}.AsRequired().Described("What the model is to do with the body."),
+			schema.Field{Name: "prompt", Type: schema.String}.AsRequired().Described("Instruction that tells the model how to transform the body."),
 			schema.Field{Name: "transformation_extract_pattern", Type: schema.String}.AsRegex().AsOptional().
-				Described("A regular expression: what it finds in the model's answer is the new body, and an answer without it is refused."),
+				Described("Regular expression that extracts the new body from the model's response. The request fails if it does not match."),
 			schema.Field{Name: "parse_llm_response_json_instructions", Type: schema.Boolean, Default: false}.AsRequired().
-				Described("Whether the model answers with a JSON object that has status, headers and body."),
+				Described("Parse the model's output as a JSON object with status, headers and body."),
 		}, llm.Asking())...),
 	},
 	Checks: llm.AskingChecks(),

@@ -37,18 +37,18 @@ var pluginSchema = &schema.Schema{
 		schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...),
 		schema.PluginConfig(
 			schema.Field{Name: "timeout", Type: schema.Number, Default: 600000}.
-				Described("Milliseconds for connecting, for the function to answer, and for its answer's body, each."),
-			schema.Field{Name: "keepalive", Type: schema.Number, Default: 60000}.Described("Milliseconds that an unused connection stays open."),
-			schema.Field{Name: "https", Type: schema.Boolean, Default: true}.Described("Whether the function is called over TLS."),
-			schema.Field{Name: "https_verify", Type: schema.Boolean, Default: false}.Described("Whether the certificate is checked."),
+				Described("Timeout in milliseconds, applied separately to connecting, the response headers and the body."),
+			schema.Field{Name: "keepalive", Type: schema.Number, Default: 60000}.Described("Idle connection timeout, in milliseconds."),
+			schema.Field{Name: "https", Type: schema.Boolean, Default: true}.Described("Call the function over HTTPS."),
+			schema.Field{Name: "https_verify", Type: schema.Boolean, Default: false}.Described("Verify the server's TLS certificate."),
 			schema.Field{Name: "apikey", Type: schema.String, Referenceable: true, Encrypted: true}.
-				Described("Key of the function, sent as x-functions-key. What clients send there is never passed on."),
+				Described("Function key, sent as x-functions-key. A client's own value is never forwarded."),
 			schema.Field{Name: "clientid", Type: schema.String, Referenceable: true, Encrypted: true}.
-				Described("Id of the key's client, sent as x-functions-clientid."),
+				Described("Client ID, sent as x-functions-clientid."),
 			schema.Field{Name: "appname", Type: schema.String, Required: true}.Described("Name of the function app, the first label of its host."),
-			schema.Field{Name: "hostdomain", Type: schema.String, Required: true, Default: "azurewebsites.net"}.Described("The rest of the host."),
-			schema.Field{Name: "routeprefix", Type: schema.String, Default: "api"}.Described("What the function's path begins with."),
-			schema.Field{Name: "functionname", Type: schema.String, Required: true}.Described("Name of the function, the rest of its path."),
+			schema.Field{Name: "hostdomain", Type: schema.String, Required: true, Default: "azurewebsites.net"}.Described("Domain of the function app."),
+			schema.Field{Name: "routeprefix", Type: schema.String, Default: "api"}.Described("Path prefix of the function."),
+			schema.Field{Name: "functionname", Type: schema.String, Required: true}.Described("Function name, appended to routeprefix."),
 		),
 	},
 }

@@ -26,8 +26,8 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.Field{Name: "anonymous", Type: schema.String}.Described("Id or username of the consumer for requests without a good password; unset answers them with 401."),
-			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.Described("Whether the upstream gets the request without the password."),
+			schema.Field{Name: "anonymous", Type: schema.String}.Described("ID or username of the consumer to use when authentication fails. When unset, such requests get 401."),
+			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.Described("Remove the credentials before proxying."),
 			schema.Field{Name: "realm", Type: schema.String, Default: "service", Required: true}.Described("Realm in WWW-Authenticate."),
 			schema.Principals(),
 			schema.RecordOf(
@@ -52,7 +52,7 @@ type Credential struct {
 // Credentials is the kind "basicauth_credentials".
 var Credentials = &entity.Def{
 	New: func() any { return new(Credential) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(basicauthCredentialsDescriptions, &schema.Schema{
 		Name:            "basicauth_credentials",
 		PrimaryKey:      []string{"id"},
 		EndpointKey:     "username",
@@ -76,7 +76,7 @@ var Credentials = &entity.Def{
 			return isKongs(password)
 		},
 		Upgrade: upgrade,
-	},
+	}),
 }
 
 type config struct {

@@ -25,8 +25,8 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.ArrayOf(schema.ValidRegex()).Named("allow").Defaults([]any{}).Described("Regular expressions over User-Agent of programs that are let in."),
-			schema.ArrayOf(schema.ValidRegex()).Named("deny").Defaults([]any{}).Described("Regular expressions over User-Agent of programs that are kept out besides the known ones."),
+			schema.ArrayOf(schema.ValidRegex()).Named("allow").Defaults([]any{}).Described("Regular expressions for User-Agent values to allow."),
+			schema.ArrayOf(schema.ValidRegex()).Named("deny").Defaults([]any{}).Described("Regular expressions for User-Agent values to deny, in addition to known bots."),
 		),
 	},
 }

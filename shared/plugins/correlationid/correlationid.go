@@ -29,10 +29,10 @@ var pluginSchema = &schema.Schema{
 	Fields: []schema.Field{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.Field{Name: "header_name", Type: schema.String, Default: "Kong-Request-ID"}.Described("Header that holds the id."),
+			schema.Field{Name: "header_name", Type: schema.String, Default: "Kong-Request-ID"}.Described("Header that carries the correlation ID."),
 			schema.OneOf("uuid", "uuid#counter", "tracker").Named("generator").Defaults("uuid#counter").AsRequired().
-				Described("How ids are made: random ones, one of the process with a counter, or one that says where and when."),
-			schema.Field{Name: "echo_downstream", Type: schema.Boolean, Default: false, Required: true}.Described("Whether the client gets the id, too."),
+				Described("ID format: a random UUID, a per-process UUID with a counter, or a tracker made of connection details and the time."),
+			schema.Field{Name: "echo_downstream", Type: schema.Boolean, Default: false, Required: true}.Described("Also return the ID to the client."),
 		),
 	},
 }

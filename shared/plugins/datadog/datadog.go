@@ -39,12 +39,12 @@ var pluginSchema = &schema.Schema{
 func configField() schema.Field {
 	metric := schema.RecordOf(
 		schema.OneOf("kong_latency", "latency", "request_count", "request_size", "response_size", "upstream_latency").Named("name").AsRequired().
-			Described("What is measured."),
+			Described("Metric name."),
 		schema.OneOf("counter", "gauge", "histogram", "meter", "set", "timer", "distribution").Named("stat_type").AsRequired().
-			Described("Type that the agent is told."),
-		schema.ArrayOf(schema.Field{Type: schema.String, Match: "^.*[^:]$"}).Named("tags").Described("Further tags."),
-		schema.Field{Name: "sample_rate", Type: schema.Number, Between: []float64{0, 1}}.Described("Rate that the agent is told."),
-		schema.OneOf("consumer_id", "custom_id", "username").Named("consumer_identifier").Described("What names a consumer; no tag without it."),
+			Described("Metric type."),
+		schema.ArrayOf(schema.Field{Type: schema.String, Match: "^.*[^:]$"}).Named("tags").Described("Additional tags."),
+		schema.Field{Name: "sample_rate", Type: schema.Number, Between: []float64{0, 1}}.Described("Sample rate reported to the agent."),
+		schema.OneOf("consumer_id", "custom_id", "username").Named("consumer_identifier").Described("Field that identifies the consumer. Unset omits the tag."),
 	)
 	metric.Checks = []schema.EntityCheck{{Conditional: &schema.Conditional{
 		If: "stat_type", IfMatch: schema.Field{OneOf: []any{"counter", "gauge"}}, Then: "sample_rate", ThenMatch: schema.Field{Required: true},
@@ -63,10 +63,10 @@ func configField() schema.Field {
 		[]schema.Field{
 			schema.Host().Named("host").Defaults("localhost").AsReferenceable().Described("Host name or address of the agent."),
 			schema.Port().Named("port").Defaults(8125).Described("Port of the agent."),
-			text("prefix", "kong", "What the names of all metrics begin with."),
-			text("service_name_tag", "name", "Tag that names the service."),
-			text("status_tag", "status", "Tag that tells the status."),
-			text("consumer_tag", "consumer", "Tag that names the consumer."),
+			text("prefix", "kong", "Prefix of all metric names."),
+			text("service_name_tag", "name", "Name of the service tag."),
+			text("status_tag", "status", "Name of the status tag."),
+			text("consumer_tag", "consumer", "Name of the consumer tag."),
 			{Name: "route_name_tag", Type: schema.String, Extra: true, Description: "Tag for the name or ID of the route. Unset leaves it out."},
 		},
 		schema.LegacyQueue("datadog"),
@@ -75,7 +75,7 @@ func configField() schema.Field {
 			schema.ArrayOf(metric).Named("metrics").AsRequired().Defaults([]any{
 				of("request_count", "counter"), of("latency", "timer"), of("request_size", "timer"), of("response_size", "timer"),
 				of("upstream_latency", "timer"), of("kong_latency", "timer"),
-			}).Described("What is measured, and how."),
+			}).Described("Metrics to send."),
 		},
 	)...)
 }

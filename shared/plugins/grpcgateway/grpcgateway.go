@@ -18,7 +18,7 @@ var Plugin = &pdk.Plugin{
 		Name: "grpc-gateway",
 		Fields: []schema.Field{schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...), schema.PluginConfig(
 			schema.Field{Name: "proto", Type: schema.String, NotRequired: true, Reach: schema.ReachFiles}.
-				Described("A .proto file on the data planes, which describes the services and their HTTP paths."),
+				Described("Path on the data planes of the .proto file with the services and their HTTP mappings."),
 		)},
 	},
 	Build: pdk.Build(build),

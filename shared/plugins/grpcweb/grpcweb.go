@@ -26,11 +26,11 @@ var Plugin = &pdk.Plugin{
 		Name: "grpc-web",
 		Fields: []schema.Field{schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...), schema.PluginConfig(
 			schema.Field{Name: "proto", Type: schema.String, NotRequired: true, Reach: schema.ReachFiles}.
-				Described("A .proto file on the data planes, which describes the services; needed for JSON."),
+				Described("Path on the data planes of the .proto file. Required for JSON."),
 			schema.Field{Name: "pass_stripped_path", Type: schema.Boolean, NotRequired: true}.
-				Described("Sends the path on without what strip_path removes."),
+				Described("Apply the route's strip_path to the upstream path."),
 			schema.Field{Name: "allow_origin_header", Type: schema.String, Default: "*", NotRequired: true}.
-				Described("What responses have in Access-Control-Allow-Origin."),
+				Described("Value of Access-Control-Allow-Origin."),
 		)},
 	},
 	Build: pdk.Build(build),

@@ -11,13 +11,13 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.Described("Whether the upstream gets the request without the signature."),
-			schema.Field{Name: "clock_skew", Type: schema.Number, Default: 300, Gt: new(float64(0))}.Described("How many seconds the date of a request may be away from now."),
-			schema.Field{Name: "anonymous", Type: schema.String}.Described("Id or username of the consumer for requests without a good signature; unset answers them with 401."),
-			schema.Field{Name: "validate_request_body", Type: schema.Boolean, Default: false, Required: true}.Described("Whether the Digest of the body is verified."),
+			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.Described("Remove the signature before proxying."),
+			schema.Field{Name: "clock_skew", Type: schema.Number, Default: 300, Gt: new(float64(0))}.Described("Maximum difference between the request's date and the current time, in seconds."),
+			schema.Field{Name: "anonymous", Type: schema.String}.Described("ID or username of the consumer to use when authentication fails. When unset, such requests get 401."),
+			schema.Field{Name: "validate_request_body", Type: schema.Boolean, Default: false, Required: true}.Described("Verify the body against the Digest header."),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("enforce_headers").Defaults([]any{}).Described("Headers that the signature must cover."),
 			schema.ArrayOf(schema.OneOf("hmac-sha1", "hmac-sha256", "hmac-sha384", "hmac-sha512").And("hmac-sha224")).Named("algorithms").
-				Defaults([]any{"hmac-sha1", "hmac-sha256", "hmac-sha384", "hmac-sha512"}).Described("Algorithms that are accepted."),
+				Defaults([]any{"hmac-sha1", "hmac-sha256", "hmac-sha384", "hmac-sha512"}).Described("Accepted algorithms."),
 			schema.Field{Name: "realm", Type: schema.String}.AsOptional().Described("Realm in WWW-Authenticate."),
 		),
 	},
@@ -36,7 +36,7 @@ type Credential struct {
 // Credentials is the kind "hmacauth_credentials".
 var Credentials = &entity.Def{
 	New: func() any { return new(Credential) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(hmacauthCredentialsDescriptions, &schema.Schema{
 		Name:            "hmacauth_credentials",
 		PrimaryKey:      []string{"id"},
 		EndpointKey:     "username",
@@ -52,5 +52,5 @@ var Credentials = &entity.Def{
 			{Name: "secret", Type: schema.String, Auto: true},
 			schema.Tags(),
 		},
-	},
+	}),
 }

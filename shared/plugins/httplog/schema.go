@@ -25,16 +25,16 @@ func configField() schema.Field {
 	f := schema.PluginConfig(slices.Concat(
 		[]schema.Field{
 			schema.URL().Named("http_endpoint").AsRequired().AsReferenceable().AsEncrypted().
-				Described("Where records are sent; a user and password in it become basic authentication."),
-			schema.OneOf("POST", "PUT", "PATCH").Named("method").Defaults("POST").Described("Method of the requests."),
+				Described("URL to send log entries to. Credentials in it are sent as basic authentication."),
+			schema.OneOf("POST", "PUT", "PATCH").Named("method").Defaults("POST").Described("HTTP method of log requests."),
 			schema.OneOf("application/json", "application/json; charset=utf-8").Named("content_type").Defaults("application/json").
-				Described("Content type of the requests."),
-			schema.Field{Name: "timeout", Type: schema.Number, Default: 10000}.Described("Milliseconds for connecting, sending and the answer, each."),
-			schema.Field{Name: "keepalive", Type: schema.Number, Default: 60000}.Described("Milliseconds that an unused connection stays open."),
+				Described("Content-Type of log requests."),
+			schema.Field{Name: "timeout", Type: schema.Number, Default: 10000}.Described("Connect, send and read timeout, in milliseconds."),
+			schema.Field{Name: "keepalive", Type: schema.Number, Default: 60000}.Described("Idle connection timeout, in milliseconds."),
 		},
 		schema.LegacyQueue("http-log"),
 		[]schema.Field{
-			schema.MapOf(name, schema.Field{Type: schema.String, Referenceable: true}).Named("headers").Described("Headers of the requests, by name."),
+			schema.MapOf(name, schema.Field{Type: schema.String, Referenceable: true}).Named("headers").Described("Additional headers to send."),
 			schema.Queue(),
 			schema.CustomFieldsByLua(),
 			schema.SSLVerify(),

@@ -24,10 +24,10 @@ var pluginSchema = &schema.Schema{
 	Fields: []schema.Field{
 		schema.Protocols(schema.AllProtocols, "http", "https", "tcp", "tls", "grpc", "grpcs"),
 		schema.PluginConfig(
-			schema.ArrayOf(schema.IPOrCIDR()).Named("allow").Described("Addresses and ranges that are let in; all others are kept out."),
-			schema.ArrayOf(schema.IPOrCIDR()).Named("deny").Described("Addresses and ranges that are kept out."),
-			schema.Field{Name: "status", Type: schema.Number}.AsOptional().Described("Status of the answer; unset means 403."),
-			schema.Field{Name: "message", Type: schema.String}.AsOptional().Described("Message of the answer; unset names the address."),
+			schema.ArrayOf(schema.IPOrCIDR()).Named("allow").Described("IP addresses and CIDR ranges to allow. All others are denied."),
+			schema.ArrayOf(schema.IPOrCIDR()).Named("deny").Described("IP addresses and CIDR ranges to deny."),
+			schema.Field{Name: "status", Type: schema.Number}.AsOptional().Described("Status for denied requests. Defaults to 403."),
+			schema.Field{Name: "message", Type: schema.String}.AsOptional().Described("Message for denied requests. The default includes the client's address."),
 		),
 	},
 	Checks: []schema.EntityCheck{{AtLeastOneOf: []string{"config.allow", "config.deny"}}},

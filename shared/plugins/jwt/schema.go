@@ -13,15 +13,15 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.SetOf(schema.Field{Type: schema.String}).Named("uri_param_names").Defaults([]any{"jwt"}).Described("Query arguments that may hold the token."),
-			schema.SetOf(schema.Field{Type: schema.String}).Named("cookie_names").Defaults([]any{}).Described("Cookies that may hold the token."),
-			schema.Field{Name: "key_claim_name", Type: schema.String, Default: "iss"}.Described("Claim that names the credential."),
-			schema.Field{Name: "secret_is_base64", Type: schema.Boolean, Default: false, Required: true}.Described("Whether the secrets of credentials are in Base64."),
-			schema.SetOf(schema.OneOf("exp", "nbf")).Named("claims_to_verify").Described("Claims about time that are looked at."),
-			schema.Field{Name: "anonymous", Type: schema.String}.Described("Id or username of the consumer for requests without a good token; unset answers them with 401."),
-			schema.Field{Name: "run_on_preflight", Type: schema.Boolean, Default: true, Required: true}.Described("Whether OPTIONS requests need a token, too."),
-			schema.Field{Name: "maximum_expiration", Type: schema.Number, Default: 0, Between: []float64{0, 31536000}}.Described("How many seconds from now a token may end at most; 0 means any."),
-			schema.SetOf(schema.Field{Type: schema.String}).Named("header_names").Defaults([]any{"authorization"}).Described("Headers that may hold the token, after Bearer."),
+			schema.SetOf(schema.Field{Type: schema.String}).Named("uri_param_names").Defaults([]any{"jwt"}).Described("Query parameters to read the token from."),
+			schema.SetOf(schema.Field{Type: schema.String}).Named("cookie_names").Defaults([]any{}).Described("Cookies to read the token from."),
+			schema.Field{Name: "key_claim_name", Type: schema.String, Default: "iss"}.Described("Claim that contains the credential's key."),
+			schema.Field{Name: "secret_is_base64", Type: schema.Boolean, Default: false, Required: true}.Described("Decode credential secrets from base64."),
+			schema.SetOf(schema.OneOf("exp", "nbf")).Named("claims_to_verify").Described("Time claims to verify."),
+			schema.Field{Name: "anonymous", Type: schema.String}.Described("ID or username of the consumer to use when authentication fails. When unset, such requests get 401."),
+			schema.Field{Name: "run_on_preflight", Type: schema.Boolean, Default: true, Required: true}.Described("Also authenticate OPTIONS requests."),
+			schema.Field{Name: "maximum_expiration", Type: schema.Number, Default: 0, Between: []float64{0, 31536000}}.Described("Maximum remaining lifetime of a token, in seconds. 0 is unlimited."),
+			schema.SetOf(schema.Field{Type: schema.String}).Named("header_names").Defaults([]any{"authorization"}).Described("Headers to read the bearer token from."),
 			schema.Field{Name: "realm", Type: schema.String}.AsOptional().Described("Realm in WWW-Authenticate."),
 		),
 	},
@@ -46,7 +46,7 @@ type Credential struct {
 // Credentials is the kind "jwt_secrets".
 var Credentials = &entity.Def{
 	New: func() any { return new(Credential) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(jwtSecretsDescriptions, &schema.Schema{
 		Name:            "jwt_secrets",
 		PrimaryKey:      []string{"id"},
 		EndpointKey:     "key",
@@ -73,7 +73,7 @@ var Credentials = &entity.Def{
 			}}},
 			Then: "rsa_public_key", ThenMatch: schema.Field{Required: true, Check: checkPublicKey, CheckName: "public_key"},
 		}}},
-	},
+	}),
 }
 
 func checkPublicKey(v any) error {

@@ -12,19 +12,19 @@ var pluginSchema = &schema.Schema{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
 			schema.ArrayOf(schema.HeaderName()).Named("key_names").AsRequired().Defaults([]any{"apikey"}).
-				Described("Names of the header, query argument and body argument that may hold the key, in this order."),
+				Described("Header, query parameter or body field names to read the key from, in order."),
 			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.
-				Described("Whether the upstream gets the request without the key."),
+				Described("Remove the key before proxying."),
 			schema.Field{Name: "anonymous", Type: schema.String}.
-				Described("Id or username of the consumer for requests without a good key; unset answers them with 401."),
+				Described("ID or username of the consumer to use when authentication fails. When unset, such requests get 401."),
 			schema.Field{Name: "key_in_header", Type: schema.Boolean, Default: true, Required: true}.
-				Described("Whether keys are looked for in the header."),
+				Described("Accept the key in a header."),
 			schema.Field{Name: "key_in_query", Type: schema.Boolean, Default: true, Required: true}.
-				Described("Whether keys are looked for in the query string."),
+				Described("Accept the key in the query string."),
 			schema.Field{Name: "key_in_body", Type: schema.Boolean, Default: false, Required: true}.
-				Described("Whether keys are looked for in the body: a form, a JSON object or multipart."),
+				Described("Accept the key in a form, JSON or multipart body."),
 			schema.Field{Name: "run_on_preflight", Type: schema.Boolean, Default: true, Required: true}.
-				Described("Whether OPTIONS requests need a key, too."),
+				Described("Also authenticate OPTIONS requests."),
 			schema.Principals(),
 			// Dumps of some versions spell the default out as the gateway's own consumers.
 			schema.ArrayOf(schema.RecordOf(
@@ -50,7 +50,7 @@ type Credential struct {
 // Credentials is the kind "keyauth_credentials": the keys of consumers.
 var Credentials = &entity.Def{
 	New: func() any { return new(Credential) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(keyauthCredentialsDescriptions, &schema.Schema{
 		Name:            "keyauth_credentials",
 		PrimaryKey:      []string{"id"},
 		EndpointKey:     "key",
@@ -65,5 +65,5 @@ var Credentials = &entity.Def{
 			schema.Field{Name: "key", Type: schema.String, Auto: true, Unique: true}.AsOptional(),
 			schema.Tags(),
 		},
-	},
+	}),
 }

@@ -13,19 +13,19 @@ var pluginSchema = &schema.Schema{
 
 func pluginConfig() schema.Field {
 	f := schema.PluginConfig(
-		schema.Host().Named("ldap_host").AsRequired().Described("Name or address of the directory."),
-		schema.Port().Named("ldap_port").Defaults(389).AsRequired().Described("Its port; for ldaps mostly 636."),
-		schema.Field{Name: "ldaps", Type: schema.Boolean, Default: false, Required: true}.Described("Whether the directory speaks TLS from the first byte."),
-		schema.Field{Name: "start_tls", Type: schema.Boolean, Default: false, Required: true}.Described("Whether the connection turns to TLS before any password is sent."),
-		schema.Field{Name: "verify_ldap_host", Type: schema.Boolean, Default: false, Required: true}.Described("Whether the certificate of the directory is verified, by lua_ssl_trusted_certificate."),
-		schema.Field{Name: "base_dn", Type: schema.String, Required: true}.Described("Name below which the users are, such as ou=people,dc=example,dc=com."),
-		schema.Field{Name: "attribute", Type: schema.String, Required: true}.Described("Attribute that names a user there, such as uid or cn."),
-		schema.Field{Name: "cache_ttl", Type: schema.Number, Default: 60, Required: true}.Described("How many seconds a password is not asked for again, good or not; 0 asks each time."),
-		schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.Described("Whether the upstream gets the request without the password."),
-		schema.Field{Name: "timeout", Type: schema.Number, Default: 10000}.Described("How many milliseconds the directory has to answer."),
-		schema.Field{Name: "keepalive", Type: schema.Number, Default: 60000}.Described("How many milliseconds a connection stays that is not used."),
-		schema.Field{Name: "anonymous", Type: schema.String}.Described("Id or username of the consumer for requests without a good password; unset answers them with 401."),
-		schema.Field{Name: "header_type", Type: schema.String, Default: "ldap"}.Described("Scheme of the header that has the name and password."),
+		schema.Host().Named("ldap_host").AsRequired().Described("Host name or IP address of the LDAP server."),
+		schema.Port().Named("ldap_port").Defaults(389).AsRequired().Described("Port of the LDAP server, usually 636 for LDAPS."),
+		schema.Field{Name: "ldaps", Type: schema.Boolean, Default: false, Required: true}.Described("Connect with LDAPS."),
+		schema.Field{Name: "start_tls", Type: schema.Boolean, Default: false, Required: true}.Described("Upgrade the connection with StartTLS before sending a password."),
+		schema.Field{Name: "verify_ldap_host", Type: schema.Boolean, Default: false, Required: true}.Described("Verify the server's certificate against lua_ssl_trusted_certificate."),
+		schema.Field{Name: "base_dn", Type: schema.String, Required: true}.Described("Base DN of the users, such as ou=people,dc=example,dc=com."),
+		schema.Field{Name: "attribute", Type: schema.String, Required: true}.Described("Attribute that contains the username, such as uid or cn."),
+		schema.Field{Name: "cache_ttl", Type: schema.Number, Default: 60, Required: true}.Described("Seconds to cache successful and failed logins. 0 disables the cache."),
+		schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: false, Required: true}.Described("Remove the credentials before proxying."),
+		schema.Field{Name: "timeout", Type: schema.Number, Default: 10000}.Described("LDAP timeout, in milliseconds."),
+		schema.Field{Name: "keepalive", Type: schema.Number, Default: 60000}.Described("Idle connection timeout, in milliseconds."),
+		schema.Field{Name: "anonymous", Type: schema.String}.Described("ID or username of the consumer to use when authentication fails. When unset, such requests get 401."),
+		schema.Field{Name: "header_type", Type: schema.String, Default: "ldap"}.Described("Authentication scheme in the Authorization header."),
 		schema.Field{Name: "realm", Type: schema.String}.AsOptional().Described("Realm in WWW-Authenticate."),
 	)
 	f.Checks = []schema.EntityCheck{{Conditional: &schema.Conditional{

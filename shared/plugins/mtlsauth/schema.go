@@ -66,7 +66,7 @@ func lookupKey(caID, subjectName string) string { return caID + ":" + subjectNam
 var Credentials = &entity.Def{
 	New:     func() any { return new(Credential) },
 	Indexes: []string{"lookup_key"},
-	Schema: &schema.Schema{
+	Schema: schema.Describe(mtlsAuthCredentialsDescriptions, &schema.Schema{
 		Name:            "mtls_auth_credentials",
 		PrimaryKey:      []string{"id"},
 		CacheKey:        []string{"subject_name", "ca_certificate"},
@@ -86,5 +86,5 @@ var Credentials = &entity.Def{
 			o["lookup_key"] = lookupKey(schema.GetString(o, "ca_certificate.id"), schema.GetString(o, "subject_name"))
 			return nil
 		},
-	},
+	}),
 }

@@ -32,7 +32,7 @@ type Record struct {
 // has no Admin API and is not in dumps.
 var Records = &entity.Def{
 	New: func() any { return new(Record) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(oicRecordsDescriptions, &schema.Schema{
 		Name:        "oic_records",
 		PrimaryKey:  []string{"id"},
 		TTL:         true,
@@ -44,7 +44,7 @@ var Records = &entity.Def{
 			{Name: "name", Type: schema.String, Unique: true, Required: true},
 			{Name: "secret", Type: schema.String, Encrypted: true},
 		},
-	},
+	}),
 }
 
 const (

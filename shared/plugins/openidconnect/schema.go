@@ -119,12 +119,12 @@ func renamedFields() []schema.Shorthand {
 }
 
 func jwkRecord() schema.Field {
-	fields := []schema.Field{list("key_ops", ""), list("x5c", "")}
+	fields := []schema.Field{list("key_ops", "Permitted key operations."), list("x5c", "X.509 certificate chain.")}
 	for name := range strings.FieldsSeq("issuer kty use alg kid crv x y n e x5u x5t x5t#S256") {
-		fields = append(fields, text(name, nil, ""))
+		fields = append(fields, text(name, nil, "Public JWK parameter "+name+"."))
 	}
 	for name := range strings.FieldsSeq("k d p q dp dq qi oth r t") {
-		fields = append(fields, text(name, nil, "").AsReferenceable().AsEncrypted())
+		fields = append(fields, text(name, nil, "Private JWK parameter "+name+".").AsReferenceable().AsEncrypted())
 	}
 	return schema.RecordOf(fields...)
 }

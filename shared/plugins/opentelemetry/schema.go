@@ -15,7 +15,7 @@ func configField() schema.Field {
 	queue := schema.Queue()
 	queue.Default = schema.Object{"max_batch_size": 200}
 	attributes := schema.MapOf(schema.Field{Type: schema.String, Required: true}, schema.Field{Type: schema.String, Required: true}).Named("resource_attributes").
-		Described("Attributes of the resource, over service.name (kong), service.version and service.instance.id.")
+		Described("Resource attributes. They override service.name (kong), service.version and service.instance.id.")
 	attributes.Check, attributes.CheckName = notEmpty, "resource_attributes"
 	header := schema.HeaderType("opentelemetry")
 	header.NotRequired = true
@@ -23,23 +23,23 @@ func configField() schema.Field {
 		return schema.Field{Name: name, Type: schema.Integer, Deprecation: &schema.Deprecation{
 			Message:          "opentelemetry: config." + name + " is deprecated, please use config.queue." + replacement + " instead",
 			RemovalInVersion: "4.0", OldDefault: was,
-		}}.Described("The old name of queue." + replacement + ".")
+		}}.Described("Deprecated alias of queue." + replacement + ".")
 	}
 	f := schema.PluginConfig(
-		schema.URL().Named("traces_endpoint").AsReferenceable().Described("Where spans are sent, as OTLP over HTTP."),
-		schema.URL().Named("logs_endpoint").Reaching(schema.ReachAllTraffic).AsReferenceable().Described("Where the node's own messages are sent, as OTLP over HTTP."),
-		schema.MapOf(schema.HeaderName(), schema.Field{Type: schema.String, Referenceable: true}).Named("headers").Described("Headers of the requests, by name."),
+		schema.URL().Named("traces_endpoint").AsReferenceable().Described("OTLP/HTTP endpoint for spans."),
+		schema.URL().Named("logs_endpoint").Reaching(schema.ReachAllTraffic).AsReferenceable().Described("OTLP/HTTP endpoint for the node's own log."),
+		schema.MapOf(schema.HeaderName(), schema.Field{Type: schema.String, Referenceable: true}).Named("headers").Described("Additional headers to send."),
 		attributes,
 		queue,
 		moved("batch_span_count", 200, "max_batch_size"),
 		moved("batch_flush_delay", 3, "max_coalescing_delay"),
-		schema.Timeout().Named("connect_timeout").Defaults(1000).Described("Milliseconds for connecting."),
-		schema.Timeout().Named("send_timeout").Defaults(5000).Described("Milliseconds for sending."),
-		schema.Timeout().Named("read_timeout").Defaults(5000).Described("Milliseconds for the answer."),
-		schema.Field{Name: "http_response_header_for_traceid", Type: schema.String}.Described("Header of responses that tells the trace's id."),
+		schema.Timeout().Named("connect_timeout").Defaults(1000).Described("Connect timeout, in milliseconds."),
+		schema.Timeout().Named("send_timeout").Defaults(5000).Described("Send timeout, in milliseconds."),
+		schema.Timeout().Named("read_timeout").Defaults(5000).Described("Read timeout, in milliseconds."),
+		schema.Field{Name: "http_response_header_for_traceid", Type: schema.String}.Described("Response header in which to return the trace ID."),
 		header,
 		schema.Field{Name: "sampling_rate", Type: schema.Number, Between: []float64{0, 1}, NotRequired: true}.
-			Described("The part of traces that is sampled, over the setting tracing_sampling_rate."),
+			Described("Fraction of traces to sample. Overrides the tracing_sampling_rate setting."),
 		schema.OneOf("parent_drop_probability_fallback", followParent).Named("sampling_strategy").Defaults("parent_drop_probability_fallback").AsExtra().
 			Described("A trace that the client dropped is never sampled. With parent_probability_fallback, one that it sampled always is."),
 		schema.RecordOf().Named("access_logs").AsUnsupported().AsExtra(),

@@ -28,12 +28,12 @@ var pluginSchema = &schema.Schema{
 	Fields: []schema.Field{
 		schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...),
 		schema.PluginConfig(
-			flag("per_consumer").Described("Whether requests and bytes are counted for each consumer by itself."),
-			flag("status_code_metrics").Described("Whether requests are counted by status."),
-			flag("ai_metrics").Described("Whether calls of language models are counted, of configs whose logging.log_statistics is on."),
-			flag("latency_metrics").Described("Whether latencies are measured."),
-			flag("bandwidth_metrics").Described("Whether bytes are counted."),
-			flag("upstream_health_metrics").Described("Whether the health of targets is shown."),
+			flag("per_consumer").Described("Label request and bandwidth metrics by consumer."),
+			flag("status_code_metrics").Described("Export request counts by status."),
+			flag("ai_metrics").Described("Export LLM metrics for AI plugins that set logging.log_statistics."),
+			flag("latency_metrics").Described("Export latency histograms."),
+			flag("bandwidth_metrics").Described("Export bandwidth metrics."),
+			flag("upstream_health_metrics").Described("Export target health."),
 			flag("wasm_metrics").AsUnsupported().AsExtra(),
 		),
 	},

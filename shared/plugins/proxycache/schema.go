@@ -20,9 +20,9 @@ func configFields(strategies ...string) []schema.Field {
 	return []schema.Field{
 		responseCodes(),
 		schema.ArrayOf(schema.OneOf("HEAD", "GET", "POST", "PATCH", "PUT")).Named("request_method").AsRequired().
-			Defaults([]any{"GET", "HEAD"}).Described("Methods of requests that the cache is asked for."),
+			Defaults([]any{"GET", "HEAD"}).Described("Cacheable request methods."),
 		schema.ArrayOf(schema.Field{Type: schema.String}).Named("content_type").AsRequired().
-			Defaults([]any{"text/plain", "application/json"}).Described("Content types that are stored, parameters included; * stands for any type or subtype."),
+			Defaults([]any{"text/plain", "application/json"}).Described("Cacheable content types, including parameters. * matches any type or subtype."),
 		schema.Field{Name: "cache_ttl", Type: schema.Integer, Default: 300, Gt: new(float64(0))}.
 			Described("Seconds that a response stays fresh, unless cache_control lets the response decide."),
 		schema.OneOf(strategies...).Named("strategy").AsRequired().Described("Where responses are stored."),
@@ -56,7 +56,7 @@ func memoryField() schema.Field {
 	return schema.RecordOf(
 		schema.Field{Name: "dictionary_name", Type: schema.String, Default: "kong_db_cache", Required: true}.
 			Described("Accepted for compatibility: a node has one memory for all responses."),
-	).Named("memory").AsRequired().Described("Settings of the strategy memory.")
+	).Named("memory").AsRequired().Described("Options of the memory strategy.")
 }
 
 // checkDictionary refuses names that no dictionary can have.

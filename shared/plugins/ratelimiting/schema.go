@@ -21,29 +21,29 @@ var pluginSchema = &schema.Schema{
 
 func configField() schema.Field {
 	limit := func(name string) schema.Field {
-		return schema.Field{Name: name, Type: schema.Number, Gt: new(float64(0))}.Described("Requests allowed in a " + name + ".")
+		return schema.Field{Name: name, Type: schema.Number, Gt: new(float64(0))}.Described("Requests allowed per " + name + ".")
 	}
 	policy := schema.OneOf(counter.Local, counter.Cluster, counter.Redis).Named("policy").Defaults(counter.Local).
-		Described("Where requests are counted: on each node, across the cluster, or in Redis.")
+		Described("Where counters are kept: on each node, across the cluster, or in Redis.")
 	policy.LenMin = new(0)
 	f := schema.PluginConfig(
 		limit("second"), limit("minute"), limit("hour"), limit("day"), limit("month"), limit("year"),
 		schema.OneOf("consumer", "credential", "ip", "service", "header", "path").Named("limit_by").Defaults("consumer").
-			Described("Whose requests are counted together; the client's address stands in where that is not known."),
-		schema.HeaderName().Named("header_name").Described("The header whose value limit_by header goes by."),
-		schema.Path().Named("path").Described("The path whose requests limit_by path counts."),
+			Described("What to count requests by. Falls back to the client's IP address."),
+		schema.HeaderName().Named("header_name").Described("Header to count by when limit_by is header."),
+		schema.Path().Named("path").Described("Path to count when limit_by is path."),
 		policy,
 		schema.Field{Name: "fault_tolerant", Type: schema.Boolean, Default: true, Required: true}.
-			Described("Whether requests pass uncounted, instead of 500, while Redis can not be reached."),
+			Described("Proxy requests uncounted while Redis is unreachable, instead of returning 500."),
 		schema.Redis(),
 		schema.Field{Name: "hide_client_headers", Type: schema.Boolean, Default: false, Required: true}.
-			Described("Whether answers come without the headers that tell the limits."),
+			Described("Omit the rate limit response headers."),
 		schema.Field{Name: "error_code", Type: schema.Number, Default: 429, Gt: new(float64(0))}.
 			Described("Status for requests above a limit."),
 		schema.Field{Name: "error_message", Type: schema.String, Default: "API rate limit exceeded"}.
 			Described("Message for requests above a limit."),
 		schema.Field{Name: "sync_rate", Type: schema.Number, Default: -1, Required: true}.
-			Described("Seconds between two exchanges of counts with Redis; -1 asks Redis for every request."),
+			Described("Seconds between counter syncs with Redis. -1 syncs on every request."),
 	)
 	f.Shorthands = schema.RedisShorthands()
 	f.Check, f.CheckName = checkConfig, "rate_limits"

@@ -50,7 +50,7 @@ type Override struct {
 // that list the group and set enforce_consumer_groups.
 var Overrides = &entity.Def{
 	New: func() any { return new(Override) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(consumerGroupPluginsDescriptions, &schema.Schema{
 		Name:          "consumer_group_plugins",
 		PrimaryKey:    []string{"id"},
 		CacheKey:      []string{"consumer_group", "name"},
@@ -65,7 +65,7 @@ var Overrides = &entity.Def{
 			windowsConfig(),
 			schema.Tags(),
 		},
-	},
+	}),
 }
 
 // tierOf returns the override of the first listed group that the consumer is in and that has

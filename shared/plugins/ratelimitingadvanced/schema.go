@@ -40,7 +40,7 @@ func configField() schema.Field {
 			number("interval", 5, "Seconds between retries."),
 			number("retry_times", 3, "Retries per request."),
 			number("queue_limit", 5, "Most requests that wait on each node."),
-		).Named("throttling").AsOptional(),
+		).Named("throttling").Described("Delays and retries requests over the limit before rejecting them.").AsOptional(),
 		schema.RedisEnterprise(schema.OneOf("envoy_v1.31").Named("redis_proxy_type").AsUnsupported()),
 	})...)
 }

@@ -24,9 +24,9 @@ var pluginSchema = &schema.Schema{
 	Fields: []schema.Field{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.Field{Name: "status_code", Type: schema.Integer, Default: 301, Required: true, Between: []float64{100, 599}}.Described("Status of the answer."),
-			schema.URL().Named("location").AsRequired().Described("URL that clients are sent to."),
-			schema.Field{Name: "keep_incoming_path", Type: schema.Boolean, Default: false}.Described("Whether the path and query of the request take the place of location's."),
+			schema.Field{Name: "status_code", Type: schema.Integer, Default: 301, Required: true, Between: []float64{100, 599}}.Described("Response status."),
+			schema.URL().Named("location").AsRequired().Described("URL to redirect to."),
+			schema.Field{Name: "keep_incoming_path", Type: schema.Boolean, Default: false}.Described("Keep the request's path and query instead of those in location."),
 		),
 	},
 }

@@ -23,9 +23,9 @@ var pluginSchema = &schema.Schema{
 	Fields: []schema.Field{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			schema.Field{Name: "allowed_payload_size", Type: schema.Integer, Default: 128}.Described("Largest body, in units of size_unit."),
-			schema.OneOf("megabytes", "kilobytes", "bytes").Named("size_unit").Defaults("megabytes").AsRequired().Described("Unit of allowed_payload_size, of 1024."),
-			schema.Field{Name: "require_content_length", Type: schema.Boolean, Default: false, Required: true}.Described("Whether a request must say how long its body is."),
+			schema.Field{Name: "allowed_payload_size", Type: schema.Integer, Default: 128}.Described("Maximum body size, in size_unit."),
+			schema.OneOf("megabytes", "kilobytes", "bytes").Named("size_unit").Defaults("megabytes").AsRequired().Described("Unit of allowed_payload_size. A kilobyte is 1024 bytes."),
+			schema.Field{Name: "require_content_length", Type: schema.Boolean, Default: false, Required: true}.Described("Require a Content-Length header."),
 		),
 	},
 }

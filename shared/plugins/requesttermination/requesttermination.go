@@ -27,13 +27,13 @@ var pluginSchema = &schema.Schema{
 func configField() schema.Field {
 	f := schema.PluginConfig(
 		schema.Field{Name: "status_code", Type: schema.Integer, Default: 503, Required: true, Between: []float64{100, 599}}.
-			Described("Status of the answer."),
-		schema.Field{Name: "message", Type: schema.String}.Described("Message of the answer, as JSON; unset takes the standard one of the status."),
-		schema.Field{Name: "content_type", Type: schema.String}.Described("Content type of body; unset lets clients find out."),
-		schema.Field{Name: "body", Type: schema.String}.Described("Body of the answer, instead of a message."),
+			Described("Response status."),
+		schema.Field{Name: "message", Type: schema.String}.Described("Message in the JSON response. Defaults to the standard message for the status."),
+		schema.Field{Name: "content_type", Type: schema.String}.Described("Content-Type of body. When unset, clients must detect it."),
+		schema.Field{Name: "body", Type: schema.String}.Described("Raw response body, instead of message."),
 		schema.Field{Name: "echo", Type: schema.Boolean, Default: false, Required: true}.
-			Described("Whether the answer tells about the request, its route and its service, for finding errors."),
-		schema.HeaderName().Named("trigger").Described("Header or query argument that a request must have to end here; unset ends all."),
+			Described("Echo the request, route and service in the response, for debugging."),
+		schema.HeaderName().Named("trigger").Described("Terminate only requests with this header or query parameter. Unset terminates all."),
 	)
 	f.Check, f.CheckName = checkConfig, "termination"
 	return f

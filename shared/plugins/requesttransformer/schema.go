@@ -75,22 +75,22 @@ func runsLua(v any) bool {
 	return false
 }
 
-var pluginSchema = &schema.Schema{
+var pluginSchema = schema.Describe(requestTransformerDescriptions, &schema.Schema{
 	Name: "request-transformer",
 	Fields: []schema.Field{
 		schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...),
 		schema.PluginConfig(
-			schema.HTTPMethod().Named("http_method").Described("Method that the upstream gets; unset leaves it."),
+			schema.HTTPMethod().Named("http_method").Described("Method of the upstream request. Unset keeps the client's."),
 			schema.RecordOf(entries("body", "", nil), entries("headers", "", schema.HeaderEntry(false)), entries("querystring", "", nil)).
-				Named("remove").AsRequired().Described("Names of what is taken out."),
-			step("rename", "Old and new names, as old:new.", schema.HeaderEntry(true)),
-			step("replace", "What is set where it is there, as name:value.", checkHeader,
-				schema.Field{Name: "uri", Type: schema.String, Check: checkTemplate, CheckName: "template"}.Described("Path that the upstream gets.")),
-			step("add", "What is set where it is not there, as name:value.", checkHeader),
-			step("append", "What is added to what is there, as name:value.", checkHeader),
+				Named("remove").AsRequired().Described("Names to remove."),
+			step("rename", "Names to change, as old:new.", schema.HeaderEntry(true)),
+			step("replace", "Values to set only if present, as name:value.", checkHeader,
+				schema.Field{Name: "uri", Type: schema.String, Check: checkTemplate, CheckName: "template"}.Described("Path of the upstream request.")),
+			step("add", "Values to set only if absent, as name:value.", checkHeader),
+			step("append", "Values to add alongside existing ones, as name:value.", checkHeader),
 		),
 	},
-}
+})
 
 // named is an entry with its template.
 type named struct {

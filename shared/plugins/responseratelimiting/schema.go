@@ -19,28 +19,28 @@ func configField() schema.Field {
 	names := make([]string, 0, calendar.Count)
 	for _, p := range calendar.Periods {
 		names = append(names, p.Name)
-		periods = append(periods, schema.Field{Name: p.Name, Type: schema.Number, Gt: new(float64(0))}.Described("How much may be used in a "+p.Name+"."))
+		periods = append(periods, schema.Field{Name: p.Name, Type: schema.Number, Gt: new(float64(0))}.Described("Usage allowed per "+p.Name+"."))
 	}
 	limit := schema.RecordOf(periods...).AsRequired()
 	limit.Checks = []schema.EntityCheck{{AtLeastOneOf: names}}
 	limit.Check, limit.CheckName = checkLimit, "periods_order"
 	limits := schema.MapOf(schema.Field{Type: schema.String}, limit).Named("limits").AsRequired().
-		Described("What upstreams count, by name, and how much of it may be used.")
+		Described("Limits, by the name that the upstream reports.")
 	limits.LenMin = new(1)
 	f := schema.PluginConfig(
 		schema.Field{Name: "header_name", Type: schema.String, Default: "x-kong-limit"}.
-			Described("The header in which an upstream tells what a request has used: name=value, separated by commas."),
+			Described("Response header in which the upstream reports usage, as comma-separated name=value pairs."),
 		schema.OneOf("consumer", "credential", "ip").Named("limit_by").Defaults("consumer").
-			Described("Whose requests are counted together; the client's address stands in where that is not known."),
+			Described("What to count requests by. Falls back to the client's IP address."),
 		schema.OneOf(counter.Local, counter.Cluster, counter.Redis).Named("policy").Defaults(counter.Local).
-			Described("Where is counted: on each node, across the cluster, or in Redis."),
+			Described("Where counters are kept: on each node, across the cluster, or in Redis."),
 		schema.Field{Name: "fault_tolerant", Type: schema.Boolean, Default: true, Required: true}.
-			Described("Whether requests pass uncounted, instead of 500, while Redis can not be reached."),
+			Described("Proxy requests uncounted while Redis is unreachable, instead of returning 500."),
 		schema.Redis(),
 		schema.Field{Name: "block_on_first_violation", Type: schema.Boolean, Default: false, Required: true}.
-			Described("Whether requests are refused before the upstream is called as soon as one limit is used up."),
+			Described("Reject requests before proxying once any limit is exhausted."),
 		schema.Field{Name: "hide_client_headers", Type: schema.Boolean, Default: false, Required: true}.
-			Described("Whether answers come without the headers that tell the limits."),
+			Described("Omit the rate limit response headers."),
 		limits,
 	)
 	f.Shorthands = schema.RedisShorthands()

@@ -38,26 +38,26 @@ func renamed() schema.Field {
 
 func types() schema.Field {
 	return schema.ArrayOf(schema.OneOf("boolean", "number", "string")).Named("json_types").AsRequired().Defaults([]any{}).
-		Described("Types of the values of json, in the same order; string where there is none.")
+		Described("Types of the values in json, in the same order. Defaults to string.")
 }
 
 func step(name, description string, fields ...schema.Field) schema.Field {
 	return schema.RecordOf(fields...).Named(name).AsRequired().Described(description)
 }
 
-var pluginSchema = &schema.Schema{
+var pluginSchema = schema.Describe(responseTransformerDescriptions, &schema.Schema{
 	Name: "response-transformer",
 	Fields: []schema.Field{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
-			step("remove", "Names of what is taken out.", list("json", ""), list("headers", "")),
-			step("rename", "Old and new names, as old:new.", list("json", pair), renamed()),
-			step("replace", "What is set where it is there, as name:value.", list("json", pair), types(), list("headers", pair)),
-			step("add", "What is set where it is not there, as name:value.", list("json", pair), types(), list("headers", pair)),
-			step("append", "What is added to what is there, as name:value.", list("json", pair), types(), list("headers", pair)),
+			step("remove", "Names to remove.", list("json", ""), list("headers", "")),
+			step("rename", "Names to change, as old:new.", list("json", pair), renamed()),
+			step("replace", "Values to set only if present, as name:value.", list("json", pair), types(), list("headers", pair)),
+			step("add", "Values to set only if absent, as name:value.", list("json", pair), types(), list("headers", pair)),
+			step("append", "Values to add alongside existing ones, as name:value.", list("json", pair), types(), list("headers", pair)),
 		),
 	},
-}
+})
 
 type stepConfig struct {
 	JSON      []string `json:"json"`

@@ -27,21 +27,21 @@ var pluginSchema = &schema.Schema{
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
 			schema.Field{Name: "retries", Type: schema.Integer, Default: 2, Required: true, Between: []float64{0, 100}}.
-				Described("The most further tries after the first one."),
+				Described("Maximum number of retries after the first attempt."),
 			schema.SetOf(schema.OneOf("connect", "timeout", "reset", "invalid", "status")).Named("on").Defaults([]any{"connect", "timeout", "reset"}).AsRequired().
-				Described("What lets a try fail: no connection, an answer that does not come in time, a connection that breaks before an answer, an answer that is no HTTP, a status of those in statuses."),
+				Described("Failures to retry: a connect error, a timeout, a reset before the response, an invalid response, or a status in statuses."),
 			schema.ArrayOf(schema.Field{Type: schema.Integer, Between: []float64{100, 599}}).Named("statuses").Defaults([]any{502, 503, 504}).
-				Described("Statuses of answers that let a try fail when on has status."),
+				Described("Statuses to retry when on includes status."),
 			schema.SetOf(schema.HTTPMethod()).Named("methods").Defaults([]any{"DELETE", "GET", "HEAD", "OPTIONS", "PUT", "TRACE"}).AsRequired().
-				Described("Methods of requests that may be sent again although a target may have received them; others are tried again only while nothing was sent."),
-			milliseconds("per_try_timeout", "Milliseconds to the head of the answer of one try, connecting included; the service's timeouts count when it is not set."),
-			milliseconds("backoff", "Milliseconds before the first further try; each one after it waits twice as long. 0 does not wait.").Defaults(25),
-			milliseconds("max_backoff", "The most milliseconds between two tries.").Defaults(250),
+				Described("Methods that are safe to retry after a target may have received the request. Others are retried only if nothing was sent."),
+			milliseconds("per_try_timeout", "Milliseconds per attempt until the response headers, including connecting. Defaults to the service's timeouts."),
+			milliseconds("backoff", "Delay before the first retry, in milliseconds. It doubles with each retry; 0 disables it.").Defaults(25),
+			milliseconds("max_backoff", "Maximum delay between attempts, in milliseconds.").Defaults(250),
 			schema.Field{Name: "budget_percent", Type: schema.Number, Default: 20, Required: true, Between: []float64{0, 100}}.
-				Described("The most further tries as a share of the requests of the last ten seconds, on each node."),
+				Described("Retry budget per node, as a percentage of the requests in the last 10 seconds."),
 			schema.Field{Name: "budget_min", Type: schema.Integer, Default: 10, Required: true, Between: []float64{0, 100000}}.
-				Described("Further tries that ten seconds may have whatever their share is."),
-			milliseconds("hedge_after", "Milliseconds after which a second target is asked as well while the first has not answered; the first answer counts. Off when it is not set."),
+				Described("Retries allowed per 10 seconds regardless of budget_percent."),
+			milliseconds("hedge_after", "Milliseconds until a hedged request goes to a second target; the first response wins. Unset disables hedging."),
 		),
 	},
 }

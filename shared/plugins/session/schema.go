@@ -31,32 +31,32 @@ func configField(secret string) schema.Field {
 	}
 	f := schema.PluginConfig(
 		schema.Field{Name: "secret", Type: schema.String, Default: secret, Referenceable: true, Encrypted: true}.AsOptional().
-			Described("What cookies and stored sessions are encrypted with."),
+			Described("Secret that encrypts cookies and stored sessions."),
 		schema.OneOf(storageCookie, storageKong).Named("storage").Defaults(storageCookie).
-			Described("Where sessions are kept: in the cookie, or at the control plane and on all nodes."),
-		text("audience", "default", "Which application a session is for; it is good nowhere else."),
-		seconds("idling_timeout", 900, "Seconds without a request after which a session ends; 0 never."),
-		seconds("rolling_timeout", 3600, "Seconds after which a session must have been renewed, which happens in its last quarter; 0 never."),
-		seconds("absolute_timeout", 86400, "Seconds that a session and what it is renewed to live; 0 is forever."),
-		seconds("stale_ttl", 10, "Seconds that a stored session stays good after it was renewed, for requests on their way."),
+			Described("Session storage: the cookie, or the control plane's store, replicated to all nodes."),
+		text("audience", "default", "Application for which the session is valid."),
+		seconds("idling_timeout", 900, "Idle timeout, in seconds. 0 disables it."),
+		seconds("rolling_timeout", 3600, "Seconds within which a session must be renewed. A request in the last quarter renews it; 0 disables the timeout."),
+		seconds("absolute_timeout", 86400, "Maximum session lifetime including renewals, in seconds. 0 is unlimited."),
+		seconds("stale_ttl", 10, "Seconds for which a stored session stays valid after renewal, for requests in flight."),
 		text("cookie_name", "session", "Name of the cookie."),
-		text("cookie_path", "/", "Path that the cookie is for."),
-		schema.Field{Name: "cookie_domain", Type: schema.String}.Described("Domain that the cookie is for; unset is the host."),
+		text("cookie_path", "/", "Path attribute of the cookie."),
+		schema.Field{Name: "cookie_domain", Type: schema.String}.Described("Domain attribute of the cookie. Unset restricts it to the host."),
 		schema.OneOf("Strict", "Lax", "None", "Default").Named("cookie_same_site").Defaults("Strict").
-			Described("Whether the cookie comes along from other sites."),
-		flag("cookie_http_only", true, "Whether scripts are kept from the cookie."),
-		flag("cookie_secure", true, "Whether the cookie comes along over HTTPS only."),
-		flag("remember", false, "Whether a second cookie outlives the browser's session."),
-		text("remember_cookie_name", "remember", "Name of the second cookie."),
-		seconds("remember_rolling_timeout", 604800, "Seconds after which the second cookie must have been renewed; 0 never."),
-		seconds("remember_absolute_timeout", 2592000, "Seconds that the second cookie and what it is renewed to live; 0 is forever."),
-		websession.HeadersField("response_headers").Described("What clients are told of their session, in Session-* headers."),
-		websession.HeadersField("request_headers").Described("What upstreams are told of the session, in Session-* headers."),
-		flag("read_body_for_logout", false, "Whether the body is looked at for logout_post_arg."),
+			Described("SameSite attribute of the cookie."),
+		flag("cookie_http_only", true, "Set the HttpOnly attribute."),
+		flag("cookie_secure", true, "Set the Secure attribute."),
+		flag("remember", false, "Also set a persistent cookie that outlives the browser session."),
+		text("remember_cookie_name", "remember", "Name of the persistent cookie."),
+		seconds("remember_rolling_timeout", 604800, "Seconds within which the persistent cookie must be renewed. 0 disables the timeout."),
+		seconds("remember_absolute_timeout", 2592000, "Maximum lifetime of the persistent cookie including renewals, in seconds. 0 is unlimited."),
+		websession.HeadersField("response_headers").Described("Session properties to send to the client in Session-* headers."),
+		websession.HeadersField("request_headers").Described("Session properties to send upstream in Session-* headers."),
+		flag("read_body_for_logout", false, "Look for logout_post_arg in the request body."),
 		schema.SetOf(schema.OneOf("GET", "POST", "DELETE")).Named("logout_methods").Defaults([]any{"POST", "DELETE"}).
-			Described("Methods with which a session can be ended."),
-		text("logout_query_arg", "session_logout", "Query argument that ends the session."),
-		text("logout_post_arg", "session_logout", "Argument of the body that ends the session."),
+			Described("Methods allowed for logout."),
+		text("logout_query_arg", "session_logout", "Query parameter that triggers logout."),
+		text("logout_post_arg", "session_logout", "Body field that triggers logout."),
 		websession.BindField("bind").AsExtra(),
 		flag("store_metadata", false, "With storage kong, records each session's audience and subject, which GET /sessions then shows.").AsExtra(),
 		flag("hash_subject", false, "Makes store_metadata record the SHA-256 hash of the subject instead of the subject.").AsExtra(),
@@ -114,7 +114,7 @@ type Stored struct {
 // Sessions is the kind "sessions": what storage kong keeps.
 var Sessions = &entity.Def{
 	New: func() any { return new(Stored) },
-	Schema: &schema.Schema{
+	Schema: schema.Describe(sessionsDescriptions, &schema.Schema{
 		Name:        "sessions",
 		PrimaryKey:  []string{"id"},
 		EndpointKey: "session_id",
@@ -131,5 +131,5 @@ var Sessions = &entity.Def{
 			{Name: "audience", Type: schema.String, LenMin: new(0), Extra: true},
 			{Name: "subject", Type: schema.String, Extra: true},
 		},
-	},
+	}),
 }

@@ -32,14 +32,14 @@ var pluginSchema = &schema.Schema{
 	Fields: []schema.Field{
 		schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...),
 		schema.PluginConfig(
-			record.SeverityField("log_level").AsRequired().Described("Least severe records that are logged."),
+			record.SeverityField("log_level").AsRequired().Described("Minimum severity to log."),
 			record.SeverityField("successful_severity").AsRequired().Described("Severity of statuses below 400."),
 			record.SeverityField("client_errors_severity").AsRequired().Described("Severity of statuses from 400 to 499."),
-			record.SeverityField("server_errors_severity").AsRequired().Described("Severity of statuses from 500."),
+			record.SeverityField("server_errors_severity").AsRequired().Described("Severity of statuses 500 and above."),
 			schema.CustomFieldsByLua(),
 			schema.OneOf("auth", "authpriv", "cron", "daemon", "ftp", "kern", "lpr", "mail", "news", "syslog", "user", "uucp",
 				"local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7").Named("facility").Defaults("user").AsRequired().
-				Described("What kind of program the system log takes the gateway for."),
+				Described("Syslog facility."),
 		).Reaching(schema.ReachFiles), // the node's syslog socket
 	},
 }

@@ -31,7 +31,7 @@ var pluginSchema = &schema.Schema{
 		schema.PluginConfig(
 			schema.Host().Named("host").AsRequired().Described("Host name or address of the receiver."),
 			schema.Port().Named("port").AsRequired().Described("Port of the receiver."),
-			schema.Field{Name: "timeout", Type: schema.Number, Default: 10000}.Described("Milliseconds for looking up the host and for sending."),
+			schema.Field{Name: "timeout", Type: schema.Number, Default: 10000}.Described("Timeout for DNS resolution and sending, in milliseconds."),
 			schema.CustomFieldsByLua(),
 		),
 	},

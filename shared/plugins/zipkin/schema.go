@@ -21,37 +21,37 @@ func configField() schema.Field {
 			"kong.credential", "kong.node.id", "kong.route", "kong.service", "lc", "peer.hostname",
 		}}.Described("Name of the tag."),
 		text("value", "Value of the tag.").AsRequired(),
-	)).Named("static_tags").Described("Tags that the spans of all requests get.")
+	)).Named("static_tags").Described("Tags added to every request span.")
 	static.Check, static.CheckName = distinct, "static_tags"
 	formats := []string{"b3", "b3-single", "w3c", "jaeger", "ot", "aws", "datadog", "gcp"}
 	header := schema.HeaderType("zipkin").AsRequired()
 	header.OneOf = schema.OneOf(append([]string{"preserve", "ignore"}, formats...)...).OneOf
 	fallback := schema.OneOf(formats...).Except("instana").Named("default_header_type").Defaults("b3").AsRequired().
-		Described("Format of the tracing headers when the client sent none; the old name of propagation.default_format.")
+		Described("Trace header format when the client sent none. Deprecated: use propagation.default_format.")
 	fallback.Deprecation = &schema.Deprecation{
 		Message:          "zipkin: config.default_header_type is deprecated, please use config.propagation.default_format instead",
 		RemovalInVersion: "4.0", OldDefault: "b3",
 	}
 	return schema.PluginConfig(
-		text("local_service_name", "Name of the gateway in the spans.").Defaults("kong").AsRequired(),
-		schema.URL().Named("http_endpoint").Described("Where spans are sent, such as http://zipkin:9411/api/v2/spans; without it none are."),
+		text("local_service_name", "Service name of the gateway in spans.").Defaults("kong").AsRequired(),
+		schema.URL().Named("http_endpoint").Described("URL to send spans to, such as http://zipkin:9411/api/v2/spans. Unset sends none."),
 		schema.Field{Name: "sample_ratio", Type: schema.Number, Default: 0.001, Between: []float64{0, 1}}.
-			Described("The part of requests that is sampled where the client does not say."),
-		text("default_service_name", "Name of the other side where no service is known."),
-		schema.Field{Name: "include_credential", Type: schema.Boolean, Default: true, Required: true}.Described("Tells the id of the consumer's credential."),
+			Described("Fraction of requests to sample when the client made no sampling decision."),
+		text("default_service_name", "Remote service name for requests without a service."),
+		schema.Field{Name: "include_credential", Type: schema.Boolean, Default: true, Required: true}.Described("Tag spans with the ID of the consumer's credential."),
 		schema.Field{Name: "traceid_byte_count", Type: schema.Integer, Default: 16, Required: true, OneOf: []any{8, 16}}.
-			Described("Length of the ids of traces that begin here."),
+			Described("Length of generated trace IDs, in bytes."),
 		header,
 		fallback,
-		text("tags_header", "Header in which clients send further tags, such as a=1; b=2.").Defaults("Zipkin-Tags").AsRequired(),
+		text("tags_header", "Request header with additional tags, such as a=1; b=2.").Defaults("Zipkin-Tags").AsRequired(),
 		static,
-		schema.OneOf("method", "method_path").Named("http_span_name").Defaults("method").AsRequired().Described("What spans are named after."),
-		schema.Timeout().Named("connect_timeout").Defaults(2000).Described("Milliseconds for connecting."),
-		schema.Timeout().Named("send_timeout").Defaults(5000).Described("Milliseconds for sending."),
-		schema.Timeout().Named("read_timeout").Defaults(5000).Described("Milliseconds for the answer."),
-		text("http_response_header_for_traceid", "Header of responses that tells the trace's id."),
+		schema.OneOf("method", "method_path").Named("http_span_name").Defaults("method").AsRequired().Described("Naming scheme of request spans."),
+		schema.Timeout().Named("connect_timeout").Defaults(2000).Described("Connect timeout, in milliseconds."),
+		schema.Timeout().Named("send_timeout").Defaults(5000).Described("Send timeout, in milliseconds."),
+		schema.Timeout().Named("read_timeout").Defaults(5000).Described("Read timeout, in milliseconds."),
+		text("http_response_header_for_traceid", "Response header in which to return the trace ID."),
 		schema.OneOf("annotations", "tags").Named("phase_duration_flavor").Defaults("annotations").AsRequired().
-			Described("How spans tell what the phases took."),
+			Described("Report phase durations as annotations or as tags."),
 		schema.Queue(),
 		schema.Propagation("b3"),
 	)
