@@ -28,24 +28,8 @@ func TestReadme(t *testing.T) {
 	if !found || !opened || !closed {
 		t.Fatal("README.md has no walk")
 	}
-	args := []string{"-state", t.TempDir()}
-	for name, port := range map[string]string{
-		"-admin": "8001", "-manager": "8002", "-cluster": "8005", "-control-status": "8006", "-proxy": "8000", "-proxy-tls": "8443", "-data-status": "8007", "-upstream": "8100",
-	} {
-		address := process.FreeAddress()
-		args = append(args, name, address)
-		walk = regexp.MustCompile(`(localhost|127\.0\.0\.1):`+port+`\b`).ReplaceAllString(walk, address)
-	}
-	walk = strings.ReplaceAll(walk, "127.0.0.1:8199", deadAddress(t))
-
-	p := &program{t: t, name: "run", args: args}
-	p.start()
-	eventually(t, 2*soon, func() error {
-		if !strings.Contains(p.proc.Output(), "Ctrl-C stops everything.") {
-			return errors.New("make run is not ready")
-		}
-		return nil
-	}, p)
+	p, localize := startMakeRun(t)
+	walk = localize(walk)
 	inFreshMinute(t)
 	walk = strings.ReplaceAll(walk, "\\\n", " ")
 	for line := range strings.Lines(walk) {
@@ -85,4 +69,29 @@ func TestReadme(t *testing.T) {
 	if code := p.proc.ExitCode(); code != 0 {
 		t.Errorf("make run exits with %d", code)
 	}
+}
+
+// startMakeRun starts make run on free ports. The function it returns rewrites the documented
+// addresses in a text to those ports.
+func startMakeRun(t *testing.T) (*program, func(string) string) {
+	t.Helper()
+	pairs := []string{"127.0.0.1:8199", deadAddress(t)}
+	args := []string{"-state", t.TempDir()}
+	for name, port := range map[string]string{
+		"-admin": "8001", "-manager": "8002", "-cluster": "8005", "-control-status": "8006", "-proxy": "8000", "-proxy-tls": "8443", "-data-status": "8007", "-upstream": "8100",
+	} {
+		address := process.FreeAddress()
+		args = append(args, name, address)
+		pairs = append(pairs, "localhost:"+port, address, "127.0.0.1:"+port, address)
+	}
+
+	p := &program{t: t, name: "run", args: args}
+	p.start()
+	eventually(t, 2*soon, func() error {
+		if !strings.Contains(p.proc.Output(), "Ctrl-C stops everything.") {
+			return errors.New("make run is not ready")
+		}
+		return nil
+	}, p)
+	return p, strings.NewReplacer(pairs...).Replace
 }
