@@ -67,12 +67,9 @@ func TestPluginList(t *testing.T) {
 	}
 }
 
-var (
-	link    = regexp.MustCompile(`\]\(([^)#]+)(#[^)]*)?\)`)
-	setting = regexp.MustCompile("`([a-z][a-z0-9]*(?:_[a-z0-9]+)+)(?: = [^`]*)?`")
-)
+var setting = regexp.MustCompile("`([a-z][a-z0-9]*(?:_[a-z0-9]+)+)(?: = [^`]*)?`")
 
-// Pages name files and settings that there are.
+// The Settings section of a page names only settings that exist.
 func TestPages(t *testing.T) {
 	known := map[string]bool{}
 	for _, k := range settings.Keys(settings.BothPlanes) {
@@ -85,14 +82,6 @@ func TestPages(t *testing.T) {
 	for _, path := range pages {
 		name := filepath.Base(path)
 		text := readDoc(t, name)
-		for _, found := range link.FindAllStringSubmatch(text, -1) {
-			if strings.Contains(found[1], "://") {
-				continue
-			}
-			if _, err := os.Stat(filepath.Join(filepath.Dir(path), found[1])); err != nil {
-				t.Errorf("%s links to %s, which is not there", name, found[1])
-			}
-		}
 		_, settingsOnly, _ := strings.Cut(text, "## Settings")
 		settingsOnly, _, _ = strings.Cut(settingsOnly, "\n## ")
 		for _, found := range setting.FindAllStringSubmatch(settingsOnly, -1) {

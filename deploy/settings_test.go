@@ -11,7 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
-var update = flag.Bool("update", false, "write the files that are made from the table of settings")
+var update = flag.Bool("update", false, "regenerate the example settings and the plugin reference")
 
 // TestExampleSettings holds the example files to the table of settings.
 func TestExampleSettings(t *testing.T) {
@@ -28,7 +28,7 @@ func TestExampleSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(string(got), want); diff != "" {
-			t.Errorf("%s is not what the table of settings says: run `go test ./deploy -update` (- file, + table)\n%s", path, diff)
+			t.Errorf("%s is not what the table of settings says: run `go test ./deploy -short -update` (- file, + table)\n%s", path, diff)
 		}
 	}
 }

@@ -1,0 +1,144 @@
+package deploy
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const generatedNotice = "<!-- Generated from the schemas and deploy/testdata/reference.yaml by `go test ./deploy -short -update`. -->\n"
+
+const referenceIndex = `# Plugin reference
+
+Each page lists the fields under ` + "`config`" + `, an example for a declarative file and the behavior on failure.
+[Plugins](../plugins.md) has the execution order. The field tables use these marks:
+
+- *required*: has no default, and must be set whenever its parent is.
+- *vault*: accepts a [vault reference](../how-to/vaults.md).
+- *secret*: masked in history and the audit log.
+- *extra*: not in Kong 3.9, so responses and dumps omit it while it has its default.
+
+| Name | Fields not or only partly supported |
+|---|---:|
+`
+
+// referenceEntry is the part of a reference page that a schema cannot supply.
+type referenceEntry struct {
+	Example schema.Object
+	Failure string
+}
+
+// TestPluginReference checks that docs/plugins is current and that its examples are valid.
+func TestPluginReference(t *testing.T) {
+	dir := filepath.Join("..", "docs", "plugins")
+	pages := referencePages(t)
+	for name, page := range pages {
+		path, want := filepath.Join(dir, name+".md"), generatedNotice+page
+		if *update {
+			if err := os.WriteFile(path, []byte(want), 0o644); err != nil { //nolint:gosec // public documentation
+				t.Fatal(err)
+			}
+		}
+		if got, err := os.ReadFile(path); string(got) != want {
+			t.Errorf("%s is outdated (%v): run `go test ./deploy -short -update`\n%s", path, err, cmp.Diff(string(got), want))
+		}
+	}
+	files, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range files {
+		if pages[strings.TrimSuffix(f.Name(), ".md")] == "" {
+			t.Errorf("docs/plugins/%s belongs to no plugin or vault", f.Name())
+		}
+	}
+}
+
+func referencePages(t *testing.T) map[string]string {
+	var source struct{ Plugins, Vaults map[string]referenceEntry }
+	text, err := os.ReadFile("testdata/reference.yaml")
+	if err == nil {
+		err = yaml.Unmarshal(text, &source)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	pages := map[string]string{"README": referenceIndex}
+	add := func(name, intro, exampleStart string, p *pdk.Plugin, e referenceEntry) {
+		if e.Example == nil || e.Failure == "" {
+			t.Fatalf("testdata/reference.yaml needs an example and a failure for %s", name)
+		}
+		if err := validateExample(t, p, e.Example); err != nil {
+			t.Errorf("example of %s: %v", name, err)
+		}
+		var tables fieldTables
+		tables.addConfig(p.Schema.Field("config"))
+		pages[name] = fmt.Sprintf("# %s\n\n%s\n\n## Example\n\n```yaml\n%s\n%s```\n\n## On failure\n\n%s\n%s",
+			name, intro, exampleStart, exampleYAML(t, e.Example), strings.TrimSpace(e.Failure), &tables)
+		pages["README"] += fmt.Sprintf("| [%s](%[1]s.md) | %d |\n", name, len(tables.unsupported))
+	}
+	summaries := map[string]string{}
+	for _, row := range rows(readDoc(t, "plugins.md"), "| plugin | priority |", 3) {
+		cells := strings.SplitN(row, " ", 3)
+		summaries[cells[0]] = strings.ReplaceAll(cells[2], "](", "](../")
+	}
+	for _, name := range slices.Sorted(slices.Values(plugins.Bundled().Names())) {
+		p := plugins.Bundled().ByName(name)
+		intro := fmt.Sprintf("%s\n\nPriority: %d.", summaries[name], p.Priority)
+		for _, scope := range []string{"service", "route", "consumer"} {
+			if f := p.Schema.Field(scope); f != nil && f.Eq != nil {
+				intro += " Cannot be scoped to a " + scope + "."
+			}
+		}
+		add(name, intro, "plugins:\n- name: "+name, p, source.Plugins[name])
+	}
+	for _, name := range slices.Sorted(maps.Keys(source.Vaults)) {
+		s, ok := entity.VaultSchema(name)
+		if !ok {
+			t.Fatalf("unknown vault %s", name)
+		}
+		add("vault-"+name, "The `"+name+"` [vault backend](../how-to/vaults.md).", "vaults:\n- name: "+name+"\n  prefix: my-secrets",
+			&pdk.Plugin{Name: name, Schema: s}, source.Vaults[name])
+	}
+	return pages
+}
+
+// validateExample checks a config as the Admin API does. Vaults have only a schema.
+func validateExample(t *testing.T, p *pdk.Plugin, config schema.Object) error {
+	text, err := json.Marshal(config)
+	if err != nil {
+		return err
+	}
+	stored, err := pdktest.Config(p, string(text))
+	if err == nil && slices.Contains(plugins.All, p) {
+		_, err = p.Instantiate(pdk.ValidatingEnv(nil, pdktest.NewNode(t).Lua()), stored)
+	}
+	return err
+}
+
+func exampleYAML(t *testing.T, config schema.Object) string {
+	var plain, indented strings.Builder
+	encoder := yaml.NewEncoder(&plain)
+	encoder.SetIndent(2)
+	if err := encoder.Encode(schema.Object{"config": config}); err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(plain.String()) {
+		indented.WriteString("  " + line)
+	}
+	return indented.String()
+}
