@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -210,10 +211,12 @@ func TestSharedRecords(t *testing.T) {
 	fields := got.Fields[0]["config"]["fields"].([]any)
 	recorded, redis := read("rate-limiting.json", "redis")
 	_, queue := read("http-log.json", "queue")
-	if diff := cmp.Diff(redis, fields[0].(map[string]any)["redis"]); diff != "" {
+	// Descriptions are our own, as in schematest.AsRecorded.
+	descriptions := cmpopts.IgnoreMapEntries(func(key string, _ any) bool { return key == "description" })
+	if diff := cmp.Diff(redis, fields[0].(map[string]any)["redis"], descriptions); diff != "" {
 		t.Errorf("redis (-recorded +rendered):\n%s", diff)
 	}
-	if diff := cmp.Diff(queue, fields[1].(map[string]any)["queue"]); diff != "" {
+	if diff := cmp.Diff(queue, fields[1].(map[string]any)["queue"], descriptions); diff != "" {
 		t.Errorf("queue (-recorded +rendered):\n%s", diff)
 	}
 	shorthands := got.Fields[0]["config"]["shorthand_fields"].([]any)

@@ -32,9 +32,9 @@ var pluginSchema = &schema.Schema{
 		schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...),
 		schema.PluginConfig(
 			schema.Field{Name: "path", Type: schema.String, Required: true, Match: "^[^*&%%\\`]+$", Err: "not a valid filename"}.
-				Reaching(schema.ReachFiles).Described("The file, which is made when it is not there; its folder must exist."),
+				Reaching(schema.ReachFiles).Described("Path of the log file. It is created if missing; its directory must exist."),
 			schema.Field{Name: "reopen", Type: schema.Boolean, Default: false, Required: true}.
-				Described("Whether the file is opened by its name for each write, which rotation by moving needs."),
+				Described("Reopen the file for every write, to support rotation by renaming."),
 			schema.CustomFieldsByLua(),
 		),
 	},

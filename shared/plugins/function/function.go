@@ -46,7 +46,7 @@ func newSchema(name string) *schema.Schema {
 		fields[i] = schema.Field{
 			Name: phase, Type: schema.Array, Elements: &element, Default: []any{}, Required: true,
 			Reach:       schema.ReachEnvironment | schema.ReachAllTraffic, // through kong.vault and the shared VMs
-			Description: "Functions in Lua that run one after the other in the phase " + phase + ".",
+			Description: "Lua code to run, in order, in the " + phase + " phase.",
 		}
 		paths[i] = "config." + phase
 	}
