@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# A gateway on this machine in one command: a control plane, a data plane and an example service.
+# Starts a local gateway: a control plane, a data plane and an example upstream.
 #
-#   quickstart.sh            start it, with Docker when an engine runs, else as processes of yours
+#   quickstart.sh            start it, with Docker if available, otherwise as local processes
 #   quickstart.sh --docker   start it with Docker
 #   quickstart.sh --local    start it as processes
-#   quickstart.sh down       stop it and remove all of it
+#   quickstart.sh down       stop it and delete its data
 #
-# It needs a checkout with Go, or an archive with the programs beside this file; with Docker, images that
-# `make images` has built do as well. It keeps its state in QUICKSTART_HOME (~/.sluice-quickstart), or in volumes of
+# Requires a checkout with Go, a release archive with the binaries next to this script, or the Docker images from
+# `make images`. State is kept in QUICKSTART_HOME (default: ~/.sluice-quickstart), or in volumes when using
 # Docker. QUICKSTART_PROXY_PORT, _PROXY_TLS_PORT, _ADMIN_PORT, _MANAGER_PORT, _CLUSTER_PORT, _CONTROL_STATUS_PORT,
-# _DATA_STATUS_PORT and _UPSTREAM_PORT are its ports on 127.0.0.1: 8000, 8443, 8001, 8002, 8005, 8006, 8007 and 8100.
+# _DATA_STATUS_PORT and _UPSTREAM_PORT set the ports on 127.0.0.1: 8000, 8443, 8001, 8002, 8005, 8006, 8007 and 8100.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 home=${QUICKSTART_HOME:-$HOME/.sluice-quickstart}
@@ -17,7 +17,7 @@ proxy=${QUICKSTART_PROXY_PORT:-8000} tls=${QUICKSTART_PROXY_TLS_PORT:-8443} admi
 cluster=${QUICKSTART_CLUSTER_PORT:-8005} control_status=${QUICKSTART_CONTROL_STATUS_PORT:-8006}
 manager=${QUICKSTART_MANAGER_PORT:-8002} data_status=${QUICKSTART_DATA_STATUS_PORT:-8007} upstream=${QUICKSTART_UPSTREAM_PORT:-8100}
 name=sluice-quickstart
-# Settings in the environment are meant for something else.
+# Ignore settings in the environment, which belong to another gateway.
 while read -r variable; do unset "$variable"; done < <(env | sed -n 's/^\(\(SLUICE\|KONG\)_[A-Za-z0-9_]*\)=.*/\1/p')
 
 say() { echo "quickstart: $*" >&2; }
@@ -32,11 +32,11 @@ wait_for() { # wait_for URL WHAT
     if curl -fsS -o /dev/null -m 2 "$1" 2>/dev/null; then return; fi
     sleep 0.1
   done
-  say "$2 does not answer at $1"
+  say "$2 is not responding at $1"
   return 1
 }
 
-# ours reports whether a process is the one that we have started: numbers are given again.
+# ours reports whether this script started the process. PIDs are reused.
 ours() { # ours PID PROGRAM
   if [ -d /proc/self ]; then
     { tr '\0' ' ' <"/proc/$1/cmdline"; } 2>/dev/null | grep -qF "$2"
@@ -65,19 +65,19 @@ stop_local() {
 down() {
   if [ -d "$home" ]; then
     stop_local
-    # Only what we have made.
+    # Delete only what this script created.
     rm -rf "$home/controlplane" "$home/dataplane" "$home/logs"
-    rmdir "$home" 2>/dev/null || say "$home has files that are not ours, and stays"
+    rmdir "$home" 2>/dev/null || say "kept $home: it contains files that are not ours"
   fi
   if engine; then
     docker ps --all --quiet --filter "label=$name" | xargs -r docker rm --force --volumes >/dev/null
     docker volume ls --quiet --filter "label=$name" | xargs -r docker volume rm >/dev/null
     docker network ls --quiet --filter "label=$name" | xargs -r docker network rm >/dev/null
   fi
-  say 'it is stopped and removed'
+  say 'stopped and removed'
 }
 
-# programs says where the programs are, and builds them in a checkout.
+# programs prints the directory of the binaries, building them first in a checkout.
 programs() {
   if [ -x "$here/sluice-controlplane" ] && [ -x "$here/sluice-dataplane" ]; then
     echo "$here"
@@ -85,7 +85,7 @@ programs() {
     make --no-print-directory -C "$here/.." build bin/upstream >&2
     (cd "$here/../bin" && pwd)
   else
-    say 'there are no programs: use an archive that has them, a checkout with Go and make, or --docker'
+    say 'binaries not found: use a release archive, a checkout with Go and make, or --docker'
     return 1
   fi
 }
@@ -104,20 +104,20 @@ start_local() {
     [ -e "$file" ] || continue
     read -r pid program <"$file"
     if ours "$pid" "$program"; then
-      say "it runs already; $0 down removes it"
+      say "Sluice is already running; $0 down removes it"
       return 1
     fi
   done
   bin=$(programs)
   for port in "$proxy" "$tls" "$admin" "$manager" "$cluster" "$control_status" "$data_status" "$upstream"; do
     if (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null; then
-      say "port $port is taken; the variables that $0 begins with choose others"
+      say "port $port is taken; choose another with QUICKSTART_*_PORT (see $0 --help)"
       return 1
     fi
   done
   mkdir -p "$home/logs"
   chmod 700 "$home"
-  trap 'say "it did not start; the logs are in $home/logs"; stop_local' ERR
+  trap 'say "startup failed; the logs are in $home/logs"; stop_local' ERR
   launch sluice-controlplane --prefix "$home/controlplane" --admin_listen "127.0.0.1:$admin" \
     --admin_gui_listen "127.0.0.1:$manager" --admin_gui_api_url "http://localhost:$admin" \
     --admin_gui_url "http://localhost:$manager,http://127.0.0.1:$manager" \
@@ -137,20 +137,20 @@ start_local() {
 
 start_docker() {
   if ! engine; then
-    say 'no Docker engine runs'
+    say 'Docker is not running'
     return 1
   fi
   if [ -n "$(docker ps --all --quiet --filter "label=$name")" ]; then
-    say "it is there already; $0 down removes it"
+    say "the deployment already exists; $0 down removes it"
     return 1
   fi
   if ! images; then
-    golang || { say 'there are no images: make images builds them, in a checkout with Go'; return 1; }
+    golang || { say 'images not found: run make images in a checkout with Go'; return 1; }
     say 'building the images'
     "$here/images.sh" >&2
   fi
   local safe=(--read-only --cap-drop ALL --security-opt no-new-privileges --label "$name" --network "$name")
-  trap 'say "it did not start; $0 down removes what is there"' ERR
+  trap 'say "startup failed; $0 down cleans up"' ERR
   docker network create --label "$name" "$name" >/dev/null
   docker volume create --label "$name" "$name-cluster" >/dev/null
   docker volume create --label "$name" "$name-controlplane" >/dev/null
@@ -196,7 +196,7 @@ case ${1:-} in
     ;;
 esac
 cat <<TEXT
-Sluice runs: the Admin API at http://localhost:$admin, the manager for browsers at http://localhost:$manager, the proxy at
+Sluice is running. The Admin API is at http://localhost:$admin, the web UI at http://localhost:$manager, and the proxy at
 http://localhost:$proxy and https://localhost:$tls.
 
   curl -i -X POST http://localhost:$admin/services --data name=example --data url=$service

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# The guided demo of hybrid mode: it starts the planes with Docker Compose, walks through them, and checks what it
-# says. It needs Docker, docker compose (or docker-compose 1.29) and curl; the images are built by `make images`.
+# Guided demo of hybrid mode. It starts both planes with Docker Compose and verifies each step.
+# Requires Docker, docker compose (or docker-compose 1.29), curl and the images from `make images`.
 #
-#   deploy/compose/demo.sh           walk, with a pause before each step when there is a terminal
-#   deploy/compose/demo.sh --yes     walk without pauses
+#   deploy/compose/demo.sh           run, pausing before each step in a terminal
+#   deploy/compose/demo.sh --yes     run without pauses
 #   deploy/compose/demo.sh down      stop everything and remove it, with its volumes
 #
-# DEMO_TAG is the tag of the images, DEMO_NEXT_TAG the one that the last step upgrades to (DEMO_TAG when it is not
-# set), DEMO_PROXY_PORT, DEMO_ADMIN_PORT and DEMO_MANAGER_PORT are the ports on this machine (8000, 8001 and 8002).
+# DEMO_TAG is the image tag, and DEMO_NEXT_TAG the tag that the last step upgrades to (default: DEMO_TAG).
+# DEMO_PROXY_PORT, DEMO_ADMIN_PORT and DEMO_MANAGER_PORT set the host ports (default: 8000, 8001 and 8002).
 set -euo pipefail
 cd "$(dirname "$0")"
 export COMPOSE_PROJECT_NAME=${COMPOSE_PROJECT_NAME:-sluice-demo} COMPOSE_PROFILES=${COMPOSE_PROFILES:-}
@@ -75,7 +75,7 @@ until_true() {
 }
 code() { curl -s -o /dev/null -m 10 -w '%{http_code}' "$@"; }
 answers() { [ "$(code "${@:2}")" = "$1" ]; }
-# api METHOD PATH [curl arguments]: what serves on all nodes when it returns.
+# api METHOD PATH [curl arguments]: returns once the change is live on all nodes.
 api() {
   local method=$1 path=$2 status
   shift 2
@@ -84,8 +84,8 @@ api() {
   echo
   status=$(curl -sS -m 20 -o "$work/answer" -D "$work/head" -w '%{http_code}' -X "$method" -H 'X-Sluice-Wait: all' "$admin$path" "$@")
   case $status in
-    20?) good "$status; serves on $(sed -n 's/\r//; s/^[Xx]-[Ss]luice-[Aa]pplied: //p' "$work/head" | sed 's/\(.*\)\/\(.*\)/\1 of \2 nodes/')" ;;
-    *) cat "$work/answer" >&2; bad "$method $path answers $status" ;;
+    20?) good "$status; live on $(sed -n 's/\r//; s/^[Xx]-[Ss]luice-[Aa]pplied: //p' "$work/head" | sed 's/\(.*\)\/\(.*\)/\1 of \2 nodes/')" ;;
+    *) cat "$work/answer" >&2; bad "$method $path returned $status" ;;
   esac
 }
 nodes_in_sync() { # nodes_in_sync N: N nodes are connected and have the newest configuration
@@ -97,13 +97,13 @@ start_load() {
   (while :; do code "$proxy/mock/get?apikey=top-secret-key" >>"$work/codes" || true; echo >>"$work/codes"; done) &
   load=$!
 }
-end_load() { # end_load WHAT: nothing failed while it ran
+end_load() { # end_load WHAT: stop the load and check that no request failed
   kill "$load" 2>/dev/null || true
   wait "$load" 2>/dev/null || true
   load=
   local all wrong
   all=$(grep -c . "$work/codes" || true)
-  # The last one may have been cut off by us.
+  # Stopping the load may have interrupted the last request.
   wrong=$(sed '$d' "$work/codes" | grep -vc '^200$' || true)
   if [ "$wrong" != 0 ] || [ "$all" -lt 20 ]; then
     sort "$work/codes" | uniq -c >&2
@@ -127,56 +127,56 @@ esac
 for tag in "$DEMO_TAG" "$next_tag"; do
   for image in controlplane dataplane demo; do
     if ! docker image inspect "sluice/$image:$tag" >/dev/null 2>&1; then
-      echo "There is no image sluice/$image:$tag yet: run make images first." >&2
+      echo "Image sluice/$image:$tag not found: run make images first." >&2
       exit 1
     fi
   done
 done
 
 step 'Start one control plane, three data planes and two example services' <<'TEXT'
-The control plane has the Admin API and the configuration. The data planes carry the traffic; a balancer has one
-port in front of them. They trust each other by a certificate that is made now and stays in a volume.
+The control plane serves the Admin API and stores the configuration. The data planes proxy traffic behind a load
+balancer. The planes use mTLS, with a certificate that is generated now and kept in a volume.
 TEXT
 if [ -n "$(compose ps -q 2>/dev/null)" ]; then
-  echo "   The demo is there already; deploy/compose/demo.sh down removes it." >&2
+  echo "   The demo already exists; deploy/compose/demo.sh down removes it." >&2
   exit 1
 fi
 show compose up -d
-until_true 60 'the Admin API answers' answers 200 "$admin/"
-until_true 10 'the manager, for browsers, answers' answers 200 "$manager/"
+until_true 60 'the Admin API is up' answers 200 "$admin/"
+until_true 10 'the web UI is up' answers 200 "$manager/"
 until_true 60 'three data planes are connected' nodes_in_sync 3
-until_true 30 'the proxy answers: there is no route yet' answers 404 "$proxy/mock/get"
+until_true 30 'the proxy is up, with no routes yet' answers 404 "$proxy/mock/get"
 
 step 'A service and a route' <<'TEXT'
-A service is what you call, a route is how clients get to it. "X-Sluice-Wait: all" lets the Admin API answer when
-the change serves on all nodes.
+A service is an upstream API, and a route selects its requests. With "X-Sluice-Wait: all", the Admin API responds
+once the change is live on all nodes.
 TEXT
 api POST /services --data name=example_service --data url=http://upstream-1:8100
 api POST /services/example_service/routes --data name=example_route --data 'paths[]=/mock'
 show curl -sS -o /dev/null -w '   %{http_code}\n' "$proxy/mock/get"
-for _ in 1 2 3 4 5 6; do answers 200 "$proxy/mock/get" || bad 'a node does not answer with 200'; done
-good 'every node answers with 200'
+for _ in 1 2 3 4 5 6; do answers 200 "$proxy/mock/get" || bad 'a node did not return 200'; done
+good 'every node returns 200'
 
-step 'Cache answers' <<'TEXT'
-Each node keeps its own cache, so the first call to each of them is a miss.
+step 'Cache responses' <<'TEXT'
+Each node keeps its own cache, so the first request to each of them is a miss.
 TEXT
 api POST /plugins --data name=proxy-cache --data config.strategy=memory --data config.cache_ttl=30 \
   --data 'config.content_type[]=application/json; charset=utf-8' --data 'config.content_type[]=application/json'
 cached() { curl -fsS -m 5 -o /dev/null -D - "$proxy/mock/anything" | grep -qi '^x-cache-status: hit'; }
 until_true 20 'X-Cache-Status: Hit' cached
 
-step 'Ask for a key, and give one to a consumer' </dev/null
+step 'Require an API key' </dev/null
 api POST /consumers --data username=luka
 api POST /consumers/luka/key-auth --data key=top-secret-key
 api POST /plugins --data name=key-auth --data config.key_names=apikey
-answers 401 "$proxy/mock/anything" || bad 'no key is not refused'
+answers 401 "$proxy/mock/anything" || bad 'a request without a key was not rejected'
 good 'without a key: 401'
-answers 200 "$proxy/mock/anything?apikey=top-secret-key" || bad 'the key is refused'
+answers 200 "$proxy/mock/anything?apikey=top-secret-key" || bad 'the key was rejected'
 good 'with the key: 200'
 
-step 'Spread calls over two targets' <<'TEXT'
-The nodes find both by their DNS names. The answer says which one it comes from only in its own logs, so the check
-is the health that every node reports.
+step 'Load balance over two targets' <<'TEXT'
+The nodes resolve both targets through DNS. Responses do not identify their target, so this step checks
+the health that the nodes report.
 TEXT
 api POST /upstreams --data name=example_upstream --data healthchecks.active.http_path=/status/200 \
   --data healthchecks.active.healthy.interval=1 --data healthchecks.active.healthy.successes=1 \
@@ -190,36 +190,36 @@ target_healths() { # target_healths STATE N: N targets are in the state
 }
 until_true 20 'both targets are healthy' target_healths HEALTHY 2
 show compose stop -t 1 upstream-2
-until_true 20 'the nodes have noticed that one is gone' target_healths UNHEALTHY 1
-for _ in 1 2 3 4 5 6; do answers 200 "$proxy/mock/get?apikey=top-secret-key" || bad 'a call went to the target that is gone'; done
-good 'calls go to the one that is left'
+until_true 20 'the stopped target is marked unhealthy' target_healths UNHEALTHY 1
+for _ in 1 2 3 4 5 6; do answers 200 "$proxy/mock/get?apikey=top-secret-key" || bad 'a request went to the stopped target'; done
+good 'requests go to the remaining target'
 show compose start upstream-2
-until_true 20 'it is back' target_healths HEALTHY 2
+until_true 20 'the target has recovered' target_healths HEALTHY 2
 
-step 'Five calls a minute, over all nodes together' <<'TEXT'
-The policy "cluster" counts over all data planes and needs no Redis.
+step 'Rate limit: five requests per minute across all nodes' <<'TEXT'
+The policy "cluster" counts across all data planes and needs no Redis.
 TEXT
-# A minute that ends meanwhile would count anew.
+# The counter resets at the start of each minute.
 while [ "$(date +%-S)" -ge 50 ]; do sleep 1; done
 api POST /plugins --data name=rate-limiting --data config.minute=5 --data config.policy=cluster
 codes=
 for _ in 1 2 3 4 5 6 7 8; do codes+=" $(code "$proxy/mock/get?apikey=top-secret-key")"; done
 echo "  $codes"
-[ "$codes" = ' 200 200 200 200 200 429 429 429' ] || bad 'the sixth call is not the first with 429'
-good 'the sixth call and those after it are answered with 429'
+[ "$codes" = ' 200 200 200 200 200 429 429 429' ] || bad 'expected five 200s followed by 429s'
+good 'requests after the fifth get 429'
 limit=$(sed -n 's/.*"id":"\([0-9a-f-]*\)".*/\1/p' "$work/answer" | head -n 1)
 api DELETE "/plugins/$limit"
 
-step 'Figures for Prometheus' <<'TEXT'
-Every node shows its own at /metrics of its status port. With the profile "metrics" Prometheus and Grafana are
-started too, with alerts and a dashboard; their images come from Docker Hub.
+step 'Prometheus metrics' <<'TEXT'
+Each node serves /metrics on its status port. The "metrics" profile also starts Prometheus and Grafana,
+with alerts and a dashboard. Their images come from Docker Hub.
 TEXT
 api POST /plugins --data name=prometheus --data config.status_code_metrics=true --data config.latency_metrics=true \
   --data config.bandwidth_metrics=true --data config.upstream_health_metrics=true
 
 step 'Five data planes' <<'TEXT'
-Two more nodes join with a token that is good for both of them and for ten minutes. They get certificates of their own
-and the whole configuration, and the balancer finds them by their name.
+Two more nodes join with a token that is valid for two uses and ten minutes. They receive their own certificates
+and the full configuration, and the load balancer discovers them through DNS.
 TEXT
 start_load
 export COMPOSE_PROFILES=five DEMO_JOIN
@@ -228,42 +228,42 @@ sed '$d' "$work/join"
 show compose up -d --no-recreate dataplane-4 dataplane-5
 until_true 60 'five data planes are connected' nodes_in_sync 5
 sleep 1
-end_load 'meanwhile'
+end_load 'while scaling out'
 compose exec -T controlplane sluice nodes | indent
 
-step 'The control plane stops; traffic is served on' <<'TEXT'
-A node that restarts meanwhile serves what it has on disk.
+step 'Stop the control plane; traffic continues' <<'TEXT'
+A node that restarts during the outage serves from its disk cache.
 TEXT
 start_load
 show compose stop controlplane
-until_true 10 'the Admin API is gone' answers 000 "$admin/"
+until_true 10 'the Admin API is down' answers 000 "$admin/"
 show compose exec -T dataplane-1 sluice drain 1 | indent
 show compose restart dataplane-1
-until_true 30 'the restarted node is ready again, from its disk' compose exec -T dataplane-1 sluice health
+until_true 30 'the restarted node is ready again, from its disk cache' compose exec -T dataplane-1 sluice health
 sleep 1
 end_load 'without a control plane and with a node restarted'
 
-step 'The control plane comes back' <<'TEXT'
-The nodes connect by themselves and get what has changed since.
+step 'Restart the control plane' <<'TEXT'
+The nodes reconnect automatically and catch up.
 TEXT
 show compose start controlplane
 until_true 60 'five data planes are connected again' nodes_in_sync 5
 api POST /routes --data name=second_route --data 'paths[]=/again' --data service.name=example_service
 answers 200 "$proxy/again/get?apikey=top-secret-key" || bad 'the new route is not served'
-good 'a new route serves'
+good 'a new route is live'
 
 step "A rolling upgrade to $next_tag, without a failed request" <<'TEXT'
-The control plane first; then each node is drained, which makes the balancer leave it alone, and replaced.
+The control plane is upgraded first. Then each node is drained, which takes it out of the load balancer, and replaced.
 TEXT
 start_load
 export DEMO_TAG=$next_tag
 show compose up -d --no-deps --force-recreate controlplane
-until_true 60 'the Admin API answers' answers 200 "$admin/"
+until_true 60 'the Admin API is up' answers 200 "$admin/"
 for n in 1 2 3 4 5; do
   show compose exec -T "dataplane-$n" sluice drain 1 | indent
   show compose up -d --no-deps --force-recreate "dataplane-$n"
   until_true 30 "node $n is ready" compose exec -T "dataplane-$n" sluice health
-  sleep 0.6 # the balancer asks four times a second
+  sleep 0.6 # the load balancer checks four times a second
 done
 end_load 'during the upgrade'
 until_true 60 'five data planes are connected' nodes_in_sync 5
@@ -271,7 +271,7 @@ compose exec -T dataplane-5 sluice version | indent
 
 cat <<TEXT
 
-   That was it. Everything still runs:
+   The demo is complete and still running:
 
      Admin API   ${admin/127.0.0.1/localhost}
      Manager     ${manager/127.0.0.1/localhost}

@@ -1,12 +1,12 @@
-# The hybrid-mode demo: one control plane, three data planes behind one port, and two example services. demo.sh
-# walks through it; `docker-compose up -d` (or `docker compose up -d`) only starts it.
+# Hybrid mode demo: one control plane, three load-balanced data planes and two example upstreams. demo.sh is a
+# guided tour; `docker-compose up -d` (or `docker compose up -d`) only starts the containers.
 #
-# The images are built by `make images`. Nothing secret is in here: the certificate that the control plane shares with
-# the first three data planes is made at the first start and stays in the volume "cluster". The other two join with a
-# token, DEMO_JOIN, and get certificates of their own.
+# Build the images with `make images`. This file contains no secrets: the shared cluster certificate is generated
+# on the first start and kept in the volume "cluster". The optional fourth and fifth data planes join with the
+# token in DEMO_JOIN and get their own certificates.
 #
-# DEMO_TAG is the tag of the images. DEMO_PROXY_PORT, DEMO_ADMIN_PORT and DEMO_MANAGER_PORT are this machine's ports,
-# DEMO_GRAFANA_PORT and DEMO_PROMETHEUS_PORT those of the profile "metrics". The Admin API is for this machine only.
+# DEMO_TAG is the image tag. DEMO_PROXY_PORT, DEMO_ADMIN_PORT and DEMO_MANAGER_PORT set the host ports, as do
+# DEMO_GRAFANA_PORT and DEMO_PROMETHEUS_PORT for the "metrics" profile. The Admin API is published on loopback only.
 
 x-hardened: &hardened
   read_only: true
@@ -23,7 +23,7 @@ x-dataplane: &dataplane
     SLUICE_CLUSTER_CERT_KEY: /etc/sluice/cluster/cluster.key
     SLUICE_STATUS_LISTEN: 0.0.0.0:8007
     SLUICE_PROXY_ACCESS_LOG: "off"
-    # Docker answers for addresses itself, and passes all other questions on to where there may be nobody.
+    # Docker resolves A records itself, and forwards other queries to a server that may be unreachable.
     SLUICE_DNS_ORDER: LAST,A,CNAME,SRV
   depends_on:
     certificate:
@@ -33,14 +33,14 @@ x-dataplane: &dataplane
     interval: 2s
     timeout: 5s
     retries: 10
-  # The balancer finds the nodes under this name.
+  # The load balancer discovers the nodes by this DNS name.
   networks:
     default:
       aliases: [dataplane]
   stop_grace_period: 20s
 
 x-joining: &joining
-  # TOKEN@controlplane:8005, which `sluice-controlplane token create` prints; a node needs it once.
+  # TOKEN@controlplane:8005, from `sluice-controlplane token create`. Needed only on the first start.
   SLUICE_JOIN: ${DEMO_JOIN:-}
   SLUICE_STATUS_LISTEN: 0.0.0.0:8007
   SLUICE_PROXY_ACCESS_LOG: "off"
@@ -113,7 +113,7 @@ services:
     volumes:
       - dataplane-5:/var/lib/sluice
 
-  # One port in front of all nodes that are ready. Elsewhere this is the load balancer that you have.
+  # Balances over the ready nodes. In production, use your own load balancer.
   front:
     <<: *hardened
     image: sluice/demo:${DEMO_TAG:-latest}

@@ -136,7 +136,7 @@ func TestQuickstart(t *testing.T) {
 			return err
 		})
 	}
-	if out, err := run("--local"); err == nil || !strings.Contains(out, "runs already") {
+	if out, err := run("--local"); err == nil || !strings.Contains(out, "already running") {
 		t.Errorf("a second start: %v\n%s", err, out)
 	}
 	if err := os.WriteFile(filepath.Join(home, "mine"), nil, 0o600); err != nil {

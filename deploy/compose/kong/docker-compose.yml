@@ -1,6 +1,6 @@
-# A deployment of Kong in hybrid mode as Kong users have it: settings, commands, health checks, the account and the
-# read-only root are Kong's. It is here to show, and to test, that it runs Sluice when only the names of the images
-# change: sluice.yml has these names and no more.
+# A typical Kong hybrid deployment, with Kong's settings, commands, health checks, user and read-only root file
+# system. It shows, and is used to test, that moving to Sluice requires changing only the image names,
+# which sluice.yml overrides.
 #
 #   mkdir cluster && docker run --rm --user "$(id -u)" -v "$PWD/cluster:/cluster" sluice/controlplane \
 #     kong hybrid gen_cert /cluster/cluster.crt /cluster/cluster.key && chmod 644 cluster/cluster.key

@@ -1,4 +1,4 @@
-# All that changes to run Sluice in place of Kong.
+# The only changes needed to run Sluice instead of Kong.
 services:
   kong-migrations:
     image: sluice/controlplane:${DEMO_TAG:-latest}

@@ -1,4 +1,4 @@
-# Scrapes the planes of the demo. Elsewhere only the names of the machines change.
+# Scrapes the demo. For another deployment, change the host names.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

@@ -14,15 +14,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page}
             exp_annotations:
-              summary: No data plane answers
-              description: No data plane answers on its status port, so probably nobody is served.
+              summary: All data planes are down
+              description: No data plane responds on its status port, so traffic is probably not being served.
       - eval_time: 5m
         alertname: SluiceDataPlaneDown
         exp_alerts:
           - exp_labels: {severity: ticket, job: sluice-dataplane, instance: "a:8007"}
             exp_annotations:
-              summary: Data plane a:8007 does not answer
-              description: It is known by its name and does not answer on its status port for two minutes.
+              summary: Data plane a:8007 is down
+              description: Its status port has been unreachable for two minutes.
   - name: one of two nodes stays behind
     interval: 1m
     input_series:
@@ -37,7 +37,7 @@ tests:
           - exp_labels: {severity: ticket, job: sluice-dataplane, instance: b}
             exp_annotations:
               summary: Data plane b serves an old configuration
-              description: It serves revision 5. If it has refused a newer one, the reason is at /clustering/data-planes of the Admin API.
+              description: It serves revision 5. If it rejected a newer one, see /clustering/data-planes in the Admin API.
   - name: the control plane is away, so nodes are not told apart
     interval: 1m
     input_series:
@@ -65,7 +65,7 @@ tests:
           - exp_labels: {severity: ticket, job: sluice-dataplane, instance: a}
             exp_annotations:
               summary: Data plane a is not connected
-              description: It serves the configuration that it has. Why it is not connected is at /status of its status port.
+              description: It keeps serving its current configuration. See /status on its status port for the cause.
   - name: one in ten requests fails
     interval: 1m
     input_series:
@@ -80,7 +80,7 @@ tests:
           - exp_labels: {severity: page, service: s}
             exp_annotations:
               summary: 10% of the requests to s fail
-              description: More than one in twenty requests of the last five minutes was answered with 5xx.
+              description: More than 5% of the requests in the last five minutes returned 5xx.
   - name: a target is down for one of the nodes
     interval: 1m
     input_series:
@@ -92,8 +92,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, upstream: u, target: "t:80"}
             exp_annotations:
-              summary: Target t:80 of u is not healthy
-              description: At least one data plane gives it no traffic.
+              summary: Target t:80 of u is unhealthy
+              description: At least one data plane has taken it out of rotation.
   - name: certificates of nodes that have joined are short, and are renewed
     interval: 1m
     input_series:
@@ -107,15 +107,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, instance: forgotten}
             exp_annotations:
-              summary: The certificate of data plane forgotten ends in 4h 0m 0s
-              description: Without a new one it can not connect to the control plane any more. It goes on serving what it has.
+              summary: The certificate of data plane forgotten expires in 4h 0m 0s
+              description: Without a renewal it cannot connect to the control plane. It keeps serving its current configuration.
       - eval_time: 12h
         alertname: SluiceCertificateEnds
         exp_alerts:
           - exp_labels: {severity: ticket, instance: shared}
             exp_annotations:
-              summary: The certificate of data plane shared ends in 9d 12h 0m 0s
-              description: Give both planes a new cluster_cert, or let the node join with a token.
+              summary: The certificate of data plane shared expires in 9d 12h 0m 0s
+              description: Replace cluster_cert on both planes, or join the node with a token.
   - name: the leader loses its database and nobody takes over, then both control planes go down in turn
     interval: 1m
     input_series:

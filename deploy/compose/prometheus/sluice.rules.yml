@@ -1,5 +1,5 @@
-# Alerts for Sluice. "page" wakes somebody up, "ticket" can wait until the morning. Those about requests need the
-# plugin prometheus with status_code_metrics, latency_metrics and upstream_health_metrics.
+# Alerts for Sluice. Severity "page" is urgent; "ticket" can wait for working hours. Request alerts need the
+# prometheus plugin with status_code_metrics, latency_metrics and upstream_health_metrics.
 groups:
   - name: sluice-planes
     rules:
@@ -8,15 +8,15 @@ groups:
         for: 30s
         labels: {severity: page}
         annotations:
-          summary: No data plane answers
-          description: No data plane answers on its status port, so probably nobody is served.
+          summary: All data planes are down
+          description: No data plane responds on its status port, so traffic is probably not being served.
       - alert: SluiceDataPlaneDown
         expr: up{job="sluice-dataplane"} == 0
         for: 2m
         labels: {severity: ticket}
         annotations:
-          summary: Data plane {{ $labels.instance }} does not answer
-          description: It is known by its name and does not answer on its status port for two minutes.
+          summary: Data plane {{ $labels.instance }} is down
+          description: Its status port has been unreachable for two minutes.
       - alert: SluiceControlPlaneDown
         expr: up{job="sluice-controlplane"} == 0
         for: 5m
@@ -57,51 +57,51 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: The control plane can not read its store
+          summary: The control plane cannot read its store
           description: PostgreSQL is unreachable or the store is damaged. The cause is at /status and in the log.
       - alert: SluiceStoreNotWritable
         expr: sluice_store_writable == 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: The control plane can not write its store
-          description: Changes are refused, traffic and the nodes go on. Why is at /status of the control plane; a full disk passes when there is room.
+          summary: The control plane cannot write its store
+          description: Writes are rejected; traffic is unaffected. See /status on the control plane. After a full disk, it recovers once space is freed.
       - alert: SluiceNodeDisconnected
         expr: kong_control_plane_connected == 0 unless on() (max(up{job="sluice-controlplane"}) == 0)
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: Data plane {{ $labels.instance }} is not connected
-          description: It serves the configuration that it has. Why it is not connected is at /status of its status port.
+          description: It keeps serving its current configuration. See /status on its status port for the cause.
       - alert: SluiceNodeBehind
         expr: sluice_dataplane_revision < on() group_left() max(sluice_controlplane_revision)
         for: 2m
         labels: {severity: ticket}
         annotations:
           summary: Data plane {{ $labels.instance }} serves an old configuration
-          description: It serves revision {{ $value }}. If it has refused a newer one, the reason is at /clustering/data-planes of the Admin API.
+          description: It serves revision {{ $value }}. If it rejected a newer one, see /clustering/data-planes in the Admin API.
       - alert: SluiceConfigurationNotOnDisk
         expr: kong_datastore_reachable{job="sluice-dataplane"} == 0
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: Data plane {{ $labels.instance }} can not keep its configuration on disk
-          description: It would have none after a restart while the control plane is away.
-      # Nodes that have joined get a new certificate each twelve hours, so six hours are left only when that fails.
+          summary: Data plane {{ $labels.instance }} cannot write its disk cache
+          description: It cannot restore its current configuration if it restarts while the control plane is down.
+      # Joined nodes renew their certificates every 12 hours, so 6 hours remain only if renewal fails.
       - alert: SluiceCertificateNotRenewed
         expr: kong_data_plane_cluster_cert_expiry_timestamp - time() < 6 * 3600
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: The certificate of data plane {{ $labels.instance }} ends in {{ $value | humanizeDuration }}
-          description: Without a new one it can not connect to the control plane any more. It goes on serving what it has.
+          summary: The certificate of data plane {{ $labels.instance }} expires in {{ $value | humanizeDuration }}
+          description: Without a renewal it cannot connect to the control plane. It keeps serving its current configuration.
       - alert: SluiceCertificateEnds
         expr: kong_data_plane_cluster_cert_expiry_timestamp - time() < 14 * 86400 > 2 * 86400
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: The certificate of data plane {{ $labels.instance }} ends in {{ $value | humanizeDuration }}
-          description: Give both planes a new cluster_cert, or let the node join with a token.
+          summary: The certificate of data plane {{ $labels.instance }} expires in {{ $value | humanizeDuration }}
+          description: Replace cluster_cert on both planes, or join the node with a token.
   - name: sluice-requests
     rules:
       - alert: SluiceErrors
@@ -112,30 +112,30 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.service }} fail"
-          description: More than one in twenty requests of the last five minutes was answered with 5xx.
+          description: More than 5% of the requests in the last five minutes returned 5xx.
       - alert: SluiceSlow
         expr: histogram_quantile(0.99, sum by (service, le) (rate(kong_request_latency_ms_bucket[5m]))) > 1000
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: One in a hundred requests to {{ $labels.service }} takes {{ $value | humanize }} ms or more
-          description: Compare kong_kong_latency_ms, which is the gateway's own part, with kong_upstream_latency_ms.
+          summary: p99 latency of {{ $labels.service }} is {{ $value | humanize }} ms
+          description: Compare kong_kong_latency_ms (time in the gateway) with kong_upstream_latency_ms.
       - alert: SluiceTargetDown
         expr: max by (upstream, target) (kong_upstream_target_health{state=~"unhealthy|dns_error"}) == 1
         for: 2m
         labels: {severity: ticket}
         annotations:
-          summary: Target {{ $labels.target }} of {{ $labels.upstream }} is not healthy
-          description: At least one data plane gives it no traffic.
+          summary: Target {{ $labels.target }} of {{ $labels.upstream }} is unhealthy
+          description: At least one data plane has taken it out of rotation.
       - alert: SluicePluginPanics
         expr: increase(sluice_dataplane_plugin_panics_total[10m]) > 0
         labels: {severity: ticket}
         annotations:
           summary: A plugin panics on {{ $labels.instance }}
-          description: The requests were answered with 500; the log of the node has where it happened.
+          description: The affected requests got 500. See the node's log for the location.
       - alert: SluiceTooManySeries
         expr: increase(kong_nginx_metric_errors_total[15m]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: Data plane {{ $labels.instance }} drops measurements
-          description: There are too many series; per_consumer of the plugin prometheus makes most of them.
+          summary: Data plane {{ $labels.instance }} is dropping metric samples
+          description: There are too many series, usually because of per_consumer in the prometheus plugin.
