@@ -36,7 +36,7 @@ func (d *DataPlane) functions(registry *plugins.Registry, kinds *entity.Kinds) (
 func (d *DataPlane) watchSecrets(ctx context.Context) error {
 	return d.vaults.Run(ctx, func(ctx context.Context, references map[string]bool) {
 		if err := d.plans.Refresh(ctx, references); err != nil {
-			d.log.Error("secrets changed, but the configuration does not work with them", "error", err)
+			d.log.Error("cannot apply the configuration with the changed secrets", "error", err)
 		}
 	})
 }

@@ -74,7 +74,7 @@ func run(o Options) error {
 		return command.Drain(context.Background(), words[1:], s.Listeners("status_listen"), out)
 	case words[0] == "quit":
 		if err := flags.Parse(words[1:]); err != nil || flags.NArg() > 0 {
-			return fmt.Errorf("quit: want --wait SECONDS and --timeout SECONDS at most, not %q", words[1:])
+			return fmt.Errorf("quit: expected only --wait SECONDS and --timeout SECONDS, got %q", words[1:])
 		}
 		return command.Quit(context.Background(), flags, s.Path("prefix"), program, out)
 	case len(words) == 1 && words[0] == "reload":

@@ -107,7 +107,7 @@ func TestWalkFunctions(t *testing.T) {
 	c.function("memory", object{"access": []string{"local t = {} while true do t[#t + 1] = ('x'):rep(100000) end"}})
 	n.answers("/memory", 500, "An unexpected error occurred")
 	n.answers("/count", 200, "call ") // others go on
-	if out := n.proc.Output(); !strings.Contains(out, "more instructions than a run may have") || !strings.Contains(out, "more memory than its machine may have") {
+	if out := n.proc.Output(); !strings.Contains(out, "exceeded its instruction limit") || !strings.Contains(out, "exceeded the Lua VM's memory limit") {
 		t.Error("the log does not say why functions were stopped")
 	}
 

@@ -27,7 +27,7 @@ type window struct {
 func newWindow() (w window, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("the interpreter has another layout: %v", r)
+			err = fmt.Errorf("unexpected interpreter layout: %v", r)
 		}
 	}()
 	state := reflect.TypeFor[glua.LState]()

@@ -11,7 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
-const notInstalled = "the setting plugins names a plugin that is not here: configurations with it are refused"
+const notInstalled = "the plugins setting lists a plugin that is not installed; configurations that use it are rejected"
 
 // Enabled returns those plugins that the setting plugins names: "bundled" is all that are compiled
 // in, "off" none, and what is not compiled in is looked for at the plugin servers, which are asked

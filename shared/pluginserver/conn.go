@@ -45,6 +45,7 @@ type conn struct {
 	// on, how much it has sent, and whether it has a place, see life.
 	watch  *watch
 	until  time.Time
+	limit  time.Duration
 	taken  int
 	placed bool
 }
@@ -58,13 +59,13 @@ var eventTime = 5 * time.Minute
 const maxTaken = 4 * maxMessage
 
 var (
-	errTooLong = errors.New("the plugin goes on and on: it is given up")
+	errTooLong = errors.New("the plugin timed out")
 	errTooMuch = fmt.Errorf("the plugin has sent more than %d bytes for one phase", maxTaken)
 )
 
 // begin begins a conversation, which may take so long.
 func (c *conn) begin(w *watch, atMost time.Duration) {
-	c.watch, c.until, c.taken = w, time.Now().Add(atMost), 0
+	c.watch, c.until, c.limit, c.taken = w, time.Now().Add(atMost), atMost, 0
 }
 
 // await waits until the server says something, before anything of it is read: when the client goes
@@ -110,7 +111,7 @@ func (c *conn) send() error {
 func (c *conn) patience() error {
 	now := time.Now()
 	if !now.Before(c.until) {
-		return errTooLong
+		return fmt.Errorf("%w after %v", errTooLong, c.limit)
 	}
 	return c.SetDeadline(now.Add(answerTime)) //nolint:wrapcheck // it names the connection
 }

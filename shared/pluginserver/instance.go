@@ -41,7 +41,7 @@ type starting struct {
 // tries is how often an event is tried whose instance the server does not know.
 const tries = 3
 
-var errGivenUp = errors.New("the plugin server forgets the instance each time that it is started, or ends")
+var errGivenUp = errors.New("the plugin server repeatedly exits or loses the new instance")
 
 // event runs a phase at the server.
 func (i *instance) event(x *pdk.Exchange, phase ops.Phase, name string) error {
@@ -191,6 +191,6 @@ func (i *instance) close() {
 		return nil, i.life.host.protocol.close(c, at.id)
 	})
 	if err != nil && i.life.log.IsDebug() {
-		i.life.log.Debug("instance not closed", "plugin", i.plugin, "error", err) // the server has forgotten it, or goes itself
+		i.life.log.Debug("failed to close plugin instance", "plugin", i.plugin, "error", err) // the server has forgotten it, or goes itself
 	}
 }

@@ -30,7 +30,7 @@ const (
 // refusal is an error that the server answers with.
 type refusal struct{ message string }
 
-func (r *refusal) Error() string { return "the plugin server says: " + r.message }
+func (r *refusal) Error() string { return "plugin server error: " + r.message }
 
 func (*msgpackProtocol) start(c *conn, plugin string, config []byte) (int64, error) {
 	answer, err := c.call("plugin.StartInstance", map[string]any{"Name": plugin, "Config": string(config)})
@@ -39,7 +39,7 @@ func (*msgpackProtocol) start(c *conn, plugin string, config []byte) (int64, err
 	}
 	id, ok := answer["Id"].(float64)
 	if !ok {
-		return 0, errors.New("the plugin server has started an instance without Id")
+		return 0, errors.New("the plugin server started an instance without an Id")
 	}
 	return int64(id), nil
 }
@@ -72,7 +72,7 @@ func (p *msgpackProtocol) event(c *conn, id int64, phase string, ask asker) (res
 		name, _ := asked["Method"].(string)
 		args, _ := asked["Args"].([]any)
 		if name == "" {
-			return nil, errors.New("the plugin server's answer makes no sense")
+			return nil, errors.New("invalid response from the plugin server")
 		}
 		results, ended, err := ask(name, args)
 		switch {
@@ -80,7 +80,7 @@ func (p *msgpackProtocol) event(c *conn, id int64, phase string, ask asker) (res
 			// The plugin is told, so that it does not wait for ever.
 			return func() error { return p.dismiss(c, event, err.Error()) }, err
 		case ended && (first || !p.forgets.Load()):
-			return func() error { return p.dismiss(c, event, "the request has been answered") }, nil
+			return func() error { return p.dismiss(c, event, "the response has already been sent") }, nil
 		case ended:
 			return nil, nil
 		}
@@ -129,7 +129,7 @@ func (p *msgpackProtocol) dismiss(c *conn, event any, why string) error {
 			return err
 		}
 	}
-	return errors.New("the plugin goes on after the request has been answered")
+	return errors.New("the plugin continued after the response was sent")
 }
 
 // stepFor is the call that brings a result: some kinds have calls of their own.
@@ -205,7 +205,7 @@ func (c *conn) result(method string) (map[string]any, error) {
 		switch {
 		case len(message) >= 2 && message[0] == float64(isNotice):
 		case len(message) != 4 || message[0] != float64(isAnswer) || message[1] != float64(c.sequence):
-			return nil, errors.New("the plugin server answers another call")
+			return nil, errors.New("the plugin server's response does not match the call")
 		case message[2] != nil:
 			return nil, &refusal{fmt.Sprint(message[2])}
 		default:

@@ -110,7 +110,7 @@ func TestBadDescriptions(t *testing.T) {
 		dump("MsgPack:1", `["body_filter"]`): "have no phase body_filter",
 		strings.Replace(dump("MsgPack:1", "[]"), `"0.3"`, `"new"`, 1): "Version is not of the form",
 		strings.Replace(dump("MsgPack:1", "[]"), `:5,`, `:5.5,`, 1):   "Priority is not an integer",
-		field(`{"type":"function"}`):                                  "schema.config.message: fields of the type function",
+		field(`{"type":"function"}`):                                  "schema.config.message: fields of type function",
 		field(`{"type":"string","custom_validator":"f"}`):             "schema.config.message.custom_validator: this attribute is unknown, or is a function",
 		field(`{"type":"array"}`):                                     "schema.config.message: field of type 'array' must declare 'elements'",
 		field(`{"required":true}`):                                    "schema.config.message: missing type declaration",

@@ -161,7 +161,7 @@ func (c *conn) answer() (status []byte, err error) {
 		}
 	})
 	if err == nil && sequence != c.sequence {
-		err = errors.New("the plugin server answers another call")
+		err = errors.New("the plugin server's response does not match the call")
 	}
 	return status, err
 }

@@ -176,7 +176,7 @@ func checkRedis(v any) error {
 	sentinels, cluster, master := o["sentinel_nodes"] != nil, o["cluster_nodes"] != nil, o["sentinel_master"] != nil
 	switch {
 	case sentinels && cluster:
-		return errors.New("sentinel_nodes and cluster_nodes can not both be set")
+		return errors.New("sentinel_nodes and cluster_nodes cannot both be set")
 	case sentinels != master:
 		return errors.New("sentinel_nodes and sentinel_master must be set together")
 	case cluster && o["database"] != nil && o["database"] != int64(0):

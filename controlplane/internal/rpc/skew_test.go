@@ -76,7 +76,7 @@ func TestLeftOut(t *testing.T) {
 	n := p.connect(hello("n"))
 	n.hear()
 	n.apply()
-	n.ack(configv1.Ack_STATE_APPLIED, inProto(head), &configv1.EntityError{Kind: "novelties", Id: "7", Message: "this node does not know the kind"})
+	n.ack(configv1.Ack_STATE_APPLIED, inProto(head), &configv1.EntityError{Kind: "novelties", Id: "7", Message: "this node does not support the entity type"})
 	// An answer to a question comes after what was said before it.
 	n.say(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: &configv1.Ask{Id: 1}}})
 	n.hear()

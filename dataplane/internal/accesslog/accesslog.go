@@ -156,7 +156,7 @@ func (l *Log) tell(err error) {
 	if dropped == l.told || time.Since(l.toldAt) < tellEvery {
 		return
 	}
-	l.log.Error("lines of the access log are missing", "path", l.path, "lines", dropped-l.told, "error", err)
+	l.log.Error("access log entries were dropped", "path", l.path, "lines", dropped-l.told, "error", err)
 	l.told, l.toldAt = dropped, time.Now()
 }
 

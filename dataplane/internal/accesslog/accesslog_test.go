@@ -179,7 +179,7 @@ func TestStuckPipe(t *testing.T) {
 	if taken := bytes.Count(got, []byte("\n")); taken == lines || taken+int(dropped) != lines {
 		t.Errorf("the pipe took %d lines and %d were dropped, of %d", taken, dropped, lines)
 	}
-	if !strings.Contains(told.String(), "lines of the access log are missing") {
+	if !strings.Contains(told.String(), "access log entries were dropped") {
 		t.Errorf("nothing tells of it: %s", told.String())
 	}
 }

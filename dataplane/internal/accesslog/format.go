@@ -58,7 +58,7 @@ func ParseFormat(text string) (*Format, error) {
 		}
 	}
 	if len(words) == 0 {
-		return nil, errors.New("expected a name and a text, such as: short '$remote_addr $status'")
+		return nil, errors.New("expected a name and a format, such as: short '$remote_addr $status'")
 	}
 	return f, f.parse(strings.Join(words, ""))
 }
@@ -81,11 +81,11 @@ func (f *Format) parse(text string) error {
 		if braced {
 			var closed bool
 			if text, closed = strings.CutPrefix(text, "}"); !closed {
-				return errors.New("a variable that begins with ${ has no end")
+				return errors.New(`expected "}" to close "${"`)
 			}
 		}
 		if end == 0 {
-			return errors.New("$ stands before no name of a variable")
+			return errors.New(`expected a variable name after "$"`)
 		}
 		f.add(name[:end])
 	}
@@ -127,7 +127,7 @@ func splitWords(text string) (words []string, err error) {
 			word = append(word, text[i])
 		}
 		if i == len(text) && len(ends) == 1 {
-			return nil, errors.New("a quote has no end")
+			return nil, errors.New("unterminated quote")
 		}
 		words, text = append(words, string(word)), text[min(i+1, len(text)):]
 	}

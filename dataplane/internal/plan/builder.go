@@ -164,7 +164,7 @@ func (n *building) keepStrange(p *Plan, changes []config.Change) {
 		case c.Op == config.Delete:
 			edit.Delete(c.Kind + "/" + c.ID)
 		default:
-			edit.Set(c.Kind+"/"+c.ID, config.EntityError{Kind: c.Kind, ID: c.ID, Message: "this node does not know the kind and goes on without it"})
+			edit.Set(c.Kind+"/"+c.ID, config.EntityError{Kind: c.Kind, ID: c.ID, Message: "ignoring an entity type that this node does not support"})
 		}
 	}
 	p.strange = edit.Done()
@@ -238,7 +238,7 @@ func (n *building) decode(ctx context.Context, changes []config.Change) (readabl
 	for i, c := range changes {
 		if n.b.shapes[c.Kind] == nil {
 			if c.MustUnderstand {
-				n.fail(c.Kind, c.ID, "", "", "this node does not know the kind")
+				n.fail(c.Kind, c.ID, "", "", "this node does not support the entity type")
 			}
 			continue
 		}

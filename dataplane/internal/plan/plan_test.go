@@ -233,12 +233,12 @@ func TestRefusals(t *testing.T) {
 		changes []config.Change
 		want    []string
 	}{
-		"unknown kind":      {[]config.Change{unknown}, []string{"novelties n: this node does not know the kind"}},
+		"unknown kind":      {[]config.Change{unknown}, []string{"novelties n: this node does not support the entity type"}},
 		"unknown plugin":    {[]config.Change{put("plugins", "x", object{"name": "nope"})}, []string{"plugins x (nope) field name: this node does not have the plugin"}},
 		"config violation":  {[]config.Change{put("plugins", "x", object{"name": "alpha", "config": object{"violation": 1}})}, []string{"plugins x (alpha) field config: config.x: is wrong", "plugins x (alpha) field config: config.y: is wrong, too"}},
 		"config error":      {[]config.Change{put("plugins", "x", object{"name": "alpha", "config": object{"error": 1}})}, []string{"plugins x (alpha) field config: does not work"}},
 		"panic":             {[]config.Change{put("plugins", "x", object{"name": "alpha", "config": object{"panic": 1}})}, []string{"plugins x (alpha) field config: plugin alpha panicked during initialization: as told"}},
-		"several":           {[]config.Change{put("plugins", "x", object{"name": "nope"}), put("plugins", "w", object{"name": "nope"}), unknown}, []string{"novelties n: this node does not know the kind", "plugins w (nope) field name: this node does not have the plugin", "plugins x (nope) field name: this node does not have the plugin"}},
+		"several":           {[]config.Change{put("plugins", "x", object{"name": "nope"}), put("plugins", "w", object{"name": "nope"}), unknown}, []string{"novelties n: this node does not support the entity type", "plugins w (nope) field name: this node does not have the plugin", "plugins x (nope) field name: this node does not have the plugin"}},
 		"no service":        {[]config.Change{put("routes", "q", object{"name": "rt", "paths": []string{"/q"}, "service": ref("gone")})}, []string{"routes q (rt) field service: unknown service gone"}},
 		"service removed":   {[]config.Change{remove("services", "s")}, []string{"routes r field service: unknown service s"}},
 		"bad path":          {[]config.Change{put("routes", "q", object{"paths": []string{"/a", "~/("}})}, []string{`routes q field paths.2: invalid regex: pcre2_compile() failed: missing closing parenthesis in "^/("`}},

@@ -319,7 +319,7 @@ func (p *Proxy) answer(w *walk, x *pdk.Exchange, r Responder) {
 			x.Response.Status = clientClosed
 		}
 		if p.log.IsDebug() {
-			p.log.Debug("response not sent whole", "request_id", strings.Clone(x.ID), "error", err)
+			p.log.Debug("failed to send the complete response", "request_id", strings.Clone(x.ID), "error", err)
 		}
 	}
 	p.finish(w, x)

@@ -342,7 +342,7 @@ func (p *Proxy) tunnel(w *walk, x *pdk.Exchange, r Responder) {
 		x.Response.Header.Del("Connection")
 		x.Response.Header.Del("Upgrade")
 		if err := r.Send(x, nil); err != nil && p.log.IsDebug() {
-			p.log.Debug("response not sent whole", "request_id", strings.Clone(x.ID), "error", err)
+			p.log.Debug("failed to send the complete response", "request_id", strings.Clone(x.ID), "error", err)
 		}
 		p.finish(w, x)
 		return

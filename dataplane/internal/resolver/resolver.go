@@ -32,7 +32,7 @@ var (
 	// ErrNotFound means that the servers say that there is no such name or record.
 	ErrNotFound = errors.New("name does not exist")
 	// ErrServer means that no server gave an answer.
-	ErrServer = errors.New("no name server answers")
+	ErrServer = errors.New("no DNS server responded")
 	// ErrClosed means that the resolver was closed.
 	ErrClosed = errors.New("resolver is closed")
 )
@@ -319,7 +319,7 @@ func (r *Resolver) settle(name string, before, fresh *Answer) *Answer {
 		}
 		return fresh
 	case !fresh.gone && before != nil && before.Err == nil && before.TTL > 0 && now.Before(before.Stale):
-		r.log.Warn("name is not resolved again, its last answer serves on", "name", name, "error", fresh.Err, "until", before.Stale)
+		r.log.Warn("DNS refresh failed; using the stale records", "name", name, "error", fresh.Err, "until", before.Stale)
 		a := &Answer{Records: before.Records, Type: before.Type, TTL: before.TTL, Until: before.Until, Stale: before.Stale}
 		a.refresh = now.Add(max(r.failureTTL(fresh.Err), 100*time.Millisecond))
 		a.next.Store(before.next.Load())

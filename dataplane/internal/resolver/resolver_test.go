@@ -173,8 +173,8 @@ func TestLifetimes(t *testing.T) {
 	expect("10.0.0.2", 4)
 	eventually(t, "the failure is noted", func() bool { return r.Names()[0].Questions == 4 })
 	c.pass(2 * time.Second)
-	expect("no name server answers", 5)
-	expect("no name server answers", 5) // for ErrorTTL
+	expect("no DNS server responded", 5)
+	expect("no DNS server responded", 5) // for ErrorTTL
 	c.pass(2 * time.Second)
 	s.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeNameError })
 	expect("name does not exist", 6)

@@ -15,7 +15,7 @@ import (
 // maxDepth bounds the nesting of values that enter or leave a VM.
 const maxDepth = 32
 
-var errDeep = errors.New("the value is nested too deep")
+var errDeep = errors.New("the value is nested too deeply")
 
 // converter copies values between a VM and a plugin server.
 type converter struct {
@@ -63,7 +63,7 @@ func (c converter) toLua(v any, depth int) (glua.LValue, error) {
 		}
 		return t, nil
 	}
-	return nil, fmt.Errorf("a %T has no meaning in Lua", v)
+	return nil, fmt.Errorf("cannot convert %T to a Lua value", v)
 }
 
 func (c converter) set(t *glua.LTable, key glua.LValue, v any, depth int) error {

@@ -107,7 +107,7 @@ func NewPool(o Options) (*lua.Pool, error) {
 			}
 		},
 		Worn: func(live int64) {
-			k.log.Warn("functions in Lua keep too much from request to request: what they kept is dropped", "bytes", live)
+			k.log.Warn("Lua functions retained too much memory between requests; their state was discarded", "bytes", live)
 			k.cache.forgetRetired()
 			if len(o.Plugins) > 0 {
 				k.background.start(func() { k.eachWorker(k.startWorker) })

@@ -30,7 +30,7 @@ func vaultMethods() map[string]method {
 		"get": func(c call) int {
 			reference := c.str(1, "reference")
 			if c.k.o.Vault == nil {
-				return c.fail("no vaults here [" + reference + "]")
+				return c.fail("vaults are not available [" + reference + "]")
 			}
 			var secret string
 			var err error

@@ -198,7 +198,7 @@ func (c call) print(end string) int {
 		s := lua.ToString(c.LState, v)
 		lua.RunOf(c.LState).Alloc(c.LState, len(s))
 		if len(c.s.printed)+len(s) > MaxBody {
-			c.errorf("%s", errLarge("what is printed"))
+			c.errorf("%s", errLarge("printed output"))
 		}
 		c.s.printed = append(c.s.printed, s...)
 	}

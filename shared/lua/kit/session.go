@@ -216,7 +216,7 @@ func ctxSet(c call) int {
 	name := c.Get(2).String()
 	t, ok := c.Get(3).(*glua.LTable)
 	if !ok || name != "shared" && name != "plugin" {
-		c.errorf("kong.ctx.%s can not be set", name)
+		c.errorf("kong.ctx.%s cannot be set", name)
 	}
 	c.s.machine = lua.RunOf(c.LState).Machine()
 	if name == "shared" {

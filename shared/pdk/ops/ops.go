@@ -16,7 +16,7 @@ type Scope struct {
 }
 
 // ErrNoFunction is returned for a name that is not in the PDK.
-var ErrNoFunction = errors.New("there is no such function")
+var ErrNoFunction = errors.New("unknown function")
 
 // Dispatcher runs the operations whose state all runtimes of a node share. It is safe for
 // concurrent use with different exchanges.

@@ -165,7 +165,7 @@ func (s *stream) finish() error {
 		return err
 	}
 	if _, err := s.in.ReadToken(); !errors.Is(err, io.EOF) {
-		return errors.Join(fmt.Errorf("%w: the JSON object does not end the body", ErrMalformed), err)
+		return errors.Join(fmt.Errorf("%w: unexpected data after the JSON object", ErrMalformed), err)
 	}
 	s.Edit(&s.held)
 	for _, it := range s.held.items {

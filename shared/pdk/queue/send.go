@@ -130,11 +130,11 @@ func (q *Queue) deliver(batch []*Entry) {
 			return
 		}
 		if try == 1 {
-			q.log.Warn("entries were not taken", "entries", len(batch), "error", err)
+			q.log.Warn("failed to send entries", "entries", len(batch), "error", err)
 		}
 		if !q.backOff(err, min(delay, seconds(c.MaxRetryDelay)), seconds(c.MaxRetryTime)-time.Since(began)) {
 			q.lost.Add(int64(len(batch)))
-			q.log.Error("entries are lost", "entries", len(batch), "tries", try, "error", err)
+			q.log.Error("entries were lost", "entries", len(batch), "tries", try, "error", err)
 			return
 		}
 		delay = min(2*delay, seconds(c.MaxRetryDelay))

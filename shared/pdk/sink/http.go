@@ -82,7 +82,7 @@ func (h *HTTP) Send(ctx context.Context, body []byte) error {
 	defer stop()
 	r, err := http.NewRequestWithContext(ctx, h.o.Method, h.o.URL, bytes.NewReader(body))
 	if err != nil {
-		return fmt.Errorf("make request: %w", err)
+		return fmt.Errorf("create request: %w", err)
 	}
 	r.Header = h.o.Header.Clone()
 	answer, err := h.client.Do(r)

@@ -80,7 +80,7 @@ func (p *plugin) compile(list []string) []*schema.Regex {
 	for i, pattern := range list {
 		r, err := schema.CompileRegex(pattern)
 		if err != nil {
-			p.log.Error("pattern is no regular expression, requests are refused", "pattern", pattern, "error", err)
+			p.log.Error("pattern is not a valid regular expression; rejecting requests", "pattern", pattern, "error", err)
 			continue
 		}
 		out[i] = r

@@ -79,7 +79,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	said, err := llm.Inflate(r.Buffered, r.Header.Get("Content-Encoding"))
 	if r.Body != nil || err != nil {
 		// Nothing passes that the model was to rewrite.
-		return llm.Refuse(x, 500, "response is too long for the model, or can not be read")
+		return llm.Refuse(x, 500, "response is unreadable or too large for the model")
 	}
 	answer, ok := p.Ask(x, said, sent)
 	if !ok {
@@ -107,7 +107,7 @@ func (p *plugin) obey(x *pdk.Exchange, answer []byte) ([]byte, error) {
 	if o["status"] != nil {
 		n, ok := o["status"].(int64)
 		if !ok || n < 200 || n > 599 {
-			return nil, fmt.Errorf("status %v is none", o["status"])
+			return nil, fmt.Errorf("invalid status %v", o["status"])
 		}
 		status = n
 	}

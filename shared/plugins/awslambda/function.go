@@ -113,7 +113,7 @@ func (f *function) invoke(event []byte) (*relay.Answer, error) {
 	}
 	r, err := http.NewRequestWithContext(context.Background(), http.MethodPost, f.url, bytes.NewReader(event))
 	if err != nil {
-		return nil, fmt.Errorf("make request: %w", err)
+		return nil, fmt.Errorf("create request: %w", err)
 	}
 	r.Header = f.header.Clone()
 	if err := f.account.Sign(r, event, "lambda", f.region); err != nil {

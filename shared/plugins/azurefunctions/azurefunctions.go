@@ -106,11 +106,11 @@ func (c *config) address() (*url.URL, error) {
 	host := c.AppName + "." + c.HostDomain
 	u, err := url.Parse(scheme + "://" + host)
 	if err != nil || u.Host != host {
-		return nil, schema.Violate("config.appname", "makes no host together with hostdomain")
+		return nil, schema.Violate("config.appname", "does not form a valid host with hostdomain")
 	}
 	// What is escaped already stays so.
 	if u, err = u.Parse(strings.ReplaceAll(urlpath.Escape(path), "#", "%23")); err != nil {
-		return nil, schema.Violate("config.functionname", "makes no path together with routeprefix")
+		return nil, schema.Violate("config.functionname", "does not form a valid path with routeprefix")
 	}
 	return u, nil
 }
@@ -129,7 +129,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	}
 	answer, err := p.client.Do(r)
 	if err != nil {
-		p.log.Error("function can not be called", "request_id", strings.Clone(x.ID), "error", err)
+		p.log.Error("failed to invoke the function", "request_id", strings.Clone(x.ID), "error", err)
 		return x.Exit(http.StatusInternalServerError, "An unexpected error occurred")
 	}
 	return answer.Exit(x)
@@ -145,7 +145,7 @@ func (p *plugin) request(x *pdk.Exchange, body []byte) (*http.Request, error) {
 	// early, and the exchange's memory serves others then.
 	r, err := http.NewRequestWithContext(context.Background(), strings.Clone(x.Upstream.Method), to.String(), bytes.NewReader(body))
 	if err != nil {
-		return nil, fmt.Errorf("make request: %w", err)
+		return nil, fmt.Errorf("create request: %w", err)
 	}
 	for _, f := range x.Request.Header.Fields() {
 		r.Header.Add(strings.Clone(f.Name), strings.Clone(f.Value))

@@ -21,8 +21,8 @@ func TestSchema(t *testing.T) {
 	for config, want := range map[string]string{
 		`{"functionname":"f"}`:                 "config.appname: required field missing",
 		`{"appname":"a"}`:                      "config.functionname: required field missing",
-		`{"appname":"a/b","functionname":"f"}`: "config.appname: makes no host together with hostdomain",
-		`{"appname":"a b","functionname":"f"}`: "config.appname: makes no host together with hostdomain",
+		`{"appname":"a/b","functionname":"f"}`: "config.appname: does not form a valid host with hostdomain",
+		`{"appname":"a b","functionname":"f"}`: "config.appname: does not form a valid host with hostdomain",
 	} {
 		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: azurefunctions.Plugin, Config: config}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", config, err, want)

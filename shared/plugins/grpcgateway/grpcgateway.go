@@ -89,7 +89,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	message, err := transcode.Encode(r.method.Input(), fields)
 	if err != nil {
 		if p.env.Logger().IsDebug() {
-			p.env.Logger().Debug("request can't be turned into a message", "request_id", strings.Clone(x.ID), "method", r.method.FullName(), "error", err)
+			p.env.Logger().Debug("cannot convert the request to a gRPC message", "request_id", strings.Clone(x.ID), "method", r.method.FullName(), "error", err)
 		}
 		return refuse("failed to encode payload")
 	}
@@ -148,7 +148,7 @@ func (p *plugin) bodyFilter(x *pdk.Exchange, piece []byte, last bool) ([]byte, e
 			c.out, err = transcode.AppendJSON(c.out, c.rule.method.Output(), message)
 		}
 		if err != nil {
-			p.env.Logger().Warn("message of the upstream can't be turned into JSON", "request_id", strings.Clone(x.ID), "method", c.rule.method.FullName(), "error", err)
+			p.env.Logger().Warn("cannot convert the upstream message to JSON", "request_id", strings.Clone(x.ID), "method", c.rule.method.FullName(), "error", err)
 			return nil, err
 		}
 	}

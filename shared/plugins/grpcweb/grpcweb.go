@@ -253,7 +253,7 @@ func (p *plugin) bodyFilter(x *pdk.Exchange, piece []byte, last bool) ([]byte, e
 			err = c.frames.End()
 		}
 		if err != nil {
-			p.env.Logger().Warn("message of the upstream can't be turned into JSON", "request_id", strings.Clone(x.ID), "method", c.method.FullName(), "error", err)
+			p.env.Logger().Warn("cannot convert the upstream message to JSON", "request_id", strings.Clone(x.ID), "method", c.method.FullName(), "error", err)
 			return nil, err
 		}
 	} else if !last && !c.text {

@@ -42,7 +42,7 @@ func TestConfig(t *testing.T) {
 		`{"minute":5,"sync_rate":1}`:       "sync_rate can only be used with the redis policy",
 		`{"minute":5,"policy":"redis","redis":{"host":"h"},"sync_rate":0}`:                                         "sync_rate must be greater than 0.02, or -1 to disable",
 		`{"minute":5,"policy":"redis","redis_host":"h","sync_rate":0.01}`:                                          "sync_rate must be greater than 0.02, or -1 to disable",
-		`{"minute":5,"policy":"redis","redis":{"cluster_nodes":[{}],"sentinel_nodes":[{}],"sentinel_master":"m"}}`: "can not both be set",
+		`{"minute":5,"policy":"redis","redis":{"cluster_nodes":[{}],"sentinel_nodes":[{}],"sentinel_master":"m"}}`: "cannot both be set",
 		`{"minute":5,"policy":"redis","redis":{"sentinel_nodes":[{}]}}`:                                            "must be set together",
 		`{"minute":5,"policy":"redis","redis":{"cluster_nodes":[{"ip":"h"}],"database":1}}`:                        "database 0 only",
 		`{"minute":5,"policy":"redis","redis":{"host":"h","sentinel_master":"m"}}`:                                 "must be set together",

@@ -159,7 +159,7 @@ func (s *scanner) expression() ([][]operand, error) {
 func (s *scanner) operand() (operand, error) {
 	s.space()
 	if s.text == "" {
-		return operand{}, errors.New("expression does not end")
+		return operand{}, errors.New("unterminated expression")
 	}
 	if s.text[0] == '\'' || s.text[0] == '"' {
 		text, err := s.quoted()
@@ -170,7 +170,7 @@ func (s *scanner) operand() (operand, error) {
 	}
 	o := operand{table: s.word()}
 	if !tables[o.table] {
-		return o, fmt.Errorf("%q is none of headers, query_params, uri_captures and consumer", o.table)
+		return o, fmt.Errorf("%q is not one of headers, query_params, uri_captures or consumer", o.table)
 	}
 	var err error
 	switch {
@@ -188,10 +188,10 @@ func (s *scanner) operand() (operand, error) {
 			err = errors.New("expected ]")
 		}
 	default:
-		err = fmt.Errorf("expected .name or [name] behind %s", o.table)
+		err = fmt.Errorf("expected .name or [name] after %s", o.table)
 	}
 	if err == nil && o.key == "" && o.index == 0 {
-		err = fmt.Errorf("%s has no name behind it", o.table)
+		err = fmt.Errorf("expected a name after %s", o.table)
 	}
 	return o, err
 }
@@ -216,7 +216,7 @@ func (s *scanner) quoted() (string, error) {
 	quote := s.text[:1]
 	text, rest, ok := strings.Cut(s.text[1:], quote)
 	if !ok {
-		return "", errors.New("string does not end")
+		return "", errors.New("unterminated string")
 	}
 	s.text = rest
 	return text, nil

@@ -56,7 +56,7 @@ func (r *reader) check(path, name string, v any) (c schema.EntityCheck) {
 			c.ConditionalAtLeastOneOf.ElseErr = r.optional(path+".else_then_err", o["else_then_err"])
 		}
 	default:
-		r.fail(path, "this rule is unknown, or is a function, which JSON can't express")
+		r.fail(path, "this rule is unknown, or is a function, which JSON cannot express")
 	}
 	return c
 }

@@ -19,7 +19,7 @@ type Function func(value any) (any, error)
 func (r *reader) function(path string, v any) Function {
 	fn, ok := v.(Function)
 	if !ok {
-		r.fail(path, "this attribute is unknown, or is a function, which JSON can't express")
+		r.fail(path, "this attribute is unknown, or is a function, which JSON cannot express")
 	}
 	return fn
 }
@@ -32,7 +32,7 @@ func (fn Function) check(value any) error {
 func (r *reader) customCheck(path string, o schema.Object) schema.EntityCheck {
 	fn, ok := o["fn"].(Function)
 	if !ok {
-		r.fail(path, "this rule is unknown, or is a function, which JSON can't express")
+		r.fail(path, "this rule is unknown, or is a function, which JSON cannot express")
 		return schema.EntityCheck{}
 	}
 	return schema.EntityCheck{

@@ -27,7 +27,7 @@ func Read(name string, o schema.Object) (s *schema.Schema, err error) {
 		case "shorthand_fields":
 			s.Shorthands = r.shorthands("schema.shorthand_fields", v)
 		default:
-			r.fail("schema."+key, "this part of a schema can't be given as JSON")
+			r.fail("schema."+key, "this part of a schema cannot be expressed in JSON")
 		}
 	}
 	showNulls(s.Fields, s.Checks)
@@ -105,7 +105,7 @@ func (r *reader) field(path string, v any) schema.Field {
 	case o["type"] == nil:
 		r.fail(path, "missing type declaration")
 	case !slices.Contains(types, f.Type):
-		r.fail(path, "fields of the type %v can't be given as JSON", o["type"])
+		r.fail(path, "fields of type %v cannot be expressed in JSON", o["type"])
 	}
 	for _, needed := range containers[f.Type] {
 		if o[needed] == nil {
@@ -213,7 +213,7 @@ func (r *reader) plain(at, key string, v any, f *schema.Field) {
 	} else if to := switches[key]; to != nil {
 		*to = r.yes(at, v)
 	} else {
-		r.fail(at, "this attribute is unknown, or is a function, which JSON can't express")
+		r.fail(at, "this attribute is unknown, or is a function, which JSON cannot express")
 	}
 }
 
