@@ -64,5 +64,5 @@ func (c *ControlPlane) runCluster(ctx context.Context) error {
 		work.Go(func() { c.traffic.Run(ctx) })
 		work.Go(func() { c.members.Follow(ctx, c.members.disconnect) })
 	}
-	return c.cluster.Lead(ctx, append(c.coordination.jobs, c.catalog.Run, c.desk.Run)...)
+	return c.cluster.Lead(ctx, append(c.coordination.jobs, c.catalog.Run, c.desk.Run, c.rollouts.Run)...)
 }

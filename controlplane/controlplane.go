@@ -30,6 +30,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
 	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
+	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rpc"
 	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
@@ -69,6 +70,8 @@ type ControlPlane struct {
 
 	store    store.Store
 	batches  *batch.Store
+	guard    *rollout.Guard
+	rollouts *rollout.Manager
 	kinds    *entity.Kinds
 	catalog  *catalog.Catalog
 	declared *declarative.Service
@@ -214,6 +217,7 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 	if err != nil {
 		return nil, nil, err
 	}
+	c.guard.Catalog = c.catalog
 	c.declared = declarative.New(declarative.Options{Catalog: c.catalog, Kinds: kinds, Whole: c.s.String("database") == "off"})
 	return registry, written, nil
 }
@@ -227,7 +231,7 @@ func (c *ControlPlane) openHub(registry *plugins.Registry) error {
 	if err != nil {
 		return err
 	}
-	source, err := snapshot.New(snapshot.Options{Store: c.store, Encoder: encoder, Kinds: c.catalog.Streamed()})
+	source, err := snapshot.New(snapshot.Options{Store: c.store, Encoder: encoder, Kinds: c.catalog.Streamed(), Overlay: c.guard.Overlay})
 	if err != nil {
 		return err
 	}
@@ -239,6 +243,7 @@ func (c *ControlPlane) openHub(registry *plugins.Registry) error {
 		return err
 	}
 	c.traffic = traffic.NewReplica(traffic.New(traffic.Options{MaxBytes: c.s.Size("traffic_memory")}), c.cluster)
+	c.rollouts = rollout.New(rollout.Options{Store: c.guard, Traffic: c.traffic.Store, Fleet: c.hub.Statuses, Logger: c.log.Named("rollout")})
 	roots, err := c.s.TrustedRoots()
 	if err != nil {
 		return err
@@ -274,7 +279,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		Health: func() error { return c.store.Health().Unavailable }, Trouble: func() error { return c.store.Health().LastWrite },
 		LogLevel: logging.LevelOf(c.log, c.s.String("log_level")), NodeID: c.id, Hostname: c.hostname,
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: unlimited(c.s.Size("nginx_admin_client_max_body_size")),
-		Batches: c.batches, ControlPlanes: c.cluster.Members, Logger: c.log.Named("admin"),
+		Batches: c.batches, Rollouts: c.rollouts, ControlPlanes: c.cluster.Members, Logger: c.log.Named("admin"),
 	})
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
+	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -35,7 +36,8 @@ func (c *ControlPlane) openAudit(kinds *entity.Kinds) (store.Store, error) {
 		}
 		c.batches.Store = c.audit.Store()
 	}
-	return isolation.Store(c.batches, kinds), nil
+	c.guard = &rollout.Guard{Store: c.batches}
+	return isolation.Store(c.guard, kinds), nil
 }
 
 // openTokens also creates the first admin token when RBAC is enforced and nobody could create one.

@@ -27,7 +27,7 @@ type Rule struct {
 // gatewayRoots are the first segments of gateway-wide endpoints. A rule of the default workspace
 // grants one only by naming it.
 var gatewayRoots = []string{
-	"acme", "acme_storage", "admin-tokens", "audit", "ca_certificates", "cache", "clustering", "config", "debug", "history", "sessions", "workspaces",
+	"acme", "acme_storage", "admin-tokens", "audit", "ca_certificates", "cache", "clustering", "config", "debug", "history", "rollouts", "sessions", "workspaces",
 }
 
 // nonEntityRoots are the first segments of endpoints whose data bulk endpoints do not expose.
@@ -135,7 +135,7 @@ func (r *Rule) includes(other *Rule) bool {
 
 // mayOverlap reports whether other could grant something that the negative rule r denies.
 func (r *Rule) mayOverlap(other *Rule) bool {
-	if r.hidesEntities() && (other.root() == "config" || other.root() == "history") {
+	if r.hidesEntities() && (other.root() == "config" || other.root() == "history" || other.root() == "rollouts") {
 		return true
 	}
 	if r.Workspace != Any && other.Workspace != Any && r.Workspace != other.Workspace {

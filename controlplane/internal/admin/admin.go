@@ -26,6 +26,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/filters"
 	"github.com/sluice-gateway/sluice/controlplane/internal/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
+	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -48,6 +49,8 @@ type Options struct {
 	Desk *intake.Desk
 	// Batches is the store below Catalog. It serves /batch, with History; nil leaves that out.
 	Batches *batch.Store
+	// Rollouts serves /rollouts, with Batches and Declarative; nil leaves that out.
+	Rollouts *rollout.Manager
 	// History is what was; nil answers 404 to who asks for it.
 	History *history.History
 	// Traffic is what data planes have counted; nil answers 404 to who asks for it.
@@ -171,6 +174,9 @@ func New(o Options) (*API, error) {
 	}
 	if o.Batches != nil {
 		a.table.add(pathBatch, map[string]handler{http.MethodPost: a.batch})
+	}
+	if o.Rollouts != nil {
+		a.addRollouts()
 	}
 	a.declareScopes()
 	return a, nil

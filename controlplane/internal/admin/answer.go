@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -240,8 +241,11 @@ func refused(err error) (answer, bool) {
 		violation *schema.Violation
 		failure   *catalog.Error
 		own       bodied
+		conflict  *rollout.ConflictError
 	)
 	switch {
+	case errors.As(err, &conflict):
+		return answer{status: http.StatusConflict, body: schema.Object{"message": conflict.Message, "rollout": orNull(conflict.ID)}}, true
 	case errors.As(err, &own):
 		return answer{status: http.StatusBadRequest, body: own.Body()}, true
 	case errors.As(err, &violation):

@@ -32,16 +32,16 @@ func (a *API) batch(c *call) (answer, error) {
 	if err := c.decodeJSON(a.o.MaxBody, &in); err != nil {
 		return answer{}, err
 	}
-	run, err := c.newBatch(in.Operations)
-	if err != nil {
-		return answer{}, err
-	}
 	if dryRun {
-		recorded, err := a.o.Batches.DryRun(c.ctx, run.apply)
+		recorded, err := c.recordBatch(in.Operations)
 		if err != nil {
 			return answer{}, err
 		}
 		return c.dryRun(recorded)
+	}
+	run, err := c.newBatch(in.Operations)
+	if err != nil {
+		return answer{}, err
 	}
 	p, err := a.o.Batches.Run(c.ctx, store.Info{Summary: fmt.Sprintf("batch of %d operations", len(run.operations))}, run.apply)
 	if err != nil {
@@ -51,6 +51,15 @@ func (a *API) batch(c *call) (answer, error) {
 		status: http.StatusOK, header: [][2]string{{headerETag, revisionTag(p)}},
 		body: text{typeJSON, fmt.Sprintf(`{"revision":%d,"results":[%s]}`, p.Revision, run.results[1:])},
 	})
+}
+
+// recordBatch is a dry run of operations.
+func (c *call) recordBatch(list json.RawMessage) (*batch.Recorder, error) {
+	run, err := c.newBatch(list)
+	if err != nil {
+		return nil, err
+	}
+	return c.api.o.Batches.DryRun(c.ctx, run.apply)
 }
 
 // batchRun is the operations of one request.

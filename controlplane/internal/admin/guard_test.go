@@ -19,8 +19,11 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
+	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 )
@@ -47,11 +50,16 @@ func newGuarded(t *testing.T, change func(*admin.Options)) *guarded {
 	}
 	g.tokens = access.NewDirectory(g.log.Store(), nil)
 	batches := &batch.Store{Store: g.log.Store()}
-	c, err := catalog.New(t.Context(), catalog.Options{Store: isolation.Store(batches, kinds), Kinds: kinds})
+	guard := &rollout.Guard{Store: batches}
+	c, err := catalog.New(t.Context(), catalog.Options{Store: isolation.Store(guard, kinds), Kinds: kinds})
 	if err != nil {
 		t.Fatal(err)
 	}
+	guard.Catalog = c
 	o := admin.Options{
+		Rollouts: rollout.New(rollout.Options{
+			Store: guard, Traffic: traffic.New(traffic.Options{}), Fleet: func() []hub.NodeStatus { return nil },
+		}),
 		Catalog: c, Kinds: kinds, Plugins: plugins.Bundled(), Fleet: &fleet{}, LogLevel: &level{now: "notice"}, Position: st.Position,
 		Batches: batches, Tokens: g.tokens, EnforceTokens: true, Audit: g.log, History: newHistory(t, st, kinds),
 		Declarative: declarative.New(declarative.Options{Catalog: c, Kinds: kinds}),

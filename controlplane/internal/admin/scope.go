@@ -58,6 +58,7 @@ var scopes = map[string]scope{
 	"/ca_certificates/*":   {area: access.Configuration, public: true},
 	"/cache/*":             {area: access.Configuration},
 	"/config":              {area: access.Configuration, bulk: true, unmaskable: true},
+	"/rollouts/*":          {area: access.Configuration, bulk: true, narrows: true},
 	"/history/*":           {area: access.Configuration, bulk: true, narrows: true},
 	"/clustering/*":        {area: access.Operations},
 	pathTraffic:            {area: access.Operations, narrows: true},

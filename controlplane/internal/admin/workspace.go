@@ -15,7 +15,7 @@ import (
 // id of a workspace in front.
 func (c *call) route(t *table) (e *endpoint, found bool) {
 	path := escapeRulePath(c.r.URL.EscapedPath())
-	if e, c.values, found = t.find(path); found {
+	if e, c.values, found = t.find(path); found && !inWorkspaceRollouts(t, e, path) {
 		c.pattern = e.pattern
 		return e, true
 	}
@@ -31,6 +31,16 @@ func (c *call) route(t *table) (e *endpoint, found bool) {
 		c.prefix, c.pattern = name, e.pattern
 	}
 	return e, found
+}
+
+// inWorkspaceRollouts keeps /rollouts/services working for a workspace named "rollouts".
+func inWorkspaceRollouts(t *table, e *endpoint, path string) bool {
+	if !strings.HasPrefix(e.pattern, pathRollout) {
+		return false
+	}
+	rest := strings.TrimPrefix(path, pathRollouts)
+	_, _, found := t.find(rest)
+	return found || rest == "/kong"
 }
 
 // enter looks for the workspace that the path begins with.

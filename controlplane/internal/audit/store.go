@@ -176,7 +176,7 @@ func (w *writes) DeleteLocal(kind, id string) error {
 func (l *Log) record(tx store.WriteTx, w *writes, r *Request, info store.Info) error {
 	at := l.o.Now()
 	var lines []ObjectLine
-	streamed := w.streamed
+	streamed := w.streamed || info.ForceRevision
 	for _, t := range w.touched {
 		after := t.after
 		if !t.merged {

@@ -41,7 +41,7 @@ func (s *Session) Applied(p store.Position, took time.Duration, leftOut []Refusa
 	h.slots.leaveLocked(s, n.LastSeen)
 	h.dirty = true
 	h.advanceLocked()
-	if p != h.target {
+	if p != h.goalLocked(n, h.target) {
 		s.wake()
 	}
 }

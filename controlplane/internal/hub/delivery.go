@@ -38,7 +38,7 @@ type Goodbye struct {
 func (s *Session) Head() store.Position {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
-	return s.hub.head
+	return s.hub.goalLocked(s.node, s.hub.head)
 }
 
 // Next waits for something to send. beat asks for a heartbeat. After a Goodbye or an
@@ -141,10 +141,10 @@ func (s *Session) needLocked() (need snapshot.Need, idle bool) {
 		}
 		return need, true
 	}
-	from := s.node.Position
-	idle = s.outstanding != store.Position{} || s.queued || s.diverged == 0 && from == h.target || s.skip != store.Position{} && s.skip == h.target
+	from, goal := s.node.Position, h.goalLocked(s.node, h.target)
+	idle = s.outstanding != store.Position{} || s.queued || s.diverged == 0 && from == goal || s.skip != store.Position{} && s.skip == goal
 	return snapshot.Need{
-		From: from, To: h.target, Form: s.form, Repair: s.repair, Diverged: s.diverged == snapshot.Repair, Whole: s.diverged == snapshot.Whole,
+		Node: s.nodeID, From: from, To: h.target, Form: s.form, Repair: s.repair, Diverged: s.diverged == snapshot.Repair, Whole: s.diverged == snapshot.Whole,
 	}, idle
 }
 
@@ -201,7 +201,7 @@ func (s *Session) Greet() (Greeting, error) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	g := Greeting{Plan: step.Plan, Head: h.head, Reason: step.Reason}
+	g := Greeting{Plan: step.Plan, Head: h.goalLocked(s.node, h.head), Reason: step.Reason}
 	s.takesLocked(step)
 	if s.queued {
 		g.Plan, g.Place = snapshot.Held, h.slots.placeLocked(s)

@@ -46,7 +46,8 @@ type Hub struct {
 	mu      sync.Mutex
 	nodes   map[string]*node
 	head    store.Position
-	target  store.Position // what the round under way leads to
+	target  store.Position   // what the round under way leads to
+	staged  *snapshot.Staged // the head of the nodes in a rollout
 	round   round
 	slots   slots
 	waiters map[*waiter]struct{}

@@ -21,12 +21,16 @@ const roundTime = 100 * time.Millisecond
 
 // lead takes a new head, and returns whether a round to it begins at once.
 func (h *Hub) lead(head store.Position) bool {
+	staged, err := h.o.Source.Staged(head)
+	if err != nil {
+		h.log.Error("cannot read the staged configuration", "error", err)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if head != h.head {
 		h.ledger.note(h.head, head, h.o.Now(), h.concernedLocked(head))
 	}
-	h.head = head
+	h.head, h.staged = head, staged
 	if h.round.left > 0 && h.o.Now().Sub(h.round.began) < roundTime {
 		return false
 	}
@@ -56,7 +60,7 @@ func (h *Hub) nextRoundLocked() {
 		if s == nil || s.ended {
 			continue
 		}
-		if s.held && n.Position == h.head { // the store has caught up with it
+		if s.held && n.Position == h.goalLocked(n, h.head) { // the store has caught up with it
 			s.held, s.known, n.Reason = false, true, ""
 			h.changedLocked(n, stateChanged)
 			h.announceLocked()

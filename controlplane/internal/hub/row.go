@@ -136,7 +136,7 @@ func (h *Hub) stateLocked(n *node) State {
 		return Away
 	case n.held():
 		return Held
-	case n.Position == h.head:
+	case n.Position == h.goalLocked(n, h.head):
 		return Applied
 	case n.RefusedAt != nil:
 		return Refused
@@ -200,6 +200,9 @@ func (h *Hub) showLocked(n *node) map[string]any {
 		row["applied_revision"] = n.Position.Revision
 	}
 	row["draining"] = n.online() && n.facts.Draining
+	if h.staged.Includes(n.ID) {
+		row["rollout"] = h.staged.ID
+	}
 	row["control_plane"] = nil
 	if n.online() {
 		row["control_plane"] = n.ControlPlane
@@ -248,7 +251,7 @@ func (h *Hub) lagLocked(n *node) any {
 // nothing, nil when that is not known.
 func (h *Hub) lagTimeLocked(n *node) any {
 	switch {
-	case n.Position == h.head:
+	case n.Position == h.goalLocked(n, h.head):
 		return 0.0
 	case n.Position != store.Position{} && (n.Position.Lineage != h.head.Lineage || n.Position.Generation != h.head.Generation):
 		return nil

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -131,6 +132,9 @@ type Options struct {
 	Encoder Encoder
 	// Kinds that are streamed, in the order in which a snapshot has them.
 	Kinds []string
+	// Overlay returns the change of the active rollout, or nil. Its result may change only with
+	// the revision. A nil function means that there are no rollouts.
+	Overlay func(store.Tx) (*Overlay, error)
 	// ChunkSize is how many bytes of bodies a chunk has on average; 0 means 256 KiB.
 	ChunkSize int
 	// Now is the clock; nil means time.Now.
@@ -152,6 +156,10 @@ type Source struct {
 
 	mu     sync.Mutex
 	frames frames
+
+	stagedMu     sync.Mutex
+	staged       atomic.Pointer[Staged] // written under stagedMu
+	stagedFrames frames
 
 	wholeMu sync.Mutex
 	whole   *Snapshot
@@ -177,6 +185,8 @@ func New(o Options) (*Source, error) {
 
 // Need is what a node needs a step for.
 type Need struct {
+	// Node is the id of the node.
+	Node string
 	// From is what the node serves.
 	From store.Position
 	// To is where the step should lead; what the node is beyond, or what is not of this
@@ -196,6 +206,9 @@ func (s *Source) Step(n Need) (*Step, error) {
 	head, err := s.o.Store.Position()
 	if err != nil {
 		return nil, fmt.Errorf("read position: %w", err)
+	}
+	if step, err := s.stagedStep(&n, head); step != nil || err != nil {
+		return step, err
 	}
 	from := n.From
 	wholesale := func(intended bool) *Step { return &Step{Plan: Whole, To: head, Intended: intended} }

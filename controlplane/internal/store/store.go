@@ -99,6 +99,8 @@ type Store interface {
 type Info struct {
 	Actor, Summary  string
 	RemovalIntended bool
+	// ForceRevision makes a revision even if no streamed entity changes.
+	ForceRevision bool
 }
 
 // Tx reads.

@@ -169,6 +169,8 @@ var summaries = map[string]string{
 	"GET /clustering/revisions": "List revisions and how many data planes have applied them", "GET /clustering/revisions/{revision}": "Get which data planes applied a revision, and when",
 	"GET /history": "List changes with their author and time", "GET /history/{revision}": "Get a revision's field-level diff",
 	"GET /history/{revision}/preview": "Preview a rollback to a revision", "POST /history/{revision}/restore": "Roll back to a revision",
+	"GET /rollouts": "List rollouts", "GET /rollouts/{rollout}": "Get a rollout and its evidence", "POST /rollouts/{rollout}/abort": "Roll a rollout back",
+	"POST /rollouts/{rollout}/pause": "Pause a rollout", "POST /rollouts/{rollout}/resume": "Resume a rollout",
 	"GET /clustering/traffic": "Get traffic metrics for the last hour",
 	"GET /routes/explain":     "Explain how a request would be handled", "POST /routes/explain": "Explain how a request would be handled",
 	"GET /upstreams/{upstreams}/health": "Get an upstream's target health as seen by data planes",
@@ -198,6 +200,9 @@ func (a *API) describeOther(o schema.Object, method string, e *Endpoint) {
 	}
 	if e.Query != nil && method == http.MethodGet {
 		o["parameters"] = e.Query
+	}
+	if method == http.MethodPost {
+		describeTransaction(o, pattern)
 	}
 	if e.Response != nil {
 		anything["content"] = schema.Object{mediaJSON: schema.Object{"schema": e.Response}}

@@ -105,8 +105,8 @@ func (s *Store) runOne(b *bbolt.Tx, r *store.Request, next *head, tree *store.Tr
 // no more than it has was said by somebody for the first time, and nodes believe it by that.
 // s.writeMu is held.
 func (s *Store) declares(info store.Info) bool {
-	if !info.RemovalIntended || s.declared {
-		return false
+	if info.ForceRevision || !info.RemovalIntended || s.declared {
+		return info.ForceRevision
 	}
 	err := s.ViewCached(func(t store.Tx) error {
 		return t.ChangeSets(0, func(c *store.ChangeSet) bool {

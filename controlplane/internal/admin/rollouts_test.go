@@ -1,0 +1,80 @@
+package admin_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+)
+
+func staged(requests ...string) string {
+	return strings.TrimSuffix(operations(requests...), "}") + `,"stages":[{"percent":25},{"percent":50}]}`
+}
+
+func TestRolloutConflicts(t *testing.T) {
+	g := newTenants(t, nil)
+	g.want(200, g.root, "POST /batch "+operations(`PUT /services/changed {"host":"h"}`, `PUT /services/needed {"host":"h"}`, `PUT /services/deleted {"host":"h"}`,
+		`PUT /consumers/deleted`, `PUT /consumers/deleted/key-auth/revoked`, `PUT /consumers/c`, `PUT /consumers/c/oauth2/app {"name":"app"}`))
+	service, app := g.want(200, g.root, "GET /services/deleted").id(), g.want(200, g.root, "GET /oauth2/app").id()
+	r := "/rollouts/" + g.want(201, g.root, "POST /rollouts "+staged(`PATCH /services/changed {"port":1}`, `DELETE /services/deleted`, `DELETE /consumers/deleted`,
+		`PUT /services/needed/routes/new {"paths":["/"]}`, `POST /plugins {"name":"cors"}`, `PUT /pay/consumers/c`, `PUT /consumers/c/key-auth/s3cr3t`)).hides("s3cr3t").id()
+	g.want(404, g.root, "GET /routes/new")
+	for _, request := range []string{
+		`PATCH /services/changed {"retries":1}`, `DELETE /services/changed`, `PATCH /services/deleted {"port":2}`, `DELETE /services/needed`,
+		`POST /services/deleted/routes {"paths":["/"]}`, `PUT /routes/new {"paths":["/x"]}`, `POST /plugins {"name":"cors"}`, `DELETE /workspaces/pay`,
+		`PUT /consumers/c/key-auth/s3cr3t {}`, `POST /config {"_format_version":"3.0"}`, `POST /config?dry_run=1 {"_format_version":"3.0"}`,
+		`POST /history/2/restore`, "POST /batch " + operations(`DELETE /services/needed`), "POST /rollouts " + staged(`PUT /consumers/other`),
+	} {
+		g.want(409, g.root, request).says(strings.TrimPrefix(r, "/rollouts/")).hides("s3cr3t")
+	}
+	g.want(204, g.root, "DELETE /key-auths/revoked")
+	g.want(200, g.root, `PATCH /services/needed {"port":2}`, `PUT /team/routes/new {"paths":["/x"]}`)
+	token := g.want(201, g.root, `POST /oauth2_tokens {"expires_in":600,"credential":{"id":"`+app+`"},"service":{"id":"`+service+`"}}`).id()
+
+	g.want(200, g.root, "POST "+r+"/promote").says(`"stage":1,"stage_started_at"`)
+	g.want(200, g.root, "POST "+r+"/promote").says(`"state":"completed"`)
+	g.want(409, g.root, "POST "+r+"/abort", "POST "+r+"/pause", "POST "+r+"/resume", "POST "+r+"/promote")
+	g.want(200, g.root, "GET /routes/new/service").says(`"port":2`)
+	g.want(404, g.root, "GET /services/deleted", "GET /oauth2_tokens/"+token, "GET /rollouts/none", "GET /rollouts/"+token)
+	g.want(200, g.root, "GET /audit/objects").says(`"dao_name":"rollouts"`).says(": complete").hides("s3cr3t")
+}
+
+func TestRolloutRequestErrors(t *testing.T) {
+	g := newTenants(t, nil)
+	change := "POST /rollouts " + strings.TrimSuffix(operations("PUT /consumers/c"), "}")
+	for rest, field := range map[string]string{
+		`[]`: "stages", `[{}]`: "percent or labels", `[{"percent":0}]`: "percent", `[{"percent":101}]`: "percent", `[{"percent":"1"}]`: "percent",
+		`[{"percent":50},{"percent":25}]`: "index 1", `[{"percent":1,"bake_seconds":-1}]`: "bake_seconds", `[{"percent":1,"bake":1}]`: "bake",
+		`[{"percent":1}],"config":{}`: "either", `[{"percent":1}],"gates":{"disabled":["rejected_config"]}`: "disabled", `[{"labels":[]}]`: "labels",
+	} {
+		g.want(400, g.root, change+`,"stages":`+rest+"}").says(field)
+	}
+	g.want(400, g.root, "POST /rollouts "+staged(`POST /workspaces {"name":"w"}`), "POST /team/rollouts "+staged(`PUT /pay/consumers/c`))
+	for _, config := range []string{`""`, `1`, `{}`, `{"_format_version":"3.0","services":[{}]}`, `{"_format_version":"3.0","_workspace":"w"}`} {
+		g.want(400, g.root, `POST /rollouts {"stages":[{"percent":1}],"config":`+config+`}`)
+	}
+	g.want(404, g.root, "POST /rollouts "+staged(`PUT /consumers/c`, `PATCH /services/none`)).says(`"index":1`)
+	g.want(200, g.root, "POST /rollouts?dry_run=1 "+staged(`PUT /consumers/c`)).says(`"created":1`)
+	g.want(200, g.root, "GET /rollouts").says(`"data":[]`)
+	g.want(201, g.root, `POST /workspaces {"name":"rollouts"}`, `POST /rollouts/consumers {"username":"c"}`)
+}
+
+func TestRolloutAccess(t *testing.T) {
+	g := newTenants(t, nil)
+	reader := g.token(access.Request{Role: access.ReadOnly})
+	g.want(403, reader, "POST /rollouts "+staged(`PUT /consumers/c`))
+	g.want(403, g.team, "POST /team/rollouts "+staged(`PUT /pay/consumers/c`), `POST /team/rollouts {"stages":[{"percent":1}],"config":{"_format_version":"3.0"}}`)
+	r := "/rollouts/" + g.want(201, g.root, `POST /rollouts {"stages":[{"percent":1}],"config":"_format_version: '3.0'\nconsumers: [{username: c}]"}`).id()
+	g.want(200, reader, "GET "+r)
+	g.want(403, reader, "POST "+r+"/abort")
+	g.want(404, g.team, "GET /team"+r, "POST /team"+r+"/abort")
+	g.want(200, g.team, "GET /team/rollouts").says(`"data":[]`)
+	g.want(200, g.root, "POST "+r+"/promote", "GET /consumers/c")
+
+	r = "/team/rollouts/" + g.want(201, g.team, "POST /team/rollouts "+staged(`PUT /routes/r {"paths":["/pay/x"]}`)).id()
+	g.want(200, g.team, "GET "+r).says(`"checks":[]`)
+	g.want(200, g.root, `PUT /pay/routes/r {"paths":["/pay"]}`)
+	g.want(409, g.team, "POST "+r+"/promote?full=1").says("collides")
+	g.want(204, g.root, "DELETE /pay/routes/r")
+	g.want(200, g.team, "POST "+r+"/promote?full=1", "GET /team/routes/r")
+}

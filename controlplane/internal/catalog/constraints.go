@@ -1,0 +1,51 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// Ref identifies an entity.
+type Ref struct{ Kind, ID string }
+
+// Constraints are what an entity requires of all others.
+type Constraints struct {
+	// Unique are the index entries that no other entity may have.
+	Unique []store.Index
+	// References must exist. They include the name of the entity's workspace.
+	References []Ref
+	// Runtime marks what nodes write while serving, such as tokens.
+	Runtime bool
+}
+
+// Constraints reads a stored entity. A nil body has none.
+func (c *Catalog) Constraints(kind string, body []byte) (Constraints, error) {
+	k := c.byName[kind]
+	if k == nil || body == nil {
+		return Constraints{}, nil
+	}
+	o, err := k.schema.Decode(body)
+	if err != nil {
+		return Constraints{}, fmt.Errorf("decode %s: %w", kind, err)
+	}
+	out := Constraints{Runtime: k.schema.Runtime}
+	if workspace := k.workspace(o); workspace != defaultWorkspace {
+		out.References = append(out.References, Ref{kindWorkspaceNames, workspace})
+	}
+	indexes, err := k.indexes(o)
+	for _, index := range indexes {
+		if index.Exclusive {
+			out.Unique = append(out.Unique, index)
+			continue
+		}
+		for _, target := range c.kinds {
+			if slices.ContainsFunc(target.referrers, func(r reference) bool { return r.index == index.Name }) ||
+				slices.Contains(target.softReferrers, softReference{k, index.Name}) {
+				out.References = append(out.References, Ref{target.name, index.Key})
+			}
+		}
+	}
+	return out, err
+}

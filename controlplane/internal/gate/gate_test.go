@@ -1,0 +1,158 @@
+package gate_test
+
+import (
+	"math"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/gate"
+	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
+	"github.com/sluice-gateway/sluice/shared/sketch"
+)
+
+type request struct {
+	route  string
+	status uint32
+	ms     float64
+}
+
+// world is a fleet with Zipf-distributed routes, log-normal latencies and some client errors.
+type world struct {
+	rate, routes int
+	failures     float64 // share of requests that the upstream fails
+	bursty       bool    // the failures come in one second out of ten
+	change       func(*rand.Rand, *request)
+}
+
+// rollout bakes stages of 25% and 50% for 30 s each, evaluating every second. It returns the worst
+// check of the last evaluation, and the seconds that its stage ran.
+func (w world) rollout(rnd *rand.Rand, s gate.Settings) (worst gate.Check, second int) {
+	routes := rand.NewZipf(rnd, 1.2, 1, uint64(w.routes-1))
+	for _, share := range []float64{0.25, 0.5} {
+		var staged, baseline gate.Sample
+		for second = 1; second <= 30; second++ {
+			failures := w.failures
+			if w.bursty {
+				failures *= 10 * float64(rnd.IntN(10)/9)
+			}
+			for range w.rate {
+				r := request{strconv.FormatUint(routes.Uint64(), 10), 200, 20 * math.Exp(rnd.NormFloat64())}
+				switch x := rnd.Float64(); {
+				case x < failures:
+					r.status, r.ms = 504, 1000
+				case x > 0.99:
+					r.status, r.route = 404, ""
+				case x > 0.96:
+					r.status = 401
+				}
+				to := &baseline
+				if rnd.Float64() < share {
+					if to = &staged; w.change != nil {
+						w.change(rnd, &r)
+					}
+				}
+				to.Add(r.cell(1))
+			}
+			if worst = gate.Evaluate(&s, &staged, &baseline, false)[0]; worst.Verdict == gate.Failed {
+				return worst, second
+			}
+		}
+		if worst.Verdict != gate.Passed {
+			break
+		}
+	}
+	return worst, second
+}
+
+func (r request) cell(n uint32) *traffic.Cell {
+	return &traffic.Cell{
+		Key: traffic.Key{Route: r.route}, Statuses: []traffic.Count{{Of: r.status, N: n}},
+		Total: []traffic.Count{{Of: uint32(sketch.Bucket(time.Duration(r.ms * 1e6))), N: n}},
+	}
+}
+
+func TestHarmlessRolloutsComplete(t *testing.T) {
+	const runs = 300
+	for name, w := range map[string]world{
+		"healthy":               {rate: 50, routes: 5},
+		"2% failures":           {rate: 200, routes: 5, failures: 0.02},
+		"2% failures in bursts": {rate: 50, routes: 5, failures: 0.02, bursty: true},
+		"2% on quiet routes":    {rate: 10, routes: 30, failures: 0.02},
+	} {
+		rnd, verdicts := rand.New(rand.NewPCG(1, 2)), map[gate.Verdict]int{}
+		for range runs {
+			worst, _ := w.rollout(rnd, gate.Defaults())
+			verdicts[worst.Verdict]++
+		}
+		t.Logf("%s: %v", name, verdicts)
+		if verdicts[gate.Passed]*100 <= runs*99 {
+			t.Errorf("%s: got %v, want more than 99%% passed", name, verdicts)
+		}
+	}
+}
+
+func TestHarmfulRolloutsFail(t *testing.T) {
+	for _, test := range []struct {
+		name, gate string
+		share      float64
+		becomes    request
+	}{
+		{"wrong port", gate.ServerErrors, 1, request{"1", 502, 1}},
+		{"one target of two is down", gate.ServerErrors, 0.5, request{"1", 502, 1}},
+		{"replaced by a broken route", gate.ServerErrors, 1, request{"new", 503, 1}},
+		{"deleted route", gate.NoRoute, 1, request{"", 404, 1}},
+		{"ACL", gate.Auth, 1, request{"1", 403, 1}},
+		{"slow upstream", gate.P99, 1, request{"1", 200, 3000}},
+	} {
+		w := world{rate: 200, routes: 5, failures: 0.02, change: func(rnd *rand.Rand, r *request) {
+			if r.route == "1" && rnd.Float64() < test.share {
+				*r = test.becomes
+			}
+		}}
+		rnd, settings := rand.New(rand.NewPCG(3, 4)), gate.Defaults()
+		for range 50 {
+			if got, seconds := w.rollout(rnd, settings); got.Verdict != gate.Failed || got.Gate != test.gate || seconds > 10 {
+				t.Errorf("%s: got %+v after %d s, want %s to fail within 10 s", test.name, got, seconds, test.gate)
+			}
+		}
+		settings.Disabled = []string{test.gate}
+		if got, _ := w.rollout(rnd, settings); got.Verdict != gate.Passed {
+			t.Errorf("%s with its gate disabled: %+v", test.name, got)
+		}
+	}
+}
+
+func TestSampleSizes(t *testing.T) {
+	type load map[request]uint32
+	busy, small, broken := request{"busy", 200, 1}, request{"small", 200, 1}, request{"small", 500, 1}
+	for _, test := range []struct {
+		name             string
+		staged, baseline load
+		alone            bool
+		want             gate.Verdict
+	}{
+		{"no traffic", nil, nil, false, gate.Insufficient},
+		{"below the minimum", load{broken: 29}, load{small: 1000}, false, gate.Insufficient},
+		{"small route is broken", load{busy: 1e6, broken: 30}, load{busy: 1e6, small: 90}, false, gate.Failed},
+		{"small route is gone", load{busy: 1e6, {"", 404, 1}: 30}, load{busy: 3e6, small: 90}, false, gate.Failed},
+		{"quiet route looks broken", load{busy: 1e6, broken: 10}, load{busy: 1e6, small: 30}, false, gate.Insufficient},
+		{"quiet route", load{busy: 100, small: 1}, load{busy: 100, small: 1}, false, gate.Passed},
+		{"upstream 404", load{{"busy", 404, 1}: 100}, load{busy: 100}, false, gate.Passed},
+		{"a fix", load{small: 100}, load{broken: 100}, false, gate.Passed},
+		{"no baseline", load{busy: 100}, nil, false, gate.Insufficient},
+		{"alone and clean", load{busy: 100}, nil, true, gate.Passed},
+		{"alone with errors", load{broken: 100}, nil, true, gate.Insufficient},
+	} {
+		var samples [2]gate.Sample
+		for i, l := range []load{test.staged, test.baseline} {
+			for r, n := range l {
+				samples[i].Add(r.cell(n))
+			}
+		}
+		if got := gate.Evaluate(new(gate.Defaults()), &samples[0], &samples[1], test.alone)[0]; got.Verdict != test.want {
+			t.Errorf("%s: got %+v, want %s", test.name, got, test.want)
+		}
+	}
+}

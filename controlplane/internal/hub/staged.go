@@ -1,0 +1,30 @@
+package hub
+
+import "github.com/sluice-gateway/sluice/controlplane/internal/store"
+
+// NodeStatus is a node of any control plane. Its maps and slices must not be changed.
+type NodeStatus struct {
+	Row
+	State State
+	// Leaving says that the node is draining, has shut down cleanly or was revoked.
+	Leaving bool
+}
+
+// Statuses returns all known nodes, in no order.
+func (h *Hub) Statuses() []NodeStatus {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	out := make([]NodeStatus, 0, len(h.nodes))
+	for _, n := range h.nodes {
+		out = append(out, NodeStatus{n.Row, h.stateLocked(n), n.parted || n.facts.Draining})
+	}
+	return out
+}
+
+// goalLocked returns the staged head for a node of a rollout, and stable for any other.
+func (h *Hub) goalLocked(n *node, stable store.Position) store.Position {
+	if h.staged.Includes(n.ID) {
+		return h.staged.Position
+	}
+	return stable
+}

@@ -1,0 +1,110 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// Action changes the state of a rollout.
+type Action string
+
+// Actions.
+const (
+	// Pause stops a rollout from advancing. Its gates can still roll it back.
+	Pause Action = "pause"
+	// Resume restarts the current stage.
+	Resume Action = "resume"
+	// Promote starts the next stage, or completes the rollout after the last one.
+	Promote Action = "promote"
+	// Complete commits the change for all nodes.
+	Complete Action = "complete"
+	// Abort rolls back.
+	Abort Action = "abort"
+
+	start    Action = "start"
+	advance  Action = "advance"  // an automatic Promote
+	rollback Action = "rollback" // an automatic Abort
+)
+
+func (a Action) info(r *Rollout) store.Info {
+	return store.Info{Summary: fmt.Sprintf("rollout %s: %s", r.ID, a), ForceRevision: a != Pause}
+}
+
+// Do applies an action to a rollout that Get returned. It returns a *ConflictError if the rollout
+// has ended, or if the action would advance it from another state than the caller saw.
+func (m *Manager) Do(ctx context.Context, seen *Rollout, action Action) (*Rollout, store.Position, error) {
+	if action == Pause && seen.State == Paused || action == Resume && seen.State == Running {
+		p, err := m.o.Store.Position()
+		return seen, p, err
+	}
+	who := cmp.Or(actor(ctx), "an operator")
+	return m.transition(ctx, seen, action, map[Action]string{Pause: "paused by " + who, Abort: "aborted by " + who}[action])
+}
+
+func (m *Manager) transition(ctx context.Context, seen *Rollout, action Action, reason string) (r *Rollout, p store.Position, err error) {
+	if (action == Promote || action == advance) && seen.Stage == len(seen.Stages)-1 {
+		action = Complete
+	}
+	info := action.info(seen)
+	if action == Complete {
+		info.Actor = seen.CreatedBy
+	}
+	p, err = m.o.Store.Run(ctx, info, func(ctx context.Context, tx store.WriteTx) error {
+		if r, err = load(tx, seen.ID); err != nil {
+			return err
+		}
+		r.Reason, r.Evidence = reason, seen.Evidence
+		switch {
+		case !r.Active():
+			return &ConflictError{r.ID, fmt.Sprintf("rollout %s has ended: its state is %s", r.ID, r.State)}
+		case action == Abort || action == rollback:
+			r.State = RolledBack
+		case action == Pause:
+			r.State = Paused
+		case r.UpdatedAt != seen.UpdatedAt:
+			return &ConflictError{r.ID, "rollout " + r.ID + " has just changed: check it and try again"}
+		case action == Complete:
+			return m.commit(ctx, tx, r)
+		case action == Resume:
+			r.beginStage(m.o.Fleet())
+		default:
+			r.Stage++
+			r.beginStage(m.o.Fleet())
+		}
+		return save(ctx, tx, r, action)
+	})
+	if err == nil {
+		log := m.o.Logger.Info
+		if action == rollback {
+			log = m.o.Logger.Warn
+		}
+		log("rollout changed", "rollout_id", r.ID, "action", action, "state", r.State, "stage", r.Stage, "reason", r.Reason)
+	}
+	return r, p, err
+}
+
+// commit ends the rollout and writes its change, which is validated once more.
+func (m *Manager) commit(ctx context.Context, tx store.WriteTx, r *Rollout) error {
+	set, err := m.o.Store.changeSet(tx)
+	if err != nil {
+		return err
+	}
+	r.State = Completed
+	if err := save(ctx, tx, r, Complete); err != nil { // first, so that the guard lets the change in
+		return err
+	}
+	if w := r.Workspace; w != nil && w.Confined { // another workspace may have added a colliding route since
+		ctx = access.WithGrant(ctx, &access.Grant{Principal: &access.Principal{}, Confined: true, Use: access.Use{Area: access.Entities, Workspace: w.Name}})
+	}
+	entities := make([]catalog.Restored, len(set.changes))
+	for i, c := range set.changes {
+		entities[i] = catalog.Restored{Kind: c.Kind, ID: c.ID, Body: c.Body}
+	}
+	_, _, err = m.o.Store.Catalog.Restore(ctx, "", func(store.Tx) ([]catalog.Restored, error) { return entities, nil })
+	return err
+}

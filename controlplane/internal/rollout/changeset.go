@@ -1,0 +1,87 @@
+package rollout
+
+import (
+	"fmt"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// ConflictError refuses a write or an action because of a rollout.
+type ConflictError struct {
+	// ID is that of the rollout, "" if it has not started.
+	ID      string
+	Message string
+}
+
+func (e *ConflictError) Error() string { return e.Message }
+
+// changeSet is a rollout's change, indexed to find the writes that conflict with it.
+type changeSet struct {
+	id      string
+	catalog *catalog.Catalog
+	changes []store.Change
+	bodies  map[snapshot.Key][]byte // nil for a deleted entity
+	// unique are the values that the changed entities take, needed what they refer to.
+	unique map[store.Index]bool
+	needed map[catalog.Ref]bool
+}
+
+func newChangeSet(id string, c *catalog.Catalog, changes []store.Change) (*changeSet, error) {
+	s := &changeSet{id, c, changes, map[snapshot.Key][]byte{}, map[store.Index]bool{}, map[catalog.Ref]bool{}}
+	for _, change := range changes {
+		s.bodies[snapshot.Key{Kind: change.Kind, ID: change.ID}] = change.Body
+		constraints, err := c.Constraints(change.Kind, change.Body)
+		if err != nil {
+			return nil, err
+		}
+		for _, value := range constraints.Unique {
+			s.unique[value] = true
+		}
+		for _, ref := range constraints.References {
+			s.needed[ref] = true
+		}
+	}
+	return s, nil
+}
+
+// check returns a *ConflictError unless writes are valid both with and without the change set.
+func (s *changeSet) check(writes []store.Change) error {
+	for i := range writes {
+		w := &writes[i]
+		constraints, err := s.catalog.Constraints(w.Kind, w.Body)
+		if err != nil {
+			return err
+		}
+		if why := s.conflict(w, &constraints); why != "" {
+			return &ConflictError{s.id, fmt.Sprintf("the write to %s %s conflicts with rollout %s, which %s", w.Kind, w.ID, s.id, why)}
+		}
+	}
+	return nil
+}
+
+func (s *changeSet) conflict(w *store.Change, c *catalog.Constraints) string {
+	switch staged, changed := s.bodies[snapshot.Key{Kind: w.Kind, ID: w.ID}]; {
+	case changed && staged != nil:
+		return "changes it"
+	case changed && (w.Op == store.Delete || c.Runtime):
+		return ""
+	case changed:
+		return "deletes it"
+	case w.Op == store.Delete && s.needed[catalog.Ref{Kind: w.Kind, ID: w.ID}]:
+		return "refers to it"
+	}
+	for _, value := range c.Unique {
+		if s.unique[value] {
+			return "uses the same " + value.Name
+		}
+	}
+	for _, ref := range c.References {
+		// Tokens must still be issued. The commit deletes them with their parent.
+		if staged, changed := s.bodies[snapshot.Key(ref)]; changed && staged == nil && !c.Runtime {
+			return "deletes " + ref.Kind + " " + ref.ID
+		}
+	}
+	return ""
+}

@@ -1,0 +1,117 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/gate"
+	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+const (
+	checkEvery = 250 * time.Millisecond
+	// minObservation is how long traffic is awaited before a rollout pauses for the lack of it.
+	minObservation = 4 * time.Second
+	// takeoverGrace lets nodes reconnect and report after a restart or a failover.
+	takeoverGrace = 5 * time.Second
+)
+
+// Run evaluates the active rollout and acts on the result until ctx ends. It runs on the leader.
+// Two leaders at once do no harm, because each transition checks the stored state.
+func (m *Manager) Run(ctx context.Context) error {
+	changed, cancel := m.o.Store.Watch(kindRollouts)
+	defer cancel()
+	c := &controller{Manager: m, leading: now(), settled: time.Now().Add(takeoverGrace)}
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		case <-timer.C:
+		}
+		began := time.Now()
+		switch active, err := c.step(ctx); {
+		case err != nil && ctx.Err() == nil && !errors.As(err, new(*ConflictError)):
+			m.o.Logger.Warn("rollout step failed and will be retried", "error", err)
+			timer.Reset(time.Second)
+		case active: // a large fleet is evaluated less often
+			timer.Reset(min(max(checkEvery, 10*time.Since(began)), 2*time.Second))
+		}
+	}
+}
+
+// controller is one term of leadership.
+type controller struct {
+	*Manager
+	leading Time
+	// settled is when a stage that began before leading may advance or pause again.
+	settled time.Time
+}
+
+func (c *controller) step(ctx context.Context) (active bool, err error) {
+	var r *Rollout
+	var o *observation
+	err = c.o.Store.ViewCached(func(tx store.Tx) error {
+		if r, err = loadActive(tx); r != nil {
+			o, err = c.observe(tx, r)
+		}
+		return err
+	})
+	if o == nil {
+		return false, err
+	}
+	if o.reconnecting {
+		c.settled = time.Now().Add(takeoverGrace)
+	}
+	action, reason := decide(r, o)
+	if action == "" || action != rollback && r.StageStartedAt < c.leading && time.Now().Before(c.settled) {
+		return true, nil
+	}
+	_, _, err = c.transition(ctx, r, action, reason)
+	if errors.As(err, new(*catalog.RestoreError)) || errors.As(err, new(*isolation.Error)) {
+		_, _, err = c.transition(ctx, r, rollback, "the change is no longer valid: "+err.Error())
+	}
+	return true, err
+}
+
+// decide returns what to do now, "" to wait.
+func decide(r *Rollout, o *observation) (action Action, reason string) {
+	worst := &r.Evidence.Checks[0]
+	bake := time.Duration(*r.Stages[r.Stage].BakeSeconds * float64(time.Second))
+	applied := o.missing == nil && o.serving > 0
+	switch {
+	case worst.Verdict == gate.Failed:
+		return rollback, "gate " + worst.Gate + " failed" + r.describe(worst)
+	case r.State == Paused:
+		return "", ""
+	case applied && bake == 0 && r.Stage > 0 && o.others == 0: // a closing stage of 100%
+		return advance, ""
+	case o.to.Before(r.StageStartedAt.add(bake)):
+		return "", ""
+	case applied && worst.Verdict == gate.Passed:
+		return advance, ""
+	case o.to.Sub(o.from) < minObservation:
+		return "", ""
+	case o.missing != nil:
+		return Pause, "node " + o.missing.ID + " is disconnected or has not applied the change"
+	case !applied:
+		return Pause, "no node of the stage is connected"
+	}
+	return Pause, "too little traffic" + r.describe(worst)
+}
+
+func (r *Rollout) describe(c *gate.Check) string {
+	switch {
+	case !r.owns(c):
+		return ""
+	case c.Route != nil:
+		return " on route " + cmp.Or(c.Route.Name, c.Route.ID) + ": " + c.Message
+	}
+	return ": " + c.Message
+}

@@ -1,0 +1,179 @@
+package rollout
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/gate"
+	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Evidence is the result of the gates in the current or last stage.
+type Evidence struct {
+	Verdict gate.Verdict `json:"verdict"`
+	// Baseline says what the staged nodes are compared with.
+	Baseline string `json:"baseline"`
+	// Checks has the worst first.
+	Checks []gate.Check `json:"checks"`
+}
+
+// Baselines.
+const (
+	otherNodes    = "other_nodes"
+	beforeRollout = "before_rollout"
+)
+
+const (
+	// transit allows for a change to reach a node, or a report the leader.
+	transit = 300 * time.Millisecond
+	// recentWindow is checked on its own in a long stage, where a new fault would be diluted.
+	recentWindow = 30 * time.Second
+	// pastWindow is the length of the baseline beforeRollout.
+	pastWindow = 2 * time.Minute
+)
+
+// observation is what the controller needs besides the evidence.
+type observation struct {
+	// from and to bound the traffic that was judged. All nodes have reported up to to.
+	from, to time.Time
+	// serving counts the nodes that have applied the stage, others the connected ones outside it.
+	serving, others int
+	// missing is a node of the stage that was lost or has not applied it.
+	missing *hub.NodeStatus
+	// reconnecting says that nodes are expected back after a restart of this control plane.
+	reconnecting bool
+}
+
+// observe evaluates the gates of an active rollout into r.Evidence.
+func (m *Manager) observe(tx store.Tx, r *Rollout) (*observation, error) {
+	set, err := m.o.Store.changeSet(tx)
+	if err != nil {
+		return nil, err
+	}
+	fleet, members, o := m.o.Fleet(), r.members(), &observation{}
+	for i := range fleet {
+		n := &fleet[i]
+		o.reconnecting = o.reconnecting || n.Due
+		switch _, member := members[n.ID]; {
+		case !member && n.State != hub.Away:
+			o.others++
+		case !member, n.Leaving:
+		case n.State == hub.Away || n.Position.Revision < r.Revision:
+			o.missing = n
+		default:
+			o.serving++
+		}
+	}
+	// A slice counts at its midpoint, so half of one at each end is mixed or not reported yet.
+	margin := m.o.Traffic.Resolution()/2 + transit
+	o.from, o.to = r.StageStartedAt.add(margin), time.Now().Add(-margin-traffic.Interval(o.others+len(members)))
+	e := m.compare(r, o.from, o.to, o.others == 0)
+	if o.to.Sub(o.from) > recentWindow {
+		if recent := m.compare(r, o.to.Add(-recentWindow), o.to, o.others == 0); len(recent.Checks) > 0 && recent.Checks[0].Verdict == gate.Failed {
+			e = recent
+		}
+	}
+	e.Checks = slices.Insert(e.Checks, 0, rejections(r, set, fleet))
+	gate.Sort(e.Checks)
+	e.Verdict = e.Checks[0].Verdict
+	for _, c := range e.Checks {
+		if c.Route != nil {
+			c.Route.Name = routeName(tx, set, c.Route.ID)
+		}
+	}
+	r.Evidence = e
+	return o, nil
+}
+
+// compare judges the traffic of a period. When the other nodes have too little, the baseline is
+// what the staged nodes served before they got the change.
+func (m *Manager) compare(r *Rollout, from, to time.Time, alone bool) Evidence {
+	var staged, baseline, past gate.Sample
+	members, e := r.members(), Evidence{Baseline: otherNodes}
+	m.o.Traffic.Each(from, to, func(node string, c *traffic.Cell) {
+		if _, member := members[node]; member {
+			staged.Add(c)
+		} else {
+			baseline.Add(c)
+		}
+	})
+	if needed := max(1, r.Gates.MinRequests); baseline.Requests() < needed && (alone || to.Sub(from) >= minObservation) {
+		var latest Time
+		for _, since := range members {
+			latest = max(latest, since)
+		}
+		m.o.Traffic.Each(latest.add(-pastWindow), latest.add(-m.o.Traffic.Resolution()/2), func(node string, c *traffic.Cell) {
+			if since, member := members[node]; !member || since == latest {
+				past.Add(c)
+			}
+		})
+		if past.Requests() >= needed {
+			baseline, e.Baseline = past, beforeRollout
+		}
+	}
+	e.Checks = gate.Evaluate(&r.Gates, &staged, &baseline, alone)
+	return e
+}
+
+// rejections fails when a staged node rejects its configuration for a reason that no other node
+// has, or leaves out a changed entity.
+func rejections(r *Rollout, set *changeSet, fleet []hub.NodeStatus) gate.Check {
+	check, members, common := gate.Check{Gate: gate.Rejected, Verdict: gate.Passed}, r.members(), map[hub.Refusal]bool{}
+	for i := range fleet {
+		if _, member := members[fleet[i].ID]; !member && fleet[i].State == hub.Refused {
+			check.Baseline.Value++
+			for _, why := range fleet[i].Refusals {
+				common[why] = true
+			}
+		}
+	}
+	for i := range fleet {
+		n := &fleet[i]
+		if _, member := members[n.ID]; !member {
+			continue
+		}
+		var reasons []hub.Refusal
+		if n.RefusedAt != nil && n.RefusedAt.Revision >= r.FirstRevision {
+			reasons = slices.DeleteFunc(slices.Clone(n.Refusals), func(why hub.Refusal) bool { return common[why] })
+		}
+		for _, why := range n.LeftOut {
+			if n.Position.Revision >= r.Revision && set.bodies[snapshot.Key{Kind: why.Kind, ID: why.ID}] != nil {
+				reasons = append(reasons, why)
+			}
+		}
+		if len(reasons) > 0 {
+			check.Staged.Value++
+			check.Verdict, check.Message = gate.Failed, fmt.Sprintf("node %s rejected the configuration: %s", n.ID, reasons[0].Message)
+		}
+	}
+	return check
+}
+
+func routeName(tx store.Tx, set *changeSet, id string) string {
+	body, err := tx.Get("routes", id)
+	if err != nil {
+		body = set.bodies[snapshot.Key{Kind: "routes", ID: id}]
+	}
+	if body == nil {
+		return ""
+	}
+	name, _ := schema.Peek(body, "name")["name"].(string)
+	return name
+}
+
+// Confine removes what a caller who is limited to the rollout's workspace must not see: the nodes,
+// and the traffic of other workspaces.
+func (r *Rollout) Confine() {
+	r.Nodes = []Node{}
+	r.Evidence.Checks = slices.DeleteFunc(r.Evidence.Checks, func(c gate.Check) bool { return !r.owns(&c) })
+}
+
+// owns reports whether all who can read the rollout may see a check. NoRoute counts all traffic.
+func (r *Rollout) owns(c *gate.Check) bool {
+	return r.Workspace == nil || c.Route != nil && c.Route.Workspace == r.Workspace.ID && c.Gate != gate.NoRoute
+}

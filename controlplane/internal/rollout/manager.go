@@ -1,0 +1,166 @@
+package rollout
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/google/uuid"
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
+	"github.com/sluice-gateway/sluice/controlplane/internal/gate"
+	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// maxChangeBytes bounds the changed entities, before and after. Staged nodes hold both.
+const maxChangeBytes = 64 << 20
+
+// Options of a Manager. All but Logger are required.
+type Options struct {
+	Store   *Guard
+	Traffic *traffic.Store
+	// Fleet lists the nodes of all control planes.
+	Fleet  func() []hub.NodeStatus
+	Logger hclog.Logger
+}
+
+// Manager starts, shows and controls rollouts on any control plane. It is safe for concurrent use.
+type Manager struct{ o Options }
+
+// New makes a manager. Rollouts advance while the leader calls Run.
+func New(o Options) *Manager {
+	if o.Logger == nil {
+		o.Logger = hclog.NewNullLogger()
+	}
+	return &Manager{o}
+}
+
+// Request is a new rollout whose stages and gates have been validated.
+type Request struct {
+	Stages []Stage
+	Gates  gate.Settings
+	// Change is the dry run that validated and authorized the change.
+	Change *batch.Recorder
+	// Diff describes the change without secrets.
+	Diff      json.RawMessage
+	Workspace *Workspace
+	// Precondition is checked against the head in the transaction that starts the rollout.
+	Precondition func(store.Position) error
+}
+
+// Validate returns a *schema.Violation for a change that cannot be staged.
+func (q *Request) Validate() error {
+	if kind := q.Change.LocalKind; kind != "" {
+		return schema.Violate(kind, "cannot be part of a rollout: make that change first")
+	}
+	size := 0
+	for _, c := range q.Change.Changes() {
+		if size += len(c.Before) + len(c.Body); size > maxChangeBytes {
+			return schema.Violate("changes", fmt.Sprintf("a rollout can change at most %d MiB of entities", maxChangeBytes>>20))
+		}
+		for _, body := range [][]byte{c.Before, c.Body} {
+			if q.Workspace == nil || body == nil {
+				continue
+			}
+			if id, _ := schema.Peek(body, schema.WorkspaceID)[schema.WorkspaceID].(string); id != q.Workspace.ID {
+				return schema.Violate(c.Kind, "is outside workspace "+q.Workspace.Name+": use /rollouts without a workspace prefix")
+			}
+		}
+	}
+	return nil
+}
+
+// Start begins the first stage. It returns a *ConflictError while another rollout is active.
+func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Position, error) {
+	changes := q.Change.Changes()
+	for i := range changes {
+		changes[i].Before = nil // the store has it
+	}
+	r := &Rollout{
+		ID: uuid.NewString(), Workspace: q.Workspace, CreatedBy: actor(ctx), CreatedAt: now(), Stages: q.Stages, Gates: q.Gates, Changes: len(changes),
+		Evidence: Evidence{Verdict: gate.Insufficient, Baseline: otherNodes, Checks: []gate.Check{}},
+	}
+	set, err := newChangeSet(r.ID, m.o.Store.Catalog, changes)
+	if err != nil {
+		return nil, store.Position{}, err
+	}
+	encoded, err := json.Marshal(changes)
+	if err != nil {
+		return nil, store.Position{}, fmt.Errorf("encode changes: %w", err)
+	}
+	p, err := m.o.Store.Run(ctx, start.info(r), func(ctx context.Context, tx store.WriteTx) error {
+		if err := q.admit(tx, set); err != nil {
+			return err
+		}
+		if err := errors.Join(prune(tx), tx.SetMeta(metaActive, []byte(r.ID)), tx.SetMeta(metaChanges, encoded), tx.SetMeta(metaDiff+r.ID, q.Diff)); err != nil {
+			return err
+		}
+		r.FirstRevision = tx.Position().Revision + 1
+		if r.beginStage(m.o.Fleet()); len(changes) == 0 {
+			r.State, r.Reason, r.Nodes = Completed, "nothing to change", []Node{}
+		}
+		return save(ctx, tx, r, start)
+	})
+	return r, p, err
+}
+
+// admit checks that the rollout can start, and that no write since its dry run conflicts with it.
+func (q *Request) admit(tx store.Tx, set *changeSet) error {
+	switch id, err := activeID(tx); {
+	case err != nil:
+		return err
+	case id != "":
+		return &ConflictError{id, "rollout " + id + " is still active: wait for it, promote it or abort it"}
+	}
+	if err := q.Precondition(tx.Position()); err != nil {
+		return err
+	}
+	var conflict error
+	err := tx.ChangeSets(q.Change.Base.Revision, func(c *store.ChangeSet) bool {
+		conflict = set.check(c.Changes)
+		return conflict == nil
+	})
+	if conflict != nil || errors.Is(err, store.ErrCompacted) {
+		return &ConflictError{Message: "a concurrent write conflicts with the rollout: try again"}
+	}
+	return err
+}
+
+// Get returns a rollout with its current evidence and its diff, or store.ErrNotFound.
+func (m *Manager) Get(ctx context.Context, id string) (r *Rollout, diff json.RawMessage, err error) {
+	err = m.o.Store.View(ctx, func(tx store.Tx) error {
+		if r, err = load(tx, id); err != nil {
+			return err
+		}
+		if diff, err = tx.Meta(metaDiff + id); err != nil {
+			return err
+		}
+		diff = bytes.Clone(diff)
+		return m.refresh(tx, r)
+	})
+	return r, diff, err
+}
+
+// List returns the rollouts that are kept, the newest first.
+func (m *Manager) List(ctx context.Context) (all []*Rollout, err error) {
+	err = m.o.Store.View(ctx, func(tx store.Tx) error {
+		if all, err = loadAll(tx); err != nil || len(all) == 0 {
+			return err
+		}
+		return m.refresh(tx, all[0])
+	})
+	return all, err
+}
+
+func (m *Manager) refresh(tx store.Tx, r *Rollout) (err error) {
+	if r.Active() {
+		_, err = m.observe(tx, r)
+	}
+	return err
+}

@@ -1,0 +1,101 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// Where rollouts are stored. Meta values are encrypted like entities, and are not audited.
+const (
+	kindRollouts = "rollouts"
+	metaActive   = "rollout.active"  // the id of the active rollout
+	metaChanges  = "rollout.changes" // its []store.Change
+	metaDiff     = "rollout.diff."   // + id: the masked diff
+
+	maxKept = 100
+)
+
+// activeID returns "" when no rollout is active.
+func activeID(tx store.Tx) (string, error) {
+	id, err := tx.Meta(metaActive)
+	if errors.Is(err, store.ErrNotFound) {
+		return "", nil
+	}
+	return string(id), err
+}
+
+// loadActive returns nil when no rollout is active.
+func loadActive(tx store.Tx) (*Rollout, error) {
+	id, err := activeID(tx)
+	if id == "" {
+		return nil, err
+	}
+	return load(tx, id)
+}
+
+func load(tx store.Tx, id string) (*Rollout, error) {
+	r := &Rollout{}
+	body, err := tx.Get(kindRollouts, id)
+	if err == nil {
+		err = json.Unmarshal(body, r)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read rollout %s: %w", id, err)
+	}
+	return r, nil
+}
+
+// loadAll returns the newest first.
+func loadAll(tx store.Tx) (all []*Rollout, failed error) {
+	err := tx.List(kindRollouts, "", math.MaxInt, func(_ string, body []byte) bool {
+		r := &Rollout{}
+		all, failed = append(all, r), json.Unmarshal(body, r)
+		return failed == nil
+	})
+	slices.SortFunc(all, func(a, b *Rollout) int { return cmp.Compare(b.FirstRevision, a.FirstRevision) })
+	return all, errors.Join(err, failed)
+}
+
+// prune makes room for one more rollout.
+func prune(tx store.WriteTx) error {
+	all, err := loadAll(tx)
+	for _, r := range all[min(len(all), maxKept-1):] {
+		err = errors.Join(err, tx.DeleteLocal(kindRollouts, r.ID), tx.SetMeta(metaDiff+r.ID, nil))
+	}
+	return err
+}
+
+// save stores a rollout after an action. Except for Pause, the transaction must make a revision.
+func save(ctx context.Context, tx store.WriteTx, r *Rollout, action Action) error {
+	r.UpdatedAt = now()
+	r.Events = append(r.Events[max(0, len(r.Events)+1-maxEvents):], Event{r.UpdatedAt, action, r.Stage, actor(ctx), r.Reason})
+	if action != Pause {
+		r.Revision = tx.Position().Revision + 1
+	}
+	if !r.Active() {
+		r.FinishedAt = new(r.UpdatedAt)
+		if err := errors.Join(tx.SetMeta(metaActive, nil), tx.SetMeta(metaChanges, nil)); err != nil {
+			return err
+		}
+	}
+	body, err := json.Marshal(r)
+	if err != nil {
+		return fmt.Errorf("encode rollout %s: %w", r.ID, err)
+	}
+	return tx.PutLocal(kindRollouts, r.ID, body, nil)
+}
+
+func actor(ctx context.Context) string {
+	if request := audit.From(ctx); request != nil {
+		return request.UserName
+	}
+	return ""
+}

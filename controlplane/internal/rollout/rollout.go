@@ -1,0 +1,191 @@
+// Package rollout applies a change to a growing share of the data planes, and commits or drops it
+// as the gates decide. Until then the change is stored beside the configuration, which stays the
+// stable one. All state is in the store, and whatever changes what a node serves makes a revision,
+// so every control plane derives the same staged configuration from the same position. The package
+// does not validate entities or talk to nodes.
+package rollout
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/gate"
+	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// State of a rollout.
+type State string
+
+// States. At most one rollout is running or paused.
+const (
+	Running    State = "running"
+	Paused     State = "paused"
+	Completed  State = "completed"
+	RolledBack State = "rolled_back"
+)
+
+const (
+	maxStages          = 20
+	maxEvents          = 100
+	maxLabelBytes      = 4096
+	defaultBakeSeconds = 60.0
+	maxBakeSeconds     = 24 * 60 * 60
+)
+
+// Rollout is the stored record. It has no entity bodies, so it is safe to show and to audit.
+type Rollout struct {
+	ID     string `json:"id"`
+	State  State  `json:"state"`
+	Reason string `json:"reason"`
+	// Workspace owns the rollout and all that it changes; nil for a gateway-wide one.
+	Workspace  *Workspace `json:"workspace"`
+	CreatedBy  string     `json:"created_by"`
+	CreatedAt  Time       `json:"created_at"`
+	UpdatedAt  Time       `json:"updated_at"`
+	FinishedAt *Time      `json:"finished_at"`
+	// FirstRevision started the rollout. Revision started the current stage, or ended the rollout.
+	FirstRevision uint64  `json:"first_revision"`
+	Revision      uint64  `json:"revision"`
+	Stages        []Stage `json:"stages"`
+	// Stage is an index into Stages.
+	Stage          int           `json:"stage"`
+	StageStartedAt Time          `json:"stage_started_at"`
+	Nodes          []Node        `json:"nodes"`
+	Gates          gate.Settings `json:"gates"`
+	Changes        int           `json:"changes"`
+	Events         []Event       `json:"events"`
+	Evidence       Evidence      `json:"evidence"`
+}
+
+// Workspace is the owner of a rollout.
+type Workspace struct {
+	// ID is "" for the default workspace.
+	ID   string `json:"id"`
+	Name string `json:"name"`
+	// Confined says that the rollout's creator is subject to workspace isolation.
+	Confined bool `json:"confined"`
+}
+
+// Stage adds a percentage of the nodes that have all of the labels. Either may be left out.
+type Stage struct {
+	Percent     *float64          `json:"percent,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	BakeSeconds *float64          `json:"bake_seconds"`
+}
+
+// Node is a data plane that was given the change.
+type Node struct {
+	ID       string `json:"id"`
+	Hostname string `json:"hostname"`
+	Since    Time   `json:"since"`
+}
+
+// Event is one step of a rollout. Actor is "" for an automatic one.
+type Event struct {
+	At      Time   `json:"at"`
+	Action  Action `json:"action"`
+	Stage   int    `json:"stage"`
+	Actor   string `json:"actor"`
+	Message string `json:"message"`
+}
+
+// Time is in seconds since 1970.
+type Time float64
+
+func now() Time { return Time(time.Now().UnixMicro()) / 1e6 }
+
+func (t Time) add(d time.Duration) time.Time { return time.UnixMicro(int64(t * 1e6)).Add(d) }
+
+// Active reports whether the rollout is running or paused.
+func (r *Rollout) Active() bool { return r.State == Running || r.State == Paused }
+
+// ValidateStages fills in defaults. Its error is a *schema.Violation.
+func ValidateStages(stages []Stage) error {
+	if len(stages) == 0 || len(stages) > maxStages {
+		return schema.Violate("stages", fmt.Sprintf("expected an array of 1 to %d stages", maxStages))
+	}
+	reached := 0.0
+	for i := range stages {
+		s, problem := &stages[i], ""
+		if s.BakeSeconds == nil {
+			s.BakeSeconds = new(defaultBakeSeconds)
+		}
+		switch {
+		case s.Percent == nil && len(s.Labels) == 0:
+			problem = "expected percent or labels"
+		case s.Percent != nil && (*s.Percent <= 0 || *s.Percent > 100):
+			problem = "percent must be above 0 and at most 100"
+		case *s.BakeSeconds < 0 || *s.BakeSeconds > maxBakeSeconds:
+			problem = fmt.Sprintf("bake_seconds must be from 0 to %d", maxBakeSeconds)
+		case len(fmt.Sprint(s.Labels)) > maxLabelBytes:
+			problem = fmt.Sprintf("labels must be at most %d bytes", maxLabelBytes)
+		case len(s.Labels) > 0:
+		case *s.Percent < reached:
+			problem = "percent must not be lower than in an earlier stage"
+		default:
+			reached = *s.Percent
+		}
+		if problem != "" {
+			return schema.Violate("stages", fmt.Sprintf("index %d: %s", i, problem))
+		}
+	}
+	return nil
+}
+
+func (s *Stage) matches(labels map[string]string) bool {
+	for name, want := range s.Labels {
+		if got, has := labels[name]; !has || got != want {
+			return false
+		}
+	}
+	return true
+}
+
+// size rounds up, but below 100% it leaves a node to compare with.
+func (s *Stage) size(nodes int) int {
+	if s.Percent == nil || *s.Percent == 100 || nodes < 2 {
+		return nodes
+	}
+	return min(nodes-1, int(math.Ceil(*s.Percent*float64(nodes)/100)))
+}
+
+// members returns since when each node has had the change.
+func (r *Rollout) members() map[string]Time {
+	out := make(map[string]Time, len(r.Nodes))
+	for _, n := range r.Nodes {
+		out[n.ID] = n.Since
+	}
+	return out
+}
+
+// beginStage starts the bake time of the current stage and adds the nodes that it lacks. Nodes
+// that are no longer connected leave the rollout.
+func (r *Rollout) beginStage(fleet []hub.NodeStatus) {
+	stage, members := &r.Stages[r.Stage], r.members()
+	r.State, r.Reason, r.StageStartedAt, r.Nodes = Running, "", now(), []Node{}
+	var candidates []Node
+	rank, staged := map[string][]byte{}, 0
+	for i := range fleet {
+		n := &fleet[i]
+		switch since, member := members[n.ID]; {
+		case n.State == hub.Away:
+		case member:
+			if r.Nodes = append(r.Nodes, Node{n.ID, n.Hostname, since}); stage.matches(n.Labels) {
+				staged++
+			}
+		case stage.matches(n.Labels) && n.State != hub.Held && n.State != hub.Refused && !n.Leaving:
+			// Rendezvous hashing: each rollout starts on other nodes.
+			sum := sha256.Sum256([]byte(r.ID + n.ID))
+			candidates, rank[n.ID] = append(candidates, Node{n.ID, n.Hostname, r.StageStartedAt}), sum[:]
+		}
+	}
+	slices.SortFunc(candidates, func(a, b Node) int { return slices.Compare(rank[a.ID], rank[b.ID]) })
+	size := stage.size(staged + len(candidates))
+	if r.Nodes = append(r.Nodes, candidates[:max(0, size-staged)]...); size == 0 {
+		r.State, r.Reason = Paused, "no connected data plane matches the stage"
+	}
+}

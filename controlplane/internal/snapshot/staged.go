@@ -1,0 +1,215 @@
+package snapshot
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/roothash"
+	"github.com/sluice-gateway/sluice/shared/staging"
+)
+
+// Key identifies an entity.
+type Key struct{ Kind, ID string }
+
+// Overlay is a rollout's change, which only some nodes serve. It is immutable.
+type Overlay struct {
+	ID string
+	// Since is the first revision that has the overlay.
+	Since uint64
+	// Bodies has nil for a deleted entity.
+	Bodies map[Key][]byte
+	Nodes  map[string]bool
+}
+
+// Staged is the store with an overlay applied, in the form that package staging describes. Its
+// position differs from the stable one in the root only. Nodes enter and follow it by deltas, and
+// leave it by an ordinary repair.
+type Staged struct {
+	// Overlay is nil when no rollout is active.
+	*Overlay
+	Position store.Position
+
+	stable store.Position
+	sum    roothash.Sum // without the marker
+}
+
+// Includes reports whether a node is to serve the staged configuration. v may be nil.
+func (v *Staged) Includes(node string) bool { return v != nil && v.Overlay != nil && v.Nodes[node] }
+
+// Staged returns the staged configuration at head or later. It is derived once per revision.
+func (s *Source) Staged(head store.Position) (v *Staged, err error) {
+	if v = s.staged.Load(); s.o.Overlay == nil || v != nil && v.stable == head {
+		return v, nil
+	}
+	s.stagedMu.Lock()
+	defer s.stagedMu.Unlock()
+	err = s.o.Store.ViewCached(func(tx store.Tx) error {
+		v, err = s.stagedLocked(tx)
+		return err
+	})
+	return v, err
+}
+
+func (s *Source) stagedLocked(tx store.Tx) (*Staged, error) {
+	last := s.staged.Load()
+	if last != nil && last.stable == tx.Position() {
+		return last, nil
+	}
+	overlay, err := s.o.Overlay(tx)
+	if err != nil {
+		return nil, err
+	}
+	v := &Staged{Overlay: overlay, Position: tx.Position(), stable: tx.Position()}
+	if overlay != nil {
+		if !v.follow(tx, last) {
+			if err := v.scan(tx, s.o.Kinds); err != nil {
+				return nil, fmt.Errorf("hash staged configuration: %w", err)
+			}
+		}
+		sum, marker := v.sum, v.marker()
+		sum.Add(roothash.Entity(marker.Kind, marker.ID, marker.Body))
+		v.Position.Root = sum.Root()
+	}
+	s.stagedFrames = frames{}
+	s.staged.Store(v)
+	return v, nil
+}
+
+// follow derives the sum from an earlier one and the change log, if it can.
+func (v *Staged) follow(tx store.Tx, last *Staged) bool {
+	if last == nil || last.Overlay == nil || last.ID != v.ID {
+		return false
+	}
+	at := last.stable
+	v.sum = last.sum
+	err := tx.ChangeSets(at.Revision, func(set *store.ChangeSet) bool {
+		if set.From != at || set.Omitted || !set.Reversible {
+			return false
+		}
+		for _, c := range set.Changes {
+			v.hash(v.redirect(c))
+		}
+		at = set.To
+		return true
+	})
+	return err == nil && at == v.stable
+}
+
+// scan computes the sum from all entities.
+func (v *Staged) scan(tx store.Tx, kinds []string) error {
+	v.sum = roothash.Sum{}
+	for _, kind := range kinds {
+		if err := tx.List(kind, "", math.MaxInt, func(id string, body []byte) bool {
+			v.sum.Add(roothash.Entity(kind, id, body))
+			return true
+		}); err != nil {
+			return err
+		}
+	}
+	return v.enter(tx, v.hash)
+}
+
+func (v *Staged) hash(c store.Change) {
+	if c.Before != nil {
+		v.sum.Remove(roothash.Entity(c.Kind, c.ID, c.Before))
+	}
+	if c.Op == store.Put {
+		v.sum.Add(roothash.Entity(c.Kind, c.ID, c.Body))
+	}
+}
+
+// enter calls fn for the changes from the stable configuration to the staged one, marker aside.
+func (o *Overlay) enter(tx store.Tx, fn func(store.Change)) error {
+	for key, body := range o.Bodies {
+		stable, err := tx.Get(key.Kind, key.ID)
+		if err != nil && !errors.Is(err, store.ErrNotFound) {
+			return err
+		}
+		c := store.Change{Op: store.Put, Kind: key.Kind, ID: key.ID, Before: stable, Body: body}
+		if body == nil {
+			c.Op = store.Delete
+		}
+		fn(c)
+		fn(stableCopy(key, stable))
+	}
+	return nil
+}
+
+// redirect turns a write to an entity that the overlay hides into one to its stable copy.
+func (o *Overlay) redirect(c store.Change) store.Change {
+	key := Key{c.Kind, c.ID}
+	if _, hidden := o.Bodies[key]; !hidden {
+		return c
+	}
+	out := stableCopy(key, c.Body)
+	out.Before = stableCopy(key, c.Before).Body
+	return out
+}
+
+func stableCopy(key Key, body []byte) store.Change {
+	if len(body) == 0 {
+		body = []byte(staging.Absent)
+	}
+	return store.Change{Op: store.Put, Kind: staging.StableKind, ID: key.Kind + "/" + key.ID, Body: body}
+}
+
+func (v *Staged) marker() store.Change {
+	body, _ := json.Marshal(staging.Marker{ID: v.ID, StableRoot: v.stable.Root.String()}) // strings always encode
+	return store.Change{Op: store.Put, Kind: staging.MarkerKind, ID: staging.MarkerID, Body: body}
+}
+
+// stagedStep leads a node of a rollout to the staged head. It returns nil for other nodes, and for
+// one that no delta reaches: that one is brought to the stable head first.
+func (s *Source) stagedStep(n *Need, head store.Position) (step *Step, err error) {
+	v, err := s.Staged(head)
+	if err != nil || !v.Includes(n.Node) || n.Whole || n.Diverged || n.From.Lineage != head.Lineage || n.From.Generation != head.Generation {
+		return nil, err
+	}
+	if n.From == v.Position {
+		return &Step{Plan: UpToDate, To: v.Position}, nil
+	}
+	s.stagedMu.Lock()
+	defer s.stagedMu.Unlock()
+	var m *merger
+	err = s.o.Store.ViewCached(func(tx store.Tx) error {
+		if v, err = s.stagedLocked(tx); err != nil || !v.Includes(n.Node) {
+			return err
+		}
+		if step = s.stagedFrames.find(n.From, v.Position, n.Form); step == nil {
+			m, err = v.delta(tx, n.From)
+		}
+		return err
+	})
+	if m == nil || err != nil {
+		return step, err
+	}
+	if step, err = s.encode(&m.frame, m.size, n.Form); err == nil {
+		s.stagedFrames.add(n.From, n.Form, step)
+	}
+	return step, err
+}
+
+// delta returns nil if the change log does not lead on from a position. An unknown root within
+// the rollout's revisions is taken for a staged one; the node verifies the result.
+func (v *Staged) delta(tx store.Tx, from store.Position) (*merger, error) {
+	m, stable := newMerger(from), from == v.stable
+	err := tx.ChangeSets(from.Revision, func(set *store.ChangeSet) bool {
+		stable, m.frame.At = stable || set.From == from, set.At
+		for _, c := range set.Changes {
+			m.add(v.redirect(c))
+		}
+		return true
+	})
+	if errors.Is(err, store.ErrCompacted) || !stable && (from.Revision < v.Since || from.Revision >= v.stable.Revision) {
+		return nil, nil
+	}
+	if stable && err == nil {
+		err = v.enter(tx, m.add)
+	}
+	m.add(v.marker())
+	m.frame.To = v.Position
+	return m, err
+}
