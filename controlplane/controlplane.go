@@ -192,11 +192,11 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 		return nil, nil, err
 	}
 	c.onClose(c.store.Close)
-	registry, err := plugins.Enabled(ctx, c.o.Registry, c.s.List("plugins"), c.s.PluginServers(), c.log)
+	enabled, err := plugins.Load(ctx, c.o.Registry, c.s, c.log)
 	if err != nil {
 		return nil, nil, err
 	}
-	registry, rules, err := c.openFilters(registry) //nolint:contextcheck // nothing of it depends on the start
+	registry, rules, err := c.openFilters(enabled) //nolint:contextcheck // nothing of it depends on the start
 	if err != nil {
 		return nil, nil, err
 	}
@@ -204,6 +204,7 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 		Filters: rules, Flavor: entity.Flavor(c.s.String("router_flavor")), Plugins: registry.Schema, Expression: expression.Validate, ExpressionHints: expression.Hints,
 		ExpressionRegexSize: expression.RegexSize, Extra: registry.Entities(),
 	})
+	enabled.ExplainMissing(kinds)
 	c.kinds = kinds
 	written, err := c.openAudit(kinds)
 	if err != nil {
