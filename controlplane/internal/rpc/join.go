@@ -24,6 +24,7 @@ import (
 // Members says who nodes are; see identity.Authority. It is safe for concurrent use.
 type Members interface {
 	Sync(ctx context.Context) error
+	WatchRevocations(ctx context.Context, publish func(nodes []*identity.Node, grace time.Duration))
 	Admit(s tls.ConnectionState, nodeID string) error
 	Adopt(ctx context.Context, s tls.ConnectionState) error
 	Authenticate(tokenID, secret string) (*identity.Token, error)

@@ -57,6 +57,8 @@ type Server struct {
 	health  *health.Server
 	limiter *connLimiter
 	sync    *service
+
+	revocations *revocationFeed
 }
 
 const (
@@ -95,6 +97,10 @@ func New(o Options) (*Server, error) {
 		if o.Members != nil {
 			clusterv1.RegisterJoinServiceServer(server, join)
 		}
+	}
+	s.revocations = newRevocationFeed(o.Members)
+	if o.Members != nil {
+		clusterv1.RegisterRevocationServiceServer(s.nodes, s.revocations)
 	}
 	s.SetServing(true)
 	return s, nil
@@ -155,4 +161,5 @@ func (s *Server) Stop(ctx context.Context) {
 	s.anonymous.Stop()
 	s.nodes.GracefulStop()
 	s.sync.work.Wait()
+	s.revocations.stop()
 }
