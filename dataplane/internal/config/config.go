@@ -66,6 +66,7 @@ const (
 	SourceStream
 	SourceCache
 	SourceFile
+	SourcePeer
 )
 
 // String returns the word that status and fleet show.
@@ -77,6 +78,8 @@ func (s Source) String() string {
 		return "cache"
 	case SourceFile:
 		return "file"
+	case SourcePeer:
+		return "peer"
 	default:
 		return "none"
 	}

@@ -60,6 +60,8 @@ type Options struct {
 	// Fallback reads a configuration to start with when there is none in the cache; nil has
 	// none.
 	Fallback func() (config.Update, error)
+	// Peers supply a first configuration while no control plane is reachable; nil for none.
+	Peers Peers
 	// Command answers a question of the control plane.
 	Command func(ctx context.Context, target, name string, arguments json.RawMessage) (any, error)
 	// Report makes the JSON facts of a beat, all of them with anew: the control plane knows
@@ -120,6 +122,8 @@ type Client struct {
 	// waiting counts what waits for applying and must not wait for a look.
 	waiting atomic.Int32
 	state   *state
+	// verified is the position as it was applied. applying guards it.
+	verified config.Position
 
 	// left says that something left memory behind, see tidy.
 	left    chan struct{}
@@ -214,6 +218,9 @@ func (c *Client) Run(ctx context.Context) error {
 	work.Go(func() { c.check(checking) })
 	work.Go(func() { c.relent(checking) })
 	work.Go(func() { c.tidy(checking) })
+	if c.o.Peers != nil {
+		work.Go(func() { c.bootstrap(checking) })
+	}
 	defer func() {
 		stopChecks()
 		stop()

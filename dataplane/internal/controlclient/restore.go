@@ -144,7 +144,7 @@ func (c *Client) restoreCache(ctx context.Context) (served bool) {
 	return false
 }
 
-// restore serves a configuration from disk.
+// restore serves a configuration from disk or from a peer.
 func (c *Client) restore(ctx context.Context, u config.Update) ([]config.EntityError, error) {
 	next, err := c.state.next(&u)
 	if err != nil {
@@ -163,7 +163,9 @@ func (c *Client) restore(ctx context.Context, u config.Update) ([]config.EntityE
 		c.saver.add(unsaved{u, next.sequence})
 	}
 	c.served(u, reasons)
-	c.log.Info("serving configuration from disk", "source", u.Source.String(), "revision", u.To.Revision, "entities", next.count())
+	if u.Source != config.SourcePeer {
+		c.log.Info("serving configuration from disk", "source", u.Source.String(), "revision", u.To.Revision, "entities", next.count())
+	}
 	return nil, nil
 }
 
@@ -193,6 +195,7 @@ func (c *Client) build(ctx context.Context, u config.Update) (reasons []config.E
 
 // served notes what the node serves from now on; applying is held.
 func (c *Client) served(u config.Update, leftOut []config.EntityError) {
+	c.verified = u.To
 	if u.Whole && len(u.Changes) >= tidyFrom {
 		c.untidy()
 	}

@@ -88,6 +88,11 @@ func (c *Client) session(ctx context.Context) (heard bool, hint time.Duration, e
 	}
 	defer func() { _ = conn.Close() }()
 	stopping := ctx
+	defer func() {
+		if c.o.Peers != nil && mayBeRevoked(err) {
+			c.o.Peers.CheckMembership(stopping, conn)
+		}
+	}()
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer cancel(nil)
 	defer context.AfterFunc(stopping, func() { c.leave(cancel) })()
@@ -127,6 +132,9 @@ func (c *Client) session(ctx context.Context) (heard bool, hint time.Duration, e
 	select {
 	case <-s.saved: // what was on disk before goes with a beat: a whole fleet may be coming back
 	default:
+	}
+	if c.o.Peers != nil {
+		s.work.Go(func() { c.o.Peers.WatchRevocations(ctx, conn) })
 	}
 	s.work.Go(func() { s.beat(ctx, interval) })
 	s.work.Go(func() { s.watch(ctx, interval, cancel) })

@@ -28,6 +28,16 @@ type kept struct {
 	address   string
 }
 
+// Current returns the node's certificate and the cluster CA, or nils before the node has joined.
+func (i *Identity) Current() (*tls.Certificate, *x509.Certificate) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if i.kept == nil {
+		return nil, nil
+	}
+	return &i.kept.pair, i.kept.authority
+}
+
 // headerAddress of the authority's PEM block says where the node has joined.
 const headerAddress = "Control-Plane"
 
@@ -107,7 +117,7 @@ func (k *kept) save(path string) error {
 	}
 	text := append(key, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: k.leaf.Raw})...)
 	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: k.authority.Raw, Headers: map[string]string{headerAddress: k.address}})...)
-	return replace(path, text)
+	return ReplaceFile(path, text)
 }
 
 func encodeKey(key any) ([]byte, error) {
@@ -118,8 +128,8 @@ func encodeKey(key any) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 }
 
-// replace puts a file that only its owner reads in the place of another one, durably.
-func replace(path string, text []byte) (err error) {
+// ReplaceFile writes a file of mode 0600 atomically and durably.
+func ReplaceFile(path string, text []byte) (err error) {
 	next := path + ".new"
 	if err := os.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -165,7 +175,7 @@ func pendingKey(dir string) (*ecdsa.PrivateKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := replace(path, text); err != nil {
+	if err := ReplaceFile(path, text); err != nil {
 		return nil, fmt.Errorf("write the node's key: %w", err)
 	}
 	return key, nil

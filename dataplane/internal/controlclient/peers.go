@@ -1,0 +1,80 @@
+package controlclient
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/config"
+)
+
+const (
+	// peerDelay is the control plane's head start over peers.
+	peerDelay      = time.Second
+	maxPeerBackoff = 4 * time.Second
+)
+
+// Peers are the other data planes; see peer.Node.
+type Peers interface {
+	Fetch(ctx context.Context, apply func(config.Update) error) error
+	WatchRevocations(ctx context.Context, conn grpc.ClientConnInterface)
+	CheckMembership(ctx context.Context, conn grpc.ClientConnInterface)
+}
+
+// bootstrap asks peers for as long as the node has neither a configuration nor a control plane.
+func (c *Client) bootstrap(ctx context.Context) {
+	timer := time.NewTimer(peerDelay)
+	defer timer.Stop()
+	for wait := peerDelay; ; wait = min(2*wait, maxPeerBackoff) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		}
+		f := c.Facts()
+		if !f.Position.IsZero() {
+			return
+		}
+		if !f.Connected {
+			attempt, cancel := context.WithCancel(ctx)
+			err := c.o.Peers.Fetch(attempt, func(u config.Update) error { return c.applyFromPeer(ctx, u, cancel) })
+			if err != nil && attempt.Err() == nil {
+				c.log.Warn("could not fetch a configuration from peers", "error", err)
+			}
+			cancel()
+			if err == nil {
+				return
+			}
+		}
+		timer.Reset(wait/2 + rand.N(wait/2))
+	}
+}
+
+// applyFromPeer verifies the root of u and serves it. It calls abort instead if a control plane has come back.
+func (c *Client) applyFromPeer(ctx context.Context, u config.Update, abort func()) error {
+	c.lock()
+	defer c.applying.Unlock()
+	if !c.state.position.IsZero() || c.Facts().Connected {
+		abort()
+		return context.Canceled
+	}
+	if c.excludes(u.To) {
+		return errors.New("the configuration has crashed this node repeatedly")
+	}
+	reasons, err := c.restore(ctx, u)
+	if len(reasons) > 0 {
+		return errors.Join(err, reasons[0])
+	}
+	return err
+}
+
+// mayBeRevoked reports whether a session ended as that of a revoked or forgotten node does.
+func mayBeRevoked(err error) bool {
+	_, goodbye := errors.AsType[*goodbyeError](err)
+	return goodbye || status.Code(err) == codes.PermissionDenied || status.Code(err) == codes.Unauthenticated
+}

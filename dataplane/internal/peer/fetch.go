@@ -1,0 +1,199 @@
+package peer
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"sync"
+	"time"
+	"unique"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	grpcpeer "google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/config"
+	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
+	"github.com/sluice-gateway/sluice/shared/roothash"
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
+)
+
+const (
+	// maxPeers bounds the random sample of peers that one attempt asks.
+	maxPeers     = 32
+	offerTimeout = 3 * time.Second
+	// stallTimeout bounds the wait for one message of a transfer.
+	stallTimeout = 10 * time.Second
+	maxMessage   = 64 << 20
+	// maxConfig bounds a configuration in memory, counting entityOverhead for each entity.
+	maxConfig      = 1 << 30
+	entityOverhead = 128
+)
+
+// offer is a peer's response to Offer.
+type offer struct {
+	*clusterv1.OfferResponse
+
+	address string
+	leaf    *x509.Certificate
+}
+
+// Fetch passes the peers' configurations to apply, newest first, until it accepts one. Without
+// Options.Addresses it does nothing.
+func (n *Node) Fetch(ctx context.Context, apply func(config.Update) error) error {
+	if n.o.Addresses == "" {
+		return nil
+	}
+	if _, err := n.o.Trust.own(); err != nil {
+		return err
+	}
+	offers, errs := n.collectOffers(ctx)
+	// A peer may not know that it is revoked, so each is checked against the lists of all.
+	known := n.list.Load()
+	for _, o := range offers {
+		known = union(known, o.GetRevocations())
+	}
+	offers = slices.DeleteFunc(offers, func(o *offer) bool {
+		err := admit(known, o.leaf, o.GetNodeId())
+		errs = append(errs, err)
+		return err != nil
+	})
+	order := newestFirst(offers)
+	slices.SortStableFunc(offers, order)
+	var busy *offer
+	for _, o := range offers {
+		if busy != nil && order(busy, o) < 0 {
+			break // wait for the busy peer rather than take an older configuration
+		}
+		u, err := n.download(ctx, o)
+		if err == nil {
+			n.updateList(func(old *revocationList) *revocationList { return union(old, known) })
+			err = apply(u)
+		}
+		if err == nil {
+			n.log.Info("serving configuration from a peer", "address", o.address, "node_id", o.GetNodeId(), "revision", u.To.Revision, "entities", len(u.Changes))
+			return nil
+		}
+		if status.Code(err) == codes.ResourceExhausted {
+			busy = o
+		}
+		errs = append(errs, fmt.Errorf("%s: %w", o.address, err))
+	}
+	return cmp.Or(errors.Join(errs...), errors.New("cluster_peers resolves to no address"))
+}
+
+// newestFirst orders offers. Revisions of different stores cannot be compared, so the store that
+// most peers follow comes first.
+func newestFirst(offers []*offer) func(a, b *offer) int {
+	followers := map[string]int{}
+	for _, o := range offers {
+		followers[o.GetPosition().GetLineage()]++
+	}
+	return func(a, b *offer) int {
+		p, q := a.GetPosition(), b.GetPosition()
+		return cmp.Or(cmp.Compare(followers[q.GetLineage()], followers[p.GetLineage()]),
+			cmp.Compare(q.GetGeneration(), p.GetGeneration()), cmp.Compare(q.GetRevision(), p.GetRevision()))
+	}
+}
+
+// resolve returns a random sample of the peers' addresses.
+func (n *Node) resolve(ctx context.Context) (addresses []string, errs []error) {
+	for _, entry := range tlsutil.SplitAddresses(n.o.Addresses) {
+		host, port, _ := net.SplitHostPort(entry)
+		ips, err := n.o.LookupHost(ctx, host)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("resolve %s: %w", host, err))
+		}
+		for _, ip := range ips {
+			addresses = append(addresses, net.JoinHostPort(ip, port))
+		}
+	}
+	slices.Sort(addresses)
+	addresses = slices.Compact(addresses)
+	rand.Shuffle(len(addresses), func(i, j int) { addresses[i], addresses[j] = addresses[j], addresses[i] })
+	return addresses[:min(len(addresses), maxPeers)], errs
+}
+
+func (n *Node) collectOffers(ctx context.Context) ([]*offer, []error) {
+	addresses, lookupErrs := n.resolve(ctx)
+	ctx, cancel := context.WithTimeout(ctx, offerTimeout)
+	defer cancel()
+	offers, errs := make([]*offer, len(addresses)), make([]error, len(addresses))
+	var work sync.WaitGroup
+	for i, address := range addresses {
+		work.Go(func() {
+			var err error
+			if offers[i], err = n.requestOffer(ctx, address); err != nil {
+				errs[i] = fmt.Errorf("%s: %w", address, err)
+			}
+		})
+	}
+	work.Wait()
+	return slices.DeleteFunc(offers, func(o *offer) bool { return o == nil }), append(lookupErrs, errs...)
+}
+
+func (n *Node) dial(address string) (*grpc.ClientConn, error) {
+	return grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(n.o.Trust.credentials()), grpc.WithNoProxy())
+}
+
+func (n *Node) requestOffer(ctx context.Context, address string) (*offer, error) {
+	conn, err := n.dial(address)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = conn.Close() }()
+	var remote grpcpeer.Peer
+	m, err := clusterv1.NewPeerServiceClient(conn).Offer(ctx, &clusterv1.OfferRequest{NodeId: n.o.NodeID}, grpc.Peer(&remote))
+	if err != nil {
+		return nil, err
+	}
+	return &offer{m, address, leafOf(&remote)}, nil
+}
+
+func (n *Node) download(ctx context.Context, o *offer) (config.Update, error) {
+	u := config.Update{Whole: true, Source: config.SourcePeer}
+	conn, err := n.dial(o.address)
+	if err != nil {
+		return u, err
+	}
+	defer func() { _ = conn.Close() }()
+	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
+	defer cancel()
+	stalled := time.AfterFunc(stallTimeout, cancel)
+	defer stalled.Stop()
+	stream, err := clusterv1.NewPeerServiceClient(conn).Fetch(ctx, &clusterv1.FetchRequest{NodeId: n.o.NodeID}, grpc.MaxCallRecvMsgSize(maxMessage))
+	if err != nil {
+		return u, err
+	}
+	if remote, ok := grpcpeer.FromContext(stream.Context()); !ok || !leafOf(remote).Equal(o.leaf) {
+		return u, errors.New("the peer's certificate changed after its offer")
+	}
+	for size := 0; size <= maxConfig; stalled.Reset(stallTimeout) {
+		m, err := stream.Recv()
+		if errors.Is(err, io.EOF) {
+			return u, nil
+		}
+		if err != nil {
+			return u, err
+		}
+		p := m.GetPosition()
+		u.To = config.Position{Lineage: p.GetLineage(), Generation: p.GetGeneration(), Revision: p.GetRevision()}
+		if u.To.Root, err = roothash.RootFrom(p.GetRoot()); err != nil {
+			return u, err
+		}
+		for _, e := range m.GetEntities() {
+			size += entityOverhead + len(e.GetKind()) + len(e.GetId()) + len(e.GetBody())
+			u.Changes = append(u.Changes, config.Change{
+				Op: config.Put, Kind: unique.Make(e.GetKind()).Value(), ID: e.GetId(), Body: e.GetBody(), MustUnderstand: e.GetMustUnderstand(),
+			})
+		}
+	}
+	return u, fmt.Errorf("the configuration exceeds %d MiB", maxConfig>>20)
+}

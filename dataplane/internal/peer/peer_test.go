@@ -1,0 +1,171 @@
+package peer
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"errors"
+	"net"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/config"
+	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// issue makes a client certificate that expires after life, or a CA if ca is nil.
+func issue(ca *tls.Certificate, life time.Duration, uris ...*url.URL) *tls.Certificate {
+	public, key, _ := ed25519.GenerateKey(nil)
+	c := &x509.Certificate{
+		Subject: pkix.Name{CommonName: uuid.NewString()}, URIs: uris, IsCA: ca == nil, BasicConstraintsValid: true,
+		NotBefore: time.Now().AddDate(0, 0, -1), NotAfter: time.Now().Add(life), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}
+	if ca == nil {
+		ca = &tls.Certificate{Leaf: c, PrivateKey: key}
+	}
+	der := must(x509.CreateCertificate(rand.Reader, c, ca.Leaf, public, ca.PrivateKey))
+	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: must(x509.ParseCertificate(der))}
+}
+
+func sharedTrust() Trust {
+	return must(TrustOf(&tlsutil.Identity{Mode: tlsutil.Shared, Certificate: *issue(nil, time.Hour)}))
+}
+
+// revision is a Source of three entities, which need several messages.
+type revision uint64
+
+func (r revision) StablePosition() (config.Position, error) {
+	return config.Position{Lineage: "l", Revision: uint64(r)}, nil
+}
+
+func (r revision) Stable() (config.Update, error) {
+	return config.Update{To: must(r.StablePosition()), Changes: slices.Repeat([]config.Change{{Body: make([]byte, batchSize/2)}}, 3)}, nil
+}
+
+// serve starts a peer that reads its revocation list from disk, and returns its address.
+func serve(t *testing.T, id string, trust Trust, r revision, revoked ...*clusterv1.Revocation) string {
+	t.Helper()
+	o := Options{NodeID: id, Dir: t.TempDir(), Trust: trust}
+	New(o).updateList(func(*revocationList) *revocationList {
+		return &revocationList{Nodes: revoked, GraceMs: time.Hour.Milliseconds()}
+	})
+	l, done := must(net.Listen("tcp", "127.0.0.1:0")), make(chan error)
+	go func() { done <- New(o).Serve(t.Context(), l, r) }()
+	t.Cleanup(func() {
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+	})
+	return l.Addr().String()
+}
+
+func newcomer(t *testing.T, id string, trust Trust, addresses ...string) *Node {
+	return New(Options{
+		NodeID: id, Dir: t.TempDir(), Trust: trust, Addresses: strings.Join(addresses, ","),
+		LookupHost: func(_ context.Context, host string) ([]string, error) { return []string{host}, nil },
+	})
+}
+
+func TestMembership(t *testing.T) {
+	ca, otherCA := issue(nil, time.Hour), issue(nil, time.Hour)
+	roots := x509.NewCertPool()
+	roots.AddCert(ca.Leaf)
+	roots.AddCert(otherCA.Leaf)
+	pki := func(ca *tls.Certificate) Trust {
+		return must(TrustOf(&tlsutil.Identity{Mode: tlsutil.PKI, Certificate: *issue(ca, time.Hour), Authorities: roots}))
+	}
+	holding := func(c *tls.Certificate) Trust {
+		return JoinedTrust(func() (*tls.Certificate, *x509.Certificate) { return c, ca.Leaf })
+	}
+	joined := func(id string, epoch uint64, life time.Duration) Trust {
+		return holding(issue(ca, life, tlsutil.NodeURI(id, epoch)))
+	}
+	self, good, revoked, rejoined := uuid.NewString(), uuid.NewString(), uuid.NewString(), uuid.NewString()
+	list := []*clusterv1.Revocation{{NodeId: revoked, Revoked: true}, {NodeId: rejoined, MinEpoch: 2}}
+	shared, member := sharedTrust(), joined(self, 1, time.Hour)
+	for name, c := range map[string]struct {
+		member, other Trust
+		id            string
+		admitted      bool
+	}{
+		"shared":                 {shared, shared, good, true},
+		"shared, revoked":        {shared, shared, revoked, false},
+		"shared, no id":          {shared, shared, "", false},
+		"shared, other cluster":  {shared, sharedTrust(), good, false},
+		"pki":                    {pki(ca), pki(ca), good, true},
+		"pki, revoked":           {pki(ca), pki(ca), revoked, false},
+		"pki, other issuer":      {pki(ca), pki(otherCA), good, false},
+		"pki, expired":           {pki(ca), holding(issue(ca, -time.Minute)), good, false},
+		"joined":                 {member, joined(good, 1, time.Hour), good, true},
+		"joined, within grace":   {member, joined(good, 1, -time.Minute), good, true},
+		"joined, past grace":     {member, joined(good, 1, -2*time.Hour), good, false},
+		"joined, revoked":        {member, joined(revoked, 1, time.Hour), revoked, false},
+		"joined, another's id":   {member, joined(revoked, 1, time.Hour), good, false},
+		"joined, old epoch":      {member, joined(rejoined, 1, time.Hour), rejoined, false},
+		"joined, current epoch":  {member, joined(rejoined, 2, time.Hour), rejoined, true},
+		"joined, other cluster":  {member, holding(issue(otherCA, time.Hour, tlsutil.NodeURI(good, 1))), good, false},
+		"joined, no certificate": {member, holding(&tls.Certificate{}), good, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.other.verify = func(*x509.Certificate) error { return nil } // only the member decides
+			address, caller := serve(t, self, c.member, 1, list...), newcomer(t, c.id, c.other)
+			_, offerErr := caller.requestOffer(t.Context(), address)
+			_, fetchErr := caller.download(t.Context(), &offer{address: address, leaf: c.member.certificate().Leaf})
+			sourceErr := newcomer(t, self, c.member, serve(t, c.id, c.other, 1, list...)).Fetch(t.Context(), func(config.Update) error { return nil })
+			for role, err := range map[string]error{"caller of Offer": offerErr, "caller of Fetch": fetchErr, "source": sourceErr} {
+				if (err == nil) != c.admitted {
+					t.Errorf("as %s: got %v, want admitted = %v", role, err, c.admitted)
+				}
+			}
+		})
+	}
+}
+
+func TestFetchTriesNewestFirstAndSkipsRevokedPeers(t *testing.T) {
+	trust, revoked := sharedTrust(), uuid.NewString()
+	n := newcomer(t, uuid.NewString(), trust, serve(t, revoked, trust, 9), serve(t, uuid.NewString(), trust, 2), serve(t, uuid.NewString(), trust, 3),
+		serve(t, uuid.NewString(), trust, 1, &clusterv1.Revocation{NodeId: revoked, Revoked: true}))
+	var tried []uint64
+	err := n.Fetch(t.Context(), func(u config.Update) error {
+		if tried = append(tried, u.To.Revision); len(tried) == 1 || len(u.Changes) != 3 {
+			return errors.New("wrong root")
+		}
+		return nil
+	})
+	if err != nil || !slices.Equal(tried, []uint64{3, 2}) {
+		t.Errorf("tried %v: %v", tried, err)
+	}
+	if admit(must(readList(n.o.Dir)), trust.certificate().Leaf, revoked) == nil {
+		t.Error("the new node has not inherited the revocation")
+	}
+}
+
+func TestDamagedListServesNobody(t *testing.T) {
+	for _, text := range []string{"", "{}", "null", `{"graceMs":"1","nodes":[`, `{"graceMs":"1","nodez":[]}`, "\x00\x00"} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, listFile), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := (&service{node: New(Options{Dir: dir})}).authorize(t.Context(), uuid.NewString()); err == nil {
+			t.Errorf("a peer is served with the list %q", text)
+		}
+	}
+}

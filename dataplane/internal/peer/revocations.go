@@ -1,0 +1,164 @@
+package peer
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/identity"
+	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
+)
+
+const (
+	listFile       = "cluster-revocations.json"
+	watchRetry     = 2 * time.Second
+	recheckTimeout = time.Second
+)
+
+type revocationList = clusterv1.RevocationList
+
+// admit checks the node with a verified certificate against list. Shared and pki certificates name
+// no node, so id is taken as claimed, as the control plane does.
+func admit(list *revocationList, leaf *x509.Certificate, id string) error {
+	named, epoch, joined := tlsutil.NodeOf(leaf)
+	switch {
+	case len(id) != 36 || uuid.Validate(id) != nil:
+		return errors.New("node_id is not a UUID")
+	case joined && named != id:
+		return fmt.Errorf("node %s presents the certificate of node %s", id, named)
+	case joined && time.Since(leaf.NotAfter).Milliseconds() > list.GetGraceMs():
+		return fmt.Errorf("the certificate of node %s expired more than cluster_node_cert_grace ago", id)
+	}
+	for _, r := range list.GetNodes() {
+		if strings.EqualFold(r.GetNodeId(), id) && (r.GetRevoked() || joined && epoch < r.GetMinEpoch()) {
+			return fmt.Errorf("node %s is revoked", id)
+		}
+	}
+	return nil
+}
+
+// union refuses every node that one of the lists refuses. Lists may be nil.
+func union(lists ...*revocationList) *revocationList {
+	out, byID := &revocationList{}, map[string]*clusterv1.Revocation{}
+	for _, list := range lists {
+		if grace := list.GetGraceMs(); grace > 0 && (out.GetGraceMs() == 0 || grace < out.GetGraceMs()) {
+			out.GraceMs = grace
+		}
+		for _, r := range list.GetNodes() {
+			merged := byID[r.GetNodeId()]
+			if merged == nil {
+				merged = &clusterv1.Revocation{NodeId: r.GetNodeId()}
+				byID[r.GetNodeId()], out.Nodes = merged, append(out.Nodes, merged)
+			}
+			merged.Revoked, merged.MinEpoch = merged.GetRevoked() || r.GetRevoked(), max(merged.GetMinEpoch(), r.GetMinEpoch())
+		}
+	}
+	return out
+}
+
+// readList returns nil if there is no usable list.
+func readList(dir string) (*revocationList, error) {
+	text, err := os.ReadFile(filepath.Join(dir, listFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil //nolint:nilnil // there is none
+	}
+	if err != nil {
+		return nil, err
+	}
+	list := &revocationList{}
+	if err := protojson.Unmarshal(text, list); err != nil {
+		return nil, fmt.Errorf("%s: %w", listFile, err)
+	}
+	if list.GetGraceMs() <= 0 {
+		return nil, fmt.Errorf("%s: graceMs is missing", listFile)
+	}
+	return list, nil
+}
+
+// RemoveList deletes the revocation list in dir. A list that is not kept current must not be
+// found by a later start.
+func RemoveList(dir string) error {
+	if err := os.Remove(filepath.Join(dir, listFile)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// updateList replaces the list in memory and on disk; nil removes it.
+func (n *Node) updateList(next func(old *revocationList) *revocationList) {
+	n.writing.Lock()
+	defer n.writing.Unlock()
+	list := next(n.list.Load())
+	n.list.Store(list)
+	text, err := protojson.Marshal(list)
+	if list != nil && err == nil {
+		err = identity.ReplaceFile(filepath.Join(n.o.Dir, listFile), text)
+	}
+	if list == nil || err != nil {
+		err = errors.Join(err, RemoveList(n.o.Dir))
+	}
+	if err != nil {
+		n.log.Error("could not save the revocation list", "error", err)
+	}
+}
+
+// WatchRevocations follows the control plane's revocation list until ctx ends.
+func (n *Node) WatchRevocations(ctx context.Context, conn grpc.ClientConnInterface) {
+	retry := time.NewTicker(watchRetry)
+	defer retry.Stop()
+	for !n.dropListIfRefused(n.watch(ctx, conn, true)) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-retry.C:
+		}
+	}
+}
+
+// CheckMembership asks whether this node is still a member, after the control plane has closed or
+// refused its session.
+func (n *Node) CheckMembership(ctx context.Context, conn grpc.ClientConnInterface) {
+	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
+	defer cancel()
+	n.dropListIfRefused(n.watch(ctx, conn, false))
+}
+
+func (n *Node) watch(ctx context.Context, conn grpc.ClientConnInterface, follow bool) error {
+	stream, err := clusterv1.NewRevocationServiceClient(conn).Watch(ctx, &clusterv1.WatchRequest{NodeId: n.o.NodeID})
+	if err != nil {
+		return err
+	}
+	for {
+		m, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		n.updateList(func(*revocationList) *revocationList { return m.GetRevocations() })
+		if !follow {
+			return nil
+		}
+	}
+}
+
+// dropListIfRefused stops serving peers if this node is revoked, or its control plane is too old to send a list.
+func (n *Node) dropListIfRefused(err error) bool {
+	if code := status.Code(err); code != codes.PermissionDenied && code != codes.Unauthenticated && code != codes.Unimplemented {
+		return false
+	}
+	n.updateList(func(*revocationList) *revocationList { return nil })
+	n.log.Warn("not serving peers: the control plane refused to send its revocation list", "error", err)
+	return true
+}
