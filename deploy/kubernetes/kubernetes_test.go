@@ -113,8 +113,8 @@ func workloads(t *testing.T, all []runtime.Object) []workload {
 
 func TestDecodesStrictly(t *testing.T) {
 	all := objects(t, build(t))
-	if len(all) != 14 {
-		t.Errorf("%d objects, want 14", len(all))
+	if len(all) != 15 {
+		t.Errorf("%d objects, want 15", len(all))
 	}
 	// The test must be able to fail.
 	_, deployment, _ := bytes.Cut(build(t), []byte("apiVersion: apps/v1\nkind: Deployment\n"))
@@ -341,7 +341,7 @@ func TestSettings(t *testing.T) {
 			t.Errorf("%s: %v", w.name, s.Warnings())
 		}
 		listens := map[string][]string{
-			controlPlane: {"admin_listen", "cluster_listen", "status_listen"}, dataPlane: {"proxy_listen", "status_listen"},
+			controlPlane: {"admin_listen", "cluster_listen", "status_listen"}, dataPlane: {"proxy_listen", "cluster_peer_listen", "status_listen"},
 		}
 		open := map[int32]bool{}
 		for _, key := range listens[w.name] {

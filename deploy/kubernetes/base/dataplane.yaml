@@ -24,6 +24,22 @@ spec:
       port: 443
       targetPort: proxy-tls
 ---
+# The ready data planes. A new pod fetches its configuration from them while the control plane is down.
+apiVersion: v1
+kind: Service
+metadata:
+  name: sluice-peers
+  labels:
+    app.kubernetes.io/name: sluice-dataplane
+spec:
+  clusterIP: None
+  selector:
+    app.kubernetes.io/name: sluice-dataplane
+  ports:
+    - name: peer
+      port: 8008
+      targetPort: peer
+---
 # The number of pods is the autoscaler's.
 apiVersion: apps/v1
 kind: Deployment
@@ -87,7 +103,9 @@ spec:
               containerPort: 8443
             - name: status
               containerPort: 8007
-          # A node is ready once it has a configuration, from the control plane or from its disk.
+            - name: peer
+              containerPort: 8008
+          # A node is ready once it has a configuration, from the control plane, its disk or a peer.
           startupProbe:
             httpGet:
               path: /status

@@ -1,4 +1,4 @@
-# One control plane and a scaled set of data planes. See docs/operating.md for how to install it:
+# One control plane and a scaled set of data planes. See docs/kubernetes.md for how to install it:
 #
 #   sluice-controlplane hybrid gen_cert cluster.crt cluster.key
 #   kubectl apply -f namespace.yaml
@@ -38,6 +38,9 @@ configMapGenerator:
       - SLUICE_CLUSTER_CERT_KEY=/etc/sluice/cluster/tls.key
       - SLUICE_STATUS_LISTEN=0.0.0.0:8007
       - SLUICE_PROXY_LISTEN=0.0.0.0:8000 reuseport backlog=16384, 0.0.0.0:8443 http2 ssl reuseport backlog=16384
+      - SLUICE_PORT_MAPS=80:8000, 443:8443
+      - SLUICE_CLUSTER_PEER_LISTEN=0.0.0.0:8008
+      - SLUICE_CLUSTER_PEERS=sluice-peers:8008
       - SLUICE_PROXY_ACCESS_LOG=/dev/stdout
       - SLUICE_LOG_FORMAT=json
       - GOMEMLIMIT=920MiB

@@ -45,6 +45,12 @@ spec:
         - port: proxy
         - port: proxy-tls
     - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: sluice-dataplane
+      ports:
+        - port: peer
+    - from:
         - namespaceSelector:
             matchLabels:
               sluice/metrics: "true"

@@ -1,0 +1,71 @@
+{{- range include "sluice.workloads" . | fromYamlArray }}
+{{- $metadata := include "sluice.metadata" (list $ .name) | nindent 2 }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {{- $metadata }}
+  annotations: {{- toYaml .values.serviceAccountAnnotations | nindent 4 }}
+automountServiceAccountToken: false
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- $metadata }}
+data: {{- include "sluice.environment" (list $ .) | nindent 2 }}
+---
+apiVersion: apps/v1
+kind: {{ ternary "StatefulSet" "Deployment" .stateful }}
+metadata: {{- $metadata }}
+spec:
+  {{- if not .autoscaled }}
+  replicas: {{ .replicas }}
+  {{- end }}
+  selector:
+    matchLabels: {{- toYaml .selector | nindent 6 }}
+  template: {{- include "sluice.pod" (list $ .) | nindent 4 }}
+  {{- if .stateful }}
+  serviceName: {{ .name }}
+  volumeClaimTemplates:
+    - metadata:
+        name: state
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $.Values.store.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ $.Values.store.size }}
+  {{- else }}
+  strategy:
+    type: RollingUpdate
+    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {{- $metadata }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- toYaml .selector | nindent 6 }}
+  {{- end }}
+{{- if .autoscaled }}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata: {{- $metadata }}
+spec:
+  scaleTargetRef:
+    apiVersion: apps/v1
+    kind: Deployment
+    name: {{ .name }}
+  minReplicas: {{ .replicas }}
+  maxReplicas: {{ .values.autoscaling.maxReplicas }}
+  metrics:
+    - type: Resource
+      resource:
+        name: cpu
+        target:
+          type: Utilization
+          averageUtilization: {{ .values.autoscaling.targetCPUUtilization }}
+{{- end }}
+{{- end }}

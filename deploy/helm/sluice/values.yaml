@@ -1,0 +1,117 @@
+# hybrid: one control plane with a persistent volume, and data planes.
+# ha:     several control planes on PostgreSQL (see store), and data planes.
+# single: both planes in one process. Its pods take the dataPlane values, plus
+#         controlPlane.settings and controlPlane.extraEnv.
+mode: hybrid
+
+# Prefix of all object names. Default: the release name, with "-sluice" unless it contains that.
+fullnameOverride: ""
+
+image:
+  # Images are REGISTRY/controlplane, REGISTRY/dataplane and REGISTRY/sluice.
+  registry: sluice
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# Settings of both planes, named as in kong.conf. They override the chart's own.
+# They are stored in a ConfigMap, so pass secrets through extraEnv.
+settings: {}
+
+# A declarative configuration, as text or as a map. It turns on DB-less mode (database = off).
+declarativeConfig: ""
+
+# Lua plugins by name, mounted and enabled on both planes:
+#   my-auth:
+#     configMap: my-auth    # has the keys handler.lua and schema.lua
+#     items: []             # optional {key, path} pairs, for subdirectories
+luaPlugins: {}
+
+store:
+  # store_url for mode ha: either the URL, or a Secret that has it under the key "url".
+  url: ""
+  existingSecret: ""
+  # The bbolt volume of the other modes.
+  size: 2Gi
+  storageClass: ""
+
+cluster:
+  # Secret with the shared tls.crt and tls.key. Default: generated at install.
+  existingSecret: ""
+  # New data planes fetch the configuration from running ones while no control plane is reachable.
+  peers: true
+
+admin:
+  # Secret with the first admin token under the key "token". Default: generated at install.
+  existingSecret: ""
+  # admin_gui_url: the web UI as browsers see it. The Admin API refuses other origins.
+  guiURL: http://localhost:8002,http://127.0.0.1:8002
+  # admin_gui_api_url: the Admin API as browsers see it.
+  apiURL: ""
+
+# The Service for client traffic. Its ports also set port_maps.
+proxy:
+  type: LoadBalancer
+  annotations: {}
+  # Local preserves client addresses.
+  externalTrafficPolicy: Local
+  httpPort: 80
+  httpsPort: 443
+
+controlPlane:
+  # Default: 2 in mode ha, otherwise 1.
+  # replicas: 2
+  settings: {}
+  # A memory limit in Mi or Gi sets GOMEMLIMIT to 90% of it.
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+    limits: {memory: 512Mi}
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+  podAnnotations: {}
+  podLabels: {}
+  serviceAccountAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+
+dataPlane:
+  # Default: 1 in mode single, otherwise 3. With autoscaling this is the minimum.
+  # replicas: 3
+  autoscaling:
+    enabled: false
+    maxReplicas: 12
+    targetCPUUtilization: 70
+  # How long a stopping pod keeps serving after it reports not ready.
+  drainSeconds: 15
+  settings: {}
+  resources:
+    requests: {cpu: 500m, memory: 256Mi}
+    limits: {memory: 1Gi}
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+  podAnnotations: {}
+  podLabels: {}
+  serviceAccountAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+
+# Requires the Prometheus Operator. Prometheus must match networkPolicy.metricsFrom.
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  labels: {}
+
+# Who may reach the Admin API and the metrics. An empty list admits nobody.
+networkPolicy:
+  enabled: true
+  adminFrom:
+    - podSelector:
+        matchLabels: {sluice/admin: "true"}
+  metricsFrom:
+    - namespaceSelector:
+        matchLabels: {sluice/metrics: "true"}

@@ -1,0 +1,233 @@
+package kubernetes
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
+)
+
+const chart = "../helm/sluice"
+
+// installations are the flags of helm for each way to install the chart.
+var installations = map[string]string{
+	"hybrid": "--set=mode=hybrid",
+	"ha":     "--set=mode=ha,store.url=postgres://sluice:secret@db/sluice",
+	"single": "--set=mode=single",
+	"dbless": "--set=mode=single,dataPlane.replicas=2,declarativeConfig=_format_version: '3.0'",
+	"custom": "--values=testdata/custom-values.yaml",
+}
+
+func require(t *testing.T, programs ...string) {
+	t.Helper()
+	for _, program := range programs {
+		if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") == "true" {
+			t.Fatal(err)
+		} else if err != nil {
+			t.Skipf("%s is not installed; run scripts/deps.sh", program)
+		}
+	}
+}
+
+// tryHelm runs helm without the user's environment, so that it never finds their cluster.
+func tryHelm(t *testing.T, args ...string) ([]byte, error) {
+	t.Helper()
+	require(t, "helm")
+	var stderr strings.Builder
+	command := exec.CommandContext(t.Context(), "helm", args...)
+	command.Env, command.Stderr = []string{"HOME=" + t.TempDir()}, &stderr
+	out, err := command.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s%s", err, out, stderr.String())
+	}
+	return out, nil
+}
+
+func helm(t *testing.T, args ...string) []byte {
+	t.Helper()
+	out, err := tryHelm(t, args...)
+	if err != nil {
+		t.Fatalf("helm %q: %v", args, err)
+	}
+	return out
+}
+
+func render(t *testing.T, installation string) []runtime.Object {
+	t.Helper()
+	return objects(t, helm(t, "template", "sluice", chart, installations[installation]))
+}
+
+func podTemplates(all []runtime.Object) (pods []corev1.PodTemplateSpec) {
+	for _, o := range all {
+		switch o := o.(type) {
+		case *appsv1.Deployment:
+			pods = append(pods, o.Spec.Template)
+		case *appsv1.StatefulSet:
+			pods = append(pods, o.Spec.Template)
+		}
+	}
+	return pods
+}
+
+// settingsOf loads a container's environment as one of its planes does.
+func settingsOf(t *testing.T, all []runtime.Object, c *corev1.Container, plane settings.Plane) *settings.Settings {
+	t.Helper()
+	var environ []string
+	for name, value := range only[*corev1.ConfigMap](t, all, c.EnvFrom[0].ConfigMapRef.Name).Data {
+		environ = append(environ, name+"="+value)
+	}
+	for _, e := range c.Env {
+		if e.ValueFrom != nil {
+			ref := e.ValueFrom.SecretKeyRef
+			if e.Value = string(only[*corev1.Secret](t, all, ref.Name).Data[ref.Key]); e.Value == "" {
+				t.Errorf("secret %s has no key %s", ref.Name, ref.Key)
+			}
+		}
+		environ = append(environ, e.Name+"="+e.Value)
+	}
+	s, err := settings.Load(settings.Options{Plane: plane, Environ: environ, Files: []string{}})
+	if err != nil {
+		t.Fatalf("%s: %v", c.Name, err)
+	}
+	return s
+}
+
+// target returns the container port behind a port of a Service.
+func target(t *testing.T, all []runtime.Object, service *corev1.Service, port int) int32 {
+	t.Helper()
+	for _, pod := range podTemplates(all) {
+		for _, p := range pod.Spec.Containers[0].Ports {
+			if p.Name == service.Spec.Ports[port].TargetPort.StrVal && labels.SelectorFromSet(service.Spec.Selector).Matches(labels.Set(pod.Labels)) {
+				return p.ContainerPort
+			}
+		}
+	}
+	t.Fatalf("port %d of service %s leads to no pod", port, service.Name)
+	return 0
+}
+
+// checkWiring compares the settings of all pods with the Services and policies around them.
+func checkWiring(t *testing.T, all []runtime.Object) {
+	t.Helper()
+	for _, pod := range podTemplates(all) {
+		c := &pod.Spec.Containers[0]
+		if !strings.HasSuffix(c.Image, ":"+makeVersion(t)) {
+			t.Errorf("image %s does not have the Makefile's version", c.Image)
+		}
+		if c.Name != "dataplane" {
+			s := settingsOf(t, all, c, settings.ControlPlane)
+			if len(s.Listeners("admin_listen")) > 0 && (!s.Bool("enforce_rbac") || !s.IsSet("admin_gui_url")) {
+				t.Errorf("%s: the Admin API lacks enforce_rbac or admin_gui_url", c.Name)
+			}
+		}
+		if c.Name == "controlplane" {
+			continue
+		}
+		s, proxy := settingsOf(t, all, c, settings.DataPlane), only[*corev1.Service](t, all, "sluice-proxy")
+		for i, p := range proxy.Spec.Ports {
+			if want := fmt.Sprintf("%d:%d", p.Port, target(t, all, proxy, i)); !slices.Contains(s.List("port_maps"), want) {
+				t.Errorf("port_maps %v lacks %s", s.List("port_maps"), want)
+			}
+		}
+		for _, key := range []string{"cluster_control_plane", "cluster_peers"} {
+			if host, port, _ := strings.Cut(s.String(key), ":"); s.IsSet(key) {
+				if service := only[*corev1.Service](t, all, host); service.Spec.ClusterIP != "None" || fmt.Sprint(target(t, all, service, 0)) != port {
+					t.Errorf("%s: %s is not a headless Service for port %s", key, host, port)
+				}
+			}
+		}
+	}
+	for _, o := range all {
+		if policy, ok := o.(*networkingv1.NetworkPolicy); ok {
+			for _, rule := range policy.Spec.Ingress {
+				if port := rule.Ports[0].Port.StrVal; len(rule.From) == 0 && port != "proxy" {
+					t.Errorf("policy %s opens %s to all", policy.Name, port)
+				}
+			}
+		}
+	}
+}
+
+func TestWiring(t *testing.T) {
+	t.Run("kustomize", func(t *testing.T) { checkWiring(t, objects(t, build(t))) })
+	for name, flag := range installations {
+		t.Run(name, func(t *testing.T) {
+			helm(t, "lint", "--strict", chart, flag)
+			checkWiring(t, render(t, name))
+		})
+	}
+}
+
+func TestChartModes(t *testing.T) {
+	hybrid := render(t, "hybrid")
+	only[*appsv1.StatefulSet](t, hybrid, controlPlane)
+	only[*corev1.Service](t, hybrid, "sluice-peers")
+	pair := only[*corev1.Secret](t, hybrid, "sluice-cluster").Data
+	if _, err := tlsutil.Load(tlsutil.Shared, pair["tls.crt"], pair["tls.key"], nil); err != nil {
+		t.Error(err)
+	}
+	ha := render(t, "ha")
+	control := only[*appsv1.Deployment](t, ha, controlPlane).Spec
+	if *control.Replicas != 2 || !settingsOf(t, ha, &control.Template.Spec.Containers[0], settings.ControlPlane).IsSet("store_url") {
+		t.Error("mode ha does not run two control planes with store_url")
+	}
+	only[*appsv1.StatefulSet](t, render(t, "single"), "sluice-gateway")
+	dbless := render(t, "dbless")
+	gateway := only[*appsv1.Deployment](t, dbless, "sluice-gateway").Spec.Template.Spec.Containers[0]
+	if !strings.HasPrefix(gateway.Image, "sluice/sluice:") || settingsOf(t, dbless, &gateway, settings.ControlPlane).String("database") != "off" {
+		t.Errorf("the DB-less container is %+v", gateway)
+	}
+}
+
+func TestChartValues(t *testing.T) {
+	all := render(t, "custom")
+	for _, c := range [][3]string{
+		{controlPlane, "SLUICE_PLUGINS", "key-auth,cors,my_auth"},
+		{controlPlane, "SLUICE_AUDIT_LOG", "off"},
+		{controlPlane, "SLUICE_CLUSTER_NODE_CERT_GRACE", "86400000"},
+		{controlPlane, "SLUICE_ADMIN_GUI_URL", "https://ui.example.com"},
+		{controlPlane, "SLUICE_LOG_LEVEL", "warn"},
+		{dataPlane, "SLUICE_LOG_LEVEL", "debug"},
+		{dataPlane, "SLUICE_LUA_PACKAGE_PATH", "/opt/sluice/lua/?.lua;/opt/sluice/lua/?/init.lua;"},
+		{dataPlane, "SLUICE_CLUSTER_PEER_LISTEN", ""},
+		{dataPlane, "GOMEMLIMIT", "921MiB"},
+	} {
+		if got := only[*corev1.ConfigMap](t, all, c[0]).Data[c[1]]; got != c[2] {
+			t.Errorf("%s: %s = %q, want %q", c[0], c[1], got, c[2])
+		}
+	}
+	for _, w := range workloads(t, all) {
+		if !slices.ContainsFunc(w.pod.Spec.Containers[0].VolumeMounts, func(m corev1.VolumeMount) bool { return m.MountPath == "/opt/sluice/lua/kong/plugins/my_auth" }) {
+			t.Errorf("%s does not mount the Lua plugin", w.name)
+		}
+	}
+}
+
+func TestChartRefusesBadValues(t *testing.T) {
+	for values, want := range map[string]string{
+		"mode=both":                        "mode",
+		"dataPlane.replica=2":              "replica",
+		"proxy.httpPort=70000":             "httpPort",
+		"luaPlugins.auth.name=x":           "configMap",
+		"mode=ha":                          "requires store.url",
+		"store.existingSecret=db":          "require mode ha",
+		"settings.store_url=postgres://db": "store_url is a secret",
+		"controlPlane.replicas=2":          "requires mode ha",
+		"mode=single,dataPlane.replicas=2": "require declarativeConfig",
+	} {
+		if _, err := tryHelm(t, "template", chart, "--set", values); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want an error with %q", values, err, want)
+		}
+	}
+}
