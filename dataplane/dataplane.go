@@ -23,6 +23,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/counters"
 	"github.com/sluice-gateway/sluice/dataplane/internal/crashloop"
 	"github.com/sluice-gateway/sluice/dataplane/internal/identity"
+	"github.com/sluice-gateway/sluice/dataplane/internal/peer"
 	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/pluginhost"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
@@ -64,6 +65,8 @@ type DataPlane struct {
 	id, hostname string
 	closers      []func() error // in the order of opening
 	link         *link
+	peers        *peer.Node // nil when off
+	peerServers  []lifecycle.Actor
 
 	registry *plugins.Registry
 	host     *pluginhost.Host
@@ -243,6 +246,9 @@ func (d *DataPlane) Run(ctx context.Context) error {
 	group.Add(lifecycle.Func("control client", d.client.Run)) //nolint:contextcheck // actors end by Interrupt, in their order
 	if d.counters != nil {
 		group.Add(lifecycle.Func("traffic counters", d.counters.Run)) //nolint:contextcheck // as above
+	}
+	for _, actor := range d.peerServers {
+		group.Add(actor)
 	}
 	for _, l := range d.statusOn {
 		server := &http.Server{Handler: d.status, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute}

@@ -21,6 +21,7 @@ import (
 type link struct {
 	address string
 	tls     func(host string) *tls.Config
+	given   *tlsutil.Identity  // from cluster_cert
 	expires time.Time          // of what was given
 	own     *identity.Identity // nil with what was given
 	broken  error              // why there is neither
@@ -127,7 +128,7 @@ func (d *DataPlane) givenLink() (*link, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster_cert: %w", err)
 	}
-	out := &link{address: d.s.String("cluster_control_plane")}
+	out := &link{address: d.s.String("cluster_control_plane"), given: id}
 	name := d.s.String("cluster_server_name")
 	out.tls = func(host string) *tls.Config { return id.Client(cmp.Or(name, host)) }
 	if leaf := id.Certificate.Leaf; leaf != nil {

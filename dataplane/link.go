@@ -41,7 +41,8 @@ func (d *DataPlane) openClient(prefix string, registry *plugins.Registry, host *
 		return err
 	}
 	d.onClose(cache.Close)
-	link, err := d.openLink(prefix, !cache.Empty() || d.s.IsSet("cluster_fallback_config"))
+	serves := !cache.Empty() || d.s.IsSet("cluster_fallback_config")
+	link, err := d.openLink(prefix, serves)
 	if err != nil {
 		return err
 	}
@@ -88,6 +89,12 @@ func (d *DataPlane) openClient(prefix string, registry *plugins.Registry, host *
 	}
 	if d.counters != nil {
 		options.Traffic = d.counters
+	}
+	if err := d.openPeers(prefix, serves); err != nil {
+		return err
+	}
+	if d.peers != nil {
+		options.Peers = d.peers
 	}
 	d.client, err = controlclient.New(options)
 	return err

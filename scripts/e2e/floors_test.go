@@ -76,7 +76,7 @@ func TestFloors(t *testing.T) {
 		},
 		{
 			from: "dataplane", to: module + "proto/gen", why: "generated proto stays at the edge",
-			except: []string{"dataplane/internal/controlclient", "dataplane/internal/identity"},
+			except: []string{"dataplane/internal/controlclient", "dataplane/internal/identity", "dataplane/internal/peer"},
 		},
 		{from: "deploy", to: module + "controlplane", why: "only the single-process binary links both planes", except: []string{"deploy/sluice/gateway"}},
 		{from: "deploy", to: module + "dataplane", why: "only the single-process binary links both planes", except: []string{"deploy/sluice/gateway"}},
@@ -118,7 +118,7 @@ func TestArrowsPointDown(t *testing.T) {
 			{"dataplane/cli"},
 			{"dataplane"},
 			{"dataplane/internal/server", "dataplane/internal/status"},
-			{"dataplane/internal/controlclient", "dataplane/internal/proxy"},
+			{"dataplane/internal/controlclient", "dataplane/internal/proxy", "dataplane/internal/peer"},
 			{"dataplane/internal/plan"},
 			{"dataplane/internal/router", "dataplane/internal/balancer", "dataplane/internal/pluginhost"},
 			{"dataplane/internal/transport", "dataplane/internal/diskcache", "dataplane/internal/identity", "dataplane/internal/crashloop"},

@@ -123,6 +123,8 @@ var keys = append([]Key{
 	{Name: "cache_encryption_key", Kind: AESKey, Planes: DataPlane, Secret: true, Own: true, Description: "Key of 32 bytes, or a file with it, that the configuration on disk is encrypted with; unset leaves it in clear."},
 	{Name: "cache_encryption_key_previous", Kind: AESKey, Planes: DataPlane, Secret: true, Own: true, Description: "Key that the configuration on disk has been encrypted with so far, none when it was not: it is written again with cache_encryption_key at the start."},
 	{Name: "cluster_fallback_config", Kind: Path, Planes: DataPlane, Own: true, Description: "Configuration that a node without any starts with: a .base file from the cache folder of another node, encrypted with the same key if any."},
+	{Name: "cluster_peer_listen", Kind: Listeners, Default: "off", Planes: DataPlane, Own: true, Description: "Addresses where this node sends its stable configuration to new data planes, always with mTLS."},
+	{Name: "cluster_peers", Kind: Address, Planes: DataPlane, Own: true, Description: "The cluster_peer_listen addresses of other data planes, usually one DNS name. A node without a configuration fetches one from them while no control plane is reachable."},
 	{Name: "cluster_dp_labels", Kind: Labels, Planes: DataPlane, Description: "Labels that the control plane shows for this node, as key:value."},
 	{Name: "traffic_report", Kind: Bool, Default: "on", Planes: DataPlane, Own: true, Description: "Count requests by route and tell the control plane every few seconds."},
 	{Name: "traffic_memory", Kind: Size, Default: "64m", Planes: ControlPlane, Own: true, Description: "Memory for what data planes have counted in the last hour; less detail is kept when it does not suffice."},

@@ -1,0 +1,65 @@
+package dataplane
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/peer"
+	"github.com/sluice-gateway/sluice/shared/lifecycle"
+)
+
+// openPeers sets d.peers and d.peerServers if cluster_peers or cluster_peer_listen is set. A node
+// that has a configuration to serve starts even if its certificate is unusable for peers.
+func (d *DataPlane) openPeers(prefix string, serves bool) error {
+	addresses, listeners := d.s.String("cluster_peers"), d.s.Listeners("cluster_peer_listen")
+	if addresses == "" && len(listeners) == 0 {
+		_ = peer.RemoveList(prefix) // a read-only prefix must not stop the node
+		return nil
+	}
+	trust, err := d.link.peerTrust()
+	if err != nil && serves {
+		d.log.Error("cluster_peers and cluster_peer_listen are disabled", "error", err)
+		_ = peer.RemoveList(prefix)
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("cluster_peers, cluster_peer_listen: %w", err)
+	}
+	d.peers = peer.New(peer.Options{NodeID: d.id, Dir: prefix, Trust: trust, Addresses: addresses, LookupHost: d.lookupHost, Logger: d.log.Named("peer")})
+	for _, l := range listeners {
+		on, err := net.Listen(l.Family(), l.Address)
+		if err != nil {
+			return fmt.Errorf("cluster_peer_listen: %w", err)
+		}
+		d.onClose(func() error { _ = on.Close(); return nil })
+		d.peerServers = append(d.peerServers, lifecycle.Func("peer listener", func(ctx context.Context) error { return d.peers.Serve(ctx, on, d.client) }))
+	}
+	return nil
+}
+
+func (l *link) peerTrust() (peer.Trust, error) {
+	switch {
+	case l.broken != nil:
+		return peer.Trust{}, l.broken
+	case l.own != nil:
+		return peer.JoinedTrust(l.own.Current), nil
+	case l.given == nil:
+		return peer.Trust{}, errors.New("a process that runs both planes has no peers; set role = data_plane")
+	}
+	return peer.TrustOf(l.given)
+}
+
+// lookupHost resolves a name as for upstreams, by the dns_* settings.
+func (d *DataPlane) lookupHost(ctx context.Context, host string) ([]string, error) {
+	answer, err := d.resolver.Lookup(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	ips := make([]string, len(answer.Records))
+	for i, r := range answer.Records {
+		ips[i] = r.Addr.String()
+	}
+	return ips, nil
+}
