@@ -15,7 +15,11 @@ func (a *API) addSchemas() {
 		if err != nil {
 			return answer{}, err
 		}
-		return pageAnswer(render.Schema(def.Schema))
+		rendered, err := c.renderSchema(def.Schema)
+		if err != nil {
+			return answer{}, err
+		}
+		return pageAnswer(rendered)
 	})
 	a.table.add("/schemas/{db_entity_name}/validate", map[string]handler{http.MethodPost: func(c *call) (answer, error) {
 		def, err := a.kindNamed(c.values[0])
@@ -42,6 +46,18 @@ func (a *API) addSchemas() {
 	})
 }
 
+// renderSchema renders what Kong 3.9 has of a schema, or with extra=true all of it. Extras are
+// opt-in because decK fills in the default of every field that it is shown.
+func (c *call) renderSchema(s *schema.Schema) (schema.Object, error) {
+	switch c.r.URL.Query().Get("extra") {
+	case "", "false":
+		return render.Schema(s), nil
+	case "true":
+		return render.WithExtras(s), nil
+	}
+	return nil, refuse(http.StatusBadRequest, "extra: expected true or false")
+}
+
 func (a *API) kindNamed(name string) (*entity.Def, error) {
 	// decK asks for the schema of group overrides on every sync; open-source Kong has none.
 	if def := a.o.Kinds.ByKind(name); def != nil && name != kindGroupOverrides {
@@ -61,7 +77,10 @@ func (a *API) addRefined(kindName, noun string) {
 		if !found {
 			return answer{}, refuse(http.StatusNotFound, "No "+noun+" named '"+c.values[0]+"'")
 		}
-		rendered := render.Schema(s)
+		rendered, err := c.renderSchema(s)
+		if err != nil {
+			return answer{}, err
+		}
 		if err := c.addSupportedPartials(rendered, s.Name); err != nil {
 			return answer{}, err
 		}

@@ -1,0 +1,30 @@
+package admin_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+)
+
+func TestSchemaExtrasAreOptIn(t *testing.T) {
+	s := newServer(t, nil)
+	lacks := func(path, text string) {
+		t.Helper()
+		var body json.RawMessage
+		s.do("GET", path, nil, "").is(200).into(&body)
+		if strings.Contains(string(body), text) {
+			t.Errorf("GET %s contains %s", path, text)
+		}
+	}
+	for path, extra := range map[string]string{
+		"/schemas/services":         `"tls_sans"`,
+		"/schemas/plugins/cors":     `"allow_origin_absent"`,
+		"/schemas/plugins/key-auth": `"wss"`,
+	} {
+		s.do("GET", path+"?extra=true", nil, "").is(200).says(extra)
+		lacks(path, extra)
+		lacks(path+"?extra=false", extra)
+		s.do("GET", path+"?extra=yes", nil, "").is(400).says("extra: expected true or false")
+	}
+	lacks("/schemas/mtls_auth_credentials?extra=true", "lookup_key")
+}
