@@ -33,6 +33,9 @@ func (a *API) whoami(c *call) (answer, error) {
 		if p.Token != nil {
 			body["role"], body["expires_at"] = string(p.Token.Role), showToken(p.Token)["expires_at"]
 		}
+		if read := p.Authorize(access.Use{Area: access.Entities, Action: access.Read, Workspace: c.space, Path: []string{"plugins"}}); read != nil && read.Masked {
+			body["masked"] = true
+		}
 	}
 	may := schema.Object{}
 	for _, use := range shownAreas {
@@ -70,6 +73,7 @@ func whoamiSchema() schema.Object {
 		"type": "object", "required": []any{"enforced", "name", "role", "workspace", "expires_at", "may"},
 		"properties": schema.Object{
 			"enforced": schema.Object{"type": "boolean"}, "name": text(), "role": text(), "workspace": text(),
+			"masked":     schema.Object{"type": "boolean"},
 			"roles":      schema.Object{"type": "array", "items": schema.Object{"type": "string"}},
 			"expires_at": schema.Object{"type": []any{"integer", "null"}},
 			"may":        schema.Object{"type": "object", "required": required, "properties": properties},
