@@ -35,13 +35,31 @@ const wasm: Plugin = {
   },
 }
 
+// The plugin form renders strings as single-line inputs, which strip the line breaks of YAML and Lua, and has no
+// option to change that. These fields get its text area instead.
+const multilineFields = /(api_spec|body_schema|\.schema|\.body|\.prompt|\.template|\.content|config\.(certificate|rewrite|access|header_filter|body_filter|log)\.\d+)$/
+const multiline: Plugin = {
+  name: 'sluice-multiline',
+  apply: 'build',
+  transform(code, id) {
+    if (!id.endsWith('/entities-plugins.es.js')) {
+      return undefined
+    }
+    const input = /class: "ff-string-field",[^]{0,300}?`ff-\$\{([\w.]+)\}`,[^]{0,400}? multiline: /
+    if (!input.test(code)) {
+      this.error('StringField of entities-plugins has changed: update the pattern')
+    }
+    return { code: code.replace(input, (found, path) => `${found}${multilineFields}.test(${path}) || `), map: null }
+  },
+}
+
 // Addresses are relative ("./assets/..."): the control plane puts admin_gui_path before those of index.html,
 // and everything else is relative to the file that names it.
 export default defineConfig({
   base: './',
   resolve: { alias: { '@': source('').replace(/\/$/, '') } },
   // Of the editor's own plugin only the trimmed colouring is left to do.
-  plugins: [vue(), editor, wasm, monaco({ languages: [], shiki: { langs: ['json', 'yaml', 'lua'] } })],
+  plugins: [vue(), editor, wasm, multiline, monaco({ languages: [], shiki: { langs: ['json', 'yaml', 'lua'] } })],
   optimizeDeps: { exclude: ['monaco-editor'] },
   build: {
     target: 'es2022',

@@ -4,26 +4,26 @@ import { computed } from 'vue'
 import { useRoute } from 'vue-router'
 import { LogoutIcon } from '@kong/icons'
 import { useToken } from '@/api/client'
-import { useMay } from '@/api/rights'
+import { may } from '@/api/rights'
 import LoginPanel from '@/components/LoginPanel.vue'
 import SluiceLogo from '@/components/SluiceLogo.vue'
 import ThemeSwitch from '@/components/ThemeSwitch.vue'
 import WorkspaceSwitch from '@/components/WorkspaceSwitch.vue'
+import { config } from '@/config'
 import { navItems } from '@/nav'
+import { workspaceError } from '@/workspace'
 
 const route = useRoute()
 const { token, locked, forget } = useToken()
 
-// The first item of a group says the group's name to AppLayout.
-const groups = { 'Gateway fleet': { label: 'Gateway fleet', collapsible: false } }
-const maySecure = useMay('security', 'read')
-const shown = computed(() => navItems.filter((item) => item.area !== 'security' || maySecure.value))
+const groups = Object.fromEntries(navItems.flatMap(({ group }) => group ? [[group, { label: group, collapsible: false }]] : []))
+const shown = computed(() => navItems.filter((item) => !item.area || may(item.area, 'read')))
 const items = computed<SidebarPrimaryItem[]>(() => shown.value.map((item) => ({
   name: item.name,
   key: item.name,
   to: { name: item.route },
   active: item.entity ? route.meta.entity === item.entity : route.name === item.route,
-  ...(item.group === 'fleet' ? { group: 'Gateway fleet' } : {}),
+  group: item.group,
 })))
 const iconSlot = (name: string) => `sidebar-icon-${name}` as const
 
@@ -37,7 +37,7 @@ const skip = () => document.getElementById('content')?.focus()
     class="skip"
     href="#content"
     @click.prevent="skip"
-  >Skip to the content</a>
+  >Skip to content</a>
   <AppLayout
     v-if="!locked"
     :group-config="groups"
@@ -90,7 +90,17 @@ const skip = () => document.getElementById('content')?.focus()
       id="content"
       tabindex="-1"
     >
-      <router-view v-slot="{ Component: page, route: at }">
+      <KAlert
+        v-if="workspaceError"
+        appearance="danger"
+        data-testid="workspace-error"
+      >
+        {{ workspaceError }} <a :href="config.path">Go to your workspace</a>
+      </KAlert>
+      <router-view
+        v-else
+        v-slot="{ Component: page, route: at }"
+      >
         <component
           :is="page"
           :key="at.matched[0]?.path + JSON.stringify(at.params)"

@@ -1,5 +1,5 @@
 // The pages that only Sluice has: their routes and their items in the navigation, one entry each.
-import { DeviceHubIcon, HistoryIcon, KeyIcon, RegexIcon, SwapIcon, VitalsIcon } from '@kong/icons'
+import { DeviceHubIcon, HistoryIcon, KeyIcon, OrganizationIcon, ProfileIcon, RegexIcon, SecurityIcon, SwapIcon, VitalsIcon } from '@kong/icons'
 import type { Component } from 'vue'
 import type { Area } from '@/api/rights'
 import type { RouteRecordRaw } from 'vue-router'
@@ -10,24 +10,35 @@ export interface FleetPage {
   title: string
   icon: Component
   component: () => Promise<{ default: Component }>
-  children?: RouteRecordRaw[]
+  /** The page of one item, at name/:id. */
+  detail?: () => Promise<{ default: Component }>
+  /** Navigation group. Defaults to "Gateway fleet". */
+  group?: string
   /** What a token must be allowed to read to see the page. */
   area?: Area
 }
 
+const access = 'Access control'
+
 export const fleetPages: FleetPage[] = [
-  { name: 'data-planes', title: 'Data Planes', icon: DeviceHubIcon, component: () => import('@/pages/data-planes/DataPlanes.vue') },
+  { name: 'data-planes', title: 'Data Planes', icon: DeviceHubIcon, component: () => import('@/pages/data-planes/DataPlanes.vue'), area: 'operations' },
   { name: 'health', title: 'Health', icon: VitalsIcon, component: () => import('@/pages/health/Health.vue') },
   { name: 'history', title: 'History', icon: HistoryIcon, component: () => import('@/pages/history/History.vue') },
   { name: 'explain', title: 'Explain', icon: RegexIcon, component: () => import('@/pages/explain/Explain.vue') },
-  { name: 'import-export', title: 'Import and Export', icon: SwapIcon, component: () => import('@/pages/import-export/ImportExport.vue') },
-  { name: 'admin-tokens', title: 'Admin Tokens', icon: KeyIcon, component: () => import('@/pages/admin-tokens/AdminTokens.vue'), area: 'security' },
+  { name: 'import-export', title: 'Import and Export', icon: SwapIcon, component: () => import('@/pages/import-export/ImportExport.vue'), area: 'configuration' },
+  { name: 'workspaces', title: 'Workspaces', icon: OrganizationIcon, component: () => import('@/pages/access/Workspaces.vue'), area: 'workspaces', group: access },
+  {
+    name: 'rbac/users', title: 'Users', icon: ProfileIcon, area: 'rbac', group: access,
+    component: () => import('@/pages/access/Users.vue'), detail: () => import('@/pages/access/UserRoles.vue'),
+  },
+  {
+    name: 'rbac/roles', title: 'Roles', icon: SecurityIcon, area: 'rbac', group: access,
+    component: () => import('@/pages/access/Roles.vue'), detail: () => import('@/pages/access/RoleRules.vue'),
+  },
+  { name: 'admin-tokens', title: 'Admin Tokens', icon: KeyIcon, component: () => import('@/pages/admin-tokens/AdminTokens.vue'), area: 'security', group: access },
 ]
 
-export const fleetRoutes: RouteRecordRaw[] = fleetPages.map((page) => ({
-  name: page.name,
-  path: `/${page.name}`,
-  component: page.component,
-  meta: { entity: page.name, title: page.title },
-  ...(page.children ? { children: page.children } : {}),
-}) as RouteRecordRaw)
+export const fleetRoutes: RouteRecordRaw[] = fleetPages.flatMap(({ name, title, component, detail }) => {
+  const meta = { entity: name, title }
+  return [{ name, path: `/${name}`, component, meta }, ...detail ? [{ name: `${name}-detail`, path: `/${name}/:id`, component: detail, meta }] : []]
+})

@@ -6,6 +6,9 @@ const short = new Intl.NumberFormat('en', { notation: 'compact', maximumSignific
 /** A count, such as 12,345, or 1.2M where there is little room. */
 export const count = (n: number, narrow = false): string => (narrow ? short : whole).format(n)
 
+/** A count with its noun: 1 request, 2 requests. */
+export const plural = (n: number, noun: string): string => `${count(n)} ${noun}${n === 1 ? '' : 's'}`
+
 /** A rate or other number with about three digits. */
 export function number(n: number): string {
   if (n === 0) {
@@ -15,7 +18,7 @@ export function number(n: number): string {
 }
 
 /** A share of 1 in per cent. */
-export const percent = (share: number): string => `${(100 * share).toLocaleString('en', { maximumFractionDigits: share > 0 && share < 0.01 ? 2 : 1 })} %`
+export const percent = (share: number): string => `${(100 * share).toLocaleString('en', { maximumFractionDigits: share > 0 && share < 0.01 ? 2 : 1 })}%`
 
 /** Milliseconds, in the unit that fits. */
 export function milliseconds(ms: number | null | undefined): string {

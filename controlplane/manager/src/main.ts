@@ -8,8 +8,9 @@ import './styles/theme.css'
 import Kongponents from '@kong/kongponents'
 import { createApp } from 'vue'
 import App from './App.vue'
+import ImpactPrompt from './components/impact/ImpactPrompt.vue'
 import { keepRepaired } from './repair'
-import { router } from './router'
+import { startRouter } from './router'
 
 keepRepaired()
-createApp(App).use(Kongponents).use(router).mount('#app')
+void startRouter().then((router) => createApp(App).use(Kongponents).component('KPrompt', ImpactPrompt).use(router).mount('#app'))

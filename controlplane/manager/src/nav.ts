@@ -14,7 +14,7 @@ export interface NavItem {
   entity?: string
   name: string
   icon: Component
-  group?: 'fleet'
+  group?: string
   /** What a token must be allowed to read to see the item. */
   area?: Area
 }
@@ -33,5 +33,5 @@ export const navItems: NavItem[] = [
   { route: 'vault-list', entity: 'vault', name: 'Vaults', icon: LockIcon },
   { route: 'key-list', entity: 'key', name: 'Keys', icon: KeyIcon },
   { route: 'key-set-list', entity: 'key-set', name: 'Key Sets', icon: StackIcon },
-  ...fleetPages.map((page) => ({ route: page.name, entity: page.name, name: page.title, icon: page.icon, group: 'fleet' as const, area: page.area })),
+  ...fleetPages.map((page) => ({ route: page.name, entity: page.name, name: page.title, icon: page.icon, group: page.group ?? 'Gateway fleet', area: page.area })),
 ]

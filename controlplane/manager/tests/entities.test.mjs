@@ -133,6 +133,33 @@ const kinds = [
     changed: (e) => assert.equal(e.config.path, null),
   },
   {
+    kind: 'hcv-vault', path: 'vaults', api: 'vaults', submit: 'vault', label: (e) => e.prefix,
+    fill: async (page) => {
+      await choose(page, 'provider-select', 'hcv')
+      await page.getByTestId('vault-form-config-port').fill('9')
+      await choose(page, 'vault-form-config-auth-method', 'approle')
+      await page.getByTestId('vault-form-config-approle-role-id').fill('role')
+      await page.getByTestId('vault-form-config-approle-secret-id').fill('secret')
+      assert.equal(await page.getByTestId('vault-form-config-token').count(), 0)
+      await page.getByTestId('vault-form-prefix').fill(name('hcv-vault'))
+    },
+    made: (e) => assert.deepEqual([e.name, e.config.port, e.config.auth_method], ['hcv', 9, 'approle']),
+    change: (page) => page.getByTestId('vault-form-config-ttl').pressSequentially('60.05'),
+    changed: (e) => assert.deepEqual([e.config.ttl, e.config.auth_method, e.config.approle_secret_id], [60.05, 'approle', 'secret']),
+  },
+  {
+    kind: 'aws-vault', path: 'vaults', api: 'vaults', submit: 'vault', label: (e) => e.prefix,
+    fill: async (page) => {
+      await choose(page, 'provider-select', 'aws')
+      await page.getByTestId('vault-form-config-region').fill('eu-west-1')
+      await page.getByTestId('vault-form-config-endpoint-url').fill('http://127.0.0.1:9')
+      await page.getByTestId('vault-form-prefix').fill(name('aws-vault'))
+    },
+    made: (e) => assert.deepEqual([e.name, e.config.region, e.config.ssl_verify], ['aws', 'eu-west-1', true]),
+    change: (page) => page.getByTestId('vault-form-config-base64-decode').check(),
+    changed: (e) => assert.deepEqual([e.config.region, e.config.base64_decode], ['eu-west-1', true]),
+  },
+  {
     kind: 'key', path: 'keys', api: 'keys', submit: 'key', label: (e) => e.name,
     fill: async (page) => {
       await page.getByTestId('key-form-id').fill(`kid-${run}`)

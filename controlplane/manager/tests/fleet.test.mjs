@@ -2,25 +2,12 @@
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { after, before, describe, test } from 'node:test'
-import { accessible, admin, adminURL, close, settled, shot, tab } from './lib/browser.mjs'
+import { accessible, admin, adminURL, close, eventually, rowAction, settled, shot, tab } from './lib/browser.mjs'
 
 const run = Date.now().toString(36)
 const service = `fleet-${run}`
 const pool = `pool-${run}`
 const proxyURL = process.env.PROXY_URL?.replace(/\/$/, '')
-
-/** Tries until it does not throw. */
-async function eventually(what, wait = 20_000) {
-  const end = Date.now() + wait
-  for (;;) {
-    try {
-      return await what()
-    } catch (error) {
-      if (Date.now() > end) throw error
-      await new Promise((resolve) => setTimeout(resolve, 250))
-    }
-  }
-}
 
 describe('pages of our own', () => {
   let t
@@ -51,7 +38,7 @@ describe('pages of our own', () => {
     test(`every page by ${theme} at ${width}`, async () => {
       const own = await tab({ theme, width })
       try {
-        for (const path of ['/', '/data-planes', '/health', '/history', `/explain?path=/${service}`, '/import-export', '/admin-tokens']) {
+        for (const path of ['/', '/data-planes', '/health', '/history', `/explain?path=/${service}`, '/import-export', '/admin-tokens', '/workspaces', '/rbac/users', '/rbac/roles']) {
           await own.page.goto('about:blank')
           await own.open(path)
           await own.page.getByRole('heading', { level: 1 }).waitFor()
@@ -78,12 +65,31 @@ describe('pages of our own', () => {
     await t.page.getByTestId('overview-service').selectOption({ label: service })
     await eventually(async () => {
       const tiles = await t.page.getByTestId('overview-tiles').innerText()
-      const all = Number(/([\d,]+) in all/.exec(tiles)?.[1]?.replace(',', '') ?? 0)
+      const all = Number(/([\d,]+) total/.exec(tiles)?.[1]?.replace(',', '') ?? 0)
       assert.ok(all >= 20, tiles)
     })
     assert.match(await t.page.getByTestId('overview-requests').locator('table').innerText(), /2xx/)
     await row.getByRole('link', { name: service }).click()
     await t.page.getByRole('heading', { level: 1, name: service }).waitFor()
+    await t.check()
+    await t.close()
+    t = undefined
+  })
+
+  test('delete dialogs show recent traffic', { skip: proxyURL ? false : 'needs a data plane' }, async () => {
+    t = await tab()
+    const { id } = await admin('GET', `/routes/${service}`)
+    const busy = new RegExp(`Route ${service}, service ${service}: [1-9]`)
+    for (const [path, row, text] of [
+      ['/routes', service, busy], ['/routes', `${service}-wide`, 'received 0 requests'], ['/services', service, busy], ['/upstreams', pool, busy],
+      [`/routes/${id}/plugins`, 'correlation-id', busy],
+    ]) {
+      await t.go(path)
+      await rowAction(t.page, row, 'delete')
+      await t.page.getByTestId('delete-impact').filter({ hasText: text }).waitFor()
+      await shot(t.page, 'delete-impact')
+      await t.page.getByTestId('modal-cancel-button').click()
+    }
     await t.check()
     await t.close()
     t = undefined
@@ -106,7 +112,7 @@ describe('pages of our own', () => {
       await row.getByText(state).waitFor()
     }
     await t.page.getByTestId('data-planes-search').fill('nothing is called so')
-    await t.page.getByText('No data plane fits.').waitFor()
+    await t.page.getByText('No matching data planes.').waitFor()
     await t.check()
     await t.close()
     t = undefined
@@ -138,7 +144,7 @@ describe('pages of our own', () => {
     await t.open('/explain')
     await t.page.getByTestId('explain-path').fill(`/${service}/a`)
     await t.page.getByTestId('explain-headers').fill('no colon here')
-    await t.page.getByText('Each line is a name').waitFor()
+    await t.page.getByText('Expected "Name: value"').waitFor()
     await t.page.getByTestId('explain-headers').fill('Accept: text/plain')
     await t.page.getByTestId('explain-submit').click()
     const result = t.page.getByTestId('explain-result')
@@ -174,7 +180,7 @@ describe('pages of our own', () => {
       await t.page.getByText('port: value should be between 0 and 65535').waitFor()
       await t.page.getByTestId('import-text').fill(yaml)
       await t.page.getByTestId('import-preview').click()
-      await t.page.getByText('Nothing changes.').waitFor()
+      await t.page.getByText('No changes.').waitFor()
       const other = yaml.replace('path: "/status"', 'path: "/other"')
       assert.notEqual(other, yaml)
       await t.page.getByTestId('import-text').fill(other)
@@ -226,7 +232,7 @@ describe('pages of our own', () => {
       await admin('PATCH', path, { host: 'meanwhile.test' })
       await modal.getByTestId('modal-action-button').click()
       await modal.getByText('meanwhile.test').waitFor()
-      await t.page.getByText('Nothing was restored').waitFor()
+      await t.page.getByText('Rollback canceled').waitFor()
       assert.equal((await admin('GET', path)).path, '/mistaken')
       // Another workspace is not in the way.
       await admin('PATCH', `/services/${service}`, { retries: 4 })

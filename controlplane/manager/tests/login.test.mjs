@@ -1,20 +1,14 @@
 // A control plane that asks for tokens: who has none sees the login, who may only read is told so.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { accessible, close, settled, shot, tab } from './lib/browser.mjs'
+import { accessible, admin, close, settled, shot, tab } from './lib/browser.mjs'
 
 const base = process.env.LOCKED_URL
 const api = process.env.LOCKED_ADMIN_URL
 const boss = process.env.LOCKED_TOKEN
 after(close)
 
-async function ask(method, path, body) {
-  const answer = await fetch(`${api}${path}`, {
-    method, headers: { Authorization: `Bearer ${boss}`, 'Content-Type': 'application/json' }, body: body && JSON.stringify(body),
-  })
-  assert.ok(answer.ok, `${method} ${path}: ${answer.status}`)
-  return answer.json()
-}
+const ask = (method, path, body) => admin(method, path, body, api, boss)
 
 /** Pages, how they are known to be there, and what they offer to those who may write. */
 const offered = (page, service) => [

@@ -34,10 +34,9 @@ describe('pages', () => {
     made.set = (await put('key-sets/partners', {})).id
     if (!(await admin('GET', `/${workspace}/certificates`)).data.length) {
       await admin('POST', `/${workspace}/certificates`, certificate('orders.example'))
-      await admin('POST', `/${workspace}/ca_certificates`, { cert: certificate('Walk CA', { ca: true }).cert })
     }
     made.certificate = (await admin('GET', `/${workspace}/certificates`)).data[0].id
-    made.authority = (await admin('GET', `/${workspace}/ca_certificates`)).data[0].id
+    made.authority = (await admin('POST', `/${workspace}/ca_certificates`, { cert: certificate('Walk CA', { ca: true }).cert })).id
     await put('snis/orders.example', { certificate: { id: made.certificate } })
     const plugins = (await admin('GET', `/${workspace}/plugins`)).data
     for (const [name, config] of [['key-auth', {}], ['rate-limiting', { minute: 5 }]]) {
@@ -110,7 +109,7 @@ describe('pages', () => {
     await t.open('/services')
     const { page } = t
     await page.keyboard.press('Tab')
-    assert.equal(await page.evaluate(() => document.activeElement.textContent), 'Skip to the content')
+    assert.equal(await page.evaluate(() => document.activeElement.textContent), 'Skip to content')
     await page.keyboard.press('Enter')
     assert.equal(await page.evaluate(() => document.activeElement.id), 'content')
     // From there Tab reaches the list's tools and rows.
@@ -130,7 +129,7 @@ describe('pages', () => {
     await t.open('/services')
     assert.equal(await t.page.locator('tr[data-testid="orders"]').count(), 0)
     await t.page.getByTestId('workspace-switch').selectOption(workspace)
-    await t.page.waitForURL('**/')
+    await t.page.waitForURL(`**/${workspace}/overview`)
     await settled(t.page)
     await t.page.locator('[data-testid^="sidebar-item"]:has-text("Gateway Services")').first().click()
     await t.page.locator('tr[data-testid="orders"]').waitFor()

@@ -3,36 +3,54 @@ import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { createFiller } from '@kong-ui-public/entities-plugins/filler/playwright'
 import { admin, close, confirmDelete, settled, shot, tab } from './lib/browser.mjs'
+import { certificate } from './lib/pem.mjs'
 
 const workspace = 'walk-plugins'
+const ca = await admin('POST', '/ca_certificates', { cert: certificate('Plugins CA', { ca: true }).cert })
 
 /** What a person fills in, so that the plugin can be saved: its config, of fields that have no useful default. */
 const configs = {
   acl: { allow: ['friends'] },
-  acme: { account_email: 'walk@example.com', storage: 'kong', tos_accepted: true },
+  acme: { api_uri: 'http://127.0.0.1:9/directory', account_email: 'walk@example.com', storage: 'kong', tos_accepted: true },
   'ai-prompt-decorator': undefined, // one of two lists, which the test fills by itself
   'ai-prompt-guard': { deny_patterns: ['walk'] },
   'ai-prompt-template': { templates: [{ name: 'walk', template: '{"prompt":"{{what}}"}' }] },
-  'ai-proxy': { route_type: 'llm/v1/chat', 'model.provider': 'cohere', 'model.name': 'walk' },
+  'ai-proxy': { route_type: 'llm/v1/chat', 'model.provider': 'deepseek', 'model.name': 'walk' },
+  'ai-proxy-advanced': { targets: [{ route_type: 'llm/v1/chat', model: { provider: 'deepseek', name: 'walk' } }] },
+  'ai-rate-limiting-advanced': { llm_providers: [{ name: 'mistral', limit: [1000], window_size: [60] }] },
   'ai-request-transformer': { prompt: 'Walk.', 'llm.route_type': 'llm/v1/chat', 'llm.model.provider': 'openai', 'llm.model.name': 'walk' },
   'ai-response-transformer': { prompt: 'Walk.', 'llm.route_type': 'llm/v1/chat', 'llm.model.provider': 'openai', 'llm.model.name': 'walk' },
   'azure-functions': { appname: 'walk', functionname: 'hello' },
+  canary: { upstream_host: '127.0.0.1', percentage: 10 },
   'file-log': { path: '/tmp/walk.log' },
   'http-log': { http_endpoint: 'http://127.0.0.1:9/log' },
   'ip-restriction': { allow: ['10.0.0.0/8'] },
   'ldap-auth': { ldap_host: '127.0.0.1', base_dn: 'dc=walk', attribute: 'cn' },
+  'ldap-auth-advanced': { ldap_host: '127.0.0.1', base_dn: 'dc=walk', attribute: 'cn' },
   loggly: { key: 'walk' },
+  'mtls-auth': { ca_certificates: [ca.id] },
+  'oas-validation': { api_spec: 'openapi: 3.0.3\ninfo: {title: Walk, version: "1"}\npaths: {}' },
   oauth2: { scopes: ['email'], enable_client_credentials: true, provision_key: 'walk' },
+  'openid-connect': { issuer: 'http://127.0.0.1:9/realm', client_id: ['walk'] },
   opentelemetry: { traces_endpoint: 'http://127.0.0.1:9/v1/traces' },
-  'post-function': { access: ['return'] },
-  'pre-function': { access: ['return'] },
+  'post-function': { access: ['-- two lines\nreturn'] },
+  'pre-function': { access: ['-- two lines\nreturn'] },
   'proxy-cache': { strategy: 'memory' },
+  'proxy-cache-advanced': { strategy: 'memory' },
   'rate-limiting': { minute: 5, policy: 'local' },
+  'rate-limiting-advanced': { limit: [5], window_size: [60] },
   redirect: { location: 'http://127.0.0.1:9/elsewhere' },
+  'request-validator': { version: 'draft4', body_schema: '{"type":"object"}' },
   'response-ratelimiting': undefined, // a map of records, which the test fills by itself
   'standard-webhooks': { secret_v1: 'd2Fsaw==' },
   'tcp-log': { host: '127.0.0.1', port: 9 },
   'udp-log': { host: '127.0.0.1', port: 9 },
+}
+
+/** Reduces the records in actual to the fields that were filled in; the others have their defaults. */
+function filledIn(actual, filled) {
+  if (Array.isArray(actual)) return actual.map((element, i) => filledIn(element, filled?.[i]))
+  return filled?.constructor === Object ? Object.fromEntries(Object.keys(filled).map((key) => [key, filledIn(actual?.[key], filled[key])])) : actual
 }
 
 const info = await admin('GET', '/')
@@ -79,6 +97,7 @@ describe('plugins', () => {
       for (const [field, value] of Object.entries(configs[plugin] ?? {})) {
         await filler.fillField(`config.${field}`, value)
       }
+      assert.deepEqual(await page.locator('#content .k-alert.danger').allInnerTexts(), [])
       await shot(page, `plugin-${plugin}`)
       const [answer] = await Promise.all([
         page.waitForResponse((r) => r.request().method() === 'POST' && r.url().endsWith('/plugins')),
@@ -87,7 +106,7 @@ describe('plugins', () => {
       assert.equal(answer.status(), 201, await answer.text())
       const made = await answer.json()
       for (const [field, value] of Object.entries(configs[plugin] ?? {})) {
-        assert.deepEqual(field.split('.').reduce((o, name) => o?.[name], made.config), value, field)
+        assert.deepEqual(filledIn(field.split('.').reduce((o, name) => o?.[name], made.config), value), value, field)
       }
 
       await page.waitForURL(`**/plugins/${plugin}/${made.id}`)
@@ -122,6 +141,7 @@ describe('plugins', () => {
       await settled(page)
     }
     assert.deepEqual((await admin('GET', `/${workspace}/plugins`)).data, [])
+    await admin('DELETE', `/ca_certificates/${ca.id}`)
     await t.check()
   })
 })

@@ -23,5 +23,7 @@ test('below a path', { skip: !base && 'PREFIXED_URL is not set: the Go test Test
   await shot(t.page, 'prefix-expression')
   await accessible(t.page, 'overview')
   assert.equal(new URL(t.page.url()).pathname, `/ui/routes/${id}/edit`)
+  await t.open('/default/routes')
+  await t.page.locator('tr[data-testid="word"]').waitFor()
   await t.check()
 })

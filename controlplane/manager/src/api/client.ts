@@ -29,22 +29,16 @@ function write(storage: () => Storage, key: string, value: string): void {
   } catch { /* storage is off: the value lasts until the page is left */ }
 }
 
-const workspace = ref(read(() => localStorage, workspaceKey) || defaultWorkspace)
+/** The current workspace. It is set once at startup: switching loads a new page. */
+export const workspace = ref(defaultWorkspace)
 // A token lasts as long as the tab, so that it is nowhere on disk.
 const token = ref(read(() => sessionStorage, tokenKey))
 /** Whether the last answer was that a token is needed, or that the one given is not good. */
 const locked = ref(false)
 
-/** The chosen workspace. Whoever chooses another should load the page anew: lists keep what they have. */
-export function useWorkspace() {
-  return {
-    workspace: readonly(workspace),
-    choose(name: string): void {
-      workspace.value = name || defaultWorkspace
-      write(() => localStorage, workspaceKey, workspace.value === defaultWorkspace ? '' : workspace.value)
-    },
-  }
-}
+/** The workspace last switched to, which URLs without a workspace open. */
+export const savedWorkspace = (): string => read(() => localStorage, workspaceKey)
+export const saveWorkspace = (name: string): void => write(() => localStorage, workspaceKey, name === defaultWorkspace ? '' : name)
 
 /** The Admin token of this tab, and whether the Admin API asks for one. */
 export function useToken() {
@@ -74,7 +68,7 @@ const send = axios.getAdapter(['xhr', 'fetch'])
 
 axios.defaults.adapter = async (request: InternalAxiosRequestConfig) => {
   if (token.value && (request.url ?? '').startsWith(config.adminURL)) {
-    request.headers.set('Authorization', `Bearer ${token.value}`)
+    request.headers.set('Authorization', `Bearer ${token.value}`, false) // the login form sends its own
   }
   const writes = request.method !== 'get' && (request.url ?? '').startsWith(config.adminURL)
   try {
@@ -111,12 +105,12 @@ const client = axios.create()
 
 /** The address of a path of the Admin API, such as "services/a", in the chosen workspace. */
 export function adminURL(path: string, options: { global?: boolean } = {}): string {
-  const segment = options.global ? '' : workspaceSegment()
+  const segment = options.global === undefined ? workspaceSegment() : options.global ? '' : workspace.value
   return [config.adminURL, segment, path.replace(/^\/+/, '')].filter(Boolean).join('/')
 }
 
-export interface AdminRequest extends Omit<AxiosRequestConfig, 'url' | 'method' | 'data' | 'baseURL'> {
-  /** Paths that belong to no workspace, such as "clustering/data-planes". */
+export interface AdminRequest extends Omit<AxiosRequestConfig, 'url' | 'method' | 'baseURL'> {
+  /** True omits the workspace prefix; false sends it even for the default workspace. */
   global?: boolean
 }
 
@@ -132,7 +126,21 @@ export const adminAPI = {
   post: <T>(path: string, data?: unknown, request?: AdminRequest) => call<T>('POST', path, data, request),
   put: <T>(path: string, data?: unknown, request?: AdminRequest) => call<T>('PUT', path, data, request),
   patch: <T>(path: string, data?: unknown, request?: AdminRequest) => call<T>('PATCH', path, data, request),
-  delete: <T>(path: string, request?: AdminRequest) => call<T>('DELETE', path, undefined, request),
+  delete: <T>(path: string, request?: AdminRequest) => call<T>('DELETE', path, request?.data, request),
+}
+
+export interface Page<T> { data: T[], offset?: string | null }
+
+/** Reads every page of a collection. */
+export async function listAll<T>(path: string, request: AdminRequest = {}): Promise<T[]> {
+  const all: T[] = []
+  let offset: string | null | undefined
+  do {
+    const page: Page<T> = await adminAPI.get(path, { ...request, params: { ...request.params, size: 1000, offset } })
+    all.push(...page.data)
+    offset = page.offset
+  } while (offset)
+  return all
 }
 
 /** The sentence to show for an error: the Admin API's own where there is one. */
@@ -143,7 +151,7 @@ export function messageOf(error: unknown): string {
       return body.message
     }
     if (!error.response) {
-      return `The Admin API at ${config.adminURL} did not answer.`
+      return `The Admin API at ${config.adminURL} is unreachable.`
     }
   }
   return error instanceof Error ? error.message : String(error)

@@ -1,5 +1,6 @@
 // What the control plane knows of the nodes and their traffic.
-import { adminAPI, useWorkspace, defaultWorkspace } from './client'
+import { adminAPI, listAll } from './client'
+import { seesAll } from './rights'
 
 export interface Latency { mean: number, p50: number, p90: number, p99: number }
 
@@ -55,10 +56,8 @@ export interface Traffic {
 export interface TrafficQuery { window: number, service?: string, route?: string, node?: string, top?: number }
 
 /** What went through the nodes: of the chosen workspace, or all of it in the default one. */
-export const traffic = (query: TrafficQuery): Promise<Traffic> => {
-  const { workspace } = useWorkspace()
-  return adminAPI.get<Traffic>('clustering/traffic', { global: workspace.value === defaultWorkspace, params: query })
-}
+export const traffic = (query: TrafficQuery): Promise<Traffic> =>
+  adminAPI.get<Traffic>('clustering/traffic', { global: seesAll('operations'), params: query })
 
 export interface Position { lineage: string, generation: number, revision: number, root: string }
 
@@ -95,16 +94,7 @@ export interface DataPlane {
 }
 
 /** All data planes that are known, connected or not. */
-export async function dataPlanes(): Promise<DataPlane[]> {
-  const all: DataPlane[] = []
-  let offset: string | undefined
-  do {
-    const page = await adminAPI.get<{ data: DataPlane[], offset?: string | null }>('clustering/data-planes', { global: true, params: { size: 1000, offset } })
-    all.push(...page.data)
-    offset = page.offset ?? undefined
-  } while (offset)
-  return all
-}
+export const dataPlanes = (): Promise<DataPlane[]> => listAll('clustering/data-planes', { global: true })
 
 export interface ControlPlane {
   id: string

@@ -1,6 +1,6 @@
 // What GET / says of the control plane, read once and shared.
 import { computed, readonly, shallowRef } from 'vue'
-import { adminAPI } from './client'
+import { adminAPI, workspaceSegment } from './client'
 
 export interface Info {
   version?: string
@@ -24,7 +24,7 @@ let pending: Promise<Info> | undefined
 /** Reads GET / when it was not read yet, or again with force. */
 export function loadInfo(force = false): Promise<Info> {
   if (!pending || force) {
-    const reading = adminAPI.get<Info>('', { global: true }).then((value) => {
+    const reading = adminAPI.get<Info>(workspaceSegment() ? 'kong' : '').then((value) => {
       info.value = value
       return value
     })

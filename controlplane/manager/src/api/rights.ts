@@ -1,61 +1,49 @@
-// What the token of this tab may do, so that no page offers what the Admin API would refuse.
-import { computed, shallowRef, watch, type ComputedRef } from 'vue'
-import { adminAPI, useToken } from './client'
-import { loadInfo } from './info'
+// The permissions of this tab's token, so that no page offers what the Admin API would refuse.
+import { computed, shallowRef, type ComputedRef } from 'vue'
+import { adminAPI, defaultWorkspace, workspace } from './client'
+import { useInfo } from './info'
 
-export type Area = 'entities' | 'configuration' | 'operations' | 'workspaces' | 'security'
+export type Area = 'entities' | 'configuration' | 'operations' | 'workspaces' | 'security' | 'rbac'
 export type Action = 'read' | 'create' | 'update' | 'delete'
 
-type Rights = Partial<Record<Area, Action[]>>
+export interface Caller {
+  enforced: boolean
+  /** The workspace that the token or user belongs to. */
+  workspace: string | null
+  /** Secrets are masked for this caller. */
+  masked?: boolean
+  may: Partial<Record<Area, Action[]>>
+}
 
-const { token } = useToken()
-const known = shallowRef<{ token: string, rights: Rights | undefined }>()
-let pending: { token: string, rights: Promise<Rights | undefined> } | undefined
+/** The response of /whoami. It is loaded before the first page; logging in reloads the application. */
+export const caller = shallowRef<Caller>()
 
-// Undefined where the Admin API does not tell: everything is offered then, and refused where it must be.
-async function ask(): Promise<Rights | undefined> {
-  try {
-    const [{ may }, info] = await Promise.all([adminAPI.get<{ may: Rights }>('whoami'), loadInfo()])
-    // Without a database entities come from a document alone.
-    return info.configuration?.database === 'off' ? { ...may, entities: ['read'] } : may
-  } catch {
-    return undefined
+export async function loadCaller(): Promise<Caller> {
+  caller.value = await adminAPI.get<Caller>('whoami')
+  return caller.value
+}
+
+const { info } = useInfo()
+
+/** Whether an action is allowed. If /whoami failed, everything is offered and the Admin API decides. */
+export function may(area: Area, action: Action): boolean {
+  if (area === 'entities' && action !== 'read' && info.value.configuration?.database === 'off') {
+    return false
   }
+  return !caller.value || !!caller.value.may[area]?.includes(action)
 }
 
-function load(): Promise<Rights | undefined> {
-  if (pending?.token !== token.value) {
-    const asked = { token: token.value, rights: ask() }
-    pending = asked
-    void asked.rights.then((rights) => {
-      known.value = { token: asked.token, rights }
-    })
-  }
-  return pending!.rights
-}
+export const useMay = (area: Area, action: Action): ComputedRef<boolean> => computed(() => may(area, action))
 
-// Another token may do other things.
-watch(token, () => { void load() })
+/** In the default workspace, operators see the history and traffic of all workspaces. */
+export const seesAll = (area: Area): boolean => workspace.value === defaultWorkspace && may(area, 'read')
 
-/** Tells whether an action is allowed, once that is known. */
-export async function may(area: Area, action: Action): Promise<boolean> {
-  const rights = await load()
-  return !rights || !!rights[area]?.includes(action)
-}
+/** The permission props of the packages' lists, for entities whose writes belong to an area. */
+export const rightsIn = (area: Area = 'entities') => ({
+  canCreate: async () => may('entities', 'create') && may(area, 'create'),
+  canDelete: async () => may('entities', 'delete') && may(area, 'delete'),
+  canEdit: async () => may('entities', 'update') && may(area, 'update'),
+  canRetrieve: async () => may('entities', 'read'),
+})
 
-/** The same for templates; false until it is known. */
-export function useMay(area: Area, action: Action): ComputedRef<boolean> {
-  void load()
-  return computed(() => {
-    const rights = known.value
-    return !!rights && rights.token === token.value && (!rights.rights || !!rights.rights[area]?.includes(action))
-  })
-}
-
-/** What the packages' lists ask about entities. */
-export const entityRights = {
-  canCreate: () => may('entities', 'create'),
-  canDelete: () => may('entities', 'delete'),
-  canEdit: () => may('entities', 'update'),
-  canRetrieve: () => may('entities', 'read'),
-}
+export const entityRights = rightsIn()

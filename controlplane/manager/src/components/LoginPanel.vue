@@ -14,7 +14,7 @@ async function login() {
   error.value = ''
   const token = given.value.trim()
   try {
-    await adminAPI.get('', { global: true, headers: { Authorization: `Bearer ${token}` } })
+    await adminAPI.get('whoami', { global: true, headers: { Authorization: `Bearer ${token}` } })
     set(token)
     // Every page and list begins anew with what this token may see.
     window.location.reload()
@@ -61,7 +61,7 @@ async function login() {
         Log in
       </KButton>
       <p class="about">
-        The first token is in <code>admin.token</code> in the control plane's prefix. The token stays in this tab only.
+        The initial token is in <code>admin.token</code> in the control plane's prefix directory. Your token is stored only for this browser tab.
       </p>
     </form>
   </main>

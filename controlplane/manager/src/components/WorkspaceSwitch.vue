@@ -1,34 +1,21 @@
 <script setup lang="ts">
-// Shown when there is more than one workspace. Another choice loads the page anew, because every list and form
-// keeps the workspace that it was made in.
-import { computed, onMounted, ref } from 'vue'
-import { useRouter } from 'vue-router'
-import { adminAPI, defaultWorkspace, useWorkspace } from '@/api/client'
+// Switching loads a new page, because the packages' lists and forms keep the workspace they were created in.
+import { onMounted } from 'vue'
+import { saveWorkspace, workspace } from '@/api/client'
+import { loadWorkspaceNames, workspaceNames, workspaceURL } from '@/workspace'
 
-const router = useRouter()
-const { workspace, choose } = useWorkspace()
-const names = ref<string[]>([])
-
-onMounted(async () => {
-  try {
-    const page = await adminAPI.get<{ data: Array<{ name: string }> }>('workspaces', { global: true, params: { size: 1000 } })
-    names.value = page.data.map((w) => w.name).sort()
-  } catch { /* who may not list workspaces works in the one that is chosen */ }
-})
-
-const options = computed(() => names.value.includes(workspace.value) ? names.value : [workspace.value, ...names.value])
-const shown = computed(() => names.value.length > 1 || workspace.value !== defaultWorkspace)
+onMounted(loadWorkspaceNames)
 
 const change = (event: Event) => {
-  choose((event.target as HTMLSelectElement).value)
-  // The entity of this page may not be there in the other workspace.
-  window.location.assign(router.resolve({ name: 'overview' }).href)
+  const name = (event.target as HTMLSelectElement).value
+  saveWorkspace(name)
+  window.location.assign(workspaceURL(name))
 }
 </script>
 
 <template>
   <label
-    v-if="shown"
+    v-if="workspaceNames.length"
     class="workspace"
   >
     <span class="workspace-label">Workspace</span>
@@ -39,7 +26,7 @@ const change = (event: Event) => {
       @change="change"
     >
       <option
-        v-for="name in options"
+        v-for="name in workspaceNames"
         :key="name"
         :value="name"
       >

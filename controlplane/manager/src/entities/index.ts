@@ -11,12 +11,16 @@ const listTab = (name: string, title: string, kind: string, parent: string): Tab
   name, title, component: () => import('@/pages/entity/List.vue'), props: { kindKey: kind, parentKind: parent },
 })
 
+// The packages offer the protocols ws and wss only for this edition.
+const withWebSockets = () => ({ gatewayInfo: { edition: 'enterprise', version: useInfo().info.value.version ?? '3.9.0' } })
+
 export const kinds: Kind[] = [
   {
     key: 'service', path: 'services', collection: 'services', title: 'Gateway Service', titles: 'Gateway Services',
-    about: 'A service is an API behind the gateway: where it is, and how it is reached.',
+    about: 'Services are the upstream APIs that the gateway proxies to.',
     parts: lazyParts(() => import('./parts/service')),
     formID: 'gatewayServiceId',
+    formConfig: withWebSockets,
     nameOf: (e) => e.name,
     filter: {
       name: { type: 'text' },
@@ -26,14 +30,15 @@ export const kinds: Kind[] = [
       path: { type: 'text' },
       enabled: { type: 'select', values: ['true', 'false'] },
     },
-    formProps: () => ({ hideTrySampleApiButton: true, isTlsSansSupported: false }),
+    formProps: () => ({ hideTrySampleApiButton: true, isTlsSansSupported: true }),
     tabs: [listTab('routes', 'Routes', 'route', 'service'), pluginTab('service')],
   },
   {
     key: 'route', path: 'routes', collection: 'routes', title: 'Route', titles: 'Routes',
-    about: 'A route says which requests are for a service.',
+    about: 'Routes match requests and send them to a service.',
     parts: lazyParts(() => import('./parts/route')),
     formID: 'routeId',
+    formConfig: withWebSockets,
     nameOf: (e) => e.name,
     filter: {
       name: { type: 'text' },
@@ -51,7 +56,7 @@ export const kinds: Kind[] = [
   },
   {
     key: 'consumer', path: 'consumers', collection: 'consumers', title: 'Consumer', titles: 'Consumers',
-    about: 'A consumer is somebody who uses a service, known by credentials.',
+    about: 'Consumers are the users and applications that call your services.',
     parts: lazyParts(() => import('./parts/consumer')),
     formID: 'consumerId',
     nameOf: (e) => e.username ?? e.custom_id,
@@ -65,7 +70,7 @@ export const kinds: Kind[] = [
   },
   {
     key: 'consumer-group', path: 'consumer-groups', collection: 'consumer_groups', title: 'Consumer Group', titles: 'Consumer Groups',
-    about: 'A group of consumers has plugins of its own, such as one rate limit for all of its members.',
+    about: 'Consumer groups apply plugins, such as rate limits, to several consumers.',
     parts: lazyParts(() => import('./parts/consumer-group')),
     formID: 'consumerGroupId',
     nameOf: (e) => e.name ?? (e.consumer_group as { name?: string } | undefined)?.name,
@@ -75,7 +80,7 @@ export const kinds: Kind[] = [
   },
   {
     key: 'upstream', path: 'upstreams', collection: 'upstreams', title: 'Upstream', titles: 'Upstreams',
-    about: 'An upstream spreads the requests of services over targets and checks their health.',
+    about: 'Upstreams load-balance requests across targets and run health checks.',
     parts: lazyParts(() => import('./parts/upstream')),
     formID: 'upstreamId',
     nameOf: (e) => e.name,
@@ -84,7 +89,7 @@ export const kinds: Kind[] = [
   },
   {
     key: 'certificate', path: 'certificates', collection: 'certificates', title: 'Certificate', titles: 'Certificates',
-    about: 'A certificate is what the gateway shows to clients, by the name that they ask for.',
+    about: 'TLS certificates that the gateway presents to clients and upstreams.',
     parts: lazyParts(() => import('./parts/certificate')),
     formID: 'certificateId',
     nameOf: (e) => e.id,
@@ -93,14 +98,15 @@ export const kinds: Kind[] = [
   },
   {
     key: 'ca-certificate', path: 'ca-certificates', collection: 'ca_certificates', title: 'CA Certificate', titles: 'CA Certificates',
-    about: 'A CA certificate is an authority that certificates of clients or upstreams are checked against.',
+    about: 'Trusted CAs for verifying client and upstream certificates.',
     parts: lazyParts(() => import('./parts/ca-certificate')),
+    writeArea: 'configuration',
     formID: 'certificateId',
     nameOf: (e) => e.id,
   },
   {
     key: 'sni', path: 'snis', collection: 'snis', title: 'SNI', titles: 'SNIs',
-    about: 'An SNI ties a host name to a certificate.',
+    about: 'SNIs map hostnames to certificates.',
     parts: lazyParts(() => import('./parts/sni'), false),
     formID: 'sniId',
     nameOf: (e) => e.name,
@@ -109,15 +115,16 @@ export const kinds: Kind[] = [
   },
   {
     key: 'vault', path: 'vaults', collection: 'vaults', title: 'Vault', titles: 'Vaults',
-    about: 'A vault keeps secrets out of the configuration: fields refer to them.',
+    about: 'Vaults let the configuration reference secrets that are stored elsewhere.',
     parts: lazyParts(() => import('./parts/vault')),
+    writeArea: 'configuration',
     formID: 'vaultId',
     nameOf: (e) => e.prefix ?? e.name,
     filter: { name: { type: 'text' }, prefix: { type: 'text' } },
   },
   {
     key: 'key', path: 'keys', collection: 'keys', title: 'Key', titles: 'Keys',
-    about: 'A key is a JWK or a pair in PEM that plugins sign or check with.',
+    about: 'Signing and verification keys in JWK or PEM format.',
     parts: lazyParts(() => import('./parts/key')),
     formID: 'keyId',
     nameOf: (e) => e.name,
@@ -129,7 +136,7 @@ export const kinds: Kind[] = [
   },
   {
     key: 'key-set', path: 'key-sets', collection: 'key-sets', title: 'Key Set', titles: 'Key Sets',
-    about: 'A key set is a group of keys under one name.',
+    about: 'Key sets are named groups of keys.',
     parts: lazyParts(() => import('./parts/key-set')),
     formID: 'keySetId',
     nameOf: (e) => e.name,
@@ -142,7 +149,7 @@ export const kinds: Kind[] = [
 export function kindOf(key: string): Kind {
   const kind = kinds.find((k) => k.key === key)
   if (!kind) {
-    throw new Error(`no kind of entities is called ${key}`)
+    throw new Error(`unknown entity kind ${key}`)
   }
   return kind
 }

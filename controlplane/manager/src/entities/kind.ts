@@ -2,6 +2,7 @@
 import type { Component } from 'vue'
 import type { RouteLocationRaw } from 'vue-router'
 import type { FilterSchema } from '@kong-ui-public/entities-shared'
+import type { Area } from '@/api/rights'
 import { lazy } from '@/lazy'
 
 /** An entity as the Admin API returns it. */
@@ -43,6 +44,8 @@ export interface Kind {
   /** One sentence below the list's title. */
   about: string
   parts: Parts
+  /** Set for kinds that only operators may change. */
+  writeArea?: Area
   /** The prop of the form with the entity's id. */
   formID: string
   /** What a person calls an entity; its id where this is empty. */

@@ -2,9 +2,9 @@
   <section class="not-found">
     <h1>404</h1>
     <p>
-      There is no page at this address. Go back to the one before, or
+      Page not found.
       <router-link :to="{ name: 'overview' }">
-        to the overview
+        Go to the overview
       </router-link>.
     </p>
   </section>

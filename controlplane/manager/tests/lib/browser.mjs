@@ -12,10 +12,10 @@ const shots = process.env.MANAGER_SHOTS
 const axePath = createRequire(import.meta.url).resolve('axe-core/axe.min.js')
 
 /** Calls the Admin API past the UI, and returns the body. */
-export async function admin(method, path, body, url = adminURL) {
+export async function admin(method, path, body, url = adminURL, token = undefined) {
   const answer = await fetch(`${url}${path}`, {
     method,
-    headers: body === undefined ? {} : { 'Content-Type': 'application/json' },
+    headers: { ...body !== undefined && { 'Content-Type': 'application/json' }, ...token && { Authorization: `Bearer ${token}` } },
     body: body === undefined ? undefined : JSON.stringify(body),
   })
   const text = await answer.text()
@@ -24,6 +24,19 @@ export async function admin(method, path, body, url = adminURL) {
     throw Object.assign(new Error(`${method} ${path}: ${answer.status} ${text}`), { status: answer.status, body: value })
   }
   return value
+}
+
+/** Tries until it does not throw. */
+export async function eventually(what, wait = 20_000) {
+  const end = Date.now() + wait
+  for (;;) {
+    try {
+      return await what()
+    } catch (error) {
+      if (Date.now() > end) throw error
+      await new Promise((resolve) => setTimeout(resolve, 250))
+    }
+  }
 }
 
 // The requests of each page's document that are under way, and when one began or ended.
@@ -184,6 +197,16 @@ export async function confirmDelete(page, name = '') {
   const input = modal.getByTestId('confirmation-input')
   if (await input.count()) {
     await input.fill(name || (await modal.locator('.confirmation-text').innerText()).replace(/^"|"$/g, ''))
+  }
+  await modal.getByTestId('modal-action-button').click()
+  await modal.waitFor({ state: 'detached' })
+}
+
+/** Fills the open dialog's inputs by field name, submits it and waits until it has closed. */
+export async function submitDialog(page, values = {}) {
+  const modal = page.locator('.modal-container')
+  for (const [name, value] of Object.entries(values)) {
+    await modal.getByTestId(`record-form-${name}`).fill(value)
   }
   await modal.getByTestId('modal-action-button').click()
   await modal.waitFor({ state: 'detached' })

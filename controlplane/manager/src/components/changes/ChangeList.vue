@@ -1,8 +1,9 @@
 <script setup lang="ts">
 // What changes, entity by entity and field by field.
 import { computed } from 'vue'
+import ChangeImpact from '@/components/impact/ChangeImpact.vue'
 import { count } from '@/format'
-import type { EntityChange, FieldChange } from './changes'
+import type { EntityChange, FieldChange, Impact } from './changes'
 
 const props = defineProps<{
   entities: EntityChange[]
@@ -10,6 +11,7 @@ const props = defineProps<{
   total: number
   /** What to say when there are none. */
   none?: string
+  impact?: Impact
 }>()
 
 const shownAtOnce = 200
@@ -24,7 +26,7 @@ const sums = computed(() => {
   return n
 })
 const key = (c: EntityChange) => c.operation ?? 'update'
-const text = (f: FieldChange, v: unknown) => v === undefined || v === null ? 'nothing' : f.secret ? 'a secret' : typeof v === 'string' ? v : JSON.stringify(v)
+const text = (f: FieldChange, v: unknown) => v === undefined || v === null ? 'not set' : f.secret ? '(secret)' : typeof v === 'string' ? v : JSON.stringify(v)
 </script>
 
 <template>
@@ -34,14 +36,18 @@ const text = (f: FieldChange, v: unknown) => v === undefined || v === null ? 'no
     data-testid="changes"
   >
     <p v-if="!total">
-      {{ none ?? 'Nothing changes.' }}
+      {{ none ?? 'No changes.' }}
     </p>
     <p v-else-if="entities.length === total">
       <b>{{ count(sums.create) }} new, {{ count(sums.update) }} changed, {{ count(sums.delete) }} removed.</b>
     </p>
     <p v-else>
-      <b>{{ count(total) }} changes.</b> The first {{ count(shown.length) }}:
+      <b>{{ count(total) }} changes.</b> Showing the first {{ count(shown.length) }}:
     </p>
+    <ChangeImpact
+      v-if="impact && total"
+      :impact="impact"
+    />
     <details
       v-for="c in shown"
       :key="`${c.kind} ${c.id}`"

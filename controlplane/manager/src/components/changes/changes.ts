@@ -18,7 +18,15 @@ export interface EntityChange {
   fields: FieldChange[] | null
 }
 
+/** Recent traffic of the routes that a change affects, busiest first. */
+export interface Impact {
+  window_seconds: number
+  requests: number
+  routes: Array<{ id: string, name: string | null, requests: number }> | null
+}
+
 export interface Changes {
+  impact?: Impact
   /** How many there are, of which entities has the first. */
   changes: number
   entities: EntityChange[]

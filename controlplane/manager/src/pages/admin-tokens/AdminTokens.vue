@@ -19,7 +19,7 @@ const wrong = ref<Record<string, string>>({})
 const made = ref<{ name: string, token: string }>()
 const gone = ref<Token>()
 const wanted = reactive({ name: '', role: 'read-only', workspace: '', comment: '', days: '' })
-const roles = ['read-only', 'editor', 'admin']
+const roles = ['observer', 'read-only', 'editor', 'admin']
 
 async function load() {
   try {
@@ -60,7 +60,7 @@ async function revoke() {
   }
   try {
     await adminAPI.delete(`admin-tokens/${token.id}`, { global: true })
-    done(`The token ${token.name} is revoked.`)
+    done(`The token ${token.name} was revoked.`)
   } catch (failure) {
     failed(messageOf(failure))
   }
@@ -70,7 +70,7 @@ async function revoke() {
 
 <template>
   <PageHeader
-    about="Who may use the Admin API, and how far. They are asked for when enforce_rbac is on."
+    about="Admin API tokens with a built-in role. A token is required when enforce_rbac is on."
     title="Admin Tokens"
   />
   <KAlert
@@ -89,9 +89,9 @@ async function revoke() {
           <th scope="col">Name</th>
           <th scope="col">Role</th>
           <th scope="col">Workspace</th>
-          <th scope="col">Begins with</th>
-          <th scope="col">Made</th>
-          <th scope="col">Ends</th>
+          <th scope="col">Prefix</th>
+          <th scope="col">Created</th>
+          <th scope="col">Expires</th>
           <th scope="col"><span class="sluice-hidden">Revoke</span></th>
         </tr>
       </template>
@@ -129,16 +129,16 @@ async function revoke() {
           class="none"
           colspan="7"
         >
-          There are no tokens.
+          No tokens yet.
         </td>
       </tr>
     </PlainTable>
-    <h2 class="sluice-heading">A new token</h2>
+    <h2 class="sluice-heading">New token</h2>
     <KAlert
       v-if="made"
       appearance="success"
     >
-      <p>The token {{ made.name }} is shown only now:</p>
+      <p>Copy the token {{ made.name }} now. It will not be shown again.</p>
       <code data-testid="admin-token-made">{{ made.token }}</code>
     </KAlert>
     <form
@@ -185,7 +185,7 @@ async function revoke() {
           class="wrong"
         >{{ wrong.workspace }}</span>
       </label>
-      <label>Days until it ends
+      <label>Expires in (days)
         <input
           v-model="wanted.days"
           class="sluice-field"
@@ -218,7 +218,7 @@ async function revoke() {
   <KPrompt
     action-button-appearance="danger"
     action-button-text="Revoke"
-    :message="`Whoever uses the token ${gone?.name} is locked out at once.`"
+    :message="`The token ${gone?.name} stops working immediately.`"
     title="Revoke the token?"
     :visible="!!gone"
     @cancel="gone = undefined"

@@ -8,6 +8,7 @@ import { useBack } from '@/composables/useBack'
 import { useListConfig } from '@/composables/useConfig'
 import { useNotify } from '@/composables/useNotify'
 import type { Credential } from './credentials'
+import MTLSCredentials from './MTLSCredentials.vue'
 
 const props = defineProps<{ credential: Credential }>()
 const route = useRoute()
@@ -19,7 +20,7 @@ const params = { id, pluginType: props.credential.plugin }
 const config = reactive({
   ...useListConfig(),
   consumerId: id,
-  plugin: props.credential.list,
+  plugin: props.credential.list!,
   createRoute: { name: 'consumer-detail-credentials-create', params, query: here() },
   getEditRoute: (credentialId: string) => ({ name: 'consumer-detail-credentials-edit', params: { ...params, credentialId }, query: here() }),
 })
@@ -31,7 +32,12 @@ const config = reactive({
     :data-testid="`credentials-${credential.plugin}`"
   >
     <h2>{{ credential.title }}</h2>
+    <MTLSCredentials
+      v-if="!credential.list"
+      :consumer="id"
+    />
     <ConsumerCredentialList
+      v-else
       :cache-identifier="`credentials-${id}-${credential.plugin}`"
       :can-create="entityRights.canCreate"
       :can-delete="entityRights.canDelete"

@@ -32,10 +32,10 @@ const select = () => router.push({ name: 'plugin-select', query: here() })
     @click-action="select"
   >
     <template #title>
-      No plugin asks for credentials
+      No authentication plugins enabled
     </template>
     <template #default>
-      A consumer has credentials of these plugins, once one of them is in use: {{ available.map((c) => c.title).join(', ') }}.
+      To add credentials, enable one of these plugins: {{ available.map((c) => c.title).join(', ') }}.
     </template>
   </KEmptyState>
 </template>

@@ -3,8 +3,8 @@ export interface Credential {
   /** The plugin's name, which is also in the page's address. */
   plugin: string
   title: string
-  /** What the package of the lists calls it. */
-  list: 'acls' | 'basic-auth' | 'hmac-auth' | 'jwt' | 'key-auth' | 'oauth2'
+  /** Its name in the package's list. Unset for mtls-auth, which the package lacks. */
+  list?: 'acls' | 'basic-auth' | 'hmac-auth' | 'jwt' | 'key-auth' | 'oauth2'
 }
 
 export const credentials: Credential[] = [
@@ -13,5 +13,6 @@ export const credentials: Credential[] = [
   { plugin: 'hmac-auth', title: 'HMAC Authentication', list: 'hmac-auth' },
   { plugin: 'jwt', title: 'JWT', list: 'jwt' },
   { plugin: 'key-auth', title: 'Key Authentication', list: 'key-auth' },
+  { plugin: 'mtls-auth', title: 'mTLS Authentication' },
   { plugin: 'oauth2', title: 'OAuth 2.0 Authentication', list: 'oauth2' },
 ]

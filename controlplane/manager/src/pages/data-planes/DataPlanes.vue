@@ -32,19 +32,19 @@ type Tone = 'success' | 'warning' | 'danger' | 'neutral'
 function state(n: DataPlane): { text: string, tone: Tone } {
   switch (true) {
     case !n.connected:
-      return { text: 'away', tone: 'neutral' }
+      return { text: 'disconnected', tone: 'neutral' }
     case n.state === 'revoked':
       return { text: 'revoked', tone: 'danger' }
     case n.draining:
       return { text: 'draining', tone: 'warning' }
     case n.state === 'refused':
-      return { text: 'refuses', tone: 'danger' }
+      return { text: 'config rejected', tone: 'danger' }
     case n.state === 'held':
       return { text: 'held', tone: 'warning' }
     case n.lag > 0:
       return { text: `${count(n.lag)} behind`, tone: 'warning' }
     case (n.left_out?.length ?? 0) > 0:
-      return { text: 'leaves some out', tone: 'warning' }
+      return { text: 'entities skipped', tone: 'warning' }
     default:
       return { text: 'up to date', tone: 'success' }
   }
@@ -55,10 +55,10 @@ const why = (r: Refusal) => `${r.kind} ${r.name || r.id}${r.field ? `, ${r.field
 const refusals = (n: DataPlane) => [...(n.refused?.errors ?? []), ...(n.left_out ?? [])]
 type Action = 'drain' | 'undrain' | 'revoke' | 'forget'
 const questions: Record<Action, { button: string, about: string, done: string }> = {
-  drain: { button: 'Drain', about: 'It says that it is not ready, so that load balancers send it no more requests, and serves what comes all the same.', done: 'drains' },
-  undrain: { button: 'End the drain', about: 'It says that it is ready again.', done: 'takes requests again' },
-  revoke: { button: 'Revoke', about: 'Its certificate is worth nothing from now on: it goes on with the configuration that it has, and gets no other.', done: 'is revoked' },
-  forget: { button: 'Forget', about: 'It is no longer listed. It can come back, with a new certificate if it had one of its own.', done: 'is forgotten' },
+  drain: { button: 'Drain', about: 'The node fails its readiness check, so load balancers stop sending it traffic. It still serves any requests it receives.', done: 'is draining' },
+  undrain: { button: 'Stop draining', about: 'The node passes its readiness check again.', done: 'is no longer draining' },
+  revoke: { button: 'Revoke', about: 'Revokes the certificate. The node keeps serving its current configuration but receives no updates.', done: 'was revoked' },
+  forget: { button: 'Remove', about: 'Removes the node from this list. If it had its own certificate, it needs a new one to reconnect.', done: 'was removed' },
 }
 const asked = ref<{ node: DataPlane, action: Action }>()
 const actions = (n: DataPlane): Action[] => [
@@ -88,16 +88,16 @@ const labels = (n: DataPlane) => Object.entries(n.labels ?? {}).map(([k, v]) => 
 
 <template>
   <PageHeader
-    about="Every node that serves traffic, and which revision of the configuration it serves."
-    title="Data planes"
+    about="Status and configuration revision of every control plane and data plane."
+    title="Data Planes"
   >
     <label class="find">
-      <span class="sluice-hidden">Find by host, id, address, version or label</span>
+      <span class="sluice-hidden">Search by host, ID, address, version or label</span>
       <input
         v-model="search"
         class="sluice-field"
         data-testid="data-planes-search"
-        placeholder="Host, id, address, version, label"
+        placeholder="Host, ID, address, version, label"
         type="search"
       >
     </label>
@@ -164,7 +164,7 @@ const labels = (n: DataPlane) => Object.entries(n.labels ?? {}).map(([k, v]) => 
           :class="{ soon: soon(expiry(n)) }"
           :title="expiry(n) ? moment(expiry(n)!) : ''"
         >
-          {{ expiry(n) ? `ends ${relative(expiry(n))}` : '–' }}
+          {{ expiry(n) ? `expires ${relative(expiry(n))}` : '–' }}
         </td>
         <td>
           <button
@@ -185,20 +185,20 @@ const labels = (n: DataPlane) => Object.entries(n.labels ?? {}).map(([k, v]) => 
       >
         <td colspan="8">
           <dl class="sluice-facts">
-            <dt>Id</dt>
+            <dt>ID</dt>
             <dd><code>{{ n.id }}</code></dd>
             <dt>Control plane</dt>
             <dd>{{ connectedTo(n) }}</dd>
-            <dt>Root of the configuration</dt>
+            <dt>Configuration root hash</dt>
             <dd><code>{{ n.position?.root ?? '–' }}</code></dd>
             <dt>Generation, lineage</dt>
             <dd><code>{{ n.position ? `${n.position.generation}, ${n.position.lineage}` : '–' }}</code></dd>
-            <dt>On disk</dt>
-            <dd>{{ n.persisted ? `revision ${count(n.persisted.revision)}` : 'nothing yet' }}</dd>
-            <dt>Configuration came from</dt>
+            <dt>Disk cache</dt>
+            <dd>{{ n.persisted ? `revision ${count(n.persisted.revision)}` : 'empty' }}</dd>
+            <dt>Configuration source</dt>
             <dd>{{ n.source ?? '–' }}</dd>
-            <dt>Heard</dt>
-            <dd>{{ relative(n.last_seen) }}; known since {{ moment(n.created_at) }}</dd>
+            <dt>Last seen</dt>
+            <dd>{{ relative(n.last_seen) }}; first seen {{ moment(n.created_at) }}</dd>
             <template v-if="labels(n)">
               <dt>Labels</dt>
               <dd>{{ labels(n) }}</dd>
@@ -208,7 +208,7 @@ const labels = (n: DataPlane) => Object.entries(n.labels ?? {}).map(([k, v]) => 
               <dd>{{ n.reason }}</dd>
             </template>
             <template v-if="n.refused?.position">
-              <dt>Refused</dt>
+              <dt>Rejected</dt>
               <dd>revision {{ count(n.refused.position.revision) }}</dd>
             </template>
           </dl>
@@ -246,7 +246,7 @@ const labels = (n: DataPlane) => Object.entries(n.labels ?? {}).map(([k, v]) => 
         class="none"
         colspan="8"
       >
-        {{ search ? 'No data plane fits.' : 'No data plane has connected yet.' }}
+        {{ search ? 'No matching data planes.' : 'No data plane has connected yet.' }}
       </td>
     </tr>
   </PlainTable>

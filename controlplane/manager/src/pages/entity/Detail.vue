@@ -3,6 +3,7 @@
 import { computed, onMounted, reactive, ref } from 'vue'
 import { useRoute, useRouter } from 'vue-router'
 import { adminAPI } from '@/api/client'
+import { may } from '@/api/rights'
 import DetailTabs from '@/components/DetailTabs.vue'
 import HeaderBackButton from '@/components/HeaderBackButton.vue'
 import HeaderEditButton from '@/components/HeaderEditButton.vue'
@@ -52,6 +53,7 @@ const follow = (parent: string) => {
   <PageHeader :title="`${kind.title}: ${name}`">
     <HeaderBackButton :entity="kind.key" />
     <HeaderEditButton
+      v-if="may(kind.writeArea ?? 'entities', 'update')"
       :entity="kind.key"
       :query="editQuery"
     />

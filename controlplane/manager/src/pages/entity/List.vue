@@ -2,7 +2,7 @@
 // The list of a kind, alone or below a parent, as a service's routes.
 import { computed, reactive } from 'vue'
 import { useRoute } from 'vue-router'
-import { entityRights } from '@/api/rights'
+import { rightsIn } from '@/api/rights'
 import PageHeader from '@/components/PageHeader.vue'
 import { useBack } from '@/composables/useBack'
 import { useListConfig } from '@/composables/useConfig'
@@ -46,12 +46,12 @@ const label = (entity: Entity) => String(kind.nameOf(entity) ?? entity.id ?? '')
     :is="kind.parts.List"
     :cache-identifier="cacheIdentifier"
     :config="config"
-    v-bind="{ ...entityRights, ...kind.listProps?.() }"
-    @add:success="(names: string[]) => done(`Added ${names.length === 1 ? names[0] : `${names.length} of them`}.`)"
+    v-bind="{ ...rightsIn(kind.writeArea), ...kind.listProps?.() }"
+    @add:success="(names: string[]) => done(`Added ${names.length === 1 ? names[0] : `${names.length} items`}.`)"
     @copy:error="notCopied"
     @copy:success="copied"
     @delete:success="(entity: Entity) => done(`${kind.title} &quot;${label(entity)}&quot; was deleted.`)"
     @remove:success="(entity: Entity) => done(`&quot;${label(entity)}&quot; was removed.`)"
-    @toggle:success="(entity: Entity) => done(`${kind.title} &quot;${label(entity)}&quot; was changed.`)"
+    @toggle:success="(entity: Entity) => done(`${kind.title} &quot;${label(entity)}&quot; was updated.`)"
   />
 </template>

@@ -55,7 +55,7 @@ async function ask() {
     const { method, scheme, host, path, consumer, source, sni, port } = question
     const optional = Object.fromEntries(Object.entries({ source, sni, port: Number(port) }).filter(([, v]) => v))
     const request = stream.value ? {} : { method, host, path, headers: headers.value, ...(consumer ? { consumer } : {}) }
-    result.value = await adminAPI.post<Explanation>('routes/explain', { scheme, ...request, ...optional }, { global: true })
+    result.value = await adminAPI.post<Explanation>('routes/explain', { scheme, ...request, ...optional })
     // The question is in the address, to be shown to others.
     await router.replace({ query: Object.fromEntries(Object.entries(question).filter(([, v]) => v)) })
   } catch (failure) {
@@ -86,7 +86,7 @@ const target = computed(() => {
 
 <template>
   <PageHeader
-    about="Which route takes a request and why, which plugins run with which configuration, and where it goes. Nothing is sent."
+    about="Shows the route, plugins and upstream that would handle a request, without sending it."
     title="Explain a request"
   />
   <form
@@ -161,10 +161,10 @@ const target = computed(() => {
         class="sluice-field"
         autocomplete="off"
         data-testid="explain-consumer"
-        placeholder="id or username, as if it had authenticated"
+        placeholder="ID or username"
       >
     </label>
-    <label class="wide">Address of the client
+    <label class="wide">Client IP address
       <input
         v-model="question.source"
         class="sluice-field"
@@ -185,7 +185,7 @@ const target = computed(() => {
     <label
       v-if="!stream"
       class="all"
-    >Headers, one a line
+    >Headers, one per line
       <textarea
         v-model="question.headers"
         class="sluice-field"
@@ -198,7 +198,7 @@ const target = computed(() => {
       <span
         v-if="badHeaders"
         class="wrong"
-      >Each line is a name, a colon and a value.</span>
+      >Expected "Name: value" on each line.</span>
     </label>
     <KButton
       data-testid="explain-submit"
@@ -223,21 +223,21 @@ const target = computed(() => {
     <KAlert
       v-if="!result.matched"
       appearance="warning"
-      :message="`No route matches. ${result.answer ? `The answer is ${result.answer.status}${result.answer.message ? `: ${result.answer.message}` : ''}.` : ''}`"
+      :message="`No route matches. ${result.answer ? `The response is ${result.answer.status}${result.answer.message ? `: ${result.answer.message}` : ''}.` : ''}`"
     />
     <KAlert
       v-else-if="result.answer"
       appearance="warning"
-      :message="`The gateway itself answers ${result.answer.status}${result.answer.message ? `: ${result.answer.message}` : ''}${result.answer.location ? ` and sends to ${result.answer.location}` : ''}.`"
+      :message="`The gateway responds with ${result.answer.status}${result.answer.message ? `: ${result.answer.message}` : ''}${result.answer.location ? ` and redirects to ${result.answer.location}` : ''}.`"
     />
     <template v-if="result.matched">
       <h2 class="sluice-heading">Route</h2>
-      <PlainTable caption="Routes that match">
+      <PlainTable caption="Matching routes">
         <template #head>
           <tr>
             <th scope="col">Route</th>
             <th scope="col">Path</th>
-            <th scope="col">Matched part</th>
+            <th scope="col">Matched prefix</th>
             <th scope="col">Result</th>
           </tr>
         </template>
@@ -270,7 +270,7 @@ const target = computed(() => {
           :key="i"
         >{{ g.name || i }} = {{ g.value }}&ensp;</code>
       </p>
-      <h2 class="sluice-heading">Plugins, in the order in which they run</h2>
+      <h2 class="sluice-heading">Plugins in execution order</h2>
       <p v-if="!result.plugins?.length">
         None.
       </p>
@@ -282,7 +282,7 @@ const target = computed(() => {
       >
         <summary>
           <b>{{ p.name }}</b>
-          <span>for {{ p.scope.join(', ') }}; priority {{ p.priority }}</span>
+          <span>scope: {{ p.scope.join(', ') }}; priority {{ p.priority }}</span>
           <span v-if="p.condition">when {{ p.condition }}</span>
         </summary>
         <pre tabindex="0">{{ JSON.stringify(p.config, null, 2) }}</pre>
@@ -322,7 +322,7 @@ const target = computed(() => {
       </template>
     </template>
     <p class="note">
-      Told by {{ result.node.hostname }} at revision {{ result.revision }}. Plugins are not run: what they would change or refuse does not show.
+      Evaluated by {{ result.node.hostname }} at revision {{ result.revision }}. Plugins are not executed, so their effects are not shown.
     </p>
   </div>
 </template>

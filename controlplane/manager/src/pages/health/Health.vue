@@ -47,7 +47,7 @@ const find = () => {
 
 type Tone = 'success' | 'danger' | 'warning' | 'neutral'
 const tones: Record<string, Tone> = { HEALTHY: 'success', UNHEALTHY: 'danger', DNS_ERROR: 'warning', HEALTHCHECKS_OFF: 'neutral' }
-const words: Record<string, string> = { HEALTHY: 'healthy', UNHEALTHY: 'unhealthy', DNS_ERROR: 'no address', HEALTHCHECKS_OFF: 'not checked' }
+const words: Record<string, string> = { HEALTHY: 'healthy', UNHEALTHY: 'unhealthy', DNS_ERROR: 'DNS error', HEALTHCHECKS_OFF: 'health checks off' }
 const tone = (health: string): Tone => tones[health] ?? 'neutral'
 const word = (health: string) => words[health] ?? health.toLowerCase()
 const bad = (t: Target) => t.health === 'UNHEALTHY' || t.health === 'DNS_ERROR' || (t.nodes ?? []).some((n) => n.health === 'UNHEALTHY' || n.health === 'DNS_ERROR')
@@ -67,7 +67,7 @@ async function mark(u: Upstream, t: Target, healthy: boolean) {
   busy.value = t.id
   try {
     await adminAPI.put(`upstreams/${u.id}/targets/${t.id}/${healthy ? 'healthy' : 'unhealthy'}`)
-    done(`${t.target} is marked ${healthy ? 'healthy' : 'unhealthy'} on all data planes.`)
+    done(`${t.target} was marked ${healthy ? 'healthy' : 'unhealthy'} on all data planes.`)
   } catch (failure) {
     failed(messageOf(failure))
   } finally {
@@ -79,7 +79,7 @@ async function mark(u: Upstream, t: Target, healthy: boolean) {
 
 <template>
   <PageHeader
-    about="What every data plane thinks of every target. A mark by hand holds on all of them until checks or another mark say otherwise."
+    about="Target health on each data plane. A manual status applies to all nodes until a health check or another override changes it."
     title="Health"
   >
     <form
@@ -88,12 +88,12 @@ async function mark(u: Upstream, t: Target, healthy: boolean) {
       @submit.prevent="find"
     >
       <label>
-        <span class="sluice-hidden">Upstreams whose name has</span>
+        <span class="sluice-hidden">Filter upstreams by name</span>
         <input
           v-model="name"
           class="sluice-field"
           data-testid="health-search"
-          placeholder="Name of an upstream"
+          placeholder="Upstream name"
           type="search"
           @change="find"
         >
@@ -104,7 +104,7 @@ async function mark(u: Upstream, t: Target, healthy: boolean) {
           data-testid="health-unhealthy"
           type="checkbox"
         >
-        Only what is not healthy
+        Unhealthy only
       </label>
     </form>
   </PageHeader>
@@ -146,7 +146,7 @@ async function mark(u: Upstream, t: Target, healthy: boolean) {
           >
             {{ n.hostname }} <small>{{ n.node_id.slice(0, 8) }}</small>
           </th>
-          <th scope="col"><span class="sluice-hidden">Mark</span></th>
+          <th scope="col"><span class="sluice-hidden">Actions</span></th>
         </tr>
       </template>
       <tr
@@ -208,7 +208,7 @@ async function mark(u: Upstream, t: Target, healthy: boolean) {
     class="empty"
     data-testid="health-empty"
   >
-    {{ unhealthyOnly ? 'Nothing that is not healthy.' : 'There are no upstreams.' }}
+    {{ unhealthyOnly ? 'No unhealthy targets.' : 'No upstreams found.' }}
   </p>
   <nav
     v-if="offsets.length > 1 || next"
@@ -220,7 +220,7 @@ async function mark(u: Upstream, t: Target, healthy: boolean) {
       :disabled="offsets.length === 1"
       @click="turn(false)"
     >
-      Back
+      Previous
     </KButton>
     <KButton
       appearance="secondary"

@@ -2,8 +2,8 @@
 // Revisions of the configuration: who changed what, who serves it, and the way back.
 import { AxiosError } from 'axios'
 import { computed, onMounted, ref } from 'vue'
-import { adminAPI, defaultWorkspace, messageOf, useWorkspace } from '@/api/client'
-import { useMay } from '@/api/rights'
+import { adminAPI, messageOf } from '@/api/client'
+import { may, seesAll, useMay } from '@/api/rights'
 import ChangeList from '@/components/changes/ChangeList.vue'
 import type { Changes, EntityChange } from '@/components/changes/changes'
 import PageHeader from '@/components/PageHeader.vue'
@@ -31,11 +31,9 @@ interface Delivery {
   missing: Array<{ id: string, hostname: string }>
 }
 
-const { workspace } = useWorkspace()
 const { done, failed } = useNotify()
-// The default workspace's history is that of all of them, for those who may see it.
-const global = computed(() => workspace.value === defaultWorkspace)
-const mayRestore = useMay(global.value ? 'configuration' : 'entities', 'create')
+const global = seesAll('configuration')
+const mayRestore = useMay(global ? 'configuration' : 'entities', 'create')
 
 const pageSize = 25
 const rows = ref<Revision[]>()
@@ -47,7 +45,7 @@ async function load(more = false) {
   busy.value = true
   try {
     const page = await adminAPI.get<{ data: Revision[], offset?: string | null }>('history', {
-      global: global.value, params: { size: pageSize, offset: more ? next.value : undefined },
+      global, params: { size: pageSize, offset: more ? next.value : undefined },
     })
     rows.value = more ? [...rows.value ?? [], ...page.data] : page.data
     next.value = page.offset ?? undefined
@@ -74,8 +72,8 @@ async function show(r: Revision) {
   delivery.value = undefined
   detailError.value = ''
   const [what, who] = await Promise.allSettled([
-    adminAPI.get<{ entities: EntityChange[] }>(`history/${r.revision}`, { global: global.value }),
-    adminAPI.get<Delivery>(`clustering/revisions/${r.revision}`, { global: true }),
+    adminAPI.get<{ entities: EntityChange[] }>(`history/${r.revision}`, { global }),
+    may('operations', 'read') ? adminAPI.get<Delivery>(`clustering/revisions/${r.revision}`, { global: true }) : undefined,
   ])
   if (open.value !== r.revision) {
     return
@@ -94,7 +92,7 @@ const preview = ref<Changes & { revision: number, head: number }>()
 const restoring = ref(false)
 async function look(revision: number) {
   try {
-    preview.value = await adminAPI.get(`history/${revision}/preview`, { global: global.value })
+    preview.value = await adminAPI.get(`history/${revision}/preview`, { global })
   } catch (failure) {
     failed(messageOf(failure))
   }
@@ -107,15 +105,15 @@ async function restore() {
   restoring.value = true
   try {
     // The head that was looked at: what has changed since then is not undone unseen.
-    await adminAPI.post(`history/${p.revision}/restore`, { head: p.head }, { global: global.value })
-    done(`The configuration is again what it was at revision ${p.revision}.`)
+    await adminAPI.post(`history/${p.revision}/restore`, { head: p.head }, { global })
+    done(`Rolled back to revision ${p.revision}.`)
     preview.value = undefined
     open.value = undefined
     await load()
   } catch (failure) {
     if (failure instanceof AxiosError && failure.response?.status === 409 && messageOf(failure).startsWith('head:')) {
       await Promise.all([look(p.revision), load()])
-      failed('Nothing was restored: the configuration has changed meanwhile. Look at the changes again.')
+      failed('Rollback canceled: the configuration changed after the preview. Review the changes again.')
     } else {
       failed(messageOf(failure))
     }
@@ -128,7 +126,7 @@ const newest = computed(() => rows.value?.[0]?.revision)
 const words = { create: 'new', update: 'changed', delete: 'removed' } as const
 function about(r: Revision): string {
   if (r.omitted || r.changes === null) {
-    return r.summary ?? 'too much to list'
+    return r.summary ?? 'too many changes to list'
   }
   const first = r.first?.[0]
   const text = first ? `${first.kind} ${first.name ?? first.id} ${words[first.operation ?? 'update']}` : ''
@@ -138,7 +136,7 @@ function about(r: Revision): string {
 
 <template>
   <PageHeader
-    about="Every change of the configuration, who made it and which data planes serve it. Each can be undone: a restore is a change itself."
+    about="Configuration revisions, their authors and their delivery to data planes. A rollback creates a new revision."
     title="History"
   />
   <KAlert
@@ -153,7 +151,7 @@ function about(r: Revision): string {
   />
   <PlainTable
     v-if="rows"
-    caption="Revisions, the newest first"
+    caption="Revisions, newest first"
     data-testid="history-table"
   >
     <template #head>
@@ -164,9 +162,9 @@ function about(r: Revision): string {
         >
           Revision
         </th>
-        <th scope="col">When</th>
-        <th scope="col">Who</th>
-        <th scope="col">What</th>
+        <th scope="col">Time</th>
+        <th scope="col">Author</th>
+        <th scope="col">Changes</th>
         <th scope="col"><span class="sluice-hidden">Actions</span></th>
       </tr>
     </template>
@@ -207,7 +205,7 @@ function about(r: Revision): string {
             size="small"
             @click="look(r.revision)"
           >
-            Restore<span class="sluice-hidden"> revision {{ r.revision }}</span>
+            Roll back<span class="sluice-hidden"> to revision {{ r.revision }}</span>
           </KButton>
         </td>
       </tr>
@@ -221,8 +219,8 @@ function about(r: Revision): string {
             class="delivery"
             data-testid="revision-delivery"
           >
-            Served by {{ count(delivery.nodes.applied) }} of
-            {{ count(delivery.nodes.applied + delivery.nodes.refused + delivery.nodes.missing) }} data planes{{ delivery.last_applied_ms === null ? '' : `, the last after ${milliseconds(delivery.last_applied_ms)}` }}.
+            Applied by {{ count(delivery.nodes.applied) }} of
+            {{ count(delivery.nodes.applied + delivery.nodes.refused + delivery.nodes.missing) }} data planes{{ delivery.last_applied_ms === null ? '' : ` within ${milliseconds(delivery.last_applied_ms)}` }}.
             <template v-if="delivery.missing.length">
               Missing: {{ delivery.missing.map((n) => n.hostname).join(', ') }}.
             </template>
@@ -235,7 +233,7 @@ function about(r: Revision): string {
               v-for="n in delivery.refused"
               :key="n.id"
             >
-              {{ n.hostname }} refused it: {{ (n.errors ?? []).map((e) => `${e.kind} ${e.name ?? e.id}${e.field ? `, ${e.field}` : ''}: ${e.message}`).join('; ') }}
+              {{ n.hostname }} rejected it: {{ (n.errors ?? []).map((e) => `${e.kind} ${e.name ?? e.id}${e.field ? `, ${e.field}` : ''}: ${e.message}`).join('; ') }}
             </li>
           </ul>
           <KAlert
@@ -246,7 +244,7 @@ function about(r: Revision): string {
           <ChangeList
             v-else-if="detail"
             :entities="detail.entities"
-            none="It is not kept what changed."
+            none="No details are stored for this revision."
             :total="detail.entities.length"
           />
           <KSkeleton
@@ -261,7 +259,7 @@ function about(r: Revision): string {
         class="none"
         colspan="5"
       >
-        Nothing was changed yet.
+        No revisions yet.
       </td>
     </tr>
   </PlainTable>
@@ -273,23 +271,24 @@ function about(r: Revision): string {
     :disabled="busy"
     @click="load(true)"
   >
-    Older ones
+    Load more
   </KButton>
 
   <KModal
     action-button-appearance="danger"
     :action-button-disabled="restoring || !preview?.changes"
-    action-button-text="Restore"
+    action-button-text="Roll back"
     max-width="900px"
-    :title="`Restore revision ${preview?.revision ?? ''}?`"
+    :title="`Roll back to revision ${preview?.revision ?? ''}?`"
     :visible="!!preview"
     @cancel="preview = undefined"
     @proceed="restore"
   >
-    <p>This makes the configuration what it was then, as a new revision:</p>
+    <p>The rollback applies these changes as a new revision:</p>
     <ChangeList
       v-if="preview"
       :entities="preview.entities"
+      :impact="preview.impact"
       :total="preview.changes"
     />
   </KModal>

@@ -2,8 +2,8 @@
 // The whole configuration of a workspace as one document: out of the gateway, and into it.
 import { computed, ref } from 'vue'
 import { AxiosError } from 'axios'
-import { adminAPI, messageOf, useWorkspace } from '@/api/client'
-import { useMay } from '@/api/rights'
+import { adminAPI, messageOf, workspace } from '@/api/client'
+import { caller, useMay } from '@/api/rights'
 import PageHeader from '@/components/PageHeader.vue'
 import PlainTable from '@/components/PlainTable.vue'
 import ChangeList from '@/components/changes/ChangeList.vue'
@@ -13,7 +13,6 @@ import { bytes } from '@/format'
 
 interface Flattened { entity_type: string, entity_id?: string, entity_name?: string, errors: Array<{ field?: string, message: string | string[], type: string }> }
 
-const { workspace } = useWorkspace()
 const { done, failed } = useNotify()
 
 const mayImport = useMay('configuration', 'create')
@@ -89,7 +88,7 @@ async function look() {
 }
 async function apply() {
   if (await send(false)) {
-    done('The configuration is what the document says.')
+    done('The configuration was imported.')
     preview.value = undefined
     text.value = ''
     file.value = undefined
@@ -101,18 +100,20 @@ const what = (e: Flattened['errors'][number]) => [e.field, Array.isArray(e.messa
 
 <template>
   <PageHeader
-    :about="`The whole configuration of the workspace ${workspace} as one declarative document, as decK and Kong write it.`"
+    :about="`The declarative configuration of workspace ${workspace}, compatible with decK and Kong.`"
     title="Import and Export"
   />
   <section class="sluice-panel">
     <h2 class="sluice-heading">Export</h2>
-    <p>Secrets are in it as they are stored. Importing the file again gives the same configuration.</p>
+    <p v-if="caller?.masked">Your role cannot export the configuration, because the file contains secrets.</p>
+    <p v-else>The file contains credentials and other secrets. Importing it restores the same configuration.</p>
     <KButton
+      v-if="!caller?.masked"
       data-testid="export"
       :disabled="exporting"
       @click="save"
     >
-      {{ exporting ? 'Exporting…' : 'Save as YAML' }}
+      {{ exporting ? 'Exporting…' : 'Download YAML' }}
     </KButton>
   </section>
   <section
@@ -121,9 +122,9 @@ const what = (e: Flattened['errors'][number]) => [e.field, Array.isArray(e.messa
   >
     <h2 class="sluice-heading">Import</h2>
     <p>
-      The document replaces everything in the workspace, in one change: what it does not name is removed. Look at the changes first.
+      An import replaces the workspace's configuration atomically. Entities that are not in the file are deleted.
     </p>
-    <label class="field">A file, YAML or JSON
+    <label class="field">YAML or JSON file
       <input
         accept=".yaml,.yml,.json"
         data-testid="import-file"
@@ -134,7 +135,7 @@ const what = (e: Flattened['errors'][number]) => [e.field, Array.isArray(e.messa
     <label
       v-if="!file"
       class="field"
-    >or its text
+    >Or paste the configuration
       <textarea
         v-model="text"
         class="sluice-field"
@@ -151,7 +152,7 @@ const what = (e: Flattened['errors'][number]) => [e.field, Array.isArray(e.messa
         :disabled="!ready"
         @click="look"
       >
-        {{ busy === 'preview' ? 'Comparing…' : 'Show the changes' }}
+        {{ busy === 'preview' ? 'Comparing…' : 'Preview changes' }}
       </KButton>
       <span
         v-if="size"
@@ -159,7 +160,7 @@ const what = (e: Flattened['errors'][number]) => [e.field, Array.isArray(e.messa
       >{{ bytes(size) }}</span>
       <progress
         v-if="busy"
-        aria-label="Progress of the upload"
+        aria-label="Upload progress"
         max="1"
         :value="sent < 1 ? sent : undefined"
       />
@@ -172,13 +173,13 @@ const what = (e: Flattened['errors'][number]) => [e.field, Array.isArray(e.messa
     />
     <PlainTable
       v-if="wrong.length"
-      caption="What is wrong with the document"
+      caption="Validation errors"
     >
       <template #head>
         <tr>
           <th scope="col">Entity</th>
           <th scope="col">Name</th>
-          <th scope="col">Fault</th>
+          <th scope="col">Error</th>
         </tr>
       </template>
       <tr
@@ -200,6 +201,7 @@ const what = (e: Flattened['errors'][number]) => [e.field, Array.isArray(e.messa
     <template v-if="preview">
       <ChangeList
         :entities="preview.entities"
+        :impact="preview.impact"
         :total="preview.changes"
       />
       <KButton
@@ -209,7 +211,7 @@ const what = (e: Flattened['errors'][number]) => [e.field, Array.isArray(e.messa
         :disabled="!ready"
         @click="apply"
       >
-        {{ busy === 'apply' ? 'Applying…' : 'Apply the changes' }}
+        {{ busy === 'apply' ? 'Applying…' : 'Apply changes' }}
       </KButton>
     </template>
   </section>

@@ -1,13 +1,16 @@
 <script setup lang="ts">
 import { computed, ref, watch } from 'vue'
+import { workspace } from '@/api/client'
 import { dataPlanes, traffic, type TrafficGroup } from '@/api/fleet'
 import { useInfo } from '@/api/info'
+import { may } from '@/api/rights'
 import TimeChart, { type Series } from '@/components/chart/TimeChart.vue'
 import PageHeader from '@/components/PageHeader.vue'
 import StatTile from '@/components/StatTile.vue'
 import { usePolling } from '@/composables/usePolling'
 import TrafficTable from './TrafficTable.vue'
-import { bytes, count, milliseconds, number, percent } from '@/format'
+import { bytes, count, milliseconds, number, percent, plural } from '@/format'
+import { workspaceURL } from '@/workspace'
 
 const { info } = useInfo()
 const windows = [{ seconds: 60, name: 'Last minute' }, { seconds: 300, name: 'Last 5 minutes' }, { seconds: 900, name: 'Last 15 minutes' }, { seconds: 3600, name: 'Last hour' }]
@@ -16,7 +19,7 @@ const service = ref('')
 const node = ref('')
 
 const flow = usePolling(() => traffic({ window: chosen.value, service: service.value || undefined, node: node.value || undefined, top: 100 }), 2000)
-const fleet = usePolling(dataPlanes, 5000)
+const fleet = usePolling(async () => may('operations', 'read') ? dataPlanes() : [], 5000)
 watch([chosen, service, node], () => void flow.refresh())
 
 // What can be chosen is what has been seen: a choice narrows the lists.
@@ -71,9 +74,9 @@ const planesTone = computed(() => planes.value.refused > 0 ? 'bad' : planes.valu
 const planesAbout = computed(() => {
   const { all, behind, refused } = planes.value
   if (!all) {
-    return 'none has connected yet'
+    return 'none connected yet'
   }
-  return [refused && `${refused} refuse the configuration`, behind && `${behind} behind`].filter(Boolean).join(', ') || 'all of them up to date'
+  return [refused && `${refused} rejected the configuration`, behind && `${behind} behind`].filter(Boolean).join(', ') || 'all up to date'
 })
 const errorTone = computed(() => {
   const rate = total.value?.error_rate ?? 0
@@ -83,7 +86,7 @@ const errorTone = computed(() => {
 
 <template>
   <PageHeader
-    about="What goes through the data planes now, as they tell it every few seconds."
+    about="Live traffic across all data planes."
     title="Overview"
   >
     <label class="choice">
@@ -117,7 +120,7 @@ const errorTone = computed(() => {
       </select>
     </label>
     <label class="choice">
-      <span>Time</span>
+      <span>Time range</span>
       <select
         v-model.number="chosen"
         class="sluice-field"
@@ -145,13 +148,13 @@ const errorTone = computed(() => {
     data-testid="overview-tiles"
   >
     <StatTile
-      :about="total ? `${count(total.requests)} in all` : ''"
+      :about="total ? `${count(total.requests)} total` : ''"
       label="Requests per second"
       :value="total ? number(total.rate) : '–'"
     />
     <StatTile
-      :about="total?.upstream_errors ? `${count(total.upstream_errors)} upstreams failed` : '5xx of all answers'"
-      label="Errors"
+      :about="total?.upstream_errors ? plural(total.upstream_errors, 'upstream error') : 'share of 5xx responses'"
+      label="Error rate"
       :tone="errorTone"
       :value="total ? percent(total.error_rate) : '–'"
     />
@@ -162,15 +165,16 @@ const errorTone = computed(() => {
     />
     <StatTile
       :about="`p99 ${milliseconds(total?.latency.gateway?.p99)}`"
-      label="Spent in the gateway, p50"
+      label="Gateway latency, p50"
       :value="milliseconds(total?.latency.gateway?.p50)"
     />
     <StatTile
-      :about="`${bytes(total?.bytes_in ?? 0)} in`"
+      :about="`${bytes(total?.bytes_in ?? 0)} received`"
       label="Sent to clients"
       :value="bytes(total?.bytes_out ?? 0)"
     />
     <StatTile
+      v-if="may('operations', 'read')"
       :about="planesAbout"
       label="Data planes connected"
       :to="{ name: 'data-planes' }"
@@ -207,17 +211,21 @@ const errorTone = computed(() => {
     data-testid="overview-services"
     first="Service"
     :groups="flow.data.value?.services ?? []"
-    none="No requests in this time."
+    none="No requests in this time range."
   >
     <template #default="{ group }">
+      <a
+        v-if="group.name && group.workspace && group.workspace !== workspace"
+        :href="workspaceURL(group.workspace, `services/${group.id}`)"
+      >{{ group.name }} ({{ group.workspace }})</a>
       <router-link
-        v-if="group.id && group.name"
+        v-else-if="group.id && group.name"
         :to="{ name: 'service-detail', params: { id: group.id } }"
       >
         {{ group.name }}
       </router-link>
       <template v-else>
-        {{ group.id ?? 'without a service' }}
+        {{ group.id ?? 'No service' }}
       </template>
     </template>
   </TrafficTable>
@@ -228,10 +236,10 @@ const errorTone = computed(() => {
     data-testid="overview-nodes"
     first="Data plane"
     :groups="flow.data.value?.nodes ?? []"
-    none="No data plane has told of requests in this time."
+    none="No requests in this time range."
   >
     <template #default="{ group }">
-      {{ group.name ?? 'gone' }} <small>{{ group.id?.slice(0, 8) }}</small>
+      {{ group.name ?? 'Removed' }} <small>{{ group.id?.slice(0, 8) }}</small>
     </template>
   </TrafficTable>
 
@@ -239,7 +247,7 @@ const errorTone = computed(() => {
     v-if="flow.data.value?.unmatched"
     class="note"
   >
-    {{ count(flow.data.value.unmatched) }} requests matched no route.
+    {{ plural(flow.data.value.unmatched, 'request') }} matched no route.
   </p>
   <h2 class="sluice-heading">Control plane</h2>
   <dl

@@ -1,7 +1,9 @@
 <script setup lang="ts">
-import { reactive } from 'vue'
+import { useEventListener } from '@vueuse/core'
+import { provide, reactive, ref } from 'vue'
 import { useRoute } from 'vue-router'
 import { entityRights } from '@/api/rights'
+import { selectedPlugin } from '@/components/impact/impact'
 import PageHeader from '@/components/PageHeader.vue'
 import { useBack } from '@/composables/useBack'
 import { useListConfig } from '@/composables/useConfig'
@@ -20,6 +22,12 @@ const scope = scopes.find((s) => s.kind === props.scope)
 const id = scope ? String(route.params.id) : ''
 const scoped = scope ? { [scope.parameter]: id } : {}
 const name = (plugin: Row) => plugin.instance_name || plugin.name
+
+const selected = ref('')
+provide(selectedPlugin, selected)
+useEventListener('click', (event) => {
+  selected.value = (event.target as Element).closest<HTMLElement>('tr[data-rowid]')?.dataset.rowid ?? selected.value
+}, { capture: true })
 
 const config = reactive({
   ...useListConfig(),
@@ -44,7 +52,7 @@ const config = reactive({
 <template>
   <PageHeader
     v-if="!scope"
-    about="A plugin does something with requests or responses: checks who asks, limits how often, changes or logs them."
+    about="Plugins add authentication, rate limiting, transformations, logging and more."
     title="Plugins"
   />
   <PluginList
@@ -56,6 +64,6 @@ const config = reactive({
     @copy:error="notCopied"
     @copy:success="copied"
     @delete:success="(plugin: Row) => done(`Plugin &quot;${name(plugin)}&quot; was deleted.`)"
-    @toggle-enabled="(on: boolean, plugin: Row) => done(`Plugin &quot;${name(plugin)}&quot; was switched ${on ? 'on' : 'off'}.`)"
+    @toggle-enabled="(on: boolean, plugin: Row) => done(`Plugin &quot;${name(plugin)}&quot; was ${on ? 'enabled' : 'disabled'}.`)"
   />
 </template>

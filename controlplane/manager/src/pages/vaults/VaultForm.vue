@@ -1,42 +1,22 @@
 <script setup lang="ts">
 // The form of a vault, with the kinds of vaults that this gateway has; the packages' own offers others.
 import { EntityBaseForm, EntityFormSection, SupportedEntityType, type KongManagerBaseFormConfig } from '@kong-ui-public/entities-shared'
-import { computed, ref } from 'vue'
+import { computed, ref, watch } from 'vue'
 import { useRouter } from 'vue-router'
 import { adminAPI, messageOf } from '@/api/client'
+import type { Values } from '@/api/schemas'
+import FormFields from '@/components/records/FormFields.vue'
+import { defaultsOf, splitTags, type FormField } from '@/components/records/records'
 import type { Entity } from '@/entities/kind'
+import { applies, providerFields, providers } from './providers'
 
 const props = defineProps<{ config: KongManagerBaseFormConfig, vaultId?: string }>()
 const emit = defineEmits<{ update: [vault: Entity], error: [error: unknown] }>()
 const router = useRouter()
 
-/** What a kind is told in its config, beside what each kind has. */
-interface Provider {
-  name: string
-  title: string
-  about: string
-  field: string
-  label: string
-  testID: string
-  placeholder: string
-  help: string
-}
-
-const providers: Provider[] = [
-  {
-    name: 'env', title: 'Environment variables', about: 'Secrets are variables in the environment of each data plane.',
-    field: 'prefix', label: 'Prefix of variables', testID: 'vault-form-config-kong-prefix', placeholder: 'MY_SECRET_',
-    help: 'What the names of variables begin with, such as MY_SECRET_.',
-  },
-  {
-    name: 'file', title: 'Files', about: 'Secrets are files on each data plane, as Docker and Kubernetes mount them.',
-    field: 'path', label: 'Folder', testID: 'vault-form-config-path', placeholder: '/run/secrets',
-    help: 'Where the files are; without it the setting vault_file_path of the data plane says so.',
-  },
-]
-
-const kind = ref('env')
-const option = ref('')
+const kind = ref(props.vaultId ? '' : 'env')
+const fields = ref<FormField[]>([])
+const options = ref<Values>({})
 const prefix = ref('')
 const description = ref('')
 const tags = ref('')
@@ -55,21 +35,34 @@ const payload = computed(() => ({
   name: kind.value,
   prefix: prefix.value.trim(),
   description: description.value.trim() || null,
-  tags: tags.value.split(',').map((tag) => tag.trim()).filter(Boolean),
-  ...(provider.value ? { config: { [provider.value.field]: option.value.trim() || null } } : {}),
+  tags: splitTags(tags.value),
+  config: options.value,
 }))
+
+watch(kind, async (name) => {
+  fields.value = []
+  try {
+    const loaded = name ? await providerFields(name) : []
+    if (name === kind.value) {
+      fields.value = loaded
+      options.value = props.vaultId ? options.value : defaultsOf(loaded)
+    }
+  } catch (reason) {
+    error.value = messageOf(reason)
+  }
+}, { immediate: true })
 
 interface Vault extends Entity {
   name?: string
   tags?: string[] | null
   prefix?: string
   description?: string | null
-  config?: Record<string, string | null>
+  config?: Values
 }
 
 const fill = (vault: Vault) => {
   kind.value = vault.name ?? ''
-  option.value = (provider.value && vault.config?.[provider.value.field]) ?? ''
+  options.value = vault.config ?? {}
   prefix.value = vault.prefix ?? ''
   description.value = vault.description ?? ''
   tags.value = vault.tags?.join(', ') ?? ''
@@ -110,7 +103,7 @@ const save = async () => {
     @submit="save"
   >
     <EntityFormSection
-      description="Where the secrets are that fields refer to. Only data planes read them."
+      description="Where secrets are stored. Only data planes read them."
       title="Vault configuration"
     >
       <KSelect
@@ -118,24 +111,18 @@ const save = async () => {
         data-testid="provider-select"
         :disabled="!!vaultId"
         :items="items"
-        label="Kind of vault"
+        label="Backend"
       />
       <p class="about">
         {{ provider?.about }}
       </p>
-      <KInput
-        v-if="provider"
-        v-model="option"
-        autocomplete="off"
-        :data-testid="provider.testID"
-        :help="provider.help"
-        :label="provider.label"
-        :placeholder="provider.placeholder"
-        :readonly="saving"
+      <FormFields
+        v-model="options"
+        :fields="fields.filter((f) => applies(f, options))"
       />
     </EntityFormSection>
     <EntityFormSection
-      description="What references begin with: {vault://my-vault/name}."
+      description="The prefix identifies this vault in references, such as {vault://my-vault/name}."
       title="General information"
     >
       <KInput
@@ -161,7 +148,7 @@ const save = async () => {
         data-testid="vault-form-tags"
         help="e.g. tag1, tag2, tag3"
         label="Tags"
-        placeholder="Enter a list of tags separated by comma"
+        placeholder="Comma-separated tags"
         :readonly="saving"
       />
     </EntityFormSection>

@@ -1,0 +1,48 @@
+<script setup lang="ts">
+import { inject } from 'vue'
+import { usePolling } from '@/composables/usePolling'
+import { plural } from '@/format'
+import { impactMinutes, impactOf, selectedPlugin, type ImpactKind } from './impact'
+
+const props = defineProps<{ kind: ImpactKind, name: string }>()
+const key = props.kind === 'plugin' ? inject(selectedPlugin)?.value ?? props.name : props.name
+const subject = props.kind === 'plugin' ? 'The routes in this plugin\'s scope' : `This ${props.kind}`
+const { data, error } = usePolling(() => impactOf(props.kind, key), 5000)
+</script>
+
+<template>
+  <KAlert
+    :appearance="error || data?.requests ? 'warning' : 'info'"
+    class="impact"
+    data-testid="delete-impact"
+  >
+    <template v-if="error">Recent traffic is unavailable: {{ error }}</template>
+    <template v-else-if="!data">Checking recent traffic…</template>
+    <template v-else>
+      {{ subject }} received <b>{{ plural(data.requests, 'request') }}</b> in the last {{ impactMinutes }} minutes.
+      <ul
+        v-if="data.routes.length"
+        aria-label="Busiest routes"
+      >
+        <li
+          v-for="(r, i) in data.routes"
+          :key="i"
+        >
+          {{ r.id ? `Route ${r.name ?? r.id}` : 'Other routes' }}{{ r.service ? `, service ${r.service.name ?? r.service.id}` : '' }}: {{ plural(r.requests, 'request') }}
+        </li>
+      </ul>
+    </template>
+  </KAlert>
+</template>
+
+<style scoped>
+.impact {
+  margin-top: 16px;
+  overflow-wrap: anywhere;
+}
+
+ul {
+  margin: 8px 0 0;
+  padding-left: 20px;
+}
+</style>

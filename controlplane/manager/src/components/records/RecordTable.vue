@@ -1,0 +1,211 @@
+<script setup lang="ts">
+// A paged Admin API collection with create, edit and delete dialogs, for kinds that Kong's packages do not cover.
+import { onMounted, ref, shallowRef } from 'vue'
+import { adminAPI, messageOf, type Page } from '@/api/client'
+import { may, type Area } from '@/api/rights'
+import { changedValues, type Values } from '@/api/schemas'
+import PlainTable from '@/components/PlainTable.vue'
+import { useNotify } from '@/composables/useNotify'
+import FormFields from './FormFields.vue'
+import { defaultsOf, type FormField } from './records'
+
+const props = defineProps<{
+  /** Singular, as within a sentence. */
+  noun: string
+  path: string
+  global?: boolean
+  area: Area
+  /** Form fields, and columns unless secret. The first one names a row, and is rendered by the default slot. */
+  fields: FormField[]
+  deleteWarning: string
+  readonly?: boolean
+  /** Whether a row cannot be edited or deleted. */
+  locked?: (row: Values) => boolean
+  /** The path of a row below the collection. Defaults to its id. */
+  keyOf?: (row: Values) => string
+  /** Convert between the Admin API's records and form values. */
+  decode?: (record: Values) => Values
+  encode?: (values: Values) => Values
+}>()
+const emit = defineEmits<{ changed: [] }>()
+const { done } = useNotify()
+
+const request = { global: props.global }
+const columns = props.fields.filter((f) => !f.encrypted)
+const rows = shallowRef<Values[]>()
+const next = ref<string | null>()
+const error = ref('')
+
+async function load(offset?: string) {
+  try {
+    const page = await adminAPI.get<Page<Values>>(props.path, { ...request, params: { offset } })
+    rows.value = [...offset ? rows.value ?? [] : [], ...page.data.map((record) => props.decode?.(record) ?? record)]
+    next.value = page.offset
+    error.value = ''
+  } catch (failure) {
+    error.value = messageOf(failure)
+  }
+}
+onMounted(() => load())
+
+const nameOf = (row: Values) => String(row[columns[0]!.name])
+const pathOf = (row: Values) => `${props.path}/${props.keyOf?.(row) ?? row.id}`
+const show = (value: unknown) => typeof value === 'boolean' ? (value ? 'Yes' : 'No') : [value].flat().join(', ') || '–'
+
+type Write = 'create' | 'update' | 'delete'
+const verbs = { create: 'New', update: 'Edit', delete: 'Delete' }
+const allows = (action: Write, row?: Values) => !props.readonly && may(props.area, action) && !(row && props.locked?.(row))
+
+const dialog = ref<{ action: Write, row: Values, values: Values, error?: string, busy?: boolean }>()
+function open(action: Write, row: Values = {}) {
+  dialog.value = { action, row, values: action === 'create' ? defaultsOf(props.fields) : { ...row } }
+}
+
+async function submit() {
+  const d = dialog.value
+  if (!d || d.busy) {
+    return
+  }
+  d.busy = true
+  try {
+    const encode = props.encode ?? ((values: Values) => values)
+    const body = changedValues(encode(d.row), encode(d.values))
+    await {
+      create: () => adminAPI.post(props.path, body, request),
+      update: () => adminAPI.patch(pathOf(d.row), body, request),
+      delete: () => adminAPI.delete(pathOf(d.row), request),
+    }[d.action]()
+    done(`The ${props.noun} "${nameOf(d.values)}" was ${d.action}d.`)
+    dialog.value = undefined
+    emit('changed')
+    await load()
+  } catch (failure) {
+    d.error = messageOf(failure)
+    d.busy = false
+  }
+}
+</script>
+
+<template>
+  <KAlert
+    v-if="error"
+    appearance="danger"
+    :message="error"
+  />
+  <KSkeleton
+    v-else-if="!rows"
+    type="table"
+  />
+  <template v-if="rows">
+    <p v-if="allows('create')">
+      <KButton
+        data-testid="record-create"
+        @click="open('create')"
+      >
+        New {{ noun }}
+      </KButton>
+    </p>
+    <PlainTable :caption="`List of ${noun}s`">
+      <template #head>
+        <tr>
+          <th
+            v-for="f in columns"
+            :key="f.name"
+            scope="col"
+          >
+            {{ f.label }}
+          </th>
+          <th scope="col"><span class="sluice-hidden">Edit or delete</span></th>
+        </tr>
+      </template>
+      <tr
+        v-for="row in rows"
+        :key="pathOf(row)"
+        :data-testid="`record-${nameOf(row)}`"
+      >
+        <th scope="row"><slot :row="row">{{ nameOf(row) }}</slot></th>
+        <td
+          v-for="f in columns.slice(1)"
+          :key="f.name"
+        >
+          {{ show(row[f.name]) }}
+        </td>
+        <td>
+          <div class="actions">
+            <KButton
+              v-for="action in (['update', 'delete'] as const).filter((a) => allows(a, row))"
+              :key="action"
+              appearance="secondary"
+              :aria-label="`${verbs[action]} ${nameOf(row)}`"
+              size="small"
+              @click="open(action, row)"
+            >
+              {{ verbs[action] }}
+            </KButton>
+          </div>
+        </td>
+      </tr>
+      <tr v-if="!rows.length">
+        <td
+          class="none"
+          :colspan="columns.length + 1"
+        >
+          No {{ noun }}s yet.
+        </td>
+      </tr>
+    </PlainTable>
+    <p v-if="next">
+      <KButton
+        appearance="secondary"
+        @click="load(next)"
+      >
+        Load more
+      </KButton>
+    </p>
+  </template>
+  <KModal
+    :action-button-appearance="dialog?.action === 'delete' ? 'danger' : 'primary'"
+    :action-button-disabled="dialog?.busy"
+    :action-button-text="dialog?.action === 'delete' ? 'Delete' : 'Save'"
+    input-autofocus
+    :title="`${verbs[dialog?.action ?? 'create']} ${noun}`"
+    :visible="!!dialog"
+    @cancel="dialog = undefined"
+    @proceed="submit"
+  >
+    <form
+      v-if="dialog"
+      @submit.prevent="submit"
+    >
+      <p v-if="dialog.action === 'delete'">Delete <b>{{ nameOf(dialog.row) }}</b>? {{ deleteWarning }}</p>
+      <FormFields
+        v-else
+        v-model="dialog.values"
+        :editing="dialog.action === 'update'"
+        :fields="fields"
+      />
+      <KAlert
+        v-if="dialog.error"
+        appearance="danger"
+        :message="dialog.error"
+      />
+      <button
+        hidden
+        type="submit"
+      />
+    </form>
+  </KModal>
+</template>
+
+<style scoped>
+.actions {
+  display: flex;
+  gap: 8px;
+  justify-content: flex-end;
+}
+
+form {
+  display: grid;
+  gap: 16px;
+}
+</style>

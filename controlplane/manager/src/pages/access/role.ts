@@ -1,0 +1,1 @@
+export interface Role { id: string, name: string, comment: string | null, builtin: boolean }
