@@ -188,6 +188,7 @@ describe('pages of our own', () => {
       const changes = t.page.getByTestId('changes')
       await changes.getByText('0 new, 1 changed, 0 removed.').waitFor()
       await changes.getByText('/other').waitFor()
+      await changes.getByTestId('change-impact').getByText('0 requests').waitFor()
       await shot(t.page, 'own-import-changes')
       assert.equal((await admin('GET', path)).path, '/status', 'a preview changes nothing')
       await t.page.getByTestId('import-apply').click()

@@ -8,6 +8,8 @@ import { chromium } from 'playwright-core'
 export const managerURL = (process.env.MANAGER_URL ?? 'http://127.0.0.1:8002').replace(/\/$/, '')
 export const adminURL = (process.env.ADMIN_URL ?? 'http://127.0.0.1:8001').replace(/\/$/, '')
 const shots = process.env.MANAGER_SHOTS
+// Milliseconds to wait for a condition. Raise it on a slow machine.
+const timeout = Number(process.env.MANAGER_TIMEOUT ?? 15_000)
 
 const axePath = createRequire(import.meta.url).resolve('axe-core/axe.min.js')
 
@@ -99,7 +101,7 @@ export async function tab(options = {}) {
     document.addEventListener('securitypolicyviolation', (e) => window.__refused.push(`${e.violatedDirective} ${e.blockedURI} ${e.sourceFile}`))
   }, [workspace, token])
   const page = await context.newPage()
-  page.setDefaultTimeout(15_000)
+  page.setDefaultTimeout(timeout)
   const wrong = []
   const statuses = []
   const allowed = new Set([new URL(base).origin, new URL(api).origin])
@@ -150,9 +152,9 @@ export async function tab(options = {}) {
  */
 export async function settled(page) {
   await page.waitForLoadState('networkidle')
-  const end = Date.now() + 15_000
+  const end = Date.now() + timeout
   for (;;) {
-    await page.waitForFunction(() => !document.querySelector('#content [class*="skeleton"]'), undefined, { timeout: 15_000 })
+    await page.waitForFunction(() => !document.querySelector('#content [class*="skeleton"]'), undefined, { timeout })
     const { open, last, loader } = traffic.get(page)
     const waiting = [...open.values()].filter((request) => request.loaderId === loader)
     if (!waiting.length && Date.now() - last > 150) break
