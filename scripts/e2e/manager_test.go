@@ -46,12 +46,13 @@ func TestManager(t *testing.T) {
 	prefixed := process.FreeAddress()
 	other := newCluster(t, 0, "--admin_gui_listen", prefixed, "--admin_gui_path", "/ui", "--router_flavor", "expressions")
 
-	// A third one asks for tokens.
+	// A third one requires tokens and has a custom Lua plugin.
 	locked, lockedAPI := process.FreeAddress(), process.FreeAddress()
 	third := &cluster{t: t, prefix: filepath.Join(t.TempDir(), "cp"), stream: process.FreeAddress()}
 	third.control = &program{t: t, name: "sluice-controlplane", args: []string{
 		"--prefix", third.prefix, "--admin_listen", lockedAPI, "--admin_gui_listen", locked, "--cluster_listen", third.stream,
 		"--status_listen", "off", "--enforce_rbac", "on",
+		"--plugins", "bundled,greeter", "--lua_package_path", filepath.Join(root, "controlplane", "manager", "tests", "lua", "?.lua"),
 	}}
 	third.control.start()
 	eventually(t, soon, func() error { return (&client{t: t, base: "http://" + lockedAPI}).try("GET", "/", nil).is(401) }, third.control)
@@ -60,11 +61,16 @@ func TestManager(t *testing.T) {
 	crowded := process.FreeAddress()
 	fourth := newCluster(t, 0, "--admin_gui_listen", crowded)
 
+	// Rollouts need two data planes and no other traffic.
+	staged := process.FreeAddress()
+	fifth := newCluster(t, 2, "--admin_gui_listen", staged)
+
 	token := third.run("admin-token", "create", "walker", "role=admin")
 	if err := try(10*time.Minute, []string{
 		"LOCKED_URL=http://" + locked, "LOCKED_ADMIN_URL=http://" + lockedAPI, "LOCKED_TOKEN=" + token,
 		"MANAGER_URL=http://" + manager, "ADMIN_URL=" + c.base, "PROXY_URL=" + c.nodes[0].base, "PREFIXED_URL=http://" + prefixed + "/ui", "PREFIXED_ADMIN_URL=" + other.base,
 		"MANY_URL=http://" + crowded, "MANY_ADMIN_URL=" + fourth.base,
+		"ROLLOUT_URL=http://" + staged, "ROLLOUT_ADMIN_URL=" + fifth.base, "ROLLOUT_PROXY_URLS=" + fifth.nodes[0].base + "," + fifth.nodes[1].base,
 	}, filepath.Join(root, "controlplane", "manager"), "npm", "test", "--silent"); err != nil {
 		t.Fatal(err)
 	}

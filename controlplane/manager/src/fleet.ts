@@ -1,5 +1,5 @@
 // The pages that only Sluice has: their routes and their items in the navigation, one entry each.
-import { DeviceHubIcon, HistoryIcon, KeyIcon, OrganizationIcon, ProfileIcon, RegexIcon, SecurityIcon, SwapIcon, VitalsIcon } from '@kong/icons'
+import { DeployIcon, DeviceHubIcon, HistoryIcon, KeyIcon, OrganizationIcon, ProfileIcon, RegexIcon, SecurityIcon, SwapIcon, VitalsIcon } from '@kong/icons'
 import type { Component } from 'vue'
 import type { Area } from '@/api/rights'
 import type { RouteRecordRaw } from 'vue-router'
@@ -24,6 +24,10 @@ export const fleetPages: FleetPage[] = [
   { name: 'data-planes', title: 'Data Planes', icon: DeviceHubIcon, component: () => import('@/pages/data-planes/DataPlanes.vue'), area: 'operations' },
   { name: 'health', title: 'Health', icon: VitalsIcon, component: () => import('@/pages/health/Health.vue') },
   { name: 'history', title: 'History', icon: HistoryIcon, component: () => import('@/pages/history/History.vue') },
+  {
+    name: 'rollouts', title: 'Rollouts', icon: DeployIcon,
+    component: () => import('@/pages/rollouts/Rollouts.vue'), detail: () => import('@/pages/rollouts/RolloutDetail.vue'),
+  },
   { name: 'explain', title: 'Explain', icon: RegexIcon, component: () => import('@/pages/explain/Explain.vue') },
   { name: 'import-export', title: 'Import and Export', icon: SwapIcon, component: () => import('@/pages/import-export/ImportExport.vue'), area: 'configuration' },
   { name: 'workspaces', title: 'Workspaces', icon: OrganizationIcon, component: () => import('@/pages/access/Workspaces.vue'), area: 'workspaces', group: access },

@@ -78,7 +78,7 @@ describe('plugins', () => {
   for (const plugin of plugins) {
     test(plugin, async () => {
       const { page } = t
-      const filler = createFiller(page, await admin('GET', `/schemas/plugins/${plugin}`))
+      const filler = createFiller(page, await admin('GET', `/schemas/plugins/${plugin}?extra=true`))
       await t.go(`/plugins/${plugin}/create`)
       const save = page.getByTestId('plugin-create-form-submit')
       await save.waitFor()

@@ -1,0 +1,151 @@
+<script setup lang="ts">
+import { computed, ref, watch } from 'vue'
+import { useRoute } from 'vue-router'
+import { adminAPI, messageOf } from '@/api/client'
+import { may, seesAll } from '@/api/rights'
+import ChangeList from '@/components/changes/ChangeList.vue'
+import PageHeader from '@/components/PageHeader.vue'
+import { useNotify } from '@/composables/useNotify'
+import { usePolling } from '@/composables/usePolling'
+import { moment, relative } from '@/format'
+import EvidenceTable from './EvidenceTable.vue'
+import { states, type Rollout, type Stage } from './rollouts'
+
+const id = String(useRoute().params.id)
+const global = seesAll('configuration')
+const path = `rollouts/${encodeURIComponent(id)}`
+const { data: rollout, error, refresh } = usePolling(() => adminAPI.get<Rollout>(path, { global }), 1000)
+const { failed } = useNotify()
+
+const active = computed(() => rollout.value?.state === 'running' || rollout.value?.state === 'paused')
+const target = (s: Stage) => s.labels ? Object.entries(s.labels).map(([k, v]) => `${k}=${v}`).join(', ') : `${s.percent}% of nodes`
+function progress(r: Rollout, stage: number): string {
+  if (stage === r.stage) {
+    return active.value ? `started ${relative(r.stage_started_at)}` : states[r.state].text
+  }
+  return stage < r.stage ? 'completed' : active.value ? 'pending' : 'skipped'
+}
+
+const confirming = ref<'promote' | 'abort'>()
+// A confirmation is for the stage that was on screen.
+watch([() => rollout.value?.stage, active], () => { confirming.value = undefined })
+const prompt = computed(() => {
+  const next = rollout.value?.stages[rollout.value.stage + 1]
+  return confirming.value === 'abort'
+    ? { verb: 'Abort', message: 'The staged nodes roll back to the stable configuration.' }
+    : { verb: 'Promote', message: `Applies the change to ${next ? target(next) : 'all nodes'} now, without waiting for the health gates.` }
+})
+
+const busy = ref(false)
+async function send(action: string) {
+  confirming.value = undefined
+  busy.value = true
+  await adminAPI.post(`${path}/${action}`, undefined, { global }).catch((failure) => failed(messageOf(failure)))
+  await refresh()
+  busy.value = false
+}
+</script>
+
+<template>
+  <PageHeader :title="`Rollout ${id.slice(0, 8)}`">
+    <template v-if="active && may(global ? 'configuration' : 'entities', 'create')">
+      <KButton
+        appearance="secondary"
+        :disabled="busy"
+        @click="send(rollout?.state === 'paused' ? 'resume' : 'pause')"
+      >
+        {{ rollout?.state === 'paused' ? 'Resume' : 'Pause' }}
+      </KButton>
+      <KButton
+        :disabled="busy"
+        @click="confirming = 'promote'"
+      >
+        Promote
+      </KButton>
+      <KButton
+        appearance="danger"
+        :disabled="busy"
+        @click="confirming = 'abort'"
+      >
+        Abort
+      </KButton>
+    </template>
+  </PageHeader>
+  <KAlert
+    v-if="error"
+    appearance="danger"
+    :message="error"
+  />
+  <KSkeleton
+    v-else-if="!rollout"
+    type="table"
+  />
+  <template v-if="rollout">
+    <dl class="sluice-facts">
+      <dt>State</dt>
+      <dd
+        aria-live="polite"
+        data-testid="rollout-state"
+      >
+        <KBadge :appearance="states[rollout.state].tone">{{ states[rollout.state].text }}</KBadge> {{ rollout.reason }}
+      </dd>
+      <dt>Started</dt>
+      <dd>{{ moment(rollout.created_at) }}{{ rollout.created_by ? ` by ${rollout.created_by}` : '' }}</dd>
+      <dt>Staged nodes</dt>
+      <dd>{{ rollout.nodes?.map((n) => `${n.hostname} (${n.id.slice(0, 8)})`).join(', ') || 'none' }}</dd>
+    </dl>
+    <h2 class="sluice-heading">Stages</h2>
+    <ol class="stages">
+      <li
+        v-for="(stage, i) in rollout.stages"
+        :key="i"
+        :aria-current="active && i === rollout.stage ? 'step' : undefined"
+        class="sluice-panel"
+      >
+        <b>Stage {{ i + 1 }}: {{ target(stage) }}</b><br>
+        Bake time {{ stage.bake_seconds }} s, {{ progress(rollout, i) }}
+      </li>
+    </ol>
+    <h2 class="sluice-heading">Evidence</h2>
+    <EvidenceTable :evidence="rollout.evidence" />
+    <h2 class="sluice-heading">Changes</h2>
+    <ChangeList
+      :entities="rollout.entities ?? []"
+      :total="rollout.changes"
+    />
+    <h2 class="sluice-heading">Events</h2>
+    <dl class="sluice-facts">
+      <template
+        v-for="(event, i) in rollout.events"
+        :key="i"
+      >
+        <dt>{{ moment(event.at) }}</dt>
+        <dd><b>{{ event.action }}</b>{{ event.actor ? ` by ${event.actor}` : '' }}{{ event.message ? `: ${event.message}` : '' }}</dd>
+      </template>
+    </dl>
+  </template>
+  <KPrompt
+    :action-button-appearance="confirming === 'abort' ? 'danger' : 'primary'"
+    :action-button-text="prompt.verb"
+    :message="prompt.message"
+    :title="`${prompt.verb} this rollout?`"
+    :visible="!!confirming"
+    @cancel="confirming = undefined"
+    @proceed="confirming && send(confirming)"
+  />
+</template>
+
+<style scoped>
+.stages {
+  display: grid;
+  gap: 12px;
+  grid-template-columns: repeat(auto-fit, minmax(220px, 1fr));
+  list-style: none;
+  margin: 0;
+  padding: 0;
+}
+
+.stages [aria-current] {
+  border-color: var(--kui-color-border-primary);
+}
+</style>

@@ -1,0 +1,9 @@
+return {
+  name = "greeter",
+  fields = {
+    { config = { type = "record", fields = {
+      { greeting = { type = "string", required = true } },
+      { times = { type = "integer", required = true, default = 1 } },
+    } } },
+  },
+}
