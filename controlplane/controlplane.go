@@ -29,7 +29,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
-	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rpc"
 	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
@@ -360,7 +359,7 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 		group.Add(lifecycle.HTTP("admin listener", server, l))
 	}
 	if c.localOn != nil {
-		server := &http.Server{Handler: ops.Handler(c.admin.Local(), c.store, c.kinds, c.log), ReadHeaderTimeout: headTimeout}
+		server := &http.Server{Handler: c.localHandler(), ReadHeaderTimeout: headTimeout}
 		server.RegisterOnShutdown(c.hub.StopWaiting)
 		server.RegisterOnShutdown(c.admin.StopLoads)
 		group.Add(lifecycle.HTTP("local socket", server, c.localOn))

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-gateway/sluice/controlplane"
+	"github.com/sluice-gateway/sluice/controlplane/internal/migrate"
 	"github.com/sluice-gateway/sluice/shared/command"
 	"github.com/sluice-gateway/sluice/shared/lifecycle"
 	"github.com/sluice-gateway/sluice/shared/logging"
@@ -51,7 +52,7 @@ func Run(o Options) int {
 	if _, ok := errors.AsType[*usageError](err); ok {
 		return exitUsage
 	}
-	if errors.Is(err, controlplane.ErrWrong) {
+	if errors.Is(err, controlplane.ErrWrong) || errors.Is(err, migrate.ErrBlocked) {
 		return exitFound
 	}
 	return exitFailed

@@ -55,7 +55,7 @@ func (e *usageError) Error() string { return e.message }
 const (
 	exitFailed = 1
 	exitUsage  = 2
-	exitFound  = 3 // verify has found something wrong
+	exitFound  = 3 // verify or migrate found problems
 )
 
 // find returns the command that words begin with, and the rest of them.
@@ -192,7 +192,7 @@ func flagNames() []string {
 		}
 		set := flag.NewFlagSet("", flag.ContinueOnError)
 		commands[i].flags(set)
-		set.VisitAll(func(f *flag.Flag) { names = append(names, f.Name) })
+		set.VisitAll(func(f *flag.Flag) { names = append(names, strings.ReplaceAll(f.Name, "-", "_")) })
 	}
 	return names
 }

@@ -93,6 +93,7 @@ not; without a store one is made. With database = off the file of declarative_co
 			return controlplane.Import(ctx, c.plane(), c.args[0], c.out)
 		},
 	},
+	migrateCommand,
 	{
 		words: "migrations", args: []string{"WORDS..."}, about: "do nothing; accepted for scripts written for Kong",
 		run: func(_ context.Context, c *call) error { return command.Migrations(c.args, c.out) },

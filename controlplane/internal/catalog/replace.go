@@ -38,6 +38,8 @@ type Declaration struct {
 	Stored bool
 	// Merge leaves as it is what is not declared. References may lead to it.
 	Merge bool
+	// AllFailures lifts the limits on how many refused entities a ReplaceError lists.
+	AllFailures bool
 }
 
 func (d *Declaration) op() schema.Op {
@@ -174,7 +176,7 @@ func (c *Catalog) declarable(entities Declared) error {
 
 // replaceAll calls changed for what differs from before.
 func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaration, changed func(kind, id string, before, after []byte) error) error {
-	r := &replacing{c: c, tx: tx, op: d.op(), merges: d.Merge, names: map[string]*names{}, added: map[string]bool{}, listed: map[string]bool{}, repeats: map[nameHash]int{}, partials: map[string]*pending{}}
+	r := &replacing{c: c, tx: tx, op: d.op(), merges: d.Merge, allFailures: d.AllFailures, names: map[string]*names{}, added: map[string]bool{}, listed: map[string]bool{}, repeats: map[nameHash]int{}, partials: map[string]*pending{}}
 	var kinds []string
 	for _, k := range c.kinds {
 		if k.local {
@@ -222,6 +224,8 @@ type replacing struct {
 	op schema.Op
 	// merges tells that what is not declared stays.
 	merges bool
+	// allFailures is Declaration.AllFailures.
+	allFailures bool
 	// names of the declared entities by kind.
 	names    map[string]*names
 	failures []Failure

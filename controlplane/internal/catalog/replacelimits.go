@@ -18,7 +18,7 @@ const (
 
 // fail records a refused entity, unless enough are listed.
 func (r *replacing) fail(k *kind, i int, in schema.Object, err error) {
-	if len(r.failures) == schema.MaxErrors || r.failedText > maxFailedText {
+	if !r.allFailures && (len(r.failures) == schema.MaxErrors || r.failedText > maxFailedText) {
 		r.truncated = true
 		return
 	}

@@ -42,6 +42,8 @@ type Service struct {
 	kinds []*entity.Def // that a document may have
 	names map[string]*entity.Def
 	codec *spool.Codec
+	// keep is Migration.Keep; nil outside a migration.
+	keep func(kind string, entity schema.Object) bool
 }
 
 // New makes a service.
@@ -140,7 +142,7 @@ func (s *Service) take(ctx context.Context, workspace string, document io.Reader
 	if err != nil {
 		return nil, fmt.Errorf("read document: %w", err)
 	}
-	says := catalog.Declaration{Workspace: f.workspace(top, workspace), Entities: f, Stored: top["_transform"] == false, Merge: merge}
+	says := catalog.Declaration{Workspace: f.workspace(top, workspace), Entities: f, Stored: top["_transform"] == false, Merge: merge, AllFailures: s.keep != nil}
 	if f.faults > schema.MaxErrors {
 		return nil, f.explain(nil, flatten)
 	}

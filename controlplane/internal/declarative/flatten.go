@@ -217,6 +217,9 @@ func (f *flat) charge(own schema.Object, at *spot) error {
 
 // add adds an entity that has no children any more.
 func (f *flat) add(def *entity.Def, own schema.Object, added string, at *spot) {
+	if f.s.keep != nil && !f.s.keep(def.Kind(), own) {
+		return
+	}
 	body, err := schema.EncodeJSON(own)
 	if err != nil {
 		f.put(at.place(), err.Error())

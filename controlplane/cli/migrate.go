@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"net/http"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/sluice-gateway/sluice/controlplane"
+)
+
+var migrateCommand = verb{
+	words: "migrate", about: "check and copy a configuration from Kong",
+	help: `Example: migrate --from http://kong:8001 --dry-run
+
+Reports the plugins, fields, settings and Lua modules that would not carry over. With errors, nothing
+is copied and the exit code is 3. Otherwise all entities are merged into the configuration in one
+revision. Kong is only read. The control plane may be running or stopped.`,
+	flags: func(f *flag.FlagSet) {
+		f.String("from", "", "`SOURCE`: the URL of Kong's Admin API, a declarative file, or - for standard input")
+		f.Bool("dry-run", false, "report only")
+		f.String("output", "", "write the configuration to a new `FILE` instead of copying it")
+		f.Var(new(repeated), "skip-plugins", "comma-separated `NAMES` of plugins to leave out")
+		f.String("workspace", "", "`NAME` of the workspace to read (default: default)")
+		f.Var(new(repeated), "header", "request header for Kong, as `NAME:VALUE`; repeatable")
+		f.String("ca-cert", "", "PEM `FILE` that verifies Kong's certificate")
+	},
+	run: runMigrate,
+}
+
+// repeated is a flag that may be given several times. Its text has one line per value.
+type repeated []string
+
+func (r *repeated) String() string { return strings.Join(*r, "\n") }
+
+func (r *repeated) Set(text string) error {
+	*r = append(*r, text)
+	return nil
+}
+
+func runMigrate(ctx context.Context, c *call) error {
+	m := controlplane.Migration{
+		From: c.text("from"), Header: http.Header{}, CACert: c.text("ca-cert"), Workspace: c.text("workspace"),
+		SkipPlugins: strings.Fields(strings.ReplaceAll(c.text("skip-plugins"), ",", " ")),
+		DryRun:      c.is("dry-run") || c.text("output") != "", Output: c.text("output"), Report: c.out, Progress: c.errs,
+	}
+	for line := range strings.Lines(c.text("header")) {
+		name, value, ok := strings.Cut(line, ":")
+		if !ok {
+			return &usageError{"migrate: --header: expected NAME:VALUE"}
+		}
+		m.Header.Add(name, strings.TrimSpace(value))
+	}
+	switch {
+	case m.From == "":
+		return &usageError{"migrate: --from is required: the URL of Kong's Admin API, or a declarative file"}
+	case !m.IsURL() && (m.Workspace != "" || m.CACert != "" || len(m.Header) > 0):
+		return &usageError{"migrate: --workspace, --header and --ca-cert require a URL in --from"}
+	case m.Output != "" && len(m.SkipPlugins) > 0:
+		return &usageError{"migrate: --output writes the configuration unchanged and cannot be used with --skip-plugins"}
+	}
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(ctx, stop) // a second signal ends a blocked read
+	if err := controlplane.Migrate(ctx, c.plane(), m); err != nil {
+		return fmt.Errorf("migrate: %w", err)
+	}
+	return nil
+}

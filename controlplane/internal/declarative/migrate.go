@@ -1,0 +1,39 @@
+package declarative
+
+import (
+	"context"
+	"io"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Migration says how Migrate treats a document.
+type Migration struct {
+	// DryRun validates without writing.
+	DryRun bool
+	// Keep sees every entity, without its children; false leaves it out.
+	Keep func(kind string, entity schema.Object) bool
+}
+
+// Migrate is Merge for a trusted caller that needs a complete report: its *Error lists every
+// refused entity, however many there are. A dry run also works without a database.
+func (s *Service) Migrate(ctx context.Context, document io.Reader, m Migration) (out catalog.Outcome, err error) {
+	if s.o.Whole && !m.DryRun {
+		return out, ErrWhole
+	}
+	filtered := *s
+	filtered.keep = m.Keep
+	_, err = filtered.take(ctx, "", document, !s.o.Whole, false, func(d catalog.Declaration) (err error) {
+		if !m.DryRun {
+			out, err = s.o.Catalog.Declare(ctx, d)
+			return err
+		}
+		preview, err := s.o.Catalog.Preview(ctx, d)
+		if err == nil {
+			out.Tally = preview.Tally
+		}
+		return err
+	})
+	return out, err
+}

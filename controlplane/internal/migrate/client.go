@@ -1,0 +1,138 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"time"
+)
+
+const (
+	requestTimeout = time.Minute
+	// maxResponse bounds one response of Kong, in bytes.
+	maxResponse = 256 << 20
+)
+
+var errNotFound = errors.New("404 Not Found")
+
+// object is an entity with its values untouched, so that large numbers keep their digits.
+type object map[string]json.RawMessage
+
+func (o object) text(field string) (text string) {
+	_ = json.Unmarshal(o[field], &text) // anything else counts as unset
+	return text
+}
+
+// client reads Kong's Admin API. It sends only GET requests, and only to the given host.
+type client struct {
+	http   *http.Client
+	base   *url.URL
+	header http.Header
+}
+
+func newClient(o Options) (*client, error) {
+	base, err := url.Parse(o.From)
+	if err != nil || base.Host == "" || base.Scheme != "http" && base.Scheme != "https" {
+		return nil, errors.New("--from: expected a URL such as http://kong:8001")
+	}
+	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	if o.CACert != "" {
+		text, err := os.ReadFile(o.CACert)
+		if err != nil {
+			return nil, fmt.Errorf("--ca-cert: %w", err)
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(text) {
+			return nil, fmt.Errorf("--ca-cert: no certificate in %s", o.CACert)
+		}
+	}
+	return &client{base: base, header: o.Header, http: &http.Client{
+		Timeout:   requestTimeout,
+		Transport: &http.Transport{TLSClientConfig: config, Proxy: http.ProxyFromEnvironment},
+		// A redirect would take the admin token to another host.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}, nil
+}
+
+func (c *client) get(ctx context.Context, path string, query url.Values, into any) error {
+	address := c.base.JoinPath(path)
+	address.RawQuery = query.Encode()
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address.String(), nil)
+	if err != nil {
+		return err
+	}
+	maps.Copy(r.Header, c.header)
+	r.Host = c.header.Get("Host")
+	response, err := c.http.Do(r)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = response.Body.Close() }()
+	switch code := response.StatusCode; code {
+	case http.StatusOK:
+		if err = json.NewDecoder(http.MaxBytesReader(nil, response.Body, maxResponse)).Decode(into); err == nil {
+			return nil
+		}
+		err = fmt.Errorf("not a response of Kong's Admin API: %w", err)
+	case http.StatusNotFound:
+		err = errNotFound
+	case http.StatusUnauthorized, http.StatusForbidden:
+		err = fmt.Errorf("%d %s; pass credentials with --header 'Kong-Admin-Token: ...'", code, http.StatusText(code))
+	default:
+		err = fmt.Errorf("%d %s", code, http.StatusText(code))
+	}
+	return fmt.Errorf("GET %s: %w", address.Redacted(), err)
+}
+
+// objects is a JSON array. Kong encodes some empty ones as {}.
+type objects []object
+
+func (l *objects) UnmarshalJSON(b []byte) error {
+	if string(b) == "{}" {
+		*l = objects{}
+		return nil
+	}
+	return json.Unmarshal(b, (*[]object)(l))
+}
+
+// list visits every entity of a collection. found is false if Kong lacks the collection.
+func (c *client) list(ctx context.Context, path string, visit func(object) error) (found bool, err error) {
+	query, seen := url.Values{"size": {"1000"}}, map[string]bool{}
+	for {
+		var page struct {
+			Data         objects
+			Offset, Next string
+		}
+		if err := c.get(ctx, path, query, &page); errors.Is(err, errNotFound) && len(seen) == 0 {
+			return false, nil
+		} else if err != nil {
+			return true, err
+		}
+		if page.Data == nil {
+			return true, fmt.Errorf("GET %s: the response has no data array", path)
+		}
+		for _, o := range page.Data {
+			if err := visit(o); err != nil {
+				return true, err
+			}
+		}
+		if page.Offset == "" && page.Next == "" {
+			return true, nil
+		}
+		if next, err := url.Parse(page.Next); err == nil {
+			page.Offset = cmp.Or(page.Offset, next.Query().Get("offset"))
+		}
+		if page.Offset == "" || seen[page.Offset] {
+			return true, fmt.Errorf("GET %s: pagination does not advance", path)
+		}
+		seen[page.Offset] = true
+		query.Set("offset", page.Offset)
+	}
+}

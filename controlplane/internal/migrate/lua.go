@@ -1,0 +1,102 @@
+package migrate
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/luaplugin"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+const sandboxRequires = "untrusted_lua_sandbox_requires"
+
+// luaUsage collects the custom plugins of a configuration and the modules that its functions require.
+type luaUsage struct {
+	plugins map[string]bool
+	// modules maps each module to what requires it.
+	modules map[string]string
+}
+
+func newLuaUsage(allowed string) *luaUsage {
+	u := &luaUsage{plugins: map[string]bool{}, modules: map[string]string{}}
+	for module := range strings.SplitSeq(allowed, ",") {
+		if module = strings.TrimSpace(module); module != "" {
+			u.modules[module] = sandboxRequires
+		}
+	}
+	return u
+}
+
+func (u *luaUsage) add(plugin string, config any) {
+	if plugins.Bundled().ByName(plugin) == nil {
+		u.plugins[plugin] = true
+	}
+	fields, _ := config.(schema.Object)
+	custom, _ := fields["custom_fields_by_lua"].(schema.Object)
+	chunks := slices.Collect(maps.Values(custom))
+	if plugin == "pre-function" || plugin == "post-function" || plugin == "exit-transformer" {
+		for _, phase := range fields {
+			list, _ := phase.([]any)
+			chunks = append(chunks, list...)
+		}
+	}
+	for _, chunk := range chunks {
+		code, _ := chunk.(string)
+		required, _ := lua.SourceDependencies(plugin, code) // validation reports syntax errors
+		for _, d := range required {
+			u.modules[d.Module] = fmt.Sprintf("plugin %q", plugin)
+		}
+	}
+}
+
+// check adds the modules that cannot run to the report.
+func (u *luaUsage) check(t *Target, out *result) error {
+	s, err := t.Settings.With("untrusted_lua", "sandbox")
+	if err != nil {
+		return err
+	}
+	modules := slices.Concat(slices.Sorted(maps.Keys(u.modules)), s.List(sandboxRequires))
+	if s, err = s.With(sandboxRequires, strings.Join(modules, ",")); err != nil {
+		return err
+	}
+	for _, p := range luaplugin.Inspect(s, slices.Sorted(maps.Keys(u.plugins))) {
+		line, blocks := p.Error(), p.Fatal && p.Plugin != ""
+		if user := u.modules[p.Module]; p.Plugin == "" && user != "" {
+			line, blocks = strings.Replace(line, sandboxRequires, user, 1), user != sandboxRequires
+		}
+		if _, loaded := t.Kinds.ByKind("plugins").Schema.Subschema(p.Plugin); loaded && blocks {
+			continue // compiled in, or run by a plugin server
+		}
+		if blocks {
+			out.Errors = append(out.Errors, line)
+		} else {
+			out.Warnings = append(out.Warnings, line)
+		}
+	}
+	return nil
+}
+
+// WithoutBrokenLua disables the Lua code that would stop a control plane from opening, so that
+// the report can list it together with all other problems.
+func WithoutBrokenLua(s *settings.Settings) (out *settings.Settings, err error) {
+	out, names := s, slices.Clone(s.List("plugins"))
+	for _, p := range luaplugin.Inspect(s, s.List("plugins")) {
+		switch {
+		case p.Fatal && p.Plugin == "":
+			out, err = out.With(sandboxRequires, "")
+		case p.Fatal && p.File != "":
+			names = slices.DeleteFunc(names, func(name string) bool { return name == p.Plugin })
+			out, err = out.With("plugins", cmp.Or(strings.Join(names, ","), "off"))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}

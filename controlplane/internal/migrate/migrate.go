@@ -1,0 +1,178 @@
+// Package migrate copies a Kong configuration, from its Admin API or a declarative file, into a
+// control plane. It first reports what would not carry over. It never drops a refused entity on
+// its own, because a route without its authentication plugin would be open.
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/local"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+// ErrBlocked means that the report lists errors and nothing was copied.
+var ErrBlocked = errors.New("nothing was copied; fix the errors above, or leave plugins out with --skip-plugins")
+
+// maxDocument bounds the configuration, which is held in memory, in bytes.
+const maxDocument = 1 << 30
+
+var errTooLarge = errors.New("the configuration is larger than 1 GiB")
+
+// Options of a migration.
+type Options struct {
+	// From is the URL of Kong's Admin API, a declarative file, or "-" for standard input.
+	From string
+	// Header is sent with every request to Kong.
+	Header http.Header
+	// CACert is a PEM file that verifies Kong's certificate; "" means the system CAs.
+	CACert string
+	// Workspace to read from Kong; "" means the default one.
+	Workspace string
+	// SkipPlugins names plugins whose entities are left out.
+	SkipPlugins []string
+	// DryRun stops after the report.
+	DryRun bool
+	// Output, if set, is a new file that receives the configuration as it was read.
+	Output string
+	// Report and Progress are required.
+	Report, Progress io.Writer
+}
+
+// IsURL reports whether the source is an Admin API.
+func (o *Options) IsURL() bool { return strings.Contains(o.From, "://") }
+
+// source is what was read from Kong.
+type source struct {
+	document []byte
+	warnings []string
+	// configuration is the object of that name in GET /; nil for a file.
+	configuration map[string]any
+}
+
+// Run migrates into the control plane that runs with the settings, or else through offline.
+func Run(ctx context.Context, s *settings.Settings, o Options, offline Opener) error {
+	to := destination{offline: offline}
+	var err error
+	if to.client, err = local.Dial(ctx, s.Path("prefix")); err == nil {
+		defer to.client.Close()
+	} else if !errors.Is(err, local.ErrNobody) {
+		return err
+	}
+	from, err := read(ctx, o, to)
+	if err != nil {
+		return err
+	}
+	if o.Output != "" {
+		if err := save(o.Output, from.document); err != nil {
+			return fmt.Errorf("--output: %w", err)
+		}
+		printLine(o.Progress, "Wrote %s", o.Output)
+	}
+	printLine(o.Progress, "Checking the configuration")
+	r := request{DryRun: true, SkipPlugins: o.SkipPlugins, LuaModules: settingText(from.configuration["untrusted_lua_sandbox_requires"])}
+	checked, err := to.apply(ctx, r, from.document)
+	if err != nil {
+		return err
+	}
+	unsupported, changed, err := compareSettings(from.configuration)
+	if err != nil {
+		return err
+	}
+	printLine(o.Report, "Found: %s", formatCounts(checked.Counts))
+	printSection(o.Report, "Settings to set on Sluice (settings are not copied)", changed)
+	printSection(o.Report, "Warnings", slices.Concat(from.warnings, unsupported, s.Warnings(), checked.Warnings))
+	printSection(o.Report, "Errors", checked.Errors)
+	switch {
+	case len(checked.Errors) > 0:
+		return ErrBlocked
+	case o.DryRun:
+		printLine(o.Report, "Dry run: would create %d and update %d entities. Nothing was copied.", checked.Created, checked.Updated)
+		return nil
+	}
+	printLine(o.Progress, "Copying %d entities", checked.Created+checked.Updated)
+	r.DryRun = false
+	done, err := to.apply(ctx, r, from.document)
+	if err != nil {
+		return err
+	}
+	if len(done.Errors) > 0 { // the destination changed after the check
+		printSection(o.Report, "Errors", done.Errors)
+		return ErrBlocked
+	}
+	printLine(o.Report, "Migrated: %d created, %d updated, revision %d.", done.Created, done.Updated, done.Revision)
+	return nil
+}
+
+func read(ctx context.Context, o Options, to destination) (from source, err error) {
+	if o.IsURL() {
+		collections, err := to.collections(ctx)
+		if err != nil {
+			return from, err
+		}
+		return readKong(ctx, o, collections)
+	}
+	file := os.Stdin
+	if o.From != "-" {
+		if file, err = os.Open(o.From); err != nil {
+			return from, fmt.Errorf("--from: expected a file or an http(s) URL: %w", err)
+		}
+		defer func() { _ = file.Close() }()
+	}
+	if info, err := file.Stat(); err == nil && info.Size() > maxDocument {
+		return from, errTooLarge
+	}
+	if from.document, err = io.ReadAll(io.LimitReader(file, maxDocument+1)); len(from.document) > maxDocument {
+		err = errTooLarge
+	}
+	return from, err
+}
+
+// save writes a new file that only its owner can read, since it holds credentials.
+func save(path string, document []byte) error {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(document)
+	if err = errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	return nil
+}
+
+func formatCounts(counts map[string]int) string {
+	var parts []string
+	for _, kind := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, fmt.Sprintf("%s %d", kind, counts[kind]))
+	}
+	return cmp.Or(strings.Join(parts, ", "), "no entities")
+}
+
+func printSection(out io.Writer, title string, lines []string) {
+	if len(lines) > 0 {
+		printLine(out, "%s:", title)
+	}
+	for _, line := range lines {
+		printLine(out, "  %s", line)
+	}
+}
+
+// printLine replaces control characters, since names come from the source.
+func printLine(out io.Writer, format string, args ...any) {
+	_, _ = fmt.Fprintln(out, strings.Map(func(r rune) rune {
+		if !unicode.IsPrint(r) {
+			return ' '
+		}
+		return r
+	}, fmt.Sprintf(format, args...)))
+}

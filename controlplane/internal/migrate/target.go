@@ -1,0 +1,141 @@
+package migrate
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/local"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+// Path is where a running control plane serves its Target, on the local socket only.
+const Path = "/local/migrate"
+
+// Target is the control plane's side of a migration.
+type Target struct {
+	Declarative *declarative.Service
+	Kinds       *entity.Kinds
+	Settings    *settings.Settings
+}
+
+// Opener lends use the Target of a stopped control plane. With dryRun it must not create a store.
+type Opener func(ctx context.Context, dryRun bool, use func(*Target) error) error
+
+type request struct {
+	DryRun      bool
+	SkipPlugins []string
+	// LuaModules is the source's untrusted_lua_sandbox_requires.
+	LuaModules string
+}
+
+type result struct {
+	Counts           map[string]int
+	Errors, Warnings []string
+	Created, Updated int
+	Revision         uint64
+}
+
+// collection is a kind of entity that the Admin API lists at a top-level path.
+type collection struct{ Kind, Path string }
+
+func (t *Target) collections() (all []collection) {
+	for _, def := range t.Kinds.All() {
+		if s := def.Schema; !def.Hidden && !s.NotExported && !s.NoAdmin && !s.NoTopLevel {
+			all = append(all, collection{def.Kind(), "/" + s.Collection()})
+		}
+	}
+	return all
+}
+
+func (t *Target) apply(ctx context.Context, r request, document io.Reader) (result, error) {
+	out, skipped, used := result{Counts: map[string]int{}}, map[string]int{}, newLuaUsage(r.LuaModules)
+	ctx = audit.With(ctx, &audit.Request{UserName: "command line", Path: "migrate"})
+	done, err := t.Declarative.Migrate(ctx, document, declarative.Migration{DryRun: r.DryRun, Keep: func(kind string, o schema.Object) bool {
+		if name, _ := o["name"].(string); kind == "plugins" {
+			if slices.Contains(r.SkipPlugins, name) {
+				skipped[name]++
+				return false
+			}
+			used.add(name, o["config"])
+		}
+		out.Counts[kind]++
+		return true
+	}})
+	if refused, ok := errors.AsType[*declarative.Error](err); ok {
+		out.Errors = refused.Lines
+	} else if errors.Is(err, declarative.ErrWhole) {
+		out.Errors = []string{"database is off: write a file with --output and set declarative_config to it"}
+	} else if err != nil {
+		return out, err
+	}
+	out.Created, out.Updated, out.Revision = done.Created, done.Updated, done.Position.Revision
+	for _, name := range r.SkipPlugins {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("plugin %q: %d left out by --skip-plugins", name, skipped[name]))
+	}
+	if !r.DryRun {
+		return out, nil
+	}
+	err = used.check(t, &out)
+	return out, err
+}
+
+// ServeHTTP lists the collections on GET. The body of a POST is a request followed by the document.
+func (t *Target) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.Method == http.MethodGet {
+		_ = json.NewEncoder(w).Encode(t.collections())
+		return
+	}
+	var in request
+	decoder := json.NewDecoder(r.Body)
+	if err := decoder.Decode(&in); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	out, err := t.apply(r.Context(), in, io.MultiReader(decoder.Buffered(), r.Body))
+	_, _ = io.Copy(io.Discard, r.Body) // after a syntax error, the client is still sending
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	_ = json.NewEncoder(w).Encode(out)
+}
+
+// destination reaches a Target through the local socket, or offline if client is nil.
+type destination struct {
+	client  *local.Client
+	offline Opener
+}
+
+func (d destination) collections(ctx context.Context) (all []collection, err error) {
+	if d.client != nil {
+		err = d.client.Call(ctx, http.MethodGet, Path, nil, &all)
+	} else {
+		err = d.offline(ctx, true, func(t *Target) error { all = t.collections(); return nil })
+	}
+	return all, err
+}
+
+func (d destination) apply(ctx context.Context, r request, document []byte) (out result, err error) {
+	if d.client == nil {
+		err = d.offline(ctx, r.DryRun, func(t *Target) (err error) {
+			out, err = t.apply(ctx, r, bytes.NewReader(document))
+			return err
+		})
+		return out, err
+	}
+	head, err := json.Marshal(r)
+	if err == nil {
+		err = d.client.Call(ctx, http.MethodPost, Path, io.MultiReader(bytes.NewReader(head), bytes.NewReader(document)), &out)
+	}
+	return out, err
+}

@@ -1,0 +1,55 @@
+package controlplane
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"os"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/migrate"
+	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+)
+
+// Migration describes the source of a migration from Kong.
+type Migration = migrate.Options
+
+// Migrate reports what would not carry over from Kong, then copies its configuration in one
+// revision. The control plane may be running or stopped.
+func Migrate(ctx context.Context, o Options, m Migration) error {
+	return migrate.Run(ctx, o.Settings, m, o.migrateOffline)
+}
+
+// migrateOffline is a migrate.Opener.
+func (o Options) migrateOffline(ctx context.Context, dryRun bool, use func(*migrate.Target) error) (err error) {
+	original := o.Settings
+	if o.Settings, err = migrate.WithoutBrokenLua(original); err != nil {
+		return err
+	}
+	if dryRun && state.Require(ctx, original) != nil {
+		scratch, err := os.MkdirTemp("", "sluice-migrate-")
+		if err != nil {
+			return err
+		}
+		defer func() { _ = os.RemoveAll(scratch) }()
+		for name, value := range map[string]string{"prefix": scratch, "store_url": ""} {
+			if o.Settings, err = o.Settings.With(name, value); err != nil {
+				return err
+			}
+		}
+	}
+	c := prepare(o)
+	if _, _, err = c.openCatalog(ctx); err != nil {
+		return errors.Join(err, c.Close())
+	}
+	err = use(&migrate.Target{Declarative: c.declared, Kinds: c.kinds, Settings: original})
+	return errors.Join(err, c.Close(), state.RestoreOwner(c.s.Path("prefix")))
+}
+
+// localHandler serves the socket through which commands reach a running control plane.
+func (c *ControlPlane) localHandler() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/", ops.Handler(c.admin.Local(), c.store, c.kinds, c.log))
+	mux.Handle(migrate.Path, &migrate.Target{Declarative: c.declared, Kinds: c.kinds, Settings: c.s})
+	return mux
+}
