@@ -1,22 +1,21 @@
 #!/usr/bin/env bash
-# Makes the profile that the data plane is built by: go build takes default.pgo from the folder of a program by
-# itself. What is profiled is the bench's load, with and without plugins and TLS, on this machine.
+# Records default.pgo, the profile for the data plane's profile-guided optimization, under the benchmark's
+# production plugin stack.
 #
-#   scripts/pgo.sh [SECONDS]        about how long the load takes, 55 when it is not given
+#   scripts/pgo.sh [SECONDS]        duration of the load; default 55
 #
-# A profile may be older than the code: functions that it does not know are built as ever.
+# The profile may be older than the code: functions that it lacks are compiled as usual.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 folder=dataplane/cmd/sluice-dataplane
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 cp bin/sluice-controlplane "$stage/"
-# Without the profile of before, whose inlining would hide what is called.
+# The previous profile's inlining would hide calls.
 CGO_ENABLED=0 go build -trimpath -pgo=off -tags grpcnotrace,profile -o "$stage/sluice-dataplane" "./$folder"
-CPU_PROFILE=$stage/cpu.pprof go run ./scripts/bench -bin "$stage" -rounds 1 -seconds "${1:-55}" -no-flows
-if [[ ! -s $stage/cpu.pprof ]]; then
-  echo "pgo: the data plane wrote no profile" >&2
-  exit 1
-fi
-mv "$stage/cpu.pprof" "$folder/default.pgo"
+# Short rounds keep the log file small.
+go run ./scripts/bench -bin "$stage" -profile "$stage" -case stack -rate 0 -each 3 -rounds $(((${1:-55} + 5) / 6))
+# Only requests and their log entries count: each hot call site adds compile time.
+go tool pprof -proto -symbolize=none -focus 'http1\.|queue\.' -ignore 'crypto/rsa\.' -output "$stage/default.pgo" "$stage/stack.cpu"
+mv "$stage/default.pgo" "$folder/default.pgo"
 ls -l "$folder/default.pgo"

@@ -105,6 +105,7 @@ func (s *stack) stopDedicated() (err error) {
 // warmUp configures the proxy, checks that it does what the row says, and sends each token once.
 func (s *stack) warmUp(ctx context.Context, requests *rowClient) error {
 	c := requests.row
+	first := c.config != s.loaded
 	if c.proxy == sluice {
 		if err := s.postConfig(ctx, c.config); err != nil {
 			return err
@@ -116,7 +117,12 @@ func (s *stack) warmUp(ctx context.Context, requests *rowClient) error {
 	if err := s.poll(ctx, func() error { return requests.send(ctx) }); err != nil {
 		return err
 	}
-	if c.suspend { // a large configuration is written to disk after it serves
+	if c.routes > tokenCount && first {
+		// A route's first request looks up its metrics, and a large configuration is written to
+		// disk after it begins to serve.
+		if _, err := requests.saturate(ctx, 4, 64); err != nil {
+			return err
+		}
 		if err := s.settle(ctx); err != nil {
 			return err
 		}
