@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/message"
 )
 
 // headerBlock is a head on its way in.
@@ -174,13 +176,8 @@ func plainValue(s string) bool {
 	if s == "" {
 		return true
 	}
-	for i := 0; i < len(s); i++ {
-		if c := s[i]; c < ' ' && c != '\t' || c == 0x7f {
-			return false
-		}
-	}
 	blank := func(c byte) bool { return c == ' ' || c == '\t' }
-	return !blank(s[0]) && !blank(s[len(s)-1])
+	return message.ValidValue(s) && !blank(s[0]) && !blank(s[len(s)-1])
 }
 
 // requestMalformed tells why the head is no request's, "" when it is one.

@@ -30,6 +30,9 @@ const (
 	// one in recentChance is kept: paths that come once should not push out others.
 	firstChance  = 4096
 	recentChance = 8
+	// evictChance applies instead when another entry would be evicted. With far more paths than
+	// places, entries are rarely used before they go, and each one costs an allocation.
+	evictChance = 128
 	// textSize is how long what is asked for may be; longer ones are searched for.
 	textSize = 110
 )
@@ -78,7 +81,7 @@ func (r *recent) match(in *routing, q *router.Request, m *router.Match) (*Route,
 		return &k.route, true
 	}
 	found, ok := in.search(q, m)
-	if ok && oneIn(recentChance) {
+	if ok && p.admits(hash) {
 		if match, ok := in.router.Keep(q, m); ok {
 			p.keep(hash, host, path, match, found)
 		}
@@ -96,6 +99,14 @@ func (p *places) find(hash uint64, host, path string) *known {
 		}
 	}
 	return nil
+}
+
+// admits decides whether a miss is cached. It reads only the tags, which find has just loaded.
+func (p *places) admits(hash uint64) bool {
+	if at := hash % recentSize; p.tags[at].Load() != 0 && p.tags[at^1].Load() != 0 {
+		return oneIn(evictChance)
+	}
+	return oneIn(recentChance)
 }
 
 func (p *places) keep(hash uint64, host, path string, match router.Kept, found *Route) {

@@ -76,6 +76,8 @@ type operation struct {
 	usage  *Usage
 	take   bool
 	queued time.Time
+	// request is the script call, whose memory is reused with the operation.
+	request redis.Call
 	// next is the following Take of the same script call.
 	next *operation
 	// settle, if set, gets the outcome first, in the order in which Redis ran the operations.
@@ -93,7 +95,7 @@ func (s *redisStore) Add(u *Usage)        { s.start(u.clone(), nil) }
 func (s *redisStore) run(u *Usage, take bool, settle func(error)) error {
 	op := operations.Get().(*operation)
 	defer operations.Put(op)
-	*op = operation{store: s, usage: u, take: take, settle: settle, done: op.done}
+	*op = operation{store: s, usage: u, take: take, settle: settle, done: op.done, request: redis.Call{Args: op.request.Args}}
 	s.batcher.submit(op)
 	return <-op.done
 }
@@ -116,7 +118,7 @@ func (s *redisStore) key(u *Usage, w *Window, start int64) string {
 // call returns the script call for an operation and those chained to it.
 func (op *operation) call() *redis.Call {
 	u := op.usage
-	args := make([]any, 0, 2+6*len(u.Windows))
+	args := slices.Grow(op.request.Args[:0], 2+6*len(u.Windows))
 	for i := range u.Windows {
 		w := &u.Windows[i]
 		args = append(args, op.store.key(u, w, w.start))
@@ -134,9 +136,10 @@ func (op *operation) call() *redis.Call {
 		for o := op; o != nil; o = o.next {
 			amount += o.usage.Windows[i].Amount
 		}
-		args = append(args, w.threshold, w.weight, w.ttl, amount)
+		args = append(args, &w.threshold, &w.weight, &w.ttl, amount) // pointers are boxed without allocation
 	}
-	return &redis.Call{Args: args, Keys: keys}
+	op.request = redis.Call{Args: args, Keys: keys}
+	return &op.request
 }
 
 // finish hands the result of a call to an operation and those chained to it.

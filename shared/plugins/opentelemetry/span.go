@@ -3,6 +3,7 @@ package opentelemetry
 import (
 	"encoding/hex"
 	"net/netip"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -29,13 +30,19 @@ type span struct {
 	try int
 }
 
+var spans = sync.Pool{New: func() any { return new(span) }}
+
 // each calls fn for each span of an exchange that has ended.
 func each(x *pdk.Exchange, fn func(s *span)) {
 	t := &x.Trace
-	var s span
+	s := spans.Get().(*span)
+	defer func() {
+		*s = span{}
+		spans.Put(s)
+	}()
 	for i := range t.Spans {
 		of := &t.Spans[i]
-		s = span{x: x, trace: t.TraceID, id: of.ID, parent: of.Parent, name: of.Name, plugin: of.Plugin, kind: of.Kind, failed: of.Failed, start: of.Start, end: of.End, of: of}
+		*s = span{x: x, trace: t.TraceID, id: of.ID, parent: of.Parent, name: of.Name, plugin: of.Plugin, kind: of.Kind, failed: of.Failed, start: of.Start, end: of.End, of: of}
 		switch {
 		case i == 0:
 			s.attributes, s.end = requestAttributes, x.Done
@@ -45,14 +52,14 @@ func each(x *pdk.Exchange, fn func(s *span)) {
 		if s.end.IsZero() {
 			s.end = x.Done
 		}
-		fn(&s)
+		fn(s)
 	}
 	if t.On&pdk.TraceBalancer == 0 {
 		return
 	}
 	for i := range x.Tries {
 		try := &x.Tries[i]
-		s = span{
+		*s = span{
 			x: x, trace: t.TraceID, parent: t.Spans[0].ID, name: "kong.balancer", kind: pdk.SpanClient, failed: x.Failed(i),
 			start: try.Start.Add(-try.Latency), attributes: tryAttributes, try: i + 1,
 		}
@@ -61,7 +68,7 @@ func each(x *pdk.Exchange, fn func(s *span)) {
 		} else {
 			s.id, s.end = pdk.NewSpanID(), x.Tries[i+1].Start.Add(-x.Tries[i+1].Latency)
 		}
-		fn(&s)
+		fn(s)
 	}
 }
 

@@ -25,6 +25,9 @@ var (
 type gathered struct {
 	read bytes.Buffer // from the upstream
 	body []byte       // from the earlier body filters
+	// object was parsed from the text in parsed. It is used unless an earlier filter changes the body.
+	object *payload.Payload
+	parsed []byte
 }
 
 // maxReused is the most buffer memory that one exchange passes on to the next, in bytes.
@@ -41,9 +44,9 @@ func gather(x *pdk.Exchange) *gathered {
 
 // Release implements pdk.Releaser.
 func (g *gathered) Release() {
-	if g.read.Cap()+cap(g.body) <= maxReused {
+	if g.read.Cap()+cap(g.body)+cap(g.parsed) <= maxReused {
 		g.read.Reset()
-		g.body = g.body[:0]
+		g.body, g.object = g.body[:0], nil
 		gatherings.Put(g)
 	}
 }
@@ -125,6 +128,10 @@ func (p *plugin) decode(x *pdk.Exchange, codings []string) error {
 		// The edit waits for the body filter, which keeps the order of plugins.
 		r.Buffered, r.Body = body, nil
 		*x.Slot(p.slot) = g
+		if object, err := payload.Parse("application/json", body); err == nil {
+			g.object, g.parsed = object, append(g.parsed[:0], body...)
+			return nil
+		}
 		return p.editor.Check(body)
 	}
 	r.Buffered, r.Body = nil, io.MultiReader(bytes.NewReader(payload.TrimBOM(body)), decoded)
@@ -161,6 +168,9 @@ func (p *plugin) bodyFilter(x *pdk.Exchange, piece []byte, last bool) ([]byte, e
 		}
 		*x.Slot(p.slot) = nil
 		return g.body, nil
+	case last && g.object != nil && bytes.Equal(g.body, g.parsed):
+		p.edit(g.object)
+		return g.object.Encode(), nil
 	case last:
 		return p.editor.Apply(g.body)
 	}
