@@ -1,0 +1,156 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+)
+
+// peersAt are the settings of a node that finds the peer at a loopback address by name.
+func peersAt(t *testing.T, address string) []string {
+	t.Helper()
+	hosts := filepath.Join(t.TempDir(), "hosts")
+	if err := os.WriteFile(hosts, []byte("127.0.0.1 peers.test\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return []string{"--dns_hostsfile", hosts, "--cluster_peers", strings.Replace(address, "127.0.0.1", "peers.test", 1)}
+}
+
+// savedRevocations waits until the node's revocation list on disk contains text, or does not.
+func (n *node) savedRevocations(text string, want bool) {
+	n.program.t.Helper()
+	becomes(n.program.t, "the revocation list has "+text, want, func() any {
+		list, _ := os.ReadFile(filepath.Join(n.prefix, "cluster-revocations.json"))
+		return strings.Contains(string(list), text)
+	})
+}
+
+// restartWithout kills the node and starts it without some files of its prefix, and with further settings.
+func (n *node) restartWithout(files []string, settings ...string) {
+	n.program.t.Helper()
+	n.kill()
+	for _, name := range files {
+		if err := os.RemoveAll(filepath.Join(n.prefix, name)); err != nil {
+			n.program.t.Fatal(err)
+		}
+	}
+	n.args = append(without(without(n.args, "--cluster_peers"), "--dns_hostsfile"), settings...)
+	n.start()
+}
+
+// clusterInMode returns a control plane, and a function that makes the identity settings of a node.
+func clusterInMode(t *testing.T, mode string) (*cluster, func() []string) {
+	t.Helper()
+	if mode == "pki" {
+		from, until := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+		ca := issue(t, "ca", from, until, nil, nil)
+		pki := func(name string) []string {
+			own := issue(t, name, from, until, ca, nil)
+			return []string{"--cluster_mtls", "pki", "--cluster_cert", own.cert, "--cluster_cert_key", own.key, "--cluster_ca_cert", ca.cert}
+		}
+		c := newCluster(t, 0, pki("cp")...)
+		return c, func() []string {
+			return append(pki("dp"), "--cluster_control_plane", c.stream, "--cluster_server_name", "cp")
+		}
+	}
+	c := newCluster(t, 0)
+	if mode == "joined" {
+		return c, func() []string { return []string{"--join", c.run("token", "create")} }
+	}
+	return c, func() []string { return append(c.certificate(), "--cluster_control_plane", c.stream) }
+}
+
+func TestPeersDuringOutage(t *testing.T) {
+	for _, mode := range []string{"shared", "pki", "joined"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			c, identity := clusterInMode(t, mode)
+			start := func() (*node, string) {
+				address := process.FreeAddress()
+				n := c.newNodeOf(identity(), "--cluster_peer_listen", address)
+				n.start()
+				n.ready()
+				n.savedRevocations("graceMs", true)
+				return n, address
+			}
+			first, firstAddress := start()
+			second, secondAddress := start()
+			revoked, revokedAddress := start()
+			up := newEcho(t, "up")
+			c.serve("one", up.URL, "/one")
+			c.run("nodes", "revoke", revoked.nodeID())
+			first.savedRevocations(revoked.nodeID(), true)
+			revoked.savedRevocations("graceMs", false)
+			c.control.stop()
+			first.stop()
+			first.start()
+			first.ready()
+
+			// A node that joins needs its certificate; the others start with an empty disk.
+			cache := []string{"cache", "cluster-revocations.json"}
+			lost := []string{"."}
+			if mode == "joined" {
+				lost = cache
+			}
+			second.restartWithout(lost, peersAt(t, revokedAddress)...)
+			second.says("the peer has no revocation list")
+			second.restartWithout(lost, peersAt(t, firstAddress)...)
+			second.ready()
+			second.get("/one")
+			status := second.status.get("/status")
+			if status.text("configuration", "source") != "peer" || status.text("configuration_hash") != first.status.get("/status").text("configuration_hash") {
+				t.Errorf("status of the new node: %v", status.json())
+			}
+
+			// One peer knows of the revocation from its disk, and the other from that peer.
+			for _, address := range []string{firstAddress, secondAddress} {
+				revoked.restartWithout(cache, peersAt(t, address)...)
+				revoked.says(revoked.nodeID() + " is revoked")
+				revoked.status.must("GET", "/status/ready", nil, 503)
+			}
+			if mode == "joined" {
+				revoked.restartWithout([]string{"."}, peersAt(t, firstAddress)...)
+				revoked.says("only a control plane can redeem a join token")
+			}
+			revoked.kill()
+
+			first.stop()
+			second.stop()
+			second.start()
+			second.ready()
+			second.get("/one")
+			c.control.start()
+			c.up()
+			c.nodes = slices.DeleteFunc(c.nodes, func(n *node) bool { return n != second })
+			second.says("plan=PLAN_UP_TO_DATE")
+			c.serve("two", up.URL, "/two")
+		})
+	}
+}
+
+// The only peer serves a staged configuration, and the control plane is frozen rather than stopped.
+func TestPeersSendStableConfigDuringRollout(t *testing.T) {
+	c, address, up := newCluster(t, 0), process.FreeAddress(), newEcho(t, "up")
+	staged := c.addNode("--cluster_peer_listen", address)
+	c.serve("one", up.URL, "/one")
+	c.must("POST", "/rollouts", object{"stages": []object{{"percent": 100, "bake_seconds": 600}}, "operations": []object{
+		{"method": "DELETE", "path": "/routes/one"},
+		{"method": "POST", "path": "/services/one/routes", "body": object{"paths": []string{"/staged"}}},
+	}}, 201)
+	staged.serves("/staged")
+	c.serve("later", up.URL, "/later")
+	staged.savedRevocations("graceMs", true)
+	c.control.sendSignal(syscall.SIGSTOP)
+
+	n := c.addNode(peersAt(t, address)...)
+	n.get("/one")
+	n.get("/later")
+	n.must("GET", "/staged", nil, 404)
+	staged.must("GET", "/one", nil, 404)
+}
