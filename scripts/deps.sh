@@ -48,7 +48,7 @@ if [ -n "$lack" ]; then
 fi
 
 # program:package, for what Debian lacks. These come from conda-forge where micromamba is installed.
-forge=(vault:vault)
+forge=(vault:vault helm:kubernetes-helm etcd:etcd kube-apiserver:kubernetes-server)
 for pair in "${forge[@]}"; do
   program=${pair%%:*} prefix=/opt/sluice-deps/${pair#*:}
   if ! command -v "$program" >/dev/null 2>&1 && [ "$(id -u)" = 0 ] && command -v micromamba >/dev/null 2>&1; then
