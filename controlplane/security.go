@@ -102,7 +102,7 @@ func (c *ControlPlane) renewCertificates() {
 	for i, s := range c.secured {
 		var err error
 		if configs[i], err = c.adminTLS(s.askClients); err != nil {
-			c.log.Error("certificates are not read again", "error", err)
+			c.log.Error("failed to reload certificates", "error", err)
 			return
 		}
 	}

@@ -265,11 +265,11 @@ func (d *DataPlane) Run(ctx context.Context) error {
 		Interrupt: func(ctx context.Context) {
 			d.status.Drain(true)
 			if err := d.server.Shutdown(ctx); err != nil {
-				d.log.Warn("clients were cut off", "error", err)
+				d.log.Warn("client connections were closed forcibly", "error", err)
 			}
 		},
 	})
-	d.log.Info("data plane runs", "node_id", d.id, "version", version.Sluice(), "proxy", fmt.Sprint(d.server.Addrs()), "revision", d.client.Facts().Position.Revision)
+	d.log.Info("data plane started", "node_id", d.id, "version", version.Sluice(), "proxy", fmt.Sprint(d.server.Addrs()), "revision", d.client.Facts().Position.Revision)
 	return group.Run(ctx)
 }
 
@@ -278,29 +278,29 @@ func (d *DataPlane) Run(ctx context.Context) error {
 func (d *DataPlane) Reload() {
 	for _, log := range d.access {
 		if err := log.Reopen(); err != nil {
-			d.log.Error("access log is not reopened", "error", err)
+			d.log.Error("failed to reopen the access log", "error", err)
 		}
 	}
 	if key, err := ticketKey(d.s); err != nil {
-		d.log.Error("the key of session tickets is not read again", "error", err)
+		d.log.Error("failed to reload the session ticket key", "error", err)
 	} else if key != nil {
 		d.server.SetTicketKey(*key)
 	}
 	if _, authorities, err := clientAuth(d.s); err != nil {
-		d.log.Error("the authorities of clients are not read again", "error", err)
+		d.log.Error("failed to reload the client CAs", "error", err)
 	} else {
 		d.server.SetClientCAs(authorities)
 	}
 	if shown, err := clientCertificate(d.s); err != nil {
-		d.log.Error("the certificate for upstreams is not read again", "error", err)
+		d.log.Error("failed to reload the upstream client certificate", "error", err)
 	} else if shown != nil {
 		d.shown.Renew(&shown.Pair)
 	}
 	certificates, err := d.certificates(d.s.Path("prefix"))
 	if err != nil {
-		d.log.Error("certificates are not read again", "error", err)
+		d.log.Error("failed to reload certificates", "error", err)
 		return
 	}
 	d.server.SetCertificates(certificates)
-	d.log.Info("logs are reopened and certificates read again")
+	d.log.Info("logs reopened and certificates reloaded")
 }

@@ -211,7 +211,7 @@ func TestKongsCommands(t *testing.T) {
 	eventually(t, soon, func() error { return c.try("GET", "/services/second", nil).is(200) }, c.control)
 	c.must("GET", "/services/first", nil, 404)
 	does(n.program, "is reloading", "kong", "reload")
-	n.says("certificates read again")
+	n.says("certificates reloaded")
 
 	does(c.control, "parse successful", "kong", "config", "parse", document)
 	exported := filepath.Join(t.TempDir(), "out.yml")

@@ -119,7 +119,7 @@ func TestOldStore(t *testing.T) {
 	c.control.start()
 	c.up()
 	row := c.state(n, soon, "held")
-	if reason, _ := row["reason"].(string); !strings.Contains(reason, "older store") {
+	if reason, _ := row["reason"].(string); !strings.Contains(reason, "older copy") {
 		t.Errorf("the reason is %v", row["reason"])
 	}
 	if r := c.get("/services"); len(r.list("data")) != 1 {

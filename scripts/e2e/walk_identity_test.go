@@ -422,7 +422,7 @@ func TestWalkOneID(t *testing.T) {
 	c.serve2(first, "one", up.URL, "/one")
 	second := c.newNodeOf([]string{"--join", line}, "--node_id", id)
 	second.start()
-	second.says("a node of that id is connected")
+	second.says("a node with that id is connected")
 	second.stop()
 
 	// With the shared certificate.

@@ -126,15 +126,15 @@ type API struct {
 func New(o Options) (*API, error) {
 	switch {
 	case o.Catalog == nil:
-		return nil, errors.New("make Admin API: no catalog")
+		return nil, errors.New("create Admin API: no catalog")
 	case o.Kinds == nil:
-		return nil, errors.New("make Admin API: no kinds")
+		return nil, errors.New("create Admin API: no kinds")
 	case o.Plugins == nil:
-		return nil, errors.New("make Admin API: no plugins")
+		return nil, errors.New("create Admin API: no plugins")
 	case o.Fleet == nil:
-		return nil, errors.New("make Admin API: no fleet")
+		return nil, errors.New("create Admin API: no fleet")
 	case o.Tokens == nil && o.EnforceTokens:
-		return nil, errors.New("make Admin API: no tokens, which are enforced")
+		return nil, errors.New("create Admin API: no tokens, which are enforced")
 	}
 	if o.Server == "" {
 		o.Server = "kong/" + version.Kong

@@ -178,7 +178,7 @@ func encode(v any) ([]byte, error) {
 	e := json.NewEncoder(&out)
 	e.SetEscapeHTML(false)
 	if err := e.Encode(v); err != nil {
-		return nil, fmt.Errorf("encode answer: %w", err)
+		return nil, fmt.Errorf("encode response: %w", err)
 	}
 	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), nil
 }
@@ -203,7 +203,7 @@ func encodePage(o schema.Object, data encoded) ([]byte, error) {
 // refusal is an error that is an answer already.
 type refusal struct{ answer }
 
-func (r refusal) Error() string { return fmt.Sprintf("answer with %d %v", r.status, r.body) }
+func (r refusal) Error() string { return fmt.Sprintf("respond with %d %v", r.status, r.body) }
 
 func refuse(status int, text string) error { return refusal{message(status, text)} }
 
@@ -228,7 +228,7 @@ func (a *API) fail(r *http.Request, err error) answer {
 	case r.Context().Err() != nil:
 		return message(499, "client closed the request") // nobody reads it
 	case errors.Is(err, store.ErrReadOnly), errors.Is(err, store.ErrFull), errors.Is(err, store.ErrClosed), errors.Is(err, store.ErrUnavailable):
-		a.log.Error("store refused", "method", r.Method, "path", a.maskPath(r.URL.Path), "error", err)
+		a.log.Error("store rejected the request", "method", r.Method, "path", a.maskPath(r.URL.Path), "error", err)
 		return message(http.StatusServiceUnavailable, err.Error())
 	}
 	a.log.Error("request failed", "method", r.Method, "path", a.maskPath(r.URL.Path), "error", err)

@@ -22,7 +22,7 @@ import (
 const (
 	badCredentials = "Invalid RBAC credentials"
 	noPermission   = "%s, you do not have permissions to %s this resource"
-	tooManyTries   = "too many tokens were tried that are not good"
+	tooManyTries   = "too many attempts with invalid tokens"
 )
 
 const (

@@ -78,7 +78,7 @@ func (s *Session) Rejected(p, serving store.Position, why []Refusal) {
 	if len(why) > 0 {
 		message = why[0].Message
 	}
-	h.log.Warn("node refuses configuration", "node_id", s.node.ID, "hostname", s.node.Hostname, "revision", p.Revision, "serving", serving.Revision, "errors", len(why), "first", message)
+	h.log.Warn("node rejected the configuration", "node_id", s.node.ID, "hostname", s.node.Hostname, "revision", p.Revision, "serving", serving.Revision, "errors", len(why), "first", message)
 }
 
 func (s *Session) refusedLocked(p store.Position, why []Refusal) {
@@ -116,8 +116,8 @@ func (s *Session) Diverged(p, serving store.Position) {
 		s.outstanding = store.Position{}
 		switch s.sent {
 		case snapshot.Whole:
-			s.refusedLocked(p, []Refusal{{Message: "the node computes another root from the whole configuration"}})
-			h.log.Error("node diverges after a snapshot", "node_id", s.node.ID, "revision", p.Revision)
+			s.refusedLocked(p, []Refusal{{Message: "the node's root hash differs after a full snapshot"}})
+			h.log.Error("node diverged after a snapshot", "node_id", s.node.ID, "revision", p.Revision)
 			return
 		case snapshot.Repair:
 			plan = snapshot.Whole
@@ -134,7 +134,7 @@ func (s *Session) Diverged(p, serving store.Position) {
 	}
 	if s.node.LastSeen.Sub(s.node.warned) >= warnEvery {
 		s.node.warned = s.node.LastSeen
-		h.log.Warn("node diverged and is repaired", "node_id", s.node.ID, "revision", p.Revision, "serving", serving.Revision, "by", s.diverged.String())
+		h.log.Warn("node diverged; repairing", "node_id", s.node.ID, "revision", p.Revision, "serving", serving.Revision, "by", s.diverged.String())
 	}
 	s.wake()
 }

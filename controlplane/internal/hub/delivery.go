@@ -137,7 +137,7 @@ func (s *Session) needLocked() (need snapshot.Need, idle bool) {
 	h := s.hub
 	if s.transfer != nil {
 		if h.o.Now().Sub(s.transfer.asked) > inventoryTime {
-			s.end("the node does not tell what it has", time.Second)
+			s.end("the node did not send its inventory", time.Second)
 		}
 		return need, true
 	}
@@ -157,7 +157,7 @@ func (s *Session) takesLocked(step *snapshot.Step) bool {
 	if step.Plan == snapshot.Held {
 		s.node.Reason = step.Reason // which has the revisions
 		if !s.held {
-			h.log.Error("node is ahead of the store and held", "node_id", s.node.ID, "reason", step.Reason)
+			h.log.Error("node is ahead of the store; updates are held", "node_id", s.node.ID, "reason", step.Reason)
 			s.held = true
 			h.changedLocked(s.node, stateChanged)
 			h.announceLocked()
@@ -205,7 +205,7 @@ func (s *Session) Greet() (Greeting, error) {
 	s.takesLocked(step)
 	if s.queued {
 		g.Plan, g.Place = snapshot.Held, h.slots.placeLocked(s)
-		g.Reason = fmt.Sprintf("%d other nodes are sent a snapshot before this one", g.Place+maxTransfers-1)
+		g.Reason = fmt.Sprintf("queued for a snapshot behind %d other nodes", g.Place+maxTransfers-1)
 	}
 	return g, nil
 }

@@ -142,7 +142,7 @@ func (h *Hub) Run(ctx context.Context) error {
 			defer cancel()
 			err := h.persist(ctx)
 			if err != nil && h.o.Cluster.Shared() { // a database outage is no reason for an unclean exit
-				h.log.Warn("list of nodes is not stored", "error", err)
+				h.log.Warn("failed to store the node list", "error", err)
 				return nil
 			}
 			return err
@@ -175,7 +175,7 @@ func (h *Hub) keep(ctx context.Context) {
 		case <-ticker.C:
 			h.o.Source.Trim()
 			if err := h.persist(ctx); err != nil && ctx.Err() == nil {
-				h.log.Warn("list of nodes is not stored", "error", err)
+				h.log.Warn("failed to store the node list", "error", err)
 			}
 		}
 	}
@@ -202,7 +202,7 @@ func (h *Hub) Stop() {
 	h.stopping = true
 	for _, n := range h.nodes {
 		if n.session != nil {
-			n.session.end("control plane stops", time.Second)
+			n.session.end("control plane is shutting down", time.Second)
 		}
 	}
 }

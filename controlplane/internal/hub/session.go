@@ -31,7 +31,7 @@ type Hello struct {
 
 // Errors of sessions, the first two of Connect.
 var (
-	ErrStopping  = errors.New("control plane stops")
+	ErrStopping  = errors.New("control plane is shutting down")
 	ErrDuplicate = errors.New("another process with this node id is connected: give this one another node_id, or stop the other one")
 	// ErrClosed is Next's after Close.
 	ErrClosed = errors.New("the session is closed")

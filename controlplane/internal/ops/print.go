@@ -14,7 +14,7 @@ import (
 func printJSON(out io.Writer, v any) error {
 	b, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
-		return fmt.Errorf("encode answer: %w", err)
+		return fmt.Errorf("encode response: %w", err)
 	}
 	_, err = fmt.Fprintf(out, "%s\n", b)
 	return err

@@ -65,7 +65,7 @@ func (j *joining) Join(ctx context.Context, m *clusterv1.JoinRequest) (*clusterv
 	}
 	if refused != nil {
 		code = http(refused)
-		j.log.Warn("a node may not join", "ip", r.ClientIP, "node_id", cut(m.GetNodeId()), "error", refused)
+		j.log.Warn("join request rejected", "ip", r.ClientIP, "node_id", cut(m.GetNodeId()), "error", refused)
 	}
 	if j.audit != nil {
 		why := ""
@@ -81,9 +81,9 @@ func (j *joining) Join(ctx context.Context, m *clusterv1.JoinRequest) (*clusterv
 }
 
 var (
-	errBusy      = errors.New("too many nodes join at the same time")
-	errTries     = errors.New("too many tokens were tried that are not good")
-	errConnected = errors.New("a node of that id is connected: give this one another node_id, or stop the other one")
+	errBusy      = errors.New("too many concurrent join requests")
+	errTries     = errors.New("too many attempts with invalid tokens")
+	errConnected = errors.New("a node with that id is connected: give this one another node_id, or stop the other one")
 )
 
 func (j *joining) join(ctx context.Context, m *clusterv1.JoinRequest, r *audit.Request, address netip.Addr) (*clusterv1.Issued, error) {
@@ -138,7 +138,7 @@ func (j *joining) Renew(ctx context.Context, m *clusterv1.RenewRequest) (*cluste
 	}
 	issued, err := j.members.Renew(ctx, link.State.PeerCertificates[0], m.GetRequest())
 	if err != nil {
-		j.log.Warn("a certificate is not renewed", "ip", addressOf(ctx).String(), "error", err)
+		j.log.Warn("certificate renewal failed", "ip", addressOf(ctx).String(), "error", err)
 		return nil, joinStatus(err)
 	}
 	j.hub.Renewed(ctx, issued.NodeID, issued.Expires)
@@ -181,7 +181,7 @@ func joinStatus(err error) error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return status.FromContextError(err).Err()
 	}
-	return status.Error(codes.Unavailable, "the control plane can not do this now")
+	return status.Error(codes.Unavailable, "the control plane is temporarily unable to handle the request")
 }
 
 func http(err error) int {

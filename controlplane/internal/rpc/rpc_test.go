@@ -428,7 +428,7 @@ func TestNodeAheadIsHeld(t *testing.T) {
 	h := hello("n")
 	h.Position = &configv1.Position{Lineage: head.Lineage, Generation: head.Generation, Revision: head.Revision + 7, Root: make([]byte, 32)}
 	n := p.connect(h)
-	if w := n.hear().GetWelcome(); w.GetPlan() != configv1.Welcome_PLAN_HELD || !strings.Contains(w.GetReason(), "older store") {
+	if w := n.hear().GetWelcome(); w.GetPlan() != configv1.Welcome_PLAN_HELD || !strings.Contains(w.GetReason(), "older copy") {
 		t.Errorf("welcome %v", w)
 	}
 	p.put("b")

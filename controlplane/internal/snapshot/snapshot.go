@@ -260,7 +260,7 @@ func held(head, from store.Position, what string) *Step {
 		ours, theirs = head.Generation, from.Generation
 	}
 	return &Step{Plan: Held, To: head, Reason: fmt.Sprintf(
-		"the node serves %s %d and the store has %d: an older store was put in place; to make nodes follow it, take a backup, stop the control plane and restore the backup",
+		"the node serves %s %d but the store has %d: the store was replaced by an older copy; to make nodes follow it, take a backup, stop the control plane and restore the backup",
 		what, theirs, ours)}
 }
 

@@ -248,7 +248,7 @@ func (c *Client) Run(ctx context.Context) error {
 				f.ControlError = err.Error()
 			}
 		})
-		c.log.Warn("no control plane", "address", c.o.Address, "error", err, "retry_in", d.Round(time.Millisecond).String())
+		c.log.Warn("not connected to a control plane", "address", c.o.Address, "error", err, "retry_in", d.Round(time.Millisecond).String())
 		timer := time.NewTimer(d)
 		select {
 		case <-ctx.Done():
@@ -262,5 +262,5 @@ func (c *Client) Run(ctx context.Context) error {
 type goodbyeError struct{ reason string }
 
 func (e *goodbyeError) Error() string {
-	return fmt.Sprintf("the control plane says goodbye: %s", e.reason)
+	return fmt.Sprintf("the control plane closed the stream: %s", e.reason)
 }

@@ -792,7 +792,7 @@ func TestPanicIsARefusal(t *testing.T) {
 	c.startWith(a, nil)
 	s := c.next(time.Second)
 	s.snapshot(1, many(2), false)
-	if ack := s.ack(configv1.Ack_STATE_REJECTED); !strings.Contains(ack.GetErrors()[0].GetMessage(), "panics") {
+	if ack := s.ack(configv1.Ack_STATE_REJECTED); !strings.Contains(ack.GetErrors()[0].GetMessage(), "panicked") {
 		t.Errorf("ack %v", ack)
 	}
 	s.snapshot(2, many(3), false)

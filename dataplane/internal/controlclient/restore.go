@@ -24,7 +24,7 @@ func (c *Client) Restore(ctx context.Context) {
 
 func (c *Client) restoreLocked(ctx context.Context) {
 	if p, why, ok := c.refused(); ok {
-		c.log.Error("a configuration is refused until there is a later one", "revision", p.Revision, "reason", why)
+		c.log.Error("configuration rejected; waiting for a newer revision", "revision", p.Revision, "reason", why)
 		c.update(func(f *Facts) { f.Refused, f.Reasons = p, []config.EntityError{{Message: why}} })
 	}
 	if c.o.Cache != nil && c.restoreCache(ctx) || c.o.Fallback == nil {
@@ -39,7 +39,7 @@ func (c *Client) restoreLocked(ctx context.Context) {
 		_, err = c.restore(ctx, u)
 	}
 	if err != nil {
-		c.log.Error("fallback configuration is not used", "error", err)
+		c.log.Error("cannot use the fallback configuration", "error", err)
 		c.update(func(f *Facts) {
 			if f.CacheError == "" {
 				f.CacheError = err.Error()
@@ -49,7 +49,7 @@ func (c *Client) restoreLocked(ctx context.Context) {
 }
 
 // errRelented ends a session whose hello has refused what is tried again.
-var errRelented = errors.New("what was refused is tried again")
+var errRelented = errors.New("retrying the rejected configuration")
 
 // relent tries what is refused once more when nothing else has come to be served for a
 // while: three kills in a row look like three crashes, and a node that serves nothing does
@@ -81,7 +81,7 @@ func (c *Client) tryRefused(ctx context.Context) bool {
 	if !ok || !c.state.position.IsZero() {
 		return false
 	}
-	c.log.Warn("there is nothing else to serve: what was refused is tried again", "revision", p.Revision, "reason", why)
+	c.log.Warn("no other configuration is available; retrying the rejected one", "revision", p.Revision, "reason", why)
 	told := c.excludes(c.Facts().Refused)
 	c.o.Guard.Relent()
 	if told {
@@ -129,7 +129,7 @@ func (c *Client) restoreCache(ctx context.Context) (served bool) {
 		if err == nil || ctx.Err() != nil { // a process that is told to end tries nothing else
 			return true
 		}
-		c.log.Error("configuration of the disk cache is not used", "revision", u.To.Revision, "error", err, "reason", first(reasons))
+		c.log.Error("cannot use the cached configuration", "revision", u.To.Revision, "error", err, "reason", first(reasons))
 		c.update(func(f *Facts) {
 			f.CacheError = err.Error()
 			if len(unusable) == 0 {
@@ -177,8 +177,8 @@ func (c *Client) build(ctx context.Context, u config.Update) (reasons []config.E
 	}
 	defer func() {
 		if v := recover(); v != nil {
-			c.log.Error("building the configuration panics", "revision", u.To.Revision, "panic", v)
-			reasons, err = []config.EntityError{{Message: "building it panics on this node"}}, config.ErrRefused
+			c.log.Error("panic while building the configuration", "revision", u.To.Revision, "panic", v)
+			reasons, err = []config.EntityError{{Message: "building it panicked on this node"}}, config.ErrRefused
 		}
 		if c.o.Guard == nil {
 			return

@@ -235,7 +235,7 @@ func (s *session) welcome(cancel context.CancelCauseFunc) (time.Duration, error)
 		return 0, status.Error(codes.FailedPrecondition, "the first message of the control plane is not a welcome")
 	}
 	if w.GetProtocol() != protocol {
-		return 0, status.Errorf(codes.FailedPrecondition, "the control plane speaks protocol %d, this node %d", w.GetProtocol(), protocol)
+		return 0, status.Errorf(codes.FailedPrecondition, "the control plane uses protocol %d, but this node uses %d", w.GetProtocol(), protocol)
 	}
 	s.heard.Store(int64(time.Since(s.began)))
 	head, err := fromProto(w.GetHead())
@@ -251,7 +251,7 @@ func (s *session) welcome(cancel context.CancelCauseFunc) (time.Duration, error)
 		if w.GetPlace() > 0 {
 			level = hclog.Info // it ends by itself
 		}
-		s.c.log.Log(level, "the control plane holds this node, which goes on with what it serves", "reason", held)
+		s.c.log.Log(level, "the control plane is holding updates; this node keeps its current configuration", "reason", held)
 	}
 	s.c.update(func(f *Facts) { f.Head, f.promised, f.Held = head, head, held })
 	s.c.log.Info("connected to the control plane", "address", s.c.dialed, "version", w.GetVersion(), "plan", w.GetPlan().String(), "head", head.Revision)
@@ -270,7 +270,7 @@ func (s *session) watch(ctx context.Context, interval time.Duration, cancel cont
 			return
 		case now := <-ticker.C:
 			if now.Sub(s.began)-time.Duration(s.heard.Load()) > 3*interval {
-				cancel(status.Error(codes.DeadlineExceeded, "no heartbeat of the control plane"))
+				cancel(status.Error(codes.DeadlineExceeded, "no heartbeat from the control plane"))
 				return
 			}
 		}
@@ -370,11 +370,11 @@ func (s *session) command(ctx context.Context, m *configv1.Command) {
 
 func (s *session) run(ctx context.Context, m *configv1.Command) (result any, err error) {
 	if s.c.o.Command == nil {
-		return nil, errors.New("the node takes no commands")
+		return nil, errors.New("the node does not accept commands")
 	}
 	defer func() {
 		if v := recover(); v != nil {
-			s.c.log.Error("command panics", "target", m.GetTarget(), "name", m.GetName(), "panic", v)
+			s.c.log.Error("command panicked", "target", m.GetTarget(), "name", m.GetName(), "panic", v)
 			result, err = nil, errors.New("the command failed on the node")
 		}
 	}()

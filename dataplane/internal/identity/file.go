@@ -61,7 +61,7 @@ func load(path, nodeID string) (*kept, error) {
 		return nil, fmt.Errorf("read the node's certificate: %s: %w", path, err)
 	}
 	if id, _, _ := tlsutil.NodeOf(k.leaf); id != nodeID {
-		return nil, fmt.Errorf("read the node's certificate: %s is of the node %s, this one is %s", path, id, nodeID)
+		return nil, fmt.Errorf("read the node's certificate: %s belongs to node %s, but this is node %s", path, id, nodeID)
 	}
 	return k, nil
 }
@@ -70,7 +70,7 @@ func parse(text []byte) (*kept, error) {
 	var key, cert, authority *pem.Block
 	for _, into := range []**pem.Block{&key, &cert, &authority} {
 		if *into, text = pem.Decode(text); *into == nil {
-			return nil, errors.New("it is not whole: want a key and two certificates")
+			return nil, errors.New("incomplete file: expected a key and two certificates")
 		}
 	}
 	private, err := x509.ParsePKCS8PrivateKey(key.Bytes)
@@ -79,7 +79,7 @@ func parse(text []byte) (*kept, error) {
 	}
 	signer, ok := private.(*ecdsa.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("the key is a %T, want an EC key", private)
+		return nil, fmt.Errorf("expected an EC key, got %T", private)
 	}
 	k, err := assemble(signer, cert.Bytes, authority.Bytes)
 	if err != nil {
@@ -101,10 +101,10 @@ func assemble(key *ecdsa.PrivateKey, cert, authority []byte) (*kept, error) {
 		return nil, err
 	}
 	if !key.PublicKey.Equal(k.leaf.PublicKey) {
-		return nil, errors.New("the certificate is of another key")
+		return nil, errors.New("the certificate does not match the key")
 	}
 	if err := k.leaf.CheckSignatureFrom(k.authority); err != nil {
-		return nil, fmt.Errorf("the certificate is not of the authority: %w", err)
+		return nil, fmt.Errorf("the certificate is not signed by the CA: %w", err)
 	}
 	k.pair.Leaf, k.pin = k.leaf, tlsutil.PinOf(k.authority)
 	return k, nil
@@ -184,7 +184,7 @@ func pendingKey(dir string) (*ecdsa.PrivateKey, error) {
 func newKey() (*ecdsa.PrivateKey, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make the node's key: %w", err)
+		return nil, fmt.Errorf("create the node's key: %w", err)
 	}
 	return key, nil
 }

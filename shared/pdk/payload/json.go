@@ -58,7 +58,7 @@ func (p *Payload) readMembers(d *jsontext.Decoder) error {
 		p.items = append(p.items, it)
 	}
 	if _, err := d.ReadToken(); !errors.Is(err, io.EOF) {
-		return errors.New("something follows the JSON object")
+		return errors.New("unexpected data after the JSON object")
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func TestAnswers(t *testing.T) {
 		{"instructed with an object", `"parse_llm_response_json_instructions":true,`, `{"body":{"a":1}}`, 200, `{"a":1}`, "service application/json; charset=utf-8"},
 		{"body alone", `"parse_llm_response_json_instructions":true,`, `{"a":1}`, 200, `{"a":1}`, "service application/json; charset=utf-8"},
 		{"no instructions", `"parse_llm_response_json_instructions":true,`, `Sorry`, 500, `{"error":{"message":"failed to parse JSON response instructions from AI backend: malformed JSON`, " application/json; charset=utf-8"},
-		{"no status", `"parse_llm_response_json_instructions":true,`, `{"status":99}`, 500, `{"error":{"message":"failed to parse JSON response instructions from AI backend: status 99 is none"}}`, " application/json; charset=utf-8"},
+		{"no status", `"parse_llm_response_json_instructions":true,`, `{"status":99}`, 500, `{"error":{"message":"failed to parse JSON response instructions from AI backend: invalid status 99"}}`, " application/json; charset=utf-8"},
 		{"failed", "", "", 400, `{"error":{"message":"failed to introspect request with AI service: status code 500"}}`, " application/json; charset=utf-8"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

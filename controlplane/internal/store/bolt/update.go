@@ -155,7 +155,7 @@ func (s *Store) commitTo(b *bbolt.Tx) error {
 	err = fmt.Errorf("commit: %w", err)
 	s.failed.Store(&err)
 	undo()
-	s.o.Logger.Error("store is read-only from now on: a commit failed", "path", s.o.Path, "error", err)
+	s.o.Logger.Error("commit failed; the store is now read-only", "path", s.o.Path, "error", err)
 	return fmt.Errorf("%w: %w", store.ErrReadOnly, err)
 }
 
@@ -186,7 +186,7 @@ func (s *Store) rememberMeta(txID int) (undo func(), err error) {
 	}
 	return func() {
 		if _, err := s.file.WriteAt(page, at); err != nil {
-			s.o.Logger.Error("store can't take back a failed commit", "path", s.o.Path, "error", err)
+			s.o.Logger.Error("cannot roll back a failed commit", "path", s.o.Path, "error", err)
 		}
 	}, nil
 }
