@@ -131,12 +131,12 @@ func TestSchema(t *testing.T) {
 func TestFailuresEndOnlyTheirRequest(t *testing.T) {
 	for code, want := range map[string]string{
 		`error("boom")`:     "handler.lua:1: boom",
-		`while true do end`: "more instructions",
-		`return pcall(function() while true do end end)`:                        "more instructions",
-		`ngx.thread.spawn(function() ngx.sleep(0) while true do end end)`:       "more instructions",
-		`local t = {} while true do t[#t + 1] = ("x"):rep(1e5) end`:             "more memory",
-		`while true do self[#self + 1] = ("x"):rep(1e5) end`:                    "more memory",
-		`return kong.cache:get("k", nil, function() return ("x"):rep(1e8) end)`: "more memory",
+		`while true do end`: "instruction limit",
+		`return pcall(function() while true do end end)`:                        "instruction limit",
+		`ngx.thread.spawn(function() ngx.sleep(0) while true do end end)`:       "instruction limit",
+		`local t = {} while true do t[#t + 1] = ("x"):rep(1e5) end`:             "memory limit",
+		`while true do self[#self + 1] = ("x"):rep(1e5) end`:                    "memory limit",
+		`return kong.cache:get("k", nil, function() return ("x"):rep(1e8) end)`: "memory limit",
 	} {
 		p := pdktest.Build(t, start(t, access(`if kong.request.get_path() == "/bad" then `+code+` end`)))
 		r := p.Do(pdktest.Request{Path: "/bad"})
@@ -154,5 +154,22 @@ func TestExitInThread(t *testing.T) {
 		ngx.thread.spawn(function() ngx.sleep(0) kong.response.exit(403) end) ngx.sleep(59) error("not reached")`)))
 	if r := p.Do(pdktest.Request{Path: "/"}); r.Status != 403 || r.Called {
 		t.Errorf("got %d, %v, want 403", r.Status, r.Err)
+	}
+}
+
+func TestPhases(t *testing.T) {
+	p := pdktest.Build(t, start(t, files{"handler.lua": `local seen = {}
+	local function note() seen[#seen + 1] = ngx.get_phase() end
+	return setmetatable({
+		PRIORITY = 1, init_worker = note,
+		access = function() note() ngx.var.upstream_uri = "/new" end,
+		header_filter = function() note() ngx.status = "201" end,
+		body_filter = function() ngx.arg[1], ngx.arg[2] = table.concat(seen, " "), true end,
+	}, {__index = {log = note}})`}))
+	p.Do(pdktest.Request{Path: "/"})
+	r := p.Do(pdktest.Request{Path: "/old?a=1"})
+	const want = "init_worker access header_filter log access header_filter"
+	if r.Status != 201 || r.Body != want || !strings.HasSuffix(r.Upstream.URL, "/new?a=1") {
+		t.Errorf("got %d %q from %s (%v), want 201 %q from /new?a=1", r.Status, r.Body, r.Upstream.URL, r.Err, want)
 	}
 }

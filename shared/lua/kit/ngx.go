@@ -106,6 +106,7 @@ func ngxGet(c call) int {
 func ngxSet(c call) int {
 	switch name := c.Get(2).String(); name {
 	case "status":
+		c.Replace(3, c.CheckNumber(3)) // nginx also takes "201"
 		c.s.x.Response.Status = c.status(3, 100)
 	case "ctx":
 		t, ok := c.Get(3).(*glua.LTable)

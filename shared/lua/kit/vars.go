@@ -32,7 +32,10 @@ func varSet(c call) int {
 	switch name {
 	case "upstream_uri":
 		path, query, has := strings.Cut(v, "?")
-		up.Path, up.RawQuery, up.HasQuery = escapePath(path), escapeQuery(query), has
+		up.Path = escapePath(path)
+		if has { // otherwise the request's query is sent, as in Kong
+			up.RawQuery, up.HasQuery = escapeQuery(query), true
+		}
 	case "upstream_host":
 		up.HostHeader = ops.SingleLine(v)
 	case "upstream_scheme":
