@@ -18,7 +18,7 @@ import (
 )
 
 // commands in the order of --help. The first is what is done without words.
-var commands = []verb{
+var commands = append([]verb{
 	{
 		words: "start", about: "run in the foreground (the default command)",
 		run: func(_ context.Context, c *call) error { return serve(c) },
@@ -194,7 +194,7 @@ control plane runs, when pages are left out. The exit code is 3 when something i
 			return ops.Verify(ctx, c.s, file, c.is("json"), c.out)
 		},
 	},
-}
+}, rolloutCommands...)
 
 func withJSON(f *flag.FlagSet) { f.Bool("json", false, "write JSON instead of a table") }
 

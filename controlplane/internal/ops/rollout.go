@@ -1,0 +1,129 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/gate"
+	"github.com/sluice-gateway/sluice/controlplane/internal/local"
+	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
+)
+
+// Rollouts runs the rollout commands against the control plane of a prefix.
+type Rollouts struct {
+	Prefix string
+	JSON   bool
+	// Wait blocks while the rollout is running, and fails unless it has completed.
+	Wait bool
+	Out  io.Writer
+}
+
+// List prints the rollouts, the newest first.
+func (c Rollouts) List(ctx context.Context) error {
+	var page struct{ Data []*rollout.Rollout }
+	if _, err := c.call(ctx, http.MethodGet, "", nil, &page); err != nil {
+		return err
+	}
+	if c.JSON {
+		return printJSON(c.Out, page.Data)
+	}
+	return rolloutTable(c.Out, page.Data...).end()
+}
+
+// Start starts a rollout from the body of POST /rollouts.
+func (c Rollouts) Start(ctx context.Context, request io.Reader) error {
+	return c.show(ctx, http.MethodPost, "", request)
+}
+
+// Status prints a rollout and its evidence.
+func (c Rollouts) Status(ctx context.Context, id string) error {
+	return c.show(ctx, http.MethodGet, "/"+url.PathEscape(id), nil)
+}
+
+// Control sends an action, such as "abort".
+func (c Rollouts) Control(ctx context.Context, id, action string) error {
+	return c.show(ctx, http.MethodPost, "/"+url.PathEscape(id)+"/"+action, nil)
+}
+
+func (c Rollouts) show(ctx context.Context, method, path string, body any) error {
+	r := &rollout.Rollout{}
+	raw, err := c.call(ctx, method, path, body, r)
+	for err == nil && c.Wait && r.State == rollout.Running {
+		time.Sleep(500 * time.Millisecond)
+		path, r = "/"+r.ID, &rollout.Rollout{}
+		raw, err = c.call(ctx, http.MethodGet, path, nil, r)
+	}
+	switch {
+	case err != nil:
+	case c.JSON:
+		err = printJSON(c.Out, raw)
+	default:
+		err = printEvidence(c.Out, r)
+	}
+	if err == nil && c.Wait && r.State != rollout.Completed {
+		return fmt.Errorf("rollout %s is %s", r.ID, r.State)
+	}
+	return err
+}
+
+func (c Rollouts) call(ctx context.Context, method, path string, body, into any) (raw json.RawMessage, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
+	client, err := local.Dial(ctx, c.Prefix)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	if err = client.Call(ctx, method, "/rollouts"+path, body, &raw); err == nil {
+		return raw, json.Unmarshal(raw, into)
+	}
+	var failed struct{ Index *int }
+	if refused, ok := errors.AsType[*local.Answer](err); ok && json.Unmarshal(refused.Body, &failed) == nil && failed.Index != nil {
+		return nil, fmt.Errorf("operations[%d]: %w", *failed.Index, err)
+	}
+	return nil, fmt.Errorf("%s /rollouts%s: %w", method, path, err)
+}
+
+func rolloutTable(out io.Writer, list ...*rollout.Rollout) table {
+	t := newTable(out, "ID", "STATE", "STAGE", "NODES", "STARTED", "REASON")
+	for _, r := range list {
+		t.row(r.ID, string(r.State), fmt.Sprintf("%d/%d", r.Stage+1, len(r.Stages)), strconv.Itoa(len(r.Nodes)), at(int64(r.CreatedAt)), text(&r.Reason))
+	}
+	return t
+}
+
+func printEvidence(out io.Writer, r *rollout.Rollout) error {
+	t := rolloutTable(out, r)
+	if len(r.Evidence.Checks) > 0 {
+		t.row()
+		t.row("GATE", "ROUTE", "VERDICT", "STAGED", "BASELINE")
+	}
+	for _, c := range r.Evidence.Checks {
+		route := "(all)"
+		if c.Route != nil {
+			route = cmp.Or(c.Route.Name, c.Route.ID)
+		}
+		if c.Route == nil || c.Verdict != gate.Passed {
+			t.row(c.Gate, route, string(c.Verdict), measurement(c.Gate, c.Staged), measurement(c.Gate, c.Baseline))
+		}
+	}
+	return t.end()
+}
+
+func measurement(name string, m gate.Measurement) string {
+	switch name {
+	case gate.Rejected:
+		return fmt.Sprintf("%.0f nodes", m.Value)
+	case gate.P99:
+		return fmt.Sprintf("%.1f ms", m.Value)
+	}
+	return fmt.Sprintf("%.1f%% of %.0f", 100*m.Value, m.Requests)
+}
