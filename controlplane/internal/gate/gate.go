@@ -85,6 +85,24 @@ func Evaluate(s *Settings, staged, baseline *Sample, alone bool) []Check {
 	return e.checks
 }
 
+// Silent returns an Insufficient check for each of the given routes that is busy in the baseline but
+// has no staged responses. A request counts when it ends, so this is how a hanging upstream looks.
+func Silent(s *Settings, staged, baseline *Sample, routes []string) (checks []Check) {
+	for route, theirs := range baseline.routes {
+		if staged.routes[route] != nil || s.MinRequests == 0 || slices.Contains(s.Disabled, ServerErrors) || !slices.Contains(routes, route.ID) {
+			continue
+		}
+		if expected := theirs.requests * staged.total.requests / max(1, baseline.total.requests); expected >= float64(s.MinRequests) {
+			checks = append(checks, Check{
+				Gate: ServerErrors, Verdict: Insufficient, Route: &route, Baseline: Measurement{theirs.requests, theirs.serverErrors / theirs.requests},
+				Message: fmt.Sprintf("no responses with the change, %.0f without", theirs.requests),
+			})
+		}
+	}
+	slices.SortFunc(checks, func(x, y Check) int { return cmp.Compare(x.Route.ID, y.Route.ID) })
+	return checks
+}
+
 // Sort puts failed checks first and passed ones last.
 func Sort(checks []Check) { slices.SortStableFunc(checks, worstFirst) }
 

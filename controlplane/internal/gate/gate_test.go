@@ -124,6 +124,18 @@ func TestHarmfulRolloutsFail(t *testing.T) {
 	}
 }
 
+func TestSilentRoutes(t *testing.T) {
+	var staged, baseline gate.Sample
+	staged.Add(request{"busy", 200, 1}.cell(1000))
+	for route, n := range map[string]uint32{"busy": 3000, "hanging": 3000, "unrelated": 3000, "quiet": 5} {
+		baseline.Add(request{route, 200, 1}.cell(n))
+	}
+	got := gate.Silent(new(gate.Defaults()), &staged, &baseline, []string{"busy", "hanging", "quiet"})
+	if len(got) != 1 || got[0].Route.ID != "hanging" || got[0].Verdict != gate.Insufficient {
+		t.Errorf("got %+v, want only the hanging route", got)
+	}
+}
+
 func TestSampleSizes(t *testing.T) {
 	type load map[request]uint32
 	busy, small, broken := request{"busy", 200, 1}, request{"small", 200, 1}, request{"small", 500, 1}

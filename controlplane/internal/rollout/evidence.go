@@ -117,6 +117,9 @@ func (m *Manager) compare(r *Rollout, from, to time.Time, alone bool) Evidence {
 		}
 	}
 	e.Checks = gate.Evaluate(&r.Gates, &staged, &baseline, alone)
+	if e.Baseline == otherNodes {
+		e.Checks = append(e.Checks, gate.Silent(&r.Gates, &staged, &baseline, r.WatchedRoutes)...)
+	}
 	return e
 }
 

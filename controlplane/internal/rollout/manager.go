@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
@@ -13,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/gate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/impact"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -90,6 +92,9 @@ func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Positi
 	if err != nil {
 		return nil, store.Position{}, err
 	}
+	if r.WatchedRoutes, err = m.affectedRoutes(q.Change.Changes()); err != nil {
+		return nil, store.Position{}, err
+	}
 	encoded, err := json.Marshal(changes)
 	if err != nil {
 		return nil, store.Position{}, fmt.Errorf("encode changes: %w", err)
@@ -108,6 +113,24 @@ func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Positi
 		return save(ctx, tx, r, start)
 	})
 	return r, p, err
+}
+
+// affectedRoutes returns none if routes change, since traffic may then move between them on purpose.
+func (m *Manager) affectedRoutes(changes []store.Change) (ids []string, err error) {
+	if slices.ContainsFunc(changes, func(c store.Change) bool { return c.Kind == "routes" }) {
+		return nil, nil
+	}
+	err = m.o.Store.ViewCached(func(tx store.Tx) error {
+		report, err := impact.Preview(tx, m.o.Traffic, changes, func(string) bool { return true })
+		if err != nil {
+			return err
+		}
+		for _, route := range report.Routes {
+			ids = append(ids, route.ID)
+		}
+		return nil
+	})
+	return ids, err
 }
 
 // admit checks that the rollout can start, and that no write since its dry run conflicts with it.

@@ -59,6 +59,8 @@ type Rollout struct {
 	Changes        int           `json:"changes"`
 	Events         []Event       `json:"events"`
 	Evidence       Evidence      `json:"evidence"`
+	// WatchedRoutes are the ids of affected routes that must keep responding on the staged nodes.
+	WatchedRoutes []string `json:"watched_routes,omitempty"`
 }
 
 // Workspace is the owner of a rollout.
