@@ -97,10 +97,13 @@ start_load() {
   (while :; do code "$proxy/mock/get?apikey=top-secret-key" >>"$work/codes" || true; echo >>"$work/codes"; done) &
   load=$!
 }
-end_load() { # end_load WHAT: stop the load and check that no request failed
+stop_load() {
   kill "$load" 2>/dev/null || true
   wait "$load" 2>/dev/null || true
   load=
+}
+end_load() { # end_load WHAT: stop the load and check that no request failed
+  stop_load
   local all wrong
   all=$(grep -c . "$work/codes" || true)
   # Stopping the load may have interrupted the last request.
@@ -156,6 +159,23 @@ api POST /services/example_service/routes --data name=example_route --data 'path
 show curl -sS -o /dev/null -w '   %{http_code}\n' "$proxy/mock/get"
 for _ in 1 2 3 4 5 6; do answers 200 "$proxy/mock/get" || bad 'a node did not return 200'; done
 good 'every node returns 200'
+
+step 'A staged rollout catches a mistake' <<'TEXT'
+This change has a wrong upstream port. Only one data plane gets it. Its 5xx rate rises above that of the other two,
+so the control plane rolls it back.
+TEXT
+start_load
+show curl -fsS -m 20 -o "$work/rollout" "$admin/rollouts" -H 'Content-Type: application/json' --data '{
+     "operations": [{"method": "PATCH", "path": "/services/example_service", "body": {"port": 8199}}],
+     "stages": [{"percent": 25, "bake_seconds": 30}]}'
+rollout=$(sed 's/^{"id":"\([^"]*\)".*/\1/' "$work/rollout")
+rolled_back() { [[ $(curl -fsS -m 5 "$admin/rollouts/$rollout") == *'"state":"rolled_back"'* ]]; }
+until_true 60 'the rollout is rolled back' rolled_back
+stop_load
+show compose exec -T controlplane sluice rollout status "$rollout" | indent
+until_true 10 'all nodes have the stable configuration' nodes_in_sync 3
+for _ in 1 2 3 4 5 6; do answers 200 "$proxy/mock/get" || bad 'a node still has the wrong port'; done
+good 'every node responds with 200 again'
 
 step 'Cache responses' <<'TEXT'
 Each node keeps its own cache, so the first request to each of them is a miss.

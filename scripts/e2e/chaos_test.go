@@ -37,7 +37,7 @@ const (
 	registers  = 4
 )
 
-// TestChaos writes, reads and sends traffic while either plane and the links between them
+// TestChaos writes, reads, rolls out and sends traffic while either plane and the links between them
 // fail at random. No request gets a wrong answer, no acknowledged write is lost, a node
 // that has applied a write that was waited for never answers from before it, and in the
 // end all have the same root.
@@ -66,6 +66,7 @@ func TestChaos(t *testing.T) {
 		}
 	}
 	work.Go(func() { x.grow(ctx) })
+	work.Go(func() { x.rollOut(ctx) })
 	work.Go(func() { x.judge(ctx, stop) })
 	// There is something to lose before anything fails.
 	eventually(t, soon, func() error {
@@ -77,6 +78,7 @@ func TestChaos(t *testing.T) {
 	x.faults(ctx)
 	work.Wait()
 	x.heal()
+	x.checkRollouts()
 	x.c.equalRoots()
 	x.finish()
 }

@@ -1,0 +1,196 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/postgrestest"
+)
+
+// startRollout stages one operation and returns the rollout's path.
+func (c *cluster) startRollout(method, path string, body object, stages ...object) string {
+	c.t.Helper()
+	request := object{"operations": []object{{"method": method, "path": path, "body": body}}, "stages": stages}
+	return "/rollouts/" + c.must("POST", "/rollouts", request, 201, atOnce).text("id")
+}
+
+func (c *cluster) awaitRollout(path, state string) (r *response) {
+	c.t.Helper()
+	eventually(c.t, time.Minute, func() error {
+		if r = c.get(path); r.text("state") != state {
+			return fmt.Errorf("want %s: %s", state, r.body)
+		}
+		return nil
+	})
+	return r
+}
+
+// statusesOf lists each node's response status.
+func statusesOf(nodes []*node, path string) string {
+	var out []int
+	for _, n := range nodes {
+		out = append(out, n.try("GET", path, nil).status)
+	}
+	return fmt.Sprint(out)
+}
+
+// loadNodes sends up to 50 requests per second to each node and path. The function that it returns
+// stops the load and counts the nodes that failed a request.
+func loadNodes(t *testing.T, nodes []*node, paths ...string) func() int {
+	ctx, cancel := context.WithCancel(t.Context())
+	var work sync.WaitGroup
+	var failed sync.Map
+	for _, n := range nodes {
+		for _, path := range paths {
+			work.Go(func() {
+				for ; ctx.Err() == nil; wait(ctx, 20*time.Millisecond) {
+					if n.try("GET", path, nil).is(200) != nil {
+						failed.Store(n, true)
+					}
+				}
+			})
+		}
+	}
+	return func() (count int) {
+		cancel()
+		work.Wait()
+		failed.Range(func(_, _ any) bool { count++; return true })
+		return count
+	}
+}
+
+func TestRolloutGates(t *testing.T) {
+	t.Parallel()
+	c, up := newCluster(t, 4), newEcho(t, "up")
+	c.serve("busy", up.URL, "/busy")
+	c.serve("other", up.URL, "/other")
+	for _, mistake := range []struct {
+		gate, method, path string
+		body               object
+	}{
+		{"5xx", "PATCH", "/services/busy", object{"url": "http://" + deadAddress(t)}},
+		{"no_route_404", "DELETE", "/routes/busy", nil},
+		{"401_403", "POST", "/routes/busy/plugins", object{"name": "key-auth"}},
+	} {
+		stop := loadNodes(t, c.nodes, "/busy", "/other")
+		r := c.awaitRollout(c.startRollout(mistake.method, mistake.path, mistake.body, object{"percent": 25, "bake_seconds": 30}), "rolled_back")
+		took := r.number("finished_at") - r.number("created_at")
+		t.Logf("rolled back after %.1f s: %s", took, r.text("reason"))
+		if touched := stop(); touched != 1 || took > 15 || !strings.Contains(r.text("reason"), "gate "+mistake.gate) {
+			t.Errorf("%s: %d nodes failed requests for %.1f s: %s", mistake.gate, touched, took, r.body)
+		}
+		becomes(t, "after the rollback", "[200 200 200 200]", func() any { return statusesOf(c.nodes, "/busy") })
+	}
+
+	stop, file := loadNodes(t, c.nodes, "/busy", "/other"), filepath.Join(t.TempDir(), "rollout.json")
+	if err := os.WriteFile(file, []byte(`{"operations": [{"method": "PATCH", "path": "/routes/busy", "body": {"paths": ["/busy", "/new"]}}],
+		"stages": [{"percent": 25, "bake_seconds": 2}, {"percent": 100, "bake_seconds": 2}]}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Log(c.run("rollout", "start", "--wait", file))
+	c.equalRoots()
+	if failed, got := stop(), statusesOf(c.nodes, "/new"); failed != 0 || got != "[200 200 200 200]" {
+		t.Errorf("a harmless rollout: %d nodes failed requests, the new path has %s", failed, got)
+	}
+}
+
+func TestRolloutBesideOrdinaryWrites(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	canary := c.addNode("--plugins", "key-auth")
+	c.serve("api", newEcho(t, "up").URL, "/api")
+	c.must("POST", "/routes/api/plugins", object{"name": "key-auth"}, 201)
+	c.must("PUT", "/consumers/c", object{}, 200)
+	c.must("POST", "/consumers/c/key-auth", object{"key": "old"}, 201)
+	expect := func(path, want string) {
+		t.Helper()
+		if got := statusesOf(c.nodes, path); got != want {
+			t.Fatalf("%s: got %s, want %s", path, got, want)
+		}
+	}
+	stage := object{"labels": object{"name": "node2"}, "bake_seconds": 1}
+	r := c.startRollout("POST", "/services/api/routes", object{"paths": []string{"/new"}}, stage)
+	id := strings.TrimPrefix(r, "/rollouts/")
+	expect("/new", "[404 200]")
+	c.must("DELETE", "/key-auths/old", nil, 204, atOnce)
+	expect("/api?apikey=old", "[401 401]")
+	c.addNode("--cluster_dp_labels", "name:joined")
+	if reason := c.awaitRollout(r, "paused").text("reason"); !strings.Contains(reason, "too little traffic") {
+		t.Errorf("paused for %q", reason)
+	}
+
+	c.control.kill()
+	canary.stop()
+	canary.start()
+	canary.ready()
+	c.control.start()
+	c.up()
+	becomes(t, "reconnected", "3/3", func() any { return c.appliedBy("all") })
+	c.must("POST", "/consumers/c/key-auth", object{"key": "new"}, 201, atOnce)
+	c.is(canary, "applied")
+	expect("/new", "[404 200 404]")
+	if log := canary.proc.Output(); strings.Contains(strings.ToLower(log), "repair") || c.row(canary)["rollout"] != id {
+		t.Errorf("the node left its stage: %v\n%s", c.row(canary), log)
+	}
+	for _, step := range [][2]string{{"resume", "running"}, {"pause", "paused"}, {"abort", "rolled_back"}, {"status", "aborted by command line"}} {
+		if out := c.run("rollout", step[0], id); !strings.Contains(out, step[1]) {
+			t.Errorf("rollout %s: %s", step[0], out)
+		}
+	}
+	c.appliedBy("all")
+	expect("/new", "[404 404 404]")
+	expect("/api?apikey=old", "[401 401 401]")
+	expect("/api?apikey=new", "[200 200 200]")
+
+	c.awaitRollout(c.startRollout("POST", "/plugins", object{"name": "cors"}, stage), "rolled_back")
+	if out := c.run("rollout", "list"); !strings.Contains(out, "gate rejected_config failed") {
+		t.Errorf("rollout list: %s", out)
+	}
+	c.is(canary, "applied")
+
+	// Both sides delete the key. It stays deleted when the consumer comes back.
+	r = c.startRollout("DELETE", "/consumers/c", nil, stage)
+	expect("/api?apikey=new", "[200 401 200]")
+	c.must("DELETE", "/key-auths/new", nil, 204, atOnce)
+	c.must("POST", r+"/abort", nil, 200, atOnce)
+	expect("/api?apikey=new", "[401 401 401]")
+	if log := c.control.proc.Output(); strings.Contains(log, "diverge") {
+		t.Errorf("a staged root was wrong:\n%s", log)
+	}
+}
+
+func TestRolloutSurvivesFailover(t *testing.T) {
+	t.Parallel()
+	url := postgrestest.New(t).URL()
+	a := newCluster(t, 0, "--store_url", url)
+	a.awaitLeadership()
+	b := newCluster(t, 0, "--store_url", url)
+	nodes := []*node{b.addNode("--cluster_control_plane", a.stream+","+b.stream), b.addNode()}
+	b.serve("api", newEcho(t, "up").URL, "/api")
+	a.is(nodes[1], "applied")
+
+	// The leader judges a node of another control plane.
+	stop := loadNodes(t, nodes, "/api")
+	b.awaitRollout(b.startRollout("DELETE", "/routes/api", nil, object{"labels": object{"name": "node2"}}), "rolled_back")
+	stop()
+	b.appliedBy("all")
+
+	stop = loadNodes(t, nodes, "/api")
+	r := a.startRollout("PATCH", "/routes/api", object{"paths": []string{"/api", "/new"}}, object{"labels": object{"name": "node1"}, "bake_seconds": 3})
+	a.control.kill()
+	stopNew := loadNodes(t, nodes[:1], "/new")
+	b.must("DELETE", "/routes/api", nil, 409)
+	nodes[1].must("GET", "/new", nil, 404)
+	b.awaitRollout(r, "completed")
+	b.equalRoots()
+	nodes[1].get("/new")
+	if stop()+stopNew() != 0 {
+		t.Error("requests failed during the failover")
+	}
+}
