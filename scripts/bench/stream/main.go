@@ -138,6 +138,7 @@ var parts = []part{
 	{"repair", (*bench).repair, large},
 	{"disk", (*bench).fromDisk, large},
 	{"memory", (*bench).memory, func(int) bool { return true }},
+	{"batch", (*bench).batch, func(routes int) bool { return routes == 1_000 }},
 }
 
 func large(routes int) bool { return routes > 1_000 }

@@ -1,0 +1,29 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// batch measures 10,000 operations in one POST /batch, and deletes what they created.
+func (b *bench) batch(ctx context.Context, p *planes, at string) error {
+	type object = map[string]any
+	var create, remove []object
+	for i := range 5000 {
+		service, route := fmt.Sprint("/services/batch", i), fmt.Sprint("/routes/batch", i)
+		create = append(create, object{"method": "PUT", "path": service, "body": object{"host": "127.0.0.1"}},
+			object{"method": "PUT", "path": service + route, "body": object{"paths": []string{route}}})
+		remove = append(remove, object{"method": "DELETE", "path": route}, object{"method": "DELETE", "path": service})
+	}
+	var took []float64
+	for _, operations := range [][]object{create, remove} {
+		began := time.Now()
+		if _, _, err := p.call(ctx, "POST", "http://"+p.admin+"/batch", object{"operations": operations}, 200); err != nil {
+			return err
+		}
+		took = append(took, time.Since(began).Seconds())
+	}
+	b.table.add("batch of 10,000 operations", at, goal{3, 1}, took[0], "s", number(took[1])+" s to delete", "5,000 services with one route each, fsync included")
+	return nil
+}
