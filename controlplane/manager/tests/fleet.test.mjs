@@ -14,6 +14,7 @@ describe('pages of our own', () => {
   before(async () => {
     const upstream = new URL(adminURL)
     await admin('POST', '/upstreams', { name: pool })
+    await admin('POST', '/upstreams', { name: `${pool}-unused` })
     await admin('POST', `/upstreams/${pool}/targets`, { target: upstream.host })
     await admin('POST', '/services', { name: service, host: pool, path: '/status' })
     await admin('POST', `/services/${service}/routes`, { name: service, paths: [`/${service}`] })
@@ -28,7 +29,7 @@ describe('pages of our own', () => {
   })
   after(async () => {
     await t?.close()
-    for (const path of [`/routes/${service}`, `/routes/${service}-wide`, `/services/${service}`, `/upstreams/${pool}`]) {
+    for (const path of [`/routes/${service}`, `/routes/${service}-wide`, `/services/${service}`, `/upstreams/${pool}`, `/upstreams/${pool}-unused`]) {
       await admin('DELETE', path)
     }
     await close()
@@ -82,7 +83,7 @@ describe('pages of our own', () => {
     const busy = new RegExp(`Route ${service}, service ${service}: [1-9]`)
     for (const [path, row, text] of [
       ['/routes', service, busy], ['/routes', `${service}-wide`, 'received 0 requests'], ['/services', service, busy], ['/upstreams', pool, busy],
-      [`/routes/${id}/plugins`, 'correlation-id', busy],
+      [`/routes/${id}/plugins`, 'correlation-id', busy], ['/upstreams', `${pool}-unused`, 'received 0 requests'],
     ]) {
       await t.go(path)
       await rowAction(t.page, row, 'delete')

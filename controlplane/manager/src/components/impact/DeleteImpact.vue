@@ -7,7 +7,7 @@ import { impactMinutes, impactOf, selectedPlugin, type ImpactKind } from './impa
 const props = defineProps<{ kind: ImpactKind, name: string }>()
 const key = props.kind === 'plugin' ? inject(selectedPlugin)?.value ?? props.name : props.name
 const subject = props.kind === 'plugin' ? 'The routes in this plugin\'s scope' : `This ${props.kind}`
-const { data, error } = usePolling(() => impactOf(props.kind, key), 5000)
+const { data, error } = usePolling(() => impactOf(props.kind, key), 60_000)
 </script>
 
 <template>

@@ -13,7 +13,8 @@ const shownRoutes = 5
 
 async function filtersOf(kind: ImpactKind, key: string): Promise<Array<{ service?: string, route?: string }>> {
   if (kind === 'upstream') {
-    return (await listAll<{ id: string }>('services', { params: { host: key } })).map(({ id }) => ({ service: id }))
+    const services = await listAll<{ id: string, host: string }>('services')
+    return services.filter(({ host }) => host === key).map(({ id }) => ({ service: id }))
   }
   if (kind === 'plugin') {
     const { service, route } = await adminAPI.get<Record<string, { id: string } | null>>(`plugins/${encodeURIComponent(key)}`)
