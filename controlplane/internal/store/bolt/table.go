@@ -2,7 +2,10 @@ package bolt
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"maps"
+	"slices"
 	"sort"
 
 	"go.etcd.io/bbolt"
@@ -31,6 +34,9 @@ type table struct {
 	bucket *bbolt.Bucket // nil while there is none
 	// pending changes by key; nil deletes.
 	pending map[string][]byte
+	// groups has the pending keys of a multi-index by index key, once it has been scanned. Without it
+	// a transaction with many deletes takes quadratic time.
+	groups map[string][]string
 	// counted tables keep the number of their keys as the bucket's sequence; added is
 	// how many keys the changes add to it.
 	counted bool
@@ -102,7 +108,17 @@ func (t *table) set(key string, value []byte) {
 	if t.pending == nil {
 		t.pending = map[string][]byte{}
 	}
+	if _, known := t.pending[key]; !known && t.groups != nil {
+		t.group(key)
+	}
 	t.pending[key] = value
+}
+
+// group files a key that multiKey made.
+func (t *table) group(key string) {
+	length, n := binary.Uvarint([]byte(key[:min(len(key), binary.MaxVarintLen64)]))
+	prefix := key[:n+int(length)]
+	t.groups[prefix] = append(t.groups[prefix], key)
 }
 
 // count returns how many keys there are, for tables that keep their number.
@@ -116,9 +132,19 @@ func (t *table) count() int {
 
 // keys returns the changed keys from start on that have a prefix, in order.
 func (t *table) keys(start, prefix []byte) []string {
+	candidates := maps.Keys(t.pending)
+	if len(prefix) > 0 { // a whole index key, see Scan
+		if t.groups == nil {
+			t.groups = map[string][]string{}
+			for k := range t.pending {
+				t.group(k)
+			}
+		}
+		candidates = slices.Values(t.groups[string(prefix)])
+	}
 	var keys []string
-	for k := range t.pending {
-		if k >= string(start) && len(k) >= len(prefix) && k[:len(prefix)] == string(prefix) {
+	for k := range candidates {
+		if k >= string(start) {
 			keys = append(keys, k)
 		}
 	}
@@ -187,7 +213,7 @@ func (t *table) apply(s *Store) error {
 			return fmt.Errorf("count bucket %s: %w", t.name, err)
 		}
 	}
-	t.pending, t.added = nil, 0
+	t.pending, t.groups, t.added = nil, nil, 0
 	return nil
 }
 
