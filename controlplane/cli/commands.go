@@ -68,7 +68,7 @@ var commands = append([]verb{
 	},
 	{
 		words: "config db_export", args: []string{"[FILE]..."}, about: "export the configuration (default: kong.yml)",
-		help: `FILE must not exist; "-" writes to standard output. The control plane must run. It is loaded with POST /config.`,
+		help: `FILE must not exist; "-" writes to standard output. The control plane must be running. Load the file with POST /config.`,
 		run: func(ctx context.Context, c *call) error {
 			file := "kong.yml"
 			switch len(c.args) {
@@ -76,16 +76,16 @@ var commands = append([]verb{
 			case 1:
 				file = c.args[0]
 			default:
-				return &usageError{fmt.Sprintf("config db_export: %q is too much", c.args[1])}
+				return &usageError{fmt.Sprintf("config db_export: unexpected argument %q", c.args[1])}
 			}
 			return ops.ExportDeclared(ctx, c.s, file, c.out)
 		},
 	},
 	{
 		words: "config db_import", args: []string{"FILE"}, about: "merge a declarative file into the configuration",
-		help: `Entities of FILE are written over those with the same id or name, all others stay as they are. All of it is one
-change; when anything in FILE is wrong nothing changes. FILE "-" is standard input. The control plane may run or
-not; without a store one is made. With database = off the file of declarative_config is the configuration instead.`,
+		help: `Entities in FILE overwrite those with the same id or name; all others are unchanged. The import is atomic: any error
+in FILE leaves the configuration unchanged. FILE "-" is standard input. Works online or offline, and creates the store
+if there is none. With database = off, the configuration comes from declarative_config instead.`,
 		run: func(ctx context.Context, c *call) error {
 			// Who interrupts it gets all or nothing, and no half of a store.
 			ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
@@ -100,20 +100,20 @@ not; without a store one is made. With database = off the file of declarative_co
 	},
 	{
 		words: "hybrid gen_cert", args: []string{"[CERT KEY]..."}, about: "generate a certificate for cluster_mtls=shared",
-		help: `-d DAYS says how long it lives, --keep leaves one that is there.`,
+		help: `-d DAYS sets the validity period. --keep keeps an existing certificate.`,
 		run:  func(_ context.Context, c *call) error { return generate(c.args, c.out) },
 	},
 	{
 		words: "nodes", about: "list the data planes", flags: withJSON,
-		help: `IDENTITY is "own" for nodes that have joined with a token, and "shared" for those with cluster_cert.
---json writes the rows of /clustering/data-planes. The control plane must run.`,
+		help: `IDENTITY is "own" for nodes that joined with a token, and "shared" for those that use cluster_cert.
+--json prints the rows of /clustering/data-planes. The control plane must be running.`,
 		run: func(ctx context.Context, c *call) error { return ops.ListNodes(ctx, c.s, c.is("json"), c.out) },
 	},
 	{
 		words: "nodes revoke", args: []string{"ID"}, about: "disconnect a data plane and revoke its certificates",
-		help: `Its stream ends at once, its certificates are worthless, and no token lets it join again until it is
-forgotten. It goes on proxying with what it has: stop it, too. A node with the shared certificate can come
-back under another id; give the others a new certificate.`,
+		help: `The node is disconnected immediately, its certificates become invalid, and it cannot rejoin until you run
+"nodes forget". It keeps proxying with its last configuration, so stop it too. A node with the shared
+certificate can reconnect under another id: rotate that certificate on the other nodes.`,
 		run: func(ctx context.Context, c *call) error { return ops.RevokeNode(ctx, c.s, c.args[0]) },
 	},
 	{
@@ -122,21 +122,21 @@ back under another id; give the others a new certificate.`,
 	},
 	{
 		words: "nodes drain", args: []string{"ID"}, about: "mark a data plane as not ready for traffic",
-		help: `/status/ready of the node turns 503, so that load balancers leave it, and its idle connections are closed.
-Requests that come all the same are served. --off, or a restart of the node, makes it ready again.`,
-		flags: func(f *flag.FlagSet) { f.Bool("off", false, "make it ready again") },
+		help: `The node's /status/ready returns 503, so load balancers remove it, and its idle connections are closed.
+Requests that still arrive are served. --off, or a restart of the node, makes it ready again.`,
+		flags: func(f *flag.FlagSet) { f.Bool("off", false, "mark the node as ready again") },
 		run: func(ctx context.Context, c *call) error {
 			return ops.DrainNode(ctx, c.s, c.args[0], c.is("off"))
 		},
 	},
 	{
 		words: "token create", about: "create a join token and print TOKEN@host:port",
-		help: `The line is for sluice-dataplane --join. It is printed once: the store keeps a hash of its secret.`,
+		help: `Pass the output to sluice-dataplane --join. It is shown only once: the store keeps a hash of the secret.`,
 		flags: func(f *flag.FlagSet) {
-			f.String("ttl", "1h", "how long it is good, such as 30m or 7d: a `TIME`")
-			f.Int("uses", 1, "how many nodes may join with it, 0 for any number: a `NUMBER`")
+			f.String("ttl", "1h", "`TIME` until the token expires, such as 30m or 7d")
+			f.Int("uses", 1, "maximum `NUMBER` of nodes that can join; 0 is unlimited")
 			f.String("comment", "", "free `TEXT`")
-			f.String("address", "", "where nodes reach the control plane, cluster_advertise otherwise: `HOST:PORT`")
+			f.String("address", "", "`HOST:PORT` at which nodes reach the control plane (default: cluster_advertise)")
 			withJSON(f)
 		},
 		run: createToken,
@@ -153,10 +153,10 @@ Requests that come all the same are served. --off, or a restart of the node, mak
 	},
 	{
 		words: "admin-token", args: []string{"WORDS..."}, about: "create, list or revoke Admin API tokens",
-		help: `admin-token create NAME [role=read-only|editor|admin] [workspace=NAME] [expires=30d] [comment=TEXT]
-                          make a token for the Admin API and print it
-admin-token list          list the tokens, without what is secret of them
-admin-token revoke NAME   end a token`,
+		help: `admin-token create NAME [role=observer|read-only|editor|admin] [workspace=NAME] [expires=30d] [comment=TEXT]
+                          create an Admin API token and print it
+admin-token list          list tokens, without their secrets
+admin-token revoke NAME   revoke a token`,
 		run: func(ctx context.Context, c *call) error { return ops.AdminToken(ctx, c.s, c.args, c.out) },
 	},
 	{
@@ -171,16 +171,16 @@ admin-token revoke NAME   end a token`,
 	},
 	{
 		words: "restore", args: []string{"FILE"}, about: "replace the store with a backup",
-		help: `The control plane must not run. FILE "-" is standard input. The copy gets a generation above that of both, by which nodes know that
-they are to follow it although they may have seen later revisions. Nodes and tokens that were revoked since the backup are good
-again: revoke them anew.`,
+		help: `Stop the control plane first. FILE "-" is standard input. The restored store gets a higher generation than both the old
+store and the backup, so nodes follow it even if they have seen later revisions. Nodes and tokens revoked since the
+backup become valid: revoke them again.`,
 		run: func(ctx context.Context, c *call) error { return ops.Restore(ctx, c.s, c.args[0]) },
 	},
 	{
 		words: "verify", args: []string{"[FILE]..."}, about: "check the store or a backup for corruption",
-		help: `Reads everything without changing anything: pages, checksums, the root over all entities, indexes, the
-change log and references between entities. Without FILE it is the store of the prefix, also while the
-control plane runs, when pages are left out. The exit code is 3 when something is wrong.`,
+		help: `Checks pages, checksums, the root hash, indexes, the change log and references between entities, without
+changing anything. Without FILE, checks the store in the prefix; pages are skipped while the control plane
+is running. Exits with code 3 if it finds problems.`,
 		flags: withJSON,
 		run: func(ctx context.Context, c *call) error {
 			file := ""
@@ -189,7 +189,7 @@ control plane runs, when pages are left out. The exit code is 3 when something i
 			case 1:
 				file = c.args[0]
 			default:
-				return &usageError{fmt.Sprintf("verify: %q is too much", c.args[1])}
+				return &usageError{fmt.Sprintf("verify: unexpected argument %q", c.args[1])}
 			}
 			return ops.Verify(ctx, c.s, file, c.is("json"), c.out)
 		},
@@ -202,12 +202,12 @@ func createToken(ctx context.Context, c *call) error {
 	t := ops.JoinToken{Comment: c.text("comment"), Address: c.text("address")}
 	life, err := settings.ParseDuration(c.text("ttl"))
 	if err != nil || life < time.Second {
-		return &usageError{fmt.Sprintf("token create: --ttl: %q is not a time of a second or more, such as 30m, 1h or 7d", c.text("ttl"))}
+		return &usageError{fmt.Sprintf("token create: --ttl: %q is not a duration of at least 1s, such as 30m, 1h or 7d", c.text("ttl"))}
 	}
 	t.Life = life
 	t.Uses = c.flags.Lookup("uses").Value.(flag.Getter).Get().(int) //nolint:forcetypeassert // it is an Int
 	if t.Uses < 0 {
-		return &usageError{"token create: --uses: must not be less than 0"}
+		return &usageError{"token create: --uses: must not be negative"}
 	}
 	return ops.CreateJoinToken(ctx, c.s, t, c.is("json"), c.out)
 }
