@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -64,12 +65,15 @@ func (m *Manager) transition(ctx context.Context, seen *Rollout, action Action, 
 			return &ConflictError{r.ID, fmt.Sprintf("rollout %s has ended: its state is %s", r.ID, r.State)}
 		case action == Abort || action == rollback:
 			r.State = RolledBack
-		case action == Pause:
+		case action == Pause && (audit.From(ctx) != nil || r.UpdatedAt == seen.UpdatedAt): // an automatic one may be stale
 			r.State = Paused
 		case r.UpdatedAt != seen.UpdatedAt:
 			return &ConflictError{r.ID, "rollout " + r.ID + " has just changed: check it and try again"}
 		case action == Complete:
-			return m.commit(ctx, tx, r)
+			if err := m.commit(ctx, tx, r); err != nil {
+				return commitError{err}
+			}
+			return nil
 		case action == Resume:
 			r.beginStage(m.o.Fleet())
 		default:
@@ -87,6 +91,11 @@ func (m *Manager) transition(ctx context.Context, seen *Rollout, action Action, 
 	}
 	return r, p, err
 }
+
+// commitError means that the change is at fault and not the store, so a retry cannot help.
+type commitError struct{ error }
+
+func (e commitError) Unwrap() error { return e.error }
 
 // commit ends the rollout and writes its change, which is validated once more.
 func (m *Manager) commit(ctx context.Context, tx store.WriteTx, r *Rollout) error {

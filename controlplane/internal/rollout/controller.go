@@ -6,9 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/gate"
-	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -74,7 +72,7 @@ func (c *controller) step(ctx context.Context) (active bool, err error) {
 		return true, nil
 	}
 	_, _, err = c.transition(ctx, r, action, reason)
-	if errors.As(err, new(*catalog.RestoreError)) || errors.As(err, new(*isolation.Error)) {
+	if errors.As(err, new(commitError)) && ctx.Err() == nil {
 		_, _, err = c.transition(ctx, r, rollback, "the change is no longer valid: "+err.Error())
 	}
 	return true, err
@@ -98,6 +96,8 @@ func decide(r *Rollout, o *observation) (action Action, reason string) {
 		return advance, ""
 	case o.to.Sub(o.from) < minObservation:
 		return "", ""
+	case o.missing != nil && r.Workspace != nil: // its readers may not see nodes
+		return Pause, "a node is disconnected or has not applied the change"
 	case o.missing != nil:
 		return Pause, "node " + o.missing.ID + " is disconnected or has not applied the change"
 	case !applied:
