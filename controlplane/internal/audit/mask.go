@@ -21,9 +21,11 @@ var (
 	publicNames = regexp.MustCompile(`^(hash_on|hash_fallback|cert$|cert_alt$|host$|username$|client_id$|issuer$|token_endpoint$)|(_names?|public_key)$`)
 	// secretFields are secrets whose names do not say so.
 	secretFields = map[string][]string{
-		"keyauth_credentials": {"key"}, "certificates": {"key", "key_alt"}, "plugins": {"key"}, "acme_storage": {"value"},
+		"certificates": {"key_alt"}, "acme_storage": {"value"},
 		"sessions": {"session_id", "data"}, "oauth2_authorization_codes": {"code", "challenge"},
 	}
+	// publicKeyKinds are the kinds whose field "key" is an identifier. In any other it is a secret.
+	publicKeyKinds = []string{"acme_storage", "jwt_secrets", "parameters"}
 	// entryLists hold name:value entries that are put into requests or responses.
 	entryLists = regexp.MustCompile(`(^|\.)(add|append|replace)\.\w+\.\d+$`)
 
@@ -36,6 +38,9 @@ var (
 // SecretName reports whether a field of a kind is a secret, judging by its name.
 func SecretName(kind, name string) bool {
 	name = strings.ReplaceAll(strings.ToLower(name), "-", "_")
+	if name == "key" {
+		return !slices.Contains(publicKeyKinds, kind)
+	}
 	return slices.Contains(secretFields[kind], name) || secretNames.MatchString(name) && !publicNames.MatchString(name)
 }
 

@@ -237,8 +237,9 @@ func (l *Log) describe(line *ObjectLine, before, after []byte) {
 	if err != nil {
 		return
 	}
+	masked, removed := Mask(l.o.Kinds, line.Kind, o)
 	for _, field := range []string{"name", "username", "prefix", "key", "target", "group", "custom_id"} {
-		if name, ok := o[field].(string); ok && name != "" && !SecretName(line.Kind, field) {
+		if name, ok := masked[field].(string); ok && name != "" && name != Masked {
 			line.Name = name
 			break
 		}
@@ -248,7 +249,6 @@ func (l *Log) describe(line *ObjectLine, before, after []byte) {
 			line.Changed = differing(was, o)
 		}
 	}
-	masked, removed := Mask(l.o.Kinds, line.Kind, o)
 	text, err := schema.EncodeJSON(masked)
 	if err != nil || len(text) > longestRecord {
 		return

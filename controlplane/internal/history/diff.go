@@ -86,7 +86,7 @@ func (h *History) change(kind, id string, before, after []byte) Change {
 	case after == nil:
 		c.Operation, shown = Deleted, was
 	}
-	c.Name = nameOf(shown)
+	c.Name = h.nameOf(kind, shown)
 	c.Workspace, _ = shown[schema.WorkspaceID].(string)
 	d := differ{}
 	maskedWas, _ := h.o.Mask(kind, was)
@@ -112,11 +112,13 @@ func (h *History) object(kind string, body []byte) schema.Object {
 	return o
 }
 
-// nameOf is what people call an entity.
-func nameOf(o schema.Object) string {
+// nameOf returns the display name of an entity, skipping secret fields.
+func (h *History) nameOf(kind string, o schema.Object) string {
 	for _, field := range []string{"name", "username", "target", "prefix", "custom_id", "group"} {
 		if name, ok := o[field].(string); ok && name != "" {
-			return name
+			if _, secrets := h.o.Mask(kind, schema.Object{field: name}); len(secrets) == 0 {
+				return name
+			}
 		}
 	}
 	return ""

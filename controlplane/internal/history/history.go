@@ -237,7 +237,7 @@ func (h *History) brief(c *store.ChangeSet, change *store.Change) Change {
 		out.Operation = Updated
 	}
 	o := h.object(change.Kind, body)
-	out.Name = nameOf(o)
+	out.Name = h.nameOf(out.Kind, o)
 	out.Workspace, _ = o[schema.WorkspaceID].(string)
 	return out
 }

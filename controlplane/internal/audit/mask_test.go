@@ -1,0 +1,27 @@
+package audit
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+func TestCredentialsOfCustomPluginsAreMasked(t *testing.T) {
+	kinds := entity.NewKinds(entity.Options{Extra: []*entity.Def{{Schema: &schema.Schema{
+		Name: "badges", PrimaryKey: []string{"id"}, EndpointKey: "key",
+		Fields: []schema.Field{
+			schema.ID(),
+			{Name: "key", Type: schema.String, Unique: true},
+			{Name: "username", Type: schema.String, Encrypted: true},
+			{Name: "group", Type: schema.String},
+		},
+	}}}})
+	line := ObjectLine{Kind: "badges", Path: PathMasker(kinds)("/badges/hidden-1")}
+	(&Log{o: Options{Kinds: kinds}}).describe(&line, nil, []byte(`{"key":"hidden-1","username":"hidden-2","group":"staff"}`))
+	if strings.Contains(fmt.Sprint(line), "hidden") || line.Name != "staff" {
+		t.Errorf("got %+v, want the name staff and no secret", line)
+	}
+}

@@ -1,0 +1,20 @@
+package history
+
+import (
+	"testing"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+func TestSecretIsNotUsedAsName(t *testing.T) {
+	kinds := entity.NewKinds(entity.Options{Extra: []*entity.Def{{Schema: &schema.Schema{
+		Name: "badges", PrimaryKey: []string{"id"},
+		Fields: []schema.Field{schema.ID(), {Name: "username", Type: schema.String, Encrypted: true}, {Name: "group", Type: schema.String}},
+	}}}})
+	h := &History{o: Options{Kinds: kinds, Mask: func(kind string, o schema.Object) (schema.Object, []string) { return audit.Mask(kinds, kind, o) }}}
+	if got := h.change("badges", "1", nil, []byte(`{"username":"hidden","group":"staff"}`)).Name; got != "staff" {
+		t.Errorf("got name %q, want staff", got)
+	}
+}
