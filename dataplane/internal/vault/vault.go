@@ -69,6 +69,8 @@ type Vaults struct {
 	// rotated are the used references whose value has changed since Run last reported any.
 	rotated map[string]bool
 	wake    chan struct{}
+	// generation counts the changes to entities.
+	generation uint64
 }
 
 // secret is what is known of one reference.
@@ -115,6 +117,7 @@ func (v *Vaults) Configure(entities map[string]*entity.Vault) (changed map[strin
 	}
 	v.entities = maps.Clone(entities)
 	if len(changed) > 0 {
+		v.generation++
 		for text := range v.secrets {
 			if r, err := schema.ParseReference(text); err == nil && changed[r.Vault] {
 				delete(v.secrets, text)
@@ -153,15 +156,15 @@ const maxSecrets = 10000
 
 // refresh reads a secret and keeps what came of it.
 func (v *Vaults) refresh(text string, now time.Time, use bool) *secret {
-	value, c, err := v.read(text)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	value, c, err := v.readCurrentLocked(text)
 	next := &secret{value: value, err: err, used: use, due: now.Add(seconds(c.TTL, DefaultTTL))}
 	if err != nil {
 		next.due = now.Add(seconds(c.NegTTL, DefaultNegTTL))
 	} else if c.ResurrectTTL != nil {
 		next.end = next.due.Add(seconds(c.ResurrectTTL, 0))
 	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
 	old := v.secrets[text]
 	if old != nil {
 		next.used = next.used || old.used
@@ -194,6 +197,22 @@ func (v *Vaults) refresh(text string, now time.Time, use bool) *secret {
 		}
 	}
 	return next
+}
+
+// readCurrentLocked releases the lock while it reads. It reads again if the vaults changed
+// meanwhile, so that a slow response of a replaced vault is not kept as the new one's.
+func (v *Vaults) readCurrentLocked(text string) (string, entity.VaultConfig, error) {
+	read := func() (string, entity.VaultConfig, error) {
+		v.mu.Unlock()
+		defer v.mu.Lock()
+		return v.read(text)
+	}
+	for {
+		generation := v.generation
+		if value, c, err := read(); generation == v.generation {
+			return value, c, err
+		}
+	}
 }
 
 func seconds(s *float64, otherwise time.Duration) time.Duration {

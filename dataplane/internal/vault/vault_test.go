@@ -208,3 +208,20 @@ func TestRun(t *testing.T) {
 		}
 	})
 }
+
+func TestVaultChangesDuringRead(t *testing.T) {
+	var v *vault.Vaults
+	configure := func(prefix string) {
+		v.Configure(map[string]*entity.Vault{"app": {Prefix: "app", Name: "env", Config: []byte(`{"prefix":"` + prefix + `"}`)}})
+	}
+	v = vault.New(vault.Options{LookupEnv: func(name string) (string, bool) {
+		configure("NEW_")
+		return name, true
+	}})
+	configure("OLD_")
+	for range 2 {
+		if got, err := v.Use("{vault://app/key}"); got != "NEW_KEY" || err != nil {
+			t.Errorf("got %q, %v, want NEW_KEY", got, err)
+		}
+	}
+}
