@@ -164,3 +164,16 @@ func TestRedisIsSharedAndMayFail(t *testing.T) {
 		t.Errorf("with bypass_on_err: got %d %v", r.Status, r.Header)
 	}
 }
+
+func TestTokensWithoutSubjectShareNoEntry(t *testing.T) {
+	p := advanced(t, `"strategy":"memory"`)
+	for _, want := range []string{"Miss", "Hit"} {
+		for _, token := range []string{"first", "second"} {
+			x := p.NewExchange(pdktest.Request{At: time.Now()})
+			x.Credential.Token = token
+			if r := pdktest.Run(t, x, []*pdktest.Plugin{p}, replying(token)); r.Get("X-Cache-Status") != want || r.Body != token {
+				t.Errorf("token %s: got %s %q, want %s", token, r.Get("X-Cache-Status"), r.Body, want)
+			}
+		}
+	}
+}

@@ -99,6 +99,9 @@ func (p *plugin) appendIdentity(b []byte, x *pdk.Exchange, arguments []argument)
 	for _, g := range x.ConsumerGroups {
 		b = append(b, g.ID...)
 	}
+	if x.Consumer == nil && x.Credential.ID == "" { // such as an access token without a subject
+		b = append(b, x.Credential.Token...)
+	}
 	return b
 }
 
