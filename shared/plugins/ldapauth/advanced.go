@@ -81,7 +81,8 @@ func buildAdvanced(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
 	}
 	a.login = a.authorize
 	return pdk.Phases{Access: func(x *pdk.Exchange) error {
-		x.Request.Header.Del(headerGroups)
+		auth.StripHeaders(x, headerGroups)
+		auth.StripLookalikes(x)
 		return a.access(x)
 	}}, nil
 }

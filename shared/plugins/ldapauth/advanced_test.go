@@ -35,7 +35,9 @@ func TestAdvanced(t *testing.T) {
 		})
 	}
 	request := func(user, password string) pdktest.Request {
-		return pdktest.Request{Header: [][2]string{{"Authorization", login("ldap", user, password)}, {"X-Authenticated-Groups", "forged"}}}
+		return pdktest.Request{Header: [][2]string{
+			{"Authorization", login("ldap", user, password)}, {"X-Authenticated-Groups", "forged"}, {"X_Authenticated_Groups", "forged"}, {"X_Consumer_ID", "forged"},
+		}}
 	}
 	for _, tt := range []struct {
 		name, config, user, password string
@@ -61,6 +63,9 @@ func TestAdvanced(t *testing.T) {
 			consumer, groups := r.Upstream.Get("X-Consumer-Username"), r.Upstream.Get("X-Authenticated-Groups")
 			if r.Status != tt.status || consumer != tt.consumer || groups != tt.groups || strings.Join(r.Exchange.Groups, ", ") != tt.groups {
 				t.Errorf("got %d %q %q (%v), want %d %q %q", r.Status, consumer, groups, r.Err, tt.status, tt.consumer, tt.groups)
+			}
+			if r.Upstream.Has("X_Authenticated_Groups") || r.Upstream.Has("X_Consumer_ID") {
+				t.Error("the client's own header reached the upstream")
 			}
 			if r.Upstream.Has("Authorization") {
 				t.Error("the upstream got the password")

@@ -63,8 +63,8 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
-	x.Request.Header.Del(headerDN)
-	x.Request.Header.Del(headerSAN)
+	auth.StripHeaders(x, headerDN, headerSAN)
+	auth.StripLookalikes(x)
 	return auth.Access(x, p.Anonymous, p.authenticate)
 }
 

@@ -61,7 +61,9 @@ func caEntity(t *testing.T, n int, ca *pair) pdktest.Entity {
 }
 
 func call(t *testing.T, p *pdktest.Plugin, view pdk.View, chain ...*pair) *pdktest.Result {
-	x := p.NewExchange(pdktest.Request{Header: [][2]string{{"X-Client-Cert-San", "forged"}, {"X-Consumer-Username", "forged"}}})
+	x := p.NewExchange(pdktest.Request{Header: [][2]string{
+		{"X-Client-Cert-San", "forged"}, {"X-Consumer-Username", "forged"}, {"x_client_cert_dn", "forged"}, {"X-Consumer_ID", "forged"},
+	}})
 	x.View = view
 	for _, c := range chain {
 		x.Request.ClientChain = append(x.Request.ClientChain, c.Certificate)
@@ -114,7 +116,7 @@ func TestAuthentication(t *testing.T) {
 			if got := r.Upstream.Get("X-Consumer-Username"); got != tt.want && (r.Status != 401 || !strings.Contains(r.Body, tt.want)) {
 				t.Errorf("got %d %s as %q, want %q", r.Status, r.Body, got, tt.want)
 			}
-			if r.Upstream.Has("X-Client-Cert-San") {
+			if strings.Contains(fmt.Sprint(r.Upstream.Header), "forged") || r.Upstream.Has("X-Client-Cert-San") {
 				t.Error("the client's own header reached the upstream")
 			}
 		})

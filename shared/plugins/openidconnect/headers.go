@@ -80,7 +80,7 @@ func (p *plugin) buildHeaderRules() {
 	}
 }
 
-// initialBit maps the first character of a name to a bit, equal for names that matchesHeader equates.
+// initialBit maps the first character of a name to a bit, equal for names that auth.MatchesHeader equates.
 func initialBit(name string) uint32 {
 	if name == "" || name[0] == '_' || name[0] == '-' {
 		return 1
@@ -132,33 +132,13 @@ func (p *plugin) stripReserved(x *pdk.Exchange) {
 		switch {
 		case initialBit(f.Name)&p.initials == 0:
 			return false
-		case matchesHeader(f.Name, p.reserved...):
+		case auth.MatchesHeader(f.Name, p.reserved...):
 			return true
-		case matchesHeader(f.Name, consumerHeaders...):
+		case auth.MatchesHeader(f.Name, consumerHeaders...):
 			return !identified || strings.Contains(f.Name, "_")
 		}
-		return matchesHeader(f.Name, headerGroups) && (len(x.Groups) == 0 || strings.Contains(f.Name, "_"))
+		return auth.MatchesHeader(f.Name, headerGroups) && (len(x.Groups) == 0 || strings.Contains(f.Name, "_"))
 	})
-}
-
-// matchesHeader compares like CGI-style upstreams do, for which X_User and X-User are the same.
-func matchesHeader(name string, candidates ...string) bool {
-	fold := func(c byte) byte {
-		if c == '_' {
-			return '-'
-		}
-		return c | 0x20
-	}
-	for _, candidate := range candidates {
-		same := len(candidate) == len(name)
-		for i := 0; same && i < len(name); i++ {
-			same = fold(name[i]) == fold(candidate[i])
-		}
-		if same {
-			return true
-		}
-	}
-	return false
 }
 
 func (r *request) setUpstreamHeaders(id *identity) {
