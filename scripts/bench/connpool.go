@@ -2,12 +2,15 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"slices"
+	"sync"
 	"time"
 )
 
@@ -24,12 +27,18 @@ type pooledConn struct {
 // openPool opens the connections of a row. The caller closes the pool, also after an error.
 func (s *stack) openPool(ctx context.Context, c testCase) (connPool, error) {
 	pool := make(connPool, c.connections)
-	conns, err := openIdle(ctx, s.clear[c.proxy], c.connections)
-	for n, conn := range conns {
+	const dialers = 50
+	conns, errs := make([][]net.Conn, dialers), make([]error, dialers)
+	var work sync.WaitGroup
+	for i := range dialers {
+		work.Go(func() { conns[i], errs[i] = openIdle(ctx, s.clear[c.proxy], (c.connections+i)/dialers) })
+	}
+	work.Wait()
+	for n, conn := range slices.Concat(conns...) {
 		_ = conn.SetDeadline(time.Now().Add(10 * time.Minute))
 		pool <- &pooledConn{conn, bufio.NewReader(conn), []byte("GET /r0" + s.afterPrefix(c, n))}
 	}
-	return pool, err
+	return pool, cmp.Or(errs...)
 }
 
 func (p connPool) send(context.Context) error {

@@ -101,7 +101,7 @@ func run(o options) (err error) {
 		return err
 	}
 	if o.plugins {
-		rows, err := s.measurePlugins(ctx, o.rounds, max(1, o.seconds/(o.rounds*2*(1+len(s.pluginCases())))), o.connections)
+		rows, err := s.measurePlugins(ctx, o.only, o.rounds, max(1, o.seconds/(o.rounds*2*(1+len(s.pluginCases())))), o.connections)
 		if err == nil {
 			printPlugins(os.Stdout, rows)
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
+	"strings"
 	"text/tabwriter"
 )
 
@@ -79,8 +81,8 @@ func (s *stack) openDirectory(ctx context.Context) (closeAll func(), err error) 
 	return func() { _ = l.Close() }, nil
 }
 
-// measurePlugins measures each plugin alone on a route.
-func (s *stack) measurePlugins(ctx context.Context, rounds, each, connections int) ([]*pluginRow, error) {
+// measurePlugins measures each plugin alone on a route, or only those in a comma-separated list.
+func (s *stack) measurePlugins(ctx context.Context, only string, rounds, each, connections int) ([]*pluginRow, error) {
 	closeDrain, err := s.openDrain(ctx)
 	if err != nil {
 		return nil, err
@@ -91,7 +93,12 @@ func (s *stack) measurePlugins(ctx context.Context, rounds, each, connections in
 		return nil, err
 	}
 	defer closeDirectory()
-	cases := s.pluginCases()
+	cases := slices.DeleteFunc(s.pluginCases(), func(c pluginCase) bool {
+		return only != "" && !slices.Contains(strings.Split(only, ","), c.name)
+	})
+	if len(cases) == 0 {
+		return nil, fmt.Errorf("unknown plugin %q", only)
+	}
 	rows := make([]*pluginRow, len(cases))
 	bare := testCase{name: "bare", proxy: sluice, config: s.config("", 1, 1), path: "/r0"}
 	for round := range rounds {

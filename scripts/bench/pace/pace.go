@@ -4,6 +4,7 @@ package pace
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +46,7 @@ func (l *Load) Run(ctx context.Context, rate float64, length time.Duration) ([]t
 		})
 	}
 	work.Wait()
-	return slices.Concat(lists...), errors.Join(errs...)
+	return slices.Concat(lists...), cmp.Or(errs...)
 }
 
 // one sends requests over one connection.
