@@ -118,7 +118,8 @@ type Terms struct {
 	// Workspace of the route, "" for the default one.
 	Workspace string
 	// What Protocols allow.
-	HTTP, HTTPS, GRPC, GRPCS bool
+	HTTP, HTTPS bool
+	GRPC        GRPCProtocols
 	// WebSocket is set for ws and wss, which allow only handshakes over HTTP and HTTPS.
 	WebSocket bool
 	// PathV1 is path_handling v1, which only the traditional router heeds.
@@ -126,6 +127,15 @@ type Terms struct {
 	// Of the entity.
 	StripPath, PreserveHost, BufferRequest bool
 }
+
+// GRPCProtocols is a bit set, which keeps a Route within its cache line.
+type GRPCProtocols uint8
+
+// The protocols grpc and grpcs.
+const (
+	GRPCPlain GRPCProtocols = 1 << iota
+	GRPCOverTLS
+)
 
 // Service is a service ready to be called.
 type Service struct {
@@ -252,9 +262,9 @@ func newRoute(flavor entity.Flavor, r *entity.Route, s *Service) *Route {
 		case "wss":
 			route.HTTPS, route.WebSocket = true, true
 		case "grpc":
-			route.GRPC = true
+			route.GRPC |= GRPCPlain
 		case "grpcs":
-			route.GRPCS = true
+			route.GRPC |= GRPCOverTLS
 		}
 	}
 	return route

@@ -52,7 +52,7 @@ func (w *walk) protocol(x *pdk.Exchange) (ended bool) {
 		x.Source = pdk.SourceError
 		return true
 	}
-	if r.GRPC || r.GRPCS {
+	if r.GRPC != 0 {
 		if !strings.HasPrefix(q.Header.Get("Content-Type"), "application/grpc") {
 			return fail(415, "Non-gRPC request matched gRPC route")
 		}
@@ -61,7 +61,7 @@ func (w *walk) protocol(x *pdk.Exchange) (ended bool) {
 			x.Response.Header.Set("Upgrade", "HTTP/2")
 			return fail(426, "Please use HTTP2 protocol")
 		}
-		if !r.GRPC && !secure {
+		if r.GRPC == plan.GRPCOverTLS && !secure {
 			x.Response.Header.Set("grpc-status", "1")
 			x.Response.Header.Set("grpc-message", "gRPC request matched gRPCs route")
 			_ = x.ExitBody(200, "application/grpc", nil)
