@@ -66,7 +66,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p := &plugin{custom: custom}
 	p.feed, _ = env.Shared(key, func() any {
 		to := &file{path: c.Path, reopen: c.Reopen}
-		return sink.NewFeed(queue.Options{Config: sink.Fire(batch), Send: sink.Concatenated(to.write), Logger: env.Logger()}, to)
+		batching := sink.Fire(batch)
+		batching.MaxCoalescingDelay = 0.005 // each write costs a wake-up and a file system transaction
+		return sink.NewFeed(queue.Options{Config: batching, Send: sink.Concatenated(to.write), Logger: env.Logger()}, to)
 	}).(*sink.Feed)
 	return pdk.Phases{Log: p.log}, nil
 }

@@ -7,6 +7,7 @@ package requesttransformer
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -94,10 +95,19 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	return pdk.Phases{Access: p.access}, nil
 }
 
+var scopes = sync.Pool{New: func() any { return new(scope) }}
+
+func (s *scope) release() {
+	s.header.Reset()
+	s.x, s.computed = nil, nil
+	scopes.Put(s)
+}
+
 func (p *plugin) access(x *pdk.Exchange) error {
-	// Templates see the headers as they came.
-	s := &scope{x: x}
-	if p.templated {
+	s := scopes.Get().(*scope)
+	defer s.release()
+	s.x = x
+	if p.templated { // templates see the headers as they came
 		s.header.CopyFrom(&x.Request.Header)
 	}
 	if p.script != nil {
