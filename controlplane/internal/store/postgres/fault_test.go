@@ -72,6 +72,29 @@ func TestUnreplicatedCommitIsNotAcknowledged(t *testing.T) {
 	consistent(t, s)
 }
 
+func TestRetryOfUnreplicatedCommitIsNotAcknowledged(t *testing.T) {
+	t.Parallel()
+	primary := postgrestest.New(t)
+	standby := primary.Standby(t)
+	a, b := openImpatient(t, primary.URL()), openImpatient(t, primary.URL())
+	before, _ := b.Position()
+	standby.Stop()
+	wantUnavailable(t, put(t, a, "a", "1"), "may or may not")
+	eventually(t, "the commit to show on the primary", func() bool {
+		p, err := b.Sync(t.Context())
+		return err == nil && p != before
+	})
+	retry := func(result error) error {
+		_, err := b.Update(t.Context(), store.Info{}, func(store.WriteTx) error { return result })
+		return err
+	}
+	wantUnavailable(t, retry(nil), "PostgreSQL")
+	wantUnavailable(t, retry(store.ErrNotFound), "PostgreSQL")
+	standby.Start(t)
+	eventually(t, "the retry", func() bool { return retry(nil) == nil })
+	consistent(t, b)
+}
+
 func TestLostCommitsRaiseTheGeneration(t *testing.T) {
 	t.Parallel()
 	primary := postgrestest.New(t)

@@ -37,6 +37,9 @@ type Store struct {
 
 	queue   store.Queue
 	writeMu sync.Mutex
+	// confirmed is the last commit known to have reached the synchronous standbys. It starts as
+	// the head at Open, so that a control plane can start without them. writeMu guards it.
+	confirmed commitID
 	// ownToken is that of this process's last commit, whose notification needs no poll.
 	ownToken atomic.Int64
 	// lostGeneration is the last generation in which the database lost revisions.
@@ -56,7 +59,7 @@ func (b *Backend) Open(ctx context.Context) (store.Store, error) {
 		return nil, fmt.Errorf("open store %s: %w", b, err)
 	}
 	life, stop := context.WithCancel(context.WithoutCancel(ctx))
-	s.life, s.stop = life, stop
+	s.life, s.stop, s.confirmed = life, stop, s.replica.Load().at
 	wake := make(chan struct{}, 1)
 	s.background.Go(func() { s.listen(life, wake) })
 	s.background.Go(func() { s.poll(life, wake) })

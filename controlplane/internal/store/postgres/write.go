@@ -28,7 +28,13 @@ func (s *Store) Update(ctx context.Context, info store.Info, fn func(store.Write
 			}
 			return ctx.Err()
 		}
-		return s.write(abandoned, func(r *bolt.Replica) error { return r.Run(batch) })
+		err := s.write(abandoned, func(r *bolt.Replica) error { return r.Run(batch) })
+		if errors.Is(err, store.ErrUnavailable) {
+			for _, r := range batch {
+				r.Err = r.Ctx.Err() // a result such as "already deleted" may rest on a commit that is lost
+			}
+		}
+		return err
 	})
 }
 
@@ -76,10 +82,24 @@ func (s *Store) write(abandoned func() error, fn func(*bolt.Replica) error) erro
 	case j.committed && err == nil:
 		s.lastWrite.set(nil)
 		s.replica.Store(&replica{r.Replica, j.id})
+		s.confirmed = j.id
 	case j.committed: // the next poll fetches the commit
 		return fmt.Errorf("%w: the write was committed, but the local replica failed: %s", store.ErrUnavailable, err.Error())
 	case r.ReadOnly() != nil:
 		s.replica.Store(&replica{Replica: r.Replica}) // the next poll rebuilds it
+	case err == nil && s.confirmed != h.commitID:
+		return s.confirm(ctx, conn.Conn(), h.commitID)
+	}
+	return err
+}
+
+// confirm waits until the synchronous standbys have a commit. One that timed out is visible on the
+// primary alone, so its retry changes nothing and would be acknowledged without this.
+func (s *Store) confirm(ctx context.Context, conn *pgx.Conn, id commitID) error {
+	// PostgreSQL waits only for a transaction that writes.
+	err := unavailable(s.b.exec(ctx, conn, fmt.Sprintf("ROLLBACK; UPDATE sluice.commits SET token = token WHERE seq = %d", id.seq)))
+	if s.lastWrite.set(err); err == nil {
+		s.confirmed = id
 	}
 	return err
 }
