@@ -9,6 +9,9 @@ MAKEFLAGS += --no-builtin-rules --warn-undefined-variables
 # The version without a tag; the commit is stamped behind it.
 VERSION ?= 0.1.0-dev
 build    = VERSION='$(VERSION)' PGO='$(PGO)' scripts/build.sh
+# Tests and the builds inside tests use the flags of scripts/build.sh, so that they share its build cache.
+export CGO_ENABLED := 0
+export GOFLAGS := $(sort $(shell go env GOFLAGS) -trimpath -tags=grpcnotrace)
 # The modules of go.work, and the packages but for the tests with real processes.
 modules  = $$(go list -m -f '{{.Dir}}')
 packages = $$(go list work | grep -v '/scripts/e2e$$')
