@@ -131,15 +131,14 @@ until_true() { # until_true SECONDS COMMAND...
   done
 }
 
-# check_image holds an image to what its users rely on.
+# check_image holds an image to what its users rely on. images.sh checks its size.
 check_image() {
   local image=$1 facts
-  facts=$(docker image inspect --format '{{.Config.User}} {{json .Config.Healthcheck.Test}} {{.Size}}' "$image")
+  facts=$(docker image inspect --format '{{.Config.User}} {{json .Config.Healthcheck.Test}}' "$image")
   case $facts in
-    '65532:65532 ["CMD","sluice","health"] '*) ;;
+    '65532:65532 ["CMD","sluice","health"]') ;;
     *) echo "demo-test: $image is $facts" >&2; return 1 ;;
   esac
-  [ "${facts##* }" -lt 40000000 ] || { echo "demo-test: $image has ${facts##* } bytes" >&2; return 1; }
   # Nothing runs as root, and nothing needs to write to the root.
   docker run --rm --read-only --cap-drop ALL --network none "$image" version
 }
@@ -211,6 +210,36 @@ quickstart() {
   fi
 }
 
+# serves_dbless MESSAGE DOCKER_ARGUMENT... runs a DB-less container and expects MESSAGE from its proxy.
+serves_dbless() (
+  port=$(free_port)
+  id=$(docker run --detach --cap-drop ALL --publish "127.0.0.1:$port:8000" --env KONG_DATABASE=off --env KONG_ADMIN_LISTEN=off \
+    --env KONG_DECLARATIVE_CONFIG=/home/kong/kong.yml "${@:2}")
+  trap 'docker logs --tail 5 "$id"; docker rm --force --volumes "$id" >/dev/null' EXIT
+  until_true 60 docker exec "$id" kong health
+  curl -fsS "http://127.0.0.1:$port/hello" | grep -F "$1"
+  logged() { docker logs "$id" | grep 'GET /hello'; }
+  until_true 10 logged
+)
+
+# single_container runs sluice/sluice with a mounted file, and its shell variant with an entrypoint that fills it in.
+single_container() (
+  file=$(mktemp)
+  trap 'rm -f "$file"' EXIT
+  chmod 644 "$file"
+  cat >"$file" <<'YAML'
+_format_version: '3.0'
+routes:
+  - paths: [/hello]
+    plugins:
+      - {name: request-termination, config: {status_code: 200, message: $GREETING}}
+YAML
+  docker run --rm --network none --volume "$file:/kong.yml:ro" "sluice/sluice:$DEMO_TAG" kong config parse /kong.yml
+  serves_dbless GREETING --read-only --volume "$file:/home/kong/kong.yml:ro" "sluice/sluice:$DEMO_TAG"
+  serves_dbless welcome --env GREETING=welcome --volume "$file:/home/kong/temp.yml:ro" --entrypoint bash "sluice/sluice:$DEMO_TAG-shell" \
+    -c 'eval "echo \"$(cat ~/temp.yml)\"" | tee /usr/local/kong/kong.yml >~/kong.yml && /docker-entrypoint.sh kong docker-start'
+)
+
 find_compose() {
   if docker compose version >/dev/null 2>&1; then
     COMPOSE=(docker compose)
@@ -223,10 +252,12 @@ find_compose() {
 
 # demo is a process of its own, too.
 demo() {
-  VERSION=$DEMO_NEXT_TAG scripts/images.sh
+  VERSION=$DEMO_NEXT_TAG scripts/images.sh controlplane dataplane demo
   VERSION=$DEMO_TAG scripts/images.sh
-  for plane in controlplane dataplane; do check_image "sluice/$plane:$DEMO_TAG"; done
-  say 'images are built; a deployment of Kong with the names of the images changed'
+  for image in {sluice,controlplane,dataplane}:"$DEMO_TAG" "sluice:$DEMO_TAG-shell"; do check_image "sluice/$image"; done
+  say 'images are built; a single DB-less container'
+  single_container
+  say 'a deployment of Kong with the names of the images changed'
   kong_file
   say 'a quick start with Docker'
   quickstart

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds the images sluice/controlplane, sluice/dataplane and sluice/demo from binaries that are built here, with
-# plain `docker build` and without pulling anything.
+# Builds the images sluice/sluice (also with a shell, as VERSION-shell), sluice/controlplane, sluice/dataplane and
+# sluice/demo with plain `docker build`, pulling nothing. Arguments select some of them: sluice, controlplane ...
 #
 # VERSION is stamped and is the tag, besides "latest"; PLATFORM is linux/amd64 or linux/arm64, this machine's when
 # it is not set; REPOSITORY is what is before the slash of the names, sluice when it is not set.
@@ -10,14 +10,10 @@ version=${VERSION:-0.1.0-dev}
 repository=${REPOSITORY:-sluice}
 arch=${PLATFORM:-linux/$(go env GOARCH)}
 arch=${arch#linux/}
-commit=${COMMIT-$(git rev-parse --short=12 HEAD 2>/dev/null || true)}
-root=github.com/sluice-gateway/sluice
-limit=$((40 * 1000 * 1000)) # bytes of an image
+images=("$@")
+if [ $# = 0 ]; then images=(sluice controlplane dataplane demo); fi
 
-build() { # build OUTPUT PACKAGE
-  CGO_ENABLED=0 GOOS=linux GOARCH=$arch go build -tags grpcnotrace -trimpath -buildvcs=false \
-    -ldflags "-s -w -X $root/shared/version.version=$version${commit:+"+$commit"}" -o "$1" "$2"
-}
+build() { GOOS=linux GOARCH=$arch scripts/build.sh "$@"; }
 
 # authorities finds the machine's bundle of certificate authorities, for calls of plugins and upstreams.
 authorities() {
@@ -37,24 +33,24 @@ trap 'rm -rf "$stage"' EXIT
 # Contexts are readable whatever the umask is.
 umask 022
 
-make_image() { # make_image NAME DOCKERFILE CONTEXT [ARGUMENT]
-  local name=$repository/$1 size
-  find "$3" -exec touch -h -t 197001010000 {} + # the same content is the same layer
+make_image() { # make_image NAME TAG_SUFFIX LIMIT_MB DOCKERFILE CONTEXT [DOCKER_FLAG...]
+  local name=$repository/$1 tag=$version$2 limit=$(($3 * 1000 * 1000)) size
+  find "$5" -exec touch -h -t 197001010000 {} + # the same content is the same layer
   local platform=()
   if [ "$arch" != "$(docker version --format '{{.Server.Arch}}')" ]; then
     platform=(--platform "linux/$arch")
   fi
-  if ! docker build "${platform[@]}" --file "$2" ${4:+--build-arg "$4"} --build-arg "VERSION=$version" \
-    --tag "$name:$version" --tag "$name:latest" "$3" >"$stage/log" 2>&1; then
+  if ! docker build "${platform[@]}" --file "deploy/docker/$4" "${@:6}" --build-arg "VERSION=$version" \
+    --tag "$name:$tag" --tag "$name:latest$2" "$5" >"$stage/log" 2>&1; then
     cat "$stage/log" >&2
     return 1
   fi
-  size=$(docker image inspect --format '{{.Size}}' "$name:$version")
+  size=$(docker image inspect --format '{{.Size}}' "$name:$tag")
   if [ "$size" -ge "$limit" ]; then
     echo "images: $name has $size bytes, which is not under $limit" >&2
     return 1
   fi
-  printf '%-28s %5.1f MB\n' "$name:$version" "$(awk "BEGIN { print $size / 1e6 }")"
+  printf '%-32s %5.1f MB\n' "$name:$tag" "$(awk "BEGIN { print $size / 1e6 }")"
 }
 
 # accounts gives the number that containers run as its names.
@@ -64,23 +60,70 @@ accounts() {
   printf '%s\n' root:x:0: sluice:x:65532: kong:x:65532: >"$1/etc/group"
 }
 
-for plane in controlplane dataplane; do
-  rootfs=$stage/$plane/rootfs state=$stage/$plane/state
+gateway_image() { # gateway_image NAME BINARY PREFIX LIMIT_MB
+  local rootfs=$stage/$1/rootfs state=$stage/$1/state
   mkdir -p "$rootfs"/{etc/ssl/certs,etc/sluice,usr/local/bin}
-  # A new volume has the owner and mode of the folder below it. What is not here, the containers' user can not write.
-  mkdir -p "$state/etc/sluice/cluster" "$state/var/lib/sluice/$plane"
-  chmod 700 "$state/etc/sluice/cluster" "$state/var/lib/sluice" "$state/var/lib/sluice/$plane"
+  mkdir -m 1777 "$rootfs/tmp"
+  # A new volume takes the owner and mode of its mount point.
+  mkdir -p "$state/etc/sluice/cluster" "$state/var/lib/sluice/$3"
+  chmod 700 "$state/etc/sluice/cluster" "$state/var/lib/sluice" "$state/var/lib/sluice/$3"
   accounts "$rootfs"
   cp "$(authorities)" "$rootfs/etc/ssl/certs/ca-certificates.crt"
-  build "$rootfs/usr/local/bin/sluice-$plane" "./$plane/cmd/sluice-$plane"
-  ln -s "sluice-$plane" "$rootfs/usr/local/bin/sluice"
-  ln -s "sluice-$plane" "$rootfs/usr/local/bin/kong"
-  make_image "$plane" deploy/docker/Dockerfile "$stage/$plane" "PLANE=$plane"
-done
+  build "$rootfs/usr/local/bin" "$2"
+  ln -s "$2" "$rootfs/usr/local/bin/kong"
+  if [ "$2" = sluice ]; then
+    mkdir "$state/var/lib/sluice/$3/logs"
+    ln -s /dev/stdout "$state/var/lib/sluice/$3/logs/access.log" # as in Kong's image
+  else
+    ln -s "$2" "$rootfs/usr/local/bin/sluice"
+  fi
+  make_image "$1" '' "$4" Dockerfile "$stage/$1" --build-arg "PLANE=$3"
+}
 
-rootfs=$stage/demo/rootfs
-mkdir -p "$rootfs/usr/local/bin"
-accounts "$rootfs"
-build "$rootfs/usr/local/bin/upstream" ./scripts/e2e/cmd/upstream
-build "$rootfs/usr/local/bin/front" ./scripts/e2e/cmd/front
-make_image demo deploy/docker/demo.Dockerfile "$stage/demo"
+# shell_image LIMIT_MB takes static binaries from this machine, or from BUSYBOX and BASH_STATIC.
+shell_image() {
+  local rootfs=$stage/shell/rootfs busybox=${BUSYBOX:-} bash=${BASH_STATIC:-} name
+  if [ "linux/$arch" = "$(go env GOHOSTOS)/$(go env GOHOSTARCH)" ]; then
+    busybox=${busybox:-$(command -v busybox || true)} bash=${bash:-$(command -v bash-static || true)}
+  fi
+  if [ -z "$busybox" ] || [ -z "$bash" ] || ldd "$busybox" >/dev/null 2>&1; then
+    echo "images: skipping the shell variant: install busybox-static and bash-static, or set BUSYBOX and BASH_STATIC to static linux/$arch binaries" >&2
+    [ "${CI:-}" != true ]
+    return
+  fi
+  mkdir -p "$rootfs"/{bin,usr/share/doc} "$stage"/shell/state/{home,local}/kong
+  cp "$busybox" "$rootfs/bin/busybox"
+  cp "$bash" "$rootfs/bin/bash"
+  for name in awk base64 basename cat chmod cp cut date dirname echo env expr false find grep head hostname id ln ls mkdir mktemp \
+    mv nc printf ps rm sed seq sh sleep sort tail tee test timeout touch tr true wc wget which xargs; do
+    ln -s busybox "$rootfs/bin/$name"
+  done
+  for name in busybox-static bash-static; do
+    if [ -f "/usr/share/doc/$name/copyright" ]; then cp "/usr/share/doc/$name/copyright" "$rootfs/usr/share/doc/$name.copyright"; fi
+  done
+  ln -s ../bin "$rootfs/usr/bin"
+  install -m 755 deploy/docker/entrypoint.sh "$rootfs/docker-entrypoint.sh"
+  ln -s docker-entrypoint.sh "$rootfs/entrypoint.sh"
+  make_image sluice -shell "$1" shell.Dockerfile "$stage/shell" --build-arg "BASE=$repository/sluice:$version"
+}
+
+# The size limits are about 10% above the measured sizes, to catch a heavy new dependency.
+for image in "${images[@]}"; do
+  case $image in
+    sluice)
+      gateway_image sluice sluice gateway 58
+      shell_image 63
+      ;;
+    controlplane) gateway_image controlplane sluice-controlplane controlplane 50 ;;
+    dataplane) gateway_image dataplane sluice-dataplane dataplane 46 ;;
+    demo)
+      accounts "$stage/demo/rootfs"
+      build "$stage/demo/rootfs/usr/local/bin" upstream front
+      make_image demo '' 20 demo.Dockerfile "$stage/demo"
+      ;;
+    *)
+      echo "images: unknown image $image: expected sluice, controlplane, dataplane or demo" >&2
+      exit 2
+      ;;
+  esac
+done

@@ -1,5 +1,5 @@
-# One plane, from a binary that is built before: scripts/images.sh makes the context, so that no base image is
-# pulled. PLANE is controlplane or dataplane.
+# A prebuilt binary without a base image; scripts/images.sh prepares the context. PLANE is controlplane, dataplane,
+# or gateway for both.
 FROM scratch
 ARG PLANE
 ARG VERSION
