@@ -15,12 +15,13 @@ import (
 	"testing"
 )
 
-// TestReleaseIsReproducible builds archives in two folders, from two copies of the tree
-// with other times and permissions, and compares the checksums. RELEASE_COLD=1 gives each
-// build an empty cache of its own, which takes minutes.
+// TestReleaseIsReproducible repeats the build in RELEASE_DIR from a copy of the tree with another
+// path, times and permissions, and compares the checksums. RELEASE_COLD=1 gives it an empty build
+// cache, which takes minutes.
 func TestReleaseIsReproducible(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it links both programs twice")
+	folder := os.Getenv("RELEASE_DIR")
+	if folder == "" {
+		t.Skip("make release-test runs it")
 	}
 	needs(t, "git", "sha256sum", "tar", "gzip")
 	root, err := filepath.Abs("..")
@@ -31,55 +32,61 @@ func TestReleaseIsReproducible(t *testing.T) {
 		t.Skipf("this tree is no git repository: %s", out)
 	}
 	const version = "1.2.3-test"
-	platform := "linux/" + runtime.GOARCH
-	release := func(name, umask string) (folder, sums string) {
-		t.Helper()
-		tree := filepath.Join(t.TempDir(), name)
-		folder = filepath.Join(t.TempDir(), "out")
-		// What is committed, and what is changed here since.
-		script := `set -eu; umask ` + umask + `; mkdir -p "$2"
-			git -C "$1" ls-files -z --cached --others --exclude-standard | (cd "$1" && xargs -0 ls -d 2>/dev/null) | tar -C "$1" -cf - -T - | tar -C "$2" --no-same-permissions -xmf -
-			exec "$2/scripts/release.sh" "$3"`
-		command := exec.CommandContext(t.Context(), "bash", "-c", script, "release", root, tree, folder)
-		command.Env = append(os.Environ(), "VERSION="+version, "COMMIT=0123456789ab", "SOURCE_DATE_EPOCH=1000000000", "PLATFORMS="+platform, "GOFLAGS=")
-		if os.Getenv("RELEASE_COLD") != "" {
-			command.Env = append(command.Env, "GOCACHE="+t.TempDir())
-		}
-		if out, err := command.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-		text, err := os.ReadFile(filepath.Join(folder, "SHA256SUMS"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return folder, string(text)
+	again := t.TempDir()
+	script := `set -eu; umask 077; cd "$1"
+		{ git ls-files -z --cached --others --exclude-standard | xargs -0 ls -d 2>/dev/null; echo controlplane/internal/manager/dist; } |
+			tar --hard-dereference -cf - -T - | tar -C "$2" --no-same-permissions -xmf -
+		"$2/scripts/release.sh" "$3" >/dev/null
+		cd "$RELEASE_DIR"; diff SHA256SUMS "$3/SHA256SUMS"; sha256sum --check SHA256SUMS`
+	command := exec.CommandContext(t.Context(), "bash", "-c", script, "release", root, t.TempDir(), again)
+	if os.Getenv("RELEASE_COLD") != "" {
+		command.Env = append(os.Environ(), "GOCACHE="+t.TempDir())
 	}
-	folder, first := release("one", "022")
-	if _, second := release("another/deeper", "077"); first != second {
-		t.Errorf("two builds differ:\n%s\n%s", first, second)
+	checked, err := command.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, checked)
 	}
 	archive := fmt.Sprintf("sluice-%s-linux-%s", version, runtime.GOARCH)
-	if !strings.HasSuffix(first, "  "+archive+".tar.gz\n") {
-		t.Errorf("checksums are of %q", first)
+	for _, suffix := range []string{archive + ".tar.gz", archive + ".cdx.json", ".deb", ".rpm"} {
+		if !strings.Contains(string(checked), suffix+": OK") {
+			t.Errorf("no checksum for %s:\n%s", suffix, checked)
+		}
+	}
+	if sbom, err := os.ReadFile(filepath.Join(folder, "sluice-manager-"+version+".cdx.json")); !strings.Contains(string(sbom), "pkg:npm/vue@") {
+		t.Errorf("the web UI's SBOM lacks Vue (%v)", err)
 	}
 	programs := unpack(t, filepath.Join(folder, archive+".tar.gz"), archive)
-	for _, name := range []string{"sluice-controlplane", "sluice-dataplane"} {
+	for _, name := range []string{"sluice", "sluice-controlplane", "sluice-dataplane"} {
 		out, err := exec.CommandContext(t.Context(), filepath.Join(programs, archive, name), "version").Output()
 		if want := name + " " + version + "+0123456789ab"; err != nil || !strings.HasPrefix(string(out), want) {
 			t.Errorf("%s version prints %q (%v), want %q", name, out, err, want)
 		}
+		checkBuild(t, filepath.Join(programs, archive, name), filepath.Join(folder, name+strings.TrimPrefix(archive, "sluice")+".cdx.json"))
 	}
-	// The data plane is built by what make pgo has seen of it, and without what sees it.
-	info, err := buildinfo.ReadFile(filepath.Join(programs, archive, "sluice-dataplane"))
+}
+
+// checkBuild checks a binary's build flags, and that its SBOM lists every linked module.
+func checkBuild(t *testing.T, binary, sbomFile string) {
+	t.Helper()
+	sbom, err := os.ReadFile(sbomFile)
 	if err != nil {
 		t.Fatal(err)
+	}
+	info, err := buildinfo.ReadFile(binary)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range info.Deps {
+		if !strings.Contains(m.Path, "sluice-gateway") && !strings.Contains(string(sbom), m.Path+"@"+m.Version) {
+			t.Errorf("%s lacks %s@%s", sbomFile, m.Path, m.Version)
+		}
 	}
 	has := map[string]string{}
 	for _, s := range info.Settings {
 		has[s.Key] = s.Value
 	}
-	if has["-pgo"] != "default.pgo" || has["-tags"] != "grpcnotrace" {
-		t.Errorf("the data plane is built with -pgo %q and -tags %q", has["-pgo"], has["-tags"])
+	if (has["-pgo"] == "default.pgo") == (os.Getenv("PGO") == "off") || has["-tags"] != "grpcnotrace" {
+		t.Errorf("%s is built with -pgo %q and -tags %q", binary, has["-pgo"], has["-tags"])
 	}
 }
 
@@ -98,8 +105,8 @@ func unpack(t *testing.T, path, top string) string {
 	dir := t.TempDir()
 	want := map[string]bool{}
 	for _, name := range []string{
-		"sluice-controlplane", "sluice-dataplane", "controlplane.conf", "dataplane.conf", "README.md", "CHANGELOG.md", "LICENSE", "quickstart.sh",
-		"systemd/sluice-controlplane.service", "systemd/sluice-dataplane.service",
+		"sluice", "sluice-controlplane", "sluice-dataplane", "controlplane.conf", "dataplane.conf", "README.md", "CHANGELOG.md", "LICENSE", "quickstart.sh",
+		"sluice.conf", "systemd/sluice.service", "systemd/sluice-controlplane.service", "systemd/sluice-dataplane.service",
 	} {
 		want[top+"/"+name] = true
 	}

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Builds both programs for every platform into archives with one file of checksums. The same commit and the
-# same Go give the same bytes, in whatever folder and at whatever time: nothing of the machine is in them.
+# Builds archives, deb and rpm packages, CycloneDX SBOMs and their checksums. The same commit and tool versions
+# produce the same bytes in any folder and at any time.
 #
 #   scripts/release.sh [FOLDER]     FOLDER is bin/release when it is not given
 #
-# VERSION, COMMIT and SOURCE_DATE_EPOCH may be set; PLATFORMS is a list such as "linux/amd64 darwin/arm64".
+# VERSION, COMMIT, PGO and SOURCE_DATE_EPOCH may be set; PLATFORMS is a list such as "linux/amd64 darwin/arm64".
 set -euo pipefail
 cd "$(dirname "$0")/.."
 out=${1:-bin/release}
@@ -15,7 +15,9 @@ version=${VERSION:-0.1.0-dev}
 # Files in the archives are as old as the commit.
 epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}
 read -ra platforms <<<"${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64}"
-root=github.com/sluice-gateway/sluice
+tools=${TOOLS:-$PWD/bin/tools}
+binaries=(sluice sluice-controlplane sluice-dataplane)
+export VERSION=$version COMMIT=$commit SOURCE_DATE_EPOCH=$epoch
 
 if ! tar --version 2>/dev/null | grep -q 'GNU tar'; then
   echo "release: GNU tar is needed, for its --sort and --mtime" >&2
@@ -23,26 +25,53 @@ if ! tar --version 2>/dev/null | grep -q 'GNU tar'; then
 fi
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
-rm -f "$out"/sluice-*.tar.gz "$out/SHA256SUMS"
+rm -f "$out"/sluice[-_]*.{tar.gz,deb,rpm,cdx.json} "$out/SHA256SUMS"
+
+# install_tool PACKAGE@VERSION builds a tool once and adds it to PATH. Its flags are fixed because an SBOM records
+# the hash of its generator.
+install_tool() {
+  local name=${1##*/}
+  if [ ! -x "$tools/$name/${name%@*}" ]; then
+    echo "release: building $name" >&2
+    GOFLAGS=-trimpath CGO_ENABLED=0 GOBIN=$tools/$name go install "$1"
+  fi
+  PATH=$tools/$name:$PATH
+}
+install_tool github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
+install_tool github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 
 for platform in "${platforms[@]}"; do
-  name=sluice-$version-${platform/\//-}
+  os=${platform%/*} arch=${platform#*/}
+  name=sluice-$version-$os-$arch
   folder=$stage/$name
   mkdir -p "$folder/systemd"
-  for plane in controlplane dataplane; do
-    # Flags of whoever builds would change the bytes.
-    GOFLAGS=-trimpath GOAMD64=v1 GOARM64=v8.0 CGO_ENABLED=0 GOOS=${platform%/*} GOARCH=${platform#*/} \
-      go build -tags grpcnotrace -trimpath -buildvcs=false -ldflags "-s -w -buildid= -X $root/shared/version.version=$version${commit:+"+$commit"}" \
-      -o "$folder/sluice-$plane" "./$plane/cmd/sluice-$plane"
-    cp "deploy/settings/$plane.conf" "$folder/"
-    cp "deploy/systemd/sluice-$plane.service" "$folder/systemd/"
+  # The caller's flags would change the bytes.
+  GOFLAGS=-trimpath EXTRA_LDFLAGS=-buildid= GOAMD64=v1 GOARM64=v8.0 GOOS=$os GOARCH=$arch scripts/build.sh "$folder" "${binaries[@]}"
+  for binary in "${binaries[@]}"; do
+    cp "deploy/systemd/$binary.service" "$folder/systemd/"
+    GOOS=$os GOARCH=$arch cyclonedx-gomod bin -json -std -noserial -notimestamp -version "v$version" \
+      -output "$out/$binary-$version-$os-$arch.cdx.json" "$folder/$binary"
   done
-  cp README.md CHANGELOG.md LICENSE scripts/quickstart.sh "$folder/"
+  cp README.md CHANGELOG.md LICENSE scripts/quickstart.sh deploy/settings/{controlplane,dataplane}.conf deploy/packages/sluice.conf "$folder/"
   chmod -R u=rwX,go=rX "$folder"
   tar --sort=name --mtime="@$epoch" --owner=0 --group=0 --numeric-owner --format=gnu -C "$stage" -cf - "$name" |
-    gzip -9n >"$out/$name.tar.gz"
+    gzip -n >"$out/$name.tar.gz"
+  if [ "$os" = linux ]; then
+    cp deploy/packages/{nfpm.yaml,*.sh} "$folder/"
+    for format in deb rpm; do
+      (cd "$folder" && GOARCH=$arch nfpm package --packager "$format" --target "$out" >/dev/null)
+    done
+  fi
   rm -rf "$folder"
-  echo "$out/$name.tar.gz"
 done
+
+# The embedded web UI has its own dependencies. npm adds a serial number and a timestamp, which differ on each run.
+(cd controlplane/manager && npm sbom --legacy-peer-deps --sbom-format cyclonedx --package-lock-only --omit dev) | node -p '
+  const sbom = JSON.parse(fs.readFileSync(0))
+  delete sbom.serialNumber
+  delete sbom.metadata.timestamp
+  JSON.stringify(sbom, null, 2)' >"$out/sluice-manager-$version.cdx.json"
+
 cd "$out"
-sha256sum sluice-*.tar.gz >SHA256SUMS
+LC_ALL=C
+sha256sum sluice[-_]* | tee SHA256SUMS

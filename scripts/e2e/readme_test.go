@@ -18,6 +18,19 @@ import (
 // compares what each command prints with what the text says.
 func TestReadme(t *testing.T) {
 	needs(t, "curl")
+	p, localize := startMakeRun(t)
+	walkReadme(t, localize)
+	if err := p.proc.Signal(syscall.SIGINT); err != nil {
+		t.Fatal(err)
+	}
+	if code := p.proc.ExitCode(); code != 0 {
+		t.Errorf("make run exits with %d", code)
+	}
+}
+
+// walkReadme runs the README's commands, with the addresses that localize substitutes.
+func walkReadme(t *testing.T, localize func(string) string) {
+	t.Helper()
 	text, err := os.ReadFile(filepath.Join("..", "..", "README.md"))
 	if err != nil {
 		t.Fatal(err)
@@ -28,7 +41,6 @@ func TestReadme(t *testing.T) {
 	if !found || !opened || !closed {
 		t.Fatal("README.md has no walk")
 	}
-	p, localize := startMakeRun(t)
 	walk = localize(walk)
 	inFreshMinute(t)
 	walk = strings.ReplaceAll(walk, "\\\n", " ")
@@ -62,12 +74,6 @@ func TestReadme(t *testing.T) {
 		}
 		// What a person needs to read the answer and to type the next line.
 		time.Sleep(200 * time.Millisecond)
-	}
-	if err := p.proc.Signal(syscall.SIGINT); err != nil {
-		t.Fatal(err)
-	}
-	if code := p.proc.ExitCode(); code != 0 {
-		t.Errorf("make run exits with %d", code)
 	}
 }
 

@@ -1,0 +1,28 @@
+# The deb and rpm package. scripts/release.sh runs nfpm in a folder with the archive's files and the scripts here.
+name: sluice
+arch: ${GOARCH}
+version: ${VERSION}
+section: net
+maintainer: The Sluice project
+description: API gateway compatible with Kong
+homepage: https://github.com/sluice-gateway/sluice
+license: Apache-2.0
+recommends: [ca-certificates]
+rpm:
+  buildhost: localhost # the real name would make builds differ
+scripts:
+  postinstall: postinstall.sh
+  preremove: preremove.sh
+contents:
+  - {src: sluice, dst: /usr/bin/sluice}
+  - {src: systemd/sluice.service, dst: /usr/lib/systemd/system/sluice.service}
+  - {src: sluice.conf, dst: /etc/sluice/sluice.conf, type: config|noreplace}
+  - {src: sluice-controlplane, dst: /usr/bin/sluice-controlplane}
+  - {src: systemd/sluice-controlplane.service, dst: /usr/lib/systemd/system/sluice-controlplane.service}
+  - {src: controlplane.conf, dst: /etc/sluice/controlplane.conf, type: config|noreplace}
+  - {src: sluice-dataplane, dst: /usr/bin/sluice-dataplane}
+  - {src: systemd/sluice-dataplane.service, dst: /usr/lib/systemd/system/sluice-dataplane.service}
+  - {src: dataplane.conf, dst: /etc/sluice/dataplane.conf, type: config|noreplace}
+  - {src: README.md, dst: /usr/share/doc/sluice/README.md}
+  - {src: CHANGELOG.md, dst: /usr/share/doc/sluice/CHANGELOG.md}
+  - {src: LICENSE, dst: /usr/share/doc/sluice/copyright}

@@ -1,0 +1,108 @@
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+)
+
+// releaseShell returns a function that runs bash in a new folder outside the checkout.
+func releaseShell(t *testing.T) (dir string, run func(script string) string) {
+	t.Helper()
+	if os.Getenv("RELEASE_DIR") == "" {
+		t.Skip("make release-test runs it")
+	}
+	checkout, err := filepath.Abs(filepath.Join("..", ".."))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir = t.TempDir()
+	return dir, func(script string) string {
+		t.Helper()
+		command := exec.CommandContext(t.Context(), "bash", "-euc", script)
+		command.Dir, command.Env = dir, append(os.Environ(), "CHECKOUT="+checkout, "PATH="+os.Getenv("PATH")+":/usr/sbin:/sbin")
+		out, err := command.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s\n%v\n%s", script, err, out)
+		}
+		return string(out)
+	}
+}
+
+// TestReleasePackages installs the deb into an empty root, starts the command of its systemd unit
+// and runs the README's walkthrough.
+func TestReleasePackages(t *testing.T) {
+	dir, run := releaseShell(t)
+	for _, program := range []string{"dpkg", "rpm", "curl"} {
+		needs(t, program)
+	}
+	const dpkg = `dpkg --root="$PWD/root" --log=dpkg.log --force-not-root,script-chrootless `
+	run(`mkdir -p root/var/lib/dpkg; ` + dpkg + `--install "$RELEASE_DIR"/*.deb`)
+	// The rpm has the same files, and marks the settings as configuration.
+	run(`query() { rpm --dbpath "$PWD/rpmdb" -qp "$@" "$RELEASE_DIR"/*.rpm; }
+		diff <(query --qf '[%{FILEDIGESTS}  root%{FILENAMES}\n]' | sort) <(find root/etc root/usr -type f | xargs sha256sum | sort)
+		query --configfiles | grep -x /etc/sluice/sluice.conf`)
+
+	root := filepath.Join(dir, "root")
+	start := regexp.MustCompile(`(?m)^ExecStart=/usr/bin/sluice( .*)`).FindStringSubmatch(run("cat root/usr/lib/systemd/system/sluice.service"))
+	if start == nil {
+		t.Fatal("sluice.service does not start /usr/bin/sluice")
+	}
+	upstream := process.FreeAddress()
+	(&program{t: t, name: "upstream", args: []string{"-listen", upstream}}).start()
+	g := newGateway(t)
+	g.dir, g.args = filepath.Join(root, "usr", "bin"), strings.Fields(strings.ReplaceAll(start[1], " /", " "+root+"/"))
+	g.up()
+	walkReadme(t, strings.NewReplacer(
+		"http://localhost:8001", g.admin.base, "http://localhost:8000", g.proxy.base, "127.0.0.1:8100", upstream, "127.0.0.1:8199", deadAddress(t),
+	).Replace)
+	g.stop()
+
+	// An upgrade keeps the settings, and removal keeps the store.
+	run(`echo 'log_level = warn' >>root/etc/sluice/sluice.conf; ` + dpkg + `--install "$RELEASE_DIR"/*.deb; grep ^log_level root/etc/sluice/sluice.conf`)
+	run(dpkg + `--purge sluice; test ! -e root/usr/bin/sluice; test -s root/var/lib/sluice/gateway/sluice.db`)
+}
+
+// TestReleaseModules tags a copy of the repository and uses it through a git URL, as a user without
+// a checkout does: go install of the binaries, and the custom build of docs/install.md.
+func TestReleaseModules(t *testing.T) {
+	dir, run := releaseShell(t)
+	run(`mkdir origin; cd origin
+		(cd "$CHECKOUT"; git ls-files -z --cached --others --exclude-standard | tar --null --ignore-failed-read -cf - -T -) | tar -xf -
+		cp -R "$CHECKOUT/controlplane/internal/manager/dist" controlplane/internal/manager/
+		git init -q; git config user.name Test; git config user.email test@example.com; git add .; git commit -qm test
+		scripts/tag.sh 1.2.3
+		test -z "$(git status --porcelain)"
+		for refused in 1.2.3 2.0.0 1.2 0.1.0-dev; do if scripts/tag.sh $refused; then exit 1; fi; done`)
+	// The module cache is temporary, so that the test's version never reaches the real one.
+	run(`export GOPROXY="file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)" GOMODCACHE="$PWD/modules" GOBIN="$PWD/bin"
+		export GOPRIVATE=github.com/sluice-gateway/sluice GOWORK=off CGO_ENABLED=0 GOFLAGS="$("$CHECKOUT/scripts/build.sh" --flags) -modcacherw -ldflags=-s"
+		export GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$PWD/origin.insteadOf" GIT_CONFIG_VALUE_0=https://$GOPRIVATE
+		for binary in deploy/sluice controlplane/cmd/sluice-controlplane dataplane/cmd/sluice-dataplane; do
+			go install $GOPRIVATE/$binary@v1.2.3
+			bin/${binary##*/} version | grep -F ' 1.2.3'
+		done
+		mkdir custom; cd custom
+		cp -R "$CHECKOUT/scripts/e2e/testdata/ownplugin/hello" .
+		sed -n '/^package main/,/^func main/p' "$CHECKOUT/docs/install.md" >main.go
+		go mod init example.com/mygateway
+		go get $GOPRIVATE/deploy/sluice@v1.2.3
+		go build -o sluice .`)
+	manager := process.FreeAddress()
+	g := newGateway(t, "KONG_ADMIN_GUI_LISTEN="+manager)
+	g.dir = filepath.Join(dir, "custom")
+	g.up().admin.must("POST", "/services", form("name", "s", "url", newEcho(t, "up").URL), 201)
+	g.admin.must("POST", "/services/s/routes", form("paths[]", "/s"), 201)
+	g.admin.must("POST", "/plugins", form("name", "hello", "config.greeting", "Welcome"), 201, headers{"X-Sluice-Wait", "all"})
+	if got := g.proxy.get("/s").header.Get("X-Hello"); got != "Welcome, stranger!" {
+		t.Errorf("X-Hello is %q", got)
+	}
+	if page := (&client{t: t, base: "http://" + manager}).get("/").body; !strings.Contains(string(page), "<script") {
+		t.Errorf("the web UI is not embedded: %s", page)
+	}
+}
