@@ -8,9 +8,11 @@ local M = {}
 -- A public key is never used as an HMAC secret, which would let anyone sign tokens.
 local function key_for(algorithm, text)
   local key = native.parse(text)
-  if tostring(algorithm):find("^HS") then return not key and text end
+  if tostring(algorithm):find("^HS") then return not key and not text:find("-----BEGIN", 1, true) and text end
   return assert(key, "Consumer Public Key is Invalid")
 end
+
+M.key_for = key_for
 
 function M:verify_signature(text)
   local algorithm = self.header.alg
