@@ -1,10 +1,8 @@
 package lua
 
 import (
-	"fmt"
 	"math"
 	"os"
-	"slices"
 	"strings"
 
 	glua "github.com/yuin/gopher-lua"
@@ -164,35 +162,6 @@ func loadInto(l *glua.LState, env *glua.LTable) int {
 		fn.Env = env
 	}
 	l.Push(fn)
-	return 1
-}
-
-func require(l *glua.LState) int {
-	r, name := RunOf(l), l.CheckString(1)
-	m := r.m
-	if !m.pool.sandbox.requires(name) {
-		l.Error(glua.LString(fmt.Sprintf("require '%s' not allowed within sandbox", name)), 0)
-	}
-	if v, ok := m.modules[name]; ok {
-		l.Push(v)
-		return 1
-	}
-	open := m.native(name)
-	switch {
-	case strings.HasPrefix(name, "sluice."):
-		l.RaiseError("module '%s' is internal", name)
-	case open != nil: // an instance apart from that of installed code
-	case slices.Contains(standardLibraries, name):
-		return Return(l, l.GetGlobal(name))
-	default:
-		return Return(l, Require(l, name))
-	}
-	l.SetTop(0)
-	open(l)
-	v := l.Get(-1)
-	m.modules[name] = v
-	m.Keep(asTable(v))
-	l.Push(v)
 	return 1
 }
 

@@ -37,10 +37,8 @@ func (d *Loader) Find(name string) (string, error) {
 	if name == "ffi" {
 		return "", ErrFFI
 	}
-	if d.Bundled != nil {
-		if _, err := fs.Stat(d.Bundled, name+".lua"); err == nil {
-			return "", nil
-		}
+	if d.isBundled(name) {
+		return "", nil
 	}
 	if file := searchPath(d.Path, name); file != "" {
 		return file, nil
@@ -49,6 +47,14 @@ func (d *Loader) Find(name string) (string, error) {
 		return "", fmt.Errorf("%w (%s)", ErrCModule, file)
 	}
 	return "", ErrNoModule
+}
+
+func (d *Loader) isBundled(name string) bool {
+	if d.Bundled == nil {
+		return false
+	}
+	_, err := fs.Stat(d.Bundled, name+".lua")
+	return err == nil
 }
 
 func sharedObjects(path []string) (templates []string) {

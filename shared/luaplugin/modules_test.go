@@ -31,7 +31,7 @@ func runScript(t *testing.T, name, arguments string) {
 }
 
 func TestModules(t *testing.T) {
-	for _, name := range []string{"language", "state", "concurrency", "crypto", "tools"} {
+	for _, name := range []string{"language", "state", "concurrency", "crypto", "jwt", "tools"} {
 		t.Run(name, func(t *testing.T) { runScript(t, name, "") })
 	}
 }
@@ -94,6 +94,26 @@ func TestSandboxBesidePlugins(t *testing.T) {
 	node := start(t, nil, "--untrusted_lua_sandbox_requires", "resty.http").Node
 	code := fmt.Sprintf(`assert(require("resty.http").new():connect("unix:%s/socket"))`, t.TempDir())
 	wantError(t, preFunction(t, node, code).Do(pdktest.Request{Path: "/"}).Err, "unix sockets are not allowed")
+}
+
+func TestSandboxHasItsOwnModules(t *testing.T) {
+	o := start(t, access(`local jwt = require "resty.jwt"
+		local expired = jwt:sign("secret", {header = {alg = "HS256"}, payload = {exp = 1}})
+		if not jwt:verify("secret", expired).verified and not ltn12 then kong.response.exit(401) end`),
+		"--untrusted_lua_sandbox_requires", "resty.jwt,resty.jwt-validators,ltn12")
+	plugin := pdktest.Build(t, o)
+	for _, code := range []string{
+		`require("resty.jwt-validators").set_system_leeway(1e12)`,
+		`require("resty.jwt").verify = function() return {verified = true} end`,
+		`require "ltn12"`,
+	} {
+		if err := preFunction(t, o.Node, code).Do(pdktest.Request{Path: "/"}).Err; err != nil {
+			t.Fatal(err)
+		}
+		if r := plugin.Do(pdktest.Request{Path: "/"}); r.Status != 401 {
+			t.Errorf("after %s: got %d, %v, want 401", code, r.Status, r.Err)
+		}
+	}
 }
 
 // hotPaths returns requests through typical code, and through none.
