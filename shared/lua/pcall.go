@@ -19,6 +19,9 @@ func PCall(l *glua.LState, arguments, results int, handler *glua.LFunction) (fai
 		return glua.LNil, false
 	}
 	if e, ok := errors.AsType[*glua.ApiError](err); ok {
+		if r := RunOf(l); r.stop != nil && r.traceback == "" {
+			r.traceback = e.StackTrace // a limit ends the run although it was caught
+		}
 		return e.Object, true
 	}
 	return glua.LString(err.Error()), true

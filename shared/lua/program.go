@@ -160,12 +160,13 @@ func (r *Run) call(fn *glua.LFunction) (glua.LValue, error) {
 
 // protect calls the function on the stack and waits for the threads that it spawns.
 func (r *Run) protect(arguments, results int) error {
+	r.traceback = ""
 	err := r.state.PCall(arguments, results, nil)
 	r.join(err != nil)
 	if err == nil {
 		return r.stop // set by a thread, or caught by a pcall in tail position
 	}
-	if e, ok := errors.AsType[*glua.ApiError](err); ok {
+	if e, ok := errors.AsType[*glua.ApiError](err); ok && r.traceback == "" {
 		r.traceback = e.StackTrace
 	}
 	return err

@@ -1,8 +1,10 @@
 package lua
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"time"
 
@@ -63,9 +65,10 @@ func (r *Run) Spawn(l *glua.LState, fn glua.LValue, args []glua.LValue, failed f
 		switch {
 		case errors.Is(child.stop, ErrKilled):
 		case child.stop != nil: // an exit or a limit ends the whole run
+			g.root.traceback = cmp.Or(g.root.traceback, child.traceback)
 			g.root.interrupt(child.stop)
 		case t.Err != nil:
-			failed(t.Err)
+			failed(fmt.Errorf("%w\n%s", t.Err, child.traceback))
 		}
 		delete(g.running, t)
 		close(g.ended)
