@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"crypto/tls"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -52,4 +54,44 @@ func TestLuaPlugin(t *testing.T) {
 		"consumers":       []object{{"username": "declared", "badges": []object{{"code": "b1"}}}},
 	}, 201, wait)
 	contains(n.must("GET", "/one", nil, 200, badge), "declared 1")
+}
+
+func TestLuaPluginLifecycle(t *testing.T) {
+	path, err := filepath.Abs("testdata/lua/?.lua")
+	if err != nil {
+		t.Fatal(err)
+	}
+	installed := []string{"--plugins", "bundled,gate", "--lua_package_path", path}
+	c := newCluster(t, 0, installed...)
+	n, lacking := c.addNode(installed...), c.addNode("--plugins", "bundled,gate")
+
+	d := newDeck(t, c.base)
+	const declared = "_format_version: '3.0'\nplugins:\n- name: gate\n"
+	if got := [...]counts{d.sync(declared), d.sync(declared), d.sync(d.dump())}; got != [...]counts{{Created: 1}, {}, {}} {
+		t.Errorf("decK made the changes %+v, want one creation and then none", got)
+	}
+
+	// The rewrite phase responds without a route, once the timer has fired three times.
+	eventually(t, soon, func() error { return n.try("GET", "/", nil).is(200) }, n.program)
+	const size = 1 << 20
+	var r *response
+	eventually(t, soon, func() error { r = n.try("POST", "/", form("a", strings.Repeat("x", size-2))); return r.is(200) }, n.program)
+	if r.number("first") != size || r.number("second") != size {
+		t.Errorf("two threads read the body: got %s, want %d bytes each", r.body, size)
+	}
+
+	for name, allowed := range map[string]bool{"allowed.test": true, "denied.test": false} {
+		dialer := tls.Dialer{Config: &tls.Config{ServerName: name, InsecureSkipVerify: true}} //nolint:gosec // self-signed
+		conn, err := dialer.DialContext(t.Context(), "tcp", n.tls)
+		if err == nil {
+			_ = conn.Close()
+		}
+		if (err == nil) != allowed {
+			t.Errorf("handshake for %s: got error %v, want success: %v", name, err, allowed)
+		}
+	}
+
+	if why := fmt.Sprint(c.state(lacking, soon, "refused")["refused"]); !strings.Contains(why, "gate") || !strings.Contains(why, "does not have the plugin") {
+		t.Errorf("the node without the plugin gives the reason %s", why)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 
 	glua "github.com/yuin/gopher-lua"
@@ -69,6 +70,7 @@ func (s *source) load() (p *pdk.Plugin, err error) {
 		if !ok {
 			l.Error(glua.LString("handler.lua: PRIORITY must be a number"), 0)
 		}
+		priority = max(min(priority, math.MaxInt32), math.MinInt32) // math.huge would overflow
 		p.Priority, p.Version = int(priority), glua.LVAsString(l.GetField(handler, "VERSION"))
 		for phase := kit.Phase(1); phase != 0; phase <<= 1 {
 			if glua.LVAsBool(l.GetField(handler, phase.String())) {

@@ -3,6 +3,7 @@ package luaplugin_test
 import (
 	"fmt"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -140,7 +141,7 @@ func TestFailuresEndOnlyTheirRequest(t *testing.T) {
 	} {
 		p := pdktest.Build(t, start(t, access(`if kong.request.get_path() == "/bad" then `+code+` end`)))
 		r := p.Do(pdktest.Request{Path: "/bad"})
-		if wantError(t, r.Err, want); r.Status != 500 || r.Called {
+		if wantError(t, r.Err, want, "stack traceback:", "handler.lua:1"); r.Status != 500 || r.Called {
 			t.Errorf("%s: got status %d, upstream called: %v", code, r.Status, r.Called)
 		}
 		if r := p.Do(pdktest.Request{Path: "/good"}); r.Err != nil || !r.Called {
@@ -171,5 +172,38 @@ func TestPhases(t *testing.T) {
 	const want = "init_worker access header_filter log access header_filter"
 	if r.Status != 201 || r.Body != want || !strings.HasSuffix(r.Upstream.URL, "/new?a=1") {
 		t.Errorf("got %d %q from %s (%v), want 201 %q from /new?a=1", r.Status, r.Body, r.Upstream.URL, r.Err, want)
+	}
+}
+
+func TestNginxStyleDenials(t *testing.T) {
+	for _, code := range []string{`ngx.send_headers()`, `ngx.send_headers() ngx.exit(ngx.OK)`, `ngx.eof()`} {
+		p := pdktest.Build(t, start(t, access(`ngx.status = 401 `+code)))
+		if r := p.Do(pdktest.Request{Path: "/"}); r.Status != 401 || r.Called {
+			t.Errorf("%s: got status %d, upstream called: %v", code, r.Status, r.Called)
+		}
+	}
+	for status, denied := range map[string]bool{"ngx.ERROR": true, "403": true, "ngx.OK": false} {
+		p := pdktest.Build(t, start(t, files{"handler.lua": `local function exit() ngx.exit(` + status + `) end
+			return {PRIORITY = 1, certificate = exit, preread = exit, header_filter = exit}`})).Phases
+		for name, phase := range map[string]func(*pdk.Exchange) error{"certificate": p.Certificate, "preread": p.Preread, "header_filter": p.HeaderFilter} {
+			x := new(pdk.Exchange)
+			if err := phase(x); err != nil || x.Exited() != denied {
+				t.Errorf("ngx.exit(%s) in %s: got exited %v, error %v", status, name, x.Exited(), err)
+			}
+		}
+	}
+}
+
+func TestInfinitePriority(t *testing.T) {
+	if got := start(t, files{"handler.lua": "return {PRIORITY = math.huge}"}).Plugin.Priority; got != math.MaxInt32 {
+		t.Errorf("got priority %d, want the highest", got)
+	}
+}
+
+func TestCredentialKeepsItsFields(t *testing.T) {
+	p := pdktest.Build(t, start(t, access(`kong.client.authenticate({id = 7}, {username = "name"})
+		kong.response.exit(200, kong.client.get_credential().username .. kong.client.get_consumer().id)`)))
+	if r := p.Do(pdktest.Request{Path: "/"}); r.Body != "name7" {
+		t.Errorf("got %q, %v, want name7", r.Body, r.Err)
 	}
 }

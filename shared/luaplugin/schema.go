@@ -30,6 +30,10 @@ func readSchema(name string, definition any) (*schema.Schema, error) {
 	case fields[at].Type != schema.Record:
 		return nil, errors.New("the field config must be a record")
 	}
+	if !slices.ContainsFunc(fields, func(f schema.Field) bool { return f.Name == "protocols" }) {
+		// decK takes the default from here. Without it, every sync would update the plugin.
+		fields = append(fields, schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...))
+	}
 	return &schema.Schema{Name: name, Fields: fields, Checks: s.Checks, Shorthands: s.Shorthands, Slow: schema.Always}, nil
 }
 

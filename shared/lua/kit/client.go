@@ -86,6 +86,9 @@ func (c call) authenticate(who, credential *glua.LTable) {
 		cr.ConsumerID = field(credential, "consumer_id")
 	}
 	c.s.x.Authenticate(consumer, cr)
+	if c.s.credential = nil; c.s.installed {
+		c.s.credential, c.s.authenticated = credential, cr
+	}
 }
 
 // takeConsumer authenticates whom a plugin has put into ngx.ctx, as plugins did before the PDK.
@@ -129,13 +132,15 @@ func field(t *glua.LTable, name string) string {
 	if t == nil {
 		return ""
 	}
-	s, _ := t.RawGetString(name).(glua.LString)
-	return string(s)
+	return glua.LVAsString(t.RawGetString(name))
 }
 
 // credential pushes the credential as its plugin knows it, with consumer_id.
 func (c call) credential() int {
 	cr := &c.s.x.Credential
+	if c.s.installed && c.s.credential != nil && *cr == c.s.authenticated {
+		return lua.Return(c.LState, c.s.credential)
+	}
 	if *cr == (pdk.Credential{}) {
 		return c.giveNil()
 	}

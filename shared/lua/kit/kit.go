@@ -197,6 +197,9 @@ func (k *kit) wrap(m method) glua.LGFunction {
 		if !ok {
 			l.RaiseError("no request found")
 		}
+		if s.bodyRead != nil {
+			s.awaitBody(l)
+		}
 		return m(call{l, s, k})
 	}
 }

@@ -155,10 +155,10 @@ func ngxMethods() map[string]method {
 		"say":          func(c call) int { return c.print("\n") },
 		"print":        func(c call) int { return c.print("") },
 		"flush":        func(c call) int { return c.giveNumber(1) },
-		"eof":          func(c call) int { return c.giveNumber(1) },
+		"eof":          sendHeaders,
 		"exit":         ngxExit,
 		"redirect":     ngxRedirect,
-		"send_headers": func(c call) int { return c.giveNumber(1) },
+		"send_headers": sendHeaders,
 		"sleep":        sleep,
 		"get_phase":    func(c call) int { return c.give(c.s.phaseName()) },
 		"now":          func(c call) int { return c.giveNumber(float64(time.Now().UnixMilli()) / 1000) },
@@ -183,6 +183,12 @@ func ngxMethods() map[string]method {
 		"encode_args": func(c call) int { return c.give(c.encodeArgs(c.CheckTable(1))) },
 		"decode_args": func(c call) int { return c.args(c.CheckString(1), c.count(2)) },
 	}
+}
+
+// sendHeaders commits to a response of the plugin's own, so that the request is not proxied.
+func sendHeaders(c call) int {
+	c.s.said = c.s.said || c.s.phase&toServer != 0
+	return c.giveNumber(1)
 }
 
 // print collects what an answer's body will be.
@@ -248,7 +254,10 @@ func ngxExit(c call) int {
 		_ = c.s.respond(status)
 	case status >= 200 && c.s.phase&mayAnswer != 0 && !x.Response.HeadSent:
 		_ = x.ExitStatus(status)
-	case status == -1 && c.s.phase&toServer != 0:
+	case status >= 200 && c.s.phase&(Certificate|Preread) != 0:
+		_ = x.ExitBody(status, "", nil)
+	case status == -1 && c.s.phase&(mayAnswer|Certificate|Preread) != 0 && !x.Response.HeadSent:
+		x.Response.Header.Del("Content-Encoding")
 		_ = x.Fail(500, "")
 		x.Source = pdk.SourceError
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/ops"
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 func requestMethods() map[string]method {
@@ -40,7 +40,7 @@ func requestMethods() map[string]method {
 		},
 		"get_http_version":    func(c call) int { return c.giveNumber(httpVersion(c.s.x)) },
 		"get_method":          get(func(x *pdk.Exchange) string { return x.Upstream.Method }),
-		"get_path":            get(func(x *pdk.Exchange) string { return schema.NormalizePath(x.Request.RawPath) }),
+		"get_path":            get(func(x *pdk.Exchange) string { return urlpath.Normalize(x.Request.RawPath) }),
 		"get_raw_path":        get(func(x *pdk.Exchange) string { return x.Request.RawPath }),
 		"get_path_with_query": get(ops.RequestURI),
 		"get_raw_query":       get(func(x *pdk.Exchange) string { return x.Upstream.RawQuery }),
@@ -83,7 +83,7 @@ func forwardedPath(x *pdk.Exchange) string {
 	if v := x.Request.Header.Get("X-Forwarded-Path"); v != "" && x.Request.Trusted {
 		return v
 	}
-	return schema.NormalizePath(x.Request.RawPath)
+	return urlpath.Normalize(x.Request.RawPath)
 }
 
 func (c call) header(h *pdk.Header, name, host string) int {
@@ -189,7 +189,15 @@ func (c call) body() ([]byte, string) {
 	}
 	var b []byte
 	var err error
-	lua.RunOf(c.LState).Block(func() { b, err = x.BufferBody(MaxBody) })
+	done := make(chan struct{})
+	c.s.bodyRead = done
+	lua.RunOf(c.LState).Block(func() {
+		defer close(done)
+		b, err = x.BufferBody(MaxBody)
+	})
+	if c.s.bodyRead == done {
+		c.s.bodyRead = nil
+	}
 	switch {
 	case errors.Is(err, pdk.ErrBodyTooLarge):
 		return nil, "request body did not fit into client body buffer, consider raising 'client_body_buffer_size'"

@@ -44,6 +44,13 @@ type session struct {
 	numbers lua.Numbers
 	parts   map[string][]textproto.MIMEHeader
 
+	// credential is the table that an installed plugin authenticated with. It applies while the
+	// exchange's credential equals authenticated.
+	credential    *glua.LTable
+	authenticated pdk.Credential
+	// bodyRead is set while a thread reads the request body, and closed when it is done.
+	bodyRead chan struct{}
+
 	// Of the run that goes on.
 	phase  Phase
 	plugin *Scope
@@ -112,6 +119,18 @@ func (s *session) releaseLocked() {
 	}
 	s.machine.Forget(s.shared)
 	s.machine.Forget(s.ctx)
+}
+
+// awaitBody keeps a thread off the exchange while another one reads its body without the VM's lock.
+func (s *session) awaitBody(l *glua.LState) {
+	r := lua.RunOf(l)
+	for s.bodyRead != nil {
+		done := s.bodyRead
+		if r.Block(func() { <-done }); s.bodyRead == done {
+			s.bodyRead = nil
+		}
+	}
+	r.Work(l, 1) // raises if the thread was killed meanwhile
 }
 
 func (s *session) phaseName() string { return cmp.Or(s.context, s.phase.String()) }

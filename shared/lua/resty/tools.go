@@ -15,7 +15,7 @@ import (
 	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // uriParts is the expression of RFC 3986, appendix B. Unlike net/url it decodes and refuses nothing.
@@ -34,8 +34,8 @@ func toolFunctions() functions {
 			}
 			return lua.Return(l, glua.LString(u.String()))
 		},
-		"normalize_path": func(l *glua.LState) int { return lua.Return(l, glua.LString(schema.NormalizePath(l.CheckString(1)))) },
-		"escape_path":    func(l *glua.LState) int { return lua.Return(l, glua.LString(schema.EscapePath(l.CheckString(1)))) },
+		"normalize_path": func(l *glua.LState) int { return lua.Return(l, glua.LString(urlpath.Normalize(l.CheckString(1)))) },
+		"escape_path":    func(l *glua.LState) int { return lua.Return(l, glua.LString(urlpath.Escape(l.CheckString(1)))) },
 		// network returns the prefix length and the address size of an IP or CIDR, or nothing.
 		"network": func(l *glua.LState) int {
 			if p := prefixAt(l, 1); p.IsValid() {

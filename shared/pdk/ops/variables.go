@@ -14,7 +14,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/record"
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // Value tells what a variable is in an exchange, and whether it is anything. The string is valid
@@ -264,7 +264,7 @@ func address(x *pdk.Exchange, of *netip.AddrPort) string {
 	return x.Text.Keep(of.Addr().Unmap().AppendTo(x.Text.Room(46)))
 }
 
-func normalized(x *pdk.Exchange) string { return schema.NormalizePath(x.Request.RawPath) }
+func normalized(x *pdk.Exchange) string { return urlpath.Normalize(x.Request.RawPath) }
 
 func when(is bool, text string) string {
 	if is {
