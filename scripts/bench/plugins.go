@@ -67,11 +67,15 @@ func (s *stack) openDirectory(ctx context.Context) (closeAll func(), err error) 
 			go func() {
 				defer func() { _ = c.Close() }()
 				for b := make([]byte, 1<<10); ; {
-					if n, err := c.Read(b); err != nil || n < 5 {
+					if n, err := c.Read(b); err != nil || n < 6 {
 						return
 					}
+					response := byte(0x61) // BindResponse
+					if b[5] == 0x63 {
+						response = 0x65 // SearchResultDone
+					}
 					// The fifth byte is the number of the message, which the answer has, too.
-					if _, err := c.Write([]byte{0x30, 12, 2, 1, b[4], 0x61, 7, 10, 1, 0, 4, 0, 4, 0}); err != nil {
+					if _, err := c.Write([]byte{0x30, 12, 2, 1, b[4], response, 7, 10, 1, 0, 4, 0, 4, 0}); err != nil {
 						return
 					}
 				}
