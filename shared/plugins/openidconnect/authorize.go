@@ -40,6 +40,11 @@ func (c *config) checkClaims(id *identity) error {
 			return forbiddenError("required " + rule.name + " not found")
 		}
 	}
+	// An ID token does not show which claims an opaque access token has.
+	known := id.accessClaims != "" || id.Introspection != "" || id.Method == byUserInfo && id.userInfo != ""
+	if len(c.ClaimsForbidden) > 0 && !known {
+		return forbiddenError("claims_forbidden is set, but the token's claims are unavailable")
+	}
 	for _, name := range c.ClaimsForbidden {
 		if id.claim(name).Exists() {
 			return forbiddenError("forbidden claim " + name)

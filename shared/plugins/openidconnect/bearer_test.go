@@ -269,3 +269,15 @@ func FuzzCredentials(f *testing.F) {
 		}
 	})
 }
+
+func TestForbiddenClaimsFailClosed(t *testing.T) {
+	const forbid, broken = `"claims_forbidden":["guest"]`, `"introspection_endpoint":"$IDP/jwks"`
+	p := newProvider(t)
+	p.opaque = true
+	p.gateway(forbid).expect(200, alice)
+	p.gateway(forbid+`,"auth_methods":["userinfo"]`).expect(200, bearer(p.token(nil)))
+	p.change(func() { p.accessClaims = object{"guest": true} })
+	p.gateway(forbid).expect(403, alice)
+	p.gateway(broken).expect(200, alice)
+	p.gateway(forbid+","+broken).expect(403, alice)
+}
