@@ -6,41 +6,47 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// route finds the endpoint of the path. A path that is none by itself may have the name or
-// id of a workspace in front.
+// route finds the endpoint of the path, which may start with the name or id of a workspace.
+// If both readings are valid, as in /partials/services, an existing workspace wins, so that
+// new endpoints and plugins never hide one.
 func (c *call) route(t *table) (e *endpoint, found bool) {
 	path := escapeRulePath(c.r.URL.EscapedPath())
-	if e, c.values, found = t.find(path); found && !inWorkspaceRollouts(t, e, path) {
+	e, c.values, found = t.find(path)
+	if name, rest := cutWorkspace(path); name != "" {
+		if inner, values, valid := t.find(rest); valid && (!found || c.isWorkspace(name)) {
+			e, c.values, c.prefix, found = inner, values, name, true
+		}
+	}
+	if found {
 		c.pattern = e.pattern
-		return e, true
-	}
-	prefix, rest, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	name, err := url.PathUnescape(prefix)
-	if err != nil || name == "" || rest == "" || !strings.HasPrefix(path, "/") {
-		return nil, false
-	}
-	if rest == "kong" { // what GET / is to clients that have a workspace
-		rest = ""
-	}
-	if e, c.values, found = t.find("/" + rest); found {
-		c.prefix, c.pattern = name, e.pattern
 	}
 	return e, found
 }
 
-// inWorkspaceRollouts keeps /rollouts/services working for a workspace named "rollouts".
-func inWorkspaceRollouts(t *table, e *endpoint, path string) bool {
-	if !strings.HasPrefix(e.pattern, pathRollout) {
-		return false
+// cutWorkspace splits off the first segment. The name is "" if it cannot be a workspace prefix.
+func cutWorkspace(path string) (name, rest string) {
+	prefix, rest, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	name, err := url.PathUnescape(prefix)
+	if err != nil || rest == "" || !strings.HasPrefix(path, "/") {
+		return "", ""
 	}
-	rest := strings.TrimPrefix(path, pathRollouts)
-	_, _, found := t.find(rest)
-	return found || rest == "/kong"
+	if rest == "kong" { // what GET / is to clients that have a workspace
+		rest = ""
+	}
+	return name, "/" + rest
+}
+
+// isWorkspace resolves an ambiguous prefix. During a store outage, reads such as
+// /clustering/status keep their endpoint, and writes fail in enter.
+func (c *call) isWorkspace(name string) bool {
+	_, _, err := c.api.o.Catalog.Workspace(c.ctx, name)
+	return err == nil || !errors.Is(err, catalog.ErrNotFound) && actionOf(c.r.Method) != access.Read
 }
 
 // enter looks for the workspace that the path begins with.

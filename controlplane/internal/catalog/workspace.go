@@ -147,7 +147,7 @@ func (c *Catalog) checkWorkspace(k *kind, o, stored schema.Object, partial bool)
 		taken = taken || !other.schema.NoAdmin && other.schema.Collection() == name
 	}
 	switch {
-	case taken:
+	case taken && stored["name"] != name: // a workspace may be older than the path
 		return schema.Violate("name", "must not be a path of the Admin API: "+name)
 	case stored == nil || stored["name"] == name:
 		return nil

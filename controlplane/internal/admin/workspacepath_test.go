@@ -1,0 +1,32 @@
+package admin_test
+
+import (
+	"testing"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/shared/entity"
+)
+
+func TestEndpointsDoNotShadowWorkspaces(t *testing.T) {
+	names := []string{"mtls-auths", "proxy-cache-advanced", "batch", "rollouts", "whoami"}
+	g := newTenants(t, func(o *admin.Options) {
+		// Without plugins, the names of their collections are still free.
+		old, err := catalog.New(t.Context(), catalog.Options{Store: o.Batches, Kinds: entity.NewKinds(entity.Options{Flavor: entity.Expressions})})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range names {
+			if _, err := old.EnsureWorkspace(t.Context(), name); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+	for _, name := range names {
+		g.want(201, g.root, "POST /"+name+`/consumers {"username":"inside"}`)
+		g.want(200, g.root, "GET /"+name+"/kong", "PATCH /workspaces/"+name+` {"comment":"c"}`,
+			"POST /batch "+operations("POST /"+name+`/consumers {"username":"batched"}`), "GET /"+name+"/consumers").says("inside").says("batched")
+	}
+	g.want(200, g.root, "GET /mtls-auths", "GET /rollouts", "PUT /consumers/services {}", "GET /consumers").hides("inside")
+	g.want(400, g.root, `POST /workspaces {"name":"partials"}`)
+}
