@@ -67,7 +67,7 @@ type Use struct {
 	Workspace string
 	// Path is the decoded segments of the path, without the workspace.
 	Path []string
-	// Aliases are other names of the entity in Path[1], such as its id. Negative rules match them.
+	// Aliases are other names of the first entity in Path, such as its id. Negative rules match them.
 	Aliases []string
 	// Bulk marks an endpoint that covers entities of all kinds, such as /config.
 	Bulk bool

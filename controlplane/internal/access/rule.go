@@ -72,6 +72,14 @@ func (u *Use) gatewayWide() bool {
 	return u.Area != Entities && u.Area != RBAC && (u.Area != Information || u.Action != Read)
 }
 
+// keyIndex is the position in Path of the segment that Aliases stand for.
+func (u *Use) keyIndex() int {
+	if u.Area == RBAC {
+		return 2 // /rbac/users/{user}
+	}
+	return 1
+}
+
 func (r *Rule) matches(u *Use) bool {
 	return slices.Contains(r.Actions, u.Action) && r.Covers(u.Area) && r.matchesWorkspace(u) && r.matchesPath(u)
 }
@@ -98,7 +106,7 @@ func (r *Rule) matchesPath(u *Use) bool {
 		return false
 	}
 	for i, part := range parts {
-		alias := r.Negative && i == 1 && slices.Contains(u.Aliases, part)
+		alias := r.Negative && i == u.keyIndex() && slices.Contains(u.Aliases, part)
 		if part != Any && part != u.Path[i] && !alias {
 			return false
 		}

@@ -148,7 +148,7 @@ func replace(c *call, k kind, key catalog.Key, scope catalog.Scope) (answer, err
 	if key.If, err = c.precondition(); err != nil {
 		return answer{}, err
 	}
-	w, err := c.catalog().Upsert(c.ctx, k.def, key, scope, in)
+	w, err := c.catalog().Upsert(c.ctx, k.def, c.guardCreate(key), scope, in)
 	c.hint(k.def, in, w.Entity, err)
 	if err != nil {
 		return answer{}, err

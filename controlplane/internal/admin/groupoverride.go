@@ -45,7 +45,7 @@ func (g groupOverrides) put(c *call) (answer, error) {
 	if in, err = g.body.Process(in, schema.Insert, nil); err != nil {
 		return answer{}, err
 	}
-	w, err := c.catalog().Upsert(c.ctx, g.def, catalog.Key{Value: overriddenPlugin}, scope, in)
+	w, err := c.catalog().Upsert(c.ctx, g.def, c.guardCreate(catalog.Key{Value: overriddenPlugin}), scope, in)
 	if err != nil {
 		return answer{}, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -101,6 +102,37 @@ func (c *call) authorize(p *access.Principal, use access.Use) (err error) {
 	}
 	c.ctx = access.WithGrant(c.ctx, v.grant)
 	return nil
+}
+
+// authorizeCreate checks a PUT whose target does not exist: it needs create as well as update.
+func (c *call) authorizeCreate() error {
+	g := c.visit.grant
+	if g == nil {
+		return nil
+	}
+	use := g.Use
+	if use.Action = access.Create; g.Principal.Allows(use) {
+		return nil
+	}
+	return &isolation.Error{Action: access.Create, Reason: "it does not exist yet"}
+}
+
+// guardCreate makes an upsert of key call authorizeCreate inside its transaction.
+func (c *call) guardCreate(key catalog.Key) catalog.Key {
+	denied, precondition := c.authorizeCreate(), key.If
+	if denied == nil {
+		return key
+	}
+	key.If = func(stored schema.Object) error {
+		switch {
+		case stored == nil:
+			return denied
+		case precondition != nil:
+			return precondition(stored)
+		}
+		return nil
+	}
+	return key
 }
 
 // authenticate identifies the caller. Without enforcement a token only names it in the audit log.

@@ -168,7 +168,7 @@ func target[T any](c *rbacCall, find func(key string) (*T, error)) (*T, error) {
 		return nil, &schema.Violation{Fields: why}
 	}
 	if errors.Is(err, access.ErrNotFound) {
-		return new(T), nil
+		return new(T), c.authorizeCreate()
 	}
 	return v, err
 }

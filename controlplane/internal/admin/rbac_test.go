@@ -129,3 +129,32 @@ func TestWorkspaceAdminsCannotEscalate(t *testing.T) {
 	g.want(403, deployer, "GET /team/config", load+`"plugins":[{"name":"syslog"}]}`)
 	g.want(400, deployer, load+`"_workspace":"team"}`).says("_workspace")
 }
+
+func TestRBACNegativeRulesMatchNameAndID(t *testing.T) {
+	g := newTenants(t, nil)
+	g.user("boss")
+	byName, byID := g.user("by-name", everything), g.user("by-id", everything)
+	for collection, name := range map[string]string{"/rbac/users/": "boss", "/rbac/roles/": "boss", "/admin-tokens/": "dev", "/team/rbac/roles/": "workspace-admin"} {
+		id := g.want(200, g.root, "GET "+collection+name).id()
+		for user, key := range map[string]string{byName: name, byID: id} {
+			g.want(200, user, "GET "+collection+id)
+			g.want(201, g.root, "POST /rbac/roles/"+user+`/endpoints {"workspace":"*","actions":"*","negative":true,"endpoint":"`+strings.TrimPrefix(collection, "/team")+key+`"}`)
+			g.want(403, user, "GET "+collection+name, "GET "+collection+id, "DELETE "+collection+id, "GET "+collection+strings.ToUpper(id))
+			g.want(404, user, "GET "+collection+"none")
+		}
+	}
+}
+
+func TestRBACPutNeedsCreate(t *testing.T) {
+	g := newTenants(t, nil)
+	u := g.user("updater", `"workspace":"*","endpoint":"*","actions":"read,update"`, `"workspace":"*","endpoint":"/batch","actions":"create"`)
+	for _, request := range []string{
+		`PUT /routes/r {"paths":["/"]}`, `PUT /routes/r/service {"host":"h"}`, `PUT /consumers/c {}`, `PUT /consumers/c/key-auth/k {}`, `PUT /workspaces/w {}`,
+		`PUT /rbac/roles/r {}`, `PUT /rbac/users/u {"user_token":"u"}`, "POST /batch " + operations(`PUT /consumer_groups/g`),
+	} {
+		g.want(403, u, request, request).says("permissions to create")
+		g.want(200, g.root, request)
+		g.want(200, u, request)
+	}
+	g.want(403, u, `PUT /consumer_groups/g/overrides/plugins/rate-limiting-advanced {"config":{"limit":[1],"window_size":[1]}}`)
+}

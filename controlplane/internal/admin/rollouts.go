@@ -138,6 +138,10 @@ func (c *call) controlRollout(action rollout.Action) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+	if c.confined() && (r.Workspace == nil || !r.Workspace.Confined) {
+		c.visit.refused = "only an operator can " + string(action) + " a rollout that an operator started"
+		return answer{}, refuse(http.StatusForbidden, c.visit.refused)
+	}
 	full, err := c.flag("full")
 	if err != nil {
 		return answer{}, err

@@ -78,3 +78,17 @@ func TestRolloutAccess(t *testing.T) {
 	g.want(204, g.root, "DELETE /pay/routes/r")
 	g.want(200, g.team, "POST "+r+"/promote?full=1", "GET /team/routes/r")
 }
+
+func TestTenantCannotControlOperatorRollout(t *testing.T) {
+	g := newTenants(t, nil)
+	start := "POST /team/rollouts " + staged(`PUT /consumers/c`)
+	r := "/team/rollouts/" + g.want(201, g.root, start).id()
+	for _, action := range []string{"pause", "resume", "promote", "promote?full=1", "abort"} {
+		g.want(403, g.team, "POST "+r+"/"+action).says("only an operator")
+	}
+	g.want(200, g.team, "GET "+r)
+	g.want(200, g.root, "POST "+r+"/abort")
+	for _, caller := range []string{g.team, g.root} {
+		g.want(200, caller, "POST /team/rollouts/"+g.want(201, g.team, start).id()+"/abort")
+	}
+}

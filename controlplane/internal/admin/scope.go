@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
-	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -145,22 +144,4 @@ func actionOf(method string) access.Action {
 		return access.Delete
 	}
 	return access.Update
-}
-
-// aliases returns the id and the name of the first entity in a path.
-func (c *call) aliases(path []string) ([]string, error) {
-	if len(path) < 2 {
-		return nil, nil
-	}
-	def := c.api.o.Kinds.ByCollection(path[0])
-	if def == nil {
-		return nil, nil
-	}
-	o, err := c.catalog().Get(c.ctx, def, keyOf(path[1]), catalog.Scope{})
-	if _, clients := refused(err); clients {
-		return nil, nil // the endpoint reports it
-	}
-	id, _ := o["id"].(string)
-	name, _ := o[def.Schema.EndpointKey].(string)
-	return []string{id, name}, err
 }
