@@ -33,6 +33,8 @@ cp -R "$repository/$ui/." "$ui/"
 cp dataplane/cmd/sluice-dataplane/default.pgo deploy/sluice/
 sed "s/^var version string\$/var version = \"${tag#v}\"/" "$repository/shared/version/version.go" >shared/version/version.go
 git add --force "$ui" deploy/sluice/default.pgo
+# Require the dependency versions that the workspace selects, since those are the tested ones.
+go work sync
 
 # Go fetches the new tags from the clone, into a temporary module cache, since they are not published yet.
 GOPROXY=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
