@@ -26,7 +26,7 @@ func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
 	if err != nil {
 		return err
 	}
-	c.rpc, err = rpc.New(rpc.Options{
+	c.rpc, err = rpc.New(rpc.Options{ //nolint:contextcheck // the server outlives the start
 		Hub: c.hub, Desk: c.desk, Traffic: c.traffic, TLS: withInProcess(c.members.Server(identity.Server())), Members: c.members, Audit: c.audit,
 		Replicated: c.cluster.Shared(), Version: version.Sluice(), Logger: c.log.Named("rpc"),
 	})

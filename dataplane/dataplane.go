@@ -260,7 +260,7 @@ func (d *DataPlane) Run(ctx context.Context) error {
 			if d.o.InProcess != nil {
 				d.awaitFirstSync(ctx)
 			}
-			return d.server.Serve()
+			return d.server.Serve() //nolint:contextcheck // actors end by Interrupt
 		},
 		Interrupt: func(ctx context.Context) {
 			d.status.Drain(true)

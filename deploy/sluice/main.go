@@ -10,4 +10,4 @@ import (
 	"github.com/sluice-gateway/sluice/deploy/sluice/gateway"
 )
 
-func main() { os.Exit(gateway.Main()) }
+func main() { os.Exit(gateway.Main()) } //nolint:forbidigo // this is main

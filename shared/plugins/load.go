@@ -39,7 +39,7 @@ func load(ctx context.Context, compiled *Registry, s *settings.Settings, servers
 			installed = append(installed, name)
 		}
 	}
-	custom, err := luaplugin.Load(o, installed) //nolint:contextcheck // Lua code has limits of its own
+	custom, err := luaplugin.Load(o, installed)
 	if err != nil {
 		return nil, err
 	}

@@ -36,7 +36,7 @@ func load(ctx context.Context, server settings.PluginServer, wanted func(name st
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %s: %w (the binary must be installed here as well as on the data planes; alternatively, save the command's output in a .json file and set its path)", key, program(server.Query), err)
 	}
-	plugins, h, err := parse(text, server, wanted) //nolint:contextcheck // phases have a life of their own
+	plugins, h, err := parse(text, server, wanted)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %s: %w", key, program(server.Query), err)
 	}

@@ -141,9 +141,9 @@ func (c *call) subcall(ctx context.Context, op *batch.Operation) (*call, *endpoi
 	if sub.prefix == "" {
 		sub.prefix = c.prefix
 	}
-	entered := sub.enter() //nolint:contextcheck // sub has ctx
+	entered := sub.enter()
 	if g := c.visit.grant; g != nil {
-		if err := sub.authorize(g.Principal, sub.use(e)); err != nil { //nolint:contextcheck // as above
+		if err := sub.authorize(g.Principal, sub.use(e)); err != nil {
 			c.visit.refused = sub.visit.refused
 			return nil, nil, err
 		}

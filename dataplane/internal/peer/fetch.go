@@ -172,7 +172,7 @@ func (n *Node) download(ctx context.Context, o *offer) (config.Update, error) {
 	if err != nil {
 		return u, err
 	}
-	if remote, ok := grpcpeer.FromContext(stream.Context()); !ok || !leafOf(remote).Equal(o.leaf) {
+	if remote, ok := grpcpeer.FromContext(stream.Context()); !ok || !leafOf(remote).Equal(o.leaf) { //nolint:contextcheck // the stream's context derives from ctx
 		return u, errors.New("the peer's certificate changed after its offer")
 	}
 	for size := 0; size <= maxConfig; stalled.Reset(stallTimeout) {

@@ -38,7 +38,7 @@ tests:
             exp_annotations:
               summary: Data plane b serves an old configuration
               description: It serves revision 5. If it rejected a newer one, see /clustering/data-planes in the Admin API.
-  - name: the control plane is away, so nodes are not told apart
+  - name: the control plane is down, so nodes are not told apart
     interval: 1m
     input_series:
       - {series: 'up{job="sluice-controlplane", instance="c"}', values: 0x20}

@@ -168,7 +168,7 @@ func (s *bufferedStore) sync(context.Context) {
 	defer inFlight.Wait()
 	sent := 0
 	for i := range s.table.shards {
-		for e := range s.table.shards[i].all {
+		for e := range s.table.shards[i].all { //nolint:contextcheck // pipelines have the Redis timeout
 			if e.syncs.Load() <= 0 {
 				continue
 			}

@@ -43,7 +43,7 @@ func openStorage(ctx context.Context, fleet pdk.Records, c *config) (storage, er
 	case storageKong:
 		return records{fleet}, nil
 	case storageRedis:
-		return newRedis(&c.StorageConfig, fleet.TrustedRoots()), nil
+		return newRedis(&c.StorageConfig, fleet.TrustedRoots()), nil //nolint:contextcheck // the client outlives the call
 	case storageConsul:
 		return newConsul(&c.StorageConfig.Consul, fleet.TrustedRoots()), nil
 	case storageVault:

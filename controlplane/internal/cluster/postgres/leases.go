@@ -5,12 +5,12 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
+	_ "embed" // leases.sql
 	"encoding/hex"
 	"fmt"
 	"sync/atomic"
 	"time"
 
-	_ "embed" // leases.sql
 	"github.com/hashicorp/go-hclog"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"

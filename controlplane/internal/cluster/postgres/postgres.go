@@ -6,10 +6,10 @@ package postgres
 
 import (
 	"context"
+	_ "embed" // schema.sql
 	"fmt"
 	"time"
 
-	_ "embed" // schema.sql
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 

@@ -152,7 +152,7 @@ func TestEncryption(t *testing.T) {
 		must(t, s.Close())
 		s = storetest.Open(t, backend(t, server.URL(), o))
 		wantBody(t, s, "a", "hunter2")
-		must(t, put(t, s, fmt.Sprint(o.Key), "hunter2"))
+		must(t, put(t, s, fmt.Sprintf("key-%x", o.Key), "hunter2"))
 		consistent(t, s)
 		n := server.SQL(t, "SELECT count(*) FROM sluice.records WHERE position('hunter2' IN key || value) > 0")
 		if (n == "0") != (o.Key != nil) {

@@ -58,7 +58,7 @@ func (s *Store) catchUp(ctx context.Context, h head) error {
 		return err
 	}
 	done := make(chan error, 1)
-	s.background.Go(func() { //nolint:contextcheck // other callers need the result even if this one leaves
+	s.background.Go(func() { // other callers need the result even if this one leaves
 		defer s.unlockReplica()
 		done <- s.observe(s.life, s.pull(s.life))
 	})
