@@ -94,7 +94,9 @@ func (p *plugin) prepareBody(x *pdk.Exchange, original fields) error {
 		r.Status = 200
 		r.Header.Del("Content-Range")
 	}
-	r.Header.Del("Accept-Ranges")
+	if len(p.editor.Hidden) > 0 {
+		r.Header.Del("Accept-Ranges")
+	}
 	if strings.HasPrefix(x.Upstream.Scheme, "grpc") { // an earlier body filter produces the JSON
 		*x.Slot(p.slot) = gather(x)
 		return nil
@@ -108,16 +110,21 @@ func (p *plugin) decode(x *pdk.Exchange, codings []string) error {
 	if r.Body == nil {
 		source = bytes.NewReader(r.Buffered)
 	}
+	var raw *recorder
+	if len(codings) > 0 && len(p.editor.Hidden) == 0 {
+		raw = &recorder{source: source}
+		source = raw
+	}
 	decoded, err := payload.NewDecoder(source, codings)
 	if errors.Is(err, payload.ErrCoding) {
 		return p.ifHiding(err)
 	}
 	if err != nil {
-		return err
+		return raw.rewind(r, err)
 	}
 	g := gather(x)
 	if _, err := g.read.ReadFrom(io.LimitReader(decoded, MaxBody+1)); err != nil {
-		return err
+		return raw.rewind(r, err)
 	}
 	body := g.read.Bytes()
 	payload.DropCoding(&r.Header)
