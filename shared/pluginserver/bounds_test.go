@@ -95,7 +95,7 @@ func TestEndless(t *testing.T) {
 			}
 			return err
 		}
-		for want, value := range map[string]string{"goes on and on": "v", "has sent more than": strings.Repeat("v", 8<<20)} {
+		for want, value := range map[string]string{"timed out after 200ms": "v", "has sent more than": strings.Repeat("v", 8<<20)} {
 			t.Run(protocol+" "+want, func(t *testing.T) {
 				if value == "v" {
 					pluginserver.SetEventTime(t, 200*time.Millisecond)

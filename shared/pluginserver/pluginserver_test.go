@@ -104,10 +104,10 @@ func TestBadDescriptions(t *testing.T) {
 		return strings.Replace(dump("MsgPack:1", `["access"]`), `{"type":"string","required":true}`, definition, 1)
 	}
 	for text, want := range map[string]string{
-		"hello":                              "no JSON",
+		"hello":                              "not valid JSON",
 		"[]":                                 "lists no plugins",
 		dump("Thrift:1", "[]"):               "the protocol Thrift:1 is neither",
-		dump("MsgPack:1", `["body_filter"]`): "have no phase body_filter",
+		dump("MsgPack:1", `["body_filter"]`): "do not support phase body_filter",
 		strings.Replace(dump("MsgPack:1", "[]"), `"0.3"`, `"new"`, 1): "Version is not of the form",
 		strings.Replace(dump("MsgPack:1", "[]"), `:5,`, `:5.5,`, 1):   "Priority is not an integer",
 		field(`{"type":"function"}`):                                  "schema.config.message: fields of type function",

@@ -49,7 +49,7 @@ func TestExplain(t *testing.T) {
 	f.replies = func(string, string) []pdk.NodeReply {
 		return []pdk.NodeReply{{NodeID: "n", Err: errors.New("consumer: c not found")}}
 	}
-	s.do("GET", "/routes/explain?path=/", nil, "").is(400).says("no consumer c")
+	s.do("GET", "/routes/explain?path=/", nil, "").is(400).says("consumer: c not found")
 	f.replies = func(string, string) []pdk.NodeReply {
 		return []pdk.NodeReply{{NodeID: "n", Err: context.DeadlineExceeded}}
 	}

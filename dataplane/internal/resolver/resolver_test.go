@@ -105,7 +105,7 @@ func TestRecords(t *testing.T) {
 		if got := lookup(t, r, "far.test"); got != "10.0.0.1 10.0.0.2" {
 			t.Errorf("aliases, server %q: %s", mode, got)
 		}
-		if got := lookup(t, r, "loop.test"); !strings.Contains(got, "name") {
+		if got := lookup(t, r, "loop.test"); !strings.Contains(got, "too many levels of indirection") {
 			t.Errorf("aliases that lead in a circle, server %q: %s", mode, got)
 		}
 	}

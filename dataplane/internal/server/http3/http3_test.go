@@ -253,7 +253,7 @@ func TestSlowBody(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = resp.Body.Close() }()
-	if b, err := io.ReadAll(resp.Body); err != nil || !strings.Contains(string(b), "too slow") {
+	if b, err := io.ReadAll(resp.Body); err != nil || !strings.Contains(string(b), "timed out reading the request body") {
 		t.Errorf("%q, %v", b, err)
 	}
 }
