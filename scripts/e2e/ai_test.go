@@ -17,6 +17,7 @@ import (
 
 // TestAISDKs runs tool loops with the official OpenAI and Anthropic SDKs against every provider.
 func TestAISDKs(t *testing.T) {
+	t.Parallel()
 	dir := npmProject(t, "aisdk")
 	c := newCluster(t, 1)
 	run := exec.CommandContext(t.Context(), "node", "--test-reporter=spec", "sdk.test.js")
@@ -51,6 +52,7 @@ func failingModel(t *testing.T, calls *atomic.Int64) string {
 }
 
 func TestAIFailover(t *testing.T) {
+	t.Parallel()
 	var calls atomic.Int64
 	primary, logs, done := failingModel(t, &calls), collect(t), make(chan struct{})
 	close(done)

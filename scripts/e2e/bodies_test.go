@@ -22,6 +22,7 @@ func (c *cluster) pluginOn(route, name string, config object) *response {
 }
 
 func TestRequestBodyInLogs(t *testing.T) {
+	t.Parallel()
 	access, records := filepath.Join(t.TempDir(), "access.log"), filepath.Join(t.TempDir(), "records.log")
 	c := newCluster(t, 0)
 	n := c.addNode("--proxy_access_log", access+" body", "--nginx_http_log_format", "body '$request_body'", "--client_body_buffer_size", "1m")
@@ -41,6 +42,7 @@ func TestRequestBodyInLogs(t *testing.T) {
 }
 
 func TestSharedCacheWithTransformer(t *testing.T) {
+	t.Parallel()
 	redis := redistest.Start(t)
 	pads := map[string]string{"/small": "x", "/large": strings.Repeat("x", 9<<20)}
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -85,6 +87,7 @@ func TestSharedCacheWithTransformer(t *testing.T) {
 }
 
 func TestCacheStoresWasmOutput(t *testing.T) {
+	t.Parallel()
 	on := []string{"--wasm=on", "--wasm_filters_path", buildFilters(t, "probe")}
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -106,6 +109,7 @@ func TestCacheStoresWasmOutput(t *testing.T) {
 }
 
 func TestCanaryFallback(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.addNode()
 	next := newEcho(t, "next-version")
@@ -119,6 +123,7 @@ func TestCanaryFallback(t *testing.T) {
 }
 
 func TestValidators(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.addNode()
 	up := newEcho(t, "up")

@@ -12,6 +12,7 @@ import (
 // POST /config replaces the whole configuration, whatever kind of database the
 // control plane reports.
 func TestDeclarativeConfig(t *testing.T) {
+	t.Parallel()
 	for _, database := range []string{"postgres", "off"} {
 		t.Run(database, func(t *testing.T) {
 			c := newCluster(t, 1, "--database", database)
@@ -96,6 +97,7 @@ plugins:
 // TestDatabaseImport adds files to a configuration as `kong config db_import` does, with a control
 // plane that runs and with one that does not.
 func TestDatabaseImport(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")

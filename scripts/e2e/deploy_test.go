@@ -18,6 +18,7 @@ import (
 // TestDashboardMetrics asks real planes for every metric that the dashboard and the alert
 // rules of deploy/compose use.
 func TestDashboardMetrics(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile(filepath.Join("..", "..", "deploy", "compose", "prometheus", "metrics.txt"))
 	if err != nil {
 		t.Fatal(err)
@@ -56,6 +57,7 @@ func TestDashboardMetrics(t *testing.T) {
 
 // Commands that ask a program which runs with the same settings.
 func TestHealthAndDrain(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	dir, err := bin()
@@ -175,6 +177,7 @@ func TestQuickstart(t *testing.T) {
 
 // What Kong's scripts, units and container hooks call to end a gateway and have it read again.
 func TestKongsCommands(t *testing.T) {
+	t.Parallel()
 	dir, err := bin()
 	if err != nil {
 		t.Fatal(err)

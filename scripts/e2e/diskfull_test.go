@@ -32,6 +32,7 @@ func tmpfs(t *testing.T, dir, size string) {
 // A node that can write nothing, and never could, serves all the same, and says which file
 // keeps its id from lasting.
 func TestNothingToWriteOnTheNode(t *testing.T) {
+	t.Parallel()
 	for name, damage := range map[string]func(t *testing.T, dir string){
 		"read-only": func(t *testing.T, dir string) {
 			if out, err := exec.Command("mount", "-o", "remount,ro", dir).CombinedOutput(); err != nil {
@@ -62,6 +63,7 @@ func TestNothingToWriteOnTheNode(t *testing.T) {
 // A node whose disk is full serves on, says so, and catches up by itself when there is
 // room again.
 func TestDiskFullOnTheNode(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.newNode()
 	tmpfs(t, n.prefix, "2m")

@@ -30,6 +30,7 @@ func in(t *testing.T, dir, text string) bool {
 // With keys, nothing of the configuration is in clear on either plane's disk; a wrong key
 // stops the start and changes nothing; keys can be changed.
 func TestEncryptedAtRest(t *testing.T) {
+	t.Parallel()
 	const secret = "key-that-nobody-may-read"
 	first, second := strings.Repeat("1a", 32), strings.Repeat("2b", 32)
 	file := filepath.Join(t.TempDir(), "cache.key")

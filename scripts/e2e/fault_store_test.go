@@ -42,6 +42,7 @@ func copyFile(t testing.TB, to, from string) {
 // it back, and pushes nothing: nodes go on with what they have. A backup that is restored
 // is followed.
 func TestDamagedStore(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -103,6 +104,7 @@ func TestDamagedStore(t *testing.T) {
 // An old store file that somebody put in place does not take nodes back: they are held,
 // say so and go on. A restore, which raises the generation, does.
 func TestOldStore(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -143,6 +145,7 @@ func TestOldStore(t *testing.T) {
 // Two control planes on copies of one store are two pasts of the same revisions: a node
 // that meets the other one gets its configuration as a whole, never a mixture.
 func TestCopiedStore(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n, link := c.relayed()
 	up := newEcho(t, "up")
@@ -231,6 +234,7 @@ func fill(t *testing.T, dir string) (free func()) {
 // A full disk of the control plane refuses writes, says so and changes nothing; reads and
 // the stream go on, and so do writes when there is room again.
 func TestControlPlaneDiskFull(t *testing.T) {
+	t.Parallel()
 	dir := smallDisk(t, 8<<20)
 	c := newClusterAt(t, filepath.Join(dir, "cp"))
 	n := c.addNode()
@@ -362,6 +366,7 @@ func failSyncs(t *testing.T, p *program) (heal func()) {
 
 // A full disk of a data plane stops the cache, which it says, and nothing else.
 func TestDataPlaneDiskFull(t *testing.T) {
+	t.Parallel()
 	dir := smallDisk(t, 4<<20)
 	c := newCluster(t, 0)
 	n := c.newNode("--prefix", filepath.Join(dir, "dp"))
@@ -401,6 +406,7 @@ func TestDataPlaneDiskFull(t *testing.T) {
 // A control plane with a store that is merely new takes nothing from nodes: that nothing
 // is there was never said by anyone. When somebody says it, nodes follow.
 func TestEmptyConfiguration(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -429,6 +435,7 @@ func TestEmptyConfiguration(t *testing.T) {
 
 // A control plane of another cluster is not listened to, and the node says why.
 func TestWrongCluster(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	foreign := newCluster(t, 0)
 	n, link := c.relayed()

@@ -40,6 +40,7 @@ func (p *program) dies() {
 // A configuration that ends the process three times is not applied again: the node starts
 // from the one before, says so everywhere, and goes on with the next change.
 func TestCrashLoop(t *testing.T) {
+	t.Parallel()
 	c := newFaulty(t)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -90,6 +91,7 @@ func TestCrashLoop(t *testing.T) {
 // Three kills in a row look like a crash loop. A node that has only what it was killed with
 // serves it again after a while, with and without a control plane.
 func TestKilledWithOneConfiguration(t *testing.T) {
+	t.Parallel()
 	for name, control := range map[string]bool{"control plane": true, "no control plane": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -144,6 +146,7 @@ func TestKilledWithOneConfiguration(t *testing.T) {
 
 // What changes in the memory that requests are served from is found and put right.
 func TestFlippedMemory(t *testing.T) {
+	t.Parallel()
 	c := newFaulty(t)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -180,6 +183,7 @@ func TestFlippedMemory(t *testing.T) {
 // A store that was put back to an earlier state and has gone another way since has the
 // node's revision with another configuration: only what differs is sent.
 func TestRepair(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -220,6 +224,7 @@ func TestRepair(t *testing.T) {
 // A node that has lost its cache starts with the configuration that its operator has put
 // there, while no control plane is to be had.
 func TestFallbackConfig(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	up := newEcho(t, "up")
 	c.serve("one", up.URL, "/one")

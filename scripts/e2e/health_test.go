@@ -50,6 +50,7 @@ func (c *cluster) sees(upstream, merged string, nodes ...string) {
 // A mark that was given by hand reaches every node, also ones that start later or again
 // while the control plane is away; each node's view shows what it is and why.
 func TestMarksOfTargets(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	up := newEcho(t, "up")
 	c.must("POST", "/upstreams", form("name", "marked", "healthchecks.passive.unhealthy.tcp_failures", "5"), 201)
@@ -102,6 +103,7 @@ func TestMarksOfTargets(t *testing.T) {
 // What a node sees by its traffic is shown at the control plane with the reason, also
 // when the node has gone away since.
 func TestNodesTellTheirHealth(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	dead := deadAddress(t)
 	c.must("POST", "/upstreams", form("name", "checked", "healthchecks.passive.unhealthy.tcp_failures", "1"), 201)
@@ -147,6 +149,7 @@ func TestNodesTellTheirHealth(t *testing.T) {
 
 // The status API shows what a node knows of names.
 func TestNamesAreShown(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.addNode("--dns_order", "A", "--dns_resolver", "127.0.0.1:1", "--dns_hostsfile", "/etc/hosts")
 	up := newEcho(t, "up")

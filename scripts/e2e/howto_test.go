@@ -16,6 +16,7 @@ var howToStep = regexp.MustCompile("(?s)```sh\n(.*?)```\n(?:\n```text\n(.*?)```)
 
 // TestHowTos runs the commands of the basic how-tos and compares their output with the page.
 func TestHowTos(t *testing.T) {
+	t.Parallel()
 	needs(t, "curl")
 	needs(t, "openssl")
 	_, localize := startMakeRun(t)

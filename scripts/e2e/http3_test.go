@@ -39,6 +39,7 @@ func overQUIC(t *testing.T) *http.Client {
 // whole, that a connection outlives changes of the configuration, and that one which is under
 // way when the node is told to stop is answered.
 func TestHTTP3(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.quicNode()
 	c.serve("bin", httpbin(t), "/bin")
@@ -118,6 +119,7 @@ func TestHTTP3(t *testing.T) {
 
 // TestBrowserOverHTTP3 has Chromium ask, whose QUIC is another one than ours.
 func TestBrowserOverHTTP3(t *testing.T) {
+	t.Parallel()
 	needs(t, "chromium")
 	c := newCluster(t, 0)
 	n := c.quicNode()

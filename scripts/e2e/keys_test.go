@@ -15,6 +15,7 @@ import (
 // TestSettingsAreObeyed finds keys that are declared, and so accepted and shown by
 // --help, but that no code of the plane reads.
 func TestSettingsAreObeyed(t *testing.T) {
+	t.Parallel()
 	// Kong's files have these; that a program is what it is needs no reading, and GET /
 	// shows all settings. What a sandbox has matters where functions run.
 	accepted := map[settings.Plane][]string{

@@ -98,6 +98,7 @@ func (c *talk) asks(what string) string {
 // TestStreams of TCP, TLS and UDP go to their services by port and server name, through
 // upstreams and plugins, and outlive changes of the configuration.
 func TestStreams(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	plain, secure, datagrams, behind := process.FreeAddress(), process.FreeAddress(), process.FreeAddress(), process.FreeAddress()
 	n := c.addNode("--stream_listen", plain+", "+secure+" ssl, "+datagrams+" udp, "+behind+" proxy_protocol", "--trusted_ips", "127.0.0.1")

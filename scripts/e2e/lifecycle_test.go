@@ -19,6 +19,7 @@ import (
 // Both programs end within 15 seconds of SIGTERM and of SIGINT, with exit code 0,
 // while a client has an idle connection and another has a request in flight.
 func TestGracefulStop(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	c.serve("bin", httpbin(t), "/bin")
@@ -51,6 +52,7 @@ func TestGracefulStop(t *testing.T) {
 
 // A data plane that never had a configuration waits for one without exiting.
 func TestNodeWithoutControlPlane(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.newNode()
 	c.control.stop()
@@ -86,6 +88,7 @@ func (n *node) cached() []string {
 // However its cache is damaged, a data plane starts, and has the configuration again
 // as soon as there is a control plane.
 func TestDamagedCache(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -143,6 +146,7 @@ func TestDamagedCache(t *testing.T) {
 // One file of the cache that is damaged or gone, while there is no control plane: the node
 // serves an earlier configuration that it has or is not ready, and says what is wrong.
 func TestOneDamagedCacheFile(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -227,6 +231,7 @@ func truncateHalf(path string) error {
 
 // A store that is in use is not opened twice.
 func TestOneControlPlanePerStore(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	second := &program{t: t, name: "sluice-controlplane", args: []string{
 		"--prefix", c.prefix, "--admin_listen", "127.0.0.1:0", "--cluster_listen", "127.0.0.1:0", "--status_listen", "off",
@@ -239,6 +244,7 @@ func TestOneControlPlanePerStore(t *testing.T) {
 
 // A port that is taken stops the start, and the error names it.
 func TestTakenPort(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	taken := strings.TrimPrefix(c.nodes[0].base, "http://")
 	p := &program{t: t, name: "sluice-dataplane", args: append([]string{
@@ -252,6 +258,7 @@ func TestTakenPort(t *testing.T) {
 // Two programs of a kind with one prefix are told apart before the second writes anything,
 // and one that was killed does not stand in the way of the next.
 func TestOneProcessPerPrefix(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	up := newEcho(t, "up")
 	c.serve("one", up.URL, "/one")
@@ -282,6 +289,7 @@ func TestOneProcessPerPrefix(t *testing.T) {
 // Half of the certificate that all data planes have is not made again behind their back: the
 // error says how to go on.
 func TestHalfACertificate(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	c.control.stop()
 	lost := filepath.Join(c.prefix, process.ClusterCert)

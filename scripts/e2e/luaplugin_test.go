@@ -9,6 +9,7 @@ import (
 )
 
 func TestLuaPlugin(t *testing.T) {
+	t.Parallel()
 	path, err := filepath.Abs("testdata/lua/?.lua")
 	if err != nil {
 		t.Fatal(err)
@@ -57,6 +58,7 @@ func TestLuaPlugin(t *testing.T) {
 }
 
 func TestLuaPluginLifecycle(t *testing.T) {
+	t.Parallel()
 	path, err := filepath.Abs("testdata/lua/?.lua")
 	if err != nil {
 		t.Fatal(err)

@@ -103,6 +103,7 @@ func (c *checkedClient) route(r *http.Request) *openapi3filter.RequestValidation
 // TestOpenAPI asks for the description of the Admin API, has it judged, and makes calls
 // that must be as it says.
 func TestOpenAPI(t *testing.T) {
+	t.Parallel()
 	cluster := newCluster(t, 0)
 	c := newCheckedClient(t, cluster.base)
 	var endpoints struct{ Data []string }

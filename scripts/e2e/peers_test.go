@@ -67,6 +67,7 @@ func clusterInMode(t *testing.T, mode string) (*cluster, func() []string) {
 }
 
 func TestPeersDuringOutage(t *testing.T) {
+	t.Parallel()
 	for _, mode := range []string{"shared", "pki", "joined"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
@@ -136,6 +137,7 @@ func TestPeersDuringOutage(t *testing.T) {
 
 // The only peer serves a staged configuration, and the control plane is frozen rather than stopped.
 func TestPeersSendStableConfigDuringRollout(t *testing.T) {
+	t.Parallel()
 	c, address, up := newCluster(t, 0), process.FreeAddress(), newEcho(t, "up")
 	staged := c.addNode("--cluster_peer_listen", address)
 	c.serve("one", up.URL, "/one")

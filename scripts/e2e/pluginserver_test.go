@@ -79,6 +79,7 @@ func setHeader(k servertest.Kong, protocol, name, value string, right bool) {
 
 // TestPluginServers runs plugins of other processes in both protocols through all that befalls them.
 func TestPluginServers(t *testing.T) {
+	t.Parallel()
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -153,6 +154,7 @@ func TestPluginServers(t *testing.T) {
 
 // TestPluginsInJavaScript runs a plugin with Kong's own kit for JavaScript.
 func TestPluginsInJavaScript(t *testing.T) {
+	t.Parallel()
 	dir := npmProject(t, "jsplugin")
 	server := filepath.Join(dir, "node_modules", ".bin", "kong-js-pluginserver") + " -d " + filepath.Join(dir, "plugins")
 	settings := []string{

@@ -14,6 +14,7 @@ import (
 
 // The commands of the RBAC how-to print what the page says.
 func TestRBACHowTo(t *testing.T) {
+	t.Parallel()
 	c := newEnforcingCluster(t)
 	page, err := os.ReadFile("../../docs/how-to/rbac.md")
 	if err != nil {
@@ -46,6 +47,7 @@ func newEnforcingCluster(t *testing.T, settings ...string) *cluster {
 }
 
 func TestWorkspaceIsolation(t *testing.T) {
+	t.Parallel()
 	secrets := t.TempDir()
 	for name, text := range map[string]string{"app": "from-vault", "cache-key": strings.Repeat("ab", 32)} {
 		if err := os.WriteFile(filepath.Join(secrets, name), []byte(text), 0o600); err != nil {
@@ -101,6 +103,7 @@ func TestWorkspaceIsolation(t *testing.T) {
 
 // A change on one control plane applies to the very next request on another.
 func TestRBACAcrossControlPlanes(t *testing.T) {
+	t.Parallel()
 	url, root := postgrestest.New(t).Database(t), headers{"Kong-Admin-Token", "root"}
 	a, b := newEnforcingCluster(t, "--store_url", url), newEnforcingCluster(t, "--store_url", url)
 	a.must("POST", "/workspaces", object{"name": "team"}, 201, root)

@@ -17,6 +17,7 @@ import (
 // TestReadme types the walk of README.md, against make run on other ports, and
 // compares what each command prints with what the text says.
 func TestReadme(t *testing.T) {
+	t.Parallel()
 	needs(t, "curl")
 	p, localize := startMakeRun(t)
 	walkReadme(t, localize)

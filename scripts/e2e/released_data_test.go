@@ -22,6 +22,7 @@ type releasedData struct {
 }
 
 func TestReleasedData(t *testing.T) {
+	t.Parallel()
 	for name, key := range map[string]string{"plain": "", "encrypted": strings.Repeat("1a", 32)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -42,6 +42,7 @@ var recordedPauses = map[int]time.Duration{414: 5200 * time.Millisecond, 434: 52
 // TestProxyReplay configures real programs as the recorded ones were, sends the recorded
 // calls through the proxy in their order and compares the answers.
 func TestProxyReplay(t *testing.T) {
+	t.Parallel()
 	exchanges := referencetest.Exchanges(t, "proxy.jsonl")
 	c := newCluster(t, 1, "--database", "off")
 	n := c.nodes[0]

@@ -46,6 +46,7 @@ func (c *cluster) refusal(written *response, n *node) {
 // TestRevisionsOfTheFleet: who applied what when, what each node has, and the same as
 // Prometheus reads it.
 func TestRevisionsOfTheFleet(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	up := newEcho(t, "up")
 	c.serve("one", up.URL, "/one")
@@ -131,6 +132,7 @@ func TestRevisionsOfTheFleet(t *testing.T) {
 // TestRevisionOnTheWire: what an answer was made with is in the access log, in the records
 // of log plugins and, when the setting headers says so, in the answer.
 func TestRevisionOnTheWire(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	log := filepath.Join(t.TempDir(), "access.log")
 	n := c.addNode("--headers", "server_tokens, X-Sluice-Revision", "--proxy_access_log", log)
@@ -173,6 +175,7 @@ func TestRevisionOnTheWire(t *testing.T) {
 // TestNothingOldAfterAWaitedWrite: three nodes are asked all the time; what is asked after
 // the answer of a write that has waited for all is never answered from before it.
 func TestNothingOldAfterAWaitedWrite(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	c.must("POST", "/routes", object{"name": "r", "paths": []string{"/r"}}, 201)
 	c.must("POST", "/routes/r/plugins", object{"name": "request-termination", "config": object{"status_code": 200, "message": "0"}, "instance_name": "answer"}, 201, atOnce)

@@ -83,6 +83,7 @@ func saveText(t *testing.T, path, text string) string {
 }
 
 func TestSingleProcessDBLess(t *testing.T) {
+	t.Parallel()
 	needs(t, "ss")
 	up, file := newEcho(t, "up"), filepath.Join(t.TempDir(), "kong.yml")
 	declare := func(path string) {
@@ -120,6 +121,7 @@ func TestSingleProcessDBLess(t *testing.T) {
 }
 
 func TestSingleProcessWithStore(t *testing.T) {
+	t.Parallel()
 	g := newGateway(t, "KONG_CLUSTER_LISTEN="+process.FreeAddress()).up()
 	g.admin.must("POST", "/services", form("name", "s", "url", newEcho(t, "up").URL), 201)
 	g.admin.must("POST", "/services/s/routes", form("paths[]", "/s"), 201, headers{"X-Sluice-Wait", "all"})
@@ -145,6 +147,7 @@ func TestSingleProcessWithStore(t *testing.T) {
 }
 
 func TestSingleProcessCommands(t *testing.T) {
+	t.Parallel()
 	g, conf := newGateway(t), filepath.Join(t.TempDir(), "kong.conf")
 	g.expect("--help", 0, "Commands:\n  start", "Examples:\n  sluice start")
 	g.expect("backup --help", 0, "Usage: sluice backup FILE")

@@ -141,6 +141,7 @@ func mutant(rnd *rand.Rand, path string) string {
 // Behind none of them may a request appear that the proxy did not answer as one, least of
 // all the hidden one where its path is in a body.
 func TestJudgesAgree(t *testing.T) {
+	t.Parallel()
 	behind := &seen{paths: map[string]int{}}
 	server := httptest.NewServer(behind)
 	t.Cleanup(server.Close)

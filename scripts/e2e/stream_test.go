@@ -10,6 +10,7 @@ import (
 
 // Every write says which revision it made.
 func TestRevisions(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	last := int64(-1)
 	for i, r := range []*response{
@@ -28,6 +29,7 @@ func TestRevisions(t *testing.T) {
 
 // After a write that waited for all nodes, no node answers from before it.
 func TestWritesThatWait(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	up := newEcho(t, "up")
 	c.must("POST", "/services", form("name", "one", "url", up.URL), 201)
@@ -58,6 +60,7 @@ func TestWritesThatWait(t *testing.T) {
 // A write waits neither for a node that has stopped nor for long for one that was killed, and
 // does wait for one that is started again.
 func TestWritesThatWaitForFewer(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	up := newEcho(t, "up")
 	c.serve("one", up.URL, "/one")
@@ -90,6 +93,7 @@ func TestWritesThatWaitForFewer(t *testing.T) {
 
 // Writes while the node is away arrive in order when it is back.
 func TestManyWrites(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -111,6 +115,7 @@ func TestManyWrites(t *testing.T) {
 // serves. The goal is a median of 20 ms on an idle machine; the bound here only
 // finds what is broken.
 func TestPropagation(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")

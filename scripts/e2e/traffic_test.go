@@ -26,6 +26,7 @@ func (c *cluster) seen(path string, want float64) *response {
 // Every node counts, and the control plane shows all of it: by service, route and node,
 // in each workspace; also what happened while it was away, and nothing twice.
 func TestTraffic(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	up := newEcho(t, "up")
 	c.serve("one", up.URL, "/one")

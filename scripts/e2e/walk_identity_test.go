@@ -91,6 +91,7 @@ func expiry(row map[string]any) float64 {
 // A node joins with a token beside one that has the shared certificate, and both stay
 // over restarts of everything.
 func TestWalkJoin(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	up := newEcho(t, "up")
 	c.control.says("--join sluicejoin.")
@@ -155,6 +156,7 @@ func without(args []string, flag string) []string {
 // A node that has joined is the same one after files of its prefix were lost or damaged, and
 // serves what it has when it can not show any more who it is.
 func TestWalkLostFiles(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	up := newEcho(t, "up")
 	n := c.joining(c.run("token", "create"))
@@ -201,6 +203,7 @@ func TestWalkLostFiles(t *testing.T) {
 
 // A token is good for as many nodes as it says, and who tries more is seen.
 func TestWalkUsedToken(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	line := c.run("token", "create", "--uses", "1", "--ttl", "30m")
 	first := c.joining(line)
@@ -250,6 +253,7 @@ func TestWalkUsedToken(t *testing.T) {
 
 // A certificate that lives for seconds is renewed again and again on one stream.
 func TestWalkRenewal(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0, "--cluster_node_cert_ttl", "4s")
 	n := c.joining(c.run("token", "create"))
 	before := expiry(c.row(n))
@@ -276,6 +280,7 @@ func TestWalkRenewal(t *testing.T) {
 // The control plane is away for longer than a certificate lives: traffic goes on, also
 // over a restart of the node, and when it is back the node renews.
 func TestWalkExpiryInOutage(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name, grace string
 		uses        string
@@ -333,6 +338,7 @@ func TestWalkExpiryInOutage(t *testing.T) {
 // A node that is revoked is parted with at once and goes on proxying what it has; once it
 // is forgotten it may join again.
 func TestWalkRevoke(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	up := newEcho(t, "up")
 	n := c.joining(c.run("token", "create"))
@@ -376,6 +382,7 @@ func TestWalkRevoke(t *testing.T) {
 // The control plane of another cluster is not believed, with a token and with a
 // certificate, and the node goes on with what it has.
 func TestWalkWrongCluster(t *testing.T) {
+	t.Parallel()
 	c, stranger := newCluster(t, 0), newCluster(t, 0)
 	up := newEcho(t, "up")
 	line := c.run("token", "create", "--address", stranger.stream)
@@ -414,6 +421,7 @@ func (c *cluster) serve2(n *node, name, url, path string) {
 
 // Two nodes with one id: the second neither joins nor takes the place of the first.
 func TestWalkOneID(t *testing.T) {
+	t.Parallel()
 	const id = "0b9a3ad0-5f1c-4c2b-8a53-8d6c0f8f4c11"
 	c := newCluster(t, 0)
 	up := newEcho(t, "up")
@@ -450,6 +458,7 @@ func TestWalkOneID(t *testing.T) {
 // Backups are taken while the control plane runs and while it does not, and lead to the
 // same; a node that joined after the backup is still known by its certificate.
 func TestWalkBackup(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	up := newEcho(t, "up")
 	c.serve("one", up.URL, "/one")
@@ -518,6 +527,7 @@ func (c *cluster) piped(file string) {
 // What root does with the store of a control plane that runs as another user, that user
 // can go on with.
 func TestWalkCommandsOfRoot(t *testing.T) {
+	t.Parallel()
 	if os.Geteuid() != 0 {
 		lacks(t, errors.New("the test is not root"))
 	}
@@ -560,6 +570,7 @@ func TestWalkCommandsOfRoot(t *testing.T) {
 
 // A node that is drained is not ready and serves what comes all the same.
 func TestWalkDrain(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	up := newEcho(t, "up")
 	c.serve("one", up.URL, "/one")
@@ -589,6 +600,7 @@ func TestWalkDrain(t *testing.T) {
 
 // What is wrong on the command line is named, with an exit code of its own.
 func TestWalkCommandLine(t *testing.T) {
+	t.Parallel()
 	prefix := filepath.Join(t.TempDir(), "none")
 	for _, test := range []struct {
 		args []string
@@ -646,6 +658,7 @@ func TestWalkCommandLine(t *testing.T) {
 
 // The Admin API does the same from elsewhere, for admins only.
 func TestWalkMembersAPI(t *testing.T) {
+	t.Parallel()
 	c := &cluster{t: t, prefix: filepath.Join(t.TempDir(), "cp"), stream: process.FreeAddress()}
 	admin := process.FreeAddress()
 	c.client = &client{t: t, base: "http://" + admin}
@@ -732,6 +745,7 @@ func TestWalkMembersAPI(t *testing.T) {
 
 // verify says what is wrong with a store, and touches nothing.
 func TestWalkVerify(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	c.must("POST", "/services", form("name", "one", "url", "http://127.0.0.1:1"), 201)
 	c.must("POST", "/services/one/routes", form("name", "one", "paths[]", "/one"), 201)

@@ -88,6 +88,7 @@ func sample(f *dto.MetricFamily, labels ...string) (float64, bool) {
 
 // TestObservability: what prometheus, http-log and opentelemetry tell of real requests.
 func TestObservability(t *testing.T) {
+	t.Parallel()
 	logs, traces := collect(t), collect(t)
 	c := newCluster(t, 0)
 	n := c.addNode("--tracing_instrumentations", "all", "--tracing_sampling_rate", "1")
@@ -212,6 +213,7 @@ func TestObservability(t *testing.T) {
 
 // TestLogSinkAway: a node goes on without its log server, counts what is lost, and ends.
 func TestLogSinkAway(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")

@@ -54,6 +54,7 @@ func (n *node) applied(path, header, want string, with ...headers) {
 
 // Point 5: rate-limiting globally, per service, per route and per consumer.
 func TestWalkRateLimiting(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -113,6 +114,7 @@ func TestWalkRateLimiting(t *testing.T) {
 
 // Point 6: proxy-cache, and its Admin endpoints across the stream.
 func TestWalkProxyCache(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	n, other := c.nodes[0], c.nodes[1]
 	up := newEcho(t, "up")
@@ -177,6 +179,7 @@ func TestWalkProxyCache(t *testing.T) {
 
 // Point 7: consumers, credentials and key-auth.
 func TestWalkKeyAuth(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")

@@ -9,6 +9,7 @@ import (
 // Tokens that one data plane issues are good on the others at once, a code is good for
 // one of two that use it, and what was issued stays good while the control plane is away.
 func TestWalkOAuth2(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	for range 3 {
 		c.addNode("--trusted_ips", "127.0.0.1")
@@ -98,6 +99,7 @@ func TestWalkOAuth2(t *testing.T) {
 // A session of storage kong that begins on one data plane is known on the others, and
 // ends on all of them.
 func TestWalkSession(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	up := newEcho(t, "up")
 	c.serve("one", up.URL, "/one")

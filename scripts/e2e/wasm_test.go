@@ -48,6 +48,7 @@ func (n *node) answered(path, name string, want ...string) {
 // Filter chains from the Admin API to the client: order, disabled ones, plugins, refusals, and
 // what becomes of requests when a filter fails or a node lacks it.
 func TestWasm(t *testing.T) {
+	t.Parallel()
 	files := buildFilters(t, "probe", "strict", "alone")
 	if err := os.WriteFile(filepath.Join(files, "strict.meta.json"), []byte(`{"config_schema":{"type":"object","required":["add"]}}`), 0o600); err != nil {
 		t.Fatal(err)
@@ -169,6 +170,7 @@ func TestWasm(t *testing.T) {
 
 // With wasm off, filter chains are refused as in Kong, wherever they come from.
 func TestWasmOff(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	for _, path := range []string{"/filter-chains", "/filter-chains/x", "/routes/x/filter-chains", "/services/x/filter-chains", "/routes/x/filters/all"} {
 		if got := c.must("GET", path, nil, 400).text("message"); got != "this endpoint is only available when wasm is enabled" {
@@ -185,6 +187,7 @@ func TestWasmOff(t *testing.T) {
 
 // decK writes and reads filter chains.
 func TestDeckWasm(t *testing.T) {
+	t.Parallel()
 	files := buildFilters(t, "probe")
 	c := newCluster(t, 0, "--wasm=on", "--wasm_filters_path", files)
 	d := newDeck(t, c.base)
