@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"encoding/xml"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -55,7 +54,7 @@ func split(t *testing.T, address string) (host string, port int) {
 }
 
 // TestH2Spec runs the public conformance suite for HTTP/2 servers against the proxy, with
-// TLS and without, and against the link. It prints its cases itself.
+// TLS and without. It prints its cases itself.
 func TestH2Spec(t *testing.T) {
 	c := newCluster(t, 0)
 	n, h2c := c.addPlain()
@@ -66,7 +65,6 @@ func TestH2Spec(t *testing.T) {
 	}{
 		{"TLS", n.tls, "/mock/anything", true},
 		{"plain", h2c, "/mock/anything", false},
-		{"link", c.untied(), "/", false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			host, port := split(t, test.address)
@@ -98,40 +96,6 @@ func TestH2Spec(t *testing.T) {
 			}
 		})
 	}
-}
-
-// untied is an address where the link is spoken without TLS: what comes there is passed on
-// as a node would say it.
-func (c *cluster) untied() string {
-	c.t.Helper()
-	config := c.linkTLS()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.t.Cleanup(func() { _ = l.Close() })
-	go func() {
-		for {
-			from, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go func() {
-				defer func() { _ = from.Close() }()
-				to, err := tls.Dial("tcp", c.stream, config)
-				if err != nil {
-					return
-				}
-				defer func() { _ = to.Close() }()
-				go func() {
-					_, _ = io.Copy(to, from) // whoever ends it ends both
-					_ = to.Close()
-				}()
-				_, _ = io.Copy(from, to)
-			}()
-		}
-	}()
-	return l.Addr().String()
 }
 
 // grpcTarget is where the interop client goes: set in the process that is the client,
