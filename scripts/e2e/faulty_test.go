@@ -66,7 +66,7 @@ func TestCrashLoop(t *testing.T) {
 		return nil
 	}
 	eventually(t, soon, refused, n.program)
-	if f := n.configuration(); f["refused"] == nil || !strings.Contains(fmt.Sprint(f["reasons"]), "ended 3 times") {
+	if f := n.configuration(); f["refused"] == nil || !strings.Contains(fmt.Sprint(f["reasons"]), "exited 3 times") {
 		t.Errorf("the node says %v", f)
 	}
 	// It stays so over a restart.
@@ -124,7 +124,7 @@ func TestKilledWithOneConfiguration(t *testing.T) {
 				if err := r.is(200); err != nil {
 					return err
 				}
-				if f := fmt.Sprint(r.at("configuration")); !strings.Contains(f, "ended 3 times") {
+				if f := fmt.Sprint(r.at("configuration")); !strings.Contains(f, "exited 3 times") {
 					return fmt.Errorf("the node says %s", f)
 				}
 				return nil

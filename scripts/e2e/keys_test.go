@@ -34,16 +34,19 @@ func TestSettingsAreObeyed(t *testing.T) {
 	}
 	for plane, folder := range map[settings.Plane]string{settings.ControlPlane: "controlplane", settings.DataPlane: "dataplane"} {
 		var source strings.Builder
-		err := filepath.WalkDir(filepath.Join("..", "..", folder), func(path string, d fs.DirEntry, err error) error {
+		read := func(path string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 				return err
 			}
 			text, err := os.ReadFile(path)
 			source.Write(text)
 			return err
-		})
-		if err != nil {
-			t.Fatal(err)
+		}
+		// Both planes load their plugins through plugins.Load.
+		for _, from := range []string{folder, "shared/plugins/load.go", "shared/luaplugin"} {
+			if err := filepath.WalkDir(filepath.Join("..", "..", from), read); err != nil {
+				t.Fatal(err)
+			}
 		}
 		for _, k := range settings.Keys(plane) {
 			if slices.Contains(accepted[plane], k.Name) {
