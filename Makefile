@@ -61,7 +61,7 @@ bin/sluice bin/sluice-controlplane bin/sluice-dataplane bin/upstream bin/run:
 	@$(build) bin $(notdir $@)
 
 .PHONY: test
-test: build bin/upstream bin/run ## Run every test of every module, then those with real processes
+test: build bin/upstream bin/run ## Run the unit tests, then the end-to-end tests
 	@scripts/deps.sh
 	scripts/test.sh unit e2e
 
@@ -69,6 +69,11 @@ test: build bin/upstream bin/run ## Run every test of every module, then those w
 e2e: build bin/upstream bin/run ## Run the tests with real processes
 	@scripts/deps.sh
 	scripts/test.sh e2e
+
+.PHONY: manager-test
+manager-test: build bin/upstream ## Test the web UI in Chromium
+	@scripts/deps.sh
+	MANAGER_TEST=1 E2E_BIN=$(CURDIR)/bin go test -vet=off -count=1 -v -timeout 30m -run '^TestManager$$' ./scripts/e2e
 
 .PHONY: release
 release: manager ## Build reproducible archives, deb and rpm packages, SBOMs and checksums into bin/release
@@ -84,7 +89,7 @@ release-test: web bin/upstream ## Test a release for this machine: reproducibili
 	export RELEASE_DIR='$(CURDIR)/bin/release-test' TOOLS='$(tools)' PGO='$(PGO)' PLATFORMS=linux/$$(go env GOARCH)
 	export VERSION=1.2.3-test COMMIT=0123456789ab SOURCE_DATE_EPOCH=1000000000
 	scripts/release.sh "$$RELEASE_DIR"
-	E2E_BIN='$(CURDIR)/bin' go test -count=1 -v -timeout 20m -run '^TestRelease[A-Z]' ./deploy ./scripts/e2e
+	E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -timeout 20m -run '^TestRelease[A-Z]' ./deploy ./scripts/e2e
 
 .PHONY: images
 images: web ## Build the container images with Docker, pulling nothing

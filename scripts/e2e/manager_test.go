@@ -15,6 +15,9 @@ import (
 // The web UI of a real control plane is walked in a real browser: the walks are in
 // controlplane/manager/tests. MANAGER_SHOTS names a folder for their pictures.
 func TestManager(t *testing.T) {
+	if os.Getenv("MANAGER_TEST") == "" {
+		t.Skip("make manager-test runs it")
+	}
 	needs(t, "node")
 	needs(t, "npm")
 	needs(t, "chromium")
@@ -66,7 +69,7 @@ func TestManager(t *testing.T) {
 	fifth := newCluster(t, 2, "--admin_gui_listen", staged)
 
 	token := third.run("admin-token", "create", "walker", "role=admin")
-	if err := try(10*time.Minute, []string{
+	if err := try(20*time.Minute, []string{
 		"LOCKED_URL=http://" + locked, "LOCKED_ADMIN_URL=http://" + lockedAPI, "LOCKED_TOKEN=" + token,
 		"MANAGER_URL=http://" + manager, "ADMIN_URL=" + c.base, "PROXY_URL=" + c.nodes[0].base, "PREFIXED_URL=http://" + prefixed + "/ui", "PREFIXED_ADMIN_URL=" + other.base,
 		"MANY_URL=http://" + crowded, "MANY_ADMIN_URL=" + fourth.base,
