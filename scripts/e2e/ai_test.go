@@ -52,7 +52,6 @@ func failingModel(t *testing.T, calls *atomic.Int64) string {
 }
 
 func TestAIFailover(t *testing.T) {
-	t.Parallel()
 	var calls atomic.Int64
 	primary, logs, done := failingModel(t, &calls), collect(t), make(chan struct{})
 	close(done)

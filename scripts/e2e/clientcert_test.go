@@ -17,7 +17,6 @@ import (
 // TestClientCertificates holds the settings that Kong passes to nginx for certificates of
 // clients, over HTTP/1.1 and HTTP/2, and that functions see the certificate.
 func TestClientCertificates(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	ours, others := newAuthority(t, "ours"), newAuthority(t, "others")
 	good, foreign := ours.client("luka"), others.client("eve")
@@ -56,7 +55,6 @@ func TestClientCertificates(t *testing.T) {
 
 // TestUpstreamAuthorities holds the settings that Kong passes to nginx for certificates of upstreams.
 func TestUpstreamAuthorities(t *testing.T) {
-	t.Parallel()
 	up := httptest.NewTLSServer(http.NotFoundHandler())
 	defer up.Close()
 	theirs := filepath.Join(t.TempDir(), "theirs.crt")

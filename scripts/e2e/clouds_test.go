@@ -95,7 +95,6 @@ func (l *lambda) signature(r *http.Request, body []byte) string {
 
 // TestCloudFunctions: functions in AWS and Azure answer on routes without a service.
 func TestCloudFunctions(t *testing.T) {
-	t.Parallel()
 	aws, azure := newLambda(t), newEcho(t, "azure")
 	c := newCluster(t, 0)
 	n := c.newNode()

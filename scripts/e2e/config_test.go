@@ -12,7 +12,6 @@ import (
 // POST /config replaces the whole configuration, whatever kind of database the
 // control plane reports.
 func TestDeclarativeConfig(t *testing.T) {
-	t.Parallel()
 	for _, database := range []string{"postgres", "off"} {
 		t.Run(database, func(t *testing.T) {
 			c := newCluster(t, 1, "--database", database)

@@ -268,7 +268,6 @@ keys:
 // TestDeck drives a control plane as decK does: sync, an empty second sync, dump, sync of
 // the dump, selection by tags, reset.
 func TestDeck(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	cert, key := pair(t, "one.example", false)
 	authority, _ := pair(t, "authority", true)

@@ -18,7 +18,6 @@ import (
 // TestDashboardMetrics asks real planes for every metric that the dashboard and the alert
 // rules of deploy/compose use.
 func TestDashboardMetrics(t *testing.T) {
-	t.Parallel()
 	text, err := os.ReadFile(filepath.Join("..", "..", "deploy", "compose", "prometheus", "metrics.txt"))
 	if err != nil {
 		t.Fatal(err)
@@ -57,7 +56,6 @@ func TestDashboardMetrics(t *testing.T) {
 
 // Commands that ask a program which runs with the same settings.
 func TestHealthAndDrain(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	dir, err := bin()

@@ -32,7 +32,6 @@ func tmpfs(t *testing.T, dir, size string) {
 // A node that can write nothing, and never could, serves all the same, and says which file
 // keeps its id from lasting.
 func TestNothingToWriteOnTheNode(t *testing.T) {
-	t.Parallel()
 	for name, damage := range map[string]func(t *testing.T, dir string){
 		"read-only": func(t *testing.T, dir string) {
 			if out, err := exec.Command("mount", "-o", "remount,ro", dir).CombinedOutput(); err != nil {

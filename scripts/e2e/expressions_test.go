@@ -21,7 +21,6 @@ var expressionAnswers = map[int][2]string{
 
 // TestExpressionsReplay sends what was recorded with router_flavor expressions.
 func TestExpressionsReplay(t *testing.T) {
-	t.Parallel()
 	exchanges := referencetest.Exchanges(t, "expressions.jsonl")
 	flavor := []string{"--router_flavor", "expressions"}
 	c := newCluster(t, 0, flavor...)

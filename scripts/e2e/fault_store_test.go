@@ -145,7 +145,6 @@ func TestOldStore(t *testing.T) {
 // Two control planes on copies of one store are two pasts of the same revisions: a node
 // that meets the other one gets its configuration as a whole, never a mixture.
 func TestCopiedStore(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	n, link := c.relayed()
 	up := newEcho(t, "up")
@@ -406,7 +405,6 @@ func TestDataPlaneDiskFull(t *testing.T) {
 // A control plane with a store that is merely new takes nothing from nodes: that nothing
 // is there was never said by anyone. When somebody says it, nodes follow.
 func TestEmptyConfiguration(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")

@@ -40,7 +40,6 @@ func (p *program) dies() {
 // A configuration that ends the process three times is not applied again: the node starts
 // from the one before, says so everywhere, and goes on with the next change.
 func TestCrashLoop(t *testing.T) {
-	t.Parallel()
 	c := newFaulty(t)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -224,7 +223,6 @@ func TestRepair(t *testing.T) {
 // A node that has lost its cache starts with the configuration that its operator has put
 // there, while no control plane is to be had.
 func TestFallbackConfig(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	up := newEcho(t, "up")
 	c.serve("one", up.URL, "/one")

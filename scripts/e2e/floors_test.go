@@ -54,7 +54,6 @@ func within(path, folder string) bool { return path == folder || strings.HasPref
 
 // TestFloors holds the borders that no wall may cross, tests included.
 func TestFloors(t *testing.T) {
-	t.Parallel()
 	forbidden := []struct {
 		from, to, why string
 		except        []string
@@ -172,7 +171,6 @@ func TestArrowsPointDown(t *testing.T) {
 
 // TestEveryPackageSaysWhatItOwns holds the rule that the code is its own map.
 func TestEveryPackageSaysWhatItOwns(t *testing.T) {
-	t.Parallel()
 	for _, p := range packages(t) {
 		if p.Doc == "" && !within(room(p.ImportPath), "proto/gen") {
 			t.Errorf("%s has no package comment", room(p.ImportPath))

@@ -20,7 +20,6 @@ func (c *cluster) goClient(workspace string) *kong.Client {
 
 // What Kong's client does with workspaces, as decK does it.
 func TestGoClientWorkspaces(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	ctx, g := t.Context(), c.goClient("")
 	team := new("team")
@@ -104,7 +103,6 @@ func TestGoClientWorkspaces(t *testing.T) {
 
 // What Kong's client does with groups of consumers, as decK does it.
 func TestGoClientConsumerGroups(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	ctx := t.Context()
 	if _, err := c.goClient("").Workspaces.Create(ctx, &kong.Workspace{Name: new("team")}); err != nil {

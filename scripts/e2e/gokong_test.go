@@ -10,7 +10,6 @@ import (
 
 // TestGoKong walks through what Kong's Go client can do.
 func TestGoKong(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	client, err := kong.NewClient(&c.base, &http.Client{Timeout: time.Minute})
 	if err != nil {

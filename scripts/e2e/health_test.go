@@ -149,7 +149,6 @@ func TestNodesTellTheirHealth(t *testing.T) {
 
 // The status API shows what a node knows of names.
 func TestNamesAreShown(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.addNode("--dns_order", "A", "--dns_resolver", "127.0.0.1:1", "--dns_hostsfile", "/etc/hosts")
 	up := newEcho(t, "up")

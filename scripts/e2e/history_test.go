@@ -9,7 +9,6 @@ import (
 // TestHistoryAndUndo: somebody breaks something, looks at what was changed, sees what a
 // restore would do, does it, and every node is what it was.
 func TestHistoryAndUndo(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 2)
 	up := newEcho(t, "up")
 	c.serve("one", up.URL, "/one")
@@ -63,7 +62,6 @@ func TestHistoryAndUndo(t *testing.T) {
 // TestHistoryIsBounded: a revision that is not kept any more can not be restored, and the
 // answer says which can.
 func TestHistoryIsBounded(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0, "--history_revisions", "100")
 	for i := range 200 {
 		c.must("PUT", "/services/one", object{"host": fmt.Sprint("host", i)}, 200)

@@ -39,7 +39,6 @@ func overQUIC(t *testing.T) *http.Client {
 // whole, that a connection outlives changes of the configuration, and that one which is under
 // way when the node is told to stop is answered.
 func TestHTTP3(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.quicNode()
 	c.serve("bin", httpbin(t), "/bin")

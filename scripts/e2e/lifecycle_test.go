@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -22,15 +24,28 @@ func TestGracefulStop(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
-	c.serve("bin", httpbin(t), "/bin")
+	arrived := make(chan struct{}, 2)
+	slow := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/slow" {
+			arrived <- struct{}{}
+			time.Sleep(time.Second)
+		}
+	}))
+	defer slow.Close()
+	c.serve("bin", slow.URL, "/bin")
 	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		idle, err := net.Dial("tcp", strings.TrimPrefix(n.base, "http://"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		answer := make(chan *response, 1)
-		go func() { answer <- n.try("GET", "/bin/delay/1", nil) }()
-		eventually(t, soon, func() error { return n.try("GET", "/bin/get", nil).is(200) }, n.program)
+		go func() { answer <- n.try("GET", "/bin/slow", nil) }()
+		select {
+		case <-arrived:
+		case r := <-answer:
+			t.Fatalf("the request ended before the signal: %d, %v", r.status, r.err)
+		}
+		n.get("/bin/get") // leaves a keep-alive connection
 		for _, p := range []*program{n.program, c.control} {
 			if err := p.proc.Signal(s); err != nil {
 				t.Fatal(err)
@@ -52,7 +67,6 @@ func TestGracefulStop(t *testing.T) {
 
 // A data plane that never had a configuration waits for one without exiting.
 func TestNodeWithoutControlPlane(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.newNode()
 	c.control.stop()
@@ -88,7 +102,6 @@ func (n *node) cached() []string {
 // However its cache is damaged, a data plane starts, and has the configuration again
 // as soon as there is a control plane.
 func TestDamagedCache(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -244,7 +257,6 @@ func TestOneControlPlanePerStore(t *testing.T) {
 
 // A port that is taken stops the start, and the error names it.
 func TestTakenPort(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	taken := strings.TrimPrefix(c.nodes[0].base, "http://")
 	p := &program{t: t, name: "sluice-dataplane", args: append([]string{
@@ -289,7 +301,6 @@ func TestOneProcessPerPrefix(t *testing.T) {
 // Half of the certificate that all data planes have is not made again behind their back: the
 // error says how to go on.
 func TestHalfACertificate(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	c.control.stop()
 	lost := filepath.Join(c.prefix, process.ClusterCert)

@@ -9,7 +9,6 @@ import (
 )
 
 func TestLuaPlugin(t *testing.T) {
-	t.Parallel()
 	path, err := filepath.Abs("testdata/lua/?.lua")
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +57,6 @@ func TestLuaPlugin(t *testing.T) {
 }
 
 func TestLuaPluginLifecycle(t *testing.T) {
-	t.Parallel()
 	path, err := filepath.Abs("testdata/lua/?.lua")
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,6 @@ import (
 
 // TestMTLSAuth covers the handshake's side of mtls-auth and its credentials.
 func TestMTLSAuth(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.addNode()
 	wait := headers{"X-Sluice-Wait", "all"}

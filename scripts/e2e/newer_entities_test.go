@@ -18,7 +18,6 @@ import (
 
 // Defaults of Kong 3.15 load and leave no trace, so the next dump still fits Kong 3.9.
 func TestNewerEntityDefaults(t *testing.T) {
-	t.Parallel()
 	const file = `
 _format_version: "3.0"
 partials: []
@@ -52,7 +51,6 @@ plugins:
 }
 
 func TestWebSocketProtocols(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	c.serve("plain", newEcho(t, "plain").URL, "/plain")
@@ -81,7 +79,6 @@ func TestWebSocketProtocols(t *testing.T) {
 }
 
 func TestServiceTLSSANs(t *testing.T) {
-	t.Parallel()
 	public, private, _ := ed25519.GenerateKey(rand.Reader)
 	template := &x509.Certificate{
 		DNSNames: []string{"pay.test"}, URIs: []*url.URL{{Scheme: "spiffe", Host: "mesh.test", Path: "/pay"}},
@@ -119,7 +116,6 @@ func TestServiceTLSSANs(t *testing.T) {
 }
 
 func TestConditionOnEntityNames(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	upstream := newEcho(t, "u").URL
 	c.must("POST", "/config", `

@@ -25,7 +25,6 @@ func (c *client) refuses(method, path string, body any, want string) {
 }
 
 func TestPartialReachesDataPlanes(t *testing.T) {
-	t.Parallel()
 	redis := redistest.Start(t)
 	c := newCluster(t, 1)
 	c.serve("s", newEcho(t, "s").URL, "/")
@@ -60,7 +59,6 @@ func TestPartialReachesDataPlanes(t *testing.T) {
 }
 
 func TestPartialLinks(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	c.must("POST", "/workspaces", form("name", "team"), 201)
 	c.must("POST", "/partials", `{"name":"ee","type":"redis-ee"}`, 201)
@@ -103,7 +101,6 @@ func TestPartialLinks(t *testing.T) {
 }
 
 func TestDeckPartials(t *testing.T) {
-	t.Parallel()
 	const file = `
 _format_version: "3.0"
 partials:
@@ -136,7 +133,6 @@ plugins:
 }
 
 func TestModelPartial(t *testing.T) {
-	t.Parallel()
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = fmt.Fprintf(w, `{"choices":[{"message":{"role":"assistant","content":%q}}]}`, r.Header.Get("Authorization"))

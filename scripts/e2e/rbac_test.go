@@ -14,7 +14,6 @@ import (
 
 // The commands of the RBAC how-to print what the page says.
 func TestRBACHowTo(t *testing.T) {
-	t.Parallel()
 	c := newEnforcingCluster(t)
 	page, err := os.ReadFile("../../docs/how-to/rbac.md")
 	if err != nil {
@@ -47,7 +46,6 @@ func newEnforcingCluster(t *testing.T, settings ...string) *cluster {
 }
 
 func TestWorkspaceIsolation(t *testing.T) {
-	t.Parallel()
 	secrets := t.TempDir()
 	for name, text := range map[string]string{"app": "from-vault", "cache-key": strings.Repeat("ab", 32)} {
 		if err := os.WriteFile(filepath.Join(secrets, name), []byte(text), 0o600); err != nil {

@@ -132,7 +132,6 @@ func TestRevisionsOfTheFleet(t *testing.T) {
 // TestRevisionOnTheWire: what an answer was made with is in the access log, in the records
 // of log plugins and, when the setting headers says so, in the answer.
 func TestRevisionOnTheWire(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	log := filepath.Join(t.TempDir(), "access.log")
 	n := c.addNode("--headers", "server_tokens, X-Sluice-Revision", "--proxy_access_log", log)

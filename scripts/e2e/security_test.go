@@ -91,7 +91,6 @@ func tool(t testing.TB, args ...string) (string, error) {
 // The Admin API with tokens: the first one is in the prefix, others are made by the API
 // and the command line, roles limit what they are good for, and everything is recorded.
 func TestAdminTokens(t *testing.T) {
-	t.Parallel()
 	admin, status := process.FreeAddress(), process.FreeAddress()
 	prefix := filepath.Join(t.TempDir(), "cp")
 	args := []string{"--prefix", prefix, "--admin_listen", admin, "--cluster_listen", process.FreeAddress(), "--status_listen", status, "--enforce_rbac", "on"}
@@ -182,7 +181,6 @@ func TestAdminTokens(t *testing.T) {
 // The Admin API over TLS with certificates of clients, under nginx's names of the
 // settings, together with tokens.
 func TestAdminMutualTLS(t *testing.T) {
-	t.Parallel()
 	ours, others := newAuthority(t, "ours"), newAuthority(t, "others")
 	admin, prefix := process.FreeAddress(), filepath.Join(t.TempDir(), "cp")
 	control := &program{t: t, name: "sluice-controlplane", args: []string{

@@ -54,7 +54,6 @@ func kongPair(t *testing.T) (cert, key string) {
 // An existing hybrid deployment of Kong starts with its own environment and its own
 // certificate.
 func TestKongEnvironment(t *testing.T) {
-	t.Parallel()
 	cert, key := kongPair(t)
 	admin, stream, proxy, status := process.FreeAddress(), process.FreeAddress(), process.FreeAddress(), process.FreeAddress()
 	dir := t.TempDir()
@@ -93,7 +92,6 @@ func TestKongEnvironment(t *testing.T) {
 // TestBothFamilies holds that both planes listen on 0.0.0.0 and [::] at one port, as Kong's Helm
 // chart has them do, and end as they should.
 func TestBothFamilies(t *testing.T) {
-	t.Parallel()
 	if l, err := net.Listen("tcp6", "[::1]:0"); err != nil {
 		t.Skipf("the machine has no IPv6: %v", err)
 	} else {
@@ -127,7 +125,6 @@ func TestBothFamilies(t *testing.T) {
 
 // A file in kong.conf syntax, and what wins over it.
 func TestSettingsFile(t *testing.T) {
-	t.Parallel()
 	file := filepath.Join(t.TempDir(), "kong.conf")
 	admin, ignored := process.FreeAddress(), process.FreeAddress()
 	text := "# Kong's own file\nadmin_listen = " + ignored + "\nprefix = " + t.TempDir() + " # here\npg_host = db\nstatus_listen = off\ncluster_listen = " + process.FreeAddress() + "\n"
@@ -143,7 +140,6 @@ func TestSettingsFile(t *testing.T) {
 
 // What is misspelt or wrong stops the start with a sentence that helps.
 func TestWrongSettings(t *testing.T) {
-	t.Parallel()
 	for _, test := range []struct {
 		name, program, env string
 		args               []string
@@ -168,7 +164,6 @@ func TestWrongSettings(t *testing.T) {
 
 // --help and --version answer without starting anything.
 func TestHelpAndVersion(t *testing.T) {
-	t.Parallel()
 	for _, name := range []string{"sluice-controlplane", "sluice-dataplane"} {
 		for flag, want := range map[string]string{"--help": "...]\n\nCommands:\n  start", "config": "cluster_mtls", "--version": "."} {
 			p := &program{t: t, name: name, args: []string{flag}}
@@ -182,7 +177,6 @@ func TestHelpAndVersion(t *testing.T) {
 
 // A node with another cluster's certificate is not let in, and says so.
 func TestForeignCertificate(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	cert, key := kongPair(t)
 	stranger := c.newNode("--cluster_cert", cert, "--cluster_cert_key", key)

@@ -83,7 +83,6 @@ func saveText(t *testing.T, path, text string) string {
 }
 
 func TestSingleProcessDBLess(t *testing.T) {
-	t.Parallel()
 	needs(t, "ss")
 	up, file := newEcho(t, "up"), filepath.Join(t.TempDir(), "kong.yml")
 	declare := func(path string) {
@@ -147,7 +146,6 @@ func TestSingleProcessWithStore(t *testing.T) {
 }
 
 func TestSingleProcessCommands(t *testing.T) {
-	t.Parallel()
 	g, conf := newGateway(t), filepath.Join(t.TempDir(), "kong.conf")
 	g.expect("--help", 0, "Commands:\n  start", "Examples:\n  sluice start")
 	g.expect("backup --help", 0, "Usage: sluice backup FILE")

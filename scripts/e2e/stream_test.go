@@ -10,7 +10,6 @@ import (
 
 // Every write says which revision it made.
 func TestRevisions(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	last := int64(-1)
 	for i, r := range []*response{
@@ -29,7 +28,6 @@ func TestRevisions(t *testing.T) {
 
 // After a write that waited for all nodes, no node answers from before it.
 func TestWritesThatWait(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 2)
 	up := newEcho(t, "up")
 	c.must("POST", "/services", form("name", "one", "url", up.URL), 201)
@@ -93,7 +91,6 @@ func TestWritesThatWaitForFewer(t *testing.T) {
 
 // Writes while the node is away arrive in order when it is back.
 func TestManyWrites(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -115,7 +112,6 @@ func TestManyWrites(t *testing.T) {
 // serves. The goal is a median of 20 ms on an idle machine; the bound here only
 // finds what is broken.
 func TestPropagation(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")

@@ -96,7 +96,6 @@ func booksServer(t *testing.T) (file, address string) {
 // TestTranscoding: clients without gRPC call a gRPC server through grpc-gateway and grpc-web, and
 // a file that is missing hinders nobody else.
 func TestTranscoding(t *testing.T) {
-	t.Parallel()
 	file, address := booksServer(t)
 	c := newCluster(t, 1)
 	n := c.nodes[0]

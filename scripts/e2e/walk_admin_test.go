@@ -18,7 +18,6 @@ var made = cmpopts.IgnoreMapEntries(func(name string, _ any) bool {
 
 // Point 1: the root document and what every answer carries.
 func TestWalkRoot(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	get := c.get("/")
 	head := c.must("HEAD", "/", nil, 200)
@@ -66,7 +65,6 @@ func TestWalkRoot(t *testing.T) {
 
 // Point 2: services, from curl's form and from JSON.
 func TestWalkServices(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	want := map[string]any{
 		"name": "example_service", "protocol": "http", "host": "127.0.0.1", "port": 8100.0, "path": "/base", "retries": 5.0,
@@ -141,7 +139,6 @@ func TestWalkServices(t *testing.T) {
 
 // Point 3: routes under a service and at the top.
 func TestWalkRoutes(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	service := c.must("POST", "/services", form("name", "example_service", "host", "h"), 201).text("id")
 	post := c.must("POST", "/services/example_service/routes", form("name", "example_route", "paths[]", "/mock", "tags", "tutorial"), 201)

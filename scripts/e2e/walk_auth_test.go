@@ -17,7 +17,6 @@ import (
 // Users of a directory get through, over TLS that an authority of the settings vouches for,
 // and go on getting through for a while when the directory is away.
 func TestWalkLDAP(t *testing.T) {
-	t.Parallel()
 	directory := ldaptest.Start(t)
 	trusted := filepath.Join(t.TempDir(), "directory.pem")
 	if err := os.WriteFile(trusted, directory.Certificate, 0o600); err != nil {
@@ -55,7 +54,6 @@ func TestWalkLDAP(t *testing.T) {
 
 // A webhook that its sender has signed gets through, once it is changed it does not.
 func TestWalkStandardWebhooks(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	c.serve("one", newEcho(t, "up").URL, "/one")

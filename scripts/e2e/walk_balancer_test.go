@@ -7,7 +7,6 @@ import (
 // Point 8: an upstream with two targets, by weight, and a dead one is tried no
 // more than once in a call.
 func TestWalkUpstreams(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	first, second := newEcho(t, "first"), newEcho(t, "second")

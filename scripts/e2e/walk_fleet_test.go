@@ -9,7 +9,6 @@ import (
 // Point 9: the control plane is killed, a data plane restarted meanwhile, and
 // everything goes on.
 func TestWalkControlPlaneAway(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 2)
 	kept, restarted := c.nodes[0], c.nodes[1]
 	up := newEcho(t, "up")
@@ -54,7 +53,6 @@ func TestWalkControlPlaneAway(t *testing.T) {
 // Point 10: three data planes have the same configuration at once, and are listed
 // with where they stand.
 func TestWalkFleet(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 3)
 	up := newEcho(t, "up")
 	c.serve("one", up.URL, "/one")

@@ -79,7 +79,6 @@ func (n *node) answers(path string, status int, text string, with ...headers) {
 
 // Functions in Lua: answers, what they keep, what stops them, and what the Admin API refuses.
 func TestWalkFunctions(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -155,7 +154,6 @@ func TestWalkFunctions(t *testing.T) {
 
 // Functions that look at the upstream's body before the response begins.
 func TestWalkBufferedResponses(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	big := strings.Repeat("0123456789abcdef", 17<<16)
@@ -298,7 +296,6 @@ func TestWalkSecrets(t *testing.T) {
 
 // Ordering and conditions of plugins.
 func TestWalkOrderingAndCondition(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")

@@ -203,7 +203,6 @@ func TestWalkLostFiles(t *testing.T) {
 
 // A token is good for as many nodes as it says, and who tries more is seen.
 func TestWalkUsedToken(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	line := c.run("token", "create", "--uses", "1", "--ttl", "30m")
 	first := c.joining(line)
@@ -382,7 +381,6 @@ func TestWalkRevoke(t *testing.T) {
 // The control plane of another cluster is not believed, with a token and with a
 // certificate, and the node goes on with what it has.
 func TestWalkWrongCluster(t *testing.T) {
-	t.Parallel()
 	c, stranger := newCluster(t, 0), newCluster(t, 0)
 	up := newEcho(t, "up")
 	line := c.run("token", "create", "--address", stranger.stream)
@@ -421,7 +419,6 @@ func (c *cluster) serve2(n *node, name, url, path string) {
 
 // Two nodes with one id: the second neither joins nor takes the place of the first.
 func TestWalkOneID(t *testing.T) {
-	t.Parallel()
 	const id = "0b9a3ad0-5f1c-4c2b-8a53-8d6c0f8f4c11"
 	c := newCluster(t, 0)
 	up := newEcho(t, "up")
@@ -527,7 +524,6 @@ func (c *cluster) piped(file string) {
 // What root does with the store of a control plane that runs as another user, that user
 // can go on with.
 func TestWalkCommandsOfRoot(t *testing.T) {
-	t.Parallel()
 	if os.Geteuid() != 0 {
 		lacks(t, errors.New("the test is not root"))
 	}
@@ -600,7 +596,6 @@ func TestWalkDrain(t *testing.T) {
 
 // What is wrong on the command line is named, with an exit code of its own.
 func TestWalkCommandLine(t *testing.T) {
-	t.Parallel()
 	prefix := filepath.Join(t.TempDir(), "none")
 	for _, test := range []struct {
 		args []string
@@ -658,7 +653,6 @@ func TestWalkCommandLine(t *testing.T) {
 
 // The Admin API does the same from elsewhere, for admins only.
 func TestWalkMembersAPI(t *testing.T) {
-	t.Parallel()
 	c := &cluster{t: t, prefix: filepath.Join(t.TempDir(), "cp"), stream: process.FreeAddress()}
 	admin := process.FreeAddress()
 	c.client = &client{t: t, base: "http://" + admin}

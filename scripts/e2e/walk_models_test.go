@@ -55,7 +55,6 @@ func claude(t *testing.T, more chan struct{}) *httptest.Server {
 // TestWalkModels has OpenAI's client talk to another provider's model, whole and in a stream,
 // and a model rewrite what passes.
 func TestWalkModels(t *testing.T) {
-	t.Parallel()
 	more := make(chan struct{})
 	model, logs := claude(t, more), collect(t)
 	c := newCluster(t, 1)

@@ -88,7 +88,6 @@ func sample(f *dto.MetricFamily, labels ...string) (float64, bool) {
 
 // TestObservability: what prometheus, http-log and opentelemetry tell of real requests.
 func TestObservability(t *testing.T) {
-	t.Parallel()
 	logs, traces := collect(t), collect(t)
 	c := newCluster(t, 0)
 	n := c.addNode("--tracing_instrumentations", "all", "--tracing_sampling_rate", "1")

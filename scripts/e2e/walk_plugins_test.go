@@ -114,7 +114,6 @@ func TestWalkRateLimiting(t *testing.T) {
 
 // Point 6: proxy-cache, and its Admin endpoints across the stream.
 func TestWalkProxyCache(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 2)
 	n, other := c.nodes[0], c.nodes[1]
 	up := newEcho(t, "up")
@@ -179,7 +178,6 @@ func TestWalkProxyCache(t *testing.T) {
 
 // Point 7: consumers, credentials and key-auth.
 func TestWalkKeyAuth(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")

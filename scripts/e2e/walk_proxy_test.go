@@ -11,7 +11,6 @@ import (
 
 // Point 4: what goes to the upstream, what comes back, and what fails how.
 func TestWalkProxy(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	bin := httpbin(t)

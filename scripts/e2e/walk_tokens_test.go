@@ -99,7 +99,6 @@ func TestWalkOAuth2(t *testing.T) {
 // A session of storage kong that begins on one data plane is known on the others, and
 // ends on all of them.
 func TestWalkSession(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 3)
 	up := newEcho(t, "up")
 	c.serve("one", up.URL, "/one")

@@ -14,7 +14,6 @@ var atOnce = headers{"X-Sluice-Wait", "all"}
 // Two teams have workspaces of their own: the same names, keys, upstreams and plugins,
 // which mean something else in each, on one data plane.
 func TestWalkWorkspaces(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 2)
 	spaces := []string{"", "/red", "/blue"}
 	keys := map[string]string{}
@@ -110,7 +109,6 @@ func TestWalkWorkspaces(t *testing.T) {
 
 // Groups of consumers have limits of their own, and may be let in by acl.
 func TestWalkConsumerGroups(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	up := newEcho(t, "up")
 	c.serve("api", up.URL, "/api")

@@ -170,7 +170,6 @@ func TestWasm(t *testing.T) {
 
 // With wasm off, filter chains are refused as in Kong, wherever they come from.
 func TestWasmOff(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 0)
 	for _, path := range []string{"/filter-chains", "/filter-chains/x", "/routes/x/filter-chains", "/services/x/filter-chains", "/routes/x/filters/all"} {
 		if got := c.must("GET", path, nil, 400).text("message"); got != "this endpoint is only available when wasm is enabled" {

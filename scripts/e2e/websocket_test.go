@@ -55,7 +55,6 @@ func echoSockets(t *testing.T) string {
 // TestWebSockets holds messages of all kinds and sizes, pings, closes and refusals through
 // both listeners, and that a socket outlives changes of the configuration.
 func TestWebSockets(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	c.serve("sockets", echoSockets(t), "/ws")
@@ -157,7 +156,6 @@ func readFrame(r io.Reader) (opcode byte, final bool, payload []byte, err error)
 // TestWebSocketOverHTTP2 holds RFC 8441: sockets as streams beside requests of one
 // connection, with routes and plugins as for others.
 func TestWebSocketOverHTTP2(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	c.serve("sockets", echoSockets(t), "/ws")

@@ -50,7 +50,6 @@ func (c *collected) spansOf(t *testing.T, trace string) map[string]zipkinSpan {
 // TestZipkin: spans of requests that found a route, with a dead target first, and of those that
 // did not.
 func TestZipkin(t *testing.T) {
-	t.Parallel()
 	zipkin := collect(t)
 	c := newCluster(t, 1)
 	n := c.nodes[0]
