@@ -16,7 +16,7 @@ var sparing struct {
 }
 
 // sparingPercent is how much may wait, in parts of what is in use.
-const sparingPercent = 30
+const sparingPercent = 20
 
 // sparingOn is how much longer it lasts than a load: what was loaded is answered with, and
 // sent to the nodes.
