@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net/netip"
+	"net/textproto"
 	"strings"
 	"time"
 
@@ -119,6 +120,9 @@ type Exchange struct {
 
 	// Kept is what the host keeps from exchange to exchange, where it uses one again.
 	Kept any
+
+	// PartHeaders are the headers of the multipart parts that a plugin decoded last, by field name.
+	PartHeaders map[string][]textproto.MIMEHeader
 
 	// Script is what functions in Lua keep of the exchange, see shared/lua/kit.
 	Script any

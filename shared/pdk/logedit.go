@@ -29,7 +29,7 @@ func (x *Exchange) SetLogText(key, value string) {
 }
 
 // SetLogValue gives a field of the log record a value: nil to remove it, a string, bool,
-// int, int64, float64, or a map[string]any or []any of these.
+// int, int64, uint64, float64, or a map[string]any or []any of these.
 func (x *Exchange) SetLogValue(key string, value any, mode LogMode) {
 	x.logEdits = append(x.logEdits, LogEdit{Key: key, Value: value, IsAny: true, Mode: mode})
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// maxMessage bounds what a server may send at once: a body of kit.MaxBody with what is around it.
+// maxMessage bounds what a server may send at once: a body of ops.MaxBody with what is around it.
 const maxMessage = 20 << 20
 
 // protocol is how to speak with a server.
@@ -29,7 +29,7 @@ type protocol interface {
 	event(c *conn, id int64, phase string, ask asker) (rest func() error, err error)
 }
 
-// asker calls a function for the plugin, see ops.Dispatcher.
+// asker calls a function for the plugin, see ops.Caller.
 type asker func(function string, args []any) (results []any, ended bool, err error)
 
 // conn is a connection to a server. One conversation at a time uses it.

@@ -12,11 +12,11 @@ import (
 // instance is one config at its server. It is started when an event needs it, again when the
 // server has forgotten it, and closed when the config and the last event are gone.
 type instance struct {
-	life       *life
-	plugin     string
-	config     []byte
-	dispatcher ops.Dispatcher
-	scope      *ops.Scope
+	life   *life
+	plugin string
+	config []byte
+	host   ops.Host
+	scope  *ops.Scope
 
 	// mu guards what follows.
 	mu      sync.Mutex
@@ -43,8 +43,9 @@ const tries = 3
 
 var errGivenUp = errors.New("the plugin server repeatedly exits or loses the new instance")
 
-// event runs a phase at the server.
-func (i *instance) event(x *pdk.Exchange, phase ops.Phase, name string) error {
+// event runs a phase at the server. entry is that of ops.Caller.
+func (i *instance) event(x *pdk.Exchange, phase ops.Phase, name, entry string) error {
+	caller := ops.Caller{Host: i.host, Scope: i.scope, Phase: phase, Entry: entry}
 	began, waited := time.Now(), time.Duration(0)
 	w := watched(x)
 	defer w.end()
@@ -52,7 +53,7 @@ func (i *instance) event(x *pdk.Exchange, phase ops.Phase, name string) error {
 		return func(function string, args []any) ([]any, bool, error) {
 			at := time.Now()
 			i.life.pause(c) // the server waits for us now
-			results, ended, err := i.dispatcher.Call(x, i.scope, phase, function, args)
+			results, ended, err := caller.Call(x, function, args)
 			err = errors.Join(err, i.life.resume(c))
 			took := time.Since(at)
 			waited, c.until = waited+took, c.until.Add(took) // which is not the server's time

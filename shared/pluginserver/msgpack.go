@@ -244,7 +244,7 @@ func (k *pack) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// plain brings what was read into the form of arguments, see ops.Dispatcher.
+// plain brings what was read into the form of arguments, see ops.Caller.
 func plain(v any) any {
 	switch v := v.(type) {
 	case int64:

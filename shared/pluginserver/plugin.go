@@ -52,7 +52,7 @@ func (u *used) Close() error {
 }
 
 func build(h *host, env pdk.Env, name string, phases []string, config json.RawMessage) (p pdk.Phases, err error) {
-	i := &instance{plugin: name, dispatcher: ops.Of(env), scope: &ops.Scope{Plugin: name, ID: env.PluginID()}}
+	i := &instance{plugin: name, host: ops.Of(env), scope: &ops.Scope{Plugin: name, ID: env.PluginID()}}
 	if i.config, err = ops.PluginConfig(env, config); err != nil {
 		return p, err
 	}
@@ -63,7 +63,7 @@ func build(h *host, env pdk.Env, name string, phases []string, config json.RawMe
 		i.drop()
 	})
 	for _, phase := range phases {
-		run := func(x *pdk.Exchange) error { return i.event(x, phaseNames[phase], phase) }
+		run := func(x *pdk.Exchange) error { return i.event(x, phaseNames[phase], phase, "") }
 		switch phase {
 		case "certificate":
 			p.Certificate = run
@@ -107,11 +107,11 @@ func (i *instance) later(x *pdk.Exchange) {
 		return
 	}
 	copied := x.Detach()
-	i.dispatcher.Follow(copied, x)
+	entry := ops.Follow(i.host, copied, x)
 	if !l.background(func() {
 		defer over()
 		defer copied.Reset()
-		if err := i.event(copied, ops.Log, "log"); err != nil && due(&l.counters.unlogged) {
+		if err := i.event(copied, ops.Log, "log", entry); err != nil && due(&l.counters.unlogged) {
 			l.log.Error("log phase failed", "plugin", i.plugin, "request_id", copied.ID, "error", err)
 		}
 	}) {

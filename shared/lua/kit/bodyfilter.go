@@ -97,7 +97,7 @@ func argGet(c call) int {
 }
 
 func argSet(c call) int {
-	c.allow(BodyFilter)
+	c.op().Allow(BodyFilter)
 	switch n, _ := c.Get(2).(glua.LNumber); n {
 	case 1:
 		c.s.chunk = c.Get(3)
@@ -109,7 +109,7 @@ func argSet(c call) int {
 
 // getRawBody collects the body: nil until its end, then all of it.
 func getRawBody(c call) int {
-	c.allow(BodyFilter)
+	c.op().Allow(BodyFilter)
 	s := c.s
 	piece := s.out()
 	k := s.collected
@@ -133,8 +133,8 @@ func getRawBody(c call) int {
 }
 
 func setRawBody(c call) int {
-	c.allow(BodyFilter)
-	body := c.str(1, "body")
+	c.op().Allow(BodyFilter)
+	body := c.op().String(1, "body")
 	if body == "" {
 		body = "\n"
 	}

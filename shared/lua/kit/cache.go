@@ -35,7 +35,7 @@ func cacheMethods() map[string]method {
 	}
 }
 
-func (c call) cacheKey() cacheKey { return cacheKey{c.s.Namespace(), c.str(2, "key")} }
+func (c call) cacheKey() cacheKey { return cacheKey{c.s.Namespace(), c.op().String(2, "key")} }
 
 // cached returns an entry and this VM's copy of its value, or nil.
 func (c call) cached(key cacheKey, serializer glua.LValue) (*cacheEntry, glua.LValue) {

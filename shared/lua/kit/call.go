@@ -41,15 +41,6 @@ func (c call) fail(message string) int {
 // errorf raises an error at the caller's line.
 func (c call) errorf(format string, args ...any) { c.RaiseError(format, args...) }
 
-// str is an argument that must be a string.
-func (c call) str(n int, what string) string {
-	s, ok := c.Get(n).(glua.LString)
-	if !ok {
-		c.errorf("%s must be a string", what)
-	}
-	return string(s)
-}
-
 // text is an argument that is a string, or what may stand for one.
 func text(v glua.LValue) (string, bool) {
 	switch v := v.(type) {
@@ -66,24 +57,6 @@ func text(v glua.LValue) (string, bool) {
 // maxFields is how many headers or arguments functions see that name no number: what Kong shows with lua_max_req_headers
 // and its like at their highest.
 const maxFields = 1000
-
-// bounded is an optional count between 1 and 1000.
-func (c call) bounded(n int, name string) int {
-	switch v := c.Get(n).(type) {
-	case *glua.LNilType:
-		return maxFields
-	case glua.LNumber:
-		if v < 1 {
-			c.errorf("%s must be >= 1", name)
-		}
-		if v > maxFields {
-			c.errorf("%s must be <= %d", name, maxFields)
-		}
-		return int(v)
-	}
-	c.errorf("%s must be a number", name)
-	return 0
-}
 
 // count is an optional count as nginx' own functions take it: 0 is all there are.
 func (c call) count(n int) int {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -205,17 +206,14 @@ func daoFind(c call) int {
 // cannot put a deleted consumer back into kong.cache.
 func (c call) findConsumer(field, value string) *entity.Consumer {
 	c.s.dependOn(entity.Consumers.Kind())
-	var found any
-	switch current, view := c.k.snapshot.Load(), c.s.x.View; {
-	case current != nil:
-		if list, indexed := current.Select(entity.Consumers, c.s.x.Workspace, field, value); indexed && len(list) > 0 {
-			found = list[0]
-		}
-	case view != nil && field == "id":
-		found = view.ByID(entity.Consumers, value)
-	case view != nil:
-		found = view.ByKey(entity.Consumers, field, value)
+	current := c.k.snapshot.Load()
+	if current == nil {
+		return ops.ConsumerIn(c.s.x.View, field, value)
 	}
-	consumer, _ := found.(*entity.Consumer)
+	list, indexed := current.Select(entity.Consumers, c.s.x.Workspace, field, value)
+	if !indexed || len(list) == 0 {
+		return nil
+	}
+	consumer, _ := list[0].(*entity.Consumer)
 	return consumer
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 )
 
 // What others than functions in Lua see of an exchange as these do: filters in WebAssembly
@@ -52,20 +51,10 @@ func onMachine(pool *lua.Pool, x *pdk.Exchange, fn func(s *session, r *lua.Run) 
 	return err
 }
 
-var _ ops.Dispatcher = (*kit)(nil)
-
-// Call implements ops.Dispatcher.
-func (k *kit) Call(x *pdk.Exchange, scope *Scope, phase Phase, name string, args []any) ([]any, bool, error) {
-	return (&Caller{pool: k.pool, scope: scope}).Call(x, phase, name, args)
-}
-
-// Shared implements ops.Dispatcher.
+// Shared implements ops.Host.
 func (k *kit) Shared(x *pdk.Exchange, name string) (string, bool) { return Shared(k.pool, x, name) }
 
-// SetShared implements ops.Dispatcher.
+// SetShared implements ops.Host.
 func (k *kit) SetShared(x *pdk.Exchange, name string, value *string) error {
 	return SetShared(k.pool, x, name, value)
 }
-
-// Follow implements ops.Dispatcher.
-func (k *kit) Follow(later, x *pdk.Exchange) { Follow(later, x) }

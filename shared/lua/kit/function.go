@@ -2,7 +2,6 @@ package kit
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 
@@ -10,6 +9,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -79,14 +79,12 @@ func (f *Function) Eval(x *pdk.Exchange, phase Phase) (v any, err error) {
 		case isTree(result):
 			v = goValue(r.State(), result, 0)
 		default:
-			err = errNoValue
+			err = ops.ErrNotPlain
 		}
 		return err
 	})
 	return v, err
 }
-
-var errNoValue = errors.New("value must be nil, a number, string, boolean or a non-self-referencial table containing numbers, string and booleans")
 
 // isTree tells whether a value has no table twice, as Kong wants of what is logged: copying one
 // that leads back to itself may take for ever.

@@ -1,5 +1,5 @@
-// Package kit is what functions in Lua have at hand: kong.* as Kong's plugin kit documents
-// it, and of ngx.* what people use beside it. All of it works on a pdk.Exchange.
+// Package kit provides the kong and ngx APIs to Lua code. It binds the operations of pdk/ops to the
+// Lua stack, and adds those that hold Lua values, such as kong.ctx and kong.cache.
 //
 // A Function is compiled at Build and called in phases. What functions of one exchange
 // share (kong.ctx.shared, ngx.ctx) lives on the machine that the exchange began on and
@@ -13,8 +13,9 @@ import (
 	"cmp"
 	"crypto/x509"
 	"encoding/json"
+	"maps"
 	"net/netip"
-	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,12 +27,13 @@ import (
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/lua/resty"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
 
 // MaxBody bounds the bodies that functions may read or collect, in bytes.
-const MaxBody = 16 << 20
+const MaxBody = ops.MaxBody
 
 // Options of a pool with the kit.
 type Options struct {
@@ -72,12 +74,12 @@ type Options struct {
 
 // kit is what all machines of a pool share.
 type kit struct {
-	o        Options
-	log      hclog.Logger
-	hostname string
-	pool     *lua.Pool
-	resty    *resty.Library
-	cache    *nodeCache
+	o     Options
+	log   hclog.Logger
+	node  ops.Node
+	pool  *lua.Pool
+	resty *resty.Library
+	cache *nodeCache
 
 	snapshot   atomic.Pointer[snapshot]
 	handlers   handlerSet
@@ -93,7 +95,7 @@ func NewPool(o Options) (*lua.Pool, error) {
 	if k.log == nil {
 		k.log = hclog.NewNullLogger()
 	}
-	k.hostname, _ = os.Hostname()
+	k.node = ops.Node{ID: o.NodeID, ClusterID: o.ClusterID, Trusted: o.Trusted, Vault: o.Vault, Logger: k.log}
 	k.resty = resty.New(resty.Options{Roots: o.Roots, Dictionaries: o.Dictionaries, SandboxNetwork: allowsNetwork(o.Sandbox)})
 	k.cache = newNodeCache(int(cmp.Or(o.CacheSize, pdk.DefaultCacheSize)))
 	k.handlers.byID, k.background.exiting, k.eventQueue = map[string][]*Handler{}, make(chan struct{}), sync.OnceValue(k.startEvents)
@@ -137,18 +139,21 @@ func (k *kit) open(m *lua.Machine, l *glua.LState) {
 	configuration := l.NewTable()
 	k.index(l, configuration, setting, nil)
 	kong.RawSetString("configuration", configuration)
+	operations := ops.Functions()
+	for _, name := range slices.Sorted(maps.Keys(operations)) {
+		dot := strings.LastIndexByte(name, '.')
+		at(l, kong, name[:dot]).RawSetString(name[dot+1:], l.NewFunction(k.wrap(operation(operations[name]))))
+	}
 	for path, library := range map[string]map[string]method{
-		"request": requestMethods(), "response": responseMethods(), "service": serviceMethods(), "service.request": upstreamMethods(),
-		"service.response": upstreamResponseMethods(), "client": clientMethods(), "client.tls": tlsMethods(), "router": routerMethods(),
-		"node": nodeMethods(), "cluster": clusterMethods(), "ip": ipMethods(), "nginx": nginxMethods(), "plugin": pluginMethods(),
-		"vault": vaultMethods(), "table": tableMethods(), "log": logMethods(), "log.inspect": {}, "log.deprecation": {}, "cache": cacheMethods(),
+		"response": {"get_raw_body": getRawBody, "set_raw_body": setRawBody}, "client": clientMethods(operations),
+		"table": tableMethods(), "log": {"serialize": serialize}, "cache": cacheMethods(),
 		"core_cache": cacheMethods(), "worker_events": eventMethods(), "cluster_events": clusterEventMethods(),
 	} {
 		k.library(l, at(l, kong, path), library)
 	}
-	k.callable(l, at(l, kong, "log"), logNotice)
+	k.callable(l, at(l, kong, "log"), logAt(hclog.Info))
 	k.callable(l, at(l, kong, "log.inspect"), logInspect)
-	k.callable(l, at(l, kong, "log.deprecation"), logDeprecation)
+	k.callable(l, at(l, kong, "log.deprecation"), logAt(hclog.Warn))
 	k.openTracing(l, at(l, kong, "tracing"))
 	ctx := at(l, kong, "ctx")
 	k.index(l, ctx, ctxGet, ctxSet)

@@ -37,7 +37,8 @@ func (k *kit) openNgx(l *glua.LState) {
 	ngx.RawSetString("null", lua.Null())
 	for path, library := range map[string]map[string]method{
 		"req": ngxRequestMethods(), "resp": {"get_headers": func(c call) int {
-			return c.headers(&c.s.x.Response.Header, c.count(1), "")
+			c.op().PushHeaders(&c.s.x.Response.Header, c.count(1), "")
+			return 1
 		}},
 		"re": reMethods(), "worker": workerMethods(), "timer": timerMethods(), "thread": threadMethods(),
 	} {
@@ -59,7 +60,8 @@ func (k *kit) openNgx(l *glua.LState) {
 		h := &c.s.x.Response.Header
 		name := c.Get(2).String()
 		if h.Count(name) < 2 {
-			return c.header(h, name, "")
+			c.op().PushHeader(h, name, "")
+			return 1
 		}
 		t := c.CreateTable(0, 0)
 		for _, v := range h.Values(nil, name) {
@@ -77,7 +79,8 @@ func (k *kit) openNgx(l *glua.LState) {
 			c.s.x.Response.Header.Del(name)
 			return 0
 		}
-		setHeader(c, &c.s.x.Response.Header, name, c.headerValue(3))
+		o := c.op()
+		o.SetResponseHeader(name, o.HeaderValues(3, name))
 		return 0
 	})
 	k.index(l, ngx, ngxGet, ngxSet)
@@ -107,7 +110,7 @@ func ngxSet(c call) int {
 	switch name := c.Get(2).String(); name {
 	case "status":
 		c.Replace(3, c.CheckNumber(3)) // nginx also takes "201"
-		c.s.x.Response.Status = c.status(3, 100)
+		c.s.x.Response.Status = c.op().Status(3, 100)
 	case "ctx":
 		t, ok := c.Get(3).(*glua.LTable)
 		if !ok {
@@ -147,9 +150,7 @@ func ngxMethods() map[string]method {
 			case n == 8:
 				level = hclog.Debug
 			}
-			if level >= c.k.log.GetLevel() {
-				c.s.log(c.k, level, c.joined(2))
-			}
+			c.op().LogArgs(level, 2)
 			return 0
 		},
 		"say":          func(c call) int { return c.print("\n") },
@@ -180,20 +181,20 @@ func ngxMethods() map[string]method {
 			}
 			return c.giveNumber(float64(t.Unix()))
 		},
-		"encode_args": func(c call) int { return c.give(c.encodeArgs(c.CheckTable(1))) },
-		"decode_args": func(c call) int { return c.args(c.CheckString(1), c.count(2)) },
+		"encode_args": func(c call) int { c.CheckTable(1); return c.give(c.op().EncodeArgs(1)) },
+		"decode_args": func(c call) int { c.op().PushArgs(c.CheckString(1), c.count(2)); return 1 },
 	}
 }
 
 // sendHeaders commits to a response of the plugin's own, so that the request is not proxied.
 func sendHeaders(c call) int {
-	c.s.said = c.s.said || c.s.phase&toServer != 0
+	c.s.said = c.s.said || c.s.phase&ops.RequestPhases != 0
 	return c.giveNumber(1)
 }
 
 // print collects what an answer's body will be.
 func (c call) print(end string) int {
-	c.beforeHead()
+	c.op().AllowResponding()
 	var add func(v glua.LValue, depth int)
 	add = func(v glua.LValue, depth int) {
 		if t, ok := v.(*glua.LTable); ok && depth < 10 {
@@ -243,20 +244,20 @@ func (s *session) respond(status int) error {
 func ngxExit(c call) int {
 	status := c.CheckInt(1)
 	x := c.s.x
-	if status == 200 && c.s.phase&toServer != 0 {
+	if status == 200 && c.s.phase&ops.RequestPhases != 0 {
 		status = max(x.Response.Status, status) // ngx.exit(ngx.HTTP_OK) keeps ngx.status
 	}
 	switch {
-	case c.s.said && c.s.phase&mayAnswer != 0:
+	case c.s.said && c.s.phase&ops.ExitPhases != 0:
 		if status < 100 {
 			status = max(x.Response.Status, 200)
 		}
 		_ = c.s.respond(status)
-	case status >= 200 && c.s.phase&mayAnswer != 0 && !x.Response.HeadSent:
+	case status >= 200 && c.s.phase&ops.ExitPhases != 0 && !x.Response.HeadSent:
 		_ = x.ExitStatus(status)
 	case status >= 200 && c.s.phase&(Certificate|Preread) != 0:
 		_ = x.ExitBody(status, "", nil)
-	case status == -1 && c.s.phase&(mayAnswer|Certificate|Preread) != 0 && !x.Response.HeadSent:
+	case status == -1 && c.s.phase&(ops.ExitPhases|Certificate|Preread) != 0 && !x.Response.HeadSent:
 		x.Response.Header.Del("Content-Encoding")
 		_ = x.Fail(500, "")
 		x.Source = pdk.SourceError
@@ -266,7 +267,7 @@ func ngxExit(c call) int {
 }
 
 func ngxRedirect(c call) int {
-	c.beforeHead()
+	c.op().AllowResponding()
 	uri, status := c.CheckString(1), c.OptInt(2, 302)
 	switch status {
 	case 301, 302, 303, 307, 308:
@@ -274,5 +275,6 @@ func ngxRedirect(c call) int {
 		c.errorf("only ngx.HTTP_MOVED_TEMPORARILY, ngx.HTTP_MOVED_PERMANENTLY, ngx.HTTP_PERMANENT_REDIRECT, ngx.HTTP_SEE_OTHER, and ngx.HTTP_TEMPORARY_REDIRECT are allowed")
 	}
 	c.s.x.Response.Header.Set("Location", ops.SingleLine(uri))
-	return c.leaveWith(func(x *pdk.Exchange) error { return x.ExitStatus(status) })
+	c.op().ExitStatus(status)
+	return 0
 }

@@ -15,7 +15,7 @@ func ngxRequestMethods() map[string]method {
 			n := c.CheckInt(1)
 			for name, number := range ngxNumbers {
 				if number == n && strings.HasPrefix(name, "HTTP_") && n >= 2 && n <= 32768 && n&(n-1) == 0 {
-					c.setMethod(name[len("HTTP_"):])
+					c.op().SetMethod(name[len("HTTP_"):])
 					return 0
 				}
 			}
@@ -23,32 +23,31 @@ func ngxRequestMethods() map[string]method {
 			return 0
 		},
 		"get_headers": func(c call) int {
-			return c.headers(&c.s.x.Request.Header, c.count(1), c.s.x.Request.Host)
+			c.op().PushHeaders(&c.s.x.Request.Header, c.count(1), c.s.x.Request.Host)
+			return 1
 		},
-		"set_header":   func(c call) int { c.allow(toServer); c.setRequestHeader(); return 0 },
-		"clear_header": func(c call) int { c.allow(toServer); delHeader(&c.s.x.Request.Header, c.CheckString(1)); return 0 },
-		"get_uri_args": func(c call) int { return c.args(c.s.x.Upstream.RawQuery, c.count(1)) },
-		"set_uri_args": func(c call) int {
-			c.allow(toServer)
-			if t, ok := c.Get(1).(*glua.LTable); ok {
-				c.setQuery(c.encodeArgs(t))
+		"set_header": changesRequest(func(c call, o *ops.Call) {
+			if name := o.HeaderName(1); c.Get(2) == glua.LNil {
+				ops.ClearHeader(&o.X.Request.Header, name)
 			} else {
-				c.setQuery(escapeQuery(c.CheckString(1)))
+				o.SetUpstreamHeader(name, o.HeaderValues(2, name))
 			}
-			return 0
-		},
-		"set_uri": func(c call) int {
-			c.allow(toServer)
-			c.s.x.Upstream.Path = escapePath(c.CheckString(1))
-			return 0
-		},
-		"read_body": func(c call) int {
-			c.allow(toServer)
-			if _, problem := c.body(); problem != "" {
-				c.errorf("%s", problem)
+		}),
+		"clear_header": changesRequest(func(c call, o *ops.Call) { ops.ClearHeader(&o.X.Request.Header, c.CheckString(1)) }),
+		"get_uri_args": func(c call) int { c.op().PushArgs(c.s.x.Upstream.RawQuery, c.count(1)); return 1 },
+		"set_uri_args": changesRequest(func(c call, o *ops.Call) {
+			if c.Get(1).Type() == glua.LTTable {
+				o.SetQuery(o.EncodeArgs(1))
+			} else {
+				o.SetQuery(ops.EscapeQuery(c.CheckString(1)))
 			}
-			return 0
-		},
+		}),
+		"set_uri": changesRequest(func(c call, o *ops.Call) { o.X.Upstream.Path = ops.EscapePath(c.CheckString(1)) }),
+		"read_body": changesRequest(func(_ call, o *ops.Call) {
+			if _, err := o.ReadBody(); err != nil {
+				o.Raise(err.Error())
+			}
+		}),
 		"discard_body": func(c call) int { c.s.x.SetBody(nil); return 0 },
 		"get_body_data": func(c call) int {
 			if b := ops.BodyInMemory(c.s.x); len(b) > 0 {
@@ -57,19 +56,20 @@ func ngxRequestMethods() map[string]method {
 			return c.giveNil()
 		},
 		"get_body_file": func(c call) int { return c.giveNil() },
-		"set_body_data": func(c call) int { c.allow(toServer); c.s.x.SetBody([]byte(c.CheckString(1))); return 0 },
-		"get_post_args": func(c call) int { return c.args(string(ops.BodyInMemory(c.s.x)), c.count(1)) },
-		"http_version":  func(c call) int { return c.giveNumber(httpVersion(c.s.x)) },
+		"set_body_data": changesRequest(func(c call, o *ops.Call) { o.X.SetBody([]byte(c.CheckString(1))) }),
+		"get_post_args": func(c call) int { c.op().PushArgs(string(ops.BodyInMemory(c.s.x)), c.count(1)); return 1 },
+		"http_version":  func(c call) int { return c.giveNumber(ops.HTTPVersion(c.s.x)) },
 		"start_time":    func(c call) int { return c.giveNumber(float64(c.s.x.Start.UnixMilli()) / 1000) },
 		"is_internal":   func(c call) int { return c.giveBool(false) },
 	}
 }
 
-func (c call) setRequestHeader() {
-	name := c.headerName(1)
-	if c.Get(2) == glua.LNil {
-		delHeader(&c.s.x.Request.Header, name)
-		return
+// changesRequest makes a method without results for the phases before the upstream is called.
+func changesRequest(fn func(c call, o *ops.Call)) method {
+	return func(c call) int {
+		o := c.op()
+		o.Allow(ops.RequestPhases)
+		fn(c, o)
+		return 0
 	}
-	c.upstreamHeader(name, c.headerValue(2))
 }

@@ -1,10 +1,8 @@
 package kit
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	glua "github.com/yuin/gopher-lua"
@@ -12,42 +10,49 @@ import (
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/ops"
-	"github.com/sluice-gateway/sluice/shared/pdk/record"
 )
 
-// Caller calls functions of the kit by their names, for a plugin that runs in another process.
-// What it shares with functions in Lua (kong.ctx.shared) is the same. It is safe for concurrent
-// use.
+// Caller calls PDK functions by name for one config. It is safe for concurrent use.
 type Caller struct {
-	pool  *lua.Pool
+	host  ops.Host
 	scope *Scope
 }
 
 // NewCaller makes the caller of one config.
 func NewCaller(env pdk.Env, plugin string) *Caller {
-	return &Caller{pool: env.Lua(), scope: &Scope{Plugin: plugin, ID: env.PluginID()}}
+	return &Caller{host: ops.Of(env), scope: &Scope{Plugin: plugin, ID: env.PluginID()}}
 }
 
-// Call calls a function such as kong.request.get_header. Arguments and results are nil, bool,
-// float64, string, []any, map[string]any, or map[any]any where a table has keys of both kinds.
-// Bodies may also hold int64, uint64 and, in results, []byte.
-// ended tells that the function has answered the request: whoever called it has no more to say.
+// Call is ops.Caller.Call.
 func (c *Caller) Call(x *pdk.Exchange, phase Phase, name string, args []any) (results []any, ended bool, err error) {
-	err = onMachine(c.pool, x, func(s *session, r *lua.Run) error {
-		s.phase, s.plugin = phase, c.scope
+	caller := ops.Caller{Host: c.host, Scope: c.scope, Phase: phase}
+	if s, ok := x.Script.(*session); ok {
+		caller.Entry = s.record
+	}
+	return caller.Call(x, name, args)
+}
+
+var _ ops.Host = (*kit)(nil)
+
+// Node implements ops.Host.
+func (k *kit) Node() *ops.Node { return &k.node }
+
+// Call implements ops.Host.
+func (k *kit) Call(x *pdk.Exchange, scope *Scope, phase Phase, name string, args []any) (results []any, ended bool, err error) {
+	err = onMachine(k.pool, x, func(s *session, r *lua.Run) error {
+		s.phase, s.plugin = phase, scope
 		l := r.State()
 		fn := function(l, name)
 		if fn == glua.LNil {
 			return ErrNoFunction
 		}
-		values, err := s.arguments(r, name, args)
+		values, err := arguments(r, args)
 		if err != nil {
 			return err
 		}
-		out := converter{l: l, numbers: &s.numbers, body: strings.HasSuffix(name, ".get_body")}
 		returned, err := r.Apply(fn, values...)
 		for _, v := range returned {
-			value, err := out.fromLua(v, 0)
+			value, err := fromLua(l, v, 0)
 			if err != nil {
 				return err
 			}
@@ -64,12 +69,11 @@ func (c *Caller) Call(x *pdk.Exchange, phase Phase, name string, args []any) (re
 }
 
 // arguments copies the arguments of a function into the VM.
-func (s *session) arguments(r *lua.Run, function string, args []any) (values []glua.LValue, err error) {
+func arguments(r *lua.Run, args []any) (values []glua.LValue, err error) {
 	values = make([]glua.LValue, len(args))
 	limit := r.Do(func(l *glua.LState) {
 		for i := 0; i < len(args) && err == nil; i++ {
-			body := i == 0 && function == "kong.service.request.set_body" || i == 1 && function == "kong.response.exit"
-			values[i], err = converter{l: l, numbers: &s.numbers, body: body}.toLua(args[i], 0)
+			values[i], err = toLua(l, args[i], 0)
 		}
 	})
 	return values, errors.Join(err, limit)
@@ -128,40 +132,21 @@ func outsideMethods() map[string]method {
 	return map[string]method{
 		"kong.ctx.shared.get": get(call.shared), "kong.ctx.shared.set": set(call.shared),
 		"kong.nginx.get_ctx": get(call.ngxCtx), "kong.nginx.set_ctx": set(call.ngxCtx),
-		"kong.nginx.get_var": func(c call) int {
-			if v, ok := ops.Variable(c.s.x, c.str(1, "variable name")); ok {
-				return c.give(v)
-			}
-			return c.giveNil()
-		},
-		"kong.nginx.req_start_time": func(c call) int { return c.giveNumber(float64(c.s.x.Start.UnixMilli()) / 1000) },
-		"kong.nginx.get_tls1_version_str": func(c call) int {
-			if v := c.s.x.Request.TLSVersion; v != 0 {
-				return c.give(strings.Replace(strings.Replace(tls.VersionName(v), "TLS ", "TLSv", 1), "v1.0", "v1", 1))
-			}
-			return c.giveNil()
-		},
-		"kong.log.serialize": func(c call) int {
-			c.allow(Log)
-			if c.s.record != "" {
-				return c.give(c.s.record)
-			}
-			return c.give(string(record.Append(nil, c.s.x)))
-		},
 	}
 }
 
-// Follow gives later, a copy that outlives x, what plugins of x share, and the record of x.
+// Follow gives later, a copy that outlives x, the shared state and the log entry of x.
 func Follow(later, x *pdk.Exchange) {
-	to := sessionOf(later)
-	to.record = string(record.Append(nil, x))
-	if body := ops.BodyInMemory(x); len(body) <= pdk.DefaultBodyBuffer {
-		later.Request.Buffered = slices.Clone(body) // for $request_body
-	}
+	sessionOf(later).record = ops.Follow((*kit)(nil), later, x)
+}
+
+// Share implements ops.Host.
+func (*kit) Share(later, x *pdk.Exchange) {
 	from, ok := x.Script.(*session)
 	if !ok || from.shared == nil && from.ctx == nil {
 		return
 	}
+	to := sessionOf(later)
 	to.machine, to.shared, to.ctx = from.machine, from.shared, from.ctx
 	to.machine.Lock()
 	defer to.machine.Unlock()

@@ -2,9 +2,7 @@ package kit
 
 import (
 	"cmp"
-	"encoding/hex"
 	"fmt"
-	"net/textproto"
 	"strings"
 	"sync"
 	"time"
@@ -15,17 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/lua/resty"
 	"github.com/sluice-gateway/sluice/shared/pdk"
-)
-
-// Sets of phases that methods allow.
-const (
-	anyPhase  = Rewrite | Access | Response | HeaderFilter | BodyFilter | Log
-	afterAuth = Access | Response | HeaderFilter | BodyFilter | Log
-	toClient  = Response | HeaderFilter | BodyFilter | Log
-	mayAnswer = Rewrite | Access | Response | HeaderFilter
-	toServer  = Rewrite | Access
-	hasBody   = Rewrite | Access | Response
-	hasTarget = Rewrite | Access | Preread
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 )
 
 // session is what one exchange has in Lua.
@@ -39,10 +27,8 @@ type session struct {
 	plugins  map[string]*glua.LTable
 	// record is what Follow has written of the exchange, "" without it.
 	record string
-	// numbers and parts keep what a Lua table cannot hold of a decoded body: the digits of long
-	// numbers, and the headers of multipart parts by name.
+	// numbers keeps the digits of long numbers in a decoded body.
 	numbers lua.Numbers
-	parts   map[string][]textproto.MIMEHeader
 
 	// credential is the table that an installed plugin authenticated with. It applies while the
 	// exchange's credential equals authenticated.
@@ -56,8 +42,9 @@ type session struct {
 	plugin *Scope
 	// installed is set while the code of an installed plugin runs.
 	installed bool
-	// value saves an allocation for a header with one value.
-	value [1]string
+	// operation and frame are reused by all calls, see call.op.
+	operation ops.Call
+	frame     frame
 
 	// context names work without a request, such as "timer"; finally runs after it.
 	context string
@@ -145,24 +132,8 @@ func (s *session) table(l *glua.LState) *glua.LTable {
 }
 
 func (s *session) log(k *kit, level hclog.Level, message string, args ...any) {
-	if level < k.log.GetLevel() {
-		return
-	}
-	facts := []any{"plugin", s.plugin.Plugin, "plugin_id", s.plugin.ID, "request_id", strings.Clone(s.x.ID)}
-	if t := &s.x.Trace; !t.TraceID.IsZero() {
-		facts = append(facts, "trace_id", hex.EncodeToString(t.TraceID[:]))
-		if len(t.Spans) > 0 {
-			facts = append(facts, "span_id", hex.EncodeToString(t.Spans[0].ID[:]))
-		}
-	}
-	k.log.Log(level, message, append(facts, args...)...)
-}
-
-// allow raises Kong's error for methods that a phase does not have.
-func (c call) allow(phases Phase) {
-	if c.s.phase&phases == 0 {
-		c.errorf("function cannot be called in %s phase (only in: %s)", c.s.phaseName(), phases)
-	}
+	c := ops.Call{X: s.x, Node: &k.node, Scope: s.plugin}
+	c.Log(level, message, args...)
 }
 
 // shared is kong.ctx.shared, with the token that jwt has believed since.
@@ -181,7 +152,7 @@ func (c call) shared() *glua.LTable {
 // takeGroups hands on the groups that a function has found the client to be in, which acl goes by.
 // Kong looks for them in kong.ctx.shared and then in ngx.ctx.
 func (s *session) takeGroups() {
-	if s.phase&toServer == 0 {
+	if s.phase&ops.RequestPhases == 0 {
 		return
 	}
 	for _, t := range [...]*glua.LTable{s.shared, s.ctx} {

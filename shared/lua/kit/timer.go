@@ -9,6 +9,7 @@ import (
 	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 )
 
 const (
@@ -142,7 +143,7 @@ func (k *kit) runTimer(t *timer, held *glua.LTable) {
 func sleep(c call) int {
 	r, d := lua.RunOf(c.LState), lua.Seconds(float64(c.CheckNumber(1)))
 	if c.s.context == "" {
-		c.allow(hasBody | Certificate | Preread)
+		c.op().Allow(ops.BodyPhases | Certificate | Preread)
 	}
 	if d < 0 || d > maxSleep && !r.Background {
 		c.errorf("invalid sleep duration %s", lua.ToString(c.LState, c.Get(1)))

@@ -83,7 +83,7 @@ func (c call) spanOf() *pdk.Span {
 const maxSpans = 1000
 
 func startSpan(c call) int {
-	name, trace := c.str(1, "span name"), &c.s.x.Trace
+	name, trace := c.op().String(1, "span name"), &c.s.x.Trace
 	if trace.On == 0 || len(trace.Spans) >= maxSpans {
 		return c.span(-1)
 	}
@@ -104,7 +104,7 @@ func startSpan(c call) int {
 }
 
 func setSpanAttribute(c call) int {
-	c.str(2, "key")
+	c.op().String(2, "key")
 	if s := c.spanOf(); s != nil {
 		setAttribute(s, c.Get(2), c.Get(3))
 	}

@@ -32,16 +32,16 @@ func varSet(c call) int {
 	switch name {
 	case "upstream_uri":
 		path, query, has := strings.Cut(v, "?")
-		up.Path = escapePath(path)
+		up.Path = ops.EscapePath(path)
 		if has { // otherwise the request's query is sent, as in Kong
-			up.RawQuery, up.HasQuery = escapeQuery(query), true
+			up.RawQuery, up.HasQuery = ops.EscapeQuery(query), true
 		}
 	case "upstream_host":
 		up.HostHeader = ops.SingleLine(v)
 	case "upstream_scheme":
 		up.Scheme = v
 	case "args":
-		c.setQuery(escapeQuery(v))
+		c.op().SetQuery(ops.EscapeQuery(v))
 	default:
 		c.errorf("variable \"%s\" not changeable", name)
 	}

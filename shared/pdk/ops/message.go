@@ -39,15 +39,15 @@ func BodyInMemory(x *pdk.Exchange) []byte {
 // is more than one line. It is false for a name that none can have.
 func HeaderValue(name, value string) (string, bool) { return SingleLine(value), IsToken(name) }
 
-// RequestURI returns the path and query that the client sent.
-func RequestURI(x *pdk.Exchange) string {
+// requestURI returns the path and query that the client sent.
+func requestURI(x *pdk.Exchange) string {
 	if x.Request.HasQuery {
 		return x.Text.Concat(x.Request.RawPath, "?", x.Request.RawQuery)
 	}
 	return x.Request.RawPath
 }
 
-// Host returns the host name of the request.
-func Host(host string) string {
+// hostName returns the host name of the request.
+func hostName(host string) string {
 	return strings.ToLower(strings.Trim(pdk.HostName(host), "[]"))
 }

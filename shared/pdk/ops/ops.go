@@ -1,10 +1,16 @@
-// Package ops holds the PDK operations that do not depend on a plugin's language: phases, nginx
-// variables, header rules, and the Dispatcher through which plugin servers and WebAssembly filters
-// reach the rest. It imports none of the three plugin runtimes.
+// Package ops implements the PDK operations that do not depend on a plugin's language, such as
+// kong.request.get_header, along with phases and nginx variables. It imports none of the three
+// plugin runtimes.
+//
+// Each operation is written once, against a Frame that holds its arguments and results. Lua
+// implements Frame on its stack. Plugin servers use a Caller, which implements it on Go values.
 package ops
 
 import (
 	"errors"
+	"net/netip"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -15,25 +21,62 @@ type Scope struct {
 	Plugin, ID string
 }
 
+// Node is what operations know of the process that they run in.
+type Node struct {
+	// ID is the node's UUID.
+	ID string
+	// ClusterID returns the id that all nodes share; nil stands for ID.
+	ClusterID func() string
+	// Trusted reports whether an address is in trusted_ips; nil trusts none.
+	Trusted func(netip.Addr) bool
+	// Vault resolves a {vault://...} reference and may block; nil resolves none.
+	Vault func(reference string) (string, error)
+	// Logger receives what plugins log. It is required.
+	Logger hclog.Logger
+}
+
 // ErrNoFunction is returned for a name that is not in the PDK.
 var ErrNoFunction = errors.New("unknown function")
 
-// Dispatcher runs the operations whose state all runtimes of a node share. It is safe for
-// concurrent use with different exchanges.
-type Dispatcher interface {
-	// Call runs a PDK function such as kong.request.get_header. Arguments and results are JSON
-	// values. ended reports that the function has sent a response.
+// Host owns the state that the runtimes of a node share. kong.ctx.shared and ngx.ctx can hold any
+// Lua value, so they live in a Lua VM. It is safe for concurrent use with different exchanges.
+type Host interface {
+	// Node describes the process.
+	Node() *Node
+	// Call runs a function that is not in this package, such as kong.ctx.shared.get. See
+	// Caller.Call for its arguments and results.
 	Call(x *pdk.Exchange, scope *Scope, phase Phase, name string, args []any) (results []any, ended bool, err error)
 	// Shared returns a member of kong.ctx.shared as text.
 	Shared(x *pdk.Exchange, name string) (string, bool)
 	// SetShared sets a member of kong.ctx.shared; nil removes it.
 	SetShared(x *pdk.Exchange, name string, value *string) error
-	// Follow gives later, a copy that outlives x, the shared state and the log entry of x.
-	Follow(later, x *pdk.Exchange)
+	// Share gives later, a copy that outlives x, the shared state of x.
+	Share(later, x *pdk.Exchange)
 }
 
-// Of returns the dispatcher of a node, or nil where configs are only validated.
-func Of(node pdk.Node) Dispatcher {
-	d, _ := node.Lua().Host().(Dispatcher)
-	return d
+// Of returns the host of a node, or nil where configs are only validated.
+func Of(node pdk.Node) Host {
+	h, _ := node.Lua().Host().(Host)
+	return h
+}
+
+// Function is one operation.
+type Function func(c *Call)
+
+type library = map[string]Function
+
+// Functions returns all operations by their path below "kong.", such as request.get_header.
+func Functions() map[string]Function {
+	all := map[string]Function{}
+	for path, functions := range map[string]library{
+		"client": clientFunctions(), "client.tls": tlsFunctions(), "cluster": clusterFunctions(), "ip": ipFunctions(),
+		"log": logFunctions(), "nginx": nginxFunctions(), "node": nodeFunctions(), "plugin": pluginFunctions(),
+		"request": requestFunctions(), "response": responseFunctions(), "router": routerFunctions(), "service": serviceFunctions(),
+		"service.request": upstreamRequestFunctions(), "service.response": upstreamResponseFunctions(), "vault": vaultFunctions(),
+	} {
+		for name, fn := range functions {
+			all[path+"."+name] = fn
+		}
+	}
+	return all
 }

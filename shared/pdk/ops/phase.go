@@ -19,6 +19,21 @@ const (
 	Preread
 )
 
+// Sets of phases that operations allow.
+const (
+	// RequestPhases can change the request that the upstream gets.
+	RequestPhases = Rewrite | Access
+	// BodyPhases can wait, and so read the request body.
+	BodyPhases = Rewrite | Access | Response
+	// ExitPhases can change or replace the response.
+	ExitPhases = Rewrite | Access | Response | HeaderFilter
+	// AuthenticatedPhases can know the consumer.
+	AuthenticatedPhases = Access | responsePhases
+
+	responsePhases = Response | HeaderFilter | BodyFilter | Log
+	httpPhases     = RequestPhases | responsePhases
+)
+
 func (p Phase) String() string {
 	var names []string
 	for _, named := range []struct {

@@ -41,10 +41,10 @@ func VariableNames() []string {
 var variables = map[string]Value{
 	// What was asked for.
 	"request": always(func(x *pdk.Exchange) string {
-		return x.Text.Concat(x.Request.Method, " ", RequestURI(x), " ", x.Request.Protocol())
+		return x.Text.Concat(x.Request.Method, " ", requestURI(x), " ", x.Request.Protocol())
 	}),
 	"request_method":  always(func(x *pdk.Exchange) string { return x.Upstream.Method }),
-	"request_uri":     always(RequestURI),
+	"request_uri":     always(requestURI),
 	"uri":             always(normalized),
 	"document_uri":    always(normalized),
 	"args":            some(func(x *pdk.Exchange) string { return x.Upstream.RawQuery }),
@@ -52,7 +52,7 @@ var variables = map[string]Value{
 	"is_args":         always(func(x *pdk.Exchange) string { return when(x.Upstream.RawQuery != "", "?") }),
 	"scheme":          always(func(x *pdk.Exchange) string { return x.Request.Scheme }),
 	"https":           always(func(x *pdk.Exchange) string { return when(x.Request.Scheme == "https", "on") }),
-	"host":            always(func(x *pdk.Exchange) string { return Host(x.Request.Host) }),
+	"host":            always(func(x *pdk.Exchange) string { return hostName(x.Request.Host) }),
 	"http_host":       always(func(x *pdk.Exchange) string { return x.Request.Host }),
 	"server_protocol": always(func(x *pdk.Exchange) string { return x.Request.Protocol() }),
 	"http2": always(func(x *pdk.Exchange) string {

@@ -1,0 +1,128 @@
+package ops
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// maxFields is the most headers or arguments that a plugin gets, as with Kong's
+// lua_max_req_headers and similar settings at their highest.
+const maxFields = 1000
+
+// Call is what an operation works on. Its exported methods let a runtime build functions of its
+// own, such as ngx.req.set_header, from the same parts.
+type Call struct {
+	Frame
+	X     *pdk.Exchange
+	Node  *Node
+	Scope *Scope
+	Phase Phase
+	// Context names work without a request, such as "timer". Phase is 0 then.
+	Context string
+
+	// single saves an allocation for a header with one value.
+	single [1]string
+}
+
+func (c *Call) errorf(format string, args ...any) { c.Raise(fmt.Sprintf(format, args...)) }
+
+// fail returns nil and a message to the plugin.
+func (c *Call) fail(message string) {
+	c.PushNil()
+	c.PushString(message)
+}
+
+// pushOptional pushes s if ok is set, and nil otherwise.
+func (c *Call) pushOptional(s string, ok bool) {
+	if ok {
+		c.PushString(s)
+	} else {
+		c.PushNil()
+	}
+}
+
+// Allow raises Kong's error unless the call is in one of the phases.
+func (c *Call) Allow(phases Phase) {
+	if c.Phase&phases == 0 {
+		c.errorf("function cannot be called in %s phase (only in: %s)", cmp.Or(c.Context, c.Phase.String()), phases)
+	}
+}
+
+// only restricts all functions of a library to some phases.
+func only(phases Phase, functions library) library {
+	for name, fn := range functions {
+		functions[name] = func(c *Call) {
+			c.Allow(phases)
+			fn(c)
+		}
+	}
+	return functions
+}
+
+// String returns an argument that must be a string.
+func (c *Call) String(n int, name string) string {
+	a := c.Arg(n)
+	if a.Kind != KindString {
+		c.errorf("%s must be a string", name)
+	}
+	return a.Text
+}
+
+// Integer returns an argument that must be a whole number within bounds.
+func (c *Call) Integer(n int, name string, least, most int) int {
+	a := c.Arg(n)
+	if a.Kind != KindNumber || a.Number != math.Trunc(a.Number) {
+		c.errorf("%s must be an integer", name)
+	}
+	if a.Number < float64(least) || a.Number > float64(most) {
+		c.errorf("%s must be an integer between %d and %d: given %s", name, least, most, a.Text)
+	}
+	return int(a.Number)
+}
+
+// Status returns an argument that must be an HTTP status of at least least.
+func (c *Call) Status(n, least int) int {
+	a := c.Arg(n)
+	if a.Kind != KindNumber {
+		c.errorf("code must be a number")
+	}
+	if int(a.Number) < least || a.Number > 599 {
+		c.errorf("code must be a number between %d and %d", least, 599)
+	}
+	return int(a.Number)
+}
+
+// limit returns an optional argument between 1 and maxFields.
+func (c *Call) limit(n int, name string) int {
+	switch a := c.Arg(n); {
+	case a.Kind == KindNil:
+	case a.Kind != KindNumber:
+		c.errorf("%s must be a number", name)
+	case !(a.Number >= 1):
+		c.errorf("%s must be >= 1", name)
+	case a.Number > maxFields:
+		c.errorf("%s must be <= %d", name, maxFields)
+	default:
+		return int(a.Number)
+	}
+	return maxFields
+}
+
+func (c *Call) table(n int, name string) Table {
+	a := c.Arg(n)
+	if a.Kind != KindTable {
+		c.errorf("%s must be a table", name)
+	}
+	return a.Table
+}
+
+func (c *Call) optionalTable(n int, name string) Table {
+	a := c.Arg(n)
+	if a.Kind != KindTable && a.Kind != KindNil {
+		c.errorf("%s must be a table or nil", name)
+	}
+	return a.Table
+}

@@ -1,0 +1,146 @@
+package ops
+
+import (
+	"cmp"
+	"encoding/pem"
+
+	"github.com/google/uuid"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// clientFunctions are kong.client.
+func clientFunctions() library {
+	return library{
+		"get_ip":             func(c *Call) { c.PushString(c.X.Request.Peer.Addr().Unmap().String()) },
+		"get_forwarded_ip":   func(c *Call) { c.PushString(c.X.Request.Client.Addr().Unmap().String()) },
+		"get_port":           func(c *Call) { c.PushNumber(float64(c.X.Request.Peer.Port())) },
+		"get_forwarded_port": func(c *Call) { c.PushNumber(float64(c.X.Request.Client.Port())) },
+		"get_credential": func(c *Call) {
+			c.Allow(AuthenticatedPhases)
+			c.PushCredential()
+		},
+		"get_consumer": func(c *Call) {
+			c.Allow(AuthenticatedPhases)
+			pushEntity(c, c.X.Consumer)
+		},
+		"load_consumer": func(c *Call) {
+			c.Allow(AuthenticatedPhases)
+			id, byName := c.String(1, "consumer_id"), c.Arg(2).isTruthy()
+			if _, err := uuid.Parse(id); err != nil && !byName {
+				c.errorf("cannot load a consumer with an id that is not a uuid")
+			}
+			found := c.Consumer("id", id)
+			if found == nil && byName {
+				found = c.Consumer("username", id)
+			}
+			pushEntity(c, found)
+		},
+		"authenticate": func(c *Call) {
+			c.Allow(Access)
+			consumer, credential := c.optionalTable(1, "consumer"), c.optionalTable(2, "credential")
+			if consumer == nil && credential == nil {
+				c.errorf("either credential or consumer must be provided")
+			}
+			c.Authenticate(consumer, credential)
+		},
+		"get_protocol": func(c *Call) {
+			c.Allow(AuthenticatedPhases)
+			switch q, r := &c.X.Request, c.X.Route; {
+			case r != nil && len(r.Protocols) == 1:
+				c.PushString(r.Protocols[0])
+			case c.Arg(1).isTruthy() && q.Trusted && q.ForwardedProto == "https":
+				c.PushString("https")
+			default:
+				c.PushString(q.Scheme)
+			}
+		},
+	}
+}
+
+func pushEntity[E any](c *Call, e *E) {
+	if e == nil {
+		c.PushNil()
+	} else {
+		c.PushEntity(e)
+	}
+}
+
+// Authenticate sets the consumer and the credential of the request. Either may be nil.
+func (c *Call) Authenticate(consumer, credential Table) {
+	cr := pdk.Credential{ID: field(credential, "id"), Key: field(credential, "key"), ConsumerID: field(credential, "consumer_id")}
+	var found *entity.Consumer
+	if consumer != nil {
+		if found = c.Consumer("id", field(consumer, "id")); found == nil { // only the plugin knows it
+			found = &entity.Consumer{Username: field(consumer, "username"), CustomID: field(consumer, "custom_id")}
+			found.ID = cmp.Or(field(consumer, "id"), found.Username, found.CustomID) // plugins tell users apart by it
+		}
+		cr.ConsumerID = cmp.Or(found.ID, cr.ConsumerID)
+	}
+	c.X.Authenticate(found, cr)
+}
+
+// field returns a member that is a string or a number, and "" otherwise.
+func field(t Table, name string) string {
+	if t != nil {
+		if a := t.Field(name); a.Kind == KindString || a.Kind == KindNumber {
+			return a.Text
+		}
+	}
+	return ""
+}
+
+// PushCredential pushes the request's credential with its consumer_id, or nil.
+func (c *Call) PushCredential() {
+	switch cr := &c.X.Credential; {
+	case *cr == pdk.Credential{}:
+		c.PushNil()
+	case cr.Entity != nil:
+		c.PushEntity(cr.Entity)
+		c.AddField("consumer_id", cr.ConsumerID, true)
+	default:
+		c.PushMap(3, false)
+		for _, f := range [...][2]string{{"id", cr.ID}, {"consumer_id", cr.ConsumerID}, {"key", cr.Key}} {
+			if f[1] != "" {
+				c.AddField(f[0], f[1], true)
+			}
+		}
+	}
+}
+
+// ConsumerIn finds a consumer by id or by a unique field. view may be nil.
+func ConsumerIn(view pdk.View, field, value string) *entity.Consumer {
+	var found any
+	switch {
+	case view == nil:
+	case field == "id":
+		found = view.ByID(entity.Consumers, value)
+	default:
+		found = view.ByKey(entity.Consumers, field, value)
+	}
+	consumer, _ := found.(*entity.Consumer)
+	return consumer
+}
+
+// tlsFunctions are kong.client.tls.
+func tlsFunctions() library {
+	return library{
+		"get_full_client_certificate_chain": func(c *Call) {
+			var b []byte
+			for _, certificate := range c.X.Request.ClientChain {
+				b = append(b, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Raw})...)
+			}
+			c.pushOptional(string(b), len(b) > 0)
+		},
+		"disable_session_reuse": func(c *Call) { c.PushBool(true) },
+	}
+}
+
+// routerFunctions are kong.router.
+func routerFunctions() library {
+	return library{
+		"get_route":   func(c *Call) { pushEntity(c, c.X.Route) },
+		"get_service": func(c *Call) { pushEntity(c, c.X.Service) },
+	}
+}

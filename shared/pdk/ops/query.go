@@ -1,0 +1,109 @@
+package ops
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// PushArgs pushes up to most arguments of a query or form as a map. One without a value is true.
+func (c *Call) PushArgs(raw string, most int) {
+	c.PushMap(4, false)
+	for range most {
+		arg, rest, ok := pdk.NextArg(raw)
+		if !ok {
+			break
+		}
+		raw = rest
+		c.AddField(unescaped(arg.Name), unescaped(arg.Value), arg.HasValue)
+	}
+}
+
+func unescaped(s string) string {
+	if !strings.ContainsAny(s, "%+") {
+		return s
+	}
+	return string(pdk.AppendUnescaped(nil, s))
+}
+
+// EncodeArgs encodes an argument that must be a table as a query, sorted by name. A member that is
+// true has no value, and one that is false is left out.
+func (c *Call) EncodeArgs(n int) string {
+	var b []byte
+	for _, m := range sortedMembers(c.table(n, "args")) {
+		if !m.key.isScalar() {
+			c.errorf("invalid argument name %q: got %s, expected string", m.key.label(), m.key.Kind)
+		}
+		for _, v := range m.values() {
+			if !v.isScalar() {
+				c.errorf("invalid value for argument %q: got %s, expected string, number, boolean or array", m.key.Text, v.Kind)
+			}
+			if v.isBool(false) {
+				continue
+			}
+			c.Charge(len(m.key.Text) + len(v.Text))
+			if len(b) > 0 {
+				b = append(b, '&')
+			}
+			if b = pdk.AppendEscaped(b, m.key.Text); !v.isBool(true) {
+				b = pdk.AppendEscaped(append(b, '='), v.Text)
+			}
+		}
+	}
+	return string(b)
+}
+
+type member struct{ key, value Arg }
+
+func sortedMembers(t Table) (members []member) {
+	t.Each(func(key, value Arg) { members = append(members, member{key, value}) })
+	slices.SortFunc(members, func(a, b member) int { return strings.Compare(a.key.Text, b.key.Text) })
+	return members
+}
+
+// values returns the elements of a list, or else the one value.
+func (m member) values() []Arg {
+	if m.value.Kind != KindTable {
+		return []Arg{m.value}
+	}
+	values := make([]Arg, m.value.Table.Len())
+	for i := range values {
+		values[i] = m.value.Table.At(i + 1)
+	}
+	return values
+}
+
+// SetQuery sets the query that the upstream gets. In the rewrite phase, routing sees it too.
+func (c *Call) SetQuery(raw string) {
+	x := c.X
+	x.Upstream.RawQuery, x.Upstream.HasQuery = raw, raw != ""
+	if c.Phase == Rewrite {
+		x.Request.RawQuery, x.Request.HasQuery = raw, raw != ""
+	}
+}
+
+// EscapePath escapes the bytes that a path must not contain. It leaves % as it is.
+func EscapePath(path string) string { return escape(path, " \"<>?#\\^`{|}") }
+
+// EscapeQuery does the same for a query.
+func EscapeQuery(query string) string { return escape(query, " \"<>#") }
+
+func escape(s, unsafe string) string {
+	const hex = "0123456789ABCDEF"
+	var b []byte
+	for i := range len(s) {
+		if c := s[i]; c <= ' ' || c >= 0x7f || strings.IndexByte(unsafe, c) >= 0 {
+			if b == nil {
+				b = append(make([]byte, 0, len(s)+16), s[:i]...)
+			}
+			b = append(b, '%', hex[c>>4], hex[c&15])
+		} else if b != nil {
+			b = append(b, c)
+		}
+	}
+	if b == nil {
+		return s
+	}
+	return string(b)
+}

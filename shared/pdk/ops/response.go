@@ -1,0 +1,138 @@
+package ops
+
+import "github.com/sluice-gateway/sluice/shared/pdk"
+
+// responseFunctions are kong.response, except for the functions of the body filter.
+func responseFunctions() library {
+	functions := only(responsePhases, library{
+		"get_status":  func(c *Call) { c.PushNumber(float64(c.X.Response.Status)) },
+		"get_header":  getResponseHeader,
+		"get_headers": getResponseHeaders,
+		"get_source":  func(c *Call) { c.PushString(source(c.X)) },
+	})
+	for name, fn := range (library{
+		"set_status": func(c *Call) { c.X.Response.Status = c.Status(1, 100) },
+		"set_header": func(c *Call) { c.SetResponseHeader(c.header()) },
+		"add_header": func(c *Call) {
+			name, values := c.header()
+			c.addHeader(&c.X.Response.Header, pdk.Dashed(name), values)
+		},
+		"clear_header": func(c *Call) { ClearHeader(&c.X.Response.Header, c.String(1, "header name")) },
+		"set_headers":  func(c *Call) { c.eachHeader(c.table(1, "headers"), c.SetResponseHeader) },
+		"exit":         exit,
+		"error":        exitError,
+	}) {
+		functions[name] = func(c *Call) {
+			c.AllowResponding()
+			fn(c)
+		}
+	}
+	return functions
+}
+
+func getResponseHeader(c *Call) { c.PushHeader(&c.X.Response.Header, c.String(1, "header name"), "") }
+
+func getResponseHeaders(c *Call) { c.PushHeaders(&c.X.Response.Header, c.limit(1, "max_headers"), "") }
+
+func source(x *pdk.Exchange) string {
+	switch x.Source {
+	case pdk.SourceExit:
+		return "exit"
+	case pdk.SourceUpstream:
+		return "service"
+	}
+	return "error"
+}
+
+// AllowResponding raises an error unless the status and headers of the response can still change.
+func (c *Call) AllowResponding() {
+	c.Allow(ExitPhases)
+	if c.X.Response.HeadSent {
+		c.errorf("headers have already been sent")
+	}
+}
+
+func exit(c *Call) {
+	x, status, body := c.X, c.Status(1, 100), c.Arg(2)
+	if body.Kind != KindNil && body.Kind != KindString && body.Kind != KindTable {
+		c.errorf("body must be a nil, string or table")
+	}
+	h := &x.Response.Header
+	if x.Source == pdk.SourceUpstream && (body.Kind != KindString || body.Text != string(x.Response.Buffered)) {
+		h.Del("Content-Encoding") // described the body that is being replaced
+	}
+	hasType := c.exitHeaders(3)
+	if respondsToGRPC(x) {
+		body = Arg{Kind: KindString, Text: c.grpcBody(status, body)}
+	}
+	var content []byte
+	switch body.Kind {
+	case KindString:
+		content = []byte(body.Text)
+	case KindTable:
+		var err error
+		if content, err = c.EncodeBody(2); err != nil {
+			c.errorf("body encoding failed while flushing response: %s", err)
+		}
+		if !hasType {
+			h.Set("Content-Type", pdk.JSONType)
+		}
+	default:
+		if c.Phase != HeaderFilter {
+			c.ExitStatus(status)
+			return
+		}
+	}
+	if body.Kind != KindNil && !h.Has("Content-Type") {
+		h.Set("Content-Type", "text/plain")
+	}
+	x.Response.Trailer.Reset()
+	_ = x.ExitBody(status, "", content) // always nil
+	c.Exit()
+}
+
+// ExitStatus responds with the default body of a status and ends the plugin's phase.
+func (c *Call) ExitStatus(status int) {
+	c.X.Response.Trailer.Reset()
+	_ = c.X.ExitStatus(status) // always nil
+	c.Exit()
+}
+
+// exitHeaders sets the headers of a response, and reports whether Content-Type is among them.
+func (c *Call) exitHeaders(n int) (hasType bool) {
+	switch a := c.Arg(n); a.Kind {
+	case KindNil:
+	case KindTable:
+		c.eachHeader(a.Table, func(name string, values []string) {
+			hasType = hasType || pdk.EqualFold(pdk.Dashed(name), "content-type")
+			if !pdk.EqualFold(pdk.Dashed(name), "content-length") { // the body determines it
+				c.SetResponseHeader(name, values)
+			}
+		})
+	default:
+		c.errorf("headers must be a nil or table")
+	}
+	return hasType
+}
+
+func exitError(c *Call) {
+	x, status, message := c.X, c.Status(1, 400), c.Arg(2)
+	switch message.Kind {
+	case KindNil, KindString:
+	case KindTable:
+		b, err := c.EncodeBody(2)
+		if err != nil {
+			c.errorf("could not JSON encode the error message: %s", err)
+		}
+		message.Text = string(b)
+	default:
+		c.errorf("message must be a nil, a string or a table")
+	}
+	x.Response.Header.Del("Content-Encoding")
+	if !c.exitHeaders(3) {
+		_ = x.Fail(status, message.Text) // always nil
+	} else if wanted := x.Response.Header.Get("Content-Type"); !x.FailAs(status, message.Text, wanted) {
+		c.errorf("no template found for MIME type %s", wanted)
+	}
+	c.Exit()
+}

@@ -1,0 +1,201 @@
+package ops
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// valueFrame is a Frame of Go values, see Caller.Call.
+type valueFrame struct {
+	view    pdk.View
+	entry   string
+	args    []any
+	results []any
+	ended   bool
+	// body is set when the results are a decoded body, whose binary fields must survive.
+	body bool
+}
+
+// raised is the panic with which Raise unwinds to Caller.Call.
+type raised string
+
+func (f *valueFrame) Args() int             { return len(f.args) }
+func (f *valueFrame) Arg(n int) Arg         { return valueList(f.args).At(n) }
+func (f *valueFrame) PushNil()              { f.push(nil) }
+func (f *valueFrame) PushBool(v bool)       { f.push(v) }
+func (f *valueFrame) PushNumber(n float64)  { f.push(n) }
+func (f *valueFrame) PushString(s string)   { f.push(strings.Clone(s)) }
+func (f *valueFrame) PushMap(n int, _ bool) { f.push(make(map[string]any, n)) }
+func (f *valueFrame) push(v any)            { f.results = append(f.results, v) }
+
+// Charge does nothing: the size of a plugin server's messages is bounded.
+func (f *valueFrame) Charge(int)             {}
+func (f *valueFrame) Wait(_ bool, fn func()) { fn() }
+func (f *valueFrame) Exit()                  { f.ended = true }
+func (f *valueFrame) Raise(message string)   { panic(raised(message)) }
+
+func (f *valueFrame) Consumer(field, value string) *entity.Consumer {
+	return ConsumerIn(f.view, field, value)
+}
+
+func (f *valueFrame) value(n int) any {
+	if n > len(f.args) {
+		return nil
+	}
+	return f.args[n-1]
+}
+
+func (f *valueFrame) Describe(n int) string {
+	if a := f.Arg(n); a.Kind != KindTable {
+		return a.label()
+	}
+	b, _ := f.EncodeBody(n) // empty if it has no JSON form
+	return string(b)
+}
+
+func (f *valueFrame) Plain(n int) (any, error) { return f.value(n), nil }
+
+func (f *valueFrame) EncodeBody(n int) ([]byte, error) { return appendJSON(nil, f.value(n), 0) }
+
+func (f *valueFrame) PushBody(body []byte) bool {
+	v, err := decodeJSON(body)
+	if err != nil && err != errNotJSON { //nolint:errorlint // never wrapped
+		f.Raise(err.Error())
+	}
+	if err == nil {
+		f.push(v)
+	}
+	return err == nil
+}
+
+func (f *valueFrame) PushEntity(e any) {
+	var fields map[string]any
+	b, _ := json.Marshal(e) // it was decoded from JSON
+	if err := json.Unmarshal(b, &fields); err != nil {
+		f.Raise(err.Error())
+	}
+	withoutNull(fields)
+	for name, v := range fields {
+		if v == "" {
+			delete(fields, name)
+		}
+	}
+	f.push(fields)
+}
+
+func (f *valueFrame) PushCaptures(captures *pdk.Captures) {
+	named, numbered := map[string]any{}, map[any]any{}
+	for i, v := range captures.Values {
+		if !captures.Has(i) {
+			continue
+		}
+		numbered[float64(i)] = strings.Clone(v)
+		if i < len(captures.Names) && captures.Names[i] != "" {
+			named[strings.Clone(captures.Names[i])] = numbered[float64(i)]
+		}
+	}
+	var unnamed any = numbered
+	if len(numbered) == 0 {
+		unnamed = []any{}
+	}
+	f.push(map[string]any{"named": named, "unnamed": unnamed})
+}
+
+func (f *valueFrame) AddField(name, value string, hasValue bool) {
+	var v any = true
+	if hasValue && f.body {
+		v = textOrBytes(value)
+	} else if hasValue {
+		v = strings.Clone(value)
+	}
+	fields, _ := f.results[len(f.results)-1].(map[string]any)
+	switch old := fields[name].(type) {
+	case nil:
+	case []any:
+		v = append(old, v)
+	default:
+		v = []any{old, v}
+	}
+	fields[strings.Clone(name)] = v
+}
+
+// textOrBytes copies a field of a body. The protocols of plugin servers need strings to be UTF-8.
+func textOrBytes(s string) any {
+	if utf8.ValidString(s) {
+		return strings.Clone(s)
+	}
+	return []byte(s)
+}
+
+func argOf(v any) Arg {
+	switch v := v.(type) {
+	case nil:
+		return Arg{Kind: KindNil}
+	case bool:
+		return Arg{Kind: KindBool, Text: strconv.FormatBool(v)}
+	case string:
+		return Arg{Kind: KindString, Text: v}
+	case []byte:
+		return Arg{Kind: KindString, Text: string(v)}
+	case float64:
+		return Arg{Kind: KindNumber, Number: v, Text: formatFloat(v)}
+	case int64:
+		return Arg{Kind: KindNumber, Number: float64(v), Text: strconv.FormatInt(v, 10)}
+	case uint64:
+		return Arg{Kind: KindNumber, Number: float64(v), Text: strconv.FormatUint(v, 10)}
+	case []any:
+		return Arg{Kind: KindTable, Table: valueList(v)}
+	case map[string]any:
+		return Arg{Kind: KindTable, Table: valueMap(v)}
+	}
+	return Arg{Kind: Kind(fmt.Sprintf("%T", v))}
+}
+
+// formatFloat writes exact integers without an exponent.
+func formatFloat(f float64) string {
+	if f == math.Trunc(f) && math.Abs(f) <= 1<<53 {
+		return strconv.FormatInt(int64(f), 10)
+	}
+	return strconv.FormatFloat(f, 'g', -1, 64)
+}
+
+type valueList []any
+
+func (l valueList) Len() int         { return len(l) }
+func (l valueList) Field(string) Arg { return argOf(nil) }
+
+func (l valueList) At(i int) Arg {
+	if i > len(l) {
+		return argOf(nil)
+	}
+	return argOf(l[i-1])
+}
+
+func (l valueList) Each(fn func(key, value Arg)) {
+	for i, v := range l {
+		if v != nil {
+			fn(argOf(float64(i+1)), argOf(v))
+		}
+	}
+}
+
+type valueMap map[string]any
+
+func (m valueMap) Len() int              { return 0 }
+func (m valueMap) At(int) Arg            { return argOf(nil) }
+func (m valueMap) Field(name string) Arg { return argOf(m[name]) }
+
+func (m valueMap) Each(fn func(key, value Arg)) {
+	for name, v := range m {
+		if v != nil {
+			fn(argOf(name), argOf(v))
+		}
+	}
+}
