@@ -96,6 +96,24 @@ func TestSandboxBesidePlugins(t *testing.T) {
 	wantError(t, preFunction(t, node, code).Do(pdktest.Request{Path: "/"}).Err, "unix sockets are not allowed")
 }
 
+// Plugins commonly run a config field's code once, and call the functions that it returns later.
+func TestSandboxedResultsStayConfined(t *testing.T) {
+	for code, call := range map[string]string{
+		`ngx.socket.tcp()`:      "",
+		`return ngx.socket.tcp`: "()",
+		`return function() return function() ngx.socket.tcp() end end`:        "()()",
+		`local t = {on = {function() ngx.socket.tcp() end}} t.t = t return t`: ".on[1]()",
+	} {
+		p := pdktest.Build(t, start(t, access(fmt.Sprintf(`require("kong.tools.sandbox").sandbox(%q)()%s`, code, call))))
+		wantError(t, p.Do(pdktest.Request{Path: "/"}).Err, "not allowed within sandbox")
+	}
+	p := pdktest.Build(t, start(t, access(`local own = {open = function() return ngx.socket.tcp() end}
+		require("kong.tools.sandbox").sandbox("return ...")(own).open() kong.response.exit(204)`)))
+	if r := p.Do(pdktest.Request{Path: "/"}); r.Status != 204 {
+		t.Errorf("the plugin's own function lost its rights: %v", r.Err)
+	}
+}
+
 func TestSandboxHasItsOwnModules(t *testing.T) {
 	o := start(t, access(`local jwt = require "resty.jwt"
 		local expired = jwt:sign("secret", {header = {alg = "HS256"}, payload = {exp = 1}})

@@ -49,13 +49,50 @@ func compileUntrusted(c call) int {
 	if globals, ok := c.Get(2).(*glua.LTable); ok {
 		globals.ForEach(fn.Env.RawSet)
 	}
-	return lua.Return(c.LState, c.NewFunction(c.k.wrap(func(c call) int {
+	return lua.Return(c.LState, c.confine(fn, fn.Env))
+}
+
+// confine wraps fn so that it runs without the rights of an installed plugin, and so do the
+// functions that it returns. env identifies the untrusted code by its globals.
+func (c call) confine(fn *glua.LFunction, env *glua.LTable) *glua.LFunction {
+	lua.RunOf(c.LState).Alloc(c.LState, 256)
+	return c.NewFunction(c.k.wrap(func(c call) int {
 		defer func(installed bool) { c.s.installed = installed }(c.s.installed)
 		c.s.installed = false
 		c.Insert(fn, 1)
 		c.Call(c.GetTop()-1, glua.MultRet)
+		for i := 1; i <= c.GetTop(); i++ {
+			switch result := c.Get(i).(type) {
+			case *glua.LFunction:
+				c.Replace(i, c.confine(result, env))
+			case *glua.LTable:
+				c.confineMembers(result, env)
+			}
+		}
 		return c.GetTop()
-	})))
+	}))
+}
+
+// confineMembers confines the untrusted functions in a table and in those below it. Other functions
+// stay, because the table may be the plugin's own.
+func (c call) confineMembers(root, env *glua.LTable) {
+	seen := map[*glua.LTable]bool{root: true}
+	for queue := []*glua.LTable{root}; len(queue) > 0; queue = queue[1:] {
+		t := queue[0]
+		for key, v := t.Next(glua.LNil); key != glua.LNil; key, v = t.Next(key) {
+			lua.RunOf(c.LState).Work(c.LState, 1)
+			switch v := v.(type) {
+			case *glua.LFunction:
+				if !v.IsG && v.Env == env {
+					t.RawSet(key, c.confine(v, env))
+				}
+			case *glua.LTable:
+				if !seen[v] {
+					seen[v], queue = true, append(queue, v)
+				}
+			}
+		}
+	}
 }
 
 // allowsNetwork reports whether the operator lets sandboxed code use a network module.
