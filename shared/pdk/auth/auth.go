@@ -65,8 +65,7 @@ func Access(x *pdk.Exchange, anonymous string, attempt func(x *pdk.Exchange) (Fa
 func Succeed(x *pdk.Exchange, consumer *entity.Consumer, credential pdk.Credential) {
 	h := &x.Request.Header
 	setConsumer(h, consumer)
-	setOrDel(h, HeaderCredential, credential.Key)
-	h.Del(HeaderAnonymous)
+	addUnlessEmpty(h, HeaderCredential, credential.Key)
 	x.Authenticate(consumer, credential)
 }
 
@@ -120,30 +119,30 @@ func succeedAnonymous(x *pdk.Exchange, name string) error {
 	}
 	h := &x.Request.Header
 	setConsumer(h, c)
-	h.Del(HeaderCredential)
-	h.Set(HeaderAnonymous, "true")
+	h.Add(HeaderAnonymous, "true")
 	x.Authenticate(c, pdk.Credential{})
 	return nil
 }
 
+// setConsumer replaces all identity headers of the request with those of c, which may be nil.
 func setConsumer(h *pdk.Header, c *entity.Consumer) {
-	if c == nil {
-		h.Del(HeaderID)
-		h.Del(HeaderCustomID)
-		h.Del(HeaderUsername)
-		return
+	for _, f := range h.Fields() {
+		if mayIdentify(f.Name) && claimsIdentity(f.Name) {
+			h.DelFunc(func(f *pdk.Field) bool { return claimsIdentity(f.Name) })
+			break
+		}
 	}
-	h.Set(HeaderID, c.ID)
-	setOrDel(h, HeaderCustomID, c.CustomID)
-	setOrDel(h, HeaderUsername, c.Username)
+	if c != nil {
+		h.Add(HeaderID, c.ID)
+		addUnlessEmpty(h, HeaderCustomID, c.CustomID)
+		addUnlessEmpty(h, HeaderUsername, c.Username)
+	}
 }
 
-func setOrDel(h *pdk.Header, name, value string) {
-	if value == "" {
-		h.Del(name)
-		return
+func addUnlessEmpty(h *pdk.Header, name, value string) {
+	if value != "" {
+		h.Add(name, value)
 	}
-	h.Set(name, value)
 }
 
 // Challenge returns a value for WWW-Authenticate. realm "" leaves the realm out.

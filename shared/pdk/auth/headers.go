@@ -6,12 +6,29 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// StripLookalikes removes consumer headers that are spelled with underscores, which Succeed does
-// not overwrite.
+// mayIdentify rules out most headers cheaply: identity headers start with X-A or X-C.
+func mayIdentify(name string) bool {
+	return len(name) >= len(HeaderID) && name[0]|0x20 == 'x' && (name[2]|0x20 == 'a' || name[2]|0x20 == 'c')
+}
+
+// claimsIdentity reports whether a header must go when a request is authenticated.
+func claimsIdentity(name string) bool { return consumerHeader(name) || lookalike(name) }
+
+func consumerHeader(name string) bool {
+	return MatchesHeader(name, HeaderID, HeaderCustomID, HeaderUsername, HeaderCredential, HeaderAnonymous)
+}
+
+// lookalike reports whether name is an underscore spelling of an identity header. That includes
+// the headers of acl, oauth2 and session, which overwrite only the usual spelling.
+func lookalike(name string) bool {
+	return strings.Contains(name, "_") && (consumerHeader(name) ||
+		MatchesHeader(name, "X-Consumer-Groups", "X-Authenticated-Groups", "X-Authenticated-Scope", "X-Authenticated-UserId"))
+}
+
+// StripLookalikes removes identity headers that are spelled with underscores. Succeed and the
+// anonymous consumer do that too, so only a plugin that admits requests otherwise needs it.
 func StripLookalikes(x *pdk.Exchange) {
-	x.Request.Header.DelFunc(func(f *pdk.Field) bool {
-		return strings.Contains(f.Name, "_") && MatchesHeader(f.Name, HeaderID, HeaderCustomID, HeaderUsername, HeaderCredential, HeaderAnonymous)
-	})
+	x.Request.Header.DelFunc(func(f *pdk.Field) bool { return lookalike(f.Name) })
 }
 
 // StripHeaders removes identity headers from the request, in every spelling that MatchesHeader accepts.

@@ -64,7 +64,6 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 
 func (p *plugin) access(x *pdk.Exchange) error {
 	auth.StripHeaders(x, headerDN, headerSAN)
-	auth.StripLookalikes(x)
 	return auth.Access(x, p.Anonymous, p.authenticate)
 }
 
