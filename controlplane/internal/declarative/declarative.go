@@ -146,6 +146,9 @@ func (s *Service) take(ctx context.Context, workspace string, document io.Reader
 	if f.faults > schema.MaxErrors {
 		return nil, f.explain(nil, flatten)
 	}
+	if f.sampler.full() {
+		return nil, f.explain(&f.sampler.refused, flatten)
+	}
 	if len(f.wrong) > 0 {
 		_, err = s.o.Catalog.Preview(ctx, says) // what else is wrong is said too
 	} else {

@@ -31,6 +31,7 @@ type flat struct {
 	members  map[string]bool   // memberships that were taken
 	faults   int               // calls of put
 	expanded int               // size of the entities so far
+	sampler  *sampler          // nil for a small document and in a migration
 	// What was found, once it is not needed any more.
 	count int
 	kinds []string
@@ -63,6 +64,9 @@ func (s *Service) flatten(top schema.Object, from *source) (*flat, error) {
 	f.configs, _ = top["_plugin_configs"].(schema.Object)
 	f.untold = top["_transform"] == nil
 	f.info = infoOf(top)
+	if from.large && s.keep == nil {
+		f.sampler = newSampler(top["_transform"] == false)
+	}
 	for _, name := range sorted(top) {
 		if isMeta(name) {
 			continue
@@ -113,7 +117,7 @@ type parent struct {
 // takeAll adds the entities of a list.
 func (f *flat) takeAll(def *entity.Def, items any, at *spot, above *parent) error {
 	return eachItem(items, func(i int, v any) error {
-		if f.faults > schema.MaxErrors {
+		if f.faults > schema.MaxErrors || f.sampler.full() {
 			return errEnoughFaults
 		}
 		return f.take(def, v, &spot{at, def.Kind(), i}, above)
@@ -231,6 +235,7 @@ func (f *flat) add(def *entity.Def, own schema.Object, added string, at *spot) {
 		records = f.s.codec.New()
 		f.found[def.Kind()] = records
 	}
+	f.sampler.observe(def, records.Len(), body)
 	f.record = appendRecord(f.record[:0], f.order, added, at, body)
 	records.Append(f.record)
 }

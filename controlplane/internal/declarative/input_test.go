@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
@@ -113,6 +114,32 @@ func TestDocumentLimits(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), tt.want) || len(err.Error()) > 8<<10 {
 			t.Errorf("%s: got %.300v, want a short error with %q", tt.name, err, tt.want)
 		}
+	}
+}
+
+// unreachable panics when a document reaches the catalog.
+type unreachable struct{ declarative.Catalog }
+
+func TestInvalidEntitiesEndALargeDocumentEarly(t *testing.T) {
+	declarative.TakeApart(t)
+	w := newWorld(t)
+	early := declarative.New(declarative.Options{Catalog: unreachable{}, Kinds: w.kinds})
+	const late = 300 // valid services before the invalid ones
+	for want, list := range map[string]string{
+		"services[1]: host: required field missing":       "services:\n" + strings.Repeat("- {}\n", 200),
+		"services[600]: host: required field missing":     "services:\n" + strings.Repeat("- host: a\n", late) + strings.Repeat("- {}\n", 400),
+		"services[1].routes[100]: prot: unknown field":    "services:\n- host: a\n  routes:\n" + strings.Repeat("  - {paths: [/], prot: 1}\n", 200),
+		`plugins[2] "cors": config.origin: unknown field`: "plugins:\n" + strings.Repeat("- {name: cors, config: {origin: a}}\n", 200),
+	} {
+		_, _, err := early.Load(t.Context(), "", strings.NewReader(header+list), "", false)
+		refused, ok := errors.AsType[*declarative.Error](err)
+		if !ok || len(refused.Lines) != schema.MaxErrors+1 || !slices.Contains(refused.Lines, want) {
+			t.Errorf("got %.300v, want a full error list with %q", err, want)
+		}
+	}
+	// References by name are not errors, wherever their target is.
+	if _, err := w.load(header + "routes:\n" + strings.Repeat("- {paths: [/], service: s}\n", 200) + "services:\n- {name: s, host: a}\n"); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -53,6 +53,8 @@ type source struct {
 	ctx   context.Context //nolint:containedctx // io.Reader has no other place for it
 	r     io.Reader
 	bytes int
+	// large is set once the document is too large for one piece.
+	large bool
 }
 
 func (s *source) Read(p []byte) (int, error) {

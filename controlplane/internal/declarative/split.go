@@ -62,6 +62,7 @@ func (sp *splitter) readText(r io.Reader) (schema.Object, error) {
 	if n < smallDocument && in.fitsPiece() {
 		return sp.parse(in.text)
 	}
+	sp.source.large = true
 	sp.large()
 	split := sp.readYAML
 	if looksLikeJSON(in.text) {

@@ -1,0 +1,92 @@
+package declarative
+
+import (
+	"errors"
+	"maps"
+
+	"github.com/google/uuid"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const (
+	// sampleInterval is how many entities pass between two samples while they are valid.
+	sampleInterval = 256
+	// Larger entities and patterns are left to the catalog, which bounds their total cost.
+	maxSampleBytes = 4 << 10
+	maxSampleRegex = 1000
+)
+
+// sampler validates some entities of a large document while it is flattened, so that a document
+// full of invalid ones is refused early. The catalog can start only once it knows all names.
+// After an invalid entity the sampler checks the next one too.
+type sampler struct {
+	op schema.Op
+	// skip is the number of entities before the next sample, by kind.
+	skip    map[*entity.Def]int
+	refused catalog.ReplaceError
+}
+
+func newSampler(stored bool) *sampler {
+	s := &sampler{op: schema.Declare, skip: map[*entity.Def]int{}}
+	if stored {
+		s.op = schema.DeclareStored
+	}
+	return s
+}
+
+// full reports whether the error list is complete. s may be nil.
+func (s *sampler) full() bool { return s != nil && s.refused.Truncated }
+
+// observe is called for each entity, with its index in its kind and its JSON.
+func (s *sampler) observe(def *entity.Def, index int, body []byte) {
+	if s == nil || s.full() || len(body) > maxSampleBytes {
+		return
+	}
+	if s.skip[def]--; s.skip[def] >= 0 {
+		return
+	}
+	given, err := schema.DecodeObject(body)
+	if err != nil {
+		return
+	}
+	switch err := s.validate(def, given); {
+	case err == nil:
+		s.skip[def] = sampleInterval
+	case len(s.refused.Failures) == schema.MaxErrors:
+		s.refused.Truncated = true
+	default:
+		s.refused.Failures = append(s.refused.Failures, catalog.Failure{Kind: def.Kind(), Index: index, Entity: given, Err: err})
+	}
+}
+
+// validate returns only errors that hold whatever id the entity gets and its references resolve to.
+func (s *sampler) validate(def *entity.Def, given schema.Object) error {
+	// Partials complete a plugin's config, and slow checks hash passwords or compile code.
+	if given["partials"] != nil || def.Schema.TakesLong(given, s.op, nil) {
+		return nil
+	}
+	if size, err := def.Schema.RegexSize(given); err != nil || size > maxSampleRegex {
+		return nil //nolint:nilerr // the catalog reports it
+	}
+	in, anyID := maps.Clone(given), uuid.NameSpaceOID.String()
+	key := "id"
+	if len(def.Schema.PrimaryKey) > 0 {
+		key = def.Schema.PrimaryKey[0]
+	}
+	if id, _ := in[key].(string); in[key] == nil || isID(id) {
+		in[key] = anyID
+	}
+	for i := range def.Schema.Fields {
+		if f := &def.Schema.Fields[i]; f.Type == schema.Foreign && in[f.Name] != nil {
+			in[f.Name] = schema.Object{"id": anyID}
+		}
+	}
+	_, err := def.Schema.Process(in, s.op, nil)
+	if _, invalid := errors.AsType[*schema.Violation](err); !invalid {
+		return nil
+	}
+	return err
+}
