@@ -71,6 +71,7 @@ const (
 	fieldSNIs = "snis"
 
 	fieldProtocols = "protocols"
+	pathPluginCAs  = "config." + kindCACertificates
 
 	onDeleteCascade = "cascade"
 	onDeleteNull    = "null"
@@ -124,7 +125,7 @@ func (k *kind) compile(byName map[string]*kind) error {
 		}
 	}
 	if k.name == kindPlugins {
-		k.addSoft(byName[kindCACertificates], "config."+kindCACertificates)
+		k.addSoft(byName[kindCACertificates], pathPluginCAs)
 		k.addSoft(byName[kindPartials], fieldPartials)
 	}
 	if tuple := k.schema.CacheKey; len(tuple) > 1 {

@@ -176,7 +176,7 @@ func (c *Catalog) declarable(entities Declared) error {
 
 // replaceAll calls changed for what differs from before.
 func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaration, changed func(kind, id string, before, after []byte) error) error {
-	r := &replacing{c: c, tx: tx, op: d.op(), merges: d.Merge, allFailures: d.AllFailures, names: map[string]*names{}, added: map[string]bool{}, listed: map[string]bool{}, repeats: map[nameHash]int{}, partials: map[string]*pending{}}
+	r := &replacing{c: c, tx: tx, op: d.op(), merges: d.Merge, allFailures: d.AllFailures, names: map[string]*names{}, added: map[string]bool{}, listed: map[string]bool{}, repeats: map[nameHash]int{}, partials: map[string]*pending{}, trustedBy: map[string]string{}}
 	var kinds []string
 	for _, k := range c.kinds {
 		if k.local {
@@ -234,6 +234,8 @@ type replacing struct {
 	truncated  bool
 	// partials are the valid ones of the document, by id.
 	partials map[string]*pending
+	// trustedBy maps a CA certificate to a plugin of the document that lists it, by id.
+	trustedBy map[string]string
 	// repeats holds the next counter for the ids of identical entities without a name.
 	repeats map[nameHash]int
 	// regexExcess is by how much the regular expressions so far pass their allowance.
@@ -523,6 +525,11 @@ func declaredTwice(k *kind, field, value string) error {
 // add takes an entity over. index is the one that was given for it.
 func (r *replacing) add(k *kind, index int, id string, o schema.Object, body []byte) error {
 	r.added[k.name] = true
+	if k.name == kindPlugins {
+		for _, ca := range linkedIDs(schema.Get(o, pathPluginCAs)) {
+			r.trustedBy[ca] = id
+		}
+	}
 	if len(r.failures) == 0 { // else nothing is written
 		indexes, err := k.indexes(o)
 		if err != nil {
@@ -589,6 +596,9 @@ func (r *replacing) keep(kind, id string, body []byte) (bool, error) {
 	mine, err := r.c.owns(k, body)
 	if err != nil || !mine || r.stays(k, body) {
 		return true, err
+	}
+	if plugin, trusted := r.trustedBy[id]; trusted && kind == kindCACertificates {
+		return false, stillReferenced(k, id, kindPlugins, plugin)
 	}
 	return false, r.c.elsewhereReferenced(r.tx, k, id)
 }

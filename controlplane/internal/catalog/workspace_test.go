@@ -368,6 +368,25 @@ func TestReplaceAndSharedKinds(t *testing.T) {
 	}
 }
 
+func TestCAOfAPluginStays(t *testing.T) {
+	w := newWorld(t)
+	ca := w.insert("ca_certificates", schema.Object{"cert": authority(t)})
+	plugin := schema.Object{"name": "mtls-auth", "config": schema.Object{"ca_certificates": []any{ca["id"]}}}
+	w.insert("plugins", plugin)
+	if _, err := w.Delete(t.Context(), w.def("ca_certificates"), catalog.Key{ID: ca["id"].(string)}, catalog.Scope{}); code(err) != catalog.CodeReferencedByOthers {
+		t.Errorf("delete: got %v, want a refusal", err)
+	}
+	if _, err := w.Replace(t.Context(), map[string][]schema.Object{"plugins": {plugin}}); code(err) != catalog.CodeReferencedByOthers {
+		t.Errorf("a document with the plugin only: got %v, want a refusal", err)
+	}
+	if _, err := w.Replace(t.Context(), map[string][]schema.Object{"plugins": {plugin}, "ca_certificates": {ca}}); err != nil {
+		t.Errorf("a document with both: %v", err)
+	}
+	if _, err := w.Replace(t.Context(), nil); err != nil {
+		t.Errorf("a document with neither: %v", err)
+	}
+}
+
 func TestGroupMemberships(t *testing.T) {
 	w := newWorld(t)
 	g := w.insert("consumer_groups", schema.Object{"name": "gold", "tags": []any{"t"}})
