@@ -56,6 +56,9 @@ func (c *ControlPlane) openTokens(ctx context.Context, written store.Store, pref
 	}
 	if created != "" {
 		c.log.Info("created the first admin token", "name", created, "file", path)
+		if access.Guessable(c.s.String("password")) {
+			c.log.Warn("password " + access.GuessableAdvice)
+		}
 	}
 	return nil
 }

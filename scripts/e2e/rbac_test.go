@@ -58,6 +58,13 @@ func TestWorkspaceIsolation(t *testing.T) {
 		c.must("POST", "/workspaces", object{"name": name}, 201, root)
 		tokens[name] = headers{"Kong-Admin-Token", c.must("POST", "/admin-tokens", object{"name": name, "role": "editor", "workspace": name}, 201, root).text("token")}
 	}
+	c.must("POST", "/rbac/users", object{"name": "weak", "user_token": "hunter2"}, 201, root)
+	eventually(t, soon, func() error {
+		if log := c.control.proc.Output(); !strings.Contains(log, "password is short") || !strings.Contains(log, "user_token is short") || strings.Contains(log, "hunter2") {
+			return fmt.Errorf("want two warnings without the token in %s", log)
+		}
+		return nil
+	})
 	team, pay, up := tokens["team"], tokens["pay"], newEcho(t, "pay")
 	c.must("POST", "/pay/services", object{"name": "s", "url": "http://" + up.address()}, 201, pay)
 	c.must("POST", "/pay/services/s/routes", object{"paths": []string{"/pay"}}, 201, pay)

@@ -35,6 +35,16 @@ func NewUserToken(token string) (*UserToken, error) {
 	return &UserToken{token, string(hash)}, nil
 }
 
+// strongLength is the length from which a token is taken to be random: 128 bits in base64.
+const strongLength = 22
+
+// Guessable reports whether a user token is short enough to warn about. Throttling cannot protect
+// it, because a good token is accepted from any address.
+func Guessable(token string) bool { return token != "" && len(token) < strongLength }
+
+// GuessableAdvice ends a warning about such a token.
+const GuessableAdvice = "is short, and guesses are not rate limited: use at least 22 random characters"
+
 // bucketOf returns 16 bits of a token's digest, which select the users to compare it with.
 func bucketOf(token string) string { return digest(token)[:4] }
 

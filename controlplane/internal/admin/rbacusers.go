@@ -46,6 +46,9 @@ func saveUser(c *call) (answer, error) {
 		if token, err = access.NewUserToken(text); err != nil {
 			return answer{}, schema.Violate("user_token", err.Error())
 		}
+		if access.Guessable(text) {
+			c.api.log.Warn("a user_token "+access.GuessableAdvice, "path", c.api.maskPath(c.r.URL.Path), "name", in["name"])
+		}
 	}
 	return c.transact(in, func(c *rbacCall) (answer, error) {
 		u, err := target(c, c.realm.User)
