@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -75,8 +76,43 @@ func runsLua(v any) bool {
 	return false
 }
 
+// checkSize applies the limits on Lua code before the templates are compiled one by one.
+func checkSize(o schema.Object) error {
+	if err := lua.CheckSize(appendScripts(nil, o["config"])...); err != nil {
+		return schema.Violate("config", err.Error())
+	}
+	return nil
+}
+
+// appendScripts appends the expressions in v that may be Lua code, without compiling them.
+func appendScripts(scripts []string, v any) []string {
+	switch v := v.(type) {
+	case schema.Object:
+		for _, e := range v {
+			scripts = appendScripts(scripts, e)
+		}
+	case []any:
+		for _, e := range v {
+			scripts = appendScripts(scripts, e)
+		}
+	case string:
+		for _, rest, found := strings.Cut(v, "$("); found && len(scripts) < schema.MaxValues; _, rest, found = strings.Cut(rest, "$(") {
+			inside, after, closed := enclosed(rest)
+			if !closed { // a quoted parenthesis, or an error: count every later expression
+				return append(scripts, strings.SplitN(rest, "$(", schema.MaxValues)...)
+			}
+			if _, err := (&scanner{text: rest[:len(inside)+1]}).expression(); err != nil {
+				scripts = append(scripts, inside)
+			}
+			rest = after
+		}
+	}
+	return scripts
+}
+
 var pluginSchema = schema.Describe(requestTransformerDescriptions, &schema.Schema{
-	Name: "request-transformer",
+	Name:      "request-transformer",
+	Normalize: checkSize,
 	Fields: []schema.Field{
 		schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...),
 		schema.PluginConfig(
