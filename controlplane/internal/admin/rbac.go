@@ -84,7 +84,11 @@ func (c *call) rbacBody(s *schema.Schema) (schema.Object, error) {
 	}
 	for _, f := range s.Fields {
 		if f.Type == schema.Array && in[f.Name] != nil {
-			in[f.Name] = splitCommas(in[f.Name])
+			list := splitCommas(in[f.Name])
+			if len(list) > mostArguments {
+				return nil, schema.Violate(f.Name, fmt.Sprintf("length must be at most %d", mostArguments))
+			}
+			in[f.Name] = list
 		}
 		if _, given := in[f.Name]; f.Required && !given && c.r.Method != http.MethodPatch && c.r.Method != http.MethodPut {
 			in[f.Name] = nil
@@ -96,7 +100,7 @@ func (c *call) rbacBody(s *schema.Schema) (schema.Object, error) {
 	return in, nil
 }
 
-// splitCommas turns "a,b" and ["a,b"] into ["a", "b"].
+// splitCommas turns "a,b" and ["a,b"] into ["a", "b"]. It stops once there are too many.
 func splitCommas(v any) []any {
 	list, isList := v.([]any)
 	if !isList {
@@ -109,7 +113,9 @@ func splitCommas(v any) []any {
 			return list // the schema refuses it
 		}
 		for part := range strings.SplitSeq(text, ",") {
-			out = append(out, strings.TrimSpace(part))
+			if out = append(out, strings.TrimSpace(part)); len(out) > mostArguments {
+				return out
+			}
 		}
 	}
 	return out

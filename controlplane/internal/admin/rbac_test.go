@@ -26,6 +26,7 @@ func TestRBACLifecycle(t *testing.T) {
 	g.want(201, g.root, `POST /rbac/users/ci/roles {"roles":"dev"}`).says(`"role_source":"local"`)
 	g.want(201, "first", `POST /services {"name":"s","host":"h"}`)
 	g.want(403, "first", "GET /services/s", "GET /team/services", "GET /routes").says(`"ci, you do not have permissions to read this resource"`)
+	g.want(400, g.root, `POST /rbac/users/ci/roles {"roles":"`+strings.Repeat(",", 5000)+`"}`).says("roles: length must be at most 1000")
 	g.want(200, "first", "GET /whoami").says(`"roles":["dev"]`)
 	g.want(200, g.root, "GET /rbac/roles/dev/endpoints/default/services", `PATCH /rbac/roles/dev/endpoints/default//services/ {"actions":"read,delete"}`,
 		"GET /rbac/users/ci/permissions").says(`"default":{"/services/":{"actions":{"delete":{"negative":false},"read":`)
