@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"strings"
 
@@ -131,4 +132,24 @@ func IsJSON(contentType string) bool {
 	media, _, _ := strings.Cut(contentType, ";")
 	media = strings.ToLower(strings.TrimSpace(media))
 	return media == "application/json" || strings.HasPrefix(media, "application/") && strings.HasSuffix(media, "+json")
+}
+
+// LenientKinds returns the kinds that any parser could take a Content-Type for, with +json types
+// as JSON. Some read the first or the last of a list, and some stop at a space.
+func LenientKinds(contentType string) iter.Seq[Kind] {
+	return func(yield func(Kind) bool) {
+		for item := range strings.SplitSeq(contentType, ",") {
+			media := strings.TrimSpace(item)
+			if end := strings.IndexAny(media, "; \t"); end >= 0 {
+				media = media[:end]
+			}
+			kind := KindOf(media)
+			if IsJSON(media) {
+				kind = JSON
+			}
+			if kind != None && !yield(kind) {
+				return
+			}
+		}
+	}
 }

@@ -25,8 +25,16 @@ func (p *plugin) rewriteBody(s *scope) error {
 	if slices.ContainsFunc(h.Values(nil, "Content-Type"), func(other string) bool { return other != contentType }) {
 		return fmt.Errorf("%w: conflicting Content-Type headers", payload.ErrMalformed)
 	}
-	isJSON := payload.IsJSON(contentType)
-	if !isJSON && payload.KindOf(contentType) == payload.None {
+	kind, isJSON := payload.KindOf(contentType), payload.IsJSON(contentType)
+	if isJSON {
+		kind = payload.JSON
+	}
+	for other := range payload.LenientKinds(contentType) {
+		if other != kind {
+			return fmt.Errorf("%w: Content-Type is not a single media type", payload.ErrMalformed)
+		}
+	}
+	if kind == payload.None {
 		return nil
 	}
 	raw, err := payload.ReadRequest(s.x, MaxBody)

@@ -83,7 +83,7 @@ func (p *plugin) prepareBody(x *pdk.Exchange, original fields) error {
 	if r.Status == 206 && strings.HasPrefix(strings.ToLower(contentType), "multipart/byteranges") {
 		return p.ifHiding(errPartial)
 	}
-	if !payload.IsJSON(contentType) && !payload.IsJSON(r.Header.Get("Content-Type")) {
+	if !namesJSON(original) && !namesJSON(r.Header.Fields()) {
 		return nil
 	}
 	if ranged := strings.ToLower(original.get("Content-Range")); r.Status == 206 && strings.HasPrefix(ranged, "bytes") {
@@ -102,6 +102,21 @@ func (p *plugin) prepareBody(x *pdk.Exchange, original fields) error {
 		return nil
 	}
 	return p.decode(x, payload.Codings(original))
+}
+
+// namesJSON reports whether a client could take the body for JSON, by any Content-Type line.
+func namesJSON(headers []pdk.Field) bool {
+	for _, f := range headers {
+		if !pdk.EqualFold(f.Name, "Content-Type") {
+			continue
+		}
+		for kind := range payload.LenientKinds(f.Value) {
+			if kind == payload.JSON {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (p *plugin) decode(x *pdk.Exchange, codings []string) error {

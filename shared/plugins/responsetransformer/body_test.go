@@ -2,6 +2,7 @@ package responsetransformer_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,7 +20,9 @@ const (
 
 func transform(t *testing.T, config string, r pdktest.Response) *pdktest.Result {
 	t.Helper()
-	r.Header = append(r.Header, [2]string{"Content-Type", "application/json"})
+	if !slices.ContainsFunc(r.Header, func(line [2]string) bool { return line[0] == "Content-Type" }) {
+		r.Header = append(r.Header, [2]string{"Content-Type", "application/json"})
+	}
 	p := pdktest.Build(t, pdktest.Options{Plugin: responsetransformer.Plugin, Config: config})
 	return p.DoWith(pdktest.Request{}, func(*pdk.Exchange) pdktest.Response { return r })
 }
@@ -58,6 +61,8 @@ func TestRemovalNeverFailsOpen(t *testing.T) {
 		{"many members", removal, encoded("", "{"+many.String()+secret[1:]), 200, "{" + many.String() + public[1:]},
 		{"large gzip", removal, encoded("gzip", payloadtest.Encode(t, "gzip", "{"+large+secret[1:])), 200, "{" + large + public[1:]},
 		{"type removed", `{"remove":{"json":["secret"],"headers":["content-type"]}}`, encoded("", secret), 200, public},
+		{"list of types", removal, pdktest.Response{Header: [][2]string{{"Content-Type", "application/json, application/json"}}, Body: secret}, 200, public},
+		{"two types", removal, pdktest.Response{Header: [][2]string{{"Content-Type", "text/plain"}, {"Content-Type", "application/json"}}, Body: secret}, 200, public},
 		{"harmless text", removal, encoded("", "not found"), 200, "not found"},
 		{"whole range", removal, ranged("Content-Range", fmt.Sprintf("bytes 0-%d/%d", len(secret)-1, len(secret)), secret), 200, public},
 		{"pagination", removal, ranged("Content-Range", "items 0-1/9", secret), 206, public},
