@@ -90,6 +90,18 @@ func TestWhoSharesAnEntry(t *testing.T) {
 	})
 }
 
+// An upstream that builds links from Host must not serve one client's port to the others.
+func TestPreservedHostIncludesItsPort(t *testing.T) {
+	p := advanced(t, `"strategy":"memory"`)
+	for i, step := range [][2]string{{"a.test:81", "Miss"}, {"a.test", "Miss"}, {"A.test", "Hit"}} {
+		x := p.NewExchange(pdktest.Request{Host: step[0], At: time.Now()})
+		x.Upstream.HostHeader = step[0]
+		if got := pdktest.Run(t, x, []*pdktest.Plugin{p}, replying("body")).Get("X-Cache-Status"); got != step[1] {
+			t.Errorf("request %d: got %s, want %s", i+1, got, step[1])
+		}
+	}
+}
+
 func TestHitsAreTransformedOnce(t *testing.T) {
 	eachStore(t, func(t *testing.T, store string) {
 		chain := []*pdktest.Plugin{advanced(t, store), pdktest.Build(t, pdktest.Options{

@@ -74,10 +74,11 @@ func (p *plugin) locate(x *pdk.Exchange) address {
 }
 
 // appendIdentity appends what Kong's key leaves out or runs together. Lengths are enough to tell
-// a=1:b=2 from a=1&b=2. The port is left out, because nodes that share Redis may differ in it.
+// a=1:b=2 from a=1&b=2. The port counts only where the upstream gets it in Host, because nodes
+// that share Redis may differ in it.
 func (p *plugin) appendIdentity(b []byte, x *pdk.Exchange, arguments []argument) []byte {
 	q, start := &x.Request, len(b)
-	for _, s := range [...]string{x.Workspace, q.ForwardedProto, pdk.HostName(q.Host), pdk.HostName(q.ForwardedHost)} {
+	for _, s := range [...]string{x.Workspace, q.ForwardedProto, pdk.HostName(q.Host), pdk.HostName(q.ForwardedHost), x.Upstream.HostHeader} {
 		b = append(append(b, s...), 0)
 	}
 	lower(b[start:])
