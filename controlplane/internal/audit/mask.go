@@ -30,7 +30,7 @@ var (
 	entryLists = regexp.MustCompile(`(^|\.)(add|append|replace)\.\w+\.\d+$`)
 
 	userinfo    = regexp.MustCompile(`(://)[^/?#\s]+(@)`)
-	queryValues = regexp.MustCompile(`([?&][^=&]*=)[^&#}]+`)
+	queryValues = regexp.MustCompile(`([?&#][^=&]*=)[^&#}]+`)
 	// comparisons are the literals that an expression compares headers and query arguments with.
 	comparisons = regexp.MustCompile(`(?s)(http\.(?:headers|queries)\.[^"]*?)(?:r#".*?"#|"(?:[^"\\]|\\.)*")`)
 )

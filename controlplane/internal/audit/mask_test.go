@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins/keyauth"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -23,5 +24,26 @@ func TestCredentialsOfCustomPluginsAreMasked(t *testing.T) {
 	(&Log{o: Options{Kinds: kinds}}).describe(&line, nil, []byte(`{"key":"hidden-1","username":"hidden-2","group":"staff"}`))
 	if strings.Contains(fmt.Sprint(line), "hidden") || line.Name != "staff" {
 		t.Errorf("got %+v, want the name staff and no secret", line)
+	}
+}
+
+func TestSecretsInPathsAndURLs(t *testing.T) {
+	maskPath := PathMasker(entity.NewKinds(entity.Options{Extra: keyauth.Plugin.Entities}))
+	for path, want := range map[string]string{
+		"/KEY-AUTHS/hidden":                     "/KEY-AUTHS/" + Masked,
+		"/cache/keyauth_credentials:hidden::::": "/cache/" + Masked,
+		"/services/cache/routes":                "/services/cache/routes",
+	} {
+		if got := maskPath(path); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	for url, want := range map[string]string{
+		"https://a.test/#access_token=hidden&b=hidden": "https://a.test/#access_token=" + Masked + "&b=" + Masked,
+		"https://a.test/?a=hidden#top":                 "https://a.test/?a=" + Masked + "#top",
+	} {
+		if got := maskText("config.location", url, false); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }

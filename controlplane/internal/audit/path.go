@@ -22,8 +22,10 @@ func PathMasker(kinds *entity.Kinds) func(path string) string {
 	return func(path string) string {
 		parts := strings.Split(adminTokens.ReplaceAllString(path, "${1}"+Masked), "/")
 		for i := 1; i < len(parts); i++ {
+			// Kong's cache keys contain credentials, as in /cache/keyauth_credentials:KEY.
+			cacheKey := parts[i-1] == "cache" && strings.Contains(parts[i], ":")
 			// A key can contain slashes, so the whole rest is masked.
-			if keyed[parts[i-1]] && (parts[i] != "" || i < len(parts)-1) {
+			if (cacheKey || keyed[strings.ToLower(parts[i-1])]) && (parts[i] != "" || i < len(parts)-1) {
 				parts = append(parts[:i], Masked)
 			}
 		}
