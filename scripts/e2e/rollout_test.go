@@ -100,6 +100,23 @@ func TestRolloutGates(t *testing.T) {
 	}
 }
 
+func TestRolloutCrashesItsNode(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	canary := c.nodes[0]
+	r := c.startRollout("PUT", "/consumers/c", object{}, object{"labels": object{"name": "node1"}})
+	canary.stop()
+	canary.start()
+	c.is(canary, "applied")
+	wantSubset(t, "after a clean restart", c.get(r).text("evidence", "verdict"), "insufficient")
+	canary.kill()
+	canary.start()
+	if reason := c.awaitRollout(r, "rolled_back").text("reason"); !strings.Contains(reason, "gate lost_nodes failed: 1 of 1 nodes") {
+		t.Errorf("rolled back for %q", reason)
+	}
+	c.equalRoots()
+}
+
 func TestRolloutBesideOrdinaryWrites(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)

@@ -1,6 +1,6 @@
 // Package gate compares the traffic of a rollout's nodes with a baseline, per route and in total.
 // A gate fails when the difference is both above its threshold and statistically significant. The
-// package has no state, and knows neither nodes nor time.
+// package has no state, and knows neither the identity of nodes nor time.
 package gate
 
 import (
@@ -28,7 +28,10 @@ const (
 	latencyDispersion = 3
 	// newRouteTolerance is the 5xx increase allowed to a route that only the total can be compared with.
 	newRouteTolerance = 0.25
-	maxRouteChecks    = 30
+	// lostTolerance is the increase in the share of lost nodes that fails even when there are too
+	// few nodes for it to be significant.
+	lostTolerance  = 0.1
+	maxRouteChecks = 30
 )
 
 // Check is one gate on one route, or on all traffic.
@@ -50,7 +53,7 @@ type Route struct {
 	Workspace string `json:"ws_id,omitempty"`
 }
 
-// Measurement is a share of requests, milliseconds for P99, or a number of nodes for Rejected.
+// Measurement is a share of requests, milliseconds for P99, or a number of nodes for Rejected and LostNodes.
 type Measurement struct {
 	Requests float64 `json:"requests"`
 	Value    float64 `json:"value"`
@@ -101,6 +104,21 @@ func Silent(s *Settings, staged, baseline *Sample, routes []string) (checks []Ch
 	}
 	slices.SortFunc(checks, func(x, y Check) int { return cmp.Compare(x.Route.ID, y.Route.ID) })
 	return checks
+}
+
+// Nodes is the size of a group of nodes, and how many of them have crashed or disappeared.
+type Nodes struct{ Lost, Total int }
+
+// Lost returns a failed check if more of the staged nodes are lost than of the others, or else none.
+func Lost(s *Settings, staged, others Nodes) []Check {
+	a, b := share{float64(staged.Lost), float64(staged.Total)}, share{float64(others.Lost), float64(others.Total)}
+	if slices.Contains(s.Disabled, LostNodes) || a.rate() <= b.rate()+lostTolerance && a.evidenceAbove(b) < -math.Log(falseAlarm) {
+		return nil
+	}
+	return []Check{{
+		Gate: LostNodes, Verdict: Failed, Staged: Measurement{Value: a.bad}, Baseline: Measurement{Value: b.bad}, Limit: math.Floor(b.rate() * a.of),
+		Message: fmt.Sprintf("%d of %d nodes with the change crashed or disappeared, %d of %d without", staged.Lost, staged.Total, others.Lost, others.Total),
+	}}
 }
 
 // Sort puts failed checks first and passed ones last.

@@ -10,6 +10,7 @@ import (
 // Names of the gates.
 const (
 	Rejected     = "rejected_config"
+	LostNodes    = "lost_nodes"
 	ServerErrors = "5xx"
 	NoRoute      = "no_route_404"
 	Auth         = "401_403"
@@ -42,7 +43,7 @@ func Defaults() Settings {
 // Validate returns a *schema.Violation for a setting out of range.
 func (s *Settings) Validate() error {
 	const share = "expected a number from 0 to 1"
-	optional := []string{ServerErrors, NoRoute, Auth, P99}
+	optional := []string{LostNodes, ServerErrors, NoRoute, Auth, P99}
 	switch {
 	case s.MinRequests < 0:
 		return schema.Violate("gates.min_requests", "must not be negative")

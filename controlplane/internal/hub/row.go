@@ -69,6 +69,11 @@ type Row struct {
 	ControlPlane string `json:"control_plane,omitempty"`
 	// Connection orders a node's connections: a hybrid logical clock, in nanoseconds since 1970.
 	Connection int64 `json:"connection,omitempty"`
+	// LostAt is the head revision when the node's connection broke, and 0 once it is back. A clean
+	// shutdown and the failure of a control plane do not count.
+	LostAt uint64 `json:"lost_at,omitempty"`
+	// CrashedAt is the last LostAt that a new process came back from.
+	CrashedAt uint64 `json:"crashed_at,omitempty"`
 }
 
 const metaNodes = "nodes"

@@ -1,6 +1,7 @@
 package hub
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -92,6 +93,13 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 		h.log.Warn("duplicate node id", "node_id", hello.NodeID, "hostname", hello.Hostname, "ip", hello.IP, "other_ip", n.IP)
 		return nil, ErrDuplicate
 	}
+	if n.boot != "" && n.boot != hello.BootID {
+		if n.online() { // the old process went silent
+			h.lostLocked(n)
+		}
+		n.CrashedAt = cmp.Or(n.LostAt, n.CrashedAt)
+	}
+	n.LostAt = 0
 	if old := n.session; old != nil {
 		old.end("the node has reconnected", 0)
 		h.leaveRoundLocked(old)
@@ -137,6 +145,7 @@ func (s *Session) Close(reason error) {
 	h := s.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	dismissed := s.ended
 	s.ended = true
 	for id, c := range s.pending {
 		delete(s.pending, id)
@@ -154,6 +163,9 @@ func (s *Session) Close(reason error) {
 	s.node.session = nil
 	s.node.parted = s.node.parted || errors.Is(reason, io.EOF)
 	s.node.Due = h.stopping && !s.node.parted // and it will be back
+	if !dismissed {
+		h.lostLocked(s.node)
+	}
 	h.connected--
 	h.changedLocked(s.node, stateChanged)
 	h.ledger.leftBy(s.node.number)
@@ -164,6 +176,13 @@ func (s *Session) Close(reason error) {
 	h.dirty = true
 	h.announceLocked()
 	h.log.Info("node disconnected", "node_id", s.node.ID, "hostname", s.node.Hostname, "reason", reason)
+}
+
+// lostLocked records that a node has disappeared, unless it was expected to.
+func (h *Hub) lostLocked(n *node) {
+	if !n.parted && !n.facts.Draining {
+		n.LostAt = h.head.Revision
+	}
 }
 
 func (s *Session) wake() {

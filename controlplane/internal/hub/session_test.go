@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"testing"
 	"time"
 
@@ -127,5 +128,36 @@ func TestPersistedWhileChangesGoOn(t *testing.T) {
 	s.Persisted(other)
 	if diff := cmp.Diff(hub.ShowPosition(first), persisted()); diff != "" {
 		t.Errorf("of what it never served: %s", diff)
+	}
+}
+
+func TestCrashIsRecorded(t *testing.T) {
+	for _, test := range []struct {
+		name          string
+		leave         func(*hub.Session)
+		nextBoot      string
+		lost, crashed bool
+	}{
+		{"crash", func(s *hub.Session) { s.Close(context.Canceled) }, "second", true, true},
+		{"broken connection", func(s *hub.Session) { s.Close(context.Canceled) }, "first", true, false},
+		{"clean restart", func(s *hub.Session) { s.Close(io.EOF) }, "second", false, false},
+		{"killed while draining", func(s *hub.Session) { s.Beat([]byte(`{"draining":true}`)); s.Close(context.Canceled) }, "second", false, false},
+	} {
+		f := newFleet(t, 0, nil)
+		f.put("one")
+		s, err := f.hub.Connect(hub.Hello{NodeID: "n", BootID: "first"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		test.leave(s)
+		if got := f.hub.Statuses()[0].LostAt; (got != 0) != test.lost {
+			t.Errorf("%s: lost at revision %d", test.name, got)
+		}
+		if _, err := f.hub.Connect(hub.Hello{NodeID: "n", BootID: test.nextBoot}); err != nil {
+			t.Fatal(err)
+		}
+		if got := f.hub.Statuses()[0]; got.LostAt != 0 || (got.CrashedAt != 0) != test.crashed {
+			t.Errorf("%s: after its return, lost at revision %d and crashed at %d", test.name, got.LostAt, got.CrashedAt)
+		}
 	}
 }

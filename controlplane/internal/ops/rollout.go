@@ -120,7 +120,7 @@ func printEvidence(out io.Writer, r *rollout.Rollout) error {
 
 func measurement(name string, m gate.Measurement) string {
 	switch name {
-	case gate.Rejected:
+	case gate.Rejected, gate.LostNodes:
 		return fmt.Sprintf("%.0f nodes", m.Value)
 	case gate.P99:
 		return fmt.Sprintf("%.1f ms", m.Value)

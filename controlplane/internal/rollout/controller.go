@@ -68,7 +68,9 @@ func (c *controller) step(ctx context.Context) (active bool, err error) {
 		c.settled = time.Now().Add(takeoverGrace)
 	}
 	action, reason := decide(r, o)
-	if action == "" || action != rollback && r.StageStartedAt < c.leading && time.Now().Before(c.settled) {
+	// A new leader may not have heard yet where the nodes are.
+	certain := action == rollback && r.Evidence.Checks[0].Gate != gate.LostNodes
+	if action == "" || !certain && r.StageStartedAt < c.leading && time.Now().Before(c.settled) {
 		return true, nil
 	}
 	_, _, err = c.transition(ctx, r, action, reason)
@@ -94,7 +96,7 @@ func decide(r *Rollout, o *observation) (action Action, reason string) {
 		return "", ""
 	case applied && worst.Verdict == gate.Passed:
 		return advance, ""
-	case o.to.Sub(o.from) < minObservation:
+	case o.awaited, o.to.Sub(o.from) < minObservation:
 		return "", ""
 	case o.missing != nil && r.Workspace != nil: // its readers may not see nodes
 		return Pause, "a node is disconnected or has not applied the change"

@@ -35,6 +35,8 @@ const (
 	recentWindow = 30 * time.Second
 	// pastWindow is the length of the baseline beforeRollout.
 	pastWindow = 2 * time.Minute
+	// lostAfter is how long a staged node has to reconnect, such as to another control plane.
+	lostAfter = 10 * time.Second
 )
 
 // observation is what the controller needs besides the evidence.
@@ -45,6 +47,8 @@ type observation struct {
 	serving, others int
 	// missing is a node of the stage that was lost or has not applied it.
 	missing *hub.NodeStatus
+	// awaited says that a node of the stage has disappeared less than lostAfter ago.
+	awaited bool
 	// reconnecting says that nodes are expected back after a restart of this control plane.
 	reconnecting bool
 }
@@ -78,7 +82,7 @@ func (m *Manager) observe(tx store.Tx, r *Rollout) (*observation, error) {
 			e = recent
 		}
 	}
-	e.Checks = slices.Insert(e.Checks, 0, rejections(r, set, fleet))
+	e.Checks = slices.Concat([]gate.Check{rejections(r, set, fleet)}, o.losses(r, fleet), e.Checks)
 	gate.Sort(e.Checks)
 	e.Verdict = e.Checks[0].Verdict
 	for _, c := range e.Checks {
@@ -155,6 +159,27 @@ func rejections(r *Rollout, set *changeSet, fleet []hub.NodeStatus) gate.Check {
 		}
 	}
 	return check
+}
+
+// losses compares how many staged and other nodes have crashed or disappeared in the current stage.
+func (o *observation) losses(r *Rollout, fleet []hub.NodeStatus) []gate.Check {
+	var staged, others gate.Nodes
+	members := r.members()
+	for i := range fleet {
+		n, group := &fleet[i], &others
+		gone := n.State == hub.Away && !n.Leaving && n.LostAt >= r.Revision
+		if _, member := members[n.ID]; member {
+			if group = &staged; gone && time.Since(n.LastSeen) < lostAfter {
+				gone, o.awaited = false, true
+			}
+		} else if n.State == hub.Away && !gone {
+			continue
+		}
+		if group.Total++; gone || n.CrashedAt >= r.Revision {
+			group.Lost++
+		}
+	}
+	return gate.Lost(&r.Gates, staged, others)
 }
 
 func routeName(tx store.Tx, set *changeSet, id string) string {
