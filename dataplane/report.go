@@ -7,12 +7,15 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
 	"github.com/sluice-gateway/sluice/dataplane/internal/controlclient"
+	"github.com/sluice-gateway/sluice/dataplane/internal/counters"
 	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
 )
 
 const (
 	// mostTroubles bounds the targets that a report names.
 	mostTroubles = 500
+	// maxWaiting bounds the groups of waiting requests in a report.
+	maxWaiting = 300
 	// repeatReport is after how many beats a report is sent again although nothing has
 	// changed.
 	repeatReport = 6
@@ -26,6 +29,8 @@ type reporter struct {
 	plan      func() *plan.Plan
 	// draining tells whether the node asks to get no more requests.
 	draining func() bool
+	// counters has the requests that wait for a response; nil when traffic is not reported.
+	counters *counters.Set
 	// cache is the folder of the disk cache.
 	cache string
 	last  []byte
@@ -47,6 +52,11 @@ func (r *reporter) report(anew bool) []byte {
 			told["integrity"] = map[string]any{
 				"found": i.Found, "repaired": i.Repaired, "kind": i.Last.Kind, "id": i.Last.ID, "message": i.Last.Message, "at": i.LastAt.Unix(),
 			}
+		}
+	}
+	if r.counters != nil {
+		if waiting := r.counters.Waiting(maxWaiting); len(waiting) > 0 {
+			told["waiting"], anew = map[string]any{"groups": waiting}, true // equal ages are of other requests by now
 		}
 	}
 	b, err := json.Marshal(told)

@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -97,6 +98,25 @@ func TestRolloutGates(t *testing.T) {
 	c.equalRoots()
 	if failed, got := stop(), statusesOf(c.nodes, "/new"); failed != 0 || got != "[200 200 200 200]" {
 		t.Errorf("a harmless rollout: %d nodes failed requests, the new path has %s", failed, got)
+	}
+}
+
+func TestRolloutHangsItsUpstream(t *testing.T) {
+	t.Parallel()
+	deaf, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts connections, and nobody reads them
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := newCluster(t, 2)
+	c.serve("api", newEcho(t, "up").URL, "/api")
+	stop := loadNodes(t, c.nodes, "/api")
+	defer func() { _ = deaf.Close(); stop() }()
+	r := c.startRollout("PATCH", "/services/api", object{"url": "http://" + deaf.Addr().String()}, object{"percent": 50, "bake_seconds": 30})
+	got := c.awaitRollout(r, "rolled_back")
+	took := got.number("finished_at") - got.number("created_at")
+	t.Logf("rolled back after %.1f s: %s", took, got.text("reason"))
+	if took > 15 || !strings.Contains(got.text("reason"), "gate p99 failed on route api: no response") {
+		t.Errorf("rolled back after %.1f s: %s", took, got.body)
 	}
 }
 

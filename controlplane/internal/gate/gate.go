@@ -30,7 +30,9 @@ const (
 	newRouteTolerance = 0.25
 	// lostTolerance is the increase in the share of lost nodes that fails even when there are too
 	// few nodes for it to be significant.
-	lostTolerance  = 0.1
+	lostTolerance = 0.1
+	// minMissing is the number of missing responses that chance does not explain, as e^-10 < falseAlarm.
+	minMissing     = 10
 	maxRouteChecks = 30
 )
 
@@ -88,11 +90,30 @@ func Evaluate(s *Settings, staged, baseline *Sample, alone bool) []Check {
 	return e.checks
 }
 
+// Hanging returns a failed check for each busy route on which the staged nodes have only waiting
+// requests, and the other nodes none. Clients that block on a request never make a full sample, so
+// it is the responses that are missing which must reach the minimum. ratio is the number of staged
+// nodes per other node.
+func Hanging(s *Settings, staged, baseline *Sample, ratio float64) (checks []Check) {
+	for route, mine := range staged.routes {
+		theirs := baseline.routes[route]
+		if mine.requests > 0 || theirs == nil || theirs.waiting > 0 || slices.Contains(s.Disabled, P99) {
+			continue
+		}
+		if c := s.latency(&route, mine, theirs); c.Staged.Value > c.Limit && theirs.requests*min(1, ratio) >= float64(max(s.MinRequests, minMissing)) {
+			c.Verdict, c.Message = Failed, fmt.Sprintf("no response after %.0f s with the change, %.1f ms without", c.Staged.Value/1000, c.Baseline.Value)
+			checks = append(checks, c)
+		}
+	}
+	slices.SortFunc(checks, func(x, y Check) int { return cmp.Compare(x.Route.ID, y.Route.ID) })
+	return checks[:min(len(checks), maxRouteChecks)]
+}
+
 // Silent returns an Insufficient check for each of the given routes that is busy in the baseline but
-// has no staged responses. A request counts when it ends, so this is how a hanging upstream looks.
+// has no staged responses. The cause may be a hang that has not been reported, or the load balancer.
 func Silent(s *Settings, staged, baseline *Sample, routes []string) (checks []Check) {
 	for route, theirs := range baseline.routes {
-		if staged.routes[route] != nil || s.MinRequests == 0 || slices.Contains(s.Disabled, ServerErrors) || !slices.Contains(routes, route.ID) {
+		if mine := staged.routes[route]; mine != nil && mine.requests > 0 || s.MinRequests == 0 || slices.Contains(s.Disabled, ServerErrors) || !slices.Contains(routes, route.ID) {
 			continue
 		}
 		if expected := theirs.requests * staged.total.requests / max(1, baseline.total.requests); expected >= float64(s.MinRequests) {
@@ -142,9 +163,15 @@ func (e *evaluation) enough(requests float64) bool { return requests >= float64(
 func (e *evaluation) compare(route *Route, a, b *counts) {
 	e.rate(ServerErrors, route, share{a.serverErrors, a.requests}, share{b.serverErrors, b.requests}, e.Max5xxIncrease)
 	e.rate(Auth, route, share{a.denied, a.requests}, share{b.denied, b.requests}, e.MaxAuthIncrease)
-	c := Check{Gate: P99, Route: route, Staged: Measurement{a.requests, a.p99()}, Baseline: Measurement{b.requests, b.p99()}}
-	c.Limit = max(c.Baseline.Value*e.MaxP99Ratio, c.Baseline.Value+e.MinP99IncreaseMs)
+	c := e.latency(route, a, b)
 	e.decide(c, a.slowerThan(c.Limit).evidenceAbove(b.slowerThan(c.Limit))/latencyDispersion)
+}
+
+// latency returns a P99 check without a verdict.
+func (s *Settings) latency(route *Route, a, b *counts) Check {
+	c := Check{Gate: P99, Route: route, Staged: Measurement{a.requests + a.waiting, a.p99()}, Baseline: Measurement{b.requests + b.waiting, b.p99()}}
+	c.Limit = max(c.Baseline.Value*s.MaxP99Ratio, c.Baseline.Value+s.MinP99IncreaseMs)
+	return c
 }
 
 func (e *evaluation) rate(gate string, route *Route, a, b share, tolerance float64) {

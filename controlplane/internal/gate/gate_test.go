@@ -136,6 +136,41 @@ func TestSilentRoutes(t *testing.T) {
 	}
 }
 
+func TestWaitingRequests(t *testing.T) {
+	type side struct{ responses, waiting uint32 }
+	for _, test := range []struct {
+		name             string
+		staged, baseline side
+		want             gate.Verdict
+	}{
+		{"all hang", side{0, 100}, side{300, 0}, gate.Failed},
+		{"one target of two hangs", side{50, 50}, side{300, 0}, gate.Failed},
+		{"the only client is blocked", side{0, 1}, side{300, 0}, gate.Failed},
+		{"one slow request", side{99, 1}, side{300, 0}, gate.Passed},
+		{"one slow request on a quiet route", side{0, 1}, side{60, 0}, gate.Insufficient},
+		{"2% hang everywhere", side{980, 20}, side{2950, 50}, gate.Passed},
+		{"the upstream hangs everywhere", side{0, 1}, side{300, 3}, gate.Insufficient},
+		{"long polling", side{0, 100}, side{0, 300}, gate.Insufficient},
+	} {
+		var samples [2]gate.Sample
+		for i, s := range []side{test.staged, test.baseline} {
+			samples[i].Add(request{"r", 200, 1}.cell(s.responses))
+			samples[i].AddWaiting(traffic.Key{Route: "r"}, 7*time.Second, s.waiting)
+		}
+		verdict := func(s gate.Settings) gate.Check {
+			return append(gate.Hanging(&s, &samples[0], &samples[1], 1.0/3), gate.Evaluate(&s, &samples[0], &samples[1], false)...)[0]
+		}
+		settings := gate.Defaults()
+		if got := verdict(settings); got.Verdict != test.want {
+			t.Errorf("%s: got %+v, want %s", test.name, got, test.want)
+		}
+		settings.Disabled = []string{gate.P99}
+		if got := verdict(settings); got.Verdict == gate.Failed {
+			t.Errorf("%s with p99 disabled: %+v", test.name, got)
+		}
+	}
+}
+
 func TestSampleSizes(t *testing.T) {
 	type load map[request]uint32
 	busy, small, broken := request{"busy", 200, 1}, request{"small", 200, 1}, request{"small", 500, 1}

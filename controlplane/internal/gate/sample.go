@@ -21,22 +21,41 @@ func (s *Sample) Requests() int { return int(s.total.requests) }
 // Add adds what one node counted.
 func (s *Sample) Add(c *traffic.Cell) {
 	s.total.add(c)
-	if c.Route == "" || c.Route == traffic.Rest {
-		return
+	if t := s.route(c.Key); t != nil {
+		t.add(c)
+	}
+}
+
+// AddWaiting adds requests that have no response yet. They count only for latency, with their age
+// as its lower bound (right censoring).
+func (s *Sample) AddWaiting(k traffic.Key, age time.Duration, n uint32) {
+	for _, t := range []*counts{&s.total, s.route(k)} {
+		if t != nil {
+			t.waiting += float64(n)
+			t.latency[sketch.Bucket(age)] += uint64(n)
+		}
+	}
+}
+
+// route returns nil for traffic that is not counted by route.
+func (s *Sample) route(k traffic.Key) *counts {
+	if k.Route == "" || k.Route == traffic.Rest {
+		return nil
 	}
 	if s.routes == nil {
 		s.routes = map[Route]*counts{}
 	}
-	route := Route{ID: c.Route, Workspace: c.Workspace}
+	route := Route{ID: k.Route, Workspace: k.Workspace}
 	if s.routes[route] == nil {
 		s.routes[route] = &counts{}
 	}
-	s.routes[route].add(c)
+	return s.routes[route]
 }
 
 type counts struct {
-	requests, serverErrors, noRoute, denied float64
-	latency                                 sketch.Counts
+	// requests have ended, and waiting ones have not.
+	requests, serverErrors, noRoute, denied, waiting float64
+	latency                                          sketch.Counts
 }
 
 func (t *counts) add(c *traffic.Cell) {

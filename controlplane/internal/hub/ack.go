@@ -146,8 +146,11 @@ func (s *Session) Beat(told []byte) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	s.seenLocked()
+	if r.Waiting != nil {
+		r.Waiting.At = s.node.LastSeen
+	}
 	if len(told) > 0 {
-		s.node.facts.Draining = r.Draining
+		s.node.facts.Draining, s.node.facts.Waiting = r.Draining, r.Waiting
 		s.hub.changedLocked(s.node, stateChanged)
 	}
 	if r.Balancer != nil {

@@ -67,7 +67,7 @@ func (h *Hub) disconnectLocked(peer string, keep map[string]bool) {
 		if n.connectedTo(peer) && !keep[id] {
 			h.setRemoteLocked(n, nil)
 			h.ledger.leftBy(n.number)
-			n.LastSeen, h.dirty = h.o.Now(), true
+			n.LastSeen, n.facts.Waiting, h.dirty = h.o.Now(), nil, true
 		}
 	}
 }

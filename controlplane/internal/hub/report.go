@@ -2,6 +2,8 @@ package hub
 
 import (
 	"encoding/json"
+	"slices"
+	"time"
 )
 
 // Facts are what a node says of its own accord. What it has not said is nil.
@@ -11,6 +13,22 @@ type Facts struct {
 	Integrity     *IntegrityReport     `json:"integrity"`
 	// Draining tells that the node asks to get no more requests.
 	Draining bool `json:"draining"`
+	// Waiting is nil when no request waits.
+	Waiting *WaitingReport `json:"waiting,omitempty"`
+}
+
+// WaitingReport lists the requests that had no response at At, which the hub sets.
+type WaitingReport struct {
+	Groups []Waiting `json:"groups"`
+	At     time.Time `json:"at"`
+}
+
+// Waiting is a number of requests of one route that have had no response for whole Seconds.
+type Waiting struct {
+	Workspace string `json:"workspace,omitempty"`
+	Route     string `json:"route"`
+	Seconds   uint16 `json:"seconds"`
+	Requests  uint32 `json:"requests"`
 }
 
 // ConfigurationReport is what a node says about the configuration that it serves.
@@ -64,6 +82,7 @@ const (
 	maxReport   = 256 << 10
 	maxTroubles = 1000
 	maxDetail   = 256
+	maxWaiting  = 300
 )
 
 // report reads what a beat says: nothing when it can not be read.
@@ -75,6 +94,10 @@ func report(b []byte) (r Facts) {
 		for _, s := range []*string{&i.Kind, &i.ID, &i.Message} {
 			*s = (*s)[:min(len(*s), maxDetail)]
 		}
+	}
+	if w := r.Waiting; w != nil {
+		w.Groups = slices.DeleteFunc(w.Groups, func(g Waiting) bool { return len(g.Workspace)+len(g.Route) > maxDetail })
+		w.Groups = slices.Clone(w.Groups[:min(len(w.Groups), maxWaiting)])
 	}
 	out := r.Balancer
 	if out == nil {

@@ -160,7 +160,7 @@ func (s *Session) Close(reason error) {
 	if s.node.session != s {
 		return
 	}
-	s.node.session = nil
+	s.node.session, s.node.facts.Waiting = nil, nil
 	s.node.parted = s.node.parted || errors.Is(reason, io.EOF)
 	s.node.Due = h.stopping && !s.node.parted // and it will be back
 	if !dismissed {

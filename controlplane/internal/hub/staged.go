@@ -8,6 +8,8 @@ type NodeStatus struct {
 	State State
 	// Leaving says that the node is draining, has shut down cleanly or was revoked.
 	Leaving bool
+	// Waiting is nil when no request waits for a response.
+	Waiting *WaitingReport
 }
 
 // Statuses returns all known nodes, in no order.
@@ -16,7 +18,7 @@ func (h *Hub) Statuses() []NodeStatus {
 	defer h.mu.Unlock()
 	out := make([]NodeStatus, 0, len(h.nodes))
 	for _, n := range h.nodes {
-		out = append(out, NodeStatus{n.Row, h.stateLocked(n), n.parted || n.facts.Draining})
+		out = append(out, NodeStatus{n.Row, h.stateLocked(n), n.parted || n.facts.Draining, n.facts.Waiting})
 	}
 	return out
 }

@@ -73,12 +73,11 @@ func (m *Manager) observe(tx store.Tx, r *Rollout) (*observation, error) {
 			o.serving++
 		}
 	}
-	// A slice counts at its midpoint, so half of one at each end is mixed or not reported yet.
-	margin := m.o.Traffic.Resolution()/2 + transit
+	margin := m.margin()
 	o.from, o.to = r.StageStartedAt.add(margin), time.Now().Add(-margin-traffic.Interval(o.others+len(members)))
-	e := m.compare(r, o.from, o.to, o.others == 0)
+	e := m.compare(r, fleet, o.from, o.to, o.others)
 	if o.to.Sub(o.from) > recentWindow {
-		if recent := m.compare(r, o.to.Add(-recentWindow), o.to, o.others == 0); len(recent.Checks) > 0 && recent.Checks[0].Verdict == gate.Failed {
+		if recent := m.compare(r, fleet, o.to.Add(-recentWindow), o.to, o.others); len(recent.Checks) > 0 && recent.Checks[0].Verdict == gate.Failed {
 			e = recent
 		}
 	}
@@ -94,18 +93,27 @@ func (m *Manager) observe(tx store.Tx, r *Rollout) (*observation, error) {
 	return o, nil
 }
 
+// margin is left out at each end of a stage's traffic. A slice counts at its midpoint, so half of
+// one is mixed or not reported yet.
+func (m *Manager) margin() time.Duration { return m.o.Traffic.Resolution()/2 + transit }
+
 // compare judges the traffic of a period. When the other nodes have too little, the baseline is
 // what the staged nodes served before they got the change.
-func (m *Manager) compare(r *Rollout, from, to time.Time, alone bool) Evidence {
+func (m *Manager) compare(r *Rollout, fleet []hub.NodeStatus, from, to time.Time, others int) Evidence {
 	var staged, baseline, past gate.Sample
-	members, e := r.members(), Evidence{Baseline: otherNodes}
-	m.o.Traffic.Each(from, to, func(node string, c *traffic.Cell) {
+	members, e, alone := r.members(), Evidence{Baseline: otherNodes}, others == 0
+	sampleOf := func(node string) *gate.Sample {
 		if _, member := members[node]; member {
-			staged.Add(c)
-		} else {
-			baseline.Add(c)
+			return &staged
 		}
-	})
+		return &baseline
+	}
+	m.o.Traffic.Each(from, to, func(node string, c *traffic.Cell) { sampleOf(node).Add(c) })
+	for i := range fleet {
+		if n := &fleet[i]; n.Waiting != nil {
+			addWaiting(sampleOf(n.ID), n.Waiting, from.Add(-m.margin()-transit)) // a blocked client sends only one, right at the start
+		}
+	}
 	if needed := max(1, r.Gates.MinRequests); baseline.Requests() < needed && (alone || to.Sub(from) >= minObservation) {
 		var latest Time
 		for _, since := range members {
@@ -122,9 +130,23 @@ func (m *Manager) compare(r *Rollout, from, to time.Time, alone bool) Evidence {
 	}
 	e.Checks = gate.Evaluate(&r.Gates, &staged, &baseline, alone)
 	if e.Baseline == otherNodes {
-		e.Checks = append(e.Checks, gate.Silent(&r.Gates, &staged, &baseline, r.WatchedRoutes)...)
+		hanging := gate.Hanging(&r.Gates, &staged, &baseline, float64(len(members))/float64(max(1, others)))
+		e.Checks = slices.Concat(hanging, e.Checks, gate.Silent(&r.Gates, &staged, &baseline, r.WatchedRoutes))
 	}
 	return e
+}
+
+// addWaiting adds the waiting requests of a node that arrived after from. Nodes report at
+// different times, so ages are taken at a time that all of them have reported on.
+func addWaiting(s *gate.Sample, report *hub.WaitingReport, from time.Time) {
+	const resolution = time.Second
+	lead := max(0, hub.BeatInterval+transit-time.Since(report.At))
+	for _, w := range report.Groups {
+		age := time.Duration(w.Seconds) * resolution
+		if age-lead >= resolution && report.At.Add(-age).After(from) {
+			s.AddWaiting(traffic.Key{Workspace: w.Workspace, Route: w.Route}, age-lead, w.Requests)
+		}
+	}
 }
 
 // rejections fails when a staged node rejects its configuration for a reason that no other node

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/gate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
 )
 
 func TestLostNodes(t *testing.T) {
@@ -54,6 +55,41 @@ func TestLostNodes(t *testing.T) {
 		r.Evidence.Checks = append(o.losses(r, fleet), gate.Check{Verdict: gate.Passed})
 		if got, reason := decide(r, o); got != test.want {
 			t.Errorf("%s: got %q (%s), want %q", test.name, got, reason, test.want)
+		}
+	}
+}
+
+// TestBlockedClient holds that the first request of a stage counts, however long slices are.
+func TestBlockedClient(t *testing.T) {
+	for _, slice := range []time.Duration{time.Second, 5 * time.Second} {
+		m := New(Options{Traffic: traffic.New(traffic.Options{})})
+		m.o.Traffic.Add("other", "process", []traffic.Slice{{Sequence: 1, Age: 3 * time.Second, Length: slice, Cells: []traffic.Cell{{
+			Key: traffic.Key{Route: "r"}, Statuses: []traffic.Count{{Of: 200, N: 100}}, Total: []traffic.Count{{Of: 1, N: 100}},
+		}}}})
+		r := &Rollout{StageStartedAt: now() - 12, Nodes: []Node{{ID: "staged"}}, Gates: gate.Defaults()}
+		fleet := []hub.NodeStatus{{Row: hub.Row{ID: "staged"}, Waiting: &hub.WaitingReport{
+			At: r.StageStartedAt.add(12 * time.Second), Groups: []hub.Waiting{{Route: "r", Seconds: 12, Requests: 1}},
+		}}}
+		if got := m.compare(r, fleet, r.StageStartedAt.add(m.margin()), time.Now(), 1).Checks[0]; got.Gate != gate.P99 || got.Verdict != gate.Failed {
+			t.Errorf("slices of %v: got %+v", slice, got)
+		}
+	}
+}
+
+// TestLongPollingIsNotSlower holds that the time of a node's last report does not matter.
+func TestLongPollingIsNotSlower(t *testing.T) {
+	from := time.Now().Add(-9 * time.Second)
+	var samples [2]gate.Sample
+	for i, reported := range []int{9, 4} { // seconds after from
+		report := &hub.WaitingReport{At: from.Add(time.Duration(reported) * time.Second)}
+		for age := 1; age <= reported; age++ {
+			report.Groups = append(report.Groups, hub.Waiting{Route: "r", Seconds: uint16(age), Requests: 100})
+		}
+		addWaiting(&samples[i], report, from)
+	}
+	for _, c := range gate.Evaluate(new(gate.Defaults()), &samples[0], &samples[1], false) {
+		if c.Gate == gate.P99 && c.Verdict != gate.Passed {
+			t.Errorf("got %+v", c)
 		}
 	}
 }

@@ -62,7 +62,8 @@ type Set struct {
 	// counting is held for what is in series. It is locked after mu and after a book's.
 	counting sync.Mutex
 
-	log log
+	log   log
+	slots slotSet
 }
 
 // New makes a set.
@@ -76,7 +77,7 @@ func New(o Options) *Set {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	s := &Set{o: o, series: map[Key]*Series{}, since: o.Now()}
+	s := &Set{o: o, series: map[Key]*Series{}, since: o.Now(), slots: slotSet{epoch: o.Now()}}
 	for range 1 << bits.Len(uint(o.Books-1)) {
 		s.books = append(s.books, &book{})
 	}

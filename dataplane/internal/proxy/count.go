@@ -5,6 +5,21 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
+// await shows a routed request as waiting for its response.
+func (p *Proxy) await(w *walk, x *pdk.Exchange) {
+	set := p.o.Counters
+	if set == nil {
+		return
+	}
+	if w.series == nil {
+		w.series = set.Series(&w.route.Counters, counterKey(x))
+	}
+	if w.slot == nil {
+		w.slot = set.NewSlot()
+	}
+	w.slot.Begin(w.series, x.Start)
+}
+
 // count adds an exchange that has ended to the counters of its route.
 func (p *Proxy) count(w *walk, x *pdk.Exchange) {
 	ref, series := &p.unmatched, w.series

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -189,5 +190,36 @@ func BenchmarkCounting(b *testing.B) {
 				once()
 			}
 		})
+	}
+}
+
+// TestWaitingRequests holds that a request is reported until its response begins, but not while
+// the body streams.
+func TestWaitingRequests(t *testing.T) {
+	arrived, proceed := make(chan struct{}), make(chan struct{})
+	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		close(arrived)
+		<-proceed
+		_, _ = io.WriteString(w, "first")
+		_ = http.NewResponseController(w).Flush()
+		<-proceed
+	}))
+	defer up.Close()
+	defer close(proceed)
+	var ahead atomic.Int64
+	set := counters.New(counters.Options{Now: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }})
+	conn := countingGateway(t, set, up.URL).sent("GET /r HTTP/1.1\r\nHost: h\r\n\r\n", 20*time.Second)
+	defer func() { _ = conn.Close() }()
+	<-arrived
+	ahead.Store(int64(7 * time.Second))
+	if got := set.Waiting(10); len(got) != 1 || got[0].Route != countedRoute || got[0].Requests != 1 || got[0].Seconds < 7 {
+		t.Errorf("before the response: %+v", got)
+	}
+	proceed <- struct{}{}
+	if _, err := conn.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	if got := set.Waiting(10); len(got) != 0 {
+		t.Errorf("during the body: %+v", got)
 	}
 }

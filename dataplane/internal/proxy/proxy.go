@@ -115,6 +115,8 @@ type walk struct {
 	filter func(piece []byte, last bool) ([]byte, error)
 	// worker is where exchanges are counted. A walk mostly stays with its processor.
 	worker uint32
+	// slot shows the request until its response begins; nil until one has been routed.
+	slot *counters.Slot
 
 	errand
 }
@@ -186,6 +188,7 @@ func (p *Proxy) walk(x *pdk.Exchange) *walk {
 // served ends what walk began.
 func (p *Proxy) served(w *walk) {
 	w.leave()
+	w.slot.End()
 	p.Counts.Active.Add(-1)
 	if !w.stream {
 		p.Counts.Requests.Add(1)
@@ -253,6 +256,7 @@ func (p *Proxy) serve(w *walk, x *pdk.Exchange, r Responder) {
 	if x.Exited() {
 		w.global()
 	} else {
+		p.await(w, x)
 		w.access()
 	}
 	w.timing.leave()
@@ -314,6 +318,7 @@ func (p *Proxy) answer(w *walk, x *pdk.Exchange, r Responder) {
 	if p.o.Gzip != nil && p.o.Gzip.wants(x, p.o.Product) {
 		filter = p.o.Gzip.compress(x, filter)
 	}
+	w.slot.End()
 	if err := r.Send(x, filter); err != nil {
 		if !x.Response.HeadSent && w.call.ClientGone() {
 			x.Response.Status = clientClosed

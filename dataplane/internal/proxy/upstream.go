@@ -347,6 +347,7 @@ func (p *Proxy) tunnel(w *walk, x *pdk.Exchange, r Responder) {
 		p.finish(w, x)
 		return
 	}
+	w.slot.End()
 	conn, ahead, err := r.Hijack(x)
 	if err != nil {
 		p.log.Warn("failed to open tunnel", "request_id", strings.Clone(x.ID), "error", errors.Join(err, w.call.Upgraded.Close()))
