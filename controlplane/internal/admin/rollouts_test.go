@@ -79,6 +79,21 @@ func TestRolloutAccess(t *testing.T) {
 	g.want(200, g.team, "POST "+r+"/promote?full=1", "GET /team/routes/r")
 }
 
+func TestPausedTenantRolloutGivesWay(t *testing.T) {
+	g := newTenants(t, nil)
+	r := "/team/rollouts/" + g.want(201, g.team, "POST /team/rollouts "+staged(`PUT /consumers/first`)).says(`"state":"paused"`).says("protected_until").id()
+	g.want(409, g.team, "POST /team/rollouts "+staged(`PUT /consumers/second`))
+	g.want(404, g.root, "POST /rollouts "+staged(`PATCH /services/none`))
+	g.want(200, g.root, "POST /rollouts?dry_run=1 "+staged(`PUT /consumers/c`))
+	g.want(200, g.team, "GET "+r).says(`"state":"paused"`)
+
+	next := "/rollouts/" + g.want(201, g.root, "POST /rollouts "+staged(`PUT /consumers/c`)).id()
+	g.want(200, g.team, "GET "+r).says(`"state":"rolled_back"`).says(`"action":"rollback","stage":0,"actor":""`)
+	g.want(409, g.team, "POST /team/rollouts "+staged(`PUT /consumers/second`))
+	g.want(200, g.root, "POST "+next+"/promote?full=1", "GET /consumers/c")
+	g.want(404, g.team, "GET /team/consumers/first")
+}
+
 func TestTenantCannotControlOperatorRollout(t *testing.T) {
 	g := newTenants(t, nil)
 	start := "POST /team/rollouts " + staged(`PUT /consumers/c`)

@@ -107,8 +107,8 @@ func (m *Manager) commit(ctx context.Context, tx store.WriteTx, r *Rollout) erro
 	if err := save(ctx, tx, r, Complete); err != nil { // first, so that the guard lets the change in
 		return err
 	}
-	if w := r.Workspace; w != nil && w.Confined { // another workspace may have added a colliding route since
-		ctx = access.WithGrant(ctx, &access.Grant{Principal: &access.Principal{}, Confined: true, Use: access.Use{Area: access.Entities, Workspace: w.Name}})
+	if r.confined() { // another workspace may have added a colliding route since
+		ctx = access.WithGrant(ctx, &access.Grant{Principal: &access.Principal{}, Confined: true, Use: access.Use{Area: access.Entities, Workspace: r.Workspace.Name}})
 	}
 	entities := make([]catalog.Restored, len(set.changes))
 	for i, c := range set.changes {

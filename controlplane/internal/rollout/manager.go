@@ -78,7 +78,7 @@ func (q *Request) Validate() error {
 	return nil
 }
 
-// Start begins the first stage. It returns a *ConflictError while another rollout is active.
+// Start begins the first stage. It returns a *ConflictError while another rollout holds the slot.
 func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Position, error) {
 	changes := q.Change.Changes()
 	for i := range changes {
@@ -100,10 +100,17 @@ func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Positi
 		return nil, store.Position{}, fmt.Errorf("encode changes: %w", err)
 	}
 	p, err := m.o.Store.Run(ctx, start.info(r), func(ctx context.Context, tx store.WriteTx) error {
+		earlier, err := loadAll(tx)
+		if err != nil {
+			return err
+		}
+		if err := r.takeSlot(ctx, tx, earlier); err != nil {
+			return err
+		}
 		if err := q.admit(tx, set); err != nil {
 			return err
 		}
-		if err := errors.Join(prune(tx), tx.SetMeta(metaActive, []byte(r.ID)), tx.SetMeta(metaChanges, encoded), tx.SetMeta(metaDiff+r.ID, q.Diff)); err != nil {
+		if err := errors.Join(prune(tx, earlier), tx.SetMeta(metaActive, []byte(r.ID)), tx.SetMeta(metaChanges, encoded), tx.SetMeta(metaDiff+r.ID, q.Diff)); err != nil {
 			return err
 		}
 		r.FirstRevision = tx.Position().Revision + 1
@@ -133,14 +140,8 @@ func (m *Manager) affectedRoutes(changes []store.Change) (ids []string, err erro
 	return ids, err
 }
 
-// admit checks that the rollout can start, and that no write since its dry run conflicts with it.
+// admit checks the precondition, and that no write since the rollout's dry run conflicts with it.
 func (q *Request) admit(tx store.Tx, set *changeSet) error {
-	switch id, err := activeID(tx); {
-	case err != nil:
-		return err
-	case id != "":
-		return &ConflictError{id, "rollout " + id + " is still active: wait for it, promote it or abort it"}
-	}
 	if err := q.Precondition(tx.Position()); err != nil {
 		return err
 	}

@@ -64,9 +64,8 @@ func loadAll(tx store.Tx) (all []*Rollout, failed error) {
 	return all, errors.Join(err, failed)
 }
 
-// prune makes room for one more rollout.
-func prune(tx store.WriteTx) error {
-	all, err := loadAll(tx)
+// prune makes room for one more rollout. all is the result of loadAll.
+func prune(tx store.WriteTx, all []*Rollout) (err error) {
 	for _, r := range all[min(len(all), maxKept-1):] {
 		err = errors.Join(err, tx.DeleteLocal(kindRollouts, r.ID), tx.SetMeta(metaDiff+r.ID, nil))
 	}
@@ -76,7 +75,11 @@ func prune(tx store.WriteTx) error {
 // save stores a rollout after an action. Except for Pause, the transaction must make a revision.
 func save(ctx context.Context, tx store.WriteTx, r *Rollout, action Action) error {
 	r.UpdatedAt = now()
-	r.Events = append(r.Events[max(0, len(r.Events)+1-maxEvents):], Event{r.UpdatedAt, action, r.Stage, actor(ctx), r.Reason})
+	event := Event{At: r.UpdatedAt, Action: action, Stage: r.Stage, Message: r.Reason}
+	if action != rollback { // which may happen in the request of another workspace
+		event.Actor = actor(ctx)
+	}
+	r.Events = append(r.Events[max(0, len(r.Events)+1-maxEvents):], event)
 	if action != Pause {
 		r.Revision = tx.Position().Revision + 1
 	}

@@ -47,6 +47,8 @@ type Rollout struct {
 	CreatedAt  Time       `json:"created_at"`
 	UpdatedAt  Time       `json:"updated_at"`
 	FinishedAt *Time      `json:"finished_at"`
+	// ProtectedUntil is when a confined creator's rollout starts to give way to others; see takeSlot.
+	ProtectedUntil Time `json:"protected_until,omitempty"`
 	// FirstRevision started the rollout. Revision started the current stage, or ended the rollout.
 	FirstRevision uint64  `json:"first_revision"`
 	Revision      uint64  `json:"revision"`
