@@ -15,8 +15,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
 )
 
-// TestChaosHighAvailability writes through three control planes while they are killed, PostgreSQL
-// restarts and crashes, and a synchronous standby is promoted. No acknowledged write may be lost,
+// TestChaosHighAvailability writes and rolls out through three control planes while they are killed,
+// PostgreSQL restarts and crashes, and a synchronous standby is promoted. No acknowledged write may be lost,
 // no proxy request may fail, and all roots must be equal at the end. Each fault happens at least
 // once; with CHAOS they repeat for that long.
 func TestChaosHighAvailability(t *testing.T) {
@@ -34,6 +34,7 @@ func TestChaosHighAvailability(t *testing.T) {
 	for i := range x.planes {
 		writers.Go(func() { x.write(ctx, i) })
 	}
+	writers.Go(func() { x.planes[0].rollOut(ctx, t.Errorf) })
 	faults := []func(){
 		func() { x.kill(0) }, func() { x.kill(1) }, func() { x.kill(2) }, func() { x.kill(0, 1, 2) },
 		func() { x.primary.Stop(); x.primary.Start(t) },
@@ -144,6 +145,7 @@ func (x *haChaos) progress(down ...int) {
 
 func (x *haChaos) check() {
 	first := x.planes[0]
+	first.checkRollouts()
 	first.must("PATCH", "/services/one", object{"retries": 1}, 200)
 	first.equalRoots()
 	for _, c := range x.planes {

@@ -8,40 +8,40 @@ import (
 )
 
 // rollOut starts, promotes, pauses and aborts rollouts until ctx ends, so that nodes enter and leave
-// staged configurations while the registers are written. Rollout i adds the route "staged<i>".
-func (x *chaos) rollOut(ctx context.Context) {
+// staged configurations during other writes. Rollout i adds the route "staged<i>".
+func (c *cluster) rollOut(ctx context.Context, fault func(string, ...any)) {
 	actions := []string{"promote", "promote", "promote", "pause", "resume", "abort"}
 	for i := 0; ctx.Err() == nil; i++ {
 		name := fmt.Sprint("staged", i)
-		r := x.c.try("POST", "/rollouts", object{
+		r := c.try("POST", "/rollouts", object{
 			"operations": []object{{"method": "PUT", "path": "/services/one/routes/" + name, "body": object{"paths": []string{"/" + name + "/"}}}},
 			"stages":     []object{{"percent": 30}, {"percent": 60}},
 		})
 		if id := r.text("rollout"); id != "" { // the last one is still active
-			r = x.c.try("POST", "/rollouts/"+id+"/"+actions[rand.IntN(len(actions))], nil)
+			r = c.try("POST", "/rollouts/"+id+"/"+actions[rand.IntN(len(actions))], nil)
 		}
 		if r.err == nil && r.status >= 400 && r.status != 409 && r.status != 503 {
-			x.fault("%s: %d %s", r.what, r.status, r.body)
+			fault("%s: %d %s", r.what, r.status, r.body)
 		}
 		wait(ctx, time.Duration(rand.IntN(600))*time.Millisecond)
 	}
 }
 
 // checkRollouts ends the last rollout, and checks that all nodes have exactly the completed ones.
-func (x *chaos) checkRollouts() {
-	x.t.Helper()
-	all, states := x.c.get("/rollouts").list("data"), map[string]int{}
+func (c *cluster) checkRollouts() {
+	c.t.Helper()
+	all, states := c.get("/rollouts").list("data"), map[string]int{}
 	if len(all) == 0 {
-		x.t.Fatal("no rollout was started")
+		c.t.Fatal("no rollout was started")
 	}
-	x.c.try("POST", fmt.Sprint("/rollouts/", all[0]["id"], "/abort"), nil) // 409 if it has ended
-	x.c.equalRoots()
+	c.try("POST", fmt.Sprint("/rollouts/", all[0]["id"], "/abort"), nil) // 409 if it has ended
+	c.equalRoots()
 	for _, row := range all {
-		r := x.c.get(fmt.Sprint("/rollouts/", row["id"]))
+		r := c.get(fmt.Sprint("/rollouts/", row["id"]))
 		states[r.text("state")]++
-		for _, n := range x.nodes {
+		for _, n := range c.nodes {
 			n.must("GET", fmt.Sprint("/", r.list("entities")[0]["name"], "/"), nil, map[string]int{"completed": 200, "rolled_back": 404}[r.text("state")])
 		}
 	}
-	x.t.Logf("rollouts: %v", states)
+	c.t.Logf("rollouts: %v", states)
 }

@@ -66,7 +66,7 @@ func TestChaos(t *testing.T) {
 		}
 	}
 	work.Go(func() { x.grow(ctx) })
-	work.Go(func() { x.rollOut(ctx) })
+	work.Go(func() { x.c.rollOut(ctx, x.fault) })
 	work.Go(func() { x.judge(ctx, stop) })
 	// There is something to lose before anything fails.
 	eventually(t, soon, func() error {
@@ -78,7 +78,7 @@ func TestChaos(t *testing.T) {
 	x.faults(ctx)
 	work.Wait()
 	x.heal()
-	x.checkRollouts()
+	x.c.checkRollouts()
 	x.c.equalRoots()
 	x.finish()
 }
