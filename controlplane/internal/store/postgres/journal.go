@@ -46,6 +46,7 @@ type journal struct {
 	size           int
 
 	timeout   time.Duration
+	sending   time.Duration // spent waiting for PostgreSQL
 	err       error
 	committed bool
 }
@@ -109,6 +110,7 @@ func (j *journal) send(batch *pgx.Batch) error {
 	defer j.connMu.Unlock()
 	ctx, cancel := context.WithTimeout(j.ctx, j.timeout)
 	defer cancel()
+	defer func(began time.Time) { j.sending += time.Since(began) }(time.Now())
 	return unavailable(j.conn.SendBatch(ctx, batch).Close())
 }
 

@@ -17,6 +17,9 @@ import (
 // maxLockWait bounds the wait for another control plane's write, which may be a bulk load.
 const maxLockWait = time.Minute
 
+// slowWrite is the duration from which a write logs where its time went.
+const slowWrite = 50 * time.Millisecond
+
 // Update implements store.Store. Writers that wait together share one PostgreSQL transaction.
 //
 //nolint:contextcheck // one caller's context must not abort the shared transaction
@@ -55,10 +58,12 @@ func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx)
 // abandoned returns an error once nobody waits for the result. s.writeMu is held.
 func (s *Store) write(abandoned func() error, fn func(*bolt.Replica) error) error {
 	ctx := context.WithoutCancel(s.life) // Close lets a running transaction finish
+	began := time.Now()
 	conn, h, err := s.begin(s.life, abandoned)
 	if err != nil {
 		return err
 	}
+	locked := time.Now()
 	defer s.release(ctx, conn)
 	j := s.b.newJournal(ctx, conn.Conn(), h.commitID)
 	defer j.keepAlive()()
@@ -74,7 +79,12 @@ func (s *Store) write(abandoned func() error, fn func(*bolt.Replica) error) erro
 		return unavailable(errors.New("the connection with the write lock was lost"))
 	}
 	s.ownToken.Store(j.id.token)
+	caughtUp := time.Now()
 	err = r.Journaled(j, func() error { return fn(r.Replica) })
+	if time.Since(began) >= slowWrite {
+		s.b.log.Debug("slow write", "lock_ms", locked.Sub(began).Milliseconds(), "catch_up_ms", caughtUp.Sub(locked).Milliseconds(),
+			"local_ms", (time.Since(caughtUp) - j.sending).Milliseconds(), "commit_ms", j.sending.Milliseconds())
+	}
 	switch {
 	case j.err != nil:
 		s.lastWrite.set(j.err)
