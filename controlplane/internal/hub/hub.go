@@ -104,16 +104,16 @@ func New(o Options) (*Hub, error) {
 	if h.head, err = o.Store.Position(); err != nil {
 		return nil, err
 	}
-	h.target, h.due = h.head, o.Now().Add(returnTime)
+	h.target, h.due = h.head, o.Now().Add(ReturnTime)
 	if o.Cluster.Shared() {
 		h.subscribe()
 	}
 	return h, h.load()
 }
 
-// returnTime is how long after a start of the control plane nodes come back that were
+// ReturnTime is how long after a start of the control plane nodes come back that were
 // connected before: a little longer than they wait between tries.
-const returnTime = 20 * time.Second
+const ReturnTime = 20 * time.Second
 
 const persistEvery = 5 * time.Second
 

@@ -47,7 +47,7 @@ type observation struct {
 	serving, others int
 	// missing is a node of the stage that was lost or has not applied it.
 	missing *hub.NodeStatus
-	// awaited says that a node of the stage has disappeared less than lostAfter ago.
+	// awaited says that a node of the stage has disappeared, but may still reconnect.
 	awaited bool
 	// reconnecting says that nodes are expected back after a restart of this control plane.
 	reconnecting bool
@@ -186,12 +186,12 @@ func rejections(r *Rollout, set *changeSet, fleet []hub.NodeStatus) gate.Check {
 // losses compares how many staged and other nodes have crashed or disappeared in the current stage.
 func (o *observation) losses(r *Rollout, fleet []hub.NodeStatus) []gate.Check {
 	var staged, others gate.Nodes
-	members := r.members()
+	members, recovering := r.members(), isRecovering(r, fleet)
 	for i := range fleet {
 		n, group := &fleet[i], &others
 		gone := n.State == hub.Away && !n.Leaving && n.LostAt >= r.Revision
 		if _, member := members[n.ID]; member {
-			if group = &staged; gone && time.Since(n.LastSeen) < lostAfter {
+			if group = &staged; gone && (recovering || time.Since(n.LastSeen) < lostAfter) {
 				gone, o.awaited = false, true
 			}
 		} else if n.State == hub.Away && !gone {
@@ -202,6 +202,24 @@ func (o *observation) losses(r *Rollout, fleet []hub.NodeStatus) []gate.Check {
 		}
 	}
 	return gate.Lost(&r.Gates, staged, others)
+}
+
+// isRecovering reports whether most connected nodes outside the stage have only just come back,
+// as after a network outage. The staged ones may then still be in their reconnect backoff.
+func isRecovering(r *Rollout, fleet []hub.NodeStatus) bool {
+	members, began, affected, steady := r.members(), r.StageStartedAt.add(0), 0, 0
+	for i := range fleet {
+		n := &fleet[i]
+		connected := time.Unix(0, n.Connection)
+		switch _, member := members[n.ID]; {
+		case member, n.State == hub.Away, n.CreatedAt.After(began):
+		case connected.After(began) && time.Since(connected) < hub.ReturnTime:
+			affected++
+		default:
+			steady++
+		}
+	}
+	return affected > steady
 }
 
 func routeName(tx store.Tx, set *changeSet, id string) string {

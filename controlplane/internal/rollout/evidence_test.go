@@ -16,7 +16,8 @@ func TestLostNodes(t *testing.T) {
 		return hub.NodeStatus{State: hub.Away, Row: hub.Row{LostAt: lostAt, LastSeen: time.Now().Add(-ago)}}
 	}
 	up := hub.NodeStatus{State: hub.Applied}
-	crashed, crashedEarlier := up, up
+	crashed, crashedEarlier, back := up, up, up
+	back.Connection = time.Now().UnixNano()
 	crashed.CrashedAt, crashedEarlier.CrashedAt = began, began-1
 	gone, justGone := away(began, lostAfter), away(began, 0)
 	type group map[*hub.NodeStatus]int
@@ -32,6 +33,8 @@ func TestLostNodes(t *testing.T) {
 		{"crashed before the stage", group{&crashedEarlier: 1}, group{&up: 3}, nil, advance},
 		{"its control plane is down", group{new(away(0, time.Hour)): 1}, group{&up: 3}, nil, Pause},
 		{"all nodes are cut off", group{&gone: 1}, group{&gone: 1, &justGone: 2}, nil, Pause},
+		{"the others are just back from an outage", group{&gone: 1}, group{&back: 1, &gone: 2}, nil, ""},
+		{"one other has reconnected", group{&gone: 1}, group{&back: 1, &up: 2}, nil, rollback},
 		{"one of many", group{&crashed: 1, &up: 249}, group{&up: 750}, nil, advance},
 		{"a significant few of many", group{&crashed: 12, &up: 238}, group{&up: 750}, nil, rollback},
 		{"disabled", group{&gone: 1}, group{&up: 3}, []string{gate.LostNodes}, Pause},
