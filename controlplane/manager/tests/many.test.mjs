@@ -7,6 +7,7 @@ const base = process.env.MANY_URL
 const api = process.env.MANY_ADMIN_URL
 const services = 2000
 const routesEach = 48
+const shortestPoll = 1000
 const skip = !base && 'MANY_URL is not set: the Go test TestManager sets it'
 
 before(async () => {
@@ -14,7 +15,7 @@ before(async () => {
   const document = { _format_version: '3.0', services: [], consumers: [] }
   for (let s = 0; s < services; s++) {
     const routes = Array.from({ length: routesEach }, (_, r) => ({ name: `route-${s}-${r}`, paths: [`/s${s}/r${r}`] }))
-    document.services.push({ name: `service-${s}`, url: 'http://127.0.0.1:9', routes })
+    document.services.push({ name: `service-${s}`, url: `http://host-${s}.test:9`, routes })
     document.consumers.push({ username: `consumer-${s}` })
   }
   await admin('POST', '/config', document, api)
@@ -24,11 +25,15 @@ after(close)
 test('100,000 entities', { skip }, async () => {
   const t = await tab({ base, api })
   const { page } = t
-  // Every answer that a page asks for is counted from here.
+  // Responses are counted from here, except for polls: their number depends on the speed of the machine.
   let bytes = 0
   let answers = 0
+  const asked = new Map()
+  page.on('framenavigated', () => asked.clear())
   page.on('response', async (r) => {
-    if (r.url().startsWith(api) && r.request().method() === 'GET') {
+    const poll = Date.now() - asked.get(r.url()) >= shortestPoll
+    asked.set(r.url(), Date.now())
+    if (r.url().startsWith(api) && r.request().method() === 'GET' && !poll) {
       answers++
       bytes += (await r.body().catch(() => '')).length
     }
@@ -71,13 +76,29 @@ test('100,000 entities', { skip }, async () => {
   }
   await accessible(page, 'data planes of many')
 
-  // A new route offers services to choose from: a thousand at the most, and what is searched for.
+  // A picker offers the first thousand entities. A search finds one of the others, and nothing else.
+  const first = (await admin('GET', '/services?size=1000', undefined, api)).data
+  const other = Array.from({ length: 1000 }, (_, n) => 1000 + n).find((n) => !first.some(({ name }) => name === `service-${n}`))
+  const items = page.locator('[data-testid^="select-item-"]:visible')
+  const finds = async (input, text, shown) => {
+    await input.click()
+    await input.fill(text)
+    await items.filter({ hasText: shown }).waitFor()
+    assert.equal(await items.count(), 1, `results for ${text}`)
+    await items.click()
+  }
   await costs('a new route', async () => {
     await t.open('/routes/create')
-    await page.getByTestId('route-form-service-id').click()
-    await page.getByTestId('route-form-service-id').fill('service-1777')
-    await page.locator('[data-testid^="select-item-"]:visible').filter({ hasText: 'service-1777' }).first().waitFor()
+    await finds(page.getByTestId('route-form-service-id'), `VICE-${other}`, `service-${other}`)
   }, 512 << 10)
+
+  await t.go('/plugins/cors/create')
+  await page.getByText('Scoped', { exact: true }).click()
+  await finds(page.locator('input#service'), `vice-${other}`, `service-${other}`)
+
+  await t.go('/upstreams/create')
+  const { host } = first.at(-1)
+  await finds(page.getByTestId('upstreams-form-name'), host, host)
   await t.check()
   await t.close()
 })

@@ -4,6 +4,7 @@ import axios, { AxiosError, type AxiosRequestConfig, type InternalAxiosRequestCo
 import { readonly, ref } from 'vue'
 import { config } from '@/config'
 import { clearFieldErrors, showFieldErrors } from '@/fieldErrors'
+import { translateSearch } from './search'
 
 /** The workspace that applies when none is chosen. */
 export const defaultWorkspace = 'default'
@@ -71,6 +72,9 @@ axios.defaults.adapter = async (request: InternalAxiosRequestConfig) => {
     request.headers.set('Authorization', `Bearer ${token.value}`, false) // the login form sends its own
   }
   const writes = request.method !== 'get' && (request.url ?? '').startsWith(config.adminURL)
+  if (request.method === 'get' && (request.url ?? '').startsWith(config.adminURL)) {
+    translateSearch(request)
+  }
   try {
     const answer = await send(request)
     if (writes) {
