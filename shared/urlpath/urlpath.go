@@ -3,6 +3,7 @@
 package urlpath
 
 import (
+	"bytes"
 	"encoding/hex"
 	"strings"
 )
@@ -36,7 +37,7 @@ func Normalize(s string) string {
 				out = append(out, '/')
 			}
 		case "..":
-			if j := strings.LastIndexByte(string(out), '/'); j >= 0 {
+			if j := bytes.LastIndexByte(out, '/'); j >= 0 {
 				out = out[:j]
 			}
 			i += end
