@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/go-openapi/jsonpointer"
+	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
 // maxLinked bounds the subschemas that are compiled in one step. The library's time grows with
@@ -19,6 +20,27 @@ type budget struct {
 	// counted has the references whose targets are compiled already.
 	counted map[string]bool
 	spent   int
+	// subschemas is the number compiled so far.
+	subschemas int
+}
+
+// Usage is what the documents of one config have used of the limits that they share.
+type Usage struct{ regexSize, subschemas int }
+
+// CompileDocument compiles a whole document, and charges it to u.
+func (u *Usage) CompileDocument(document any, draft *jsonschema.Draft) (*Schema, error) {
+	c, err := NewCompiler(document, draft)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	c.regexSize = u.regexSize
+	s, err := c.Compile("")
+	u.regexSize = c.regexSize
+	if u.subschemas += c.budget.subschemas; u.subschemas > maxLinked {
+		return nil, errTooComplex
+	}
+	return s, err
 }
 
 // spend accounts for the schema at a reference and for all that it reaches for the first time.
@@ -44,6 +66,7 @@ func (b *budget) spend(ref string) error {
 		}
 	}
 	b.spent += n * n
+	b.subschemas += n
 	return nil
 }
 

@@ -16,16 +16,16 @@ var drafts = map[string]*jsonschema.Draft{
 	"draft6": jsonschema.Draft6, "draft7": jsonschema.Draft7, "draft201909": jsonschema.Draft2019, "draft202012": jsonschema.Draft2020,
 }
 
-func (c *config) compileParameter(from *parameterConfig) (_ *validation.Parameter, err error) {
+func (c *config) compileParameter(used *validation.Usage, from *parameterConfig) (_ *validation.Parameter, err error) {
 	p := &validation.Parameter{Name: from.Name, In: from.In, Required: from.Required, Style: cmp.Or(from.Style, validation.Styles[from.In][0])}
 	p.Explode = *cmp.Or(from.Explode, new(p.Style == "form"))
 	if from.Schema != "" {
-		p.Schema, err = c.compileSchema(from.Schema)
+		p.Schema, err = c.compileSchema(used, from.Schema)
 	}
 	return p, errors.Join(err, p.CheckStyle())
 }
 
-func (c *config) compileSchema(source string) (*validation.Schema, error) {
+func (c *config) compileSchema(used *validation.Usage, source string) (*validation.Schema, error) {
 	document, err := validation.DecodeJSON([]byte(source))
 	if err != nil {
 		return nil, err
@@ -40,17 +40,12 @@ func (c *config) compileSchema(source string) (*validation.Schema, error) {
 			}
 		})
 	}
-	compiler, err := validation.NewCompiler(document, draft)
-	if err != nil {
-		return nil, err
-	}
-	defer compiler.Close()
-	return compiler.Compile("")
+	return used.CompileDocument(document, draft)
 }
 
-func (c *config) compileBody() (func(body []byte) validation.Faults, error) {
+func (c *config) compileBody(used *validation.Usage) (func(body []byte) validation.Faults, error) {
 	if c.Version != "kong" {
-		s, err := c.compileSchema(c.BodySchema)
+		s, err := c.compileSchema(used, c.BodySchema)
 		return s.ValidateJSON, err
 	}
 	fields, err := decodeForKong([]byte(c.BodySchema))

@@ -27,9 +27,9 @@ type plugin struct {
 }
 
 func build(_ pdk.Env, c config) (_ pdk.Phases, err error) {
-	p := &plugin{config: c}
+	p, used := &plugin{config: c}, new(validation.Usage)
 	for _, from := range c.ParameterSchema {
-		parameter, err := c.compileParameter(&from)
+		parameter, err := c.compileParameter(used, &from)
 		if err != nil {
 			return pdk.Phases{}, schema.Violate("config.parameter_schema", fmt.Sprintf("parameter %q: %v", from.Name, err)).Bounded()
 		}
@@ -43,7 +43,7 @@ func build(_ pdk.Env, c config) (_ pdk.Phases, err error) {
 		p.types = append(p.types, allowed)
 	}
 	if c.BodySchema != "" {
-		if p.validateBody, err = c.compileBody(); err != nil {
+		if p.validateBody, err = c.compileBody(used); err != nil {
 			return pdk.Phases{}, schema.Violate("config.body_schema", err.Error()).Bounded()
 		}
 	}

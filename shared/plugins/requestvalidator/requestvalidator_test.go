@@ -116,3 +116,18 @@ func TestRefusedConfigs(t *testing.T) {
 		}
 	}
 }
+
+func TestSchemasShareTheirLimits(t *testing.T) {
+	for want, s := range map[string]string{
+		"patterns together": `{"pattern":"` + strings.Repeat("a{1000}", 90) + `"}`,
+		"too complex":       `{"default":[` + strings.Repeat("true,", 1000) + `true]}`,
+	} {
+		parameter := fmt.Sprintf(`{"name":"p","in":"query","required":false,"style":"form","explode":false,"schema":%q}`, s)
+		_, err := pdktest.TryBuild(t, pdktest.Options{
+			Plugin: requestvalidator.Plugin, Config: `{"version":"draft7","parameter_schema":[` + strings.Repeat(parameter+",", 19) + parameter + `]}`,
+		})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
