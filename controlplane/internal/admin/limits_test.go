@@ -24,6 +24,7 @@ func TestRequestLimits(t *testing.T) {
 		{"/plugins", `{"name":"pre-function","config":{"log":[` + strings.Repeat(`"f()",`, 2000) + `"f()"]}}`, "too much Lua code"},
 		{"/plugins", `{"name":"request-transformer","config":{"add":{"body":[` + strings.Repeat(`"a:$(1+1)",`, 2000) + `"a:$(1+1)"]}}}`, "too much Lua code"},
 		{"/plugins", `{"name":"request-transformer","config":{"replace":{"uri":"$('(')` + strings.Repeat("$(1+1)", 2001) + `"}}}`, "too much Lua code"},
+		{"/plugins", `{"name":"request-transformer","config":{"replace":{"uri":"` + strings.Repeat("$(1)", 300_000) + `"}}}`, "templates are too large"},
 		{"/routes", `{"headers":{"a":["~*` + pattern + `"]}}`, "too large"},
 		{"/plugins", `{"name":"cors","config":{"origins":["` + pattern + `"]}}`, "too large"},
 		{"/plugins", `{"name":"bot-detection","config":{"deny":["` + pattern + `"]}}`, "too large"},

@@ -76,36 +76,55 @@ func runsLua(v any) bool {
 	return false
 }
 
-// checkSize applies the limits on Lua code before the templates are compiled one by one.
+// maxTemplated bounds the entries of a config that have templates, in bytes.
+const maxTemplated = 1 << 20
+
+// checkSize applies the limits on templates before they are compiled one by one.
 func checkSize(o schema.Object) error {
-	if err := lua.CheckSize(appendScripts(nil, o["config"])...); err != nil {
+	var scripts []string
+	size := 0
+	for _, text := range appendTemplated(nil, o["config"]) {
+		if size += len(text); size > maxTemplated {
+			return schema.Violate("config", fmt.Sprintf("templates are too large: the limit is %d bytes", maxTemplated))
+		}
+		scripts = appendScripts(scripts, text)
+	}
+	if err := lua.CheckSize(scripts...); err != nil {
 		return schema.Violate("config", err.Error())
 	}
 	return nil
 }
 
-// appendScripts appends the expressions in v that may be Lua code, without compiling them.
-func appendScripts(scripts []string, v any) []string {
+// appendTemplated appends the strings in v that have templates.
+func appendTemplated(texts []string, v any) []string {
 	switch v := v.(type) {
 	case schema.Object:
 		for _, e := range v {
-			scripts = appendScripts(scripts, e)
+			texts = appendTemplated(texts, e)
 		}
 	case []any:
 		for _, e := range v {
-			scripts = appendScripts(scripts, e)
+			texts = appendTemplated(texts, e)
 		}
 	case string:
-		for _, rest, found := strings.Cut(v, "$("); found && len(scripts) < schema.MaxValues; _, rest, found = strings.Cut(rest, "$(") {
-			inside, after, closed := enclosed(rest)
-			if !closed { // a quoted parenthesis, or an error: count every later expression
-				return append(scripts, strings.SplitN(rest, "$(", schema.MaxValues)...)
-			}
-			if _, err := (&scanner{text: rest[:len(inside)+1]}).expression(); err != nil {
-				scripts = append(scripts, inside)
-			}
-			rest = after
+		if hasTemplate(v) {
+			texts = append(texts, v)
 		}
+	}
+	return texts
+}
+
+// appendScripts appends the expressions of a text that may be Lua code, without compiling them.
+func appendScripts(scripts []string, text string) []string {
+	for _, rest, found := strings.Cut(text, "$("); found; _, rest, found = strings.Cut(rest, "$(") {
+		inside, after, closed := enclosed(rest)
+		if !closed { // a quoted parenthesis, or an error: count every later expression
+			return append(scripts, strings.Split(rest, "$(")...)
+		}
+		if _, err := (&scanner{text: rest[:len(inside)+1]}).expression(); err != nil {
+			scripts = append(scripts, inside)
+		}
+		rest = after
 	}
 	return scripts
 }
