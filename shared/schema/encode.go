@@ -3,6 +3,7 @@ package schema
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"strconv"
 	"unicode/utf8"
@@ -12,25 +13,24 @@ import (
 // space, nothing escaped that need not be, empty lists [] and empty objects {},
 // transient fields left out. Equal objects have equal bytes.
 func (s *Schema) Encode(o Object) ([]byte, error) {
-	for i := range s.Fields {
-		if f := &s.Fields[i]; f.Transient {
-			if _, given := o[f.Name]; given {
-				kept := make(Object, len(o))
-				for k, v := range o {
-					if g := s.load().plain.index[k]; g == nil || !g.Transient {
-						kept[k] = v
-					}
-				}
-				o = kept
-				break
-			}
-		}
-	}
-	b, err := AppendJSON(make([]byte, 0, 512), o)
+	b, err := AppendJSON(make([]byte, 0, 512), s.withoutTransient(o))
 	if err != nil {
 		return nil, fmt.Errorf("encode %s: %w", s.Name, err)
 	}
 	return b, nil
+}
+
+// withoutTransient returns the part of an object that is stored. It does not change the object.
+func (s *Schema) withoutTransient(o Object) Object {
+	for i := range s.Fields {
+		if f := &s.Fields[i]; f.Transient {
+			if _, given := o[f.Name]; given {
+				o = maps.Clone(o)
+				delete(o, f.Name)
+			}
+		}
+	}
+	return o
 }
 
 // Decode reads the JSON of a stored object.

@@ -112,7 +112,7 @@ func (s *Schema) process(in Object, op Op, stored Object) (Object, error) {
 	if op == Declare && stored != nil && given["updated_at"] == nil {
 		now := out["updated_at"]
 		out["updated_at"] = stored["updated_at"]
-		if out["updated_at"] == nil || !equal(out, stored) {
+		if out["updated_at"] == nil || !equal(s.withoutTransient(out), stored) {
 			out["updated_at"] = now
 		}
 		if out["updated_at"] == nil {

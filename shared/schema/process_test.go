@@ -553,3 +553,11 @@ func TestFirstUseIsConcurrent(t *testing.T) {
 		}
 	}
 }
+
+func TestTransientFieldIsNoChange(t *testing.T) {
+	s := &schema.Schema{Name: "t", Fields: []schema.Field{schema.UpdatedAt(), {Name: "shown", Type: schema.String, Transient: true}}}
+	o, err := s.Process(schema.Object{"shown": "a"}, schema.Declare, schema.Object{"updated_at": int64(1)})
+	if err != nil || o["updated_at"] != int64(1) {
+		t.Errorf("got %v, %v, want the stored updated_at", o, err)
+	}
+}
