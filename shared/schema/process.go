@@ -100,13 +100,15 @@ func (s *Schema) process(in Object, op Op, stored Object) (Object, error) {
 			return nil, err
 		}
 	}
-	if s.TransformFor != nil && transforms(s, given) {
-		why := op
-		if stays {
-			why = DeclareStored
-		}
-		if err := s.TransformFor(out, why, stored); err != nil {
-			return nil, asViolation(err)
+	purpose := op
+	if stays {
+		purpose = DeclareStored
+	}
+	for _, s := range [...]*Schema{s, sub} {
+		if s != nil && s.TransformFor != nil && transforms(s, given) {
+			if err := s.TransformFor(out, purpose, stored); err != nil {
+				return nil, asViolation(err)
+			}
 		}
 	}
 	if op == Declare && stored != nil && given["updated_at"] == nil {

@@ -103,3 +103,41 @@ func TestTarget(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatRestartsTheRollout(t *testing.T) {
+	plugins := entity.NewKinds(entity.Options{Plugins: func(string) (*schema.Schema, bool) { return canary.Plugin.Schema, true }}).ByKind("plugins").Schema
+	write := func(op schema.Op, config string, stored schema.Object) schema.Object {
+		in, err := schema.DecodeObject([]byte(`{"name":"canary","created_at":5,"config":{"upstream_port":1` + config + `}}`))
+		if err == nil {
+			in, err = plugins.Process(in, op, stored)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return in
+	}
+	running, fixed := write(schema.Insert, `,"start":1000`, nil), write(schema.Insert, `,"percentage":10`, nil)
+	if start := schema.Get(fixed, "config.start"); start != nil {
+		t.Errorf("a fixed share has the start %v, which decK would report as a difference", start)
+	}
+	for i, test := range []struct {
+		op       schema.Op
+		config   string
+		stored   schema.Object
+		restarts bool
+	}{
+		{schema.Upsert, ``, running, false},
+		{schema.Upsert, `,"start":null`, running, false},
+		{schema.Declare, `,"start":null`, running, false},
+		{schema.Update, `,"duration":10`, running, false},
+		{schema.Update, `,"start":null`, running, true},
+		{schema.Update, `,"percentage":null`, fixed, true},
+		{schema.Declare, ``, fixed, true},
+		{schema.DeclareStored, ``, nil, true},
+	} {
+		before := time.Now().Unix()
+		if start, _ := schema.Get(write(test.op, test.config, test.stored), "config.start").(int64); test.restarts && start < before || !test.restarts && start != 1000 {
+			t.Errorf("case %d: the start is %d, want a restart: %v", i, start, test.restarts)
+		}
+	}
+}

@@ -19,7 +19,7 @@ var pluginSchema = &schema.Schema{
 				Described("Use the service while upstream_host names an upstream without a healthy target."),
 			schema.Field{Name: "percentage", Type: schema.Number, Between: []float64{0, 100}}.
 				Described("Fixed share of buckets that go to the canary. Overrides start and duration."),
-			schema.Field{Name: "start", Type: schema.Number, Description: "Start of a gradual rollout, in Unix seconds. Defaults to the plugin's creation."},
+			schema.Field{Name: "start", Type: schema.Number, Description: "Start of a gradual rollout, in Unix seconds. Defaults to when the plugin is first saved without a percentage."},
 			schema.Field{Name: "duration", Type: schema.Number, Default: 3600, Gt: new(0.0), Description: "Seconds from start until all traffic goes to the canary."},
 			schema.Field{Name: "steps", Type: schema.Number, Default: 1000, Between: []float64{1, 1 << 31}, Description: "Number of buckets that clients are hashed into."},
 			schema.OneOf(byConsumer, byIP, "none", allow, deny, byHeader).Named("hash").Defaults(byConsumer).
@@ -29,20 +29,21 @@ var pluginSchema = &schema.Schema{
 			schema.HeaderName().Named("canary_by_header_name").Described("Header with which a client overrides the decision: always or never."),
 		),
 	},
-	Checks: []schema.EntityCheck{{AtLeastOneOf: []string{"config.upstream_uri", "config.upstream_host", "config.upstream_port"}}},
-	// The start is stored, so that all nodes agree on it across restarts. An explicit null means now.
-	Normalize: func(o schema.Object) error {
-		c, _ := o["config"].(schema.Object)
-		if start, given := c["start"]; given && start == nil && c["percentage"] == nil {
-			c["start"] = time.Now().Unix()
-		}
+	Checks:       []schema.EntityCheck{{AtLeastOneOf: []string{"config.upstream_uri", "config.upstream_host", "config.upstream_port"}}},
+	TransformFor: setStart,
+}
+
+// setStart stores the start of a gradual rollout, so that all nodes agree on it across restarts.
+// decK and declarative files write the whole plugin again and again, which must not restart the
+// rollout; only a PATCH that clears start does.
+func setStart(o schema.Object, op schema.Op, stored schema.Object) error {
+	c, _ := o["config"].(schema.Object)
+	if c == nil || c["start"] != nil || c["percentage"] != nil {
 		return nil
-	},
-	// Unlike the clock, created_at does not restart the rollout when a file is loaded again.
-	Transform: func(o schema.Object) error {
-		if c, ok := o["config"].(schema.Object); ok && c["start"] == nil {
-			c["start"] = o["created_at"]
-		}
-		return nil
-	},
+	}
+	c["start"] = time.Now().Unix()
+	if start := schema.Get(stored, "config.start"); start != nil && op != schema.Update && schema.Get(stored, "config.percentage") == nil {
+		c["start"] = start
+	}
+	return nil
 }
