@@ -2,6 +2,7 @@ package entity
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -17,8 +18,8 @@ var hcvVault = &schema.Schema{
 		vaultText("namespace", "Vault Enterprise namespace."),
 		vaultText("mount", "Mount path of the KV engine.").Defaults("secret"),
 		schema.OneOf("v1", "v2").Named("kv").Defaults("v1").Described("Version of the KV engine."),
-		schema.OneOf("token", "kubernetes", "approle", "cert", "jwt").Except("aws_iam", "aws_ec2", "azure", "gcp_iam", "gcp_gce").
-			Named("auth_method").Defaults("token").Described("How the data plane authenticates to Vault."),
+		schema.OneOf("token", "kubernetes", "approle", "cert", "jwt", "oauth2").Except("aws_iam", "aws_ec2", "azure", "gcp_iam", "gcp_gce").
+			Named("auth_method").Defaults("token").Described("How the data plane authenticates to Vault. oauth2 is Kong 3.13's name for jwt."),
 		vaultSecret("token", "Vault token, for auth_method token."),
 		vaultText("kube_role", "Role for auth_method kubernetes.").Reaching(schema.ReachFiles),
 		vaultText("kube_auth_path", "Mount path of the Kubernetes auth method.").Defaults("kubernetes"),
@@ -32,6 +33,7 @@ var hcvVault = &schema.Schema{
 		vaultText("cert_auth_cert", "Client certificate in PEM, for auth_method cert.").AsReferenceable(),
 		vaultSecret("cert_auth_cert_key", "Private key of cert_auth_cert in PEM."),
 		vaultText("jwt_role", "Role for auth_method jwt."),
+		vaultText("oauth2_role_name", "Role for auth_method oauth2.").AsExtra(),
 		schema.URL().Named("oauth2_token_endpoint").Described("Token endpoint that issues the JWT by the client credentials grant."),
 		vaultText("oauth2_client_id", "Client ID at the token endpoint."),
 		vaultSecret("oauth2_client_secret", "Client secret at the token endpoint."),
@@ -43,6 +45,7 @@ var hcvVault = &schema.Schema{
 		authMethodNeeds("kubernetes", "kube_role"),
 		authMethodNeeds("approle", "approle_role_id"),
 		authMethodNeeds("cert", "cert_auth_cert", "cert_auth_cert_key"),
+		authMethodNeeds("oauth2", "oauth2_role_name", "oauth2_token_endpoint", "oauth2_client_id", "oauth2_client_secret"),
 		authMethodNeeds("jwt", "jwt_role", "oauth2_token_endpoint", "oauth2_client_id", "oauth2_client_secret"),
 	),
 }
@@ -65,7 +68,11 @@ func remoteVaultConfig(fields []schema.Field, unsupported ...string) schema.Fiel
 		return schema.Field{Name: name, Type: schema.Number, Between: []float64{0, 1e8}, Description: description}
 	}
 	for _, name := range unsupported {
-		fields = append(fields, vaultText(name, "").AsUnsupported().AsExtra())
+		f := vaultText(name, "").AsUnsupported().AsExtra()
+		if cloud, ok := strings.CutSuffix(name, "_login_path"); ok {
+			f.Default = "/v1/auth/" + cloud + "/login"
+		}
+		fields = append(fields, f)
 	}
 	return schema.PluginConfig(append(fields,
 		seconds("ttl", "Seconds after which a secret is read again. Unset or 0 turns rotation off."),

@@ -12,7 +12,7 @@ var vaultFields = map[string][]string{
 	"hcv": {
 		"protocol", "host", "port", "ssl_verify", "namespace", "mount", "kv", "auth_method", "token", "kube_role", "kube_auth_path",
 		"kube_api_token_file", "approle_auth_path", "approle_role_id", "approle_secret_id", "approle_secret_id_file", "approle_response_wrapping",
-		"cert_auth_role_name", "cert_auth_cert", "cert_auth_cert_key", "jwt_role", "oauth2_token_endpoint", "oauth2_client_id",
+		"cert_auth_role_name", "cert_auth_cert", "cert_auth_cert_key", "jwt_role", "oauth2_role_name", "oauth2_token_endpoint", "oauth2_client_id",
 		"oauth2_client_secret", "oauth2_audiences", "ttl", "neg_ttl", "resurrect_ttl", "decode_base64",
 	},
 }

@@ -47,6 +47,7 @@ type hcvConfig struct {
 	Cert          string `json:"cert_auth_cert"`
 	CertKey       string `json:"cert_auth_cert_key"`
 	JWTRole       string `json:"jwt_role"`
+	OAuth2Role    string `json:"oauth2_role_name"`
 	TokenEndpoint string `json:"oauth2_token_endpoint"`
 	ClientID      string `json:"oauth2_client_id"`
 	ClientSecret  string `json:"oauth2_client_secret"`
@@ -124,8 +125,13 @@ func (h *hcv) read(ctx context.Context, r schema.Reference) (string, error) {
 func (h *hcv) get(ctx context.Context, where string, query url.Values) (*api.Secret, error) {
 	if h.client.Token() != "" {
 		secret, err := h.client.Logical().ReadWithDataWithContext(ctx, where, query)
-		if denied, ok := errors.AsType[*api.ResponseError](err); !ok || denied.StatusCode != http.StatusForbidden {
+		if !isForbidden(err) {
 			return secret, err
+		}
+		// A policy that denies the path gives 403 too. Logging in then would leave a token in Vault
+		// at every retry, and lose all other secrets if the secret ID works only once.
+		if _, invalid := h.client.Auth().Token().LookupSelfWithContext(ctx); !isForbidden(invalid) {
+			return nil, err
 		}
 		h.client.ClearToken()
 	}
@@ -135,6 +141,11 @@ func (h *hcv) get(ctx context.Context, where string, query url.Values) (*api.Sec
 	}
 	h.client.SetToken(token)
 	return h.client.Logical().ReadWithDataWithContext(ctx, where, query)
+}
+
+func isForbidden(err error) bool {
+	response, ok := errors.AsType[*api.ResponseError](err)
+	return ok && response.StatusCode == http.StatusForbidden
 }
 
 func (h *hcv) login(ctx context.Context) (token string, err error) {
@@ -152,6 +163,9 @@ func (h *hcv) login(ctx context.Context) (token string, err error) {
 		body["name"] = h.CertRole
 	case "jwt":
 		body["role"] = h.JWTRole
+		body["jwt"], err = h.accessToken(ctx)
+	case "oauth2":
+		mount, body["role"] = "jwt", h.OAuth2Role
 		body["jwt"], err = h.accessToken(ctx)
 	}
 	if err != nil {

@@ -123,6 +123,8 @@ func TestHashiCorpVault(t *testing.T) {
 		{"auth_method": "approle", "approle_role_id": "dp", "approle_secret_id_file": filepath.Join(files.dir, "wrapped"), "approle_response_wrapping": true},
 		{"auth_method": "cert", "cert_auth_role_name": "dp", "cert_auth_cert": string(cert), "cert_auth_cert_key": string(key)},
 		{"auth_method": "jwt", "jwt_role": "dp", "oauth2_token_endpoint": provider.URL, "oauth2_client_id": "a", "oauth2_client_secret": "b", "oauth2_audiences": "vault"},
+		{"auth_method": "oauth2", "oauth2_role_name": "dp", "oauth2_token_endpoint": provider.URL, "oauth2_client_id": "a", "oauth2_client_secret": "b", "oauth2_audiences": "vault"},
+		{"token": "root", "aws_login_path": "/v1/auth/aws/login", "oauth2_role_name": nil},
 		// The JWT method takes the same login as the Kubernetes method, without an API server.
 		{"auth_method": "kubernetes", "kube_role": "dp", "kube_auth_path": "jwt", "kube_api_token_file": filepath.Join(files.dir, "jwt")},
 	} {
@@ -130,6 +132,14 @@ func TestHashiCorpVault(t *testing.T) {
 		r.expect(t, password, "one")
 		r.expect(t, "{vault://kv/app/db/}", `{"password":"one"}`) // AppRole's token is used up
 	}
+	// A denied path does not cost the login, which this secret ID cannot repeat.
+	write("sys/policies/acl/db", fields{"policy": `path "secret/data/app/db" { capabilities = ["read"] }`})
+	write("auth/approle/role/once", fields{"policies": "db", "role_id": "once", "secret_id_num_uses": 1})
+	once := open(fields{"auth_method": "approle", "approle_role_id": "once", "approle_secret_id": write("auth/approle/role/once/secret-id", nil).Data["secret_id"]})
+	once.expect(t, password, "one")
+	once.expect(t, "{vault://kv/other/password}", "error: permission denied")
+	once.expect(t, "{vault://kv/app/db/}", `{"password":"one"}`)
+
 	open(fields{"token": "wrong"}).expect(t, password, "error: permission denied")
 	open(fields{"token": "root", "ssl_verify": true}).expect(t, password, "error: certificate")
 	open(fields{"token": password}).expect(t, password, "error: only to env and file")

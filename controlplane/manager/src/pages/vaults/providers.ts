@@ -25,8 +25,10 @@ export async function providerFields(provider: string): Promise<FormField[]> {
   }))
 }
 
-const authFields = { token: /^token$/, kubernetes: /^kube_/, approle: /^approle_/, cert: /^cert_auth_/, jwt: /^(jwt|oauth2)_/ }
+const authFields = { token: /^token$/, kubernetes: /^kube_/, approle: /^approle_/, cert: /^cert_auth_/, jwt: /^(jwt_|oauth2_(?!role))/, oauth2: /^oauth2_/ }
 
 /** False for the fields of HashiCorp Vault auth methods other than the selected one. */
-export const applies = (field: FormField, config: Values): boolean =>
-  Object.entries(authFields).every(([method, names]) => method === config.auth_method || !names.test(field.name))
+export const applies = (field: FormField, config: Values): boolean => {
+  const methods = Object.entries(authFields).filter(([, names]) => names.test(field.name))
+  return !methods.length || methods.some(([method]) => method === config.auth_method)
+}
