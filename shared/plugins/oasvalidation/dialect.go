@@ -81,8 +81,11 @@ func (d *document) translate(s object, absent string) {
 			}
 		}
 	}
-	if s["format"] == "int32" && s["type"] == "integer" {
+	switch s["format"] { // bounds apply to numbers only, so the type may be a list or absent
+	case "int32":
 		require(s, object{"minimum": math.MinInt32, "maximum": math.MaxInt32})
+	case "int64":
+		require(s, object{"minimum": int64(math.MinInt64), "maximum": int64(math.MaxInt64)})
 	}
 	if d.modern && s[absent] == true {
 		require(s, false)

@@ -9,6 +9,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/schema'
         - {name: X-Count, in: header, schema: &integer {type: integer}}
+        - {name: after, in: query, schema: {type: integer, format: int64}}
         - {name: page, in: cookie, schema: *integer}
         - {name: day, in: query, schema: {type: string, enum: [2024-01-01]}}
         - {name: filter, in: query, content: {application/json: {schema: {required: [a]}}}}
