@@ -37,9 +37,11 @@ func advancedSchema() *schema.Schema {
 			Description: "Proxy the request when Redis fails, instead of responding with 502.",
 		},
 	})
+	// A node has one memory for all responses, so a dictionary cannot set a config's apart.
+	memory := &fields[slices.IndexFunc(fields, func(f schema.Field) bool { return f.Name == "memory" })]
+	memory.Fields[0] = memory.Fields[0].AsUnsupported()
 	return &schema.Schema{
 		Name:   advancedName,
-		Fields: []schema.Field{schema.ProtocolsHTTP(), schema.PluginConfig(fields...)},
-		Checks: pluginSchema.Checks,
+		Fields: []schema.Field{schema.ProtocolsHTTP(), schema.PluginConfig(fields...).DefaultingNulls()},
 	}
 }

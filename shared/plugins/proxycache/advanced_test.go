@@ -3,6 +3,7 @@ package proxycache_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -187,5 +188,12 @@ func TestTokensWithoutSubjectShareNoEntry(t *testing.T) {
 				t.Errorf("token %s: got %s %q, want %s", token, r.Get("X-Cache-Status"), r.Body, want)
 			}
 		}
+	}
+}
+
+func TestAdvancedHasOneDictionary(t *testing.T) {
+	_, err := pdktest.Config(proxycache.Advanced, `{"strategy":"memory","memory":{"dictionary_name":"own"}}`)
+	if err == nil || !strings.Contains(err.Error(), "not supported by Sluice") {
+		t.Errorf("got %v, want a refusal", err)
 	}
 }

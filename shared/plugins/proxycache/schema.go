@@ -24,30 +24,30 @@ func configFields(strategies ...string) []schema.Field {
 		schema.ArrayOf(schema.Field{Type: schema.String}).Named("content_type").AsRequired().
 			Defaults([]any{"text/plain", "application/json"}).Described("Cacheable content types, including parameters. * matches any type or subtype."),
 		schema.Field{Name: "cache_ttl", Type: schema.Integer, Default: 300, Gt: new(float64(0))}.
-			Described("Seconds that a response stays fresh, unless cache_control lets the response decide."),
+			Described("Seconds for which a response is fresh. With cache_control, the response's headers decide."),
 		schema.OneOf(strategies...).Named("strategy").AsRequired().Described("Where responses are stored."),
 		schema.Field{Name: "cache_control", Type: schema.Boolean, Default: false, Required: true}.
-			Described("Whether Cache-Control of requests and responses is obeyed."),
+			Described("Obey Cache-Control in requests and responses."),
 		schema.Field{Name: "ignore_uri_case", Type: schema.Boolean, Default: false}.AsOptional().
-			Described("Whether paths that differ in case only share a response."),
+			Described("Ignore the case of the path in the cache key."),
 		schema.Field{Name: "storage_ttl", Type: schema.Integer}.
-			Described("Seconds that a response is kept, fresh or not; unset drops it with its freshness."),
+			Described("Seconds for which a response is kept, even when stale. When unset, it is dropped when it becomes stale."),
 		memoryField(),
 		schema.ArrayOf(schema.Field{Type: schema.String}).Named("vary_query_params").
-			Described("Query arguments that tell responses apart; unset means all."),
+			Described("Query parameters in the cache key. Defaults to all."),
 		schema.ArrayOf(schema.Field{Type: schema.String}).Named("vary_headers").
-			Described("Request headers that tell responses apart; unset means none."),
+			Described("Request headers in the cache key. Defaults to none."),
 		schema.RecordOf(
-			schema.Field{Name: "age", Type: schema.Boolean, Default: true}.Described("Whether stored responses come with their age."),
-			schema.Field{Name: "X-Cache-Status", Type: schema.Boolean, Default: true}.Described("Whether responses come with X-Cache-Status."),
-			schema.Field{Name: "X-Cache-Key", Type: schema.Boolean, Default: true}.Described("Whether responses come with X-Cache-Key."),
-		).Named("response_headers").AsRequired().Described("Headers about the cache that responses come with."),
+			schema.Field{Name: "age", Type: schema.Boolean, Default: true}.Described("Add Age to cached responses."),
+			schema.Field{Name: "X-Cache-Status", Type: schema.Boolean, Default: true}.Described("Add X-Cache-Status."),
+			schema.Field{Name: "X-Cache-Key", Type: schema.Boolean, Default: true}.Described("Add X-Cache-Key."),
+		).Named("response_headers").AsRequired().Described("Cache headers to add to responses."),
 	}
 }
 
 func responseCodes() schema.Field {
 	f := schema.ArrayOf(schema.Field{Type: schema.Integer, Between: []float64{100, 900}}).Named("response_code").AsRequired().
-		Defaults([]any{200, 301, 404}).Described("Statuses of responses that are stored.")
+		Defaults([]any{200, 301, 404}).Described("Cacheable status codes.")
 	f.LenMin = new(1)
 	return f
 }
