@@ -241,7 +241,7 @@ func (r *record) process(in Object, c *context) (out, why Object) {
 		if given {
 			known++
 		}
-		if f.Extra && v == nil || f.Unsupported && blank(v) && (f.Required || f.record != nil || f.Extra) && f.changed(v) == nil {
+		if v == nil && (f.Extra || f.Required && f.NullIsDefault) || f.Unsupported && blank(v) && (f.Required || f.record != nil || f.Extra) && f.changed(v) == nil {
 			given = false
 		}
 		if f.Auto {

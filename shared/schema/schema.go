@@ -128,6 +128,8 @@ type Field struct {
 	// or at their default, of the store and of responses, so that dumps sync back to Kong.
 	// Plugins get their defaults through CompleteConfig.
 	Extra bool
+	// NullIsDefault makes an explicit null act as the default. See DefaultingNulls.
+	NullIsDefault bool
 	// Unsupported fields accept only their default or null. See AsUnsupported.
 	Unsupported bool
 	// UnsupportedValues are valid in Kong and refused here. See Except.

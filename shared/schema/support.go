@@ -20,6 +20,21 @@ func (f Field) Except(values ...any) Field { f.UnsupportedValues = values; retur
 // AsExtra returns the field as one that Kong 3.9 lacks. See Field.Extra.
 func (f Field) AsExtra() Field { f.Extra = true; return f }
 
+// DefaultingNulls returns the field with null standing for the default, at every depth, so that a
+// null cannot turn off a check. An optional field still stores and returns its null, as in Kong.
+// except names the fields in which null means "none".
+func (f Field) DefaultingNulls(except ...string) Field {
+	f.NullIsDefault = !slices.Contains(except, f.Name)
+	f.Fields = slices.Clone(f.Fields)
+	for i, member := range f.Fields {
+		f.Fields[i] = member.DefaultingNulls(except...)
+	}
+	if f.Elements != nil {
+		f.Elements = new(f.Elements.DefaultingNulls(except...))
+	}
+	return f
+}
+
 // unsupported returns why a value is refused as not implemented, or nil.
 func (f *field) unsupported(v any) any {
 	if f.Unsupported {
@@ -111,8 +126,8 @@ func (f *field) unused(v any) bool {
 	return !slices.ContainsFunc(f.record.fields, func(m *field) bool { return !m.unused(members[m.Name]) })
 }
 
-// CompleteConfig adds the defaults of Extra fields, which are not stored, to the JSON of a
-// plugin's config.
+// CompleteConfig adds the defaults that are not stored, those of Extra and NullIsDefault fields,
+// to the JSON of a plugin's config.
 func (s *Schema) CompleteConfig(config []byte) ([]byte, error) {
 	f := s.load().plain.index["config"]
 	if f == nil || !f.hasExtraDefaults() {
@@ -126,10 +141,10 @@ func (s *Schema) CompleteConfig(config []byte) ([]byte, error) {
 	return EncodeJSON(o)
 }
 
-// extraDefault returns the default of a supported Extra field, or nil.
+// extraDefault returns the default that CompleteConfig adds for a field, or nil.
 func (f *field) extraDefault() any {
 	switch {
-	case !f.Extra || f.Unsupported:
+	case !f.Extra && !f.NullIsDefault || f.Unsupported:
 		return nil
 	case f.record != nil && f.record.defaults != nil:
 		return f.record.defaults

@@ -58,3 +58,24 @@ func TestUnsupportedAndExtraFields(t *testing.T) {
 		})
 	}
 }
+
+func TestDefaultingNulls(t *testing.T) {
+	on := schema.Field{Name: "on", Type: schema.Boolean, Default: true}
+	s := &schema.Schema{Name: "long", Fields: []schema.Field{schema.PluginConfig(
+		on, on.Named("none"), on.Named("required").AsRequired(),
+		schema.RecordOf(on).Named("record").AsRequired(), schema.ArrayOf(schema.RecordOf(on)).Named("list"),
+	).DefaultingNulls("none")}}
+	config := schema.Object{"on": nil, "none": nil, "required": nil, "record": nil, "list": []any{schema.Object{"on": nil}}}
+	o, err := s.Process(schema.Object{"config": config}, schema.Insert, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored, _ := schema.EncodeJSON(o["config"])
+	if want := `{"list":[{"on":null}],"none":null,"on":null,"record":{"on":true},"required":true}`; string(stored) != want {
+		t.Errorf("stored %s, want %s", stored, want)
+	}
+	built, _ := s.CompleteConfig(stored)
+	if want := `{"list":[{"on":true}],"none":null,"on":true,"record":{"on":true},"required":true}`; string(built) != want {
+		t.Errorf("built %s, want %s", built, want)
+	}
+}

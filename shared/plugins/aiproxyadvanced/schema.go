@@ -28,7 +28,7 @@ func configField() schema.Field {
 	}
 	f.Check, f.CheckName = checkConfig, "llm_targets"
 	publish(&f)
-	return f
+	return f.DefaultingNulls()
 }
 
 // publish shows the fields and values that ai-proxy hides for the sake of Kong 3.9's schema.

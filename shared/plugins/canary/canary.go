@@ -62,9 +62,7 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 	case c.UpstreamURI != "":
 		c.UpstreamURI = urlpath.Escape("/" + strings.TrimPrefix(c.UpstreamURI, "/"))
 	}
-	// An explicit null leaves these at zero.
-	c.Hash, c.Duration = cmp.Or(c.Hash, byConsumer), cmp.Or(c.Duration, 3600)
-	p := &plugin{config: c, steps: uint64(cmp.Or(c.Steps, 1000))}
+	p := &plugin{config: c, steps: uint64(c.Steps)}
 	return pdk.Phases{Access: p.access}, nil
 }
 

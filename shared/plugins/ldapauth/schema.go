@@ -66,5 +66,5 @@ func advancedConfigField() schema.Field {
 			Described("Groups that a user needs. One element must match; space-separated names in an element must all match."),
 		schema.Field{Name: "log_search_results", Type: schema.Boolean, Default: false}.Described("Whether the DN and groups of each search result are logged."),
 	)
-	return f
+	return f.DefaultingNulls("consumer_by")
 }

@@ -32,7 +32,7 @@ var pluginSchema = &schema.Schema{
 			schema.Port().Named("http_proxy_port").Described("Port of http_proxy_host."),
 			schema.Host().Named("https_proxy_host").Described("Proxy for HTTPS OCSP and CRL requests."),
 			schema.Port().Named("https_proxy_port").Described("Port of https_proxy_host."),
-		),
+		).DefaultingNulls("consumer_by"),
 	},
 	Checks: []schema.EntityCheck{
 		{MutuallyRequired: []string{"config.http_proxy_host", "config.http_proxy_port"}},

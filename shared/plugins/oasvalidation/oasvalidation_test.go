@@ -57,6 +57,9 @@ func TestRequests(t *testing.T) {
 	}{
 		{"", get("/orders?limit=9&day=2024-01-01&other=1", "X-Other", "1"), ""},
 		{"", get("/orders?limit=10"), "query 'limit'"},
+		{"", get("/orders?after=9223372036854775807"), ""},
+		{"", get("/orders?after=9223372036854775808"), "query 'after'"},
+		{`,"validate_request_query_params":null`, get("/orders?limit=10"), "query 'limit'"},
 		{"", get("/orders?filter={}"), "missing property 'a'"},
 		{`,"validate_request_query_params":false`, get("/orders?limit=10"), ""},
 		{"", get("/orders", "x-count", "x"), "header 'X-Count'"},

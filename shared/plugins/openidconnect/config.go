@@ -80,26 +80,6 @@ func (s *methodSet) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// nullable are the fields with a default that null turns off. Elsewhere null means the
-// default, so that it can never disable a check.
-var nullable = []string{"credential_claim", "introspection_hint", "login_tokens", "scopes", "upstream_access_token_header"}
-
-func decodeConfig(raw json.RawMessage, into *config) error {
-	o, err := schema.DecodeObject(raw)
-	if err != nil {
-		return err
-	}
-	for _, f := range pluginSchema.Field("config").Fields {
-		if o[f.Name] == nil && f.Default != nil && !slices.Contains(nullable, f.Name) {
-			o[f.Name] = f.Default
-		}
-	}
-	if raw, err = json.Marshal(o); err != nil {
-		return err
-	}
-	return json.Unmarshal(raw, into)
-}
-
 // checkConfig holds the rules across fields. They are in the schema because the control
 // plane does not build configs that contain vault references.
 func checkConfig(v any) error {

@@ -59,7 +59,7 @@ type plugin struct {
 
 func build(env pdk.Env, raw json.RawMessage) (pdk.Phases, error) {
 	p := &plugin{log: env.Logger().With("plugin_id", env.PluginID()), slot: env.Slot()}
-	if err := decodeConfig(raw, &p.config); err != nil {
+	if err := json.Unmarshal(raw, &p.config); err != nil {
 		return pdk.Phases{}, fmt.Errorf("decode config: %w", err)
 	}
 	var err error

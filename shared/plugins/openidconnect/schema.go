@@ -32,7 +32,7 @@ func configField() schema.Field {
 	f := schema.PluginConfig(fields...)
 	f.Shorthands = renamedFields()
 	f.Check, f.CheckName = checkConfig, "openid_connect"
-	return f
+	return f.DefaultingNulls("credential_claim", "introspection_hint", "login_tokens", "scopes", "upstream_access_token_header")
 }
 
 func unsupportedFields() []schema.Field {

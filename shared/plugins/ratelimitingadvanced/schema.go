@@ -13,7 +13,7 @@ var pluginSchema = &schema.Schema{Name: name, Fields: []schema.Field{schema.Prot
 func windowsConfig(more ...schema.Field) schema.Field {
 	f := schema.PluginConfig(slices.Concat(counter.WindowFields(), []schema.Field{counter.WindowTypeField(), counter.JitterField()}, more)...)
 	f.Check, f.CheckName = counter.CheckWindows, "rate_windows"
-	return f
+	return f.DefaultingNulls()
 }
 
 func configField() schema.Field {
