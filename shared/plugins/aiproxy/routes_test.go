@@ -121,6 +121,26 @@ func TestMetering(t *testing.T) {
 	}
 }
 
+func TestMeteringOfNativeFormats(t *testing.T) {
+	for format, call := range map[string][3]string{ // path, request and response
+		"anthropic":   {"/v1/messages", hi, `{"usage":{"input_tokens":2,"output_tokens":3}}`},
+		"bedrock":     {"/model/m/converse", `{"messages":[{"role":"user","content":[{"text":"a"}]}]}`, `{"usage":{"inputTokens":2,"outputTokens":3}}`},
+		"cohere":      {"/v2/chat", hi, `{"usage":{"billed_units":{"input_tokens":2,"output_tokens":3}}}`},
+		"gemini":      {"/v1beta/models/m:generateContent", `{"contents":[{"parts":[{"text":"a"}]}]}`, `{"usageMetadata":{"promptTokenCount":2,"candidatesTokenCount":3}}`},
+		"huggingface": {"/generate", `{"inputs":"a b"}`, `{"details":{"generated_tokens":3}}`},
+	} {
+		config := strings.Replace(configOf(format, format, llm.Chat), `"max_tokens"`, `"bedrock":{"aws_region":"r"},"max_tokens"`, 1)
+		config = `{"auth":{"aws_access_key_id":"k","aws_secret_access_key":"s"},` + config[1:]
+		p, m := pdktest.Build(t, pdktest.Options{Plugin: aiproxy.Plugin, Config: config}), new(meter)
+		x := p.NewExchange(pdktest.Request{Method: "POST", Path: call[0], Body: call[1]})
+		llm.SetMeter(x, m)
+		r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{Status: 200, Body: call[2]} })
+		if len(m.results) != 1 || m.results[0].Usage != (llm.Usage{Prompt: 2, Completion: 3}) {
+			t.Errorf("%s: recorded %+v for %d %s, want 2 and 3 tokens", format, m.results, r.Status, r.Body)
+		}
+	}
+}
+
 func TestErrorsInAnthropicFormat(t *testing.T) {
 	for _, body := range []string{hi, `{"stream":true,` + hi[1:]} {
 		r, _ := send(t, configOf("anthropic", "cohere", llm.Chat), pdktest.Request{Body: body}, pdktest.Response{Status: 429, Body: `{"message":"slow down"}`})

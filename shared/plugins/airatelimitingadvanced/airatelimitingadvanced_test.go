@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/llm"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 )
 
@@ -102,6 +103,21 @@ func TestDeniedResponse(t *testing.T) {
 	}
 }
 
+// These fields ask for what the plugin always does.
+func TestFractionsAndNoPenalty(t *testing.T) {
+	p := pdktest.Build(t, pdktest.Options{Plugin: Plugin, Config: `{"disable_penalty":true,"decrease_by_fractions_in_redis":true,"llm_format":"gemini",
+		"tokens_count_strategy":"cost","window_type":"fixed","llm_providers":[{"name":"gemini","limit":[0.25,1],"window_size":[315359999,315360000]}],
+		"strategy":"redis","redis":` + redistest.Start(t).Config() + `}`})
+	var got []string
+	for range 5 {
+		x := call(t, p, "1", "gemini")
+		got = append(got, fmt.Sprint(x.Exited(), " ", x.Response.Header.Get("X-AI-RateLimit-Remaining-315360000-gemini")))
+	}
+	if got, want := strings.Join(got, ", "), "false 1, false 0.9, false 0.8, true 0.7, true 0.7"; got != want {
+		t.Errorf("denied and remaining: got %s, want %s", got, want)
+	}
+}
+
 func TestConfig(t *testing.T) {
 	schematest.ConfigAgrees(t, pluginSchema, config{}, "policies.elements.id", "disable_penalty", "decrease_by_fractions_in_redis", "llm_format",
 		"request_prompt_count_function", "custom_cost_count_function")
@@ -110,9 +126,11 @@ func TestConfig(t *testing.T) {
 		`{"llm_providers":[{"name":"openai","limit":[1,2],"window_size":[1]}]}`:      "same number",
 		`{"llm_providers":[{"name":"requestPrompt","limit":[1],"window_size":[1]}]}`: "not supported by Sluice",
 		policies("null"): "policies",
-		policies(policyOf(`{"type":"header"}`, 1)):                "match.key",
-		policies(policyOf(`{"type":"consumer","key":"name"}`, 1)): "match.key",
-		policies(policyOf(`{"type":"ip","values":["x"]}`, 1)):     "match.values",
+		`{"tokens_count_strategy":"cost",` + policies(policyOf("", 1))[1:]: "config.tokens_count_strategy: applies only to llm_providers",
+		`{"window_type":"fixed",` + policies(policyOf("", 1))[1:]:          "config.window_type: applies only to llm_providers",
+		policies(policyOf(`{"type":"header"}`, 1)):                         "match.key",
+		policies(policyOf(`{"type":"consumer","key":"name"}`, 1)):          "match.key",
+		policies(policyOf(`{"type":"ip","values":["x"]}`, 1)):              "match.values",
 	} {
 		if _, err := pdktest.TryBuild(t, pdktest.Options{Plugin: Plugin, Config: config}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", config, err, want)

@@ -43,6 +43,13 @@ func (c *config) compile() ([]*rule, error) {
 	if (len(c.Providers) == 0) == (len(c.Policies) == 0) {
 		return nil, schema.Violate("config.policies", "exactly one of policies and llm_providers must be set")
 	}
+	const perPolicy = "applies only to llm_providers; set it in each policy"
+	switch {
+	case len(c.Policies) > 0 && c.Measure != "total_tokens":
+		return nil, schema.Violate("config.tokens_count_strategy", perPolicy)
+	case len(c.Policies) > 0 && c.WindowType != "sliding":
+		return nil, schema.Violate("config.window_type", perPolicy)
+	}
 	var rules []*rule
 	for _, p := range c.Providers {
 		r := &rule{name: p.Name, id: p.Name, perClient: true, onTarget: []condition{{Type: "provider", Values: []string{p.Name}}}}

@@ -11,8 +11,8 @@ var pluginSchema = &schema.Schema{
 	Name: "ai-rate-limiting-advanced",
 	Fields: []schema.Field{schema.ProtocolsHTTP(), schema.PluginConfig(slices.Concat([]schema.Field{
 		providersField(),
-		measureField(),
-		counter.WindowTypeField(),
+		measureField().Described("What llm_providers counts. cost needs input_cost and output_cost in the AI proxy's model options."),
+		counter.WindowTypeField().Described("Window type of llm_providers. A sliding window prevents a double burst at its edge."),
 		policiesField(),
 		schema.OneOf("ip", "credential", "consumer", "service", "header", "path", "consumer-group").Named("identifier").Defaults("consumer").AsRequired().
 			Described("Whose usage is counted together, for llm_providers and for policies without conditions."),
@@ -20,8 +20,8 @@ var pluginSchema = &schema.Schema{
 		{Name: "error_message", Type: schema.String, Default: "AI token rate limit exceeded for provider(s): ", Description: "Message of a denied request, followed by the exhausted providers or policies."},
 		{Name: "error_hide_providers", Type: schema.Boolean, Default: false, Description: "Omit providers and policies from the message."},
 		counter.JitterField(),
-		{Name: "disable_penalty", Type: schema.Boolean, Default: false, Description: "Denied requests use no tokens, so they are not charged with either value."},
-		{Name: "decrease_by_fractions_in_redis", Type: schema.Boolean, Default: false, Description: "Costs keep their fractions with either value."},
+		{Name: "disable_penalty", Type: schema.Boolean, Default: false, Description: "Do not charge denied requests. They use no tokens, so they are free even when this is false."},
+		{Name: "decrease_by_fractions_in_redis", Type: schema.Boolean, Default: false, Description: "Count fractions of costs in Redis. Sluice counts them even when this is false."},
 		schema.OneOf("openai", "anthropic", "bedrock", "cohere", "gemini", "huggingface").Named("llm_format").
 			Described("Format of the requests. The AI proxy reports usage in every format that it serves."),
 		schema.Field{Name: "request_prompt_count_function", Type: schema.String}.AsUnsupported(),

@@ -95,6 +95,15 @@ func TestGrants(t *testing.T) {
 	equal(t, p.calls("/token", 3).Form.Has("client_assertion"), false) // the gateway does not vouch for callers
 }
 
+func TestCachedTokensKeepTheirScopes(t *testing.T) {
+	p := newProvider(t)
+	g := p.gateway(`"token_cache_key_include_scope":true,"token_post_args_client":["scope"]`)
+	for _, scope := range []string{"read", "write", "read"} {
+		g.expect(200, basic("alice:pass word", "Scope", scope))
+	}
+	equal(t, p.calls("/token", 2).Form.Get("scope"), "write")
+}
+
 func TestExtraHeadersAndArguments(t *testing.T) {
 	p := newProvider(t)
 	config := `"introspect_jwt_tokens":true,"search_user_info":true,"keepalive":false,"introspection_post_args_client_headers":["h"],` +

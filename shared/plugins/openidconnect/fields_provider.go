@@ -125,7 +125,7 @@ func cacheFields() []schema.Field {
 	return []schema.Field{
 		flag("cache_tokens", true, "Caches responses of the token endpoint."),
 		text("cache_tokens_salt", nil, "Part of every cache key; change it to discard cached results."),
-		flag("token_cache_key_include_scope", false, "Keeps tokens with different scopes apart in the cache, which Sluice always does."),
+		flag("token_cache_key_include_scope", false, "Includes the scopes in the token cache key. Sluice includes them even when this is false."),
 		flag("cache_introspection", true, "Caches introspection responses."),
 		flag("cache_user_info", true, "Caches userinfo responses."),
 		number("cache_ttl_min", nil, "Minimum seconds to cache a response. Expired tokens are still refused."),
@@ -142,7 +142,7 @@ func cacheFields() []schema.Field {
 type cacheConfig struct {
 	CacheTokens               bool         `json:"cache_tokens"`
 	CacheTokensSalt           string       `json:"cache_tokens_salt"`
-	TokenCacheKeyIncludeScope bool         `json:"token_cache_key_include_scope"`
+	TokenCacheKeyIncludeScope bool         `json:"token_cache_key_include_scope"` // not read: request.cached always separates scopes
 	CacheIntrospection        bool         `json:"cache_introspection"`
 	CacheUserInfo             bool         `json:"cache_user_info"`
 	CacheTTLMin               float64      `json:"cache_ttl_min"`
