@@ -145,7 +145,11 @@ func (c *verb) usage(name string) string {
 			fmt.Fprintf(&b, "  --%-20s %s\n", strings.TrimSpace(f.Name+" "+value), text)
 		})
 	}
-	b.WriteString("\nPass the same settings (-c, --prefix) that the control plane runs with.\n")
+	if c.words == "start" {
+		fmt.Fprintf(&b, "\nRun \"%s config\" to list the settings; pass each as --SETTING VALUE.\n", name)
+	} else {
+		b.WriteString("\nPass the same settings (-c, --prefix) that the control plane runs with.\n")
+	}
 	return b.String()
 }
 

@@ -54,6 +54,12 @@ func LoadSingle(o Options) (control, data *Settings, err error) {
 	if data.IsSet("cluster_control_plane") {
 		data.warnings = append(data.warnings, "ignored cluster_control_plane: it requires role = data_plane")
 	}
+	// As in Kong, the web UI does not listen without an Admin API to call.
+	if len(control.Listeners("admin_listen")) == 0 && !control.IsSet("admin_gui_listen") && !control.IsSet("admin_gui_api_url") {
+		if control, err = control.With("admin_gui_listen", "off"); err != nil {
+			return nil, nil, err
+		}
+	}
 	// The cache holds the same secrets as the store next to it.
 	if cache, store := "cache_encryption_key", "store_encryption_key"; !data.IsSet(cache) {
 		data.values[cache], data.parsed[cache] = control.values[store], control.parsed[store]

@@ -43,3 +43,20 @@ func TestLoadSingle(t *testing.T) {
 		}
 	}
 }
+
+func TestWebUIFollowsAdminAPI(t *testing.T) {
+	for args, want := range map[string]int{
+		"":                   1,
+		"--admin_listen=off": 0,
+		"--admin_listen=off --admin_gui_listen=127.0.0.1:1":    1,
+		"--admin_listen=off --admin_gui_api_url=http://a.test": 1,
+	} {
+		control, _, err := settings.LoadSingle(settings.Options{Args: strings.Fields(args), Files: []string{}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := len(control.Listeners("admin_gui_listen")); got != want {
+			t.Errorf("%q: the web UI has %d listeners, want %d", args, got, want)
+		}
+	}
+}
