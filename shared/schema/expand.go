@@ -55,7 +55,7 @@ func (s *shorthand) expand(v any, o Object) error {
 		return &Violation{Fields: Object{s.field.Name: why}}
 	}
 	delete(o, s.field.Name)
-	if s.path != nil && v != nil {
+	if s.Expand == nil && v != nil {
 		if now := lookup(o, s.path); now != nil && !equal(now, v) {
 			return Violate(s.field.Name, fmt.Sprintf(
 				"both deprecated and new field are used but their values mismatch: %s = %s vs %s = %s",

@@ -49,7 +49,7 @@ func (r *record) read(stored Object, shorthands bool) Object {
 		case !shorthands:
 		case s.Translate != nil:
 			out[s.field.Name] = s.Translate(out)
-		case s.path != nil:
+		case s.Expand == nil:
 			out[s.field.Name] = lookup(out, s.path)
 		}
 	}

@@ -64,7 +64,10 @@ func RedisEnterprise(more ...Field) Field {
 		{Name: "connection_is_proxied", Type: Boolean, Default: false, Description: "host is a Redis proxy: scripts are sent whole and related keys share a hash tag."},
 	}, more))
 	f.Shorthands = []Shorthand{
-		{Field: Timeout().Named("timeout"), Expand: func(v any) (Object, error) {
+		// Kong's dumps repeat connect_timeout here, which must not overwrite the other two.
+		{Field: Timeout().Named("timeout"), Deprecation: &Deprecation{ReplacedWith: []Replacement{
+			{Path: []string{"connect_timeout"}}, {Path: []string{"send_timeout"}}, {Path: []string{"read_timeout"}},
+		}}, Expand: func(v any) (Object, error) {
 			if v == nil {
 				return Object{}, nil
 			}

@@ -173,7 +173,8 @@ type Replacement struct {
 
 // Shorthand is a field that is accepted on write and turned into others. One that
 // names Deprecation.ReplacedWith and no functions moves its value to that path, and
-// reads as what is there.
+// reads as what is there. With Expand as well, it yields to the fields that replaced it
+// and is left out of responses.
 type Shorthand struct {
 	Field Field
 	// Expand returns the fields that value stands for. A nil value is null.

@@ -183,7 +183,7 @@ func (f *flat) workspace(top schema.Object, asked string) string {
 // meta are the keys at the top that are no kinds, and what Kong's dumps have of its nodes,
 // which is no configuration and is passed over.
 var meta = []string{
-	"_format_version", "_transform", "_comment", "_ignore", "_plugin_configs", "_info", "_konnect", "_workspace",
+	"_format_version", "_transform", "_comment", "_ignore", "_plugin_configs", "_info", "_konnect", "_workspace", keyPartialLinks,
 	"parameters", "sessions", "oauth2_authorization_codes",
 }
 

@@ -26,12 +26,13 @@ type flat struct {
 	found    map[string]*spool.Spool // records by kind
 	record   []byte
 	order    int
-	alike    map[uuid.UUID]int // how many parents without id and name said the same
-	wrong    schema.Object     // what is wrong with the document itself
-	members  map[string]bool   // memberships that were taken
-	faults   int               // calls of put
-	expanded int               // size of the entities so far
-	sampler  *sampler          // nil for a small document and in a migration
+	alike    map[uuid.UUID]int       // how many parents without id and name said the same
+	wrong    schema.Object           // what is wrong with the document itself
+	members  map[[2]string]bool      // consumers and groups of the memberships that were taken
+	links    map[string]partialLinks // by plugin ID, until the plugin is taken
+	faults   int                     // calls of put
+	expanded int                     // size of the entities so far
+	sampler  *sampler                // nil for a small document and in a migration
 	// What was found, once it is not needed any more.
 	count int
 	kinds []string
@@ -64,6 +65,7 @@ func (s *Service) flatten(top schema.Object, from *source) (*flat, error) {
 	f.configs, _ = top["_plugin_configs"].(schema.Object)
 	f.untold = top["_transform"] == nil
 	f.info = infoOf(top)
+	f.readPartialLinks(top[keyPartialLinks])
 	if from.large && s.keep == nil {
 		f.sampler = newSampler(top["_transform"] == false)
 	}
@@ -89,11 +91,12 @@ func (s *Service) flatten(top schema.Object, from *source) (*flat, error) {
 		items := top[def.Kind()]
 		delete(top, def.Kind())
 		if err := f.takeAll(def, items, nil, nil); errors.Is(err, errEnoughFaults) {
-			break
+			return f, nil
 		} else if err != nil {
 			return nil, err
 		}
 	}
+	f.refuseUnusedLinks()
 	return f, nil
 }
 
@@ -176,6 +179,7 @@ func (f *flat) take(def *entity.Def, v any, at *spot, above *parent) (err error)
 	}
 	f.info.complete(def, own)
 	f.adapt(def, own, at)
+	f.adaptEnterprise(def.Kind(), own, at)
 	if err := f.charge(own, at); err != nil {
 		return err
 	}
@@ -192,7 +196,7 @@ func (f *flat) take(def *entity.Def, v any, at *spot, above *parent) (err error)
 		}
 	}
 	for _, nested := range members {
-		if err := f.takeMembers(nested, given[nested.key], f.reference(def, own), &spot{at, nested.key, -1}); err != nil {
+		if err := f.takeMembers(nested, given[nested.key], f.reference(def, own), own[def.Schema.EndpointKey], &spot{at, nested.key, -1}); err != nil {
 			return err
 		}
 	}
@@ -242,6 +246,9 @@ func (f *flat) add(def *entity.Def, own schema.Object, added string, at *spot) {
 
 // child returns the kind that a key below an entity nests, nil when it is a field.
 func (f *flat) child(def *entity.Def, name string, v any) *entity.Def {
+	if f.info.overrides && def.Kind() == "consumer_groups" && name == "plugins" {
+		name = kindOverrides
+	}
 	child := f.s.names[name]
 	if child == nil || foreign(child, def) == "" {
 		return nil

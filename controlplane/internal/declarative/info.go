@@ -12,10 +12,13 @@ import (
 type info struct {
 	tags     []string
 	defaults map[string]schema.Object // by kind
+	// overrides means that the plugins below a consumer group are its rate limit overrides.
+	overrides bool
 }
 
 func infoOf(top schema.Object) (out info) {
 	said, _ := top["_info"].(schema.Object)
+	out.overrides = said["consumer_group_policy_overrides"] == true
 	tags, _ := said["select_tags"].([]any)
 	seen := map[string]bool{}
 	for _, tag := range tags {

@@ -1,7 +1,7 @@
 package declarative
 
 import (
-	"fmt"
+	"slices"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -32,8 +32,8 @@ func membership(def *entity.Def, key string) (nestedMembers, bool) {
 
 // takeMembers adds the memberships of a list. Entries are names, or objects that have an
 // id or a name; what else they say of the other end is said where that is declared. One
-// that both ends list is one.
-func (f *flat) takeMembers(n nestedMembers, v any, above schema.Object, at *spot) error {
+// that both ends list is one, whether they use IDs or names.
+func (f *flat) takeMembers(n nestedMembers, v any, above schema.Object, aboveName any, at *spot) error {
 	if !isList(v) {
 		if v != nil {
 			f.put(at.place(), "expected an array")
@@ -61,15 +61,29 @@ func (f *flat) takeMembers(n nestedMembers, v any, above schema.Object, at *spot
 		if err := f.charge(own, at); err != nil {
 			return err
 		}
-		seen := fmt.Sprint(own["consumer"], own["consumer_group"])
-		if f.members[seen] {
-			return nil
+		if f.firstMention(n, referenceOf(below)+schema.GetString(below, n.name), referenceOf(above), referenceOf(aboveName)) {
+			f.add(f.s.names[kindMembers], own, "", at)
 		}
-		if f.members == nil {
-			f.members = map[string]bool{}
-		}
-		f.members[seen] = true
-		f.add(f.s.names[kindMembers], own, "", at)
 		return nil
 	})
+}
+
+// firstMention records a membership under the ID and the name of the end that lists it, since the
+// other end may use either, and reports whether it is new.
+func (f *flat) firstMention(n nestedMembers, listed string, lister ...string) bool {
+	if f.members == nil {
+		f.members = map[[2]string]bool{}
+	}
+	first := true
+	for _, text := range slices.Compact(lister) {
+		pair := [2]string{text, listed}
+		if n.above != "consumer" {
+			pair = [2]string{listed, text}
+		}
+		if text != "" {
+			first = first && !f.members[pair]
+			f.members[pair] = true
+		}
+	}
+	return first
 }

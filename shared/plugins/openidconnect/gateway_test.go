@@ -142,7 +142,8 @@ func TestRefusedConfigs(t *testing.T) {
 		`"client_auth":["tls_client_auth"]`:                              "tls_client_auth_cert_id",
 		`"client_auth":["private_key_jwt"]`:                              "client_jwk",
 		`"client_auth":["private_key_jwt"],"client_jwk":[{"kty":"RSA"}]`: "client_jwk",
-		`"timeout":0`: "timeout",
+		`"timeout":0`:                     "timeout",
+		`"session_strategy":"regenerate"`: "session_strategy: not supported by Sluice",
 	} {
 		_, err := pdktest.TryBuild(t, pdktest.Options{Plugin: openidconnect.Plugin, Config: p.config(members)})
 		contains(t, fmt.Sprint(err), field)

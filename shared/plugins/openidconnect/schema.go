@@ -88,7 +88,8 @@ func renamedFields() []schema.Shorthand {
 		if kind == schema.Array {
 			f.Elements = &schema.Field{Type: schema.Any}
 		}
-		all = append(all, schema.Shorthand{Field: f, Expand: func(v any) (schema.Object, error) {
+		replaced := &schema.Deprecation{ReplacedWith: []schema.Replacement{{Path: path}}}
+		all = append(all, schema.Shorthand{Field: f, Deprecation: replaced, Expand: func(v any) (schema.Object, error) {
 			switch {
 			case v == nil: // dumps list unused old names as null
 				return schema.Object{}, nil
@@ -115,6 +116,13 @@ func renamedFields() []schema.Shorthand {
 	rename("session_redis_ssl", schema.Boolean, "redis", "ssl")
 	rename("session_redis_ssl_verify", schema.Boolean, "redis", "ssl_verify")
 	rename("session_redis_cluster_nodes", schema.Array, "redis", "cluster_nodes")
+	// Kong 3.2 removed these without a replacement.
+	for _, f := range []schema.Field{
+		text("session_strategy", "default", ""), text("session_compressor", "none", ""),
+		number("session_cookie_renew", 600, ""), number("session_cookie_maxsize", 4000, ""),
+	} {
+		all = append(all, schema.Shorthand{Field: f.AsUnsupported(), Expand: func(any) (schema.Object, error) { return nil, nil }})
+	}
 	return all
 }
 

@@ -1,0 +1,91 @@
+package declarative
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// This file reads what only Kong Enterprise's exports and Admin API responses have.
+
+const (
+	// keyPartialLinks lists the links between plugins and partials in a DB-less file. Sluice and
+	// decK keep them in the plugins.
+	keyPartialLinks = "plugins_partials"
+	// kindOverrides are the rate limits of consumer groups.
+	kindOverrides = "consumer_group_plugins"
+)
+
+// partialLinks are the entries of keyPartialLinks for one plugin.
+type partialLinks struct {
+	first int // index of the first entry
+	links []any
+}
+
+// readPartialLinks groups the entries of keyPartialLinks by the ID of their plugin.
+func (f *flat) readPartialLinks(v any) {
+	entries, ok := v.([]any)
+	if !ok && v != nil {
+		f.put(place{keyPartialLinks}, "expected an array")
+	}
+	f.links = map[string]partialLinks{}
+	for i, v := range entries {
+		entry, _ := v.(schema.Object)
+		plugin, partial := referenceOf(entry["plugin"]), referenceOf(entry["partial"])
+		if plugin == "" || partial == "" {
+			f.put(place{keyPartialLinks, i}, "expected a record with plugin and partial")
+			continue
+		}
+		link := schema.Object{"name": partial, "path": entry["path"]}
+		if isID(partial) {
+			link = schema.Object{"id": partial, "path": entry["path"]}
+		}
+		found, ok := f.links[plugin]
+		if !ok {
+			found.first = i
+		}
+		f.links[plugin] = partialLinks{found.first, append(found.links, link)}
+	}
+}
+
+// referenceOf returns the text of a reference that is a string or an object with an ID.
+func referenceOf(v any) string {
+	if o, ok := v.(schema.Object); ok {
+		v = o["id"]
+	}
+	text, _ := v.(string)
+	return text
+}
+
+// refuseUnusedLinks reports the entries of keyPartialLinks that no plugin has taken.
+func (f *flat) refuseUnusedLinks() {
+	for _, id := range slices.Sorted(maps.Keys(f.links)) {
+		f.put(place{keyPartialLinks, f.links[id].first}, fmt.Sprintf("no plugin has the id %q", id))
+	}
+}
+
+// adaptEnterprise converts or removes the fields that only Kong Enterprise gives an entity.
+func (f *flat) adaptEnterprise(kind string, own schema.Object, at *spot) {
+	only := func(name string, neutral bool) {
+		if own[name] != nil && !neutral {
+			f.put(append(at.place(), name), schema.MsgUnsupported)
+		}
+		delete(own, name)
+	}
+	switch kind {
+	case "consumers":
+		delete(own, "username_lower")
+		only("type", fmt.Sprint(own["type"]) == "0") // the others are admins and portal accounts
+	case "plugins":
+		only("model", false)
+		id := schema.GetString(own, "id")
+		if found, ok := f.links[id]; ok {
+			if inline, _ := own["partials"].([]any); len(inline) == 0 {
+				own["partials"] = found.links
+			}
+			delete(f.links, id)
+		}
+	}
+}
