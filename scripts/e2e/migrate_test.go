@@ -39,10 +39,10 @@ func fakeKong(t *testing.T, configuration string, lists map[string]string) (flag
 
 func TestMigrateReportsThenCopies(t *testing.T) {
 	const id = "11111111-1111-4111-8111-111111111111"
-	from := fakeKong(t, `{"trusted_ips":["10.0.0.0/8"],"nginx_proxy_directives":[{"name":"include","value":"x.conf"}]}`, map[string]string{
+	from := fakeKong(t, `{"trusted_ips":["10.0.0.0/8"],"tls_certificate_verify":true,"nginx_proxy_directives":[{"name":"include","value":"x.conf"}]}`, map[string]string{
 		"/services":    fmt.Sprintf(`{"id":%q,"url":%q}`, id, newEcho(t, "up").URL),
 		"/routes":      fmt.Sprintf(`{"paths":["/s"],"service":{"id":%q}}`, id),
-		"/consumers":   fmt.Sprintf(`{"id":%q,"username":"a"}`, id),
+		"/consumers":   fmt.Sprintf(`{"id":%q,"username":"a","username_lower":"a","type":0}`, id), // as Kong Enterprise lists it
 		"/basic-auths": fmt.Sprintf(`{"consumer":{"id":%q},"username":"a","password":"%x"}`, id, sha1.Sum([]byte("b"+id))),
 		// More errors than the Admin API lists for one document.
 		"/plugins":     strings.Repeat(`{"name":"geo"},`, 150) + `{"name":"basic-auth"},{"name":"cors","config":{"shade":1}}`,
@@ -53,8 +53,11 @@ func TestMigrateReportsThenCopies(t *testing.T) {
 	g.expect("migrate", 2, "--from is required")
 	g.expect("migrate"+strings.Replace(from, "secret", "wrong", 1), 1, "401")
 	g.expect("migrate"+from, 3, "'geo'", "config.shade: unknown field", "nginx_proxy_include", "trusted_ips = 10.0.0.0/8", `workspace "team"`, "/event-hooks: 1")
+	g.expect("migrate --output "+filepath.Join(t.TempDir(), "kong.json")+from, 3, "kong.json before you load it")
 	from += " --skip-plugins geo,cors"
-	g.expect("migrate --dry-run"+from, 0, "would create 5")
+	g.expect("migrate --dry-run"+from, 0, "would create 5", "set nginx_proxy_proxy_ssl_verify = on")
+	g.expect("migrate --database off --dry-run"+from, 0, "database is off")
+	g.expect("migrate --database off"+from, 3, "database is off")
 	if _, err := os.Stat(g.prefix); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a refused migration or a dry run created the prefix: %v", err)
 	}

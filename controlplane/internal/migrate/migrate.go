@@ -23,6 +23,14 @@ import (
 // ErrBlocked means that the report lists errors and nothing was copied.
 var ErrBlocked = errors.New("nothing was copied; fix the errors above, or leave plugins out with --skip-plugins")
 
+// blocked is ErrBlocked with other advice.
+type blocked string
+
+func (b blocked) Error() string      { return string(b) }
+func (blocked) Is(target error) bool { return target == ErrBlocked }
+
+const errDBLess = blocked("database is off, so nothing can be copied: write a file with --output and set declarative_config to it")
+
 // maxDocument bounds the configuration, which is held in memory, in bytes.
 const maxDocument = 1 << 30
 
@@ -88,16 +96,23 @@ func Run(ctx context.Context, s *settings.Settings, o Options, offline Opener) e
 	if err != nil {
 		return err
 	}
+	if checked.DBLess && o.DryRun && o.Output == "" {
+		checked.Warnings = append(checked.Warnings, errDBLess.Error())
+	}
 	printLine(o.Report, "Found: %s", formatCounts(checked.Counts))
 	printSection(o.Report, "Settings to set on Sluice (settings are not copied)", changed)
 	printSection(o.Report, "Warnings", slices.Concat(from.warnings, unsupported, s.Warnings(), checked.Warnings))
 	printSection(o.Report, "Errors", checked.Errors)
 	switch {
+	case len(checked.Errors) > 0 && o.Output != "":
+		return blocked("fix the errors above in " + o.Output + " before you load it")
 	case len(checked.Errors) > 0:
 		return ErrBlocked
 	case o.DryRun:
 		printLine(o.Report, "Dry run: would create %d and update %d entities. Nothing was copied.", checked.Created, checked.Updated)
 		return nil
+	case checked.DBLess:
+		return errDBLess
 	}
 	printLine(o.Progress, "Copying %d entities", checked.Created+checked.Updated)
 	r.DryRun = false

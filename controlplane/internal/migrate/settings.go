@@ -57,6 +57,9 @@ func compareSettings(configuration map[string]any) (unsupported, changed []strin
 		text := values[name]
 		switch {
 		case text == "" || generated(name, values):
+		case name == "tls_certificate_verify" && text == "on":
+			unsupported = append(unsupported, "setting tls_certificate_verify: not supported by Sluice; "+
+				"set nginx_proxy_proxy_ssl_verify = on to keep verifying the certificates of services without tls_verify")
 		case !ok:
 			if isCustomized(name, text) { // the value is left out: a directive may hold a secret
 				unsupported = append(unsupported, "setting "+name+": not supported by Sluice")

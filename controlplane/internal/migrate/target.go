@@ -43,6 +43,8 @@ type result struct {
 	Errors, Warnings []string
 	Created, Updated int
 	Revision         uint64
+	// DBLess means that the destination takes only whole files.
+	DBLess bool
 }
 
 // collection is a kind of entity that the Admin API lists at a top-level path.
@@ -59,6 +61,7 @@ func (t *Target) collections() (all []collection) {
 
 func (t *Target) apply(ctx context.Context, r request, document io.Reader) (result, error) {
 	out, skipped, used := result{Counts: map[string]int{}}, map[string]int{}, newLuaUsage(r.LuaModules)
+	out.DBLess = t.Settings.String("database") == "off"
 	ctx = audit.With(ctx, &audit.Request{UserName: "command line", Path: "migrate"})
 	done, err := t.Declarative.Migrate(ctx, document, declarative.Migration{DryRun: r.DryRun, Keep: func(kind string, o schema.Object) bool {
 		if name, _ := o["name"].(string); kind == "plugins" {
@@ -73,8 +76,6 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 	}})
 	if refused, ok := errors.AsType[*declarative.Error](err); ok {
 		out.Errors = refused.Lines
-	} else if errors.Is(err, declarative.ErrWhole) {
-		out.Errors = []string{"database is off: write a file with --output and set declarative_config to it"}
 	} else if err != nil {
 		return out, err
 	}
