@@ -25,6 +25,7 @@ const (
 	upsertRecords = `INSERT INTO sluice.records (bucket, kind, key, value, seq)
 		SELECT *, $5::bigint FROM unnest($1::text[], $2::text[], $3::bytea[], $4::bytea[])
 		ON CONFLICT (bucket, kind, key) DO UPDATE SET value = excluded.value, seq = excluded.seq`
+	pruneTombstones = "DELETE FROM sluice.records WHERE value IS NULL AND seq BETWEEN (SELECT min(seq) FROM sluice.commits) AND $1"
 )
 
 type recordKey struct{ bucket, kind, key string }
@@ -84,7 +85,7 @@ func (j *journal) Commit() error {
 	batch.Queue("INSERT INTO sluice.commits VALUES ($1, $2)", j.id.seq, j.id.token)
 	if keep := j.b.keepCommits; j.id.seq > keep && j.id.seq%(keep/100+1) == 0 {
 		j.timeout = bulkTimeout
-		batch.Queue("DELETE FROM sluice.records WHERE value IS NULL AND seq BETWEEN (SELECT min(seq) FROM sluice.commits) AND $1", j.id.seq-keep)
+		batch.Queue(pruneTombstones, j.id.seq-keep)
 		batch.Queue("DELETE FROM sluice.commits WHERE seq < $1", j.id.seq-keep)
 	}
 	batch.Queue("SELECT pg_notify($1, $2)", channel, strconv.FormatInt(j.id.token, 10))

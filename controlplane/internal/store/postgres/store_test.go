@@ -201,3 +201,16 @@ func TestConfigErrorsHideThePassword(t *testing.T) {
 		}
 	}
 }
+
+func TestPruningSkipsLiveRows(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.New(t)
+	must(t, open(t, server.URL()).Close())
+	server.SQL(t, "INSERT INTO sluice.records SELECT 'entity', 'k', int4send(i), 'v', 2 FROM generate_series(1, 1000) i")
+	for _, statistics := range []string{"", "ANALYZE;"} {
+		plan := server.SQL(t, statistics+sessionSQL+"PREPARE prune (bigint) AS "+pruneTombstones+"; EXPLAIN ANALYZE EXECUTE prune(2)")
+		if !strings.Contains(plan, "on records") || strings.Contains(plan, "Rows Removed by Filter") {
+			t.Errorf("pruning reads live rows:\n%s", plan)
+		}
+	}
+}
