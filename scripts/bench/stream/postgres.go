@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
@@ -34,7 +35,9 @@ func (b *bench) postgres(ctx context.Context) (err error) {
 		return err
 	}
 	planeA := &planes{dir: filepath.Join(b.dir, "postgres-a"), bin: b.o.bin, admin: process.FreeAddress(), http: planeB.http, proxy: planeB.proxy}
-	planeA.controlArgs = slices.Concat(planeB.controlArgs, []string{"--prefix", planeA.dir, "--admin_listen", planeA.admin, "--cluster_listen", process.FreeAddress()})
+	planeA.controlArgs = slices.Concat(planeB.controlArgs, []string{
+		"--prefix", planeA.dir, "--admin_listen", planeA.admin, "--cluster_listen", process.FreeAddress(), "--log_level", "debug",
+	})
 	defer func() { err = errors.Join(err, planeA.stop()) }()
 	began := time.Now()
 	if err := planeA.startControl(ctx); err != nil {
@@ -51,6 +54,11 @@ func (b *bench) postgres(ctx context.Context) (err error) {
 		}
 		writes, served = append(writes, write), append(served, write+propagation)
 		time.Sleep(2 * time.Millisecond) // one at a time
+	}
+	for line := range strings.Lines(planeA.control.Output()) {
+		if strings.Contains(line, "slow write") { // says which step stalled
+			fmt.Print(line)
+		}
 	}
 	b.table.add("PostgreSQL: durable Admin write, p50", at, goal{10, 4}, ms(quantile(writes, 0.5)), "ms", "p99 "+number(ms(quantile(writes, 0.99))),
 		"300 sequential PATCHes of a route; PostgreSQL on loopback with fsync")
