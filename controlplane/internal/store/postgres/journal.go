@@ -115,6 +115,12 @@ func (j *journal) send(batch *pgx.Batch) error {
 	return unavailable(j.conn.SendBatch(ctx, batch).Close())
 }
 
+func (j *journal) exec(sql string) error {
+	j.connMu.Lock()
+	defer j.connMu.Unlock()
+	return j.b.exec(j.ctx, j.conn, sql)
+}
+
 // keepAlive keeps the server from ending the transaction as idle while this process works on it.
 func (j *journal) keepAlive() (stop func()) {
 	done := make(chan struct{})
@@ -127,9 +133,7 @@ func (j *journal) keepAlive() (stop func()) {
 			case <-done:
 				return
 			case <-tick.C:
-				j.connMu.Lock()
-				_ = j.b.exec(j.ctx, j.conn, "SELECT") // after a failure the commit fails too
-				j.connMu.Unlock()
+				_ = j.exec("SELECT") // after a failure the commit fails too
 			}
 		}
 	})

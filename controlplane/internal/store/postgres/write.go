@@ -98,16 +98,16 @@ func (s *Store) write(abandoned func() error, fn func(*bolt.Replica) error) erro
 	case r.ReadOnly() != nil:
 		s.replica.Store(&replica{Replica: r.Replica}) // the next poll rebuilds it
 	case err == nil && s.confirmed != h.commitID:
-		return s.confirm(ctx, conn.Conn(), h.commitID)
+		return s.confirm(j, h.commitID)
 	}
 	return err
 }
 
 // confirm waits until the synchronous standbys have a commit. One that timed out is visible on the
 // primary alone, so its retry changes nothing and would be acknowledged without this.
-func (s *Store) confirm(ctx context.Context, conn *pgx.Conn, id commitID) error {
+func (s *Store) confirm(j *journal, id commitID) error {
 	// PostgreSQL waits only for a transaction that writes.
-	err := unavailable(s.b.exec(ctx, conn, fmt.Sprintf("ROLLBACK; UPDATE sluice.commits SET token = token WHERE seq = %d", id.seq)))
+	err := unavailable(j.exec(fmt.Sprintf("ROLLBACK; UPDATE sluice.commits SET token = token WHERE seq = %d", id.seq)))
 	if s.lastWrite.set(err); err == nil {
 		s.confirmed = id
 	}
