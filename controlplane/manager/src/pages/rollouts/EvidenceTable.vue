@@ -7,12 +7,13 @@ import type { Check, Evidence } from './rollouts'
 const props = defineProps<{ evidence: Evidence | null }>()
 
 const gates: Record<string, string> = {
-  rejected_config: 'Rejected configuration', '5xx': '5xx responses', no_route_404: '404 (no route)', '401_403': '401 and 403 responses', p99: 'p99 latency',
+  rejected_config: 'Rejected configuration', lost_nodes: 'Lost nodes',
+  '5xx': '5xx responses', no_route_404: '404 (no route)', '401_403': '401 and 403 responses', p99: 'p99 latency',
 }
 const tones = { passed: 'success', failed: 'danger', insufficient: 'neutral' } as const
 const columns = computed(() => ['Gate', 'Route', 'Result', 'Staged nodes', props.evidence?.baseline === 'before_rollout' ? 'Before the rollout' : 'Other nodes', 'Limit'])
 const checks = computed(() => [...props.evidence?.checks ?? []].sort((a, b) => Number(b.verdict === 'failed') - Number(a.verdict === 'failed')))
-const countsNodes = (c: Check) => c.gate === 'rejected_config'
+const countsNodes = (c: Check) => c.gate === 'rejected_config' || c.gate === 'lost_nodes'
 const show = (c: Check, value: number) => countsNodes(c) ? plural(value, 'node') : c.gate === 'p99' ? milliseconds(value) : percent(value)
 </script>
 
