@@ -1,7 +1,7 @@
 // A control plane with 100,000 entities: pages are small, whatever they show, and a person finds what they look for.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { accessible, admin, close, settled, shot, tab } from './lib/browser.mjs'
+import { accessible, admin, close, eventually, settled, shot, tab } from './lib/browser.mjs'
 
 const base = process.env.MANY_URL
 const api = process.env.MANY_ADMIN_URL
@@ -83,8 +83,9 @@ test('100,000 entities', { skip }, async () => {
   const finds = async (input, text, shown) => {
     await input.click()
     await input.fill(text)
-    await items.filter({ hasText: shown }).waitFor()
-    assert.equal(await items.count(), 1, `results for ${text}`)
+    await eventually(async () => {
+      assert.deepEqual((await items.allInnerTexts()).map((item) => item.includes(shown)), [true], `results for ${text}`)
+    })
     await items.click()
   }
   await costs('a new route', async () => {
