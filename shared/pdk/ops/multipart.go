@@ -26,7 +26,7 @@ func (c *Call) pushParts(body []byte, contentType string) error {
 	headers := map[string][]textproto.MIMEHeader{}
 	for reader := multipart.NewReader(bytes.NewReader(body), parameters["boundary"]); ; {
 		part, err := reader.NextRawPart()
-		if err == io.EOF { //nolint:errorlint // a wrapped EOF is a truncated body
+		if err == io.EOF { // a wrapped EOF is a truncated body
 			break
 		}
 		if err != nil || len(fields) == maxParts {
