@@ -176,6 +176,10 @@ func kept(h *pdk.Header, name, otherwise string) string {
 // dropListed removes the fields that Connection lists: they are for this connection. It is
 // done before any plugin runs, for a client must not take away what plugins tell the
 // upstream of it.
+//
+// It is out of line to keep the stacks of idle connections small, see pick.
+//
+//go:noinline
 func dropListed(h *pdk.Header) {
 	fields := h.Fields()
 	listed := false

@@ -41,6 +41,10 @@ type moment struct {
 
 // asked takes the headers that ask off the request, and begins to measure when they may ask:
 // from this machine, or with the node's token.
+//
+// It is out of line to keep the stacks of idle connections small, see pick.
+//
+//go:noinline
 func (w *walk) asked(x *pdk.Exchange) {
 	h := &x.Request.Header
 	fields, found := h.Fields(), false

@@ -249,6 +249,10 @@ func (p *Proxy) pick(ctx context.Context, w *walk, x *pdk.Exchange) (balancer.Pe
 }
 
 // endpoint finds the connections to a peer.
+//
+// It is out of line to keep the stacks of idle connections small, see pick.
+//
+//go:noinline
 func (w *walk) endpoint(s *plan.Service, up *pdk.Upstream, peer balancer.Peer) *transport.Endpoint {
 	key := peer.Address
 	server := ""
