@@ -90,6 +90,7 @@ func (s *Store) write(abandoned func() error, fn func(*bolt.Replica) error) erro
 		s.lastWrite.set(j.err)
 		s.pool.Reset() // the server may no longer be the primary
 	case j.committed && err == nil:
+		_ = s.observe(ctx, nil) // an outage is over now, not at the next poll
 		s.lastWrite.set(nil)
 		s.replica.Store(&replica{r.Replica, j.id})
 		s.confirmed = j.id
