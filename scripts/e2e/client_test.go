@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -18,6 +19,8 @@ import (
 type client struct {
 	t    testing.TB
 	base string
+	// timeout bounds a call; 0 means that of transport.
+	timeout time.Duration
 }
 
 var transport = &http.Client{
@@ -81,7 +84,9 @@ func (c *client) try(method, path string, body any, with ...headers) *response {
 		}
 	}
 	r := &response{what: method + " " + path}
-	answer, err := transport.Do(request)
+	caller := *transport
+	caller.Timeout = cmp.Or(c.timeout, caller.Timeout)
+	answer, err := caller.Do(request)
 	if err != nil {
 		r.err = err
 		return r
