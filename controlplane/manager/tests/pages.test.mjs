@@ -104,6 +104,13 @@ describe('pages', () => {
     await t.close()
   })
 
+  test('reduced motion adds no transitions', async () => {
+    const t = await tab({ workspace })
+    await t.open('/services')
+    assert.equal(await t.page.locator('h1').evaluate((h1) => getComputedStyle(h1).transitionProperty), 'none')
+    await t.close()
+  })
+
   test('keyboard', async () => {
     const t = await tab({ workspace })
     await t.open('/services')

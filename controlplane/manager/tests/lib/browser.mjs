@@ -177,6 +177,8 @@ export async function accessible(page, name, { except = [] } = {}) {
   if (!await page.evaluate(() => 'axe' in window)) {
     await page.evaluate(await readFile(axePath, 'utf8'))
   }
+  // Colours are final only when no transition is running.
+  await page.waitForFunction(() => !document.getAnimations().some((a) => a instanceof window.CSSTransition))
   const { violations } = await page.evaluate((rules) => window.axe.run({ exclude: ['.monaco-editor'] }, {
     runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa'], rules: Object.fromEntries(rules.map((r) => [r, { enabled: false }])),
   }), except)
