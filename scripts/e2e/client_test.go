@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -19,8 +18,6 @@ import (
 type client struct {
 	t    testing.TB
 	base string
-	// timeout bounds a call; 0 means that of transport.
-	timeout time.Duration
 }
 
 var transport = &http.Client{
@@ -84,9 +81,7 @@ func (c *client) try(method, path string, body any, with ...headers) *response {
 		}
 	}
 	r := &response{what: method + " " + path}
-	caller := *transport
-	caller.Timeout = cmp.Or(c.timeout, caller.Timeout)
-	answer, err := caller.Do(request)
+	answer, err := transport.Do(request)
 	if err != nil {
 		r.err = err
 		return r

@@ -59,7 +59,6 @@ func TestStreamedImport(t *testing.T) {
 		t.Skip("takes half a minute")
 	}
 	c := newCluster(t, 1)
-	c.timeout = 2 * time.Minute // the test bounds memory; speed is for scripts/bench
 	document := func(host string) string {
 		var b strings.Builder
 		b.WriteString(`{"_format_version":"3.0","services":[`)
