@@ -5,7 +5,7 @@ export type Verdict = 'passed' | 'failed' | 'insufficient'
 
 export interface Stage { percent?: number, labels?: Record<string, string>, bake_seconds: number }
 
-/** The value is a share of requests, milliseconds for p99, or a node count for rejected_config. */
+/** The value is a share of requests, milliseconds for p99, or a node count for rejected_config and lost_nodes. */
 export interface Sample { requests: number, value: number }
 
 export interface Check {
