@@ -33,8 +33,9 @@ type testCase struct {
 	script  string
 	// last is the index of the last route and API key in the configuration of a scripted case.
 	last int
-	// target is the highest acceptable ratio of CPU time to that of the baseline row.
-	target float64
+	// target and userTarget are the highest acceptable ratios of total and user-mode CPU time to those
+	// of the baseline row. Zero means no goal.
+	target, userTarget float64
 
 	// The remaining fields apply only to the main table, where path is appended to the route's prefix.
 

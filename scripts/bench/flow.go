@@ -97,7 +97,7 @@ func (s *stack) measureFlow(ctx context.Context, f flow, p proxyKind, duration t
 	if err != nil {
 		return 0, 0, err
 	}
-	return float64((after - before).Nanoseconds()) / 1e3 / float64(n), float64(n) / took.Seconds(), nil
+	return microseconds(after.total-before.total) / float64(n), float64(n) / took.Seconds(), nil
 }
 
 func printFlows(out io.Writer, rows []*flowRow) {

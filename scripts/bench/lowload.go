@@ -5,10 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -123,37 +120,4 @@ func printIdleMemory(out io.Writer, rows []idleRow) {
 		_, _ = fmt.Fprintf(out, " %s %.0f (%d connections);", r.Proxy, r.Bytes, r.Count)
 	}
 	_, _ = fmt.Fprintln(out, " goal: at most 8192")
-}
-
-// residentMemory returns the resident memory of a process and its children, in bytes.
-func residentMemory(pid int) (int64, error) {
-	var total int64
-	pids := []string{strconv.Itoa(pid)}
-	tasks, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
-	if err != nil {
-		return 0, err
-	}
-	for _, task := range tasks {
-		children, err := os.ReadFile(task)
-		if err != nil {
-			return 0, err
-		}
-		pids = append(pids, strings.Fields(string(children))...)
-	}
-	for _, p := range pids {
-		status, err := os.ReadFile("/proc/" + p + "/status")
-		if err != nil {
-			return 0, err
-		}
-		for line := range strings.Lines(string(status)) {
-			if rest, ok := strings.CutPrefix(line, "VmRSS:"); ok {
-				kib, err := strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
-				if err != nil {
-					return 0, err
-				}
-				total += kib << 10
-			}
-		}
-	}
-	return total, nil
 }

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -19,8 +18,10 @@ type measurement struct {
 	PerSecond float64 `json:"requests_per_second"`
 	// CPU is the user and system time of the proxy's processes per request, in microseconds.
 	CPU float64 `json:"cpu_us_per_request"`
-	P50 float64 `json:"p50_us"`
-	P99 float64 `json:"p99_us"`
+	// User is the part of CPU that is spent in user mode.
+	User float64 `json:"user_cpu_us_per_request"`
+	P50  float64 `json:"p50_us"`
+	P99  float64 `json:"p99_us"`
 	// FixedP99 is the p99 latency at the fixed request rate, in microseconds. P50 and P99 are measured
 	// under wrk's full load instead.
 	FixedP99 float64 `json:"fixed_rate_p99_us,omitempty"`
@@ -53,9 +54,12 @@ func (s *stack) withCPUTime(proxy proxyKind, load func() (measurement, error)) (
 	if err != nil {
 		return m, err
 	}
-	m.CPU = float64((after - before).Nanoseconds()) / 1e3 / float64(m.Requests)
+	m.CPU = microseconds(after.total-before.total) / float64(m.Requests)
+	m.User = microseconds(after.user-before.user) / float64(m.Requests)
 	return m, nil
 }
+
+func microseconds(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 
 // runLoad runs wrk once for a case.
 func (s *stack) runLoad(ctx context.Context, c testCase, seconds, connections int) (measurement, error) {
@@ -123,57 +127,4 @@ func parseWrk(out string) (measurement, error) {
 		}
 	}
 	return m, nil
-}
-
-// clockTicksPerSecond is the number of /proc clock ticks per second. It is 100 on every Linux that Go supports.
-const clockTicksPerSecond = 100
-
-// cpuTime returns the user and system time of a process and its running children, such as nginx's
-// workers.
-func cpuTime(pid int) (time.Duration, error) {
-	total, err := processTime(strconv.Itoa(pid))
-	if err != nil {
-		return 0, err
-	}
-	tasks, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
-	if err != nil {
-		return 0, err
-	}
-	for _, task := range tasks {
-		children, err := os.ReadFile(task)
-		if err != nil {
-			return 0, err
-		}
-		for child := range strings.FieldsSeq(string(children)) {
-			t, err := processTime(child)
-			if err != nil {
-				return 0, err
-			}
-			total += t
-		}
-	}
-	return total, nil
-}
-
-func processTime(pid string) (time.Duration, error) {
-	stat, err := os.ReadFile("/proc/" + pid + "/stat")
-	if err != nil {
-		return 0, err
-	}
-	// The command name in parentheses may contain spaces. After it, the state is the first field, and
-	// user and system time are the 12th and 13th.
-	_, rest, _ := strings.Cut(string(stat[strings.LastIndex(string(stat), ")"):]), " ")
-	fields := strings.Fields(rest)
-	if len(fields) < 13 {
-		return 0, fmt.Errorf("/proc/%s/stat has another form", pid)
-	}
-	var sum int64
-	for _, field := range fields[11:13] {
-		n, err := strconv.ParseInt(field, 10, 64)
-		if err != nil {
-			return 0, err
-		}
-		sum += n
-	}
-	return time.Duration(sum) * time.Second / clockTicksPerSecond, nil
 }

@@ -48,7 +48,7 @@ func TestCPUTimeGrows(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if after > before {
+		if after.user > before.user && after.total >= after.user {
 			return
 		}
 		if time.Now().After(deadline) {
@@ -65,7 +65,7 @@ func TestRatiosComparePerRound(t *testing.T) {
 		r.add(testCase{name: "route", proxy: sluice}, measurement{CPU: 50 * factor, PerSecond: 80 / factor})
 	}
 	r.summarize()
-	if got := r.Rows[1]; got.CPURatio != 1.25 || got.RateRatio != 0.8 || got.CPU != 50 {
+	if got := r.Rows[1]; got.CPURatio != (spread{1.25, 1.25, 1.25}) || got.RateRatio != 0.8 || got.CPU != 50 {
 		t.Errorf("row = %+v", got)
 	}
 	if got := median([]float64{4, 1, 3, 2}); got != 2.5 {
@@ -84,12 +84,12 @@ func TestSelectedRowsAndMarkdown(t *testing.T) {
 	}
 	var r result
 	for i, c := range cases {
-		r.add(c, measurement{CPU: float64(10 * (i + 1)), FixedP99: 250})
+		r.add(c, measurement{CPU: float64(10 * (i + 1)), User: float64(1 + i*i), FixedP99: 250})
 	}
 	r.summarize()
 	var out strings.Builder
 	r.printMarkdown(&out)
-	if want := "| `h2` | Sluice: HTTP/2 clients | 30.0 µs | 1.50 | `nginx-h2` | 0.25 ms |\n"; !strings.HasSuffix(out.String(), want) {
+	if want := "| `h2` | Sluice: HTTP/2 clients | 30.0 µs | 1.50 (1.50-1.50) | 5.0 µs | 2.50 (2.50-2.50) | `nginx-h2` | 0.25 ms |\n"; !strings.HasSuffix(out.String(), want) {
 		t.Errorf("table:\n%s", out.String())
 	}
 }

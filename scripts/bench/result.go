@@ -32,16 +32,19 @@ type result struct {
 
 // row is a test case with one measurement per round.
 type row struct {
-	ID     string        `json:"id"`
-	Base   string        `json:"baseline,omitempty"`
-	Name   string        `json:"case"`
-	Proxy  proxyKind     `json:"proxy"`
-	TLS    bool          `json:"tls"`
-	Target float64       `json:"target_ratio,omitempty"`
-	Runs   []measurement `json:"runs"`
+	ID         string        `json:"id"`
+	Base       string        `json:"baseline,omitempty"`
+	Name       string        `json:"case"`
+	Proxy      proxyKind     `json:"proxy"`
+	TLS        bool          `json:"tls"`
+	Target     float64       `json:"target_ratio,omitempty"`
+	UserTarget float64       `json:"target_user_ratio,omitempty"`
+	Runs       []measurement `json:"runs"`
 	// Medians over the rounds. Ratios are relative to the baseline in the same round.
 	CPU       float64 `json:"cpu_us_per_request"`
-	CPURatio  float64 `json:"cpu_to_baseline"`
+	CPURatio  spread  `json:"cpu_to_baseline"`
+	User      float64 `json:"user_cpu_us_per_request"`
+	UserRatio spread  `json:"user_cpu_to_baseline"`
 	PerSecond float64 `json:"requests_per_second"`
 	RateRatio float64 `json:"requests_to_baseline"`
 	P50       float64 `json:"p50_us"`
@@ -56,7 +59,7 @@ func (r *result) add(c testCase, m measurement) {
 			return
 		}
 	}
-	r.Rows = append(r.Rows, &row{ID: c.id, Base: c.base, Name: c.name, Proxy: c.proxy, TLS: c.tls, Target: c.target, Runs: []measurement{m}})
+	r.Rows = append(r.Rows, &row{ID: c.id, Base: c.base, Name: c.name, Proxy: c.proxy, TLS: c.tls, Target: c.target, UserTarget: c.userTarget, Runs: []measurement{m}})
 }
 
 // baseline returns the row that a row is compared with. The default is the first row, plain nginx.
@@ -80,9 +83,35 @@ func (r *result) summarize() {
 		current.P50 = over(func(i int) float64 { return current.Runs[i].P50 })
 		current.P99 = over(func(i int) float64 { return current.Runs[i].P99 })
 		current.FixedP99 = over(func(i int) float64 { return current.Runs[i].FixedP99 })
-		current.CPURatio = over(func(i int) float64 { return current.Runs[i].CPU / base.Runs[i].CPU })
+		current.User = over(func(i int) float64 { return current.Runs[i].User })
+		current.CPURatio = spreadOf(len(current.Runs), func(i int) float64 { return current.Runs[i].CPU / base.Runs[i].CPU })
+		current.UserRatio = spreadOf(len(current.Runs), func(i int) float64 { return current.Runs[i].User / base.Runs[i].User })
 		current.RateRatio = over(func(i int) float64 { return current.Runs[i].PerSecond / base.Runs[i].PerSecond })
 	}
+}
+
+// spread summarizes a value over the rounds.
+type spread struct {
+	Median float64 `json:"median"`
+	Min    float64 `json:"min"`
+	Max    float64 `json:"max"`
+}
+
+func spreadOf(rounds int, value func(round int) float64) spread {
+	values := make([]float64, rounds)
+	for i := range values {
+		values[i] = value(i)
+	}
+	return spread{median(values), slices.Min(values), slices.Max(values)}
+}
+
+func (s spread) String() string { return fmt.Sprintf("%.2f (%.2f-%.2f)", s.Median, s.Min, s.Max) }
+
+func formatGoal(ratio float64) string {
+	if ratio == 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%.2f", ratio)
 }
 
 func median(values []float64) float64 {
@@ -99,14 +128,11 @@ func (r *result) print(out io.Writer) {
 	_, _ = fmt.Fprintf(out, "\n%s, %s, %s; %d connections, medians of %d rounds of %d s\n\n",
 		r.Machine["cpu"], r.Machine["cores"]+" cores", r.Machine["commit"], r.Connections, r.Rounds, r.Seconds)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(table, "case\tbaseline\tCPU us/request\tratio\tgoal\trequests/s\tratio\tfixed-rate p99 us\t")
+	_, _ = fmt.Fprintln(table, "case\tbaseline\tCPU us/request\tratio (min-max)\tgoal\tuser us/request\tratio (min-max)\tgoal\trequests/s\tratio\tfixed-rate p99 us\t")
 	for _, current := range r.Rows {
-		goal := "-"
-		if current.Target > 0 {
-			goal = fmt.Sprintf("%.2f", current.Target)
-		}
-		_, _ = fmt.Fprintf(table, "%s\t%s\t%.1f\t%.2f\t%s\t%.0f\t%.2f\t%.0f\t\n",
-			current.ID, r.baseline(current).ID, current.CPU, current.CPURatio, goal, current.PerSecond, current.RateRatio, current.FixedP99)
+		_, _ = fmt.Fprintf(table, "%s\t%s\t%.1f\t%s\t%s\t%.1f\t%s\t%s\t%.0f\t%.2f\t%.0f\t\n",
+			current.ID, r.baseline(current).ID, current.CPU, current.CPURatio, formatGoal(current.Target),
+			current.User, current.UserRatio, formatGoal(current.UserTarget), current.PerSecond, current.RateRatio, current.FixedP99)
 	}
 	_ = table.Flush()
 }
@@ -115,14 +141,14 @@ func (r *result) print(out io.Writer) {
 func (r *result) printMarkdown(out io.Writer) {
 	_, _ = fmt.Fprintf(out, "\n%s, %s cores, %s. Medians of %d rounds of %d s; p99 at %.0f requests per second.\n\n",
 		r.Machine["cpu"], r.Machine["cores"], r.Machine["go"], r.Rounds, r.Seconds, r.Rate)
-	_, _ = fmt.Fprint(out, "| id | case | CPU per request | ratio | compared with | p99 |\n|---|---|---:|---:|---|---:|\n")
+	_, _ = fmt.Fprint(out, "| id | case | CPU per request | ratio | user mode | ratio | compared with | p99 |\n|---|---|---:|---:|---:|---:|---|---:|\n")
 	for _, current := range r.Rows {
 		p99 := "-"
 		if current.FixedP99 > 0 {
 			p99 = fmt.Sprintf("%.2f ms", current.FixedP99/1000)
 		}
-		_, _ = fmt.Fprintf(out, "| `%s` | %s: %s | %.1f µs | %.2f | `%s` | %s |\n",
-			current.ID, current.Proxy, current.Name, current.CPU, current.CPURatio, r.baseline(current).ID, p99)
+		_, _ = fmt.Fprintf(out, "| `%s` | %s: %s | %.1f µs | %s | %.1f µs | %s | `%s` | %s |\n",
+			current.ID, current.Proxy, current.Name, current.CPU, current.CPURatio, current.User, current.UserRatio, r.baseline(current).ID, p99)
 	}
 }
 

@@ -15,14 +15,14 @@ const (
 	slidingLimit = `{"name":"rate-limiting-advanced","config":{"strategy":"local","limit":[1000000000],"window_size":[3600]}}`
 	jsonFunction = `{"name":"pre-function","config":{"access":["local cjson = require 'cjson' return function() ` +
 		`kong.service.request.set_header('X-Tenant', cjson.decode(kong.request.get_header('X-Context')).tenant) end"]}}`
-	// productionStack is a format string that takes the path of the log file.
+	// fileLog and productionStack are format strings that take the path of the log file.
+	fileLog         = `{"name":"file-log","config":{"path":%q}}`
 	productionStack = jwtPlugin + `,` + localLimit + `,
   {"name":"cors","config":{"origins":["https://app.example.com"],"credentials":true}},
   {"name":"correlation-id","config":{"header_name":"X-Correlation-Id","generator":"uuid","echo_downstream":true}},
   {"name":"request-transformer","config":{"add":{"headers":["X-Gateway:sluice"]},"remove":{"headers":["Cookie"]}}},
   {"name":"prometheus","config":{"per_consumer":true,"status_code_metrics":true,"latency_metrics":true,
-    "bandwidth_metrics":true,"upstream_health_metrics":true,"ai_metrics":true}},
-  {"name":"file-log","config":{"path":%q}}`
+    "bandwidth_metrics":true,"upstream_health_metrics":true,"ai_metrics":true}},` + fileLog
 )
 
 // rateLimitHeader is a response header that the rate limiting plugins set.
@@ -64,11 +64,12 @@ func (s *stack) pluginRows() []testCase {
 	return []testCase{
 		{id: "nginx", name: "plain proxy", proxy: nginx},
 		{id: "haproxy", name: "plain proxy", proxy: haproxy},
-		{id: "bare", name: "no plugins", config: s.declarativeConfig("", 1, 1), target: 1.05},
+		{id: "bare", name: "no plugins", config: s.declarativeConfig("", 1, 1), userTarget: 1.15},
 		{
 			id: "stack", name: "the production stack", config: s.withPlugins(fmt.Sprintf(productionStack, log)),
-			authenticates: true, wantHeader: rateLimitHeader, log: log, target: 1.7,
+			authenticates: true, wantHeader: rateLimitHeader, log: log, userTarget: 2.2,
 		},
+		{id: "file-log", name: "file-log", config: s.withPlugins(fmt.Sprintf(fileLog, log)), log: log, userTarget: 1.6},
 		{id: "jwt-hs256", name: "jwt HS256, tokens reused", config: s.withPlugins(jwtPlugin), hmac: true, authenticates: true, target: 1.25},
 		{id: "jwt-rs256", name: "jwt RS256, tokens reused", config: s.withPlugins(jwtPlugin), authenticates: true, target: 1.25},
 		{id: "oidc", name: "openid-connect, bearer tokens reused", config: s.withPlugins(s.oidcPlugin()), authenticates: true, target: 1.3},
@@ -86,7 +87,7 @@ func (s *stack) pluginRows() []testCase {
 		{
 			id: "pre-function", name: "pre-function that decodes a JSON header", config: s.withPlugins(jsonFunction),
 			headers:  []string{`X-Context: {"tenant":"acme","plan":"gold","seats":25}`},
-			settings: []string{"--untrusted_lua_sandbox_requires", "cjson"}, target: 1.35,
+			settings: []string{"--untrusted_lua_sandbox_requires", "cjson"}, userTarget: 2.2,
 		},
 		{
 			id: "lua-plugin", name: "custom Lua plugin that sets headers", config: s.withPlugins(`{"name":"set-header"}`), wantHeader: "X-Bench",
@@ -120,6 +121,7 @@ func (s *stack) trafficRows() []testCase {
 		{
 			id: "transform", base: "nginx-10k", name: "response-transformer on 10 KB of JSON", path: documentPath, wantBody: `"gateway":"sluice"`,
 			config: s.withPlugins(`{"name":"response-transformer","config":{"remove":{"json":["internal"]},"add":{"json":["gateway:sluice"]}}}`),
+			target: 1.8,
 		},
 		{id: "nginx-tls", name: "HTTPS", proxy: nginx, tls: true},
 		{id: "tls", base: "nginx-tls", name: "HTTPS", tls: true, config: bare, target: 1.25},
@@ -128,11 +130,11 @@ func (s *stack) trafficRows() []testCase {
 			keys: 1, wantHeader: rateLimitHeader, target: 1.5,
 		},
 		{id: "nginx-h2", name: "HTTP/2 clients", proxy: nginx, tls: true, http2: true},
-		{id: "h2", base: "nginx-h2", name: "HTTP/2 clients", tls: true, http2: true, config: bare},
+		{id: "h2", base: "nginx-h2", name: "HTTP/2 clients", tls: true, http2: true, config: bare, target: 1.2},
 		{id: "nginx-handshake", name: "a new TLS connection per request", proxy: nginx, tls: true, reconnect: true},
 		{id: "handshake", base: "nginx-handshake", name: "a new TLS connection per request", tls: true, reconnect: true, config: bare},
 		{id: "nginx-conns", name: "5,000 connections", proxy: nginx, connections: 5000},
-		{id: "conns", base: "nginx-conns", name: "5,000 connections", connections: 5000, config: bare},
+		{id: "conns", base: "nginx-conns", name: "5,000 connections", connections: 5000, config: bare, target: 1.15},
 	}
 }
 

@@ -203,8 +203,8 @@ func (s *stack) waitIdle(ctx context.Context) error {
 			return ctx.Err()
 		case <-ticker.C:
 		}
-		var now time.Duration
-		if now, err = cpuTime(pid); now-last <= quiet/10 {
+		var now cpuUsage
+		if now, err = cpuTime(pid); now.total-last.total <= quiet/10 {
 			break
 		}
 		last = now
