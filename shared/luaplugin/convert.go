@@ -1,10 +1,12 @@
 package luaplugin
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 
 	glua "github.com/yuin/gopher-lua"
 
@@ -55,6 +57,13 @@ func (c converter) fromLua(l *glua.LState, v glua.LValue, depth int) any {
 		}
 		o := schema.Object{}
 		v.ForEach(func(key, member glua.LValue) { o[key.String()] = c.fromLua(l, member, depth+1) })
+		if fn, ok := v.RawGetString("custom_validator").(*glua.LFunction); ok {
+			o["custom_validator"] = c.wrapValidator(fn, []any{""})
+		}
+		if fn, ok := v.RawGetString("fn").(*glua.LFunction); ok {
+			sources, _ := o["field_sources"].([]any)
+			o["fn"] = c.wrapValidator(fn, sources)
+		}
 		if o["type"] == "record" && o["fields"] != nil && o["required"] == nil && o[notation.Typedef] == nil {
 			o["required"] = true // Kong's default for records, which makes their fields' defaults apply
 		}
@@ -80,8 +89,7 @@ func toLua(l *glua.LState, v any) glua.LValue {
 	return value
 }
 
-// wrapFunction adapts a Lua validator, shorthand or transformation, which returns a result, or nil and
-// a message.
+// wrapFunction adapts a Lua shorthand or transformation, which returns a result, or nil and a message.
 func (c converter) wrapFunction(fn *glua.LFunction) notation.Function {
 	return func(argument any) (result any, err error) {
 		list, ok := argument.(arguments)
@@ -98,14 +106,67 @@ func (c converter) wrapFunction(fn *glua.LFunction) notation.Function {
 			result, message = c.fromLua(l, l.Get(-2), 0), c.fromLua(l, l.Get(-1), 0)
 			l.Pop(2)
 		})
-		switch {
-		case err != nil:
+		if err = cmp.Or(err, failure(result, message)); err != nil {
 			return nil, err
-		case result != nil && result != false:
-			return result, nil
-		case message == nil:
-			return nil, errors.New("failed validating: custom_validator")
 		}
-		return nil, fmt.Errorf("%v", message)
+		return result, nil
 	}
+}
+
+// wrapValidator adapts a Lua validator. shared lists the dotted paths, or "" for the argument itself, of
+// the tables whose changes count. Kong passes an entity check a new table that holds its field sources,
+// so only changes inside those reach the entity.
+func (c converter) wrapValidator(fn *glua.LFunction, shared []any) notation.Validator {
+	return func(value any) (before, after any, err error) {
+		var result, message any
+		err = c.run(func(l *glua.LState) {
+			argument := toLua(l, value)
+			view := sharedTables(l, argument, shared)
+			before = c.fromLua(l, view, 0)
+			l.Push(view) // keeps it reachable
+			l.Push(fn)
+			l.Push(argument)
+			l.Call(1, 2)
+			result, message, after = l.ToBool(-2), c.fromLua(l, l.Get(-1), 0), c.fromLua(l, view, 0)
+			l.Pop(3)
+		})
+		return before, after, cmp.Or(err, failure(result, message))
+	}
+}
+
+// sharedTables returns a table that refers to the tables of root at the given paths, and to nothing else.
+func sharedTables(l *glua.LState, root glua.LValue, paths []any) glua.LValue {
+	view := l.NewTable()
+	for _, path := range paths {
+		if path == "" {
+			return root
+		}
+		names := strings.Split(fmt.Sprint(path), ".")
+		from, _ := root.(*glua.LTable)
+		for to := view; from != nil && len(names) > 0; names = names[1:] {
+			if from, _ = from.RawGetString(names[0]).(*glua.LTable); from == nil {
+				break
+			}
+			next, ok := to.RawGetString(names[0]).(*glua.LTable)
+			if len(names) == 1 {
+				next = from
+			} else if !ok {
+				next = l.NewTable()
+			}
+			to.RawSetString(names[0], next)
+			to = next
+		}
+	}
+	return view
+}
+
+// failure returns the error for the results of a Lua function, or nil if the first one is true in Lua.
+func failure(result, message any) error {
+	switch {
+	case result != nil && result != false:
+		return nil
+	case message == nil:
+		return errors.New("failed validating: custom_validator")
+	}
+	return fmt.Errorf("%v", message)
 }

@@ -1,7 +1,9 @@
 package schema
 
 import (
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -86,7 +88,7 @@ func (c *compiledCheck) run(o, errs Object, ctx *processState) Object {
 	case c.ConditionalAtLeastOneOf != nil:
 		return c.runConditionalAtLeastOneOf(o, errs, ctx)
 	case c.Func != nil:
-		return c.runFunc(o, errs)
+		return c.runFunc(o, errs, ctx)
 	}
 	message := ""
 	switch given := c.countSetFields(o); {
@@ -218,7 +220,7 @@ func anySet(o Object, names []string) bool {
 }
 
 // runFunc runs a custom check, unless one of its fields is invalid or none of them is set.
-func (c *compiledCheck) runFunc(o, errs Object) Object {
+func (c *compiledCheck) runFunc(o, errs Object, ctx *processState) Object {
 	if !c.RunWithInvalid && c.anyInvalid(errs) {
 		return errs
 	}
@@ -227,6 +229,13 @@ func (c *compiledCheck) runFunc(o, errs Object) Object {
 	}
 	err := c.Func(o)
 	if err == nil {
+		return errs
+	}
+	if a, ok := errors.AsType[*Amendment](err); ok {
+		if changed, ok := a.Value.(Object); ok && ctx.amend {
+			clear(o)
+			maps.Copy(o, changed)
+		}
 		return errs
 	}
 	v := asViolation(err)

@@ -35,6 +35,8 @@ type processState struct {
 	allowWorkspace bool
 	// featureOff is set while a field whose feature is off is validated. See Field.OnlyWhen.
 	featureOff bool
+	// amend is set where an Amendment is kept.
+	amend bool
 }
 
 // Process converts an object to its stored form. It expands shorthands, merges with the stored object
@@ -57,7 +59,8 @@ func (s *Schema) validateAndFill(in Object, op Op, stored Object) (Object, error
 		return nil, err
 	}
 	given, alreadyTransformed := in, op == DeclareStored
-	if alreadyTransformed {
+	amend := op != Declare && op != DeclareStored
+	if alreadyTransformed || op == Import {
 		op = Declare
 	}
 	if op == Update {
@@ -72,7 +75,7 @@ func (s *Schema) validateAndFill(in Object, op Op, stored Object) (Object, error
 			return nil, err
 		}
 	}
-	c := processState{op: op, stored: stored, now: time.Now(), allowTTL: s.TTL}
+	c := processState{op: op, stored: stored, now: time.Now(), allowTTL: s.TTL, amend: amend}
 	if stored != nil && op != Insert {
 		c.id = stored["id"]
 	}
@@ -126,6 +129,9 @@ func (s *Schema) validateAndFill(in Object, op Op, stored Object) (Object, error
 
 // IsExpensive reports whether processing the object may take many milliseconds. See Schema.Slow.
 func (s *Schema) IsExpensive(in Object, op Op, stored Object) bool {
+	if op == Import {
+		op = Declare
+	}
 	if s.Slow != nil && s.Slow(in, op, stored) {
 		return true
 	}

@@ -101,6 +101,9 @@ const (
 	// DeclareStored is Declare for objects that are already transformed, as in an export, where
 	// passwords are hashes.
 	DeclareStored
+	// Import is Declare for a file that is merged into a store. It keeps each Amendment; the hooks of a
+	// schema receive Declare.
+	Import
 )
 
 // Collection returns the name of the kind in Admin paths, such as "key-sets".

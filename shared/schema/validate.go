@@ -69,7 +69,13 @@ func (f *field) validateAndNormalize(v any, c *processState) (out, errs any) {
 	if errs != nil {
 		return out, errs
 	}
-	return out, f.validateValue(out)
+	errs = f.validateValue(out)
+	if a, ok := errs.(*Amendment); ok {
+		if errs = nil; c.amend {
+			out = a.Value
+		}
+	}
+	return out, errs
 }
 
 func (f *field) checkNull() any {

@@ -11,7 +11,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema/luapattern"
 )
 
-// validateValue checks the constraints of a non-string value, in Kong's order.
+// validateValue checks the constraints of a non-string value, in Kong's order. The result may be an
+// *Amendment.
 func (f *field) validateValue(v any) any {
 	if errs := f.checkAllowedValues(v); errs != nil {
 		return errs
@@ -180,6 +181,9 @@ func (f *field) runCheck(v any) any {
 	err := f.Check(v)
 	if err == nil {
 		return nil
+	}
+	if a, ok := errors.AsType[*Amendment](err); ok && f.Type != String {
+		return a
 	}
 	if violation, ok := errors.AsType[*Violation](err); ok {
 		return violation.Fields

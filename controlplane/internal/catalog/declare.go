@@ -23,8 +23,11 @@ type Declaration struct {
 }
 
 func (d *Declaration) op() schema.Op {
-	if d.Stored {
+	switch {
+	case d.Stored:
 		return schema.DeclareStored
+	case d.Merge:
+		return schema.Import
 	}
 	return schema.Declare
 }

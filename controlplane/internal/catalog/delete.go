@@ -118,9 +118,14 @@ func (k *kind) clearReference(tx store.WriteTx, id, field string) error {
 	if err != nil {
 		return err
 	}
-	o, err = k.schema.Process(schema.Object{field: nil}, schema.Update, o)
+	updated, err := k.schema.Process(schema.Object{field: nil}, schema.Update, o)
 	if err != nil {
 		return err
 	}
-	return k.put(tx, o)
+	for name, v := range o {
+		if name != field && name != "updated_at" {
+			updated[name] = v // a Lua validator must not change the other fields a second time
+		}
+	}
+	return k.put(tx, updated)
 }

@@ -31,13 +31,13 @@ func (fn Function) check(value any) error {
 }
 
 func (r *schemaParser) parseCustomCheck(path string, o schema.Object) schema.EntityCheck {
-	fn, ok := o["fn"].(Function)
+	fn, ok := parseValidator(o["fn"])
 	if !ok {
 		r.fail(path, "this rule is unknown, or is a function, which JSON cannot express")
 		return schema.EntityCheck{}
 	}
 	return schema.EntityCheck{
-		Fields: r.parseStringList(path+".field_sources", o["field_sources"]), Func: func(o schema.Object) error { return fn.check(o) },
+		Fields: r.parseStringList(path+".field_sources", o["field_sources"]), Func: func(o schema.Object) error { return fn(o) },
 		RunWithMissing: o["run_with_missing_fields"] == true, RunWithInvalid: o["run_with_invalid_fields"] == true,
 	}
 }
@@ -113,21 +113,23 @@ func restoreEmptyLists(f *schema.Field, v any) any {
 			return []any{}
 		}
 		for name := range v {
-			member := f.Values
-			if at := slices.IndexFunc(f.Fields, func(m schema.Field) bool { return m.Name == name }); at >= 0 {
-				member = &f.Fields[at]
-			}
-			v[name] = restoreEmptyLists(member, v[name])
+			v[name] = restoreEmptyLists(memberField(f, name), v[name])
 		}
 	}
 	return v
 }
 
-// passNullsToChecks makes custom checks receive unset fields as null, as they do in Kong.
-func passNullsToChecks(fields []schema.Field, checks []schema.EntityCheck) {
+// adaptEntityChecks applies adaptCheck to the custom checks of a record.
+func adaptEntityChecks(fields []schema.Field, checks []schema.EntityCheck) {
+	record := &schema.Field{Type: schema.Record, Fields: fields}
 	for i, c := range checks {
 		if c.Func != nil {
-			checks[i].Func = func(o schema.Object) error { return c.Func(recordWithNulls(fields, o)) }
+			checks[i].Func = func(o schema.Object) error {
+				return adaptCheck(record, o, func(v any) error {
+					withNulls, _ := v.(schema.Object)
+					return c.Func(withNulls)
+				})
+			}
 		}
 	}
 }

@@ -1,6 +1,6 @@
 // Package notation parses schemas that are written in Kong's schema format and encoded as JSON. Plugin
 // servers and the request-validator plugin supply such schemas. The schemas of Lua plugins may also
-// hold a Function or a Typedef.
+// hold a Function, a Validator or a Typedef.
 package notation
 
 import (
@@ -31,7 +31,7 @@ func Read(name string, o schema.Object) (s *schema.Schema, err error) {
 			r.fail("schema."+key, "this part of a schema cannot be expressed in JSON")
 		}
 	}
-	passNullsToChecks(s.Fields, s.Checks)
+	adaptEntityChecks(s.Fields, s.Checks)
 	if len(r.problems) > 0 {
 		slices.Sort(r.problems)
 		return nil, errors.New(strings.Join(r.problems, "; "))
@@ -91,10 +91,10 @@ func (r *schemaParser) parseField(path string, v any) schema.Field {
 	}
 	f := r.parseAttributes(path, o)
 	if o["entity_checks"] != nil {
-		passNullsToChecks(f.Fields, f.Checks)
+		adaptEntityChecks(f.Fields, f.Checks)
 	}
 	if check := f.Check; o["custom_validator"] != nil {
-		f.Check = func(v any) error { return check(withNulls(&f, v)) }
+		f.Check = func(v any) error { return adaptCheck(&f, v, check) }
 	}
 	if o["default"] != nil {
 		f.Default = restoreEmptyLists(&f, f.Default)
@@ -185,7 +185,11 @@ func (r *schemaParser) parseAttributes(path string, o schema.Object) (f schema.F
 				f.MutuallyExclusiveSubsets = append(f.MutuallyExclusiveSubsets, r.parseStringList(at, e))
 			}
 		case "custom_validator":
-			f.Check, f.CheckName = r.parseFunction(at, v).check, ""
+			check, ok := parseValidator(v)
+			if !ok {
+				check = r.parseFunction(at, v).check // reports the problem
+			}
+			f.Check, f.CheckName = check, ""
 		case "shorthand_fields":
 			f.Shorthands = r.parseShorthands(at, v)
 		case "deprecation":
