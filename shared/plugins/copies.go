@@ -17,26 +17,25 @@ import (
 // passwordHashSetting selects how the control plane stores basic-auth passwords.
 const passwordHashSetting = "basic_auth_password_hash"
 
-// applyPasswordHash returns r with the basic-auth plugin that passwordHashSetting selects. It refuses
-// Argon2id if a Lua plugin defines the same credentials: that plugin could not verify the hashes, and
-// the upgrade cannot be undone.
-func (r *Registry) applyPasswordHash(s *settings.Settings, custom []*pdk.Plugin) (*Registry, error) {
+// applyPasswordHash returns r with the basic-auth plugin that passwordHashSetting selects. It warns of
+// Argon2id if a Lua plugin defines the same credentials, because that plugin cannot verify the hashes.
+func (r *Registry) applyPasswordHash(s *settings.Settings, custom []*pdk.Plugin, log hclog.Logger) *Registry {
 	at := slices.Index(r.ordered, basicauth.Plugin)
 	switch hash := s.Configuration()[passwordHashSetting]; {
 	case at < 0 || hash == nil: // data planes do not have the setting
 	case hash == "sha1":
 		out := NewRegistry(slices.Replace(slices.Clone(r.ordered), at, at+1, basicauth.WithKongHashes()))
 		out.missing = r.missing
-		return out, nil
+		return out
 	default:
 		for _, p := range custom {
 			if kindIndex(p.Entities, basicauth.Credentials.Kind()) >= 0 {
-				return nil, fmt.Errorf("load plugin %q: it shares %s with basic-auth, which stores Argon2id hashes; set %s = sha1 to keep Kong's hashes",
-					p.Name, basicauth.Credentials.Kind(), passwordHashSetting)
+				log.Warn("a Lua plugin shares its credentials with basic-auth, whose Argon2id hashes it cannot verify",
+					"plugin", p.Name, "hint", "set "+passwordHashSetting+" = sha1 before you import or create the credentials")
 			}
 		}
 	}
-	return r, nil
+	return r
 }
 
 func kindIndex(defs []*entity.Def, kind string) int {

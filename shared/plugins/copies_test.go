@@ -19,7 +19,7 @@ func TestLuaPluginDefinesABundledEntity(t *testing.T) {
 		{"keyauth_credentials", "key", "bundled,copy", "argon2id", "<nil>"},
 		{"keyauth_credentials", "plan", "bundled,copy", "argon2id", `without the string field "plan"`},
 		{"keyauth_credentials", "plan", "cors,copy", "argon2id", "<nil>"},
-		{"basicauth_credentials", "password", "bundled,copy", "argon2id", "set basic_auth_password_hash = sha1"},
+		{"basicauth_credentials", "password", "bundled,copy", "argon2id", "<nil> warned"},
 		{"basicauth_credentials", "password", "bundled,copy", "sha1", "<nil>"},
 	} {
 		dir := t.TempDir()
@@ -38,8 +38,14 @@ func TestLuaPluginDefinesABundledEntity(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := plugins.Load(t.Context(), plugins.Bundled(), s, hclog.NewNullLogger()); !strings.Contains(fmt.Sprint(err), c.want) {
-			t.Errorf("%+v: got %v", c, err)
+		var log strings.Builder
+		_, err = plugins.Load(t.Context(), plugins.Bundled(), s, hclog.New(&hclog.LoggerOptions{Output: &log}))
+		got := fmt.Sprint(err)
+		if strings.Contains(log.String(), "set basic_auth_password_hash = sha1") {
+			got += " warned"
+		}
+		if !strings.Contains(got, c.want) || err == nil && got != c.want {
+			t.Errorf("%+v: got %s", c, got)
 		}
 	}
 }

@@ -47,9 +47,7 @@ func load(ctx context.Context, compiled *Registry, s *settings.Settings, servers
 	if err != nil {
 		return nil, err
 	}
-	if enabled, err = enabled.applyPasswordHash(s, custom); err != nil {
-		return nil, err
-	}
+	enabled = enabled.applyPasswordHash(s, custom, log)
 	if err := enabled.shareEntities(custom, log); err != nil {
 		return nil, err
 	}
