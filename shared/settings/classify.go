@@ -191,14 +191,30 @@ type ignoredGroup struct {
 // warnAboutHarmlessSettings lists, per source, the ignored settings that got no message of their own.
 func (l *loader) warnAboutHarmlessSettings() {
 	for _, group := range l.groups {
-		var names []string
+		var names, forPlugins []string
 		for key, shown := range group.names {
-			if !l.named[key] {
+			switch {
+			case l.named[key]:
+			case l.mayBeForPlugin(key, shown):
+				forPlugins = append(forPlugins, shown)
+			default:
 				names = append(names, shown)
 			}
+		}
+		if slices.Sort(forPlugins); len(forPlugins) > 0 {
+			l.warnings = append(l.warnings, "these environment variables are not settings, and apply only if a custom plugin reads them: "+strings.Join(forPlugins, ", "))
 		}
 		if slices.Sort(names); len(names) > 0 {
 			l.warnings = append(l.warnings, fmt.Sprintf("ignored %s that have no effect here: %s", group.sourceName, strings.Join(names, ", ")))
 		}
 	}
+}
+
+// mayBeForPlugin reports whether name is a KONG_ variable that is no setting of Kong or Sluice, and the
+// setting plugins names a plugin, which may read it.
+func (l *loader) mayBeForPlugin(key, name string) bool {
+	if _, known := kongRule(key); known || !strings.HasPrefix(name, "KONG_") || lookupKey(BothPlanes, key) != nil {
+		return false
+	}
+	return slices.ContainsFunc(splitCommaList(l.resolvedText("plugins")), func(plugin string) bool { return plugin != "bundled" && plugin != "off" })
 }

@@ -194,6 +194,17 @@ func TestAllProblemsAtOnce(t *testing.T) {
 	}
 }
 
+func TestVariablesOfCustomPlugins(t *testing.T) {
+	s := mustLoad(t, settings.DataPlane, []string{"KONG_PLUGINS=bundled,mine", "KONG_PG_PASSWORD=x", "KONG_MINE_KEY=1"})
+	want := []string{
+		"these environment variables are not settings, and apply only if a custom plugin reads them: KONG_MINE_KEY",
+		"ignored environment variables that have no effect here: KONG_PG_PASSWORD",
+	}
+	if diff := cmp.Diff(want, s.Warnings()); diff != "" {
+		t.Errorf("warnings (-want +got):\n%s", diff)
+	}
+}
+
 func TestHarmlessSettingsShareOneWarning(t *testing.T) {
 	file := writeSettingsFile(t, "pg_host = db\nopenresty_path =\nnginx_http_sendfile = on\nadmin_listen = off\nproxy_listen = off\n")
 	s := mustLoad(t, settings.DataPlane, []string{
