@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -16,7 +17,10 @@ const (
 	useDefine                                 // assigned
 )
 
-// reference is a mention of an unsupported function.
+// writeMethod matches the methods of kong.db that change entities.
+var writeMethod = regexp.MustCompile(`^(insert|update|upsert|delete|truncate)(_by_\w+)?$`)
+
+// reference is a mention of an unsupported function, or of a write to kong.db.
 type reference struct {
 	name string
 	use  referenceUse
@@ -41,7 +45,8 @@ type referenceBlock struct {
 
 // findReferences returns the mentions of unsupported functions in a valid source, and all uses of each.
 func findReferences(source string) (found []reference, uses map[string]referenceUse) {
-	if !slices.ContainsFunc(unsupportedNames, func(name string) bool { return strings.Contains(source, name[strings.LastIndexByte(name, '.')+1:]) }) {
+	mentions := func(name string) bool { return strings.Contains(source, name[strings.LastIndexByte(name, '.')+1:]) }
+	if !slices.ContainsFunc(unsupportedNames, mentions) && !mentions("kong.db") {
 		return nil, nil
 	}
 	globals := map[string]string{}
@@ -73,6 +78,8 @@ func findReferences(source string) (found []reference, uses map[string]reference
 					r.end = f.ends[next-1]
 				}
 				found, uses[name] = append(found, r), uses[name]|r.use
+			} else if strings.HasPrefix(name, "kong.db.") && f.kind(next) == ":" && writeMethod.MatchString(f.at(next+1).text) {
+				found = append(found, reference{name: name + ":" + f.at(next+1).text, use: f.useOf(i, next+2), line: t.line})
 			}
 		}
 	}

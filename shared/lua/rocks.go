@@ -2,6 +2,7 @@ package lua
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -97,5 +98,27 @@ func missingModuleError(module string) error {
 			return fmt.Errorf("%w; install the rock %s", ErrNoModule, r.name)
 		}
 	}
+	if isKongModule(module) {
+		return fmt.Errorf("%w; Kong's module %s is not supported by Sluice", ErrNoModule, module)
+	}
 	return ErrNoModule
+}
+
+// kongPlugins lists the plugins that Kong 3.9 bundles.
+var kongPlugins = strings.Fields(`
+	ai-prompt-decorator ai-prompt-guard ai-prompt-template ai-proxy ai-request-transformer ai-response-transformer
+	acl acme aws-lambda azure-functions basic-auth bot-detection correlation-id cors datadog file-log grpc-gateway grpc-web
+	hmac-auth http-log ip-restriction jwt key-auth ldap-auth loggly oauth2 opentelemetry post-function pre-function prometheus
+	proxy-cache rate-limiting redirect request-size-limiting request-termination request-transformer response-ratelimiting
+	response-transformer session standard-webhooks statsd syslog tcp-log udp-log zipkin
+`)
+
+// isKongModule reports whether a module is in the namespace of Kong itself or of a plugin that it bundles.
+func isKongModule(module string) bool {
+	rest, ok := strings.CutPrefix(module, "kong.plugins.")
+	if !ok {
+		return strings.HasPrefix(module, "kong.")
+	}
+	plugin, _, _ := strings.Cut(rest, ".")
+	return slices.Contains(kongPlugins, plugin)
 }

@@ -54,7 +54,8 @@ type UnsupportedCall struct {
 }
 
 // UnsupportedCalls lists the calls of unsupported functions in a file, without running it. It follows
-// local aliases. It leaves out calls under pcall, and functions that the file tests for or defines.
+// local aliases. It leaves out calls under pcall, and functions that the file tests for or defines. It also
+// lists writes such as kong.db.keys:insert, which work only in the plugin that defines the entity.
 func UnsupportedCalls(file string) ([]UnsupportedCall, error) {
 	source, err := readSource(file)
 	if err != nil {

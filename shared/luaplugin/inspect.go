@@ -3,6 +3,8 @@ package luaplugin
 import (
 	"errors"
 	"fmt"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -33,6 +35,9 @@ func (p Problem) Error() string {
 	}
 	if p.File != "" {
 		where += fmt.Sprintf(": %s:%d", p.File, p.Line)
+	}
+	if writtenKind(p.Function) != "" {
+		return fmt.Sprintf("%s: %s is not supported by Sluice and returns an error: a plugin can write only the entities of its own daos.lua", where, p.Function)
 	}
 	if p.Function != "" {
 		return fmt.Sprintf("%s: %s is not supported by Sluice; a request that reaches this call fails", where, p.Function)
@@ -68,7 +73,8 @@ func inspectPlugins(o kit.Options, names []string) (problems []Problem) {
 		for _, module := range roots {
 			walk.visit(Problem{Plugin: name, Module: module, Fatal: true}, true)
 		}
-		problems = append(problems, walk.problems...)
+		own := definedKinds(o, name)
+		problems = append(problems, slices.DeleteFunc(walk.problems, func(p Problem) bool { return own[writtenKind(p.Function)] })...)
 		for _, api := range [][2]string{{"api", "Admin"}, {"status_api", "Status"}} {
 			if hasFile(o, name, api[0]) {
 				problems = append(problems, Problem{Plugin: name, Module: kit.PluginModule(name, api[0]), Reason: "custom " + api[1] + " API endpoints are not supported"})
@@ -83,6 +89,28 @@ func inspectPlugins(o kit.Options, names []string) (problems []Problem) {
 		walk.visit(Problem{Module: module, Fatal: true}, true)
 	}
 	return append(problems, walk.problems...)
+}
+
+// writtenKind returns the entity kind of a function such as kong.db.keys:insert, or "" for other functions.
+func writtenKind(function string) string {
+	rest, isDB := strings.CutPrefix(function, "kong.db.")
+	if kind, _, ok := strings.Cut(rest, ":"); isDB && ok {
+		return kind
+	}
+	return ""
+}
+
+var kindDefinition = regexp.MustCompile(`name\s*=\s*["']([\w-]+)["']`)
+
+// definedKinds returns the entity names in a plugin's daos.lua, without running it.
+func definedKinds(o kit.Options, plugin string) map[string]bool {
+	kinds := map[string]bool{}
+	file, _ := o.Loader.Find(kit.PluginModule(plugin, "daos"))
+	source, _ := os.ReadFile(file) // a plugin without the file defines none
+	for _, m := range kindDefinition.FindAllSubmatch(source, -1) {
+		kinds[string(m[1])] = true
+	}
+	return kinds
 }
 
 // dependencyWalker follows calls of require depth-first.

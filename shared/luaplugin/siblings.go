@@ -22,11 +22,17 @@ func aliasOriginalModules(o kit.Options, plugin string) (original string) {
 		_, err := o.Loader.Find(module)
 		return errors.Is(err, lua.ErrNoModule) && !kit.IsNative(module) && o.Modules[module] == nil
 	}
-	for _, file := range files {
+	// A plugin that requires another's handler, or a file's namesake from that file, wants the other plugin's code.
+	foreign := map[string]bool{"handler": true}
+	for own, file := range files {
 		dependencies, _ := lua.Dependencies(file) // inspectPlugins reports errors
 		for _, d := range dependencies {
 			rest, ok := strings.CutPrefix(d.Module, "kong.plugins.")
-			if name, module, _ := strings.Cut(rest, "."); ok && files[module] != "" && isMissing(d.Module) {
+			switch name, module, _ := strings.Cut(rest, "."); {
+			case !ok || files[module] == "" || !isMissing(d.Module):
+			case module == own || module == "handler":
+				foreign[module] = true
+			default:
 				original = max(original, name)
 			}
 		}
@@ -35,7 +41,7 @@ func aliasOriginalModules(o kit.Options, plugin string) (original string) {
 		return ""
 	}
 	for module := range files {
-		if alias := kit.PluginModule(original, module); isMissing(alias) {
+		if alias := kit.PluginModule(original, module); isMissing(alias) && !foreign[module] {
 			o.Modules[alias] = func(l *glua.LState) int { return lua.Return(l, lua.Require(l, kit.PluginModule(plugin, module))) }
 		}
 	}
