@@ -14,9 +14,9 @@ func newMathLibrary(l *glua.LState) *glua.LTable {
 		"randomseed": func(*glua.LState) int { return 0 },
 		"log": func(l *glua.LState) int {
 			if l.GetTop() < 2 {
-				return pushNumber(l, math.Log(checkNumber(l, 1)))
+				return pushNumber(l, log(checkNumber(l, 1)))
 			}
-			return pushNumber(l, math.Log2(checkNumber(l, 1))*(1/math.Log2(checkNumber(l, 2))))
+			return pushNumber(l, log2(checkNumber(l, 1))*(1/log2(checkNumber(l, 2))))
 		},
 		"ldexp": func(l *glua.LState) int { return pushNumber(l, math.Ldexp(checkNumber(l, 1), checkInt(l, 2))) },
 		"frexp": func(l *glua.LState) int {
@@ -32,28 +32,19 @@ func newMathLibrary(l *glua.LState) *glua.LTable {
 		},
 	}
 	for name, fn := range map[string]func(float64) float64{
-		"abs": math.Abs, "acos": math.Acos, "asin": math.Asin, "atan": math.Atan, "ceil": math.Ceil, "cos": math.Cos, "cosh": math.Cosh,
-		"exp": math.Exp, "floor": math.Floor, "log10": log10, "sin": math.Sin, "sinh": math.Sinh, "sqrt": math.Sqrt, "tan": math.Tan,
-		"tanh": math.Tanh, "deg": func(x float64) float64 { return x * (180 / math.Pi) }, "rad": func(x float64) float64 { return x * (math.Pi / 180) },
+		"abs": math.Abs, "acos": acos, "asin": asin, "atan": atan, "ceil": math.Ceil, "cos": cos, "cosh": cosh,
+		"exp": exp, "floor": math.Floor, "log10": log10, "sin": sin, "sinh": sinh, "sqrt": math.Sqrt, "tan": tan,
+		"tanh": tanh, "deg": func(x float64) float64 { return x * (180 / math.Pi) }, "rad": func(x float64) float64 { return x * (math.Pi / 180) },
 	} {
 		functions[name] = func(l *glua.LState) int { return pushNumber(l, fn(checkNumber(l, 1))) }
 	}
-	for name, fn := range map[string]func(a, b float64) float64{"atan2": math.Atan2, "fmod": math.Mod, "pow": power} {
+	for name, fn := range map[string]func(a, b float64) float64{"atan2": atan2, "fmod": math.Mod, "pow": power} {
 		functions[name] = func(l *glua.LState) int { return pushNumber(l, fn(checkNumber(l, 1), checkNumber(l, 2))) }
 	}
 	t := newLibrary(l, functions)
 	t.RawSetString("pi", glua.LNumber(math.Pi))
 	t.RawSetString("huge", glua.LNumber(math.Inf(1)))
 	return t
-}
-
-// log10 is math.Log10, but exact for powers of ten, on which counts of digits depend.
-func log10(x float64) float64 {
-	y := math.Log10(x)
-	if n := math.Round(y); math.Abs(n) < 300 && power(10, n) == x {
-		return n
-	}
-	return y
 }
 
 // extreme returns math.max for the direction 1, and math.min for -1.

@@ -82,28 +82,3 @@ func cutSign(s string) (unsigned string, sign float64) {
 	}
 	return strings.TrimPrefix(s, "+"), 1
 }
-
-// power is math.Pow, but as accurate as C's pow for integer exponents, so that 10^-5 equals 1e-5. It
-// multiplies pairs of a number and its rounding error.
-func power(base, exponent float64) float64 {
-	estimate := math.Pow(base, exponent)
-	if exponent != math.Trunc(exponent) || math.Abs(exponent) > 1<<20 || !(math.Abs(estimate) > 1e-290 && math.Abs(estimate) < 1e290) {
-		return estimate
-	}
-	multiply := func(a, b [2]float64) [2]float64 {
-		high := float64(a[0] * b[0])
-		low := math.FMA(a[0], b[0], -high) + (a[0]*b[1] + a[1]*b[0])
-		return [2]float64{high + low, low - (high + low - high)}
-	}
-	result, factor := [2]float64{1}, [2]float64{base}
-	for n := int(math.Abs(exponent)); n > 0; n, factor = n/2, multiply(factor, factor) {
-		if n%2 == 1 {
-			result = multiply(result, factor)
-		}
-	}
-	if exponent < 0 {
-		q := 1 / result[0]
-		return q + q*(math.FMA(-q, result[0], 1)-q*result[1])
-	}
-	return result[0]
-}

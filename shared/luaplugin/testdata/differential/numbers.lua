@@ -9,7 +9,16 @@ math.max()
 math.min(1, nil)
 math.log(8, 2), math.log(1000, 10), math.log(1), 2 ^ 0.5
 local out = {} for i = -20, 22 do out[#out + 1] = math.log10(10 ^ i) end return out
-8 ^ (1/3) --! differs: last binary digit
+8 ^ (1/3), 27 ^ (1/3), 1000 ^ (1/3), 1e10 ^ 0.1, 32 ^ 0.2, 1.5 ^ 2.5, 1.01 ^ 365, 2 ^ 1023, 2 ^ -1074, 10 ^ 308, 10 ^ 309, (-2) ^ 1001, (-8) ^ (1/3), (-1) ^ 2 ^ 60
+math.exp(1), math.log(math.exp(1)), math.log(2 ^ 29, 2), math.log(125, 5), math.sin(math.pi), math.cos(math.pi / 3), math.tan(math.pi / 4), math.asin(0.5), math.acos(0.5)
+$EDGE = 0 | -0 | 1 | -1 | 1/0 | -1/0 | 0/0 | 5e-324 | 1e-300 | 709.7 | -745 | 1e308
+local out = {} for _, name in ipairs {"acos", "asin", "atan", "exp", "log"} do out[name] = math[name]($EDGE) end return out
+local a, b = $EDGE, $EDGE return a ^ b, math.atan2(a, b)
+$RANGE = 1e-9 | 0.01 | 1 | 30 | 1e9
+local out = {} for i = 1, 4 do local x = $RANGE * i / 4.3
+  out[i] = {x ^ 0.3, 1.7 ^ x, x ^ -7, math.exp(-x), math.log(x), math.log(x, 3), math.sin(x), math.cos(x), math.tan(x), math.asin(x), math.acos(-x), math.atan2(-x, 3)} end
+  return out
+math.sinh(0.1), math.cosh(0.7), math.tanh(0.3), math.tanh(0.5), math.tanh(0.7), math.sinh(0.9), math.log10(0.7), math.log10(1.3) --! differs: last binary digit
 local seen = {} for i = 1, 500 do seen[math.random(3)], seen[math.random(-2, -1)], seen[math.floor(math.random())] = 1, 1, 1 end return seen
 math.random(5, 5), math.random("1"), math.random(0), math.random(2^40) <= 2^40
 math.random("x")
