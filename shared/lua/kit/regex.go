@@ -52,17 +52,21 @@ func (c call) searchRegex(re regex, s string, from int) []int {
 }
 
 // searchWithContext searches from the field pos of the table in argument 4, if any, and advances it.
-func (c call) searchWithContext(re regex, s string) []int {
+func (c call) searchWithContext(re regex, s string) ([]int, error) {
 	if !c.ToBool(4) {
-		return c.searchRegex(re, s, 0)
+		return c.searchRegex(re, s, 0), nil
 	}
 	ctx := c.CheckTable(4)
 	pos, _ := ctx.RawGetString("pos").(glua.LNumber)
-	match := c.searchRegex(re, s, max(int(min(pos, math.MaxInt32))-1, 0))
+	from := max(int(min(pos, math.MaxInt32))-1, 0)
+	if from > len(s) {
+		return nil, errors.New("pcre_exec() failed: -33") // PCRE2_ERROR_BADOFFSET
+	}
+	match := c.searchRegex(re, s, from)
 	if match != nil {
 		ctx.RawSetString("pos", glua.LNumber(match[1]+1))
 	}
-	return match
+	return match, nil
 }
 
 // offsetAfter returns where the search continues after a match. An empty match is not found twice.
@@ -98,7 +102,10 @@ func regexMatch(c call) int {
 	if err != nil {
 		return c.fail(err.Error())
 	}
-	match := c.searchWithContext(re, s)
+	match, err := c.searchWithContext(re, s)
+	if err != nil {
+		return c.fail(err.Error())
+	}
 	if match == nil {
 		return c.pushNil()
 	}
@@ -115,7 +122,11 @@ func regexFind(c call) int {
 	if err != nil {
 		return c.pushNil() + c.fail(err.Error())
 	}
-	match, group := c.searchWithContext(re, s), 0
+	match, err := c.searchWithContext(re, s)
+	if err != nil {
+		return c.pushNil() + c.fail(err.Error())
+	}
+	group := 0
 	if c.ToBool(5) {
 		group = max(c.CheckInt(5), 0)
 	}

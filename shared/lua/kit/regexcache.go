@@ -49,12 +49,9 @@ func (r *regexCache) get(key regexKey) (s *backtrack.Searcher, cost int, err err
 		cost = schema.RegexSize("(?i)" + key.pattern)
 	}
 	if cost > schema.MaxRegexSize || len(key.pattern) > schema.MaxRegexLen {
-		return nil, 0, errors.New("pcre2_compile() failed: regular expression is too large")
+		return nil, 0, errors.New("regular expression is too large")
 	}
 	if s, err = backtrack.NewSearcher(key.pattern, key.Options); err != nil {
-		if invalid, ok := errors.AsType[*backtrack.SyntaxError](err); ok {
-			err = fmt.Errorf(`pcre2_compile() failed: %s in "%s"`, invalid.Message, key.pattern)
-		}
 		return nil, cost, err
 	}
 	r.mu.Lock()
@@ -103,5 +100,22 @@ func (c call) compileRegex(n int) (regex, error) {
 	}
 	s, cost, err := patterns.get(key)
 	lua.RunOf(c.LState).Work(c.LState, cost+len(key.pattern)/16)
-	return regex{s, key.Options, !key.Bytes && !strings.Contains(flags, "U")}, err
+	if err != nil {
+		return regex{}, c.invalidRegex(key.pattern, err)
+	}
+	return regex{s, key.Options, !key.Bytes && !strings.Contains(flags, "U")}, nil
+}
+
+// invalidInPCRE matches the syntax errors for which PCRE certainly rejects a pattern too.
+var invalidInPCRE = regexp.MustCompile(`^(missing (closing parenthesis$|terminating|opening)|unmatched|quantifier does not follow|UTF-8|` +
+	`(range|numbers) out of order|two named|unknown POSIX|\\ at end|\\c must|\\k is not|malformed|character code point|conditional subpattern)`)
+
+// invalidRegex returns PCRE's error for a pattern that did not compile. If PCRE may accept the pattern, it
+// raises a Lua error instead: code that ignores the returned error would see "no match" where Kong has one.
+func (c call) invalidRegex(pattern string, err error) error {
+	if invalid, ok := errors.AsType[*backtrack.SyntaxError](err); ok && invalidInPCRE.MatchString(invalid.Message) {
+		return fmt.Errorf(`pcre2_compile() failed: %s in "%s"`, invalid.Message, pattern)
+	}
+	c.errorf("ngx.re: the pattern %.200q is invalid or not supported by Sluice: %s", pattern, err)
+	return err
 }

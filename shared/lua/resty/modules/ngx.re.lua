@@ -15,7 +15,7 @@ function M.split(subject, regex, options, ctx, limit, parts)
     parts[count] = part
   end
   ctx.pos = start - 1 -- as in OpenResty, the field ends up as a zero-based offset
-  while start <= #subject and not (limited and pieces >= limit) do
+  while start <= #subject and search.pos <= #subject + 1 and not (limited and pieces >= limit) do
     local match, err = ngx.re.match(subject, regex, options, search, captures)
     if err then return nil, err end
     if not match then break end

@@ -14,7 +14,8 @@ $POS = nil | -1 | 0 | 1 | 2 | 4 | 5
 $FROM = "^a" | "\\ba" | "(?<=a)b" | "a?" | "$" | "\\Gb" | "\\Ab"
 local ctx = {pos = $POS} return ctx, ngx.re.match("abab", $FROM, "", ctx)
 local ctx = {pos = $POS} return ctx, ngx.re.find("abab", $FROM, "a", ctx)
-ngx.re.match("a", "a", "", {pos = 3}) --! differs: a `pos` past the end
+local m, err = ngx.re.match("a", "a", "", {pos = 3}) return m, err:match("^pcre_exec%(%) failed")
+local from, to, err = ngx.re.find("a", "a", "", {pos = 3}) return from, to, type(err)
 $NTH = nil | -1 | 0 | 1 | 2 | 3 | 4
 ngx.re.find("xac", "(a)(b)?(c)", nil, nil, $NTH)
 ngx.re.find("xa", "(a)(b)?(c)?", nil, nil, $NTH)
@@ -30,6 +31,10 @@ ngx.re.match("a]", "[] a]+ ", "x")
 ngx.re.match("ab", "(?<n>a)(?<n>x)?(?<n>b)", "D")
 ngx.re.match("ab", "a", "J")
 ngx.re.match("ab", "a|ab", "d") --! differs: the flag `d`
+-- A pattern that PCRE accepts either works or raises an error. It never looks like "no match".
+$RARE = "\\((?R)?\\)" | "(a)(?1)" | "(a)(?-1)" | "(?<n>a)(?&n)" | "(?<n>a)\\g<n>" | "(?|(a)|(b))" | "(*UTF8)a" | "a(*ACCEPT)b" | "a{0,1001}" | "\\X" | "\\C"
+  | "(?(DEFINE)(?<n>b))a" | "(?(R)b|a)" | "\\p{Xan}" | "(?J)(?<n>a)" | "(?C1)a" | "(?:a{0,900}){0,30}"
+local ok, m = pcall(ngx.re.match, "aa()", $RARE) return not ok or m ~= nil
 ngx.re.match("(())", "\\((?R)?\\)") --! differs: recursion
 select(2, pcall(ngx.re.match, "a", "a", "z")):match("unknown flag.*")
 $BROKEN = "(" | "[a" | "*" | "(?<n>a)(?<n>b)" | "\\" | "a{2,1}" | "\\x{100}"
