@@ -11,7 +11,7 @@ wanted=(busybox:busybox-static bash-static:bash-static rpm:rpm gcc:build-essenti
   /usr/lib/nginx/modules/ngx_http_lua_module.so:libnginx-mod-http-lua /usr/share/doc/lua-cjson:lua-cjson
   /usr/share/doc/lua-lpeg:lua-lpeg /usr/share/doc/lua-zlib:lua-zlib /usr/share/doc/lua-yaml:lua-yaml /usr/share/doc/lua-nginx-string:lua-nginx-string
   /usr/share/doc/lua-penlight:lua-penlight /usr/share/doc/lua-inspect:lua-inspect /usr/share/doc/lua-binaryheap:lua-binaryheap
-  /usr/share/doc/lua-messagepack:lua-messagepack /usr/share/doc/lua-nginx-dns:lua-nginx-dns)
+  /usr/share/doc/lua-messagepack:lua-messagepack /usr/share/doc/lua-dkjson:lua-dkjson /usr/share/doc/lua-nginx-dns:lua-nginx-dns)
 
 PATH="$PATH:/usr/sbin:/sbin"
 missing() {

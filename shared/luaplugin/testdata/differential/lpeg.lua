@@ -53,3 +53,7 @@ P {}
 V"a":match("a")
 R"abc"
 P(nil)
+
+local json = require("dkjson").use_lpeg() --! prelude
+$JSON = '{"a": [1, -2.5e3, null, true], "b": {"c": "\\u00e9\\n"}}' | '[]' | '[1,' | '{a}' | '"open' | '/* comment */ 7'
+json.using_lpeg, json.decode($JSON)
