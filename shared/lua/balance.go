@@ -18,7 +18,11 @@ func (p *Pool) Run(pinned *VM, value any, fn func(r *Run) error) (*VM, error) {
 	r := m.beginRun(value)
 	r.load = load
 	defer m.endRun(r)
-	return m, fn(r)
+	err := fn(r)
+	if len(m.finalizers.proxies)+len(m.finalizers.due) > 0 {
+		r.finalizeAtEnd()
+	}
+	return m, err
 }
 
 // acquire locks the first of the VMs with the least load, and adds the load of a run to it. Under light

@@ -16,6 +16,7 @@ const (
 	running   = "running"
 	normal    = "normal" // has resumed another coroutine
 	dead      = "dead"
+	zombie    = "zombie" // a light thread that has ended, and that nobody has waited for
 )
 
 // coroutine is a Lua thread with its own goroutine, so that it can yield across pcall, iterators and
@@ -47,19 +48,28 @@ func coroutineLibrary() map[string]glua.LGFunction {
 		},
 		"wrap": func(l *glua.LState) int { return pushValues(l, l.NewClosure(resumeWrapped, newCoroutine(l))) },
 		"status": func(l *glua.LState) int {
-			switch th := checkCoroutine(l); {
-			case meterOf(th).coroutine != nil:
-				return pushString(l, meterOf(th).coroutine.status)
-			case th == l:
-				return pushString(l, running)
-			}
-			return pushString(l, normal)
+			return pushString(l, statusOf(checkCoroutine(l), l))
 		},
 		// In nginx, a request runs in a coroutine too.
 		"running":     func(l *glua.LState) int { return pushValues(l, l, glua.LFalse) },
 		"isyieldable": func(l *glua.LState) int { return pushValues(l, glua.LBool(canYield(l))) },
 		"yield":       yield,
 	}
+}
+
+// statusOf returns the status of th, as code that runs on l sees it.
+func statusOf(th, l *glua.LState) string {
+	switch m := meterOf(th); {
+	case m.coroutine != nil:
+		return m.coroutine.status
+	case m.lightThread != nil && m.lightThread.Done && !m.lightThread.reaped:
+		return zombie
+	case !m.run.busy || m.lightThread != nil && m.lightThread.reaped:
+		return dead
+	case m.run == RunOf(l) && th != l:
+		return normal
+	}
+	return running
 }
 
 func checkCoroutine(l *glua.LState) *glua.LState {
@@ -90,13 +100,8 @@ func resumeWrapped(l *glua.LState) int {
 // returns. If th fails, resume returns the error.
 func resume(l, th *glua.LState, first int) glua.LValue {
 	r, c, caller := RunOf(l), meterOf(th).coroutine, meterOf(l).coroutine
-	switch {
-	case th == l:
-		return glua.LString("cannot resume running coroutine")
-	case c == nil:
-		return glua.LString("cannot resume normal coroutine")
-	case c.status != suspended:
-		return glua.LString("cannot resume " + c.status + " coroutine")
+	if status := statusOf(th, l); status != suspended {
+		return glua.LString("cannot resume " + status + " coroutine")
 	}
 	if c.next == nil {
 		r.Alloc(l, coroutineBytes)

@@ -160,20 +160,6 @@ func debugInfo(l *glua.LState) int {
 	return pushValues(l, t)
 }
 
-// newProxy implements newproxy. The metatable's __gc is never called.
-func newProxy(l *glua.LState) int {
-	RunOf(l).Alloc(l, 2*tableBytes)
-	proxy := &glua.LUserData{Metatable: glua.LNil}
-	if like, ok := l.Get(1).(*glua.LUserData); ok && like.Value == nil && like.Metatable != glua.LNil {
-		proxy.Metatable = like.Metatable
-	} else if l.Get(1) == glua.LTrue {
-		proxy.Metatable = l.CreateTable(0, 1)
-	} else if l.ToBool(1) {
-		l.ArgError(1, "boolean or proxy expected")
-	}
-	return pushValues(l, proxy)
-}
-
 // collectGarbage implements collectgarbage. Go frees the memory, so the options that tune the collector
 // have no effect.
 func collectGarbage(l *glua.LState) int {
@@ -181,11 +167,11 @@ func collectGarbage(l *glua.LState) int {
 	options := []string{"collect", "count", "step", "isrunning", "setpause", "setstepmul", "stop", "restart"}
 	switch options[checkOption(l, 1, "collect", options...)] {
 	case "collect":
-		r.Work(l, r.m.collect())
+		r.collectAndFinalize(l)
 	case "count":
 		return pushNumber(l, float64(r.m.live+r.m.allocated)/1024)
 	case "step":
-		r.Work(l, r.m.collect())
+		r.collectAndFinalize(l)
 		return pushValues(l, glua.LTrue)
 	case "isrunning":
 		return pushValues(l, glua.LTrue)

@@ -34,9 +34,10 @@ type Sized interface {
 
 // heapWalker adds up the size of reachable values.
 type heapWalker struct {
-	bytes int64
-	seen  map[address]struct{}
-	todo  []glua.LValue
+	// threadBytes is the part of bytes that threads take.
+	bytes, threadBytes int64
+	seen               map[address]struct{}
+	todo               []glua.LValue
 	// weak lists the tables that have weak keys or values.
 	weak []*glua.LTable
 	// skipEnvironments excludes the global tables of functions. It is set when measuring for an
@@ -44,8 +45,17 @@ type heapWalker struct {
 	skipEnvironments bool
 }
 
+// Holder is an optional interface of VM.Value, for Lua values that Go code keeps in use. They stay in
+// weak tables and are not finalized. Unlike those passed to Keep, they do not count against the memory
+// limit, except for coroutines, so the holder must bound them.
+type Holder interface {
+	// HeldValues returns the values. It is called with the VM locked.
+	HeldValues() []glua.LValue
+}
+
 // collect measures the reachable values, and returns their number. Go frees the others, once collect has
-// removed them from weak tables and ended the goroutines of those that are coroutines.
+// removed them from weak tables, ended the goroutines of those that are coroutines, and queued those
+// that have a finalizer.
 func (m *VM) collect() (visited int) {
 	w := &heapWalker{seen: map[address]struct{}{}}
 	w.add(m.main.G.Registry)
@@ -67,7 +77,19 @@ func (m *VM) collect() (visited int) {
 			w.add(c.meter.state)
 		}
 	}
+	for _, v := range m.modules {
+		w.add(v)
+	}
+	for _, proxy := range m.finalizers.due {
+		w.add(proxy)
+	}
 	w.visitPending()
+	visited = len(w.seen)
+	// The holder may have far more than the VM, so it is asked only if that can change the outcome.
+	if holder, ok := m.Value.(Holder); ok && m.wouldDropValues(w) {
+		m.finalizers.uncounted = w.visitUncounted(holder.HeldValues())
+	}
+	m.queueFinalizers(w)
 	for _, t := range w.weak {
 		w.clearWeakEntries(t)
 	}
@@ -76,8 +98,34 @@ func (m *VM) collect() (visited int) {
 			m.endCoroutine(c)
 		}
 	}
-	m.live, m.allocated = w.bytes, 0
-	return len(w.seen)
+	m.live, m.allocated = max(w.bytes, 0), 0
+	return visited
+}
+
+// wouldDropValues reports whether Lua code could notice the loss of a value that w has not reached.
+func (m *VM) wouldDropValues(w *heapWalker) (found bool) {
+	for c := range m.coroutines {
+		found = found || w.isGarbage(c.meter.state)
+	}
+	for _, proxy := range m.finalizers.proxies {
+		found = found || w.isGarbage(proxy)
+	}
+	for _, t := range w.weak {
+		t.ForEach(func(key, value glua.LValue) { found = found || w.isGarbage(key) || w.isGarbage(value) })
+	}
+	return found
+}
+
+// visitUncounted visits values, but counts only the bytes of threads. It returns the other bytes.
+func (w *heapWalker) visitUncounted(values []glua.LValue) (uncounted int64) {
+	before := w.bytes - w.threadBytes
+	for _, v := range values {
+		w.add(v)
+	}
+	w.visitPending()
+	uncounted = w.bytes - w.threadBytes - before
+	w.bytes -= uncounted
+	return uncounted
 }
 
 // weakness reports whether the keys and the values of a table are weak.
@@ -115,16 +163,25 @@ func (w *heapWalker) isGarbage(v glua.LValue) bool {
 
 func (w *heapWalker) clearWeakEntries(t *glua.LTable) {
 	f := tableOf(t)
-	for i, v := range f.array {
-		if w.isGarbage(v) {
-			f.array[i] = glua.LNil
-		}
-	}
 	for _, key := range f.keys {
 		if w.isGarbage(key) {
 			f.forget(key)
 			w.bytes -= entryBytes
-		} else if w.isGarbage(t.RawGetH(key)) {
+		}
+	}
+	w.clearValues(t, w.isGarbage)
+}
+
+// clearValues removes the entries of t for whose values drop returns true.
+func (w *heapWalker) clearValues(t *glua.LTable, drop func(glua.LValue) bool) {
+	f := tableOf(t)
+	for i, v := range f.array {
+		if v != nil && drop(v) {
+			f.array[i] = glua.LNil
+		}
+	}
+	for _, key := range f.keys {
+		if drop(t.RawGetH(key)) {
 			t.RawSetH(key, glua.LNil)
 			w.bytes -= entryBytes
 		}
@@ -190,10 +247,16 @@ func (w *heapWalker) visit(v glua.LValue) {
 		}
 	case *glua.LState:
 		t := threadOf(v)
-		w.bytes += threadBytes + int64(stackBytes(t))
+		size := threadBytes + int64(stackBytes(t))
 		if m, ok := v.Context().(*instructionMeter); ok && m.coroutine != nil && m.coroutine.next != nil {
-			w.bytes += coroutineBytes
+			size += coroutineBytes
+		} else if ok && m.lightThread != nil {
+			for _, result := range m.lightThread.Results {
+				w.add(result)
+			}
+			w.add(m.lightThread.failure)
 		}
+		w.bytes, w.threadBytes = w.bytes+size, w.threadBytes+size
 		for _, register := range t.reg.array[:t.reg.top] {
 			w.add(register)
 		}

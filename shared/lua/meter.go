@@ -18,6 +18,8 @@ type instructionMeter struct {
 	numbers numberAllocator
 	// coroutine is set if the thread is one.
 	coroutine *coroutine
+	// lightThread is set if the thread is one.
+	lightThread *Thread
 }
 
 var _ context.Context = (*instructionMeter)(nil)

@@ -159,6 +159,9 @@ func (r *Run) protectedCall(arguments, results int) error {
 		}
 		return failure
 	})
+	if t := r.meter.lightThread; t != nil && failed {
+		t.failure = failure
+	}
 	r.joinThreads(failed)
 	if failed {
 		return &glua.ApiError{Type: glua.ApiErrorRun, Object: failure}

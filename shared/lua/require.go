@@ -41,7 +41,6 @@ func requireSandboxCopy(l *glua.LState) int {
 	}
 	v := l.Get(-1)
 	m.modules[name] = v
-	m.Keep(asTable(v))
 	return Return(l, v)
 }
 

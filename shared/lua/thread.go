@@ -30,6 +30,30 @@ type Thread struct {
 	Err     error
 
 	run *Run
+	// failure is the Lua value of Err.
+	failure glua.LValue
+	// reaped is set once the thread has been waited for or killed.
+	reaped bool
+}
+
+// Value returns the Lua value of the thread, which is a coroutine.
+func (t *Thread) Value() glua.LValue { return t.run.state }
+
+// ThreadOf returns the light thread that has the Lua value co. It is nil if there is none, or if the
+// thread has been reaped or killed.
+func ThreadOf(co *glua.LState) *Thread {
+	if t := meterOf(co).lightThread; t != nil && !t.reaped {
+		return t
+	}
+	return nil
+}
+
+// Reap returns the outcome of a thread that is done, in the form of pcall's results.
+func (t *Thread) Reap() []glua.LValue {
+	if t.reaped = true; t.Err != nil {
+		return []glua.LValue{glua.LFalse, t.failure}
+	}
+	return append([]glua.LValue{glua.LTrue}, t.Results...)
 }
 
 // threadGroup is a run and its unfinished threads.
@@ -57,10 +81,13 @@ func (r *Run) Spawn(l *glua.LState, fn glua.LValue, args []glua.LValue, failed f
 	child, yielded := m.beginRun(r.Value), make(chan struct{})
 	t, budget := &Thread{run: child}, min(r.instructionsLeft, g.root.instructionsLeft)
 	child.group, child.instructionsLeft, child.yielded, child.Background = g, budget, yielded, r.Background
+	child.meter.lightThread = t
 	g.running[t] = struct{}{}
 	go func() { // the goroutine takes over the VM's lock; joinThreads waits for it to end
 		t.Results, t.Err = child.Apply(fn, args...)
-		t.Done = true
+		if t.Done = true; t.Err != nil && (t.failure == nil || child.stopErr != nil) {
+			t.failure = glua.LString(t.Err.Error())
+		}
 		g.root.instructionsLeft -= max(budget-child.instructionsLeft, 0)
 		switch {
 		case errors.Is(child.stopErr, ErrKilled):
@@ -93,6 +120,7 @@ func (r *Run) unlock() {
 // Kill stops the thread and interrupts any wait.
 func (t *Thread) Kill() {
 	if !t.Done {
+		t.reaped = true
 		t.run.interrupt(ErrKilled)
 	}
 }

@@ -39,6 +39,9 @@ type Options struct {
 	// Worn, if not nil, is called when a VM is recycled because the data that its functions retain came
 	// close to the memory limit. live is the size of that data in bytes.
 	Worn func(live int64)
+	// Finalize, if not nil, runs fn, which calls the __gc metamethods of unreachable values, in a run
+	// nested in r. If it is nil, that run has no Value and its error is discarded.
+	Finalize func(r *Run, fn func(l *glua.LState))
 	// Loader finds modules that are written in Lua; nil finds none.
 	Loader *Loader
 	// Host is an arbitrary value that Pool.Host returns.
@@ -131,7 +134,8 @@ type VM struct {
 	coroutines    map[*coroutine]struct{}
 	pcall, xpcall *glua.LFunction
 	// kept holds a reference count for each table passed to Keep.
-	kept map[*glua.LTable]int
+	kept       map[*glua.LTable]int
+	finalizers finalizers
 	// Memory use, in bytes:
 	//   - live is the reachable size at the last measurement.
 	//   - allocated is the size allocated since that measurement.
@@ -221,7 +225,8 @@ func (m *VM) endRun(r *Run) {
 	}
 	r.releaseBytes(int(r.held)) // bytes that failed library calls did not release
 	r.addLoad(-r.load)
-	if outOfMemory || cap(r.meter.thread.reg.array) > 4096 || len(m.idle) >= maxIdleRuns {
+	// Lua code may still refer to a light thread.
+	if outOfMemory || r.meter.lightThread != nil || cap(r.meter.thread.reg.array) > 4096 || len(m.idle) >= maxIdleRuns {
 		m.dropRun(r)
 	} else {
 		r.state.SetTop(0)

@@ -8,7 +8,10 @@ import (
 	"testing"
 )
 
-var programs = flag.Int("programs", 200, "the number of random programs that TestRandomPrograms compares")
+var (
+	programs  = flag.Int("programs", 200, "the number of random programs that TestRandomPrograms compares")
+	firstSeed = flag.Int("first-seed", 0, "the seed of the first of these programs")
+)
 
 // randomPrelude has the variables and helpers of a random program. Its expressions may log, but change
 // no variable, because Lua leaves the order of their evaluation open.
@@ -83,7 +86,7 @@ func generate(r *rand.Rand, symbol string, depth int) string {
 // TestRandomPrograms compares what programs from a seeded generator log in nginx and in Sluice.
 func TestRandomPrograms(t *testing.T) {
 	peers := startPeers(t)
-	for seed := 0; seed < *programs && !t.Failed(); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+*programs && !t.Failed(); seed++ {
 		r, code := rand.New(rand.NewPCG(uint64(seed), 0)), "run(function(p, ...) local a, b = a, b\n"
 		for range 8 {
 			code += generate(r, "stat", 6) + "\n"

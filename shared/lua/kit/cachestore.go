@@ -168,6 +168,18 @@ func (n *nodeCache) dropRetiredCopies() {
 	}
 }
 
+// localValues returns a VM's copies of the cached values.
+func (n *nodeCache) localValues(m *lua.VM) (values []glua.LValue) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, e := range n.entries.Values() {
+		if v := e.local[m]; v != nil {
+			values = append(values, v)
+		}
+	}
+	return values
+}
+
 func (n *nodeCache) isEmpty() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -30,6 +30,7 @@ func (c call) rememberConsumer(consumer glua.LValue) {
 	if c.s.consumer = nil; c.s.installed {
 		c.s.consumer, _ = consumer.(*glua.LTable)
 		c.s.consumerEntity = c.s.x.Consumer
+		c.hold("consumer", consumer)
 	}
 }
 
@@ -37,6 +38,7 @@ func (c call) rememberCredential(credential glua.LValue) {
 	if c.s.credential = nil; c.s.installed {
 		c.s.credential, _ = credential.(*glua.LTable)
 		c.s.authenticated = c.s.x.Credential
+		c.hold("credential", credential)
 	}
 }
 

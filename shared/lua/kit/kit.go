@@ -92,6 +92,8 @@ type kit struct {
 	handlers   handlerSet
 	background backgroundTasks
 	eventQueue func() chan<- event
+	// workers counts the VMs that have been created, including those that were replaced.
+	workers atomic.Int64
 	// subscribed is set once any worker has an event handler.
 	subscribed atomic.Bool
 	// warnedOfHash is set once warnOfUpgradedPassword has warned.
@@ -114,7 +116,7 @@ func NewPool(o Options) (*lua.Pool, error) {
 	var err error
 	k.pool, err = lua.NewPool(lua.Options{
 		Limits: o.Limits, Sandbox: o.Sandbox, Machines: o.Machines, Open: k.openGlobals, Modules: k.allModules(),
-		Loader: cmp.Or(o.Loader, NewLoader(nil, nil)), Host: k,
+		Loader: cmp.Or(o.Loader, NewLoader(nil, nil)), Host: k, Finalize: k.finalize,
 		Print: func(r *lua.Run, text string) {
 			if s, ok := r.Value.(*session); ok {
 				s.log(k, hclog.Info, text)
@@ -142,7 +144,7 @@ type method func(c call) int
 
 // openGlobals creates the kong and ngx globals in a VM.
 func (k *kit) openGlobals(m *lua.VM, l *glua.LState) {
-	m.Value = &worker{}
+	m.Value = k.newWorker(m)
 	kong := l.NewTable()
 	l.SetGlobal("kong", kong)
 	kong.RawSetString("version", glua.LString(version.Kong))

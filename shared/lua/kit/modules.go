@@ -44,7 +44,7 @@ func internalMethods() map[string]method {
 		"find": daoFind, "cache_key": daoCacheKey, "compile": compileUntrusted,
 		"sandboxed": func(c call) int { return c.pushBool(c.s.Sandboxed()) },
 		"workspace": func(c call) int { return c.pushString(c.s.x.Workspace) },
-		"finally":   func(c call) int { c.s.finally = c.CheckFunction(1); return 0 },
+		"finally":   func(c call) int { c.s.finally = c.CheckFunction(1); c.hold("finally", c.s.finally); return 0 },
 	}
 }
 

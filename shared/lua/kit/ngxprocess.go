@@ -10,22 +10,24 @@ import (
 	"github.com/sluice-gateway/sluice/shared/lua"
 )
 
-// workerMethods returns ngx.worker. Each VM is a worker, and all have the same process ID.
+// workerMethods returns ngx.worker. Each VM is a worker.
 func workerMethods() map[string]method {
 	return map[string]method{
 		"id":      func(c call) int { return c.pushNumber(float64(lua.RunOf(c.LState).Machine().ID)) },
-		"pid":     pushProcessID,
+		"pid":     pushWorkerPID,
 		"count":   func(c call) int { return c.pushNumber(float64(c.k.pool.Size())) },
 		"exiting": func(c call) int { return c.pushBool(c.k.background.isExiting()) },
 		"pids": func(c call) int {
-			t := c.CreateTable(1, 0)
-			t.Append(glua.LNumber(os.Getpid()))
+			t := c.CreateTable(c.k.pool.Size(), 0)
+			for id := range c.k.pool.Size() {
+				t.Append(glua.LNumber(c.k.pool.Machine(id).Value.(*worker).pid))
+			}
 			return lua.Return(c.LState, t)
 		},
 	}
 }
 
-func pushProcessID(c call) int { return c.pushNumber(float64(os.Getpid())) }
+func pushWorkerPID(c call) int { return c.pushNumber(float64(workerOf(lua.RunOf(c.LState)).pid)) }
 
 // configMethods returns the functions of ngx.config.
 func configMethods() map[string]method {
@@ -53,7 +55,7 @@ func configGet(c call) int {
 func processMethods() map[string]method {
 	return map[string]method{
 		"type":                    func(c call) int { return c.pushString("worker") },
-		"get_master_pid":          pushProcessID,
+		"get_master_pid":          func(c call) int { return c.pushNumber(float64(os.Getpid())) },
 		"enable_privileged_agent": func(c call) int { return c.fail("API disabled in the current context") },
 	}
 }

@@ -48,6 +48,8 @@ type session struct {
 	// consumer and consumerEntity are the same pair for the consumer.
 	consumer       *glua.LTable
 	consumerEntity *entity.Consumer
+	// held keeps the Lua values in the session's other fields from being collected. It is nil until needed.
+	held *glua.LTable
 	// activeSpan is the index of the span that is the parent of new spans.
 	activeSpan int
 	// bodyRead is set while a thread reads the request body, and closed when it is done.
@@ -99,7 +101,7 @@ func sessionOf(x *pdk.Exchange) *session {
 
 // Release implements pdk.Releaser. It frees the session when the exchange ends.
 func (s *session) Release() {
-	if s.shared != nil || s.ctx != nil || len(s.plugins) > 0 || s.sockets.Len() > 0 {
+	if s.shared != nil || s.ctx != nil || s.held != nil || len(s.plugins) > 0 || s.sockets.Len() > 0 {
 		s.vm.Lock()
 		s.releaseLocked()
 		s.vm.Unlock()
@@ -124,6 +126,15 @@ func (s *session) releaseLocked() {
 	}
 	s.vm.Forget(s.shared)
 	s.vm.Forget(s.ctx)
+	s.vm.Forget(s.held)
+}
+
+// hold keeps v reachable until the exchange ends, or until another value is held under the same name.
+func (c call) hold(name string, v glua.LValue) {
+	if c.s.held == nil {
+		c.s.held = c.s.newTable(c.LState)
+	}
+	c.s.held.RawSetString(name, v)
 }
 
 // awaitBody blocks the thread while another thread reads the request body without holding the VM's

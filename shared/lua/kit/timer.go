@@ -171,19 +171,17 @@ func threadMethods() map[string]method {
 			t := lua.RunOf(c.LState).Spawn(c.LState, c.CheckFunction(1), lua.Arguments(c.LState, 2), func(err error) {
 				c.s.log(c.k, hclog.Error, "Lua thread failed", "error", err)
 			})
-			return lua.Return(c.LState, &glua.LUserData{Value: t, Metatable: glua.LNil})
+			return lua.Return(c.LState, t.Value())
 		},
 		"wait": waitForThread,
 		"kill": func(c call) int {
-			handle := c.CheckUserData(1)
-			t, ok := handle.Value.(*lua.Thread)
-			if !ok {
+			t := lua.ThreadOf(c.CheckThread(1))
+			if t == nil {
 				return c.fail("already waited or killed")
 			}
 			if t.Done {
 				return c.fail("already terminated")
 			}
-			handle.Value = nil
 			t.Kill()
 			return c.pushBool(true)
 		},
@@ -193,11 +191,9 @@ func threadMethods() map[string]method {
 func waitForThread(c call) int {
 	c.CheckAny(1)
 	var threads []*lua.Thread
-	var handles []*glua.LUserData
 	for i := range c.GetTop() {
-		handle := c.CheckUserData(i + 1)
-		if t, ok := handle.Value.(*lua.Thread); ok {
-			threads, handles = append(threads, t), append(handles, handle)
+		if t := lua.ThreadOf(c.CheckThread(i + 1)); t != nil {
+			threads = append(threads, t)
 		}
 	}
 	if len(threads) == 0 {
@@ -207,9 +203,5 @@ func waitForThread(c call) int {
 	if first < 0 {
 		c.errorf("only the request or timer that spawned a thread can wait for it")
 	}
-	handles[first].Value = nil
-	if err := threads[first].Err; err != nil {
-		return c.pushBool(false) + c.pushString(err.Error())
-	}
-	return c.pushBool(true) + lua.Return(c.LState, threads[first].Results...)
+	return lua.Return(c.LState, threads[first].Reap()...)
 }

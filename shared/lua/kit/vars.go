@@ -2,6 +2,7 @@ package kit
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -43,6 +44,9 @@ func varGet(c call) int {
 	name := c.variableName()
 	if c.s.uri != "" && (name == "uri" || name == "document_uri") {
 		return c.pushString(c.s.uri)
+	}
+	if name == "pid" {
+		return c.pushString(strconv.FormatInt(workerOf(lua.RunOf(c.LState)).pid, 10))
 	}
 	if initial, declared := c.k.o.Variables[name]; declared && c.s.backgroundPhase == "" {
 		if assigned, ok := c.s.variables[name]; ok {

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
@@ -16,6 +17,10 @@ import (
 
 // worker is the state of one VM, which stands for an nginx worker. The VM's lock guards it.
 type worker struct {
+	vm    *lua.VM
+	cache *nodeCache
+	// pid is what ngx.worker.pid returns. It never changes, so reading it needs no lock.
+	pid     int64
 	started bool
 	// subscriptions is copied on write, so that an event handler may register others while events are
 	// being delivered.
@@ -25,6 +30,25 @@ type worker struct {
 	keyPairs map[[sha256.Size]byte]*tls.Certificate
 	// inspectOff holds the plugins that have called kong.log.inspect.off.
 	inspectOff map[string]bool
+}
+
+// pidStep separates the process IDs of a node's workers. It exceeds Linux's highest ID, so no other
+// process or worker on the host has the same. It is odd, so the lowest bits of the IDs differ too.
+const pidStep = 1<<22 + 1
+
+func (k *kit) newWorker(m *lua.VM) *worker {
+	return &worker{vm: m, cache: k.cache, pid: int64(os.Getpid()) + k.workers.Add(1)*pidStep}
+}
+
+var _ lua.Holder = (*worker)(nil)
+
+// HeldValues implements lua.Holder.
+func (w *worker) HeldValues() []glua.LValue {
+	values := w.cache.localValues(w.vm)
+	for _, s := range w.subscriptions {
+		values = append(values, s.fn)
+	}
+	return values
 }
 
 func workerOf(r *lua.Run) *worker {
@@ -114,6 +138,13 @@ func (k *kit) callHook(r *lua.Run, plugin, hook string, argument func(l *glua.LS
 			callLuaFunction(l, fn, handler, argument(l))
 		}
 	}))
+}
+
+// finalize runs __gc metamethods without a request, because r may serve another plugin or workspace.
+// Only installed plugins can create values that have one.
+func (k *kit) finalize(r *lua.Run, fn func(l *glua.LState)) {
+	s := origin{scope: &Scope{Plugin: "__gc"}, installed: true}.newSession("timer")
+	_ = r.Nested(s, k.requestlessRun(s, fn)) // requestlessRun logs errors
 }
 
 func (k *kit) forEachWorker(fn func(r *lua.Run)) {

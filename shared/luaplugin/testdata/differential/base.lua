@@ -83,7 +83,15 @@ unpack({}, 1, 1e7)
 select("#", unpack({}, 1, 7000))
 _VERSION, _G._G == _G, type(jit.version_num), jit.os, type(jit.status()), jit.off(function() end)
 local p = newproxy(true) getmetatable(p).__len = function() return 3 end return #p, type(p), getmetatable(newproxy(p)) == getmetatable(p), getmetatable(newproxy())
-local done = false getmetatable(newproxy(true)).__gc = function() done = true end collectgarbage() collectgarbage() return done --! differs: `__gc` is never called
+local done = false getmetatable(newproxy(true)).__gc = function() done = true end collectgarbage() collectgarbage() return done
+local order = {} local function proxy(n) local p = newproxy(true) getmetatable(p).__gc = function(o) order[#order + 1] = n .. type(o) end return p end
+  local kept = proxy(0) ;(function() local all = {proxy(1), proxy(2), proxy(3)} end)() collectgarbage() collectgarbage() table.sort(order) return order, type(kept)
+local calls, saved = 0 ;(function() getmetatable(newproxy(true)).__gc = function(p) calls, saved = calls + 1, p end end)()
+  collectgarbage() local kind = type(saved) saved = nil collectgarbage() collectgarbage() return calls, kind
+local keys, values, seen = setmetatable({}, {__mode = "k"}), setmetatable({}, {__mode = "v"})
+  ;(function() local p = newproxy(true) keys[p], values[1] = "data", p getmetatable(p).__gc = function(p) seen = {keys[p], values[1] == nil} end end)()
+  collectgarbage() collectgarbage() return seen, next(keys)
+local done = false ;(function() setmetatable({}, {__gc = function() done = true end}) end)() collectgarbage() collectgarbage() return done
 type(collectgarbage("count")), collectgarbage(), type(collectgarbage("step")), type(gcinfo())
 collectgarbage("x")
 

@@ -60,7 +60,7 @@ ngx.sleep()
 local spawn, wait, kill = ngx.thread.spawn, ngx.thread.wait, ngx.thread.kill --! prelude
 wait(spawn(function(...) return ... end, 1, nil, 3))
 wait(spawn(function() ngx.sleep(0) error("failed", 0) end))
-wait(spawn(function() error({code = 1}) end)) --! differs: its error as a string
+wait(spawn(function() error({code = 1}) end))
 local slow = spawn(function() ngx.sleep(30) end) return {wait(slow, spawn(function() return "fast" end))}, not kill(slow)
 local t = spawn(function() return 1 end) return {wait(t)}, {wait(t)}, {kill(t)}
 kill(spawn(function() end))
@@ -68,13 +68,18 @@ local order = {} local t = spawn(function() order[1] = "child" ngx.sleep(0.001) 
 spawn("f")
 wait()
 wait({})
-type(spawn(function() end)) --! differs: A light thread is not a coroutine
+type(spawn(function() end))
+local inner local t = spawn(function() inner = coroutine.running() end) return t == inner, coroutine.status(t), wait(t), coroutine.status(t)
+local t = spawn(function() ngx.sleep(0.001) end) return coroutine.status(t), coroutine.resume(t)
+local t = spawn(function() ngx.sleep(30) end) kill(t) return coroutine.status(t), wait(t)
+local weak = setmetatable({}, {__mode = "v"}) local t = spawn(function() weak[1] = {"result"} return weak[1] end) collectgarbage() return weak[1], wait(t)
 
 local process, errlog = require "ngx.process", require "ngx.errlog" --! prelude
 process.type(), type(process.get_master_pid()), process.enable_privileged_agent()
 (errlog.get_logs()), (errlog.set_filter_level(ngx.ERR))
 errlog.raw_log(ngx.DEBUG, "text"), type(errlog.get_sys_filter_level())
 errlog.raw_log(ngx.DEBUG)
+tostring(ngx.worker.pid()) == ngx.var.pid, ngx.worker.pid() ~= process.get_master_pid()
 type(ngx.worker.id()), type(ngx.worker.pid()), ngx.worker.count() > 0, ngx.worker.exiting()
 ngx.config.prefix():sub(-1), type(ngx.config.nginx_configure()), type(ngx.config.nginx_version), type(ngx.config.ngx_lua_version)
 require("resty.core.base").new_tab(1, 1), require("resty.core.base").get_request() ~= nil, type(require("resty.core"))
