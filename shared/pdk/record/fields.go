@@ -76,9 +76,7 @@ func appendHeaders(b []byte, fields []pdk.Field, comma bool, exclude string) []b
 			b = append(b, ',')
 		}
 		comma = true
-		b = append(b, '"')
-		b = appendText(b, f.Name, true)
-		b = append(b, `":`...)
+		b = append(appendQuoted(b, f.Name, true), ':')
 		if isRedacted(f.Name) {
 			b = append(b, `"REDACTED"`...)
 			continue

@@ -92,14 +92,7 @@ func Append(b []byte, x *pdk.Exchange) []byte {
 		b = appendMember(b, `,"consumer_id":`, owner)
 		b = append(b, '}')
 	}
-	if x.Route != nil {
-		b = append(b, `,"route":`...)
-		b = appendRoute(b, x.Route)
-	}
-	if x.Service != nil {
-		b = append(b, `,"service":`...)
-		b = appendService(b, x.Service)
-	}
+	b = appendRouteAndService(b, x)
 	if x.Consumer != nil {
 		b = append(b, `,"consumer":`...)
 		b = appendConsumer(b, x.Consumer)

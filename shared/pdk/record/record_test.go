@@ -293,7 +293,7 @@ func TestAppendAllocations(t *testing.T) {
 func BenchmarkAppend(b *testing.B) {
 	x := proxiedExchange()
 	x.Consumer = &entity.Consumer{ID: "c1", Username: "bob"}
-	x.Upstream.RawQuery = "x=1&y"
+	x.Upstream.RawQuery, x.Revision = "x=1&y", 1
 	out := record.Append(nil, x)
 	b.ReportAllocs()
 	b.ReportMetric(float64(len(out)), "bytes")

@@ -9,10 +9,16 @@ import (
 
 // AppendString appends s as a JSON string. Invalid UTF-8 becomes U+FFFD, so a log entry is valid JSON
 // whatever a client sends.
-func AppendString(b []byte, s string) []byte {
-	b = append(b, '"')
-	b = appendText(b, s, false)
-	return append(b, '"')
+func AppendString(b []byte, s string) []byte { return appendQuoted(b, s, false) }
+
+// appendQuoted is appendText with quotes.
+func appendQuoted(b []byte, s string, lower bool) []byte {
+	at, end := len(b), len(b)+len(s)+2
+	if b = slices.Grow(b, len(s)+2)[:end]; copyPlain(b[at+1:], s, lower) {
+		b[at], b[end-1] = '"', '"'
+		return b
+	}
+	return append(appendEscaping(append(b[:at], '"'), s, lower), '"')
 }
 
 // needsEscape marks the bytes that cannot be copied into a JSON string unchecked.
@@ -23,29 +29,46 @@ var needsEscape = func() (t [256]bool) {
 	return t
 }()
 
-// appendText appends s escaped for JSON, without quotes, and in lower case if lower is set. Plain ASCII
-// is checked, converted and copied eight bytes at a time (SWAR).
+// appendText appends s escaped for JSON, without quotes, and in lower case if lower is set.
 func appendText(b []byte, s string, lower bool) []byte {
+	at := len(b)
+	if b = slices.Grow(b, len(s))[:at+len(s)]; copyPlain(b[at:], s, lower) {
+		return b
+	}
+	return appendEscaping(b[:at], s, lower)
+}
+
+// copyPlain copies s, in lower case if lower is set, and reports whether it is plain ASCII that needs no
+// escaping. It checks, converts and copies eight bytes at a time (SWAR).
+func copyPlain(to []byte, s string, lower bool) bool {
 	const ones, high = 0x0101010101010101, 0x8080808080808080
 	if len(s) < 8 {
-		return appendEscaping(b, s, lower)
+		for i := range len(s) {
+			c := s[i]
+			if needsEscape[c] {
+				return false
+			}
+			if lower && c-'A' <= 'Z'-'A' {
+				c += 'a' - 'A'
+			}
+			to[i] = c
+		}
+		return true
 	}
-	b = slices.Grow(b, len(s))
-	from, to := unsafe.Slice(unsafe.StringData(s), len(s)), b[len(b):len(b)+len(s)]
+	from := unsafe.Slice(unsafe.StringData(s), len(s))
 	for i := 0; i < len(s); i += 8 {
 		at := min(i, len(s)-8) // the last 8 bytes may overlap the previous 8
 		w := binary.LittleEndian.Uint64(from[at : at+8])
-		// Fall back to the slow path if any of the 8 bytes is above 0x7e, below 0x20, a quote or a
-		// backslash. Each term sets the high bit of such a byte.
+		// Each term sets the high bit of a byte that is above 0x7e, below 0x20, a quote or a backslash.
 		if (w|(w+ones)|(w-ones*0x20)|((w^ones*'"')-ones)|((w^ones*'\\')-ones))&high != 0 {
-			return appendEscaping(b[:len(b)+i], s[i:], lower)
+			return false
 		}
 		if lower {
 			w |= ((w + ones*(0x80-'A')) &^ (w + ones*(0x7f-'Z')) & high) >> 2
 		}
 		binary.LittleEndian.PutUint64(to[at:at+8], w)
 	}
-	return b[:len(b)+len(s)]
+	return true
 }
 
 // appendEscaping is the byte-by-byte slow path of appendText.
