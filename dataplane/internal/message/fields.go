@@ -50,7 +50,7 @@ func (f *framingHeaders) parseFields(b []byte, h *pdk.Header, request bool) erro
 		if n == MaxFields {
 			return ErrTooManyFields
 		}
-		name, value, err := cutField(line)
+		name, value, forwardable, err := cutField(line)
 		if err != nil {
 			if f.lenient && err == ErrFieldName && hasVisibleName(line) {
 				continue
@@ -65,7 +65,7 @@ func (f *framingHeaders) parseFields(b []byte, h *pdk.Header, request bool) erro
 			if isHost && !validHost(value) {
 				return ErrHost
 			}
-			if isHost || !IsForwardableName(name) {
+			if isHost || !forwardable {
 				continue
 			}
 		}
@@ -73,23 +73,28 @@ func (f *framingHeaders) parseFields(b []byte, h *pdk.Header, request bool) erro
 	}
 }
 
-// cutField splits a header line, without its CRLF, into name and value.
-func cutField(line string) (name, value string, err error) {
+// cutField splits a header line, without its CRLF, into name and value. forwardable is the result of
+// IsForwardableName, which this finds in the same pass.
+func cutField(line string) (name, value string, forwardable bool, err error) {
 	i := 0
+	for i < len(line) && isInCharClass(line[i], className) {
+		i++
+	}
+	plain := i
 	for i < len(line) && isInCharClass(line[i], classToken) {
 		i++
 	}
 	if i == len(line) || line[i] != ':' || i == 0 {
 		if line[0] == ' ' || line[0] == '\t' {
-			return "", "", ErrFold
+			return "", "", false, ErrFold
 		}
-		return "", "", ErrFieldName
+		return "", "", false, ErrFieldName
 	}
 	value = trimOWS(line[i+1:])
 	if !ValidValue(value) {
-		return "", "", ErrFieldValue
+		return "", "", false, ErrFieldValue
 	}
-	return line[:i], value, nil
+	return line[:i], value, i == plain, nil
 }
 
 // hasVisibleName reports whether line begins with a name of visible characters and a colon. The name
