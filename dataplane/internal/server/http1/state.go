@@ -1,6 +1,8 @@
 package http1
 
 import (
+	"sync"
+
 	"github.com/sluice-gateway/sluice/dataplane/internal/message"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -22,20 +24,25 @@ type requestState struct {
 	body    body
 	buf     []byte // buf[r:w] is read but not yet consumed
 	r, w    int
-	out     []byte // write buffer, allocated on first use
-	bodyBuf []byte // for a request body that does not fit in buf after the headers
-	copyBuf []byte // for copying a streamed response body
+	out     []byte  // write buffer
+	outBuf  *[]byte // the entry of writeBuffers that out came from, or nil
+	bodyBuf []byte  // for a request body that does not fit in buf after the headers
+	copyBuf []byte  // for copying a streamed response body
 }
 
 func newState() *requestState {
 	return &requestState{buf: make([]byte, bufferSize)}
 }
 
-// emptyWriteBuffer returns the write buffer with length 0. It allocates on first use, so that connections
-// without requests need none.
+// writeBuffers are pooled separately from request states, so that a request holds none while it waits
+// for its upstream. A few buffers then serve many connections, and stay in the CPU cache.
+var writeBuffers = sync.Pool{New: func() any { return new(make([]byte, 0, writeBufferSize)) }}
+
+// emptyWriteBuffer returns the write buffer with length 0. It takes one from the pool on first use.
 func (s *requestState) emptyWriteBuffer() []byte {
-	if s.out == nil {
-		s.out = make([]byte, 0, writeBufferSize)
+	if s.outBuf == nil {
+		s.outBuf = writeBuffers.Get().(*[]byte)
+		s.out = *s.outBuf
 	}
 	return s.out[:0]
 }
@@ -52,9 +59,12 @@ func (e *Engine) putState(s *requestState) {
 	if len(s.buf) > maxPooledSize {
 		s.buf = make([]byte, bufferSize)
 	}
-	if cap(s.out) > maxPooledSize {
-		s.out = nil
+	if s.outBuf != nil {
+		if cap(s.out) <= maxPooledSize {
+			*s.outBuf = s.out // keep its growth
+		}
+		writeBuffers.Put(s.outBuf)
+		s.outBuf, s.out = nil, nil
 	}
-	s.out = s.out[:0]
 	e.statePool.Put(s)
 }
