@@ -149,7 +149,7 @@ func EqualFold(a, b string) bool {
 	if len(a) != len(b) {
 		return false
 	}
-	for i := 0; i < len(a); i++ {
+	for i := len(a) - 1; i >= 0; i-- { // backward, because header names often share a prefix
 		x, y := a[i], b[i]
 		if x == y {
 			continue
