@@ -20,17 +20,18 @@ type testCase struct {
 	// id identifies a row of the main table.
 	// base is the id of the row that it is compared with; empty means plain nginx.
 	id, base string
-	name     string
-	proxy    proxyKind
-	tls      bool
-	// config is Sluice's declarative configuration. It is empty for other proxies.
+	// peers holds the ids of further rows that it is compared with.
+	peers []string
+	name  string
+	proxy proxyKind
+	tls   bool
+	// config is Sluice's declarative configuration, directives for nginx's http block, or rules for
+	// HAProxy's frontend.
 	config string
-	// path, headers and body describe the request. script is a wrk script that generates requests
-	// instead.
+	// path, headers and body describe the request.
 	path    string
 	headers []string
 	body    string
-	script  string
 	// last is the index of the last route and API key in the configuration of a scripted case.
 	last int
 	// target and userTarget are the highest acceptable ratios of total and user-mode CPU time to those
@@ -39,7 +40,8 @@ type testCase struct {
 
 	// The remaining fields apply only to the main table, where path is appended to the route's prefix.
 
-	address          string // overrides the proxy's default listener
+	bin              string // directory of Sluice's binaries; empty means the -bin flag
+	routeGap         int    // requests go to every routeGap-th route; 0 means 1
 	routes, keys     int    // numbers of routes and API keys that the requests cycle through
 	connections      int    // 0 means the -connections flag
 	hmac             bool   // HS256 tokens instead of RS256
@@ -47,17 +49,21 @@ type testCase struct {
 	// settings holds flags for both the control plane and the data plane.
 	// nodeSettings holds flags for the data plane only.
 	settings, nodeSettings []string
-	// suspend pauses the data plane between rounds, so that its background work does not affect other
-	// rows.
-	suspend bool
 
 	// These fields verify that the proxy does the work.
 	// authenticates means that it must reject a request without a token.
+	// logs means that it must write one line per request to logFile.
 	// wantHeader and wantBody must appear in each response.
-	// log names a file that must get one line per request.
-	authenticates             bool
-	wantHeader, wantBody, log string
+	authenticates, logs  bool
+	wantHeader, wantBody string
 }
+
+const (
+	// logFile stands for the path of a row's log in its config and nodeSettings.
+	logFile = "LOG_FILE"
+	// logName is the name of that file in the row's directory.
+	logName = "requests.log"
+)
 
 // keyAuthAndRateLimitPlugins configures the two plugins used in Kong's own benchmark.
 const keyAuthAndRateLimitPlugins = `"plugins":[

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"text/tabwriter"
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/bench/pace"
@@ -122,17 +121,10 @@ func (s *stack) putRoute(ctx context.Context, i int) error {
 }
 
 func printChanges(out io.Writer, rows []*changesRow) {
-	_, _ = fmt.Fprintf(out, "\nLatency over %d connections while %d changes/s arrive, medians in us; goal for p99: 1.10 times that without\n", pacedConnections, changeRate)
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(w, "with\trequests/s\tmachine busy\tchanges/s\tp50 without\tp99 without\tp50\tp99\tp99 to without\t")
-	of := func(list []float64) float64 { return median(slices.Clone(list)) }
+	var lines []string
 	for _, r := range rows {
-		ratios := make([]float64, len(r.QuietP99))
-		for i := range ratios {
-			ratios[i] = r.ChangedP99[i] / r.QuietP99[i]
-		}
-		_, _ = fmt.Fprintf(w, "%s\t%.0f\t%.0f %%\t%.0f\t%.0f\t%.0f\t%.0f\t%.0f\t%.2f\t\n",
-			r.Name, r.Rate, r.Busy*100, r.Changes, of(r.QuietP50), of(r.QuietP99), of(r.ChangedP50), of(r.ChangedP99), median(ratios))
+		lines = append(lines, fmt.Sprintf("%s\t%.0f\t%.0f%%\t%.0f\t%.0f / %.0f µs\t%.0f / %.0f µs\t%s\t1.10", r.Name, r.Rate, r.Busy*100, r.Changes,
+			median(r.QuietP50), median(r.QuietP99), median(r.ChangedP50), median(r.ChangedP99), ratios(r.ChangedP99, r.QuietP99)))
 	}
-	_ = w.Flush()
+	printTable(out, "latency during configuration changes\trequests/s\tCPU utilization\tchanges/s\tp50 / p99 without\twith\tratio of p99\tgoal", lines)
 }

@@ -21,7 +21,6 @@ pid NAME.pid;
 error_log stderr crit;
 events { worker_connections 16384; }
 http {
-  access_log off;
   client_body_temp_path NAME-body;
   proxy_temp_path NAME-proxy;
   fastcgi_temp_path NAME-fastcgi;
@@ -43,6 +42,7 @@ const (
 
 func (s *stack) upstreamConf() string {
 	return nginxConf("upstream", "1", `
+  access_log off;
   server {
     listen `+s.upstream+` backlog=4096;
     location / {
@@ -64,9 +64,12 @@ func (s *stack) upstreamConf() string {
 }
 
 // nginxConf returns the baseline configuration: two workers, an upstream keep-alive pool and the six
-// headers that a gateway sets.
-func (s *stack) nginxConf() string {
-	return nginxConf("nginx", "2", `
+// headers that a gateway sets. directives are added to the http block.
+func (s *stack) nginxConf(directives string) string {
+	if !strings.Contains(directives, "access_log ") {
+		directives += "access_log off;"
+	}
+	return nginxConf("nginx", "2", directives+`
   upstream backend {
     server `+s.upstream+`;
     keepalive 256;
@@ -75,31 +78,26 @@ func (s *stack) nginxConf() string {
   server {
     listen `+s.httpAddr[nginx]+` backlog=4096 reuseport;
     listen `+s.httpsAddr[nginx]+` ssl http2 backlog=4096 reuseport;
-    ssl_certificate cert.pem;
-    ssl_certificate_key key.pem;
+    ssl_certificate `+filepath.Join(s.files, "cert.pem")+`;
+    ssl_certificate_key `+filepath.Join(s.files, "key.pem")+`;
     ssl_protocols TLSv1.2 TLSv1.3;
-`+s.nginxFlowLocations()+nginxLocation+`  }
-  server {
-    listen `+s.nginxLogAddr+` backlog=4096 reuseport;
-    access_log nginx-access.log;
-`+nginxLocation+`  }
+`+s.nginxFlowLocations()+`
+    location / {
+      proxy_pass http://backend/;
+      proxy_http_version 1.1;
+    }
+  }
+  proxy_set_header Connection "";
+  proxy_set_header X-Real-IP $remote_addr;
+  proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
+  proxy_set_header X-Forwarded-Proto $scheme;
+  proxy_set_header X-Forwarded-Host $host;
+  proxy_set_header X-Forwarded-Port $server_port;
+  proxy_set_header X-Forwarded-Prefix /;
 `+s.nginxGRPCServerBlock())
 }
 
-const nginxLocation = `    location / {
-      proxy_pass http://backend/;
-      proxy_http_version 1.1;
-      proxy_set_header Connection "";
-      proxy_set_header X-Real-IP $remote_addr;
-      proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
-      proxy_set_header X-Forwarded-Proto $scheme;
-      proxy_set_header X-Forwarded-Host $host;
-      proxy_set_header X-Forwarded-Port $server_port;
-      proxy_set_header X-Forwarded-Prefix /;
-    }
-`
-
-func (s *stack) haproxyConf() string {
+func (s *stack) haproxyConf(rules string) string {
 	return `
 global
   nbthread 2
@@ -112,14 +110,7 @@ defaults
   option http-keep-alive
   http-reuse always
 frontend front
-  bind ` + s.httpAddr[haproxy] + `
-  default_backend back
-frontend verifying
-  bind ` + s.haproxyJWTAddr + `
-  http-request set-var(txn.now) date
-  http-request deny deny_status 401 unless { http_auth_bearer,jwt_verify(RS256,"` + filepath.Join(s.dir, "jwt.pem") + `") -m int 1 }
-  http-request deny deny_status 401 unless { http_auth_bearer,jwt_payload_query('$.exp','int'),sub(txn.now) -m int gt 0 }
-  http-request deny deny_status 401 unless { http_auth_bearer,jwt_payload_query('$.nbf','int'),sub(txn.now) -m int le 0 }
+  bind ` + s.httpAddr[haproxy] + rules + `
   default_backend back
 backend back
   option forwardfor
@@ -130,6 +121,15 @@ backend back
   http-request set-header X-Forwarded-Prefix /
   server upstream ` + s.upstream + ` pool-max-conn 128
 `
+}
+
+// haproxyJWTRules returns rules that verify a token as the jwt plugin does.
+func (s *stack) haproxyJWTRules() string {
+	return `
+  http-request set-var(txn.now) date
+  http-request deny deny_status 401 unless { http_auth_bearer,jwt_verify(RS256,"` + filepath.Join(s.files, "jwt.pem") + `") -m int 1 }
+  http-request deny deny_status 401 unless { http_auth_bearer,jwt_payload_query('$.exp','int'),sub(txn.now) -m int gt 0 }
+  http-request deny deny_status 401 unless { http_auth_bearer,jwt_payload_query('$.nbf','int'),sub(txn.now) -m int le 0 }`
 }
 
 // newSelfSignedCert generates a certificate with the same key type as Sluice's default one, so that both

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"text/tabwriter"
 	"time"
 )
 
@@ -60,12 +59,12 @@ func (s *stack) measureFlows(ctx context.Context, list []flow, rounds int, durat
 	for round := range rounds {
 		fmt.Printf("flows, round %d of %d: %d cases of %v\n", round+1, rounds, len(rows), duration)
 		for i, f := range list {
-			for k, p := range []proxyKind{nginx, sluice} {
-				cpu, rate, err := s.measureFlow(ctx, f, p, duration)
+			for k := range 2 {
+				row := rows[2*i+(k+round)%2] // the proxies go first in turn
+				cpu, rate, err := s.measureFlow(ctx, f, row.Proxy, duration)
 				if err != nil {
-					return nil, fmt.Errorf("%s through %s: %w", f.name, p, err)
+					return nil, fmt.Errorf("%s through %s: %w", f.name, row.Proxy, err)
 				}
-				row := rows[2*i+k]
 				row.CPU, row.PerSecond = append(row.CPU, cpu), append(row.PerSecond, rate)
 			}
 		}
@@ -101,25 +100,10 @@ func (s *stack) measureFlow(ctx context.Context, f flow, p proxyKind, duration t
 }
 
 func printFlows(out io.Writer, rows []*flowRow) {
-	_, _ = fmt.Fprintln(out)
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(table, "flow\tproxy\tunit\tCPU us/unit\tto nginx\tgoal\tunits/s\tto nginx\t")
-	for i, row := range rows {
-		base := rows[i-i%2]
-		ratio := func(of func(r *flowRow) []float64) float64 {
-			values := make([]float64, len(row.CPU))
-			for k := range values {
-				values[k] = of(row)[k] / of(base)[k]
-			}
-			return median(values)
-		}
-		goal := "-"
-		if row.Proxy == sluice {
-			goal = fmt.Sprintf("%.2f", row.Goal)
-		}
-		cpu, rate := ratio(func(r *flowRow) []float64 { return r.CPU }), ratio(func(r *flowRow) []float64 { return r.PerSecond })
-		_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%.1f\t%.2f\t%s\t%.0f\t%.2f\t\n", row.Name, row.Proxy, row.Unit,
-			median(slices.Clone(row.CPU)), cpu, goal, median(slices.Clone(row.PerSecond)), rate)
+	var lines []string
+	for pair := range slices.Chunk(rows, 2) {
+		base, r := pair[0], pair[1]
+		lines = append(lines, fmt.Sprintf("%s\t%.1f µs per %s\t%s\t%s\t%s", r.Name, median(r.CPU), r.Unit, ratios(r.CPU, base.CPU), formatGoal(r.Goal), ratios(r.PerSecond, base.PerSecond)))
 	}
-	_ = table.Flush()
+	printTable(out, "traffic\tCPU\tratio to nginx\tgoal\tthroughput, ratio to nginx", lines)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"time"
@@ -49,4 +50,9 @@ func (s *stack) measureWriteLatency(ctx context.Context, count int) (writeStats,
 	return writeStats{
 		Count: count, AdminP50: ms(admin[count/2]), ServedP50: ms(served[count/2]), ServedP90: ms(served[count*9/10]),
 	}, nil
+}
+
+func printWriteLatency(out io.Writer, w writeStats) {
+	printTable(out, "new routes\tAdmin API response, p50\tfrom then until served, p50 / p90\tgoal",
+		[]string{fmt.Sprintf("%d\t%.1f ms\t%.1f / %.1f ms\t20 ms", w.Count, w.AdminP50, w.ServedP50, w.ServedP90)})
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,38 +17,55 @@ type latencyRow struct {
 	Name string    `json:"name"`
 	P50  []float64 `json:"p50_us"`
 	P99  []float64 `json:"p99_us"`
+
+	address string
 }
 
-// measureLowLoad measures back-to-back requests on one connection, in interleaved one-second rounds. It
-// does not use wrk, which corrects for coordinated omission: if another process takes the CPU for just
-// 1% of the time, that pause determines the p99.
-func (s *stack) measureLowLoad(ctx context.Context, rounds int) ([]latencyRow, error) {
-	rows := []latencyRow{{Name: "direct"}, {Name: "nginx"}, {Name: "Sluice"}}
-	for range rounds {
-		for i, address := range []string{s.upstream, s.httpAddr[nginx], s.httpAddr[sluice]} {
-			load := pace.Load{Address: address, Path: "/r0", Connections: 1}
-			took, err := load.Run(ctx, 0, time.Second)
+// measureLowLoad measures back-to-back requests on one connection, in interleaved slices. It does not
+// use wrk, which corrects for coordinated omission: if another process takes the CPU for just 1% of the
+// time, that pause determines the p99.
+func (s *stack) measureLowLoad(ctx context.Context, o options) ([]latencyRow, error) {
+	const slicesPerRound = 5
+	cases, err := selectCases(s.cases(), "bare")
+	if err != nil {
+		return nil, err
+	}
+	proxies, err := s.startRows(ctx, withOtherBuild(cases, o.against), o)
+	if err != nil {
+		return nil, err
+	}
+	rows := []latencyRow{{Name: "direct", address: s.upstream}}
+	for _, p := range proxies {
+		rows = append(rows, latencyRow{Name: p.row.id, address: p.stack.httpAddr[p.row.proxy]})
+	}
+	for range o.rounds {
+		took := make([][]time.Duration, len(rows))
+		for turn := range slicesPerRound * len(rows) {
+			i := turn % len(rows)
+			load := pace.Load{Address: rows[i].address, Path: "/r0", Connections: 1}
+			slice, err := load.Run(ctx, 0, sliceLength)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", rows[i].Name, err)
 			}
-			rows[i].P50, rows[i].P99 = append(rows[i].P50, percentile(took, 50)), append(rows[i].P99, percentile(took, 99))
+			took[i] = append(took[i], slice...)
+		}
+		for i := range rows {
+			rows[i].P50, rows[i].P99 = append(rows[i].P50, percentile(took[i], 50)), append(rows[i].P99, percentile(took[i], 99))
 		}
 	}
 	return rows, nil
 }
 
 func printLowLoad(out io.Writer, rows []latencyRow) {
-	_, _ = fmt.Fprintf(out, "\nOne connection, p50 / p99 in us:")
-	direct50, direct99 := median(slices.Clone(rows[0].P50)), median(slices.Clone(rows[0].P99))
-	for _, r := range rows {
-		p50, p99 := median(slices.Clone(r.P50)), median(slices.Clone(r.P99))
-		_, _ = fmt.Fprintf(out, " %s %.0f / %.0f", r.Name, p50, p99)
-		if r.Name != rows[0].Name {
-			_, _ = fmt.Fprintf(out, " (added %.0f / %.0f)", p50-direct50, p99-direct99)
-		}
-		_, _ = fmt.Fprint(out, ";")
+	added := func(values, direct []float64) string {
+		s := spreadOf(len(values), func(i int) float64 { return values[i] - direct[i] })
+		return fmt.Sprintf("%.0f µs (%.0f to %.0f)", s.Median, s.Min, s.Max)
 	}
-	_, _ = fmt.Fprintln(out, " goal: added at most 60 / 150")
+	var lines []string
+	for _, r := range rows {
+		lines = append(lines, fmt.Sprintf("%s\t%.0f / %.0f µs\t%s\t%s", r.Name, median(r.P50), median(r.P99), added(r.P50, rows[0].P50), added(r.P99, rows[0].P99)))
+	}
+	printTable(out, "one connection\tp50 / p99\tadded, p50 (goal: 60)\tadded, p99 (goal: 150)", lines)
 }
 
 // idleConnections is the number of idle connections to open. Each uses a file descriptor on both sides.
@@ -66,20 +82,25 @@ type idleRow struct {
 // measureIdleMemory opens connections, sends one request on each, and measures the memory that they use while
 // idle.
 func (s *stack) measureIdleMemory(ctx context.Context, count int) ([]idleRow, error) {
+	if err := s.configure(ctx, testCase{proxy: sluice, config: s.declarativeConfig("", 1, 1), path: "/r0"}); err != nil {
+		return nil, err
+	}
 	var rows []idleRow
 	for _, p := range []proxyKind{nginx, sluice} {
+		// Serve load first, so that the memory that a proxy needs in any case is not attributed to the connections.
+		warmUp := pace.Load{Address: s.httpAddr[p], Path: "/r0", Connections: 64}
+		if _, err := warmUp.Run(ctx, 0, 2*time.Second); err != nil {
+			return nil, err
+		}
 		before, err := residentMemory(s.measured[p].PID())
 		if err != nil {
 			return nil, err
 		}
 		conns, err := openIdleConns(ctx, s.httpAddr[p], count)
 		if err == nil {
-			timer := time.NewTimer(3 * time.Second)
-			select {
-			case <-timer.C:
-			case <-ctx.Done():
-			}
-			timer.Stop()
+			err = sleep(ctx, 3*time.Second)
+		}
+		if err == nil {
 			var after int64
 			if after, err = residentMemory(s.measured[p].PID()); err == nil {
 				rows = append(rows, idleRow{p, count, float64(after-before) / float64(count)})
@@ -115,9 +136,9 @@ func openIdleConns(ctx context.Context, address string, count int) (conns []net.
 }
 
 func printIdleMemory(out io.Writer, rows []idleRow) {
-	_, _ = fmt.Fprintf(out, "\nIdle kept-alive connections after a request, resident bytes each:")
+	var lines []string
 	for _, r := range rows {
-		_, _ = fmt.Fprintf(out, " %s %.0f (%d connections);", r.Proxy, r.Bytes, r.Count)
+		lines = append(lines, fmt.Sprintf("%s\t%d\t%.1f KiB", r.Proxy, r.Count, r.Bytes/1024))
 	}
-	_, _ = fmt.Fprintln(out, " goal: at most 8192")
+	printTable(out, "proxy\tidle connections\tresident memory per connection (goal: 8 KiB)", lines)
 }

@@ -1,5 +1,5 @@
 // Command bench compares the data plane's CPU time per request with that of nginx and HAProxy on this
-// machine, in interleaved rounds. It starts all processes itself on free ports, and checks a token in
+// machine, in short interleaved slices. It starts all processes itself on free ports, and checks a token in
 // the response body to be sure that it measures those processes. It prints ratios and does not pass or
 // fail.
 //
@@ -16,8 +16,8 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"syscall"
-	"time"
 )
 
 type options struct {
@@ -25,10 +25,8 @@ type options struct {
 	rounds      int
 	connections int
 	only        string
-	noFlows     bool
-	plugins     bool
-	changes     bool
-	manyRoutes  bool
+	tables      string
+	against     string
 	bin         string
 	write       bool
 	routers     bool
@@ -51,10 +49,8 @@ func main() {
 	flag.Float64Var(&o.rate, "rate", 2000, "requests per second at which p99 is measured; 0 skips that")
 	flag.BoolVar(&o.markdown, "markdown", false, "also print the table for docs/performance.md")
 	flag.StringVar(&o.profile, "profile", "", "existing directory for each row's profiles; needs a data plane built with -tags profile")
-	flag.BoolVar(&o.plugins, "plugins", false, "measure what each plugin adds, and nothing else")
-	flag.BoolVar(&o.changes, "changes", false, "measure the latency while the configuration changes, and nothing else")
-	flag.BoolVar(&o.manyRoutes, "many", false, "measure what requests cost among many routes, and nothing else")
-	flag.BoolVar(&o.noFlows, "no-flows", false, "leave out WebSocket, gRPC, large bodies, idle connections, latency, many routes and changes")
+	flag.StringVar(&o.tables, "tables", "", "what to measure, separated by commas: "+strings.Join(tableNames(), ", ")+" (default: all but plugins; with -case, requests)")
+	flag.StringVar(&o.against, "against", "", "folder of another build, to measure beside this one in the requests, syscalls and latency tables")
 	flag.StringVar(&o.bin, "bin", "bin", "folder of the built programs")
 	flag.BoolVar(&o.write, "write", false, "write the result into scripts/bench/results as well")
 	flag.BoolVar(&o.routers, "routers", false, "compare the router with those of Go instead, in a table of its own")
@@ -71,6 +67,13 @@ func main() {
 }
 
 func run(o options) (err error) {
+	tables, err := selectTables(o)
+	if err != nil {
+		return err
+	}
+	if o.rounds < 1 {
+		return fmt.Errorf("-rounds: expected at least 1, got %d", o.rounds)
+	}
 	for _, tool := range []string{"wrk", "nginx", "haproxy", "h2load", "redis-server"} {
 		if _, err := findExecutable(tool); err != nil {
 			return fmt.Errorf("%w; scripts/deps.sh installs it", err)
@@ -96,67 +99,12 @@ func run(o options) (err error) {
 	}
 	s := &stack{dir: dir, bin: o.bin}
 	defer func() { err = errors.Join(err, s.stop()) }()
-	fmt.Println("starting nginx, HAProxy, a control plane and a data plane")
 	if err := s.start(ctx); err != nil {
 		return err
 	}
-	if o.plugins {
-		rows, err := s.measurePlugins(ctx, o.only, o.rounds, max(1, o.seconds/(o.rounds*2*(1+len(s.pluginCases())))), o.connections)
-		if err == nil {
-			printPlugins(os.Stdout, rows)
-		}
+	r := &result{Machine: machineInfo(), Connections: o.connections, Rounds: o.rounds, Rate: o.rate, Tables: map[string]any{}}
+	if err := s.measureTables(ctx, tables, o, r); err != nil {
 		return err
-	}
-	if o.changes {
-		row, err := s.measureChanges(ctx, o.rounds, 4*time.Second)
-		if err == nil {
-			printChanges(os.Stdout, row)
-		}
-		return err
-	}
-	if o.manyRoutes {
-		rows, err := s.measureScale(ctx, o.rounds, o.connections)
-		if err == nil {
-			printScale(os.Stdout, rows)
-		}
-		return err
-	}
-	cases, err := selectCases(s.cases(), o.only)
-	if err != nil {
-		return err
-	}
-	if o.rowSeconds == 0 { // subtract a second per case for the warm-up and the fixed-rate run
-		o.rowSeconds = max(1, o.seconds/(o.rounds*len(cases))-1)
-	}
-	r := &result{Machine: machineInfo(), Connections: o.connections, Rounds: o.rounds, Seconds: o.rowSeconds, Rate: o.rate}
-	failed := s.measureRows(ctx, cases, o, r)
-	r.print(os.Stdout)
-	if o.markdown {
-		r.printMarkdown(os.Stdout)
-	}
-	if failed != nil {
-		return failed
-	}
-	if !o.noFlows && o.only == "" {
-		if r.Flows, err = s.measureFlows(ctx, flows(), min(3, o.rounds), 3*time.Second); err != nil {
-			return err
-		}
-		if r.Low, err = s.measureLowLoad(ctx, o.rounds); err != nil {
-			return err
-		}
-		if r.Idle, err = s.measureIdleMemory(ctx, idleConnections); err != nil {
-			return err
-		}
-		if r.Scale, err = s.measureScale(ctx, o.rounds, o.connections); err != nil {
-			return err
-		}
-		if r.Changes, err = s.measureChanges(ctx, min(3, o.rounds), 4*time.Second); err != nil {
-			return err
-		}
-		if r.Write, err = s.measureWriteLatency(ctx, 60); err != nil {
-			return err
-		}
-		r.printOthers(os.Stdout)
 	}
 	if o.write {
 		return r.save(filepath.Join("scripts", "bench", "results"))

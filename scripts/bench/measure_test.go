@@ -3,8 +3,12 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"io"
 	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,18 +27,55 @@ func TestParseWrk(t *testing.T) {
   52000 requests in 4.00s, 10.00MB read
 Requests/sec:  13000.00
 `
-	m, err := parseWrk(good)
-	if err != nil || m.Requests != 52000 || m.PerSecond != 13000 || m.P50 != 1100 || m.P99 != 820 {
-		t.Errorf("parseWrk = %+v, %v", m, err)
-	}
-	for name, out := range map[string]string{
-		"faults":  strings.Replace(good, "Requests/sec", "  Non-2xx or 3xx responses: 7\nRequests/sec", 1),
-		"sockets": strings.Replace(good, "Requests/sec", "  Socket errors: connect 0, read 3, write 0, timeout 0\nRequests/sec", 1),
-		"nothing": "unable to connect",
-	} {
-		if m, err := parseWrk(out); err == nil {
-			t.Errorf("%s: parseWrk = %+v, want an error", name, m)
+	withLine := func(line string) string { return strings.Replace(good, "Requests/sec", "  "+line+"\nRequests/sec", 1) }
+	for _, out := range []string{good, withLine("Socket errors: connect 0, read 0, write 0, timeout 128")} {
+		if requests, err := parseWrk(out); err != nil || requests != 52000 {
+			t.Errorf("parseWrk = %d, %v", requests, err)
 		}
+	}
+	for _, out := range []string{withLine("Non-2xx or 3xx responses: 7"), withLine("Socket errors: connect 0, read 3, write 0, timeout 0"), "unable to connect"} {
+		if requests, err := parseWrk(out); err == nil {
+			t.Errorf("parseWrk(%q) = %d, want an error", out, requests)
+		}
+	}
+}
+
+func TestParsePerfStat(t *testing.T) {
+	const report = `1000;;raw_syscalls:sys_enter;1;100.00;;
+100;;syscalls:sys_enter_read;1;100.00;;
+<not counted>;;syscalls:sys_enter_readv;0;100.00;;
+300;;syscalls:sys_enter_recvfrom;1;100.00;;
+200;;syscalls:sys_enter_writev;1;100.00;;
+50;;syscalls:sys_enter_epoll_pwait;1;100.00;;
+`
+	if got, err := parsePerfStat(report, 100); err != nil || got != (syscallRow{All: 10, Reads: 4, Writes: 2, Polls: 0.5}) {
+		t.Errorf("parsePerfStat = %+v, %v", got, err)
+	}
+	if _, err := parsePerfStat("<not supported>;;raw_syscalls:sys_enter;0;100.00;;\n", 100); !errors.Is(err, errNoPerf) {
+		t.Errorf("without tracepoints: %v", err)
+	}
+}
+
+func TestInterleaveTakesTurns(t *testing.T) {
+	if _, err := cpuTime(os.Getpid()); err != nil {
+		t.Skipf("skipped: needs Linux's /proc: %v", err)
+	}
+	var turns string
+	newLoad := func(name string, length time.Duration, err error) *load {
+		return &load{pid: os.Getpid(), length: length, send: func(_ context.Context, last bool) (int64, error) {
+			if turns += name; last {
+				turns += "."
+			}
+			return 10, err
+		}}
+	}
+	a, long, broken := newLoad("a", sliceLength, nil), newLoad("L", 3*sliceLength, nil), newLoad("x", sliceLength, io.EOF)
+	interleave(t.Context(), []*load{a, newLoad("b", sliceLength, nil), long, broken}, 4*sliceLength)
+	if want := "abLx" + "ba" + "ab" + "L.b.a."; turns != want {
+		t.Errorf("turns = %q, want %q", turns, want)
+	}
+	if a.requests != 40 || long.requests != 20 || !errors.Is(broken.err, io.EOF) {
+		t.Errorf("%d and %d requests, error %v", a.requests, long.requests, broken.err)
 	}
 }
 
@@ -60,13 +101,13 @@ func TestCPUTimeGrows(t *testing.T) {
 func TestRatiosComparePerRound(t *testing.T) {
 	var r result
 	// The second round ran at half the speed, which must not change the ratio.
-	for _, factor := range []float64{1, 2, 1} {
-		r.add(testCase{name: "bare", proxy: nginx}, measurement{CPU: 40 * factor, PerSecond: 100 / factor})
-		r.add(testCase{name: "route", proxy: sluice}, measurement{CPU: 50 * factor, PerSecond: 80 / factor})
+	for round, factor := range []float64{1, 2, 1} {
+		r.add(testCase{id: "nginx"}, measurement{CPU: 40 * factor, User: 10, PerSecond: 100 / factor})
+		r.add(testCase{id: "bare"}, measurement{CPU: 50 * factor, User: []float64{15, 30, 10}[round], PerSecond: 80 / factor})
 	}
 	r.summarize()
-	if got := r.Rows[1]; got.CPURatio != (spread{1.25, 1.25, 1.25}) || got.RateRatio != 0.8 || got.CPU != 50 {
-		t.Errorf("row = %+v", got)
+	if got := r.Comparisons[1]; got.CPURatio != (spread{1.25, 1.25, 1.25}) || got.UserRatio != (spread{1.5, 1, 3}) || got.RateRatio != 0.8 || got.CPU != 50 {
+		t.Errorf("comparison = %+v", got)
 	}
 	if got := median([]float64{4, 1, 3, 2}); got != 2.5 {
 		t.Errorf("median = %v, want 2.5", got)
@@ -94,10 +135,31 @@ func TestSelectedRowsAndMarkdown(t *testing.T) {
 	}
 }
 
+func TestPeersAndOtherBuild(t *testing.T) {
+	cases, err := selectCases(new(stack).cases(), "stack,routes")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var r result
+	for _, c := range withOtherBuild(cases, "old") {
+		r.add(c, measurement{CPU: 1})
+	}
+	r.summarize()
+	var got []string
+	for _, c := range r.Comparisons {
+		got = append(got, c.ID+"/"+c.Base)
+	}
+	const want = "nginx/nginx bare@other/nginx bare/nginx bare/bare@other nginx-stack/nginx stack@other/nginx stack@other/nginx-stack " +
+		"stack/nginx stack/nginx-stack stack/stack@other routes@other/bare@other routes/bare routes/routes@other"
+	if strings.Join(got, " ") != want {
+		t.Errorf("comparisons = %v", got)
+	}
+}
+
 func TestConfigsAreJSON(t *testing.T) {
 	s := &stack{upstream: "127.0.0.1:1", redis: "127.0.0.1:2"}
 	for _, c := range s.cases() {
-		if c.config != "" && !json.Valid([]byte(c.config)) {
+		if c.proxy == sluice && !json.Valid([]byte(c.config)) {
 			t.Errorf("%s: %s", c.name, c.config)
 		}
 	}
@@ -160,20 +222,46 @@ func TestBaselinesAreMeasured(t *testing.T) {
 	if err := s.writeFiles(); err != nil {
 		t.Fatal(err)
 	}
-	for _, start := range []func(context.Context) error{s.startUpstream, s.startNginx, s.startHAProxy} {
-		if err := start(t.Context()); err != nil {
-			t.Fatal(err)
+	if difference := len(s.tokens.rs256[0]) - len(s.tokens.hs256[0]); difference < -2 || difference > 2 {
+		t.Errorf("the lengths of RS256 and HS256 tokens differ by %d", difference)
+	}
+	if err := s.startUpstream(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	// One row for each proxy configuration and load generator.
+	cases, err := selectCases(s.cases(), "haproxy-jwt,nginx-stack,nginx-h2,nginx-handshake,nginx-conns")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range cases {
+		cases[i].connections = min(cases[i].connections, 100)
+	}
+	o := options{rowSeconds: 1, connections: 8, rate: 200}
+	rows, err := s.startRows(t.Context(), cases, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	peer := rows[slices.IndexFunc(rows, func(r *rowClient) bool { return r.row.id == "nginx-stack" })].stack
+	if err := peer.pollUntilSuccess(t.Context(), func() error {
+		log, err := os.ReadFile(filepath.Join(peer.dir, logName))
+		line, _, _ := strings.Cut(string(log), "\n")
+		return errors.Join(err, json.Unmarshal([]byte(line), new(map[string]any)))
+	}); err != nil {
+		t.Errorf("nginx's log entry: %v", err)
+	}
+	var r result
+	if _, err := measureRound(t.Context(), rows, o, &r); err != nil || len(r.Rows) != len(cases) {
+		t.Fatalf("%d of %d rows: %v", len(r.Rows), len(cases), err)
+	}
+	for _, row := range r.Rows {
+		if m := row.Runs[0]; m.CPU <= 0 || m.User > m.CPU || m.PerSecond <= 0 || m.FixedP99 <= 0 {
+			t.Errorf("%s: %+v", row.ID, m)
 		}
 	}
-	for _, c := range s.cases() {
-		if c.proxy == sluice {
-			continue
-		}
-		c.connections = min(c.connections, 100)
-		m, err := s.measureRow(t.Context(), c, options{rowSeconds: 1, connections: 8, rate: 200})
-		if err != nil || m.CPU <= 0 || m.PerSecond <= 0 || m.P99 < m.P50 || m.FixedP99 <= 0 {
-			t.Errorf("%s %s: %+v, %v", c.proxy, c.name, m, err)
-		}
-		t.Logf("%s %s: %+v", c.proxy, c.name, m)
+	counted, err := measureSyscalls(t.Context(), rows[:1], o.connections)
+	if errors.Is(err, errNoPerf) {
+		t.Log(err)
+	} else if err != nil || counted[0].Reads < 2 || counted[0].Writes < 2 || counted[0].All < counted[0].Reads+counted[0].Writes {
+		t.Errorf("a proxy reads and writes twice per request, got %+v, %v", counted, err)
 	}
 }

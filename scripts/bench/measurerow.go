@@ -2,13 +2,15 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
-	"syscall"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -16,129 +18,123 @@ import (
 // request.
 const handshakeRateDivisor = 5
 
-// measureRows runs the test cases in interleaved rounds. A case that fails is skipped in later rounds,
-// and so are the cases that use it as their baseline.
-func (s *stack) measureRows(ctx context.Context, cases []testCase, o options, r *result) (failures error) {
-	failed := map[string]bool{}
-	for round := range o.rounds {
-		fmt.Printf("round %d of %d: %d cases of %d s\n", round+1, o.rounds, len(cases), o.rowSeconds)
-		for _, c := range cases {
-			if failed[c.id] || failed[c.base] || failed["nginx"] || ctx.Err() != nil {
-				continue
-			}
-			m, err := s.measureRow(ctx, c, o)
-			if failed[c.id] = err != nil; err != nil {
-				fmt.Println(c.id, "failed")
-				failures = errors.Join(failures, fmt.Errorf("%s, round %d: %w", c.id, round+1, err))
-				continue
-			}
-			r.add(c, m)
-		}
-	}
-	return errors.Join(failures, ctx.Err(), s.stopDedicated())
-}
-
-// measureRow runs one round of a row: CPU time under full load, then latency at a fixed rate.
-func (s *stack) measureRow(ctx context.Context, c testCase, o options) (m measurement, err error) {
-	planes, err := s.stackForCase(ctx, c, o.profile)
-	if err != nil {
-		return m, err
-	}
-	if c.suspend {
-		defer func() { err = errors.Join(err, planes.signalDataPlane(syscall.SIGSTOP)) }()
-	}
-	requests := planes.newRowClient(c)
-	defer requests.transport.CloseIdleConnections()
-	if err := planes.warmUp(ctx, requests); err != nil {
-		return m, err
-	}
-	if c.connections > 0 {
-		requests.pool, err = planes.openPool(ctx, c)
-		defer requests.pool.close()
-		if err != nil {
-			return m, err
-		}
-		if _, err := requests.run(ctx, 0, 500*time.Millisecond); err != nil { // opens the upstream connections
-			return m, err
-		}
-	}
-	m, err = planes.withCPUTime(c.proxy, func() (measurement, error) {
-		return requests.saturate(ctx, o.rowSeconds, o.connections)
-	})
-	if err == nil && o.rate > 0 {
-		m.FixedP99, err = fixedRateP99(ctx, requests, o.rate)
-	}
-	if err == nil && c.log != "" {
-		err = planes.drainLog(ctx, c.log, m.Requests+requests.sent.Load())
-	}
-	return m, err
-}
-
-// stackForCase returns the stack that serves a test case. A case gets its own control plane and data plane
-// if it needs different settings, is suspended between rounds, or is profiled.
-func (s *stack) stackForCase(ctx context.Context, c testCase, profiles string) (*stack, error) {
-	if c.proxy != sluice || c.settings == nil && c.nodeSettings == nil && !c.suspend && profiles == "" {
-		return s, nil
-	}
-	if dedicated := s.dedicated[c.id]; dedicated != nil {
-		return dedicated, dedicated.signalDataPlane(syscall.SIGCONT)
-	}
-	dedicated, err := s.newChildStack(c.id)
+// startRow starts a proxy that serves only this row, so that no row inherits another's heap, caches or
+// connections.
+func (s *stack) startRow(ctx context.Context, c testCase, o options) (*rowClient, error) {
+	own, err := s.newChild(c.id)
 	if err != nil {
 		return nil, err
 	}
-	dedicated.settings, dedicated.nodeSettings, dedicated.tokens = c.settings, c.nodeSettings, s.tokens
-	if profiles != "" {
-		dedicated.env = []string{"PROFILE_PREFIX=" + filepath.Join(profiles, c.id)}
+	own.bin, own.settings, own.nodeSettings = cmp.Or(c.bin, s.bin), c.settings, slices.Clone(c.nodeSettings)
+	ownLog := strings.NewReplacer(logFile, filepath.Join(own.dir, logName))
+	c.config = ownLog.Replace(c.config)
+	for i, setting := range own.nodeSettings {
+		own.nodeSettings[i] = ownLog.Replace(setting)
 	}
-	s.dedicated[c.id] = dedicated
-	return dedicated, dedicated.startSluice(ctx)
-}
-
-func (s *stack) stopDedicated() (err error) {
-	for _, dedicated := range s.dedicated {
-		err = errors.Join(err, dedicated.signalDataPlane(syscall.SIGCONT), dedicated.stop())
+	if o.profile != "" {
+		own.env = []string{"PROFILE_PREFIX=" + filepath.Join(o.profile, c.id)}
 	}
-	clear(s.dedicated)
-	return err
-}
-
-// warmUp configures the proxy, verifies that it does the row's work, and sends each token once.
-func (s *stack) warmUp(ctx context.Context, requests *rowClient) error {
-	c := requests.row
-	first := c.config != s.loaded
-	if c.proxy == sluice {
-		if err := s.postConfig(ctx, c.config); err != nil {
-			return err
-		}
-		if err := s.waitIdle(ctx); err != nil {
-			return err
+	switch c.proxy {
+	case nginx:
+		err = own.startNginx(ctx, c.config)
+	case haproxy:
+		err = own.startHAProxy(c.config)
+	case sluice:
+		if err = own.startSluice(ctx); err == nil {
+			err = own.postConfig(ctx, c.config)
 		}
 	}
-	if err := s.pollUntilSuccess(ctx, func() error { return requests.send(ctx) }); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	r := own.newRowClient(c)
+	defer r.disconnect()
+	return r, r.warmUp(ctx)
+}
+
+// warmUp verifies that the proxy does the row's work, and keeps one-time costs out of the measurement.
+func (r *rowClient) warmUp(ctx context.Context) error {
+	s, c := r.stack, r.row
+	if err := s.pollUntilSuccess(ctx, func() error { return r.send(ctx) }); err != nil {
 		return err
-	}
-	if c.routes > tokenCount && first {
-		// Keep one-time costs out of the measurement: a route's first request looks up its metrics, and
-		// a large configuration is written to disk after it begins to serve.
-		if _, err := requests.saturate(ctx, 4, 64); err != nil {
-			return err
-		}
-		if err := s.waitIdle(ctx); err != nil {
-			return err
-		}
 	}
 	if c.authenticates {
 		if _, err := fetch(ctx, http.MethodGet, s.requestURL(c, 0), "", nil, http.StatusUnauthorized); err != nil {
 			return fmt.Errorf("request without a token: %w", err)
 		}
 	}
-	for requests.sent.Store(0); !c.reconnect && requests.sent.Load() < tokenCount; {
-		if _, err := requests.run(ctx, 0, 50*time.Millisecond); err != nil {
+	// Send each token and request each route once: the first request verifies the signature and looks up
+	// the route's metrics.
+	for r.sent.Store(0); !c.reconnect && r.sent.Load() < int64(max(tokenCount, c.routes)); {
+		if _, err := r.run(ctx, 0, 50*time.Millisecond); err != nil {
 			return err
 		}
 	}
+	if c.proxy == sluice {
+		return s.waitIdle(ctx)
+	}
 	return nil
+}
+
+// connect opens the connections of a row that specifies their number.
+func (r *rowClient) connect(ctx context.Context) (err error) {
+	if r.row.connections > 0 {
+		r.pool, err = r.stack.openPool(ctx, r.row)
+	}
+	return err
+}
+
+func (r *rowClient) disconnect() {
+	r.pool.close()
+	r.pool = nil
+	r.transport.CloseIdleConnections()
+}
+
+// startRows starts the proxies of the test cases. It returns those that work, and the errors of the others.
+func (s *stack) startRows(ctx context.Context, cases []testCase, o options) (rows []*rowClient, failures error) {
+	fmt.Printf("starting %d proxies\n", len(cases))
+	for _, c := range cases {
+		r, err := s.startRow(ctx, c, o)
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		if err != nil {
+			failures = errors.Join(failures, fmt.Errorf("%s: %w", c.id, err))
+			continue
+		}
+		rows = append(rows, r)
+	}
+	return rows, failures
+}
+
+// measureRound measures each row's CPU time under full load, then its latency at a fixed rate. It returns
+// the rows that did not fail, and the errors of the others.
+func measureRound(ctx context.Context, rows []*rowClient, o options, out *result) (working []*rowClient, failures error) {
+	loads := make([]*load, len(rows))
+	for i, r := range rows {
+		err := r.connect(ctx)
+		loads[i] = r.newLoad(o.connections)
+		loads[i].err = err
+	}
+	interleave(ctx, loads, time.Duration(o.rowSeconds)*time.Second)
+	for i, r := range rows {
+		m, err := loads[i].measurement(), loads[i].err
+		if err == nil && o.rate > 0 {
+			m.FixedP99, err = fixedRateP99(ctx, r, o.rate)
+		}
+		if sent := r.sent.Swap(0); err == nil && r.row.logs {
+			err = r.stack.drainLog(ctx, filepath.Join(r.stack.dir, logName), m.Requests+sent)
+		}
+		r.disconnect()
+		if err != nil {
+			fmt.Println(r.row.id, "failed")
+			failures = errors.Join(failures, fmt.Errorf("%s: %w", r.row.id, err))
+			continue
+		}
+		out.add(r.row, m)
+		working = append(working, r)
+	}
+	return working, failures
 }
 
 // fixedRateP99 returns the p99 latency of one second of load at a fixed rate.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,16 +9,14 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"text/tabwriter"
+	"time"
 )
 
-// pluginRow holds the CPU time that a plugin adds to a request in each round, in microseconds, relative
-// to the route without plugins in the same round.
+// pluginRow holds the CPU time per request in each round, in microseconds, with a plugin and without it.
 type pluginRow struct {
-	Name  string    `json:"plugin"`
-	Added []float64 `json:"added_cpu_us"`
-	// Ratio is the CPU time per request divided by that of the route without plugins.
-	Ratio []float64 `json:"to_bare_route"`
+	Name string    `json:"plugin"`
+	CPU  []float64 `json:"cpu_us_per_request"`
+	Bare []float64 `json:"bare_cpu_us_per_request"`
 }
 
 // startLogSink listens on s.logSink over TCP and UDP and discards what it receives.
@@ -85,8 +84,9 @@ func (s *stack) startLDAP(ctx context.Context) (closeAll func(), err error) {
 	return func() { _ = l.Close() }, nil
 }
 
-// measurePlugins measures each plugin alone on a route, or only those in a comma-separated list.
-func (s *stack) measurePlugins(ctx context.Context, only string, rounds, duration, connections int) ([]*pluginRow, error) {
+// measurePlugins measures each plugin alone on a route, or only those that the -case flag lists. Each is
+// interleaved with a data plane without plugins that gets the same requests.
+func (s *stack) measurePlugins(ctx context.Context, o options) ([]*pluginRow, error) {
 	closeLogSink, err := s.startLogSink(ctx)
 	if err != nil {
 		return nil, err
@@ -98,46 +98,75 @@ func (s *stack) measurePlugins(ctx context.Context, only string, rounds, duratio
 	}
 	defer closeLDAP()
 	cases := slices.DeleteFunc(s.pluginCases(), func(c pluginCase) bool {
-		return only != "" && !slices.Contains(strings.Split(only, ","), c.name)
+		return o.only != "" && !slices.Contains(strings.Split(o.only, ","), c.name)
 	})
 	if len(cases) == 0 {
-		return nil, fmt.Errorf("unknown plugin %q", only)
+		return nil, fmt.Errorf("unknown plugin %q", o.only)
 	}
-	rows := make([]*pluginRow, len(cases))
-	bare := testCase{name: "bare", proxy: sluice, config: s.declarativeConfig("", 1, 1), path: "/r0"}
-	for round := range rounds {
-		fmt.Printf("plugins, round %d of %d: %d cases of %d s\n", round+1, rounds, len(cases), duration)
-		base, err := s.measureCase(ctx, bare, duration, connections)
-		if err != nil {
-			return nil, err
+	o.rowSeconds = cmp.Or(o.rowSeconds, max(1, o.seconds/(2*o.rounds*len(cases))))
+	var rows []*pluginRow
+	for i := range cases {
+		fmt.Printf("%s: %d rounds of %d s\n", cases[i].name, o.rounds, o.rowSeconds)
+		row, err := s.measurePlugin(ctx, &cases[i], o)
+		if err := errors.Join(err, s.stopChildren()); err != nil {
+			return nil, fmt.Errorf("%s: %w", cases[i].name, err)
 		}
-		for i := range cases {
-			c := &cases[i]
-			t := testCase{name: c.name, proxy: sluice, config: c.declarativeConfig(s), path: "/r0", headers: c.headers, body: c.body}
-			cookies, err := c.cookies(ctx, s, t)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", c.name, err)
-			}
-			t.headers = append(t.headers, cookies...)
-			m, err := s.measureCase(ctx, t, duration, connections)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", c.name, err)
-			}
-			if rows[i] == nil {
-				rows[i] = &pluginRow{Name: c.name}
-			}
-			rows[i].Added, rows[i].Ratio = append(rows[i].Added, m.CPU-base.CPU), append(rows[i].Ratio, m.CPU/base.CPU)
-		}
+		rows = append(rows, row)
 	}
 	return rows, nil
 }
 
-func printPlugins(out io.Writer, rows []*pluginRow) {
-	_, _ = fmt.Fprintln(out)
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(table, "plugin\tadded CPU us/request\tto the bare route\t")
-	for _, r := range rows {
-		_, _ = fmt.Fprintf(table, "%s\t%.1f\t%.2f\t\n", r.Name, median(r.Added), median(r.Ratio))
+func (s *stack) measurePlugin(ctx context.Context, c *pluginCase, o options) (*pluginRow, error) {
+	var with, without *stack
+	for _, child := range []**stack{&with, &without} {
+		var err error
+		if *child, err = s.newChild("plugin"); err != nil {
+			return nil, err
+		}
+		if err := (*child).startSluice(ctx); err != nil {
+			return nil, err
+		}
 	}
-	_ = table.Flush()
+	t := testCase{proxy: sluice, config: c.declarativeConfig(s), path: "/r0", headers: c.headers, body: c.body}
+	cookies, err := c.cookies(ctx, with, t)
+	if err != nil {
+		return nil, err
+	}
+	t.headers = append(t.headers, cookies...)
+	bare := testCase{proxy: sluice, config: s.declarativeConfig("", 1, 1), path: t.path}
+	if err := errors.Join(with.configure(ctx, t), without.configure(ctx, bare)); err != nil {
+		return nil, err
+	}
+	row, script := &pluginRow{Name: c.name}, fixedScript(t)
+	for range o.rounds {
+		plugin, base := with.wrkLoad(t, script, o.connections), without.wrkLoad(t, script, o.connections)
+		interleave(ctx, []*load{plugin, base}, time.Duration(o.rowSeconds)*time.Second)
+		if err := errors.Join(plugin.err, base.err); err != nil {
+			return nil, err
+		}
+		row.CPU, row.Bare = append(row.CPU, plugin.measurement().CPU), append(row.Bare, base.measurement().CPU)
+	}
+	return row, nil
+}
+
+// fixedScript returns a wrk script that repeats the request of a test case.
+func fixedScript(c testCase) string {
+	var b strings.Builder
+	for _, line := range c.headers {
+		name, value, _ := strings.Cut(line, ": ")
+		fmt.Fprintf(&b, "wrk.headers[%q] = %q\n", name, value)
+	}
+	if c.body != "" {
+		fmt.Fprintf(&b, "wrk.body = %q\n", c.body)
+	}
+	return b.String()
+}
+
+func printPlugins(out io.Writer, rows []*pluginRow) {
+	var lines []string
+	for _, r := range rows {
+		added := spreadOf(len(r.CPU), func(i int) float64 { return r.CPU[i] - r.Bare[i] })
+		lines = append(lines, fmt.Sprintf("%s\t%.1f µs\t%s", r.Name, added.Median, ratios(r.CPU, r.Bare)))
+	}
+	printTable(out, "plugin\tadded CPU per request\tratio to no plugins", lines)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -22,105 +23,82 @@ type result struct {
 	Seconds     int               `json:"seconds_each"`
 	Rate        float64           `json:"fixed_rate"`
 	Rows        []*row            `json:"rows"`
-	Flows       []*flowRow        `json:"flows,omitempty"`
-	Low         []latencyRow      `json:"latency_at_low_load,omitempty"`
-	Idle        []idleRow         `json:"idle_connections,omitempty"`
-	Scale       []scaleRow        `json:"many_routes,omitempty"`
-	Changes     []*changesRow     `json:"changes,omitempty"`
-	Write       writeStats        `json:"writes"`
+	Comparisons []comparison      `json:"comparisons"`
+	// Tables holds the results of the other measurements, by name.
+	Tables map[string]any `json:"tables"`
 }
 
 // row is a test case with one measurement per round.
 type row struct {
-	ID         string        `json:"id"`
-	Base       string        `json:"baseline,omitempty"`
-	Name       string        `json:"case"`
-	Proxy      proxyKind     `json:"proxy"`
-	TLS        bool          `json:"tls"`
-	Target     float64       `json:"target_ratio,omitempty"`
-	UserTarget float64       `json:"target_user_ratio,omitempty"`
-	Runs       []measurement `json:"runs"`
-	// Medians over the rounds. Ratios are relative to the baseline in the same round.
-	CPU       float64 `json:"cpu_us_per_request"`
-	CPURatio  spread  `json:"cpu_to_baseline"`
-	User      float64 `json:"user_cpu_us_per_request"`
-	UserRatio spread  `json:"user_cpu_to_baseline"`
-	PerSecond float64 `json:"requests_per_second"`
-	RateRatio float64 `json:"requests_to_baseline"`
-	P50       float64 `json:"p50_us"`
-	P99       float64 `json:"p99_us"`
-	FixedP99  float64 `json:"fixed_rate_p99_us"`
+	ID   string        `json:"id"`
+	Runs []measurement `json:"runs"`
+
+	testCase testCase
+}
+
+// comparison holds a row's medians over the rounds, and its ratios to a baseline in the same rounds.
+type comparison struct {
+	ID         string  `json:"id"`
+	Base       string  `json:"baseline"`
+	Name       string  `json:"case"`
+	CPU        float64 `json:"cpu_us_per_request"`
+	CPURatio   spread  `json:"cpu_to_baseline"`
+	User       float64 `json:"user_cpu_us_per_request"`
+	UserRatio  spread  `json:"user_cpu_to_baseline"`
+	PerSecond  float64 `json:"requests_per_second"`
+	RateRatio  float64 `json:"requests_to_baseline"`
+	FixedP99   float64 `json:"fixed_rate_p99_us"`
+	Target     float64 `json:"target_ratio,omitempty"`
+	UserTarget float64 `json:"target_user_ratio,omitempty"`
+}
+
+func (r *result) row(id string) *row {
+	if i := slices.IndexFunc(r.Rows, func(known *row) bool { return known.ID == id }); i >= 0 {
+		return r.Rows[i]
+	}
+	return nil
 }
 
 func (r *result) add(c testCase, m measurement) {
-	for _, known := range r.Rows {
-		if known.Name == c.name && known.Proxy == c.proxy {
-			known.Runs = append(known.Runs, m)
-			return
-		}
+	if r.row(c.id) == nil {
+		r.Rows = append(r.Rows, &row{ID: c.id, testCase: c})
 	}
-	r.Rows = append(r.Rows, &row{ID: c.id, Base: c.base, Name: c.name, Proxy: c.proxy, TLS: c.tls, Target: c.target, UserTarget: c.userTarget, Runs: []measurement{m}})
+	known := r.row(c.id)
+	known.Runs = append(known.Runs, m)
 }
 
-// baseline returns the row that a row is compared with. The default is the first row, plain nginx.
-func (r *result) baseline(compared *row) *row {
-	return r.Rows[max(0, slices.IndexFunc(r.Rows, func(candidate *row) bool { return candidate.ID == compared.Base }))]
-}
-
-// summarize computes the medians.
+// summarize compares each row with its baseline and its peers, unless these failed before their first result.
 func (r *result) summarize() {
+	r.Comparisons = nil
 	for _, current := range r.Rows {
-		base := r.baseline(current)
-		over := func(value func(i int) float64) float64 {
-			values := make([]float64, len(current.Runs))
-			for i := range values {
-				values[i] = value(i)
+		c := current.testCase
+		for i, id := range append([]string{cmp.Or(c.base, "nginx")}, c.peers...) {
+			base := r.row(id)
+			if base == nil {
+				continue
 			}
-			return median(values)
+			compared := current.compareWith(base)
+			if i == 0 {
+				compared.Target, compared.UserTarget = c.target, c.userTarget
+			}
+			r.Comparisons = append(r.Comparisons, compared)
 		}
-		current.CPU = over(func(i int) float64 { return current.Runs[i].CPU })
-		current.PerSecond = over(func(i int) float64 { return current.Runs[i].PerSecond })
-		current.P50 = over(func(i int) float64 { return current.Runs[i].P50 })
-		current.P99 = over(func(i int) float64 { return current.Runs[i].P99 })
-		current.FixedP99 = over(func(i int) float64 { return current.Runs[i].FixedP99 })
-		current.User = over(func(i int) float64 { return current.Runs[i].User })
-		current.CPURatio = spreadOf(len(current.Runs), func(i int) float64 { return current.Runs[i].CPU / base.Runs[i].CPU })
-		current.UserRatio = spreadOf(len(current.Runs), func(i int) float64 { return current.Runs[i].User / base.Runs[i].User })
-		current.RateRatio = over(func(i int) float64 { return current.Runs[i].PerSecond / base.Runs[i].PerSecond })
 	}
 }
 
-// spread summarizes a value over the rounds.
-type spread struct {
-	Median float64 `json:"median"`
-	Min    float64 `json:"min"`
-	Max    float64 `json:"max"`
-}
-
-func spreadOf(rounds int, value func(round int) float64) spread {
-	values := make([]float64, rounds)
-	for i := range values {
-		values[i] = value(i)
+func (r *row) compareWith(base *row) comparison {
+	rounds := min(len(r.Runs), len(base.Runs))
+	summary := func(value func(measurement) float64) (float64, spread) {
+		return spreadOf(rounds, func(i int) float64 { return value(r.Runs[i]) }).Median,
+			spreadOf(rounds, func(i int) float64 { return value(r.Runs[i]) / value(base.Runs[i]) })
 	}
-	return spread{median(values), slices.Min(values), slices.Max(values)}
-}
-
-func (s spread) String() string { return fmt.Sprintf("%.2f (%.2f-%.2f)", s.Median, s.Min, s.Max) }
-
-func formatGoal(ratio float64) string {
-	if ratio == 0 {
-		return "-"
-	}
-	return fmt.Sprintf("%.2f", ratio)
-}
-
-func median(values []float64) float64 {
-	slices.Sort(values)
-	middle := len(values) / 2
-	if len(values)%2 == 1 {
-		return values[middle]
-	}
-	return (values[middle-1] + values[middle]) / 2
+	c := comparison{ID: r.ID, Base: base.ID, Name: string(r.testCase.proxy) + ": " + r.testCase.name}
+	c.CPU, c.CPURatio = summary(func(m measurement) float64 { return m.CPU })
+	c.User, c.UserRatio = summary(func(m measurement) float64 { return m.User })
+	c.FixedP99, _ = summary(func(m measurement) float64 { return m.FixedP99 })
+	perSecond, ratio := summary(func(m measurement) float64 { return m.PerSecond })
+	c.PerSecond, c.RateRatio = perSecond, ratio.Median
+	return c
 }
 
 func (r *result) print(out io.Writer) {
@@ -129,9 +107,9 @@ func (r *result) print(out io.Writer) {
 		r.Machine["cpu"], r.Machine["cores"]+" cores", r.Machine["commit"], r.Connections, r.Rounds, r.Seconds)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	_, _ = fmt.Fprintln(table, "case\tbaseline\tCPU us/request\tratio (min-max)\tgoal\tuser us/request\tratio (min-max)\tgoal\trequests/s\tratio\tfixed-rate p99 us\t")
-	for _, current := range r.Rows {
+	for _, current := range r.Comparisons {
 		_, _ = fmt.Fprintf(table, "%s\t%s\t%.1f\t%s\t%s\t%.1f\t%s\t%s\t%.0f\t%.2f\t%.0f\t\n",
-			current.ID, r.baseline(current).ID, current.CPU, current.CPURatio, formatGoal(current.Target),
+			current.ID, current.Base, current.CPU, current.CPURatio, formatGoal(current.Target),
 			current.User, current.UserRatio, formatGoal(current.UserTarget), current.PerSecond, current.RateRatio, current.FixedP99)
 	}
 	_ = table.Flush()
@@ -142,25 +120,27 @@ func (r *result) printMarkdown(out io.Writer) {
 	_, _ = fmt.Fprintf(out, "\n%s, %s cores, %s. Medians of %d rounds of %d s; p99 at %.0f requests per second.\n\n",
 		r.Machine["cpu"], r.Machine["cores"], r.Machine["go"], r.Rounds, r.Seconds, r.Rate)
 	_, _ = fmt.Fprint(out, "| id | case | CPU per request | ratio | user mode | ratio | compared with | p99 |\n|---|---|---:|---:|---:|---:|---|---:|\n")
-	for _, current := range r.Rows {
-		p99 := "-"
-		if current.FixedP99 > 0 {
-			p99 = fmt.Sprintf("%.2f ms", current.FixedP99/1000)
+	for _, c := range r.Comparisons {
+		p99, total, user := "-", "", ""
+		if c.FixedP99 > 0 {
+			p99 = fmt.Sprintf("%.2f ms", c.FixedP99/1000)
 		}
-		_, _ = fmt.Fprintf(out, "| `%s` | %s: %s | %.1f µs | %s | %.1f µs | %s | `%s` | %s |\n",
-			current.ID, current.Proxy, current.Name, current.CPU, current.CPURatio, current.User, current.UserRatio, r.baseline(current).ID, p99)
+		if c.ID != c.Base {
+			total, user = c.CPURatio.String(), c.UserRatio.String()
+		}
+		_, _ = fmt.Fprintf(out, "| `%s` | %s | %.1f µs | %s | %.1f µs | %s | `%s` | %s |\n", c.ID, c.Name, c.CPU, total, c.User, user, c.Base, p99)
 	}
 }
 
-// printOthers prints the results that follow the main table.
-func (r *result) printOthers(out io.Writer) {
-	printFlows(out, r.Flows)
-	printLowLoad(out, r.Low)
-	printIdleMemory(out, r.Idle)
-	printScale(out, r.Scale)
-	printChanges(out, r.Changes)
-	_, _ = fmt.Fprintf(out, "\n%d new routes: Admin API answers in %.1f ms, and the route serves %.1f ms later (medians; 90 of 100 within %.1f ms; goal 20 ms)\n",
-		r.Write.Count, r.Write.AdminP50, r.Write.ServedP50, r.Write.ServedP90)
+// printTable prints a Markdown table whose columns are aligned. Tabs separate the cells of a line.
+func printTable(out io.Writer, header string, lines []string) {
+	table := tabwriter.NewWriter(out, 0, 0, 1, ' ', 0)
+	_, _ = fmt.Fprintln(table)
+	for _, line := range slices.Concat([]string{header, "---" + strings.Repeat("\t---:", strings.Count(header, "\t"))}, lines) {
+		_, _ = fmt.Fprintf(table, "| %s\t|\n", strings.ReplaceAll(line, "\t", "\t| "))
+	}
+	_, _ = fmt.Fprintln(table)
+	_ = table.Flush()
 }
 
 func (r *result) save(folder string) error {

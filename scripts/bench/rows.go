@@ -15,8 +15,7 @@ const (
 	slidingLimit = `{"name":"rate-limiting-advanced","config":{"strategy":"local","limit":[1000000000],"window_size":[3600]}}`
 	jsonFunction = `{"name":"pre-function","config":{"access":["local cjson = require 'cjson' return function() ` +
 		`kong.service.request.set_header('X-Tenant', cjson.decode(kong.request.get_header('X-Context')).tenant) end"]}}`
-	// fileLog and productionStack are format strings that take the path of the log file.
-	fileLog         = `{"name":"file-log","config":{"path":%q}}`
+	fileLog         = `{"name":"file-log","config":{"path":"` + logFile + `"}}`
 	productionStack = jwtPlugin + `,` + localLimit + `,
   {"name":"cors","config":{"origins":["https://app.example.com"],"credentials":true}},
   {"name":"correlation-id","config":{"header_name":"X-Correlation-Id","generator":"uuid","echo_downstream":true}},
@@ -55,7 +54,6 @@ func (s *stack) cases() []testCase {
 
 // pluginRows returns the rows whose baseline is plain nginx proxying the same requests.
 func (s *stack) pluginRows() []testCase {
-	log := filepath.Join(s.dir, "file-log.json")
 	host, port, _ := net.SplitHostPort(s.redis)
 	redisLimit := func(by string) string {
 		return s.withPlugins(`{"name":"rate-limiting","config":{"policy":"redis","hour":1000000000,"fault_tolerant":false,` +
@@ -65,11 +63,12 @@ func (s *stack) pluginRows() []testCase {
 		{id: "nginx", name: "plain proxy", proxy: nginx},
 		{id: "haproxy", name: "plain proxy", proxy: haproxy},
 		{id: "bare", name: "no plugins", config: s.declarativeConfig("", 1, 1), userTarget: 1.15},
+		{id: "nginx-stack", name: "JSON access log, limit_req and the stack's headers", proxy: nginx, config: nginxStack, wantHeader: rateLimitHeader, logs: true},
 		{
-			id: "stack", name: "the production stack", config: s.withPlugins(fmt.Sprintf(productionStack, log)),
-			authenticates: true, wantHeader: rateLimitHeader, log: log, userTarget: 2.2,
+			id: "stack", peers: []string{"nginx-stack"}, name: "the production stack", config: s.withPlugins(productionStack),
+			authenticates: true, wantHeader: rateLimitHeader, logs: true, userTarget: 2.2,
 		},
-		{id: "file-log", name: "file-log", config: s.withPlugins(fmt.Sprintf(fileLog, log)), log: log, userTarget: 1.6},
+		{id: "file-log", name: "file-log", config: s.withPlugins(fileLog), logs: true, userTarget: 1.6},
 		{id: "jwt-hs256", name: "jwt HS256, tokens reused", config: s.withPlugins(jwtPlugin), hmac: true, authenticates: true, target: 1.25},
 		{id: "jwt-rs256", name: "jwt RS256, tokens reused", config: s.withPlugins(jwtPlugin), authenticates: true, target: 1.25},
 		{id: "oidc", name: "openid-connect, bearer tokens reused", config: s.withPlugins(s.oidcPlugin()), authenticates: true, target: 1.3},
@@ -104,10 +103,11 @@ func (s *stack) pluginRows() []testCase {
 
 // trafficRows returns the rows that have their own baselines.
 func (s *stack) trafficRows() []testCase {
-	bare, log := s.declarativeConfig("", 1, 1), filepath.Join(s.dir, "sluice-access.log")
+	bare, manyRoutes := s.declarativeConfig("", 1, 1), s.declarativeConfig("", 100_000, 1)
 	return []testCase{
-		{id: "routes", base: "bare", name: "100,000 routes, all in use", config: s.declarativeConfig("", 100_000, 1), routes: 100_000, suspend: true, target: 1.08},
-		{id: "haproxy-jwt", name: "jwt_verify RS256", proxy: haproxy, address: s.haproxyJWTAddr, authenticates: true},
+		{id: "routes", base: "bare", name: "100,000 routes, all in use", config: manyRoutes, routes: 100_000, target: 1.08},
+		{id: "routes-1k", base: "bare", name: "100,000 routes, 1,000 in use", config: manyRoutes, routes: 1000, routeGap: 100, target: 1.05},
+		{id: "haproxy-jwt", name: "jwt_verify RS256", proxy: haproxy, config: s.haproxyJWTRules(), authenticates: true},
 		{
 			// Signing a new token for each request would take minutes. Instead, the cache is so small
 			// that each token is evicted before it is used again. Each request therefore pays for a
@@ -115,8 +115,8 @@ func (s *stack) trafficRows() []testCase {
 			id: "jwt-new", base: "haproxy-jwt", name: "jwt RS256, tokens not in the cache", config: s.withPlugins(jwtPlugin),
 			authenticates: true, nodeSettings: []string{"--mem_cache_size", "512k"},
 		},
-		{id: "nginx-log", name: "default access log", proxy: nginx, address: s.nginxLogAddr, log: filepath.Join(s.dir, "nginx-access.log")},
-		{id: "log", base: "nginx-log", name: "default access log", config: bare, log: log, nodeSettings: []string{"--proxy_access_log", log}},
+		{id: "nginx-log", name: "default access log", proxy: nginx, config: "access_log " + logFile + ";", logs: true},
+		{id: "log", base: "nginx-log", name: "default access log", config: bare, logs: true, nodeSettings: []string{"--proxy_access_log", logFile}},
 		{id: "nginx-10k", name: "10 KB of JSON, unchanged", proxy: nginx, path: documentPath},
 		{
 			id: "transform", base: "nginx-10k", name: "response-transformer on 10 KB of JSON", path: documentPath, wantBody: `"gateway":"sluice"`,
@@ -167,7 +167,30 @@ func selectCases(cases []testCase, list string) ([]testCase, error) {
 		if i < 0 {
 			return nil, fmt.Errorf("unknown case %q, expected one of %s", id, strings.Join(ids, ", "))
 		}
-		wanted[id], wanted[cases[i].base] = true, true
+		for _, id := range append([]string{id, cases[i].base}, cases[i].peers...) {
+			wanted[id] = true
+		}
 	}
 	return slices.DeleteFunc(slices.Clone(cases), func(c testCase) bool { return !wanted[c.id] }), nil
+}
+
+// otherBuild is the suffix of the rows that run the binaries of the -against flag.
+const otherBuild = "@other"
+
+// withOtherBuild precedes each of Sluice's rows with a copy that runs the binaries in bin, and compares the
+// two. It changes nothing if bin is empty.
+func withOtherBuild(cases []testCase, bin string) (all []testCase) {
+	for _, c := range cases {
+		if c.proxy == sluice && bin != "" {
+			other := c
+			other.id, other.bin = c.id+otherBuild, bin
+			if slices.ContainsFunc(cases, func(base testCase) bool { return base.id == c.base && base.proxy == sluice }) {
+				other.base += otherBuild
+			}
+			c.peers = append(slices.Clone(c.peers), other.id)
+			all = append(all, other)
+		}
+		all = append(all, c)
+	}
+	return all
 }

@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -41,20 +42,23 @@ func newTokenSet(issuer string) (tokenSet, error) {
 		publicKey: string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der})),
 		jwks:      `{"keys":[{"kty":"RSA","kid":"1","use":"sig","alg":"RS256","e":"AQAB","n":"` + encode(key.N.Bytes()) + `"}]}`,
 	}
-	unsigned := func(algorithm, iss string, user int) string {
+	unsigned := func(algorithm, iss string, user, padding int) string {
 		return encode(fmt.Appendf(nil, `{"alg":%q,"typ":"JWT","kid":"1"}`, algorithm)) + "." +
-			encode(fmt.Appendf(nil, `{"iss":%q,"sub":"user-%d","aud":"orders","scope":"openid orders:read","iat":%d,"nbf":%[3]d,"exp":%d}`,
-				iss, user, now-60, now+86400))
+			encode(fmt.Appendf(nil, `{"iss":%q,"sub":"user-%d%s","aud":"orders","scope":"openid orders:read","iat":%d,"nbf":%[4]d,"exp":%d}`,
+				iss, user, strings.Repeat("x", padding), now-60, now+86400))
 	}
 	for user := range tokenCount {
-		text := unsigned("RS256", issuer, user)
+		text := unsigned("RS256", issuer, user, 0)
 		digest := sha256.Sum256([]byte(text))
 		signature, err := rsa.SignPKCS1v15(nil, key, crypto.SHA256, digest[:])
 		if err != nil {
 			return tokenSet{}, err
 		}
 		set.rs256[user] = text + "." + encode(signature)
-		text = unsigned("HS256", hmacIssuer, user)
+		// Pad the claims to the length of the RS256 token, so that all rows get requests of the same size.
+		short := unsigned("HS256", hmacIssuer, user, 0)
+		missing := len(set.rs256[user]) - len(short) - len(".") - len(encode(make([]byte, sha256.Size)))
+		text = unsigned("HS256", hmacIssuer, user, missing*3/4)
 		set.hs256[user] = text + "." + encode(hmacSHA256(hmacSecret, text))
 	}
 	return set, nil

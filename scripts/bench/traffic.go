@@ -6,9 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
-	"os/exec"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,13 +31,9 @@ var browserHeaders = []string{
 	"Cookie: theme=dark; _ga=GA1.1.1234567890.1700000000",
 }
 
-const (
-	// routeStep is the distance between the routes of consecutive requests. It is a large prime,
-	// because neighboring routes would share memory in the CPU cache.
-	routeStep = 7919
-	// http2Streams is the number of concurrent requests on an HTTP/2 connection.
-	http2Streams = 4
-)
+// routeStep is the distance between the routes of consecutive requests. It is a large prime, because
+// neighboring routes would share memory in the CPU cache.
+const routeStep = 7919
 
 // requestHeaders returns the headers of a row's nth request.
 func (s *stack) requestHeaders(c testCase, n int) []string {
@@ -54,7 +49,7 @@ func (s *stack) requestHeaders(c testCase, n int) []string {
 }
 
 func (s *stack) requestURL(c testCase, n int) string {
-	return s.url(c) + "/r" + strconv.Itoa(n*routeStep%max(1, c.routes)) + c.path
+	return s.url(c) + "/r" + strconv.Itoa(n*routeStep%max(1, c.routes)*max(1, c.routeGap)) + c.path
 }
 
 // requestAfterPrefix returns the raw text of the nth request, from the end of the route's path prefix
@@ -66,11 +61,13 @@ func (s *stack) requestAfterPrefix(c testCase, n int) string {
 // rotationScript returns a wrk script that cycles through the routes and tokens of a test case.
 func (s *stack) rotationScript(c testCase) string {
 	var b strings.Builder
-	b.WriteString("local n, rest = 0, {\n")
+	// The random start keeps short rounds from requesting the same routes.
+	fmt.Fprintf(&b, "local n, rest = %d, {\n", rand.IntN(max(1, c.routes)))
 	for n := range tokenCount {
 		fmt.Fprintf(&b, "%q,\n", s.requestAfterPrefix(c, n))
 	}
-	fmt.Fprintf(&b, "}\nfunction request()\n  n = n + 1\n  return 'GET /r' .. n * %d %% %d .. rest[n %% #rest + 1]\nend\n", routeStep, max(1, c.routes))
+	fmt.Fprintf(&b, "}\nfunction request()\n  n = n + 1\n  return 'GET /r' .. n * %d %% %d * %d .. rest[n %% #rest + 1]\nend\n",
+		routeStep, max(1, c.routes), max(1, c.routeGap))
 	return b.String()
 }
 
@@ -126,38 +123,4 @@ func (r *rowClient) run(ctx context.Context, rate float64, length time.Duration)
 		}
 	}
 	return load.Run(ctx, rate, length)
-}
-
-// saturate sends requests as fast as the proxy accepts them.
-func (r *rowClient) saturate(ctx context.Context, seconds, connections int) (measurement, error) {
-	s, c := r.stack, r.row
-	switch {
-	case c.reconnect, r.pool != nil: // wrk has no option for full TLS handshakes
-		began := time.Now()
-		took, err := r.run(ctx, 0, time.Duration(seconds)*time.Second)
-		return measurement{Requests: int64(len(took)), PerSecond: float64(len(took)) / time.Since(began).Seconds()}, err
-	case c.http2:
-		args := []string{"-D", strconv.Itoa(seconds), "-c", strconv.Itoa(max(1, connections/http2Streams)), "-m", strconv.Itoa(http2Streams)}
-		for _, line := range s.requestHeaders(c, 0) {
-			args = append(args, "-H", line)
-		}
-		out, err := exec.CommandContext(ctx, "h2load", append(args, s.requestURL(c, 0))...).CombinedOutput()
-		if err != nil {
-			return measurement{}, fmt.Errorf("h2load: %w\n%s", err, out)
-		}
-		return parseH2load(string(out), seconds)
-	}
-	c.script = s.rotationScript(c)
-	return s.runLoad(ctx, c, seconds, connections)
-}
-
-var h2loadTotal = regexp.MustCompile(` ([1-9]\d*) succeeded, 0 failed, 0 errored`)
-
-func parseH2load(out string, seconds int) (measurement, error) {
-	total := h2loadTotal.FindStringSubmatch(out)
-	if total == nil {
-		return measurement{}, fmt.Errorf("h2load had failed requests:\n%s", out)
-	}
-	n, err := strconv.ParseInt(total[1], 10, 64)
-	return measurement{Requests: n, PerSecond: float64(n) / float64(seconds)}, err
 }
