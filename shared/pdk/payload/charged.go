@@ -32,6 +32,18 @@ func (e *Editor) ApplyFor(x *pdk.Exchange, body []byte) ([]byte, error) {
 	return e.Apply(body)
 }
 
+// AppendFor is like ApplyFor, but appends the result to dst, and does not copy the members' values: they
+// are valid only until Edit returns. It charges nothing if dst has room for body. If body is not a JSON
+// object, isObject is false and nothing is appended.
+func (e *Editor) AppendFor(x *pdk.Exchange, dst, body []byte) (result []byte, isObject bool, err error) {
+	if cap(dst)-len(dst) < len(body) && StartsWith(body, '{') {
+		if err := x.ReserveTemporary(editCost(JSON, body)); err != nil {
+			return dst, false, err
+		}
+	}
+	return e.appendEdited(dst, body, false)
+}
+
 // StreamFor is like Stream, but charges its buffers to the memory budget until the exchange ends.
 func (e *Editor) StreamFor(x *pdk.Exchange, r io.Reader) io.Reader {
 	source := &chargedSource{x: x, from: r}

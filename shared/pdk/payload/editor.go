@@ -41,18 +41,27 @@ func StartsWith(body []byte, delimiter byte) bool {
 // Apply edits a complete body. A body that is not a JSON object is returned unchanged, unless Check
 // rejects it.
 func (e *Editor) Apply(body []byte) ([]byte, error) {
-	text := TrimBOM(body)
-	if p, err := Parse("application/json", text); err == nil {
+	result, isObject, err := e.appendEdited(nil, body, true)
+	if err == nil && !isObject {
+		return body, nil
+	}
+	return result, err
+}
+
+// appendEdited appends the edited body to dst. If body is not a JSON object, it only calls Check. For
+// detach, see parseJSON.
+func (e *Editor) appendEdited(dst, body []byte, detach bool) (_ []byte, isObject bool, _ error) {
+	text, p := TrimBOM(body), &Payload{kind: JSON}
+	if p.parseJSON(text, detach) == nil {
 		e.Edit(p)
-		return p.Encode(), nil
+		return p.appendJSON(dst), true, nil
 	}
 	if StartsWith(text, '{') && validJSON(text) { // more than MaxArguments members
-		return io.ReadAll(e.Stream(bytes.NewReader(text)))
+		result := bytes.NewBuffer(slices.Grow(dst, len(text)+bytes.MinRead))
+		_, err := result.ReadFrom(e.Stream(bytes.NewReader(text)))
+		return result.Bytes(), true, err
 	}
-	if err := e.Check(body); err != nil {
-		return nil, err
-	}
-	return body, nil
+	return dst, false, e.Check(body)
 }
 
 // Check rejects invalid JSON in which a more lenient parser could find one of the Hidden members.

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
+	"unsafe"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -18,14 +20,18 @@ var lenientJSON = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontex
 
 func validJSON(text []byte) bool { return jsontext.Value(text).IsValid(lenientJSON...) }
 
-func (p *Payload) parseJSON(body []byte) error {
-	if err := p.readMembers(jsontext.NewDecoder(bytes.NewBuffer(body), lenientJSON...)); err != nil { // the decoder reads a bytes.Buffer without copying
+// parseJSON reads the members of an object. Unless detach is set, their values point into body, which
+// must then not change while p is in use.
+func (p *Payload) parseJSON(body []byte, detach bool) error {
+	if err := p.readMembers(body, detach); err != nil {
 		return fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
 	return nil
 }
 
-func (p *Payload) readMembers(d *jsontext.Decoder) error {
+func (p *Payload) readMembers(body []byte, detach bool) error {
+	text := unsafe.String(unsafe.SliceData(body), len(body))
+	d := jsontext.NewDecoder(bytes.NewBuffer(body), lenientJSON...) // reads a bytes.Buffer without copying
 	open, err := d.ReadToken()
 	if err != nil {
 		return err
@@ -49,7 +55,10 @@ func (p *Payload) readMembers(d *jsontext.Decoder) error {
 		if len(p.items) == MaxArguments {
 			return fmt.Errorf("more than %d arguments", MaxArguments)
 		}
-		it.raw, it.isString = string(value), value.Kind() == '"'
+		end := int(d.InputOffset())
+		if it.raw, it.isString = text[end-len(value):end], value.Kind() == '"'; detach {
+			it.raw = strings.Clone(it.raw)
+		}
 		it.value, it.quoted = it.raw, it.isString
 		// For duplicate names, the last one wins, as in most JSON parsers.
 		p.Del(it.name)
@@ -61,8 +70,8 @@ func (p *Payload) readMembers(d *jsontext.Decoder) error {
 	return nil
 }
 
-func (p *Payload) encodeJSON() []byte {
-	b := append(make([]byte, 0, len("{}")+p.encodedSize(len(`"":"",`))), '{')
+func (p *Payload) appendJSON(b []byte) []byte {
+	b = append(slices.Grow(b, len("{}")+p.encodedSize(len(`"":"",`))), '{')
 	for i := range p.items {
 		if i > 0 {
 			b = append(b, ',')

@@ -6,6 +6,7 @@ package payload
 import (
 	"errors"
 	"mime"
+	"slices"
 	"strings"
 )
 
@@ -68,7 +69,7 @@ func Parse(contentType string, body []byte) (*Payload, error) {
 	case Form:
 		return p, p.parseForm(string(body))
 	case JSON:
-		return p, p.parseJSON(body)
+		return p, p.parseJSON(body, true)
 	case Multipart:
 		_, parameters, err := mime.ParseMediaType(contentType)
 		if err != nil || parameters["boundary"] == "" {
@@ -122,15 +123,9 @@ func (p *Payload) Has(name string) bool { return p.Count(name) > 0 }
 
 // Del removes all arguments with the given name and reports whether there were any.
 func (p *Payload) Del(name string) bool {
-	kept := p.items[:0]
-	for _, it := range p.items {
-		if it.name != name {
-			kept = append(kept, it)
-		}
-	}
-	changed := len(kept) < len(p.items)
-	p.items = kept
-	return changed
+	before := len(p.items)
+	p.items = slices.DeleteFunc(p.items, func(it argument) bool { return it.name == name })
+	return len(p.items) < before
 }
 
 // Set sets the first argument with the given name to a string, keeping its position, and removes the
@@ -210,7 +205,7 @@ func (p *Payload) Encode() []byte {
 	case Multipart:
 		return p.encodeMultipart()
 	}
-	return p.encodeJSON()
+	return p.appendJSON(nil)
 }
 
 // encodedSize estimates the length of all arguments, each with overhead bytes of syntax.

@@ -114,23 +114,17 @@ func (p *plugin) decodeBody(x *pdk.Exchange, codings []string) error {
 		return raw.rewind(r, err)
 	}
 	raw.stop()
-	body := g.read
+	body := g.read.bytes
 	payload.RemoveEncodingHeaders(&r.Header)
 	if tag := r.Header.Get("ETag"); len(codings) > 0 && strings.HasPrefix(tag, `"`) {
 		r.Header.Set("ETag", x.Text.Concat("W/", tag))
 	}
 	if len(body) <= MaxBody {
-		// Defer the edit to the body filter, to preserve the order of plugins.
+		// The edit also checks the body. The body filter sends the result, or repeats the edit if an
+		// earlier plugin's filter has changed the body.
 		r.Buffered, r.Body = body, nil
 		*x.Slot(p.slot) = g
-		if len(body) > maxPooledBytes {
-			return p.editor.Check(body)
-		}
-		if object, err := payload.Parse("application/json", body); err == nil {
-			g.object, g.parsed = object, append(g.parsed[:0], body...)
-			return nil
-		}
-		return p.editor.Check(body)
+		return g.edit(x, &p.editor, body)
 	}
 	r.Buffered, r.Body = nil, io.MultiReader(bytes.NewReader(payload.TrimBOM(body)), decoded)
 	x.Upstream.BufferResponse = false
@@ -166,21 +160,18 @@ func (p *plugin) bodyFilter(x *pdk.Exchange, chunk []byte, last bool) ([]byte, e
 		return nil, err
 	}
 	switch {
-	case len(g.body) > MaxBody:
+	case len(g.body.bytes) > MaxBody:
 		if err := p.errIfFieldsMustBeHidden(errTooLarge); err != nil {
 			return nil, err
 		}
 		*x.Slot(p.slot) = nil
-		return g.body, nil
-	case last && g.object != nil && bytes.Equal(g.body, g.parsed):
-		p.editBody(g.object)
-		return g.object.Encode(), nil
+		g.result.free(x)
+		return g.body.bytes, nil
 	case last:
-		result, err := p.editor.ApplyFor(x, g.body)
-		if err != nil {
+		if err := g.edit(x, &p.editor, g.body.bytes); err != nil {
 			return nil, err
 		}
-		return g.finish(x, result)
+		return g.finish(x), nil
 	}
 	return nil, nil
 }

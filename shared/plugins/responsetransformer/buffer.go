@@ -3,6 +3,7 @@ package responsetransformer
 import (
 	"bytes"
 	"errors"
+	"hash/maphash"
 	"io"
 	"sync"
 
@@ -12,22 +13,21 @@ import (
 
 // bodyBuffer accumulates a body so that it can be edited as a whole.
 type bodyBuffer struct {
-	read []byte // the body as read from the upstream
-	body []byte // the body as received from earlier plugins' body filters
-	// object is the JSON parsed in advance, and parsed is its source text. The body filter reuses
-	// object if earlier filters have not changed the body.
-	object *payload.Payload
-	parsed []byte
-	// readCharge and bodyCharge are the memory charges for read and body. After the edit, bodyCharge
-	// covers the result.
+	read   pooledBytes // the body as read from the upstream
+	body   pooledBytes // the body as received from earlier plugins' body filters
+	result pooledBytes // the edited body, if isObject is set
+	// readCharge is what Exchange.ReadAll reserved for a large body in read.
 	readCharge int64
-	bodyCharge pdk.Reservation
+	// edited is set once a body has been edited, and inputHash identifies that body. Its address would
+	// not, because a filter may change a chunk in place.
+	edited, isObject bool
+	inputHash        uint64
 }
 
-// maxPooledBytes is the size of the largest body whose buffers are returned to the pool.
-const maxPooledBytes = 8 << 10
-
-var bufferPool = sync.Pool{New: func() any { return &bodyBuffer{read: make([]byte, 0, maxPooledBytes)} }}
+var (
+	bufferPool = sync.Pool{New: func() any { return new(bodyBuffer) }}
+	hashSeed   = maphash.MakeSeed()
+)
 
 // getBodyBuffer returns an empty buffer that is valid until the exchange ends.
 func getBodyBuffer(x *pdk.Exchange) *bodyBuffer {
@@ -38,24 +38,33 @@ func getBodyBuffer(x *pdk.Exchange) *bodyBuffer {
 
 // Release implements pdk.Releaser.
 func (g *bodyBuffer) Release() {
-	if cap(g.read) == maxPooledBytes && cap(g.body) <= 2*maxPooledBytes {
-		*g = bodyBuffer{read: g.read[:0], body: g.body[:0], parsed: g.parsed[:0]}
-		bufferPool.Put(g)
-	}
+	recycleArray(g.read.array)
+	recycleArray(g.body.array)
+	recycleArray(g.result.array)
+	*g = bodyBuffer{}
+	bufferPool.Put(g)
 }
 
 // fill reads a body, or its first bytes if there are more than MaxBody. length is -1 if unknown.
-func (g *bodyBuffer) fill(x *pdk.Exchange, from io.Reader, length int64) (err error) {
-	for len(g.read) < maxPooledBytes {
-		n, err := from.Read(g.read[len(g.read):maxPooledBytes])
-		if g.read = g.read[:len(g.read)+n]; errors.Is(err, io.EOF) {
+func (g *bodyBuffer) fill(x *pdk.Exchange, from io.Reader, length int64) error {
+	for length < maxPooledBytes && len(g.read.bytes) < maxPooledBytes {
+		if err := g.read.grow(x, max(int(length), len(g.read.bytes))+1); err != nil {
+			return err
+		}
+		b := g.read.bytes
+		n, err := from.Read(b[len(b):cap(b)])
+		if g.read.bytes = b[:len(b)+n]; errors.Is(err, io.EOF) {
 			return nil
-		} else if err != nil {
+		} else if errors.Is(err, pdk.ErrOverloaded) {
+			x.SetOverloaded(err) // as ReadAll does
+		}
+		if err != nil {
 			return err
 		}
 	}
-	g.read, err = x.ReadAll(io.MultiReader(bytes.NewReader(g.read), from), length, MaxBody)
-	if g.readCharge = int64(cap(g.read)); errors.Is(err, pdk.ErrBodyTooLarge) {
+	all, err := x.ReadAll(io.MultiReader(bytes.NewReader(g.read.bytes), from), length, MaxBody)
+	g.read.free(x)
+	if g.read.bytes, g.readCharge = all, int64(cap(all)); errors.Is(err, pdk.ErrBodyTooLarge) {
 		return nil
 	}
 	return err
@@ -63,26 +72,42 @@ func (g *bodyBuffer) fill(x *pdk.Exchange, from io.Reader, length int64) (err er
 
 // add appends a chunk from the earlier body filters.
 func (g *bodyBuffer) add(x *pdk.Exchange, chunk []byte) error {
-	if size := len(g.body) + len(chunk); size > cap(g.body) {
-		capacity := max(size, 2*cap(g.body))
-		if err := g.bodyCharge.Resize(x, int64(capacity)); err != nil {
-			return err
-		}
-		g.body = append(make([]byte, 0, capacity), g.body...)
+	if err := g.body.grow(x, len(g.body.bytes)+len(chunk)); err != nil {
+		return err
 	}
-	g.body = append(g.body, chunk...)
+	g.body.bytes = append(g.body.bytes, chunk...)
 	return nil
 }
 
-// finish frees the input buffers of a large body and returns result. It frees them early because the
-// client may read the result slowly.
-func (g *bodyBuffer) finish(x *pdk.Exchange, result []byte) ([]byte, error) {
+// edit edits body into g.result, unless the previous call was for the same bytes.
+func (g *bodyBuffer) edit(x *pdk.Exchange, editor *payload.Editor, body []byte) (err error) {
+	hash := maphash.Bytes(hashSeed, body)
+	if g.edited && hash == g.inputHash {
+		return nil
+	}
+	g.result.free(x)
+	if len(body) <= maxPooledBytes && payload.StartsWith(body, '{') {
+		if err := g.result.grow(x, len(body)); err != nil {
+			return err
+		}
+	}
+	if g.result.bytes, g.isObject, err = editor.AppendFor(x, g.result.bytes, body); err != nil {
+		return err
+	}
+	g.edited, g.inputHash = true, hash
+	return g.result.charge.Update(x, int64(cap(g.result.bytes)))
+}
+
+// finish returns the body to send. It frees the input buffers of a large body early, because the client
+// may read slowly.
+func (g *bodyBuffer) finish(x *pdk.Exchange) []byte {
 	if g.readCharge > 0 && !x.Upstream.BufferResponse {
-		x.Response.Buffered, g.read = nil, nil
+		x.Response.Buffered, g.read.bytes = nil, nil
 		x.Release(g.readCharge)
 	}
-	if cap(g.body) > 2*maxPooledBytes {
-		g.body = nil
+	if !g.isObject {
+		return g.body.bytes
 	}
-	return result, g.bodyCharge.Update(x, int64(cap(result)))
+	g.body.free(x)
+	return g.result.bytes
 }
