@@ -36,6 +36,8 @@ type failedCheck struct {
 	// header is set for a header of a classic route, and operand for a part of an expression.
 	header  *headerCondition
 	operand expression.Mismatch
+	// unmarkedRegex is a plain path that would match as a regular expression.
+	unmarkedRegex string
 }
 
 // checker compares one request with routes. It reuses its slices.
@@ -57,7 +59,9 @@ func (c *checker) check(r *compiledRoute) {
 	switch {
 	case r.entity.Expression == "":
 		require(conditionHost, slices.ContainsFunc(r.entries, c.hostMatches))
-		require(conditionPath, slices.ContainsFunc(r.entries, c.pathMatches))
+		if !slices.ContainsFunc(r.entries, c.pathMatches) {
+			c.failed = append(c.failed, failedCheck{condition: conditionPath, unmarkedRegex: c.findUnmarkedRegex(r.entity.Paths)})
+		}
 	case len(r.entries) == 0: // the expression contradicts itself
 		require(conditionExpression, false)
 	default:
@@ -107,6 +111,24 @@ func (c *checker) pathMatches(e *entry) bool {
 		ok, _ = e.matcher.match(c.q) // an undecided regex is not a match
 	}
 	return ok
+}
+
+// findUnmarkedRegex returns a plain path that would match the request if it began with ~, or "". Kong 2
+// took any path with special characters for a regular expression.
+func (c *checker) findUnmarkedRegex(paths []string) string {
+	for _, path := range paths {
+		special := strings.IndexAny(path, `\.+*?()|[{^$`)
+		// Compile only if the text before that character matches, except for a byte that it may make optional.
+		if special < 1 || path[0] != '/' || !strings.HasPrefix(c.q.Path, path[:special-1]) {
+			continue
+		}
+		if regex, err := newPathRegex("^" + path); err == nil {
+			if ok, _ := regex.match(c.q); ok { // an undecided regex is not a match
+				return path
+			}
+		}
+	}
+	return ""
 }
 
 // conditionOfField returns the condition that a field of an expression belongs to.
@@ -160,6 +182,9 @@ func (f *failedCheck) message(r *entity.Route, q *Request) string {
 	case conditionDestination:
 		return notOneOf("destination", netip.AddrPortFrom(q.Destination.Addr(), uint16(q.Port)).String(), endpointTexts(r.Destinations))
 	case conditionPath:
+		if f.unmarkedRegex != "" {
+			return fmt.Sprintf("path %.100s is matched literally; write ~%.100[1]s to make it a regular expression", f.unmarkedRegex)
+		}
 		return fmt.Sprintf("path %.100s does not match %s", q.Path, strings.Join(r.Paths, ", "))
 	case conditionHeader:
 		return f.headerMessage(r, q)

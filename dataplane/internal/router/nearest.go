@@ -48,7 +48,7 @@ type NearestSearch struct {
 }
 
 // NewNearestSearch starts a search. If matched is set, because the request has a route, the search keeps
-// only routes whose path matches. End must be called before q is used again.
+// only routes whose path matches, or would with a leading ~. End must be called before q is used again.
 func (t *Table) NewNearestSearch(q *Request, matched bool) *NearestSearch {
 	return &NearestSearch{checker: checker{q: q}, flavor: t.flavor, matched: matched}
 }
@@ -85,10 +85,14 @@ func (s *NearestSearch) add(r *compiledRoute, obstacle *Mismatch) {
 		d.similarity, hasHost = max(d.similarity, pathSimilarity(e.key, s.q.Path)), hasHost || e.hostKind != hostAny
 	}
 	wrongHost := s.hasFailed(conditionHost)
+	unmarkedRegex := slices.ContainsFunc(s.failed, func(f failedCheck) bool { return f.unmarkedRegex != "" })
+	if unmarkedRegex {
+		d.similarity = len(s.q.Path)
+	}
 	if d.similarity <= len("/") && wrongHost {
 		d.unrelated = 1
 	}
-	if s.hasFailed(conditionPath) {
+	if s.hasFailed(conditionPath) && !unmarkedRegex {
 		if s.matched || d.similarity == 0 && (wrongHost || !hasHost) {
 			return
 		}

@@ -56,6 +56,24 @@ func TestNearestExpressions(t *testing.T) {
 	}
 }
 
+func TestNearestHintsAtUnmarkedRegex(t *testing.T) {
+	for path, hinted := range map[string]bool{
+		"/users/(.*)/profile": true, `/users/\d+`: true, "/userss?/[0-9]": true, "/(users|staff)/7": true,
+		"/users/[a-z]+/profile": false, "/users/(": false, `~/users/\d+$`: false,
+	} {
+		table := mustUpdate(t, router.New(""), []*entity.Route{{ID: "r", Paths: []string{path}}})
+		for _, matched := range []bool{false, true} { // another route may have taken the request
+			s := table.NewNearestSearch(&router.Request{Request: expression.Request{Protocol: "http", Method: "GET", Path: "/users/7/profile"}}, matched)
+			s.AddTable(table, func() bool { return true }, func(*entity.Route) (bool, *router.Mismatch) { return true, nil })
+			found := s.End()
+			want := "path " + path + " is matched literally; write ~" + path + " to make it a regular expression"
+			if got := len(found) == 1 && found[0].Failed[0].Message == want; got != hinted {
+				t.Errorf("%s, matched %v: found %+v", path, matched, found)
+			}
+		}
+	}
+}
+
 func manyRoutes(n int) (*router.Table, *router.Request) {
 	routes := make([]*entity.Route, n)
 	for i := range routes {
