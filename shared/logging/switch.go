@@ -38,6 +38,10 @@ func (l *levels) Set(name string) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if name != l.name {
+		l.log.SetLevel(min(level, l.log.GetLevel())) // log the change at the more verbose of the two levels
+		l.log.Info("log level changed", "from", l.name, "to", name)
+	}
 	l.name = name
 	l.log.SetLevel(level)
 	return nil

@@ -1,6 +1,7 @@
 package logging_test
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,4 +47,17 @@ func TestTemporaryLevel(t *testing.T) {
 			t.Error("an unknown level is taken")
 		}
 	})
+}
+
+func TestLevelChangeIsLogged(t *testing.T) {
+	var out strings.Builder
+	levels := logging.LevelOf(hclog.New(&hclog.LoggerOptions{Level: hclog.Info, Output: &out, DisableTime: true}), "notice")
+	for _, name := range []string{"error", "debug", "debug"} {
+		if err := levels.Set(name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want := "[INFO]  log level changed: from=notice to=error\n[INFO]  log level changed: from=error to=debug\n"; out.String() != want {
+		t.Errorf("logged %q, want %q", out.String(), want)
+	}
 }
