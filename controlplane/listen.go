@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
@@ -68,6 +69,9 @@ func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
 				listener = c.wrapTLS(limiter.Listener(listener), group.server)
 			default:
 				listener = limiter.Listener(listener)
+			}
+			if path := strings.Trim(c.s.String("admin_gui_path"), "/"); group.server == settings.GUIServer && path != "" && l.Network != "unix" {
+				address += "/" + path
 			}
 			c.log.Info(group.name+" listening", "address", address)
 			*group.into = append(*group.into, listener)

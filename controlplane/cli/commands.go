@@ -23,7 +23,7 @@ func (o Options) commands() []command.Command {
 		command.StartCommand(o.serve),
 		command.VersionCommand(fmt.Sprintf("%s (Kong's Admin API %s)", version.Sluice(), version.Kong)),
 		command.HealthCommand(func(ctx context.Context, c *command.Invocation) error {
-			return command.Health(ctx, c.Settings.Listeners("status_listen"), c.Settings.Listeners("admin_listen"), c.Stdout)
+			return c.CheckHealth(ctx, c.Settings)
 		}),
 		command.QuitCommand(state.LockName),
 		command.ReloadCommand(state.LockName, "reopen logs; reload certificates and declarative_config"),

@@ -46,7 +46,7 @@ func NewProgram(o Options) *command.Program {
 			}),
 			command.VersionCommand(version.Sluice()),
 			command.HealthCommand(func(ctx context.Context, c *command.Invocation) error {
-				return command.Health(ctx, c.Settings.Listeners("status_listen"), c.Settings.Listeners("proxy_listen"), c.Stdout)
+				return c.CheckHealth(ctx, c.Settings)
 			}),
 			command.DrainCommand(func(ctx context.Context, c *command.Invocation) error {
 				return command.Drain(ctx, c.Args, c.Settings.Listeners("status_listen"), c.Stdout)

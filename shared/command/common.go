@@ -17,9 +17,12 @@ func StartCommand(run func(context.Context, *Invocation) error) Command {
 	return Command{Name: "start", Summary: "run in the foreground (the default command)", Run: run}
 }
 
-// HealthCommand returns the command "health", which run implements; see Health.
+// HealthCommand returns the command "health", which run implements; see Invocation.CheckHealth.
 func HealthCommand(run func(context.Context, *Invocation) error) Command {
-	return Command{Name: "health", Summary: "check that the running process is ready", Run: run}
+	return Command{
+		Name: "health", Summary: "check that the running process is ready", Run: run,
+		Help: "Checks the process that runs in the prefix, or the address given with --status_listen.",
+	}
 }
 
 // CheckCommand returns the command "check", which run implements; see CheckStart.

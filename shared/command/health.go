@@ -20,7 +20,7 @@ import (
 // requestTimeout bounds one request to the running process.
 const requestTimeout = 5 * time.Second
 
-// Health checks the readiness of the process that runs with the same settings, and prints its response.
+// Health checks the readiness of the process that has these listeners, and prints its response.
 // Without a status listener, it succeeds if the first non-UDP listener in other accepts a connection.
 func Health(ctx context.Context, status, other []settings.Listener, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -117,6 +117,9 @@ func requestReadiness(ctx context.Context, l settings.Listener, method string, f
 		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
 	response, err := client.Do(request)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		err = fmt.Errorf("status listener %s: %w", l.Address, failed.Err) // the URL is only a placeholder
+	}
 	if err != nil {
 		return 0, "", err
 	}

@@ -49,12 +49,8 @@ type Reloader struct {
 // [Reloader.Started].
 func Signals(parent context.Context, log hclog.Logger, planes ...*settings.Settings) (_ context.Context, _ *Reloader, stop func()) {
 	r := &Reloader{log: log, planes: planes, file: resultFile(planes[0].Path("prefix"), os.Getpid())}
-	_ = os.Remove(r.file)            // remove any file left by a crashed process with the same pid
-	program := "sluice-controlplane" // also used by a process with both planes
-	if planes[0].Plane() == settings.DataPlane {
-		program = "sluice-dataplane"
-	}
-	period := grace.New(grace.FilesOf(planes[0].Path("prefix"), program))
+	_ = os.Remove(r.file) // remove any file left by a crashed process with the same pid
+	period := grace.New(grace.FilesOf(planes[0].Path("prefix"), lockName(planes)))
 	ctx, stopSignals := lifecycle.Signals(grace.NewContext(parent, period), r.run)
 	return ctx, r, func() {
 		stopSignals()
@@ -62,8 +58,27 @@ func Signals(parent context.Context, log hclog.Logger, planes ...*settings.Setti
 	}
 }
 
-// Started sets the function that performs a reload. Until it is called, reloads fail.
-func (r *Reloader) Started(reload func() error) { r.reload.Store(&reload) }
+// The names of the locks on a prefix. A process with both planes holds the control plane's.
+const (
+	controlPlaneLock = "sluice-controlplane"
+	dataPlaneLock    = "sluice-dataplane"
+)
+
+func lockName(planes []*settings.Settings) string {
+	if planes[0].Plane() == settings.DataPlane {
+		return dataPlaneLock
+	}
+	return controlPlaneLock
+}
+
+// Started sets the function that performs a reload. Until it is called, reloads fail. It also saves the
+// process's listeners for the health command.
+func (r *Reloader) Started(reload func() error) {
+	r.reload.Store(&reload)
+	if err := saveHealthTarget(r.planes); err != nil {
+		r.log.Debug("cannot save the listeners; the health command needs this process's settings", "error", err)
+	}
+}
 
 func (r *Reloader) run() {
 	result := reloadResult{Began: time.Now()}

@@ -72,8 +72,7 @@ func withBothPlanes(newCommand func(runFunc) command.Command, run func(ctx conte
 }
 
 func health(ctx context.Context, c *command.Invocation, control, data *settings.Settings) error {
-	others := slices.Concat(data.Listeners("proxy_listen"), data.Listeners("stream_listen"), control.Listeners("admin_listen"))
-	return command.Health(ctx, data.Listeners("status_listen"), others, c.Stdout)
+	return c.CheckHealth(ctx, control, data)
 }
 
 func drain(ctx context.Context, c *command.Invocation, _, data *settings.Settings) error {
