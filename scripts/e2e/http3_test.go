@@ -88,6 +88,11 @@ func TestHTTP3(t *testing.T) {
 	if resp, _ = send("GET", "/bin/get", nil); resp.StatusCode != 401 {
 		t.Errorf("without a key: %s", resp.Status)
 	}
+	send("GET", "/../a", nil)
+	recent := awaitReasons(c.client, "/debug/requests?status=400,401", nil, "path escapes the root", "key-auth: no API key in the request")
+	if got := recent.list("data")[0]["protocol"]; got != "HTTP/3.0" {
+		t.Errorf("recorded the protocol %v", got)
+	}
 	c.must("DELETE", "/plugins/"+c.get("/plugins").list("data")[0]["id"].(string), nil, 204, headers{"X-Sluice-Wait", "all"})
 
 	status := make(chan int, 1)

@@ -49,6 +49,15 @@ func pluginServer(protocol string) error {
 		if config["die"] == true {
 			os.Exit(3)
 		}
+		if config["message"] == "refuse" {
+			setHeader(k, protocol, "X-Sluice-Reason", "trial ended", true)
+			if protocol == "ProtoBuf:1" {
+				_, _ = k.Call("kong.response.exit", protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), 403))
+			} else {
+				_, _ = k.Call("kong.response.exit", 403)
+			}
+			return
+		}
 		if phase == "response" {
 			out, _ := k.Call("kong.service.response.get_raw_body")
 			b, isBytes := out.([]byte)
@@ -126,11 +135,19 @@ func TestPluginServers(t *testing.T) {
 				}
 				return nil
 			}, n.program)
+			c.must("PATCH", "/plugins/"+id, form("config.message", "refuse"), 200, headers{"X-Sluice-Wait", "all"})
+			awaitReason := func(r *response, want string) {
+				eventually(t, waitTimeout, func() error {
+					if got := c.try("GET", "/debug/requests/"+r.header.Get("X-Kong-Request-Id"), nil); !strings.Contains(string(got.body), `"reason":"`+want) {
+						return fmt.Errorf("got %s, want the reason %q", got.body, want)
+					}
+					return nil
+				})
+			}
+			awaitReason(n.must("GET", "/up", nil, 403), name+": trial ended")
 			// A crashing plugin fails its own requests, and the node keeps serving.
 			c.must("PATCH", "/plugins/"+id, form("config.die", "true"), 200, headers{"X-Sluice-Wait", "all"})
-			if r := n.try("GET", "/up", nil); r.status != 500 {
-				t.Errorf("a plugin that crashes: %d", r.status)
-			}
+			awaitReason(n.must("GET", "/up", nil, 500), name+": error: ")
 			c.must("DELETE", "/plugins/"+id, nil, 204, headers{"X-Sluice-Wait", "all"})
 			eventually(t, waitTimeout, func() error { return n.try("GET", "/up", nil).checkStatus(200) }, n.program)
 		})

@@ -31,6 +31,7 @@ type recentRequest struct {
 	ID, Outcome, Reason, Protocol, Method, Host, Path string
 	StartedAt                                         int64  `json:"started_at"`
 	ClientIP                                          string `json:"client_ip"`
+	UpstreamPath                                      string `json:"upstream_path"`
 	Status                                            int
 	Node                                              struct{ ID, Hostname string }
 	Workspace, Route, Service, Consumer, Plugin       entityName
@@ -87,6 +88,9 @@ func (c Requests) Show(ctx context.Context, id string) error {
 	t.addRow("Consumer:", r.Consumer.String())
 	if r.Plugin.Name != "" {
 		t.addRow("Plugin:", r.Plugin.Name+" "+r.Plugin.ID)
+	}
+	if r.UpstreamPath != "" {
+		t.addRow("Upstream path:", r.UpstreamPath)
 	}
 	for i, try := range r.Tries {
 		t.addRow(fmt.Sprintf("Try %d:", i+1), fmt.Sprintf("%s, %.1f ms, %s", try.Target, try.Duration, cmp.Or(try.Error, "status "+strconv.Itoa(try.Status))))

@@ -1,7 +1,5 @@
 package message
 
-import "strconv"
-
 // Refusal is the reason that a message was rejected, with the status code for the response. Refusals
 // are compared by identity.
 type Refusal struct {
@@ -12,7 +10,7 @@ type Refusal struct {
 	Reason string
 }
 
-func (r *Refusal) Error() string { return r.Reason + " (" + strconv.Itoa(r.Status) + ")" }
+func (r *Refusal) Error() string { return r.Reason }
 
 func badRequest(reason string) *Refusal { return &Refusal{400, reason} }
 

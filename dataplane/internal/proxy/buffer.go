@@ -61,11 +61,11 @@ func (rc *requestContext) bufferResponse(x *pdk.Exchange) (connected bool) {
 	default:
 		rc.p.log.Warn("upstream failed", "request_id", strings.Clone(x.ID), "address", rc.peer.Address, "step", "body", "error", err)
 		r.UpstreamStatus = 0
+		status := 502
 		if rc.deadlines.tryExpired() {
-			rc.failGateway(x, 504, "the route's timeout passed while reading the response body")
-		} else {
-			rc.failGateway(x, 502, "read the response body: "+rootCause(err))
+			status = 504
 		}
+		rc.failGateway(x, status, "read the response body: "+rc.recordBodyFailure(err))
 	}
 	return true
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"errors"
 	"strconv"
 	"strings"
@@ -69,6 +70,9 @@ func (rc *requestContext) diagnose(x *pdk.Exchange, failure int) (status int) {
 	} else {
 		e.Plugin, e.PluginID = "", ""
 	}
+	if e.Source == sourcePlugin || status == 401 || status == 403 {
+		reason = rc.withAuthFailures(x, reason)
+	}
 	e.Reason = reason
 	return status
 }
@@ -122,9 +126,24 @@ func (rc *requestContext) classifyIncomplete(x *pdk.Exchange) (outcome, source, 
 	case rc.filterFailed:
 		return requestlog.Failed, sourcePlugin, prefix + requestlog.Mask(x, rc.sendErr.Error())
 	case ok && sendErr.Upstream && !rc.call.ClientGone():
-		return requestlog.Failed, sourceUpstream, prefix + rootCause(sendErr.Err)
+		return requestlog.Failed, sourceUpstream, prefix + rc.recordBodyFailure(sendErr.Err)
 	}
 	return requestlog.Aborted, sourceClient, "the client disconnected or stopped reading during the response"
+}
+
+// recordBodyFailure notes that reading the upstream's response body failed with err, and returns the cause.
+func (rc *requestContext) recordBodyFailure(err error) string {
+	rc.bodyFailed = true
+	cause := rootCause(err)
+	switch {
+	case rc.deadlines.requestExpired():
+		return errRequestTimeout.Error()
+	case rc.deadlines.tryExpired():
+		return errTryTimeout.Error()
+	case cause == timedOut:
+		return timedOut + " (read_timeout)"
+	}
+	return cause
 }
 
 // grpcStatus returns the response's gRPC status code, or 0 if it has none.
@@ -142,7 +161,7 @@ func grpcStatus(x *pdk.Exchange) int {
 
 // describeFault returns the reason for a failed upstream attempt, such as "connect: connection refused".
 func describeFault(t *pdk.Arena, fault *transport.Error) string {
-	step := failedStepName(fault.Kind)
+	step, cause := failedStepName(fault.Kind), rootCause(fault.Err)
 	switch fault.Kind {
 	case transport.ErrConnectTimeout:
 		step = "connect"
@@ -153,8 +172,12 @@ func describeFault(t *pdk.Arena, fault *transport.Error) string {
 	case transport.ErrRequest:
 		return "request: a header or the path has a control byte"
 	default:
+		return t.Concat(step, ": ", cause)
 	}
-	return t.Concat(step, ": ", rootCause(fault.Err))
+	if cause == timedOut { // by a field of the service; a route's timeouts name themselves
+		return t.Concat(step, ": ", cause, " (", step, "_timeout)")
+	}
+	return t.Concat(step, ": ", cause)
 }
 
 // describeNoTarget returns the reason for an error of pickPeer.
@@ -165,6 +188,9 @@ func describeNoTarget(x *pdk.Exchange, err error) string {
 	return x.Text.Concat(x.Upstream.Host, ": ", err.Error())
 }
 
+// timedOut is the rootCause of an error that a deadline caused.
+const timedOut = "timed out"
+
 // rootCause returns the text of a network error without the addresses and system call around it.
 func rootCause(err error) string {
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
@@ -172,8 +198,8 @@ func rootCause(err error) string {
 	}
 	text := err.Error()
 	switch {
-	case strings.HasSuffix(text, "i/o timeout"):
-		return "timed out"
+	case strings.HasSuffix(text, "i/o timeout"), strings.HasPrefix(text, timedOut), errors.Is(err, context.DeadlineExceeded):
+		return timedOut
 	case strings.HasSuffix(text, "EOF"):
 		return "the connection was closed"
 	}

@@ -77,6 +77,7 @@ func TestReasonsOfPlugins(t *testing.T) {
 	lua := func(phase, code string) string {
 		return fmt.Sprintf(`"name":"pre-function","config":{%q:[%q]}`, phase, code)
 	}
+	const anonymous = `"config":{"anonymous":"guest"}`
 	owner := fmt.Sprintf(`"consumer":{"id":%q}`, numberedID(1))
 	for _, c := range []struct {
 		plugins      []string
@@ -87,6 +88,14 @@ func TestReasonsOfPlugins(t *testing.T) {
 		{[]string{`"name":"key-auth"`}, "apikey: " + secret, "401 refused plugin | key-auth: unknown API key"},
 		{[]string{`"name":"basic-auth"`}, "Authorization: Basic YTpi", "401 refused plugin | basic-auth: unknown username or empty password"},
 		{[]string{`"name":"key-auth"`, `"name":"acl","config":{"allow":["a"]}`}, "apikey: valid", "403 refused plugin | acl: consumer is in none of the allowed groups"},
+		{
+			[]string{`"name":"key-auth",` + anonymous, `"name":"basic-auth",` + anonymous, `"name":"request-termination","config":{"status_code":401}`}, "apikey: " + secret,
+			"401 refused plugin | request-termination: configured to end the request (anonymous after key-auth: unknown API key; basic-auth: no Basic credentials in the request)",
+		},
+		{ // a later plugin succeeds
+			[]string{`"name":"jwt",` + anonymous, `"name":"key-auth",` + anonymous, `"name":"acl","config":{"allow":["a"]}`}, "apikey: valid",
+			"403 refused plugin | acl: consumer is in none of the allowed groups",
+		},
 		{[]string{`"name":"rate-limiting","config":{"year":1}`}, "A: b", "429 refused plugin | rate-limiting: year limit of 1 reached"},
 		{[]string{`"name":"ip-restriction","config":{"deny":["127.0.0.1"]}`}, "A: b", "403 refused plugin | ip-restriction: the client address is in deny"},
 		{[]string{`"name":"request-termination","config":{"echo":true}`}, "A: b", "503 failed plugin | request-termination: configured to end the request"},
@@ -99,7 +108,7 @@ func TestReasonsOfPlugins(t *testing.T) {
 	} {
 		changes := []config.Change{
 			g.put("services", 1, `"name":"s","url":%q`, url), g.put("routes", 1, `"name":"r","paths":["/"],"service":1`), g.put("consumers", 1, `"username":"alice"`),
-			g.put("keyauth_credentials", 1, `"key":"valid",%s`, owner), g.put("jwt_secrets", 1, `"key":"issuer","secret":"shared",%s`, owner),
+			g.put("consumers", 2, `"username":"guest"`), g.put("keyauth_credentials", 1, `"key":"valid",%s`, owner), g.put("jwt_secrets", 1, `"key":"issuer","secret":"shared",%s`, owner),
 		}
 		for i, p := range c.plugins {
 			changes = append(changes, g.put("plugins", i+1, "%s", p))
@@ -180,6 +189,55 @@ func TestReasonsOfGatewayAndUpstream(t *testing.T) {
 
 	if found := g.recent.Find(&requestlog.Query{ID: ok.Header.Get("X-Kong-Request-Id"), Limit: 1}); ok.StatusCode != 200 || len(found) > 0 {
 		t.Errorf("status %d, records %v", ok.StatusCode, found)
+	}
+}
+
+func TestReasonsOfSlowOrBrokenUpstream(t *testing.T) {
+	g := newRecordingGateway(t, 0)
+	url := scriptedUpstream(t, func(c net.Conn, head string) {
+		switch {
+		case strings.Contains(head, "/garbage"):
+			_, _ = io.WriteString(c, "SSH-2.0\r\n\r\n")
+		case strings.Contains(head, "/stall"):
+			_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nabc")
+		}
+		_, _ = io.Copy(io.Discard, c)
+	})
+	const timeout = 500 * time.Millisecond
+	g.serve(g.put("services", 1, `"url":%q,"retries":0,"read_timeout":%d`, url, timeout.Milliseconds()), g.put("routes", 1, `"paths":["/up"],"service":1`))
+	g.expectFor(g.get("/up/garbage").Response, "502 failed gateway | read: status line is not HTTP/1.x SP three digits")
+	g.expectFor(g.get("/up/silent").Response, "504 failed gateway | read: timed out (read_timeout)")
+	r := g.expectFor(g.get("/up/stall").Response, "200 failed upstream | the response was cut short: timed out (read_timeout)")
+	if r.Gateway+r.Upstream != r.Total || r.Tries[0].Duration != r.Upstream {
+		t.Errorf("total %v, gateway %v, upstream %v, try %v", r.Total, r.Gateway, r.Upstream, r.Tries[0].Duration)
+	}
+}
+
+func TestUpstreamPathIsRecordedWithoutSecrets(t *testing.T) {
+	g := newRecordingGateway(t, 0)
+	url := testServer(t, http.NotFound)
+	g.serve(
+		g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/orders"],"service":1`),
+		g.put("services", 2, `"url":"%s/bot%s"`, url, secret), g.put("routes", 2, `"paths":["/bot"],"service":2`),
+		g.put("routes", 3, `"paths":["/moved"],"service":1`),
+		g.put("plugins", 1, `"name":"request-transformer","route":{"id":%q},"config":{"replace":{"uri":"/moved/$(query_params.q)"}}`, numberedID(3)),
+	)
+	long := strings.Repeat("/a", 500)
+	for path, want := range map[string]string{
+		"/orders": "/", "/orders/7/": "/7/", "/orders/7;id=" + secret: "/7", "/bot/send": "/***/send", "/moved": "/moved/***", "/orders" + long: long[:128],
+	} {
+		if r := g.expectFor(g.get(path+"?q="+secret).Response, "404 upstream_error upstream | the upstream responded with 404"); r.UpstreamPath != want {
+			t.Errorf("%s: upstream path %q, want %q", path, r.UpstreamPath, want)
+		}
+	}
+}
+
+func TestFailedHandshakeIsNotTimeToFirstByte(t *testing.T) {
+	g := newGatewayOn(t, settings.Listener{Network: "tcp", Address: "127.0.0.1:0", IP: "127.0.0.1"}, func(o *proxy.Options) { o.RequestDebug = true })
+	url := strings.Replace(testServer(t, http.NotFound), "http:", "https:", 1)
+	g.serve(g.put("services", 1, `"url":%q,"retries":0`, url), g.put("routes", 1, `"paths":["/"],"service":1`))
+	if out := g.get("/", "X-Kong-Request-Debug: *").Header.Get("X-Kong-Request-Debug-Output"); !strings.Contains(out, `"failed_tls"`) || strings.Contains(out, "first_byte") {
+		t.Errorf("got %s", out)
 	}
 }
 

@@ -136,6 +136,8 @@ type requestContext struct {
 	match router.Match
 	// plugins are the plugin instances selected for this request.
 	plugins []*plan.Instance
+	// authFailures[:numAuthFailures] are the reasons why the request is anonymous.
+	authFailures []authFailure
 	// filter caches the method value of bodyFilter, to avoid an allocation per request.
 	filter func(chunk []byte, last bool) ([]byte, error)
 	// worker selects the counter shard. A requestContext usually stays on one CPU.
@@ -199,6 +201,10 @@ type requestState struct {
 	shedInFilter bool
 	// filterFailed is set if a body filter returned an error or panicked.
 	filterFailed bool
+	// bodyFailed is set if the upstream's response body could not be read.
+	bodyFailed bool
+	// numAuthFailures is the number of this request's entries in authFailures.
+	numAuthFailures uint8
 	// clientClosed is set if a plugin detected that the client disconnected.
 	clientClosed bool
 }

@@ -52,8 +52,17 @@ func (p *Proxy) recordProblem(rc *requestContext, x *pdk.Exchange, failure int) 
 		r.Consumer = requestlog.Ref{ID: c.ID, Name: cmp.Or(c.Username, c.CustomID)}
 	}
 	r.Gateway, r.Upstream = splitLatency(x)
+	upstreamEnd := x.UpstreamFirst
+	if len(x.Tries) > 0 {
+		if !rc.stream {
+			r.UpstreamPath = requestlog.MaskPath(&x.Text, x.Upstream.Path, r.Path)
+		}
+		if rc.bodyFailed { // the wait for the body is the upstream's time too
+			upstreamEnd, r.Upstream = x.Done, x.Done.Sub(x.Tries[0].Start)
+		}
+	}
 	for i := max(0, len(x.Tries)-requestlog.MaxTries); i < len(x.Tries); i++ {
-		t, end := &x.Tries[i], x.UpstreamFirst
+		t, end := &x.Tries[i], upstreamEnd
 		if i+1 < len(x.Tries) {
 			end = x.Tries[i+1].Start
 		}

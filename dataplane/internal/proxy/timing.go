@@ -111,12 +111,17 @@ func (t *timing) endPlugin() {
 }
 
 // recordUpstream records the last attempt's time to first byte and, once the exchange is done, the time
-// spent streaming the body.
+// spent streaming the body. An attempt without a response is named after its failure, such as failed_tls.
 func (t *timing) recordUpstream(x *pdk.Exchange) {
 	if len(x.Tries) == 0 || x.UpstreamFirst.IsZero() {
 		return
 	}
 	up := t.root.child("upstream")
+	if last := &x.Tries[len(x.Tries)-1]; last.Reason != "" && x.Source != pdk.SourceUpstream {
+		up.total = x.UpstreamFirst.Sub(x.UpstreamSent)
+		up.child("failed_" + last.Err).total = up.total
+		return
+	}
 	first := up.child("time_to_first_byte")
 	first.total = x.UpstreamFirst.Sub(x.UpstreamSent)
 	if up.total = first.total; !x.Done.IsZero() {

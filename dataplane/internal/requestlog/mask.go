@@ -51,6 +51,28 @@ func Mask(x *pdk.Exchange, message string) string {
 	return x.Text.Commit(b)
 }
 
+// MaskPath returns the path that was sent upstream, with *** in place of each segment that does not occur
+// in the recorded path of the request. Such a segment can be a secret: a token in the service's path, or a
+// header value that a plugin put there.
+func MaskPath(t *pdk.Arena, upstream, recorded string) string {
+	if i := strings.IndexAny(upstream, "?#;"); i >= 0 {
+		upstream = upstream[:i]
+	}
+	recorded = recorded[:min(len(recorded), maxPath)]
+	b := t.Reserve(maxUpstreamPath)
+	for segment := range strings.SplitSeq(strings.TrimPrefix(upstream, "/"), "/") {
+		if !strings.Contains(recorded, segment) {
+			segment = "***"
+		}
+		if len(b) == maxUpstreamPath {
+			break
+		}
+		b = append(b, '/')
+		b = append(b, segment[:min(len(segment), maxUpstreamPath-len(b))]...)
+	}
+	return t.Commit(b)
+}
+
 // masker holds the first words of a message, their end offsets, and which of them to mask.
 type masker struct {
 	words  [32]string

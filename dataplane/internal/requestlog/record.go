@@ -27,6 +27,8 @@ const (
 	maxHost  = 128
 	maxPath  = 256
 	maxError = 96
+	// maxUpstreamPath is the length at which MaskPath stops.
+	maxUpstreamPath = 128
 	// MaxReason is the length at which a reason is cut.
 	MaxReason = 256
 )
@@ -44,6 +46,8 @@ type Record struct {
 	Status, GRPCStatus int
 	Method, Host, Path string
 	Client             netip.Addr
+	// UpstreamPath is a result of MaskPath, or "" if no HTTP upstream was called.
+	UpstreamPath string
 
 	Workspace, Route, Service, Consumer, Plugin Ref
 
@@ -74,6 +78,7 @@ func (r *Record) eachString(fn func(s *string, limit int)) {
 	fn(&r.Method, maxID)
 	fn(&r.Host, maxHost)
 	fn(&r.Path, maxPath)
+	fn(&r.UpstreamPath, maxUpstreamPath)
 	for _, ref := range [...]*Ref{&r.Workspace, &r.Route, &r.Service, &r.Consumer, &r.Plugin} {
 		fn(&ref.ID, maxID)
 		fn(&ref.Name, maxName)
@@ -146,7 +151,7 @@ func (r *Record) encode() ([]byte, error) {
 		"outcome": r.Outcome, "source": r.Source, "reason": r.Reason, "status": r.Status, "grpc_status": nullIfZero(r.GRPCStatus),
 		"protocol": r.Protocol, "scheme": r.Scheme, "method": r.Method, "host": r.Host, "path": r.Path, "client_ip": client,
 		"workspace": nullIfZero(r.Workspace), "route": nullIfZero(r.Route), "service": nullIfZero(r.Service),
-		"consumer": nullIfZero(r.Consumer), "plugin": nullIfZero(r.Plugin), "tries": tries,
+		"consumer": nullIfZero(r.Consumer), "plugin": nullIfZero(r.Plugin), "upstream_path": nullIfZero(r.UpstreamPath), "tries": tries,
 		"timings": object{"total_ms": milliseconds(r.Total), "gateway_ms": milliseconds(r.Gateway), "upstream_ms": milliseconds(r.Upstream)},
 	})
 }
