@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/kube"
 	"github.com/sluice-gateway/sluice/scripts/e2e/kube/sandbox"
-	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
 )
 
@@ -140,30 +138,13 @@ func (k *kubernetesBench) measureRollingUpdate(ctx context.Context) error {
 
 func (k *kubernetesBench) measureMemory(context.Context) error {
 	const mebibyte = 1 << 20
-	control := k.controlPlane()
-	now, err := usageOf(control)
+	now, err := usageOf(k.controlPlane())
 	if err != nil {
 		return err
 	}
-	peak, err := peakResident(control)
-	if err != nil {
-		return err
-	}
-	k.table.add("Kubernetes: control plane memory, peak", k.size(), goal{400, 200}, float64(peak)/mebibyte, "MiB",
+	k.table.add("Kubernetes: control plane memory, peak", k.size(), goal{400, 200}, float64(now.peak)/mebibyte, "MiB",
 		"now "+formatNumber(float64(now.resident)/mebibyte), "resident, over the rows above")
 	return nil
-}
-
-// peakResident returns the most resident memory that a process has had, in bytes.
-func peakResident(p *process.Process) (int64, error) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
-	if err != nil {
-		return 0, err
-	}
-	_, rest, _ := strings.Cut(string(status), "VmHWM:")
-	value, _, _ := strings.Cut(rest, "kB")
-	kibibytes, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
-	return kibibytes << 10, err
 }
 
 // measureLeaderChange installs the chart again, with two control planes on PostgreSQL, and kills their

@@ -30,12 +30,36 @@ import (
 type options struct {
 	seconds int
 	full    bool
-	only    string
+	only    []string // empty means all parts
+	routes  []int
 	nodes   int
 	bin     string
 
 	postgresRoutes, kubernetesRoutes int
 }
+
+func (o *options) setParts(list string) error {
+	o.only = strings.Split(list, ",")
+	for _, name := range o.only {
+		if !slices.Contains(partNames(), name) {
+			return fmt.Errorf("unknown part %q", name)
+		}
+	}
+	return nil
+}
+
+func (o *options) setRoutes(list string) error {
+	for field := range strings.SplitSeq(list, ",") {
+		n, err := strconv.Atoi(field)
+		if err != nil || n < 1_000 {
+			return fmt.Errorf("expected a number of at least 1000, got %q", field)
+		}
+		o.routes = append(o.routes, n)
+	}
+	return nil
+}
+
+func (o *options) wants(part string) bool { return len(o.only) == 0 || slices.Contains(o.only, part) }
 
 func main() {
 	if len(os.Args) == 2 && os.Args[1] == "-play" {
@@ -48,9 +72,10 @@ func main() {
 	// Pdeathsig kills a child when the thread that started it exits, so keep this thread alive.
 	runtime.LockOSThread()
 	var o options
-	flag.IntVar(&o.seconds, "seconds", 240, "about how long all but the PostgreSQL and Kubernetes rows may take; what does not fit is named")
+	flag.IntVar(&o.seconds, "seconds", 240, "about how long all but the PostgreSQL, sizing and Kubernetes rows may take; what does not fit is named")
 	flag.BoolVar(&o.full, "full", false, "measure with a million routes as well, and more often; takes half an hour and 12 GB")
-	flag.StringVar(&o.only, "only", "", "run only the parts whose name holds this: "+strings.Join(partNames(), ", "))
+	flag.Func("only", "run only these parts, separated by commas: "+strings.Join(partNames(), ", "), o.setParts)
+	flag.Func("routes", "numbers of routes to measure with, separated by commas (default 1000,100000)", o.setRoutes)
 	flag.IntVar(&o.nodes, "nodes", 5000, "how many nodes the largest fleet has")
 	flag.StringVar(&o.bin, "bin", "bin", "folder of the built programs")
 	flag.IntVar(&o.postgresRoutes, "postgres-routes", 100_000, "how many routes the PostgreSQL rows are measured with, at least 100")
@@ -65,10 +90,14 @@ func main() {
 func run(o options) (err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	if !slices.ContainsFunc(partNames(), func(name string) bool { return strings.Contains(name, o.only) }) {
-		return fmt.Errorf("-only: no part has %q in its name; there are %s", o.only, strings.Join(partNames(), ", "))
+	if o.routes == nil {
+		o.routes = []int{1_000, 100_000}
 	}
 	if o.full {
+		o.routes = append(o.routes, 1_000_000)
+	}
+	slices.Sort(o.routes)
+	if o.routes = slices.Compact(o.routes); slices.Max(o.routes) >= 1_000_000 {
 		o.seconds = max(o.seconds, 3600)
 	}
 	if o.bin, err = filepath.Abs(o.bin); err != nil {
@@ -92,7 +121,7 @@ func run(o options) (err error) {
 	b := &bench{o: o, dir: dir, self: self, deadline: time.Now().Add(time.Duration(o.seconds) * time.Second), latencies: map[string]float64{}}
 	fmt.Printf("%d cores, load %s, commit %s\n", runtime.NumCPU(), loadAverage(), gitCommit())
 	err = b.runAll(ctx)
-	if err == nil && strings.Contains(kubernetesPart, o.only) {
+	if err == nil && o.wants(kubernetesPart) {
 		err = b.runKubernetes(ctx)
 	}
 	fmt.Printf("load at the end %s\n\n", loadAverage())
@@ -114,21 +143,20 @@ type bench struct {
 }
 
 func (b *bench) runAll(ctx context.Context) error {
-	if strings.Contains(postgresPart, b.o.only) {
+	if b.o.wants(postgresPart) {
 		began := time.Now()
 		if err := b.measurePostgres(ctx); err != nil {
 			return fmt.Errorf("with PostgreSQL: %w", err)
 		}
 		b.deadline = b.deadline.Add(time.Since(began))
 	}
-	sizes := []int{1_000, 100_000}
-	if b.o.full {
-		sizes = append(sizes, 1_000_000)
-	}
-	for _, routes := range sizes {
+	for _, routes := range b.o.routes {
 		if err := b.runSize(ctx, routes); err != nil {
 			return fmt.Errorf("with %s routes: %w", formatCount(routes), err)
 		}
+	}
+	if b.o.wants(sizingPart) {
+		return b.measureSizing(ctx)
 	}
 	return nil
 }
@@ -160,18 +188,18 @@ func partNames() (out []string) {
 	for _, p := range benchmarkParts {
 		out = append(out, p.name)
 	}
-	return append(out, postgresPart, kubernetesPart)
+	return append(out, postgresPart, sizingPart, kubernetesPart)
 }
 
 // runSize runs the selected parts with a configuration of the given number of routes.
 func (b *bench) runSize(ctx context.Context, routes int) (err error) {
-	wanted := slices.DeleteFunc(slices.Clone(benchmarkParts), func(p benchmarkPart) bool { return !p.appliesTo(routes) || !strings.Contains(p.name, b.o.only) })
+	wanted := slices.DeleteFunc(slices.Clone(benchmarkParts), func(p benchmarkPart) bool { return !p.appliesTo(routes) || !b.o.wants(p.name) })
 	if len(wanted) == 0 {
 		return nil
 	}
 	size := formatCount(routes) + " routes"
 	fmt.Printf("%s: loading\n", size)
-	p, err := startPlanes(ctx, filepath.Join(b.dir, formatCount(routes)), b.o.bin, routes)
+	p, err := startPlanes(ctx, filepath.Join(b.dir, formatCount(routes)), b.o.bin, routes, writeRoutes)
 	if p != nil {
 		defer func() { err = errors.Join(err, p.stop()) }()
 	}

@@ -29,13 +29,15 @@ type planes struct {
 	http                  *http.Client
 	controlArgs, dataArgs []string
 	loadTime              time.Duration
+	servingSince          time.Time // when the data plane first responded
 }
 
 // routesPerService is the number of routes of each service.
 const routesPerService = 100
 
-// startPlanes starts both planes and loads a configuration with the given number of routes.
-func startPlanes(ctx context.Context, dir, bin string, routes int, settings ...string) (*planes, error) {
+// startPlanes starts both planes and loads the configuration that write generates for the given number of
+// routes. That configuration must respond to /s0/r0.
+func startPlanes(ctx context.Context, dir, bin string, routes int, write func(w io.Writer, routes int), settings ...string) (*planes, error) {
 	p := &planes{
 		dir: dir, bin: bin, admin: process.FreeAddress(), stream: process.FreeAddress(), proxy: process.FreeAddress(), status: process.FreeAddress(),
 		routes: routes, http: &http.Client{Timeout: 20 * time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 64}},
@@ -47,7 +49,7 @@ func startPlanes(ctx context.Context, dir, bin string, routes int, settings ...s
 		return p, err
 	}
 	began := time.Now()
-	if err := p.loadConfig(ctx); err != nil {
+	if err := p.loadConfig(ctx, write); err != nil {
 		return p, err
 	}
 	p.loadTime = time.Since(began)
@@ -116,6 +118,7 @@ func (p *planes) startData(ctx context.Context) (err error) {
 	}
 	return poll(ctx, 5*time.Minute, func() error {
 		_, _, err := p.sendRequest(ctx, "GET", "http://"+p.proxy+"/s0/r0", nil, 200)
+		p.servingSince = time.Now()
 		return err
 	}, p.data)
 }
@@ -173,36 +176,6 @@ func (p *planes) sendRequest(ctx context.Context, method, url string, body any, 
 		return nil, nil, fmt.Errorf("%s %s: status %d, want %d: %.300s", method, url, resp.StatusCode, status, data)
 	}
 	return data, resp.Header, nil
-}
-
-// loadConfig replaces the configuration, streaming the document as it is generated. A global
-// request-termination plugin responds to all requests, so no upstream is needed.
-func (p *planes) loadConfig(ctx context.Context) error {
-	r, w := io.Pipe()
-	go func() {
-		_, err := io.WriteString(w, `{"_format_version":"3.0","plugins":[{"name":"request-termination","config":{"status_code":200,"message":"bench"}}],"services":[`)
-		for s := 0; s*routesPerService < p.routes && err == nil; s++ {
-			var b bytes.Buffer
-			if s > 0 {
-				b.WriteByte(',')
-			}
-			fmt.Fprintf(&b, `{"name":"s%d","host":"127.0.0.1","port":9,"routes":[`, s)
-			for i := range min(routesPerService, p.routes-s*routesPerService) {
-				if i > 0 {
-					b.WriteByte(',')
-				}
-				fmt.Fprintf(&b, `{"name":"r%d-%d","paths":["/s%d/r%d"]}`, s, i, s, i)
-			}
-			b.WriteString("]}")
-			_, err = w.Write(b.Bytes())
-		}
-		if err == nil {
-			_, err = io.WriteString(w, "]}")
-		}
-		w.CloseWithError(err)
-	}()
-	_, _, err := p.sendRequest(ctx, "POST", "http://"+p.admin+"/config", r, 201)
-	return errors.Join(err, r.Close())
 }
 
 // updateRoute updates one route. It returns the new revision, when the response arrived and how long
@@ -273,8 +246,8 @@ func (p *planes) applyTime(ctx context.Context) (time.Duration, error) {
 
 // resourceUsage is a process's CPU time and resident memory.
 type resourceUsage struct {
-	cpu      time.Duration
-	resident int64
+	cpu            time.Duration
+	resident, peak int64 // in bytes
 }
 
 func usageOf(p *process.Process) (u resourceUsage, err error) {
@@ -293,11 +266,16 @@ func usageOf(p *process.Process) (u resourceUsage, err error) {
 		}
 		u.cpu += time.Duration(ns)
 	}
-	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.PID()))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
 	if err != nil {
 		return u, err
 	}
-	pages, err := strconv.ParseInt(strings.Fields(string(data))[1], 10, 64)
-	u.resident = pages * int64(os.Getpagesize())
-	return u, err
+	for field, bytes := range map[string]*int64{"VmRSS:": &u.resident, "VmHWM:": &u.peak} {
+		_, rest, _ := strings.Cut(string(status), field)
+		if _, err := fmt.Sscan(rest, bytes); err != nil {
+			return u, fmt.Errorf("read %s of process %d: %w", field, p.PID(), err)
+		}
+		*bytes <<= 10
+	}
+	return u, nil
 }

@@ -31,7 +31,7 @@ func (b *bench) measurePostgres(ctx context.Context) (err error) {
 	}
 	defer db.Close()
 	fmt.Printf("%s: loading into PostgreSQL\n", size)
-	planeB, err := startPlanes(ctx, filepath.Join(b.dir, "postgres-b"), b.o.bin, b.o.postgresRoutes, "--store_url", db.URL())
+	planeB, err := startPlanes(ctx, filepath.Join(b.dir, "postgres-b"), b.o.bin, b.o.postgresRoutes, writeRoutes, "--store_url", db.URL())
 	defer func() { err = errors.Join(err, planeB.stop()) }()
 	if err != nil {
 		return err

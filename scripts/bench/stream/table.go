@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"text/tabwriter"
+	"strings"
 	"time"
 )
 
@@ -61,16 +61,18 @@ func (t *table) skip(what, size, reason string) {
 	t.rows = append(t.rows, tableRow{name: what, size: size, measured: "not measured", method: reason})
 }
 
+// writeTo writes the table as Markdown.
 func (t *table) writeTo(w io.Writer) error {
 	if len(t.rows) == 0 {
 		return nil
 	}
-	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(tw, "what\tat\ttarget\tmoonshot\tmeasured\t\tmethod")
+	var b strings.Builder
+	b.WriteString("| measurement | size | result | goal | stretch goal | verdict | method |\n|---|---|---|---:|---:|---|---|\n")
 	for _, r := range t.rows {
-		_, _ = fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.name, r.size, r.target, r.moonshot, r.measured, r.verdict, r.method)
+		fmt.Fprintf(&b, "| %s |\n", strings.Join([]string{r.name, r.size, r.measured, r.target, r.moonshot, r.verdict, r.method}, " | "))
 	}
-	return tw.Flush()
+	_, err := io.WriteString(w, b.String())
+	return err
 }
 
 func formatNumber(v float64) string {
