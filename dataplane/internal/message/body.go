@@ -98,6 +98,19 @@ func (b *Body) FullyBuffered() bool {
 // together with the headers.
 func (b *Body) Begun() bool { return b.err != nil || b.w > b.r }
 
+// Ready reports whether Read would return without reading from the connection.
+func (b *Body) Ready() bool {
+	if b.err != nil || b.kind != bodyChunked {
+		return b.Begun()
+	}
+	// The buffer may hold only framing. Given no space for data, a copy of the decoder stops at the first
+	// data byte.
+	probe := b.chunks
+	probe.trailer = nil
+	_, consumed, err := probe.decode(nil, b.Unread())
+	return err != nil || consumed < b.Buffered()
+}
+
 // Whole consumes and returns the rest of a fixed-length body if it is fully buffered.
 func (b *Body) Whole() ([]byte, bool) {
 	if b.err != nil || b.kind != bodyLength || b.left > int64(b.w-b.r) {
