@@ -162,9 +162,9 @@ func readProxyHeader(nc net.Conn, peer netip.Addr, trusted []netip.Prefix) (clie
 // handshakeTLS performs the TLS handshake and records the result in i. For a client that sent plain
 // HTTP, it returns the plain connection and sets i.RefuseStatus to 400.
 func (s *Server) handshakeTLS(setup tlsSetup, nc net.Conn, buffered []byte, i *http1.Info) (conn net.Conn, h2 bool, err error) {
-	underlying := nc
+	underlying := rawio.Wrap(nc)
 	if len(buffered) > 0 {
-		underlying = &prefixedConn{nc, buffered}
+		underlying = &prefixedConn{underlying, buffered}
 	}
 	meter := &handshakeMeter{Conn: &rawio.RecordConn{Conn: underlying}, slot: i.Slot}
 	defer meter.stop()
