@@ -173,7 +173,10 @@ func (e *Engine) Serve(nc net.Conn, info Info) {
 		OnStream: func(s *h2.Stream) {
 			used.Store(true)
 			e.streams.Add(1)
-			go e.handle(s, &info)
+			go func() {
+				growStack()
+				e.handle(s, &info)
+			}()
 		},
 	})
 	e.mu.Lock()
