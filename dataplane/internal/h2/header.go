@@ -51,8 +51,8 @@ func (b *headerBlock) addField(f hpack.HeaderField) {
 	if b.malformed != "" {
 		return // keep the earlier fields, such as Accept, for the error response
 	}
-	if b.fields == nil {
-		b.fields = make([]hpack.HeaderField, 0, 16)
+	if b.fields == nil && f.IsPseudo() { // trailers are short and are never released
+		b.fields = newFieldList()
 	}
 	b.fields = append(b.fields, f)
 }

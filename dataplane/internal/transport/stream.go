@@ -101,6 +101,7 @@ func (s *stream) readResponseHeaders(x *pdk.Exchange, c *Call) error {
 		status, _ := strconv.Atoi(statusOf(fields))
 		if status >= 200 {
 			s.setResponse(x, status, fields, ended)
+			h2.ReleaseFields(fields)
 			return nil
 		}
 		if interims++; interims > maxInterim {

@@ -5,6 +5,11 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -207,4 +212,36 @@ func TestFilterOnEmptyBody(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestHeadersOutliveTheirList checks that a request keeps its own headers while later requests reuse the
+// list that they were decoded into.
+func TestHeadersOutliveTheirList(t *testing.T) {
+	const requests = 40 // with up to 40 headers, so that some outgrow a pooled list
+	var arrived, clients sync.WaitGroup
+	arrived.Add(requests)
+	address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
+		arrived.Done()
+		arrived.Wait()
+		_ = x.ExitBody(200, "", []byte(x.Request.RawPath+" "+strings.Join(x.Request.Header.Values(nil, "x-n"), "")))
+		_ = r.Send(x, nil)
+	}, nil)
+	client := newClient(t)
+	for n := range requests {
+		clients.Go(func() {
+			name := strconv.Itoa(n)
+			request, _ := http.NewRequest(http.MethodGet, "http://"+address+"/"+name, nil)
+			request.Header["X-N"] = slices.Repeat([]string{name}, n)
+			response, err := client.Do(request)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer func() { _ = response.Body.Close() }()
+			if got, err := io.ReadAll(response.Body); err != nil || string(got) != "/"+name+" "+strings.Repeat(name, n) {
+				t.Errorf("request %d: got %q, %v", n, got, err)
+			}
+		})
+	}
+	clients.Wait()
 }

@@ -357,7 +357,9 @@ func (e *Engine) handle(s Stream, info *Info) {
 	if info.Owner != nil {
 		h = info.Owner
 	}
-	if status := e.readRequest(x, fields, ended, info, r); status != 0 {
+	status := e.readRequest(x, fields, ended, info, r)
+	h2.ReleaseFields(fields)
+	if status != 0 {
 		h.Refuse(x, r, status)
 	} else {
 		h.Serve(x, r)
