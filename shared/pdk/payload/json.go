@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"unicode/utf8"
 	"unsafe"
 
@@ -20,18 +21,38 @@ var lenientJSON = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontex
 
 func validJSON(text []byte) bool { return jsontext.Value(text).IsValid(lenientJSON...) }
 
+// memoryDecoder is a reusable decoder for a text in memory.
+type memoryDecoder struct {
+	jsontext.Decoder
+	input bytes.Buffer // jsontext reads this type without copying
+}
+
+var decoderPool = sync.Pool{New: func() any { return new(memoryDecoder) }}
+
+func (d *memoryDecoder) reset(text []byte) {
+	d.input = *bytes.NewBuffer(text)
+	d.Reset(&d.input, lenientJSON...)
+}
+
+func (d *memoryDecoder) release() {
+	d.reset(nil) // do not keep the text alive
+	decoderPool.Put(d)
+}
+
 // parseJSON reads the members of an object. Unless detach is set, their values point into body, which
 // must then not change while p is in use.
 func (p *Payload) parseJSON(body []byte, detach bool) error {
-	if err := p.readMembers(body, detach); err != nil {
+	d := decoderPool.Get().(*memoryDecoder)
+	defer d.release()
+	d.reset(body)
+	if err := p.readMembers(&d.Decoder, body, detach); err != nil {
 		return fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
 	return nil
 }
 
-func (p *Payload) readMembers(body []byte, detach bool) error {
+func (p *Payload) readMembers(d *jsontext.Decoder, body []byte, detach bool) error {
 	text := unsafe.String(unsafe.SliceData(body), len(body))
-	d := jsontext.NewDecoder(bytes.NewBuffer(body), lenientJSON...) // reads a bytes.Buffer without copying
 	open, err := d.ReadToken()
 	if err != nil {
 		return err
