@@ -115,6 +115,7 @@ func TestExportSpans(t *testing.T) {
 	return {PRIORITY = 1, log = function()
 		local spans = {}
 		require("kong.observability.tracing.tracing_context").set_raw_trace_id("\7")
+		kong.tracing.get_root_span():add_event("cache miss", {tier = "second tier"})
 		kong.tracing.process_span(function(span) table.insert(spans, otlp.transform_span(span)) end)
 		kong.log.set_serialize_value("otlp", ngx.encode_base64(otlp.encode_traces(spans)))
 	end}`}))
@@ -122,7 +123,7 @@ func TestExportSpans(t *testing.T) {
 	x.Trace.Begin(pdk.TraceBalancer, 1, pdktest.Start)
 	p.Phases.Log(x)
 	message, _ := base64.StdEncoding.DecodeString(gjson.GetBytes(record.Append(nil, x), "otlp").Str)
-	for _, want := range []string{"\x0a\x10" + strings.Repeat("\x00", 15) + "\x07", "\x2a\x0dkong.balancer", "192.0.2.1", "http.flavor", "service.name"} {
+	for _, want := range []string{"\x0a\x10" + strings.Repeat("\x00", 15) + "\x07", "\x2a\x0dkong.balancer", "192.0.2.1", "http.flavor", "service.name", "\x12\x0acache miss", "second tier"} {
 		if !strings.Contains(string(message), want) {
 			t.Errorf("%q is not in %q", want, message)
 		}

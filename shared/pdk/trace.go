@@ -53,6 +53,15 @@ type Span struct {
 	Port            int
 	// Attributes holds the attributes set by plugins.
 	Attributes []SpanAttribute
+	// Events holds the events added by plugins.
+	Events []SpanEvent
+}
+
+// SpanEvent is something that happened during a span.
+type SpanEvent struct {
+	Name       string
+	Time       time.Time
+	Attributes []SpanAttribute
 }
 
 // SpanAttribute is a key-value attribute of a span. Value is a string in valid UTF-8, a []string, an

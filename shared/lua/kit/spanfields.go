@@ -46,6 +46,17 @@ func spanField(c call) int {
 		}
 		v, err := lua.DecodeJSON(c.LState, encodeEntity(attributes)) // unlike pushEntity, keeps empty strings
 		return lua.Result(c.LState, v, err)
+	case name == "events" && len(s.Events) > 0:
+		events := make([]map[string]any, len(s.Events))
+		for i, e := range s.Events {
+			attributes := map[string]any{}
+			for _, a := range e.Attributes {
+				attributes[a.Name] = a.Value
+			}
+			events[i] = map[string]any{"name": e.Name, "time_ns": float64(e.Time.UnixNano()), "attributes": attributes}
+		}
+		v, err := lua.DecodeJSON(c.LState, encodeEntity(events))
+		return lua.Result(c.LState, v, err)
 	}
 	return c.pushNil()
 }

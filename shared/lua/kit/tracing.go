@@ -18,8 +18,9 @@ import (
 // index.
 const spanKey, spanIndex = "sluice.span", "index"
 
-// maxAttributes bounds the attributes that Lua code may add to one span.
-const maxAttributes = 128
+// maxAttributes bounds the attributes that Lua code may add to one span or event, and maxSpanEvents its
+// events per span. Both are OpenTelemetry's defaults.
+const maxAttributes, maxSpanEvents = 128, 128
 
 func (k *kit) openTracing(l *glua.LState, tracing *glua.LTable) {
 	k.registerMethods(l, tracing, map[string]method{
@@ -51,10 +52,18 @@ func (k *kit) openTracing(l *glua.LState, tracing *glua.LTable) {
 			if s := c.receiverSpan(); s != nil {
 				v, _ := scalarString(c.Get(2))
 				setAttribute(s, glua.LString("exception.message"), glua.LString(v))
+				attributes := c.CreateTable(0, 1)
+				attributes.RawSetString("exception.message", glua.LString(v))
+				c.addEvent(s, "exception", attributes, time.Now())
 			}
 			return 0
 		},
-		"add_event": func(call) int { return 0 },
+		"add_event": func(c call) int {
+			if s := c.receiverSpan(); s != nil {
+				c.addEvent(s, c.operationCall().String(2, "name"), c.OptTable(3, c.CreateTable(0, 0)), timeOr(c.Get(4), time.Now()))
+			}
+			return 0
+		},
 	})
 	spans := l.NewTable()
 	spans.RawSetString("__index", l.NewFunction(k.luaFunction(func(c call) int {
@@ -158,6 +167,20 @@ func setSpanAttribute(c call) int {
 		setAttribute(s, c.Get(2), c.Get(3))
 	}
 	return 0
+}
+
+func (c call) addEvent(s *pdk.Span, name string, attributes *glua.LTable, at time.Time) {
+	if len(s.Events) >= maxSpanEvents {
+		return
+	}
+	var holder pdk.Span
+	size := 64 + len(name)
+	attributes.ForEach(func(key, value glua.LValue) {
+		size += 64 + len(glua.LVAsString(key)) + len(glua.LVAsString(value))
+		setAttribute(&holder, key, value)
+	})
+	lua.RunOf(c.LState).Work(c.LState, size) // the copies outlive the VM's memory accounting
+	s.Events = append(s.Events, pdk.SpanEvent{Name: strings.ToValidUTF8(name, "\uFFFD"), Time: at, Attributes: holder.Attributes})
 }
 
 func setAttribute(s *pdk.Span, key, value glua.LValue) {

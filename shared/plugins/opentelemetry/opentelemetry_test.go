@@ -301,12 +301,16 @@ func TestAttributesOfPlugins(t *testing.T) {
 	x.Tries = nil
 	x.Trace.Spans[0].Set("count", int64(300))
 	x.Trace.Spans[0].Set("reasons", []string{"stop", "length"})
+	x.Trace.Spans[0].Events = []pdk.SpanEvent{{Name: "miss", Time: time.Unix(0, 7), Attributes: []pdk.SpanAttribute{{Name: "n", Value: 1.5}}}}
 	p.Phases.Log(x)
 	_, body := next()
 	_, list := decodeSpans(t, body)
 	got := attributes(list[0].GetAttributes())
 	if diff := cmp.Diff([]any{int64(300), []any{"stop", "length"}}, []any{got["count"], got["reasons"]}); diff != "" {
 		t.Error(diff)
+	}
+	if e := list[0].GetEvents(); len(e) != 1 || e[0].GetName() != "miss" || e[0].GetTimeUnixNano() != 7 || attributes(e[0].GetAttributes())["n"] != 1.5 {
+		t.Errorf("got the events %v", e)
 	}
 }
 

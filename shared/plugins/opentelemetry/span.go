@@ -105,7 +105,10 @@ func (s *span) appendProto(b []byte) []byte {
 		b = s.attributes(s, b)
 	}
 	if s.source != nil {
-		b = appendAttributes(b, s.source.Attributes)
+		b = appendAttributes(b, spanAttributes, s.source.Attributes)
+		for i := range s.source.Events {
+			b = appendEvent(b, &s.source.Events[i])
+		}
 	}
 	if s.failed {
 		b = append(protowire.AppendTag(b, spanStatus, protowire.BytesType), 2, statusCode<<3, statusError)
@@ -130,7 +133,7 @@ func appendRequestAttributes(s *span, b []byte) []byte {
 	b = appendAddressAttribute(b, "http.client_ip", q.Client.Addr())
 	b = appendAddressAttribute(b, "net.peer.ip", q.Peer.Addr())
 	b = appendStringAttribute(b, spanAttributes, "kong.request.id", x.ID)
-	b = appendIntAttribute(b, "http.status_code", int64(x.Response.Status))
+	b = appendIntAttribute(b, spanAttributes, "http.status_code", int64(x.Response.Status))
 	route := ""
 	if x.Route != nil && len(x.Route.Paths) > 0 {
 		route = x.Route.Paths[0]
@@ -140,13 +143,13 @@ func appendRequestAttributes(s *span, b []byte) []byte {
 
 func appendTryAttributes(s *span, b []byte) []byte {
 	try := &s.x.Tries[s.try-1]
-	b = appendDoubleAttribute(b, "try_count", float64(s.try))
+	b = appendDoubleAttribute(b, spanAttributes, "try_count", float64(s.try))
 	if a, err := netip.ParseAddrPort(try.Address); err == nil {
 		b = appendAddressAttribute(b, "net.peer.ip", a.Addr())
-		b = appendDoubleAttribute(b, "net.peer.port", float64(a.Port()))
+		b = appendDoubleAttribute(b, spanAttributes, "net.peer.port", float64(a.Port()))
 	}
 	if s.failed {
-		b = appendIntAttribute(b, "http.status_code", int64(try.Code))
+		b = appendIntAttribute(b, spanAttributes, "http.status_code", int64(try.Code))
 	}
 	if try.Host != "" {
 		b = appendStringAttribute(b, spanAttributes, "net.peer.name", try.Host)
@@ -156,7 +159,7 @@ func appendTryAttributes(s *span, b []byte) []byte {
 
 func appendDNSLookupAttributes(s *span, b []byte) []byte {
 	b = appendStringAttribute(b, spanAttributes, "dns.record.domain", s.source.Domain)
-	b = appendDoubleAttribute(b, "dns.record.port", float64(s.source.Port))
+	b = appendDoubleAttribute(b, spanAttributes, "dns.record.port", float64(s.source.Port))
 	if s.source.Address != "" {
 		b = appendStringAttribute(b, spanAttributes, "dns.record.ip", s.source.Address)
 	}

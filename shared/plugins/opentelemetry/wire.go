@@ -55,43 +55,50 @@ func appendKeyValuePrefix(b []byte, field protowire.Number, key string, size int
 	return protowire.AppendVarint(b, uint64(size))
 }
 
-func appendIntAttribute(b []byte, key string, v int64) []byte {
-	b = appendKeyValuePrefix(b, spanAttributes, key, 1+protowire.SizeVarint(uint64(v)))
+func appendIntAttribute(b []byte, field protowire.Number, key string, v int64) []byte {
+	b = appendKeyValuePrefix(b, field, key, 1+protowire.SizeVarint(uint64(v)))
 	return protowire.AppendVarint(append(b, valueInt<<3|byte(protowire.VarintType)), uint64(v))
 }
 
-func appendDoubleAttribute(b []byte, key string, v float64) []byte {
-	b = appendKeyValuePrefix(b, spanAttributes, key, 1+8)
+func appendDoubleAttribute(b []byte, field protowire.Number, key string, v float64) []byte {
+	b = appendKeyValuePrefix(b, field, key, 1+8)
 	return protowire.AppendFixed64(append(b, valueDouble<<3|byte(protowire.Fixed64Type)), math.Float64bits(v))
 }
 
-func appendStringsAttribute(b []byte, key string, values []string) []byte {
+func appendStringsAttribute(b []byte, field protowire.Number, key string, values []string) []byte {
 	const valueArray, arrayValues = 5, 1 // field numbers of AnyValue and ArrayValue
 	var array []byte
 	for _, v := range values {
 		array = appendBytes(array, arrayValues, appendBytes(nil, valueString, []byte(strings.ToValidUTF8(v, "\uFFFD"))))
 	}
-	return appendBytes(appendKeyValuePrefix(b, spanAttributes, key, 1+protowire.SizeBytes(len(array))), valueArray, array)
+	return appendBytes(appendKeyValuePrefix(b, field, key, 1+protowire.SizeBytes(len(array))), valueArray, array)
 }
 
-// appendAttributes appends the attributes that plugins set on a span.
-func appendAttributes(b []byte, list []pdk.SpanAttribute) []byte {
+// appendAttributes appends the attributes that plugins set on a span or event.
+func appendAttributes(b []byte, field protowire.Number, list []pdk.SpanAttribute) []byte {
 	for i := range list {
 		switch v := list[i].Value.(type) {
 		case string:
-			b = appendStringAttribute(b, spanAttributes, list[i].Name, v)
+			b = appendStringAttribute(b, field, list[i].Name, v)
 		case []string:
-			b = appendStringsAttribute(b, list[i].Name, v)
+			b = appendStringsAttribute(b, field, list[i].Name, v)
 		case int64:
-			b = appendIntAttribute(b, list[i].Name, v)
+			b = appendIntAttribute(b, field, list[i].Name, v)
 		case float64:
-			b = appendDoubleAttribute(b, list[i].Name, v)
+			b = appendDoubleAttribute(b, field, list[i].Name, v)
 		case bool:
-			b = appendKeyValuePrefix(b, spanAttributes, list[i].Name, 2)
+			b = appendKeyValuePrefix(b, field, list[i].Name, 2)
 			b = protowire.AppendVarint(append(b, valueBool<<3|byte(protowire.VarintType)), protowire.EncodeBool(v))
 		}
 	}
 	return b
+}
+
+func appendEvent(b []byte, e *pdk.SpanEvent) []byte {
+	const spanEvents, eventTime, eventName, eventAttributes = 11, 1, 2, 3 // field numbers of Span and Span.Event
+	event := protowire.AppendFixed64(protowire.AppendTag(nil, eventTime, protowire.Fixed64Type), uint64(e.Time.UnixNano()))
+	event = appendBytes(event, eventName, []byte(e.Name))
+	return appendBytes(b, spanEvents, appendAttributes(event, eventAttributes, e.Attributes))
 }
 
 func appendAddressAttribute(b []byte, key string, a netip.Addr) []byte {

@@ -26,10 +26,14 @@ function M.to_ot_trace_id(id) return padded(id, 16) end
 
 -- Returns the encoded span, which only encode_traces reads.
 function M.transform_span(span)
+  local events = {}
+  for i, event in ipairs(span.events or {}) do
+    events[i] = nested(11, field(1, "fixed64", event.time_ns), nested(2, event.name), attributes(3, event.attributes))
+  end
   return nested(2,
     nested(1, padded(span.trace_id, 16)), nested(2, span.span_id), span.parent_id and nested(4, padded(span.parent_id, 8)) or "",
     nested(5, span.name), field(6, "varint", span.kind or 0), field(7, "fixed64", span.start_time_ns), field(8, "fixed64", span.end_time_ns),
-    attributes(9, span.attributes), span.status and nested(15, field(3, "varint", span.status)) or "")
+    attributes(9, span.attributes), table.concat(events), span.status and nested(15, field(3, "varint", span.status)) or "")
 end
 
 function M.encode_traces(spans, resource)
