@@ -13,6 +13,8 @@ import (
 type Format struct {
 	// Without lists the format's unsupported variables, which are always empty.
 	Without []string
+	// ReadsUpstreamHeader is set if a variable needs pdk.Exchange.UpstreamHeader.
+	ReadsUpstreamHeader bool
 
 	parts     template // nil for the default format
 	condition template // nil to log everything

@@ -81,7 +81,12 @@ func (set *Set) resolveFormat(setting, name, condition string) (f *Format, err e
 	if setting == "proxy_stream_access_log" {
 		block = "stream"
 	}
-	variables := variableScope{stream: block == "stream", maps: set.s.Definitions(block, "map")}
+	variables := variableScope{stream: block == "stream", maps: set.s.Definitions(block, "map"), readsUpstreamHeader: new(bool)}
+	defer func() {
+		if f != nil {
+			f.ReadsUpstreamHeader = *variables.readsUpstreamHeader
+		}
+	}()
 	formats := set.s.Definitions(block, "log_format")
 	index := slices.IndexFunc(formats, func(d settings.Definition) bool { return len(d.Args) > 0 && d.Args[0] == name })
 	switch {

@@ -108,6 +108,8 @@ type variableScope struct {
 	maps   []settings.Definition
 	// compiling lists the maps being compiled, to detect cycles.
 	compiling []string
+	// readsUpstreamHeader, if not nil, is set when a variable reads the upstream's headers.
+	readsUpstreamHeader *bool
 }
 
 // lookup resolves a variable. For an unknown one it returns a part without a value.
@@ -129,6 +131,9 @@ func (s variableScope) lookup(name string) (templatePart, error) {
 	}
 	if value := streamVariables[name]; value != nil && s.stream {
 		return templatePart{value: value}, nil
+	}
+	if s.readsUpstreamHeader != nil && (strings.HasPrefix(name, "upstream_http_") || strings.HasPrefix(name, "upstream_cookie_")) {
+		*s.readsUpstreamHeader = true
 	}
 	return templatePart{value: ops.Lookup(name), isTimeLocal: name == "time_local"}, nil
 }

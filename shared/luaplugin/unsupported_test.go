@@ -21,7 +21,7 @@ func TestUnsupportedFunctions(t *testing.T) {
 		{`local exec = ngx.exec do local exec = print exec() end if true then exec("/") end`, "ngx.exec"},
 		{`local process = require "ngx.process" process.signal_graceful_exit()`, "ngx.process.signal_graceful_exit"},
 		{`local ok, ssl = pcall(require, "ngx.ssl") ssl.verify_client()`, "ngx.ssl.verify_client"},
-		{`local tls = kong.client.tls tls.request_client_certificate()`, "kong.client.tls.request_client_certificate"},
+		{`local tls = kong.client.tls tls.disable_http2_alpn()`, "kong.client.tls.disable_http2_alpn"},
 		{`string.dump(print)`, "string.dump"},
 		{`io.popen("true")`, "io.popen"},
 		{`os.execute("true")`, "os.execute"},

@@ -53,6 +53,9 @@ func (x *Exchange) Detach() *Exchange {
 	header(&q.Header, &x.Request.Header)
 	header(&q.logHeader, &x.Request.logHeader)
 	header(&r.Header, &x.Response.Header)
+	if x.hasUpstreamHeader {
+		d.keepUpstreamHeader(x.upstreamHeader.fields)
+	}
 	q.Body, q.Buffered, q.Trailer = nil, nil, Header{}
 	r.Body, r.Buffered, r.Trailer = nil, nil, Header{}
 	d.SetBudget(x.memory.budget)

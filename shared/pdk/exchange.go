@@ -105,9 +105,14 @@ type Exchange struct {
 	// matches the server name, in which case the listener's default is used. It is available only in
 	// the Certificate phase, which may replace it.
 	Certificate *tls.Certificate
+	// Handshake lets the Certificate phase change the TLS handshake in other ways.
+	Handshake HandshakeOptions
 
 	// Retry overrides the service's retry behavior for this exchange, if it is not nil.
 	Retry *RetryPolicy
+	// BeforeRetry, if not nil, is called before each retry unless Upstream.Host names an upstream entity.
+	// It may change the host, port and timeouts. An error ends the exchange with status 503.
+	BeforeRetry func(x *Exchange) error
 	// Failover, if not nil, can send the request to a different upstream after a failed attempt.
 	Failover Failover
 	// Cache, if not nil, holds a stale response that the upstream call can revalidate.
@@ -142,6 +147,10 @@ type Exchange struct {
 	// forwarded is what Forwarded returns. It is valid if hasForwarded is set.
 	forwarded    Forwarded
 	hasForwarded bool
+
+	// upstreamHeader is the copy made by SaveUpstreamHeader. It is valid if hasUpstreamHeader is set.
+	hasUpstreamHeader bool
+	upstreamHeader    Header
 
 	exited     bool
 	memory     memoryState

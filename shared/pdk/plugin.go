@@ -76,9 +76,9 @@ func Build[C any](build func(env Env, config C) (Phases, error)) BuildFunc {
 // receives a 500. To reject a request, use [Exchange.Exit].
 type Phases struct {
 	// Certificate runs during a TLS handshake, after the client has sent its server name. It runs only
-	// for global configs, and not for resumed sessions. The exchange has only View, Certificate, and
-	// the request's Peer, Client, Local and SNI, and it ends with the handshake. The handler may
-	// replace Certificate. An error or Exit aborts the handshake.
+	// for global configs, also if the client resumes a session. The exchange has only View, Certificate,
+	// and the request's Peer, Client, Local and SNI, and it ends with the handshake. The handler may
+	// replace Certificate and set Handshake. An error or Exit aborts the handshake.
 	Certificate func(x *Exchange) error
 	// Rewrite runs before routing, for global configs only.
 	Rewrite func(x *Exchange) error

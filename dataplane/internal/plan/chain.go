@@ -22,7 +22,9 @@ type Instance struct {
 	Condition *condition.Condition
 	// WebSocketOnly limits the config to ws and wss routes.
 	WebSocketOnly bool
-	env           *pluginhost.Env
+	// ScriptedAfterAccess is set if the config has phases after access, and runs Lua code or uses a plugin server.
+	ScriptedAfterAccess bool
+	env                 *pluginhost.Env
 }
 
 // scopeRank is the precedence of a scope. Lower ranks win.

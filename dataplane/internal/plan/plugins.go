@@ -146,7 +146,10 @@ func (b *Builder) newInstance(e *entity.Plugin, space string) (*Instance, *failu
 		}
 		return nil, why
 	}
-	return &Instance{Plugin: plugin, Entity: e, Workspace: space, Phases: phases, WebSocketOnly: webSocketOnly(e), env: env}, nil
+	late := phases.Response != nil || phases.HeaderFilter != nil || phases.BodyFilter != nil || phases.Log != nil
+	return &Instance{
+		Plugin: plugin, Entity: e, Workspace: space, Phases: phases, WebSocketOnly: webSocketOnly(e), ScriptedAfterAccess: late && env.UsesLua(), env: env,
+	}, nil
 }
 
 // samePlacement reports whether two versions of a config are for the same plugin and the same traffic.

@@ -3,8 +3,10 @@ package pluginhost
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -24,6 +26,8 @@ type Env struct {
 	ctx   context.Context //nolint:containedctx // the config's lifetime
 	stop  context.CancelFunc
 
+	usesLua atomic.Bool
+
 	mu             sync.Mutex
 	dropped        bool
 	used           []*sharedState
@@ -31,6 +35,15 @@ type Env struct {
 }
 
 var _ pdk.Env = (*Env)(nil)
+
+// Lua implements pdk.Node.
+func (e *Env) Lua() *lua.Pool {
+	e.usesLua.Store(true)
+	return e.node.Lua()
+}
+
+// UsesLua reports whether the plugin has called Lua, as those do that run Lua code or use a plugin server.
+func (e *Env) UsesLua() bool { return e.usesLua.Load() }
 
 // PluginID implements pdk.Env.
 func (e *Env) PluginID() string { return e.scope.PluginID }

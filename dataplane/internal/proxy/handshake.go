@@ -17,16 +17,16 @@ var errHandshake = errors.New("a plugin refused the handshake")
 // Handshake runs the certificate phases of the global plugins, and returns an error if one of them
 // fails or exits. It returns the certificate that a phase chose, or else the one that matches the SNI.
 // The certificate is nil if there is none, or if no plugin has a certificate phase.
-func (p *Proxy) Handshake(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+func (p *Proxy) Handshake(hello *tls.ClientHelloInfo) (*tls.Certificate, pdk.HandshakeOptions, error) {
 	current := p.o.Plan()
 	if len(current.Handshakes) == 0 {
-		return nil, nil
+		return nil, pdk.HandshakeOptions{}, nil
 	}
 	return p.runCertificatePhase(current, hello, current.Certificate(hello))
 }
 
 // runCertificatePhase returns the certificate that a plugin chose, or else matched, which may be nil.
-func (p *Proxy) runCertificatePhase(current *plan.Plan, hello *tls.ClientHelloInfo, matched *tls.Certificate) (*tls.Certificate, error) {
+func (p *Proxy) runCertificatePhase(current *plan.Plan, hello *tls.ClientHelloInfo, matched *tls.Certificate) (*tls.Certificate, pdk.HandshakeOptions, error) {
 	x := &pdk.Exchange{View: current, Start: time.Now(), Certificate: matched}
 	defer x.Reset()
 	q := &x.Request
@@ -39,10 +39,10 @@ func (p *Proxy) runCertificatePhase(current *plan.Plan, hello *tls.ClientHelloIn
 	rc := &requestContext{requestState: requestState{p: p, plan: current, x: x}}
 	for _, i := range current.Handshakes {
 		if !rc.runPhase(i, i.Phases.Certificate) {
-			return nil, errHandshake
+			return nil, pdk.HandshakeOptions{}, errHandshake
 		}
 	}
-	return x.Certificate, nil
+	return x.Certificate, x.Handshake, nil
 }
 
 // addrPort returns the zero value for a non-TCP address, such as a Unix socket.

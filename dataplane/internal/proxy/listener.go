@@ -54,15 +54,15 @@ func (c *ListenerConn) Stream(ctx context.Context, x *pdk.Exchange, client Strea
 	c.p.Stream(ctx, x, client)
 }
 
-// Certificate returns the listener's certificate for a handshake, after the certificate phases of the
-// global plugins have run.
-func (c *ListenerConn) Certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+// Handshake is Proxy.Handshake for this connection. It returns the listener's certificate unless a plugin
+// chose another.
+func (c *ListenerConn) Handshake(hello *tls.ClientHelloInfo) (*tls.Certificate, pdk.HandshakeOptions, error) {
 	own, current := c.secured.Certificate(hello), c.p.o.Plan()
 	if len(current.Handshakes) == 0 {
-		return own, nil
+		return own, pdk.HandshakeOptions{}, nil
 	}
-	chosen, err := c.p.runCertificatePhase(current, hello, own)
-	return cmp.Or(chosen, own), err
+	chosen, options, err := c.p.runCertificatePhase(current, hello, own)
+	return cmp.Or(chosen, own), options, err
 }
 
 // selectListener sets the listener whose routes the request or stream can match, and applies its public

@@ -389,7 +389,9 @@ func (p *Proxy) sendResponse(rc *requestContext, x *pdk.Exchange, r Responder) {
 	if hasBodyFilter {
 		x.HeaderDone = clock.Now()
 	}
-	if hasBodyFilter || rc.hasPluginBody(x) {
+	if hasBodyFilter && !keepsLength && rc.keepsLocalLength(x) {
+		filter = rc.filterLocalBody(x)
+	} else if hasBodyFilter || rc.hasPluginBody(x) {
 		if !keepsLength {
 			x.Response.ContentLength = -1
 			x.Response.Header.Del("Content-Length")

@@ -45,9 +45,10 @@ func (p *Proxy) callUpstream(rc *requestContext, x *pdk.Exchange, r Responder) (
 	rules := rc.resolveRetryRules(x, retries)
 	hostFixed := x.Upstream.HostHeader != ""
 	for try := 0; ; try++ {
-		if rc.failIfExpired(x) {
+		if rc.failIfExpired(x) || try > 0 && x.BeforeRetry != nil && rc.upstream == nil && !rc.runBeforeRetry(x, &hostFixed) {
 			return false
 		}
+		priorHeaders := x.Response.Header.Len()
 		var fault *transport.Error
 		var err error
 		if rules.canHedge(rc, x) {
@@ -72,6 +73,9 @@ func (p *Proxy) callUpstream(rc *requestContext, x *pdk.Exchange, r Responder) (
 			return false
 		}
 		if fault == nil {
+			if rc.readsUpstreamHeader() {
+				x.SaveUpstreamHeader(priorHeaders)
+			}
 			if rc.call.Upgraded != nil {
 				p.serveTunnel(rc, x, r)
 				return true

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/rawio"
 	"github.com/sluice-gateway/sluice/shared/connlimit"
+	"github.com/sluice-gateway/sluice/shared/serverblock"
 )
 
 // overloadedResponse is sent to a plain HTTP connection that is refused at the connection limit.
@@ -71,6 +72,8 @@ type handshakeMeter struct {
 
 	slot *connlimit.Slot // nil after the handshake
 	read int
+	// auth verifies the client certificate that a plugin requested in this handshake, or is nil.
+	auth *serverblock.ClientAuth
 }
 
 // Read implements net.Conn.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -180,7 +181,7 @@ func (s *Server) handshakeTLS(setup tlsSetup, nc net.Conn, buffered []byte, i *h
 		return nil, false, fmt.Errorf("handshake: %w", err)
 	}
 	state := tc.ConnectionState()
-	s.setTLSInfo(i, &state, setup.auth)
+	s.setTLSInfo(i, &state, cmp.Or(meter.auth, setup.auth))
 	return tc, state.NegotiatedProtocol == "h2", nil
 }
 

@@ -126,7 +126,10 @@ func (s *Server) portTLS(c *portConn, serverName string) tlsSetup {
 	}
 	base := (*s.tls.Load())[protocols]
 	config := base.Clone()
-	config.GetConfigForClient, config.GetCertificate = nil, c.Certificate
+	config.GetCertificate = nil
+	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		return s.configForClient(config, hello, c.Handshake, false), nil
+	}
 	config.ClientAuth, config.ClientCAs = l.ClientAuth.Mode, l.ClientAuth.CAs
 	scope := l.Policy
 	if config.ClientAuth == tls.NoClientCert && !l.IsStream() && s.o.CertificateRequest != nil {

@@ -50,10 +50,9 @@ type Options struct {
 	Ports PortOptions
 	// Certificates are the defaults, used when Certificate returns nil.
 	Certificates []tls.Certificate
-	// Handshake can reject a TLS connection or choose its certificate. If it returns neither a
-	// certificate nor an error, Certificate is called next. It is not called for resumed sessions, and
-	// may be nil.
-	Handshake func(hello *tls.ClientHelloInfo) (*tls.Certificate, error)
+	// Handshake can reject a TLS connection, choose its certificate or set options. If it returns neither
+	// a certificate nor an error, Certificate is called next. It may be nil.
+	Handshake func(hello *tls.ClientHelloInfo) (*tls.Certificate, pdk.HandshakeOptions, error)
 	// OnTLSFailure is called for each HTTPS connection that ends between its ClientHello and its
 	// first request. Many clients reject a certificate only after the handshake. It may be nil.
 	OnTLSFailure func()

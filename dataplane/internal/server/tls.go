@@ -64,7 +64,6 @@ func (s *Server) newTLSConfig(protocol alpnProtocols, auth *serverblock.ClientAu
 	c := &tls.Config{MinVersion: s.o.MinTLS, MaxVersion: s.o.MaxTLS, GetCertificate: s.getCertificate}
 	if current := s.tls.Load(); current != nil {
 		c = (*current)[protocol].Clone()
-		c.GetConfigForClient = nil
 	}
 	c.CipherSuites, c.SessionTicketsDisabled = s.o.Suites, s.o.NoTickets
 	// A bad client certificate does not fail the handshake. As in nginx, the client gets an HTTP error
@@ -80,8 +79,8 @@ func (s *Server) newTLSConfig(protocol alpnProtocols, auth *serverblock.ClientAu
 	}
 	c.MinVersion = cmp.Or(c.MinVersion, tls.VersionTLS12)
 	limitSessions(c, c, s.o.SessionTimeout, "")
-	if protocol != alpnNone {
-		s.requestClientCertificates(c)
+	c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		return s.configForClient(c, hello, s.o.Handshake, protocol != alpnNone), nil
 	}
 	return c
 }
@@ -142,11 +141,6 @@ func (s *Server) SetCertificates(list []tls.Certificate) { s.certificates.Store(
 func (s *Server) Certificates() []tls.Certificate { return *s.certificates.Load() }
 
 func (s *Server) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	if s.o.Handshake != nil {
-		if c, err := s.o.Handshake(hello); c != nil || err != nil {
-			return c, err
-		}
-	}
 	if s.o.Certificate != nil {
 		if c := s.o.Certificate(hello); c != nil {
 			return c, nil

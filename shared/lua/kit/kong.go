@@ -7,6 +7,7 @@ import (
 	"math"
 	"mime"
 	"net/netip"
+	"runtime"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -16,24 +17,27 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // openKongExtras adds the parts of the PDK that only Lua has.
 func (k *kit) openKongExtras(l *glua.LState, kong *glua.LTable) {
 	for path, library := range map[string]map[string]method{
-		"configuration": {"remove_sensitive": func(c call) int { return c.pushEntity(c.k.o.Settings) }}, // secrets are masked already
-		"dns":           {"toip": resolveName},
-		"log.inspect":   {"on": switchInspect(true), "off": switchInspect(false)},
-		"telemetry":     {"log": logTelemetry},
+		"configuration":    {"remove_sensitive": func(c call) int { return c.pushEntity(c.k.o.Settings) }}, // secrets are masked already
+		"dns":              {"toip": resolveName},
+		"log.inspect":      {"on": switchInspect(true), "off": switchInspect(false)},
+		"service":          {"set_target_retry_callback": setRetryCallback},
+		"service.response": {"get_headers": serviceHeaders(ops.Functions()["service.response.get_headers"])},
+		"telemetry":        {"log": logTelemetry},
 	} {
 		k.registerMethods(l, tableAt(l, kong, path), library)
 	}
 	k.setCallHandler(l, tableAt(l, kong, "log.deprecation"), logDeprecation)
 	for path := range strings.FieldsSeq(`log.new tracing.new vault.try vault.update service.set_tls_cert_key service.set_tls_verify_store
-		timer.at timer.every timer.named_at timer.named_every timer.cancel timer.is_managed`) {
-		library, name, _ := strings.Cut(path, ".")
-		tableAt(l, kong, library).RawSetString(name, l.NewFunction(func(l *glua.LState) int {
+		client.tls.request_client_certificate timer.at timer.every timer.named_at timer.named_every timer.cancel timer.is_managed`) {
+		dot := strings.LastIndexByte(path, '.')
+		tableAt(l, kong, path[:dot]).RawSetString(path[dot+1:], l.NewFunction(func(l *glua.LState) int {
 			l.Insert(l.GetField(lua.Require(l, "sluice.pdk"), path), 1)
 			l.Call(l.GetTop()-1, glua.MultRet)
 			return l.GetTop()
@@ -47,6 +51,7 @@ func kongModuleMethods() map[string]method {
 		"write": daoWrite, "split_host": splitHost, "parse_media_type": parseMediaType, "invalid_utf8": findInvalidUTF8,
 		"propagation_params": propagationParams, "extract_trace": extractTrace, "inject_trace": injectTrace,
 		"set_client_certificate": setClientCertificate, "set_trusted_certificates": setTrustedCertificates,
+		"request_client_certificate": requestClientCertificate, "system": describeSystem,
 		"register_metric": registerMetric, "update_metric": updateMetric,
 		"balancer_span_id": func(c call) int { return lua.Return(c.LState, spanIDValue(c.s.x.Trace.Balancer)) },
 		"encode_field":     encodeProtoField,
@@ -57,6 +62,16 @@ func kongModuleMethods() map[string]method {
 		"monotonic_ms":     func(c call) int { return c.pushNumber(float64(time.Since(processStart).Milliseconds())) },
 		"check_token":      func(c call) int { return lua.Result(c.LState, c.Get(1), schema.CookieName().Check(c.CheckString(1))) },
 	}
+}
+
+// describeSystem pushes the number of CPUs and what "uname -ms" prints.
+func describeSystem(c call) int {
+	machine := map[string]string{"amd64": "x86_64"}
+	if runtime.GOOS == "linux" {
+		machine["arm64"] = "aarch64"
+	}
+	uname := strings.ToUpper(runtime.GOOS[:1]) + runtime.GOOS[1:] + " " + cmp.Or(machine[runtime.GOARCH], runtime.GOARCH)
+	return c.pushNumber(float64(runtime.NumCPU())) + c.pushString(uname)
 }
 
 // splitHost pushes the canonical host and the port of an address, or nil and a message.

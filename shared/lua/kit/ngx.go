@@ -52,6 +52,7 @@ func (k *kit) openNgx(l *glua.LState) {
 	k.setIndexHandlers(l, tableAt(l, ngx, "var"), varGet, varSet)
 	k.setIndexHandlers(l, tableAt(l, ngx, "arg"), argGet, argSet)
 	k.setIndexHandlers(l, tableAt(l, ngx, "header"), headerGet, headerSet)
+	disableByContext(l, ngx)
 	lua.AddUnsupported(l, "ngx", ngx)
 	k.setIndexHandlers(l, ngx, ngxGet, ngxSet)
 	context := l.NewTable()

@@ -75,13 +75,9 @@ func (s *session) flushOutput(r *lua.Run) error {
 }
 
 func (s *session) respond(status int) error {
-	contentType := ""
-	if !s.x.Response.Header.Has("Content-Type") {
-		contentType = "text/plain"
-	}
 	s.hasOutput = false
 	_ = s.x.Retain(cap(s.output) + len(s.output)) // if the memory budget is exceeded, the gateway fails the request itself
-	return s.x.ExitBody(status, contentType, append([]byte(nil), s.output...))
+	return s.x.ExitBody(status, "", append([]byte(nil), s.output...))
 }
 
 // ngxExit implements ngx.exit, which ends the phase. A status of 200 or more sends a response; with

@@ -2,6 +2,7 @@ package kit
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"net/netip"
 
 	glua "github.com/yuin/gopher-lua"
@@ -47,6 +48,21 @@ func (k *kit) openSSL(l *glua.LState) int {
 	k.registerMethods(l, t, certificateMethods(parsers))
 	lua.AddUnsupported(l, "ngx.ssl", t)
 	return lua.Return(l, t)
+}
+
+// requestClientCertificate asks the client for a certificate. Its optional argument holds CAs in PEM.
+func requestClientCertificate(c call) int {
+	c.operationCall().Allow(Certificate)
+	options, text := &c.s.x.Handshake, c.OptString(1, "")
+	if lua.RunOf(c.LState).Work(c.LState, len(text)); text != "" {
+		cas := x509.NewCertPool()
+		if !cas.AppendCertsFromPEM([]byte(text)) {
+			return c.fail("ca_certs must be a parsed certificate chain")
+		}
+		options.ClientCAs = cas
+	}
+	options.RequestClientCertificate = true
+	return c.pushBool(true)
 }
 
 // pushRawAddress pushes an IP address in binary form, and its family.

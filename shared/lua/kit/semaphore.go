@@ -72,6 +72,8 @@ func waitForSemaphore(c call) int {
 	switch {
 	case timeout < 0:
 		c.errorf("no negative number")
+	case c.s.NonYieldingContext() != "":
+		return c.fail(apiDisabled + c.s.NonYieldingContext())
 	case s.resources > 0:
 		s.resources--
 		return c.pushBool(true)

@@ -60,6 +60,8 @@ type session struct {
 	plugin *Scope
 	// installed is set while the code of an installed plugin runs.
 	installed bool
+	// retrying is set while the callback of kong.service.set_target_retry_callback runs.
+	retrying bool
 	// operation and frame are reused by all calls, see call.op.
 	operation ops.Call
 	frame     frame
@@ -152,6 +154,9 @@ func (s *session) awaitBody(l *glua.LState) {
 
 // phaseName returns the nginx phase in which Kong would run the current code.
 func (s *session) phaseName() string {
+	if s.retrying {
+		return "balancer"
+	}
 	switch name := cmp.Or(s.backgroundPhase, s.phase.String()); name {
 	case "certificate":
 		return "ssl_cert"

@@ -111,3 +111,28 @@ eq("true false", groups.group_in_groups({ "b", "a" }, groups.get_authenticated_g
 local transform = require("kong.plugins.response-transformer.body_transformer").transform_json_body
 eq('{"a":["x",2]}', transform({ remove = { json = { "b" } }, append = { json = { "a:2" }, json_types = { "number" } } }, '{"a":"x","b":1}'))
 eq("https://a.test/b%20c?d=1#f", require("resty.ada").parse("HTTPS://A.test:443/a?q#f"):set_pathname("/x/../b c"):set_search("d=1"):get_href())
+
+local message = "\0\0\0\26\0\0\0\8....\2id\7\0\2okhi...."
+local stream = require("kong.tools.aws_stream"):new(message .. message)
+local first = stream:next_message()
+eq("ok hi hi false", first.headers.id, first.body, stream:next_message().body, stream:next_message())
+
+local protobuf = require "kong.tools.protobuf"
+local struct = protobuf.pbwrap_struct { list = { 1, { a = "b" } } }
+eq("1 b", struct.fields.list.list_value.values[1].number_value, protobuf.pbunwrap_struct(struct).list[2].a)
+
+local host = require("kong.tools.system").get_system_infos()
+assert(host.cores >= 1 and host.uname:match("^%u%l+ %S+$"))
+local error_template = require("kong.tools.http").get_error_template
+eq("no\nrequest_id: 1\n", error_template("text/plain; charset=utf-8"):format("no", 1))
+eq("nil no template found for MIME type text/*", error_template("text/*"))
+
+package.loaded["resty.session"] = { open = function(options) return options.cookie_name, options.other end }
+local session = require "kong.plugins.session.session"
+eq("c nil", session.open_session { cookie_name = "c", other = 1 })
+fails("kong.plugins.session.storage.kong is not supported by Sluice", session.open_session, { storage = "kong" })
+ngx.req.set_uri_args("bye")
+eq("true false", session.logout { logout_methods = { "GET" }, logout_query_arg = "bye" }, session.logout { logout_methods = { "POST" }, logout_query_arg = "bye" })
+
+local defaulted = require("kong.db.schema").new { fields = { { n = { type = "number", required = true, default = 1 } } } }
+eq("required field missing true", select(2, defaulted:validate {}).n, (defaulted:validate(defaulted:process_auto_fields {})))

@@ -1,3 +1,4 @@
+package.loaded["resty.session"] = {} -- a rock that one module needs
 for file in require("lfs").dir("../lua/resty/modules") do assert(require(file:sub(1, -5))) end
 
 local utils, url, split = require "kong.tools.utils", require "socket.url", require("ngx.re").split

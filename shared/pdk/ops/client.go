@@ -142,7 +142,11 @@ func tlsFunctions() library {
 			}
 			c.X.SetLogValue("request.tls.client_verify", result, pdk.LogReplace)
 		},
-		"disable_session_reuse": func(c *Call) { c.PushBool(true) },
+		"disable_session_reuse": func(c *Call) {
+			c.Allow(Certificate)
+			c.X.Handshake.DisableResumption = true
+			c.PushBool(true)
+		},
 	}
 }
 

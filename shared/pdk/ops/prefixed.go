@@ -55,7 +55,7 @@ func prefixedVariable(name string) Value {
 		header func(x *pdk.Exchange) *pdk.Header
 	}{
 		{"sent_http_", func(x *pdk.Exchange) *pdk.Header { return &x.Response.Header }},
-		{"upstream_http_", func(x *pdk.Exchange) *pdk.Header { return &x.Response.Header }},
+		{"upstream_http_", (*pdk.Exchange).UpstreamHeader},
 		{"sent_trailer_", func(x *pdk.Exchange) *pdk.Header { return &x.Response.Trailer }},
 		{"upstream_trailer_", func(x *pdk.Exchange) *pdk.Header { return &x.Response.Trailer }},
 	} {
@@ -72,9 +72,9 @@ func prefixedVariable(name string) Value {
 	}
 	if n, ok := strings.CutPrefix(name, "upstream_cookie_"); ok {
 		return func(x *pdk.Exchange) (string, bool) {
-			for _, line := range x.Response.Header.Values(nil, "Set-Cookie") {
+			for _, line := range x.UpstreamHeader().Values(nil, "Set-Cookie") {
 				pair, _, _ := strings.Cut(line, ";")
-				if value, ok := cookiePair(pair, n); ok && x.Response.UpstreamStatus != 0 {
+				if value, ok := cookiePair(pair, n); ok {
 					return value, true
 				}
 			}

@@ -88,6 +88,10 @@ func (c *Call) SetQuery(raw string) {
 // EscapePath escapes the bytes that a path must not contain. It leaves % as it is.
 func EscapePath(path string) string { return percentEncode(path, " \"<>?#\\^`{|}") }
 
+// escapeTarget is like EscapePath, but keeps ? and #, as Kong's set_path does. Spaces and control bytes
+// are still escaped, so the result cannot break the request line.
+func escapeTarget(path string) string { return percentEncode(path, " \"<>\\^`{|}") }
+
 // EscapeQuery is like EscapePath, but for a query.
 func EscapeQuery(query string) string { return percentEncode(query, " \"<>#") }
 

@@ -119,9 +119,6 @@ func responseExit(c *Call) {
 			return
 		}
 	}
-	if body.Kind != KindNil && !h.Has("Content-Type") {
-		h.Set("Content-Type", "text/plain")
-	}
 	x.Response.Trailer.Reset()
 	_ = x.Retain(cap(content))          // if the memory budget is exceeded, the gateway fails the request itself
 	_ = x.ExitBody(status, "", content) // never fails

@@ -72,7 +72,7 @@ func upstreamRequestFunctions() library {
 			if !strings.HasPrefix(path, "/") {
 				c.errorf("path must start with /")
 			}
-			c.X.Upstream.Path = EscapePath(path)
+			c.X.Upstream.Path = escapeTarget(path)
 		},
 		"set_method": func(c *Call) {
 			method := c.String(1, "method")
@@ -129,14 +129,31 @@ func upstreamResponseFunctions() library {
 				c.PushNil()
 			}
 		},
-		"get_header":   getResponseHeader,
-		"get_headers":  getResponseHeaders,
+		"get_header": func(c *Call) {
+			name := c.String(1, "name")
+			c.PushHeader(serviceHeader(c.X, name), name, "")
+		},
+		"get_headers":  func(c *Call) { c.ReturnHeaders(serviceHeader(c.X, ""), c.listLimit(1, "max_headers"), "") },
 		"get_raw_body": func(c *Call) { c.PushString(string(c.upstreamBody())) },
 		"get_body": func(c *Call) {
 			body := c.upstreamBody()
-			c.pushDecoded(c.X.Response.Header.Get("Content-Type"), func() ([]byte, error) { return body, nil })
+			c.pushDecoded(serviceHeader(c.X, "Content-Type").Get("Content-Type"), func() ([]byte, error) { return body, nil })
 		},
 	})
+}
+
+// serviceHeader returns the headers in which kong.service.response looks for a name, or for all if it is
+// "". Like Kong, it reads the upstream's own headers if the response is buffered. Otherwise it reads the
+// current ones, but finds a header that the upstream did not send only by its lowercase name.
+func serviceHeader(x *pdk.Exchange, name string) *pdk.Header {
+	sent, current := x.UpstreamHeader(), &x.Response.Header
+	switch {
+	case x.Upstream.BufferResponse && x.Response.UpstreamStatus != 0:
+		return sent
+	case name == "", sent.Has(sent.ResolveName(name)), name == strings.ToLower(name) && current.Has(name):
+		return current
+	}
+	return sent
 }
 
 func (c *Call) upstreamBody() []byte {

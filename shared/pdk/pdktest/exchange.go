@@ -281,9 +281,11 @@ func setUpstreamResponse(x *pdk.Exchange, r Response) {
 	}
 	x.Response.UpstreamStatus = x.Response.Status
 	x.UpstreamSent, x.UpstreamFirst = x.Start, x.Start
+	prior := x.Response.Header.Len()
 	for _, l := range r.Header {
 		x.Response.Header.Add(l[0], l[1])
 	}
+	x.SaveUpstreamHeader(prior)
 	x.Response.ContentLength = int64(len(r.Body))
 	if x.Upstream.BufferResponse {
 		x.Response.Buffered = []byte(r.Body)

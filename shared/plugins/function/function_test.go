@@ -353,11 +353,11 @@ func TestStatusForTheNextFunction(t *testing.T) {
 
 func TestResponses(t *testing.T) {
 	for source, want := range map[string][3]string{
-		"ngx.say('hi ', 1)": {"200", "text/plain", "hi 1\n"},
+		"ngx.say('hi ', 1)": {"200", "", "hi 1\n"},
 		"ngx.status = 404 ngx.header['Content-Type'] = 'text/x' ngx.print({'a', 'b'}) ngx.exit(404)": {"404", "text/x", "ab"},
 		"ngx.exit(204)":                                                     {"204", "", ""},
 		"return ngx.redirect('/there', 301)":                                {"301", "text/html", "<html>\r\n<head><title>301 Moved Permanently</title></head>\r\n<body>\r\n<center><h1>301 Moved Permanently</h1></center>\r\n</body>\r\n</html>\r\n"},
-		"kong.response.exit(200, 'text')":                                   {"200", "text/plain", "text"},
+		"kong.response.exit(200, 'text')":                                   {"200", "", "text"},
 		"kong.response.exit(204)":                                           {"204", "", ""},
 		"kong.response.exit(200, '', {content_type='a'})":                   {"200", "a", ""},
 		"pcall(kong.response.exit, 418, {b = ngx.null})":                    {"418", "application/json; charset=utf-8", `{"b":null}`},

@@ -28,6 +28,11 @@ end
 
 function Schema:validate(value)
   local valid, errors = process(self.rules, value)
+  for name, field in self:each_field() do
+    if field.required and value[name] == nil then -- a default does not count: process_auto_fields applies it
+      valid, errors = nil, kong.table.merge(errors, { [name] = "required field missing" })
+    end
+  end
   return valid and true, errors
 end
 Schema.validate_insert, Schema.validate_upsert = Schema.validate, Schema.validate

@@ -103,6 +103,24 @@ function M.get_response_type(accept)
   return best
 end
 
+local ERROR_TEMPLATES = {
+  json = '{\n  "message":"%s",\n  "request_id":"%s"\n}',
+  html = '<!doctype html>\n<html>\n  <head>\n    <meta charset="utf-8">\n    <title>Error</title>\n  </head>\n  <body>\n'
+    .. "    <h1>Error</h1>\n    <p>%s.</p>\n    <p>request_id: %s</p>\n  </body>\n</html>\n",
+  xml = '<?xml version="1.0" encoding="UTF-8"?>\n<error>\n  <message>%s</message>\n  <requestid>%s</requestid>\n</error>\n',
+  plain = "%s\nrequest_id: %s\n",
+}
+
+-- Returns a format that takes a message and a request ID.
+function M.get_error_template(mime_type)
+  if mime_type == "application/grpc" or mime_type == "" then return "" end
+  local media = (mime_type or ""):gsub("; charset=utf%-8$", "")
+  local format = ERROR_TYPES[media] and media:match("/(%a+)$")
+  if not format then return nil, "no template found for MIME type " .. (mime_type or "empty") end
+  local file = kong.configuration["error_template_" .. format]
+  return file and file ~= "" and require("sluice.readfile")(file) or ERROR_TEMPLATES[format]
+end
+
 -- Parses a header such as Cache-Control into a table of lowercase names.
 function M.parse_directive_header(header)
   local directives = {}

@@ -43,6 +43,8 @@ end
 
 local function to_pem(value) return require("sluice.ssl").to_pem(value) end
 
+M["client.tls.request_client_certificate"] = function(cas) return native.request_client_certificate(to_pem(cas)) end
+
 M["service.set_tls_cert_key"] = function(chain, key) return native.set_client_certificate(to_pem(chain), to_pem(key)) end
 
 M["service.set_tls_verify_store"] = function(store)

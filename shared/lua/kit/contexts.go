@@ -1,0 +1,47 @@
+package kit
+
+import (
+	"strings"
+
+	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/lua"
+)
+
+// This file disables functions in the phases in which OpenResty does, with its error.
+
+// NonYieldingContext returns OpenResty's name for the current phase if code cannot wait in it, or "".
+func (s *session) NonYieldingContext() string {
+	switch name := s.phaseName(); name {
+	case "init_worker", "balancer", "header_filter", "body_filter", "log":
+		return name + "_by_lua*"
+	}
+	return ""
+}
+
+// disableByContext wraps the functions of ngx that need a phase that can wait. Sockets check the phase
+// themselves.
+func disableByContext(l *glua.LState, ngx *glua.LTable) {
+	// exceptions lists the phases that allow a function nevertheless. Kong makes sleep block in init_worker.
+	exceptions := map[string]string{"sleep": "init_worker", "exit": "header_filter balancer"}
+	for path := range strings.FieldsSeq(`sleep exit say print flush eof send_headers redirect req.read_body req.socket
+		thread.spawn thread.wait thread.kill`) {
+		library, name := ngx, path
+		if parent, member, nested := strings.Cut(path, "."); nested {
+			library, name = tableAt(l, ngx, parent), member
+		}
+		fn, _ := library.RawGetString(name).(*glua.LFunction)
+		run, allowed := fn.GFunction, exceptions[path]
+		fn.GFunction = func(l *glua.LState) int {
+			if s, ok := lua.RunOf(l).Value.(*session); ok {
+				if context := s.NonYieldingContext(); context != "" && !strings.Contains(allowed, s.phaseName()) {
+					l.RaiseError("%s", apiDisabled+context)
+				}
+			}
+			return run(l)
+		}
+	}
+}
+
+// apiDisabled precedes the name of a context in OpenResty's error.
+const apiDisabled = "API disabled in the context of "
