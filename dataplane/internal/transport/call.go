@@ -31,7 +31,7 @@ type Call struct {
 	// may be nil.
 	Context context.Context //nolint:containedctx // lives as long as the call
 
-	// DialTime is set to the time taken to open a new connection, or 0 if one was reused.
+	// DialTime is set to the time taken to get a connection, or 0 if an idle one was reused.
 	DialTime time.Duration
 
 	// Upgraded is set to the upstream connection after a 101 response. The caller then owns it, and

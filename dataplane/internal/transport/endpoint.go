@@ -29,11 +29,12 @@ type Endpoint struct {
 	unregistered atomic.Bool // the endpoint was removed from the transport and is no longer swept
 	unusedSweeps int         // consecutive sweeps without use; owned by the sweeper
 
-	idle *idlePool
+	idle  *idlePool
+	dials *dialQueue
 }
 
 func newEndpoint(t *Transport, key EndpointKey, tlsConfig TLSConfig) *Endpoint {
-	e := &Endpoint{key: key, transport: t, tlsConfig: tlsConfig, idle: newIdlePool(t.options.PoolSize, percpu.Shards())}
+	e := &Endpoint{key: key, transport: t, tlsConfig: tlsConfig, idle: newIdlePool(t.options.PoolSize, percpu.Shards()), dials: newDialQueue()}
 	e.recentlyUsed.Store(true)
 	if key.Protocol == H2 || key.Protocol == H2C {
 		e.http2 = newHTTP2Client(e)
@@ -144,8 +145,8 @@ func isRetryableMethod(method string) bool {
 	return true
 }
 
-// getConn returns the most recently used idle connection. It dials a new one if there is none or fresh
-// is set.
+// getConn returns the most recently used idle connection. If there is none, it dials a new one or gets
+// one in the dialQueue. It always dials if fresh is set.
 func (e *Endpoint) getConn(c *Call, fresh bool) (cn *conn, reused bool, err *Error) {
 	for !fresh {
 		if cn = e.idle.takeConn(); cn == nil {
@@ -157,9 +158,22 @@ func (e *Endpoint) getConn(c *Call, fresh bool) (cn *conn, reused bool, err *Err
 	}
 	ctx, stop := c.dialContext()
 	defer stop()
-	start := clock.Now()
-	cn, err = e.dial(ctx, c.Timeouts.Connect)
-	c.DialTime = clock.Now().Sub(start)
+	start, timeout := clock.Now(), c.Timeouts.Connect
+	defer func() { c.DialTime = clock.Now().Sub(start) }()
+	var turn *dialTurn
+	if !fresh && e.transport.options.PoolSize > 0 {
+		limit := maxDialWait
+		if timeout > 0 {
+			limit = min(limit, timeout/4)
+		}
+		if cn, turn = e.dials.wait(ctx, limit); cn != nil {
+			return cn, true, nil
+		}
+		if timeout > 0 {
+			timeout -= min(clock.Now().Sub(start), limit)
+		}
+	}
+	cn, err = e.dial(ctx, timeout, turn)
 	return cn, false, err
 }
 
@@ -169,6 +183,9 @@ func (e *Endpoint) putConn(cn *conn) {
 	cn.requests++
 	if o.MaxRequests > 0 && cn.requests >= o.MaxRequests {
 		cn.close()
+		return
+	}
+	if e.dials.offer(cn) {
 		return
 	}
 	cn.slot.End()
@@ -213,13 +230,14 @@ func (e *Endpoint) sweep(now time.Time, interval time.Duration) {
 
 var errConnectionLimit = fmt.Errorf("upstream connection limit reached: %w", pdk.ErrOverloaded)
 
-// dial opens a connection if the node's connection limit allows it.
-func (e *Endpoint) dial(ctx context.Context, timeout time.Duration) (*conn, *Error) {
+// dial opens a connection if the node's connection limit allows it. It ends turn, which may be nil.
+func (e *Endpoint) dial(ctx context.Context, timeout time.Duration, turn *dialTurn) (*conn, *Error) {
 	slot, ok := e.transport.options.Limiter.Acquire()
 	if !ok {
+		turn.end(false)
 		return nil, &Error{Kind: ErrShortage, Err: errConnectionLimit}
 	}
-	cn, err := e.connect(ctx, timeout, slot)
+	cn, err := e.connect(ctx, timeout, slot, turn)
 	if err != nil {
 		slot.Release()
 		return nil, err
@@ -237,7 +255,7 @@ func (e *Endpoint) dial(ctx context.Context, timeout time.Duration) (*conn, *Err
 }
 
 // connect opens a connection. The timeout includes the TLS handshake.
-func (e *Endpoint) connect(callCtx context.Context, timeout time.Duration, slot *connlimit.Slot) (*conn, *Error) {
+func (e *Endpoint) connect(callCtx context.Context, timeout time.Duration, slot *connlimit.Slot, turn *dialTurn) (*conn, *Error) {
 	ctx, cancel := context.WithCancel(e.transport.context)
 	defer cancel()
 	defer context.AfterFunc(callCtx, cancel)()
@@ -247,7 +265,7 @@ func (e *Endpoint) connect(callCtx context.Context, timeout time.Duration, slot 
 		defer cancel()
 	}
 	nc, err := e.transport.options.Dial(ctx, e.key.Network, e.key.Address) //nolint:contextcheck // canceled by the transport and by the call
-	if err != nil {
+	if turn.end(err == nil); err != nil {
 		return nil, dialError(ErrConnect, err)
 	}
 	if e.http2 != nil {

@@ -143,7 +143,7 @@ func (h *http2Client) leastLoadedLocked(dialPending bool) *h2.Conn {
 
 // dial opens a connection and starts its read loop.
 func (h *http2Client) dial(ctx context.Context, timeout time.Duration) (*h2.Conn, *Error) {
-	cn, fault := h.e.dial(ctx, timeout)
+	cn, fault := h.e.dial(ctx, timeout, nil)
 	if fault != nil {
 		return nil, fault
 	}

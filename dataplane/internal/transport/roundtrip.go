@@ -103,7 +103,7 @@ func (t *roundTrip) run(cn *conn, reused bool, x *pdk.Exchange, c *Call) *Error 
 	t.cn, t.n = cn, 0
 	t.complete, t.noResponse, t.bodyConsumed, t.sent = false, true, false, false
 	now := x.UpstreamSent
-	if now.IsZero() || !reused || x.Request.Body != nil || x.Request.Buffered != nil {
+	if now.IsZero() || !reused || c.DialTime > 0 || x.Request.Body != nil || x.Request.Buffered != nil {
 		now = clock.Now() // dialing or reading the body may have taken a while
 	}
 	var fault *Error

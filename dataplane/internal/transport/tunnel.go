@@ -32,7 +32,7 @@ func (e *Endpoint) Connect(ctx context.Context, timeout time.Duration) (*Upgrade
 	if !e.recentlyUsed.Load() {
 		e.recentlyUsed.Store(true)
 	}
-	cn, err := e.dial(ctx, timeout)
+	cn, err := e.dial(ctx, timeout, nil)
 	if err != nil {
 		return nil, err
 	}
