@@ -2,9 +2,12 @@ package e2e
 
 import (
 	"crypto/tls"
+	"io"
+	"net"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestLuaPlugin(t *testing.T) {
@@ -95,4 +98,24 @@ func TestLuaPluginLifecycle(t *testing.T) {
 
 	c.awaitOneHeldBack(lacking, "gate", "blocking", "does not have the plugin")
 	lacking.status.must("GET", "/status/ready", nil, 503) // the node lacks a global plugin and has no earlier configuration to serve
+}
+
+func TestLuaRawHeader(t *testing.T) {
+	c := newCluster(t, 1)
+	c.addService("one", newEcho(t, "up").URL, "/one")
+	c.addRoutePlugin("one", "pre-function", object{"access": []string{`ngx.req.set_header("X-Added", "1") ngx.req.clear_header("x-sent")
+		kong.response.exit(200, ngx.req.raw_header() .. ngx.req.raw_header(true))`}})
+	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", strings.TrimPrefix(c.nodes[0].base, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close() }()
+	_ = conn.SetDeadline(time.Now().Add(waitTimeout))
+	const line, fields = "GET /one?a HTTP/1.1\r\n", "x-SENT:   padded \r\nhost: a.test\r\nConnection: close\r\n\r\n"
+	if _, err := io.WriteString(conn, line+fields); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := io.ReadAll(conn); !strings.HasSuffix(string(got), "\r\n\r\n"+line+fields+fields) {
+		t.Errorf("got %q, %v, want the headers as they were sent", got, err)
+	}
 }

@@ -32,7 +32,7 @@ func (x *Exchange) Detach() *Exchange {
 		}
 	}
 	q, up, r := &d.Request, &d.Upstream, &d.Response
-	cloneStrings(&q.Method, &q.Scheme, &q.Host, &q.RawPath, &q.Path, &q.RawQuery, &q.ReceivedURI, &q.SNI, &q.ForwardedProto, &q.ForwardedHost)
+	cloneStrings(&q.Method, &q.Scheme, &q.Host, &q.RawPath, &q.Path, &q.RawQuery, &q.ReceivedURI, &q.RawHeader, &q.SNI, &q.ForwardedProto, &q.ForwardedHost)
 	cloneStrings(&up.Scheme, &up.Host, &up.HostHeader, &up.Method, &up.Path, &up.RawQuery, &r.Reason)
 	cloneStrings(&d.Credential.ID, &d.Credential.ConsumerID, &d.Credential.Key, &d.Credential.Token, &d.MatchedPrefix, &d.Workspace, &d.WorkspaceName, &d.ID)
 	f := &d.forwarded

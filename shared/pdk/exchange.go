@@ -277,6 +277,9 @@ type Request struct {
 
 	// Header holds the request headers, except Host.
 	Header Header
+	// RawHeader is the request line and headers as received over HTTP/1, including the blank line;
+	// otherwise "".
+	RawHeader string
 	// logHeader is the copy of Header made by SaveLogHeader. It is valid if hasLogHeader is set.
 	logHeader    Header
 	hasLogHeader bool

@@ -21,6 +21,8 @@ var DefaultLimits = Limits{Line: 8 << 10, Total: 32 << 10}
 
 // Request is a parsed request line and the framing information from the headers.
 type Request struct {
+	// Raw is the request line and headers that Parse was given.
+	Raw    string
 	Method string
 	// Host is the Host header or the authority of an absolute target.
 	Host string
@@ -114,7 +116,8 @@ func (r *Request) Parse(b []byte, h *pdk.Header, maxLine int) error {
 	if i < 1 || b[i-1] != '\r' {
 		return ErrLineEnd
 	}
-	target, err := r.parseRequestLine(unsafeString(b[:i-1]))
+	r.Raw = unsafeString(b)
+	target, err := r.parseRequestLine(r.Raw[:i-1])
 	if err != nil {
 		return err
 	}

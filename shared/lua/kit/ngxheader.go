@@ -74,12 +74,18 @@ func (c call) returnHeaders(h *pdk.Header, host string) int {
 	return 1
 }
 
-// rawHeader implements ngx.req.raw_header(no_request_line). The gateway does not keep the bytes that it
-// received, so the text is built from the current headers.
+// rawHeader implements ngx.req.raw_header(no_request_line). For a request that no client sent, such as
+// one in a test, it builds the text from the current headers.
 func rawHeader(c call) int {
 	q := &c.s.x.Request
 	if q.Proto >= 20 {
 		c.errorf("http2 requests not supported yet") // as in OpenResty
+	}
+	if _, fields, ok := strings.Cut(q.RawHeader, "\n"); ok {
+		if c.ToBool(1) {
+			return c.pushString(fields)
+		}
+		return c.pushString(q.RawHeader)
 	}
 	var b strings.Builder
 	if !c.ToBool(1) {

@@ -393,6 +393,7 @@ func (c *conn) startRequest() {
 	c.requests++
 	q := &x.Request
 	q.Method, q.Host, q.RawPath, q.RawQuery, q.HasQuery, q.Proto = m.Method, m.Host, m.Path, m.Query, m.HasQuery, m.Proto
+	q.RawHeader = m.Raw
 	c.setConnInfo()
 	c.keepAlive = m.KeepAlive && c.allowsKeepAlive() && (c.e.o.MaxRequests < 0 || c.requests < c.e.o.MaxRequests)
 	q.ContentLength = m.Length
