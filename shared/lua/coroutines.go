@@ -31,6 +31,8 @@ type coroutine struct {
 	stop  func()
 	// failure is the error that ended the coroutine, or nil.
 	failure glua.LValue
+	// traceback is its stack at that error.
+	traceback string
 	// stackBytes is what has been charged for its registers and frames.
 	stackBytes int
 }
@@ -135,9 +137,10 @@ func resume(l, th *glua.LState, first int) glua.LValue {
 func (c *coroutine) run(yield func(struct{}) bool) {
 	c.yield = yield
 	l := c.meter.state
-	if failure, failed := PCall(l, l.GetTop()-1, glua.MultRet, nil); failed {
-		c.failure = failure
-	}
+	protect(l, l.GetTop()-1, glua.MultRet, func(failure glua.LValue) glua.LValue {
+		c.failure, c.traceback = failure, traceback(c.meter.thread.currentFrame)
+		return failure
+	})
 }
 
 func yield(l *glua.LState) int {

@@ -46,6 +46,9 @@ func debugLibrary() map[string]glua.LGFunction {
 				l.ArgError(1, "all VMs share this value")
 			}
 			l.SetMetatable(l.Get(1), checkMetatable(l, 2))
+			if kind := l.Get(1).Type(); kind != glua.LTTable && kind != glua.LTUserData {
+				l.G.Registry.RawSetString("sluice.metatable."+kind.String(), l.Get(2)) // where the collector finds it
+			}
 			return pushValues(l, l.Get(1))
 		},
 		"getfenv": func(l *glua.LState) int {
@@ -108,6 +111,9 @@ func debugTraceback(l *glua.LState) int {
 	} else if l.GetTop() > 0 {
 		return pushValues(l, l.Get(1))
 	}
+	if c := meterOf(th).coroutine; c != nil && c.failure != nil {
+		return Return(l, glua.LString(message+c.traceback))
+	}
 	return Return(l, glua.LString(message+traceback(frameAt(th, optInt(l, 2, level)))))
 }
 
@@ -160,10 +166,17 @@ func debugInfo(l *glua.LState) int {
 	return pushValues(l, t)
 }
 
-// collectGarbage implements collectgarbage. Go frees the memory, so the options that tune the collector
-// have no effect.
+// collectorOptions holds what code has set with collectgarbage. Go frees the memory, so the only effect
+// is that finalizers wait while the collector is stopped.
+type collectorOptions struct {
+	stopped               bool
+	pause, stepMultiplier int
+}
+
+// collectGarbage implements collectgarbage.
 func collectGarbage(l *glua.LState) int {
 	r := RunOf(l)
+	o, result := &r.m.collector, 0
 	options := []string{"collect", "count", "step", "isrunning", "setpause", "setstepmul", "stop", "restart"}
 	switch options[checkOption(l, 1, "collect", options...)] {
 	case "collect":
@@ -174,9 +187,15 @@ func collectGarbage(l *glua.LState) int {
 		r.collectAndFinalize(l)
 		return pushValues(l, glua.LTrue)
 	case "isrunning":
-		return pushValues(l, glua.LTrue)
-	case "setpause", "setstepmul":
-		return pushNumber(l, 200)
+		return pushValues(l, glua.LBool(!o.stopped))
+	case "stop":
+		o.stopped = true
+	case "restart":
+		o.stopped = false
+	case "setpause":
+		result, o.pause = o.pause, optInt(l, 2, 0)
+	case "setstepmul":
+		result, o.stepMultiplier = o.stepMultiplier, optInt(l, 2, 0)
 	}
-	return pushNumber(l, 0)
+	return pushNumber(l, result)
 }

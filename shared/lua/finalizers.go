@@ -65,6 +65,7 @@ func (m *VM) queueFinalizers(w *heapWalker) {
 
 // collectAndFinalize does a full collection for collectgarbage.
 func (r *Run) collectAndFinalize(l *glua.LState) {
+	r.m.collector.stopped = false // as in LuaJIT
 	r.Work(l, r.m.collect())
 	r.finalize()
 }
@@ -72,6 +73,9 @@ func (r *Run) collectAndFinalize(l *glua.LState) {
 // finalizeAtEnd calls the metamethods that are due when a run ends. So that they need not wait until the
 // VM is full, it first collects if the heap has doubled, as LuaJIT does.
 func (r *Run) finalizeAtEnd() {
+	if r.m.collector.stopped {
+		return
+	}
 	if r.m.allocated > r.m.live+r.m.finalizers.uncounted {
 		r.m.collect()
 	}

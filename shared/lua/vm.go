@@ -133,16 +133,18 @@ type VM struct {
 	// coroutines holds those that have a goroutine. They can yield across pcall and xpcall.
 	coroutines    map[*coroutine]struct{}
 	pcall, xpcall *glua.LFunction
-	// kept holds a reference count for each table passed to Keep.
-	kept       map[*glua.LTable]int
+	// kept holds the tables passed to Keep and KeepForRequest.
+	kept       map[*glua.LTable]keptTable
 	finalizers finalizers
+	collector  collectorOptions
 	// Memory use, in bytes:
 	//   - live is the reachable size at the last measurement.
+	//   - inRequests is the part of live that only unfinished requests refer to.
 	//   - allocated is the size allocated since that measurement.
 	//   - held is the size that library functions keep in Go variables.
-	live, allocated, held int64
-	closedProgramsSeen    int64 // value of pool.closedPrograms when closed programs were last dropped
-	sandboxGlobals        *glua.LTable
+	live, inRequests, allocated, held int64
+	closedProgramsSeen                int64 // value of pool.closedPrograms when closed programs were last dropped
+	sandboxGlobals                    *glua.LTable
 	// arrayMeta is cjson.array_mt, the metatable of tables that are encoded as JSON arrays.
 	// emptyArrayMeta is cjson.empty_array_mt, which has that effect only on empty tables.
 	arrayMeta, emptyArrayMeta *glua.LTable
@@ -158,8 +160,9 @@ type VM struct {
 
 func (p *Pool) newVM(id int) *VM {
 	m := &VM{
-		pool: p, ID: id, loaded: map[*Program]*loadedProgram{}, kept: map[*glua.LTable]int{},
+		pool: p, ID: id, loaded: map[*Program]*loadedProgram{}, kept: map[*glua.LTable]keptTable{},
 		modules: map[string]glua.LValue{}, patterns: map[string]*luapattern.Pattern{}, coroutines: map[*coroutine]struct{}{},
+		collector: collectorOptions{pause: 200, stepMultiplier: 200},
 	}
 	m.main = glua.NewState(glua.Options{
 		SkipOpenLibs: true, CallStackSize: maxCallDepth, MinimizeStackMemory: true,
@@ -248,26 +251,43 @@ func (m *VM) dropRun(r *Run) {
 }
 
 // recycleIfFull replaces the VM in the pool if its functions retain more than three quarters of the
-// memory limit. Requests that began on it continue there.
+// memory limit. Requests that began on it continue there. What they hold is no reason to replace it.
 func (m *VM) recycleIfFull() {
 	m.collect()
-	if m.live > m.pool.limits.Memory/4*3 && m.pool.vms[m.ID].Load() == m {
+	if retained := m.live - m.inRequests; retained > m.pool.limits.Memory/4*3 && m.pool.vms[m.ID].Load() == m {
 		m.pool.vms[m.ID].Store(nil)
 		if m.pool.options.Worn != nil {
-			m.pool.options.Worn(m.live)
+			m.pool.options.Worn(retained)
 		}
 	}
 }
 
 // Keep counts t against the memory limit even if no Lua value refers to it, until a matching call of
 // Forget. Both must be called within a run on the VM or with its lock held.
-func (m *VM) Keep(t *glua.LTable) { m.kept[t]++ }
+func (m *VM) Keep(t *glua.LTable) { m.kept[t] = keptTable{m.kept[t].references + 1, true} }
 
-// Forget undoes one call of Keep.
+// KeepForRequest is like Keep, for a table that is forgotten when a request ends. Such tables never
+// cause the VM to be replaced.
+func (m *VM) KeepForRequest(t *glua.LTable) {
+	k := m.kept[t]
+	k.references++
+	m.kept[t] = k
+}
+
+// Forget undoes one call of Keep or KeepForRequest.
 func (m *VM) Forget(t *glua.LTable) {
-	if m.kept[t]--; m.kept[t] <= 0 {
+	if k := m.kept[t]; k.references > 1 {
+		k.references--
+		m.kept[t] = k
+	} else {
 		delete(m.kept, t)
 	}
+}
+
+type keptTable struct {
+	references int
+	// outlivesRequests is set by Keep.
+	outlivesRequests bool
 }
 
 // Lock locks the VM outside a run, for example to call Forget when a request ends.

@@ -154,7 +154,7 @@ func (*kit) Share(later, x *pdk.Exchange) {
 	defer to.vm.Unlock()
 	for _, t := range []*glua.LTable{to.shared, to.ctx} {
 		if t != nil {
-			to.vm.Keep(t)
+			to.vm.KeepForRequest(t)
 		}
 	}
 }

@@ -89,7 +89,7 @@ func ngxSet(c call) int {
 		}
 		c.s.vm = lua.RunOf(c.LState).Machine()
 		c.s.vm.Forget(c.s.ctx)
-		c.s.vm.Keep(t)
+		c.s.vm.KeepForRequest(t)
 		c.s.ctx = t
 	default:
 		lua.Set(c.LState, c.CheckTable(1), c.Get(2), c.Get(3))

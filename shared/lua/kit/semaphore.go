@@ -55,16 +55,21 @@ func newSemaphore(c call) int {
 		c.k.registerMethods(c.LState, tableAt(c.LState, meta, "__index"), semaphoreMethods())
 		c.G.Registry.RawSetString(metatableKey, meta)
 	}
-	lua.RunOf(c.LState).Alloc(c.LState, 128)
-	return lua.Return(c.LState, &glua.LUserData{Value: &semaphore{resources: int(n)}, Metatable: meta})
+	lua.RunOf(c.LState).Alloc(c.LState, 512)
+	t := c.CreateTable(1, 0) // a table, as in OpenResty
+	t.Append(&glua.LUserData{Value: &semaphore{resources: int(n)}, Metatable: glua.LNil})
+	t.Metatable = meta
+	return lua.Return(c.LState, t)
 }
 
 func (c call) semaphoreArg() *semaphore {
-	s, ok := c.CheckUserData(1).Value.(*semaphore)
-	if !ok {
-		c.errorf("not a semaphore instance")
+	if u, ok := c.CheckTable(1).RawGetInt(1).(*glua.LUserData); ok {
+		if s, ok := u.Value.(*semaphore); ok {
+			return s
+		}
 	}
-	return s
+	c.errorf("not a semaphore instance")
+	return nil
 }
 
 func waitForSemaphore(c call) int {

@@ -174,7 +174,7 @@ func (s *session) newTable(l *glua.LState) *glua.LTable {
 	lua.RunOf(l).Alloc(l, 128)
 	t := l.CreateTable(0, 4) // gopher-lua preallocates 32 entries without a size hint
 	s.vm = lua.RunOf(l).Machine()
-	s.vm.Keep(t)
+	s.vm.KeepForRequest(t)
 	return t
 }
 
@@ -266,7 +266,7 @@ func kongCtxSet(c call) int {
 		c.s.vm.Forget(c.s.plugins[c.s.plugin.Plugin])
 		c.s.plugins[c.s.plugin.Plugin] = t
 	}
-	c.s.vm.Keep(t)
+	c.s.vm.KeepForRequest(t)
 	return 0
 }
 

@@ -17,9 +17,9 @@ func PushReaderSocket(l *glua.LState, data []byte) int {
 	lua.RunOf(l).Alloc(l, 8<<10)
 	c := &connection{Conn: memoryConn{data: bytes.NewReader(data)}}
 	c.reader = bufio.NewReader(c)
-	return lua.Return(l, &glua.LUserData{Value: &socket{conn: c, owner: new(Sockets)}, Metatable: socketMetatable(l, "reqsock", socketMethods{
+	return pushSocket(l, &socket{conn: c, owner: new(Sockets)}, socketMetatable(l, "reqsock", socketMethods{
 		"receive": socketReceive, "receiveany": receiveAny, "receiveuntil": receiveUntil, "settimeout": setTimeout, "settimeouts": setTimeouts,
-	})})
+	}))
 }
 
 // memoryConn is the part of a net.Conn that reading uses. socketArg keeps other methods away from it.

@@ -105,7 +105,7 @@ func (b *Library) Open(l *glua.LState, ngx *glua.LTable) {
 			l.SetTop(0)
 			tcp(l)
 			lua.Return(l, arguments...)
-			if n := socketArg(l, l.CheckUserData(1).Metatable).connect(l, "tcp"); n > 1 {
+			if n := socketArg(l, l.CheckTable(1).Metatable).connect(l, "tcp"); n > 1 {
 				return n
 			}
 			return lua.Return(l, l.Get(1))

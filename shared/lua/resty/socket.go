@@ -106,12 +106,22 @@ type socketMethods = map[string]func(s *socket, l *glua.LState) int
 
 // socketArg returns the first argument, which must be a socket with the given metatable.
 func socketArg(l *glua.LState, meta glua.LValue) *socket {
-	u := l.CheckUserData(1)
-	s, ok := u.Value.(*socket)
-	if !ok || u.Metatable != meta {
-		l.ArgError(1, "socket expected")
+	if u, ok := l.CheckTable(1).RawGetInt(1).(*glua.LUserData); ok && u.Metatable == meta {
+		if s, ok := u.Value.(*socket); ok {
+			return s
+		}
 	}
-	return s
+	l.ArgError(1, "socket expected")
+	return nil
+}
+
+// pushSocket pushes the Lua value of s. As in OpenResty, it is a table, in which code may store its own fields.
+func pushSocket(l *glua.LState, s *socket, meta *glua.LTable) int {
+	lua.RunOf(l).Alloc(l, 512)
+	t := l.CreateTable(1, 0)
+	t.Append(&glua.LUserData{Value: s, Metatable: meta})
+	t.Metatable = meta
+	return lua.Return(l, t)
 }
 
 // socketMetatable returns the metatable of sockets with these methods. class is its name in OpenResty's manual.
@@ -135,7 +145,7 @@ func (b *Library) socketClass(l *glua.LState, class string, methods socketMethod
 		}
 		s := &socket{library: b, blocking: blocking, connectTimeout: defaultTimeout, sendTimeout: defaultTimeout, readTimeout: defaultTimeout}
 		s.checkPhase(l)
-		return lua.Return(l, &glua.LUserData{Value: s, Metatable: meta})
+		return pushSocket(l, s, meta)
 	}
 	return func(l *glua.LState) int { return create(l, false) }, func(l *glua.LState) int { return create(l, true) }
 }

@@ -94,6 +94,10 @@ local keys, values, seen = setmetatable({}, {__mode = "k"}), setmetatable({}, {_
 local done = false ;(function() setmetatable({}, {__gc = function() done = true end}) end)() collectgarbage() collectgarbage() return done
 type(collectgarbage("count")), collectgarbage(), type(collectgarbage("step")), type(gcinfo())
 collectgarbage("x")
+collectgarbage("stop") local stopped = collectgarbage("isrunning") collectgarbage() return stopped, collectgarbage("isrunning")
+collectgarbage("setpause", 150), collectgarbage("setpause", 200), collectgarbage("setstepmul", 300), collectgarbage("setstepmul", 200), collectgarbage("restart")
+local weak = setmetatable({}, {__mode = "v"}) ;(function() weak[1] = {} debug.setmetatable(true, weak[1]) end)()
+  collectgarbage() local kept = weak[1] ~= nil debug.setmetatable(true, nil) return kept
 
 -- Loading code.
 loadstring("return ...")(1, 2)

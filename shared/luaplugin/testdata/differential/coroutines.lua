@@ -31,3 +31,5 @@ create(1)
 wrap()
 resume(1)
 status(nil)
+local co = coroutine.create(function() local function inner() error("x") end inner() end) coroutine.resume(co)
+  return debug.traceback(co, "failed"):match("^failed\nstack traceback:.*'inner'") ~= nil

@@ -53,6 +53,9 @@ P {}
 V"a":match("a")
 R"abc"
 P(nil)
+local weak = setmetatable({}, {__mode = "v"}) local function make() weak[#weak + 1] = {} return weak[#weak] end
+  local function count() collectgarbage() return #weak end
+  return lpeg.match(lpeg.Cmt("a", function() return true, make() end) * lpeg.Cmt("b", function() return true, count() end) * (lpeg.P"c" / make) * (lpeg.P"d" / count), "abcd")
 
 local json = require("dkjson").use_lpeg() --! prelude
 $JSON = '{"a": [1, -2.5e3, null, true], "b": {"c": "\\u00e9\\n"}}' | '[]' | '[1,' | '{a}' | '"open' | '/* comment */ 7'

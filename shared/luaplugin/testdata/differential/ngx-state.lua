@@ -53,6 +53,7 @@ not ngx.timer.at($NUMBER, function() end)
 ngx.timer.at(0, "f")
 ngx.timer.every(0, function() end)
 type(ngx.timer.pending_count()), type(ngx.timer.running_count())
+local before = ngx.now() for i = 1, 20 do ("x"):rep(1e6):upper() end return ngx.now() == before --! differs: `ngx.now`
 ngx.sleep(-1)
 ngx.sleep("0.001")
 ngx.sleep()
@@ -90,6 +91,8 @@ tcp:$CLOSED
 udp:send("a")
 tcp:connect("127.0.0.1", 65536)
 tcp:settimeout(-1)
+$OBJECT = tcp | udp | require("ngx.semaphore").new()
+local object = $OBJECT object.mine = 1 return type(object), object.mine
 tcp:receiveuntil("")
 
 -- Every documented function exists, if only to raise "not supported by Sluice". The other files call the rest.

@@ -106,7 +106,7 @@ func (m *matcher) evaluate(i int) {
 			m.push(v)
 		}
 	default:
-		m.push(call(m.l, c.values[0], m.nestedValues(i)...)...)
+		m.push(m.call(c.values[0], m.nestedValues(i)...)...)
 	}
 	m.depth--
 }
@@ -141,7 +141,7 @@ func (m *matcher) pushTable(i int) {
 }
 
 func (m *matcher) accumulate(fn, accumulator glua.LValue, values []glua.LValue) glua.LValue {
-	return append(call(m.l, fn, append([]glua.LValue{accumulator}, values...)...), glua.LNil)[0]
+	return append(m.call(fn, append([]glua.LValue{accumulator}, values...)...), glua.LNil)[0]
 }
 
 func (m *matcher) fold(i int) glua.LValue {

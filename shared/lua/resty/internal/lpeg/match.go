@@ -1,6 +1,7 @@
 package lpeg
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -29,6 +30,19 @@ type matcher struct {
 	// values is the stack of evaluated captures.
 	values []glua.LValue
 	depth  int // of the evaluation
+	// anchored is set once the matcher is on the Lua stack, where the collector finds its values.
+	anchored bool
+}
+
+var _ lua.Holder = (*matcher)(nil)
+
+// HeldValues implements lua.Holder.
+func (m *matcher) HeldValues() []glua.LValue {
+	values := slices.Clone(m.values)
+	for _, c := range m.captures {
+		values = append(values, c.values...)
+	}
+	return values
 }
 
 type capture struct {
@@ -161,7 +175,7 @@ func (m *matcher) matchCapture(p *pattern, at, depth int) int {
 // callMatchTime calls the function of capture i, and replaces the capture with the values that it returns.
 func (m *matcher) callMatchTime(i int) int {
 	c := m.captures[i]
-	results := call(m.l, c.values[0], append([]glua.LValue{glua.LString(m.subject), glua.LNumber(c.end + 1)}, m.nestedValues(i)...)...)
+	results := m.call(c.values[0], append([]glua.LValue{glua.LString(m.subject), glua.LNumber(c.end + 1)}, m.nestedValues(i)...)...)
 	if len(results) == 0 || !glua.LVAsBool(results[0]) {
 		return failed
 	}
@@ -178,6 +192,15 @@ func (m *matcher) callMatchTime(i int) int {
 		m.captures, m.latest = append(m.captures, c), i
 	}
 	return c.end
+}
+
+// call calls a function of a capture, which may collect garbage.
+func (m *matcher) call(fn glua.LValue, arguments ...glua.LValue) []glua.LValue {
+	if !m.anchored {
+		m.anchored = true
+		m.l.Push(&glua.LUserData{Value: m, Metatable: glua.LNil})
+	}
+	return call(m.l, fn, arguments...)
 }
 
 // call calls a Lua function and returns all its results.
