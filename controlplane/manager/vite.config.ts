@@ -1,6 +1,5 @@
 import { fileURLToPath, URL } from 'node:url'
 import vue from '@vitejs/plugin-vue'
-import monaco from '@kong-ui-public/monaco-editor/vite-plugin'
 import { defineConfig, type Plugin } from 'vite'
 
 const source = (path: string) => fileURLToPath(new URL(`./src/${path}`, import.meta.url))
@@ -8,6 +7,8 @@ const source = (path: string) => fileURLToPath(new URL(`./src/${path}`, import.m
 const substitutes: Record<string, string> = {
   'monaco-editor': 'stubs/editor.ts',
   '@kong-ui-public/monaco-editor': 'stubs/editor.ts',
+  '@kong-ui-public/monaco-editor/dist/runtime/style.css': 'stubs/editor.ts',
+  shiki: 'stubs/editor.ts',
   '@kong-ui-public/entities-plugins-icon': 'stubs/pluginIcon.ts',
 }
 
@@ -15,7 +16,7 @@ const substitutes: Record<string, string> = {
 const packages: Plugin = {
   name: 'sluice-packages',
   enforce: 'pre',
-  resolveId: { filter: { id: /monaco-editor$|plugins-icon$/ }, handler: (id) => id in substitutes ? source(substitutes[id]!) : undefined },
+  resolveId: { filter: { id: /^shiki$|monaco-editor|plugins-icon$/ }, handler: (id) => id in substitutes ? source(substitutes[id]!) : undefined },
   transform: {
     filter: { id: /\/@kong-ui-public\/entities-[\w-]+\/dist\/.*\.js$/ },
     handler: (code) => ({
@@ -32,8 +33,7 @@ const packages: Plugin = {
 export default defineConfig({
   base: './',
   resolve: { alias: { '@': source('').replace(/\/$/, '') } },
-  // The Monaco plugin only sets up highlighting, for a few languages.
-  plugins: [vue(), packages, monaco({ languages: [], shiki: { langs: ['json', 'yaml'] } })],
+  plugins: [vue(), packages],
   build: {
     target: 'es2022',
     sourcemap: false,

@@ -4,7 +4,3 @@ interface Window {
   /** Settings from the control plane's kconfig.js; see controlplane/internal/manager. */
   K_CONFIG?: Record<string, string>
 }
-
-declare module 'monaco-editor/esm/vs/editor/editor.api2.js' {
-  export * from 'monaco-editor'
-}
