@@ -45,9 +45,11 @@ func TestManager(t *testing.T) {
 	if (&client{t: t, base: "http://" + manager}).try("GET", "/assets/", nil).checkStatus(404) != nil {
 		t.Skip("skipped: the control plane was built without the web UI (make build)")
 	}
-	// A second control plane serves the UI under a path prefix and uses the expressions router.
-	prefixed := process.FreeAddress()
-	other := newCluster(t, 0, "--admin_gui_listen", prefixed, "--admin_gui_path", "/ui", "--router_flavor", "expressions")
+	// A second control plane serves the UI under a path prefix and uses the expressions router. Its second
+	// address is not in admin_gui_url.
+	prefixed, unlisted := process.FreeAddress(), process.FreeAddress()
+	other := newCluster(t, 0, "--admin_gui_listen", prefixed+", "+unlisted, "--admin_gui_url", "http://"+prefixed+"/ui",
+		"--admin_gui_path", "/ui", "--router_flavor", "expressions")
 
 	// A third control plane requires admin tokens and has a custom Lua plugin.
 	locked, lockedAPI := process.FreeAddress(), process.FreeAddress()
@@ -74,7 +76,7 @@ func TestManager(t *testing.T) {
 	if err := try(20*time.Minute, []string{
 		"LOCKED_URL=http://" + locked, "LOCKED_ADMIN_URL=http://" + lockedAPI, "LOCKED_TOKEN=" + token,
 		"MANAGER_URL=http://" + manager, "ADMIN_URL=" + c.base, "PROXY_URL=" + c.nodes[0].base, "PREFIXED_URL=http://" + prefixed + "/ui", "PREFIXED_ADMIN_URL=" + other.base,
-		"MANY_URL=http://" + largeUI, "MANY_ADMIN_URL=" + fourth.base,
+		"UNLISTED_URL=http://" + unlisted + "/ui", "MANY_URL=http://" + largeUI, "MANY_ADMIN_URL=" + fourth.base,
 		"ROLLOUT_URL=http://" + staged, "ROLLOUT_ADMIN_URL=" + fifth.base, "ROLLOUT_PROXY_URLS=" + fifth.nodes[0].base + "," + fifth.nodes[1].base,
 	}, filepath.Join(root, "controlplane", "manager"), "npm", "test", "--silent"); err != nil {
 		t.Fatal(err)

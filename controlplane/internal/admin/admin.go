@@ -176,7 +176,7 @@ func (a *API) register() {
 		AppendMetrics: o.AppendMetrics, Position: o.Position, Health: o.Health, WriteError: o.WriteError, LogLevel: o.LogLevel, Logger: o.Logger,
 	})
 	a.addOpenAPI()
-	a.entities = entities.Register(a.router, entities.Options{Kinds: o.Kinds, Plugins: o.Plugins, Filters: o.Filters})
+	a.entities = entities.Register(a.router, entities.Options{Kinds: o.Kinds, Plugins: o.Plugins, Filters: o.Filters, OtherSchemas: accesscontrol.Schemas()})
 	clustering.Register(a.router, clustering.Options{
 		Fleet: o.Fleet, Kinds: o.Kinds, Members: o.Members, Traffic: o.Traffic, ItemHandlers: entities.ItemHandlers,
 		NodeID: o.NodeID, MaxBody: o.MaxBody,

@@ -258,3 +258,16 @@ func TestHistoryPermissions(t *testing.T) {
 		r.wantBody(`"actor":"editorteam"`)
 	}
 }
+
+func TestHistorySearch(t *testing.T) {
+	s := newServer(t, nil)
+	s.do("PUT", "/consumers/Alice", asJSON, `{}`).wantStatus(200)
+	s.do("POST", "/consumers/Alice/key-auth", asJSON, `{"key":"s3cr3t"}`).wantStatus(201)
+	s.do("PUT", "/services/orders", asJSON, `{"host":"a"}`).wantStatus(200)
+	s.do("PUT", "/services/billing", asJSON, `{"host":"a"}`).wantStatus(200)
+	s.do("DELETE", "/services/orders", nil, "").wantStatus(204)
+	s.do("GET", "/history?search=lic", nil, "").wantStatus(200).wantBody(`"name":"Alice"`).wantAbsent("services")
+	s.do("GET", "/history?search=RDER", nil, "").wantBody(`"operation":"create"`).wantBody(`"operation":"delete"`).wantAbsent("billing")
+	s.do("GET", "/history?search=rder&size=1", nil, "").wantBody("search=rder").wantAbsent(`"operation":"create"`)
+	s.do("GET", "/history?search=s3cr3t", nil, "").wantBody(`"data":[]`)
+}

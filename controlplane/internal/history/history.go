@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -86,6 +87,13 @@ type Revision struct {
 // latest revision. A non-nil workspace ID limits the list to revisions that changed that workspace.
 // more reports whether there are older ones.
 func (h *History) List(ctx context.Context, before uint64, size int, workspace *string) (out []Revision, more bool, err error) {
+	return h.Search(ctx, "", before, size, workspace)
+}
+
+// Search is like List, but returns only the revisions that contain text, ignoring case, in their actor or
+// summary or in the kind or name of a changed entity. A revision's number and an entity's ID match whole.
+func (h *History) Search(ctx context.Context, text string, before uint64, size int, workspace *string) (out []Revision, more bool, err error) {
+	text = strings.ToLower(text)
 	err = h.o.Store.View(ctx, func(tx store.Tx) error {
 		head := tx.Position().Revision
 		oldest, err := oldestRetainedRevision(tx)
@@ -97,12 +105,15 @@ func (h *History) List(ctx context.Context, before uint64, size int, workspace *
 			last = min(head, before-1)
 		}
 		// The log can only be read forwards, so read it in page-sized windows. One window suffices
-		// unless most revisions belong to other workspaces.
+		// unless most revisions are filtered out.
 		for last >= oldest && last > 0 && len(out) <= size {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
 			first := max(oldest, last-min(last-1, windowSize(size)-1))
 			var part []Revision
 			if err := eachChangeSet(tx, first, last, func(c *store.ChangeSet) {
-				if changes, found := h.filterChanges(c, workspace); found {
+				if changes, found := h.filterChanges(c, workspace); found && h.contains(c, changes, text) {
 					part = append(part, h.summarize(c, changes))
 				}
 			}); err != nil {
@@ -121,6 +132,18 @@ func (h *History) List(ctx context.Context, before uint64, size int, workspace *
 		return out[:size], true, nil
 	}
 	return out, false, nil
+}
+
+// contains reports whether a revision matches the lowercase text of Search. It compares only what a summary
+// shows, so that a search cannot probe for secrets.
+func (h *History) contains(c *store.ChangeSet, changes []store.Change, text string) bool {
+	in := func(s string) bool { return strings.Contains(strings.ToLower(s), text) }
+	if in(c.Actor) || in(c.Summary) || text == strconv.FormatUint(c.To.Revision, 10) {
+		return true
+	}
+	return slices.ContainsFunc(changes, func(change store.Change) bool {
+		return in(change.Kind) || change.ID == text || in(h.summarizeChange(c, &change).Name)
+	})
 }
 
 // eachChangeSet calls fn for the change sets of revisions first to last, which must all still be in the

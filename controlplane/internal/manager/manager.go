@@ -22,6 +22,8 @@ type Options struct {
 	// APIURL is the Admin API's URL as seen by browsers. If it is empty, the UI uses the page's host
 	// with Port, or with SecurePort for HTTPS.
 	APIURL string
+	// URLs is admin_gui_url. The UI explains why the Admin API refuses a page that is at none of them.
+	URLs []string
 	// Port and SecurePort are the Admin API's HTTP and HTTPS ports; 0 means none.
 	Port, SecurePort int
 	// Version is the control plane's version.
@@ -85,7 +87,7 @@ func kconfigScript(o Options, prefix string) ([]byte, error) {
 	}
 	b, err := schema.EncodeJSON(schema.Object{
 		"ADMIN_GUI_PATH": prefix, "ADMIN_API_URL": o.APIURL, "ADMIN_API_PORT": port(o.Port), "ADMIN_API_SSL_PORT": port(o.SecurePort),
-		"ANONYMOUS_REPORTS": "false", "SLUICE_VERSION": o.Version,
+		"ANONYMOUS_REPORTS": "false", "SLUICE_VERSION": o.Version, "ADMIN_GUI_URL": strings.Join(o.URLs, ","),
 	})
 	if err != nil {
 		return nil, err

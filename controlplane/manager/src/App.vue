@@ -3,7 +3,7 @@ import { AppLayout, type SidebarPrimaryItem } from '@kong-ui-public/app-layout'
 import { computed, reactive, watch } from 'vue'
 import { useRoute } from 'vue-router'
 import { LogoutIcon } from '@kong/icons'
-import { useToken } from '@/api/client'
+import { originRefused, useToken } from '@/api/client'
 import { may } from '@/api/rights'
 import LoginPanel from '@/components/LoginPanel.vue'
 import SluiceLogo from '@/components/SluiceLogo.vue'
@@ -32,6 +32,7 @@ watch(items, (now) => {
 }, { immediate: true })
 const iconSlot = (name: string) => `sidebar-icon-${name}` as const
 
+const { origin } = window.location
 const skip = () => document.getElementById('content')?.focus()
 </script>
 
@@ -102,6 +103,17 @@ const skip = () => document.getElementById('content')?.focus()
       tabindex="-1"
     >
       <KAlert
+        v-if="originRefused"
+        appearance="danger"
+        class="origin-error"
+        data-testid="origin-error"
+        show-icon
+        title="The Admin API refuses this page's origin"
+      >
+        <code>{{ origin }}</code> is not listed in the setting <code>admin_gui_url</code>. Add it and restart the control plane, or open
+        {{ config.urls.join(' or ') }}.
+      </KAlert>
+      <KAlert
         v-if="workspaceError"
         appearance="danger"
         data-testid="workspace-error"
@@ -120,3 +132,10 @@ const skip = () => document.getElementById('content')?.focus()
     </div>
   </AppLayout>
 </template>
+
+<style scoped>
+.origin-error {
+  margin-bottom: 16px;
+  overflow-wrap: anywhere;
+}
+</style>

@@ -19,6 +19,12 @@ export const config = {
   path: setting('ADMIN_GUI_PATH') || '/',
   /** The Admin API's URL, without a trailing slash. */
   adminURL: adminURL(),
+  /** The URLs in admin_gui_url. */
+  urls: setting('ADMIN_GUI_URL').split(',').filter(Boolean),
   /** Version of the control plane. */
   version: setting('SLUICE_VERSION'),
 }
+
+/** Whether admin_gui_url is set and lacks this page's origin. */
+export const originIsUnlisted = config.urls.length > 0 &&
+  !config.urls.some((url) => url === '*' || URL.canParse(url) && new URL(url).origin === window.location.origin)

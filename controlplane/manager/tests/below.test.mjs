@@ -2,7 +2,7 @@
 // upstream's targets, a key set's keys and a certificate's SNIs.
 import assert from 'node:assert/strict'
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test'
-import { admin, choose, close, confirmDelete, settled, shot, tab } from './lib/browser.mjs'
+import { admin, choose, close, confirmDelete, settled, shot, submitDialog, tab } from './lib/browser.mjs'
 import { openGroups, withoutGenerated } from './lib/form.mjs'
 import { certificate, pemKeys } from './lib/pem.mjs'
 
@@ -142,7 +142,8 @@ describe('below others', () => {
     await api('DELETE', `/upstreams/${upstream}/targets/${expected.id}`)
     const stored = async () => withoutGenerated((await api('GET', `/upstreams/${upstream}/targets`)).data[0])
     await t.open(`/upstreams/${upstream}/targets`)
-    await page.getByTestId('empty-state-action').click()
+    await page.getByTestId('record-create').click()
+    assert.equal(await page.getByTestId('target-form-weight').inputValue(), String(expected.weight))
     await page.getByTestId('target-form-target').fill('::::')
     await page.getByTestId('modal-action-button').click()
     assert.match(await page.getByTestId('field-error-target').innerText(), /not a valid hostname or ip address/)
@@ -153,34 +154,23 @@ describe('below others', () => {
     await row.waitFor()
     assert.deepEqual(await stored(), withoutGenerated(expected))
 
-    // The dialog keeps the fields that it does not show.
-    const [{ id }] = (await api('GET', `/upstreams/${upstream}/targets`)).data
-    await api('PATCH', `/upstreams/${upstream}/targets/${id}`, { failover: true })
-
-    const act = async (action) => {
-      await row.getByTestId('row-actions-dropdown-trigger').click()
-      await action()
-      await settled(page)
-    }
-    await act(async () => {
-      await page.locator('[data-testid="action-entity-edit"]:visible').click()
-      await page.getByTestId('target-form-weight').fill('7')
-      await page.getByTestId('modal-action-button').click()
-      await page.locator('.modal-container').waitFor({ state: 'detached' })
-    })
-    assert.deepEqual(await stored(), withoutGenerated({ ...expected, weight: 7, failover: true }))
+    await row.getByRole('button', { name: 'Edit' }).click()
+    await page.getByTestId('target-form-weight').fill('0')
+    await page.getByTestId('target-form-failover').check()
+    await page.getByTestId('target-form-tags').fill('a, b')
+    await submitDialog(page)
+    assert.deepEqual(await stored(), withoutGenerated({ ...expected, weight: 0, failover: true, tags: ['a', 'b'] }))
+    await shot(page, 'targets')
     for (const health of ['unhealthy', 'healthy']) {
       const [response] = await Promise.all([
         page.waitForResponse((r) => r.request().method() === 'PUT' && r.url().endsWith(`/${health}`)),
-        act(() => page.getByText(`Mark ${health}`, { exact: true }).locator('visible=true').click()),
+        row.getByRole('button', { name: `Mark ${health}` }).click(),
       ])
       assert.equal(response.status(), 204)
       await page.getByText(`was marked as ${health}`).first().waitFor()
     }
-    await act(async () => {
-      await page.locator('[data-testid="action-entity-delete"]:visible').click()
-      await confirmDelete(page, '127.0.0.1:9')
-    })
+    await row.getByRole('button', { name: 'Delete' }).click()
+    await submitDialog(page)
     assert.deepEqual((await api('GET', `/upstreams/${upstream}/targets`)).data, [])
     await t.check({ expect: [400] })
   })

@@ -2,7 +2,7 @@
 // under their parent.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
-import { admin, close, confirmDelete, eventually, settled, shot, tab } from './lib/browser.mjs'
+import { admin, close, eventually, settled, shot, submitDialog, tab } from './lib/browser.mjs'
 
 const workspace = 'walk-lists'
 const many = Number(process.env.MANAGER_MANY ?? 1500)
@@ -91,16 +91,15 @@ describe('lists', () => {
   test('targets', async () => {
     const { page } = t
     await t.open(`/upstreams/${upstream}/targets`)
-    await page.locator('.kong-ui-entities-targets-list [data-testid="empty-state-action"], .kong-ui-entities-targets-list .primary').first().click()
+    await page.getByTestId('record-create').click()
     await page.getByTestId('target-form-target').fill('127.0.0.1:9')
     await page.locator('.modal-container .primary:visible').last().click()
     await page.locator('tr:has-text("127.0.0.1:9")').waitFor()
     await settled(page)
     assert.equal((await admin('GET', `/${workspace}/upstreams/${upstream}/targets`)).data.length, 1)
     await shot(page, 'list-targets')
-    await page.locator('tr:has-text("127.0.0.1:9")').getByTestId('row-actions-dropdown-trigger').click()
-    await page.locator('[data-testid="action-entity-delete"]:visible').click()
-    await confirmDelete(page, '127.0.0.1:9')
+    await page.getByLabel('Delete 127.0.0.1:9').click()
+    await submitDialog(page)
     assert.equal((await admin('GET', `/${workspace}/upstreams/${upstream}/targets`)).data.length, 0)
     await t.check()
   })

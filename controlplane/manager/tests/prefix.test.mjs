@@ -27,3 +27,15 @@ test('below a path', { skip: !base && 'PREFIXED_URL is not set: the Go test Test
   await t.page.locator('tr[data-testid="word"]').waitFor()
   await t.check()
 })
+
+test('every page explains an origin that is not in admin_gui_url', { skip: !process.env.UNLISTED_URL && 'UNLISTED_URL is not set' }, async () => {
+  const unlisted = process.env.UNLISTED_URL
+  const t = await tab({ base: unlisted, api })
+  for (const path of ['/', '/default/services', '/routes/create', '/history']) {
+    await t.page.goto(unlisted + path)
+    const text = await t.page.getByTestId('origin-error').innerText()
+    assert.ok([new URL(unlisted).origin, 'admin_gui_url', base].every((part) => text.includes(part)), text)
+  }
+  await shot(t.page, 'unlisted-origin')
+  await accessible(t.page, 'unlisted origin')
+})

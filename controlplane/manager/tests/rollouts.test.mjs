@@ -25,6 +25,9 @@ describe('rollouts', { skip: !base && 'ROLLOUT_URL is not set: the Go test TestM
   test('pause, resume and promote', async () => {
     const { id } = await start({ retries: 1 })
     await t.open('/default/rollouts')
+    await t.page.getByTestId('list-search').fill('no such rollout')
+    await t.page.getByText('No matching rollouts.').waitFor()
+    await t.page.getByTestId('list-search').fill(id.slice(2, 7))
     await t.page.getByTestId(`rollout-${id}`).getByRole('link').click()
     await button('Pause').click()
     await state('paused')

@@ -18,7 +18,7 @@ var (
 		{Name: "workspace", Type: schema.String, LenMax: new(256)},
 		{Name: "endpoint", Type: schema.String, Required: true, LenMax: new(1024), Check: checkEndpoint},
 		{Name: "actions", Type: schema.Array, Elements: new(schema.OneOf(access.Any, "read", "create", "update", "delete")), Required: true, LenMin: new(1), LenMax: new(16)},
-		{Name: "negative", Type: schema.Boolean},
+		{Name: "negative", Type: schema.Boolean, Default: false},
 		rbacComment,
 	}}
 	endpointPattern = regexp.MustCompile(`^(\*|(/(\*|[^/*?]+))*/?)$`)

@@ -12,14 +12,19 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
+const enabledByDefault = true
+
 var (
 	userSchema = &schema.Schema{Name: access.KindUsers, Fields: []schema.Field{
-		rbacID, rbacName, rbacComment, {Name: "user_token", Type: schema.String, Required: true}, {Name: "enabled", Type: schema.Boolean},
+		rbacID, rbacName, rbacComment, {Name: "user_token", Type: schema.String, Required: true}, {Name: "enabled", Type: schema.Boolean, Default: enabledByDefault},
 	}}
 	userRolesSchema = &schema.Schema{Name: "rbac_user_roles", Fields: []schema.Field{
 		{Name: "roles", Type: schema.Array, Elements: &schema.Field{Type: schema.String}, Required: true, LenMin: new(1), LenMax: new(1000)},
 	}}
 )
+
+// Schemas returns the schemas of RBAC users, roles and rules, for /schemas.
+func Schemas() []*schema.Schema { return []*schema.Schema{userSchema, roleSchema, ruleSchema} }
 
 func renderUser(u *access.User) schema.Object {
 	out := renderRecord(&u.Record)
@@ -61,7 +66,7 @@ func (a *api) saveUser(c *rest.Call) (rest.Response, error) {
 			return rest.Response{}, schema.Violate("user_token", msgMissingField)
 		}
 		c.assignRecord(&u.Record)
-		assignField(c, "enabled", &u.Enabled, true)
+		assignField(c, "enabled", &u.Enabled, enabledByDefault)
 		// As in Kong, a new user gets the role of the same name, such as super-admin.
 		switch role, err := c.realm.Role(u.Name); {
 		case err == nil && created:

@@ -35,7 +35,7 @@ func (a *API) listHistory(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
-	list, more, err := a.o.History.List(c.Ctx, before, size, c.WorkspaceFilter())
+	list, more, err := a.o.History.Search(c.Ctx, c.Request.URL.Query().Get("search"), before, size, c.WorkspaceFilter())
 	if err != nil {
 		return rest.Response{}, err
 	}

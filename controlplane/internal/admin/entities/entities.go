@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/filters"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // Options holds the dependencies of the endpoints.
@@ -17,6 +18,8 @@ type Options struct {
 	Plugins *plugins.Registry
 	// Filters holds the WebAssembly filters. Nil means that wasm is off.
 	Filters *filters.Filters
+	// OtherSchemas are served by /schemas/{name} too, although they are not those of entities.
+	OtherSchemas []*schema.Schema
 }
 
 // API describes the registered endpoints.

@@ -12,11 +12,11 @@ import (
 // addSchemaRoutes registers the endpoints that return schemas and validate objects against them.
 func (a *API) addSchemaRoutes() {
 	a.router.Get("/schemas/{name}", func(c *rest.Call) (rest.Response, error) {
-		def, err := a.lookupKind(c.Params[0])
+		s, err := a.lookupSchema(c.Params[0])
 		if err != nil {
 			return rest.Response{}, err
 		}
-		rendered, err := renderSchema(c, def.Schema)
+		rendered, err := renderSchema(c, s)
 		if err != nil {
 			return rest.Response{}, err
 		}
@@ -55,6 +55,19 @@ func renderSchema(c *rest.Call, s *schema.Schema) (schema.Object, error) {
 		return render.WithExtras(s), nil
 	}
 	return render.Schema(s), err
+}
+
+func (a *API) lookupSchema(name string) (*schema.Schema, error) {
+	for _, s := range a.o.OtherSchemas {
+		if s.Name == name {
+			return s, nil
+		}
+	}
+	def, err := a.lookupKind(name)
+	if err != nil {
+		return nil, err
+	}
+	return def.Schema, nil
 }
 
 func (a *API) lookupKind(name string) (*entity.Def, error) {

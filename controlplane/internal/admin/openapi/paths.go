@@ -228,6 +228,9 @@ func (a *API) describeNonEntityEndpoint(o schema.Object, method string, e *Endpo
 	}
 	if slices.Contains([]string{"/tags", "/tags/{tags}", "/clustering/data-planes", "/clustering/revisions", "/history", "/upstreams/{upstreams}/health"}, pattern) && method == http.MethodGet {
 		o["parameters"] = refs("parameters", "size", "offset")
+		if pattern == "/history" {
+			o["parameters"] = refs("parameters", "size", "offset", "search")
+		}
 		responses, _ := o["responses"].(schema.Object)
 		responses["200"] = schema.Object{"description": "One page.", "content": schema.Object{mediaJSON: schema.Object{"schema": pageSchema(schema.Object{"type": "object"})}}}
 		delete(responses, "2XX")

@@ -2,7 +2,7 @@
 // packages, whose clients inherit axios's defaults.
 import axios, { AxiosError, type AxiosRequestConfig, type InternalAxiosRequestConfig } from 'axios'
 import { readonly, ref } from 'vue'
-import { config } from '@/config'
+import { config, originIsUnlisted } from '@/config'
 import { clearFieldErrors, showFieldErrors } from '@/fieldErrors'
 import { translateSearch } from './search'
 
@@ -65,6 +65,9 @@ export function workspaceSegment(): string {
   return workspace.value === defaultWorkspace ? '' : workspace.value
 }
 
+/** Whether the Admin API has refused this page's origin. Browsers hide that response, so it looks like a network error. */
+export const originRefused = ref(false)
+
 const send = axios.getAdapter(['xhr', 'fetch'])
 
 axios.defaults.adapter = async (request: InternalAxiosRequestConfig) => {
@@ -84,6 +87,9 @@ axios.defaults.adapter = async (request: InternalAxiosRequestConfig) => {
   } catch (error) {
     if (error instanceof AxiosError && error.response?.status === 401) {
       locked.value = true
+    }
+    if (originIsUnlisted && error instanceof AxiosError && (error.code === AxiosError.ERR_NETWORK || writes && error.response?.status === 403)) {
+      originRefused.value = true
     }
     if (writes && error instanceof AxiosError) {
       showFieldErrors(bodyOf(error))
@@ -155,7 +161,7 @@ export function messageOf(error: unknown): string {
       return body.message
     }
     if (!error.response) {
-      return `The Admin API at ${config.adminURL} is unreachable.`
+      return `The Admin API at ${config.adminURL} ${originRefused.value ? "refuses this page's origin" : 'is unreachable'}.`
     }
   }
   return error instanceof Error ? error.message : String(error)

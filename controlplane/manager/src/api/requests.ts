@@ -20,6 +20,8 @@ export interface FailedRequest {
   method: string
   host: string
   path: string
+  /** Segments that are not in the request are masked. Older data planes omit it. */
+  upstream_path?: string | null
   client_ip: string
   /** Null for the default workspace. */
   workspace: Named | null

@@ -20,6 +20,8 @@ const props = defineProps<{
   area: Area
   /** Form fields, and columns unless secret. The first one names a row, and is rendered by the default slot. */
   fields: FormField[]
+  /** The kind below /schemas that has the fields' defaults. */
+  schema?: string
   deleteWarning: string
   readonly?: boolean
   /** Whether a row cannot be edited or deleted. */
@@ -31,7 +33,7 @@ const props = defineProps<{
   encode?: (values: Values) => Values
 }>()
 const emit = defineEmits<{ changed: [] }>()
-const { done } = useNotify()
+const { done, failed } = useNotify()
 
 const request = { global: props.global }
 const columns = props.fields.filter((f) => !f.encrypted)
@@ -61,8 +63,12 @@ const verbs = { create: 'New', update: 'Edit', delete: 'Delete' }
 const allows = (action: Write, row?: Values) => !props.readonly && may(props.area, action) && !(row && props.locked?.(row))
 
 const dialog = ref<{ action: Write, row: Values, values: Values, error?: string, busy?: boolean }>()
-function open(action: Write, row: Values = {}) {
-  dialog.value = { action, row, values: action === 'create' ? defaultsOf(props.fields) : { ...row } }
+async function open(action: Write, row: Values = {}) {
+  try {
+    dialog.value = { action, row, values: action === 'create' ? await defaultsOf(props.fields, props.schema) : { ...row } }
+  } catch (failure) {
+    failed(messageOf(failure))
+  }
 }
 
 async function submit() {
@@ -140,6 +146,10 @@ async function submit() {
         </td>
         <td>
           <div class="actions">
+            <slot
+              name="actions"
+              :row="row"
+            />
             <KButton
               v-for="action in (['update', 'delete'] as const).filter((a) => allows(a, row))"
               :key="action"
@@ -210,6 +220,7 @@ async function submit() {
   display: flex;
   gap: 8px;
   justify-content: flex-end;
+  white-space: nowrap;
 }
 
 form {

@@ -1,3 +1,3 @@
 import '@kong-ui-public/entities-upstreams-targets/dist/style.css'
 
-export { UpstreamsList as List, UpstreamsConfigCard as Card, TargetsList } from '@kong-ui-public/entities-upstreams-targets'
+export { UpstreamsList as List, UpstreamsConfigCard as Card } from '@kong-ui-public/entities-upstreams-targets'

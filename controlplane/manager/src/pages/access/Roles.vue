@@ -18,6 +18,7 @@ import RecordTable from '@/components/records/RecordTable.vue'
     :locked="(role) => !!role.builtin"
     noun="role"
     path="rbac/roles"
+    schema="rbac_roles"
   >
     <router-link :to="{ name: 'rbac/roles-detail', params: { id: String(row.id) } }">{{ row.name }}</router-link>
     <small v-if="row.builtin"> (built-in)</small>

@@ -8,7 +8,7 @@ import RecordTable from '@/components/records/RecordTable.vue'
 const fields: FormField[] = [
   nameField,
   { name: 'user_token', label: 'Token', required: true, encrypted: true, description: 'Use a long random value. It cannot be shown again.' },
-  { name: 'enabled', label: 'Enabled', type: 'boolean', default: true },
+  { name: 'enabled', label: 'Enabled', type: 'boolean' },
   commentField,
 ]
 </script>
@@ -30,6 +30,7 @@ const fields: FormField[] = [
     :fields="fields"
     noun="user"
     path="rbac/users"
+    schema="rbac_users"
   >
     <router-link :to="{ name: 'rbac/users-detail', params: { id: String(row.id) } }">{{ row.name }}</router-link>
   </RecordTable>

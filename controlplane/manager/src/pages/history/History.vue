@@ -1,11 +1,13 @@
 <script setup lang="ts">
 // Configuration history: who changed what, which nodes serve each revision, and rollback.
+import { watchDebounced } from '@vueuse/core'
 import { AxiosError } from 'axios'
-import { computed, onMounted, ref } from 'vue'
+import { onMounted, ref } from 'vue'
 import { adminAPI, messageOf } from '@/api/client'
 import { may, seesAll, useMay } from '@/api/rights'
 import ChangeList from '@/components/changes/ChangeList.vue'
 import type { Changes, EntityChange } from '@/components/changes/changes'
+import SearchBox from '@/components/list/SearchBox.vue'
 import PageHeader from '@/components/PageHeader.vue'
 import PlainTable from '@/components/PlainTable.vue'
 import { useNotify } from '@/composables/useNotify'
@@ -40,13 +42,25 @@ const rows = ref<Revision[]>()
 const next = ref<string>()
 const error = ref('')
 const busy = ref(false)
+const search = ref('')
+/** The revision that needs no rollback. A search may not list it. */
+const newest = ref<number>()
+let generation = 0
 
 async function load(more = false) {
+  const current = ++generation
+  const text = search.value.trim()
   busy.value = true
   try {
     const page = await adminAPI.get<{ data: Revision[], offset?: string | null }>('history', {
-      global, params: { size: pageSize, offset: more ? next.value : undefined },
+      global, params: { size: pageSize, offset: more ? next.value : undefined, search: text || undefined },
     })
+    if (current !== generation) {
+      return
+    }
+    if (!more && !text) {
+      newest.value = page.data[0]?.revision
+    }
     rows.value = more ? [...rows.value ?? [], ...page.data] : page.data
     next.value = page.offset ?? undefined
     error.value = ''
@@ -57,6 +71,7 @@ async function load(more = false) {
   }
 }
 onMounted(() => load())
+watchDebounced(search, () => load(), { debounce: 250 })
 
 const open = ref<number>()
 const detail = ref<{ entities: EntityChange[] }>()
@@ -109,6 +124,7 @@ async function restore() {
     done(`Rolled back to revision ${p.revision}.`)
     preview.value = undefined
     open.value = undefined
+    search.value = ''
     await load()
   } catch (failure) {
     if (failure instanceof AxiosError && failure.response?.status === 409 && messageOf(failure).startsWith('head:')) {
@@ -122,7 +138,6 @@ async function restore() {
   }
 }
 
-const newest = computed(() => rows.value?.[0]?.revision)
 const operationLabels = { create: 'new', update: 'changed', delete: 'removed' } as const
 function about(r: Revision): string {
   if (r.omitted || r.changes === null) {
@@ -145,6 +160,12 @@ function about(r: Revision): string {
     data-testid="history-error"
     :message="error"
   />
+  <p class="sluice-toolbar">
+    <SearchBox
+      v-model="search"
+      placeholder="Search by entity, author or revision"
+    />
+  </p>
   <KSkeleton
     v-if="!rows && !error"
     type="table"
@@ -259,7 +280,7 @@ function about(r: Revision): string {
         class="none"
         colspan="5"
       >
-        No revisions yet.
+        {{ search ? 'No matching revisions.' : 'No revisions yet.' }}
       </td>
     </tr>
   </PlainTable>

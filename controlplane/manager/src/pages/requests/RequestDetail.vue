@@ -79,6 +79,10 @@ const explainURL = computed(() => {
     <dl class="sluice-facts">
       <dt>Request</dt>
       <dd><code>{{ request.method }} {{ request.scheme }}://{{ request.host }}{{ request.path }} {{ request.protocol }}</code></dd>
+      <template v-if="request.upstream_path">
+        <dt>Upstream path</dt>
+        <dd><code>{{ request.upstream_path }}</code></dd>
+      </template>
       <dt>Time</dt>
       <dd>{{ moment(request.started_at / 1000) }} ({{ relative(request.started_at / 1000) }})</dd>
       <dt>Client</dt>

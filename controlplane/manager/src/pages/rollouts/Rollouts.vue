@@ -1,6 +1,8 @@
 <script setup lang="ts">
 import { adminAPI, type Page } from '@/api/client'
 import { seesAll } from '@/api/rights'
+import { useListView } from '@/components/list/listView'
+import SearchBox from '@/components/list/SearchBox.vue'
 import PageHeader from '@/components/PageHeader.vue'
 import PlainTable from '@/components/PlainTable.vue'
 import { usePolling } from '@/composables/usePolling'
@@ -8,6 +10,7 @@ import { count, moment, relative } from '@/format'
 import { states, type Rollout } from './rollouts'
 
 const { data, error } = usePolling(async () => (await adminAPI.get<Page<Rollout>>('rollouts', { global: seesAll('configuration') })).data, 2000)
+const { search, rows } = useListView(() => data.value, {}, (r) => [r.id, states[r.state].text, r.reason, r.created_by])
 const columns = ['Rollout', 'State', 'Stage', 'Changes', 'Started', 'Reason']
 </script>
 
@@ -25,6 +28,15 @@ const columns = ['Rollout', 'State', 'Stage', 'Changes', 'Started', 'Reason']
     v-else-if="!data"
     type="table"
   />
+  <p
+    v-if="data?.length"
+    class="sluice-toolbar"
+  >
+    <SearchBox
+      v-model="search"
+      placeholder="Search by ID, state, reason or author"
+    />
+  </p>
   <PlainTable
     v-if="data"
     caption="Rollouts, newest first"
@@ -41,7 +53,7 @@ const columns = ['Rollout', 'State', 'Stage', 'Changes', 'Started', 'Reason']
       </tr>
     </template>
     <tr
-      v-for="r in data"
+      v-for="r in rows"
       :key="r.id"
       :data-testid="`rollout-${r.id}`"
     >
@@ -52,12 +64,13 @@ const columns = ['Rollout', 'State', 'Stage', 'Changes', 'Started', 'Reason']
       <td :title="moment(r.created_at)">{{ relative(r.created_at) }}</td>
       <td>{{ r.reason || '–' }}</td>
     </tr>
-    <tr v-if="!data.length">
+    <tr v-if="!rows.length">
       <td
         class="none"
         :colspan="columns.length"
       >
-        No rollouts yet. Start one with <code>POST /rollouts</code>.
+        <template v-if="data.length">No matching rollouts.</template>
+        <template v-else>No rollouts yet. Start one with <code>POST /rollouts</code>.</template>
       </td>
     </tr>
   </PlainTable>

@@ -1,34 +1,31 @@
 <script setup lang="ts">
-import axios from 'axios'
-import { reactive, ref } from 'vue'
 import { useRoute } from 'vue-router'
 import { adminAPI, messageOf } from '@/api/client'
-import { entityRights } from '@/api/rights'
-import { useEntityList } from '@/components/list/entityList'
+import { may } from '@/api/rights'
+import type { Values } from '@/api/schemas'
+import { splitTags, type FormField } from '@/components/records/records'
+import RecordTable from '@/components/records/RecordTable.vue'
 import { useNotify } from '@/composables/useNotify'
-import { lazy } from '@/lazy'
 
-const TargetsList = lazy(() => import('@/entities/parts/upstream').then((m) => m.TargetsList))
+const { done, failed } = useNotify()
+const path = `upstreams/${encodeURIComponent(String(useRoute().params.id))}/targets`
 
-interface Target { id: string, target?: string }
-
-const route = useRoute()
-const { copied, notCopied, done, failed } = useNotify()
-const upstream = String(route.params.id)
-const version = ref(0)
-const name = (target: Target) => target.target ?? target.id
-const list = useEntityList()
-// The package's dialog sends an empty list for no tags, where the Admin API's default is null.
-const withoutEmptyTags = (body?: { tags?: string[] }) => body?.tags?.length === 0 ? { ...body, tags: null } : body
-const axiosRequestConfig = { ...list.axiosRequestConfig, transformRequest: [withoutEmptyTags, axios.defaults.transformRequest ?? []].flat() }
-const config = reactive({ ...list, axiosRequestConfig, upstreamId: upstream, canMarkHealthy: entityRights.canEdit, canMarkUnhealthy: entityRights.canEdit })
+const fields: FormField[] = [
+  { name: 'target', label: 'Target', required: true, testID: 'target-form-target', description: 'A host name or IP address, and a port: 10.0.0.7:8080' },
+  { name: 'weight', label: 'Weight', type: 'integer', testID: 'target-form-weight', description: 'Its share of the requests. 0 disables the target.' },
+  { name: 'failover', label: 'Failover', type: 'boolean', testID: 'target-form-failover', description: 'Used only when no other target is healthy.' },
+  { name: 'tags', label: 'Tags', testID: 'target-form-tags', description: 'Comma-separated.' },
+]
+function encode(values: Values): Values {
+  const tags = splitTags(String(values.tags ?? ''))
+  return { ...values, tags: tags.length ? tags : null }
+}
 
 // The control plane forwards the health override to every data plane.
-const mark = async (target: Target, health: 'healthy' | 'unhealthy') => {
+async function mark(target: Values, health: string) {
   try {
-    await adminAPI.put(`upstreams/${encodeURIComponent(upstream)}/targets/${encodeURIComponent(target.id)}/${health}`)
-    done(`Target "${name(target)}" was marked as ${health}.`)
-    version.value++
+    await adminAPI.put(`${path}/${target.id}/${health}`)
+    done(`Target "${target.target}" was marked as ${health}.`)
   } catch (error) {
     failed(messageOf(error))
   }
@@ -36,17 +33,28 @@ const mark = async (target: Target, health: 'healthy' | 'unhealthy') => {
 </script>
 
 <template>
-  <TargetsList
-    :key="version"
-    :cache-identifier="`targets-${upstream}`"
-    :config="config"
-    v-bind="entityRights"
-    @copy:error="notCopied"
-    @copy:success="copied"
-    @create:target="(target: Target) => done(`Target &quot;${name(target)}&quot; was created.`)"
-    @delete:success="(target: Target) => done(`Target &quot;${name(target)}&quot; was deleted.`)"
-    @health-actions:healthy="(target: Target) => mark(target, 'healthy')"
-    @health-actions:unhealthy="(target: Target) => mark(target, 'unhealthy')"
-    @update:target="(target: Target) => done(`Target &quot;${name(target)}&quot; was updated.`)"
-  />
+  <RecordTable
+    area="entities"
+    delete-warning="It will get no more requests."
+    :encode="encode"
+    :fields="fields"
+    noun="target"
+    :path="path"
+    schema="targets"
+  >
+    <template
+      v-if="may('entities', 'update')"
+      #actions="{ row }"
+    >
+      <KButton
+        v-for="health in ['healthy', 'unhealthy']"
+        :key="health"
+        appearance="tertiary"
+        size="small"
+        @click="mark(row, health)"
+      >
+        Mark {{ health }}<span class="sluice-hidden">: {{ row.target }}</span>
+      </KButton>
+    </template>
+  </RecordTable>
 </template>
