@@ -121,7 +121,7 @@ func (r *rowClient) newLoad(connections int) *load {
 	switch {
 	case c.http2:
 		return s.http2Load(c, connections)
-	case !c.reconnect && r.pool == nil:
+	case !c.reconnect && c.connections == 0:
 		return s.wrkLoad(c, s.rotationScript(c), connections)
 	}
 	// wrk has no option for full TLS handshakes, and cannot open its connections in advance.
@@ -130,10 +130,13 @@ func (r *rowClient) newLoad(connections int) *load {
 		took, err := r.run(ctx, 0, l.length)
 		return int64(len(took)), err
 	}
-	if r.pool != nil {
+	if c.connections > 0 {
 		// Each connection must carry several requests in a slice. The lead-in opens the upstream connections.
 		l.length = time.Second
 		l.leadIn = func(ctx context.Context) error {
+			if err := r.reopenPool(ctx); err != nil {
+				return err
+			}
 			_, err := r.run(ctx, 0, 300*time.Millisecond)
 			return err
 		}

@@ -76,9 +76,11 @@ func (r *rowClient) warmUp(ctx context.Context) error {
 	return nil
 }
 
-// connect opens the connections of a row that specifies their number.
-func (r *rowClient) connect(ctx context.Context) (err error) {
+// reopenPool replaces the connections of a row that specifies their number, because they may have timed
+// out while the other rows ran.
+func (r *rowClient) reopenPool(ctx context.Context) (err error) {
 	if r.row.connections > 0 {
+		r.pool.close()
 		r.pool, err = r.stack.openPool(ctx, r.row)
 	}
 	return err
@@ -112,9 +114,7 @@ func (s *stack) startRows(ctx context.Context, cases []testCase, o options) (row
 func measureRound(ctx context.Context, rows []*rowClient, o options, out *result) (working []*rowClient, failures error) {
 	loads := make([]*load, len(rows))
 	for i, r := range rows {
-		err := r.connect(ctx)
 		loads[i] = r.newLoad(o.connections)
-		loads[i].err = err
 	}
 	interleave(ctx, loads, time.Duration(o.rowSeconds)*time.Second)
 	for i, r := range rows {
@@ -126,6 +126,9 @@ func measureRound(ctx context.Context, rows []*rowClient, o options, out *result
 			err = r.stack.drainLog(ctx, filepath.Join(r.stack.dir, logName), m.Requests+sent)
 		}
 		r.disconnect()
+		if ctx.Err() != nil {
+			return nil, failures
+		}
 		if err != nil {
 			fmt.Println(r.row.id, "failed")
 			failures = errors.Join(failures, fmt.Errorf("%s: %w", r.row.id, err))
@@ -141,6 +144,9 @@ func measureRound(ctx context.Context, rows []*rowClient, o options, out *result
 func fixedRateP99(ctx context.Context, requests *rowClient, rate float64) (float64, error) {
 	if requests.row.reconnect {
 		rate /= handshakeRateDivisor
+	}
+	if err := requests.reopenPool(ctx); err != nil {
+		return 0, err
 	}
 	if _, err := requests.run(ctx, rate, 100*time.Millisecond); err != nil { // lets the previous run's connections close
 		return 0, err

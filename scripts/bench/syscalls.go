@@ -46,9 +46,6 @@ func measureSyscalls(ctx context.Context, rows []*rowClient, connections int) (c
 
 func (r *rowClient) countSyscalls(ctx context.Context, connections int) (row syscallRow, err error) {
 	defer r.disconnect()
-	if err := r.connect(ctx); err != nil {
-		return row, err
-	}
 	l := r.newLoad(connections)
 	if l.leadIn != nil {
 		if err := l.leadIn(ctx); err != nil {

@@ -134,7 +134,7 @@ func (s *stack) measureCases(ctx context.Context, names []string, o options, r *
 			r.printMarkdown(os.Stdout)
 		}
 	}
-	if !slices.Contains(names, syscallsTable) {
+	if !slices.Contains(names, syscallsTable) || ctx.Err() != nil {
 		return failures
 	}
 	counted, err := measureSyscalls(ctx, rows, o.connections)
