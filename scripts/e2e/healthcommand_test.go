@@ -11,7 +11,7 @@ func TestHealthChecksTheProcessInThePrefix(t *testing.T) {
 	t.Parallel()
 	ui, unused := process.FreeAddress(), process.FreeAddress()
 	g := newGateway(t, "KONG_ADMIN_GUI_LISTEN="+ui, "KONG_ADMIN_GUI_PATH=/manager").startAndWait()
-	g.expect("health -p "+t.TempDir(), 1, "is not running with the prefix") // although status_listen responds
+	g.expect("health -p "+t.TempDir(), 0, "ready") // as from another container: the settings name the listener
 	c := newCluster(t, 1)
 
 	g.env = []string{"KONG_STATUS_LISTEN=" + unused, "KONG_PREFIX=" + t.TempDir()}
@@ -20,6 +20,7 @@ func TestHealthChecksTheProcessInThePrefix(t *testing.T) {
 	}
 	g.expect("health -p "+g.prefix+" --status_listen "+unused, 1, "status listener "+unused)
 	g.stop()
+	g.env = nil
 	g.expect("health -p "+g.prefix, 1, "is not running with the prefix")
 	if out := g.proc.Output(); !strings.Contains(out, "http://"+ui+"/manager") {
 		t.Errorf("the log lacks the web UI's path:\n%s", out)
