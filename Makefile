@@ -31,7 +31,7 @@ RUN_ARGS ?=
 TESTS ?=
 BENCH_SECONDS ?= 240
 BENCH_ARGS ?=
-PGO_SECONDS ?= 55
+PGO_SECONDS ?= 72
 # Profile-guided optimization: auto or off.
 PGO ?= auto
 # The baseline commit for buf breaking; see scripts/base.sh.

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Records default.pgo, the profile for the data plane's profile-guided optimization, under the benchmark's
-# production plugin stack.
+# Records default.pgo, the profile for the data plane's profile-guided optimization, under three of the
+# benchmark's rows: the production plugin stack, HTTP/2 clients and response-transformer.
 #
-#   scripts/pgo.sh [SECONDS]        duration of the load; default 55
+#   scripts/pgo.sh [SECONDS]        duration of the load; default 72
 #
 # The profile may be older than the code: functions that it lacks are compiled as usual.
 set -euo pipefail
@@ -14,8 +14,9 @@ cp bin/sluice-controlplane "$stage/"
 # The previous profile's inlining would hide calls.
 CGO_ENABLED=0 go build -trimpath -pgo=off -tags grpcnotrace,profile -o "$stage/sluice-dataplane" "./$folder"
 # Short rounds keep the log file small.
-go run ./scripts/bench -bin "$stage" -profile "$stage" -case stack -rate 0 -each 3 -rounds $(((${1:-55} + 5) / 6))
+go run ./scripts/bench -bin "$stage" -profile "$stage" -case stack,h2,transform -rate 0 -each 3 -rounds $(((${1:-72} + 17) / 18))
 # Only requests and their log entries count: each hot call site adds compile time.
-go tool pprof -proto -symbolize=none -focus 'http1\.|queue\.' -ignore 'crypto/rsa\.' -output "$stage/default.pgo" "$stage/stack.cpu"
+go tool pprof -proto -symbolize=none -focus 'http1\.|http2\.|h2\.|queue\.' -ignore 'crypto/rsa\.|[hH]andshake' \
+  -output "$stage/default.pgo" "$stage"/{stack,h2,transform}.cpu
 mv "$stage/default.pgo" "$folder/default.pgo"
 ls -l "$folder/default.pgo"
