@@ -7,6 +7,25 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
+// Large loads run the garbage collector often, so their CPU time follows the allocations per entity.
+func TestRouteAllocationBudget(t *testing.T) {
+	const budget = 32
+	s := entity.NewKinds(entity.Options{}).ByKind("routes").Schema
+	in := schema.Object{"name": "r", "paths": []any{"/a"}, "service": schema.Object{"id": "00000001-0000-4000-8000-000000000001"}}
+	n := testing.AllocsPerRun(100, func() {
+		out, err := s.Process(in, schema.Declare, nil)
+		if err == nil {
+			_, err = s.Encode(out)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
+	if n > budget {
+		t.Errorf("validating and encoding a route takes %v allocations, want at most %d", n, budget)
+	}
+}
+
 func BenchmarkProcess(b *testing.B) {
 	kinds := entity.NewKinds(entity.Options{})
 	inputs := map[string]schema.Object{

@@ -25,6 +25,10 @@ type record struct {
 	shorthands []shorthand
 	// nested lists the record fields that contain shorthands at any depth.
 	nested []*field
+	// withRegexes lists the fields that may contain regular expressions at any depth.
+	withRegexes []*field
+	// filled is the number of fields that get a value when they are absent from the input.
+	filled int
 	// defaults is the value used when the record is absent from the input, or nil if it then stays
 	// null.
 	// defaultsValid reports whether defaults can be copied as is, without validation or generated
@@ -48,6 +52,8 @@ type field struct {
 	record          *record
 	hasDefault      bool
 	def             any // the processed default
+	// notOneOfMessage is built once, because the conditions of entity checks produce it for valid input.
+	notOneOfMessage any
 }
 
 type shorthand struct {
@@ -122,6 +128,12 @@ func compileRecord(path string, fields []Field, checks []EntityCheck, shorthands
 		if f.record != nil && (len(f.record.shorthands) > 0 || len(f.record.nested) > 0) {
 			r.nested = append(r.nested, f)
 		}
+		if f.mayContainRegex() {
+			r.withRegexes = append(r.withRegexes, f)
+		}
+		if f.Auto || f.hasDefault || f.record != nil && f.record.defaults != nil {
+			r.filled++
+		}
 	}
 	for i := range shorthands {
 		r.shorthands = append(r.shorthands, compileShorthand(path, &shorthands[i]))
@@ -154,6 +166,9 @@ func compileField(path string, f *Field) *field {
 	out := &field{Field: f, oneOf: toValueSet(f.OneOf), notOneOf: toValueSet(f.NotOneOf)}
 	for v := range toValueSet(f.OneOfExtra) {
 		out.oneOf[v] = struct{}{}
+	}
+	if f.NotOneOf != nil {
+		out.notOneOfMessage = out.messageOr("must not be one of: " + luaStringList(f.NotOneOf))
 	}
 	pattern := func(source string) *luapattern.Pattern {
 		p, err := luapattern.Compile(source)

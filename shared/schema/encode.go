@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 )
@@ -61,7 +62,9 @@ func AppendJSON(b []byte, v any) ([]byte, error) {
 		return strconv.AppendInt(b, v, 10), nil
 	case Object:
 		b = append(b, '{')
-		for i, k := range sortedKeys(v) {
+		keys := slices.AppendSeq(make([]string, 0, 32), maps.Keys(v)) // on the stack for most objects
+		slices.Sort(keys)
+		for i, k := range keys {
 			if i > 0 {
 				b = append(b, ',')
 			}

@@ -245,7 +245,7 @@ func asViolation(err error) *Violation {
 // validateAndFill validates one record and fills in its defaults. errs holds the messages by field, or nil if
 // it is valid.
 func (r *record) validateAndFill(in Object, c *processState) (out, errs Object) {
-	out = make(Object, len(r.fields))
+	out = make(Object, min(len(r.fields), len(in)+r.filled))
 	known := 0
 	for _, f := range r.fields {
 		v, given := in[f.Name]

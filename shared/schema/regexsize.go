@@ -28,8 +28,13 @@ func (s *Schema) RegexSize(in Object) (int, error) {
 	return total, nil
 }
 
+func (f *field) mayContainRegex() bool {
+	return f != nil && (f.IsRegex || f.RegexSize != nil || f.elements.mayContainRegex() || f.values.mayContainRegex() ||
+		f.record != nil && len(f.record.withRegexes) > 0)
+}
+
 func (r *record) addRegexSizes(in Object, total *int) Object {
-	for _, f := range r.fields {
+	for _, f := range r.withRegexes {
 		if errs := f.addRegexSizes(in[f.Name], total); errs != nil {
 			return Object{f.Name: errs}
 		}

@@ -30,11 +30,11 @@ func (f *field) validateAndNormalize(v any, c *processState) (out, errs any) {
 		if f.Referenceable && IsReference(s) {
 			return s, checkReference(s)
 		}
-		errs = f.validateString(s)
+		errs = f.validateString(v)
 		if f.UUID {
-			s = strings.ToLower(s) // UUIDs are case-insensitive
+			v = strings.ToLower(s) // UUIDs are case-insensitive
 		}
-		return s, errs
+		return v, errs
 	case Integer, Number:
 		n, ok := normalizeNumber(v)
 		if !ok {

@@ -64,7 +64,7 @@ func (f *field) checkAllowedValues(v any) any {
 		return nil
 	}
 	if _, found := f.notOneOf[v]; found {
-		return f.messageOr("must not be one of: " + luaStringList(f.NotOneOf))
+		return f.notOneOfMessage
 	}
 	if f.oneOf != nil {
 		if _, found := f.oneOf[v]; !found {
@@ -86,12 +86,14 @@ func (f *field) checkLength(n int) any {
 	return nil
 }
 
-// validateString checks the constraints of a string, in Kong's order.
-func (f *field) validateString(s string) any {
+// validateString checks the constraints of a string, in Kong's order. It takes an interface value, because
+// converting the string back to one would allocate.
+func (f *field) validateString(v any) any {
+	s, _ := v.(string)
 	if !utf8.ValidString(s) && f.CheckName != "tag" && f.CheckName != "utf8_name" {
 		return "expected a valid UTF-8 string"
 	}
-	if errs := f.checkAllowedValues(s); errs != nil {
+	if errs := f.checkAllowedValues(v); errs != nil {
 		return errs
 	}
 	if f.UUID && !isUUID(s) {
@@ -123,7 +125,7 @@ func (f *field) validateString(s string) any {
 	case errs != nil:
 		return errs
 	}
-	return f.runCheck(s)
+	return f.runCheck(v)
 }
 
 // msgPatternStepLimit is the error message for a value whose match against a pattern reached the step limit.
@@ -159,19 +161,22 @@ func (f *field) checkPatterns(s string, matches func(p *luapattern.Pattern) bool
 
 // checkSubsets requires all elements to come from one of the mutually exclusive subsets.
 func (f *field) checkSubsets(list []any) any {
-	var used []string
-	for _, subset := range slices.Concat(f.MutuallyExclusiveSubsets, f.ExtraSubsets) {
-		for _, member := range subset {
-			if contains(list, member) {
-				used = append(used, "("+quotedList(subset)+")")
-				break
+	used := make([][]string, 0, 1)
+	for _, subsets := range [...][][]string{f.MutuallyExclusiveSubsets, f.ExtraSubsets} {
+		for _, subset := range subsets {
+			if slices.ContainsFunc(list, func(e any) bool { s, ok := e.(string); return ok && slices.Contains(subset, s) }) {
+				used = append(used, subset)
 			}
 		}
 	}
-	if len(used) > 1 {
-		return f.messageOr("these sets are mutually exclusive: " + strings.Join(used, ", "))
+	if len(used) < 2 {
+		return nil
 	}
-	return nil
+	names := make([]string, len(used))
+	for i, subset := range used {
+		names[i] = "(" + quotedList(subset) + ")"
+	}
+	return f.messageOr("these sets are mutually exclusive: " + strings.Join(names, ", "))
 }
 
 func (f *field) runCheck(v any) any {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"math"
 	"strconv"
+	"strings"
 )
 
 // normalizeNumber converts any Go or JSON number to int64 if it is whole, else to float64. Other values
@@ -138,7 +139,14 @@ func valueAtPath(o Object, path []string) any {
 }
 
 // Get returns the value at a dotted path, or nil.
-func Get(o Object, path string) any { return valueAtPath(o, splitPath(path)) }
+func Get(o Object, path string) any {
+	var v any = o
+	for name := range strings.SplitSeq(path, ".") {
+		members, _ := v.(Object)
+		v = members[name]
+	}
+	return v
+}
 
 // GetString returns the string at a dotted path, or "".
 func GetString(o Object, path string) string {
