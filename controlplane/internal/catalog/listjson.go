@@ -3,6 +3,7 @@ package catalog
 import (
 	"bytes"
 	"errors"
+	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -75,11 +76,22 @@ func (l *jsonList) add(id string, body []byte) (more bool, err error) {
 	if l.n++; l.n > 1 {
 		l.page.JSON = append(l.page.JSON, ',')
 	}
+	l.grow()
 	if l.page.JSON, err = l.c.appendJSON(l.tx, l.k, l.page.JSON, body); err != nil {
 		return false, err
 	}
 	l.page.Ends = append(l.page.Ends, EntityEnd{id, len(l.page.JSON)})
 	return true, nil
+}
+
+// grow makes room for the rest of the page when the buffer is nearly full. Growing in append's small steps
+// would leave several times the page's size as garbage.
+func (l *jsonList) grow() {
+	const maxStep = 1 << 20
+	room := len(l.page.JSON) / l.n * 9 / 8 // for an average entity, with a margin
+	if cap(l.page.JSON)-len(l.page.JSON) < room {
+		l.page.JSON = slices.Grow(l.page.JSON, min(room*(l.size-l.n+1), maxStep))
+	}
 }
 
 func (l *jsonList) matches(body []byte) bool {
