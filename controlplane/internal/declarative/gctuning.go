@@ -2,6 +2,7 @@ package declarative
 
 import (
 	"runtime/debug"
+	"runtime/metrics"
 	"sync"
 	"time"
 )
@@ -13,22 +14,30 @@ var gcTuning struct {
 	mu      sync.Mutex
 	loading int
 	before  int
+	retune  *time.Timer
 }
 
-// loadGCPercent is the GOGC value during a large load.
-const loadGCPercent = 20
+const (
+	// loadGCPercent is the lowest GOGC value during a large load.
+	loadGCPercent = 20
+	// minHeapGrowth is the number of bytes by which a small heap may grow between collections. Each one
+	// scans the schemas of all plugins, so more of them would cost much time and save little memory.
+	minHeapGrowth = 8 << 20
+	// gcRetuneInterval is how often GOGC is adapted to the size of the heap.
+	gcRetuneInterval = 200 * time.Millisecond
+)
 
-// gcRestoreDelay is how long loadGCPercent stays in effect after a load, to cover writing the response
+// gcRestoreDelay is how long the lower GOGC stays in effect after a load, to cover writing the response
 // and sending the configuration to data planes.
 const gcRestoreDelay = 10 * time.Second
 
-// lowerGCPercent applies loadGCPercent and returns a function that schedules restoring the previous
-// value.
+// lowerGCPercent lowers GOGC and returns a function that schedules restoring the previous value.
 func lowerGCPercent() (end func()) {
 	gcTuning.mu.Lock()
 	defer gcTuning.mu.Unlock()
 	if gcTuning.loading++; gcTuning.loading == 1 {
-		gcTuning.before = debug.SetGCPercent(loadGCPercent)
+		gcTuning.before = debug.SetGCPercent(gcPercentFor(liveHeapBytes()))
+		gcTuning.retune = time.AfterFunc(gcRetuneInterval, retuneGCPercent)
 	}
 	return func() { time.AfterFunc(gcRestoreDelay, restoreGCPercent) }
 }
@@ -37,6 +46,28 @@ func restoreGCPercent() {
 	gcTuning.mu.Lock()
 	defer gcTuning.mu.Unlock()
 	if gcTuning.loading--; gcTuning.loading == 0 {
+		gcTuning.retune.Stop()
 		debug.SetGCPercent(gcTuning.before)
 	}
+}
+
+func retuneGCPercent() {
+	gcTuning.mu.Lock()
+	defer gcTuning.mu.Unlock()
+	if gcTuning.loading > 0 {
+		debug.SetGCPercent(gcPercentFor(liveHeapBytes()))
+		gcTuning.retune.Reset(gcRetuneInterval)
+	}
+}
+
+// gcPercentFor returns the GOGC value for a large load, given the size of the live heap in bytes.
+func gcPercentFor(live uint64) int {
+	return max(loadGCPercent, int(100*minHeapGrowth/max(live, minHeapGrowth)))
+}
+
+// liveHeapBytes returns the heap in use after the last collection.
+func liveHeapBytes() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
 }
