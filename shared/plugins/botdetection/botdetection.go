@@ -39,11 +39,12 @@ type config struct {
 
 type plugin struct {
 	allow, deny []*schema.Regex
+	known       []*schema.Regex
 	cache       agentCache
 }
 
 func build(_ pdk.Env, c config) (pdk.Phases, error) {
-	p := &plugin{}
+	p := &plugin{known: knownBots()}
 	var err error
 	if p.allow, err = compilePatterns("allow", c.Allow); err != nil {
 		return pdk.Phases{}, err
@@ -96,7 +97,7 @@ func (p *plugin) isBot(agent string) bool {
 			return ok || err != nil && undecided
 		})
 	}
-	return !matches(p.allow, false) && (matches(p.deny, true) || matches(knownBots, true))
+	return !matches(p.allow, false) && (matches(p.deny, true) || matches(p.known, true))
 }
 
 const (

@@ -3,6 +3,7 @@ package botdetection
 import (
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -36,19 +37,24 @@ const (
 		PathDefender, Peew, PostPost, Steeler, VSE, WebCrunch, WebZIP, envolk, sproose, wminer, Boto, Boto3, JetS3t, s3fs, aws-cli`
 )
 
-// knownBots are the compiled patterns of all built-in bots.
-var knownBots = compileBotPatterns(
-	anyOf(crawlers), anyOf(libraries), `\b`+anyOf(versioned)+`/\d+`,
-	`\baws-sdk-[a-z0-9-]+/\d+`, `\bY!J-BR[A-Z]/\d+`,
-	`Pingdom\.com_bot_version_\d+\.\d+`, `facebookexternalhit/\d+\.\d+`, `Google.*/\+/web/snippet`, ` PTST/\d+\.?\d+$`,
-	`MSIE \d+\.\d+.*; ?MSIECrawler`, `^(?:NING|vortex|voyager|Zao)`, `\bYeti`, `jbot\b`, `\b\w*favicon\w*\b`,
-	`archive.*\.org_bot`, `Accoona-[A-Za-z]+-Agent`, `IP2[a-z]+Bot`, `Microsoft .* Bot`, `WASALive.Bot`, `WeSEE:[A-Za-z]+`, `Xenu(?:.s)? Link Sleuth`,
-	`Xerka [A-Za-z]+Bot`, `Yandex\w+`,
-	`/(?:Ant-)?(?:Nutch|[A-Za-z]+[Bb]ot|[A-Za-z]+[Ss]pider|Axtaris|fetchurl|Isara|ShopSalad|Tailsweep)[ -]\d+`,
-	// Generic bot keywords.
-	`(?:[Aa]rchiver|[Ii]ndexer|[Ss]craper|[Bb]ot|[Ss]pider|[Cc]rawl[a-z]*)[/ ]\d+`,
-	`(?i:spider|crawl)|[Ss]crape`,
-)
+// knownBots returns the compiled patterns of all built-in bots. They are compiled on first use, so that
+// a process without the plugin starts sooner.
+var knownBots = sync.OnceValue(func() []*schema.Regex { return compileBotPatterns(botPatterns()...) })
+
+func botPatterns() []string {
+	return []string{
+		anyOf(crawlers), anyOf(libraries), `\b` + anyOf(versioned) + `/\d+`,
+		`\baws-sdk-[a-z0-9-]+/\d+`, `\bY!J-BR[A-Z]/\d+`,
+		`Pingdom\.com_bot_version_\d+\.\d+`, `facebookexternalhit/\d+\.\d+`, `Google.*/\+/web/snippet`, ` PTST/\d+\.?\d+$`,
+		`MSIE \d+\.\d+.*; ?MSIECrawler`, `^(?:NING|vortex|voyager|Zao)`, `\bYeti`, `jbot\b`, `\b\w*favicon\w*\b`,
+		`archive.*\.org_bot`, `Accoona-[A-Za-z]+-Agent`, `IP2[a-z]+Bot`, `Microsoft .* Bot`, `WASALive.Bot`, `WeSEE:[A-Za-z]+`, `Xenu(?:.s)? Link Sleuth`,
+		`Xerka [A-Za-z]+Bot`, `Yandex\w+`,
+		`/(?:Ant-)?(?:Nutch|[A-Za-z]+[Bb]ot|[A-Za-z]+[Ss]pider|Axtaris|fetchurl|Isara|ShopSalad|Tailsweep)[ -]\d+`,
+		// Generic bot keywords.
+		`(?:[Aa]rchiver|[Ii]ndexer|[Ss]craper|[Bb]ot|[Ss]pider|[Cc]rawl[a-z]*)[/ ]\d+`,
+		`(?i:spider|crawl)|[Ss]crape`,
+	}
+}
 
 // anyOf returns a regex that matches any of the comma-separated names.
 func anyOf(names string) string {
