@@ -23,7 +23,7 @@ const (
 
 	// heapPerByte is the number of heap bytes needed per byte of the cached snapshot file.
 	// minReserve is the smallest reservation in bytes. Smaller heaps grow quickly enough without one.
-	heapPerByte = 7
+	heapPerByte = 6
 	minReserve  = 32 << 20
 	// loadGCPercent is the GC target while loading, when nearly all allocations stay live.
 	loadGCPercent = 400
@@ -38,20 +38,17 @@ func reserveHeap(base int64) (done func()) {
 	if n < minReserve || n > debug.SetMemoryLimit(-1)/2 {
 		return nil
 	}
-	// Neither allocation is touched. The heap grows into the reservation's addresses next, since the
-	// allocator prefers the lowest free ones.
-	reservation := make([]byte, n)
-	var ballast []byte
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(loadGCPercent)
-		// The ballast survives the collection below, so the next is not due before the reservation is used up.
-		ballast = make([]byte, n*100/loadGCPercent)
 	}
-	done = adviseHugePages(reservation)
+	done = allocateUntouched(int(n))
 	runtime.GC() // free the reservation
-	runtime.KeepAlive(ballast)
 	return done
 }
+
+// allocateUntouched allocates n bytes without touching them and drops the reference. The heap grows into those
+// addresses next, since the allocator prefers the lowest free ones.
+func allocateUntouched(n int) (done func()) { return adviseHugePages(make([]byte, n)) }
 
 // scheduleTrim signals that a full configuration was read, built or written. It does not block.
 func (c *Client) scheduleTrim() {
