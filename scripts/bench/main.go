@@ -9,53 +9,27 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"syscall"
+	"time"
 )
-
-type options struct {
-	seconds     int
-	rounds      int
-	connections int
-	only        string
-	tables      string
-	against     string
-	bin         string
-	write       bool
-	routers     bool
-	routerScale int
-	rowSeconds  int
-	rate        float64
-	markdown    bool
-	profile     string
-}
 
 func main() {
 	// Pdeathsig kills a child when the thread that started it exits, so keep this thread alive.
 	runtime.LockOSThread()
-	var o options
-	flag.IntVar(&o.seconds, "seconds", 240, "approximate duration of the main table")
-	flag.IntVar(&o.rounds, "rounds", 3, "rounds; the medians of them are printed")
-	flag.IntVar(&o.connections, "connections", 64, "keep-alive connections of the load")
-	flag.StringVar(&o.only, "case", "", "run only these rows and their baselines: ids separated by commas")
-	flag.IntVar(&o.rowSeconds, "each", 0, "seconds of full load per row and round; 0 derives it from -seconds")
-	flag.Float64Var(&o.rate, "rate", 2000, "requests per second at which p99 is measured; 0 skips that")
-	flag.BoolVar(&o.markdown, "markdown", false, "also print the table for docs/performance.md")
-	flag.StringVar(&o.profile, "profile", "", "existing directory for each row's profiles; needs a data plane built with -tags profile")
-	flag.StringVar(&o.tables, "tables", "", "what to measure, separated by commas: "+strings.Join(tableNames(), ", ")+" (default: all but plugins; with -case, requests)")
-	flag.StringVar(&o.against, "against", "", "folder of another build, to measure beside this one in the requests, syscalls and latency tables")
-	flag.StringVar(&o.bin, "bin", "bin", "folder of the built programs")
-	flag.BoolVar(&o.write, "write", false, "write the result into scripts/bench/results as well")
-	flag.BoolVar(&o.routers, "routers", false, "compare the router with those of Go instead, in a table of its own")
-	flag.IntVar(&o.routerScale, "router-scale", 1, "divide the sizes of the routers' sets by this")
-	flag.Parse()
+	o, err := parseOptions(os.Args[1:])
+	if err == nil && !o.routers {
+		err = o.checkFiles()
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
+		os.Exit(2)
+	}
 	start := run
 	if o.routers {
 		start = compareRouters
@@ -70,9 +44,6 @@ func run(o options) (err error) {
 	tables, err := selectTables(o)
 	if err != nil {
 		return err
-	}
-	if o.rounds < 1 {
-		return fmt.Errorf("-rounds: expected at least 1, got %d", o.rounds)
 	}
 	for _, tool := range []string{"wrk", "nginx", "haproxy", "h2load", "redis-server"} {
 		if _, err := findExecutable(tool); err != nil {
@@ -103,8 +74,12 @@ func run(o options) (err error) {
 		return err
 	}
 	r := &result{Machine: machineInfo(), Connections: o.connections, Rounds: o.rounds, Rate: o.rate, Tables: map[string]any{}}
+	began := time.Now()
 	if err := s.measureTables(ctx, tables, o, r); err != nil {
 		return err
+	}
+	if o.profile != "" && !hasProfileSince(o.profile, began) {
+		return fmt.Errorf("-profile: nothing was written to %s; only the rows of Sluice are profiled", o.profile)
 	}
 	if o.write {
 		return r.save(filepath.Join("scripts", "bench", "results"))

@@ -100,9 +100,6 @@ func (s *stack) measurePlugins(ctx context.Context, o options) ([]*pluginRow, er
 	cases := slices.DeleteFunc(s.pluginCases(), func(c pluginCase) bool {
 		return o.only != "" && !slices.Contains(strings.Split(o.only, ","), c.name)
 	})
-	if len(cases) == 0 {
-		return nil, fmt.Errorf("unknown plugin %q", o.only)
-	}
 	o.rowSeconds = cmp.Or(o.rowSeconds, max(1, o.seconds/(2*o.rounds*len(cases))))
 	var rows []*pluginRow
 	for i := range cases {

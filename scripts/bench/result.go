@@ -108,17 +108,25 @@ func (r *result) print(out io.Writer) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	_, _ = fmt.Fprintln(table, "case\tbaseline\tCPU us/request\tratio (min-max)\tgoal\tuser us/request\tratio (min-max)\tgoal\trequests/s\tratio\tfixed-rate p99 us\t")
 	for _, current := range r.Comparisons {
-		_, _ = fmt.Fprintf(table, "%s\t%s\t%.1f\t%s\t%s\t%.1f\t%s\t%s\t%.0f\t%.2f\t%.0f\t\n",
+		p99 := "-"
+		if current.FixedP99 > 0 {
+			p99 = fmt.Sprintf("%.0f", current.FixedP99)
+		}
+		_, _ = fmt.Fprintf(table, "%s\t%s\t%.1f\t%s\t%s\t%.1f\t%s\t%s\t%.0f\t%.2f\t%s\t\n",
 			current.ID, current.Base, current.CPU, current.CPURatio, formatGoal(current.Target),
-			current.User, current.UserRatio, formatGoal(current.UserTarget), current.PerSecond, current.RateRatio, current.FixedP99)
+			current.User, current.UserRatio, formatGoal(current.UserTarget), current.PerSecond, current.RateRatio, p99)
 	}
 	_ = table.Flush()
 }
 
 // printMarkdown prints the summarized rows in the format of docs/performance.md.
 func (r *result) printMarkdown(out io.Writer) {
-	_, _ = fmt.Fprintf(out, "\n%s, %s cores, %s. Medians of %d rounds of %d s; p99 at %.0f requests per second.\n\n",
-		r.Machine["cpu"], r.Machine["cores"], r.Machine["go"], r.Rounds, r.Seconds, r.Rate)
+	rate := "not measured"
+	if r.Rate > 0 {
+		rate = fmt.Sprintf("at %.0f requests per second", r.Rate)
+	}
+	_, _ = fmt.Fprintf(out, "\n%s, %s cores, %s. Medians of %d rounds of %d s; p99 %s.\n\n",
+		r.Machine["cpu"], r.Machine["cores"], r.Machine["go"], r.Rounds, r.Seconds, rate)
 	_, _ = fmt.Fprint(out, "| id | case | CPU per request | ratio | user mode | ratio | compared with | p99 |\n|---|---|---:|---:|---:|---:|---|---:|\n")
 	for _, c := range r.Comparisons {
 		p99, total, user := "-", "", ""

@@ -11,10 +11,12 @@ import (
 	"time"
 )
 
-// The tables that share the proxies of the test cases, and the one that runs only on request.
+// The tables that only some flags affect. The first two share the proxies of the test cases, and the last
+// runs only on request.
 const (
 	requestsTable = "requests"
 	syscallsTable = "syscalls"
+	latencyTable  = "latency"
 	pluginsTable  = "plugins"
 )
 
@@ -25,7 +27,7 @@ type table struct {
 }
 
 var otherTables = []table{
-	newTable("latency", printLowLoad, (*stack).measureLowLoad),
+	newTable(latencyTable, printLowLoad, (*stack).measureLowLoad),
 	newTable("flows", printFlows, withBothProxies(func(s *stack, ctx context.Context, o options) ([]*flowRow, error) {
 		return s.measureFlows(ctx, flows(), o.rounds, 1500*time.Millisecond)
 	})),

@@ -11,7 +11,6 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -27,40 +26,6 @@ import (
 	"github.com/sluice-gateway/sluice/scripts/e2e/kube/sandbox"
 )
 
-type options struct {
-	seconds int
-	full    bool
-	only    []string // empty means all parts
-	routes  []int
-	nodes   int
-	bin     string
-
-	postgresRoutes, kubernetesRoutes int
-}
-
-func (o *options) setParts(list string) error {
-	o.only = strings.Split(list, ",")
-	for _, name := range o.only {
-		if !slices.Contains(partNames(), name) {
-			return fmt.Errorf("unknown part %q", name)
-		}
-	}
-	return nil
-}
-
-func (o *options) setRoutes(list string) error {
-	for field := range strings.SplitSeq(list, ",") {
-		n, err := strconv.Atoi(field)
-		if err != nil || n < 1_000 {
-			return fmt.Errorf("expected a number of at least 1000, got %q", field)
-		}
-		o.routes = append(o.routes, n)
-	}
-	return nil
-}
-
-func (o *options) wants(part string) bool { return len(o.only) == 0 || slices.Contains(o.only, part) }
-
 func main() {
 	if len(os.Args) == 2 && os.Args[1] == "-play" {
 		if err := runSimulator(os.Stdin, os.Stdout); err != nil {
@@ -71,16 +36,14 @@ func main() {
 	}
 	// Pdeathsig kills a child when the thread that started it exits, so keep this thread alive.
 	runtime.LockOSThread()
-	var o options
-	flag.IntVar(&o.seconds, "seconds", 240, "about how long all but the PostgreSQL, sizing and Kubernetes rows may take; what does not fit is named")
-	flag.BoolVar(&o.full, "full", false, "measure with a million routes as well, and more often; takes half an hour and 12 GB")
-	flag.Func("only", "run only these parts, separated by commas: "+strings.Join(partNames(), ", "), o.setParts)
-	flag.Func("routes", "numbers of routes to measure with, separated by commas (default 1000,100000)", o.setRoutes)
-	flag.IntVar(&o.nodes, "nodes", 5000, "how many nodes the largest fleet has")
-	flag.StringVar(&o.bin, "bin", "bin", "folder of the built programs")
-	flag.IntVar(&o.postgresRoutes, "postgres-routes", 100_000, "how many routes the PostgreSQL rows are measured with, at least 100")
-	flag.IntVar(&o.kubernetesRoutes, "kubernetes-routes", 5000, "how many HTTPRoutes the Kubernetes rows are measured with, at least 50")
-	flag.Parse()
+	o, err := parseOptions(os.Args[1:])
+	if err == nil {
+		err = o.checkBinaries()
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "bench-stream:", err)
+		os.Exit(2)
+	}
 	if err := run(o); err != nil {
 		fmt.Fprintln(os.Stderr, "bench-stream:", err)
 		os.Exit(1)
@@ -90,22 +53,6 @@ func main() {
 func run(o options) (err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	if o.routes == nil {
-		o.routes = []int{1_000, 100_000}
-	}
-	if o.full {
-		o.routes = append(o.routes, 1_000_000)
-	}
-	slices.Sort(o.routes)
-	if o.routes = slices.Compact(o.routes); slices.Max(o.routes) >= 1_000_000 {
-		o.seconds = max(o.seconds, 3600)
-	}
-	if o.bin, err = filepath.Abs(o.bin); err != nil {
-		return err
-	}
-	if o.kubernetesRoutes < fewRoutes {
-		return fmt.Errorf("-kubernetes-routes: expected at least %d, got %d", fewRoutes, o.kubernetesRoutes)
-	}
 	if sandbox.Inside() {
 		return measureKubernetes(ctx, o)
 	}
@@ -120,9 +67,17 @@ func run(o options) (err error) {
 	}
 	b := &bench{o: o, dir: dir, self: self, deadline: time.Now().Add(time.Duration(o.seconds) * time.Second), latencies: map[string]float64{}}
 	fmt.Printf("%d cores, load %s, commit %s\n", runtime.NumCPU(), loadAverage(), gitCommit())
+	for _, part := range benchmarkParts {
+		if needs := o.unmetNeed(part); o.wants(part.name) && needs != "" {
+			b.table.skip(part.name, "", needs)
+		}
+	}
 	err = b.runAll(ctx)
 	if err == nil && o.wants(kubernetesPart) {
 		err = b.runKubernetes(ctx)
+	}
+	if err == nil && !b.hasMeasured() {
+		err = errors.New("nothing was measured")
 	}
 	fmt.Printf("load at the end %s\n\n", loadAverage())
 	return errors.Join(err, b.table.writeTo(os.Stdout))
@@ -140,6 +95,13 @@ type bench struct {
 	// memorySmall is the resident memory of a node with memoryRoutes routes, in bytes.
 	memorySmall  int64
 	memoryRoutes int
+}
+
+// hasMeasured reports whether any part has a result. The Kubernetes part prints its own table, and has a
+// row in this one only if it was skipped.
+func (b *bench) hasMeasured() bool {
+	return slices.ContainsFunc(b.table.rows, func(r tableRow) bool { return r.measured != notMeasured }) ||
+		b.o.wants(kubernetesPart) && !slices.ContainsFunc(b.table.rows, func(r tableRow) bool { return r.name == kubernetesPart })
 }
 
 func (b *bench) runAll(ctx context.Context) error {
@@ -161,28 +123,35 @@ func (b *bench) runAll(ctx context.Context) error {
 	return nil
 }
 
-// benchmarkPart is a benchmark that can be run alone. appliesTo reports whether it runs with a given number of
-// routes.
+// benchmarkPart is a benchmark that can be run alone.
 type benchmarkPart struct {
-	name      string
-	run       func(b *bench, ctx context.Context, p *planes, at string) error
-	appliesTo func(routes int) bool
+	name string
+	run  func(b *bench, ctx context.Context, p *planes, at string) error
+	// routes is the number of routes that the part runs with, or else anySize or largeSizes.
+	routes int
 }
+
+const (
+	anySize    = 0
+	largeSizes = -1 // more than 1,000 routes
+)
 
 // benchmarkParts lists the benchmarks in the order they run.
 var benchmarkParts = []benchmarkPart{
-	{"write", (*bench).measureWrites, isLarge},
-	{"size", (*bench).measureSingleChange, isLarge},
-	{"latency", (*bench).measureLatency, func(int) bool { return true }},
-	{"fleet", (*bench).measureFleet, func(routes int) bool { return routes == 1_000 }},
-	{"load", (*bench).measureUnderLoad, func(routes int) bool { return routes == 100_000 }},
-	{"repair", (*bench).measureRepair, isLarge},
-	{"disk", (*bench).measureStartFromDisk, isLarge},
-	{"memory", (*bench).measureMemory, func(int) bool { return true }},
-	{"batch", (*bench).measureBatch, func(routes int) bool { return routes == 1_000 }},
+	{"write", (*bench).measureWrites, largeSizes},
+	{"size", (*bench).measureSingleChange, largeSizes},
+	{"latency", (*bench).measureLatency, anySize},
+	{"fleet", (*bench).measureFleet, 1_000},
+	{"load", (*bench).measureUnderLoad, 100_000},
+	{"repair", (*bench).measureRepair, largeSizes},
+	{"disk", (*bench).measureStartFromDisk, largeSizes},
+	{"memory", (*bench).measureMemory, anySize},
+	{"batch", (*bench).measureBatch, 1_000},
 }
 
-func isLarge(routes int) bool { return routes > 1_000 }
+func (p benchmarkPart) appliesTo(routes int) bool {
+	return p.routes == anySize || p.routes == routes || p.routes == largeSizes && routes > 1_000
+}
 
 func partNames() (out []string) {
 	for _, p := range benchmarkParts {

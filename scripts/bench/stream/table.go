@@ -56,9 +56,11 @@ func (t *table) addFailures(what, size string, failed, sent int64, method string
 	t.rows = append(t.rows, row)
 }
 
+const notMeasured = "not measured"
+
 // skip appends a row for a measurement that was not taken.
 func (t *table) skip(what, size, reason string) {
-	t.rows = append(t.rows, tableRow{name: what, size: size, measured: "not measured", method: reason})
+	t.rows = append(t.rows, tableRow{name: what, size: size, measured: notMeasured, method: reason})
 }
 
 // writeTo writes the table as Markdown.
