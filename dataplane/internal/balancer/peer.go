@@ -69,18 +69,18 @@ func (s *Skip) Add(p Peer) {
 func (b *Balancer) Direct(ctx context.Context, host string, port int) (Peer, error) {
 	answer, err := b.o.Resolver.Lookup(ctx, host)
 	if err != nil {
-		return Peer{}, resolveError(err)
+		return Peer{}, resolveError(host, err)
 	}
 	to := answer.Endpoints(port).Next()
 	return Peer{Address: to.Address, Host: host, Port: int(to.Port), names: b.o.Resolver}, nil
 }
 
 // resolveError returns ErrResolve, or err if the lookup failed because the node ran out of resources.
-func resolveError(err error) error {
+func resolveError(host string, err error) error {
 	if dial.IsShortage(err) {
 		return err
 	}
-	return ErrResolve
+	return &pickError{ErrResolve, "resolve " + host + ": " + err.Error()}
 }
 
 // refreshName triggers a new lookup of the peer's name, in case its address has changed.

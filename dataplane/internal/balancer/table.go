@@ -25,6 +25,8 @@ type pickTable struct {
 	// shortage is the error of a DNS lookup that failed because the node ran out of resources, such as
 	// file descriptors.
 	shortage error
+	// noPeer is the error of a pick. It is set only if usable is empty.
+	noPeer error
 	// degraded is set if a target with a nonzero weight is unhealthy or does not resolve.
 	degraded bool
 	// total is the sum of the weights of the primary addresses.
@@ -61,6 +63,9 @@ func (u *Upstream) rebuildPickTable() *pickTable {
 		l.all = append(l.all, t.addresses...)
 	}
 	u.selectUsable(l, now.UnixNano())
+	if len(l.usable) == 0 {
+		l.noPeer = u.noPeerError(u.whyUnusable(l, now.UnixNano()))
+	}
 	u.prepareAlgorithm(l)
 	u.current.Store(l)
 	return l

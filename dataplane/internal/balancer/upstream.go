@@ -157,11 +157,11 @@ func (u *Upstream) Pick(ctx context.Context, x *pdk.Exchange, skip *Skip) (Peer,
 		l = u.resolveTargets(ctx)
 	}
 	if len(l.usable) == 0 {
-		return Peer{}, cmp.Or(l.shortage, ErrNoPeer)
+		return Peer{}, cmp.Or(l.shortage, l.noPeer)
 	}
 	if skip.n >= len(l.usable) && l.allTried(skip) {
 		if u.algorithm == peakEWMA && len(l.usable) > 1 && x.Retry == nil {
-			return Peer{}, ErrNoPeer
+			return Peer{}, u.noPeerError("every target was tried")
 		}
 		skip.n = 0
 	}
@@ -176,6 +176,15 @@ func (u *Upstream) Pick(ctx context.Context, x *pdk.Exchange, skip *Skip) (Peer,
 func (u *Upstream) Usable() bool {
 	l := u.table()
 	return len(l.usable) > 0 || l.unresolved
+}
+
+// Unavailable returns the error that Pick would return now for lack of a usable target, or nil. It does
+// not wait for DNS.
+func (u *Upstream) Unavailable() error {
+	if l := u.table(); !l.unresolved {
+		return l.noPeer
+	}
+	return nil
 }
 
 // AwaitNames waits for the first DNS lookups of the targets, or until ctx is done. Before those, a
@@ -202,7 +211,7 @@ func (u *Upstream) resolvePeer(ctx context.Context, a *address) (Peer, error) {
 	answer, err := u.group.b.o.Resolver.Lookup(ctx, a.target.Host)
 	if err != nil {
 		u.group.invalidate()
-		return Peer{}, resolveError(err)
+		return Peer{}, resolveError(a.target.Host, err)
 	}
 	to, host := answer.Endpoints(a.target.Port).Next(), a.target.Host
 	if to.Target != "" && u.Entity.UseSRVName {

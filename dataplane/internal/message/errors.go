@@ -25,6 +25,7 @@ var (
 	ErrVersion           = &Refusal{505, "HTTP version is not 1.x"}
 	ErrTargetTooLong     = &Refusal{414, "request line is too long"}
 	ErrHeaderTooLarge    = &Refusal{494, "request headers are too large"}
+	errViaTooLarge       = &Refusal{494, "probable proxy loop: the Via header is too large"}
 	ErrTooManyFields     = &Refusal{494, "too many header lines"}
 	ErrLineEnd           = badRequest("line does not end with CR LF")
 	ErrFold              = badRequest("header line starts with white space")

@@ -27,6 +27,14 @@ type framingHeaders struct {
 	maxLine int
 }
 
+// lineTooLarge returns the error for an overlong header line at the start of b.
+func lineTooLarge(b []byte) error {
+	if len(b) > len("Via:") && pdk.EqualFold(unsafeString(b[:len("Via:")]), "Via:") {
+		return errViaTooLarge
+	}
+	return ErrHeaderTooLarge
+}
+
 // parseFields parses b, which must be exactly the header lines and the final empty line, and appends
 // them to h. For a request, it omits Host and names that fail IsForwardableName.
 func (f *framingHeaders) parseFields(b []byte, h *pdk.Header, request bool) error {
@@ -37,7 +45,7 @@ func (f *framingHeaders) parseFields(b []byte, h *pdk.Header, request bool) erro
 			return ErrLineEnd
 		}
 		if f.maxLine > 0 && i > f.maxLine {
-			return ErrHeaderTooLarge
+			return lineTooLarge(b)
 		}
 		line := unsafeString(b[:i-1])
 		b = b[i+1:]

@@ -79,7 +79,7 @@ func checkIncompleteHeaders(b []byte, maxLine int) error {
 			if line == 0 {
 				return ErrTargetTooLong
 			}
-			return ErrHeaderTooLarge
+			return lineTooLarge(b)
 		case i < 0:
 			return nil
 		case i == 0 || b[i-1] != '\r':

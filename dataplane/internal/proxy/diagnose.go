@@ -3,11 +3,11 @@ package proxy
 import (
 	"context"
 	"errors"
+	"net"
 	"strconv"
 	"strings"
 	"syscall"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
 	"github.com/sluice-gateway/sluice/dataplane/internal/counters"
 	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/requestlog"
@@ -73,6 +73,9 @@ func (rc *requestContext) diagnose(x *pdk.Exchange, failure int) (status int) {
 	if e.Source == sourcePlugin || status == 401 || status == 403 {
 		reason = rc.withAuthFailures(x, reason)
 	}
+	if status >= 400 {
+		reason = rc.withLoop(x, reason)
+	}
 	e.Reason = reason
 	return status
 }
@@ -82,6 +85,8 @@ func (rc *requestContext) classify(x *pdk.Exchange, status int) (outcome, source
 	switch {
 	case r.Status == statusClientClosed && r.UpstreamStatus != statusClientClosed && !r.HeadSent:
 		return requestlog.Aborted, sourceClient, "the client disconnected before the response"
+	case rc.sendErr != nil && (rc.stream || r.Status == 101):
+		return rc.classifyTunnel(x)
 	case status < 400 && rc.sendErr != nil:
 		return rc.classifyIncomplete(x)
 	case status < 400 && len(x.Tries) == 0 && x.Waited == 0:
@@ -131,6 +136,32 @@ func (rc *requestContext) classifyIncomplete(x *pdk.Exchange) (outcome, source, 
 	return requestlog.Aborted, sourceClient, "the client disconnected or stopped reading during the response"
 }
 
+// classifyTunnel describes a WebSocket, another upgraded connection or a stream that did not end cleanly.
+func (rc *requestContext) classifyTunnel(x *pdk.Exchange) (outcome, source, reason string) {
+	prefix := "the tunnel was cut: "
+	if rc.stream {
+		prefix = "the stream was cut: "
+	} else if pdk.EqualFold(x.Response.Header.Get("Upgrade"), "websocket") {
+		prefix = "the WebSocket was cut: "
+	}
+	cause := rootCause(rc.sendErr)
+	broken, ok := errors.AsType[*transport.TunnelError](rc.sendErr)
+	if ok && cause == timedOut {
+		cause = "stopped reading for write_timeout (" + rc.call.Timeouts.Write.String() + ")"
+	}
+	switch {
+	case errors.Is(rc.sendErr, transport.ErrTunnelIdle):
+		return requestlog.Failed, sourceGateway, prefix + "idle for read_timeout (" + rc.call.Timeouts.Read.String() + ")"
+	case errors.Is(rc.sendErr, net.ErrClosed):
+		return requestlog.Failed, sourceGateway, prefix + "this node closed the connection"
+	case ok && !broken.Upstream:
+		return requestlog.Aborted, sourceClient, prefix + "client: " + cause
+	case ok, rc.stream: // a UDP session reports only the errors of its upstream socket
+		return requestlog.Failed, sourceUpstream, prefix + "upstream: " + cause
+	}
+	return requestlog.Failed, sourceGateway, prefix + cause
+}
+
 // recordBodyFailure notes that reading the upstream's response body failed with err, and returns the cause.
 func (rc *requestContext) recordBodyFailure(err error) string {
 	rc.bodyFailed = true
@@ -178,14 +209,6 @@ func describeFault(t *pdk.Arena, fault *transport.Error) string {
 		return t.Concat(step, ": ", cause, " (", step, "_timeout)")
 	}
 	return t.Concat(step, ": ", cause)
-}
-
-// describeNoTarget returns the reason for an error of pickPeer.
-func describeNoTarget(x *pdk.Exchange, err error) string {
-	if errors.Is(err, balancer.ErrNoPeer) {
-		return x.Text.Concat("upstream ", x.Upstream.Host, " has no healthy target")
-	}
-	return x.Text.Concat(x.Upstream.Host, ": ", err.Error())
 }
 
 // timedOut is the rootCause of an error that a deadline caused.

@@ -89,11 +89,13 @@ func TestReasonsOfPlugins(t *testing.T) {
 		{[]string{`"name":"basic-auth"`}, "Authorization: Basic YTpi", "401 refused plugin | basic-auth: unknown username or empty password"},
 		{[]string{`"name":"key-auth"`, `"name":"acl","config":{"allow":["a"]}`}, "apikey: valid", "403 refused plugin | acl: consumer is in none of the allowed groups"},
 		{
-			[]string{`"name":"key-auth",` + anonymous, `"name":"basic-auth",` + anonymous, `"name":"request-termination","config":{"status_code":401}`}, "apikey: " + secret,
+			[]string{`"name":"key-auth",` + anonymous, `"name":"basic-auth",` + anonymous, `"name":"request-termination","config":{"status_code":401}`},
+			"apikey: " + secret,
 			"401 refused plugin | request-termination: configured to end the request (anonymous after key-auth: unknown API key; basic-auth: no Basic credentials in the request)",
 		},
 		{ // a later plugin succeeds
-			[]string{`"name":"jwt",` + anonymous, `"name":"key-auth",` + anonymous, `"name":"acl","config":{"allow":["a"]}`}, "apikey: valid",
+			[]string{`"name":"jwt",` + anonymous, `"name":"key-auth",` + anonymous, `"name":"acl","config":{"allow":["a"]}`},
+			"apikey: valid",
 			"403 refused plugin | acl: consumer is in none of the allowed groups",
 		},
 		{[]string{`"name":"rate-limiting","config":{"year":1}`}, "A: b", "429 refused plugin | rate-limiting: year limit of 1 reached"},
@@ -160,7 +162,7 @@ func TestReasonsOfGatewayAndUpstream(t *testing.T) {
 	for path, want := range map[string]string{
 		"/nowhere":    "404 refused gateway | no route matched",
 		"/secure":     "426 refused gateway | the route accepts only HTTPS",
-		"/empty":      "503 failed gateway | upstream empty has no healthy target",
+		"/empty":      "503 failed gateway | upstream empty: no targets",
 		"/up/missing": "404 upstream_error upstream | the upstream responded with 404",
 		"/up/short":   "200 failed upstream | the response was cut short: the connection was closed",
 		"/%zz":        "400 refused gateway | path has a percent sign without two hexadecimal digits, or %00",

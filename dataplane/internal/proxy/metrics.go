@@ -64,13 +64,13 @@ func (p *Proxy) recordMetrics(rc *requestContext, x *pdk.Exchange, failure int) 
 func (rc *requestContext) failureCode(x *pdk.Exchange) int {
 	switch {
 	case x.Response.Status >= 300:
-	case rc.sendErr != nil:
-		if e, ok := errors.AsType[*SendError](rc.sendErr); ok && e.Upstream && !rc.call.ClientGone() {
-			return counters.Truncated
-		}
 	case rc.stream:
 		if x.Response.Bytes == 0 {
 			return counters.NoReply
+		}
+	case rc.sendErr != nil:
+		if e, ok := errors.AsType[*SendError](rc.sendErr); ok && e.Upstream && !rc.call.ClientGone() {
+			return counters.Truncated
 		}
 	case x.IsGRPC() || strings.HasPrefix(x.Upstream.Scheme, "grpc"):
 		if code := transcode.Status(x); code != "" && code != "0" {

@@ -180,7 +180,7 @@ type requestState struct {
 	upstreamBody pdk.Body
 	// lastError is the error of the final attempt, or nil if it succeeded.
 	lastError *transport.Error
-	// sendErr is the error that prevented the response from being sent completely.
+	// sendErr is the error that prevented the response from being sent completely, or that cut a tunnel or stream.
 	sendErr error
 	// timing is nil unless the client asked for request debugging.
 	timing *timing

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
 	"github.com/sluice-gateway/sluice/dataplane/internal/clock"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -38,9 +39,7 @@ func (p *Proxy) Stream(ctx context.Context, x *pdk.Exchange, c StreamClient) {
 	accepted := p.runPrereadPhase(rc, x, c)
 	x.AccessDone = clock.Now()
 	if accepted && p.connectStream(ctx, rc, x) {
-		if err := c.Join(rc.call.Upgraded, rc.call.Timeouts); err != nil && p.log.IsDebug() {
-			p.log.Debug("stream ended", "request_id", strings.Clone(x.ID), "error", err)
-		}
+		rc.sendErr = c.Join(rc.call.Upgraded, rc.call.Timeouts)
 		x.Request.Bytes, x.Response.Bytes = rc.call.Upgraded.Sent, rc.call.Upgraded.Received
 	}
 	p.runLogPhase(rc, x)
@@ -149,6 +148,7 @@ func (p *Proxy) connectStream(ctx context.Context, rc *requestContext, x *pdk.Ex
 	rc.clientCtx = clientContext{Context: ctx}
 	rc.upstream, _ = rc.plan.UpstreamIn(x.Workspace, x.Upstream.Host)
 	if !rc.admitToUpstream(x) { //nolint:contextcheck // ctx is in rc.clientCtx
+		chargeWaitToGateway(x)
 		return p.rejectStream(x, 503, errors.New("upstream has no capacity for the stream"))
 	}
 	hostFixed, rules := x.Upstream.HostHeader != "", nginxRetryRules(&p.directives.Load().Streams.Proxy, e.Retries)
@@ -157,7 +157,10 @@ func (p *Proxy) connectStream(ctx context.Context, rc *requestContext, x *pdk.Ex
 		fault, err := p.tryTarget(rc, x, s, hostFixed) //nolint:contextcheck // same reason as above
 		switch {
 		case err != nil:
-			return p.rejectStream(x, 503, err)
+			chargeWaitToGateway(x)
+			p.rejectStream(x, 503, err)
+			x.Ending.Reason = balancer.Reason(err)
+			return false
 		case fault == nil:
 			return true
 		case !rules.nextUpstream.RetryOn.Error || !rules.allowsRetry(x, try) || ctx.Err() != nil:

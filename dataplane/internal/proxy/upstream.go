@@ -39,6 +39,7 @@ func (p *Proxy) callUpstream(rc *requestContext, x *pdk.Exchange, r Responder) (
 	rc.clientCtx = clientContext{Context: rc.deadlines.context(), client: rc.call.Client}
 	rc.upstream, _ = rc.plan.UpstreamIn(x.Workspace, x.Upstream.Host)
 	if !rc.admitToUpstream(x) {
+		chargeWaitToGateway(x)
 		rc.failIfExpired(x)
 		return p.finishIfClientClosed(rc, x)
 	}
@@ -57,6 +58,7 @@ func (p *Proxy) callUpstream(rc *requestContext, x *pdk.Exchange, r Responder) (
 			fault, err = p.tryTarget(rc, x, s, hostFixed)
 		}
 		if err != nil {
+			chargeWaitToGateway(x)
 			if p.finishIfClientClosed(rc, x) {
 				return true
 			}
@@ -65,9 +67,9 @@ func (p *Proxy) callUpstream(rc *requestContext, x *pdk.Exchange, r Responder) (
 			case dial.IsShortage(err):
 				rc.failResourceShortage(x, err)
 			case try == 0:
-				_ = x.WithReason(describeNoTarget(x, err)).Fail(503, err.Error())
+				_ = x.WithReason(balancer.Reason(err)).Fail(503, err.Error())
 			default:
-				_ = x.WithReason(describeNoTarget(x, err)).FailWithDefault(503, "", p.o.ErrorType) // same format as other upstream failures
+				_ = x.WithReason(balancer.Reason(err)).FailWithDefault(503, "", p.o.ErrorType) // same format as other upstream failures
 				x.Source = pdk.SourceError
 			}
 			return false
@@ -123,6 +125,14 @@ func (p *Proxy) callUpstream(rc *requestContext, x *pdk.Exchange, r Responder) (
 		_ = x.WithReason(describeFault(&x.Text, fault)).FailWithDefault(status, "", p.o.ErrorType)
 		x.Source = pdk.SourceError
 		return false
+	}
+}
+
+// chargeWaitToGateway extends the access phase of an exchange that got no target, so that its wait for DNS or
+// in the upstream's queue counts as gateway latency.
+func chargeWaitToGateway(x *pdk.Exchange) {
+	if len(x.Tries) == 0 {
+		x.AccessDone = clock.Now()
 	}
 }
 
@@ -407,6 +417,7 @@ func (p *Proxy) serveTunnel(rc *requestContext, x *pdk.Exchange, r Responder) {
 	rc.slot.End()
 	conn, buffered, err := r.Hijack(x)
 	if err != nil {
+		rc.sendErr = err
 		p.log.Warn("failed to open tunnel", "request_id", strings.Clone(x.ID), "error", errors.Join(err, rc.call.Upgraded.Close()))
 		p.runLogPhase(rc, x)
 		return
@@ -415,8 +426,6 @@ func (p *Proxy) serveTunnel(rc *requestContext, x *pdk.Exchange, r Responder) {
 	if pdk.EqualFold(x.Response.Header.Get("Upgrade"), "websocket") {
 		tunnel = p.o.Transport.WebSocketTunnel
 	}
-	if err := tunnel(conn, buffered, rc.call.Upgraded, rc.call.Timeouts); err != nil && p.log.IsDebug() {
-		p.log.Debug("tunnel ended", "request_id", strings.Clone(x.ID), "error", err)
-	}
+	rc.sendErr = tunnel(conn, buffered, rc.call.Upgraded, rc.call.Timeouts)
 	p.runLogPhase(rc, x)
 }

@@ -48,7 +48,20 @@ func (u *Upgraded) Close() error { return u.Conn.Close() }
 // halfCloseTimeout is how long a tunnel may be idle after one side has closed.
 const halfCloseTimeout = 5 * time.Second
 
-var errTunnelIdle = errors.New("tunnel idle timeout")
+// ErrTunnelIdle means that neither side of a tunnel sent data within the read timeout.
+var ErrTunnelIdle = errors.New("tunnel idle timeout")
+
+// TunnelError is the error that ended a tunnel.
+type TunnelError struct {
+	// Upstream is set if it occurred on the upstream's connection rather than the client's.
+	Upstream bool
+	Err      error
+}
+
+func (e *TunnelError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *TunnelError) Unwrap() error { return e.Err }
 
 // Tunnel copies data between the client and the upgraded upstream until both sides reach EOF, one of
 // them fails, or the read or write timeout expires. It then closes both. ahead is data already read
@@ -67,7 +80,7 @@ func newTunnel(client net.Conn, u *Upgraded, t Timeouts) (up, down *tunnelDirect
 	state.halfCloseTimer = time.AfterFunc(math.MaxInt64, state.closeIfIdle)
 	_ = u.Conn.SetDeadline(time.Time{})
 	_ = client.SetDeadline(time.Time{})
-	return &tunnelDirection{tunnelState: state, from: client, to: u.Conn}, &tunnelDirection{tunnelState: state, from: u.Conn, to: client}
+	return &tunnelDirection{tunnelState: state, from: client, to: u.Conn}, &tunnelDirection{tunnelState: state, from: u.Conn, to: client, fromUpstream: true}
 }
 
 func runTunnel(up, down *tunnelDirection, ahead []byte, u *Upgraded) error {
@@ -103,7 +116,8 @@ type tunnelState struct {
 	timeouts         Timeouts
 	hangups          *rawio.Hangups // may be nil
 	closed           atomic.Bool
-	halfCloseTimer   *time.Timer // calls closeIfIdle after a half-close
+	firstEOF         atomic.Pointer[tunnelDirection] // the direction whose source closed first
+	halfCloseTimer   *time.Timer                     // calls closeIfIdle after a half-close
 }
 
 // close closes both sides and reports whether they were still open. It first expires their deadlines to
@@ -139,6 +153,8 @@ type tunnelDirection struct {
 	frames        *frameWriter // nil unless the tunnel is a WebSocket
 	forwarded     int64        // bytes forwarded; not counted for a WebSocket
 	err           error
+	fromUpstream  bool
+	writeFailed   bool        // err is from the destination
 	eof           bool        // a read returned EOF
 	hungUp        atomic.Bool // the kernel reported a hangup, so the remaining data is already buffered
 }
@@ -156,6 +172,9 @@ func (d *tunnelDirection) run(initial []byte) {
 	}
 	if d.err != nil && !d.close() {
 		d.err = nil // this error only reflects that the tunnel was already closed
+	}
+	if d.err != nil {
+		d.err = &TunnelError{Upstream: d.fromUpstream != d.writeFailed, Err: d.err}
 	}
 }
 
@@ -183,7 +202,7 @@ func (d *tunnelDirection) copy() error {
 		case err == nil, d.hungUp.Load() && isTimeout(err):
 		case isTimeout(err):
 			if d.idleTime() >= d.timeouts.Read {
-				return errTunnelIdle
+				return ErrTunnelIdle
 			}
 			d.readDeadline = zeroDeadline // the other direction is active, so keep waiting with a new deadline
 		default:
@@ -209,12 +228,15 @@ func (d *tunnelDirection) armReadDeadline() {
 	}
 }
 
-func (d *tunnelDirection) write(p []byte) error {
+func (d *tunnelDirection) write(p []byte) (err error) {
 	if d.frames != nil {
-		return d.frames.write(p)
+		err = d.frames.write(p)
+	} else {
+		var n int
+		n, err = d.send(p)
+		d.forwarded += int64(n)
 	}
-	n, err := d.send(p)
-	d.forwarded += int64(n)
+	d.writeFailed = err != nil
 	return err
 }
 
@@ -232,6 +254,7 @@ func (d *tunnelDirection) send(p []byte) (int, error) {
 
 // propagateEOF half-closes the destination, or closes the tunnel if that is not possible.
 func (d *tunnelDirection) propagateEOF() error {
+	d.firstEOF.CompareAndSwap(nil, d)
 	if d.frames != nil {
 		d.frames.advanceClose(true)
 	}

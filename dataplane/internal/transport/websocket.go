@@ -3,6 +3,7 @@ package transport
 import (
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -24,7 +25,10 @@ type webSockets struct {
 	closing bool
 }
 
-// WebSocketTunnel is Tunnel for a WebSocket, which CloseWebSockets can end cleanly.
+var errNoCloseFrame = errors.New("disconnected without a Close frame")
+
+// WebSocketTunnel is Tunnel for a WebSocket, which CloseWebSockets can end cleanly. It returns nil once the
+// closing handshake has begun, and an error if the upstream disconnects before that.
 func (t *Transport) WebSocketTunnel(client net.Conn, ahead []byte, u *Upgraded, timeouts Timeouts) error {
 	up, down := newTunnel(client, u, timeouts)
 	w := &webSocket{}
@@ -47,7 +51,14 @@ func (t *Transport) WebSocketTunnel(client net.Conn, ahead []byte, u *Upgraded, 
 		w.up.release()
 		w.down.release()
 	}()
-	return runTunnel(up, down, ahead, u)
+	err := runTunnel(up, down, ahead, u)
+	switch {
+	case w.received.Load() > 0, w.closing.Load():
+		return nil
+	case up.firstEOF.Load() == down:
+		return &TunnelError{Upstream: true, Err: errNoCloseFrame}
+	}
+	return err
 }
 
 // CloseWebSockets sends a Close frame with status 1001 (going away) to both peers of every WebSocket,

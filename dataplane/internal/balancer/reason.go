@@ -1,0 +1,80 @@
+package balancer
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// pickError is ErrNoPeer or ErrResolve with its cause. Clients get the error's text, so the cause is not
+// part of it.
+type pickError struct {
+	kind   error
+	reason string
+}
+
+func (e *pickError) Error() string { return e.kind.Error() }
+
+// Unwrap returns ErrNoPeer or ErrResolve.
+func (e *pickError) Unwrap() error { return e.kind }
+
+// Reason describes an error of Pick or Direct for operators.
+func Reason(err error) string {
+	if e, ok := errors.AsType[*pickError](err); ok {
+		return e.reason
+	}
+	return err.Error()
+}
+
+// noPeerError returns ErrNoPeer with a cause.
+func (u *Upstream) noPeerError(cause string) error {
+	return &pickError{ErrNoPeer, "upstream " + u.Entity.Name + ": " + cause}
+}
+
+// whyUnusable lists the causes of a table without usable addresses. The caller holds u.mu.
+func (u *Upstream) whyUnusable(l *pickTable, now int64) string {
+	if len(u.Targets) == 0 {
+		return "no targets"
+	}
+	var weighted, unhealthy, ejected, unresolved int
+	var firstUnresolved string
+	for _, t := range u.Targets {
+		if t.Weight == 0 {
+			continue
+		}
+		weighted++
+		switch {
+		case len(t.addresses) == 0:
+			if unresolved++; unresolved > 1 {
+				continue
+			}
+			firstUnresolved = t.Host + ": no DNS response yet"
+			if t.dnsError && t.answer != nil {
+				firstUnresolved = t.Host + ": " + t.answer.Err.Error()
+			}
+		case slices.ContainsFunc(t.addresses, func(a *address) bool { return a.state.down.Load() }):
+			unhealthy++
+		case slices.ContainsFunc(t.addresses, func(a *address) bool { return a.state.ejected.Load() > now }):
+			ejected++
+		}
+	}
+	if weighted == 0 {
+		return "all targets have weight 0"
+	}
+	var causes []string
+	if unhealthy > 0 {
+		causes = append(causes, fmt.Sprintf("%d of %d targets unhealthy", unhealthy, weighted))
+	}
+	if ejected > 0 {
+		causes = append(causes, fmt.Sprintf("%d of %d targets ejected by outlier detection", ejected, weighted))
+	}
+	if l.available > 0 {
+		causes = append(causes, fmt.Sprintf("%d%% of the weight is healthy, which is not above healthchecks.threshold (%v)",
+			l.available*100/l.total, u.Entity.HealthChecks.Threshold))
+	}
+	if unresolved > 0 { // last, because a DNS error can be long
+		causes = append(causes, fmt.Sprintf("%d of %d targets unresolved (%s)", unresolved, weighted, firstUnresolved))
+	}
+	return strings.Join(causes, "; ")
+}

@@ -1,0 +1,171 @@
+package proxy_test
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
+	"github.com/sluice-gateway/sluice/dataplane/internal/requestlog"
+	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/resolver"
+	"github.com/sluice-gateway/sluice/shared/resolver/resolvertest"
+	"github.com/sluice-gateway/sluice/shared/settings"
+)
+
+// await returns the newest record that matches q.
+func (g recordingGateway) await(q requestlog.Query) *requestlog.Record {
+	g.t.Helper()
+	q.Limit = 1
+	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+		if found := g.recent.Find(&q); len(found) > 0 {
+			return found[0]
+		}
+	}
+	g.t.Fatalf("no record for %+v", q)
+	return nil
+}
+
+func TestReasonsOfDNS(t *testing.T) {
+	server := resolvertest.New(t)
+	server.Set(func(f *resolvertest.Faults) {
+		f.Codes = map[string]int{"broken.test.": dns.RcodeServerFailure, "silent.test.": resolvertest.Drop}
+	})
+	const timeout = time.Second
+	conf := filepath.Join(t.TempDir(), "resolv.conf")
+	if err := os.WriteFile(conf, []byte("options timeout:1 attempts:1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	names, err := resolver.New(resolver.Options{Servers: []string{server.Address}, ResolvConf: conf, Order: []resolver.Type{resolver.A}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(names.Close)
+	b := balancer.New(balancer.Options{Resolver: names})
+	t.Cleanup(b.Close)
+	recent := requestlog.New(100)
+	l := settings.Listener{Network: "tcp", Address: "127.0.0.1:0", IP: "127.0.0.1"}
+	g := recordingGateway{newGatewayOn(t, l, func(o *proxy.Options) { o.Recent, o.Balancer = recent, b }), recent}
+	for host, want := range map[string]string{"gone.test": "name does not exist", "broken.test": "SERVFAIL", "silent.test": "no response from"} {
+		g.serve(g.put("services", 1, `"host":%q`, host), g.put("routes", 1, `"paths":["/"],"service":1`))
+		got := g.get("/")
+		r := g.await(requestlog.Query{ID: got.Header.Get("X-Kong-Request-Id")})
+		if got.StatusCode != 503 || !strings.HasPrefix(r.Reason, "resolve "+host+": ") || !strings.Contains(r.Reason, want) {
+			t.Errorf("%s: status %d, reason %q", host, got.StatusCode, r.Reason)
+		}
+		if host == "silent.test" && r.Gateway < timeout {
+			t.Errorf("the gateway's time is %v of %v", r.Gateway, r.Total)
+		}
+	}
+}
+
+func TestReasonsOfTunnels(t *testing.T) {
+	g := newRecordingGateway(t, 0)
+	reset := func(c net.Conn) {
+		_ = c.(*net.TCPConn).SetLinger(0)
+		_ = c.Close()
+	}
+	url := scriptedUpstream(t, func(c net.Conn, head string) {
+		_, _ = io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n")
+		_, _ = c.Read(make([]byte, 1))
+		switch {
+		case strings.Contains(head, "/reset"):
+			reset(c)
+		case strings.Contains(head, "/clean"):
+			_, _ = io.WriteString(c, "\x88\x00")
+		case !strings.Contains(head, "/exit"):
+			_, _ = io.Copy(io.Discard, c)
+		}
+	})
+	g.serve(
+		g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/"],"service":1`),
+		g.put("services", 2, `"url":%q,"read_timeout":500`, url), g.put("routes", 2, `"paths":["/idle"],"service":2`),
+	)
+	for _, c := range []struct{ path, want string }{
+		{"/clean", ""},
+		{"/idle", "101 failed gateway | the WebSocket was cut: idle for read_timeout (500ms)"},
+		{"/reset", "101 failed upstream | the WebSocket was cut: upstream: connection reset by peer"},
+		{"/exit", "101 failed upstream | the WebSocket was cut: upstream: disconnected without a Close frame"},
+		{"/abort", "101 aborted client | the WebSocket was cut: client: connection reset by peer"},
+	} {
+		client := g.dialAndSend("GET "+c.path+" HTTP/1.1\r\nHost: h\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n", 10*time.Second)
+		reader := bufio.NewReader(client)
+		got, err := http.ReadResponse(reader, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = got.Body.Close()
+		if c.path == "/abort" {
+			reset(client)
+		} else {
+			_, _ = io.WriteString(client, "\x81")
+			_, _ = io.Copy(io.Discard, reader)
+			_ = client.Close()
+		}
+		if c.want != "" {
+			g.expectFor(got, c.want)
+		}
+	}
+	if found := g.recent.Find(&requestlog.Query{Limit: 10}); len(found) != 4 {
+		t.Errorf("%d records, want none for the clean close", len(found))
+	}
+}
+
+// tunnelClient is a stream client that never sends anything.
+type tunnelClient struct{ stubStreamClient }
+
+// Join implements proxy.StreamClient.
+func (tunnelClient) Join(u *transport.Upgraded, t transport.Timeouts) error {
+	near, far := net.Pipe()
+	defer func() { _ = far.Close() }()
+	return transport.Tunnel(near, nil, u, t)
+}
+
+func TestReasonsOfStreams(t *testing.T) {
+	silent := strings.Replace(scriptedUpstream(t, func(net.Conn, string) {}), "http:", "tcp:", 1)
+	for url, want := range map[string]string{
+		silent:          "200 failed gateway | the stream was cut: idle for read_timeout (50ms)",
+		"tcp://empty:1": "503 failed gateway | upstream empty: no targets",
+	} {
+		g := newRecordingGateway(t, 0)
+		g.serve(g.put("upstreams", 1, `"name":"empty"`), g.put("services", 1, `"url":%q,"read_timeout":50`, url),
+			g.put("routes", 1, `"protocols":["tcp"],"sources":[{"port":9}],"service":1`))
+		x := &pdk.Exchange{Start: time.Now()}
+		x.Request.Scheme, x.Request.Peer = "tcp", netip.MustParseAddrPort("127.0.0.1:9")
+		g.proxy.Stream(t.Context(), x, tunnelClient{})
+		g.expect(requestlog.Query{}, want)
+		x.Reset()
+	}
+}
+
+func TestProxyLoopIsNamed(t *testing.T) {
+	recent := requestlog.New(2048)
+	l := settings.Listener{Network: "tcp", Address: "127.0.0.1:0", IP: "127.0.0.1"}
+	g := recordingGateway{newGatewayOn(t, l, func(o *proxy.Options) { o.Recent, o.Product = recent, "sluice/0.1.0-dev+0123456789ab" }), recent}
+	g.serve(
+		g.put("services", 1, `"url":"http://%s/loop"`, g.address), g.put("routes", 1, `"paths":["/loop"],"service":1`),
+		g.put("services", 2, `"url":"http://%s/nowhere"`, g.address), g.put("routes", 2, `"paths":["/once"],"service":2`),
+	)
+	got := g.get("/loop")
+	g.await(requestlog.Query{ID: got.Header.Get("X-Kong-Request-Id")})
+	if got.StatusCode != 400 {
+		t.Errorf("status %d, want 400", got.StatusCode)
+	}
+	for _, r := range recent.Find(&requestlog.Query{Limit: 1000}) {
+		if !strings.HasPrefix(r.Reason, "probable proxy loop: ") {
+			t.Fatalf("reason %q", r.Reason)
+		}
+	}
+	g.expectFor(g.get("/once").Response, "404 upstream_error upstream | the upstream responded with 404")
+}
