@@ -28,7 +28,8 @@ type ExplainRequest struct {
 	Path string `json:"path"`
 	// Headers are name-value pairs.
 	Headers [][2]string `json:"headers"`
-	SNI     string      `json:"sni"`
+	// SNI is the TLS server name, or "-" for none. With TLS it defaults to the name in Host.
+	SNI string `json:"sni"`
 	// Source is the client's address, with an optional port. Default: 127.0.0.1.
 	Source string `json:"source"`
 	// Destination is the address that the client connected to, with an optional port. Default:
@@ -274,7 +275,7 @@ func (q *ExplainRequest) newExchange() (*pdk.Exchange, error) {
 	case q.Path == "" || q.Path[0] != '/' && q.Path != "*":
 		return nil, errors.New("path: must begin with /")
 	}
-	r.Method, r.Scheme, r.Host, r.SNI = q.Method, q.Scheme, q.Host, q.SNI
+	r.Method, r.Scheme, r.Host = q.Method, q.Scheme, q.Host
 	if r.Method == "" {
 		r.Method = "GET"
 	}
@@ -286,6 +287,7 @@ func (q *ExplainRequest) newExchange() (*pdk.Exchange, error) {
 		}
 		r.Header.Add(h[0], h[1])
 	}
+	r.SNI = q.serverName(r.Host)
 	switch q.HTTP {
 	case "", "1.1":
 		r.Proto = 11
@@ -316,6 +318,22 @@ func (q *ExplainRequest) newExchange() (*pdk.Exchange, error) {
 	}
 	r.Local = netip.AddrPortFrom(r.Local.Addr(), uint16(port))
 	return x, nil
+}
+
+// serverName returns the SNI of q. By default it is what a client sends for host: the name without port
+// and trailing dot, and nothing for an IP address.
+func (q *ExplainRequest) serverName(host string) string {
+	switch {
+	case q.SNI == "-":
+		return ""
+	case q.SNI != "" || q.Scheme != "https" && q.Scheme != "tls":
+		return strings.ToLower(q.SNI)
+	}
+	host, _ = expression.SplitHost(host)
+	if _, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil {
+		return ""
+	}
+	return strings.ToLower(strings.TrimSuffix(host, "."))
 }
 
 // parseAddrOptionalPort parses an IP address with an optional port. name is the field to mention in an

@@ -130,9 +130,6 @@ func (rc *requestContext) explainListener() {
 		return
 	}
 	rc.conn = &ListenerConn{p: rc.p}
-	if q.Scheme == "https" && q.SNI == "" {
-		q.SNI = forwardedHost(&rc.x.Text, q.Host)
-	}
 	if q.Scheme != "http" {
 		l := port.Listener(q.SNI)
 		if q.Scheme == "tcp" || l == nil || l.Blocked || l.IsStream() != q.IsStream() {

@@ -210,7 +210,7 @@ func ExplainParameters() []any {
 		{"scheme", "http (default) or https; tcp, tls or udp for a stream."},
 		{"host", "The Host header, with port."},
 		{"header", "Request header as name:value. Repeatable."},
-		{"sni", "TLS server name (SNI)."},
+		{"sni", "TLS server name (SNI), or - for none. With https and tls, it defaults to the name in host."},
 		{"source", "Client address."},
 		{"destination", "Destination address of the client's connection."},
 		{"port", "Listener port."},
