@@ -22,7 +22,8 @@ var requestFilters = [][2]string{
 var requestsCommand = command.Command{
 	Name: "requests", Args: []string{"[ID]"}, Summary: "show why recent requests were refused, failed or slow",
 	Help: `Lists the requests of all data planes, newest first. ID is the X-Kong-Request-Id of one request to show in detail.
-Data planes that could not be searched are named on standard error. The control plane must be running.`,
+Data planes that could not be searched are named on standard error. The control plane must be running.
+It is an error if nothing is found and the route, service or consumer does not exist.`,
 	Flags: func(f *flag.FlagSet) {
 		for _, filter := range requestFilters {
 			f.String(filter[0], "", filter[1])
@@ -33,6 +34,15 @@ Data planes that could not be searched are named on standard error. The control 
 	Run: func(ctx context.Context, c *command.Invocation) error {
 		requests := ops.Requests{Prefix: c.Settings.Path("prefix"), Workspace: c.Flag("workspace"), JSON: c.Bool("json"), Out: c.Stdout, Warnings: c.Stderr}
 		query := url.Values{}
+		var empty string // usually an unset variable in a script
+		c.Flags.Visit(func(f *flag.Flag) {
+			if f.Value.String() == "" {
+				empty = f.Name
+			}
+		})
+		if empty != "" {
+			return command.UsageError("requests: --%s is empty", empty)
+		}
 		for _, filter := range requestFilters {
 			if value := c.Flag(filter[0]); value != "" {
 				query.Set(filter[0], value)

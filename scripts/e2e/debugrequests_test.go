@@ -78,6 +78,8 @@ func TestDebugRequests(t *testing.T) {
 		c.must("GET", "/debug/requests"+invalid, nil, 400, root)
 	}
 
+	c.mustCommand("requests", "--route", "orders", "--consumer", "alice", "--status", "418") // they exist in another workspace
+
 	for path, want := range map[string]int{"/orders": 1, "/down": 0} {
 		if r := c.must("GET", "/team/routes/explain?method=PUT&path="+path, nil, 200, team); len(r.list("nearest")) != want {
 			t.Errorf("got %s", r.body)
@@ -127,6 +129,12 @@ func TestRequestsCommandInDBLessMode(t *testing.T) {
 	t.Log(g.expect("requests "+id, 0, "401 (refused)", "orders"))
 	g.expect("requests --json --status 5xx", 0, `"data": []`)
 	g.expect("requests "+strings.Repeat("0", 32), 1, "Request not found")
-	g.expect("requests --status bad", 1, "status: expected")
+	g.expect("requests --route orders --status 5xx", 0, "REASON")
+	for _, kind := range []string{"route", "service", "consumer"} {
+		g.expect("requests --"+kind+" ordres", 1, kind+` "ordres" does not exist`)
+	}
+	for _, invalid := range []string{"--status 5x", "--outcome bad", "--limit 0", "--route=", "123"} {
+		g.expect("requests "+invalid, 2, "requests: ")
+	}
 	g.expect("requests --route orders "+id, 2, "filters do not apply")
 }

@@ -55,11 +55,20 @@ func (r *recentRequest) startTime() string {
 	return time.UnixMilli(r.StartedAt).UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
-// List prints the requests that match the query of GET /debug/requests, newest first.
+// List prints the requests that match the query of GET /debug/requests, newest first. It fails if there
+// are none and a filter names an entity that does not exist.
 func (c Requests) List(ctx context.Context, query url.Values) error {
 	var page struct{ Data []recentRequest }
-	if err := c.fetch(ctx, "?"+query.Encode(), &page); err != nil || c.JSON {
+	if err := c.fetch(ctx, "?"+query.Encode(), &page); err != nil {
 		return err
+	}
+	if len(page.Data) == 0 {
+		if err := c.checkFilters(ctx, query); err != nil {
+			return err
+		}
+	}
+	if c.JSON {
+		return nil
 	}
 	t := newTable(c.Out, "TIME", "ID", "STATUS", "REQUEST", "ROUTE", "CONSUMER", "REASON")
 	for i := range page.Data {
@@ -115,14 +124,16 @@ func (c Requests) fetch(ctx context.Context, suffix string, into any) error {
 	var body json.RawMessage
 	err = client.Call(ctx, http.MethodGet, path, nil, &body)
 	if refused, ok := errors.AsType[*local.ResponseError](err); ok {
-		body = refused.Body
+		if body = refused.Body; refused.Status == http.StatusBadRequest {
+			return invalidArgument("requests: %w", err)
+		}
 	}
 	c.warnAboutNodes(body)
-	switch {
-	case err != nil:
+	if err == nil && c.JSON {
+		err = printJSON(c.Out, body)
+	}
+	if err != nil {
 		return err
-	case c.JSON:
-		return printJSON(c.Out, body)
 	}
 	return json.Unmarshal(body, into)
 }
