@@ -66,7 +66,8 @@ func TestDebugRequests(t *testing.T) {
 	awaitReasons(c.client, "/default/debug/requests", root, refused)
 	awaitReasons(c.client, "/team/debug/requests", team, noGroup)
 	awaitReasons(c.client, "/team/debug/requests?route=down", team)
-	if r := c.must("GET", "/team/debug/requests/"+denied, nil, 200, team); r.text("consumer", "name") != "alice" || r.text("plugin", "name") != "acl" || r.text("workspace", "name") != "team" {
+	if r := c.must("GET", "/team/debug/requests/"+denied, nil, 200, team); r.text("consumer", "name") != "alice" || r.text("plugin", "name") != "acl" || r.text("workspace", "name") != "team" ||
+		!strings.HasSuffix(a.base, fmt.Sprint(":", r.number("port"))) {
 		t.Errorf("got %s", r.body)
 	}
 	c.must("GET", "/debug/requests/"+unmatched, nil, 200, observer)

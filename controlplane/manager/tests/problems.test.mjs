@@ -1,5 +1,6 @@
 // From the overview to the cause of a failed request, with real traffic through a data plane.
 import assert from 'node:assert/strict'
+import { get } from 'node:https'
 import { after, before, describe, test } from 'node:test'
 import { accessible, admin, adminURL, close, eventually, shot, tab } from './lib/browser.mjs'
 
@@ -89,6 +90,30 @@ describe('problems', { skip: !proxyURL && 'needs a data plane' }, () => {
     await page.getByTestId('explain-method').selectOption('POST')
     await page.getByTestId('explain-submit').click()
     await page.getByTestId('explain-nearest').locator('tr', { hasText: /^locked\s*method POST/ }).waitFor()
+  })
+
+  test('explain gets the SNI of a recorded request, and says that its headers are missing', async () => {
+    const { page } = t
+    await call('PUT', 'services/down/routes/picky', { paths: [`/${run}/picky`], snis: ['s.test'], headers: { 'x-v': ['2'] } })
+    const id = await eventually(async () => {
+      const options = { servername: 's.test', rejectUnauthorized: false, agent: false, headers: { 'X-V': '2' } }
+      const response = await new Promise((resolve, reject) => get(`${process.env.PROXY_TLS_URL}/${run}/picky`, options, resolve).on('error', reject))
+      assert.equal(response.resume().statusCode, 502)
+      return response.headers['x-kong-request-id']
+    })
+    await eventually(() => call('GET', `debug/requests/${id}`))
+    await t.go(`/requests/${id}`)
+    await page.getByTestId('request-explain').click()
+    await page.getByTestId('explain-recorded').getByText('are not recorded').waitFor()
+    await page.getByTestId('explain-differs').getByText('matched route picky').waitFor()
+    assert.equal(await page.getByTestId('explain-sni').inputValue(), 's.test')
+    assert.equal(await page.getByTestId('explain-port').inputValue(), new URL(process.env.PROXY_TLS_URL).port)
+    await shot(page, 'explain-recorded')
+    await accessible(page, 'a recorded request, explained')
+    await page.getByTestId('explain-headers').fill('X-V: 2')
+    await page.getByTestId('explain-submit').click()
+    await page.getByTestId('explain-result').locator('tr', { hasText: /^picky.*wins/s }).waitFor()
+    assert.equal(await page.getByTestId('explain-differs').count(), 0)
   })
 
   test('a service shows its health, also on a phone', async () => {

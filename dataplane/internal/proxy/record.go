@@ -27,7 +27,7 @@ func (p *Proxy) recordProblem(rc *requestContext, x *pdk.Exchange, failure int) 
 	r := requestlog.Record{
 		ID: x.ID, Start: x.Start, Revision: x.Revision, Outcome: e.Outcome, Source: e.Source, Reason: e.Reason, Status: status,
 		Protocol: q.Protocol(), Scheme: q.Scheme, Method: q.Method, Host: q.Host, Path: q.RawPath, Client: q.Client.Addr(),
-		Plugin: requestlog.Ref{ID: e.PluginID, Name: e.Plugin}, Total: x.Done.Sub(x.Start),
+		SNI: q.SNI, Port: q.Local.Port(), Plugin: requestlog.Ref{ID: e.PluginID, Name: e.Plugin}, Total: x.Done.Sub(x.Start),
 	}
 	if i := strings.IndexAny(r.Path, "?#;"); i >= 0 { // path parameters can hold session IDs
 		r.Path = r.Path[:i]

@@ -22,11 +22,13 @@ const MaxTries = 10
 
 // Length limits of a record's strings in bytes. They keep a record below 4 KiB.
 const (
-	maxID    = 48
-	maxName  = 96
-	maxHost  = 128
-	maxPath  = 256
-	maxError = 96
+	maxID      = 36
+	maxMethod  = 32
+	maxAddress = 48
+	maxName    = 96
+	maxHost    = 128
+	maxPath    = 256
+	maxError   = 96
 	// maxUpstreamPath is the length at which MaskPath stops.
 	maxUpstreamPath = 128
 	// MaxReason is the length at which a reason is cut.
@@ -46,6 +48,10 @@ type Record struct {
 	Status, GRPCStatus int
 	Method, Host, Path string
 	Client             netip.Addr
+	// SNI is the TLS server name, if the client sent one.
+	SNI string
+	// Port is the port of the listener.
+	Port uint16
 	// UpstreamPath is a result of MaskPath, or "" if no HTTP upstream was called.
 	UpstreamPath string
 
@@ -75,8 +81,9 @@ type Try struct {
 func (r *Record) eachString(fn func(s *string, limit int)) {
 	fn(&r.ID, maxID)
 	fn(&r.Reason, MaxReason)
-	fn(&r.Method, maxID)
+	fn(&r.Method, maxMethod)
 	fn(&r.Host, maxHost)
+	fn(&r.SNI, maxHost)
 	fn(&r.Path, maxPath)
 	fn(&r.UpstreamPath, maxUpstreamPath)
 	for _, ref := range [...]*Ref{&r.Workspace, &r.Route, &r.Service, &r.Consumer, &r.Plugin} {
@@ -84,7 +91,7 @@ func (r *Record) eachString(fn func(s *string, limit int)) {
 		fn(&ref.Name, maxName)
 	}
 	for i := range r.Tries[:r.NumTries] {
-		fn(&r.Tries[i].Target, maxID)
+		fn(&r.Tries[i].Target, maxAddress)
 		fn(&r.Tries[i].Error, maxError)
 	}
 }
@@ -150,6 +157,7 @@ func (r *Record) encode() ([]byte, error) {
 		"id": r.ID, "started_at": r.Start.UnixMilli(), "revision": r.Revision,
 		"outcome": r.Outcome, "source": r.Source, "reason": r.Reason, "status": r.Status, "grpc_status": nullIfZero(r.GRPCStatus),
 		"protocol": r.Protocol, "scheme": r.Scheme, "method": r.Method, "host": r.Host, "path": r.Path, "client_ip": client,
+		"sni": nullIfZero(r.SNI), "port": nullIfZero(r.Port),
 		"workspace": nullIfZero(r.Workspace), "route": nullIfZero(r.Route), "service": nullIfZero(r.Service),
 		"consumer": nullIfZero(r.Consumer), "plugin": nullIfZero(r.Plugin), "upstream_path": nullIfZero(r.UpstreamPath), "tries": tries,
 		"timings": object{"total_ms": milliseconds(r.Total), "gateway_ms": milliseconds(r.Gateway), "upstream_ms": milliseconds(r.Upstream)},

@@ -115,6 +115,7 @@ func RequestSchemas() (one, list schema.Object) {
 		"outcome": schema.Object{"enum": requestOutcomes}, "source": schema.Object{"enum": []string{"gateway", "plugin", "upstream", "client"}},
 		"reason": text, "status": integer, "grpc_status": of("integer", "null"),
 		"protocol": text, "scheme": text, "method": text, "host": text, "path": text, "client_ip": text,
+		"sni": of("string", "null"), "port": of("integer", "null"),
 		"workspace": named, "route": named, "service": named, "consumer": named, "plugin": named, "upstream_path": of("string", "null"),
 		"tries":   array(object(schema.Object{"target": text, "status": integer, "error": text, "duration_ms": number})),
 		"timings": object(schema.Object{"total_ms": number, "gateway_ms": number, "upstream_ms": of("number", "null")}),

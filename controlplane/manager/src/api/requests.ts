@@ -20,6 +20,9 @@ export interface FailedRequest {
   method: string
   host: string
   path: string
+  /** Null if the client sent none. Older data planes omit it, and the listener's port. */
+  sni?: string | null
+  port?: number | null
   /** Segments that are not in the request are masked. Older data planes omit it. */
   upstream_path?: string | null
   client_ip: string

@@ -38,6 +38,10 @@ const result = ref<Explanation>()
 const error = ref('')
 const busy = ref(false)
 
+// The recorded request that the inputs come from, if any, and the route that it matched.
+const recorded = Object.fromEntries(['request', 'route_id', 'route_name'].map((key) => [key, String(route.query[key] ?? '')]))
+const differs = computed(() => recorded.request && (result.value?.route?.id ?? '') !== recorded.route_id)
+
 const stream = computed(() => !inputs.scheme.startsWith('http'))
 const headers = computed(() => {
   const out: Record<string, string[]> = {}
@@ -60,7 +64,7 @@ async function runExplain() {
     const request = stream.value ? {} : { method, host, path, headers: headers.value, ...(consumer ? { consumer } : {}) }
     result.value = await adminAPI.post<Explanation>('routes/explain', { scheme, ...request, ...optional })
     // Keep the query in the URL so that it can be shared.
-    await router.replace({ query: Object.fromEntries(Object.entries(inputs).filter(([, v]) => v)) })
+    await router.replace({ query: Object.fromEntries(Object.entries({ ...inputs, ...recorded }).filter(([, v]) => v)) })
   } catch (failure) {
     result.value = undefined
     error.value = messageOf(failure)
@@ -92,6 +96,13 @@ const target = computed(() => {
     about="Shows the route, plugins and upstream that would handle a request, without sending it."
     title="Explain a request"
   />
+  <p
+    v-if="recorded.request"
+    data-testid="explain-recorded"
+  >
+    Filled in from request <code>{{ recorded.request }}</code>. Its headers, query string and path parameters are not recorded:
+    add those that routes or plugin conditions match on.
+  </p>
   <form
     class="question"
     data-testid="explain-form"
@@ -121,7 +132,7 @@ const target = computed(() => {
         >{{ s }}</option>
       </select>
     </label>
-    <label v-if="stream">Port
+    <label>Listener port
       <input
         v-model="inputs.port"
         class="sluice-field"
@@ -183,6 +194,8 @@ const target = computed(() => {
         v-model="inputs.sni"
         class="sluice-field"
         autocomplete="off"
+        data-testid="explain-sni"
+        :placeholder="stream ? '' : 'the host; - for none'"
       >
     </label>
     <label
@@ -223,6 +236,12 @@ const target = computed(() => {
     aria-live="polite"
     data-testid="explain-result"
   >
+    <KAlert
+      v-if="differs"
+      appearance="info"
+      data-testid="explain-differs"
+      :message="`The recorded request matched ${recorded.route_id ? `route ${recorded.route_name || recorded.route_id}` : 'no route'}, unlike this result. An input is missing or different, or the configuration has changed since.`"
+    />
     <KAlert
       v-if="!result.matched"
       appearance="warning"

@@ -30,7 +30,12 @@ onMounted(async () => {
 const entities = { route: 'Route', service: 'Service', consumer: 'Consumer', plugin: 'Plugin' } as const
 const explainURL = computed(() => {
   const r = request.value!
-  const inputs = { method: r.method, scheme: r.scheme, host: r.host, path: r.path, source: r.client_ip, consumer: r.consumer?.id ?? '' }
+  const inputs = {
+    method: r.method, scheme: r.scheme, host: r.host, path: r.path, source: r.client_ip, consumer: r.consumer?.id ?? '',
+    // "-" keeps the SNI from defaulting to the host.
+    sni: r.sni === null && r.scheme === 'https' ? '-' : r.sni ?? '', port: String(r.port ?? ''),
+    request: r.id, route_id: r.route?.id ?? '', route_name: r.route?.name ?? '',
+  }
   return workspaceURL(workspaceOf(r), `explain?${new URLSearchParams(Object.entries(inputs).filter(([, value]) => value))}`)
 })
 </script>
@@ -79,6 +84,10 @@ const explainURL = computed(() => {
     <dl class="sluice-facts">
       <dt>Request</dt>
       <dd><code>{{ request.method }} {{ request.scheme }}://{{ request.host }}{{ request.path }} {{ request.protocol }}</code></dd>
+      <template v-if="request.sni">
+        <dt>Server name (SNI)</dt>
+        <dd>{{ request.sni }}</dd>
+      </template>
       <template v-if="request.upstream_path">
         <dt>Upstream path</dt>
         <dd><code>{{ request.upstream_path }}</code></dd>
