@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
 	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/router"
 	"github.com/sluice-gateway/sluice/shared/condition"
@@ -212,6 +213,11 @@ func (p *Proxy) Explain(q *ExplainRequest) (*Explanation, error) {
 			rc.prepareStreamUpstream()
 		}
 		out.Upstream = rc.explainUpstream()
+		if u, ok := rc.plan.UpstreamIn(x.Workspace, x.Upstream.Host); ok {
+			if err := u.Unavailable(); err != nil {
+				out.Response = &LocalResponse{Status: 503, Message: err.Error() + " (" + balancer.Reason(err) + ")"}
+			}
+		}
 	}
 	return out, nil
 }

@@ -169,3 +169,16 @@ func TestProxyLoopIsNamed(t *testing.T) {
 	}
 	g.expectFor(g.get("/once").Response, "404 upstream_error upstream | the upstream responded with 404")
 }
+
+func TestExplainAgreesOnNoTarget(t *testing.T) {
+	g := newRecordingGateway(t, 0)
+	g.serve(g.put("upstreams", 1, `"name":"empty"`), g.put("services", 1, `"host":"empty"`), g.put("routes", 1, `"paths":["/"],"service":1`))
+	out, err := g.proxy.Explain(&proxy.ExplainRequest{Method: "GET", Scheme: "http", Host: "h", Path: "/"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := proxy.LocalResponse{Status: 503, Message: "failure to get a peer from the ring-balancer (upstream empty: no targets)"}
+	if out.Response == nil || *out.Response != want || out.Upstream == nil {
+		t.Errorf("response %+v, upstream %+v", out.Response, out.Upstream)
+	}
+}
