@@ -1,6 +1,9 @@
 package lua
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // doubleDouble is a number with about 106 bits of precision: the sum of the nearest float64 and the
 // remaining error. The algorithms are Dekker's and Knuth's. They do not handle infinities or NaN.
@@ -51,8 +54,8 @@ func (a doubleDouble) ldexp(n int) doubleDouble {
 
 // polynomial evaluates the polynomial with the given coefficients, lowest first, by Horner's method.
 func (a doubleDouble) polynomial(coefficients []doubleDouble) (sum doubleDouble) {
-	for i := len(coefficients) - 1; i >= 0; i-- {
-		sum = sum.mul(a).add(coefficients[i])
+	for _, c := range slices.Backward(coefficients) {
+		sum = sum.mul(a).add(c)
 	}
 	return sum
 }

@@ -42,7 +42,7 @@ func runBurst(t *testing.T, firstDial, laterDials, responseTime, connectTimeout 
 			go respondAfter(far, responseTime)
 			return near, nil
 		}})
-		defer tr.Close()
+		defer func() { _ = tr.Close() }()
 		e := tr.Endpoint(EndpointKey{Network: "tcp", Address: "upstream.test:80", Protocol: HTTP1}, nil)
 		send := func() {
 			x := &pdk.Exchange{Upstream: pdk.Upstream{Method: http.MethodGet}, UpstreamSent: time.Now()}
@@ -65,7 +65,7 @@ func runBurst(t *testing.T, firstDial, laterDials, responseTime, connectTimeout 
 }
 
 func respondAfter(c net.Conn, delay time.Duration) {
-	defer c.Close()
+	defer func() { _ = c.Close() }()
 	for in := bufio.NewReader(c); ; {
 		if _, err := http.ReadRequest(in); err != nil {
 			return
