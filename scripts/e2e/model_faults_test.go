@@ -322,14 +322,21 @@ func (m *modelRun) rollOut(action string) {
 	m.runRandomStep()
 
 	// A health gate may already have ended the rollout, for example because the canary node was killed.
-	m.c.try("POST", path+"/"+action, nil)
+	var result *response
+	eventually(m.t, waitTimeout, func() error { // the store may be failing over, or a new leader pausing the rollout
+		result = m.c.try("POST", path+"/"+action, nil)
+		if result.err != nil || result.status == 503 || result.status == 409 && !strings.Contains(string(result.body), "has ended") {
+			return result.checkStatus(200)
+		}
+		return nil
+	}, m.c.control)
 	r := m.c.get(path)
 	m.logStep("%s the rollout: it is %s (%s)", action, r.text("state"), r.text("reason"))
 	switch {
 	case r.text("state") == "completed" && action != "abort":
 		change(&m.state)
 	case r.text("state") != "rolled_back", canary.suspect < serial && strings.Contains(r.text("reason"), "rejected_config"):
-		m.t.Fatalf("the rollout ended wrongly: %s", r.body)
+		m.t.Fatalf("the rollout ended wrongly after the response %d %s: %s", result.status, result.body, r.body)
 	}
 	m.staged, m.reserved = nil, ""
 }
