@@ -97,11 +97,13 @@ type bench struct {
 	memoryRoutes int
 }
 
-// hasMeasured reports whether any part has a result. The Kubernetes part prints its own table, and has a
-// row in this one only if it was skipped.
+// hasMeasured reports whether any part has a result. The sizing and Kubernetes parts print their own tables,
+// and have a row in this one only if they were skipped.
 func (b *bench) hasMeasured() bool {
-	return slices.ContainsFunc(b.table.rows, func(r tableRow) bool { return r.measured != notMeasured }) ||
-		b.o.wants(kubernetesPart) && !slices.ContainsFunc(b.table.rows, func(r tableRow) bool { return r.name == kubernetesPart })
+	ran := func(part string) bool {
+		return b.o.wants(part) && !slices.ContainsFunc(b.table.rows, func(r tableRow) bool { return r.name == part })
+	}
+	return ran(sizingPart) || ran(kubernetesPart) || slices.ContainsFunc(b.table.rows, func(r tableRow) bool { return r.measured != notMeasured })
 }
 
 func (b *bench) runAll(ctx context.Context) error {

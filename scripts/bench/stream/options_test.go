@@ -33,7 +33,10 @@ func TestOptions(t *testing.T) {
 
 func TestSkippedPartsAreNotMeasurements(t *testing.T) {
 	var b bench
-	if !b.hasMeasured() {
+	if b.o.only = []string{sizingPart}; !b.hasMeasured() {
+		t.Error("the sizing part ran, but does not count")
+	}
+	if b.o.only = []string{kubernetesPart}; !b.hasMeasured() {
 		t.Error("the Kubernetes part ran, but does not count")
 	}
 	if b.table.skip(kubernetesPart, "", "needs root"); b.hasMeasured() {
