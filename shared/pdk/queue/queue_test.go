@@ -87,6 +87,7 @@ func TestBatches(t *testing.T) {
 				synctest.Wait()
 				for i := range test.puts {
 					put(q, fmt.Sprint(i))
+					synctest.Wait() // a sender that wakes for an entry it has already taken pauses for a millisecond
 				}
 				time.Sleep(2 * time.Hour)
 				synctest.Wait()
