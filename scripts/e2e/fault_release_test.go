@@ -53,7 +53,7 @@ func (c *cluster) checkReportedAsStuck(n *node, state, reason string) {
 	}
 }
 
-func TestReleaseAfterCopiedFile(t *testing.T) {
+func TestNodesReleaseAfterCopiedFile(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	n, old := c.nodes[0], filepath.Join(t.TempDir(), "old")
