@@ -38,7 +38,7 @@ func compileRoute(flavor entity.Flavor, r *entity.Route) (*compiledRoute, *Error
 		}
 	}
 	if conditions.any {
-		c.out.conditions = &conditions.conditions
+		c.out.conditions = new(conditions.conditions)
 	}
 	for _, e := range c.out.entries {
 		e.route, e.entity, e.tieText = c.out, r, r.TieBreak
@@ -62,8 +62,8 @@ type routeConditions struct {
 	any bool
 }
 
-func (c *compiler) compileConditions() *routeConditions {
-	r, f := c.route, &routeConditions{}
+func (c *compiler) compileConditions() (f routeConditions) {
+	r := c.route
 	f.traditional = c.flavor == entity.Traditional
 	f.methods = r.Methods
 	f.headers = c.compileHeaders()
@@ -197,7 +197,7 @@ func (c *compiler) compileClassic() {
 	rank := c.rank()
 	var paths []*entry
 	for i, p := range r.Paths {
-		e := &entry{tieBreak: sortKeyOf(r.ID), index: uint16(min(i, 1<<16-1))}
+		e := &entry{index: uint16(min(i, 1<<16-1))}
 		pattern, isRegex := strings.CutPrefix(p, "~")
 		exact, segments := strings.CutPrefix(p, "=")
 		if isRegex {

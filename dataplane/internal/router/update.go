@@ -2,6 +2,7 @@ package router
 
 import (
 	"cmp"
+	"encoding/binary"
 	"runtime"
 	"slices"
 	"strings"
@@ -168,27 +169,56 @@ func (e *editor) insertRoute(c *compiledRoute) {
 
 // buildTrees bulk-loads the entries of routes into empty trees.
 func (e *editor) buildTrees(results []compileResult) {
-	var all []*entry
+	type host struct {
+		kind hostKind
+		name string
+	}
+	byHost := map[host][]*entry{}
 	for i := range results {
-		all = append(all, results[i].route.entries...)
-	}
-	for _, p := range all {
-		*e.slashes.bucket(strings.Count(p.key, "/"))++
-	}
-	slices.SortFunc(all, func(a, b *entry) int {
-		return cmp.Or(cmp.Compare(a.hostKind, b.hostKind), strings.Compare(a.host, b.host), strings.Compare(a.key, b.key))
-	})
-	for len(all) > 0 {
-		n := 1
-		for n < len(all) && all[n].hostKind == all[0].hostKind && all[n].host == all[0].host {
-			n++
+		for _, p := range results[i].route.entries {
+			*e.slashes.bucket(strings.Count(p.key, "/"))++
+			h := host{p.hostKind, p.host}
+			byHost[h] = append(byHost[h], p)
 		}
-		e.updateTree(all[0], func(t *tree) *tree {
+	}
+	for _, entries := range byHost {
+		sortByKey(entries)
+		e.updateTree(entries[0], func(t *tree) *tree {
 			t = t.mutable(e)
-			t.build(all[:n], 0, e)
+			t.build(entries, 0, e)
 			return t
 		})
-		all = all[n:]
+	}
+}
+
+// sortByKey sorts entries by key. It compares copies of the first eight bytes after the keys' common
+// prefix, because reading the keys of a large configuration costs two cache misses each.
+func sortByKey(entries []*entry) {
+	if len(entries) < 2 {
+		return
+	}
+	common := entries[0].key
+	for _, p := range entries {
+		common = common[:commonPrefixLen(common, p.key)]
+	}
+	type item struct {
+		head  uint64
+		entry *entry
+	}
+	items := make([]item, len(entries))
+	for i, p := range entries {
+		var head [8]byte
+		copy(head[:], p.key[len(common):])
+		items[i] = item{binary.BigEndian.Uint64(head[:]), p}
+	}
+	slices.SortFunc(items, func(a, b item) int {
+		if a.head != b.head {
+			return cmp.Compare(a.head, b.head)
+		}
+		return strings.Compare(a.entry.key, b.entry.key)
+	})
+	for i := range items {
+		entries[i] = items[i].entry
 	}
 }
 
