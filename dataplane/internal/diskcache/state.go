@@ -69,8 +69,10 @@ func decodeBase(r io.Reader, sealed *sealer) (*state, error) {
 	var work sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
 		work.Go(func() {
+			expected := 0 // records have about the same size
 			for p := range records {
-				p.decode()
+				p.decode(expected)
+				expected = len(p.changes) + len(p.changes)/16
 			}
 		})
 	}
@@ -119,7 +121,9 @@ type batch struct {
 	err     error
 }
 
-func (p *batch) decode() {
+// decode decodes and hashes the entities, reserving room for the expected number.
+func (p *batch) decode(expected int) {
+	p.changes, p.hashes = make([]config.Change, 0, expected), make([]roothash.Hash, 0, expected)
 	d := decoder{b: p.payload}
 	for len(d.b) > 0 && d.err == nil {
 		c := d.change()

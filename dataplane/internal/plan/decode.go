@@ -48,6 +48,15 @@ func (n *buildState) decode(ctx context.Context, changes []config.Change) error 
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	counts := map[string]int{}
+	for i := range changes {
+		counts[changes[i].Kind]++
+	}
+	for kind, count := range counts {
+		if n.b.schemas[kind] != nil {
+			n.changes[kind] = make([]change, 0, count)
+		}
+	}
 	for i := range changes {
 		n.addChange(&changes[i], &results[i])
 	}

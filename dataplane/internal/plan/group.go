@@ -19,7 +19,6 @@ type group struct {
 // groupMap holds the entities of a large group.
 type groupMap struct {
 	byID cow.Map[any]
-	id   column
 	list atomic.Pointer[[]any] // built on first use
 }
 
@@ -37,27 +36,31 @@ func (g *group) all() []any {
 	if list := g.large.list.Load(); list != nil {
 		return *list
 	}
-	list := sortedEntities(g.large.byID, g.large.id)
+	list := sortedEntities(g.large.byID)
 	g.large.list.Store(&list)
 	return list
 }
 
-func sortedEntities(byID cow.Map[any], id column) []any {
-	list := make([]any, 0, byID.Len())
-	byID.All(func(_ string, v any) bool {
-		list = append(list, v)
-		return true
-	})
-	sortByID(list, id)
+func sortedEntities(byID cow.Map[any]) []any {
+	members := make([]change, 0, byID.Len())
+	for id, v := range byID.All {
+		members = append(members, change{id, row{value: v}})
+	}
+	return sortByID(members)
+}
+
+// sortByID sorts members and returns their entities.
+func sortByID(members []change) []any {
+	slices.SortFunc(members, func(a, b change) int { return strings.Compare(a.id, b.id) })
+	list := make([]any, len(members))
+	for i := range members {
+		list[i] = members[i].value
+	}
 	return list
 }
 
-func sortByID(list []any, id column) {
-	slices.SortFunc(list, func(a, b any) int { return strings.Compare(id.text(a), id.text(b)) })
-}
-
 // update returns a copy of the group without the removed ids and with the added entities. It returns
-// nil if the result is empty. g may be nil.
+// nil if the result is empty. g may be nil. It takes ownership of added.
 func (g *group) update(s *tableSchema, removed []string, added []change) *group {
 	if g != nil && g.large != nil {
 		edit := g.large.byID.Edit()
@@ -70,28 +73,24 @@ func (g *group) update(s *tableSchema, removed []string, added []change) *group 
 		byID := edit.Done()
 		switch {
 		case byID.Len() >= largeGroupSize/2:
-			return &group{large: &groupMap{byID: byID, id: s.id}}
+			return &group{large: &groupMap{byID: byID}}
 		case byID.Len() == 0:
 			return nil
 		}
-		return &group{list: sortedEntities(byID, s.id)}
+		return &group{list: sortedEntities(byID)}
 	}
-	list := make([]any, 0, len(g.all())+len(added))
+	members := slices.Grow(added, len(g.all()))
 	for _, v := range g.all() {
-		if !slices.Contains(removed, s.id.text(v)) {
-			list = append(list, v)
+		if id := s.id.text(v); !slices.Contains(removed, id) {
+			members = append(members, change{id, row{value: v}})
 		}
 	}
-	for _, c := range added {
-		list = append(list, c.value)
-	}
 	switch {
-	case len(list) == 0:
+	case len(members) == 0:
 		return nil
-	case len(list) < largeGroupSize:
-		sortByID(list, s.id)
-		return &group{list: list}
+	case len(members) < largeGroupSize:
+		return &group{list: sortByID(members)}
 	}
-	byID := cow.Make(len(list), func(i int) (string, any) { return s.id.text(list[i]), list[i] })
-	return &group{large: &groupMap{byID: byID, id: s.id}}
+	byID := cow.Make(len(members), func(i int) (string, any) { return members[i].id, members[i].value })
+	return &group{large: &groupMap{byID: byID}}
 }

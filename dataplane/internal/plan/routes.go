@@ -34,7 +34,7 @@ func isRoute(c change, traffic trafficKind) bool {
 
 // buildRouting updates the affected routes for one kind of traffic.
 func (n *buildState) buildRouting(p *Plan, traffic trafficKind, affected []change) {
-	edit := n.from.routing[traffic].edit(n.b.options.Flavor)
+	edit := n.from.routing[traffic].edit(n.b.options.Flavor, len(affected))
 	type serving struct {
 		route   *entity.Route
 		service *Service
@@ -109,7 +109,7 @@ func (n *buildState) serviceOf(p *Plan, e *entity.Route, service *entity.Ref) *S
 		return nil
 	}
 	s, _ := p.services.Get(service.ID)
-	if key := "routes/" + e.ID; s == nil && !n.holds.has(key) && !n.holds.has("services/"+service.ID) {
+	if s == nil && !n.holds.has("routes/"+e.ID) && !n.holds.has("services/"+service.ID) {
 		_ = n.recordBuildFailure(p.heldEntity("routes", e.ID, e.Name, config.Blocking), &failure{field: "service", message: "unknown service " + service.ID})
 	}
 	return s

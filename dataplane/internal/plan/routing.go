@@ -81,8 +81,8 @@ type routingEdit struct {
 	tables map[string]*tableEdit
 	// detached lists the ids of the routes that had listeners before the edit.
 	detached []string
-	// added counts the routes given to replace.
-	added int
+	// added counts the routes given to replace, and size is their maximum number.
+	added, size int
 }
 
 // tableEdit holds the changes to one routeTable.
@@ -117,8 +117,9 @@ func tableNames(e *entity.Route) []string {
 	return e.Listeners
 }
 
-func (r *routing) edit(flavor entity.Flavor) *routingEdit {
-	return &routingEdit{from: r, flavor: flavor, tables: map[string]*tableEdit{}}
+// edit starts an edit of at most size routes.
+func (r *routing) edit(flavor entity.Flavor, size int) *routingEdit {
+	return &routingEdit{from: r, flavor: flavor, size: size, tables: map[string]*tableEdit{}}
 }
 
 func (e *routingEdit) table(name string) *tableEdit {
@@ -127,7 +128,9 @@ func (e *routingEdit) table(name string) *tableEdit {
 		return t
 	}
 	t = &tableEdit{from: &e.from.routeTable}
-	if name != "" {
+	if name == "" {
+		t.put, t.placed = make([]*entity.Route, 0, e.size), make([]placement, 0, e.size)
+	} else {
 		var ok bool
 		if t.from, ok = e.from.byListener.Get(name); !ok {
 			t.from = &routeTable{router: router.New(e.flavor)}

@@ -34,12 +34,13 @@ func (p *Plan) Select(def *entity.Def, workspace, field, value string) (entities
 		}
 	default:
 		indexed = false
+		var members []change
 		for id, e := range t.byID.All {
 			if entityWorkspace, _ := t.spaces.Get(id); entityWorkspace == workspace {
-				entities = append(entities, e.value)
+				members = append(members, change{id, e})
 			}
 		}
-		sortByID(entities, t.schema.id)
+		entities = sortByID(members)
 	}
 	return slices.DeleteFunc(entities, func(e any) bool { return e == nil }), indexed
 }
