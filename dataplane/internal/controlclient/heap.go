@@ -29,26 +29,31 @@ const (
 	loadGCPercent = 400
 )
 
-// reserveHeap prepares the heap for loading a cached snapshot file of the given size in bytes. It
-// returns a function to call once the file is read, or nil if a reservation is not worthwhile. The
-// reservation uses huge pages: with 100,000 routes, the 50,000 page faults for small pages take half of
-// the startup time on some virtual machines. runHeapTrimmer releases any excess.
+// reserveHeap prepares the heap for loading a cached snapshot file of the given size in bytes, so
+// that a typical load needs no collection. It returns a function to call once the file is read, or nil if
+// a reservation is not worthwhile.
+//
+// The reservation uses huge pages: with 100,000 routes, the 50,000 page faults for small pages take
+// half of the startup time on some virtual machines. runHeapTrimmer releases any excess.
 func reserveHeap(base int64) (done func()) {
 	n := base * heapPerByte
 	if n < minReserve || n > debug.SetMemoryLimit(-1)/2 {
 		return nil
 	}
+	// Neither allocation is touched. The heap grows into the reservation's addresses next, since the
+	// allocator prefers the lowest free ones.
+	reservation := make([]byte, n)
+	var ballast []byte
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(loadGCPercent)
+		// The ballast survives the collection below, so the next is not due before the reservation is used up.
+		ballast = make([]byte, n*100/loadGCPercent)
 	}
-	done = allocateUntouched(int(n))
+	done = adviseHugePages(reservation)
 	runtime.GC() // free the reservation
+	runtime.KeepAlive(ballast)
 	return done
 }
-
-// allocateUntouched allocates n bytes without touching them and drops the reference. The heap grows into those
-// addresses next, since the allocator prefers the lowest free ones.
-func allocateUntouched(n int) (done func()) { return adviseHugePages(make([]byte, n)) }
 
 // scheduleTrim signals that a full configuration was read, built or written. It does not block.
 func (c *Client) scheduleTrim() {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestReserveHeapDoesNotTouchMemory(t *testing.T) {
+	t.Setenv("GOGC", "")
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
 	if controlclient.ReserveHeap(1<<20) != nil {
 		t.Error("a small configuration got room")
@@ -23,6 +24,11 @@ func TestReserveHeapDoesNotTouchMemory(t *testing.T) {
 		t.Fatal("a large configuration got no room")
 	}
 	read()
+	runtime.ReadMemStats(&after)
+	if room := after.NextGC - after.HeapAlloc; room < 6*base {
+		t.Errorf("the next collection is due after %d bytes, before the configuration is loaded", room)
+	}
+	runtime.GC()
 	runtime.ReadMemStats(&after)
 	if grown := int64(after.HeapAlloc) - int64(before.HeapAlloc); grown > 1<<20 {
 		t.Errorf("%d bytes stay allocated", grown)
