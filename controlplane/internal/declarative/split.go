@@ -18,7 +18,7 @@ import (
 // once. Larger text is split into entities as it is read, so that it is never fully decoded in memory.
 // Tests lower both.
 var (
-	smallDocument int64 = 4 << 20
+	smallDocument int64 = 1 << 20
 	smallEntity         = 32 << 10
 )
 
