@@ -334,6 +334,23 @@ func TestDuplicateEntity(t *testing.T) {
 	}
 }
 
+func TestErrorsDoNotHideEachOther(t *testing.T) {
+	const (
+		service   = "- {name: a, host: a, plugins: [{name: cors}]}\n"
+		duplicate = "'services' entity with name set to 'a' already declared"
+	)
+	for _, tt := range []struct{ name, services, other string }{
+		{"nested entity", service + service, "'plugins' entity"},
+		{"nested entity in a long list", strings.Repeat("- host: a\n", 2000) + service + service, "'plugins' entity"},
+		{"reference", "- {name: a, host: a}\n- {name: a, host: a}\n- {name: b, host: a, client_certificate: 4428ad3c-3e10-5136-8429-e58812740a10}\n", "4428ad3c"},
+	} {
+		_, err := newFixture(t).load(header + "services:\n" + tt.services)
+		if err == nil || !strings.Contains(err.Error(), duplicate) || !strings.Contains(err.Error(), tt.other) {
+			t.Errorf("%s: got %v, want both %q and %q", tt.name, err, duplicate, tt.other)
+		}
+	}
+}
+
 // FuzzLoad checks that every document is either loaded or rejected.
 func FuzzLoad(f *testing.F) {
 	for _, seed := range []string{nestedDocument, `{}`, `{"_format_version":"3.0","services":[{"name":"x"}]}`, "a: &a [*a]", "- 1", "_format_version: '3.0'\nservices: {}", "? [a]\n: b", "!!binary x"} {

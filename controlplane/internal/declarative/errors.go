@@ -99,7 +99,7 @@ func luaQuote(s string) string {
 // becomes an object keyed by index.
 const maxPaddedErrorListLen = 1000
 
-// putErrorAt stores a message at a path in an error tree, merging it with any field messages there.
+// putErrorAt stores a message at a path in an error tree, and keeps the messages along that path.
 func putErrorAt(into schema.Object, at docPath, message any) {
 	name, _ := at[0].(string)
 	if len(at) == 1 {
@@ -107,29 +107,16 @@ func putErrorAt(into schema.Object, at docPath, message any) {
 		return
 	}
 	index, isIndex := at[1].(int)
-	if !isIndex {
-		child, ok := into[name].(schema.Object)
-		if !ok {
-			child = schema.Object{}
-			into[name] = child
+	if _, sparse := into[name].(schema.Object); !isIndex || sparse || index >= maxPaddedErrorListLen {
+		child, rest := asErrorObject(into[name]), at[1:]
+		if isIndex {
+			rest = append(docPath{strconv.Itoa(index + 1)}, at[2:]...)
 		}
-		putErrorAt(child, at[1:], message)
+		into[name] = child
+		putErrorAt(child, rest, message)
 		return
 	}
 	list, _ := into[name].([]any)
-	if sparse, ok := into[name].(schema.Object); ok || index >= maxPaddedErrorListLen {
-		if !ok {
-			sparse = schema.Object{}
-			for i, e := range list {
-				if e != nil {
-					sparse[strconv.Itoa(i+1)] = e
-				}
-			}
-			into[name] = sparse
-		}
-		putErrorAt(sparse, append(docPath{strconv.Itoa(index + 1)}, at[2:]...), message)
-		return
-	}
 	for len(list) <= index {
 		list = append(list, nil)
 	}
@@ -138,25 +125,38 @@ func putErrorAt(into schema.Object, at docPath, message any) {
 		list[index] = mergeMessages(list[index], message)
 		return
 	}
-	child, ok := list[index].(schema.Object)
-	if !ok {
-		child = schema.Object{}
-		list[index] = child
-	}
+	child := asErrorObject(list[index])
+	list[index] = child
 	putErrorAt(child, at[2:], message)
 }
 
+// asErrorObject converts a node of an error tree to an object, so that other errors fit beside its own.
+// A message moves below "@entity", and a list is keyed by index.
+func asErrorObject(node any) schema.Object {
+	o := schema.Object{}
+	switch node := node.(type) {
+	case schema.Object:
+		return node
+	case string:
+		o["@entity"] = []any{node}
+	case []any:
+		for i, e := range node {
+			if e != nil {
+				o[strconv.Itoa(i+1)] = e
+			}
+		}
+	}
+	return o
+}
+
+// mergeMessages adds message to the field messages in old. It replaces any other value.
 func mergeMessages(old, message any) any {
-	a, isA := old.(schema.Object)
-	b, isB := message.(schema.Object)
-	if isA && isB {
-		maps.Copy(a, b)
-		return a
+	fields, ok := old.(schema.Object)
+	if !ok {
+		return message
 	}
-	if old != nil && isA {
-		return old
-	}
-	return message
+	maps.Copy(fields, asErrorObject(message))
+	return fields
 }
 
 // String formats a path as in "services[3].routes[1]", counting from 1.
