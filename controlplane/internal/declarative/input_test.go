@@ -100,6 +100,7 @@ func TestDocumentLimits(t *testing.T) {
 		{"long list", object + `"services":` + times("1", 2_000_001) + "}", "too many entities"},
 		{"JSON values", object + `"services":[{"tags":` + times("{}", 600_000) + "}]}", "too many values"},
 		{"YAML values", header + "services:\n- tags: " + times("{}", 600_000), "too many values"},
+		{"flow-style YAML", "{_format_version: '3.0', services: " + times("{host: a}", 100_000) + "}", "500000 nodes; write YAML of that size with block lists"},
 		{"JSON spaces", object + strings.Repeat(" ", 33<<20), "too large"},
 		{"YAML spaces", strings.Repeat(" ", 17<<20), "too large"},
 		{"nested aliases", header + "_ignore:\n- &a0 x\n" + laughs.String(), "once aliases"},

@@ -78,8 +78,8 @@ func (sp *splitter) readText(r io.Reader) (schema.Object, error) {
 	}
 	sp.source.large = true
 	sp.onLarge()
-	split := sp.readYAML
-	if looksLikeJSON(in.text) {
+	split, isJSON := sp.readYAML, looksLikeJSON(in.text)
+	if isJSON {
 		split = sp.readJSON
 	}
 	top, err := split(io.MultiReader(bytes.NewReader(in.text), in))
@@ -90,8 +90,12 @@ func (sp *splitter) readText(r io.Reader) (schema.Object, error) {
 	if _, err := io.Copy(io.Discard, io.LimitReader(in, maxPieceBytes)); err != nil {
 		return nil, err
 	}
-	if in.fitsPiece() && !jsontext.Value(in.text).IsValid() {
+	switch {
+	case in.fitsPiece() && !jsontext.Value(in.text).IsValid():
 		return sp.parse(in.text)
+	case !in.fitsPiece() && isJSON:
+		return nil, parseError{fmt.Errorf("%w (a document in braces is read only as JSON if it exceeds %d MiB or %d nodes; "+
+			"write YAML of that size with block lists)", err, maxPieceBytes>>20, maxPieceValues)}
 	}
 	return nil, err
 }
