@@ -34,6 +34,8 @@ type howTo struct {
 	page  string
 	ports map[string]string
 	env   []string
+	// values holds the text that stands for each placeholder of the page.
+	values map[string]string
 	// timeout bounds the whole page. Zero means three minutes.
 	timeout time.Duration
 }
@@ -62,8 +64,8 @@ var howToSetups = map[string]func(h *howTo){
 		h.env = append(h.env, "SLUICE_LUA_SSL_TRUSTED_CERTIFICATE="+ca.root)
 		h.replace("https://acme-staging-v02.api.letsencrypt.org/directory", ca.directory)
 		h.replace("-d config.storage", "-d config.eab_kid="+eabKID+" -d config.eab_hmac_key="+eabKey+" -d config.storage")
-		h.replace("0.0.0.0:80, 0.0.0.0:443", "127.0.0.1:8000, 127.0.0.1:8443")
-		h.replace("127.0.0.1:443", "127.0.0.1:8443")
+		h.replace("0.0.0.0:80, 0.0.0.0:443", "127.0.0.1:"+h.port("8000")+", 127.0.0.1:"+h.port("8443"))
+		h.replace("127.0.0.1:443", "127.0.0.1:"+h.port("8443"))
 		h.replace("Let's Encrypt\n```", "Pebble\n```")
 		h.replace(`grep -o "Let's Encrypt"`, "grep -o Pebble")
 	},
@@ -141,11 +143,42 @@ func (h *howTo) replace(placeholder, value string) {
 	if !strings.Contains(h.page, placeholder) {
 		h.t.Fatalf("the page lacks %q", placeholder)
 	}
-	h.page = strings.ReplaceAll(h.page, placeholder, value)
+	if h.values == nil {
+		h.values = map[string]string{}
+	}
+	h.values[placeholder] = value
+}
+
+// substitute replaces placeholders and documented ports in one pass. Values contain random ports and
+// paths, so a second pass could mistake a part of one for a placeholder.
+func (h *howTo) substitute(page string) string {
+	patterns := []string{howToPort.String()}
+	for placeholder := range h.values {
+		patterns = append(patterns, regexp.QuoteMeta(placeholder))
+	}
+	pattern := regexp.MustCompile(strings.Join(patterns, "|"))
+	pattern.Longest()
+	return pattern.ReplaceAllStringFunc(page, func(found string) string {
+		if value, ok := h.values[found]; ok {
+			return value
+		}
+		return h.port(found)
+	})
+}
+
+func TestHowToSubstitution(t *testing.T) {
+	h := &howTo{t: t, page: "CA DIR 127.0.0.1:443 localhost:8000 CA_FILE", ports: map[string]string{"8000": "20000"}}
+	h.replace("CA", "https://127.0.0.1:44321")
+	h.replace("CA_FILE", "ca.pem")
+	h.replace("DIR", "/tmp/run-8000")
+	h.replace("127.0.0.1:443", "127.0.0.1:20001")
+	if got, want := h.substitute(h.page), "https://127.0.0.1:44321 /tmp/run-8000 127.0.0.1:20001 localhost:20000 ca.pem"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }
 
 func (h *howTo) steps(page string) [][]string {
-	return howToStep.FindAllStringSubmatch(howToPort.ReplaceAllStringFunc(page, h.port), -1)
+	return howToStep.FindAllStringSubmatch(h.substitute(page), -1)
 }
 
 func (h *howTo) run() {
