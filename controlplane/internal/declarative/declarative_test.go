@@ -351,6 +351,19 @@ func TestErrorsDoNotHideEachOther(t *testing.T) {
 	}
 }
 
+// Unnamed entities are reported by their index, which those of different parents can share.
+func TestReferenceErrorsAtOnePosition(t *testing.T) {
+	_, err := newFixture(t).load(header + `services:
+- {name: a, host: a, plugins: [{name: rate-limiting, consumer: x, config: {minute: 1}}]}
+- {name: b, host: b, plugins: [{name: rate-limiting, consumer: z, config: {minute: 1}}]}
+`)
+	const want = `declarative config is invalid: {plugins={["1"]={` +
+		`"invalid reference 'consumer: x' (no such entry in 'consumers')","invalid reference 'consumer: z' (no such entry in 'consumers')"}}}`
+	if err == nil || err.Error() != want {
+		t.Errorf("got  %v\nwant %s", err, want)
+	}
+}
+
 // FuzzLoad checks that every document is either loaded or rejected.
 func FuzzLoad(f *testing.F) {
 	for _, seed := range []string{nestedDocument, `{}`, `{"_format_version":"3.0","services":[{"name":"x"}]}`, "a: &a [*a]", "- 1", "_format_version: '3.0'\nservices: {}", "? [a]\n: b", "!!binary x"} {

@@ -149,14 +149,28 @@ func asErrorObject(node any) schema.Object {
 	return o
 }
 
-// mergeMessages adds message to the field messages in old. It replaces any other value.
-func mergeMessages(old, message any) any {
-	fields, ok := old.(schema.Object)
-	if !ok {
-		return message
+// mergeMessages combines two nodes at one position of an error tree. Several messages become a list.
+func mergeMessages(old, added any) any {
+	if text, ok := old.(string); old == nil || ok && text == added {
+		return added
 	}
-	maps.Copy(fields, asErrorObject(message))
+	_, oldHasFields := old.(schema.Object)
+	_, addedHasFields := added.(schema.Object)
+	if !oldHasFields && !addedHasFields {
+		return slices.Concat(asMessageList(old), asMessageList(added))
+	}
+	fields := asErrorObject(old)
+	for name, node := range asErrorObject(added) {
+		fields[name] = mergeMessages(fields[name], node)
+	}
 	return fields
+}
+
+func asMessageList(node any) []any {
+	if list, ok := node.([]any); ok {
+		return list
+	}
+	return []any{node}
 }
 
 // String formats a path as in "services[3].routes[1]", counting from 1.

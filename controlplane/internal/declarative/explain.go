@@ -58,7 +58,7 @@ func (f *flattener) buildError(rejected *catalog.ReplaceError, flatten bool) err
 		}
 	}
 	if f.errorCount > schema.MaxErrors || rejected != nil && rejected.Truncated {
-		e.Fields["@entity"] = []any{schema.MsgMoreErrors}
+		putErrorAt(e.Fields, docPath{"@entity"}, []any{schema.MsgMoreErrors})
 		e.Lines = append(e.Lines, schema.MsgMoreErrors)
 	}
 	if flatten && e.Flattened == nil {
