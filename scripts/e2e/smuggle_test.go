@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bufio"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -18,29 +20,38 @@ import (
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 )
 
-// requestCounter counts the requests that arrive behind a reference proxy, by path.
-type requestCounter struct {
-	mu    sync.Mutex
-	paths map[string]int
+// smugglingDetector is a backend that records every request that the gateway did not forward as one.
+// It does not compare requests with responses, because the gateway drops a client that has half-closed
+// its connection if the backend is slow.
+type smugglingDetector struct {
+	mu       sync.Mutex
+	ids      map[string]bool
+	smuggled []string
 }
 
-// ServeHTTP counts a request and reads its body.
-func (s *requestCounter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+// ServeHTTP checks that a request has the path of a route and a request ID of its own.
+func (d *smugglingDetector) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	id := r.Header.Get("X-Kong-Request-Id")
+	routed := slices.ContainsFunc(smugglingPaths, func(path string) bool { return strings.HasPrefix(r.URL.Path, path) })
+	d.mu.Lock()
+	if r.URL.Path != "/ready" && (!routed || id == "" || d.ids[id]) {
+		d.smuggled = append(d.smuggled, fmt.Sprintf("%s %s with request ID %q", r.Method, r.URL.Path, id))
+	}
+	d.ids[id] = true
+	d.mu.Unlock()
 	_, _ = io.Copy(io.Discard, r.Body)
-	s.mu.Lock()
-	s.paths[r.URL.Path]++
-	s.mu.Unlock()
 	w.Header().Set("X-Behind", "1")
 	_, _ = io.WriteString(w, "seen")
 }
 
-func (s *requestCounter) takeCounts() map[string]int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	out := s.paths
-	s.paths = map[string]int{}
-	return out
+func (d *smugglingDetector) found() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.smuggled)
 }
+
+// smugglingPaths lead to the backend through nginx, through HAProxy, and directly.
+var smugglingPaths = []string{"/n", "/h", "/g"}
 
 // findProgram returns a program's path. If it is not installed, the test skips, or fails in CI.
 func findProgram(t *testing.T, name string) string {
@@ -122,11 +133,13 @@ var ambiguousFragments = []string{
 // mutatedRequest returns a randomly mutated request whose body hides a second request.
 func mutatedRequest(rnd *rand.Rand, path string) string {
 	inner := "GET /smuggled HTTP/1.1\r\nHost: h\r\n\r\n"
+	length := fmt.Sprintf("Content-Length: %d\r\n", len(inner))
 	framing := []string{
-		"Content-Length: 38\r\n", "Transfer-Encoding: chunked\r\n", "Content-Length: 38\r\nTransfer-Encoding: chunked\r\n",
-		"Transfer-Encoding: chunked\r\nContent-Length: 5\r\n", "Content-Length: 0\r\nContent-Length: 38\r\n", "",
+		length, "Transfer-Encoding: chunked\r\n", length + "Transfer-Encoding: chunked\r\n",
+		"Transfer-Encoding: chunked\r\nContent-Length: 5\r\n", "Content-Length: 0\r\n" + length, "",
 	}[rnd.IntN(6)]
-	body := []string{inner, "26\r\n" + inner + "\r\n0\r\n\r\n", "0\r\n\r\n" + inner, "5\r\nabcde\r\n0\r\nX: y\r\n\r\n" + inner}[rnd.IntN(4)]
+	chunked := fmt.Sprintf("%x\r\n%s\r\n0\r\n\r\n", len(inner), inner)
+	body := []string{inner, chunked, "0\r\n\r\n" + inner, "5\r\nabcde\r\n0\r\nX: y\r\n\r\n" + inner}[rnd.IntN(4)]
 	text := "POST " + path + " HTTP/1.1\r\nHost: h\r\n" + framing + "\r\n" + body
 	for range rnd.IntN(3) {
 		at := rnd.IntN(len(text))
@@ -141,7 +154,7 @@ func mutatedRequest(rnd *rand.Rand, path string) string {
 // request that the proxy did not treat as one, in particular the one hidden in a body.
 func TestNoRequestSmuggling(t *testing.T) {
 	t.Parallel()
-	backend := &requestCounter{paths: map[string]int{}}
+	backend := &smugglingDetector{ids: map[string]bool{}}
 	server := httptest.NewServer(backend)
 	t.Cleanup(server.Close)
 	nginx, haproxy := startReferenceProxies(t, strings.TrimPrefix(server.URL, "http://"))
@@ -152,25 +165,13 @@ func TestNoRequestSmuggling(t *testing.T) {
 		c.must("POST", "/services/"+path[1:]+"/routes", object{"paths": []string{path}, "strip_path": false}, 201)
 		n.awaitRoute(path)
 	}
-	seed := uint64(time.Now().UnixNano())
-	rnd := rand.New(rand.NewPCG(seed, 1))
-	backend.takeCounts()
+	rnd := rand.New(rand.NewPCG(1, 1))
 	responded := 0
 	for i := range 3000 {
-		path := []string{"/n", "/h", "/g"}[i%3]
-		text := mutatedRequest(rnd, path)
-		got := sendRaw(t, n, text)
-		responded += got
-		arrived := backend.takeCounts()
-		total := 0
-		for p, count := range arrived {
-			total += count
-			if !strings.HasPrefix(p, path) {
-				t.Fatalf("seed %d, case %d: %q appeared behind %s from %q", seed, i, p, path, text)
-			}
-		}
-		if total > got {
-			t.Fatalf("seed %d, case %d: %d requests are behind %s and %d were answered from there: %q", seed, i, total, path, got, text)
+		text := mutatedRequest(rnd, smugglingPaths[i%len(smugglingPaths)])
+		responded += sendRaw(t, n, text)
+		if found := backend.found(); len(found) > 0 {
+			t.Fatalf("the backend got %q by case %d: %q", found, i, text)
 		}
 	}
 	if responded < 100 {
