@@ -106,7 +106,7 @@ func TestManualTargetHealth(t *testing.T) {
 func TestNodesReportTargetHealth(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
-	dead := deadAddress(t)
+	dead := deadAddress()
 	c.must("POST", "/upstreams", form("name", "checked", "healthchecks.passive.unhealthy.tcp_failures", "1"), 201)
 	c.must("POST", "/upstreams/checked/targets", form("target", dead), 201)
 	c.must("POST", "/services", form("name", "one", "host", "checked", "retries", "0"), 201)

@@ -235,6 +235,6 @@ func (m *modelRun) addClientCertificate() {
 	id := fmt.Sprintf("00000000-0000-4000-8000-%012d", serial)
 	m.write(func(*modelState) {},
 		operation("PUT", "/certificates/"+id, vaultCertificate(name)),
-		operation("PUT", "/services/"+name, object{"url": "https://" + deadAddress(m.t), "client_certificate": object{"id": id}}),
+		operation("PUT", "/services/"+name, object{"url": "https://" + deadAddress(), "client_certificate": object{"id": id}}),
 		operation("POST", "/services/"+name+"/routes", object{"paths": []string{"/" + name}}))
 }

@@ -88,7 +88,7 @@ func TestBlockedLogOutput(t *testing.T) {
 			pipe := redirectToFIFO(t, n.program)
 			n.start()
 			n.awaitReady()
-			c.addService("dead", "http://"+deadAddress(t), "/dead")
+			c.addService("dead", "http://"+deadAddress(), "/dead")
 			c.must("PATCH", "/services/dead", form("retries", "0"), 200)
 			c.must("POST", "/routes/dead/plugins", form("name", "pre-function", "config.access[]", `print(string.rep("x", 2000))`), 201)
 			c.must("POST", "/routes/dead/plugins", form("name", "file-log", "config.path", "/dev/stdout"), 201)
@@ -160,7 +160,7 @@ func TestBlockedLogOutput(t *testing.T) {
 func TestBlockedControlPlaneLogOutput(t *testing.T) {
 	t.Parallel()
 	const handshakes = 1200
-	admin := deadAddress(t)
+	admin := deadAddress()
 	c := newCluster(t, 1)
 	c.control.stop()
 	c.control.args = append(c.control.args, "--admin_listen", strings.TrimPrefix(c.base, "http://")+", "+admin+" ssl", "--admin_access_log", newFIFO(t))

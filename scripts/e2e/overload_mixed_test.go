@@ -22,7 +22,7 @@ func skipWithoutFullOverload(t *testing.T) {
 func TestOverloadByBlockedLogs(t *testing.T) {
 	skipWithoutFullOverload(t)
 	o := newOverloadCluster(t, func(n *node) { redirectToFIFO(t, n.program) })
-	o.addService("dead", "http://"+deadAddress(t), "/dead")
+	o.addService("dead", "http://"+deadAddress(), "/dead")
 	o.must("POST", "/routes/dead/plugins", form("name", "pre-function", "config.access[]", `print(string.rep("x", 2000))`), 201)
 	o.checkSurvivesLoad(t, func(context.Context) {
 		getSequentially(t, 1, 2860, 502, func(int) string { return o.node.base + "/dead" })

@@ -60,7 +60,7 @@ func TestProxyBasics(t *testing.T) {
 		t.Errorf("headers of an answer of our own: %v", none.header)
 	}
 
-	c.must("POST", "/services", form("name", "dead", "url", "http://"+deadAddress(t), "retries", "1"), 201)
+	c.must("POST", "/services", form("name", "dead", "url", "http://"+deadAddress(), "retries", "1"), 201)
 	c.must("POST", "/services/dead/routes", form("paths[]", "/dead"), 201)
 	n.awaitRoute("/dead")
 	if got := n.must("GET", "/dead", nil, 502, headers{"Accept", "application/json"}).text("message"); got != "An invalid response was received from the upstream server" {

@@ -61,7 +61,7 @@ func TestReleasePackages(t *testing.T) {
 	g.dir, g.args = filepath.Join(root, "usr", "bin"), strings.Fields(strings.ReplaceAll(start[1], " /", " "+root+"/"))
 	g.startAndWait()
 	runReadmeCommands(t, strings.NewReplacer(
-		"http://localhost:8001", g.admin.base, "http://localhost:8000", g.proxy.base, "127.0.0.1:8100", upstream, "127.0.0.1:8199", deadAddress(t),
+		"http://localhost:8001", g.admin.base, "http://localhost:8000", g.proxy.base, "127.0.0.1:8100", upstream, "127.0.0.1:8199", deadAddress(),
 	).Replace)
 	g.stop()
 

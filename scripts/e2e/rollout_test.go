@@ -75,7 +75,7 @@ func TestRolloutGates(t *testing.T) {
 		gate, method, path string
 		body               object
 	}{
-		{"5xx", "PATCH", "/services/busy", object{"url": "http://" + deadAddress(t)}},
+		{"5xx", "PATCH", "/services/busy", object{"url": "http://" + deadAddress()}},
 		{"no_route_404", "DELETE", "/routes/busy", nil},
 		{"401_403", "POST", "/routes/busy/plugins", object{"name": "key-auth"}},
 	} {

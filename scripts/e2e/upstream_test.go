@@ -3,7 +3,6 @@ package e2e
 import (
 	"encoding/json"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -72,18 +71,7 @@ func (r *response) echoed(t testing.TB) echoedRequest {
 }
 
 // deadAddress returns an address that refuses connections.
-func deadAddress(t testing.TB) string {
-	t.Helper()
-	listener, err := net.Listen("tcp", process.FreeAddress())
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := listener.Addr().String()
-	if err := listener.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return address
-}
+func deadAddress() string { return process.FreeAddress() }
 
 // httpbin starts the example upstream as a process.
 func httpbin(t testing.TB) (url string) {

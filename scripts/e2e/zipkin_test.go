@@ -54,7 +54,7 @@ func TestZipkin(t *testing.T) {
 	n := c.nodes[0]
 	up := newEcho(t, "up")
 	c.must("POST", "/upstreams", form("name", "pool"), 201)
-	for _, target := range []string{deadAddress(t), up.address()} {
+	for _, target := range []string{deadAddress(), up.address()} {
 		c.must("POST", "/upstreams/pool/targets", form("target", target), 201)
 	}
 	c.must("POST", "/plugins", form("name", "zipkin", "config.http_endpoint", zipkin.url+"/api/v2/spans", "config.sample_ratio", "0",

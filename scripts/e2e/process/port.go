@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 )
 
 // allocatedPorts holds the ports that FreePort has returned, so that none is returned twice.
@@ -36,7 +37,7 @@ func FreeAddress() string { return "127.0.0.1:" + strconv.Itoa(FreePort()) }
 func CheckFree(address string) error {
 	listener, err := net.Listen("tcp", address)
 	if err == nil {
-		return listener.Close()
+		return release(listener.(*net.TCPListener))
 	}
 	_, port, splitErr := net.SplitHostPort(address)
 	if splitErr != nil {
@@ -46,6 +47,16 @@ func CheckFree(address string) error {
 		return fmt.Errorf("%s is taken by %s", address, owner)
 	}
 	return fmt.Errorf("%s is not free: %w", address, err)
+}
+
+// release frees a listener's port at once. Closing it is not enough: a child process that is being started
+// holds a copy of the socket until it executes its program.
+func release(listener *net.TCPListener) error {
+	if socket, err := listener.SyscallConn(); err == nil {
+		// Linux stops all copies from listening. Other systems may refuse to shut down a listener.
+		_ = socket.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RDWR) })
+	}
+	return listener.Close()
 }
 
 // portOwner names the process that listens on a TCP port, or returns "" if /proc does not show it.
