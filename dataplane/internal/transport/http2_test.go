@@ -198,18 +198,10 @@ func TestHTTP2Timeouts(t *testing.T) {
 			}
 			x.Reset()
 		}
-		// The same timeout covers the head, which must arrive in time even on a busy machine.
-		for timeout := shortTimeout; ; timeout *= 2 {
-			initExchange(x, nil, 0)
-			x.Upstream.Path = "/body"
-			err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Read: timeout}})
-			if err == nil {
-				break
-			}
-			if err.Kind != transport.ErrReadTimeout || timeout > time.Second {
-				t.Fatal(err)
-			}
-			x.Reset()
+		initExchange(x, nil, 0)
+		x.Upstream.Path = "/body"
+		if err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Read: shortTimeout}}); err != nil {
+			t.Fatal(err)
 		}
 		if _, err := io.ReadAll(x.Response.Body); err == nil {
 			t.Error("body was read without an error")
