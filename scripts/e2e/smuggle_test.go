@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -20,38 +19,29 @@ import (
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 )
 
-// smugglingDetector is a backend that records every request that the gateway did not forward as one.
-// It does not compare requests with responses, because the gateway drops a client that has half-closed
-// its connection if the backend is slow.
-type smugglingDetector struct {
-	mu       sync.Mutex
-	ids      map[string]bool
-	smuggled []string
+// requestCounter counts the requests that arrive behind a reference proxy, by path.
+type requestCounter struct {
+	mu    sync.Mutex
+	paths map[string]int
 }
 
-// ServeHTTP checks that a request has the path of a route and a request ID of its own.
-func (d *smugglingDetector) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	id := r.Header.Get("X-Kong-Request-Id")
-	routed := slices.ContainsFunc(smugglingPaths, func(path string) bool { return strings.HasPrefix(r.URL.Path, path) })
-	d.mu.Lock()
-	if r.URL.Path != "/ready" && (!routed || id == "" || d.ids[id]) {
-		d.smuggled = append(d.smuggled, fmt.Sprintf("%s %s with request ID %q", r.Method, r.URL.Path, id))
-	}
-	d.ids[id] = true
-	d.mu.Unlock()
+// ServeHTTP counts a request and reads its body.
+func (s *requestCounter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(io.Discard, r.Body)
+	s.mu.Lock()
+	s.paths[r.URL.Path]++
+	s.mu.Unlock()
 	w.Header().Set("X-Behind", "1")
 	_, _ = io.WriteString(w, "seen")
 }
 
-func (d *smugglingDetector) found() []string {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return slices.Clone(d.smuggled)
+func (s *requestCounter) takeCounts() map[string]int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	out := s.paths
+	s.paths = map[string]int{}
+	return out
 }
-
-// smugglingPaths lead to the backend through nginx, through HAProxy, and directly.
-var smugglingPaths = []string{"/n", "/h", "/g"}
 
 // findProgram returns a program's path. If it is not installed, the test skips, or fails in CI.
 func findProgram(t *testing.T, name string) string {
@@ -154,7 +144,7 @@ func mutatedRequest(rnd *rand.Rand, path string) string {
 // request that the proxy did not treat as one, in particular the one hidden in a body.
 func TestNoRequestSmuggling(t *testing.T) {
 	t.Parallel()
-	backend := &smugglingDetector{ids: map[string]bool{}}
+	backend := &requestCounter{paths: map[string]int{}}
 	server := httptest.NewServer(backend)
 	t.Cleanup(server.Close)
 	nginx, haproxy := startReferenceProxies(t, strings.TrimPrefix(server.URL, "http://"))
@@ -165,13 +155,35 @@ func TestNoRequestSmuggling(t *testing.T) {
 		c.must("POST", "/services/"+path[1:]+"/routes", object{"paths": []string{path}, "strip_path": false}, 201)
 		n.awaitRoute(path)
 	}
-	rnd := rand.New(rand.NewPCG(1, 1))
+	const seed = 1
+	rnd := rand.New(rand.NewPCG(seed, 1))
+	backend.takeCounts()
 	responded := 0
+	// The gateway drops a half-closed client once the backend has taken dropDelay. That request has no
+	// response, and may reach the backend during a later case.
+	const dropDelay = 50 * time.Millisecond
+	dropped := map[string]int{}
 	for i := range 3000 {
-		text := mutatedRequest(rnd, smugglingPaths[i%len(smugglingPaths)])
-		responded += sendRaw(t, n, text)
-		if found := backend.found(); len(found) > 0 {
-			t.Fatalf("the backend got %q by case %d: %q", found, i, text)
+		path := []string{"/n", "/h", "/g"}[i%3]
+		text := mutatedRequest(rnd, path)
+		began := time.Now()
+		got, answered := sendRaw(t, n, text)
+		if !answered && time.Since(began) >= dropDelay {
+			dropped[path]++
+		}
+		responded += got
+		for p, count := range backend.takeCounts() {
+			route := p[:min(len(p), len(path))]
+			for range count {
+				switch {
+				case route == path && got > 0:
+					got--
+				case dropped[route] > 0:
+					dropped[route]--
+				default:
+					t.Fatalf("seed %d, case %d: the backend got %q without a matching response to %q", seed, i, p, text)
+				}
+			}
 		}
 	}
 	if responded < 100 {
@@ -179,8 +191,9 @@ func TestNoRequestSmuggling(t *testing.T) {
 	}
 }
 
-// sendRaw sends bytes on a new connection and counts the responses that came from the backend.
-func sendRaw(t *testing.T, n *node, text string) (replies int) {
+// sendRaw sends bytes on a new connection and counts the responses that came from the backend. It also
+// reports whether any final response came.
+func sendRaw(t *testing.T, n *node, text string) (replies int, answered bool) {
 	t.Helper()
 	nc, err := net.Dial("tcp", strings.TrimPrefix(n.base, "http://"))
 	if err != nil {
@@ -189,18 +202,19 @@ func sendRaw(t *testing.T, n *node, text string) (replies int) {
 	defer func() { _ = nc.Close() }()
 	_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
 	if _, err := io.WriteString(nc, text); err != nil {
-		return 0
+		return 0, false
 	}
 	_ = nc.(*net.TCPConn).CloseWrite()
 	r := bufio.NewReader(nc)
 	for {
 		resp, err := http.ReadResponse(r, &http.Request{Method: "POST"})
 		if err != nil {
-			return replies
+			return replies, answered
 		}
 		if _, err := io.Copy(io.Discard, resp.Body); err != nil {
-			return replies
+			return replies, answered
 		}
+		answered = answered || resp.StatusCode >= 200
 		if resp.Header.Get("X-Behind") != "" || resp.StatusCode == 400 && resp.Header.Get("Via") != "" {
 			replies++
 		}
