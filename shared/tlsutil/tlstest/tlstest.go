@@ -1,5 +1,5 @@
-// Package tlstest helps to test certificate reloading: it writes key pairs, and reads the certificate
-// that a listener presents.
+// Package tlstest issues the certificates that tests use, and reads the certificate that a listener
+// presents.
 package tlstest
 
 import (
