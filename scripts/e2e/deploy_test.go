@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestDashboardMetrics checks that the planes expose every metric that the dashboard and alert rules in
@@ -113,8 +114,8 @@ func TestHealthAndDrain(t *testing.T) {
 
 // TestQuickstart runs the commands that scripts/quickstart.sh prints, then tears the setup down.
 func TestQuickstart(t *testing.T) {
-	requireProgram(t, "curl")
-	requireProgram(t, "make")
+	testkit.Program(t, "curl")
+	testkit.Program(t, "make")
 	home := filepath.Join(t.TempDir(), "home")
 	environ := append(process.Environ(), "QUICKSTART_HOME="+home, "SLUICE_PROXY_LISTEN=meant for another gateway")
 	var addresses []string

@@ -12,13 +12,14 @@ import (
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // dnsmasq starts a real DNS server without forwarding. It is authoritative for .test, and refuses other
 // queries that it has no records for.
 func dnsmasq(t *testing.T, address string, options ...string) (stop func()) {
 	t.Helper()
-	requireProgram(t, "dnsmasq")
+	testkit.Program(t, "dnsmasq")
 	cmd := exec.Command("dnsmasq", append([]string{
 		"--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--bind-interfaces", "--listen-address=127.0.0.1",
 		"--port=" + port(address), "--local=/test/",

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/kube/sandbox"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestKubernetesHowTos runs each page in a cluster of its own, which testdata/kubernetes/setup.sh prepares.
@@ -18,7 +19,7 @@ func TestKubernetesHowTos(t *testing.T) {
 		t.Skip("skipped: run make kubernetes-howto-test")
 	}
 	for _, name := range []string{"curl", "openssl", "helm", "kubectl", "etcd", "kube-apiserver", "kube-controller-manager"} {
-		requireProgram(t, name)
+		testkit.Program(t, name)
 	}
 	files, err := filepath.Glob("../../docs/how-to/kubernetes-*.md")
 	if err != nil || len(files) == 0 {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 var (
@@ -43,16 +44,16 @@ type howTo struct {
 // howToSetups provide what a page cannot create itself: programs, and the accounts or servers that it
 // asks the reader for.
 var howToSetups = map[string]func(h *howTo){
-	"forward-auth":           func(h *howTo) { requireProgram(h.t, "opa") },
-	"ldap-auth-advanced":     func(h *howTo) { requireProgram(h.t, "/usr/sbin/slapd") },
-	"partials":               func(h *howTo) { requireProgram(h.t, "redis-server") },
-	"proxy-cache-advanced":   func(h *howTo) { requireProgram(h.t, "redis-server") },
-	"vaults":                 func(h *howTo) { requireProgram(h.t, "vault"); requireProgram(h.t, "redis-server") },
-	"websockets":             func(h *howTo) { requireProgram(h.t, "node") },
+	"forward-auth":           func(h *howTo) { testkit.Program(h.t, "opa") },
+	"ldap-auth-advanced":     func(h *howTo) { testkit.Program(h.t, "slapd") },
+	"partials":               func(h *howTo) { testkit.Program(h.t, "redis-server") },
+	"proxy-cache-advanced":   func(h *howTo) { testkit.Program(h.t, "redis-server") },
+	"vaults":                 func(h *howTo) { testkit.Program(h.t, "vault"); testkit.Program(h.t, "redis-server") },
+	"websockets":             func(h *howTo) { testkit.Program(h.t, "node") },
 	"rate-limiting":          func(h *howTo) { avoidMinuteBoundary(h.t) },
 	"rate-limiting-advanced": func(h *howTo) { avoidMinuteBoundary(h.t) },
 	"grpc": func(h *howTo) {
-		requireProgram(h.t, "grpcurl")
+		testkit.Program(h.t, "grpcurl")
 		root, err := filepath.Abs("../..")
 		if err != nil {
 			h.t.Fatal(err)
@@ -85,7 +86,7 @@ var howTosTestedElsewhere = regexp.MustCompile(`^(openid-connect-providers|kuber
 
 func TestHowTos(t *testing.T) {
 	for _, name := range []string{"curl", "jq", "openssl"} {
-		requireProgram(t, name)
+		testkit.Program(t, name)
 	}
 	files, err := filepath.Glob("../../docs/how-to/*.md")
 	if err != nil || len(files) == 0 {

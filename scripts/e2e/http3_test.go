@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/quic-go/quic-go/http3"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // addHTTP3Node starts a node that also serves HTTP/3 on its TLS port.
@@ -124,7 +126,7 @@ func TestHTTP3(t *testing.T) {
 // TestBrowserOverHTTP3 tests interoperability with Chromium's QUIC implementation.
 func TestBrowserOverHTTP3(t *testing.T) {
 	t.Parallel()
-	requireProgram(t, "chromium")
+	testkit.Program(t, "chromium")
 	c := newCluster(t, 0)
 	n := c.addHTTP3Node()
 	c.addService("bin", httpbin(t), "/bin")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestManager runs the browser tests in controlplane/manager/tests against real control planes.
@@ -18,10 +19,10 @@ func TestManager(t *testing.T) {
 	if os.Getenv("MANAGER_TEST") == "" {
 		t.Skip("make manager-test runs it")
 	}
-	requireProgram(t, "node")
-	requireProgram(t, "npm")
-	requireProgram(t, "chromium")
-	requireProgram(t, "openssl")
+	testkit.Program(t, "node")
+	testkit.Program(t, "npm")
+	testkit.Program(t, "chromium")
+	testkit.Program(t, "openssl")
 	root, err := filepath.Abs(filepath.Join("..", ".."))
 	if err != nil {
 		t.Fatal(err)

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // nginxBlocks maps a block of Kong's nginx configuration to the directives included in it.
@@ -38,8 +38,7 @@ type proxyAddresses struct{ plain, secure string }
 // the upstream up to three times.
 func startNginx(t *testing.T, b nginxBlocks, server, upstream string) proxyAddresses {
 	t.Helper()
-	requireProgram(t, "nginx")
-	path, _ := exec.LookPath("nginx") // requireProgram has already found it
+	path := testkit.Program(t, "nginx")
 	dir, f := t.TempDir(), proxyAddresses{process.FreeAddress(), process.FreeAddress()}
 	pair := newPKICert(t, nil, "nginx", false)
 	temporary := ""

@@ -23,6 +23,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -45,7 +46,7 @@ type oidcSetup struct {
 }
 
 func newOIDCSetup(t *testing.T, withNginx bool) *oidcSetup {
-	requireProgram(t, "node")
+	testkit.Program(t, "node")
 	s := &oidcSetup{project: npmProject(t, "oidc"), cluster: newCluster(t, 2), upstream: newEcho(t, "up").URL}
 	var err error
 	if s.cert, s.key, err = tlsutil.Generate("oidc", time.Hour, time.Now()); err != nil {
@@ -99,7 +100,7 @@ func (s *oidcSetup) token(resource string) headers {
 }
 
 func TestOpenIDConnectLogin(t *testing.T) {
-	requireProgram(t, "chromium")
+	testkit.Program(t, "chromium")
 	s := newOIDCSetup(t, true)
 	s.must("POST", "/consumers", form("username", "Alice"), 201)
 	s.addService("bye", s.upstream, "/bye")

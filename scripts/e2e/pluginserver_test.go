@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/sluice-gateway/sluice/shared/pluginserver/servertest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // These environment variables make the test binary run as a plugin server.
@@ -201,7 +202,7 @@ func TestPluginsInJavaScript(t *testing.T) {
 // npmProject copies a folder of testdata, installs its npm packages and returns the copy.
 func npmProject(t *testing.T, name string) string {
 	t.Helper()
-	requireProgram(t, "npm")
+	testkit.Program(t, "npm")
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", name))); err != nil {
 		t.Fatal(err)

@@ -12,13 +12,14 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestReadme runs the walkthrough in README.md against make run on free ports, and compares each
 // command's output with the documented one.
 func TestReadme(t *testing.T) {
 	t.Parallel()
-	requireProgram(t, "curl")
+	testkit.Program(t, "curl")
 	p, localize := startMakeRun(t)
 	runReadmeCommands(t, localize)
 	if err := p.proc.Signal(syscall.SIGINT); err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // releaseShell returns a function that runs bash in a new folder outside the checkout.
@@ -39,7 +40,7 @@ func releaseShell(t *testing.T) (dir string, run func(script string) string) {
 func TestReleasePackages(t *testing.T) {
 	dir, run := releaseShell(t)
 	for _, program := range []string{"dpkg", "rpm", "curl"} {
-		requireProgram(t, program)
+		testkit.Program(t, program)
 	}
 	const dpkg = `dpkg --root="$PWD/root" --log=dpkg.log --force-not-root,script-chrootless `
 	run(`mkdir -p root/var/lib/dpkg; ` + dpkg + `--install "$RELEASE_DIR"/*.deb`)

@@ -3,7 +3,6 @@ package e2e
 import (
 	"errors"
 	"net"
-	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -11,23 +10,12 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
-
-// requireProgram skips the test if a program is not installed, or fails it in CI.
-func requireProgram(t *testing.T, name string) {
-	t.Helper()
-	if _, err := exec.LookPath(name); err == nil {
-		return
-	}
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("needs %s, which CI must have (scripts/deps.sh installs it)", name)
-	}
-	t.Skipf("skipped: needs %s (scripts/deps.sh installs it)", name)
-}
 
 // make run prints working commands, persists its state, and leaves no processes behind.
 func TestMakeRun(t *testing.T) {
-	requireProgram(t, "curl")
+	testkit.Program(t, "curl")
 	names := []string{"-admin", "-manager", "-cluster", "-control-status", "-proxy", "-proxy-tls", "-data-status", "-upstream"}
 	args := []string{"-state", t.TempDir()}
 	var addresses []string

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/kube"
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // gateway is the sluice binary with both planes, configured as a Kong container is.
@@ -119,7 +120,7 @@ func TestDBLessIsReadyOnceKubernetesIsListed(t *testing.T) {
 }
 
 func TestSingleProcessDBLess(t *testing.T) {
-	requireProgram(t, "ss")
+	testkit.Program(t, "ss")
 	up, file := newEcho(t, "up"), filepath.Join(t.TempDir(), "kong.yml")
 	declare := func(path string) {
 		saveText(t, file, fmt.Sprintf("_format_version: '3.0'\nservices:\n- name: s\n  url: %s\n  routes:\n  - paths: [%s]\n", up.URL, path))
