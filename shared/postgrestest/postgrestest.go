@@ -5,9 +5,10 @@ package postgrestest
 import (
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // Password is the password in every URL, for tests that check that it is never shown.
@@ -15,9 +16,11 @@ const Password = "pg-test-password"
 
 const role = "sluice"
 
-// New starts a server without fsync that is removed when the test ends.
+// New starts a server without fsync that is removed when the test ends. The test must call
+// testkit.Integration.
 func New(t testing.TB) *Server {
 	t.Helper()
+	testkit.Needs(t, "PostgreSQL")
 	s, err := Launch("fsync = off")
 	Require(t, err)
 	t.Cleanup(s.Close)
@@ -27,8 +30,8 @@ func New(t testing.TB) *Server {
 // Require fails the test on an error. If PostgreSQL is not installed it skips, except in CI.
 func Require(t testing.TB, err error) {
 	t.Helper()
-	if errors.Is(err, ErrNotInstalled) && os.Getenv("CI") != "true" {
-		t.Skip(err)
+	if errors.Is(err, ErrNotInstalled) {
+		testkit.Missing(t, "PostgreSQL")
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestPromotedStandbyHasEveryCommit(t *testing.T) {
+	testkit.Integration(t)
 	primary := postgrestest.New(t)
 	standby := primary.Standby(t)
 	primary.Stop()

@@ -1,6 +1,7 @@
 package postgrestest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -13,10 +14,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // ErrNotInstalled means that the PostgreSQL server binaries were not found.
-var ErrNotInstalled = errors.New("PostgreSQL is not installed; scripts/deps.sh installs it")
+var ErrNotInstalled = errors.New("PostgreSQL is not installed; make deps installs it")
 
 // nobodyUID is the user that runs the server when the caller is root, because PostgreSQL refuses to run
 // as root.
@@ -141,25 +144,27 @@ func (s *Server) start() error {
 	return s.waitUntilTrue("SELECT true")
 }
 
-// waitUntilTrue polls until a query returns true.
+// waitUntilTrue polls until a query returns true, or the server exits.
 func (s *Server) waitUntilTrue(query string) error {
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(time.Minute); ; {
-		out, err := s.sql(query)
-		if out == "t" {
-			return nil
-		}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	err := testkit.Poll(ctx, func() error {
 		select {
 		case <-s.exited:
-		case now := <-tick.C:
-			if now.Before(deadline) {
-				continue
-			}
+			cancel()
+		default:
 		}
+		out, err := s.sql(query)
+		if err == nil && out != "t" {
+			return fmt.Errorf("got %q", out)
+		}
+		return err
+	})
+	if err != nil {
 		log, _ := os.ReadFile(filepath.Join(s.dir, "log"))
-		return errors.Join(err, fmt.Errorf("wait for %q; server log:\n%s", query, log))
+		return fmt.Errorf("wait for %q: %w; server log:\n%s", query, err, log)
 	}
+	return nil
 }
 
 func (s *Server) sql(statement string) (string, error) {

@@ -1,6 +1,6 @@
 // Package redistest starts Redis for tests: a single server, a master and replica with Sentinels, or a
-// Cluster. All listen on free ports of 127.0.0.1 and stop when the test ends. If redis-server is not
-// installed, the test is skipped, or fails when CI=true.
+// Cluster. All listen on free ports of 127.0.0.1 and stop when the test ends. The test must call
+// testkit.Integration. If redis-server is not installed, it is skipped, or fails when CI=true.
 package redistest
 
 import (
@@ -12,9 +12,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // Password is the password of all servers and Sentinels.
@@ -22,9 +23,6 @@ const Password = "secret"
 
 // Master is the master name that the Sentinels monitor.
 const Master = "main"
-
-// startTimeout bounds how long a server or a cluster may take to become ready.
-const startTimeout = 20 * time.Second
 
 // Server is a redis-server process.
 type Server struct {
@@ -52,13 +50,7 @@ func startWithDefaults(t testing.TB, port int, arguments ...string) *Server {
 
 func startProcess(t testing.TB, port int, arguments ...string) *Server {
 	t.Helper()
-	binary, err := exec.LookPath("redis-server")
-	if err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("no redis-server, which CI must have")
-		}
-		t.Skip("skipped: needs redis-server")
-	}
+	binary := testkit.Program(t, "redis-server")
 	s := &Server{t: t, Port: port, cmd: exec.Command(binary, arguments...)}
 	if err := s.cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -87,7 +79,7 @@ func (s *Server) Address() string { return fmt.Sprint("127.0.0.1:", s.Port) }
 
 // Config returns the JSON for a plugin's redis field.
 func (s *Server) Config() string {
-	return fmt.Sprintf(`{"host":"127.0.0.1","port":%d,"password":"%s","timeout":500}`, s.Port, Password)
+	return fmt.Sprintf(`{"host":"127.0.0.1","port":%d,"password":"%s","timeout":%d}`, s.Port, Password, testkit.Timeout.Milliseconds())
 }
 
 func (s *Server) client() *redis.Client {
@@ -98,22 +90,19 @@ func (s *Server) client() *redis.Client {
 func (s *Server) Do(arguments ...any) (any, error) {
 	c := s.client()
 	defer func() { _ = c.Close() }()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	return c.Do(ctx, arguments...).Result()
 }
 
 func waitUntilReady(t testing.TB, what string, try func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(startTimeout); ; time.Sleep(20 * time.Millisecond) {
-		err := try()
-		if err == nil {
-			return
+	testkit.Eventually(t, func() error {
+		if err := try(); err != nil {
+			return fmt.Errorf("redis: %s: %w", what, err)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("redis: %s: %v", what, err)
-		}
-	}
+		return nil
+	})
 }
 
 func freePort(t testing.TB) int {
@@ -125,7 +114,9 @@ func freePort(t testing.TB) int {
 		}
 		port := l.Addr().(*net.TCPAddr).Port
 		_ = l.Close()
-		if port < 55000 { // the Cluster bus listens on port+10000
+		// The Cluster bus listens on port+10000, which must be valid and free too.
+		if bus, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+10000)); err == nil {
+			_ = bus.Close()
 			return port
 		}
 	}
@@ -143,6 +134,14 @@ func StartSentinelGroup(t testing.TB) *SentinelGroup {
 	t.Helper()
 	w := &SentinelGroup{Master: Start(t)}
 	w.Replica = startWithDefaults(t, freePort(t), "--replicaof", fmt.Sprintf("127.0.0.1 %d", w.Master.Port))
+	// A Sentinel asks the master for its replicas at once, and then only every 10 seconds.
+	waitUntilReady(t, "replica connects", func() error {
+		reply, err := w.Master.Do("INFO", "replication")
+		if err == nil && !strings.Contains(fmt.Sprint(reply), "state=online") {
+			return fmt.Errorf("the master says %s", reply)
+		}
+		return err
+	})
 	for range 3 {
 		port := freePort(t)
 		file := filepath.Join(t.TempDir(), "sentinel.conf")
@@ -177,7 +176,7 @@ sentinel failover-timeout %s 2000
 	return w
 }
 
-// Config returns the JSON for a plugin's redis field.
+// Config returns the JSON for a plugin's redis field. Its timeout is short, for tests that freeze a server.
 func (w *SentinelGroup) Config() string {
 	var nodes []string
 	for _, s := range w.Sentinels {
@@ -221,7 +220,8 @@ func StartCluster(t testing.TB) []*Server {
 	return servers
 }
 
-// ClusterConfig returns the JSON for a plugin's redis field that points to a Cluster.
+// ClusterConfig returns the JSON for a plugin's redis field that points to a Cluster. Its timeout is
+// short, for tests that freeze a server.
 func ClusterConfig(servers []*Server) string {
 	var nodes []string
 	for _, s := range servers {

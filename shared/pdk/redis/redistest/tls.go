@@ -1,17 +1,13 @@
 package redistest
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
+
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // StartTLS starts a server that speaks only TLS, with a certificate for name that it adds to roots.
@@ -30,29 +26,10 @@ func StartTLSSentinel(t testing.TB, roots *x509.CertPool, name string, master *S
 }
 
 func tlsArguments(t testing.TB, roots *x509.CertPool, name string, port int) []string {
-	check := func(err error) {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	public, private, err := ed25519.GenerateKey(nil)
-	check(err)
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
-	if ip := net.ParseIP(name); ip != nil {
-		template.IPAddresses = []net.IP{ip}
-	} else {
-		template.DNSNames = []string{name}
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	check(err)
-	key, err := x509.MarshalPKCS8PrivateKey(private)
-	check(err)
-	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	roots.AppendCertsFromPEM(certificate)
-	return []string{
-		"--port", "0", "--tls-port", fmt.Sprint(port), "--tls-auth-clients", "no", "--tls-cert-file", writeFile(t, certificate),
-		"--tls-key-file", writeFile(t, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})),
-	}
+	certificate := tlstest.Issue(t, tlstest.Options{Name: name, Hosts: []string{name}})
+	roots.AddCert(certificate.Leaf)
+	certFile, keyFile := certificate.Files(t)
+	return []string{"--port", "0", "--tls-port", fmt.Sprint(port), "--tls-auth-clients", "no", "--tls-cert-file", certFile, "--tls-key-file", keyFile}
 }
 
 func writeFile(t testing.TB, content []byte) string {

@@ -1,9 +1,10 @@
 // Package ldaptest starts an OpenLDAP server with one user for tests. It listens on free ports of
-// 127.0.0.1 and stops when the test ends. If slapd is not installed, the test is skipped, or fails when
-// CI=true.
+// 127.0.0.1 and stops when the test ends. The test must call testkit.Integration. If slapd is not
+// installed, it is skipped, or fails when CI=true.
 package ldaptest
 
 import (
+	"context"
 	"crypto/x509"
 	"fmt"
 	"net"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/go-ldap/ldap/v3"
 
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -29,8 +31,6 @@ const (
 const (
 	root         = "cn=root,dc=example,dc=com"
 	rootPassword = "root"
-	// startTimeout bounds how long the server may take to become ready.
-	startTimeout = 20 * time.Second
 )
 
 // Server is a slapd process.
@@ -49,7 +49,7 @@ type Server struct {
 // Start starts a server.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	binary := findSlapd(t)
+	binary := testkit.Program(t, "slapd")
 	dir := t.TempDir()
 	write := func(name string, b []byte) string {
 		path := filepath.Join(dir, name)
@@ -96,20 +96,6 @@ func schemaDir() string {
 	return "/etc/openldap/schema"
 }
 
-func findSlapd(t testing.TB) string {
-	t.Helper()
-	for _, name := range []string{"slapd", "/usr/sbin/slapd"} { // sbin is not in every PATH
-		if path, err := exec.LookPath(name); err == nil {
-			return path
-		}
-	}
-	if os.Getenv("CI") == "true" {
-		t.Fatal("no slapd, which CI must have")
-	}
-	t.Skip("skipped: needs slapd")
-	return ""
-}
-
 // Restart starts a stopped server with its existing data, and waits until it accepts connections.
 func (s *Server) Restart() {
 	s.t.Helper()
@@ -119,16 +105,18 @@ func (s *Server) Restart() {
 	if err := s.cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}
-	for deadline := time.Now().Add(startTimeout); ; time.Sleep(20 * time.Millisecond) {
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
+	defer cancel()
+	err := testkit.Poll(ctx, func() error {
 		c, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", s.SecurePort))
-		if err == nil {
-			_ = c.Close()
-			return
+		if err != nil {
+			return err
 		}
-		if time.Now().After(deadline) {
-			s.Stop()
-			s.t.Fatalf("slapd: %v\n%s", err, output)
-		}
+		return c.Close()
+	})
+	if err != nil {
+		s.Stop()
+		s.t.Fatalf("slapd: %v\n%s", err, output)
 	}
 }
 
