@@ -18,10 +18,11 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // ErrNotInstalled means that etcd or a Kubernetes binary is not in PATH.
-var ErrNotInstalled = errors.New("not installed; run scripts/deps.sh")
+var ErrNotInstalled = errors.New("not installed; run make deps")
 
 // APIServerIP is the cluster IP of the Service default/kubernetes.
 const APIServerIP = "10.96.0.1"
@@ -71,15 +72,18 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	return c, nil
 }
 
-// StartForTest starts a cluster in a temporary directory and stops it when the test ends. It skips the
-// test if the binaries are not installed.
+// StartForTest starts a cluster in a temporary directory and stops it when the test ends. It calls
+// testkit.Missing if the binaries are not installed.
 func StartForTest(t testing.TB, o Options) *Cluster {
 	t.Helper()
+	testkit.Program(t, "etcd")
+	testkit.Program(t, "kube-apiserver")
+	if o.ControllerManager {
+		testkit.Program(t, "kube-controller-manager")
+	}
 	o.Dir = t.TempDir()
 	c, err := Start(t.Context(), o)
-	if errors.Is(err, ErrNotInstalled) {
-		t.Skip(err)
-	} else if err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)

@@ -2,7 +2,6 @@ package process
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -12,21 +11,54 @@ import (
 	"syscall"
 )
 
-// allocatedPorts holds the ports that FreePort has returned, so that none is returned twice.
-var allocatedPorts sync.Map
+// FreePort takes ports from 20000 to 31999, in blocks. A process reserves a block by listening on its first
+// port, so the reservation holds against other users too, and ends when the process exits.
+const (
+	firstPort  = 20000
+	blockSize  = 100
+	blockCount = 120
+)
 
-// FreePort returns an unused port. It is below the ephemeral port range, so it stays free while a
-// process restarts.
+var ports struct {
+	sync.Mutex
+	reservations []net.Listener // kept, because the garbage collector would close them
+	next, end    int            // the unused part of the newest block
+}
+
+// FreePort returns an unused port that no other call returns, in any process, while this process runs.
+// It is below the ephemeral port range, so it stays free while a child restarts. FreePort panics if
+// no port is left.
 func FreePort() int {
+	ports.Lock()
+	defer ports.Unlock()
 	for {
-		port := 20000 + rand.IntN(12000)
-		if _, taken := allocatedPorts.LoadOrStore(port, true); taken {
-			continue
+		if ports.next == ports.end {
+			reserveBlockLocked()
 		}
+		port := ports.next
+		ports.next++
 		if CheckFree("0.0.0.0:"+strconv.Itoa(port)) == nil {
 			return port
 		}
 	}
+}
+
+func reserveBlockLocked() {
+	var last error
+	for i := range blockCount {
+		// The PID makes it unlikely that a process gets the ports of one that has just exited.
+		first := firstPort + (os.Getpid()+i)%blockCount*blockSize
+		listener, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(first))
+		if err != nil {
+			last = err
+			continue
+		}
+		ports.reservations = append(ports.reservations, listener)
+		ports.next = first + 1
+		ports.end = first + blockSize
+		return
+	}
+	panic(fmt.Errorf("reserve a block of ports: %w", last))
 }
 
 // FreeAddress returns a loopback address with a port from FreePort.

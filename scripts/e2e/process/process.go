@@ -4,6 +4,7 @@ package process
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // Options describes a process to start.
@@ -144,12 +147,10 @@ func (p *Process) Stop(timeout time.Duration) error {
 	return nil
 }
 
-// Poll calls check every 10 ms until it returns nil. It returns the last error if ctx is done or one of
-// the alive processes exits first.
+// Poll is testkit.Poll that also returns the last error as soon as one of the alive processes exits.
 func Poll(ctx context.Context, check func() error, alive ...*Process) error {
-	ticker := time.NewTicker(10 * time.Millisecond)
-	defer ticker.Stop()
-	for {
+	var exited error
+	err := testkit.Poll(ctx, func() error {
 		err := check()
 		if err == nil {
 			return nil
@@ -157,16 +158,14 @@ func Poll(ctx context.Context, check func() error, alive ...*Process) error {
 		for _, p := range alive {
 			select {
 			case <-p.done:
-				return fmt.Errorf("%s ended with exit code %d: %w\n%s", p.name, p.ExitCode(), err, p.Output())
+				exited = fmt.Errorf("%s ended with exit code %d: %w\n%s", p.name, p.ExitCode(), err, p.Output())
+				return nil
 			default:
 			}
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return err
-		}
-	}
+		return err
+	})
+	return cmp.Or(exited, err)
 }
 
 // tailBuffer keeps the most recent output written to it.

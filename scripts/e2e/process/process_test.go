@@ -1,16 +1,19 @@
 package process_test
 
 import (
-	"context"
 	"errors"
 	"net"
 	"os"
+	"os/exec"
+	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func shell(t *testing.T, script string) *process.Process {
@@ -23,33 +26,24 @@ func shell(t *testing.T, script string) *process.Process {
 	return p
 }
 
-func waitFor(t *testing.T, p *process.Process, text string) {
+func awaitOutput(t *testing.T, p *process.Process, text string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	if err := process.Poll(ctx, func() error {
-		if strings.Contains(p.Output(), text) {
-			return nil
-		}
-		return errors.New("no " + text)
-	}, p); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WaitFor(t, "the output "+text, func() bool { return strings.Contains(p.Output(), text) })
 }
 
 func TestStop(t *testing.T) {
 	good := shell(t, `trap 'exit 0' TERM; echo up; while :; do sleep 0.01; done`)
-	waitFor(t, good, "up")
-	if err := good.Stop(10 * time.Second); err != nil {
+	awaitOutput(t, good, "up")
+	if err := good.Stop(testkit.Timeout); err != nil {
 		t.Errorf("Stop: %v", err)
 	}
 	bad := shell(t, `trap 'exit 3' TERM; echo up; while :; do sleep 0.01; done`)
-	waitFor(t, bad, "up")
-	if err := bad.Stop(10 * time.Second); err == nil || !strings.Contains(err.Error(), "exit code 3") {
+	awaitOutput(t, bad, "up")
+	if err := bad.Stop(testkit.Timeout); err == nil || !strings.Contains(err.Error(), "exit code 3") {
 		t.Errorf("Stop of one that exits with 3: %v", err)
 	}
 	deaf := shell(t, `trap '' TERM; echo up; while :; do sleep 0.01; done`)
-	waitFor(t, deaf, "up")
+	awaitOutput(t, deaf, "up")
 	if err := deaf.Stop(50 * time.Millisecond); err == nil || !strings.Contains(err.Error(), "still running") {
 		t.Errorf("Stop of a deaf one: %v", err)
 	}
@@ -84,6 +78,28 @@ func TestCheckFreeNamesPortOwner(t *testing.T) {
 	}
 	if err := process.CheckFree(process.FreeAddress()); err != nil {
 		t.Errorf("CheckFree of a free address: %v", err)
+	}
+}
+
+// Nothing listens on the ports, so only their reservation keeps a second process from taking them.
+func TestFreePortInTwoProcesses(t *testing.T) {
+	const variable = "PORTS_OF_THE_PARENT"
+	taken := strings.Fields(os.Getenv(variable))
+	isChild := len(taken) > 0
+	for range 250 {
+		port := strconv.Itoa(process.FreePort())
+		if slices.Contains(taken, port) {
+			t.Fatalf("FreePort returned %s twice", port)
+		}
+		taken = append(taken, port)
+	}
+	if isChild {
+		return
+	}
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+	child.Env = append(os.Environ(), variable+"="+strings.Join(taken, " "))
+	if out, err := child.CombinedOutput(); err != nil {
+		t.Errorf("the second process: %v\n%s", err, out)
 	}
 }
 

@@ -5,10 +5,12 @@ import (
 	"io"
 	"net"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/relay"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // startEcho starts a TCP echo server and returns its address.
@@ -41,6 +43,20 @@ func roundTrip(c net.Conn, text string, within time.Duration) (string, error) {
 	return string(b[:n]), err
 }
 
+// longText takes minutes to trickle through.
+var longText = strings.Repeat("x", 1000)
+
+// checkTrickles checks that at most one byte arrives at once, and one more per second.
+func checkTrickles(t *testing.T, name string, c net.Conn) {
+	t.Helper()
+	began := time.Now()
+	got, err := roundTrip(c, longText, 100*time.Millisecond)
+	most := 1 + int(time.Since(began).Seconds())
+	if !errors.Is(err, os.ErrDeadlineExceeded) || len(got) > most {
+		t.Errorf("%s gave %d bytes and %v, want at most %d and a timeout", name, len(got), err, most)
+	}
+}
+
 func TestModes(t *testing.T) {
 	r, err := relay.New(startEcho(t))
 	if err != nil {
@@ -56,7 +72,7 @@ func TestModes(t *testing.T) {
 		return c
 	}
 	c := dial()
-	if got, err := roundTrip(c, "hello", 5*time.Second); got != "hello" {
+	if got, err := roundTrip(c, "hello", testkit.Timeout); got != "hello" {
 		t.Fatalf("got %q %v", got, err)
 	}
 	if r.Bytes() != 10 {
@@ -66,31 +82,27 @@ func TestModes(t *testing.T) {
 	if got, err := roundTrip(c, "stall", 100*time.Millisecond); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("a stalled connection gave %q %v", got, err)
 	}
-	if got, err := roundTrip(dial(), "other", 5*time.Second); got != "other" {
+	if got, err := roundTrip(dial(), "other", testkit.Timeout); got != "other" {
 		t.Errorf("a new connection gave %q %v", got, err)
 	}
 	r.Set(relay.Pass)
-	if got, err := roundTrip(c, "again", 5*time.Second); got != "stall" {
+	if got, err := roundTrip(c, "again", testkit.Timeout); got != "stall" {
 		t.Errorf("after the stall came %q %v", got, err)
 	}
 	// The new mode also applies to a read that is already blocked.
 	late := dial()
-	if got, err := roundTrip(late, "ready", 5*time.Second); got != "ready" {
+	if got, err := roundTrip(late, "ready", testkit.Timeout); got != "ready" {
 		t.Fatalf("got %q %v", got, err)
 	}
 	r.Set(relay.Trickle)
-	if got, err := roundTrip(late, "abc", 300*time.Millisecond); !errors.Is(err, os.ErrDeadlineExceeded) || len(got) > 1 {
-		t.Errorf("the first answer after a connection was slowed gave %q %v", got, err)
-	}
+	checkTrickles(t, "an existing connection", late)
 	slow := dial()
-	if got, err := roundTrip(slow, "abc", 300*time.Millisecond); !errors.Is(err, os.ErrDeadlineExceeded) || len(got) > 1 {
-		t.Errorf("a slow connection gave %q %v", got, err)
-	}
+	checkTrickles(t, "a new connection", slow)
 	r.Set(relay.Refuse)
-	if _, err := roundTrip(dial(), "x", 5*time.Second); err == nil {
+	if _, err := roundTrip(dial(), "x", testkit.Timeout); err == nil {
 		t.Error("a refused connection answers")
 	}
-	if _, err := roundTrip(slow, "x", 5*time.Second); err == nil {
-		t.Error("a cut connection answers")
+	if _, err := roundTrip(slow, longText, testkit.Timeout); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("a cut connection gave %v, want it closed", err)
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // node is a fake data plane with its own IP address.
@@ -56,7 +59,7 @@ func TestFront(t *testing.T) {
 	second := newNode(t, "127.0.0.2", port, ready)
 
 	f := balancer{
-		name: "nodes", port: port, statusPort: ready, interval: 5 * time.Millisecond, dialTimeout: time.Second, log: hclog.NewNullLogger(),
+		name: "nodes", port: port, statusPort: ready, interval: 5 * time.Millisecond, dialTimeout: testkit.Timeout, log: hclog.NewNullLogger(),
 		lookup: func(_ context.Context, name string) ([]string, error) {
 			if name != "nodes" {
 				return nil, errors.New("no such name")
@@ -71,7 +74,7 @@ func TestFront(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- f.serve(ctx, l) }()
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 5 * time.Second}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testkit.Timeout}
 	ask := func() (string, error) {
 		response, err := client.Post("http://"+l.Addr().String()+"/", "text/plain", http.NoBody)
 		if err != nil {
@@ -83,8 +86,7 @@ func TestFront(t *testing.T) {
 	}
 	until := func(what string, good func(seen map[string]int, failed int) bool) {
 		t.Helper()
-		deadline := time.Now().Add(10 * time.Second)
-		for {
+		testkit.Eventually(t, func() error {
 			seen, failed := map[string]int{}, 0
 			for range 10 {
 				if who, err := ask(); err == nil {
@@ -94,12 +96,10 @@ func TestFront(t *testing.T) {
 				}
 			}
 			if good(seen, failed) {
-				return
+				return nil
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: %v, %d failed", what, seen, failed)
-			}
-		}
+			return fmt.Errorf("%s: %v, %d failed", what, seen, failed)
+		})
 	}
 	until("both in turns", func(seen map[string]int, failed int) bool {
 		return failed == 0 && seen["127.0.0.1 "] == 5 && seen["127.0.0.2 "] == 5
