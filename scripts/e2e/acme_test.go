@@ -42,7 +42,6 @@ const eabKID, eabKey = "kid-1", "zWNDZM6eQGHWpSRTPal5eIUYFTu7EajVIoguysqZ9wG44nM
 
 func newPebble(t *testing.T, proxy string) *pebble {
 	t.Helper()
-	t.Setenv("PEBBLE_VA_NOSLEEP", "1")
 	_, port, err := net.SplitHostPort(proxy)
 	if err != nil {
 		t.Fatal(err)
@@ -126,7 +125,6 @@ func (a *pebble) awaitCertificate(n *node, name string) *x509.Certificate {
 // TestACME checks that certificates are issued on a client's first request and through the Admin API,
 // served by all nodes, renewed, and optionally stored in Redis.
 func TestACME(t *testing.T) {
-	t.Setenv("ACME_HMAC", eabKey)
 	// The CA sends its challenges to one node, so that node starts first to provide its address.
 	c := newCluster(t, 1)
 	first := c.nodes[0]

@@ -153,7 +153,6 @@ func TestControlPlanesShareState(t *testing.T) {
 // The leader issues certificates for the nodes of other control planes, and a frozen leader is
 // replaced.
 func TestLeaderIssuesCertificatesAndFailsOver(t *testing.T) {
-	t.Setenv("ACME_HMAC", eabKey)
 	url := postgrestest.New(t).URL()
 	b := newCluster(t, 0, "--store_url", url)
 	b.control.stop()

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -112,12 +113,34 @@ func TestHealthAndDrain(t *testing.T) {
 	}
 }
 
+// builtCheckout returns a checkout in which make has nothing to do, because bin holds the binaries under
+// test. In the real one, make would replace binaries that other tests are running.
+func builtCheckout(t *testing.T) string {
+	t.Helper()
+	bin, err := binDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	root := t.TempDir()
+	if err := errors.Join(os.Symlink(bin, filepath.Join(root, "bin")), os.Mkdir(filepath.Join(root, "scripts"), 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range []string{"go.work", "scripts/quickstart.sh"} {
+		copyFile(t, filepath.Join(root, file), filepath.Join("..", "..", file))
+	}
+	saveText(t, filepath.Join(root, "Makefile"), "build:\n")
+	return root
+}
+
 // TestQuickstart runs the commands that scripts/quickstart.sh prints, then tears the setup down.
 func TestQuickstart(t *testing.T) {
 	testkit.Program(t, "curl")
 	testkit.Program(t, "make")
 	home := filepath.Join(t.TempDir(), "home")
 	environ := append(process.Environ(), "QUICKSTART_HOME="+home, "SLUICE_PROXY_LISTEN=meant for another gateway")
+	// "down" also removes the quickstart's containers, so it must not reach the user's Docker.
+	environ = append(environ, "DOCKER_CONTEXT=", "DOCKER_HOST=unix://"+filepath.Join(home, "none.sock"))
+	script := filepath.Join(builtCheckout(t), "scripts", "quickstart.sh")
 	var addresses []string
 	for _, name := range []string{"PROXY", "PROXY_TLS", "ADMIN", "MANAGER", "CLUSTER", "CONTROL_STATUS", "DATA_STATUS", "UPSTREAM"} {
 		address := process.FreeAddress()
@@ -130,7 +153,8 @@ func TestQuickstart(t *testing.T) {
 	}
 	run := func(args ...string) (string, error) {
 		t.Helper()
-		command := exec.CommandContext(t.Context(), filepath.Join("..", "quickstart.sh"), args...)
+		// The test's context is already canceled when the cleanup runs "down".
+		command := exec.CommandContext(context.WithoutCancel(t.Context()), "bash", append([]string{script}, args...)...)
 		command.Env = environ
 		out, err := command.CombinedOutput()
 		return string(out), err

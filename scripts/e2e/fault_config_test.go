@@ -3,40 +3,19 @@ package e2e
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 )
 
-// faultyBuildDir is the directory that buildFaulty created, or "" if it has not run.
-var faultyBuildDir string
-
 // buildFaulty builds both planes with the plugin in testdata/faulty, once.
-var buildFaulty = sync.OnceValues(func() (dir string, err error) {
-	example, err := filepath.Abs(filepath.Join("testdata", "faulty"))
-	if err != nil {
+var buildFaulty = sync.OnceValues(func() (string, error) {
+	dir := filepath.Join(buildDir, "faulty")
+	if err := os.Mkdir(dir, 0o700); err != nil {
 		return "", err
 	}
-	if dir, err = os.MkdirTemp("", "e2e-faulty"); err != nil {
-		return "", err
-	}
-	faultyBuildDir = dir
-	work, err := writeGoWork(example, dir)
-	if err != nil {
-		return "", err
-	}
-	for _, plane := range []string{"controlplane", "dataplane"} {
-		// Use the same flags as make, to share the build cache.
-		command := exec.Command("go", "build", "-trimpath", "-o", filepath.Join(dir, "sluice-"+plane), "./cmd/"+plane)
-		command.Dir = example
-		command.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK="+work)
-		if out, err := command.CombinedOutput(); err != nil {
-			return "", fmt.Errorf("build %s of faulty: %w\n%s", plane, err, out)
-		}
-	}
-	return dir, nil
+	return dir, buildExample("faulty", dir)
 })
 
 func faultyBinaries(t *testing.T) string {

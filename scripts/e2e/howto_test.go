@@ -58,6 +58,11 @@ var howToSetups = map[string]func(h *howTo){
 		if err != nil {
 			h.t.Fatal(err)
 		}
+		env, err := goBuildEnv()
+		if err != nil {
+			h.t.Fatal(err)
+		}
+		h.env = append(h.env, env...)
 		h.replace("go run ./", "go run -C "+root+" ./")
 	},
 	"automatic-https": func(h *howTo) {

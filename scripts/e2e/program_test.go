@@ -2,20 +2,17 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 )
-
-// buildDir is the temporary directory of the binaries, or "" if the tests have not built any.
-var buildDir string
 
 func TestMain(m *testing.M) {
 	if target := os.Getenv(grpcTargetEnv); target != "" {
@@ -32,40 +29,19 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
+	if err := setUp(); err != nil {
+		_, _ = fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
 	code := m.Run()
-	if buildDir != "" {
-		_ = os.RemoveAll(buildDir)
-	}
-	if faultyBuildDir != "" {
-		_ = os.RemoveAll(faultyBuildDir)
-	}
+	_ = os.RemoveAll(buildDir)
 	os.Exit(code)
 }
 
-// binDir returns the directory of the binaries, building them on first use.
-var binDir = sync.OnceValues(func() (string, error) {
-	if dir := os.Getenv("E2E_BIN"); dir != "" {
-		return dir, nil
-	}
-	var err error
-	if buildDir, err = os.MkdirTemp("", "e2e-bin"); err != nil {
-		return "", err
-	}
-	return buildDir, buildBinaries(buildDir)
-})
-
-func buildBinaries(dir string) error {
-	for _, from := range []string{
-		"deploy/sluice", "controlplane/cmd/sluice-controlplane", "dataplane/cmd/sluice-dataplane", "scripts/e2e/cmd/upstream", "scripts/e2e/cmd/run",
-	} {
-		command := exec.Command("go", "build", "-o", filepath.Join(dir, filepath.Base(from)), "./"+from)
-		command.Dir = filepath.Join("..", "..")
-		command.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := command.CombinedOutput(); err != nil {
-			return fmt.Errorf("build %s: %w\n%s", from, err, out)
-		}
-	}
-	return nil
+// setUp creates buildDir and sets the environment of the ACME tests, because parallel tests cannot call Setenv.
+func setUp() (err error) {
+	buildDir, err = os.MkdirTemp("", "e2e-build")
+	return errors.Join(err, os.Setenv("PEBBLE_VA_NOSLEEP", "1"), os.Setenv("ACME_HMAC", eabKey))
 }
 
 // program is a Sluice binary that a test can start, kill and restart.

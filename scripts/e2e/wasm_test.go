@@ -3,30 +3,31 @@ package e2e
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
-// buildFilters builds the test filter in shared/wasm, and returns a directory that holds a copy under
-// each name.
+// buildProbeFilter builds the test filter in shared/wasm, once.
+var buildProbeFilter = sync.OnceValues(func() (string, error) {
+	path := filepath.Join(buildDir, "probe.wasm")
+	env := []string{"GOOS=wasip1", "GOARCH=wasm", "GOFLAGS=", "CGO_ENABLED=0"}
+	_, err := runTool("../../shared", env, "go", "build", "-buildmode=c-shared", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "./wasm/testdata/probe")
+	return path, err
+})
+
+// buildFilters returns a directory that holds a copy of the test filter under each name.
 func buildFilters(t *testing.T, names ...string) string {
 	t.Helper()
+	probe, err := buildProbeFilter()
+	if err != nil {
+		t.Fatal(err)
+	}
 	dir := t.TempDir()
-	for i, name := range names {
-		path := filepath.Join(dir, name+".wasm")
-		if i > 0 {
-			copyFile(t, path, filepath.Join(dir, names[0]+".wasm"))
-			continue
-		}
-		build := exec.Command("go", "build", "-buildmode=c-shared", "-o", path, "./wasm/testdata/probe")
-		build.Dir = filepath.Join("..", "..", "shared")
-		build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOFLAGS=", "CGO_ENABLED=0")
-		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("build the test filter: %v\n%s", err, out)
-		}
+	for _, name := range names {
+		copyFile(t, filepath.Join(dir, name+".wasm"), probe)
 	}
 	return dir
 }
