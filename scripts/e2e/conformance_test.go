@@ -24,7 +24,7 @@ import (
 	testgrpc "google.golang.org/grpc/interop/grpc_testing"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
-	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // addH2CNode starts a data plane that also accepts cleartext HTTP/2, and returns that address.
@@ -198,13 +198,6 @@ func startInteropServer(t *testing.T, o ...grpc.ServerOption) (address string) {
 // selfSignedGRPCCredentials returns server credentials with a self-signed certificate.
 func selfSignedGRPCCredentials(t *testing.T) credentials.TransportCredentials {
 	t.Helper()
-	certificate, key, err := tlsutil.Generate("upstream.test", time.Hour, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := tls.X509KeyPair(certificate, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	pair := tlstest.Issue(t, tlstest.Options{Hosts: []string{"upstream.test"}}).TLS()
 	return credentials.NewServerTLSFromCert(&pair)
 }

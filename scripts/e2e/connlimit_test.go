@@ -22,6 +22,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // lowDescriptorLimit is the RLIMIT_NOFILE of the nodes in these tests.
@@ -264,9 +265,7 @@ func TestIdleQUICClientsAreEvicted(t *testing.T) {
 // Code outside the connection limits, such as a plugin, can still use up all file descriptors. The
 // resulting connection errors must not mark upstream targets unhealthy.
 func TestDescriptorShortageLeavesTargetsHealthy(t *testing.T) {
-	if _, err := exec.LookPath("prlimit"); err != nil {
-		t.Skip("needs prlimit")
-	}
+	testkit.Program(t, "prlimit")
 	o := newOverloadCluster(t)
 	o.addHealthCheckedRoute(t)
 	open, _ := openIdleClients(t, "tcp", strings.TrimPrefix(o.node.base, "http://"), 1, 1, keepAliveClient)

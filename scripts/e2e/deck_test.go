@@ -2,13 +2,6 @@ package e2e
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
-	"math/big"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -23,6 +16,8 @@ import (
 	"github.com/kong/go-database-reconciler/pkg/file"
 	"github.com/kong/go-database-reconciler/pkg/state"
 	"github.com/kong/go-kong/kong"
+
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // deck runs decK's engine against a control plane's Admin API.
@@ -116,29 +111,9 @@ func (d *deck) dump() string {
 	return string(b)
 }
 
-// indentedPEMPair generates a certificate and its key, indented for YAML.
-func indentedPEMPair(t *testing.T, name string, ca bool) (cert, key string) {
-	t.Helper()
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name}, DNSNames: []string{name},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), IsCA: ca, BasicConstraintsValid: true,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	keyDER, err := x509.MarshalPKCS8PrivateKey(private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := func(kind string, der []byte) string {
-		return strings.ReplaceAll(strings.TrimSpace(string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))), "\n", "\n    ")
-	}
-	return text("CERTIFICATE", der), text("PRIVATE KEY", keyDER)
+// indentPEM indents a PEM block for allKindsDocument.
+func indentPEM(text string) string {
+	return strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n    ")
 }
 
 // allKindsDocument declares every kind of entity.
@@ -269,9 +244,9 @@ keys:
 // the dump, selection by tags, reset.
 func TestDeck(t *testing.T) {
 	c := newCluster(t, 0)
-	cert, key := indentedPEMPair(t, "one.example", false)
-	authority, _ := indentedPEMPair(t, "authority", true)
-	content := strings.NewReplacer("CERT", cert, "KEY", key, "AUTHORITY", authority).Replace(allKindsDocument)
+	cert, key := selfSignedPEMPair(t, "one.example")
+	authority := tlstest.Issue(t, tlstest.Options{Name: "authority", CA: true})
+	content := strings.NewReplacer("CERT", indentPEM(cert), "KEY", indentPEM(key), "AUTHORITY", indentPEM(authority.PEM)).Replace(allKindsDocument)
 
 	d := newDeck(t, c.base)
 	first := d.sync(content)

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // mountTmpfs mounts a small tmpfs on dir, or skips the test if mounting is not permitted.
@@ -19,7 +21,7 @@ func mountTmpfs(t *testing.T, dir, size string) {
 		t.Fatal(err)
 	}
 	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size="+size, "tmpfs", dir).CombinedOutput(); err != nil {
-		t.Skipf("no small file system can be made here: %v %s", err, out)
+		testkit.Missing(t, fmt.Sprintf("root to mount a tmpfs (%v: %s)", err, out))
 	}
 	t.Cleanup(func() {
 		if out, err := exec.Command("umount", "-l", dir).CombinedOutput(); err != nil {

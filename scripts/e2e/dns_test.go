@@ -19,8 +19,7 @@ import (
 // queries that it has no records for.
 func dnsmasq(t *testing.T, address string, options ...string) (stop func()) {
 	t.Helper()
-	testkit.Program(t, "dnsmasq")
-	cmd := exec.Command("dnsmasq", append([]string{
+	cmd := exec.Command(testkit.Program(t, "dnsmasq"), append([]string{
 		"--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--bind-interfaces", "--listen-address=127.0.0.1",
 		"--port=" + port(address), "--local=/test/",
 	}, options...)...)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/relay"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // Both sides detect a stalled stream on a live TCP connection by missing heartbeats, and the node
@@ -123,6 +124,8 @@ type namespace struct {
 // CI=true.
 func newNamespace(t *testing.T) *namespace {
 	t.Helper()
+	testkit.Program(t, "ip")
+	testkit.Program(t, "iptables")
 	number := os.Getpid() % 250
 	ns := &namespace{t: t, name: fmt.Sprintf("sluice%d", os.Getpid()), hostIP: fmt.Sprintf("10.231.%d.1", number), namespaceIP: fmt.Sprintf("10.231.%d.2", number)}
 	hostLink, peerLink := "sl"+strconv.Itoa(os.Getpid())+"a", "sl"+strconv.Itoa(os.Getpid())+"b"
@@ -141,19 +144,10 @@ func newNamespace(t *testing.T) *namespace {
 		{"ip", "netns", "exec", ns.name, "iptables", "-L", "-n"},
 	} {
 		if err := ns.run(args...); err != nil {
-			skipOrFailInCI(t, err)
+			testkit.Missing(t, fmt.Sprintf("root for a network namespace (%v)", err))
 		}
 	}
 	return ns
-}
-
-// skipOrFailInCI skips a test whose prerequisite is missing, or fails it with CI=true.
-func skipOrFailInCI(t *testing.T, err error) {
-	t.Helper()
-	if os.Getenv("CI") == "true" {
-		t.Fatal(err)
-	}
-	t.Skipf("needs root and what scripts/deps.sh installs: %v", err)
 }
 
 func (ns *namespace) run(args ...string) error {

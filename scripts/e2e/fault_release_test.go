@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // serveWithKeys serves /one with key-auth, and gives a consumer some keys.
@@ -171,10 +172,7 @@ func TestDuplicateNodeIDOnTwoControlPlanes(t *testing.T) {
 
 func postgresTool(t *testing.T, name string, args ...string) {
 	t.Helper()
-	if _, err := exec.LookPath(name); err != nil {
-		skipOrFailInCI(t, err)
-	}
-	if out, err := exec.CommandContext(t.Context(), name, args...).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), testkit.Program(t, name), args...).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", name, err, out)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 	"github.com/sluice-gateway/sluice/scripts/e2e/relay"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func (c *cluster) storeFile() string { return filepath.Join(c.prefix, "sluice.db") }
@@ -210,7 +210,7 @@ func mountSmallDisk(t *testing.T, size int) string {
 	t.Helper()
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d", size)); err != nil {
-		skipOrFailInCI(t, fmt.Errorf("mount a small disk: %w", err))
+		testkit.Missing(t, fmt.Sprintf("root to mount a tmpfs (%v)", err))
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
@@ -348,10 +348,7 @@ func TestFsyncFailure(t *testing.T) {
 // injectFsyncFailures makes every fsync of a process fail until heal is called.
 func injectFsyncFailures(t *testing.T, p *program) (heal func()) {
 	t.Helper()
-	strace, err := exec.LookPath("strace")
-	if err != nil {
-		skipOrFailInCI(t, err)
-	}
+	strace := testkit.Program(t, "strace")
 	tracer, err := process.Start(process.Options{
 		Name: "strace", Path: strace, Env: process.Environ(),
 		Args: []string{"-f", "-o", os.DevNull, "-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:error=EIO", "-p", strconv.Itoa(p.proc.PID())},
@@ -363,7 +360,7 @@ func injectFsyncFailures(t *testing.T, p *program) (heal func()) {
 	eventually(t, waitTimeout, func() error {
 		select {
 		case <-tracer.Done():
-			skipOrFailInCI(t, fmt.Errorf("strace: %s", tracer.Output()))
+			testkit.Missing(t, fmt.Sprintf("permission to trace a process (%s)", tracer.Output()))
 		default:
 		}
 		if !strings.Contains(tracer.Output(), "attached") {

@@ -55,9 +55,6 @@ func (c *cluster) checkPeakMemory(limit int) {
 // A 16 MB document with 140,000 entities (100 MB in the store) is imported as a stream while a node is
 // connected. Decoding it whole would take 700 MiB.
 func TestStreamedImport(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
 	c := newCluster(t, 1)
 	document := func(host string) string {
 		var b strings.Builder

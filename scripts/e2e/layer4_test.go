@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
-	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // startTCPEcho starts a TCP server that greets each client, including its SNI over TLS, and then echoes
@@ -105,14 +105,7 @@ func TestLayer4Streams(t *testing.T) {
 	all := headers{"X-Sluice-Wait", "all"}
 	port := func(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
 
-	cert, key, err := tlsutil.Generate("own.example", time.Hour, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	own, err := tls.X509KeyPair(cert, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	own := tlstest.Issue(t, tlstest.Options{Name: "own.example", Hosts: []string{"own.example"}}).TLS()
 	open, closed := startTCPEcho(t, nil), startTCPEcho(t, &tls.Config{Certificates: []tls.Certificate{own}})
 	record := filepath.Join(t.TempDir(), "streams.log")
 

@@ -24,7 +24,7 @@ func (s *listenerSetup) certificatesFor(t *testing.T, names ...string) (ids []st
 	return ids
 }
 
-func (s *listenerSetup) trust(ca *clientCA) string {
+func (s *listenerSetup) trust(ca *pkiCert) string {
 	text, err := os.ReadFile(ca.file)
 	if err != nil {
 		s.t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // tryCommand runs a control plane command with the cluster's prefix.
@@ -531,7 +532,7 @@ func (c *cluster) backupToStdout(file string) {
 // still use the store.
 func TestCommandsAsRoot(t *testing.T) {
 	if os.Geteuid() != 0 {
-		skipOrFailInCI(t, errors.New("the test is not root"))
+		testkit.Missing(t, "root")
 	}
 	const user = 65534
 	folder := t.TempDir()

@@ -172,7 +172,7 @@ func (m *modelRun) checkWithoutWrite() {
 func (m *modelRun) writeCertificate(name string, c modelCertificate) modelCertificate {
 	var cert string
 	c.commonName, _ = m.newName(name + "-")
-	cert, c.pendingKey = pemPair(m.t, c.commonName)
+	cert, c.pendingKey = selfSignedPEMPair(m.t, c.commonName)
 	m.secrets.write(name+".crt", cert)
 	return c
 }
@@ -181,7 +181,7 @@ func (m *modelRun) addCertificate(matching bool) string {
 	name, serial := m.newName("cert")
 	m.logStep("add %s, matching its key: %v", name, matching)
 	c := m.writeCertificate(name, modelCertificate{serial: serial})
-	_, key := pemPair(m.t, "unrelated")
+	_, key := selfSignedPEMPair(m.t, "unrelated")
 	if matching {
 		key, c.pendingKey = c.pendingKey, ""
 	}
@@ -230,7 +230,7 @@ func (m *modelRun) addClientCertificate() {
 	name, serial := m.newName("client")
 	m.logStep("add the service %s with a mismatched client certificate", name)
 	m.writeCertificate(name, modelCertificate{})
-	_, key := pemPair(m.t, "unrelated")
+	_, key := selfSignedPEMPair(m.t, "unrelated")
 	m.secrets.write(name+".key", key)
 	id := fmt.Sprintf("00000000-0000-4000-8000-%012d", serial)
 	m.write(func(*modelState) {},

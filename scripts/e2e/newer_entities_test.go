@@ -5,15 +5,15 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/coder/websocket"
+
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // Kong 3.15's default values are accepted but not stored, so the next dump is still valid for Kong 3.9.
@@ -79,23 +79,18 @@ func TestWebSocketProtocols(t *testing.T) {
 }
 
 func TestServiceTLSSANs(t *testing.T) {
-	public, private, _ := ed25519.GenerateKey(rand.Reader)
-	template := &x509.Certificate{
-		DNSNames: []string{"pay.test"}, URIs: []*url.URL{{Scheme: "spiffe", Host: "mesh.test", Path: "/pay"}},
-		NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	if err != nil {
-		t.Fatal(err)
-	}
+	_, key, _ := ed25519.GenerateKey(rand.Reader)
+	cert := tlstest.Issue(t, tlstest.Options{Hosts: []string{"pay.test"}, CA: true, Key: key, Edit: func(template *x509.Certificate) {
+		template.URIs = []*url.URL{{Scheme: "spiffe", Host: "mesh.test", Path: "/pay"}}
+	}})
 	upstream := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	upstream.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}}
+	upstream.TLS = &tls.Config{Certificates: []tls.Certificate{cert.TLS()}}
 	upstream.StartTLS()
 	defer upstream.Close()
 
 	c := newCluster(t, 1)
 	c.addService("s", upstream.URL, "/")
-	ca := c.must("POST", "/ca_certificates", form("cert", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))), 201).text("id")
+	ca := c.must("POST", "/ca_certificates", form("cert", cert.PEM), 201).text("id")
 	for _, step := range []struct {
 		patch  string
 		status int

@@ -249,7 +249,7 @@ func TestClientVerificationMatchesNginx(t *testing.T) {
 	crl := "ssl_crl " + save(root.revoke(revoked, retired)+retired.revoke()+lower.revoke()) + ";"
 	for name, b := range map[string]nginxBlocks{
 		"default depth": {"http": cas + "ssl_verify_client on;"},
-		"bundle":        {"http": "ssl_verify_client on; ssl_verify_depth 0; ssl_client_certificate " + save(upper.pem+root.pem) + ";"},
+		"bundle":        {"http": "ssl_verify_client on; ssl_verify_depth 0; ssl_client_certificate " + save(upper.PEM+root.PEM) + ";"},
 		"revocation":    {"http": cas + crl + "ssl_verify_client optional; ssl_verify_depth 2;"},
 		"trusted":       {"http": "ssl_verify_client on; ssl_verify_depth 2; ssl_client_certificate " + retired.file + "; ssl_trusted_certificate " + root.file + ";"},
 	} {

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const logDirectives = `
@@ -55,7 +56,7 @@ func startSyslogListener(t *testing.T) (address string, read func() []string) {
 
 // TestLogsMatchNginx compares the logs of Sluice and nginx for the same directives and requests.
 func TestLogsMatchNginx(t *testing.T) {
-	nginx, dir := findProgram(t, "nginx"), t.TempDir()
+	nginx, dir := testkit.Program(t, "nginx"), t.TempDir()
 	include := saveText(t, filepath.Join(dir, "logs.conf"), logDirectives)
 	server, read := startSyslogListener(t)
 	proxyLog, adminLog := "syslog:server="+server+" tabs if=$keep", "syslog:server="+server+",facility=local3,severity=warn,tag=api,nohostname json"

@@ -46,7 +46,7 @@ type oidcSetup struct {
 }
 
 func newOIDCSetup(t *testing.T, withNginx bool) *oidcSetup {
-	testkit.Program(t, "node")
+	node := testkit.Program(t, "node")
 	s := &oidcSetup{project: npmProject(t, "oidc"), cluster: newCluster(t, 2), upstream: newEcho(t, "up").URL}
 	var err error
 	if s.cert, s.key, err = tlsutil.Generate("oidc", time.Hour, time.Now()); err != nil {
@@ -71,7 +71,6 @@ func newOIDCSetup(t *testing.T, withNginx bool) *oidcSetup {
 	settings, _ := json.Marshal(object{
 		"port": port, "tlsPort": tlsPort, "cert": string(s.cert), "key": string(s.key), "clientKey": s.clientKey.Public(), "secret": oidcSecret, "redirects": redirects,
 	})
-	node, _ := exec.LookPath("node")
 	s.provider = &program{t: t, dir: filepath.Dir(node), name: "node", args: []string{filepath.Join(s.project, "provider.js")}, env: []string{"SETTINGS=" + string(settings)}}
 	s.startProvider()
 	return s

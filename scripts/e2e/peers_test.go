@@ -7,7 +7,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 )
@@ -51,11 +50,10 @@ func (n *node) restartWithout(files []string, settings ...string) {
 func startClusterWithAuthMode(t *testing.T, mode string) (*cluster, func() []string) {
 	t.Helper()
 	if mode == "pki" {
-		from, until := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
-		ca := issueCert(t, "ca", from, until, nil, nil)
+		ca := newPKICert(t, nil, "ca", true)
 		pki := func(name string) []string {
-			own := issueCert(t, name, from, until, ca, nil)
-			return []string{"--cluster_mtls", "pki", "--cluster_cert", own.cert, "--cluster_cert_key", own.key, "--cluster_ca_cert", ca.cert}
+			own := newPKICert(t, ca, name, false)
+			return []string{"--cluster_mtls", "pki", "--cluster_cert", own.file, "--cluster_cert_key", own.keyFile, "--cluster_ca_cert", ca.file}
 		}
 		c := newCluster(t, 0, pki("cp")...)
 		return c, func() []string {

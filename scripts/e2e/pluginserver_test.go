@@ -207,12 +207,10 @@ func npmProject(t *testing.T, name string) string {
 	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", name))); err != nil {
 		t.Fatal(err)
 	}
-	install := exec.Command("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund")
+	install := exec.Command("npm", "ci", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund")
 	install.Dir = dir
-	if out, err := install.CombinedOutput(); err != nil && os.Getenv("CI") != "true" {
-		t.Skipf("skipped: no packages from npm: %v\n%s", err, out)
-	} else if err != nil {
-		t.Fatalf("npm ci: %v\n%s", err, out)
+	if out, err := install.CombinedOutput(); err != nil {
+		testkit.Missing(t, fmt.Sprintf("packages from npm (%v: %s)", err, out))
 	}
 	return dir
 }

@@ -1,12 +1,9 @@
 package e2e
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
 	"net/http"
@@ -19,55 +16,41 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
-// pkiCert is a certificate in a test PKI. The pair field includes the chain up to the root.
+// pkiCert is a certificate in a test PKI, also written to files.
 type pkiCert struct {
-	t                  *testing.T
-	pair               tls.Certificate
-	key                *ecdsa.PrivateKey
-	pem, file, keyFile string
+	*tlstest.Certificate
+	t             *testing.T
+	pair          tls.Certificate // includes the chain up to the root
+	file, keyFile string
 }
 
 // newPKICert creates a certificate signed by parent, or a self-signed one if parent is nil.
 func newPKICert(t *testing.T, parent *pkiCert, name string, isCA bool) *pkiCert {
 	t.Helper()
-	check := func(err error) {
-		if err != nil {
-			t.Fatal(err)
-		}
+	o := tlstest.Options{Name: name, CA: isCA}
+	var chain [][]byte
+	if parent != nil {
+		o.Issuer = parent.Certificate
+		chain = parent.pair.Certificate
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	check(err)
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
-	if isCA {
-		template.IsCA, template.BasicConstraintsValid, template.KeyUsage = true, true, x509.KeyUsageCertSign|x509.KeyUsageCRLSign
-	}
-	if parent == nil {
-		parent = &pkiCert{key: key, pair: tls.Certificate{Leaf: template}}
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, parent.pair.Leaf, key.Public(), parent.key)
-	check(err)
-	c := &pkiCert{t: t, key: key, pem: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))}
-	c.pair = tls.Certificate{Certificate: append([][]byte{der}, parent.pair.Certificate...), PrivateKey: key}
-	c.pair.Leaf, err = x509.ParseCertificate(der)
-	check(err)
-	der, err = x509.MarshalPKCS8PrivateKey(key)
-	check(err)
-	dir := t.TempDir()
-	c.file = saveText(t, filepath.Join(dir, "cert.pem"), c.pem)
-	c.keyFile = saveText(t, filepath.Join(dir, "key.pem"), string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))
+	c := &pkiCert{Certificate: tlstest.Issue(t, o), t: t}
+	c.pair = c.TLS()
+	c.pair.Certificate = append(c.pair.Certificate, chain...)
+	c.file, c.keyFile = c.Files(t)
 	return c
 }
 
 // revoke returns a PEM-encoded CRL, signed by c, that revokes the listed certificates.
 func (c *pkiCert) revoke(list ...*pkiCert) string {
-	template := &x509.RevocationList{Number: c.pair.Leaf.SerialNumber, ThisUpdate: time.Now().Add(-time.Hour), NextUpdate: time.Now().Add(time.Hour)}
+	template := &x509.RevocationList{Number: c.Leaf.SerialNumber, ThisUpdate: time.Now().Add(-time.Hour), NextUpdate: time.Now().Add(time.Hour)}
 	for _, gone := range list {
-		entry := x509.RevocationListEntry{SerialNumber: gone.pair.Leaf.SerialNumber, RevocationTime: template.ThisUpdate}
+		entry := x509.RevocationListEntry{SerialNumber: gone.Leaf.SerialNumber, RevocationTime: template.ThisUpdate}
 		template.RevokedCertificateEntries = append(template.RevokedCertificateEntries, entry)
 	}
-	der, err := x509.CreateRevocationList(rand.Reader, template, c.pair.Leaf, c.key)
+	der, err := x509.CreateRevocationList(rand.Reader, template, c.Leaf, c.Key)
 	if err != nil {
 		c.t.Fatal(err)
 	}

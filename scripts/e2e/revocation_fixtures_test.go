@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/relay"
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
@@ -45,20 +44,6 @@ func (s secretFiles) write(name, value string) {
 	if err := os.Rename(path+".new", path); err != nil {
 		s.t.Fatal(err)
 	}
-}
-
-// pemPair returns a new self-signed certificate and its key.
-func pemPair(t *testing.T, commonName string) (cert, key string) {
-	t.Helper()
-	pair := issueCert(t, commonName, time.Now().Add(-time.Hour), time.Now().Add(time.Hour), nil, nil)
-	read := func(path string) string {
-		b, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(b)
-	}
-	return read(pair.cert), read(pair.key)
 }
 
 // vaultCertificate returns a certificate entity for name.test that refers to the secrets name.crt and

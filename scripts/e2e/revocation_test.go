@@ -76,7 +76,7 @@ func startClusterWithMismatchedCertificate(t *testing.T) (c *cluster, id string,
 	t.Helper()
 	c, secrets = newCluster(t, 0), newSecretFiles(t)
 	n := c.addNode(secrets.settings()...)
-	cert, key := pemPair(t, "old")
+	cert, key := selfSignedPEMPair(t, "old")
 	secrets.write("a.crt", cert)
 	secrets.write("a.key", key)
 	id = c.must("POST", "/certificates", vaultCertificate("a"), 201).text("id")
@@ -88,7 +88,7 @@ func startClusterWithMismatchedCertificate(t *testing.T) (c *cluster, id string,
 	c.revokeKey("first")
 	wantSubset(t, "certificate", n.commonName("a.test"), "old")
 
-	cert, key = pemPair(t, "new")
+	cert, key = selfSignedPEMPair(t, "new")
 	secrets.write("a.crt", cert)
 	awaitEqual(t, "the secret on the node", strings.TrimSpace(cert), func() any {
 		return string(n.get("/vault", headers{"Reference", secretReference("a.crt")}).body)
@@ -100,7 +100,7 @@ func TestRevocationWithMismatchedCertificate(t *testing.T) {
 	t.Parallel()
 	c, id, _, repair := startClusterWithMismatchedCertificate(t)
 	n := c.nodes[0]
-	cert, key := pemPair(t, "other") // adding a certificate makes the node rebuild all certificates
+	cert, key := selfSignedPEMPair(t, "other") // adding a certificate makes the node rebuild all certificates
 	c.must("POST", "/certificates", object{"cert": cert, "key": key, "snis": []string{"other.test"}}, 201)
 	c.must("PATCH", "/certificates/"+id, object{"tags": []string{"changed"}}, 200)
 	c.revokeKey("second")

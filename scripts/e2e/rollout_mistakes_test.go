@@ -139,8 +139,7 @@ func (c *cluster) expectRollback(name, reason string, op object) {
 func TestRolloutCatchesFailuresWithoutStatus(t *testing.T) {
 	t.Parallel()
 	c, _, streams := startRolloutMistakeCluster(t)
-	cert, key := indentedPEMPair(t, "shop.example", true)
-	cert, key = strings.ReplaceAll(cert, "    ", ""), strings.ReplaceAll(key, "    ", "")
+	cert, key := selfSignedPEMPair(t, "shop.example")
 	trusted := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "shop.example", MinVersion: tls.VersionTLS12}
 	trusted.RootCAs.AppendCertsFromPEM([]byte(cert))
 	c.must("POST", "/certificates", object{"cert": cert, "key": key, "snis": []string{"shop.example"}}, 201)

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // requestCounter counts the requests that arrive behind a reference proxy, by path.
@@ -43,25 +43,10 @@ func (s *requestCounter) takeCounts() map[string]int {
 	return out
 }
 
-// findProgram returns a program's path. If it is not installed, the test skips, or fails in CI.
-func findProgram(t *testing.T, name string) string {
-	t.Helper()
-	for _, candidate := range []string{name, "/usr/sbin/" + name} {
-		if path, err := exec.LookPath(candidate); err == nil {
-			return path
-		}
-	}
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("%s is not installed", name)
-	}
-	t.Skipf("%s is not installed; scripts/deps.sh installs it", name)
-	return ""
-}
-
 // startReferenceProxy starts a third-party proxy with the given configuration.
 func startReferenceProxy(t *testing.T, name, config, file string, args ...string) {
 	t.Helper()
-	path := findProgram(t, name)
+	path := testkit.Program(t, name)
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
