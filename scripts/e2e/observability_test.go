@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -18,6 +17,8 @@ import (
 	"github.com/prometheus/common/model"
 	trace "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // collector records the request bodies that a server receives.
@@ -97,19 +98,14 @@ func TestObservability(t *testing.T) {
 	c.must("POST", "/upstreams/pool/targets", form("target", strings.TrimPrefix(up.URL, "http://")), 201)
 	c.must("POST", "/plugins", form("name", "prometheus", "config.status_code_metrics", "true", "config.latency_metrics", "true",
 		"config.bandwidth_metrics", "true", "config.upstream_health_metrics", "true"), 201)
-	c.must("POST", "/plugins", form("name", "http-log", "config.http_endpoint", logs.url, "config.custom_fields_by_lua.mine", "return kong.request.get_method()"), 201)
-	c.must("POST", "/plugins", form("name", "opentelemetry", "config.traces_endpoint", traces.url+"/v1/traces", "config.queue.max_batch_size", "50", "config.queue.max_coalescing_delay", "0.1"), 201)
-	c.must("POST", "/plugins", form("name", "correlation-id"), 201)
+	c.must("POST", "/plugins", form("name", "http-log", "config.http_endpoint", logs.url, "config.queue.max_coalescing_delay", "0.1", "config.custom_fields_by_lua.mine", "return kong.request.get_method()"), 201)
+	c.must("POST", "/plugins", form("name", "opentelemetry", "config.traces_endpoint", traces.url+"/v1/traces", "config.queue.max_batch_size", "3", "config.queue.max_coalescing_delay", "0.1"), 201)
+	c.must("POST", "/plugins", form("name", "correlation-id"), 201, waitForAll)
 	const id = "0af7651916cd43dd8448eb211c80319c"
 	parent := headers{"traceparent", "00-" + id + "-b7ad6b7169203331-01", "Authorization", "secret"}
-	n.awaitHeader("/seen", "X-None", "", parent)
-	eventually(t, waitTimeout, func() error {
-		n.try("GET", "/seen?a=b", nil, parent)
-		if len(logs.bodies()) == 0 || len(traces.bodies()) == 0 {
-			return errors.New("nothing is told yet")
-		}
-		return nil
-	}, n.program)
+	// Only one request has this trace ID, so a name identifies its span in whichever batch it arrives.
+	n.get("/seen?a=b", parent)
+	testkit.WaitFor(t, "a log entry", func() bool { return len(logs.bodies()) > 0 })
 
 	// Check the http-log entry.
 	var entry struct {
@@ -149,7 +145,8 @@ func TestObservability(t *testing.T) {
 	}
 
 	// Check the OpenTelemetry spans.
-	names := map[string]string{}
+	spans := map[string]*trace.Span{}
+	children := []string{"kong.router", "kong.access.plugin.opentelemetry", "kong.access.plugin.correlation-id", "kong.balancer"}
 	eventually(t, waitTimeout, func() error {
 		for _, body := range traces.bodies() {
 			var data trace.TracesData
@@ -158,19 +155,25 @@ func TestObservability(t *testing.T) {
 			}
 			for _, s := range data.GetResourceSpans()[0].GetScopeSpans()[0].GetSpans() {
 				if hex.EncodeToString(s.GetTraceId()) == id {
-					names[s.GetName()] = hex.EncodeToString(s.GetParentSpanId())
+					spans[s.GetName()] = s
 				}
 			}
 		}
-		for _, want := range []string{"kong", "kong.router", "kong.access.plugin.opentelemetry", "kong.access.plugin.correlation-id", "kong.balancer"} {
-			if _, ok := names[want]; !ok {
-				return fmt.Errorf("no span %s among %v", want, names)
+		for _, want := range append([]string{"kong"}, children...) {
+			if spans[want] == nil {
+				return fmt.Errorf("no span %s among %v", want, spans)
 			}
 		}
 		return nil
 	})
-	if names["kong"] != "b7ad6b7169203331" || names["kong.router"] != names["kong.balancer"] {
-		t.Errorf("spans and what they are below: %v", names)
+	root := spans["kong"]
+	if got := hex.EncodeToString(root.GetParentSpanId()); got != "b7ad6b7169203331" {
+		t.Errorf("the parent of the root span is %s, want the caller's span", got)
+	}
+	for _, name := range children {
+		if got := spans[name].GetParentSpanId(); !bytes.Equal(got, root.GetSpanId()) {
+			t.Errorf("the parent of %s is %x, want the root span %x", name, got, root.GetSpanId())
+		}
 	}
 
 	// Check the Prometheus metrics.
@@ -218,7 +221,7 @@ func TestLogServerDown(t *testing.T) {
 	n := c.nodes[0]
 	up := newEcho(t, "up")
 	c.addService("seen", up.URL, "/seen")
-	c.must("POST", "/plugins", form("name", "http-log", "config.http_endpoint", "http://127.0.0.1:1/", "config.queue.max_entries", "5", "config.queue.max_retry_time", "3600"), 201)
+	c.must("POST", "/plugins", form("name", "http-log", "config.http_endpoint", "http://"+deadAddress(), "config.queue.max_entries", "5", "config.queue.max_retry_time", "3600"), 201)
 	eventually(t, waitTimeout, func() error {
 		for range 20 {
 			if r := n.try("GET", "/seen", nil); r.err != nil || r.status != 200 {
