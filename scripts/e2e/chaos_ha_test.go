@@ -21,9 +21,7 @@ import (
 // equal at the end. Each fault happens at least once. If the CHAOS variable holds a duration, the
 // faults repeat for that long.
 func TestChaosHighAvailability(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	rnd := rand.New(rand.NewPCG(seed, 1))
+	rnd := chaosRand(t)
 	x := newHAChaos(t)
 	for _, n := range x.planes[0].nodes {
 		defer n.startTraffic(t, "/one", "up").stopAndCheck()
@@ -35,7 +33,7 @@ func TestChaosHighAvailability(t *testing.T) {
 	for i := range x.planes {
 		writers.Go(func() { x.write(ctx, i) })
 	}
-	writers.Go(func() { x.planes[0].rollOut(ctx, t.Errorf) })
+	goSeeded(&writers, rnd, func(rnd *rand.Rand) { x.planes[0].rollOut(ctx, rnd, t.Errorf) })
 	faults := []func(){
 		func() { x.kill(0) }, func() { x.kill(1) }, func() { x.kill(2) }, func() { x.kill(0, 1, 2) },
 		func() { x.primary.Stop(); x.primary.Start(t) },

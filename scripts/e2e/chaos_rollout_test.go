@@ -9,7 +9,7 @@ import (
 
 // rollOut starts, promotes, pauses and aborts rollouts until ctx is done, so that nodes enter and leave
 // staged configurations during other writes. Rollout i adds the route "staged<i>".
-func (c *cluster) rollOut(ctx context.Context, fault func(string, ...any)) {
+func (c *cluster) rollOut(ctx context.Context, rnd *rand.Rand, fault func(string, ...any)) {
 	actions := []string{"promote", "promote", "promote", "pause", "resume", "abort"}
 	for i := 0; ctx.Err() == nil; i++ {
 		name := fmt.Sprint("staged", i)
@@ -18,12 +18,12 @@ func (c *cluster) rollOut(ctx context.Context, fault func(string, ...any)) {
 			"stages":     []object{{"percent": 30}, {"percent": 60}},
 		})
 		if id := r.text("rollout"); id != "" { // the previous rollout is still active
-			r = c.try("POST", "/rollouts/"+id+"/"+actions[rand.IntN(len(actions))], nil)
+			r = c.try("POST", "/rollouts/"+id+"/"+actions[rnd.IntN(len(actions))], nil)
 		}
 		if r.err == nil && r.status >= 400 && r.status != 409 && r.status != 503 {
 			fault("%s: %d %s", r.request, r.status, r.body)
 		}
-		sleepContext(ctx, time.Duration(rand.IntN(600))*time.Millisecond)
+		sleepContext(ctx, time.Duration(rnd.IntN(600))*time.Millisecond)
 	}
 }
 

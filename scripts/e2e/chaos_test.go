@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,17 +19,40 @@ import (
 	"github.com/sluice-gateway/sluice/scripts/e2e/relay"
 )
 
-// chaosDuration returns the duration of TestChaos, from the CHAOS variable that make chaos sets.
+// chaosDuration returns the duration of a long run, from the CHAOS variable that make chaos sets. Zero
+// means a short run, in which each fault happens once.
 func chaosDuration(t *testing.T) time.Duration {
 	t.Helper()
-	if text := os.Getenv("CHAOS"); text != "" {
-		d, err := time.ParseDuration(text)
-		if err != nil {
-			t.Fatalf("CHAOS: %v", err)
-		}
-		return d
+	d, err := time.ParseDuration(cmp.Or(os.Getenv("CHAOS"), "0"))
+	if err != nil {
+		t.Fatalf("CHAOS: %v", err)
 	}
-	return 15 * time.Second
+	return d
+}
+
+// chaosRand returns a generator seeded with CHAOS_SEED, and logs the seed. The default is 1 for a short
+// run, and random for a long one.
+func chaosRand(t *testing.T) *rand.Rand {
+	t.Helper()
+	seed := uint64(1)
+	if chaosDuration(t) > 0 {
+		seed = rand.Uint64N(1e9)
+	}
+	if text := os.Getenv("CHAOS_SEED"); text != "" {
+		var err error
+		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
+			t.Fatalf("CHAOS_SEED: %v", err)
+		}
+	}
+	t.Logf("CHAOS_SEED=%d repeats the random choices", seed)
+	return rand.New(rand.NewPCG(seed, 1))
+}
+
+// goSeeded runs work in a new goroutine with a generator of its own, seeded from parent, so that
+// scheduling does not change anyone's choices.
+func goSeeded(group *sync.WaitGroup, parent *rand.Rand, work func(rnd *rand.Rand)) {
+	rnd := rand.New(rand.NewPCG(parent.Uint64(), 1))
+	group.Go(func() { work(rnd) })
 }
 
 // chaosNodes is the number of data planes.
@@ -50,24 +74,21 @@ const (
 // are not checked. Its disk cache may be older, because the node acknowledged APPLIED and not
 // PERSISTED.
 func TestChaos(t *testing.T) {
-	length := chaosDuration(t)
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	x := newChaos(t, seed)
-	ctx, stop := context.WithTimeout(t.Context(), length)
-	defer stop()
+	x := newChaos(t)
 	var work sync.WaitGroup
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
 	for _, r := range x.registers {
-		work.Go(func() { x.write(ctx, r) })
+		goSeeded(&work, x.rnd, func(rnd *rand.Rand) { x.write(ctx, rnd, r) })
 	}
 	for _, n := range x.nodes {
 		work.Go(func() { x.sendTraffic(ctx, n) })
 		for range 2 {
-			work.Go(func() { x.read(ctx, n) })
+			goSeeded(&work, x.rnd, func(rnd *rand.Rand) { x.read(ctx, rnd, n) })
 		}
 	}
-	work.Go(func() { x.churnEntities(ctx) })
-	work.Go(func() { x.c.rollOut(ctx, x.errorf) })
+	goSeeded(&work, x.rnd, func(rnd *rand.Rand) { x.churnEntities(ctx, rnd) })
+	goSeeded(&work, x.rnd, func(rnd *rand.Rand) { x.c.rollOut(ctx, rnd, x.errorf) })
 	work.Go(func() { x.checkHistory(ctx, stop) })
 	// Record some writes and reads before the first fault.
 	eventually(t, waitTimeout, func() error {
@@ -76,7 +97,12 @@ func TestChaos(t *testing.T) {
 		}
 		return nil
 	}, x.c.control)
-	x.injectFaults(ctx)
+	if length := chaosDuration(t); length > 0 {
+		x.injectRandomFaults(ctx, length)
+	} else {
+		x.injectEachFault(ctx)
+	}
+	stop()
 	work.Wait()
 	x.restoreLinks()
 	x.c.checkRollouts()
@@ -128,9 +154,9 @@ type registerWrite struct {
 	acknowledged bool
 }
 
-func newChaos(t *testing.T, seed uint64) *chaos {
+func newChaos(t *testing.T) *chaos {
 	t.Helper()
-	x := &chaos{t: t, c: newCluster(t, 0), rnd: rand.New(rand.NewPCG(seed, 1)), began: time.Now(), faultCounts: map[string]int{}}
+	x := &chaos{t: t, c: newCluster(t, 0), rnd: chaosRand(t), began: time.Now(), faultCounts: map[string]int{}}
 	// Add the route before the nodes start, because they may fall back to their oldest cached
 	// configuration.
 	up := newEcho(t, "up")
@@ -161,7 +187,7 @@ func (x *chaos) errorf(format string, args ...any) {
 }
 
 // write updates a register repeatedly.
-func (x *chaos) write(ctx context.Context, r *register) {
+func (x *chaos) write(ctx context.Context, rnd *rand.Rand, r *register) {
 	for i := 1; ctx.Err() == nil; i++ {
 		value := fmt.Sprintf("%s-%d", r.name, i)
 		r.mu.Lock()
@@ -189,12 +215,7 @@ func (x *chaos) write(ctx context.Context, r *register) {
 			r.mu.Unlock()
 			x.resolveWrite(ctx, r)
 		}
-		pause := time.NewTimer(time.Duration(rand.IntN(60)) * time.Millisecond)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
-		}
+		sleepContext(ctx, time.Duration(rnd.IntN(60))*time.Millisecond) // limits the write rate
 	}
 }
 
@@ -227,9 +248,9 @@ func (x *chaos) resolveWrite(ctx context.Context, r *register) {
 }
 
 // read reads random registers from a node until ctx is done.
-func (x *chaos) read(ctx context.Context, n *chaosNode) {
+func (x *chaos) read(ctx context.Context, rnd *rand.Rand, n *chaosNode) {
 	for ctx.Err() == nil {
-		r := x.registers[rand.IntN(len(x.registers))]
+		r := x.registers[rnd.IntN(len(x.registers))]
 		life, start := n.syncEpoch.Load(), x.now()
 		got := n.try("GET", "/"+r.name, nil)
 		end := x.now()
@@ -261,26 +282,37 @@ func (x *chaos) sendTraffic(ctx context.Context, n *chaosNode) {
 }
 
 // churnEntities creates and deletes unrelated entities, occasionally many at a time.
-func (x *chaos) churnEntities(ctx context.Context) {
+func (x *chaos) churnEntities(ctx context.Context, rnd *rand.Rand) {
 	for i := 0; ctx.Err() == nil; i++ {
 		many := 1
-		if rand.IntN(10) == 0 {
+		if rnd.IntN(10) == 0 {
 			many = 50
 		}
 		for j := range many {
 			name := fmt.Sprintf("extra%d", (i*7+j)%300)
-			if rand.IntN(3) == 0 {
+			if rnd.IntN(3) == 0 {
 				_ = x.c.try("DELETE", "/routes/"+name, nil)
 			} else {
-				_ = x.c.try("PUT", "/routes/"+name, object{"service": object{"name": "one"}, "paths": []string{"/" + name}, "tags": []string{strings.Repeat("t", 1+rand.IntN(2000))}})
+				_ = x.c.try("PUT", "/routes/"+name, object{"service": object{"name": "one"}, "paths": []string{"/" + name}, "tags": []string{strings.Repeat("t", 1+rnd.IntN(2000))}})
 			}
 		}
 		time.Sleep(100 * time.Millisecond) // limits the write rate
 	}
 }
 
-// injectFaults injects one fault after another until ctx is done.
-func (x *chaos) injectFaults(ctx context.Context) {
+// injectEachFault injects every kind of fault once, briefly and in random order.
+func (x *chaos) injectEachFault(ctx context.Context) {
+	for _, kind := range x.rnd.Perm(len(x.faults(ctx, nil, 0, 0))) {
+		n := x.nodes[x.rnd.IntN(len(x.nodes))]
+		length := time.Duration(x.rnd.IntN(500)) * time.Millisecond
+		x.inject(ctx, n, x.faults(ctx, n, length, length)[kind])
+	}
+}
+
+// injectRandomFaults injects one fault after another for the given time.
+func (x *chaos) injectRandomFaults(ctx context.Context, length time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, length)
+	defer cancel()
 	for ctx.Err() == nil {
 		n := x.nodes[x.rnd.IntN(len(x.nodes))]
 		short := time.Duration(x.rnd.IntN(2000)) * time.Millisecond
@@ -290,47 +322,58 @@ func (x *chaos) injectFaults(ctx context.Context) {
 		if end, _ := ctx.Deadline(); x.rnd.IntN(10) < 3 && time.Until(end) > 25*time.Second {
 			long += 20 * time.Second
 		}
-		kinds := []struct {
-			name string
-			run  func()
-		}{
-			{"control plane killed", func() { x.restartControl(ctx, true, short) }},
-			{"control plane stopped", func() { x.restartControl(ctx, false, short) }},
-			{"node killed", func() { x.restartNode(ctx, n, true, false) }},
-			{"node stopped", func() { x.restartNode(ctx, n, false, false) }},
-			{"cache damaged", func() { x.restartNode(ctx, n, true, true) }},
-			{"both killed", func() {
-				x.control.Lock()
-				x.c.control.kill()
-				x.restartNodeWhile(ctx, n, true, false, func() { x.startControl(); x.control.Unlock() })
-			}},
-			{"node frozen", func() { x.freeze(ctx, n, long) }},
-			{"link stalls", func() { n.link.Set(relay.Stall); sleepContext(ctx, long); n.link.Set(relay.Pass) }},
-			{"old connections stall", func() { n.link.SetOld(relay.Stall); sleepContext(ctx, long) }},
-			{"link trickles", func() { n.link.Set(relay.Trickle); sleepContext(ctx, long); n.link.Set(relay.Pass) }},
-			{"link is refused", func() { n.link.Set(relay.Refuse); sleepContext(ctx, long); n.link.Set(relay.Pass) }},
-			{"link is cut", func() { n.link.Cut() }},
-			{"links flap", func() {
-				for range 3 {
-					n.link.Set(relay.Refuse)
-					sleepContext(ctx, 200*time.Millisecond)
-					n.link.Set(relay.Pass)
-					sleepContext(ctx, 200*time.Millisecond)
-				}
-			}},
-		}
-		k := kinds[x.rnd.IntN(len(kinds))]
-		x.faultCounts[k.name]++
-		began := x.now()
-		k.run()
-		x.faultLog = append(x.faultLog, fmt.Sprintf("%v to %v: %s (%s)", time.Duration(began), time.Duration(x.now()), k.name, n.label))
-		// Half of the faults start before the cluster has recovered from the previous one.
-		if x.rnd.IntN(2) == 0 {
-			sleepContext(ctx, time.Second)
-		}
+		faults := x.faults(ctx, n, short, long)
+		x.inject(ctx, n, faults[x.rnd.IntN(len(faults))])
 	}
 }
 
+type chaosFault struct {
+	name string
+	run  func()
+}
+
+// faults lists every kind of fault. The control plane is down for short, and n or its link for long.
+func (x *chaos) faults(ctx context.Context, n *chaosNode, short, long time.Duration) []chaosFault {
+	return []chaosFault{
+		{"control plane killed", func() { x.restartControl(ctx, true, short) }},
+		{"control plane stopped", func() { x.restartControl(ctx, false, short) }},
+		{"node killed", func() { x.restartNode(ctx, n, true, false) }},
+		{"node stopped", func() { x.restartNode(ctx, n, false, false) }},
+		{"cache damaged", func() { x.restartNode(ctx, n, true, true) }},
+		{"both killed", func() {
+			x.control.Lock()
+			x.c.control.kill()
+			x.restartNodeWhile(ctx, n, true, false, func() { x.startControl(); x.control.Unlock() })
+		}},
+		{"node frozen", func() { x.freeze(ctx, n, long) }},
+		{"link stalls", func() { n.link.Set(relay.Stall); sleepContext(ctx, long); n.link.Set(relay.Pass) }},
+		{"old connections stall", func() { n.link.SetOld(relay.Stall); sleepContext(ctx, long) }},
+		{"link trickles", func() { n.link.Set(relay.Trickle); sleepContext(ctx, long); n.link.Set(relay.Pass) }},
+		{"link is refused", func() { n.link.Set(relay.Refuse); sleepContext(ctx, long); n.link.Set(relay.Pass) }},
+		{"link is cut", func() { n.link.Cut() }},
+		{"links flap", func() {
+			for range 3 {
+				n.link.Set(relay.Refuse)
+				sleepContext(ctx, 200*time.Millisecond)
+				n.link.Set(relay.Pass)
+				sleepContext(ctx, 200*time.Millisecond)
+			}
+		}},
+	}
+}
+
+func (x *chaos) inject(ctx context.Context, n *chaosNode, fault chaosFault) {
+	x.faultCounts[fault.name]++
+	began := x.now()
+	fault.run()
+	x.faultLog = append(x.faultLog, fmt.Sprintf("%v to %v: %s (%s)", time.Duration(began), time.Duration(x.now()), fault.name, n.label))
+	// Half of the faults start before the cluster has recovered from the previous one.
+	if x.rnd.IntN(2) == 0 {
+		sleepContext(ctx, time.Second)
+	}
+}
+
+// sleepContext sets the length of a simulated fault or the rate of a load. No result may depend on it.
 func sleepContext(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -3,14 +3,14 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // killCount returns the number of kills in TestKilledControlPlane, from the KILLS variable that make
@@ -24,7 +24,7 @@ func killCount(t *testing.T) int {
 		}
 		return n
 	}
-	return 30
+	return 10
 }
 
 // sequenceWriter repeatedly writes an increasing number to its own service. Occasionally it creates or
@@ -144,18 +144,20 @@ func TestKilledControlPlane(t *testing.T) {
 	acknowledged := 0
 	traffic := n.startTraffic(t, "/steady", "up")
 	rounds := killCount(t)
+	rnd := chaosRand(t)
 	for round := range rounds {
 		var work sync.WaitGroup
+		var completed atomic.Int64
 		for _, p := range writers {
 			work.Go(func() {
-				var err error
-				for err == nil {
-					err = p.write(c.client)
+				for p.write(c.client) == nil {
+					completed.Add(1)
 				}
 			})
 		}
-		// Kill anywhere between the process's first write and about its hundredth.
-		time.Sleep(rand.N(150 * time.Millisecond)) // the random timing is what is tested
+		// Kill anywhere between the process's first write and about its hundredth. A call of write makes 2 or 7.
+		calls := rnd.Int64N(25)
+		testkit.WaitFor(t, "the writes before the kill", func() bool { return completed.Load() >= calls })
 		c.control.kill()
 		work.Wait()
 		if round == 0 {

@@ -1,9 +1,9 @@
 package e2e
 
 import (
-	"crypto/rand"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -112,7 +112,7 @@ func TestDamagedCache(t *testing.T) {
 		"truncated": func(path string) error { return truncateHalf(path) },
 		"random": func(path string) error {
 			noise := make([]byte, 4096)
-			_, _ = rand.Read(noise)
+			_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
 			return os.WriteFile(path, noise, 0o600)
 		},
 		"flipped bit": func(path string) error {

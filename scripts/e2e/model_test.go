@@ -108,8 +108,9 @@ func runModel(t *testing.T, store string, seed, rounds uint64) {
 	var watchers sync.WaitGroup
 	defer watchers.Wait()
 	defer cancel()
+	watcherSeeds := rand.New(rand.NewPCG(seed, 1))
 	for _, n := range m.nodes {
-		watchers.Go(func() { m.watchDeniedRequests(ctx, n) })
+		goSeeded(&watchers, watcherSeeds, func(rnd *rand.Rand) { m.watchDeniedRequests(ctx, rnd, n) })
 	}
 	for range rounds {
 		steps := m.modelSteps()
@@ -314,10 +315,10 @@ func (m *modelRun) checkRefused(n *modelNode, requests []modelRequest) {
 
 // watchDeniedRequests repeatedly sends requests that the node must deny, until ctx is done. It keeps going while the
 // node restarts or catches up.
-func (m *modelRun) watchDeniedRequests(ctx context.Context, n *modelNode) {
+func (m *modelRun) watchDeniedRequests(ctx context.Context, rnd *rand.Rand, n *modelNode) {
 	for ; ctx.Err() == nil; sleepContext(ctx, 10*time.Millisecond) {
 		m.mu.Lock()
-		r := n.denied[len(n.denied)-1-rand.IntN(1+rand.IntN(len(n.denied)))] // biased toward recently denied requests
+		r := n.denied[len(n.denied)-1-rnd.IntN(1+rnd.IntN(len(n.denied)))] // biased toward recently denied requests
 		m.mu.Unlock()
 		if r.send(n.node).status != 200 {
 			continue

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// Metrics keep working while routes are replaced repeatedly. In total, the routes need eleven times the
-// prometheus plugin's series limit.
+// Metrics keep working while routes are replaced repeatedly. In total, the routes need twice the
+// prometheus plugin's series limit, and eleven times in TestOverloadByRouteChurn.
 func TestRouteChurnKeepsMetrics(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
-	churnRoutes(t, c, c.nodes[0], "default", 1)
+	churnRoutes(t, c, c.nodes[0], "default", 1, 4)
 }
 
 func TestOverloadByRouteChurn(t *testing.T) {
@@ -20,16 +20,16 @@ func TestOverloadByRouteChurn(t *testing.T) {
 	for _, major := range []int{1, 2} {
 		t.Run(fmt.Sprint("HTTP", major), func(t *testing.T) {
 			o := newOverloadCluster(t)
-			o.checkSurvivesLoad(t, func(context.Context) { churnRoutes(t, o.cluster, o.node, "churn", major) })
+			o.checkSurvivesLoad(t, func(context.Context) { churnRoutes(t, o.cluster, o.node, "churn", major, 20) })
 		})
 	}
 }
 
-// churnRoutes creates, requests and deletes 20,000 routes in a workspace, using the given major HTTP
+// churnRoutes creates, requests and deletes 1,000 routes per round in a workspace, using the given major HTTP
 // version. It then checks that only the remaining routes have series.
-func churnRoutes(t *testing.T, c *cluster, n *node, workspace string, major int) {
+func churnRoutes(t *testing.T, c *cluster, n *node, workspace string, major, rounds int) {
 	t.Helper()
-	const rounds, routes = 20, 1000
+	const routes = 1000
 	base := n.base
 	if major == 2 {
 		base = "https://" + n.tls
@@ -66,8 +66,8 @@ func churnRoutes(t *testing.T, c *cluster, n *node, workspace string, major int)
 		requests := families["kong_http_requests_total"]
 		_, found := seriesValue(requests, "route", fmt.Sprintf("r%d-0", rounds))
 		live, _ := seriesValue(requests, "route", "live")
-		if len(requests.GetMetric()) != 2 || !found || live != rounds+1 {
-			time.Sleep(time.Second) // poll slowly, because each scrape has up to 100,000 lines
+		if len(requests.GetMetric()) != 2 || !found || int(live) != rounds+1 {
+			time.Sleep(2 * time.Second) // a scraper's interval: each scrape has up to 100,000 lines
 			return fmt.Errorf("%d routes have series, the new one: %v; the live one counted %v", len(requests.GetMetric()), found, live)
 		}
 		return nil

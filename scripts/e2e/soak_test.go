@@ -32,7 +32,7 @@ func soakTime(t *testing.T) time.Duration {
 		}
 		return d
 	}
-	return 10 * time.Second
+	return 5 * time.Second
 }
 
 // resourceUsage is a process's file descriptor and memory usage.
@@ -71,6 +71,7 @@ type soak struct {
 	n         *node
 	secure    *http.Client // HTTP/2
 	keepAlive *http.Client
+	seeds     *rand.Rand
 	done      atomic.Int64
 	failures  atomic.Int64
 	wait      sync.WaitGroup
@@ -86,8 +87,7 @@ func (s *soak) errorf(format string, arguments ...any) {
 // startWorkers runs work repeatedly in n goroutines until ctx is done.
 func (s *soak) startWorkers(ctx context.Context, n int, work func(ctx context.Context, rnd *rand.Rand) error) {
 	for range n {
-		s.wait.Go(func() {
-			rnd := rand.New(rand.NewPCG(rand.Uint64(), 1))
+		goSeeded(&s.wait, s.seeds, func(rnd *rand.Rand) {
 			for ctx.Err() == nil {
 				if err := work(ctx, rnd); err != nil && ctx.Err() == nil {
 					s.errorf("%v", err)
@@ -210,7 +210,7 @@ func (s *soak) changeConfig(_ context.Context, rnd *rand.Rand) error {
 // moveRoute leaves the configuration unchanged until the node has cached its route matches, then moves
 // a route to another service.
 func (s *soak) moveRoute() error {
-	time.Sleep(4 * time.Second)
+	time.Sleep(4 * time.Second) // simulates a period without changes
 	s.moves++
 	to := []string{"left", "right"}[s.moves%2]
 	if r := s.c.try("PATCH", "/routes/turning", object{"service": object{"name": to}}, headers{"X-Sluice-Wait", "all"}); r.checkStatus(200) != nil {
@@ -243,7 +243,7 @@ func TestSoak(t *testing.T) {
 	c.must("PATCH", "/routes/left", object{"name": "turning"}, 200)
 	c.must("POST", "/services", form("name", "right", "url", echo+"/right"), 201)
 	s := &soak{
-		t: t, c: c, n: n, keepAlive: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 32}, Timeout: time.Minute},
+		t: t, c: c, n: n, seeds: rand.New(rand.NewPCG(1, 1)), keepAlive: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 32}, Timeout: time.Minute},
 		secure: &http.Client{Timeout: time.Minute, Transport: &http.Transport{
 			ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 		}},

@@ -3,12 +3,12 @@ package e2e
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -78,7 +78,7 @@ func TestWebSockets(t *testing.T) {
 			for _, kind := range []websocket.MessageType{websocket.MessageText, websocket.MessageBinary} {
 				message := bytes.Repeat([]byte("a"), size)
 				if kind == websocket.MessageBinary {
-					_, _ = rand.Read(message)
+					_, _ = rand.NewChaCha8([32]byte{}).Read(message)
 				}
 				if err := socket.Write(ctx, kind, message); err != nil {
 					t.Fatalf("%d bytes: %v", size, err)
