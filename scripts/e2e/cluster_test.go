@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // cluster is a control plane and its data planes. All keep their ports across restarts.
@@ -33,7 +33,11 @@ type node struct {
 }
 
 // waitTimeout is how long a test waits for something that takes milliseconds on an idle machine.
-const waitTimeout = 20 * time.Second
+const waitTimeout = testkit.Timeout
+
+// expiringWait is the X-Sluice-Wait-Timeout, in seconds, of a write that one node never applies. The other
+// nodes, which need milliseconds, must apply it in that time.
+const expiringWait = "2.5"
 
 // newCluster starts a control plane and n data planes, and waits until they are ready.
 func newCluster(t testing.TB, n int, settings ...string) *cluster {

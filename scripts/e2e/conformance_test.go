@@ -70,7 +70,7 @@ func TestH2Spec(t *testing.T) {
 			host, port := splitHostPort(t, test.address)
 			report := filepath.Join(t.TempDir(), "h2spec.xml")
 			if _, err := h2spec.Run(&h2config.Config{
-				Host: host, Port: port, Path: test.path, Timeout: 2 * time.Second, MaxHeaderLen: 4000,
+				Host: host, Port: port, Path: test.path, Timeout: waitTimeout, MaxHeaderLen: 4000,
 				TLS: test.tls, Insecure: true, JUnitReport: report,
 			}); err != nil {
 				t.Fatal(err)

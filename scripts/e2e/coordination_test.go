@@ -45,13 +45,6 @@ func (c *cluster) writeAndGetAppliedCount(wait ...string) string {
 	return c.must("POST", "/services", object{"host": "127.0.0.1"}, 201, append(headers{"X-Sluice-Wait"}, wait...)).header.Get("X-Sluice-Applied")
 }
 
-func (p *program) sendSignal(s syscall.Signal) {
-	p.t.Helper()
-	if err := p.proc.Signal(s); err != nil {
-		p.t.Fatal(err)
-	}
-}
-
 // Operations on control plane a reach the node of control plane b, and vice versa.
 func TestControlPlanesShareState(t *testing.T) {
 	url := postgrestest.New(t).URL()
@@ -84,9 +77,9 @@ func TestControlPlanesShareState(t *testing.T) {
 	}
 
 	// A write with X-Sluice-Wait also waits for the nodes of the other control plane.
-	onB.sendSignal(syscall.SIGSTOP)
-	frozen := a.writeAndGetAppliedCount("all", "X-Sluice-Wait-Timeout", "1")
-	onB.sendSignal(syscall.SIGCONT)
+	onB.signal(syscall.SIGSTOP)
+	frozen := a.writeAndGetAppliedCount("all", "X-Sluice-Wait-Timeout", expiringWait)
+	onB.signal(syscall.SIGCONT)
 	if thawed := a.writeAndGetAppliedCount("all"); frozen != "1/2" || thawed != "2/2" {
 		t.Errorf("applied by %s and then %s, want 1/2 and 2/2", frozen, thawed)
 	}
@@ -171,12 +164,12 @@ func TestLeaderIssuesCertificatesAndFailsOver(t *testing.T) {
 	ca.awaitCertificate(n, "api.test")
 
 	b.must("POST", "/consumers", object{"username": "u"}, 201)
-	a.control.sendSignal(syscall.SIGSTOP)
-	defer a.control.sendSignal(syscall.SIGCONT)
+	a.control.signal(syscall.SIGSTOP)
+	defer a.control.signal(syscall.SIGCONT)
 	b.awaitLeadership()
 	awaitEqual(t, "the frozen control plane", "down", func() any { return b.controlPlaneField(a, "state") })
 	written, _ := strconv.ParseFloat(b.must("POST", "/consumers/u/key-auth", object{"ttl": 1}, 201).header.Get("X-Sluice-Revision"), 64)
 	awaitEqual(t, "a revision that removes the expired key", true, func() any { return b.controlPlaneField(b, "revision").(float64) > written })
-	a.control.sendSignal(syscall.SIGCONT)
+	a.control.signal(syscall.SIGCONT)
 	a.control.awaitOutput("no longer the leader")
 }

@@ -106,7 +106,7 @@ func TestDebugRequests(t *testing.T) {
 			return nil
 		})
 	}
-	b.sendSignal(syscall.SIGSTOP)
+	b.signal(syscall.SIGSTOP)
 	awaitMissing("no response within")
 	b.kill()
 	awaitMissing("disconnected since")

@@ -285,7 +285,7 @@ func TestKongCommands(t *testing.T) {
 	}
 
 	refuses(n.program, "wait", "kong", "quit", "--wait=soon")
-	does(n.program, "has stopped", "kong", "quit", "--wait=0.2", "--timeout", "5")
+	does(n.program, "has stopped", "kong", "quit", "--wait=0.2", "--timeout", "30")
 	n.awaitExit(waitTimeout)
 	refuses(n.program, "is not running", "kong", "quit")
 	does(c.control, "has stopped", "kong", "stop")

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
@@ -111,7 +110,6 @@ func TestNodeRecoversFromFullDisk(t *testing.T) {
 	}, n.program)
 	c.control.stop()
 	n.kill()
-	time.Sleep(10 * time.Millisecond)
 	n.start()
 	n.awaitReady()
 	n.get("/two")

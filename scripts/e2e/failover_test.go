@@ -51,11 +51,11 @@ func TestControlPlaneFailover(t *testing.T) {
 		awaitEqual(t, "the stale session", 0.0, func() any { return c.controlPlaneField(c, "data_planes") })
 		c.awaitState(n, "applied")
 	}
-	a.control.sendSignal(syscall.SIGSTOP)
-	defer a.control.sendSignal(syscall.SIGCONT)
+	a.control.signal(syscall.SIGSTOP)
+	defer a.control.signal(syscall.SIGCONT)
 	failsOver("frozen", b)
 	n.awaitOutput("has not responded for 3s")
-	a.control.sendSignal(syscall.SIGCONT)
+	a.control.signal(syscall.SIGCONT)
 	recovers(a)
 
 	linkB.Set(relay.Stall)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 	"github.com/sluice-gateway/sluice/scripts/e2e/fleet"
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // clusterTLS returns a TLS configuration with the shared cluster certificate, for either side.
@@ -169,7 +171,7 @@ func TestHostileNode(t *testing.T) {
 			}
 		}
 	}
-	r = c.must("POST", "/services/one/routes", form("paths[]", "/waited"), 201, headers{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", "2"})
+	r = c.must("POST", "/services/one/routes", form("paths[]", "/waited"), 201, headers{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", expiringWait})
 	if got := r.header.Get("X-Sluice-Applied"); got != "1/2" {
 		t.Errorf("X-Sluice-Applied with forged acks is %q, want 1/2", got)
 	}
@@ -223,7 +225,7 @@ func TestDecompressionBomb(t *testing.T) {
 	n, link := c.addRelayedNode()
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
-	z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
+	z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -241,7 +243,7 @@ func TestDecompressionBomb(t *testing.T) {
 		"chunks beyond any number": {Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: &configv1.SnapshotChunk{To: farAhead, Count: 1 << 31, RemovalIntended: true}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			message := make(chan struct{}, 100)
+			var streamEnded atomic.Bool
 			l := &fakeControlPlane{acks: make(chan *configv1.Ack, 100)}
 			l.respond = func(hello *configv1.Hello, st grpc.BidiStreamingServer[configv1.SyncRequest, configv1.SyncResponse]) error {
 				err := st.Send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Welcome{Welcome: &configv1.Welcome{Protocol: 1, Plan: configv1.Welcome_PLAN_SNAPSHOT, Head: farAhead, Version: "0.1.0", BeatIntervalMs: 5000}}})
@@ -251,22 +253,15 @@ func TestDecompressionBomb(t *testing.T) {
 				if err := errors.Join(err, st.Send(m)); err != nil {
 					return err
 				}
-				message <- struct{}{}
+				context.AfterFunc(st.Context(), func() { streamEnded.Store(true) })
 				return nil
 			}
 			address := startFakeControlPlane(t, c, l)
 			before := processResourceUsage(t, n.proc.PID())
 			link.Retarget(address)
 			traffic := n.startTraffic(t, "/one", "up")
-			timer := time.NewTimer(faultDetectionTimeout)
-			defer timer.Stop()
-			select {
-			case <-message:
-			case <-timer.C:
-				t.Fatal("the node did not come")
-			}
+			testkit.WaitFor(t, "the node to get the message and close the stream", streamEnded.Load)
 			n.awaitDisconnected(faultDetectionTimeout, reported[name])
-			time.Sleep(time.Second) // give the node time to process the message
 			traffic.stopAndCheck()
 			if after := processResourceUsage(t, n.proc.PID()); after.resident > before.resident+300<<20 {
 				t.Errorf("the node went from %d MiB to %d MiB", before.resident>>20, after.resident>>20)

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -64,7 +65,7 @@ func TestSlowReader(t *testing.T) {
 	c.awaitEqualRootHashes()
 }
 
-// A link that flaps every 2 s delivers changes while it is up, and never causes a wrong response.
+// A link that flaps delivers changes while it is up, and never causes a wrong response.
 func TestFlappingLink(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
@@ -75,17 +76,14 @@ func TestFlappingLink(t *testing.T) {
 	writes := 0
 	for range 4 {
 		link.Set(relay.Refuse)
-		until := time.Now().Add(2 * time.Second)
-		for ; time.Now().Before(until); writes++ {
+		n.awaitDisconnected(waitTimeout, "")
+		for end := writes + 100; writes < end; writes++ {
 			c.must("PUT", fmt.Sprintf("/services/one/routes/f%d", writes%20), object{"paths": []string{fmt.Sprintf("/flap%d", writes)}}, 200)
 		}
-		n.awaitDisconnected(time.Second, "")
 		link.Set(relay.Pass)
 		n.awaitRoute(fmt.Sprintf("/flap%d", writes-1))
-		time.Sleep(time.Second) // keep the link up for the rest of the cycle
 	}
 	traffic.stopAndCheck()
-	t.Logf("%d writes", writes)
 	c.awaitEqualRootHashes()
 }
 
@@ -216,18 +214,19 @@ func TestStopUnderLoad(t *testing.T) {
 	c.addService("one", up.URL, "/one")
 	background := c.nodes[0].startTraffic(t, "/one", "up")
 	for round := range 3 {
-		written, done := 0, make(chan error, 1)
+		var written atomic.Int64
+		done := make(chan error, 1)
 		go func() {
 			for {
-				r := c.try("PUT", "/services/counter", object{"host": "h", "path": fmt.Sprintf("/%d", written+1)})
+				r := c.try("PUT", "/services/counter", object{"host": "h", "path": fmt.Sprintf("/%d", written.Load()+1)})
 				if r.checkStatus(200) != nil {
 					done <- r.err
 					return
 				}
-				written++
+				written.Add(1)
 			}
 		}()
-		time.Sleep(300 * time.Millisecond) // let some writes through
+		testkit.WaitFor(t, "some writes", func() bool { return written.Load() >= 20 })
 		c.control.stop()
 		if err := <-done; err == nil {
 			t.Error("a write was answered with an error by a control plane that stops")
@@ -235,7 +234,7 @@ func TestStopUnderLoad(t *testing.T) {
 		c.control.start()
 		c.awaitAdminAPI()
 		got := c.get("/services/counter").text("path")
-		if want, after := fmt.Sprintf("/%d", written), fmt.Sprintf("/%d", written+1); got != want && got != after {
+		if want, after := fmt.Sprintf("/%d", written.Load()), fmt.Sprintf("/%d", written.Load()+1); got != want && got != after {
 			t.Errorf("round %d: %s is there, %s was acknowledged", round, got, want)
 		}
 		c.must("PUT", "/services/counter", object{"host": "h", "path": "/0"}, 200)
@@ -243,11 +242,12 @@ func TestStopUnderLoad(t *testing.T) {
 	background.stopAndCheck()
 	// Stop a data plane while clients send requests.
 	n := c.nodes[1]
+	before := up.calls.Load()
 	errs := make(chan error, 8)
 	for range cap(errs) {
 		go func() { errs <- requestUntilStopped(n) }()
 	}
-	time.Sleep(500 * time.Millisecond) // let some requests through
+	testkit.WaitFor(t, "some requests", func() bool { return up.calls.Load() >= before+200 })
 	n.stop()
 	for range cap(errs) {
 		if err := <-errs; err != nil {

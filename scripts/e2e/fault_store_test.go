@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 	"github.com/sluice-gateway/sluice/scripts/e2e/relay"
@@ -458,7 +457,8 @@ func TestNodeRejectsWrongCluster(t *testing.T) {
 	if rows := foreign.listNodes(); len(rows) != 0 {
 		t.Errorf("the other cluster lists %v", rows)
 	}
-	time.Sleep(time.Second) // let the node retry
+	received := link.Down.Load()
+	testkit.WaitFor(t, "another handshake", func() bool { return link.Down.Load() > received })
 	link.Retarget(c.clusterAddress)
 	c.must("POST", "/services/one/routes", form("paths[]", "/back"), 201)
 	eventually(t, 2*waitTimeout, func() error { return n.try("GET", "/back", nil).checkStatus(200) }, n.program)

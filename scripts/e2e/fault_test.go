@@ -13,9 +13,9 @@ import (
 // Each fault test checks four things: no node responds incorrectly, proxying continues, the cluster
 // converges after the fault, and a status endpoint reports the fault.
 
-// faultDetectionTimeout is the time allowed to detect a fault: three 5 s heartbeats plus one check
-// interval.
-const faultDetectionTimeout = 30 * time.Second
+// faultDetectionTimeout is waitTimeout plus the time to detect a fault: three 5 s heartbeats and one
+// check interval.
+const faultDetectionTimeout = waitTimeout + 20*time.Second
 
 // addRelayedNode starts a data plane that connects to the control plane through a relay.
 func (c *cluster) addRelayedNode(settings ...string) (*node, *relay.Relay) {
@@ -46,12 +46,7 @@ func (n *node) startTraffic(t testing.TB, path, upstream string) *traffic {
 	tr := &traffic{t: t, n: n, stop: make(chan struct{})}
 	for range 2 {
 		tr.work.Go(func() {
-			for {
-				select {
-				case <-tr.stop:
-					return
-				default:
-				}
+			for sent := 1; ; sent++ {
 				r := n.try("GET", path, nil)
 				fault := ""
 				switch {
@@ -65,7 +60,15 @@ func (n *node) startTraffic(t testing.TB, path, upstream string) *traffic {
 					tr.failures = append(tr.failures, fault)
 				}
 				tr.mu.Unlock()
-				time.Sleep(5 * time.Millisecond) // limits the request rate
+				select {
+				case <-tr.stop:
+					return
+				case <-t.Context().Done():
+					return
+				default:
+				}
+				// The rate falls to 40 requests per second, so that long faults leave the CPU to other tests.
+				time.Sleep(time.Duration(min(sent, 25)) * time.Millisecond)
 			}
 		})
 	}

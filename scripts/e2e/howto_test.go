@@ -44,14 +44,17 @@ type howTo struct {
 // howToSetups provide what a page cannot create itself: programs, and the accounts or servers that it
 // asks the reader for.
 var howToSetups = map[string]func(h *howTo){
-	"forward-auth":           func(h *howTo) { testkit.Program(h.t, "opa") },
-	"ldap-auth-advanced":     func(h *howTo) { testkit.Program(h.t, "slapd") },
-	"partials":               func(h *howTo) { testkit.Program(h.t, "redis-server") },
-	"proxy-cache-advanced":   func(h *howTo) { testkit.Program(h.t, "redis-server") },
-	"vaults":                 func(h *howTo) { testkit.Program(h.t, "vault"); testkit.Program(h.t, "redis-server") },
-	"websockets":             func(h *howTo) { testkit.Program(h.t, "node") },
-	"rate-limiting":          func(h *howTo) { avoidMinuteBoundary(h.t) },
-	"rate-limiting-advanced": func(h *howTo) { avoidMinuteBoundary(h.t) },
+	"forward-auth":         func(h *howTo) { testkit.Program(h.t, "opa") },
+	"ldap-auth-advanced":   func(h *howTo) { testkit.Program(h.t, "slapd") },
+	"partials":             func(h *howTo) { testkit.Program(h.t, "redis-server") },
+	"proxy-cache-advanced": func(h *howTo) { testkit.Program(h.t, "redis-server") },
+	"vaults":               func(h *howTo) { testkit.Program(h.t, "vault"); testkit.Program(h.t, "redis-server") },
+	"websockets":           func(h *howTo) { testkit.Program(h.t, "node") },
+	// A minute could end between two requests.
+	"rate-limiting": func(h *howTo) { h.replace("config.minute=3", "config.year=3") },
+	"rate-limiting-advanced": func(h *howTo) {
+		h.replace("config.limit=3 -d config.window_size=60", "config.limit=3 -d config.window_size=31536000")
+	},
 	"grpc": func(h *howTo) {
 		testkit.Program(h.t, "grpcurl")
 		root, err := filepath.Abs("../..")

@@ -117,7 +117,7 @@ func TestHTTP3(t *testing.T) {
 	if err := n.proc.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	n.awaitExit(15 * time.Second)
+	n.awaitExit(waitTimeout)
 	if status := <-status; status != 200 {
 		t.Errorf("the request under way got %d", status)
 	}

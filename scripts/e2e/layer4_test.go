@@ -101,7 +101,7 @@ func TestLayer4Streams(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
 	plain, secure, datagrams, proxyProtocol := process.FreeAddress(), process.FreeAddress(), process.FreeAddress(), process.FreeAddress()
-	n := c.addNode("--stream_listen", plain+", "+secure+" ssl, "+datagrams+" udp, "+proxyProtocol+" proxy_protocol", "--trusted_ips", "127.0.0.1")
+	n := c.addNode("--stream_listen", plain+", "+secure+" ssl, "+datagrams+" udp, "+proxyProtocol+" proxy_protocol", "--trusted_ips", "127.0.0.1", shutdownTimeout, "300ms")
 	all := headers{"X-Sluice-Wait", "all"}
 	port := func(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
 
@@ -257,5 +257,5 @@ func TestLayer4Streams(t *testing.T) {
 	if err := n.proc.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	n.awaitExit(15 * time.Second)
+	n.awaitExit(waitTimeout)
 }

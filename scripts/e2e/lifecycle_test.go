@@ -13,25 +13,26 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 )
 
-// Both planes exit with code 0 within 15 seconds of SIGTERM or SIGINT, while one client has an idle
+// Both planes exit with code 0 after SIGTERM or SIGINT, while one client has an idle
 // connection and another has a request in flight.
 func TestGracefulStop(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	n := c.nodes[0]
+	c := newCluster(t, 0)
+	n := c.addNode(shutdownTimeout, "1h") // a node that waited for the idle connection would hang
+	release := make(chan struct{}, 1)
 	arrived := make(chan struct{}, 2)
 	slow := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" {
 			arrived <- struct{}{}
-			time.Sleep(time.Second)
+			<-release
 		}
 	}))
 	defer slow.Close()
+	defer close(release)
 	c.addService("bin", slow.URL, "/bin")
 	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		idle, err := net.Dial("tcp", strings.TrimPrefix(n.base, "http://"))
@@ -46,14 +47,12 @@ func TestGracefulStop(t *testing.T) {
 			t.Fatalf("the request ended before the signal: %d, %v", r.status, r.err)
 		}
 		n.get("/bin/get") // leaves a keep-alive connection
-		for _, p := range []*program{n.program, c.control} {
-			if err := p.proc.Signal(s); err != nil {
-				t.Fatal(err)
-			}
-			started := time.Now()
-			p.awaitExit(15 * time.Second)
-			t.Logf("%s took %v after %v", p.name, time.Since(started).Round(time.Millisecond), s)
-		}
+		n.signal(s)
+		awaitConnectionRefused(t, n.base)
+		release <- struct{}{}
+		n.awaitExit(waitTimeout)
+		c.control.signal(s)
+		c.control.awaitExit(waitTimeout)
 		if err := (<-reply).checkStatus(200); err != nil {
 			t.Errorf("the request in flight: %v", err)
 		}

@@ -193,7 +193,7 @@ func TestListenerChangesFailNoRequest(t *testing.T) {
 		c := newListenerClient(t, stable, nil, i == 0)
 		c.Transport.(*http.Transport).DisableKeepAlives = i == 1
 		load.Go(func() {
-			for ; !done.Load(); time.Sleep(time.Millisecond) {
+			for ; !done.Load(); time.Sleep(time.Millisecond) { // limits the request rate
 				if got, _ := c.fetch("x", "/"); !strings.HasPrefix(got, "stable") {
 					t.Errorf("client %d got %s", i, got)
 					return

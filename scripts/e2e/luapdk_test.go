@@ -45,7 +45,7 @@ func TestLuaPluginSharesCredentials(t *testing.T) {
 
 	c.must("PATCH", "/consumers/ann/basic-auth/ann", object{"password": "$argon2id$v=19$m=7168,t=5,p=1$" + strings.Repeat("A", 22) + "$" + strings.Repeat("A", 43)}, 200, wait)
 	n.must("GET", login, nil, 401)
-	n.awaitLog("basic_auth_password_hash = sha1")
+	n.awaitOutput("basic_auth_password_hash = sha1")
 	c.must("PATCH", "/consumers/ann/basic-auth/ann", object{"password": "secret"}, 200, wait)
 	n.must("GET", login, nil, 200)
 }

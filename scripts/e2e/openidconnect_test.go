@@ -154,7 +154,7 @@ func TestOpenIDConnectTokens(t *testing.T) {
 	// A secret that the provider refuses is the operator's error, not the caller's.
 	s.addOIDCRoute("expired", object{"client_secret": []string{"expired"}})
 	refused := n.must("GET", "/expired", nil, 503, s.token(""))
-	n.awaitLog(refused.header.Get("X-Kong-Request-Id"))
+	n.awaitOutput(refused.header.Get("X-Kong-Request-Id"))
 	if !regexp.MustCompile(`(?i)error.*request_id.{1,3}[0-9a-f]{32}.*invalid_client`).MatchString(n.proc.Output()) {
 		t.Errorf("no error with the request ID in the log:\n%s", n.proc.Output())
 	}

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"sync"
@@ -8,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // pause suspends a node's process until the test ends.
@@ -20,9 +23,7 @@ func pause(t *testing.T, n *node) {
 func suspend(t *testing.T, p *program) (resume func()) {
 	t.Helper()
 	proc := p.proc
-	if err := proc.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	p.signal(syscall.SIGSTOP)
 	resume = func() { _ = proc.Signal(syscall.SIGCONT) }
 	t.Cleanup(resume)
 	return resume
@@ -34,46 +35,46 @@ func suspend(t *testing.T, p *program) (resume func()) {
 func TestPausedNode(t *testing.T) {
 	c := newCluster(t, 1)
 	n := c.nodes[0]
-	const clients = 10
-	var came sync.WaitGroup
-	var measured atomic.Bool
+	const clients, readTimeout = 10, 3 * time.Second
+	var arrived, responded atomic.Int64
+	suspended, respond := context.WithCancel(t.Context())
+	defer respond()
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if measured.Load() {
-			if r.URL.Path == "/body" {
-				_, _ = w.Write([]byte("first "))
-				w.(http.Flusher).Flush()
-			}
-			came.Done()
-			time.Sleep(200 * time.Millisecond)
+		if r.Method != http.MethodPost {
+			return
 		}
+		if r.URL.Path == "/body" {
+			_, _ = w.Write([]byte("first "))
+			w.(http.Flusher).Flush()
+		}
+		arrived.Add(1)
+		<-suspended.Done()
 		_, _ = w.Write([]byte("fine"))
+		responded.Add(1)
 	})
-	c.addService("plain", startServer(t, handler, false), "/plain")
-	c.addService("tls", startServer(t, handler, true), "/tls")
-	for _, path := range []string{"/plain/head", "/plain/body", "/tls/head", "/tls/body"} {
-		c.must("PATCH", "/services"+path[:len(path)-len("/head")], object{"read_timeout": 600, "retries": 0}, 200)
-		eventually(t, waitTimeout, func() error { return n.try("POST", path, nil).checkStatus(200) })
-		measured.Store(true)
-		came.Add(clients)
-		var wait sync.WaitGroup
+	for _, name := range []string{"plain", "tls"} {
+		c.addService(name, startServer(t, handler, name == "tls"), "/"+name)
+		c.must("PATCH", "/services/"+name, object{"read_timeout": readTimeout.Milliseconds(), "retries": 0}, 200, waitForAll)
+	}
+	bodies := map[string]string{"/plain/head": "fine", "/plain/body": "first fine", "/tls/head": "fine", "/tls/body": "first fine"}
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	for path, want := range bodies {
 		for range clients {
-			wait.Go(func() {
-				want := "fine"
-				if path[len(path)-len("body"):] == "body" {
-					want = "first fine"
-				}
+			requests.Go(func() {
 				if r := n.try("POST", path, "x"); r.checkStatus(200) != nil || string(r.body) != want {
 					t.Errorf("%s: %v %q", path, r.checkStatus(200), r.body)
 				}
 			})
 		}
-		came.Wait()
-		resume := suspend(t, n.program)
-		time.Sleep(time.Second)
-		resume()
-		wait.Wait()
-		measured.Store(false)
 	}
+	total := int64(clients * len(bodies))
+	testkit.WaitFor(t, "all requests", func() bool { return arrived.Load() == total })
+	resume := suspend(t, n.program)
+	respond()
+	testkit.WaitFor(t, "all responses", func() bool { return responded.Load() == total })
+	time.Sleep(readTimeout + time.Second) // the pause is the input, and may take longer
+	resume()
 }
 
 // startServer starts a test server for h and returns its URL.

@@ -151,7 +151,7 @@ func TestPeersSendStableConfigDuringRollout(t *testing.T) {
 	staged.awaitRoute("/staged")
 	c.addService("later", up.URL, "/later")
 	staged.awaitSavedRevocations("graceMs", true)
-	c.control.sendSignal(syscall.SIGSTOP)
+	c.control.signal(syscall.SIGSTOP)
 
 	n := c.addNode(peerFlags(t, address)...)
 	n.get("/one")

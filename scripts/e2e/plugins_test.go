@@ -52,7 +52,8 @@ func (n *node) awaitHeader(path, header, want string, with ...headers) {
 	}, n.program)
 }
 
-// rate-limiting applies globally, per service, per route and per consumer.
+// rate-limiting applies globally, per service, per route and per consumer. The limits are yearly, so that
+// no window ends between two requests.
 func TestRateLimitingScopes(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
@@ -61,19 +62,18 @@ func TestRateLimitingScopes(t *testing.T) {
 	for _, name := range []string{"one", "two"} {
 		c.addService(name, up.URL, "/"+name)
 	}
-	limit := func(path, minute string) string {
+	limit := func(path, count string) string {
 		t.Helper()
-		return c.must("POST", path, form("name", "rate-limiting", "config.minute", minute, "config.policy", "local", "config.limit_by", "ip"), 201).text("id")
+		return c.must("POST", path, form("name", "rate-limiting", "config.year", count, "config.policy", "local", "config.limit_by", "ip"), 201).text("id")
 	}
-	avoidMinuteBoundary(t)
 	// Each scope has a different limit, so the limit header shows which config is in effect. The HEAD
 	// requests of awaitHeader count toward the limit too.
 	global := limit("/plugins", "5")
-	n.awaitHeader("/two", "X-RateLimit-Limit-Minute", "5")
+	n.awaitHeader("/two", "X-RateLimit-Limit-Year", "5")
 	limit("/services/one/plugins", "4")
-	n.awaitHeader("/one", "X-RateLimit-Limit-Minute", "4")
+	n.awaitHeader("/one", "X-RateLimit-Limit-Year", "4")
 	limit("/routes/one/plugins", "3")
-	n.awaitHeader("/one", "X-RateLimit-Limit-Minute", "3")
+	n.awaitHeader("/one", "X-RateLimit-Limit-Year", "3")
 	if got := exhaustLimit(t, n, "/one"); got > 2 {
 		t.Errorf("%d more calls came through on the route, want at most 2", got)
 	}
@@ -81,13 +81,13 @@ func TestRateLimitingScopes(t *testing.T) {
 	if blocked.text("message") != "API rate limit exceeded" {
 		t.Errorf("429: %s", blocked.body)
 	}
-	for name, want := range map[string]string{"RateLimit-Limit": "3", "RateLimit-Remaining": "0", "X-RateLimit-Remaining-Minute": "0"} {
+	for name, want := range map[string]string{"RateLimit-Limit": "3", "RateLimit-Remaining": "0", "X-RateLimit-Remaining-Year": "0"} {
 		if got := blocked.header.Get(name); got != want {
 			t.Errorf("429: header %s = %q, want %q", name, got, want)
 		}
 	}
 	for _, name := range []string{"Retry-After", "RateLimit-Reset"} {
-		if seconds, err := strconv.Atoi(blocked.header.Get(name)); err != nil || seconds < 1 || seconds > 60 {
+		if seconds, err := strconv.Atoi(blocked.header.Get(name)); err != nil || seconds < 1 || seconds > 366*24*60*60 {
 			t.Errorf("429: header %s = %q", name, blocked.header.Get(name))
 		}
 	}
@@ -99,8 +99,8 @@ func TestRateLimitingScopes(t *testing.T) {
 	c.must("POST", "/consumers", form("username", "jo"), 201)
 	c.must("POST", "/consumers/jo/key-auth", form("key", "jo-key"), 201)
 	c.must("POST", "/services/two/plugins", form("name", "key-auth"), 201)
-	c.must("POST", "/consumers/jo/plugins", form("name", "rate-limiting", "config.minute", "7"), 201)
-	n.awaitHeader("/two", "X-RateLimit-Limit-Minute", "7", headers{"apikey", "jo-key"})
+	c.must("POST", "/consumers/jo/plugins", form("name", "rate-limiting", "config.year", "7"), 201)
+	n.awaitHeader("/two", "X-RateLimit-Limit-Year", "7", headers{"apikey", "jo-key"})
 	c.must("PATCH", "/plugins/"+global, form("enabled", "false"), 200)
 	for _, bad := range []any{
 		form("name", "rate-limiting"), form("name", "rate-limiting", "config.minute", "x"),

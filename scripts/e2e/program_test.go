@@ -8,10 +8,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestMain(m *testing.M) {
@@ -81,13 +84,29 @@ func (p *program) start() {
 	})
 }
 
+// signal sends a signal. After SIGSTOP it waits until the process has stopped, where /proc shows that:
+// until one thread has handled the signal, the others keep running.
+func (p *program) signal(s syscall.Signal) {
+	p.t.Helper()
+	if err := p.proc.Signal(s); err != nil {
+		p.t.Fatal(err)
+	}
+	if s != syscall.SIGSTOP {
+		return
+	}
+	testkit.WaitFor(p.t, p.name+" to be suspended", func() bool {
+		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.proc.PID()))
+		return err != nil || strings.Contains(string(stat), ") T ")
+	})
+}
+
 // kill sends SIGKILL, to simulate a crash.
 func (p *program) kill() { p.proc.Kill() }
 
-// stop sends SIGTERM. The process must exit with code 0 within 15 seconds.
+// stop sends SIGTERM. The process must exit with code 0.
 func (p *program) stop() {
 	p.t.Helper()
-	if err := p.proc.Stop(15 * time.Second); err != nil {
+	if err := p.proc.Stop(waitTimeout); err != nil {
 		p.t.Errorf("%v\n%s", err, p.proc.Output())
 	}
 }
@@ -109,12 +128,12 @@ func (p *program) awaitExit(timeout time.Duration) {
 	}
 }
 
-// expectFailure starts the process, expects it to exit promptly with a non-zero code, and returns its
+// expectFailure starts the process, expects it to exit with a non-zero code, and returns its
 // output.
 func (p *program) expectFailure() string {
 	p.t.Helper()
 	p.start()
-	ctx, cancel := context.WithTimeout(p.t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(p.t.Context(), waitTimeout)
 	defer cancel()
 	select {
 	case <-p.proc.Done():

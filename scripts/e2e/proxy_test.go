@@ -3,17 +3,40 @@ package e2e
 import (
 	"crypto/tls"
 	"io"
+	"net"
 	"net/http"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
+
+	"github.com/miekg/dns"
 )
+
+// startEmptyDNS starts a DNS server that responds to every query with NXDOMAIN.
+func startEmptyDNS(t *testing.T) (address string) {
+	t.Helper()
+	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &dns.Server{PacketConn: conn, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+		_ = w.WriteMsg(new(dns.Msg).SetRcode(q, dns.RcodeNameError))
+	})}
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.ActivateAndServe() })
+	t.Cleanup(func() {
+		_ = conn.Close()
+		serving.Wait()
+	})
+	return conn.LocalAddr().String()
+}
 
 // TestProxyBasics checks the request that the upstream receives, the response that the client receives,
 // and the error responses.
 func TestProxyBasics(t *testing.T) {
-	c := newCluster(t, 1)
-	n := c.nodes[0]
+	c := newCluster(t, 0)
+	n := c.addNode("--dns_resolver", startEmptyDNS(t))
 	bin := httpbin(t)
 	up := newEcho(t, "echo")
 	c.addService("example", bin, "/mock")
@@ -66,10 +89,10 @@ func TestProxyBasics(t *testing.T) {
 	if got := n.must("GET", "/dead", nil, 502, headers{"Accept", "application/json"}).text("message"); got != "An invalid response was received from the upstream server" {
 		t.Errorf("refused: %q", got)
 	}
-	c.must("POST", "/services", form("name", "slow", "url", bin, "read_timeout", "100"), 201)
-	c.must("POST", "/services/slow/routes", form("paths[]", "/slow"), 201)
-	n.awaitRoute("/slow/get")
-	if got := n.must("GET", "/slow/delay/2", nil, 504, headers{"Accept", "application/json"}).text("message"); got != "The upstream server is timing out" {
+	hanging := startServer(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }), false)
+	c.must("POST", "/services", form("name", "slow", "url", hanging, "read_timeout", "100"), 201)
+	c.must("POST", "/services/slow/routes", form("paths[]", "/slow"), 201, waitForAll)
+	if got := n.must("GET", "/slow", nil, 504, headers{"Accept", "application/json"}).text("message"); got != "The upstream server is timing out" {
 		t.Errorf("slow: %q", got)
 	}
 	c.must("POST", "/services", form("name", "nameless", "url", "http://no-such-host.invalid"), 201)

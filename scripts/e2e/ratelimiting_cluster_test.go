@@ -46,12 +46,9 @@ func TestClusterRateLimiting(t *testing.T) {
 	c.addService("one", up.URL, "/one")
 	const limit = 300
 	c.must("POST", "/services/one/plugins", object{"name": "rate-limiting", "config": object{
-		"hour": limit, "policy": "cluster", "limit_by": "header", "header_name": "X-Who",
+		"year": limit, "policy": "cluster", "limit_by": "header", "header_name": "X-Who",
 	}}, 201, headers{"X-Sluice-Wait", "all"})
 	caller := func(name string) headers { return headers{"X-Who", name} }
-	if left := time.Until(time.Now().Truncate(time.Hour).Add(time.Hour)); left < 2*time.Minute {
-		time.Sleep(left + time.Second) // all requests must fall within one hourly window
-	}
 	for i, calls := range [][]int{{400, 60, 10}, {200, 200, 200}, {350, 0, 0}, {0, 5, 500}} {
 		got := sendConcurrentBurst(t, c.nodes, calls, "/one", caller(fmt.Sprint("uneven", i)))
 		t.Logf("calls %v: %d of %d came through", calls, got, limit)
@@ -62,7 +59,7 @@ func TestClusterRateLimiting(t *testing.T) {
 		for _, n := range c.nodes {
 			got += exhaustLimit(t, n, "/one", caller(fmt.Sprint("uneven", i)))
 			blocked := n.must("GET", "/one", nil, 429, caller(fmt.Sprint("uneven", i)))
-			if blocked.header.Get("X-RateLimit-Remaining-Hour") != "0" || blocked.header.Get("Retry-After") == "" {
+			if blocked.header.Get("X-RateLimit-Remaining-Year") != "0" || blocked.header.Get("Retry-After") == "" {
 				t.Errorf("blocked with %v", blocked.header)
 			}
 		}
@@ -72,7 +69,7 @@ func TestClusterRateLimiting(t *testing.T) {
 	}
 	// Requests counted on one node are reflected in another node's headers.
 	sendConcurrentBurst(t, c.nodes, []int{100, 0, 0}, "/one", caller("told"))
-	left, err := strconv.Atoi(c.nodes[1].get("/one", caller("told")).header.Get("X-RateLimit-Remaining-Hour"))
+	left, err := strconv.Atoi(c.nodes[1].get("/one", caller("told")).header.Get("X-RateLimit-Remaining-Year"))
 	if err != nil || left > 199 || left < 180 {
 		t.Errorf("the second node says %d left, %v, want about 199", left, err)
 	}

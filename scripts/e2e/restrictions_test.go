@@ -57,17 +57,6 @@ func (c *pkiCert) revoke(list ...*pkiCert) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: der}))
 }
 
-// awaitLog waits until the process's output contains text.
-func (p *program) awaitLog(text string) {
-	p.t.Helper()
-	eventually(p.t, waitTimeout, func() error {
-		if !strings.Contains(p.proc.Output(), text) {
-			return fmt.Errorf("%s has not logged %q", p.name, text)
-		}
-		return nil
-	}, p)
-}
-
 func TestAccessRulesAreReloaded(t *testing.T) {
 	t.Parallel()
 	up := httptest.NewServer(http.NotFoundHandler())
@@ -105,14 +94,14 @@ func TestAccessRulesAreReloaded(t *testing.T) {
 	expectResponse(closed)
 	late := c.newNode()
 	late.start()
-	c.control.awaitLog("connection refused by nginx_http_deny")
+	c.control.awaitOutput("connection refused by nginx_http_deny")
 	if out, err := runCLI(t, "health", "--prefix", c.prefix, "--status_listen", strings.TrimPrefix(c.status, "http://")); err != nil {
 		t.Errorf("health fails behind the access rules: %v: %s", err, out)
 	}
 
 	reload("auth_basic realm;")
-	c.control.awaitLog("nginx_http_auth_basic")
-	n.awaitLog("nginx_http_auth_basic")
+	c.control.awaitOutput("nginx_http_auth_basic")
+	n.awaitOutput("nginx_http_auth_basic")
 	expectResponse(closed)
 	if out := c.newNode("--nginx_proxy_include", file).expectFailure(); !strings.Contains(out, "add nginx_proxy_auth_basic to ignore_settings") {
 		t.Errorf("a start with auth_basic: %s", out)
@@ -142,7 +131,7 @@ func TestClusterCommonNames(t *testing.T) {
 		}
 		refused := start(test.refused)
 		start(test.admitted).awaitReady()
-		c.control.awaitLog(test.refused)
+		c.control.awaitOutput(test.refused)
 		if len(c.listNodes()) != 1 || refused.status.try("GET", "/status/ready", nil).status == 200 {
 			t.Errorf("with %q, %s was admitted", test.names, test.refused)
 		}

@@ -53,6 +53,7 @@ func TestFleetRevisions(t *testing.T) {
 	c := newCluster(t, 3)
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
+	began := time.Now()
 	r := c.must("POST", "/services/one/routes", form("name", "two", "paths[]", "/two"), 201, waitForAll)
 	if got := r.header.Get("X-Sluice-Applied"); got != "3/3" {
 		t.Errorf("X-Sluice-Applied: %s", got)
@@ -64,7 +65,7 @@ func TestFleetRevisions(t *testing.T) {
 		t.Fatalf("revision %s: %s", n, one.body)
 	}
 	for _, a := range applied {
-		if after, _ := a["after_ms"].(float64); after < 0 || after > 10_000 || a["connected"] != true || fmt.Sprint(a["serving"]) != n {
+		if after, _ := a["after_ms"].(float64); after < 0 || after > float64(time.Since(began).Milliseconds()+1) || a["connected"] != true || fmt.Sprint(a["serving"]) != n {
 			t.Errorf("applied by %v", a)
 		}
 	}
@@ -75,7 +76,7 @@ func TestFleetRevisions(t *testing.T) {
 	// A suspended node is reported as missing from the revision. After it resumes, it is reported as
 	// late.
 	resume := suspend(t, c.nodes[2].program)
-	r = c.must("POST", "/services/one/routes", form("name", "three", "paths[]", "/three"), 201, headers{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", "1"})
+	r = c.must("POST", "/services/one/routes", form("name", "three", "paths[]", "/three"), 201, headers{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", expiringWait})
 	n = r.header.Get("X-Sluice-Revision")
 	missing := c.get("/clustering/revisions/" + n).list("missing")
 	if len(missing) != 1 || missing[0]["id"] != r.header.Get("X-Sluice-Missing") || r.header.Get("X-Sluice-Applied") != "2/3" {
@@ -235,8 +236,8 @@ func TestNoStaleReadAfterWaitedWrite(t *testing.T) {
 		}
 	}
 	began := time.Now()
-	r := c.must("PATCH", "/plugins/"+plugin, object{"config": object{"message": "7"}}, 200, headers{"X-Sluice-Wait", "90%", "X-Sluice-Wait-Timeout", "0.5"})
-	if took := time.Since(began); took < 400*time.Millisecond || r.header.Get("X-Sluice-Applied") != "2/3" || r.header.Get("X-Sluice-Missing") == "" {
+	r := c.must("PATCH", "/plugins/"+plugin, object{"config": object{"message": "7"}}, 200, headers{"X-Sluice-Wait", "90%", "X-Sluice-Wait-Timeout", expiringWait})
+	if took := time.Since(began); took < 2400*time.Millisecond || r.header.Get("X-Sluice-Applied") != "2/3" || r.header.Get("X-Sluice-Missing") == "" {
 		t.Errorf("90%% with a stopped node: %v after %v", r.header, took)
 	}
 	resume()

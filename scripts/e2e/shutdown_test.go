@@ -95,13 +95,6 @@ func checkLastEvent(t *testing.T, name string, resp *http.Response) {
 	}
 }
 
-func (p *program) signal(s syscall.Signal) {
-	p.t.Helper()
-	if err := p.proc.Signal(s); err != nil {
-		p.t.Fatal(err)
-	}
-}
-
 // awaitConnectionRefused waits until nothing listens at a base URL.
 func awaitConnectionRefused(t *testing.T, base string) {
 	t.Helper()
@@ -223,7 +216,7 @@ func TestShutdownLetsStreamsFinish(t *testing.T) {
 		}
 		return nil
 	}, n.program)
-	time.Sleep(1500 * time.Millisecond) // wait until the final GOAWAY has been sent and the grace period for idle connections has ended
+	time.Sleep(1500 * time.Millisecond) // the streams stay idle past the final GOAWAY and the grace period for idle connections
 
 	exchange()
 	if err := call.CloseSend(); err != nil {
@@ -265,6 +258,7 @@ func TestQuitGracePeriod(t *testing.T) {
 	} {
 		for _, binary := range []string{"sluice", "sluice-dataplane"} {
 			t.Run(name+"/"+binary, func(t *testing.T) {
+				t.Parallel()
 				var p *program
 				var admin, proxy *client
 				var prefix string

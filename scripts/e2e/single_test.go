@@ -167,7 +167,7 @@ func TestSingleProcessWithStore(t *testing.T) {
 	if joined.admin.try("GET", "/", nil).err == nil {
 		t.Error("role=data_plane serves the Admin API")
 	}
-	g.sendSignal(syscall.SIGKILL)
+	g.signal(syscall.SIGKILL)
 	g.proc.ExitCode()
 	g.env = append(g.env, "SLUICE_STORE_ENCRYPTION_KEY="+strings.Repeat("ab", 32))
 	g.startAndWait().proxy.get("/s")

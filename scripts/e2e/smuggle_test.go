@@ -185,7 +185,7 @@ func sendRaw(t *testing.T, n *node, text string) (replies int, answered bool) {
 		t.Fatal(err)
 	}
 	defer func() { _ = nc.Close() }()
-	_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = nc.SetDeadline(time.Now().Add(waitTimeout))
 	if _, err := io.WriteString(nc, text); err != nil {
 		return 0, false
 	}

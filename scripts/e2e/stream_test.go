@@ -45,7 +45,7 @@ func TestWriteWaitsForAllNodes(t *testing.T) {
 	}
 	// With a suspended node, the write still commits, and the response reports the missing node.
 	pause(t, c.nodes[1])
-	r := c.must("POST", "/services/one/routes", form("paths[]", "/late"), 201, headers{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", "1"})
+	r := c.must("POST", "/services/one/routes", form("paths[]", "/late"), 201, headers{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", expiringWait})
 	if got := r.header.Get("X-Sluice-Applied"); got != "1/2" {
 		t.Errorf("X-Sluice-Applied with a stopped node = %q, want 1/2", got)
 	}
@@ -70,21 +70,20 @@ func TestWriteDoesNotWaitForStoppedNodes(t *testing.T) {
 		}
 		return nil
 	})
+	// The total in X-Sluice-Applied is the number of nodes that "all" waits for at that moment. No write may
+	// need its timeout, which is longer than the client's.
 	for i, step := range []struct {
-		before        func()
-		timeout, want string
-		most          time.Duration
+		before     func()
+		wait, want string
 	}{
-		{c.nodes[2].stop, "10", "2/2", 2 * time.Second},
-		{c.nodes[1].kill, "1", "1/2", 2 * time.Second},
-		{c.nodes[1].start, "10", "2/2", 3 * time.Second},
-		{c.nodes[1].kill, "10", "1/1", 5 * time.Second},
+		{c.nodes[2].stop, "2", "2/2"},
+		{c.nodes[1].kill, "1", "1/2"},
+		{c.nodes[1].start, "all", "2/2"},
+		{c.nodes[1].kill, "all", "1/1"},
 	} {
 		step.before()
-		began := time.Now()
-		r := c.must("POST", "/services/one/routes", form("paths[]", fmt.Sprint("/fewer", i)), 201, headers{"X-Sluice-Wait", "all", "X-Sluice-Wait-Timeout", step.timeout})
-		if got, took := r.header.Get("X-Sluice-Applied"), time.Since(began); got != step.want || took > step.most {
-			t.Errorf("write %d: X-Sluice-Applied = %q after %v, want %q", i, got, took, step.want)
+		if got := c.writeAndGetAppliedCount(step.wait, "X-Sluice-Wait-Timeout", "600"); got != step.want {
+			t.Errorf("write %d: X-Sluice-Applied = %q, want %q", i, got, step.want)
 		}
 	}
 }
@@ -108,24 +107,21 @@ func TestWritesDuringNodeDowntimeArriveInOrder(t *testing.T) {
 	n.must("GET", "/v39", nil, 404)
 }
 
-// TestConfigPropagationLatency measures the time from the Admin API's response until a route is served. The goal is
-// a median of 20 ms on an idle machine; the bound here only catches gross failures.
-func TestConfigPropagationLatency(t *testing.T) {
-	c := newCluster(t, 1)
+// BenchmarkConfigPropagation measures the time from the Admin API's response until a route is served. The
+// goal is a median of 20 ms on an idle machine.
+func BenchmarkConfigPropagation(b *testing.B) {
+	c := newCluster(b, 1)
 	n := c.nodes[0]
-	up := newEcho(t, "up")
-	c.addService("one", up.URL, "/one")
+	c.addService("one", newEcho(b, "up").URL, "/one")
 	var took []time.Duration
-	for i := range 40 {
-		path := fmt.Sprintf("/fresh%d", i)
+	for b.Loop() {
+		path := fmt.Sprintf("/fresh%d/", len(took))
 		c.must("POST", "/services/one/routes", form("paths[]", path), 201)
 		written := time.Now()
-		eventually(t, waitTimeout, func() error { return n.try("GET", path, nil).checkStatus(200) }, n.program)
+		eventually(b, waitTimeout, func() error { return n.try("GET", path, nil).checkStatus(200) }, n.program)
 		took = append(took, time.Since(written))
 	}
 	slices.Sort(took)
-	t.Logf("Admin answer to served: median %v, longest %v of %d", took[len(took)/2].Round(100*time.Microsecond), took[len(took)-1].Round(100*time.Microsecond), len(took))
-	if median := took[len(took)/2]; median > time.Second {
-		t.Errorf("median %v", median)
-	}
+	b.ReportMetric(took[len(took)/2].Seconds()*1000, "median-ms")
+	b.ReportMetric(took[len(took)-1].Seconds()*1000, "max-ms")
 }

@@ -62,7 +62,7 @@ func TestTrafficMetrics(t *testing.T) {
 	resume := suspend(t, c.control)
 	for range 5 {
 		n.get("/one")
-		time.Sleep(300 * time.Millisecond)
+		time.Sleep(300 * time.Millisecond) // spreads the requests over the outage, which may take longer
 	}
 	resume()
 	c.awaitRequestCount("/clustering/traffic?service=one", total-2+5)
@@ -72,7 +72,7 @@ func TestTrafficMetrics(t *testing.T) {
 	for range 7 {
 		n.get("/one")
 	}
-	time.Sleep(2 * time.Second) // let some reporting intervals end during the outage
+	time.Sleep(2 * time.Second) // the outage lasts at least one reporting interval
 	c.control.start()
 	c.awaitAdminAPI()
 	eventually(t, waitTimeout, func() error {
