@@ -125,6 +125,7 @@ func (a *pebble) awaitCertificate(n *node, name string) *x509.Certificate {
 // TestACME checks that certificates are issued on a client's first request and through the Admin API,
 // served by all nodes, renewed, and optionally stored in Redis.
 func TestACME(t *testing.T) {
+	t.Parallel()
 	// The CA sends its challenges to one node, so that node starts first to provide its address.
 	c := newCluster(t, 1)
 	first := c.nodes[0]

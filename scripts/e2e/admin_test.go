@@ -18,6 +18,7 @@ var ignoreGenerated = cmpopts.IgnoreMapEntries(func(name string, _ any) bool {
 
 // The root document, and the headers of every Admin API response.
 func TestAdminRoot(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	get := c.get("/")
 	head := c.must("HEAD", "/", nil, 200)
@@ -65,6 +66,7 @@ func TestAdminRoot(t *testing.T) {
 
 // Services can be created from form data and from JSON.
 func TestAdminServices(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	want := map[string]any{
 		"name": "example_service", "protocol": "http", "host": "127.0.0.1", "port": 8100.0, "path": "/base", "retries": 5.0,
@@ -139,6 +141,7 @@ func TestAdminServices(t *testing.T) {
 
 // Routes can be created under a service and at /routes.
 func TestAdminRoutes(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	service := c.must("POST", "/services", form("name", "example_service", "host", "h"), 201).text("id")
 	post := c.must("POST", "/services/example_service/routes", form("name", "example_route", "paths[]", "/mock", "tags", "tutorial"), 201)

@@ -55,6 +55,7 @@ func fakeAnthropic(t *testing.T, more chan struct{}) *httptest.Server {
 // TestAIProxyAndTransformers calls an Anthropic model with OpenAI's client, buffered and streamed, and
 // has a model rewrite proxied bodies.
 func TestAIProxyAndTransformers(t *testing.T) {
+	t.Parallel()
 	more := make(chan struct{})
 	model, logs := fakeAnthropic(t, more), newCollector(t)
 	c := newCluster(t, 1)

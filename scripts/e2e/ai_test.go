@@ -53,6 +53,7 @@ func startFailingModelServer(t *testing.T, calls *atomic.Int64) string {
 }
 
 func TestAIFailover(t *testing.T) {
+	t.Parallel()
 	var calls atomic.Int64
 	primary, logs, done := startFailingModelServer(t, &calls), newCollector(t), make(chan struct{})
 	close(done)

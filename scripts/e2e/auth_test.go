@@ -17,6 +17,7 @@ import (
 // LDAP users authenticate over TLS with a configured CA, and cached credentials keep working while the
 // directory is down.
 func TestLDAPAuth(t *testing.T) {
+	t.Parallel()
 	directory := ldaptest.Start(t)
 	trusted := filepath.Join(t.TempDir(), "directory.pem")
 	if err := os.WriteFile(trusted, directory.Certificate, 0o600); err != nil {
@@ -54,6 +55,7 @@ func TestLDAPAuth(t *testing.T) {
 
 // A signed webhook is accepted, and a modified one is rejected.
 func TestStandardWebhooks(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	c.addService("one", newEcho(t, "up").URL, "/one")

@@ -6,6 +6,7 @@ import (
 
 // An upstream balances two targets by weight, and tries a dead target at most once per request.
 func TestWeightedLoadBalancing(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	first, second := newEcho(t, "first"), newEcho(t, "second")

@@ -22,6 +22,7 @@ func (c *cluster) addRoutePlugin(route, name string, config object) *response {
 }
 
 func TestRequestBodyInLogs(t *testing.T) {
+	t.Parallel()
 	access, records := filepath.Join(t.TempDir(), "access.log"), filepath.Join(t.TempDir(), "records.log")
 	c := newCluster(t, 0)
 	n := c.addNode("--proxy_access_log", access+" body", "--nginx_http_log_format", "body '$request_body'", "--client_body_buffer_size", "1m")
@@ -108,6 +109,7 @@ func TestCacheStoresWasmOutput(t *testing.T) {
 }
 
 func TestCanaryFallback(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.addNode()
 	next := newEcho(t, "next-version")
@@ -121,6 +123,7 @@ func TestCanaryFallback(t *testing.T) {
 }
 
 func TestValidatorPlugins(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.addNode()
 	up := newEcho(t, "up")

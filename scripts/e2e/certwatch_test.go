@@ -15,6 +15,7 @@ import (
 )
 
 func TestCertificateWatch(t *testing.T) {
+	t.Parallel()
 	cert, key, address := filepath.Join(t.TempDir(), "crt"), filepath.Join(t.TempDir(), "key"), process.FreeAddress()
 	tlstest.Write(t, cert, key, "a")
 	g := newGateway(t, "KONG_PROXY_LISTEN="+address+" ssl", "KONG_SSL_CERT="+cert, "KONG_SSL_CERT_KEY="+key, "SLUICE_SSL_CERT_WATCH=on").startAndWait()

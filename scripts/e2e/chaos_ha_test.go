@@ -21,6 +21,7 @@ import (
 // equal at the end. Each fault happens at least once. If the CHAOS variable holds a duration, the
 // faults repeat for that long.
 func TestChaosHighAvailability(t *testing.T) {
+	parallelUnlessLongChaos(t)
 	rnd := chaosRand(t)
 	x := newHAChaos(t)
 	for _, n := range x.planes[0].nodes {

@@ -30,6 +30,15 @@ func chaosDuration(t *testing.T) time.Duration {
 	return d
 }
 
+// parallelUnlessLongChaos makes the short run of a chaos test parallel. A long run needs the machine's
+// cores for itself.
+func parallelUnlessLongChaos(t *testing.T) {
+	t.Helper()
+	if chaosDuration(t) == 0 {
+		t.Parallel()
+	}
+}
+
 // chaosRand returns a generator seeded with CHAOS_SEED, and logs the seed. The default is 1 for a short
 // run, and random for a long one.
 func chaosRand(t *testing.T) *rand.Rand {
@@ -74,6 +83,7 @@ const (
 // are not checked. Its disk cache may be older, because the node acknowledged APPLIED and not
 // PERSISTED.
 func TestChaos(t *testing.T) {
+	parallelUnlessLongChaos(t)
 	x := newChaos(t)
 	var work sync.WaitGroup
 	ctx, stop := context.WithCancel(t.Context())
@@ -528,6 +538,7 @@ func linearizable(writes []registerWrite, reads []registerRead) error {
 // TestLinearizable checks that the linearizable function accepts valid histories and rejects invalid
 // ones.
 func TestLinearizable(t *testing.T) {
+	t.Parallel()
 	writes := []registerWrite{{value: "a", start: 0, end: 10}, {value: "b", start: 20, end: 30}, {value: "c", start: 40}}
 	for name, test := range map[string]struct {
 		reads []registerRead

@@ -14,6 +14,7 @@ const brokenDocument = "_format_version: '3.0'\nservices:\n- {name: a, host: h, 
 
 // TestCheckAndStartRejectSameSettings checks that the check and start commands reject the same invalid settings.
 func TestCheckAndStartRejectSameSettings(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
 	tlstest.Write(t, at("a.crt"), at("a.key"), "a")
@@ -52,6 +53,7 @@ func TestCheckAndStartRejectSameSettings(t *testing.T) {
 }
 
 func TestReloadReportsErrors(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	cert, key, document, conf := filepath.Join(dir, "crt"), filepath.Join(dir, "key"), filepath.Join(dir, "kong.yml"), filepath.Join(dir, "kong.conf")
 	tlstest.Write(t, cert, key, "a")
@@ -82,6 +84,7 @@ func TestReloadReportsErrors(t *testing.T) {
 }
 
 func TestCommandsExpandTemplates(t *testing.T) {
+	t.Parallel()
 	file := saveText(t, filepath.Join(t.TempDir(), "kong.yml"), "_format_version: '3.0'\nconsumers:\n- username: jo\n  custom_id: '${{ env \"DECK_ID\" }}'\n")
 	g := newGateway(t).startAndWait()
 	for _, line := range []string{"config parse ", "config db_import ", "migrate --from "} {
@@ -98,6 +101,7 @@ func TestCommandsExpandTemplates(t *testing.T) {
 }
 
 func TestShadowedKongConfIsReported(t *testing.T) {
+	t.Parallel()
 	etc := t.TempDir()
 	ours, kongs := filepath.Join(etc, "sluice", "sluice.conf"), filepath.Join(etc, "kong", "kong.conf")
 	for _, path := range []string{ours, kongs} {

@@ -17,6 +17,7 @@ import (
 // TestClientCertificates checks Kong's nginx settings for client certificates over HTTP/1.1 and HTTP/2,
 // and that Lua functions see the certificate.
 func TestClientCertificates(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	ours, others := newClientCA(t, "ours"), newClientCA(t, "others")
 	good, foreign := ours.client("luka"), others.client("eve")
@@ -55,6 +56,7 @@ func TestClientCertificates(t *testing.T) {
 
 // TestUpstreamTrustedCAs checks Kong's nginx settings for verifying upstream certificates.
 func TestUpstreamTrustedCAs(t *testing.T) {
+	t.Parallel()
 	up := httptest.NewTLSServer(http.NotFoundHandler())
 	defer up.Close()
 	theirs := filepath.Join(t.TempDir(), "theirs.crt")

@@ -95,6 +95,7 @@ func (l *lambda) signature(r *http.Request, body []byte) string {
 
 // TestCloudFunctions checks that AWS and Azure functions respond on routes without a service.
 func TestCloudFunctions(t *testing.T) {
+	t.Parallel()
 	aws, azure := newLambda(t), newEcho(t, "azure")
 	c := newCluster(t, 0)
 	n := c.newNode()

@@ -152,6 +152,7 @@ func TestBashCompletion(t *testing.T) {
 }
 
 func TestStartPrintsAddressesAndNames(t *testing.T) {
+	t.Parallel()
 	g := newGateway(t).startAndWait()
 	for _, want := range []string{"Admin API listening: address=" + g.admin.base, "proxy listening: address=" + g.proxy.base} {
 		if !strings.Contains(g.proc.Output(), want) {

@@ -11,6 +11,7 @@ import (
 
 // POST /config replaces the whole configuration, for every value of the database setting.
 func TestDeclarativeConfig(t *testing.T) {
+	t.Parallel()
 	for _, database := range []string{"postgres", "off"} {
 		t.Run(database, func(t *testing.T) {
 			c := newCluster(t, 1, "--database", database)

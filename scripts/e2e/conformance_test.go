@@ -27,8 +27,9 @@ import (
 	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
-// addH2CNode starts a data plane that also accepts cleartext HTTP/2, and returns that address.
-func (c *cluster) addH2CNode() (n *node, h2c string) {
+// addH2CNode starts a data plane that also accepts cleartext HTTP/2, and returns that address. env is
+// added to its environment.
+func (c *cluster) addH2CNode(env ...string) (n *node, h2c string) {
 	c.t.Helper()
 	n, h2c = c.newNode(), process.FreeAddress()
 	for i, a := range n.args {
@@ -36,6 +37,7 @@ func (c *cluster) addH2CNode() (n *node, h2c string) {
 			n.args[i+1] += ", " + h2c + " http2"
 		}
 	}
+	n.env = env
 	n.start()
 	n.awaitReady()
 	return n, h2c
@@ -56,6 +58,7 @@ func splitHostPort(t *testing.T, address string) (host string, port int) {
 // TestH2Spec runs the h2spec conformance suite against the proxy, with and without TLS. The suite
 // prints its own results.
 func TestH2Spec(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n, h2c := c.addH2CNode()
 	c.addService("example", httpbin(t), "/mock")
@@ -152,6 +155,7 @@ func interopClient(target string) error {
 // TestGRPCInterop runs the gRPC interop client and server through the proxy, with and without TLS on
 // each side.
 func TestGRPCInterop(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n, h2c := c.addH2CNode()
 	plain, secure := startInteropServer(t), startInteropServer(t, grpc.Creds(selfSignedGRPCCredentials(t)))

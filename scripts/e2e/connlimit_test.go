@@ -87,6 +87,7 @@ func (o *overloadCluster) awaitNoConnections(t *testing.T, pool string) {
 }
 
 func TestIdleClientsAtTheDescriptorLimit(t *testing.T) {
+	t.Parallel()
 	tcp, udp := process.FreeAddress(), process.FreeAddress()
 	o := newOverloadCluster(t, func(n *node) {
 		n.wrap = descriptorLimitCommand(lowDescriptorLimit)
@@ -195,6 +196,7 @@ func streamOpeningClient(count uint32) idleClient {
 }
 
 func TestBusyClientsAtTheDescriptorLimit(t *testing.T) {
+	t.Parallel()
 	o := newOverloadCluster(t, func(n *node) { n.wrap = descriptorLimitCommand(lowDescriptorLimit) })
 	o.addHealthCheckedRoute(t)
 	await, release := o.addBlockingRoute(t)
@@ -232,6 +234,7 @@ func TestBusyClientsAtTheDescriptorLimit(t *testing.T) {
 }
 
 func TestIdleQUICClientsAreEvicted(t *testing.T) {
+	t.Parallel()
 	o := newOverloadCluster(t, func(n *node) {
 		n.wrap = descriptorLimitCommand(lowDescriptorLimit)
 		n.args = append(n.args, "--proxy_listen", fmt.Sprintf("%s, %s quic", strings.TrimPrefix(n.base, "http://"), n.tls))
@@ -265,6 +268,7 @@ func TestIdleQUICClientsAreEvicted(t *testing.T) {
 // Code outside the connection limits, such as a plugin, can still use up all file descriptors. The
 // resulting connection errors must not mark upstream targets unhealthy.
 func TestDescriptorShortageLeavesTargetsHealthy(t *testing.T) {
+	t.Parallel()
 	testkit.Program(t, "prlimit")
 	o := newOverloadCluster(t)
 	o.addHealthCheckedRoute(t)
@@ -292,6 +296,7 @@ func TestDescriptorShortageLeavesTargetsHealthy(t *testing.T) {
 }
 
 func TestSingleProcessAtTheDescriptorLimit(t *testing.T) {
+	t.Parallel()
 	g := newGateway(t)
 	g.wrap = descriptorLimitCommand(lowDescriptorLimit)
 	g.startAndWait()
@@ -310,6 +315,7 @@ func TestSingleProcessAtTheDescriptorLimit(t *testing.T) {
 // When file descriptors are plentiful, the node limits the number of connections by its available
 // memory.
 func TestOverloadByConnections(t *testing.T) {
+	parallelUnlessFullOverload(t)
 	const needed = 16 << 10
 	if limits, _ := os.ReadFile("/proc/self/limits"); len(limits) == 0 || exec.Command("sh", "-c", "ulimit -n "+strconv.Itoa(needed)).Run() != nil {
 		t.Skipf("needs Linux and %d descriptors", needed)

@@ -47,6 +47,7 @@ func (c *cluster) writeAndGetAppliedCount(wait ...string) string {
 
 // Operations on control plane a reach the node of control plane b, and vice versa.
 func TestControlPlanesShareState(t *testing.T) {
+	t.Parallel()
 	url := postgrestest.New(t).URL()
 	a := newCluster(t, 0, "--store_url", url)
 	a.awaitLeadership()
@@ -146,6 +147,7 @@ func TestControlPlanesShareState(t *testing.T) {
 // The leader issues certificates for the nodes of other control planes, and a frozen leader is
 // replaced.
 func TestLeaderIssuesCertificatesAndFailsOver(t *testing.T) {
+	t.Parallel()
 	url := postgrestest.New(t).URL()
 	b := newCluster(t, 0, "--store_url", url)
 	b.control.stop()

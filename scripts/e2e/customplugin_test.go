@@ -8,6 +8,7 @@ import (
 // TestCustomPlugin builds the example from CONTRIBUTING.md as an out-of-tree module, runs its tests and
 // exercises the binaries.
 func TestCustomPlugin(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	// make lint runs vet, which would analyze every dependency here.
 	if err := runGoInExample("ownplugin", dir, "test", "-vet=off", "-count=1", "./hello"); err != nil {

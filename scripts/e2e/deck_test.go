@@ -243,6 +243,7 @@ keys:
 // TestDeck drives a control plane as decK does: sync, an empty second sync, dump, sync of
 // the dump, selection by tags, reset.
 func TestDeck(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	cert, key := selfSignedPEMPair(t, "one.example")
 	authority := tlstest.Issue(t, tlstest.Options{Name: "authority", CA: true})

@@ -22,6 +22,7 @@ import (
 // TestDashboardMetrics checks that the planes expose every metric that the dashboard and alert rules in
 // deploy/compose use.
 func TestDashboardMetrics(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile(filepath.Join("..", "..", "deploy", "compose", "prometheus", "metrics.txt"))
 	if err != nil {
 		t.Fatal(err)
@@ -74,6 +75,7 @@ func TestDashboardMetrics(t *testing.T) {
 
 // The health and drain commands reach a running process that has the same settings.
 func TestHealthAndDrain(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	dir, err := binDir()
@@ -134,6 +136,7 @@ func builtCheckout(t *testing.T) string {
 
 // TestQuickstart runs the commands that scripts/quickstart.sh prints, then tears the setup down.
 func TestQuickstart(t *testing.T) {
+	t.Parallel()
 	testkit.Program(t, "curl")
 	testkit.Program(t, "make")
 	home := filepath.Join(t.TempDir(), "home")

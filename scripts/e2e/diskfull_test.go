@@ -32,6 +32,7 @@ func mountTmpfs(t *testing.T, dir, size string) {
 // A node whose prefix was never writable still serves, and logs which file prevents it from persisting
 // its ID.
 func TestNodeWithUnwritablePrefix(t *testing.T) {
+	t.Parallel()
 	for name, damage := range map[string]func(t *testing.T, dir string){
 		"read-only": func(t *testing.T, dir string) {
 			if out, err := exec.Command("mount", "-o", "remount,ro", dir).CombinedOutput(); err != nil {

@@ -13,6 +13,7 @@ import (
 // A node fails over between two control planes under different faults. It catches up by delta, and no
 // part of a cluster rate limit is granted twice.
 func TestControlPlaneFailover(t *testing.T) {
+	t.Parallel()
 	through := func(address string) *relay.Relay {
 		r, err := relay.New(address)
 		if err != nil {

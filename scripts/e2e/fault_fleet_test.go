@@ -45,6 +45,7 @@ func (c *cluster) configPosition() *configv1.Position {
 // All nodes reconnect repeatedly during the import of a large document. The import is atomic, every
 // node receives it, and the one real node serves throughout.
 func TestReconnectsDuringSync(t *testing.T) {
+	parallelUnlessLongChaos(t)
 	size := fleetSize(t)
 	c := newCluster(t, 0)
 	n, link := c.addRelayedNode()

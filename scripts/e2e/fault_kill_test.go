@@ -133,6 +133,7 @@ func (p *sequenceWriter) checkConsumer(t *testing.T, c *client) {
 // survive, none may be partial, and the data plane must keep serving and converge to the same
 // configuration.
 func TestKilledControlPlane(t *testing.T) {
+	parallelUnlessLongChaos(t)
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")

@@ -145,6 +145,7 @@ func TestOldStoreFileDoesNotRollBackNodes(t *testing.T) {
 // node that switches between them keeps its configuration and is listed as "held". It gets a full
 // snapshot once an operator releases it.
 func TestDivergedStoreCopies(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n, link := c.addRelayedNode()
 	up := newEcho(t, "up")
@@ -416,6 +417,7 @@ func TestDataPlaneDiskFull(t *testing.T) {
 // A control plane with a new, empty store does not erase the nodes' configuration. Nodes follow only an
 // explicit request for an empty configuration.
 func TestEmptyConfiguration(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")

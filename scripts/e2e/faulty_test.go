@@ -40,6 +40,7 @@ func (p *program) awaitCrash() {
 // After a plugin has crashed the process three times, the node stops applying that plugin and reports
 // this. It applies the rest of that revision, and later revisions.
 func TestCrashLoop(t *testing.T) {
+	t.Parallel()
 	for name, want := range map[string]struct {
 		scope        string
 		ready, other int
@@ -221,6 +222,7 @@ func TestDivergedNodeReceivesOnlyDifferences(t *testing.T) {
 
 // A node without a cache or a control plane starts from the operator's fallback configuration.
 func TestFallbackConfig(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")

@@ -8,6 +8,7 @@ import (
 
 // Traffic continues when the control plane is killed, even if a data plane restarts during the outage.
 func TestControlPlaneOutage(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	kept, restarted := c.nodes[0], c.nodes[1]
 	up := newEcho(t, "up")
@@ -51,6 +52,7 @@ func TestControlPlaneOutage(t *testing.T) {
 
 // Three data planes receive the same configuration and are listed with their sync state.
 func TestFleetSync(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")

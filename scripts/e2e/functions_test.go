@@ -59,6 +59,7 @@ func (n *node) awaitResponse(path string, status int, text string, with ...heade
 // Lua functions can send responses and keep state across requests. They are subject to resource limits,
 // and the Admin API validates them.
 func TestLuaFunctions(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -134,6 +135,7 @@ func TestLuaFunctions(t *testing.T) {
 
 // Functions can read the upstream's body before the response is sent.
 func TestLuaFunctionsWithBufferedResponses(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	big := strings.Repeat("0123456789abcdef", 17<<16)
@@ -277,6 +279,7 @@ func TestVaultSecrets(t *testing.T) {
 
 // The ordering field changes when a plugin runs, and the condition field controls whether it runs.
 func TestPluginOrderingAndCondition(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")

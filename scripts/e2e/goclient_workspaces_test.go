@@ -20,6 +20,7 @@ func (c *cluster) goClient(workspace string) *kong.Client {
 
 // The go-kong workspace operations that decK uses work against the Admin API.
 func TestGoClientWorkspaces(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	ctx, g := t.Context(), c.goClient("")
 	team := new("team")
@@ -103,6 +104,7 @@ func TestGoClientWorkspaces(t *testing.T) {
 
 // The go-kong consumer group operations that decK uses work against the Admin API.
 func TestGoClientConsumerGroups(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	ctx := t.Context()
 	if _, err := c.goClient("").Workspaces.Create(ctx, &kong.Workspace{Name: new("team")}); err != nil {

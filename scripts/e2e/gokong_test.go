@@ -10,6 +10,7 @@ import (
 
 // TestGoKong exercises the Admin API with go-kong, Kong's Go client.
 func TestGoKong(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	client, err := kong.NewClient(&c.base, &http.Client{Timeout: time.Minute})
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 )
 
 func TestGeneratedSessionSecret(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	declared := `
 _format_version: "3.0"
@@ -66,6 +67,7 @@ services:
 }
 
 func TestLuaResponsePhaseIsNotSkipped(t *testing.T) {
+	t.Parallel()
 	path, err := filepath.Abs("testdata/lua/?.lua")
 	if err != nil {
 		t.Fatal(err)

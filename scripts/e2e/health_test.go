@@ -150,6 +150,7 @@ func TestNodesReportTargetHealth(t *testing.T) {
 
 // The status API shows the node's DNS cache.
 func TestStatusShowsDNSCache(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.addNode("--dns_order", "A", "--dns_resolver", "127.0.0.1:1", "--dns_hostsfile", "/etc/hosts")
 	up := newEcho(t, "up")

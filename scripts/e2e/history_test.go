@@ -9,6 +9,7 @@ import (
 // TestHistoryAndUndo makes a bad change, inspects the history, previews a restore, performs it, and
 // checks that every node is back to its earlier configuration.
 func TestHistoryAndUndo(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")
@@ -62,6 +63,7 @@ func TestHistoryAndUndo(t *testing.T) {
 // TestHistoryIsBounded checks that a pruned revision cannot be restored, and that the error says which
 // revisions can.
 func TestHistoryIsBounded(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0, "--history_revisions", "100")
 	for i := range 200 {
 		c.must("PUT", "/services/one", object{"host": fmt.Sprint("host", i)}, 200)

@@ -15,6 +15,7 @@ import (
 
 // TestKubernetesHowTos runs each page in a cluster of its own, which testdata/kubernetes/setup.sh prepares.
 func TestKubernetesHowTos(t *testing.T) {
+	t.Parallel()
 	if os.Getenv("KUBERNETES_HOWTOS") == "" {
 		t.Skip("skipped: run make kubernetes-howto-test")
 	}

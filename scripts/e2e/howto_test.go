@@ -93,6 +93,7 @@ var howToSetups = map[string]func(h *howTo){
 var howTosTestedElsewhere = regexp.MustCompile(`^(openid-connect-providers|kubernetes-.*)$`)
 
 func TestHowTos(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"curl", "jq", "openssl"} {
 		testkit.Program(t, name)
 	}
@@ -106,9 +107,7 @@ func TestHowTos(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			if name != "automatic-https" { // Pebble is configured through the environment
-				t.Parallel()
-			}
+			t.Parallel()
 			h := &howTo{t: t, page: readDoc(t, file), ports: map[string]string{}}
 			if strings.Contains(h.page, "`make run`") {
 				h.ports = startMakeRunPorts(t)
@@ -176,6 +175,7 @@ func (h *howTo) substitute(page string) string {
 }
 
 func TestHowToSubstitution(t *testing.T) {
+	t.Parallel()
 	h := &howTo{t: t, page: "CA DIR 127.0.0.1:443 localhost:8000 CA_FILE", ports: map[string]string{"8000": "20000"}}
 	h.replace("CA", "https://127.0.0.1:44321")
 	h.replace("CA_FILE", "ca.pem")

@@ -41,6 +41,7 @@ func newHTTP3Client(t *testing.T) *http.Client {
 // intact, that a connection survives configuration changes, and that a request in flight during
 // shutdown completes.
 func TestHTTP3(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.addHTTP3Node()
 	c.addService("bin", httpbin(t), "/bin")

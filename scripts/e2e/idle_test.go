@@ -15,14 +15,14 @@ import (
 // in unit tests. If this fails after make pgo, compare the frames of both builds (go tool objdump) and
 // prevent inlining where they have grown.
 func TestIdleConnections(t *testing.T) {
-	t.Setenv("GOGC", "off") // the garbage collector shrinks stacks at unpredictable times
+	t.Parallel()
 	c := newCluster(t, 0)
 	c.addService("one", newEcho(t, "up").URL, "/one")
 	c.must("POST", "/consumers", form("username", "luka"), 201)
 	c.must("POST", "/consumers/luka/key-auth", form("key", "k"), 201)
 	c.must("POST", "/plugins", form("name", "key-auth"), 201)
 	c.must("POST", "/plugins", form("name", "rate-limiting", "config.policy", "local", "config.hour", "1000000"), 201)
-	n, h2c := c.addH2CNode()
+	n, h2c := c.addH2CNode("GOGC=off") // the garbage collector shrinks stacks at unpredictable times
 	for name, address := range map[string]string{"plain": strings.TrimPrefix(n.base, "http://"), "http2": h2c} {
 		const count = 2000
 		openIdleConnections(t, address, 100)

@@ -12,6 +12,7 @@ import (
 // Importing and exporting 20,000 entities takes less than 300 MiB of memory, and the export is
 // deterministic. Durations are only logged.
 func TestLargeImport(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	var b strings.Builder
 	b.WriteString("_format_version: '3.0'\nservices:\n")
@@ -55,6 +56,7 @@ func (c *cluster) checkPeakMemory(limit int) {
 // A 16 MB document with 140,000 entities (100 MB in the store) is imported as a stream while a node is
 // connected. Decoding it whole would take 700 MiB.
 func TestStreamedImport(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	document := func(host string) string {
 		var b strings.Builder
@@ -95,6 +97,7 @@ func TestStreamedImport(t *testing.T) {
 // declarative_config_string is loaded at startup, as in Kong, and the Admin API does not reveal its
 // value.
 func TestDeclarativeConfigString(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0, "--declarative_config_string", `{"_format_version":"3.0","services":[{"name":"inline","host":"h"}]}`)
 	if host := c.get("/services/inline").text("host"); host != "h" {
 		t.Errorf("the service has host %s", host)

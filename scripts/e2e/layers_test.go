@@ -54,6 +54,7 @@ func within(path, folder string) bool { return path == folder || strings.HasPref
 
 // TestForbiddenImports checks the imports that are never allowed, even in tests.
 func TestForbiddenImports(t *testing.T) {
+	t.Parallel()
 	forbidden := []struct {
 		from, to, why string
 		except        []string
@@ -178,6 +179,7 @@ func TestImportLayers(t *testing.T) {
 
 // TestPackageComments checks that every package has a doc comment.
 func TestPackageComments(t *testing.T) {
+	t.Parallel()
 	for _, p := range listPackages(t) {
 		if p.Doc == "" && !within(repoPath(p.ImportPath), "proto/gen") {
 			t.Errorf("%s has no package comment", repoPath(p.ImportPath))

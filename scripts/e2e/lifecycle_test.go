@@ -66,6 +66,7 @@ func TestGracefulStop(t *testing.T) {
 
 // A data plane that never had a configuration waits for one without exiting.
 func TestNodeWithoutControlPlane(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.newNode()
 	c.control.stop()
@@ -101,6 +102,7 @@ func (n *node) cacheFiles() []string {
 // A data plane starts with any kind of cache corruption, and recovers its configuration as soon as a
 // control plane is reachable.
 func TestDamagedCache(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")
@@ -256,6 +258,7 @@ func TestOneControlPlanePerStore(t *testing.T) {
 
 // A port that is in use fails startup, and the error names it.
 func TestPortInUse(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	taken := strings.TrimPrefix(c.nodes[0].base, "http://")
 	p := &program{t: t, name: "sluice-dataplane", args: append([]string{
@@ -300,6 +303,7 @@ func TestOneProcessPerPrefix(t *testing.T) {
 // If only one of the shared certificate and its key exists, the pair is not regenerated, which would
 // lock out all data planes. The error explains how to recover.
 func TestIncompleteCertificatePair(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	c.control.stop()
 	lost := filepath.Join(c.prefix, process.ClusterCert)

@@ -17,6 +17,7 @@ import (
 // TestLuaPluginSharesCredentials runs a plugin that defines basic-auth's entity, as a copy of it does,
 // and writes an entity of its own.
 func TestLuaPluginSharesCredentials(t *testing.T) {
+	t.Parallel()
 	path, err := filepath.Abs("testdata/lua/?.lua")
 	if err != nil {
 		t.Fatal(err)
@@ -51,6 +52,7 @@ func TestLuaPluginSharesCredentials(t *testing.T) {
 }
 
 func TestLuaPluginSteersTheUpstream(t *testing.T) {
+	t.Parallel()
 	path, err := filepath.Abs("testdata/lua/?.lua")
 	if err != nil {
 		t.Fatal(err)

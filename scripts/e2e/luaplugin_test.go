@@ -11,6 +11,7 @@ import (
 )
 
 func TestLuaPlugin(t *testing.T) {
+	t.Parallel()
 	path, err := filepath.Abs("testdata/lua/?.lua")
 	if err != nil {
 		t.Fatal(err)
@@ -59,6 +60,7 @@ func TestLuaPlugin(t *testing.T) {
 }
 
 func TestLuaPluginLifecycle(t *testing.T) {
+	t.Parallel()
 	path, err := filepath.Abs("testdata/lua/?.lua")
 	if err != nil {
 		t.Fatal(err)
@@ -101,6 +103,7 @@ func TestLuaPluginLifecycle(t *testing.T) {
 }
 
 func TestLuaRawHeader(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	c.addService("one", newEcho(t, "up").URL, "/one")
 	c.addRoutePlugin("one", "pre-function", object{"access": []string{`ngx.req.set_header("X-Added", "1") ngx.req.clear_header("x-sent")

@@ -14,6 +14,7 @@ import (
 
 // TestLuaSteersTheProxy covers the PDK functions that need the proxy or the TLS server to take part.
 func TestLuaSteersTheProxy(t *testing.T) {
+	t.Parallel()
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Sent", "upstream")
 		_, _ = fmt.Fprint(w, r.RequestURI)

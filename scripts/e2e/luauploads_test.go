@@ -13,6 +13,7 @@ import (
 // VMs of 64 MiB, so 80 fit, but only if they are spread. With two VMs, 150 do not fit, and some fail.
 // That must not cost the VMs their module state.
 func TestLuaPluginHoldsUploads(t *testing.T) {
+	t.Parallel()
 	path, err := filepath.Abs("testdata/lua/?.lua")
 	if err != nil {
 		t.Fatal(err)

@@ -205,6 +205,7 @@ func TestJoinedNodeLosesFiles(t *testing.T) {
 
 // A token admits only its configured number of nodes, and further attempts are reported.
 func TestJoinTokenUseLimit(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	line := c.mustCommand("token", "create", "--uses", "1", "--ttl", "30m")
 	first := c.joinNode(line)
@@ -383,6 +384,7 @@ func TestRevokeNode(t *testing.T) {
 // A node rejects another cluster's control plane, whether it has a token or a certificate, and keeps
 // its configuration.
 func TestJoinWrongCluster(t *testing.T) {
+	t.Parallel()
 	c, outsider := newCluster(t, 0), newCluster(t, 0)
 	up := newEcho(t, "up")
 	line := c.mustCommand("token", "create", "--address", outsider.clusterAddress)
@@ -421,6 +423,7 @@ func (c *cluster) addServiceForNode(n *node, name, url, path string) {
 
 // A second node with the same ID can neither join nor replace the first.
 func TestJoinWithDuplicateID(t *testing.T) {
+	t.Parallel()
 	const id = "0b9a3ad0-5f1c-4c2b-8a53-8d6c0f8f4c11"
 	c := newCluster(t, 0)
 	up := newEcho(t, "up")
@@ -531,6 +534,7 @@ func (c *cluster) backupToStdout(file string) {
 // After root runs commands on the store of a control plane that runs as another user, that user can
 // still use the store.
 func TestCommandsAsRoot(t *testing.T) {
+	t.Parallel()
 	if os.Geteuid() != 0 {
 		testkit.Missing(t, "root")
 	}
@@ -603,6 +607,7 @@ func TestDrainNode(t *testing.T) {
 
 // Usage errors name the problem and have a distinct exit code.
 func TestUsageErrors(t *testing.T) {
+	t.Parallel()
 	prefix := filepath.Join(t.TempDir(), "none")
 	for _, test := range []struct {
 		args []string
@@ -660,6 +665,7 @@ func TestUsageErrors(t *testing.T) {
 
 // The Admin API offers the CLI's operations on join tokens and nodes, to admins only.
 func TestClusterMembershipAPI(t *testing.T) {
+	t.Parallel()
 	c := &cluster{t: t, prefix: filepath.Join(t.TempDir(), "cp"), clusterAddress: process.FreeAddress()}
 	admin := process.FreeAddress()
 	c.client = &client{t: t, base: "http://" + admin}

@@ -38,6 +38,7 @@ func fakeKong(t *testing.T, configuration string, lists map[string]string) (flag
 }
 
 func TestMigrateReportsThenCopies(t *testing.T) {
+	t.Parallel()
 	const id = "11111111-1111-4111-8111-111111111111"
 	from := fakeKong(t, `{"trusted_ips":["10.0.0.0/8"],"tls_certificate_verify":true,"nginx_proxy_directives":[{"name":"include","value":"x.conf"}]}`, map[string]string{
 		"/services":    fmt.Sprintf(`{"id":%q,"url":%q}`, id, newEcho(t, "up").URL),
@@ -122,6 +123,7 @@ consumers:
 }
 
 func TestMigrateReportsLuaModules(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	plugin := filepath.Join(dir, "kong", "plugins", "geo")
 	if err := os.MkdirAll(plugin, 0o750); err != nil {

@@ -10,6 +10,7 @@ import (
 
 // TestMTLSAuth covers the TLS handshake and the credentials of mtls-auth.
 func TestMTLSAuth(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.addNode()
 	wait := headers{"X-Sluice-Wait", "all"}

@@ -18,6 +18,7 @@ import (
 
 // Kong 3.15's default values are accepted but not stored, so the next dump is still valid for Kong 3.9.
 func TestNewerKongDefaultsAreNotStored(t *testing.T) {
+	t.Parallel()
 	const file = `
 _format_version: "3.0"
 partials: []
@@ -51,6 +52,7 @@ plugins:
 }
 
 func TestWebSocketProtocols(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	c.addService("plain", newEcho(t, "plain").URL, "/plain")
@@ -79,6 +81,7 @@ func TestWebSocketProtocols(t *testing.T) {
 }
 
 func TestServiceTLSSANs(t *testing.T) {
+	t.Parallel()
 	_, key, _ := ed25519.GenerateKey(rand.Reader)
 	cert := tlstest.Issue(t, tlstest.Options{Hosts: []string{"pay.test"}, CA: true, Key: key, Edit: func(template *x509.Certificate) {
 		template.URIs = []*url.URL{{Scheme: "spiffe", Host: "mesh.test", Path: "/pay"}}
@@ -111,6 +114,7 @@ func TestServiceTLSSANs(t *testing.T) {
 }
 
 func TestConditionOnEntityNames(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	upstream := newEcho(t, "u").URL
 	c.must("POST", "/config", `

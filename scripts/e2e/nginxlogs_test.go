@@ -56,6 +56,7 @@ func startSyslogListener(t *testing.T) (address string, read func() []string) {
 
 // TestLogsMatchNginx compares the logs of Sluice and nginx for the same directives and requests.
 func TestLogsMatchNginx(t *testing.T) {
+	t.Parallel()
 	nginx, dir := testkit.Program(t, "nginx"), t.TempDir()
 	include := saveText(t, filepath.Join(dir, "logs.conf"), logDirectives)
 	server, read := startSyslogListener(t)

@@ -99,6 +99,7 @@ func TestOAuth2AcrossNodes(t *testing.T) {
 // With storage=kong, a session created on one data plane is valid on the others, and logout ends it on
 // all of them.
 func TestSessionAcrossNodes(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")

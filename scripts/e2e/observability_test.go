@@ -89,6 +89,7 @@ func seriesValue(f *dto.MetricFamily, labels ...string) (float64, bool) {
 
 // TestObservability checks what prometheus, http-log and opentelemetry report about real requests.
 func TestObservability(t *testing.T) {
+	t.Parallel()
 	logs, traces := newCollector(t), newCollector(t)
 	c := newCluster(t, 0)
 	n := c.addNode("--tracing_instrumentations", "all", "--tracing_sampling_rate", "1")

@@ -99,6 +99,7 @@ func (s *oidcSetup) token(resource string) headers {
 }
 
 func TestOpenIDConnectLogin(t *testing.T) {
+	t.Parallel()
 	testkit.Program(t, "chromium")
 	s := newOIDCSetup(t, true)
 	s.must("POST", "/consumers", form("username", "Alice"), 201)
@@ -136,6 +137,7 @@ func TestOpenIDConnectLogin(t *testing.T) {
 }
 
 func TestOpenIDConnectTokens(t *testing.T) {
+	t.Parallel()
 	s := newOIDCSetup(t, false)
 	n := s.nodes[0]
 	s.addOIDCRoute("jwt", object{"auth_methods": []string{"bearer"}, "audience_required": []string{"urn:api"}})
@@ -204,6 +206,7 @@ func checkCertificateBinding(t *testing.T, s *oidcSetup) {
 }
 
 func TestCredentialChangeInvalidatesCachedJWT(t *testing.T) {
+	t.Parallel()
 	c, wait := newCluster(t, 1), headers{"X-Sluice-Wait", "all"}
 	c.addService("up", newEcho(t, "up").URL, "/up")
 	c.must("POST", "/plugins", form("name", "jwt"), 201)

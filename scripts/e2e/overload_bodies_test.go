@@ -40,6 +40,7 @@ type bodyClients struct {
 }
 
 func TestOverloadByBodies(t *testing.T) {
+	parallelUnlessFullOverload(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("needs /proc")
 	}

@@ -48,6 +48,7 @@ func getConcurrently(t *testing.T, clients, count int, cookie string, url func(i
 // The node stays within its memory limit when it buffers bodies while its log queues and response cache
 // are already full.
 func TestOverloadByQueuesAndCache(t *testing.T) {
+	parallelUnlessFullOverload(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("needs /proc")
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 )
 
+// skipWithoutFullOverload marks a test that only runs at full size, and is therefore not parallel.
 func skipWithoutFullOverload(t *testing.T) {
 	t.Helper()
 	if !fullOverloadEnabled() {

@@ -25,6 +25,15 @@ const (
 // fullOverloadEnabled reports whether to run every load at full size, as `make overload-test` does.
 func fullOverloadEnabled() bool { return os.Getenv("OVERLOAD") != "" }
 
+// parallelUnlessFullOverload makes the short run of an overload test parallel. At full size, a load needs
+// the machine's cores and file descriptors for itself.
+func parallelUnlessFullOverload(t *testing.T) {
+	t.Helper()
+	if !fullOverloadEnabled() {
+		t.Parallel()
+	}
+}
+
 // overloadCluster is a cluster with one node that has default settings and a memory limit of overloadMemoryLimit.
 type overloadCluster struct {
 	*cluster

@@ -25,6 +25,7 @@ func (c *client) expectBadRequest(method, path string, body any, want string) {
 }
 
 func TestPartialReachesDataPlanes(t *testing.T) {
+	t.Parallel()
 	redis := redistest.Start(t)
 	c := newCluster(t, 1)
 	c.addService("s", newEcho(t, "s").URL, "/")
@@ -59,6 +60,7 @@ func TestPartialReachesDataPlanes(t *testing.T) {
 }
 
 func TestPartialLinks(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	c.must("POST", "/workspaces", form("name", "team"), 201)
 	c.must("POST", "/partials", `{"name":"ee","type":"redis-ee"}`, 201)
@@ -101,6 +103,7 @@ func TestPartialLinks(t *testing.T) {
 }
 
 func TestDeckPartials(t *testing.T) {
+	t.Parallel()
 	const file = `
 _format_version: "3.0"
 partials:
@@ -133,6 +136,7 @@ plugins:
 }
 
 func TestModelPartial(t *testing.T) {
+	t.Parallel()
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = fmt.Fprintf(w, `{"choices":[{"message":{"role":"assistant","content":%q}}]}`, r.Header.Get("Authorization"))

@@ -33,6 +33,7 @@ func suspend(t *testing.T, p *program) (resume func()) {
 // Response headers and bodies that arrived in the meantime, with or without TLS, must be used instead
 // of timing out.
 func TestPausedNode(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	const clients, readTimeout = 10, 3 * time.Second

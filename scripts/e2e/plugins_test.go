@@ -115,6 +115,7 @@ func TestRateLimitingScopes(t *testing.T) {
 // proxy-cache caches responses, and its Admin API endpoints reach the nodes' caches over the cluster
 // connection.
 func TestProxyCache(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	n, other := c.nodes[0], c.nodes[1]
 	up := newEcho(t, "up")
@@ -179,6 +180,7 @@ func TestProxyCache(t *testing.T) {
 
 // key-auth authenticates consumers by their credentials.
 func TestKeyAuth(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")

@@ -35,6 +35,7 @@ func startEmptyDNS(t *testing.T) (address string) {
 // TestProxyBasics checks the request that the upstream receives, the response that the client receives,
 // and the error responses.
 func TestProxyBasics(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	n := c.addNode("--dns_resolver", startEmptyDNS(t))
 	bin := httpbin(t)

@@ -41,6 +41,7 @@ func sendConcurrentBurst(t *testing.T, nodes []*node, calls []int, path string, 
 // With policy=cluster, three unevenly loaded nodes together allow between 95% and 100% of the limit.
 // While the control plane is down, they divide the limit among themselves.
 func TestClusterRateLimiting(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	up := newEcho(t, "up")
 	c.addService("one", up.URL, "/one")

@@ -12,6 +12,7 @@ import (
 )
 
 func TestAdvancedRateLimiting(t *testing.T) {
+	t.Parallel()
 	c, up := newCluster(t, 3), newEcho(t, "up")
 	redis := json.RawMessage(fmt.Sprintf(`{"port":%d,"password":%q}`, redistest.Start(t).Port, redistest.Password))
 	wait := headers{"X-Sluice-Wait", "all"}
@@ -79,6 +80,7 @@ func TestAdvancedRateLimiting(t *testing.T) {
 }
 
 func TestRateLimitKeyFlood(t *testing.T) {
+	t.Parallel()
 	const setting = "--rate_limiting_max_keys=32"
 	c, up := newCluster(t, 0, setting), newEcho(t, "up")
 	n := c.addNode(setting)
@@ -101,6 +103,7 @@ func TestRateLimitKeyFlood(t *testing.T) {
 }
 
 func TestTokenBudgetAcrossNodes(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	model := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		const reply = `{"choices":[{"index":0,"%s":{"role":"assistant","content":"hi"},"finish_reason":"stop"}],"usage":{"prompt_tokens":30,"completion_tokens":10,"total_tokens":40}}`

@@ -25,6 +25,7 @@ func newEnforcingCluster(t *testing.T, settings ...string) *cluster {
 }
 
 func TestWorkspaceIsolation(t *testing.T) {
+	t.Parallel()
 	secrets := t.TempDir()
 	for name, text := range map[string]string{"app": "from-vault", "cache-key": strings.Repeat("ab", 32)} {
 		if err := os.WriteFile(filepath.Join(secrets, name), []byte(text), 0o600); err != nil {

@@ -22,9 +22,12 @@ type releasedData struct {
 	Responses map[string]any
 }
 
+// releasedKeys holds the encryption key of each archive.
+var releasedKeys = map[string]string{"plain": "", "encrypted": strings.Repeat("1a", 32)}
+
 func TestReleasedData(t *testing.T) {
 	t.Parallel()
-	for name, key := range map[string]string{"plain": "", "encrypted": strings.Repeat("1a", 32)} {
+	for name, key := range releasedKeys {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := unpackReleased(t, name, key)
@@ -39,7 +42,16 @@ func TestReleasedData(t *testing.T) {
 				n.must("GET", "/deleted", nil, 404)
 			})
 			t.Run("backup to bbolt", func(t *testing.T) { d.restore(t, "") })
-			t.Run("backup to PostgreSQL", func(t *testing.T) { d.restore(t, postgrestest.New(t).URL()) })
+		})
+	}
+}
+
+func TestReleasedBackupToPostgres(t *testing.T) {
+	t.Parallel()
+	for name, key := range releasedKeys {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			unpackReleased(t, name, key).restore(t, postgrestest.New(t).URL())
 		})
 	}
 }

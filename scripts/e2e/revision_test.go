@@ -137,6 +137,7 @@ func TestFleetRevisions(t *testing.T) {
 // TestRevisionInLogsAndHeaders checks that the revision that served a request appears in the access
 // log, in the entries of logging plugins and, if the headers setting enables it, in the response.
 func TestRevisionInLogsAndHeaders(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	log := filepath.Join(t.TempDir(), "access.log")
 	n := c.addNode("--headers", "server_tokens, X-Sluice-Revision", "--proxy_access_log", log)

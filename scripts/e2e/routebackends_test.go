@@ -11,6 +11,7 @@ import (
 )
 
 func TestRouteBackendsThroughTheAdminAPI(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	copies := make(chan string, 100)
@@ -66,6 +67,7 @@ func TestRouteBackendsThroughTheAdminAPI(t *testing.T) {
 }
 
 func TestRouteBackendsInDeclarativeFiles(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	file := fmt.Sprintf(`
 _format_version: "3.0"

@@ -15,6 +15,7 @@ import (
 
 // make run prints working commands, persists its state, and leaves no processes behind.
 func TestMakeRun(t *testing.T) {
+	t.Parallel()
 	testkit.Program(t, "curl")
 	names := []string{"-admin", "-manager", "-cluster", "-control-status", "-proxy", "-proxy-tls", "-data-status", "-upstream"}
 	args := []string{"-state", t.TempDir()}

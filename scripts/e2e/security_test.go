@@ -50,6 +50,7 @@ func runCLI(t testing.TB, args ...string) (string, error) {
 // The first admin token is written to the prefix, and others are created through the API and the CLI.
 // Roles limit their permissions, and every request is audited.
 func TestAdminTokens(t *testing.T) {
+	t.Parallel()
 	admin, status := process.FreeAddress(), process.FreeAddress()
 	prefix := filepath.Join(t.TempDir(), "cp")
 	args := []string{"--prefix", prefix, "--admin_listen", admin, "--cluster_listen", process.FreeAddress(), "--status_listen", status, "--enforce_rbac", "on"}
@@ -140,6 +141,7 @@ func TestAdminTokens(t *testing.T) {
 // The Admin API requires client certificates, configured with nginx's setting names, in addition to
 // tokens.
 func TestAdminMutualTLS(t *testing.T) {
+	t.Parallel()
 	ours, others := newClientCA(t, "ours"), newClientCA(t, "others")
 	admin, prefix := process.FreeAddress(), filepath.Join(t.TempDir(), "cp")
 	control := &program{t: t, name: "sluice-controlplane", args: []string{

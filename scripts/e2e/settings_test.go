@@ -29,6 +29,7 @@ func kongCertificate(t *testing.T) (cert, key string) {
 
 // An existing Kong hybrid deployment starts with its environment variables and certificate unchanged.
 func TestKongEnvironment(t *testing.T) {
+	t.Parallel()
 	cert, key := kongCertificate(t)
 	admin, stream, proxy, status := process.FreeAddress(), process.FreeAddress(), process.FreeAddress(), process.FreeAddress()
 	dir := t.TempDir()
@@ -67,6 +68,7 @@ func TestKongEnvironment(t *testing.T) {
 // TestDualStackListeners checks that both planes listen on 0.0.0.0 and [::] with the same port, as
 // Kong's Helm chart configures them, and shut down cleanly.
 func TestDualStackListeners(t *testing.T) {
+	t.Parallel()
 	if l, err := net.Listen("tcp6", "[::1]:0"); err != nil {
 		t.Skipf("the machine has no IPv6: %v", err)
 	} else {
@@ -100,6 +102,7 @@ func TestDualStackListeners(t *testing.T) {
 
 // Settings are read from a file in kong.conf syntax, and other sources take precedence over the file.
 func TestSettingsFile(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "kong.conf")
 	admin, ignored := process.FreeAddress(), process.FreeAddress()
 	text := "# Kong's own file\nadmin_listen = " + ignored + "\nprefix = " + t.TempDir() + " # here\npg_host = db\nstatus_listen = off\ncluster_listen = " + process.FreeAddress() + "\n"
@@ -115,6 +118,7 @@ func TestSettingsFile(t *testing.T) {
 
 // A misspelled or invalid setting fails startup with a helpful message.
 func TestInvalidSettings(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name, program, env string
 		args               []string
@@ -139,6 +143,7 @@ func TestInvalidSettings(t *testing.T) {
 
 // --help and --version print their output without starting anything.
 func TestHelpAndVersion(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"sluice-controlplane", "sluice-dataplane"} {
 		for flag, want := range map[string]string{"--help": "...]\n\nCommands:\n  start", "config": "cluster_mtls", "--version": "."} {
 			p := &program{t: t, name: name, args: []string{flag}}
@@ -152,6 +157,7 @@ func TestHelpAndVersion(t *testing.T) {
 
 // A node with another cluster's certificate cannot connect, and reports why.
 func TestForeignCertificate(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	cert, key := kongCertificate(t)
 	outsider := c.newNode("--cluster_cert", cert, "--cluster_cert_key", key)

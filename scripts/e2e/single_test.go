@@ -87,6 +87,7 @@ func saveText(t *testing.T, path, text string) string {
 // Kong's controller polls /status on the Admin API, pushes a configuration when its hash is all zeros, and
 // relies on /status/ready to keep traffic away until then.
 func TestDBLessIsReadyOnceConfigured(t *testing.T) {
+	t.Parallel()
 	start := func(env ...string) (*gateway, *client) {
 		address := process.FreeAddress()
 		g := newGateway(t, append(env, "KONG_DATABASE=off", "KONG_STATUS_LISTEN="+address)...).startAndWait()
@@ -108,6 +109,7 @@ func TestDBLessIsReadyOnceConfigured(t *testing.T) {
 
 // The controller writes nothing for an empty cluster, which must count as a configuration too.
 func TestDBLessIsReadyOnceKubernetesIsListed(t *testing.T) {
+	t.Parallel()
 	c, address := kube.StartForTest(t, kube.Options{}), process.FreeAddress()
 	c.StopAPIServer()
 	g := newGateway(t, "KONG_DATABASE=off", "KONG_STATUS_LISTEN="+address, "SLUICE_KUBERNETES_CONTROLLER=on", "SLUICE_KUBECONFIG="+c.Kubeconfig).startAndWait()
@@ -119,8 +121,18 @@ func TestDBLessIsReadyOnceKubernetesIsListed(t *testing.T) {
 	eventually(t, 4*waitTimeout, func() error { return status.try("GET", "/status/ready", nil).checkStatus(200) }, g.program)
 }
 
+func TestDBLessOpensOnlyTheProxyPort(t *testing.T) {
+	t.Parallel()
+	ss := testkit.Program(t, "ss")
+	g := newGateway(t, "KONG_DATABASE=off", `KONG_DECLARATIVE_CONFIG_STRING={"_format_version":"3.0"}`, "KONG_ADMIN_LISTEN=off", "KONG_STATUS_LISTEN=off").startAndWait()
+	sockets, err := exec.CommandContext(t.Context(), ss, "-ltnp").Output()
+	if n := strings.Count(string(sockets), fmt.Sprintf("pid=%d,", g.proc.PID())); err != nil || n != 1 {
+		t.Errorf("%d listening sockets (%v), want only the proxy's", n, err)
+	}
+}
+
 func TestSingleProcessDBLess(t *testing.T) {
-	testkit.Program(t, "ss")
+	t.Parallel()
 	up, file := newEcho(t, "up"), filepath.Join(t.TempDir(), "kong.yml")
 	declare := func(path string) {
 		saveText(t, file, fmt.Sprintf("_format_version: '3.0'\nservices:\n- name: s\n  url: %s\n  routes:\n  - paths: [%s]\n", up.URL, path))
@@ -128,10 +140,6 @@ func TestSingleProcessDBLess(t *testing.T) {
 	declare("/first")
 	g := newGateway(t, "KONG_DATABASE=off", "KONG_DECLARATIVE_CONFIG="+file, "KONG_ADMIN_LISTEN=off", "KONG_STATUS_LISTEN=off").startAndWait()
 	g.proxy.get("/first")
-	sockets, err := exec.CommandContext(t.Context(), "ss", "-ltnp").Output()
-	if n := strings.Count(string(sockets), fmt.Sprintf("pid=%d,", g.proc.PID())); err != nil || n != 1 {
-		t.Errorf("%d listening sockets (%v), want only the proxy's", n, err)
-	}
 	if log := g.proc.Output(); strings.Contains(log, "WARN") || strings.Contains(log, "--join") {
 		t.Errorf("a plain start logs a warning or a join token:\n%s", log)
 	}
@@ -183,6 +191,7 @@ func TestSingleProcessWithStore(t *testing.T) {
 }
 
 func TestSingleProcessCommands(t *testing.T) {
+	t.Parallel()
 	g, conf := newGateway(t), filepath.Join(t.TempDir(), "kong.conf")
 	g.expect("--help", 0, "Commands:\n  start", "Examples:\n  sluice start")
 	g.expect("backup --help", 0, "Usage: sluice backup FILE")

@@ -227,6 +227,7 @@ func (s *soak) moveRoute() error {
 // TestSoak checks that mixed traffic with aborting clients, slow clients and constant configuration
 // changes gets no wrong response and leaks neither file descriptors nor memory.
 func TestSoak(t *testing.T) {
+	t.Parallel()
 	length := soakTime(t)
 	c := newCluster(t, 1)
 	n := c.nodes[0]

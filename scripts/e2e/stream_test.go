@@ -10,6 +10,7 @@ import (
 
 // The response to every write reports its revision.
 func TestWritesReportTheirRevision(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	last := int64(-1)
 	for i, r := range []*response{
@@ -28,6 +29,7 @@ func TestWritesReportTheirRevision(t *testing.T) {
 
 // After a write that waited for all nodes, no node serves an older configuration.
 func TestWriteWaitsForAllNodes(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	up := newEcho(t, "up")
 	c.must("POST", "/services", form("name", "one", "url", up.URL), 201)
@@ -90,6 +92,7 @@ func TestWriteDoesNotWaitForStoppedNodes(t *testing.T) {
 
 // Writes made while the node is down arrive in order when it reconnects.
 func TestWritesDuringNodeDowntimeArriveInOrder(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	up := newEcho(t, "up")

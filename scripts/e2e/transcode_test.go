@@ -96,6 +96,7 @@ func startBooksServer(t *testing.T) (file, address string) {
 // TestTranscoding checks that HTTP clients reach a gRPC server through grpc-gateway and grpc-web, and
 // that a missing .proto file does not affect other routes.
 func TestTranscoding(t *testing.T) {
+	t.Parallel()
 	file, address := startBooksServer(t)
 	c := newCluster(t, 1)
 	n := c.nodes[0]

@@ -173,6 +173,7 @@ func TestWasm(t *testing.T) {
 
 // With wasm off, filter chains are rejected on every endpoint, as in Kong.
 func TestWasmOff(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 0)
 	for _, path := range []string{"/filter-chains", "/filter-chains/x", "/routes/x/filter-chains", "/services/x/filter-chains", "/routes/x/filters/all"} {
 		if got := c.must("GET", path, nil, 400).text("message"); got != "this endpoint is only available when wasm is enabled" {

@@ -55,6 +55,7 @@ func startWebSocketEcho(t *testing.T) string {
 // TestWebSockets checks messages of all types and sizes, pings, closes and rejected upgrades on both
 // listeners, and that a connection survives configuration changes.
 func TestWebSockets(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	c.addService("sockets", startWebSocketEcho(t), "/ws")
@@ -156,6 +157,7 @@ func readFrame(r io.Reader) (opcode byte, final bool, payload []byte, err error)
 // TestWebSocketOverHTTP2 checks RFC 8441: WebSockets share a connection with ordinary requests and use
 // the same routes and plugins.
 func TestWebSocketOverHTTP2(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	c.addService("sockets", startWebSocketEcho(t), "/ws")

@@ -14,6 +14,7 @@ var waitForAll = headers{"X-Sluice-Wait", "all"}
 // Workspaces on one data plane are isolated, even when they use the same names, keys, upstreams and
 // plugins.
 func TestWorkspaces(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	workspaces := []string{"", "/red", "/blue"}
 	keys := map[string]string{}
@@ -109,6 +110,7 @@ func TestWorkspaces(t *testing.T) {
 
 // Consumer groups have their own rate limits and can be allowed by acl.
 func TestConsumerGroups(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	up := newEcho(t, "up")
 	c.addService("api", up.URL, "/api")

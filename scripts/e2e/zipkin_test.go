@@ -49,6 +49,7 @@ func (c *collector) spansOf(t *testing.T, trace string) map[string]zipkinSpan {
 // TestZipkin checks the spans of routed requests, including a retry after a dead target, and of
 // requests without a route.
 func TestZipkin(t *testing.T) {
+	t.Parallel()
 	zipkin := newCollector(t)
 	c := newCluster(t, 1)
 	n := c.nodes[0]
