@@ -43,34 +43,35 @@ func TestOversizedHelloMessage(t *testing.T) {
 
 // A node that floods the stream is disconnected, and other nodes are served meanwhile.
 func TestFloodingNodeIsDisconnected(t *testing.T) {
-	p := startPlane(t)
-	p.put("a")
-	good := p.connect(hello("good"))
-	good.recv()
-	to, _ := good.apply()
-	good.ack(configv1.Ack_STATE_APPLIED, to)
-	bad := p.connect(hello("bad"))
-	bad.recv()
-	ended := make(chan error, 1)
-	go func() {
-		for {
-			if _, err := bad.stream.Recv(); err != nil {
-				ended <- err
-				return
+	withSynctestPlane(t, func(t *testing.T, p *testPlane) {
+		p.put("a")
+		good := p.connect(hello("good"))
+		good.recv()
+		to, _ := good.apply()
+		good.ack(configv1.Ack_STATE_APPLIED, to)
+		bad := p.connect(hello("bad"))
+		bad.recv()
+		ended := make(chan error, 1)
+		go func() {
+			for {
+				if _, err := bad.stream.Recv(); err != nil {
+					ended <- err
+					return
+				}
 			}
+		}()
+		sent := 0
+		for sent < 200_000 && bad.stream.Send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Beat{Beat: &configv1.Beat{}}}) == nil {
+			sent++
 		}
-	}()
-	sent := 0
-	for sent < 200_000 && bad.stream.Send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Beat{Beat: &configv1.Beat{}}}) == nil {
-		sent++
-	}
-	if err := <-ended; status.Code(err) != codes.ResourceExhausted {
-		t.Errorf("after %d words: %v", sent, err)
-	}
-	head := p.put("b")
-	if to, _ := good.apply(); to.GetRevision() != head.Revision {
-		t.Errorf("the other node got revision %d", to.GetRevision())
-	}
+		if err := <-ended; status.Code(err) != codes.ResourceExhausted {
+			t.Errorf("after %d words: %v", sent, err)
+		}
+		head := p.put("b")
+		if to, _ := good.apply(); to.GetRevision() != head.Revision {
+			t.Errorf("the other node got revision %d", to.GetRevision())
+		}
+	})
 }
 
 // A node that claims a future position neither satisfies nor blocks a wait.
@@ -88,47 +89,49 @@ func TestForgedPositionsAreIgnored(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := startPlane(t)
-			head := p.put("a")
-			n := p.connect(helloWithFeatures("n"))
-			n.recv()
-			n.apply()
-			future := toProto(head)
-			future.Revision += 100
-			lie(n, future)
-			spec, err := hub.ParseWaitSpec("all")
-			if err != nil {
-				t.Fatal(err)
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-			defer cancel()
-			if r, err := p.hub.Wait(ctx, head, spec); err == nil {
-				t.Errorf("a made-up position counts: %+v", r)
-			}
+			withSynctestPlane(t, func(t *testing.T, p *testPlane) {
+				head := p.put("a")
+				n := p.connect(helloWithFeatures("n"))
+				n.recv()
+				n.apply()
+				future := toProto(head)
+				future.Revision += 100
+				lie(n, future)
+				spec, err := hub.ParseWaitSpec("all")
+				if err != nil {
+					t.Fatal(err)
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+				defer cancel()
+				if r, err := p.hub.Wait(ctx, head, spec); err == nil {
+					t.Errorf("a made-up position counts: %+v", r)
+				}
+			})
 		})
 	}
 	// A node that connects ahead of the store must not satisfy a wait either, once the store reaches
 	// the same revision with different writes.
-	p := startPlane(t)
-	head := p.put("a")
-	h := helloWithFeatures("n")
-	h.Position = toProto(head)
-	h.Position.Revision++
-	n := p.connect(h)
-	n.recv()
-	head = p.put("b")
-	spec, err := hub.ParseWaitSpec("all")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-	defer cancel()
-	if r, err := p.hub.Wait(ctx, head, spec); err == nil {
-		t.Errorf("another configuration of the same revision counts: %+v", r)
-	}
+	withSynctestPlane(t, func(t *testing.T, p *testPlane) {
+		head := p.put("a")
+		h := helloWithFeatures("n")
+		h.Position = toProto(head)
+		h.Position.Revision++
+		n := p.connect(h)
+		n.recv()
+		head = p.put("b")
+		spec, err := hub.ParseWaitSpec("all")
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		defer cancel()
+		if r, err := p.hub.Wait(ctx, head, spec); err == nil {
+			t.Errorf("another configuration of the same revision counts: %+v", r)
+		}
+	})
 }
 
-// slowConn reads one byte at a time once slow is set.
+// slowConn stops reading once slow is set, until end is closed.
 type slowConn struct {
 	net.Conn
 
@@ -138,13 +141,7 @@ type slowConn struct {
 
 func (c *slowConn) Read(b []byte) (int, error) {
 	if c.slow.Load() {
-		timer := time.NewTimer(20 * time.Millisecond)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-c.end:
-		}
-		b = b[:1]
+		<-c.end
 	}
 	return c.Conn.Read(b)
 }

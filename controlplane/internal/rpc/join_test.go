@@ -13,9 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
 	members "github.com/sluice-gateway/sluice/controlplane/internal/identity"
@@ -57,12 +55,7 @@ func (j *joiner) tls() *tls.Config {
 
 func (p *testPlane) joinService(config *tls.Config) clusterv1.JoinServiceClient {
 	p.t.Helper()
-	conn, err := grpc.NewClient(p.address, grpc.WithTransportCredentials(credentials.NewTLS(config)), grpc.WithNoProxy())
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	p.t.Cleanup(func() { _ = conn.Close() })
-	return clusterv1.NewJoinServiceClient(conn)
+	return clusterv1.NewJoinServiceClient(p.clientConn(config))
 }
 
 func (j *joiner) request() []byte {
@@ -249,46 +242,48 @@ func TestInvalidJoinRequests(t *testing.T) {
 
 // A client that guesses tokens is delayed and then blocked, without affecting connected nodes.
 func TestJoinFlood(t *testing.T) {
-	p := startPlane(t)
-	good := p.joiner("good")
-	p.assertCode("join", good.join(p.token(1)), codes.OK)
-	n, err := good.openStream(good.tls(), good.id)
-	p.assertCode("stream", err, codes.OK)
+	withSynctestPlane(t, func(t *testing.T, p *testPlane) {
+		good := p.joiner("good")
+		p.assertCode("join", good.join(p.token(1)), codes.OK)
+		n, err := good.openStream(good.tls(), good.id)
+		p.assertCode("stream", err, codes.OK)
 
-	wrong := p.token(1)
-	wrong.Secret = strings.Repeat("A", len(wrong.Secret))
-	j := p.joiner("bad")
-	service := p.joinService(j.tls())
-	request := &clusterv1.JoinRequest{TokenId: wrong.TokenID, Secret: wrong.Secret, NodeId: j.id, Request: j.request()}
-	for range 5 {
-		_, err := service.Join(t.Context(), request)
-		p.assertCode("a wrong secret", err, codes.Unauthenticated)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
-	var busy, tried atomic.Int32
-	var wait sync.WaitGroup
-	for range 8 { // several connections, since each allows few concurrent calls
+		wrong := p.token(1)
+		wrong.Secret = strings.Repeat("A", len(wrong.Secret))
+		j := p.joiner("bad")
 		service := p.joinService(j.tls())
-		wait.Go(func() {
-			for ctx.Err() == nil {
-				_, err := service.Join(ctx, request)
-				switch status.Code(err) {
-				case codes.ResourceExhausted:
-					busy.Add(1)
-				case codes.Unauthenticated:
-					tried.Add(1)
-				case codes.DeadlineExceeded, codes.Canceled:
-				default:
-					t.Error(err)
+		request := &clusterv1.JoinRequest{TokenId: wrong.TokenID, Secret: wrong.Secret, NodeId: j.id, Request: j.request()}
+		for range 5 {
+			_, err := service.Join(t.Context(), request)
+			p.assertCode("a wrong secret", err, codes.Unauthenticated)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		var busy, tried atomic.Int32
+		var wait sync.WaitGroup
+		for range 8 { // several connections, since each allows few concurrent calls
+			service := p.joinService(j.tls())
+			wait.Go(func() {
+				for ctx.Err() == nil {
+					_, err := service.Join(ctx, request)
+					switch status.Code(err) {
+					case codes.ResourceExhausted:
+						busy.Add(1)
+					case codes.Unauthenticated:
+						tried.Add(1)
+					case codes.DeadlineExceeded, codes.Canceled:
+					default:
+						t.Error(err)
+					}
+					time.Sleep(20 * time.Millisecond) // the fake clock advances only while every caller waits
 				}
-			}
-		})
-	}
-	p.put("a")
-	n.apply()
-	wait.Wait()
-	if busy.Load() == 0 || tried.Load() > 8 {
-		t.Errorf("%d secrets were looked at in two seconds, %d calls were refused", tried.Load(), busy.Load())
-	}
+			})
+		}
+		p.put("a")
+		n.apply()
+		wait.Wait()
+		if busy.Load() == 0 || tried.Load() > 8 {
+			t.Errorf("%d secrets were looked at in two seconds, %d calls were refused", tried.Load(), busy.Load())
+		}
+	})
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // bytesCodec passes messages through as raw bytes, which need not be valid.
@@ -39,7 +40,7 @@ func (p *testPlane) sendRaw(messages ...[]byte) error {
 		p.t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }()
-	ctx, cancel := context.WithTimeout(p.t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(p.t.Context(), testkit.Timeout)
 	defer cancel()
 	stream, err := conn.NewStream(ctx, &configv1.SyncService_ServiceDesc.Streams[0], configv1.SyncService_Sync_FullMethodName, grpc.ForceCodec(bytesCodec{}))
 	if err != nil {
@@ -150,18 +151,19 @@ func TestRefusalsOfAnotherGeneration(t *testing.T) {
 	}
 	for _, more := range []uint64{0, 1} {
 		t.Run(fmt.Sprint(more), func(t *testing.T) {
-			p := startPlane(t)
-			head := p.put("a")
-			h := hello("n")
-			h.Refused = toProto(head)
-			h.Refused.Generation += more
-			h.Refused.Revision += 5
-			p.connect(h).recv()
-			ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-			defer cancel()
-			if r, err := p.hub.Wait(ctx, head, spec); err == nil || len(r.Missing) != 1 || (len(r.Refused) == 1) != (more == 0) {
-				t.Errorf("%+v, %v", r, err)
-			}
+			withSynctestPlane(t, func(t *testing.T, p *testPlane) {
+				head := p.put("a")
+				h := hello("n")
+				h.Refused = toProto(head)
+				h.Refused.Generation += more
+				h.Refused.Revision += 5
+				p.connect(h).recv()
+				ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+				defer cancel()
+				if r, err := p.hub.Wait(ctx, head, spec); err == nil || len(r.Missing) != 1 || (len(r.Refused) == 1) != (more == 0) {
+					t.Errorf("%+v, %v", r, err)
+				}
+			})
 		})
 	}
 }

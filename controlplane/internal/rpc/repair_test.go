@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 	"github.com/sluice-gateway/sluice/shared/roothash"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // helloWithFeatures returns the hello of a node that supports all features.
@@ -348,48 +348,50 @@ func TestSnapshotResumesAfterInterruption(t *testing.T) {
 
 // A change leaves most chunks unchanged.
 func TestContentDefinedChunking(t *testing.T) {
-	p := startPlane(t)
-	p.put(serviceNames(4000)...)
-	sums := func(name string) map[string]bool {
-		h := hello(name)
-		h.Features = []string{"manifest"}
-		n := p.connect(h)
-		n.recv()
-		out := map[string]bool{}
-		for _, c := range n.recv().GetManifest().GetChunks() {
-			out[string(c.GetChecksum())] = true
+	testkit.Integration(t)
+	withSynctestPlane(t, func(t *testing.T, p *testPlane) {
+		p.put(serviceNames(4000)...)
+		sums := func(name string) map[string]bool {
+			h := hello(name)
+			h.Features = []string{"manifest"}
+			n := p.connect(h)
+			n.recv()
+			out := map[string]bool{}
+			for _, c := range n.recv().GetManifest().GetChunks() {
+				out[string(c.GetChecksum())] = true
+			}
+			return out
 		}
-		return out
-	}
-	before := sums("a")
-	p.remove("s5")
-	p.put("new 1", "new 2")
-	// The cached snapshot is reused briefly; a node that rejected it gets a new one.
-	_, err := p.store.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
-		for i := range 1100 {
-			if err := tx.Put("routes", fmt.Sprintf("%05d", i), []byte(`{}`), nil); err != nil {
-				return err
+		before := sums("a")
+		p.remove("s5")
+		p.put("new 1", "new 2")
+		// The cached snapshot is reused briefly; a node that rejected it gets a new one.
+		_, err := p.store.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
+			for i := range 1100 {
+				if err := tx.Put("routes", fmt.Sprintf("%05d", i), []byte(`{}`), nil); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range 1001 {
+			p.put("again")
+			p.remove("again")
+		}
+		after := sums("b")
+		same := 0
+		for sum := range maps.Keys(before) {
+			if after[sum] {
+				same++
 			}
 		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for range 1001 {
-		p.put("again")
-		p.remove("again")
-	}
-	after := sums("b")
-	same := 0
-	for sum := range maps.Keys(before) {
-		if after[sum] {
-			same++
+		if len(before) < 50 || same < len(before)*8/10 {
+			t.Errorf("%d of %d chunks are the same after three changes, there are %d now", same, len(before), len(after))
 		}
-	}
-	if len(before) < 50 || same < len(before)*8/10 {
-		t.Errorf("%d of %d chunks are the same after three changes, there are %d now", same, len(before), len(after))
-	}
+	})
 }
 
 // A large delta is split so that no message comes near the gRPC message size limit.
@@ -517,7 +519,7 @@ func (n *node) waitApplied(p *testPlane, at *configv1.Position) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(n.t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(n.t.Context(), testkit.Timeout)
 	defer cancel()
 	if _, err := p.hub.Wait(ctx, head, spec); err != nil {
 		n.t.Errorf("revision %d is not known to be served: %v", at.GetRevision(), err)

@@ -6,18 +6,8 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
-
-// waitUntil polls check until it returns true. It is for state that the hub updates on another
-// goroutine.
-func waitUntil(t *testing.T, what string, check func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !check(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited for %s", what)
-		}
-	}
-}
 
 // Revision reports which nodes applied a revision and when, which rejected it and why, and which are
 // missing.
@@ -34,7 +24,7 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 		nodes[name] = n
 	}
 	first := p.hub.Nodes()
-	waitUntil(t, "all nodes to be where they are", func() bool {
+	testkit.WaitFor(t, "all nodes to be where they are", func() bool {
 		first = p.hub.Nodes()
 		for _, row := range first {
 			if row["state"] != "applied" {
@@ -55,7 +45,7 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 		}
 	}
 	var r hub.Revision
-	waitUntil(t, "two answers", func() bool {
+	testkit.WaitFor(t, "two answers", func() bool {
 		r = p.hub.Revision(head.Revision)
 		return len(r.Applied) == 1 && len(r.Refused) == 1
 	})
@@ -82,7 +72,7 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 	}
 	// Once the slow node disconnects, the revision is complete.
 	_ = nodes["slow"].stream.CloseSend()
-	waitUntil(t, "a node to be gone", func() bool {
+	testkit.WaitFor(t, "a node to be gone", func() bool {
 		r = p.hub.Revision(head.Revision)
 		return len(r.Missing) == 1 && !r.Missing[0].Connected
 	})
@@ -96,7 +86,7 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 		to, _ := nodes[name].apply()
 		nodes[name].ack(configv1.Ack_STATE_APPLIED, to)
 	}
-	waitUntil(t, "the last of them", func() bool { return p.hub.Revision(next.Revision).PropagationTime > 0 })
+	testkit.WaitFor(t, "the last of them", func() bool { return p.hub.Revision(next.Revision).PropagationTime > 0 })
 	if r := p.hub.Revision(head.Revision); len(r.Refused) != 1 || r.Refused[0].Serving.Revision != next.Revision {
 		t.Errorf("the refusal is forgotten: %+v", r)
 	}

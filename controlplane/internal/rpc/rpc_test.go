@@ -9,10 +9,10 @@ import (
 	"maps"
 	"net"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
@@ -36,6 +37,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/dictionary"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/roothash"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -48,6 +50,7 @@ type testPlane struct {
 	hub      *hub.Hub
 	traffic  *traffic.Store
 	address  string
+	dialer   func(ctx context.Context, address string) (net.Conn, error)
 	identity *tlsutil.Identity
 	members  *members.Authority
 	skew     atomic.Int64                // offset of the authority's clock, in nanoseconds
@@ -70,6 +73,41 @@ func startPlane(t *testing.T) *testPlane {
 }
 
 func startPlaneWith(t *testing.T, o bolt.Options) *testPlane {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := servePlane(t, o, l)
+	p.dialer = func(ctx context.Context, address string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}
+	return p
+}
+
+// withSynctestPlane runs a test in a synctest bubble, with a plane that has in-memory connections.
+func withSynctestPlane(t *testing.T, test func(t *testing.T, p *testPlane)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		l := memoryListener{bufconn.Listen(16 << 10)}
+		p := servePlane(t, bolt.Options{}, l)
+		p.dialer = func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) }
+		test(t, p)
+	})
+}
+
+// memoryListener reports that it is closed with the same error as a socket.
+type memoryListener struct{ *bufconn.Listener }
+
+func (l memoryListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, net.ErrClosed
+	}
+	return conn, nil
+}
+
+func servePlane(t *testing.T, o bolt.Options, l net.Listener) *testPlane {
 	t.Helper()
 	o.Path = filepath.Join(t.TempDir(), "db")
 	st, err := bolt.Open(t.Context(), o)
@@ -95,10 +133,6 @@ func startPlaneWith(t *testing.T, o bolt.Options) *testPlane {
 		t.Fatal(err)
 	}
 	server, err := rpc.New(rpc.Options{Hub: h, Requests: p, Traffic: p.traffic, TLS: p.members.Server(p.identity.Server()), Members: p.members, Version: "test"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,11 +191,7 @@ func (p *testPlane) put(names ...string) store.Position {
 // awaitHub waits until the hub has learned of a committed position, and returns that position.
 func (p *testPlane) awaitHub(at store.Position) store.Position {
 	p.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !p.hub.Revision(at.Revision).Known; runtime.Gosched() {
-		if time.Now().After(deadline) {
-			p.t.Fatalf("the hub did not announce revision %d", at.Revision)
-		}
-	}
+	testkit.WaitFor(p.t, fmt.Sprint("the hub to announce revision ", at.Revision), func() bool { return p.hub.Revision(at.Revision).Known })
 	return at
 }
 
@@ -190,19 +220,27 @@ type node struct {
 	bytesSent     int
 }
 
-func (p *testPlane) dial(config *tls.Config) (configv1.SyncServiceClient, func()) {
+// clientConn returns a connection that is closed when the test ends.
+func (p *testPlane) clientConn(config *tls.Config) *grpc.ClientConn {
 	p.t.Helper()
-	conn, err := grpc.NewClient(p.address, grpc.WithTransportCredentials(credentials.NewTLS(config)), grpc.WithNoProxy())
+	conn, err := grpc.NewClient("passthrough:///"+p.address, grpc.WithTransportCredentials(credentials.NewTLS(config)), grpc.WithContextDialer(p.dialer))
 	if err != nil {
 		p.t.Fatal(err)
 	}
+	p.t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+func (p *testPlane) dial(config *tls.Config) (configv1.SyncServiceClient, func()) {
+	p.t.Helper()
+	conn := p.clientConn(config)
 	return configv1.NewSyncServiceClient(conn), func() { _ = conn.Close() }
 }
 
 func (p *testPlane) connect(hello *configv1.Hello) *node {
 	p.t.Helper()
 	client, closeConn := p.dial(p.identity.Client(""))
-	ctx, cancel := context.WithTimeout(p.t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(p.t.Context(), testkit.Timeout)
 	stream, err := client.Sync(ctx)
 	if err != nil {
 		p.t.Fatal(err)
@@ -316,62 +354,63 @@ func (n *node) assertRoot(p store.Position) {
 }
 
 func TestNodeFollowsChanges(t *testing.T) {
-	p := startPlane(t)
-	names := make([]string, 200)
-	for i := range names {
-		names[i] = fmt.Sprint("s", i)
-	}
-	head := p.put(names...)
-	n := p.connect(hello("n"))
-	if w := n.recv().GetWelcome(); w.GetPlan() != configv1.Welcome_PLAN_SNAPSHOT || w.GetHead().GetRevision() != head.Revision {
-		t.Fatalf("welcome %v", w)
-	}
-	to, whole := n.apply()
-	if !whole || to.GetRevision() != head.Revision {
-		t.Fatalf("got revision %d, whole %v", to.GetRevision(), whole)
-	}
-	n.assertRoot(head)
-	n.ack(configv1.Ack_STATE_APPLIED, to)
-	// While one frame is unacknowledged, two more changes are merged into a single frame.
-	p.put("a")
-	first, whole := n.apply()
-	if whole {
-		t.Fatal("one change came as a snapshot")
-	}
-	p.put("b")
-	p.put("a", "c")
-	head = p.remove("s0")
-	time.Sleep(20 * time.Millisecond)
-	n.ack(configv1.Ack_STATE_APPLIED, first)
-	to, _ = n.apply()
-	if to.GetRevision() != head.Revision {
-		t.Errorf("got revision %d, want %d at once", to.GetRevision(), head.Revision)
-	}
-	n.assertRoot(head)
-	n.ack(configv1.Ack_STATE_APPLIED, to)
-	spec, err := hub.ParseWaitSpec("all")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	if r, err := p.hub.Wait(ctx, head, spec); err != nil || r.Applied != 1 || r.Total != 1 {
-		t.Errorf("wait: %+v, %v", r, err)
-	}
-	n.ack(configv1.Ack_STATE_PERSISTED, to)
-	// A node that reconnects with its position gets only what it lacks.
-	again := hello("n2")
-	again.Position = to
-	up := p.connect(again)
-	if w := up.recv().GetWelcome(); w.GetPlan() != configv1.Welcome_PLAN_UP_TO_DATE {
-		t.Errorf("welcome of a node that is there: %v", w)
-	}
-	maps.Copy(up.services, n.services)
-	head = p.put("d")
-	if to, whole := up.apply(); whole || to.GetRevision() != head.Revision {
-		t.Errorf("a delta was due, got revision %d, whole %v", to.GetRevision(), whole)
-	}
-	up.assertRoot(head)
+	withSynctestPlane(t, func(t *testing.T, p *testPlane) {
+		names := make([]string, 200)
+		for i := range names {
+			names[i] = fmt.Sprint("s", i)
+		}
+		head := p.put(names...)
+		n := p.connect(hello("n"))
+		if w := n.recv().GetWelcome(); w.GetPlan() != configv1.Welcome_PLAN_SNAPSHOT || w.GetHead().GetRevision() != head.Revision {
+			t.Fatalf("welcome %v", w)
+		}
+		to, whole := n.apply()
+		if !whole || to.GetRevision() != head.Revision {
+			t.Fatalf("got revision %d, whole %v", to.GetRevision(), whole)
+		}
+		n.assertRoot(head)
+		n.ack(configv1.Ack_STATE_APPLIED, to)
+		// While one frame is unacknowledged, two more changes are merged into a single frame.
+		p.put("a")
+		first, whole := n.apply()
+		if whole {
+			t.Fatal("one change came as a snapshot")
+		}
+		p.put("b")
+		p.put("a", "c")
+		head = p.remove("s0")
+		synctest.Wait()
+		n.ack(configv1.Ack_STATE_APPLIED, first)
+		to, _ = n.apply()
+		if to.GetRevision() != head.Revision {
+			t.Errorf("got revision %d, want %d at once", to.GetRevision(), head.Revision)
+		}
+		n.assertRoot(head)
+		n.ack(configv1.Ack_STATE_APPLIED, to)
+		spec, err := hub.ParseWaitSpec("all")
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
+		defer cancel()
+		if r, err := p.hub.Wait(ctx, head, spec); err != nil || r.Applied != 1 || r.Total != 1 {
+			t.Errorf("wait: %+v, %v", r, err)
+		}
+		n.ack(configv1.Ack_STATE_PERSISTED, to)
+		// A node that reconnects with its position gets only what it lacks.
+		again := hello("n2")
+		again.Position = to
+		up := p.connect(again)
+		if w := up.recv().GetWelcome(); w.GetPlan() != configv1.Welcome_PLAN_UP_TO_DATE {
+			t.Errorf("welcome of a node that is there: %v", w)
+		}
+		maps.Copy(up.services, n.services)
+		head = p.put("d")
+		if to, whole := up.apply(); whole || to.GetRevision() != head.Revision {
+			t.Errorf("a delta was due, got revision %d, whole %v", to.GetRevision(), whole)
+		}
+		up.assertRoot(head)
+	})
 }
 
 func TestRefusalIsNotRepeated(t *testing.T) {
@@ -385,14 +424,13 @@ func TestRefusalIsNotRepeated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
-	began := time.Now()
 	r, err := p.hub.Wait(ctx, head, spec)
 	if !errors.Is(err, hub.ErrNotApplied) || r.Refused[id("n")] != "no such thing" {
 		t.Errorf("wait: %+v, %v", r, err)
 	}
-	if time.Since(began) > 3*time.Second {
+	if ctx.Err() != nil {
 		t.Error("waiting for what was refused goes on")
 	}
 	row := p.hub.Nodes()[0]
@@ -448,7 +486,7 @@ func TestNodeAheadIsHeld(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		replies := p.hub.Broadcast(ctx, "room", "do", map[string]int{"x": 1})
 		if len(replies) != 1 || replies[0].Err != nil || string(replies[0].Result) != `"done"` {
@@ -464,23 +502,24 @@ func TestNodeAheadIsHeld(t *testing.T) {
 }
 
 func TestForgedAcksAreIgnored(t *testing.T) {
-	p := startPlane(t)
-	head := p.put("a")
-	n := p.connect(hello("n"))
-	n.recv()
-	to, _ := n.apply()
-	future := proto.Clone(to).(*configv1.Position)
-	future.Revision += 100
-	n.ack(configv1.Ack_STATE_APPLIED, future)
-	spec, err := hub.ParseWaitSpec("all")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	if r, err := p.hub.Wait(ctx, head, spec); err == nil {
-		t.Errorf("a made-up position counts: %+v", r)
-	}
+	withSynctestPlane(t, func(t *testing.T, p *testPlane) {
+		head := p.put("a")
+		n := p.connect(hello("n"))
+		n.recv()
+		to, _ := n.apply()
+		future := proto.Clone(to).(*configv1.Position)
+		future.Revision += 100
+		n.ack(configv1.Ack_STATE_APPLIED, future)
+		spec, err := hub.ParseWaitSpec("all")
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if r, err := p.hub.Wait(ctx, head, spec); err == nil {
+			t.Errorf("a made-up position counts: %+v", r)
+		}
+	})
 }
 
 func TestInvalidHellos(t *testing.T) {
@@ -542,7 +581,7 @@ func TestUntrustedClientsAreRejected(t *testing.T) {
 	} {
 		config.InsecureSkipVerify, config.VerifyConnection = true, nil
 		client, closeConn := p.dial(config)
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 		stream, err := client.Sync(ctx)
 		if err == nil {
 			_, err = stream.Recv()

@@ -47,47 +47,48 @@ func (p *testPlane) requests() uint64 {
 // Traffic reports are stored, acknowledged in a heartbeat, and deduplicated when resent on another
 // stream.
 func TestTraffic(t *testing.T) {
-	p := startPlane(t)
-	me := hello("n")
-	n := p.connect(me)
-	n.send(trafficReport(1, series()))
-	n.send(trafficReport(2, series()))
-	b := n.awaitTrafficAck()
-	if b.GetTrafficSequence() != 2 || b.GetTrafficIntervalMs() != 2000 {
-		t.Errorf("the beat says %v", b)
-	}
-	r, err := p.traffic.Query(traffic.Query{Window: time.Minute, Node: me.GetNodeId()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if s := r.Total.Stats; s.Requests != 8 || s.Codes["200"] != 6 || s.Statuses["5xx"] != 2 || s.BytesIn != 20 || s.Latency.Total == nil || len(r.Routes) != 1 || r.Routes[0].Route != id("r") {
-		t.Errorf("kept %+v, routes %+v", s, r.Routes)
-	}
-	truncated := uint32(0)
-	p.traffic.Each(time.Now().Add(-time.Minute), time.Now().Add(time.Second), func(_ string, c *traffic.Cell) {
-		for _, f := range c.Failures {
-			if f.Of == traffic.Truncated {
-				truncated += f.N
-			}
-		}
-	})
-	if truncated != 2 {
-		t.Errorf("kept %d truncated responses, want 2", truncated)
-	}
-	// The connection breaks before the node receives the acknowledgment, so it resends.
-	_ = n.stream.CloseSend()
-	n = p.connect(me)
-	n.send(trafficReport(2, series()))
-	n.send(trafficReport(3, series()))
-	if b := n.awaitTrafficAck(); b.GetTrafficSequence() == 2 { // acknowledges the previous connection's report
-		b = n.awaitTrafficAck()
-		if b.GetTrafficSequence() != 3 {
+	withSynctestPlane(t, func(t *testing.T, p *testPlane) {
+		me := hello("n")
+		n := p.connect(me)
+		n.send(trafficReport(1, series()))
+		n.send(trafficReport(2, series()))
+		b := n.awaitTrafficAck()
+		if b.GetTrafficSequence() != 2 || b.GetTrafficIntervalMs() != 2000 {
 			t.Errorf("the beat says %v", b)
 		}
-	}
-	if got := p.requests(); got != 12 {
-		t.Errorf("%d requests, want 12", got)
-	}
+		r, err := p.traffic.Query(traffic.Query{Window: time.Minute, Node: me.GetNodeId()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s := r.Total.Stats; s.Requests != 8 || s.Codes["200"] != 6 || s.Statuses["5xx"] != 2 || s.BytesIn != 20 || s.Latency.Total == nil || len(r.Routes) != 1 || r.Routes[0].Route != id("r") {
+			t.Errorf("kept %+v, routes %+v", s, r.Routes)
+		}
+		truncated := uint32(0)
+		p.traffic.Each(time.Now().Add(-time.Minute), time.Now().Add(time.Second), func(_ string, c *traffic.Cell) {
+			for _, f := range c.Failures {
+				if f.Of == traffic.Truncated {
+					truncated += f.N
+				}
+			}
+		})
+		if truncated != 2 {
+			t.Errorf("kept %d truncated responses, want 2", truncated)
+		}
+		// The connection breaks before the node receives the acknowledgment, so it resends.
+		_ = n.stream.CloseSend()
+		n = p.connect(me)
+		n.send(trafficReport(2, series()))
+		n.send(trafficReport(3, series()))
+		if b := n.awaitTrafficAck(); b.GetTrafficSequence() == 2 { // acknowledges the previous connection's report
+			b = n.awaitTrafficAck()
+			if b.GetTrafficSequence() != 3 {
+				t.Errorf("the beat says %v", b)
+			}
+		}
+		if got := p.requests(); got != 12 {
+			t.Errorf("%d requests, want 12", got)
+		}
+	})
 }
 
 // An invalid traffic report ends the stream.
