@@ -19,21 +19,13 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/cluster/postgres"
 	"github.com/sluice-gateway/sluice/controlplane/internal/lease"
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func await(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !condition(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
 	}
 }
 
@@ -55,6 +47,8 @@ func (withoutNotifications) Listen(ctx context.Context, _ string, _ func()) erro
 }
 
 func TestMessagesAndLeadership(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
 	server, config := database(t)
 	var leaders, received atomic.Int64
 	join := func(name string) (*cluster.Cluster, func()) {
@@ -89,7 +83,7 @@ func TestMessagesAndLeadership(t *testing.T) {
 		return c, stop
 	}
 	_, stopA := join("a")
-	await(t, "a leader", func() bool { return leaders.Load() == 1 })
+	testkit.WaitFor(t, "a leader", func() bool { return leaders.Load() == 1 })
 	b, _ := join("b")
 	a := b.Peers()[0]
 	for n := range 50 {
@@ -108,18 +102,20 @@ func TestMessagesAndLeadership(t *testing.T) {
 	}
 
 	server.Crash()
-	await(t, "the leader to step down", func() bool { return leaders.Load() == 0 && b.Unreachable() != nil })
+	testkit.WaitFor(t, "the leader to step down", func() bool { return leaders.Load() == 0 && b.Unreachable() != nil })
 	server.Start(t)
-	await(t, "recovery", func() bool { return leaders.Load() == 1 && b.Unreachable() == nil && echo() == nil })
+	testkit.WaitFor(t, "recovery", func() bool { return leaders.Load() == 1 && b.Unreachable() == nil && echo() == nil })
 
 	stopA()
-	await(t, "b to lead alone", func() bool { m := b.Members(); return len(m) == 1 && m[0].Leader })
+	testkit.WaitFor(t, "b to lead alone", func() bool { m := b.Members(); return len(m) == 1 && m[0].Leader })
 	if err := echo(); !errors.Is(err, cluster.ErrPeerDown) {
 		t.Errorf("call to a member that left: got %v, want ErrPeerDown", err)
 	}
 }
 
 func TestLeases(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
 	server, config := database(t)
 	var ledgers [2]*postgres.Leases
 	for i := range ledgers {
@@ -186,6 +182,8 @@ func TestLeases(t *testing.T) {
 }
 
 func TestMessagesAfterPromotion(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
 	primary, _ := database(t)
 	standby := primary.Standby(t) // before the tables exist, so that it gets them through the WAL
 	config, err := pgxpool.ParseConfig(primary.URL(standby))
@@ -196,7 +194,7 @@ func TestMessagesAfterPromotion(t *testing.T) {
 	primary.SQL(t, "CREATE TABLE replicated ()") // waits for the standby
 	primary.Crash()
 	standby.Promote(t)
-	await(t, "a heartbeat", func() bool {
+	testkit.WaitFor(t, "a heartbeat", func() bool {
 		_, err := backend.Heartbeat(t.Context(), cluster.Member{ID: "b"})
 		return err == nil
 	})

@@ -23,12 +23,14 @@ func open(t testing.TB, path string) *bolt.Store {
 }
 
 func TestConformance(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name        string
 		rewriteFrom int
 		key         []byte
 	}{{"single changes", 1 << 30, nil}, {"kinds written again", 0, nil}, {"encrypted", 20, bytes.Repeat([]byte{7}, 32)}} {
 		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
 			storetest.Run(t, func(t *testing.T) store.Store {
 				s, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(t.TempDir(), "store.db"), Key: tt.key})
 				if err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/shared/roothash"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // crashEnv makes the test binary act as the writer process that the test kills.
@@ -61,15 +62,16 @@ func crashWriter(path string) {
 // crashWrite changes some entities of two kinds. Entities "pair-a" and "pair-b" have
 // equal bodies after each transaction.
 func crashWrite(w store.WriteTx) error {
-	for range 1 + rand.IntN(20) {
-		kind, id := fmt.Sprintf("k%d", rand.IntN(2)), fmt.Sprintf("%03d", rand.IntN(400))
-		if rand.IntN(4) == 0 {
+	random := rand.New(rand.NewPCG(w.Position().Revision, 0))
+	for range 1 + random.IntN(20) {
+		kind, id := fmt.Sprintf("k%d", random.IntN(2)), fmt.Sprintf("%03d", random.IntN(400))
+		if random.IntN(4) == 0 {
 			if err := w.Delete(kind, id); err != nil && !errors.Is(err, store.ErrNotFound) {
 				return err
 			}
 			continue
 		}
-		body := strings.Repeat(fmt.Sprint(rand.Int64()), 1+rand.IntN(60))
+		body := strings.Repeat(fmt.Sprint(random.Int64()), 1+random.IntN(60))
 		if err := w.Put(kind, id, []byte(body), []store.Index{
 			{Name: kind + ".u", Key: id, Exclusive: true}, {Name: kind + ".m", Key: body[:1]},
 		}); err != nil {
@@ -83,12 +85,11 @@ func crashWrite(w store.WriteTx) error {
 // TestKillKeepsAcknowledgedRevisions checks that after a kill -9 at any time the store opens, with every acknowledged revision
 // and no partial one.
 func TestKillKeepsAcknowledgedRevisions(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	testkit.Integration(t)
+	random := rand.New(rand.NewPCG(1, 2))
 	path := filepath.Join(t.TempDir(), "store.db")
 	for round := range 12 {
-		acknowledged, root := killWriter(t, path)
+		acknowledged, root := killWriter(t, path, time.Duration(random.IntN(150_000))*time.Microsecond)
 		s, err := bolt.Open(t.Context(), bolt.Options{Path: path, LogRevisions: 300})
 		if err != nil {
 			t.Fatalf("round %d: %v", round, err)
@@ -110,7 +111,9 @@ func TestKillKeepsAcknowledgedRevisions(t *testing.T) {
 	}
 }
 
-func killWriter(t *testing.T, path string) (acknowledged uint64, root string) {
+// killWriter starts a writer and kills it delay after its first commit. Any moment is a valid input, so
+// a stall cannot fail the test.
+func killWriter(t *testing.T, path string, delay time.Duration) (acknowledged uint64, root string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -137,7 +140,7 @@ func killWriter(t *testing.T, path string) (acknowledged uint64, root string) {
 			acknowledged, root = n, r
 		}
 		if kill == nil {
-			kill = time.AfterFunc(time.Duration(rand.IntN(150_000))*time.Microsecond, func() { _ = command.Process.Kill() })
+			kill = time.AfterFunc(delay, func() { _ = command.Process.Kill() })
 			defer kill.Stop()
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func faultyStore(t *testing.T) (*Store, store.Position) {
@@ -366,6 +367,7 @@ func countLoaded(t *testing.T, s *Store) (n int, body string) {
 // TestLoadFails fails each commit of a load in turn. The old state must remain, nothing may stay
 // staged, and the next load must succeed.
 func TestLoadFails(t *testing.T) {
+	testkit.Integration(t)
 	const n = 20_000 // more than one transaction
 	long := strings.Repeat("x", 500)
 	s, _ := faultyStore(t)

@@ -11,12 +11,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/bbolt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func put(t testing.TB, s *bolt.Store, id, body string) store.Position {
@@ -136,6 +138,7 @@ func TestOpenRejectsDamagedFiles(t *testing.T) {
 		})
 	}
 	t.Run("any page", func(t *testing.T) {
+		testkit.Integration(t)
 		rnd := rand.New(rand.NewPCG(3, 4))
 		for range 60 {
 			content, from := bytes.Clone(good), rnd.IntN(len(good)-page)
@@ -166,46 +169,48 @@ func TestOpenRejectsDamagedFiles(t *testing.T) {
 }
 
 func TestOpenRejectsUnusableFiles(t *testing.T) {
-	dir := t.TempDir()
-	path := filepath.Join(dir, "store.db")
-	s := open(t, path)
-	if _, err := bolt.Open(t.Context(), bolt.Options{Path: path}); !errors.Is(err, store.ErrInUse) {
-		t.Errorf("a store in use gave %v", err)
-	}
-	if _, err := bolt.Restore(t.Context(), bytes.NewReader(backup(t, s)), bolt.Options{Path: path}); !errors.Is(err, store.ErrInUse) {
-		t.Errorf("restoring over a store in use gave %v", err)
-	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := bolt.Open(t.Context(), bolt.Options{}); err == nil {
-		t.Error("a store without path was opened")
-	}
-	if _, err := bolt.Open(t.Context(), bolt.Options{Path: dir}); err == nil {
-		t.Error("a folder was opened")
-	}
-	if _, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(dir, "no", "store.db")}); err == nil {
-		t.Error("a store in no folder was opened")
-	}
-	db, err := bbolt.Open(path, 0o600, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(db.Update(func(b *bbolt.Tx) error {
-		return b.Bucket([]byte("meta")).Put([]byte("version"), []byte{0, 0, 0, 99})
-	}), db.Close()); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := bolt.Open(t.Context(), bolt.Options{Path: path}); !errors.Is(err, store.ErrNewer) {
-		t.Errorf("a newer store gave %v", err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	big := filepath.Join(dir, "big.db")
-	createFilledStore(t, big, 3000)
-	if _, err := bolt.Open(ctx, bolt.Options{Path: big}); !errors.Is(err, context.Canceled) {
-		t.Errorf("opening after cancel gave %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		path := filepath.Join(dir, "store.db")
+		s := open(t, path)
+		if _, err := bolt.Open(t.Context(), bolt.Options{Path: path}); !errors.Is(err, store.ErrInUse) {
+			t.Errorf("a store in use gave %v", err)
+		}
+		if _, err := bolt.Restore(t.Context(), bytes.NewReader(backup(t, s)), bolt.Options{Path: path}); !errors.Is(err, store.ErrInUse) {
+			t.Errorf("restoring over a store in use gave %v", err)
+		}
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := bolt.Open(t.Context(), bolt.Options{}); err == nil {
+			t.Error("a store without path was opened")
+		}
+		if _, err := bolt.Open(t.Context(), bolt.Options{Path: dir}); err == nil {
+			t.Error("a folder was opened")
+		}
+		if _, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(dir, "no", "store.db")}); err == nil {
+			t.Error("a store in no folder was opened")
+		}
+		db, err := bbolt.Open(path, 0o600, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(db.Update(func(b *bbolt.Tx) error {
+			return b.Bucket([]byte("meta")).Put([]byte("version"), []byte{0, 0, 0, 99})
+		}), db.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := bolt.Open(t.Context(), bolt.Options{Path: path}); !errors.Is(err, store.ErrNewer) {
+			t.Errorf("a newer store gave %v", err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		big := filepath.Join(dir, "big.db")
+		createFilledStore(t, big, 3000)
+		if _, err := bolt.Open(ctx, bolt.Options{Path: big}); !errors.Is(err, context.Canceled) {
+			t.Errorf("opening after cancel gave %v", err)
+		}
+	})
 }
 
 // TestCreateInterrupted checks that the leftovers of an interrupted creation are ignored.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
@@ -36,9 +37,11 @@ func newFilledStore(t *testing.T, key []byte) string {
 	if err != nil || len(r.Problems) > 0 || r.Entities != 20 || r.Position.Revision != 20 {
 		t.Errorf("open: %+v, %v", r, err)
 	}
-	if _, err := bolt.Verify(t.Context(), bolt.Options{Path: path, Key: key}, nil); !errors.Is(err, store.ErrInUse) {
-		t.Errorf("in use: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) { // the wait for the file lock takes no real time
+		if _, err := bolt.Verify(t.Context(), bolt.Options{Path: path, Key: key}, nil); !errors.Is(err, store.ErrInUse) {
+			t.Errorf("in use: %v", err)
+		}
+	})
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

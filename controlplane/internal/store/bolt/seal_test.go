@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"go.etcd.io/bbolt"
 
@@ -34,6 +35,7 @@ func openWithKeys(t testing.TB, path string, key, previous []byte) (*bolt.Store,
 }
 
 func TestConformanceEncrypted(t *testing.T) {
+	t.Parallel()
 	storetest.Run(t, func(t *testing.T) store.Store {
 		s, err := openWithKeys(t, filepath.Join(t.TempDir(), "store.db"), keyA, nil)
 		if err != nil {
@@ -315,31 +317,33 @@ func TestTamperedValues(t *testing.T) {
 // TestKeyChangeInterrupted checks that the leftovers of an interrupted key change are ignored, and that
 // two processes cannot change the key at once.
 func TestKeyChangeInterrupted(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "store.db")
-	s := open(t, path)
-	want := writeSecrets(t, s, 10)
-	if _, err := openWithKeys(t, path, keyA, nil); !errors.Is(err, store.ErrInUse) {
-		t.Errorf("the key of a store in use was changed: %v", err)
-	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range []string{path + ".recode", path + ".recode.lock"} {
-		if err := os.WriteFile(name, []byte("half"), 0o600); err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "store.db")
+		s := open(t, path)
+		want := writeSecrets(t, s, 10)
+		if _, err := openWithKeys(t, path, keyA, nil); !errors.Is(err, store.ErrInUse) {
+			t.Errorf("the key of a store in use was changed: %v", err)
+		}
+		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
-	}
-	s, err := openWithKeys(t, path, keyA, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, err := s.Position(); err != nil || got != want {
-		t.Errorf("position %v, want %v", got, want)
-	}
-	checkSecrets(t, s, 10)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+		for _, name := range []string{path + ".recode", path + ".recode.lock"} {
+			if err := os.WriteFile(name, []byte("half"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s, err := openWithKeys(t, path, keyA, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := s.Position(); err != nil || got != want {
+			t.Errorf("position %v, want %v", got, want)
+		}
+		checkSecrets(t, s, 10)
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+	})
 }
 
 func BenchmarkUpdateEncrypted(b *testing.B) {

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/storetest"
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func wantUnavailable(t *testing.T, err error, cause string) {
@@ -22,7 +23,7 @@ func wantUnavailable(t *testing.T, err error, cause string) {
 
 func awaitHealthy(t *testing.T, s store.Store) {
 	t.Helper()
-	eventually(t, "recovery", func() bool { return s.Health().Unavailable == nil })
+	testkit.WaitFor(t, "recovery", func() bool { return s.Health().Unavailable == nil })
 }
 
 func openWithShortTimeout(t *testing.T, url string) store.Store {
@@ -33,6 +34,7 @@ func openWithShortTimeout(t *testing.T, url string) store.Store {
 }
 
 func TestOutageAndPromotion(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	primary := postgrestest.New(t)
 	standby := primary.Standby(t)
@@ -61,6 +63,7 @@ func TestOutageAndPromotion(t *testing.T) {
 }
 
 func TestUnreplicatedCommitIsNotAcknowledged(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	primary := postgrestest.New(t)
 	standby := primary.Standby(t)
@@ -68,11 +71,12 @@ func TestUnreplicatedCommitIsNotAcknowledged(t *testing.T) {
 	standby.Stop()
 	wantUnavailable(t, put(t, s, "a", "1"), "may or may not")
 	standby.Start(t)
-	eventually(t, "the next write", func() bool { return put(t, s, "a", "2") == nil })
+	testkit.WaitFor(t, "the next write", func() bool { return put(t, s, "a", "2") == nil })
 	checkConsistent(t, s)
 }
 
 func TestRetryOfUnreplicatedCommitIsNotAcknowledged(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	primary := postgrestest.New(t)
 	standby := primary.Standby(t)
@@ -80,7 +84,7 @@ func TestRetryOfUnreplicatedCommitIsNotAcknowledged(t *testing.T) {
 	before, _ := b.Position()
 	standby.Stop()
 	wantUnavailable(t, put(t, a, "a", "1"), "may or may not")
-	eventually(t, "the commit to show on the primary", func() bool {
+	testkit.WaitFor(t, "the commit to show on the primary", func() bool {
 		p, err := b.Sync(t.Context())
 		return err == nil && p != before
 	})
@@ -91,11 +95,12 @@ func TestRetryOfUnreplicatedCommitIsNotAcknowledged(t *testing.T) {
 	wantUnavailable(t, retry(nil), "PostgreSQL")
 	wantUnavailable(t, retry(store.ErrNotFound), "PostgreSQL")
 	standby.Start(t)
-	eventually(t, "the retry", func() bool { return retry(nil) == nil })
+	testkit.WaitFor(t, "the retry", func() bool { return retry(nil) == nil })
 	checkConsistent(t, b)
 }
 
 func TestLostCommitsRaiseTheGeneration(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	primary := postgrestest.New(t)
 	standby := primary.Standby(t)
@@ -109,7 +114,7 @@ func TestLostCommitsRaiseTheGeneration(t *testing.T) {
 	standby.Start(t)
 	standby.Promote(t)
 	for _, s := range []store.Store{a, b} {
-		eventually(t, "generation 2", func() bool { p, _ := s.Position(); return p.Generation == 2 })
+		testkit.WaitFor(t, "generation 2", func() bool { p, _ := s.Position(); return p.Generation == 2 })
 		wantBody(t, s, "lost", "")
 		wantBody(t, s, "kept", "1")
 	}
@@ -117,6 +122,7 @@ func TestLostCommitsRaiseTheGeneration(t *testing.T) {
 }
 
 func TestHangingDatabase(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	server := postgrestest.New(t)
 	r := newRelay(t, server)
@@ -150,6 +156,7 @@ func TestHangingDatabase(t *testing.T) {
 }
 
 func TestLostCommitResponse(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	server := postgrestest.New(t)
 	r := newRelay(t, server)
@@ -160,12 +167,13 @@ func TestLostCommitResponse(t *testing.T) {
 	})
 	r.responses.Unlock()
 	wantUnavailable(t, err, "may or may not")
-	eventually(t, "the commit", func() bool { p, _ := s.Sync(t.Context()); return p.Revision == 1 })
-	eventually(t, "the next write", func() bool { return put(t, s, "b", "1") == nil })
+	testkit.WaitFor(t, "the commit", func() bool { p, _ := s.Sync(t.Context()); return p.Revision == 1 })
+	testkit.WaitFor(t, "the next write", func() bool { return put(t, s, "b", "1") == nil })
 	wantBody(t, s, "a", "1")
 }
 
 func TestLongTransactionIsNotAnOutage(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	server := postgrestest.New(t)
 	a, b := openWithShortTimeout(t, server.URL()), openWithShortTimeout(t, server.URL())

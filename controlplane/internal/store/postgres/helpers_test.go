@@ -8,7 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -70,17 +69,6 @@ func checkConsistent(t *testing.T, stores ...store.Store) {
 		must(t, err)
 		if !cmp.Equal(got, want) || len(got.Problems) > 0 {
 			t.Errorf("replica is %+v, database is %+v", got, want)
-		}
-	}
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(time.Minute); !ok(); {
-		if (<-tick.C).After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestLibpqEnvironment(t *testing.T) {
@@ -32,6 +32,7 @@ func TestLibpqEnvironment(t *testing.T) {
 }
 
 func TestLibpqOptions(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	server := postgrestest.New(t)
 	config, err := Config(strings.Replace(server.URL(), "127.0.0.1", "127.0.0.2", 1) + "&hostaddr=127.0.0.1&keepalives=1&keepalives_idle=30" +
@@ -75,14 +76,7 @@ func TestLibpqOptions(t *testing.T) {
 
 // startPgBouncer returns the URL of a PgBouncer in front of server.
 func startPgBouncer(t *testing.T, server *postgrestest.Server, settings string) string {
-	binary, err := exec.LookPath("pgbouncer")
-	if err != nil {
-		binary, err = exec.LookPath("/usr/sbin/pgbouncer")
-	}
-	if err != nil && os.Getenv("CI") != "true" {
-		t.Skip("skipped: needs pgbouncer")
-	}
-	must(t, err)
+	binary := testkit.Program(t, "pgbouncer")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	must(t, l.Close())
@@ -96,17 +90,18 @@ func startPgBouncer(t *testing.T, server *postgrestest.Server, settings string) 
 	cmd := exec.Command(binary, file)
 	must(t, cmd.Start())
 	t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		if conn, err := net.Dial("tcp", l.Addr().String()); err == nil {
-			must(t, conn.Close())
-			return strings.Replace(server.URL(), server.Address(), l.Addr().String(), 1)
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
+	testkit.Eventually(t, func() error {
+		conn, err := net.Dial("tcp", l.Addr().String())
+		if err != nil {
+			return err
 		}
-	}
+		return conn.Close()
+	})
+	return strings.Replace(server.URL(), server.Address(), l.Addr().String(), 1)
 }
 
 func TestPgBouncer(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	server := postgrestest.New(t)
 	for _, settings := range []string{"pool_mode = transaction", "pool_mode = statement", "pool_mode = transaction\nserver_round_robin = 1\nmin_pool_size = 3"} {

@@ -15,9 +15,11 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/storetest"
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestConformance(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	server := postgrestest.New(t)
 	for name, key := range map[string][]byte{"plain": nil, "encrypted": key1} {
@@ -40,6 +42,7 @@ func TestConformance(t *testing.T) {
 }
 
 func TestSeveralControlPlanes(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	server := postgrestest.New(t)
 	b := backend(t, server.URL(), bolt.Options{Key: key1, LogRevisions: 10})
@@ -80,7 +83,7 @@ func TestSeveralControlPlanes(t *testing.T) {
 		must(t, put(t, stores[0], "a", "1"))
 		_, err := stores[0].Update(t.Context(), store.Info{}, func(w store.WriteTx) error { return w.PutLocal("tokens", "1", nil, nil) })
 		must(t, err)
-		eventually(t, "both wake-ups", func() bool { return len(positions) == 1 && len(tokens) == 1 })
+		testkit.WaitFor(t, "both wake-ups", func() bool { return len(positions) == 1 && len(tokens) == 1 })
 	})
 	t.Run("bulk loads", func(t *testing.T) {
 		small := backend(t, server.URL(), bolt.Options{Key: key1})
@@ -105,6 +108,7 @@ func TestSeveralControlPlanes(t *testing.T) {
 }
 
 func TestRoundTrips(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	r := newRelay(t, postgrestest.New(t))
 	s := open(t, r.url)
@@ -123,6 +127,7 @@ func TestRoundTrips(t *testing.T) {
 }
 
 func TestBackupAndRestore(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	server := postgrestest.New(t)
 	for name, keys := range map[string][2][]byte{"plain": {}, "encrypted": {key1, key1}, "new key": {key1, key2}} {
@@ -137,6 +142,7 @@ func TestBackupAndRestore(t *testing.T) {
 }
 
 func TestEncryption(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	server := postgrestest.New(t)
 	refused := func(o bolt.Options, want error) {
@@ -165,6 +171,7 @@ func TestEncryption(t *testing.T) {
 }
 
 func TestRejectsDamagedAndNewerStores(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	server := postgrestest.New(t)
 	// A role that owns only its schema is enough.
@@ -203,6 +210,7 @@ func TestConfigErrorsHideThePassword(t *testing.T) {
 }
 
 func TestPruningSkipsLiveRows(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	server := postgrestest.New(t)
 	must(t, open(t, server.URL()).Close())

@@ -11,13 +11,12 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
-
-const notifyTimeout = 10 * time.Second
 
 func receive(t *testing.T, ch <-chan store.Position) store.Position {
 	t.Helper()
-	timer := time.NewTimer(notifyTimeout)
+	timer := time.NewTimer(testkit.Timeout)
 	defer timer.Stop()
 	select {
 	case p := <-ch:
