@@ -5,12 +5,12 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // The control plane warns if cluster_listen is off, because no data plane can connect. Settings files
@@ -45,7 +45,7 @@ func TestStopWithTwoClusterListeners(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := controlplane.New(t.Context(), controlplane.Options{Settings: s, StopTimeout: time.Second})
+	c, err := controlplane.New(t.Context(), controlplane.Options{Settings: s, StopTimeout: testkit.Timeout})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/impact"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // batchBody builds a batch body from requests of the form "METHOD path body".
@@ -87,6 +88,7 @@ func TestBatchAuthorizesEachOperation(t *testing.T) {
 }
 
 func TestBatchOfTenThousand(t *testing.T) {
+	testkit.Integration(t)
 	g := newTenants(t, nil)
 	var create, remove []string
 	for i := range 5000 {

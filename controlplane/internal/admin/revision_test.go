@@ -25,6 +25,7 @@ func TestRevisions(t *testing.T) {
 	s := newServer(t, func(o *admin.Options) { o.Fleet = f })
 	s.do("POST", "/services", asJSON, `{"name":"one","host":"h"}`).wantStatus(201)
 	s.do("POST", "/services/one/routes", asJSON, `{"name":"r","paths":["/r"]}`).wantStatus(201)
+	began := time.Now()
 	last := s.do("DELETE", "/routes/r", nil, "").wantStatus(204).header.Get("X-Sluice-Revision")
 	var page struct {
 		Data []struct {
@@ -45,7 +46,7 @@ func TestRevisions(t *testing.T) {
 	if strconv.FormatInt(r.Revision, 10) != last || r.Deleted != 1 || r.Created != 0 || r.Kinds["routes"] != 1 || r.Nodes["applied"] != 1 || r.Nodes["refused"] != 1 || r.Nodes["missing"] != 1 || len(r.Root) != 64 {
 		t.Errorf("the newest: %+v", r)
 	}
-	if at := time.UnixMilli(int64(r.Committed * 1000)); time.Since(at).Abs() > time.Minute || r.Summary != "delete routes" {
+	if at := time.UnixMilli(int64(r.Committed * 1000)); at.Before(began.Add(-time.Second)) || at.After(time.Now()) || r.Summary != "delete routes" {
 		t.Errorf("of %v: %+v", at, r)
 	}
 	if r := page.Data[1]; r.Created != 1 || r.Size < 100 {

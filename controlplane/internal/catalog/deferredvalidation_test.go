@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
@@ -225,28 +226,30 @@ func TestValidationPanic(t *testing.T) {
 // TestValidationConcurrencyLimit checks that concurrent validations are limited by the CPU count,
 // because password hashing also uses memory.
 func TestValidationConcurrencyLimit(t *testing.T) {
-	w := newFixture(t)
-	var now, peak atomic.Int64
-	w.check = func(schema.Object) error {
-		n := now.Add(1)
-		defer now.Add(-1)
-		old := peak.Load()
-		for n > old && !peak.CompareAndSwap(old, n) {
-			old = peak.Load()
-		}
-		time.Sleep(time.Millisecond) // let other validations start
-		return nil
-	}
-	var writes sync.WaitGroup
-	for i := range 100 {
-		writes.Go(func() {
-			if _, err := w.Insert(t.Context(), w.def("plugins"), expensivePlugin(schema.Object{"instance_name": fmt.Sprint(i), "service": ref(w.insert("services", schema.Object{"host": "h"}))})); err != nil {
-				t.Error(err)
+	synctest.Test(t, func(t *testing.T) {
+		w := newFixture(t)
+		var now, peak atomic.Int64
+		w.check = func(schema.Object) error {
+			n := now.Add(1)
+			defer now.Add(-1)
+			old := peak.Load()
+			for n > old && !peak.CompareAndSwap(old, n) {
+				old = peak.Load()
 			}
-		})
-	}
-	writes.Wait()
-	if limit := int64(runtime.GOMAXPROCS(0) + 1); peak.Load() > limit {
-		t.Errorf("%d at a time, want %d at most", peak.Load(), limit)
-	}
+			time.Sleep(time.Millisecond) // let other validations start
+			return nil
+		}
+		var writes sync.WaitGroup
+		for i := range 100 {
+			writes.Go(func() {
+				if _, err := w.Insert(t.Context(), w.def("plugins"), expensivePlugin(schema.Object{"instance_name": fmt.Sprint(i), "service": ref(w.insert("services", schema.Object{"host": "h"}))})); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		writes.Wait()
+		if limit := int64(runtime.GOMAXPROCS(0) + 1); peak.Load() > limit {
+			t.Errorf("%d at a time, want %d at most", peak.Load(), limit)
+		}
+	})
 }

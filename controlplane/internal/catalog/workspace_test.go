@@ -1,18 +1,10 @@
 package catalog_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
-	"math/big"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/uuid"
@@ -20,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // workspace creates a workspace and returns a fixture for it.
@@ -355,7 +348,7 @@ func TestReplaceOneWorkspace(t *testing.T) {
 func TestReplaceGlobalKinds(t *testing.T) {
 	w := newFixture(t)
 	a := w.workspace("a")
-	ca := w.insert("ca_certificates", schema.Object{"cert": newCACertificate(t)})
+	ca := w.insert("ca_certificates", schema.Object{"cert": tlstest.Issue(t, tlstest.Options{Name: "authority", CA: true}).PEM})
 	a.insert("services", schema.Object{"name": "s", "protocol": "https", "host": "h", "ca_certificates": []any{ca["id"]}})
 	if _, err := a.Replace(t.Context(), map[string][]schema.Object{"services": {{"name": "s", "protocol": "https", "host": "h", "ca_certificates": []any{ca["id"]}}}}); err != nil {
 		t.Fatal(err)
@@ -370,7 +363,7 @@ func TestReplaceGlobalKinds(t *testing.T) {
 
 func TestReferencedCACannotBeDeleted(t *testing.T) {
 	w := newFixture(t)
-	ca := w.insert("ca_certificates", schema.Object{"cert": newCACertificate(t)})
+	ca := w.insert("ca_certificates", schema.Object{"cert": tlstest.Issue(t, tlstest.Options{Name: "authority", CA: true}).PEM})
 	plugin := schema.Object{"name": "mtls-auth", "config": schema.Object{"ca_certificates": []any{ca["id"]}}}
 	w.insert("plugins", plugin)
 	if _, err := w.Delete(t.Context(), w.def("ca_certificates"), catalog.Key{ID: ca["id"].(string)}, catalog.Scope{}); errorCode(err) != catalog.CodeReferencedByOthers {
@@ -456,24 +449,6 @@ func TestDeleteAll(t *testing.T) {
 	if _, err := catalog.ReadOnly(w.Catalog).DeleteWorkspace(t.Context(), catalog.Key{Value: "x"}, true); errorCode(err) != catalog.CodeUnsupported {
 		t.Errorf("read-only: %v", err)
 	}
-}
-
-// newCACertificate returns a CA certificate in PEM form.
-func newCACertificate(t *testing.T) string {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true,
-		Subject: pkix.Name{CommonName: "authority"},
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
 func TestApplyFindsTheWorkspace(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -309,7 +310,7 @@ func TestMergeWithoutDatabase(t *testing.T) {
 // the transaction.
 func TestNewWorkspaceWithDeferredValidation(t *testing.T) {
 	w := newFixture(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	const document = "_format_version: '3.0'\n_workspace: fresh\nplugins: [{name: pre-function, config: {access: [return 1]}}]"
 	if _, err := w.Preview(ctx, "", strings.NewReader(document), false, false); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/gate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
 	"github.com/sluice-gateway/sluice/shared/sketch"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 type request struct {
@@ -74,6 +75,8 @@ func (r request) cell(n uint32) *traffic.Cell {
 }
 
 func TestHarmlessRolloutsComplete(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
 	const runs = 300
 	for name, w := range map[string]simulation{
 		"healthy":               {rate: 50, routes: 5},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/gate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // client is a simulated client that sends requests on one route to one node. If fault is set, all of
@@ -156,6 +157,8 @@ var (
 )
 
 func TestHarmlessChangeWithStickyClients(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
 	global, oneRoute := gate.Scope{All: true}, gate.Scope{Routes: []string{"1"}}
 	for _, test := range []struct {
 		name       string

@@ -21,17 +21,30 @@ import (
 // flakyNode is a node that randomly delays, rejects, diverges and reconnects, except on the last
 // revision.
 type flakyNode struct {
-	t     *testing.T
-	hub   *hub.Hub
-	hello hub.Hello
-	last  uint64
-	at    atomic.Pointer[store.Position]
-	work  sync.WaitGroup
+	t      *testing.T
+	hub    *hub.Hub
+	hello  hub.Hello
+	last   uint64
+	random *rand.Rand
+	at     atomic.Pointer[store.Position]
+	work   sync.WaitGroup
 }
 
-func randomDelay() {
-	if rand.IntN(3) == 0 {
-		time.Sleep(rand.N(150 * time.Millisecond))
+// lockedSource is a random source that goroutines can share.
+type lockedSource struct {
+	mu     sync.Mutex
+	source rand.Source
+}
+
+func (s *lockedSource) Uint64() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.source.Uint64()
+}
+
+func randomDelay(random *rand.Rand) {
+	if random.IntN(3) == 0 {
+		time.Sleep(time.Duration(random.Int64N(int64(150 * time.Millisecond))))
 	}
 }
 
@@ -54,10 +67,10 @@ func (f *flakyNode) run(ctx context.Context) {
 			if err != nil || d.Goodbye != nil {
 				break
 			}
-			randomDelay()
+			randomDelay(f.random)
 			s.Sent(d)
 			f.work.Go(func() { f.respond(s, &d) })
-			if rand.IntN(30) == 0 {
+			if f.random.IntN(30) == 0 {
 				break
 			}
 		}
@@ -65,7 +78,7 @@ func (f *flakyNode) run(ctx context.Context) {
 }
 
 func (f *flakyNode) respond(s *hub.Session, d *hub.Delivery) {
-	randomDelay()
+	randomDelay(f.random)
 	at := *f.at.Load()
 	var to store.Position
 	var err error
@@ -86,7 +99,7 @@ func (f *flakyNode) respond(s *hub.Session, d *hub.Delivery) {
 	if err != nil && !s.Ended() {
 		f.t.Error(err)
 	}
-	switch n := rand.IntN(10); {
+	switch n := f.random.IntN(10); {
 	case to == store.Position{} || s.Ended():
 	case n == 0 && to.Revision < f.last:
 		s.Rejected(to, at, nil)
@@ -101,7 +114,8 @@ func (f *flakyNode) respond(s *hub.Session, d *hub.Delivery) {
 // All nodes reach the last revision promptly, whatever they and other nodes did before.
 func TestNoLostWakeups(t *testing.T) {
 	const changes = 60
-	for range 10 {
+	for seed := range uint64(10) {
+		random := rand.New(rand.NewPCG(seed, 0))
 		withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
 			ctx, cancel := context.WithCancel(t.Context())
 			first := st.put(t, "first")
@@ -111,6 +125,7 @@ func TestNoLostWakeups(t *testing.T) {
 				f := &flakyNode{t: t, hub: h, last: first.Revision + changes, hello: hub.Hello{
 					NodeID: uuid.NewString(), BootID: "b", Repair: i%2 == 0, Manifest: i%3 == 0, Form: snapshot.Form(i % 4),
 				}}
+				f.random = rand.New(&lockedSource{source: rand.NewPCG(seed, uint64(i)+1)})
 				f.at.Store(&store.Position{})
 				if i%5 > 0 {
 					f.at.Store(&first)
@@ -126,12 +141,12 @@ func TestNoLostWakeups(t *testing.T) {
 						t.Fatal(err)
 					}
 					st.positions <- p
-					randomDelay()
+					randomDelay(random)
 				}
 				head = st.put(t, fmt.Sprint(i))
 				st.positions <- head
-				randomDelay()
-				if rand.IntN(3) == 0 {
+				randomDelay(random)
+				if random.IntN(3) == 0 {
 					go func() {
 						ctx, cancel := context.WithTimeout(ctx, time.Second)
 						defer cancel()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -16,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // countingEncoder is an encoder that counts frames.
@@ -108,7 +110,7 @@ func (f *fleet) put(id string) store.Position {
 // nextStep returns the next update for node i.
 func (f *fleet) nextStep(i int) *snapshot.Step {
 	f.t.Helper()
-	ctx, cancel := context.WithTimeout(f.t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(f.t.Context(), testkit.Timeout)
 	defer cancel()
 	d, err := f.sessions[i].Next(ctx, nil)
 	if err != nil || d.Step == nil {
@@ -120,64 +122,68 @@ func (f *fleet) nextStep(i int) *snapshot.Step {
 // A change is sent at once if no distribution round is running. Changes made during a round are sent
 // together in the next one.
 func TestChangesAreBatchedInRounds(t *testing.T) {
-	// With a frozen clock, rounds never time out.
-	began := time.Now()
-	f := newFleet(t, 20, func() time.Time { return began })
-	// The last node does not pick up its update, which keeps the round open.
-	one := f.put("one")
-	for i := range 19 {
-		if step := f.nextStep(i); step.To != one {
-			t.Fatalf("node %d is sent revision %d, want %d", i, step.To.Revision, one.Revision)
-		}
-		f.sessions[i].Applied(one, 0, nil, nil)
-	}
-	var last store.Position
-	for i := range 10 {
-		last = f.put(fmt.Sprint("more", i))
-	}
-	if step := f.nextStep(19); step.To != one {
-		t.Errorf("the last node of the round is sent revision %d, want %d", step.To.Revision, one.Revision)
-	}
-	f.sessions[19].Applied(one, 0, nil, nil)
-	var all sync.WaitGroup
-	for _, session := range f.sessions {
-		all.Go(func() {
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-			defer cancel()
-			for at := one; at != last; {
-				d, err := session.Next(ctx, nil)
-				if err != nil || d.Step == nil {
-					t.Errorf("after revision %d a node is sent %+v, %v", at.Revision, d, err)
-					return
-				}
-				at = d.Step.To
-				session.Applied(at, 0, nil, nil)
+	synctest.Test(t, func(t *testing.T) {
+		// With a frozen clock, rounds never time out.
+		began := time.Now()
+		f := newFleet(t, 20, func() time.Time { return began })
+		// The last node does not pick up its update, which keeps the round open.
+		one := f.put("one")
+		for i := range 19 {
+			if step := f.nextStep(i); step.To != one {
+				t.Fatalf("node %d is sent revision %d, want %d", i, step.To.Revision, one.Revision)
 			}
-		})
-	}
-	all.Wait()
-	// The hub may be notified of the last of the ten changes during the second round.
-	if n := f.encoder.frames.Load(); n > 4 {
-		t.Errorf("%d frames were encoded for eleven changes to twenty nodes", n)
-	}
+			f.sessions[i].Applied(one, 0, nil, nil)
+		}
+		var last store.Position
+		for i := range 10 {
+			last = f.put(fmt.Sprint("more", i))
+		}
+		if step := f.nextStep(19); step.To != one {
+			t.Errorf("the last node of the round is sent revision %d, want %d", step.To.Revision, one.Revision)
+		}
+		f.sessions[19].Applied(one, 0, nil, nil)
+		var all sync.WaitGroup
+		for _, session := range f.sessions {
+			all.Go(func() {
+				ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
+				defer cancel()
+				for at := one; at != last; {
+					d, err := session.Next(ctx, nil)
+					if err != nil || d.Step == nil {
+						t.Errorf("after revision %d a node is sent %+v, %v", at.Revision, d, err)
+						return
+					}
+					at = d.Step.To
+					session.Applied(at, 0, nil, nil)
+				}
+			})
+		}
+		all.Wait()
+		// The hub may be notified of the last of the ten changes during the second round.
+		if n := f.encoder.frames.Load(); n > 4 {
+			t.Errorf("%d frames were encoded for eleven changes to twenty nodes", n)
+		}
+	})
 }
 
 // A node that does not pick up its update delays the others only briefly.
 func TestSlowNodeDoesNotBlockRound(t *testing.T) {
-	f := newFleet(t, 2, nil)
-	one := f.put("one")
-	f.nextStep(0)
-	f.sessions[0].Applied(one, 0, nil, nil)
-	two := f.put("two")
-	began := time.Now()
-	if step := f.nextStep(0); step.To != two {
-		t.Errorf("revision %d", step.To.Revision)
-	}
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("after %v", took)
-	}
-	// The slow node gets all changes in one update.
-	if step := f.nextStep(1); step.To != two {
-		t.Errorf("revision %d", step.To.Revision)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, 2, nil)
+		one := f.put("one")
+		f.nextStep(0)
+		f.sessions[0].Applied(one, 0, nil, nil)
+		two := f.put("two")
+		began := time.Now()
+		if step := f.nextStep(0); step.To != two {
+			t.Errorf("revision %d", step.To.Revision)
+		}
+		if took := time.Since(began); took > 5*time.Second {
+			t.Errorf("after %v", took)
+		}
+		// The slow node gets all changes in one update.
+		if step := f.nextStep(1); step.To != two {
+			t.Errorf("revision %d", step.To.Revision)
+		}
+	})
 }

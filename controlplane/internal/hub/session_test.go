@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -77,31 +78,33 @@ func TestNewProcessDoesNotDrain(t *testing.T) {
 // A node that is ahead of the store is logged only once, however many changes follow. Writes wait for
 // it again once the store has caught up.
 func TestNodeAheadOfStore(t *testing.T) {
-	var lines bytes.Buffer
-	f := newFleetWith(t, 1, hub.Options{Logger: hclog.New(&hclog.LoggerOptions{Output: &lines, Level: hclog.Warn})})
-	ahead := f.sessions[0].Head()
-	ahead.Revision += 5
-	f.sessions[0].Close(nil)
-	s, err := f.hub.Connect(hub.Hello{NodeID: f.sessions[0].NodeID(), BootID: "b", Position: ahead})
-	if err != nil {
-		t.Fatal(err)
-	}
-	f.sessions[0] = s
-	var p store.Position
-	for i := range 5 {
-		if _, err := s.Greet(); err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		var lines bytes.Buffer
+		f := newFleetWith(t, 1, hub.Options{Logger: hclog.New(&hclog.LoggerOptions{Output: &lines, Level: hclog.Warn})})
+		ahead := f.sessions[0].Head()
+		ahead.Revision += 5
+		f.sessions[0].Close(nil)
+		s, err := f.hub.Connect(hub.Hello{NodeID: f.sessions[0].NodeID(), BootID: "b", Position: ahead})
+		if err != nil {
 			t.Fatal(err)
 		}
-		p = f.put(fmt.Sprint(i))
-	}
-	if n := bytes.Count(lines.Bytes(), []byte("\n")); n != 1 {
-		t.Errorf("%d lines:\n%.900s", n, lines.Bytes())
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if _, err := f.hub.Wait(ctx, p, mustParseWaitSpec(t, "all")); !errors.Is(err, hub.ErrNotApplied) || ctx.Err() == nil {
-		t.Errorf("got %v before the time was over", err)
-	}
+		f.sessions[0] = s
+		var p store.Position
+		for i := range 5 {
+			if _, err := s.Greet(); err != nil {
+				t.Fatal(err)
+			}
+			p = f.put(fmt.Sprint(i))
+		}
+		if n := bytes.Count(lines.Bytes(), []byte("\n")); n != 1 {
+			t.Errorf("%d lines:\n%.900s", n, lines.Bytes())
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		if _, err := f.hub.Wait(ctx, p, mustParseWaitSpec(t, "all")); !errors.Is(err, hub.ErrNotApplied) || ctx.Err() == nil {
+			t.Errorf("got %v before the time was over", err)
+		}
+	})
 }
 
 // A node reports its persisted position with the next heartbeat, and may serve a later position by

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func mustParseWaitSpec(t *testing.T, text string) hub.WaitSpec {
@@ -100,7 +101,7 @@ func TestWaitCountsNodes(t *testing.T) {
 			if c.before != nil {
 				c.before(s)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 			defer cancel()
 			got, err := s.hub.Wait(ctx, p, mustParseWaitSpec(t, c.spec))
 			for i, id := range got.Missing {
@@ -154,7 +155,7 @@ func TestWaitIncludesReconnectingNode(t *testing.T) {
 		err error
 	}
 	done := make(chan outcome, 1)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	go func() {
 		r, err := f.hub.Wait(ctx, p, mustParseWaitSpec(t, "all"))

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
@@ -128,69 +129,65 @@ func TestWrite(t *testing.T) {
 }
 
 func TestWriteWaitsForNodes(t *testing.T) {
-	d, c, kinds, h := newHandler(t, lease.New(lease.Options{}))
-	s, err := h.Connect(hub.Hello{NodeID: keyID, BootID: "b"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close(nil)
-	consumer, err := c.Insert(t.Context(), kinds.ByKind("consumers"), schema.Object{"username": "bob"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	id, _ := consumer.Entity["id"].(string)
-	write := func(key string, wait time.Duration) error {
-		_, err := d.Write(t.Context(), "key-auth", []pdk.EntityWrite{{
-			Op: pdk.WriteInsert, Kind: "keyauth_credentials", Body: []byte(`{"key":"` + key + `","consumer":{"id":"` + id + `"}}`),
-		}}, wait)
-		return err
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	ran := make(chan error, 1)
-	go func() { ran <- h.Run(ctx) }()
-	done := make(chan error, 1)
-	go func() { done <- write("k", 5*time.Second) }()
-	for range 2 { // the consumer and the key arrive in one update or in two
-		delivery, err := s.Next(t.Context(), nil)
-		if err != nil || delivery.Step == nil && delivery.Snapshot == nil {
-			t.Fatalf("delivery %+v, %v", delivery, err)
+	synctest.Test(t, func(t *testing.T) {
+		d, c, kinds, h := newHandler(t, lease.New(lease.Options{}))
+		s, err := h.Connect(hub.Hello{NodeID: keyID, BootID: "b"})
+		if err != nil {
+			t.Fatal(err)
 		}
-		var to store.Position
-		if delivery.Step != nil {
-			to = delivery.Step.To
-		} else {
-			to = delivery.Snapshot.To
+		defer s.Close(nil)
+		consumer, err := c.Insert(t.Context(), kinds.ByKind("consumers"), schema.Object{"username": "bob"})
+		if err != nil {
+			t.Fatal(err)
 		}
-		s.Applied(to, 0, nil, nil)
-		if head := s.Head(); to == head {
-			select {
-			case err := <-done:
-				if err != nil {
-					t.Error(err)
-				}
-				cancel()
-				if err := <-ran; err != nil {
-					t.Error(err)
-				}
-				return
-			case <-time.NewTimer(100 * time.Millisecond).C:
+		id, _ := consumer.Entity["id"].(string)
+		write := func(key string, wait time.Duration) error {
+			_, err := d.Write(t.Context(), "key-auth", []pdk.EntityWrite{{
+				Op: pdk.WriteInsert, Kind: "keyauth_credentials", Body: []byte(`{"key":"` + key + `","consumer":{"id":"` + id + `"}}`),
+			}}, wait)
+			return err
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		ran := make(chan error, 1)
+		go func() { ran <- h.Run(ctx) }()
+		done := make(chan error, 1)
+		go func() { done <- write("k", 5*time.Second) }()
+		synctest.Wait()
+		for at := (store.Position{}); at != s.Head(); { // the consumer and the key arrive in one update or in two
+			if len(done) > 0 {
+				t.Fatal("Write returned before the node applied the key")
 			}
+			delivery, err := s.Next(t.Context(), nil)
+			if err != nil || delivery.Step == nil && delivery.Snapshot == nil {
+				t.Fatalf("delivery %+v, %v", delivery, err)
+			}
+			if delivery.Step != nil {
+				at = delivery.Step.To
+			} else {
+				at = delivery.Snapshot.To
+			}
+			s.Applied(at, 0, nil, nil)
+			synctest.Wait()
 		}
-	}
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
-	// A node that does not apply writes neither delays them for long nor fails them.
-	if err := write("k2", time.Millisecond); err != nil {
-		t.Error(err)
-	}
-	if err := write("k3", time.Hour); err != nil {
-		t.Error(err)
-	}
-	cancel()
-	if err := <-ran; err != nil {
-		t.Error(err)
-	}
+		began := time.Now()
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+		// A node that does not apply writes neither delays them for long nor fails them.
+		if err := write("k2", time.Millisecond); err != nil {
+			t.Error(err)
+		}
+		if err := write("k3", time.Hour); err != nil {
+			t.Error(err)
+		}
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the writes waited for %v, want at most 1s", took)
+		}
+		cancel()
+		if err := <-ran; err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestLease(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph/graphtest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // translators lets a ConfigMap stand for routes. Its key "backends" lists service:port[:protocol].
@@ -115,18 +116,14 @@ func TestExternalName(t *testing.T) {
 }
 
 func TestClientCertificate(t *testing.T) {
-	public, private, _ := ed25519.GenerateKey(rand.Reader)
-	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, public, private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	keyDER, _ := x509.MarshalPKCS8PrivateKey(private)
+	_, private, _ := ed25519.GenerateKey(rand.Reader)
+	good := tlstest.Issue(t, tlstest.Options{Key: private})
 	_, other, _ := ed25519.GenerateKey(rand.Reader)
 	otherDER, _ := x509.MarshalPKCS8PrivateKey(other)
 	encode := func(kind string, der []byte) string {
 		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 	}
-	goodCert, goodKey := encode("CERTIFICATE", der), encode("PRIVATE KEY", keyDER)
+	goodCert, goodKey := good.PEM, good.KeyPEM
 	for _, c := range [][3]string{
 		{goodCert, goodKey, `"client_certificate":{"id":"<certificates 1>"}`},
 		{goodCert, "", "the Secret default/client is invalid: tls.key is missing or empty"},
