@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // requirePrograms skips the test if a program is not installed, or fails it in CI.
@@ -29,7 +31,8 @@ const maxExposureScore = "20"
 // TestSystemdUnits checks that systemd-analyze verifies the units without warnings and rates their exposure as
 // low.
 func TestSystemdUnits(t *testing.T) {
-	requirePrograms(t, "systemd-analyze")
+	testkit.Integration(t)
+	analyze := testkit.Program(t, "systemd-analyze")
 	for _, name := range []string{"sluice", "sluice-controlplane", "sluice-dataplane"} {
 		t.Run(name, func(t *testing.T) {
 			text, err := os.ReadFile(filepath.Join("systemd", name+".service"))
@@ -54,10 +57,10 @@ func TestSystemdUnits(t *testing.T) {
 			if err := os.WriteFile(unit, []byte(checked), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if out, err := exec.CommandContext(t.Context(), "systemd-analyze", "verify", "--man=no", unit).CombinedOutput(); err != nil || len(out) > 0 {
+			if out, err := exec.CommandContext(t.Context(), analyze, "verify", "--man=no", unit).CombinedOutput(); err != nil || len(out) > 0 {
 				t.Errorf("systemd-analyze verify: %v\n%s", err, out)
 			}
-			rate := exec.CommandContext(t.Context(), "systemd-analyze", "security", "--offline=yes", "--no-pager", "--threshold="+maxExposureScore, unit)
+			rate := exec.CommandContext(t.Context(), analyze, "security", "--offline=yes", "--no-pager", "--threshold="+maxExposureScore, unit)
 			if out, err := rate.CombinedOutput(); err != nil {
 				t.Errorf("it is exposed by more than %s tenths: %v\n%s", maxExposureScore, err, out)
 			}

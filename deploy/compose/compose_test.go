@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // loadProject loads files as `docker compose` v2 does, with all profiles enabled.
@@ -34,24 +35,21 @@ func loadProject(t *testing.T, dir string, files ...string) *types.Project {
 	return project
 }
 
-// checkComposeV1 validates the files with docker-compose 1.29, if it is installed.
-func checkComposeV1(t *testing.T, dir string, files ...string) {
-	t.Helper()
-	if _, err := exec.LookPath("docker-compose"); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("docker-compose is missing: scripts/deps.sh installs it")
+// TestComposeV1 validates the files with docker-compose 1.29.
+func TestComposeV1(t *testing.T) {
+	testkit.Integration(t)
+	program := testkit.Program(t, "docker-compose")
+	t.Setenv("STORE_PASSWORD", "example")
+	for dir, files := range map[string][]string{
+		".":    {"-f", "docker-compose.yml"},
+		"ha":   {"-f", "docker-compose.yml"},
+		"kong": {"-f", "docker-compose.yml", "-f", "sluice.yml"},
+	} {
+		command := exec.CommandContext(t.Context(), program, append(files, "config", "--quiet")...)
+		command.Dir = dir
+		if out, err := command.CombinedOutput(); err != nil || len(out) > 0 {
+			t.Errorf("docker-compose config in %s: %v\n%s", dir, err, out)
 		}
-		t.Log("docker-compose 1.29 is not here to read the files")
-		return
-	}
-	var args []string
-	for _, name := range files {
-		args = append(args, "-f", name)
-	}
-	command := exec.CommandContext(t.Context(), "docker-compose", append(args, "config", "--quiet")...)
-	command.Dir = dir
-	if out, err := command.CombinedOutput(); err != nil || len(out) > 0 {
-		t.Errorf("docker-compose config: %v\n%s", err, out)
 	}
 }
 
@@ -87,7 +85,6 @@ func checkSettings(t *testing.T, s types.ServiceConfig) *settings.Settings {
 var secretNamePattern = regexp.MustCompile(`(?i)(password|passwd|secret|token|_key)$`)
 
 func TestDemoComposeFile(t *testing.T) {
-	checkComposeV1(t, ".", "docker-compose.yml")
 	project := loadProject(t, ".", "docker-compose.yml")
 	var planes []string
 	for name, s := range project.Services {
@@ -140,7 +137,6 @@ func TestDemoComposeFile(t *testing.T) {
 
 // Moving a Kong deployment to Sluice changes only the image names.
 func TestKongComposeOverride(t *testing.T) {
-	checkComposeV1(t, "kong", "docker-compose.yml", "sluice.yml")
 	before, after := loadProject(t, "kong", "docker-compose.yml"), loadProject(t, "kong", "docker-compose.yml", "sluice.yml")
 	changed := 0
 	for name, s := range after.Services {

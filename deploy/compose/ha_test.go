@@ -7,7 +7,6 @@ import (
 
 func TestHighAvailabilityComposeFile(t *testing.T) {
 	t.Setenv("STORE_PASSWORD", "example")
-	checkComposeV1(t, "ha", "docker-compose.yml")
 	services := loadProject(t, "ha", "docker-compose.yml").Services
 	for _, controlPlane := range []string{"controlplane-1", "controlplane-2"} {
 		if url := checkSettings(t, services[controlPlane]).String("store_url"); !strings.HasPrefix(url, "postgres://sluice:example@postgres/") {

@@ -15,6 +15,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/rulefmt"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 var update = flag.Bool("update", false, "write the list of the metrics that dashboards and alerts use, and the chart's alerts")
@@ -92,18 +94,14 @@ func TestChartHasTheSameAlerts(t *testing.T) {
 
 // TestPromtool checks the Prometheus files and runs the alert rule tests with promtool.
 func TestPromtool(t *testing.T) {
-	if _, err := exec.LookPath("promtool"); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("promtool is missing: scripts/deps.sh installs it")
-		}
-		t.Skip("promtool is missing: scripts/deps.sh installs it")
-	}
+	testkit.Integration(t)
+	promtool := testkit.Program(t, "promtool")
 	for _, args := range [][]string{
 		{"check", "config", "prometheus/prometheus.yml"},
 		{"check", "rules", "prometheus/sluice.rules.yml"},
 		{"test", "rules", "prometheus/sluice.rules.test.yml"},
 	} {
-		if out, err := exec.CommandContext(t.Context(), "promtool", args...).CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(t.Context(), promtool, args...).CombinedOutput(); err != nil {
 			t.Errorf("promtool %v: %v\n%s", args, err, out)
 		}
 	}

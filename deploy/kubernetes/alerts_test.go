@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // chartAlerts renders the PrometheusRule into a rule file and returns its path and text.
@@ -30,9 +32,11 @@ func chartAlerts(t *testing.T, installation string) (path, text string) {
 }
 
 func TestChartAlerts(t *testing.T) {
-	requirePrograms(t, "promtool")
+	testkit.Integration(t)
+	t.Parallel()
+	program := testkit.Program(t, "promtool")
 	promtool := func(args ...string) {
-		if out, err := exec.CommandContext(t.Context(), "promtool", args...).CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(t.Context(), program, args...).CombinedOutput(); err != nil {
 			t.Errorf("promtool %v: %v\n%s", args, err, out)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/kube"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // apiServer validates and stores objects, but runs no pods.
@@ -59,8 +60,9 @@ func (a *apiServer) admitPods(t *testing.T, namespace string, all []runtime.Obje
 }
 
 func TestInstallOnAPIServer(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
-	requirePrograms(t, "helm")
+	testkit.Program(t, "helm")
 	a := &apiServer{kube.StartForTest(t, kube.Options{})}
 	crd, err := os.ReadFile("testdata/servicemonitor-crd.yaml")
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/kube"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // grants returns the rules of all roles as a set of "NAMESPACE VERB RESOURCE". The namespace of a
@@ -48,6 +49,7 @@ func grants(all []runtime.Object) map[string]bool {
 
 // The roles allow reading exactly the kinds that the controller watches, where it watches them.
 func TestControllerRBAC(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	// The package is internal to the control plane, so it cannot be imported.
 	source, err := os.ReadFile("../../controlplane/internal/kubernetes/kinds/kinds.go")
@@ -81,6 +83,7 @@ func TestControllerRBAC(t *testing.T) {
 }
 
 func TestControllerInEachMode(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	for installation, name := range map[string]string{"hybrid": controlPlane, "ha": controlPlane, "single": "sluice-gateway"} {
 		all := renderChart(t, installation, "--set=controller.enabled=true", "--api-versions=gateway.networking.k8s.io/v1/GatewayClass")

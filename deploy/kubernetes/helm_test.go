@@ -2,7 +2,6 @@ package kubernetes
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -31,23 +31,11 @@ var installations = map[string]string{
 	"custom": "--values=testdata/custom-values.yaml",
 }
 
-func requirePrograms(t *testing.T, programs ...string) {
-	t.Helper()
-	for _, program := range programs {
-		if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") == "true" {
-			t.Fatal(err)
-		} else if err != nil {
-			t.Skipf("%s is not installed; run scripts/deps.sh", program)
-		}
-	}
-}
-
 // runHelm runs helm without the user's environment, so that it never finds their cluster.
 func runHelm(t *testing.T, args ...string) ([]byte, error) {
 	t.Helper()
-	requirePrograms(t, "helm")
 	var stderr strings.Builder
-	command := exec.CommandContext(t.Context(), "helm", args...)
+	command := exec.CommandContext(t.Context(), testkit.Program(t, "helm"), args...)
 	command.Env, command.Stderr = []string{"HOME=" + t.TempDir()}, &stderr
 	out, err := command.Output()
 	if err != nil {
@@ -184,6 +172,7 @@ func checkGracePeriod(t *testing.T, pod *corev1.PodSpec, s *settings.Settings) {
 }
 
 func TestChartGracePeriod(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	for values, want := range map[string]string{
 		"dataPlane.terminationGracePeriodSeconds=325":                         "300s",
@@ -199,6 +188,7 @@ func TestChartGracePeriod(t *testing.T) {
 }
 
 func TestChartSettingsMatchServices(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	checkSettingsMatchServices(t, decodeObjects(t, buildKustomizeBase(t)))
 	for name, flag := range installations {
@@ -211,6 +201,7 @@ func TestChartSettingsMatchServices(t *testing.T) {
 }
 
 func TestChartModes(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	hybrid := renderChart(t, "hybrid")
 	findObject[*appsv1.StatefulSet](t, hybrid, controlPlane)
@@ -233,6 +224,7 @@ func TestChartModes(t *testing.T) {
 }
 
 func TestChartValues(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	all := renderChart(t, "custom")
 	for _, c := range [][3]string{
@@ -258,6 +250,7 @@ func TestChartValues(t *testing.T) {
 }
 
 func TestChartRefusesBadValues(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	for values, want := range map[string]string{
 		"dataPlane.terminationGracePeriodSeconds=25": "more than dataPlane.drainSeconds + 10",

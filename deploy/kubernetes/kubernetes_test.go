@@ -28,6 +28,7 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const (
@@ -135,11 +136,8 @@ func TestManifestsDecodeStrictly(t *testing.T) {
 
 // The installed kubectl builds the same output as the kustomize library.
 func TestKubectlKustomizeMatchesLibrary(t *testing.T) {
-	if _, err := exec.LookPath("kubectl"); err != nil {
-		t.Log("kubectl is not here; its own library has built the base in the other tests")
-		return
-	}
-	out, err := exec.CommandContext(t.Context(), "kubectl", "kustomize", "base").Output()
+	testkit.Integration(t)
+	out, err := exec.CommandContext(t.Context(), testkit.Program(t, "kubectl"), "kustomize", "base").Output()
 	if err != nil {
 		t.Fatal(err)
 	}

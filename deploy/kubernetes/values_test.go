@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // checkProxyPorts checks that the proxy Services, the container's listeners and its NetworkPolicy have the
@@ -69,6 +70,7 @@ func expect(t *testing.T, pairs map[string][2]any) {
 }
 
 func TestChartServiceAndPodValues(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	all := renderChart(t, "custom")
 	tcp, udp := findObject[*corev1.Service](t, all, "sluice-proxy"), findObject[*corev1.Service](t, all, "sluice-proxy-udp")
@@ -92,6 +94,7 @@ func TestChartServiceAndPodValues(t *testing.T) {
 }
 
 func TestChartOnNodes(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	all := renderChart(t, "edge")
 	set := findObject[*appsv1.DaemonSet](t, all, dataPlane).Spec
@@ -112,6 +115,7 @@ func TestChartOnNodes(t *testing.T) {
 }
 
 func TestChartOnOpenShiftWithCertManager(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	all := renderChart(t, "hybrid", "--api-versions=security.openshift.io/v1",
 		"--set=certManager.cluster=true,certManager.proxy.dnsNames={example.com},certManager.proxy.issuerRef.name=acme")
@@ -139,6 +143,7 @@ func TestChartOnOpenShiftWithCertManager(t *testing.T) {
 
 // `helm upgrade --reuse-values` gives the chart the defaults of the installed version, not its own.
 func TestChartWithoutNewerDefaults(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	missing := "certManager=null,extraObjects=null,image.digests=null,networkPolicy.apiServer=null,proxy.streams=null,proxy.http3=null," +
 		"dataPlane.kind=null,dataPlane.hostNetwork=null,dataPlane.hostPorts=null,dataPlane.podSecurityContext=null,dataPlane.securityContext=null,"
