@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -12,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestParseWrk(t *testing.T) {
@@ -84,18 +88,20 @@ func TestCPUTimeGrows(t *testing.T) {
 	if err != nil {
 		t.Skipf("skipped: needs Linux's /proc: %v", err)
 	}
-	for deadline := time.Now().Add(10 * time.Second); ; {
+	work := make([]byte, 1<<20)
+	testkit.Eventually(t, func() error {
+		for range 16 {
+			work[0] = sha256.Sum256(work)[0]
+		}
 		after, err := cpuTime(os.Getpid())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if after.user > before.user && after.total >= after.user {
-			return
+		if after.user <= before.user || after.total < after.user {
+			return fmt.Errorf("CPU time stays at %v while we work", after)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("CPU time stays at %v while we work", after)
-		}
-	}
+		return nil
+	})
 }
 
 func TestRatiosComparePerRound(t *testing.T) {
@@ -202,15 +208,9 @@ func TestEveryPluginIsMeasured(t *testing.T) {
 
 // TestBaselinesAreMeasured runs the load against nginx and HAProxy for a second.
 func TestBaselinesAreMeasured(t *testing.T) {
+	testkit.Integration(t)
 	for _, tool := range []string{"wrk", "nginx", "haproxy", "h2load"} {
-		if _, err := findExecutable(tool); err != nil && os.Getenv("CI") == "true" {
-			t.Fatalf("%v, which CI must have (scripts/deps.sh installs it)", err)
-		} else if err != nil {
-			t.Skipf("skipped: %v (scripts/deps.sh installs it)", err)
-		}
-	}
-	if testing.Short() {
-		t.Skip("skipped: takes seconds")
+		testkit.Program(t, tool)
 	}
 	s := &stack{dir: t.TempDir()}
 	s.initAddressesAndBody()
@@ -242,13 +242,11 @@ func TestBaselinesAreMeasured(t *testing.T) {
 		t.Fatal(err)
 	}
 	peer := rows[slices.IndexFunc(rows, func(r *rowClient) bool { return r.row.id == "nginx-stack" })].stack
-	if err := peer.pollUntilSuccess(t.Context(), func() error {
+	testkit.Eventually(t, func() error {
 		log, err := os.ReadFile(filepath.Join(peer.dir, logName))
 		line, _, _ := strings.Cut(string(log), "\n")
 		return errors.Join(err, json.Unmarshal([]byte(line), new(map[string]any)))
-	}); err != nil {
-		t.Errorf("nginx's log entry: %v", err)
-	}
+	})
 	var r result
 	if _, err := measureRound(t.Context(), rows, o, &r); err != nil || len(r.Rows) != len(cases) {
 		t.Fatalf("%d of %d rows: %v", len(r.Rows), len(cases), err)
@@ -258,10 +256,13 @@ func TestBaselinesAreMeasured(t *testing.T) {
 			t.Errorf("%s: %+v", row.ID, m)
 		}
 	}
-	counted, err := measureSyscalls(t.Context(), rows[:1], o.connections)
-	if errors.Is(err, errNoPerf) {
-		t.Log(err)
-	} else if err != nil || counted[0].Reads < 2 || counted[0].Writes < 2 || counted[0].All < counted[0].Reads+counted[0].Writes {
-		t.Errorf("a proxy reads and writes twice per request, got %+v, %v", counted, err)
-	}
+	t.Run("system calls", func(t *testing.T) {
+		counted, err := measureSyscalls(t.Context(), rows[:1], o.connections)
+		if errors.Is(err, errNoPerf) {
+			t.Skip(err)
+		}
+		if err != nil || counted[0].Reads < 2 || counted[0].Writes < 2 || counted[0].All < counted[0].Reads+counted[0].Writes {
+			t.Errorf("a proxy reads and writes twice per request, got %+v, %v", counted, err)
+		}
+	})
 }

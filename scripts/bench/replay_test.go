@@ -4,25 +4,19 @@ import (
 	"context"
 	"crypto/tls"
 	"testing"
-	"time"
 
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 	"github.com/sluice-gateway/sluice/scripts/e2e/fleet"
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // startReplayServer starts a replayServer with n changes after revision 1, and returns a function that
 // connects to it.
 func startReplayServer(t *testing.T, n int) (f *replayServer, dial func() *fleet.Conn) {
 	t.Helper()
-	cert, key, err := newSelfSignedCert()
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := tls.X509KeyPair([]byte(cert), []byte(key))
-	if err != nil {
-		t.Fatal(err)
-	}
+	pair := tlstest.Issue(t, tlstest.Options{}).TLS()
 	f = &replayServer{pending: make(chan *configv1.SyncResponse)}
 	f.initial = []*configv1.SyncResponse{
 		{Message: &configv1.SyncResponse_Welcome{Welcome: &configv1.Welcome{}}},
@@ -41,7 +35,7 @@ func startReplayServer(t *testing.T, n int) (f *replayServer, dial func() *fleet
 	return f, func() *fleet.Conn {
 		t.Helper()
 		config := &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{pair}, NextProtos: []string{"h2"}, InsecureSkipVerify: true}
-		conn, err := fleet.Dial(t.Context(), address, config, dialTimeout)
+		conn, err := fleet.Dial(t.Context(), address, config, testkit.Timeout)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,15 +61,19 @@ func TestReplayRunsOutOfChanges(t *testing.T) {
 			}
 		}
 	}()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second/changeRate)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
+	change := func(ctx context.Context, i int) error {
+		if i == len(f.changes) {
+			cancel()
+		}
+		return f.sendChange(ctx, i)
+	}
 	count := 0
-	if err := changeAtFixedRate(ctx, &count, f.sendChange); err != nil || count != 3 {
+	if err := changeAtFixedRate(ctx, &count, change); err != nil || count != 3 {
 		t.Errorf("%d changes were made, want 3; %v", count, err)
 	}
-	if err := process.Poll(t.Context(), f.checkApplied); err != nil {
-		t.Error(err)
-	}
+	testkit.Eventually(t, f.checkApplied)
 	select {
 	case err := <-done:
 		t.Errorf("the node is sent away: %v", err)
