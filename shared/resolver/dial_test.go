@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
@@ -82,22 +83,24 @@ func TestDialFallsBackToIPv6(t *testing.T) {
 }
 
 func TestLookupHost(t *testing.T) {
-	s := resolvertest.New(t)
-	r, clock := newResolver(t, resolver.Options{}, "search test", s)
-	defer dial.Use(r)()
-	expect := func(host, want string) {
-		t.Helper()
-		clock.advance(time.Second)
-		if got := fmt.Sprint(dial.LookupHost(t.Context(), host)); got != want {
-			t.Errorf("got %s, want %s", got, want)
+	synctest.Test(t, func(t *testing.T) {
+		s := resolvertest.NewInMemory(t)
+		r, clock := newInMemoryResolver(t, resolver.Options{}, "search test", s)
+		defer dial.Use(r)()
+		expect := func(host, want string) {
+			t.Helper()
+			clock.advance(time.Second)
+			if got := fmt.Sprint(dial.LookupHost(t.Context(), host)); got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
 		}
-	}
-	expect("::1", "[::1] <nil>")
-	expect("cp", "[] lookup cp: name does not exist")
-	s.Say(t, "cp.test. 600 A 10.0.0.1", "cp.test. 600 AAAA 2001:db8::1", "cp.test. 600 SRV 0 1 1 10.9.9.9.")
-	expect("cp", "[10.0.0.1 2001:db8::1] <nil>")
-	s.Say(t, "cp.test. 600 A 10.0.0.2")
-	expect("cp", "[10.0.0.2] <nil>")
-	s.Set(func(f *resolvertest.Faults) { f.Broken = "garbage" })
-	expect("cp", "[10.0.0.2] <nil>")
+		expect("::1", "[::1] <nil>")
+		expect("cp", "[] lookup cp: name does not exist")
+		s.Say(t, "cp.test. 600 A 10.0.0.1", "cp.test. 600 AAAA 2001:db8::1", "cp.test. 600 SRV 0 1 1 10.9.9.9.")
+		expect("cp", "[10.0.0.1 2001:db8::1] <nil>")
+		s.Say(t, "cp.test. 600 A 10.0.0.2")
+		expect("cp", "[10.0.0.2] <nil>")
+		s.Set(func(f *resolvertest.Faults) { f.Broken = "garbage" })
+		expect("cp", "[10.0.0.2] <nil>")
+	})
 }

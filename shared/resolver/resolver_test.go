@@ -9,12 +9,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
 
 	"github.com/sluice-gateway/sluice/shared/resolver"
 	"github.com/sluice-gateway/sluice/shared/resolver/resolvertest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func formatAnswer(a *resolver.Answer) string {
@@ -27,17 +29,6 @@ func formatAnswer(a *resolver.Answer) string {
 		out = append(out, s)
 	}
 	return strings.Join(out, " ")
-}
-
-// eventually waits until ok returns true.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !ok(); {
-		if time.Now().After(end) {
-			t.Fatalf("it does not come true: %s", what)
-		}
-		time.Sleep(time.Millisecond)
-	}
 }
 
 // TestRecords checks how each record type resolves to addresses.
@@ -114,102 +105,111 @@ func TestRecords(t *testing.T) {
 // TestQueriedRecordTypes checks that the last successful type is queried first, and that StrictSRV
 // limits SRV queries to service names.
 func TestQueriedRecordTypes(t *testing.T) {
-	s := resolvertest.New(t, "a.test. 60 A 10.0.0.1", "_x._tcp.test. 60 SRV 0 0 1 a.test.")
-	r, c := newResolver(t, resolver.Options{StaleTTL: -1}, "", s)
-	lookup(t, r, "a.test")
-	if n := s.Questions("a.test.", "SRV"); n != 1 {
-		t.Errorf("%d questions for services, want 1", n)
-	}
-	c.advance(2 * time.Minute)
-	lookup(t, r, "a.test")
-	if n, all := s.Questions("a.test.", "SRV"), s.Questions("a.test.", ""); n != 1 || all != 3 {
-		t.Errorf("%d questions of %d are for services, want 1 of 3: the last type comes first", n, all)
-	}
-	strict, _ := newResolver(t, resolver.Options{Order: []resolver.Type{resolver.A, resolver.SRV}, StrictSRV: true}, "", s)
-	previous := s.Questions("", "")
-	lookup(t, strict, "gone.test")
-	lookup(t, strict, "_x._tcp.test")
-	if n := s.Questions("gone.test.", "SRV"); n != 0 {
-		t.Errorf("%d questions for services of a plain name", n)
-	}
-	if got := lookup(t, strict, "_x._tcp.test"); got != "10.0.0.1:1*1" {
-		t.Errorf("%s after %d questions", got, s.Questions("", "")-previous)
-	}
-	if _, err := resolver.ParseOrder([]string{"A", "MX"}); err == nil || !strings.Contains(err.Error(), "MX") {
-		t.Errorf("order with MX: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := resolvertest.NewInMemory(t, "a.test. 60 A 10.0.0.1", "_x._tcp.test. 60 SRV 0 0 1 a.test.")
+		r, c := newInMemoryResolver(t, resolver.Options{StaleTTL: -1}, "", s)
+		lookup(t, r, "a.test")
+		if n := s.Questions("a.test.", "SRV"); n != 1 {
+			t.Errorf("%d questions for services, want 1", n)
+		}
+		c.advance(2 * time.Minute)
+		lookup(t, r, "a.test")
+		if n, all := s.Questions("a.test.", "SRV"), s.Questions("a.test.", ""); n != 1 || all != 3 {
+			t.Errorf("%d questions of %d are for services, want 1 of 3: the last type comes first", n, all)
+		}
+		strict, _ := newInMemoryResolver(t, resolver.Options{Order: []resolver.Type{resolver.A, resolver.SRV}, StrictSRV: true}, "", s)
+		previous := s.Questions("", "")
+		lookup(t, strict, "gone.test")
+		lookup(t, strict, "_x._tcp.test")
+		if n := s.Questions("gone.test.", "SRV"); n != 0 {
+			t.Errorf("%d questions for services of a plain name", n)
+		}
+		if got := lookup(t, strict, "_x._tcp.test"); got != "10.0.0.1:1*1" {
+			t.Errorf("%s after %d questions", got, s.Questions("", "")-previous)
+		}
+		if _, err := resolver.ParseOrder([]string{"A", "MX"}); err == nil || !strings.Contains(err.Error(), "MX") {
+			t.Errorf("order with MX: %v", err)
+		}
+	})
 }
 
 // TestTTLs checks how long answers and failures are cached.
 func TestTTLs(t *testing.T) {
-	s := resolvertest.New(t, "a.test. 60 A 10.0.0.1")
-	r, c := newResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}, StaleTTL: time.Minute, NotFoundTTL: 30 * time.Second, ErrorTTL: 2 * time.Second}, "options attempts:1", s)
-	expect := func(want string, questions int) {
-		t.Helper()
-		if got := lookup(t, r, "a.test"); !strings.HasPrefix(got, want) {
-			t.Errorf("%s, want %s", got, want)
+	synctest.Test(t, func(t *testing.T) {
+		s := resolvertest.NewInMemory(t, "a.test. 60 A 10.0.0.1")
+		r, c := newInMemoryResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}, StaleTTL: time.Minute, NotFoundTTL: 30 * time.Second, ErrorTTL: 2 * time.Second}, "options attempts:1", s)
+		expect := func(want string, questions int) {
+			t.Helper()
+			if got := lookup(t, r, "a.test"); !strings.HasPrefix(got, want) {
+				t.Errorf("%s, want %s", got, want)
+			}
+			synctest.Wait()
+			if got := s.Questions("a.test.", ""); got != questions {
+				t.Fatalf("%d queries, want %d", got, questions)
+			}
 		}
-		eventually(t, "the questions are asked", func() bool { return s.Questions("a.test.", "") == questions })
-	}
-	settled := func(want string) {
-		t.Helper()
-		eventually(t, "the answer is "+want, func() bool { a := r.Peek("a.test"); return a != nil && a.Err == nil && formatAnswer(a) == want })
-	}
-	expect("10.0.0.1", 1)
-	expect("10.0.0.1", 1)
-	// Shortly before expiry, the answer is refreshed in the background.
-	s.Say(t, "a.test. 60 A 10.0.0.2")
-	c.advance(53 * time.Second)
-	expect("10.0.0.1", 1)
-	c.advance(2 * time.Second)
-	expect("10.0.0.1", 2)
-	settled("10.0.0.2")
-	// While the server fails, the stale answer is used until StaleTTL has passed.
-	s.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeServerFailure })
-	c.advance(60*time.Second - time.Millisecond)
-	expect("10.0.0.2", 3)
-	eventually(t, "the failure is noted", func() bool { return len(r.Names()) == 1 && r.Names()[0].Failures == 0 && r.Names()[0].Questions == 3 })
-	c.advance(59 * time.Second)
-	expect("10.0.0.2", 4)
-	eventually(t, "the failure is noted", func() bool { return r.Names()[0].Questions == 4 })
-	c.advance(2 * time.Second)
-	expect("no DNS server responded", 5)
-	expect("no DNS server responded", 5) // cached for ErrorTTL
-	c.advance(2 * time.Second)
-	s.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeNameError })
-	expect("name does not exist", 6)
-	c.advance(29 * time.Second)
-	expect("name does not exist", 6) // cached for NotFoundTTL
-	s.Say(t, "a.test. 60 A 10.0.0.3")
-	c.advance(time.Second)
-	expect("10.0.0.3", 7)
-	// NXDOMAIN replaces an expired answer.
-	s.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeNameError })
-	c.advance(time.Minute)
-	expect("10.0.0.3", 8)
-	eventually(t, "the name is gone", func() bool { return r.Peek("a.test").Err != nil })
-	expect("name does not exist", 8)
+		settled := func(want string) {
+			t.Helper()
+			testkit.WaitFor(t, "the answer "+want, func() bool { a := r.Peek("a.test"); return a != nil && a.Err == nil && formatAnswer(a) == want })
+		}
+		expect("10.0.0.1", 1)
+		expect("10.0.0.1", 1)
+		// Shortly before expiry, the answer is refreshed in the background.
+		s.Say(t, "a.test. 60 A 10.0.0.2")
+		c.advance(53 * time.Second)
+		expect("10.0.0.1", 1)
+		c.advance(2 * time.Second)
+		expect("10.0.0.1", 2)
+		settled("10.0.0.2")
+		// While the server fails, the stale answer is used until StaleTTL has passed.
+		s.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeServerFailure })
+		c.advance(60*time.Second - time.Millisecond)
+		expect("10.0.0.2", 3)
+		testkit.WaitFor(t, "the failure to be counted", func() bool { return len(r.Names()) == 1 && r.Names()[0].Failures == 0 && r.Names()[0].Questions == 3 })
+		c.advance(59 * time.Second)
+		expect("10.0.0.2", 4)
+		testkit.WaitFor(t, "the failure to be counted", func() bool { return r.Names()[0].Questions == 4 })
+		c.advance(2 * time.Second)
+		expect("no DNS server responded", 5)
+		expect("no DNS server responded", 5) // cached for ErrorTTL
+		c.advance(2 * time.Second)
+		s.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeNameError })
+		expect("name does not exist", 6)
+		c.advance(29 * time.Second)
+		expect("name does not exist", 6) // cached for NotFoundTTL
+		s.Say(t, "a.test. 60 A 10.0.0.3")
+		c.advance(time.Second)
+		expect("10.0.0.3", 7)
+		// NXDOMAIN replaces an expired answer.
+		s.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeNameError })
+		c.advance(time.Minute)
+		expect("10.0.0.3", 8)
+		testkit.WaitFor(t, "the name to disappear", func() bool { return r.Peek("a.test").Err != nil })
+		expect("name does not exist", 8)
+	})
 }
 
 func TestZeroTTL(t *testing.T) {
-	s := resolvertest.New(t, "a.test. 0 A 10.0.0.1")
-	r, _ := newResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}}, "", s)
-	for i := range 4 {
-		want := fmt.Sprintf("10.0.0.%d", i+1)
-		s.Say(t, "a.test. 0 A "+want)
-		if got := lookup(t, r, "a.test"); got != want {
-			t.Errorf("%s, want %s: each look-up asks", got, want)
+	synctest.Test(t, func(t *testing.T) {
+		s := resolvertest.NewInMemory(t, "a.test. 0 A 10.0.0.1")
+		r, _ := newInMemoryResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}}, "", s)
+		for i := range 4 {
+			want := fmt.Sprintf("10.0.0.%d", i+1)
+			s.Say(t, "a.test. 0 A "+want)
+			if got := lookup(t, r, "a.test"); got != want {
+				t.Errorf("%s, want %s: each look-up asks", got, want)
+			}
 		}
-	}
-	r, c := newResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}, ValidTTL: time.Minute}, "", s)
-	previous := s.Questions("", "")
-	for range 4 {
-		lookup(t, r, "a.test")
-		c.advance(10 * time.Second)
-	}
-	if n := s.Questions("", "") - previous; n != 1 {
-		t.Errorf("%d questions within ValidTTL, want 1", n)
-	}
+		r, c := newInMemoryResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}, ValidTTL: time.Minute}, "", s)
+		previous := s.Questions("", "")
+		for range 4 {
+			lookup(t, r, "a.test")
+			c.advance(10 * time.Second)
+		}
+		if n := s.Questions("", "") - previous; n != 1 {
+			t.Errorf("%d questions within ValidTTL, want 1", n)
+		}
+	})
 }
 
 // TestServerFailover checks that the next server is queried when one times out, refuses or sends an
@@ -217,60 +217,63 @@ func TestZeroTTL(t *testing.T) {
 func TestServerFailover(t *testing.T) {
 	for _, queryErr := range []string{"silent", "SERVFAIL", "REFUSED", "garbage", "question"} {
 		t.Run(queryErr, func(t *testing.T) {
-			t.Parallel()
-			bad := resolvertest.New(t, "a.test. 60 A 10.9.9.9")
-			good := resolvertest.New(t, "a.test. 60 A 10.0.0.1", "b.test. 60 A 10.0.0.2")
-			switch queryErr {
-			case "silent":
-				bad.Set(func(f *resolvertest.Faults) { f.Silent = true })
-			case "SERVFAIL":
-				bad.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeServerFailure })
-			case "REFUSED":
-				bad.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeRefused })
-			default:
-				bad.Set(func(f *resolvertest.Faults) { f.Broken = queryErr })
-			}
-			r, c := newResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}}, "options timeout:1 attempts:1", bad, good)
-			if got := lookup(t, r, "a.test"); got != "10.0.0.1" {
-				t.Errorf("%s", got)
-			}
-			if queryErr == "SERVFAIL" || queryErr == "REFUSED" {
-				// An error response concerns one name only. The server must still be queried first,
-				// because it may be the only one that knows other names.
-				bad.Say(t, "b.test. 60 A 10.9.9.2")
-				if got := lookup(t, r, "b.test"); got != "10.9.9.2" || r.Servers()[0].Avoided || r.Servers()[0].Failed != 1 {
-					t.Errorf("%s from %+v", got, r.Servers())
+			synctest.Test(t, func(t *testing.T) {
+				bad := resolvertest.NewInMemory(t, "a.test. 60 A 10.9.9.9")
+				good := resolvertest.NewInMemory(t, "a.test. 60 A 10.0.0.1", "b.test. 60 A 10.0.0.2")
+				switch queryErr {
+				case "silent":
+					bad.Set(func(f *resolvertest.Faults) { f.Silent = true })
+				case "SERVFAIL":
+					bad.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeServerFailure })
+				case "REFUSED":
+					bad.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeRefused })
+				default:
+					bad.Set(func(f *resolvertest.Faults) { f.Broken = queryErr })
 				}
-				return
-			}
-			if got := lookup(t, r, "b.test"); got != "10.0.0.2" || bad.Questions("b.test.", "") != 0 {
-				t.Errorf("%s; the server that failed was asked %d times", got, bad.Questions("b.test.", ""))
-			}
-			if list := r.Servers(); !list[0].Avoided || list[1].Avoided || list[0].Failed == 0 {
-				t.Errorf("%+v", list)
-			}
-			c.advance(time.Minute)
-			bad.Set(func(f *resolvertest.Faults) { f.Silent, f.Broken = false, "" })
-			bad.Say(t, "c.test. 60 A 10.9.9.1")
-			if got := lookup(t, r, "c.test"); got != "10.9.9.1" {
-				t.Errorf("the server that recovered is not asked: %s", got)
-			}
+				r, c := newInMemoryResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}}, "options timeout:1 attempts:1", bad, good)
+				if got := lookup(t, r, "a.test"); got != "10.0.0.1" {
+					t.Errorf("%s", got)
+				}
+				if queryErr == "SERVFAIL" || queryErr == "REFUSED" {
+					// An error response concerns one name only. The server must still be queried first,
+					// because it may be the only one that knows other names.
+					bad.Say(t, "b.test. 60 A 10.9.9.2")
+					if got := lookup(t, r, "b.test"); got != "10.9.9.2" || r.Servers()[0].Avoided || r.Servers()[0].Failed != 1 {
+						t.Errorf("%s from %+v", got, r.Servers())
+					}
+					return
+				}
+				if got := lookup(t, r, "b.test"); got != "10.0.0.2" || bad.Questions("b.test.", "") != 0 {
+					t.Errorf("%s; the server that failed was asked %d times", got, bad.Questions("b.test.", ""))
+				}
+				if list := r.Servers(); !list[0].Avoided || list[1].Avoided || list[0].Failed == 0 {
+					t.Errorf("%+v", list)
+				}
+				c.advance(time.Minute)
+				bad.Set(func(f *resolvertest.Faults) { f.Silent, f.Broken = false, "" })
+				bad.Say(t, "c.test. 60 A 10.9.9.1")
+				if got := lookup(t, r, "c.test"); got != "10.9.9.1" {
+					t.Errorf("the server that recovered is not asked: %s", got)
+				}
+			})
 		})
 	}
 }
 
 func TestAllServersTimeOut(t *testing.T) {
-	s := resolvertest.New(t)
-	s.Set(func(f *resolvertest.Faults) { f.Silent = true })
-	r, _ := newResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}}, "options timeout:1 attempts:2", s)
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if _, err := r.Lookup(ctx, "a.test"); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("who can not wait: %v", err)
-	}
-	if _, err := r.Lookup(t.Context(), "a.test"); !errors.Is(err, resolver.ErrServer) || s.Questions("a.test.", "") != 2 {
-		t.Errorf("%v after %d questions", err, s.Questions("a.test.", ""))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := resolvertest.NewInMemory(t)
+		s.Set(func(f *resolvertest.Faults) { f.Silent = true })
+		r, _ := newInMemoryResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}}, "options timeout:1 attempts:2", s)
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		if _, err := r.Lookup(ctx, "a.test"); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("who can not wait: %v", err)
+		}
+		if _, err := r.Lookup(t.Context(), "a.test"); !errors.Is(err, resolver.ErrServer) || s.Questions("a.test.", "") != 2 {
+			t.Errorf("%v after %d questions", err, s.Questions("a.test.", ""))
+		}
+	})
 }
 
 // TestTCPAndEDNSFallback checks that truncated responses are retried over TCP, and that servers without
@@ -316,7 +319,7 @@ func TestConcurrentLookupsShareQuery(t *testing.T) {
 			})
 		}
 		want := map[bool]int{false: 1, true: 10}[noSync]
-		eventually(t, "all that should ask do", func() bool { return s.Questions("a.test.", "") >= want })
+		testkit.WaitFor(t, "the queries", func() bool { return s.Questions("a.test.", "") >= want })
 		s.Release()
 		wait.Wait()
 		if n := s.Questions("a.test.", ""); n > want {
@@ -350,48 +353,50 @@ func TestHostsFile(t *testing.T) {
 	write("10.0.0.22 db.test other.name\n")
 	c.advance(time.Minute)
 	lookup(t, r, "db.test")
-	eventually(t, "the new file counts", func() bool { return formatAnswer(r.Peek("db.test")) == "10.0.0.22" })
+	testkit.WaitFor(t, "the address from the new file", func() bool { return formatAnswer(r.Peek("db.test")) == "10.0.0.22" })
 	if err := os.Remove(hosts); err != nil {
 		t.Fatal(err)
 	}
 	c.advance(time.Minute)
 	lookup(t, r, "db.test")
-	eventually(t, "without the file servers are asked", func() bool { return formatAnswer(r.Peek("db.test")) == "10.0.0.9" })
+	testkit.WaitFor(t, "the address from the server", func() bool { return formatAnswer(r.Peek("db.test")) == "10.0.0.9" })
 }
 
 // TestWatch checks that watched names are refreshed without any Lookup call.
 func TestWatch(t *testing.T) {
-	s := resolvertest.New(t, "a.test. 1 A 10.0.0.1")
-	r, err := resolver.New(resolver.Options{Servers: []string{s.Address}, Order: []resolver.Type{resolver.A}, ResolvConf: filepath.Join(t.TempDir(), "none")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Close()
-	answers := make(chan string, 100)
-	w := r.Watch("a.test", func(a *resolver.Answer) {
-		if a.Err == nil {
-			answers <- formatAnswer(a)
+	synctest.Test(t, func(t *testing.T) {
+		s := resolvertest.NewInMemory(t, "a.test. 1 A 10.0.0.1")
+		r, err := resolver.New(resolver.Options{Servers: []string{s.Address}, Dial: resolvertest.Dialer(s), Order: []resolver.Type{resolver.A}, ResolvConf: filepath.Join(t.TempDir(), "none")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Close()
+		answers := make(chan string, 100)
+		w := r.Watch("a.test", func(a *resolver.Answer) {
+			if a.Err == nil {
+				answers <- formatAnswer(a)
+			}
+		})
+		if got := <-answers; got != "10.0.0.1" {
+			t.Error(got)
+		}
+		if !r.Names()[0].Watched {
+			t.Error("the state does not tell that it is watched")
+		}
+		s.Say(t, "a.test. 1 A 10.0.0.2", "a.test. 1 A 10.0.0.3")
+		for want := "10.0.0.2 10.0.0.3"; ; {
+			if got := <-answers; got == want {
+				break
+			} else if got != "10.0.0.1" {
+				t.Fatal(got)
+			}
+		}
+		w.Stop()
+		w.Stop()
+		if r.Names()[0].Watched {
+			t.Error("the name is still watched")
 		}
 	})
-	if got := <-answers; got != "10.0.0.1" {
-		t.Error(got)
-	}
-	if !r.Names()[0].Watched {
-		t.Error("the state does not tell that it is watched")
-	}
-	s.Say(t, "a.test. 1 A 10.0.0.2", "a.test. 1 A 10.0.0.3")
-	for want := "10.0.0.2 10.0.0.3"; ; {
-		if got := <-answers; got == want {
-			break
-		} else if got != "10.0.0.1" {
-			t.Fatal(got)
-		}
-	}
-	w.Stop()
-	w.Stop()
-	if r.Names()[0].Watched {
-		t.Error("the name is still watched")
-	}
 }
 
 // TestEviction checks that the cache size is bounded and that names in use are kept.
@@ -421,7 +426,7 @@ func TestClose(t *testing.T) {
 		_, err := r.Lookup(t.Context(), "a.test")
 		failed <- err
 	}()
-	eventually(t, "it asks", func() bool { return s.Questions("a.test.", "") > 0 })
+	testkit.WaitFor(t, "the query", func() bool { return s.Questions("a.test.", "") > 0 })
 	r.Close()
 	if err := <-failed; !errors.Is(err, resolver.ErrServer) {
 		t.Errorf("who waits gets %v", err)

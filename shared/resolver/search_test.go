@@ -7,12 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
 
 	"github.com/sluice-gateway/sluice/shared/resolver"
 	"github.com/sluice-gateway/sluice/shared/resolver/resolvertest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // endpoints returns the endpoints of name:port as text, or the error message.
@@ -33,7 +35,7 @@ func endpoints(t *testing.T, r *resolver.Resolver, name string, port int) string
 func waitForRefresh(t *testing.T, r *resolver.Resolver, trigger func()) {
 	t.Helper()
 	previous := r.Names()[0].Questions
-	eventually(t, "a lookup ends", func() bool {
+	testkit.WaitFor(t, "a lookup to finish", func() bool {
 		if r.Names()[0].Questions > previous {
 			return true
 		}
@@ -47,7 +49,6 @@ func setResponseCode(s *resolvertest.Server, query string, code int) {
 }
 
 func TestDefaultOrder(t *testing.T) {
-	t.Parallel()
 	zone := []string{
 		"shop.ns.test. 5 A 10.0.0.1", "shop.ns.test. 5 SRV 0 50 8080 shop.ns.test.", "shop.ns.test. 5 SRV 0 50 9090 SHOP.ns.test.",
 		"shop.corp.test. 5 SRV 0 1 1 other.test.", "other.test. 5 A 10.9.9.9",
@@ -84,14 +85,15 @@ func TestDefaultOrder(t *testing.T) {
 		{"SERVFAIL in a search domain", "box", map[string]int{"box.ns.test.": dns.RcodeServerFailure}, "10.0.0.2:8080"},
 	} {
 		t.Run(c.about, func(t *testing.T) {
-			t.Parallel()
-			s := resolvertest.New(t, zone...)
-			s.Set(func(f *resolvertest.Faults) { f.Codes = c.codes })
-			// With this timeout, waiting for a dropped query would fail the lookup.
-			r, _ := newResolver(t, resolver.Options{}, "search ns.test corp.test\noptions ndots:5 timeout:30", s)
-			if got, _, _ := strings.Cut(endpoints(t, r, c.name, 8080), ": "); got != c.want {
-				t.Errorf("got %s, want %s", got, c.want)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				s := resolvertest.NewInMemory(t, zone...)
+				s.Set(func(f *resolvertest.Faults) { f.Codes = c.codes })
+				// With this timeout, waiting for a dropped query would fail the lookup.
+				r, _ := newInMemoryResolver(t, resolver.Options{}, "search ns.test corp.test\noptions ndots:5 timeout:30", s)
+				if got, _, _ := strings.Cut(endpoints(t, r, c.name, 8080), ": "); got != c.want {
+					t.Errorf("got %s, want %s", got, c.want)
+				}
+			})
 		})
 	}
 }
@@ -99,44 +101,45 @@ func TestDefaultOrder(t *testing.T) {
 var webZone = []string{"web.test. 600 A 10.0.0.1", "web.test. 600 SRV 1 1 8001 node.test.", "node.test. 600 A 10.0.0.1"}
 
 func TestReturnsToSRVAfterFallback(t *testing.T) {
-	t.Parallel()
 	for code, after := range map[int]time.Duration{
 		dns.RcodeServerFailure: time.Second, dns.RcodeRefused: time.Second, resolvertest.Drop: time.Second,
 		dns.RcodeNameError: 30 * time.Second, dns.RcodeSuccess: 10 * time.Minute,
 	} {
 		t.Run(fmt.Sprint(code), func(t *testing.T) {
-			t.Parallel()
-			s := resolvertest.New(t, webZone...)
-			setResponseCode(s, "web.test. SRV", code)
-			r, clock := newResolver(t, resolver.Options{}, "", s)
-			if got := endpoints(t, r, "web.test", 80); got != "10.0.0.1:80" {
-				t.Fatalf("without SRV: %s", got)
-			}
-			s.Say(t, webZone...)
-			clock.advance(after)
-			eventually(t, "the SRV port is used", func() bool { return endpoints(t, r, "web.test", 80) == "10.0.0.1:8001" })
+			synctest.Test(t, func(t *testing.T) {
+				s := resolvertest.NewInMemory(t, webZone...)
+				setResponseCode(s, "web.test. SRV", code)
+				r, clock := newInMemoryResolver(t, resolver.Options{}, "", s)
+				if got := endpoints(t, r, "web.test", 80); got != "10.0.0.1:80" {
+					t.Fatalf("without SRV: %s", got)
+				}
+				s.Say(t, webZone...)
+				clock.advance(after)
+				testkit.WaitFor(t, "the SRV port", func() bool { return endpoints(t, r, "web.test", 80) == "10.0.0.1:8001" })
+			})
 		})
 	}
 }
 
 func TestFailingSRVQueriesBackOff(t *testing.T) {
-	s := resolvertest.New(t, webZone...)
-	setResponseCode(s, "web.test. SRV", dns.RcodeServerFailure)
-	r, clock := newResolver(t, resolver.Options{ValidTTL: 10 * time.Second}, "options attempts:1", s)
-	lookup(t, r, "web.test")
-	for range 12 {
-		clock.advance(10 * time.Second)
-		waitForRefresh(t, r, func() { lookup(t, r, "web.test") })
-	}
-	// With backoff, the SRV query is sent at 0, 10, 20, 30, 40, 60, 90 and 120 seconds.
-	if n := s.Questions("web.test.", "SRV"); n != 8 {
-		t.Errorf("%d SRV queries in two minutes, want 8", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := resolvertest.NewInMemory(t, webZone...)
+		setResponseCode(s, "web.test. SRV", dns.RcodeServerFailure)
+		r, clock := newInMemoryResolver(t, resolver.Options{ValidTTL: 10 * time.Second}, "options attempts:1", s)
+		lookup(t, r, "web.test")
+		for range 12 {
+			clock.advance(10 * time.Second)
+			waitForRefresh(t, r, func() { lookup(t, r, "web.test") })
+		}
+		// With backoff, the SRV query is sent at 0, 10, 20, 30, 40, 60, 90 and 120 seconds.
+		if n := s.Questions("web.test.", "SRV"); n != 8 {
+			t.Errorf("%d SRV queries in two minutes, want 8", n)
+		}
+	})
 }
 
 // A failed refresh must not move traffic to another record type or search domain.
 func TestFailedRefreshKeepsRecords(t *testing.T) {
-	t.Parallel()
 	for _, c := range []struct {
 		about, query string
 		code, ttl    int
@@ -150,88 +153,94 @@ func TestFailedRefreshKeepsRecords(t *testing.T) {
 		{"first search domain", "node.test.", dns.RcodeServerFailure, 5, "node", "10.0.0.1:80"},
 	} {
 		t.Run(c.about, func(t *testing.T) {
-			t.Parallel()
-			zone := []string{"node.corp.test. 600 A 10.9.9.9"}
-			for _, line := range webZone {
-				zone = append(zone, strings.Replace(line, "600", fmt.Sprint(c.ttl), 1))
-			}
-			s := resolvertest.New(t, zone...)
-			r, clock := newResolver(t, resolver.Options{}, "search test corp.test\noptions timeout:1 attempts:1", s)
-			check := func() {
-				if got := endpoints(t, r, c.name, 80); got != c.want {
-					t.Fatalf("got %s, want %s", got, c.want)
+			synctest.Test(t, func(t *testing.T) {
+				zone := []string{"node.corp.test. 600 A 10.9.9.9"}
+				for _, line := range webZone {
+					zone = append(zone, strings.Replace(line, "600", fmt.Sprint(c.ttl), 1))
 				}
-			}
-			check()
-			setResponseCode(s, c.query, c.code)
-			clock.advance(time.Minute)
-			waitForRefresh(t, r, check)
-			queries := s.Questions("", "")
-			check()
-			if state := r.Names()[0]; !state.Stale || state.LastError == "" || s.Questions("", "") != queries {
-				t.Errorf("%+v after %d more queries", state, s.Questions("", "")-queries)
-			}
-			// Once the server responds again, changed records are picked up.
-			s.Say(t, "web.test. 5 SRV 1 1 80 node.test.", "node.test. 5 A 10.0.0.2")
-			clock.advance(time.Second)
-			eventually(t, "the new address is used", func() bool { return endpoints(t, r, c.name, 80) == "10.0.0.2:80" })
+				s := resolvertest.NewInMemory(t, zone...)
+				r, clock := newInMemoryResolver(t, resolver.Options{}, "search test corp.test\noptions timeout:1 attempts:1", s)
+				check := func() {
+					if got := endpoints(t, r, c.name, 80); got != c.want {
+						t.Fatalf("got %s, want %s", got, c.want)
+					}
+				}
+				check()
+				setResponseCode(s, c.query, c.code)
+				clock.advance(time.Minute)
+				waitForRefresh(t, r, check)
+				queries := s.Questions("", "")
+				check()
+				if state := r.Names()[0]; !state.Stale || state.LastError == "" || s.Questions("", "") != queries {
+					t.Errorf("%+v after %d more queries", state, s.Questions("", "")-queries)
+				}
+				// Once the server responds again, changed records are picked up.
+				s.Say(t, "web.test. 5 SRV 1 1 80 node.test.", "node.test. 5 A 10.0.0.2")
+				clock.advance(time.Second)
+				testkit.WaitFor(t, "the new address", func() bool { return endpoints(t, r, c.name, 80) == "10.0.0.2:80" })
+			})
 		})
 	}
 }
 
 func TestSlowServerDoesNotDelayTTLZero(t *testing.T) {
-	t.Parallel()
-	s := resolvertest.New(t, "a.test. 0 A 10.0.0.1")
-	r, _ := newResolver(t, resolver.Options{}, "options timeout:30", s)
-	lookup(t, r, "a.test")
-	s.Set(func(f *resolvertest.Faults) { f.Silent = true })
-	if got := lookup(t, r, "a.test"); got != "10.0.0.1" || r.Names()[0].Questions != 1 {
-		t.Errorf("got %s, %+v; want the previous address before the lookup ends", got, r.Names())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := resolvertest.NewInMemory(t, "a.test. 0 A 10.0.0.1")
+		r, _ := newInMemoryResolver(t, resolver.Options{}, "options timeout:30", s)
+		lookup(t, r, "a.test")
+		s.Set(func(f *resolvertest.Faults) { f.Silent = true })
+		if got := lookup(t, r, "a.test"); got != "10.0.0.1" || r.Names()[0].Questions != 1 {
+			t.Errorf("got %s, %+v; want the previous address before the lookup ends", got, r.Names())
+		}
+	})
 }
 
 // A dead first server slows down every query. The SRV records must still win, because their queries are
 // sent first and so finish first.
 func TestDeadFirstServerKeepsSRV(t *testing.T) {
-	t.Parallel()
-	dead := resolvertest.New(t)
-	dead.Set(func(f *resolvertest.Faults) { f.Silent = true })
-	r, _ := newResolver(t, resolver.Options{}, "options timeout:2", dead, resolvertest.New(t, webZone...))
-	if got := endpoints(t, r, "web.test", 80); got != "10.0.0.1:8001" {
-		t.Errorf("got %s", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		dead := resolvertest.NewInMemory(t)
+		dead.Set(func(f *resolvertest.Faults) { f.Silent = true })
+		r, _ := newInMemoryResolver(t, resolver.Options{}, "options timeout:2", dead, resolvertest.NewInMemory(t, webZone...))
+		if got := endpoints(t, r, "web.test", 80); got != "10.0.0.1:8001" {
+			t.Errorf("got %s", got)
+		}
+	})
 }
 
 func TestTimeoutEndsSearchList(t *testing.T) {
-	t.Parallel()
-	s := resolvertest.New(t, "db.prod.test. 5 A 10.9.9.9", "api.test. 5 A 10.0.0.1")
-	setResponseCode(s, "db.dev.test.", resolvertest.Drop)
-	setResponseCode(s, "api.test.dev.test.", resolvertest.Drop)
-	r, _ := newResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}}, "search dev.test prod.test\noptions ndots:5 timeout:1 attempts:1", s)
-	if _, err := r.Lookup(t.Context(), "db"); !errors.Is(err, resolver.ErrServer) {
-		t.Errorf("db: got %v, want a server error", err)
-	}
-	if got := lookup(t, r, "api.test"); got != "10.0.0.1" {
-		t.Errorf("api.test: %s", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := resolvertest.NewInMemory(t, "db.prod.test. 5 A 10.9.9.9", "api.test. 5 A 10.0.0.1")
+		setResponseCode(s, "db.dev.test.", resolvertest.Drop)
+		setResponseCode(s, "api.test.dev.test.", resolvertest.Drop)
+		r, _ := newInMemoryResolver(t, resolver.Options{Order: []resolver.Type{resolver.A}}, "search dev.test prod.test\noptions ndots:5 timeout:1 attempts:1", s)
+		if _, err := r.Lookup(t.Context(), "db"); !errors.Is(err, resolver.ErrServer) {
+			t.Errorf("db: got %v, want a server error", err)
+		}
+		if got := lookup(t, r, "api.test"); got != "10.0.0.1" {
+			t.Errorf("api.test: %s", got)
+		}
+	})
 }
 
 func TestRefresh(t *testing.T) {
-	s := resolvertest.New(t, "box. 600 A 10.0.0.1")
-	r, clock := newResolver(t, resolver.Options{}, "", s)
-	lookup(t, r, "box")
-	s.Say(t) // the container is removed
-	clock.advance(time.Second)
-	waitForRefresh(t, r, func() { r.Refresh("box") })
-	if got := lookup(t, r, "box"); got != "10.0.0.1" {
-		t.Errorf("within the TTL: %s", got)
-	}
-	s.Say(t, "box. 600 A 10.0.0.2")
-	clock.advance(time.Second)
-	waitForRefresh(t, r, func() { r.Refresh("box") })
-	if got, n := lookup(t, r, "box"), r.Names()[0].Questions; got != "10.0.0.2" || n != 3 {
-		t.Errorf("got %s after %d lookups, want the new address after 3", got, n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := resolvertest.NewInMemory(t, "box. 600 A 10.0.0.1")
+		r, clock := newInMemoryResolver(t, resolver.Options{}, "", s)
+		lookup(t, r, "box")
+		s.Say(t) // the container is removed
+		clock.advance(time.Second)
+		waitForRefresh(t, r, func() { r.Refresh("box") })
+		if got := lookup(t, r, "box"); got != "10.0.0.1" {
+			t.Errorf("within the TTL: %s", got)
+		}
+		s.Say(t, "box. 600 A 10.0.0.2")
+		clock.advance(time.Second)
+		waitForRefresh(t, r, func() { r.Refresh("box") })
+		if got, n := lookup(t, r, "box"), r.Names()[0].Questions; got != "10.0.0.2" || n != 3 {
+			t.Errorf("got %s after %d lookups, want the new address after 3", got, n)
+		}
+	})
 }
 
 func TestEachPortHasItsOwnRotation(t *testing.T) {

@@ -55,6 +55,13 @@ func newResolver(t testing.TB, o resolver.Options, conf string, servers ...*reso
 	return r, c
 }
 
+// newInMemoryResolver is newResolver for a synctest bubble, where query timeouts take no real time.
+func newInMemoryResolver(t testing.TB, o resolver.Options, conf string, servers ...*resolvertest.Server) (*resolver.Resolver, *fakeClock) {
+	t.Helper()
+	o.Dial = resolvertest.Dialer(servers...)
+	return newResolver(t, o, conf, servers...)
+}
+
 // lookup returns a name's addresses as text, with SRV ports and weights, or the error message.
 func lookup(t testing.TB, r *resolver.Resolver, name string) string {
 	t.Helper()

@@ -2,6 +2,7 @@
 package resolvertest
 
 import (
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -135,7 +136,13 @@ func (s *Server) Release() {
 func (s *Server) serveUDP(w dns.ResponseWriter, q *dns.Msg) { s.serve(w, q, "udp") }
 func (s *Server) serveTCP(w dns.ResponseWriter, q *dns.Msg) { s.serve(w, q, "tcp") }
 
-func (s *Server) serve(w dns.ResponseWriter, q *dns.Msg, network string) {
+// responseWriter is what dns.ResponseWriter and dns.Conn have in common.
+type responseWriter interface {
+	io.Writer
+	WriteMsg(*dns.Msg) error
+}
+
+func (s *Server) serve(w responseWriter, q *dns.Msg, network string) {
 	s.mu.Lock()
 	name, kind := strings.ToLower(q.Question[0].Name), dns.TypeToString[q.Question[0].Qtype]
 	s.queries[name+" "+kind+" "+network]++
