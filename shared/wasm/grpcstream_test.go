@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // A filter that ignores the empty first chunk must still see the body of a gRPC call.
 func TestStreamedGRPCBody(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, nil)
 	for _, test := range []struct {
 		name, do         string
@@ -51,6 +53,7 @@ func TestStreamedGRPCBody(t *testing.T) {
 }
 
 func TestCopyInTheFilterIsChargedToTheBudget(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, nil)
 	p := buildChain(t, r, "request set x-a b")
 	// The smaller budget has room for the buffered body, but not for a second copy.

@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/wasm"
 )
 
@@ -34,15 +35,25 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	buildDir = dir
-	build := exec.Command("go", "build", "-buildmode=c-shared", "-o", filepath.Join(dir, "filters", "probe.wasm"), "./testdata/probe")
-	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOFLAGS=")
-	if out, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "build the test filter: %v\n%s", err, out)
-		os.Exit(1)
-	}
 	code := m.Run()
 	_ = os.RemoveAll(dir)
 	os.Exit(code)
+}
+
+var buildProbe = sync.OnceValues(func() ([]byte, error) {
+	build := exec.Command("go", "build", "-buildvcs=false", "-buildmode=c-shared", "-o", filepath.Join(buildDir, "filters", "probe.wasm"), "./testdata/probe")
+	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOFLAGS=")
+	return build.CombinedOutput()
+})
+
+// filterDir returns the directory of the test filter, which the first call builds.
+func filterDir(t *testing.T) string {
+	t.Helper()
+	testkit.Needs(t, "a build of testdata/probe")
+	if out, err := buildProbe(); err != nil {
+		t.Fatalf("build the test filter: %v\n%s", err, out)
+	}
+	return filepath.Join(buildDir, "filters")
 }
 
 // logBuffer captures log output.
@@ -66,7 +77,7 @@ func (l *logBuffer) String() string {
 // newRuntime returns a runtime with the test filter, and its log.
 func newRuntime(t *testing.T, change func(o *wasm.Options)) (*wasm.Runtime, *logBuffer) {
 	t.Helper()
-	files, err := wasm.Find(filepath.Join(buildDir, "filters"), []string{"bundled", "user"})
+	files, err := wasm.Find(filterDir(t), []string{"bundled", "user"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,6 +125,7 @@ func buildChain(t *testing.T, r *wasm.Runtime, configs ...string) *pdktest.Plugi
 }
 
 func TestHeaders(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, nil)
 	p := buildChain(t, r, "request set x-a first; request remove x-b; request answer x-order one; response answer x-late one",
 		"request set x-a second; response answer x-order two; response answer x-late two")
@@ -144,6 +156,7 @@ func TestHeaders(t *testing.T) {
 // TestCommands sends each command to the test filter (testdata/probe), and checks its effect on what
 // the client and the upstream receive.
 func TestCommands(t *testing.T) {
+	testkit.Integration(t)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		w.WriteHeader(207)
@@ -151,6 +164,8 @@ func TestCommands(t *testing.T) {
 	}))
 	defer server.Close()
 	at := strings.TrimPrefix(server.URL, "http://")
+	closed := httptest.NewServer(nil)
+	closed.Close()
 	long := "x-probe: " + strings.Repeat("a", 100)
 	r, log := newRuntime(t, nil)
 	p := buildChain(t, r, "configure tick 5; configure queue q")
@@ -188,7 +203,7 @@ func TestCommands(t *testing.T) {
 		{name: "response body", do: "body upper", body: "HELLO"},
 		{name: "held response body", do: "body hold", body: "5:hello"},
 		{name: "call", do: "request call " + at + " /p tok", upstream: "x-call: 207 POST /p probe.test tok from the filter"},
-		{name: "call of nobody", do: "request call 127.0.0.1:1 /p tok", upstream: "x-call: broken connection"},
+		{name: "call of nobody", do: "request call " + closed.Listener.Addr().String() + " /p tok", upstream: "x-call: broken connection"},
 		{name: "call from a body", do: "request-body call " + at + " /b tok", request: pdktest.Request{Method: "POST", Body: "b"}, upstream: "x-call: 207 POST /b"},
 		{name: "name", do: "request resolve localhost", upstream: "x-resolved: [4 127 0 0 1]"},
 		{name: "address", do: "request resolve 10.0.0.1", upstream: "x-resolved: [10 0 0 1]"},
@@ -247,6 +262,7 @@ func TestCommands(t *testing.T) {
 
 // A filter in an infinite loop is stopped, and the next request gets a new instance.
 func TestInfiniteLoop(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, func(o *wasm.Options) { o.MaxTime = 2 * time.Second })
 	p := buildChain(t, r, "")
 	if got := p.Do(pdktest.Request{Header: [][2]string{{"X-Probe", "request loop now"}}}); got.Err == nil || !strings.Contains(got.Err.Error(), "it timed out after 2s") {
@@ -259,6 +275,7 @@ func TestInfiniteLoop(t *testing.T) {
 
 // Concurrent requests share a few instances while others pause, fail or have their filters removed.
 func TestConcurrent(t *testing.T) {
+	testkit.Integration(t)
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer server.Close()
 	r, _ := newRuntime(t, nil)
@@ -283,6 +300,7 @@ func TestConcurrent(t *testing.T) {
 
 // Data that the host retains for a filter is subject to the filter's memory limit.
 func TestHostMemoryLimit(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, nil)
 	p := buildChain(t, r, "")
 	for _, do := range []string{"flood", "swell"} {
@@ -293,12 +311,12 @@ func TestHostMemoryLimit(t *testing.T) {
 }
 
 func TestRefusedConfigs(t *testing.T) {
-	r, _ := newRuntime(t, func(o *wasm.Options) { o.MaxTime = 2 * time.Second })
+	testkit.Integration(t)
+	r, _ := newRuntime(t, nil)
 	env := pdk.ValidatingEnv(nil, nil)
 	for config, want := range map[string]string{
 		`"configure refuse no such thing"`: "filter probe rejected its configuration: no such thing",
 		`"configure trap now"`:             "as it was told",
-		`"configure loop now"`:             "it timed out after 2s",
 		`"configure tick 5"`:               "",
 		`null`:                             "",
 		`{"any":["thing"]}`:                "",
@@ -308,12 +326,17 @@ func TestRefusedConfigs(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", config, err, want)
 		}
 	}
+	limited, _ := newRuntime(t, func(o *wasm.Options) { o.MaxTime = 2 * time.Second })
+	if _, err := limited.NewFilter(env, "probe", []byte(`"configure loop now"`)); err == nil || !strings.Contains(err.Error(), "it timed out after 2s") {
+		t.Errorf("an infinite loop: got %v, want a timeout", err)
+	}
 	if _, err := r.NewFilter(env, "other", nil); err == nil {
 		t.Error("a filter that is not there was made")
 	}
 }
 
 func TestQueuesAndMetrics(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, nil)
 	p := buildChain(t, r, "configure queue q; request put q a thing; request measure hits; request measure hits")
 	if got := p.Do(pdktest.Request{}); got.Err != nil {
@@ -329,6 +352,7 @@ func TestQueuesAndMetrics(t *testing.T) {
 
 // A full queue does not evict shared data.
 func TestFullQueue(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, func(o *wasm.Options) { o.SharedMemory = 64 << 10 })
 	p := buildChain(t, r, "request share n")
 	for _, want := range []string{"1", "2"} {
@@ -380,7 +404,8 @@ func TestFind(t *testing.T) {
 
 // ABI 0.1.0 has no end-of-stream flag in header callbacks, and no error for a missing header.
 func TestLegacyABI(t *testing.T) {
-	code, err := os.ReadFile(filepath.Join(buildDir, "filters", "probe.wasm"))
+	testkit.Integration(t)
+	code, err := os.ReadFile(filepath.Join(filterDir(t), "probe.wasm"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -406,6 +431,7 @@ type openStream struct{ *io.PipeReader }
 func (openStream) Came() bool { return false }
 
 func TestGRPCCalls(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, nil)
 	const message = "\x00\x00\x00\x00\x01a"
 	for _, test := range []struct {
@@ -436,6 +462,7 @@ func TestGRPCCalls(t *testing.T) {
 
 // A request that a filter pauses and never resumes is rejected, not proxied.
 func TestPausedForever(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, nil)
 	p := buildChain(t, r, "request pause now")
 	for _, request := range []pdktest.Request{{}, {Method: "POST", Body: "x", Proto: 20, Header: [][2]string{{"Content-Type", "application/grpc"}}}} {
@@ -467,6 +494,7 @@ func (r *hookReader) Read(p []byte) (int, error) {
 // If an instance dies between the headers and the body, the request fails: a new instance would lack
 // the state on which the filter might reject it.
 func TestInstanceLostBeforeBody(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, func(o *wasm.Options) { o.Instances = 1 })
 	p := buildChain(t, r, "")
 	x := p.NewExchange(pdktest.Request{Method: "POST", Body: "x"})
@@ -479,9 +507,10 @@ func TestInstanceLostBeforeBody(t *testing.T) {
 
 // Labels may contain client data, which must not make the Prometheus output invalid.
 func TestLabels(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, func(o *wasm.Options) {
 		dir := t.TempDir()
-		if err := os.CopyFS(dir, os.DirFS(filepath.Join(buildDir, "filters"))); err != nil {
+		if err := os.CopyFS(dir, os.DirFS(filterDir(t))); err != nil {
 			t.Fatal(err)
 		}
 		if err := os.WriteFile(filepath.Join(dir, "probe.meta.json"), []byte(`{"metrics":{"label_patterns":[{"label":"who","pattern":"(_who=(.+))"}]}}`), 0o600); err != nil {
@@ -504,6 +533,7 @@ func TestLabels(t *testing.T) {
 
 // Corrupt cache files cause a recompile, not a failure.
 func TestBadCache(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, nil)
 	buildChain(t, r, "") // fills the cache
 	dir := t.TempDir()
@@ -537,6 +567,7 @@ func (m *cancelableEnv) Go(fn func(ctx context.Context)) { m.work.Go(func() { fn
 
 // A request that waits for a tick resumes even if its filter is reconfigured meanwhile.
 func TestTickAfterReconfigure(t *testing.T) {
+	testkit.Integration(t)
 	r, log := newRuntime(t, nil)
 	ctx, drop := context.WithCancel(t.Context())
 	env := &cancelableEnv{ctx: ctx}
@@ -552,11 +583,9 @@ func TestTickAfterReconfigure(t *testing.T) {
 	go func() {
 		done <- p.Do(pdktest.Request{Header: [][2]string{{"X-Probe", "request say about to wait; request pause now"}}})
 	}()
-	for !strings.Contains(log.String(), "to wait") {
-		time.Sleep(time.Millisecond)
-	}
+	testkit.WaitFor(t, "the request to pause", func() bool { return strings.Contains(log.String(), "to wait") })
 	drop()
-	timer := time.NewTimer(20 * time.Second)
+	timer := time.NewTimer(testkit.Timeout)
 	defer timer.Stop()
 	select {
 	case got := <-done:
@@ -571,6 +600,7 @@ func TestTickAfterReconfigure(t *testing.T) {
 
 // Validating a configuration leaves no state behind, however often it is done.
 func TestValidationLeavesNoState(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, nil)
 	env := pdk.ValidatingEnv(nil, nil)
 	for n := range 1100 {
@@ -584,6 +614,7 @@ func TestValidationLeavesNoState(t *testing.T) {
 }
 
 func TestOversizedRequestBody(t *testing.T) {
+	testkit.Integration(t)
 	r, _ := newRuntime(t, nil)
 	body := strings.Repeat("x", pdk.MaxBufferedResponse+1)
 	for commands, want := range map[string]int{"": 200, "body request-upper": 413} {
