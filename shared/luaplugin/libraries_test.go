@@ -1,14 +1,10 @@
 package luaplugin_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
-	"encoding/pem"
 	"fmt"
 	"io"
 	"math/big"
@@ -23,6 +19,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 func TestLibraries(t *testing.T) {
@@ -41,37 +38,33 @@ func writePKI(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
-	type issuer struct {
-		*x509.Certificate
-		key *ecdsa.PrivateKey
-	}
-	issue := func(name string, c *x509.Certificate, parent issuer) issuer {
-		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-		check(err)
-		c.Subject.CommonName, c.SerialNumber, c.BasicConstraintsValid, c.NotBefore = name, big.NewInt(0xabc), true, time.Unix(1e9, 0)
-		if c.NotAfter.IsZero() {
-			c.NotAfter = time.Now().Add(time.Hour)
+	issue := func(o tlstest.Options, edit func(*x509.Certificate)) *tlstest.Certificate {
+		o.NotBefore = time.Unix(1e9, 0)
+		o.Edit = func(c *x509.Certificate) {
+			c.SerialNumber = big.NewInt(0xabc)
+			c.BasicConstraintsValid = true
+			edit(c)
 		}
-		if parent.key == nil {
-			parent = issuer{c, key}
-		}
-		der, err := x509.CreateCertificate(rand.Reader, c, parent.Certificate, key.Public(), parent.key)
-		check(err)
-		keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-		check(err)
-		check(os.WriteFile(filepath.Join(dir, name+".pem"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
-		check(os.WriteFile(filepath.Join(dir, name+".key"), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), 0o600))
-		return issuer{c, key}
+		c := tlstest.Issue(t, o)
+		check(os.WriteFile(filepath.Join(dir, o.Name+".pem"), []byte(c.PEM), 0o600))
+		check(os.WriteFile(filepath.Join(dir, o.Name+".key"), []byte(c.KeyPEM), 0o600))
+		return c
 	}
-	root := issue("root", &x509.Certificate{IsCA: true, MaxPathLen: 1}, issuer{})
-	issue("expired", &x509.Certificate{NotAfter: time.Unix(1e9+1, 0)}, root)
-	issue("leaf", &x509.Certificate{
-		Subject:  pkix.Name{Organization: []string{"Example"}},
-		DNSNames: []string{"a.test"}, IPAddresses: []net.IP{{10, 0, 0, 1}}, URIs: []*url.URL{{Scheme: "spiffe", Host: "a", Path: "/b"}},
-		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageKeyAgreement, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
-		OCSPServer: []string{"http://ocsp.test"}, SubjectKeyId: []byte{1, 0xab},
-		ExtraExtensions: []pkix.Extension{{Id: asn1.ObjectIdentifier{1, 2, 3, 5}, Value: []byte("\x0c\x04gold")}},
-	}, issue("intermediate", &x509.Certificate{IsCA: true}, root))
+	root := issue(tlstest.Options{Name: "root"}, func(c *x509.Certificate) {
+		c.IsCA = true
+		c.MaxPathLen = 1
+	})
+	intermediate := issue(tlstest.Options{Name: "intermediate", Issuer: root}, func(c *x509.Certificate) { c.IsCA = true })
+	issue(tlstest.Options{Name: "expired", Issuer: root}, func(c *x509.Certificate) { c.NotAfter = time.Unix(1e9+1, 0) })
+	issue(tlstest.Options{Name: "leaf", Issuer: intermediate, Hosts: []string{"a.test", "10.0.0.1"}}, func(c *x509.Certificate) {
+		c.Subject.Organization = []string{"Example"}
+		c.URIs = []*url.URL{{Scheme: "spiffe", Host: "a", Path: "/b"}}
+		c.KeyUsage = x509.KeyUsageDigitalSignature | x509.KeyUsageKeyAgreement
+		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+		c.OCSPServer = []string{"http://ocsp.test"}
+		c.SubjectKeyId = []byte{1, 0xab}
+		c.ExtraExtensions = []pkix.Extension{{Id: asn1.ObjectIdentifier{1, 2, 3, 5}, Value: []byte("\x0c\x04gold")}}
+	})
 	return dir
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 func must[T any](v T, err error) T {
@@ -27,10 +28,9 @@ func must[T any](v T, err error) T {
 // TestRevocationFailsClosed checks that a certificate is rejected unless a valid CRL covers it. The
 // CRLs are version 1, as "openssl ca" writes them without a crlnumber file.
 func TestRevocationFailsClosed(t *testing.T) {
-	public, key, _ := ed25519.GenerateKey(rand.Reader)
+	_, key, _ := ed25519.GenerateKey(rand.Reader)
 	_, otherKey, _ := ed25519.GenerateKey(rand.Reader)
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "ca"}, IsCA: true, BasicConstraintsValid: true}
-	ca := must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, template, template, public, key))))
+	ca := tlstest.Issue(t, tlstest.Options{Name: "ca", CA: true, Key: key}).Leaf
 	chain, now := []*x509.Certificate{{SerialNumber: big.NewInt(7)}, ca}, time.Now()
 	for name, test := range map[string]struct {
 		signer     ed25519.PrivateKey

@@ -7,14 +7,13 @@ import (
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"math/big"
 	"net"
 	"testing"
 	"time"
 
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // TestChooser checks that a client gets the certificate whose key type it supports, even for a server
@@ -30,19 +29,14 @@ func TestChooser(t *testing.T) {
 	}
 	var list []tls.Certificate
 	for name, key := range map[string]crypto.Signer{"ecdsa": elliptical, "rsa": usual} {
-		template := &x509.Certificate{
-			SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, DNSNames: []string{"in.test"}, NotAfter: time.Now().Add(time.Hour),
-		}
-		der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		list = append(list, tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key})
+		pair := tlstest.Issue(t, tlstest.Options{Name: name, Hosts: []string{"in.test"}, Key: key}).TLS()
+		pair.Leaf = nil // Chooser must not depend on this optional field
+		list = append(list, pair)
 	}
 	for suite, want := range map[uint16]string{tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256: "rsa", tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256: "ecdsa"} {
 		for _, name := range []string{"in.test", "other.test", ""} {
 			there, here := net.Pipe()
-			_ = here.SetDeadline(time.Now().Add(10 * time.Second))
+			_ = here.SetDeadline(time.Now().Add(testkit.Timeout))
 			server := tls.Server(there, &tls.Config{GetCertificate: tlsutil.Chooser(list)})
 			go func() { _ = server.Handshake() }()
 			client := tls.Client(here, &tls.Config{ServerName: name, InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{suite}})

@@ -1,20 +1,17 @@
 package tlsutil_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
+	"crypto"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"errors"
-	"math/big"
 	"net/url"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 var sampleJoinToken = tlsutil.JoinLine{
@@ -98,58 +95,28 @@ func TestNodeOf(t *testing.T) {
 
 // issuer is a test CA that signs any certificate.
 type issuer struct {
-	t    *testing.T
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
+	t  *testing.T
+	ca *tlstest.Certificate
 }
 
-func newIssuer(t *testing.T, until time.Time) *issuer {
+// newIssuer returns a CA with the given key, or with a new one if key is nil.
+func newIssuer(t *testing.T, key crypto.Signer, until time.Time) *issuer {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return (&issuer{t: t, key: key}).reissue(until)
-}
-
-// reissue returns the CA with a new certificate for the same key.
-func (i *issuer) reissue(until time.Time) *issuer {
-	i.t.Helper()
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "authority"}, NotBefore: time.Now().AddDate(-20, 0, 0), NotAfter: until,
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, i.key.Public(), i.key)
-	if err != nil {
-		i.t.Fatal(err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		i.t.Fatal(err)
-	}
-	return &issuer{i.t, cert, i.key}
+	return &issuer{t, tlstest.Issue(t, tlstest.Options{Name: "authority", CA: true, Key: key, NotBefore: time.Now().AddDate(-20, 0, 0), NotAfter: until})}
 }
 
 func (i *issuer) issue(usage x509.ExtKeyUsage, from, until time.Time) tls.Certificate {
 	i.t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		i.t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(2), NotBefore: from, NotAfter: until, ExtKeyUsage: []x509.ExtKeyUsage{usage}}
-	der, err := x509.CreateCertificate(rand.Reader, template, i.cert, key.Public(), i.key)
-	if err != nil {
-		i.t.Fatal(err)
-	}
-	return tls.Certificate{Certificate: [][]byte{der, i.cert.Raw}, PrivateKey: key}
+	setUsage := func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{usage} }
+	return tlstest.Issue(i.t, tlstest.Options{Issuer: i.ca, NotBefore: from, NotAfter: until, Edit: setUsage}).TLS(i.ca)
 }
 
 // TestPin checks which server certificates a node with a pinned CA key accepts.
 func TestPin(t *testing.T) {
 	now := time.Now()
 	later, past := now.Add(time.Hour), now.AddDate(-3, 0, 0)
-	ours, other := newIssuer(t, later), newIssuer(t, later)
-	pin := tlsutil.PinOf(ours.cert)
+	ours, other := newIssuer(t, nil, later), newIssuer(t, nil, later)
+	pin := tlsutil.PinOf(ours.ca.Leaf)
 	if got, err := tlsutil.ParsePin(pin.String()); err != nil || got != pin {
 		t.Errorf("the pin is read as %v, %v", got, err)
 	}
@@ -163,7 +130,7 @@ func TestPin(t *testing.T) {
 	alone := ours.issue(x509.ExtKeyUsageServerAuth, past, later)
 	alone.Certificate = alone.Certificate[:1]
 	forged := other.issue(x509.ExtKeyUsageServerAuth, past, later)
-	forged.Certificate[1] = ours.cert.Raw // append the pinned CA to a foreign leaf
+	forged.Certificate[1] = ours.ca.Leaf.Raw // append the pinned CA to a foreign leaf
 	for _, test := range []struct {
 		name  string
 		shown tls.Certificate
@@ -172,7 +139,7 @@ func TestPin(t *testing.T) {
 		{"ours", ours.issue(x509.ExtKeyUsageServerAuth, past, later), true},
 		{"expired for years", ours.issue(x509.ExtKeyUsageServerAuth, past, past.Add(time.Hour)), true},
 		{"valid in years only", ours.issue(x509.ExtKeyUsageServerAuth, later.AddDate(5, 0, 0), later.AddDate(6, 0, 0)), true},
-		{"an expired authority", ours.reissue(past).issue(x509.ExtKeyUsageServerAuth, past, later), true},
+		{"an expired authority", newIssuer(t, ours.ca.Key, past).issue(x509.ExtKeyUsageServerAuth, past, later), true},
 		{"another authority", other.issue(x509.ExtKeyUsageServerAuth, past, later), false},
 		{"another authority that shows ours", forged, false},
 		{"without the authority", alone, false},

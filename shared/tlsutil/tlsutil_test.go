@@ -2,14 +2,8 @@ package tlsutil_test
 
 import (
 	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
-	"math/big"
 	"net"
 	"os"
 	"path/filepath"
@@ -17,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // handshake connects both sides and returns their errors.
@@ -97,11 +92,7 @@ func TestSharedModeAcceptsExpiredCertificate(t *testing.T) {
 	}
 }
 
-type authority struct {
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
-	pem  []byte
-}
+type authority struct{ ca *tlstest.Certificate }
 
 func newAuthority(t *testing.T) *authority {
 	t.Helper()
@@ -113,28 +104,13 @@ func newAuthority(t *testing.T) *authority {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &authority{pair.Leaf, pair.PrivateKey.(*ecdsa.PrivateKey), cert}
+	return &authority{&tlstest.Certificate{Leaf: pair.Leaf, Key: pair.PrivateKey.(*ecdsa.PrivateKey), PEM: string(cert)}}
 }
 
 func (a *authority) issue(t *testing.T, name string, life time.Duration, alternatives ...string) *tlsutil.Identity {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
-		SerialNumber: big.NewInt(7), Subject: pkix.Name{CommonName: name}, DNSNames: alternatives,
-		NotBefore: time.Now().Add(-2 * time.Hour), NotAfter: time.Now().Add(life),
-	}, a.cert, key.Public(), a.key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	b, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	id, err := tlsutil.Load(tlsutil.PKI, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: b}), a.pem)
+	c := tlstest.Issue(t, tlstest.Options{Name: name, Hosts: alternatives, Issuer: a.ca, NotBefore: time.Now().Add(-2 * time.Hour), NotAfter: time.Now().Add(life)})
+	id, err := tlsutil.Load(tlsutil.PKI, []byte(c.PEM), []byte(c.KeyPEM), []byte(a.ca.PEM))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,6 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/pem"
-	"math/big"
 	"strings"
 	"testing"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/jwt"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 func publicPEM(t *testing.T, key any) string {
@@ -87,15 +87,11 @@ func TestAlgorithms(t *testing.T) {
 		entities = append(entities, pdktest.NewEntity(t, jwt.Credentials, o))
 	}
 	// A certificate is accepted as a public key.
-	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, edPublic, edKey)
-	if err != nil {
-		t.Fatal(err)
-	}
+	certificate := tlstest.Issue(t, tlstest.Options{Key: edKey})
 	entities = append(entities,
 		pdktest.NewEntity(t, jwt.Credentials, schema.Object{
 			"key": "certificate", "algorithm": "EdDSA", "consumer": consumer,
-			"rsa_public_key": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})),
+			"rsa_public_key": certificate.PEM,
 		}),
 		pdktest.NewEntity(t, jwt.Credentials, schema.Object{"key": "mixed", "algorithm": "RS256", "consumer": consumer, "rsa_public_key": publicPEM(t, edPublic)}),
 		pdktest.NewEntity(t, jwt.Credentials, schema.Object{"key": "base64", "consumer": consumer, "secret": base64.URLEncoding.EncodeToString([]byte("s3cret"))}),

@@ -1,32 +1,29 @@
 package mtlsauth
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"math/big"
 	"testing"
 	"time"
 
 	"golang.org/x/crypto/ocsp"
+
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // FuzzStatus checks that no CRL or OCSP response causes a panic, and that none makes a revoked
 // certificate appear good.
 func FuzzStatus(f *testing.F) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	check := func(der []byte, err error) []byte {
 		if err != nil {
 			f.Fatal(err)
 		}
 		return der
 	}
-	check(nil, err)
-	ca := &x509.Certificate{Subject: pkix.Name{CommonName: "ca"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCRLSign}
-	ca, err = x509.ParseCertificate(check(x509.CreateCertificate(rand.Reader, ca, ca, key.Public(), key)))
-	check(nil, err)
+	issued := tlstest.Issue(f, tlstest.Options{Name: "ca", CA: true})
+	ca := issued.Leaf
+	key := issued.Key
 	now := time.Now()
 	f.Add(check(ocsp.CreateResponse(ca, ca, ocsp.Response{Status: ocsp.Revoked, SerialNumber: ca.SerialNumber, ThisUpdate: now, RevokedAt: now, Certificate: ca}, key)))
 	f.Add(check(x509.CreateRevocationList(rand.Reader, &x509.RevocationList{

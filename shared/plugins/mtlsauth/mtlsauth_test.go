@@ -1,12 +1,9 @@
 package mtlsauth_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"fmt"
 	"math/big"
 	"net/http"
@@ -24,12 +21,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/mtlsauth"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
-
-type keyPair struct {
-	*x509.Certificate
-	key *ecdsa.PrivateKey
-}
 
 func must[T any](v T, err error) T {
 	if err != nil {
@@ -38,35 +31,33 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// issue signs a template; a nil issuer makes it self-signed.
-func issue(issuer *keyPair, name string, c x509.Certificate) *keyPair {
-	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	c.Subject.CommonName, c.NotBefore, c.BasicConstraintsValid = name, time.Now().Add(-time.Hour), true
-	if c.NotAfter.IsZero() {
-		c.NotAfter = time.Now().Add(time.Hour)
-	}
-	if c.IsCA {
-		c.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
-	}
-	if issuer == nil {
-		issuer = &keyPair{&c, key}
-	}
-	return &keyPair{must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, &c, issuer.Certificate, key.Public(), issuer.key)))), key}
+// issue returns a certificate with the fields of c that these tests vary. A nil issuer makes it self-signed.
+func issue(t *testing.T, issuer *tlstest.Certificate, name string, c x509.Certificate) *tlstest.Certificate {
+	t.Helper()
+	c.Subject.CommonName = name
+	return tlstest.Issue(t, tlstest.Options{Issuer: issuer, CA: c.IsCA, Hosts: c.DNSNames, NotAfter: c.NotAfter, Edit: func(template *x509.Certificate) {
+		template.Subject = c.Subject
+		template.SerialNumber = c.SerialNumber
+		template.EmailAddresses = c.EmailAddresses
+		template.ExtKeyUsage = c.ExtKeyUsage
+		template.OCSPServer = c.OCSPServer
+		template.CRLDistributionPoints = c.CRLDistributionPoints
+	}})
 }
 
 func testUUID(n int) string { return fmt.Sprintf("00000000-0000-4000-8000-%012d", n) }
 
-func caEntity(t *testing.T, n int, ca *keyPair) pdktest.Entity {
-	return pdktest.NewEntity(t, entity.CACertificates, schema.Object{"id": testUUID(n), "cert": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Raw}))})
+func caEntity(t *testing.T, n int, ca *tlstest.Certificate) pdktest.Entity {
+	return pdktest.NewEntity(t, entity.CACertificates, schema.Object{"id": testUUID(n), "cert": ca.PEM})
 }
 
-func requestWithChain(t *testing.T, p *pdktest.Plugin, view pdk.View, chain ...*keyPair) *pdktest.Result {
+func requestWithChain(t *testing.T, p *pdktest.Plugin, view pdk.View, chain ...*tlstest.Certificate) *pdktest.Result {
 	x := p.NewExchange(pdktest.Request{Header: [][2]string{
 		{"X-Client-Cert-San", "forged"}, {"X-Consumer-Username", "forged"}, {"x_client_cert_dn", "forged"}, {"X-Consumer_ID", "forged"},
 	}})
 	x.View = view
 	for _, c := range chain {
-		x.Request.ClientChain = append(x.Request.ClientChain, c.Certificate)
+		x.Request.ClientChain = append(x.Request.ClientChain, c.Leaf)
 	}
 	return pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
 }
@@ -77,8 +68,9 @@ func build(t *testing.T, ca int, more string) *pdktest.Plugin {
 
 func TestAuthentication(t *testing.T) {
 	type cert = x509.Certificate
-	root, other := issue(nil, "root", cert{IsCA: true}), issue(nil, "other", cert{IsCA: true})
-	middle := issue(root, "middle", cert{IsCA: true})
+	type chain = []*tlstest.Certificate
+	root, other := issue(t, nil, "root", cert{IsCA: true}), issue(t, nil, "other", cert{IsCA: true})
+	middle := issue(t, root, "middle", cert{IsCA: true})
 	consumer := func(n int, name string) pdktest.Entity {
 		return pdktest.NewEntity(t, entity.Consumers, schema.Object{"id": testUUID(n), "username": name, "custom_id": "custom-" + name})
 	}
@@ -91,24 +83,24 @@ func TestAuthentication(t *testing.T) {
 		name   string
 		ca     int
 		config string
-		chain  []*keyPair
+		chain  chain
 		want   string // the consumer, or a part of the 401 response
 	}{
 		{"no certificate", 1, ``, nil, "No required TLS certificate"},
-		{"common name", 1, ``, []*keyPair{issue(root, "one", cert{})}, "one"},
-		{"custom id", 1, ``, []*keyPair{issue(root, "custom-two", cert{})}, "two"},
-		{"consumer_by is empty", 1, `,"consumer_by":[]`, []*keyPair{issue(root, "one", cert{})}, "Unauthorized"},
-		{"SAN hides the common name", 1, ``, []*keyPair{issue(root, "one", cert{DNSNames: []string{"x.test"}})}, "Unauthorized"},
-		{"credential for any CA", 1, ``, []*keyPair{issue(root, "x", email)}, "one"},
-		{"credential for the issuer wins", 2, ``, []*keyPair{issue(other, "x", email)}, "two"},
-		{"foreign CA", 1, ``, []*keyPair{issue(other, "one", cert{}), other}, "failed verification"},
-		{"expired", 1, ``, []*keyPair{issue(root, "one", cert{NotAfter: time.Now().Add(-time.Minute)})}, "failed verification"},
-		{"server certificate", 1, ``, []*keyPair{issue(root, "one", cert{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})}, "failed verification"},
-		{"line break in the subject", 1, `,"skip_consumer_lookup":true`, []*keyPair{issue(root, "a\r\nb", cert{})}, "failed verification"},
-		{"intermediate", 1, ``, []*keyPair{issue(middle, "one", cert{}), middle}, "one"},
-		{"partial chain", 3, ``, []*keyPair{issue(middle, "one", cert{})}, "failed verification"},
-		{"partial chain allowed", 3, `,"allow_partial_chain":true`, []*keyPair{issue(middle, "one", cert{})}, "one"},
-		{"default consumer", 1, `,"default_consumer":"two"`, []*keyPair{issue(root, "x", cert{})}, "two"},
+		{"common name", 1, ``, chain{issue(t, root, "one", cert{})}, "one"},
+		{"custom id", 1, ``, chain{issue(t, root, "custom-two", cert{})}, "two"},
+		{"consumer_by is empty", 1, `,"consumer_by":[]`, chain{issue(t, root, "one", cert{})}, "Unauthorized"},
+		{"SAN hides the common name", 1, ``, chain{issue(t, root, "one", cert{DNSNames: []string{"x.test"}})}, "Unauthorized"},
+		{"credential for any CA", 1, ``, chain{issue(t, root, "x", email)}, "one"},
+		{"credential for the issuer wins", 2, ``, chain{issue(t, other, "x", email)}, "two"},
+		{"foreign CA", 1, ``, chain{issue(t, other, "one", cert{}), other}, "failed verification"},
+		{"expired", 1, ``, chain{issue(t, root, "one", cert{NotAfter: time.Now().Add(-time.Minute)})}, "failed verification"},
+		{"server certificate", 1, ``, chain{issue(t, root, "one", cert{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})}, "failed verification"},
+		{"line break in the subject", 1, `,"skip_consumer_lookup":true`, chain{issue(t, root, "a\r\nb", cert{})}, "failed verification"},
+		{"intermediate", 1, ``, chain{issue(t, middle, "one", cert{}), middle}, "one"},
+		{"partial chain", 3, ``, chain{issue(t, middle, "one", cert{})}, "failed verification"},
+		{"partial chain allowed", 3, `,"allow_partial_chain":true`, chain{issue(t, middle, "one", cert{})}, "one"},
+		{"default consumer", 1, `,"default_consumer":"two"`, chain{issue(t, root, "x", cert{})}, "two"},
 		{"anonymous", 1, `,"anonymous":"two"`, nil, "two"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -123,7 +115,7 @@ func TestAuthentication(t *testing.T) {
 	}
 
 	email.Subject = pkix.Name{Organization: []string{"A, B"}, ExtraNames: []pkix.AttributeTypeAndValue{{Type: []int{1, 2, 840, 113549, 1, 9, 1}, Value: "a@b"}}}
-	client := issue(root, "x", email)
+	client := issue(t, root, "x", email)
 	const dn = `emailAddress=a@b,CN=x,O=A\, B`
 	for by, group := range map[string]string{"CN": "x", "DN": dn} {
 		p := build(t, 1, `,"skip_consumer_lookup":true,"authenticated_group_by":"`+by+`"`)
@@ -138,24 +130,24 @@ func TestAuthentication(t *testing.T) {
 }
 
 func TestRevocation(t *testing.T) {
-	root, other := issue(nil, "root", x509.Certificate{IsCA: true}), issue(nil, "root", x509.Certificate{IsCA: true})
+	root, other := issue(t, nil, "root", x509.Certificate{IsCA: true}), issue(t, nil, "root", x509.Certificate{IsCA: true})
 	serial, past, future := big.NewInt(77), time.Now().Add(-time.Minute), time.Now().Add(time.Hour)
-	response := func(signer *keyPair, status int, next time.Time) []byte {
-		return must(ocsp.CreateResponse(root.Certificate, signer.Certificate, ocsp.Response{
-			Status: status, SerialNumber: serial, ThisUpdate: past, NextUpdate: next, RevokedAt: past, Certificate: signer.Certificate,
-		}, signer.key))
+	response := func(signer *tlstest.Certificate, status int, next time.Time) []byte {
+		return must(ocsp.CreateResponse(root.Leaf, signer.Leaf, ocsp.Response{
+			Status: status, SerialNumber: serial, ThisUpdate: past, NextUpdate: next, RevokedAt: past, Certificate: signer.Leaf,
+		}, signer.Key))
 	}
-	crl := func(signer *keyPair, revoked int64, next time.Time) []byte {
+	crl := func(signer *tlstest.Certificate, revoked int64, next time.Time) []byte {
 		return must(x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
 			Number: big.NewInt(1), ThisUpdate: past, NextUpdate: next,
 			RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: big.NewInt(revoked), RevocationTime: past}},
-		}, signer.Certificate, signer.key))
+		}, signer.Leaf, signer.Key))
 	}
-	responder := issue(root, "responder", x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageOCSPSigning}})
+	responder := issue(t, root, "responder", x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageOCSPSigning}})
 	files := map[string][]byte{
 		"/good": response(root, ocsp.Good, future), "/revoked": response(root, ocsp.Revoked, future), "/unknown": response(root, ocsp.Unknown, future),
 		"/stale": response(root, ocsp.Good, past), "/delegated": response(responder, ocsp.Good, future),
-		"/by-a-client": response(issue(root, "client", x509.Certificate{}), ocsp.Good, future),
+		"/by-a-client": response(issue(t, root, "client", x509.Certificate{}), ocsp.Good, future),
 		"/good.crl":    crl(root, 1, future), "/revoked.crl": crl(root, 77, future), "/stale.crl": crl(root, 1, past), "/foreign.crl": crl(other, 1, future),
 	}
 	var calls atomic.Int32
@@ -171,8 +163,8 @@ func TestRevocation(t *testing.T) {
 	defer secure.Close()
 	closed.Close()
 	view := pdktest.NewView(caEntity(t, 1, root))
-	client := func(ocspURL, crlURL string) *keyPair {
-		return issue(root, "x", x509.Certificate{SerialNumber: serial, OCSPServer: strings.Fields(ocspURL), CRLDistributionPoints: strings.Fields(crlURL)})
+	client := func(ocspURL, crlURL string) *tlstest.Certificate {
+		return issue(t, root, "x", x509.Certificate{SerialNumber: serial, OCSPServer: strings.Fields(ocspURL), CRLDistributionPoints: strings.Fields(crlURL)})
 	}
 	at := server.URL
 	for _, tt := range []struct {

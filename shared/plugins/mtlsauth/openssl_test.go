@@ -16,6 +16,8 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/mtlsauth"
+	"github.com/sluice-gateway/sluice/shared/testkit"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 const opensslConfig = `
@@ -68,9 +70,7 @@ type authority struct {
 const keyP256 = "ec -pkeyopt ec_paramgen_curve:P-256"
 
 func newAuthority(t *testing.T, key string) *authority {
-	if _, err := exec.LookPath("openssl"); err != nil {
-		t.Skip("openssl is not installed")
-	}
+	testkit.Program(t, "openssl")
 	a := &authority{t: t, dir: t.TempDir(), node: pdktest.NewNode(t)}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		request, _ := io.ReadAll(r.Body)
@@ -139,9 +139,9 @@ func (a *authority) publishCRL(file string, number int, reason, extensions, opti
 	a.openssl(fmt.Sprintf("ca -config crl.config -gencrl -crlexts extensions -crl_lastupdate %s -out %s %s", issued, file, options))
 }
 
-func (a *authority) certificate(name string) *keyPair {
+func (a *authority) certificate(name string) *tlstest.Certificate {
 	block, _ := pem.Decode(must(os.ReadFile(filepath.Join(a.dir, name+".pem"))))
-	return &keyPair{Certificate: must(x509.ParseCertificate(block.Bytes))}
+	return &tlstest.Certificate{Leaf: must(x509.ParseCertificate(block.Bytes)), PEM: string(pem.EncodeToMemory(block))}
 }
 
 // Expected HTTP statuses for each revocation result. The first is for mode IGNORE_CA_ERROR, and the
@@ -152,7 +152,7 @@ var good, undecided, revoked = [2]int{200, 200}, [2]int{200, 401}, [2]int{401, 4
 // in both revocation modes. It builds new plugin configs on the same node.
 func (a *authority) expectStatuses(when string, want [2]int, others ...string) {
 	a.t.Helper()
-	chain := []*keyPair{a.certificate("leaf")}
+	chain := []*tlstest.Certificate{a.certificate("leaf")}
 	for _, name := range others {
 		chain = append(chain, a.certificate(name))
 	}
@@ -171,6 +171,7 @@ func (a *authority) expectStatuses(when string, want [2]int, others ...string) {
 func (a *authority) resetNode() { a.node = pdktest.NewNode(a.t) }
 
 func TestOpenSSLSignatures(t *testing.T) {
+	testkit.Integration(t)
 	const pss = "-rsigopt rsa_padding_mode:pss"
 	for name, tt := range map[string]struct{ ca, responder, ocsp, crl string }{
 		"ECDSA":             {ca: keyP256, ocsp: "-resp_no_certs -resp_key_id"},
@@ -204,6 +205,7 @@ func TestOpenSSLSignatures(t *testing.T) {
 }
 
 func TestOpenSSLResponders(t *testing.T) {
+	testkit.Integration(t)
 	a := newAuthority(t, keyP256)
 	a.issue("leaf", "ocsp", keyP256, 10)
 	a.issue("client", "client", keyP256, 2)
@@ -238,6 +240,7 @@ func TestOpenSSLResponders(t *testing.T) {
 }
 
 func TestOpenSSLCRLScope(t *testing.T) {
+	testkit.Integration(t)
 	const point = "issuingDistributionPoint = critical,@point\n[point]\n"
 	const someReasons = point + "onlysomereasons = keyCompromise,CACompromise"
 	a := newAuthority(t, keyP256)
@@ -273,6 +276,7 @@ func TestOpenSSLCRLScope(t *testing.T) {
 }
 
 func TestOpenSSLDeltaCRL(t *testing.T) {
+	testkit.Integration(t)
 	const extends = "2.5.29.27 = critical,ASN1:INTEGER:"
 	for section, extensions := range map[string]string{"fresh": "", "crl": "freshestCRL = URI:SERVER/delta.crl"} {
 		a := newAuthority(t, keyP256)
@@ -296,6 +300,7 @@ func TestOpenSSLDeltaCRL(t *testing.T) {
 }
 
 func TestRevocationOutlastsOutageAndReplay(t *testing.T) {
+	testkit.Integration(t)
 	a := newAuthority(t, keyP256)
 	for _, reason := range []string{"certificateHold", "keyCompromise"} {
 		a.resetNode()
