@@ -19,6 +19,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/accesslog"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const combined = "named '" + accesslog.Combined + "'"
@@ -157,6 +158,7 @@ func TestConcurrentWriteAndReopen(t *testing.T) {
 
 // A pipe that is never read blocks neither Reopen nor Close, and the dropped entries are reported.
 func TestUnreadPipeDoesNotBlock(t *testing.T) {
+	testkit.Integration(t) // waits for the stall timeout on a real pipe
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -166,7 +168,7 @@ func TestUnreadPipeDoesNotBlock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	forever := time.AfterFunc(20*time.Second, func() {
+	forever := time.AfterFunc(testkit.Timeout, func() {
 		t.Error("it waits for the pipe")
 		_ = reader.Close()
 	})
@@ -210,7 +212,7 @@ func TestClosedPipeDoesNotBlock(t *testing.T) {
 	if err := reader.Close(); err != nil {
 		t.Fatal(err)
 	}
-	forever := time.AfterFunc(20*time.Second, func() {
+	forever := time.AfterFunc(testkit.Timeout, func() {
 		if f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0); err == nil {
 			_ = f.Close()
 		}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/accesslog"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // newSet returns a Set for settings given as NAME=VALUE pairs.
@@ -72,12 +73,10 @@ func TestBufferFlushAndGzip(t *testing.T) {
 			l.Write(newTestExchange())
 		}
 		var packed []byte
-		for deadline := time.Now().Add(time.Minute); len(packed) == 0 && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+		testkit.WaitFor(t, "a write before Close with "+parameters, func() bool {
 			packed, _ = os.ReadFile(path)
-		}
-		if len(packed) == 0 {
-			t.Errorf("%s: nothing was written before Close", parameters)
-		}
+			return len(packed) > 0
+		})
 		l.Write(newTestExchange())
 		must(t, set.Close())
 		packed, _ = os.ReadFile(path)

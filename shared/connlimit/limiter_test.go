@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // fixture admits named connections, which close as soon as they are evicted.
@@ -187,7 +189,7 @@ func TestConnStateProtectsRequests(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = c.Close() })
-		_ = c.SetDeadline(time.Now().Add(20 * time.Second))
+		_ = c.SetDeadline(time.Now().Add(testkit.Timeout))
 		return c
 	}
 	busy := connect()

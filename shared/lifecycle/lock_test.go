@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/sluice-gateway/sluice/shared/lifecycle"
 )
@@ -21,7 +22,8 @@ func TestLock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = lifecycle.Lock(dir, "gateway", nil)
+	// Lock waits for the holder, which takes no time on the fake clock.
+	synctest.Test(t, func(*testing.T) { _, err = lifecycle.Lock(dir, "gateway", nil) })
 	if err == nil {
 		t.Fatal("the folder was locked twice")
 	}
@@ -86,19 +88,28 @@ func TestLockOfAKilledProcess(t *testing.T) {
 	if line, err := bufio.NewReader(out).ReadString('\n'); line != "locked\n" {
 		t.Errorf("the other process says %q, %v", line, err)
 	}
-	if _, err := lifecycle.Lock(dir, "gateway", nil); err == nil || !strings.Contains(err.Error(), "pid "+strconv.Itoa(held.Process.Pid)) {
-		t.Errorf("while it runs: %v", err)
-	}
-	if err := held.Process.Kill(); err != nil {
-		t.Error(err)
-	}
-	unlock, err := lifecycle.Lock(dir, "gateway", nil) // immediately, while the kernel may still be cleaning up
-	if err != nil {
-		t.Errorf("after it was killed: %v", err)
-	} else if err := unlock(); err != nil {
-		t.Error(err)
-	}
-	_ = held.Wait()
+	synctest.Test(t, func(t *testing.T) {
+		if _, err := lifecycle.Lock(dir, "gateway", nil); err == nil || !strings.Contains(err.Error(), "pid "+strconv.Itoa(held.Process.Pid)) {
+			t.Errorf("while it runs: %v", err)
+		}
+		// A successor may start before the kernel has released the lock.
+		locked := make(chan error)
+		go func() {
+			unlock, err := lifecycle.Lock(dir, "gateway", nil)
+			if err == nil {
+				err = unlock()
+			}
+			locked <- err
+		}()
+		synctest.Wait()
+		if err := held.Process.Kill(); err != nil {
+			t.Error(err)
+		}
+		_ = held.Wait() // the fake clock stands still during this system call
+		if err := <-locked; err != nil {
+			t.Errorf("after it was killed: %v", err)
+		}
+	})
 }
 
 // Failing to create the lock file is not fatal, so a node with a full or read-only disk can still

@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/plugins/hmacauth"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -98,7 +99,7 @@ func TestDatadogRouteTag(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = c.Close() }()
-	_ = c.SetReadDeadline(time.Now().Add(20 * time.Second))
+	_ = c.SetReadDeadline(time.Now().Add(testkit.Timeout))
 	config := fmt.Sprintf(`"host":"127.0.0.1","port":%d,"route_name_tag":"route"`, c.LocalAddr().(*net.UDPAddr).Port)
 	buildBundled(t, "datadog", config, pdktest.Options{Route: &entity.Route{Name: "orders"}}).Do(pdktest.Request{})
 	b := make([]byte, 1<<16)

@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pluginserver"
 	"github.com/sluice-gateway/sluice/shared/pluginserver/servertest"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // fakeClient is a pdk.Client that disconnects on demand.
@@ -129,28 +130,21 @@ while test ! -e go; do sleep 0.05; done
 		t.Fatal(err)
 	}
 	h := pluginserver.NewHost(settings.PluginServer{Name: "s", Socket: filepath.Join(dir, "s"), Start: "sh " + script})
-	until := func(what string, is func() bool) {
-		t.Helper()
-		for deadline := time.Now().Add(20 * time.Second); !is(); time.Sleep(time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("no %s", what)
-			}
-		}
-	}
 	wrote := func(want string) func() bool {
 		return func() bool {
 			b, _ := os.ReadFile(log)
-			return strings.Join(strings.Fields(string(b)), " ") == want
+			// The second server exits at once, so more starts may follow.
+			return strings.HasPrefix(strings.Join(strings.Fields(string(b)), " "), want)
 		}
 	}
 	h.Acquire()
-	until("first server", wrote("start"))
+	testkit.WaitFor(t, "the first server", wrote("start"))
 	left := make(chan struct{})
 	go func() {
 		defer close(left)
 		h.Release()
 	}()
-	until("end", h.Unused)
+	testkit.WaitFor(t, "the release", h.Unused)
 	h.Acquire()
 	select {
 	case <-left:
@@ -161,6 +155,6 @@ while test ! -e go; do sleep 0.05; done
 		t.Fatal(err)
 	}
 	<-left
-	until("second server after the first", wrote("start start"))
+	testkit.WaitFor(t, "the second server after the first", wrote("start start"))
 	h.Release()
 }

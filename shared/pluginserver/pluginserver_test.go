@@ -23,6 +23,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pluginserver"
 	"github.com/sluice-gateway/sluice/shared/pluginserver/servertest"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const schemaText = `{"name":"mine","fields":[{"config":{"type":"record","fields":[{"message":{"type":"string","required":true}},{"tags":{"type":"set","elements":{"type":"string"}}}]}}]}`
@@ -167,26 +168,31 @@ func TestQueryThatHangs(t *testing.T) {
 	mark := filepath.Join(t.TempDir(), "pid")
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	var pid []byte
+	over := make(chan error, 1)
 	go func() {
-		defer cancel()
-		for deadline := time.Now().Add(20 * time.Second); len(pid) == 0 && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
-			pid, _ = os.ReadFile(mark)
-		}
+		_, err := pluginserver.Load(ctx, []settings.PluginServer{{Name: "s", Query: "sleep 100 & echo $! > " + mark + "; wait"}}, func(string) bool { return true })
+		over <- err
 	}()
-	_, err := pluginserver.Load(ctx, []settings.PluginServer{{Name: "s", Query: "sleep 100 & echo $! > " + mark + "; wait"}}, func(string) bool { return true })
-	if err == nil || len(pid) == 0 {
-		t.Fatalf("got %v, and the process %q", err, pid)
+	pid := waitForPID(t, mark)
+	cancel()
+	if err := <-over; err == nil {
+		t.Fatal("Load() = nil after it was canceled, want an error")
 	}
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
-		state, err := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/stat")
-		if err != nil || strings.Contains(string(state), ") Z ") { // it may be a zombie that has not been reaped
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("a child of the command still runs")
-		}
-	}
+	testkit.WaitFor(t, "the command's child to exit", func() bool {
+		state, err := os.ReadFile("/proc/" + pid + "/stat")
+		return err != nil || strings.Contains(string(state), ") Z ") // it may be a zombie that has not been reaped
+	})
+}
+
+// waitForPID returns the process ID that a command writes to path.
+func waitForPID(t *testing.T, path string) string {
+	t.Helper()
+	var pid []byte
+	testkit.WaitFor(t, "the process to start", func() bool {
+		pid, _ = os.ReadFile(path)
+		return len(pid) > 0
+	})
+	return strings.TrimSpace(string(pid))
 }
 
 func TestPDKCalls(t *testing.T) {
@@ -333,14 +339,7 @@ func TestProcessSupervision(t *testing.T) {
 	}
 	t.Run("config", func(t *testing.T) {
 		pdktest.Build(t, pdktest.Options{Plugin: list[0], Node: pdktest.NewNode(t), Config: `{"message":"Hi"}`})
-		for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(5 * time.Millisecond) {
-			if b, err := os.ReadFile(mark); err == nil && len(b) > 0 {
-				return
-			}
-			if time.Now().After(deadline) {
-				t.Fatal("the server does not run")
-			}
-		}
+		waitForPID(t, mark)
 	})
 	// Removing the config stops the server and its children.
 	b, err := os.ReadFile(mark)
@@ -407,14 +406,10 @@ func TestSlowClients(t *testing.T) {
 		x.Request.Body = arrivalReader{body, &arrived}
 		clients.Go(func() { _ = p.Phases.Access(x) })
 	}
-	for deadline := time.Now().Add(20 * time.Second); arrived.Load() < slow; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d of %d conversations have come to the body", arrived.Load(), slow)
-		}
-	}
+	testkit.WaitFor(t, "all sessions to read their bodies", func() bool { return arrived.Load() >= slow })
 	over := make(chan error, 1)
 	go func() { over <- p.Phases.Access(p.NewExchange(pdktest.Request{})) }()
-	timer := time.NewTimer(5 * time.Second)
+	timer := time.NewTimer(testkit.Timeout)
 	defer timer.Stop()
 	select {
 	case err := <-over:
@@ -505,10 +500,11 @@ func TestBusySocket(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := pdktest.Build(t, pdktest.Options{Plugin: plugin, Config: `{"message":"Hi"}`})
-	time.AfterFunc(50*time.Millisecond, func() {
+	go func() {
+		time.Sleep(50 * time.Millisecond) // the input: a server that is slow to accept, for which the gateway waits 10 s
 		s := &servertest.Server{Event: func(servertest.Kong, string, map[string]any) {}}
 		s.Serve(l, "MsgPack:1")
-	})
+	}()
 	if r := p.Do(pdktest.Request{}); r.Err != nil {
 		t.Error(r.Err)
 	}
@@ -537,11 +533,7 @@ func TestPendingLogBodiesAreBounded(t *testing.T) {
 	if took := (after.TotalAlloc - before.TotalAlloc) >> 20; took > 136 {
 		t.Errorf("what waits has %d MiB", took)
 	}
-	for deadline := time.Now().Add(20 * time.Second); logged.Load() < 8; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d log phases run", logged.Load())
-		}
-	}
+	testkit.WaitFor(t, "8 log phases to run", func() bool { return logged.Load() >= 8 })
 	close(slow)
 }
 

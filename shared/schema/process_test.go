@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -386,40 +387,44 @@ func TestShorthands(t *testing.T) {
 }
 
 func TestTTL(t *testing.T) {
-	s := &schema.Schema{Name: "test", TTL: true, Fields: []schema.Field{schema.ID()}}
-	stored, err := s.Process(schema.Object{"ttl": int64(100)}, schema.Insert, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	at, ok := schema.Expiry(stored)
-	if left := time.Until(at); !ok || left < 95*time.Second || left > 100*time.Second {
-		t.Errorf("expires in %v, %v", left, ok)
-	}
-	if ttl, _ := s.Read(stored)["ttl"].(int64); ttl < 95 || ttl > 99 {
-		t.Errorf("ttl reads as %v, want 99", ttl)
-	}
-	kept, err := s.Process(schema.Object{}, schema.Update, stored)
-	if err != nil || kept[schema.ExpiresAt] != stored[schema.ExpiresAt] {
-		t.Errorf("an update without ttl changed it: %v %v", kept, err)
-	}
-	gone, err := s.Process(schema.Object{"ttl": nil}, schema.Update, stored)
-	if err != nil || gone[schema.ExpiresAt] != nil || s.Read(gone)["ttl"] != nil {
-		t.Errorf("ttl null kept it: %v %v", gone, err)
-	}
-	for _, bad := range []any{"x", int64(-1), 1.5, int64(100_000_001)} {
-		if _, err := s.Process(schema.Object{"ttl": bad}, schema.Insert, nil); err == nil || !strings.Contains(err.Error(), "ttl: must be an integer") {
-			t.Errorf("ttl %v gave %v", bad, err)
+	synctest.Test(t, func(t *testing.T) {
+		s := &schema.Schema{Name: "test", TTL: true, Fields: []schema.Field{schema.ID()}}
+		stored, err := s.Process(schema.Object{"ttl": int64(100)}, schema.Insert, nil)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if _, err := singleFieldSchema(schema.ID()).Process(schema.Object{"ttl": int64(1)}, schema.Insert, nil); err == nil {
-		t.Error("a kind without TTL took a ttl")
-	}
+		at, ok := schema.Expiry(stored)
+		if left := time.Until(at); !ok || left != 100*time.Second {
+			t.Errorf("expires in %v, %v", left, ok)
+		}
+		time.Sleep(time.Millisecond)
+		if ttl, _ := s.Read(stored)["ttl"].(int64); ttl != 99 {
+			t.Errorf("ttl reads as %v, want 99", ttl)
+		}
+		kept, err := s.Process(schema.Object{}, schema.Update, stored)
+		if err != nil || kept[schema.ExpiresAt] != stored[schema.ExpiresAt] {
+			t.Errorf("an update without ttl changed it: %v %v", kept, err)
+		}
+		gone, err := s.Process(schema.Object{"ttl": nil}, schema.Update, stored)
+		if err != nil || gone[schema.ExpiresAt] != nil || s.Read(gone)["ttl"] != nil {
+			t.Errorf("ttl null kept it: %v %v", gone, err)
+		}
+		for _, bad := range []any{"x", int64(-1), 1.5, int64(100_000_001)} {
+			if _, err := s.Process(schema.Object{"ttl": bad}, schema.Insert, nil); err == nil || !strings.Contains(err.Error(), "ttl: must be an integer") {
+				t.Errorf("ttl %v gave %v", bad, err)
+			}
+		}
+		if _, err := singleFieldSchema(schema.ID()).Process(schema.Object{"ttl": int64(1)}, schema.Insert, nil); err == nil {
+			t.Error("a kind without TTL took a ttl")
+		}
+	})
 }
 
 func TestGeneratedFields(t *testing.T) {
 	s := &schema.Schema{Name: "test", Fields: []schema.Field{
 		schema.ID(), schema.TimestampMillis().Named("created_at"), schema.UpdatedAt(), {Name: "key", Type: schema.String, Auto: true},
 	}}
+	before := time.Now()
 	a, err := s.Process(schema.Object{}, schema.Insert, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -432,7 +437,7 @@ func TestGeneratedFields(t *testing.T) {
 		t.Errorf("keys %v and %v", a["key"], b["key"])
 	}
 	now := time.Now()
-	if at, _ := a["updated_at"].(int64); at < now.Unix()-5 || at > now.Unix() {
+	if at, _ := a["updated_at"].(int64); at < before.Unix() || at > now.Unix() {
 		t.Errorf("updated_at %v", a["updated_at"])
 	}
 	if len(a["id"].(string)) != 36 {

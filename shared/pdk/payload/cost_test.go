@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // retainedBytes returns the heap size of the value that build returns.
@@ -33,7 +34,15 @@ func retainedBytes(build func() any) int64 {
 }
 
 func TestTreeCost(t *testing.T) {
-	const size = 512 << 10
+	t.Run("small", func(t *testing.T) { checkTreeCost(t, 128<<10, 15_000) })
+	t.Run("large", func(t *testing.T) {
+		testkit.Integration(t)
+		checkTreeCost(t, 512<<10, 60_000)
+	})
+}
+
+// checkTreeCost measures texts of about size bytes, and an object with width members.
+func checkTreeCost(t *testing.T, size, width int) {
 	list := func(element string) string {
 		return "[" + strings.Repeat(element+",", size/(len(element)+1)) + element + "]"
 	}
@@ -53,7 +62,7 @@ func TestTreeCost(t *testing.T) {
 		"empty objects":   list("{}"),
 		"small objects":   list(`{"a":0}`),
 		"nine members":    list(object(9)),
-		"one wide object": object(60_000),
+		"one wide object": object(width),
 		"nested lists":    list("[[[[0]]]]"),
 		"nested objects":  list(`{"":{"":{"":{}}}}`),
 	} {

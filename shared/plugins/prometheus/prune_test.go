@@ -6,12 +6,12 @@ import (
 	"maps"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/prometheus"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // view holds entities keyed by "kind/field/value".
@@ -121,13 +121,11 @@ func TestDeletedRoutesArePrunedWhenFull(t *testing.T) {
 		n.configure(entityNames{"w", "s", fmt.Sprint(i), "c"})
 		n.request("")
 	}
-	// Retry until the series appears, because on a loaded machine a slow prune postpones the next one.
-	for start := time.Now(); series(parse(t, n)["kong_http_requests_total"])[n.names.labels()] == 0; {
-		if time.Since(start) > time.Minute {
-			t.Fatal("the last route has no series")
-		}
+	// Send requests until the series appears, because on a loaded machine a slow prune postpones the next one.
+	testkit.WaitFor(t, "a series for the last route", func() bool {
 		n.request("")
-	}
+		return series(parse(t, n)["kong_http_requests_total"])[n.names.labels()] > 0
+	})
 	// Count histograms: while a prune is postponed, more routes fit in with their counters alone.
 	f := parse(t, n)
 	routes, total := len(f["kong_request_latency_ms"].GetMetric()), f["sluice_dataplane_prometheus_series"].GetMetric()[0].GetGauge().GetValue()

@@ -1,9 +1,9 @@
 package luapattern_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/shared/schema/luapattern"
 )
@@ -86,12 +86,12 @@ func TestMustCompilePanics(t *testing.T) {
 
 func TestMatchIsBounded(t *testing.T) {
 	p := luapattern.MustCompile(strings.Repeat(".-", 12) + "x$")
-	start := time.Now()
-	if p.Match(strings.Repeat("a", 4000)) {
+	text := strings.Repeat("a", 4000)
+	if p.Match(text) {
 		t.Error("matched what does not match")
 	}
-	if d := time.Since(start); d > 5*time.Second {
-		t.Errorf("took %v", d)
+	if _, err := p.Test(text); !errors.Is(err, luapattern.ErrSteps) {
+		t.Errorf("Test() = %v, want %v", err, luapattern.ErrSteps)
 	}
 }
 
