@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestDifferential runs the snippets in testdata/differential in nginx and in Sluice, each in the access
@@ -24,6 +26,7 @@ import (
 // A line "$NAME = a | b | c" defines alternatives. A snippet runs with every combination of the
 // alternatives of each $NAME in it.
 func TestDifferential(t *testing.T) {
+	testkit.Integration(t)
 	peers := startPeers(t)
 	manual, err := os.ReadFile("../../docs/lua.md")
 	if err != nil {

@@ -8,11 +8,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
 	"github.com/sluice-gateway/sluice/shared/plugins/function"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // runScript runs a Lua file from testdata in the access phase. The file makes its assertions with the
@@ -33,11 +35,14 @@ func runScript(t *testing.T, name, arguments string) {
 
 func TestModules(t *testing.T) {
 	for _, name := range []string{"language", "state", "concurrency", "crypto", "jwt", "tools"} {
-		t.Run(name, func(t *testing.T) { runScript(t, name, "") })
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { runScript(t, name, "") })
+		})
 	}
 }
 
 func TestRedis(t *testing.T) {
+	testkit.Integration(t)
 	runScript(t, "redis", fmt.Sprintf("%d, %q", redistest.Start(t).Port, redistest.Password))
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const nginxModules = "/usr/lib/nginx/modules"
@@ -51,14 +52,9 @@ type peers struct {
 
 func startPeers(t *testing.T) *peers {
 	t.Helper()
-	nginx, err := exec.LookPath("nginx")
-	if err != nil {
-		nginx = "/usr/sbin/nginx"
-	}
-	for _, path := range []string{nginx, nginxModules + "/ngx_http_lua_module.so"} {
-		if _, err := os.Stat(path); err != nil {
-			t.Skip("nginx with libnginx-mod-http-lua is not installed")
-		}
+	nginx := testkit.Program(t, "nginx")
+	if _, err := os.Stat(nginxModules + "/ngx_http_lua_module.so"); err != nil {
+		testkit.Missing(t, "libnginx-mod-http-lua")
 	}
 	dir := t.TempDir()
 	p := &peers{file: filepath.Join(dir, "snippet")}

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 var (
@@ -85,6 +87,7 @@ func generate(r *rand.Rand, symbol string, depth int) string {
 
 // TestRandomPrograms compares what programs from a seeded generator log in nginx and in Sluice.
 func TestRandomPrograms(t *testing.T) {
+	testkit.Integration(t)
 	peers := startPeers(t)
 	for seed := *firstSeed; seed < *firstSeed+*programs && !t.Failed(); seed++ {
 		r, code := rand.New(rand.NewPCG(uint64(seed), 0)), "run(function(p, ...) local a, b = a, b\n"

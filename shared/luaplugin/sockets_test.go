@@ -7,11 +7,14 @@ import (
 	"net"
 	"sync"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestSocketsMatchNginx compares cosockets, as TestDifferential does. The snippets talk to a server that
 // echoes what it gets, and closes the connection after a "!".
 func TestSocketsMatchNginx(t *testing.T) {
+	testkit.Integration(t)
 	var servers sync.WaitGroup
 	t.Cleanup(servers.Wait)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unicode/utf8"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // testHost is a pdk.Env that also implements Host, for a config in a workspace.
@@ -77,14 +79,20 @@ func redisOptions(t testing.TB, record string) Options {
 	return o
 }
 
-func forEachStore(t *testing.T, test func(t *testing.T, o Options)) {
-	for _, name := range []string{Local, Cluster, Redis, "buffered", "sync_rate"} {
+func forEachBuiltinStore(t *testing.T, test func(t *testing.T, o Options)) {
+	for _, name := range []string{Local, Cluster} {
 		t.Run(name, func(t *testing.T) {
-			o := Options{Strategy: name}
-			if name != Local && name != Cluster {
-				o = redisOptions(t, redistest.Start(t).Config())
-				o.Buffered = name != Redis
-			}
+			// On the fake clock, a stall cannot make a lease request time out.
+			synctest.Test(t, func(t *testing.T) { test(t, Options{Strategy: name}) })
+		})
+	}
+}
+
+func forEachRedisStore(t *testing.T, test func(t *testing.T, o Options)) {
+	for _, name := range []string{"direct", "buffered", "sync_rate"} {
+		t.Run(name, func(t *testing.T) {
+			o := redisOptions(t, redistest.Start(t).Config())
+			o.Buffered = name != "direct"
 			if name == "sync_rate" {
 				o.SyncRate = time.Hour
 			}
@@ -105,20 +113,11 @@ func countAdmitted(s Store, key string, limits []Limit, at time.Time, n int, pen
 	return count
 }
 
-func waitUntil(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for", what)
-		}
-	}
-}
-
 // windowEdge is the start of a window that does not expire while the tests run.
 var windowEdge = time.Now().Truncate(time.Hour).Add(2 * time.Hour)
 
 func TestLimitAtWindowBoundary(t *testing.T) {
-	forEachStore(t, func(t *testing.T, o Options) {
+	test := func(t *testing.T, o Options) {
 		s := Open(newHosts(t, 1)[0], o)
 		for _, test := range []struct {
 			name             string
@@ -138,11 +137,16 @@ func TestLimitAtWindowBoundary(t *testing.T) {
 				t.Errorf("%s: admitted %v, want %v", test.name, got, test.want)
 			}
 		}
+	}
+	forEachBuiltinStore(t, test)
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		forEachRedisStore(t, test)
 	})
 }
 
 func TestLimitWithUnevenNodeLoad(t *testing.T) {
-	forEachStore(t, func(t *testing.T, o Options) {
+	test := func(t *testing.T, o Options) {
 		hosts, most := newHosts(t, 3), int64(1000)
 		if o.Strategy == Local {
 			hosts[1], hosts[2] = hosts[0], hosts[0]
@@ -162,11 +166,16 @@ func TestLimitWithUnevenNodeLoad(t *testing.T) {
 		if clients.Wait(); total.Load() < 1000 || total.Load() > most {
 			t.Errorf("admitted %d, want 1000 to %d", total.Load(), most)
 		}
+	}
+	forEachBuiltinStore(t, test)
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		forEachRedisStore(t, test)
 	})
 }
 
 func TestFractionalBudget(t *testing.T) {
-	forEachStore(t, func(t *testing.T, o Options) {
+	test := func(t *testing.T, o Options) {
 		hosts, limits := newHosts(t, 2), []Limit{Budget(60, 2, true)}
 		if o.Strategy == Local || o.SyncRate > 0 {
 			hosts[1] = hosts[0]
@@ -178,7 +187,7 @@ func TestFractionalBudget(t *testing.T) {
 			u.Windows[0].Amount = amount
 			writer.Add(u)
 			sum += amount
-			waitUntil(t, fmt.Sprint("a usage of ", sum), func() bool {
+			testkit.WaitFor(t, fmt.Sprint("a usage of ", sum), func() bool {
 				u = NewUsage("1:k", limits, windowEdge)
 				return reader.Read(u) == nil && math.Abs(u.Windows[0].Used()-sum) < 1e-9
 			})
@@ -186,11 +195,16 @@ func TestFractionalBudget(t *testing.T) {
 				t.Errorf("exhausted is %v at %v", got, sum)
 			}
 		}
+	}
+	forEachBuiltinStore(t, test)
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		forEachRedisStore(t, test)
 	})
 }
 
 func TestWorkspacesDoNotMix(t *testing.T) {
-	forEachStore(t, func(t *testing.T, o Options) {
+	test := func(t *testing.T, o Options) {
 		env := newHosts(t, 1)[0].Env
 		for _, o.KongKeys = range []bool{false, true} {
 			o.Namespace = fmt.Sprint(o.KongKeys)
@@ -202,6 +216,11 @@ func TestWorkspacesDoNotMix(t *testing.T) {
 				t.Errorf("Kong's keys %v: admitted %v", o.KongKeys, got)
 			}
 		}
+	}
+	forEachBuiltinStore(t, test)
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		forEachRedisStore(t, test)
 	})
 }
 

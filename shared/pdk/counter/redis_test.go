@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func scriptCalls(s *redistest.Server) (total int) {
@@ -22,6 +23,7 @@ func scriptCalls(s *redistest.Server) (total int) {
 }
 
 func TestCoalescedCountsAreExact(t *testing.T) {
+	testkit.Integration(t)
 	server := redistest.Start(t)
 	o, limits := redisOptions(t, server.Config()), Periods{Minute: 1500, Hour: 1e6}.Limits()
 	o.KongKeys = true
@@ -72,6 +74,7 @@ func useUserWithoutEvalsha(o *Options, servers ...*redistest.Server) {
 }
 
 func TestACLWithoutEvalsha(t *testing.T) {
+	testkit.Integration(t)
 	server := redistest.Start(t)
 	o := redisOptions(t, server.Config())
 	useUserWithoutEvalsha(&o, server)
@@ -81,9 +84,8 @@ func TestACLWithoutEvalsha(t *testing.T) {
 }
 
 func TestClusterCountsThroughFailovers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for failovers")
-	}
+	testkit.Integration(t)
+	t.Parallel()
 	masters := redistest.StartCluster(t)
 	replica := masters[0].AddReplica(masters)
 	o, limits := redisOptions(t, redistest.ClusterConfig(masters)), []Limit{Every(60, 1e6, true), Every(3600, 1e6, true)}
@@ -97,7 +99,7 @@ func TestClusterCountsThroughFailovers(t *testing.T) {
 	}
 	before := round()
 	replica.Must("CLUSTER", "FAILOVER")
-	waitUntil(t, "the roles to swap", func() bool { return strings.Contains(masters[0].Must("INFO", "replication"), "master_link_status:up") })
+	testkit.WaitFor(t, "the roles to swap", func() bool { return strings.Contains(masters[0].Must("INFO", "replication"), "master_link_status:up") })
 	if after := round(); before != 30 || after != 30 {
 		t.Errorf("counted %d of 30 before a planned failover and %d after it", before, after)
 	}
@@ -105,10 +107,11 @@ func TestClusterCountsThroughFailovers(t *testing.T) {
 	if n := round(); n < 10 || n == 30 {
 		t.Errorf("counted %d of 30 with one of three masters down", n)
 	}
-	waitUntil(t, "all shards to count", func() bool { return round() == 30 })
+	testkit.WaitFor(t, "all shards to count", func() bool { return round() == 30 })
 }
 
 func TestBufferedSurvivesAnOutage(t *testing.T) {
+	testkit.Integration(t)
 	server, hosts := redistest.Start(t), newHosts(t, 2)
 	o, limits := redisOptions(t, server.Config()), []Limit{Every(60, 5, true)}
 	o.Buffered = true
@@ -121,7 +124,7 @@ func TestBufferedSurvivesAnOutage(t *testing.T) {
 	}
 	server.Restart()
 	other := Open(hosts[1], o)
-	waitUntil(t, "the counts to reach Redis", func() bool {
+	testkit.WaitFor(t, "the counts to reach Redis", func() bool {
 		hosts[0].Tick()
 		u := NewUsage(kindHeader+"k", limits, windowEdge)
 		return other.Read(u) == nil && u.Windows[0].Used() == 5
@@ -129,9 +132,11 @@ func TestBufferedSurvivesAnOutage(t *testing.T) {
 }
 
 func TestSyncRateReducesRedisCalls(t *testing.T) {
+	testkit.Integration(t)
 	server := redistest.Start(t)
 	o := redisOptions(t, server.Config())
-	o.Buffered, o.SyncRate = true, time.Second
+	o.Buffered = true
+	o.SyncRate = time.Hour
 	got := countAdmitted(Open(newHosts(t, 1)[0], o), "k", []Limit{Every(60, 1e6, true)}, windowEdge, 1000, false)
 	if calls := scriptCalls(server); got != 1000 || calls > 2 {
 		t.Errorf("admitted %d with %d script calls", got, calls)

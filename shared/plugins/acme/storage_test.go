@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // fakeKV is the key-value store behind the fake Consul and Vault servers.
@@ -141,10 +142,7 @@ func (s *fakeKV) expire(key string) {
 // startVault runs a Vault dev server, and waits until its KV engine accepts writes.
 func startVault(t *testing.T) serverConfig {
 	t.Helper()
-	binary, err := exec.LookPath("vault")
-	if err != nil && os.Getenv("CI") != "true" {
-		t.Skip("skipped: needs vault")
-	}
+	binary := testkit.Program(t, "vault")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -162,13 +160,8 @@ func startVault(t *testing.T) serverConfig {
 		t.Fatal(err)
 	}
 	defer s.close()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		if err := s.set(t.Context(), "ready", "yes", 0); err == nil {
-			return r
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	testkit.Eventually(t, func() error { return s.set(t.Context(), "ready", "yes", 0) })
+	return r
 }
 
 func TestStorageBackends(t *testing.T) {
@@ -182,6 +175,9 @@ func TestStorageBackends(t *testing.T) {
 	atVault.Token, atVault.AuthMethod, atVault.AuthPath, atVault.AuthRole, atVault.JWTPath = "", "kubernetes", "k8s", "gate", jwt
 	for _, name := range []string{storageKong, storageRedis, storageConsul, storageVault, "real vault"} {
 		t.Run(name, func(t *testing.T) {
+			if name == storageRedis || name == "real vault" {
+				testkit.Integration(t)
+			}
 			c := &config{Storage: name, StorageConfig: storageOptions{Consul: atConsul, Vault: atVault}}
 			if name == "real vault" {
 				c.Storage, c.StorageConfig.Vault = storageVault, startVault(t)
@@ -248,18 +244,23 @@ func TestStorageBackends(t *testing.T) {
 }
 
 func TestStorageErrors(t *testing.T) {
+	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a redirect was followed") }))
+	defer elsewhere.Close()
 	for name, respBody := range map[string]http.HandlerFunc{
 		"refuses":  func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "no", http.StatusForbidden) },
 		"nonsense": func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") },
 		"too long": func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(make([]byte, maxResponseBytes+1)) },
 		"hangs":    func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
 		"elsewhere": func(w http.ResponseWriter, r *http.Request) {
-			http.Redirect(w, r, "http://127.0.0.1:1/", http.StatusTemporaryRedirect)
+			http.Redirect(w, r, elsewhere.URL, http.StatusTemporaryRedirect)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			at := startServer(t, respBody)
-			at.Timeout = 200
+			at.Timeout = 30_000
+			if name == "hangs" {
+				at.Timeout = 20
+			}
 			for _, storage := range []string{storageConsul, storageVault} {
 				s, err := openStorage(t.Context(), newFakeFleet(t, ""), &config{Storage: storage, StorageConfig: storageOptions{Consul: at, Vault: at}})
 				if err != nil {

@@ -76,7 +76,11 @@ func TestUndecidedIsDenied(t *testing.T) {
 			<-r.Context().Done()
 		},
 	} {
-		if r := build(t, serve(t, handler), `,"timeout":300`).Do(pdktest.Request{}); r.Called || r.Status != 503 {
+		config := `,"timeout":30000`
+		if name == "no response" || name == "stalled body" {
+			config = `,"timeout":50`
+		}
+		if r := build(t, serve(t, handler), config).Do(pdktest.Request{}); r.Called || r.Status != 503 {
 			t.Errorf("%s: status %d, upstream called: %v", name, r.Status, r.Called)
 		}
 	}

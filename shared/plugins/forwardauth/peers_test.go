@@ -2,6 +2,7 @@ package forwardauth_test
 
 import (
 	"encoding/base64"
+	"fmt"
 	"net"
 	"net/http"
 	"net/url"
@@ -10,16 +11,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // startPeer runs a program with $ADDRESS and $FILE replaced in its arguments, and returns its URL.
 func startPeer(t *testing.T, program, fileName, content, arguments string) string {
-	if _, err := exec.LookPath(program); err != nil {
-		t.Skipf("%s is not installed", program)
-	}
+	binary := testkit.Program(t, program)
 	file := filepath.Join(t.TempDir(), fileName)
 	if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
@@ -30,23 +29,25 @@ func startPeer(t *testing.T, program, fileName, content, arguments string) strin
 	}
 	address := listener.Addr().String()
 	_ = listener.Close()
-	cmd := exec.CommandContext(t.Context(), program, strings.Fields(strings.NewReplacer("$ADDRESS", address, "$FILE", file).Replace(arguments))...)
+	cmd := exec.CommandContext(t.Context(), binary, strings.Fields(strings.NewReplacer("$ADDRESS", address, "$FILE", file).Replace(arguments))...)
 	cmd.Stderr = t.Output()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Wait() })
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		if conn, err := net.Dial("tcp", address); err == nil {
-			_ = conn.Close()
-			return "http://" + address
+	testkit.Eventually(t, func() error {
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			return fmt.Errorf("%s did not start: %w", program, err)
 		}
-	}
-	t.Fatalf("%s did not start", program)
-	return ""
+		return conn.Close()
+	})
+	return "http://" + address
 }
 
 func TestOAuth2Proxy(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
 	// The password is "password". The OAuth provider is never called.
 	server := startPeer(t, "oauth2-proxy", "htpasswd", "alice:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=\n", `--http-address=$ADDRESS --htpasswd-file=$FILE
 		--provider=oidc --skip-oidc-discovery --oidc-issuer-url=http://$ADDRESS --login-url=http://$ADDRESS/login --redeem-url=http://$ADDRESS/token
@@ -77,6 +78,8 @@ func TestOAuth2Proxy(t *testing.T) {
 }
 
 func TestOPA(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
 	server := startPeer(t, "opa", "policy.rego", `package app
 allow if {
 	input.request.http.method == "GET"

@@ -9,9 +9,11 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/ldapauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/ldapauth/ldaptest"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestAdvanced(t *testing.T) {
+	testkit.Integration(t)
 	const (
 		nested   = "ou=gone," + ldaptest.BaseDN
 		groupsDN = "ou=groups,dc=example,dc=com"

@@ -9,13 +9,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	gojwt "github.com/golang-jwt/jwt/v5"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestBearerClaims(t *testing.T) {
@@ -126,11 +126,7 @@ func TestKeyRotation(t *testing.T) {
 	g.expect(200, current)
 	p.key = newKey()
 	p.advanceClock(100)
-	for deadline := time.Now().Add(20 * time.Second); g.do(current).Status != 401; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("a token of a withdrawn key is still accepted")
-		}
-	}
+	testkit.WaitFor(t, "the token of a withdrawn key to be rejected", func() bool { return g.do(current).Status == 401 })
 }
 
 func TestConfigChangeAppliesToCachedTokens(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -65,6 +66,7 @@ func TestIntrospection(t *testing.T) {
 }
 
 func TestClusterCache(t *testing.T) {
+	testkit.Integration(t)
 	p := newProvider(t)
 	config, r := `"auth_methods":["introspection"],"cluster_cache_strategy":"redis","cluster_cache_redis":`+redistest.Start(t).Config(), bearer(p.token(nil))
 	p.gateway(config).expect(200, r)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestAuthorizationRequest(t *testing.T) {
@@ -72,7 +73,7 @@ func TestInvalidIDToken(t *testing.T) {
 }
 
 func TestLoginState(t *testing.T) {
-	forEachSessionStorage(t, func(_ *testing.T, p *provider, config string) {
+	test := func(_ *testing.T, p *provider, config string) {
 		cookies := cookieJar{}
 		a, b := p.gateway(config).withCookies(cookies), p.gateway(config).withCookies(cookies)
 		first, second, late := a.expect(302, home), a.expect(302, home), a.expect(302, home)
@@ -90,5 +91,10 @@ func TestLoginState(t *testing.T) {
 		p.advanceClock(600)
 		a.withCookies(saved).expect(401, p.approve(late))
 		p.expectCalls("/token", 2)
+	}
+	t.Run("cookie", func(t *testing.T) { test(t, newProvider(t), ``) })
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		test(t, newProvider(t), startRedisStorage(t))
 	})
 }

@@ -9,8 +9,10 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/cryptotest"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestConcurrentLogins(t *testing.T) {
@@ -43,12 +45,17 @@ func TestConcurrentLogins(t *testing.T) {
 }
 
 func TestReloadedCallback(t *testing.T) {
-	forEachSessionStorage(t, func(_ *testing.T, p *provider, config string) {
+	test := func(_ *testing.T, p *provider, config string) {
 		g := p.gateway(config).withCookies(cookieJar{})
 		callback := p.approve(g.expect(302, home))
 		g.expect(200, callback)
 		g.expect(200, callback)
 		p.expectCalls("/token", 1)
+	}
+	t.Run("cookie", func(t *testing.T) { test(t, newProvider(t), ``) })
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		test(t, newProvider(t), startRedisStorage(t))
 	})
 }
 
@@ -68,6 +75,7 @@ func randomText(length int) string {
 }
 
 func TestLongQuery(t *testing.T) {
+	cryptotest.SetGlobalRandom(t, 1)
 	g := newProvider(t).gateway(`"preserve_query_args":true`)
 	for query, kept := range map[string]bool{
 		randomText(400): true, randomText(1700): true, randomText(4000): false, dashboardLink(1000): true, dashboardLink(4096): true,
@@ -78,6 +86,7 @@ func TestLongQuery(t *testing.T) {
 }
 
 func TestReturnToLongURL(t *testing.T) {
+	cryptotest.SetGlobalRandom(t, 1)
 	g := newProvider(t).gateway(`"preserve_query_args":true,"login_action":"redirect","login_tokens":null,"redirect_uri":["http://proxy.test/callback"]`)
 	for _, target := range []string{"/" + dashboardLink(4096), "/page?a='&q=" + dashboardLink(4096), "/" + dashboardLink(2000) + "?q=" + dashboardLink(2000)} {
 		browser := g.withCookies(cookieJar{})

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"maps"
 	"testing"
+	"testing/cryptotest"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/websession"
@@ -25,6 +26,7 @@ func (p *provider) setGroups(n int) {
 
 // TestSessionsOfAnySize relies on gateway.do, which checks the size of every response's cookies.
 func TestSessionsOfAnySize(t *testing.T) {
+	cryptotest.SetGlobalRandom(t, 1)
 	for _, config := range []string{``, `"session_remember":true`} {
 		for _, groups := range []int{0, 10, 20, 60, 500} {
 			p, cookies := newProvider(t), cookieJar{}

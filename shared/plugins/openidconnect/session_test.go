@@ -11,17 +11,17 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
-func forEachSessionStorage(t *testing.T, test func(t *testing.T, p *provider, config string)) {
-	t.Run("cookie", func(t *testing.T) { test(t, newProvider(t), ``) })
-	t.Run("redis", func(t *testing.T) {
-		test(t, newProvider(t), `"session_secret":"s","session_storage":"redis","redis":`+redistest.Start(t).Config())
-	})
+// startRedisStorage starts Redis, and returns the config fields that store sessions in it.
+func startRedisStorage(t *testing.T) string {
+	t.Helper()
+	return `"session_secret":"s","session_storage":"redis","redis":` + redistest.Start(t).Config()
 }
 
 func TestSessionIsValidOnEveryNode(t *testing.T) {
-	forEachSessionStorage(t, func(t *testing.T, p *provider, config string) {
+	test := func(t *testing.T, p *provider, config string) {
 		for range 200 { // make the token too large for one cookie
 			p.accessClaims = merged(object{rand.Text(): 1}, p.accessClaims)
 		}
@@ -31,6 +31,11 @@ func TestSessionIsValidOnEveryNode(t *testing.T) {
 		r := p.gateway(config+`,"auth_methods":["session"],"session_request_headers":["subject"],"session_response_headers":["timeout"]`).withCookies(cookies).expect(200, home)
 		assertEqual(t, [...]string{r.Upstream.Get("Authorization"), r.Upstream.Get("Cookie"), r.Upstream.Get("Session-Subject"), r.Get("Session-Timeout")},
 			[...]string{token, "theme=dark", "alice", "900"})
+	}
+	t.Run("cookie", func(t *testing.T) { test(t, newProvider(t), ``) })
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		test(t, newProvider(t), startRedisStorage(t))
 	})
 }
 
@@ -73,7 +78,7 @@ func TestSessionOptions(t *testing.T) {
 }
 
 func TestSessionTimeouts(t *testing.T) {
-	forEachSessionStorage(t, func(_ *testing.T, p *provider, storage string) {
+	test := func(_ *testing.T, p *provider, storage string) {
 		const remember = `"session_remember":true,"session_idling_timeout":10,`
 		// Each list holds pauses between requests, in seconds. The session must survive all except the
 		// last.
@@ -93,11 +98,16 @@ func TestSessionTimeouts(t *testing.T) {
 			}
 			g.expect(302, home)
 		}
+	}
+	t.Run("cookie", func(t *testing.T) { test(t, newProvider(t), ``) })
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		test(t, newProvider(t), startRedisStorage(t))
 	})
 }
 
 func TestRefresh(t *testing.T) {
-	forEachSessionStorage(t, func(t *testing.T, p *provider, config string) {
+	test := func(t *testing.T, p *provider, config string) {
 		g := p.gateway(config).withCookies(cookieJar{})
 		before := g.login(200, home).Upstream.Get("Authorization")
 		p.advanceClock(300)
@@ -118,11 +128,16 @@ func TestRefresh(t *testing.T) {
 		p.advanceClock(300)
 		p.idClaims = object{"sub": "bob"}
 		g.expect(302, home)
+	}
+	t.Run("cookie", func(t *testing.T) { test(t, newProvider(t), ``) })
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		test(t, newProvider(t), startRedisStorage(t))
 	})
 }
 
 func TestLogout(t *testing.T) {
-	forEachSessionStorage(t, func(t *testing.T, p *provider, config string) {
+	test := func(t *testing.T, p *provider, config string) {
 		config += `,"logout_uri_suffix":"/out","logout_query_arg":"q","logout_post_arg":"b","logout_revoke":true,` +
 			`"revocation_token_param_name":"t","logout_redirect_uri":["http://app.test"]`
 		a, b := p.gateway(config).withCookies(cookieJar{}), p.gateway(config)
@@ -144,6 +159,11 @@ func TestLogout(t *testing.T) {
 		p.editUnderLock(func() { p.down = true })
 		assertEqual(t, p.gateway(config+`,"logout_revoke":false,"logout_methods":["GET"]`).withCookies(a.jar).expect(302, get("/out")).Get("Location"), "http://app.test")
 		copied.expect(302, home)
+	}
+	t.Run("cookie", func(t *testing.T) { test(t, newProvider(t), ``) })
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		test(t, newProvider(t), startRedisStorage(t))
 	})
 }
 
@@ -164,6 +184,7 @@ func TestControlPlaneOutage(t *testing.T) {
 }
 
 func TestRedisKeysAndOutage(t *testing.T) {
+	testkit.Integration(t)
 	p, server := newProvider(t), redistest.Start(t)
 	g := p.gateway(fmt.Sprintf(`"session_storage":"redis","redis":{"port":%d,"password":%q,"prefix":"p"},"session_hash_storage_key":true,"downstream_session_id_header":"id"`, server.Port, redistest.Password)).withCookies(cookieJar{})
 	id := g.expect(200, alice).Get("id")

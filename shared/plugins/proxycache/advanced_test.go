@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
 	"github.com/sluice-gateway/sluice/shared/plugins/proxycache"
 	"github.com/sluice-gateway/sluice/shared/plugins/responsetransformer"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func buildAdvanced(t *testing.T, config string) *pdktest.Plugin {
@@ -20,11 +21,10 @@ func buildAdvanced(t *testing.T, config string) *pdktest.Plugin {
 	return pdktest.Build(t, pdktest.Options{Plugin: proxycache.Advanced, Config: "{" + config + "}", Route: route})
 }
 
-// forEachStore runs test once per storage strategy, passing the config fields that select it.
-func forEachStore(t *testing.T, test func(t *testing.T, config string)) {
+// startRedisStore starts Redis, and returns the config fields that select it.
+func startRedisStore(t *testing.T) string {
 	t.Helper()
-	t.Run("memory", func(t *testing.T) { test(t, `"strategy":"memory"`) })
-	t.Run("redis", func(t *testing.T) { test(t, `"strategy":"redis","redis":`+redistest.Start(t).Config()) })
+	return `"strategy":"redis","redis":` + redistest.Start(t).Config()
 }
 
 func headerPairs(pairs ...string) (out [][2]string) {
@@ -44,7 +44,7 @@ func TestEntrySharing(t *testing.T) {
 	type request = pdktest.Request
 	with := func(pairs ...string) request { return request{Header: headerPairs(pairs...)} }
 	gzipped, takesGzip := []string{"Content-Encoding", "gzip"}, with("Accept-Encoding", "gzip")
-	forEachStore(t, func(t *testing.T, store string) {
+	test := func(t *testing.T, store string) {
 		for i, test := range []struct {
 			config        string
 			response      []string
@@ -88,6 +88,11 @@ func TestEntrySharing(t *testing.T) {
 				t.Errorf("case %d: the second request displaced the first entry", i)
 			}
 		}
+	}
+	t.Run("memory", func(t *testing.T) { test(t, `"strategy":"memory"`) })
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		test(t, startRedisStore(t))
 	})
 }
 
@@ -105,7 +110,7 @@ func TestPreservedHostIncludesItsPort(t *testing.T) {
 }
 
 func TestHitsAreTransformedOnce(t *testing.T) {
-	forEachStore(t, func(t *testing.T, store string) {
+	test := func(t *testing.T, store string) {
 		chain := []*pdktest.Plugin{buildAdvanced(t, store), pdktest.Build(t, pdktest.Options{
 			Plugin: responsetransformer.Plugin, Config: `{"remove":{"json":["secret"]},"append":{"json":["l:x"],"headers":["a:1"]}}`,
 		})}
@@ -116,6 +121,11 @@ func TestHitsAreTransformedOnce(t *testing.T) {
 				t.Errorf("%s: got %v %q", want, r.Header, r.Body)
 			}
 		}
+	}
+	t.Run("memory", func(t *testing.T) { test(t, `"strategy":"memory"`) })
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		test(t, startRedisStore(t))
 	})
 }
 
@@ -152,13 +162,20 @@ func TestAdminStaysInItsWorkspace(t *testing.T) {
 			}
 		}
 	}
-	forEachStore(t, test)
+	t.Run("memory", func(t *testing.T) { test(t, `"strategy":"memory"`) })
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		test(t, startRedisStore(t))
+	})
 	t.Run("cluster", func(t *testing.T) {
-		test(t, `"strategy":"redis","redis":`+redistest.ClusterConfig(redistest.StartCluster(t)))
+		testkit.Integration(t)
+		cluster := redistest.ClusterConfig(redistest.StartCluster(t))
+		test(t, `"strategy":"redis","redis":`+strings.Replace(cluster, `"timeout":500`, `"timeout":10000`, 1))
 	})
 }
 
 func TestRedisSharingAndOutage(t *testing.T) {
+	testkit.Integration(t)
 	server := redistest.Start(t)
 	store := `"strategy":"redis","redis":` + server.Config()
 	strict, lenient := buildAdvanced(t, store), buildAdvanced(t, store+`,"bypass_on_err":true`)
@@ -200,6 +217,7 @@ func TestAdvancedRejectsCustomDictionary(t *testing.T) {
 }
 
 func TestHitOverBudgetIsNotLoadedFromRedis(t *testing.T) {
+	testkit.Integration(t)
 	server := redistest.Start(t)
 	p := buildAdvanced(t, `"strategy":"redis","redis":`+server.Config())
 	up := upstreamWith(strings.Repeat("x", 1<<20))

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // exchange is one request of a scenario. Headers are written as "Name: value|Name: value".
@@ -67,7 +68,8 @@ func play(t *testing.T, p *pdktest.Plugin, path string, start time.Time, steps [
 }
 
 func TestHTTPCachingRules(t *testing.T) {
-	start := time.Now().Truncate(time.Second)
+	// Redis expires entries by the real clock, which must not catch up with the scenarios.
+	start := time.Now().Add(time.Hour).Truncate(time.Second)
 	date := func(seconds int) string {
 		return start.Add(time.Duration(seconds) * time.Second).UTC().Format(http.TimeFormat)
 	}
@@ -136,7 +138,7 @@ func TestHTTPCachingRules(t *testing.T) {
 			{caller: "b", response: cc + "max-age=10", want: "200 Miss 7"},
 		},
 	}
-	forEachStore(t, func(t *testing.T, store string) {
+	test := func(t *testing.T, store string) {
 		p := buildAdvanced(t, store+`,"cache_control":true`)
 		for name, steps := range scenarios {
 			t.Run(name, func(t *testing.T) { play(t, p, "/"+strings.ReplaceAll(name, " ", "-"), start, steps) })
@@ -159,5 +161,10 @@ func TestHTTPCachingRules(t *testing.T) {
 				{at: 20, status: 503, want: "503 Bypass 3", wantSent: "If-None-Match: "},
 			})
 		})
+	}
+	t.Run("memory", func(t *testing.T) { test(t, `"strategy":"memory"`) })
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		test(t, startRedisStore(t))
 	})
 }

@@ -14,41 +14,48 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
 	"github.com/sluice-gateway/sluice/shared/plugins/ratelimiting"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func config(redis, more string) string {
 	return `{"policy":"redis","redis":` + redis + `,` + more + `}`
 }
 
+// withLongTimeout replaces the timeout of a Cluster or Sentinel config with one that a stall does not reach.
+func withLongTimeout(redis string) string {
+	return strings.Replace(redis, `"timeout":500`, `"timeout":10000`, 1)
+}
+
 func TestRedis(t *testing.T) {
+	testkit.Integration(t)
 	t.Run("server", func(t *testing.T) { checkCounts(t, redistest.Start(t).Config()) })
-	if testing.Short() {
-		return
-	}
-	t.Run("cluster", func(t *testing.T) { checkCounts(t, redistest.ClusterConfig(redistest.StartCluster(t))) })
+	t.Run("cluster", func(t *testing.T) {
+		t.Parallel()
+		checkCounts(t, withLongTimeout(redistest.ClusterConfig(redistest.StartCluster(t))))
+	})
 	t.Run("sentinel", func(t *testing.T) {
+		t.Parallel()
 		w := redistest.StartSentinelGroup(t)
-		checkCounts(t, w.Config())
+		checkCounts(t, withLongTimeout(w.Config()))
 		// After a failover, the replica continues with the replicated counts.
-		p := build(t, config(w.Config(), `"year":1000,"fault_tolerant":false`))
+		p := build(t, config(withLongTimeout(w.Config()), `"year":1000,"fault_tolerant":false`))
 		if r := p.Do(pdktest.Request{}); r.Status != 200 || r.Get("RateLimit-Remaining") != "999" {
 			t.Fatalf("%d %v", r.Status, headers(r))
 		}
-		if n, err := w.Master.Do("WAIT", 1, 5000); err != nil || fmt.Sprint(n) != "1" {
+		if n, err := w.Master.Do("WAIT", 1, testkit.Timeout.Milliseconds()); err != nil || fmt.Sprint(n) != "1" {
 			t.Fatalf("the replica has %v, %v", n, err)
 		}
 		w.Master.Stop()
-		for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(100 * time.Millisecond) {
-			r := p.Do(pdktest.Request{})
-			if r.Status == 200 {
-				if r.Get("RateLimit-Remaining") != "998" {
-					t.Errorf("after a failover: %v", headers(r))
-				}
-				return
+		var r *pdktest.Result
+		testkit.Eventually(t, func() error {
+			r = p.Do(pdktest.Request{})
+			if r.Status != 200 {
+				return fmt.Errorf("no failover: %d %s", r.Status, r.Body)
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("no failover: %d %s", r.Status, r.Body)
-			}
+			return nil
+		})
+		if r.Get("RateLimit-Remaining") != "998" {
+			t.Errorf("after a failover: %v", headers(r))
 		}
 	})
 }
@@ -79,6 +86,7 @@ func checkCounts(t *testing.T, redis string) {
 }
 
 func TestRedisConcurrently(t *testing.T) {
+	testkit.Integration(t)
 	s := redistest.Start(t)
 	var passed atomic.Int64
 	var all sync.WaitGroup
@@ -105,6 +113,7 @@ func TestRedisConcurrently(t *testing.T) {
 }
 
 func TestRedisDown(t *testing.T) {
+	testkit.Integration(t)
 	for _, test := range []struct {
 		name, config string
 		status       int
@@ -133,14 +142,14 @@ func TestRedisDown(t *testing.T) {
 }
 
 func TestRedisSync(t *testing.T) {
+	testkit.Integration(t)
 	s := redistest.Start(t)
-	settings := config(s.Config(), `"hour":10,"limit_by":"header","header_name":"x-id","sync_rate":1`)
+	settings := config(s.Config(), `"hour":10,"limit_by":"header","header_name":"x-id","sync_rate":3600`)
 	one, two := build(t, settings), build(t, settings)
-	// Synchronization uses the real clock, so the requests need the current time; the hour may roll
-	// over meanwhile.
-	now := time.Now()
+	// Synchronization ignores windows that are over by the real clock, so the requests are in a later one.
+	at := time.Now().Add(time.Hour)
 	do := func(p *pdktest.Plugin, id string) *pdktest.Result {
-		return p.Do(pdktest.Request{At: now, Header: [][2]string{{"x-id", id}}})
+		return p.Do(pdktest.Request{At: at, Header: [][2]string{{"x-id", id}}})
 	}
 	for range 4 {
 		do(one, "a")
@@ -155,7 +164,7 @@ func TestRedisSync(t *testing.T) {
 	}
 	for i, want := range []string{"0", "0"} {
 		r := do([]*pdktest.Plugin{one, two}[i], "a")
-		if r.Get("RateLimit-Remaining") != want || now.Truncate(time.Hour) != time.Now().Truncate(time.Hour) {
+		if r.Get("RateLimit-Remaining") != want {
 			t.Errorf("after an exchange: %d %v", r.Status, headers(r))
 		}
 	}
