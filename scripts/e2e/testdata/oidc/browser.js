@@ -1,5 +1,7 @@
 // Logs in and out of each route in Chromium. Logins start on one data plane and end on the other.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { get } from 'node:http'
 import { setTimeout } from 'node:timers/promises'
 import { chromium } from 'playwright-core'
 
@@ -103,14 +105,22 @@ async function largeLoginBesideFetches() {
   assert.ok(!(await tab.context().cookies(nginx)).some((c) => c.name === 'session'))
 }
 
+// Returns the response headers of a page load. fetch() always sends Sec-Fetch-Mode: cors, which marks a
+// subresource, and the login cookies of subresources share 32 names.
+async function navigate(url) {
+  const [response] = await once(get(url, { headers: { accept: 'text/html', 'sec-fetch-mode': 'navigate' } }), 'response')
+  response.resume()
+  return { ...response.headers, 'set-cookie': response.headers['set-cookie'].join('\n') }
+}
+
 // Two tabs request a page before either has a cookie. Their requests go to different data planes.
 async function twoTabsAtOnce() {
   const tabs = await newTabs(2)
   const urls = [`${nginx}/app/one`, `${second}/app/two`]
-  const responses = await Promise.all(urls.map((url) => fetch(url, { headers: { accept: 'text/html' }, redirect: 'manual' })))
+  const headers = await Promise.all(urls.map(navigate))
   // Replaying the responses makes the race deterministic; the browser still stores the cookies.
   for (const [i, tab] of tabs.entries()) {
-    await tab.route(urls[i], (route) => route.fulfill({ status: 302, headers: Object.fromEntries(responses[i].headers) }), { times: 1 })
+    await tab.route(urls[i], (route) => route.fulfill({ status: 302, headers: headers[i] }), { times: 1 })
   }
   await Promise.all(tabs.map((tab, i) => tab.goto(urls[i])))
   for (const [i, tab] of tabs.entries()) {
