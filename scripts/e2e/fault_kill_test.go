@@ -206,7 +206,14 @@ func (c *cluster) awaitEqualRootHashes() {
 			}
 			root = at
 		}
-		for name, row := range c.listNodes() {
+		listed := map[string]bool{}
+		for _, row := range c.get("/clustering/data-planes").list("data") {
+			// A node that restarts behind a stalled link is listed twice until its old session expires.
+			name := fmt.Sprint(row["labels"])
+			if listed[name] {
+				return fmt.Errorf("%s is listed twice", name)
+			}
+			listed[name] = true
 			position, _ := row["position"].(map[string]any)
 			if row["state"] != "applied" || row["lag"] != 0.0 || root != "" && position["root"] != root {
 				return fmt.Errorf("%s is %v with a lag of %v at %v", name, row["state"], row["lag"], position["root"])
