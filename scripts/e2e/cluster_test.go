@@ -1,13 +1,17 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 	"github.com/sluice-gateway/sluice/shared/testkit"
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
 // cluster is a control plane and its data planes. All keep their ports across restarts.
@@ -112,10 +116,25 @@ func (c *cluster) newNodeWithIdentity(identity []string, settings ...string) *no
 	return n
 }
 
-// addNode starts a data plane and waits until it is ready.
+// prefixTemplate returns a data plane prefix that holds only the default certificates. Generating their
+// RSA key is most of the cost of a node's first start.
+var prefixTemplate = sync.OnceValues(func() (string, error) {
+	dir := filepath.Join(buildDir, "prefix")
+	_, err := tlsutil.ServerPairs(nil, nil, filepath.Join(dir, "ssl"), "default")
+	return dir, err
+})
+
+// addNode starts a data plane from prefixTemplate and waits until it is ready.
 func (c *cluster) addNode(settings ...string) *node {
 	c.t.Helper()
 	n := c.newNode(settings...)
+	template, err := prefixTemplate()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if err := errors.Join(os.MkdirAll(n.prefix, 0o700), os.CopyFS(n.prefix, os.DirFS(template))); err != nil {
+		c.t.Fatal(err)
+	}
 	n.start()
 	n.awaitReady()
 	return n

@@ -301,7 +301,7 @@ func TestSingleProcessAtTheDescriptorLimit(t *testing.T) {
 	g.wrap = descriptorLimitCommand(lowDescriptorLimit)
 	g.startAndWait()
 	for _, base := range []string{g.proxy.base, g.admin.base} {
-		openIdleClients(t, "tcp", strings.TrimPrefix(base, "http://"), 10*lowDescriptorLimit, 10*lowDescriptorLimit, sendingClient(""))
+		openIdleClients(t, "tcp", strings.TrimPrefix(base, "http://"), 10*lowDescriptorLimit, 4*lowDescriptorLimit, sendingClient(""))
 	}
 	g.admin.must("POST", "/services", form("name", "one", "url", newEcho(t, "up").URL), 201)
 	g.admin.must("POST", "/services/one/routes", form("paths[]", "/one"), 201)

@@ -10,7 +10,9 @@ import (
 // Without ssl_cert, RSA-only clients are served too. Other clients get ECDSA, which is cheaper.
 func TestDefaultCertificates(t *testing.T) {
 	t.Parallel()
-	n := newCluster(t, 0).addNode("--ssl_cipher_suite", "old")
+	n := newCluster(t, 0).newNode("--ssl_cipher_suite", "old") // addNode would supply the certificates
+	n.start()
+	n.awaitReady()
 	for name, test := range map[string]struct {
 		version uint16
 		suites  []uint16

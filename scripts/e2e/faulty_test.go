@@ -46,6 +46,7 @@ func TestCrashLoop(t *testing.T) {
 		ready, other int
 	}{"route": {"/routes/one", 200, 200}, "global": {"", 503, 503}} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			c := newFaultyCluster(t)
 			n := c.nodes[0]
 			c.addProtectedAPI("first")

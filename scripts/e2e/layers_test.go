@@ -4,10 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -19,20 +18,19 @@ type listedPackage struct {
 	Imports, TestImports, XTestImports []string
 }
 
+var goListOutput = sync.OnceValues(func() (string, error) {
+	return runTool("../..", nil, "go", "list", "-json=ImportPath,Name,Doc,Dir,Imports,TestImports,XTestImports", "work")
+})
+
 // listPackages lists every package of the workspace.
 func listPackages(t *testing.T) []listedPackage {
 	t.Helper()
-	command := exec.Command("go", "list", "-json=ImportPath,Name,Doc,Dir,Imports,TestImports,XTestImports", "work")
-	command.Dir = filepath.Join("..", "..")
-	out, err := command.Output()
+	out, err := goListOutput()
 	if err != nil {
-		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-			t.Fatalf("go list: %s", exit.Stderr)
-		}
 		t.Fatal(err)
 	}
 	var all []listedPackage
-	for decoder := json.NewDecoder(strings.NewReader(string(out))); ; {
+	for decoder := json.NewDecoder(strings.NewReader(out)); ; {
 		var p listedPackage
 		if err := decoder.Decode(&p); errors.Is(err, io.EOF) {
 			break

@@ -110,6 +110,7 @@ func TestClusterRateLimiting(t *testing.T) {
 		}
 		return nil
 	})
+	// Nodes report their counts again within 750 ms. Only a request shows that, and it would use up quota.
 	time.Sleep(2 * time.Second)
 	if got := sendConcurrentBurst(t, c.nodes, []int{100, 100, 100}, "/one", caller("uneven0")); got > limit/25 {
 		t.Errorf("a control plane that was started anew let %d more pass", got)
