@@ -1,7 +1,6 @@
 // Package referencetest gives tests the HTTP exchanges and schemas that were recorded from Kong. The
 // recordings are in the directory that SLUICE_REFERENCE names, or in ../shared/reference next to the
-// repository. Tests are skipped if there are no recordings. In CI they fail instead if ../shared
-// exists.
+// repository. A test that reads them must call testkit.Reference.
 package referencetest
 
 import (
@@ -39,12 +38,30 @@ type Exchange struct {
 	} `json:"response"`
 }
 
-// Dir returns the directory of the recordings.
+// Dir returns the directory of the recordings. It fails a test that runs in another tier than
+// make test-reference. Missing recordings are a failure in that tier, and a skip in a plain go test.
 func Dir(t testing.TB) string {
 	t.Helper()
-	if dir := os.Getenv("SLUICE_REFERENCE"); dir != "" {
-		return dir
+	tier := os.Getenv("TESTKIT_TIER")
+	if tier != "" && tier != "reference" {
+		t.Fatal("the test reads the recordings from Kong, so it must call testkit.Reference")
 	}
+	dir := os.Getenv("SLUICE_REFERENCE")
+	if dir == "" {
+		dir = defaultDir(t)
+	}
+	if !exists(filepath.Join(dir, "exchanges")) {
+		message := "needs the recordings from Kong in " + dir + "; SLUICE_REFERENCE names another directory"
+		if tier == "reference" {
+			t.Fatal(message)
+		}
+		t.Skip(message)
+	}
+	return dir
+}
+
+func defaultDir(t testing.TB) string {
+	t.Helper()
 	dir, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)
@@ -52,14 +69,7 @@ func Dir(t testing.TB) string {
 	for !exists(filepath.Join(dir, "go.work")) && dir != filepath.Dir(dir) {
 		dir = filepath.Dir(dir)
 	}
-	reference := filepath.Join(filepath.Dir(dir), "shared", "reference")
-	if !exists(filepath.Join(reference, "exchanges")) {
-		if exists(filepath.Dir(reference)) && os.Getenv("CI") == "true" {
-			t.Fatalf("%s has no recorded exchanges", reference)
-		}
-		t.Skip("skipped: needs the recordings from Kong in ../shared/reference or SLUICE_REFERENCE")
-	}
-	return reference
+	return filepath.Join(filepath.Dir(dir), "shared", "reference")
 }
 
 func exists(path string) bool {
@@ -94,7 +104,13 @@ func Exchanges(t testing.TB, name string) []Exchange {
 // Config reads a recorded declarative configuration file and decodes it into generic maps and slices.
 func Config(t testing.TB, name string) map[string]any {
 	t.Helper()
-	b, err := os.ReadFile(filepath.Join(Dir(t), "exchanges", name))
+	return ReadConfig(t, filepath.Join(Dir(t), "exchanges", name))
+}
+
+// ReadConfig is like Config for a file of the test's own.
+func ReadConfig(t testing.TB, path string) map[string]any {
+	t.Helper()
+	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,6 +32,7 @@ type instructions struct {
 	Headers [][2]string `json:"headers"`
 	Body    *string     `json:"body"`
 	Delay   int         `json:"delay"`
+	Hang    bool        `json:"hang"`
 	Close   bool        `json:"close"`
 	Raw     *string     `json:"raw"`
 	Chunked bool        `json:"chunked"`
@@ -135,8 +136,11 @@ func (u *Upstream) serveRequest(nc net.Conn, r *bufio.Reader) error {
 	if err != nil {
 		return err
 	}
-	time.Sleep(time.Duration(up.Delay) * time.Millisecond)
+	time.Sleep(time.Duration(up.Delay) * time.Millisecond) // simulates a slow upstream
 	switch {
+	case up.Hang:
+		_, _ = io.Copy(io.Discard, r) // until the connection closes
+		return io.EOF
 	case up.Close:
 		return io.EOF
 	case up.Raw != nil:
