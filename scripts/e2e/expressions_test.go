@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/referencetest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // expressionResults holds the expected route name and upstream path of each recorded proxy request; ""
@@ -20,6 +21,8 @@ var expressionResults = map[int][2]string{
 
 // TestExpressionsReplay replays the requests recorded with router_flavor = expressions.
 func TestExpressionsReplay(t *testing.T) {
+	testkit.Reference(t)
+	t.Parallel()
 	exchanges := referencetest.Exchanges(t, "expressions.jsonl")
 	flavor := []string{"--router_flavor", "expressions"}
 	c := newCluster(t, 0, flavor...)

@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sluice-gateway/sluice/shared/referencetest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // proxyMinMatches is the minimum number of exchanges in each group that must match the recording. Never
@@ -43,10 +44,11 @@ var recordedPauses = map[int]time.Duration{414: 5200 * time.Millisecond, 434: 52
 // TestProxyReplay configures a cluster like the recorded Kong, replays the recorded requests in order
 // and compares the responses.
 func TestProxyReplay(t *testing.T) {
+	testkit.Reference(t)
 	t.Parallel()
 	exchanges := referencetest.Exchanges(t, "proxy.jsonl")
-	c := newCluster(t, 1, "--database", "off")
-	n := c.nodes[0]
+	c := newCluster(t, 0, "--database", "off")
+	n := c.addNode("--dns_resolver", referencetest.EmptyNameServer(t))
 	ups := referencetest.Upstreams(t)
 	document, missing := c.recordedConfig(filepath.Join(referencetest.Dir(t), "exchanges", "proxy.yml"), ups, n)
 	c.must("POST", "/config", object{"config": document}, 201, headers{"X-Sluice-Wait", "all"})
@@ -68,7 +70,7 @@ func TestProxyReplay(t *testing.T) {
 		if total[e.Group]++; total[e.Group] == 1 && e.Group == "rate-limiting" {
 			avoidMinuteBoundary(t) // the recorded requests all fell within one minute
 		}
-		time.Sleep(recordedPauses[e.N])
+		time.Sleep(recordedPauses[e.N]) // an idle period, in which a cache entry of the real node expires
 		diff := r.compare(e)
 		why, known := proxyKnownDiffs[e.N]
 		switch {
@@ -121,7 +123,10 @@ func (c *cluster) recordedConfig(path string, ups []*referencetest.Upstream, n *
 			left = append(left, "^"+m[2]+"(?:[/?]|$)")
 		}
 	}
-	replace := strings.NewReplacer("127.0.0.1:28900", ups[0].Address(), "127.0.0.1:28901", ups[1].Address(), "port.example:28000", "port.example:"+port(n.base))
+	replace := strings.NewReplacer(
+		"127.0.0.1:28900", ups[0].Address(), "127.0.0.1:28901", ups[1].Address(), "port.example:28000", "port.example:"+port(n.base),
+		`127.0.0.1:1"`, referencetest.RefusedAddress(c.t)+`"`,
+	)
 	return replace.Replace(strings.Join(out, "\n")), regexp.MustCompile(strings.Join(left, "|"))
 }
 
@@ -147,7 +152,7 @@ func (r *proxyReplay) send(e *referencetest.Exchange) (*http.Response, string, e
 		return nil, "", err
 	}
 	defer func() { _ = nc.Close() }()
-	_ = nc.SetDeadline(time.Now().Add(5 * time.Second))
+	_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %s %s\r\n", e.Request.Method, r.rewritePort(e.Request.Path), e.Request.HTTP)
 	for _, h := range e.Request.Headers {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestStructsMatchSchemas(t *testing.T) {
@@ -40,6 +41,7 @@ var extraFields = map[string][]string{
 }
 
 func TestSchemasAsRecorded(t *testing.T) {
+	testkit.Reference(t)
 	// Kinds that open-source Kong lacks have no recorded schema.
 	beyond := []string{"consumer_groups", "consumer_group_consumers", "workspace_names", "target_marks", "partials", "listeners", "route_backends", "route_mirrors"}
 	for _, d := range entity.NewKinds(entity.Options{}).All() {

@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/schema/render"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // recordedPlugins builds plugin schemas from Kong's recorded /schemas/plugins responses, to test
@@ -176,6 +177,7 @@ func recordedChecks(v any) []schema.EntityCheck {
 // TestSharedRecords compares the config records that several plugins share, such as redis, with the
 // schemas recorded from Kong.
 func TestSharedRecords(t *testing.T) {
+	testkit.Reference(t)
 	read := func(file, name string) (config, field map[string]any) {
 		data, err := os.ReadFile(filepath.Join(referencetest.Dir(t), "schemas", "plugins", file))
 		if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // acceptedExtensions lists recorded requests that open-source Kong rejects and Sluice accepts.
@@ -47,6 +48,7 @@ type replay struct {
 // TestReplay replays the recorded Admin API session against the schemas alone, and compares every
 // schema violation and every returned entity.
 func TestReplay(t *testing.T) {
+	testkit.Reference(t)
 	exchanges := referencetest.Exchanges(t, "admin.jsonl")
 	r := &replay{t: t, rows: map[string][]schema.Object{}, kinds: entity.NewKinds(entity.Options{
 		Plugins: recordedPlugins(t), Extra: credentialKinds(),

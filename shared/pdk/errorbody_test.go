@@ -8,9 +8,11 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/referencetest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestErrorsMatchKongRecordings(t *testing.T) {
+	testkit.Reference(t)
 	n := 0
 	for _, e := range referencetest.Exchanges(t, "proxy.jsonl") {
 		if e.Group != "errors" || e.Response == nil || e.Response.Status < 400 || header(e.Response.Headers, "X-Kong-Request-Id") == "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func newerKongFile(t *testing.T, name string) string {
@@ -65,6 +66,7 @@ var minAcceptedPercent = map[string]int{
 }
 
 func TestExamplesOfNewerKongVersions(t *testing.T) {
+	testkit.Reference(t)
 	accepted, refused := newerKongExamples(t)
 	for name, percent := range minAcceptedPercent {
 		if good, bad := len(accepted[name]), len(refused[name]); good == 0 || good*100 < (good+bad)*percent {
@@ -79,6 +81,7 @@ func TestExamplesOfNewerKongVersions(t *testing.T) {
 // TestDumpsOfNewerKongVersions checks that configs are accepted with every default of Kong 3.15 filled in, as in the
 // output of `deck gateway dump`.
 func TestDumpsOfNewerKongVersions(t *testing.T) {
+	testkit.Reference(t)
 	accepted, _ := newerKongExamples(t)
 	for _, line := range strings.Split(strings.TrimSpace(newerKongFile(t, "fields.tsv")), "\n")[1:] {
 		row := strings.Split(line, "\t")

@@ -13,9 +13,11 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestPrioritiesMatchKongRecordings(t *testing.T) {
+	testkit.Reference(t)
 	want := map[string]int{"forward-auth": 920, "htpasswd-auth": 980} // Kong does not have these
 	for _, dir := range []string{"newer/schemas", "schemas"} {        // Kong 3.9 takes precedence
 		data, err := os.ReadFile(filepath.Join(referencetest.Dir(t), dir, "priorities.json"))

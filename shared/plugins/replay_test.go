@@ -22,6 +22,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // recordedConfig is the part of proxy.yml, the configuration that Kong's responses were recorded with,
@@ -237,6 +238,7 @@ var (
 )
 
 func TestExchangesMatchKongRecordings(t *testing.T) {
+	testkit.Reference(t)
 	w := newFixture(t)
 	compared := map[string]int{}
 	keys := map[string]string{}

@@ -12,11 +12,13 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestConfigurationMatchesKong loads the settings that Kong had when its GET / was recorded, and
 // compares every key that both have.
 func TestConfigurationMatchesKong(t *testing.T) {
+	testkit.Reference(t)
 	data, err := os.ReadFile(filepath.Join(referencetest.Dir(t), "schemas", "root.json"))
 	if err != nil {
 		t.Fatal(err)
@@ -65,6 +67,27 @@ func TestConfigurationMatchesKong(t *testing.T) {
 		}
 		if compared < 12 {
 			t.Errorf("%s: only %d keys were compared", test.plane, compared)
+		}
+	}
+}
+
+// Clients of GET / depend on the JSON type of each setting.
+func TestConfigurationTypes(t *testing.T) {
+	configuration := mustLoad(t, settings.DataPlane, nil,
+		"--proxy_listen=127.0.0.1:7000,127.0.0.1:7443 ssl", "--trusted_ips=192.0.2.0/24", "--upstream_keepalive_pool_size=9", "--allow_debug_header=on",
+	).Configuration()
+	for key, want := range map[string]string{
+		"proxy_listen":                 `["127.0.0.1:7000","127.0.0.1:7443 ssl"]`,
+		"proxy_ssl_enabled":            `true`,
+		"trusted_ips":                  `["192.0.2.0/24"]`,
+		"upstream_keepalive_pool_size": `9`,
+		"allow_debug_header":           `true`,
+		"router_flavor":                `"traditional_compatible"`,
+		"dns_resolver":                 `{}`, // Kong encodes an empty list as an object
+	} {
+		got, err := json.Marshal(configuration[key])
+		if err != nil || string(got) != want {
+			t.Errorf("%s = %s, %v, want %s", key, got, err, want)
 		}
 	}
 }

@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/referencetest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestAllKongEndpointsExist(t *testing.T) {
+	testkit.Reference(t)
 	var ours, kongs struct{ Data []string }
 	newServer(t, nil).do("GET", "/endpoints", nil, "").wantStatus(200).decode(&ours)
 	for _, e := range referencetest.Exchanges(t, "admin.jsonl") {

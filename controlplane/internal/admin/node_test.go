@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
@@ -20,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/referencetest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // fakeFleet returns canned responses.
@@ -107,7 +107,8 @@ func readReference(t *testing.T, name string, into any) {
 	}
 }
 
-func TestRootHasWhatClientsNeed(t *testing.T) {
+func TestRootHasKongMembers(t *testing.T) {
+	testkit.Reference(t)
 	s := newServer(t, nil)
 	var want, got map[string]any
 	readReference(t, "schemas/root.json", &want)
@@ -117,6 +118,12 @@ func TestRootHasWhatClientsNeed(t *testing.T) {
 			t.Errorf("GET / has no %s", name)
 		}
 	}
+}
+
+func TestRootHasWhatClientsNeed(t *testing.T) {
+	s := newServer(t, nil)
+	var got map[string]any
+	s.do("GET", "/", nil, "").wantStatus(200).decode(&got)
 	for name, value := range map[string]any{"version": "3.9.3", "edition": "community", "hostname": "host", "node_id": nodeID} {
 		if got[name] != value {
 			t.Errorf("%s is %v, want %v", name, got[name], value)
@@ -200,13 +207,7 @@ func TestLogLevel(t *testing.T) {
 	}
 	// When a second temporary change expires, the original level is restored.
 	s.do("PUT", "/debug/node/log-level/error", headers{"Content-Type": "application/x-www-form-urlencoded"}, "timeout=0.01").wantStatus(200)
-	deadline := time.Now().Add(10 * time.Second)
-	for l.Get() != "notice" {
-		if time.Now().After(deadline) {
-			t.Fatalf("level is still %s", l.Get())
-		}
-		time.Sleep(time.Millisecond)
-	}
+	testkit.WaitFor(t, "the original log level", func() bool { return l.Get() == "notice" })
 	s.do("PUT", "/debug/node/log-level/error", json, `{"timeout":0}`).wantStatus(200)
 	s.do("PUT", "/debug/cluster/log-level/debug", json, `{"timeout":5}`).wantStatus(200).wantBody(`"bad":"no answer"`)
 	if len(f.commands) != 1 || f.commands[0] != `node log-level {"level":"debug","seconds":5}` {

@@ -20,6 +20,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/referencetest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // minMatches is, for each group of requests, the minimum number of responses that must match Kong's
@@ -55,6 +56,7 @@ type replay struct {
 
 // TestReplay replays a recorded Kong Admin API session and counts the responses that match Kong's.
 func TestReplay(t *testing.T) {
+	testkit.Reference(t)
 	exchanges := referencetest.Exchanges(t, "admin.jsonl")
 	server := newServer(t, nil)
 	r := &replay{t: t, server: server.URL, client: server.Client(), ours: map[string]string{}}
@@ -98,6 +100,7 @@ func TestReplay(t *testing.T) {
 
 // TestReplayExpressions replays the session recorded with the expressions router flavor.
 func TestReplayExpressions(t *testing.T) {
+	testkit.Reference(t)
 	server := newServerWithFlavor(t, entity.Expressions, nil)
 	r := &replay{t: t, server: server.URL, client: server.Client(), ours: map[string]string{}}
 	good, total := 0, 0

@@ -13,9 +13,11 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/referencetest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestDefaultKongSettingsAreSupported(t *testing.T) {
+	testkit.Reference(t)
 	text, err := os.ReadFile(filepath.Join(referencetest.Dir(t), "schemas", "root.json"))
 	if err != nil {
 		t.Fatal(err)
@@ -28,6 +30,27 @@ func TestDefaultKongSettingsAreSupported(t *testing.T) {
 	t.Log(strings.Join(changed, "\n"))
 	if err != nil || len(unsupported) > 0 || !slices.Contains(changed, "admin_listen = 127.0.0.1:28001") {
 		t.Errorf("unsupported: %q, error: %v", unsupported, err)
+	}
+}
+
+func TestDefaultAndGeneratedSettingsAreNotReported(t *testing.T) {
+	unsupported, changed, err := compareSettings(map[string]any{
+		"admin_listen":             []any{"127.0.0.1:7001"},
+		"log_level":                "notice",
+		"allow_debug_header":       false,
+		"trusted_ips":              map[string]any{},
+		"prefix":                   "/srv/gateway",
+		"ssl_cert":                 []any{"/srv/gateway/ssl/kong-default.crt"},
+		"ssl_cert_key":             "******",
+		"ssl_ciphers":              "ECDHE-RSA-AES128-GCM-SHA256",
+		"nginx_http_ssl_protocols": "TLSv1.3",
+		"cluster_listen":           []any{"127.0.0.1:7005"},
+	})
+	if err != nil || len(unsupported) > 0 {
+		t.Fatalf("unsupported: %q, error: %v", unsupported, err)
+	}
+	if want := []string{"admin_listen = 127.0.0.1:7001"}; !slices.Equal(changed, want) {
+		t.Errorf("changed = %q, want %q", changed, want)
 	}
 }
 

@@ -19,8 +19,6 @@ const (
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, acl.Plugin.Schema, "plugins/acl.json")
-	schematest.AsRecorded(t, acl.Groups.Schema, "entities/acls.json")
 	schematest.Agrees(t, acl.Groups.Schema, acl.Group{})
 }
 

@@ -21,13 +21,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/schema"
-	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, Plugin.Schema, "plugins/acme.json")
-	schematest.AsRecorded(t, Storage.Schema, "entities/acme_storage.json")
 	for config, want := range map[string]string{
 		`"storage":"kong"`: "",
 		`"storage":"shm"`:  `"shm" storage can't be used in Hybrid mode; use "kong"`,

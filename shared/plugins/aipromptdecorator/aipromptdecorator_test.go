@@ -10,7 +10,6 @@ import (
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, aipromptdecorator.Plugin.Schema, "plugins/ai-prompt-decorator.json")
 	schematest.ConfigAgrees(t, aipromptdecorator.Plugin.Schema, aipromptdecorator.Config{})
 }
 

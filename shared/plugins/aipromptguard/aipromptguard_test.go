@@ -10,7 +10,6 @@ import (
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, aipromptguard.Plugin.Schema, "plugins/ai-prompt-guard.json")
 	schematest.ConfigAgrees(t, aipromptguard.Plugin.Schema, aipromptguard.Config{})
 }
 

@@ -11,7 +11,6 @@ import (
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, aiprompttemplate.Plugin.Schema, "plugins/ai-prompt-template.json")
 	schematest.ConfigAgrees(t, aiprompttemplate.Plugin.Schema, aiprompttemplate.Config{})
 }
 

@@ -25,7 +25,6 @@ import (
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, aiproxy.Plugin.Schema, "plugins/ai-proxy.json")
 	const aws = "model.options.bedrock." // decoded into llm.Options.AWS
 	schematest.ConfigAgrees(t, aiproxy.Plugin.Schema, aiproxy.Config{},
 		aws+"aws_assume_role_arn", aws+"aws_role_session_name", aws+"aws_sts_endpoint_url", aws+"embeddings_normalize", aws+"performance_config_latency")

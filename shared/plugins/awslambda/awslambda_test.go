@@ -19,7 +19,6 @@ import (
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, awslambda.Plugin.Schema, "plugins/aws-lambda.json")
 	schematest.ConfigAgrees(t, awslambda.Plugin.Schema, awslambda.Config{})
 	for config, want := range map[string]string{
 		`{"unhandled_status":99}`:              "config.unhandled_status: value should be between 100 and 999",

@@ -16,7 +16,6 @@ import (
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, azurefunctions.Plugin.Schema, "plugins/azure-functions.json")
 	schematest.ConfigAgrees(t, azurefunctions.Plugin.Schema, azurefunctions.Config{})
 	for config, want := range map[string]string{
 		`{"functionname":"f"}`:                 "config.appname: required field missing",

@@ -17,8 +17,6 @@ const bcryptOfBP = "$2a$04$pb89zDB6a5sfsTbRQLDWw.0FxQ5Lokmcyqz2wNegs1C7oweXpXpyW
 const bobID = "00000003-0000-4000-8000-000000000001"
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, basicauth.Plugin.Schema, "plugins/basic-auth.json")
-	schematest.AsRecorded(t, basicauth.Credentials.Schema, "entities/basicauth_credentials.json")
 	schematest.Agrees(t, basicauth.Credentials.Schema, basicauth.Credential{})
 }
 

@@ -6,12 +6,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/botdetection"
-	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 )
-
-func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, botdetection.Plugin.Schema, "plugins/bot-detection.json")
-}
 
 func TestBotDetection(t *testing.T) {
 	for _, test := range []struct {

@@ -6,12 +6,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/correlationid"
-	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 )
-
-func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, correlationid.Plugin.Schema, "plugins/correlation-id.json")
-}
 
 func TestCorrelationIDHeader(t *testing.T) {
 	const random = `^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}`

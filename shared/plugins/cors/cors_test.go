@@ -5,12 +5,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/cors"
-	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 )
-
-func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, cors.Plugin.Schema, "plugins/cors.json")
-}
 
 func TestCORSHeaders(t *testing.T) {
 	ask := func(origin string) [][2]string {

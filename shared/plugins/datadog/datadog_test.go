@@ -13,10 +13,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/datadog"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, datadog.Plugin.Schema, "plugins/datadog.json")
 	schematest.ConfigAgrees(t, datadog.Plugin.Schema, datadog.Config{})
 }
 
@@ -27,7 +27,7 @@ func TestAgentFromEnvironment(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = c.Close() }()
-	_ = c.SetReadDeadline(time.Now().Add(20 * time.Second))
+	_ = c.SetReadDeadline(time.Now().Add(testkit.Timeout))
 	t.Setenv("KONG_DATADOG_AGENT_HOST", "127.0.0.1")
 	t.Setenv("KONG_DATADOG_AGENT_PORT", fmt.Sprint(c.LocalAddr().(*net.UDPAddr).Port))
 	p := pdktest.Build(t, pdktest.Options{Plugin: datadog.Plugin, Config: `{"host":null,"port":null}`})
@@ -43,7 +43,7 @@ func TestMetricLines(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = c.Close() }()
-	_ = c.SetReadDeadline(time.Now().Add(20 * time.Second))
+	_ = c.SetReadDeadline(time.Now().Add(testkit.Timeout))
 	for _, test := range []struct {
 		config string
 		source pdk.Source

@@ -11,10 +11,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/filelog"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, filelog.Plugin.Schema, "plugins/file-log.json")
 	schematest.ConfigAgrees(t, filelog.Plugin.Schema, filelog.Config{})
 }
 
@@ -65,15 +65,10 @@ func TestAppends(t *testing.T) {
 // waitForLines waits until the file has n lines.
 func waitForLines(t *testing.T, path string, n int) {
 	t.Helper()
-	for {
+	testkit.WaitFor(t, "the log entries", func() bool {
 		b, _ := os.ReadFile(path)
-		if bytes.Count(b, []byte("\n")) >= n {
-			return
-		}
-		if t.Context().Err() != nil {
-			t.Fatal("nothing is written")
-		}
-	}
+		return bytes.Count(b, []byte("\n")) >= n
+	})
 }
 
 func TestRotation(t *testing.T) {

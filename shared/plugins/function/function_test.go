@@ -13,13 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/function"
-	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 )
-
-func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, function.Pre.Schema, "plugins/pre-function.json")
-	schematest.AsRecorded(t, function.Post.Schema, "plugins/post-function.json")
-}
 
 func config(t testing.TB, phases map[string][]string) string {
 	t.Helper()

@@ -17,7 +17,6 @@ import (
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, grpcgateway.Plugin.Schema, "plugins/grpc-gateway.json")
 	schematest.ConfigAgrees(t, grpcgateway.Plugin.Schema, grpcgateway.Config{})
 }
 

@@ -18,7 +18,6 @@ import (
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, grpcweb.Plugin.Schema, "plugins/grpc-web.json")
 	schematest.ConfigAgrees(t, grpcweb.Plugin.Schema, grpcweb.Config{})
 }
 

@@ -19,8 +19,6 @@ import (
 const bobID = "00000003-0000-4000-8000-000000000002"
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, hmacauth.Plugin.Schema, "plugins/hmac-auth.json")
-	schematest.AsRecorded(t, hmacauth.Credentials.Schema, "entities/hmacauth_credentials.json")
 	schematest.Agrees(t, hmacauth.Credentials.Schema, hmacauth.Credential{})
 }
 

@@ -14,10 +14,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/httplog"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, httplog.Plugin.Schema, "plugins/http-log.json")
 	schematest.ConfigAgrees(t, httplog.Plugin.Schema, httplog.Config{})
 }
 
@@ -75,7 +75,7 @@ func (s *server) wait(t *testing.T, n int) {
 	for range n {
 		select {
 		case <-s.got:
-		case <-time.After(20 * time.Second): //nolint:forbidigo // a test timeout
+		case <-time.After(testkit.Timeout): //nolint:forbidigo // a test timeout
 			t.Fatal("nothing arrives")
 		}
 	}

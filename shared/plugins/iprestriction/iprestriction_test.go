@@ -8,12 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/iprestriction"
-	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 )
-
-func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, iprestriction.Plugin.Schema, "plugins/ip-restriction.json")
-}
 
 func TestAllowAndDenyLists(t *testing.T) {
 	for _, test := range []struct {

@@ -24,8 +24,6 @@ import (
 const bobID = "00000003-0000-4000-8000-000000000002"
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, jwt.Plugin.Schema, "plugins/jwt.json")
-	schematest.AsRecorded(t, jwt.Credentials.Schema, "entities/jwt_secrets.json")
 	schematest.Agrees(t, jwt.Credentials.Schema, jwt.Credential{})
 }
 

@@ -36,8 +36,6 @@ func newView(t testing.TB) pdk.View {
 }
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, keyauth.Plugin.Schema, "plugins/key-auth.json")
-	schematest.AsRecorded(t, keyauth.Credentials.Schema, "entities/keyauth_credentials.json")
 	schematest.ConfigAgrees(t, keyauth.Plugin.Schema, keyauth.Config{})
 	schematest.Agrees(t, keyauth.Credentials.Schema, keyauth.Credential{})
 }

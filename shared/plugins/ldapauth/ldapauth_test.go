@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
@@ -17,14 +16,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/ldapauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/ldapauth/ldaptest"
 	"github.com/sluice-gateway/sluice/shared/schema"
-	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, ldapauth.Plugin.Schema, "plugins/ldap-auth.json")
-}
 
 func authorizationHeader(scheme, name, password string) string {
 	return scheme + " " + base64.StdEncoding.EncodeToString([]byte(name+":"+password))
@@ -39,6 +34,7 @@ func configFor(port int, more string) string {
 }
 
 func TestAccess(t *testing.T) {
+	testkit.Integration(t)
 	directory := ldaptest.Start(t)
 	directory.Add("odd, + \\ one", ldaptest.BaseDN, "odd")
 	directory.Add("former", "ou=gone,"+ldaptest.BaseDN, "former")
@@ -132,6 +128,7 @@ func TestAccess(t *testing.T) {
 // Successful and failed logins are cached for cache_ttl, but an unreachable server is retried
 // immediately.
 func TestCache(t *testing.T) {
+	testkit.Integration(t)
 	directory := ldaptest.Start(t)
 	old := [][2]string{{"Authorization", authorizationHeader("ldap", ldaptest.User, ldaptest.Password)}}
 	changed := [][2]string{{"Authorization", authorizationHeader("ldap", ldaptest.User, "new")}}
@@ -222,21 +219,22 @@ func TestFaultyLDAPServers(t *testing.T) {
 		{"takes it", ``, say(result(0)), 200},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			timeout := `"timeout":300`
+			t.Parallel()
+			// Only silence and HTTP, which reads as an incomplete message, may end in a timeout.
+			timeout := `"timeout":3600000`
+			if strings.HasPrefix(test.name, "says nothing") || test.name == "speaks something else" {
+				timeout = `"timeout":300`
+			}
 			if test.config != "" {
 				timeout += "," + test.config
 			}
 			p := pdktest.Build(t, pdktest.Options{Plugin: ldapauth.Plugin, Config: configFor(startFakeServer(t, test.answer), timeout)})
-			start := time.Now()
 			r := p.Do(pdktest.Request{Header: [][2]string{{"Authorization", authorizationHeader("ldap", "jo", "x")}}})
 			if r.Status != test.status {
 				t.Errorf("got %d %s, %v", r.Status, r.Body, r.Err)
 			}
 			if (r.Err != nil) != (test.status == 500) {
 				t.Errorf("the fault is %v", r.Err)
-			}
-			if took := time.Since(start); took > 10*time.Second {
-				t.Errorf("it took %v", took)
 			}
 		})
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/oauth2"
-	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 )
@@ -123,11 +122,7 @@ func (s server) requestAuthorizationCode(form string) string {
 }
 
 func TestSchemas(t *testing.T) {
-	schematest.AsRecorded(t, oauth2.Plugin.Schema, "plugins/oauth2.json")
 	schematest.ConfigAgrees(t, oauth2.Plugin.Schema, oauth2.Config{})
-	for _, d := range oauth2.Plugin.Entities {
-		schematest.AsRecorded(t, d.Schema, "entities/"+d.Kind()+".json")
-	}
 	schematest.Agrees(t, oauth2.Credentials.Schema, oauth2.Credential{})
 	schematest.Agrees(t, oauth2.Tokens.Schema, oauth2.Token{}, "expires_at")
 	schematest.Agrees(t, oauth2.Codes.Schema, oauth2.Code{}, "expires_at")
@@ -562,16 +557,15 @@ func TestControlPlaneUnreachable(t *testing.T) {
 	}
 }
 
-// TestRecordedKongConfig checks that a client can use the configuration recorded from Kong.
-func TestRecordedKongConfig(t *testing.T) {
-	_ = referencetest.Exchanges(t, "proxy.jsonl") // skips the test if the Kong recordings are not available
+// A client gets a token over plain HTTP from behind a trusted proxy that terminates TLS.
+func TestTokenBehindTLSTerminator(t *testing.T) {
 	plane := newControlPlane(t)
 	p := pdktest.Build(t, pdktest.Options{
 		Plugin: oauth2.Plugin, View: plane, Node: pdktest.NewNode(t).WithControl(plane), Service: service,
-		Config: `{"enable_client_credentials":true,"provision_key":"pk","global_credentials":true,"accept_http_if_already_terminated":true}`,
+		Config: `{"enable_client_credentials":true,"accept_http_if_already_terminated":true,"global_credentials":true}`,
 	})
 	x := p.NewExchange(pdktest.Request{
-		Method: "POST", Path: "/oauth/oauth2/token", Body: `{"grant_type":"client_credentials","client_id":"app","client_secret":"secret"}`,
+		Method: "POST", Path: "/shop/oauth2/token", Body: `{"grant_type":"client_credentials","client_id":"app","client_secret":"secret"}`,
 		Header: [][2]string{{"Content-Type", "application/json"}, {"X-Forwarded-Proto", "https"}},
 	})
 	x.Request.Trusted = true

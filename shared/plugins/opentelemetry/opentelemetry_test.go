@@ -23,10 +23,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/opentelemetry"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, opentelemetry.Plugin.Schema, "plugins/opentelemetry.json")
 	schematest.ConfigAgrees(t, opentelemetry.Plugin.Schema, opentelemetry.Config{})
 }
 
@@ -69,7 +69,7 @@ func startCollector(t testing.TB, statuses ...int) (url string, next func() (*ht
 		select {
 		case g := <-all:
 			return g.r, g.body
-		case <-time.After(20 * time.Second): //nolint:forbidigo // a test timeout
+		case <-time.After(testkit.Timeout): //nolint:forbidigo // a test timeout
 			t.Fatal("nothing arrives")
 			return nil, nil
 		}

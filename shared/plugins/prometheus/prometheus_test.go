@@ -21,7 +21,6 @@ import (
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, prometheus.Plugin.Schema, "plugins/prometheus.json")
 	schematest.ConfigAgrees(t, prometheus.Plugin.Schema, prometheus.Config{})
 }
 

@@ -35,7 +35,6 @@ func build(t testing.TB, config string) *pdktest.Plugin {
 }
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, proxycache.Plugin.Schema, "plugins/proxy-cache.json")
 	schematest.ConfigAgrees(t, proxycache.Plugin.Schema, proxycache.Config{})
 	for config, want := range map[string]string{
 		`{}`:                                  "config.strategy: required field missing",

@@ -25,7 +25,6 @@ func build(t testing.TB, config string) *pdktest.Plugin {
 }
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, ratelimiting.Plugin.Schema, "plugins/rate-limiting.json")
 	schematest.ConfigAgrees(t, ratelimiting.Plugin.Schema, ratelimiting.Config{})
 }
 

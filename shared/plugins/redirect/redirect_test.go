@@ -5,12 +5,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/redirect"
-	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 )
-
-func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, redirect.Plugin.Schema, "plugins/redirect.json")
-}
 
 func TestRedirectResponse(t *testing.T) {
 	for _, test := range []struct {

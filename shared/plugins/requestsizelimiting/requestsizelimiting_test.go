@@ -7,12 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/requestsizelimiting"
-	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 )
-
-func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, requestsizelimiting.Plugin.Schema, "plugins/request-size-limiting.json")
-}
 
 func contentLengthHeader(n int) [][2]string { return [][2]string{{"Content-Length", strconv.Itoa(n)}} }
 

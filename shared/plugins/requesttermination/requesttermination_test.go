@@ -16,7 +16,6 @@ import (
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, requesttermination.Plugin.Schema, "plugins/request-termination.json")
 	schematest.ConfigAgrees(t, requesttermination.Plugin.Schema, requesttermination.Config{})
 	for config, want := range map[string]string{
 		`{"status_code":99}`:                        "config.status_code: value should be between 100 and 599",

@@ -10,12 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/function"
 	"github.com/sluice-gateway/sluice/shared/plugins/requesttransformer"
-	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 )
-
-func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, requesttransformer.Plugin.Schema, "plugins/request-transformer.json")
-}
 
 func TestAccess(t *testing.T) {
 	form, json := [2]string{"Content-Type", "application/x-www-form-urlencoded"}, [2]string{"Content-Type", "application/json"}

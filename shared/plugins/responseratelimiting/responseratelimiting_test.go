@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/proxycache"
 	"github.com/sluice-gateway/sluice/shared/plugins/responseratelimiting"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func build(t *testing.T, config string) *pdktest.Plugin {
@@ -30,7 +31,6 @@ func reportingUpstream(lines ...string) func(*pdk.Exchange) pdktest.Response {
 }
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, responseratelimiting.Plugin.Schema, "plugins/response-ratelimiting.json")
 	schematest.ConfigAgrees(t, responseratelimiting.Plugin.Schema, responseratelimiting.Config{})
 	for config, want := range map[string]string{
 		`{}`:                            "config.limits: required field missing",
@@ -151,34 +151,33 @@ func TestIdentities(t *testing.T) {
 }
 
 func TestRedis(t *testing.T) {
+	testkit.Integration(t)
 	deployments := map[string]func(t *testing.T) string{
-		"server": func(t *testing.T) string { t.Helper(); return redistest.Start(t).Config() },
-	}
-	if !testing.Short() {
-		deployments["cluster"] = func(t *testing.T) string { t.Helper(); return redistest.ClusterConfig(redistest.StartCluster(t)) }
-		deployments["sentinel"] = func(t *testing.T) string { t.Helper(); return redistest.StartSentinelGroup(t).Config() }
+		"server":   func(t *testing.T) string { t.Helper(); return redistest.Start(t).Config() },
+		"cluster":  func(t *testing.T) string { t.Helper(); return redistest.ClusterConfig(redistest.StartCluster(t)) },
+		"sentinel": func(t *testing.T) string { t.Helper(); return redistest.StartSentinelGroup(t).Config() },
 	}
 	for name, start := range deployments {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			config := fmt.Sprintf(`{"policy":"redis","redis":%s,"limits":{"v":{"hour":5,"year":9},"w":{"day":1.5}},"fault_tolerant":false}`, start(t))
 			one, two := build(t, config), build(t, config)
 			if r := one.DoWith(pdktest.Request{}, reportingUpstream("v=2,w=0.5")); r.Status != 200 {
 				t.Fatalf("%d %s", r.Status, r.Body)
 			}
-			for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+			testkit.Eventually(t, func() error {
 				r := two.DoWith(pdktest.Request{}, reportingUpstream())
 				if r.Get("X-RateLimit-Remaining-v-hour") == "3" && r.Get("X-RateLimit-Remaining-v-year") == "7" && r.Get("X-RateLimit-Remaining-w-day") == "1" {
-					return
+					return nil
 				}
-				if time.Now().After(deadline) {
-					t.Fatalf("%d %v", r.Status, r.Header)
-				}
-			}
+				return fmt.Errorf("got %d %v, want the usage of the other node", r.Status, r.Header)
+			})
 		})
 	}
 }
 
 func TestRedisDown(t *testing.T) {
+	testkit.Integration(t)
 	s := redistest.Start(t)
 	for tolerant, want := range map[bool]int{true: 200, false: 500} {
 		p := build(t, fmt.Sprintf(`{"policy":"redis","redis":%s,"limits":{"v":{"hour":5}},"fault_tolerant":%v}`, s.Config(), tolerant))

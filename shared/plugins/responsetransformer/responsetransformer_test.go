@@ -7,12 +7,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/responsetransformer"
-	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 )
-
-func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, responsetransformer.Plugin.Schema, "plugins/response-transformer.json")
-}
 
 func TestJSONBodies(t *testing.T) {
 	const members = `{"remove":{"json":["rm"]},"rename":{"json":["old:new"]},"replace":{"json":["rep:R","none:R","n:5"],"json_types":["string","string","number"]},` +

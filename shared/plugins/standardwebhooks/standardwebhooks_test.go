@@ -10,12 +10,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/standardwebhooks"
-	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 )
-
-func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, standardwebhooks.Plugin.Schema, "plugins/standard-webhooks.json")
-}
 
 func sign(secret, content string) string {
 	mac := hmac.New(sha256.New, []byte(secret))

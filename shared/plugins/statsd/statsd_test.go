@@ -16,10 +16,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/statsd"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, statsd.Plugin.Schema, "plugins/statsd.json")
 	schematest.ConfigAgrees(t, statsd.Plugin.Schema, statsd.Config{})
 }
 
@@ -33,7 +33,7 @@ func startUDPServer(t testing.TB) (port int, next func() string) {
 	t.Cleanup(func() { _ = c.Close() })
 	return c.LocalAddr().(*net.UDPAddr).Port, func() string {
 		t.Helper()
-		_ = c.SetReadDeadline(time.Now().Add(20 * time.Second))
+		_ = c.SetReadDeadline(time.Now().Add(testkit.Timeout))
 		buf := make([]byte, 1<<16)
 		n, err := c.Read(buf)
 		if err != nil {
@@ -160,7 +160,7 @@ func TestTCP(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = c.SetDeadline(time.Now().Add(20 * time.Second))
+	_ = c.SetDeadline(time.Now().Add(testkit.Timeout))
 	if line, err := bufio.NewReader(c).ReadString('\n'); err != nil || line != "kong.service.my_service.request.count:1|c\n" {
 		t.Errorf("%v: %s", err, line)
 	}

@@ -17,7 +17,6 @@ import (
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, tcplog.Plugin.Schema, "plugins/tcp-log.json")
 	schematest.ConfigAgrees(t, tcplog.Plugin.Schema, tcplog.Config{})
 }
 

@@ -11,10 +11,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/udplog"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, udplog.Plugin.Schema, "plugins/udp-log.json")
 	schematest.ConfigAgrees(t, udplog.Plugin.Schema, udplog.Config{})
 }
 
@@ -28,7 +28,7 @@ func TestDatagrams(t *testing.T) {
 	buf := make([]byte, 1<<16)
 	next := func() string {
 		t.Helper()
-		_ = c.SetReadDeadline(time.Now().Add(20 * time.Second))
+		_ = c.SetReadDeadline(time.Now().Add(testkit.Timeout))
 		n, err := c.Read(buf)
 		if err != nil {
 			t.Fatal(err)
@@ -67,7 +67,7 @@ func TestReceiverDown(t *testing.T) {
 		t.Skip("the port is taken: ", err)
 	}
 	defer func() { _ = c.Close() }()
-	_ = c.SetReadDeadline(time.Now().Add(20 * time.Second))
+	_ = c.SetReadDeadline(time.Now().Add(testkit.Timeout))
 	p.Do(pdktest.Request{})
 	if _, err := c.Read(make([]byte, 1<<16)); err != nil {
 		t.Error(err)

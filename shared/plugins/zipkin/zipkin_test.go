@@ -21,10 +21,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/sink"
 	"github.com/sluice-gateway/sluice/shared/plugins/zipkin"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestSchema(t *testing.T) {
-	schematest.AsRecorded(t, zipkin.Plugin.Schema, "plugins/zipkin.json")
 	schematest.ConfigAgrees(t, zipkin.Plugin.Schema, zipkin.Config{})
 }
 
@@ -101,7 +101,7 @@ func (s *server) spans(n int) map[string]span {
 			for _, e := range list {
 				out[e.Name] = e
 			}
-		case <-time.After(20 * time.Second): //nolint:forbidigo // a test timeout
+		case <-time.After(testkit.Timeout): //nolint:forbidigo // a test timeout
 			s.t.Fatalf("%d of %d spans come", len(out), n)
 		}
 	}

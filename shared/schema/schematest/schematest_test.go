@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // recorder records failures instead of failing the test.
@@ -101,6 +102,7 @@ func TestAgrees(t *testing.T) {
 }
 
 func TestAsRecorded(t *testing.T) {
+	testkit.Reference(t)
 	r := &recorder{TB: t}
 	schematest.AsRecorded(r, &schema.Schema{Name: "key_sets"}, "entities/key_sets.json")
 	if len(r.failures) != 1 {
