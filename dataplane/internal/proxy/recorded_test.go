@@ -8,13 +8,12 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
-	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// recordedConfig converts a recorded declarative config into changes. It skips routes with an
+// declaredConfig converts a declarative config into changes. It skips routes with an
 // unsupported plugin, and entities of unknown kinds.
-type recordedConfig struct {
+type declaredConfig struct {
 	g       *gateway
 	changes []config.Change
 	// missing are the paths of the skipped routes.
@@ -27,25 +26,25 @@ var nested = map[string]string{
 	"jwt_secrets": "consumer", "hmacauth_credentials": "consumer", "oauth2_credentials": "consumer", "acls": "consumer",
 }
 
-func (g *gateway) loadRecordedConfig(t testing.TB, name string, replace *strings.Replacer) *recordedConfig {
+func (g *gateway) loadDocument(t testing.TB, document map[string]any, replace func(string) string) *declaredConfig {
 	t.Helper()
-	b, err := json.Marshal(referencetest.Config(t, name))
+	b, err := json.Marshal(document)
 	if err != nil {
 		t.Fatal(err)
 	}
-	top, err := schema.DecodeObject([]byte(replace.Replace(string(b))))
+	top, err := schema.DecodeObject([]byte(replace(string(b))))
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := &recordedConfig{g: g}
-	for _, kind := range []string{"services", "upstreams", "consumers", "routes"} {
+	d := &declaredConfig{g: g}
+	for _, kind := range []string{"services", "upstreams", "consumers", "routes", "plugins"} {
 		d.list(kind, top[kind], "", "")
 	}
 	return d
 }
 
 // list adds the entities of one kind. field refers to parent, if there is one.
-func (d *recordedConfig) list(kind string, list any, field, parent string) {
+func (d *declaredConfig) list(kind string, list any, field, parent string) {
 	all, _ := list.([]any)
 	for i, v := range all {
 		o := schema.Clone(v.(schema.Object))
@@ -67,7 +66,7 @@ func (d *recordedConfig) list(kind string, list any, field, parent string) {
 }
 
 // put adds an entity and the entities nested in it.
-func (d *recordedConfig) put(kind string, o schema.Object) {
+func (d *declaredConfig) put(kind string, o schema.Object) {
 	id := o["id"].(string)
 	inside := map[string]any{}
 	for name := range nested {
@@ -90,7 +89,7 @@ func (d *recordedConfig) put(kind string, o schema.Object) {
 }
 
 // hasUnsupportedPlugin reports whether a route uses a plugin that is not bundled.
-func (d *recordedConfig) hasUnsupportedPlugin(route schema.Object) bool {
+func (d *declaredConfig) hasUnsupportedPlugin(route schema.Object) bool {
 	list, _ := route["plugins"].([]any)
 	for _, p := range list {
 		name, _ := p.(schema.Object)["name"].(string)
@@ -112,7 +111,7 @@ func (d *recordedConfig) hasUnsupportedPlugin(route schema.Object) bool {
 }
 
 // isMissing reports whether path belongs to a skipped route.
-func (d *recordedConfig) isMissing(path string) bool {
+func (d *declaredConfig) isMissing(path string) bool {
 	for _, m := range d.missing {
 		if rest, ok := strings.CutPrefix(path, m); ok && (rest == "" || rest[0] == '/' || rest[0] == '?') {
 			return true

@@ -13,6 +13,8 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/shared/referencetest"
+	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // minMatches is the minimum number of exchanges in each group that must match the recording. Never
@@ -31,24 +33,26 @@ var knownDifferences = map[int]string{
 	440: "times, ports and the id of a workspace",
 }
 
-// cacheTTL replaces the recorded proxy-cache cache_ttl of five seconds. It must elapse before the
-// exchanges in waitForExpiry.
-const cacheTTL = 2 * time.Second
-
-var waitForExpiry = []int{414, 434}
+// afterExpiry lists the exchanges before which the recorded cache_ttl of five seconds elapsed.
+var afterExpiry = []int{414, 434}
 
 // TestReplay sends the recorded requests in order and compares the responses.
 func TestReplay(t *testing.T) {
+	testkit.Reference(t)
 	exchanges := referencetest.Exchanges(t, "proxy.jsonl")
-	g := newGateway(t, func(o *proxy.Options) { o.Product, o.AllowDebug = "kong/3.9.3", false })
+	var clock requestClock
+	g := newGateway(t, func(o *proxy.Options) {
+		o.Product = "kong/3.9.3"
+		o.Balancer = balancerWithoutNames(t)
+	}, clock.plugin())
 	ups := referencetest.Upstreams(t)
 	port := portOf(g.address)
 	masked := strings.NewReplacer(":"+portOf(ups[0].Address()), ":28900", ":"+portOf(ups[1].Address()), ":28901", ":"+port, ":28000")
 	r := &replay{g: g, replacer: strings.NewReplacer(":28000", ":"+port), masks: referencetest.Masks{Text: masked.Replace, Port: port}}
-	document := g.loadRecordedConfig(t, "proxy.yml", strings.NewReplacer(
+	document := g.loadDocument(t, referencetest.Config(t, "proxy.yml"), strings.NewReplacer(
 		"127.0.0.1:28900", ups[0].Address(), "127.0.0.1:28901", ups[1].Address(), ":28000", ":"+port,
-		`"cache_ttl":5`, fmt.Sprintf(`"cache_ttl":%d`, int(cacheTTL.Seconds())),
-	))
+		`127.0.0.1:1"`, referencetest.RefusedAddress(t)+`"`,
+	).Replace)
 	g.serve(document.changes...)
 	good, total, skipped := map[string]int{}, map[string]int{}, map[string]int{}
 	for i := range exchanges {
@@ -61,10 +65,12 @@ func TestReplay(t *testing.T) {
 			continue
 		}
 		if e.Group == "rate-limiting" && total[e.Group] == 0 {
-			avoidMinuteBoundary()
+			// The exchanges from here on depend on the time.
+			g.apply(g.change("plugins", schema.Object{"id": "00000009-0000-4000-8000-000000000001", "name": "clock"}))
 		}
-		if slices.Contains(waitForExpiry, e.N) {
-			time.Sleep(cacheTTL + 200*time.Millisecond)
+		clock.advance(time.Millisecond)
+		if slices.Contains(afterExpiry, e.N) {
+			clock.advance(5200 * time.Millisecond)
 		}
 		total[e.Group]++
 		diff := r.compare(e)
@@ -85,14 +91,6 @@ func TestReplay(t *testing.T) {
 		}
 	}
 	t.Logf("left out, for want of a plugin: %v", document.missing)
-}
-
-// avoidMinuteBoundary waits if the minute is about to end, so that rate-limited requests fall in one
-// window.
-func avoidMinuteBoundary() {
-	if now := time.Now(); now.Second() > 50 {
-		time.Sleep(time.Until(now.Truncate(time.Minute).Add(time.Minute)))
-	}
 }
 
 func portOf(address string) string {
@@ -116,6 +114,6 @@ func (r *replay) compare(e *referencetest.Exchange) string {
 		fmt.Fprintf(&b, "%s: %s\r\n", h[0], r.replacer.Replace(h[1]))
 	}
 	b.WriteString("\r\n" + e.Request.Body)
-	a := r.g.do(b.String())
+	a := r.g.doAndWait(e.Request.Method, b.String())
 	return cmp.Diff(r.masks.Recorded(e), r.masks.Got(e, a.Response, a.body))
 }
