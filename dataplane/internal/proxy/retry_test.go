@@ -3,14 +3,22 @@ package proxy_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func retryPlugin(config schema.Object) schema.Object {
 	return schema.Object{"name": "retry", "config": config}
+}
+
+// hourTimeouts returns service timeouts that never fire, so a request that waits for one fails in the client.
+func hourTimeouts() schema.Object {
+	hour := time.Hour.Milliseconds()
+	return schema.Object{"connect_timeout": hour, "read_timeout": hour, "write_timeout": hour}
 }
 
 // TestRetryPolicies checks how many requests fail under custom retry policies when one of three targets
@@ -36,17 +44,20 @@ func TestRetryPolicies(t *testing.T) {
 		// The budget allows retries for a tenth of the requests, fewer than are needed.
 		{"budget", "500", "GET", schema.Object{"on": []any{"status"}, "statuses": []any{500}, "budget_percent": 10, "budget_min": 1}, int64(all/3 - all/10 - 3), int64(all/3 - 2)},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
+		test := func(t *testing.T) {
 			g := newGateway(t, nil)
 			addresses := []string{newFaultyServer(t, "ok").address(), newFaultyServer(t, c.mode).address(), newFaultyServer(t, "ok").address()}
-			start := time.Now()
-			g.serveBalanced(schema.Object{"read_timeout": 60000}, nil, addresses, retryPlugin(c.config))
+			g.serveBalanced(hourTimeouts(), nil, addresses, retryPlugin(c.config))
 			if failed := g.sendLoad(c.method, clients, each, nil); failed < c.low || failed > c.high {
 				t.Errorf("%d of %d requests fail, want %d to %d", failed, all, c.low, c.high)
 			}
-			if took := time.Since(start); took > 30*time.Second {
-				t.Errorf("it took %v", took)
+		}
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			if c.mode == "hang" { // in real time, attempts at healthy targets could time out too
+				synctest.Test(t, test)
+			} else {
+				test(t)
 			}
 		})
 	}
@@ -57,7 +68,7 @@ func TestRetryPolicies(t *testing.T) {
 func TestUnbufferedRetry(t *testing.T) {
 	g := newGateway(t, nil)
 	good, bad := newFaultyServer(t, "ok"), newFaultyServer(t, "reset")
-	g.serveBalanced(nil, nil, []string{bad.address(), good.address()})
+	g.serveBalanced(hourTimeouts(), nil, []string{bad.address(), good.address()})
 	g.apply(g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}, "request_buffering": false}))
 	for range 4 {
 		if r := g.do("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\nConnection: close\r\n\r\nbody"); r.StatusCode != 200 {
@@ -77,14 +88,14 @@ func TestRetriedResponse(t *testing.T) {
 	policy := func(retries int) schema.Object {
 		return retryPlugin(schema.Object{"on": []any{"status"}, "statuses": []any{500}, "methods": []any{"POST"}, "retries": retries, "backoff": 1, "budget_percent": 100, "budget_min": 1000})
 	}
-	g.serveBalanced(nil, nil, []string{bad.address(), bad2.address(), good.Address()}, policy(2))
+	g.serveBalanced(hourTimeouts(), nil, []string{bad.address(), bad2.address(), good.Address()}, policy(2))
 	for range 6 {
 		r := g.do("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\nConnection: close\r\n\r\nbody")
 		if r.StatusCode != 200 || r.Header.Get("X-Target") != "" || !strings.Contains(r.body, `"body":"body"`) {
 			t.Fatalf("%d %v: %s", r.StatusCode, r.Header, r.body)
 		}
 	}
-	g.serveBalanced(nil, nil, []string{bad.address(), bad2.address()}, policy(3))
+	g.serveBalanced(hourTimeouts(), nil, []string{bad.address(), bad2.address()}, policy(3))
 	before := bad.calls.Load() + bad2.calls.Load()
 	r := g.do("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\nConnection: close\r\n\r\nbody")
 	if calls := bad.calls.Load() + bad2.calls.Load() - before; r.StatusCode != 500 || r.body != "ok" || calls != 4 {
@@ -97,37 +108,36 @@ func TestRetriedResponse(t *testing.T) {
 
 // TestHedging checks that a second target is tried when the first is slow, that the client gets the
 // first response in full, and that the slow attempt is canceled.
-func TestHedging(t *testing.T) {
+func TestHedging(t *testing.T) { synctest.Test(t, testHedging) }
+
+func testHedging(t *testing.T) {
 	for _, fast := range []string{"ok", "500"} {
 		g := newGateway(t, nil)
 		slow, other := newFaultyServer(t, "hang"), newFaultyServer(t, fast)
-		g.serveBalanced(schema.Object{"read_timeout": 60000}, nil, []string{slow.address(), other.address()}, retryPlugin(schema.Object{
+		g.serveBalanced(hourTimeouts(), nil, []string{slow.address(), other.address()}, retryPlugin(schema.Object{
 			"hedge_after": 30, "budget_percent": 100, "budget_min": 1000,
 		}))
 		want := map[string]int{"ok": 200, "500": 500}[fast]
-		start := time.Now()
 		for range 20 {
 			r := g.do("GET /x?y HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
 			if r.StatusCode != want || r.body != "ok" || r.Header.Get("X-Target") != other.address() || r.err != nil {
 				t.Fatalf("%d %q %v", r.StatusCode, r.body, r.Header)
 			}
 		}
-		if took := time.Since(start); took > 30*time.Second {
-			t.Errorf("it took %v", took)
-		}
-		if slow.calls.Load() == 0 {
-			t.Error("the slow target was never asked")
-		}
-		eventually(t, "tries that lost are ended", func() bool {
+		testkit.WaitFor(t, "a request to the slow target", func() bool { return slow.calls.Load() > 0 })
+		testkit.WaitFor(t, "the losing attempts to end", func() bool {
 			slow.mu.Lock()
 			defer slow.mu.Unlock()
 			return len(slow.open) == 0
 		})
 		// POST is not hedged, so it waits for a target that hangs.
-		g.serveBalanced(schema.Object{"read_timeout": 100}, nil, []string{slow.address()}, retryPlugin(schema.Object{"hedge_after": 10, "retries": 0}))
-		before := slow.calls.Load()
+		slow = newFaultyServer(t, "hang")
+		service := hourTimeouts()
+		service["read_timeout"] = 100
+		g.serveBalanced(service, nil, []string{slow.address()}, retryPlugin(schema.Object{"hedge_after": 10, "retries": 0}))
 		r := g.do("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\nConnection: close\r\n\r\nx")
-		if n := slow.calls.Load() - before; r.StatusCode != 504 || n != 1 {
+		testkit.WaitFor(t, "the POST request", func() bool { return slow.calls.Load() > 0 })
+		if n := slow.calls.Load(); r.StatusCode != 504 || n != 1 {
 			t.Errorf("POST: %d after %d calls", r.StatusCode, n)
 		}
 		// If the only target hangs, the request times out once both attempts have ended.
@@ -139,8 +149,9 @@ func TestHedging(t *testing.T) {
 
 // TestHedgingUnderLoad checks that responses stay intact when many requests are hedged.
 func TestHedgingUnderLoad(t *testing.T) {
+	t.Parallel()
 	g := newGateway(t, nil)
-	g.serveBalanced(nil, nil, []string{newFaultyServer(t, "ok").address(), newFaultyServer(t, "slow").address(), newFaultyServer(t, "reset").address()}, retryPlugin(schema.Object{
+	g.serveBalanced(hourTimeouts(), nil, []string{newFaultyServer(t, "ok").address(), newFaultyServer(t, "slow").address(), newFaultyServer(t, "reset").address()}, retryPlugin(schema.Object{
 		"hedge_after": 1, "retries": 5, "budget_percent": 100, "budget_min": 10000, "backoff": 0,
 	}))
 	if failed := g.sendLoad("GET", 4, 60, nil); failed > 0 {
