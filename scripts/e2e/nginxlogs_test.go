@@ -2,12 +2,14 @@ package e2e
 
 import (
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -33,16 +35,16 @@ log_format json escape=json '{"agent":"$http_user_agent","none":"$http_missing",
 `
 
 // startSyslogListener starts a UDP syslog listener. read returns the lines without timestamps, up to the one
-// that contains "last".
-func startSyslogListener(t *testing.T) (address string, read func() []string) {
+// that contains last.
+func startSyslogListener(t *testing.T) (address string, read func(last string) []string) {
 	server, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = server.Close() })
 	stamp := regexp.MustCompile(`>\w{3} [ \d]\d \d\d:\d\d:\d\d `)
-	return server.LocalAddr().String(), func() (lines []string) {
-		for b := make([]byte, 4096); len(lines) == 0 || !strings.Contains(lines[len(lines)-1], "last"); {
+	return server.LocalAddr().String(), func(last string) (lines []string) {
+		for b := make([]byte, 4096); len(lines) == 0 || !strings.Contains(lines[len(lines)-1], last); {
 			_ = server.SetReadDeadline(time.Now().Add(waitTimeout))
 			n, _, err := server.ReadFrom(b)
 			if err != nil {
@@ -81,17 +83,41 @@ func TestLogsMatchNginx(t *testing.T) {
 	})
 	g := newGateway(t, "KONG_NGINX_HTTP_INCLUDE="+include, "KONG_PROXY_ACCESS_LOG="+proxyLog, "KONG_ADMIN_ACCESS_LOG="+adminLog).startAndWait()
 
-	logged := func(base string) []string {
+	sendRequests := func(base string) {
 		c := &client{t: t, base: base}
 		for _, path := range []string{"/a?a=1", "/health", "/v2/b/c", "/x.png", "/quiet", "/v1/last"} {
 			c.must("GET", path, nil, http.StatusNotFound, headers{"User-Agent", "é \"a\"\t\\"}, headers{"X-Quiet", map[bool]string{true: "yes"}[path == "/quiet"]})
 		}
-		return read()
 	}
-	for theirs, ours := range map[string]string{proxy: g.proxy.base, admin: g.admin.base} {
-		want, got := logged("http://"+theirs), logged(ours)
-		if diff := cmp.Diff(want, got); diff != "" || len(want) < 3 {
-			t.Errorf("%q (-nginx +ours):\n%s", want, diff)
+	var want []string
+	for _, address := range []string{proxy, admin} {
+		sendRequests("http://" + address)
+		lines := read("last")
+		if len(lines) < 3 {
+			t.Fatalf("nginx logged %q, want at least 3 lines", lines)
 		}
+		want = append(want, lines...)
+	}
+
+	// Sluice does not keep the order of lines from different connections, so the log is complete only
+	// once the process has exited. A datagram of the test's own then marks the end.
+	sendRequests(g.proxy.base)
+	sendRequests(g.admin.base)
+	g.stop()
+	const end = "end of the log"
+	conn, err := net.Dial("udp", server)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close() }()
+	if _, err := io.WriteString(conn, end); err != nil {
+		t.Fatal(err)
+	}
+	got := read(end)
+	got = got[:len(got)-1]
+	slices.Sort(got)
+	slices.Sort(want)
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("log lines (-nginx +ours):\n%s", diff)
 	}
 }
