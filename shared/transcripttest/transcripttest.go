@@ -75,7 +75,7 @@ func Run(t testing.TB, path string, variables map[string]string, send func(*Requ
 		}
 		return
 	}
-	if diff := cmp.Diff(string(want), got.String()); diff != "" {
+	if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(got.String(), "\n")); diff != "" {
 		t.Errorf("%s differs (-file +got); if that is intended, run the test with -update:\n%s", path, diff)
 	}
 }
