@@ -104,7 +104,21 @@ func (c *conn) isStale() bool {
 	if raw.Control(c.peekFunc) != nil {
 		return true
 	}
-	return c.stale || c.raw == nil && c.hasTLSData()
+	if c.stale || c.raw != nil {
+		return c.stale
+	}
+	if c.hasTLSData() {
+		return true
+	}
+	if !c.pending {
+		return false
+	}
+	// On an overloaded host, the deadline of hasTLSData can expire before it reads the socket. Bytes that
+	// are still there may be application data.
+	if raw.Control(c.peekFunc) != nil {
+		return true
+	}
+	return c.stale || c.pending
 }
 
 // hasTLSData reports whether the TLS connection has application data to read or was closed.
