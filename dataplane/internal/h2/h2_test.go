@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -16,41 +17,17 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/h2"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// pipe returns both ends of a TCP connection.
-func pipe(t *testing.T) (a, b net.Conn) {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	accepted := make(chan net.Conn, 1)
-	go func() {
-		c, err := l.Accept()
-		if err != nil {
-			close(accepted)
-			return
-		}
-		accepted <- c
-	}()
-	if a, err = net.Dial("tcp", l.Addr().String()); err != nil {
-		t.Fatal(err)
-	}
-	if b = <-accepted; b == nil {
-		t.Fatal("not accepted")
-	}
-	return a, b
-}
 
 // serve runs a server that calls handle for each stream until the test ends, and returns the client's
 // end of the connection.
 func serve(t *testing.T, o h2.Options, handle func(s *h2.Stream)) (client net.Conn, c *h2.Conn, ended <-chan error) {
 	t.Helper()
-	client, server := pipe(t)
+	client, server := testnet.Pair(t)
 	var streams sync.WaitGroup
 	o.Server = true
 	o.OnStream = func(s *h2.Stream) {
@@ -102,7 +79,7 @@ func statusFields(code string) h2.Fields {
 	return func(add func(name, value string, secret bool)) { add(":status", code, false) }
 }
 
-const longTimeout = 10 * time.Second
+const longTimeout = testkit.Timeout
 
 // echo reads the whole request and sends it back, with its length in a trailer.
 func echo(s *h2.Stream) {
@@ -178,18 +155,9 @@ func TestBodiesArriveIntact(t *testing.T) {
 		})
 	}
 	wait.Wait()
-	eventually(t, func() bool {
+	testkit.WaitFor(t, "the stream count to settle", func() bool {
 		return client.State() == h2.State{SettingsReceived: true} && server.State() == h2.State{SettingsReceived: true}
 	})
-}
-
-func eventually(t *testing.T, check func() bool) {
-	t.Helper()
-	for start := time.Now(); !check(); time.Sleep(time.Millisecond) {
-		if time.Since(start) > longTimeout {
-			t.Fatal("it does not become so")
-		}
-	}
 }
 
 // TestLargeHeaders checks that large headers are split into several frames, and that oversized ones are
@@ -232,51 +200,53 @@ func TestLargeHeaders(t *testing.T) {
 // TestWaitsEndOnTimeoutResetOrClose checks that a wait ends on timeout, on a reset by either side, and when the connection
 // closes.
 func TestWaitsEndOnTimeoutResetOrClose(t *testing.T) {
-	release := make(chan struct{})
-	client, server := connPair(t, h2.Options{MaxStreams: 2}, func(s *h2.Stream) {
-		fields, _, _ := s.ReadHeaders(longTimeout)
-		switch {
-		case len(fields) > 4:
-			s.Reset(h2.RefusedStream)
-		default:
-			<-release
+	synctest.Test(t, func(t *testing.T) {
+		release := make(chan struct{})
+		client, server := connPair(t, h2.Options{MaxStreams: 2}, func(s *h2.Stream) {
+			fields, _, _ := s.ReadHeaders(longTimeout)
+			switch {
+			case len(fields) > 4:
+				s.Reset(h2.RefusedStream)
+			default:
+				<-release
+			}
+		})
+		s, _, _ := client.Open(getFields, false, false)
+		if _, _, err := s.ReadHeaders(time.Millisecond); !errors.Is(err, h2.ErrTimeout) {
+			t.Errorf("head: %v", err)
 		}
+		if n, err := s.Write(make([]byte, 1<<20), true, 10*time.Millisecond); !errors.Is(err, h2.ErrStalled) || n != 64<<10 {
+			t.Errorf("nobody reads: wrote %d, %v", n, err)
+		}
+		if _, err := s.Read(make([]byte, 1), time.Millisecond); !errors.Is(err, h2.ErrTimeout) {
+			t.Errorf("read: %v", err)
+		}
+		refused, _, _ := client.Open(func(add func(name, value string, secret bool)) {
+			getFields(add)
+			add("refuse", "1", false)
+		}, true, false)
+		if _, _, err := refused.ReadHeaders(longTimeout); !errors.Is(err, h2.ErrUnsent) {
+			t.Errorf("refused: %v", err)
+		}
+		refused.Close()
+		testkit.WaitFor(t, "the stream count to settle", func() bool { return client.AvailableStreams() == 1 })
+		other, ok, _ := client.Open(getFields, true, false)
+		if _, more, _ := client.Open(getFields, true, false); !ok || more || client.AvailableStreams() != 0 {
+			t.Errorf("of two streams allowed, %v and %v are open", ok, more)
+		}
+		waited := make(chan error, 1)
+		go func() {
+			_, _, err := other.ReadHeaders(0)
+			waited <- err
+		}()
+		server.Close()
+		if err := <-waited; err == nil {
+			t.Error("the connection's end was not told")
+		}
+		s.Close()
+		other.Close()
+		close(release)
 	})
-	s, _, _ := client.Open(getFields, false, false)
-	if _, _, err := s.ReadHeaders(time.Millisecond); !errors.Is(err, h2.ErrTimeout) {
-		t.Errorf("head: %v", err)
-	}
-	if n, err := s.Write(make([]byte, 1<<20), true, 10*time.Millisecond); !errors.Is(err, h2.ErrStalled) || n != 64<<10 {
-		t.Errorf("nobody reads: wrote %d, %v", n, err)
-	}
-	if _, err := s.Read(make([]byte, 1), time.Millisecond); !errors.Is(err, h2.ErrTimeout) {
-		t.Errorf("read: %v", err)
-	}
-	refused, _, _ := client.Open(func(add func(name, value string, secret bool)) {
-		getFields(add)
-		add("refuse", "1", false)
-	}, true, false)
-	if _, _, err := refused.ReadHeaders(longTimeout); !errors.Is(err, h2.ErrUnsent) {
-		t.Errorf("refused: %v", err)
-	}
-	refused.Close()
-	eventually(t, func() bool { return client.AvailableStreams() == 1 })
-	other, ok, _ := client.Open(getFields, true, false)
-	if _, more, _ := client.Open(getFields, true, false); !ok || more || client.AvailableStreams() != 0 {
-		t.Errorf("of two streams allowed, %v and %v are open", ok, more)
-	}
-	waited := make(chan error, 1)
-	go func() {
-		_, _, err := other.ReadHeaders(0)
-		waited <- err
-	}()
-	server.Close()
-	if err := <-waited; err == nil {
-		t.Error("the connection's end was not told")
-	}
-	s.Close()
-	other.Close()
-	close(release)
 }
 
 // TestGoAway checks that open streams complete, that new ones are accepted until the final GOAWAY, and
@@ -292,7 +262,7 @@ func TestGoAway(t *testing.T) {
 	s, _, _ := client.Open(getFields, true, false)
 	<-entered
 	server.GoAway()
-	eventually(t, func() bool { return client.AvailableStreams() < 0 })
+	testkit.WaitFor(t, "the GOAWAY", func() bool { return client.AvailableStreams() < 0 })
 	server.FinalGoAway()
 	close(leave)
 	if fields, _, err := s.ReadHeaders(longTimeout); err != nil || fields[0].Value != "204" {
@@ -508,39 +478,32 @@ func TestPingFlood(t *testing.T) {
 
 // TestSweep checks the inactivity timeouts.
 func TestSweep(t *testing.T) {
-	now := time.Now()
 	limits := h2.Limits{Idle: time.Minute, Partial: time.Minute, Start: time.Minute, PingAfter: time.Minute, PingTimeout: time.Minute}
 	for name, test := range map[string]struct {
-		do    func(r *rawPeer)
-		waits bool // the test must wait for a stream to open before it sweeps
-		want  string
+		do   func(r *rawPeer)
+		want string
 	}{
-		"idle":           {func(*rawPeer) {}, false, "goaway NO_ERROR"},
-		"half a frame":   {func(r *rawPeer) { _, _ = r.nc.Write([]byte{0, 0, 8, 6, 0}) }, false, "closed"},
-		"half a head":    {func(r *rawPeer) { _ = r.WriteHeaders(wire.HeadersFrameParam{StreamID: 1, BlockFragment: []byte{0x82}}) }, false, "closed"},
-		"silent streams": {func(r *rawPeer) { r.headers(1, false, getRequest...) }, true, "closed"},
+		"idle":           {func(*rawPeer) {}, "goaway NO_ERROR"},
+		"half a frame":   {func(r *rawPeer) { _, _ = r.nc.Write([]byte{0, 0, 8, 6, 0}) }, "closed"},
+		"half a head":    {func(r *rawPeer) { _ = r.WriteHeaders(wire.HeadersFrameParam{StreamID: 1, BlockFragment: []byte{0x82}}) }, "closed"},
+		"silent streams": {func(r *rawPeer) { r.headers(1, false, getRequest...) }, "closed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			entered, release := make(chan struct{}, 1), make(chan struct{})
-			nc, c, _ := serve(t, h2.Options{}, func(*h2.Stream) {
-				entered <- struct{}{}
-				<-release
+			synctest.Test(t, func(t *testing.T) {
+				now := time.Now()
+				release := make(chan struct{})
+				nc, c, _ := serve(t, h2.Options{}, func(*h2.Stream) { <-release })
+				r := newRawPeer(t, nc)
+				test.do(r)
+				synctest.Wait()
+				c.Sweep(now.Add(30*time.Second), limits) // no limit is reached yet
+				c.Sweep(now.Add(2*time.Minute), limits)
+				c.Sweep(now.Add(4*time.Minute), limits)
+				if got := r.waitEnd(); got != test.want {
+					t.Errorf("got %q, want %q", got, test.want)
+				}
+				close(release)
 			})
-			r := newRawPeer(t, nc)
-			test.do(r)
-			eventually(t, func() bool { return c.State().SettingsReceived })
-			if test.waits {
-				<-entered
-			} else if name != "idle" {
-				time.Sleep(20 * time.Millisecond) // let the partial frame arrive
-			}
-			c.Sweep(now.Add(30*time.Second), limits) // no limit is reached yet
-			c.Sweep(now.Add(2*time.Minute), limits)
-			c.Sweep(now.Add(4*time.Minute), limits)
-			if got := r.waitEnd(); got != test.want {
-				t.Errorf("got %q, want %q", got, test.want)
-			}
-			close(release)
 		})
 	}
 }

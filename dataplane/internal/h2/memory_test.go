@@ -2,13 +2,14 @@ package h2_test
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/h2"
 	"github.com/sluice-gateway/sluice/shared/budget"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // Under memory pressure, unread streams lose their data in favor of one that is being read, and get an
@@ -71,9 +72,10 @@ func TestUnreadDataIsBounded(t *testing.T) {
 	if kept := (unread - refused) * window; kept == 0 || kept > 2<<20 {
 		t.Errorf("%d bytes were kept with a budget of 2 MiB", kept)
 	}
-	for deadline := time.Now().Add(longTimeout); memory.Stats().Used != 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d bytes stay reserved", memory.Stats().Used)
+	testkit.Eventually(t, func() error {
+		if used := memory.Stats().Used; used != 0 {
+			return fmt.Errorf("%d bytes stay reserved", used)
 		}
-	}
+		return nil
+	})
 }

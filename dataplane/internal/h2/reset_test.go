@@ -14,6 +14,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/h2"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // writeBatch sends all frames from write in one call, so that the server receives them in one read.
@@ -134,7 +136,7 @@ func (c *closingConn) Read(p []byte) (int, error) {
 // TestNoStreamsAfterClose checks that no stream starts on a closed connection, where it would never be
 // ended.
 func TestNoStreamsAfterClose(t *testing.T) {
-	nc, peer := pipe(t)
+	nc, peer := testnet.Pair(t)
 	defer func() { _ = nc.Close() }()
 	var c *h2.Conn
 	c = h2.New(&closingConn{Conn: peer, end: func() { c.Close() }}, h2.Options{Server: true, OnStream: func(*h2.Stream) { t.Error("a stream began") }})
@@ -259,7 +261,7 @@ func TestIdleConnectionFreesBuffers(t *testing.T) {
 			d, ok := f.(*wire.DataFrame)
 			whole = ok && d.StreamEnded()
 		}
-		eventually(t, func() bool { return c.State().Running == 0 })
+		testkit.WaitFor(t, "the stream count to settle", func() bool { return c.State().Running == 0 })
 		c.Sweep(time.Now().Add(time.Minute), h2.Limits{})
 	}
 	if each := (heap() - before - int64(len(body))) / conns; each > maxBytes {
@@ -291,7 +293,7 @@ func serveSlowClient(t *testing.T, size int) (client net.Conn, r *rawPeer, ended
 	}
 	_ = server.(*net.TCPConn).SetWriteBuffer(4 << 20)
 	written := make(chan struct{})
-	c := h2.New(server, h2.Options{Server: true, OnStream: func(s *h2.Stream) {
+	c := h2.New(server, h2.Options{Server: true, WriteTimeout: time.Hour, OnStream: func(s *h2.Stream) {
 		go func() {
 			defer close(written)
 			_ = s.WriteHeaders(statusFields("200"), false)
@@ -313,9 +315,12 @@ func serveSlowClient(t *testing.T, size int) (client net.Conn, r *rawPeer, ended
 // TestShutdownDeliversLastResponse checks that a slow client that keeps sending frames still gets the
 // whole last response of a closing connection.
 func TestShutdownDeliversLastResponse(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
 	const size = 1 << 20
 	client, r, ended := serveSlowClient(t, size)
-	<-time.NewTimer(1500 * time.Millisecond).C // longer than the linger time for a client that has received everything
+	// A slow client. Only a real socket has unacknowledged bytes.
+	time.Sleep(1500 * time.Millisecond) // longer than the linger time for a client that has received everything
 	for got := 0; got < size; {
 		_ = r.WritePing(false, [8]byte{})
 		f, err := r.ReadFrame()
@@ -335,6 +340,7 @@ func TestShutdownDeliversLastResponse(t *testing.T) {
 // TestShutdownWithStalledClient checks that a client that stops reading cannot keep its connection open
 // and delay the node's shutdown.
 func TestShutdownWithStalledClient(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel() // this test waits for a timeout
 	_, _, ended := serveSlowClient(t, 1<<20)
 	select {
@@ -342,7 +348,7 @@ func TestShutdownWithStalledClient(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.NewTimer(8 * time.Second).C:
+	case <-time.NewTimer(testkit.Timeout).C:
 		t.Error("the connection is still there")
 	}
 }
@@ -373,7 +379,7 @@ func TestTruncatedBodyIsAnError(t *testing.T) {
 		t.Errorf("a server reads %v", err)
 	}
 
-	ours, peer := pipe(t)
+	ours, peer := testnet.Pair(t)
 	c := h2.New(ours, h2.Options{})
 	served := make(chan error, 1)
 	go func() { served <- c.Serve() }()

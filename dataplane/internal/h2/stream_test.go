@@ -8,11 +8,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	wire "golang.org/x/net/http2"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/h2"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestUnreadResponsesDoNotBlockOthers checks that unread responses do not exhaust a client's connection
@@ -81,44 +84,46 @@ func TestDiscardedBodiesDoNotBlockOthers(t *testing.T) {
 // TestContinuousBodyAvoidsPartialFrameTimeout checks that a continuous body does not trigger the timeout for
 // incomplete frames.
 func TestContinuousBodyAvoidsPartialFrameTimeout(t *testing.T) {
-	start := time.Now()
-	limits := h2.Limits{Partial: time.Minute}
-	read := make(chan int)
-	nc, c, _ := serve(t, h2.Options{}, func(s *h2.Stream) {
-		if _, _, err := s.ReadHeaders(longTimeout); err != nil {
-			return
-		}
-		for buf := make([]byte, 100); ; {
-			n, err := s.Read(buf, longTimeout)
-			if err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		limits := h2.Limits{Partial: time.Minute}
+		read := make(chan int)
+		nc, c, _ := serve(t, h2.Options{}, func(s *h2.Stream) {
+			if _, _, err := s.ReadHeaders(longTimeout); err != nil {
 				return
 			}
-			read <- n
+			for buf := make([]byte, 100); ; {
+				n, err := s.Read(buf, longTimeout)
+				if err != nil {
+					return
+				}
+				read <- n
+			}
+		})
+		r := newRawPeer(t, nc)
+		r.headers(1, false, getRequest...)
+		frame := append([]byte{0, 0, 4, 0, 0, 0, 0, 0, 1}, "abcd"...)
+		var all []byte
+		for range 40 {
+			all = append(all, frame...)
+		}
+		for at, cut := 0, 5; at+cut < len(all); { // never stop on a frame boundary
+			if _, err := nc.Write(all[at : at+cut]); err != nil {
+				t.Fatal(err)
+			}
+			if at += cut; at >= len(frame) {
+				<-read
+			}
+			cut = len(frame)
+			time.Sleep(5 * time.Millisecond)
+		}
+		c.Sweep(start.Add(time.Minute+100*time.Millisecond), limits) // past the limit for the first partial frame
+		select {
+		case <-c.Done():
+			t.Error("the connection was ended in the middle of a body")
+		default:
 		}
 	})
-	r := newRawPeer(t, nc)
-	r.headers(1, false, getRequest...)
-	frame := append([]byte{0, 0, 4, 0, 0, 0, 0, 0, 1}, "abcd"...)
-	var all []byte
-	for range 40 {
-		all = append(all, frame...)
-	}
-	for at, cut := 0, 5; at+cut < len(all); { // never stop on a frame boundary
-		if _, err := nc.Write(all[at : at+cut]); err != nil {
-			t.Fatal(err)
-		}
-		if at += cut; at >= len(frame) {
-			<-read
-		}
-		cut = len(frame)
-		time.Sleep(5 * time.Millisecond)
-	}
-	c.Sweep(start.Add(time.Minute+100*time.Millisecond), limits) // past the limit for the first partial frame
-	select {
-	case <-c.Done():
-		t.Error("the connection was ended in the middle of a body")
-	default:
-	}
 }
 
 // TestStreamsAfterGoAway checks that streams opened before the client saw the GOAWAY are not a protocol
@@ -136,7 +141,7 @@ func TestStreamsAfterGoAway(t *testing.T) {
 	})
 	r := newRawPeer(t, nc)
 	r.headers(1, true, getRequest...)
-	eventually(t, func() bool { return c.State().Running == 1 })
+	testkit.WaitFor(t, "the stream count to settle", func() bool { return c.State().Running == 1 })
 	c.GoAway()
 	c.FinalGoAway()
 	r.headers(3, false, getRequest...)
@@ -170,7 +175,7 @@ func TestStreamsAfterGoAway(t *testing.T) {
 // TestGoAwayOnIdleConnection checks that a client closes an idle connection on GOAWAY, even if the
 // server keeps it open.
 func TestGoAwayOnIdleConnection(t *testing.T) {
-	nc, peer := pipe(t)
+	nc, peer := testnet.Pair(t)
 	defer func() { _ = peer.Close() }()
 	c := h2.New(nc, h2.Options{})
 	done := make(chan error, 1)
@@ -193,30 +198,33 @@ func TestGoAwayOnIdleConnection(t *testing.T) {
 // TestStalledStreamAmongOthers checks that a stream without window times out even if the connection
 // window keeps being updated.
 func TestStalledStreamAmongOthers(t *testing.T) {
-	failed := make(chan error, 1)
-	nc, _, _ := serve(t, h2.Options{}, func(s *h2.Stream) {
-		if _, _, err := s.ReadHeaders(longTimeout); err != nil {
-			return
-		}
-		_ = s.WriteHeaders(statusFields("200"), false)
-		_, err := s.Write(make([]byte, 100_000), true, 300*time.Millisecond)
-		failed <- err
-	})
-	r := newRawPeer(t, nc)
-	r.headers(1, true, getRequest...)
-	go func() { _, _ = io.Copy(io.Discard, nc) }()
-	for start := time.Now(); time.Since(start) < longTimeout; {
-		_ = r.WriteWindowUpdate(0, 1)
-		select {
-		case err := <-failed:
-			if !errors.Is(err, h2.ErrStalled) {
-				t.Errorf("Write = %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		failed := make(chan error, 1)
+		nc, _, _ := serve(t, h2.Options{}, func(s *h2.Stream) {
+			if _, _, err := s.ReadHeaders(longTimeout); err != nil {
+				return
 			}
-			return
-		case <-time.After(20 * time.Millisecond): //nolint:forbidigo // a test timeout
+			_ = s.WriteHeaders(statusFields("200"), false)
+			_, err := s.Write(make([]byte, 100_000), true, 300*time.Millisecond)
+			failed <- err
+		})
+		r := newRawPeer(t, nc)
+		r.headers(1, true, getRequest...)
+		go func() { _, _ = io.Copy(io.Discard, nc) }()
+		for start := time.Now(); time.Since(start) < longTimeout; {
+			_ = r.WriteWindowUpdate(0, 1)
+			select {
+			case err := <-failed:
+				if !errors.Is(err, h2.ErrStalled) {
+					t.Errorf("Write = %v", err)
+				}
+				return
+			default:
+				time.Sleep(20 * time.Millisecond)
+			}
 		}
-	}
-	t.Error("the stream waits for ever")
+		t.Error("the stream waits for ever")
+	})
 }
 
 // TestInterimAfterFinal checks that no interim response is sent after the final one.
@@ -266,7 +274,7 @@ func TestOversizedHeadersAreValidated(t *testing.T) {
 // TestReserve checks that a reserved stream is not available to other callers.
 func TestReserve(t *testing.T) {
 	client, _ := connPair(t, h2.Options{MaxStreams: 2}, func(s *h2.Stream) { _, _ = s.Read(make([]byte, 1), longTimeout) })
-	eventually(t, func() bool { return client.State().SettingsReceived })
+	testkit.WaitFor(t, "the SETTINGS", func() bool { return client.State().SettingsReceived })
 	for i, want := range []bool{true, true, false} {
 		if got := client.Reserve(); got != want {
 			t.Errorf("Reserve %d = %v", i, got)
@@ -308,7 +316,7 @@ func TestStreamRemovedBeforeEndIsSent(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			nc, peer := pipe(t)
+			nc, peer := testnet.Pair(t)
 			var c *h2.Conn
 			begun, left := make(chan struct{}), make(chan int, 10)
 			c = h2.New(&writeHookConn{peer, func([]byte) {
@@ -329,7 +337,7 @@ func TestStreamRemovedBeforeEndIsSent(t *testing.T) {
 			done := make(chan error, 1)
 			go func() { done <- c.Serve() }()
 			r := newRawPeer(t, nc)
-			eventually(t, func() bool { return c.State().SettingsReceived })
+			testkit.WaitFor(t, "the SETTINGS", func() bool { return c.State().SettingsReceived })
 			_ = r.WritePing(false, [8]byte{})
 			for f, err := r.ReadFrame(); ; f, err = r.ReadFrame() { // read the server's control replies now, so that they are not written while the stream is open
 				if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/rawio"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // A hangup is reported once, even behind unread data. Other activity of the peer is not reported.
@@ -56,10 +57,9 @@ func TestHangups(t *testing.T) {
 					if _, err := io.WriteString(client, "unread"); err != nil {
 						t.Fatal(err)
 					}
-					select {
-					case id := <-notify:
-						t.Fatalf("%d is told of, which goes on", id)
-					case <-time.After(20 * time.Millisecond): //nolint:forbidigo // checks that nothing arrives
+					time.Sleep(20 * time.Millisecond) // an idle peer; any longer pause works too
+					if len(notify) > 0 {
+						t.Fatalf("connection %d is reported while it is open", <-notify)
 					}
 					end(client)
 				}
@@ -68,7 +68,7 @@ func TestHangups(t *testing.T) {
 					if id != next {
 						t.Errorf("%d is told of, not %d", id, next)
 					}
-				case <-time.After(10 * time.Second): //nolint:forbidigo // a test timeout
+				case <-time.After(testkit.Timeout): //nolint:forbidigo // a test timeout
 					t.Fatal("nobody is told")
 				}
 			})
@@ -108,7 +108,7 @@ func TestHangupsClose(t *testing.T) {
 	_ = client.Close()
 	select {
 	case <-notify:
-	case <-time.After(10 * time.Second): //nolint:forbidigo // a test timeout
+	case <-time.After(testkit.Timeout): //nolint:forbidigo // a test timeout
 		t.Error("nobody is told")
 	}
 	h.Forget(id)

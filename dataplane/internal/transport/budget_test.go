@@ -3,17 +3,16 @@ package transport_test
 import (
 	"bytes"
 	"errors"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/budget"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestUploadExceedingBudgetsIsStreamed(t *testing.T) {
@@ -64,15 +63,8 @@ func TestReadAheadStopsAtTheBudget(t *testing.T) {
 	u := listen(t, alwaysRespond("HTTP/1.1 200 OK\r\nContent-Length: "+strconv.Itoa(largeBodySize)+"\r\n\r\n"+string(payloadOfSize(largeBodySize))))
 	files := budget.New(budget.Options{Limit: 1 << 20})
 	x, first := startReadAhead(t, plainEndpoint(newTransport(t, transport.Options{TempDir: t.TempDir(), MaxReadAhead: 1 << 30, TempFiles: files}), u.address()))
-	for deadline := time.Now().Add(time.Minute); files.Stats().Fallbacks == 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the budget was not reached: %+v", files.Stats())
-		}
-	}
-	rest, err := io.ReadAll(x.Response.Body)
-	if err != nil || !bytes.Equal(append(first, rest...), payloadOfSize(largeBodySize)) {
-		t.Errorf("%d bytes came, %v", len(first)+len(rest), err)
-	}
+	testkit.WaitFor(t, "the budget to be reached", func() bool { return files.Stats().Fallbacks > 0 })
+	expectLargeBody(t, first, x.Response.Body)
 	if x.Reset(); files.Stats().Used != 0 {
 		t.Errorf("%d bytes stay reserved", files.Stats().Used)
 	}

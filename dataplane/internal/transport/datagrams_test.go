@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // fakeDatagramClient is a client with one datagram already queued.
@@ -62,18 +63,6 @@ func TestDatagrams(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := &fakeDatagramClient{got: make(chan string, 2), disconnects: c.leaves, closed: make(chan struct{})}
-		if c.read < time.Hour {
-			go func() {
-				b := make([]byte, 10)
-				for {
-					n, from, err := up.ReadFrom(b)
-					if err != nil {
-						return
-					}
-					_, _ = up.WriteTo(append([]byte("re:"), b[:n]...), from)
-				}
-			}()
-		}
 		u := &transport.Upgraded{Conn: conn}
 		if err := transport.RelayDatagrams(s, u, transport.Timeouts{Read: c.read}); err != nil != c.fails {
 			t.Errorf("%s: %v", c.name, err)
@@ -82,10 +71,55 @@ func TestDatagrams(t *testing.T) {
 		if u.Sent != 5 && !c.fails {
 			t.Errorf("%s: %d bytes sent", c.name, u.Sent)
 		}
-		if c.read < time.Hour {
-			if first, second := <-s.got, <-s.got; first != "re:hello" || second != "re:" || u.Received != 11 {
-				t.Errorf("%s: %q, %q, %d bytes", c.name, first, second, u.Received)
+	}
+}
+
+// twoReplyClient ends its session after two datagrams from the upstream.
+type twoReplyClient struct {
+	fakeDatagramClient
+
+	end func()
+}
+
+func (s *twoReplyClient) Forward(pass func(p []byte), end func()) {
+	s.end = end
+	s.fakeDatagramClient.Forward(pass, end)
+}
+
+func (s *twoReplyClient) Write(p []byte) (int, error) {
+	s.got <- string(p)
+	if len(s.got) == 2 {
+		s.end()
+	}
+	return len(p), nil
+}
+
+func TestDatagramReplies(t *testing.T) {
+	up, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = up.Close() }()
+	go func() {
+		for b := make([]byte, 10); ; {
+			n, from, err := up.ReadFrom(b)
+			if err != nil {
+				return
 			}
+			_, _ = up.WriteTo(append([]byte("re:"), b[:n]...), from)
 		}
+	}()
+	conn, err := net.Dial("udp", up.LocalAddr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &twoReplyClient{fakeDatagramClient: fakeDatagramClient{got: make(chan string, 2), closed: make(chan struct{})}}
+	u := &transport.Upgraded{Conn: conn}
+	if err := transport.RelayDatagrams(s, u, transport.Timeouts{Read: testkit.Timeout}); err != nil {
+		t.Error(err)
+	}
+	close(s.got)
+	if first, second := <-s.got, <-s.got; first != "re:hello" || second != "re:" || u.Received != 11 {
+		t.Errorf("got %q and %q, %d bytes", first, second, u.Received)
 	}
 }

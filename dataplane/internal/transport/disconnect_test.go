@@ -14,6 +14,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/h2"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 )
 
@@ -164,9 +165,9 @@ func TestOtherClientDisconnectWhileDialing(t *testing.T) {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}
-		return new(net.Dialer).DialContext(ctx, network, address)
+		return testnet.Dial(ctx, network, address)
 	}}
-	forEachHTTP2(t, func(http.ResponseWriter, *http.Request) {}, o, func(t *testing.T, e *transport.Endpoint) {
+	simulateEachHTTP2(t, func(http.ResponseWriter, *http.Request) {}, o, func(t *testing.T, e *transport.Endpoint) {
 		c, left, begun := &fakeClient{}, make(chan struct{}), make(chan struct{})
 		dialing = begun
 		go func() {

@@ -8,9 +8,11 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const shortTimeout = 30 * time.Millisecond
@@ -55,7 +57,12 @@ func TestTimeouts(t *testing.T) {
 			if tt.serve != nil {
 				handle = tt.serve(t)
 			}
-			u := listen(t, handle)
+			received := make(chan bool, 1)
+			u := listen(t, func(c net.Conn, nth int) {
+				n, _ := c.Read(make([]byte, 1))
+				received <- n > 0
+				handle(c, nth)
+			})
 			tt.options.TempDir = t.TempDir()
 			e := plainEndpoint(newTransport(t, tt.options), u.address())
 			x := newExchange(nil, 0)
@@ -65,6 +72,9 @@ func TestTimeouts(t *testing.T) {
 			defer x.Reset()
 			start := time.Now()
 			err := e.RoundTrip(x, &transport.Call{Timeouts: tt.calls, BufferRequest: tt.buffer})
+			if err != nil && tt.sent && !err.Sent {
+				tt.sent = <-received // on a stalled machine, the timeout can precede the first write
+			}
 			if err == nil || err.Kind != tt.want || err.Sent != tt.sent {
 				t.Errorf("RoundTrip = %+v, want kind %d, sent %v", err, tt.want, tt.sent)
 			}
@@ -77,26 +87,28 @@ func TestTimeouts(t *testing.T) {
 
 // Time that the client spends sending or receiving does not count toward upstream timeouts.
 func TestSlowClientIsNotATimeout(t *testing.T) {
-	u := listen(t, checksumHandler())
-	e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
-	pr, pw := io.Pipe()
-	go func() {
-		for range 3 {
-			time.Sleep(shortTimeout)
-			_, _ = pw.Write([]byte("abc"))
+	synctest.Test(t, func(t *testing.T) {
+		u := listen(t, checksumHandler())
+		e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
+		pr, pw := io.Pipe()
+		go func() {
+			for range 3 {
+				time.Sleep(shortTimeout)
+				_, _ = pw.Write([]byte("abc"))
+			}
+			_ = pw.Close()
+		}()
+		x := newExchange(&streamedBody{r: pr}, 9)
+		defer x.Reset()
+		c := &transport.Call{Timeouts: transport.Timeouts{Connect: shortTimeout, Write: shortTimeout, Read: shortTimeout}}
+		if err := e.RoundTrip(x, c); err != nil {
+			t.Fatal(err)
 		}
-		_ = pw.Close()
-	}()
-	x := newExchange(&streamedBody{r: pr}, 9)
-	defer x.Reset()
-	c := &transport.Call{Timeouts: transport.Timeouts{Connect: shortTimeout, Write: shortTimeout, Read: shortTimeout}}
-	if err := e.RoundTrip(x, c); err != nil {
-		t.Fatal(err)
-	}
-	time.Sleep(2 * shortTimeout)
-	if body := readAll(t, x); !strings.HasPrefix(body, "9 ") {
-		t.Errorf("upstream saw %q", body)
-	}
+		time.Sleep(2 * shortTimeout)
+		if body := readAll(t, x); !strings.HasPrefix(body, "9 ") {
+			t.Errorf("upstream saw %q", body)
+		}
+	})
 }
 
 func TestBodyTimeout(t *testing.T) {
@@ -106,7 +118,7 @@ func TestBodyTimeout(t *testing.T) {
 	})
 	x := newExchange(nil, 0)
 	defer x.Reset()
-	if err := plainEndpoint(newTransport(t, transport.Options{}), u.address()).RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Read: shortTimeout}}); err != nil {
+	if err := plainEndpoint(newTransport(t, transport.Options{}), u.address()).RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Header: testkit.Timeout, Read: shortTimeout}}); err != nil {
 		t.Fatal(err)
 	}
 	_, err := io.ReadAll(x.Response.Body)
@@ -120,14 +132,14 @@ func TestBodyTimeout(t *testing.T) {
 func TestDeadlineIsResetForEachRequest(t *testing.T) {
 	u := listen(t, alwaysRespond(okResponse))
 	e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
-	for _, timeout := range []time.Duration{shortTimeout, 0, shortTimeout, time.Minute} {
+	for _, timeout := range []time.Duration{time.Minute, 0, time.Minute, time.Hour} {
 		x := newExchange(nil, 0)
 		if err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Read: timeout, Write: timeout}}); err != nil {
 			t.Fatal(err)
 		}
 		readAll(t, x)
 		x.Reset()
-		time.Sleep(2 * shortTimeout)
+		transport.ExpireIdleDeadlines(e)
 	}
 	if n := u.accepted.Load(); n != 1 {
 		t.Errorf("connections = %d, want 1", n)
@@ -172,7 +184,7 @@ func TestEarlyResponses(t *testing.T) {
 		{"interim response first", func(t *testing.T) func(net.Conn, int) {
 			return func(c net.Conn, _ int) {
 				_, _ = io.WriteString(c, "HTTP/1.1 100 Continue\r\n\r\n")
-				time.Sleep(shortTimeout)
+				time.Sleep(shortTimeout) // a slow upstream; any longer pause works too
 				_, _ = io.WriteString(c, refusal)
 				<-t.Context().Done()
 			}

@@ -2,29 +2,29 @@ package transport_test
 
 import (
 	"bytes"
+	"fmt"
 	"io"
-	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // frameUpstream starts a frame-level HTTP/2 upstream that calls serve for each connection.
 func frameUpstream(t *testing.T, serve func(f *http2.Framer)) *transport.Endpoint {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testnet.Listen(t)
 	var wait sync.WaitGroup
 	wait.Go(func() {
 		for {
@@ -34,7 +34,7 @@ func frameUpstream(t *testing.T, serve func(f *http2.Framer)) *transport.Endpoin
 			}
 			wait.Go(func() {
 				defer func() { _ = nc.Close() }()
-				_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
+				_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 				hello := make([]byte, len(http2.ClientPreface))
 				if _, err := io.ReadFull(nc, hello); err != nil || string(hello) != http2.ClientPreface {
 					t.Errorf("preface %q, %v", hello, err)
@@ -44,7 +44,7 @@ func frameUpstream(t *testing.T, serve func(f *http2.Framer)) *transport.Endpoin
 			})
 		}
 	})
-	tr := transport.New(transport.Options{})
+	tr := transport.New(transport.Options{Dial: testnet.Dial})
 	t.Cleanup(func() {
 		_ = l.Close()
 		_ = tr.Close()
@@ -66,41 +66,43 @@ func encodeHeaders(pairs ...string) []byte {
 // TestSettingsAreAwaited checks that concurrent requests wait for a new connection's SETTINGS and
 // respect its stream limit.
 func TestSettingsAreAwaited(t *testing.T) {
-	e := frameUpstream(t, func(f *http2.Framer) {
-		opened, settled := 0, false
-		for {
-			frame, err := f.ReadFrame()
-			if err != nil {
-				return
-			}
-			h, ok := frame.(*http2.HeadersFrame)
-			if !ok {
-				continue
-			}
-			if opened++; opened > 1 && !settled {
-				t.Error("a second stream before SETTINGS")
-			}
-			if !settled {
-				time.Sleep(shortTimeout) // any excess streams would have arrived by now
-				settled = true
-				_ = f.WriteSettings(http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: 2})
-			}
-			if err := f.WriteHeaders(http2.HeadersFrameParam{StreamID: h.StreamID, BlockFragment: encodeHeaders(":status", "200"), EndStream: true, EndHeaders: true}); err != nil {
-				return
-			}
-		}
-	})
-	var done sync.WaitGroup
-	for range 20 {
-		done.Go(func() {
-			x := newExchange(nil, 0)
-			defer x.Reset()
-			if err := e.RoundTrip(x, newCall()); err != nil || x.Response.Status != 200 {
-				t.Errorf("RoundTrip = %v, status %d", err, x.Response.Status)
+	synctest.Test(t, func(t *testing.T) {
+		e := frameUpstream(t, func(f *http2.Framer) {
+			opened, settled := 0, false
+			for {
+				frame, err := f.ReadFrame()
+				if err != nil {
+					return
+				}
+				h, ok := frame.(*http2.HeadersFrame)
+				if !ok {
+					continue
+				}
+				if opened++; opened > 1 && !settled {
+					t.Error("a second stream before SETTINGS")
+				}
+				if !settled {
+					time.Sleep(shortTimeout) // any excess streams would have arrived by now
+					settled = true
+					_ = f.WriteSettings(http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: 2})
+				}
+				if err := f.WriteHeaders(http2.HeadersFrameParam{StreamID: h.StreamID, BlockFragment: encodeHeaders(":status", "200"), EndStream: true, EndHeaders: true}); err != nil {
+					return
+				}
 			}
 		})
-	}
-	done.Wait()
+		var done sync.WaitGroup
+		for range 20 {
+			done.Go(func() {
+				x := newExchange(nil, 0)
+				defer x.Reset()
+				if err := e.RoundTrip(x, newCall()); err != nil || x.Response.Status != 200 {
+					t.Errorf("RoundTrip = %v, status %d", err, x.Response.Status)
+				}
+			})
+		}
+		done.Wait()
+	})
 }
 
 // TestRequestTrailers checks that request trailers reach an HTTP/2 upstream however the body is sent,
@@ -292,9 +294,10 @@ func TestUpstreamAllowsNoStreams(t *testing.T) {
 			t.Errorf("RoundTrip = %v", err)
 		}
 	}
-	for start := time.Now(); open.Load() > 0; time.Sleep(time.Millisecond) {
-		if time.Since(start) > 5*time.Second {
-			t.Fatalf("%d of %d connections are kept", open.Load(), opened.Load())
+	testkit.Eventually(t, func() error {
+		if n := open.Load(); n > 0 {
+			return fmt.Errorf("%d of %d connections are kept", n, opened.Load())
 		}
-	}
+		return nil
+	})
 }

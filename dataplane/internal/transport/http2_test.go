@@ -11,11 +11,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -24,31 +26,39 @@ import (
 func forEachHTTP2(t *testing.T, handler http.HandlerFunc, o transport.Options, test func(t *testing.T, e *transport.Endpoint)) {
 	t.Helper()
 	for _, protocol := range []string{transport.H2C, transport.H2} {
+		t.Run(protocol, func(t *testing.T) { test(t, http2Upstream(t, protocol, handler, o)) })
+	}
+}
+
+// simulateEachHTTP2 is forEachHTTP2 in simulated time.
+func simulateEachHTTP2(t *testing.T, handler http.HandlerFunc, o transport.Options, test func(t *testing.T, e *transport.Endpoint)) {
+	t.Helper()
+	for _, protocol := range []string{transport.H2C, transport.H2} {
 		t.Run(protocol, func(t *testing.T) {
-			s := httptest.NewUnstartedServer(handler)
-			s.Config.ErrorLog = hclog.NewNullLogger().StandardLogger(nil)
-			s.Config.Protocols = new(http.Protocols)
-			s.Config.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: 100}
-			key := transport.EndpointKey{Network: "tcp", Protocol: protocol}
-			if protocol == transport.H2 {
-				key.TLS, key.ServerName = true, "example.com"
-				s.EnableHTTP2 = true
-				s.Config.Protocols.SetHTTP2(true)
-				s.StartTLS()
-			} else {
-				s.Config.Protocols.SetUnencryptedHTTP2(true)
-				s.Start()
-			}
-			tr := transport.New(o)
-			key.Address = s.Listener.Addr().String()
-			e := tr.Endpoint(key, func() *tls.Config { return s.Client().Transport.(*http.Transport).TLSClientConfig.Clone() })
-			t.Cleanup(func() {
-				_ = tr.Close()
-				s.Close()
-			})
-			test(t, e)
+			synctest.Test(t, func(t *testing.T) { test(t, http2Upstream(t, protocol, handler, o)) })
 		})
 	}
+}
+
+func http2Upstream(t *testing.T, protocol string, handler http.HandlerFunc, o transport.Options) *transport.Endpoint {
+	t.Helper()
+	s := testnet.NewUnstartedServer(t, handler)
+	s.Config.ErrorLog = hclog.NewNullLogger().StandardLogger(nil)
+	s.Config.Protocols = new(http.Protocols)
+	s.Config.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: 100}
+	key := transport.EndpointKey{Network: "tcp", Protocol: protocol}
+	if protocol == transport.H2 {
+		key.TLS, key.ServerName = true, "example.com"
+		s.EnableHTTP2 = true
+		s.Config.Protocols.SetHTTP2(true)
+		s.StartTLS()
+	} else {
+		s.Config.Protocols.SetUnencryptedHTTP2(true)
+		s.Start()
+	}
+	t.Cleanup(s.Close)
+	key.Address = s.Listener.Addr().String()
+	return newTransport(t, o).Endpoint(key, func() *tls.Config { return s.Client().Transport.(*http.Transport).TLSClientConfig.Clone() })
 }
 
 func TestHTTP2(t *testing.T) {
@@ -172,7 +182,7 @@ func TestHTTP2Cancel(t *testing.T) {
 }
 
 func TestHTTP2Timeouts(t *testing.T) {
-	forEachHTTP2(t, func(w http.ResponseWriter, r *http.Request) {
+	simulateEachHTTP2(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/body" {
 			_ = http.NewResponseController(w).Flush()
 		}
@@ -191,7 +201,7 @@ func TestHTTP2Timeouts(t *testing.T) {
 		}
 		x.Reset()
 		for _, proto := range []int{11, 20} {
-			initExchange(x, &patternBody{n: 64 << 20}, 64<<20)
+			initExchange(x, &patternBody{n: 4 << 20}, 4<<20)
 			x.Request.Proto, x.Upstream.Path = proto, "/write"
 			if err := e.RoundTrip(x, &transport.Call{Timeouts: transport.Timeouts{Write: shortTimeout, Read: time.Minute}}); err == nil || err.Kind != transport.ErrWriteTimeout || err.BodyConsumed != (proto == 20) {
 				t.Errorf("write: RoundTrip = %+v, want ErrWriteTimeout", err)
@@ -212,7 +222,7 @@ func TestHTTP2Timeouts(t *testing.T) {
 
 // A client that reads or sends slowly does not cause an upstream timeout.
 func TestHTTP2SlowClient(t *testing.T) {
-	forEachHTTP2(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) }, transport.Options{}, func(t *testing.T, e *transport.Endpoint) {
+	simulateEachHTTP2(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) }, transport.Options{}, func(t *testing.T, e *transport.Endpoint) {
 		pr, pw := io.Pipe()
 		go func() {
 			time.Sleep(2 * shortTimeout)
@@ -333,7 +343,7 @@ func TestHTTP2Burst(t *testing.T) {
 
 // TestHTTP2Context checks that canceling the context aborts a round trip.
 func TestHTTP2Context(t *testing.T) {
-	forEachHTTP2(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, transport.Options{}, func(t *testing.T, e *transport.Endpoint) {
+	simulateEachHTTP2(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, transport.Options{}, func(t *testing.T, e *transport.Endpoint) {
 		x, c := newExchange(nil, 0), newCall()
 		defer x.Reset()
 		ctx, cancel := context.WithCancel(context.Background())

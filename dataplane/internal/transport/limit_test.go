@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/connlimit"
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestConnectionLimit(t *testing.T) {
@@ -47,16 +48,10 @@ func TestConnectionLimit(t *testing.T) {
 
 func TestIdleTimeoutReleasesConnectionSlot(t *testing.T) {
 	limiter := connlimit.New(connlimit.Options{Connections: 8})
-	forEachHTTP2(t, func(http.ResponseWriter, *http.Request) {}, transport.Options{Limiter: limiter, IdleTimeout: 20 * time.Millisecond}, func(t *testing.T, e *transport.Endpoint) {
+	simulateEachHTTP2(t, func(http.ResponseWriter, *http.Request) {}, transport.Options{Limiter: limiter, IdleTimeout: 20 * time.Millisecond}, func(t *testing.T, e *transport.Endpoint) {
 		if _, err := get(t, e); err != nil {
 			t.Fatal(err)
 		}
-		poll := time.NewTicker(5 * time.Millisecond)
-		defer poll.Stop()
-		for deadline := time.Now().Add(20 * time.Second); limiter.Stats().Open > 0; <-poll.C {
-			if time.Now().After(deadline) {
-				t.Fatal("the closed connection is still counted")
-			}
-		}
+		testkit.WaitFor(t, "the slot to be released", func() bool { return limiter.Stats().Open == 0 })
 	})
 }

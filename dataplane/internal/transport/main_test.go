@@ -8,12 +8,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -30,11 +31,7 @@ type upstream struct {
 
 func listen(t *testing.T, handle func(c net.Conn, nth int)) *upstream {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return serve(t, ln, handle)
+	return serve(t, testnet.Listen(t), handle)
 }
 
 func serve(t *testing.T, ln net.Listener, handle func(c net.Conn, nth int)) *upstream {
@@ -103,6 +100,9 @@ func alwaysRespond(response string) func(net.Conn, int) {
 // newTransport returns a transport that is closed when the test ends.
 func newTransport(t testing.TB, o transport.Options) *transport.Transport {
 	t.Helper()
+	if o.Dial == nil && testnet.Simulated() {
+		o.Dial = testnet.Dial
+	}
 	tr := transport.New(o)
 	t.Cleanup(func() {
 		if err := tr.Close(); err != nil {
@@ -138,7 +138,7 @@ type streamedBody struct{ r io.Reader }
 func (r *streamedBody) Read(p []byte) (int, error) { return r.r.Read(p) }
 
 func newCall() *transport.Call {
-	return &transport.Call{Timeouts: transport.Timeouts{Connect: 5 * time.Second, Write: 5 * time.Second, Read: 5 * time.Second}}
+	return &transport.Call{Timeouts: transport.Timeouts{Connect: testkit.Timeout, Write: testkit.Timeout, Read: testkit.Timeout}}
 }
 
 // get sends a GET and returns the response body and the error.

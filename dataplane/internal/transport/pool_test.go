@@ -149,7 +149,7 @@ func TestStaleConnectionIsReplaced(t *testing.T) {
 				t.Fatal(err)
 			}
 			// The close is detected before anything is sent, so even a POST succeeds.
-			time.Sleep(20 * time.Millisecond)
+			transport.WaitForIdleInput(t, e)
 			x := newExchange(nil, 0)
 			x.Upstream.Method = method
 			if err := e.RoundTrip(x, newCall()); err != nil {

@@ -3,6 +3,7 @@ package transport_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -11,10 +12,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // largeBodySize is larger than the socket buffers.
@@ -42,8 +43,9 @@ func TestReadAhead(t *testing.T) {
 	written := make(chan struct{})
 	handler := func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Trailer", "Sum")
+		part := payloadOfSize(largeBodySize / 24)
 		for range 24 {
-			_, _ = w.Write(payloadOfSize(largeBodySize / 24))
+			_, _ = w.Write(part)
 		}
 		w.Header().Set("Sum", "1")
 		written <- struct{}{}
@@ -53,15 +55,12 @@ func TestReadAhead(t *testing.T) {
 			x, first := startReadAhead(t, e)
 			<-written // the client is not reading
 			if i > 0 {
-				transport.WaitForReadAhead(x, largeBodySize)
+				transport.WaitForReadAhead(t, x, largeBodySize)
 				if n := x.Response.Trailer.Len(); n > 0 {
 					t.Errorf("%d lines of the trailer are there while plugins may write to it", n)
 				}
 			}
-			rest, err := io.ReadAll(x.Response.Body)
-			if err != nil || !bytes.Equal(append(first, rest...), payloadOfSize(largeBodySize)) {
-				t.Errorf("%d bytes came, %v", len(first)+len(rest), err)
-			}
+			expectLargeBody(t, first, x.Response.Body)
 			if got := x.Response.Trailer.Get("Sum"); got != "1" {
 				t.Errorf("trailer %q", got)
 			}
@@ -89,7 +88,7 @@ func TestReadAheadFreesConnection(t *testing.T) {
 	e := plainEndpoint(newTransport(t, transport.Options{TempDir: t.TempDir(), MaxReadAhead: 1 << 30}), u.address())
 	x, first := startReadAhead(t, e)
 	defer x.Reset()
-	transport.WaitForReadAhead(x, largeBodySize)
+	transport.WaitForReadAhead(t, x, largeBodySize)
 	if _, err := io.CopyN(io.Discard, x.Response.Body, int64(largeBodySize-len(first)-1)); err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +120,7 @@ func TestReadAheadUsesNoMemory(t *testing.T) {
 	for range clients {
 		x, _ := startReadAhead(t, e)
 		defer x.Reset()
-		transport.WaitForReadAhead(x, 1<<20)
+		transport.WaitForReadAhead(t, x, 1<<20)
 	}
 	if each := (heap() - before) / clients; each > maxBytes {
 		t.Errorf("a client that takes its time costs %d bytes", each)
@@ -142,16 +141,17 @@ func TestReadAheadResumesAfterFullFile(t *testing.T) {
 	const place = 64 << 20
 	x, _ := startReadAhead(t, plainEndpoint(newTransport(t, transport.Options{TempDir: t.TempDir(), MaxReadAhead: place}), u.address()))
 	defer x.Reset()
-	transport.WaitForReadAhead(x, place)
+	transport.WaitForReadAhead(t, x, place)
 	before := written.Load()
 	if _, err := io.CopyN(io.Discard, x.Response.Body, place*3/4); err != nil {
 		t.Fatal(err)
 	}
-	for by := time.Now().Add(5 * time.Second); written.Load() < before+place/2; time.Sleep(time.Millisecond) {
-		if time.Now().After(by) {
-			t.Fatalf("the upstream could send %d bytes more", written.Load()-before)
+	testkit.Eventually(t, func() error {
+		if more := written.Load() - before; more < place/2 {
+			return fmt.Errorf("the upstream could send %d bytes more", more)
 		}
-	}
+		return nil
+	})
 }
 
 // TestReadAheadWithoutSpace checks that the response is complete when there is little or no disk space.
@@ -166,7 +166,7 @@ func TestReadAheadWithoutSpace(t *testing.T) {
 			defer x.Reset()
 			all := first
 			for buf := make([]byte, 8<<20); ; {
-				transport.WaitForReadAhead(x, 1<<20)
+				transport.WaitForReadAhead(t, x, 1<<20)
 				n, err := io.ReadFull(x.Response.Body, buf)
 				if all = append(all, buf[:n]...); err != nil {
 					break
@@ -187,7 +187,7 @@ func TestReadAheadTruncatedResponse(t *testing.T) {
 	})
 	x, _ := startReadAhead(t, plainEndpoint(newTransport(t, transport.Options{TempDir: t.TempDir(), MaxReadAhead: 1 << 30}), u.address()))
 	defer x.Reset()
-	transport.WaitForReadAhead(x, largeBodySize)
+	transport.WaitForReadAhead(t, x, largeBodySize)
 	rest, err := io.ReadAll(x.Response.Body)
 	if len(rest) != 8<<16 || !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("%d bytes came, %v", len(rest), err)
@@ -205,9 +205,25 @@ func TestReadAheadClientDisconnect(t *testing.T) {
 		ended <- err
 	})
 	x, _ := startReadAhead(t, plainEndpoint(newTransport(t, transport.Options{TempDir: t.TempDir(), MaxReadAhead: 1 << 30}), u.address()))
-	transport.WaitForReadAhead(x, 128<<10)
+	transport.WaitForReadAhead(t, x, 128<<10)
 	x.Reset()
 	if err := <-ended; err == nil {
 		t.Error("the upstream hears more")
+	}
+}
+
+// expectLargeBody checks that first and rest add up to payloadOfSize(largeBodySize).
+func expectLargeBody(t *testing.T, first []byte, rest io.Reader) {
+	t.Helper()
+	body := io.MultiReader(bytes.NewReader(first), rest)
+	want := payloadOfSize(1 << 20)
+	got := make([]byte, len(want))
+	for at := 0; at < largeBodySize; at += len(want) {
+		if _, err := io.ReadFull(body, got); err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("the body differs after %d bytes: %v", at, err)
+		}
+	}
+	if extra, err := io.Copy(io.Discard, body); extra > 0 || err != nil {
+		t.Errorf("%d extra bytes, %v", extra, err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -123,7 +124,7 @@ func TestStaleConnectionAndBodies(t *testing.T) {
 			if _, err := get(t, e); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(20 * time.Millisecond) // for the close to arrive
+			transport.WaitForIdleInput(t, e)
 			p := &patternBody{n: size}
 			x, c := newExchange(p, int64(size)), newCall()
 			c.BufferRequest = buffer
@@ -158,21 +159,20 @@ func TestUnixSocket(t *testing.T) {
 // An unused endpoint is removed from the transport, but still works for callers that hold a pointer to
 // it.
 func TestUnusedEndpointIsUnregistered(t *testing.T) {
-	u := listen(t, alwaysRespond(okResponse))
-	tr := newTransport(t, transport.Options{IdleTimeout: time.Millisecond})
-	old := plainEndpoint(tr, u.address())
-	wait := 200 * time.Millisecond
-	for plainEndpoint(tr, u.address()) == old {
-		if wait *= 2; wait > 10*time.Second {
-			t.Fatal("the endpoint is not forgotten")
+	synctest.Test(t, func(t *testing.T) {
+		u := listen(t, alwaysRespond(okResponse))
+		tr := newTransport(t, transport.Options{})
+		old := plainEndpoint(tr, u.address())
+		time.Sleep(10 * time.Minute)
+		if plainEndpoint(tr, u.address()) == old {
+			t.Fatal("the endpoint is still registered")
 		}
-		time.Sleep(wait)
-	}
-	for range 2 {
-		if body, err := get(t, old); err != nil || body != "ok" {
-			t.Errorf("RoundTrip = %q, %v", body, err)
+		for range 2 {
+			if body, err := get(t, old); err != nil || body != "ok" {
+				t.Errorf("RoundTrip = %q, %v", body, err)
+			}
 		}
-	}
+	})
 }
 
 // Concurrent clients share the pool.

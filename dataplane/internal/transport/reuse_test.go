@@ -2,6 +2,7 @@ package transport_test
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -9,10 +10,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // Extra data after a response over TLS must not become the next client's response.
@@ -22,6 +25,7 @@ func TestExtraDataAfterTLSResponse(t *testing.T) {
 		for _, method := range []string{"GET", "HEAD"} {
 			t.Run(mode+" "+method, func(t *testing.T) {
 				a := newTestCA(t)
+				written := make(chan struct{}, 1)
 				u := listenTLS(t, &tls.Config{Certificates: []tls.Certificate{a.issue(t, "good.test")}}, func(c net.Conn, nth int) {
 					br := bufio.NewReader(c)
 					for {
@@ -45,6 +49,7 @@ func TestExtraDataAfterTLSResponse(t *testing.T) {
 							_, _ = io.WriteString(c, head+body)
 							_, _ = io.WriteString(c, evil)
 						}
+						written <- struct{}{}
 					}
 				})
 				tr := newTransport(t, transport.Options{})
@@ -58,7 +63,7 @@ func TestExtraDataAfterTLSResponse(t *testing.T) {
 				}
 				readAll(t, x)
 				x.Reset()
-				time.Sleep(50 * time.Millisecond) // let all data arrive before the next request
+				<-written // over loopback, the data has arrived too
 				x = newExchange(nil, 0)
 				x.Upstream.Path = "/victim"
 				if err := e.RoundTrip(x, newCall()); err != nil {
@@ -77,31 +82,33 @@ func TestExtraDataAfterTLSResponse(t *testing.T) {
 func TestSlowBufferedBody(t *testing.T) {
 	for _, size := range []int{9, 40 << 10} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
-			u := listen(t, checksumHandler())
-			e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
-			c := &transport.Call{BufferRequest: true, Timeouts: transport.Timeouts{Connect: time.Second, Write: 300 * time.Millisecond, Read: 300 * time.Millisecond}}
-			for i := range 2 {
-				pr, pw := io.Pipe()
-				go func() {
-					for range 3 {
-						if i > 0 {
-							time.Sleep(200 * time.Millisecond)
+			synctest.Test(t, func(t *testing.T) {
+				u := listen(t, checksumHandler())
+				e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
+				c := &transport.Call{BufferRequest: true, Timeouts: transport.Timeouts{Connect: time.Second, Write: 300 * time.Millisecond, Read: 300 * time.Millisecond}}
+				for i := range 2 {
+					pr, pw := io.Pipe()
+					go func() {
+						for range 3 {
+							if i > 0 {
+								time.Sleep(200 * time.Millisecond)
+							}
+							_, _ = pw.Write([]byte(strings.Repeat("a", size/3)))
 						}
-						_, _ = pw.Write([]byte(strings.Repeat("a", size/3)))
+						_ = pw.Close()
+					}()
+					x := newExchange(&streamedBody{r: pr}, -1)
+					x.UpstreamSent = time.Now() // as Proxy.tryTarget does
+					err := e.RoundTrip(x, c)
+					if err != nil {
+						t.Errorf("request %d: kind %d %v", i, err.Kind, err)
+					} else {
+						readAll(t, x)
 					}
-					_ = pw.Close()
-				}()
-				x := newExchange(&streamedBody{r: pr}, -1)
-				x.UpstreamSent = time.Now() // as Proxy.tryTarget does
-				err := e.RoundTrip(x, c)
-				if err != nil {
-					t.Errorf("request %d: kind %d %v", i, err.Kind, err)
-				} else {
-					readAll(t, x)
+					_ = pr.Close()
+					x.Reset()
 				}
-				_ = pr.Close()
-				x.Reset()
-			}
+			})
 		})
 	}
 }
@@ -180,7 +187,7 @@ func TestStaleWhileClientIsSlow(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := &delayedBody{wait: make(chan struct{}), closed: make(chan struct{})}
-	time.AfterFunc(200*time.Millisecond, func() { close(b.wait) })
+	time.AfterFunc(50*time.Millisecond, func() { close(b.wait) }) // a slow client; any longer pause works too
 	x := newExchange(b, 3)
 	defer x.Reset()
 	x.Request.Method, x.Upstream.Method = "PUT", "PUT"
@@ -193,6 +200,8 @@ func TestStaleWhileClientIsSlow(t *testing.T) {
 // POST is sent on it.
 func TestTLSClosedWhileIdle(t *testing.T) {
 	a := newTestCA(t)
+	idle, expire := context.WithCancel(t.Context())
+	defer expire()
 	u := listenTLS(t, &tls.Config{Certificates: []tls.Certificate{a.issue(t, "good.test")}}, func(c net.Conn, nth int) {
 		r, err := http.ReadRequest(bufio.NewReader(c))
 		if err != nil {
@@ -200,7 +209,7 @@ func TestTLSClosedWhileIdle(t *testing.T) {
 		}
 		_, _ = io.Copy(io.Discard, r.Body)
 		_, _ = io.WriteString(c, okResponse)
-		time.Sleep(50 * time.Millisecond) // simulates the upstream's keep-alive timeout
+		<-idle.Done() // simulates the upstream's keep-alive timeout
 	})
 	e := newTransport(t, transport.Options{}).Endpoint(transport.EndpointKey{Network: "tcp", Address: u.address(), Protocol: transport.HTTP1, TLS: true, ServerName: "good.test"}, func() *tls.Config {
 		return &tls.Config{RootCAs: a.pool}
@@ -208,7 +217,8 @@ func TestTLSClosedWhileIdle(t *testing.T) {
 	if _, err := get(t, e); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(200 * time.Millisecond)
+	expire()
+	transport.WaitForIdleInput(t, e)
 	x := newExchange(nil, 0)
 	defer x.Reset()
 	x.Request.Method, x.Upstream.Method, x.Request.Buffered = "POST", "POST", []byte("abc")
@@ -282,14 +292,18 @@ func TestHalfCloseAfterResponse(t *testing.T) {
 		_, _ = io.Copy(io.Discard, c)
 	})
 	e := plainEndpoint(newTransport(t, transport.Options{}), u.address())
+	// The calls have no read timeout, which would end a hang with a successful retry.
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
+	defer cancel()
 	for i := range 200 {
-		start := time.Now()
-		if body, err := get(t, e); err != nil || body != "ok" {
-			t.Fatalf("request %d: %q, %v", i, body, err)
+		x := newExchange(nil, 0)
+		if err := e.RoundTrip(x, &transport.Call{Context: ctx}); err != nil || ctx.Err() != nil {
+			t.Fatalf("request %d: %v, %v", i, err, ctx.Err())
 		}
-		if took := time.Since(start); took > time.Second {
-			t.Fatalf("request %d took %v", i, took)
+		if body := readAll(t, x); body != "ok" {
+			t.Fatalf("request %d: %q", i, body)
 		}
+		x.Reset()
 		<-ended
 	}
 }

@@ -1,68 +1,31 @@
 package transport_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"math/big"
 	"net"
 	"net/http"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // testCA signs certificates.
 type testCA struct {
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
+	cert *tlstest.Certificate
 	pool *x509.CertPool
 }
 
 func newTestCA(t *testing.T) *testCA {
 	t.Helper()
-	a := &testCA{pool: x509.NewCertPool()}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test authority"}, NotAfter: time.Now().Add(time.Hour),
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
-	}
-	a.key, a.cert = signCertificate(t, template, template, nil)
-	a.pool.AddCert(a.cert)
-	return a
-}
-
-func signCertificate(t *testing.T, template, parent *x509.Certificate, by *ecdsa.PrivateKey) (*ecdsa.PrivateKey, *x509.Certificate) {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if by == nil {
-		by = key
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, by)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return key, cert
+	cert := tlstest.Issue(t, tlstest.Options{Name: "test authority", CA: true})
+	return &testCA{cert: cert, pool: cert.Pool()}
 }
 
 func (a *testCA) issue(t *testing.T, name string) tls.Certificate {
 	t.Helper()
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}, NotAfter: time.Now().Add(time.Hour),
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	}
-	key, cert := signCertificate(t, template, a.cert, a.key)
-	return tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: key}
+	return tlstest.Issue(t, tlstest.Options{Name: name, Hosts: []string{name}, Issuer: a.cert}).TLS()
 }
 
 func listenTLS(t *testing.T, config *tls.Config, handle func(c net.Conn, nth int)) *upstream {
@@ -192,6 +155,6 @@ func TestStaleTLSConnection(t *testing.T) {
 		if body, err := get(t, e); err != nil || body != "ok" {
 			t.Fatalf("RoundTrip = %q, %v", body, err)
 		}
-		time.Sleep(20 * time.Millisecond)
+		transport.WaitForIdleInput(t, e)
 	}
 }

@@ -10,7 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const switchingProtocols = "HTTP/1.1 101 Switching Protocols\r\nUpgrade: echo\r\nConnection: Upgrade\r\n\r\n"
@@ -18,23 +20,7 @@ const switchingProtocols = "HTTP/1.1 101 Switching Protocols\r\nUpgrade: echo\r\
 // tcpPair returns both ends of a TCP connection.
 func tcpPair(t *testing.T) (near, far *net.TCPConn) {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = ln.Close() }()
-	a, err := net.Dial("tcp", ln.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	b, err := ln.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = a.Close()
-		_ = b.Close()
-	})
+	a, b := testnet.Pair(t)
 	return a.(*net.TCPConn), b.(*net.TCPConn)
 }
 
@@ -86,29 +72,33 @@ func TestTunnel(t *testing.T) {
 }
 
 func TestTunnelEndsWhenIdle(t *testing.T) {
-	client, done := startUpgradedTunnel(t, func(c net.Conn) {
-		_, _ = io.WriteString(c, switchingProtocols)
-		_, _ = io.Copy(io.Discard, c)
-	}, "", transport.Timeouts{Read: 2 * shortTimeout})
-	// An idle direction stays open while the other is active.
-	start := time.Now()
-	for time.Since(start) < 6*shortTimeout {
-		if _, err := client.Write([]byte("a")); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		client, accepted := testnet.Pair(t)
+		upstream, _ := testnet.Pair(t)
+		done := make(chan error, 1)
+		go func() {
+			done <- transport.Tunnel(accepted, nil, &transport.Upgraded{Conn: upstream}, transport.Timeouts{Read: 2 * shortTimeout})
+		}()
+		// An idle direction stays open while the other is active.
+		start := time.Now()
+		for time.Since(start) < 6*shortTimeout {
+			if _, err := client.Write([]byte("a")); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(shortTimeout / 3)
 		}
-		time.Sleep(shortTimeout / 3)
-	}
-	select {
-	case err := <-done:
-		t.Fatalf("Tunnel() = %v while busy", err)
-	default:
-	}
-	if err := <-done; err == nil {
-		t.Error("Tunnel() = nil, want an error of the timeout")
-	}
-	if _, err := client.Read(make([]byte, 1)); err == nil {
-		t.Error("client's connection is open")
-	}
+		select {
+		case err := <-done:
+			t.Fatalf("Tunnel() = %v while busy", err)
+		default:
+		}
+		if err := <-done; err == nil {
+			t.Error("Tunnel() = nil, want an error of the timeout")
+		}
+		if _, err := client.Read(make([]byte, 1)); err == nil {
+			t.Error("client's connection is open")
+		}
+	})
 }
 
 func TestTunnelEndsWithReset(t *testing.T) {
@@ -196,7 +186,7 @@ func TestTunnelEOFWithLastBytes(t *testing.T) {
 					_ = client.CloseWrite()
 					want = "twothree"
 				}
-				_ = client.SetReadDeadline(time.Now().Add(10 * time.Second))
+				_ = client.SetReadDeadline(time.Now().Add(testkit.Timeout))
 				got, err := io.ReadAll(client)
 				if err != nil || string(got) != want {
 					t.Fatalf("got %q, %v, want %q and the end", got, err, want)
@@ -229,7 +219,7 @@ func TestTunnelEndsWhileBlocked(t *testing.T) {
 	<-full
 	_ = client.SetLinger(0)
 	_ = client.Close() // closing with unread data sends a TCP reset
-	timer := time.NewTimer(10 * time.Second)
+	timer := time.NewTimer(testkit.Timeout)
 	defer timer.Stop()
 	select {
 	case err := <-done:
@@ -267,7 +257,7 @@ func TestTunnelFinalWriteFails(t *testing.T) {
 	go func() {
 		done <- transport.Tunnel(&dataWithEOFConn{client, "bye"}, nil, &transport.Upgraded{Conn: stalledConn{upstream}}, transport.Timeouts{})
 	}()
-	timer := time.NewTimer(10 * time.Second)
+	timer := time.NewTimer(testkit.Timeout)
 	defer timer.Stop()
 	select {
 	case err := <-done:
