@@ -12,6 +12,8 @@ import (
 	"github.com/quic-go/qpack"
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/quicvarint"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // frame encodes an HTTP/3 frame (RFC 9114, 7.1).
@@ -59,7 +61,7 @@ func roundTrip(t *testing.T, qc *quic.Conn, frames ...[]byte) (head, body string
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = s.SetDeadline(time.Now().Add(5 * time.Second))
+	_ = s.SetDeadline(time.Now().Add(testkit.Timeout))
 	_, _ = s.Write(bytes.Join(frames, nil)) // the server may stop reading early
 	_ = s.Close()
 	var lines, text strings.Builder

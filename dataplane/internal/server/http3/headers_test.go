@@ -1,11 +1,11 @@
 package http3_test
 
 import (
-	"crypto/tls"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -14,52 +14,51 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/http2"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestUnreadResponseHeaders checks that a client cannot hold an exchange open by not reading large
 // response headers, whether final or 1xx.
 func TestUnreadResponseHeaders(t *testing.T) {
-	for _, status := range []int{103, 200} {
-		ended := make(chan struct{})
-		address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
-			defer close(ended)
-			var large pdk.Header
-			large.Add("Link", strings.Repeat("x", 8<<10))
-			if status == 103 {
-				if err := r.Informational(status, &large); err == nil {
-					t.Error("the interim head was written")
+	synctest.Test(t, func(t *testing.T) {
+		for _, status := range []int{103, 200} {
+			ended := make(chan struct{})
+			address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
+				defer close(ended)
+				var large pdk.Header
+				large.Add("Link", strings.Repeat("x", 8<<10))
+				if status == 103 {
+					if err := r.Informational(status, &large); err == nil {
+						t.Error("the interim head was written")
+					}
+				} else {
+					x.Response.Header.Add("Link", strings.Repeat("x", 8<<10))
 				}
-			} else {
-				x.Response.Header.Add("Link", strings.Repeat("x", 8<<10))
+				x.Response.Status = 200
+				if err := r.Send(x, nil); err == nil {
+					t.Error("the head was written")
+				}
+			}, func(o *http2.Options) { o.HeaderTimeout = 100 * time.Millisecond })
+			qc := dialQUICWith(t, address, &quic.Config{InitialStreamReceiveWindow: 100, MaxStreamReceiveWindow: 100})
+			s, err := (&wire.Transport{}).NewClientConn(qc).OpenRequestStream(t.Context())
+			if err != nil {
+				t.Fatal(err)
 			}
-			x.Response.Status = 200
-			if err := r.Send(x, nil); err == nil {
-				t.Error("the head was written")
+			req := newRequest(t.Context(), t, "GET", "https://"+address, nil)
+			if err := s.SendRequestHeader(req); err != nil {
+				t.Fatal(err)
 			}
-		}, func(o *http2.Options) { o.HeaderTimeout = 100 * time.Millisecond })
-		qc, err := quic.DialAddr(t.Context(), address, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h3"}},
-			&quic.Config{InitialStreamReceiveWindow: 100, MaxStreamReceiveWindow: 100})
-		if err != nil {
-			t.Fatal(err)
+			_ = s.Close()
+			timer := time.NewTimer(testkit.Timeout)
+			select {
+			case <-ended:
+			case <-timer.C:
+				t.Errorf("%d: the exchange goes on", status)
+			}
+			timer.Stop()
+			_ = qc.CloseWithError(0x100, "")
 		}
-		s, err := (&wire.Transport{}).NewClientConn(qc).OpenRequestStream(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		req := newRequest(t.Context(), t, "GET", "https://"+address, nil)
-		if err := s.SendRequestHeader(req); err != nil {
-			t.Fatal(err)
-		}
-		_ = s.Close()
-		timer := time.NewTimer(5 * time.Second)
-		select {
-		case <-ended:
-		case <-timer.C:
-			t.Errorf("%d: the exchange goes on", status)
-		}
-		timer.Stop()
-		_ = qc.CloseWithError(0x100, "")
-	}
+	})
 }
 
 // TestGetWithExpectContinue checks that a GET request can wait for 100 Continue before sending its
@@ -76,7 +75,7 @@ func TestGetWithExpectContinue(t *testing.T) {
 	if err := s.SendRequestHeader(req); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.SetReadDeadline(time.Now().Add(5 * time.Second)); err != nil {
+	if err := s.SetReadDeadline(time.Now().Add(testkit.Timeout)); err != nil {
 		t.Fatal(err)
 	}
 	resp, err := s.ReadResponse()

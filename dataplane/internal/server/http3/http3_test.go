@@ -8,8 +8,10 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -22,7 +24,8 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/http2"
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/http3"
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/testkit"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -38,10 +41,7 @@ func (h handler) Refuse(x *pdk.Exchange, r proxy.Responder, status int) {
 
 func startServer(t *testing.T, h handler, configure func(o *http2.Options)) (address string, s *http3.Server) {
 	t.Helper()
-	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	socket := listenUDP(t)
 	return socket.LocalAddr().String(), serve(t, socket, h, configure)
 }
 
@@ -52,14 +52,7 @@ func serve(t *testing.T, socket net.PacketConn, h handler, configure func(o *htt
 		configure(&o)
 	}
 	e := http2.New(o)
-	cert, key, err := tlsutil.Generate("a.test", time.Hour, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := tls.X509KeyPair(cert, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	pair := tlstest.Issue(t, tlstest.Options{Name: "a.test"}).TLS()
 	config := &tls.Config{Certificates: []tls.Certificate{pair}}
 	s := http3.New(http3.Options{
 		Engine: e, HeaderTimeout: o.HeaderTimeout, IdleTimeout: o.IdleTimeout, TLS: func() *tls.Config { return config },
@@ -76,9 +69,11 @@ func serve(t *testing.T, socket net.PacketConn, h handler, configure func(o *htt
 		if err := <-done; err != nil {
 			t.Errorf("serve: %v", err)
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
-		_ = s.Drain(ctx)
+		if err := s.Drain(ctx); err != nil {
+			t.Errorf("drain HTTP/3: %v", err)
+		}
 		s.Wait()
 		l.Release()
 		if err := e.Drain(ctx); err != nil {
@@ -93,7 +88,7 @@ func newClient(t *testing.T) *http.Client {
 	t.Helper()
 	tr := &wire.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 	t.Cleanup(func() { _ = tr.Close() })
-	return &http.Client{Transport: tr, Timeout: 10 * time.Second}
+	return &http.Client{Transport: tr, Timeout: testkit.Timeout}
 }
 
 func newRequest(ctx context.Context, t *testing.T, method, url string, body io.Reader) *http.Request {
@@ -215,13 +210,16 @@ func TestTruncatedBodyIsDetectable(t *testing.T) {
 		x.Response.Status, x.Response.ContentLength, x.Response.Body = 200, -1, io.MultiReader(strings.NewReader("part"), failingReader{})
 		_ = r.Send(x, nil)
 	}, nil)
-	resp, err := newClient(t).Get("https://" + address)
-	if err != nil {
-		return
+	// If the reset overtakes the headers, quic-go's Transport abandons the connection without closing it, and
+	// Drain has to wait for a client that has vanished. So this test owns its connection.
+	_, c := dial(t, address)
+	resp, err := c.RoundTrip(newRequest(t.Context(), t, "GET", "https://"+address, nil))
+	if err == nil {
+		_, err = io.ReadAll(resp.Body)
+		_ = resp.Body.Close()
 	}
-	defer func() { _ = resp.Body.Close() }()
-	if b, err := io.ReadAll(resp.Body); err == nil {
-		t.Errorf("%q was taken for the whole", b)
+	if reset, ok := errors.AsType[*wire.Error](err); !ok || reset.ErrorCode != wire.ErrCodeInternalError {
+		t.Errorf("got %v, want a reset with H3_INTERNAL_ERROR", err)
 	}
 }
 
@@ -315,7 +313,18 @@ func dial(t *testing.T, address string) (*quic.Conn, *wire.ClientConn) {
 // dialQUIC opens a QUIC connection without an HTTP/3 client on it.
 func dialQUIC(t *testing.T, address string) *quic.Conn {
 	t.Helper()
-	qc, err := quic.DialAddr(t.Context(), address, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h3"}}, nil)
+	return dialQUICWith(t, address, nil)
+}
+
+func dialQUICWith(t *testing.T, address string, config *quic.Config) *quic.Conn {
+	t.Helper()
+	socket := listenUDP(t)
+	tr := &quic.Transport{Conn: socket}
+	t.Cleanup(func() {
+		_ = tr.Close()
+		_ = socket.Close()
+	})
+	qc, err := tr.Dial(t.Context(), net.UDPAddrFromAddrPort(netip.MustParseAddrPort(address)), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h3"}}, config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -326,67 +335,72 @@ func dialQUIC(t *testing.T, address string) *quic.Conn {
 // TestIdleConnectionsClose checks that DisableKeepAlives and Drain close idle connections but not busy
 // ones.
 func TestIdleConnectionsClose(t *testing.T) {
-	release := make(chan struct{})
-	address, s := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
-		if x.Request.RawPath == "/wait" {
-			<-release
-		}
-		echo(x, r)
-	}, nil)
-	idle, _ := dial(t, address)
-	busy, c := dial(t, address)
-	responded := make(chan error, 1)
-	go func() {
-		req, err := http.NewRequestWithContext(context.Background(), "GET", "https://"+address+"/wait", nil)
-		if err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		release := make(chan struct{})
+		address, s := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
+			if x.Request.RawPath == "/wait" {
+				<-release
+			}
+			echo(x, r)
+		}, nil)
+		idle, _ := dial(t, address)
+		busy, c := dial(t, address)
+		responded := make(chan error, 1)
+		go func() {
+			req, err := http.NewRequestWithContext(context.Background(), "GET", "https://"+address+"/wait", nil)
+			if err != nil {
+				responded <- err
+				return
+			}
+			resp, err := c.RoundTrip(req)
+			if err == nil {
+				err = resp.Body.Close()
+			}
 			responded <- err
-			return
+		}()
+		testkit.Eventually(t, func() error {
+			if got := s.Connections(); got != (http3.Connections{Accepted: 2, Writing: 1, Waiting: 1}) {
+				return fmt.Errorf("connections are %+v", got)
+			}
+			return nil
+		})
+		s.DisableKeepAlives(true)
+		<-idle.Context().Done()
+		if busy.Context().Err() != nil {
+			t.Error("a connection with a request was closed")
 		}
-		resp, err := c.RoundTrip(req)
-		if err == nil {
-			err = resp.Body.Close()
+		s.DisableKeepAlives(false)
+		stopped := make(chan error, 1)
+		go func() { stopped <- s.Drain(t.Context()) }()
+		close(release)
+		if err := <-responded; err != nil {
+			t.Errorf("the request under way: %v", err)
 		}
-		responded <- err
-	}()
-	for deadline := time.Now().Add(10 * time.Second); s.Connections() != (http3.Connections{Accepted: 2, Writing: 1, Waiting: 1}); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("connections are %+v", s.Connections())
+		if err := <-stopped; err != nil {
+			t.Errorf("drain: %v", err)
 		}
-	}
-	s.DisableKeepAlives(true)
-	<-idle.Context().Done()
-	if busy.Context().Err() != nil {
-		t.Error("a connection with a request was closed")
-	}
-	s.DisableKeepAlives(false)
-	stopped := make(chan error, 1)
-	go func() { stopped <- s.Drain(t.Context()) }()
-	close(release)
-	if err := <-responded; err != nil {
-		t.Errorf("the request under way: %v", err)
-	}
-	if err := <-stopped; err != nil {
-		t.Errorf("drain: %v", err)
-	}
-	<-busy.Context().Done()
+		<-busy.Context().Done()
+	})
 }
 
 // TestSlowResponseIsNotIdle checks that a connection stays open during a slow response, and times out
 // once it has no requests.
 func TestSlowResponseIsNotIdle(t *testing.T) {
-	const idle = 300 * time.Millisecond
-	address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
-		<-time.NewTimer(4 * idle).C
-		echo(x, r)
-	}, func(o *http2.Options) { o.IdleTimeout = idle })
-	qc, c := dial(t, address)
-	req := newRequest(t.Context(), t, "GET", "https://"+address, nil)
-	resp, err := c.RoundTrip(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = resp.Body.Close()
-	<-qc.Context().Done()
+	synctest.Test(t, func(t *testing.T) {
+		const idle = 300 * time.Millisecond
+		address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
+			time.Sleep(4 * idle)
+			echo(x, r)
+		}, func(o *http2.Options) { o.IdleTimeout = idle })
+		qc, c := dial(t, address)
+		req := newRequest(t.Context(), t, "GET", "https://"+address, nil)
+		resp, err := c.RoundTrip(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = resp.Body.Close()
+		<-qc.Context().Done()
+	})
 }
 
 // TestEarlyResponse checks that a response sent before the end of the request arrives complete, as when
@@ -428,14 +442,7 @@ func TestEarlyResponse(t *testing.T) {
 
 // TestCloseWithoutServe checks that a server that never served leaks nothing.
 func TestCloseWithoutServe(t *testing.T) {
-	cert, key, err := tlsutil.Generate("a.test", time.Hour, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := tls.X509KeyPair(cert, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	pair := tlstest.Issue(t, tlstest.Options{Name: "a.test"}).TLS()
 	s := http3.New(http3.Options{TLS: func() *tls.Config { return &tls.Config{Certificates: []tls.Certificate{pair}} }})
 	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {

@@ -20,7 +20,9 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/http3"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // network is an in-memory network that runs on synctest's clock.
@@ -186,10 +188,14 @@ func TestSlowClientIsNotCutOff(t *testing.T) {
 // as it keeps reading.
 func TestSlowClientsGetLargeResponses(t *testing.T) {
 	long := make([]byte, 4<<20)
-	runOnNetwork(t, func(x *pdk.Exchange, r proxy.Responder) {
-		_ = x.ExitBody(200, "", long)
-		_ = r.Send(x, nil)
-	}, func(t *testing.T, _ *network, _ *http3.Server, qc *quic.Conn) {
+	synctest.Test(t, func(t *testing.T) {
+		address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
+			_ = x.ExitBody(200, "", long)
+			_ = r.Send(x, nil)
+		}, nil)
+		// The window is fixed. One that grows may take in more than this client reads within the idle
+		// timeout, which starts when the server has sent everything.
+		qc := dialQUICWith(t, address, &quic.Config{InitialStreamReceiveWindow: 256 << 10, MaxStreamReceiveWindow: 256 << 10})
 		resp, err := (&wire.Transport{}).NewClientConn(qc).RoundTrip(newRequest(t.Context(), t, "GET", "https://a.test/", nil))
 		if err != nil {
 			t.Fatal(err)
@@ -328,6 +334,7 @@ func TestClientsReconnectAfterGoAway(t *testing.T) {
 // TestHandshakeFlood checks that clients that never finish their handshake receive at most three times
 // the bytes that they sent, and that a flood triggers address validation.
 func TestHandshakeFlood(t *testing.T) {
+	testkit.Integration(t)
 	runOnNetwork(t, echo, func(t *testing.T, n *network, _ *http3.Server, _ *quic.Conn) {
 		var sent, got, retries atomic.Int64
 		delays := func(p simnet.Packet) []time.Duration {
@@ -365,4 +372,23 @@ func TestHandshakeFlood(t *testing.T) {
 			t.Error("nobody had to show that it is there")
 		}
 	})
+}
+
+// sharedNetwork connects the sockets that listenUDP opens in synctest bubbles. Each has its own port.
+var (
+	sharedNetwork network
+	lastPort      atomic.Int32
+)
+
+// listenUDP opens a loopback socket, or a simulated one inside a synctest bubble.
+func listenUDP(t *testing.T) net.PacketConn {
+	t.Helper()
+	if testnet.Simulated() {
+		return simnet.NewSimConn(&net.UDPAddr{IP: net.IP{127, 1, 0, 1}, Port: int(lastPort.Add(1))}, &sharedNetwork)
+	}
+	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return socket
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
@@ -22,27 +23,30 @@ func (p *delayedEOFReader) Read(b []byte) (int, error) {
 		p.text = p.text[n:]
 		return n, nil
 	}
-	<-time.NewTimer(p.pause).C
+	time.Sleep(p.pause)
 	return 0, io.EOF
 }
 
 // TestLateTrailers checks that one write's deadline does not apply to later writes, as when a gRPC
 // stream is silent before its status.
 func TestLateTrailers(t *testing.T) {
-	address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
-		x.Source, x.Response.Status, x.Response.ContentLength = pdk.SourceUpstream, 200, -1
-		x.Response.Body = &delayedEOFReader{"hello", 100 * time.Millisecond}
-		x.Response.Trailer.Add("Grpc-Status", "0")
-		_ = r.Send(x, nil)
-	}, func(o *http2.Options) { o.WriteTimeout = 20 * time.Millisecond })
-	resp, err := newClient(t).Get("https://" + address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	if b, err := io.ReadAll(resp.Body); err != nil || string(b) != "hello" || resp.Trailer.Get("Grpc-Status") != "0" {
-		t.Errorf("%q, %v, trailers %v", b, err, resp.Trailer)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
+			x.Source, x.Response.Status, x.Response.ContentLength = pdk.SourceUpstream, 200, -1
+			x.Response.Body = &delayedEOFReader{"hello", 100 * time.Millisecond}
+			x.Response.Trailer.Add("Grpc-Status", "0")
+			_ = r.Send(x, nil)
+		}, func(o *http2.Options) { o.WriteTimeout = 20 * time.Millisecond })
+		_, c := dial(t, address)
+		resp, err := c.RoundTrip(newRequest(t.Context(), t, "GET", "https://"+address, nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = resp.Body.Close() }()
+		if b, err := io.ReadAll(resp.Body); err != nil || string(b) != "hello" || resp.Trailer.Get("Grpc-Status") != "0" {
+			t.Errorf("%q, %v, trailers %v", b, err, resp.Trailer)
+		}
+	})
 }
 
 // TestDeclaredTrailer checks that a header is kept when a trailer of the same name is declared, such as

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	wire "github.com/quic-go/quic-go/http3"
@@ -19,6 +20,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/h2"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func withInformationalTrace(ctx context.Context, onResponse func(status int, header http.Header)) context.Context {
@@ -107,7 +109,7 @@ func TestRejectedWebSocketWithTrailers(t *testing.T) {
 	}, nil)
 	_, c := dial(t, address)
 	s, resp := openWebSocket(t, c, address)
-	if err := s.SetReadDeadline(time.Now().Add(5 * time.Second)); err != nil {
+	if err := s.SetReadDeadline(time.Now().Add(testkit.Timeout)); err != nil {
 		t.Fatal(err)
 	}
 	if b, err := io.ReadAll(resp.Body); err != nil || string(b) != "hello" {
@@ -151,35 +153,37 @@ func TestCloseWhileWriting(t *testing.T) {
 // TestWebSocketHalfClose checks that closing the server's side is not reported as a client disconnect,
 // and that the client's remaining data still arrives.
 func TestWebSocketHalfClose(t *testing.T) {
-	notified, passed := make(chanWatcher), make(chan struct{})
-	address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
-		defer close(passed)
-		r.(interface{ Watch(w h2.Watcher) bool }).Watch(notified)
-		conn, err := acceptWebSocket(x, r)
-		if err != nil {
-			t.Error(err)
-			return
-		}
-		if err := conn.(interface{ CloseWrite() error }).CloseWrite(); err != nil {
-			t.Error(err)
-		}
-		if b, err := io.ReadAll(conn); err != nil || string(b) != "bye" {
+	synctest.Test(t, func(t *testing.T) {
+		notified, passed := make(chanWatcher), make(chan struct{})
+		address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
+			defer close(passed)
+			r.(interface{ Watch(w h2.Watcher) bool }).Watch(notified)
+			conn, err := acceptWebSocket(x, r)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			if err := conn.(interface{ CloseWrite() error }).CloseWrite(); err != nil {
+				t.Error(err)
+			}
+			if b, err := io.ReadAll(conn); err != nil || string(b) != "bye" {
+				t.Errorf("%q, %v", b, err)
+			}
+			select {
+			case <-notified:
+				t.Error("the client is said to have gone")
+			case <-time.NewTimer(50 * time.Millisecond).C:
+			}
+		}, nil)
+		_, c := dial(t, address)
+		s, resp := openWebSocket(t, c, address)
+		if b, err := io.ReadAll(resp.Body); err != nil || len(b) > 0 {
 			t.Errorf("%q, %v", b, err)
 		}
-		select {
-		case <-notified:
-			t.Error("the client is said to have gone")
-		case <-time.NewTimer(50 * time.Millisecond).C:
+		if _, err := s.Write([]byte("bye")); err != nil {
+			t.Error(err)
 		}
-	}, nil)
-	_, c := dial(t, address)
-	s, resp := openWebSocket(t, c, address)
-	if b, err := io.ReadAll(resp.Body); err != nil || len(b) > 0 {
-		t.Errorf("%q, %v", b, err)
-	}
-	if _, err := s.Write([]byte("bye")); err != nil {
-		t.Error(err)
-	}
-	_ = s.Close()
-	<-passed
+		_ = s.Close()
+		<-passed
+	})
 }
