@@ -7,13 +7,14 @@ import (
 	"net/http"
 	"runtime"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/server"
 	"github.com/sluice-gateway/sluice/shared/connlimit"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestStalledUploadsDoNotLockOthersOut(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("needs a second loopback address")
 	}
@@ -40,11 +41,7 @@ func TestStalledUploadsDoNotLockOthersOut(t *testing.T) {
 			t.Fatalf("an upload got %d", got)
 		}
 	}
-	for deadline := time.Now().Add(20 * time.Second); status("127.0.0.2", "GET / HTTP/1.1\r\nHost: h\r\n\r\n") != 200; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the other client stays locked out")
-		}
-	}
+	testkit.WaitFor(t, "the other client to be admitted", func() bool { return status("127.0.0.2", "GET / HTTP/1.1\r\nHost: h\r\n\r\n") == 200 })
 	if evicted := clients.Stats().Evicted; evicted != 1 {
 		t.Errorf("%d connections were evicted, want 1", evicted)
 	}

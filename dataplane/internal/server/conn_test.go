@@ -15,6 +15,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/server"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const plainRequest = "GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"
@@ -27,7 +28,7 @@ func rawRequest(t *testing.T, address string, secure bool, writes ...string) *ht
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = nc.Close() })
-	_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 	for i, p := range writes {
 		if secure && i == len(writes)-1 {
 			nc = tls.Client(nc, &tls.Config{InsecureSkipVerify: true})
@@ -110,7 +111,7 @@ func TestPrefaceDetectionWithSplitReads(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
+		_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 		for i := range len(text) {
 			_, _ = nc.Write([]byte{text[i]})
 		}
@@ -149,7 +150,7 @@ func TestInvalidPreface(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
+		_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 		_, _ = io.WriteString(nc, tt.text)
 		got, err := io.ReadAll(nc)
 		if err != nil || strings.Count(string(got), "HTTP/1.1 ") != tt.wantResponses {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestHalfCloseLetsClientsRead checks that the server keeps reading a cleartext connection after
@@ -30,7 +32,7 @@ func writeAfterServerClose(t *testing.T, address string, end func()) error {
 		t.Fatal(err)
 	}
 	defer func() { _ = nc.Close() }()
-	_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 	f := http2.NewFramer(nc, nc)
 	_, _ = io.WriteString(nc, http2.ClientPreface)
 	_ = f.WriteSettings()

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
@@ -16,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestQUIC checks that a QUIC listener uses the same TLS settings as the others: certificate selection,
@@ -34,7 +34,7 @@ func TestQUIC(t *testing.T) {
 	sessions := tls.NewLRUClientSessionCache(1)
 	for _, resumed := range []bool{false, true} {
 		tr := &http3.Transport{TLSClientConfig: &tls.Config{ServerName: "named.example", InsecureSkipVerify: true, ClientSessionCache: sessions}}
-		resp, _ := get(t, &http.Client{Transport: tr, Timeout: 10 * time.Second}, "GET", "https://"+s.Addrs()[1].String()+"/", nil)
+		resp, _ := get(t, &http.Client{Transport: tr, Timeout: testkit.Timeout}, "GET", "https://"+s.Addrs()[1].String()+"/", nil)
 		if resp.StatusCode != 496 {
 			t.Errorf("without a certificate: %d, want 496", resp.StatusCode)
 		}
@@ -80,7 +80,7 @@ func TestQUICOnWildcardAddress(t *testing.T) {
 		for _, ip := range ips {
 			tr := &http3.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 			address := net.JoinHostPort(ip, port)
-			resp, _ := get(t, &http.Client{Transport: tr, Timeout: 5 * time.Second}, "GET", "https://"+address+"/", nil)
+			resp, _ := get(t, &http.Client{Transport: tr, Timeout: testkit.Timeout}, "GET", "https://"+address+"/", nil)
 			if got := resp.Header.Get("Local"); got != address {
 				t.Errorf("the request came to %s, want %s", got, address)
 			}
@@ -95,7 +95,7 @@ func TestNoEarlyData(t *testing.T) {
 	config := &tls.Config{InsecureSkipVerify: true, ServerName: "a.test", NextProtos: []string{"h3"}, ClientSessionCache: tls.NewLRUClientSessionCache(1)}
 	for _, resumed := range []bool{false, true} {
 		tr := &http3.Transport{TLSClientConfig: config}
-		resp, _ := get(t, &http.Client{Transport: tr, Timeout: 5 * time.Second}, http3.MethodGet0RTT, "https://"+s.Addrs()[0].String()+"/", nil)
+		resp, _ := get(t, &http.Client{Transport: tr, Timeout: testkit.Timeout}, http3.MethodGet0RTT, "https://"+s.Addrs()[0].String()+"/", nil)
 		if resp.TLS.DidResume != resumed || !strings.HasPrefix(resp.Header.Get("Seen"), "GET 30") {
 			t.Errorf("resumed: %v, %q", resp.TLS.DidResume, resp.Header.Get("Seen"))
 		}
@@ -117,7 +117,7 @@ func TestNoEarlyData(t *testing.T) {
 func TestQUICCertificateReload(t *testing.T) {
 	s := startServer(t, "127.0.0.1:0 quic", nil)
 	servedName := func(tr *http3.Transport) string {
-		resp, _ := get(t, &http.Client{Transport: tr, Timeout: 5 * time.Second}, "GET", "https://"+s.Addrs()[0].String()+"/", nil)
+		resp, _ := get(t, &http.Client{Transport: tr, Timeout: testkit.Timeout}, "GET", "https://"+s.Addrs()[0].String()+"/", nil)
 		return resp.TLS.PeerCertificates[0].Subject.CommonName
 	}
 	old := &http3.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}

@@ -12,7 +12,6 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -25,7 +24,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/settings"
-	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/testkit"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -86,15 +86,7 @@ func (failingReader) Read([]byte) (int, error) { return 0, errors.New("upstream 
 
 func newKeyPair(t *testing.T, name string) tls.Certificate {
 	t.Helper()
-	cert, key, err := tlsutil.Generate(name, time.Hour, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	p, err := tls.X509KeyPair(cert, key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return p
+	return tlstest.Issue(t, tlstest.Options{Name: name, Hosts: []string{name}, CA: true}).TLS()
 }
 
 func startServer(t *testing.T, listen string, configure func(o *server.Options)) *server.Server {
@@ -114,7 +106,7 @@ func startServer(t *testing.T, listen string, configure func(o *server.Options))
 	done := make(chan error, 1)
 	go func() { done <- s.Serve() }()
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := s.Shutdown(ctx); err != nil {
 			t.Errorf("shutdown: %v", err)
@@ -135,7 +127,7 @@ func newClient(t *testing.T, h2 bool) *http.Client {
 	p.SetUnencryptedHTTP2(h2)
 	tr := &http.Transport{Protocols: &p, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 	t.Cleanup(tr.CloseIdleConnections)
-	return &http.Client{Transport: tr, Timeout: 10 * time.Second}
+	return &http.Client{Transport: tr, Timeout: testkit.Timeout}
 }
 
 func get(t *testing.T, c *http.Client, method, url string, body io.Reader) (*http.Response, string) {
@@ -237,11 +229,12 @@ func TestConnectionsAreCounted(t *testing.T) {
 	s := startServer(t, "127.0.0.1:0, 127.0.0.1:0 ssl http2", func(o *server.Options) { o.Handler = gate })
 	waitFor := func(want server.Connections) {
 		t.Helper()
-		for deadline := time.Now().Add(5 * time.Second); s.Connections() != want; time.Sleep(time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("got %+v, want %+v", s.Connections(), want)
+		testkit.Eventually(t, func() error {
+			if got := s.Connections(); got != want {
+				return fmt.Errorf("got %+v, want %+v", got, want)
 			}
-		}
+			return nil
+		})
 	}
 	accepted := int64(0)
 	for _, test := range []struct {
@@ -252,7 +245,7 @@ func TestConnectionsAreCounted(t *testing.T) {
 		p.SetHTTP1(!test.h2)
 		p.SetHTTP2(test.h2)
 		tr := &http.Transport{Protocols: p, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
-		c := &http.Client{Transport: tr, Timeout: 10 * time.Second}
+		c := &http.Client{Transport: tr, Timeout: testkit.Timeout}
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
@@ -363,6 +356,7 @@ func TestAddressInUseError(t *testing.T) {
 
 // TestShutdown checks that stalled handshakes and idle connections do not block shutdown.
 func TestShutdown(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "127.0.0.1:0, 127.0.0.1:0 ssl http2", nil)
 	stalled, err := net.Dial("tcp", s.Addrs()[1].String())
 	if err != nil {
@@ -371,14 +365,10 @@ func TestShutdown(t *testing.T) {
 	defer func() { _ = stalled.Close() }()
 	get(t, newClient(t, false), "GET", "http://"+s.Addrs()[0].String()+"/", nil)
 	get(t, newClient(t, true), "GET", "https://"+s.Addrs()[1].String()+"/", nil)
-	startTime := time.Now()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout/2) // ends before the handshake times out by itself
 	defer cancel()
 	if err := s.Shutdown(ctx); err != nil {
 		t.Error(err)
-	}
-	if elapsed := time.Since(startTime); elapsed > 3*time.Second {
-		t.Errorf("took %v", elapsed)
 	}
 	if _, err := net.Dial("tcp", s.Addrs()[0].String()); err == nil {
 		t.Error("still listening")
@@ -387,6 +377,7 @@ func TestShutdown(t *testing.T) {
 
 // TestDisableKeepAlives checks that idle connections close while the server continues to serve.
 func TestDisableKeepAlives(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, "127.0.0.1:0", nil)
 	address := s.Addrs()[0].String()
 	dial := func() net.Conn {
@@ -415,11 +406,9 @@ func TestDisableKeepAlives(t *testing.T) {
 	if r := roundTrip(idle); r.StatusCode != 200 || r.Close {
 		t.Fatalf("before: %d, closes %v", r.StatusCode, r.Close)
 	}
-	for s.Connections().Waiting == 0 { // the response may arrive before the connection counts as idle
-		runtime.Gosched()
-	}
+	testkit.WaitFor(t, "the connection to count as idle", func() bool { return s.Connections().Waiting > 0 })
 	s.DisableKeepAlives(true)
-	_ = idle.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = idle.SetReadDeadline(time.Now().Add(testkit.Timeout))
 	if n, err := idle.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("the idle connection: %d bytes, %v", n, err)
 	}

@@ -8,13 +8,13 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"runtime"
 	"testing"
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/server"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestStreams checks the connection information that a stream handler receives.
@@ -45,7 +45,7 @@ func TestStreams(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = conn.Close() }()
-			_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+			_ = conn.SetDeadline(time.Now().Add(testkit.Timeout))
 			if _, err := io.WriteString(conn, c.send); err != nil {
 				t.Fatal(err)
 			}
@@ -59,9 +59,7 @@ func TestStreams(t *testing.T) {
 		})
 	}
 	// The last stream still counts as open briefly after its response.
-	for s.Streams().Active > 0 {
-		runtime.Gosched()
-	}
+	testkit.WaitFor(t, "the streams to close", func() bool { return s.Streams().Active == 0 })
 	if got := s.Streams(); got != (server.Connections{Accepted: 4}) || s.Connections() != (server.Connections{}) {
 		t.Errorf("counted as streams %+v, as others %+v", got, s.Connections())
 	}
@@ -119,7 +117,7 @@ func TestUDPReplySourceAddress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+		_ = conn.SetDeadline(time.Now().Add(testkit.Timeout))
 		if _, err := conn.Write([]byte("x")); err != nil {
 			t.Fatal(err)
 		}

@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/server"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestTLSFailuresAreCounted(t *testing.T) {
@@ -32,7 +32,7 @@ func TestTLSFailuresAreCounted(t *testing.T) {
 		c.CloseIdleConnections()
 	}
 	h3 := &http3.Transport{TLSClientConfig: lenient()}
-	get(t, &http.Client{Transport: h3, Timeout: 10 * time.Second}, "GET", "https://"+udp+"/", nil)
+	get(t, &http.Client{Transport: h3, Timeout: testkit.Timeout}, "GET", "https://"+udp+"/", nil)
 	_ = h3.Close()
 
 	strict := &tls.Config{ServerName: "other.example", NextProtos: []string{"h3", "h2"}, MinVersion: tls.VersionTLS12}
@@ -45,9 +45,7 @@ func TestTLSFailuresAreCounted(t *testing.T) {
 		t.Fatal("the certificate was accepted")
 	}
 	const want = 4
-	for deadline := time.Now().Add(10 * time.Second); failures.Load() < want && time.Now().Before(deadline); {
-		time.Sleep(time.Millisecond)
-	}
+	testkit.WaitFor(t, "the failures to be counted", func() bool { return failures.Load() >= want })
 	if got := failures.Load(); got != want {
 		t.Errorf("got %d failures, want %d", got, want)
 	}

@@ -12,7 +12,8 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/http1"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/testkit"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // chanWatcher is an h2.Watcher that is closed when the client disconnects.
@@ -23,14 +24,8 @@ func (w chanWatcher) Gone() { close(w) }
 // TestClientDisconnect checks that a handler waiting for an upstream is notified when the client closes
 // its side, for each socket type and timing, but not when the client only sends more data.
 func TestClientDisconnect(t *testing.T) {
-	cert, key, err := tlsutil.Generate("h", time.Hour, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := tls.X509KeyPair(cert, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	t.Parallel()
+	pair := tlstest.Issue(t, tlstest.Options{Name: "h"}).TLS()
 	const request = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
 	for _, kind := range []string{"tcp", "unix", "tls"} {
 		network, at := "tcp", "127.0.0.1:0"
@@ -62,7 +57,7 @@ func TestClientDisconnect(t *testing.T) {
 			select {
 			case <-w:
 				notified <- !c.Watch(nil)
-			case <-time.After(10 * time.Second): //nolint:forbidigo // a test timeout
+			case <-time.After(testkit.Timeout): //nolint:forbidigo // a test timeout
 				notified <- false
 			}
 		})})
@@ -106,10 +101,9 @@ func TestClientDisconnect(t *testing.T) {
 					if _, err := io.WriteString(nc, test.more); err != nil {
 						t.Fatal(err)
 					}
-					select {
-					case <-notified:
-						t.Fatal("it is gone before it goes")
-					case <-time.After(150 * time.Millisecond): //nolint:forbidigo // checks that nothing arrives
+					time.Sleep(150 * time.Millisecond) // the client waits at least until the watcher has started
+					if len(notified) > 0 {
+						t.Fatal("the watcher is notified while the client is connected")
 					}
 				}
 				_ = nc.Close()
@@ -126,6 +120,7 @@ func TestClientDisconnect(t *testing.T) {
 
 // TestDisconnectAfterResponse checks that a watcher is not notified once its response has been sent.
 func TestDisconnectAfterResponse(t *testing.T) {
+	t.Parallel()
 	notified := make(chanWatcher)
 	address, e := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
 		r.(transport.Client).Watch(notified)
@@ -135,21 +130,21 @@ func TestDisconnectAfterResponse(t *testing.T) {
 	c := dial(t, address)
 	c.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 	c.expectResponse("GET", 200, "ok")
-	time.Sleep(150 * time.Millisecond) // longer than the disconnect watcher's delay
+	time.Sleep(150 * time.Millisecond) // the client idles for at least the watcher's delay
 	_ = c.Close()
-	for e.Connections().All > 0 {
-		time.Sleep(time.Millisecond)
-	}
+	testkit.WaitFor(t, "the connection to close", func() bool { return e.Connections().All == 0 })
+	time.Sleep(50 * time.Millisecond) // an idle period for a wrong notification; any longer one works too
 	select {
 	case <-notified:
 		t.Error("it is told")
-	case <-time.After(50 * time.Millisecond): //nolint:forbidigo // checks that nothing arrives
+	default:
 	}
 }
 
 // TestHalfCloseAfterLaterRequest checks that the connection closes after the last response if the
 // client half-closes right after a request, however many requests came before.
 func TestHalfCloseAfterLaterRequest(t *testing.T) {
+	t.Parallel()
 	const get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
 	address, _ := startServer(t, echo, nil)
 	for name, before := range map[string][2]string{
@@ -162,7 +157,7 @@ func TestHalfCloseAfterLaterRequest(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
+				_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 				_, _ = io.WriteString(nc, before[0])
 				if before[1] == "" {
 					_, _ = nc.Read(make([]byte, 4096))

@@ -11,13 +11,16 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/http1"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -56,10 +59,7 @@ func startServer(t *testing.T, h handler, configure func(o *http1.Options)) (add
 	if configure != nil {
 		configure(&o)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testnet.Listen(t)
 	return l.Addr().String(), serve(t, l, o)
 }
 
@@ -80,7 +80,7 @@ func serve(t *testing.T, l net.Listener, o http1.Options) *http1.Engine {
 	t.Cleanup(func() {
 		_ = l.Close()
 		<-done
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := e.Drain(ctx); err != nil {
 			t.Errorf("drain: %v", err)
@@ -98,11 +98,11 @@ type client struct {
 
 func dial(t *testing.T, address string) *client {
 	t.Helper()
-	nc, err := net.Dial("tcp", address)
+	nc, err := testnet.DialTCP(t.Context(), address)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 	t.Cleanup(func() { _ = nc.Close() })
 	return &client{nc, t, bufio.NewReader(nc)}
 }
@@ -187,11 +187,12 @@ func TestSplitEmptyLine(t *testing.T) {
 	c := dial(t, address)
 	waitFor := func(what string, cond func(http1.Connections) bool) {
 		t.Helper()
-		for deadline := time.Now().Add(5 * time.Second); !cond(e.Connections()); time.Sleep(time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("not %s: %+v", what, e.Connections())
+		testkit.Eventually(t, func() error {
+			if got := e.Connections(); !cond(got) {
+				return fmt.Errorf("not %s: %+v", what, got)
 			}
-		}
+			return nil
+		})
 	}
 	for range 2 {
 		waitFor("waiting", func(n http1.Connections) bool { return n.Waiting == 1 })
@@ -301,7 +302,7 @@ func TestUnreadBodies(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	address, _ := startServer(t, echo, func(o *http1.Options) { o.HeaderTimeout = 200 * time.Millisecond })
+	address, _ := startServer(t, echo, nil)
 	for _, test := range []struct {
 		name, text string
 		status     int
@@ -311,7 +312,6 @@ func TestRefusals(t *testing.T) {
 		{"both lengths", "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", 400},
 		{"long target", "GET /" + strings.Repeat("a", 9000) + " HTTP/1.1\r\nHost: h\r\n\r\n", 414},
 		{"long head", "GET / HTTP/1.1\r\nHost: h\r\n" + strings.Repeat("A: "+strings.Repeat("a", 4000)+"\r\n", 12) + "\r\n", 494},
-		{"slow head", "GET / HTTP/1.1\r\nHost", 408},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c := dial(t, address)
@@ -339,19 +339,11 @@ func TestIdleTimeout(t *testing.T) {
 	c.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 	c.expectResponse("GET", 200, `GET h / ""`)
 	c.expectClosed()
-	deadline := time.Now().Add(5 * time.Second)
-	for {
-		if e.Connections().All == 0 {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("connection is still counted")
-		}
-		time.Sleep(time.Millisecond)
-	}
+	testkit.WaitFor(t, "the connection to be uncounted", func() bool { return e.Connections().All == 0 })
 }
 
 func TestDrain(t *testing.T) {
+	t.Parallel()
 	entered, release := make(chan struct{}), make(chan struct{})
 	var ran atomic.Int32
 	address, e := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
@@ -370,12 +362,9 @@ func TestDrain(t *testing.T) {
 	drained := make(chan error, 1)
 	go func() { drained <- e.Drain(context.Background()) }()
 	idle.expectClosed()
-	timer := time.NewTimer(20 * time.Millisecond)
-	defer timer.Stop()
-	select {
-	case err := <-drained:
-		t.Fatalf("drained with a request under way: %v", err)
-	case <-timer.C:
+	time.Sleep(20 * time.Millisecond) // a slow handler; any longer pause works too
+	if len(drained) > 0 {
+		t.Fatalf("drained with a request under way: %v", <-drained)
 	}
 	close(release)
 	status, header, _ := busy.readResponse("GET")
@@ -388,4 +377,19 @@ func TestDrain(t *testing.T) {
 	if ran.Load() != 2 {
 		t.Errorf("%d requests ran", ran.Load())
 	}
+}
+
+func TestHeaderTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		address, _ := startServer(t, echo, func(o *http1.Options) { o.HeaderTimeout = time.Second })
+		c := dial(t, address)
+		c.send("GET /first HTTP/1.1\r\nHost: h\r\n\r\n")
+		c.expectResponse("GET", 200, `GET h /first ""`)
+		c.send("GET / HTTP/1.1\r\nHost")
+		status, header, body := c.readResponse("GET")
+		if status != 408 || body != "refused" || header.Get("Connection") != "close" {
+			t.Errorf("got %d %q, Connection %q, want 408", status, body, header.Get("Connection"))
+		}
+		c.expectClosed()
+	})
 }

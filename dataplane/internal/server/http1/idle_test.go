@@ -4,26 +4,20 @@ package http1_test
 
 import (
 	"crypto/tls"
+	"fmt"
 	"net"
 	"runtime"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/http1"
-	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/testkit"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // TestIdleConnectionsUseLittleMemory limits the heap and stack memory of an idle connection. The measurement
 // includes the client side, which runs in the same process.
 func TestIdleConnectionsUseLittleMemory(t *testing.T) {
-	cert, key, err := tlsutil.Generate("h", time.Hour, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := tls.X509KeyPair(cert, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	pair := tlstest.Issue(t, tlstest.Options{Name: "h"}).TLS()
 	for _, test := range []struct {
 		name   string
 		secure bool
@@ -78,11 +72,12 @@ func TestIdleConnectionsUseLittleMemory(t *testing.T) {
 // memoryInUse returns the memory in use once n connections are idle.
 func memoryInUse(t *testing.T, e *http1.Engine, n int) uint64 {
 	t.Helper()
-	for deadline := time.Now().Add(5 * time.Second); e.Connections().Waiting != n; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("connections: %+v, want %d that wait", e.Connections(), n)
+	testkit.Eventually(t, func() error {
+		if got := e.Connections(); got.Waiting != n {
+			return fmt.Errorf("connections: %+v, want %d that wait", got, n)
 		}
-	}
+		return nil
+	})
 	for range 3 { // the second collection empties sync.Pool
 		runtime.GC()
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/message"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestEndlessHeaders checks that headers without an end are rejected once they exceed the limit.
@@ -24,7 +25,7 @@ func TestEndlessHeaders(t *testing.T) {
 	_, _ = io.WriteString(nc, "GET / HTTP/1.1\r\nHost: h\r\n")
 	line := strings.Repeat("A: "+strings.Repeat("b", 4000)+"\r\n", 16)
 	sent := 0
-	_ = nc.SetDeadline(time.Now().Add(20 * time.Second))
+	_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)

@@ -5,19 +5,22 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/http1"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestResponseKeepsPipelinedBytes checks that a streamed response never overwrites pipelined request
@@ -74,11 +77,12 @@ func TestPanicsEndOneConnection(t *testing.T) {
 	c := dial(t, address)
 	c.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 	c.expectResponse("GET", 200, `GET h / ""`)
-	for by := time.Now().Add(5 * time.Second); released.Load() != 2; runtime.Gosched() {
-		if time.Now().After(by) {
-			t.Fatalf("what 2 exchanges held was released %d times", released.Load())
+	testkit.Eventually(t, func() error {
+		if n := released.Load(); n != 2 {
+			return fmt.Errorf("what 2 exchanges held was released %d times", n)
 		}
-	}
+		return nil
+	})
 }
 
 // releaseCounter counts calls of Release.
@@ -102,7 +106,7 @@ func TestDrainIsBounded(t *testing.T) {
 	defer cancel()
 	drained := make(chan error, 1)
 	go func() { drained <- e.Drain(ctx) }()
-	timer := time.NewTimer(3 * time.Second)
+	timer := time.NewTimer(testkit.Timeout)
 	defer timer.Stop()
 	select {
 	case err := <-drained:
@@ -119,17 +123,6 @@ func TestDrainIsBounded(t *testing.T) {
 	close(release)
 }
 
-// smallBufferListener accepts connections with a small send buffer.
-type smallBufferListener struct{ net.Listener }
-
-func (n smallBufferListener) Accept() (net.Conn, error) {
-	nc, err := n.Listener.Accept()
-	if err == nil {
-		err = nc.(*net.TCPConn).SetWriteBuffer(32 << 10)
-	}
-	return nc, err
-}
-
 // dialSmallBuffer is dial with a small receive buffer, which must be set before connecting.
 func dialSmallBuffer(t *testing.T, address string) *client {
 	t.Helper()
@@ -140,7 +133,7 @@ func dialSmallBuffer(t *testing.T, address string) *client {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 	t.Cleanup(func() { _ = nc.Close() })
 	return &client{nc, t, bufio.NewReader(nc)}
 }
@@ -155,33 +148,32 @@ func TestSlowClientsGetLargeResponses(t *testing.T) {
 		"streamed": func(x *pdk.Exchange) { setUpstreamResponse(x, 200, int64(len(large)), bytes.NewReader(large)) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
-			serve(t, smallBufferListener{l}, http1.Options{WriteTimeout: timeout, Handler: handler(func(x *pdk.Exchange, r proxy.Responder) {
-				fill(x)
-				if err := r.Send(x, nil); err != nil {
-					t.Errorf("send: %v", err)
+			synctest.Test(t, func(t *testing.T) {
+				l := testnet.Listen(t)
+				serve(t, l, http1.Options{WriteTimeout: timeout, Handler: handler(func(x *pdk.Exchange, r proxy.Responder) {
+					fill(x)
+					if err := r.Send(x, nil); err != nil {
+						t.Errorf("send: %v", err)
+					}
+				})})
+				c := dial(t, l.Addr().String())
+				c.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
+				resp, err := http.ReadResponse(c.r, nil)
+				if err != nil {
+					t.Fatal(err)
 				}
-			})})
-			c := dialSmallBuffer(t, l.Addr().String())
-			c.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
-			resp, err := http.ReadResponse(c.r, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			startTime, got, chunk := time.Now(), 0, make([]byte, 32<<10)
-			for err == nil {
-				var n int
-				n, err = io.ReadFull(resp.Body, chunk)
-				if got += n; time.Since(startTime) < 2*timeout {
-					time.Sleep(15 * time.Millisecond) // simulates a slow client
+				startTime, got, chunk := time.Now(), 0, make([]byte, 32<<10)
+				for err == nil {
+					var n int
+					n, err = io.ReadFull(resp.Body, chunk)
+					if got += n; time.Since(startTime) < 2*timeout {
+						time.Sleep(15 * time.Millisecond) // simulates a slow client
+					}
 				}
-			}
-			if got != len(large) || time.Since(startTime) < timeout {
-				t.Errorf("%d bytes of %d came in %v", got, len(large), time.Since(startTime))
-			}
+				if got != len(large) || time.Since(startTime) < timeout {
+					t.Errorf("%d bytes of %d came in %v", got, len(large), time.Since(startTime))
+				}
+			})
 		})
 	}
 }
@@ -352,28 +344,30 @@ func TestClosedBodyDisablesKeepAlive(t *testing.T) {
 // TestPendingBodyReadDisablesKeepAlive checks that the response has Connection: close if a Read of the
 // request body is still in progress, as happens with an HTTP/2 upstream.
 func TestPendingBodyReadDisablesKeepAlive(t *testing.T) {
-	address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
-		read := make(chan error)
-		body := x.Request.Body
-		go func() {
-			_, err := io.Copy(io.Discard, body)
-			read <- err
-		}()
-		time.Sleep(50 * time.Millisecond) // let the Read block on the client
-		_ = x.ExitBody(200, "", []byte("early"))
-		_ = r.Send(x, nil)
-		_ = body.(io.Closer).Close()
-		if <-read == nil {
-			t.Error("the body was whole")
+	synctest.Test(t, func(t *testing.T) {
+		address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
+			read := make(chan error)
+			body := x.Request.Body
+			go func() {
+				_, err := io.Copy(io.Discard, body)
+				read <- err
+			}()
+			synctest.Wait() // let the Read block on the client
+			_ = x.ExitBody(200, "", []byte("early"))
+			_ = r.Send(x, nil)
+			_ = body.(io.Closer).Close()
+			if <-read == nil {
+				t.Error("the body was whole")
+			}
+		}, nil)
+		for _, rest := range []string{"Content-Length: 6\r\n\r\nabc", "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n"} {
+			c := dial(t, address)
+			c.send("POST / HTTP/1.1\r\nHost: h\r\n" + rest)
+			if status, header, body := c.readResponse("POST"); status != 200 || body != "early" || header.Get("Connection") != "close" {
+				t.Errorf("%.17q: %d %q, Connection: %s", rest, status, body, header.Get("Connection"))
+			}
 		}
-	}, nil)
-	for _, rest := range []string{"Content-Length: 6\r\n\r\nabc", "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n"} {
-		c := dial(t, address)
-		c.send("POST / HTTP/1.1\r\nHost: h\r\n" + rest)
-		if status, header, body := c.readResponse("POST"); status != 200 || body != "early" || header.Get("Connection") != "close" {
-			t.Errorf("%.17q: %d %q, Connection: %s", rest, status, body, header.Get("Connection"))
-		}
-	}
+	})
 }
 
 // TestLongChunkedBodyIsDiscarded checks that the connection survives a long unread chunked body,
@@ -392,25 +386,29 @@ func TestLongChunkedBodyIsDiscarded(t *testing.T) {
 // TestDrainIgnoresUnreadBodies checks that a client that keeps sending its body after the response does
 // not delay Drain.
 func TestDrainIgnoresUnreadBodies(t *testing.T) {
-	address, e := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
-		_ = x.ExitBody(200, "", []byte("early"))
-		_ = r.Send(x, nil)
-	}, nil)
-	for _, framing := range []string{"Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", "Content-Length: 9999\r\n\r\nhello"} {
-		c := dial(t, address)
-		c.send("POST / HTTP/1.1\r\nHost: h\r\n" + framing)
-		c.expectResponse("POST", 200, "early")
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	if err := e.Drain(ctx); err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		address, e := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
+			_ = x.ExitBody(200, "", []byte("early"))
+			_ = r.Send(x, nil)
+		}, nil)
+		for _, framing := range []string{"Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", "Content-Length: 9999\r\n\r\nhello"} {
+			c := dial(t, address)
+			c.send("POST / HTTP/1.1\r\nHost: h\r\n" + framing)
+			c.expectResponse("POST", 200, "early")
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+		defer cancel()
+		if err := e.Drain(ctx); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // TestDrainDeliversWholeResponse checks that a slow client with an unread request body gets its whole
 // response during Drain.
 func TestDrainDeliversWholeResponse(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
 	large := strings.Repeat("0123456789abcdef", 1<<15)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -427,7 +425,8 @@ func TestDrainDeliversWholeResponse(t *testing.T) {
 	<-sent
 	drained := make(chan error, 1)
 	go func() { drained <- e.Drain(context.Background()) }()
-	<-time.NewTimer(1500 * time.Millisecond).C // longer than the lingering timeout while draining
+	// A slow client. Only a real socket has unacknowledged bytes.
+	time.Sleep(1500 * time.Millisecond) // longer than the lingering timeout while draining
 	c.expectResponse("POST", 200, large)
 	if err := <-drained; err != nil {
 		t.Error(err)

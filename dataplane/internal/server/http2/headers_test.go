@@ -19,6 +19,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // rawClient is a client that sends and reads individual frames.
@@ -36,7 +37,7 @@ func newRawClient(t *testing.T, address string) *rawClient {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = nc.Close() })
-	_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 	_, _ = io.WriteString(nc, wire.ClientPreface)
 	p := &rawClient{Framer: wire.NewFramer(nc, nc), t: t, nc: nc}
 	p.ReadMetaHeaders = hpack.NewDecoder(4096, nil)

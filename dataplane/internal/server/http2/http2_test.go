@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -18,7 +19,9 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/http2"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -39,10 +42,7 @@ func startServer(t *testing.T, h handler, configure func(o *http2.Options)) (add
 		configure(&o)
 	}
 	e = http2.New(o)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testnet.Listen(t)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -57,7 +57,7 @@ func startServer(t *testing.T, h handler, configure func(o *http2.Options)) (add
 	t.Cleanup(func() {
 		_ = l.Close()
 		<-done
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := e.Drain(ctx); err != nil {
 			t.Errorf("drain: %v", err)
@@ -71,9 +71,9 @@ func newClient(t *testing.T) *http.Client {
 	t.Helper()
 	var p http.Protocols
 	p.SetUnencryptedHTTP2(true)
-	tr := &http.Transport{Protocols: &p}
+	tr := &http.Transport{Protocols: &p, DialContext: testnet.Dial}
 	t.Cleanup(tr.CloseIdleConnections)
-	return &http.Client{Transport: tr, Timeout: 10 * time.Second}
+	return &http.Client{Transport: tr, Timeout: testkit.Timeout}
 }
 
 // sendRawRequest sends header fields unmodified and returns the status, or "reset".
@@ -84,7 +84,7 @@ func sendRawRequest(t *testing.T, address string, fields ...string) string {
 		t.Fatal(err)
 	}
 	defer func() { _ = nc.Close() }()
-	_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 	_, _ = io.WriteString(nc, wire.ClientPreface)
 	framer := wire.NewFramer(nc, nc)
 	framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
@@ -241,37 +241,39 @@ func TestFullDuplex(t *testing.T) {
 
 // TestSlowClientsGetLargeResponses checks that the write timeout applies between successive writes.
 func TestSlowClientsGetLargeResponses(t *testing.T) {
-	large := bytes.Repeat([]byte("0123456789abcdef"), 1<<20) // 16 MiB
-	address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
-		_ = x.ExitBody(200, "", large)
-		if err := r.Send(x, nil); err != nil {
-			t.Errorf("send: %v", err)
-		}
-	}, func(o *http2.Options) { o.WriteTimeout = time.Second })
-	var p http.Protocols
-	p.SetUnencryptedHTTP2(true)
-	// A small window makes the server wait for the client.
-	tr := &http.Transport{Protocols: &p, HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: 256 << 10, MaxReceiveBufferPerConnection: 256 << 10}}
-	t.Cleanup(tr.CloseIdleConnections)
-	resp, err := (&http.Client{Transport: tr}).Get("http://" + address + "/")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	got, chunk := 0, make([]byte, 256<<10)
-	for startTime := time.Now(); ; {
-		n, err := io.ReadFull(resp.Body, chunk)
-		got += n
+	synctest.Test(t, func(t *testing.T) {
+		large := bytes.Repeat([]byte("0123456789abcdef"), 1<<20) // 16 MiB
+		address, _ := startServer(t, func(x *pdk.Exchange, r proxy.Responder) {
+			_ = x.ExitBody(200, "", large)
+			if err := r.Send(x, nil); err != nil {
+				t.Errorf("send: %v", err)
+			}
+		}, func(o *http2.Options) { o.WriteTimeout = time.Second })
+		var p http.Protocols
+		p.SetUnencryptedHTTP2(true)
+		// A small window makes the server wait for the client.
+		tr := &http.Transport{Protocols: &p, DialContext: testnet.Dial, HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: 256 << 10, MaxReceiveBufferPerConnection: 256 << 10}}
+		t.Cleanup(tr.CloseIdleConnections)
+		resp, err := (&http.Client{Transport: tr}).Get("http://" + address + "/")
 		if err != nil {
-			break
+			t.Fatal(err)
 		}
-		if time.Since(startTime) < 3*time.Second {
-			time.Sleep(60 * time.Millisecond) // simulates a slow client
+		defer func() { _ = resp.Body.Close() }()
+		got, chunk := 0, make([]byte, 256<<10)
+		for startTime := time.Now(); ; {
+			n, err := io.ReadFull(resp.Body, chunk)
+			got += n
+			if err != nil {
+				break
+			}
+			if time.Since(startTime) < 3*time.Second {
+				time.Sleep(60 * time.Millisecond) // simulates a slow client
+			}
 		}
-	}
-	if got != len(large) {
-		t.Errorf("%d bytes of %d came", got, len(large))
-	}
+		if got != len(large) {
+			t.Errorf("%d bytes of %d came", got, len(large))
+		}
+	})
 }
 
 // TestBodyTimeout checks that a slow request body is reported as a timeout, and that a reset is not.
@@ -314,42 +316,41 @@ func TestBodyTimeout(t *testing.T) {
 
 // TestDrainIsBounded checks that Drain returns at its deadline.
 func TestDrainIsBounded(t *testing.T) {
-	entered, release := make(chan struct{}), make(chan struct{})
-	e := http2.New(http2.Options{Handler: handler(func(x *pdk.Exchange, r proxy.Responder) {
-		close(entered)
-		<-release
-		_ = x.ExitBody(200, "", nil)
-		_ = r.Send(x, nil)
-	})})
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		if nc, err := l.Accept(); err == nil {
-			e.Serve(nc, http2.Info{})
+	synctest.Test(t, func(t *testing.T) {
+		entered, release := make(chan struct{}), make(chan struct{})
+		e := http2.New(http2.Options{Handler: handler(func(x *pdk.Exchange, r proxy.Responder) {
+			close(entered)
+			<-release
+			_ = x.ExitBody(200, "", nil)
+			_ = r.Send(x, nil)
+		})})
+		l := testnet.Listen(t)
+		go func() {
+			if nc, err := l.Accept(); err == nil {
+				e.Serve(nc, http2.Info{})
+			}
+		}()
+		requestDone := make(chan error, 1)
+		c := newClient(t)
+		go func() {
+			resp, err := c.Get("http://" + l.Addr().String() + "/")
+			if err == nil {
+				_ = resp.Body.Close()
+			}
+			requestDone <- err
+		}()
+		<-entered
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
+		defer cancel()
+		startTime := time.Now()
+		if err := e.Drain(ctx); !errors.Is(err, context.DeadlineExceeded) || time.Since(startTime) > 3*time.Second {
+			t.Errorf("drain: %v after %v", err, time.Since(startTime))
 		}
-	}()
-	requestDone := make(chan error, 1)
-	c := newClient(t)
-	go func() {
-		resp, err := c.Get("http://" + l.Addr().String() + "/")
-		if err == nil {
-			_ = resp.Body.Close()
+		if err := <-requestDone; err == nil {
+			t.Error("the client was not cut off")
 		}
-		requestDone <- err
-	}()
-	<-entered
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
-	defer cancel()
-	startTime := time.Now()
-	if err := e.Drain(ctx); !errors.Is(err, context.DeadlineExceeded) || time.Since(startTime) > 3*time.Second {
-		t.Errorf("drain: %v after %v", err, time.Since(startTime))
-	}
-	if err := <-requestDone; err == nil {
-		t.Error("the client was not cut off")
-	}
-	close(release)
-	e.Wait()
-	_ = l.Close()
+		close(release)
+		e.Wait()
+		_ = l.Close()
+	})
 }

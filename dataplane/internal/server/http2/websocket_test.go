@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/h2"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestExtendedConnectIsAnnounced checks that the server's SETTINGS enable extended CONNECT (RFC 8441).
@@ -28,7 +29,7 @@ func TestExtendedConnectIsAnnounced(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = nc.Close() }()
-	_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 	_, _ = io.WriteString(nc, wire.ClientPreface)
 	framer := wire.NewFramer(nc, nc)
 	if err := framer.WriteSettings(); err != nil {
@@ -110,7 +111,7 @@ func h2cClient(t *testing.T) *http.Client {
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}}
 	t.Cleanup(tr.CloseIdleConnections)
-	return &http.Client{Transport: tr, Timeout: 10 * time.Second}
+	return &http.Client{Transport: tr, Timeout: testkit.Timeout}
 }
 
 func TestWebSocket(t *testing.T) {
@@ -204,7 +205,7 @@ func TestTunnelEndsFromBothSides(t *testing.T) {
 	}
 	select {
 	case <-done:
-	case <-time.After(10 * time.Second): //nolint:forbidigo // a test timeout
+	case <-time.After(testkit.Timeout): //nolint:forbidigo // a test timeout
 		t.Error("the write still waits")
 	}
 }
