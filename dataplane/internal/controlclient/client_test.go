@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -25,8 +25,10 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/controlclient"
 	"github.com/sluice-gateway/sluice/dataplane/internal/diskcache"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 	"github.com/sluice-gateway/sluice/shared/roothash"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -81,10 +83,7 @@ func newFakeControlPlane(t *testing.T) *fakeControlPlane {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testnet.Listen(t)
 	c := &fakeControlPlane{t: t, identity: id, address: l.Addr().String(), streams: make(chan *stream)}
 	c.server = grpc.NewServer(grpc.Creds(credentials.NewTLS(id.Server())))
 	configv1.RegisterSyncServiceServer(c.server, c)
@@ -103,7 +102,7 @@ func newFakeControlPlane(t *testing.T) *fakeControlPlane {
 // acceptNode waits for a node to connect and sends it a Welcome.
 func (c *fakeControlPlane) acceptNode(beat time.Duration) *stream {
 	c.t.Helper()
-	timer := time.NewTimer(10 * time.Second)
+	timer := time.NewTimer(testkit.Timeout)
 	defer timer.Stop()
 	select {
 	case s := <-c.streams:
@@ -247,6 +246,9 @@ func (c *fakeControlPlane) startWith(a config.Applier, change func(o *controlcli
 		Address: c.address, TLS: c.identity.Client(""), NodeID: uuid.NewString(), BootID: uuid.NewString(), Hostname: "h", Version: "1",
 		Applier: a, MinBackoff: 5 * time.Millisecond, MaxBackoff: 50 * time.Millisecond,
 	}
+	if testnet.Simulated() {
+		o.Dial = testnet.DialTCP
+	}
 	if change != nil {
 		change(&o)
 	}
@@ -282,6 +284,7 @@ func openCache(t *testing.T, dir string) *diskcache.Cache {
 // TestIsolatedChangeIsReportedAsPersisted checks that an isolated change is reported as persisted at
 // once, long before the next heartbeat.
 func TestIsolatedChangeIsReportedAsPersisted(t *testing.T) {
+	t.Parallel()
 	c := newFakeControlPlane(t)
 	c.start(&applier{}, func(o *controlclient.Options) { o.Cache = openCache(t, t.TempDir()) })
 	s := c.acceptNode(time.Minute)
@@ -291,42 +294,44 @@ func TestIsolatedChangeIsReportedAsPersisted(t *testing.T) {
 }
 
 func TestSyncAndRestart(t *testing.T) {
-	c, a, dir := newFakeControlPlane(t), &applier{}, t.TempDir()
-	cl := c.start(a, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
-	s := c.acceptNode(time.Second)
-	if s.hello.GetPosition() != nil || s.hello.GetSource() != "none" {
-		t.Errorf("hello %v", s.hello)
-	}
-	first := entities{"1": "a", "2": "b", "3": "c", "4": "d"}
-	s.snapshot(1, first, false)
-	s.ack(configv1.Ack_STATE_APPLIED)
-	s.ack(configv1.Ack_STATE_PERSISTED)
-	second := entities{"1": "A", "2": "b", "4": "d", "5": "e"}
-	s.frame(positionOf(1, first), positionOf(2, second),
-		&configv1.Change{Op: configv1.Change_OP_PUT, Kind: "services", Id: "1", Body: []byte("A")},
-		&configv1.Change{Op: configv1.Change_OP_DELETE, Kind: "services", Id: "3"},
-		&configv1.Change{Op: configv1.Change_OP_DELETE, Kind: "services", Id: "was never there"},
-		&configv1.Change{Op: configv1.Change_OP_PUT, Kind: "services", Id: "5", Body: []byte("e")})
-	if got := s.ack(configv1.Ack_STATE_APPLIED).GetPosition().GetRevision(); got != 2 {
-		t.Errorf("applied %d", got)
-	}
-	s.ack(configv1.Ack_STATE_PERSISTED)
-	if f := cl.Status(); !f.Connected || f.Position.Revision != 2 || f.Source != config.SourceStream || f.Entities != 4 {
-		t.Errorf("facts %+v", f)
-	}
-	cl.stop()
-	// A second process with the same cache directory serves the configuration without a control plane.
-	b := &applier{}
-	again := c.start(b, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
-	if b.count() != 4 || b.has["1"] != "A" {
-		t.Errorf("from disk: %v", b.has)
-	}
-	if f := again.Status(); f.Source != config.SourceCache || f.Position.Revision != 2 {
-		t.Errorf("facts after a restart %+v", f)
-	}
-	if s := c.acceptNode(time.Second); s.hello.GetPosition().GetRevision() != 2 || s.hello.GetSource() != "cache" {
-		t.Errorf("hello after a restart %v", s.hello)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, a, dir := newFakeControlPlane(t), &applier{}, t.TempDir()
+		cl := c.start(a, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
+		s := c.acceptNode(time.Second)
+		if s.hello.GetPosition() != nil || s.hello.GetSource() != "none" {
+			t.Errorf("hello %v", s.hello)
+		}
+		first := entities{"1": "a", "2": "b", "3": "c", "4": "d"}
+		s.snapshot(1, first, false)
+		s.ack(configv1.Ack_STATE_APPLIED)
+		s.ack(configv1.Ack_STATE_PERSISTED)
+		second := entities{"1": "A", "2": "b", "4": "d", "5": "e"}
+		s.frame(positionOf(1, first), positionOf(2, second),
+			&configv1.Change{Op: configv1.Change_OP_PUT, Kind: "services", Id: "1", Body: []byte("A")},
+			&configv1.Change{Op: configv1.Change_OP_DELETE, Kind: "services", Id: "3"},
+			&configv1.Change{Op: configv1.Change_OP_DELETE, Kind: "services", Id: "was never there"},
+			&configv1.Change{Op: configv1.Change_OP_PUT, Kind: "services", Id: "5", Body: []byte("e")})
+		if got := s.ack(configv1.Ack_STATE_APPLIED).GetPosition().GetRevision(); got != 2 {
+			t.Errorf("applied %d", got)
+		}
+		s.ack(configv1.Ack_STATE_PERSISTED)
+		if f := cl.Status(); !f.Connected || f.Position.Revision != 2 || f.Source != config.SourceStream || f.Entities != 4 {
+			t.Errorf("facts %+v", f)
+		}
+		cl.stop()
+		// A second process with the same cache directory serves the configuration without a control plane.
+		b := &applier{}
+		again := c.start(b, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
+		if b.count() != 4 || b.has["1"] != "A" {
+			t.Errorf("from disk: %v", b.has)
+		}
+		if f := again.Status(); f.Source != config.SourceCache || f.Position.Revision != 2 {
+			t.Errorf("facts after a restart %+v", f)
+		}
+		if s := c.acceptNode(time.Second); s.hello.GetPosition().GetRevision() != 2 || s.hello.GetSource() != "cache" {
+			t.Errorf("hello after a restart %v", s.hello)
+		}
+	})
 }
 
 func TestRejectedUpdates(t *testing.T) {
@@ -351,71 +356,80 @@ func TestRejectedUpdates(t *testing.T) {
 		}, configv1.Ack_STATE_DIVERGED, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, a := newFakeControlPlane(t), &applier{refuse: "bad"}
-			cl := c.start(a, nil)
-			s := c.acceptNode(time.Second)
-			s.snapshot(1, base, false)
-			s.ack(configv1.Ack_STATE_APPLIED)
-			test.say(s)
-			ack := s.ack(test.state)
-			if ack.GetServing().GetRevision() != 1 {
-				t.Errorf("serving %v", ack.GetServing())
-			}
-			if test.why != "" && (len(ack.GetErrors()) != 1 || !strings.Contains(ack.GetErrors()[0].GetMessage(), test.why)) {
-				t.Errorf("reasons %v", ack.GetErrors())
-			}
-			if a.count() != 4 || cl.Status().Position.Revision != 1 {
-				t.Errorf("serves %v at %v", a.has, cl.Status().Position)
-			}
-			// After the rejections, a delta from the revision that the node still serves is applied.
-			next := entities{"1": "a", "2": "b", "3": "c", "4": "d", "5": "e"}
-			s.frame(positionOf(1, base), positionOf(3, next), put("5", "e"))
-			s.ack(configv1.Ack_STATE_APPLIED)
-			if cl.Status().Refused.Revision != 0 {
-				t.Errorf("still refuses %v", cl.Status().Refused)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				c, a := newFakeControlPlane(t), &applier{refuse: "bad"}
+				cl := c.start(a, nil)
+				s := c.acceptNode(time.Minute)
+				s.snapshot(1, base, false)
+				s.ack(configv1.Ack_STATE_APPLIED)
+				test.say(s)
+				ack := s.ack(test.state)
+				if ack.GetServing().GetRevision() != 1 {
+					t.Errorf("serving %v", ack.GetServing())
+				}
+				if test.why != "" && (len(ack.GetErrors()) != 1 || !strings.Contains(ack.GetErrors()[0].GetMessage(), test.why)) {
+					t.Errorf("reasons %v", ack.GetErrors())
+				}
+				if a.count() != 4 || cl.Status().Position.Revision != 1 {
+					t.Errorf("serves %v at %v", a.has, cl.Status().Position)
+				}
+				// After the rejections, a delta from the revision that the node still serves is applied.
+				next := entities{"1": "a", "2": "b", "3": "c", "4": "d", "5": "e"}
+				s.frame(positionOf(1, base), positionOf(3, next), put("5", "e"))
+				s.ack(configv1.Ack_STATE_APPLIED)
+				if cl.Status().Refused.Revision != 0 {
+					t.Errorf("still refuses %v", cl.Status().Refused)
+				}
+			})
 		})
 	}
 	t.Run("nothing left of little", func(t *testing.T) {
-		c, a := newFakeControlPlane(t), &applier{}
-		c.start(a, nil)
-		s := c.acceptNode(time.Second)
-		s.snapshot(1, entities{"1": "a", "2": "b"}, false)
-		s.ack(configv1.Ack_STATE_APPLIED)
-		for revision, left := range []entities{{}, {"3": "c"}} {
-			s.snapshot(uint64(revision)+2, left, false)
-			s.ack(configv1.Ack_STATE_REJECTED)
-			if a.count() != 2 {
-				t.Errorf("serves %v", a.has)
+		synctest.Test(t, func(t *testing.T) {
+			c, a := newFakeControlPlane(t), &applier{}
+			c.start(a, nil)
+			s := c.acceptNode(time.Minute)
+			s.snapshot(1, entities{"1": "a", "2": "b"}, false)
+			s.ack(configv1.Ack_STATE_APPLIED)
+			for revision, left := range []entities{{}, {"3": "c"}} {
+				s.snapshot(uint64(revision)+2, left, false)
+				s.ack(configv1.Ack_STATE_REJECTED)
+				if a.count() != 2 {
+					t.Errorf("serves %v", a.has)
+				}
 			}
-		}
+		})
 	})
 	t.Run("others in their place", func(t *testing.T) {
-		c, a := newFakeControlPlane(t), &applier{}
-		c.start(a, nil)
-		s := c.acceptNode(time.Second)
-		s.snapshot(1, base, false)
-		s.ack(configv1.Ack_STATE_APPLIED)
-		s.snapshot(2, entities{"5": "a", "6": "b", "7": "c", "8": "d"}, false)
-		s.ack(configv1.Ack_STATE_APPLIED)
+		synctest.Test(t, func(t *testing.T) {
+			c, a := newFakeControlPlane(t), &applier{}
+			c.start(a, nil)
+			s := c.acceptNode(time.Minute)
+			s.snapshot(1, base, false)
+			s.ack(configv1.Ack_STATE_APPLIED)
+			s.snapshot(2, entities{"5": "a", "6": "b", "7": "c", "8": "d"}, false)
+			s.ack(configv1.Ack_STATE_APPLIED)
+		})
 	})
 	t.Run("meant", func(t *testing.T) {
-		c, a := newFakeControlPlane(t), &applier{}
-		c.start(a, nil)
-		s := c.acceptNode(time.Second)
-		s.snapshot(1, base, false)
-		s.ack(configv1.Ack_STATE_APPLIED)
-		s.snapshot(2, entities{}, true)
-		s.ack(configv1.Ack_STATE_APPLIED)
-		if a.count() != 0 {
-			t.Errorf("serves %v", a.has)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			c, a := newFakeControlPlane(t), &applier{}
+			c.start(a, nil)
+			s := c.acceptNode(time.Minute)
+			s.snapshot(1, base, false)
+			s.ack(configv1.Ack_STATE_APPLIED)
+			s.snapshot(2, entities{}, true)
+			s.ack(configv1.Ack_STATE_APPLIED)
+			if a.count() != 0 {
+				t.Errorf("serves %v", a.has)
+			}
+		})
 	})
 }
 
 // TestInvalidMessagesCloseStream checks that invalid messages change nothing and that the node
 // reconnects.
 func TestInvalidMessagesCloseStream(t *testing.T) {
+	t.Parallel()
 	bomb, err := proto.Marshal(&configv1.ChangeList{Changes: []*configv1.Change{{Op: configv1.Change_OP_PUT, Kind: "services", Id: "1", Body: make([]byte, 80<<20)}}})
 	if err != nil {
 		t.Fatal(err)
@@ -444,9 +458,9 @@ func TestInvalidMessagesCloseStream(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c, a := newFakeControlPlane(t), &applier{}
 			c.start(a, nil)
-			s := c.acceptNode(time.Second)
+			s := c.acceptNode(time.Minute)
 			s.send(m)
-			again := c.acceptNode(time.Second)
+			again := c.acceptNode(time.Minute)
 			if again.hello.GetPosition() != nil || a.count() != 0 {
 				t.Errorf("something was applied: %v", a.has)
 			}
@@ -455,29 +469,34 @@ func TestInvalidMessagesCloseStream(t *testing.T) {
 }
 
 func TestHeartbeatTimeout(t *testing.T) {
-	c := newFakeControlPlane(t)
-	c.start(&applier{}, nil)
-	c.acceptNode(100 * time.Millisecond)
-	began := time.Now()
-	c.acceptNode(time.Second) // the node reconnects
-	if took := time.Since(began); took < 200*time.Millisecond || took > 5*time.Second {
-		t.Errorf("after %v", took)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeControlPlane(t)
+		c.start(&applier{}, nil)
+		c.acceptNode(100 * time.Millisecond)
+		began := time.Now()
+		c.acceptNode(time.Minute) // the node reconnects
+		if took := time.Since(began); took < 200*time.Millisecond || took > 5*time.Second {
+			t.Errorf("after %v", took)
+		}
+	})
 }
 
 func TestGoodbyeRetryDelay(t *testing.T) {
-	c := newFakeControlPlane(t)
-	c.start(&applier{}, nil)
-	s := c.acceptNode(time.Second)
-	began := time.Now()
-	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Goodbye{Goodbye: &configv1.Goodbye{Reason: "moving", RetryAfterMs: 300}}})
-	c.acceptNode(time.Second)
-	if took := time.Since(began); took < 300*time.Millisecond {
-		t.Errorf("back after %v, asked for 300ms", took)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeControlPlane(t)
+		c.start(&applier{}, nil)
+		s := c.acceptNode(time.Minute)
+		began := time.Now()
+		s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Goodbye{Goodbye: &configv1.Goodbye{Reason: "moving", RetryAfterMs: 300}}})
+		c.acceptNode(time.Minute)
+		if took := time.Since(began); took < 300*time.Millisecond {
+			t.Errorf("back after %v, asked for 300ms", took)
+		}
+	})
 }
 
 func TestCommands(t *testing.T) {
+	t.Parallel()
 	c := newFakeControlPlane(t)
 	c.start(&applier{}, func(o *controlclient.Options) {
 		o.Command = func(_ context.Context, target, name string, arguments json.RawMessage) (any, error) {
@@ -490,7 +509,7 @@ func TestCommands(t *testing.T) {
 			return fmt.Sprintf("%s %s %s", target, name, arguments), nil
 		}
 	})
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	for i, test := range []struct{ name, result, err string }{
 		{"ok", `"room ok [1]"`, ""}, {"fail", "", "no luck"}, {"panic", "", "the command failed on the node"}, {"ok", `"room ok [1]"`, ""},
 	} {
@@ -511,40 +530,43 @@ func TestCommands(t *testing.T) {
 }
 
 func TestStartsWithDamagedCache(t *testing.T) {
-	c, dir := newFakeControlPlane(t), t.TempDir()
-	first := c.start(&applier{}, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
-	s := c.acceptNode(time.Second)
-	s.snapshot(1, entities{"1": "a", "2": "b"}, false)
-	s.ack(configv1.Ack_STATE_APPLIED)
-	s.ack(configv1.Ack_STATE_PERSISTED)
-	first.stop()
-	files, err := filepath.Glob(filepath.Join(dir, "*.base"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no base in %s: %v", dir, err)
-	}
-	for _, f := range files {
-		if err := os.WriteFile(f, []byte("torn"), 0o600); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		c, dir := newFakeControlPlane(t), t.TempDir()
+		first := c.start(&applier{}, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
+		s := c.acceptNode(time.Minute)
+		s.snapshot(1, entities{"1": "a", "2": "b"}, false)
+		s.ack(configv1.Ack_STATE_APPLIED)
+		s.ack(configv1.Ack_STATE_PERSISTED)
+		first.stop()
+		files, err := filepath.Glob(filepath.Join(dir, "*.base"))
+		if err != nil || len(files) == 0 {
+			t.Fatalf("no base in %s: %v", dir, err)
 		}
-	}
-	a := &applier{}
-	cl := c.start(a, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
-	if cl.Status().CacheError == "" {
-		t.Error("the damage is not told")
-	}
-	s = c.acceptNode(time.Second)
-	if s.hello.GetPosition() != nil {
-		t.Errorf("hello %v", s.hello)
-	}
-	s.snapshot(1, entities{"1": "a", "2": "b"}, false)
-	s.ack(configv1.Ack_STATE_APPLIED)
-	s.ack(configv1.Ack_STATE_PERSISTED)
-	if a.count() != 2 || cl.Status().CacheError != "" {
-		t.Errorf("serves %v, cache error %q", a.has, cl.Status().CacheError)
-	}
+		for _, f := range files {
+			if err := os.WriteFile(f, []byte("torn"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		a := &applier{}
+		cl := c.start(a, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
+		if cl.Status().CacheError == "" {
+			t.Error("the damage is not told")
+		}
+		s = c.acceptNode(time.Minute)
+		if s.hello.GetPosition() != nil {
+			t.Errorf("hello %v", s.hello)
+		}
+		s.snapshot(1, entities{"1": "a", "2": "b"}, false)
+		s.ack(configv1.Ack_STATE_APPLIED)
+		s.ack(configv1.Ack_STATE_PERSISTED)
+		if a.count() != 2 || cl.Status().CacheError != "" {
+			t.Errorf("serves %v, cache error %q", a.has, cl.Status().CacheError)
+		}
+	})
 }
 
 func TestNewValidatesOptions(t *testing.T) {
+	t.Parallel()
 	for _, o := range []controlclient.Options{{}, {Address: "x"}, {Address: "x", TLS: newFakeControlPlane(t).identity.Client("")}} {
 		if _, err := controlclient.New(o); err == nil {
 			t.Errorf("%+v: no error", o)
@@ -555,6 +577,7 @@ func TestNewValidatesOptions(t *testing.T) {
 // TestGracefulStop checks that the control plane can distinguish a stopping node from a lost
 // connection.
 func TestGracefulStop(t *testing.T) {
+	t.Parallel()
 	c := newFakeControlPlane(t)
 	node := c.start(&applier{}, nil)
 	s := c.acceptNode(time.Minute)

@@ -46,3 +46,6 @@ func RemainingBudgets(used, took []time.Duration) (left []time.Duration) {
 	}
 	return left
 }
+
+// UpdateIsWaiting reports whether an update waits for the integrity check.
+func (c *Client) UpdateIsWaiting() bool { return c.waiting.Load() > 0 }

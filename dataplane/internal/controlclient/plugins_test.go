@@ -10,6 +10,7 @@ import (
 
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // nextAsk returns the node's next Ask message.
@@ -33,19 +34,15 @@ func (s *stream) sendAnswer(a *configv1.Answer) {
 // waitConnected waits until the client has a session.
 func (c *client) waitConnected(t *testing.T) {
 	t.Helper()
-	for !c.Status().Connected {
-		time.Sleep(time.Millisecond)
-		if t.Context().Err() != nil {
-			t.Fatal("not connected")
-		}
-	}
+	testkit.WaitFor(t, "a session", func() bool { return c.Status().Connected })
 }
 
 func TestPluginRequests(t *testing.T) {
+	t.Parallel()
 	c := newFakeControlPlane(t)
 	node := c.start(&applier{}, nil)
 	control := node.Control("oauth2")
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	node.waitConnected(t)
 	write := pdk.EntityWrite{Op: pdk.WriteInsert, Kind: "oauth2_tokens", ID: "i", Body: []byte(`{}`)}
 	for _, test := range []struct {
@@ -107,12 +104,16 @@ func TestPluginRequests(t *testing.T) {
 		work.Wait()
 	})
 	t.Run("no answer", func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-		defer cancel()
+		ctx, cancel := context.WithCancel(t.Context())
+		var work sync.WaitGroup
+		work.Go(func() {
+			defer cancel()
+			s.nextAsk()
+		})
 		if err := control.Write(ctx, write); !errors.Is(err, pdk.ErrControlPlaneUnreachable) {
 			t.Errorf("got %v", err)
 		}
-		s.nextAsk()
+		work.Wait()
 	})
 	t.Run("too many", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())

@@ -12,7 +12,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -23,6 +25,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/diskcache"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 	"github.com/sluice-gateway/sluice/shared/roothash"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // inventory returns the node's next inventory.
@@ -77,11 +80,17 @@ func differingBuckets(in *configv1.Inventory, e entities) (out []uint32) {
 // TestCorruptedEntityIsRepaired checks that memory corruption in one of 100,000 entities is detected,
 // and repaired with at most 64 KiB of traffic.
 func TestCorruptedEntityIsRepaired(t *testing.T) {
+	t.Run("5,000 entities", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { corruptAndRepair(t, manyEntities(5000)) })
+	})
+	t.Run("100,000 entities", func(t *testing.T) {
+		testkit.Integration(t)
+		synctest.Test(t, func(t *testing.T) { corruptAndRepair(t, manyEntities(100_000)) })
+	})
+}
+
+func corruptAndRepair(t *testing.T, e entities) {
 	const id = "000777"
-	e := manyEntities(100_000)
-	if testing.Short() {
-		e = manyEntities(10_000)
-	}
 	c, a := newFakeControlPlane(t), &applier{}
 	cl := c.start(a, nil)
 	s := c.acceptNode(30 * time.Second)
@@ -124,7 +133,7 @@ func TestCorruptedEntityIsRepaired(t *testing.T) {
 	took := time.Since(began)
 	used += proto.Size(frame)
 	t.Logf("found and repaired after %v with %d bytes", took.Round(time.Millisecond), used)
-	if took > time.Minute { // allow for a loaded machine
+	if took > time.Minute {
 		t.Errorf("after %v", took)
 	}
 	if used > 64<<10 {
@@ -142,13 +151,14 @@ func TestCorruptedEntityIsRepaired(t *testing.T) {
 // TestRepairDropsExtraEntities checks that a repair removes extra entities, and that a corrupted hash
 // alone is fixed locally.
 func TestRepairDropsExtraEntities(t *testing.T) {
+	t.Parallel()
 	have := manyEntities(100)
 	have["stray"] = "x"
 	want := manyEntities(100)
 	want["000001"] = "new"
 	c, a := newFakeControlPlane(t), &applier{}
 	cl := c.start(a, nil)
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	s.snapshot(1, have, false)
 	s.ack(configv1.Ack_STATE_APPLIED)
 	cl.CorruptHash("services", "000002")
@@ -196,21 +206,23 @@ func (a *inspectingApplier) Inspect(_, id string) error {
 // TestCorruptedBuildIsRebuilt checks that a node rebuilds served entities that differ from their bytes,
 // without the control plane.
 func TestCorruptedBuildIsRebuilt(t *testing.T) {
-	c, a := newFakeControlPlane(t), &inspectingApplier{flipped: map[string]bool{}}
-	cl := c.startWith(a, nil)
-	s := c.acceptNode(time.Second)
-	s.snapshot(1, manyEntities(100), false)
-	s.ack(configv1.Ack_STATE_APPLIED)
-	a.mu.Lock()
-	a.flipped["000042"], a.has["000042"] = true, "evil"
-	a.mu.Unlock()
-	eventually(t, func() error {
+	synctest.Test(t, func(t *testing.T) {
+		c, a := newFakeControlPlane(t), &inspectingApplier{flipped: map[string]bool{}}
+		cl := c.startWith(a, nil)
+		s := c.acceptNode(time.Minute)
+		s.snapshot(1, manyEntities(100), false)
+		s.ack(configv1.Ack_STATE_APPLIED)
 		a.mu.Lock()
-		defer a.mu.Unlock()
-		if f := cl.Status(); a.has["000042"] != manyEntities(100)["000042"] || f.Integrity.Repaired != 1 || f.Integrity.Found != 1 || f.Position.Revision != 1 {
-			return fmt.Errorf("serves %q, %+v", a.has["000042"], f.Integrity)
-		}
-		return nil
+		a.flipped["000042"], a.has["000042"] = true, "evil"
+		a.mu.Unlock()
+		testkit.Eventually(t, func() error {
+			a.mu.Lock()
+			defer a.mu.Unlock()
+			if f := cl.Status(); a.has["000042"] != manyEntities(100)["000042"] || f.Integrity.Repaired != 1 || f.Integrity.Found != 1 || f.Position.Revision != 1 {
+				return fmt.Errorf("serves %q, %+v", a.has["000042"], f.Integrity)
+			}
+			return nil
+		})
 	})
 }
 
@@ -218,16 +230,19 @@ func TestCorruptedBuildIsRebuilt(t *testing.T) {
 type blockingInspector struct {
 	applier
 
+	started atomic.Bool
 	proceed chan struct{}
 }
 
 func (a *blockingInspector) Inspect(string, string) error {
+	a.started.Store(true)
 	<-a.proceed
 	return nil
 }
 
 // TestUpdatePreemptsIntegrityCheck checks that an update does not wait for the check of a whole bucket.
 func TestUpdatePreemptsIntegrityCheck(t *testing.T) {
+	t.Parallel()
 	// Put all entities in one bucket.
 	first, second := entities{}, entities{}
 	for i := 0; len(first) < 60; i++ {
@@ -236,12 +251,12 @@ func TestUpdatePreemptsIntegrityCheck(t *testing.T) {
 		}
 	}
 	c, a := newFakeControlPlane(t), &blockingInspector{proceed: make(chan struct{})}
-	c.startWith(a, nil)
+	cl := c.startWith(a, nil)
 	defer close(a.proceed)
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	s.snapshot(1, first, false)
 	s.ack(configv1.Ack_STATE_APPLIED)
-	a.proceed <- struct{}{} // the check has started
+	testkit.WaitFor(t, "the check to start", a.started.Load)
 	changed := slices.Sorted(maps.Keys(second))[0]
 	second[changed] = "two"
 	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Frame{Frame: &configv1.Frame{
@@ -252,33 +267,9 @@ func TestUpdatePreemptsIntegrityCheck(t *testing.T) {
 		defer a.mu.Unlock()
 		return a.has[changed] == "two"
 	}
-	for looks := 1; !applied(); looks++ {
-		if looks > 20 {
-			t.Fatalf("a change waits for %d looks", looks)
-		}
-		timer := time.NewTimer(200 * time.Millisecond)
-		select {
-		case a.proceed <- struct{}{}:
-		case <-timer.C:
-		}
-		timer.Stop()
-		time.Sleep(100 * time.Millisecond)
-	}
-}
-
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	end := time.Now().Add(20 * time.Second)
-	for {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	testkit.WaitFor(t, "the update to queue", cl.UpdateIsWaiting)
+	a.proceed <- struct{}{} // ends the inspection of one entity
+	testkit.WaitFor(t, "the update to be applied", applied)
 }
 
 // splitIntoChunks splits entities into snapshot chunks with checksums.
@@ -320,10 +311,11 @@ func (s *stream) sendMissingChunks(m *configv1.Manifest, list []*configv1.Snapsh
 }
 
 func TestInterruptedSnapshotResumes(t *testing.T) {
+	t.Parallel()
 	c, a := newFakeControlPlane(t), &applier{}
 	c.start(a, nil)
 	e := manyEntities(1000)
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	m, list := splitIntoChunks(positionOf(1, e), e, 20)
 	s.sendMissingChunks(m, list, 12)
 	s.ping()
@@ -331,7 +323,7 @@ func TestInterruptedSnapshotResumes(t *testing.T) {
 	// Meanwhile one entity has changed.
 	e["000005"] = "new"
 	m, list = splitIntoChunks(positionOf(2, e), e, 20)
-	s = c.acceptNode(time.Second)
+	s = c.acceptNode(time.Minute)
 	if sent := s.sendMissingChunks(m, list, 100); sent != 9 {
 		t.Errorf("%d chunks were sent, want the 8 that were missing and the one that has changed", sent)
 	}
@@ -365,6 +357,7 @@ func (s *stream) ping() {
 }
 
 func TestInvalidManifestsCloseStream(t *testing.T) {
+	t.Parallel()
 	e := manyEntities(10)
 	for name, change := range map[string]func(m *configv1.Manifest){
 		"no chunks":  func(m *configv1.Manifest) { m.Chunks = nil },
@@ -376,25 +369,26 @@ func TestInvalidManifestsCloseStream(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newFakeControlPlane(t)
 			c.start(&applier{}, nil)
-			s := c.acceptNode(time.Second)
+			s := c.acceptNode(time.Minute)
 			m, _ := splitIntoChunks(positionOf(1, e), e, 3)
 			change(m)
 			s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Manifest{Manifest: m}})
-			c.acceptNode(time.Second) // the node reconnects
+			c.acceptNode(time.Minute) // the node reconnects
 		})
 	}
 	c := newFakeControlPlane(t)
 	c.start(&applier{}, nil)
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_InventoryQuery{InventoryQuery: &configv1.InventoryQuery{Buckets: []uint32{roothash.Buckets}}}})
-	c.acceptNode(time.Second)
+	c.acceptNode(time.Minute)
 }
 
 // TestDeltaInParts checks that a delta split over several messages is applied atomically.
 func TestDeltaInParts(t *testing.T) {
+	t.Parallel()
 	c, a := newFakeControlPlane(t), &applier{}
 	c.start(a, nil)
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	e := manyEntities(10)
 	s.snapshot(1, e, false)
 	s.ack(configv1.Ack_STATE_APPLIED)
@@ -414,47 +408,50 @@ func TestDeltaInParts(t *testing.T) {
 // TestShortPositions checks the messages of a change when both sides support abbreviated Position
 // messages.
 func TestShortPositions(t *testing.T) {
-	c, a := newFakeControlPlane(t), &applier{}
-	c.features = []string{"short"}
-	cl := c.start(a, func(o *controlclient.Options) { o.Cache = openCache(t, t.TempDir()) })
-	s := c.acceptNode(time.Second)
-	e := manyEntities(10)
-	s.snapshot(1, e, false)
-	ack := s.ack(configv1.Ack_STATE_APPLIED)
-	if p := ack.GetPosition(); p.GetLineage() != "" || len(p.GetRoot()) != 8 || p.GetRevision() != 1 || ack.GetServing() != nil {
-		t.Errorf("ack %v", ack)
-	}
-	// A PERSISTED ack needs the full position, since the node may serve a later one by then.
-	if ack := s.ack(configv1.Ack_STATE_PERSISTED); ack.GetPosition().GetLineage() != "l" || len(ack.GetPosition().GetRoot()) != 32 {
-		t.Errorf("ack %v", ack)
-	}
-	next := manyEntities(11)
-	root := e.root()
-	s.frame(&configv1.Position{Revision: 1, Root: root[:8]}, &configv1.Position{Revision: 2, Root: next.root()},
-		&configv1.Change{Op: configv1.Change_OP_PUT, Kind: "services", Id: "000010", Body: []byte(next["000010"])})
-	s.ack(configv1.Ack_STATE_APPLIED)
-	if p := cl.Status().Position; p.Lineage != "l" || p.Generation != 1 || p.Revision != 2 {
-		t.Errorf("position %+v", p)
-	}
-	s.ack(configv1.Ack_STATE_PERSISTED)
-	// A delta that does not start at the served revision is acknowledged as DIVERGED.
-	s.frame(&configv1.Position{Revision: 1, Root: root[:8]}, &configv1.Position{Revision: 3, Root: next.root()})
-	if ack := s.ack(configv1.Ack_STATE_DIVERGED); ack.GetServing().GetLineage() != "l" {
-		t.Errorf("ack %v", ack)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, a := newFakeControlPlane(t), &applier{}
+		c.features = []string{"short"}
+		cl := c.start(a, func(o *controlclient.Options) { o.Cache = openCache(t, t.TempDir()) })
+		s := c.acceptNode(time.Second)
+		e := manyEntities(10)
+		s.snapshot(1, e, false)
+		ack := s.ack(configv1.Ack_STATE_APPLIED)
+		if p := ack.GetPosition(); p.GetLineage() != "" || len(p.GetRoot()) != 8 || p.GetRevision() != 1 || ack.GetServing() != nil {
+			t.Errorf("ack %v", ack)
+		}
+		// A PERSISTED ack needs the full position, since the node may serve a later one by then.
+		if ack := s.ack(configv1.Ack_STATE_PERSISTED); ack.GetPosition().GetLineage() != "l" || len(ack.GetPosition().GetRoot()) != 32 {
+			t.Errorf("ack %v", ack)
+		}
+		next := manyEntities(11)
+		root := e.root()
+		s.frame(&configv1.Position{Revision: 1, Root: root[:8]}, &configv1.Position{Revision: 2, Root: next.root()},
+			&configv1.Change{Op: configv1.Change_OP_PUT, Kind: "services", Id: "000010", Body: []byte(next["000010"])})
+		s.ack(configv1.Ack_STATE_APPLIED)
+		if p := cl.Status().Position; p.Lineage != "l" || p.Generation != 1 || p.Revision != 2 {
+			t.Errorf("position %+v", p)
+		}
+		s.ack(configv1.Ack_STATE_PERSISTED)
+		// A delta that does not start at the served revision is acknowledged as DIVERGED.
+		s.frame(&configv1.Position{Revision: 1, Root: root[:8]}, &configv1.Position{Revision: 3, Root: next.root()})
+		if ack := s.ack(configv1.Ack_STATE_DIVERGED); ack.GetServing().GetLineage() != "l" {
+			t.Errorf("ack %v", ack)
+		}
+	})
 }
 
 // TestHelloRepeatsRejection checks that a reconnecting node reports the revision that it rejected.
 func TestHelloRepeatsRejection(t *testing.T) {
+	t.Parallel()
 	c, a := newFakeControlPlane(t), &applier{refuse: "bad"}
 	c.start(a, nil)
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	s.snapshot(1, entities{"1": "a"}, false)
 	s.ack(configv1.Ack_STATE_APPLIED)
 	s.frame(positionOf(1, entities{"1": "a"}), positionOf(2, entities{"1": "a", "bad": "x"}), &configv1.Change{Op: configv1.Change_OP_PUT, Kind: "services", Id: "bad", Body: []byte("x")})
 	s.ack(configv1.Ack_STATE_REJECTED)
 	s.end <- errors.New("cut off")
-	s = c.acceptNode(time.Second)
+	s = c.acceptNode(time.Minute)
 	h := s.hello
 	if h.GetRefused().GetRevision() != 2 || len(h.GetRefusals()) != 1 || h.GetRefusals()[0].GetId() != "bad" || h.GetPosition().GetRevision() != 1 {
 		t.Errorf("hello %v", h)
@@ -463,15 +460,16 @@ func TestHelloRepeatsRejection(t *testing.T) {
 
 // TestHelloStaysSmall checks that a node with many long rejection reasons can still send its Hello.
 func TestHelloStaysSmall(t *testing.T) {
+	t.Parallel()
 	c, a := newFakeControlPlane(t), &verboseApplier{}
 	c.startWith(a, nil)
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	s.snapshot(1, manyEntities(3), false)
 	if ack := s.ack(configv1.Ack_STATE_REJECTED); len(ack.GetErrors()) != 100 || proto.Size(ack) > 1<<20 {
 		t.Errorf("%d errors in %d bytes", len(ack.GetErrors()), proto.Size(ack))
 	}
 	s.end <- errors.New("cut off")
-	s = c.acceptNode(time.Second)
+	s = c.acceptNode(time.Minute)
 	if len(s.hello.GetRefusals()) != 20 || proto.Size(s.hello) > 64<<10 {
 		t.Errorf("%d errors in a hello of %d bytes", len(s.hello.GetRefusals()), proto.Size(s.hello))
 	}
@@ -494,7 +492,7 @@ func populateCache(t *testing.T, dir string) (one, two, three entities) {
 	t.Helper()
 	c, a := newFakeControlPlane(t), &applier{}
 	cl := c.start(a, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	one, two, three = manyEntities(1), manyEntities(2), manyEntities(3)
 	s.snapshot(1, one, false)
 	s.ackOf(configv1.Ack_STATE_PERSISTED) // written as a base
@@ -503,7 +501,7 @@ func populateCache(t *testing.T, dir string) (one, two, three entities) {
 	for range 2 {
 		s.ackOf(configv1.Ack_STATE_APPLIED)
 	}
-	eventually(t, func() error {
+	testkit.Eventually(t, func() error {
 		cache, err := diskcache.Open(dir, nil)
 		if err != nil {
 			return err
@@ -545,73 +543,79 @@ func TestOnlyCrashedConfigIsRetried(t *testing.T) {
 		dir := t.TempDir()
 		c := newFakeControlPlane(t)
 		cl := c.start(&applier{}, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
-		s := c.acceptNode(time.Second)
+		s := c.acceptNode(time.Minute)
 		s.snapshot(1, one, false)
 		s.ackOf(configv1.Ack_STATE_PERSISTED)
 		cl.stop()
 		return dir
 	}
 	t.Run("from disk", func(t *testing.T) {
-		dir, g := onDisk(t), killed(t)
-		c := newFakeControlPlane(t)
-		c.server.Stop() // no control plane is reachable
-		cl := c.start(&applier{}, func(o *controlclient.Options) {
-			o.Cache, o.Guard, o.CrashRetryDelay = openCache(t, dir), g, 300*time.Millisecond
-		})
-		if f := cl.Status(); !f.Position.IsZero() || f.Refused != position {
-			t.Errorf("facts %+v", f)
-		}
-		eventually(t, func() error {
-			if f := cl.Status(); f.Position != position || f.Source != config.SourceCache || !f.Refused.IsZero() || f.Reasons != nil {
-				return fmt.Errorf("facts %+v", f)
+		synctest.Test(t, func(t *testing.T) {
+			dir, g := onDisk(t), killed(t)
+			c := newFakeControlPlane(t)
+			c.server.Stop() // no control plane is reachable
+			cl := c.start(&applier{}, func(o *controlclient.Options) {
+				o.Cache, o.Guard, o.CrashRetryDelay = openCache(t, dir), g, 300*time.Millisecond
+			})
+			if f := cl.Status(); !f.Position.IsZero() || f.Refused != position {
+				t.Errorf("facts %+v", f)
 			}
-			return nil
+			testkit.Eventually(t, func() error {
+				if f := cl.Status(); f.Position != position || f.Source != config.SourceCache || !f.Refused.IsZero() || f.Reasons != nil {
+					return fmt.Errorf("facts %+v", f)
+				}
+				return nil
+			})
+			cl.stop()
 		})
-		cl.stop()
 	})
 	for name, cached := range map[string]bool{"connected": true, "from the control plane": false} {
 		t.Run(name, func(t *testing.T) {
-			dir, g := t.TempDir(), killed(t)
-			if cached {
-				dir = onDisk(t)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				dir, g := t.TempDir(), killed(t)
+				if cached {
+					dir = onDisk(t)
+				}
+				c := newFakeControlPlane(t)
+				cl := c.start(&applier{}, func(o *controlclient.Options) {
+					o.Cache, o.Guard, o.CrashRetryDelay = openCache(t, dir), g, 300*time.Millisecond
+				})
+				s := c.acceptNode(time.Minute)
+				if h := s.hello; h.GetPosition() != nil || h.GetRefused().GetRevision() != 1 {
+					t.Errorf("first hello %v", h)
+				}
+				s = c.acceptNode(time.Minute)
+				if h := s.hello; h.GetRefused() != nil || len(h.GetRefusals()) > 0 || (h.GetPosition().GetRevision() == 1) != cached {
+					t.Errorf("second hello %v", h)
+				}
+				if !cached {
+					s.snapshot(1, one, false)
+					s.ackOf(configv1.Ack_STATE_APPLIED)
+				}
+				if f := cl.Status(); f.Position != position {
+					t.Errorf("facts %+v", f)
+				}
+				cl.stop()
+			})
+		})
+	}
+	t.Run("a later one comes", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			dir, g := onDisk(t), killed(t)
 			c := newFakeControlPlane(t)
 			cl := c.start(&applier{}, func(o *controlclient.Options) {
 				o.Cache, o.Guard, o.CrashRetryDelay = openCache(t, dir), g, 300*time.Millisecond
 			})
-			s := c.acceptNode(time.Second)
-			if h := s.hello; h.GetPosition() != nil || h.GetRefused().GetRevision() != 1 {
-				t.Errorf("first hello %v", h)
-			}
-			s = c.acceptNode(time.Second)
-			if h := s.hello; h.GetRefused() != nil || len(h.GetRefusals()) > 0 || (h.GetPosition().GetRevision() == 1) != cached {
-				t.Errorf("second hello %v", h)
-			}
-			if !cached {
-				s.snapshot(1, one, false)
-				s.ackOf(configv1.Ack_STATE_APPLIED)
-			}
-			if f := cl.Status(); f.Position != position {
+			s := c.acceptNode(time.Minute)
+			two := manyEntities(2)
+			s.snapshot(2, two, false)
+			s.ackOf(configv1.Ack_STATE_APPLIED)
+			time.Sleep(600 * time.Millisecond)
+			if f := cl.Status(); f.Position.Revision != 2 || !f.Connected {
 				t.Errorf("facts %+v", f)
 			}
 			cl.stop()
 		})
-	}
-	t.Run("a later one comes", func(t *testing.T) {
-		dir, g := onDisk(t), killed(t)
-		c := newFakeControlPlane(t)
-		cl := c.start(&applier{}, func(o *controlclient.Options) {
-			o.Cache, o.Guard, o.CrashRetryDelay = openCache(t, dir), g, 300*time.Millisecond
-		})
-		s := c.acceptNode(time.Second)
-		two := manyEntities(2)
-		s.snapshot(2, two, false)
-		s.ackOf(configv1.Ack_STATE_APPLIED)
-		time.Sleep(600 * time.Millisecond)
-		if f := cl.Status(); f.Position.Revision != 2 || !f.Connected {
-			t.Errorf("facts %+v", f)
-		}
-		cl.stop()
 	})
 }
 
@@ -630,6 +634,7 @@ func (s *stream) ackOf(want configv1.Ack_State) *configv1.Ack {
 }
 
 func TestFallback(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	populateCache(t, dir)
 	bases, err := filepath.Glob(filepath.Join(dir, "*.base"))
@@ -652,7 +657,7 @@ func TestFallback(t *testing.T) {
 			if f.Source != test.source || (test.source == config.SourceNone) != (f.CacheError != "") {
 				t.Errorf("facts %+v", f)
 			}
-			if s := c.acceptNode(time.Second); s.hello.GetSource() != test.source.String() {
+			if s := c.acceptNode(time.Minute); s.hello.GetSource() != test.source.String() {
 				t.Errorf("hello %v", s.hello)
 			}
 		})
@@ -673,9 +678,10 @@ func (a *panickingApplier) Apply(ctx context.Context, u config.Update) ([]config
 
 // TestBuildPanicRejectsUpdate checks that a panic during a build does not crash the node.
 func TestBuildPanicRejectsUpdate(t *testing.T) {
+	t.Parallel()
 	c, a := newFakeControlPlane(t), &panickingApplier{}
 	c.startWith(a, nil)
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	s.snapshot(1, manyEntities(2), false)
 	if ack := s.ack(configv1.Ack_STATE_REJECTED); !strings.Contains(ack.GetErrors()[0].GetMessage(), "panicked") {
 		t.Errorf("ack %v", ack)

@@ -14,6 +14,7 @@ import (
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 	"github.com/sluice-gateway/sluice/shared/dictionary"
 	"github.com/sluice-gateway/sluice/shared/roothash"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 var errNotYet = errors.New("not yet")
@@ -25,10 +26,11 @@ func unknownField() []byte {
 // TestNewerControlPlane checks that unknown messages are ignored, and that entities of unknown kinds or
 // with unknown fields are stored unchanged.
 func TestNewerControlPlane(t *testing.T) {
+	t.Parallel()
 	c, a, dir := newFakeControlPlane(t), &applier{}, t.TempDir()
 	c.features = []string{"telepathy"}
 	cl := c.start(a, func(o *controlclient.Options) { o.Cache = openCache(t, dir) })
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	strange := &configv1.SyncResponse{}
 	strange.ProtoReflect().SetUnknown(unknownField())
 	s.send(strange)
@@ -65,15 +67,16 @@ func TestNewerControlPlane(t *testing.T) {
 // TestUnsupportedProtocol checks that a node keeps serving when the control plane uses another protocol
 // version.
 func TestUnsupportedProtocol(t *testing.T) {
+	t.Parallel()
 	c, a := newFakeControlPlane(t), &applier{}
 	cl := c.start(a, nil)
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	s.snapshot(1, manyEntities(3), false)
 	s.ack(configv1.Ack_STATE_APPLIED)
 	s.end <- nil
 	s = <-c.streams
 	s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Welcome{Welcome: &configv1.Welcome{Protocol: 2, Head: positionOf(9, nil)}}})
-	eventually(t, func() error {
+	testkit.Eventually(t, func() error {
 		if f := cl.Status(); f.ControlError == "" || f.Connected {
 			return errNotYet
 		}
@@ -85,9 +88,10 @@ func TestUnsupportedProtocol(t *testing.T) {
 }
 
 func TestZstdDictionary(t *testing.T) {
+	t.Parallel()
 	c, a := newFakeControlPlane(t), &applier{}
 	c.start(a, nil)
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	e := manyEntities(3)
 	raw, err := proto.Marshal(&configv1.ChangeList{Changes: putChanges(e)})
 	if err != nil {
@@ -109,9 +113,10 @@ func TestZstdDictionary(t *testing.T) {
 
 // TestLowerGeneration checks that a node does not follow a store with an older generation.
 func TestLowerGeneration(t *testing.T) {
+	t.Parallel()
 	c, a := newFakeControlPlane(t), &applier{}
 	c.start(a, nil)
-	s := c.acceptNode(time.Second)
+	s := c.acceptNode(time.Minute)
 	e := manyEntities(3)
 	to := positionOf(1, e)
 	to.Generation = 5

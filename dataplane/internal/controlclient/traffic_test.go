@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/controlclient"
@@ -25,6 +26,7 @@ func (c *fakeTraffic) Confirm(uint64) {}
 
 // TestStopFlushesTraffic checks that a stopping node sends its remaining traffic metrics.
 func TestStopFlushesTraffic(t *testing.T) {
+	t.Parallel()
 	c := newFakeControlPlane(t)
 	traffic := &fakeTraffic{}
 	node := c.start(&applier{}, func(o *controlclient.Options) { o.Traffic = traffic })
@@ -51,26 +53,28 @@ func TestStopFlushesTraffic(t *testing.T) {
 // TestFirstReportIsFull checks that the first heartbeat of a session has a full report, since the
 // control plane may have restarted.
 func TestFirstReportIsFull(t *testing.T) {
-	c := newFakeControlPlane(t)
-	node := c.start(&applier{}, func(o *controlclient.Options) {
-		o.Report = func(full bool) []byte { return strconv.AppendBool(nil, full) }
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeControlPlane(t)
+		node := c.start(&applier{}, func(o *controlclient.Options) {
+			o.Report = func(full bool) []byte { return strconv.AppendBool(nil, full) }
+		})
+		for range 2 {
+			s := c.acceptNode(100 * time.Millisecond)
+			var told []string
+			for len(told) < 2 {
+				m, err := s.Recv()
+				if err != nil {
+					t.Fatal(err)
+				}
+				if b := m.GetBeat(); b != nil {
+					told = append(told, string(b.GetReport()))
+				}
+			}
+			if told[0] != "true" || told[1] != "false" {
+				t.Errorf("reports were asked for anew: %v", told)
+			}
+			s.end <- nil
+		}
+		node.stop()
 	})
-	for range 2 {
-		s := c.acceptNode(100 * time.Millisecond)
-		var told []string
-		for len(told) < 2 {
-			m, err := s.Recv()
-			if err != nil {
-				t.Fatal(err)
-			}
-			if b := m.GetBeat(); b != nil {
-				told = append(told, string(b.GetReport()))
-			}
-		}
-		if told[0] != "true" || told[1] != "false" {
-			t.Errorf("reports were asked for anew: %v", told)
-		}
-		s.end <- nil
-	}
-	node.stop()
 }

@@ -3,20 +3,16 @@ package identity_test
 import (
 	"context"
 	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"errors"
-	"math/big"
-	"net"
 	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -27,13 +23,19 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/identity"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const nodeID = "0b9a3ad0-5f1c-4c2b-8a53-8d6c0f8f4c11"
+
+// longAgo is when the control plane's certificates expired. A node trusts them by their pin alone.
+var longAgo = time.Unix(0, 0)
 
 // fakeControlPlane is a JoinService that the test scripts.
 type fakeControlPlane struct {
@@ -41,8 +43,7 @@ type fakeControlPlane struct {
 
 	t       *testing.T
 	address string
-	ca      *x509.Certificate
-	key     *ecdsa.PrivateKey
+	ca      *tlstest.Certificate
 
 	mu            sync.Mutex
 	life          time.Duration
@@ -60,23 +61,15 @@ type fakeControlPlane struct {
 func newFakeControlPlane(t *testing.T) *fakeControlPlane {
 	t.Helper()
 	c := &fakeControlPlane{t: t, life: time.Hour, issueAs: nodeID}
-	c.ca, c.key = newCA(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	c.ca = newCA(t)
+	l := testnet.Listen(t)
 	c.address = l.Addr().String()
-	serverKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{SerialNumber: big.NewInt(2), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, c.ca, serverKey.Public(), c.key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	cert := tlstest.Issue(t, tlstest.Options{Issuer: c.ca, NotBefore: longAgo, NotAfter: longAgo, Edit: func(c *x509.Certificate) {
+		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	}})
 	server := grpc.NewServer(grpc.Creds(credentials.NewTLS(&tls.Config{
 		MinVersion: tls.VersionTLS13, ClientAuth: tls.RequestClientCert,
-		Certificates: []tls.Certificate{{Certificate: [][]byte{der, c.ca.Raw}, PrivateKey: serverKey}},
+		Certificates: []tls.Certificate{cert.TLS(c.ca)},
 	})))
 	clusterv1.RegisterJoinServiceServer(server, c)
 	done := make(chan struct{})
@@ -91,26 +84,13 @@ func newFakeControlPlane(t *testing.T) *fakeControlPlane {
 	return c
 }
 
-func newCA(t *testing.T) (*x509.Certificate, *ecdsa.PrivateKey) {
+func newCA(t *testing.T) *tlstest.Certificate {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "ca"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return cert, key
+	return tlstest.Issue(t, tlstest.Options{Name: "ca", CA: true, NotBefore: longAgo, NotAfter: longAgo})
 }
 
 func (c *fakeControlPlane) joinLine() *tlsutil.JoinLine {
-	return &tlsutil.JoinLine{TokenID: "7e636f08fa8cb508", Secret: strings.Repeat("s", 43), Pin: tlsutil.PinOf(c.ca), Address: c.address}
+	return &tlsutil.JoinLine{TokenID: "7e636f08fa8cb508", Secret: strings.Repeat("s", 43), Pin: tlsutil.PinOf(c.ca.Leaf), Address: c.address}
 }
 
 func (c *fakeControlPlane) issue(request []byte) (*clusterv1.Issued, error) {
@@ -118,18 +98,18 @@ func (c *fakeControlPlane) issue(request []byte) (*clusterv1.Issued, error) {
 	if err != nil {
 		return nil, err
 	}
-	ca, key := c.ca, c.key
+	ca := c.ca
 	if c.useForeignCA {
-		ca, key = newCA(c.t)
+		ca = newCA(c.t)
 	}
 	from := time.Now().Add(-c.backdate)
-	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
-		SerialNumber: big.NewInt(time.Now().UnixNano()), NotBefore: from, NotAfter: from.Add(c.life), URIs: []*url.URL{tlsutil.NodeURI(c.issueAs, 1)},
-	}, ca, r.PublicKey, key)
+	cert, err := ca.Sign(&x509.Certificate{
+		NotBefore: from, NotAfter: from.Add(c.life), URIs: []*url.URL{tlsutil.NodeURI(c.issueAs, 1)},
+	}, r.PublicKey)
 	if err != nil {
 		return nil, err
 	}
-	return &clusterv1.Issued{Certificate: der, Authority: ca.Raw, LifeMs: uint64(c.life.Milliseconds())}, nil
+	return &clusterv1.Issued{Certificate: cert.Raw, Authority: ca.Leaf.Raw, LifeMs: uint64(c.life.Milliseconds())}, nil
 }
 
 // Join implements clusterv1.JoinServiceServer.
@@ -184,6 +164,9 @@ func open(t *testing.T, o identity.Options) *identity.Identity {
 	if o.NodeID == "" {
 		o.NodeID = nodeID
 	}
+	if testnet.Simulated() {
+		o.Dial = testnet.DialTCP
+	}
 	i, err := identity.Open(o)
 	if err != nil {
 		t.Fatal(err)
@@ -198,26 +181,12 @@ func dial(t *testing.T, i *identity.Identity) error {
 	if err != nil {
 		return err
 	}
-	conn, err := tls.Dial("tcp", i.Address(), config)
+	conn, err := testnet.DialTCP(t.Context(), i.Address())
 	if err != nil {
 		return err
 	}
-	return conn.Close()
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	ticker := time.NewTicker(5 * time.Millisecond)
-	defer ticker.Stop()
-	for !ok() {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("not in time: %s", what)
-		case <-ticker.C:
-		}
-	}
+	defer func() { _ = conn.Close() }()
+	return tls.Client(conn, config).HandshakeContext(t.Context())
 }
 
 // run runs the renewal loop until stop is called.
@@ -292,51 +261,55 @@ func TestLostJoinResponse(t *testing.T) {
 }
 
 func TestRenewal(t *testing.T) {
-	c := newFakeControlPlane(t)
-	c.set(func() { c.life = 2 * time.Second })
-	i := open(t, identity.Options{Dir: t.TempDir(), Join: c.joinLine()})
-	stop := run(t, i)
-	defer stop()
-	if err := dial(t, i); err != nil {
-		t.Fatal(err)
-	}
-	joined := time.Now()
-	eventually(t, "a renewal", func() bool { _, n := c.counts(); return n == 1 })
-	if took := time.Since(joined); took < 700*time.Millisecond || took > 10*time.Second {
-		t.Errorf("a certificate for 2s is renewed after %v", took)
-	}
-	eventually(t, "another", func() bool { _, n := c.counts(); return n == 2 })
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(c.clientCerts) != 2 || c.clientCerts[0].Equal(c.clientCerts[1]) || c.clientCerts[0].PublicKey.(*ecdsa.PublicKey).Equal(c.clientCerts[1].PublicKey) {
-		t.Error("the second renewal does not show the certificate and the key of the first")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeControlPlane(t)
+		c.set(func() { c.life = 2 * time.Second })
+		i := open(t, identity.Options{Dir: t.TempDir(), Join: c.joinLine()})
+		stop := run(t, i)
+		defer stop()
+		if err := dial(t, i); err != nil {
+			t.Fatal(err)
+		}
+		joined := time.Now()
+		testkit.WaitFor(t, "a renewal", func() bool { _, n := c.counts(); return n == 1 })
+		if took := time.Since(joined); took < 700*time.Millisecond || took > 10*time.Second {
+			t.Errorf("a certificate for 2s is renewed after %v", took)
+		}
+		testkit.WaitFor(t, "another", func() bool { _, n := c.counts(); return n == 2 })
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if len(c.clientCerts) != 2 || c.clientCerts[0].Equal(c.clientCerts[1]) || c.clientCerts[0].PublicKey.(*ecdsa.PublicKey).Equal(c.clientCerts[1].PublicKey) {
+			t.Error("the second renewal does not show the certificate and the key of the first")
+		}
+	})
 }
 
 // Renewal fails for longer than the certificate's lifetime. The node keeps the certificate, retries
 // with backoff and reports the error.
 func TestRenewalFails(t *testing.T) {
-	c := newFakeControlPlane(t)
-	c.set(func() { c.life, c.renewErr = 2*time.Second, status.Error(codes.Unavailable, "not now") })
-	i := open(t, identity.Options{Dir: t.TempDir(), Join: c.joinLine()})
-	stop := run(t, i)
-	defer stop()
-	if err := dial(t, i); err != nil {
-		t.Fatal(err)
-	}
-	end := i.Expires()
-	eventually(t, "the end of the certificate", func() bool { return time.Now().After(end.Add(500 * time.Millisecond)) })
-	if err := dial(t, i); err != nil {
-		t.Errorf("an expired certificate is not shown any more: %v", err)
-	}
-	if _, n := c.counts(); n == 0 || n > 40 || !strings.Contains(i.LastError(), "not now") {
-		t.Errorf("%d tries, trouble %q", n, i.LastError())
-	}
-	c.set(func() { c.renewErr = nil })
-	eventually(t, "a renewal", func() bool { return i.Expires().After(end) })
-	if i.LastError() != "" {
-		t.Errorf("trouble %q", i.LastError())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeControlPlane(t)
+		c.set(func() { c.life, c.renewErr = 2*time.Second, status.Error(codes.Unavailable, "not now") })
+		i := open(t, identity.Options{Dir: t.TempDir(), Join: c.joinLine()})
+		stop := run(t, i)
+		defer stop()
+		if err := dial(t, i); err != nil {
+			t.Fatal(err)
+		}
+		end := i.Expires()
+		time.Sleep(time.Until(end) + 500*time.Millisecond)
+		if err := dial(t, i); err != nil {
+			t.Errorf("an expired certificate is not shown any more: %v", err)
+		}
+		if _, n := c.counts(); n == 0 || n > 40 || !strings.Contains(i.LastError(), "not now") {
+			t.Errorf("%d tries, trouble %q", n, i.LastError())
+		}
+		c.set(func() { c.renewErr = nil })
+		testkit.WaitFor(t, "a renewal", func() bool { return i.Expires().After(end) })
+		if i.LastError() != "" {
+			t.Errorf("trouble %q", i.LastError())
+		}
+	})
 }
 
 // The control plane's error determines whether the node renews, joins again or gives up.
@@ -466,34 +439,36 @@ func TestFullDisk(t *testing.T) {
 func TestWrongClocks(t *testing.T) {
 	for name, years := range map[string]int{"behind": -10, "ahead": 10} {
 		t.Run(name, func(t *testing.T) {
-			c, dir := newFakeControlPlane(t), t.TempDir()
-			c.set(func() { c.life = 10 * time.Second })
-			now := func() time.Time { return time.Now().AddDate(years, 0, 0) }
-			i := open(t, identity.Options{Dir: dir, Join: c.joinLine(), Now: now})
-			for range 3 {
-				if err := dial(t, i); err != nil {
-					t.Fatal(err)
+			synctest.Test(t, func(t *testing.T) {
+				c, dir := newFakeControlPlane(t), t.TempDir()
+				c.set(func() { c.life = 10 * time.Second })
+				now := func() time.Time { return time.Now().AddDate(years, 0, 0) }
+				i := open(t, identity.Options{Dir: dir, Join: c.joinLine(), Now: now})
+				for range 3 {
+					if err := dial(t, i); err != nil {
+						t.Fatal(err)
+					}
 				}
-			}
-			// After a restart, the certificate looks invalid by the wrong clock. The node must still
-			// connect if the renewal is refused.
-			again := open(t, identity.Options{Dir: dir, Now: now})
-			c.set(func() { c.renewErr = status.Error(codes.ResourceExhausted, "a moment ago") })
-			if err := dial(t, again); err != nil {
-				t.Errorf("a renewal that only the clock wants and that is refused: %v", err)
-			}
-			c.set(func() { c.renewErr = nil })
-			stop := run(t, again)
-			defer stop()
-			before := again.Expires()
-			eventually(t, "a renewal", func() bool { return !again.Expires().Equal(before) })
-			_, renews := c.counts()
-			if err := dial(t, again); err != nil {
-				t.Error(err)
-			}
-			if _, n := c.counts(); n > renews+1 {
-				t.Errorf("%d renewals, before %d", n, renews)
-			}
+				// After a restart, the certificate looks invalid by the wrong clock. The node must still
+				// connect if the renewal is refused.
+				again := open(t, identity.Options{Dir: dir, Now: now})
+				c.set(func() { c.renewErr = status.Error(codes.ResourceExhausted, "a moment ago") })
+				if err := dial(t, again); err != nil {
+					t.Errorf("a renewal that only the clock wants and that is refused: %v", err)
+				}
+				c.set(func() { c.renewErr = nil })
+				stop := run(t, again)
+				defer stop()
+				before := again.Expires()
+				testkit.WaitFor(t, "a renewal", func() bool { return !again.Expires().Equal(before) })
+				_, renews := c.counts()
+				if err := dial(t, again); err != nil {
+					t.Error(err)
+				}
+				if _, n := c.counts(); n > renews+1 {
+					t.Errorf("%d renewals, before %d", n, renews)
+				}
+			})
 		})
 	}
 }

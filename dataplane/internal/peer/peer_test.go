@@ -2,11 +2,9 @@ package peer
 
 import (
 	"context"
-	"crypto/ed25519"
-	"crypto/rand"
+	"crypto"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"errors"
 	"net"
 	"net/url"
@@ -22,6 +20,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
 	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 func must[T any](v T, err error) T {
@@ -32,21 +31,23 @@ func must[T any](v T, err error) T {
 }
 
 // issueCertificate makes a client certificate that expires after life, or a CA if ca is nil.
-func issueCertificate(ca *tls.Certificate, life time.Duration, uris ...*url.URL) *tls.Certificate {
-	public, key, _ := ed25519.GenerateKey(nil)
-	c := &x509.Certificate{
-		Subject: pkix.Name{CommonName: uuid.NewString()}, URIs: uris, IsCA: ca == nil, BasicConstraintsValid: true,
-		NotBefore: time.Now().AddDate(0, 0, -1), NotAfter: time.Now().Add(life), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+func issueCertificate(t *testing.T, ca *tls.Certificate, life time.Duration, uris ...*url.URL) *tls.Certificate {
+	t.Helper()
+	o := tlstest.Options{
+		Name: uuid.NewString(), CA: ca == nil, NotBefore: time.Now().AddDate(0, 0, -1), NotAfter: time.Now().Add(life),
+		Edit: func(c *x509.Certificate) {
+			c.URIs = uris
+			c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+		},
 	}
-	if ca == nil {
-		ca = &tls.Certificate{Leaf: c, PrivateKey: key}
+	if ca != nil {
+		o.Issuer = &tlstest.Certificate{Leaf: ca.Leaf, Key: ca.PrivateKey.(crypto.Signer)}
 	}
-	der := must(x509.CreateCertificate(rand.Reader, c, ca.Leaf, public, ca.PrivateKey))
-	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: must(x509.ParseCertificate(der))}
+	return new(tlstest.Issue(t, o).TLS())
 }
 
-func sharedTrust() Trust {
-	return must(TrustOf(&tlsutil.Identity{Mode: tlsutil.Shared, Certificate: *issueCertificate(nil, time.Hour)}))
+func sharedTrust(t *testing.T) Trust {
+	return must(TrustOf(&tlsutil.Identity{Mode: tlsutil.Shared, Certificate: *issueCertificate(t, nil, time.Hour)}))
 }
 
 // revision is a fake Source at the given revision. Its three entities are large enough to need several
@@ -86,22 +87,22 @@ func newClientNode(t *testing.T, id string, trust Trust, addresses ...string) *N
 }
 
 func TestMembership(t *testing.T) {
-	ca, otherCA := issueCertificate(nil, time.Hour), issueCertificate(nil, time.Hour)
+	ca, otherCA := issueCertificate(t, nil, time.Hour), issueCertificate(t, nil, time.Hour)
 	roots := x509.NewCertPool()
 	roots.AddCert(ca.Leaf)
 	roots.AddCert(otherCA.Leaf)
 	pki := func(ca *tls.Certificate) Trust {
-		return must(TrustOf(&tlsutil.Identity{Mode: tlsutil.PKI, Certificate: *issueCertificate(ca, time.Hour), Authorities: roots}))
+		return must(TrustOf(&tlsutil.Identity{Mode: tlsutil.PKI, Certificate: *issueCertificate(t, ca, time.Hour), Authorities: roots}))
 	}
 	holding := func(c *tls.Certificate) Trust {
 		return JoinedTrust(func() (*tls.Certificate, *x509.Certificate) { return c, ca.Leaf })
 	}
 	joined := func(id string, epoch uint64, life time.Duration) Trust {
-		return holding(issueCertificate(ca, life, tlsutil.NodeURI(id, epoch)))
+		return holding(issueCertificate(t, ca, life, tlsutil.NodeURI(id, epoch)))
 	}
 	self, good, revoked, rejoined := uuid.NewString(), uuid.NewString(), uuid.NewString(), uuid.NewString()
 	list := []*clusterv1.Revocation{{NodeId: revoked, Revoked: true}, {NodeId: rejoined, MinEpoch: 2}}
-	shared, member := sharedTrust(), joined(self, 1, time.Hour)
+	shared, member := sharedTrust(t), joined(self, 1, time.Hour)
 	for name, c := range map[string]struct {
 		member, other Trust
 		id            string
@@ -110,11 +111,11 @@ func TestMembership(t *testing.T) {
 		"shared":                 {shared, shared, good, true},
 		"shared, revoked":        {shared, shared, revoked, false},
 		"shared, no id":          {shared, shared, "", false},
-		"shared, other cluster":  {shared, sharedTrust(), good, false},
+		"shared, other cluster":  {shared, sharedTrust(t), good, false},
 		"pki":                    {pki(ca), pki(ca), good, true},
 		"pki, revoked":           {pki(ca), pki(ca), revoked, false},
 		"pki, other issuer":      {pki(ca), pki(otherCA), good, false},
-		"pki, expired":           {pki(ca), holding(issueCertificate(ca, -time.Minute)), good, false},
+		"pki, expired":           {pki(ca), holding(issueCertificate(t, ca, -time.Minute)), good, false},
 		"joined":                 {member, joined(good, 1, time.Hour), good, true},
 		"joined, within grace":   {member, joined(good, 1, -time.Minute), good, true},
 		"joined, past grace":     {member, joined(good, 1, -2*time.Hour), good, false},
@@ -122,7 +123,7 @@ func TestMembership(t *testing.T) {
 		"joined, another's id":   {member, joined(revoked, 1, time.Hour), good, false},
 		"joined, old epoch":      {member, joined(rejoined, 1, time.Hour), rejoined, false},
 		"joined, current epoch":  {member, joined(rejoined, 2, time.Hour), rejoined, true},
-		"joined, other cluster":  {member, holding(issueCertificate(otherCA, time.Hour, tlsutil.NodeURI(good, 1))), good, false},
+		"joined, other cluster":  {member, holding(issueCertificate(t, otherCA, time.Hour, tlsutil.NodeURI(good, 1))), good, false},
 		"joined, no certificate": {member, holding(&tls.Certificate{}), good, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -141,7 +142,7 @@ func TestMembership(t *testing.T) {
 }
 
 func TestFetchTriesNewestFirstAndSkipsRevokedPeers(t *testing.T) {
-	trust, revoked := sharedTrust(), uuid.NewString()
+	trust, revoked := sharedTrust(t), uuid.NewString()
 	n := newClientNode(t, uuid.NewString(), trust, startPeer(t, revoked, trust, 9), startPeer(t, uuid.NewString(), trust, 2), startPeer(t, uuid.NewString(), trust, 3),
 		startPeer(t, uuid.NewString(), trust, 1, &clusterv1.Revocation{NodeId: revoked, Revoked: true}))
 	var tried []uint64
