@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // pathWords are used to build paths with shared prefixes, as in a real service catalogue.
@@ -132,9 +133,7 @@ func BenchmarkUpdate(b *testing.B) {
 
 // TestMemory checks that a route takes at most 1 KiB in the router.
 func TestMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds 100,000 routes")
-	}
+	testkit.Integration(t)
 	for name, routes := range map[string][]*entity.Route{"prefix": catalogueRoutes(100_000), "host": hostRoutes(100_000)} {
 		var before, after runtime.MemStats
 		runtime.GC()

@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // seed is the seed of all random test cases.
@@ -161,9 +162,6 @@ func iterationCount(t *testing.T, fallback int) int {
 	t.Helper()
 	s := os.Getenv("ROUTER_ROUNDS")
 	if s == "" {
-		if testing.Short() {
-			return fallback / 4
-		}
 		return fallback
 	}
 	n, err := strconv.Atoi(s)
@@ -176,11 +174,19 @@ func iterationCount(t *testing.T, fallback int) int {
 // TestRouterAgreesWithNaiveMatcher compares random tables with the naive matcher. ROUTER_ROUNDS=5600 checks a
 // million requests.
 func TestRouterAgreesWithNaiveMatcher(t *testing.T) {
+	t.Run("small", func(t *testing.T) { checkRouterAgreesWithNaiveMatcher(t, 15) })
+	t.Run("large", func(t *testing.T) {
+		testkit.Integration(t)
+		checkRouterAgreesWithNaiveMatcher(t, iterationCount(t, 60))
+	})
+}
+
+func checkRouterAgreesWithNaiveMatcher(t *testing.T, rounds int) {
 	for i, flavor := range flavors {
 		t.Run(string(flavor), func(t *testing.T) {
 			d := generator{rand.New(rand.NewPCG(seed, uint64(i)))}
 			cases, matched := 0, 0
-			for round := range iterationCount(t, 60) {
+			for round := range rounds {
 				n := d.routes(flavor, 1+d.IntN(80))
 				table := mustUpdate(t, router.New(flavor), n.routes)
 				if table.Len() != len(n.routes) {
@@ -239,22 +245,26 @@ func checkExplain(t *testing.T, n *naiveMatcher, table *router.Table, q *router.
 // checks that earlier tables do not change.
 func TestUpdatesEqualRebuild(t *testing.T) {
 	for i, flavor := range flavors {
-		t.Run(string(flavor), func(t *testing.T) { checkUpdatesEqualRebuild(t, flavor, uint64(i)) })
+		t.Run(string(flavor), func(t *testing.T) { checkUpdatesEqualRebuild(t, flavor, uint64(i), 12) })
+		t.Run(string(flavor)+", large", func(t *testing.T) {
+			testkit.Integration(t)
+			checkUpdatesEqualRebuild(t, flavor, uint64(i), iterationCount(t, 50))
+		})
 	}
 }
 
-func checkUpdatesEqualRebuild(t *testing.T, flavor entity.Flavor, stream uint64) {
+func checkUpdatesEqualRebuild(t *testing.T, flavor entity.Flavor, stream uint64, rounds int) {
 	d := generator{rand.New(rand.NewPCG(seed, 10+stream))}
 	table, now := router.New(flavor), map[string]*entity.Route{}
 	questions := map[string]exprNode{}
 	naiveOf := func(routes []*entity.Route) *naiveMatcher {
 		return &naiveMatcher{flavor: flavor, routes: routes, exprs: maps.Clone(questions)}
 	}
-	for round := range iterationCount(t, 50) {
+	for round := range rounds {
 		before, old := table, naiveOf(sortedRoutes(now))
 		var put []*entity.Route
 		var removed []string
-		for id := range now {
+		for _, id := range slices.Sorted(maps.Keys(now)) {
 			switch d.IntN(8) {
 			case 0:
 				removed = append(removed, id)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/router"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // slowPattern reaches the step limit on slowPath.
@@ -31,6 +32,14 @@ func matchedRouteID(t *testing.T, table *router.Table, q *router.Request) (id st
 }
 
 func TestRoutesAtRegexStepLimit(t *testing.T) {
+	t.Run("small", func(t *testing.T) { checkRoutesAtRegexStepLimit(t, flavors[:1]) })
+	t.Run("large", func(t *testing.T) {
+		testkit.Integration(t)
+		checkRoutesAtRegexStepLimit(t, flavors[1:])
+	})
+}
+
+func checkRoutesAtRegexStepLimit(t *testing.T, tested []entity.Flavor) {
 	slow, header := "~"+slowPattern, map[string][]string{"x": {"~*" + slowPattern}}
 	const expression = `http.path ~ "` + slowPattern + `"`
 	for _, c := range []struct {
@@ -49,7 +58,7 @@ func TestRoutesAtRegexStepLimit(t *testing.T) {
 		{"or true", "slow", []*entity.Route{{ID: "slow", Expression: expression + ` || http.path ~ "a(?!b)"`}}},
 		{"and false", "open", []*entity.Route{{ID: "slow", Expression: expression + ` && http.method == "PUT"`}}},
 	} {
-		for _, flavor := range flavors {
+		for _, flavor := range tested {
 			table := mustUpdate(t, router.New(flavor), append(c.routes, &entity.Route{ID: "open", Paths: []string{"/a"}}))
 			q := requestFor(slowPath)
 			q.Header.Add("X", slowPath)
