@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // manyUpstreams returns 1,000 upstreams of ten targets each.
@@ -81,6 +82,7 @@ func BenchmarkPickOfMany(b *testing.B) {
 
 // A target must cost less than 2 KiB, including its health checks.
 func TestMemory(t *testing.T) {
+	testkit.Integration(t)
 	for _, a := range algorithms {
 		b := newBalancer(t, balancer.Options{})
 		heap := func() uint64 {

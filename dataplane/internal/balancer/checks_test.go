@@ -20,14 +20,16 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // withActiveChecks returns an upstream with frequent active checks of the given type.
 func withActiveChecks(kind string) *entity.Upstream {
 	e := &entity.Upstream{}
 	e.HealthChecks.Active = entity.ActiveCheck{
-		Type: kind, Timeout: 0.2, Concurrency: 10, HTTPPath: "/",
+		Type: kind, Timeout: 60, Concurrency: 10, HTTPPath: "/",
 		Healthy:   entity.CheckHealthy{Interval: 0.02, Successes: 2, HTTPStatuses: []int{200, 302}},
 		Unhealthy: entity.CheckUnhealthy{Interval: 0.02, HTTPFailures: 2, TCPFailures: 2, Timeouts: 2, HTTPStatuses: []int{429, 500, 503}},
 	}
@@ -37,16 +39,22 @@ func withActiveChecks(kind string) *entity.Upstream {
 // waitForHealth waits until a target has the given health.
 func waitForHealth(t *testing.T, u *fixture, id, want string) balancer.TargetHealth {
 	t.Helper()
-	eventually(t, id+" becomes "+want, func() bool { return healthOf(u, id).Health == want })
-	return healthOf(u, id)
+	var h balancer.TargetHealth
+	testkit.WaitFor(t, id+" to become "+want, func() bool {
+		h = healthOf(u, id)
+		return h.Health == want
+	})
+	return h
 }
 
 // A server that refuses connections, hangs, disconnects or returns a bad status becomes unhealthy, and
 // healthy again after it recovers.
 func TestHTTPChecks(t *testing.T) {
+	t.Parallel()
+	nowhere := "http://" + testnet.RefusingAddress(t)
 	for _, kind := range []string{"http", "https"} {
 		var mode atomic.Value
-		mode.Store("ok")
+		mode.Store("hang")
 		seen := make(chan *http.Request, 1000)
 		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			select {
@@ -57,11 +65,11 @@ func TestHTTPChecks(t *testing.T) {
 			case "500":
 				w.WriteHeader(500)
 			case "hang":
-				time.Sleep(500 * time.Millisecond)
+				<-r.Context().Done()
 			case "cut":
 				panic(http.ErrAbortHandler)
 			case "redirect":
-				http.Redirect(w, r, "http://127.0.0.1:1/", http.StatusFound)
+				http.Redirect(w, r, nowhere, http.StatusFound)
 			}
 		}))
 		server.Config.ErrorLog = nil
@@ -74,8 +82,20 @@ func TestHTTPChecks(t *testing.T) {
 		e := withActiveChecks(kind)
 		e.HealthChecks.Active.HTTPPath, e.HealthChecks.Active.Headers = "/up?x=1", map[string][]string{"x-probe": {"a", "b"}}
 		e.HostHeader = "probe.test"
-		u := newFixture(newBalancer(t, balancer.Options{}), e, []*entity.Target{namedTarget(server.Listener.Addr().String(), 1)})
+		// The timeout is short only while an extra timeout cannot change the outcome.
+		impatient := *e
+		impatient.HealthChecks.Active.Timeout = 0.2
+		u := newFixture(newBalancer(t, balancer.Options{}), &impatient, []*entity.Target{namedTarget(server.Listener.Addr().String(), 1)})
 		id := u.targets[0].ID
+		if h := waitForHealth(t, u, id, balancer.Unhealthy); h.Detail != "2 timeouts" || h.Why != "checks" {
+			t.Errorf("%s, hang: because of %s, %q", kind, h.Why, h.Detail)
+		}
+		mode.Store("ok")
+		if h := waitForHealth(t, u, id, balancer.Healthy); h.Detail != "2 successes" {
+			t.Errorf("%s, after hang: because of %q", kind, h.Detail)
+		}
+		u.e = e
+		u.setTargets(u.targets)
 		r := <-seen
 		if r.Host != "probe.test" || r.URL.RequestURI() != "/up?x=1" || fmt.Sprint(r.Header["X-Probe"]) != "[a b]" || r.Method != "GET" {
 			t.Errorf("the check is %s %s at %s with %v", r.Method, r.URL, r.Host, r.Header)
@@ -83,7 +103,7 @@ func TestHTTPChecks(t *testing.T) {
 		if len(r.Header["User-Agent"])+len(r.Header["Accept-Encoding"]) > 0 {
 			t.Errorf("the check has fields that nobody asked for: %v", r.Header)
 		}
-		for fault, why := range map[string]string{"500": "2 bad statuses, the last one 500", "hang": "2 timeouts", "cut": "2 connection failures"} {
+		for fault, why := range map[string]string{"500": "2 bad statuses, the last one 500", "cut": "2 connection failures"} {
 			mode.Store(fault)
 			if h := waitForHealth(t, u, id, balancer.Unhealthy); h.Detail != why || h.Why != "checks" {
 				t.Errorf("%s, %s: because of %s, %q", kind, fault, h.Why, h.Detail)
@@ -112,7 +132,6 @@ func TestHTTPSVerification(t *testing.T) {
 	defer server.Close()
 	e := withActiveChecks("https")
 	e.HealthChecks.Active.HTTPSVerifyCertificate, e.HealthChecks.Active.HTTPSSNI = true, "sni.test"
-	e.HealthChecks.Active.Timeout = 10 // handshakes are slow on a loaded machine
 	u := newFixture(newBalancer(t, balancer.Options{}), e, []*entity.Target{namedTarget(server.Listener.Addr().String(), 1)})
 	if h := waitForHealth(t, u, u.targets[0].ID, balancer.Unhealthy); h.Detail != "2 connection failures" {
 		t.Errorf("a certificate that nobody knows: %q", h.Detail)
@@ -149,7 +168,7 @@ func TestChecksPresentClientCertificate(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	e := withActiveChecks("https")
-	e.ID, e.HealthChecks.Active.Timeout = "u", 10
+	e.ID = "u"
 	b, list := newBalancer(t, balancer.Options{}), []*entity.Target{namedTarget(server.Listener.Addr().String(), 1)}
 	mark := []*entity.TargetMark{{Target: &entity.Ref{ID: list[0].ID}, At: 1}} // the target starts as unhealthy
 	u := b.Upstream(e, list, mark, &balancer.ClientCertificate{ID: "c", Pair: server.TLS.Certificates[0]})
@@ -163,7 +182,7 @@ func TestChecksUseNodeTLSDefaults(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	e := withActiveChecks("https")
-	e.ID, e.HealthChecks.Active.Timeout, e.HealthChecks.Active.HTTPSVerifyCertificate = "u", 10, true
+	e.ID, e.HealthChecks.Active.HTTPSVerifyCertificate = "u", true
 	roots := x509.NewCertPool()
 	roots.AddCert(server.Certificate())
 	b := newBalancer(t, balancer.Options{TrustedRoots: roots, ClientCertificate: &balancer.ClientCertificate{ID: "own", Pair: server.TLS.Certificates[0]}})
@@ -209,7 +228,6 @@ func TestGRPCChecks(t *testing.T) {
 			_ = server.Serve(l)
 		}()
 		e := withActiveChecks(kind)
-		e.HealthChecks.Active.Timeout = 1
 		e.HealthChecks.Active.HTTPPath = "/my.Service"
 		state.SetServingStatus("my.Service", healthv1.HealthCheckResponse_NOT_SERVING)
 		u := newFixture(newBalancer(t, balancer.Options{}), e, []*entity.Target{namedTarget(l.Addr().String(), 1)})
@@ -226,7 +244,7 @@ func TestGRPCChecks(t *testing.T) {
 	}
 }
 
-// Probes follow changes to the upstream, and stop when it is dropped.
+// Probes follow changes to the upstream.
 func TestChecksFollowChanges(t *testing.T) {
 	var calls, other atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -239,35 +257,45 @@ func TestChecksFollowChanges(t *testing.T) {
 	defer server.Close()
 	target := []*entity.Target{namedTarget(server.Listener.Addr().String(), 1)}
 	u := newFixture(newBalancer(t, balancer.Options{}), withActiveChecks("http"), target)
-	eventually(t, "checks are made", func() bool { return calls.Load() > 2 })
+	testkit.WaitFor(t, "checks to be made", func() bool { return calls.Load() > 2 })
 	u.e = withActiveChecks("http")
 	u.e.HealthChecks.Active.HTTPPath = "/new"
 	u.setTargets(target)
-	eventually(t, "the new path is checked", func() bool { return other.Load() > 2 })
+	testkit.WaitFor(t, "the new path to be checked", func() bool { return other.Load() > 2 })
 	before := calls.Load()
-	eventually(t, "more checks are made", func() bool { return other.Load() > 6 })
+	testkit.WaitFor(t, "more checks to be made", func() bool { return other.Load() > 6 })
 	if calls.Load() > before {
 		t.Error("the old path is still checked")
 	}
-	u.e = withActiveChecks("http")
-	u.e.HealthChecks.Active.Healthy.Interval, u.e.HealthChecks.Active.Unhealthy.Interval = 0, 0
-	u.setTargets(target)
-	time.Sleep(50 * time.Millisecond) // a probe may be in flight
-	before = other.Load()
-	time.Sleep(100 * time.Millisecond)
-	if other.Load() > before {
-		t.Error("checks that are off are made")
-	}
-	// Targets with weight 0 and dropped targets are not probed.
-	u.e = withActiveChecks("http")
-	u.setTargets([]*entity.Target{namedTarget(target[0].Target, 0)})
-	u.setTargets(nil)
-	u.b.Drop(u.Upstream)
-	before = calls.Load()
-	time.Sleep(100 * time.Millisecond)
-	if calls.Load() > before {
-		t.Error("a target without weight is checked")
-	}
+}
+
+func TestChecksStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int64
+		balancer.ProbeWith(t, func(context.Context, string) (int, error) { return 200, nil }, func() { calls.Add(1) })
+		target := targets(1)
+		u := newFixture(newBalancer(t, balancer.Options{}), withActiveChecks("http"), target)
+		testkit.WaitFor(t, "checks", func() bool { return calls.Load() > 2 })
+		u.e = withActiveChecks("http")
+		u.e.HealthChecks.Active.Healthy.Interval, u.e.HealthChecks.Active.Unhealthy.Interval = 0, 0
+		u.setTargets(target)
+		synctest.Wait()
+		before := calls.Load()
+		time.Sleep(time.Minute)
+		if calls.Load() > before {
+			t.Error("checks that are off are made")
+		}
+		// Targets with weight 0 and dropped targets are not probed.
+		u.e = withActiveChecks("http")
+		u.setTargets([]*entity.Target{namedTarget(target[0].Target, 0)})
+		u.setTargets(nil)
+		u.b.Drop(u.Upstream)
+		before = calls.Load()
+		time.Sleep(time.Minute)
+		if calls.Load() > before {
+			t.Error("a target without weight is checked")
+		}
+	})
 }
 
 // Probes of many targets are spread over time, and respect the upstream's concurrency limit.

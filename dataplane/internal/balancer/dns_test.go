@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/miekg/dns"
 
@@ -12,18 +11,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/resolver/resolvertest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
-
-// eventually waits for a condition that a resolver or checker goroutine makes true.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !ok(); {
-		if time.Now().After(end) {
-			t.Fatalf("it does not come true: %s", what)
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
-}
 
 // countByAddress picks n times and counts the picks by address.
 func countByAddress(t testing.TB, u picker, n int) map[string]int {
@@ -42,6 +31,8 @@ func namedTarget(target string, weight int) *entity.Target {
 // A DNS target has all addresses of its records, each with the target's weight, and follows changes to
 // them.
 func TestTargetsFollowTheirRecords(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
 	s := resolvertest.New(t, "a.test. 1 A 10.0.0.1", "a.test. 1 A 10.0.0.2", "b.test. 1 A 10.0.0.9")
 	u := newFixture(newBalancer(t, balancer.Options{}, s.Address), withPassiveChecks(1, 1, 1, 1), []*entity.Target{namedTarget("a.test:80", 10), namedTarget("b.test:81", 20)})
 	got := countByAddress(t, u, 40)
@@ -56,7 +47,7 @@ func TestTargetsFollowTheirRecords(t *testing.T) {
 		}
 	}
 	s.Say(t, "a.test. 1 A 10.0.0.2", "a.test. 1 A 10.0.0.3", "b.test. 1 A 10.0.0.9")
-	eventually(t, "requests go to the new address and not to the old one", func() bool {
+	testkit.WaitFor(t, "requests to go to the new address and not to the old one", func() bool {
 		got := countByAddress(t, u, 40)
 		return got["10.0.0.3:80"] > 0 && got["10.0.0.1:80"] == 0
 	})
@@ -69,7 +60,9 @@ func TestTargetsFollowTheirRecords(t *testing.T) {
 	}
 	// A name that stops resolving is served from the stale answer.
 	s.Set(func(f *resolvertest.Faults) { f.Codes["a.test."] = dns.RcodeServerFailure })
-	time.Sleep(1500 * time.Millisecond)
+	asked := s.Questions("a.test.", "A")
+	// The second query shows that the first has failed.
+	testkit.WaitFor(t, "the name to be resolved again", func() bool { return s.Questions("a.test.", "A") > asked+1 })
 	if got := countByAddress(t, u, 10); got["10.0.0.3:80"] == 0 {
 		t.Errorf("while the servers fail: %v", got)
 	}
@@ -124,7 +117,7 @@ func TestNamesThatDoNotResolve(t *testing.T) {
 			t.Errorf("goes to %d", p.Port)
 		}
 	}
-	eventually(t, "the name is known not to exist", func() bool { return healthOf(u, "gone.test:80").Health == balancer.DNSError })
+	testkit.WaitFor(t, "the name to be known not to exist", func() bool { return healthOf(u, "gone.test:80").Health == balancer.DNSError })
 	if h := healthOf(u, "gone.test:80"); h.Why != "names" || h.Detail != "name does not exist" || h.Since == 0 {
 		t.Errorf("%+v", h)
 	}
@@ -146,7 +139,7 @@ func TestNamesThatDoNotResolve(t *testing.T) {
 func TestZeroTTL(t *testing.T) {
 	s := resolvertest.New(t, "z.test. 0 A 10.0.0.1")
 	u := newFixture(newBalancer(t, balancer.Options{}, s.Address), withPassiveChecks(1, 1, 1, 1), []*entity.Target{namedTarget("z.test:80", 100), namedTarget("10.0.0.99:81", 1)})
-	eventually(t, "the name is known", func() bool { return len(healthOf(u, "z.test:80").Addresses) == 1 })
+	testkit.WaitFor(t, "the name to be known", func() bool { return len(healthOf(u, "z.test:80").Addresses) == 1 })
 	for i := range 5 {
 		want := fmt.Sprintf("10.0.0.%d", i+1)
 		s.Say(t, "z.test. 0 A "+want)
@@ -169,6 +162,7 @@ func TestZeroTTL(t *testing.T) {
 }
 
 func TestAwaitNames(t *testing.T) {
+	t.Parallel()
 	s := resolvertest.New(t, "a.test. 600 A 10.0.0.1")
 	s.Set(func(f *resolvertest.Faults) { f.Codes["a.test. SRV"] = resolvertest.Drop })
 	u := newBalancer(t, balancer.Options{}, s.Address).Upstream(&entity.Upstream{ID: "u"}, []*entity.Target{namedTarget("a.test:80", 10)}, nil, nil)

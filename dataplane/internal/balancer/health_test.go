@@ -51,33 +51,35 @@ func TestPassiveCounters(t *testing.T) {
 		{"nothing is on", 0, 0, 0, 0, []int{bad, refused, timeouts, ok}, balancer.ChecksOff, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			u := newUpstream(t, withPassiveChecks(c.good, c.http, c.tcp, c.time), targets(1, 1))
-			p := pick(t, u, nil, nil)
-			for _, o := range c.outcomes {
-				switch o {
-				case refused:
-					p.Report(balancer.Failed, 0)
-				case timeouts:
-					p.Report(balancer.TimedOut, 0)
-				default:
-					p.Report(balancer.Responded, o)
+			synctest.Test(t, func(t *testing.T) {
+				u := newUpstream(t, withPassiveChecks(c.good, c.http, c.tcp, c.time), targets(1, 1))
+				p := pick(t, u, nil, nil)
+				for _, o := range c.outcomes {
+					switch o {
+					case refused:
+						p.Report(balancer.Failed, 0)
+					case timeouts:
+						p.Report(balancer.TimedOut, 0)
+					default:
+						p.Report(balancer.Responded, o)
+					}
 				}
-			}
-			h := healthOf(u, "t1")
-			if h.Health != c.want || h.Detail != c.detail {
-				t.Errorf("%s because of %q, want %s because of %q", h.Health, h.Detail, c.want, c.detail)
-			}
-			if h.Detail != "" && (h.Why != "traffic" || time.Since(time.Unix(h.Since, 0)) > time.Minute) {
-				t.Errorf("since %d because of %q", h.Since, h.Why)
-			}
-			if other := healthOf(u, "t2"); other.Health == balancer.Unhealthy {
-				t.Error("the other target is down, too")
-			}
-			for range 4 {
-				if got := pick(t, u, nil, nil); got.Port == 1 && c.want == balancer.Unhealthy {
-					t.Error("a target that is down is picked")
+				h := healthOf(u, "t1")
+				if h.Health != c.want || h.Detail != c.detail {
+					t.Errorf("%s because of %q, want %s because of %q", h.Health, h.Detail, c.want, c.detail)
 				}
-			}
+				if h.Detail != "" && (h.Why != "traffic" || time.Since(time.Unix(h.Since, 0)) > time.Minute) {
+					t.Errorf("since %d because of %q", h.Since, h.Why)
+				}
+				if other := healthOf(u, "t2"); other.Health == balancer.Unhealthy {
+					t.Error("the other target is down, too")
+				}
+				for range 4 {
+					if got := pick(t, u, nil, nil); got.Port == 1 && c.want == balancer.Unhealthy {
+						t.Error("a target that is down is picked")
+					}
+				}
+			})
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 type ctx = context.Context
@@ -28,9 +29,17 @@ func weightDistributions() [][]int {
 // Over 100,000 picks, each target gets its weighted share to within 1% of all picks, and no target with
 // a weight is starved.
 func TestTrafficSharesFollowWeights(t *testing.T) {
+	t.Run("small", func(t *testing.T) { checkTrafficSharesFollowWeights(t, weightDistributions()[:2]) })
+	t.Run("large", func(t *testing.T) {
+		testkit.Integration(t)
+		checkTrafficSharesFollowWeights(t, weightDistributions())
+	})
+}
+
+func checkTrafficSharesFollowWeights(t *testing.T, distributions [][]int) {
 	const all = 100_000
 	for _, algorithm := range []string{"round-robin", "consistent-hashing", "sticky-sessions"} {
-		for _, weights := range weightDistributions() {
+		for _, weights := range distributions {
 			u := newUpstream(t, &entity.Upstream{Algorithm: algorithm, HashOn: "path", StickySessionsCookie: "c"}, targets(weights...))
 			sum := 0
 			for _, w := range weights {
@@ -177,8 +186,9 @@ func simulate(t *testing.T, algorithm string, clients int, weights []int, took f
 		u := newUpstream(t, &entity.Upstream{Algorithm: algorithm}, targets(weights...))
 		began := time.Now()
 		done := make(chan []int)
-		for range clients {
+		for client := range clients {
 			go func() {
+				random := rand.New(rand.NewPCG(1, uint64(client)))
 				mine := make([]int, len(weights))
 				for time.Since(began) < length {
 					p, err := u.Pick(t.Context(), &pdk.Exchange{}, &balancer.Skip{})
@@ -188,7 +198,7 @@ func simulate(t *testing.T, algorithm string, clients int, weights []int, took f
 					}
 					p.Start()
 					d := took(p.Port, time.Since(began))
-					time.Sleep(d + rand.N(d/4+1))
+					time.Sleep(d + time.Duration(random.Int64N(int64(d/4+1))))
 					p.Observe(d, time.Now())
 					p.Done()
 					mine[p.Port-1]++
@@ -207,6 +217,7 @@ func simulate(t *testing.T, algorithm string, clients int, weights []int, took f
 
 // TestSlowTargets checks what fraction of the requests goes to a target that is slower than the others.
 func TestSlowTargets(t *testing.T) {
+	testkit.Integration(t)
 	ten := make([]int, 40)
 	for i := range ten {
 		ten[i] = 100

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"testing"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/dataplane/internal/router"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -49,7 +49,8 @@ func (g *gateway) get(target string, headers ...string) response {
 
 func testServer(t *testing.T, handler http.HandlerFunc) string {
 	t.Helper()
-	s := httptest.NewServer(handler)
+	s := testnet.NewUnstartedServer(t, handler)
+	s.Start()
 	t.Cleanup(s.Close)
 	return s.URL
 }

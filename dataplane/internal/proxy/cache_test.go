@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/budget"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // serveCached serves a cached route to an upstream whose first response is already stale. Later requests
@@ -81,9 +82,9 @@ func TestStaleWhileRevalidate(t *testing.T) {
 			t.Errorf("the refresh had the headers %s", got)
 		}
 		close(release)
-		eventually(t, "the entry is refreshed", func() bool { return g.get("/").Header.Get("Refreshed") == "yes" })
+		testkit.WaitFor(t, "the entry to be refreshed", func() bool { return g.get("/").Header.Get("Refreshed") == "yes" })
 		g.wantCached("200 Hit " + want)
-		eventually(t, "the memory is released", func() bool { return memory.Stats().Used == 0 })
+		testkit.WaitFor(t, "the memory to be released", func() bool { return memory.Stats().Used == 0 })
 		if len(requests) > 0 {
 			t.Errorf("%d more refreshes", len(requests))
 		}
@@ -130,7 +131,7 @@ func TestStaleIfUpstreamDisconnects(t *testing.T) {
 			panic(http.ErrAbortHandler)
 		})
 		g.wantCached("200 Hit old")
-		eventually(t, "the upstream is called", func() bool { return calls.Load() > 0 })
+		testkit.WaitFor(t, "the upstream to be called", func() bool { return calls.Load() > 0 })
 		g.wantCached("200 Hit old")
 	}
 }

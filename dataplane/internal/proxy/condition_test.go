@@ -22,7 +22,7 @@ func conditionGateway(t *testing.T, plugins ...schema.Object) *gateway {
 	up := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(up.Close)
 	g := newGateway(t, nil)
-	g.serveBalanced(schema.Object{"connect_timeout": 5000, "read_timeout": 5000}, nil, []string{up.Listener.Addr().String()}, plugins...)
+	g.serveBalanced(nil, nil, []string{up.Listener.Addr().String()}, plugins...)
 	return g
 }
 

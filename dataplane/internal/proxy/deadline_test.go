@@ -8,8 +8,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // stallingServer speaks HTTP/1 and h2c. It never responds to /headers, and never ends the body of /body.
@@ -26,8 +28,9 @@ func stallingServer(t *testing.T) (address string) {
 }
 
 // TestRouteTimeouts stalls each step of a request. The services' own timeouts are a minute, and the
-// client gives up after five seconds.
+// client gives up after testkit.Timeout.
 func TestRouteTimeouts(t *testing.T) {
+	t.Parallel()
 	address := stallingServer(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // never completes a TLS handshake
 	if err != nil {
@@ -64,38 +67,40 @@ func TestRouteTimeouts(t *testing.T) {
 }
 
 func TestTryTimeoutIsRetriedOnlyByThePlugin(t *testing.T) {
-	var tries atomic.Int32
-	url := testServer(t, func(_ http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/never" || tries.Add(1) == 1 {
-			<-r.Context().Done()
+	synctest.Test(t, func(t *testing.T) {
+		var tries atomic.Int32
+		url := testServer(t, func(_ http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/never" || tries.Add(1) == 1 {
+				<-r.Context().Done()
+			}
+		})
+		g := newGateway(t, nil)
+		g.serve(g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/"],"service":1,"try_timeout":500`))
+		if r := g.get("/"); r.StatusCode != http.StatusGatewayTimeout || tries.Load() > 1 {
+			t.Errorf("without the plugin: got %s after %d tries, want 504 after one", r.Status, tries.Load())
+		}
+		tries.Store(0)
+		g = newGateway(t, nil)
+		g.serve(
+			g.put("plugins", 1, `"name":"retry","config":{"budget_percent":100,"backoff":0}`),
+			g.put("services", 1, `"url":%q,"retries":30000`, url),
+			g.put("routes", 1, `"paths":["/"],"service":1,"try_timeout":100`),
+			g.put("routes", 2, `"paths":["/never"],"strip_path":false,"service":1,"try_timeout":50,"request_timeout":200`),
+		)
+		if r := g.get("/"); r.StatusCode != http.StatusOK || tries.Load() < 2 {
+			t.Errorf("got %s after %d tries, want 200 from a retry", r.Status, tries.Load())
+		}
+		if r := g.get("/never"); r.StatusCode != http.StatusGatewayTimeout {
+			t.Errorf("got %s, want 504", r.Status)
 		}
 	})
-	g := newGateway(t, nil)
-	g.serve(g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/"],"service":1,"try_timeout":500`))
-	if r := g.get("/"); r.StatusCode != http.StatusGatewayTimeout || tries.Load() > 1 {
-		t.Errorf("without the plugin: got %s after %d tries, want 504 after one", r.Status, tries.Load())
-	}
-	tries.Store(0)
-	g = newGateway(t, nil)
-	g.serve(
-		g.put("plugins", 1, `"name":"retry","config":{"budget_percent":100,"backoff":0}`),
-		g.put("services", 1, `"url":%q,"retries":30000`, url),
-		g.put("routes", 1, `"paths":["/"],"service":1,"try_timeout":100`),
-		g.put("routes", 2, `"paths":["/never"],"strip_path":false,"service":1,"try_timeout":50,"request_timeout":200`),
-	)
-	if r := g.get("/"); r.StatusCode != http.StatusOK || tries.Load() < 2 {
-		t.Errorf("got %s after %d tries, want 200 from a retry", r.Status, tries.Load())
-	}
-	if r := g.get("/never"); r.StatusCode != http.StatusGatewayTimeout {
-		t.Errorf("got %s, want 504", r.Status)
-	}
 }
 
 func TestTimeoutsKeepUpstreamConnections(t *testing.T) {
 	g := newGateway(t, nil)
 	url := testServer(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RemoteAddr) })
 	g.serve(g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/"],"service":1,"try_timeout":30000,"request_timeout":60000`))
-	eventually(t, "two requests share a connection", func() bool {
+	testkit.WaitFor(t, "two requests to share a connection", func() bool {
 		first, second := g.get("/"), g.get("/")
 		return first.StatusCode == http.StatusOK && first.body == second.body
 	})
@@ -118,6 +123,7 @@ func TestGRPCStatusOfTimeoutsAndFailedShares(t *testing.T) {
 }
 
 func TestTimeoutsOfHedgedRequests(t *testing.T) {
+	t.Parallel()
 	g := newGateway(t, nil)
 	targets := []string{stallingServer(t), stallingServer(t)}
 	for _, field := range []string{"request_timeout", "try_timeout"} {

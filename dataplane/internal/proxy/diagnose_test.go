@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	gojwt "github.com/golang-jwt/jwt/v5"
@@ -18,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // secret is in the query of every request of these tests, and must be in no record.
@@ -39,21 +41,14 @@ func newRecordingGateway(t *testing.T, slow time.Duration, more ...*pdk.Plugin) 
 // expect waits for a record, which is added after the response, and compares its summary with want.
 func (g recordingGateway) expect(q requestlog.Query, want string) *requestlog.Record {
 	g.t.Helper()
-	q.Limit = 1
-	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
-		if found := g.recent.Find(&q); len(found) > 0 {
-			r := found[0]
-			if got := fmt.Sprint(r.Status, " ", r.Outcome, " ", r.Source, " | ", r.Reason); got != want {
-				g.t.Errorf("recorded %q\nwant %q", got, want)
-			}
-			if all := fmt.Sprint(*r); strings.Contains(all, secret) {
-				g.t.Errorf("the record has a secret: %s", all)
-			}
-			return r
-		}
+	r := g.await(q)
+	if got := fmt.Sprint(r.Status, " ", r.Outcome, " ", r.Source, " | ", r.Reason); got != want {
+		g.t.Errorf("recorded %q\nwant %q", got, want)
 	}
-	g.t.Fatalf("no record for %q", want)
-	return nil
+	if all := fmt.Sprint(*r); strings.Contains(all, secret) {
+		g.t.Errorf("the record has a secret: %s", all)
+	}
+	return r
 }
 
 func (g recordingGateway) expectFor(r *http.Response, want string) *requestlog.Record {
@@ -184,7 +179,7 @@ func TestReasonsOfGatewayAndUpstream(t *testing.T) {
 	g.expectFor(getOverH2C(t, base+"/nowhere", grpc), "404 refused gateway | no route matched")
 	g.expectFor(getOverH2C(t, base+"/../a", nil), "400 refused gateway | path escapes the root")
 
-	client := g.dialAndSend("GET /up/hang HTTP/1.1\r\nHost: h\r\n\r\n", 10*time.Second)
+	client := g.dialAndSend("GET /up/hang HTTP/1.1\r\nHost: h\r\n\r\n", testkit.Timeout)
 	<-arrived
 	_ = client.Close()
 	g.expect(requestlog.Query{Outcome: requestlog.Aborted}, "499 aborted client | the client disconnected before the response")
@@ -195,24 +190,26 @@ func TestReasonsOfGatewayAndUpstream(t *testing.T) {
 }
 
 func TestReasonsOfSlowOrBrokenUpstream(t *testing.T) {
-	g := newRecordingGateway(t, 0)
-	url := scriptedUpstream(t, func(c net.Conn, head string) {
-		switch {
-		case strings.Contains(head, "/garbage"):
-			_, _ = io.WriteString(c, "SSH-2.0\r\n\r\n")
-		case strings.Contains(head, "/stall"):
-			_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nabc")
+	synctest.Test(t, func(t *testing.T) {
+		g := newRecordingGateway(t, 0)
+		url := scriptedUpstream(t, func(c net.Conn, head string) {
+			switch {
+			case strings.Contains(head, "/garbage"):
+				_, _ = io.WriteString(c, "SSH-2.0\r\n\r\n")
+			case strings.Contains(head, "/stall"):
+				_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nabc")
+			}
+			_, _ = io.Copy(io.Discard, c)
+		})
+		const timeout = 500 * time.Millisecond
+		g.serve(g.put("services", 1, `"url":%q,"retries":0,"read_timeout":%d`, url, timeout.Milliseconds()), g.put("routes", 1, `"paths":["/up"],"service":1`))
+		g.expectFor(g.get("/up/garbage").Response, "502 failed gateway | read: status line is not HTTP/1.x SP three digits")
+		g.expectFor(g.get("/up/silent").Response, "504 failed gateway | read: timed out (read_timeout)")
+		r := g.expectFor(g.get("/up/stall").Response, "200 failed upstream | the response was cut short: timed out (read_timeout)")
+		if r.Gateway+r.Upstream != r.Total || r.Tries[0].Duration != r.Upstream {
+			t.Errorf("total %v, gateway %v, upstream %v, try %v", r.Total, r.Gateway, r.Upstream, r.Tries[0].Duration)
 		}
-		_, _ = io.Copy(io.Discard, c)
 	})
-	const timeout = 500 * time.Millisecond
-	g.serve(g.put("services", 1, `"url":%q,"retries":0,"read_timeout":%d`, url, timeout.Milliseconds()), g.put("routes", 1, `"paths":["/up"],"service":1`))
-	g.expectFor(g.get("/up/garbage").Response, "502 failed gateway | read: status line is not HTTP/1.x SP three digits")
-	g.expectFor(g.get("/up/silent").Response, "504 failed gateway | read: timed out (read_timeout)")
-	r := g.expectFor(g.get("/up/stall").Response, "200 failed upstream | the response was cut short: timed out (read_timeout)")
-	if r.Gateway+r.Upstream != r.Total || r.Tries[0].Duration != r.Upstream {
-		t.Errorf("total %v, gateway %v, upstream %v, try %v", r.Total, r.Gateway, r.Upstream, r.Tries[0].Duration)
-	}
 }
 
 func TestUpstreamPathIsRecordedWithoutSecrets(t *testing.T) {
@@ -247,12 +244,9 @@ func TestPasswordInHostIsNotRecorded(t *testing.T) {
 	g := newRecordingGateway(t, 0)
 	g.serve()
 	for _, request := range []string{"GET http://u:%s@h/ HTTP/1.1\r\nHost: h\r\n\r\n", "GET / HTTP/1.1\r\nHost: u:%s@h\r\n\r\n"} {
-		q := requestlog.Query{ID: g.do(fmt.Sprintf(request, secret)).Header.Get("X-Kong-Request-Id"), Limit: 1}
-		for deadline := time.Now().Add(10 * time.Second); len(g.recent.Find(&q)) == 0 && time.Now().Before(deadline); {
-			time.Sleep(time.Millisecond)
-		}
-		if found := g.recent.Find(&q); len(found) == 0 || strings.Contains(strings.ToLower(fmt.Sprint(*found[0])), strings.ToLower(secret)) {
-			t.Errorf("%q: no record, or one with the password", request)
+		q := requestlog.Query{ID: g.do(fmt.Sprintf(request, secret)).Header.Get("X-Kong-Request-Id")}
+		if strings.Contains(strings.ToLower(fmt.Sprint(*g.await(q))), strings.ToLower(secret)) {
+			t.Errorf("%q: the record has the password", request)
 		}
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/resolver"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // statusRecorderPlugin returns a plugin that sends the status seen by its log phase to statuses.
@@ -58,6 +59,7 @@ func statusRecorderPlugin(statuses chan<- int) *pdk.Plugin {
 // request is aborted, no target is retried or blamed, and the log shows that the client ended the
 // request.
 func TestClientDisconnect(t *testing.T) {
+	t.Parallel()
 	const get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
 	for _, test := range []struct {
 		name, request string
@@ -99,7 +101,7 @@ func TestClientDisconnect(t *testing.T) {
 			}}}
 			g.serveBalanced(schema.Object{"read_timeout": 60000}, upstream, []string{address}, schema.Object{"name": "listening"})
 			g.apply(g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}, "request_buffering": false}))
-			nc := g.dialAndSend(test.request, 10*time.Second)
+			nc := g.dialAndSend(test.request, testkit.Timeout)
 			<-entered
 			if test.status == 200 {
 				if _, err := nc.Read(make([]byte, 4096)); err != nil {
@@ -109,13 +111,13 @@ func TestClientDisconnect(t *testing.T) {
 			_ = nc.Close()
 			select {
 			case <-left:
-			case <-time.After(10 * time.Second): //nolint:forbidigo // a test timeout
+			case <-time.After(testkit.Timeout): //nolint:forbidigo // a test timeout
 				t.Error("the upstream goes on")
 			}
 			if got := <-statuses; got != test.status {
 				t.Errorf("the log phase sees %d, want %d", got, test.status)
 			}
-			eventually(t, "the log tells that the client went", func() bool {
+			testkit.WaitFor(t, "the log to show that the client went", func() bool {
 				text, err := os.ReadFile(path)
 				return err == nil && strings.Contains(string(text), fmt.Sprintf("\" %d ", test.status))
 			})
@@ -138,7 +140,7 @@ func TestClientDisconnect(t *testing.T) {
 func TestClientHalfClose(t *testing.T) {
 	g := newGateway(t, nil)
 	g.serveBalanced(nil, nil, []string{newFaultyServer(t, "ok").address()})
-	nc := g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\n\r\n", 10*time.Second)
+	nc := g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\n\r\n", testkit.Timeout)
 	defer func() { _ = nc.Close() }()
 	if err := nc.(*net.TCPConn).CloseWrite(); err != nil {
 		t.Fatal(err)
@@ -183,7 +185,7 @@ func TestClientDisconnectBeforeUpstreamCall(t *testing.T) {
 			if test.upstream != nil {
 				first := g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\n\r\n", time.Minute)
 				defer func() { _ = first.Close() }()
-				eventually(t, "the first request has its turn", func() bool { return up.calls.Load() == 1 })
+				testkit.WaitFor(t, "the first request to have its turn", func() bool { return up.calls.Load() == 1 })
 			}
 			_ = g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\n"+test.header+"\r\n", time.Minute).Close()
 			select {
@@ -191,7 +193,7 @@ func TestClientDisconnectBeforeUpstreamCall(t *testing.T) {
 				if got != 499 {
 					t.Errorf("the log phase sees %d, want 499", got)
 				}
-			case <-time.After(10 * time.Second): //nolint:forbidigo // a test timeout
+			case <-time.After(testkit.Timeout): //nolint:forbidigo // a test timeout
 				t.Error("it is still waited")
 			}
 		})
@@ -210,7 +212,7 @@ func TestTruncatedUpload(t *testing.T) {
 					g := newGateway(t, nil, statusRecorderPlugin(statuses))
 					g.serveBalanced(schema.Object{"read_timeout": 60000, "write_timeout": 60000}, nil, []string{newFaultyServer(t, "ok").address()}, schema.Object{"name": "listening"})
 					g.apply(g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}, "request_buffering": buffered}))
-					nc := g.dialAndSend("POST / HTTP/1.1\r\nHost: h\r\n"+body, 10*time.Second)
+					nc := g.dialAndSend("POST / HTTP/1.1\r\nHost: h\r\n"+body, testkit.Timeout)
 					defer func() { _ = nc.Close() }()
 					if half {
 						_ = nc.(*net.TCPConn).CloseWrite()

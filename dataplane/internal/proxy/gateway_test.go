@@ -16,12 +16,15 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/pluginhost"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/dataplane/internal/server"
+	"github.com/sluice-gateway/sluice/dataplane/internal/server/http1"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // gateway is a data plane with one listener and no control plane connection.
@@ -46,7 +49,7 @@ func newGatewayOn(t testing.TB, l settings.Listener, edit func(o *proxy.Options)
 	g := &gateway{t: t, plugins: registry, kinds: entity.NewKinds(entity.Options{Plugins: registry.Schema, Extra: registry.Entities()})}
 	host := pluginhost.New(pluginhost.Options{NodeID: "00000000-0000-4000-8000-00000000000d"})
 	names := balancer.New(balancer.Options{})
-	up := transport.New(transport.Options{})
+	up := transport.New(transport.Options{Dial: testnet.Dial})
 	g.plans = plan.New(plan.Options{Kinds: g.kinds, Host: host, Balancer: names, Plugin: func(name string) (*pdk.Plugin, bool) {
 		p := registry.ByName(name)
 		return p, p != nil
@@ -59,22 +62,7 @@ func newGatewayOn(t testing.TB, l settings.Listener, edit func(o *proxy.Options)
 		edit(&o)
 	}
 	g.proxy = proxy.New(o)
-	s, err := server.New(server.Options{
-		Handler: g.proxy, Listeners: []settings.Listener{l},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	g.address = s.Addrs()[0].String()
-	served := make(chan error, 1)
-	go func() { served <- s.Serve() }()
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		defer cancel()
-		_ = s.Shutdown(ctx)
-		if err := <-served; err != nil {
-			t.Error(err)
-		}
 		_ = g.proxy.Close()
 		_ = up.Close()
 		names.Close()
@@ -82,7 +70,48 @@ func newGatewayOn(t testing.TB, l settings.Listener, edit func(o *proxy.Options)
 			t.Error(err)
 		}
 	})
+	if testnet.Simulated() {
+		g.listenInMemory()
+	} else {
+		g.listen(l)
+	}
 	return g
+}
+
+func (g *gateway) listen(l settings.Listener) {
+	g.t.Helper()
+	s, err := server.New(server.Options{Handler: g.proxy, Listeners: []settings.Listener{l}})
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	g.address = s.Addrs()[0].String()
+	served := make(chan error, 1)
+	go func() { served <- s.Serve() }()
+	g.t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
+		defer cancel()
+		_ = s.Shutdown(ctx)
+		if err := <-served; err != nil {
+			g.t.Error(err)
+		}
+	})
+}
+
+// listenInMemory serves HTTP/1 inside a synctest bubble.
+func (g *gateway) listenInMemory() {
+	l := testnet.Listen(g.t)
+	g.address = l.Addr().String()
+	e := http1.New(http1.Options{Handler: g.proxy})
+	go func() {
+		for {
+			nc, err := l.Accept()
+			if err != nil {
+				return
+			}
+			go e.Serve(nc, &http1.Info{})
+		}
+	}()
+	g.t.Cleanup(func() { _ = e.Drain(context.Background()) })
 }
 
 // change returns a change that stores an entity of the given kind, with defaults filled in.
@@ -144,7 +173,7 @@ type response struct {
 // writes.
 func (g *gateway) dialAndSend(text string, limit time.Duration) net.Conn {
 	g.t.Helper()
-	nc, err := net.Dial("tcp", g.address)
+	nc, err := testnet.DialTCP(g.t.Context(), g.address)
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -159,7 +188,7 @@ func (g *gateway) dialAndSend(text string, limit time.Duration) net.Conn {
 // do sends text verbatim and reads the response.
 func (g *gateway) do(text string) response {
 	g.t.Helper()
-	nc := g.dialAndSend(text, 5*time.Second)
+	nc := g.dialAndSend(text, testkit.Timeout)
 	defer func() { _ = nc.Close() }()
 	method, _, _ := strings.Cut(text, " ")
 	resp, err := http.ReadResponse(bufio.NewReader(nc), &http.Request{Method: method})

@@ -22,6 +22,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 var h2cListener = settings.Listener{Network: "tcp", Address: "127.0.0.1:0", IP: "127.0.0.1", HTTP2: true}
@@ -85,6 +86,7 @@ func (g *gateway) pingPong(messages ...string) (echoed int, _ error) {
 }
 
 func TestNoPluginHangsAGRPCStream(t *testing.T) {
+	testkit.Integration(t)
 	upstream := echoServer(t)
 	fixture := newPluginFixture(t, upstream)
 	var all sync.WaitGroup // t.Parallel would limit concurrency to the CPU count, but the rejected cases spend their time waiting

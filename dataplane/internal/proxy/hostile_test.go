@@ -10,18 +10,17 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func scriptedUpstream(t *testing.T, handle func(c net.Conn, head string)) string {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = ln.Close() })
+	ln := testnet.Listen(t)
 	go func() {
 		for {
 			c, err := ln.Accept()
@@ -30,7 +29,7 @@ func scriptedUpstream(t *testing.T, handle func(c net.Conn, head string)) string
 			}
 			go func() {
 				defer func() { _ = c.Close() }()
-				_ = c.SetDeadline(time.Now().Add(10 * time.Second))
+				_ = c.SetDeadline(time.Now().Add(testkit.Timeout))
 				br := bufio.NewReader(c)
 				head := ""
 				for !strings.HasSuffix(head, "\r\n\r\n") {
@@ -62,7 +61,7 @@ func TestUpgradeToH2C(t *testing.T) {
 		g.change("services", schema.Object{"id": serviceID, "url": url}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
 	)
-	nc := g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAARAAAAAAAIAAAAA\r\n\r\n", 5*time.Second)
+	nc := g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAARAAAAAAAIAAAAA\r\n\r\n", testkit.Timeout)
 	defer func() { _ = nc.Close() }()
 	br := bufio.NewReader(nc)
 	r, err := http.ReadResponse(br, nil)
@@ -95,7 +94,7 @@ func TestRefusedTunnel(t *testing.T) {
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
 		g.change("plugins", schema.Object{"name": "refuser"}),
 	)
-	nc := g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n", 5*time.Second)
+	nc := g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n", testkit.Timeout)
 	defer func() { _ = nc.Close() }()
 	r, err := http.ReadResponse(bufio.NewReader(nc), nil)
 	if err != nil {
@@ -112,14 +111,14 @@ func TestInterimFraming(t *testing.T) {
 	url := scriptedUpstream(t, func(c net.Conn, _ string) {
 		_, _ = io.WriteString(c, "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\nConnection: close, X-Hop\r\nX-Hop: 1\r\nKeep-Alive: timeout=1\r\nTransfer-Encoding: chunked\r\n\r\n"+
 			"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
-		time.Sleep(100 * time.Millisecond)
+		_, _ = io.Copy(io.Discard, c)
 	})
 	g := newGateway(t, nil)
 	g.serve(
 		g.change("services", schema.Object{"id": serviceID, "url": url}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
 	)
-	nc := g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\n\r\n", 5*time.Second)
+	nc := g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\n\r\n", testkit.Timeout)
 	defer func() { _ = nc.Close() }()
 	b := make([]byte, 4096)
 	n := 0
@@ -160,44 +159,43 @@ func TestRetryOfChangedMethod(t *testing.T) {
 
 // A slow upload of a buffered body must not count as an upstream failure.
 func TestSlowUpload(t *testing.T) {
-	var requests atomic.Int32
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		requests.Add(1)
-		b, _ := io.ReadAll(r.Body)
-		_, _ = fmt.Fprintf(w, "%d", len(b))
-	})}
-	go func() { _ = s.Serve(ln) }()
-	t.Cleanup(func() { _ = s.Close() })
-	g := newGateway(t, nil)
-	g.serve(
-		g.change("services", schema.Object{"id": serviceID, "url": "http://" + ln.Addr().String(), "read_timeout": 300, "write_timeout": 300, "retries": 0}),
-		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
-	)
-	if a := g.do("GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"); a.StatusCode != 200 {
-		t.Fatal(a.StatusCode)
-	}
-	nc := g.dialAndSend("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\n", 5*time.Second)
-	defer func() { _ = nc.Close() }()
-	for range 3 {
-		time.Sleep(250 * time.Millisecond)
-		_, _ = io.WriteString(nc, "a")
-	}
-	r, err := http.ReadResponse(bufio.NewReader(nc), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r.StatusCode != 200 || requests.Load() != 2 {
-		t.Errorf("status %d; the upstream saw %d requests, want 2", r.StatusCode, requests.Load())
-	}
-	gateway, _ := strconv.Atoi(r.Header.Get("X-Kong-Proxy-Latency"))
-	upstream, err := strconv.Atoi(r.Header.Get("X-Kong-Upstream-Latency"))
-	if gateway < 750 || upstream >= 750 || err != nil {
-		t.Errorf("the gateway took %d ms and the upstream %d ms, but the client took 750 ms", gateway, upstream)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var requests atomic.Int32
+		ln := testnet.Listen(t)
+		s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			requests.Add(1)
+			b, _ := io.ReadAll(r.Body)
+			_, _ = fmt.Fprintf(w, "%d", len(b))
+		})}
+		go func() { _ = s.Serve(ln) }()
+		t.Cleanup(func() { _ = s.Close() })
+		g := newGateway(t, nil)
+		g.serve(
+			g.change("services", schema.Object{"id": serviceID, "url": "http://" + ln.Addr().String(), "read_timeout": 300, "write_timeout": 300, "retries": 0}),
+			g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
+		)
+		if a := g.do("GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"); a.StatusCode != 200 {
+			t.Fatal(a.StatusCode)
+		}
+		nc := g.dialAndSend("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\n", testkit.Timeout)
+		defer func() { _ = nc.Close() }()
+		for range 3 {
+			time.Sleep(250 * time.Millisecond)
+			_, _ = io.WriteString(nc, "a")
+		}
+		r, err := http.ReadResponse(bufio.NewReader(nc), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r.StatusCode != 200 || requests.Load() != 2 {
+			t.Errorf("status %d; the upstream saw %d requests, want 2", r.StatusCode, requests.Load())
+		}
+		gateway, _ := strconv.Atoi(r.Header.Get("X-Kong-Proxy-Latency"))
+		upstream, err := strconv.Atoi(r.Header.Get("X-Kong-Upstream-Latency"))
+		if gateway < 750 || upstream >= 750 || err != nil {
+			t.Errorf("the gateway took %d ms and the upstream %d ms, but the client took 750 ms", gateway, upstream)
+		}
+	})
 }
 
 // A client cannot strip a header that a plugin adds, regardless of its name.

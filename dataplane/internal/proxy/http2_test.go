@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/accesslog"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // framer is a frame-level HTTP/2 client of a gateway.
@@ -45,7 +46,7 @@ func newH2CGateway(t *testing.T, url string, edit func(o *proxy.Options)) *gatew
 
 func (g *gateway) framer() *framer {
 	g.t.Helper()
-	nc := g.dialAndSend(http2.ClientPreface, 10*time.Second)
+	nc := g.dialAndSend(http2.ClientPreface, testkit.Timeout)
 	g.t.Cleanup(func() { _ = nc.Close() })
 	f := &framer{Framer: http2.NewFramer(nc, nc), t: g.t.(*testing.T), nc: nc}
 	f.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
@@ -72,6 +73,7 @@ func (f *framer) open(id uint32, end bool, pairs ...string) {
 // TestClientResetsStream checks that the upstream request is canceled as soon as the client resets its
 // stream, and that the log shows that the client ended it.
 func TestClientResetsStream(t *testing.T) {
+	t.Parallel()
 	for _, scheme := range []string{"http", "grpc"} {
 		t.Run(scheme, func(t *testing.T) {
 			entered, left := make(chan struct{}), make(chan struct{})
@@ -96,10 +98,10 @@ func TestClientResetsStream(t *testing.T) {
 			_ = f.WriteRSTStream(1, http2.ErrCodeCancel)
 			select {
 			case <-left:
-			case <-time.After(10 * time.Second): //nolint:forbidigo // a test timeout
+			case <-time.After(testkit.Timeout): //nolint:forbidigo // a test timeout
 				t.Error("the upstream goes on")
 			}
-			eventually(t, "the log tells that the client went", func() bool {
+			testkit.WaitFor(t, "the log to show that the client went", func() bool {
 				text, err := os.ReadFile(path)
 				return err == nil && strings.Contains(string(text), `" 499 `)
 			})

@@ -14,8 +14,10 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/counters"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/sketch"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const countedService, countedRoute = "00000000-0000-4000-8000-0000000000a1", "00000000-0000-4000-8000-0000000000b1"
@@ -52,7 +54,7 @@ func drainCounters(set *counters.Set) map[counters.Key]counters.Delta {
 
 func TestTrafficMetrics(t *testing.T) {
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		time.Sleep(20 * time.Millisecond)
+		time.Sleep(20 * time.Millisecond) // a slow upstream; its latency has only a lower bound
 		if r.URL.Path == "/missing" {
 			w.WriteHeader(404)
 		}
@@ -75,8 +77,7 @@ func TestTrafficMetrics(t *testing.T) {
 	var got map[counters.Key]counters.Delta
 	sum := map[counters.Key]map[uint32]uint32{}
 	var route counters.Delta
-	deadline := time.Now().Add(10 * time.Second)
-	for time.Now().Before(deadline) && (sum[none][404] == 0 || sum[none][400] == 0 || len(sum[key]) < 3) {
+	testkit.WaitFor(t, "all requests to be counted", func() bool {
 		got = drainCounters(set)
 		for k, d := range got {
 			if sum[k] == nil {
@@ -92,8 +93,8 @@ func TestTrafficMetrics(t *testing.T) {
 				route.Gateway = append(route.Gateway, d.Gateway...)
 			}
 		}
-		time.Sleep(time.Millisecond)
-	}
+		return sum[none][404] > 0 && sum[none][400] > 0 && len(sum[key]) >= 3
+	})
 	want := map[counters.Key]map[uint32]uint32{key: {200: 1, 404: 1, 418: 1}, none: {404: 1, 400: 1}}
 	if diff := cmp.Diff(want, sum); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -111,16 +112,17 @@ func TestTrafficMetrics(t *testing.T) {
 
 	// The upstream is now unreachable. The counters outlive the plan.
 	up.Close()
-	g.serveCounted("http://127.0.0.1:1")
+	g.serveCounted("http://" + testnet.RefusingAddress(t))
 	if got := g.do(request("/r")); got.StatusCode != 502 {
 		t.Errorf("without upstream: %d", got.StatusCode)
 	}
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
-		if d := drainCounters(set)[key]; d.Failed == 1 && len(d.Statuses) == 1 && d.Statuses[0] == (counters.Count{Of: 502, N: 1}) {
-			break
-		} else if d.Statuses != nil || time.Now().After(deadline) {
-			t.Fatalf("counted %+v", d)
-		}
+	var d counters.Delta
+	testkit.WaitFor(t, "the failure to be counted", func() bool {
+		d = drainCounters(set)[key]
+		return d.Statuses != nil
+	})
+	if d.Failed != 1 || len(d.Statuses) != 1 || d.Statuses[0] != (counters.Count{Of: 502, N: 1}) {
+		t.Errorf("counted %+v", d)
 	}
 }
 
@@ -209,7 +211,7 @@ func TestWaitingRequests(t *testing.T) {
 	defer close(proceed)
 	var ahead atomic.Int64
 	set := counters.New(counters.Options{Now: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }})
-	conn := countingGateway(t, set, up.URL).dialAndSend("GET /r HTTP/1.1\r\nHost: h\r\n\r\n", 20*time.Second)
+	conn := countingGateway(t, set, up.URL).dialAndSend("GET /r HTTP/1.1\r\nHost: h\r\n\r\n", testkit.Timeout)
 	defer func() { _ = conn.Close() }()
 	<-arrived
 	ahead.Store(int64(7 * time.Second))

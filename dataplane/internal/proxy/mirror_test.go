@@ -14,6 +14,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/shared/budget"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // bothProtocolsServer speaks HTTP/1 and h2c.
@@ -37,7 +38,7 @@ func countBody(w http.ResponseWriter, r *http.Request) {
 func (g *gateway) waitForMirrors(t *testing.T, result string, n int) {
 	t.Helper()
 	sample := fmt.Sprintf("{result=%q} %d\n", result, n)
-	eventually(t, sample, func() bool { return strings.Contains(string(g.proxy.AppendMirrorMetrics(nil)), sample) })
+	testkit.WaitFor(t, sample, func() bool { return strings.Contains(string(g.proxy.AppendMirrorMetrics(nil)), sample) })
 }
 
 func (g *gateway) post(size int, chunked bool) response {
@@ -88,7 +89,7 @@ func TestMirrorsGetCopies(t *testing.T) {
 	}
 	g.waitForMirrors(t, "responded", sent)
 	g.waitForMirrors(t, "dropped_body_size", tooLarge)
-	eventually(t, "the copies' memory is released", func() bool { return memory.Stats().Used == 0 })
+	testkit.WaitFor(t, "the copies' memory to be released", func() bool { return memory.Stats().Used == 0 })
 	if len(copies) > 0 {
 		t.Errorf("a mirror got %s", <-copies)
 	}
@@ -128,7 +129,7 @@ func TestMirrorsNeverHoldUpRequests(t *testing.T) {
 
 	_ = g.proxy.Close()
 	g.waitForMirrors(t, "failed", 2)
-	eventually(t, "the copies' memory is released", func() bool { return memory.Stats().Used == 0 })
+	testkit.WaitFor(t, "the copies' memory to be released", func() bool { return memory.Stats().Used == 0 })
 }
 
 // TestMirrorsOfGRPCCalls checks that copying does not hold up a stream whose client waits for each

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // panickingPlugin returns a plugin whose retry policy panics on request, outside any plugin phase.
@@ -50,19 +51,19 @@ func TestPanicReleasesResources(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = nc.Close() }()
-	_ = nc.SetDeadline(time.Now().Add(5 * time.Second))
+	_ = nc.SetDeadline(time.Now().Add(testkit.Timeout))
 	_, _ = io.WriteString(nc, "GET / HTTP/1.1\r\nHost: x\r\nX-Panic: now\r\n\r\n")
 	if got, err := bufio.NewReader(nc).ReadByte(); err == nil {
 		t.Errorf("the client got %q", got)
 	}
-	timer := time.NewTimer(5 * time.Second)
+	timer := time.NewTimer(testkit.Timeout)
 	defer timer.Stop()
 	select {
 	case <-closed:
 	case <-timer.C:
 		t.Error("the upstream's connection is still open")
 	}
-	eventually(t, "nothing is active", func() bool { return g.proxy.Counts.Active.Load() == 0 })
+	testkit.WaitFor(t, "nothing to be active", func() bool { return g.proxy.Counts.Active.Load() == 0 })
 	for range 2 {
 		if r := g.do("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"); r.StatusCode != 200 || r.body != "here" {
 			t.Errorf("another request gets %d %q", r.StatusCode, r.body)

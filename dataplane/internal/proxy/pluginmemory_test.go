@@ -22,6 +22,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/budget"
 	"github.com/sluice-gateway/sluice/shared/pdk/transcode"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func h2cServer(t *testing.T, handler http.HandlerFunc) *httptest.Server {
@@ -134,6 +135,7 @@ func heapStats() (live, total int64) {
 // not exceed what was reserved from the memory budget. It measures while the upstream is working, while
 // the client is not reading, and over the whole request.
 func TestPluginsReserveWhatTheyUse(t *testing.T) {
+	testkit.Integration(t)
 	const (
 		slack   = largeSize / 2 // for connections, and for what plugins set up on first use
 		garbage = 4             // total allocations may be this many times the reserved bytes
@@ -183,7 +185,7 @@ func TestPluginsReserveWhatTheyUse(t *testing.T) {
 					if _, err := io.Copy(io.Discard, r.Body); err != nil {
 						t.Error(err)
 					}
-					eventually(t, "the budget is released", func() bool { return memory.Stats().Used == 0 })
+					testkit.WaitFor(t, "the budget to be released", func() bool { return memory.Stats().Used == 0 })
 					var m runtime.MemStats
 					runtime.ReadMemStats(&m)
 					peak = memory.Stats().Peak
@@ -204,6 +206,7 @@ func TestPluginsReserveWhatTheyUse(t *testing.T) {
 // get a 503 or an aborted response. It must never get another error, or a response that the plugin has
 // not processed.
 func TestPluginsOverBudget(t *testing.T) {
+	testkit.Integration(t)
 	body := largeBodies()[2] // use the compressed body, which is small enough to arrive completely before a reservation fails
 	upstream := h2cServer(t, func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
@@ -228,7 +231,7 @@ func TestPluginsOverBudget(t *testing.T) {
 					size, err = io.Copy(io.Discard, r.Body)
 					_ = r.Body.Close()
 				}
-				eventually(t, "the budget is released", func() bool { return memory.Stats().Used == 0 })
+				testkit.WaitFor(t, "the budget to be released", func() bool { return memory.Stats().Used == 0 })
 				switch {
 				case percent == 0:
 					wantStatus, wantSize, peak = status, size, memory.Stats().Peak

@@ -2,6 +2,7 @@ package proxy_test
 
 import (
 	"bufio"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -22,22 +24,19 @@ import (
 	"github.com/sluice-gateway/sluice/shared/resolver"
 	"github.com/sluice-gateway/sluice/shared/resolver/resolvertest"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // await returns the newest record that matches q.
 func (g recordingGateway) await(q requestlog.Query) *requestlog.Record {
 	g.t.Helper()
 	q.Limit = 1
-	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
-		if found := g.recent.Find(&q); len(found) > 0 {
-			return found[0]
-		}
-	}
-	g.t.Fatalf("no record for %+v", q)
-	return nil
+	testkit.WaitFor(g.t, fmt.Sprintf("a record for %+v", q), func() bool { return len(g.recent.Find(&q)) > 0 })
+	return g.recent.Find(&q)[0]
 }
 
 func TestReasonsOfDNS(t *testing.T) {
+	t.Parallel()
 	server := resolvertest.New(t)
 	server.Set(func(f *resolvertest.Faults) {
 		f.Codes = map[string]int{"broken.test.": dns.RcodeServerFailure, "silent.test.": resolvertest.Drop}
@@ -88,18 +87,14 @@ func TestReasonsOfTunnels(t *testing.T) {
 			_, _ = io.Copy(io.Discard, c)
 		}
 	})
-	g.serve(
-		g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/"],"service":1`),
-		g.put("services", 2, `"url":%q,"read_timeout":500`, url), g.put("routes", 2, `"paths":["/idle"],"service":2`),
-	)
+	g.serve(g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/"],"service":1`))
 	for _, c := range []struct{ path, want string }{
 		{"/clean", ""},
-		{"/idle", "101 failed gateway | the WebSocket was cut: idle for read_timeout (500ms)"},
 		{"/reset", "101 failed upstream | the WebSocket was cut: upstream: connection reset by peer"},
 		{"/exit", "101 failed upstream | the WebSocket was cut: upstream: disconnected without a Close frame"},
 		{"/abort", "101 aborted client | the WebSocket was cut: client: connection reset by peer"},
 	} {
-		client := g.dialAndSend("GET "+c.path+" HTTP/1.1\r\nHost: h\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n", 10*time.Second)
+		client := g.dialAndSend("GET "+c.path+" HTTP/1.1\r\nHost: h\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n", testkit.Timeout)
 		reader := bufio.NewReader(client)
 		got, err := http.ReadResponse(reader, nil)
 		if err != nil {
@@ -117,7 +112,7 @@ func TestReasonsOfTunnels(t *testing.T) {
 			g.expectFor(got, c.want)
 		}
 	}
-	if found := g.recent.Find(&requestlog.Query{Limit: 10}); len(found) != 4 {
+	if found := g.recent.Find(&requestlog.Query{Limit: 10}); len(found) != 3 {
 		t.Errorf("%d records, want none for the clean close", len(found))
 	}
 }
@@ -181,4 +176,19 @@ func TestExplainAgreesOnNoTarget(t *testing.T) {
 	if out.Response == nil || *out.Response != want || out.Upstream == nil {
 		t.Errorf("response %+v, upstream %+v", out.Response, out.Upstream)
 	}
+}
+
+func TestReasonOfIdleTunnel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newRecordingGateway(t, 0)
+		url := scriptedUpstream(t, func(c net.Conn, _ string) {
+			_, _ = io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n")
+			_, _ = io.Copy(io.Discard, c)
+		})
+		g.serve(g.put("services", 1, `"url":%q,"read_timeout":500`, url), g.put("routes", 1, `"paths":["/"],"service":1`))
+		client := g.dialAndSend("GET / HTTP/1.1\r\nHost: h\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n", testkit.Timeout)
+		_, _ = io.Copy(io.Discard, client)
+		_ = client.Close()
+		g.expect(requestlog.Query{}, "101 failed gateway | the WebSocket was cut: idle for read_timeout (500ms)")
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/accesslog"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestGlobalPluginsSeeRefusals checks that a malformed request goes through the response phases of
@@ -71,7 +72,7 @@ func TestRefusedRequestsAreLogged(t *testing.T) {
 	if r := g.do("CONNECT h:80 HTTP/1.1\r\nHost: h:80\r\n\r\n"); r.StatusCode != 400 {
 		t.Errorf("CONNECT gets %d", r.StatusCode)
 	}
-	eventually(t, "the log names the client", func() bool {
+	testkit.WaitFor(t, "the log to name the client", func() bool {
 		text, err := os.ReadFile(path)
 		return err == nil && strings.HasPrefix(string(text), "127.0.0.1 - - [") && strings.Contains(string(text), `" 400 `)
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -25,7 +26,11 @@ func TestUpstreamStatusOfFailures(t *testing.T) {
 			if mode == "refuse" {
 				up.kill()
 			}
-			g.serveBalanced(schema.Object{"retries": 1}, nil, []string{up.address()})
+			service := schema.Object{"retries": 1}
+			if mode == "hang" {
+				service["read_timeout"] = 30
+			}
+			g.serveBalanced(service, nil, []string{up.address()})
 			r := g.do("GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
 			if got := r.Header.Get("X-Kong-Upstream-Status"); got != want {
 				t.Errorf("X-Kong-Upstream-Status = %q, want %q", got, want)
@@ -165,7 +170,7 @@ func TestHostHeaderWithPort(t *testing.T) {
 func TestViaOfGRPC(t *testing.T) {
 	g := newGateway(t, nil)
 	g.serve(
-		g.change("services", schema.Object{"id": serviceID, "url": "grpc://127.0.0.1:1", "retries": 0}),
+		g.change("services", schema.Object{"id": serviceID, "url": "grpc://" + testnet.RefusingAddress(t), "retries": 0}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "protocols": []any{"http"}, "service": schema.Object{"id": serviceID}}),
 	)
 	if r := g.do("GET / HTTP/1.1\r\nHost: h\r\n\r\n"); r.StatusCode != 502 || r.Header.Get("Via") != "2 sluice/test" {

@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // A client with a slow upload does not get a 400 if the upstream closes the pooled connection in the
 // meantime.
 func TestStaleConnectionDuringUpload(t *testing.T) {
+	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -50,9 +52,9 @@ func TestStaleConnectionDuringUpload(t *testing.T) {
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "request_buffering": false, "service": schema.Object{"id": serviceID}}),
 	)
 	g.do("GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
-	nc := g.dialAndSend("PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\n", 5*time.Second)
+	nc := g.dialAndSend("PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\n", testkit.Timeout)
 	defer func() { _ = nc.Close() }()
-	time.Sleep(200 * time.Millisecond)
+	time.Sleep(200 * time.Millisecond) // a slow client; any longer pause works too
 	_, _ = io.WriteString(nc, "abc")
 	r, err := http.ReadResponse(bufio.NewReader(nc), nil)
 	if err != nil {

@@ -12,14 +12,17 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
+	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const (
@@ -44,10 +47,7 @@ type faultyServer struct {
 // newFaultyServer starts a server in one of these modes: ok, 500, hang, reset, slow or flap.
 func newFaultyServer(t testing.TB, mode string) *faultyServer {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testnet.Listen(t)
 	f := &faultyServer{Listener: l, open: map[net.Conn]struct{}{}}
 	f.mode.Store(mode)
 	f.work.Go(func() {
@@ -117,7 +117,7 @@ func (f *faultyServer) serve(nc net.Conn) {
 			}
 			return
 		case "slow":
-			time.Sleep(60 * time.Millisecond)
+			time.Sleep(60 * time.Millisecond) // far below the timeouts, which are a minute
 		}
 		status := 200
 		if mode == "500" {
@@ -133,7 +133,7 @@ func (f *faultyServer) serve(nc net.Conn) {
 // plugins.
 func (g *gateway) serveBalanced(service, upstream schema.Object, addresses []string, plugins ...schema.Object) {
 	g.t.Helper()
-	s := schema.Object{"id": serviceID, "host": "up.test", "connect_timeout": 300, "read_timeout": 300, "write_timeout": 300}
+	s := schema.Object{"id": serviceID, "host": "up.test"}
 	maps.Copy(s, service)
 	u := schema.Object{"id": upstreamID, "name": "up.test"}
 	maps.Copy(u, upstream)
@@ -168,7 +168,7 @@ func (g *gateway) sendLoad(method string, clients, requestsPerClient int, betwee
 	var wait sync.WaitGroup
 	for range clients {
 		wait.Go(func() {
-			client := &http.Client{Transport: &http.Transport{}, Timeout: 20 * time.Second}
+			client := &http.Client{Transport: &http.Transport{DialContext: testnet.Dial}, Timeout: testkit.Timeout}
 			defer client.CloseIdleConnections()
 			for range requestsPerClient {
 				var body io.Reader
@@ -223,19 +223,31 @@ func TestFailingTargets(t *testing.T) {
 		{"ok", 0, 0, 0},
 	} {
 		for method, maxAllowed := range map[string]int64{"GET": c.get, "POST": c.post} {
-			t.Run(c.mode+" "+method, func(t *testing.T) {
-				t.Parallel()
+			test := func(t *testing.T) {
 				g := newGateway(t, nil)
 				bad := newFaultyServer(t, c.mode)
 				if c.mode == "refuse" {
 					bad.kill()
 				}
-				g.serveBalanced(nil, passiveChecks(), []string{newFaultyServer(t, "ok").address(), bad.address(), newFaultyServer(t, "ok").address()})
+				var service schema.Object
+				if c.mode == "hang" {
+					service = schema.Object{"read_timeout": 300}
+				}
+				g.serveBalanced(service, passiveChecks(), []string{newFaultyServer(t, "ok").address(), bad.address(), newFaultyServer(t, "ok").address()})
 				if failed := g.sendLoad(method, clients, each, nil); failed > maxAllowed {
 					t.Errorf("%d of %d requests fail, want %d at most", failed, clients*each, maxAllowed)
 				}
 				if n := bad.calls.Load(); c.calls > 0 && n > c.calls {
 					t.Errorf("the failing target got %d requests, want %d at most", n, c.calls)
+				}
+			}
+			t.Run(c.mode+" "+method, func(t *testing.T) {
+				t.Parallel()
+				switch c.mode {
+				case "hang", "slow", "refuse": // these wait, or need an address that no other test can take
+					synctest.Test(t, test)
+				default:
+					test(t)
 				}
 			})
 		}
@@ -256,9 +268,6 @@ func TestTargetKilledUnderLoad(t *testing.T) {
 				up["hash_on"] = "path"
 			}
 			addresses := []string{servers[0].address(), servers[1].address(), servers[2].address()}
-			// The usual 300 ms timeouts are safe on a busy machine: a killed target refuses connections
-			// at once, and a response that has already arrived never counts as a timeout (see
-			// lateReadGrace in package transport).
 			g.serveBalanced(nil, up, addresses)
 			var once sync.Once
 			killed := make(chan struct{})
@@ -298,6 +307,7 @@ func TestTargetRecovers(t *testing.T) {
 	g := newGateway(t, nil)
 	a, b := newFaultyServer(t, "ok"), newFaultyServer(t, "ok")
 	up := schema.Object{"healthchecks": schema.Object{"active": schema.Object{
+		"timeout": 60,
 		"healthy": schema.Object{"interval": 0.02, "successes": 1}, "unhealthy": schema.Object{"interval": 0.02, "tcp_failures": 1, "http_failures": 1, "timeouts": 1},
 	}}}
 	g.serveBalanced(schema.Object{"retries": 0}, up, []string{a.address(), b.address()})
@@ -312,23 +322,14 @@ func TestTargetRecovers(t *testing.T) {
 		}
 	}
 	both, one := map[string]bool{a.address(): true, b.address(): true}, map[string]bool{a.address(): true}
-	eventually(t, "both targets answer", servedBy(both))
+	testkit.WaitFor(t, "both targets to respond", servedBy(both))
 	b.mode.Store("500")
-	eventually(t, "the failing target is left out", servedBy(one))
+	testkit.WaitFor(t, "the failing target to be left out", servedBy(one))
 	if failed := g.sendLoad("GET", 2, 20, nil); failed > 0 {
 		t.Errorf("%d requests fail although the target is out", failed)
 	}
 	b.mode.Store("ok")
-	eventually(t, "the target is back", servedBy(both))
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("it does not come true: %s", what)
-		}
-	}
+	testkit.WaitFor(t, "the target to be back", servedBy(both))
 }
 
 // TestConnectionsOfRemovedTargets checks that an in-flight response completes after its target is
@@ -365,14 +366,14 @@ func TestUpstreamConcurrencyLimits(t *testing.T) {
 		<-release
 	}))
 	defer slow.Close()
-	g.serveBalanced(schema.Object{"read_timeout": 10000}, schema.Object{"limits": schema.Object{"max_connections": 1, "max_pending": 1, "pending_timeout": 5}}, []string{slow.Listener.Addr().String()})
+	g.serveBalanced(nil, schema.Object{"limits": schema.Object{"max_connections": 1, "max_pending": 1, "pending_timeout": 60}}, []string{slow.Listener.Addr().String()})
 	const get = "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
 	statuses := make(chan int, 2)
 	for range 2 {
 		go func() { statuses <- g.do(get).StatusCode }()
 	}
 	<-entered
-	eventually(t, "another one waits", func() bool {
+	testkit.WaitFor(t, "another one to wait", func() bool {
 		u, ok := g.plans.Current().UpstreamByID(upstreamID)
 		return ok && u.Health().Pending == 1
 	})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestTrailers checks trailers between HTTP/1.1 or HTTP/2 clients and an HTTP/1.1 upstream. They are
@@ -86,7 +87,7 @@ func TestTrailers(t *testing.T) {
 				t.Fatal(err)
 			}
 			q.Trailer = http.Header{"X-Sum": {"7"}, "X-Forwarded-For": {"1.1.1.1"}}
-			resp, err := (&http.Client{Transport: tr, Timeout: 30 * time.Second}).Do(q)
+			resp, err := (&http.Client{Transport: tr, Timeout: testkit.Timeout}).Do(q)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -104,7 +105,7 @@ func TestTrailers(t *testing.T) {
 // receive returns the next value from a channel, and fails the test on timeout.
 func receive[T any](t *testing.T, from <-chan T) T {
 	t.Helper()
-	timer := time.NewTimer(30 * time.Second)
+	timer := time.NewTimer(testkit.Timeout)
 	defer timer.Stop()
 	select {
 	case v := <-from:
@@ -146,7 +147,7 @@ func respondWithTrailers(nc net.Conn, requests chan<- string) {
 // sendRaw sends text and returns everything received until the gateway closes the connection.
 func (g *gateway) sendRaw(text string) string {
 	g.t.Helper()
-	nc := g.dialAndSend(text, 30*time.Second)
+	nc := g.dialAndSend(text, testkit.Timeout)
 	defer func() { _ = nc.Close() }()
 	b, err := io.ReadAll(nc)
 	if err != nil {

@@ -51,6 +51,7 @@ func TestHostHeaderWithSRVRecords(t *testing.T) {
 
 // TestSlowClients checks that a slow client blocks the upstream only if response_buffering is off.
 func TestSlowClients(t *testing.T) {
+	t.Parallel()
 	const size = 24 << 20 // larger than the socket buffers
 	written := make(chan struct{}, 1)
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -74,13 +75,10 @@ func TestSlowClients(t *testing.T) {
 		if buffering {
 			<-written
 		} else {
-			timer := time.NewTimer(500 * time.Millisecond)
-			select {
-			case <-written:
+			time.Sleep(500 * time.Millisecond) // a slow client; any longer pause works too
+			if len(written) > 0 {
 				t.Error("the upstream does not wait for its client")
-			case <-timer.C:
 			}
-			timer.Stop()
 		}
 		if n, err := io.Copy(io.Discard, resp.Body); n != size || err != nil {
 			t.Errorf("buffering %v: %d bytes came, %v", buffering, n, err)
