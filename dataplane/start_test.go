@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/identity"
 	"github.com/sluice-gateway/sluice/shared/roothash"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -74,6 +75,7 @@ func clusterCertArgs(t *testing.T) []string {
 // TestDamagedPrefix checks that the node starts and serves what remains, whichever single file in the
 // prefix is damaged.
 func TestDamagedPrefix(t *testing.T) {
+	testkit.Integration(t)
 	certArgs, intact := clusterCertArgs(t), filepath.Join(t.TempDir(), "dp")
 	fillCache(t, intact)
 	if revision, log, err := runNode(t, intact, certArgs...); err != nil || revision != 2 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/cow"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestMapAgreesWithABuiltInMap(t *testing.T) {
@@ -55,7 +56,17 @@ func TestMapAgreesWithABuiltInMap(t *testing.T) {
 
 // The sizes are near those at which leaves split and tags run out.
 func TestMakeAgreesWithEdit(t *testing.T) {
-	for _, n := range []int{0, 1, 2, 23, 24, 25, 31, 32, 33, 64, 1000, 2048, 2049, 20_000, 300_000} {
+	t.Run("small", func(t *testing.T) {
+		checkMakeAgreesWithEdit(t, 0, 1, 2, 23, 24, 25, 31, 32, 33, 64, 1000, 2048, 2049, 20_000)
+	})
+	t.Run("large", func(t *testing.T) {
+		testkit.Integration(t)
+		checkMakeAgreesWithEdit(t, 300_000)
+	})
+}
+
+func checkMakeAgreesWithEdit(t *testing.T, sizes ...int) {
+	for _, n := range sizes {
 		key := func(i int) string { return fmt.Sprint("key-", i) }
 		made := cow.Make(n, func(i int) (string, int) { return key(i), i })
 		if made.Len() != n {

@@ -5,11 +5,16 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestLowDiskSpace checks that the last served configuration is kept when the disk has no space for the
 // older ones too.
 func TestLowDiskSpace(t *testing.T) {
+	testkit.Integration(t)
+	mount := testkit.Program(t, "mount")
+	umount := testkit.Program(t, "umount")
 	ids := func(n int) (out []string) {
 		for i := range n {
 			out = append(out, fmt.Sprint(i, strings.Repeat("x", 50_000))) // stored twice, as ID and body
@@ -31,10 +36,10 @@ func TestLowDiskSpace(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", dir).CombinedOutput(); err != nil {
-				t.Skipf("no small file system can be made here: %v %s", err, out)
+			if out, err := exec.Command(mount, "-t", "tmpfs", "-o", "size=4m", "tmpfs", dir).CombinedOutput(); err != nil {
+				t.Skipf("needs permission to mount a tmpfs: %v %s", err, out)
 			}
-			t.Cleanup(func() { _ = exec.Command("umount", "-l", dir).Run() })
+			t.Cleanup(func() { _ = exec.Command(umount, "-l", dir).Run() })
 			w := newWriter(t, dir)
 			save(w)
 			if got := load(t, dir); got.Update.To != w.position || len(got.Faults) > 0 {

@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -260,6 +261,14 @@ func compareStrings(a, b string) int {
 }
 
 func TestDeltasMatchFullRebuild(t *testing.T) {
+	t.Run("small", func(t *testing.T) { checkDeltasMatchFullRebuild(t, 0) })
+	t.Run("large", func(t *testing.T) {
+		testkit.Integration(t)
+		checkDeltasMatchFullRebuild(t, 1, 2, 3, 4, 5)
+	})
+}
+
+func checkDeltasMatchFullRebuild(t *testing.T, seeds ...uint64) {
 	kinds := entity.NewKinds(entity.Options{})
 	var pems []pemPair
 	for i := range 4 {
@@ -269,7 +278,7 @@ func TestDeltasMatchFullRebuild(t *testing.T) {
 		}
 		pems = append(pems, pemPair{string(c), string(k)})
 	}
-	for n := range uint64(6) {
+	for _, n := range seeds {
 		d := rand.New(rand.NewPCG(77, n))
 		steps := newFixture(t)
 		w := model{}

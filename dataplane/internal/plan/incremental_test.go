@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // seed is the seed of all randomized tests in this package.
@@ -156,8 +157,16 @@ func observe(p *plan.Plan, kinds *entity.Kinds) map[string]any {
 // TestIncrementalEqualsFull checks that deltas and full updates of random configurations produce the
 // same plan.
 func TestIncrementalEqualsFull(t *testing.T) {
+	t.Run("small", func(t *testing.T) { checkIncrementalEqualsFull(t, 1) })
+	t.Run("large", func(t *testing.T) {
+		testkit.Integration(t)
+		checkIncrementalEqualsFull(t, 2, 3, 4)
+	})
+}
+
+func checkIncrementalEqualsFull(t *testing.T, seeds ...uint64) {
 	kinds := entity.NewKinds(entity.Options{})
-	for _, name := range []uint64{1, 2, 3, 4} {
+	for _, name := range seeds {
 		d := rand.New(rand.NewPCG(seed, name))
 		steps, whole := newFixture(t), newFixture(t)
 		w := model{}

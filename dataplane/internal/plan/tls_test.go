@@ -1,15 +1,10 @@
 package plan_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
-	"math/big"
 	"net"
 	"sync"
 	"testing"
@@ -19,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // certificateFor returns a certificate entity for a name.
@@ -146,22 +142,15 @@ func TestNodeTLSDefaults(t *testing.T) {
 // The certificate must match the requested name, even if that is an IP address, which is not sent as
 // SNI.
 func TestUpstreamsAreVerifiedByName(t *testing.T) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	der, err := x509.CreateCertificate(rand.Reader, caTemplate("server.test", "127.0.0.1"), caTemplate("server.test", "127.0.0.1"), key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	cert := tlstest.Issue(t, tlstest.Options{Name: "server.test", Hosts: []string{"server.test", "127.0.0.1"}, CA: true})
 	r := newFixture(t)
-	ca := put("ca_certificates", "ca", object{"cert": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))})
+	ca := put("ca_certificates", "ca", object{"cert": cert.PEM})
 	r.apply(true,
 		ca,
 		put("services", "s", object{"host": "h", "protocol": "https", "tls_verify": true, "tls_verify_depth": 0, "ca_certificates": []string{"ca"}}),
 		put("routes", "r", object{"paths": []string{"/"}, "service": ref("s")}),
 	)
-	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}})
+	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{cert.TLS()}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,15 +194,12 @@ func TestLegacyUpstreamTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	template := caTemplate("old.test", "127.0.0.1")
-	template.DNSNames, template.IPAddresses, template.KeyUsage = nil, nil, template.KeyUsage|x509.KeyUsageKeyEncipherment
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	cert := tlstest.Issue(t, tlstest.Options{Name: "old.test", CA: true, Key: key, Edit: func(c *x509.Certificate) {
+		c.KeyUsage |= x509.KeyUsageKeyEncipherment
+	}})
 	r := newFixture(t)
 	r.apply(true,
-		put("ca_certificates", "ca", object{"cert": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))}),
+		put("ca_certificates", "ca", object{"cert": cert.PEM}),
 		put("services", "s", object{"host": "h", "protocol": "https", "tls_verify": true, "ca_certificates": []string{"ca"}}),
 		put("routes", "r", object{"paths": []string{"/"}, "service": ref("s")}),
 	)
@@ -224,7 +210,7 @@ func TestLegacyUpstreamTLS(t *testing.T) {
 	for _, suite := range []uint16{tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_CBC_SHA, tls.TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256} {
 		near, far := net.Pipe()
 		server := tls.Server(far, &tls.Config{
-			Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{suite},
+			Certificates: []tls.Certificate{cert.TLS()}, MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{suite},
 		})
 		var served sync.WaitGroup
 		served.Go(func() { _ = server.Handshake() })
@@ -233,14 +219,5 @@ func TestLegacyUpstreamTLS(t *testing.T) {
 		}
 		_ = near.Close()
 		served.Wait()
-	}
-}
-
-// caTemplate returns a template for a self-signed certificate.
-func caTemplate(name, address string) *x509.Certificate {
-	return &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}, IPAddresses: []net.IP{net.ParseIP(address)},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature,
 	}
 }

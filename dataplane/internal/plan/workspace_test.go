@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // inWorkspace moves changes into a workspace. It prefixes their ids and references with the workspace,
@@ -156,6 +157,14 @@ func (w model) randomGroupChanges(d *rand.Rand) []config.Change {
 // plan by deltas, in one plan by a full update, and in a separate plan each. The results must be
 // equivalent.
 func TestWorkspacesAreIsolated(t *testing.T) {
+	t.Run("small", func(t *testing.T) { checkWorkspacesAreIsolated(t, 25) })
+	t.Run("large", func(t *testing.T) {
+		testkit.Integration(t)
+		checkWorkspacesAreIsolated(t, 100)
+	})
+}
+
+func checkWorkspacesAreIsolated(t *testing.T, rounds int) {
 	kinds := entity.NewKinds(entity.Options{})
 	spaces := []string{"", "w1", "w2"}
 	for _, name := range []uint64{1, 2} {
@@ -165,7 +174,7 @@ func TestWorkspacesAreIsolated(t *testing.T) {
 		for _, space := range spaces {
 			worlds[space], alone[space] = model{}, newFixture(t)
 		}
-		for round := range 100 {
+		for round := range rounds {
 			var all, changes []config.Change
 			for _, space := range spaces {
 				w := worlds[space]

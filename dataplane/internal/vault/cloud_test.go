@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -20,7 +21,10 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/vault"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
+
+var rsaKey = sync.OnceValue(func() *rsa.PrivateKey { return must(rsa.GenerateKey(rand.Reader, 2048)) })
 
 // cloudMock serves a secrets API, a token endpoint and a metadata server.
 type cloudMock struct {
@@ -91,7 +95,7 @@ func (m *cloudMock) open(t *testing.T, kind string, config fields, env map[strin
 }
 
 func TestGoogleSecretManager(t *testing.T) {
-	m, private := newCloudMock(t), must(rsa.GenerateKey(rand.Reader, 2048))
+	m, private := newCloudMock(t), rsaKey()
 	m.HandleFunc("POST /token", func(w http.ResponseWriter, r *http.Request) {
 		_, err := jwt.Parse(r.FormValue("assertion"), func(*jwt.Token) (any, error) { return &private.PublicKey, nil }, jwt.WithIssuer("dp@p.iam"))
 		m.issue(w, err == nil, `"expires_in":3599`)
@@ -134,7 +138,7 @@ func TestGoogleSecretManager(t *testing.T) {
 func TestAzureKeyVault(t *testing.T) {
 	const resource = "https://vault.azure.net"
 	m := newCloudMock(t)
-	key := must(rsa.GenerateKey(rand.Reader, 2048))
+	key := rsaKey()
 	isSigned := func(assertion string) bool {
 		_, err := jwt.Parse(assertion, func(*jwt.Token) (any, error) { return &key.PublicKey, nil })
 		return err == nil
@@ -160,8 +164,7 @@ func TestAzureKeyVault(t *testing.T) {
 	})
 	files := newFixture(t)
 	files.write(t, "token", "jwt\n")
-	certificate := must(x509.CreateCertificate(rand.Reader, new(x509.Certificate), new(x509.Certificate), key.Public(), key))
-	files.write(t, "client.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}))+
+	files.write(t, "client.pem", tlstest.Issue(t, tlstest.Options{Key: key}).PEM+
 		string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})))
 	config := fields{"vault_uri": m.url + "/", "location": "eastus", "type": "secrets", "tenant_id": "tenant"}
 	for _, env := range []map[string]string{

@@ -22,6 +22,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/vault"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func configureHCV(v *vault.Vaults, configs ...fields) {
@@ -33,6 +34,7 @@ func configureHCV(v *vault.Vaults, configs ...fields) {
 }
 
 func TestVaultLogins(t *testing.T) {
+	testkit.Integration(t)
 	client, port, _ := startVault(t)
 	write := func(path string, body fields) *api.Secret { return must(client.Logical().Write(path, body)) }
 	write("sys/policies/acl/read", fields{"policy": `path "secret/data/app/*" { capabilities = ["read"] }`})
@@ -124,13 +126,12 @@ func TestVaultLogins(t *testing.T) {
 			var running sync.WaitGroup
 			running.Go(func() { _ = v.Run(ctx, func(context.Context, map[string]bool) {}) })
 			// Only a renewal that Vault accepts schedules another.
-			for deadline := time.Now().Add(time.Minute); renewals.Load() < 2 && time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+			testkit.WaitFor(t, fmt.Sprint("two renewals with auth_method ", config["auth_method"]), func() bool {
 				elapsed.Add(1800)
-			}
+				return renewals.Load() >= 2
+			})
 			stop()
-			if running.Wait(); renewals.Load() < 2 {
-				t.Errorf("%v: %d renewals", config["auth_method"], renewals.Load())
-			}
+			running.Wait()
 		}
 	})
 	t.Run("dynamic secrets", func(t *testing.T) {

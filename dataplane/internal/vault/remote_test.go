@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/vault"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -36,13 +36,7 @@ func must[T any](v T, err error) T {
 
 // startVault runs a HashiCorp Vault dev server with TLS and the root token "root".
 func startVault(t *testing.T) (client *api.Client, port int, stop func()) {
-	binary, err := exec.LookPath("vault")
-	if err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal(err)
-		}
-		t.Skip("skipped: needs vault")
-	}
+	binary := testkit.Program(t, "vault")
 	l := must(net.Listen("tcp", "127.0.0.1:0"))
 	_ = l.Close()
 	cmd := exec.Command(binary, "server", "-dev-tls", "-dev-tls-cert-dir", t.TempDir(), "-dev-no-store-token", "-dev-root-token-id=root", "-dev-listen-address", l.Addr().String())
@@ -58,13 +52,11 @@ func startVault(t *testing.T) (client *api.Client, port int, stop func()) {
 	}
 	client = must(api.NewClient(config))
 	client.SetToken("root")
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		if _, err := client.KVv2("secret").Put(t.Context(), "app/db", fields{"password": "one"}); err == nil {
-			return client, l.Addr().(*net.TCPAddr).Port, stop
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	testkit.Eventually(t, func() error {
+		_, err := client.KVv2("secret").Put(t.Context(), "app/db", fields{"password": "one"})
+		return err
+	})
+	return client, l.Addr().(*net.TCPAddr).Port, stop
 }
 
 func (r *fixture) expect(t *testing.T, reference, want string) {
@@ -76,6 +68,7 @@ func (r *fixture) expect(t *testing.T, reference, want string) {
 }
 
 func TestHashiCorpVault(t *testing.T) {
+	testkit.Integration(t)
 	client, port, stop := startVault(t)
 	write := func(path string, body fields) *api.Secret { return must(client.Logical().Write(path, body)) }
 	open := func(config fields) *fixture {
