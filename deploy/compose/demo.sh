@@ -180,8 +180,7 @@ good 'every node responds with 200 again'
 step 'Cache responses' <<'TEXT'
 Each node keeps its own cache, so the first request to each of them is a miss.
 TEXT
-api POST /plugins --data name=proxy-cache --data config.strategy=memory --data config.cache_ttl=30 \
-  --data 'config.content_type[]=application/json; charset=utf-8' --data 'config.content_type[]=application/json'
+api POST /plugins --data name=proxy-cache --data config.strategy=memory --data config.cache_ttl=30
 cached() { curl -fsS -m 5 -o /dev/null -D - "$proxy/mock/anything" | grep -qi '^x-cache-status: hit'; }
 until_true 20 'X-Cache-Status: Hit' cached
 

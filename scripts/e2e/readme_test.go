@@ -9,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 	"github.com/sluice-gateway/sluice/shared/testkit"
@@ -44,7 +43,6 @@ func runReadmeCommands(t *testing.T, localize func(string) string) {
 		t.Fatal("README.md has no walk")
 	}
 	walkthrough = localize(walkthrough)
-	avoidMinuteBoundary(t)
 	walkthrough = strings.ReplaceAll(walkthrough, "\\\n", " ")
 	for line := range strings.Lines(walkthrough) {
 		line = strings.TrimSpace(line)
@@ -62,9 +60,10 @@ func runReadmeCommands(t *testing.T, localize func(string) string) {
 		case strings.Contains(line, "-X POST"):
 			want = regexp.MustCompile(`^HTTP/1\.1 201 `)
 		case strings.Contains(line, "grep X-Cache-Status"):
-			want = regexp.MustCompile(`^X-Cache-Status: (Miss|Hit)\r?\n$`)
+			_, status, _ := strings.Cut(line, "# ")
+			want = regexp.MustCompile(`^X-Cache-Status: ` + status + `\r?\n$`)
 		case strings.HasPrefix(line, "for "):
-			want = regexp.MustCompile(`^(200\n)+429\n$`)
+			want = regexp.MustCompile(`^(200\n){5,10}429\n(200\n|429\n)*$`)
 		}
 		// Skip curl's progress meter, which it writes first, to standard error.
 		output := string(out)
@@ -74,8 +73,6 @@ func runReadmeCommands(t *testing.T, localize func(string) string) {
 		if !want.MatchString(output) {
 			t.Errorf("%s\nprints %s\nwant %s", line, output, want)
 		}
-		// Let the change propagate. A person would take at least this long to type the next command.
-		time.Sleep(200 * time.Millisecond)
 	}
 }
 
