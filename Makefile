@@ -3,15 +3,18 @@ SHELL := bash
 .SHELLFLAGS := -eu -o pipefail -c
 .ONESHELL:
 .DELETE_ON_ERROR:
+# Targets share bin/, and go uses all cores by itself.
+.NOTPARALLEL:
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-builtin-rules --warn-undefined-variables
 
 # The version of untagged builds. The commit hash is appended.
 VERSION ?= 0.1.0-dev
 build    = VERSION='$(VERSION)' PGO='$(PGO)' scripts/build.sh
+build_without_pgo = VERSION='$(VERSION)' PGO=off scripts/build.sh
 # Tests and the builds inside tests use the flags of scripts/build.sh, so that they share its build cache.
 export CGO_ENABLED := 0
-export GOFLAGS := $(sort $(shell go env GOFLAGS) -trimpath -tags=grpcnotrace)
+export GOFLAGS := $(sort $(shell go env GOFLAGS) -trimpath -tags=grpcnotrace -pgo=off)
 # The modules of go.work, and all their packages except the end-to-end tests.
 modules  = $$(go list -m -f '{{.Dir}}')
 packages = $$(go list work | grep -v '/scripts/e2e$$')
@@ -32,29 +35,30 @@ TESTS ?=
 BENCH_SECONDS ?= 240
 BENCH_ARGS ?=
 PGO_SECONDS ?= 72
-# Profile-guided optimization: auto or off.
+# Profile-guided optimization of builds, releases, images and benchmarks: auto or off. make run and the tests never use it.
 PGO ?= auto
 # The baseline commit for buf breaking; see scripts/base.sh.
 BASE ?=
+# The last release, whose exported Go API must keep working.
+LAST_RELEASE ?= 205fee08
 
 .PHONY: help
 help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-22s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: ci
 ci: ## Run every check that a change must pass
 	@.ci/run
 
 .PHONY: run
-run: PGO = off
-run: bin/sluice-controlplane bin/sluice-dataplane bin/upstream bin/run ## Start both planes and an example upstream until Ctrl-C
-	@exec bin/run $(RUN_ARGS)
+run: web ## Start both planes and an example upstream until Ctrl-C
+	@$(build_without_pgo) bin sluice-controlplane sluice-dataplane upstream run
+	exec bin/run $(RUN_ARGS)
 
 .PHONY: run-kubernetes
 run-kubernetes: PGO = off
 run-kubernetes: build bin/upstream bin/echo-basic bin/run-kubernetes ## Run the Helm chart in a sandboxed Kubernetes cluster until Ctrl-C (needs root)
-	@scripts/deps.sh
-	exec bin/run-kubernetes $(RUN_ARGS)
+	@exec bin/run-kubernetes $(RUN_ARGS)
 
 .PHONY: build
 build: web ## Build sluice, sluice-controlplane and sluice-dataplane into bin/
@@ -77,20 +81,37 @@ bin/sluice bin/sluice-controlplane bin/sluice-dataplane bin/upstream bin/run bin
 bin/echo-basic:
 	@GOWORK=off go -C scripts/conformance build -o '$(CURDIR)/$@' sigs.k8s.io/gateway-api/conformance/echo-basic
 
-.PHONY: test
-test: build bin/upstream bin/run ## Run the unit tests, then the end-to-end tests
+.PHONY: deps
+deps: ## Install the programs that integration tests and benchmarks need (as root on Debian; otherwise lists them)
 	@scripts/deps.sh
-	scripts/test.sh unit e2e
+
+# The binaries that end-to-end tests run. They embed the web UI if it has been built.
+.PHONY: test-binaries
+test-binaries:
+	@$(build_without_pgo) bin sluice sluice-controlplane sluice-dataplane upstream run
+
+.PHONY: test
+test: test-binaries ## Run each package's tests and the main end-to-end tests (needs only Go)
+	@scripts/test.sh quick
+
+.PHONY: test-integration
+test-integration: web test-binaries ## Run the tests that are slow or need other programs, and the conformance suite
+	@status=0
+	scripts/test.sh integration || status=$$?
+	$(MAKE) --no-print-directory conformance
+	exit $$status
+
+.PHONY: test-reference
+test-reference: test-binaries ## Compare Sluice with the recordings from Kong in ../shared/reference or SLUICE_REFERENCE
+	@scripts/test.sh reference
 
 .PHONY: e2e
-e2e: build bin/upstream bin/run ## Run the end-to-end tests
-	@scripts/deps.sh
-	scripts/test.sh e2e
+e2e: web test-binaries ## Run the end-to-end tests of every tier
+	E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -parallel 6 -timeout 30m ./scripts/e2e
 
 .PHONY: manager-test
-manager-test: build bin/upstream ## Test the web UI in Chromium
-	@scripts/deps.sh
-	MANAGER_TEST=1 E2E_BIN=$(CURDIR)/bin go test -vet=off -count=1 -v -timeout 30m -run '^TestManager$$' ./scripts/e2e
+manager-test: web test-binaries ## Test the web UI in Chromium
+	@MANAGER_TEST=1 E2E_BIN=$(CURDIR)/bin go test -vet=off -count=1 -v -timeout 30m -run '^TestManager$$' ./scripts/e2e
 
 .PHONY: release
 release: manager ## Build reproducible archives, deb and rpm packages, SBOMs and checksums into bin/release
@@ -107,8 +128,7 @@ release-publish: release ## Upload bin/release to a new GitHub release of the pu
 
 .PHONY: release-test
 release-test: web bin/upstream ## Test a release for this machine: reproducibility, packages and Go module tags
-	@scripts/deps.sh
-	export RELEASE_DIR='$(CURDIR)/bin/release-test' TOOLS='$(tools)' PGO='$(PGO)' PLATFORMS=linux/$$(go env GOARCH)
+	@export RELEASE_DIR='$(CURDIR)/bin/release-test' TOOLS='$(tools)' PGO='$(PGO)' PLATFORMS=linux/$$(go env GOARCH)
 	export VERSION=1.2.3-test COMMIT=0123456789ab SOURCE_DATE_EPOCH=1000000000
 	scripts/release.sh "$$RELEASE_DIR"
 	E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -timeout 20m -run '^TestRelease[A-Z]' ./deploy ./scripts/e2e
@@ -123,38 +143,33 @@ demo: images ## Walk through the hybrid-mode demo with Docker Compose
 
 .PHONY: demo-test
 demo-test: web ## Test the demo with Docker (starts a private engine if none is running)
-	@scripts/deps.sh
 	@scripts/demo-test.sh
 
 .PHONY: soak
-soak: build bin/upstream ## Send mixed traffic for SOAK_TIME while the configuration changes
-	SOAK=$(SOAK_TIME) E2E_BIN=$(CURDIR)/bin go test -count=1 -v -run '^TestSoak$$' -timeout 24h ./scripts/e2e
+soak: test-binaries ## Send mixed traffic for SOAK_TIME while the configuration changes
+	SOAK=$(SOAK_TIME) E2E_BIN=$(CURDIR)/bin go test -vet=off -count=1 -v -run '^TestSoak$$' -timeout 24h ./scripts/e2e
 
 .PHONY: overload-test
-overload-test: build ## Overload a node that is limited to 512 MiB, with each load at full size
-	OVERLOAD=1 E2E_BIN=$(CURDIR)/bin go test -count=1 -v -run '^TestOverload' -timeout 30m ./scripts/e2e
+overload-test: test-binaries ## Overload a node that is limited to 512 MiB, with each load at full size
+	OVERLOAD=1 E2E_BIN=$(CURDIR)/bin go test -vet=off -count=1 -v -run '^TestOverload' -timeout 30m ./scripts/e2e
 
 .PHONY: chaos
-chaos: build bin/upstream ## Inject random process and network faults for CHAOS_TIME, kill -9 KILLS times, and check the history
-	@scripts/deps.sh
-	CHAOS=$(CHAOS_TIME) KILLS=$(KILLS) FLEET=$(FLEET) E2E_BIN=$(CURDIR)/bin go test -count=1 -v \
+chaos: test-binaries ## Inject random process and network faults for CHAOS_TIME, kill -9 KILLS times, and check the history
+	@CHAOS=$(CHAOS_TIME) KILLS=$(KILLS) FLEET=$(FLEET) E2E_BIN=$(CURDIR)/bin go test -vet=off -count=1 -v \
 		-run '^(TestKilledControlPlane|TestReconnectsDuringSync|TestChaos|TestChaosHighAvailability|TestModel)$$' -timeout 24h ./scripts/e2e
 
 .PHONY: conformance
-conformance: bin/sluice-controlplane bin/sluice-dataplane bin/echo-basic ## Run the Gateway API conformance suite, or its TESTS (needs root)
-	@scripts/deps.sh
-	cd scripts/conformance
+conformance: test-binaries bin/echo-basic ## Run the Gateway API conformance suite, or its TESTS (needs root)
+	@cd scripts/conformance
 	GOWORK=off go test -vet=off -v -parallel 8 -timeout 1h -run 'TestConformance$(if $(TESTS),/($(TESTS)))' -sluice-version '$(VERSION)'
 
 .PHONY: kubernetes-howto-test
-kubernetes-howto-test: build bin/upstream ## Run the commands of the Kubernetes how-tos in sandboxed clusters (needs root)
-	@scripts/deps.sh
-	KUBERNETES_HOWTOS=1 E2E_BIN=$(CURDIR)/bin go test -count=1 -v -run '^TestKubernetesHowTos$$' -timeout 45m ./scripts/e2e
+kubernetes-howto-test: web test-binaries ## Run the commands of the Kubernetes how-tos in sandboxed clusters (needs root)
+	@KUBERNETES_HOWTOS=1 E2E_BIN=$(CURDIR)/bin go test -vet=off -count=1 -v -run '^TestKubernetesHowTos$$' -timeout 45m ./scripts/e2e
 
 .PHONY: race
 race: ## Run all short tests with the race detector (needs a C compiler)
-	@scripts/deps.sh
-	CGO_ENABLED=1 go test -vet=off -race -short -shuffle=on -timeout 25m $(packages)
+	@CGO_ENABLED=1 go test -vet=off -race -short -shuffle=on -timeout 25m $(packages)
 
 .PHONY: race-core
 race-core: ## Run the race detector on the request path, the configuration stream and the shared limits
@@ -178,24 +193,21 @@ fuzz: ## Fuzz each target for FUZZTIME
 
 .PHONY: bench
 bench: build ## Benchmark against nginx and HAProxy on this machine (for about BENCH_SECONDS)
-	@scripts/deps.sh
-	go run ./scripts/bench -seconds $(BENCH_SECONDS) $(BENCH_ARGS)
+	@go run ./scripts/bench -seconds $(BENCH_SECONDS) $(BENCH_ARGS)
 
 .PHONY: pgo
 pgo: build ## Regenerate the data plane's PGO profile (from PGO_SECONDS of load)
-	@scripts/deps.sh
 	@scripts/pgo.sh $(PGO_SECONDS)
 
 .PHONY: bench-stream
 bench-stream: build bin/upstream ## Benchmark the config stream with up to 5,000 nodes (for about BENCH_SECONDS; BENCH_ARGS=-full for 1M routes)
-	@scripts/deps.sh
-	go run ./scripts/bench/stream -seconds $(BENCH_SECONDS) $(BENCH_ARGS)
+	@go run ./scripts/bench/stream -seconds $(BENCH_SECONDS) $(BENCH_ARGS)
 
 # The tools take minutes to build on a cold cache, so only the targets that use them depend on them, and they are
 # rebuilt only when their pinned versions change.
 .PHONY: tools
 tools: $(tools)/.stamp ## Build the pinned developer tools into bin/tools
-$(tools)/.stamp: scripts/tools/go.sum proto/go.sum
+$(tools)/.stamp: scripts/tools/go.mod scripts/tools/go.sum proto/go.sum
 	@mkdir -p $(tools)
 	@if [ ! -s $@ ] || [ "$$(cat $@)" != "$$(cat $^ | sha256sum)" ]; then
 	  echo "building the tools of scripts/tools and proto; the first time takes minutes"
@@ -210,7 +222,7 @@ lint: tools ## Lint Go, protobuf, the web UI, shell and the workflows
 	(cd scripts/conformance && GOWORK=off $(tools)/golangci-lint run --timeout 20m)
 	$(tools)/buf lint
 	$(tools)/buf format --diff --exit-code
-	bash -n scripts/*.sh deploy/compose/*.sh .ci/run
+	for script in scripts/*.sh deploy/compose/*.sh .ci/run; do bash -n "$$script"; done
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 	$(MAKE) --no-print-directory manager-lint
 
@@ -243,6 +255,10 @@ breaking: tools ## Fail if the wire format is incompatible with the base commit
 	  echo "buf breaking --against '.git#ref=$$base'"
 	  $(tools)/buf breaking --against ".git#ref=$$base"
 	fi
+
+.PHONY: api-check
+api-check: tools ## Fail if the exported Go API is incompatible with LAST_RELEASE
+	@PATH="$(tools):$$PATH" scripts/apidiff.sh '$(LAST_RELEASE)'
 
 .PHONY: tidy-check
 tidy-check: ## Fail if a go.mod is not tidy

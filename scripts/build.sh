@@ -28,5 +28,24 @@ for name in "${@:2}"; do
 done
 commit=${COMMIT-$(git rev-parse --short=12 HEAD 2>/dev/null || true)}
 version=${VERSION:-0.1.0-dev}${commit:+"+$commit"}
-CGO_ENABLED=0 exec go build "${flags[@]}" -ldflags "-s -w ${EXTRA_LDFLAGS:-} -X github.com/sluice-gateway/sluice/shared/version.version=$version" \
-  -o "$1/" "${packages[@]}"
+export CGO_ENABLED=0
+
+# show_progress turns the package names that go build -v prints into a count, and passes other lines through.
+show_progress() {
+  local line compiled=0 total=
+  while IFS= read -r line; do
+    if [[ ! $line =~ ^[[:alnum:]._/~-]+$ ]]; then
+      printf '%s\n' "$line"
+      continue
+    fi
+    compiled=$((compiled + 1))
+    if ((compiled % 50 == 0)); then
+      total=${total:-$(go list -deps "${flags[@]}" "${packages[@]}" | grep -c .)}
+      echo "compiling: $compiled of at most $total packages ($SECONDS s)"
+    fi
+  done
+}
+
+echo "building ${*:2}" >&2
+go build -v "${flags[@]}" -ldflags "-s -w ${EXTRA_LDFLAGS:-} -X github.com/sluice-gateway/sluice/shared/version.version=$version" \
+  -o "$1/" "${packages[@]}" 2>&1 | show_progress >&2

@@ -1,32 +1,87 @@
 #!/usr/bin/env bash
-# Runs test suites with progress, then lists what failed and what was skipped, with the reasons.
+# Runs one tier of tests with progress, then lists what failed and what was skipped, with the reasons. Call it through
+# make, which builds the binaries that the end-to-end tests run.
 #
-#   test.sh unit e2e    as `make test` calls it; e2e needs the binaries in bin/
+#   test.sh quick          every test that names no tier, and the end-to-end tests in quick-tests.txt
+#   test.sh integration    the tests that call testkit.Integration, and the other end-to-end tests
+#   test.sh reference      the tests that call testkit.Reference
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-results=$(mktemp -d)
-trap 'rm -rf "$results"' EXIT
+tier=${1:-}
+e2e=./scripts/e2e
+quick_list=$e2e/testdata/quick-tests.txt
+report=.run/tests-$tier.json
 gotestsum=(go run gotest.tools/gotestsum@v1.13.0)
 # Most tests wait for sockets and timers, so more of them run at once than there are cores.
 jobs=$(($(getconf _NPROCESSORS_ONLN) + 2))
+export TESTKIT_TIER=$tier E2E_BIN=$PWD/bin
+
+# tests_matching prints the folder and name of each test whose function has a line that matches a regular expression.
+tests_matching() {
+  go list -f '{{$p := .ImportPath}}{{range .TestGoFiles}}{{$p}}/{{.}} {{end}}{{range .XTestGoFiles}}{{$p}}/{{.}} {{end}}' work |
+    sed 's|github.com/sluice-gateway/sluice|.|g' |
+    xargs awk -v pattern="$1" '
+      /^func / { name = $2; sub(/\(.*/, "", name) }
+      name ~ /^(Test|Fuzz|Example)/ && $0 ~ pattern { folder = FILENAME; sub(/\/[^\/]*$/, "", folder); print folder, name }' |
+    sort -u
+}
+
+# any_of joins the test names on standard input into a pattern for go test.
+any_of() { echo "^($(sort -u | paste -sd '|' -))\$"; }
+
+quick_e2e_tests() { awk '$1 ~ /^[^#]/ { print $1 }' "$quick_list"; }
+
+# run FORMAT ARGUMENT... runs go test and adds its events to the report. Results are never cached, because Go's test cache
+# does not see the binaries or the files of other modules. make lint runs vet.
+run() {
+  "${gotestsum[@]}" --format "$1" --format-hide-empty-pkg --hide-summary all --jsonfile "$report.part" \
+    -- -vet=off -count=1 -timeout 30m -p "$jobs" -parallel $((jobs + 2)) "${@:2}" || status=$?
+  cat "$report.part" >>"$report"
+  rm "$report.part"
+}
+
+# run_packages TESTS FLAG... runs the packages of a list that tests_matching printed.
+run_packages() {
+  local folders
+  read -ra folders <<<"$(cut -d ' ' -f 1 <<<"$1" | sort -u | tr '\n' ' ')"
+  echo "running the $tier tests of ${#folders[@]} packages; the first time compiles them"
+  run pkgname "${@:2}" "${folders[@]}"
+}
+
+run_marked() {
+  local tests
+  tests=$(tests_matching "testkit[.]$1[(]")
+  run_packages "$tests" -run "$(cut -d ' ' -f 2 <<<"$tests" | any_of)"
+}
+
+# summarize prints the failures and skips, without the tests that another make target runs.
+summarize() {
+  awk '
+    { test = match($0, /"Package":"[^"]*","Test":"[^"]*"/) ? substr($0, RSTART, RLENGTH) : "" }
+    NR == FNR { if (test != "" && /: make [a-z-]+ runs it/) elsewhere[test] = 1; next }
+    !(test in elsewhere)' "$report" "$report" |
+    "${gotestsum[@]}" --format none --raw-command -- cat
+}
 
 status=0
-for suite in "$@"; do
-  case $suite in
-  unit)
-    format=pkgname
-    read -ra arguments <<<"-p $jobs $(go list work | grep -v '/scripts/e2e$' | tr '\n' ' ')"
-    ;;
-  e2e) format=testname arguments=(-parallel "$jobs" -count=1 ./scripts/e2e) ;;
-  *) echo "test.sh: unknown suite $suite, expected unit or e2e" >&2 && exit 2 ;;
-  esac
-  echo "running the $suite tests"
-  # `make lint` runs vet.
-  E2E_BIN=$PWD/bin "${gotestsum[@]}" --format "$format" --format-hide-empty-pkg --hide-summary skipped,failed --jsonfile "$results/$suite.json" \
-    -- -vet=off -shuffle=on -timeout 30m "${arguments[@]}" || status=$?
-done
 mkdir -p .run
-cat "$results"/*.json >.run/tests.json
-"${gotestsum[@]}" --format none --raw-command -- cat .run/tests.json
+rm -f "$report"
+case $tier in
+  quick)
+    all=$(tests_matching '^func ')
+    for name in $(quick_e2e_tests); do
+      grep -qxF "$e2e $name" <<<"$all" || { echo "test.sh: $quick_list lists $name, which is not a test in $e2e" >&2 && exit 2; }
+    done
+    run_packages "$(grep -v "^$e2e " <<<"$all")" -short
+    run testname -run "$(quick_e2e_tests | any_of)" "$e2e"
+    ;;
+  integration)
+    run_marked Integration
+    run testname -skip "$(quick_e2e_tests | any_of)" "$e2e"
+    ;;
+  reference) run_marked Reference ;;
+  *) echo "test.sh: unknown tier \"$tier\", expected quick, integration or reference" >&2 && exit 2 ;;
+esac
+summarize
 exit "$status"

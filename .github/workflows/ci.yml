@@ -14,8 +14,13 @@ concurrency:
 
 jobs:
   ci:
+    name: ${{ matrix.job }}
+    strategy:
+      fail-fast: false
+      matrix:
+        job: [test, lint, integration, race, manager, release]
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 45
     # The tests install Debian's packages, and create namespaces, cgroups and a Docker engine as root.
     container:
       image: buildpack-deps:bookworm
@@ -23,10 +28,10 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # make breaking compares with an earlier commit
+          fetch-depth: 0 # make breaking and make api-check compare with earlier commits
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: make ci
+      - run: .ci/run ${{ matrix.job }}
         env:
           # A push is compared with the commit before it, however many commits it has.
           BASE: ${{ github.ref_type == 'branch' && github.event.before || '' }}
@@ -34,3 +39,13 @@ jobs:
           GIT_CONFIG_COUNT: 1
           GIT_CONFIG_KEY_0: safe.directory
           GIT_CONFIG_VALUE_0: "*"
+      - name: Keep the conformance report and the logs
+        if: always() && matrix.job == 'integration'
+        uses: actions/upload-artifact@v4
+        with:
+          name: conformance
+          include-hidden-files: true
+          path: |
+            .run/conformance/report.yaml
+            .run/conformance/*.log
+            .run/conformance/pods/*/container.log

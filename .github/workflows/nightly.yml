@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [fuzz, chaos, race, vuln, conformance]
+        target: [fuzz, chaos, soak, overload-test, race, kubernetes-howto-test, vuln]
     runs-on: ubuntu-latest
     timeout-minutes: 240
     container:
@@ -25,7 +25,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: make ${{ matrix.target }} FUZZTIME=2m
+      - run: make deps ${{ matrix.target }} FUZZTIME=2m
         env:
           GIT_CONFIG_COUNT: 1
           GIT_CONFIG_KEY_0: safe.directory
@@ -36,13 +36,3 @@ jobs:
         with:
           name: fuzz-inputs
           path: "**/testdata/fuzz/**"
-      - name: Keep the conformance report and the logs
-        if: always() && matrix.target == 'conformance'
-        uses: actions/upload-artifact@v4
-        with:
-          name: conformance
-          include-hidden-files: true
-          path: |
-            .run/conformance/report.yaml
-            .run/conformance/*.log
-            .run/conformance/pods/*/container.log

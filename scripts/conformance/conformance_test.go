@@ -20,6 +20,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/kube/sandbox"
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const (
@@ -39,18 +40,19 @@ var (
 	}
 )
 
-func TestMain(m *testing.M) {
-	if sandbox.Inside() {
-		os.Exit(m.Run())
+// requireSandbox skips the test, or fails it in CI, if this machine cannot run the cluster.
+func requireSandbox(t *testing.T) {
+	t.Helper()
+	for _, name := range []string{"helm", "kubectl", "etcd", "kube-apiserver", "kube-controller-manager", "ip", "unshare"} {
+		testkit.Program(t, name)
 	}
-	if err := runInSandbox(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
+	if os.Geteuid() != 0 && os.Getenv("CI") != "true" {
+		t.Skip("needs root, for the namespaces of the Kubernetes sandbox")
 	}
 }
 
 // runInSandbox runs the tests in a sandbox, and keeps its logs and the report until the next run.
-func runInSandbox() error {
+func runInSandbox(ctx context.Context) error {
 	dir, err := filepath.Abs(repository + "/.run/conformance")
 	if err != nil {
 		return err
@@ -58,7 +60,7 @@ func runInSandbox() error {
 	if err := os.RemoveAll(dir); err != nil {
 		return err
 	}
-	command, err := sandbox.Command(context.Background(), dir, os.Args[1:]...)
+	command, err := sandbox.Command(ctx, dir, os.Args[1:]...)
 	if err != nil {
 		return err
 	}
@@ -69,6 +71,13 @@ func runInSandbox() error {
 }
 
 func TestConformance(t *testing.T) {
+	if !sandbox.Inside() {
+		requireSandbox(t)
+		if err := runInSandbox(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
 	// The suite's cleanups need the cluster after t.Context is canceled.
 	s, err := sandbox.Start(context.WithoutCancel(t.Context()), *bin)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 func TestKubernetesHowTos(t *testing.T) {
 	t.Parallel()
 	if os.Getenv("KUBERNETES_HOWTOS") == "" {
-		t.Skip("skipped: run make kubernetes-howto-test")
+		t.Skip("make kubernetes-howto-test runs it")
 	}
 	for _, name := range []string{"curl", "openssl", "helm", "kubectl", "etcd", "kube-apiserver", "kube-controller-manager"} {
 		testkit.Program(t, name)

@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# Fails if the exported Go API outside internal/ is incompatible with that of a release.
+#
+#   apidiff.sh COMMIT    as `make api-check` calls it, with apidiff in PATH
+set -euo pipefail
+cd "$(dirname "$0")/.."
+release=$1
+if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
+  echo "apidiff: this clone does not have the release $release; if it is shallow, run git fetch --unshallow" >&2
+  exit 1
+fi
+
+old=$(mktemp -d)
+trap 'rm -rf "$old"' EXIT
+git archive "$release" | tar -xf - -C "$old"
+
+status=0
+modules=$(go -C "$old" list -m)
+for module in $modules; do
+  echo "comparing $module with $release"
+  (cd "$old" && apidiff -m -w api "$module")
+  if ! changes=$(apidiff -m -incompatible "$old/api" "$module" 2>"$old/errors"); then
+    cat "$old/errors" >&2
+    exit 1
+  fi
+  if [ -n "$changes" ]; then
+    echo "$changes"
+    status=1
+  fi
+done
+if [ "$status" != 0 ]; then
+  echo "apidiff: these changes break programs that were written for $release" >&2
+fi
+exit "$status"
