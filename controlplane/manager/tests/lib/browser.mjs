@@ -1,5 +1,6 @@
 // Browser helpers for testing the UI of a running control plane. TestManager in scripts/e2e starts both planes and sets
 // MANAGER_URL and ADMIN_URL. They can also point at make run.
+import { existsSync } from 'node:fs'
 import { mkdir, readFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import assert from 'node:assert/strict'
@@ -31,12 +32,12 @@ export async function admin(method, path, body, url = adminURL, token = undefine
 /** Retries until the function does not throw. */
 export async function eventually(what, wait = 20_000) {
   const end = Date.now() + wait
-  for (;;) {
+  for (let pause = 20; ; pause = Math.min(2 * pause, 250)) {
     try {
       return await what()
     } catch (error) {
       if (Date.now() > end) throw error
-      await new Promise((resolve) => setTimeout(resolve, 250))
+      await new Promise((resolve) => setTimeout(resolve, pause))
     }
   }
 }
@@ -71,10 +72,13 @@ async function follow(page) {
   await session.send('Network.enable')
 }
 
+// The full browser also renders a window with a toolbar for each tab, which takes about a second of CPU time.
+const headlessShell = '/usr/bin/chromium-headless-shell'
+
 let browser
 export async function launch() {
   browser ??= await chromium.launch({
-    executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
+    executablePath: process.env.CHROMIUM ?? (existsSync(headlessShell) ? headlessShell : '/usr/bin/chromium'),
     args: ['--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage', '--disable-background-networking', '--disable-component-update', '--no-first-run'],
   })
   return browser
@@ -144,20 +148,29 @@ export async function tab(options = {}) {
   }
 }
 
+// Milliseconds without a request after which a page counts as loaded.
+const quietPeriod = 150
+
+/** Runs in the page. Reports whether the router has resolved its first route and no skeleton is left. */
+function rendered() {
+  const route = document.querySelector('#app')?.__vue_app__?.config.globalProperties.$route
+  return route?.matched.length > 0 && !document.querySelector('#content [class*="skeleton"]')
+}
+
 /**
  * Waits until requests have finished, skeletons are gone, and a frame has been painted, so that `repair.ts` has run.
  * The page's load state is not enough, because it does not reset on client-side navigation.
  */
 export async function settled(page) {
-  await page.waitForLoadState('networkidle')
   const end = Date.now() + timeout
   for (;;) {
-    await page.waitForFunction(() => !document.querySelector('#content [class*="skeleton"]'), undefined, { timeout })
+    await page.waitForFunction(rendered, undefined, { timeout })
     const { open, last, loader } = traffic.get(page)
     const waiting = [...open.values()].filter((request) => request.loaderId === loader)
-    if (!waiting.length && Date.now() - last > 150) break
+    const remaining = last + quietPeriod - Date.now()
+    if (!waiting.length && remaining <= 0) break
     if (Date.now() > end) throw new Error(`still waiting for ${waiting.map(({ url }) => url)}`)
-    await new Promise((resolve) => setTimeout(resolve, 25))
+    await new Promise((resolve) => setTimeout(resolve, waiting.length ? quietPeriod : remaining))
   }
   await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve))))
 }
@@ -177,9 +190,11 @@ export async function accessible(page, name, { except = [] } = {}) {
   }
   // Colours are final only when no transition is running.
   await page.waitForFunction(() => !document.getAnimations().some((a) => a instanceof window.CSSTransition))
-  const { violations } = await page.evaluate((rules) => window.axe.run(document, {
+  // Describing the elements that pass, and copying them out of the page, is expensive.
+  const violations = await page.evaluate((rules) => window.axe.run(document, {
     runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa'], rules: Object.fromEntries(rules.map((r) => [r, { enabled: false }])),
-  }), except)
+    resultTypes: ['violations'],
+  }).then((results) => results.violations), except)
   const serious = violations.filter((v) => v.impact === 'serious' || v.impact === 'critical')
     .map((v) => `${v.id}: ${v.help}: ${v.nodes.slice(0, 4).map((n) => `${n.html.slice(0, 160)} [${n.failureSummary?.split('\n')[1]?.trim().slice(0, 140)}]`).join(' | ')}`)
   assert.deepEqual(serious, [], `axe on ${name}`)
