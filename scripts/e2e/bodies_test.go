@@ -97,7 +97,8 @@ func TestCacheStoresWasmOutput(t *testing.T) {
 	c := newCluster(t, 0, on...)
 	n := c.addNode(on...)
 	c.addService("one", up.URL, "/one")
-	c.must("POST", "/routes/one/filter-chains", object{"filters": []any{object{"name": "probe", "config": "body upper"}}}, 201)
+	c.must("POST", "/routes/one/filter-chains", object{"filters": []any{object{"name": "probe", "config": "body upper"}}}, 201,
+		waitForAll, headers{"X-Sluice-Wait-Timeout", "120"}) // the node compiles the filter
 	n.awaitResponse("/one", 200, `"A"`)
 	c.addRoutePlugin("one", "proxy-cache", object{"strategy": "memory"})
 	c.addRoutePlugin("one", "response-transformer", object{"append": object{"json": []string{"l:x"}}})

@@ -23,7 +23,7 @@ type client struct {
 var httpClient = &http.Client{
 	Transport:     &http.Transport{DisableKeepAlives: true, DisableCompression: true},
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	Timeout:       30 * time.Second,
+	Timeout:       3 * time.Minute, // a large import, or compiling a Wasm filter, takes many CPU seconds
 }
 
 // headers holds request headers as alternating names and values.

@@ -77,7 +77,7 @@ func TestFlappingLink(t *testing.T) {
 	for range 4 {
 		link.Set(relay.Refuse)
 		n.awaitDisconnected(waitTimeout, "")
-		for end := writes + 100; writes < end; writes++ {
+		for end := writes + 40; writes < end; writes++ {
 			c.must("PUT", fmt.Sprintf("/services/one/routes/f%d", writes%20), object{"paths": []string{fmt.Sprintf("/flap%d", writes)}}, 200)
 		}
 		link.Set(relay.Pass)

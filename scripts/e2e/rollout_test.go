@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -51,9 +52,10 @@ func startLoadOnNodes(t *testing.T, nodes []*node, paths ...string) func() int {
 	var work sync.WaitGroup
 	var failed sync.Map
 	for _, n := range nodes {
-		for _, path := range paths {
+		// Several slow clients keep up the rate that the gates need, even when responses are slow.
+		for _, path := range slices.Repeat(paths, 5) {
 			work.Go(func() {
-				for ; ctx.Err() == nil; sleepContext(ctx, 20*time.Millisecond) {
+				for ; ctx.Err() == nil; sleepContext(ctx, 100*time.Millisecond) {
 					if n.try("GET", path, nil).checkStatus(200) != nil {
 						failed.Store(n, true)
 					}
