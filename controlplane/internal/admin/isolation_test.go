@@ -70,6 +70,11 @@ func TestRouteCollisions(t *testing.T) {
 		{api, `"hosts":["api.test"],"paths":["/"]`, 200},
 		{api, `"protocols":["tcp"],"destinations":[{"port":1}]`, 200},
 		{`"paths":["/pay"]`, `"hosts":["api.test"]`, 409},
+		{`"paths":["/pay"]`, `"paths":["=/pay/cards"]`, 409},
+		{`"paths":["/pay"]`, `"paths":["=/pay"]`, 409},
+		{`"paths":["=/pay"]`, `"paths":["/pay/cards"]`, 409},
+		{`"paths":["=/pay"]`, `"paths":["/payroll"]`, 200},
+		{`"paths":["/payroll"]`, `"paths":["=/pay"],"methods":["GET"]`, 200},
 		{`"hosts":["*.pay.test"]`, `"hosts":["eu.pay.test"]`, 409},
 		{`"hosts":["pay.test"]`, `"paths":["/team"]`, 200},
 		{`"paths":["/a"],"methods":["GET"]`, `"paths":["/a"],"methods":["POST"]`, 200},
@@ -98,6 +103,10 @@ func TestCollisionsOnEveryWritePath(t *testing.T) {
 	g.wantStatus(200, g.root, `PATCH /team/routes/r {"paths":["/pay/team"]}`)
 	g.wantStatus(200, g.team, `PATCH /team/routes/r {"strip_path":false}`, `PUT /team/routes/below {"paths":["/pay/team/v2"]}`)
 	g.wantStatus(409, g.team, `PATCH /team/routes/r {"paths":["/pay/t"]}`)
+	g.wantStatus(204, g.team, "DELETE /team/routes/below")
+	g.wantStatus(200, g.root, `PATCH /team/routes/r {"paths":["=/pay/team"]}`)
+	g.wantStatus(200, g.team, `PUT /team/routes/below {"paths":["/pay/team/v2"]}`, `PATCH /team/routes/r {"methods":["GET"]}`)
+	g.wantStatus(409, g.team, `PATCH /team/routes/r {"paths":["/pay/team"]}`, `PATCH /team/routes/r {"paths":["=/pay/teams"]}`)
 }
 
 func TestServerNameCollisions(t *testing.T) {

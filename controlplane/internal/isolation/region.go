@@ -33,10 +33,10 @@ type matchSet struct {
 	*route
 	// hosts and snis are lower-case patterns without ports. An empty list matches any name.
 	hosts, snis []string
-	// prefix is a prefix of every matching path. Unless regex is set, every path with that prefix
-	// matches.
-	prefix string
-	regex  bool
+	// prefix is a prefix of every matching path. Unless regex or wholeSegments is set, every path with
+	// that prefix matches.
+	prefix               string
+	regex, wholeSegments bool
 }
 
 // matchSets returns none for a route with listeners. Only an operator can attach routes to those, so it
@@ -52,13 +52,16 @@ func (r *route) matchSets() (out []matchSet) {
 	if len(r.Paths) == 0 {
 		return []matchSet{base}
 	}
-	for _, path := range r.Paths {
-		if path, base.regex = strings.CutPrefix(path, "~"); base.regex {
-			base.prefix = unambiguousPrefix(schema.LiteralPrefix("^" + path))
-		} else {
-			base.prefix = urlpath.Normalize(path)
+	for _, text := range r.Paths {
+		path := urlpath.ParseRoutePath(text)
+		set := base
+		set.prefix = path.Text
+		set.regex = path.Regex
+		set.wholeSegments = path.WholeSegments
+		if path.Regex {
+			set.prefix = unambiguousPrefix(schema.LiteralPrefix("^" + path.Text))
 		}
-		out = append(out, base)
+		out = append(out, set)
 	}
 	return out
 }
@@ -104,7 +107,8 @@ func (r *route) usesProtocol(protocols ...string) bool {
 // overlaps reports whether one request could be in both match sets. Header conditions are ignored,
 // because one request can carry the headers of both routes.
 func (r *matchSet) overlaps(o *matchSet) bool {
-	if !strings.HasPrefix(r.prefix, o.prefix) && !strings.HasPrefix(o.prefix, r.prefix) || r.isStream() != o.isStream() {
+	pathsOverlap := r.mayMatchPath(o.prefix) || o.mayMatchPath(r.prefix)
+	if !pathsOverlap || r.isStream() != o.isStream() {
 		return false
 	}
 	both := func(protocols ...string) bool { return r.usesProtocol(protocols...) && o.usesProtocol(protocols...) }
@@ -116,6 +120,21 @@ func (r *matchSet) overlaps(o *matchSet) bool {
 	return conditionsOverlap(r.hosts, o.hosts, hostsOverlap) && (plaintext || conditionsOverlap(r.snis, o.snis, hostsOverlap)) &&
 		conditionsOverlap(r.Methods, o.Methods, strings.EqualFold) &&
 		conditionsOverlap(r.Sources, o.Sources, endpointsOverlap) && conditionsOverlap(r.Destinations, o.Destinations, endpointsOverlap)
+}
+
+// mayMatchPath reports whether a path has r's prefix, in whole segments if r requires that.
+func (r *matchSet) mayMatchPath(path string) bool {
+	rest, ok := strings.CutPrefix(path, r.prefix)
+	return ok && (!r.wholeSegments || urlpath.EndsAtSegment(r.prefix, rest))
+}
+
+// containsPaths reports whether r is certain to match every path of o.
+func (r *matchSet) containsPaths(o *matchSet) bool {
+	if r.regex || !r.mayMatchPath(o.prefix) {
+		return false
+	}
+	// "=/foo" does not contain "/foo", whose last segment may continue.
+	return o.wholeSegments || r.mayMatchPath(o.prefix+"x")
 }
 
 // claimsSameOrLongerPath reports whether r claims the same path as the overlapping match set o, or a longer one. Such
@@ -168,7 +187,7 @@ func (r *matchSet) outranks(o *matchSet) bool {
 
 // contains reports whether r is certain to match every request of o.
 func (r *matchSet) contains(o *matchSet) bool {
-	return !r.regex && !r.isStream() && len(r.Headers)+len(r.SNIs) == 0 && strings.HasPrefix(o.prefix, r.prefix) &&
+	return r.containsPaths(o) && !r.isStream() && len(r.Headers)+len(r.SNIs) == 0 &&
 		isConditionSubset(o.Hosts, r.Hosts) && isConditionSubset(o.Methods, r.Methods) && isConditionSubset(o.Protocols, r.Protocols)
 }
 

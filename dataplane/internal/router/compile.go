@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // compiler compiles one route for matching.
@@ -198,14 +199,13 @@ func (c *compiler) compileClassic() {
 	var paths []*entry
 	for i, p := range r.Paths {
 		e := &entry{index: uint16(min(i, 1<<16-1))}
-		pattern, isRegex := strings.CutPrefix(p, "~")
-		exact, segments := strings.CutPrefix(p, "=")
-		if isRegex {
-			c.compileRegex(e, i, pattern)
+		path := urlpath.ParseRoutePath(p)
+		if path.Regex {
+			c.compileRegex(e, i, path.Text)
 		} else {
-			e.key, e.wholeSegments = exact, segments
+			e.key, e.wholeSegments = path.Text, path.WholeSegments
 		}
-		e.priority = rank.priority(c.flavor, isRegex, r.RegexPriority, len(exact))
+		e.priority = rank.priority(c.flavor, path.Regex, r.RegexPriority, len(path.Text))
 		e.tieBreak = c.pathSortKey(i)
 		paths = append(paths, e)
 	}
@@ -275,8 +275,8 @@ func (c *compiler) pathSortKey(i int) sortKey {
 	group, groups := 0, []int{}
 	for j, p := range r.Paths {
 		kind := -1
-		if !strings.HasPrefix(p, "~") {
-			kind = len(strings.TrimPrefix(p, "="))
+		if path := urlpath.ParseRoutePath(p); !path.Regex {
+			kind = len(path.Text)
 		}
 		if !slices.Contains(groups, kind) {
 			groups = append(groups, kind)

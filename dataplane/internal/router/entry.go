@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 type hostKind uint8
@@ -167,7 +168,7 @@ func (e *entry) matches(q *Request, rest string) bool {
 
 // endsAtSegment reports whether the entry's key may be followed by rest.
 func (e *entry) endsAtSegment(rest string) bool {
-	return !e.wholeSegments || rest == "" || rest[0] == '/' || strings.HasSuffix(e.key, "/")
+	return !e.wholeSegments || urlpath.EndsAtSegment(e.key, rest)
 }
 
 func (s *entryMatcher) match(q *Request) (bool, error) {

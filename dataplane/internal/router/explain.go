@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // Candidate is a route that matches a request, with the path that matched.
@@ -119,16 +120,15 @@ func (t *Table) precedenceCriteria(e *entry) []criterion {
 	if e.ignoresSNI && rank.kinds != kindSNIs {
 		rank.kinds &^= kindSNIs
 	}
-	path := e.path()
-	regex := strings.HasPrefix(path, "~")
-	length, regexPriority := len(strings.TrimPrefix(path, "=")), 0
-	if regex {
+	path := urlpath.ParseRoutePath(e.path())
+	length, regexPriority := len(path.Text), 0
+	if path.Regex {
 		length, regexPriority = 0, r.RegexPriority
 	}
 	kinds := named("more kinds of conditions first", number(bits.OnesCount8(uint8(rank.kinds))))
 	plain := named("hosts without wildcard first", yes(rank.plainHosts))
 	headers := named("more headers first", number(rank.headers))
-	isRegex := named("regular expressions before prefixes", yes(regex))
+	isRegex := named("regular expressions before prefixes", yes(path.Regex))
 	rest := []criterion{
 		named("higher regex_priority first", number(regexPriority)), named("longer path first", number(length)),
 		named("whole segments before prefixes", yes(e.wholeSegments)),
