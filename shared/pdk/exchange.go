@@ -327,6 +327,15 @@ func (q *Request) IsStream() bool {
 	return false
 }
 
+// OpensWebSocket reports whether the request is a WebSocket handshake, in any HTTP version. Plugins do not
+// see the messages that follow it.
+func (q *Request) OpensWebSocket() bool {
+	if q.WebSocket {
+		return true
+	}
+	return q.Proto == 11 && EqualFold(q.Header.Get("Upgrade"), "websocket") && q.Header.HasToken("Connection", "upgrade")
+}
+
 // Body is a request or response body. Only one goroutine may read it.
 type Body interface {
 	// Read implements io.Reader. A timeout or connection reset returns an error other than io.EOF.

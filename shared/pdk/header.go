@@ -160,3 +160,20 @@ func EqualFold(a, b string) bool {
 	}
 	return true
 }
+
+// HasToken reports whether a comma-separated header lists a token, ignoring case and parameters.
+func (h *Header) HasToken(name, token string) bool {
+	fields := h.Fields()
+	for i := range fields {
+		if !EqualFold(fields[i].Name, name) {
+			continue
+		}
+		for part := range strings.SplitSeq(fields[i].Value, ",") {
+			part, _, _ = strings.Cut(part, ";")
+			if EqualFold(strings.TrimSpace(part), token) {
+				return true
+			}
+		}
+	}
+	return false
+}

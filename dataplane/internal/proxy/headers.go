@@ -205,7 +205,7 @@ func (p *Proxy) sanitizeUpstreamHeaders(x *pdk.Exchange) {
 	}
 	// The Trailer header is kept only for clients that accept trailers. The trailers themselves are
 	// sent either way.
-	acceptsTrailers := x.Request.Proto >= 20 || hasToken(&x.Request.Header, "TE", "trailers")
+	acceptsTrailers := x.Request.Proto >= 20 || x.Request.Header.HasToken("TE", "trailers")
 	// Upgrade is kept if it names the protocol that the client requested, as in a rejected WebSocket
 	// handshake.
 	upgrade := x.Request.Header.Get("Upgrade")

@@ -305,7 +305,7 @@ func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) 
 
 	rc.timing.beginStep("rewrite")
 	for _, i := range rc.plan.Rewrites {
-		if i.WebSocketOnly && !isWebSocketRequest(&x.Request) {
+		if i.WebSocketOnly && !x.Request.OpensWebSocket() {
 			continue
 		}
 		if rc.conditionMetInRewrite(i) && !rc.runTracedPhase(pdk.TraceRewrite, "kong.rewrite.plugin", i, i.Phases.Rewrite) || x.Exited() {

@@ -184,15 +184,11 @@ func removeConnectionListedHeaders(h *pdk.Header) {
 	}
 }
 
-func isWebSocketRequest(q *pdk.Request) bool {
-	return q.WebSocket || q.Proto == 11 && pdk.EqualFold(q.Header.Get("Upgrade"), "websocket") && hasToken(&q.Header, "Connection", "upgrade")
-}
-
 // removeHopByHopHeaders removes the request's hop-by-hop headers and reports whether the client
 // requested a WebSocket upgrade.
 func (rc *requestContext) removeHopByHopHeaders(x *pdk.Exchange) (upgrade bool) {
 	h := &x.Request.Header
-	upgrade = isWebSocketRequest(&x.Request)
+	upgrade = x.Request.OpensWebSocket()
 	fields := h.Fields()
 	found := false
 	for i := range fields {
@@ -206,7 +202,7 @@ func (rc *requestContext) removeHopByHopHeaders(x *pdk.Exchange) (upgrade bool) 
 	if !found {
 		return upgrade
 	}
-	trailers := hasToken(h, "TE", "trailers")
+	trailers := h.HasToken("TE", "trailers")
 	h.DelFunc(func(f *pdk.Field) bool {
 		switch len(f.Name) {
 		case len("Connection"):
@@ -233,22 +229,6 @@ func (rc *requestContext) removeHopByHopHeaders(x *pdk.Exchange) (upgrade bool) 
 
 func isPlainConnection(v string) bool {
 	return pdk.EqualFold(v, "keep-alive") || pdk.EqualFold(v, "close") || v == ""
-}
-
-func hasToken(h *pdk.Header, name, token string) bool {
-	fields := h.Fields()
-	for i := range fields {
-		if !pdk.EqualFold(fields[i].Name, name) {
-			continue
-		}
-		for part := range strings.SplitSeq(fields[i].Value, ",") {
-			part, _, _ = strings.Cut(part, ";")
-			if pdk.EqualFold(strings.TrimSpace(part), token) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // hostHeader formats the upstream Host header for a route without preserve_host. It omits the scheme's

@@ -92,7 +92,7 @@ func (rc *requestContext) rejectProtocol(x *pdk.Exchange) (rejected bool) {
 		exitWithHTMLPage(x, status)
 		return true
 	}
-	if r.WebSocket && !isWebSocketRequest(q) {
+	if r.WebSocket && !q.OpensWebSocket() {
 		x.Response.Header.Set("Connection", "Upgrade")
 		x.Response.Header.Set("Upgrade", "websocket")
 		return fail(426, "Please use WebSocket protocol", "the route accepts only WebSocket handshakes")

@@ -102,6 +102,9 @@ type request struct {
 }
 
 func (p *proxy) access(x *pdk.Exchange) error {
+	if x.Request.OpensWebSocket() {
+		return llm.RefuseWebSocket(x, p.LLMFormat)
+	}
 	r := &request{proxy: p, meter: llm.MeterOf(x), gzip: acceptsGzip(x), query: x.Upstream.RawQuery, contentType: x.Request.Header.Get("Content-Type")}
 	if r.modelID, r.listsModels = p.modelsRequest(x); r.listsModels {
 		if models := p.configuredModels(x); len(models) > 0 {

@@ -56,6 +56,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 }
 
 func (c *config) access(x *pdk.Exchange) error {
+	if x.Request.OpensWebSocket() {
+		return llm.RefuseWebSocket(x, c.LLMFormat)
+	}
 	if _, ok := llm.ModelsRequest(x); ok {
 		return nil
 	}

@@ -90,6 +90,9 @@ func (p *plugin) compilePatterns(list []string) []*schema.Regex {
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
+	if x.Request.OpensWebSocket() {
+		return llm.RefuseWebSocket(x, p.LLMFormat)
+	}
 	if _, ok := llm.ModelsRequest(x); ok {
 		return nil
 	}

@@ -59,6 +59,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 }
 
 func (c *config) access(x *pdk.Exchange) error {
+	if x.Request.OpensWebSocket() {
+		return llm.RefuseWebSocket(x, llm.OpenAI)
+	}
 	if _, ok := llm.ModelsRequest(x); ok {
 		return nil
 	}

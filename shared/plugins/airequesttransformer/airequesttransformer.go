@@ -45,6 +45,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 }
 
 func (p plugin) access(x *pdk.Exchange) error {
+	if x.Request.OpensWebSocket() {
+		return llm.RefuseWebSocket(x, llm.OpenAI)
+	}
 	body, err := llm.ReadBody(x, p.MaxRequestBodySize)
 	if err != nil {
 		return llm.Refuse(x, 400, err.Error())
