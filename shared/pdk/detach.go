@@ -18,7 +18,7 @@ func (x *Exchange) Detach() *Exchange {
 		ID: x.ID, Revision: x.Revision,
 		Start: x.Start, AccessDone: x.AccessDone, UpstreamSent: x.UpstreamSent, UpstreamFirst: x.UpstreamFirst, HeaderDone: x.HeaderDone, Done: x.Done,
 		Tries: slices.Clone(x.Tries), Source: x.Source, Waited: x.Waited, Relayed: x.Relayed, exited: x.exited,
-		forwarded: x.forwarded, hasForwarded: x.hasForwarded,
+		forwarded: x.forwarded, hasForwarded: x.hasForwarded, caller: x.caller.clone(),
 	}
 	cloneStrings := func(texts ...*string) {
 		for _, s := range texts {

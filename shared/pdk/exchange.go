@@ -153,6 +153,7 @@ type Exchange struct {
 	upstreamHeader    Header
 
 	exited     bool
+	caller     caller
 	memory     memoryState
 	logEdits   []LogEdit
 	onConsumer func(x *Exchange)
@@ -444,6 +445,9 @@ func (x *Exchange) Exited() bool { return x.exited }
 // Authenticate sets the exchange's consumer and credential, and makes the host select the plugin
 // configs that apply to that consumer. consumer may be nil for a credential without one.
 func (x *Exchange) Authenticate(consumer *entity.Consumer, credential Credential) {
+	if x.Credential != (Credential{}) {
+		x.keepCaller()
+	}
 	x.Consumer, x.Credential, x.ConsumerGroups = consumer, credential, nil
 	if consumer != nil && x.View != nil {
 		x.ConsumerGroups = x.View.ConsumerGroups(consumer.ID)

@@ -105,6 +105,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	case response.Status >= http.StatusMultipleChoices:
 		return p.deny(x, request, response)
 	}
+	p.identifyCaller(x, response.Header)
 	auth.StripHeaders(x, p.UpstreamHeaders...)
 	for _, name := range p.UpstreamHeaders {
 		for _, value := range response.Header.Values(name) {

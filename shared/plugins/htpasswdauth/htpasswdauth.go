@@ -93,6 +93,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		x.Response.Header.Set("WWW-Authenticate", p.challenge)
 		return x.WithReason(reason).Exit(http.StatusUnauthorized, "Unauthorized")
 	}
+	x.DistinguishCaller("htpasswd user", name)
 	if p.hideCredentials {
 		x.Request.Header.Del("Authorization")
 	}

@@ -91,6 +91,8 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 		if x.Credential == (pdk.Credential{}) {
 			auth.Succeed(x, nil, pdk.Credential{ID: cmp.Or(id.dn, id.sanHeader)})
 		}
+		x.DistinguishCaller(headerDN, id.dn)
+		x.DistinguishCaller(headerSAN, id.sanHeader)
 		return auth.Failure{}, nil
 	}
 	consumer, credential := p.findConsumer(x, id)

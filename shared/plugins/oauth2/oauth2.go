@@ -173,6 +173,9 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 		return p.invalidToken, nil
 	}
 	auth.Succeed(x, consumer, pdk.Credential{ID: client.ID, ConsumerID: consumer.ID, Key: client.ClientID, Entity: client})
+	// The consumer is the application, which acts for many users.
+	x.DistinguishCaller(headerUserID, token.AuthenticatedUserID)
+	x.DistinguishCaller(headerScope, token.Scope)
 	setOrDel(&x.Request.Header, headerScope, token.Scope)
 	setOrDel(&x.Request.Header, headerUserID, token.AuthenticatedUserID)
 	return auth.Failure{}, nil

@@ -101,10 +101,7 @@ func (p *plugin) appendIdentity(b []byte, x *pdk.Exchange, arguments []argument)
 	for _, g := range x.ConsumerGroups {
 		b = append(b, g.ID...)
 	}
-	if x.Consumer == nil && x.Credential.ID == "" { // only the token can identify the caller, as with an access token without a subject
-		b = append(b, x.Credential.Token...)
-	}
-	return b
+	return x.AppendCaller(b)
 }
 
 func lowercaseInPlace(b []byte) {

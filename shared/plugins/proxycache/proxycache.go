@@ -135,7 +135,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if p.CacheControl {
 		d = parseDirectives(&x.Request.Header)
 	}
-	if cacheable := slices.Contains(p.RequestMethod, x.Upstream.Method); !cacheable || d.noStore || d.noCache {
+	if cacheable := slices.Contains(p.RequestMethod, x.Upstream.Method); !cacheable || d.noStore || d.noCache || x.CallerUnknown() {
 		w := p.newState(x, statusBypass)
 		if p.CacheControl && !cacheable && !isSafeMethod(x.Upstream.Method) {
 			w.invalidates, w.url = true, p.urlOf(x)
