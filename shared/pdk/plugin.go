@@ -20,6 +20,8 @@ type Plugin struct {
 	// Priority determines the order of plugins: higher priorities run first, and equal ones run in
 	// reverse alphabetical order.
 	Priority int
+	// Role decides whether requests are denied or served while a config of the plugin cannot be built.
+	Role Role
 	// Schema describes the plugin entity's protocols, consumer, route, service and config fields.
 	Schema *schema.Schema
 	// Build returns the phases for one config. Use the [Build] function to create it from a function

@@ -14,23 +14,25 @@ import (
 )
 
 // missingPlugin is a plugin config that this node cannot run and for which it has no previous version
-// to use instead. A route that the config applies to responds with 503, regardless of the config's
-// condition. The exception is a route that was already served without the config: it keeps working
-// while its match rules, service and other plugins are unchanged.
+// to use instead. Unless its role is optional, a route that the config applies to responds with 503,
+// regardless of the config's condition. If the plugin declares no role, a route that was already served
+// without the config keeps working while its match rules, service and other plugins are unchanged.
 type missingPlugin struct {
 	key    string // the config's key (kind/id) in Plan.holds
 	entity *entity.Plugin
 	space  string
+	role   pdk.Role
 	// everywhere is set for an entity of an unknown kind, which may apply in any workspace.
 	everywhere bool
-	// required is set if no route may be served without the config. That is the case if the config was
-	// active before, or if the node has not served any route yet.
+	// required is set if the plugin is not optional, and the config was active before or the node has not
+	// served any route yet. A required global config makes the node unready.
 	required bool
 }
 
-// upstreamPlugins call a server of their own with its credentials. A route never continues without one
-// of them, because its requests would go to the service instead, without the credentials.
-var upstreamPlugins = []string{"ai-proxy", "ai-proxy-advanced", "aws-lambda", "azure-functions"}
+// blocksServedRoutes reports whether even the routes that were served without the config get 503.
+func (m *missingPlugin) blocksServedRoutes() bool {
+	return m.required || m.role != pdk.RoleUndeclared
+}
 
 // blockerScope selects the missing plugins that can apply to a route.
 type blockerScope struct {
@@ -71,12 +73,6 @@ func (n *buildState) setBlocked(traffic trafficKind, r *Route, b *blockedRoute) 
 	n.holds.blocked.Set(r.Entity.ID, b)
 }
 
-// accessControlPriority is the priority of acl. By Kong's convention, authentication and
-// authorization plugins have at least that.
-const accessControlPriority = 950
-
-func controlsAccess(p *pdk.Plugin) bool { return p.Priority >= accessControlPriority }
-
 // blockerPlugin is the name under which a 503 for a held-back entity appears in traces.
 const blockerPlugin = "held-back"
 
@@ -101,6 +97,12 @@ func (n *buildState) markPluginMissing(h *heldEntry, e *entity.Plugin, wasInForc
 	if old := n.old.holds.get(key); old != nil && old.missing != nil {
 		m.required = m.required || old.missing.required
 	}
+	if h.Kind == "plugins" {
+		m.role = n.b.roleOf(e.Name)
+	}
+	if m.role == pdk.RoleOptional {
+		m.required = false
+	}
 	h.Outcome, h.missing = config.Omitted, m
 	n.holds.missingChanged = append(n.holds.missingChanged, m)
 }
@@ -117,6 +119,7 @@ func (n *buildState) buildBlockers(p *Plan) {
 		blockerScope
 
 		name string
+		role pdk.Role // a filter chain may have the name of a plugin
 	}
 	groups := map[group][]*Instance{}
 	p.required = map[string]bool{}
@@ -125,14 +128,14 @@ func (n *buildState) buildBlockers(p *Plan) {
 		if m == nil {
 			continue
 		}
-		p.required[m.key] = m.required || slices.Contains(upstreamPlugins, m.entity.Name)
+		p.required[m.key] = m.blocksServedRoutes()
 		spaces := []string{m.space}
 		if m.everywhere {
 			spaces = append(slices.Collect(maps.Keys(p.spaces)), "")
 		}
 		for traffic := range numTrafficKinds {
 			for _, space := range spaces {
-				if at := (group{blockerScope{traffic, space}, m.entity.Name}); appliesTo(m.entity, traffic) {
+				if at := (group{blockerScope{traffic, space}, m.entity.Name, m.role}); appliesTo(m.entity, traffic) {
 					groups[at] = append(groups[at], newBlocker(m.entity))
 				}
 			}
@@ -140,7 +143,8 @@ func (n *buildState) buildBlockers(p *Plan) {
 	}
 	p.blockers = map[blockerScope][]*scopeIndex{}
 	for at, list := range groups {
-		p.blockers[at.blockerScope] = append(p.blockers[at.blockerScope], newScopeIndex(list[0].Plugin, list))
+		index := newScopeIndex(&pdk.Plugin{Name: blockerPlugin, Role: at.role}, list)
+		p.blockers[at.blockerScope] = append(p.blockers[at.blockerScope], index)
 	}
 }
 
@@ -182,7 +186,16 @@ func (n *buildState) blockForMissing(p *Plan, traffic trafficKind, r *Route, ser
 		if !ok {
 			continue
 		}
-		if b := step.Base; b != nil && !r.Chain.overrides(b.Entity) && (!continues || p.required[b.Entity.ID]) {
+		b := step.Base
+		applies := b != nil && !r.Chain.overrides(b.Entity)
+		if s.plugin.Role == pdk.RoleOptional {
+			// A wider config must not stand in: it may log or cache what the missing one leaves out.
+			if applies {
+				chain = chain.withoutBase(b.Entity.Name)
+			}
+			continue
+		}
+		if applies && (!continues || p.required[b.Entity.ID]) {
 			blocked.allRequests, blocked.missingKeys = true, append(blocked.missingKeys, b.Entity.ID)
 			chain = chain.withStep(0, Step{Base: b, name: blockerPlugin})
 		}
@@ -198,8 +211,8 @@ func (n *buildState) blockForMissing(p *Plan, traffic trafficKind, r *Route, ser
 	}
 	if len(blocked.missingKeys) > 0 {
 		n.setBlocked(traffic, r, &blocked)
-		r.Chain = chain
 	}
+	r.Chain = chain
 }
 
 // consumerConfigs returns the ids of the step's configs for consumers and groups.
@@ -250,7 +263,7 @@ func keepsEnforcingPlugins(old, next *Chain) bool {
 	}
 	for _, s := range old.Steps {
 		was := s.Base
-		if was == nil || was.onlyLogs() {
+		if was == nil || was.Plugin.Role == pdk.RoleOptional || was.onlyLogs() {
 			continue
 		}
 		kept := slices.ContainsFunc(next.Steps, func(s Step) bool {

@@ -29,8 +29,9 @@ import (
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
-// node is a Builder with the test plugins auth, limit and log. A plugin config fails to build if its
-// value is "bad". A config with the value "flaky" fails only while the broken field is set.
+// node is a Builder with the test plugins auth, limit and log, which declare no role, and cache and guard,
+// which do. A plugin config fails to build if its value is "bad".
+// A config with the value "flaky" fails only while the broken field is set.
 type node struct {
 	*plan.Builder
 
@@ -68,7 +69,10 @@ func (n *node) restart(suspects map[config.Key][]byte) {
 			},
 		}
 	}
-	registry := plugins.NewRegistry([]*pdk.Plugin{define("auth", 1250), define("limit", 910), define("log", 9), keyauth.Plugin, acl.Plugin})
+	cache, guard := define("cache", 100), define("guard", 200)
+	cache.Role = pdk.RoleOptional
+	guard.Role = pdk.RolePolicy
+	registry := plugins.NewRegistry([]*pdk.Plugin{define("auth", 1250), define("limit", 910), define("log", 9), cache, guard, keyauth.Plugin, acl.Plugin})
 	host, names := pluginhost.New(pluginhost.Options{}), balancer.New(balancer.Options{})
 	n.t.Cleanup(func() { names.Close(); _ = host.Close() })
 	n.Builder = plan.New(plan.Options{

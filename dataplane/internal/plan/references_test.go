@@ -1,6 +1,7 @@
 package plan_test
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -52,8 +53,12 @@ func TestEveryReferenceableField(t *testing.T) {
 		n := &node{t: t, entities: map[config.Key]config.Change{}, Builder: plan.New(plan.Options{
 			Kinds: kinds, Host: host, Balancer: names, Secrets: &fakeSecrets{},
 			Plugin: func(name string) (*pdk.Plugin, bool) {
-				t.Errorf("%s is built without its secret", name)
-				return nil, false
+				p := *registry.ByName(name)
+				p.Build = func(pdk.Env, json.RawMessage) (pdk.Phases, error) {
+					t.Errorf("%s is built without its secret", name)
+					return pdk.Phases{}, nil
+				}
+				return &p, true
 			},
 		})}
 		n.send(config.Update{Full: true})
@@ -74,12 +79,12 @@ func TestEveryReferenceableField(t *testing.T) {
 				n := start(t)
 				n.write(put("plugins", "x", object{"name": p.Name, "config": value, "protocols": []string{"http"}, "service": ref("s")}), routeTo("new"))
 				wantHeld(n)
-				served := "h"
-				if slices.Contains([]string{"ai-proxy", "ai-proxy-advanced", "aws-lambda", "azure-functions"}, p.Name) {
-					served = "503"
+				want := "503 503"
+				if p.Role == pdk.RoleOptional {
+					want = "h h"
 				}
-				if got := n.get("/new") + " " + n.get("/served"); got != "503 "+served {
-					t.Errorf("a new and a served route get %s, want 503 %s", got, served)
+				if got := n.get("/new") + " " + n.get("/served"); got != want {
+					t.Errorf("a new and a served route get %s, want %s", got, want)
 				}
 			})
 		}

@@ -14,6 +14,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "acl",
 	Priority: 950,
+	Role:     pdk.RoleAuthorization,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Groups},

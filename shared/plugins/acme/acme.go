@@ -70,6 +70,7 @@ const (
 var Plugin = &pdk.Plugin{
 	Name:       pluginName,
 	Priority:   1705,
+	Role:       pdk.RoleOptional,
 	Schema:     pluginSchema,
 	Build:      pdk.Build(build),
 	Entities:   []*entity.Def{Storage},

@@ -12,6 +12,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "ai-prompt-decorator",
 	Priority: 772,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

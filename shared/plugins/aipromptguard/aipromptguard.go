@@ -16,6 +16,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "ai-prompt-guard",
 	Priority: 771,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

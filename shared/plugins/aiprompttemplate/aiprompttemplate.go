@@ -19,6 +19,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "ai-prompt-template",
 	Priority: 773,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

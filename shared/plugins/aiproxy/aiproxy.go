@@ -12,6 +12,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "ai-proxy",
 	Priority: 770,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

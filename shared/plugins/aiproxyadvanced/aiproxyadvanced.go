@@ -11,6 +11,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "ai-proxy-advanced",
 	Priority: 770,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

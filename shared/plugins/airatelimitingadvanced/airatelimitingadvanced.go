@@ -14,6 +14,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "ai-rate-limiting-advanced",
 	Priority: 905,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -14,6 +14,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "ai-request-transformer",
 	Priority: 777,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -17,6 +17,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "ai-response-transformer",
 	Priority: 768,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -16,6 +16,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "aws-lambda",
 	Priority: 750,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -27,6 +27,7 @@ const MaxBody = 16 << 20
 var Plugin = &pdk.Plugin{
 	Name:     "azure-functions",
 	Priority: 749,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -15,6 +15,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "basic-auth",
 	Priority: 1100,
+	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials},

@@ -16,6 +16,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "bot-detection",
 	Priority: 2500,
+	Role:     pdk.RoleAuthorization,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -20,6 +20,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "correlation-id",
 	Priority: 100001,
+	Role:     pdk.RoleOptional,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -15,6 +15,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "cors",
 	Priority: 2000,
+	Role:     pdk.RoleAuthorization,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

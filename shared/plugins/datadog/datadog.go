@@ -26,6 +26,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "datadog",
 	Priority: 10,
+	Role:     pdk.RoleOptional,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

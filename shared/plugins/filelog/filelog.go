@@ -27,6 +27,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "file-log",
 	Priority: 9,
+	Role:     pdk.RoleOptional,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

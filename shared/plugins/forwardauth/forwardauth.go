@@ -32,7 +32,7 @@ const (
 )
 
 // Plugin is the forward-auth plugin. It runs after authentication plugins and before rate limits.
-var Plugin = &pdk.Plugin{Name: "forward-auth", Priority: 920, Schema: pluginSchema, Build: pdk.Build(build)}
+var Plugin = &pdk.Plugin{Name: "forward-auth", Priority: 920, Role: pdk.RoleAuthentication, Schema: pluginSchema, Build: pdk.Build(build)}
 
 type plugin struct {
 	config

@@ -17,13 +17,13 @@ import (
 
 // Pre and Post are the pre-function and post-function plugins.
 var (
-	Pre  = newPlugin("pre-function", 1000000)
-	Post = newPlugin("post-function", -1000)
+	Pre  = newPlugin("pre-function", 1000000, pdk.RoleAuthorization)
+	Post = newPlugin("post-function", -1000, pdk.RolePolicy)
 )
 
-func newPlugin(name string, priority int) *pdk.Plugin {
+func newPlugin(name string, priority int, role pdk.Role) *pdk.Plugin {
 	return &pdk.Plugin{
-		Name: name, Priority: priority, Schema: newSchema(name),
+		Name: name, Priority: priority, Role: role, Schema: newSchema(name),
 		Build: pdk.Build(func(env pdk.Env, c config) (pdk.Phases, error) { return build(env, name, c) }),
 	}
 }

@@ -14,6 +14,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "grpc-gateway",
 	Priority: 998,
+	Role:     pdk.RolePolicy,
 	Schema: &schema.Schema{
 		Name: "grpc-gateway",
 		Fields: []schema.Field{schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...), schema.PluginConfig(

@@ -22,6 +22,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "grpc-web",
 	Priority: 3,
+	Role:     pdk.RolePolicy,
 	Schema: &schema.Schema{
 		Name: "grpc-web",
 		Fields: []schema.Field{schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...), schema.PluginConfig(

@@ -23,6 +23,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "hmac-auth",
 	Priority: 1030,
+	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials},

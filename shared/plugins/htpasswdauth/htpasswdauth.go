@@ -16,7 +16,7 @@ import (
 const maxPasswordLength = 255
 
 // Plugin is the htpasswd-auth plugin. It runs after ip-restriction, so denied clients cause no hashing.
-var Plugin = &pdk.Plugin{Name: "htpasswd-auth", Priority: 980, Schema: pluginSchema, Build: pdk.Build(build)}
+var Plugin = &pdk.Plugin{Name: "htpasswd-auth", Priority: 980, Role: pdk.RoleAuthentication, Schema: pluginSchema, Build: pdk.Build(build)}
 
 var pluginSchema = &schema.Schema{
 	Name: "htpasswd-auth",

@@ -22,6 +22,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "http-log",
 	Priority: 12,
+	Role:     pdk.RoleOptional,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

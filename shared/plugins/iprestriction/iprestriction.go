@@ -15,6 +15,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "ip-restriction",
 	Priority: 990,
+	Role:     pdk.RoleAuthorization,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -19,6 +19,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "jwt",
 	Priority: 1450,
+	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials},

@@ -22,6 +22,7 @@ const MaxBody = 8 << 20
 var Plugin = &pdk.Plugin{
 	Name:     "key-auth",
 	Priority: 1250,
+	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials},

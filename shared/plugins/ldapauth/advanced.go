@@ -17,6 +17,7 @@ import (
 var Advanced = &pdk.Plugin{
 	Name:     "ldap-auth-advanced",
 	Priority: 1200,
+	Role:     pdk.RoleAuthentication,
 	Schema:   advancedSchema,
 	Build:    pdk.Build(buildAdvanced),
 }

@@ -18,6 +18,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "ldap-auth",
 	Priority: 1200,
+	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -23,6 +23,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "loggly",
 	Priority: 6,
+	Role:     pdk.RoleOptional,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

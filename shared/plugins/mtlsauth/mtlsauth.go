@@ -18,6 +18,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "mtls-auth",
 	Priority: 1600,
+	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials},

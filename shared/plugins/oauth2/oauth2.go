@@ -28,6 +28,7 @@ const (
 var Plugin = &pdk.Plugin{
 	Name:     "oauth2",
 	Priority: 1400,
+	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials, Tokens, Codes},

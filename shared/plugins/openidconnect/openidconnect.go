@@ -33,6 +33,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "openid-connect",
 	Priority: 1050,
+	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    build,
 	Entities: []*entity.Def{Records},

@@ -19,6 +19,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "opentelemetry",
 	Priority: 14,
+	Role:     pdk.RoleOptional,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -19,6 +19,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "prometheus",
 	Priority: 13,
+	Role:     pdk.RoleOptional,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Metrics:  appendMetrics,

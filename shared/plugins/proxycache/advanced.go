@@ -17,6 +17,7 @@ const (
 var Advanced = &pdk.Plugin{
 	Name:      advancedName,
 	Priority:  100,
+	Role:      pdk.RoleOptional,
 	Schema:    advancedSchema(),
 	Build:     pdk.Build(build),
 	Endpoints: adminAPI(advancedName).endpoints(),

@@ -28,6 +28,7 @@ const pluginName = "proxy-cache"
 var Plugin = &pdk.Plugin{
 	Name:      pluginName,
 	Priority:  100,
+	Role:      pdk.RoleOptional,
 	Schema:    pluginSchema,
 	Build:     pdk.Build(build),
 	Endpoints: adminAPI(pluginName).endpoints(),

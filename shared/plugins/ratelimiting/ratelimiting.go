@@ -22,6 +22,7 @@ const syncAlways = -1
 var Plugin = &pdk.Plugin{
 	Name:     "rate-limiting",
 	Priority: 910,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

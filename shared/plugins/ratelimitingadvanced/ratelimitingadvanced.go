@@ -19,6 +19,7 @@ const pluginName = "rate-limiting-advanced"
 var Plugin = &pdk.Plugin{
 	Name:     pluginName,
 	Priority: 910,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Overrides},

@@ -14,6 +14,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "redirect",
 	Priority: 779,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

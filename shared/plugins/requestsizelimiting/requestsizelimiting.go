@@ -13,6 +13,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "request-size-limiting",
 	Priority: 951,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

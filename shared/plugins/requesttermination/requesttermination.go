@@ -15,6 +15,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "request-termination",
 	Priority: 2,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -19,6 +19,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "request-transformer",
 	Priority: 801,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -24,6 +24,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "response-ratelimiting",
 	Priority: 900,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -21,6 +21,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "response-transformer",
 	Priority: 800,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

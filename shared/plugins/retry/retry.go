@@ -13,6 +13,7 @@ import (
 // Plugin is the retry plugin.
 var Plugin = &pdk.Plugin{
 	Name:   "retry",
+	Role:   pdk.RoleOptional,
 	Schema: pluginSchema,
 	Build:  pdk.Build(build),
 }

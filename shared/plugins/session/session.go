@@ -43,6 +43,7 @@ const (
 var Plugin = &pdk.Plugin{
 	Name:     "session",
 	Priority: 1900,
+	Role:     pdk.RoleAuthentication,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Sessions},

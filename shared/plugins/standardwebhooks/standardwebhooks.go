@@ -18,6 +18,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "standard-webhooks",
 	Priority: 760,
+	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

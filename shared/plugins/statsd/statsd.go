@@ -23,6 +23,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "statsd",
 	Priority: 11,
+	Role:     pdk.RoleOptional,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -24,6 +24,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "syslog",
 	Priority: 4,
+	Role:     pdk.RoleOptional,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

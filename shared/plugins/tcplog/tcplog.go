@@ -20,6 +20,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "tcp-log",
 	Priority: 7,
+	Role:     pdk.RoleOptional,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

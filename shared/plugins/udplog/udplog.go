@@ -20,6 +20,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "udp-log",
 	Priority: 8,
+	Role:     pdk.RoleOptional,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -21,6 +21,7 @@ import (
 var Plugin = &pdk.Plugin{
 	Name:     "zipkin",
 	Priority: 100000,
+	Role:     pdk.RoleOptional,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 }

@@ -1,0 +1,42 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+)
+
+// roleOf returns the role of a plugin. A bundled plugin has its role even if this node does not enable it.
+func (b *Builder) roleOf(name string) pdk.Role {
+	if p, ok := b.options.Plugin(name); ok {
+		return p.Role
+	}
+	if p := plugins.Bundled().ByName(name); p != nil {
+		return p.Role
+	}
+	return pdk.RoleUndeclared
+}
+
+// accessControlPriority is the priority of acl. By Kong's convention, custom authentication and
+// authorization plugins have at least that.
+const accessControlPriority = 950
+
+func controlsAccess(p *pdk.Plugin) bool {
+	if p.Role == pdk.RoleUndeclared {
+		return p.Priority >= accessControlPriority
+	}
+	return p.Role == pdk.RoleAuthentication || p.Role == pdk.RoleAuthorization
+}
+
+// withoutBase returns the chain without the config of a plugin that applies to all consumers.
+func (c *Chain) withoutBase(plugin string) *Chain {
+	at := slices.IndexFunc(c.Steps, func(s Step) bool { return s.name == plugin })
+	if at < 0 {
+		return c
+	}
+	next := *c
+	next.Steps = slices.Clone(c.Steps)
+	next.Steps[at].Base = nil
+	return &next
+}
