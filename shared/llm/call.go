@@ -31,7 +31,8 @@ type Call struct {
 	oneToolCall  bool   // the client forbids parallel tool calls, and the provider cannot
 
 	promptWords int
-	output      output
+	// output is nil until a response is read. It is a pointer so that Call stays comparable.
+	output *output
 }
 
 // dialect is a provider's API format, with its conversions from and to OpenAI's format.
@@ -124,7 +125,7 @@ func (c *Call) convertRequest(r Object) (out Object, err error) {
 
 // Answer converts a response to the client's format.
 func (c *Call) Answer(body []byte) ([]byte, error) {
-	c.output = output{}
+	c.output = &output{}
 	out, err := c.convertResponse(body)
 	if err == nil && c.FromMessages {
 		out, err = c.toMessage(out)

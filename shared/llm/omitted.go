@@ -21,7 +21,12 @@ var unsafeInName = regexp.MustCompile(`[^\w.\[\]-]`)
 
 // Omitted returns the members of the provider's response that the client did not get, such as
 // "content[server_tool_use]".
-func (c *Call) Omitted() []string { return c.output.omitted }
+func (c *Call) Omitted() []string {
+	if c.output == nil {
+		return nil
+	}
+	return c.output.omitted
+}
 
 func (o *output) omit(path string) {
 	path = strings.ReplaceAll(path, "[]", "")

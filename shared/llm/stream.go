@@ -57,7 +57,8 @@ const maxKeptTextBytes = 1 << 20
 // passes through unchanged. If keepText is set, the generated text is kept for the Whole method.
 func (c *Call) NewStream(r io.Reader, contentType, encoding string, native, keepText bool) *Stream {
 	s := &Stream{call: c, from: r, raw: native, keepText: keepText, model: c.Model.Name, created: time.Now().Unix(), calls: map[int64]streamedCall{}, counts: Object{}}
-	c.output, s.output = output{}, &c.output
+	c.output = &output{}
+	s.output = c.output
 	s.keepText = keepText || !native && c.Model.Provider == Gemini // its citations have byte offsets
 	if c.FromMessages {
 		s.messages = &messageWriter{s: s, tools: map[int64]int64{}}
