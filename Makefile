@@ -220,6 +220,7 @@ $(tools)/.stamp: scripts/tools/go.mod scripts/tools/go.sum proto/go.sum
 lint: tools ## Lint Go, protobuf, the web UI, shell and the workflows
 	PATH="$(tools):$$PATH" golangci-lint run --timeout 20m $$(go list -m -f '{{.Dir}}/...')
 	(cd scripts/conformance && GOWORK=off $(tools)/golangci-lint run --timeout 20m)
+	go vet scripts/e2e/testdata/ownplugin/hello/hello.go
 	$(tools)/buf lint
 	$(tools)/buf format --diff --exit-code
 	for script in scripts/*.sh deploy/compose/*.sh .ci/run; do bash -n "$$script"; done

@@ -13,6 +13,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestReleaseIsReproducible rebuilds the release in RELEASE_DIR and compares the checksums. It builds
@@ -23,7 +25,9 @@ func TestReleaseIsReproducible(t *testing.T) {
 	if folder == "" {
 		t.Skip("make release-test runs it")
 	}
-	requirePrograms(t, "git", "sha256sum", "tar", "gzip")
+	for _, name := range []string{"git", "sha256sum", "tar", "gzip"} {
+		testkit.Program(t, name)
+	}
 	root, err := filepath.Abs("..")
 	if err != nil {
 		t.Fatal(err)

@@ -11,19 +11,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
-// requirePrograms skips the test if a program is not installed, or fails it in CI.
-func requirePrograms(t *testing.T, programs ...string) {
-	t.Helper()
-	for _, name := range programs {
-		if _, err := exec.LookPath(name); err != nil {
-			if os.Getenv("CI") == "true" {
-				t.Fatalf("%s is missing: scripts/deps.sh installs it", name)
-			}
-			t.Skipf("%s is missing: scripts/deps.sh installs it", name)
-		}
-	}
-}
-
 // maxExposureScore is the highest allowed exposure score from `systemd-analyze security`, in tenths, so "20"
 // means 2.0. systemd rates scores up to 4.0 as "ok".
 const maxExposureScore = "20"

@@ -47,7 +47,7 @@ func run(o options) (err error) {
 	}
 	for _, tool := range []string{"wrk", "nginx", "haproxy", "h2load", "redis-server"} {
 		if _, err := findExecutable(tool); err != nil {
-			return fmt.Errorf("%w; scripts/deps.sh installs it", err)
+			return fmt.Errorf("%w; make deps installs it", err)
 		}
 	}
 	// Go raises its own limit of open files; child processes inherit that only once it is set explicitly.

@@ -20,7 +20,7 @@ const syscallEvents = "raw_syscalls:sys_enter," +
 
 // errNoPerf means that this machine or user cannot count system calls. strace is no substitute: it slows a
 // proxy so much that its event loop handles many more connections per wakeup.
-var errNoPerf = errors.New("perf cannot count system calls: it needs root and a kernel with syscall tracepoints, and scripts/deps.sh installs it")
+var errNoPerf = errors.New("perf cannot count system calls: it needs root and a kernel with syscall tracepoints, and make deps installs it")
 
 // syscallRow holds a row's system calls per request.
 type syscallRow struct {

@@ -3,41 +3,20 @@ package e2e
 import (
 	"crypto/tls"
 	"io"
-	"net"
 	"net/http"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 
-	"github.com/miekg/dns"
+	"github.com/sluice-gateway/sluice/shared/resolver/resolvertest"
 )
-
-// startEmptyDNS starts a DNS server that responds to every query with NXDOMAIN.
-func startEmptyDNS(t *testing.T) (address string) {
-	t.Helper()
-	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := &dns.Server{PacketConn: conn, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
-		_ = w.WriteMsg(new(dns.Msg).SetRcode(q, dns.RcodeNameError))
-	})}
-	var serving sync.WaitGroup
-	serving.Go(func() { _ = server.ActivateAndServe() })
-	t.Cleanup(func() {
-		_ = conn.Close()
-		serving.Wait()
-	})
-	return conn.LocalAddr().String()
-}
 
 // TestProxyBasics checks the request that the upstream receives, the response that the client receives,
 // and the error responses.
 func TestProxyBasics(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
-	n := c.addNode("--dns_resolver", startEmptyDNS(t))
+	n := c.addNode("--dns_resolver", resolvertest.New(t).Address)
 	bin := httpbin(t)
 	up := newEcho(t, "echo")
 	c.addService("example", bin, "/mock")

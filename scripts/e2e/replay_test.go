@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sluice-gateway/sluice/shared/referencetest"
+	"github.com/sluice-gateway/sluice/shared/resolver/resolvertest"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
@@ -48,7 +49,7 @@ func TestProxyReplay(t *testing.T) {
 	t.Parallel()
 	exchanges := referencetest.Exchanges(t, "proxy.jsonl")
 	c := newCluster(t, 0, "--database", "off")
-	n := c.addNode("--dns_resolver", referencetest.EmptyNameServer(t))
+	n := c.addNode("--dns_resolver", resolvertest.New(t).Address)
 	ups := referencetest.Upstreams(t)
 	document, missing := c.recordedConfig(filepath.Join(referencetest.Dir(t), "exchanges", "proxy.yml"), ups, n)
 	c.must("POST", "/config", object{"config": document}, 201, headers{"X-Sluice-Wait", "all"})
@@ -125,7 +126,7 @@ func (c *cluster) recordedConfig(path string, ups []*referencetest.Upstream, n *
 	}
 	replace := strings.NewReplacer(
 		"127.0.0.1:28900", ups[0].Address(), "127.0.0.1:28901", ups[1].Address(), "port.example:28000", "port.example:"+port(n.base),
-		`127.0.0.1:1"`, referencetest.RefusedAddress(c.t)+`"`,
+		`127.0.0.1:1"`, testkit.RefusingAddress(c.t)+`"`,
 	)
 	return replace.Replace(strings.Join(out, "\n")), regexp.MustCompile(strings.Join(left, "|"))
 }

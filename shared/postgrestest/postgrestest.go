@@ -31,7 +31,7 @@ func New(t testing.TB) *Server {
 func Require(t testing.TB, err error) {
 	t.Helper()
 	if errors.Is(err, ErrNotInstalled) {
-		testkit.Missing(t, "PostgreSQL")
+		testkit.Missing(t, "PostgreSQL; see make deps")
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,6 @@
 package testkit
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -58,11 +57,11 @@ func Needs(t testing.TB, what string) {
 	}
 }
 
-// Missing skips the test for lack of something that make deps installs. With CI=true it fails instead.
+// Missing skips the test for lack of a program or a permission. With CI=true it fails instead.
 func Missing(t testing.TB, what string) {
 	t.Helper()
 	Needs(t, what)
-	message := fmt.Sprintf("needs %s, which make deps installs", what)
+	message := "needs " + what
 	if os.Getenv("CI") == "true" {
 		t.Fatal(message)
 	}
@@ -79,6 +78,6 @@ func Program(t testing.TB, name string) string {
 			return path
 		}
 	}
-	Missing(t, name)
+	Missing(t, name+"; see make deps")
 	return ""
 }

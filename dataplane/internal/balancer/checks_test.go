@@ -20,7 +20,6 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
-	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
@@ -51,7 +50,7 @@ func waitForHealth(t *testing.T, u *fixture, id, want string) balancer.TargetHea
 // healthy again after it recovers.
 func TestHTTPChecks(t *testing.T) {
 	t.Parallel()
-	nowhere := "http://" + testnet.RefusingAddress(t)
+	nowhere := "http://" + testkit.RefusingAddress(t)
 	for _, kind := range []string{"http", "https"} {
 		var mode atomic.Value
 		mode.Store("hang")

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/controldial"
 	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -66,7 +67,7 @@ func TestDial(t *testing.T) {
 		down.Shutdown()
 		a, b := serve(t, id, health.NewServer()), serve(t, id, health.NewServer())
 		old, degraded := serve(t, id, nil), serve(t, id, down)
-		frozen, dead := testnet.Listen(t).Addr().String(), testnet.RefusingAddress(t)
+		frozen, dead := testnet.Listen(t).Addr().String(), testkit.RefusingAddress(t)
 		for _, test := range []struct{ name, addresses, avoid, want string }{
 			{"list order", a + ", " + b, "", a},
 			{"the failed one is last", a + "," + b, a, b},
@@ -112,7 +113,7 @@ func TestDialResolvesNames(t *testing.T) {
 }
 
 func TestAllAreDead(t *testing.T) {
-	dead := testnet.RefusingAddress(t)
+	dead := testkit.RefusingAddress(t)
 	_, err := controldial.Dial(t.Context(), controldial.Options{Addresses: dead + "," + dead, TLS: newIdentity(t).Client})
 	if err == nil || !strings.Contains(err.Error(), dead) {
 		t.Errorf("got %v, want an error that names %s", err, dead)

@@ -14,7 +14,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/counters"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
-	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/sketch"
 	"github.com/sluice-gateway/sluice/shared/testkit"
@@ -112,7 +111,7 @@ func TestTrafficMetrics(t *testing.T) {
 
 	// The upstream is now unreachable. The counters outlive the plan.
 	up.Close()
-	g.serveCounted("http://" + testnet.RefusingAddress(t))
+	g.serveCounted("http://" + testkit.RefusingAddress(t))
 	if got := g.do(request("/r")); got.StatusCode != 502 {
 		t.Errorf("without upstream: %d", got.StatusCode)
 	}

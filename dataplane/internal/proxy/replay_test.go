@@ -51,7 +51,7 @@ func TestReplay(t *testing.T) {
 	r := &replay{g: g, replacer: strings.NewReplacer(":28000", ":"+port), masks: referencetest.Masks{Text: masked.Replace, Port: port}}
 	document := g.loadDocument(t, referencetest.Config(t, "proxy.yml"), strings.NewReplacer(
 		"127.0.0.1:28900", ups[0].Address(), "127.0.0.1:28901", ups[1].Address(), ":28000", ":"+port,
-		`127.0.0.1:1"`, referencetest.RefusedAddress(t)+`"`,
+		`127.0.0.1:1"`, testkit.RefusingAddress(t)+`"`,
 	).Replace)
 	g.serve(document.changes...)
 	good, total, skipped := map[string]int{}, map[string]int{}, map[string]int{}

@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
-	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // withUpstreamStatus enables the X-Kong-Upstream-Status header.
@@ -170,7 +170,7 @@ func TestHostHeaderWithPort(t *testing.T) {
 func TestViaOfGRPC(t *testing.T) {
 	g := newGateway(t, nil)
 	g.serve(
-		g.change("services", schema.Object{"id": serviceID, "url": "grpc://" + testnet.RefusingAddress(t), "retries": 0}),
+		g.change("services", schema.Object{"id": serviceID, "url": "grpc://" + testkit.RefusingAddress(t), "retries": 0}),
 		g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "protocols": []any{"http"}, "service": schema.Object{"id": serviceID}}),
 	)
 	if r := g.do("GET / HTTP/1.1\r\nHost: h\r\n\r\n"); r.StatusCode != 502 || r.Header.Get("Via") != "2 sluice/test" {

@@ -7,9 +7,9 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/testnet"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // TestPluginsChooseTheScheme checks that a plugin can redirect a request to another target with or
@@ -38,7 +38,7 @@ func TestPluginsChooseTheScheme(t *testing.T) {
 	for _, protocol := range []string{"http", "https"} {
 		g := newGateway(t, nil, redirect)
 		g.serve(
-			g.change("services", schema.Object{"id": serviceID, "url": protocol + "://" + testnet.RefusingAddress(t)}),
+			g.change("services", schema.Object{"id": serviceID, "url": protocol + "://" + testkit.RefusingAddress(t)}),
 			g.change("routes", schema.Object{"id": routeID, "paths": []any{"/"}, "service": schema.Object{"id": serviceID}}),
 			g.change("plugins", schema.Object{"id": "00000003-0000-4000-8000-000000000001", "name": "elsewhere"}),
 		)

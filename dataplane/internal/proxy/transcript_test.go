@@ -23,6 +23,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/resolver"
+	"github.com/sluice-gateway/sluice/shared/resolver/resolvertest"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/transcripttest"
@@ -50,7 +51,7 @@ func TestTranscripts(t *testing.T) {
 			c.plans.Store(c.g.plans)
 			ups := referencetest.Upstreams(t)
 			variables := map[string]string{
-				"first": ups[0].Address(), "second": ups[1].Address(), "refused": referencetest.RefusedAddress(t), "port": portOf(c.g.address),
+				"first": ups[0].Address(), "second": ups[1].Address(), "refused": testkit.RefusingAddress(t), "port": portOf(c.g.address),
 			}
 			c.names = strings.NewReplacer(
 				ups[0].Address(), "${first}", ups[1].Address(), "${second}",
@@ -91,7 +92,7 @@ func (g *gateway) doAndWait(method, text string) response {
 // balancerWithoutNames returns a balancer for which no DNS name exists.
 func balancerWithoutNames(t *testing.T) *balancer.Balancer {
 	t.Helper()
-	r, err := resolver.New(resolver.Options{Servers: []string{referencetest.EmptyNameServer(t)}, ResolvConf: os.DevNull})
+	r, err := resolver.New(resolver.Options{Servers: []string{resolvertest.New(t).Address}, ResolvConf: os.DevNull})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -91,14 +91,6 @@ func NewUnstartedServer(t testing.TB, handler http.Handler) *httptest.Server {
 	return &httptest.Server{Listener: Listen(t), Config: &http.Server{Handler: handler, ReadHeaderTimeout: time.Hour}}
 }
 
-// RefusingAddress returns an address that refuses connections. Unlike the port of a closed listener, it is
-// not given to another listener during the test, because an open connection holds it.
-func RefusingAddress(t testing.TB) string {
-	t.Helper()
-	client, _ := Pair(t)
-	return client.LocalAddr().String()
-}
-
 func newAddress() net.Addr {
 	n := lastHost.Add(1)
 	return &net.TCPAddr{IP: net.IPv4(127, byte(n>>16)+1, byte(n>>8), byte(n)), Port: 1}

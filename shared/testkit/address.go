@@ -1,0 +1,26 @@
+package testkit
+
+import (
+	"net"
+	"net/netip"
+	"testing"
+)
+
+// RefusingAddress returns an address that refuses connections until the test ends. It is the local end of
+// an open connection, so the port stays in use and nothing listens on it.
+func RefusingAddress(t testing.TB) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	local := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}
+	remote := net.TCPAddrFromAddrPort(netip.MustParseAddrPort(l.Addr().String()))
+	nc, err := net.DialTCP("tcp", local, remote) //nolint:forbidigo // a loopback address needs no DNS
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = nc.Close() })
+	return nc.LocalAddr().String()
+}
