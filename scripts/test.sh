@@ -55,11 +55,11 @@ run_marked() {
   run_packages "$tests" -run "$(cut -d ' ' -f 2 <<<"$tests" | any_of)"
 }
 
-# summarize prints the failures and skips, without the tests that another make target runs.
+# summarize prints the failures and skips, without the tests whose skip message ends in "runs it".
 summarize() {
   awk '
     { test = match($0, /"Package":"[^"]*","Test":"[^"]*"/) ? substr($0, RSTART, RLENGTH) : "" }
-    NR == FNR { if (test != "" && /: make [a-z-]+ runs it/) elsewhere[test] = 1; next }
+    NR == FNR { if (test != "" && / runs it\\n"/) elsewhere[test] = 1; next }
     !(test in elsewhere)' "$report" "$report" |
     "${gotestsum[@]}" --format none --raw-command -- cat
 }

@@ -10,7 +10,7 @@ import (
 func TestCustomPlugin(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	// make lint runs vet, which would analyze every dependency here.
+	// make lint vets the plugin. Here, vet would analyze every dependency.
 	if err := runGoInExample("ownplugin", dir, "test", "-vet=off", "-count=1", "./hello"); err != nil {
 		t.Fatal(err)
 	}

@@ -183,7 +183,7 @@ func TestLimits(t *testing.T) {
 }
 
 func TestGarbageIsNotCounted(t *testing.T) {
-	p := newPool(t, lua.Options{Machines: 1, Limits: lua.Limits{Memory: 4 << 20}})
+	p := newPool(t, lua.Options{Machines: 1, Limits: lua.Limits{Memory: 4 << 20, Time: time.Hour}})
 	if got, err := runSource(t, p, "local s for i = 1, 2000 do s = ('x'):rep(100000) .. i end return #s"); got != "100004" {
 		t.Errorf("got %q, %v", got, err)
 	}

@@ -47,7 +47,7 @@ var parameters = regexp.MustCompile(`\{[^}]+\}`)
 func TestMeasureSets(t *testing.T) {
 	in, out := os.Getenv("ROUTER_SETS"), os.Getenv("ROUTER_MEASURED")
 	if in == "" {
-		t.Skip("skipped: measures the sets of scripts/bench/routers")
+		t.Skip("scripts/bench/routers runs it")
 	}
 	b, err := os.ReadFile(in)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/lease"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // fakeControlPlane grants leases like the real control plane.
@@ -118,10 +119,14 @@ func generateLoad(tables []*lease.Table, limit uint64, perSecond []int, seconds 
 }
 
 func TestTotalLimitWithUnevenNodeLoad(t *testing.T) {
-	limits := []uint64{1, 2, 10, 100, 3000}
-	if testing.Short() {
-		limits = limits[:4]
-	}
+	t.Run("small", func(t *testing.T) { checkTotalLimits(t, 1, 2, 10, 100) })
+	t.Run("large", func(t *testing.T) {
+		testkit.Integration(t)
+		checkTotalLimits(t, 3000)
+	})
+}
+
+func checkTotalLimits(t *testing.T, limits ...uint64) {
 	for _, limit := range limits {
 		for _, share := range [][]int{{1, 1, 1}, {100, 10, 1}, {0, 0, 5}, {50, 50, 0}} {
 			synctest.Test(t, func(t *testing.T) {

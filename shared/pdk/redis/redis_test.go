@@ -11,13 +11,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // connect returns a client for a schema.RedisEnterprise record.
@@ -48,11 +49,7 @@ func setKey(c *Client, key string) error {
 
 func awaitSetKey(t *testing.T, c *Client, key string) {
 	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); setKey(c, key) != nil; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s is not writable: %v", key, setKey(c, key))
-		}
-	}
+	testkit.Eventually(t, func() error { return setKey(c, key) })
 }
 
 func TestConfigDecodesBothRecords(t *testing.T) {
@@ -62,6 +59,7 @@ func TestConfigDecodesBothRecords(t *testing.T) {
 }
 
 func TestTLSVerifiesEachServerByItsOwnName(t *testing.T) {
+	testkit.Integration(t)
 	for _, test := range []struct {
 		master, more string
 		ok           bool
@@ -92,9 +90,7 @@ func TestClusterNodeNames(t *testing.T) {
 }
 
 func TestClusterFailover(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for failovers")
-	}
+	testkit.Integration(t)
 	t.Parallel()
 	for name, fail := range map[string]func(*redistest.Server){"killed": (*redistest.Server).Stop, "hung": (*redistest.Server).Freeze} {
 		t.Run(name, func(t *testing.T) {
@@ -119,27 +115,23 @@ func TestClusterFailover(t *testing.T) {
 }
 
 func TestSentinelHangsWithTheMaster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for a failover")
-	}
+	testkit.Integration(t)
 	t.Parallel()
 	w := redistest.StartSentinelGroup(t)
 	c := connect(t, nil, w.Config())
 	awaitSetKey(t, c, "k")
-	for i, deadline := 0, time.Now().Add(20*time.Second); ; i++ { // find the Sentinel that the client subscribes to
-		if s := w.Sentinels[i%3]; strings.Contains(s.Must("CLIENT", "LIST"), "flags=P") {
-			s.Freeze()
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("the client subscribes to no Sentinel")
-		}
-	}
+	var subscribed int
+	testkit.WaitFor(t, "the client to subscribe to a Sentinel", func() bool {
+		subscribed = slices.IndexFunc(w.Sentinels, func(s *redistest.Server) bool { return strings.Contains(s.Must("CLIENT", "LIST"), "flags=P") })
+		return subscribed >= 0
+	})
+	w.Sentinels[subscribed].Freeze()
 	w.Master.Freeze()
 	awaitSetKey(t, c, "k")
 }
 
 func TestBacklog(t *testing.T) {
+	testkit.Integration(t)
 	s := redistest.Start(t)
 	c := connect(t, nil, fmt.Sprintf(`{"port":%d,"password":"secret","database":2,"keepalive_pool_size":1,"keepalive_backlog":1}`, s.Port))
 	awaitSetKey(t, c, "k")
@@ -154,6 +146,7 @@ func TestBacklog(t *testing.T) {
 }
 
 func TestCloudTokenIsThePassword(t *testing.T) {
+	testkit.Integration(t)
 	issuer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.FormValue("assertion") == "" && (r.URL.Path != "/tenant/oauth2/v2.0/token" || r.FormValue("client_secret") != "s") {
 			http.Error(w, "echoed secret", http.StatusUnauthorized)

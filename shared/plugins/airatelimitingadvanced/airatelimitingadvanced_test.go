@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // simulateModelCall acts as an AI proxy that makes a model call of 40 tokens (30 + 10) at a cost of
@@ -113,6 +114,7 @@ func TestDeniedResponse(t *testing.T) {
 // disable_penalty and decrease_by_fractions_in_redis are accepted. They enable behavior that the plugin
 // always has.
 func TestFractionsAndNoPenalty(t *testing.T) {
+	testkit.Integration(t)
 	p := pdktest.Build(t, pdktest.Options{Plugin: Plugin, Config: `{"disable_penalty":true,"decrease_by_fractions_in_redis":true,"llm_format":"gemini",
 		"tokens_count_strategy":"cost","window_type":"fixed","llm_providers":[{"name":"gemini","limit":[0.25,1],"window_size":[315359999,315360000]}],
 		"strategy":"redis","redis":` + redistest.Start(t).Config() + `}`})
