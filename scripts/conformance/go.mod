@@ -2,7 +2,10 @@ module github.com/sluice-gateway/sluice/scripts/conformance
 
 go 1.26.4
 
-require sigs.k8s.io/gateway-api/conformance v1.6.3
+require (
+	github.com/sluice-gateway/sluice/shared v0.0.0
+	sigs.k8s.io/gateway-api/conformance v1.6.3
+)
 
 require (
 	github.com/fatih/color v1.19.0 // indirect

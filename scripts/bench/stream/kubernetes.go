@@ -150,7 +150,7 @@ func (k *kubernetesBench) measureMemory(context.Context) error {
 // measureLeaderChange installs the chart again, with two control planes on PostgreSQL, and kills their
 // leader.
 func (k *kubernetesBench) measureLeaderChange(ctx context.Context) error {
-	db, err := postgrestest.Launch()
+	db, err := postgrestest.Launch() //nolint:contextcheck // its start has a timeout of its own
 	if errors.Is(err, postgrestest.ErrNotInstalled) {
 		k.table.skip("Kubernetes: change of leader", k.size(), err.Error())
 		return nil

@@ -21,7 +21,7 @@ const postgresPart = "postgres"
 // the data plane is connected to B.
 func (b *bench) measurePostgres(ctx context.Context) (err error) {
 	size := formatCount(b.o.postgresRoutes) + " routes"
-	db, err := postgrestest.Launch()
+	db, err := postgrestest.Launch() //nolint:contextcheck // its start has a timeout of its own
 	if errors.Is(err, postgrestest.ErrNotInstalled) {
 		b.table.skip(postgresPart, size, err.Error())
 		return nil
