@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// An AI plugin that inspects requests never lets a client open a tunnel past it, even if the handshake
+// An AI plugin that inspects bodies never lets a client open a tunnel past it, even if the handshake
 // has a body that it accepts.
 func TestAIPluginsRefuseWebSockets(t *testing.T) {
 	provider := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -19,8 +19,7 @@ func TestAIPluginsRefuseWebSockets(t *testing.T) {
 	const handshake = "GET /v1/responses HTTP/1.1\r\nHost: a\r\nConnection: keep-alive, Upgrade\r\nUpgrade: WebSocket\r\n"
 	const body = "Content-Type: application/json\r\nContent-Length: 44\r\n\r\n" + `{"messages":[{"role":"user","content":"a"}]}`
 	for _, c := range pluginCases {
-		readsRequest := c.name != "ai-rate-limiting-advanced" && c.name != "ai-response-transformer"
-		if !strings.HasPrefix(c.name, "ai-") || !readsRequest {
+		if !strings.HasPrefix(c.name, "ai-") || c.name == "ai-rate-limiting-advanced" { // it only counts what the proxies report
 			continue
 		}
 		if c.name == "ai-proxy" || c.name == "ai-proxy-advanced" {

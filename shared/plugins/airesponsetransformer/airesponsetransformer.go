@@ -58,6 +58,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
+	if x.Request.OpensWebSocket() {
+		return llm.RefuseWebSocket(x, llm.OpenAI)
+	}
 	x.Upstream.BufferResponse = true
 	if x.Request.Header.Has("Accept-Encoding") {
 		x.Request.Header.Set("Accept-Encoding", "gzip, identity") // request only encodings that can be decoded
