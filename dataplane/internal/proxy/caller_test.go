@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -23,6 +24,14 @@ func TestCachesKeepCallersApart(t *testing.T) {
 		w.Header().Set("X-User", r.Header.Get("X-Token"))
 		w.Header().Set("X-Role", "staff")
 	})
+	provider := testServer(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			_, _ = fmt.Fprintf(w, `{"issuer":"http://%s","introspection_endpoint":"http://%[1]s/introspect"}`, r.Host)
+			return
+		}
+		_, _ = fmt.Fprintf(w, `{"active":true,"sub":"same","org":%q}`, r.FormValue("token"))
+	})
+	openID := fmt.Sprintf(`"name":"openid-connect","config":{"issuer":%q,"auth_methods":["introspection"],"client_id":["a"],"client_secret":["b"]}`, provider)
 	token := func(user string) string { return "X-Token: " + user }
 	basic := func(user string) string {
 		return "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(user+":pw"))
@@ -55,6 +64,8 @@ func TestCachesKeepCallersApart(t *testing.T) {
 		"forward-auth after key-auth":  {[]string{keyAuth, forwardAuth("")}, token, apart},
 		"htpasswd-auth":                {[]string{`"name":"htpasswd-auth","config":{"htpasswd":"alice:{PLAIN}pw\nbob:{PLAIN}pw"}`}, basic, apart},
 		"jwt of one issuer":            {[]string{`"name":"jwt"`}, signed, apart},
+		"jwt, then its session":        {[]string{`"name":"jwt","config":{"anonymous":"app"}`, `"name":"session"`}, signed, apart},
+		"openid-connect, one subject":  {[]string{openID}, bearer, apart},
 		"jwt before key-auth":          {[]string{`"name":"jwt"`, keyAuth}, signed, apart},
 		"oauth2 of one application":    {[]string{`"name":"oauth2","config":{"enable_client_credentials":true,"global_credentials":true}`}, bearer, apart},
 		"key-auth of one consumer":     {[]string{keyAuth}, token, shared},
@@ -62,7 +73,6 @@ func TestCachesKeepCallersApart(t *testing.T) {
 	} {
 		for _, cache := range []string{"proxy-cache", "proxy-cache-advanced"} {
 			t.Run(name+"/"+cache, func(t *testing.T) {
-				calls.Store(0)
 				g := newGateway(t, nil)
 				id := numberedID(1)
 				changes := []config.Change{
@@ -81,8 +91,13 @@ func TestCachesKeepCallersApart(t *testing.T) {
 					changes = append(changes, g.put("plugins", i+2, "%s", plugin))
 				}
 				g.serve(changes...)
+				cookies := map[string]string{}
+				for _, user := range []string{"alice", "bob"} {
+					cookies[user], _, _ = strings.Cut(g.get("/login", test.credential(user), "Apikey: app").Header.Get("Set-Cookie"), ";")
+				}
+				calls.Store(0)
 				for i, user := range []string{"alice", "bob", "alice", "bob"} {
-					g.wantCached(test.want[i], test.credential(user), "Apikey: app", fmt.Sprint("X-Request-Id: ", i))
+					g.wantCached(test.want[i], test.credential(user), "Apikey: app", "Cookie: "+cookies[user], fmt.Sprint("X-Request-Id: ", i))
 				}
 			})
 		}

@@ -16,6 +16,8 @@ var impersonalHeaders = []string{
 	"Sec-Fetch-Dest", "Sec-Fetch-Mode", "Sec-Fetch-Site", "Sec-Fetch-User", "Kong-Debug",
 	"Kong-Request-ID", "X-Kong-Request-ID", "X-Request-ID", "X-Correlation-ID", "Traceparent", "Tracestate",
 	"B3", "X-B3-TraceId", "X-B3-SpanId", "X-B3-ParentSpanId", "X-B3-Sampled", "X-Amzn-Trace-Id", "X-Cloud-Trace-Context",
+	"Uber-Trace-Id", "OT-Tracer-TraceId", "OT-Tracer-SpanId", "OT-Tracer-Sampled", "X-Trace-ID", "Sentry-Trace", "Baggage",
+	"X-Datadog-Trace-Id", "X-Datadog-Parent-Id", "X-Datadog-Sampling-Priority",
 }
 
 // identifyCaller publishes who the authorization server admitted. The headers that it returned may name

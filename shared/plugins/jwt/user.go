@@ -1,21 +1,15 @@
 package jwt
 
 import (
-	"slices"
 	"strings"
 
-	"github.com/tidwall/gjson"
-
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 )
 
 var _ pdk.SharedCredential = (*Credential)(nil)
 
-// renewedClaims differ between the tokens that one user gets.
-var renewedClaims = []string{"exp", "iat", "nbf", "jti"}
-
-// User returns the claims that stay the same when a token is renewed. A credential often stands for an
-// identity provider, and any claim may be the one that names its user.
+// User identifies a user by the claims, because a credential often stands for an identity provider.
 func (*Credential) User(token string) string {
 	_, rest, _ := strings.Cut(token, ".")
 	segment, _, _ := strings.Cut(rest, ".")
@@ -23,13 +17,5 @@ func (*Credential) User(token string) string {
 	if err != nil {
 		return token
 	}
-	var user strings.Builder
-	user.Grow(len(claims))
-	for name, value := range gjson.ParseBytes(claims).ForEach {
-		if !slices.Contains(renewedClaims, name.Str) {
-			user.WriteString(name.Raw)
-			user.WriteString(value.Raw)
-		}
-	}
-	return user.String()
+	return auth.ClaimsDigest(string(claims))
 }

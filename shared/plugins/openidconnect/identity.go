@@ -12,6 +12,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/plugins/oauth2"
 	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
 )
@@ -54,6 +55,7 @@ type identity struct {
 	consumerGroupNames  []string
 
 	credential           pdk.Credential
+	claimsDigest         string
 	groups               []string
 	upstream, downstream []pdk.Field
 
@@ -182,6 +184,8 @@ func (r *request) completeIdentity(id *identity) (*identity, error) {
 	id.groups = slices.Clip(claimValues(id.claim(r.AuthenticatedGroupsClaim...)))
 	name := headerValue(id.claim(r.CredentialClaim...))
 	id.credential = pdk.Credential{ID: name, Key: name, Token: id.Access}
+	// The ID token counts only if the access token is opaque, so that a login and its bearer token are one caller.
+	id.claimsDigest = auth.ClaimsDigest(id.Introspection, cmp.Or(id.accessClaims, id.idClaims), id.userInfo)
 	id.upstream, id.downstream = applyRules(r.upstreamRules, id), applyRules(r.downstreamRules, id)
 	return id, nil
 }

@@ -216,6 +216,7 @@ func (r *request) admitIdentity(id *identity, consumer *entity.Consumer, groups 
 		credential.ConsumerID = consumer.ID
 	}
 	auth.Succeed(r.x, consumer, credential)
+	r.x.DistinguishCaller("claims", id.claimsDigest)
 	if groups != nil {
 		r.x.ConsumerGroups = groups
 	}
