@@ -143,7 +143,7 @@ func (n *buildState) buildBlockers(p *Plan) {
 	}
 	p.blockers = map[blockerScope][]*scopeIndex{}
 	for at, list := range groups {
-		index := newScopeIndex(&pdk.Plugin{Name: blockerPlugin, Role: at.role}, list)
+		index := newScopeIndex(&pdk.Plugin{Name: at.name, Role: at.role}, list)
 		p.blockers[at.blockerScope] = append(p.blockers[at.blockerScope], index)
 	}
 }
@@ -186,16 +186,12 @@ func (n *buildState) blockForMissing(p *Plan, traffic trafficKind, r *Route, ser
 		if !ok {
 			continue
 		}
-		b := step.Base
-		applies := b != nil && !r.Chain.overrides(b.Entity)
 		if s.plugin.Role == pdk.RoleOptional {
-			// A wider config must not stand in: it may log or cache what the missing one leaves out.
-			if applies {
-				chain = chain.withoutBase(b.Entity.Name)
-			}
+			chain = chain.omitting(step)
 			continue
 		}
-		if applies && (!continues || p.required[b.Entity.ID]) {
+		step.name = blockerPlugin
+		if b := step.Base; b != nil && !r.Chain.overrides(b.Entity) && (!continues || p.required[b.Entity.ID]) {
 			blocked.allRequests, blocked.missingKeys = true, append(blocked.missingKeys, b.Entity.ID)
 			chain = chain.withStep(0, Step{Base: b, name: blockerPlugin})
 		}

@@ -68,6 +68,9 @@ type Step struct {
 	// precedence.
 	wide, wideGroups cow.Map[*Instance]
 	name             string // plugin name
+	// omitted selects the configs of an optional plugin that this node cannot build, or is nil. A wider
+	// config does not stand in for one of them, because it may log or cache what that one leaves out.
+	omitted *Step
 }
 
 // For returns the config that applies to a consumer and its groups, or nil. consumer may be nil. If
@@ -76,6 +79,18 @@ func (s *Step) For(consumer *entity.Consumer, groups []*entity.ConsumerGroup) *I
 	if consumer == nil && len(groups) == 0 {
 		return s.Base
 	}
+	chosen := s.forConsumer(consumer, groups)
+	if s.omitted == nil || chosen == nil {
+		return chosen
+	}
+	missing := s.omitted.forConsumer(consumer, groups)
+	if missing != nil && scopeOf(missing.Entity).rank() <= scopeOf(chosen.Entity).rank() {
+		return nil
+	}
+	return chosen
+}
+
+func (s *Step) forConsumer(consumer *entity.Consumer, groups []*entity.ConsumerGroup) *Instance {
 	var best rankedInstance
 	if consumer != nil {
 		best = s.narrow[consumer.ID]

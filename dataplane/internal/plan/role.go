@@ -29,14 +29,17 @@ func controlsAccess(p *pdk.Plugin) bool {
 	return p.Role == pdk.RoleAuthentication || p.Role == pdk.RoleAuthorization
 }
 
-// withoutBase returns the chain without the config of a plugin that applies to all consumers.
-func (c *Chain) withoutBase(plugin string) *Chain {
-	at := slices.IndexFunc(c.Steps, func(s Step) bool { return s.name == plugin })
+// omitting returns a chain in which a plugin does not run where one of its missing configs would.
+func (c *Chain) omitting(missing Step) *Chain {
+	at := slices.IndexFunc(c.Steps, func(s Step) bool { return s.name == missing.name })
 	if at < 0 {
 		return c
 	}
 	next := *c
 	next.Steps = slices.Clone(c.Steps)
-	next.Steps[at].Base = nil
+	next.Steps[at].omitted = &missing
+	if missing.Base != nil && !c.overrides(missing.Base.Entity) {
+		next.Steps[at].Base = nil
+	}
 	return &next
 }

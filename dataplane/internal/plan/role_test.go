@@ -45,6 +45,8 @@ func TestWiderConfigDoesNotReplaceAnOptionalPlugin(t *testing.T) {
 		n.expect(map[string]string{"/a": "h auth:1 cache:all", "/b": "h"}, "x omitted")
 		n.write(plugin("x", "cache", "own", "route", "b"))
 		n.expect(map[string]string{"/b": "h cache:own"})
+		n.write(plugin("y", "cache", "bad", "consumer", "alice"))
+		n.expect(map[string]string{"/a alice": "h auth:1", "/a bob": "h auth:1 cache:all"}, "y omitted")
 	})
 }
 
