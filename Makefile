@@ -16,12 +16,12 @@ build_without_pgo = VERSION='$(VERSION)' PGO=off scripts/build.sh
 export CGO_ENABLED := 0
 export GOFLAGS := $(sort $(shell go env GOFLAGS) -trimpath -tags=grpcnotrace -pgo=off)
 # The modules of go.work, and all their packages except the end-to-end tests.
-modules  = $$(go list -m -f '{{.Dir}}')
+modules  = $$(go list -m | sed 's|github.com/sluice-gateway/sluice|.|')
 packages = $$(go list work | grep -v '/scripts/e2e$$')
 concurrent = $(addprefix ./shared/,budget connlimit lifecycle logging percpu resolver pdk/counter pdk/lease pdk/queue pdk/sink plugins/prometheus plugins/proxycache) \
   $(addprefix ./dataplane/internal/,balancer controlclient counters h2 memory plan pluginhost proxy server/... transport) \
   $(addprefix ./controlplane/internal/,hub lease rpc snapshot)
-tools   := $(CURDIR)/bin/tools
+tools   := bin/tools
 # Duration of each fuzz target and of the soak test.
 FUZZTIME ?= 30s
 SOAK_TIME ?= 30m
@@ -96,7 +96,8 @@ test: test-binaries ## Run each package's tests and the main end-to-end tests (n
 
 .PHONY: test-integration
 test-integration: web test-binaries ## Run the tests that are slow or need other programs, and the conformance suite
-	@status=0
+	@trap 'exit 130' INT
+	status=0
 	scripts/test.sh integration || status=$$?
 	$(MAKE) --no-print-directory conformance
 	exit $$status
@@ -111,7 +112,7 @@ e2e: web test-binaries ## Run the end-to-end tests of every tier
 
 .PHONY: manager-test
 manager-test: web test-binaries ## Test the web UI in Chromium
-	@MANAGER_TEST=1 E2E_BIN=$(CURDIR)/bin go test -vet=off -count=1 -v -timeout 30m -run '^TestManager$$' ./scripts/e2e
+	@MANAGER_TEST=1 E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -timeout 30m -run '^TestManager$$' ./scripts/e2e
 
 .PHONY: release
 release: manager ## Build reproducible archives, deb and rpm packages, SBOMs and checksums into bin/release
@@ -128,7 +129,7 @@ release-publish: release ## Upload bin/release to a new GitHub release of the pu
 
 .PHONY: release-test
 release-test: web bin/upstream ## Test a release for this machine: reproducibility, packages and Go module tags
-	@export RELEASE_DIR='$(CURDIR)/bin/release-test' TOOLS='$(tools)' PGO='$(PGO)' PLATFORMS=linux/$$(go env GOARCH)
+	@export RELEASE_DIR='$(CURDIR)/bin/release-test' TOOLS='$(CURDIR)/$(tools)' PGO='$(PGO)' PLATFORMS=linux/$$(go env GOARCH)
 	export VERSION=1.2.3-test COMMIT=0123456789ab SOURCE_DATE_EPOCH=1000000000
 	scripts/release.sh "$$RELEASE_DIR"
 	E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -timeout 20m -run '^TestRelease[A-Z]' ./deploy ./scripts/e2e
@@ -147,15 +148,15 @@ demo-test: web ## Test the demo with Docker (starts a private engine if none is 
 
 .PHONY: soak
 soak: test-binaries ## Send mixed traffic for SOAK_TIME while the configuration changes
-	SOAK=$(SOAK_TIME) E2E_BIN=$(CURDIR)/bin go test -vet=off -count=1 -v -run '^TestSoak$$' -timeout 24h ./scripts/e2e
+	SOAK=$(SOAK_TIME) E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestSoak$$' -timeout 24h ./scripts/e2e
 
 .PHONY: overload-test
 overload-test: test-binaries ## Overload a node that is limited to 512 MiB, with each load at full size
-	OVERLOAD=1 E2E_BIN=$(CURDIR)/bin go test -vet=off -count=1 -v -run '^TestOverload' -timeout 30m ./scripts/e2e
+	OVERLOAD=1 E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestOverload' -timeout 30m ./scripts/e2e
 
 .PHONY: chaos
 chaos: test-binaries ## Inject random process and network faults for CHAOS_TIME, kill -9 KILLS times, and check the history
-	@CHAOS=$(CHAOS_TIME) KILLS=$(KILLS) FLEET=$(FLEET) E2E_BIN=$(CURDIR)/bin go test -vet=off -count=1 -v \
+	@CHAOS=$(CHAOS_TIME) KILLS=$(KILLS) FLEET=$(FLEET) E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v \
 		-run '^(TestKilledControlPlane|TestReconnectsDuringSync|TestChaos|TestChaosHighAvailability|TestModel)$$' -timeout 24h ./scripts/e2e
 
 .PHONY: conformance
@@ -165,11 +166,11 @@ conformance: test-binaries bin/echo-basic ## Run the Gateway API conformance sui
 
 .PHONY: kubernetes-howto-test
 kubernetes-howto-test: web test-binaries ## Run the commands of the Kubernetes how-tos in sandboxed clusters (needs root)
-	@KUBERNETES_HOWTOS=1 E2E_BIN=$(CURDIR)/bin go test -vet=off -count=1 -v -run '^TestKubernetesHowTos$$' -timeout 45m ./scripts/e2e
+	@KUBERNETES_HOWTOS=1 E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestKubernetesHowTos$$' -timeout 45m ./scripts/e2e
 
 .PHONY: race
-race: ## Run all short tests with the race detector (needs a C compiler)
-	@CGO_ENABLED=1 go test -vet=off -race -short -shuffle=on -timeout 25m $(packages)
+race: ## Run the tests of every package and tier with the race detector (needs a C compiler)
+	@CGO_ENABLED=1 go test -vet=off -race -p 4 -timeout 25m $(packages)
 
 .PHONY: race-core
 race-core: ## Run the race detector on the request path, the configuration stream and the shared limits
@@ -211,15 +212,15 @@ $(tools)/.stamp: scripts/tools/go.mod scripts/tools/go.sum proto/go.sum
 	@mkdir -p $(tools)
 	@if [ ! -s $@ ] || [ "$$(cat $@)" != "$$(cat $^ | sha256sum)" ]; then
 	  echo "building the tools of scripts/tools and proto; the first time takes minutes"
-	  (cd scripts/tools && GOWORK=off GOBIN=$(tools) go install tool)
-	  (cd proto && GOWORK=off GOBIN=$(tools) go install tool)
+	  (cd scripts/tools && GOWORK=off GOBIN='$(CURDIR)/$(tools)' go install tool)
+	  (cd proto && GOWORK=off GOBIN='$(CURDIR)/$(tools)' go install tool)
 	fi
 	@cat $^ | sha256sum > $@
 
 .PHONY: lint
 lint: tools ## Lint Go, protobuf, the web UI, shell and the workflows
-	PATH="$(tools):$$PATH" golangci-lint run --timeout 20m $$(go list -m -f '{{.Dir}}/...')
-	(cd scripts/conformance && GOWORK=off $(tools)/golangci-lint run --timeout 20m)
+	PATH="$(CURDIR)/$(tools):$$PATH" golangci-lint run --timeout 20m $$(printf '%s/... ' $(modules))
+	(cd scripts/conformance && GOWORK=off ../../$(tools)/golangci-lint run --timeout 20m)
 	go vet scripts/e2e/testdata/ownplugin/hello/hello.go
 	$(tools)/buf lint
 	$(tools)/buf format --diff --exit-code
@@ -259,19 +260,19 @@ breaking: tools ## Fail if the wire format is incompatible with the base commit
 
 .PHONY: api-check
 api-check: tools ## Fail if the exported Go API is incompatible with LAST_RELEASE
-	@PATH="$(tools):$$PATH" scripts/apidiff.sh '$(LAST_RELEASE)'
+	@PATH="$(CURDIR)/$(tools):$$PATH" scripts/apidiff.sh '$(LAST_RELEASE)'
 
 .PHONY: tidy-check
 tidy-check: ## Fail if a go.mod is not tidy
 	@for dir in $(modules) scripts/conformance; do
-	  echo "go mod tidy -diff in $${dir#$(CURDIR)/}"
+	  echo "go mod tidy -diff in $$dir"
 	  (cd "$$dir" && GOWORK=off go mod tidy -diff)
 	done
 
 .PHONY: modules-check
 modules-check: ## Build each module separately, without go.work
 	@for dir in $(modules); do
-	  echo "go build in $${dir#$(CURDIR)/}"
+	  echo "go build in $$dir"
 	  (cd "$$dir" && GOWORK=off go vet ./...)
 	done
 

@@ -7,12 +7,13 @@
 #   test.sh reference      the tests that call testkit.Reference
 set -euo pipefail
 cd "$(dirname "$0")/.."
+# A failed run does not stop the next one, but Ctrl-C does.
+trap 'exit 130' INT
 
 tier=${1:-}
 e2e=./scripts/e2e
 quick_list=$e2e/testdata/quick-tests.txt
 report=.run/tests-$tier.json
-gotestsum=(go run gotest.tools/gotestsum@v1.13.0)
 # Most tests wait for sockets and timers, so more of them run at once than there are cores.
 jobs=$(($(getconf _NPROCESSORS_ONLN) + 2))
 export TESTKIT_TIER=$tier E2E_BIN=$PWD/bin
@@ -35,7 +36,7 @@ quick_e2e_tests() { awk '$1 ~ /^[^#]/ { print $1 }' "$quick_list"; }
 # run FORMAT ARGUMENT... runs go test and adds its events to the report. Results are never cached, because Go's test cache
 # does not see the binaries or the files of other modules. make lint runs vet.
 run() {
-  "${gotestsum[@]}" --format "$1" --format-hide-empty-pkg --hide-summary all --jsonfile "$report.part" \
+  go tool gotestsum --format "$1" --format-hide-empty-pkg --hide-summary all --jsonfile "$report.part" \
     -- -vet=off -count=1 -timeout 30m -p "$jobs" -parallel $((jobs + 2)) "${@:2}" || status=$?
   cat "$report.part" >>"$report"
   rm "$report.part"
@@ -57,11 +58,13 @@ run_marked() {
 
 # summarize prints the failures and skips, without the tests whose skip message ends in "runs it".
 summarize() {
+  printf '\nTotal of the %s tier:\n' "$tier"
   awk '
     { test = match($0, /"Package":"[^"]*","Test":"[^"]*"/) ? substr($0, RSTART, RLENGTH) : "" }
-    NR == FNR { if (test != "" && / runs it\\n"/) elsewhere[test] = 1; next }
-    !(test in elsewhere)' "$report" "$report" |
-    "${gotestsum[@]}" --format none --raw-command -- cat
+    NR == FNR && / runs it\\n"/ { elsewhere[test] = 1 }
+    NR == FNR && /"Action":"skip"/ { skipped[test] = 1 }
+    NR != FNR && !((test in elsewhere) && (test in skipped))' "$report" "$report" |
+    go tool gotestsum --format none --raw-command -- cat
 }
 
 status=0
@@ -73,6 +76,8 @@ case $tier in
     for name in $(quick_e2e_tests); do
       grep -qxF "$e2e $name" <<<"$all" || { echo "test.sh: $quick_list lists $name, which is not a test in $e2e" >&2 && exit 2; }
     done
+    both=$(sort <(tests_matching 'testkit[.]Integration[(]') <(tests_matching 'testkit[.]Reference[(]') | uniq -d)
+    [ -z "$both" ] || { echo "test.sh: split these tests, which name two tiers: $both" >&2 && exit 2; }
     run_packages "$(grep -v "^$e2e " <<<"$all")" -short
     run testname -run "$(quick_e2e_tests | any_of)" "$e2e"
     ;;
