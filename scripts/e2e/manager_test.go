@@ -44,7 +44,7 @@ func TestManager(t *testing.T) {
 	manager := process.FreeAddress()
 	c := newCluster(t, 1, "--admin_gui_listen", manager)
 	if (&client{t: t, base: "http://" + manager}).try("GET", "/assets/", nil).checkStatus(404) != nil {
-		t.Skip("skipped: the control plane was built without the web UI (make build)")
+		testkit.Missing(t, "a control plane with the web UI; see make manager")
 	}
 	// A second control plane serves the UI under a path prefix and uses the expressions router. Its second
 	// address is not in admin_gui_url.

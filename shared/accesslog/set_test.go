@@ -89,7 +89,7 @@ func TestBufferFlushAndGzip(t *testing.T) {
 }
 
 func TestSyslog(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "s")
+	path := testkit.SocketPath(t)
 	l, set, err := openProxyLog(t, "proxy_access_log=syslog:server=unix:"+path+",facility=user,severity=warn,tag=gw,nohostname two", `nginx_http_log_format=two '$status\n$uri'`)
 	must(t, err)
 	for range 2 { // the second iteration restarts the syslog server

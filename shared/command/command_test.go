@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/command"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestNormalizeArgs(t *testing.T) {
@@ -58,7 +58,7 @@ func startListener(t *testing.T, kind string, handler http.Handler) []settings.L
 	t.Helper()
 	network, address, flags := "tcp", "127.0.0.1:0", ""
 	if kind == "unix" {
-		network, address = "unix", filepath.Join(t.TempDir(), "s")
+		network, address = "unix", testkit.SocketPath(t)
 	}
 	l, err := net.Listen(network, address)
 	if err != nil {

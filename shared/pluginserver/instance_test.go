@@ -3,13 +3,13 @@ package pluginserver
 import (
 	"errors"
 	"net"
-	"path/filepath"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // slowStart is a protocol whose instances start only when the test allows it.
@@ -33,7 +33,7 @@ func (s *slowStart) closeInstance(*conn, int64) error {
 // TestInstanceDroppedWhileStarting checks that an instance is closed if its config and client go away while it
 // starts.
 func TestInstanceDroppedWhileStarting(t *testing.T) {
-	socket := filepath.Join(t.TempDir(), "s")
+	socket := testkit.SocketPath(t)
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)
@@ -62,7 +62,7 @@ func TestInstanceDroppedWhileStarting(t *testing.T) {
 // TestPanicInBackground checks that a panic while finishing a session in the background affects only
 // that session.
 func TestPanicInBackground(t *testing.T) {
-	socket := filepath.Join(t.TempDir(), "s")
+	socket := testkit.SocketPath(t)
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)

@@ -68,7 +68,7 @@ func serve(t *testing.T, s *servertest.Server, socket, protocol string) (stop fu
 
 func startServerAndPlugin(t *testing.T, protocol, phases string, event func(k servertest.Kong, phase string, config map[string]any)) (*servertest.Server, *pdktest.Plugin) {
 	t.Helper()
-	socket := filepath.Join(t.TempDir(), "s")
+	socket := testkit.SocketPath(t)
 	s := &servertest.Server{Event: event}
 	serve(t, s, socket, protocol)
 	p, err := loadPlugin(t, queryOutput(protocol, phases), socket)
@@ -268,7 +268,7 @@ func TestExit(t *testing.T) {
 func TestServerFailures(t *testing.T) {
 	for _, protocol := range protocols {
 		t.Run(protocol, func(t *testing.T) {
-			socket := filepath.Join(t.TempDir(), "s")
+			socket := testkit.SocketPath(t)
 			s := &servertest.Server{Event: func(k servertest.Kong, _ string, _ map[string]any) {
 				_, _ = k.Call("kong.response.get_status") // not allowed in this phase
 			}}
@@ -293,7 +293,7 @@ func TestServerFailures(t *testing.T) {
 		})
 	}
 	// A server that sends garbage fails its requests immediately.
-	socket := filepath.Join(t.TempDir(), "n")
+	socket := testkit.SocketPath(t)
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)
@@ -329,7 +329,7 @@ func TestProcessSupervision(t *testing.T) {
 		t.Fatal(err)
 	}
 	list, err := pluginserver.Load(t.Context(), []settings.PluginServer{{
-		Name: "s", Socket: filepath.Join(t.TempDir(), "s"), Query: file, Start: "sh -c 'echo $$ > " + mark + "; sleep 1000 & wait'",
+		Name: "s", Socket: testkit.SocketPath(t), Query: file, Start: "sh -c 'echo $$ > " + mark + "; sleep 1000 & wait'",
 	}}, func(string) bool { return true })
 	if err != nil {
 		t.Fatal(err)
@@ -356,7 +356,7 @@ func TestProcessSupervision(t *testing.T) {
 func TestServerReplaced(t *testing.T) {
 	for _, protocol := range protocols {
 		t.Run(protocol, func(t *testing.T) {
-			socket := filepath.Join(t.TempDir(), "s")
+			socket := testkit.SocketPath(t)
 			greet := func(k servertest.Kong, _ string, config map[string]any) {
 				if protocol == "ProtoBuf:1" {
 					_, _ = k.Call("kong.response.set_header", kv("X-Mine", config["message"]))
@@ -394,6 +394,7 @@ func TestServerReplaced(t *testing.T) {
 // TestSlowClients checks that clients that send their bodies slowly do not block other requests, even
 // if there are maxSessions of them.
 func TestSlowClients(t *testing.T) {
+	testkit.Integration(t) // needs more than 2,048 file descriptors
 	_, p := startServerAndPlugin(t, "MsgPack:1", `["access"]`, func(k servertest.Kong, _ string, _ map[string]any) {
 		_, _ = k.Call("kong.request.get_raw_body")
 	})
@@ -440,7 +441,7 @@ func TestOversizedMessages(t *testing.T) {
 	long := append([]byte{0xdc, 0xff, 0xff}, bytes.Repeat(append([]byte{0xc6, 0, 0x40, 0, 0}, make([]byte, 4<<20)...), 24)...)
 	for name, response := range map[string][]byte{"announced": arrays, "sent": long} {
 		t.Run(name, func(t *testing.T) {
-			socket := filepath.Join(t.TempDir(), "s")
+			socket := testkit.SocketPath(t)
 			l, err := net.Listen("unix", socket)
 			if err != nil {
 				t.Fatal(err)
@@ -475,7 +476,7 @@ func TestOversizedMessages(t *testing.T) {
 // TestBusySocket checks that the gateway retries when the server's listen backlog is full. Python
 // servers usually have a backlog of only 5.
 func TestBusySocket(t *testing.T) {
-	socket := filepath.Join(t.TempDir(), "s")
+	socket := testkit.SocketPath(t)
 	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		t.Fatal(err)

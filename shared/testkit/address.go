@@ -3,6 +3,8 @@ package testkit
 import (
 	"net"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"testing"
 )
 
@@ -23,4 +25,16 @@ func RefusingAddress(t testing.TB) string {
 	}
 	t.Cleanup(func() { _ = nc.Close() })
 	return nc.LocalAddr().String()
+}
+
+// SocketPath returns a path for a Unix socket. A path in t.TempDir contains the test's name, and can
+// exceed the limit of about 100 bytes.
+func SocketPath(t testing.TB) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "") //nolint:usetesting // see above
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return filepath.Join(dir, "s")
 }

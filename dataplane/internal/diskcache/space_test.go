@@ -37,7 +37,7 @@ func TestLowDiskSpace(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			if out, err := exec.Command(mount, "-t", "tmpfs", "-o", "size=4m", "tmpfs", dir).CombinedOutput(); err != nil {
-				t.Skipf("needs permission to mount a tmpfs: %v %s", err, out)
+				testkit.Missing(t, fmt.Sprintf("permission to mount a tmpfs: %v %s", err, out))
 			}
 			t.Cleanup(func() { _ = exec.Command(umount, "-l", dir).Run() })
 			w := newWriter(t, dir)

@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -143,7 +142,7 @@ func TestPluginsReserveWhatTheyUse(t *testing.T) {
 	var current atomic.Pointer[http.HandlerFunc]
 	upstream := h2cServer(t, func(w http.ResponseWriter, r *http.Request) { (*current.Load())(w, r) })
 	fixture, bodies := newPluginFixture(t, upstream.Listener.Addr()), largeBodies()
-	socket := filepath.Join(t.TempDir(), "s")
+	socket := testkit.SocketPath(t)
 	for _, c := range pluginCases {
 		t.Run(c.name, func(t *testing.T) {
 			for _, body := range bodies {
@@ -212,7 +211,7 @@ func TestPluginsOverBudget(t *testing.T) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		body.respond(w, r)
 	})
-	fixture, socket := newPluginFixture(t, upstream.Listener.Addr()), filepath.Join(t.TempDir(), "s")
+	fixture, socket := newPluginFixture(t, upstream.Listener.Addr()), testkit.SocketPath(t)
 	refusals := 0
 	for _, c := range pluginCases {
 		var wantStatus int

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -18,7 +17,7 @@ func TestHangups(t *testing.T) {
 	var h rawio.Hangups
 	defer h.Close()
 	next := 0
-	for network, address := range map[string]string{"tcp": "127.0.0.1:0", "unix": filepath.Join(t.TempDir(), "s")} {
+	for network, address := range map[string]string{"tcp": "127.0.0.1:0", "unix": testkit.SocketPath(t)} {
 		l, err := net.Listen(network, address)
 		if err != nil {
 			t.Fatal(err)
@@ -81,7 +80,7 @@ func TestHangups(t *testing.T) {
 
 // After Close, watched sockets are still reported and new ones are rejected.
 func TestHangupsClose(t *testing.T) {
-	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+	l, err := net.Listen("unix", testkit.SocketPath(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -328,7 +327,7 @@ func TestCertificates(t *testing.T) {
 }
 
 func TestUnixSocket(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "s")
+	path := testkit.SocketPath(t)
 	s := startServer(t, "unix:"+path, nil)
 	c := &http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true,

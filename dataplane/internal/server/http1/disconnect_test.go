@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -30,7 +29,7 @@ func TestClientDisconnect(t *testing.T) {
 	for _, kind := range []string{"tcp", "unix", "tls"} {
 		network, at := "tcp", "127.0.0.1:0"
 		if kind == "unix" {
-			network, at = "unix", filepath.Join(t.TempDir(), "s")
+			network, at = "unix", testkit.SocketPath(t)
 		}
 		l, err := net.Listen(network, at)
 		if err != nil {
