@@ -4,13 +4,14 @@ import (
 	"bufio"
 	"net"
 	"net/http"
+	"strings"
 )
 
 // withPlainJSON labels JSON responses application/json, as httpbin does. go-httpbin adds a charset, which
 // the default content_type of proxy-cache does not match.
 func withPlainJSON(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		clientChoseType := r.URL.Path == "/response-headers" && r.URL.Query().Has("Content-Type")
+		clientChoseType := r.URL.Path == "/response-headers" && strings.Contains(strings.ToLower("&"+r.URL.RawQuery), "&content-type=")
 		if !clientChoseType {
 			w = plainJSONWriter{w}
 		}
