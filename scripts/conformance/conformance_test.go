@@ -60,7 +60,8 @@ func runInSandbox(ctx context.Context) error {
 	if err := os.RemoveAll(dir); err != nil {
 		return err
 	}
-	command, err := sandbox.Command(ctx, dir, os.Args[1:]...)
+	// The suite logs over 10,000 lines with -v. Without it, only failed tests print theirs.
+	command, err := sandbox.Command(ctx, dir, append(os.Args[1:], "-test.v=false")...)
 	if err != nil {
 		return err
 	}
