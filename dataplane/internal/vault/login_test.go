@@ -1,6 +1,7 @@
 package vault_test
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -48,7 +49,13 @@ func TestVaultLogins(t *testing.T) {
 		return fields{"port": port, "auth_method": "approle", "approle_role_id": name, "approle_secret_id": wrapped, "approle_response_wrapping": true}
 	}
 	listen := func(t *testing.T, h http.HandlerFunc) int {
-		server := httptest.NewTLSServer(h)
+		server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			// The server closes the body when the response starts. If a ReverseProxy has yet to read its end,
+			// the proxy drops its upstream connection in the middle of that response.
+			body, _ := io.ReadAll(r.Body)
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			h(w, r)
+		}))
 		t.Cleanup(server.Close)
 		return server.Listener.Addr().(*net.TCPAddr).Port
 	}
