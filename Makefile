@@ -14,7 +14,12 @@ build    = VERSION='$(VERSION)' PGO='$(PGO)' scripts/build.sh
 build_without_pgo = VERSION='$(VERSION)' PGO=off scripts/build.sh
 # Tests and the builds inside tests use the flags of scripts/build.sh, so that they share its build cache.
 export CGO_ENABLED := 0
-export GOFLAGS := $(sort $(shell go env GOFLAGS) -trimpath -tags=grpcnotrace -pgo=off)
+export GOFLAGS := $(shell go env GOFLAGS) -trimpath -tags=grpcnotrace -pgo=off
+# The build needs this repository's go.work and relative paths, whatever the user's shell sets.
+export GO111MODULE := on
+unexport CDPATH GOWORK
+# make -n runs a recipe that names MAKE directly, and with .ONESHELL that is all of its lines.
+submake := $(MAKE) --no-print-directory
 # The modules of go.work, and all their packages except the end-to-end tests.
 modules  = $$(go list -m | sed 's|github.com/sluice-gateway/sluice|.|')
 packages = $$(go list work | grep -v '/scripts/e2e$$')
@@ -99,7 +104,7 @@ test-integration: web test-binaries ## Run the tests that are slow or need other
 	@trap 'exit 130' INT
 	status=0
 	scripts/test.sh integration || status=$$?
-	$(MAKE) --no-print-directory conformance
+	$(submake) conformance
 	exit $$status
 
 .PHONY: test-reference
@@ -174,7 +179,7 @@ race: ## Run the tests of every package and tier with the race detector (needs a
 
 .PHONY: race-core
 race-core: ## Run the race detector on the request path, the configuration stream and the shared limits
-	$(MAKE) --no-print-directory race packages='$(concurrent)'
+	$(submake) race packages='$(concurrent)'
 
 .PHONY: cover
 cover: ## Measure test coverage
@@ -226,7 +231,7 @@ lint: tools ## Lint Go, protobuf, the web UI, shell and the workflows
 	$(tools)/buf format --diff --exit-code
 	for script in scripts/*.sh deploy/compose/*.sh .ci/run; do bash -n "$$script"; done
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
-	$(MAKE) --no-print-directory manager-lint
+	$(submake) manager-lint
 
 .PHONY: manager-lint
 manager-lint: ## Lint the web UI and check its types (needs Node.js)

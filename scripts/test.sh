@@ -13,9 +13,13 @@ trap 'exit 130' INT
 tier=${1:-}
 e2e=./scripts/e2e
 quick_list=$e2e/testdata/quick-tests.txt
-report=.run/tests-$tier.json
-# Most tests wait for sockets and timers, so more of them run at once than there are cores.
-jobs=$(($(getconf _NPROCESSORS_ONLN) + 2))
+results=$(mktemp -d)
+trap 'rm -rf "$results"' EXIT
+report=$results/report.json
+# Most tests wait for sockets and timers, so more of them run at once than there are cores. The cap is for
+# containers, whose CPU quota nproc does not see.
+cores=${GOMAXPROCS:-$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)}
+jobs=$(((cores < 8 ? cores : 8) + 2))
 export TESTKIT_TIER=$tier E2E_BIN=$PWD/bin
 
 # tests_matching prints the folder and name of each test whose function has a line that matches a regular expression.
@@ -68,8 +72,6 @@ summarize() {
 }
 
 status=0
-mkdir -p .run
-rm -f "$report"
 case $tier in
   quick)
     all=$(tests_matching '^func ')
@@ -89,4 +91,6 @@ case $tier in
   *) echo "test.sh: unknown tier \"$tier\", expected quick, integration or reference" >&2 && exit 2 ;;
 esac
 summarize
+mkdir -p .run
+mv "$report" ".run/tests-$tier.json"
 exit "$status"

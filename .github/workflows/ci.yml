@@ -39,13 +39,14 @@ jobs:
           GIT_CONFIG_COUNT: 1
           GIT_CONFIG_KEY_0: safe.directory
           GIT_CONFIG_VALUE_0: "*"
-      - name: Keep the conformance report and the logs
-        if: always() && matrix.job == 'integration'
+      - name: Keep the test results, and the conformance report and logs
+        if: always() && (matrix.job == 'test' || matrix.job == 'integration')
         uses: actions/upload-artifact@v4
         with:
-          name: conformance
+          name: ${{ matrix.job }}
           include-hidden-files: true
           path: |
+            .run/tests-*.json
             .run/conformance/report.yaml
             .run/conformance/*.log
             .run/conformance/pods/*/container.log
