@@ -175,7 +175,7 @@ kubernetes-howto-test: web test-binaries ## Run the commands of the Kubernetes h
 
 .PHONY: race
 race: ## Run the tests of every package and tier with the race detector (needs a C compiler)
-	@CGO_ENABLED=1 go test -vet=off -race -p 4 -timeout 25m $(packages)
+	@CGO_ENABLED=1 go test -vet=off -race -count=1 -p 4 -timeout 25m $(packages)
 
 .PHONY: race-core
 race-core: ## Run the race detector on the request path, the configuration stream and the shared limits
