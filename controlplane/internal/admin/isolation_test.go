@@ -105,7 +105,9 @@ func TestCollisionsOnEveryWritePath(t *testing.T) {
 	g.wantStatus(409, g.team, `PATCH /team/routes/r {"paths":["/pay/t"]}`)
 	g.wantStatus(204, g.team, "DELETE /team/routes/below")
 	g.wantStatus(200, g.root, `PATCH /team/routes/r {"paths":["=/pay/team"]}`)
-	g.wantStatus(200, g.team, `PUT /team/routes/below {"paths":["/pay/team/v2"]}`, `PATCH /team/routes/r {"methods":["GET"]}`)
+	// A stored whole-segment path grants nothing.
+	g.wantStatus(200, g.team, `PATCH /team/routes/r {"strip_path":true}`)
+	g.wantStatus(409, g.team, `PUT /team/routes/below {"paths":["/pay/team/v2"]}`, `PATCH /team/routes/r {"methods":["GET"]}`)
 	g.wantStatus(409, g.team, `PATCH /team/routes/r {"paths":["/pay/team"]}`, `PATCH /team/routes/r {"paths":["=/pay/teams"]}`)
 }
 

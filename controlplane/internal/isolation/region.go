@@ -128,15 +128,6 @@ func (r *matchSet) mayMatchPath(path string) bool {
 	return ok && (!r.wholeSegments || urlpath.EndsAtSegment(r.prefix, rest))
 }
 
-// containsPaths reports whether r is certain to match every path of o.
-func (r *matchSet) containsPaths(o *matchSet) bool {
-	if r.regex || !r.mayMatchPath(o.prefix) {
-		return false
-	}
-	// "=/foo" does not contain "/foo", whose last segment may continue.
-	return o.wholeSegments || r.mayMatchPath(o.prefix+"x")
-}
-
 // claimsSameOrLongerPath reports whether r claims the same path as the overlapping match set o, or a longer one. Such
 // a route is rejected even if it currently has lower precedence.
 func (r *matchSet) claimsSameOrLongerPath(o *matchSet) bool {
@@ -185,9 +176,10 @@ func (r *matchSet) outranks(o *matchSet) bool {
 	return len(r.Headers) == len(o.Headers) && !o.regex && (r.regex || len(r.prefix) > len(o.prefix))
 }
 
-// contains reports whether r is certain to match every request of o.
+// contains reports whether r is certain to match every request of o. A whole-segment path contains nothing:
+// earlier releases stored such paths unchecked, so one does not show that an operator granted it.
 func (r *matchSet) contains(o *matchSet) bool {
-	return r.containsPaths(o) && !r.isStream() && len(r.Headers)+len(r.SNIs) == 0 &&
+	return !r.regex && !r.wholeSegments && !r.isStream() && len(r.Headers)+len(r.SNIs) == 0 && strings.HasPrefix(o.prefix, r.prefix) &&
 		isConditionSubset(o.Hosts, r.Hosts) && isConditionSubset(o.Methods, r.Methods) && isConditionSubset(o.Protocols, r.Protocols)
 }
 
