@@ -127,7 +127,7 @@ var CACertificates = &Def{
 			schema.CreatedAt(),
 			schema.UpdatedAt(),
 			schema.Certificate().Named("cert").AsRequired(),
-			{Name: "cert_digest", Type: schema.String, Unique: true},
+			{Name: "cert_digest", Type: schema.String, Visibility: schema.Public, Unique: true},
 			schema.Tags(),
 		},
 		Checks: []schema.EntityCheck{{Fields: []string{"cert"}, FuncName: "ca_certificate", Func: checkCA}},

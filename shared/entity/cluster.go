@@ -23,7 +23,7 @@ var Parameters = &Def{
 		NotExported: true,
 		Fields: []schema.Field{
 			schema.CreatedAt(),
-			{Name: "key", Type: schema.String, Required: true, Unique: true},
+			{Name: "key", Type: schema.String, Visibility: schema.Public, Required: true, Unique: true},
 			{Name: "value", Type: schema.String, Required: true},
 		},
 	}),
@@ -65,10 +65,10 @@ var ClusteringDataPlanes = &Def{
 			schema.Timestamp().Named("last_seen"),
 			schema.UpdatedAt(),
 			schema.IP().Named("ip").AsRequired(),
-			{Name: "config_hash", Type: schema.String, LenEq: new(32)},
+			{Name: "config_hash", Type: schema.String, Visibility: schema.Public, LenEq: new(32)},
 			schema.Host().Named("hostname").AsRequired(),
 			{
-				Name: "version", Type: schema.String,
+				Name: "version", Type: schema.String, Visibility: schema.Public,
 				MatchAny: &schema.PatternSet{
 					Patterns: []string{`^%d+[%.%d]*$`, `^%d+[%.%d]*%-?.*$`},
 					Err:      "invalid version number: must be in format of X.Y.Z",
@@ -78,10 +78,10 @@ var ClusteringDataPlanes = &Def{
 			schema.OneOf("unknown", "normal", "kong_version_incompatible", "plugin_set_incompatible",
 				"plugin_version_incompatible", "filter_set_incompatible").
 				Named("sync_status").Defaults("unknown").AsRequired(),
-			schema.MapOf(schema.Field{Type: schema.String}, schema.Field{Type: schema.String}).Named("labels"),
+			schema.MapOf(schema.Field{Type: schema.String}, schema.Field{Type: schema.String}).Named("labels").As(schema.Public),
 			schema.RecordOf(schema.Field{Name: "expiry_timestamp", Type: schema.Number, Timestamp: true, NotRequired: true}).
 				Named("cert_details").AsRequired(),
-			schema.SetOf(schema.Field{Type: schema.String}).Named("rpc_capabilities"),
+			schema.SetOf(schema.Field{Type: schema.String}).Named("rpc_capabilities").As(schema.Public),
 		},
 	}),
 }

@@ -83,7 +83,7 @@ func filtersField(r FilterRules) schema.Field {
 		names[i] = name
 	}
 	filter := schema.RecordOf(
-		schema.Field{Name: "name", Type: schema.String, Required: true, OneOf: names, Err: "no such filter"},
+		schema.Field{Name: "name", Type: schema.String, Visibility: schema.Public, Required: true, OneOf: names, Err: "no such filter"},
 		schema.Field{Name: "enabled", Type: schema.Boolean, Default: true, Required: true},
 		FilterConfig(),
 	)

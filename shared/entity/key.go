@@ -52,7 +52,7 @@ var KeySets = &Def{
 		Workspaceable: true,
 		Fields: []schema.Field{
 			schema.ID(),
-			{Name: "name", Type: schema.String, Unique: true, NotRequired: true},
+			{Name: "name", Type: schema.String, Visibility: schema.Public, Unique: true, NotRequired: true},
 			schema.Tags(),
 			schema.CreatedAt(),
 			schema.UpdatedAt(),
@@ -72,11 +72,11 @@ var Keys = &Def{
 		Fields: []schema.Field{
 			schema.ID(),
 			schema.ForeignTo("key_sets", "cascade").Named("set").AsOptional(),
-			{Name: "name", Type: schema.String, Unique: true, NotRequired: true},
-			{Name: "kid", Type: schema.String, Required: true, NotUnique: true},
+			{Name: "name", Type: schema.String, Visibility: schema.Public, Unique: true, NotRequired: true},
+			{Name: "kid", Type: schema.String, Visibility: schema.Public, Required: true, NotUnique: true},
 			{Name: "jwk", Type: schema.String, Referenceable: true, Encrypted: true},
 			pemPairField(),
-			extraField(schema.Field{Name: "x5t", Type: schema.String}, "SHA-1 thumbprint of the key's X.509 certificate."),
+			extraField(schema.Field{Name: "x5t", Type: schema.String, Visibility: schema.Public}, "SHA-1 thumbprint of the key's X.509 certificate."),
 			schema.Tags(),
 			schema.CreatedAt(),
 			schema.UpdatedAt(),
@@ -93,7 +93,7 @@ var Keys = &Def{
 func pemPairField() schema.Field {
 	f := schema.RecordOf(
 		schema.Field{Name: "private_key", Type: schema.String, NotRequired: true, Referenceable: true, Encrypted: true},
-		schema.Field{Name: "public_key", Type: schema.String, NotRequired: true, Referenceable: true},
+		schema.Field{Name: "public_key", Type: schema.String, Visibility: schema.Public, NotRequired: true, Referenceable: true},
 	).Named("pem").AsOptional()
 	f.Checks = []schema.EntityCheck{{AtLeastOneOf: []string{"private_key", "public_key"}}}
 	f.Check, f.CheckName = checkPEM, "pem"

@@ -40,7 +40,7 @@ var Listeners = &Def{
 			schema.Name().Named("name").AsUnique().AsRequired(),
 			{Name: "port", Type: schema.Integer, Required: true, Between: []float64{1, math.MaxUint16}},
 			schema.OneOf("http", "https", "tls", "tls_passthrough").Named("protocol").Defaults("http").AsRequired(),
-			{Name: "hostname", Type: schema.String, Check: checkListenerHostname},
+			{Name: "hostname", Type: schema.String, Visibility: schema.Public, Check: checkListenerHostname},
 			{Name: "public_port", Type: schema.Integer, Between: []float64{1, math.MaxUint16}},
 			schema.ArrayOf(schema.UUID()).Named("certificates"),
 			schema.ArrayOf(schema.UUID()).Named("ca_certificates"),

@@ -47,7 +47,7 @@ func Plugins(lookup func(name string) (*schema.Schema, bool), compile func(expre
 			Workspaceable: true,
 			Fields: []schema.Field{
 				schema.ID(),
-				{Name: "name", Type: schema.String, Required: true},
+				{Name: "name", Type: schema.String, Visibility: schema.Public, Required: true},
 				schema.Name().Named("instance_name").AsUnique(),
 				schema.CreatedAt(),
 				schema.UpdatedAt(),

@@ -65,7 +65,7 @@ func routeFiltersField(description string) schema.Field {
 }
 
 func headerFilterField(request bool) schema.Field {
-	name := schema.Field{Type: schema.String, Check: func(v any) error {
+	name := schema.Field{Type: schema.String, Visibility: schema.Public, Check: func(v any) error {
 		s, _ := v.(string)
 		return checkFilterHeaderName(s, request)
 	}}
@@ -111,7 +111,7 @@ func checkFilterHeaderValue(v any) error {
 func pathFilterFields() []schema.Field {
 	path := schema.Path()
 	path.MatchNone = nil // empty segments are allowed
-	replacement := schema.Field{Name: "replace_prefix", Type: schema.String, LenMin: new(0), Check: func(v any) error {
+	replacement := schema.Field{Name: "replace_prefix", Type: schema.String, Visibility: schema.Public, LenMin: new(0), Check: func(v any) error {
 		if s, _ := v.(string); s != "" && s[0] != '/' {
 			return errors.New("should be empty or start with: /")
 		}
@@ -139,8 +139,8 @@ func rewriteFilterField() schema.Field {
 		[]schema.Field{extraField(schema.HostWithOptionalPort().Named("host"), "Replaces the Host header.")},
 		pathFilterFields(),
 		[]schema.Field{
-			extraField(schema.ValidRegex().Named("regex"), "If this regular expression matches the path, substitution replaces the whole path."),
-			extraField(schema.Field{Name: "substitution", Type: schema.String, Check: checkSubstitution},
+			extraField(schema.ValidRegex().Named("regex").As(schema.Public), "If this regular expression matches the path, substitution replaces the whole path."),
+			extraField(schema.Field{Name: "substitution", Type: schema.String, Visibility: schema.PublicURL, Check: checkSubstitution},
 				"New path, with $1 to $9 for the groups of regex. It may end with a query string, which precedes the request's."),
 		},
 	)...).Named("rewrite")

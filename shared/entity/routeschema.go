@@ -82,7 +82,7 @@ func Routes(flavor Flavor, expression func(expression string, protocols []string
 	}
 	s.Fields = append(s.Fields, expressionFields(flavor)...)
 	s.Fields = append(s.Fields,
-		schema.Field{Name: "tie_break", Type: schema.String, LenMax: new(1024), Extra: true},
+		schema.Field{Name: "tie_break", Type: schema.String, Visibility: schema.Public, LenMax: new(1024), Extra: true},
 		schema.Field{Name: "fallback", Type: schema.Boolean, Default: false, Extra: true},
 		routeListenersField(),
 	)
@@ -94,7 +94,7 @@ func Routes(flavor Flavor, expression func(expression string, protocols []string
 // flavor. In the others, a route can use them if it sets a field that no client of Kong sends.
 func expressionFields(flavor Flavor) []schema.Field {
 	fields := []schema.Field{
-		{Name: "expression", Type: schema.String},
+		{Name: "expression", Type: schema.String, Visibility: schema.PublicExpression},
 		{Name: "priority", Type: schema.Integer, Required: true, Default: 0, Between: []float64{0, 1<<46 - 1}},
 	}
 	if flavor != Expressions {

@@ -21,8 +21,8 @@ var Tags = &Def{
 		NotExported: true,
 		Fields: []schema.Field{
 			schema.Tag().Named("tag").AsRequired(),
-			{Name: "entity_name", Type: schema.String, Required: true},
-			{Name: "entity_id", Type: schema.String, UUID: true, Auto: true, Required: true},
+			{Name: "entity_name", Type: schema.String, Visibility: schema.Public, Required: true},
+			{Name: "entity_id", Type: schema.String, Visibility: schema.Public, UUID: true, Auto: true, Required: true},
 		},
 	}),
 }

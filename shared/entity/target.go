@@ -34,7 +34,7 @@ var Targets = &Def{
 			schema.TimestampMillis().Named("created_at"),
 			schema.TimestampMillis().Named("updated_at"),
 			schema.ForeignTo("upstreams", "cascade").Named("upstream").AsRequired(),
-			{Name: "target", Type: schema.String, Required: true, Check: checkTarget, CheckName: "target"},
+			{Name: "target", Type: schema.String, Visibility: schema.Public, Required: true, Check: checkTarget, CheckName: "target"},
 			{Name: "weight", Type: schema.Integer, Default: 100, Between: []float64{0, 65535}},
 			schema.Tags(),
 			extraField(schema.Field{Name: "failover", Type: schema.Boolean, Default: false}, "Use this target only while no regular target is available."),

@@ -39,7 +39,9 @@ var hcvVault = &schema.Schema{
 		vaultSecretField("oauth2_client_secret", "Client secret at the token endpoint."),
 		vaultStringField("oauth2_audiences", "Comma-separated audiences to request."),
 	}, "aws_access_key_id", "aws_assume_role_arn", "aws_auth_nonce", "aws_auth_region", "aws_auth_role", "aws_login_path", "aws_role_session_name",
-		"aws_secret_access_key", "aws_sts_endpoint_url", "azure_auth_role", "azure_login_path", "gcp_auth_role", "gcp_jwt_exp", "gcp_login_path", "gcp_service_account")},
+		"aws_secret_access_key", "aws_sts_endpoint_url", "azure_auth_role", "azure_login_path", "gcp_auth_role", "gcp_jwt_exp", "gcp_login_path", "gcp_service_account").
+		With(schema.Public, `namespace mount kube_role kube_auth_path kube_api_token_file approle_auth_path approle_secret_id_file
+			cert_auth_role_name cert_auth_cert jwt_role oauth2_role_name oauth2_client_id oauth2_audiences`)},
 	Checks: slices.Concat(
 		authMethodRequires("token", "token"),
 		authMethodRequires("kubernetes", "kube_role"),
@@ -60,7 +62,7 @@ var awsVault = &schema.Schema{
 		vaultStringField("role_session_name", "Session name for the assumed role.").Defaults("KongVault"),
 		schema.URL().Named("sts_endpoint_url").Described("STS endpoint. Defaults to the region's."),
 		{Name: "ssl_verify", Type: schema.Boolean, Default: true, Description: "Whether the certificate of endpoint_url is verified."},
-	}).Reaching(schema.ReachEnvironment)},
+	}).With(schema.Public, "region assume_role_arn role_session_name").Reaching(schema.ReachEnvironment)},
 }
 
 // gcpVault reads secrets from Google Cloud Secret Manager, with the node's own credentials.
@@ -70,7 +72,7 @@ var gcpVault = &schema.Schema{
 		vaultStringField("project_id", "ID or number of the Google Cloud project.").AsRequired(),
 		schema.URL().Named("endpoint_url").AsExtra().Described("Secret Manager endpoint, such as a private one. Defaults to https://secretmanager.googleapis.com."),
 		{Name: "ssl_verify", Type: schema.Boolean, Default: true, Extra: true, Description: "Whether the certificate of Secret Manager is verified."},
-	}).Reaching(schema.ReachEnvironment)},
+	}).With(schema.Public, "project_id").Reaching(schema.ReachEnvironment)},
 }
 
 // azureVault reads secrets from Azure Key Vault, with the node's own credentials.
@@ -84,7 +86,7 @@ var azureVault = &schema.Schema{
 		vaultStringField("tenant_id", "Microsoft Entra tenant. Defaults to AZURE_TENANT_ID of the data plane."),
 		vaultStringField("credentials_prefix", "Replaces AZURE in the names of the variables with the credentials, such as AZURE_CLIENT_SECRET.").Defaults("AZURE"),
 		{Name: "ssl_verify", Type: schema.Boolean, Default: true, Extra: true, Description: "Whether the certificate of vault_uri is verified."},
-	}).Reaching(schema.ReachEnvironment)},
+	}).With(schema.Public, "location client_id tenant_id credentials_prefix").Reaching(schema.ReachEnvironment)},
 }
 
 func vaultSecondsField(name, description string) schema.Field {

@@ -41,15 +41,15 @@ var Workspaces = &Def{
 		Fields: []schema.Field{
 			schema.ID(),
 			workspaceNameField(),
-			{Name: "comment", Type: schema.String},
+			{Name: "comment", Type: schema.String, Visibility: schema.Public},
 			schema.CreatedAt(),
 			schema.UpdatedAt(),
 			schema.RecordOf(
-				schema.Field{Name: "color", Type: schema.String, Extra: true, Description: "Display color of the workspace."},
-				schema.Field{Name: "thumbnail", Type: schema.String, Extra: true, Description: "URL of the workspace's image."},
+				schema.Field{Name: "color", Type: schema.String, Visibility: schema.Public, Extra: true, Description: "Display color of the workspace."},
+				schema.Field{Name: "thumbnail", Type: schema.String, Visibility: schema.PublicURL, Extra: true, Description: "URL of the workspace's image."},
 			).Named("meta").AsRequired(),
 			schema.RecordOf(
-				workspaceConfigField("meta", schema.MapOf(schema.Field{Type: schema.String}, schema.Field{Type: schema.String}), "Arbitrary metadata for API clients."),
+				workspaceConfigField("meta", schema.MapOf(schema.Field{Type: schema.String}, schema.Field{Type: schema.String}).As(schema.PublicName), "Arbitrary metadata for API clients."),
 				workspaceConfigField("portal", schema.Field{Type: schema.Boolean}, "Stored for compatibility. Sluice has no developer portal."),
 			).Named("config").AsRequired(),
 		},
@@ -90,7 +90,7 @@ var WorkspaceNames = &Def{
 		Runtime:     true,
 		Fields: []schema.Field{
 			schema.ID(),
-			{Name: "name", Type: schema.String, Required: true, Description: "Name of the workspace with the same id."},
+			{Name: "name", Type: schema.String, Visibility: schema.Public, Required: true, Description: "Name of the workspace with the same id."},
 		},
 	}),
 }

@@ -26,6 +26,8 @@ type (
 	ConditionalAtLeastOneOf = fielddef.ConditionalAtLeastOneOf
 	// Reach is [fielddef.Reach].
 	Reach = fielddef.Reach
+	// Visibility is [fielddef.Visibility].
+	Visibility = fielddef.Visibility
 	// Hints is [fielddef.Hints].
 	Hints = fielddef.Hints
 	// FieldGroup is [fielddef.FieldGroup].
@@ -56,6 +58,15 @@ const (
 	ReachFiles       = fielddef.ReachFiles
 	ReachEnvironment = fielddef.ReachEnvironment
 	ReachAllTraffic  = fielddef.ReachAllTraffic
+)
+
+// Visibilities of fields; see [fielddef.Visibility].
+const (
+	Secret           = fielddef.Secret
+	Public           = fielddef.Public
+	PublicURL        = fielddef.PublicURL
+	PublicName       = fielddef.PublicName
+	PublicExpression = fielddef.PublicExpression
 )
 
 // MsgUnsupported is the message for a value that Kong accepts and Sluice does not implement.

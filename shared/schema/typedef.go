@@ -8,10 +8,10 @@ import (
 )
 
 // This file has the field types that entities and plugins share. Most return a Field without a name:
-// schema.Port().Named("port").Defaults(8000).
+// schema.Port().Named("port").Defaults(8000). Names, addresses, paths and certificates are Public.
 
 // UUID is a string that holds a UUID.
-func UUID() Field { return Field{Type: String, UUID: true} }
+func UUID() Field { return Field{Type: String, UUID: true, Visibility: Public} }
 
 // ID is the field "id": a UUID that is generated when absent.
 func ID() Field { return Field{Name: "id", Type: String, UUID: true, Auto: true} }
@@ -34,16 +34,18 @@ func Tags() Field {
 }
 
 // Tag is one tag.
-func Tag() Field { return Field{Type: String, Check: syntax.StringCheck(checkTag), CheckName: "tag"} }
+func Tag() Field {
+	return Field{Type: String, Check: syntax.StringCheck(checkTag), CheckName: "tag", Visibility: Public}
+}
 
 // Name is a name of letters, digits and .-_~ or any other UTF-8.
 func Name() Field {
-	return Field{Type: String, Check: syntax.StringCheck(checkName), CheckName: "utf8_name"}
+	return Field{Type: String, Check: syntax.StringCheck(checkName), CheckName: "utf8_name", Visibility: Public}
 }
 
 // HostWithOptionalPort is a host name or an IP, with or without port.
 func HostWithOptionalPort() Field {
-	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckHostPort), CheckName: "host_with_optional_port"}
+	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckHostPort), CheckName: "host_with_optional_port", Visibility: Public}
 }
 
 // WildcardHost is a host name with an optional port, whose first or last label may be "*".
@@ -57,12 +59,12 @@ func WildcardHost() Field {
 		MatchAll:  []Pattern{{Pattern: `^[^*]*%*?[^*]*$`, Err: "invalid wildcard: must have at most one wildcard"}},
 		Check:     syntax.StringCheck(syntax.CheckWildcardHost),
 		CheckName: "wildcard_host",
-	}
+	}.As(Public)
 }
 
 // WildcardSNI is a DNS name without a port that may start or end with "*".
 func WildcardSNI() Field {
-	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckWildcardSNI), CheckName: "wildcard_host"}
+	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckWildcardSNI), CheckName: "wildcard_host", Visibility: Public}
 }
 
 // Host is a host name or an IP, without port.
@@ -79,17 +81,17 @@ func Timeout() Field { return fielddef.Timeout() }
 
 // IP is an IPv4 or IPv6 address.
 func IP() Field {
-	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckIP), CheckName: "ip"}
+	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckIP), CheckName: "ip", Visibility: Public}
 }
 
 // IPOrCIDR is an address or a range in CIDR notation.
 func IPOrCIDR() Field {
-	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckIPOrCIDR), CheckName: "ip_or_cidr"}
+	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckIPOrCIDR), CheckName: "ip_or_cidr", Visibility: Public}
 }
 
 // CIDR is a range in CIDR notation.
 func CIDR() Field {
-	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckCIDR), CheckName: "cidr_v4"}
+	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckCIDR), CheckName: "cidr_v4", Visibility: Public}
 }
 
 // Path is the path of a URL.
@@ -100,7 +102,7 @@ func Path() Field {
 		MatchNone:  []Pattern{{Pattern: "//", Err: "must not have empty segments"}},
 		Check:      syntax.StringCheck(checkPath),
 		CheckName:  "path",
-	}
+	}.As(Public)
 }
 
 // RouterPath is the path of a route: a prefix, or a regular expression that starts with "~/". As an
@@ -113,31 +115,33 @@ func RouterPath() Field {
 		Check:     syntax.StringCheck(checkRouterPath),
 		CheckName: "router_path",
 		RegexSize: routerPathSize,
-	}
+	}.As(Public)
 }
 
 // URL is a URL with scheme and host.
-func URL() Field { return Field{Type: String, Check: syntax.StringCheck(checkURL), CheckName: "url"} }
+func URL() Field {
+	return Field{Type: String, Check: syntax.StringCheck(checkURL), CheckName: "url", Visibility: PublicURL}
+}
 
 // HeaderName is the name of an HTTP header.
 func HeaderName() Field {
-	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckHeaderName), CheckName: "header_name"}
+	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckHeaderName), CheckName: "header_name", Visibility: Public}
 }
 
 // CookieName is the name of a cookie.
 func CookieName() Field {
-	return Field{Type: String, Check: syntax.StringCheck(checkCookieName), CheckName: "cookie_name"}
+	return Field{Type: String, Check: syntax.StringCheck(checkCookieName), CheckName: "cookie_name", Visibility: Public}
 }
 
 // HTTPMethod is an upper-case HTTP method.
-func HTTPMethod() Field { return Field{Type: String, Match: "^%u+$"} }
+func HTTPMethod() Field { return Field{Type: String, Match: "^%u+$", Visibility: Public} }
 
 // ValidRegex is a regular expression that must compile.
 func ValidRegex() Field { return Field{Type: String, IsRegex: true} }
 
 // Certificate is an X.509 certificate in PEM.
 func Certificate() Field {
-	return Field{Type: String, Check: syntax.StringCheck(checkCertificate), CheckName: "certificate"}
+	return Field{Type: String, Check: syntax.StringCheck(checkCertificate), CheckName: "certificate", Visibility: Public}
 }
 
 // Key is a private key in PEM.

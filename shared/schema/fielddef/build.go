@@ -137,12 +137,12 @@ func (f Field) AsRegex() Field { f.RegexSize = regex.Size; return f }
 
 // Host is a host name or an IP, without port.
 func Host() Field {
-	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckHost), CheckName: "host"}
+	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckHost), CheckName: "host", Visibility: Public}
 }
 
 // SNI is a DNS name without port.
 func SNI() Field {
-	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckSNI), CheckName: "sni"}
+	return Field{Type: String, Check: syntax.StringCheck(syntax.CheckSNI), CheckName: "sni", Visibility: Public}
 }
 
 // Port is a TCP or UDP port.

@@ -108,6 +108,8 @@ type Field struct {
 	// Referenceable fields accept vault references. Encrypted fields hold secrets.
 	Referenceable bool
 	Encrypted     bool
+	// Visibility declares a string public, wholly or in part. /schemas does not show it.
+	Visibility Visibility
 
 	// Abstract fields, such as a plugin's config, are defined by a subschema.
 	Abstract    bool

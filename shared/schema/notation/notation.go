@@ -119,6 +119,9 @@ func (r *schemaParser) parseField(path string, v any) schema.Field {
 // parseAttributes parses the attributes of a field or of a condition.
 func (r *schemaParser) parseAttributes(path string, o schema.Object) (f schema.Field) {
 	f, _ = o[Typedef].(schema.Field)
+	if o["referenceable"] == true {
+		f.Visibility = schema.Secret // whatever its typedef says: a webhook's URL has the secret in its path
+	}
 	for _, key := range slices.Sorted(maps.Keys(o)) {
 		v, at := o[key], path+"."+key
 		switch key {
@@ -127,6 +130,11 @@ func (r *schemaParser) parseAttributes(path string, o schema.Object) (f schema.F
 		case "required":
 			f.Required = r.parseBool(at, v)
 			f.NotRequired = !f.Required
+		case "public":
+			f.Visibility = schema.Secret
+			if r.parseBool(at, v) {
+				f.Visibility = schema.Public
+			}
 		case "default":
 			if f.Default = v; v == nil {
 				f.Default = schema.Null

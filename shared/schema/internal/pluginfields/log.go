@@ -22,7 +22,7 @@ func Queue() fielddef.Field {
 // CustomFieldsByLua is the field "custom_fields_by_lua", which adds fields to log entries.
 func CustomFieldsByLua() fielddef.Field {
 	code := fielddef.Field{Type: fielddef.String, LenMin: new(1)}
-	return fielddef.MapOf(code, code).Named("custom_fields_by_lua").Reaching(fielddef.ReachEnvironment | fielddef.ReachAllTraffic).
+	return fielddef.MapOf(code.As(fielddef.Public), code).Named("custom_fields_by_lua").Reaching(fielddef.ReachEnvironment | fielddef.ReachAllTraffic).
 		Described("Map of log field names to Lua code that returns the value. nil removes a field; dots address nested fields.")
 }
 
@@ -50,7 +50,7 @@ func Propagation(format string) fielddef.Field {
 	f := fielddef.RecordOf(
 		fielddef.ArrayOf(fielddef.OneOf("b3", "gcp", "jaeger", "aws", "ot", "w3c", "datadog")).Except("instana").Named("extract").
 			Described("Formats to extract the trace context from, in order. Without any, a new trace starts."),
-		fielddef.ArrayOf(fielddef.Field{Type: fielddef.String, Check: syntax.StringCheck(syntax.CheckHeaderName), CheckName: "header_name"}).Named("clear").
+		fielddef.ArrayOf(fielddef.Field{Type: fielddef.String, Check: syntax.StringCheck(syntax.CheckHeaderName), CheckName: "header_name"}).Named("clear").As(fielddef.Public).
 			Described("Headers to remove after extraction."),
 		fielddef.ArrayOf(fielddef.OneOf(append([]string{"preserve"}, formats...)...)).Except("instana").Named("inject").
 			Described("Formats to inject into the upstream request. preserve uses the incoming format."),

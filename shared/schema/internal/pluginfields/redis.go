@@ -30,7 +30,7 @@ func RedisServer() []fielddef.Field {
 		fielddef.Host().Named("host").Described("Host name or IP address of the server."),
 		fielddef.Port().Named("port").Defaults(6379).Described("Port of the server."),
 		fielddef.Timeout().Named("timeout").Defaults(2000).Described("Timeout of a command, in milliseconds."),
-		{Name: "username", Type: fielddef.String, Referenceable: true, Description: "ACL user name."},
+		{Name: "username", Type: fielddef.String, Visibility: fielddef.Public, Referenceable: true, Description: "ACL user name."},
 		{Name: "password", Type: fielddef.String, LenMin: new(0), Referenceable: true, Encrypted: true, Description: "Password."},
 		{Name: "database", Type: fielddef.Integer, Default: 0, Description: "Database number."},
 		{Name: "ssl", Type: fielddef.Boolean, Default: false, NotRequired: true, Description: "Connect with TLS."},
@@ -120,9 +120,9 @@ func redisTopologyFields(role fielddef.Field) []fielddef.Field {
 	return []fielddef.Field{
 		nodes("ip").Named("cluster_nodes").Described("Seed nodes of a Redis Cluster. Replaces host and port."),
 		nodes("host").Named("sentinel_nodes").Described("Redis Sentinels. Replaces host and port."),
-		{Name: "sentinel_master", Type: fielddef.String, Description: "Name of the master that the Sentinels monitor."},
+		{Name: "sentinel_master", Type: fielddef.String, Visibility: fielddef.Public, Description: "Name of the master that the Sentinels monitor."},
 		role.Named("sentinel_role").Described("Role of the server to use. Both master and any select the master, because plugins write."),
-		{Name: "sentinel_username", Type: fielddef.String, Referenceable: true, Description: "ACL user name for the Sentinels."},
+		{Name: "sentinel_username", Type: fielddef.String, Visibility: fielddef.Public, Referenceable: true, Description: "ACL user name for the Sentinels."},
 		{Name: "sentinel_password", Type: fielddef.String, Referenceable: true, Encrypted: true, Description: "Password for the Sentinels."},
 	}
 }
@@ -171,7 +171,7 @@ func redisCloudAuth() fielddef.Field {
 		text("azure_client_id", "Client ID of the service principal.").AsEncrypted(),
 		text("azure_client_secret", "Client secret of the service principal.").AsEncrypted(),
 		text("azure_tenant_id", "Tenant of the service principal.").AsEncrypted(),
-	).Named("cloud_authentication").Described("IAM authentication for a managed Redis.")
+	).With(fielddef.Public, "aws_cache_name aws_region").Named("cloud_authentication").Described("IAM authentication for a managed Redis.")
 	f.Check, f.CheckName = checkRedisCloud, "redis_cloud"
 	return f
 }
