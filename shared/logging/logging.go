@@ -48,7 +48,7 @@ func New(o Options) (hclog.Logger, error) {
 		JSONFormat: o.JSON,
 		TimeFormat: "2006-01-02T15:04:05.000Z07:00",
 	})
-	return maskingLogger{inner}, nil
+	return maskingLogger{Logger: inner}, nil
 }
 
 // Level returns the hclog level for one of Kong's level names. Kong logs startup and shutdown messages
