@@ -1,0 +1,13 @@
+package acl
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Allows or denies consumers by group.",
+	Category: layout.Security,
+	First:    layout.Paths("allow deny include_consumer_groups"),
+}

@@ -1,0 +1,28 @@
+package acme
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Issues certificates on first use from Let's Encrypt or another ACME v2 CA, and renews them.",
+	Category: layout.Security,
+	First:    layout.Paths("account_email tos_accepted domains storage"),
+	Groups: []schema.FieldGroup{
+		layout.Group("Certificate authority", "api_uri eab_* account_key preferred_chain"),
+		layout.Group("Certificates", "cert_type rsa_key_size renew_threshold_days allow_any_domain fail_backoff_minutes enable_ipv4_common_name"),
+		layout.Group("Redis", "storage_config.redis"),
+		layout.Group("Consul", "storage_config.consul"),
+		layout.Group("HashiCorp Vault", "storage_config.vault"),
+	},
+	Conditions: []schema.FieldCondition{
+		layout.OnlyIf("rsa_key_size", "cert_type", "rsa"),
+		layout.OnlyIf("storage_config.shm", "storage", "shm"),
+		layout.OnlyIf("storage_config.redis", "storage", "redis"),
+		layout.OnlyIf("storage_config.consul", "storage", "consul"),
+		layout.OnlyIf("storage_config.vault", "storage", "vault"),
+		layout.OnlyIf("storage_config.vault.auth_path storage_config.vault.auth_role storage_config.vault.jwt_path", "storage_config.vault.auth_method", "kubernetes"),
+	},
+}

@@ -1,0 +1,13 @@
+package basicauth
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Authenticates consumers by username and password.",
+	Category: layout.Authentication,
+	First:    layout.Paths("hide_credentials anonymous realm"),
+}

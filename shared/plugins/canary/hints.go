@@ -1,0 +1,18 @@
+package canary
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Sends a fixed or growing share of traffic to another upstream.",
+	Category: layout.TrafficControl,
+	First:    layout.Paths("upstream_host upstream_port upstream_uri percentage hash hash_header groups"),
+	Groups:   []schema.FieldGroup{layout.Group("Gradual rollout", "start duration steps")},
+	Conditions: []schema.FieldCondition{
+		layout.OnlyIf("hash_header", "hash", "header"),
+		layout.OnlyIf("groups", "hash", "allow", "deny"),
+	},
+}

@@ -1,0 +1,24 @@
+package function
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// PostHints lays out the form of [Post].
+var PostHints = schema.Hints{
+	Summary:   "Runs sandboxed Lua after all other plugins.",
+	Category:  layout.Serverless,
+	First:     layout.Paths("access header_filter"),
+	Groups:    []schema.FieldGroup{layout.Group("Other phases", "*")},
+	Multiline: layout.Paths("*"),
+}
+
+// PreHints lays out the form of [Pre].
+var PreHints = schema.Hints{
+	Summary:   "Runs sandboxed Lua before all other plugins.",
+	Category:  layout.Serverless,
+	First:     layout.Paths("access header_filter"),
+	Groups:    []schema.FieldGroup{layout.Group("Other phases", "*")},
+	Multiline: layout.Paths("*"),
+}

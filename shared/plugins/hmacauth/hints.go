@@ -1,0 +1,13 @@
+package hmacauth
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Authenticates consumers by HMAC request signature.",
+	Category: layout.Authentication,
+	First:    layout.Paths("algorithms enforce_headers validate_request_body clock_skew hide_credentials"),
+}

@@ -1,0 +1,14 @@
+package httplog
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Sends request logs to an HTTP server.",
+	Category: layout.Logging,
+	First:    layout.Paths("http_endpoint method headers"),
+	Groups:   []schema.FieldGroup{layout.Group("Connection", "timeout keepalive ssl_verify client_certificate")},
+}

@@ -1,0 +1,14 @@
+package jwt
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Authenticates consumers by JWT.",
+	Category: layout.Authentication,
+	First:    layout.Paths("claims_to_verify key_claim_name maximum_expiration secret_is_base64"),
+	Groups:   []schema.FieldGroup{layout.Group("Token location", "*_names")},
+}

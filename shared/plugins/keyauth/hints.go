@@ -1,0 +1,14 @@
+package keyauth
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Authenticates consumers by API key in a header, query or body.",
+	Category: layout.Authentication,
+	First:    layout.Paths("key_names hide_credentials"),
+	Groups:   []schema.FieldGroup{layout.Group("Key location", "key_in_*")},
+}

@@ -1,0 +1,17 @@
+package loggly
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Sends request logs to Loggly.",
+	Category: layout.Logging,
+	First:    layout.Paths("key tags log_level"),
+	Groups: []schema.FieldGroup{
+		layout.Group("Severities", "*_severity"),
+		layout.Group("Connection", "host port timeout"),
+	},
+}

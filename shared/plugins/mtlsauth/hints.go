@@ -1,0 +1,18 @@
+package mtlsauth
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Authenticates consumers by client certificate, with OCSP and CRL checks.",
+	Category: layout.Authentication,
+	First:    layout.Paths("ca_certificates skip_consumer_lookup revocation_check_mode"),
+	Groups: []schema.FieldGroup{
+		layout.Group("Consumer mapping", "consumer_by default_consumer anonymous authenticated_group_by cache_ttl"),
+		layout.Group("Revocation checks", "cert_cache_ttl http* ssl_verify"),
+	},
+	Conditions: []schema.FieldCondition{layout.OnlyIf("cert_cache_ttl http* ssl_verify", "revocation_check_mode", "IGNORE_CA_ERROR", "STRICT")},
+}

@@ -1,0 +1,19 @@
+package oasvalidation
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Validates requests and responses against an OpenAPI document.",
+	Category: layout.TrafficControl,
+	First:    layout.Paths("api_spec verbose_response"),
+	Groups: []schema.FieldGroup{
+		layout.Group("What to validate", "validate_* *_check allowed_header_parameters"),
+		layout.Group("Base path", "*_base_path"),
+		layout.Group("Failures", "notify_* *_errors"),
+	},
+	Multiline: layout.Paths("api_spec"),
+}

@@ -1,0 +1,49 @@
+package openidconnect
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Authenticates with an OpenID provider: bearer tokens, browser login and sessions.",
+	Category: layout.Authentication,
+	First:    layout.Paths("issuer client_id client_secret audience_required auth_methods scopes redirect_uri"),
+	Groups: []schema.FieldGroup{
+		layout.Group("Required claims", "scopes_* audience_claim groups_* roles_* claims_forbidden domains"),
+		layout.Group("Consumer mapping", "consumer_* by_username_ignore_case credential_claim authenticated_groups_claim anonymous"),
+		layout.Group("Token verification", "issuers_allowed leeway max_age verify_signature verify_claims *_hs_signatures ignore_signature jwt_session_* proof_of_*"),
+		layout.Group("Credential location", "*_param_type bearer_token_* refresh_token_param_name hide_credentials run_on_preflight"),
+		layout.Group("Browser login", "response_mode authorization_* require_* pushed_* verify_nonce verify_parameters preserve_query_args login_*"),
+		layout.Group("Logout", "logout_* revocation_* end_session_endpoint"),
+		layout.Group("Session", "session_* disable_session refresh_tokens reverify"),
+		layout.Group("Session storage in Redis", "redis"),
+		layout.Group("Upstream headers", "upstream_*"),
+		layout.Group("Response headers", "downstream_*"),
+		layout.Group("Error responses", "unauthorized_* forbidden_* unexpected_* display_errors expose_error_code"),
+		layout.Group("Client authentication", "client_* tls_client_* mtls_*"),
+		layout.Group("Caches", "cache_* token_cache_* cluster_cache_*"),
+		layout.Group("Token requests", "token_* audience"),
+		layout.Group("Introspection", "introspect*"),
+		layout.Group("User info", "userinfo_* search_user_info"),
+		layout.Group("Discovery and keys", "using_pseudo_issuer *discovery_* *jwks_*"),
+		layout.Group("Connection to the provider", "timeout keepalive ssl_verify *_proxy*"),
+	},
+	Conditions: []schema.FieldCondition{
+		layout.OnlyIf("redirect_uri response_mode authorization_* require_* pushed_* verify_nonce preserve_query_args", "auth_methods", "authorization_code"),
+		layout.OnlyIf("session_* disable_session reverify redis", "auth_methods", "session"),
+		layout.OnlyIf("password_param_type", "auth_methods", "password"),
+		layout.OnlyIf("client_credentials_param_type", "auth_methods", "client_credentials"),
+		layout.OnlyIf("refresh_token_param_*", "auth_methods", "refresh_token"),
+		layout.OnlyIf("redis", "session_storage", "redis"),
+		layout.OnlyIf("cluster_cache_items cluster_cache_redis", "cluster_cache_strategy", "redis"),
+		layout.OnlyIf("session_remember_*", "session_remember"),
+		layout.OnlyIf("logout_revoke_*", "logout_revoke"),
+		layout.OnlyIf("login_redirect_*", "login_action", "redirect"),
+	},
+	Warnings: []schema.FieldWarning{{
+		Text:  "Without a required audience, any token of the issuer is accepted, including tokens issued for other applications.",
+		Unset: "audience_required", If: "auth_methods", Is: []string{"bearer", "introspection", "userinfo"},
+	}},
+}

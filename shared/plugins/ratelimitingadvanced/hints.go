@@ -1,0 +1,23 @@
+package ratelimitingadvanced
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Limits requests in sliding or fixed windows, with consumer group tiers and throttling.",
+	Category: layout.TrafficControl,
+	First:    layout.Paths("limit window_size window_type identifier strategy sync_rate redis"),
+	Groups: []schema.FieldGroup{
+		layout.Group("Counter key", "compound_identifier counter_key header_name path namespace"),
+		layout.Group("Consumer groups", "*consumer_groups"),
+		layout.Group("Responses", "error_* hide_client_headers retry_after_jitter_max"),
+	},
+	Conditions: []schema.FieldCondition{
+		layout.OnlyIf("redis", "strategy", "redis"),
+		layout.OnlyIf("sync_rate", "strategy", "redis", "cluster"),
+		layout.OnlyIf("throttling.interval throttling.retry_times throttling.queue_limit", "throttling.enabled"),
+	},
+}

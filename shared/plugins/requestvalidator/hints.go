@@ -1,0 +1,14 @@
+package requestvalidator
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:   "Validates parameters and JSON bodies against a schema.",
+	Category:  layout.TrafficControl,
+	First:     layout.Paths("version body_schema parameter_schema verbose_response"),
+	Multiline: layout.Paths("body_schema"),
+}

@@ -1,0 +1,20 @@
+package session
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Keeps authenticated clients in a cookie session that works on all data planes.",
+	Category: layout.Authentication,
+	First:    layout.Paths("secret storage cookie_secure"),
+	Groups: []schema.FieldGroup{
+		layout.Group("Lifetime", "idling_timeout rolling_timeout absolute_timeout stale_ttl remember*"),
+		layout.Group("Cookie", "cookie_*"),
+		layout.Group("Logout", "*logout*"),
+		layout.Group("Headers", "*_headers"),
+	},
+	Conditions: []schema.FieldCondition{layout.OnlyIf("remember_*", "remember")},
+}
