@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -17,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -39,8 +39,21 @@ Each page lists the fields under ` + "`config`" + `, an example for a declarativ
 // referenceEntry holds the hand-written parts of a plugin's reference page, which cannot be generated
 // from its schema.
 type referenceEntry struct {
-	Example schema.Object
+	Example plugintest.JSON
 	Failure string
+}
+
+// checkGenerated checks that a generated file is current. With -update, it writes the file first.
+func checkGenerated(t *testing.T, path, want string) {
+	t.Helper()
+	if *update {
+		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := os.ReadFile(path); string(got) != want {
+		t.Errorf("%s is outdated (%v): run `go test ./deploy -short -update`\n%s", path, err, cmp.Diff(string(got), want))
+	}
 }
 
 // TestPluginReference checks that docs/plugins is current and that its examples are valid.
@@ -48,15 +61,7 @@ func TestPluginReference(t *testing.T) {
 	dir := filepath.Join("..", "docs", "plugins")
 	pages := referencePages(t)
 	for name, page := range pages {
-		path, want := filepath.Join(dir, name+".md"), generatedNotice+page
-		if *update {
-			if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if got, err := os.ReadFile(path); string(got) != want {
-			t.Errorf("%s is outdated (%v): run `go test ./deploy -short -update`\n%s", path, err, cmp.Diff(string(got), want))
-		}
+		checkGenerated(t, filepath.Join(dir, name+".md"), generatedNotice+page)
 	}
 	files, err := os.ReadDir(dir)
 	if err != nil {
@@ -70,7 +75,7 @@ func TestPluginReference(t *testing.T) {
 }
 
 func referencePages(t *testing.T) map[string]string {
-	var source struct{ Plugins, Vaults map[string]referenceEntry }
+	var source struct{ Vaults map[string]referenceEntry }
 	text, err := os.ReadFile("testdata/reference.yaml")
 	if err == nil {
 		err = yaml.Unmarshal(text, &source)
@@ -80,8 +85,8 @@ func referencePages(t *testing.T) map[string]string {
 	}
 	pages := map[string]string{"README": referenceIndex}
 	add := func(name, intro, exampleStart string, p *pdk.Plugin, e referenceEntry) {
-		if e.Example == nil || e.Failure == "" {
-			t.Fatalf("testdata/reference.yaml needs an example and a failure for %s", name)
+		if e.Example == "" || e.Failure == "" {
+			t.Fatalf("%s needs an example and a failure", name)
 		}
 		if err := validateExample(t, p, e.Example); err != nil {
 			t.Errorf("example of %s: %v", name, err)
@@ -92,20 +97,16 @@ func referencePages(t *testing.T) map[string]string {
 			name, intro, exampleStart, exampleYAML(t, e.Example), strings.TrimSpace(e.Failure), &tables)
 		pages["README"] += fmt.Sprintf("| [%s](%[1]s.md) | %d |\n", name, len(tables.unsupported))
 	}
-	summaries := map[string]string{}
-	for _, row := range tableRows(readDoc(t, "plugins.md"), "| plugin | priority |", 3) {
-		cells := strings.SplitN(row, " ", 3)
-		summaries[cells[0]] = strings.ReplaceAll(cells[2], "](", "](../")
-	}
 	for _, name := range slices.Sorted(slices.Values(plugins.Bundled().Names())) {
 		p := plugins.Bundled().ByName(name)
-		intro := fmt.Sprintf("%s\n\nPriority: %d.", summaries[name], p.Priority)
+		intro := fmt.Sprintf("%s\n\nPriority: %d.", pluginDescription(t, p), p.Priority)
 		for _, scope := range []string{"service", "route", "consumer"} {
 			if f := p.Schema.Field(scope); f != nil && f.Eq != nil {
 				intro += " Cannot be scoped to a " + scope + "."
 			}
 		}
-		add(name, intro, "plugins:\n- name: "+name, p, source.Plugins[name])
+		m := plugintest.Of(t, name)
+		add(name, intro, "plugins:\n- name: "+name, p, referenceEntry{m.Example, m.Failure})
 	}
 	for _, name := range slices.Sorted(maps.Keys(source.Vaults)) {
 		s, ok := entity.VaultSchema(name)
@@ -120,19 +121,19 @@ func referencePages(t *testing.T) map[string]string {
 
 // validateExample validates an example config as the Admin API does. A vault's config is checked
 // against its schema only.
-func validateExample(t *testing.T, p *pdk.Plugin, config schema.Object) error {
-	text, err := json.Marshal(config)
-	if err != nil {
-		return err
-	}
-	stored, err := pdktest.Config(p, string(text))
+func validateExample(t *testing.T, p *pdk.Plugin, config plugintest.JSON) error {
+	stored, err := pdktest.Config(p, string(config))
 	if err == nil && slices.Contains(plugins.All, p) {
 		_, err = p.Instantiate(pdk.ValidatingEnv(nil, pdktest.NewNode(t).Lua()), stored)
 	}
 	return err
 }
 
-func exampleYAML(t *testing.T, config schema.Object) string {
+func exampleYAML(t *testing.T, example plugintest.JSON) string {
+	var config schema.Object
+	if err := yaml.Unmarshal([]byte(example), &config); err != nil {
+		t.Fatal(err)
+	}
 	var plain, indented strings.Builder
 	encoder := yaml.NewEncoder(&plain)
 	encoder.SetIndent(2)

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -27,7 +28,8 @@ func TestPublicPackages(t *testing.T) {
 		if !isPublic(p) {
 			continue
 		}
-		if !listed[path] {
+		isPlugin := filepath.Dir(path) == "shared/plugins" // plugins.All lists these
+		if !listed[path] && !isPlugin {
 			t.Errorf("%s is public: move it under internal/, or list it in %s if other modules need it", path, file)
 		}
 		delete(listed, path)

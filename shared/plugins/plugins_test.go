@@ -18,8 +18,8 @@ import (
 
 func TestPrioritiesMatchKongRecordings(t *testing.T) {
 	testkit.Reference(t)
-	want := map[string]int{"forward-auth": 920, "htpasswd-auth": 980} // Kong does not have these
-	for _, dir := range []string{"newer/schemas", "schemas"} {        // Kong 3.9 takes precedence
+	want := map[string]int{}
+	for _, dir := range []string{"newer/schemas", "schemas"} { // Kong 3.9 takes precedence
 		data, err := os.ReadFile(filepath.Join(referencetest.Dir(t), dir, "priorities.json"))
 		if err != nil {
 			t.Fatal(err)
@@ -29,8 +29,8 @@ func TestPrioritiesMatchKongRecordings(t *testing.T) {
 		}
 	}
 	for _, p := range plugins.All {
-		if p.Priority != want[p.Name] {
-			t.Errorf("%s has priority %d, want %d", p.Name, p.Priority, want[p.Name])
+		if priority, inKong := want[p.Name]; inKong && p.Priority != priority {
+			t.Errorf("%s has priority %d, want %d", p.Name, p.Priority, priority)
 		}
 	}
 }

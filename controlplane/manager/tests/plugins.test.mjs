@@ -1,6 +1,7 @@
 // Fills in, saves, edits and deletes the schema-driven form of every plugin. The fields that it needs must be among the
 // first, and the result must equal that of the Admin API for the same input.
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { after, before, describe, test } from 'node:test'
 import { admin, close, confirmDelete, settled, shot, tab } from './lib/browser.mjs'
 import { fillField, openGroups, save, withoutGenerated } from './lib/form.mjs'
@@ -9,46 +10,8 @@ import { certificate } from './lib/pem.mjs'
 const workspace = 'walk-plugins'
 const ca = await admin('POST', '/ca_certificates', { cert: certificate('Plugins CA', { ca: true }).cert })
 
-/** Values for the config fields of each plugin that have no usable default. */
-const configs = {
-  acl: { allow: ['friends'] },
-  acme: { api_uri: 'http://127.0.0.1:9/directory', account_email: 'walk@example.com', storage: 'kong', tos_accepted: true },
-  'ai-prompt-decorator': { prompts: { prepend: [{ content: 'Be kind.' }] } },
-  'ai-prompt-guard': { deny_patterns: ['walk'] },
-  'ai-prompt-template': { templates: [{ name: 'walk', template: '{"prompt":"{{what}}"}' }] },
-  'ai-proxy': { route_type: 'llm/v1/chat', model: { provider: 'deepseek', name: 'walk' } },
-  'ai-proxy-advanced': { targets: [{ route_type: 'llm/v1/chat', model: { provider: 'deepseek', name: 'walk' } }] },
-  'ai-rate-limiting-advanced': { llm_providers: [{ name: 'mistral', limit: [1000], window_size: [60] }] },
-  'ai-request-transformer': { prompt: 'Walk.', llm: { route_type: 'llm/v1/chat', model: { provider: 'openai', name: 'walk' } } },
-  'ai-response-transformer': { prompt: 'Walk.', llm: { route_type: 'llm/v1/chat', model: { provider: 'openai', name: 'walk' } } },
-  'azure-functions': { appname: 'walk', functionname: 'hello' },
-  canary: { upstream_host: '127.0.0.1', percentage: 10 },
-  'file-log': { path: '/tmp/walk.log' },
-  'forward-auth': { url: 'http://127.0.0.1:9/auth' },
-  'htpasswd-auth': { htpasswd: 'walk:{PLAIN}walk' },
-  'http-log': { http_endpoint: 'http://127.0.0.1:9/log' },
-  'ip-restriction': { allow: ['10.0.0.0/8'] },
-  'ldap-auth': { ldap_host: '127.0.0.1', base_dn: 'dc=walk', attribute: 'cn' },
-  'ldap-auth-advanced': { ldap_host: '127.0.0.1', base_dn: 'dc=walk', attribute: 'cn' },
-  loggly: { key: 'walk' },
-  'mtls-auth': { ca_certificates: [ca.id] },
-  'oas-validation': { api_spec: 'openapi: 3.0.3\ninfo: {title: Walk, version: "1"}\npaths: {}' },
-  oauth2: { scopes: ['email'], enable_client_credentials: true, provision_key: 'walk' },
-  'openid-connect': { issuer: 'http://127.0.0.1:9/realm', client_id: ['walk'] },
-  opentelemetry: { traces_endpoint: 'http://127.0.0.1:9/v1/traces' },
-  'post-function': { access: ['-- two lines\nreturn'] },
-  'pre-function': { access: ['-- two lines\nreturn'] },
-  'proxy-cache': { strategy: 'memory' },
-  'proxy-cache-advanced': { strategy: 'memory' },
-  'rate-limiting': { minute: 5, policy: 'local' },
-  'rate-limiting-advanced': { limit: [5], window_size: [60] },
-  redirect: { location: 'http://127.0.0.1:9/elsewhere' },
-  'request-validator': { version: 'draft4', body_schema: '{"type":"object"}' },
-  'response-ratelimiting': { limits: { video: { minute: 5 } } },
-  'standard-webhooks': { secret_v1: 'd2Fsaw==' },
-  'tcp-log': { host: '127.0.0.1', port: 9 },
-  'udp-log': { host: '127.0.0.1', port: 9 },
-}
+/** The `form` of each plugin's manifest: values for the config fields that have no usable default. */
+const configs = JSON.parse(readFileSync(new URL('lib/plugin-forms.generated.json', import.meta.url), 'utf8').replaceAll('$CA', ca.id))
 
 /** A plugin without what differs between two that were created from the same input. */
 const comparable = (plugin) => ({

@@ -18,8 +18,8 @@ func TestAIPluginsRefuseWebSockets(t *testing.T) {
 	g := newGateway(t, nil)
 	const handshake = "GET /v1/responses HTTP/1.1\r\nHost: a\r\nConnection: keep-alive, Upgrade\r\nUpgrade: WebSocket\r\n"
 	const body = "Content-Type: application/json\r\nContent-Length: 44\r\n\r\n" + `{"messages":[{"role":"user","content":"a"}]}`
-	for _, c := range pluginCases {
-		if !strings.HasPrefix(c.name, "ai-") || c.name == "ai-rate-limiting-advanced" { // it only counts what the proxies report
+	for _, c := range pluginCases(t) {
+		if !strings.HasPrefix(c.name, "ai-") || c.stream == "OK" { // a plugin that passes a stream inspects no body
 			continue
 		}
 		if c.name == "ai-proxy" || c.name == "ai-proxy-advanced" {

@@ -91,16 +91,16 @@ func TestNoPluginHangsAGRPCStream(t *testing.T) {
 	fixture := newPluginFixture(t, upstream)
 	var all sync.WaitGroup // t.Parallel would limit concurrency to the CPU count, but the rejected cases spend their time waiting
 	defer all.Wait()
-	for _, c := range pluginCases {
+	for _, c := range pluginCases(t) {
 		all.Go(func() {
 			t.Run(c.name, func(t *testing.T) {
 				g := newGatewayOn(t, h2cListener, nil)
 				g.serve(fixture.entities(g, &c, "grpc", "grpc://"+upstream.String())...)
 				echoed, err := g.pingPong("a", "b", "c")
-				if status.Code(err) != c.stream || err != nil && echoed > 0 {
+				if status.Code(err).String() != c.stream || err != nil && echoed > 0 {
 					t.Errorf("%d messages echoed, then %v; want %v", echoed, err, c.stream)
 				}
-				if c.stream == codes.Unimplemented && status.Convert(err).Message() != pdk.ErrOpenStream.Error() {
+				if c.stream == codes.Unimplemented.String() && status.Convert(err).Message() != pdk.ErrOpenStream.Error() {
 					t.Errorf("the refusal is %v", err)
 				}
 			})

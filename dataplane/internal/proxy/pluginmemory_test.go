@@ -143,7 +143,7 @@ func TestPluginsReserveWhatTheyUse(t *testing.T) {
 	upstream := h2cServer(t, func(w http.ResponseWriter, r *http.Request) { (*current.Load())(w, r) })
 	fixture, bodies := newPluginFixture(t, upstream.Listener.Addr()), largeBodies()
 	socket := testkit.SocketPath(t)
-	for _, c := range pluginCases {
+	for _, c := range pluginCases(t) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, body := range bodies {
 				var peak int64
@@ -213,7 +213,7 @@ func TestPluginsOverBudget(t *testing.T) {
 	})
 	fixture, socket := newPluginFixture(t, upstream.Listener.Addr()), testkit.SocketPath(t)
 	refusals := 0
-	for _, c := range pluginCases {
+	for _, c := range pluginCases(t) {
 		var wantStatus int
 		var wantSize, peak int64
 		for _, percent := range []int64{0, 10, 60, 110} { // budget as a percentage of peak usage; the run with 0 measures the peak

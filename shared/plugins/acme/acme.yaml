@@ -1,0 +1,11 @@
+example: {account_email: ops@example.com, tos_accepted: true, domains: [api.example.com], storage: kong}
+failure: |
+  If the CA is down or rejects an order, the cause is logged and the domain is skipped for `fail_backoff_minutes`. Clients get the
+  old certificate until it expires, or else the default one.
+
+  Only the control plane contacts the CA and `storage`. While it is down, data planes serve their certificates and none are issued.
+reach_reviewed: true
+form: {api_uri: "http://127.0.0.1:9/directory", account_email: walk@example.com, storage: kong, tos_accepted: true}
+cases:
+  - config: {account_email: a@example.com, api_uri: "http://$SINK", storage: kong}
+benchmark: {skip: It runs outside the request path.}

@@ -1,0 +1,11 @@
+example: {prompts: {prepend: [{role: system, content: Answer briefly.}]}}
+failure: An invalid chat request, or one over [`max_request_body_size`](../ai.md#limits), gets 400.
+reach_reviewed: true
+form: {prompts: {prepend: [{content: Be kind.}]}}
+cases:
+  - config: {prompts: {prepend: [{content: a}]}, max_request_body_size: 8388608}
+    stream_error: Unimplemented
+benchmark:
+  config: {prompts: {prepend: [{role: system, content: Be short.}]}}
+  headers: ["Content-Type: application/json"]
+  body: '{"messages":[{"role":"user","content":"Hello"}]}'

@@ -1,0 +1,11 @@
+example: {deny_patterns: ["(?i)password"]}
+failure: A blocked prompt, or a request over [`max_request_body_size`](../ai.md#limits), gets 400.
+reach_reviewed: true
+form: {deny_patterns: [walk]}
+cases:
+  - config: {deny_patterns: [forbidden], max_request_body_size: 8388608}
+    stream_error: Unimplemented
+benchmark:
+  config: {deny_patterns: [secret]}
+  headers: ["Content-Type: application/json"]
+  body: '{"messages":[{"role":"user","content":"Hello"}]}'

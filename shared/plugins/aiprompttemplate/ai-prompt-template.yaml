@@ -1,0 +1,11 @@
+example: {templates: [{name: explain, template: '{"messages": [{"role": "user", "content": "Explain {{topic}}."}]}'}]}
+failure: An unknown template, a missing property or a request over [`max_request_body_size`](../ai.md#limits) gets 400.
+reach_reviewed: true
+form: {templates: [{name: walk, template: '{"prompt":"{{what}}"}'}]}
+cases:
+  - config: {templates: [{name: a, template: "{}"}], log_original_request: true, max_request_body_size: 8388608}
+    stream_error: Unimplemented
+benchmark:
+  config: {templates: [{name: t, template: "{}"}]}
+  headers: ["Content-Type: application/json"]
+  body: '{"messages":[{"role":"user","content":"Hello"}]}'

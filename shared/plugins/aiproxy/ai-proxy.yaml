@@ -1,0 +1,29 @@
+description: Proxies OpenAI and Anthropic clients to a model of one of 16 providers, and adds its credentials. See [AI proxies](../ai.md).
+example:
+  route_type: llm/v1/chat
+  auth: {header_name: Authorization, header_value: "{vault://env/openai-authorization}"}
+  model: {provider: openai, name: gpt-4o}
+failure: |
+  A provider's error status is passed on, and an unreadable response causes a 500 with the reason. The service's timeouts apply.
+  A broken stream ends with an error and no `[DONE]`. A request over [`max_request_body_size`](../ai.md#limits) gets 400.
+  Not every provider supports every [route type](../ai.md#route-types-and-providers).
+reach_reviewed: true
+form: {route_type: llm/v1/chat, model: {provider: deepseek, name: walk}}
+cases:
+  - config:
+      max_request_body_size: 8388608
+      route_type: llm/v1/chat
+      auth: {header_name: x-api-key, header_value: k}
+      logging: {log_statistics: true}
+      model: {provider: openai, name: m, options: {upstream_url: "http://$UPSTREAM/model"}}
+    stream_error: Unimplemented
+  - variant: translated
+    config:
+      llm_format: anthropic
+      max_request_body_size: 8388608
+      route_type: llm/v1/chat
+      auth: {header_name: x-api-key, header_value: k}
+      logging: {log_statistics: true}
+      model: {provider: openai, name: m, options: {upstream_url: "http://$UPSTREAM/model"}}
+    stream_error: Unimplemented
+benchmark: {skip: It calls a third-party service.}

@@ -1,0 +1,19 @@
+description: Balances over several models, with failover and circuit breakers. [How-to](../how-to/ai-proxy-advanced.md).
+example:
+  targets:
+    - route_type: llm/v1/chat
+      auth: {header_name: Authorization, header_value: "{vault://env/openai-authorization}"}
+      model: {provider: openai, name: gpt-4o}
+failure: Failed calls [fail over](../ai.md#failover) to another target. With no healthy target left, requests get 500.
+reach_reviewed: true
+form: {targets: [{route_type: llm/v1/chat, model: {provider: deepseek, name: walk}}]}
+cases:
+  - config:
+      targets:
+        - route_type: llm/v1/chat
+          auth: {header_name: x-api-key, header_value: k}
+          logging: {log_statistics: true}
+          model: {provider: openai, name: m, options: {upstream_url: "http://$UPSTREAM/model"}}
+      max_request_body_size: 8388608
+    stream_error: Unimplemented
+benchmark: {skip: It calls a third-party service.}

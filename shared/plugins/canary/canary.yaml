@@ -1,0 +1,9 @@
+description: |
+  [Sends a fixed or growing share of traffic to another upstream](../how-to/canary.md).
+example: {upstream_host: orders-v2.internal, percentage: 10}
+failure: An unreachable canary causes a 502 or 503, unless [`upstream_fallback`](../how-to/canary.md#on-failure) applies.
+reach_reviewed: true
+form: {upstream_host: 127.0.0.1, percentage: 10}
+cases:
+  - config: {percentage: 0, upstream_host: 127.0.0.1}
+benchmark: {config: {percentage: 50, hash: none, upstream_uri: /canary}}

@@ -1,0 +1,6 @@
+example: {origins: ["https://app.example.com"], credentials: true, max_age: 3600}
+failure: A request from another origin is still proxied. The response does not allow that origin, so the browser blocks access to it.
+reach_reviewed: true
+cases:
+  - config: {}
+benchmark: {headers: ["Origin: http://a.example"]}

@@ -1,0 +1,14 @@
+example: {access: ['kong.service.request.set_header("X-Gateway", "sluice")']}
+failure: |
+  A function is stopped after `untrusted_lua_max_instructions` (20 million), after 10 s in library calls, or above
+  `untrusted_lua_max_memory` (64 MiB per CPU). `pcall` cannot catch this. The log names the function, and in phases before the
+  response body the client gets 500. Reading a request body over 16 MiB returns nil and an error.
+reach_reviewed: true
+form: {access: ["-- two lines\nreturn"]}
+cases:
+  - config: {access: ["kong.ctx.shared.body = kong.request.get_body()"]}
+    stream_error: Unimplemented
+  - variant: raw
+    config: {access: ["local body = kong.request.get_raw_body() if body then kong.service.request.set_raw_body(body) end"]}
+    stream_error: Unimplemented
+benchmark: {config: {access: ["kong.service.request.set_header('x-lua', kong.request.get_method())"]}}

@@ -1,0 +1,9 @@
+example: {allow_origin_header: "https://app.example.com"}
+failure: |
+  A missing or invalid `.proto` file does not block the configuration. Calls that need it get 500 and the cause is logged. Files are
+  checked every 10 s; if one becomes invalid, its last good version stays in use. A JSON or base64 body over 8 MiB gets 413.
+reach_reviewed: true
+cases:
+  - config: {proto: $DIR/echo.proto}
+    stream_error: InvalidArgument
+benchmark: {config: {pass_stripped_path: true}, headers: ["Content-Type: application/grpc-web"]}

@@ -1,0 +1,6 @@
+example: {algorithms: [hmac-sha256], enforce_headers: [date, request-line], validate_request_body: true}
+failure: A missing or wrong signature gets 401, unless `anonymous` is set. A body over 128 MiB fails digest verification. The lines of a repeated header are signed joined by `, `.
+reach_reviewed: true
+cases:
+  - config: {validate_request_body: true, anonymous: $CONSUMER}
+    stream_error: Unimplemented

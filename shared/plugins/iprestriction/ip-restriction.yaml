@@ -1,0 +1,7 @@
+example: {allow: [10.0.0.0/8]}
+failure: A denied client gets `status`, 403 by default. Behind a load balancer, set `trusted_ips` so that the client's address is checked.
+reach_reviewed: true
+form: {allow: [10.0.0.0/8]}
+cases:
+  - config: {deny: [192.0.2.1]}
+benchmark: {config: {allow: [127.0.0.0/8]}}

@@ -1,0 +1,7 @@
+description: |
+  [Authenticates consumers by API key](../how-to/authentication.md) in a header, query or body.
+example: {key_names: [apikey], hide_credentials: true}
+failure: A missing or unknown key gets 401, unless `anonymous` is set. A body over 8 MiB is not searched for a key.
+reach_reviewed: true
+cases:
+  - config: {key_in_body: true, anonymous: $CONSUMER}

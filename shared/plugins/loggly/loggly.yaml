@@ -1,0 +1,6 @@
+example: {key: "{vault://env/loggly-token}"}
+failure: Requests never wait for the [queue](../plugins.md#log-and-trace-queues). Lost UDP datagrams are not sent again.
+reach_reviewed: true
+form: {key: walk}
+cases:
+  - config: {key: k, host: 127.0.0.1, port: $UDP_PORT}

@@ -1,0 +1,9 @@
+description: |
+  [Authenticates with an OpenID provider](../how-to/openid-connect.md): bearer tokens, browser login and sessions.
+example: {issuer: "https://id.example.com", auth_methods: [bearer], audience_required: [orders]}
+failure: An invalid token gets 401 and a missing claim 403. While the provider is down, cached keys keep working, and requests that need it get 503.
+reach_reviewed: true
+harmless_fields: [upstream_headers.path, downstream_headers.path] # of claims
+form: {issuer: "http://127.0.0.1:9/realm", client_id: [walk]}
+cases:
+  - config: {issuer: "http://$SINK", auth_methods: [bearer], anonymous: $CONSUMER}

@@ -1,0 +1,7 @@
+example: {status_code: 503, message: Down for maintenance}
+failure: The plugin responds by itself, so it works while the upstream is down.
+reach_reviewed: true
+cases:
+  - config: {echo: true}
+    stream_error: Unimplemented
+    responds: true

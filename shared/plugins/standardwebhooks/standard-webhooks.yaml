@@ -1,0 +1,7 @@
+example: {secret_v1: "{vault://env/webhook-secret}"}
+failure: A missing, wrong or expired signature, or a body over 16 MiB, gets 400.
+reach_reviewed: true
+form: {secret_v1: d2Fsaw==}
+cases:
+  - config: {secret_v1: secret}
+    stream_error: Unimplemented
