@@ -9,12 +9,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
@@ -171,37 +171,27 @@ func TestConfigsAreJSON(t *testing.T) {
 	}
 }
 
-// Every documented plugin must have a case. A test in deploy checks the documentation against the
-// registry.
 func TestEveryPluginIsMeasured(t *testing.T) {
 	s := &stack{upstream: "127.0.0.1:1", backend: "127.0.0.1:2", logSink: "127.0.0.1:3", ldap: "127.0.0.1:4"}
-	measured := map[string]bool{
-		"syslog":                    true, // only if the machine has syslog
-		"acme":                      true, // runs outside the request path
-		"grpc-gateway":              true, // needs a gRPC upstream
-		"mtls-auth":                 true, // wrk has no client certificates
-		"ai-rate-limiting-advanced": true, // counts the tokens of an AI proxy
-		// These call a third-party service.
-		"ai-proxy": true, "ai-proxy-advanced": true, "ai-request-transformer": true, "ai-response-transformer": true, "aws-lambda": true, "azure-functions": true,
+	measured := map[string]bool{"syslog": true} // only if the machine has syslog
+	cases, err := s.pluginCases()
+	if err != nil {
+		t.Fatal(err)
 	}
-	for _, c := range s.pluginCases() {
+	for _, c := range cases {
 		if document := c.declarativeConfig(s); !json.Valid([]byte(document)) {
 			t.Errorf("%s: %s", c.name, document)
 		}
 		name, _, _ := strings.Cut(c.name, " ")
 		measured[name] = true
 	}
-	page, err := os.ReadFile("../../docs/plugins.md")
+	manifests, err := plugintest.Load()
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := regexp.MustCompile(`(?m)^\| ([a-z0-9-]+) \| -?\d+ \|`).FindAllStringSubmatch(string(page), -1)
-	if len(rows) < 30 {
-		t.Fatalf("docs/plugins.md has %d plugins", len(rows))
-	}
-	for _, row := range rows {
-		if !measured[row[1]] {
-			t.Errorf("%s is not measured", row[1])
+	for name, m := range manifests {
+		if !measured[name] && m.Benchmark == nil {
+			t.Errorf("the manifest of %s needs a benchmark", name)
 		}
 	}
 }

@@ -118,7 +118,10 @@ func checkCases(list string, tables []string) error {
 		}
 	}
 	if slices.Contains(tables, pluginsTable) {
-		cases := s.pluginCases()
+		cases, err := s.pluginCases()
+		if err != nil {
+			return err
+		}
 		for name := range strings.SplitSeq(list, ",") {
 			if !slices.ContainsFunc(cases, func(c pluginCase) bool { return c.name == name }) {
 				return fmt.Errorf("unknown plugin %q", name)

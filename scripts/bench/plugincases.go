@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -9,9 +10,12 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 )
 
 // pluginCase is a plugin configuration under which every request succeeds.
@@ -34,34 +38,36 @@ const (
 	clientID    = "22222222-2222-4222-8222-222222222222"
 )
 
-// pluginCases returns a case for each plugin in docs/plugins.md, except those that call a third-party
-// service, whose latency dwarfs the gateway's. Logging plugins send asynchronously to a local sink that
-// discards the data. syslog is omitted if the machine has no syslog socket.
-func (s *stack) pluginCases() []pluginCase {
+// pluginCases returns the cases that the plugins' manifests declare, and the computed ones.
+func (s *stack) pluginCases() ([]pluginCase, error) {
+	manifests, err := plugintest.Load()
+	if err != nil {
+		return nil, err
+	}
+	cases := s.computedPluginCases()
+	for name, m := range manifests {
+		if b := m.Benchmark; b != nil && b.Skip == "" {
+			config := strings.ReplaceAll(cmp.Or(string(b.Config), "{}"), "$UPSTREAM", s.upstream)
+			cases = append(cases, pluginCase{name: name, config: fmt.Sprintf(`{"name":%q,"config":%s}`, name, config), headers: b.Headers, body: b.Body})
+		}
+	}
+	slices.SortFunc(cases, func(a, b pluginCase) int { return strings.Compare(a.name, b.name) })
+	return cases, nil
+}
+
+// computedPluginCases returns the cases that need credentials, signatures or servers. Logging plugins send
+// asynchronously to a local sink that discards the data. syslog is omitted if the machine has no syslog socket.
+func (s *stack) computedPluginCases() []pluginCase {
 	sink := s.backend // HTTP sink
 	host, port, _ := net.SplitHostPort(s.logSink)
 	_, ldapPort, _ := net.SplitHostPort(s.ldap)
-	const chat = `{"messages":[{"role":"user","content":"Hello"}]}`
 	const spec = `{"openapi":"3.0.3","info":{"title":"t","version":"1"},"paths":{"/r0":{"get":{"responses":{"200":{"description":"ok"}}}}}}`
-	isJSON := []string{"Content-Type: application/json"}
 	cases := []pluginCase{
 		{name: "acl", config: `{"name":"key-auth"},{"name":"acl","config":{"allow":["g"]}}`, consumer: `"keyauth_credentials":[{"key":"k"}],"acls":[{"group":"g"}]`, headers: []string{"apikey: k"}},
-		{name: "ai-prompt-decorator", config: `{"name":"ai-prompt-decorator","config":{"prompts":{"prepend":[{"role":"system","content":"Be short."}]}}}`, body: chat, headers: isJSON},
-		{name: "ai-prompt-guard", config: `{"name":"ai-prompt-guard","config":{"deny_patterns":["secret"]}}`, body: chat, headers: isJSON},
-		{name: "ai-prompt-template", config: `{"name":"ai-prompt-template","config":{"templates":[{"name":"t","template":"{}"}]}}`, body: chat, headers: isJSON},
 		{name: "basic-auth", config: `{"name":"basic-auth"}`, consumer: `"basicauth_credentials":[{"username":"u","password":"p"}]`, headers: []string{"Authorization: Basic dTpw"}},
-		{name: "bot-detection", config: `{"name":"bot-detection"}`, headers: []string{"User-Agent: Mozilla/5.0"}},
-		{name: "canary", config: `{"name":"canary","config":{"percentage":50,"hash":"none","upstream_uri":"/canary"}}`},
-		{name: "correlation-id", config: `{"name":"correlation-id","config":{"header_name":"X-Correlation","echo_downstream":true}}`},
-		{name: "cors", config: `{"name":"cors"}`, headers: []string{"Origin: http://a.example"}},
 		{name: "datadog", config: `{"name":"datadog","config":{"host":"` + host + `","port":` + port + `}}`},
-		{name: "file-log", config: `{"name":"file-log","config":{"path":"/dev/null"}}`},
-		{name: "forward-auth", config: `{"name":"forward-auth","config":{"url":"http://` + s.upstream + `/"}}`},
-		{name: "grpc-web", config: `{"name":"grpc-web","config":{"pass_stripped_path":true}}`, headers: []string{"Content-Type: application/grpc-web"}},
 		hmacCase(),
-		{name: "htpasswd-auth", config: `{"name":"htpasswd-auth","config":{"htpasswd":"u:{PLAIN}p"}}`, headers: []string{"Authorization: Basic dTpw"}},
 		{name: "http-log", config: `{"name":"http-log","config":{"http_endpoint":"http://` + sink + `/log","queue":{"max_batch_size":200,"max_coalescing_delay":1}}}`},
-		{name: "ip-restriction", config: `{"name":"ip-restriction","config":{"allow":["127.0.0.0/8"]}}`},
 		jwtCase(),
 		{name: "key-auth", config: `{"name":"key-auth"}`, consumer: `"keyauth_credentials":[{"key":"k"}]`, headers: []string{"apikey: k"}},
 		{
@@ -84,25 +90,11 @@ func (s *stack) pluginCases() []pluginCase {
 		},
 		{name: "openid-connect", config: s.oidcPlugin(), headers: []string{"Authorization: Bearer " + s.tokens.rs256[0]}},
 		{name: "opentelemetry", config: `{"name":"opentelemetry","config":{"traces_endpoint":"http://` + sink + `/v1/traces","sampling_rate":0.01}}`},
-		{name: "post-function", config: `{"name":"post-function","config":{"header_filter":["kong.response.set_header('x-lua', '1')"]}}`},
-		{name: "pre-function", config: `{"name":"pre-function","config":{"access":["kong.service.request.set_header('x-lua', kong.request.get_method())"]}}`},
-		{name: "prometheus", config: `{"name":"prometheus","config":{"status_code_metrics":true,"latency_metrics":true,"bandwidth_metrics":true}}`},
 		{name: "proxy-cache", config: strings.TrimSuffix(strings.TrimPrefix(cachePlugin, `"plugins":[`), `],`)},
-		{name: "proxy-cache-advanced", config: `{"name":"proxy-cache-advanced","config":{"strategy":"memory","content_type":["text/plain"]}}`},
 		{name: "rate-limiting-advanced", config: slidingLimit},
 		{name: "rate-limiting local", config: `{"name":"rate-limiting","config":{"policy":"local","hour":1000000000}}`},
 		{name: "rate-limiting cluster", config: `{"name":"rate-limiting","config":{"policy":"cluster","hour":1000000000}}`},
-		{name: "redirect", config: `{"name":"redirect","config":{"status_code":302,"location":"http://` + s.upstream + `/"}}`},
-		{name: "request-size-limiting", config: `{"name":"request-size-limiting"}`},
 		{name: "request-termination", config: `{"name":"request-termination","config":{"status_code":200,"content_type":"text/plain","body":"` + s.responseBody + `"}}`},
-		{name: "request-transformer", config: `{"name":"request-transformer","config":{"add":{"headers":["X-A:b"]},"remove":{"headers":["X-C"]}}}`},
-		{
-			name: "request-validator", body: chat, headers: isJSON,
-			config: `{"name":"request-validator","config":{"version":"draft4","body_schema":"{\"required\":[\"messages\"]}"}}`,
-		},
-		{name: "response-ratelimiting", config: `{"name":"response-ratelimiting","config":{"limits":{"video":{"hour":1000000000}}}}`},
-		{name: "response-transformer", config: `{"name":"response-transformer","config":{"add":{"headers":["X-A:b"]},"remove":{"headers":["X-C"]}}}`},
-		{name: "retry", config: `{"name":"retry"}`},
 		{
 			name:           "session",
 			config:         `{"name":"key-auth","config":{"anonymous":"` + anonymousID + `"}},{"name":"session","config":{"secret":"0123456789abcdef","cookie_secure":false}}`,

@@ -97,7 +97,11 @@ func (s *stack) measurePlugins(ctx context.Context, o options) ([]*pluginRow, er
 		return nil, err
 	}
 	defer closeLDAP()
-	cases := slices.DeleteFunc(s.pluginCases(), func(c pluginCase) bool {
+	cases, err := s.pluginCases()
+	if err != nil {
+		return nil, err
+	}
+	cases = slices.DeleteFunc(cases, func(c pluginCase) bool {
 		return o.only != "" && !slices.Contains(strings.Split(o.only, ","), c.name)
 	})
 	o.rowSeconds = cmp.Or(o.rowSeconds, max(1, o.seconds/(2*o.rounds*len(cases))))
