@@ -92,8 +92,8 @@ func (a *Client) Ask(x *pdk.Exchange, body, clientBody []byte) (output string, o
 	if err == nil {
 		return output, true
 	}
-	if x.Overloaded() != nil {
-		_ = x.Fail(503, "") // the data plane replaces this with its overload response
+	if x.Overloaded() != nil || errors.Is(err, pdk.ErrClientGone) {
+		_ = x.Fail(503, "") // the data plane replaces this response
 		return "", false
 	}
 	if errors.Is(err, errOverBudget) {
@@ -153,6 +153,10 @@ func (a *Client) transformWithModel(x *pdk.Exchange, input string, clientBody []
 	span := c.StartSpan(x)
 	span.SetRequest(body)
 	raw, err := a.post(x, c, body)
+	if meter != nil && errors.Is(err, pdk.ErrClientGone) { // the provider still charges for the prompt
+		u := c.EstimateUsage(Usage{}, Object{"messages": messages}, new(Stream)) // as for an interrupted stream
+		meter.Record(x, Result{c.Target(), u, c.Cost(u)})
+	}
 	if err != nil {
 		span.End(x, nil, Usage{}, nil, "_OTHER")
 		return "", err

@@ -20,6 +20,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
@@ -150,11 +151,15 @@ func httpCall(c *call) status {
 	if !memory.TryReserve(int64(len(body))) {
 		return statusFailure
 	}
+	var origin relay.Origin
+	if x := c.exchange(); x != nil {
+		origin = relay.OriginOf(x)
+	}
 	if !c.runAsync(func(ctx context.Context) *callResult {
 		defer memory.Reset() // release the reservation: the filter receives the response right after this returns
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		a, err := s.roundTrip(memory, request.WithContext(context.WithValue(ctx, dialTargetKey{}, target)))
+		a, err := s.roundTrip(origin, memory, request.WithContext(context.WithValue(ctx, dialTargetKey{}, target)))
 		if err != nil {
 			s.r.log.Error("dispatch failed", "filter", filter, "server", server, "error", err)
 			a = &callResult{header: []pdk.Field{{Name: ":dispatch_status", Value: dispatchStatus(err)}}}
@@ -277,8 +282,8 @@ func withPort(host, scheme string) string {
 }
 
 // roundTrip sends a request and reads the whole response.
-func (s *dispatcher) roundTrip(memory *pdk.Exchange, r *http.Request) (*callResult, error) {
-	resp, err := s.client.Do(r)
+func (s *dispatcher) roundTrip(origin relay.Origin, memory *pdk.Exchange, r *http.Request) (*callResult, error) {
+	resp, err := origin.Send(r, s.client.Do)
 	if err != nil {
 		if u, ok := errors.AsType[*url.Error](err); ok {
 			err = u.Err // drop the URL from the error: it may contain client data

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/lua/resty"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
 // NewLoader returns a loader for the bundled modules and for those found through the path and cpath
@@ -124,6 +125,9 @@ func (s *session) Namespace() string {
 	}
 	return s.x.Workspace
 }
+
+// Origin makes resty.http take part in loop detection.
+func (s *session) Origin() relay.Origin { return relay.OriginOf(s.x) }
 
 // Sockets implements resty.Caller.
 func (s *session) Sockets() *resty.Sockets { return &s.sockets }

@@ -16,6 +16,7 @@ import (
 	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
 // maxResponseHeaders bounds the header section of an HTTP response, in bytes.
@@ -29,27 +30,14 @@ func httpRequest(s *socket, l *glua.LState) int {
 	if err != nil {
 		return pushStatus(l, err)
 	}
+	var origin relay.Origin
+	if caller, ok := callerOf(l).(requestCaller); ok {
+		origin = caller.Origin()
+	}
 	var response *http.Response
 	err = s.runBlockingIO(l, reading|writing, func(c *connection) (err error) {
-		if c.body != nil {
-			return errors.New("the previous response is not fully read")
-		}
-		c.budget = maxResponseHeaders
-		if err := request.Write(c); err != nil {
-			return err
-		}
-		for response == nil || response.StatusCode < http.StatusOK && response.StatusCode != http.StatusSwitchingProtocols {
-			if response, err = http.ReadResponse(c.reader, request); err != nil { //nolint:bodyclose // the socket owns the connection
-				return err
-			}
-		}
-		if request.Method == http.MethodConnect && response.StatusCode < http.StatusMultipleChoices {
-			response.Body, response.Close = http.NoBody, false // the tunnel follows
-		}
-		if response.Body != http.NoBody {
-			c.body = response.Body
-		}
-		return nil
+		response, err = origin.Send(request, c.roundTrip) //nolint:bodyclose // the socket owns the connection
+		return err
 	})
 	if err != nil {
 		return pushStatus(l, err)
@@ -77,6 +65,30 @@ func httpRequest(s *socket, l *glua.LState) int {
 		return lua.Return(l, headerTable(l, response.Trailer))
 	})
 	return lua.Return(l, t, glua.LNil, glua.LBool(response.Close), trailers)
+}
+
+// roundTrip sends a request and reads the headers of its final response.
+func (c *connection) roundTrip(request *http.Request) (response *http.Response, err error) {
+	if c.body != nil {
+		return nil, errors.New("the previous response is not fully read")
+	}
+	c.budget = maxResponseHeaders
+	if err := request.Write(c); err != nil {
+		return nil, err
+	}
+	for response == nil || (response.StatusCode < http.StatusOK && response.StatusCode != http.StatusSwitchingProtocols) {
+		if response, err = http.ReadResponse(c.reader, request); err != nil {
+			return nil, err
+		}
+	}
+	if request.Method == http.MethodConnect && response.StatusCode < http.StatusMultipleChoices {
+		response.Body = http.NoBody // the tunnel follows
+		response.Close = false
+	}
+	if response.Body != http.NoBody {
+		c.body = response.Body
+	}
+	return response, nil
 }
 
 func headerTable(l *glua.LState, header http.Header) *glua.LTable {

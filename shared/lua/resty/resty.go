@@ -13,6 +13,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/lua/resty/internal/lpeg"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
 //go:embed modules/*.lua
@@ -38,6 +39,12 @@ type Caller interface {
 type phasedCaller interface {
 	// NonYieldingContext returns OpenResty's name for the phase if code cannot wait in it, or "".
 	NonYieldingContext() string
+}
+
+// requestCaller is a Caller that may run on behalf of a request.
+type requestCaller interface {
+	// Origin returns the origin of its HTTP calls.
+	Origin() relay.Origin
 }
 
 func callerOf(l *glua.LState) Caller {

@@ -2,6 +2,7 @@ package pdktest
 
 import (
 	"context"
+	"net/http"
 	"sync"
 	"testing"
 
@@ -27,6 +28,8 @@ type Options struct {
 	// Node is the node to build on. Set it to share state with another config. The default is a new
 	// node.
 	Node *Node
+	// OwnRoutes serves the requests of relay.OwnRoutes. Its response is buffered. The default responds with 404.
+	OwnRoutes http.Handler
 }
 
 // Plugin is a built plugin config.

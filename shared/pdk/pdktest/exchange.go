@@ -101,9 +101,8 @@ func firstHeaderValue(lines [][2]string, name string) string {
 func (p *Plugin) NewExchange(r Request) *pdk.Exchange {
 	x := new(pdk.Exchange)
 	Fill(x, r)
-	memory := budget.New(budget.Options{Limit: cmp.Or(r.MemoryBudget, 1<<50)})
-	x.SetBudget(memory)
-	x.Kept = memory
+	x.SetBudget(budget.New(budget.Options{Limit: cmp.Or(r.MemoryBudget, 1<<50)}))
+	x.Kept = p.newCallHost()
 	x.View, x.Route, x.Service = p.o.View, p.o.Route, p.o.Service
 	return x
 }
@@ -168,7 +167,7 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 	r := &Result{Exchange: x}
 	handleErr := func(err error) {
 		x.ReleaseTemporary()
-		if x.FailOverloaded() || err == nil {
+		if x.FailOverloaded() || failIfCallsAborted(x) || err == nil {
 			return
 		}
 		if r.Err == nil {
@@ -243,7 +242,7 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 			p.Phases.Log(x)
 		}
 	}
-	if memory, ok := x.Kept.(*budget.Budget); ok {
+	if memory := x.Budget(); memory != nil {
 		r.PeakReserved = memory.Stats().Peak
 	}
 	return r

@@ -130,6 +130,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return err
 	}
 	resp, err := p.client.DoFor(x, r)
+	if errors.Is(err, pdk.ErrClientGone) {
+		return err
+	}
 	if err != nil {
 		p.log.Error("failed to invoke the function", "request_id", strings.Clone(x.ID), "error", err)
 		return x.Exit(http.StatusInternalServerError, "An unexpected error occurred")

@@ -51,7 +51,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		p.client, _ = env.Shared("client "+strconv.FormatBool(c.SSLVerify), func() any {
 			client := tlsclient.HTTP(tlsclient.HTTPOptions{Connect: 10 * time.Second, Idle: time.Minute, Verify: c.SSLVerify, Roots: env.TrustedRoots()})
 			client.Transport.(*http.Transport).MaxResponseHeaderBytes = maxResponseHeader
-			return &relay.Client{HTTP: client}
+			return &relay.Client{HTTP: client, MaxBody: maxResponseBody}
 		}).(*relay.Client)
 	}
 	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
@@ -99,6 +99,8 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	request := describe(&x.Request)
 	response, err := decide(x, request)
 	switch {
+	case errors.Is(err, pdk.ErrClientGone):
+		return err
 	case err != nil:
 		p.log.Error("the authorization server did not decide", "request_id", strings.Clone(x.ID), "error", err)
 		return x.Fail(http.StatusServiceUnavailable, "The authorization server is unavailable")
@@ -158,7 +160,7 @@ func (p *plugin) send(x *pdk.Exchange, method, target string, header http.Header
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
 	if err != nil {
-		return nil, withoutURL(err)
+		return nil, errors.New("the URL is invalid with this request's variables") // err would quote client data
 	}
 	for name, value := range p.Headers {
 		header.Set(name, value)
@@ -168,26 +170,9 @@ func (p *plugin) send(x *pdk.Exchange, method, target string, header http.Header
 	if r.Header["Idempotency-Key"] == nil {
 		r.Header["Idempotency-Key"] = nil
 	}
-	response, err := p.client.HTTP.Do(r)
-	if err != nil {
-		return nil, fmt.Errorf("request to %s: %w", r.URL.Host, withoutURL(err))
+	response, err := p.client.DoFor(x, r)
+	if err == nil && response.Status >= http.StatusInternalServerError {
+		return nil, fmt.Errorf("request to %s: status %d", r.URL.Host, response.Status)
 	}
-	defer func() { _ = response.Body.Close() }()
-	if response.StatusCode < http.StatusOK || response.StatusCode >= http.StatusInternalServerError {
-		return nil, fmt.Errorf("request to %s: status %d", r.URL.Host, response.StatusCode)
-	}
-	if body, err = x.ReadAll(response.Body, response.ContentLength, maxResponseBody); errors.Is(err, pdk.ErrBodyTooLarge) {
-		return nil, fmt.Errorf("read response from %s: larger than %d bytes", r.URL.Host, maxResponseBody)
-	} else if err != nil {
-		return nil, fmt.Errorf("read response from %s: %w", r.URL.Host, err)
-	}
-	return &relay.Response{Status: response.StatusCode, Header: response.Header, Body: body}, nil
-}
-
-// withoutURL removes the URL from an error, because it may contain client data.
-func withoutURL(err error) error {
-	if u, ok := errors.AsType[*url.Error](err); ok {
-		return u.Err
-	}
-	return err
+	return response, err
 }

@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -19,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
 // Values of revocation_check_mode.
@@ -154,7 +154,7 @@ func checkFreshness(thisUpdate, nextUpdate time.Time) (time.Time, error) {
 func inFuture(t time.Time) bool { return time.Until(t) > clockSkew }
 
 // download sends ocspRequest by POST and returns the response body. If ocspRequest is nil, it fetches a
-// CRL by GET.
+// CRL by GET. Other requests share the result, so the call is not made on behalf of any.
 func (r *revocationChecker) download(address string, ocspRequest []byte, limit int64) ([]byte, error) {
 	request, err := http.NewRequest(http.MethodGet, address, bytes.NewReader(ocspRequest))
 	if err != nil {
@@ -164,17 +164,13 @@ func (r *revocationChecker) download(address string, ocspRequest []byte, limit i
 		request.Method = http.MethodPost
 		request.Header.Set("Content-Type", "application/ocsp-request")
 	}
-	response, err := r.client.Do(request)
+	client := relay.Client{HTTP: r.client, MaxBody: limit}
+	response, err := client.Do(request)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = response.Body.Close() }()
-	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s responded with status %d", address, response.StatusCode)
+	if response.Status != http.StatusOK {
+		return nil, fmt.Errorf("%s responded with status %d", address, response.Status)
 	}
-	body, err := io.ReadAll(io.LimitReader(response.Body, limit+1))
-	if int64(len(body)) > limit {
-		return nil, fmt.Errorf("the response of %s is larger than %d bytes", address, limit)
-	}
-	return body, err
+	return response.Body, nil
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"net/url"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
 	"github.com/sluice-gateway/sluice/shared/pdk/websession"
 	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
@@ -61,6 +63,7 @@ func (r *request) cachedIdentityInScope(scope tokencache.Scope, key string, load
 		switch {
 		case err == nil && r.now < id.freshUntil:
 			r.cache.Put(scope, key, cacheEntry{id: id, until: id.freshUntil}, id.size())
+		case errors.Is(err, relay.ErrLoop): // a client can provoke it, so it must not extend an old result
 		case isOutage(err) && old.id != nil && r.now < old.until+int64(r.CacheTTLResurrect):
 			return old.id, nil
 		case err != nil && !isOutage(err) && (found || r.CacheTTLNeg > 0):

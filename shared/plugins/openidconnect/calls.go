@@ -10,6 +10,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
 )
 
@@ -65,6 +66,7 @@ func newCallExtras(c *config) callExtras {
 // arguments afterwards, so values copied from the request cannot override them.
 func (r *request) newCall(e *endpointExtras) *idp.Call {
 	c := &idp.Call{Now: r.x.Start, Client: &r.clients[r.client], Auth: e.auth, Args: url.Values{}, Header: http.Header{}}
+	c.Origin = relay.TracedOriginOf(r.x)
 	if r.TLSClientAuthCertID != "" {
 		c.Certificate, _ = r.x.View.ByID(entity.Certificates, r.TLSClientAuthCertID).(*entity.Certificate)
 	}

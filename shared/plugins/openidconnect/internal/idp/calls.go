@@ -12,6 +12,7 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
 // Call is one request to an endpoint. Args and Header must not be nil, and are modified.
@@ -26,6 +27,9 @@ type Call struct {
 	Certificate *entity.Certificate
 	Args        url.Values
 	Header      http.Header
+	// Origin is the request that causes the call. It does not cancel it: other requests wait for the same
+	// result, a code or refresh token works only once, and a logout must revoke its tokens.
+	Origin relay.Origin
 }
 
 // Grant calls the token endpoint with the grant_type in c.Args.
@@ -90,7 +94,7 @@ func (p *Provider) endpointAndClient(c *Call, pick func(*Endpoints) string) (str
 			return "", nil, Unavailable("tls_client_auth_cert_id", err)
 		}
 	}
-	return address, p.client(t, c.Header), nil
+	return address, p.client(t, c.Origin, c.Header), nil
 }
 
 func (p *Provider) post(c *Call, name string, pick func(*Endpoints) string) ([]byte, error) {

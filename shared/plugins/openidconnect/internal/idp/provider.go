@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
 // ErrUnavailable marks errors that are unrelated to the credential: a server is down, timed out, sent
@@ -165,7 +167,7 @@ func (p *Provider) getJSON(address string, discoveryHeaders bool, into any) erro
 			header.Add(name, p.config.DiscoveryHeadersValues[i])
 		}
 	}
-	status, body, err := p.send(p.client(p.plain, header), address, nil)
+	status, body, err := p.send(p.client(p.plain, relay.Origin{}, header), address, nil)
 	if err != nil {
 		return err
 	}

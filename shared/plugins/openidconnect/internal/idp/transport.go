@@ -3,7 +3,6 @@ package idp
 import (
 	"crypto/tls"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
@@ -82,7 +82,7 @@ type roundTripper func(*http.Request) (*http.Response, error)
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 // client returns a client that adds header to each request and follows no redirects.
-func (p *Provider) client(t *http.Transport, header http.Header) *http.Client {
+func (p *Provider) client(t *http.Transport, origin relay.Origin, header http.Header) *http.Client {
 	client := dial.NewClient(roundTripper(func(r *http.Request) (*http.Response, error) {
 		r = r.Clone(r.Context())
 		r.Header.Set("Accept", "application/json")
@@ -93,7 +93,7 @@ func (p *Provider) client(t *http.Transport, header http.Header) *http.Client {
 		if proxy, _ := p.proxy(r); proxy != nil && r.URL.Scheme == "http" && p.config.HTTPProxyAuthorization != "" {
 			r.Header.Set("Proxy-Authorization", p.config.HTTPProxyAuthorization)
 		}
-		return t.RoundTrip(r)
+		return origin.Send(r, t.RoundTrip)
 	}), p.Timeout)
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return client
@@ -109,16 +109,11 @@ func (p *Provider) send(client *http.Client, address string, form url.Values) (s
 		r.Method = http.MethodPost
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
-	response, err := client.Do(r)
+	response, err := (&relay.Client{HTTP: client, MaxBody: maxResponseBytes}).Do(r)
 	if err != nil {
 		return 0, nil, err
 	}
-	defer func() { _ = response.Body.Close() }()
-	body, err = io.ReadAll(io.LimitReader(response.Body, maxResponseBytes+1))
-	if len(body) > maxResponseBytes {
-		err = fmt.Errorf("response is larger than %d bytes", maxResponseBytes)
-	}
-	return response.StatusCode, body, err
+	return response.Status, response.Body, nil
 }
 
 // WithQuery appends arguments to the query of a URL.
