@@ -1,6 +1,7 @@
 package accesslog
 
 import (
+	"cmp"
 	"strconv"
 	"sync"
 	"time"
@@ -38,6 +39,7 @@ func (w *formatter) appendDefaultLine(b []byte, x *pdk.Exchange) []byte {
 
 func (w *formatter) appendRequest(b []byte, x *pdk.Exchange) []byte {
 	user, _ := ops.Variable(x, "remote_user")
+	user = cmp.Or(x.CallerName(), user)
 	b = append(b, " - "...)
 	b = appendOrDash(b, user)
 	b = append(b, " ["...)

@@ -1,6 +1,7 @@
 package pdk
 
 import (
+	"cmp"
 	"encoding/binary"
 	"strings"
 )
@@ -9,7 +10,10 @@ import (
 type caller struct {
 	// attributes is a sequence of length-prefixed strings.
 	attributes string
-	unknown    bool
+	// key is the authority and name that NameCaller received. The name starts at nameStart.
+	key       string
+	nameStart int32
+	unknown   bool
 }
 
 // SharedCredential is implemented by a [Credential.Entity] that many users may share, such as the key of
@@ -27,6 +31,31 @@ func (x *Exchange) DistinguishCaller(name, value string) {
 	b = append(b, x.caller.attributes...)
 	x.caller.attributes = x.Text.Commit(appendPrefixed(b, name, value))
 }
+
+// NameCaller publishes a user who has no credential in the gateway. Limits are counted by the name, so
+// the user must not be able to vary it. It is logged, so it must not be a secret. authority is the realm
+// or server within which names are unique.
+func (x *Exchange) NameCaller(authority, name string) {
+	key := x.Text.Concat(x.Text.Int(int64(len(authority))), ":", authority, ":", name)
+	x.caller.key = key
+	x.caller.nameStart = int32(len(key) - len(name))
+	x.DistinguishCaller("name", key)
+}
+
+// CallerName returns the name that was passed to [Exchange.NameCaller], or "".
+func (x *Exchange) CallerName() string { return x.caller.key[x.caller.nameStart:] }
+
+// CallerKey returns the key by which to count or balance a caller's requests: the ID of the consumer, or
+// else the [Exchange.CredentialKey].
+func (x *Exchange) CallerKey() string {
+	if x.Consumer != nil {
+		return x.Consumer.ID
+	}
+	return x.CredentialKey()
+}
+
+// CredentialKey returns the ID of the credential, or else a key for the named caller, or else "".
+func (x *Exchange) CredentialKey() string { return cmp.Or(x.Credential.ID, x.caller.key) }
 
 // MarkCallerUnknown records that a plugin admitted a caller whom it cannot tell apart from others.
 func (x *Exchange) MarkCallerUnknown() { x.caller.unknown = true }
@@ -65,6 +94,7 @@ func (x *Exchange) keepCaller() {
 
 func (c caller) clone() caller {
 	c.attributes = strings.Clone(c.attributes)
+	c.key = strings.Clone(c.key)
 	return c
 }
 

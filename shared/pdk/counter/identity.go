@@ -48,7 +48,7 @@ func (id *Identity) identifierValue(x *pdk.Exchange, identifier string) (kind, v
 	case "consumer":
 		switch c := x.Consumer; {
 		case c == nil:
-			return kindEntity, x.Credential.ID
+			return kindEntity, x.CredentialKey()
 		case id.ConsumerKey == "consumer.username" && c.Username != "":
 			return kindName, c.Username
 		case id.ConsumerKey == "consumer.custom_id" && c.CustomID != "":
@@ -56,7 +56,7 @@ func (id *Identity) identifierValue(x *pdk.Exchange, identifier string) (kind, v
 		}
 		return kindEntity, x.Consumer.ID
 	case "credential":
-		return kindEntity, x.Credential.ID
+		return kindEntity, x.CredentialKey()
 	case "consumer-group":
 		if id.Group == "" && len(x.ConsumerGroups) > 0 {
 			return kindEntity, x.ConsumerGroups[0].ID

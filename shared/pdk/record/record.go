@@ -4,6 +4,7 @@
 package record
 
 import (
+	"cmp"
 	"net/netip"
 	"strconv"
 	"time"
@@ -82,9 +83,9 @@ func Append(b []byte, x *pdk.Exchange) []byte {
 		b = append(b, `,"tries":`...)
 		b = appendTries(b, x)
 	}
-	if x.Credential.ID != "" {
+	if id := cmp.Or(x.Credential.ID, x.CallerName()); id != "" {
 		b = append(b, `,"authenticated_entity":{"id":`...)
-		b = AppendString(b, x.Credential.ID)
+		b = AppendString(b, id)
 		owner := x.Credential.ConsumerID
 		if owner == "" && x.Consumer != nil {
 			owner = x.Consumer.ID

@@ -100,6 +100,8 @@ func (c *condition) attributes(x *pdk.Exchange, t llm.Target) (values []string) 
 		return values
 	}
 	switch {
+	case x.Consumer == nil && c.PartitionBy && len(c.Values) == 0:
+		return []string{x.CallerKey()}
 	case x.Consumer == nil:
 		return nil
 	case c.Key == "username":

@@ -118,11 +118,8 @@ func (p *plugin) hashInput(x *pdk.Exchange) []byte {
 		}
 		fallthrough
 	case byConsumer:
-		if x.Consumer != nil {
-			return append(b, x.Consumer.ID...)
-		}
-		if x.Credential.ID != "" {
-			return append(b, x.Credential.ID...)
+		if key := x.CallerKey(); key != "" {
+			return append(b, key...)
 		}
 		fallthrough
 	case byIP:

@@ -3,6 +3,7 @@ package forwardauth
 import (
 	"crypto/sha256"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -20,19 +21,53 @@ var impersonalHeaders = []string{
 	"X-Datadog-Trace-Id", "X-Datadog-Parent-Id", "X-Datadog-Sampling-Priority",
 }
 
-// identifyCaller publishes who the authorization server admitted. The headers that it returned may name
-// only a role, and any header that it received may be the credential, so both make up the identity.
+// usualUserHeader matches the headers in which oauth2-proxy, Authelia, authentik and others name the user.
+var usualUserHeader = regexp.MustCompile(`(?i)^(x-)?((auth|auth-request|authenticated|authentik|forwarded|remote|vouch|webauth)-)?` +
+	`(user|user-?id|user-?name|uid|sub|subject|email|user-email)$`)
+
+// identifyCaller publishes who the authorization server admitted.
 func (p *plugin) identifyCaller(x *pdk.Exchange, response http.Header) {
-	var facts []string
+	described := false
 	for _, name := range p.UpstreamHeaders {
-		if value := strings.Join(response.Values(name), ","); value != "" {
-			facts = append(facts, name+"="+value)
+		if value := joinedValue(response, name); value != "" {
+			x.DistinguishCaller(name, value)
+			described = true
 		}
 	}
-	if len(facts) == 0 && x.Credential == (pdk.Credential{}) {
+	user := p.user(response)
+	switch {
+	case user != "":
+		x.NameCaller(p.serverHost(), user)
+	case described, x.Credential != (pdk.Credential{}):
+		// The response may name only a role, and any header that the server received may be the credential.
+		x.DistinguishCaller("forward-auth", p.sentHeadersDigest(x))
+	default:
 		x.MarkCallerUnknown()
-		return
 	}
+}
+
+// user returns the user whom the server's response names, or "".
+func (p *plugin) user(response http.Header) string {
+	if p.UserHeader != "" {
+		return joinedValue(response, p.UserHeader)
+	}
+	for _, name := range p.UpstreamHeaders {
+		if value := joinedValue(response, name); value != "" && usualUserHeader.MatchString(name) {
+			return value
+		}
+	}
+	return ""
+}
+
+func joinedValue(h http.Header, name string) string { return strings.Join(h.Values(name), ",") }
+
+func (c *config) serverHost() string {
+	_, rest, _ := strings.Cut(c.URL, "://")
+	return rest[:strings.IndexAny(rest+"/", "/?")]
+}
+
+// sentHeadersDigest returns a binary hash of the client's headers that the server received.
+func (p *plugin) sentHeadersDigest(x *pdk.Exchange) string {
 	var sent []pdk.Field
 	for _, f := range x.Request.Header.Fields() {
 		if p.forwards(f.Name) && !auth.MatchesHeader(f.Name, impersonalHeaders...) {
@@ -41,9 +76,10 @@ func (p *plugin) identifyCaller(x *pdk.Exchange, response http.Header) {
 	}
 	// The order of values under one name matters, because servers often read only the first.
 	slices.SortStableFunc(sent, func(a, b pdk.Field) int { return strings.Compare(a.Name, b.Name) })
+	var facts []string
 	for _, f := range sent {
 		facts = append(facts, f.Name+":"+f.Value)
 	}
 	sum := sha256.Sum256([]byte(strings.Join(facts, "\n")))
-	x.DistinguishCaller("forward-auth", string(sum[:]))
+	return string(sum[:])
 }

@@ -24,6 +24,8 @@ var pluginSchema = &schema.Schema{
 				Described("Headers to add to the authorization request, such as a token for the server."),
 			schema.ArrayOf(schema.HeaderName()).Named("upstream_headers").
 				Described("Headers to copy from the authorization response to the upstream request. The client's own values are removed."),
+			schema.HeaderName().Named("user_header").AsExtra().
+				Described("Header of the authorization response that names the user for rate limits, caches and logs. Defaults to the first of upstream_headers with a usual name, such as X-Auth-Request-User, Remote-User or X-User-Id."),
 			schema.Field{Name: "signin_url", Type: schema.String, LenMin: new(1)}.
 				Described("URL or path to redirect to instead of responding 401. It may contain $scheme, $host, $http_host, $request_method, $request_uri and $escaped_request_uri."),
 			schema.Field{Name: "timeout", Type: schema.Integer, Default: 5000, Required: true, Between: []float64{1, 300000}}.
@@ -41,6 +43,7 @@ type config struct {
 	RequestHeaders  []string          `json:"request_headers"`
 	Headers         map[string]string `json:"headers"`
 	UpstreamHeaders []string          `json:"upstream_headers"`
+	UserHeader      string            `json:"user_header"`
 	SigninURL       string            `json:"signin_url"`
 	Timeout         int               `json:"timeout"`
 	SSLVerify       bool              `json:"ssl_verify"`

@@ -55,13 +55,14 @@ func (v *verifier) check(u user, password string) (bool, error) {
 
 type plugin struct {
 	users           map[string]user
+	realm           string
 	challenge       string
 	hideCredentials bool
 	verifier        *verifier
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
-	p := &plugin{challenge: auth.Challenge("Basic", c.Realm), hideCredentials: c.HideCredentials}
+	p := &plugin{realm: c.Realm, challenge: auth.Challenge("Basic", c.Realm), hideCredentials: c.HideCredentials}
 	if !env.Validating() || !schema.IsReference(c.Htpasswd) {
 		var err error
 		if p.users, err = parseUsers(c.Htpasswd); err != nil {
@@ -93,7 +94,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		x.Response.Header.Set("WWW-Authenticate", p.challenge)
 		return x.WithReason(reason).Exit(http.StatusUnauthorized, "Unauthorized")
 	}
-	x.DistinguishCaller("htpasswd user", name)
+	x.NameCaller(p.realm, name)
 	if p.hideCredentials {
 		x.Request.Header.Del("Authorization")
 	}
