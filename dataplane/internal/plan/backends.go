@@ -18,6 +18,8 @@ type Rules struct {
 	// Backends is sorted by falling weight, and omits those of weight 0. If it is not empty, the route
 	// serves nothing itself, and the other fields are unset.
 	Backends []Backend
+	// BackendID is set for a backend.
+	BackendID string
 	// FailsShare is set for a backend without a service.
 	FailsShare bool
 	// Filters holds those of the route, then those of the backend.
@@ -147,6 +149,7 @@ func (n *buildState) compileBackend(p *Plan, traffic trafficKind, e *entity.Rout
 	if rules.Filters, err = rules.Filters.With(b.Filters); err != nil {
 		return nil, &failure{message: "filters of backend " + b.ID + ": " + err.Error()}
 	}
+	rules.BackendID = b.ID
 	rules.FailsShare = b.Service == nil
 	s := n.serviceOf(p, e, b.Service)
 	r := n.routeToService(p, traffic, e, s, entity.RefID(b.Service)).withRules(rules)

@@ -29,6 +29,21 @@ func (rc *requestContext) chooseBackend(route *plan.Route) *plan.Route {
 	return route
 }
 
+// BackendID implements pdk.Exchange.BackendID.
+func (rc *requestContext) BackendID() string {
+	if rc.rules == nil {
+		return ""
+	}
+	return rc.rules.BackendID
+}
+
+// FilterRequestHeaders implements pdk.Exchange.FilteredHeader.
+func (rc *requestContext) FilterRequestHeaders(h *pdk.Header) {
+	if rc.rules != nil {
+		rc.rules.Filters.ChangeRequestHeaders(h)
+	}
+}
+
 // rewrite applies the route's rewrite filters. A new path takes the place of strip_path, and follows the
 // service's path, base.
 //

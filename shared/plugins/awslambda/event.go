@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
 // MaxBody is the maximum request body size in bytes. AWS rejects events larger than 6 MB.
@@ -38,7 +39,7 @@ func (p *plugin) buildEvent(x *pdk.Exchange) ([]byte, error) {
 			o["request_method"] = x.Upstream.Method
 		}
 		if p.ForwardRequestHeaders {
-			o["request_headers"] = payload.Headers(&x.Request)
+			o["request_headers"] = eventHeaders(x)
 		}
 		if p.ForwardRequestURI {
 			uri := x.Request.RawPath
@@ -67,6 +68,10 @@ func (p *plugin) buildEvent(x *pdk.Exchange) ([]byte, error) {
 		return nil, fmt.Errorf("encode event: %w", err)
 	}
 	return event, nil
+}
+
+func eventHeaders(x *pdk.Exchange) map[string]any {
+	return payload.Headers(&pdk.Request{Host: x.Request.Host, Header: *x.FilteredHeader()})
 }
 
 // readBody reads the request body. It returns nil if there is none or skip_large_bodies omits it.
@@ -141,7 +146,7 @@ func (p *plugin) forwardBody(x *pdk.Exchange, body []byte, o map[string]any) {
 // gatewayEvent builds an Amazon API Gateway REST event in payload format 1.0.
 func (p *plugin) gatewayEvent(x *pdk.Exchange, body []byte) map[string]any {
 	q := &x.Request
-	headers, allHeaders := splitMultiValue(payload.Headers(q))
+	headers, allHeaders := splitMultiValue(eventHeaders(x))
 	query, allQuery := splitMultiValue(payload.Query(x.Upstream.RawQuery))
 	captures := map[string]string{}
 	for i, name := range x.Captures.Names {
@@ -200,22 +205,25 @@ func matchedRoutePath(x *pdk.Exchange) string {
 		return ""
 	}
 	best := ""
-	for _, path := range x.Route.Paths {
-		pattern, isPattern := strings.CutPrefix(path, "~")
-		if !isPattern {
-			path = strings.TrimPrefix(path, "=")
-			if len(path) > len(best) && strings.HasPrefix(x.Request.Path, path) {
-				best = path
+	for _, text := range x.Route.Paths {
+		path := urlpath.ParseRoutePath(text)
+		if !path.Regex {
+			rest, matches := strings.CutPrefix(x.Request.Path, path.Text)
+			if path.WholeSegments && !urlpath.EndsAtSegment(path.Text, rest) {
+				continue
+			}
+			if matches && len(path.Text) > len(best) {
+				best = path.Text
 			}
 			continue
 		}
 		// A regex path matched; find out which one.
 		if len(x.Captures.Values) > 0 {
 			if len(x.Route.Paths) == 1 {
-				return pattern
+				return path.Text
 			}
-			if re, err := regexp.Compile("^(?:" + pattern + ")"); err == nil && re.FindString(x.Request.Path) == x.Captures.Values[0] {
-				return pattern
+			if re, err := regexp.Compile("^(?:" + path.Text + ")"); err == nil && re.FindString(x.Request.Path) == x.Captures.Values[0] {
+				return path.Text
 			}
 		}
 	}

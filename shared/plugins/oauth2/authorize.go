@@ -123,10 +123,19 @@ func nullIfEmpty(s string) any {
 
 // boundServiceID returns the ID of the service that tokens are bound to, or "" for global tokens.
 func (p *plugin) boundServiceID(x *pdk.Exchange) string {
-	if p.GlobalCredentials {
+	if p.GlobalCredentials || x.Service == nil {
 		return ""
 	}
-	return serviceID(x)
+	return x.Service.ID
+}
+
+// inheritedServiceID returns the service of a token that replaces a code or token of the given service,
+// and whether this route may issue it. The choice of a backend never moves a grant to another service.
+func (p *plugin) inheritedServiceID(x *pdk.Exchange, service string) (string, bool) {
+	if p.GlobalCredentials {
+		return "", true
+	}
+	return service, service == p.boundServiceID(x) || x.RoutesToService(service)
 }
 
 func findClient(x *pdk.Exchange, id string) *Credential {

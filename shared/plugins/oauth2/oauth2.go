@@ -139,13 +139,6 @@ func (p *plugin) methodNotAllowed(x *pdk.Exchange, endpoint string) error {
 	return x.WithReason("the "+endpoint+" endpoint accepts only POST").ExitJSON(405, errorBody{"invalid_method", text})
 }
 
-func serviceID(x *pdk.Exchange) string {
-	if x.Service == nil {
-		return ""
-	}
-	return x.Service.ID
-}
-
 // authenticate validates the request's access token and sets the consumer.
 func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	text := p.findToken(x)
@@ -160,7 +153,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	switch {
 	case bound == "" && !p.GlobalCredentials:
 		return p.globalToken, nil
-	case bound != "" && bound != serviceID(x):
+	case bound != "" && !x.RoutesToService(bound):
 		return p.invalidToken, nil
 	case token.ExpiresIn > 0 && x.Start.UnixMilli() > (token.CreatedAt+token.ExpiresIn)*1000:
 		return p.invalidToken, nil

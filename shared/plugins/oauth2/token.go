@@ -131,7 +131,11 @@ func (p *plugin) codeGrant(x *pdk.Exchange, in *parameters, client *Credential) 
 	if text := in.get("code"); text != "" {
 		code, _ = x.View.ByKey(Codes, "code", text).(*Code)
 	}
-	if code == nil || ttlExpired(x, code.ExpiresAt) || entity.RefID(code.Credential) != client.ID || entity.RefID(code.Service) != p.boundServiceID(x) && !p.GlobalCredentials {
+	if code == nil || ttlExpired(x, code.ExpiresAt) || entity.RefID(code.Credential) != client.ID {
+		return invalid, nil
+	}
+	service, ok := p.inheritedServiceID(x, entity.RefID(code.Service))
+	if !ok {
 		return invalid, nil
 	}
 	if code.ChallengeMethod != "" || p.requiresPKCE(client) {
@@ -143,7 +147,7 @@ func (p *plugin) codeGrant(x *pdk.Exchange, in *parameters, client *Credential) 
 		return invalid, nil
 	}
 	response, err := p.issueToken(grant{
-		client: client, service: p.boundServiceID(x), user: code.AuthenticatedUserID, scope: code.Scope, refreshable: true,
+		client: client, service: service, user: code.AuthenticatedUserID, scope: code.Scope, refreshable: true,
 	}, deleteWrite(Codes, code.ID))
 	if errors.Is(err, pdk.ErrWriteNotFound) {
 		return invalid, nil // a concurrent request redeemed the code
@@ -206,7 +210,11 @@ func (p *plugin) refreshGrant(x *pdk.Exchange, in *parameters, client *Credentia
 	if text := in.get("refresh_token"); text != "" {
 		old, _ = x.View.ByKey(Tokens, "refresh_token", text).(*Token)
 	}
-	if old == nil || ttlExpired(x, old.ExpiresAt) || entity.RefID(old.Service) != p.boundServiceID(x) && !p.GlobalCredentials {
+	if old == nil || ttlExpired(x, old.ExpiresAt) {
+		return invalid, nil
+	}
+	service, ok := p.inheritedServiceID(x, entity.RefID(old.Service))
+	if !ok {
 		return invalid, nil
 	}
 	if entity.RefID(old.Credential) != client.ID {
@@ -215,7 +223,7 @@ func (p *plugin) refreshGrant(x *pdk.Exchange, in *parameters, client *Credentia
 	if slices.ContainsFunc(strings.Fields(old.Scope), func(s string) bool { return !p.allowsScope(s) }) {
 		return errorResponse("invalid_scope", "Scope mismatch"), nil
 	}
-	g := grant{client: client, service: p.boundServiceID(x), user: old.AuthenticatedUserID, scope: old.Scope, refreshable: true}
+	g := grant{client: client, service: service, user: old.AuthenticatedUserID, scope: old.Scope, refreshable: true}
 	if p.ReuseRefreshToken {
 		g.id, g.refresh = old.ID, old.RefreshToken
 	}

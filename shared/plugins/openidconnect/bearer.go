@@ -144,7 +144,7 @@ func (r *request) checkIssuer(issuer string, mustBeProvider bool) error {
 // gatewayToken returns a token that the oauth2 plugin issued for this service, or nil.
 func (r *request) gatewayToken(text string) *oauth2.Token {
 	t, _ := r.x.View.ByKey(oauth2.Tokens, "access_token", text).(*oauth2.Token)
-	if t == nil || t.Service != nil && (r.x.Service == nil || r.x.Service.ID != t.Service.ID) {
+	if t == nil || (t.Service != nil && !r.x.RoutesToService(t.Service.ID)) {
 		return nil
 	}
 	return t

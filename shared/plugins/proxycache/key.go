@@ -101,6 +101,10 @@ func (p *plugin) appendIdentity(b []byte, x *pdk.Exchange, arguments []argument)
 	for _, g := range x.ConsumerGroups {
 		b = append(b, g.ID...)
 	}
+	b = append(b, x.BackendID()...)
+	if x.Service != nil && x.Route != nil && x.Route.Service == nil { // the backend's service may be replaced
+		b = append(b, x.Service.ID...)
+	}
 	return x.AppendCaller(b)
 }
 
