@@ -172,7 +172,7 @@ func (c *ControlPlane) open(ctx context.Context) error {
 	if err := c.openMembers(ctx, writeStore); err != nil {
 		return err
 	}
-	if err := c.openKubernetes(); err != nil {
+	if err := c.openKubernetes(registry); err != nil {
 		return err
 	}
 	if err := c.openAdmin(c.kinds, registry); err != nil { //nolint:contextcheck // not tied to the startup context

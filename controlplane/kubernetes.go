@@ -1,14 +1,17 @@
 package controlplane
 
-import "github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
+import (
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+)
 
 // openKubernetes creates the Kubernetes controller if it is on.
-func (c *ControlPlane) openKubernetes() (err error) {
+func (c *ControlPlane) openKubernetes(registry *plugins.Registry) (err error) {
 	if !c.s.Bool("kubernetes_controller") {
 		return nil
 	}
 	c.kubernetes, err = kubernetes.New(kubernetes.Options{
-		Settings: c.s, Catalog: c.catalog, Kinds: c.kinds, Store: c.store, Acknowledged: c.hub.Acknowledged, Logger: c.log.Named("kubernetes"),
+		Settings: c.s, Catalog: c.catalog, Kinds: c.kinds, Plugins: registry, Store: c.store, Acknowledged: c.hub.Acknowledged, Logger: c.log.Named("kubernetes"),
 	})
 	if err == nil {
 		c.coordination.jobs = append(c.coordination.jobs, c.kubernetes.Lead)

@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/validation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -36,6 +37,7 @@ type Options struct {
 	Settings *settings.Settings
 	Catalog  *catalog.Catalog
 	Kinds    *entity.Kinds
+	Plugins  *plugins.Registry
 	// Store is only read. Writes go through Catalog.
 	Store store.Store
 	// Acknowledged returns what the data planes serve.
@@ -68,6 +70,7 @@ func New(o Options) (*Controller, error) {
 	if err != nil {
 		return nil, err
 	}
+	config.PluginRole = o.Plugins.Role
 	logLibraryTo(o.Logger)
 	c := &Controller{o: o, config: config, cache: newObjectCache(kinds.All), terms: make(chan context.Context)}
 	if c.clients, err = newClients(o.Settings.Path("kubeconfig")); err != nil {

@@ -1,6 +1,10 @@
 package graph
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
 
 // Config holds the settings that translators depend on. It does not change while the controller runs.
 type Config struct {
@@ -15,6 +19,8 @@ type Config struct {
 	ClusterDomain string
 	// TrustedNamespaces lists the namespaces for which Entity.Tenant has no effect; "*" means all.
 	TrustedNamespaces []string
+	// PluginRole returns the role of the named plugin.
+	PluginRole func(name string) pdk.Role
 }
 
 // Trusts reports whether a namespace is free of the limits on tenants.

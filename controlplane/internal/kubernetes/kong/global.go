@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // Translators translate global plugins, consumers and consumer groups.
@@ -38,12 +38,6 @@ var globalPlugins = graph.NewIndex(kinds.KongClusterPlugin, func(p *kinds.Plugin
 	return []string{p.Plugin}
 })
 
-// optionalPlugins do not decide who may call a route, so an invalid global one need not stop all traffic.
-var optionalPlugins = []string{
-	"acme", "correlation-id", "cors", "datadog", "file-log", "http-log", "loggly", "opentelemetry", "prometheus", "proxy-cache",
-	"proxy-cache-advanced", "rate-limiting", "rate-limiting-advanced", "response-ratelimiting", "statsd", "syslog", "tcp-log", "udp-log", "zipkin",
-}
-
 // brokenGlobals holds the names of the invalid global plugins that refuse all requests.
 var brokenGlobals graph.Fact[struct{}, string]
 
@@ -59,7 +53,7 @@ func translateGlobalPlugin(v *graph.View, object *kinds.Plugin) {
 		p.err = fmt.Errorf("the older KongClusterPlugin %s already configures %s globally", winner.Name, object.Plugin)
 	case p.err != nil && v.Keep("plugins", "plugin"):
 		p.err = fmt.Errorf("the last valid version stays in effect: %w", p.err)
-	case p.err != nil && slices.Contains(optionalPlugins, object.Plugin):
+	case p.err != nil && v.Config().PluginRole(object.Plugin) == pdk.RoleOptional:
 		p.err = fmt.Errorf("requests are served without this plugin: %w", p.err)
 	case p.err != nil:
 		p.err = fmt.Errorf("all requests are refused until this global plugin is fixed, disabled or deleted: %w", p.err)

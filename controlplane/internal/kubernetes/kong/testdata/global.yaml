@@ -10,3 +10,5 @@
 {kind: KongClusterPlugin, metadata: {name: paused, labels: {global: "true"}}, plugin: no-such-plugin, disabled: true}
 ---
 {kind: KongPlugin, metadata: {name: namespaced, labels: {global: "true"}}, plugin: cors}
+---
+{kind: KongClusterPlugin, metadata: {name: optional, labels: {global: "true"}}, plugin: retry, config: {typo: 1}}
