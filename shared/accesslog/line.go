@@ -1,7 +1,6 @@
 package accesslog
 
 import (
-	"cmp"
 	"strconv"
 	"sync"
 	"time"
@@ -39,7 +38,6 @@ func (w *formatter) appendDefaultLine(b []byte, x *pdk.Exchange) []byte {
 
 func (w *formatter) appendRequest(b []byte, x *pdk.Exchange) []byte {
 	user, _ := ops.Variable(x, "remote_user")
-	user = cmp.Or(x.CallerName(), user)
 	b = append(b, " - "...)
 	b = appendOrDash(b, user)
 	b = append(b, " ["...)

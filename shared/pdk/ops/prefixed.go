@@ -15,6 +15,14 @@ func Variable(x *pdk.Exchange, name string) (string, bool) {
 	return "", false
 }
 
+// remoteUser returns the user whom a plugin has named, or else the one that the request claims, as nginx does.
+func remoteUser(x *pdk.Exchange) (string, bool) {
+	if name := x.CallerName(); name != "" {
+		return name, true
+	}
+	return basicAuthUsername(x.Request.Header.Get("Authorization"))
+}
+
 // basicAuthUsername returns the username in Basic credentials, without verifying them.
 func basicAuthUsername(credentials string) (string, bool) {
 	const scheme = "Basic "

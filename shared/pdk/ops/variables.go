@@ -66,7 +66,7 @@ var variables = map[string]Value{
 	},
 	"content_type":   func(x *pdk.Exchange) (string, bool) { return joinedHeader(&x.Request.Header, "content-type") },
 	"content_length": func(x *pdk.Exchange) (string, bool) { return joinedHeader(&x.Request.Header, "content-length") },
-	"remote_user":    func(x *pdk.Exchange) (string, bool) { return basicAuthUsername(x.Request.Header.Get("Authorization")) },
+	"remote_user":    remoteUser,
 	"proxy_add_x_forwarded_for": stringVariable(func(x *pdk.Exchange) string {
 		list, ok := joinedHeader(x.Request.LogHeader(), "x-forwarded-for")
 		return x.Text.Concat(list, stringIf(ok, ", "), formatIP(x, &x.Request.Client))
