@@ -183,6 +183,9 @@ type Credential struct {
 	Key string
 	// Token is the raw token that the client presented, such as a JWT, for use by later plugins.
 	Token string
+	// Secret is the password or token that the client presented, if a [RevocableCredential] needs it.
+	// It must not be logged or passed on.
+	Secret string
 	// Entity is the plugin's typed credential entity, which is exposed to Lua and other runtimes. It is
 	// nil for a credential that is not an entity.
 	Entity any

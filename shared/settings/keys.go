@@ -165,6 +165,7 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 	{Name: "real_ip_recursive", Also: []string{"nginx_http_real_ip_recursive", "nginx_proxy_real_ip_recursive"}, Kind: Bool, Default: "off", Planes: DataPlane, Description: "Use the last untrusted address in real_ip_header."},
 	{Name: "headers", Kind: List, Default: "server_tokens, latency_tokens, X-Kong-Request-Id", Planes: BothPlanes, OneOf: headerNames, Description: "Headers that the gateway adds to responses."},
 	{Name: "headers_upstream", Kind: List, Default: "X-Kong-Request-Id", Planes: DataPlane, OneOf: []string{"X-Kong-Request-Id", "off"}, Description: "Headers that the gateway adds to requests."},
+	{Name: "close_revoked_streams", Kind: Bool, Default: "on", Planes: DataPlane, Own: true, Description: "End WebSockets, event streams, gRPC calls and other long requests when their consumer or credential is deleted, or its secret changes."},
 	{Name: "allow_debug_header", Kind: Bool, Default: "off", Planes: DataPlane, Description: "Return the route and service names for requests with Kong-Debug: 1."},
 	{Name: "request_debug", Kind: Bool, Default: "on", Planes: DataPlane, Description: "Return a timing breakdown for requests with X-Kong-Request-Debug: *, to local clients and those that send the debug token."},
 	{Name: "request_debug_token", Kind: String, Planes: DataPlane, Secret: true, Description: "Required value of X-Kong-Request-Debug-Token. When unset, a token is generated at each startup and written to .request_debug_token in the prefix."},

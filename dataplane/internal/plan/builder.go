@@ -81,7 +81,7 @@ func New(o Options) *Builder {
 			b.schemas[def.Kind()] = newTableSchema(def)
 		}
 	}
-	b.current.Store(b.empty())
+	b.activate(b.empty())
 	b.held.Store(&heldReport{changed: make(chan struct{})})
 	if o.Host != nil {
 		o.Host.SetWorkspaces(func() map[string]pdk.View { return b.Current().Workspaces() })
@@ -132,7 +132,7 @@ func (b *Builder) apply(ctx context.Context, u config.Update, rebuilt []config.C
 	if b.options.Lua != nil {
 		kit.Publish(b.options.Lua, p, n.changedEntities(p)) //nolint:contextcheck // Lua code has limits of its own
 	}
-	b.current.Store(p)
+	b.activate(p)
 	if n.portsChanged {
 		b.options.Sockets.AcceptOnPorts()
 	}

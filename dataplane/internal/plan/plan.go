@@ -39,6 +39,7 @@ type Plan struct {
 	// Rewrites lists the global plugin instances that have a rewrite phase, in execution order.
 	Rewrites []*Instance
 
+	replaced    chan struct{}
 	tables      map[string]*table
 	routing     [numTrafficKinds]routing
 	services    cow.Map[*Service]

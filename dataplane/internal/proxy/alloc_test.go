@@ -58,3 +58,18 @@ func TestRecordingDoesNotAllocateForSuccess(t *testing.T) {
 		t.Errorf("%v allocations a request, want 0", got)
 	}
 }
+
+func TestWatchingAccessDoesNotAllocate(t *testing.T) {
+	g := newGateway(t, nil)
+	g.serve(
+		g.put("services", 1, `"url":%q`, zeroAllocUpstream(t)), g.put("routes", 1, `"paths":["/"],"service":1`),
+		g.put("consumers", 1, `"username":"guest"`), g.put("plugins", 1, `"name":"key-auth","config":{"anonymous":"guest"}`),
+	)
+	once := g.keepAliveClient()
+	for range 100 {
+		once()
+	}
+	if got := testing.AllocsPerRun(500, once); got > 0 {
+		t.Errorf("%v allocations a request, want 0", got)
+	}
+}

@@ -83,6 +83,8 @@ func (rc *requestContext) diagnose(x *pdk.Exchange, failure int) (status int) {
 func (rc *requestContext) classify(x *pdk.Exchange, status int) (outcome, source, reason string) {
 	e, r := &x.Ending, &x.Response
 	switch {
+	case errors.Is(rc.sendErr, plan.ErrRevoked):
+		return requestlog.Refused, sourceGateway, rc.sendErr.Error()
 	case r.Status == statusClientClosed && r.UpstreamStatus != statusClientClosed && !r.HeadSent:
 		return requestlog.Aborted, sourceClient, "the client disconnected before the response"
 	case rc.sendErr != nil && (rc.stream || r.Status == 101):

@@ -129,6 +129,10 @@ func (rc *requestContext) recoverPlugin(i *plan.Instance, ok *bool) {
 // handlePluginError logs the error of a plugin phase and responds with a 500. A client disconnect
 // is not logged, and only stops processing.
 func (rc *requestContext) handlePluginError(i *plan.Instance, err error) {
+	if rc.isInterrupted() {
+		rc.refuseRevoked(rc.x)
+		return
+	}
 	if errors.Is(err, pdk.ErrClientGone) {
 		rc.clientClosed = true
 		_ = rc.x.Exit(statusClientClosed, "") // skip the remaining phases

@@ -68,6 +68,8 @@ type Options struct {
 	Counters     *counters.Set  // nil disables traffic metrics
 	Memory       *budget.Budget // memory budget for bodies; nil means no limit
 	MaxMirrors   int            // mirrored requests in flight; 0 means, and the most is, 1024
+	// KeepRevoked lets open requests and tunnels outlive their consumer and credential.
+	KeepRevoked bool
 	// Recent receives refused, failed and slow requests; nil keeps none. A request is slow if its response
 	// begins after SlowRequest; 0 means never.
 	Recent      *requestlog.Buffer
@@ -145,6 +147,8 @@ type requestContext struct {
 	// slot shows the request as pending in the traffic metrics until its response begins. It is nil
 	// until a request has been routed.
 	slot *counters.Slot
+	// keptAccess is the memory of access. It is nil until a request has been authenticated.
+	keptAccess *accessWatch
 
 	requestState
 }
@@ -162,6 +166,8 @@ type requestState struct {
 	// without timeouts.
 	rules     *plan.Rules
 	deadlines *deadlines
+	// access is nil unless the request is authenticated.
+	access *accessWatch
 	// explanation is nil except in Explain.
 	explanation *Explanation
 	// series is the route's counter series, or nil if it has none yet. It is loaded during routing,
@@ -295,6 +301,9 @@ func (p *Proxy) Refuse(x *pdk.Exchange, r Responder, status int) {
 // plugin has exited, and sends the response.
 func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) {
 	x.Client, _ = r.(pdk.Client)
+	if !p.o.KeepRevoked {
+		x.OnConsumer(watchAccess)
+	}
 	removeConnectionListedHeaders(&x.Request.Header)
 	if p.o.RequestDebug {
 		rc.startRequestDebug(x)
@@ -358,6 +367,9 @@ func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) 
 
 // sendResponse runs the header and body filters, sends the response and runs the log phase.
 func (p *Proxy) sendResponse(rc *requestContext, x *pdk.Exchange, r Responder) {
+	if rc.isInterrupted() {
+		rc.refuseRevoked(x)
+	}
 	if rc.clientClosed {
 		p.finishClientClosed(rc, x)
 		return
@@ -401,6 +413,9 @@ func (p *Proxy) sendResponse(rc *requestContext, x *pdk.Exchange, r Responder) {
 		}
 		filter = rc.filter
 	}
+	if rc.access != nil {
+		rc.access.wrapResponse(x)
+	}
 	if p.o.Gzip != nil && p.o.Gzip.shouldCompress(x, p.o.Product) && x.TryReserve(gzipMemory) {
 		filter = p.o.Gzip.compress(x, filter)
 	}
@@ -428,8 +443,12 @@ func (p *Proxy) finishIfClientClosed(rc *requestContext, x *pdk.Exchange) bool {
 }
 
 // finishClientClosed finishes an exchange whose client disconnected before the response. Nothing is
-// sent, and the request is logged with status 499.
+// sent, and the request is logged with status 499. If the disconnect stands for a revocation, it sends 401.
 func (p *Proxy) finishClientClosed(rc *requestContext, x *pdk.Exchange) {
+	if rc.isInterrupted() {
+		p.sendResponse(rc, x, rc.access.client)
+		return
+	}
 	r := &x.Response
 	r.Header.Reset()
 	r.Status, r.UpstreamStatus, r.Reason, r.ContentLength, r.Body, r.Buffered = statusClientClosed, 0, "", 0, nil, nil
@@ -443,6 +462,9 @@ const statusClientClosed = 499
 // runLogPhase runs the plugins' log phases, records metrics and writes the access log.
 func (p *Proxy) runLogPhase(rc *requestContext, x *pdk.Exchange) {
 	x.Done = clock.Now()
+	if rc.access != nil {
+		rc.endAccessWatch()
+	}
 	failure := rc.failureCode(x)
 	if rc.needsDiagnosis(x, failure) {
 		p.recordProblem(rc, x, failure)

@@ -221,6 +221,10 @@ func (p *Proxy) tryTarget(rc *requestContext, x *pdk.Exchange, s *plan.Service, 
 	}
 	markResourceShortage(fault)
 	rc.deadlines.reclassify(x, fault)
+	if rc.isInterrupted() {
+		fault.Kind = transport.ErrClient
+		fault.Err = plan.ErrRevoked
+	}
 	last.Err, last.Code, last.Reason = failedStepName(fault.Kind), statusForError(fault.Kind), describeFault(&x.Text, fault)
 	if last.Code == 502 && pdk.GRPCDeadlineExceeded(x, x.UpstreamFirst) {
 		last.Code = 504 // the upstream aborted because the client's gRPC deadline passed
@@ -421,6 +425,9 @@ func (p *Proxy) serveTunnel(rc *requestContext, x *pdk.Exchange, r Responder) {
 		p.log.Warn("failed to open tunnel", "request_id", strings.Clone(x.ID), "error", errors.Join(err, rc.call.Upgraded.Close()))
 		p.runLogPhase(rc, x)
 		return
+	}
+	if rc.access != nil {
+		rc.call.Upgraded.Revoked = rc.access.beginTunnel()
 	}
 	tunnel := transport.Tunnel
 	if pdk.EqualFold(x.Response.Header.Get("Upgrade"), "websocket") {

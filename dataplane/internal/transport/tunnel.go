@@ -20,6 +20,8 @@ type Upgraded struct {
 	// Sent and Received are the bytes sent to and received from the upstream. They are set when Tunnel
 	// or RelayDatagrams returns.
 	Sent, Received int64
+	// Revoked, if not nil, makes WebSocketTunnel close the WebSocket with status 1008 when it is done.
+	Revoked context.Context //nolint:containedctx // lives as long as the connection
 
 	slot     *connlimit.Slot
 	buffered []byte         // data read along with the 101 response

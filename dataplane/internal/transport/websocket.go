@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
@@ -16,6 +17,15 @@ const (
 	fragmentTimeout = 5 * time.Second
 	// closeReplyTimeout is how long the peers have to respond to their Close frames.
 	closeReplyTimeout = 2 * time.Second
+	// revokedFrameTimeout is how long the Close frame of a revoked WebSocket waits for the other direction,
+	// and then how long the peers have to respond.
+	revokedFrameTimeout = time.Second
+)
+
+// Status codes of a Close frame (RFC 6455, section 7.4.1).
+const (
+	goingAway       = 1001
+	policyViolation = 1008
 )
 
 // webSockets are the open WebSocket tunnels of a Transport.
@@ -51,9 +61,13 @@ func (t *Transport) WebSocketTunnel(client net.Conn, ahead []byte, u *Upgraded, 
 		w.up.release()
 		w.down.release()
 	}()
+	if u.Revoked != nil {
+		stop := context.AfterFunc(u.Revoked, w.revoke)
+		defer stop()
+	}
 	err := runTunnel(up, down, ahead, u)
 	switch {
-	case w.received.Load() > 0, w.closing.Load():
+	case w.received.Load() > 0, w.isClosing():
 		return nil
 	case up.firstEOF.Load() == down:
 		return &TunnelError{Upstream: true, Err: errNoCloseFrame}
@@ -81,21 +95,34 @@ func (t *Transport) CloseWebSockets() {
 // because a peer that receives one may abandon the message that it is sending.
 type webSocket struct {
 	up, down frameWriter
-	closing  atomic.Bool
-	overdue  atomic.Bool // fragmentTimeout has passed
+	status   atomic.Uint32 // of the gateway's Close frames; 0 until it begins to close
+	overdue  atomic.Bool   // the end of a fragmented message is no longer awaited
 	// stopped counts the directions that have stopped forwarding.
 	// sent counts the directions that have written a Close frame.
 	// received counts the directions that have read a Close frame.
 	stopped, sent, received atomic.Int32
 }
 
+func (w *webSocket) isClosing() bool { return w.status.Load() != 0 }
+
 func (w *webSocket) goAway() {
-	w.closing.Store(true)
+	w.status.CompareAndSwap(0, goingAway)
 	w.advanceClose()
 	time.AfterFunc(fragmentTimeout, func() {
 		w.overdue.Store(true)
 		w.advanceClose()
 	})
+}
+
+// revoke closes the WebSocket after the current frames. A peer that does not finish its frame, or does not
+// read, can neither keep it open nor keep the Close frame from the other direction.
+func (w *webSocket) revoke() {
+	w.status.Store(policyViolation)
+	w.overdue.Store(true)
+	w.advanceClose()
+	time.AfterFunc(revokedFrameTimeout, func() { w.up.advanceClose(true) })
+	time.AfterFunc(revokedFrameTimeout, func() { w.down.advanceClose(true) })
+	time.AfterFunc(2*revokedFrameTimeout, func() { w.up.direction.close() })
 }
 
 // advanceClose takes the next step of the closing handshake in both directions, even if they are idle.
@@ -119,7 +146,7 @@ type frameWriter struct {
 	released bool // the tunnel has ended
 }
 
-// write forwards p. During shutdown it drops everything after the end of the current message.
+// write forwards p. While closing, it drops everything after the end of the current message.
 func (f *frameWriter) write(p []byte) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -150,7 +177,7 @@ func (f *frameWriter) write(p []byte) error {
 
 func (f *frameWriter) shouldStopLocked() bool {
 	w, s := f.socket, &f.scanner
-	return w.closing.Load() && s.betweenFrames() && (!s.fragmented || s.closed || w.overdue.Load())
+	return w.isClosing() && s.betweenFrames() && (!s.fragmented || s.closed || w.overdue.Load())
 }
 
 // advanceClose takes the next step of the closing handshake, if one is due. last means that this is the
@@ -174,7 +201,7 @@ func (f *frameWriter) advanceCloseLocked(last bool) {
 		return
 	}
 	f.sent = true
-	_, _ = f.direction.send(goingAwayFrame(f.masked)) // ignore the error, so that the other peer still gets its Close frame
+	_, _ = f.direction.send(closeFrame(uint16(w.status.Load()), f.masked)) // ignore the error, so that the other peer still gets its Close frame
 	w.sent.Add(1)
 	f.scheduleClose()
 }
@@ -183,7 +210,7 @@ func (f *frameWriter) advanceCloseLocked(last bool) {
 // have replied, and otherwise after closeReplyTimeout.
 func (f *frameWriter) scheduleClose() {
 	w := f.socket
-	if !w.closing.Load() || w.sent.Load() < 2 {
+	if !w.isClosing() || w.sent.Load() < 2 {
 		return
 	}
 	wait := closeReplyTimeout
@@ -200,12 +227,11 @@ func (f *frameWriter) release() {
 	f.released = true
 }
 
-func goingAwayFrame(masked bool) []byte {
-	const goingAway = 1001
+func closeFrame(status uint16, masked bool) []byte {
 	if !masked {
-		return binary.BigEndian.AppendUint16([]byte{finBit | opcodeClose, 2}, goingAway)
+		return binary.BigEndian.AppendUint16([]byte{finBit | opcodeClose, 2}, status)
 	}
 	frame := []byte{finBit | opcodeClose, maskBit | 2, 0, 0, 0, 0}
 	_, _ = rand.Read(frame[2:]) // never fails
-	return binary.BigEndian.AppendUint16(frame, goingAway^binary.BigEndian.Uint16(frame[2:]))
+	return binary.BigEndian.AppendUint16(frame, status^binary.BigEndian.Uint16(frame[2:]))
 }

@@ -136,7 +136,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	if consumer == nil {
 		return unauthorized.WithReason("the credential's consumer does not exist"), nil
 	}
-	auth.Succeed(x, consumer, pdk.Credential{ID: c.ID, ConsumerID: consumer.ID, Key: c.Username, Entity: c})
+	auth.Succeed(x, consumer, pdk.Credential{ID: c.ID, ConsumerID: consumer.ID, Key: c.Username, Secret: password, Entity: c})
 	return auth.Failure{}, nil
 }
 

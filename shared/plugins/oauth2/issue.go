@@ -22,7 +22,7 @@ type grant struct {
 	scope   string
 	// refreshable requests a refresh token as well.
 	refreshable bool
-	// id and refresh are the ID and refresh token to reuse from an earlier token. If empty, they are
+	// id and refresh are the ID and refresh token that follow from an earlier token. If empty, they are
 	// generated.
 	id, refresh string
 }

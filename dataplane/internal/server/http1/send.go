@@ -13,12 +13,15 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-var _ proxy.Responder = (*conn)(nil)
+var _ proxy.AbortableResponder = (*conn)(nil)
 
 var errPreface = errors.New("invalid connection preface")
 
 // copyBufferSize is the number of body bytes copied at a time.
 const copyBufferSize = 64 << 10
+
+// Abort implements proxy.AbortableResponder.
+func (c *conn) Abort() { c.abort() }
 
 // Send implements proxy.Responder.
 func (c *conn) Send(x *pdk.Exchange, filter func(chunk []byte, last bool) ([]byte, error)) error {

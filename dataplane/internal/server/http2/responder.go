@@ -23,7 +23,10 @@ type responder struct {
 	key  string
 }
 
-var _ proxy.Responder = (*responder)(nil)
+var _ proxy.AbortableResponder = (*responder)(nil)
+
+// Abort implements proxy.AbortableResponder.
+func (r *responder) Abort() { r.s.Reset(h2.Cancel) }
 
 // Watch implements transport.Client.
 func (r *responder) Watch(w h2.Watcher) bool { return r.s.Watch(w) }

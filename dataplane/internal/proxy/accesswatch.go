@@ -1,0 +1,296 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// A revoked request is ended in three steps, each of which applies only if it is still open.
+const (
+	// checkDelay is the least time from an authentication or a configuration change to the check. A stream
+	// that fails it ends at its next message boundary.
+	checkDelay = 500 * time.Millisecond
+	// interruptDelay later, the request stops waiting for its upstream and its body.
+	interruptDelay = time.Second
+	// abortDelay after that, it stops waiting for its client.
+	abortDelay = 1500 * time.Millisecond
+)
+
+// maxAuthentications bounds the authentications that are watched for one request.
+const maxAuthentications = 16
+
+// AbortableResponder is a Responder whose request can be ended from another goroutine.
+type AbortableResponder interface {
+	Responder
+	pdk.Client
+	// Abort resets the stream, or in HTTP/1 the connection, and so interrupts a blocked write.
+	Abort()
+}
+
+type authentication struct {
+	plan       *plan.Plan
+	workspace  string
+	consumer   *entity.Consumer
+	credential pdk.Credential
+}
+
+// accessWatch ends a request whose consumer or credential is revoked. It stands in for the exchange's
+// Client and reports the revocation as a disconnect, which every wait already observes, and which is never
+// retried or held against a target.
+//
+// It is reused with its requestContext. Successive requests share one run of its timer, because setting a
+// timer can wake another thread.
+type accessWatch struct {
+	p     *Proxy
+	timer *time.Timer // calls onTimer
+	body  revocableBody
+
+	revoked, interrupted atomic.Bool
+
+	mu              sync.Mutex
+	client          AbortableResponder
+	authentications []authentication // empty once the watch has stopped
+	watcher         pdk.Watcher
+	requestBody     io.Closer          // may be nil
+	closeTunnel     context.CancelFunc // nil without a tunnel
+	stopFollowing   context.CancelFunc // nil until follow runs
+	cause           error
+	timerSet        bool
+	timerEarly      bool // the timer was set before the last authentication
+}
+
+// watchAccess is the callback of [pdk.Exchange.Authenticate].
+func watchAccess(x *pdk.Exchange) {
+	rc := x.Kept.(*requestContext)
+	if !x.AccessDone.IsZero() {
+		return
+	}
+	if rc.access == nil {
+		client, ok := x.Client.(AbortableResponder)
+		if !ok {
+			return
+		}
+		if rc.keptAccess == nil {
+			rc.keptAccess = &accessWatch{p: rc.p}
+		}
+		rc.access = rc.keptAccess
+		rc.access.client = client
+		x.Client = rc.access
+		x.OnRelease(rc.access)
+	}
+	rc.access.add(rc.plan, x)
+}
+
+// add watches the exchange's current consumer and credential too.
+func (w *accessWatch) add(admitted *plan.Plan, x *pdk.Exchange) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.cause != nil {
+		return
+	}
+	if n := len(w.authentications); n > 0 {
+		wasAnonymous := w.authentications[n-1].credential == pdk.Credential{}
+		if wasAnonymous || n == maxAuthentications {
+			w.authentications = w.authentications[:n-1]
+		}
+	}
+	w.authentications = append(w.authentications, authentication{admitted, x.Workspace, x.Consumer, x.Credential})
+	w.requestBody, _ = x.Request.Body.(io.Closer)
+	w.stopFollowingLocked()
+	switch {
+	case w.timerSet:
+		w.timerEarly = true
+	case w.timer == nil:
+		w.timer = time.AfterFunc(checkDelay, w.onTimer)
+	default:
+		w.timer.Reset(checkDelay)
+	}
+	w.timerSet = true
+}
+
+// stop ends the watch, and returns why access was revoked, or nil.
+func (w *accessWatch) stop() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stopFollowingLocked()
+	clear(w.authentications)
+	w.authentications = w.authentications[:0]
+	return w.cause
+}
+
+func (w *accessWatch) stopFollowingLocked() {
+	if w.stopFollowing != nil {
+		w.stopFollowing()
+		w.stopFollowing = nil
+	}
+}
+
+// Release implements pdk.Releaser. It runs after that of the round trips, which still call Watch.
+func (w *accessWatch) Release() {
+	cause := w.stop() // a panic skips the log phase
+	if cause != nil {
+		w.cause = nil
+		w.revoked.Store(false)
+		w.interrupted.Store(false)
+	}
+	w.client = nil
+	w.watcher = nil
+	w.requestBody = nil
+	w.closeTunnel = nil
+	w.body = revocableBody{}
+}
+
+// Watch implements pdk.Client.
+func (w *accessWatch) Watch(watcher pdk.Watcher) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.client == nil || w.interrupted.Load() {
+		if watcher != nil {
+			go watcher.Gone()
+		}
+		return false
+	}
+	w.watcher = watcher
+	return w.client.Watch(watcher)
+}
+
+// beginTunnel returns a context that is canceled when access is revoked. The tunnel then closes its own
+// connections.
+func (w *accessWatch) beginTunnel() context.Context {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	ctx, cancel := context.WithCancel(context.Background()) //nolint:gosec // it has no parent to leak into
+	w.closeTunnel = cancel
+	if w.cause != nil {
+		cancel()
+	}
+	return ctx
+}
+
+// onTimer starts to follow a request that has been open for checkDelay.
+func (w *accessWatch) onTimer() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	early := w.timerEarly
+	w.timerEarly = false
+	w.timerSet = false
+	if len(w.authentications) == 0 {
+		return
+	}
+	if early {
+		w.timer.Reset(checkDelay)
+		w.timerSet = true
+		return
+	}
+	grants := make([]*plan.Grant, len(w.authentications))
+	for i, a := range w.authentications {
+		grants[i] = a.plan.Grant(a.workspace, a.consumer, a.credential)
+	}
+	ctx, cancel := context.WithCancel(context.Background()) //nolint:gosec // stop cancels it
+	w.stopFollowing = cancel
+	go w.follow(ctx, grants)
+}
+
+// follow ends the request if a grant is revoked before ctx is done.
+func (w *accessWatch) follow(ctx context.Context, grants []*plan.Grant) {
+	cause := w.p.awaitRevocation(ctx, grants)
+	w.stepAfter(ctx, 0, func() { w.revokeLocked(cause) })
+	w.stepAfter(ctx, interruptDelay, w.interruptLocked)
+	w.stepAfter(ctx, abortDelay, func() { w.client.Abort() })
+}
+
+// stepAfter waits and then calls step with the lock held, unless ctx is done.
+func (w *accessWatch) stepAfter(ctx context.Context, delay time.Duration, step func()) {
+	pause(ctx, delay)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if ctx.Err() == nil {
+		step()
+	}
+}
+
+func (w *accessWatch) revokeLocked(cause error) {
+	w.cause = cause
+	w.revoked.Store(true)
+	if w.closeTunnel != nil {
+		w.closeTunnel()
+	}
+}
+
+func (w *accessWatch) interruptLocked() {
+	if w.closeTunnel != nil {
+		return
+	}
+	w.interrupted.Store(true)
+	connected := w.client.Watch(nil) // otherwise the watcher has been told
+	if connected && w.watcher != nil {
+		go w.watcher.Gone()
+	}
+	if w.requestBody != nil {
+		_ = w.requestBody.Close()
+	}
+}
+
+// awaitRevocation checks the grants after each configuration change, until one fails or ctx is done.
+func (p *Proxy) awaitRevocation(ctx context.Context, grants []*plan.Grant) (cause error) {
+	defer func() {
+		if r := recover(); r != nil {
+			p.Counts.Panics.Add(1)
+			p.log.Error("plugin panicked while checking a credential", "panic", fmt.Sprint(r))
+			cause = fmt.Errorf("%w: the credential cannot be checked", plan.ErrRevoked)
+		}
+	}()
+	for ctx.Err() == nil {
+		current := p.o.Plan()
+		for _, g := range grants {
+			if err := g.Check(current); err != nil {
+				return err
+			}
+		}
+		select {
+		case <-current.Replaced():
+			pause(ctx, checkDelay)
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	<-ctx.Done()
+}
+
+// isInterrupted reports whether a revocation, rather than the client, ended the request's waits.
+func (rc *requestContext) isInterrupted() bool {
+	return rc.access != nil && rc.access.interrupted.Load()
+}
+
+// refuseRevoked replaces the response of an interrupted request with 401.
+//
+//go:noinline
+func (rc *requestContext) refuseRevoked(x *pdk.Exchange) {
+	rc.clientClosed = false
+	rc.failGateway(x, 401, rc.access.cause.Error())
+}
+
+// endAccessWatch stops the watch, and blames a response that was cut on the revocation, if there was one.
+//
+//go:noinline
+func (rc *requestContext) endAccessWatch() {
+	w := rc.access
+	cause := w.stop()
+	wasCut := rc.sendErr != nil || w.body.ended || w.closeTunnel != nil
+	if cause != nil && wasCut {
+		rc.sendErr = cause
+	}
+}

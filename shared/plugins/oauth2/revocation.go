@@ -1,0 +1,40 @@
+package oauth2
+
+import (
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// maxRefreshes is how many refreshes of its token an open stream survives.
+const maxRefreshes = 10_000
+
+// refreshedID returns the ID of the token that replaces the given one in a refresh. Deriving it lets every
+// node tell a refresh from a deletion.
+func refreshedID(id string) string { return uuid.NewSHA1(uuid.NameSpaceOID, []byte(id)).String() }
+
+// Revokes implements pdk.RevocableCredential. Deleting the access token revokes, but its expiry or refresh
+// does not.
+func (c *Credential) Revokes(a pdk.Admission) bool {
+	old := a.Previous.(*Credential)
+	if c.ClientID != old.ClientID || c.ClientSecret != old.ClientSecret {
+		return true
+	}
+	token, _ := a.Then.ByKey(Tokens, "access_token", a.Secret).(*Token)
+	if token == nil || a.Now.ByKey(Tokens, "access_token", a.Secret) != nil {
+		return false
+	}
+	if token.ExpiresAt > 0 && float64(time.Now().UnixMilli()) >= token.ExpiresAt*1000 {
+		return false
+	}
+	id := token.ID
+	for range maxRefreshes + 1 {
+		if a.Now.ByID(Tokens, id) != nil {
+			return false
+		}
+		id = refreshedID(id)
+	}
+	return true
+}
