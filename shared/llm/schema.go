@@ -26,7 +26,8 @@ func Fields(more ...schema.Field) schema.Field {
 			schema.Field{Name: "log_statistics", Type: schema.Boolean, Default: false}.AsRequired().Described("Include tokens, cost and latency in log entries."),
 			schema.Field{Name: "log_payloads", Type: schema.Boolean, Default: false}.AsRequired().Described("Include prompts and responses in log entries."),
 		).Named("logging").Described("What log entries include.").AsRequired(),
-	}, more...)...)
+	}, more...)...).With(schema.Public, "model.name model.model_alias auth.header_name auth.param_name").
+		With(schema.PublicURL, "auth.gcp_metadata_url auth.gcp_oauth_token_url")
 	f.Checks, f.Check, f.CheckName = targetChecks(), checkTarget, "llm_target"
 	return f
 }
@@ -98,7 +99,12 @@ func optionsField() schema.Field {
 			optionalField("use_cache", schema.Boolean, "Allow cached responses."),
 			optionalField("wait_for_model", schema.Boolean, "Wait for the model to load."),
 		).Named("huggingface").Described("Hugging Face options.").AsOptional(),
-	}, optionsAfterKong39()...)...).Named("options").AsOptional().Described("Model parameters and provider options.")
+	}, optionsAfterKong39()...)...).
+		With(schema.Public, `anthropic_version azure_instance azure_api_version azure_deployment_id gemini.api_endpoint gemini.project_id
+		gemini.location_id bedrock.aws_region bedrock.aws_assume_role_arn bedrock.aws_role_session_name
+		bedrock.performance_config_latency databricks.workspace_instance_id`).
+		With(schema.PublicURL, "upstream_path bedrock.aws_sts_endpoint_url").
+		Named("options").AsOptional().Described("Model parameters and provider options.")
 }
 
 func targetChecks() []schema.EntityCheck {

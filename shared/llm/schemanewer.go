@@ -32,7 +32,7 @@ func targetFields() []schema.Field {
 	return []schema.Field{
 		schema.Field{Name: "weight", Type: schema.Integer, Default: 100, Between: []float64{1, 65535}}.
 			Described("Share of requests; with the priority algorithm, higher weights are tried first."),
-		optionalField("description", schema.String, "A note for operators."),
+		optionalField("description", schema.String, "A note for operators.").As(schema.Public),
 		schema.RecordOf().Named("metadata").AsOptional().AsUnsupported().AsExtra(),
 	}
 }

@@ -33,7 +33,7 @@ var pluginSchema = &schema.Schema{
 				Described("Use the groups from an authentication plugin even when the request has a consumer."),
 			schema.Field{Name: "include_consumer_groups", Type: schema.Boolean, Extra: true}.
 				Described("Also match the names of the consumer's consumer groups."),
-		),
+		).With(schema.Public, "allow deny"),
 	},
 	Checks: []schema.EntityCheck{
 		{OnlyOneOf: []string{"config.allow", "config.deny"}},
@@ -62,7 +62,7 @@ var Groups = &entity.Def{
 			schema.ID(),
 			schema.CreatedAt(),
 			schema.ForeignTo("consumers", "cascade").Named("consumer").AsRequired(),
-			{Name: "group", Type: schema.String, Required: true},
+			{Name: "group", Type: schema.String, Visibility: schema.Public, Required: true},
 			schema.Tags(),
 		},
 	}),

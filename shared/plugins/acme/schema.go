@@ -42,7 +42,9 @@ var pluginSchema = schema.Describe(acmeDescriptions, &schema.Schema{
 			storageConfig(),
 			schema.Field{Name: "preferred_chain", Type: schema.String}.Described("Name of the preferred root, if the CA offers several chains."),
 			schema.Field{Name: "enable_ipv4_common_name", Type: schema.Boolean, Default: true}.Described("Allow an IPv4 address as the common name."),
-		).Reaching(schema.ReachFiles | schema.ReachAllTraffic), // jwt_path reads a file, and the plugin runs in every TLS handshake
+		).With(schema.Public, `domains preferred_chain account_key.key_id account_key.key_set storage_config.shm.shm_name storage_config.consul.kv_path
+		storage_config.vault.kv_path storage_config.vault.tls_server_name storage_config.vault.auth_path
+		storage_config.vault.auth_role storage_config.vault.jwt_path`).Reaching(schema.ReachFiles | schema.ReachAllTraffic), // jwt_path reads a file, and the plugin runs in every TLS handshake
 	},
 	Checks: []schema.EntityCheck{
 		{Conditional: &schema.Conditional{
@@ -160,7 +162,7 @@ var Storage = &entity.Def{
 		Runtime:    true,
 		Fields: []schema.Field{
 			schema.ID(),
-			{Name: "key", Type: schema.String, Required: true, Unique: true, Auto: true},
+			{Name: "key", Type: schema.String, Visibility: schema.Public, Required: true, Unique: true, Auto: true},
 			{Name: "value", Type: schema.String, Required: true, Auto: true},
 			schema.CreatedAt(),
 		},

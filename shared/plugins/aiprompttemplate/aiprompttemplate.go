@@ -38,7 +38,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "log_original_request", Type: schema.Boolean, Default: false}.AsRequired().
 				Described("Include the client's original body in log entries."),
 			llm.BodySize(),
-		),
+		).With(schema.Public, "templates.name"),
 	},
 }
 

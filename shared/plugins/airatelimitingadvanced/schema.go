@@ -27,7 +27,7 @@ var pluginSchema = &schema.Schema{
 		schema.Field{Name: "request_prompt_count_function", Type: schema.String}.AsUnsupported(),
 		schema.Field{Name: "custom_cost_count_function", Type: schema.String}.AsUnsupported(),
 		schema.RedisEnterprise(),
-	})...).DefaultingNulls()},
+	})...).With(schema.Public, "error_message policies.match.key").DefaultingNulls()},
 }
 
 func measureField() schema.Field {

@@ -28,7 +28,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "prompt", Type: schema.String}.AsRequired().Described("Instruction that tells the model how to transform the body."),
 			schema.Field{Name: "transformation_extract_pattern", Type: schema.String}.AsRegex().AsOptional().
 				Described("Regular expression that extracts the new body from the model's response. The request fails if it does not match."),
-		}, llm.ClientFields())...),
+		}, llm.ClientFields())...).With(schema.Public, "transformation_extract_pattern"),
 	},
 	Checks: llm.ClientChecks(),
 }

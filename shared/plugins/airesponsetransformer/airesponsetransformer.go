@@ -32,7 +32,7 @@ var pluginSchema = &schema.Schema{
 				Described("Regular expression that extracts the new body from the model's response. The request fails if it does not match."),
 			schema.Field{Name: "parse_llm_response_json_instructions", Type: schema.Boolean, Default: false}.AsRequired().
 				Described("Parse the model's output as a JSON object with status, headers and body."),
-		}, llm.ClientFields())...),
+		}, llm.ClientFields())...).With(schema.Public, "transformation_extract_pattern"),
 	},
 	Checks: llm.ClientChecks(),
 }

@@ -50,7 +50,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "hostdomain", Type: schema.String, Required: true, Default: "azurewebsites.net"}.Described("Domain of the function app."),
 			schema.Field{Name: "routeprefix", Type: schema.String, Default: "api"}.Described("Path prefix of the function."),
 			schema.Field{Name: "functionname", Type: schema.String, Required: true}.Described("Function name, appended to routeprefix."),
-		),
+		).With(schema.Public, "appname hostdomain").With(schema.PublicURL, "routeprefix functionname"),
 	},
 }
 

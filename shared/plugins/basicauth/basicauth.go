@@ -35,7 +35,7 @@ var pluginSchema = &schema.Schema{
 				schema.OneOf("off", "memory", "cluster", "redis").Named("strategy").Defaults("off"),
 				schema.RecordOf(redisFields()...).Named("redis"),
 			).Named("brute_force_protection").AsUnsupported().OnlyWhen("brute_force_protection.strategy", "memory", "cluster", "redis").AsExtra(),
-		),
+		).With(schema.Public, "anonymous realm"),
 	},
 }
 
@@ -65,7 +65,7 @@ var Credentials = &entity.Def{
 			schema.ID(),
 			schema.CreatedAt(),
 			schema.ForeignTo("consumers", "cascade").Named("consumer").AsRequired(),
-			{Name: "username", Type: schema.String, Unique: true, Required: true},
+			{Name: "username", Type: schema.String, Visibility: schema.Public, Unique: true, Required: true},
 			{Name: "password", Type: schema.String, Required: true, Encrypted: true},
 			schema.Tags(),
 		},

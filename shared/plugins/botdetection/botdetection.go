@@ -29,7 +29,7 @@ var pluginSchema = &schema.Schema{
 		schema.PluginConfig(
 			schema.ArrayOf(schema.ValidRegex()).Named("allow").Defaults([]any{}).Described("Regular expressions for User-Agent values to allow."),
 			schema.ArrayOf(schema.ValidRegex()).Named("deny").Defaults([]any{}).Described("Regular expressions for User-Agent values to deny, in addition to known bots."),
-		),
+		).With(schema.Public, "allow deny"),
 	},
 }
 

@@ -27,7 +27,7 @@ var pluginSchema = &schema.Schema{
 			schema.HeaderName().Named("hash_header").Described("Header to hash when hash is header."),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("groups").Described("ACL groups for hash allow and deny."),
 			schema.HeaderName().Named("canary_by_header_name").Described("Header with which a client overrides the decision: always or never."),
-		).DefaultingNulls(),
+		).With(schema.Public, "groups").With(schema.PublicURL, "upstream_uri").DefaultingNulls(),
 	},
 	Checks:       []schema.EntityCheck{{AtLeastOneOf: []string{"config.upstream_uri", "config.upstream_host", "config.upstream_port"}}},
 	TransformFor: setRolloutStart,

@@ -34,7 +34,7 @@ var pluginSchema = &schema.Schema{
 			schema.OneOf("uuid", "uuid#counter", "tracker").Named("generator").Defaults("uuid#counter").AsRequired().
 				Described("ID format: a random UUID, a per-process UUID with a counter, or a tracker made of connection details and the time."),
 			schema.Field{Name: "echo_downstream", Type: schema.Boolean, Default: false, Required: true}.Described("Also return the ID to the client."),
-		),
+		).With(schema.Public, "header_name"),
 	},
 }
 

@@ -48,7 +48,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "allow_origin_absent", Type: schema.Boolean, Default: true}.AsExtra().Described("Whether requests without an Origin header get CORS headers."),
 			schema.Field{Name: "allow_requested_method", Type: schema.Boolean}.AsExtra().Described("Allow the method that a preflight request asks for, in place of methods."),
 			schema.Field{Name: "preflight_exposed_headers", Type: schema.Boolean}.AsExtra().Described("Send exposed_headers in preflight responses too."),
-		),
+		).With(schema.Public, "origins headers exposed_headers"),
 	},
 }
 

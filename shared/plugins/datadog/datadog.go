@@ -77,7 +77,7 @@ func configField() schema.Field {
 				defaultMetric("upstream_latency", "timer"), defaultMetric("kong_latency", "timer"),
 			}).Described("Metrics to send."),
 		},
-	)...)
+	)...).With(schema.Public, "prefix service_name_tag status_tag consumer_tag route_name_tag metrics.tags")
 }
 
 type metric struct {

@@ -42,7 +42,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "reopen", Type: schema.Boolean, Default: false, Required: true}.
 				Described("Reopen the file for every write, to support rotation by renaming."),
 			schema.CustomFieldsByLua(),
-		),
+		).With(schema.Public, "path"),
 	},
 }
 

@@ -32,7 +32,7 @@ var pluginSchema = &schema.Schema{
 				Described("Timeout of the whole authorization request, in milliseconds."),
 			schema.Field{Name: "ssl_verify", Type: schema.Boolean, Default: true, Required: true}.
 				Described("Verify the server's certificate against lua_ssl_trusted_certificate."),
-		),
+		).With(schema.PublicURL, "url signin_url"),
 	},
 }
 

@@ -20,7 +20,7 @@ var Plugin = &pdk.Plugin{
 		Fields: []schema.Field{schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...), schema.PluginConfig(
 			schema.Field{Name: "proto", Type: schema.String, NotRequired: true, Reach: schema.ReachFiles}.
 				Described("Path on the data planes of the .proto file with the services and their HTTP mappings."),
-		)},
+		).With(schema.Public, "proto")},
 	},
 	Build: pdk.Build(build),
 }

@@ -32,7 +32,7 @@ var Plugin = &pdk.Plugin{
 				Described("Apply the route's strip_path to the upstream path."),
 			schema.Field{Name: "allow_origin_header", Type: schema.String, Default: "*", NotRequired: true}.
 				Described("Value of Access-Control-Allow-Origin."),
-		)},
+		).With(schema.Public, "proto allow_origin_header")},
 	},
 	Build: pdk.Build(build),
 }

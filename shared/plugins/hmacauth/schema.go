@@ -19,7 +19,7 @@ var pluginSchema = &schema.Schema{
 			schema.ArrayOf(schema.OneOf("hmac-sha1", "hmac-sha256", "hmac-sha384", "hmac-sha512").And("hmac-sha224")).Named("algorithms").
 				Defaults([]any{"hmac-sha1", "hmac-sha256", "hmac-sha384", "hmac-sha512"}).Described("Accepted algorithms."),
 			schema.Field{Name: "realm", Type: schema.String}.AsOptional().Described("Realm in WWW-Authenticate."),
-		),
+		).With(schema.Public, "anonymous enforce_headers realm"),
 	},
 }
 
@@ -48,7 +48,7 @@ var Credentials = &entity.Def{
 			schema.ID(),
 			schema.CreatedAt(),
 			schema.ForeignTo("consumers", "cascade").Named("consumer").AsRequired(),
-			{Name: "username", Type: schema.String, Unique: true, Required: true},
+			{Name: "username", Type: schema.String, Visibility: schema.Public, Unique: true, Required: true},
 			{Name: "secret", Type: schema.String, Auto: true},
 			schema.Tags(),
 		},

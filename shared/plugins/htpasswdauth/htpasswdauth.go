@@ -29,7 +29,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "realm", Type: schema.String, Default: "service", Required: true, MatchNone: []schema.Pattern{{Pattern: "%c", Err: "contains a control character"}}}.
 				Described("Realm in WWW-Authenticate."),
 			schema.Field{Name: "hide_credentials", Type: schema.Boolean, Default: true, Required: true}.Described("Remove the Authorization header before proxying."),
-		),
+		).With(schema.Public, "realm"),
 	},
 }
 

@@ -29,7 +29,7 @@ var pluginSchema = &schema.Schema{
 			schema.ArrayOf(schema.IPOrCIDR()).Named("deny").Described("IP addresses and CIDR ranges to deny."),
 			schema.Field{Name: "status", Type: schema.Number}.AsOptional().Described("Status for denied requests. Defaults to 403."),
 			schema.Field{Name: "message", Type: schema.String}.AsOptional().Described("Message for denied requests. The default includes the client's address."),
-		),
+		).With(schema.Public, "message"),
 	},
 	Checks: []schema.EntityCheck{{AtLeastOneOf: []string{"config.allow", "config.deny"}}},
 }

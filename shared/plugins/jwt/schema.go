@@ -23,7 +23,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "maximum_expiration", Type: schema.Number, Default: 0, Between: []float64{0, 31536000}}.Described("Maximum remaining lifetime of a token, in seconds. 0 is unlimited."),
 			schema.SetOf(schema.Field{Type: schema.String}).Named("header_names").Defaults([]any{"authorization"}).Described("Headers to read the bearer token from."),
 			schema.Field{Name: "realm", Type: schema.String}.AsOptional().Described("Realm in WWW-Authenticate."),
-		),
+		).With(schema.Public, "uri_param_names cookie_names key_claim_name anonymous header_names realm"),
 	},
 	Checks: []schema.EntityCheck{{Conditional: &schema.Conditional{
 		If: "config.maximum_expiration", IfMatch: schema.Field{Gt: new(float64(0))},
@@ -58,9 +58,9 @@ var Credentials = &entity.Def{
 			schema.ID(),
 			schema.CreatedAt(),
 			schema.ForeignTo("consumers", "cascade").Named("consumer").AsRequired(),
-			schema.Field{Name: "key", Type: schema.String, Auto: true, Unique: true}.AsOptional(),
+			schema.Field{Name: "key", Type: schema.String, Visibility: schema.Public, Auto: true, Unique: true}.AsOptional(),
 			{Name: "secret", Type: schema.String, Auto: true},
-			{Name: "rsa_public_key", Type: schema.String},
+			{Name: "rsa_public_key", Type: schema.String, Visibility: schema.Public},
 			schema.OneOf("HS256", "HS384", "HS512", "RS256", "RS384", "RS512", "ES256", "ES384", "ES512", "PS256", "PS384", "PS512", "EdDSA").
 				And("ESP256", "ESP384", "ESP512", "Ed25519", "ES256K", "ESB256", "ESB320", "ESB384", "ESB512", "Ed448").
 				Except("ES256K", "ESB256", "ESB320", "ESB384", "ESB512", "Ed448").

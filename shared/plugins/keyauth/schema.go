@@ -33,7 +33,7 @@ var pluginSchema = &schema.Schema{
 			)).Named("identity_realms").Defaults([]any{schema.Object{"id": nil, "region": nil, "scope": "cp"}}).AsUnsupported().AsExtra(),
 			schema.Field{Name: "realm", Type: schema.String}.AsOptional().
 				Described("Realm in WWW-Authenticate."),
-		),
+		).With(schema.Public, "anonymous realm"),
 	},
 }
 

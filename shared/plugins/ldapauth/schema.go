@@ -27,7 +27,7 @@ func pluginConfig() schema.Field {
 		schema.Field{Name: "anonymous", Type: schema.String}.Described("ID or username of the consumer to use when authentication fails. When unset, such requests get 401."),
 		schema.Field{Name: "header_type", Type: schema.String, Default: "ldap"}.Described("Authentication scheme in the Authorization header."),
 		schema.Field{Name: "realm", Type: schema.String}.AsOptional().Described("Realm in WWW-Authenticate."),
-	)
+	).With(schema.Public, "base_dn attribute anonymous header_type realm")
 	f.Checks = []schema.EntityCheck{{Conditional: &schema.Conditional{
 		If: "ldaps", IfMatch: schema.Field{Eq: schema.Must(true)},
 		Then: "start_tls", ThenMatch: schema.Field{Eq: schema.Must(false)}, ThenErr: "'ldaps' and 'start_tls' cannot be enabled simultaneously",
@@ -66,5 +66,5 @@ func advancedConfigField() schema.Field {
 			Described("Groups that a user needs. One element must match; space-separated names in an element must all match."),
 		schema.Field{Name: "log_search_results", Type: schema.Boolean, Default: false}.Described("Whether the DN and groups of each search result are logged."),
 	)
-	return f.DefaultingNulls("consumer_by")
+	return f.DefaultingNulls("consumer_by").With(schema.Public, "bind_dn group_base_dn group_name_attribute group_member_attribute groups_required")
 }

@@ -43,7 +43,7 @@ var pluginSchema = &schema.Schema{
 			record.SeverityField("server_errors_severity").Described("Severity of statuses 500 and above."),
 			schema.Field{Name: "timeout", Type: schema.Number, Default: 10000}.Described("Timeout for DNS resolution and sending, in milliseconds."),
 			schema.CustomFieldsByLua(),
-		),
+		).With(schema.Public, "tags"),
 	},
 }
 

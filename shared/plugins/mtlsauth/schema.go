@@ -32,7 +32,7 @@ var pluginSchema = &schema.Schema{
 			schema.Port().Named("http_proxy_port").Described("Port of http_proxy_host."),
 			schema.Host().Named("https_proxy_host").Described("Proxy for HTTPS OCSP and CRL requests."),
 			schema.Port().Named("https_proxy_port").Described("Port of https_proxy_host."),
-		).DefaultingNulls("consumer_by"),
+		).With(schema.Public, "ca_certificates default_consumer anonymous").DefaultingNulls("consumer_by"),
 	},
 	Checks: []schema.EntityCheck{
 		{MutuallyRequired: []string{"config.http_proxy_host", "config.http_proxy_port"}},
@@ -77,7 +77,7 @@ var Credentials = &entity.Def{
 			schema.ID(),
 			schema.CreatedAt(),
 			schema.ForeignTo("consumers", "cascade").Named("consumer").AsRequired(),
-			{Name: "subject_name", Type: schema.String, Required: true, Description: "Subject alternative name, or the common name of a certificate without any."},
+			{Name: "subject_name", Type: schema.String, Visibility: schema.Public, Required: true, Description: "Subject alternative name, or the common name of a certificate without any."},
 			schema.ForeignTo("ca_certificates", "cascade").Named("ca_certificate").Described("CA that the certificate must chain to. Without it, any CA of the plugin matches."),
 			{Name: "lookup_key", Type: schema.String, Hidden: true, Extra: true},
 			schema.Tags(),

@@ -27,7 +27,7 @@ var pluginSchema = &schema.Schema{
 			boolField("collect_all_errors", false, "Report all schema errors instead of the first."),
 			boolField("structured_errors", false, "With verbose_response, list the errors in an errors array."),
 			schema.Field{Name: "max_structured_errors", Type: schema.Integer, Gt: new(0.0), Description: "Maximum length of the errors array, which never exceeds 100."},
-		).DefaultingNulls(),
+		).With(schema.Public, "api_spec custom_base_path allowed_header_parameters").DefaultingNulls(),
 	},
 }
 

@@ -29,7 +29,7 @@ func configField() schema.Field {
 	first := []string{"issuer", "client_id", "client_secret", "client_auth", "auth_methods", "scopes", "redirect_uri", "audience_required"}
 	slices.Reverse(first)
 	slices.SortStableFunc(fields, func(a, b schema.Field) int { return slices.Index(first, b.Name) - slices.Index(first, a.Name) })
-	f := schema.PluginConfig(fields...)
+	f := schema.PluginConfig(fields...).With(schema.Public, publicFields)
 	f.Shorthands = renamedFields()
 	f.Check, f.CheckName = checkConfig, "openid_connect"
 	return f.DefaultingNulls("credential_claim", "introspection_hint", "login_tokens", "scopes", "upstream_access_token_header")

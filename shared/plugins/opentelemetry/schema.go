@@ -46,7 +46,8 @@ func configField() schema.Field {
 		schema.URL().Named("access_logs_endpoint").AsUnsupported().AsExtra(), // only in Kong 3.13
 		metricsField(),
 		schema.Propagation("w3c"),
-	)
+	).With(schema.Public, "resource_attributes http_response_header_for_traceid").
+		With(schema.Secret, "traces_endpoint logs_endpoint") // some vendors put a token in the path
 	f.Checks = []schema.EntityCheck{{AtLeastOneOf: []string{"traces_endpoint", "logs_endpoint"}}}
 	f.Shorthands = []schema.Shorthand{{
 		Field: schema.Field{Name: "endpoint", Type: schema.String, Referenceable: true, Check: schema.URL().Check, CheckName: "url", Deprecation: &schema.Deprecation{

@@ -21,7 +21,7 @@ func configFields(strategies ...string) []schema.Field {
 		responseCodes(),
 		schema.ArrayOf(schema.OneOf("HEAD", "GET", "POST", "PATCH", "PUT")).Named("request_method").AsRequired().
 			Defaults([]any{"GET", "HEAD"}).Described("Cacheable request methods."),
-		schema.ArrayOf(schema.Field{Type: schema.String}).Named("content_type").AsRequired().
+		schema.ArrayOf(schema.Field{Type: schema.String}).Named("content_type").As(schema.Public).AsRequired().
 			Defaults([]any{"text/plain", "application/json"}).Described("Cacheable content types, including parameters. * matches any type or subtype."),
 		schema.Field{Name: "cache_ttl", Type: schema.Integer, Default: 300, Gt: new(float64(0))}.
 			Described("Seconds for which a response is fresh. With cache_control, the response's headers decide, and this is how long a stale response is kept for revalidation."),
@@ -33,9 +33,9 @@ func configFields(strategies ...string) []schema.Field {
 		schema.Field{Name: "storage_ttl", Type: schema.Integer}.
 			Described("Seconds for which a response is kept, even when stale. When unset, it is dropped when it can no longer be served or revalidated."),
 		memoryField(),
-		schema.ArrayOf(schema.Field{Type: schema.String}).Named("vary_query_params").
+		schema.ArrayOf(schema.Field{Type: schema.String}).Named("vary_query_params").As(schema.Public).
 			Described("Query parameters in the cache key. Defaults to all."),
-		schema.ArrayOf(schema.Field{Type: schema.String}).Named("vary_headers").
+		schema.ArrayOf(schema.Field{Type: schema.String}).Named("vary_headers").As(schema.Public).
 			Described("Request headers in the cache key. Defaults to none."),
 		schema.RecordOf(
 			schema.Field{Name: "age", Type: schema.Boolean, Default: true}.Described("Add Age to cached responses."),
@@ -54,7 +54,7 @@ func responseCodes() schema.Field {
 
 func memoryField() schema.Field {
 	return schema.RecordOf(
-		schema.Field{Name: "dictionary_name", Type: schema.String, Default: "kong_db_cache", Required: true}.
+		schema.Field{Name: "dictionary_name", Type: schema.String, Visibility: schema.Public, Default: "kong_db_cache", Required: true}.
 			Described("Accepted for compatibility: a node has one memory for all responses."),
 	).Named("memory").AsRequired().Described("Options of the memory strategy.")
 }

@@ -30,10 +30,10 @@ func configField() schema.Field {
 		schema.OneOf("consumer.id", "consumer.username", "consumer.custom_id").Named("counter_key").
 			Described("Attribute that identifies a consumer. Defaults to the ID."),
 	}, counter.Fields(), []schema.Field{
-		{Name: "error_message", Type: schema.String, Default: "API rate limit exceeded", Description: "Message of a denied request."},
+		{Name: "error_message", Type: schema.String, Visibility: schema.Public, Default: "API rate limit exceeded", Description: "Message of a denied request."},
 		{Name: "disable_penalty", Type: schema.Boolean, Default: false, Description: "Do not count denied requests in sliding windows."},
 		{Name: "enforce_consumer_groups", Type: schema.Boolean, Default: false, Description: "Apply the overrides of the groups in consumer_groups."},
-		schema.ArrayOf(schema.Field{Type: schema.String}).Named("consumer_groups").Described("Groups whose overrides apply, in order of precedence."),
+		schema.ArrayOf(schema.Field{Type: schema.String}).Named("consumer_groups").As(schema.Public).Described("Groups whose overrides apply, in order of precedence."),
 		schema.Field{Name: "lock_dictionary_name", Type: schema.String, Default: "kong_locks"}.AsUnsupported(),
 		schema.RecordOf(
 			schema.Field{Name: "enabled", Type: schema.Boolean, Default: false, Description: "Delay and retry requests over the limit before denying them."},

@@ -35,7 +35,7 @@ func configField() schema.Field {
 		schema.Field{Name: "echo", Type: schema.Boolean, Default: false, Required: true}.
 			Described("Echo the request, route and service in the response, for debugging."),
 		schema.HeaderName().Named("trigger").Described("Terminate only requests with this header or query parameter. Unset terminates all."),
-	)
+	).With(schema.Public, "message content_type trigger")
 	f.Check, f.CheckName = checkConfig, "termination"
 	return f
 }

@@ -146,7 +146,7 @@ var pluginSchema = schema.Describe(requestTransformerDescriptions, &schema.Schem
 				schema.Field{Name: "uri", Type: schema.String, Check: checkTemplate, CheckName: "template"}.Described("Path of the upstream request.")),
 			operationField("add", "Values to set only if absent, as name:value.", checkHeader),
 			operationField("append", "Values to add alongside existing ones, as name:value.", checkHeader),
-		),
+		).With(schema.Public, "remove rename").With(schema.PublicName, "replace add append").With(schema.PublicURL, "replace.uri"),
 	},
 })
 

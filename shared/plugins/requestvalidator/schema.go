@@ -20,7 +20,7 @@ var pluginSchema = &schema.Schema{
 				Described("In draft 4, apply minLength and maxLength to arrays as well."),
 			schema.Field{Name: "verbose_response", Type: schema.Boolean, Default: false, Required: true}.
 				Described("Tell the client why its request is invalid."),
-		).DefaultingNulls(),
+		).With(schema.Public, "body_schema allowed_content_types parameter_schema.name parameter_schema.schema").DefaultingNulls(),
 	},
 	Checks: []schema.EntityCheck{{AtLeastOneOf: []string{"config.body_schema", "config.parameter_schema"}}},
 }

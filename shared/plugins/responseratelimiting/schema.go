@@ -42,7 +42,7 @@ func configField() schema.Field {
 		schema.Field{Name: "hide_client_headers", Type: schema.Boolean, Default: false, Required: true}.
 			Described("Omit the rate limit response headers."),
 		limits,
-	)
+	).With(schema.Public, "header_name limits")
 	f.Shorthands = schema.RedisShorthands()
 	return f
 }

@@ -56,7 +56,7 @@ var pluginSchema = schema.Describe(responseTransformerDescriptions, &schema.Sche
 			operationField("replace", "Values to set only if present, as name:value.", listField("json", pairPattern), jsonTypesField(), listField("headers", pairPattern)),
 			operationField("add", "Values to set only if absent, as name:value.", listField("json", pairPattern), jsonTypesField(), listField("headers", pairPattern)),
 			operationField("append", "Values to add alongside existing ones, as name:value.", listField("json", pairPattern), jsonTypesField(), listField("headers", pairPattern)),
-		),
+		).With(schema.Public, "remove rename").With(schema.PublicName, "replace add append"),
 	},
 })
 

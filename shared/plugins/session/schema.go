@@ -54,7 +54,7 @@ func configField() schema.Field {
 		websession.BindField("bind").AsExtra(),
 		flag("store_metadata", false, "With storage kong, records each session's audience and subject, which GET /sessions then shows.").AsExtra(),
 		flag("hash_subject", false, "Makes store_metadata record the SHA-256 hash of the subject instead of the subject.").AsExtra(),
-	)
+	).With(schema.Public, "audience cookie_name cookie_path cookie_domain remember_cookie_name logout_query_arg logout_post_arg")
 	f.Shorthands = shorthands()
 	return f
 }
@@ -122,8 +122,8 @@ var Sessions = &entity.Def{
 			{Name: "expires", Type: schema.Integer},
 			{Name: "data", Type: schema.String},
 			schema.CreatedAt(),
-			{Name: "audience", Type: schema.String, LenMin: new(0), Extra: true},
-			{Name: "subject", Type: schema.String, Extra: true},
+			{Name: "audience", Type: schema.String, Visibility: schema.Public, LenMin: new(0), Extra: true},
+			{Name: "subject", Type: schema.String, Visibility: schema.Public, Extra: true},
 		},
 	}),
 }

@@ -63,5 +63,5 @@ func configField() schema.Field {
 				Described("Tag format. When unset, identifiers are part of the metric name."),
 			schema.Queue(),
 		},
-	)...)
+	)...).With(schema.Public, "prefix allow_status_codes")
 }

@@ -54,7 +54,7 @@ func configField() schema.Field {
 			Described("Report phase durations as annotations or as tags."),
 		schema.Queue(),
 		schema.Propagation("b3"),
-	)
+	).With(schema.Public, "local_service_name default_service_name tags_header static_tags http_response_header_for_traceid")
 }
 
 func checkDistinctTags(v any) error {
