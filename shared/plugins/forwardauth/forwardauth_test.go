@@ -154,6 +154,28 @@ func TestOPADecisions(t *testing.T) {
 	}
 }
 
+func TestOPAPaths(t *testing.T) {
+	inputs := make(chan string, 1)
+	p := build(t, serve(t, func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		inputs <- string(body)
+	}), `,"mode":"opa"`)
+	for path, members := range map[string][]string{
+		"/café":           {`"path":"/café"`, `"escaped_path":"/caf%C3%A9"`},
+		"/a/../caf%c3%a9": {`"path":"/café"`, `"escaped_path":"/caf%C3%A9"`, `"parsed_path":["café"]`},
+		"/a%20b%2fc%2540": {`"path":"/a b%2Fc%2540"`, `"parsed_path":["a b","c%40"]`},
+		"/é/%0a%ff":       {`"path":"/é/%0A%FF"`},
+	} {
+		p.Do(pdktest.Request{Path: path})
+		input := <-inputs
+		for _, want := range members {
+			if !strings.Contains(input, want) {
+				t.Errorf("%s: input %s, want %s", path, input, want)
+			}
+		}
+	}
+}
+
 func TestInvalidConfigs(t *testing.T) {
 	for config, want := range map[string]string{
 		`"url":"unix:///run/auth"`:                                    "http or https URL",

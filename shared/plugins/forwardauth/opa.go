@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/net/http/httpguts"
 
@@ -27,9 +29,14 @@ func (p *plugin) askOPA(x *pdk.Exchange, request original) (*relay.Response, err
 		headers[strings.ToLower(name)] = strings.Join(values, ", ")
 	}
 	input := schema.Object{"client_ip": request.client, "request": schema.Object{"http": schema.Object{
-		"method": request.method, "scheme": request.scheme, "host": pdk.HostName(request.host), "path": request.path,
-		"querystring": query, "headers": headers,
+		"method": request.method, "scheme": request.scheme, "host": pdk.HostName(request.host),
+		"path": policyPath(x.Request.Path), "escaped_path": request.path, "querystring": query, "headers": headers,
 	}}}
+	decoded, err := url.PathUnescape(request.path)
+	if err != nil {
+		decoded = x.Request.Path // a stray percent sign
+	}
+	input["parsed_path"] = strings.Split(strings.TrimLeft(decoded, "/"), "/") // as in OPA's Envoy plugin
 	if c := x.Consumer; c != nil {
 		input["consumer"] = schema.Object{"id": c.ID, "username": c.Username, "custom_id": c.CustomID}
 	}
@@ -45,6 +52,22 @@ func (p *plugin) askOPA(x *pdk.Exchange, request original) (*relay.Response, err
 		return nil, fmt.Errorf("evaluate the policy: status %d", response.Status)
 	}
 	return parseDecision(response.Body)
+}
+
+// policyPath returns the path that routes match, but escapes invalid UTF-8, which JSON cannot carry, and
+// control characters, because a line break would stop the ".*" of a policy's regular expression.
+func policyPath(path string) string {
+	var b strings.Builder
+	for path != "" {
+		r, size := utf8.DecodeRuneInString(path)
+		if r == utf8.RuneError || unicode.IsControl(r) {
+			b.WriteString(url.PathEscape(path[:size]))
+		} else {
+			b.WriteRune(r)
+		}
+		path = path[size:]
+	}
+	return b.String()
 }
 
 // parseDecision reads a result that is a boolean, or an object with allow, headers, status and message.
