@@ -73,8 +73,8 @@ func (rc *requestContext) diagnose(x *pdk.Exchange, failure int) (status int) {
 	if e.Source == sourcePlugin || status == 401 || status == 403 {
 		reason = rc.withAuthFailures(x, reason)
 	}
-	if status >= 400 {
-		reason = rc.withLoop(x, reason)
+	if e.Source == sourceUpstream && isLoopResponse(r) {
+		reason = x.Text.Concat("loop detected: ", reason)
 	}
 	e.Reason = reason
 	return status

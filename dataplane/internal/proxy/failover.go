@@ -9,7 +9,7 @@ import (
 // failover reports each upstream attempt to x.Failover and makes the further attempts that it requests.
 // Its result has the same meaning as that of callUpstream.
 func (p *Proxy) failover(rc *requestContext, x *pdk.Exchange, r Responder) (finished bool) {
-	for rc.route.Service != nil && x.Overloaded() == nil {
+	for rc.route.Service != nil && x.Overloaded() == nil && !isLoopResponse(&x.Response) && !rc.isRevisit() {
 		a := pdk.Attempt{Replayable: transport.Replayable(x)}
 		switch e := rc.lastError; {
 		case !x.Exited():

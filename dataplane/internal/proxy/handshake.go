@@ -45,10 +45,10 @@ func (p *Proxy) runCertificatePhase(current *plan.Plan, hello *tls.ClientHelloIn
 	return x.Certificate, x.Handshake, nil
 }
 
-// addrPort returns the zero value for a non-TCP address, such as a Unix socket.
+// addrPort returns the zero value for an address without a port, such as a Unix socket.
 func addrPort(a net.Addr) netip.AddrPort {
-	if tcp, ok := a.(*net.TCPAddr); ok {
-		return tcp.AddrPort()
+	if ip, ok := a.(interface{ AddrPort() netip.AddrPort }); ok {
+		return ip.AddrPort()
 	}
 	return netip.AddrPort{}
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
-	"github.com/sluice-gateway/sluice/dataplane/internal/h2"
 	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -25,19 +24,6 @@ type hedgeAttempt struct {
 	index     int // index of this attempt in the client exchange's Tries
 	fault     *transport.Error
 	firstByte time.Time
-	clientCtx context.Context //nolint:containedctx // canceled when the client disconnects
-	stopWatch func() bool     // cancels the registration made by Watch; nil if there is none
-}
-
-// Watch implements transport.Client. It notifies w when the original request's client disconnects.
-func (a *hedgeAttempt) Watch(w h2.Watcher) bool {
-	if a.stopWatch != nil && !a.stopWatch() {
-		return false
-	}
-	if a.stopWatch = nil; w != nil {
-		a.stopWatch = context.AfterFunc(a.clientCtx, w.Gone)
-	}
-	return a.clientCtx.Err() == nil
 }
 
 // canHedge reports whether the request may be hedged: the policy enables it, the upstream is load
@@ -123,8 +109,8 @@ func (p *Proxy) newHedgeAttempt(ctx context.Context, rc *requestContext, x *pdk.
 	if hostFixed {
 		hostHeader = x.Upstream.HostHeader
 	}
-	attempt := &hedgeAttempt{peer: peer, call: rc.call, index: len(x.Tries), clientCtx: ctx}
-	attempt.call.Informational, attempt.call.Client, attempt.call.Upgraded = nil, attempt, nil
+	attempt := &hedgeAttempt{peer: peer, call: rc.call, index: len(x.Tries)}
+	attempt.call.Informational, attempt.call.Client, attempt.call.Upgraded = nil, &contextClient{ctx: ctx}, nil
 	attempt.call.Context, attempt.cancel = context.WithCancel(ctx)
 	attempt.x.SetBudget(p.o.Memory)
 	attempt.x.Route, attempt.x.Request.Client = x.Route, x.Request.Client // the memory budget has limits per route and per client
@@ -156,8 +142,7 @@ func (p *Proxy) adoptHedgeResponse(x *pdk.Exchange, winner *hedgeAttempt) {
 	x.OnRelease(winner)
 	x.Source = pdk.SourceUpstream
 	x.Tries[winner.index].Code, x.Tries[winner.index].Connect = from.Status, winner.call.DialTime
-	winner.peer.Observe(winner.firstByte.Sub(winner.x.UpstreamSent), winner.firstByte)
-	winner.peer.Report(balancer.Responded, from.Status)
+	reportResponse(&winner.peer, x)
 }
 
 // recordHedgeFailure records a failed attempt in x.Tries and reports it to the balancer.
@@ -215,9 +200,10 @@ func (b *hedgeBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close cancels the mirrored requests, and waits for them and for canceled hedge attempts to finish.
+// Close cancels the mirrored requests, and waits for them, subrequests and canceled hedge attempts to finish.
 func (p *Proxy) Close() error {
 	p.mirrors.cancel()
+	p.subrequests.Wait()
 	p.mirrors.running.Wait()
 	p.hedges.Wait()
 	return nil

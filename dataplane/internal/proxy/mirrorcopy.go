@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/budget"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
 // requestCopy is a copy of an upstream request, for its mirrors. It shares no memory with the exchange,
@@ -62,6 +63,7 @@ func copyRequest(rc *requestContext, services []*plan.Service) {
 	c.id, c.method, c.host = strings.Clone(x.ID), strings.Clone(up.Method), strings.Clone(up.HostHeader)
 	c.path, c.query = strings.Clone(up.Path), strings.Clone(up.RawQuery)
 	cloneFields(&c.header, &q.Header)
+	c.header.Set(relay.HopsHeader, string(rc.hops.appendPassing(nil, hopOf(rc.route), hopMirror)))
 	if q.Buffered != nil || q.Body == nil {
 		c.addBody(q.Buffered, true, &q.Trailer)
 		return

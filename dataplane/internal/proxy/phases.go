@@ -78,7 +78,7 @@ func (rc *requestContext) runPhase(i *plan.Instance, phase func(*pdk.Exchange) e
 	}
 	rc.x.ReleaseTemporary()
 	switch {
-	case rc.shedIfOverloaded():
+	case rc.shedIfOverloaded(), rc.failIfCallsAborted(i):
 		return false
 	case err != nil:
 		rc.handlePluginError(i, err)
@@ -106,7 +106,7 @@ func (rc *requestContext) runHeaderFilter(i *plan.Instance) (ok bool) {
 	}
 	rc.x.ReleaseTemporary()
 	switch {
-	case rc.shedIfOverloaded():
+	case rc.shedIfOverloaded(), rc.failIfCallsAborted(i):
 		rc.shedInFilter = true
 		return false
 	case err != nil:

@@ -97,6 +97,9 @@ type Proxy struct {
 	// refreshes limits the background refreshes of caches. They end with the mirrors.
 	refreshes mirrorPool
 	Counts    Counters
+	// subrequests are the running requests that plugins sent to the node's own routes.
+	subrequests sync.WaitGroup
+	streamLinks streamLinks
 	// unmatched refers to the traffic counters for requests that match no route.
 	unmatched counters.Ref
 	// workers counts the requestContexts created, to give each a worker number.
@@ -140,6 +143,8 @@ type requestContext struct {
 	plugins []*plan.Instance
 	// authFailures[:numAuthFailures] are the reasons why the request is anonymous.
 	authFailures []authFailure
+	// hops are the hop counts that the request arrived with.
+	hops hopCounts
 	// filter caches the method value of bodyFilter, to avoid an allocation per request.
 	filter func(chunk []byte, last bool) ([]byte, error)
 	// worker selects the counter shard. A requestContext usually stays on one CPU.
@@ -190,6 +195,8 @@ type requestState struct {
 	sendErr error
 	// timing is nil unless the client asked for request debugging.
 	timing *timing
+	// calls is nil until a plugin calls out.
+	calls atomic.Pointer[callScope]
 	// accessed is the number of plugins that the access phase has reached.
 	accessed int
 	// pluginErrors counts the plugin phases that failed.
@@ -200,10 +207,12 @@ type requestState struct {
 	hasCapturePhase bool
 	// stream is set for TCP, TLS and UDP streams.
 	stream bool
+	// countsHops is set if the request has passed a Sluice gateway before.
+	countsHops bool
 	// misdirected is set if the request came on a connection that is not valid for its listener.
 	misdirected bool
-	// shedInFilter is set if a header filter failed to reserve memory, so the response was replaced
-	// with a 503. Body filters are then skipped, because they expect the original response.
+	// shedInFilter is set if a header filter failed to reserve memory or ran into a loop, so the response was
+	// replaced. Body filters are then skipped, because they expect the original response.
 	shedInFilter bool
 	// filterFailed is set if a body filter returned an error or panicked.
 	filterFailed bool
@@ -257,6 +266,7 @@ func (p *Proxy) beginRequest(x *pdk.Exchange) *requestContext {
 		rc.selectListener()
 	}
 	copyMethodAndQuery(x)
+	rc.readHops(&x.Request.Header)
 	p.Counts.Active.Add(1)
 	return rc
 }
@@ -269,6 +279,8 @@ func (p *Proxy) endRequest(rc *requestContext) {
 	if !rc.stream {
 		p.Counts.Requests.Add(1)
 	}
+	rc.endCalls()
+	rc.hops = rc.hops[:0]
 	clear(rc.plugins)
 	rc.plugins = rc.plugins[:0]
 	rc.query.Reset()
@@ -312,12 +324,16 @@ func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) 
 		x.Trace.Begin(p.o.Tracing, p.o.TraceRate, x.Start)
 	}
 
+	rc.refuseLoop(x)
 	rc.timing.beginStep("rewrite")
 	for _, i := range rc.plan.Rewrites {
+		if x.Exited() {
+			break
+		}
 		if i.WebSocketOnly && !x.Request.OpensWebSocket() {
 			continue
 		}
-		if rc.conditionMetInRewrite(i) && !rc.runTracedPhase(pdk.TraceRewrite, "kong.rewrite.plugin", i, i.Phases.Rewrite) || x.Exited() {
+		if rc.conditionMetInRewrite(i) && !rc.runTracedPhase(pdk.TraceRewrite, "kong.rewrite.plugin", i, i.Phases.Rewrite) {
 			break
 		}
 	}
@@ -329,6 +345,7 @@ func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) 
 		found := p.matchRoute(rc, x)
 		rc.timing.endStep()
 		rc.endSpan(span, !found)
+		rc.refuseLoop(x)
 	}
 	if x.Exited() {
 		rc.selectGlobalPlugins()
@@ -342,6 +359,7 @@ func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) 
 		if rc.addForwardedHeaders(x); rc.rules != nil {
 			rc.applyRules(x)
 		}
+		rc.writeHops(x)
 	}
 	if x.Cache != nil && !x.Exited() {
 		rc.prepareCache(x)

@@ -145,23 +145,12 @@ func TestReasonsOfStreams(t *testing.T) {
 }
 
 func TestProxyLoopIsNamed(t *testing.T) {
-	recent := requestlog.New(2048)
-	l := settings.Listener{Network: "tcp", Address: "127.0.0.1:0", IP: "127.0.0.1"}
-	g := recordingGateway{newGatewayOn(t, l, func(o *proxy.Options) { o.Recent, o.Product = recent, "sluice/0.1.0-dev+0123456789ab" }), recent}
+	g := newRecordingGateway(t, 0)
 	g.serve(
 		g.put("services", 1, `"url":"http://%s/loop"`, g.address), g.put("routes", 1, `"paths":["/loop"],"service":1`),
 		g.put("services", 2, `"url":"http://%s/nowhere"`, g.address), g.put("routes", 2, `"paths":["/once"],"service":2`),
 	)
-	got := g.get("/loop")
-	g.await(requestlog.Query{ID: got.Header.Get("X-Kong-Request-Id")})
-	if got.StatusCode != 400 {
-		t.Errorf("status %d, want 400", got.StatusCode)
-	}
-	for _, r := range recent.Find(&requestlog.Query{Limit: 1000}) {
-		if !strings.HasPrefix(r.Reason, "probable proxy loop: ") {
-			t.Fatalf("reason %q", r.Reason)
-		}
-	}
+	g.expectFor(g.get("/loop").Response, "508 upstream_error upstream | loop detected: the upstream responded with 508")
 	g.expectFor(g.get("/once").Response, "404 upstream_error upstream | the upstream responded with 404")
 }
 

@@ -34,6 +34,9 @@ func nginxRetryRules(next *settings.Upstreams, retries int) retryRules {
 
 // resolveRetryRules returns the exchange's retry rules and applies their per-try timeout.
 func (rc *requestContext) resolveRetryRules(x *pdk.Exchange, retries int) retryRules {
+	if rc.isRevisit() {
+		return nginxRetryRules(rc.p.upstreamDirectives(x), 0)
+	}
 	p := x.Retry
 	if p == nil {
 		return nginxRetryRules(rc.p.upstreamDirectives(x), retries)
@@ -92,6 +95,9 @@ func (r *retryRules) isRetryableMethod(method string) bool {
 
 // isRetryableStatus reports whether the response status counts as a failed attempt.
 func (r *retryRules) isRetryableStatus(x *pdk.Exchange) bool {
+	if isLoopResponse(&x.Response) {
+		return false
+	}
 	if r.policy == nil {
 		return slices.Contains(r.nextUpstream.RetryOn.Statuses, x.Response.Status) && r.isRetryableMethod(x.Upstream.Method)
 	}

@@ -27,7 +27,7 @@ type StreamClient interface {
 }
 
 // statusStreamOK is the status of a successful stream. Stream statuses appear only in logs and follow
-// nginx: 200, 400 for invalid client data, 403 for a denied client, 500, 502 and 503.
+// nginx: 200, 400 for invalid client data, 403 for a denied client, 500, 502 and 503. A loop gets 508.
 const statusStreamOK = 200
 
 // Stream handles one TCP, TLS or UDP stream, from routing to the log phase. The server must have set
@@ -39,6 +39,8 @@ func (p *Proxy) Stream(ctx context.Context, x *pdk.Exchange, c StreamClient) {
 	accepted := p.runPrereadPhase(rc, x, c)
 	x.AccessDone = clock.Now()
 	if accepted && p.connectStream(ctx, rc, x) {
+		unlink := p.streamLinks.link(&x.Request, rc.call.Upgraded.Conn)
+		defer unlink()
 		rc.sendErr = c.Join(rc.call.Upgraded, rc.call.Timeouts)
 		x.Request.Bytes, x.Response.Bytes = rc.call.Upgraded.Sent, rc.call.Upgraded.Received
 	}
@@ -55,6 +57,10 @@ func (p *Proxy) runPrereadPhase(rc *requestContext, x *pdk.Exchange, c StreamCli
 	if !rc.matchStreamRoute() {
 		rc.selectGlobalPlugins() // for their log phases
 		return p.rejectStream(x, 500, rc.routingError())
+	}
+	if p.streamLinks.isLoop(&x.Request) {
+		rc.selectGlobalPlugins()
+		return p.rejectStream(x, 508, errStreamLoop)
 	}
 	if x.Request.Scheme == "tls" && !rc.isTLSPassthrough() {
 		if err := c.Secure(x); err != nil {

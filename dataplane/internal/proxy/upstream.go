@@ -213,8 +213,7 @@ func (p *Proxy) tryTarget(rc *requestContext, x *pdk.Exchange, s *plan.Service, 
 	last := &x.Tries[len(x.Tries)-1]
 	last.Connect = rc.call.DialTime
 	if fault == nil {
-		peer.Observe(x.UpstreamFirst.Sub(x.UpstreamSent), x.UpstreamFirst)
-		peer.Report(balancer.Responded, x.Response.Status)
+		reportResponse(&peer, x)
 		x.Source = pdk.SourceUpstream
 		last.Code = x.Response.Status
 		return nil, nil

@@ -1,0 +1,54 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+)
+
+var _ relay.Host = (*requestContext)(nil)
+
+// callScope is the context of the calls that plugins make for one request.
+type callScope struct {
+	ctx    context.Context //nolint:containedctx // it lives as long as the exchange
+	cancel context.CancelCauseFunc
+}
+
+// CallContext implements relay.Host.
+func (rc *requestContext) CallContext() (context.Context, context.CancelCauseFunc) {
+	if rc.calls.Load() == nil {
+		ctx, cancel := context.WithCancelCause(context.Background())
+		rc.calls.CompareAndSwap(nil, &callScope{ctx, cancel})
+	}
+	s := rc.calls.Load()
+	return s.ctx, s.cancel
+}
+
+// Hops implements relay.Host.
+func (rc *requestContext) Hops() string { return string(rc.hops.appendPassing(nil, hopOf(rc.route))) }
+
+// endCalls cancels the calls that are still running when the request ends.
+func (rc *requestContext) endCalls() {
+	if s := rc.calls.Load(); s != nil {
+		s.cancel(nil)
+	}
+}
+
+// failIfCallsAborted overrules the phase of i if a loop or a disconnect has ended the request's calls, and
+// reports whether it did. A client can cause both, so neither may let it pass a plugin that fails open.
+func (rc *requestContext) failIfCallsAborted(i *plan.Instance) bool {
+	s := rc.calls.Load()
+	if s == nil || s.ctx.Err() == nil || rc.x.Source == pdk.SourceError {
+		return false
+	}
+	if cause := context.Cause(s.ctx); !errors.Is(cause, relay.ErrLoop) {
+		rc.handlePluginError(i, cause)
+		return true
+	}
+	failLoop(rc.x, "loop detected: a call leads back to the gateway")
+	rc.attributeExit(i, 0)
+	return true
+}
