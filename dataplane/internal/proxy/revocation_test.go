@@ -83,6 +83,7 @@ func TestWhatRevokesAStream(t *testing.T) {
 		"other salt":           {list{basic}, list{alice, login}, list{newIDs(alice), newIDs(login)}, ""},
 		"other password":       {list{basic}, list{alice, login}, list{alice, edit(login, `"p"`, `"q"`)}, changed},
 		"application renamed":  {list{oauth2}, list{alice, app, token}, list{alice, edit(app, `"a"`, `"b"`), token}, ""},
+		"token deleted":        {list{oauth2}, list{alice, app, token}, list{alice, app}, changed},
 		"token expired":        {list{oauth2}, list{alice, app, token + `,"ttl":2`}, list{alice, app}, ""},
 		"session":              {list{keyAuth + orGuest, `"name":"session"`}, list{alice, guest, key}, list{alice, guest}, deleted},
 		"Lua, stored consumer": {list{lua("{id='" + numberedID(10) + "'}")}, list{alice}, nil, noConsumer},

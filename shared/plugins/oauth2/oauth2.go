@@ -166,7 +166,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	if consumer == nil {
 		return p.invalidToken, nil
 	}
-	auth.Succeed(x, consumer, pdk.Credential{ID: client.ID, ConsumerID: consumer.ID, Key: client.ClientID, Entity: client})
+	auth.Succeed(x, consumer, pdk.Credential{ID: client.ID, ConsumerID: consumer.ID, Key: client.ClientID, Secret: text, Entity: client})
 	// The consumer is the application, which acts for many users.
 	x.DistinguishCaller(headerUserID, token.AuthenticatedUserID)
 	x.DistinguishCaller(headerScope, token.Scope)

@@ -224,6 +224,7 @@ func (p *plugin) refreshGrant(x *pdk.Exchange, in *parameters, client *Credentia
 		return errorResponse("invalid_scope", "Scope mismatch"), nil
 	}
 	g := grant{client: client, service: service, user: old.AuthenticatedUserID, scope: old.Scope, refreshable: true}
+	g.id = refreshedID(old.ID)
 	if p.ReuseRefreshToken {
 		g.id, g.refresh = old.ID, old.RefreshToken
 	}
