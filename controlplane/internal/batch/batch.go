@@ -15,8 +15,9 @@ import (
 type Store struct{ store.Store }
 
 type (
-	txKey       struct{}
-	recorderKey struct{}
+	txKey           struct{}
+	recorderKey     struct{}
+	preconditionKey struct{}
 )
 
 var errDryRun = errors.New("dry run")
@@ -50,6 +51,12 @@ func RecordLoad(ctx context.Context, r *Recorder) context.Context {
 	return context.WithValue(ctx, recorderKey{}, r)
 }
 
+// LoadIf returns a context in which a Store.Load first calls check inside its transaction, and fails if
+// that does.
+func LoadIf(ctx context.Context, check func(store.Position) error) context.Context {
+	return context.WithValue(ctx, preconditionKey{}, check)
+}
+
 // View implements store.Store.
 func (s *Store) View(ctx context.Context, fn func(store.Tx) error) error {
 	if tx, open := ctx.Value(txKey{}).(store.WriteTx); open {
@@ -71,6 +78,15 @@ func (s *Store) Update(ctx context.Context, info store.Info, fn func(store.Write
 func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx) error) (store.Position, error) {
 	if ctx.Value(txKey{}) != nil {
 		return store.Position{}, errors.New("a bulk load cannot be part of a batch")
+	}
+	if check, conditional := ctx.Value(preconditionKey{}).(func(store.Position) error); conditional {
+		load := fn
+		fn = func(tx store.BulkTx) error {
+			if err := check(tx.Position()); err != nil {
+				return err
+			}
+			return load(tx)
+		}
 	}
 	if r, recording := ctx.Value(recorderKey{}).(*Recorder); recording {
 		return s.Store.Load(ctx, info, func(tx store.BulkTx) error { return fn(r.TrackBulk(tx, nil)) })

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -18,6 +19,8 @@ type Declaration struct {
 	Stored bool
 	// Merge keeps undeclared entities, and allows references to them.
 	Merge bool
+	// Selection limits the entities that are overwritten or deleted.
+	Selection Selection
 	// AllFailures lifts the limits on how many rejected entities a ReplaceError lists.
 	AllFailures bool
 }
@@ -35,6 +38,9 @@ func (d *Declaration) op() schema.Op {
 func (d *Declaration) info() store.Info {
 	if d.Merge {
 		return store.Info{Summary: "import into the configuration"}
+	}
+	if tags := d.Selection.Tags; len(tags) > 0 {
+		return store.Info{Summary: schema.Shorten("replace the entities tagged " + strings.Join(tags, ", ")), RemovalIntended: true}
 	}
 	return replaceInfo
 }

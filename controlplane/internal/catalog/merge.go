@@ -9,8 +9,12 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// In a merge, stored entities that the document does not declare are kept. This file calls them
-// retained. References may point to them, and their unique values remain in use.
+// In a merge, stored entities that the document does not declare are kept, and so are those outside a
+// Selection. This file calls them retained. References may point to them, and their unique values remain
+// in use.
+
+// keepsStored reports whether the document is less than the whole workspace.
+func (r *replacer) keepsStored() bool { return r.isMerge || len(r.selection.Tags) > 0 }
 
 // resolveRetained resolves a reference among the stored entities that a merge keeps.
 func (r *replacer) resolveRetained(target *kind, ref any) (id string, ok bool) {
@@ -19,7 +23,7 @@ func (r *replacer) resolveRetained(target *kind, ref any) (id string, ok bool) {
 		if err != nil || field != target.pk && r.names[target.name].hasID(id) { // the document renames it
 			return "", false
 		}
-		return id, r.c.checkExists(r.tx, target, id) == nil
+		return id, !r.selected[target][id] && r.c.checkExists(r.tx, target, id) == nil
 	}
 	switch ref := ref.(type) {
 	case string:
@@ -40,11 +44,11 @@ func (r *replacer) resolveRetained(target *kind, ref any) (id string, ok bool) {
 	return "", false
 }
 
-// isRetainedID reports whether, in a merge, a stored entity already has an ID that was just derived
+// isRetainedID reports whether a retained entity already has an ID that was just derived
 // from a name. Such an entity was created under that name and later renamed, and must not be
 // overwritten.
 func (r *replacer) isRetainedID(k *kind, id string) bool {
-	if !r.isMerge {
+	if !r.keepsStored() || r.selected[k][id] {
 		return false
 	}
 	_, err := r.tx.Get(k.name, id)
@@ -63,21 +67,23 @@ func (r *replacer) unusedID(k *kind, name string) string {
 
 // isTupleTaken reports whether a stored entity that will be kept has the given composite unique key.
 func (r *replacer) isTupleTaken(k *kind, tuple, id string) (bool, error) {
-	if !r.isMerge && !r.c.o.ProtectManaged {
+	if !r.keepsStored() && !r.c.o.ProtectManaged {
 		return false, nil
 	}
 	other, err := r.tx.Lookup(k.tupleIndex, tuple)
 	if errors.Is(err, store.ErrNotFound) {
 		return false, nil
 	}
-	return err == nil && other != id && !r.names[k.name].hasID(other) && (r.isMerge || r.c.isProtected(r.tx, k.name, other)), err
+	return err == nil && other != id && !r.isReplaced(k, other) && (r.keepsStored() || r.c.isProtected(r.tx, k.name, other)), err
 }
 
 // sniOwner reports whether an SNI belongs to another certificate, and returns that certificate's ID. A
 // certificate whose SNI list is in the document releases the names it does not list.
 func (r *replacer) sniOwner(sni schema.Object, certificate string) (other string, taken bool) {
 	other = refID(sni, "certificate")
-	return other, r.isMerge && other != "" && other != certificate && !r.listsSNIs[other]
+	k := r.c.byName[kindSNIs]
+	retained := r.keepsStored() && !r.selected[k][k.id(sni)]
+	return other, retained && other != "" && other != certificate && !r.listsSNIs[other]
 }
 
 // checkReparenting rejects a declared entity that would move a stored entity to another parent only
@@ -114,7 +120,7 @@ func (r *replacer) checkDeferredOrderings(ctx context.Context) error {
 		return nil
 	}
 	k := r.c.byName[kindPlugins]
-	others, err := r.c.orderedPlugins(r.tx, k, r.names[k.name].hasID)
+	others, err := r.c.orderedPlugins(r.tx, k, func(id string) bool { return r.isReplaced(k, id) })
 	if err != nil {
 		return err
 	}

@@ -183,7 +183,7 @@ func (r *replacer) checkOrdering(k *kind, p *pendingEntity) error {
 	}
 	switch {
 	case own.ordering == nil:
-	case r.isMerge:
+	case r.keepsStored():
 		r.deferred = append(r.deferred, deferredOrdering{own, p.index, p.given}) // the stored plugins that the merge keeps are not known yet
 	default:
 		if err := r.plugins.check(own); err != nil {

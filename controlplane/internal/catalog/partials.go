@@ -109,7 +109,7 @@ func (r *replacer) findPartial(id, name string) (schema.Object, error) {
 		switch {
 		case r.partials[found] != nil:
 			return r.partials[found].out, nil
-		case ok && r.isMerge:
+		case ok && r.keepsStored():
 			return r.c.storedPartials(r.tx)(found, "")
 		}
 	}
@@ -119,7 +119,7 @@ func (r *replacer) findPartial(id, name string) (schema.Object, error) {
 // refreshRetained reapplies the document's partials to the stored plugins that link to them and that
 // the merge keeps.
 func (r *replacer) refreshRetained() error {
-	if !r.isMerge {
+	if !r.keepsStored() {
 		return nil
 	}
 	k := r.c.byName[kindPlugins]
@@ -129,7 +129,7 @@ func (r *replacer) refreshRetained() error {
 		if err != nil {
 			return err
 		}
-		ids = slices.DeleteFunc(ids, func(id string) bool { return seen[id] || r.names[k.name].hasID(id) })
+		ids = slices.DeleteFunc(ids, func(id string) bool { return seen[id] || r.isReplaced(k, id) })
 		err = r.c.reapplyPartials(r.tx, ids, r.findPartial, func(o schema.Object) error {
 			seen[k.id(o)] = true
 			body, err := k.schema.Encode(o)

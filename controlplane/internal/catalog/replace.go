@@ -46,7 +46,11 @@ func (c *Catalog) checkDeclarable(entities EntitySource) error {
 // replaceAll validates a declaration and writes it to tx. It calls changed for each entity that
 // changes.
 func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaration, changed func(kind, id string, before, after []byte) error) error {
-	r := &replacer{c: c, tx: tx, op: d.op(), isMerge: d.Merge, allFailures: d.AllFailures, names: map[string]*nameIndex{}, added: map[string]bool{}, listsSNIs: map[string]bool{}, repeats: map[nameHash]int{}, partials: map[string]*pendingEntity{}, trustedBy: map[string]string{}}
+	r := &replacer{
+		c: c, tx: tx, op: d.op(), isMerge: d.Merge, selection: d.Selection, allFailures: d.AllFailures,
+		names: map[string]*nameIndex{}, added: map[string]bool{}, listsSNIs: map[string]bool{}, repeats: map[nameHash]int{},
+		partials: map[string]*pendingEntity{}, neededBy: map[Ref]Ref{}, selected: map[*kind]map[string]bool{},
+	}
 	if d.Entities.Len(kindRouteBackends)+d.Entities.Len(kindRouteMirrors) > 0 {
 		r.routes = map[string]routeTraits{}
 	}
@@ -56,6 +60,9 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 			continue
 		}
 		kinds = append(kinds, k.name)
+		if err := r.selectStored(ctx, k); err != nil {
+			return err
+		}
 		if err := r.assignIDs(ctx, k, d.Entities); err != nil {
 			return err
 		}
@@ -84,9 +91,12 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 	if len(r.failures) > 0 {
 		return &ReplaceError{Failures: r.failures, Truncated: r.truncated}
 	}
+	if err := r.cascadeSelection(); err != nil {
+		return err
+	}
 	d.Entities.Done()
-	if r.isMerge {
-		kinds = slices.DeleteFunc(kinds, func(kind string) bool { return !r.added[kind] })
+	if r.keepsStored() {
+		kinds = slices.DeleteFunc(kinds, func(kind string) bool { return !r.added[kind] && len(r.selected[c.byName[kind]]) == 0 })
 	}
 	return tx.Merge(kinds, r.keepUndeclared, changed)
 }
@@ -97,7 +107,11 @@ type replacer struct {
 	tx store.BulkTx
 	op schema.Op
 	// isMerge means that undeclared entities are retained.
-	isMerge bool
+	isMerge   bool
+	selection Selection
+	// selected holds the IDs of the stored entities that a replace with a Selection deletes unless they
+	// are declared.
+	selected map[*kind]map[string]bool
 	// allFailures is Declaration.AllFailures.
 	allFailures bool
 	// names indexes the declared entities by kind.
@@ -111,8 +125,8 @@ type replacer struct {
 	partials map[string]*pendingEntity
 	// routes holds the document's routes by ID. It is nil unless the document has backends or mirrors.
 	routes map[string]routeTraits
-	// trustedBy maps a CA certificate's ID to the ID of a declared plugin that lists it.
-	trustedBy map[string]string
+	// neededBy maps an entity that must not be deleted to a declared entity that refers to it.
+	neededBy map[Ref]Ref
 	// repeats holds the next counter for deriving the IDs of identical unnamed entities.
 	repeats map[nameHash]int
 	// regexExcess is the number of instructions by which the regular expressions seen so far exceed
@@ -134,7 +148,7 @@ func (r *replacer) add(k *kind, index int, id string, o schema.Object, body []by
 	r.added[k.name] = true
 	if k.name == kindPlugins {
 		for _, ca := range linkedIDs(schema.Get(o, pathPluginCAs)) {
-			r.trustedBy[ca] = id
+			r.neededBy[Ref{kindCACertificates, ca}] = Ref{k.name, id}
 		}
 	}
 	if len(r.failures) == 0 { // nothing is written after a failure
@@ -174,7 +188,7 @@ func (r *replacer) add(k *kind, index int, id string, o schema.Object, body []by
 			continue
 		}
 		in := schema.Object{"id": id, "name": name, "certificate": schema.Object{"id": k.id(o)}}
-		if r.isMerge && stored != nil {
+		if r.keepsStored() && stored != nil {
 			in["tags"] = stored["tags"] // a list of names cannot carry tags
 		}
 		s, err := snis.schema.Process(in, schema.Declare, stored)
@@ -202,20 +216,23 @@ func (r *replacer) add(k *kind, index int, id string, o schema.Object, body []by
 func (r *replacer) keepUndeclared(kind, id string, body []byte) (bool, error) {
 	k := r.c.byName[kind]
 	owned, err := r.c.isReplaceableEntity(k, body)
-	if err != nil || !owned || r.isRetained(k, body) {
+	if err != nil || !owned || r.isRetained(k, id, body) {
 		return true, err
 	}
-	if plugin, trusted := r.trustedBy[id]; trusted && kind == kindCACertificates {
-		return false, stillReferencedError(k, id, kindPlugins, plugin)
+	if by, needed := r.neededBy[Ref{kind, id}]; needed {
+		return false, stillReferencedError(k, id, by.Kind, by.ID)
 	}
 	return false, r.c.checkOtherWorkspaceRefs(r.tx, k, id)
 }
 
 // isRetained reports whether a stored entity of this workspace is kept although the document does not
-// declare it. A merge keeps all entities. A replace keeps those of the Kubernetes controller, and those
-// written by data planes if everything they reference remains.
-func (r *replacer) isRetained(k *kind, body []byte) bool {
-	if r.isMerge || r.c.o.ProtectManaged && managed.Is(body) {
+// declare it. A merge keeps all entities, and a Selection the unselected ones. A full replace keeps those
+// of the Kubernetes controller, and those written by data planes if everything they reference remains.
+func (r *replacer) isRetained(k *kind, id string, body []byte) bool {
+	if r.keepsStored() {
+		return !r.selected[k][id]
+	}
+	if r.c.o.ProtectManaged && managed.Is(body) {
 		return true
 	}
 	if !k.schema.Runtime {

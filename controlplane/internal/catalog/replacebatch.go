@@ -92,6 +92,9 @@ func (r *replacer) processBatch(ctx context.Context, k *kind, list []*pendingEnt
 			continue
 		}
 		if p.err == nil {
+			p.err = r.checkSelection(k, p)
+		}
+		if p.err == nil {
 			p.err = r.checkOrdering(k, p)
 		}
 		if p.err == nil {

@@ -114,7 +114,7 @@ func deriveID(k *kind, name string) string {
 
 // resolveReference returns the ID of the entity that a reference points to.
 func (r *replacer) resolveReference(target *kind, ref any) (id string, ok bool) {
-	if id, ok = r.resolveDeclared(target, ref); !ok && r.isMerge {
+	if id, ok = r.resolveDeclared(target, ref); !ok && r.keepsStored() {
 		if stored, found := r.resolveRetained(target, ref); found {
 			return stored, true
 		}

@@ -62,10 +62,10 @@ func (r *replacer) checkUnique(k *kind, o schema.Object, preferredID string) err
 	return nil
 }
 
-// isValueTaken reports whether a stored entity that will be kept already has a unique value. Outside a
-// merge, only entities of other workspaces, data planes and the Kubernetes controller are kept.
+// isValueTaken reports whether a stored entity that will be kept already has a unique value. In a full
+// replace, only entities of other workspaces, data planes and the Kubernetes controller are kept.
 func (r *replacer) isValueTaken(k *kind, u *uniqueField, value, id string) (bool, error) {
-	if !u.global && !k.schema.Runtime && !r.isMerge && !r.c.o.ProtectManaged {
+	if !u.global && !k.schema.Runtime && !r.keepsStored() && !r.c.o.ProtectManaged {
 		return false, nil
 	}
 	other, err := r.tx.Lookup(u.index, u.key(r.c.workspace, value))
@@ -77,7 +77,7 @@ func (r *replacer) isValueTaken(k *kind, u *uniqueField, value, id string) (bool
 		return false, err
 	}
 	owned, err := r.c.isReplaceableEntity(k, body)
-	return err == nil && (!owned || r.isRetained(k, body)), err
+	return err == nil && (!owned || r.isRetained(k, other, body)), err
 }
 
 func declaredTwiceError(k *kind, field, value string) error {

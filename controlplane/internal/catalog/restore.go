@@ -179,7 +179,7 @@ func (r *restorer) checkReferences(k *kind, e *restoredEntity) error {
 			return err
 		}
 	}
-	if err := in.checkBackends(r.tx, k, e.o); err != nil {
+	if err := in.checkBackends(r.tx, k, e.o, nil); err != nil {
 		return err
 	}
 	return in.checkOrdering(r.tx, k, e.o)

@@ -44,8 +44,8 @@ func (t routeTraits) checkChild(kind string, child schema.Object) error {
 }
 
 // checkBackends rejects a backend or mirror that conflicts with its stored route, and a route that
-// conflicts with its stored backends or mirrors.
-func (c *Catalog) checkBackends(tx store.Tx, k *kind, o schema.Object) error {
+// conflicts with its stored backends or mirrors, except the replaced ones.
+func (c *Catalog) checkBackends(tx store.Tx, k *kind, o schema.Object, replaced map[*kind]map[string]bool) error {
 	switch k.name {
 	case kindRouteBackends, kindRouteMirrors:
 		route, err := c.byName[kindRoutes].load(tx, refID(o, "route"))
@@ -66,6 +66,9 @@ func (c *Catalog) checkBackends(tx store.Tx, k *kind, o schema.Object) error {
 				return err
 			}
 			for _, id := range ids {
+				if replaced[r.kind][id] {
+					continue
+				}
 				child, err := r.kind.load(tx, id)
 				if err != nil {
 					return err
@@ -90,8 +93,8 @@ func (r *replacer) checkBackends(k *kind, p *pendingEntity) error {
 			return traits.checkChild(k.name, p.out)
 		}
 	}
-	if !r.isMerge {
+	if !r.keepsStored() {
 		return nil
 	}
-	return r.c.checkBackends(r.tx, k, p.out)
+	return r.c.checkBackends(r.tx, k, p.out, r.selected)
 }

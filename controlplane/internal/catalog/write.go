@@ -255,7 +255,7 @@ func (c *Catalog) storeEntity(tx store.WriteTx, k *kind, o, in schema.Object) (s
 			return nil, err
 		}
 	}
-	if err := c.checkBackends(tx, k, o); err != nil {
+	if err := c.checkBackends(tx, k, o, nil); err != nil {
 		return nil, err
 	}
 	if err := c.checkOrdering(tx, k, o); err != nil {

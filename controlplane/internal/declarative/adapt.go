@@ -62,7 +62,12 @@ func (f *flattener) upgradeEntity(def *entity.Def, fields schema.Object, at *pat
 		// Without _transform, a document does not say whether passwords are hashed, so detect hashes by
 		// their format.
 		_, bundled := def.New().(*basicauth.Credential) // a Lua plugin's entity does not know the mark
-		if password, ok := fields["password"].(string); ok && bundled && f.transformUnset && kongHash.MatchString(password) {
+		password, _ := fields["password"].(string)
+		isHash := bundled && kongHash.MatchString(password)
+		if f.info.hashedPasswords && !isHash {
+			f.addError(append(at.path(), "password"), "expected a SHA-1 hash from Kong, because _info.skip_hash_for_basic_auth is set")
+		}
+		if isHash && (f.transformUnset || f.info.hashedPasswords) {
 			fields["password"] = basicauth.KongMark + password
 		}
 	case "plugins":

@@ -3,46 +3,97 @@ package declarative
 import (
 	"slices"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// deckInfo holds the parts of decK's _info that apply to all entities: the tags that its dumps omit
-// from each entity, and default field values.
+// deckInfo holds decK's _info.
 type deckInfo struct {
-	tags     []string
+	// Selection holds select_tags, which every entity gets, and default_lookup_tags.
+	catalog.Selection
 	defaults map[string]schema.Object // by kind
 	// overrides means that the plugins below a consumer group are its rate limit overrides.
 	overrides bool
+	// hashedPasswords means that basic-auth passwords are Kong's hashes.
+	hashedPasswords bool
 }
 
-func parseDeckInfo(top schema.Object) (out deckInfo) {
-	section, _ := top["_info"].(schema.Object)
-	out.overrides = section["consumer_group_policy_overrides"] == true
-	tags, _ := section["select_tags"].([]any)
-	seen := map[string]bool{}
-	for _, tag := range tags {
-		if text, ok := tag.(string); ok && !seen[text] {
-			seen[text] = true
-			out.tags = append(out.tags, text)
-		}
+// lookupKinds are the kinds that decK finds outside a file only through default_lookup_tags.
+var lookupKinds = []string{"consumer_groups", "consumers", "partials", "routes", "services"}
+
+// readDeckInfo reads _info. It refuses what it does not understand, because a misspelled select_tags would
+// delete other teams' entities.
+func (f *flattener) readDeckInfo(v any) {
+	// include_plugin_definitions concerns only unsupportedLists.
+	section := f.readRecord(v, docPath{"_info"}, "select_tags", "default_lookup_tags", "defaults",
+		"consumer_group_policy_overrides", "skip_hash_for_basic_auth", "include_plugin_definitions")
+	flag := func(name string) bool {
+		return readAs[bool](f, section[name], docPath{"_info", name}, "a boolean")
 	}
-	defaults, _ := section["defaults"].(schema.Object)
-	for key, kind := range map[string]string{"service": "services", "route": "routes", "upstream": "upstreams", "target": "targets"} {
-		if o, ok := defaults[key].(schema.Object); ok {
-			if out.defaults == nil {
-				out.defaults = map[string]schema.Object{}
-			}
-			out.defaults[kind] = o
-		}
+	f.info.overrides = flag("consumer_group_policy_overrides")
+	f.info.hashedPasswords = flag("skip_hash_for_basic_auth")
+	f.info.Tags = f.readTags(section["select_tags"], docPath{"_info", "select_tags"})
+
+	f.info.Lookup = map[string][]string{}
+	lookup := f.readRecord(section["default_lookup_tags"], docPath{"_info", "default_lookup_tags"}, lookupKinds...)
+	for _, kind := range lookupKinds {
+		f.info.Lookup[kind] = f.readTags(lookup[kind], docPath{"_info", "default_lookup_tags", kind})
+	}
+
+	f.info.defaults = map[string]schema.Object{}
+	names := []string{"service", "route", "upstream", "target"}
+	defaults := f.readRecord(section["defaults"], docPath{"_info", "defaults"}, names...)
+	for _, name := range names {
+		f.info.defaults[name+"s"] = readAs[schema.Object](f, defaults[name], docPath{"_info", "defaults", name}, "a record")
+	}
+}
+
+// rejectLookupWithoutSelection keeps a full replace from deleting the entities that it means to look up.
+func (f *flattener) rejectLookupWithoutSelection() {
+	looksUp := slices.ContainsFunc(lookupKinds, func(kind string) bool { return len(f.info.Lookup[kind]) > 0 })
+	if looksUp && len(f.info.Tags) == 0 {
+		f.addError(docPath{"_info", "default_lookup_tags"}, "requires select_tags, without which the document replaces all entities")
+	}
+}
+
+// readAs returns v as a T. It records an error if v is neither a T nor null.
+func readAs[T any](f *flattener, v any, at docPath, expected string) T {
+	out, ok := v.(T)
+	if !ok && v != nil {
+		f.addError(at, "expected "+expected)
 	}
 	return out
+}
+
+func (f *flattener) readRecord(v any, at docPath, fields ...string) schema.Object {
+	record := readAs[schema.Object](f, v, at, "a record")
+	for _, name := range sortedKeys(record) {
+		if !slices.Contains(fields, name) && name != "_comment" && name != "_ignore" {
+			f.addError(append(at, schema.Shorten(name)), "unknown field")
+		}
+	}
+	return record
+}
+
+func (f *flattener) readTags(v any, at docPath) (tags []string) {
+	seen := map[string]bool{}
+	for i, item := range readAs[[]any](f, v, at, "an array") {
+		tag, _ := item.(string)
+		if tag == "" {
+			f.addError(append(at, i), "expected a non-empty string")
+		} else if !seen[tag] {
+			seen[tag] = true
+			tags = append(tags, tag)
+		}
+	}
+	return tags
 }
 
 // applyTagsAndDefaults adds the tags and defaults to an entity in place.
 func (n *deckInfo) applyTagsAndDefaults(def *entity.Def, fields schema.Object) {
 	fillDefaults(fields, n.defaults[def.Kind()])
-	if len(n.tags) == 0 || def.Schema.Field("tags") == nil {
+	if len(n.Tags) == 0 || def.Schema.Field("tags") == nil {
 		return
 	}
 	tags, ok := fields["tags"].([]any)
@@ -56,7 +107,7 @@ func (n *deckInfo) applyTagsAndDefaults(def *entity.Def, fields schema.Object) {
 			has[text] = true
 		}
 	}
-	for _, tag := range n.tags {
+	for _, tag := range n.Tags {
 		if !has[tag] {
 			tags = append(tags, tag)
 		}

@@ -32,7 +32,7 @@ type Catalog interface {
 type Options struct {
 	Catalog Catalog
 	Kinds   *entity.Kinds
-	// DBLess means that a document is always the whole configuration, so merging is not allowed.
+	// DBLess means that documents are the only source of the configuration, so merging is not allowed.
 	DBLess bool
 }
 
@@ -63,7 +63,8 @@ func New(o Options) *Service {
 const defaultWorkspace = "default"
 
 // Load replaces the configuration of a workspace with a document, and returns the entities by kind and
-// ID. JSON and YAML are detected from the content; the content type is ignored.
+// ID. JSON and YAML are detected from the content; the content type is ignored. A document with
+// _info.select_tags replaces and returns only the entities that have those tags.
 //
 // The target is the named workspace, or else the document's _workspace, which is created if it is
 // missing, or else the default workspace. Other workspaces are unchanged. A rejected document returns
@@ -78,7 +79,7 @@ func (s *Service) Load(ctx context.Context, workspace string, document io.Reader
 	if err != nil {
 		return nil, p, err
 	}
-	l := &loadResult{ctx: ctx, in: s.o.Catalog.In(out.Workspace)}
+	l := &loadResult{ctx: ctx, in: taggedLists{s.o.Catalog.In(out.Workspace), f.info.Tags}}
 	for _, kind := range f.kinds {
 		l.kinds = append(l.kinds, s.names[kind])
 	}
@@ -142,7 +143,13 @@ func (s *Service) parseAndDeclare(ctx context.Context, workspace string, documen
 	if err != nil {
 		return nil, fmt.Errorf("read document: %w", err)
 	}
-	declaration := catalog.Declaration{Workspace: f.targetWorkspace(top, workspace), Entities: f, Stored: top["_transform"] == false, Merge: merge, AllFailures: s.keep != nil}
+	if !merge {
+		f.rejectLookupWithoutSelection()
+	}
+	declaration := catalog.Declaration{
+		Workspace: f.targetWorkspace(top, workspace), Entities: f, Stored: top["_transform"] == false,
+		Merge: merge, Selection: f.info.Selection, AllFailures: s.keep != nil,
+	}
 	if f.errorCount > schema.MaxErrors {
 		return nil, f.buildError(nil, flatten)
 	}

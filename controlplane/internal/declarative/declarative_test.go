@@ -154,7 +154,7 @@ func TestDocumentFormats(t *testing.T) {
 		"empty document": `{"_format_version":"3.0"}`,
 	} {
 		w := newFixture(t)
-		result, err := w.load(strings.Replace(text, "x: &x {host: h}\n", "_info: &x {host: h}\n", 1))
+		result, err := w.load(strings.Replace(text, "x: &x {host: h}\n", "_ignore: &x {host: h}\n", 1))
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue

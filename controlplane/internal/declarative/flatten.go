@@ -64,7 +64,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 	}
 	f.configs, _ = top["_plugin_configs"].(schema.Object)
 	f.transformUnset = top["_transform"] == nil
-	f.info = parseDeckInfo(top)
+	f.readDeckInfo(top["_info"])
 	f.readPartialLinks(top[keyPartialLinks])
 	if from.large && s.keep == nil {
 		f.sampler = newSampler(top["_transform"] == false)

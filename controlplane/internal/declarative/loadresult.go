@@ -22,6 +22,17 @@ type loadResult struct {
 	kinds []*entity.Def // sorted by name
 }
 
+// taggedLists limits lists to the entities that have all of the tags.
+type taggedLists struct {
+	catalog.API
+	tags []string
+}
+
+func (t taggedLists) List(ctx context.Context, def *entity.Def, o catalog.ListOptions) (catalog.Page, error) {
+	o.Tags = t.tags
+	return t.API.List(ctx, def, o)
+}
+
 func (l *loadResult) all() (schema.Object, error) {
 	result := schema.Object{}
 	for _, def := range l.kinds {

@@ -60,6 +60,7 @@ func (f *flattener) addMembers(n nestedMembers, v any, parentRef schema.Object, 
 			return nil
 		}
 		fields := schema.Object{n.parentField: parentRef, n.childField: child}
+		f.info.applyTagsAndDefaults(f.s.names[kindMembers], fields)
 		if err := f.checkLimits(fields, at); err != nil {
 			return err
 		}

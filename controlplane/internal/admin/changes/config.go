@@ -66,6 +66,7 @@ func (a *API) loadConfig(c *rest.Call) (rest.Response, error) {
 		document = declarative.Verbatim(document) // the CLI has already expanded the templates
 	}
 	warnAboutConditions(c)
+	c.Ctx = batch.LoadIf(c.Ctx, c.MatchRevision)
 	merge, flatten := c.Flags[rest.FlagMerge], c.Flags[rest.FlagFlattenErrors]
 	switch {
 	case c.Flags[rest.FlagDryRun]:
@@ -96,7 +97,9 @@ func (a *API) previewConfig(c *rest.Call, document io.Reader, merge, flatten boo
 		return rest.Response{}, err
 	}
 	body := a.renderPreview(c, preview)
-	return rest.Response{Status: http.StatusOK, Body: body}, a.addImpact(c, body, touched.Changes())
+	body["revision"] = int64(touched.Base.Revision)
+	header := [][2]string{{rest.HeaderETag, rest.RevisionTag(touched.Base)}}
+	return rest.Response{Status: http.StatusOK, Body: body, Header: header}, a.addImpact(c, body, touched.Changes())
 }
 
 func (a *API) position() (store.Position, bool) {
