@@ -14,6 +14,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +31,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
+	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rpc"
@@ -79,6 +81,7 @@ type ControlPlane struct {
 	kinds        *entity.Kinds
 	catalog      *catalog.Catalog
 	declarative  *declarative.Service
+	collisions   *isolation.Scanner
 	audit        *audit.Log // nil when audit_log is off
 	tokens       *access.Directory
 	hub          *hub.Hub
@@ -295,6 +298,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 	if err != nil {
 		return err
 	}
+	c.collisions = &isolation.Scanner{Store: c.store}
 	c.admin, err = admin.New(admin.Options{
 		HideServer: !has("server_tokens", "server"), HideLatency: !has("latency_tokens", "x-kong-admin-latency"),
 		Catalog: entities, Kinds: kinds, Plugins: registry, Filters: c.filters, Fleet: c.hub, NodeRequests: c.nodeRequests, Traffic: c.traffic.Store, History: revisions, Declarative: c.declarative, DBLess: dbless,
@@ -303,7 +307,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		Health: func() error { return c.store.Health().Unavailable }, WriteError: func() error { return c.store.Health().LastWrite },
 		LogLevel: logging.LevelOf(c.log, c.s.String("log_level")), NodeID: c.id, Hostname: c.hostname,
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: zeroAsUnlimited(c.s.Size("nginx_admin_client_max_body_size")),
-		Batches: c.batches, Rollouts: c.rollouts, ControlPlanes: c.cluster.Members, AppendMetrics: c.appendKubernetesMetrics, Logger: c.log.Named("admin"),
+		Collisions: c.collisions, Batches: c.batches, Rollouts: c.rollouts, ControlPlanes: c.cluster.Members, AppendMetrics: c.appendKubernetesMetrics, Logger: c.log.Named("admin"),
 	})
 	if err != nil {
 		return err
@@ -375,5 +379,8 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 		return err
 	}
 	c.log.Info("control plane started", "node_id", c.id, "version", version.Sluice(), "revision", p.Revision, "lineage", p.Lineage)
+	var scan sync.WaitGroup
+	defer scan.Wait()
+	scan.Go(func() { c.logCollisions(ctx) })
 	return group.Run(ctx)
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/filters"
 	"github.com/sluice-gateway/sluice/controlplane/internal/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
+	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
@@ -60,6 +61,8 @@ type Options struct {
 	History *history.History
 	// Traffic holds the data planes' traffic metrics. If it is nil, /clustering/traffic returns 404.
 	Traffic *traffic.Store
+	// Collisions serves /clustering/route-collisions. If it is nil, that returns 404.
+	Collisions *isolation.Scanner
 	// Declarative serves /config. If it is nil, /config returns 400.
 	Declarative changes.Declarative
 	// DBLess means that the configuration is always loaded as one document. /status then includes
@@ -179,7 +182,7 @@ func (a *API) register() {
 	a.entities = entities.Register(a.router, entities.Options{Kinds: o.Kinds, Plugins: o.Plugins, Filters: o.Filters, OtherSchemas: accesscontrol.Schemas()})
 	clustering.Register(a.router, clustering.Options{
 		Fleet: o.Fleet, Kinds: o.Kinds, Members: o.Members, Traffic: o.Traffic, ItemHandlers: entities.ItemHandlers,
-		NodeID: o.NodeID, MaxBody: o.MaxBody,
+		Collisions: o.Collisions, NodeID: o.NodeID, MaxBody: o.MaxBody,
 	})
 	a.changes = changes.Register(a.router, changes.Options{
 		Declarative: o.Declarative, Batches: o.Batches, Rollouts: o.Rollouts, History: o.History, Traffic: o.Traffic, Audit: o.Audit,

@@ -62,7 +62,7 @@ func newAuthServer(t *testing.T, change func(*admin.Options)) *authServer {
 		}),
 		Catalog: c, Kinds: kinds, Plugins: plugins.Bundled(), Fleet: &fakeFleet{}, LogLevel: &fakeLevel{current: "notice"}, Position: st.Position,
 		Batches: batches, Tokens: g.tokens, EnforceTokens: true, Audit: g.log, History: newHistory(t, st, kinds),
-		Declarative: declarative.New(declarative.Options{Catalog: c, Kinds: kinds}),
+		Declarative: declarative.New(declarative.Options{Catalog: c, Kinds: kinds}), Collisions: &isolation.Scanner{Store: st},
 	}
 	if change != nil {
 		change(&o)

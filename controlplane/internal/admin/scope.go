@@ -57,6 +57,7 @@ var scopes = map[string]rest.Scope{
 	"/audit/*":             {Area: access.Security},
 	"/clustering/tokens/*": {Area: access.Security},
 
+	rest.PathRouteCollisions:  {Area: access.Operations, PerWorkspace: true},
 	rest.PathUnhealthyTargets: {Area: access.Operations, PerWorkspace: true},
 }
 

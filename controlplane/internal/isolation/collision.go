@@ -28,10 +28,25 @@ func (in *confinement) loadRoutes() error {
 	})
 }
 
+// mayTakeFrom reports whether r could take requests from o.
+func (r *matchSet) mayTakeFrom(o *matchSet) bool {
+	return r.overlaps(o) && (!o.outranks(r) || r.claimsSameOrLongerPath(o))
+}
+
+// isSameOrDropsPaths reports whether an edit at most removes some of a route's paths. That takes no new
+// requests, and lets a tenant fix stored collisions one at a time.
+func (r *route) isSameOrDropsPaths(before *route) bool {
+	restored := *r
+	if len(before.Paths) > 0 && isConditionSubset(r.Paths, before.Paths) {
+		restored.Paths = before.Paths
+	}
+	return reflect.DeepEqual(&restored, before)
+}
+
 // checkRoute rejects a route that could take requests from a route of another workspace.
 func (in *confinement) checkRoute(ctx context.Context, c *change) error {
 	before, after, err := decodeChange[route](c)
-	if err != nil || reflect.DeepEqual(before, after) {
+	if err != nil || after.isSameOrDropsPaths(before) {
 		return err
 	}
 	if err := in.loadRoutes(); err != nil {
@@ -43,7 +58,7 @@ func (in *confinement) checkRoute(ctx context.Context, c *change) error {
 				return err
 			}
 			theirs := &in.routes.foreign[i]
-			if !mine.overlaps(theirs) || theirs.outranks(&mine) && !mine.claimsSameOrLongerPath(theirs) {
+			if !mine.mayTakeFrom(theirs) {
 				continue
 			}
 			// Allow the overlap if an existing route of this workspace already receives all these

@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/health"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
 	"github.com/sluice-gateway/sluice/shared/entity"
 )
@@ -22,9 +23,10 @@ type Fleet interface {
 type Options struct {
 	Fleet Fleet
 	Kinds *entity.Kinds
-	// Members and Traffic are optional; nil disables their endpoints.
-	Members Members
-	Traffic *traffic.Store
+	// Members, Traffic and Collisions are optional; nil disables their endpoints.
+	Members    Members
+	Traffic    *traffic.Store
+	Collisions *isolation.Scanner
 	// ItemHandlers returns the handlers for a single entity. They are needed for a route named
 	// "explain", whose path collides with /routes/explain.
 	ItemHandlers func(def *entity.Def) map[string]rest.Handler
@@ -45,6 +47,7 @@ func Register(router *rest.Router, o Options) {
 	a.addClusterRoutes()
 	a.addExplainRoutes()
 	a.addRequestRoutes()
+	router.Get(rest.PathRouteCollisions, a.listRouteCollisions)
 	if o.Members != nil {
 		a.addMemberRoutes()
 	}

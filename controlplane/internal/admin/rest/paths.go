@@ -14,4 +14,5 @@ const (
 	PathWhoami   = "/whoami"
 
 	PathUnhealthyTargets = "/clustering/unhealthy-targets"
+	PathRouteCollisions  = "/clustering/route-collisions"
 )
