@@ -13,6 +13,7 @@ const substitutes: Record<string, string> = {
 }
 
 // Adapts Kong's packages: replaces the modules above, and the product's name in the texts of lists and cards.
+// Their Enabled switches would write back the whole row, and undo any change since the list loaded.
 const packages: Plugin = {
   name: 'sluice-packages',
   enforce: 'pre',
@@ -21,6 +22,7 @@ const packages: Plugin = {
     filter: { id: /\/@kong-ui-public\/entities-[\w-]+\/dist\/.*\.js$/ },
     handler: (code) => ({
       code: code
+        .replace(/(\.patch\([\w$]+, \{) \.\.\.[\w$]+\.value,( enabled:)/g, '$1$2')
         .replace(/"Kong Functions \((Pre|Post)-Plugins\)"/g, '"$1-Function"')
         .replace(/\b(description|help|message|text|\w*[tT]ooltip): "[^"\n]*"/g, (text) => text.replace(/\bKong( Gateway)?(?![\w-])/g, 'Sluice')),
       map: null,

@@ -83,6 +83,10 @@ const kinds = [
       await page.getByTestId('sni-field-input-1').fill(`${name('cert')}.example`)
     },
     change: async (page) => {
+      const hiding = () => page.getByTestId('certificate-form-key').evaluate((key) => window.getComputedStyle(key).webkitTextSecurity)
+      assert.equal(await hiding(), 'disc')
+      await page.getByRole('button', { name: 'Show', exact: true }).first().click()
+      assert.equal(await hiding(), 'none')
       await page.getByTestId('certificate-form-tags').fill('walked')
     },
     changed: (e) => assert.deepEqual(e.tags, ['walked']),

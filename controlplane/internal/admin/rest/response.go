@@ -103,6 +103,9 @@ func (out Response) write(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	tag := out.etag(body)
+	if out.entity && r.Header.Get("Origin") != "" {
+		h.Set("Access-Control-Expose-Headers", HeaderETag) // the web UI sends it back in If-Match
+	}
 	if tag != "" && matchesIfNoneMatch(r, tag) {
 		h.Set(HeaderETag, tag)
 		w.WriteHeader(http.StatusNotModified)

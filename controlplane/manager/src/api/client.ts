@@ -111,7 +111,7 @@ function bodyOf(error: AxiosError): unknown {
   }
 }
 
-const client = axios.create()
+export const client = axios.create()
 
 /** The URL of an Admin API path, such as "services/a", in the current workspace. */
 export function adminURL(path: string, options: { global?: boolean } = {}): string {
@@ -130,12 +130,11 @@ async function call<T>(method: string, path: string, data: unknown, request: Adm
   return response.data
 }
 
-/** Admin API calls. They return the body, and throw an AxiosError for any status other than 2xx. */
+/** Admin API calls. They return the body, and throw an AxiosError for any status other than 2xx. Edits go through update.ts. */
 export const adminAPI = {
   get: <T>(path: string, request?: AdminRequest) => call<T>('GET', path, undefined, request),
   post: <T>(path: string, data?: unknown, request?: AdminRequest) => call<T>('POST', path, data, request),
   put: <T>(path: string, data?: unknown, request?: AdminRequest) => call<T>('PUT', path, data, request),
-  patch: <T>(path: string, data?: unknown, request?: AdminRequest) => call<T>('PATCH', path, data, request),
   delete: <T>(path: string, request?: AdminRequest) => call<T>('DELETE', path, request?.data, request),
 }
 
@@ -152,6 +151,8 @@ export async function listAll<T>(path: string, request: AdminRequest = {}): Prom
   } while (offset)
   return all
 }
+
+export const statusOf = (error: unknown): number | undefined => error instanceof AxiosError ? error.response?.status : undefined
 
 /** The message to show for an error, preferring the Admin API's own. */
 export function messageOf(error: unknown): string {

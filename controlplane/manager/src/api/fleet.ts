@@ -76,6 +76,14 @@ export interface UnhealthyTarget {
 export const unhealthyTargets = async (): Promise<UnhealthyTarget[]> =>
   (await adminAPI.get<{ data: UnhealthyTarget[] }>('clustering/unhealthy-targets', { global: seesAll('operations') })).data
 
+export interface CollidingRoute { id: string, name: string | null, workspace: string }
+
+/** A route that could take requests from another workspace. The caller may read at least one of the two. */
+export interface RouteCollision { route?: CollidingRoute, takes_from?: CollidingRoute }
+
+export const routeCollisions = (): Promise<{ data: RouteCollision[], incomplete: boolean }> =>
+  adminAPI.get('clustering/route-collisions', { global: seesAll('operations') })
+
 export interface Position { lineage: string, generation: number, revision: number, root: string }
 
 export interface Refusal { kind: string, id: string, name?: string, field?: string, message: string }

@@ -1,5 +1,7 @@
 // Toast notifications, including those that lists show after copying.
 import { ToastManager } from '@kong/kongponents'
+import { isAxiosError } from 'axios'
+import { messageOf } from '@/api/client'
 
 let manager: ToastManager | undefined
 
@@ -11,6 +13,12 @@ export function useNotify() {
   return {
     done: (message: string) => open('success', message),
     failed: (message: string) => open('danger', message),
+    /** Handles a list's error event. A list shows all errors itself, except those of its Enabled switch. */
+    notToggled(error: unknown) {
+      if (isAxiosError(error) && error.config?.method === 'patch') {
+        open('danger', `Not saved: ${messageOf(error)}`)
+      }
+    },
     copied: (event: { message: string }) => open('success', event.message),
     notCopied: (event: { message: string }) => open('danger', event.message),
   }

@@ -31,6 +31,7 @@ function paste(event: ClipboardEvent) {
   }
 }
 const revealed = ref(false)
+const concealed = computed(() => props.field.encrypted && !revealed.value)
 
 const options = computed(() => {
   const { type, one_of: listed = type === 'boolean' ? [true, false] : undefined, default: fallback } = props.field
@@ -70,28 +71,31 @@ function input(event: Event) {
       {{ option ?? (field.required ? 'Choose…' : 'Not set') }}
     </option>
   </select>
-  <textarea
-    v-else-if="multiline || isJSON || pasted || text.includes('\n')"
-    v-bind="$attrs"
-    class="sluice-field"
-    :placeholder="placeholder"
-    :rows="Math.min(20, Math.max(4, text.split('\n').length + 1))"
-    spellcheck="false"
-    :value="text"
-    @input="input"
-  />
   <div
     v-else
     class="line"
   >
+    <textarea
+      v-if="multiline || isJSON || pasted || text.includes('\n')"
+      v-bind="$attrs"
+      autocomplete="off"
+      class="sluice-field"
+      :class="{ concealed }"
+      :placeholder="placeholder"
+      :rows="Math.min(20, Math.max(4, text.split('\n').length + 1))"
+      spellcheck="false"
+      :value="text"
+      @input="input"
+    />
     <input
+      v-else
       v-bind="$attrs"
       :autocomplete="field.encrypted ? 'new-password' : 'off'"
       class="sluice-field"
       :disabled="disabled"
       :placeholder="placeholder"
       spellcheck="false"
-      :type="field.encrypted && !revealed ? 'password' : 'text'"
+      :type="concealed ? 'password' : 'text'"
       :value="text"
       @input="input"
       @paste="paste"
@@ -124,6 +128,10 @@ textarea.sluice-field {
   font-family: var(--kui-font-family-code);
   font-size: 13px;
   resize: vertical;
+}
+
+.concealed:not(:placeholder-shown) {
+  -webkit-text-security: disc;
 }
 
 .line {

@@ -5,6 +5,7 @@ import { computed, nextTick, provide, ref, shallowRef, useTemplateRef } from 'vu
 import type { RouteLocationRaw } from 'vue-router'
 import { adminAPI, messageOf } from '@/api/client'
 import type { Field, Values } from '@/api/schemas'
+import { update } from '@/api/update'
 import { useNotify } from '@/composables/useNotify'
 import { fieldMessages } from '@/fieldErrors'
 import { formContext, within } from './context'
@@ -18,6 +19,8 @@ const props = defineProps<{
   collection: string
   /** The entity to edit. Without it, the form creates one. */
   stored?: Values
+  /** The entity as the Admin API returned it, if stored leaves something out. */
+  loaded?: Values
   /** The subject of the notification, such as 'Route "a"'. */
   subject: (entity: Values) => string
   /** The prefix of the buttons' test IDs. */
@@ -54,7 +57,9 @@ async function write(): Promise<void> {
     emit('saved', props.stored)
     return
   }
-  const response = await (props.stored ? adminAPI.patch<Values>(`${props.collection}/${String(props.stored.id)}`, body) : adminAPI.post<Values>(props.collection, body))
+  const response = props.stored
+    ? await update(`${props.collection}/${String(props.stored.id)}`, props.loaded ?? props.stored, body, { schema: props.schema })
+    : await adminAPI.post<Values>(props.collection, body)
   done(`${props.subject(response)} was ${props.stored ? 'updated' : 'created'}.`)
   emit('saved', response)
 }

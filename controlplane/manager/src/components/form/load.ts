@@ -2,6 +2,7 @@
 import { ref, shallowRef } from 'vue'
 import { adminAPI, messageOf } from '@/api/client'
 import { membersOf, type Field, type Values } from '@/api/schemas'
+import { unwrapped } from '@/api/update'
 
 /** Runs load once. data is undefined until it has finished. */
 export function useLoaded<T>(load: () => Promise<T>) {
@@ -13,8 +14,7 @@ export function useLoaded<T>(load: () => Promise<T>) {
 
 /** Reads the entity that a form edits, or nothing if id is empty. */
 export async function loadStored(collection: string, id: string): Promise<Values | undefined> {
-  const body = id ? await adminAPI.get<Values>(`${collection}/${encodeURIComponent(id)}`) : undefined
-  return collection === 'consumer_groups' ? body?.consumer_group as Values | undefined ?? body : body
+  return id ? unwrapped(await adminAPI.get<Values>(`${collection}/${encodeURIComponent(id)}`)) : undefined
 }
 
 /** Removes the fields that users do not set: IDs, timestamps and those that must be null. */

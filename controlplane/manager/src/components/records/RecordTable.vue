@@ -4,6 +4,7 @@ import { onMounted, ref, shallowRef } from 'vue'
 import { adminAPI, listAll, messageOf } from '@/api/client'
 import { may, type Area } from '@/api/rights'
 import { changedValues, type Values } from '@/api/schemas'
+import { update } from '@/api/update'
 import { useListView } from '@/components/list/listView'
 import SearchBox from '@/components/list/SearchBox.vue'
 import SortHeader from '@/components/list/SortHeader.vue'
@@ -46,7 +47,7 @@ const error = ref('')
 
 async function load() {
   try {
-    records.value = (await listAll<Values>(props.path, request)).map((record) => props.decode?.(record) ?? record)
+    records.value = (await listAll<Values>(props.path, request)).map((record) => ({ ...props.decode?.(record) ?? record, loaded: record }))
     error.value = ''
   } catch (failure) {
     error.value = messageOf(failure)
@@ -82,7 +83,7 @@ async function submit() {
     const body = changedValues(encode(d.row), encode(d.values))
     await {
       create: () => adminAPI.post(props.path, body, request),
-      update: () => adminAPI.patch(pathOf(d.row), body, request),
+      update: () => update(pathOf(d.row), d.row.loaded as Values, body, request),
       delete: () => adminAPI.delete(pathOf(d.row), request),
     }[d.action]()
     done(`The ${props.noun} "${nameOf(d.values)}" was ${d.action}d.`)

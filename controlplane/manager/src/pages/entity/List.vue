@@ -13,7 +13,7 @@ import type { Entity, Scope } from '@/entities/kind'
 const props = defineProps<{ kindKey: string, parentKind?: string }>()
 const route = useRoute()
 const { here } = useBack()
-const { copied, notCopied, done } = useNotify()
+const { copied, notCopied, notToggled, done } = useNotify()
 
 const kind = kindOf(props.kindKey)
 const scope: Scope | undefined = props.parentKind ? { kind: props.parentKind, id: String(route.params.id) } : undefined
@@ -50,6 +50,7 @@ const label = (entity: Entity) => String(kind.nameOf(entity) ?? entity.id ?? '')
     @copy:error="notCopied"
     @copy:success="copied"
     @delete:success="(entity: Entity) => done(`${kind.title} &quot;${label(entity)}&quot; was deleted.`)"
+    @error="notToggled"
     @remove:success="(entity: Entity) => done(`&quot;${label(entity)}&quot; was removed.`)"
     @toggle:success="(entity: Entity) => done(`${kind.title} &quot;${label(entity)}&quot; was updated.`)"
   />

@@ -4,6 +4,7 @@ import { computed, ref } from 'vue'
 import { AxiosError } from 'axios'
 import { adminAPI, messageOf, workspace } from '@/api/client'
 import { caller, useMay } from '@/api/rights'
+import { equal, retryIfStale } from '@/api/update'
 import PageHeader from '@/components/PageHeader.vue'
 import PlainTable from '@/components/PlainTable.vue'
 import ChangeList from '@/components/changes/ChangeList.vue'
@@ -11,6 +12,7 @@ import { useNotify } from '@/composables/useNotify'
 import type { Changes } from '@/components/changes/changes'
 import { bytes } from '@/format'
 
+interface Preview extends Changes { revision: number }
 interface Flattened { entity_type: string, entity_id?: string, entity_name?: string, errors: Array<{ field?: string, message: string | string[], type: string }> }
 
 const { done, failed } = useNotify()
@@ -41,7 +43,7 @@ const busy = ref<'' | 'preview' | 'apply'>('')
 const sent = ref(0)
 const error = ref('')
 const entityErrors = ref<Flattened[]>([])
-const preview = ref<Changes>()
+const preview = ref<Preview>()
 const size = computed(() => file.value?.size ?? new Blob([text.value]).size)
 const ready = computed(() => size.value > 0 && !busy.value)
 
@@ -55,19 +57,38 @@ function changed() {
   entityErrors.value = []
 }
 
-async function send(dry: boolean): Promise<Changes | undefined> {
+/** Applies the document if the configuration is at the revision. Without one, it is a dry run. */
+function post(revision?: number): Promise<Preview> {
+  return adminAPI.post('config', file.value ?? text.value, {
+    headers: { 'Content-Type': 'application/yaml', 'If-Match': revision },
+    params: { flatten_errors: 1, dry_run: revision === undefined ? 1 : undefined },
+    onUploadProgress: (progress) => {
+      sent.value = progress.total ? progress.loaded / progress.total : 0
+    },
+  })
+}
+
+/** What an import overwrites. New values are left out, because generated ones differ each time. */
+const overwritten = (p: Preview) => p.entities.filter((e) => e.operation !== 'create').map((e) => [e.id, e.fields?.map((f) => [f.field, f.before])])
+
+// Every write raises the revision, so a newer one is accepted if the import would still do the same.
+async function applyPreviewed(): Promise<Preview> {
+  const shown = preview.value!
+  const current = await post()
+  preview.value = current
+  if (current.changes !== shown.changes || !equal(overwritten(current), overwritten(shown))) {
+    throw new Error('Not imported: the configuration changed after the preview. Review the changes again.')
+  }
+  return post(current.revision)
+}
+
+async function send(dry: boolean): Promise<Preview | undefined> {
   busy.value = dry ? 'preview' : 'apply'
   sent.value = 0
   error.value = ''
   entityErrors.value = []
   try {
-    return await adminAPI.post<Changes>('config', file.value ?? text.value, {
-      headers: { 'Content-Type': 'application/yaml' },
-      params: { flatten_errors: 1, dry_run: dry ? 1 : undefined },
-      onUploadProgress: (progress) => {
-        sent.value = progress.total ? progress.loaded / progress.total : 0
-      },
-    })
+    return await (dry ? post() : retryIfStale(applyPreviewed))
   } catch (failure) {
     error.value = messageOf(failure)
     if (failure instanceof AxiosError) {
@@ -123,6 +144,7 @@ const what = (e: Flattened['errors'][number]) => [e.field, Array.isArray(e.messa
     <h2 class="sluice-heading">Import</h2>
     <p>
       An import replaces the workspace's configuration atomically. Entities that are not in the file are deleted.
+      A file with <code>_info.select_tags</code> replaces only the entities that have those tags.
     </p>
     <label class="field">YAML or JSON file
       <input

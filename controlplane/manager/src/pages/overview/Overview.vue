@@ -1,6 +1,6 @@
 <script setup lang="ts">
 import { computed, ref, watch } from 'vue'
-import { dataPlanes, traffic, unhealthyTargets, type TrafficGroup } from '@/api/fleet'
+import { dataPlanes, routeCollisions, traffic, unhealthyTargets, type TrafficGroup } from '@/api/fleet'
 import { useInfo } from '@/api/info'
 import { may } from '@/api/rights'
 import EntityLink from '@/components/EntityLink.vue'
@@ -28,6 +28,8 @@ const unfiltered = usePolling(async () => service.value || node.value ? load() :
 const whole = computed(() => unfiltered.data.value ?? flow.data.value)
 const fleet = usePolling(async () => may('operations', 'read') ? dataPlanes() : [], 5000)
 const targets = usePolling(unhealthyTargets, 5000)
+const collisions = usePolling(routeCollisions, 30_000)
+const collisionsError = computed(() => collisions.data.value?.incomplete ? 'Not all route collisions are listed.' : collisions.error.value)
 watch([chosen, service, node], () => void Promise.all([flow.refresh(), unfiltered.refresh()]))
 
 // Filter options accumulate across responses, because a filtered response lists fewer services and nodes.
@@ -86,7 +88,8 @@ const planesAbout = computed(() => {
     :served="whole.routes.length > 0"
   />
   <Problems
-    :error="fleet.error.value || targets.error.value"
+    :collisions="collisions.data.value?.data"
+    :error="fleet.error.value || targets.error.value || collisionsError"
     :nodes="may('operations', 'read') ? fleet.data.value : undefined"
     :services="whole?.services"
     :targets="targets.data.value"

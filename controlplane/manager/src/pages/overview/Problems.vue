@@ -1,13 +1,13 @@
 <script setup lang="ts">
 // What needs attention, most serious first.
 import { computed, ref, shallowRef, watch } from 'vue'
-import type { DataPlane, TrafficGroup, UnhealthyTarget } from '@/api/fleet'
+import type { DataPlane, RouteCollision, TrafficGroup, UnhealthyTarget } from '@/api/fleet'
 import EntityLink from '@/components/EntityLink.vue'
 import StatusText from '@/components/StatusText.vue'
 import { plural } from '@/format'
-import { failingServices, heldBack, nodeProblems, unhealthy } from './findProblems'
+import { colliding, failingServices, heldBack, nodeProblems, unhealthy } from './findProblems'
 
-const props = defineProps<{ services?: TrafficGroup[], targets?: UnhealthyTarget[], nodes?: DataPlane[], error: string }>()
+const props = defineProps<{ services?: TrafficGroup[], targets?: UnhealthyTarget[], nodes?: DataPlane[], collisions?: RouteCollision[], error: string }>()
 
 const previous = shallowRef<DataPlane[]>([])
 watch(() => props.nodes, (_, before) => { previous.value = before ?? [] })
@@ -17,6 +17,7 @@ const perKind = 4
 const all = ref(false)
 const kinds = computed(() => [
   failingServices(props.services ?? []), unhealthy(props.targets ?? []), heldBack(props.nodes ?? []), nodeProblems(props.nodes ?? [], previous.value),
+  colliding(props.collisions ?? []),
 ].map(badFirst))
 const total = computed(() => kinds.value.flat().length)
 const shown = computed(() => badFirst(kinds.value.flatMap((list) => all.value ? list : list.slice(0, perKind))))

@@ -1,6 +1,6 @@
 // Turns the overview's responses into a list of problems.
 import type { RouteLocationRaw } from 'vue-router'
-import type { DataPlane, HeldEntity, TrafficGroup, UnhealthyTarget } from '@/api/fleet'
+import type { DataPlane, HeldEntity, RouteCollision, TrafficGroup, UnhealthyTarget } from '@/api/fleet'
 import { errorTone, percent, plural, relative, type Tone } from '@/format'
 import { outcomes, state } from '@/pages/data-planes/state'
 
@@ -36,6 +36,20 @@ export const unhealthy = (targets: UnhealthyTarget[]): Problem[] => targets.map(
   detail: `${t.target} went down${t.since ? ` ${relative(t.since)}` : ''} on ${plural(t.nodes, 'data plane')}: ${t.detail || t.why}`,
   more: { text: 'Health', to: { name: 'health', query: { upstream: t.upstream.name } } },
 }))
+
+export const colliding = (collisions: RouteCollision[]): Problem[] => collisions.map(({ route, takes_from: other }) => {
+  const entity = (route ?? other)!
+  const target = other ? `route ${other.name ?? other.id} of workspace ${other.workspace}` : 'another workspace'
+  return {
+    key: `collision-${route?.id}-${other?.id}`,
+    tone: 'warning',
+    title: 'Route collision',
+    subject: { kind: 'route', entity, workspace: entity.workspace },
+    detail: route
+      ? `Could take requests from ${target}. Change its hosts or paths.`
+      : 'Another workspace could take its requests. Tell an operator, or tag it allow-overlap if that is intended.',
+  }
+})
 
 /** One problem per entity, however many nodes hold it back. */
 export function heldBack(nodes: DataPlane[]): Problem[] {

@@ -33,7 +33,7 @@ const { data, error } = useLoaded(async () => {
   }
   const stored = plugin && ownValues(plugin, slot)
   values.value = stored ?? { name: type, ...scopeField && { [scopeField]: { id: scope?.id } } }
-  return { schema, slot, stored }
+  return { schema, slot, stored, plugin }
 })
 
 const linked = computed(() => values.value.partials as PartialLink[] | null | undefined ?? [])
@@ -79,6 +79,7 @@ function saved(plugin: Values) {
     v-model="values"
     :cancel="cancel({ name: 'plugin-list' })"
     collection="plugins"
+    :loaded="data?.plugin"
     name="plugin"
     :schema="schema"
     :stored="data?.stored"

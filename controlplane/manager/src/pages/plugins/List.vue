@@ -16,7 +16,7 @@ interface Row { id: string, name: string, instance_name?: string | null }
 const props = defineProps<{ scope?: string }>()
 const route = useRoute()
 const { here } = useBack()
-const { copied, notCopied, done } = useNotify()
+const { copied, notCopied, notToggled, done } = useNotify()
 
 const scope = scopes.find((s) => s.kind === props.scope)
 const id = scope ? String(route.params.id) : ''
@@ -61,6 +61,7 @@ const config = reactive({
     @copy:error="notCopied"
     @copy:success="copied"
     @delete:success="(plugin: Row) => done(`Plugin &quot;${name(plugin)}&quot; was deleted.`)"
+    @error="notToggled"
     @toggle-enabled="(on: boolean, plugin: Row) => done(`Plugin &quot;${name(plugin)}&quot; was ${on ? 'enabled' : 'disabled'}.`)"
   />
 </template>
