@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
 // TLS connections are pooled by server name and address: a call to another address with the same name
@@ -25,7 +26,7 @@ func TestTLSPoolKeyIncludesAddress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := r.calls.roundTrip(new(pdk.Exchange), request.WithContext(context.WithValue(t.Context(), dialTargetKey{}, to)))
+		got, err := r.calls.roundTrip(relay.Origin{}, new(pdk.Exchange), request.WithContext(context.WithValue(t.Context(), dialTargetKey{}, to)))
 		if err != nil || string(got.body) != want+" api.test api.test" {
 			t.Errorf("got %v, %v, want %s", got, err, want)
 		}
@@ -41,7 +42,7 @@ func TestUntrustedServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.calls.roundTrip(new(pdk.Exchange), request.WithContext(context.WithValue(t.Context(), dialTargetKey{}, to))); err == nil || dispatchStatus(err) != "tls handshake failure" {
+	if _, err := r.calls.roundTrip(relay.Origin{}, new(pdk.Exchange), request.WithContext(context.WithValue(t.Context(), dialTargetKey{}, to))); err == nil || dispatchStatus(err) != "tls handshake failure" {
 		t.Errorf("got %v", err)
 	}
 }
