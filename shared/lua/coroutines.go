@@ -148,7 +148,11 @@ func yield(l *glua.LState) int {
 	if !canYield(l) {
 		l.RaiseError("attempt to yield across C-call boundary")
 	}
-	if m.coroutine == nil { // as in nginx, other requests and light threads get a turn
+	if m.coroutine == nil {
+		if request, ok := m.run.Value.(interface{ HasDelayedResponse() bool }); ok && request.HasDelayedResponse() {
+			m.run.Exit(l) // Kong does not resume the handler
+		}
+		// As in nginx, other requests and light threads get a turn.
 		m.run.Work(l, checkInterval)
 		m.run.Block(runtime.Gosched)
 		return 0

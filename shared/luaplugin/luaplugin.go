@@ -8,7 +8,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	glua "github.com/yuin/gopher-lua"
 
@@ -20,6 +23,16 @@ import (
 
 // Installed reports whether a plugin's handler.lua is on the path of o.
 func Installed(o kit.Options, name string) bool { return hasFile(o, name, "handler") }
+
+// Files returns the Lua files in the directories of a plugin on the path of o, even if it has no handler.lua.
+func Files(o kit.Options, name string) (files []string) {
+	for _, template := range o.Loader.Path {
+		found, _ := filepath.Glob(strings.ReplaceAll(template, "?", "kong/plugins/"+name+"/*")) // a malformed pattern matches nothing
+		files = append(files, found...)
+	}
+	slices.Sort(files)
+	return slices.Compact(files)
+}
 
 func hasFile(o kit.Options, plugin, file string) bool {
 	_, err := o.Loader.Find(kit.PluginModule(plugin, file))
@@ -70,7 +83,7 @@ type pluginLoader struct {
 func (s *pluginLoader) load() (p *pdk.Plugin, err error) {
 	p = &pdk.Plugin{Name: s.name}
 	var phases []kit.Phase
-	var definition, daos any
+	var definition, daos, role any
 	s.vm, err = kit.Inspect(s.pool, nil, s.name, func(l *glua.LState) {
 		handler := s.require(l, "handler")
 		priority, ok := l.GetField(handler, "PRIORITY").(glua.LNumber)
@@ -85,6 +98,7 @@ func (s *pluginLoader) load() (p *pdk.Plugin, err error) {
 			}
 		}
 		convert := converter{s.run}
+		role = convert.fromLua(l, l.GetField(handler, "SLUICE_ROLE"), 0)
 		definition = convert.fromLua(l, s.requireSchema(l), 0)
 		if hasFile(s.options, s.name, "daos") {
 			definitions := s.require(l, "daos")
@@ -95,6 +109,9 @@ func (s *pluginLoader) load() (p *pdk.Plugin, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if p.Role, err = ops.ParseRole(role); err != nil {
+		return nil, fmt.Errorf("handler.lua: SLUICE_ROLE: %w", err)
+	}
 	if p.Schema, err = readSchema(s.name, definition); err != nil {
 		return nil, fmt.Errorf("schema.lua: %w", err)
 	}
@@ -102,10 +119,24 @@ func (s *pluginLoader) load() (p *pdk.Plugin, err error) {
 		return nil, fmt.Errorf("daos.lua: %w", err)
 	}
 	p.Metrics = func(node pdk.Node, b []byte) []byte { return kit.AppendMetrics(node.Lua(), s.name, b) }
+	hasFilters := slices.Contains(phases, kit.HeaderFilter) || slices.Contains(phases, kit.BodyFilter)
+	skipsCacheHits := hasFilters && kit.SkipsCacheHits(p.Priority, s.source())
 	p.Build = func(env pdk.Env, config json.RawMessage) (pdk.Phases, error) {
-		return buildPhases(env, s.name, phases, config)
+		built, err := buildPhases(env, s.name, phases, config)
+		built.SkipsCacheHits = skipsCacheHits
+		return built, err
 	}
 	return p, nil
+}
+
+// source returns the text of all the plugin's files.
+func (s *pluginLoader) source() string {
+	var all []byte
+	for _, file := range pluginFiles(s.options, s.name) {
+		text, _ := os.ReadFile(file) // a file that cannot be read does not run either
+		all = append(all, text...)
+	}
+	return string(all)
 }
 
 // run runs fn on the VM that loaded the plugin.

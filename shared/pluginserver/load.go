@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
@@ -119,5 +120,9 @@ func parsePlugin(o schema.Object, h *host) (*pdk.Plugin, error) {
 		}
 		phases = append(phases, phase)
 	}
-	return newPlugin(h, name, number, int(priority), s, phases), nil
+	p := newPlugin(h, name, number, int(priority), s, phases)
+	if p.Role, err = ops.ParseRole(o["SluiceRole"]); err != nil {
+		return nil, fmt.Errorf("its SluiceRole: %w", err)
+	}
+	return p, nil
 }

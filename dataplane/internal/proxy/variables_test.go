@@ -83,6 +83,14 @@ func TestVariablesPerPhase(t *testing.T) {
 		"type(ctx.KONG_REWRITE_START)":               "number",
 		"type(ctx.KONG_ACCESS_ENDED_AT)":             "nil|nil|number",
 		"type(ctx.KONG_WAITING_TIME)":                "nil|nil|number",
+		"type(ctx.KONG_ACCESS_START)":                "nil|number|number",
+		"type(ctx.KONG_ACCESS_TIME)":                 "nil|nil|number",
+		"ctx.KONG_PREREAD_ENDED_AT":                  "nil",
+		"ctx.KONG_HEADER_FILTER_TIME":                "nil",
+		"ctx.KONG_PHASE":                             "16|32|512",
+		"ctx.delay_response":                         "nil|true|nil",
+		"ctx.delayed_response":                       "nil",
+		"ctx.route and ctx.balancer_data.type":       "nil|ipv4|ipv4",
 		"ctx.KONG_RESPONSE_LATENCY":                  "nil",
 	}
 	record := "local var, ctx = ngx.var, ngx.ctx ctx.seen = ctx.seen or {}\n" +

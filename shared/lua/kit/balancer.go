@@ -3,10 +3,12 @@ package kit
 import (
 	"encoding/json"
 	"math"
+	"net/netip"
 	"strings"
 	"time"
 
 	"github.com/tidwall/gjson"
+	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -23,6 +25,32 @@ func (c call) balancerData() int {
 	return lua.Return(c.LState, t)
 }
 
+// assignBalancerData assigns each member of v to ngx.ctx.balancer_data.
+func (c call) assignBalancerData(name string, v glua.LValue) {
+	members, ok := v.(*glua.LTable)
+	if !ok || c.s.x.Route == nil {
+		c.refuseAssignment(name, v)
+		return
+	}
+	c.balancerData()
+	data := c.Get(-1)
+	for key, member := lua.Next(members, glua.LNil); key != glua.LNil; key, member = lua.Next(members, key) {
+		c.SetTable(data, key, member)
+	}
+}
+
+// hostType returns Kong's name for the kind of a host.
+func hostType(host string) string {
+	address, err := netip.ParseAddr(strings.Trim(host, "[]"))
+	switch {
+	case err != nil:
+		return "name"
+	case address.Is4():
+		return "ipv4"
+	}
+	return "ipv6"
+}
+
 func timeoutNamed(up *pdk.Upstream, name string) *time.Duration {
 	return map[string]*time.Duration{"connect_timeout": &up.ConnectTimeout, "send_timeout": &up.WriteTimeout, "read_timeout": &up.ReadTimeout}[name]
 }
@@ -36,6 +64,8 @@ func balancerGet(c call) int {
 		return c.pushString(up.Host)
 	case name == "port":
 		return c.pushNumber(float64(up.Port))
+	case name == "type":
+		return c.pushString(hostType(up.Host))
 	case name == "scheme":
 		return c.pushString(up.Scheme)
 	case name == "try_count":

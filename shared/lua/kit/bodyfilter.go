@@ -145,14 +145,35 @@ func getRawBody(c call) int {
 }
 
 func setRawBody(c call) int {
-	c.operationCall().Allow(BodyFilter)
+	c.operationCall().Allow(Response | BodyFilter)
 	body := c.operationCall().String(1, "body")
+	if c.s.phase == Response {
+		c.replaceBufferedBody(body)
+		return 0
+	}
 	if body == "" {
 		body = "\n"
 	}
 	c.s.collected.body, c.s.collected.buffering = nil, false
 	c.s.chunk, c.s.finished = glua.LString(body), true
 	return 0
+}
+
+// replaceBufferedBody replaces the response body in the response phase.
+func (c call) replaceBufferedBody(body string) {
+	x := c.s.x
+	r := &x.Response
+	if r.Status == 101 {
+		return // what follows the headers is the tunnel
+	}
+	if err := x.Retain(len(body)); err != nil {
+		c.errorf("%s", err)
+	}
+	r.Buffered = []byte(body)
+	r.ContentLength = int64(len(body))
+	if r.Header.Has("Content-Length") {
+		r.Header.Set("Content-Length", x.Text.Int(r.ContentLength))
+	}
 }
 
 // tooLargeMessage returns the error message for a value larger than MaxBody.

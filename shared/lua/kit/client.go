@@ -5,65 +5,58 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 )
 
-// clientMethods overrides kong.client.authenticate and get_credential, so that get_credential returns
-// the same Lua table that an installed plugin passed to authenticate.
+// clientMethods overrides functions of kong.client, so that they return the Lua tables that a plugin gave
+// as the consumer and the credential.
 func clientMethods(operations map[string]ops.Function) map[string]method {
 	authenticate := operations["client.authenticate"]
 	return map[string]method{
+		"get_consumer": func(c call) int {
+			c.operationCall().Allow(ops.AuthenticatedPhases)
+			return c.pushConsumer()
+		},
 		"get_credential": func(c call) int {
 			c.operationCall().Allow(ops.AuthenticatedPhases)
 			return c.pushCredential()
 		},
 		"authenticate": func(c call) int {
 			authenticate(c.operationCall())
-			c.rememberConsumer(c.Get(1))
-			c.rememberCredential(c.Get(2))
+			c.s.caller.consumer = givenValue[*entity.Consumer]{}
+			c.s.caller.credential = givenValue[pdk.Credential]{}
+			if c.s.installed {
+				c.hold(consumerKey, c.Get(1))
+				c.hold(credentialKey, c.Get(2))
+				c.s.caller.consumer = givenValue[*entity.Consumer]{value: c.Get(1), result: c.s.x.Consumer, private: true}
+				c.s.caller.credential = givenValue[pdk.Credential]{value: c.Get(2), result: c.s.x.Credential, private: true}
+			}
 			return 0
 		},
 	}
 }
 
-func (c call) rememberConsumer(consumer glua.LValue) {
-	if c.s.consumer = nil; c.s.installed {
-		c.s.consumer, _ = consumer.(*glua.LTable)
-		c.s.consumerEntity = c.s.x.Consumer
-		c.hold("consumer", consumer)
+func (c call) pushConsumer() int {
+	if given := &c.s.caller.consumer; given.standsFor(c.s, c.s.x.Consumer) {
+		return lua.Return(c.LState, given.value)
 	}
-}
-
-func (c call) rememberCredential(credential glua.LValue) {
-	if c.s.credential = nil; c.s.installed {
-		c.s.credential, _ = credential.(*glua.LTable)
-		c.s.authenticated = c.s.x.Credential
-		c.hold("credential", credential)
+	if c.s.x.Consumer == nil {
+		return c.pushNil()
 	}
-}
-
-// authenticateFromCtx authenticates the consumer and credential that a plugin stored in ngx.ctx, as
-// plugins did before Kong had a PDK.
-func (c call) authenticateFromCtx() {
-	credential := c.s.ctx.RawGetString("authenticated_credential")
-	consumerTable, credentialTable := argOf(c.s.ctx.RawGetString("authenticated_consumer")).Table, argOf(credential).Table
-	if (consumerTable != nil || credentialTable != nil) && c.s.x.Consumer == nil && c.s.x.Credential.ID == "" {
-		c.operationCall().Authenticate(consumerTable, credentialTable)
-		c.rememberConsumer(c.s.ctx.RawGetString("authenticated_consumer"))
-		c.rememberCredential(credential)
-	}
+	return c.pushEntity(c.s.x.Consumer)
 }
 
 func (c call) pushCredential() int {
-	if c.s.installed && c.s.credential != nil && c.s.x.Credential == c.s.authenticated {
-		return lua.Return(c.LState, c.s.credential)
+	if given := &c.s.caller.credential; given.standsFor(c.s, c.s.x.Credential) {
+		return lua.Return(c.LState, given.value)
 	}
 	c.operationCall().PushCredential()
 	return 1
 }
 
 // pushEntity pushes an entity as a table, omitting unset fields. Installed plugins get the same table
-// for a route or service while it is unchanged, and the table of a consumer that they authenticated.
+// for a route or service while it is unchanged.
 func (c call) pushEntity(e any) int {
 	if c.s.installed {
 		switch e := e.(type) {
@@ -71,10 +64,6 @@ func (c call) pushEntity(e any) int {
 			return lua.Return(c.LState, c.entityTable(entityKey{"routes", e.ID}, e))
 		case *entity.Service:
 			return lua.Return(c.LState, c.entityTable(entityKey{"services", e.ID}, e))
-		case *entity.Consumer:
-			if c.s.consumer != nil && c.s.consumerEntity == e {
-				return lua.Return(c.LState, c.s.consumer)
-			}
 		}
 	}
 	return lua.Return(c.LState, c.entityValue(e))

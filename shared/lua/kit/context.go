@@ -3,106 +3,204 @@ package kit
 import (
 	"cmp"
 	"strings"
-	"time"
 
+	"github.com/hashicorp/go-hclog"
 	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/ops"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // ctxMetatableKey is the Lua registry key of the metatable of ngx.ctx.
 const ctxMetatableKey = "sluice.ctx"
 
-// ngxCtxGet is the __index metamethod of ngx.ctx. It computes the commonly read fields that Kong stores
-// there, such as route and service. Assigning to such a field changes only the table, not the request.
+// ctxField is a field of ngx.ctx that Kong's core or its bundled plugins use.
+type ctxField struct {
+	// get pushes Kong's value, or nothing if that is nil. It is nil for a field that Sluice does not provide.
+	get method
+	// set handles an assignment. If it is nil, the value is stored for session.settleContext to act on.
+	set func(c call, name string, v glua.LValue)
+}
+
+// ctxFields returns Kong's fields by name. An assignment that cannot be obeyed is refused if it would
+// change how Kong handles the request, and reported if it would change only Kong's bookkeeping.
+func ctxFields() map[string]ctxField {
+	fields := map[string]ctxField{
+		consumerKey:         {call.pushConsumer, call.assignCaller},
+		credentialKey:       {call.pushCredential, call.assignCaller},
+		groupsKey:           {}, // see publishGroups
+		sharedTokenKey:      {get: func(c call) int { return lua.Return(c.LState, c.sharedCtxTable().RawGetString(sharedTokenKey)) }},
+		delayedResponseKey:  {get: call.pushDelayedResponse},
+		delayedCallbackKey:  {},
+		"delay_response":    {get: func(c call) int { return c.pushTrueOrNil(c.s.phase&(Access|Preread) != 0) }},
+		proxiedKey:          {get: func(c call) int { return c.pushTrueOrNil(len(c.s.x.Tries) > 0 || isCacheHit(c.s.x)) }},
+		"balancer_data":     {afterRouting(call.balancerData), call.assignBalancerData},
+		"buffered_proxying": {func(c call) int { return c.pushTrueOrNil(c.s.x.Upstream.BufferResponse) }, call.assignBuffering},
+		"buffered_body":     {ifBuffered(func(c call) int { return c.pushString(string(c.s.x.Response.Buffered)) }), call.assignBufferedBody},
+
+		"route":          {afterRouting(func(c call) int { return c.pushEntity(c.s.x.Route) }), call.refuseAssignment},
+		"service":        {call.pushService, call.refuseAssignment},
+		"router_matches": {afterRouting(call.pushRouterMatches), call.refuseAssignment},
+		"workspace":      {func(c call) int { return c.pushString(cmp.Or(c.s.x.Workspace, defaultWorkspace)) }, call.refuseAssignment},
+		"plugins":        {set: call.refuseAssignment},
+
+		"host_port":        reported(func(c call) int { return c.pushNumber(float64(c.s.x.Request.Port)) }),
+		"scheme":           reported(variableAfterRewrite("scheme")),
+		"host":             reported(variableAfterRewrite("host")),
+		"request_uri":      reported(variableAfterRewrite("request_uri")),
+		"request_id":       reported(func(c call) int { return c.pushString(c.s.x.ID) }),
+		"plugin_id":        reported(func(c call) int { return c.pushString(c.s.plugin.ID) }),
+		"buffered_status":  reported(ifBuffered(func(c call) int { return c.pushNumber(float64(c.s.x.Response.UpstreamStatus)) })),
+		"buffered_headers": reported(ifBuffered(func(c call) int { return c.pushPlain(headerMap(c.s.x.UpstreamHeader())) })),
+		"KONG_PHASE":       reported(func(c call) int { return c.pushNumber(phaseBits[c.s.phase]) }),
+		"KONG_SPANS":       reported(call.pushSpans),
+		"KONG_EXITED":      reported(func(c call) int { return c.pushTrueOrNil(c.s.x.Source == pdk.SourceExit || isCacheHit(c.s.x)) }),
+		"KONG_UNEXPECTED":  reported(func(c call) int { return c.pushTrueOrNil(c.s.x.Source == pdk.SourceError) }),
+	}
+	for name := range strings.FieldsSeq(`response_body serialize_values uri_args CLIENT_VERIFY_OVERRIDE KONG_BODY_BUFFER KONG_UPSTREAM_DNS_TIME`) {
+		fields[name] = reported(nil)
+	}
+	addTimings(fields)
+	return fields
+}
+
+// phaseBits holds the values of KONG_PHASE.
+var phaseBits = map[Phase]float64{
+	Certificate: 1 << 1, Rewrite: 1 << 4, Access: 1 << 5, Response: 1 << 7, HeaderFilter: 1 << 9, BodyFilter: 1 << 10, Log: 1 << 13, Preread: 1 << 14,
+}
+
+// ctxField returns the field with the given key, or the zero value for a member of the plugin's own.
+func (c call) ctxField(key glua.LValue) ctxField {
+	name, _ := key.(glua.LString)
+	if c.s.backgroundPhase != "" && name != "workspace" {
+		return ctxField{}
+	}
+	return c.k.ctxFields[string(name)]
+}
+
+// ngxCtxGet is the __index metamethod of ngx.ctx.
 func ngxCtxGet(c call) int {
-	x := c.s.x
-	if c.s.backgroundPhase != "" && c.Get(2) != glua.LString("workspace") {
-		return c.pushNil()
+	if get := c.ctxField(c.Get(2)).get; get != nil {
+		return get(c)
 	}
-	switch name := c.Get(2).String(); name {
-	case "route":
-		if x.Route != nil {
-			return c.pushEntity(x.Route)
-		}
-	case "service":
-		if x.Service != nil {
-			return c.pushEntity(x.Service)
-		}
-	case "authenticated_consumer":
-		if x.Consumer != nil {
-			return c.pushEntity(x.Consumer)
-		}
-	case "authenticated_credential":
-		return c.pushCredential()
-	case "authenticated_jwt_token":
-		return lua.Return(c.LState, c.sharedCtxTable().RawGetString("authenticated_jwt_token"))
-	case "workspace":
-		return c.pushString(cmp.Or(x.Workspace, defaultWorkspace))
-	case "balancer_data":
-		if x.Route != nil {
-			return c.balancerData()
-		}
-	case "host_port":
-		return c.pushNumber(float64(x.Request.Port))
-	case "scheme", "request_uri":
-		if c.s.phase != Rewrite {
-			value, _ := ops.Variable(x, name)
-			return c.pushString(value)
-		}
-	case "plugin_id":
-		return c.pushString(c.s.plugin.ID)
-	case "buffered_proxying":
-		return c.pushTrueOrNil(x.Upstream.BufferResponse)
-	case "KONG_PROXIED":
-		return c.pushTrueOrNil(len(x.Tries) > 0)
-	case "KONG_SPANS":
-		return c.pushSpans()
-	case "KONG_EXITED":
-		return c.pushTrueOrNil(x.Source == pdk.SourceExit)
-	case "KONG_PROCESSING_START", "KONG_REWRITE_START":
-		return c.pushTimestamp(x.Start)
-	case "KONG_REWRITE_TIME": // the exchange has no separate time for rewrite: it counts as access
-		if c.s.phase != Rewrite {
-			return c.pushNumber(0)
-		}
-	case "KONG_ACCESS_ENDED_AT", "KONG_BALANCER_START":
-		if name == "KONG_ACCESS_ENDED_AT" || len(x.Tries) > 0 {
-			return c.pushTimestamp(x.AccessDone)
-		}
-	case "KONG_BALANCER_ENDED_AT":
-		return c.pushTimestamp(x.UpstreamSent)
-	case "KONG_BALANCER_TIME":
-		return c.pushElapsed(x.AccessDone, x.UpstreamSent)
-	case "KONG_HEADER_FILTER_START":
-		return c.pushTimestamp(cmp.Or(x.UpstreamFirst, x.AccessDone))
-	case "KONG_BODY_FILTER_ENDED_AT", "KONG_LOG_START":
-		return c.pushTimestamp(x.Done)
-	case "KONG_RESPONSE_LATENCY":
-		if len(x.Tries) == 0 {
-			return c.pushElapsed(x.Start, x.AccessDone)
-		}
-	case "KONG_PROXY_LATENCY":
-		return c.pushElapsed(x.Start, x.UpstreamSent)
-	case "KONG_WAITING_TIME":
-		return c.pushElapsed(x.UpstreamSent, x.UpstreamFirst)
-	case "KONG_RECEIVE_TIME":
-		return c.pushElapsed(x.UpstreamFirst, x.Done)
-	case "router_matches":
-		if x.Route != nil {
-			t := c.CreateTable(0, 1)
-			if len(x.Captures.Values) > 0 {
-				captures := c.CreateTable(len(x.Captures.Values), len(x.Captures.Names))
-				c.fillCaptures(captures, captures)
-				t.RawSetString("uri_captures", captures)
-			}
-			c.Push(t)
-			return 1
+	return 0
+}
+
+// ngxCtxSet is the __newindex metamethod of ngx.ctx.
+func ngxCtxSet(c call) int {
+	c.assignCtx(c.CheckTable(1), c.Get(2), c.Get(3))
+	return 0
+}
+
+// assignCtx does t[key] = v. If t is ngx.ctx, Kong's fields get their special handling.
+func (c call) assignCtx(t *glua.LTable, key, v glua.LValue) {
+	if set := c.ctxField(key).set; set != nil && t == c.s.ctx {
+		set(c, key.String(), v)
+		return
+	}
+	lua.Set(c.LState, t, key, v)
+}
+
+// ngxCtx returns ngx.ctx, creating it on first use.
+func (c call) ngxCtx() *glua.LTable {
+	if c.s.ctx == nil {
+		c.s.ctx = c.s.newTable(c.LState)
+		c.s.ctx.Metatable = c.G.Registry.RawGetString(ctxMetatableKey)
+	}
+	c.publishGroups()
+	return c.s.ctx
+}
+
+// replaceCtx implements ngx.ctx = t. Kong's fields keep their values unless t has them.
+func (c call) replaceCtx(t *glua.LTable) {
+	c.s.vm = lua.RunOf(c.LState).Machine()
+	c.s.vm.Forget(c.s.ctx)
+	c.s.vm.KeepForRequest(t)
+	c.s.ctx = t
+	c.s.caller.groups = nil
+	if t.Metatable == glua.LNil {
+		t.Metatable = c.G.Registry.RawGetString(ctxMetatableKey)
+	}
+	for name := range c.k.ctxFields {
+		if v := t.RawGetString(name); v != glua.LNil {
+			t.RawSetString(name, glua.LNil)
+			c.assignCtx(t, glua.LString(name), v)
 		}
 	}
-	return c.pushNil()
+}
+
+// refuseAssignment raises an error unless the field already has the value v.
+func (c call) refuseAssignment(name string, v glua.LValue) {
+	if lua.Index(c.LState, c.s.ctx, glua.LString(name)) != v {
+		c.errorf("setting ngx.ctx.%s is %s", name, schema.MsgUnsupported)
+	}
+}
+
+func reported(get method) ctxField { return ctxField{get, call.reportAssignment} }
+
+// reportAssignment stores a value that only plugins will see, and warns of that.
+func (c call) reportAssignment(name string, v glua.LValue) {
+	c.warnOnce("setting ngx.ctx." + name + " changes only what custom plugins read from it")
+	lua.Set(c.LState, c.s.ctx, glua.LString(name), v)
+}
+
+// warnOnce logs a message, which must be one of a fixed set, unless the node has logged it before.
+func (c call) warnOnce(message string) {
+	_, warned := c.k.warnings.LoadOrStore(message, true)
+	if !warned {
+		c.s.log(c.k, hclog.Warn, message)
+	}
+}
+
+func (c call) assignBuffering(name string, v glua.LValue) {
+	if c.s.phase&ops.RequestPhases == 0 {
+		c.reportAssignment(name, v)
+		return
+	}
+	c.s.x.Upstream.BufferResponse = glua.LVAsBool(v)
+}
+
+func (c call) assignBufferedBody(name string, v glua.LValue) {
+	body, isString := v.(glua.LString)
+	if c.s.phase != Response || !isString {
+		c.reportAssignment(name, v)
+		return
+	}
+	c.replaceBufferedBody(string(body))
+}
+
+func afterRouting(get method) method {
+	return func(c call) int {
+		if c.s.x.Route == nil {
+			return 0
+		}
+		return get(c)
+	}
+}
+
+func ifBuffered(get method) method {
+	return func(c call) int {
+		if !isBuffered(c.s.x) {
+			return 0
+		}
+		return get(c)
+	}
+}
+
+func isBuffered(x *pdk.Exchange) bool {
+	return x.Upstream.BufferResponse && x.Response.UpstreamStatus != 0
+}
+
+func variableAfterRewrite(name string) method {
+	return func(c call) int {
+		if c.s.phase == Rewrite {
+			return 0
+		}
+		value, _ := ops.Variable(c.s.x, name)
+		return c.pushString(value)
+	}
 }
 
 func (c call) pushTrueOrNil(v bool) int {
@@ -112,20 +210,21 @@ func (c call) pushTrueOrNil(v bool) int {
 	return c.pushBool(true)
 }
 
-// pushTimestamp pushes t in milliseconds since the Unix epoch, or nil if it is unset.
-func (c call) pushTimestamp(t time.Time) int {
-	if t.IsZero() {
+func (c call) pushService() int {
+	if c.s.x.Service == nil {
 		return c.pushNil()
 	}
-	return c.pushNumber(float64(t.UnixMilli()))
+	return c.pushEntity(c.s.x.Service)
 }
 
-// pushElapsed pushes the milliseconds between from and to, or nil if either is unset.
-func (c call) pushElapsed(from, to time.Time) int {
-	if from.IsZero() || to.IsZero() {
-		return c.pushNil()
+func (c call) pushRouterMatches() int {
+	t := c.CreateTable(0, 1)
+	if n := len(c.s.x.Captures.Values); n > 0 {
+		captures := c.CreateTable(n, n)
+		c.fillCaptures(captures, captures)
+		t.RawSetString("uri_captures", captures)
 	}
-	return c.pushNumber(float64(to.Sub(from).Milliseconds()))
+	return lua.Return(c.LState, t)
 }
 
 // fillCaptures stores the captures of the route's path in two tables, by name and by number.

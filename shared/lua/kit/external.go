@@ -39,7 +39,7 @@ func (k *kit) Node() *ops.Node { return &k.node }
 
 // Call implements ops.Host.
 func (k *kit) Call(x *pdk.Exchange, scope *Scope, phase Phase, name string, args []any) (results []any, ended bool, err error) {
-	err = runOnVM(k.pool, x, func(s *session, r *lua.Run) error {
+	err = k.runPhase(x, false, func(s *session, r *lua.Run) error {
 		s.phase, s.plugin = phase, scope
 		l := r.State()
 		fn := lookupFunction(l, name)
@@ -59,7 +59,6 @@ func (k *kit) Call(x *pdk.Exchange, scope *Scope, phase Phase, name string, args
 			results = append(results, value)
 		}
 		ended = r.Exited()
-		s.copyAuthenticatedGroups()
 		return err
 	})
 	if err != nil {
@@ -126,7 +125,7 @@ func externalMethods() map[string]method {
 			if c.Get(1) == glua.LNil {
 				c.errorf("the key must not be nil")
 			}
-			lua.Set(c.LState, table(c), c.Get(1), c.Get(2))
+			c.assignCtx(table(c), c.Get(1), c.Get(2))
 			return 0
 		}
 	}

@@ -43,16 +43,10 @@ func Compile(env pdk.Env, plugin, field, source string) (*Function, error) {
 
 // run calls fn on a VM with the session of x.
 func (f *Function) run(x *pdk.Exchange, phase Phase, fn func(r *lua.Run, s *session) error) error {
-	s := sessionOf(x)
-	pinned := s.vm
-	m, err := f.pool.Run(pinned, s, func(r *lua.Run) error {
+	err := kitOf(f.pool).runPhase(x, false, func(s *session, r *lua.Run) error {
 		s.phase, s.plugin = phase, f.scope
-		err := fn(r, s)
-		s.copyAuthenticatedGroups()
-		s.settleCharge(r)
-		return err
+		return fn(r, s)
 	})
-	s.vm = m
 	if err != nil {
 		return fieldError(f.field, err)
 	}

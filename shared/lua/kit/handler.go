@@ -121,16 +121,9 @@ func indexSets(l *glua.LState, f *schema.Field, v glua.LValue) {
 func (h *Handler) Phase(phase Phase) func(x *pdk.Exchange) error {
 	name := phase.String()
 	return func(x *pdk.Exchange) error {
-		return runOnVM(h.kit.pool, x, func(s *session, r *lua.Run) error {
+		return h.kit.runPhase(x, true, func(s *session, r *lua.Run) error {
 			if err := h.call(s, r, phase, name); err != nil {
 				return err
-			}
-			s.copyAuthenticatedGroups()
-			if phase == Access && s.ctx != nil {
-				call{r.State(), s, h.kit}.authenticateFromCtx()
-				if x.Exited() && glua.LVAsBool(s.ctx.RawGetString("KONG_PROXIED")) { // how caches mark a stored response
-					x.Source = pdk.SourceUpstream
-				}
 			}
 			return s.flushOutput(r)
 		})

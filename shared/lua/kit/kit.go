@@ -87,6 +87,8 @@ type kit struct {
 	pool  *lua.Pool
 	resty *resty.Library
 	cache *nodeCache
+	// ctxFields holds the result of the function of that name.
+	ctxFields map[string]ctxField
 
 	snapshot   atomic.Pointer[snapshot]
 	handlers   handlerSet
@@ -99,13 +101,13 @@ type kit struct {
 	// warnedOfHash is set once warnOfUpgradedPassword has warned.
 	warnedOfHash atomic.Bool
 	metrics      metricSet
-	// warnedVariables holds the names of the unsupported nginx variables that code has read.
-	warnedVariables sync.Map
+	// warnings holds the messages that warnOnce has logged.
+	warnings sync.Map
 }
 
 // NewPool returns a pool of VMs with the kong and ngx APIs.
 func NewPool(o Options) (*lua.Pool, error) {
-	k := &kit{o: o, log: o.Logger}
+	k := &kit{o: o, log: o.Logger, ctxFields: ctxFields()}
 	if k.log == nil {
 		k.log = hclog.NewNullLogger()
 	}

@@ -57,6 +57,7 @@ func (k *kit) openNgx(l *glua.LState) {
 	k.setIndexHandlers(l, ngx, ngxGet, ngxSet)
 	context := l.NewTable()
 	context.RawSetString("__index", l.NewFunction(k.luaFunction(ngxCtxGet)))
+	context.RawSetString("__newindex", l.NewFunction(k.luaFunction(ngxCtxSet)))
 	context.RawSetString("__metatable", glua.LFalse) // protects the metatable, which requests share
 	l.G.Registry.RawSetString(ctxMetatableKey, context)
 }
@@ -87,10 +88,7 @@ func ngxSet(c call) int {
 		if !ok {
 			c.errorf("ngx.ctx must be a table")
 		}
-		c.s.vm = lua.RunOf(c.LState).Machine()
-		c.s.vm.Forget(c.s.ctx)
-		c.s.vm.KeepForRequest(t)
-		c.s.ctx = t
+		c.replaceCtx(t)
 	default:
 		lua.Set(c.LState, c.CheckTable(1), c.Get(2), c.Get(3))
 	}

@@ -3,14 +3,12 @@ package kit
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	glua "github.com/yuin/gopher-lua"
 
-	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/lua/resty"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -40,14 +38,7 @@ type session struct {
 	numbers lua.Numbers
 	memory  sessionMemory
 
-	// credential is the Lua table that an installed plugin passed to kong.client.authenticate.
-	// authenticated is the exchange's credential right after that call. Once the exchange has a
-	// different one, the table is out of date.
-	credential    *glua.LTable
-	authenticated pdk.Credential
-	// consumer and consumerEntity are the same pair for the consumer.
-	consumer       *glua.LTable
-	consumerEntity *entity.Consumer
+	caller callerState
 	// held keeps the Lua values in the session's other fields from being collected. It is nil until needed.
 	held *glua.LTable
 	// activeSpan is the index of the span that is the parent of new spans.
@@ -181,50 +172,6 @@ func (s *session) newTable(l *glua.LState) *glua.LTable {
 func (s *session) log(k *kit, level hclog.Level, message string, args ...any) {
 	c := ops.Call{X: s.x, Node: &k.node, Scope: s.plugin}
 	c.Log(level, message, args...)
-}
-
-// sharedCtxTable returns kong.ctx.shared, adding the token that the jwt plugin has verified, if any.
-func (c call) sharedCtxTable() *glua.LTable {
-	if c.s.shared == nil {
-		c.s.shared = c.s.newTable(c.LState)
-	}
-	if token := c.s.x.Credential.Token; token != "" && !c.s.hasToken {
-		lua.RunOf(c.LState).Alloc(c.LState, len(token)+64)
-		c.s.shared.RawSetString("authenticated_jwt_token", glua.LString(strings.Clone(token)))
-		c.s.hasToken = true
-	}
-	return c.s.shared
-}
-
-// copyAuthenticatedGroups copies authenticated_groups to the exchange, for the acl plugin. Like Kong,
-// it looks in kong.ctx.shared and then in ngx.ctx.
-func (s *session) copyAuthenticatedGroups() {
-	if s.phase&ops.RequestPhases == 0 {
-		return
-	}
-	for _, t := range [...]*glua.LTable{s.shared, s.ctx} {
-		if t == nil {
-			continue
-		}
-		if list, ok := t.RawGetString("authenticated_groups").(*glua.LTable); ok {
-			s.x.Groups = make([]string, 0, list.Len())
-			for i := 1; i <= list.Len(); i++ {
-				if group, ok := list.RawGetInt(i).(glua.LString); ok {
-					s.x.Groups = append(s.x.Groups, string(group))
-				}
-			}
-			return
-		}
-	}
-}
-
-// ngxCtx returns ngx.ctx, creating it on first use.
-func (c call) ngxCtx() *glua.LTable {
-	if c.s.ctx == nil {
-		c.s.ctx = c.s.newTable(c.LState)
-		c.s.ctx.Metatable = c.G.Registry.RawGetString(ctxMetatableKey)
-	}
-	return c.s.ctx
 }
 
 // kongCtxGet reads kong.ctx.shared or kong.ctx.plugin.

@@ -16,9 +16,6 @@ const (
 	maxSharedDepth  = 16
 )
 
-// sharedTokenKey is the member of kong.ctx.shared that holds the token of the credential.
-const sharedTokenKey = "authenticated_jwt_token"
-
 // ErrSharedSize means that a value in kong.ctx.shared is too large to copy.
 var ErrSharedSize = fmt.Errorf("kong.ctx.shared: a value has more than %d members or %d levels", maxSharedValues, maxSharedDepth)
 
@@ -27,8 +24,8 @@ var ErrSharedSize = fmt.Errorf("kong.ctx.shared: a value has more than %d member
 // type. It must not be called from Lua. The error is nil or ErrSharedSize.
 func SharedValue(x *pdk.Exchange, name string) (any, error) {
 	v, err := copyShared(x, func(t *glua.LTable) glua.LValue { return t.RawGetString(name) })
-	if v == nil && name == sharedTokenKey && x.Credential.Token != "" {
-		v = x.Credential.Token
+	if compute := sharedFields[name]; v == nil && compute != nil {
+		v = compute(x)
 	}
 	return v, err
 }
@@ -40,8 +37,10 @@ func SharedTable(x *pdk.Exchange) (map[string]any, error) {
 	if !ok {
 		all = map[string]any{}
 	}
-	if all[sharedTokenKey] == nil && x.Credential.Token != "" {
-		all[sharedTokenKey] = x.Credential.Token
+	for name, compute := range sharedFields {
+		if computed := compute(x); computed != nil && all[name] == nil {
+			all[name] = computed
+		}
 	}
 	return all, err
 }

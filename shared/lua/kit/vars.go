@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/hashicorp/go-hclog"
 	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
@@ -59,9 +58,7 @@ func varGet(c call) int {
 			return c.pushString(v)
 		}
 	} else if isNginxVariable(name) {
-		if _, warned := c.k.warnedVariables.LoadOrStore(strings.Clone(name), true); !warned {
-			c.s.log(c.k, hclog.Warn, "ngx.var."+name+" is not supported by Sluice and is always nil")
-		}
+		c.warnOnce("ngx.var." + name + " is not supported by Sluice and is always nil")
 	}
 	return c.pushNil()
 }

@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"cmp"
 	"encoding/pem"
 	"strings"
 
@@ -45,6 +44,7 @@ func clientFunctions() library {
 				c.errorf("either credential or consumer must be provided")
 			}
 			c.Authenticate(consumer, credential)
+			c.DistinguishCaller(c.Arg(1), c.Arg(2))
 		},
 		"get_protocol": func(c *Call) {
 			c.Allow(AuthenticatedPhases)
@@ -68,20 +68,6 @@ func pushEntity[E any](c *Call, e *E) {
 	}
 }
 
-// Authenticate sets the consumer and the credential of the request. Either may be nil.
-func (c *Call) Authenticate(consumer, credential Table) {
-	cr := pdk.Credential{ID: scalarField(credential, "id"), Key: scalarField(credential, "key"), ConsumerID: scalarField(credential, "consumer_id")}
-	var found *entity.Consumer
-	if consumer != nil {
-		if found = c.Consumer("id", scalarField(consumer, "id")); found == nil { // a consumer that is not in the configuration
-			found = &entity.Consumer{Username: scalarField(consumer, "username"), CustomID: scalarField(consumer, "custom_id")}
-			found.ID = cmp.Or(scalarField(consumer, "id"), found.Username, found.CustomID) // other plugins identify users by this ID
-		}
-		cr.ConsumerID = cmp.Or(found.ID, cr.ConsumerID)
-	}
-	c.X.Authenticate(found, cr)
-}
-
 // scalarField returns the named member of t if it is a string or a number, and "" otherwise.
 func scalarField(t Table, name string) string {
 	if t != nil {
@@ -99,7 +85,9 @@ func (c *Call) PushCredential() {
 		c.PushNil()
 	case cr.Entity != nil:
 		c.PushEntity(cr.Entity)
-		c.AddField("consumer_id", cr.ConsumerID, true)
+		if cr.ConsumerID != "" {
+			c.AddField("consumer_id", cr.ConsumerID, true)
+		}
 	default:
 		c.PushMap(3, false)
 		for _, f := range [...][2]string{{"id", cr.ID}, {"consumer_id", cr.ConsumerID}, {"key", cr.Key}} {

@@ -8,6 +8,8 @@ package function
 
 import (
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/lua/kit"
@@ -24,7 +26,7 @@ var (
 func newPlugin(name string, priority int, role pdk.Role) *pdk.Plugin {
 	return &pdk.Plugin{
 		Name: name, Priority: priority, Role: role, Schema: newSchema(name),
-		Build: pdk.Build(func(env pdk.Env, c config) (pdk.Phases, error) { return build(env, name, c) }),
+		Build: pdk.Build(func(env pdk.Env, c config) (pdk.Phases, error) { return build(env, name, priority, c) }),
 	}
 }
 
@@ -87,7 +89,7 @@ type config struct {
 	Log          []string `json:"log"`
 }
 
-func build(env pdk.Env, name string, c config) (phases pdk.Phases, err error) {
+func build(env pdk.Env, name string, priority int, c config) (phases pdk.Phases, err error) {
 	compile := func(phase string, sources []string) (functions []*kit.Function) {
 		for _, source := range sources {
 			f, compileErr := kit.Compile(env, name, phase, source)
@@ -111,6 +113,7 @@ func build(env pdk.Env, name string, c config) (phases pdk.Phases, err error) {
 			return kit.Filter(functions, x, kit.CollectedIn(x, slot), chunk, last)
 		}
 	}
+	phases.SkipsCacheHits = kit.SkipsCacheHits(priority, strings.Join(slices.Concat(c.HeaderFilter, c.BodyFilter), "\n"))
 	if log := phaseHandler(compile("log", c.Log), kit.Log); log != nil {
 		logger := env.Logger()
 		phases.Log = func(x *pdk.Exchange) {

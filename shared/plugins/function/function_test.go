@@ -218,18 +218,16 @@ func TestCapturesAsJSON(t *testing.T) {
 	}
 }
 
-// ngx.ctx has the fields that Lua code commonly reads in Kong. Values set by the user take precedence
-// over them.
+// ngx.ctx has the fields that Lua code commonly reads in Kong.
 func TestContext(t *testing.T) {
 	for source, want := range map[string]string{
-		"ngx.ctx.route.name .. ngx.ctx.service.host":                                      "rh",
-		"ngx.ctx.authenticated_consumer.username":                                         "jo",
-		"ngx.ctx.authenticated_credential.id":                                             "c",
-		"ngx.ctx.router_matches.uri_captures.id":                                          "7",
-		"ngx.ctx.router_matches.uri_captures[1]":                                          "7",
-		"tostring(ngx.ctx.other)":                                                         "nil",
-		"(function() ngx.ctx.route = 'mine' return ngx.ctx.route end)()":                  "mine",
-		"(function() ngx.ctx = {} return tostring(ngx.ctx.authenticated_consumer) end)()": "nil",
+		"ngx.ctx.route.name .. ngx.ctx.service.host":                "rh",
+		"ngx.ctx.authenticated_consumer.username":                   "jo",
+		"ngx.ctx.authenticated_credential.id":                       "c",
+		"ngx.ctx.router_matches.uri_captures.id":                    "7",
+		"ngx.ctx.router_matches.uri_captures[1]":                    "7",
+		"tostring(ngx.ctx.other)":                                   "nil",
+		"(function() ngx.ctx = {} return ngx.ctx.route.name end)()": "r",
 	} {
 		p := pdktest.Build(t, pdktest.Options{Plugin: function.Pre, Config: config(t, map[string][]string{"access": {"kong.response.exit(200, " + source + ")"}})})
 		x := p.NewExchange(pdktest.Request{})

@@ -98,6 +98,10 @@ func (p *plugin) appendIdentity(b []byte, x *pdk.Exchange, arguments []argument)
 		}
 		b = binary.AppendUvarint(b, uint64(size))
 	}
+	for _, group := range x.Groups {
+		b = binary.AppendUvarint(b, uint64(len(group)))
+		b = append(b, group...)
+	}
 	for _, g := range x.ConsumerGroups {
 		b = append(b, g.ID...)
 	}
