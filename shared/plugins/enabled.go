@@ -16,9 +16,14 @@ import (
 const notInstalledMessage = "the plugins setting lists a plugin that is not installed; configurations that use it are rejected"
 
 // Enabled returns the plugins that the plugins setting lists. "bundled" selects all compiled-in plugins
-// and "off" selects none. Plugin servers are queried only for names that no compiled-in plugin reserves.
+// and "off" selects none. A listed plugin of a plugin server replaces a bundled one; see IsReserved.
 func Enabled(ctx context.Context, compiled *Registry, names []string, servers []settings.PluginServer, log hclog.Logger) (*Registry, error) {
-	if len(names) == 1 && names[0] == "bundled" {
+	return enable(ctx, compiled, names, nil, servers, log)
+}
+
+// enable is Enabled without the names that the installed Lua plugins have taken.
+func enable(ctx context.Context, compiled *Registry, names []string, installed []*pdk.Plugin, servers []settings.PluginServer, log hclog.Logger) (*Registry, error) {
+	if len(names) == 1 && names[0] == "bundled" && len(servers) == 0 {
 		return compiled, nil
 	}
 	if len(names) > 0 && names[0] == "off" {
@@ -34,23 +39,29 @@ func Enabled(ctx context.Context, compiled *Registry, names []string, servers []
 		if p != nil && !slices.Contains(list, p) {
 			list = append(list, p)
 		}
-		if name != "bundled" && (p == nil || isReplaceable(p)) && !slices.Contains(missing, name) {
+		if name != "bundled" && yields(p) && named(installed, name) == nil && !slices.Contains(missing, name) {
 			missing = append(missing, name)
 		}
 	}
-	if len(missing) > 0 && len(servers) > 0 {
-		found, err := pluginserver.Load(ctx, servers, func(name string) bool {
-			i := slices.Index(missing, name)
-			if i >= 0 {
-				missing = slices.Delete(missing, i, i+1)
-			}
-			return i >= 0
-		})
-		if err != nil {
-			return nil, err
+	list = slices.DeleteFunc(list, func(p *pdk.Plugin) bool { return named(installed, p.Name) != nil })
+	needsServers := len(missing) > 0
+	found, err := pluginserver.Load(ctx, servers, func(name string) bool {
+		if i := slices.Index(missing, name); i >= 0 {
+			missing = slices.Delete(missing, i, i+1)
+			return true
 		}
-		list = append(list, found...)
+		if winner := named(slices.Concat(installed, list), name); winner != nil {
+			warnOfShadowed(log, winner, "the plugin of a plugin server")
+		}
+		return false
+	})
+	if err != nil && needsServers {
+		return nil, err
 	}
+	if err != nil {
+		log.Warn("cannot query a plugin server; the plugins setting needs none", "error", err)
+	}
+	list = append(list, found...)
 	missing = slices.DeleteFunc(missing, func(name string) bool { return compiled.ByName(name) != nil })
 	for _, name := range missing {
 		hint := "install kong/plugins/" + name + "/handler.lua in lua_package_path"
@@ -62,6 +73,16 @@ func Enabled(ctx context.Context, compiled *Registry, names []string, servers []
 	r := NewRegistry(list)
 	r.missing = missing
 	return r, nil
+}
+
+// named returns the plugin in list that has the name, or nil.
+func named(list []*pdk.Plugin, name string) *pdk.Plugin {
+	for _, p := range list {
+		if p.Name == name {
+			return p
+		}
+	}
+	return nil
 }
 
 // intendedName returns the plugin name of which name is a likely misspelling, or "". Few edits are

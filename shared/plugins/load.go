@@ -30,12 +30,11 @@ func load(ctx context.Context, compiled *Registry, s *settings.Settings, servers
 		return nil, err
 	}
 	o.Logger = log.Named("plugin.lua")
-	var installed, others []string
+	var installed []string
 	names := s.List("plugins")
 	for _, name := range names {
-		if p := compiled.ByName(name); names[0] == "off" || p != nil && !isReplaceable(p) || !luaplugin.Installed(o, name) {
-			others = append(others, name)
-		} else if !slices.Contains(installed, name) {
+		wanted := names[0] != "off" && yields(compiled.ByName(name)) && !slices.Contains(installed, name)
+		if wanted && luaplugin.Installed(o, name) {
 			installed = append(installed, name)
 		}
 	}
@@ -43,9 +42,14 @@ func load(ctx context.Context, compiled *Registry, s *settings.Settings, servers
 	if err != nil {
 		return nil, err
 	}
-	enabled, err := Enabled(ctx, compiled, others, servers, log)
+	enabled, err := enable(ctx, compiled, names, custom, servers, log)
 	if err != nil {
 		return nil, err
+	}
+	for _, p := range enabled.ordered {
+		if files := luaplugin.Files(o, p.Name); len(files) > 0 {
+			warnOfShadowed(log, p, strings.Join(files, " "))
+		}
 	}
 	enabled = enabled.applyPasswordHash(s, custom, log)
 	if err := enabled.shareEntities(custom, log); err != nil {
@@ -55,6 +59,7 @@ func load(ctx context.Context, compiled *Registry, s *settings.Settings, servers
 	if err != nil {
 		return nil, err
 	}
+	r.guardCustomPlugins(names, log)
 	slices.SortFunc(custom, ByPriority)
 	for _, p := range custom {
 		o.Plugins = append(o.Plugins, p.Name)

@@ -10,8 +10,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/plugins/forwardauth"
-	"github.com/sluice-gateway/sluice/shared/plugins/htpasswdauth"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -25,7 +23,7 @@ type Registry struct {
 
 // NewRegistry returns a registry of the given plugins. It panics on programming errors: two plugins
 // that share a name, an entity or an endpoint, or a plugin that is incomplete or has a malformed
-// schema.
+// schema. A custom plugin replaces a bundled one whose name is not reserved; see IsReserved.
 func NewRegistry(list []*pdk.Plugin) *Registry {
 	r := &Registry{byName: map[string]*pdk.Plugin{}}
 	owners := map[string]string{}
@@ -37,7 +35,7 @@ func NewRegistry(list []*pdk.Plugin) *Registry {
 		owners[what] = p.Name
 	}
 	for _, p := range list {
-		if isReplaceable(p) && slices.ContainsFunc(list, func(other *pdk.Plugin) bool { return other != p && other.Name == p.Name }) {
+		if yields(p) && slices.ContainsFunc(list, func(other *pdk.Plugin) bool { return other != p && other.Name == p.Name }) {
 			continue
 		}
 		if reason := incompleteReason(p); reason != "" {
@@ -60,10 +58,6 @@ func NewRegistry(list []*pdk.Plugin) *Registry {
 	slices.SortFunc(r.ordered, ByPriority)
 	return r
 }
-
-// isReplaceable reports whether a custom plugin of the same name replaces p. Kong and earlier releases
-// leave these names free, so operators may use them already.
-func isReplaceable(p *pdk.Plugin) bool { return p == forwardauth.Plugin || p == htpasswdauth.Plugin }
 
 // ByPriority orders plugins as they run: higher priorities first, equal ones in
 // reverse alphabetical order.

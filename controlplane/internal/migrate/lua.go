@@ -36,7 +36,7 @@ func newLuaUsage(allowed string) *luaUsage {
 }
 
 func (u *luaUsage) add(plugin string, config any) {
-	if plugins.Bundled().ByName(plugin) == nil {
+	if !plugins.IsReserved(plugin) {
 		u.plugins[plugin] = true
 	}
 	fields, _ := config.(schema.Object)
@@ -79,7 +79,11 @@ func (u *luaUsage) check(t *Target, out *result) error {
 			line, blocks = strings.Replace(line, sandboxRequires, user, 1), user != sandboxRequires
 		}
 		if _, loaded := t.Kinds.ByKind("plugins").Schema.Subschema(p.Plugin); loaded && blocks {
-			continue // compiled in, or run by a plugin server
+			if p.File == "" {
+				continue // compiled in, or run by a plugin server
+			}
+			line += "; another plugin of that name would run instead"
+			blocks = false
 		}
 		if blocks {
 			out.Errors = append(out.Errors, line)

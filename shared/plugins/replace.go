@@ -1,0 +1,63 @@
+package plugins
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// kongPlugins are the plugins of open-source Kong 3.9. A new bundled plugin does not belong here.
+var kongPlugins = strings.Fields(`acl acme ai-prompt-decorator ai-prompt-guard ai-prompt-template ai-proxy ai-request-transformer
+	ai-response-transformer aws-lambda azure-functions basic-auth bot-detection correlation-id cors datadog file-log grpc-gateway grpc-web
+	hmac-auth http-log ip-restriction jwt key-auth ldap-auth loggly oauth2 opentelemetry post-function pre-function prometheus proxy-cache
+	rate-limiting redirect request-size-limiting request-termination request-transformer response-ratelimiting response-transformer session
+	standard-webhooks statsd syslog tcp-log udp-log zipkin`)
+
+// IsReserved reports whether open-source Kong has a plugin with the name. Operators may use any other
+// name already, so a custom plugin replaces a bundled one that has it.
+func IsReserved(name string) bool { return slices.Contains(kongPlugins, name) }
+
+// yields reports whether a custom plugin may take the name of p, which is nil if the name is free.
+func yields(p *pdk.Plugin) bool {
+	return p == nil || (slices.Contains(All, p) && !IsReserved(p.Name))
+}
+
+// warnOfShadowed reports an installed plugin that does not run because winner has its name.
+func warnOfShadowed(log hclog.Logger, winner *pdk.Plugin, ignored string) {
+	hint := "to run it, install it under another name"
+	if yields(winner) {
+		hint = "to run it, add its name to the plugins setting"
+	}
+	log.Warn("an installed plugin is ignored, because another plugin has its name", "plugin", winner.Name, "ignored", ignored, "hint", hint)
+}
+
+// refusingForeignConfigs returns a copy of p that does not build a config of which it knows less than half
+// the fields. Such a config was validated for a namesake: before p replaced that, or on a control plane
+// that has other plugins installed. Fewer unknown fields may come from another version of p.
+func refusingForeignConfigs(p *pdk.Plugin) *pdk.Plugin {
+	guarded := *p
+	guarded.Build = func(env pdk.Env, config json.RawMessage) (pdk.Phases, error) {
+		given, err := schema.DecodeObject(config)
+		if err != nil {
+			return pdk.Phases{}, fmt.Errorf("decode config: %w", err)
+		}
+		var unknown []string
+		for name := range given {
+			if !slices.ContainsFunc(p.Schema.Field("config").Fields, func(f schema.Field) bool { return f.Name == name }) {
+				unknown = append(unknown, name)
+			}
+		}
+		if 2*len(unknown) > len(given) {
+			return pdk.Phases{}, schema.Violate("config."+slices.Min(unknown),
+				"unknown field: the config is for another plugin named "+p.Name+"; install the same one on all nodes, or replace the config")
+		}
+		return p.Build(env, config)
+	}
+	return &guarded
+}
