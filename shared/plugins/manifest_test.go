@@ -3,8 +3,10 @@ package plugins_test
 import (
 	"cmp"
 	"net"
+	"regexp"
 	"testing"
 
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
@@ -27,6 +29,28 @@ func TestManifestsHaveValidConfigs(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The tests that pair plugins with other features cover only what the manifests declare.
+func TestManifestsDeclareWhatRolesNeed(t *testing.T) {
+	// No role tells a cache or limiter from other plugins, but its name or summary does.
+	cache := regexp.MustCompile(`(?i)\bcaches?\b`)
+	limiter := regexp.MustCompile(`(?i)rate.?limit|\blimits\b|quota`)
+	for _, p := range plugins.All {
+		m := plugintest.Of(t, p.Name)
+		about := p.Name + " " + p.Schema.Field("config").Hints.Summary
+		apart := len(m.Logins) > 0 && m.Logins[0].Cached != "together" && m.Logins[0].Counted != "together"
+		for what, missing := range map[string]bool{
+			"logins, the first of which keeps users apart": p.Role == pdk.RoleAuthentication && !apart,
+			"denials or no_denials":                        p.Role != pdk.RoleOptional && len(m.Denials)+len(m.Logins) == 0 && m.NoDenials == "",
+			"cache or not_per_caller":                      cache.MatchString(about) && m.Cache == nil && m.NotPerCaller == "",
+			"limiter or not_per_caller":                    limiter.MatchString(about) && m.Limiter == nil && m.NotPerCaller == "",
+		} {
+			if missing {
+				t.Errorf("the manifest of %s needs %s", p.Name, what)
+			}
+		}
 	}
 }
 

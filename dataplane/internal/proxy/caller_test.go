@@ -1,105 +1,92 @@
 package proxy_test
 
 import (
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/base64"
+	"cmp"
 	"fmt"
-	"net/http"
+	"path"
+	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 )
 
-// A cache keeps two users apart and one user together, also where they are not separate consumers.
-func TestCachesKeepCallersApart(t *testing.T) {
-	var calls atomic.Int32
-	upstream := testServer(t, func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/plain")
-		_, _ = fmt.Fprint(w, calls.Add(1))
+// The outcomes of requests by alice, bob, alice and bob. For a cache, the last number says which of these
+// requests the upstream responded to.
+var (
+	cacheOutcomes = map[string][]string{
+		"apart":    {"200 Miss 1", "200 Miss 2", "200 Hit 1", "200 Hit 2"},
+		"together": {"200 Miss 1", "200 Hit 1", "200 Hit 1", "200 Hit 1"},
+		"never":    {"200 Bypass 1", "200 Bypass 2", "200 Bypass 3", "200 Bypass 4"},
+	}
+	limiterOutcomes = map[string][]string{
+		"apart":    {"200", "200", "429", "429"},
+		"together": {"200", "429", "429", "429"},
+	}
+)
+
+// With each authenticating plugin and each cache or limiter, two users stay apart and one user stays one.
+func TestEveryLoginWithEveryCacheAndLimiter(t *testing.T) {
+	t.Parallel()
+	g := newSecureGateway(t)
+	t.Run("no plugin", func(t *testing.T) {
+		request := plugintest.Request{Headers: map[string]string{"X-Token": "{{.User}}"}}
+		g.checkLogin(t, "", &plugintest.Login{Request: request, Cached: "together", Counted: "together"})
 	})
-	authorizer := testServer(t, func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("X-User", r.Header.Get("X-Token"))
-		w.Header().Set("X-Role", "staff")
-	})
-	provider := testServer(t, func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodGet {
-			_, _ = fmt.Fprintf(w, `{"issuer":"http://%s","introspection_endpoint":"http://%[1]s/introspect"}`, r.Host)
+	for _, p := range plugins.All {
+		for _, login := range plugintest.Of(t, p.Name).Logins {
+			t.Run(path.Join(p.Name, login.Variant), func(t *testing.T) { g.checkLogin(t, p.Name, &login) })
+		}
+	}
+}
+
+func (g *secureGateway) checkLogin(t *testing.T, name string, login *plugintest.Login) {
+	authentication := g.start(t, name, &login.Setup)
+	check := func(reader string, setup *plugintest.PerCaller, want []string) {
+		if setup == nil {
 			return
 		}
-		_, _ = fmt.Fprintf(w, `{"active":true,"sub":"same","org":%q}`, r.FormValue("token"))
-	})
-	openID := fmt.Sprintf(`"name":"openid-connect","config":{"issuer":%q,"auth_methods":["introspection"],"client_id":["a"],"client_secret":["b"]}`, provider)
-	token := func(user string) string { return "X-Token: " + user }
-	basic := func(user string) string {
-		return "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(user+":pw"))
+		t.Run(reader, func(t *testing.T) {
+			request := login.Request
+			request.Body = setup.Body
+			got := g.in(t).visitTwice(authentication, g.start(t, reader, &setup.Setup), request)
+			if !slices.Equal(got, want) {
+				t.Errorf("alice, bob, alice and bob got %q, want %q", got, want)
+			}
+		})
 	}
-	bearer := func(user string) string { return "Authorization: Bearer " + user }
-	issued := 0
-	signed := func(user string) string {
-		issued++
-		encode := base64.RawURLEncoding.EncodeToString
-		text := encode([]byte(`{"alg":"HS256"}`)) + "." + encode(fmt.Appendf(nil, `{"iss":"idp","uid":%q,"iat":%d}`, user, issued))
-		mac := hmac.New(sha256.New, []byte("secret"))
-		mac.Write([]byte(text))
-		return bearer(text + "." + encode(mac.Sum(nil)))
+	for _, p := range plugins.All {
+		m := plugintest.Of(t, p.Name)
+		check(p.Name, m.Cache, cacheOutcomes[cmp.Or(login.Cached, "apart")])
+		check(p.Name, m.Limiter, limiterOutcomes[cmp.Or(login.Counted, "apart")])
 	}
-	forwardAuth := func(headers string) string {
-		return fmt.Sprintf(`"name":"forward-auth","config":{"url":%q,"upstream_headers":[%s]}`, authorizer, headers)
+}
+
+// visitTwice logs both users in, adds the cache or limiter, and returns the outcomes of two requests each.
+func (g *secureGateway) visitTwice(authentication, reader *runningSetup, request plugintest.Request) []string {
+	n := g.next()
+	scope := fmt.Sprintf(`"route":%d`, n)
+	route := []config.Change{g.put("services", n, `"url":"http://%s"`, reader.upstream), g.put("routes", n, `"paths":["/"],"service":%d`, n)}
+	g.serve(slices.Concat(g.common, route, authentication.changes(g, scope))...)
+	users := []userRequest{{Request: request, user: "alice"}, {Request: request, user: "bob"}}
+	for i, q := range users {
+		users[i].cookie, _, _ = strings.Cut(g.sendAs(plainHTTP, q).header.Get("Set-Cookie"), ";")
 	}
-	const keyAuth = `"name":"key-auth"`
-	apart := [4]string{"200 Miss 1", "200 Miss 2", "200 Hit 1", "200 Hit 2"}
-	unshared := [4]string{"200 Bypass 1", "200 Bypass 2", "200 Bypass 3", "200 Bypass 4"}
-	shared := [4]string{"200 Miss 1", "200 Hit 1", "200 Hit 1", "200 Hit 1"}
-	for name, test := range map[string]struct {
-		plugins    []string
-		credential func(user string) string
-		want       [4]string // for alice, bob, alice and bob
-	}{
-		"forward-auth names the user":  {[]string{forwardAuth(`"X-User"`)}, token, apart},
-		"forward-auth names a role":    {[]string{forwardAuth(`"X-Role"`)}, token, apart},
-		"forward-auth names nobody":    {[]string{forwardAuth(`"X-Absent"`)}, token, unshared},
-		"forward-auth after key-auth":  {[]string{keyAuth, forwardAuth("")}, token, apart},
-		"htpasswd-auth":                {[]string{`"name":"htpasswd-auth","config":{"htpasswd":"alice:{PLAIN}pw\nbob:{PLAIN}pw"}`}, basic, apart},
-		"jwt of one issuer":            {[]string{`"name":"jwt"`}, signed, apart},
-		"jwt, then its session":        {[]string{`"name":"jwt","config":{"anonymous":"app"}`, `"name":"session"`}, signed, apart},
-		"openid-connect, one subject":  {[]string{openID}, bearer, apart},
-		"jwt before key-auth":          {[]string{`"name":"jwt"`, keyAuth}, signed, apart},
-		"oauth2 of one application":    {[]string{`"name":"oauth2","config":{"enable_client_credentials":true,"global_credentials":true}`}, bearer, apart},
-		"key-auth of one consumer":     {[]string{keyAuth}, token, shared},
-		"route without authentication": {nil, token, shared},
-	} {
-		for _, cache := range []string{"proxy-cache", "proxy-cache-advanced"} {
-			t.Run(name+"/"+cache, func(t *testing.T) {
-				g := newGateway(t, nil)
-				id := numberedID(1)
-				changes := []config.Change{
-					g.put("services", 1, `"url":%q`, upstream),
-					g.put("routes", 1, `"paths":["/"],"service":1`),
-					g.put("consumers", 1, `"username":"app"`),
-					g.put("keyauth_credentials", 1, `"key":"app","consumer":{"id":%q}`, id),
-					g.put("jwt_secrets", 1, `"key":"idp","secret":"secret","consumer":{"id":%q}`, id),
-					g.put("oauth2_credentials", 1, `"name":"app","consumer":{"id":%q}`, id),
-					g.put("plugins", 1, `"name":%q,"config":{"strategy":"memory"}`, cache),
-				}
-				for i, user := range []string{"alice", "bob"} {
-					changes = append(changes, g.put("oauth2_tokens", i+1, `"access_token":%q,"authenticated_userid":%q,"expires_in":0,"credential":{"id":%q}`, user, user, id))
-				}
-				for i, plugin := range test.plugins {
-					changes = append(changes, g.put("plugins", i+2, "%s", plugin))
-				}
-				g.serve(changes...)
-				cookies := map[string]string{}
-				for _, user := range []string{"alice", "bob"} {
-					cookies[user], _, _ = strings.Cut(g.get("/login", test.credential(user), "Apikey: app").Header.Get("Set-Cookie"), ";")
-				}
-				calls.Store(0)
-				for i, user := range []string{"alice", "bob", "alice", "bob"} {
-					g.wantCached(test.want[i], test.credential(user), "Apikey: app", "Cookie: "+cookies[user], fmt.Sprint("X-Request-Id: ", i))
-				}
-			})
+	g.apply(reader.changes(g, scope)...)
+	var ids, outcomes []string
+	for visit := range 2 {
+		for _, q := range users {
+			q.visit = visit
+			r := g.sendAs(plainHTTP, q)
+			ids = append(ids, r.id)
+			outcome := r.status
+			if cached := r.header.Get("X-Cache-Status"); cached != "" {
+				outcome += fmt.Sprintf(" %s %d", cached, slices.Index(ids, r.header.Get("X-Response-To"))+1)
+			}
+			outcomes = append(outcomes, outcome)
 		}
 	}
+	return outcomes
 }

@@ -80,11 +80,16 @@ func newGatewayOn(t testing.TB, l settings.Listener, edit func(o *proxy.Options)
 
 func (g *gateway) listen(l settings.Listener) {
 	g.t.Helper()
-	s, err := server.New(server.Options{Handler: g.proxy, Listeners: []settings.Listener{l}})
+	g.address = g.startServer(server.Options{Handler: g.proxy, Listeners: []settings.Listener{l}})[0].String()
+}
+
+// startServer serves until the test ends, and returns the addresses of the listeners.
+func (g *gateway) startServer(o server.Options) []net.Addr {
+	g.t.Helper()
+	s, err := server.New(o)
 	if err != nil {
 		g.t.Fatal(err)
 	}
-	g.address = s.Addrs()[0].String()
 	served := make(chan error, 1)
 	go func() { served <- s.Serve() }()
 	g.t.Cleanup(func() {
@@ -95,6 +100,7 @@ func (g *gateway) listen(l settings.Listener) {
 			g.t.Error(err)
 		}
 	})
+	return s.Addrs()
 }
 
 // listenInMemory serves HTTP/1 inside a synctest bubble.

@@ -6,3 +6,12 @@ cases:
   - config: {allow: [a]}
     stream_error: Unauthenticated
     responds: true
+denials:
+  - config: {deny: [alice]}
+    with: {key-auth: {}}
+    entities:
+      keyauth_credentials: [{key: "{{.User}}", consumer: {id: "{{.ID}}"}}]
+      acls: [{group: "{{.User}}", consumer: {id: "{{.ID}}"}}]
+    denied: {headers: {Apikey: alice}}
+    allowed: {headers: {Apikey: bob}}
+    status: 403

@@ -9,3 +9,9 @@ benchmark:
   config: {prompts: {prepend: [{role: system, content: Be short.}]}}
   headers: ["Content-Type: application/json"]
   body: '{"messages":[{"role":"user","content":"Hello"}]}'
+denials:
+  - config: {prompts: {prepend: [{content: a}]}}
+    denied: {body: '{}'}
+    allowed: {body: '{"messages":[{"role":"user","content":"a"}]}'}
+    status: 400
+    refuses: [websocket, grpc]

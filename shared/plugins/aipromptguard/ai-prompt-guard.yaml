@@ -9,3 +9,9 @@ benchmark:
   config: {deny_patterns: [secret]}
   headers: ["Content-Type: application/json"]
   body: '{"messages":[{"role":"user","content":"Hello"}]}'
+denials:
+  - config: {deny_patterns: [forbidden]}
+    denied: {body: '{"messages":[{"role":"user","content":"forbidden"}]}'}
+    allowed: {body: '{"messages":[{"role":"user","content":"a"}]}'}
+    status: 400
+    refuses: [websocket, grpc]

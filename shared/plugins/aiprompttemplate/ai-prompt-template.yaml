@@ -9,3 +9,9 @@ benchmark:
   config: {templates: [{name: t, template: "{}"}]}
   headers: ["Content-Type: application/json"]
   body: '{"messages":[{"role":"user","content":"Hello"}]}'
+denials:
+  - config: {templates: [{name: a, template: "{}"}], allow_untemplated_requests: false}
+    denied: {body: '{"messages":[{"role":"user","content":"a"}]}'}
+    allowed: {body: '{"messages":"{template://a}","properties":{}}'}
+    status: 400
+    refuses: [websocket, grpc]

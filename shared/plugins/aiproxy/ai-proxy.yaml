@@ -10,7 +10,7 @@ failure: |
 reach_reviewed: true
 form: {route_type: llm/v1/chat, model: {provider: deepseek, name: walk}}
 cases:
-  - config:
+  - config: &model
       max_request_body_size: 8388608
       route_type: llm/v1/chat
       auth: {header_name: x-api-key, header_value: k}
@@ -27,3 +27,10 @@ cases:
       model: {provider: openai, name: m, options: {upstream_url: "http://$UPSTREAM/model"}}
     stream_error: Unimplemented
 benchmark: {skip: It calls a third-party service.}
+denials:
+  - config: *model
+    upstream: {body: '{"choices":[],"usage":{"prompt_tokens":1,"completion_tokens":1,"total_tokens":2}}'}
+    denied: {body: '{"model":"forbidden","messages":[{"role":"user","content":"a"}]}'}
+    allowed: {body: '{"messages":[{"role":"user","content":"a"}]}'}
+    status: 400
+    refuses: [websocket, grpc]

@@ -8,7 +8,7 @@ failure: Failed calls [fail over](../ai.md#failover) to another target. With no 
 reach_reviewed: true
 form: {targets: [{route_type: llm/v1/chat, model: {provider: deepseek, name: walk}}]}
 cases:
-  - config:
+  - config: &model
       targets:
         - route_type: llm/v1/chat
           auth: {header_name: x-api-key, header_value: k}
@@ -17,3 +17,10 @@ cases:
       max_request_body_size: 8388608
     stream_error: Unimplemented
 benchmark: {skip: It calls a third-party service.}
+denials:
+  - config: *model
+    upstream: {body: '{"choices":[],"usage":{"prompt_tokens":1,"completion_tokens":1,"total_tokens":2}}'}
+    denied: {body: '{"model":"forbidden","messages":[{"role":"user","content":"a"}]}'}
+    allowed: {body: '{"messages":[{"role":"user","content":"a"}]}'}
+    status: 400
+    refuses: [websocket, grpc]

@@ -8,3 +8,21 @@ form: {llm_providers: [{name: mistral, limit: [1000], window_size: [60]}]}
 cases:
   - config: {strategy: local, policies: [{limits: [{limit: 100000, window_size: 60}]}]}
 benchmark: {skip: It counts the tokens of an AI proxy.}
+limiter:
+  config: &once {strategy: local, llm_providers: [{name: openai, limit: [2], window_size: [31536000]}]}
+  with: &proxy
+    ai-proxy:
+      route_type: llm/v1/chat
+      auth: {header_name: x-api-key, header_value: k}
+      model: {provider: openai, name: m, options: {upstream_url: "http://$UPSTREAM/model"}}
+  upstream: &usage {body: '{"choices":[],"usage":{"prompt_tokens":1,"completion_tokens":1,"total_tokens":2}}'}
+  body: &chat '{"messages":[{"role":"user","content":"a"}]}'
+denials:
+  - config: *once
+    with: *proxy
+    upstream: *usage
+    denied: {headers: {X-Real-IP: 192.0.2.1}, body: *chat}
+    allowed: {body: *chat}
+    repeated: true
+    status: 429
+    refuses: [websocket, grpc]

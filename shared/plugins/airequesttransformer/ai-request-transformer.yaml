@@ -18,3 +18,4 @@ cases:
       max_request_body_size: 8388608
     stream_error: Unimplemented
 benchmark: {skip: It calls a third-party service.}
+no_denials: It only edits requests.

@@ -17,3 +17,4 @@ cases:
         model: {provider: openai, name: m, options: {upstream_url: "http://$UPSTREAM/model"}}
     stream_error: Internal
 benchmark: {skip: It calls a third-party service.}
+no_denials: It only edits responses.

@@ -17,3 +17,4 @@ cases:
       forward_request_body: true
     stream_error: Unimplemented
 benchmark: {skip: It calls a third-party service.}
+no_denials: It takes the place of the upstream.

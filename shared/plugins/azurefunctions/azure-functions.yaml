@@ -6,3 +6,4 @@ cases:
   - config: {appname: "127", hostdomain: "0.0.1:$UPSTREAM_PORT", functionname: f, https: false}
     stream_error: Unimplemented
 benchmark: {skip: It calls a third-party service.}
+no_denials: It takes the place of the upstream.

@@ -3,3 +3,6 @@ failure: Missing or wrong credentials get 401, unless `anonymous` is set.
 reach_reviewed: true
 cases:
   - config: {anonymous: $CONSUMER}
+logins:
+  - entities: {basicauth_credentials: [{username: "{{.User}}", password: pw, consumer: {id: "{{.ID}}"}}]}
+    request: {headers: {Authorization: 'Basic {{print .User ":pw" | base64}}'}}

@@ -5,3 +5,8 @@ reach_reviewed: true
 cases:
   - config: {}
 benchmark: {headers: ["User-Agent: Mozilla/5.0"]}
+denials:
+  - config: {deny: [^Unwanted]}
+    denied: {headers: {User-Agent: Unwanted}}
+    allowed: {headers: {User-Agent: Mozilla/5.0}}
+    status: 403

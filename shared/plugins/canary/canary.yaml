@@ -7,3 +7,4 @@ form: {upstream_host: 127.0.0.1, percentage: 10}
 cases:
   - config: {percentage: 0, upstream_host: 127.0.0.1}
 benchmark: {config: {percentage: 50, hash: none, upstream_uri: /canary}}
+no_denials: It only chooses the upstream.

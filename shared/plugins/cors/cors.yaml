@@ -4,3 +4,4 @@ reach_reviewed: true
 cases:
   - config: {}
 benchmark: {headers: ["Origin: http://a.example"]}
+no_denials: The browser enforces its headers.

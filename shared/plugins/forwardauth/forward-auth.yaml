@@ -10,3 +10,27 @@ form: {url: "http://127.0.0.1:9/auth"}
 cases:
   - config: {url: "http://$SINK"}
 benchmark: {config: {url: "http://$UPSTREAM/"}}
+logins:
+  - config: {url: "http://$PEER", upstream_headers: [X-User]}
+    peer: &authorizer
+      status: '{{if not (.Header.Get "X-Token")}}401{{end}}'
+      headers: {X-User: '{{.Header.Get "X-Token" | printf "%.3s"}}', X-Role: staff}
+    request: {headers: {X-Token: "{{.User}}-{{.N}}"}}
+  - variant: names a role
+    config: {url: "http://$PEER", upstream_headers: [X-Role]}
+    peer: *authorizer
+    request: {headers: {X-Token: "{{.User}}"}}
+    counted: together
+  - variant: names nobody
+    config: {url: "http://$PEER", upstream_headers: [X-Absent]}
+    peer: *authorizer
+    request: {headers: {X-Token: "{{.User}}"}}
+    cached: never
+    counted: together
+  - variant: after key-auth
+    config: {url: "http://$PEER"}
+    with: {key-auth: {}}
+    entities: {keyauth_credentials: [{key: app, consumer: {id: $CONSUMER}}]}
+    peer: *authorizer
+    request: {headers: {Apikey: app, X-Token: "{{.User}}"}}
+    counted: together

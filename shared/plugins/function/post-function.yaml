@@ -9,3 +9,7 @@ cases:
   - config: {body_filter: ["local body = kong.response.get_raw_body() if body then kong.response.set_raw_body(body .. ' ') end"]}
     stream_error: Internal
 benchmark: {config: {header_filter: ["kong.response.set_header('x-lua', '1')"]}}
+denials:
+  - config: {access: ['if kong.request.get_header("X-Deny") then return kong.response.exit(403) end']}
+    denied: {headers: {X-Deny: a}}
+    status: 403

@@ -12,3 +12,7 @@ cases:
     config: {access: ["local body = kong.request.get_raw_body() if body then kong.service.request.set_raw_body(body) end"]}
     stream_error: Unimplemented
 benchmark: {config: {access: ["kong.service.request.set_header('x-lua', kong.request.get_method())"]}}
+denials:
+  - config: {access: ['if kong.request.get_header("X-Deny") then return kong.response.exit(403) end']}
+    denied: {headers: {X-Deny: a}}
+    status: 403

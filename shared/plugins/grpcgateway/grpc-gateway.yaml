@@ -8,3 +8,4 @@ cases:
   - config: {proto: $DIR/echo.proto}
     stream_error: Unimplemented
 benchmark: {skip: It needs a gRPC upstream.}
+no_denials: It only translates between protocols.

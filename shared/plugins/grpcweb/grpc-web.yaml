@@ -7,3 +7,4 @@ cases:
   - config: {proto: $DIR/echo.proto}
     stream_error: InvalidArgument
 benchmark: {config: {pass_stripped_path: true}, headers: ["Content-Type: application/grpc-web"]}
+no_denials: It only translates between protocols.

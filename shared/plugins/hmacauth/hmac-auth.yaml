@@ -4,3 +4,12 @@ reach_reviewed: true
 cases:
   - config: {validate_request_body: true, anonymous: $CONSUMER}
     stream_error: Unimplemented
+logins:
+  - entities: {hmacauth_credentials: [{username: "{{.User}}", secret: secret, consumer: {id: "{{.ID}}"}}]}
+    request:
+      headers:
+        X-Date: '{{.Now.Format "Mon, 02 Jan 2006 15:04:05 GMT"}}'
+        X-Nonce: "{{.N}}"
+        Authorization: >-
+          hmac username="{{.User}}", algorithm="hmac-sha256", headers="x-nonce",
+          signature="{{print "x-nonce: " .N | hmac "secret" | base64}}"

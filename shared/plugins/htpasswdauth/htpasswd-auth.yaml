@@ -8,3 +8,6 @@ cases:
     stream_error: Unauthenticated
     responds: true
 benchmark: {config: {htpasswd: "u:{PLAIN}p"}, headers: ["Authorization: Basic dTpw"]}
+logins:
+  - config: {htpasswd: "alice:{PLAIN}pw\nbob:{PLAIN}pw"}
+    request: {headers: {Authorization: 'Basic {{print .User ":pw" | base64}}'}}

@@ -5,3 +5,7 @@ form: {allow: [10.0.0.0/8]}
 cases:
   - config: {deny: [192.0.2.1]}
 benchmark: {config: {allow: [127.0.0.0/8]}}
+denials:
+  - config: {deny: [192.0.2.1]}
+    denied: {headers: {X-Real-IP: 192.0.2.1}}
+    status: 403

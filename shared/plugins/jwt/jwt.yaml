@@ -4,3 +4,17 @@ failure: A missing or invalid token gets 401, unless `anonymous` is set. Expiry 
 reach_reviewed: true
 cases:
   - config: {anonymous: $CONSUMER}
+logins:
+  - entities: {jwt_secrets: [{key: "{{.User}}", secret: secret, consumer: {id: "{{.ID}}"}}]}
+    request: {headers: {Authorization: 'Bearer {{printf `{"iss":%q,"iat":%d}` .User .N | jwt "secret"}}'}}
+  - variant: one issuer
+    entities: {jwt_secrets: [{key: idp, secret: secret, consumer: {id: $CONSUMER}}]}
+    request: {headers: {Authorization: 'Bearer {{printf `{"iss":"idp","uid":%q,"iat":%d}` .User .N | jwt "secret"}}'}}
+    counted: together
+  - variant: before key-auth
+    with: {key-auth: {}}
+    entities:
+      jwt_secrets: [{key: idp, secret: secret, consumer: {id: $CONSUMER}}]
+      keyauth_credentials: [{key: app, consumer: {id: $CONSUMER}}]
+    request: {headers: {Apikey: app, Authorization: 'Bearer {{printf `{"iss":"idp","uid":%q,"iat":%d}` .User .N | jwt "secret"}}'}}
+    counted: together

@@ -5,3 +5,11 @@ failure: A missing or unknown key gets 401, unless `anonymous` is set. A body ov
 reach_reviewed: true
 cases:
   - config: {key_in_body: true, anonymous: $CONSUMER}
+logins:
+  - entities: {keyauth_credentials: [{key: "{{.User}}", consumer: {id: "{{.ID}}"}}]}
+    request: {headers: {Apikey: "{{.User}}"}}
+  - variant: one consumer
+    entities: {keyauth_credentials: [{key: app, consumer: {id: $CONSUMER}}]}
+    request: {headers: {Apikey: app, X-Token: "{{.User}}"}}
+    cached: together
+    counted: together

@@ -6,3 +6,6 @@ reach_reviewed: true
 form: {ldap_host: 127.0.0.1, base_dn: dc=walk, attribute: cn}
 cases:
   - config: {ldap_host: 127.0.0.1, ldap_port: $SINK_PORT, base_dn: dc=a, attribute: cn, anonymous: $CONSUMER}
+logins:
+  - config: {ldap_host: 127.0.0.1, ldap_port: $LDAP_PORT, base_dn: dc=a, attribute: cn}
+    request: {headers: {Authorization: 'LDAP {{print .User ":pw" | base64}}'}}

@@ -7,3 +7,9 @@ form: {ca_certificates: [$CA]}
 cases:
   - config: {ca_certificates: [$CA], anonymous: $CONSUMER}
 benchmark: {skip: wrk has no client certificates.}
+logins:
+  - config: {ca_certificates: [$CA]}
+    request: {certificate: true}
+  - variant: without consumers
+    config: {ca_certificates: [$CA], skip_consumer_lookup: true}
+    request: {certificate: true}

@@ -6,3 +6,18 @@ reach_reviewed: true
 form: {scopes: [email], enable_client_credentials: true, provision_key: walk}
 cases:
   - config: {enable_client_credentials: true, anonymous: $CONSUMER}
+logins:
+  - config: &global {enable_client_credentials: true, global_credentials: true}
+    entities:
+      oauth2_credentials: [{id: "{{.ID}}", name: app, consumer: {id: "{{.ID}}"}}]
+      oauth2_tokens:
+        - {access_token: "{{.User}}-0", expires_in: 0, credential: {id: "{{.ID}}"}}
+        - {access_token: "{{.User}}-1", expires_in: 0, credential: {id: "{{.ID}}"}}
+    request: {headers: {Authorization: "Bearer {{.User}}-{{.Visit}}"}}
+  - variant: one application
+    config: *global
+    entities:
+      oauth2_credentials: [{id: $CONSUMER, name: app, consumer: {id: $CONSUMER}}]
+      oauth2_tokens: [{access_token: "{{.User}}", authenticated_userid: "{{.User}}", expires_in: 0, credential: {id: $CONSUMER}}]
+    request: {headers: {Authorization: "Bearer {{.User}}"}}
+    counted: together

@@ -7,3 +7,18 @@ harmless_fields: [upstream_headers.path, downstream_headers.path] # of claims
 form: {issuer: "http://127.0.0.1:9/realm", client_id: [walk]}
 cases:
   - config: {issuer: "http://$SINK", auth_methods: [bearer], anonymous: $CONSUMER}
+logins:
+  - config: &introspection {issuer: "http://$PEER", auth_methods: [introspection], client_id: [a], client_secret: [b]}
+    peer: # one document serves for discovery and for introspection
+      body: |
+        {"issuer": "http://{{.Host}}", "introspection_endpoint": "http://{{.Host}}/introspect",
+         "active": true, "sub": "{{.FormValue "token" | printf "%.3s"}}", "jti": "{{.FormValue "token"}}"}
+    request: {headers: {Authorization: "Bearer {{.User}}-{{.N}}"}}
+  - variant: one subject
+    config: *introspection
+    peer:
+      body: |
+        {"issuer": "http://{{.Host}}", "introspection_endpoint": "http://{{.Host}}/introspect",
+         "active": true, "sub": "same", "org": "{{.FormValue "token"}}"}
+    request: {headers: {Authorization: "Bearer {{.User}}"}}
+    counted: together

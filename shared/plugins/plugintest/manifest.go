@@ -37,6 +37,19 @@ type Manifest struct {
 	NoCases string `yaml:"no_cases"`
 	// Benchmark is nil if the case needs code, and so is in scripts/bench.
 	Benchmark *Benchmark
+	// Logins are required of a plugin that authenticates. The first must keep users apart.
+	Logins []Login
+	// Cache is required of a cache. It must store the response to its request, and set X-Cache-Status.
+	Cache *PerCaller
+	// Limiter is required of a per-caller limiter. It must allow one request a year, and then respond with 429.
+	Limiter *PerCaller
+	// NotPerCaller says why a plugin whose name or summary suggests a cache or limiter declares none.
+	NotPerCaller string `yaml:"not_per_caller"`
+	// Denials are required unless the plugin's role is optional, or NoDenials is set. The default is that
+	// the first login responds with 401 to a request without credentials.
+	Denials []Denial
+	// NoDenials says why the plugin has no denials.
+	NoDenials string `yaml:"no_denials"`
 }
 
 // Case is a config that enables as much body processing as the plugin supports.

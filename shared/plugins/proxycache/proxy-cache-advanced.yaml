@@ -7,3 +7,4 @@ form: {strategy: memory}
 cases:
   - config: {strategy: memory, request_method: [POST], content_type: [application/json, application/grpc]}
 benchmark: {config: {strategy: memory, content_type: [text/plain]}}
+cache: {config: {strategy: memory}}

@@ -6,3 +6,4 @@ reach_reviewed: true
 form: {strategy: memory}
 cases:
   - config: {strategy: memory, request_method: [POST], content_type: [application/json, application/grpc]}
+cache: {config: {strategy: memory}}

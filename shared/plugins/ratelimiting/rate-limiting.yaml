@@ -10,3 +10,9 @@ harmless_fields: [path] # of a URL
 form: {minute: 5, policy: local}
 cases:
   - config: {minute: 100, policy: local}
+limiter: {config: &once {year: 1, policy: local}}
+denials:
+  - config: *once
+    denied: {headers: {X-Real-IP: 192.0.2.1}}
+    repeated: true
+    status: 429

@@ -7,3 +7,9 @@ harmless_fields: [path] # of a URL
 form: {limit: [5], window_size: [60]}
 cases:
   - config: {limit: [100], window_size: [60], strategy: local}
+limiter: {config: &once {limit: [1], window_size: [31536000], strategy: local}}
+denials:
+  - config: *once
+    denied: {headers: {X-Real-IP: 192.0.2.1}}
+    repeated: true
+    status: 429

@@ -7,3 +7,7 @@ cases:
     stream_error: Unknown
     responds: true
 benchmark: {config: {status_code: 302, location: "http://$UPSTREAM/"}}
+denials:
+  - config: {location: "http://$SINK"}
+    status: 301
+    refuses: [http, websocket, grpc]

@@ -7,3 +7,7 @@ reach_reviewed: true
 cases:
   - config: {}
 benchmark: {}
+denials:
+  - config: {allowed_payload_size: 10, size_unit: bytes}
+    denied: {body: more than ten bytes}
+    status: 413

@@ -5,3 +5,7 @@ cases:
   - config: {echo: true}
     stream_error: Unimplemented
     responds: true
+denials:
+  - config: {status_code: 403, trigger: X-Deny}
+    denied: {headers: {X-Deny: a}}
+    status: 403

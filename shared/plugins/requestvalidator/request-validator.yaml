@@ -15,3 +15,16 @@ benchmark:
   config: {version: draft4, body_schema: '{"required":["messages"]}'}
   headers: ["Content-Type: application/json"]
   body: '{"messages":[{"role":"user","content":"Hello"}]}'
+denials:
+  - config:
+      version: draft4
+      parameter_schema: [{name: X-Count, in: header, required: true, style: simple, explode: false, schema: '{"type":"integer"}'}]
+    denied: {headers: {X-Count: many}}
+    allowed: {headers: {X-Count: "1"}}
+    status: 400
+  - variant: body
+    config: {version: draft4, body_schema: '{"type":"object"}'}
+    denied: {body: '[]'}
+    allowed: {body: '{}'}
+    status: 400
+    refuses: [websocket, grpc]

@@ -8,3 +8,12 @@ form: {limits: {video: {minute: 5}}}
 cases:
   - config: {limits: {a: {minute: 100}}, policy: local}
 benchmark: {config: {limits: {video: {hour: 1000000000}}}}
+limiter:
+  config: &once {limits: {a: {year: 1}}, policy: local, block_on_first_violation: true}
+  upstream: &usage {headers: {X-Kong-Limit: a=1}}
+denials:
+  - config: *once
+    upstream: *usage
+    denied: {headers: {X-Real-IP: 192.0.2.1}}
+    repeated: true
+    status: 429

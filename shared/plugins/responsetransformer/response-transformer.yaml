@@ -4,3 +4,4 @@ reach_reviewed: true
 cases:
   - config: {remove: {json: [a]}}
 benchmark: {config: {add: {headers: ["X-A:b"]}, remove: {headers: [X-C]}}}
+no_denials: It only edits responses.

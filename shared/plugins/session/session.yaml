@@ -5,3 +5,13 @@ failure: |
 reach_reviewed: true
 cases:
   - config: {secret: s, logout_methods: [POST], read_body_for_logout: true}
+logins:
+  - with: {key-auth: {anonymous: app}}
+    entities: {keyauth_credentials: [{key: "{{.User}}", consumer: {id: "{{.ID}}"}}]}
+    request: {headers: {Apikey: "{{.User}}"}}
+  - variant: after jwt of one issuer
+    with: {jwt: {anonymous: app}}
+    entities: {jwt_secrets: [{key: idp, secret: secret, consumer: {id: $CONSUMER}}]}
+    request: {headers: {Authorization: 'Bearer {{printf `{"iss":"idp","uid":%q,"iat":%d}` .User .N | jwt "secret"}}'}}
+    counted: together
+no_denials: It leaves a request without a session to the next plugin.

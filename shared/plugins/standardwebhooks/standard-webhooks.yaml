@@ -5,3 +5,14 @@ form: {secret_v1: d2Fsaw==}
 cases:
   - config: {secret_v1: secret}
     stream_error: Unimplemented
+denials:
+  - config: {secret_v1: secret}
+    denied: {body: '{}', headers: {Webhook-Id: a, Webhook-Timestamp: "{{.Now.Unix}}", Webhook-Signature: "v1,wrong"}}
+    allowed:
+      body: '{}'
+      headers:
+        Webhook-Id: a
+        Webhook-Timestamp: "{{.Now.Unix}}"
+        Webhook-Signature: 'v1,{{print "a." .Now.Unix "." .Body | hmac "secret" | base64}}'
+    status: 400
+    refuses: [websocket]

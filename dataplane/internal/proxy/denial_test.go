@@ -1,0 +1,123 @@
+package proxy_test
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
+)
+
+// routeShape is a way to attach a plugin and upstreams to a route.
+type routeShape struct {
+	name  string
+	scope string // of the plugin
+	rules bool   // the route has backends, a mirror and filters instead of a service
+}
+
+var routeShapes = []routeShape{{"plain route", "route", false}, {"route with rules", "route", true}, {"backend's service", "service", true}}
+
+// What a plugin denies as a plain request, it denies in every protocol and on every shape of route. Neither
+// the backend nor the mirror receives the request, while both receive one that the plugin allows.
+func TestEveryDenialInEveryProtocol(t *testing.T) {
+	t.Parallel()
+	g := newSecureGateway(t)
+	for _, p := range plugins.All {
+		m := plugintest.Of(t, p.Name)
+		denials := m.Denials
+		if len(denials) == 0 && m.NoDenials == "" && len(m.Logins) > 0 {
+			denials = []plugintest.Denial{{Setup: m.Logins[0].Setup, Allowed: m.Logins[0].Request, Status: http.StatusUnauthorized}}
+		}
+		for _, d := range denials {
+			t.Run(path.Join(p.Name, d.Variant), func(t *testing.T) { g.in(t).checkDenial(t, p, &d) })
+		}
+	}
+}
+
+func (g *secureGateway) checkDenial(t *testing.T, plugin *pdk.Plugin, d *plugintest.Denial) {
+	setup := g.start(t, plugin.Name, &d.Setup)
+	mirror := g.startUpstream(t, "mirror", plugintest.Response{})
+	type arrival struct {
+		what, id        string
+		backend, mirror bool
+	}
+	var arrivals []arrival
+	for _, shape := range routeShapes {
+		for _, p := range protocolsOf(plugin, d) {
+			what := fmt.Sprint(shape.name, " ", p)
+			refused := slices.Contains(d.Refuses, p.kind)
+			g.serveShape(shape, p, setup, mirror)
+			if d.Repeated {
+				g.sendAs(p, userRequest{Request: d.Denied, user: "alice"})
+			}
+			denied := g.sendAs(p, userRequest{Request: d.Denied, user: "alice"})
+			hasStatus := p.kind == "http" || (p.kind == "websocket" && !refused)
+			if denied.served || (hasStatus && denied.status != strconv.Itoa(d.Status)) {
+				t.Errorf("%s: the denied request got %s, want %d", what, denied.status, d.Status)
+			}
+			control := userRequest{Request: d.Allowed, user: "alice"}
+			if p.kind == "websocket" {
+				control.Body = "" // as in the handshakes of real clients
+			}
+			allowed := g.sendAs(p, control)
+			if allowed.served == refused {
+				t.Errorf("%s: the allowed request got %s, want served = %t", what, allowed.status, !refused)
+			}
+			mirrored := !refused && shape.rules && p.kind != "websocket"
+			arrivals = append(arrivals, arrival{what + ": denied", denied.id, false, false}, arrival{what + ": allowed", allowed.id, !refused, mirrored})
+		}
+	}
+	testkit.WaitFor(t, "the mirrors to finish", func() bool { return strings.HasSuffix(string(g.proxy.AppendMirrorMetrics(nil)), "_active 0\n") })
+	for _, want := range arrivals {
+		for role, wanted := range map[string]bool{"backend": want.backend, "mirror": want.mirror} {
+			if g.arrived(role, want.id) != wanted {
+				t.Errorf("%s request reached the %s: %t, want %t", want.what, role, !wanted, wanted)
+			}
+		}
+	}
+}
+
+// protocolsOf returns the protocols that a plugin applies to by default, and that can carry the denied request.
+func protocolsOf(plugin *pdk.Plugin, d *plugintest.Denial) []clientProtocol {
+	defaults := fmt.Sprint(plugin.Schema.Field("protocols").Default)
+	needsBody := d.Denied.Body != "" && !slices.Contains(d.Refuses, "websocket")
+	return slices.DeleteFunc(slices.Clone(clientProtocols), func(p clientProtocol) bool {
+		if p.kind == "websocket" && p.version > 1 {
+			return needsBody
+		}
+		return p.route == "grpcs" && !strings.Contains(defaults, "grpcs")
+	})
+}
+
+func (g *secureGateway) serveShape(shape routeShape, p clientProtocol, setup *runningSetup, mirror net.Addr) {
+	const filters = `"filters":{"request_headers":{"set":[{"name":"X-Filtered","value":"a"}]},"rewrite":{"host":"rewritten.test"}}`
+	scheme := "http"
+	if p.kind == "grpc" {
+		scheme = "grpc"
+	}
+	n := g.next()
+	changes := slices.Concat(g.common, setup.changes(g, fmt.Sprintf(`%q:%d,"protocols":[%q]`, shape.scope, n, p.route)))
+	target := fmt.Sprintf(`"service":%d`, n)
+	if shape.rules {
+		target = filters
+		other := g.next()
+		changes = append(changes,
+			g.put("route_backends", n, `"route":%d,"service":%d`, n, n),
+			g.put("route_backends", other, `"route":%d,"service":%d,%s`, n, n, filters),
+			g.put("services", other, `"url":"%s://%s"`, scheme, mirror),
+			g.put("route_mirrors", n, `"route":%d,"service":%d`, n, other),
+		)
+	}
+	g.serve(append(changes,
+		g.put("services", n, `"url":"%s://%s"`, scheme, setup.upstream),
+		g.put("routes", n, `"paths":["/"],"strip_path":false,"protocols":[%q],%s`, p.route, target),
+	)...)
+}
