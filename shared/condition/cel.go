@@ -151,11 +151,8 @@ func regexSize(root ast.Expr) (size int, err error) {
 func (p *celProgram) eval(in *input) (bool, error) {
 	in.fields, in.values = p.fields, make([]ref.Val, len(p.fields))
 	out, _, err := p.program.Eval(in)
-	if err == nil {
-		if result, ok := out.(types.Bool); ok {
-			return bool(result), nil
-		}
-		err = fmt.Errorf("the result is of type %s, expected bool", out.Type().TypeName())
+	if result, ok := out.(types.Bool); ok && err == nil {
+		return bool(result), nil
 	}
 	// The fallback of default() does not apply when a limit is reached, because a client could reach
 	// one on purpose to bypass the condition.
@@ -167,6 +164,8 @@ func (p *celProgram) eval(in *input) (bool, error) {
 		return false, fmt.Errorf("%w: %w", ErrLimit, in.limitErr)
 	case p.fallback != nil:
 		return *p.fallback, nil
+	case err == nil:
+		return false, fmt.Errorf("the result is of type %s, expected bool", out.Type().TypeName())
 	}
-	return false, err
+	return false, withoutValues(err)
 }

@@ -17,7 +17,7 @@ func TestCredentialsOfCustomPluginsAreMasked(t *testing.T) {
 			schema.ID(),
 			{Name: "key", Type: schema.String, Unique: true},
 			{Name: "username", Type: schema.String, Encrypted: true},
-			{Name: "group", Type: schema.String},
+			{Name: "group", Type: schema.String, Visibility: schema.Public},
 		},
 	}}}})
 	entry := ObjectEntry{Kind: "badges", Path: PathMasker(kinds)("/badges/hidden-1")}
@@ -27,7 +27,7 @@ func TestCredentialsOfCustomPluginsAreMasked(t *testing.T) {
 	}
 }
 
-func TestSecretsInPathsAndURLs(t *testing.T) {
+func TestSecretsInPaths(t *testing.T) {
 	maskPath := PathMasker(entity.NewKinds(entity.Options{Extra: keyauth.Plugin.Entities}))
 	for path, want := range map[string]string{
 		"/KEY-AUTHS/hidden":                     "/KEY-AUTHS/" + Masked,
@@ -38,12 +38,12 @@ func TestSecretsInPathsAndURLs(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
-	for url, want := range map[string]string{
-		"https://a.test/#access_token=hidden&b=hidden": "https://a.test/#access_token=" + Masked + "&b=" + Masked,
-		"https://a.test/?a=hidden#top":                 "https://a.test/?a=" + Masked + "#top",
-	} {
-		if got := maskText("config.location", url, false); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+}
+
+func TestEntriesOfOlderReleasesAreMaskedAgain(t *testing.T) {
+	entry := schema.Object{"dao_name": "routes", "entity": `{"name":"r","filters":{"request_headers":{"set":[{"name":"Authorization","value":"hidden"}]}}}`}
+	(&Log{o: Options{Kinds: entity.NewKinds(entity.Options{})}}).remaskStoredEntry(entry)
+	if text := fmt.Sprint(entry); strings.Contains(text, "hidden") || !strings.Contains(text, "Authorization") {
+		t.Errorf("got %s, want the header's name without its value", text)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/mask"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // adminTokens matches an admin token that was pasted into a path, and captures its public prefix.
@@ -34,7 +36,10 @@ func PathMasker(kinds *entity.Kinds) func(path string) string {
 }
 
 // HasSecretKey reports whether entities of a kind are addressed by a secret.
-func HasSecretKey(def *entity.Def) bool {
-	f := def.Schema.Field(def.Schema.EndpointKey)
-	return f != nil && (f.Encrypted || IsSecretFieldName(def.Kind(), f.Name))
+func HasSecretKey(def *entity.Def) bool { return IsSecret(def, def.Schema.EndpointKey) }
+
+// IsSecret reports whether a kind has a string field of that name which is not wholly public.
+func IsSecret(def *entity.Def, field string) bool {
+	f := def.Schema.Field(field)
+	return f != nil && f.Type == schema.String && mask.VisibilityOf(f, schema.Secret) != schema.Public
 }

@@ -108,6 +108,7 @@ func (l *Log) remaskStoredEntry(entry schema.Object) {
 	if o, err := schema.DecodeObject([]byte(text)); err == nil {
 		kind, _ := entry["dao_name"].(string)
 		o, _ = Mask(l.o.Kinds, kind, o)
+		entry["entity_name"] = stringOrNull(displayName(o))
 		if masked, err := schema.EncodeJSON(o); err == nil {
 			entry["entity"] = string(masked)
 		}

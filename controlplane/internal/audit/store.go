@@ -239,12 +239,7 @@ func (l *Log) describeEntity(entry *ObjectEntry, before, after []byte) {
 		return
 	}
 	masked, removed := Mask(l.o.Kinds, entry.Kind, o)
-	for _, field := range []string{"name", "username", "prefix", "key", "target", "group", "custom_id"} {
-		if name, ok := masked[field].(string); ok && name != "" && name != Masked {
-			entry.Name = name
-			break
-		}
-	}
+	entry.Name = displayName(masked)
 	if before != nil && after != nil {
 		if was, err := schema.DecodeObject(before); err == nil {
 			entry.Changed = changedFields(was, o)
@@ -255,6 +250,16 @@ func (l *Log) describeEntity(entry *ObjectEntry, before, after []byte) {
 		return
 	}
 	entry.Entity, entry.Removed = string(text), removed
+}
+
+// displayName returns the name of a masked entity, or "".
+func displayName(masked schema.Object) string {
+	for _, field := range []string{"name", "username", "prefix", "key", "target", "group", "custom_id"} {
+		if name, ok := masked[field].(string); ok && name != "" && name != Masked {
+			return name
+		}
+	}
+	return ""
 }
 
 // changedFields returns the names of the fields that differ between a and b.

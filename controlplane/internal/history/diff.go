@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/managed"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -158,9 +159,11 @@ func (d *differ) diffValues(path string, old, updated, maskedOld, maskedNew any)
 	}
 	a, oldIsObject := old.(schema.Object)
 	b, newIsObject := updated.(schema.Object)
-	if oldIsObject && newIsObject || oldIsObject && updated == nil || newIsObject && old == nil {
-		shownA, _ := maskedOld.(schema.Object)
-		shownB, _ := maskedNew.(schema.Object)
+	shownA, _ := maskedOld.(schema.Object)
+	shownB, _ := maskedNew.(schema.Object)
+	areObjects := (oldIsObject || old == nil) && (newIsObject || updated == nil)
+	hasSecretKeys := shownA[mask.Placeholder] != nil || shownB[mask.Placeholder] != nil
+	if areObjects && !hasSecretKeys {
 		d.diffObjects(path, a, b, shownA, shownB)
 		return
 	}

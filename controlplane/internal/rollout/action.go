@@ -3,12 +3,17 @@ package rollout
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // Action changes the state of a rollout.
@@ -101,6 +106,18 @@ func (m *Manager) applyAction(ctx context.Context, seen *Rollout, action Action,
 type commitError struct{ error }
 
 func (e commitError) Unwrap() error { return e.error }
+
+// reason describes the error for the rollout's record, which observers read. Validation errors can quote
+// secrets, so it gives only their fields.
+func (e commitError) reason() string {
+	if v, ok := errors.AsType[*schema.Violation](e); ok {
+		return "schema violation: " + strings.Join(slices.Sorted(maps.Keys(v.Fields)), ", ")
+	}
+	if refused, ok := errors.AsType[*catalog.Error](e); ok && refused.Fields != nil {
+		return refused.Name + ": " + strings.Join(slices.Sorted(maps.Keys(refused.Fields)), ", ")
+	}
+	return e.Error()
+}
 
 // commit ends the rollout and writes its change, which is validated once more.
 func (m *Manager) commit(ctx context.Context, tx store.WriteTx, r *Rollout) error {

@@ -80,8 +80,8 @@ func (c *controller) advanceRollout(ctx context.Context) (active bool, err error
 		return true, nil
 	}
 	_, _, err = c.applyAction(ctx, r, action, reason)
-	if errors.As(err, new(commitError)) && ctx.Err() == nil {
-		_, _, err = c.applyAction(ctx, r, rollback, "the change is no longer valid: "+err.Error())
+	if invalid, ok := errors.AsType[commitError](err); ok && ctx.Err() == nil {
+		_, _, err = c.applyAction(ctx, r, rollback, "the change is no longer valid: "+invalid.reason())
 	}
 	return true, err
 }

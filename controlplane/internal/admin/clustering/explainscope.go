@@ -2,10 +2,12 @@ package clustering
 
 import (
 	"maps"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -28,6 +30,9 @@ func limitExplanation(c *rest.Call, body schema.Object) error {
 		e.workspaces, e.err = c.WorkspaceIDs()
 	}
 	e.useStoredConfigs()
+	if g := c.Caller.Grant; g != nil && (g.Masked || !e.canRead(rest.KindRoutes)) {
+		e.maskRouteValues()
+	}
 	return e.err
 }
 
@@ -90,6 +95,41 @@ func (e *explanation) useStoredConfigs() {
 		steps = append(steps, step)
 	}
 	e.body["plugins"] = steps
+}
+
+// maskRouteValues masks the parts of the explanation that quote secret fields of routes. The control plane
+// does this, so that it also covers nodes of older releases.
+func (e *explanation) maskRouteValues() {
+	for part, field := range map[string]string{"upstream": "path", "answer": "location"} {
+		o, _ := e.body[part].(schema.Object)
+		if url, ok := o[field].(string); ok {
+			o[field] = mask.String(url, schema.PublicURL)
+		}
+	}
+	nearest, _ := e.body["nearest"].([]any)
+	for _, v := range nearest {
+		miss, _ := v.(schema.Object)
+		failed, _ := miss["failed"].([]any)
+		for _, v := range failed {
+			if mismatch, ok := v.(schema.Object); ok {
+				mismatch["message"] = maskMismatch(schema.GetString(mismatch, "message"))
+			}
+		}
+	}
+}
+
+// maskMismatch masks the header values or the expression in the reason why a route does not match.
+func maskMismatch(message string) string {
+	if start, _, ok := strings.Cut(message, " one of "); ok && strings.HasPrefix(message, "header ") {
+		return start + " one of " + mask.Placeholder
+	}
+	if operand, ok := strings.CutSuffix(message, " is false"); ok {
+		return mask.String(operand, schema.PublicExpression) + " is false"
+	}
+	if start, _, ok := strings.Cut(message, `"`); ok && strings.HasSuffix(message, "...") { // a truncated expression
+		return start + mask.Placeholder
+	}
+	return message
 }
 
 // canRead reports whether the caller could read a path with no more masking or confinement than this

@@ -38,8 +38,10 @@ func (m maskedCatalog) Find(ctx context.Context, def *entity.Def, field, value s
 }
 
 func (m maskedCatalog) List(ctx context.Context, def *entity.Def, o catalog.ListOptions) (catalog.Page, error) {
-	if o.NameContains != "" && audit.HasSecretKey(def) { // a substring search would reveal the secret character by character
-		return catalog.Page{}, NewError(http.StatusForbidden, ParamNameContains+": your role cannot search by "+def.Schema.EndpointKey)
+	for _, field := range []string{def.Schema.EndpointKey, "name"} {
+		if o.NameContains != "" && audit.IsSecret(def, field) { // a substring search would reveal the secret character by character
+			return catalog.Page{}, NewError(http.StatusForbidden, ParamNameContains+": your role cannot search by "+field)
+		}
 	}
 	o.JSON = false
 	o.Redact = func(fields schema.Object) schema.Object { return m.mask(def, fields) }

@@ -26,7 +26,7 @@ const sums = computed(() => {
   return n
 })
 const key = (c: EntityChange) => c.operation ?? 'update'
-const text = (f: FieldChange, v: unknown) => v === undefined || v === null ? 'not set' : f.secret ? '(secret)' : typeof v === 'string' ? v : JSON.stringify(v)
+const text = (f: FieldChange, v: unknown) => v === undefined || v === null ? 'not set' : f.secret && v === '******' ? '(secret)' : typeof v === 'string' ? v : JSON.stringify(v)
 </script>
 
 <template>
