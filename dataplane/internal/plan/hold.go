@@ -127,7 +127,8 @@ func (p *Plan) heldEntity(kind, id, name string, outcome config.Outcome) config.
 // recordBuildFailure records that an entity failed to build.
 func (n *buildState) recordBuildFailure(e config.Held, why *failure) *heldEntry {
 	key := e.Kind + "/" + e.ID
-	e.Field, e.Message = why.field, n.withSecrets[key].redact(why.message)
+	e.Field = why.field
+	e.Message = why.message
 	h := &heldEntry{Held: e, transient: why.transient}
 	if n.byKey == nil {
 		n.byKey = make(map[string]*config.Change, len(n.bodies))
@@ -160,6 +161,7 @@ func (n *buildState) withholdChange(c *config.Change, outcome config.Outcome, re
 
 func (n *buildState) recordHeld(m *cow.Edit[*heldEntry], h *heldEntry) {
 	key := h.Kind + "/" + h.ID
+	h.Message = n.redactReason(h)
 	h.Revision = n.revision
 	// Keep the revision at which this version was first held back, unless it is higher than the current
 	// revision, as can happen after a restore from backup.

@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -49,22 +49,27 @@ func (s *entityWithReferences) unresolvedFailure() *failure {
 	return &failure{message: "cannot resolve secret " + strings.Join(s.missing, "; ")}
 }
 
-// minRedactedBytes is the length in bytes of the shortest secret that is redacted. A shorter one is too
-// likely to match an ordinary part of a message.
-const minRedactedBytes = 4
+// redactReason returns the reason for holding an entity back without the entity's secret fields and the
+// values of its vault references.
+func (n *buildState) redactReason(h *heldEntry) string {
+	var secrets mask.Secrets
+	table := n.b.schemas[h.Kind]
+	if o, err := schema.DecodeObject(h.change.Body); err == nil && table != nil {
+		secrets = mask.SecretsOf(table.def.Schema, o)
+	}
+	// With a secret missing, the entity was never built, so the reason contains none of the others.
+	if s := n.withSecrets[h.Kind+"/"+h.ID]; s != nil && len(s.missing) == 0 {
+		secrets = secrets.With(s.values...)
+	}
+	return secrets.RedactExcerpts(h.Message)
+}
 
-// redact removes the entity's secrets from a message. s may be nil.
-func (s *entityWithReferences) redact(message string) string {
-	if s == nil || len(s.missing) > 0 { // with a secret missing, the entity was never built, so the message contains no secret
+// Redact returns a message of the plugin without the secret values of its config.
+func (i *Instance) Redact(message string) string {
+	if i.env == nil {
 		return message
 	}
-	for _, v := range s.values {
-		if len(v) >= minRedactedBytes {
-			quoted := strconv.Quote(v)
-			message = strings.NewReplacer(v, "******", quoted[1:len(quoted)-1], "******").Replace(message)
-		}
-	}
-	return message
+	return i.env.Redact(message)
 }
 
 var referencePrefix = []byte("{vault://")

@@ -2,11 +2,15 @@ package pluginhost
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -25,6 +29,10 @@ type Env struct {
 	scope Scope
 	ctx   context.Context //nolint:containedctx // the config's lifetime
 	stop  context.CancelFunc
+
+	// secrets returns the secret values of the config. logger keeps them out of the log.
+	secrets func() mask.Secrets
+	logger  hclog.Logger
 
 	usesLua atomic.Bool
 
@@ -101,7 +109,7 @@ func (e *Env) Go(fn func(ctx context.Context)) {
 	h.work.Go(func() {
 		defer func() {
 			if r := recover(); r != nil {
-				e.log.Error("background work panicked", "plugin_id", e.scope.PluginID, "panic", r)
+				e.logger.Error("background work panicked", "plugin_id", e.scope.PluginID, "panic", fmt.Sprint(r))
 			}
 		}()
 		fn(e.ctx)

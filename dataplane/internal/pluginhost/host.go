@@ -124,6 +124,7 @@ func (h *Host) Close() error {
 // Build builds one config of a plugin.
 func (h *Host) Build(p *pdk.Plugin, scope Scope, config json.RawMessage) (phases pdk.Phases, env *Env, err error) {
 	env = &Env{node: h.node(p.Name), scope: scope}
+	env.hideSecrets(p.Schema, config)
 	env.ctx, env.stop = context.WithCancel(h.ctx)
 	defer func() {
 		if r := recover(); r != nil {

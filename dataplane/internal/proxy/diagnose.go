@@ -63,6 +63,7 @@ func (rc *requestContext) diagnose(x *pdk.Exchange, failure int) (status int) {
 			status = e.Status
 		}
 	}
+	rc.redactEnding(e)
 	var reason string
 	e.Outcome, e.Source, reason = rc.classify(x, status)
 	if e.Source == sourcePlugin && e.Plugin != "" || e.Source == sourceUpstream && x.Relayed {
@@ -131,7 +132,7 @@ func (rc *requestContext) classifyIncomplete(x *pdk.Exchange) (outcome, source, 
 	case x.Overloaded() != nil:
 		return requestlog.Failed, sourceGateway, prefix + "the memory or temporary file budget is exhausted"
 	case rc.filterFailed:
-		return requestlog.Failed, sourcePlugin, prefix + requestlog.Mask(x, rc.sendErr.Error())
+		return requestlog.Failed, sourcePlugin, prefix + requestlog.Mask(x, rc.redactConfigs(rc.sendErr.Error()))
 	case ok && sendErr.Upstream && !rc.call.ClientGone():
 		return requestlog.Failed, sourceUpstream, prefix + rc.recordBodyFailure(sendErr.Err)
 	}

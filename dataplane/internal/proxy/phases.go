@@ -120,7 +120,7 @@ func (rc *requestContext) runHeaderFilter(i *plan.Instance) (ok bool) {
 func (rc *requestContext) recoverPlugin(i *plan.Instance, ok *bool) {
 	if r := recover(); r != nil {
 		rc.p.Counts.Panics.Add(1)
-		rc.p.log.Error("plugin panicked", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "panic", fmt.Sprint(r), "stack", string(debug.Stack()))
+		rc.p.log.Error("plugin panicked", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "panic", rc.redact(i, r), "stack", string(debug.Stack()))
 		rc.failInternalError(i, "the plugin panicked; see the error log")
 		*ok = false
 	}
@@ -138,8 +138,8 @@ func (rc *requestContext) handlePluginError(i *plan.Instance, err error) {
 		_ = rc.x.Exit(statusClientClosed, "") // skip the remaining phases
 		return
 	}
-	rc.p.log.Error("plugin failed", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "request_id", strings.Clone(rc.x.ID), "error", err)
-	rc.failInternalError(i, "error: "+err.Error())
+	rc.p.log.Error("plugin failed", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "request_id", strings.Clone(rc.x.ID), "error", rc.redact(i, err))
+	rc.failInternalError(i, "error: "+i.Redact(err.Error()))
 }
 
 func (rc *requestContext) failInternalError(i *plan.Instance, message string) {
@@ -161,7 +161,7 @@ func (rc *requestContext) runPluginLog(i *plan.Instance) {
 	defer func() {
 		if r := recover(); r != nil {
 			rc.p.Counts.Panics.Add(1)
-			rc.p.log.Error("plugin panicked while logging", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "panic", fmt.Sprint(r))
+			rc.p.log.Error("plugin panicked while logging", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "panic", rc.redact(i, r))
 		}
 	}()
 	if rc.timing != nil {
@@ -176,7 +176,7 @@ func (rc *requestContext) bodyFilter(chunk []byte, last bool) (out []byte, err e
 	defer func() {
 		if r := recover(); r != nil {
 			rc.p.Counts.Panics.Add(1)
-			rc.p.log.Error("plugin panicked in a body filter", "panic", fmt.Sprint(r))
+			rc.p.log.Error("plugin panicked in a body filter", "panic", rc.redact(nil, r))
 			rc.filterFailed, err = true, fmt.Errorf("body filter panicked: %v", r)
 		}
 	}()

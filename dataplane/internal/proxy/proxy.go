@@ -444,7 +444,7 @@ func (p *Proxy) sendResponse(rc *requestContext, x *pdk.Exchange, r Responder) {
 			x.Response.Status = statusClientClosed
 		}
 		if p.log.IsDebug() {
-			p.log.Debug("failed to send the complete response", "request_id", strings.Clone(x.ID), "error", err)
+			p.log.Debug("failed to send the complete response", "request_id", strings.Clone(x.ID), "error", rc.redact(nil, err))
 		}
 	}
 	p.runLogPhase(rc, x)

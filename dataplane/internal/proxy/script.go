@@ -29,7 +29,7 @@ func (rc *requestContext) runBeforeRetry(x *pdk.Exchange, hostFixed *bool) bool 
 		return false
 	}
 	if err != nil || x.Exited() {
-		rc.p.log.Error("retry handler failed", "request_id", strings.Clone(x.ID), "error", err)
+		rc.p.log.Error("retry handler failed", "request_id", strings.Clone(x.ID), "error", rc.redact(nil, err))
 		rc.failGateway(x, 503, "failure to get a peer from retry handler")
 		return false
 	}

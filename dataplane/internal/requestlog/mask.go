@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unsafe"
 
+	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -49,6 +50,27 @@ func Mask(x *pdk.Exchange, message string) string {
 		b = append(b, tail...)
 	}
 	return x.Text.Commit(b)
+}
+
+// Secrets returns the credential and the header, cookie and query values of a request. Unlike Mask, they
+// leave the rest of a message whole, such as a stack trace.
+func Secrets(x *pdk.Exchange) mask.Secrets {
+	values := []string{x.Credential.Token, x.Credential.Key}
+	for arg, rest, ok := pdk.NextArg(x.Request.RawQuery); ok; arg, rest, ok = pdk.NextArg(rest) {
+		values = append(values, arg.Value, pdk.Unescape(&x.Text, arg.Value))
+	}
+	for _, f := range x.Request.Header.Fields() {
+		switch {
+		case pdk.EqualFold(f.Name, "Cookie"):
+			for cookie := range strings.SplitSeq(f.Value, ";") {
+				_, value, _ := strings.Cut(cookie, "=")
+				values = append(values, value)
+			}
+		case !isPublicHeader(f.Name):
+			values = append(values, f.Value)
+		}
+	}
+	return mask.Secrets{}.With(values...)
 }
 
 // MaskPath returns the path that was sent upstream, with *** in place of each segment that does not occur

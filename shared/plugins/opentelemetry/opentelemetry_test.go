@@ -185,7 +185,7 @@ func TestSpans(t *testing.T) {
 	}
 	want := []row{
 		{"kong", id, trace.Span_SPAN_KIND_SERVER, false, 50, map[string]any{
-			"http.method": "POST", "http.url": "http://proxy.test/a/b?q=1", "http.host": "proxy.test", "http.scheme": "http", "http.flavor": "1.1",
+			"http.method": "POST", "http.url": "http://proxy.test/a/b?q=******", "http.host": "proxy.test", "http.scheme": "http", "http.flavor": "1.1",
 			"http.client_ip": "10.0.0.9", "net.peer.ip": "10.0.0.9", "kong.request.id": x.ID, "http.status_code": int64(200), "http.route": "/a",
 		}},
 		{"kong.router", root, trace.Span_SPAN_KIND_INTERNAL, false, 0, map[string]any{"team": "red", "n": 1.5, "on": true}},
@@ -325,7 +325,7 @@ func TestInvalidUTF8(t *testing.T) {
 	x.Tries = nil
 	p.Phases.Log(x)
 	_, body := next()
-	if _, list := decodeSpans(t, body); attributes(list[0].GetAttributes())["http.url"] != "http://\uFFFD/\uFFFD?q=1" {
+	if _, list := decodeSpans(t, body); attributes(list[0].GetAttributes())["http.url"] != "http://\uFFFD/\uFFFD?q=******" {
 		t.Errorf("got %v", list[0])
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -120,7 +121,7 @@ func appendRequestAttributes(s *span, b []byte) []byte {
 	x := s.x
 	q := &x.Request
 	host := pdk.HostName(q.Host)
-	query := q.RawQuery
+	query := x.Text.Commit(mask.AppendQuery(x.Text.Reserve(len(q.RawQuery)), q.RawQuery))
 	mark := ""
 	if q.HasQuery {
 		mark = "?"
