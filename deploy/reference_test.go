@@ -20,7 +20,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-const generatedNotice = "<!-- Generated from the schemas and deploy/testdata/reference.yaml by `go test ./deploy -short -update`. -->\n"
+const generatedNotice = "<!-- Generated from the schemas, shared/plugins/*/*.yaml and deploy/testdata/reference.yaml by `go test ./deploy -short -update`. -->\n"
 
 const referenceIndex = `# Plugin reference
 
