@@ -92,7 +92,8 @@ func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context) error {
 	}
 	document, err := declarative.Render(document)
 	if err == nil {
-		_, _, err = c.declarative.Load(ctx, "", document, "", false)
+		warn := func(problems any) { c.log.Warn("ignoring parts of _info", "source", source, "problems", problems) }
+		_, _, err = c.declarative.Whole(warn).Load(ctx, "", document, "", false)
 	}
 	if invalid, ok := errors.AsType[*declarative.Error](err); ok {
 		return &invalidDocumentError{source, invalid}

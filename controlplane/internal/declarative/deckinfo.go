@@ -57,6 +57,14 @@ func (f *flattener) rejectLookupWithoutSelection() {
 	}
 }
 
+// forgiveInfo passes the errors in _info to ignored, so that they do not reject the document.
+func (f *flattener) forgiveInfo(ignored func(problems any)) {
+	if problems := f.errs["_info"]; problems != nil {
+		delete(f.errs, "_info")
+		ignored(problems)
+	}
+}
+
 // readAs returns v as a T. It records an error if v is neither a T nor null.
 func readAs[T any](f *flattener, v any, at docPath, expected string) T {
 	out, ok := v.(T)

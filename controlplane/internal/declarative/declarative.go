@@ -44,6 +44,8 @@ type Service struct {
 	codec *spool.Codec
 	// keep is Migration.Keep; nil outside a migration.
 	keep func(kind string, entity schema.Object) bool
+	// ignoredInfo is nil except in the result of Whole.
+	ignoredInfo func(problems any)
 }
 
 // New returns a Service.
@@ -57,6 +59,15 @@ func New(o Options) *Service {
 		s.names[def.Kind()] = def
 	}
 	return s
+}
+
+// Whole returns a Service for documents that are a workspace's whole configuration. Their select_tags only
+// tag the entities, so that a changed tag leaves nothing behind. Mistakes in _info are then harmless, and
+// are passed to ignored.
+func (s *Service) Whole(ignored func(problems any)) *Service {
+	whole := *s
+	whole.ignoredInfo = ignored
+	return &whole
 }
 
 // defaultWorkspace is the workspace for documents that name none.
@@ -143,12 +154,16 @@ func (s *Service) parseAndDeclare(ctx context.Context, workspace string, documen
 	if err != nil {
 		return nil, fmt.Errorf("read document: %w", err)
 	}
-	if !merge {
+	selection := f.info.Selection
+	if s.ignoredInfo != nil {
+		selection = catalog.Selection{}
+		f.forgiveInfo(s.ignoredInfo)
+	} else if !merge {
 		f.rejectLookupWithoutSelection()
 	}
 	declaration := catalog.Declaration{
 		Workspace: f.targetWorkspace(top, workspace), Entities: f, Stored: top["_transform"] == false,
-		Merge: merge, Selection: f.info.Selection, AllFailures: s.keep != nil,
+		Merge: merge, Selection: selection, AllFailures: s.keep != nil,
 	}
 	if f.errorCount > schema.MaxErrors {
 		return nil, f.buildError(nil, flatten)

@@ -87,3 +87,20 @@ func TestSelectTags(t *testing.T) {
 		})
 	}
 }
+
+func TestWholeDocumentMayChangeItsTags(t *testing.T) {
+	w := newFixture(t)
+	var warning string
+	whole := w.Whole(func(problems any) { warning = fmt.Sprint(problems) })
+	for _, document := range []string{
+		"_info: {select_tags: [a]}\nconsumers: [{username: kept}, {username: removed}]",
+		"_info: {select_tags: [b], owner: ops}\nconsumers: [{username: kept}]",
+	} {
+		if _, _, err := whole.Load(t.Context(), "", strings.NewReader("_format_version: '3.0'\n"+document), "", false); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := w.fieldValues("consumers", "username"); got != "kept" || !strings.Contains(warning, "owner") {
+		t.Errorf("got the consumers %q and the warning %q, want kept and a warning about owner", got, warning)
+	}
+}
