@@ -77,6 +77,7 @@ func TestFunctionsReceiveFilteredHeaders(t *testing.T) {
 	for _, plugin := range []string{
 		lambda + `,"forward_request_headers":true}`,
 		lambda + `,"awsgateway_compatible":true}`,
+		`"name":"azure-functions","config":{"appname":"127","functionname":"f","https":false,"hostdomain":"0.0.1:` + port + `"}`,
 	} {
 		g := newGateway(t, nil)
 		g.serve(

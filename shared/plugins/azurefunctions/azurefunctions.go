@@ -152,7 +152,7 @@ func (p *plugin) newRequest(x *pdk.Exchange, body []byte) (*http.Request, error)
 	if err != nil {
 		return nil, fmt.Errorf("create request: %w", err)
 	}
-	for _, f := range x.Request.Header.Fields() {
+	for _, f := range x.FilteredHeader().Fields() {
 		r.Header.Add(strings.Clone(f.Name), strings.Clone(f.Value))
 	}
 	relay.RemoveHopByHopHeaders(r.Header)

@@ -9,6 +9,6 @@ import (
 var Hints = schema.Hints{
 	Summary:  "Asks oauth2-proxy, Authelia, OPA or another server whether to allow each request.",
 	Category: layout.Authentication,
-	First:    layout.Paths("url mode upstream_headers signin_url"),
+	First:    layout.Paths("url mode upstream_headers user_header signin_url"),
 	Groups:   []schema.FieldGroup{layout.Group("Authorization request", "method request_headers headers timeout ssl_verify")},
 }
