@@ -1,0 +1,155 @@
+package retry
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"maps"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/dial"
+)
+
+const (
+	// MaxStatuses bounds the dependencies that a process reports.
+	MaxStatuses = 100
+	// failureLifetime is how long a failure is reported if no call follows, since the server may have
+	// recovered unnoticed. It is shorter than the alert's delay, so that one failure alerts nobody.
+	failureLifetime = 90 * time.Second
+)
+
+// Status is the health of one dependency.
+type Status struct {
+	Kind string `json:"kind"`
+	Name string `json:"name"`
+	Up   bool   `json:"up"`
+	// Cause is timeout, refused, dns, tls or error. The error's text may hold secrets, and is left to the log.
+	Cause string `json:"cause,omitempty"`
+	// Since is when the outage began, in Unix seconds.
+	Since int64 `json:"since,omitempty"`
+}
+
+// Health records the outcome of calls to one dependency. [Statuses] lists it from its first report until
+// it is closed. It is safe for concurrent use, and a nil Health discards reports.
+type Health struct {
+	up atomic.Bool // a copy of status.Up, which lets successful calls skip the lock
+
+	// The fields below are guarded by registry.
+	status  Status
+	expires time.Time
+	closed  bool
+}
+
+var registry = struct {
+	sync.Mutex
+	all map[*Health]struct{}
+}{all: map[*Health]struct{}{}}
+
+// NewHealth returns the Health of a dependency of a kind such as "redis" or "acme". The name is public;
+// see [ServerName].
+func NewHealth(kind, name string) *Health { return &Health{status: Status{Kind: kind, Name: name}} }
+
+// ServerName returns the host and port of a URL, without the parts that may hold secrets. It returns
+// other names unchanged.
+func ServerName(address string) string {
+	if !strings.Contains(address, "://") {
+		return address
+	}
+	u, err := url.Parse(address)
+	if err != nil {
+		return "invalid URL"
+	}
+	return u.Host
+}
+
+// Report records the outcome of a call. Pass nil if the server did its job, even by rejecting a
+// credential. A canceled call and a shortage on this node are ignored.
+func (h *Health) Report(err error) { h.ReportRetry(err, 0) }
+
+// ReportRetry is like Report for a caller that tries again after wait. A failure stays listed that much longer.
+func (h *Health) ReportRetry(err error, wait time.Duration) {
+	if h == nil || isLocal(err) || (err == nil && h.up.Load()) {
+		return
+	}
+	registry.Lock()
+	defer registry.Unlock()
+	if h.closed {
+		return
+	}
+	next := Status{Kind: h.status.Kind, Name: h.status.Name, Up: err == nil}
+	if err != nil {
+		next.Cause = causeOf(err)
+		next.Since = cmp.Or(h.status.Since, time.Now().Unix())
+		h.expires = time.Now().Add(wait).Add(failureLifetime)
+	}
+	h.status = next
+	h.up.Store(next.Up)
+	registry.all[h] = struct{}{}
+}
+
+// Close removes a dependency that is no longer configured. It always returns nil.
+func (h *Health) Close() error {
+	if h == nil {
+		return nil
+	}
+	registry.Lock()
+	defer registry.Unlock()
+	h.closed = true
+	delete(registry.all, h)
+	return nil
+}
+
+// Statuses returns up to MaxStatuses dependencies of this process, those that are down first. One that
+// has several clients is down if it is down for any.
+func Statuses() []Status {
+	byName := map[[2]string]Status{}
+	registry.Lock()
+	for h := range registry.all {
+		if !h.status.Up && time.Now().After(h.expires) {
+			continue
+		}
+		key := [2]string{h.status.Kind, h.status.Name}
+		if other, found := byName[key]; !found || compareStatuses(h.status, other) < 0 {
+			byName[key] = h.status
+		}
+	}
+	registry.Unlock()
+	list := slices.SortedFunc(maps.Values(byName), compareStatuses)
+	return list[:min(len(list), MaxStatuses)]
+}
+
+func compareStatuses(a, b Status) int {
+	switch {
+	case a.Up == b.Up:
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Since, b.Since))
+	case a.Up:
+		return 1
+	}
+	return -1
+}
+
+// isLocal reports whether err says nothing about the server.
+func isLocal(err error) bool { return errors.Is(err, context.Canceled) || dial.IsShortage(err) }
+
+func causeOf(err error) string {
+	var network net.Error
+	switch {
+	case errors.As(err, new(*net.DNSError)):
+		return "dns"
+	case errors.As(err, &network) && network.Timeout():
+		return "timeout"
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return "refused"
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return "tls"
+	}
+	return "error"
+}
