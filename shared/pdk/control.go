@@ -22,7 +22,7 @@ var (
 )
 
 // Control is a data plane plugin's client for the control plane. Calls block until the control plane
-// responds or ctx is done. If no control plane is connected, they fail immediately with
+// responds or ctx is done. If no control plane is connected, they fail within a second with
 // [ErrControlPlaneUnreachable]. The number of concurrent calls is limited. It is safe for concurrent
 // use.
 type Control interface {
@@ -73,6 +73,8 @@ type LeaseRequest struct {
 	// Waiting is the quota that blocked requests need now.
 	// Ahead is the additional quota that the node would like to prefetch.
 	Waiting, Ahead uint64
+	// Group, if set, applies Limit to the sum of the plugin's counters that have this group and window.
+	Group string
 }
 
 // LeaseGrant is the response to a [LeaseRequest].
@@ -85,6 +87,9 @@ type LeaseGrant struct {
 	Ahead uint64
 	// Nodes is the number of connected nodes. It is at least 1.
 	Nodes int
+	// Unused is the part of Taken that other nodes, or other counters of the group, have prefetched and
+	// not used.
+	Unused uint64
 }
 
 // NoControl is the [Control] of a host without a control plane. Every call fails with

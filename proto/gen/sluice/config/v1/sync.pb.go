@@ -2924,8 +2924,10 @@ type LeaseRequest struct {
 	Used uint64 `protobuf:"varint,5,opt,name=used,proto3" json:"used,omitempty"`
 	Held uint64 `protobuf:"varint,6,opt,name=held,proto3" json:"held,omitempty"`
 	// The amount that requests are waiting for, and the extra amount to prefetch.
-	Waiting       uint64 `protobuf:"varint,7,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	Ahead         uint64 `protobuf:"varint,8,opt,name=ahead,proto3" json:"ahead,omitempty"`
+	Waiting uint64 `protobuf:"varint,7,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	Ahead   uint64 `protobuf:"varint,8,opt,name=ahead,proto3" json:"ahead,omitempty"`
+	// If set, the limit applies to the sum of the plugin's counters that have this group and window.
+	Group         string `protobuf:"bytes,9,opt,name=group,proto3" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3014,6 +3016,13 @@ func (x *LeaseRequest) GetAhead() uint64 {
 		return x.Ahead
 	}
 	return 0
+}
+
+func (x *LeaseRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
 }
 
 // Answer is the response to an Ask.
@@ -3106,7 +3115,9 @@ type LeaseGrant struct {
 	// The maximum amount that one node may prefetch.
 	Ahead uint64 `protobuf:"varint,3,opt,name=ahead,proto3" json:"ahead,omitempty"`
 	// How many nodes are connected.
-	Nodes         uint32 `protobuf:"varint,4,opt,name=nodes,proto3" json:"nodes,omitempty"`
+	Nodes uint32 `protobuf:"varint,4,opt,name=nodes,proto3" json:"nodes,omitempty"`
+	// The part of taken that other nodes, or other counters of the group, have prefetched and not used.
+	Unused        uint64 `protobuf:"varint,5,opt,name=unused,proto3" json:"unused,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3165,6 +3176,13 @@ func (x *LeaseGrant) GetAhead() uint64 {
 func (x *LeaseGrant) GetNodes() uint32 {
 	if x != nil {
 		return x.Nodes
+	}
+	return 0
+}
+
+func (x *LeaseGrant) GetUnused() uint64 {
+	if x != nil {
+		return x.Unused
 	}
 	return 0
 }
@@ -3392,7 +3410,7 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\tOP_UPDATE\x10\x02\x12\r\n" +
 	"\tOP_DELETE\x10\x03\"K\n" +
 	"\rLeaseRequests\x12:\n" +
-	"\brequests\x18\x01 \x03(\v2\x1e.sluice.config.v1.LeaseRequestR\brequests\"\xd8\x01\n" +
+	"\brequests\x18\x01 \x03(\v2\x1e.sluice.config.v1.LeaseRequestR\brequests\"\xee\x01\n" +
 	"\fLeaseRequest\x12\x18\n" +
 	"\acounter\x18\x01 \x01(\tR\acounter\x12!\n" +
 	"\fwindow_start\x18\x02 \x01(\x03R\vwindowStart\x12\x1d\n" +
@@ -3402,7 +3420,8 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x04used\x18\x05 \x01(\x04R\x04used\x12\x12\n" +
 	"\x04held\x18\x06 \x01(\x04R\x04held\x12\x18\n" +
 	"\awaiting\x18\a \x01(\x04R\awaiting\x12\x14\n" +
-	"\x05ahead\x18\b \x01(\x04R\x05ahead\"\x8e\x03\n" +
+	"\x05ahead\x18\b \x01(\x04R\x05ahead\x12\x14\n" +
+	"\x05group\x18\t \x01(\tR\x05group\"\x8e\x03\n" +
 	"\x06Answer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12:\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2 .sluice.config.v1.Answer.OutcomeR\aoutcome\x12\x14\n" +
@@ -3417,13 +3436,14 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x10OUTCOME_CONFLICT\x10\x04\x12\x15\n" +
 	"\x11OUTCOME_FORBIDDEN\x10\x05\x12\x10\n" +
 	"\fOUTCOME_BUSY\x10\x06\x12\x12\n" +
-	"\x0eOUTCOME_FAILED\x10\a\"h\n" +
+	"\x0eOUTCOME_FAILED\x10\a\"\x80\x01\n" +
 	"\n" +
 	"LeaseGrant\x12\x18\n" +
 	"\agranted\x18\x01 \x01(\x04R\agranted\x12\x14\n" +
 	"\x05taken\x18\x02 \x01(\x04R\x05taken\x12\x14\n" +
 	"\x05ahead\x18\x03 \x01(\x04R\x05ahead\x12\x14\n" +
-	"\x05nodes\x18\x04 \x01(\rR\x05nodes2X\n" +
+	"\x05nodes\x18\x04 \x01(\rR\x05nodes\x12\x16\n" +
+	"\x06unused\x18\x05 \x01(\x04R\x06unused2X\n" +
 	"\vSyncService\x12I\n" +
 	"\x04Sync\x12\x1d.sluice.config.v1.SyncRequest\x1a\x1e.sluice.config.v1.SyncResponse(\x010\x01BFZDgithub.com/sluice-gateway/sluice/proto/gen/sluice/config/v1;configv1b\x06proto3"
 
