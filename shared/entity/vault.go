@@ -48,23 +48,22 @@ var Vaults = &Def{
 
 // VaultSchema returns the config schema of a vault backend, as served at /schemas/vaults/{name}.
 func VaultSchema(name string) (*schema.Schema, bool) {
-	switch name {
-	case envVault.Name:
-		return envVault, true
-	case fileVault.Name:
-		return fileVault, true
-	case hcvVault.Name:
-		return hcvVault, true
-	case awsVault.Name:
-		return awsVault, true
-	case fsVault.Name:
-		return fsVault, true
-	case gcpVault.Name:
-		return gcpVault, true
-	case azureVault.Name:
-		return azureVault, true
+	for _, s := range vaultSchemas {
+		if s.Name == name {
+			return s, true
+		}
 	}
 	return nil, false
+}
+
+var vaultSchemas = []*schema.Schema{envVault, fileVault, hcvVault, awsVault, fsVault, gcpVault, azureVault}
+
+// VaultNames returns the names of the vault backends.
+func VaultNames() (names []string) {
+	for _, s := range vaultSchemas {
+		names = append(names, s.Name)
+	}
+	return names
 }
 
 // VaultConfig is the typed config of a vault of any kind. Times are in seconds.

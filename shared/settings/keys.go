@@ -143,6 +143,7 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 	{Name: "cluster_dp_labels", Kind: Labels, Planes: DataPlane, Description: "Labels that the control plane shows for this node, as key:value."},
 	{Name: "traffic_report", Kind: Bool, Default: "on", Planes: DataPlane, Own: true, Description: "Report per-route request metrics to the control plane every few seconds."},
 	{Name: "traffic_memory", Kind: Size, Default: "64m", Planes: ControlPlane, Own: true, Description: "Memory limit for the last hour of traffic metrics. Less detail is kept when it is reached."},
+	{Name: "cluster_allow_unsupported", Kind: Bool, Default: "off", Planes: ControlPlane, Own: true, Description: "Accept writes that use a field, plugin or entity type that a connected data plane does not support."},
 	{Name: "cluster_data_plane_purge_delay", Kind: Duration, Default: "1209600", Planes: ControlPlane, Description: "How long a disconnected node stays listed."},
 	{Name: "node_id", Kind: String, Planes: BothPlanes, Description: "The node's UUID. Generated once and stored in the prefix when unset."},
 

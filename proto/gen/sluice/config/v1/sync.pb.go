@@ -801,7 +801,9 @@ type Hello struct {
 	Refused  *Position      `protobuf:"bytes,12,opt,name=refused,proto3" json:"refused,omitempty"`
 	Refusals []*EntityError `protobuf:"bytes,13,rep,name=refusals,proto3" json:"refusals,omitempty"`
 	// What the node holds back at its position; unset when nothing.
-	HeldBack      *HeldBack `protobuf:"bytes,14,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`
+	HeldBack *HeldBack `protobuf:"bytes,14,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`
+	// The kinds, fields and values that the node understands, as shared/vocabulary encodes them.
+	Vocabulary    []byte `protobuf:"bytes,15,opt,name=vocabulary,proto3" json:"vocabulary,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -930,6 +932,13 @@ func (x *Hello) GetRefusals() []*EntityError {
 func (x *Hello) GetHeldBack() *HeldBack {
 	if x != nil {
 		return x.HeldBack
+	}
+	return nil
+}
+
+func (x *Hello) GetVocabulary() []byte {
+	if x != nil {
+		return x.Vocabulary
 	}
 	return nil
 }
@@ -3218,7 +3227,7 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x12\n" +
-	"\x04root\x18\x04 \x01(\fR\x04root\"\xf7\x04\n" +
+	"\x04root\x18\x04 \x01(\fR\x04root\"\x97\x05\n" +
 	"\x05Hello\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x17\n" +
 	"\aboot_id\x18\x02 \x01(\tR\x06bootId\x12\x1a\n" +
@@ -3234,7 +3243,10 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x06source\x18\v \x01(\tR\x06source\x124\n" +
 	"\arefused\x18\f \x01(\v2\x1a.sluice.config.v1.PositionR\arefused\x129\n" +
 	"\brefusals\x18\r \x03(\v2\x1d.sluice.config.v1.EntityErrorR\brefusals\x127\n" +
-	"\theld_back\x18\x0e \x01(\v2\x1a.sluice.config.v1.HeldBackR\bheldBack\x1a9\n" +
+	"\theld_back\x18\x0e \x01(\v2\x1a.sluice.config.v1.HeldBackR\bheldBack\x12\x1e\n" +
+	"\n" +
+	"vocabulary\x18\x0f \x01(\fR\n" +
+	"vocabulary\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"W\n" +
