@@ -91,6 +91,8 @@ linters:
           msg: only main exits the process
         - pattern: ^print(ln)?$
           msg: a left-over of debugging
+        - pattern: ^os\.(WriteFile|Create|Rename|Link|O_EXCL|O_TRUNC)$
+          msg: write files with package atomicfile
         # Every outgoing connection goes through shared/dial, which obeys the dns_* settings.
         - pattern: ^net\.(Dial[A-Za-z]*|DefaultResolver|Resolver|Lookup(Addr|CNAME|Host|IP|MX|NS|SRV|TXT)|Resolve(IP|TCP|UDP)Addr)$
           msg: connect with package dial
@@ -163,6 +165,14 @@ linters:
       - path: (^shared/dial/|_test\.go$|^shared/.*test/|^scripts/)
         linters: [forbidigo]
         text: connect with package dial
+      # Package atomicfile writes the files. Tests, scripts, profiles and Lua's io library write their own.
+      - path: (^shared/atomicfile/|_test\.go$|test/|^scripts/|^dataplane/cmd/.*/profile\.go$|^shared/lua/io\.go$)
+        linters: [forbidigo]
+        text: with package atomicfile
+      # The disk cache's log and the crash output stay open and grow.
+      - path: ^dataplane/internal/(diskcache|crashloop)/
+        linters: [forbidigo]
+        text: O_TRUNC
       # Naming the pointer type does not construct a client.
       - source: ^[^&]*\*http\.(Client|Transport)\b[^&]*$
         linters: [forbidigo]

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -18,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -53,7 +53,7 @@ func (c *ControlPlane) openTokens(ctx context.Context, writeStore store.Store, p
 	ctx = audit.WithRequest(ctx, &audit.Request{UserName: "control plane", Path: "start"})
 	if err := c.tokens.Bootstrap(ctx, c.s.String("password"), func(name, token string) error {
 		created = name
-		return writeSecret(path, token+"\n")
+		return atomicfile.Write(path, []byte(token+"\n"), 0o600)
 	}); err != nil {
 		return fmt.Errorf("enforce_rbac: %w", err)
 	}
@@ -64,18 +64,6 @@ func (c *ControlPlane) openTokens(ctx context.Context, writeStore store.Store, p
 		}
 	}
 	return nil
-}
-
-// writeSecret atomically replaces a file with one that only its owner can read.
-func writeSecret(path, text string) error {
-	temporary := path + ".new"
-	if err := os.Remove(temporary); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	if err := os.WriteFile(temporary, []byte(text), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(temporary, path)
 }
 
 // serverGuards enforce the nginx directives on the listeners. The index is a settings.Server.

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/identity"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/command"
 	"github.com/sluice-gateway/sluice/shared/logging"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -30,7 +31,7 @@ func Check(o Options) error {
 	identityFile, _ := os.ReadFile(filepath.Join(o.Settings.Path("prefix"), identity.File))
 	return command.Rehearse(o.Settings, o.Logger, func(s *settings.Settings) error {
 		if identityFile != nil {
-			if err := os.WriteFile(filepath.Join(s.Path("prefix"), identity.File), identityFile, 0o600); err != nil {
+			if err := atomicfile.Write(filepath.Join(s.Path("prefix"), identity.File), identityFile, 0o600); err != nil {
 				return err
 			}
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/server"
 	"github.com/sluice-gateway/sluice/dataplane/internal/status"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/logging"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -203,7 +204,7 @@ func (d *DataPlane) debugToken() string {
 		return token
 	}
 	token := rand.Text()
-	if err := os.WriteFile(filepath.Join(d.s.Path("prefix"), ".request_debug_token"), []byte(token), 0o600); err != nil {
+	if err := atomicfile.Write(filepath.Join(d.s.Path("prefix"), ".request_debug_token"), []byte(token), 0o600); err != nil {
 		// The token stays unknown, which disables request debugging for remote clients.
 		d.log.Warn("request_debug_token: failed to save the generated token", "error", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/lifecycle"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
@@ -53,7 +54,7 @@ func saveHealthTarget(planes []*settings.Settings) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(healthFile(planes[0].Path("prefix"), lockName(planes)), text, 0o600)
+	return atomicfile.Write(healthFile(planes[0].Path("prefix"), lockName(planes)), text, 0o600)
 }
 
 // CheckHealth implements the command "health" for the settings of the control plane, the data plane or

@@ -17,6 +17,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/internal/grace"
 	"github.com/sluice-gateway/sluice/shared/lifecycle"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -119,7 +120,7 @@ func (r *Reloader) writeResult(result reloadResult) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(r.file, text, 0o600)
+	return atomicfile.Write(r.file, text, 0o600)
 }
 
 // Reload sends SIGHUP to the program that runs with a prefix, and waits for the result.
@@ -146,7 +147,7 @@ func (t target) reload(ctx context.Context, out io.Writer) error {
 		var result reloadResult
 		text, err := os.ReadFile(resultFile(t.prefix, process.Pid))
 		switch {
-		case err != nil || json.Unmarshal(text, &result) != nil: // not written yet, or only partially
+		case err != nil || json.Unmarshal(text, &result) != nil: // not written yet
 		case !result.Done: // this reload, or an earlier one, is still running: keep waiting
 			deadline = time.Now().Add(confirmTimeout)
 		case result.Began.Before(sent):

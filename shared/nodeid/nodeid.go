@@ -12,6 +12,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 )
 
 // File is the name of the file in the prefix.
@@ -55,26 +57,8 @@ func Load(prefix, configured, known string, log hclog.Logger) (string, error) {
 	return id, nil
 }
 
-// saveID writes the file atomically and durably.
 func saveID(path, id string) error {
-	next := path + ".new"
-	f, err := os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640) //nolint:gosec // the file holds no secret
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(id + "\n")
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(next, path)
-	}
-	if err != nil {
-		_ = os.Remove(next)
-		return err
-	}
-	folder, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(folder.Sync(), folder.Close())
+	return atomicfile.Write(path, []byte(id+"\n"), 0o640)
 }
 
 func isUUID(id string) bool {

@@ -47,7 +47,6 @@ func TestLoadWhenSaveFails(t *testing.T) {
 		want   string
 	}{
 		"no folder":   {filepath.Join(dir, "missing"), func(string) error { return nil }, "cannot save the node id"},
-		"no file":     {filepath.Join(dir, "blocked"), func(path string) error { return os.MkdirAll(path+".new", 0o700) }, "cannot save the node id"},
 		"not to read": {filepath.Join(dir, "folder"), func(path string) error { return os.MkdirAll(path, 0o700) }, "cannot save the node id"},
 		"empty": {filepath.Join(dir, "empty"), func(path string) error {
 			return errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600))

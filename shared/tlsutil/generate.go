@@ -17,6 +17,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 )
 
 // DefaultLife is the validity period of a generated cluster certificate, as in Kong.
@@ -82,20 +84,11 @@ func WritePair(certificateFile, keyFile string, certificate, key []byte) error {
 }
 
 func createExclusive(path string, b []byte, mode fs.FileMode) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	err := atomicfile.Create(path, b, mode)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s: %w", path, ErrExists)
 	}
-	if err != nil {
-		return fmt.Errorf("write certificate: %w", err)
-	}
-	_, err = f.Write(b)
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err != nil {
-		_ = os.Remove(path)
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	return nil
+	return err
 }
 
 // Ensure reads cluster.crt and cluster.key in dir, and generates them if both are missing.

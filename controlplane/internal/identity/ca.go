@@ -19,6 +19,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -124,7 +125,7 @@ func (c *ca) read(cert []byte, certErr error, key []byte, certFile string, now t
 	if err := c.selfSign(now); err != nil {
 		return err
 	}
-	return replaceFile(certFile, c.certPEM(), 0o644)
+	return atomicfile.Write(certFile, c.certPEM(), 0o644)
 }
 
 func (c *ca) certPEM() []byte {
@@ -189,16 +190,4 @@ func (c *ca) issuedClientCert(cert *x509.Certificate) bool {
 
 func newSerial() (*big.Int, error) {
 	return rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-}
-
-// replaceFile replaces a file atomically, by writing a temporary file and renaming it.
-func replaceFile(path string, b []byte, mode fs.FileMode) error {
-	next := path + ".new"
-	if err := os.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := os.WriteFile(next, b, mode); err != nil {
-		return err
-	}
-	return os.Rename(next, path)
 }

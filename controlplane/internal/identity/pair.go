@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 )
 
 // Pair is a certificate and key that are kept both as files in the prefix directory and in the store,
@@ -119,12 +120,12 @@ func (p Pair) install(stored pairPEM) error {
 		aside := ".replaced-" + files.digest()[:8]
 		p.Logger.Warn("replacing the certificate in the prefix with the one from the store", "name", p.Name, "old_key", p.path(".key"+aside))
 		for _, suffix := range []string{".crt", ".key"} {
-			if err := os.Rename(p.path(suffix), p.path(suffix+aside)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if err := atomicfile.Rename(p.path(suffix), p.path(suffix+aside)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return err
 			}
 		}
 	}
-	return errors.Join(replaceFile(p.path(".key"), []byte(stored.Key), 0o600), replaceFile(p.path(".crt"), []byte(stored.Certificate), 0o644))
+	return errors.Join(atomicfile.Write(p.path(".key"), []byte(stored.Key), 0o600), atomicfile.Write(p.path(".crt"), []byte(stored.Certificate), 0o644))
 }
 
 // save copies the files to the store. It returns errConcurrentStore if the stored pair has changed since the
@@ -149,5 +150,5 @@ func (p Pair) save(ctx context.Context, before pairPEM) error {
 	if p.readFile(markerSuffix) == files.digest() {
 		return nil
 	}
-	return replaceFile(p.path(markerSuffix), []byte(files.digest()), 0o644)
+	return atomicfile.Write(p.path(markerSuffix), []byte(files.digest()), 0o644)
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -87,7 +88,7 @@ func Run(ctx context.Context, s *settings.Settings, o Options, offline Opener) e
 		return err
 	}
 	if o.Output != "" {
-		if err := writePrivateFile(o.Output, from.document); err != nil {
+		if err := atomicfile.Create(o.Output, from.document, 0o600); err != nil { // it holds credentials
 			return fmt.Errorf("--output: %w", err)
 		}
 		printLine(o.Progress, "Wrote %s", o.Output)
@@ -163,19 +164,6 @@ func readSource(ctx context.Context, o Options, dest destination) (from source, 
 		err = errTooLarge
 	}
 	return from, err
-}
-
-// writePrivateFile writes a new file that only its owner can read, since it holds credentials.
-func writePrivateFile(path string, document []byte) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(document)
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	return nil
 }
 
 func formatCounts(counts map[string]int) string {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -40,13 +41,12 @@ func Backup(ctx context.Context, s *settings.Settings, file string, out io.Write
 		}
 		return errors.Join(err, from.Close())
 	}
-	into, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return errors.Join(fmt.Errorf("backup: %w", err), from.Close())
-	}
-	_, err = io.Copy(into, from)
-	if err = errors.Join(err, from.Close(), into.Sync(), into.Close()); err != nil {
-		return errors.Join(fmt.Errorf("backup: %w", err), os.Remove(file))
+	err = atomicfile.CreateFunc(file, 0o600, func(w io.Writer) error {
+		_, err := io.Copy(w, from)
+		return err
+	})
+	if err = errors.Join(err, from.Close()); err != nil {
+		return fmt.Errorf("backup: %w", err)
 	}
 	return nil
 }

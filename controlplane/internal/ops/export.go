@@ -2,14 +2,13 @@ package ops
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -31,12 +30,10 @@ func ExportDeclared(ctx context.Context, s *settings.Settings, file string, out 
 	}
 	if file != "-" {
 		// The file contains credentials.
-		f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-		if err != nil {
+		if err := atomicfile.Create(file, []byte(response.Config), 0o600); err != nil {
 			return fmt.Errorf("config db_export: %w", err)
 		}
-		_, err = f.WriteString(response.Config)
-		return errors.Join(err, f.Close())
+		return nil
 	}
 	_, err = io.WriteString(out, response.Config)
 	return err

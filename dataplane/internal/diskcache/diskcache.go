@@ -36,6 +36,7 @@ import (
 	"syscall"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 )
 
 const (
@@ -342,7 +343,7 @@ func (c *Cache) saveBase(p config.Position, changes []config.Change) error {
 		return fmt.Errorf("create disk cache log: %w", err)
 	}
 	c.log, c.logSize = f, int64(len(logMagic))
-	if err := syncDir(c.dir); err != nil {
+	if err := atomicfile.SyncDir(c.dir); err != nil {
 		return fmt.Errorf("sync disk cache: %w", err)
 	}
 	serials := c.serials()
@@ -390,14 +391,6 @@ func (c *Cache) fileSerials(suffix string) []int {
 	return out
 }
 
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
-
 func encodeRecord(payload []byte) []byte {
 	b := make([]byte, 8, 8+len(payload))
 	binary.LittleEndian.PutUint32(b, uint32(len(payload)))
@@ -434,16 +427,14 @@ func readRecord(r io.Reader) ([]byte, error) {
 }
 
 func writeBase(path string, p config.Position, changes []config.Change, s *sealer) (size int64, err error) {
-	f, err := os.OpenFile(path+".tmp", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return 0, err
-	}
-	defer func() {
-		if err != nil {
-			_ = f.Close()
-			_ = os.Remove(path + ".tmp")
-		}
-	}()
+	err = atomicfile.WriteFunc(path, 0o600, func(w io.Writer) error {
+		size, err = encodeBase(w, p, changes, s)
+		return err
+	})
+	return size, err
+}
+
+func encodeBase(f io.Writer, p config.Position, changes []config.Change, s *sealer) (size int64, err error) {
 	w := bufio.NewWriterSize(f, chunkSize)
 	magic := s.baseMagic()
 	write := func(b []byte) error {
@@ -471,14 +462,5 @@ func writeBase(path string, p config.Position, changes []config.Change, s *seale
 	if err = write(s.sealRecord(magic, nil)); err != nil {
 		return 0, err
 	}
-	if err = w.Flush(); err != nil {
-		return 0, err
-	}
-	if err = f.Sync(); err != nil {
-		return 0, err
-	}
-	if err = f.Close(); err != nil {
-		return 0, err
-	}
-	return size, os.Rename(path+".tmp", path)
+	return size, w.Flush()
 }

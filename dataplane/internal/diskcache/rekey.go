@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 )
 
 // magicOf returns the magic string that s writes at the start of the file at path.
@@ -56,27 +58,29 @@ func (c *Cache) rekey() error {
 		return nil
 	}
 	var errs error
-	changed := false
 	for _, suffix := range []string{"base", "log"} {
 		for _, serial := range c.fileSerials("." + suffix) {
 			path := c.path(serial, suffix)
 			if from := c.sealerOf(path); from != c.sealer {
-				changed = true
 				if err := reencryptFile(path, from, c.sealer); err != nil {
 					errs = errors.Join(errs, fmt.Errorf("encrypt disk cache %s with the new key: %w", filepath.Base(path), err))
 				}
 			}
 		}
 	}
-	if changed {
-		errs = errors.Join(errs, syncDir(c.dir))
-	}
 	return errs
 }
 
 // reencryptFile atomically replaces a file with the same records under another key. In a log, everything from
 // a torn record on is dropped.
-func reencryptFile(path string, from, to *sealer) (err error) {
+func reencryptFile(path string, from, to *sealer) error {
+	return replaceFile(path, 0o600, func(out io.Writer) error { return reencrypt(out, path, from, to) })
+}
+
+// replaceFile is a variable so that tests can simulate a full disk.
+var replaceFile = atomicfile.WriteFunc
+
+func reencrypt(out io.Writer, path string, from, to *sealer) error {
 	in, err := os.Open(path)
 	if err != nil {
 		return err
@@ -86,16 +90,6 @@ func reencryptFile(path string, from, to *sealer) (err error) {
 	if _, err := r.Discard(len(from.magicOf(path))); err != nil {
 		return err
 	}
-	out, err := os.OpenFile(path+".tmp", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			_ = out.Close()
-			_ = os.Remove(path + ".tmp")
-		}
-	}()
 	w := bufio.NewWriterSize(out, chunkSize)
 	if _, err := w.WriteString(to.magicOf(path)); err != nil {
 		return err
@@ -112,11 +106,5 @@ func reencryptFile(path string, from, to *sealer) (err error) {
 			return err
 		}
 	}
-	if err := errors.Join(w.Flush(), out.Sync()); err != nil {
-		return err
-	}
-	if err := out.Close(); err != nil {
-		return err
-	}
-	return os.Rename(path+".tmp", path)
+	return w.Flush()
 }

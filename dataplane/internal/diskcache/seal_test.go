@@ -157,11 +157,7 @@ func TestChangedKeyOnFullDisk(t *testing.T) {
 	w := newKeyedWriter(t, dir, keyA)
 	w.put(true, "one")
 	want := w.put(false, "two")
-	for name := range files(t, dir) {
-		if err := os.MkdirAll(filepath.Join(name+".tmp", "in the way"), 0o700); err != nil {
-			t.Fatal(err)
-		}
-	}
+	diskcache.FailReencryption(t, "")
 	c, err := diskcache.Open(dir, keyB, keyA)
 	if err != nil {
 		t.Fatal(err)
@@ -184,10 +180,7 @@ func TestPartialReencryptionIsCompleted(t *testing.T) {
 	w := newKeyedWriter(t, dir, keyA)
 	w.put(true, "one")
 	w.put(false, "two")
-	inTheWay := filepath.Join(dir, "00000001.base.tmp")
-	if err := os.MkdirAll(filepath.Join(inTheWay, "full"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	diskcache.FailReencryption(t, ".base")
 	c, err := diskcache.Open(dir, keyB, keyA)
 	if err != nil {
 		t.Fatal(err)

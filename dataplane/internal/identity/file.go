@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -118,7 +119,7 @@ func (k *certBundle) save(path string) error {
 	}
 	text := append(key, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: k.leaf.Raw})...)
 	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: k.authority.Raw, Headers: map[string]string{headerAddress: k.address}})...)
-	return ReplaceFile(path, text)
+	return atomicfile.Write(path, text, 0o600)
 }
 
 func encodeKey(key any) ([]byte, error) {
@@ -127,30 +128,6 @@ func encodeKey(key any) ([]byte, error) {
 		return nil, fmt.Errorf("encode key: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
-}
-
-// ReplaceFile writes a file of mode 0600 atomically and durably.
-func ReplaceFile(path string, text []byte) (err error) {
-	next := path + ".new"
-	if err := os.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	f, err := os.OpenFile(next, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(next))
-	}
-	if err := os.Rename(next, path); err != nil {
-		return err
-	}
-	folder, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(folder.Sync(), folder.Close())
 }
 
 // pendingFile holds the key of a node that is joining, so that it can retry with the same key if the
@@ -176,7 +153,7 @@ func pendingKey(dir string) (*ecdsa.PrivateKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := ReplaceFile(path, text); err != nil {
+	if err := atomicfile.Write(path, text, 0o600); err != nil {
 		return nil, fmt.Errorf("write the node's key: %w", err)
 	}
 	return key, nil

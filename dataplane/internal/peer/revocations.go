@@ -17,8 +17,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/identity"
 	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -107,7 +107,7 @@ func (n *Node) updateRevocationList(next func(old *revocationList) *revocationLi
 	n.list.Store(list)
 	text, err := protojson.Marshal(list)
 	if list != nil && err == nil {
-		err = identity.ReplaceFile(filepath.Join(n.o.Dir, listFile), text)
+		err = atomicfile.Write(filepath.Join(n.o.Dir, listFile), text, 0o600)
 	}
 	if list == nil || err != nil {
 		err = errors.Join(err, RemoveList(n.o.Dir))

@@ -13,6 +13,7 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 )
 
 // Backup writes a consistent copy of the file without blocking reads or writes. A slow w only delays
@@ -101,22 +102,17 @@ func RestoreAbove(ctx context.Context, backup io.Reader, o Options, floor uint64
 	if err := s.Close(); err != nil {
 		return fail(err)
 	}
-	if err := renameDurably(temporary, path); err != nil {
+	if err := atomicfile.Rename(temporary, path); err != nil {
 		return fail(err)
 	}
 	return p, nil
 }
 
 func writeFileSynced(from io.Reader, path string) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, fileMode)
-	if err != nil {
+	return atomicfile.WriteFunc(path, fileMode, func(w io.Writer) error {
+		_, err := io.Copy(w, from)
 		return err
-	}
-	_, err = io.Copy(f, from)
-	if err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
+	})
 }
 
 // peekHead returns the head record of the file at path. It returns the zero value if the file is

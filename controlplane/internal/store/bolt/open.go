@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"syscall"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 )
 
 // Keys of the meta bucket.
@@ -196,7 +196,7 @@ func createStoreFile(path string) error {
 	if err := db.Close(); err != nil {
 		return err
 	}
-	return renameDurably(temporary, path)
+	return atomicfile.Rename(temporary, path)
 }
 
 func createBuckets(b *bbolt.Tx) error {
@@ -221,17 +221,4 @@ func initializeStore(b *bbolt.Tx) error {
 		return err
 	}
 	return meta.Put(keyHead, h.encode())
-}
-
-// renameDurably renames a file and syncs its directory.
-func renameDurably(temporary, path string) error {
-	if err := os.Rename(temporary, path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = dir.Close() }()
-	return dir.Sync()
 }

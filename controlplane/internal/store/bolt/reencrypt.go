@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 )
 
 // reencrypt copies the file under a new key, or without encryption, and then atomically replaces the
@@ -39,7 +40,7 @@ func reencrypt(ctx context.Context, o *Options, from, to *sealer) error {
 	if err != nil {
 		return errors.Join(err, os.Remove(temporary))
 	}
-	return renameDurably(temporary, o.Path)
+	return atomicfile.Rename(temporary, o.Path)
 }
 
 // lockFile takes an exclusive lock, so that two processes do not write the same file.
