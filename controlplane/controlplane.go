@@ -45,6 +45,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/lifecycle"
 	"github.com/sluice-gateway/sluice/shared/logging"
+	"github.com/sluice-gateway/sluice/shared/memlimit"
 	"github.com/sluice-gateway/sluice/shared/nodeid"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/resolver"
@@ -113,6 +114,7 @@ func New(ctx context.Context, o Options) (*ControlPlane, error) {
 	if o.Settings == nil {
 		return nil, errors.New("control plane needs settings")
 	}
+	memlimit.Limit() // sets Go's soft memory limit, once per process
 	c := newWithDefaults(o)
 	if err := c.open(ctx); err != nil {
 		return nil, errors.Join(err, c.Close())

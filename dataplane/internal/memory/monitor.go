@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// Thresholds, in percent of the memory limit. They are below softLimitPercent to leave room for garbage.
+// Thresholds, in percent of the memory limit. They are below Go's soft limit to leave room for garbage.
 const (
 	// Caches and queues shrink above shrinkPercent, and grow back below restorePercent.
 	restorePercent, shrinkPercent = 50, 65
