@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -65,8 +66,7 @@ func (p *process) supervise(ctx context.Context) {
 	// process.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	backoff := minBackoff
-	for {
+	for restarts := 0; ; restarts++ {
 		began := time.Now()
 		p.retryUntil.Store(began.Add(startTimeout).UnixNano())
 		err := p.run(ctx)
@@ -75,21 +75,17 @@ func (p *process) supervise(ctx context.Context) {
 			return
 		}
 		if time.Since(began) > backoffResetTime {
-			backoff = minBackoff
+			restarts = 0
 		}
+		backoff := retry.Backoff{First: minBackoff, Max: maxBackoff}.Delay(restarts)
 		pause := max(backoff-time.Since(began), 0)
 		if backoff > 2*minBackoff {
 			pause += rand.N(backoff / 4)
 			p.retryUntil.Store(0) // fail requests immediately during a long backoff
 		}
 		p.log.Error("plugin server exited", "error", err, "next_start_ms", pause.Milliseconds())
-		backoff = min(backoff*2, maxBackoff)
-		timer := time.NewTimer(pause)
-		select {
-		case <-ctx.Done():
-			timer.Stop()
+		if !retry.Sleep(ctx, pause) {
 			return
-		case <-timer.C:
 		}
 	}
 }

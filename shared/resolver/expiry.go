@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 const (
@@ -64,7 +65,7 @@ func (r *Resolver) recheckInterval(previous *Answer, o searchResult) time.Durati
 	known := previous != nil && previous.Err == nil
 	switch {
 	case known && previous.source == o.answer.source:
-		return min(2*previous.backoff, limit)
+		return retry.Backoff{First: previous.backoff, Max: limit}.Delay(1)
 	case known || o.queryErr != nil:
 		return min(first, limit)
 	}

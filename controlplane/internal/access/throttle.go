@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // Throttle limits.
@@ -133,13 +135,7 @@ func backoffDelay(count int) time.Duration {
 	if count <= freeFailures {
 		return 0
 	}
-	d := firstDelay
-	for range count - freeFailures - 1 {
-		if d *= 2; d >= maxDelay {
-			return maxDelay
-		}
-	}
-	return d
+	return retry.Backoff{First: firstDelay, Max: maxDelay}.Delay(count - freeFailures - 1)
 }
 
 // addressKey returns the key under which an address is throttled: the IPv4 address or the IPv6 /64.

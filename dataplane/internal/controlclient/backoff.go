@@ -1,30 +1,32 @@
 package controlclient
 
 import (
-	"math/rand/v2"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // backoff implements exponential backoff with full jitter, so that a fleet does not reconnect all at
 // once.
 type backoff struct {
-	min, max, current time.Duration
+	min, max time.Duration
+	retries  int
 }
 
-func (b *backoff) reset() { b.current = 0 }
+func (b *backoff) reset() { b.retries = 0 }
 
 // next returns how long to wait after an error.
 func (b *backoff) next(err error) time.Duration {
-	b.current = min(max(b.current*2, b.min), b.max)
-	ceiling := b.current
+	policy := retry.Backoff{First: b.min, Max: b.max, Jitter: 1}
 	switch status.Code(err) {
 	case codes.Unauthenticated, codes.PermissionDenied, codes.AlreadyExists, codes.FailedPrecondition, codes.InvalidArgument:
 		// These errors are not transient, so use the longest delay. Retrying still makes sense, because
 		// an operator may replace a certificate.
-		ceiling = b.max
+		policy.First = b.max
 	}
-	return b.min/2 + rand.N(ceiling)
+	b.retries++
+	return b.min/2 + policy.Delay(b.retries-1)
 }

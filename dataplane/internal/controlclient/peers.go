@@ -3,7 +3,6 @@ package controlclient
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"time"
 
 	"google.golang.org/grpc"
@@ -11,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 const (
@@ -29,14 +29,8 @@ type Peers interface {
 
 // bootstrap fetches from peers for as long as the node has neither a configuration nor a control plane.
 func (c *Client) bootstrap(ctx context.Context) {
-	timer := time.NewTimer(peerDelay)
-	defer timer.Stop()
-	for wait := peerDelay; ; wait = min(2*wait, maxPeerBackoff) {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-		}
+	wait := peerDelay
+	for try := 0; retry.Sleep(ctx, wait); try++ {
 		f := c.Status()
 		if !f.Position.IsZero() {
 			return
@@ -52,7 +46,7 @@ func (c *Client) bootstrap(ctx context.Context) {
 				return
 			}
 		}
-		timer.Reset(wait/2 + rand.N(wait/2))
+		wait = retry.Backoff{First: peerDelay, Max: maxPeerBackoff, Jitter: 0.5}.Delay(try)
 	}
 }
 

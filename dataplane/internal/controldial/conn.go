@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 const (
@@ -110,7 +111,7 @@ func (c *Conn) Monitor(ctx context.Context, fail func(error)) {
 	if c.HasAlternatives {
 		work.Go(func() { c.searchForServing(ctx, notServing, fail) })
 	}
-	for silence := time.Duration(0); sleep(ctx, tick); {
+	for silence := time.Duration(0); retry.Sleep(ctx, tick); {
 		if s := c.socket.Load(); s == nil || s.received.Swap(false) {
 			silence = 0
 		} else if silence += tick; silence >= maxSilence {
@@ -122,7 +123,7 @@ func (c *Conn) Monitor(ctx context.Context, fail func(error)) {
 }
 
 func (c *Conn) pollHealth(ctx context.Context, notServing chan<- struct{}) {
-	for sleep(ctx, checkInterval) {
+	for retry.Sleep(ctx, checkInterval) {
 		if serving, err := c.checkHealth(ctx); err == nil && !serving {
 			select {
 			case notServing <- struct{}{}:
@@ -135,7 +136,7 @@ func (c *Conn) pollHealth(ctx context.Context, notServing chan<- struct{}) {
 // searchForServing looks for another control plane that is serving whenever the connected one reports
 // that it is not.
 func (c *Conn) searchForServing(ctx context.Context, notServing <-chan struct{}, fail func(error)) {
-	for wait := checkInterval; ; wait = min(2*wait, maxSearchInterval) {
+	for try := 0; ; try++ {
 		select {
 		case <-ctx.Done():
 			return
@@ -150,18 +151,6 @@ func (c *Conn) searchForServing(ctx context.Context, notServing <-chan struct{},
 				return
 			}
 		}
-		sleep(ctx, wait)
-	}
-}
-
-// sleep reports whether d passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
+		retry.Sleep(ctx, retry.Backoff{First: checkInterval, Max: maxSearchInterval}.Delay(try))
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -259,8 +260,8 @@ const (
 // retryAfter returns the delay after n failed attempts: exponential backoff with jitter, capped at an
 // eighth of the certificate's lifetime.
 func retryAfter(n int, life time.Duration) time.Duration {
-	ceiling := min(initialRetryDelay<<min(n, 16), maxRetryDelay, max(life/8, 100*time.Millisecond))
-	return ceiling/4 + rand.N(ceiling*3/4+1)
+	ceiling := min(maxRetryDelay, max(life/8, 100*time.Millisecond))
+	return retry.Backoff{First: initialRetryDelay, Max: ceiling, Jitter: 0.75}.Delay(n)
 }
 
 // Run renews the certificate before it expires, until ctx is done.

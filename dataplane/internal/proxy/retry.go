@@ -3,14 +3,13 @@ package proxy
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"syscall"
-	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/clock"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -118,17 +117,8 @@ func (r *retryRules) backoff(ctx context.Context, try int) {
 	if r.policy == nil || r.policy.Backoff <= 0 {
 		return
 	}
-	maxDelay := max(r.policy.MaxBackoff, r.policy.Backoff)
-	d := maxDelay
-	if try < 30 {
-		d = min(r.policy.Backoff<<try, maxDelay)
-	}
-	timer := time.NewTimer(d/2 + rand.N(d/2+1))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
+	backoff := retry.Backoff{First: r.policy.Backoff, Max: max(r.policy.MaxBackoff, r.policy.Backoff), Jitter: 0.5}
+	retry.Sleep(ctx, backoff.Delay(try))
 }
 
 // faultOf maps a transport error to the failure kind used by retry policies. It returns 0 for errors

@@ -9,7 +9,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,6 +17,7 @@ import (
 	"github.com/google/uuid"
 
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // Options configures a Fleet.
@@ -171,8 +171,7 @@ func (f *Fleet) sendHeartbeats() {
 }
 
 func backoff(tries int) time.Duration {
-	ceiling := min(minBackoff<<min(tries, 20), maxBackoff)
-	return minBackoff/2 + rand.N(ceiling)
+	return minBackoff/2 + retry.Backoff{First: minBackoff, Max: maxBackoff, Jitter: 1}.Delay(tries)
 }
 
 var errGoodbye = errors.New("goodbye")

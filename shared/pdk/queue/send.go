@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"runtime/debug"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // SendError is an error that Options.Send can return to control whether and when a batch is retried.
@@ -133,7 +135,7 @@ func (q *Queue) fillBatch(batch []*Entry, size int) (_ []*Entry, full bool) {
 func (q *Queue) sendWithRetries(batch []*Entry) {
 	c := &q.o.Config
 	start := time.Now()
-	delay := seconds(c.InitialRetryDelay)
+	backoff := retry.Backoff{First: seconds(c.InitialRetryDelay), Max: seconds(c.MaxRetryDelay)}
 	for try := 1; ; try++ {
 		err := q.send(batch)
 		if err == nil {
@@ -144,12 +146,11 @@ func (q *Queue) sendWithRetries(batch []*Entry) {
 		if try == 1 {
 			q.log.Warn("failed to send entries", "entries", len(batch), "error", err)
 		}
-		if !q.backOff(err, min(delay, seconds(c.MaxRetryDelay)), seconds(c.MaxRetryTime)-time.Since(start)) {
+		if !q.backOff(err, backoff.Delay(try-1), seconds(c.MaxRetryTime)-time.Since(start)) {
 			q.lost.Add(int64(len(batch)))
 			q.log.Error("entries were lost", "entries", len(batch), "tries", try, "error", err)
 			return
 		}
-		delay = min(2*delay, seconds(c.MaxRetryDelay))
 	}
 }
 
@@ -161,12 +162,12 @@ func (q *Queue) backOff(err error, delay, left time.Duration) bool {
 	case left < 0 || q.ctx.Err() != nil || isSendErr && sendErr.Permanent:
 		return false
 	case !isSendErr:
-		return q.sleepUnlessStopped(delay)
+		return retry.Sleep(q.ctx, delay)
 	case sendErr.RetryAfter > left:
-		q.sleepUnlessStopped(left) // this batch is dropped, but wait anyway so that the next batch is not sent immediately
+		retry.Sleep(q.ctx, left) // this batch is dropped, but wait anyway so that the next batch is not sent immediately
 		return false
 	}
-	return q.sleepUnlessStopped(max(delay, sendErr.RetryAfter))
+	return retry.Sleep(q.ctx, max(delay, sendErr.RetryAfter))
 }
 
 // send calls Options.Send and converts a panic to an error.
@@ -178,18 +179,6 @@ func (q *Queue) send(batch []*Entry) (err error) {
 		}
 	}()
 	return q.o.Send(q.ctx, batch)
-}
-
-// sleepUnlessStopped sleeps for d. It returns false if the queue is stopped first.
-func (q *Queue) sleepUnlessStopped(d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-q.ctx.Done():
-		return false
-	}
 }
 
 // clearFull resets the full flag after a successful send, and logs the recovery.
