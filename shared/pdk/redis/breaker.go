@@ -4,21 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
+	"slices"
+	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
-)
-
-// How long a failed server is skipped. Retrying one that hangs costs a request its timeout;
-// retrying one that refuses connections costs almost nothing.
-const (
-	timeoutPause = time.Second
-	errorPause   = 250 * time.Millisecond
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // ErrPaused means that the command was not sent because its server failed a moment ago.
@@ -26,31 +20,50 @@ var ErrPaused = errors.New("redis failed recently")
 
 var errBacklog = errors.New("more commands wait for a connection than keepalive_backlog allows")
 
-// breaker is the circuit breaker of one server, installed as a go-redis hook. A failure opens the
-// breaker. After a pause, one command is let through as a probe, and the breaker closes if that command
-// succeeds.
+// breaker is the circuit breaker of one server, installed as a go-redis hook. A failure opens it. When a
+// probe succeeds, it closes, and all earlier connections are dropped.
 type breaker struct {
+	retry.Breaker
+	client      *Client
+	server      *redis.Client
+	health      *retry.Health
 	log         hclog.Logger
 	reloadSlots func(context.Context) // nil outside a Cluster
 	maxActive   int64                 // 0 means unlimited
 
-	active atomic.Int64
-	outage atomic.Pointer[outage] // nil while the breaker is closed
+	active     atomic.Int64
+	generation atomic.Pointer[generation]
 }
 
-type outage struct {
-	err     error
-	until   time.Time
-	probing atomic.Bool
+// addBreaker installs a breaker in the client of one server.
+func (c *Client) addBreaker(server *redis.Client, name string) *breaker {
+	b := &breaker{client: c, server: server, log: c.log.With("server", name)}
+	b.Interval = probeInterval
+	b.Timeout = probeTimeout
+	b.OnRecovery = b.recovered
+	b.generation.Store(newGeneration())
+	b.health = retry.NewHealth("redis", c.dialer.name())
+	if backlog := c.dialer.Backlog; backlog != nil {
+		b.maxActive = int64(min(c.dialer.PoolSize, maxPoolSize)) + int64(*backlog)
+	}
+	server.AddHook(b)
+
+	for key := range c.breakers.Range {
+		old := key.(*breaker)
+		if old.Err() == nil && old.isRemoved(context.Background()) {
+			_ = old.health.Close()
+			c.breakers.Delete(old)
+		}
+	}
+	c.breakers.Store(b, nil)
+	return b
 }
 
-func (b *breaker) isPaused() bool {
-	o := b.outage.Load()
-	return o != nil && time.Now().Before(o.until)
+func (b *breaker) recovered() {
+	b.generation.Swap(newGeneration()).abort()
+	b.health.Report(nil)
+	b.log.Info("redis is available again")
 }
-
-// DialHook implements redis.Hook.
-func (b *breaker) DialHook(next redis.DialHook) redis.DialHook { return next }
 
 // ProcessHook implements redis.Hook.
 func (b *breaker) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
@@ -77,6 +90,9 @@ func (b *breaker) guardCommand(ctx context.Context, command string, send func() 
 	if command == "hello" || command == "auth" || command == "select" {
 		return send() // connection setup for a command that the breaker has already allowed
 	}
+	if ctx.Err() != nil {
+		return send() // fails without reaching the server
+	}
 	if b.maxActive > 0 {
 		defer b.active.Add(-1)
 		if b.active.Add(1) > b.maxActive {
@@ -91,29 +107,39 @@ func (b *breaker) guardCommand(ctx context.Context, command string, send func() 
 }
 
 func (b *breaker) sendUnlessOpen(send func() error) error {
-	o := b.outage.Load()
-	if o != nil {
-		if time.Now().Before(o.until) || !o.probing.CompareAndSwap(false, true) {
-			return o.err
-		}
-		defer o.probing.Store(false)
+	if err := b.Err(); err != nil {
+		return err
 	}
+	g := b.generation.Load()
 	err := send()
 	switch {
+	case g != b.generation.Load(), b.Err() != nil: // the outcome is out of date
 	case errors.Is(err, context.Canceled), dial.IsShortage(err): // a local failure, which says nothing about the server's health
 	case isServerUnavailable(err):
-		pause := errorPause
-		if e, ok := errors.AsType[net.Error](err); ok && e.Timeout() {
-			pause = timeoutPause
-		}
+		b.health.Report(err)
 		// Do not wrap the cause with %w: a Cluster client would see a network error and retry.
-		if b.outage.Swap(&outage{err: fmt.Errorf("%w: %s", ErrPaused, err.Error()), until: time.Now().Add(pause)}) == nil {
+		began := b.Trip(fmt.Errorf("%w: %s", ErrPaused, err.Error()), b.probe)
+		if began {
 			b.log.Error("redis is unavailable", "error", err)
 		}
-	case o != nil && b.outage.CompareAndSwap(o, nil):
-		b.log.Info("redis is available again")
+	case redis.IsReadOnlyError(err): // the address may lead to a new primary by now
+		b.generation.CompareAndSwap(g, newGeneration())
+		b.health.Report(err)
+	case refusesWrites(err):
+		b.health.Report(err)
+	default:
+		b.health.Report(nil)
 	}
 	return err
+}
+
+// refusesWrites reports whether err is the reply of a server that is reachable, but cannot store anything.
+func refusesWrites(err error) bool {
+	if err == nil {
+		return false
+	}
+	code, _, _ := strings.Cut(err.Error(), " ")
+	return slices.Contains([]string{"BUSY", "CLUSTERDOWN", "MASTERDOWN", "MISCONF", "NOREPLICAS", "OOM"}, code)
 }
 
 // isServerUnavailable reports whether an error concerns the server and not just one command.

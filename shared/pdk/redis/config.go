@@ -65,6 +65,18 @@ func (c *Config) timeout(specific int) time.Duration {
 	return time.Duration(cmp.Or(max(0, specific), max(0, c.Timeout), 2000)) * time.Millisecond
 }
 
+func (c *Config) longestTimeout() time.Duration {
+	return max(c.timeout(c.ConnectTimeout), c.timeout(c.SendTimeout), c.timeout(c.ReadTimeout))
+}
+
+// name identifies the server, Sentinel master or Cluster in health reports.
+func (c *Config) name() string {
+	if len(c.SentinelNodes) > 0 {
+		return c.SentinelMaster
+	}
+	return cmp.Or(c.Socket, c.addresses()[0])
+}
+
 // addresses returns the Cluster's seed nodes, the Sentinels or the single server.
 func (c *Config) addresses() []string {
 	var list []string

@@ -33,7 +33,11 @@ type Client struct {
 	Timeout time.Duration
 
 	breaker  *breaker // nil for a Cluster, which has one per node
-	evalOnly atomic.Bool
+	evalOnly *atomic.Bool
+	dialer   dialer
+	log      hclog.Logger
+
+	breakers *sync.Map // the set of every server's *breaker
 }
 
 // Shared returns the node's client for a config. The node closes it.
@@ -52,13 +56,40 @@ func New(c *Config, roots *x509.CertPool) *Client { return newClient(*c, roots, 
 
 func newClient(c Config, roots *x509.CertPool, log hclog.Logger) *Client {
 	disableLibraryLogging()
-	client := &Client{Timeout: max(c.timeout(c.ConnectTimeout), c.timeout(c.SendTimeout), c.timeout(c.ReadTimeout))}
+	client := &Client{Timeout: c.longestTimeout(), dialer: dialer{&c, roots}, log: log, evalOnly: new(atomic.Bool), breakers: new(sync.Map)}
 	client.evalOnly.Store(c.Proxied)
-	o := &redis.UniversalOptions{
-		Addrs: c.addresses(), Dialer: dialer{&c, roots}.dial,
-		Username: c.Username, Password: c.Password, DB: c.Database,
-		DialTimeout: c.timeout(c.ConnectTimeout), ReadTimeout: c.timeout(c.ReadTimeout), WriteTimeout: c.timeout(c.SendTimeout),
-		PoolSize: min(c.PoolSize, maxPoolSize), PoolTimeout: client.Timeout,
+	o := client.dialer.options()
+	o.DB = c.Database
+	o.PoolSize = min(c.PoolSize, maxPoolSize)
+	if c.Cloud.Provider != "" {
+		o.CredentialsProviderContext = c.Cloud.credentials(c.Username, client.Timeout)
+		o.ConnMaxLifetime = cloudConnLifetime
+	}
+	var server *redis.Client
+	switch {
+	case len(c.ClusterNodes) > 0:
+		client.UniversalClient = client.newCluster(o.Cluster(), c.MaxRedirections)
+		return client
+	case len(c.SentinelNodes) > 0:
+		o.MasterName, o.SentinelUsername, o.SentinelPassword = c.SentinelMaster, c.SentinelUsername, c.SentinelPassword
+		// Dialing includes asking the Sentinels for the master, so it needs a longer timeout. It runs in
+		// the background; requests still wait at most client.Timeout.
+		o.DialTimeout = 5 * client.Timeout
+		server = redis.NewFailoverClient(o.Failover()) //nolint:forbidigo // uses package dial
+	default:
+		server = redis.NewClient(o.Simple()) //nolint:forbidigo // uses package dial
+	}
+	client.UniversalClient = server
+	client.breaker = client.addBreaker(server, c.name())
+	return client
+}
+
+// options returns what pools, probes and queries to Sentinels have in common.
+func (d dialer) options() *redis.UniversalOptions {
+	return &redis.UniversalOptions{
+		Addrs: d.addresses(), Dialer: d.dial, Username: d.Username, Password: d.Password,
+		DialTimeout: d.timeout(d.ConnectTimeout), ReadTimeout: d.timeout(d.ReadTimeout), WriteTimeout: d.timeout(d.SendTimeout),
+		PoolTimeout:              d.longestTimeout(),
 		ContextTimeoutEnabled:    true,
 		MaxRetries:               -1, // no retries: a repeated write could count twice
 		DialerRetries:            1,
@@ -66,36 +97,9 @@ func newClient(c Config, roots *x509.CertPool, log hclog.Logger) *Client {
 		DisableIdentity:          true,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}
-	if c.Cloud.Provider != "" {
-		o.CredentialsProviderContext = c.Cloud.credentials(c.Username, client.Timeout)
-		o.ConnMaxLifetime = cloudConnLifetime
-	}
-	newBreaker := func(server string) *breaker {
-		b := &breaker{log: log.With("server", server)}
-		if c.Backlog != nil {
-			b.maxActive = int64(o.PoolSize) + int64(*c.Backlog)
-		}
-		return b
-	}
-	switch {
-	case len(c.ClusterNodes) > 0:
-		client.UniversalClient = newCluster(o.Cluster(), c.MaxRedirections, newBreaker)
-		return client
-	case len(c.SentinelNodes) > 0:
-		o.MasterName, o.SentinelUsername, o.SentinelPassword = c.SentinelMaster, c.SentinelUsername, c.SentinelPassword
-		// Dialing includes asking the Sentinels for the master. go-redis times out three times on a
-		// hung Sentinel before it tries the next, so the dial needs a longer timeout. Dialing runs in
-		// the background; requests still wait at most client.Timeout.
-		o.DialTimeout = 5 * client.Timeout
-		client.UniversalClient, client.breaker = redis.NewFailoverClient(o.Failover()), newBreaker(c.SentinelMaster) //nolint:forbidigo // uses package dial
-	default:
-		client.UniversalClient, client.breaker = redis.NewClient(o.Simple()), newBreaker(o.Addrs[0]) //nolint:forbidigo // uses package dial
-	}
-	client.AddHook(client.breaker)
-	return client
 }
 
-func newCluster(o *redis.ClusterOptions, redirections *int, newBreaker func(server string) *breaker) *redis.ClusterClient {
+func (c *Client) newCluster(o *redis.ClusterOptions, redirections *int) *redis.ClusterClient {
 	if redirections != nil {
 		o.MaxRedirects = *redirections
 		if o.MaxRedirects <= 0 {
@@ -106,10 +110,9 @@ func newCluster(o *redis.ClusterOptions, redirections *int, newBreaker func(serv
 	o.MinRetryBackoff, o.MaxRetryBackoff = 5*time.Millisecond, 20*time.Millisecond
 	cluster := redis.NewClusterClient(o) //nolint:forbidigo // uses package dial
 	cluster.OnNewNode(func(node *redis.Client) {
-		b := newBreaker(node.Options().Addr)
+		b := c.addBreaker(node, node.Options().Addr)
 		// go-redis reloads slots only after a redirect, which a dead master never sends.
 		b.reloadSlots = cluster.ReloadState
-		node.AddHook(b)
 	})
 	return cluster
 }
@@ -121,14 +124,35 @@ func (c *Client) Context() (context.Context, context.CancelFunc) {
 
 // Paused reports whether every command would fail with ErrPaused. It is always false for a Cluster,
 // which has one breaker per node. Calling it before a command is optional.
-func (c *Client) Paused() bool { return c.breaker != nil && c.breaker.isPaused() }
+func (c *Client) Paused() bool { return c.breaker != nil && c.breaker.Err() != nil }
 
 // Failed opens the circuit breaker of a non-Cluster client for a second. Callers do not need to report
 // connection errors or timeouts.
 func (c *Client) Failed() {
-	if c.breaker != nil && !c.breaker.isPaused() {
-		c.breaker.outage.Store(&outage{err: ErrPaused, until: time.Now().Add(timeoutPause)})
+	if c.breaker == nil {
+		return
 	}
+	until := time.Now().Add(time.Second)
+	c.breaker.Trip(ErrPaused, func(ctx context.Context) error {
+		if time.Now().Before(until) {
+			return ErrPaused
+		}
+		return c.breaker.probe(ctx)
+	})
+}
+
+// Close closes the connections and ends the probes. Like the method that it overrides, it has a value receiver.
+func (c Client) Close() error {
+	err := c.UniversalClient.Close()
+	if c.breakers == nil {
+		return err
+	}
+	for key := range c.breakers.Range {
+		b := key.(*breaker)
+		b.Stop()
+		_ = b.health.Close()
+	}
+	return err
 }
 
 // EachMaster calls fn concurrently for every master of a Cluster, or once for the single

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -96,7 +97,8 @@ func TestClusterFailover(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			masters := redistest.StartCluster(t)
-			for _, s := range append(masters, masters[0].AddReplica(masters)) {
+			replica := masters[0].AddReplica(masters)
+			for _, s := range append(masters, replica) {
 				s.Must("CONFIG", "SET", "cluster-require-full-coverage", "no")
 			}
 			c := connect(t, nil, redistest.ClusterConfig(masters))
@@ -109,7 +111,10 @@ func TestClusterFailover(t *testing.T) {
 			if err := setKey(c, healthy); err != nil {
 				t.Errorf("a healthy shard: %v", err)
 			}
+			promoted := awaitPromotion(t, replica)
 			awaitSetKey(t, c, lost)
+			t.Log("recovered after", time.Since(promoted))
+			awaitHealth(t, c, true) // although the old master is still down
 		})
 	}
 }
@@ -127,7 +132,10 @@ func TestSentinelHangsWithTheMaster(t *testing.T) {
 	})
 	w.Sentinels[subscribed].Freeze()
 	w.Master.Freeze()
+	_ = setKey(c, "k")
+	promoted := awaitPromotion(t, w.Replica)
 	awaitSetKey(t, c, "k")
+	t.Log("recovered after", time.Since(promoted))
 }
 
 func TestBacklog(t *testing.T) {

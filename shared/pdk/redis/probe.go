@@ -1,0 +1,77 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// Probes overlap, so their timeout also bounds their connections.
+const (
+	probeInterval = 250 * time.Millisecond
+	probeTimeout  = 5 * time.Second
+)
+
+// probe returns nil if the server replies on a new connection, or is no longer part of its Cluster.
+func (b *breaker) probe(ctx context.Context) error {
+	if b.isRemoved(ctx) {
+		return b.health.Close()
+	}
+	needed := b.isMaster(ctx)
+	server := b.server.Options()
+	o := b.client.dialer.options().Simple()
+	o.Addr = server.Addr
+	o.DB = server.DB
+	o.CredentialsProviderContext = server.CredentialsProviderContext
+	o.Dialer = b.client.dialer.hedged(server.Dialer)
+	// This is a write without an effect. PING would succeed at a proxy, or while writes are paused.
+	err := sendOnce(ctx, o, redis.NewCmd(ctx, "persist", "sluice:probe"))
+	if !isServerUnavailable(err) {
+		return nil
+	}
+	switch {
+	case errors.Is(ctx.Err(), context.Canceled): // another probe has succeeded
+	case needed:
+		b.health.Report(err)
+	default:
+		b.health.Report(nil) // the Cluster works without this node
+	}
+	return err
+}
+
+// isMaster reloads the slots of a Cluster, and returns false if the server has none.
+func (b *breaker) isMaster(ctx context.Context) bool {
+	var found atomic.Bool
+	err := b.client.EachMaster(ctx, func(_ context.Context, master *redis.Client) error {
+		if master == b.server {
+			found.Store(true)
+		}
+		return nil
+	})
+	return err != nil || found.Load()
+}
+
+// isRemoved reports whether go-redis has closed the server's client, as it does for a node that left
+// its Cluster. It sends nothing.
+func (b *breaker) isRemoved(ctx context.Context) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	cancel()
+	return errors.Is(b.server.Ping(ctx).Err(), redis.ErrClosed)
+}
+
+// sendOnce sends a command on a connection of its own.
+func sendOnce(ctx context.Context, o *redis.Options, cmd redis.Cmder) error {
+	client := redis.NewClient(o) //nolint:forbidigo // uses package dial
+	closeClient := func() { _ = client.Close() }
+	defer closeClient()
+	stop := context.AfterFunc(ctx, closeClient)
+	err := client.Process(ctx, cmd)
+	interrupted := !stop()
+	if interrupted {
+		return ctx.Err()
+	}
+	return err
+}
