@@ -132,7 +132,7 @@ func (f fetchedCRL) status(c *x509.Certificate) revocationStatus {
 func (r *revocationChecker) loadCRL(address, version string, issuer *x509.Certificate) (fetchedCRL, error) {
 	return r.crls.FindUntil(r.crls.Key(address, version, issuerKey(issuer)), func() (fetchedCRL, time.Time, error) {
 		var f fetchedCRL
-		body, err := r.download(address, nil, maxCRLBytes)
+		body, err := r.sources.download(address, nil, maxCRLBytes)
 		if f.err = err; err == nil {
 			if f.crl, err = parseCRL(body, issuer); err != nil {
 				f.err = fmt.Errorf("invalid CRL: %w", err)

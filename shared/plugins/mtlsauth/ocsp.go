@@ -87,7 +87,7 @@ func (r *revocationChecker) fetchOCSP(address string, c, issuer *x509.Certificat
 	if err != nil {
 		return revocationStatus{err: err}
 	}
-	body, err := r.download(address, request, maxOCSPBytes)
+	body, err := r.sources.download(address, request, maxOCSPBytes)
 	if err != nil {
 		return revocationStatus{err: err}
 	}

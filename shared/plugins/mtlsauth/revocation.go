@@ -1,7 +1,6 @@
 package mtlsauth
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
@@ -18,7 +17,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
-	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
 // Values of revocation_check_mode.
@@ -51,7 +49,7 @@ type revocationConfig struct {
 type revocationChecker struct {
 	revocationConfig
 	log       hclog.Logger
-	client    *http.Client
+	sources   *sources
 	responses *auth.Results[revocationStatus]
 	crls      *auth.Results[fetchedCRL]
 	known     *knownRevocations
@@ -69,15 +67,21 @@ type revocationStatus struct {
 }
 
 func newRevocationChecker(env pdk.Env, c revocationConfig) *revocationChecker {
-	transport := dial.NewTransport(0)
-	transport.Proxy, transport.DisableKeepAlives = c.proxy, true
-	transport.TLSClientConfig = &tls.Config{RootCAs: env.TrustedRoots(), InsecureSkipVerify: c.Verify != nil && !*c.Verify} //nolint:gosec // follows ssl_verify
 	known, _ := env.Shared("revocations", newKnownRevocations).(*knownRevocations)
+	key, _ := pdk.SharedKey(c) // never fails for strings and numbers
+	shared, _ := env.Shared("sources/"+key, func() any { return c.newSources(env.TrustedRoots()) }).(*sources)
 	return &revocationChecker{
-		revocationConfig: c, log: env.Logger(), known: known,
+		revocationConfig: c, log: env.Logger(), known: known, sources: shared,
 		responses: auth.NewResults[revocationStatus](maxCachedCertificates, 0), crls: auth.NewResults[fetchedCRL](maxCRLs, 0),
-		client: dial.NewClient(transport, cmp.Or(seconds(c.Timeout/1000), 30*time.Second)),
 	}
+}
+
+func (c revocationConfig) newSources(roots *x509.CertPool) *sources {
+	transport := dial.NewTransport(0)
+	transport.Proxy = c.proxy
+	transport.DisableKeepAlives = true
+	transport.TLSClientConfig = &tls.Config{RootCAs: roots, InsecureSkipVerify: c.Verify != nil && !*c.Verify} //nolint:gosec // follows ssl_verify
+	return &sources{client: dial.NewClient(transport, cmp.Or(seconds(c.Timeout/1000), 30*time.Second)), byURL: map[string]*source{}}
 }
 
 func (c revocationConfig) proxy(r *http.Request) (*url.URL, error) {
@@ -152,25 +156,3 @@ func checkFreshness(thisUpdate, nextUpdate time.Time) (time.Time, error) {
 }
 
 func inFuture(t time.Time) bool { return time.Until(t) > clockSkew }
-
-// download sends ocspRequest by POST and returns the response body. If ocspRequest is nil, it fetches a
-// CRL by GET. Other requests share the result, so the call is not made on behalf of any.
-func (r *revocationChecker) download(address string, ocspRequest []byte, limit int64) ([]byte, error) {
-	request, err := http.NewRequest(http.MethodGet, address, bytes.NewReader(ocspRequest))
-	if err != nil {
-		return nil, err
-	}
-	if ocspRequest != nil {
-		request.Method = http.MethodPost
-		request.Header.Set("Content-Type", "application/ocsp-request")
-	}
-	client := relay.Client{HTTP: r.client, MaxBody: limit}
-	response, err := client.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	if response.Status != http.StatusOK {
-		return nil, fmt.Errorf("%s responded with status %d", address, response.Status)
-	}
-	return response.Body, nil
-}

@@ -1,0 +1,152 @@
+package mtlsauth
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+	"github.com/sluice-gateway/sluice/shared/retry"
+)
+
+const (
+	maxSources = 256
+	// sourceLifetime is how long a URL that no certificate needs is still probed and reported.
+	sourceLifetime = time.Hour
+	// slowFailure is the duration from which a failed download opens the breaker. After a quicker failure,
+	// asking again costs little, and may find a revocation.
+	slowFailure = time.Second
+	// maxProbes bounds the concurrent probes of a URL.
+	maxProbes = 10
+)
+
+// sources downloads from OCSP responders and CRL distribution points, with a circuit breaker for each URL.
+type sources struct {
+	client *http.Client
+
+	mu    sync.Mutex
+	byURL map[string]*source
+}
+
+type source struct {
+	breaker retry.Breaker
+	health  *retry.Health
+	// latest is what probes send. If they repeated the request that failed, one certificate could keep the
+	// breaker open for all.
+	latest atomic.Pointer[http.Request]
+	usedAt time.Time // guarded by sources.mu
+}
+
+// download sends ocspRequest by POST and returns the response body. If ocspRequest is nil, it fetches a
+// CRL by GET. Other requests share the result, so the call is not made on behalf of any.
+func (s *sources) download(address string, ocspRequest []byte, limit int64) ([]byte, error) {
+	request, err := http.NewRequest(http.MethodGet, address, bytes.NewReader(ocspRequest))
+	if err != nil {
+		return nil, err
+	}
+	kind := "crl"
+	if ocspRequest != nil {
+		kind = "ocsp"
+		request.Method = http.MethodPost
+		request.Header.Set("Content-Type", "application/ocsp-request")
+	}
+	from := s.source(kind, address)
+	from.latest.Store(request)
+	if err := from.breaker.Err(); err != nil {
+		return nil, err
+	}
+	start := time.Now()
+	client := relay.Client{HTTP: s.client, MaxBody: limit}
+	response, err := client.Do(request)
+	if err == nil {
+		err = checkStatus(response.Status)
+	}
+	from.health.Report(err)
+	if err == nil {
+		return response.Body, nil
+	}
+	if s.wasSlow(start) {
+		from.breaker.Trip(err, func(ctx context.Context) error { return s.probe(ctx, from, limit) })
+	}
+	return nil, err
+}
+
+func (s *sources) wasSlow(start time.Time) bool {
+	return time.Since(start) >= min(slowFailure, s.client.Timeout/2)
+}
+
+func checkStatus(status int) error {
+	if status != http.StatusOK {
+		return fmt.Errorf("the server responded with status %d", status)
+	}
+	return nil
+}
+
+// probe repeats the latest download, and discards its body.
+func (s *sources) probe(ctx context.Context, from *source, limit int64) error {
+	request := from.latest.Load().Clone(ctx)
+	request.Body, _ = request.GetBody() // never fails for bytes
+	start := time.Now()
+	response, err := s.client.Do(request)
+	if err == nil {
+		_, err = io.Copy(io.Discard, io.LimitReader(response.Body, limit))
+		err = errors.Join(err, response.Body.Close(), checkStatus(response.StatusCode))
+	}
+	from.health.Report(err)
+	if response != nil && !s.wasSlow(start) {
+		return nil
+	}
+	return err
+}
+
+func (s *sources) source(kind, address string) *source {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	from := s.byURL[address]
+	if from == nil {
+		from = &source{health: retry.NewHealth(kind, retry.ServerName(address))}
+		from.breaker.Interval = max(time.Second, s.client.Timeout/maxProbes)
+		from.breaker.Timeout = s.client.Timeout
+		if s.byURL == nil || len(s.byURL) >= maxSources {
+			from.stop() // downloads work without a breaker
+			return from
+		}
+		s.byURL[address] = from
+	}
+	from.usedAt = time.Now()
+	return from
+}
+
+func (s *source) stop() {
+	s.breaker.Stop()
+	_ = s.health.Close()
+}
+
+// Prune forgets the URLs that are no longer used. The node calls it periodically.
+func (s *sources) Prune() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for address, from := range s.byURL {
+		if time.Since(from.usedAt) > sourceLifetime {
+			from.stop()
+			delete(s.byURL, address)
+		}
+	}
+}
+
+// Close ends all probes.
+func (s *sources) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, from := range s.byURL {
+		from.stop()
+	}
+	s.byURL = nil
+	return nil
+}
