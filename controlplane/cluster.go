@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/lease"
+	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
 
@@ -39,7 +40,7 @@ func (c *ControlPlane) clusterDetails() cluster.Details {
 	head, _ := c.store.Position() // zero when the store is damaged, which /status reports
 	return cluster.Details{
 		NodeID: c.id, Hostname: c.hostname, Version: version.Sluice(), Address: c.members.advertised,
-		DataPlanes: c.hub.ConnectedHere(), Revision: head.Revision, Root: head.Root.String(),
+		DataPlanes: c.hub.ConnectedHere(), Revision: head.Revision, Root: head.Root.String(), Dependencies: retry.Statuses(),
 	}
 }
 

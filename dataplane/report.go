@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/controlclient"
 	"github.com/sluice-gateway/sluice/dataplane/internal/counters"
 	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 const (
@@ -43,6 +44,7 @@ func (r *statusReporter) report(force bool) []byte {
 	p := r.plan()
 	fields := map[string]any{
 		"balancer":      r.balancer.Report(maxUnhealthyTargets),
+		"dependencies":  retry.Statuses(),
 		"configuration": map[string]any{"entities": p.EntityCount(), "routes": p.RouteCount(), "disk_bytes": dirSize(r.cacheDir)},
 	}
 	if r.draining != nil && r.draining() {

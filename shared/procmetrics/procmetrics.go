@@ -1,6 +1,6 @@
 // Package procmetrics renders the metrics that every Sluice process has: Go runtime metrics, process
-// metrics, and the number of dropped log lines. It uses the metric names of the Prometheus Go client,
-// but does not import that large library.
+// metrics, the number of dropped log lines and the health of dependencies. It uses the metric names of the
+// Prometheus Go client, but does not import that large library.
 package procmetrics
 
 import (
@@ -12,6 +12,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/logging"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 const gauge, counter = "gauge", "counter"
@@ -58,7 +59,24 @@ func Append(b []byte) []byte {
 	b = pdk.AppendMetric(b, dropped, counter, "Log lines dropped because their destination was slow, full or closed.")
 	b = appendSample(b, dropped+`{log="access"}`, float64(access))
 	b = appendSample(b, dropped+`{log="error"}`, float64(errorLog))
-	return appendProcess(appendGC(appendRuntime(b)))
+	return appendProcess(appendGC(appendRuntime(appendDependencies(b))))
+}
+
+func appendDependencies(b []byte) []byte {
+	const name = "sluice_dependency_up"
+	for i, s := range retry.Statuses() {
+		if i == 0 {
+			b = pdk.AppendMetric(b, name, gauge, "Whether the last call to a dependency succeeded.")
+		}
+		b = pdk.AppendLabel(append(b, name+"{"...), "kind", s.Kind)
+		b = pdk.AppendLabel(b, "name", s.Name)
+		if s.Up {
+			b = append(b, "} 1\n"...)
+		} else {
+			b = append(b, "} 0\n"...)
+		}
+	}
+	return b
 }
 
 func appendRuntime(b []byte) []byte {

@@ -11,8 +11,6 @@ import (
 // that is known to be down, and recovery needs no traffic. Probes overlap, so one that hangs does not delay
 // recovery. A Breaker is safe for concurrent use, and must be stopped.
 type Breaker struct {
-	// Health gets the outcome of the probes. It may be nil.
-	Health *Health
 	// Interval is the time between the starts of two probes, and Timeout bounds each. Both are required.
 	Interval, Timeout time.Duration
 	// OnRecovery is called before calls are allowed again. It may be nil.
@@ -43,7 +41,6 @@ func (b *Breaker) Trip(cause error, probe func(context.Context) error) bool {
 		return false
 	}
 	b.cause.Store(&cause)
-	b.Health.Report(cause)
 	ctx, cancel := context.WithCancel(context.Background())
 	b.stopProbes = cancel
 	b.work.Go(func() {
@@ -60,11 +57,7 @@ func (b *Breaker) try(outage context.Context, probe func(context.Context) error)
 	err := probe(ctx)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if outage.Err() != nil {
-		return
-	}
-	b.Health.Report(err)
-	if err != nil {
+	if err != nil || outage.Err() != nil {
 		return
 	}
 	b.stopProbes()
@@ -74,7 +67,7 @@ func (b *Breaker) try(outage context.Context, probe func(context.Context) error)
 	b.cause.Store(nil)
 }
 
-// Stop ends the probes, waits for them, and closes b.Health. Calls are allowed from then on.
+// Stop ends the probes and waits for them. Calls are allowed from then on.
 func (b *Breaker) Stop() {
 	b.mu.Lock()
 	b.stopped = true
@@ -84,5 +77,4 @@ func (b *Breaker) Stop() {
 	b.cause.Store(nil)
 	b.mu.Unlock()
 	b.work.Wait()
-	_ = b.Health.Close()
 }

@@ -7,9 +7,7 @@ import (
 	"errors"
 	"maps"
 	"net"
-	"net/url"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -55,19 +53,8 @@ var registry = struct {
 
 // NewHealth returns the Health of a dependency of a kind such as "redis" or "acme". The name is public;
 // see [ServerName].
-func NewHealth(kind, name string) *Health { return &Health{status: Status{Kind: kind, Name: name}} }
-
-// ServerName returns the host and port of a URL, without the parts that may hold secrets. It returns
-// other names unchanged.
-func ServerName(address string) string {
-	if !strings.Contains(address, "://") {
-		return address
-	}
-	u, err := url.Parse(address)
-	if err != nil {
-		return "invalid URL"
-	}
-	return u.Host
+func NewHealth(kind, name string) *Health {
+	return &Health{status: Status{Kind: kind, Name: publicName(name)}}
 }
 
 // Report records the outcome of a call. Pass nil if the server did its job, even by rejecting a
@@ -87,7 +74,10 @@ func (h *Health) ReportRetry(err error, wait time.Duration) {
 	next := Status{Kind: h.status.Kind, Name: h.status.Name, Up: err == nil}
 	if err != nil {
 		next.Cause = causeOf(err)
-		next.Since = cmp.Or(h.status.Since, time.Now().Unix())
+		next.Since = h.status.Since
+		if h.status.Up || time.Now().After(h.expires) {
+			next.Since = time.Now().Unix()
+		}
 		h.expires = time.Now().Add(wait).Add(failureLifetime)
 	}
 	h.status = next

@@ -75,7 +75,7 @@ func TestBoundKeepsOutages(t *testing.T) {
 
 func TestHungProbeDoesNotDelayRecovery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &Breaker{Health: NewHealth("redis", "a"), Interval: time.Second, Timeout: 30 * time.Second}
+		b := &Breaker{Interval: time.Second, Timeout: 30 * time.Second}
 		start := time.Now()
 		probe := func(ctx context.Context) error {
 			if time.Since(start) < 5*time.Minute {
@@ -85,17 +85,26 @@ func TestHungProbeDoesNotDelayRecovery(t *testing.T) {
 		}
 		b.Trip(context.DeadlineExceeded, probe)
 		time.Sleep(5*time.Minute - time.Second/2)
-		expectStatuses(t, Status{Kind: "redis", Name: "a", Cause: "timeout", Since: start.Unix()})
 		if b.Err() == nil {
 			t.Error("Err() = nil during the outage")
 		}
 		time.Sleep(time.Second)
-		expectStatuses(t, Status{Kind: "redis", Name: "a", Up: true})
 		if err := b.Err(); err != nil {
 			t.Errorf("Err() = %v after the outage", err)
 		}
 		b.Trip(context.DeadlineExceeded, probe)
-		b.Stop()
-		expectStatuses(t)
+		b.Stop() // synctest fails if a probe is left
 	})
+}
+
+func TestAddressFromAVaultIsConcealed(t *testing.T) {
+	for reference, value := range map[string]string{"{vault://env/url}": "https://token.logs.test/path", "{vault://env/host}": "::1"} {
+		Conceal(reference, value)
+		t.Cleanup(func() { Conceal(reference, "") })
+	}
+	for name, want := range map[string]string{"token.logs.test": "{vault://env/url}", "[::1]:6379": "{vault://env/host}:6379", "logs.test": "logs.test"} {
+		if got := NewHealth("log", name).status.Name; got != want {
+			t.Errorf("%s is named %q, want %q", name, got, want)
+		}
+	}
 }

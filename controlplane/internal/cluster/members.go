@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // Details are what a control plane publishes about itself.
@@ -21,6 +23,8 @@ type Details struct {
 	// Revision and Root identify the newest configuration that this control plane has seen.
 	Revision uint64 `json:"revision"`
 	Root     string `json:"root"`
+	// Dependencies lists the servers that its plugins have called, such as an ACME CA.
+	Dependencies []retry.Status `json:"dependencies,omitempty"`
 }
 
 // Member is one control plane process.

@@ -43,10 +43,13 @@ func (r *Row) size() int {
 	return size
 }
 
-// size estimates the size in bytes of the report's list of unhealthy targets.
+// size estimates the size in bytes of the report's lists.
 func (f *NodeReport) size() (size int) {
+	for _, d := range f.Dependencies {
+		size += 100 + len(d.Kind) + len(d.Name) + len(d.Cause)
+	}
 	if f.Balancer == nil {
-		return 0
+		return size
 	}
 	for i := range f.Balancer.UnhealthyTargets {
 		t := &f.Balancer.UnhealthyTargets[i]

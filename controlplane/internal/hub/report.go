@@ -3,7 +3,10 @@ package hub
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // NodeReport is the status that a node sends with its heartbeats. Sections that it has not sent are
@@ -16,6 +19,8 @@ type NodeReport struct {
 	Draining bool `json:"draining"`
 	// Waiting is nil when no request is waiting for a response.
 	Waiting *WaitingReport `json:"waiting,omitempty"`
+	// Dependencies lists the servers that the node's plugins and vaults have called.
+	Dependencies []retry.Status `json:"dependencies,omitempty"`
 }
 
 // WaitingReport lists the proxied requests that were still waiting for a response at time At. The hub
@@ -100,6 +105,13 @@ func parseReport(b []byte) (r NodeReport) {
 	if w := r.Waiting; w != nil {
 		w.Groups = slices.DeleteFunc(w.Groups, func(g Waiting) bool { return len(g.Workspace)+len(g.Route) > maxDetail })
 		w.Groups = slices.Clone(w.Groups[:min(len(w.Groups), maxWaiting)])
+	}
+	r.Dependencies = slices.Clone(r.Dependencies[:min(len(r.Dependencies), retry.MaxStatuses)])
+	for i := range r.Dependencies {
+		d := &r.Dependencies[i]
+		for _, s := range []*string{&d.Kind, &d.Name, &d.Cause} {
+			*s = strings.ToValidUTF8((*s)[:min(len(*s), maxDetail)], "")
+		}
 	}
 	out := r.Balancer
 	if out == nil {

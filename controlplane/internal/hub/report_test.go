@@ -2,16 +2,23 @@ package hub
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // Reports are truncated, and invalid ones are ignored.
 func TestParseReport(t *testing.T) {
 	for _, nothing := range []string{"", "{", "[]", `{"other":1}`, `{"balancer":null}`, `{"balancer":"x"}`, `{"balancer":{"detail":"` + strings.Repeat("x", maxReport) + `"}}`} {
-		if r := parseReport([]byte(nothing)); r != (NodeReport{}) {
+		if r := parseReport([]byte(nothing)); !reflect.DeepEqual(r, NodeReport{}) {
 			t.Errorf("%.40s: %+v", nothing, r)
 		}
+	}
+	many := `{"dependencies":[{"name":"` + strings.Repeat("y", 1000) + `"}` + strings.Repeat(",{}", 500) + `]}`
+	if d := parseReport([]byte(many)).Dependencies; len(d) != retry.MaxStatuses || len(d[0].Name) != maxDetail {
+		t.Errorf("dependencies are not truncated: %+v", d)
 	}
 	var list []string
 	for i := range maxUnhealthyTargets + 50 {

@@ -232,6 +232,9 @@ func (h *Hub) renderNodeLocked(n *node) map[string]any {
 	if n.report.Configuration != nil {
 		row["configuration"] = *n.report.Configuration
 	}
+	if n.isOnline() && len(n.report.Dependencies) > 0 {
+		row["dependencies"] = n.report.Dependencies
+	}
 	if n.report.Balancer != nil {
 		row["balancer"] = *n.report.Balancer
 	}

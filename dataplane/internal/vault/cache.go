@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -165,6 +166,9 @@ func (v *Vaults) storeLocked(text string, d *document, r result) {
 	} else if r.config.ResurrectTTL != nil {
 		next.expires = next.due.Add(secondsOrDefault(r.config.ResurrectTTL, 0))
 	}
+	if r.err == nil {
+		retry.Conceal(text, r.value)
+	}
 	defer v.wakeRun()
 	old := v.secrets[text]
 	if old == nil {
@@ -205,6 +209,7 @@ func (v *Vaults) evictLocked() {
 func (v *Vaults) dropLocked(text string) {
 	from := v.secrets[text].source
 	delete(v.secrets, text)
+	retry.Conceal(text, "")
 	if v.references[from] = slices.DeleteFunc(v.references[from], func(t string) bool { return t == text }); len(v.references[from]) == 0 {
 		delete(v.references, from)
 	}

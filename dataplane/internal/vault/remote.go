@@ -73,7 +73,11 @@ func (v *Vaults) readRemote(kind string, e *entity.Vault, r schema.Reference, c 
 	if c.NegTTL == nil || *c.NegTTL == 0 {
 		c.NegTTL = new(remoteNegTTL)
 	}
-	return d.load(func() (string, error) { return v.fetch(kind, config, r, d) })
+	return d.load(func() (string, error) {
+		value, err := v.fetch(kind, config, r, d)
+		v.reportHealth(r.Vault, d, err, secondsOrDefault(c.NegTTL, 0))
+		return value, err
+	})
 }
 
 func (v *Vaults) fetch(kind string, config []byte, r schema.Reference, d *document) (_ string, err error) {

@@ -81,6 +81,7 @@ func (v *Vaults) Keep(references map[string]bool) {
 	for text, s := range v.secrets {
 		s.used = references[text]
 	}
+	v.pruneHealthLocked()
 }
 
 // recheckInterval is the longest time that a secret passed to Recheck stays cached.

@@ -20,6 +20,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // Default TTLs for vaults that do not set their own.
@@ -66,6 +67,7 @@ type Vaults struct {
 	remotes map[string]*remoteBackend // by identity
 	// current is the backend that each vault used last, by prefix. Only these keep their logins alive.
 	current map[string]*remoteBackend
+	health  map[string]*retry.Health // of remote vaults, by prefix
 	// unwrapped holds the AppRole secret IDs that came in wrapping tokens.
 	unwrapped unwrappedIDs
 	// rotated holds the references in use whose value has changed and that Run has not reported yet.
@@ -92,7 +94,7 @@ func New(o Options) *Vaults {
 	return &Vaults{
 		o: o, log: o.Logger, entities: map[string]*entity.Vault{}, secrets: map[string]*secret{}, references: map[source][]string{},
 		reading: map[source]chan struct{}{}, remotes: map[string]*remoteBackend{}, current: map[string]*remoteBackend{},
-		rotated: map[string]bool{}, wake: make(chan struct{}, 1),
+		health: map[string]*retry.Health{}, rotated: map[string]bool{}, wake: make(chan struct{}, 1),
 	}
 }
 
@@ -127,6 +129,7 @@ func (v *Vaults) Configure(entities map[string]*entity.Vault) (changed map[strin
 				v.dropLocked(text)
 			}
 		}
+		v.pruneHealthLocked()
 	}
 	return changed
 }

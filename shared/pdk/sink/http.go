@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
+	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
@@ -52,6 +53,7 @@ type HTTPOptions struct {
 type HTTP struct {
 	o      HTTPOptions
 	client *http.Client
+	health *retry.Health
 }
 
 // maxErrorBodyBytes is how many bytes of an error response are quoted in the error.
@@ -73,13 +75,14 @@ func NewHTTP(o HTTPOptions) *HTTP {
 	if o.Taken == nil {
 		o.Taken = func(status int) bool { return status < 300 }
 	}
-	return &HTTP{o: o, client: tlsclient.HTTP(tlsclient.HTTPOptions{
+	return &HTTP{o: o, health: retry.NewHealth("log", retry.ServerName(o.URL)), client: tlsclient.HTTP(tlsclient.HTTPOptions{
 		Connect: o.Connect, Read: o.Read, Idle: o.Idle, Verify: o.Verify, Roots: o.TrustedRoots, ClientCertificate: o.ClientCertificate,
 	})}
 }
 
 // Send sends body in one request. It returns a *queue.SendError if the status is not accepted.
-func (h *HTTP) Send(ctx context.Context, body []byte) error {
+func (h *HTTP) Send(ctx context.Context, body []byte) (err error) {
+	defer func() { h.health.Report(err) }()
 	ctx, stop := context.WithTimeout(ctx, h.o.Connect+h.o.Send+h.o.Read)
 	defer stop()
 	r, err := http.NewRequestWithContext(ctx, h.o.Method, h.o.URL, bytes.NewReader(body))
@@ -129,5 +132,5 @@ func parseRetryAfter(value string) time.Duration {
 // Close closes the connections.
 func (h *HTTP) Close() error {
 	h.client.CloseIdleConnections()
-	return nil
+	return h.health.Close()
 }

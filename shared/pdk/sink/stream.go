@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
@@ -36,6 +37,7 @@ type StreamOptions struct {
 // Stream writes to one address over a persistent connection. It is not safe for concurrent use.
 type Stream struct {
 	o          StreamOptions
+	health     *retry.Health
 	conn       net.Conn
 	peerClosed chan struct{} // closed when the peer closes conn
 	lastUsed   time.Time
@@ -50,11 +52,12 @@ func NewStream(o StreamOptions) *Stream {
 	if o.Idle <= 0 {
 		o.Idle = time.Minute
 	}
-	return &Stream{o: o}
+	return &Stream{o: o, health: retry.NewHealth("log", o.Address)}
 }
 
 // Write writes all of p. A connection that turns out to be broken is replaced once.
-func (s *Stream) Write(ctx context.Context, p []byte) error {
+func (s *Stream) Write(ctx context.Context, p []byte) (err error) {
+	defer func() { s.health.Report(err) }()
 	for {
 		fresh, err := s.ensureConn(ctx)
 		if err != nil {
@@ -126,5 +129,5 @@ func (s *Stream) closeConn() {
 // Close closes the connection. It must not be called concurrently with Write.
 func (s *Stream) Close() error {
 	s.closeConn()
-	return nil
+	return s.health.Close()
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
@@ -38,6 +39,7 @@ type plugin struct {
 	config
 	log    hclog.Logger
 	client *relay.Client
+	health *retry.Health
 	// cookieSlot holds the Set-Cookie values of a response that allowed the request.
 	cookieSlot int
 }
@@ -53,6 +55,8 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 			client.Transport.(*http.Transport).MaxResponseHeaderBytes = maxResponseHeader
 			return &relay.Client{HTTP: client, MaxBody: maxResponseBody}
 		}).(*relay.Client)
+		server := retry.ServerName(c.URL)
+		p.health, _ = env.Shared("health "+server, func() any { return retry.NewHealth("forward-auth", server) }).(*retry.Health)
 	}
 	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
 }
@@ -172,7 +176,13 @@ func (p *plugin) send(x *pdk.Exchange, method, target string, header http.Header
 	}
 	response, err := p.client.DoFor(x, r)
 	if err == nil && response.Status >= http.StatusInternalServerError {
-		return nil, fmt.Errorf("request to %s: status %d", r.URL.Host, response.Status)
+		err = fmt.Errorf("request to %s: status %d", r.URL.Host, response.Status)
 	}
-	return response, err
+	if !errors.Is(err, pdk.ErrClientGone) && !errors.Is(err, relay.ErrLoop) {
+		p.health.Report(err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return response, nil
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
@@ -41,6 +42,7 @@ type directory struct {
 	log       hclog.Logger
 	verdicts  *auth.Verdicts // nil disables caching
 	slots     chan struct{}
+	health    *retry.Health
 
 	mu     sync.Mutex
 	idle   []*connection
@@ -52,6 +54,7 @@ func newDirectory(s server, roots *x509.CertPool, log hclog.Logger) *directory {
 		server: s, address: net.JoinHostPort(s.Host, strconv.Itoa(s.Port)), log: log,
 		timeout: milliseconds(s.Timeout), keepalive: milliseconds(s.Keepalive), slots: make(chan struct{}, maxConnections),
 	}
+	d.health = retry.NewHealth("ldap", d.address)
 	if d.timeout <= 0 {
 		d.timeout = 10 * time.Second
 	}
@@ -94,12 +97,13 @@ func (d *directory) userDN(username string) string {
 
 // withConnection runs LDAP operations on a pooled connection. If that connection is stale, it retries
 // once on a new one. It reports whether the server accepted the operations.
-func (d *directory) withConnection(operations func(c *connection, deadline time.Time) error) (bool, error) {
+func (d *directory) withConnection(operations func(c *connection, deadline time.Time) error) (_ bool, err error) {
 	deadline := time.Now().Add(d.timeout)
 	if !d.acquireSlot() {
 		return false, fmt.Errorf("request to %s: %w", d.address, errBusy)
 	}
 	defer func() { <-d.slots }()
+	defer func() { d.health.Report(err) }()
 	if c := d.getIdle(); c != nil {
 		err := operations(c, deadline)
 		if serverResponded(err) {
@@ -256,5 +260,5 @@ func (d *directory) Close() error {
 	d.closed = true
 	d.mu.Unlock()
 	d.closeIdle()
-	return nil
+	return d.health.Close()
 }

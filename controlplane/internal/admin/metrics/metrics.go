@@ -42,6 +42,7 @@ func (s *Snapshot) Text() string {
 	if s.ControlPlanes != nil {
 		b = s.appendControlPlanes(b)
 	}
+	b = appendDependencies(b, s.DataPlanes)
 	return string(procmetrics.Append(appendDataPlanes(b, s.DataPlanes)))
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // ErrUnavailable marks errors that are unrelated to the credential: a server is down, timed out, sent
@@ -98,6 +99,7 @@ type Provider struct {
 	config    Config
 	roots     *x509.CertPool
 	log       hclog.Logger
+	health    *retry.Health
 	plain     *http.Transport
 	mutual    atomic.Pointer[mutualTransport]
 	discovery *document[Metadata]
@@ -114,6 +116,7 @@ type Provider struct {
 func New(c *Config, roots *x509.CertPool, log hclog.Logger) *Provider {
 	p := &Provider{config: *c, roots: roots, log: log, Timeout: Seconds(c.Timeout / 1000)}
 	p.Issuer, _, _ = strings.Cut(c.Issuer, "/.well-known/")
+	p.health = retry.NewHealth("oidc", retry.ServerName(c.Issuer))
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.plain = p.newTransport(c.SSLVerify)
 	p.discovery = &document[Metadata]{provider: p, fetch: p.discover}
@@ -133,7 +136,7 @@ func (p *Provider) Close() error {
 	if m := p.mutual.Load(); m != nil {
 		m.CloseIdleConnections()
 	}
-	return nil
+	return p.health.Close()
 }
 
 // Seconds converts a number of seconds to a Duration, capped at about a century.

@@ -81,6 +81,19 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
+// reportingHealth returns a round tripper that reports the outcome of each call.
+func (p *Provider) reportingHealth(t *http.Transport) roundTripper {
+	return func(r *http.Request) (*http.Response, error) {
+		response, err := t.RoundTrip(r)
+		if err == nil && response.StatusCode >= http.StatusInternalServerError {
+			p.health.Report(ErrUnavailable)
+		} else {
+			p.health.Report(err)
+		}
+		return response, err
+	}
+}
+
 // client returns a client that adds header to each request and follows no redirects.
 func (p *Provider) client(t *http.Transport, origin relay.Origin, header http.Header) *http.Client {
 	client := dial.NewClient(roundTripper(func(r *http.Request) (*http.Response, error) {
@@ -93,7 +106,7 @@ func (p *Provider) client(t *http.Transport, origin relay.Origin, header http.He
 		if proxy, _ := p.proxy(r); proxy != nil && r.URL.Scheme == "http" && p.config.HTTPProxyAuthorization != "" {
 			r.Header.Set("Proxy-Authorization", p.config.HTTPProxyAuthorization)
 		}
-		return origin.Send(r, t.RoundTrip)
+		return origin.Send(r, p.reportingHealth(t))
 	}), p.Timeout)
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return client
