@@ -51,6 +51,8 @@ func TestDashboardMetrics(t *testing.T) {
 	c.must("POST", "/services/s/plugins", form("name", "cors"), 201)
 	// The metrics of log queues exist only with a logging plugin.
 	c.must("POST", "/plugins", form("name", "file-log", "config.path", os.DevNull), 201)
+	// Those of dependencies exist only once a plugin has called a server.
+	c.must("POST", "/plugins", form("name", "http-log", "config.http_endpoint", up.URL), 201)
 	control := &client{t: t, base: c.status}
 	eventually(t, waitTimeout, func() error {
 		n.try("GET", "/s", nil) // the previous request may have arrived before the plugin was applied

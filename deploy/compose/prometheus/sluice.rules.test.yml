@@ -38,6 +38,29 @@ tests:
             exp_annotations:
               summary: Data plane b serves an old configuration
               description: It serves revision 5. If it rejected a newer one, see /clustering/data-planes in the Admin API.
+  - name: a node keeps up with constant writes, but is scraped earlier
+    interval: 15s
+    input_series:
+      - {series: 'sluice_controlplane_revision{instance="c"}', values: 20+24x40}
+      - {series: 'sluice_dataplane_revision{instance="a"}', values: 0+24x40}
+      - {series: 'sluice_dataplane_head_revision{instance="a"}', values: 1+24x40}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: SluiceNodeBehind}
+      - {eval_time: 8m, alertname: SluiceNodeNotFollowing}
+  - name: only the control planes report that Redis is down, until it recovers
+    interval: 1m
+    input_series:
+      - {series: 'sluice_dependency_failing_data_planes{instance="c", kind="redis", name="r:6379"}', values: 2x5 0x5}
+      - {series: 'sluice_dependency_failing_data_planes{instance="d", kind="redis", name="r:6379"}', values: 2x5 0x5}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: SluiceDependencyDown
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: redis, name: "r:6379"}
+            exp_annotations:
+              summary: redis r:6379 fails for 2 node(s)
+              description: Plugins that need it refuse requests, or fail open, as rate limits do by default. The nodes' logs have the error.
+      - {eval_time: 7m, alertname: SluiceDependencyDown}
   - name: two control planes report a held node, and one that recovers
     interval: 1m
     input_series:

@@ -73,8 +73,9 @@ groups:
         annotations:
           summary: Data plane {{ $labels.instance }} is not connected
           description: It keeps serving its current configuration. See /status on its status port for the cause.
+      # The planes are scraped at different moments, so their latest samples differ while writes continue.
       - alert: SluiceNodeBehind
-        expr: sluice_dataplane_revision < on() group_left() max(sluice_controlplane_revision)
+        expr: sluice_dataplane_revision < on() group_left() max(sluice_controlplane_revision offset 1m)
         for: 2m
         labels: {severity: ticket}
         annotations:
@@ -104,7 +105,9 @@ groups:
           description: "{{ with $labels.field }}{{ . }}: {{ end }}{{ $labels.message }}"
       # The next two stand in when no control plane is scraped, as with both planes in one process.
       - alert: SluiceNodeNotFollowing
-        expr: sluice_dataplane_revision != sluice_dataplane_head_revision unless on() sluice_data_plane_stuck
+        expr: |
+          sluice_dataplane_revision != sluice_dataplane_head_revision and changes(sluice_dataplane_revision[1m]) == 0
+            unless on() sluice_data_plane_stuck
         for: 2m
         labels: {severity: page}
         annotations:
@@ -164,6 +167,14 @@ groups:
         annotations:
           summary: Target {{ $labels.target }} of {{ $labels.upstream }} is unhealthy
           description: At least one data plane has taken it out of rotation.
+      # The control planes' metric stands in for data planes that are not scraped.
+      - alert: SluiceDependencyDown
+        expr: count by (kind, name) (sluice_dependency_up == 0) or max by (kind, name) (sluice_dependency_failing_data_planes > 0)
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.kind }} {{ $labels.name }} fails for {{ $value }} node(s)"
+          description: Plugins that need it refuse requests, or fail open, as rate limits do by default. The nodes' logs have the error.
       - alert: SluicePluginPanics
         expr: increase(sluice_dataplane_plugin_panics_total[10m]) > 0
         labels: {severity: ticket}
