@@ -129,8 +129,9 @@ func TestTemplatesInLua(t *testing.T) {
 		`$(shared.version or 'none')`:                                                                  "1.2.3",
 		`$(uri_captures[2] or 'none')$(uri_captures[3] or 'none')$(uri_captures[2] and 1 or 2)`:        "none2",
 		`$(shared.nothing)`: "",
-		`$((consumer.username or 'nobody') .. '\45')$('\65')`:         "nobody-A",
-		`$(string.sub(query_params.user, 1, 3))-$(query_params.user)`: "bob-bobby",
+		`$(headers.u or "CORP\guest") $("C:\" .. 'a\\b') $(headers.x-u or "CORP\\guest")`: `CORP\guest C:\a\\b CORP\guest`,
+		`$((consumer.username or 'nobody') .. '\45')$('\65')`:                             "nobody-A",
+		`$(string.sub(query_params.user, 1, 3))-$(query_params.user)`:                     "bob-bobby",
 		`$(#headers['x-rm'])`: "4",
 	} {
 		config, err := json.Marshal(map[string]any{"remove": map[string]any{"headers": []string{"x-rm"}}, "add": map[string]any{"headers": []string{"x-out:" + template}}})

@@ -63,25 +63,37 @@ func parseTemplate(text string, scripts *[]string) (*template, error) {
 		if i > 0 {
 			t.parts = append(t.parts, templatePart{text: text[:i]})
 		}
-		s := scanner{text: text[i+2:]}
-		alternatives, err := s.parseExpression()
-		if err == nil {
-			t.parts = append(t.parts, templatePart{alternatives: alternatives})
-			text = s.text
-			continue
-		}
-		script, rest, ok := cutAtClosingParen(text[i+2:])
-		if !ok {
+		part, rest, err := parsePart(text[i+2:], scripts)
+		if err != nil {
 			return nil, fmt.Errorf("template %q: %w", text, err)
 		}
-		if err := lua.Check(luaChunk([]string{script})); err != nil {
-			return nil, fmt.Errorf("template %q: %w", text, err)
-		}
-		*scripts = append(*scripts, script)
-		t.parts = append(t.parts, templatePart{script: len(*scripts)})
+		t.parts = append(t.parts, part)
 		text = rest
 	}
 	return t, nil
+}
+
+// parsePart parses the expression that follows "$(". If a simple expression is not valid Lua, as with
+// "CORP\guest", its backslashes stand for themselves.
+func parsePart(text string, scripts *[]string) (part templatePart, rest string, err error) {
+	s := scanner{text: text}
+	part.alternatives, err = s.parseExpression()
+	if err == nil {
+		return part, s.text, nil
+	}
+	if script, rest, ok := cutAtClosingParen(text); ok {
+		err = lua.Check(luaChunk([]string{script}))
+		if err == nil {
+			*scripts = append(*scripts, script)
+			return templatePart{script: len(*scripts)}, rest, nil
+		}
+	}
+	s = scanner{text: text, verbatim: true}
+	alternatives, verbatimErr := s.parseExpression()
+	if verbatimErr != nil {
+		return part, "", err
+	}
+	return templatePart{alternatives: alternatives}, s.text, nil
 }
 
 // cutAtClosingParen splits text at the parenthesis that closes an already consumed opening one.
@@ -130,7 +142,11 @@ func (t *template) literal() (string, bool) {
 }
 
 // scanner reads an expression up to its closing parenthesis.
-type scanner struct{ text string }
+type scanner struct {
+	text string
+	// verbatim makes a backslash an ordinary character.
+	verbatim bool
+}
 
 func (s *scanner) skipSpace() { s.text = strings.TrimLeft(s.text, " \t") }
 
@@ -228,11 +244,14 @@ func (s *scanner) scanQuotedString() (string, error) {
 	if !ok {
 		return "", errors.New("unterminated string")
 	}
-	if strings.Contains(text, `\`) {
-		return "", errors.New("expected a string without escapes") // parseTemplate then evaluates the expression in Lua
-	}
 	s.text = rest
-	return text, nil
+	if s.verbatim {
+		return text, nil
+	}
+	if strings.Contains(strings.ReplaceAll(text, `\\`, ""), `\`) {
+		return "", errors.New("expected a string without escapes") // parsePart then evaluates the expression in Lua
+	}
+	return strings.ReplaceAll(text, `\\`, `\`), nil
 }
 
 // value evaluates the template. An expression without a value yields the empty string.
