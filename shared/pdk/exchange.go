@@ -152,6 +152,9 @@ type Exchange struct {
 	hasUpstreamHeader bool
 	upstreamHeader    Header
 
+	// configuredHeader is what ConfiguredHeader returns.
+	configuredHeader Header
+
 	exited     bool
 	caller     caller
 	memory     memoryState

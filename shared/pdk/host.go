@@ -29,6 +29,7 @@ func (x *Exchange) Reset() {
 	x.Request.logHeader.Reset()
 	x.Response.Header.Reset()
 	x.Response.Trailer.Reset()
+	x.configuredHeader.Reset()
 	x.Text.reset()
 	x.Trace.reset()
 	// Save the reusable fields in locals and zero x in place. Assigning a composite literal that refers
@@ -37,7 +38,9 @@ func (x *Exchange) Reset() {
 	respHeader, respTrailer := x.Response.Header, x.Response.Trailer
 	text, trace, captures, kept := x.Text, x.Trace, x.Captures, x.Kept
 	tries, slots, releasers, logEdits := x.Tries, x.slots, x.releasers, x.logEdits
+	configured := x.configuredHeader
 	*x = Exchange{}
+	x.configuredHeader = configured
 	x.Request.Header, x.Request.Trailer, x.Request.logHeader = header, trailer, logged
 	x.Response.Header, x.Response.Trailer = respHeader, respTrailer
 	x.Text, x.Trace, x.Kept = text, trace, kept

@@ -48,17 +48,48 @@ func (p *proxy) allowedCredentials(a *attempt) (headers []string, parameter stri
 	return []string{"Authorization"}, ""
 }
 
+// takesConfiguredCredentials reports whether the target gets credentials that an earlier plugin has set.
+// A target with its own needs more only for a gateway in front of its provider, and must not get the key
+// that is meant for another target.
+func (p *proxy) takesConfiguredCredentials(a *attempt) bool {
+	if !hasCredentials(a.Config) {
+		return true
+	}
+	return a.Model.Options.UpstreamURL != "" && !p.lacksCredentials
+}
+
+// hasClientValue reports whether a parameter in query has a value that the client sent under that name.
+func hasClientValue(x *pdk.Exchange, query, name string) bool {
+	sent := map[string]bool{}
+	for value := range pdk.QueryValues(x.Request.RawQuery, name) {
+		sent[pdk.Unescape(&x.Text, value)] = true
+	}
+	for value := range pdk.QueryValues(query, name) {
+		if sent[pdk.Unescape(&x.Text, value)] {
+			return true
+		}
+	}
+	return false
+}
+
 // removeClientCredentials marks the credential headers that must not reach the target for removal, and
 // returns query without such parameters. Call it before the target's own credentials are set.
 func (r *request) removeClientCredentials(x *pdk.Exchange, a *attempt, query string) string {
 	headers, parameter := r.allowedCredentials(a)
+	takesConfigured := r.takesConfiguredCredentials(a)
 	for _, name := range r.credentialHeaders {
-		if r.clientSentHeader(x, name) && !slices.ContainsFunc(headers, func(h string) bool { return pdk.EqualFold(h, name) }) {
+		allowed := slices.ContainsFunc(headers, func(h string) bool { return pdk.EqualFold(h, name) })
+		switch {
+		case allowed || !r.clientSentHeader(x, name):
+		case takesConfigured && name != "Cookie": // code that edits one cookie sets all of the client's again
+			a.setHeader(name, x.ConfiguredHeader().Get(name))
+		default:
 			a.setHeader(name, "")
 		}
 	}
 	for _, name := range r.credentialParameters {
-		if name != parameter {
+		configured := takesConfigured && !hasClientValue(x, query, name)
+		if name != parameter && !configured {
 			query = pdk.WithoutQueryArg(&x.Text, query, name)
 		}
 	}
@@ -72,6 +103,7 @@ func (p *proxy) findCredentialNames() {
 	for i := range p.Targets {
 		auth := &p.Targets[i].Auth
 		p.hasCredentials = p.hasCredentials || hasCredentials(&p.Targets[i].Config)
+		p.lacksCredentials = p.lacksCredentials || !hasCredentials(&p.Targets[i].Config)
 		if auth.HeaderName != "" && !slices.Contains(p.credentialHeaders, auth.HeaderName) {
 			p.credentialHeaders = append(p.credentialHeaders, auth.HeaderName)
 		}

@@ -44,8 +44,8 @@ type proxy struct {
 	log      hclog.Logger
 	// credentialHeaders and credentialParameters are where a client's credentials may be.
 	credentialHeaders, credentialParameters []string
-	// hasCredentials is set if any target has its own.
-	hasCredentials bool
+	// hasCredentials is set if any target has its own, and lacksCredentials if any has none.
+	hasCredentials, lacksCredentials bool
 	// warnedAt is the time of the last warning about omitted members, in Unix nanoseconds.
 	warnedAt atomic.Int64
 }

@@ -87,8 +87,15 @@ func (c *Call) eachHeader(headers Table, fn func(name string, values []string)) 
 func (c *Call) SetUpstreamHeader(name string, values []string) {
 	if !pdk.EqualFold(name, "host") {
 		c.setHeader(&c.X.Request.Header, name, values)
+		c.recordConfiguredHeader(name, values)
 	} else if len(values) > 0 {
 		c.X.Upstream.HostHeader = values[0]
+	}
+}
+
+func (c *Call) recordConfiguredHeader(name string, values []string) {
+	if len(values) > 0 {
+		c.X.ConfiguredHeader().Set(name, values[0])
 	}
 }
 

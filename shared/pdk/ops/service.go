@@ -92,6 +92,7 @@ func upstreamRequestFunctions() library {
 				c.SetUpstreamHeader(name, values)
 			} else {
 				c.addHeader(&c.X.Request.Header, name, values)
+				c.recordConfiguredHeader(name, values)
 			}
 		},
 		"clear_header": func(c *Call) { ClearHeader(&c.X.Request.Header, c.String(1, "header")) },

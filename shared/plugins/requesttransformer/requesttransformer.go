@@ -190,7 +190,7 @@ func (p *plugin) editHeaders(s *templateScope) {
 		h.Del(r.name)
 		h.Del(newName)
 		for _, v := range values {
-			h.Add(newName, v)
+			addHeader(x, newName, v)
 		}
 	}
 	for _, r := range p.headers.replace {
@@ -198,19 +198,26 @@ func (p *plugin) editHeaders(s *templateScope) {
 		case pdk.EqualFold(r.name, "host"):
 			x.Upstream.HostHeader = r.value.value(s)
 		case h.Has(r.name):
-			h.Set(r.name, r.value.value(s))
+			value := r.value.value(s)
+			h.Set(r.name, value)
+			x.ConfiguredHeader().Set(r.name, value)
 		}
 	}
 	for _, a := range p.headers.add {
 		if !h.Has(a.name) && !pdk.EqualFold(a.name, "host") {
-			h.Set(a.name, a.value.value(s))
+			addHeader(x, a.name, a.value.value(s))
 		}
 	}
 	for _, a := range p.headers.append {
 		if !pdk.EqualFold(a.name, "host") {
-			h.Add(a.name, a.value.value(s))
+			addHeader(x, a.name, a.value.value(s))
 		}
 	}
+}
+
+func addHeader(x *pdk.Exchange, name, value string) {
+	x.Request.Header.Add(name, value)
+	x.ConfiguredHeader().Set(name, value)
 }
 
 // argument is a decoded query parameter.
