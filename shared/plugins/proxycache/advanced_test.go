@@ -232,3 +232,15 @@ func TestHitOverBudgetIsNotLoadedFromRedis(t *testing.T) {
 		t.Errorf("with enough memory: got %d %v", r.Status, r.Header)
 	}
 }
+
+func TestRedisACLWithoutOptionalCommands(t *testing.T) {
+	server := redistest.Start(t)
+	server.Must("ACL", "SETUSER", "default", "-hstrlen", "-sadd", "-scard", "-spop", "-pttl")
+	p := buildAdvanced(t, `"cache_control":true,"strategy":"redis","redis":`+server.Config())
+	for _, want := range []string{"Miss", "Hit"} {
+		r := p.DoWith(pdktest.Request{}, upstreamWith("body", "Cache-Control", "max-age=3600", "Vary", "A"))
+		if r.Get("X-Cache-Status") != want || r.Body != "body" {
+			t.Errorf("got %d %v %q, want a %s", r.Status, r.Header, r.Body, want)
+		}
+	}
+}

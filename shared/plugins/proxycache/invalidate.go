@@ -130,7 +130,8 @@ func (s *redisStore) index(e *entry) error {
 	name, pipe := e.url.redisIndex(), s.client.Pipeline()
 	pipe.SAdd(ctx, name, hex.EncodeToString(e.key[:])+e.redisField())
 	size, left := pipe.SCard(ctx, name), pipe.PTTL(ctx, name)
-	if _, err := pipe.Exec(ctx); err != nil {
+	// Without these commands the entry is still cached, but only its expiry removes it.
+	if _, err := pipe.Exec(ctx); err != nil && !isCommandRefused(err) {
 		return err
 	}
 	if size.Val() > maxIndexSize {

@@ -68,7 +68,20 @@ func (s *redisStore) load(x *pdk.Exchange, a cacheAddress) (*entry, error) {
 func (s *redisStore) storedSize(a *cacheAddress) (int64, error) {
 	ctx, cancel := s.client.Context()
 	defer cancel()
-	return s.client.HStrLen(ctx, a.key.redisKey(), a.redisField()).Result()
+	size, err := s.client.HStrLen(ctx, a.key.redisKey(), a.redisField()).Result()
+	if !isCommandRefused(err) {
+		return size, err
+	}
+	value, err := s.client.HGet(ctx, a.key.redisKey(), a.redisField()).Result()
+	if errors.Is(err, goredis.Nil) {
+		return 0, nil
+	}
+	return int64(len(value)), err
+}
+
+// isCommandRefused reports whether an ACL forbids a command, or the server lacks it.
+func isCommandRefused(err error) bool {
+	return goredis.HasErrorPrefix(err, "NOPERM") || goredis.HasErrorPrefix(err, "unknown command")
 }
 
 func (s *redisStore) read(ctx context.Context, a cacheAddress, field string) (*entry, error) {
