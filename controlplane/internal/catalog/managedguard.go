@@ -66,7 +66,7 @@ func (t *guardedTx) checkPut(kind, id string, body []byte, indexes []store.Index
 			return err
 		}
 		if !bytes.Equal(before, body) {
-			return &ManagedError{Message: fmt.Sprintf("the tag %q is reserved for the Kubernetes controller", managed.Marker)}
+			return &ManagedError{Message: fmt.Sprintf("the tag %q is reserved for the Kubernetes controller on entities with a k8s-kind tag", managed.Marker)}
 		}
 	}
 	if kind == "listeners" {

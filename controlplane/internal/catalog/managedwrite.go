@@ -35,7 +35,13 @@ func (c *Catalog) ListManaged(tx store.Tx) (refs []Ref, err error) {
 			return nil, err
 		}
 		for _, id := range ids {
-			refs = append(refs, Ref{k.name, id})
+			body, err := tx.Get(k.name, id)
+			if err != nil {
+				return nil, err
+			}
+			if managed.Is(body) {
+				refs = append(refs, Ref{k.name, id})
+			}
 		}
 	}
 	return refs, nil

@@ -239,7 +239,7 @@ func TestOtherWritersAreRefused(t *testing.T) {
 			t.Errorf("%s: got %v, want an error that names ConfigMap shop/a", name, err)
 		}
 	}
-	if _, err := c.Insert(ctx, f.def("consumers"), schema.Object{"username": "b", "tags": []any{"managed-by-sluice-controller"}}); err == nil {
+	if _, err := c.Insert(ctx, f.def("consumers"), schema.Object{"username": "b", "tags": []any{"managed-by-sluice-controller", "k8s-kind:Ingress"}}); err == nil {
 		t.Error("the marker tag was accepted")
 	}
 	// Kong's controller replaces the configuration, with the same source tags.
@@ -250,6 +250,17 @@ func TestOtherWritersAreRefused(t *testing.T) {
 	if f.expect(0, "/a one"); len(f.list("consumers")) != 2 {
 		t.Errorf("got %v, want the consumers a and c", f.list("consumers"))
 	}
+}
+
+func TestMarkerAloneLeavesAnEntityToItsUser(t *testing.T) {
+	f := newWriterFixture(t)
+	_, err := f.validator.Catalog.Insert(t.Context(), f.def("consumers"), schema.Object{"username": "b", "tags": []any{"managed-by-sluice-controller"}})
+	f.must(err)
+	f.restart()
+	f.set("a", "name", "one", "password", "secret")
+	f.expect(1, "/a one")
+	_, err = f.validator.Catalog.Update(t.Context(), f.def("consumers"), catalog.Key{Value: "b"}, catalog.Scope{}, schema.Object{"custom_id": "c"})
+	f.must(err)
 }
 
 func TestChangesWhileTheControllerWasOffAreRepaired(t *testing.T) {

@@ -1,6 +1,6 @@
-// Package managed defines the tags that mark the entities of the Kubernetes controller. Only the
-// controller can set the marker. The tags that name the source object are the same as those of Kong's
-// controller, and mean nothing without the marker.
+// Package managed defines the tags that mark the entities of the Kubernetes controller. A managed entity
+// has both the marker and the kind of its source object, which only the controller can set together.
+// Either alone means nothing: Kong's controller sets the same source tags, and users may have the marker.
 package managed
 
 import (
@@ -63,7 +63,7 @@ func SourceOf(body []byte) (s Source, is bool) {
 		return s, false
 	}
 	var o struct{ Tags []any }
-	if json.Unmarshal(body, &o) != nil || !slices.Contains(o.Tags, any(Marker)) {
+	if json.Unmarshal(body, &o) != nil || !isMarked(o.Tags) {
 		return s, false
 	}
 	value := func(prefix string) string { return strings.Join(valuesWithPrefix(o.Tags, prefix), "") }
@@ -73,7 +73,11 @@ func SourceOf(body []byte) (s Source, is bool) {
 // IsObject is Is for a decoded entity.
 func IsObject(o schema.Object) bool {
 	tags, _ := o["tags"].([]any)
-	return slices.Contains(tags, any(Marker))
+	return isMarked(tags)
+}
+
+func isMarked(tags []any) bool {
+	return slices.Contains(tags, any(Marker)) && len(valuesWithPrefix(tags, kindPrefix)) > 0
 }
 
 // SecretFields returns the top-level fields of an entity that have content from a Secret.
