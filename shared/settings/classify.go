@@ -63,7 +63,7 @@ func Review(values map[string]string) []Finding {
 // classifyUnimplementedSettings reads the nginx directives, and reports the settings that Sluice does not implement.
 func (l *loader) classifyUnimplementedSettings() {
 	for _, name := range splitCommaList(strings.ToLower(l.resolvedText("ignore_settings"))) {
-		l.ignored = append(l.ignored, strings.TrimPrefix(name, "kong_"))
+		l.ignored = append(l.ignored, strings.TrimPrefix(strings.TrimPrefix(name, "kong_"), "sluice_"))
 	}
 	l.protocols = cmp.Or(l.resolvedText("ssl_protocols"), defaultProtocols)
 	l.nginxPrefix, _ = filepath.Abs(l.resolvedText("prefix")) // parseAndValidate reports any error later

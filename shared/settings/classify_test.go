@@ -29,6 +29,7 @@ func TestClassification(t *testing.T) {
 	for _, test := range []struct{ name, value, control, data string }{
 		{"admin_api_uri", "http://a", "starts", "starts"},
 		{"dns_valid_ttl", "NONE", "starts", "starts"},
+		{"nginx_proxy_set", "$a b", "starts", "starts"},
 		{"ssl", "on", "starts", "starts"},
 		{"pg_ssl_verify", "on", "starts", "starts"},
 		{"nginx_main_env", "TOKEN; env OTHER", "starts", "starts"},
@@ -84,6 +85,9 @@ func TestClassification(t *testing.T) {
 			if inFile, inEnv := startupOutcome(t, plane, test.name, nil, "-c", file), startupOutcome(t, plane, test.name, variable); inFile != want || inEnv != want {
 				t.Errorf("%s = %s: the %s %s with a file and %s with a variable, want: %s", test.name, test.value, plane, inFile, inEnv, want)
 			}
+			if got := startupOutcome(t, plane, test.name, []string{"SLUICE_" + strings.TrimPrefix(variable[0], "KONG_")}); got != want {
+				t.Errorf("%s = %s: the %s %s with a SLUICE_ variable, want: %s", test.name, test.value, plane, got, want)
+			}
 			if want != "stops" {
 				continue
 			}
@@ -99,6 +103,14 @@ func TestClassification(t *testing.T) {
 func TestIncludedDirectivesAreClassified(t *testing.T) {
 	for _, test := range []struct{ text, name, want string }{
 		{"location /x { deny all; }", "nginx_http_location", "stops"},
+		{"location = /health { access_log off; add_header A b; return 200 ok; }", "nginx_http_location", "warns"},
+		{"location /a { root /srv; location /a/old { return 301 /new; } }", "nginx_http_location", "warns"},
+		{"location /status { stub_status; allow ::1; deny all; } location @e { return 500; }", "nginx_http_location", "warns"},
+		{"location = /50x.html { internal; root /srv; }", "nginx_http_location", "warns"},
+		{"location /a { root /srv; location /a/b { return 404; } }", "nginx_http_location", "stops"},
+		{"location / { return 301 https://$host$request_uri; }", "nginx_http_location", "stops"},
+		{"location /a { if ($arg_a) { return 302 /login; } }", "nginx_http_location", "stops"},
+		{"location = /a { internal; }", "nginx_http_location", "stops"},
 		{`if ($host = a) { return 403; }`, "nginx_http_if", "stops"},
 		{"access_by_lua_block { ngx.exit(403) }", "nginx_http_access_by_lua_block", "stops"},
 		{"server { listen 9542; location / { deny all; } }", "nginx_http_server", "warns"},
@@ -168,5 +180,27 @@ func TestRepeatedLineIsReported(t *testing.T) {
 	s := mustLoad(t, settings.DataPlane, nil, "-c", writeSettingsFile(t, "nginx_proxy_deny = ::1\nnginx_proxy_deny = ::2\n"))
 	if w := s.Warnings(); len(w) != 1 || !strings.Contains(w[0], "first; deny second") {
 		t.Errorf("warnings: %q", w)
+	}
+}
+
+func TestEverySettingUnderBothPrefixes(t *testing.T) {
+	for _, plane := range []settings.Plane{settings.ControlPlane, settings.DataPlane} {
+		for _, k := range settings.Keys(plane) {
+			if k.Default == "" || strings.ContainsAny(k.Name, "<*") {
+				continue
+			}
+			name := strings.ToUpper(k.Name)
+			for variable, value := range map[string]string{name: k.Default, name + "_FILE": writeSettingsFile(t, k.Default)} {
+				for _, prefix := range []string{"KONG_", "SLUICE_"} {
+					s := mustLoad(t, plane, []string{prefix + variable + "=" + value})
+					if got, want := s.Source(k.Name), "environment "+prefix+variable; got != want {
+						t.Errorf("%s is from %s, want %s", k.Name, got, want)
+					}
+				}
+			}
+		}
+	}
+	if got := startupOutcome(t, settings.DataPlane, "log_format", []string{"KONG_LOG_FORMAT=$status"}); got != "warns" {
+		t.Errorf("a foreign KONG_LOG_FORMAT %s, want a warning", got)
 	}
 }

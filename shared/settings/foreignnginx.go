@@ -98,7 +98,7 @@ func (l *loader) classifyDirective(d *directive) {
 		class = classifyTLSVersions(l, text)
 	case isSSLDirective("verify_depth"):
 		class = classifyVerifyDepth(l, text)
-	case d.Name == "server" && d.IsBlock && !l.sharesListener(d), d.Name == "client_max_body_size":
+	case d.Name == "server" && d.IsBlock && !l.sharesListener(d), d.Name == "client_max_body_size", isOpenBlock(&d.Directive):
 		class = Changes
 	}
 	// If a semicolon is missing, an access restriction on the next line becomes an argument of this

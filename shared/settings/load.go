@@ -54,7 +54,7 @@ type Settings struct {
 	args     []string
 	warnings []string
 	servers  []PluginServer
-	// mounted lists the secret files named by KONG_*_FILE variables.
+	// mounted lists the secret files named by *_FILE variables.
 	mounted []string
 	// sibling holds the control plane's settings when it shares the process with this data plane.
 	sibling *Settings
@@ -229,7 +229,7 @@ func (l *loader) setInFile(name, text, source string) {
 	l.set(name, text, source)
 }
 
-// setFromFile handles KONG_<KEY>_FILE, which Kong's images use for mounted secrets. An empty path is
+// setFromFile handles <KEY>_FILE variables, which Kong's images use for mounted secrets. An empty path is
 // ignored.
 func (l *loader) setFromFile(key, path, name string, environ []string) {
 	if path == "" {
@@ -248,59 +248,71 @@ func (l *loader) setFromFile(key, path, name string, environ []string) {
 	l.set(key, strings.TrimRight(string(text), "\n"), source)
 }
 
+// The prefixes of environment variables. A SLUICE_ variable overrides its KONG_ form.
+const (
+	kongEnvPrefix   = "KONG_"
+	sluiceEnvPrefix = "SLUICE_"
+)
+
+// readEnviron reads every setting under both prefixes. They differ only in mistakes, because plugins and
+// scripts have KONG_ variables of their own.
 func (l *loader) readEnviron() {
-	kongIgnored, ignored := l.addIgnoredGroup("environment variables"), l.addIgnoredGroup("environment variables of the other plane")
-	environ := slices.Sorted(slices.Values(l.environ))
-	for _, pair := range environ {
-		name, text, ok := strings.Cut(pair, "=")
-		key, found := strings.CutPrefix(name, "KONG_")
-		if !ok || !found || isServiceLink(key) || key == datadogHostVariable {
+	ignored := l.addIgnoredGroup("environment variables")
+	ofOtherPlane := l.addIgnoredGroup("environment variables of the other plane")
+	for _, pair := range slices.Sorted(slices.Values(l.environ)) { // KONG_ sorts first
+		name, text, hasValue := strings.Cut(pair, "=")
+		key, isSetting := keyOfVariable(name)
+		if !hasValue || !isSetting {
 			continue
 		}
-		key = strings.ToLower(key)
+		source := "environment " + name
+		strict := strings.HasPrefix(name, sluiceEnvPrefix)
+		owner := l.ownerOf(key)
 		inFile, isFile := strings.CutSuffix(key, "_file")
 		if isFile && l.SecretVariable(strings.TrimSuffix(name, "_FILE")) {
 			l.mounted = append(l.mounted, text)
 		}
-		isFile = isFile && lookupKey(BothPlanes, inFile) != nil && !lookupKey(BothPlanes, inFile).Own
-		switch k := lookupKey(l.plane, key); {
-		case k != nil && !k.Own:
-			l.set(key, text, "environment "+name)
-		case isFile && lookupKey(l.plane, inFile) != nil:
-			l.setFromFile(inFile, text, name, environ)
-		case isFile: // a setting of the other plane; both may share one environment
-		case k != nil:
-			kongIgnored[key] = name
-		case lookupKey(BothPlanes, key) != nil:
-			if !lookupKey(BothPlanes, key).Own {
-				l.set(key, text, "environment "+name)
+		switch {
+		case !strict && l.isInvalidOwnValue(key, text):
+			l.warnings = append(l.warnings, fmt.Sprintf("%s: ignored %s, whose value is not valid for this setting", key, name))
+		case owner == thisPlane || owner == otherPlane:
+			l.set(key, text, source)
+			if owner == otherPlane && strict && !l.single {
+				ofOtherPlane[name] = name
 			}
+		case isFile && l.ownerOf(inFile) == thisPlane:
+			l.setFromFile(inFile, text, name, l.environ)
+		case isFile && l.ownerOf(inFile) == otherPlane: // both may share one environment
+		case strict && owner == unknownOwner && l.ownerOf(inFile) == unknownOwner:
+			l.reportUnknownSetting(key, source, name)
 		default:
-			l.set(key, text, "environment "+name)
-			kongIgnored[key] = name
+			l.set(key, text, source)
+			ignored[key] = name
 		}
 	}
-	for _, pair := range environ {
-		name, text, ok := strings.Cut(pair, "=")
-		key, found := strings.CutPrefix(name, "SLUICE_")
-		if !ok || !found || isServiceLink(key) || slices.Contains(nonSettingVariables, key) {
-			continue
-		}
-		key = strings.ToLower(key)
-		switch l.ownerOf(key) {
-		case thisPlane:
-			l.set(key, text, "environment "+name)
-		case otherPlane:
-			l.set(key, text, "environment "+name)
-			if !l.single {
-				ignored[name] = name
-			}
-		case kongOnly:
-			l.addProblem(key, "environment "+name, "this Kong setting has no effect in Sluice")
-		case unknownOwner:
-			l.reportUnknownSetting(key, "environment "+name, name)
-		}
+}
+
+// keyOfVariable returns the name of the setting that an environment variable would set.
+func keyOfVariable(name string) (key string, ok bool) {
+	if key, ok := strings.CutPrefix(name, kongEnvPrefix); ok {
+		return strings.ToLower(key), !isServiceLink(key) && key != datadogHostVariable
 	}
+	key, ok = strings.CutPrefix(name, sluiceEnvPrefix)
+	return strings.ToLower(key), ok && !isServiceLink(key) && !slices.Contains(nonSettingVariables, key)
+}
+
+// isInvalidOwnValue reports whether name is a setting that Kong lacks, and text is no value for it. A Kong
+// deployment may use a variable such as KONG_LOG_FORMAT for something else.
+func (l *loader) isInvalidOwnValue(name, text string) bool {
+	k := lookupKey(BothPlanes, name)
+	if k == nil || !k.Own || text == "" {
+		return false
+	}
+	text, err := resolveEnvReference(strings.TrimSpace(text), l.environ)
+	if err == nil {
+		_, err = parseValue(k, text)
+	}
+	return err != nil
 }
 
 // datadogHostVariable is the name, without KONG_, of a variable that the datadog plugin reads directly.

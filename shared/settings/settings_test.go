@@ -127,7 +127,6 @@ func TestInvalidSettings(t *testing.T) {
 		{name: "unknown flag", plane: cp, args: []string{"--admin-lisen", "off"}, want: "unknown setting admin_lisen; did you mean admin_listen? (flag --admin_lisen)"},
 		{name: "unknown in the file", plane: cp, file: "\nlog_levle = info", want: "unknown setting log_levle; did you mean log_level? (FILE:2)"},
 		{name: "far from any", plane: cp, environ: "SLUICE_ZZZZZZ=1", want: "zzzzzz: unknown setting SLUICE_ZZZZZZ (environment SLUICE_ZZZZZZ)"},
-		{name: "meaningless under our prefix", plane: cp, environ: "SLUICE_PG_HOST=db", want: "pg_host: this Kong setting has no effect in Sluice (environment SLUICE_PG_HOST)"},
 		{name: "flag of the other plane", plane: cp, args: []string{"--trusted_ips=::1"}, want: "trusted_ips: is a setting of the other plane (flag --trusted_ips)"},
 		{name: "flag without value", plane: cp, args: []string{"--log_level"}, want: "log_level: needs a value"},
 		{name: "bad line", plane: cp, file: "what is this", want: "settings: the line is not of the form key = value (FILE:1)"},
