@@ -23,6 +23,7 @@ const missingSecret = "{vault://env/missing}"
 func referenceValues(f *schema.Field, inherited bool) map[string]any {
 	values, referenceable := map[string]any{}, f.Referenceable || inherited
 	switch {
+	case f.Unsupported: // its secrets are never used
 	case f.Type == schema.Record:
 		for i := range f.Fields {
 			for path, v := range referenceValues(&f.Fields[i], false) {
@@ -100,5 +101,43 @@ func TestEveryReferenceableField(t *testing.T) {
 	}
 	if t.Logf("%d fields", fields); fields < 100 {
 		t.Error("the walk misses most fields")
+	}
+}
+
+func TestMissingSecretInUnusedField(t *testing.T) {
+	registry := plugins.NewRegistry(plugins.All)
+	kinds := entity.NewKinds(entity.Options{Plugins: registry.Schema, Extra: registry.Entities()})
+	host, names := pluginhost.New(pluginhost.Options{}), balancer.New(balancer.Options{})
+	t.Cleanup(func() { names.Close(); _ = host.Close() })
+	const redis = `"redis":{"password":"$SECRET"}`
+	for _, test := range []struct{ plugin, config, unused, used string }{
+		{"rate-limiting", `"policy":"$MODE",` + redis, "local", "redis"},
+		{"response-ratelimiting", `"policy":"$MODE",` + redis, "cluster", "redis"},
+		{"rate-limiting-advanced", `"strategy":"$MODE",` + redis, "local", "redis"},
+		{"ai-rate-limiting-advanced", `"strategy":"$MODE",` + redis, "local", "redis"},
+		{"proxy-cache-advanced", `"strategy":"$MODE",` + redis, "memory", "redis"},
+		{"acme", `"storage":"$MODE","storage_config":{` + redis + "}", "kong", "redis"},
+		{"openid-connect", `"session_storage":"$MODE",` + redis, "cookie", "redis"},
+		{"openid-connect", `"auth_methods":["$MODE"],"session_secret":"$SECRET"`, "bearer", "authorization_code"},
+		{"ai-proxy", `"model":{"provider":"$MODE"},"auth":{"aws_secret_access_key":"$SECRET"}`, "openai", "bedrock"},
+		{"ai-request-transformer", `"llm":{"model":{"provider":"$MODE"},"auth":{"aws_secret_access_key":"$SECRET"}}`, "openai", "bedrock"},
+		{"ai-proxy-advanced", `"targets":[{"model":{"provider":"$MODE"},"auth":{"gcp_service_account_json":"$SECRET"}}]`, "openai", "gemini"},
+	} {
+		for mode, want := range map[string]int{test.unused: 0, test.used: 1} {
+			n := &node{t: t, entities: map[config.Key]config.Change{}, Builder: plan.New(plan.Options{
+				Kinds: kinds, Host: host, Balancer: names, Secrets: &fakeSecrets{},
+				Plugin: func(name string) (*pdk.Plugin, bool) {
+					p := *registry.ByName(name)
+					p.Build = func(pdk.Env, json.RawMessage) (pdk.Phases, error) { return pdk.Phases{}, nil }
+					return &p, true
+				},
+			})}
+			n.send(config.Update{Full: true})
+			text := strings.NewReplacer("$MODE", mode, "$SECRET", missingSecret).Replace("{" + test.config + "}")
+			n.write(put("plugins", "x", object{"name": test.plugin, "config": json.RawMessage(text), "protocols": []string{"http"}}))
+			if held, _ := n.HeldBack(); len(held.Entities) != want {
+				t.Errorf("%s %s: held back %+v, want %d entities", test.plugin, text, held.Entities, want)
+			}
+		}
 	}
 }

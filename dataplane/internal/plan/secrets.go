@@ -105,6 +105,7 @@ func (n *buildState) resolveOnce(def *entity.Def, c *config.Change) ([]byte, *en
 		return c.Body, nil // decode reports the error
 	}
 	s := &entityWithReferences{change: *c}
+	failed := map[string]error{}
 	def.Schema.ReplaceReferences(o, func(reference string) string {
 		s.references = append(s.references, reference)
 		value, err := n.b.options.Secrets.Use(reference)
@@ -112,7 +113,7 @@ func (n *buildState) resolveOnce(def *entity.Def, c *config.Change) ([]byte, *en
 			err = errEmptySecret
 		}
 		if err != nil {
-			s.missing = append(s.missing, fmt.Sprintf("%s: %v", reference, err))
+			failed[reference] = err
 			return ""
 		}
 		s.values = append(s.values, value)
@@ -120,6 +121,14 @@ func (n *buildState) resolveOnce(def *entity.Def, c *config.Change) ([]byte, *en
 	})
 	if len(s.references) == 0 {
 		return c.Body, nil
+	}
+	if len(failed) > 0 {
+		removeUnusedSecrets(def.Schema, o)
+		for _, reference := range usedReferences(def.Schema, c.Body) {
+			if err := failed[reference]; err != nil {
+				s.missing = append(s.missing, fmt.Sprintf("%s: %v", reference, err))
+			}
+		}
 	}
 	body, err := schema.EncodeJSON(o)
 	if err != nil {

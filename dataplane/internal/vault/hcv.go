@@ -106,9 +106,6 @@ func (h *hcv) read(ctx context.Context, r schema.Reference, config []byte) (stri
 	if err := json.Unmarshal(config, &engine); err != nil {
 		return "", err
 	}
-	if engine.KV != "v2" && r.Version > 1 {
-		return "", errors.New("the reference has a version, which needs config.kv v2")
-	}
 	if slices.Contains(strings.Split(r.Resource, "/"), "..") {
 		return "", errors.New(`the path of a secret must not contain ".."`)
 	}

@@ -194,7 +194,7 @@ func TestVaultLogins(t *testing.T) {
 		r := newFixture(t)
 		configureHCV(r.Vaults, fields{"token": "root", "port": port, "kv": "v1"})
 		r.expect(t, password, "error: check config.kv")
-		r.expect(t, "{vault://kv/app/db/password#2}", "error: needs config.kv v2")
+		r.expect(t, "{vault://kv/app/db/password#2}", "error: check config.kv")
 	})
 	t.Run("sealed", func(t *testing.T) {
 		r, config := newFixture(t), fields{"token": "root", "port": port}

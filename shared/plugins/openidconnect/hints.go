@@ -32,7 +32,8 @@ var Hints = schema.Hints{
 	},
 	Conditions: []schema.FieldCondition{
 		layout.OnlyIf("redirect_uri response_mode authorization_* require_* pushed_* verify_nonce preserve_query_args", "auth_methods", "authorization_code"),
-		layout.OnlyIf("session_* disable_session reverify redis", "auth_methods", "session"),
+		layout.OnlyIf("disable_session reverify", "auth_methods", "session"),
+		layout.OnlyIf("session_* redis", "auth_methods", "session", "authorization_code"),
 		layout.OnlyIf("password_param_type", "auth_methods", "password"),
 		layout.OnlyIf("client_credentials_param_type", "auth_methods", "client_credentials"),
 		layout.OnlyIf("refresh_token_param_*", "auth_methods", "refresh_token"),
