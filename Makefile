@@ -46,6 +46,8 @@ PGO ?= auto
 BASE ?=
 # The last release, whose exported Go API must keep working.
 LAST_RELEASE ?= 205fee08
+# The folder with its binaries, which make upgrade-test builds from git once.
+RELEASE_BIN ?= bin/releases/$(LAST_RELEASE)
 
 .PHONY: help
 help: ## List the targets
@@ -158,6 +160,17 @@ soak: test-binaries ## Send mixed traffic for SOAK_TIME while the configuration 
 .PHONY: overload-test
 overload-test: test-binaries ## Overload a node that is limited to 512 MiB, with each load at full size
 	OVERLOAD=1 E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestOverload' -timeout 30m ./scripts/e2e
+
+.PHONY: upgrade-test
+upgrade-test: test-binaries $(RELEASE_BIN) ## Upgrade a cluster of LAST_RELEASE that runs every plugin, under traffic
+	UPGRADE_FROM='$(abspath $(RELEASE_BIN))' E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestUpgradeFromRelease$$' ./scripts/e2e
+
+bin/releases/%:
+	@source=$$(mktemp -d)
+	trap 'rm -rf "$$source"' EXIT
+	git archive '$*' | tar -xf - -C "$$source"
+	go -C "$$source" build -o '$(CURDIR)/$@.partial/' ./controlplane/cmd/sluice-controlplane ./dataplane/cmd/sluice-dataplane
+	mv '$@.partial' '$@'
 
 .PHONY: chaos
 chaos: test-binaries ## Inject random process and network faults for CHAOS_TIME, kill -9 KILLS times, and check the history
