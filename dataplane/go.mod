@@ -33,6 +33,11 @@ require (
 )
 
 require (
+	github.com/mdlayher/sdnotify v1.0.0 // indirect
+	github.com/mholt/acmez/v3 v3.1.7 // indirect
+)
+
+require (
 	cel.dev/cel-go v0.33.4 // indirect
 	cel.dev/expr v0.25.3 // indirect
 	cloud.google.com/go/auth v0.16.4 // indirect

@@ -7,8 +7,7 @@
 // while it is down. For a host without a certificate they request one and serve the default certificate
 // meanwhile.
 //
-// Storage keys (account, renew_config, fail_backoff and update_lock are in the configured backend
-// only):
+// Storage keys (all but challenges, cert_key and wanted are in the configured backend only):
 //
 //	<token>#http-01                challenge response
 //	kong_acme:cert_key:<host>      {"cert", "key"} in PEM; also in the configured backend
@@ -17,6 +16,8 @@
 //	kong_acme:fail_backoff:<host>  Unix time of the next allowed attempt
 //	kong_acme:update_lock:<host>   an order is in progress
 //	sluice_acme:wanted:<host>      a data plane has requested the certificate
+//	sluice_acme:retry_after:<...>  Unix time from a CA's Retry-After, by CA and host
+//	sluice_acme:adopted            the CA of the certificates that do not record one
 package acme
 
 import (
@@ -46,6 +47,8 @@ const (
 	backoffPrefix     = "kong_acme:fail_backoff:"
 	lockPrefix        = "kong_acme:update_lock:"
 	certRequestPrefix = "sluice_acme:wanted:"
+	retryAfterPrefix  = "sluice_acme:retry_after:"
+	adoptedKey        = "sluice_acme:adopted"
 	challengeSuffix   = "#http-01"
 )
 
@@ -240,6 +243,9 @@ func (n *dataPlanePlugin) selectCertificate(x *pdk.Exchange) error {
 	if s.err != nil {
 		n.log.Warn("the stored certificate is invalid; serving the default certificate", "host", host, "error", s.err)
 		return nil
+	}
+	if leaf := s.pair.Leaf; leaf != nil && x.Start.After(leaf.NotAfter) { // the storage may have lost it
+		n.requestCertificate(host, x.Start)
 	}
 	x.Certificate = s.pair
 	return nil

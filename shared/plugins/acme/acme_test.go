@@ -158,12 +158,12 @@ func TestVaultSecretsAreResolvedByDataPlanes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := newFakeFleet(t, `{"account_email":"{vault://env/mail}","storage":"kong"}`)
+	h := newFakeFleet(t, `{"account_email":"{vault://env/mail}","storage":"kong","rsa_key_size":2048}`)
 	if _, err := loadConfig(t.Context(), h, false); err == nil || !strings.Contains(err.Error(), "data planes") {
 		t.Errorf("without nodes: %v", err)
 	}
 	h.replies = []pdk.NodeReply{{Err: errors.New("gone")}, {Result: body}}
-	if c, err := loadConfig(t.Context(), h, false); err != nil || c.AccountEmail != "opened@b.co" || c.RSAKeySize != 4096 {
+	if c, err := loadConfig(t.Context(), h, false); err != nil || c.AccountEmail != "opened@b.co" || c.RSAKeySize != 2048 {
 		t.Errorf("got %+v, %v", c, err)
 	}
 }

@@ -92,7 +92,7 @@ func handleCreate(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *
 		}
 		return messageResponse(http.StatusOK, "sanity test for host %s passed", host)
 	}
-	if err := j.issueWithLock(ctx, host, nil); err != nil {
+	if err := j.issueWithLock(ctx, host, nil); err != nil && !errors.Is(err, errLocked) {
 		return messageResponse(http.StatusInternalServerError, "failed to update certificate: %v", err)
 	}
 	return messageResponse(http.StatusCreated, "certificate for host %s is created", host)

@@ -1,161 +1,108 @@
 package acme
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 const (
-	// renewInterval is the time between renewal checks.
-	// firstRenewDelay delays the first check until data planes have reconnected.
-	renewInterval   = 24 * time.Hour
-	firstRenewDelay = time.Minute
-	// orderWorkers is the number of certificate orders that run concurrently for hosts that data planes
-	// request.
-	orderWorkers = 4
+	// Looking for an edit of the config reads all plugins. The pause between two looks is configPollFactor
+	// times as long as one took, within the bounds.
+	minConfigPoll    = 5 * time.Second
+	maxConfigPoll    = 5 * time.Minute
+	configPollFactor = 200
+	// reconnectDelay is the time that data planes get to reconnect to a new leader, so that they serve its
+	// challenges.
+	reconnectDelay = time.Minute
 	// renewNowKey is the storage key that, when written, triggers a renewal check of all certificates.
 	renewNowKey = "sluice_acme:renew_now"
 )
 
-// runIssuanceAndRenewal issues the certificates that data planes request and runs the renewal loop.
+// background is the plugin's work on the leader. It keeps an issuer running for the current config.
+type background struct {
+	fleet       pdk.Fleet
+	reconnectBy time.Time
+	issuer      *issuer // nil while the plugin is not configured
+}
+
+// runIssuanceAndRenewal issues the certificates that data planes request, and renews the stored ones.
 func runIssuanceAndRenewal(ctx context.Context, fleet pdk.Fleet, written <-chan pdk.EntityWrite) {
-	var work sync.WaitGroup
-	defer work.Wait()
-	renew, hosts := make(chan struct{}, 1), make(chan string)
-	for range orderWorkers {
-		work.Go(func() {
-			for host := range hosts {
-				ensureCertificate(ctx, fleet, host)
-			}
-		})
-	}
-	work.Go(func() { renewLoop(ctx, fleet, renew) })
-	defer close(hosts)
-	for {
-		var w pdk.EntityWrite
-		select {
-		case <-ctx.Done():
-			return
-		case w = <-written:
-		}
-		var s struct{ Key string }
-		if w.Op != pdk.WriteInsert || json.Unmarshal(w.Body, &s) != nil {
-			continue
-		}
-		if s.Key == renewNowKey {
-			select {
-			case renew <- struct{}{}:
-			default: // a check is already pending
-			}
-		}
-		if host, ok := strings.CutPrefix(s.Key, certRequestPrefix); ok {
-			select {
-			case <-ctx.Done():
-				return
-			case hosts <- host:
-			}
-		}
-	}
-}
-
-// renewLoop runs a renewal check every renewInterval and whenever trigger fires.
-func renewLoop(ctx context.Context, fleet pdk.Fleet, trigger <-chan struct{}) {
-	timer := time.NewTimer(firstRenewDelay)
-	defer timer.Stop()
+	b := &background{fleet: fleet, reconnectBy: time.Now().Add(reconnectDelay)}
+	defer b.stopIssuer()
+	poll := time.NewTimer(0)
+	defer poll.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-trigger:
-		case <-timer.C:
+		case <-poll.C:
+			poll.Reset(b.followConfig(ctx))
+		case w := <-written:
+			b.handleWrite(ctx, w)
 		}
-		j, err := newJob(ctx, fleet, false)
-		if err == nil {
-			err = j.renewCertificates(ctx)
-			j.close()
-		}
-		if err != nil && !errors.Is(err, errNotConfigured) && ctx.Err() == nil {
-			fleet.Logger().Error("failed to renew certificates", "error", err)
-		}
-		timer.Reset(renewInterval)
 	}
 }
 
-// renewCertificates renews certificates that expire soon, and publishes those that other gateways have renewed in
-// the shared storage.
-func (j *job) renewCertificates(ctx context.Context) error {
-	keys, err := j.storage.list(ctx, renewPrefix)
-	if err != nil {
-		return err
+// followConfig replaces the issuer if the config has changed, and returns the pause before the next call.
+func (b *background) followConfig(ctx context.Context) time.Duration {
+	began := time.Now()
+	raw, err := findConfig(ctx, b.fleet, false)
+	pause := min(max(time.Since(began)*configPollFactor, minConfigPoll), maxConfigPoll)
+	switch {
+	case errors.Is(err, errNotConfigured):
+		b.stopIssuer()
+	case err != nil:
+		b.fleet.Logger().Debug("cannot read the config", "error", err) // the store reports its own outage
+		return minConfigPoll
+	case b.issuer == nil:
+		b.issuer = startIssuer(ctx, b.fleet, raw, b.reconnectBy)
+	case !bytes.Equal(raw, b.issuer.raw):
+		b.stopIssuer()
+		b.issuer = startIssuer(ctx, b.fleet, raw, time.Time{})
 	}
-	if err := j.storage.set(ctx, renewLastRun, time.Now().Format(time.DateTime), 0); err != nil {
-		return err
-	}
-	for _, key := range keys {
-		host := strings.TrimPrefix(key, renewPrefix)
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		p, text, err := j.loadCertificate(ctx, host)
-		switch {
-		case err != nil:
-		case p == nil:
-			j.log.Warn("certificate due for renewal not found; removing its renewal entry", "host", host)
-			err = j.storage.remove(ctx, key)
-		case j.needsRenewal(p):
-			err = j.reissue(ctx, host, p)
-		case text != "":
-			err = j.publishCertificate(ctx, host, text)
-		}
-		if err != nil && ctx.Err() == nil {
-			j.log.Error("failed to renew certificate", "host", host, "error", err)
-		}
-	}
-	return nil
+	return pause
 }
 
-// ensureCertificate publishes the stored certificate for a requested host, or orders a new one.
-func ensureCertificate(ctx context.Context, fleet pdk.Fleet, host string) {
-	j, err := newJob(ctx, fleet, false)
-	if errors.Is(err, errNotConfigured) {
+func (b *background) stopIssuer() {
+	if b.issuer != nil {
+		b.issuer.stop()
+		b.issuer = nil
+	}
+}
+
+// handleWrite acts on a write by a data plane or the Admin API.
+func (b *background) handleWrite(ctx context.Context, w pdk.EntityWrite) {
+	var s struct{ Key string }
+	if json.Unmarshal(w.Body, &s) != nil {
 		return
 	}
-	if err == nil {
-		defer j.close()
-		err = j.ensureCertificate(ctx, host)
+	requestedHost, requested := strings.CutPrefix(s.Key, certRequestPrefix)
+	issuedHost, issued := strings.CutPrefix(s.Key, pairPrefix)
+	if !requested && !issued && s.Key != renewNowKey {
+		return
 	}
+	b.followConfig(ctx)
 	switch {
-	case err == nil, ctx.Err() != nil:
-	case errors.Is(err, errBackoff): // the original failure was already logged
-		fleet.Logger().Debug("certificate not issued yet", "host", host, "error", err)
+	case b.issuer == nil:
+	case requested:
+		offer(b.issuer.requested, requestedHost) // data planes repeat a dropped request
+	case issued:
+		offer(b.issuer.issued, issuedHost) // the next listing finds a dropped host
 	default:
-		fleet.Logger().Error("failed to update certificate", "host", host, "error", err)
+		offer(b.issuer.renewNow, struct{}{})
 	}
 }
 
-func (j *job) ensureCertificate(ctx context.Context, host string) error {
-	if !isHost(host) || !j.allowsHost(host) {
-		return errors.New("a data plane requested a domain that is not allowed")
+// offer sends v unless the channel is full.
+func offer[T any](c chan<- T, v T) {
+	select {
+	case c <- v:
+	default:
 	}
-	text, err := j.storage.get(ctx, pairPrefix+host)
-	if err != nil {
-		return err
-	}
-	if text == "" {
-		return j.issueWithLock(ctx, host, nil)
-	}
-	p, err := decodePair(text)
-	if err != nil {
-		return err
-	}
-	if leaf, err := p.leaf(); err != nil || time.Now().After(leaf.NotAfter) {
-		return j.reissue(ctx, host, p)
-	}
-	return j.publishCertificate(ctx, host, text)
 }

@@ -22,6 +22,7 @@ type fakeFleet struct {
 	t *testing.T
 	// replies are the nodes' replies to Broadcast.
 	replies []pdk.NodeReply
+	roots   *x509.CertPool
 
 	mu       sync.Mutex
 	next     int
@@ -49,7 +50,7 @@ func (h *fakeFleet) add(kind string, o schema.Object) {
 }
 
 func (h *fakeFleet) Logger() hclog.Logger                          { return hclog.NewNullLogger() }
-func (h *fakeFleet) TrustedRoots() *x509.CertPool                  { return nil }
+func (h *fakeFleet) TrustedRoots() *x509.CertPool                  { return h.roots }
 func (h *fakeFleet) Plugin(string, string) (json.RawMessage, bool) { return nil, false }
 
 func (h *fakeFleet) Broadcast(context.Context, string, string, any) []pdk.NodeReply { return h.replies }

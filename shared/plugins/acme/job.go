@@ -2,12 +2,10 @@ package acme
 
 import (
 	"context"
-	"crypto"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pemdata"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 const (
@@ -24,7 +23,7 @@ const (
 	// lockHoldAfterIssue is how long the lock is kept after a successful order, to absorb duplicate
 	// requests.
 	lockHoldAfterIssue = 30 * time.Second
-	// cleanupTimeout bounds the storage writes after a failed order.
+	// cleanupTimeout bounds the storage writes after an order.
 	cleanupTimeout = 10 * time.Second
 	// managedTag marks certificates that Kong issued in traditional (non-hybrid) mode.
 	managedTag = "managed-by-acme"
@@ -38,10 +37,11 @@ type job struct {
 	fleet   pdk.Records
 	storage storage
 	log     hclog.Logger
+	health  *retry.Health // of the CA; nil for the Admin API, whose caller gets the error
 }
 
-// errBackoff means that a host is in its backoff period after a failed order.
-var errBackoff = errors.New("because of previous failure")
+// errLocked means that another order for the host is running or has just finished.
+var errLocked = errors.New("the certificate is already being issued")
 
 // errNotConfigured means that the plugin is not configured.
 var errNotConfigured = errors.New("the acme plugin is not configured")
@@ -52,6 +52,10 @@ func newJob(ctx context.Context, fleet pdk.Fleet, includeDisabled bool) (*job, e
 	if err != nil {
 		return nil, err
 	}
+	return openJob(ctx, fleet, c)
+}
+
+func openJob(ctx context.Context, fleet pdk.Fleet, c *config) (*job, error) {
 	s, err := openStorage(ctx, fleet, c)
 	if err != nil {
 		return nil, fmt.Errorf("can't create storage adapter: %w", err)
@@ -62,6 +66,15 @@ func newJob(ctx context.Context, fleet pdk.Fleet, includeDisabled bool) (*job, e
 func (j *job) close() { j.storage.close() }
 
 func loadConfig(ctx context.Context, fleet pdk.Fleet, includeDisabled bool) (*config, error) {
+	raw, err := findConfig(ctx, fleet, includeDisabled)
+	if err != nil {
+		return nil, err
+	}
+	return resolveConfig(ctx, fleet, raw)
+}
+
+// findConfig returns the plugin's config as it is stored.
+func findConfig(ctx context.Context, fleet pdk.Fleet, includeDisabled bool) (json.RawMessage, error) {
 	all, err := fleet.List(ctx, "plugins")
 	if err != nil {
 		return nil, err
@@ -75,22 +88,33 @@ func loadConfig(ctx context.Context, fleet pdk.Fleet, includeDisabled bool) (*co
 		if err := json.Unmarshal(body, &p); err != nil {
 			return nil, fmt.Errorf("decode a plugin: %w", err)
 		}
-		if p.Name != pluginName || !p.Enabled && !includeDisabled {
-			continue
+		if p.Name == pluginName && (p.Enabled || includeDisabled) {
+			return p.Config, nil
 		}
-		raw := p.Config
-		if strings.Contains(string(raw), "{vault://") {
-			if raw, err = fetchResolvedConfig(ctx, fleet); err != nil {
-				return nil, err
-			}
-		}
-		c := new(config)
-		if err := json.Unmarshal(raw, c); err != nil {
-			return nil, errors.New("decode acme config: invalid format")
-		}
-		return c, nil
 	}
 	return nil, errNotConfigured
+}
+
+// resolveConfig decodes a config and resolves its vault references.
+func resolveConfig(ctx context.Context, fleet pdk.Fleet, raw json.RawMessage) (*config, error) {
+	var stored, c config
+	_ = json.Unmarshal(raw, &stored) // errors are reported below
+	if strings.Contains(string(raw), "{vault://") {
+		var err error
+		if raw, err = fetchResolvedConfig(ctx, fleet); err != nil {
+			return nil, err
+		}
+	}
+	if err := json.Unmarshal(raw, &c); err != nil {
+		return nil, errors.New("decode acme config: invalid format")
+	}
+	// The data plane may not have the last edit yet. Take only the fields that can hold references.
+	stored.AccountEmail = c.AccountEmail
+	stored.EABKID = c.EABKID
+	stored.EABHMACKey = c.EABHMACKey
+	stored.Storage = c.Storage // it belongs with its options
+	stored.StorageConfig = c.StorageConfig
+	return &stored, nil
 }
 
 // fetchResolvedConfig gets the config with its secrets from a data plane, because only data planes can
@@ -106,74 +130,82 @@ func fetchResolvedConfig(ctx context.Context, fleet pdk.Fleet) (json.RawMessage,
 	return nil, errors.New("the config refers to secrets that only data planes can read, and no data plane responded")
 }
 
-// issueWithLock orders a certificate for host, generating a key if key is nil. It fails during the
-// backoff period after a failed order, and does nothing if another order holds the host's lock.
-func (j *job) issueWithLock(ctx context.Context, host string, key crypto.Signer) error {
-	switch until, err := j.storage.get(ctx, backoffPrefix+host); {
-	case err != nil:
+// issueWithLock orders a certificate for host, which replaces previous unless that is nil. It returns
+// errBackoff after a failed order, and errLocked if another order holds the host's lock.
+func (j *job) issueWithLock(ctx context.Context, host string, previous *keyPair) error {
+	if _, err := j.backoffEnd(ctx, host); err != nil {
 		return err
-	case until != "":
-		at, err := strconv.ParseInt(until, 10, 64)
-		if wait := at - time.Now().Unix(); err == nil && wait > 0 {
-			return fmt.Errorf("please try again in %d seconds for host %s %w; this is configurable with config.fail_backoff_minutes", wait, host, errBackoff)
-		}
 	}
 	err := j.storage.add(ctx, lockPrefix+host, "placeholder", orderTimeout)
 	if errors.Is(err, errExists) {
-		j.log.Info("the certificate is already being issued", "host", host)
-		return nil
+		return errLocked
 	}
 	if err != nil {
 		return err
 	}
-	timeoutCtx, cancel := context.WithTimeout(ctx, orderTimeout)
+	ca := newCAClient(j.fleet.TrustedRoots())
+	defer ca.close()
+	p, err := j.obtainCertificate(ctx, ca, host, previous)
+	// A shutdown must neither lose an issued certificate nor leave the lock behind.
+	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), propagationTimeout+cleanupTimeout)
 	defer cancel()
-	if err = j.issueCertificate(timeoutCtx, host, key); err == nil {
-		j.log.Info("certificate issued", "host", host)
-		if err := j.storage.set(ctx, lockPrefix+host, "placeholder", lockHoldAfterIssue); err != nil {
-			j.log.Warn("failed to release the host's lock; it will expire", "host", host, "error", err)
-		}
+	if err == nil {
+		err = j.finishOrder(cleanupCtx, host, p)
+	}
+	if err == nil {
+		j.health.Report(nil)
 		return nil
 	}
-	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
-	defer cancel()
-	if pause := time.Duration(j.FailBackoffMinutes * float64(time.Minute)); pause > 0 && ctx.Err() == nil {
-		until := strconv.FormatInt(time.Now().Add(pause).Unix(), 10)
-		if err := j.storage.set(cleanupCtx, backoffPrefix+host, until, pause); err != nil {
-			j.log.Warn("failed to store the backoff; the host may be retried immediately", "host", host, "error", err)
-		}
+	if ctx.Err() == nil {
+		pause := j.startBackoff(cleanupCtx, host, ca.transport.last)
+		ca.report(j.health, pause)
 	}
 	if err := j.storage.remove(cleanupCtx, lockPrefix+host); err != nil {
 		j.log.Warn("failed to release the host's lock; it will expire", "host", host, "error", err)
 	}
-	return err
+	return fmt.Errorf("could not create certificate for host: %s err: %w", host, err)
 }
 
-// issueCertificate orders a certificate, stores it and publishes it to the data planes.
-func (j *job) issueCertificate(ctx context.Context, host string, key crypto.Signer) error {
-	if key == nil {
-		var err error
-		if key, err = j.newKey(); err != nil {
-			return fmt.Errorf("create a key: %w", err)
+// obtainCertificate orders a certificate with the key of the previous one if possible, or else with a new key.
+func (j *job) obtainCertificate(ctx context.Context, ca *caClient, host string, previous *keyPair) (*keyPair, error) {
+	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
+	defer cancel()
+	if previous != nil {
+		if key, err := pemdata.ParseKey(previous.Key); err == nil {
+			p, err := j.orderCertificate(ctx, ca, host, key, previous)
+			if !isKeyRefused(err) {
+				return p, err
+			}
 		}
 	}
-	p, err := j.orderCertificate(ctx, host, key)
+	key, err := j.newKey()
 	if err != nil {
-		return fmt.Errorf("could not create certificate for host: %s err: %w", host, err)
+		return nil, fmt.Errorf("create a key: %w", err)
 	}
+	return j.orderCertificate(ctx, ca, host, key, previous)
+}
+
+// finishOrder stores and publishes a new certificate, and shortens the host's lock.
+func (j *job) finishOrder(ctx context.Context, host string, p *keyPair) error {
 	leaf, err := p.leaf()
 	if err != nil {
 		return err
 	}
-	if err := j.saveCertificate(ctx, host, p); err != nil {
-		return err
-	}
+	// The renewal entry comes first, so that a crash leaves no certificate that is never renewed.
 	renewal, err := json.Marshal(map[string]any{"host": host, "expire_at": leaf.NotAfter.Unix()})
 	if err != nil {
 		return err
 	}
 	if err := j.storage.set(ctx, renewPrefix+host, string(renewal), 0); err != nil {
 		return fmt.Errorf("failed to store renew config: %w", err)
+	}
+	if err := j.saveCertificate(ctx, host, p); err != nil {
+		return err
+	}
+	j.log.Info("certificate issued", "host", host)
+	hold := min(max(time.Until(leaf.NotAfter)/4, time.Second), lockHoldAfterIssue)
+	if err := j.storage.set(ctx, lockPrefix+host, "placeholder", hold); err != nil {
+		j.log.Warn("failed to release the host's lock; it will expire", "host", host, "error", err)
 	}
 	return j.removeLegacyCertificate(ctx, host)
 }
@@ -263,16 +295,7 @@ func (j *job) removeLegacyCertificate(ctx context.Context, host string) error {
 }
 
 // needsRenewal reports whether a certificate is invalid or expires within renew_threshold_days.
-func (j *job) needsRenewal(p *keyPair) bool {
+func (c *config) needsRenewal(p *keyPair) bool {
 	leaf, err := p.leaf()
-	return err != nil || time.Until(leaf.NotAfter) < time.Duration(j.RenewThresholdDays*float64(24*time.Hour))
-}
-
-// reissue orders a new certificate with the key of the previous one.
-func (j *job) reissue(ctx context.Context, host string, previous *keyPair) error {
-	key, err := pemdata.ParseKey(previous.Key)
-	if err != nil {
-		key = nil
-	}
-	return j.issueWithLock(ctx, host, key)
+	return err != nil || time.Until(leaf.NotAfter) < c.threshold()
 }

@@ -4,23 +4,21 @@ import (
 	"context"
 	"crypto"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
-	"golang.org/x/crypto/acme"
+	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 const (
@@ -29,8 +27,6 @@ const (
 	propagationTimeout = 10 * time.Second
 	// challengeTTL is the time after which a challenge expires, in case removing it fails.
 	challengeTTL = time.Hour
-	// maxAttempts is the number of attempts per request to the CA.
-	maxAttempts = 3
 	// maxCommonName is the maximum length of a common name in bytes.
 	maxCommonName = 64
 )
@@ -38,94 +34,96 @@ const (
 // zeroSSLEABURL is ZeroSSL's endpoint that issues EAB credentials for an email address.
 const zeroSSLEABURL = "https://api.zerossl.com/acme/eab-credentials-email"
 
-// orderCertificate runs an ACME order for host and key.
-func (j *job) orderCertificate(ctx context.Context, host string, key crypto.Signer) (*keyPair, error) {
-	account, err := j.loadAccountKey(ctx)
-	if err != nil {
-		return nil, err
-	}
-	transport := dial.NewTransport(10 * time.Second)
-	transport.Proxy, transport.ForceAttemptHTTP2, transport.TLSHandshakeTimeout = http.ProxyFromEnvironment, true, 10*time.Second
-	transport.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: j.fleet.TrustedRoots()}
-	defer transport.CloseIdleConnections()
-	httpClient := dial.NewClient(limitedTransport{transport}, 30*time.Second)
-	ca, err := discoverDirectory(ctx, j.APIURI, func(directory string) *acme.Client {
-		return &acme.Client{
-			Key: account, DirectoryURL: directory, HTTPClient: httpClient, UserAgent: "sluice",
-			RetryBackoff: func(n int, _ *http.Request, _ *http.Response) time.Duration {
-				if n >= maxAttempts {
-					return 0
-				}
-				return time.Duration(n) * time.Second
-			},
-		}
-	})
-	if err == nil {
-		err = j.registerAccount(ctx, ca, httpClient)
-	}
+// orderCertificate runs an ACME order for host and key. previous is the certificate that it replaces, or nil.
+func (j *job) orderCertificate(ctx context.Context, ca *caClient, host string, key crypto.Signer, previous *keyPair) (*keyPair, error) {
+	account, err := j.registerAccount(ctx, ca)
 	if err != nil {
 		return nil, fmt.Errorf("failed to create account: %w", err)
 	}
-	ids := acme.DomainIDs(host)
+	id := acme.Identifier{Type: "dns", Value: host}
 	request := x509.CertificateRequest{DNSNames: []string{host}}
 	if ip := net.ParseIP(host); ip != nil {
-		ids, request = acme.IPIDs(host), x509.CertificateRequest{IPAddresses: []net.IP{ip}}
+		id.Type = "ip"
+		request = x509.CertificateRequest{IPAddresses: []net.IP{ip}}
 	}
 	if len(host) <= maxCommonName {
 		request.Subject = pkix.Name{CommonName: host}
 	}
-	order, err := ca.AuthorizeOrder(ctx, ids)
+	order := acme.Order{Identifiers: []acme.Identifier{id}, Replaces: j.replacedID(ca, previous)}
+	order, err = ca.NewOrder(ctx, account, order)
+	if problem, ok := errors.AsType[acme.Problem](err); ok && order.Replaces != "" && problem.Status != http.StatusTooManyRequests {
+		order.Replaces = "" // it may be another account's, or already replaced by an interrupted order
+		order, err = ca.NewOrder(ctx, account, order)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("failed to create new order: %w", err)
 	}
-	for _, at := range order.AuthzURLs {
-		if err := j.authorize(ctx, ca, at); err != nil {
+	for _, at := range order.Authorizations {
+		if err := j.authorize(ctx, ca, account, at); err != nil {
 			return nil, err
 		}
 	}
-	if order, err = ca.WaitOrder(ctx, order.URI); err != nil {
-		return nil, fmt.Errorf("wait for the order: %w", err)
+	for pause := time.Duration(0); order.Status == acme.StatusPending; pause = time.Second {
+		retry.Sleep(ctx, pause)
+		if order, err = ca.GetOrder(ctx, account, order); err != nil {
+			return nil, fmt.Errorf("wait for the order: %w", err)
+		}
 	}
 	csr, err := x509.CreateCertificateRequest(rand.Reader, &request, key)
 	if err != nil {
 		return nil, fmt.Errorf("failed to create csr: %w", err)
 	}
-	chain, at, err := ca.CreateCertFromOrder(ctx, order, csr, true)
-	if err != nil {
+	if order, err = ca.FinalizeOrder(ctx, account, order, csr); err != nil {
 		return nil, fmt.Errorf("finalize the order: %w", err)
 	}
-	p := &keyPair{Cert: chainPEM(j.preferredChain(ctx, ca, chain, at))}
+	chains, err := ca.GetCertificateChain(ctx, account, order.Certificate)
+	if err != nil {
+		return nil, fmt.Errorf("download the certificate: %w", err)
+	}
+	p := &keyPair{Cert: j.preferredChain(chains), CA: j.caID()}
 	p.Key, err = keyPEM(key)
 	return p, err
 }
 
-// registerAccount registers the account with the CA. An existing account is not an error.
-func (j *job) registerAccount(ctx context.Context, ca *acme.Client, httpClient *http.Client) error {
-	directory, err := ca.Discover(ctx)
+// replacedID returns the ARI identifier of a certificate, or "" if the CA cannot know it. CAs exempt
+// orders that name one from rate limits.
+func (j *job) replacedID(ca *caClient, p *keyPair) string {
+	if p == nil || ca.directory.RenewalInfo == "" || (p.CA != "" && p.CA != j.caID()) {
+		return ""
+	}
+	leaf, err := p.leaf()
 	if err != nil {
-		return fmt.Errorf("read the directory: %w", err)
+		return ""
+	}
+	id, _ := acme.ARIUniqueIdentifier(leaf)
+	return id
+}
+
+// registerAccount registers the account with the CA, or finds the existing one.
+func (j *job) registerAccount(ctx context.Context, ca *caClient) (account acme.Account, err error) {
+	account = acme.Account{Contact: []string{"mailto:" + j.AccountEmail}, TermsOfServiceAgreed: true}
+	if account.PrivateKey, err = j.loadAccountKey(ctx); err != nil {
+		return account, err
+	}
+	if err := ca.discover(ctx, j.APIURI); err != nil {
+		return account, err
 	}
 	kid, secret := j.EABKID, j.EABHMACKey
-	if directory.ExternalAccountRequired && (kid == "" || secret == "") {
-		if site, err := url.Parse(directory.Website); err != nil || site.Host != "zerossl.com" {
-			return errors.New("the CA requires external account binding: eab_kid and eab_hmac_key must be set")
+	if meta := ca.directory.Meta; meta != nil && meta.ExternalAccountRequired && (kid == "" || secret == "") {
+		if site, err := url.Parse(meta.Website); err != nil || site.Host != "zerossl.com" {
+			return account, errors.New("the CA requires external account binding: eab_kid and eab_hmac_key must be set")
 		}
-		if kid, secret, err = fetchEABCredentials(ctx, httpClient, zeroSSLEABURL, j.AccountEmail); err != nil {
-			return err
+		if kid, secret, err = fetchEABCredentials(ctx, ca.HTTPClient, zeroSSLEABURL, j.AccountEmail); err != nil {
+			return account, err
 		}
 	}
-	account := &acme.Account{Contact: []string{"mailto:" + j.AccountEmail}}
 	if kid != "" && secret != "" {
-		key, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(strings.NewReplacer("+", "-", "/", "_").Replace(secret), "="))
-		if err != nil {
-			return errors.New("eab_hmac_key is not valid base64url")
+		secret = strings.TrimRight(strings.NewReplacer("+", "-", "/", "_").Replace(secret), "=")
+		if err := account.SetExternalAccountBinding(ctx, ca.Client, acme.EAB{KeyID: kid, MACKey: secret}); err != nil {
+			return account, fmt.Errorf("eab_hmac_key: %w", err)
 		}
-		account.ExternalAccountBinding = &acme.ExternalAccountBinding{KID: kid, Key: key}
 	}
-	if _, err := ca.Register(ctx, account, acme.AcceptTOS); err != nil && !errors.Is(err, acme.ErrAccountAlreadyExists) {
-		return err
-	}
-	return nil
+	return ca.NewAccount(ctx, account)
 }
 
 // fetchEABCredentials gets external account binding credentials for an email address.
@@ -151,8 +149,8 @@ func fetchEABCredentials(ctx context.Context, httpClient *http.Client, endpoint,
 }
 
 // authorize completes the HTTP-01 challenge of one authorization.
-func (j *job) authorize(ctx context.Context, ca *acme.Client, authzURL string) error {
-	a, err := ca.GetAuthorization(ctx, authzURL)
+func (j *job) authorize(ctx context.Context, ca *caClient, account acme.Account, authzURL string) error {
+	a, err := ca.GetAuthorization(ctx, account, authzURL)
 	if err != nil {
 		return fmt.Errorf("failed to fetch authz: %w", err)
 	}
@@ -163,12 +161,8 @@ func (j *job) authorize(ctx context.Context, ca *acme.Client, authzURL string) e
 		if c.Type != "http-01" {
 			continue
 		}
-		respBody, err := ca.HTTP01ChallengeResponse(c.Token)
-		if err != nil {
-			return fmt.Errorf("error registering challenge: %w", err)
-		}
 		nodes := entityStorage{j.fleet}
-		if err := nodes.publish(ctx, c.Token+challengeSuffix, respBody, challengeTTL, propagationTimeout); err != nil {
+		if err := nodes.publish(ctx, c.Token+challengeSuffix, c.KeyAuthorization, challengeTTL, propagationTimeout); err != nil {
 			return fmt.Errorf("error registering challenge: %w", err)
 		}
 		defer func() {
@@ -176,10 +170,10 @@ func (j *job) authorize(ctx context.Context, ca *acme.Client, authzURL string) e
 				j.log.Warn("failed to remove a challenge; it will expire", "error", err)
 			}
 		}()
-		if _, err := ca.Accept(ctx, c); err != nil {
+		if _, err := ca.InitiateChallenge(ctx, account, c); err != nil {
 			return fmt.Errorf("error start challenge check: %w", err)
 		}
-		if _, err := ca.WaitAuthorization(ctx, a.URI); err != nil {
+		if _, err := ca.PollAuthorization(ctx, account, a); err != nil {
 			return fmt.Errorf("error checking challenge: %w", err)
 		}
 		return nil
@@ -188,41 +182,27 @@ func (j *job) authorize(ctx context.Context, ca *acme.Client, authzURL string) e
 }
 
 // preferredChain returns the chain whose root matches preferred_chain, or else the default chain.
-func (j *job) preferredChain(ctx context.Context, ca *acme.Client, chain [][]byte, certURL string) [][]byte {
-	if j.PreferredChain == "" || rootIssuer(chain) == j.PreferredChain {
-		return chain
-	}
-	others, err := ca.ListCertAlternates(ctx, certURL)
-	for _, other := range others {
-		var c [][]byte
-		if c, err = ca.FetchCert(ctx, other, true); err == nil && rootIssuer(c) == j.PreferredChain {
-			return c
+func (j *job) preferredChain(chains []acme.Certificate) string {
+	for _, c := range chains {
+		if chain := string(c.ChainPEM); j.PreferredChain == "" || rootIssuer(chain) == j.PreferredChain {
+			return chain
 		}
 	}
-	j.log.Warn("the CA offers no chain that matches preferred_chain; using the default chain", "preferred_chain", j.PreferredChain, "error", err)
-	return chain
+	j.log.Warn("the CA offers no chain that matches preferred_chain; using the default chain", "preferred_chain", j.PreferredChain)
+	return string(chains[0].ChainPEM)
 }
 
-// rootIssuer returns the common name of the issuer of the last certificate in chain.
-func rootIssuer(chain [][]byte) string {
-	c, err := x509.ParseCertificate(chain[len(chain)-1])
+// rootIssuer returns the common name of the issuer of the last certificate in a PEM chain.
+func rootIssuer(chain string) string {
+	list, err := pemdata.ParseCertificates(chain)
 	if err != nil {
 		return ""
 	}
-	return c.Issuer.CommonName
+	return list[len(list)-1].Issuer.CommonName
 }
 
-// limitedTransport truncates response bodies at maxResponseBytes.
-type limitedTransport struct{ http.RoundTripper }
-
-// RoundTrip implements http.RoundTripper.
-func (l limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	response, err := l.RoundTripper.RoundTrip(r)
-	if err == nil {
-		response.Body = struct {
-			io.Reader
-			io.Closer
-		}{io.LimitReader(response.Body, maxResponseBytes), response.Body}
-	}
-	return response, err
+// isKeyRefused reports whether the CA may accept the order with another key, as after a key compromise.
+func isKeyRefused(err error) bool {
+	problem, _ := errors.AsType[acme.Problem](err)
+	return problem.Type == acme.ProblemTypeBadPublicKey || problem.Type == acme.ProblemTypeBadCSR
 }

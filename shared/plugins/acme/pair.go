@@ -20,6 +20,8 @@ import (
 type keyPair struct {
 	Cert string `json:"cert"`
 	Key  string `json:"key"`
+	// CA is the caID of the issuer. Kong and older releases ignore it and leave it out.
+	CA string `json:"sluice_ca,omitempty"`
 }
 
 // decodePair decodes a stored certificate and key.
@@ -67,12 +69,4 @@ func keyPEM(key crypto.Signer) (string, error) {
 		return "", fmt.Errorf("encode private key: %w", err)
 	}
 	return string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})), nil
-}
-
-func chainPEM(chain [][]byte) string {
-	var out []byte
-	for _, der := range chain {
-		out = append(out, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
-	}
-	return string(out)
 }

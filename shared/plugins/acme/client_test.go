@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
-
-	"golang.org/x/crypto/acme"
 )
 
 func TestDirectoryURL(t *testing.T) {
@@ -18,12 +16,15 @@ func TestDirectoryURL(t *testing.T) {
 				http.NotFound(w, r)
 				return
 			}
+			w.Header().Set("Content-Type", "application/json")
 			_, _ = io.WriteString(w, `{"newOrder":"http://`+r.Host+`/order"}`)
 		}))
-		ca, err := discoverDirectory(t.Context(), s.URL+configured, func(directory string) *acme.Client { return &acme.Client{DirectoryURL: directory} })
-		if err != nil || ca.DirectoryURL != s.URL+served {
+		t.Cleanup(s.Close) // acmez caches directories, so the port must not be reused
+		ca := newCAClient(nil)
+		err := ca.discover(t.Context(), s.URL+configured)
+		if err != nil || ca.Directory != s.URL+served {
 			t.Errorf("%q: did not find %q: %v", configured, served, err)
 		}
-		s.Close()
+		ca.close()
 	}
 }

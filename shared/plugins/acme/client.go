@@ -1,0 +1,151 @@
+package acme
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mholt/acmez/v3/acme"
+
+	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/retry"
+)
+
+const (
+	// requestTimeout bounds the wait for the headers of a response from the CA.
+	requestTimeout = 30 * time.Second
+	// shortRetryAfter is the longest Retry-After that an order waits for instead of failing.
+	shortRetryAfter = 5 * time.Second
+	// maxRetryAfter bounds a Retry-After. Let's Encrypt's longest rate limits last a week.
+	maxRetryAfter = 7 * day
+)
+
+// caClient talks to the CA for one order or query. It is not safe for concurrent use.
+type caClient struct {
+	*acme.Client // set by discover
+	directory    acme.Directory
+	transport    *caTransport
+}
+
+func newCAClient(roots *x509.CertPool) *caClient {
+	t := dial.NewTransport(10 * time.Second)
+	t.Proxy = http.ProxyFromEnvironment
+	t.ForceAttemptHTTP2 = true
+	t.TLSHandshakeTimeout = 10 * time.Second
+	t.ResponseHeaderTimeout = requestTimeout
+	t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
+	return &caClient{transport: &caTransport{next: t, byURL: map[string]outcome{}}}
+}
+
+func (ca *caClient) close() { ca.transport.next.CloseIdleConnections() }
+
+// discover reads the ACME directory at api_uri. RFC 8555 allows any directory URL, and Kong also accepts a
+// URL without its final /directory, so it tries the URL with and without that suffix.
+func (ca *caClient) discover(ctx context.Context, apiURI string) error {
+	candidates := []string{apiURI}
+	if u, err := url.Parse(apiURI); err == nil && !strings.HasSuffix(u.Path, "/directory") {
+		completed := u.JoinPath("directory").String()
+		candidates = []string{apiURI, completed}
+		if len(u.Path) <= 1 {
+			candidates = []string{completed, apiURI}
+		}
+	}
+	var failures, err error
+	for _, candidate := range candidates {
+		ca.Client = &acme.Client{Directory: candidate, HTTPClient: dial.NewClient(ca.transport, 2*requestTimeout), UserAgent: "sluice"}
+		ca.directory, err = ca.GetDirectory(ctx)
+		if err == nil {
+			return nil
+		}
+		failures = errors.Join(failures, err)
+		// Do not try the other URL if the CA is down, or returns an error other than 404 at /directory.
+		last := ca.transport.last
+		down := last.status == 0 || !last.retryAt.IsZero()
+		refused := candidate != apiURI && last.status >= http.StatusBadRequest && last.status != http.StatusNotFound
+		if down || refused {
+			break
+		}
+	}
+	ca.transport.last.outage = failures
+	return fmt.Errorf("read the directory: %w", failures)
+}
+
+// report records the CA's health, if it was called. The next call follows after wait.
+func (ca *caClient) report(health *retry.Health, wait time.Duration) {
+	if len(ca.transport.byURL) > 0 {
+		health.ReportRetry(ca.transport.last.outage, wait)
+	}
+}
+
+// outcome is the result of a request to the CA.
+type outcome struct {
+	status  int       // 0 without a response
+	outage  error     // nil if the CA did its job, even by refusing
+	retryAt time.Time // from the Retry-After of an error response
+}
+
+// caTransport keeps acmez from repeating a request after a timeout or before its Retry-After, which acmez
+// neither obeys nor returns for errors. It also truncates response bodies at maxResponseBytes.
+type caTransport struct {
+	next  *http.Transport
+	last  outcome
+	byURL map[string]outcome
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t *caTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	t.last = t.byURL[r.URL.String()]
+	if err := t.last.awaitRetry(r.Context()); err != nil {
+		return nil, err
+	}
+	response, err := t.next.RoundTrip(r)
+	t.last = outcome{outage: err}
+	if err == nil {
+		t.last = outcomeOf(response)
+		response.Body = struct {
+			io.Reader
+			io.Closer
+		}{io.LimitReader(response.Body, maxResponseBytes), response.Body}
+	}
+	t.byURL[r.URL.String()] = t.last
+	return response, err
+}
+
+// awaitRetry returns nil once the request may be repeated.
+func (o outcome) awaitRetry(ctx context.Context) error {
+	if os.IsTimeout(o.outage) {
+		return o.outage
+	}
+	wait := time.Until(o.retryAt)
+	if wait > shortRetryAfter {
+		return fmt.Errorf("the CA responded %d, with Retry-After %s", o.status, wait.Round(time.Second))
+	}
+	retry.Sleep(ctx, wait)
+	return ctx.Err()
+}
+
+func outcomeOf(response *http.Response) outcome {
+	o := outcome{status: response.StatusCode}
+	if o.status < http.StatusBadRequest {
+		return o
+	}
+	if o.status >= http.StatusInternalServerError {
+		o.outage = fmt.Errorf("the CA responded %d", o.status)
+	}
+	header := response.Header.Get("Retry-After")
+	at, _ := http.ParseTime(header)
+	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil {
+		at = time.Now().Add(time.Duration(seconds) * time.Second)
+	}
+	o.retryAt = earliest(at, time.Now().Add(maxRetryAfter))
+	return o
+}

@@ -1,0 +1,224 @@
+package acme
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/retry"
+)
+
+const (
+	// workers bounds each kind of work: first orders, renewals, ARI queries and storage reads. They are
+	// bounded separately, so that a kind that hangs does not delay the others.
+	workers = 4
+	// maxQueuedHosts is the capacity of an issuer's queues.
+	maxQueuedHosts = 256
+	// listInterval is the time between two looks for imported certificates and rotated secrets.
+	listInterval = time.Minute
+)
+
+// errorBackoff spaces the retries that neither fail_backoff_minutes nor Retry-After covers.
+var errorBackoff = retry.Backoff{First: 2 * time.Second, Max: time.Minute, Jitter: 0.2}
+
+// issuer orders and renews certificates with one config.
+type issuer struct {
+	fleet       pdk.Fleet
+	raw         json.RawMessage        // the config as stored
+	config      atomic.Pointer[config] // with vault references resolved
+	reconnectBy time.Time
+	health      *retry.Health
+
+	requested, issued      chan string // hosts
+	renewNow               chan struct{}
+	reads, queries, orders *semaphore.Weighted
+
+	renewers sync.Map  // *renewer by host
+	lastRun  time.Time // when renewLastRun was written
+	cancel   context.CancelFunc
+	work     sync.WaitGroup
+}
+
+func newIssuer(fleet pdk.Fleet, raw json.RawMessage) *issuer {
+	var c config
+	_ = json.Unmarshal(raw, &c) // resolveConfig reports an invalid config
+	return &issuer{
+		fleet: fleet, raw: raw, health: retry.NewHealth(pluginName, retry.ServerName(c.APIURI)),
+		requested: make(chan string, maxQueuedHosts), issued: make(chan string, maxQueuedHosts), renewNow: make(chan struct{}, 1),
+		reads: semaphore.NewWeighted(workers), queries: semaphore.NewWeighted(workers), orders: semaphore.NewWeighted(workers),
+	}
+}
+
+func startIssuer(ctx context.Context, fleet pdk.Fleet, raw json.RawMessage, reconnectBy time.Time) *issuer {
+	s := newIssuer(fleet, raw)
+	s.reconnectBy = reconnectBy
+	ctx, s.cancel = context.WithCancel(ctx)
+	s.work.Go(func() { s.trackCertificates(ctx) })
+	for range workers {
+		s.work.Go(func() { s.serveRequests(ctx) })
+	}
+	return s
+}
+
+func (s *issuer) stop() {
+	s.cancel()
+	s.work.Wait()
+	_ = s.health.Close()
+}
+
+// resolve reads the config's secrets again.
+func (s *issuer) resolve(ctx context.Context) error {
+	c, err := resolveConfig(ctx, s.fleet, s.raw)
+	if err == nil {
+		s.config.Store(c)
+	}
+	return err
+}
+
+// withJob calls do with an open storage, once limit has room. A nil limit always has room.
+func (s *issuer) withJob(ctx context.Context, limit *semaphore.Weighted, do func(*job) error) error {
+	if limit != nil {
+		if err := limit.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer limit.Release(1)
+	}
+	j, err := openJob(ctx, s.fleet, s.config.Load())
+	if err != nil {
+		return err
+	}
+	defer j.close()
+	j.health = s.health
+	return do(j)
+}
+
+// trackCertificates keeps a renewer running for each stored certificate of an allowed host.
+func (s *issuer) trackCertificates(ctx context.Context) {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	failures := 0
+	forced := false
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case host := <-s.issued:
+			if c := s.config.Load(); c != nil && isHost(host) && c.allowsHost(host) {
+				offer(s.renewerOf(ctx, host).changed, struct{}{})
+			}
+			continue
+		case <-s.renewNow:
+			forced = true
+		case <-timer.C:
+		}
+		if err := s.startRenewers(ctx, forced); err != nil && ctx.Err() == nil {
+			s.fleet.Logger().Warn("cannot list the certificates to renew; retrying", "error", err)
+			timer.Reset(errorBackoff.Delay(failures))
+			failures++
+			continue
+		}
+		failures = 0
+		forced = false
+		timer.Reset(listInterval)
+	}
+}
+
+func (s *issuer) startRenewers(ctx context.Context, forced bool) error {
+	if err := s.resolve(ctx); err != nil {
+		return err
+	}
+	return s.withJob(ctx, nil, func(j *job) error {
+		keys, err := j.storage.list(ctx, renewPrefix)
+		if err != nil {
+			return err
+		}
+		for _, key := range keys {
+			host := strings.TrimPrefix(key, renewPrefix)
+			if !j.allowsHost(host) {
+				continue // the entry stays: the host may return, or belong to another gateway
+			}
+			r := s.renewerOf(ctx, host)
+			if forced {
+				offer(r.forced, struct{}{})
+			}
+		}
+		daily := len(keys) > 0 && time.Since(s.lastRun) > day
+		if !forced && !daily {
+			return nil
+		}
+		s.lastRun = time.Now()
+		return j.storage.set(ctx, renewLastRun, s.lastRun.Format(time.DateTime), 0)
+	})
+}
+
+// renewerOf returns the renewer of a host, and starts it if necessary.
+func (s *issuer) renewerOf(ctx context.Context, host string) *renewer {
+	if r, ok := s.renewers.Load(host); ok {
+		return r.(*renewer)
+	}
+	r := &renewer{issuer: s, host: host, changed: make(chan struct{}, 1), forced: make(chan struct{}, 1)}
+	s.renewers.Store(host, r)
+	s.work.Go(func() {
+		defer s.renewers.Delete(host)
+		r.run(ctx)
+	})
+	return r
+}
+
+// serveRequests provides the certificates that data planes request.
+func (s *issuer) serveRequests(ctx context.Context) {
+	for {
+		var host string
+		select {
+		case <-ctx.Done():
+			return
+		case host = <-s.requested:
+		}
+		err := s.resolve(ctx)
+		if err == nil {
+			err = s.withJob(ctx, nil, func(j *job) error { return j.ensureCertificate(ctx, host) })
+		}
+		if err != nil {
+			s.logFailure(ctx, "failed to update certificate", host, err)
+			continue
+		}
+		offer(s.issued, host)
+	}
+}
+
+func (s *issuer) logFailure(ctx context.Context, message, host string, err error) {
+	if ctx.Err() != nil || errors.Is(err, errBackoff) || errors.Is(err, errLocked) {
+		s.fleet.Logger().Debug("certificate not issued yet", "host", host, "error", err)
+		return
+	}
+	s.fleet.Logger().Error(message, "host", host, "error", err)
+}
+
+// ensureCertificate publishes the stored certificate for a requested host, or orders a new one.
+func (j *job) ensureCertificate(ctx context.Context, host string) error {
+	if !isHost(host) || !j.allowsHost(host) {
+		return errors.New("a data plane requested a domain that is not allowed")
+	}
+	text, err := j.storage.get(ctx, pairPrefix+host)
+	if err != nil {
+		return err
+	}
+	if text == "" {
+		return j.issueWithLock(ctx, host, nil)
+	}
+	p, err := decodePair(text)
+	if err != nil {
+		return err
+	}
+	if leaf, err := p.leaf(); err != nil || time.Now().After(leaf.NotAfter) {
+		return j.issueWithLock(ctx, host, p)
+	}
+	return j.publishCertificate(ctx, host, text)
+}

@@ -1,0 +1,141 @@
+package acme
+
+import (
+	"crypto/x509"
+	"encoding/json"
+	"io"
+	"log" //nolint:depguard // Pebble needs a *log.Logger
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/letsencrypt/pebble/v2/ca"
+	"github.com/letsencrypt/pebble/v2/db"
+	"github.com/letsencrypt/pebble/v2/va"
+	"github.com/letsencrypt/pebble/v2/wfe"
+	"github.com/mholt/acmez/v3/acme"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+func TestMain(m *testing.M) {
+	_ = os.Setenv("PEBBLE_VA_ALWAYS_VALID", "1") // scripts/e2e tests the challenges
+	_ = os.Setenv("PEBBLE_VA_NOSLEEP", "1")
+	_ = os.Setenv("PEBBLE_WFE_NONCEREJECT", "0")
+	m.Run()
+}
+
+// pebble is Let's Encrypt's test CA.
+type pebble struct {
+	*httptest.Server
+	store  *db.MemoryStore
+	orders atomic.Int64
+	faults atomic.Pointer[fault]
+}
+
+// fault replaces the responses to the paths with a prefix.
+type fault struct {
+	path    string
+	respond http.HandlerFunc
+}
+
+const orderPath = "/order-plz"
+
+func newPebble(t *testing.T, lifetime time.Duration) *pebble {
+	p := &pebble{Server: httptest.NewUnstartedServer(nil), store: db.NewMemoryStore()}
+	quiet := log.New(io.Discard, "", 0)
+	signer := ca.New(quiet, p.store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: uint64(lifetime.Seconds())}})
+	front := wfe.New(quiet, p.store, va.New(quiet, 0, 0, false, p.Listener.Addr().String(), p.store), signer, []string{"ca.test"}, false, false, 0, 0)
+	handler := front.Handler()
+	p.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == orderPath {
+			p.orders.Add(1)
+		}
+		if f := p.faults.Load(); f != nil && strings.HasPrefix(r.URL.Path, f.path) {
+			f.respond(w, r)
+			return
+		}
+		handler.ServeHTTP(w, r)
+	})
+	p.StartTLS()
+	t.Cleanup(p.Close)
+	return p
+}
+
+// suggest sets the ARI window of a certificate to the minute before end.
+func (p *pebble) suggest(t *testing.T, leaf *x509.Certificate, end time.Time) {
+	var info acme.RenewalInfo
+	info.SuggestedWindow.Start = end.Add(-time.Minute)
+	info.SuggestedWindow.End = end
+	body, _ := json.Marshal(info)
+	if err := p.store.SetARIResponse(leaf.SerialNumber, string(body)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newIssuedFleet returns a control plane that has a certificate for a.test from p.
+func newIssuedFleet(t *testing.T, p *pebble) *fakeFleet {
+	h := newFakeFleet(t, `{"account_email":"a@b.co","storage":"kong","cert_type":"ecc","fail_backoff_minutes":5,"renew_threshold_days":14,
+		"account_key":{"key_id":"k"},"domains":["a.test"],"api_uri":"`+p.URL+wfe.DirectoryPath+`"}`)
+	h.add("keys", schema.Object{"id": "k", "kid": "k", "jwk": jwk(t, "EC")})
+	h.roots = x509.NewCertPool()
+	h.roots.AddCert(p.Certificate())
+	h.must(h.job().issueWithLock(t.Context(), "a.test", nil))
+	h.expire(lockPrefix + "a.test")
+	return h
+}
+
+func (h *fakeFleet) must(err error) {
+	h.t.Helper()
+	if err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+func (h *fakeFleet) job() *job {
+	j, err := newJob(h.t.Context(), h, false)
+	h.must(err)
+	return j
+}
+
+func (h *fakeFleet) expire(key string) { h.must(entityStorage{h}.remove(h.t.Context(), key)) }
+
+func (h *fakeFleet) configure(field string, value any) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.entities["plugins"]["p"]["config"].(schema.Object)[field] = value
+}
+
+func (h *fakeFleet) certificate() (*keyPair, *x509.Certificate) {
+	p, _, err := h.job().loadCertificate(h.t.Context(), "a.test")
+	h.must(err)
+	leaf, err := p.leaf()
+	h.must(err)
+	return p, leaf
+}
+
+// newRenewer returns the renewer of a.test on a new leader.
+func (h *fakeFleet) newRenewer() *renewer {
+	raw, err := findConfig(h.t.Context(), h, false)
+	h.must(err)
+	s := newIssuer(h, raw)
+	h.t.Cleanup(func() { _ = s.health.Close() })
+	h.must(s.resolve(h.t.Context()))
+	return &renewer{issuer: s, host: "a.test"}
+}
+
+// expectRenewal runs one check, and fails unless it replaces the certificate exactly if want is true.
+func (h *fakeFleet) expectRenewal(r *renewer, want bool) {
+	h.t.Helper()
+	_, before := h.certificate()
+	_, err := r.check(h.t.Context(), false)
+	h.must(err)
+	if _, after := h.certificate(); after.Equal(before) == want {
+		h.t.Fatalf("renewed = %t, want %t", !want, want)
+	}
+	h.expire(lockPrefix + "a.test")
+}
