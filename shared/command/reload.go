@@ -39,22 +39,26 @@ func resultFile(prefix string, pid int) string {
 
 // Reloader reloads a process on SIGHUP, and saves the result for Reload to read.
 type Reloader struct {
-	log    hclog.Logger
-	planes []*settings.Settings
-	file   string
-	reload atomic.Pointer[func() error]
+	log     hclog.Logger
+	planes  []*settings.Settings
+	file    string
+	reload  atomic.Pointer[func() error]
+	systemd *notifier
 }
 
 // Signals is like lifecycle.Signals, but also supports the reload and quit commands. planes holds the
 // settings of the control plane, the data plane or both. SIGHUP calls the function given to
-// [Reloader.Started].
+// [Reloader.Started]. It reports the state of the process to systemd.
 func Signals(parent context.Context, log hclog.Logger, planes ...*settings.Settings) (_ context.Context, _ *Reloader, stop func()) {
 	r := &Reloader{log: log, planes: planes, file: resultFile(planes[0].Path("prefix"), os.Getpid())}
 	_ = os.Remove(r.file) // remove any file left by a crashed process with the same pid
+	r.systemd = newNotifier(log)
 	period := grace.New(grace.FilesOf(planes[0].Path("prefix"), lockName(planes)))
 	ctx, stopSignals := lifecycle.Signals(grace.NewContext(parent, period), r.run)
+	context.AfterFunc(ctx, r.systemd.stopping)
 	return ctx, r, func() {
 		stopSignals()
+		r.systemd.stopping() // the process may exit before the AfterFunc runs
 		_ = os.Remove(r.file)
 	}
 }
@@ -73,12 +77,13 @@ func lockName(planes []*settings.Settings) string {
 }
 
 // Started sets the function that performs a reload. Until it is called, reloads fail. It also saves the
-// process's listeners for the health command.
+// process's listeners for the health command, and tells systemd that the start has succeeded.
 func (r *Reloader) Started(reload func() error) {
 	r.reload.Store(&reload)
 	if err := saveHealthTarget(r.planes); err != nil {
 		r.log.Debug("cannot save the listeners; the health command needs this process's settings", "error", err)
 	}
+	r.systemd.ready()
 }
 
 func (r *Reloader) run() {
@@ -86,7 +91,9 @@ func (r *Reloader) run() {
 	_ = r.writeResult(result) // the second write below logs any failure
 	err := errors.New("the process is still starting; try again")
 	if reload := r.reload.Load(); reload != nil {
+		r.systemd.reloading()
 		err = errors.Join((*reload)(), r.checkSettingsUnchanged())
+		r.systemd.ready()
 	}
 	result.Done, result.Errors = true, errorLines(err)
 	for _, line := range result.Errors {
