@@ -79,6 +79,27 @@ func (ca *caClient) discover(ctx context.Context, apiURI string) error {
 	return fmt.Errorf("read the directory: %w", failures)
 }
 
+// download returns the chains of a certificate, the default first.
+func (ca *caClient) download(ctx context.Context, account acme.Account, certURL string) ([]acme.Certificate, error) {
+	ca.HTTPClient.Transport = withoutARI{ca.transport}
+	defer func() { ca.HTTPClient.Transport = ca.transport }()
+	return ca.GetCertificateChain(ctx, account, certURL)
+}
+
+// withoutARI responds with an unused window to the ARI query that acmez makes for each downloaded chain,
+// its only GET. A failing ARI endpoint would otherwise delay the new certificate.
+type withoutARI struct{ next http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (t withoutARI) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Method != http.MethodGet {
+		return t.next.RoundTrip(r)
+	}
+	const body = `{"suggestedWindow":{"start":"2000-01-01T00:00:00Z","end":"2000-01-02T00:00:00Z"}}`
+	header := http.Header{"Content-Type": {"application/json"}}
+	return &http.Response{StatusCode: http.StatusOK, Header: header, Body: io.NopCloser(strings.NewReader(body))}, nil
+}
+
 // report records the CA's health, if it was called. The next call follows after wait.
 func (ca *caClient) report(health *retry.Health, wait time.Duration) {
 	if len(ca.transport.byURL) > 0 {

@@ -76,7 +76,7 @@ func (j *job) orderCertificate(ctx context.Context, ca *caClient, host string, k
 	if order, err = ca.FinalizeOrder(ctx, account, order, csr); err != nil {
 		return nil, fmt.Errorf("finalize the order: %w", err)
 	}
-	chains, err := ca.GetCertificateChain(ctx, account, order.Certificate)
+	chains, err := ca.download(ctx, account, order.Certificate)
 	if err != nil {
 		return nil, fmt.Errorf("download the certificate: %w", err)
 	}

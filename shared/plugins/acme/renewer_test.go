@@ -150,6 +150,15 @@ func TestEditEndsHungOrder(t *testing.T) {
 	})
 }
 
+func TestOrderDoesNotDependOnARI(t *testing.T) {
+	t.Parallel()
+	p := newPebble(t, 90*day)
+	p.faults.Store(&fault{"/draft-ietf-acme-ari", func(http.ResponseWriter, *http.Request) {
+		t.Error("the order made an ARI query, want none")
+	}})
+	newIssuedFleet(t, p)
+}
+
 func TestRemovedDomainIsNotRenewed(t *testing.T) {
 	t.Parallel()
 	h := newIssuedFleet(t, newPebble(t, 90*day))
