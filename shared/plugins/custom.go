@@ -3,7 +3,6 @@ package plugins
 import (
 	"bytes"
 	"encoding/json"
-	"slices"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -11,8 +10,7 @@ import (
 )
 
 // guardCustomPlugins adds the checks that custom plugins and their namesakes need to a new registry.
-// listed is the plugins setting.
-func (r *Registry) guardCustomPlugins(listed []string, log hclog.Logger) {
+func (r *Registry) guardCustomPlugins(log hclog.Logger) {
 	for i, p := range r.ordered {
 		if IsReserved(p.Name) {
 			continue
@@ -25,7 +23,7 @@ func (r *Registry) guardCustomPlugins(listed []string, log hclog.Logger) {
 		if custom && p.Role == pdk.RoleAuthentication {
 			p = requiringCaller(p)
 		}
-		if bundled != nil && (custom || slices.Contains(listed, p.Name)) {
+		if bundled != nil {
 			p = refusingForeignConfigs(p)
 		}
 		r.ordered[i] = p

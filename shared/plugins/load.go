@@ -59,7 +59,7 @@ func load(ctx context.Context, compiled *Registry, s *settings.Settings, servers
 	if err != nil {
 		return nil, err
 	}
-	r.guardCustomPlugins(names, log)
+	r.guardCustomPlugins(log)
 	slices.SortFunc(custom, ByPriority)
 	for _, p := range custom {
 		o.Plugins = append(o.Plugins, p.Name)

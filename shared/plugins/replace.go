@@ -3,6 +3,8 @@ package plugins
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -43,7 +45,7 @@ func warnOfShadowed(log hclog.Logger, winner *pdk.Plugin, ignored string) {
 func refusingForeignConfigs(p *pdk.Plugin) *pdk.Plugin {
 	guarded := *p
 	guarded.Build = func(env pdk.Env, config json.RawMessage) (pdk.Phases, error) {
-		given, err := schema.DecodeObject(config)
+		given, err := storedFields(p.Schema, config)
 		if err != nil {
 			return pdk.Phases{}, fmt.Errorf("decode config: %w", err)
 		}
@@ -60,4 +62,19 @@ func refusingForeignConfigs(p *pdk.Plugin) *pdk.Plugin {
 		return p.Build(env, config)
 	}
 	return &guarded
+}
+
+// storedFields decodes a config without the defaults that [pdk.Plugin.Instantiate] adds to any config.
+func storedFields(s *schema.Schema, config json.RawMessage) (schema.Object, error) {
+	empty, err := s.CompleteConfig([]byte("{}"))
+	if err != nil {
+		return nil, err
+	}
+	added, err := schema.DecodeObject(empty)
+	if err != nil {
+		return nil, err
+	}
+	fields, err := schema.DecodeObject(config)
+	maps.DeleteFunc(fields, func(name string, v any) bool { return reflect.DeepEqual(v, added[name]) })
+	return fields, err
 }

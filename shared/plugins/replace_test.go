@@ -164,3 +164,17 @@ func TestAnUnnamedCallerIsUnknown(t *testing.T) {
 		}
 	}
 }
+
+func TestAConfigOfARemovedNamesakeIsNotBuilt(t *testing.T) {
+	r, _, err := loadCustom(t, settings.DataPlane, "bundled", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	env := pdktest.Build(t, pdktest.Options{Plugin: r.ByName("retry")}).Env
+	for _, name := range slices.DeleteFunc(r.Names(), plugins.IsReserved) {
+		_, err := r.ByName(name).Instantiate(env, []byte(`{"own": "a"}`))
+		if !strings.Contains(fmt.Sprint(err), "another plugin named "+name) {
+			t.Errorf("%s: got %v, want an error about the namesake", name, err)
+		}
+	}
+}
