@@ -128,3 +128,17 @@ func TestRedactExcerpts(t *testing.T) {
 		}
 	}
 }
+
+func TestRedactPartsOfAURL(t *testing.T) {
+	secrets := mask.Secrets{}.With("https://user:password1@logs.test/push/path-token?key=query%2Btoken&v=true")
+	for message, want := range map[string]string{
+		"Cannot POST /push/path-token":                 "Cannot POST ******",
+		"no /push/path-token?key=query%2Btoken&v=true": "no ******",
+		"bad path-token, query+token or password1":     "bad ******, ****** or ******",
+		"user cannot push to logs.test: true":          "user cannot push to logs.test: true",
+	} {
+		if got := secrets.Redact(message); got != want {
+			t.Errorf("Redact(%s) = %s, want %s", message, got, want)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package mask
 
 import (
+	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -26,12 +27,13 @@ func SecretsOf(s *schema.Schema, o schema.Object) Secrets {
 }
 
 // With returns s and the given values, in the forms that messages have: as they are, escaped, line by
-// line, and without a scheme such as "Bearer".
+// line, without a scheme such as "Bearer", and as the parts of a URL.
 func (s Secrets) With(values ...string) Secrets {
 	s = slices.Clone(s)
 	for _, v := range values {
 		quoted := strconv.Quote(v)
 		s = append(s, v, quoted[1:len(quoted)-1])
+		s = append(s, urlParts(v)...)
 		if words := strings.Fields(v); len(words) == 2 && len(words[1]) >= minLine {
 			s = append(s, words[1])
 		}
@@ -45,6 +47,21 @@ func (s Secrets) With(values ...string) Secrets {
 	// The longest come first, because one secret can contain another.
 	slices.SortStableFunc(s, func(a, b string) int { return len(b) - len(a) })
 	return slices.Compact(s)
+}
+
+// urlParts returns what a server's error may quote of a URL, as in "Cannot POST /hooks/TOKEN".
+func urlParts(text string) []string {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" {
+		return nil
+	}
+	password, _ := u.User.Password()
+	parts := []string{u.RequestURI(), u.EscapedPath(), u.User.Username(), password}
+	parts = append(parts, strings.Split(u.Path, "/")...)
+	for _, values := range u.Query() {
+		parts = append(parts, values...)
+	}
+	return slices.DeleteFunc(parts, func(part string) bool { return len(part) < minLine })
 }
 
 // Redact returns message with the secrets masked. It does not allocate if message has none.
