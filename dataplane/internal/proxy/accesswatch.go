@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
 // A revoked request is ended in three steps, each of which applies only if it is still open.
@@ -50,6 +51,7 @@ type authentication struct {
 // timer can wake another thread.
 type accessWatch struct {
 	p     *Proxy
+	calls relay.Host
 	timer *time.Timer // calls onTimer
 	body  revocableBody
 
@@ -79,7 +81,7 @@ func watchAccess(x *pdk.Exchange) {
 			return
 		}
 		if rc.keptAccess == nil {
-			rc.keptAccess = &accessWatch{p: rc.p}
+			rc.keptAccess = &accessWatch{p: rc.p, calls: rc}
 		}
 		rc.access = rc.keptAccess
 		rc.access.client = client
@@ -230,6 +232,8 @@ func (w *accessWatch) interruptLocked() {
 		return
 	}
 	w.interrupted.Store(true)
+	_, cancel := w.calls.CallContext()
+	cancel(pdk.ErrClientGone)        // Lua code does not watch the client
 	connected := w.client.Watch(nil) // otherwise the watcher has been told
 	if connected && w.watcher != nil {
 		go w.watcher.Gone()

@@ -32,6 +32,9 @@ func (rc *requestContext) Hops() string { return string(rc.hops.appendPassing(ni
 
 // endCalls cancels the calls that are still running when the request ends.
 func (rc *requestContext) endCalls() {
+	if rc.access != nil {
+		_ = rc.access.stop() // after a panic, it could still abort the calls of the next request
+	}
 	if s := rc.calls.Load(); s != nil {
 		s.cancel(nil)
 	}

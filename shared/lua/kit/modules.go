@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"context"
 	"maps"
 	"slices"
 
@@ -128,6 +129,16 @@ func (s *session) Namespace() string {
 
 // Origin makes resty.http take part in loop detection.
 func (s *session) Origin() relay.Origin { return relay.OriginOf(s.x) }
+
+// CallContext lets a revocation interrupt a socket.
+func (s *session) CallContext() context.Context {
+	host, ok := s.x.Kept.(relay.Host)
+	if !ok {
+		return context.Background()
+	}
+	ctx, _ := host.CallContext()
+	return ctx
+}
 
 // Sockets implements resty.Caller.
 func (s *session) Sockets() *resty.Sockets { return &s.sockets }

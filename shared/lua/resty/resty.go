@@ -5,6 +5,7 @@
 package resty
 
 import (
+	"context"
 	"crypto/x509"
 	"embed"
 	"io/fs"
@@ -45,6 +46,19 @@ type phasedCaller interface {
 type requestCaller interface {
 	// Origin returns the origin of its HTTP calls.
 	Origin() relay.Origin
+	// CallContext returns the context of the request's calls.
+	CallContext() context.Context
+}
+
+// interruption returns a context that ends if the request's calls are aborted from now on. An earlier abort
+// does not count, so that code can still release a lock or send a log entry.
+func interruption(l *glua.LState) context.Context {
+	if caller, ok := lua.RunOf(l).Value.(requestCaller); ok {
+		if ctx := caller.CallContext(); ctx.Err() == nil {
+			return ctx
+		}
+	}
+	return context.Background()
 }
 
 func callerOf(l *glua.LState) Caller {

@@ -222,8 +222,10 @@ func (s *socket) runBlockingIO(l *glua.LState, d ioDirection, operation func(c *
 	}
 	s.busy |= d
 	raw := c.Conn
+	abort := func() { _ = raw.Close() }
+	defer context.AfterFunc(interruption(l), abort)()
 	lua.RunOf(l).Await(func(ctx context.Context) {
-		defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
+		defer context.AfterFunc(ctx, abort)()
 		err = operation(c)
 	})
 	s.busy &^= d
