@@ -46,10 +46,17 @@ func (s *Source) Snapshot(form Form, intended bool, serves, refused store.Positi
 		return w, nil
 	}
 	s.snapshot = nil
+	s.snapshot, err = s.buildSnapshot(form, intended, s.o.Store.ViewCached)
+	return s.snapshot, err
+}
+
+// buildSnapshot encodes the entities of the transaction that view opens.
+func (s *Source) buildSnapshot(form Form, intended bool, view func(func(store.Tx) error) error) (*Snapshot, error) {
+	now := s.o.Now()
 	w := &Snapshot{form: form, removalIntended: intended, created: now, used: now}
 	var parts []Part
 	m := &Manifest{Kinds: s.o.Kinds}
-	err = s.o.Store.ViewCached(func(tx store.Tx) error {
+	err := view(func(tx store.Tx) error {
 		w.To = tx.Position()
 		var err error
 		parts, err = s.encodeChunks(tx, m, form)
@@ -70,7 +77,6 @@ func (s *Source) Snapshot(form Form, intended bool, serves, refused store.Positi
 		}
 		parts[i] = Part{}
 	}
-	s.snapshot = w
 	return w, nil
 }
 

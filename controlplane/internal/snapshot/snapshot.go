@@ -127,6 +127,8 @@ type Step struct {
 	// Forked is set with plan Held if the node is not just ahead of the store but has a different
 	// history.
 	Forked bool
+	// Snapshot is set with plan FullSnapshot if it is already built.
+	Snapshot *Snapshot
 	// Overlay is set when To is the staged configuration of a rollout.
 	Overlay *Overlay
 }
@@ -168,8 +170,10 @@ type Source struct {
 	staged       atomic.Pointer[Staged] // written under stagedMu
 	stagedFrames frameCache
 
-	snapshotMu sync.Mutex
-	snapshot   *Snapshot
+	snapshotMu  sync.Mutex
+	snapshot    *Snapshot
+	reduced     *Snapshot
+	reducedFrom store.Position
 
 	indexMu sync.Mutex
 	index   *hashIndex
@@ -305,6 +309,9 @@ func (s *Source) Trim() {
 	s.snapshotMu.Lock()
 	if s.snapshot != nil && now.Sub(s.snapshot.used) > cacheIdleTimeout {
 		s.snapshot = nil
+	}
+	if s.reduced != nil && now.Sub(s.reduced.used) > cacheIdleTimeout {
+		s.reduced = nil
 	}
 	s.snapshotMu.Unlock()
 	s.indexMu.Lock()

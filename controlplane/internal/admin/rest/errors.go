@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
+	"github.com/sluice-gateway/sluice/controlplane/internal/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -65,6 +66,7 @@ func ClientErrorResponse(err error) (Response, bool) {
 		withBody  BodyError
 		conflict  *rollout.ConflictError
 		isManaged *catalog.ManagedError
+		tooNew    *skew.Error
 	)
 	switch {
 	case errors.As(err, &isManaged):
@@ -73,6 +75,8 @@ func ClientErrorResponse(err error) (Response, bool) {
 			body["source"] = schema.Object{"kind": s.Kind, "namespace": OrNull(s.Namespace), "name": s.Name}
 		}
 		return Response{Status: http.StatusConflict, Body: body}, true
+	case errors.As(err, &tooNew):
+		return Response{Status: http.StatusConflict, Body: schema.Object{"message": tooNew.Error(), "node": tooNew.Node, "unsupported": tooNew.Terms}}, true
 	case errors.As(err, &conflict):
 		return Response{Status: http.StatusConflict, Body: schema.Object{"message": conflict.Message, "rollout": OrNull(conflict.ID)}}, true
 	case errors.As(err, &withBody):

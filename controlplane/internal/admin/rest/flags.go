@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/skew"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -68,6 +69,17 @@ func (c *Call) ParseFlags(e *Endpoint) error {
 		c.Writer.Header().Add(HeaderWarning, HeaderSafe("ignored query parameters: "+strings.Join(ignored, ", ")))
 	}
 	return c.refuseMisplacedDryRun(e)
+}
+
+// parseAllowUnsupported parses the header that permits a write which a data plane does not support.
+func (c *Call) parseAllowUnsupported() error {
+	if err := c.setFlag(skew.HeaderAllow, c.Request.Header.Values(skew.HeaderAllow)); err != nil {
+		return err
+	}
+	if c.Flags[skew.HeaderAllow] {
+		c.Ctx = skew.Allow(c.Ctx)
+	}
+	return nil
 }
 
 // isBulkWrite reports whether a write can remove more than the entity in its path. Such writes reject

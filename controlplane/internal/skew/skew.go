@@ -1,0 +1,125 @@
+// Package skew handles version skew between the planes. It finds the terms (see package vocabulary) that
+// a node lacks and the entities that use them, and refuses writes that would add such a use.
+package skew
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/vocabulary"
+)
+
+// maxCached bounds each cache of a Checker. A fleet needs one entry for each version and set of plugins.
+const maxCached = 64
+
+// Checker compares nodes with this control plane. It is safe for concurrent use.
+type Checker struct {
+	kinds *entity.Kinds
+	// terms is the control plane's sorted vocabulary.
+	terms []string
+	// ignorable holds the kinds that a node does not need if it does not know them.
+	ignorable map[string]bool
+
+	mu    sync.Mutex
+	lacks map[[sha256.Size]byte]Lacks
+
+	scanMu sync.Mutex
+	scans  map[string]*scan
+}
+
+// NewChecker returns a Checker for the given kinds and enabled plugins.
+func NewChecker(kinds *entity.Kinds, enabled *plugins.Registry) *Checker {
+	c := &Checker{
+		kinds:     kinds,
+		terms:     slices.Sorted(maps.Keys(vocabulary.Of(kinds, enabled.Names()))),
+		ignorable: map[string]bool{},
+		lacks:     map[[sha256.Size]byte]Lacks{},
+		scans:     map[string]*scan{},
+	}
+	ofPlugins := enabled.Entities()
+	for _, def := range kinds.All() {
+		c.ignorable[def.Kind()] = def.Schema.NotExported || slices.Contains(ofPlugins, def)
+	}
+	return c
+}
+
+// Build is what a node reports about its binary.
+type Build struct {
+	Version string
+	// Plugins maps the enabled plugins to their schema hashes.
+	Plugins map[string][]byte
+	// Vocabulary is encoded. It is empty for the nodes in [releases].
+	Vocabulary []byte
+}
+
+// Lacks is the sorted list of the control plane's terms that a node does not have, without the fields of
+// what is listed itself. It is immutable.
+type Lacks []string
+
+// Has reports whether the node lacks a term.
+func (l Lacks) Has(term string) bool {
+	_, found := slices.BinarySearch(l, term)
+	return found
+}
+
+// Compare returns what a node lacks.
+func (c *Checker) Compare(b Build) (Lacks, error) {
+	key := sha256.Sum256(fmt.Appendf(nil, "%x", b))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if lacks, found := c.lacks[key]; found {
+		return lacks, nil
+	}
+	node, err := identify(b)
+	if err != nil {
+		return nil, err
+	}
+	bundled := plugins.Bundled()
+	var lacks Lacks
+	for _, term := range c.terms {
+		if c.isLacking(node, term, bundled) {
+			lacks = append(lacks, term)
+		}
+	}
+	if len(c.lacks) == maxCached {
+		clear(c.lacks)
+	}
+	c.lacks[key] = lacks
+	return lacks, nil
+}
+
+func (c *Checker) isLacking(n *node, term string, bundled *plugins.Registry) bool {
+	subject, field, _ := strings.Cut(term, ".")
+	if name, isPlugin := strings.CutPrefix(subject, "plugins:"); isPlugin {
+		if _, enabled := n.Plugins[name]; !enabled {
+			// A node that holds back a plugin which its operator left out misapplies nothing.
+			tooOld := bundled.ByName(name) != nil && !n.terms[subject]
+			return field == "" && (tooOld || n.rejectsRevisions)
+		}
+		if !n.describes(name) {
+			return false
+		}
+	}
+	if n.terms[term] || isForControlPlane(term) {
+		return false
+	}
+	if field == "" {
+		return !c.ignorable[subject]
+	}
+	if path, _, isValue := strings.Cut(term, "="); isValue {
+		return n.terms[path+"="]
+	}
+	return n.terms[term[:strings.LastIndexByte(term, '.')]]
+}
+
+// isForControlPlane reports whether a term has no effect on a node. Partials are merged into their plugins.
+func isForControlPlane(term string) bool {
+	subject, field, _ := strings.Cut(term, ".")
+	return subject == "partials" || slices.Contains([]string{"partials", "tags", "created_at", "updated_at"}, field)
+}
