@@ -51,6 +51,7 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 		names: map[string]*nameIndex{}, added: map[string]bool{}, listsSNIs: map[string]bool{}, repeats: map[nameHash]int{},
 		partials: map[string]*pendingEntity{}, neededBy: map[Ref]Ref{}, selected: map[*kind]map[string]bool{},
 	}
+	r.rememberHashes = c.o.Hashes != nil && ctx.Value(rememberKey{}) != nil
 	if d.Entities.Len(kindRouteBackends)+d.Entities.Len(kindRouteMirrors) > 0 {
 		r.routes = map[string]routeTraits{}
 	}
@@ -112,6 +113,8 @@ type replacer struct {
 	// selected holds the IDs of the stored entities that a replace with a Selection deletes unless they
 	// are declared.
 	selected map[*kind]map[string]bool
+	// rememberHashes is set by RememberHashes.
+	rememberHashes bool
 	// allFailures is Declaration.AllFailures.
 	allFailures bool
 	// names indexes the declared entities by kind.

@@ -205,7 +205,7 @@ func (r *replacer) resolveEntity(k *kind, p *pendingEntity) error {
 
 // validateEntity validates and normalizes one entity, independently of the others.
 func (r *replacer) validateEntity(k *kind, p *pendingEntity) (err error) {
-	if p.out, err = r.c.validateEntity(k, p.in, r.op, p.stored); err != nil {
+	if p.out, err = r.validateRemembered(k, p); err != nil {
 		return err
 	}
 	r.c.setWorkspace(k, p.out)

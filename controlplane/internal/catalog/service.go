@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/hashmemo"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -35,6 +36,8 @@ type Options struct {
 	// GatewayPorts are the first and last port that only the controller can give to a listener. Zero
 	// reserves none.
 	GatewayPorts [2]int
+	// Hashes is the memo for RememberHashes, or nil.
+	Hashes *hashmemo.Memo
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 	// Logger may be nil to discard logs.

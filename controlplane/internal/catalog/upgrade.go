@@ -65,6 +65,7 @@ func (c *Catalog) Upgrade(ctx context.Context) (int, error) {
 			return 0, err
 		}
 		list[i].now = list[i].kind.schema.Upgrade(o)
+		c.rememberUpgrade(list[i].kind, o, list[i].now)
 	}
 	_, err = c.unguarded.Update(ctx, store.Info{Summary: UpgradeSummary}, func(tx store.WriteTx) error {
 		for _, b := range list {

@@ -1,0 +1,58 @@
+package catalog
+
+import (
+	"context"
+	"maps"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// hashedFields maps kinds to the field that they store as a slow hash. Their schemas keep a stored hash
+// that is given in place of the secret.
+var hashedFields = map[string]string{"basicauth_credentials": "password", "oauth2_credentials": "client_secret"}
+
+type rememberKey struct{}
+
+// RememberHashes returns a context in which a document's secrets are looked up and recorded in
+// Options.Hashes.
+func RememberHashes(ctx context.Context) context.Context {
+	return context.WithValue(ctx, rememberKey{}, true)
+}
+
+// validateRemembered validates an entity without hashing a secret that is known to match the stored hash.
+func (r *replacer) validateRemembered(k *kind, p *pendingEntity) (schema.Object, error) {
+	field, hashed := hashedFields[k.name]
+	if !hashed || !r.rememberHashes || p.in[field] == nil {
+		return r.c.validateEntity(k, p.in, r.op, p.stored)
+	}
+	parts := []any{p.id, int64(r.op)}
+	for _, name := range k.schema.TransformOn {
+		parts = append(parts, p.in[name])
+	}
+	input, err := schema.EncodeJSON(parts)
+	if err != nil {
+		return nil, err
+	}
+	in := p.in
+	if stored := schema.GetString(p.stored, field); r.c.o.Hashes.Matches(p.id+stored, string(input)) {
+		in = maps.Clone(in)
+		in[field] = stored
+	}
+	out, err := r.c.validateEntity(k, in, r.op, p.stored)
+	if hash := schema.GetString(out, field); err == nil && hash != p.in[field] {
+		r.c.o.Hashes.Record(p.id+hash, string(input))
+	}
+	return out, err
+}
+
+// rememberUpgrade carries what Options.Hashes knows of an entity over to its upgraded form.
+func (c *Catalog) rememberUpgrade(k *kind, old, upgraded schema.Object) {
+	field, hashed := hashedFields[k.name]
+	if !hashed || c.o.Hashes == nil {
+		return
+	}
+	id := k.id(old)
+	if err := c.o.Hashes.Upgrade(id+schema.GetString(old, field), id+schema.GetString(upgraded, field)); err != nil {
+		c.log.Debug("cannot remember a password hash", "error", err)
+	}
+}
