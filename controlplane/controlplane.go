@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -28,6 +29,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/filters"
+	"github.com/sluice-gateway/sluice/controlplane/internal/hashmemo"
 	"github.com/sluice-gateway/sluice/controlplane/internal/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
@@ -35,6 +37,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rpc"
+	"github.com/sluice-gateway/sluice/controlplane/internal/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -79,6 +82,8 @@ type ControlPlane struct {
 	batches      *batch.Store
 	guard        *rollout.Guard
 	rollouts     *rollout.Manager
+	skew         skew.Guard
+	hashes       *hashmemo.Memo
 	kinds        *entity.Kinds
 	catalog      *catalog.Catalog
 	declarative  *declarative.Service
@@ -191,6 +196,9 @@ func (c *ControlPlane) open(ctx context.Context) error {
 	if err := c.loadDeclarativeConfig(ctx); err != nil {
 		return err
 	}
+	if !c.s.Bool("cluster_allow_unsupported") { // only now, so that an old node cannot fail the start
+		c.skew.Groups = c.hub.Lacking
+	}
 	if err := c.checkAdminListeners(); err != nil {
 		return err
 	}
@@ -231,6 +239,12 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 	})
 	enabled.ExplainMissing(kinds)
 	c.kinds = kinds
+	c.skew.Checker = skew.NewChecker(kinds, enabled)
+	key, err := c.s.AESKey("store_encryption_key")
+	if err != nil {
+		return nil, nil, err
+	}
+	c.hashes = hashmemo.Open(filepath.Join(prefix, "declared-hashes"), key)
 	writeStore, err := c.openAudit(kinds)
 	if err != nil {
 		return nil, nil, err
@@ -240,7 +254,7 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 		return nil, nil, err
 	}
 	c.catalog, err = catalog.New(ctx, catalog.Options{
-		Store: writeStore, Kinds: kinds, Check: catalog.PluginLoadCheck(registry, luaPool), RequireTLSVerify: c.s.Bool("tls_certificate_verify"),
+		Store: writeStore, Kinds: kinds, Hashes: c.hashes, Check: catalog.PluginLoadCheck(registry, luaPool), RequireTLSVerify: c.s.Bool("tls_certificate_verify"),
 		ProtectManaged: c.s.Bool("kubernetes_controller"), GatewayPorts: kubernetes.GatewayPorts(c.s), Logger: c.log.Named("catalog"),
 	})
 	if err != nil {
@@ -265,7 +279,7 @@ func (c *ControlPlane) openHub(registry *plugins.Registry) error {
 		return err
 	}
 	c.hub, err = hub.New(hub.Options{
-		Store: c.store, Source: source, Cluster: c.cluster, ControlPlane: c.id,
+		Store: c.store, Source: source, Cluster: c.cluster, ControlPlane: c.id, Skew: c.skew.Checker, AwaitsFirstLoad: c.awaitsFirstLoad,
 		PurgeDelay: c.s.Duration("cluster_data_plane_purge_delay"), Logger: c.log.Named("hub"),
 	})
 	if err != nil {

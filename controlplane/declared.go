@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
@@ -93,12 +94,15 @@ func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context) error {
 	document, err := declarative.Render(document)
 	if err == nil {
 		warn := func(problems any) { c.log.Warn("ignoring parts of _info", "source", source, "problems", problems) }
-		_, _, err = c.declarative.Whole(warn).Load(ctx, "", document, "", false)
+		_, _, err = c.declarative.Whole(warn).Load(catalog.RememberHashes(ctx), "", document, "", false)
 	}
 	if invalid, ok := errors.AsType[*declarative.Error](err); ok {
 		return &invalidDocumentError{source, invalid}
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", source, err)
+	}
+	if err := c.hashes.Save(); err != nil {
+		c.log.Warn("cannot remember password hashes; the next start computes them again", "error", err)
 	}
 	return nil
 }

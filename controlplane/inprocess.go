@@ -54,8 +54,18 @@ func (p *InProcess) TLS(host string) *tls.Config { return p.identity.Client(host
 // ReadyRevision returns the revision that the data plane must have applied before it reports ready. A
 // DB-less gateway waits for its Kubernetes controller or, without a declarative file, for the first
 // POST /config, as Kong does.
-func (p *InProcess) ReadyRevision() uint64 {
-	switch s, controller := p.plane.s, p.plane.kubernetes; {
+func (p *InProcess) ReadyRevision() uint64 { return p.plane.readyRevision() }
+
+// awaitsFirstLoad implements hub.Options.AwaitsFirstLoad.
+func (c *ControlPlane) awaitsFirstLoad() bool {
+	if c.kubernetes != nil && c.cluster.Shared() {
+		return false // the leader may have found nothing to write
+	}
+	return c.readyRevision() > 0
+}
+
+func (c *ControlPlane) readyRevision() uint64 {
+	switch s, controller := c.s, c.kubernetes; {
 	case s.String("database") != "off":
 		return 0
 	case controller != nil && s.String("store_url") == "": // in a shared store only the leader's controller writes
@@ -99,3 +109,6 @@ type inProcessConn struct {
 }
 
 func (inProcessConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
+
+// InProcess marks the connection for package rpc.
+func (inProcessConn) InProcess() {}

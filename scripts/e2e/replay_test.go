@@ -48,7 +48,7 @@ func TestProxyReplay(t *testing.T) {
 	testkit.Reference(t)
 	t.Parallel()
 	exchanges := referencetest.Exchanges(t, "proxy.jsonl")
-	c := newCluster(t, 0, "--database", "off")
+	c := newCluster(t, 0, "--database", "off", "--declarative_config_string", `{_format_version: "3.0"}`)
 	n := c.addNode("--dns_resolver", resolvertest.New(t).Address)
 	ups := referencetest.Upstreams(t)
 	document, missing := c.recordedConfig(filepath.Join(referencetest.Dir(t), "exchanges", "proxy.yml"), ups, n)

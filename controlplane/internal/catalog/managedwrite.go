@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/managed"
+	"github.com/sluice-gateway/sluice/controlplane/internal/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -126,7 +127,7 @@ func (w *managedWriter) putAll(writes []ManagedWrite) error {
 	return nil
 }
 
-// put stores an entity unless another one has one of its unique values.
+// put stores an entity unless another one has one of its unique values, or a node does not support it.
 func (w *managedWriter) put(write ManagedWrite) (*Rejection, error) {
 	k := w.c.byName[write.Kind]
 	indexes, err := k.indexes(write.Entity)
@@ -149,7 +150,11 @@ func (w *managedWriter) put(write ManagedWrite) (*Rejection, error) {
 	if err != nil {
 		return &Rejection{Ref: write.Ref, Err: err}, nil
 	}
-	return nil, w.tx.Put(k.name, write.ID, body, indexes)
+	err = w.tx.Put(k.name, write.ID, body, indexes)
+	if unsupported, ok := errors.AsType[*skew.Error](err); ok {
+		return &Rejection{Ref: write.Ref, Err: unsupported}, nil
+	}
+	return nil, err
 }
 
 func (w *managedWriter) checkReferences(writes []ManagedWrite) error {

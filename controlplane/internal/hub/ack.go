@@ -28,11 +28,12 @@ func (s *Session) ResolvePosition(revision uint64, root []byte) store.Position {
 // p, only held is updated. The hub takes ownership of held.
 func (s *Session) Applied(p store.Position, took time.Duration, leftOut []Refusal, held *HeldBack) {
 	h, n := s.hub, s.node
-	if held != nil {
+	if held != nil || len(s.lacks) > 0 {
 		t := s.transitionTo(p)
 		if t == nil {
 			return
 		}
+		held = h.addUnsupported(held, s.lacks, t)
 		h.findCauses(held, t)
 	}
 	h.mu.Lock()
@@ -52,6 +53,10 @@ func (s *Session) Applied(p store.Position, took time.Duration, leftOut []Refusa
 	}
 	s.outstanding, s.rejectedPosition, s.verified, s.diverged, s.servedOverlay = store.Position{}, store.Position{}, true, 0, s.sentOverlay
 	h.markAppliedLocked(n, p, took, leftOut)
+	if n.Reduced && p != s.reduced {
+		n.Reduced = false
+		h.markChangedLocked(n, stateChanged)
+	}
 	if len(leftOut) > 0 {
 		h.markChangedLocked(n, stateChanged)
 	} else {

@@ -98,7 +98,7 @@ func (s *Session) pollDelivery() (Delivery, error) {
 	if idle {
 		return Delivery{}, nil
 	}
-	step, err := h.o.Source.Step(need)
+	step, err := s.nextStep(&need)
 	if err != nil {
 		return Delivery{}, fmt.Errorf("prepare configuration: %w", err)
 	}
@@ -116,6 +116,27 @@ func (s *Session) pollDelivery() (Delivery, error) {
 	}
 	h.mu.Unlock()
 	return s.startTransfer(step)
+}
+
+const reasonUnconfigured = "the control plane has no configuration yet"
+
+// nextStep returns the node's next step, which has no plan if there is nothing to send yet.
+func (s *Session) nextStep(need *snapshot.StepRequest) (*snapshot.Step, error) {
+	h := s.hub
+	step, err := h.o.Source.Step(*need)
+	if err != nil {
+		return nil, err
+	}
+	// An empty first configuration would make the node ready.
+	emptyFirst := need.From == store.Position{} && step.To.Revision == 0
+	if emptyFirst && !s.inProcess && h.o.AwaitsFirstLoad != nil && h.o.AwaitsFirstLoad() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		s.node.Reason = reasonUnconfigured
+		s.node.lastProgressAt = h.o.Now()
+		return &snapshot.Step{Reason: reasonUnconfigured}, nil
+	}
+	return s.reduceStep(need, step)
 }
 
 // takeReadyLocked removes and returns the delivery that a snapshot or repair has prepared, if any.
@@ -148,7 +169,7 @@ func (s *Session) stepRequestLocked() (need snapshot.StepRequest, idle bool) {
 	idle = s.outstanding != store.Position{} || s.queued || s.diverged == 0 && from == goal || s.rejectedPosition != store.Position{} && s.rejectedPosition == goal
 	return snapshot.StepRequest{
 		Node: s.nodeID, From: from, To: h.target, Form: s.encodingFormLocked(from), Repair: s.repair, Diverged: s.diverged == snapshot.Repair, ForceSnapshot: s.diverged == snapshot.FullSnapshot,
-		Unverified: !s.verified && !s.node.damaged, Forked: !s.verified && s.node.Forked,
+		Unverified: !s.verified && !s.node.damaged && !s.node.Reduced, Forked: !s.verified && s.node.Forked,
 	}, idle
 }
 
@@ -227,7 +248,7 @@ func (s *Session) Greet() (Greeting, error) {
 	h.mu.Lock()
 	need, _ := s.stepRequestLocked()
 	h.mu.Unlock()
-	step, err := h.o.Source.Step(need)
+	step, err := s.nextStep(&need)
 	if err != nil {
 		return Greeting{}, err
 	}
@@ -236,6 +257,10 @@ func (s *Session) Greet() (Greeting, error) {
 	g := Greeting{Plan: step.Plan, Head: h.desiredPositionLocked(s.node, h.head), Reason: step.Reason}
 	s.greetingHead = g.Head
 	s.acceptStepLocked(step)
+	if step.Reason == reasonUnconfigured {
+		g.Plan = snapshot.Held
+		g.Place = 1 // nodes log a hold without a place as an error
+	}
 	if s.queued {
 		g.Plan, g.Place = snapshot.Held, h.slots.queuePositionLocked(s)
 		g.Reason = fmt.Sprintf("queued for a snapshot behind %d other nodes", g.Place+maxTransfers-1)

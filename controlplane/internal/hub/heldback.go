@@ -14,6 +14,8 @@ const (
 	OutcomeBlocking = "blocking"
 	// OutcomeRejected means that the node rejected a whole revision.
 	OutcomeRejected = "rejected"
+	// OutcomeUnsupported means that the node ignores the entity or some of its fields.
+	OutcomeUnsupported = "unsupported"
 )
 
 // HeldBack lists the entities that a node cannot build at the position that it serves. A nil pointer

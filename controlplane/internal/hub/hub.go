@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -32,6 +33,11 @@ type Options struct {
 	// PurgeDelay is how long a disconnected node stays listed; 0 means 14 days. Short-lived nodes may
 	// be dropped earlier; see maxShortLived.
 	PurgeDelay time.Duration
+	// Skew finds what nodes do not support; nil means that they support everything.
+	Skew *skew.Checker
+	// AwaitsFirstLoad reports whether a store without revisions is still waiting for its configuration; nil
+	// means never.
+	AwaitsFirstLoad func() bool
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 	// Logger receives the hub's logs; nil discards them.
@@ -45,6 +51,7 @@ type Hub struct {
 
 	lookups lookupCache
 
+	persistSoon chan struct{} // capacity 1
 	publishSoon chan struct{} // capacity 1
 	publishMu   sync.Mutex    // keeps published updates in order; lock it before mu
 
@@ -58,6 +65,8 @@ type Hub struct {
 	waiters      map[*waiter]struct{}
 	dirty        bool // the node list has unsaved changes
 	waitDisabled bool // Wait returns immediately
+	// nextPersist is closed after the next attempt to store the node list.
+	nextPersist chan struct{}
 	// reconnectDeadline is when the hub stops waiting for the nodes that were connected before the
 	// control plane restarted. It is reset to zero once it has passed.
 	reconnectDeadline time.Time
@@ -106,6 +115,7 @@ func New(o Options) (*Hub, error) {
 	}
 	h := &Hub{
 		o: o, log: o.Logger, nodes: map[string]*node{}, waiters: map[*waiter]struct{}{},
+		persistSoon: make(chan struct{}, 1), nextPersist: make(chan struct{}),
 		slots: transferSlots{taken: map[*Session]time.Time{}},
 	}
 	var err error
@@ -183,9 +193,10 @@ func (h *Hub) runMaintenance(ctx context.Context) {
 			return
 		case <-ticker.C:
 			h.o.Source.Trim()
-			if err := h.persistNodes(ctx); err != nil && ctx.Err() == nil {
-				h.log.Warn("failed to store the node list", "error", err)
-			}
+		case <-h.persistSoon:
+		}
+		if err := h.persistNodes(ctx); err != nil && ctx.Err() == nil {
+			h.log.Warn("failed to store the node list", "error", err)
 		}
 	}
 }

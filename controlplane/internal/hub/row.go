@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
@@ -83,6 +84,10 @@ type Row struct {
 	// Forked means that Position is known to have writes that the store has lost. It is stored so that
 	// the node stays in state Held after the change log is too short to prove the fork.
 	Forked bool `json:"forked,omitempty"`
+	// Lacks is what the node does not understand.
+	Lacks skew.Lacks `json:"lacks,omitempty"`
+	// Reduced means that Position may be that of a reduced snapshot, whose root hash the store never had.
+	Reduced bool `json:"reduced,omitempty"`
 }
 
 const metaNodes = "nodes"
@@ -112,9 +117,39 @@ func (h *Hub) loadNodes() error {
 	return nil
 }
 
+// persistSoonLocked has the node list stored without waiting for the next interval.
+func (h *Hub) persistSoonLocked() {
+	h.dirty = true
+	select {
+	case h.persistSoon <- struct{}{}:
+	default:
+	}
+}
+
+// storeWait bounds how long a busy or unavailable store delays a new node.
+const storeWait = time.Second
+
+// AwaitStored waits until the store lists the node as connected. Call it before the node gets a
+// configuration, so that writes still wait for the node if the control plane crashes and restarts.
+func (s *Session) AwaitStored(ctx context.Context) {
+	h := s.hub
+	h.mu.Lock()
+	stored := h.nextPersist
+	h.persistSoonLocked()
+	h.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, storeWait)
+	defer cancel()
+	select {
+	case <-stored:
+	case <-ctx.Done():
+	}
+}
+
 // persistNodes stores the list of nodes when it has changed.
 func (h *Hub) persistNodes(ctx context.Context) error {
 	h.mu.Lock()
+	defer close(h.nextPersist)
+	h.nextPersist = make(chan struct{})
 	h.purgeLocked()
 	if !h.dirty {
 		h.mu.Unlock()
@@ -220,6 +255,9 @@ func (h *Hub) renderNodeLocked(n *node) map[string]any {
 	row["draining"] = n.isOnline() && n.report.Draining
 	if h.staged.Includes(n.ID) {
 		row["rollout"] = h.staged.ID
+	}
+	if len(n.Lacks) > 0 {
+		row["unsupported"] = []string(n.Lacks)
 	}
 	if n.DuplicateOf != "" {
 		row["duplicate_of"] = n.DuplicateOf

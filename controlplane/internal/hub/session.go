@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -33,6 +34,9 @@ type Hello struct {
 	HeldBack *HeldBack
 	// Ahead is set if the node's revision is ahead of the store's; see CatchUp.
 	Ahead bool
+	Build skew.Build
+	// InProcess is set for the data plane of this process, which decides on its own readiness.
+	InProcess bool
 }
 
 // Session errors. Connect returns ErrStopping and ErrDuplicate.
@@ -56,6 +60,8 @@ type Session struct {
 	form       snapshot.Form
 	repair     bool
 	manifest   bool
+	lacks      skew.Lacks
+	inProcess  bool
 	endedFlag  atomic.Bool // set by end
 	drained    bool        // used only by Next: nothing more was due when it last returned
 
@@ -69,6 +75,7 @@ type Session struct {
 	// servedOverlay is set if the node's current position is one.
 	sentOverlay, servedOverlay *snapshot.Overlay
 	rejectedPosition           store.Position // rejected by the node; not sent again
+	reduced                    store.Position // of the last reduced snapshot
 	diverged                   snapshot.Plan  // Repair or FullSnapshot while recovering from divergence
 	transfer                   *transfer      // the snapshot or repair being prepared
 	ready                      *Delivery      // the transfer's next delivery
@@ -86,8 +93,17 @@ type Session struct {
 // replaces that session. A second process with the same node ID is listed under a derived ID as a
 // clone, or gets ErrDuplicate if there are too many clones.
 func (h *Hub) Connect(hello Hello) (*Session, error) {
-	if hello.HeldBack != nil {
-		h.findCauses(hello.HeldBack, h.connectTransition(&hello))
+	var lacks skew.Lacks
+	if h.o.Skew != nil {
+		var err error
+		if lacks, err = h.o.Skew.Compare(hello.Build); err != nil {
+			return nil, err
+		}
+	}
+	if hello.HeldBack != nil || len(lacks) > 0 {
+		t := h.connectTransition(&hello)
+		hello.HeldBack = h.addUnsupported(hello.HeldBack, lacks, t)
+		h.findCauses(hello.HeldBack, t)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -133,12 +149,14 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	n.carryOverStateLocked(&hello)
 	n.resumeStallTimer(&hello, now)
 	n.heldBack = hello.HeldBack
+	n.Lacks = lacks
 	h.setRemoteLocked(n, nil)
 	n.ControlPlane, n.Connection = h.o.ControlPlane, max(now.UnixNano(), n.Connection+1)
 	h.markChangedLocked(n, stateChanged)
 	s := &Session{
 		hub: h, node: n, nodeID: id, process: hello.NodeID + "/" + hello.BootID, signal: make(chan struct{}, 1), pending: map[uint64]*Command{}, created: now,
 		form: hello.Form, repair: hello.Repair, manifest: hello.Manifest, rejectedPosition: hello.Refused, connection: n.Connection, greetingHead: h.head,
+		lacks: lacks, inProcess: hello.InProcess,
 	}
 	if n.session == nil {
 		h.connected++

@@ -45,8 +45,11 @@ func (h *Hub) heldByRolloutLocked(n *node) (why []Refusal) {
 }
 
 // desiredPositionLocked returns the position that a node should serve: the staged position if the node
-// is in a rollout, and otherwise stable.
+// is in a rollout, and otherwise stable or its reduced form.
 func (h *Hub) desiredPositionLocked(n *node, stable store.Position) store.Position {
+	if n.Reduced && n.Lacks.Has("listeners") && sameHistory(n.Position, stable) && n.Position.Revision == stable.Revision {
+		return n.Position
+	}
 	if h.staged.Includes(n.ID) {
 		return h.staged.Position
 	}

@@ -132,9 +132,12 @@ func (s *Session) startTransfer(step *snapshot.Step) (Delivery, error) {
 		s.transfer = &transfer{from: from, queriedAt: h.o.Now(), hashes: map[uint32][]uint64{}}
 		return Delivery{Query: &Query{}}, nil
 	}
-	snap, err := h.o.Source.Snapshot(s.form, step.RemovalIntended, from, skip)
-	if err != nil {
-		return Delivery{}, fmt.Errorf("prepare snapshot: %w", err)
+	snap := step.Snapshot
+	if snap == nil {
+		var err error
+		if snap, err = h.o.Source.Snapshot(s.form, step.RemovalIntended, from, skip); err != nil {
+			return Delivery{}, fmt.Errorf("prepare snapshot: %w", err)
+		}
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

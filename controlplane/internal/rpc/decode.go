@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
@@ -167,6 +168,11 @@ func decodeHello(link linkInfo, m *configv1.Hello) (hub.Hello, error) {
 		return h, fmt.Errorf("refused: %w", err)
 	}
 	h.Refusals, h.HeldBack = decodeRefusals(m.GetRefusals()), decodeHeldBack(m.GetHeldBack())
+	h.Build = skew.Build{Version: h.Version, Plugins: map[string][]byte{}, Vocabulary: m.GetVocabulary()}
+	for _, p := range m.GetPlugins() {
+		h.Build.Plugins[p.GetName()] = p.GetSchemaHash()
+	}
+	_, h.InProcess = link.conn.raw.(interface{ InProcess() })
 	applyFeatures(&h, m.GetFeatures())
 	h.IP, _, _ = net.SplitHostPort(link.conn.RemoteAddr().String())
 	if certs := link.State.PeerCertificates; len(certs) > 0 {

@@ -14,6 +14,7 @@ import (
 
 // send writes the welcome and then the session's deliveries, until an error or a goodbye.
 func (t *nodeStream) send(session *hub.Session) error {
+	session.AwaitStored(t.ctx)
 	greeting, err := session.Greet()
 	if err != nil {
 		return status.Error(codes.Internal, err.Error())

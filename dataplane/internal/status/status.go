@@ -273,10 +273,16 @@ func nilIfEmpty(s string) any {
 
 // serveReadiness serves GET /status/ready. The health command passes allow_unconfigured.
 func (h *Handler) serveReadiness(w http.ResponseWriter, r *http.Request) {
-	switch f := h.o.State(); {
+	f := h.o.State()
+	unconfigured := f.Position.IsZero() || f.Unconfigured
+	if r.URL.Query().Has("allow_unconfigured") {
+		awaitsFirstLoad := f.Connected && !f.Head.IsZero() && f.Head.Revision == 0
+		unconfigured = f.Position.IsZero() && !awaitsFirstLoad
+	}
+	switch {
 	case h.draining.Load():
 		writeJSON(w, 503, map[string]any{"message": "draining"})
-	case f.Position.IsZero(), f.Unconfigured && !r.URL.Query().Has("allow_unconfigured"):
+	case unconfigured:
 		writeJSON(w, 503, map[string]any{"message": "no configuration available (empty configuration present)"})
 	case f.Behind:
 		writeJSON(w, 503, map[string]any{"message": "configuration is behind the control plane's"})
