@@ -14,7 +14,7 @@ func TestDeclarativeConfig(t *testing.T) {
 	t.Parallel()
 	for _, database := range []string{"postgres", "off"} {
 		t.Run(database, func(t *testing.T) {
-			c := newCluster(t, 1, "--database", database)
+			c := newCluster(t, 1, "--database", database, "--declarative_config_string", `{_format_version: "3.0"}`)
 			n := c.nodes[0]
 			up := newEcho(t, "up")
 			yaml := strings.ReplaceAll(`
