@@ -10,7 +10,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 )
 
-// TestDisabledByPhase expects the errors that nginx's Lua module raises for the same calls.
+// TestDisabledByPhase expects the errors that nginx's Lua module raises for the same calls. Sockets
+// and threads work nevertheless.
 func TestDisabledByPhase(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(202) }))
 	defer server.Close()
@@ -18,25 +19,24 @@ func TestDisabledByPhase(t *testing.T) {
 	local function probe()
 		local phase = ngx.get_phase()
 		local calls = {
-			ngx.socket.tcp, ngx.socket.udp, ngx.socket.connect, ngx.thread.spawn, ngx.thread.wait, ngx.thread.kill, ngx.say, ngx.print,
-			ngx.flush, ngx.send_headers, ngx.redirect, ngx.req.read_body, ngx.req.socket, require("resty.http").new, require("resty.redis").new,
+			ngx.say, ngx.print, ngx.flush, ngx.send_headers, ngx.redirect, ngx.req.read_body, ngx.req.socket,
 			function() assert(require("ngx.semaphore").new(1):wait(1)) end,
 		}
 		if phase ~= "header_filter" then table.insert(calls, ngx.exit) end
-		if phase ~= "init_worker" then
-			table.insert(calls, ngx.sleep)
-			table.insert(calls, function() ngx.ctx.socket:connect("127.0.0.1", url:match("%%d+$")) end)
-		end
+		if phase ~= "init_worker" then table.insert(calls, ngx.sleep) end
 		for i, call in ipairs(calls) do
 			local _, err = pcall(call)
 			if not tostring(err):find("API disabled in the context of " .. phase .. "_by_lua*", 1, true) then
 				table.insert(faults, phase .. " " .. i .. ": " .. tostring(err))
 			end
 		end
-		passed[phase] = select(2, require("socket.http").request(url)) -- LuaSocket blocks, so it works everywhere
+		local function fetch()
+			assert(require("socket.http").request(url))
+			return require("resty.http").new():request_uri(url).status
+		end
+		passed[phase] = phase == "init_worker" and fetch() or select(2, ngx.thread.wait(ngx.thread.spawn(fetch)))
 	end
 	return {PRIORITY = 1, init_worker = probe, header_filter = probe, body_filter = probe, log = probe, access = function()
-		ngx.ctx.socket = ngx.socket.tcp()
 		kong.response.exit(200, table.concat({passed.init_worker, passed.header_filter, passed.body_filter, passed.log}, " ") .. table.concat(faults, "\n"))
 	end}`, server.URL)}))
 	p.Do(pdktest.Request{})

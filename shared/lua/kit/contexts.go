@@ -19,13 +19,12 @@ func (s *session) NonYieldingContext() string {
 	return ""
 }
 
-// disableByContext wraps the functions of ngx that need a phase that can wait. Sockets check the phase
-// themselves.
+// disableByContext wraps the functions of ngx that sleep, read the body or respond. Unlike in OpenResty,
+// sockets and threads stay available.
 func disableByContext(l *glua.LState, ngx *glua.LTable) {
 	// exceptions lists the phases that allow a function nevertheless. Kong makes sleep block in init_worker.
 	exceptions := map[string]string{"sleep": "init_worker", "exit": "header_filter balancer"}
-	for path := range strings.FieldsSeq(`sleep exit say print flush eof send_headers redirect req.read_body req.socket
-		thread.spawn thread.wait thread.kill`) {
+	for path := range strings.FieldsSeq("sleep exit say print flush eof send_headers redirect req.read_body req.socket") {
 		library, name := ngx, path
 		if parent, member, nested := strings.Cut(path, "."); nested {
 			library, name = tableAt(l, ngx, parent), member

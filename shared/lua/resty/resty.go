@@ -36,12 +36,6 @@ type Caller interface {
 	Sockets() *Sockets
 }
 
-// phasedCaller is a Caller that knows its phase.
-type phasedCaller interface {
-	// NonYieldingContext returns OpenResty's name for the phase if code cannot wait in it, or "".
-	NonYieldingContext() string
-}
-
 // requestCaller is a Caller that may run on behalf of a request.
 type requestCaller interface {
 	// Origin returns the origin of its HTTP calls.
@@ -111,14 +105,10 @@ func (b *Library) Close() { b.idle.close() }
 
 type functions = map[string]glua.LGFunction
 
-// blockingModule names the module with the constructors of LuaSocket's sockets, which work in every phase.
-const blockingModule = "sluice.socket"
-
 // Open adds ngx.socket and ngx.shared.
 func (b *Library) Open(l *glua.LState, ngx *glua.LTable) {
-	tcp, blockingTCP := b.socketClass(l, "tcpsock", tcpMethods())
-	udp, blockingUDP := b.socketClass(l, "udpsock", udpMethods())
-	l.G.Registry.RawSetString(blockingModule, l.SetFuncs(l.NewTable(), functions{"tcp": blockingTCP, "udp": blockingUDP}))
+	tcp := b.socketClass(l, "tcpsock", tcpMethods())
+	udp := b.socketClass(l, "udpsock", udpMethods())
 	ngx.RawSetString("socket", l.SetFuncs(l.NewTable(), functions{
 		"tcp": tcp, "stream": tcp, "udp": udp,
 		"connect": func(l *glua.LState) int {
@@ -145,8 +135,7 @@ func Modules() map[string]glua.LGFunction {
 		"sluice.crypto": moduleLoader(cryptoFunctions), "sluice.pkey": moduleLoader(keyFunctions), "sluice.tools": moduleLoader(toolFunctions),
 		"sluice.x509": moduleLoader(certificateFunctions), "sluice.yaml": moduleLoader(yamlFunctions), "sluice.zlib": moduleLoader(zlibFunctions),
 		"lpeg": lpeg.Open, "lua_pack": moduleLoader(packFunctions),
-		blockingModule: func(l *glua.LState) int { return lua.Return(l, l.G.Registry.RawGetString(blockingModule)) },
-		"lfs":          moduleLoader(fileFunctions),
+		"lfs": moduleLoader(fileFunctions),
 	}
 }
 

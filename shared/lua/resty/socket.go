@@ -92,8 +92,6 @@ type socket struct {
 	busy    ioDirection
 	host    string
 	pool    poolKey
-	// blocking is set for LuaSocket's sockets, which work in every phase.
-	blocking bool
 	// poolSize is the option pool_size, 0 if unset.
 	poolSize int
 	// certificates holds the client certificate of setclientcert, if any.
@@ -136,31 +134,21 @@ func socketMetatable(l *glua.LState, class string, methods socketMethods) *glua.
 	return meta
 }
 
-// socketClass returns the constructors of cosockets and of blocking sockets with these methods.
-func (b *Library) socketClass(l *glua.LState, class string, methods socketMethods) (cosocket, blocking glua.LGFunction) {
+// socketClass returns the constructor of sockets with these methods.
+func (b *Library) socketClass(l *glua.LState, class string, methods socketMethods) glua.LGFunction {
 	meta := socketMetatable(l, class, methods)
-	create := func(l *glua.LState, blocking bool) int {
+	return func(l *glua.LState) int {
 		if callerOf(l).Sandboxed() && !b.options.SandboxNetwork {
 			l.RaiseError("sockets are not allowed within sandbox: add ngx.socket to untrusted_lua_sandbox_requires")
 		}
-		s := &socket{library: b, blocking: blocking, connectTimeout: defaultTimeout, sendTimeout: defaultTimeout, readTimeout: defaultTimeout}
-		s.checkPhase(l)
+		s := &socket{library: b, connectTimeout: defaultTimeout, sendTimeout: defaultTimeout, readTimeout: defaultTimeout}
 		return pushSocket(l, s, meta)
-	}
-	return func(l *glua.LState) int { return create(l, false) }, func(l *glua.LState) int { return create(l, true) }
-}
-
-// checkPhase raises OpenResty's error for a cosocket in a phase that cannot wait.
-func (s *socket) checkPhase(l *glua.LState) {
-	if c, ok := callerOf(l).(phasedCaller); ok && !s.blocking && c.NonYieldingContext() != "" {
-		l.RaiseError("API disabled in the context of %s", c.NonYieldingContext())
 	}
 }
 
 // connect opens the connection. Its Lua arguments are host, port and options, or "unix:PATH" and
 // options.
 func (s *socket) connect(l *glua.LState, network string) int {
-	s.checkPhase(l)
 	caller := callerOf(l)
 	s.host = strings.Trim(l.CheckString(2), "[]")
 	address, unix := strings.CutPrefix(s.host, "unix:")

@@ -24,7 +24,7 @@ local function send(request, target)
   if target.user and target.password and not headers.authorization then
     headers.authorization = "Basic " .. ngx.encode_base64(target.user .. ":" .. url.unescape(target.password))
   end
-  local client = setmetatable({ sock = require("sluice.socket").tcp() }, { __index = http })
+  local client = http.new()
   client:set_timeout(M.TIMEOUT * 1000)
   return client:request_uri(url.build(target), {
     method = request.method, headers = headers, body = request.source, keepalive = false,

@@ -1,6 +1,4 @@
--- LuaSocket's client side, on cosockets that work in every phase. Timeouts are in seconds.
-local blocking = require "sluice.socket"
-
+-- LuaSocket's client side, on cosockets. Timeouts are in seconds.
 local M = { _VERSION = "LuaSocket 3.0", gettime = ngx.now, sleep = ngx.sleep, dns = { gethostname = kong.node.get_hostname } }
 
 local function adapt(sock)
@@ -20,8 +18,8 @@ local function adapt(sock)
   return client
 end
 
-function M.tcp() return adapt(blocking.tcp()) end
-function M.udp() return adapt(blocking.udp()) end
+function M.tcp() return adapt(ngx.socket.tcp()) end
+function M.udp() return adapt(ngx.socket.udp()) end
 function M.skip(count, ...) return select(count + 1, ...) end
 
 function M.connect(host, port)
