@@ -193,14 +193,12 @@ func TestEverySettingUnderBothPrefixes(t *testing.T) {
 			for variable, value := range map[string]string{name: k.Default, name + "_FILE": writeSettingsFile(t, k.Default)} {
 				for _, prefix := range []string{"KONG_", "SLUICE_"} {
 					s := mustLoad(t, plane, []string{prefix + variable + "=" + value})
-					if got, want := s.Source(k.Name), "environment "+prefix+variable; got != want {
-						t.Errorf("%s is from %s, want %s", k.Name, got, want)
+					want := prefix == "SLUICE_" || !k.Own
+					if got := s.Source(k.Name) == "environment "+prefix+variable; got != want {
+						t.Errorf("%s%s takes effect: %v, want %v", prefix, variable, got, want)
 					}
 				}
 			}
 		}
-	}
-	if got := startupOutcome(t, settings.DataPlane, "log_format", []string{"KONG_LOG_FORMAT=$status"}); got != "warns" {
-		t.Errorf("a foreign KONG_LOG_FORMAT %s, want a warning", got)
 	}
 }

@@ -254,8 +254,8 @@ const (
 	sluiceEnvPrefix = "SLUICE_"
 )
 
-// readEnviron reads every setting under both prefixes. They differ only in mistakes, because plugins and
-// scripts have KONG_ variables of their own.
+// readEnviron reads the settings under both prefixes. KONG_ covers only those of Kong and tolerates unknown
+// names, because plugins and scripts have variables of their own, such as KONG_LOG_FORMAT.
 func (l *loader) readEnviron() {
 	ignored := l.addIgnoredGroup("environment variables")
 	ofOtherPlane := l.addIgnoredGroup("environment variables of the other plane")
@@ -273,8 +273,8 @@ func (l *loader) readEnviron() {
 			l.mounted = append(l.mounted, text)
 		}
 		switch {
-		case !strict && l.isInvalidOwnValue(key, text):
-			l.warnings = append(l.warnings, fmt.Sprintf("%s: ignored %s, whose value is not valid for this setting", key, name))
+		case !strict && (isOwn(key) || isOwn(inFile)):
+			ignored[key] = name
 		case owner == thisPlane || owner == otherPlane:
 			l.set(key, text, source)
 			if owner == otherPlane && strict && !l.single {
@@ -301,18 +301,10 @@ func keyOfVariable(name string) (key string, ok bool) {
 	return strings.ToLower(key), ok && !isServiceLink(key) && !slices.Contains(nonSettingVariables, key)
 }
 
-// isInvalidOwnValue reports whether name is a setting that Kong lacks, and text is no value for it. A Kong
-// deployment may use a variable such as KONG_LOG_FORMAT for something else.
-func (l *loader) isInvalidOwnValue(name, text string) bool {
+// isOwn reports whether name is a setting that Kong lacks.
+func isOwn(name string) bool {
 	k := lookupKey(BothPlanes, name)
-	if k == nil || !k.Own || text == "" {
-		return false
-	}
-	text, err := resolveEnvReference(strings.TrimSpace(text), l.environ)
-	if err == nil {
-		_, err = parseValue(k, text)
-	}
-	return err != nil
+	return k != nil && k.Own
 }
 
 // datadogHostVariable is the name, without KONG_, of a variable that the datadog plugin reads directly.
