@@ -115,6 +115,7 @@ type Conn struct {
 	goingAway       bool      // we sent GOAWAY
 	sentFinalGoAway bool      // we sent the GOAWAY with the real last stream ID
 	peerGoingAway   bool      // the peer sent GOAWAY
+	peerLastID      uint32    // the last stream ID in that GOAWAY
 	err             error     // why the connection ended
 	done            chan struct{}
 	settingsDone    chan struct{} // closed when gotSettings is set

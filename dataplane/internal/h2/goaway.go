@@ -13,3 +13,10 @@ func (c *Conn) AnnounceGoAway() {
 	c.out = appendGoAway(c.out, maxID, NoError, "")
 	c.flushAsyncLocked()
 }
+
+// Rotated reports whether the peer sent GOAWAY after it had accepted streams.
+func (c *Conn) Rotated() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.peerLastID > 0 && c.peerLastID < c.nextID
+}

@@ -438,9 +438,9 @@ func (c *Conn) handleGoAwayLocked(f *frame) *ConnError {
 		return &ConnError{FrameSizeError, "invalid GOAWAY length"}
 	}
 	c.peerGoingAway = true
-	last := binary.BigEndian.Uint32(f.payload) & maxID
+	c.peerLastID = binary.BigEndian.Uint32(f.payload) & maxID
 	for id, s := range c.streams {
-		if c.isLocalID(id) && id > last {
+		if c.isLocalID(id) && id > c.peerLastID {
 			s.failLocked(ErrUnsent)
 			c.removeStreamLocked(s)
 		}

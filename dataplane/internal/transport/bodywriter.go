@@ -19,8 +19,9 @@ type bodyWriter struct {
 	x       *pdk.Exchange // the request's trailers are complete once src returns EOF
 	limit   int64         // in bytes; 0 means no limit
 	timeout time.Duration
-	// streaming is true for a body that cannot be sent again.
+	// streaming is true for a body that is read from the client. Only replay can send it again.
 	streaming bool
+	replay    replayBody
 	done      chan struct{}
 
 	mu      sync.Mutex // held while src is read
@@ -40,6 +41,7 @@ type bodyWriter struct {
 
 func newBodyWriter(s *h2.Stream, inline []byte, from pdk.Body, x *pdk.Exchange, c *Call) *bodyWriter {
 	b := &bodyWriter{s: s, src: from, x: x, limit: c.MaxBody, timeout: c.Timeouts.Write, done: make(chan struct{})}
+	b.replay.writer = b
 	switch st, ok := from.(*storedBody); {
 	case inline != nil:
 		b.src = &inlineReader{p: inline}
@@ -120,7 +122,11 @@ func (b *bodyWriter) readChunk(p []byte) (int, error) {
 	if b.stopped.Load() {
 		return 0, errEarlyResponse
 	}
-	return readBody(b.x, b.src, p)
+	n, err := readBody(b.x, b.src, p)
+	if b.streaming {
+		b.replay.record(p[:n], err)
+	}
+	return n, err
 }
 
 // activeWithin reports whether the body is still being sent, or was finished less than limit ago.

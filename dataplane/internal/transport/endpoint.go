@@ -117,6 +117,9 @@ func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 // PrepareBody buffers the request body if it has to be complete before it is sent. RoundTrip does this
 // itself; call it first to measure the client's upload time separately.
 func (e *Endpoint) PrepareBody(x *pdk.Exchange, c *Call) *Error {
+	if _, ok := x.Request.Body.(*replayBody); ok {
+		return nil // it was streamed before
+	}
 	// For an HTTP/1.1 upstream, an empty body is also read to its end, because trailers may follow and
 	// they determine the framing.
 	//

@@ -33,7 +33,7 @@ func TestHTTP2Retries(t *testing.T) {
 		{"has not taken it", "POST", nil, func(f *http2.Framer, id uint32) bool { return f.WriteGoAway(id-2, http2.ErrCodeNo, nil) == nil }, 0, 3},
 		{"has not taken it, in memory", "POST", bytes.NewReader(make([]byte, 30000)), func(f *http2.Framer, id uint32) bool { return f.WriteGoAway(id-2, http2.ErrCodeNo, nil) == nil }, 0, 3},
 		{"has not taken it, streaming", "POST", &streamedBody{strings.NewReader("body")}, func(f *http2.Framer, id uint32) bool {
-			// The request can be retried until part of its body has been sent.
+			// Wait until part of the body has been sent.
 			for {
 				frame, err := f.ReadFrame()
 				if err != nil {
@@ -43,6 +43,14 @@ func TestHTTP2Retries(t *testing.T) {
 					return f.WriteGoAway(id-2, http2.ErrCodeNo, nil) == nil
 				}
 			}
+		}, 0, 3},
+		{"refuses it after an interim response", "POST", nil, func(f *http2.Framer, id uint32) bool {
+			_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: encodeHeaders(":status", "103"), EndHeaders: true})
+			return f.WriteRSTStream(id, http2.ErrCodeRefusedStream) == nil
+		}, transport.ErrRead, 2},
+		{"goes after it took a stream", "POST", &streamedBody{strings.NewReader("body")}, func(f *http2.Framer, id uint32) bool {
+			_ = f.WriteGoAway(id, http2.ErrCodeNo, nil)
+			return false
 		}, transport.ErrRead, 2},
 		{"answers and goes", "POST", nil, func(f *http2.Framer, id uint32) bool {
 			_ = f.WriteGoAway(id, http2.ErrCodeNo, nil)

@@ -205,7 +205,7 @@ func (h *http2Client) roundTrip(x *pdk.Exchange, c *Call) *Error {
 			return fault
 		}
 		s, ok, fault := h.send(cn, fields, x, c)
-		if !ok && try < maxStreamRetries {
+		if !ok && try < retryLimit(cn) {
 			continue // other requests took the available streams
 		}
 		if !ok {
@@ -223,14 +223,27 @@ func (h *http2Client) roundTrip(x *pdk.Exchange, c *Call) *Error {
 		if c.Context != nil && c.Context.Err() != nil {
 			return fault
 		}
-		if fault.BodyConsumed || try >= maxStreamRetries || !errors.Is(fault.Err, h2.ErrUnsent) && !stale {
+		if fault.BodyConsumed || try >= retryLimit(cn) || !errors.Is(fault.Err, h2.ErrUnsent) && !stale {
 			return fault
 		}
 	}
 }
 
-// maxStreamRetries limits the retries of a request that the upstream did not process.
-const maxStreamRetries = 5
+const (
+	// maxStreamRetries limits the retries of a request that the upstream did not process.
+	maxStreamRetries = 5
+	// maxRotationRetries replaces it if the upstream works, but limits the requests per connection. Each
+	// new connection then takes only some of the requests that wait.
+	maxRotationRetries = 100
+)
+
+// retryLimit returns how often a request that cn did not process may be retried.
+func retryLimit(cn *h2.Conn) int {
+	if cn.Rotated() {
+		return maxRotationRetries
+	}
+	return maxStreamRetries
+}
 
 // requestFields validates the request headers and returns a function that emits them.
 func (h *http2Client) requestFields(x *pdk.Exchange) (h2.Fields, *Error) {

@@ -77,17 +77,6 @@ func TestRefusedStreamIsRetried(t *testing.T) {
 	}
 }
 
-func TestStreamedBodyIsNotRetried(t *testing.T) {
-	u := listen(t, refuseFirstStream)
-	e := newTransport(t, transport.Options{}).Endpoint(transport.EndpointKey{Network: "tcp", Address: u.address(), Protocol: transport.H2C}, nil)
-	x := newExchange(&patternBody{n: 100}, 100)
-	x.Request.Proto = 20
-	defer x.Reset()
-	if err := e.RoundTrip(x, newCall()); err == nil || err.Kind != transport.ErrRead || !err.BodyConsumed {
-		t.Errorf("RoundTrip = %+v, want ErrRead with BodyTaken", err)
-	}
-}
-
 // A connection gets no more requests after the upstream sends GOAWAY.
 func TestHTTP2GoAway(t *testing.T) {
 	forEachHTTP2(t, func(w http.ResponseWriter, r *http.Request) {

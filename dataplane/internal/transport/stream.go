@@ -29,6 +29,7 @@ type stream struct {
 var (
 	errReadTimeout  = errors.New("timed out reading from upstream")
 	errWriteTimeout = errors.New("timed out sending the request to upstream")
+	errRefusedLate  = errors.New("upstream refused the stream after an interim response")
 	errConnClosed   = errors.New("upstream closed the connection")
 )
 
@@ -69,6 +70,9 @@ func (h *http2Client) send(cn *h2.Conn, fields h2.Fields, x *pdk.Exchange, c *Ca
 	if err != nil {
 		return s, true, s.wrapError(cn, c, err)
 	}
+	if s.body != nil {
+		s.body.replay.drop()
+	}
 	return s, true, nil
 }
 
@@ -94,6 +98,9 @@ func (s *stream) readResponseHeaders(x *pdk.Exchange, c *Call) error {
 		}
 		if errors.Is(err, h2.ErrTimeout) {
 			fields, ended, err = s.s.ReadHeaders(lateReadGrace)
+		}
+		if interims > 0 && errors.Is(err, h2.ErrUnsent) {
+			return errRefusedLate
 		}
 		if err != nil {
 			return err
@@ -207,6 +214,12 @@ func (s *stream) Release() {
 // wrapError converts an h2 error to an *Error.
 func (s *stream) wrapError(cn *h2.Conn, c *Call, err error) *Error {
 	e := &Error{Kind: ErrRead, Sent: !errors.Is(err, h2.ErrUnsent), Err: err}
+	if !e.Sent && s.body != nil && s.body.streaming {
+		rewound := s.body.replay.rewind()
+		if rewound {
+			s.body = nil
+		}
+	}
 	if s.body != nil {
 		s.s.Close()
 		s.body.stop()
