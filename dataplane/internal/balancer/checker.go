@@ -70,10 +70,28 @@ func (c *healthChecker) register(u *Upstream) {
 	}
 	c.mu.Unlock()
 	if added {
-		select {
-		case c.wake <- struct{}{}:
-		default:
+		c.wakeScheduler()
+	}
+}
+
+// expedite makes an upstream's probes due now, so that a changed check does not wait for the old interval.
+func (c *healthChecker) expedite(g *sharedUpstreamState) {
+	now := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i, check := range c.due {
+		if check.group == g && check.dueAt.After(now) {
+			check.dueAt = now
+			heap.Fix(&c.due, i) // moves only entries that the loop has visited
 		}
+	}
+	c.wakeScheduler()
+}
+
+func (c *healthChecker) wakeScheduler() {
+	select {
+	case c.wake <- struct{}{}:
+	default:
 	}
 }
 
@@ -161,13 +179,13 @@ func (c *healthChecker) probeAndReschedule(u *Upstream, due *scheduledCheck, int
 	if due.probed {
 		due.dueAt = began.Add(interval*9/10 + rand.N(interval/5+1))
 	}
+	if !u.isCheckCurrent(byChecks) {
+		due.dueAt = time.Now().Add(busyDelay)
+	}
 	due.probed = true
 	heap.Push(&c.due, due)
 	if c.due[0] == due {
-		select {
-		case c.wake <- struct{}{}:
-		default:
-		}
+		c.wakeScheduler()
 	}
 }
 

@@ -1,7 +1,6 @@
 package balancer
 
 import (
-	"math"
 	"net/netip"
 	"slices"
 	"sync"
@@ -20,6 +19,8 @@ type sharedUpstreamState struct {
 	epoch  atomic.Uint64
 	cursor atomic.Uint64 // round-robin position
 	limit  limiter
+	// config is the newest version of the entity. Only its checks can change the health of an address.
+	config atomic.Pointer[entity.Upstream]
 
 	mu      sync.Mutex
 	states  map[stateKey]*addressState
@@ -40,13 +41,10 @@ type addressState struct {
 	// rampFrom is when the slow start began, in Unix nanoseconds, or 0.
 	ejected  atomic.Int64
 	rampFrom atomic.Int64
-	// average is the peak EWMA of the time to response headers, in nanoseconds, stored as float64 bits.
-	// averageAt is the time of its last update.
-	average   atomic.Uint64
-	averageAt atomic.Int64
-	health    healthCounters
-	outlier   outlierCounters
-	checked   atomic.Bool // set while the checker has the address scheduled
+	score    score
+	health   healthCounters
+	outlier  outlierCounters
+	checked  atomic.Bool // set while the checker has the address scheduled
 	// unusedSince is when a sweep first found that no version of the upstream has the address. It is
 	// guarded by group.mu.
 	unusedSince time.Time
@@ -128,33 +126,6 @@ func (g *sharedUpstreamState) remove(u *Upstream) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.views = slices.DeleteFunc(g.views, func(v *Upstream) bool { return v == u })
-}
-
-// latencyDecayTime is the time constant of the latency EWMA.
-const latencyDecayTime = 10 * time.Second
-
-// observeLatency adds a latency sample to the peak EWMA: a higher sample replaces the average, and lower ones
-// reduce it gradually.
-func (s *addressState) observeLatency(took time.Duration, now time.Time) {
-	at := now.UnixNano()
-	before := s.averageAt.Swap(at)
-	old := math.Float64frombits(s.average.Load())
-	next := float64(took)
-	if before != 0 && next < old {
-		keep := math.Exp(-float64(max(at-before, 0)) / float64(latencyDecayTime))
-		next = old*keep + next*(1-keep)
-	}
-	s.average.Store(math.Float64bits(next))
-}
-
-// latency returns the current average, or 0 if there is none. It decays over time, so that a slow
-// address is eventually tried again.
-func (s *addressState) latency(now int64) float64 {
-	average := math.Float64frombits(s.average.Load())
-	if average == 0 {
-		return 0
-	}
-	return average * math.Exp(-float64(max(now-s.averageAt.Load(), 0))/float64(latencyDecayTime))
 }
 
 // slowStartFactor returns the fraction of its weight that an address has now. It grows from 0.1 to 1

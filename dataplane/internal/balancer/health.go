@@ -52,9 +52,12 @@ func incrementReachesLimit(n *uint16, limit int) bool {
 
 // record counts an outcome against the healthy and unhealthy thresholds, and reports whether the health
 // changed.
-func (h *healthCounters) record(s *addressState, o Outcome, status int, good *entity.CheckHealthy, bad *entity.CheckUnhealthy, why string) bool {
+func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status int, good *entity.CheckHealthy, bad *entity.CheckUnhealthy, why string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if !u.isCheckCurrent(why) {
+		return false
+	}
 	if o == Responded && slices.Contains(good.HTTPStatuses, status) {
 		if good.Successes <= 0 {
 			return false
@@ -106,12 +109,14 @@ func (h *healthCounters) applyMark(s *addressState, m *entity.TargetMark) {
 		return
 	}
 	h.marked = m.At
-	if h.setDownLocked(s, !m.Healthy, byOperator, "") {
+	changed := h.setDownLocked(s, !m.Healthy, byOperator, "")
+	if changed || !m.Healthy { // the mark takes over a check's verdict, so that it outlasts the check
 		h.since = time.UnixMilli(m.At)
+		h.why = byOperator
+		h.detail = ""
 	}
 	if m.Healthy {
-		s.ejected.Store(0)
-		s.outlier.reset()
+		s.endEjection()
 	}
 }
 
@@ -130,7 +135,7 @@ func (p *Peer) Report(o Outcome, status int) {
 	}
 	u, s := p.view, p.addr.state
 	c := &u.Entity.HealthChecks.Passive
-	if s.health.record(s, o, status, &c.Healthy, &c.Unhealthy, byTraffic) {
+	if s.health.record(u, s, o, status, &c.Healthy, &c.Unhealthy, byTraffic) {
 		u.onHealthChange(s)
 	}
 	if d := u.Entity.OutlierDetection; d != nil {

@@ -1,6 +1,7 @@
 package balancer
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"time"
 
@@ -12,42 +13,35 @@ import (
 // herding.
 const maxFullScan = 8
 
-// costFunc scores an address; lower is better.
-type costFunc func(a *address, now int64, mean float64) float64
+// costFunc scores an address; lower is better. assumed is the latency of an address without samples.
+type costFunc func(a *address, now int64, assumed float64) float64
 
-// connectionCost is the number of requests in flight, including this one, divided by the weight.
-func connectionCost(a *address, _ int64, _ float64) float64 {
-	return float64(a.state.active.Load()+1) / float64(a.weight)
+// connectionCost is the number of requests in flight, including this one, divided by the weight. Recent
+// failures raise it, because an address that fails fast always looks idle.
+func connectionCost(a *address, now int64, _ float64) float64 {
+	return a.state.score.penalty(now) * float64(a.state.active.Load()+1) / float64(a.weight)
 }
 
-// latencyCost is the latency EWMA times connectionCost. An address without samples uses the mean of the
-// others.
-func latencyCost(a *address, now int64, mean float64) float64 {
-	l := a.state.latency(now)
-	if l == 0 {
-		l = mean
-	}
-	return l * float64(a.state.active.Load()+1) / float64(a.weight)
+// latencyCost is the latency EWMA times connectionCost. An address that hangs yields no samples, so its
+// silence counts as latency.
+func latencyCost(a *address, now int64, assumed float64) float64 {
+	s := &a.state.score
+	return max(cmp.Or(s.latency(now), assumed), s.silence(now)) * connectionCost(a, now, 0)
 }
 
 // pickLeastCost picks the untried address with the lowest cost. Ties are broken randomly.
 func (u *Upstream) pickLeastCost(l *pickTable, x *pdk.Exchange, skip *Skip, costOf costFunc) *address {
-	now := int64(0)
-	if l.ramping || u.algorithm == peakEWMA {
-		// The request's start time is precise enough, and saves reading the clock.
-		if now = x.Start.UnixNano(); x.Start.IsZero() {
-			now = time.Now().UnixNano()
-		}
+	// The request's start time is precise enough, and saves reading the clock.
+	now := x.Start.UnixNano()
+	if x.Start.IsZero() {
+		now = time.Now().UnixNano()
 	}
 	if len(l.usable) > maxFullScan {
 		if a := u.pickBetterOfTwo(l, skip, costOf, now); a != nil {
 			return a
 		}
 	}
-	mean := 0.0
-	if u.algorithm == peakEWMA {
-		mean = meanLatency(l.usable, now)
-	}
+	assumed := u.assumedLatency(l.usable, now)
 	var best *address
 	var lowest float64
 	start := rand.IntN(len(l.usable))
@@ -56,7 +50,7 @@ func (u *Upstream) pickLeastCost(l *pickTable, x *pdk.Exchange, skip *Skip, cost
 		if skip.n > 0 && skip.has(a.state) {
 			continue
 		}
-		c := costOf(a, now, mean)
+		c := costOf(a, now, assumed)
 		if l.ramping {
 			c /= a.state.slowStartFactor(now, u.slowStart)
 		}
@@ -83,11 +77,9 @@ func (u *Upstream) pickBetterOfTwo(l *pickTable, skip *Skip, costOf costFunc, no
 	if pair[0] == nil || pair[1] == nil {
 		return pair[0]
 	}
-	c, d := costOf(pair[0], now, 0), costOf(pair[1], now, 0)
-	if c == 0 || d == 0 {
-		mean := max(meanLatency(pair[:], now), 1)
-		c, d = costOf(pair[0], now, mean), costOf(pair[1], now, mean)
-	}
+	assumed := u.assumedLatency(pair[:], now)
+	c := costOf(pair[0], now, assumed)
+	d := costOf(pair[1], now, assumed)
 	if l.ramping {
 		c /= pair[0].state.slowStartFactor(now, u.slowStart)
 		d /= pair[1].state.slowStartFactor(now, u.slowStart)
@@ -98,17 +90,17 @@ func (u *Upstream) pickBetterOfTwo(l *pickTable, skip *Skip, costOf costFunc, no
 	return pair[0]
 }
 
-// meanLatency returns the mean EWMA of the addresses that have samples, or 1 if none has.
-func meanLatency(list []*address, now int64) float64 {
-	sum, n := 0.0, 0
-	for _, a := range list {
-		if l := a.state.latency(now); l > 0 {
-			sum += l
-			n++
-		}
-	}
-	if n == 0 {
+// assumedLatency returns the lowest EWMA of the addresses that have samples, or 1 if none has. With any
+// higher value, an address without samples would never be tried under light load.
+func (u *Upstream) assumedLatency(list []*address, now int64) float64 {
+	if u.algorithm != peakEWMA {
 		return 1
 	}
-	return sum / float64(n)
+	lowest := 0.0
+	for _, a := range list {
+		if l := a.state.score.latency(now); l > 0 && (lowest == 0 || l < lowest) {
+			lowest = l
+		}
+	}
+	return cmp.Or(lowest, 1)
 }

@@ -84,6 +84,9 @@ func (u *Upstream) eject(d *entity.OutlierDetection, a *address, detail string, 
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.consecutive, o.all, o.bad, o.from = 0, 0, 0, time.Time{}
+	if !u.isCheckCurrent(byOutliers) {
+		return
+	}
 	if float64(out)*100 > d.MaxEjectedPercent*float64(total) {
 		if u.group.b.log.IsDebug() {
 			u.group.b.log.Debug("target not ejected: the upstream's ejection limit is reached", "upstream", u.Entity.Name, "target", s.key.target, "address", s.address, "detail", detail)

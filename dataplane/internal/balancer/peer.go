@@ -30,6 +30,9 @@ func (p *Peer) Start() {
 	if p.addr != nil {
 		p.addr.state.active.Add(1)
 	}
+	if p.pickedBy(peakEWMA) {
+		p.addr.state.score.observeStart(time.Now().UnixNano())
+	}
 }
 
 // Done undoes Start.
@@ -37,12 +40,35 @@ func (p *Peer) Done() {
 	if p.addr != nil {
 		p.addr.state.active.Add(-1)
 	}
+	if p.pickedBy(peakEWMA) {
+		p.addr.state.score.waitingSince.Store(0)
+	}
 }
 
-// Observe records the time to the response headers, which arrived at now.
+func (p *Peer) pickedBy(a algorithm) bool { return p.addr != nil && p.view.algorithm == a }
+
+// Observe records the time to the headers of a successful response, which arrived at now.
 func (p *Peer) Observe(took time.Duration, now time.Time) {
-	if p.addr != nil && p.view.algorithm == peakEWMA {
-		p.addr.state.observeLatency(took, now)
+	if p.addr != nil && p.addr.state.score.failures.Load() > 0 {
+		p.addr.state.score.failures.Store(0)
+	}
+	if p.pickedBy(peakEWMA) {
+		p.addr.state.score.observeLatency(took, now)
+	}
+}
+
+// ObserveFailure records an attempt that failed at now. Unlike Report, it does not affect health.
+func (p *Peer) ObserveFailure(took time.Duration, now time.Time) {
+	if p.addr != nil {
+		p.addr.state.score.observeFailure(took, now)
+	}
+}
+
+// ObserveCanceled records an attempt that was given up at now. It is a failure if the response was
+// overdue.
+func (p *Peer) ObserveCanceled(took time.Duration, now time.Time) {
+	if p.pickedBy(peakEWMA) && float64(took) > p.addr.state.score.latency(now.UnixNano()) {
+		p.ObserveFailure(took, now)
 	}
 }
 

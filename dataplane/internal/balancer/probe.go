@@ -127,7 +127,7 @@ func (p *prober) check(ctx context.Context, u *Upstream, s *addressState) {
 	if err != nil && u.group.b.log.IsDebug() {
 		u.group.b.log.Debug("health check failed", "upstream", u.Entity.Name, "target", s.key.target, "address", s.address, "error", err)
 	}
-	if s.health.record(s, outcome, code, &c.Healthy, &c.Unhealthy, byChecks) {
+	if s.health.record(u, s, outcome, code, &c.Healthy, &c.Unhealthy, byChecks) {
 		u.onHealthChange(s)
 	}
 }

@@ -97,13 +97,13 @@ func (b *Balancer) Upstream(u *entity.Upstream, targets []*entity.Target, marks 
 		view.group = b.sharedStateFor(u.ID)
 		added = view.group.add(view)
 	}
-	view.group.limit.configure(u.Limits)
 	for _, t := range view.Targets {
 		if !t.literal && t.Weight > 0 {
 			view.watches = append(view.watches, b.o.Resolver.Watch(t.Host, func(*resolver.Answer) { view.onDNSChange(t) }))
 		}
 	}
 	l := view.rebuildPickTable()
+	view.configureGroup()
 	view.group.mu.Lock()
 	view.group.warm = view.group.warm || len(l.all) > 0
 	view.group.mu.Unlock()
@@ -130,7 +130,7 @@ func (b *Balancer) Drop(view *Upstream) {
 	}
 	view.group.remove(view)
 	if newest := view.group.newestVersion(); newest != nil {
-		newest.group.limit.configure(newest.Entity.Limits)
+		newest.configureGroup()
 		view.group.invalidate()
 	}
 	if view.prober != nil {

@@ -151,7 +151,7 @@ func (p *Proxy) recordHedgeFailure(x *pdk.Exchange, attempt *hedgeAttempt) {
 	t := &x.Tries[attempt.index]
 	t.Err, t.Code, t.Connect = failedStepName(attempt.fault.Kind), statusForError(attempt.fault.Kind), attempt.call.DialTime
 	t.Reason = describeFault(&x.Text, attempt.fault)
-	reportFailure(&attempt.peer, attempt.fault, t.Code)
+	reportFailure(&attempt.peer, attempt.fault, t, attempt.firstByte)
 	attempt.cancel()
 }
 
@@ -169,6 +169,7 @@ func (p *Proxy) cancelHedgeLosers(attempts []*hedgeAttempt, winner *hedgeAttempt
 	p.hedges.Go(func() {
 		for range pending {
 			attempt := <-finished
+			attempt.peer.ObserveCanceled(attempt.firstByte.Sub(attempt.x.UpstreamSent), attempt.firstByte)
 			attempt.peer.Done()
 			attempt.Release()
 		}

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
@@ -80,12 +79,3 @@ func failLoop(x *pdk.Exchange, reason string) {
 // isLoopResponse reports whether a gateway refused the request as a loop. Transcoding from gRPC turns the
 // 508 into 500.
 func isLoopResponse(r *pdk.Response) bool { return r.Status >= 500 && r.Header.Has(relay.LoopHeader) }
-
-// reportResponse reports a target's response to the balancer. A refused loop says nothing about the
-// target, because a client can forge the hop counts.
-func reportResponse(peer *balancer.Peer, x *pdk.Exchange) {
-	if !isLoopResponse(&x.Response) {
-		peer.Observe(x.UpstreamFirst.Sub(x.UpstreamSent), x.UpstreamFirst)
-		peer.Report(balancer.Responded, x.Response.Status)
-	}
-}

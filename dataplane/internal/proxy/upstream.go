@@ -93,6 +93,10 @@ func (p *Proxy) callUpstream(rc *requestContext, x *pdk.Exchange, r Responder) (
 				}
 				continue
 			}
+			if x.Request.WebSocket && x.Response.Status/100 == 2 { // over HTTP/2 and HTTP/3, 2xx opens the tunnel
+				rc.failGateway(x, 502, "the upstream did not accept the WebSocket upgrade")
+				return false
+			}
 			rc.readAhead(x)
 			return false
 		}
@@ -228,7 +232,7 @@ func (p *Proxy) tryTarget(rc *requestContext, x *pdk.Exchange, s *plan.Service, 
 	if last.Code == 502 && pdk.GRPCDeadlineExceeded(x, x.UpstreamFirst) {
 		last.Code = 504 // the upstream aborted because the client's gRPC deadline passed
 	}
-	reportFailure(&peer, fault, last.Code)
+	reportFailure(&peer, fault, last, x.UpstreamFirst)
 	return fault, nil
 }
 
@@ -249,18 +253,6 @@ func (p *Proxy) logFailure(x *pdk.Exchange, service, address string, tries int, 
 	}
 	p.log.Log(level, "upstream failed", "request_id", id, "service", service, "address", address, "step", x.Tries[len(x.Tries)-1].Err,
 		"tries", tries, "error", fault)
-}
-
-// reportFailure reports a failed attempt to the balancer, unless the client or this node caused it.
-func reportFailure(peer *balancer.Peer, fault *transport.Error, status int) {
-	switch {
-	case fault.Kind == transport.ErrRequestBody, fault.Kind == transport.ErrBodyTooLarge, fault.Kind == transport.ErrBodyStorage,
-		fault.Kind == transport.ErrRequest, fault.Kind == transport.ErrClient, fault.Kind == transport.ErrShortage, fault.Kind == transport.ErrDeadline:
-	case status == 504:
-		peer.Report(balancer.TimedOut, status)
-	default:
-		peer.Report(balancer.Failed, status)
-	}
 }
 
 // pickPeer picks a target. It also returns the Host header to send, which the caller ignores if the

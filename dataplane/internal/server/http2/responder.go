@@ -80,6 +80,9 @@ func isBodyHeader(name string) bool { return isContentLength(name) || pdk.EqualF
 // Send implements proxy.Responder.
 func (r *responder) Send(x *pdk.Exchange, filter func(chunk []byte, last bool) ([]byte, error)) error {
 	resp := &x.Response
+	if r.body != nil && resp.Status/100 == 2 {
+		resp.Status = 502 // a plugin's 2xx would complete the WebSocket handshake, which only Hijack may do
+	}
 	bodiless := r.isHead || resp.Status == 204 || resp.Status == 304
 	if filter != nil && !bodiless && resp.Body == nil && len(resp.Buffered) == 0 && resp.Trailer.Len() == 0 {
 		// Run the filter before sending the headers, so that they can end the stream if the body stays

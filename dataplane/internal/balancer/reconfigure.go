@@ -1,0 +1,89 @@
+package balancer
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+)
+
+// sameCheck reports whether two versions of an upstream agree on the check behind a cause of health
+// changes. A manual mark depends on no check.
+func sameCheck(a, b *entity.Upstream, cause string) bool {
+	if a == b {
+		return true
+	}
+	switch cause {
+	case byChecks:
+		return reflect.DeepEqual(&a.HealthChecks.Active, &b.HealthChecks.Active)
+	case byTraffic:
+		return reflect.DeepEqual(&a.HealthChecks.Passive, &b.HealthChecks.Passive)
+	case byOutliers:
+		return reflect.DeepEqual(a.OutlierDetection, b.OutlierDetection)
+	}
+	return true
+}
+
+// isCheckCurrent reports whether one of u's checks is still configured. Requests and probes can outlive it.
+func (u *Upstream) isCheckCurrent(cause string) bool {
+	newest := u.group.config.Load()
+	return newest == nil || sameCheck(u.Entity, newest, cause)
+}
+
+// configureGroup applies u's limits and checks to the shared state, and releases the verdicts of the
+// checks that u changes or removes.
+func (u *Upstream) configureGroup() {
+	g := u.group
+	g.limit.configure(u.Entity.Limits)
+	before := g.config.Swap(u.Entity)
+	if before == nil {
+		return
+	}
+	for _, cause := range []string{byChecks, byTraffic, byOutliers} {
+		if !sameCheck(before, u.Entity, cause) {
+			u.releaseVerdicts(cause)
+		}
+	}
+}
+
+// releaseVerdicts returns the addresses that a check took out to the rotation, and resets its counters.
+func (u *Upstream) releaseVerdicts(cause string) {
+	g := u.group
+	g.mu.Lock()
+	states := slices.Collect(maps.Values(g.states))
+	g.mu.Unlock()
+	for _, s := range states {
+		if cause == byOutliers {
+			s.endEjection()
+			continue
+		}
+		changed := s.health.release(s, cause)
+		if changed {
+			u.onHealthChange(s)
+		}
+	}
+	if cause == byChecks {
+		g.b.checker.expedite(g)
+	}
+}
+
+// release resets the counters, and makes the address healthy if cause made it unhealthy. It reports
+// whether the health changed.
+func (h *healthCounters) release(s *addressState, cause string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	staysDown := s.down.Load() && h.why != cause
+	return h.setDownLocked(s, staysDown, cause, "the health check was changed or removed")
+}
+
+// endEjection resets outlier detection. If the address is ejected, its slow start begins now.
+func (s *addressState) endEjection() {
+	s.outlier.reset()
+	now := time.Now().UnixNano()
+	until := s.ejected.Swap(0)
+	if until > now {
+		s.rampFrom.Store(now)
+	}
+}
