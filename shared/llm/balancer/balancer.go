@@ -72,6 +72,10 @@ type target struct {
 	measured bool
 	usage    float64 // sum of the samples, with exponential decay
 
+	failing      bool          // the last call failed
+	wait         time.Duration // peak EWMA of the time to the response headers of successful calls
+	waitingSince time.Time     // start of the first call since one last got a response or ended, or zero
+
 	fails    int
 	lastFail time.Time
 	probing  bool // a trial request is in flight (the circuit breaker is half-open)
@@ -118,7 +122,17 @@ func (b *Balancer) Pick(candidates []int, key string) *Lease {
 	t := &b.targets[index]
 	t.active++
 	t.lastPick, t.probing = b.picks, b.isCircuitOpen(t)
-	return &Lease{Index: index, b: b, t: t, probe: t.probing}
+	now := time.Now()
+	if t.waitingSince.IsZero() {
+		t.waitingSince = now
+	}
+	return &Lease{Index: index, b: b, t: t, probe: t.probing, start: now}
+}
+
+// hangs reports whether the target has left all calls without a response for unusually long. Such a target
+// yields no samples, so it would keep its rank.
+func (t *target) hangs() bool {
+	return !t.waitingSince.IsZero() && time.Since(t.waitingSince) > max(2*t.wait, time.Second)
 }
 
 func (b *Balancer) isCircuitOpen(t *target) bool { return b.o.MaxFails > 0 && t.fails >= b.o.MaxFails }
@@ -129,8 +143,14 @@ func (b *Balancer) scoreLocked(t *target, slot string) float64 {
 	case Priority:
 		return -weight
 	case LeastConnections:
+		if t.failing && b.picks-t.lastPick < probeInterval {
+			return math.Inf(1)
+		}
 		return float64(t.active) / weight
 	case LowestUsage:
+		if t.hangs() {
+			return math.Inf(1)
+		}
 		return (t.usage + float64(t.active)*t.average) / weight
 	case LowestLatency:
 		switch {
@@ -138,7 +158,7 @@ func (b *Balancer) scoreLocked(t *target, slot string) float64 {
 			return -1
 		case b.picks%probeInterval == 0:
 			return float64(t.lastPick)
-		case !t.measured:
+		case !t.measured, t.hangs():
 			return math.Inf(1)
 		}
 		return t.average

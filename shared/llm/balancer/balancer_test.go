@@ -3,6 +3,7 @@ package balancer_test
 import (
 	"slices"
 	"strconv"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -112,4 +113,51 @@ func TestCircuitBreaker(t *testing.T) {
 			}
 		}
 	})
+}
+
+// callsToFirst starts 300 overlapping calls, and returns how many went to target 0, which is in the given state.
+func callsToFirst(b *balancer.Balancer, state string) (n int) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	for range 300 {
+		l := b.Pick(allTargets, "")
+		if l.Index == 0 {
+			n++
+		}
+		calls.Go(func() {
+			defer l.Release()
+			defer l.Abandon()
+			switch {
+			case l.Index != 0 || state == "ok":
+				time.Sleep(450 * time.Millisecond)
+				l.Report(false)
+				l.Observe(float64(10 + l.Index))
+			case state == "hangs":
+				time.Sleep(time.Minute)
+			case state == "is abandoned":
+				time.Sleep(650 * time.Millisecond)
+			case state == "fails":
+				l.Report(false) // the status is not in failover_criteria
+				l.Demote()
+			}
+		})
+		time.Sleep(100 * time.Millisecond)
+	}
+	return n
+}
+
+func TestFaultyTargetAttractsNoCalls(t *testing.T) {
+	for _, algorithm := range []string{balancer.LowestLatency, balancer.LowestUsage, balancer.LeastConnections} {
+		for _, state := range []string{"hangs", "is abandoned", "fails"} {
+			synctest.Test(t, func(t *testing.T) {
+				b := newBalancer(algorithm, 1, 1, 1)
+				callsToFirst(b, "ok")
+				during := callsToFirst(b, state)
+				after := callsToFirst(b, "ok")
+				if during > 45 || after < 60 {
+					t.Errorf("%s: a target that %s got %d calls and then %d, want at most 45 and at least 60", algorithm, state, during, after)
+				}
+			})
+		}
+	}
 }

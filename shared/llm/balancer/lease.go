@@ -10,6 +10,9 @@ type Lease struct {
 	b               *Balancer
 	t               *target
 	probe, released bool
+	start           time.Time
+	reported        bool
+	wait            time.Duration // from start to Report
 }
 
 // Report records the result of an attempt for the circuit breaker. The failure count is reset by a
@@ -17,6 +20,10 @@ type Lease struct {
 func (l *Lease) Report(failed bool) {
 	l.b.mu.Lock()
 	defer l.b.mu.Unlock()
+	l.reported = true
+	l.wait = time.Since(l.start)
+	l.t.waitingSince = time.Time{}
+	l.t.failing = failed
 	if failed {
 		l.t.fails++
 		l.t.lastFail = time.Now()
@@ -35,6 +42,7 @@ func (l *Lease) Observe(sample float64) {
 	}
 	t.average += smoothing * (sample - t.average)
 	t.usage += sample
+	t.wait = max(l.wait, (t.wait+l.wait)/2)
 }
 
 // Demote ranks a target last after an error. Errors are fast and use no tokens, so a broken
@@ -43,10 +51,22 @@ func (l *Lease) Demote() {
 	l.b.mu.Lock()
 	defer l.b.mu.Unlock()
 	l.t.measured = false
+	l.t.failing = true
 	for i := range l.b.targets {
 		if other := &l.b.targets[i]; other.measured {
 			l.t.usage = max(l.t.usage, (other.usage+probeInterval*other.average)/float64(other.Weight)*float64(l.t.Weight))
 		}
+	}
+}
+
+// Abandon demotes the target if the call got no response, although it waited longer than usual. Clients
+// may give up before every timeout.
+func (l *Lease) Abandon() {
+	l.b.mu.Lock()
+	overdue := !l.reported && time.Since(l.start) > l.t.wait
+	l.b.mu.Unlock()
+	if overdue {
+		l.Demote()
 	}
 }
 
@@ -59,6 +79,7 @@ func (l *Lease) Release() {
 	l.b.mu.Lock()
 	defer l.b.mu.Unlock()
 	l.t.active--
+	l.t.waitingSince = time.Time{}
 	if l.probe {
 		l.t.probing = false
 	}

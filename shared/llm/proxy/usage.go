@@ -93,6 +93,9 @@ func (p *proxy) logPhase(x *pdk.Exchange) {
 		return
 	}
 	a := r.current
+	if r.Balancing != nil && len(x.Tries) > 0 {
+		a.lease.Abandon()
+	}
 	r.recordUsage(x, a.stream == nil)
 	if !llm.IsUpstreamResponse(x) {
 		return
