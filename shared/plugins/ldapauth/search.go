@@ -80,6 +80,9 @@ func (a *advancedPlugin) searchUserEntry(c *connection, base string, scope int, 
 	if err != nil || len(result.Entries) == 0 {
 		return nil, err
 	}
+	if err := completeRanges(result.Entries[0], a.c.GroupMember, c.search); err != nil {
+		return nil, err
+	}
 	if a.c.LogSearches {
 		for _, e := range result.Entries {
 			a.directory.log.Info("LDAP search result", "dn", e.DN, "groups", e.GetEqualFoldAttributeValues(a.c.GroupMember))
