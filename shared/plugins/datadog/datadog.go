@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 	"github.com/sluice-gateway/sluice/shared/pdk/record"
 	"github.com/sluice-gateway/sluice/shared/pdk/sink"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/statsdtext"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -124,13 +125,17 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 			*d.field = d.value
 		}
 	}
+	c.Prefix = statsdtext.Prefix.Clean(c.Prefix)
+	for _, name := range []*string{&c.ServiceNameTag, &c.StatusTag, &c.ConsumerTag, &c.RouteNameTag} {
+		*name = statsdtext.DogTagList.Clean(*name)
+	}
 	for i := range c.Metrics {
 		m := &c.Metrics[i]
 		if m.SampleRate != nil && *m.SampleRate != 1 {
 			m.rate = "|@" + strconv.FormatFloat(*m.SampleRate, 'g', 14, 64)
 		}
 		for _, tag := range m.Tags {
-			m.tags += "," + tag
+			m.tags += "," + statsdtext.DogTagList.Clean(tag)
 		}
 	}
 	key, err := pdk.SharedKey([]any{env.PluginID(), c.Host, c.Port, c.Queue})
@@ -194,11 +199,7 @@ func (p *plugin) appendMetric(b []byte, x *pdk.Exchange, m *metric) []byte {
 	b = append(append(b, p.ServiceNameTag...), ':')
 	if s := x.Service; s != nil {
 		from := len(b)
-		if s.Name != "" {
-			b = append(b, s.Name...)
-		} else {
-			b = append(b, s.Host...)
-		}
+		b = statsdtext.DogTag.Append(b, cmp.Or(s.Name, s.Host))
 		replaceWithUnderscore(b[from:], '.')
 	}
 	b = append(append(append(b, ','), p.StatusTag...), ':')
@@ -206,14 +207,14 @@ func (p *plugin) appendMetric(b []byte, x *pdk.Exchange, m *metric) []byte {
 	if id := consumerIdentifier(x.Consumer, m.ConsumerIdentifier); id != "" {
 		b = append(append(append(b, ','), p.ConsumerTag...), ':')
 		from := len(b)
-		b = append(b, id...)
+		b = statsdtext.DogTag.Append(b, id)
 		if m.ConsumerIdentifier == "consumer_id" {
 			replaceWithUnderscore(b[from:], '-')
 		}
 	}
 	if p.RouteNameTag != "" && x.Route != nil {
 		b = append(append(append(b, ','), p.RouteNameTag...), ':')
-		b = append(b, cmp.Or(x.Route.Name, x.Route.ID)...)
+		b = statsdtext.DogTag.Append(b, cmp.Or(x.Route.Name, x.Route.ID))
 	}
 	return append(append(b, m.tags...), '\n')
 }
@@ -226,8 +227,7 @@ func replaceWithUnderscore(b []byte, c byte) {
 	}
 }
 
-// consumerIdentifier returns the given identifier field of the consumer. Line breaks are replaced,
-// because they would start another metric.
+// consumerIdentifier returns the given identifier field of the consumer.
 func consumerIdentifier(c *entity.Consumer, field string) string {
 	if c == nil {
 		return ""
@@ -236,9 +236,9 @@ func consumerIdentifier(c *entity.Consumer, field string) string {
 	case "consumer_id":
 		return c.ID
 	case "custom_id":
-		return strings.ReplaceAll(c.CustomID, "\n", "_")
+		return c.CustomID
 	case "username":
-		return strings.ReplaceAll(c.Username, "\n", "_")
+		return c.Username
 	}
 	return ""
 }

@@ -60,13 +60,17 @@ func TestMetricLines(t *testing.T) {
 			{"name":"latency","stat_type":"distribution","tags":["a:b","c:d"]}]`, pdk.SourceExit,
 			[]string{"p.request.count:1|g|@0.5|#s:my_service,st:201,c:c_1", "p.latency:20|d|#s:my_service,st:201,a:b,c:d"},
 		},
+		{
+			`,"prefix":"p:|","status_tag":"s|","metrics":[{"name":"latency","stat_type":"timer","consumer_identifier":"username","tags":["a:b|c\nd"]}]`, pdk.SourceExit,
+			[]string{"p__.latency:20|ms|#name:my_service,s_:201,consumer:a:b_c_d__,a:b_c_d"},
+		},
 	} {
 		p := pdktest.Build(t, pdktest.Options{
 			Plugin: datadog.Plugin, Service: &entity.Service{Name: "my.service"},
 			Config: fmt.Sprintf(`{"host":"127.0.0.1","port":%d%s}`, c.LocalAddr().(*net.UDPAddr).Port, test.config),
 		})
 		x := p.NewExchange(pdktest.Request{})
-		x.Consumer = &entity.Consumer{ID: "c-1", CustomID: "b-1"}
+		x.Consumer = &entity.Consumer{ID: "c-1", CustomID: "b-1", Username: "a:b|c,d\r\n"}
 		x.Request.Bytes, x.Response.Bytes, x.Response.Status, x.Source = 100, 2000, 201, test.source
 		at := func(ms int) time.Time { return x.Start.Add(time.Duration(ms) * time.Millisecond) }
 		if test.source == pdk.SourceUpstream {

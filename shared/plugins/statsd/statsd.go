@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 	"github.com/sluice-gateway/sluice/shared/pdk/record"
 	"github.com/sluice-gateway/sluice/shared/pdk/sink"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/statsdtext"
 )
 
 // Plugin is the statsd plugin.
@@ -75,12 +76,12 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if err != nil {
 		hostname = "unknown"
 	}
-	p := &plugin{config: c, prefix: c.Prefix, node: strings.ReplaceAll(hostname, ".", "_")}
+	p := &plugin{config: c, prefix: statsdtext.Prefix.Clean(c.Prefix), node: strings.ReplaceAll(hostname, ".", "_")}
 	if p.prefix == "" {
 		p.prefix = "kong"
 	}
 	if c.HostnameInPrefix && c.TagStyle == "" {
-		p.prefix += ".node." + p.node
+		p.prefix += ".node." + statsdtext.Name.Clean(p.node)
 	}
 	for i := range p.Metrics {
 		if m := &p.Metrics[i]; m.SampleRate > 0 && m.SampleRate != 1 {
@@ -236,23 +237,24 @@ func (p *plugin) appendCount(b []byte, x *pdk.Exchange, m *metric) []byte {
 	status := int64(x.Response.Status)
 	switch m.Name {
 	case "unique_users":
-		b = append(append(p.appendScope(b, x, m), ".user.uniques:"...), consumer...)
+		b = statsdtext.Name.Append(append(p.appendScope(b, x, m), ".user.uniques:"...), consumer)
 		return append(b, "|s\n"...)
 	case "request_per_user":
-		b = append(append(append(p.appendScope(b, x, m), ".user."...), consumer...), ".request.count"...)
+		b = append(statsdtext.Name.Append(append(p.appendScope(b, x, m), ".user."...), consumer), ".request.count"...)
 	case "status_count":
 		b = strconv.AppendInt(append(p.appendScope(b, x, m), ".status."...), status, 10)
 	case "status_count_per_user":
-		b = append(append(append(p.appendScope(b, x, m), ".user."...), consumer...), ".status."...)
+		b = append(statsdtext.Name.Append(append(p.appendScope(b, x, m), ".user."...), consumer), ".status."...)
 		b = strconv.AppendInt(b, status, 10)
 	case "status_count_per_workspace":
-		b = append(append(append(p.appendScope(b, x, m), ".workspace."...), p.workspaceOf(x, m)...), ".status."...)
+		b = append(statsdtext.Name.Append(append(p.appendScope(b, x, m), ".workspace."...), p.workspaceOf(x, m)), ".status."...)
 		b = strconv.AppendInt(b, status, 10)
 	case "status_count_per_user_per_route":
 		if x.Route == nil {
 			return b[:from]
 		}
-		b = append(append(append(append(append(b, "route."...), x.Route.ID...), ".user."...), consumer...), ".status."...)
+		b = append(append(append(b, "route."...), x.Route.ID...), ".user."...)
+		b = append(statsdtext.Name.Append(b, consumer), ".status."...)
 		b = strconv.AppendInt(b, status, 10)
 	}
 	return append(append(append(b, ":1|c"...), m.rate...), '\n')
@@ -268,7 +270,7 @@ func (p *plugin) appendScope(b []byte, x *pdk.Exchange, m *metric) []byte {
 		name = "unnamed"
 	}
 	from := len(b)
-	b = append(b, name...)
+	b = statsdtext.Name.Append(b, name)
 	for i := from; i < len(b); i++ {
 		if b[i] == '.' {
 			b[i] = '_'
@@ -278,6 +280,10 @@ func (p *plugin) appendScope(b []byte, x *pdk.Exchange, m *metric) []byte {
 }
 
 func (p *plugin) appendTags(b []byte, x *pdk.Exchange, m *metric, separator byte) []byte {
+	position := statsdtext.InlineTag
+	if p.TagStyle == "dogstatsd" {
+		position = statsdtext.DogTag
+	}
 	tag := func(name, value string) {
 		if value == "" {
 			return
@@ -285,7 +291,7 @@ func (p *plugin) appendTags(b []byte, x *pdk.Exchange, m *metric, separator byte
 		if name != "service" {
 			b = append(b, ',')
 		}
-		b = append(append(append(b, name...), separator), value...)
+		b = position.Append(append(append(b, name...), separator), value)
 	}
 	tag("service", p.serviceOf(x, m))
 	if x.Route != nil {
@@ -322,8 +328,7 @@ func (p *plugin) workspaceOf(x *pdk.Exchange, m *metric) string {
 	return record.Workspace(x)
 }
 
-// consumerIdentifier returns the given identifier field of the consumer. Line breaks are replaced,
-// because they would start another metric.
+// consumerIdentifier returns the given identifier field of the consumer.
 func consumerIdentifier(c *entity.Consumer, field string) string {
 	switch {
 	case c == nil:
@@ -331,9 +336,9 @@ func consumerIdentifier(c *entity.Consumer, field string) string {
 	case field == "consumer_id":
 		return c.ID
 	case field == "username":
-		return strings.ReplaceAll(c.Username, "\n", "_")
+		return c.Username
 	}
-	return strings.ReplaceAll(c.CustomID, "\n", "_")
+	return c.CustomID
 }
 
 func firstNonEmpty(a, b string) string {

@@ -78,13 +78,25 @@ func TestMetricNames(t *testing.T) {
 	}
 }
 
-func TestNewlineInConsumerNameIsReplaced(t *testing.T) {
-	port, next := startUDPServer(t)
-	config := fmt.Sprintf(`{"host":"127.0.0.1","port":%d,"metrics":[{"name":"unique_users","stat_type":"set"}]}`, port)
-	p := pdktest.Build(t, pdktest.Options{Plugin: statsd.Plugin, Route: route, Service: service, Config: config})
-	p.Phases.Log(newExchange(p, &entity.Consumer{CustomID: "a\nb"}))
-	if got, want := next(), "kong.service.my_service.user.uniques:a_b|s"; got != want {
-		t.Errorf("got %q, want %q", got, want)
+func TestSeparatorsAreReplaced(t *testing.T) {
+	for style, replaced := range map[string]string{
+		`null`: "<________=@é>", `"dogstatsd"`: "<:____#[]=@é>", `"influxdb"`: "<_________@é>", `"librato"`: "<_________@é>", `"signalfx"`: "<_________@é>",
+	} {
+		linesWith := func(text string) string {
+			port, next := startUDPServer(t)
+			p := pdktest.Build(t, pdktest.Options{
+				Plugin: statsd.Plugin, Route: &entity.Route{ID: "r1", Name: text}, Service: &entity.Service{Host: text},
+				Config: fmt.Sprintf(`{"host":"127.0.0.1","port":%d,"udp_packet_size":60000,"tag_style":%s,"workspace_identifier_default":"workspace_name"}`, port, style),
+			})
+			x := newExchange(p, &entity.Consumer{CustomID: text})
+			x.Workspace = "w1"
+			x.WorkspaceName = text
+			p.Phases.Log(x)
+			return next()
+		}
+		if diff := cmp.Diff(strings.ReplaceAll(linesWith("TEXT"), "TEXT", replaced), linesWith("<:|\r\n,#[]=@é>")); diff != "" {
+			t.Errorf("tag_style %s: -want +got:\n%s", style, diff)
+		}
 	}
 }
 
