@@ -140,8 +140,9 @@ func (d *DataPlane) openServer(prefix string) error {
 		Suites: p.proxy.Suites, NoTickets: d.s.String("ssl_session_tickets") == "off",
 		HeaderTimeout: d.s.Duration("nginx_http_client_header_timeout"), BodyTimeout: d.s.Duration("nginx_http_client_body_timeout"),
 		WriteTimeout: d.s.Duration("nginx_http_send_timeout"), IdleTimeout: d.s.Duration("nginx_http_keepalive_timeout"), MaxRequests: requests,
-		Limits:    message.Limits{Line: headerBuffers.Size, Total: headerBuffers.Number * headerBuffers.Size},
-		TicketKey: key, SessionTimeout: d.s.Duration("ssl_session_timeout"),
+		Limits:       message.Limits{Line: headerBuffers.Size, Total: headerBuffers.Number * headerBuffers.Size},
+		QUICResetKey: quicResetKey(prefix, d.s.Listeners("proxy_listen"), d.log),
+		TicketKey:    key, SessionTimeout: d.s.Duration("ssl_session_timeout"),
 		Configured: d.portSharingCheck(), Clients: d.conns.client, QUIC: d.conns.quic, Memory: d.budgets.memory, Logger: d.log.Named("server"),
 	})
 	if err != nil {

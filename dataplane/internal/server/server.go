@@ -77,6 +77,8 @@ type Options struct {
 	// how long a session can be resumed; 0 means 24 hours.
 	TicketKey      *[32]byte
 	SessionTimeout time.Duration
+	// QUICResetKey is the ResetKey of http3.Options.
+	QUICResetKey []byte
 	// TrustedProxies are the peers whose PROXY header sets the client address, for
 	// real_ip_header=proxy_protocol. The header of other peers is read and ignored.
 	TrustedProxies []netip.Prefix
@@ -255,7 +257,8 @@ func (s *Server) startHTTP3() {
 	}
 	s.http3 = http3.New(http3.Options{
 		Engine: s.http2, Limiter: s.o.QUIC, HeaderTimeout: s.o.HeaderTimeout, IdleTimeout: s.o.IdleTimeout, OnTLSFailure: s.o.OnTLSFailure, Logger: s.log,
-		TLS: func() *tls.Config { return (*s.tls.Load())[alpnHTTP2] },
+		ResetKey: s.o.QUICResetKey,
+		TLS:      func() *tls.Config { return (*s.tls.Load())[alpnHTTP2] },
 		Identify: func(state *tls.ConnectionState) http2.Info {
 			var i http1.Info
 			s.setTLSInfo(&i, state, s.clientAuth.Load().requests)

@@ -13,6 +13,8 @@ package http3
 
 import (
 	"context"
+	"crypto/hmac"
+	"crypto/sha256"
 	"crypto/tls"
 	"errors"
 	"maps"
@@ -43,6 +45,9 @@ type Options struct {
 	HeaderTimeout, IdleTimeout time.Duration
 	// OnTLSFailure is called when a connection ends during its handshake. It may be nil.
 	OnTLSFailure func()
+	// ResetKey is the secret behind stateless resets (RFC 9000, 10.3), which tell the clients of an earlier
+	// process with that key to reconnect. Running servers must not share it. Nil disables them.
+	ResetKey []byte
 	// Limiter counts connections from their first packet; nil means no limit.
 	Limiter *connlimit.Limiter
 	// Logger receives log messages; nil discards them.
@@ -117,7 +122,7 @@ type Listener struct {
 
 // Listen starts QUIC on socket. The listener takes ownership of the socket.
 func (s *Server) Listen(socket net.PacketConn) (*Listener, error) {
-	t := &quic.Transport{Conn: socket, VerifySourceAddress: s.needsAddressValidation, ConnContext: s.admit}
+	t := &quic.Transport{Conn: socket, VerifySourceAddress: s.needsAddressValidation, ConnContext: s.admit, StatelessResetKey: s.resetKeyFor(socket.LocalAddr())}
 	ln, err := t.Listen(http3.ConfigureTLSConfig(&tls.Config{
 		MinVersion: tls.VersionTLS13,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
@@ -139,6 +144,17 @@ func (s *Server) Listen(socket net.PacketConn) (*Listener, error) {
 		return nil, errors.Join(err, t.Close(), socket.Close())
 	}
 	return &Listener{s: s, transport: t, ln: ln}, nil
+}
+
+// resetKeyFor derives a listener's stateless reset key. With a common key, one listener would reveal the
+// tokens of another's connections (RFC 9000, 21.11).
+func (s *Server) resetKeyFor(address net.Addr) *quic.StatelessResetKey {
+	if s.o.ResetKey == nil {
+		return nil
+	}
+	mac := hmac.New(sha256.New, s.o.ResetKey)
+	mac.Write([]byte(address.String()))
+	return (*quic.StatelessResetKey)(mac.Sum(nil))
 }
 
 // handshakeKey is the context key of a func() bool that marks the handshake as complete.

@@ -55,7 +55,8 @@ func serve(t *testing.T, socket net.PacketConn, h handler, configure func(o *htt
 	pair := tlstest.Issue(t, tlstest.Options{Name: "a.test"}).TLS()
 	config := &tls.Config{Certificates: []tls.Certificate{pair}}
 	s := http3.New(http3.Options{
-		Engine: e, HeaderTimeout: o.HeaderTimeout, IdleTimeout: o.IdleTimeout, TLS: func() *tls.Config { return config },
+		ResetKey: []byte("key"),
+		Engine:   e, HeaderTimeout: o.HeaderTimeout, IdleTimeout: o.IdleTimeout, TLS: func() *tls.Config { return config },
 		Identify: func(state *tls.ConnectionState) http2.Info { return http2.Info{TLS: true, SNI: state.ServerName} },
 	})
 	l, err := s.Listen(socket)
