@@ -14,6 +14,12 @@ const ipsSuffix = " (A, AAAA)"
 // Options.Order omits them, so that the gateway's own connections work on IPv6-only networks without
 // any setting.
 func (r *Resolver) Addresses(ctx context.Context, host string, port uint16, refresh bool) ([]netip.AddrPort, error) {
+	return withFallback(ctx, r, host, func(ctx context.Context, r *Resolver) ([]netip.AddrPort, error) {
+		return r.ownAddresses(ctx, host, port, refresh)
+	})
+}
+
+func (r *Resolver) ownAddresses(ctx context.Context, host string, port uint16, refresh bool) ([]netip.AddrPort, error) {
 	lookup := r.Lookup
 	if refresh {
 		lookup = r.lookupFresh
@@ -51,7 +57,9 @@ func (r *Resolver) IPs(ctx context.Context, host string) ([]netip.Addr, error) {
 	if a := literalAnswer(host); a != nil {
 		return a.addrs(), nil
 	}
-	a, err := r.lookupFresh(ctx, host+ipsSuffix)
+	a, err := withFallback(ctx, r, host+ipsSuffix, func(ctx context.Context, r *Resolver) (*Answer, error) {
+		return r.lookupFresh(ctx, host+ipsSuffix)
+	})
 	if err != nil {
 		return nil, err
 	}

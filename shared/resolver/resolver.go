@@ -85,6 +85,8 @@ type Resolver struct {
 	servers    sync.Map // address to *server
 	cache      sync.Map // name to *entry; written under mu
 	unregister func()   // unregisters from package dial; nil unless created by Start
+	// fallback resolves the names that this resolver cannot, for package dial only. It may be nil.
+	fallback *Resolver
 
 	mu      sync.Mutex
 	size    int // number of entries in cache
@@ -170,6 +172,9 @@ func (r *Resolver) Close() {
 	r.stop() // under mu, so that no new lookup starts
 	r.mu.Unlock()
 	r.work.Wait()
+	if r.fallback != nil {
+		r.fallback.Close()
+	}
 }
 
 // Lookup returns the answer for a name or an IP literal. If no usable answer is cached, it blocks until

@@ -21,7 +21,7 @@ func Start(s *settings.Settings, log hclog.Logger) (*Resolver, error) {
 	}
 	o.Logger, o.LocalDomain, o.ResOptions = log, os.Getenv("LOCALDOMAIN"), os.Getenv("RES_OPTIONS")
 	o.Hostname, _ = os.Hostname() // on failure there is no domain to search
-	r, err := New(o)
+	r, err := newWithFallback(o, "/etc/hosts")
 	if err != nil {
 		return nil, err
 	}
