@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/shared/internal/headerwatch"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -23,12 +24,31 @@ func (r *Registry) guardCustomPlugins(log hclog.Logger) {
 		if custom && p.Role == pdk.RoleAuthentication {
 			p = requiringCaller(p)
 		}
+		if custom {
+			p = watchingHeaders(p)
+		}
 		if bundled != nil {
 			p = refusingForeignConfigs(p)
 		}
 		r.ordered[i] = p
 		r.byName[p.Name] = p
 	}
+}
+
+// watchingHeaders returns a copy of a plugin whose provider keys the AI proxies pass on.
+func watchingHeaders(p *pdk.Plugin) *pdk.Plugin {
+	watch := headerwatch.Phase
+	if p.Role == pdk.RoleAuthentication {
+		watch = headerwatch.AuthenticationPhase
+	}
+	watched := *p
+	watched.Build = func(env pdk.Env, config json.RawMessage) (pdk.Phases, error) {
+		phases, err := p.Build(env, config)
+		phases.Rewrite = watch(phases.Rewrite)
+		phases.Access = watch(phases.Access)
+		return phases, err
+	}
+	return &watched
 }
 
 // requiringCaller returns a copy of an authentication plugin whose caller is unknown unless it names one.

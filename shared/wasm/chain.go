@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/tetratelabs/wazero/api"
 
+	"github.com/sluice-gateway/sluice/shared/internal/headerwatch"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -83,7 +84,7 @@ type chain []*Filter
 // for both requests and responses.
 func NewChain(filters []*Filter) pdk.Phases {
 	c := chain(filters)
-	p := pdk.Phases{Access: c.access, HeaderFilter: c.headerFilter, Log: c.log}
+	p := pdk.Phases{Access: headerwatch.Phase(c.access), HeaderFilter: c.headerFilter, Log: c.log}
 	for _, f := range c {
 		if f.loadErr == nil && f.m.wantsResponseBody {
 			p.BodyFilter = c.bodyFilter
