@@ -4,6 +4,9 @@ local jwt = require "kong.plugins.jwt.jwt_parser"
 -- FIPS 180, RFC 4231 and the first GCM test case.
 eq("ba7816bf8f01cfea", hex(openssl.digest.new("SHA256"):final("abc")):sub(1, 16))
 eq("5bdcc146bf60754e", hex(openssl.hmac.new("Jefe", "sha256"):final("what do ya want for nothing?")):sub(1, 16))
+for name, mode in pairs { aes128 = "cbc", ["aes-256"] = "cbc", ["AES256-GCM"] = "gcm" } do
+  assert(openssl.cipher.new(name).mode == mode, name)
+end
 local zeros, gcm = ("\0"):rep(16), openssl.cipher.new("aes-128-gcm")
 gcm:encrypt(zeros, zeros:sub(1, 12), "")
 eq("58e2fccefa7e3061367f1d57a4e7455a", hex(gcm:get_aead_tag()))

@@ -15,14 +15,17 @@ for bits = 128, 256, 64 do
       block_size = (mode == "cbc" or mode == "ecb") and 16 or 1, aead = mode == "gcm",
     }
   end
-  CIPHERS["aes" .. bits], CIPHERS[("id-aes%d-gcm"):format(bits)] = CIPHERS[("aes-%d-cbc"):format(bits)], CIPHERS[("aes-%d-gcm"):format(bits)]
+  CIPHERS[("id-aes%d-gcm"):format(bits)] = CIPHERS[("aes-%d-gcm"):format(bits)]
 end
 
 local Cipher = {}
 local meta = { __index = Cipher }
 
 function Cipher.new(name)
-  local known = CIPHERS[tostring(name):lower()]
+  local lower = tostring(name):lower()
+  local bits, mode = lower:match("^aes%-?(%d+)%-?(%a*)$") -- unlike in OpenSSL, the hyphens are optional
+  if mode == "" then mode = "cbc" end
+  local known = CIPHERS[bits and ("aes-%s-%s"):format(bits, mode) or lower]
   if not known then return nil, ('cipher.new: invalid cipher type "%s"'):format(tostring(name)) end
   return setmetatable(table.clone(known), meta)
 end
