@@ -27,6 +27,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/connlimit"
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
@@ -361,12 +362,12 @@ func (s *Server) accept(l *listener) error {
 	case l.udp != nil:
 		return s.serveUDP(l)
 	}
-	backoff := time.Duration(0)
+	failures := 0
 	for {
 		nc, err := l.ln.Accept()
 		switch {
 		case err == nil:
-			backoff = 0
+			failures = 0
 		case s.closing.Load():
 			return nil
 		case errors.Is(err, net.ErrClosed):
@@ -375,7 +376,8 @@ func (s *Server) accept(l *listener) error {
 			if dial.IsShortage(err) {
 				s.o.Clients.Shed()
 			}
-			backoff = min(max(2*backoff, 5*time.Millisecond), time.Second)
+			backoff := retry.Backoff{First: 5 * time.Millisecond, Max: time.Second}.Delay(failures)
+			failures++
 			s.log.Warn("failed to accept connection", "address", l.ln.Addr().String(), "error", err, "retry_in", backoff.String())
 			timer := time.NewTimer(backoff)
 			select {
