@@ -3,6 +3,7 @@ package controlplane
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
@@ -13,11 +14,10 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/postgres"
 )
 
-// openCoordination opens the coordination backend that matches the store. With bbolt, all coordination
-// state is in memory.
+// openCoordination opens the coordination backend that matches the store.
 func (c *ControlPlane) openCoordination(ctx context.Context) (out coordination, err error) {
 	if !state.Shared(c.s) {
-		return coordination{leases: lease.New(lease.Options{Max: c.s.Int("rate_limiting_max_keys")})}, nil
+		return c.openLocalCoordination(ctx), nil
 	}
 	config, err := postgres.Config(c.s.String("store_url"))
 	if err != nil {
@@ -38,6 +38,20 @@ func (c *ControlPlane) openCoordination(ctx context.Context) (out coordination, 
 	c.onClose(func() error { leases.Close(); return nil })
 	out.backend, out.leases, out.jobs = backend, leases, append(out.jobs, leases.Run)
 	return out, nil
+}
+
+// openLocalCoordination serves a cluster of one, which keeps its rate limit counts in a file next to the store.
+func (c *ControlPlane) openLocalCoordination(ctx context.Context) coordination {
+	log := c.log.Named("lease")
+	key, err := cluster.LoadKey(ctx, c.store)
+	table := lease.New(lease.Options{Max: c.s.Int("rate_limiting_max_keys"), Key: key})
+	if err != nil {
+		log.Warn("rate limit counts will not survive a restart", "error", err)
+		return coordination{leases: table}
+	}
+	journal := lease.OpenJournal(table, filepath.Join(c.s.Path("prefix"), "counters.journal"), log)
+	c.onClose(journal.Save)
+	return coordination{leases: table, jobs: []func(context.Context) error{journal.Run}}
 }
 
 // latestPosition returns the store's position, including other control planes' writes. During a

@@ -257,6 +257,7 @@ func (d *DataPlane) Run(ctx context.Context) error {
 		group.Add(lifecycle.Func("identity", d.auth.issued.Run)) //nolint:contextcheck // actors are stopped by Interrupt, in order
 	}
 	group.Add(lifecycle.Func("control client", d.client.Run)) //nolint:contextcheck // actors are stopped by Interrupt, in order
+	group.Add(lifecycle.Func("plugins", d.host.Run))          //nolint:contextcheck // same reason as above
 	if d.counters != nil {
 		group.Add(lifecycle.Func("traffic counters", d.counters.Run)) //nolint:contextcheck // same reason as above
 	}

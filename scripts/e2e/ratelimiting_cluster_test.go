@@ -68,10 +68,10 @@ func TestClusterRateLimiting(t *testing.T) {
 			t.Errorf("calls %v: %d came through in the end, want %d", calls, got, limit)
 		}
 	}
-	// Requests counted on one node are reflected in another node's headers.
+	// Requests counted on one node are reflected in another node's headers, except those of its current lease.
 	sendConcurrentBurst(t, c.nodes, []int{100, 0, 0}, "/one", caller("told"))
 	left, err := strconv.Atoi(c.nodes[1].get("/one", caller("told")).header.Get("X-RateLimit-Remaining-Year"))
-	if err != nil || left > 199 || left < 180 {
+	if err != nil || left > 199+limit/25 || left < 180 {
 		t.Errorf("the second node says %d left, %v, want about 199", left, err)
 	}
 	sendConcurrentBurst(t, c.nodes, []int{50, 20, 10}, "/one", caller("half"))
@@ -117,5 +117,30 @@ func TestClusterRateLimiting(t *testing.T) {
 	}
 	if got := sendConcurrentBurst(t, c.nodes, []int{200, 100, 100}, "/one", caller("new")); got > limit || float64(got) < 0.95*limit {
 		t.Errorf("afterwards %d come through", got)
+	}
+}
+
+// Configs share usage if they have the same workspace, route and service.
+func TestOwnLimitKeepsUsage(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	up := newEcho(t, "up")
+	for i, policy := range []string{"local", "local", "cluster", "cluster"} {
+		ws := fmt.Sprint("/ws", i)
+		c.must("POST", "/workspaces", form("name", ws[1:]), 201)
+		c.must("POST", ws+"/services", form("name", "s", "url", up.URL), 201)
+		c.must("POST", ws+"/services/s/routes", form("paths[]", ws), 201)
+		c.must("POST", ws+"/consumers", form("username", "bob"), 201)
+		c.must("POST", ws+"/plugins", form("name", "key-auth", "config.anonymous", "bob"), 201)
+		for _, step := range []struct {
+			scope       string
+			limit, want int
+		}{{"", 3, 3}, {"/services/s", 4, 4}, {"/consumers/bob", 5, 2}} {
+			config := object{"policy": policy, "year": step.limit, "limit_by": "ip"}
+			c.must("POST", ws+step.scope+"/plugins", object{"name": "rate-limiting", "config": config}, 201, headers{"X-Sluice-Wait", "all"})
+			if got := exhaustLimit(t, c.nodes[0], ws); got != step.want {
+				t.Errorf("%s on %s: admitted %d, want %d", policy, ws+step.scope, got, step.want)
+			}
+		}
 	}
 }

@@ -30,6 +30,14 @@ const (
 // LoadKey returns Options.Key from the store, and creates it on first use. Messages can carry secrets,
 // so they are encrypted with a key that is protected like the store's other data.
 func LoadKey(ctx context.Context, s store.Store) (key []byte, err error) {
+	err = s.ViewCached(func(tx store.Tx) error { // unlike Update, this works on a full disk
+		stored, err := tx.Meta(metaKey)
+		key = bytes.Clone(stored)
+		return err
+	})
+	if err == nil {
+		return key, nil
+	}
 	_, err = s.Update(ctx, store.Info{Summary: "cluster message key"}, func(tx store.WriteTx) error {
 		stored, err := tx.Meta(metaKey)
 		if !errors.Is(err, store.ErrNotFound) {

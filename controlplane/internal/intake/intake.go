@@ -192,12 +192,15 @@ func (d *NodeRequestHandler) Lease(ctx context.Context, holder lease.Holder, plu
 	nodes := max(1, d.o.Hub.Connected())
 	batch := make([]lease.Request, len(requests))
 	for i, r := range requests {
-		if r.End <= r.Start || len(r.Counter) > maxName {
+		if r.End <= r.Start || max(len(r.Counter), len(r.Group)) > maxName {
 			return nil, fmt.Errorf("%w: lease request %d has no window, or its name is too long", ErrInvalid, i)
 		}
 		batch[i] = lease.Request{
 			Counter: strings.Join([]string{plugin, r.Counter}, "\x00"), Start: r.Start, End: r.End, Limit: r.Limit,
 			Used: r.Used, Held: r.Held, Waiting: r.Waiting, Ahead: r.Ahead,
+		}
+		if r.Group != "" {
+			batch[i].Group = plugin + "\x00" + r.Group
 		}
 	}
 	grants, err := d.o.Leases.LeaseAll(ctx, holder, nodes, batch)
@@ -206,7 +209,7 @@ func (d *NodeRequestHandler) Lease(ctx context.Context, holder lease.Holder, plu
 	}
 	out := make([]pdk.LeaseGrant, len(grants))
 	for i, g := range grants {
-		out[i] = pdk.LeaseGrant{Granted: g.Granted, Taken: g.Taken, Ahead: g.Ahead, Nodes: nodes}
+		out[i] = pdk.LeaseGrant{Granted: g.Granted, Taken: g.Taken, Unused: g.Unused, Ahead: g.Ahead, Nodes: nodes}
 	}
 	return out, nil
 }

@@ -1,6 +1,6 @@
 // Package lease distributes quotas among nodes, such as a number of requests per time window. It tracks
 // in memory how much of each window's quota every node has used and still holds. Counter names are
-// opaque to it.
+// opaque to it. A Journal keeps that state across restarts.
 //
 // Each request reports how much the node has used and holds, and that report is authoritative. A
 // restarted control plane therefore relearns the usage, a lost grant is discarded, and quota that a
@@ -10,10 +10,15 @@
 package lease
 
 import (
-	"hash/maphash"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"hash"
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
@@ -30,6 +35,8 @@ const (
 type Request struct {
 	// Counter is the counter's name, unique across plugins.
 	Counter string
+	// Group, if set, applies Limit to the sum of the counters that have this group and window.
+	Group string
 	// Start and End bound the window, in Unix seconds.
 	Start, End int64
 	// Limit is the window's quota for all nodes together.
@@ -48,12 +55,16 @@ type Grant struct {
 	// Taken is the quota that all nodes have used or hold, including this grant.
 	// Ahead is the most that one node may prefetch.
 	Granted, Taken, Ahead uint64
+	// Unused is the part of Taken that other nodes, or other counters of the group, have only prefetched.
+	Unused uint64
 }
 
 // Options configures a QuotaTable.
 type Options struct {
 	// Max is the maximum number of tracked time windows, over all plugins; 0 means eviction.DefaultMax.
 	Max int
+	// Key is the HMAC key for counter names, which can contain client addresses and credentials.
+	Key []byte
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 }
@@ -63,34 +74,18 @@ type Options struct {
 type QuotaTable struct {
 	capacity eviction.Capacity
 	now      func() time.Time
-	seed     maphash.Seed
-	shards   []shard
+	unsaved  atomic.Bool // a durable window has changed
+
+	mu  sync.Mutex
+	mac hash.Hash
+	// shards bound how many windows are evicted or saved while mu is held.
+	shards []shard
+	groups map[digest][]*window
 }
 
 type shard struct {
-	mu      sync.Mutex
-	windows map[windowKey]*window
+	windows map[digest]*window
 	swept   time.Time
-}
-
-type windowKey struct {
-	counter    string
-	start, end int64
-}
-
-// window is the state of one counter in one time window.
-type window struct {
-	quotas       []nodeQuota
-	total, limit uint64
-	lastRequest  int64 // time of the last request, in Unix seconds
-	denied       bool
-}
-
-// nodeQuota is one node's part of a window's quota. The taken field is the used quota plus the quota
-// that the node still holds.
-type nodeQuota struct {
-	node        string
-	used, taken uint64
 }
 
 // New returns an empty QuotaTable.
@@ -98,11 +93,11 @@ func New(o Options) *QuotaTable {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	b := &QuotaTable{capacity: eviction.Capacity{Max: o.Max}, now: o.Now, seed: maphash.MakeSeed()}
+	b := &QuotaTable{capacity: eviction.Capacity{Max: o.Max}, now: o.Now, mac: hmac.New(sha256.New, o.Key), groups: map[digest][]*window{}}
 	count, _ := b.capacity.Shards()
 	b.shards = make([]shard, count)
 	for i := range b.shards {
-		b.shards[i].windows = map[windowKey]*window{}
+		b.shards[i].windows = map[digest]*window{}
 	}
 	return b
 }
@@ -110,42 +105,79 @@ func New(o Options) *QuotaTable {
 // Lease returns the grant for a node's request. nodes is the number of connected nodes. A full table
 // evicts the windows that are furthest from their limit.
 func (b *QuotaTable) Lease(node string, nodes int, r Request) Grant {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := b.now().Unix()
+	key := b.digestLocked(&r, r.Counter)
+	group := b.digestLocked(&r, r.Group)
 	g := Grant{Ahead: r.AheadLimit(nodes)}
-	s := &b.shards[maphash.String(b.seed, r.Counter)%uint64(len(b.shards))]
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	now, reported := b.now(), cappedSum(r.Used, r.Held)
-	k := windowKey{r.Counter, r.Start, r.End}
-	w := s.windows[k]
+	for _, sibling := range b.groups[group] {
+		if sibling.Key != key {
+			g.Taken += sibling.Total
+			g.Unused += sibling.unused(now)
+		}
+	}
+	w := b.shardOf(key).windows[key]
 	if w == nil {
-		if reported == 0 && r.Waiting == 0 && r.Ahead == 0 {
+		if max(r.Used, r.Held, r.Wanted(nodes)) == 0 {
 			return g // a request that only reads the counter needs no entry
 		}
-		s.evictLocked(&b.capacity, now)
-		w = &window{}
-		s.windows[k] = w
+		w = &window{Key: key, Group: group, End: r.End, durable: r.End-r.Start >= durableSeconds}
+		b.insertLocked(w)
 	}
-	own := w.quotaOf(node)
-	w.total -= own.taken
-	if reported == 0 {
-		// The node evicted its counter and reports from zero again. Keep counting what it used before.
-		w.total += min(own.used, MaxCount)
+	if r.Group != "" && w.Group != group { // older nodes send no group
+		b.removeLocked(w)
+		w.Group = group
+		w.unsaved = true
+		b.insertLocked(w)
 	}
-	left := r.Limit - min(r.Limit, w.total+reported)
-	g.Granted = min(left, r.Wanted(nodes))
-	own.used, own.taken = r.Used, min(reported+g.Granted, MaxCount)
-	w.total += own.taken
-	w.lastRequest, w.limit, w.denied = now.Unix(), r.Limit, w.denied || g.Granted < r.Waiting
-	g.Taken = w.total
+	own := w.shareOf(b.digestLocked(&r, node)[0], now)
+	own.LastReport = now
+	w.LastRequest = now
+	g.Granted = w.grant(own, &r, r.Wanted(nodes), g.Taken)
+	g.Taken += w.Total
+	g.Unused += w.unused(now) - own.unused
+	if w.durable && w.unsaved {
+		b.unsaved.Store(true)
+	}
 	return g
 }
 
-func (w *window) quotaOf(node string) *nodeQuota {
-	i := slices.IndexFunc(w.quotas, func(s nodeQuota) bool { return s.node == node })
-	if i < 0 {
-		i, w.quotas = len(w.quotas), append(w.quotas, nodeQuota{node: node})
+// Sum returns the 16-byte hash of a name in the request's window, or nil for an empty name.
+func (r *Request) Sum(mac hash.Hash, name string) []byte {
+	if name == "" {
+		return nil
 	}
-	return &w.quotas[i]
+	mac.Reset()
+	_, _ = fmt.Fprintf(mac, "%d %d %s", r.Start, r.End, name)
+	return mac.Sum(nil)[:16]
+}
+
+func (b *QuotaTable) digestLocked(r *Request, name string) digest {
+	sum := r.Sum(b.mac, name)
+	if sum == nil {
+		return digest{}
+	}
+	return digest{binary.BigEndian.Uint64(sum), binary.BigEndian.Uint64(sum[8:])}
+}
+
+func (b *QuotaTable) shardOf(key digest) *shard { return &b.shards[key[0]%uint64(len(b.shards))] }
+
+func (b *QuotaTable) insertLocked(w *window) {
+	s := b.shardOf(w.Key)
+	b.evictLocked(s)
+	s.windows[w.Key] = w
+	if w.Group != (digest{}) {
+		b.groups[w.Group] = append(b.groups[w.Group], w)
+	}
+}
+
+func (b *QuotaTable) removeLocked(w *window) {
+	delete(b.shardOf(w.Key).windows, w.Key)
+	b.groups[w.Group] = slices.DeleteFunc(b.groups[w.Group], func(other *window) bool { return other == w })
+	if len(b.groups[w.Group]) == 0 {
+		delete(b.groups, w.Group)
+	}
 }
 
 // MaxCount caps the values that nodes report, so that their sums cannot overflow.
@@ -154,38 +186,75 @@ const MaxCount = 1 << 48
 func cappedSum(a, b uint64) uint64 { return min(a, MaxCount) + min(b, MaxCount) }
 
 // evictLocked drops expired windows periodically, and evicts others when the shard is full.
-func (s *shard) evictLocked(c *eviction.Capacity, now time.Time) {
-	_, size := c.Shards()
+func (b *QuotaTable) evictLocked(s *shard) {
+	now := b.now()
+	_, size := b.capacity.Shards()
 	full := len(s.windows) >= size
 	if !full && now.Sub(s.swept) < retentionGrace {
 		return
 	}
 	s.swept = now
 	expired := now.Add(-retentionGrace).Unix()
-	maps.DeleteFunc(s.windows, func(k windowKey, w *window) bool { return max(k.end, w.lastRequest) < expired })
+	for _, w := range s.windows {
+		if max(w.End, w.LastRequest) < expired {
+			b.removeLocked(w)
+		}
+	}
 	if !full {
 		return
 	}
-	_, drop := eviction.Select(c, slices.Collect(maps.Keys(s.windows)), func(k windowKey) eviction.Rank {
-		if k.end < now.Unix() {
+	_, drop := eviction.Select(&b.capacity, slices.Collect(maps.Values(s.windows)), func(w *window) eviction.Rank {
+		if w.End < now.Unix() {
 			return eviction.Rank{}
 		}
-		w := s.windows[k]
-		return eviction.RankOf(float64(w.total), float64(w.limit), w.denied, k.end, w.lastRequest)
+		return eviction.RankOf(float64(w.Total), float64(w.Limit), w.Denied, w.End, w.LastRequest)
 	})
-	for _, k := range drop {
-		delete(s.windows, k)
+	for _, w := range drop {
+		b.removeLocked(w)
 	}
+}
+
+// checkpoint returns copies of a shard's durable windows: those changed since the last call, or all.
+func (b *QuotaTable) checkpoint(shard int, all bool) (copies []window) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := b.now().Unix()
+	for _, w := range b.shards[shard].windows {
+		if w.durable && w.End >= now && (all || w.unsaved) {
+			w.unsaved = false
+			c := *w
+			c.Shares = slices.Clone(w.Shares)
+			copies = append(copies, c)
+		}
+	}
+	return copies
+}
+
+// restore adds or replaces a saved window, unless it has ended.
+func (b *QuotaTable) restore(w *window) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := b.now().Unix()
+	if w.End < now {
+		return
+	}
+	if old := b.shardOf(w.Key).windows[w.Key]; old != nil {
+		b.removeLocked(old)
+	}
+	for i := range w.Shares {
+		// Reports that change nothing are not saved, so give every process an hour to report again.
+		w.Shares[i].LastReport = max(w.Shares[i].LastReport, now-goneSeconds+3600)
+	}
+	b.insertLocked(w)
 }
 
 // Len returns the number of tracked windows.
 func (b *QuotaTable) Len() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	n := 0
 	for i := range b.shards {
-		s := &b.shards[i]
-		s.mu.Lock()
-		n += len(s.windows)
-		s.mu.Unlock()
+		n += len(b.shards[i].windows)
 	}
 	return n
 }

@@ -103,3 +103,24 @@ func TestBounds(t *testing.T) {
 		t.Errorf("granted %+v", g)
 	}
 }
+
+func grouped(r lease.Request) lease.Request {
+	r.Group = "group"
+	return r
+}
+
+func TestGroupsAndUnusedQuota(t *testing.T) {
+	at, now := clock()
+	b := lease.New(lease.Options{Now: now})
+	b.Lease("old", 1, request("x", 1000, 5, 0, 0, 0))
+	b.Lease("a", 1, grouped(request("x", 1000, 0, 0, 1, 30)))
+	b.Lease("old", 1, request("x", 1000, 6, 0, 0, 0))
+	read := grouped(request("y", 1000, 0, 0, 0, 0))
+	if g := b.Lease("a", 1, read); g.Taken != 37 || g.Unused != 30 {
+		t.Errorf("got %+v, want 37 taken and 30 unused", g)
+	}
+	*at = at.Add(16 * time.Second)
+	if g := b.Lease("a", 1, read); g.Taken != 37 || g.Unused != 0 {
+		t.Errorf("got %+v, want a silent node's lease to count as used", g)
+	}
+}

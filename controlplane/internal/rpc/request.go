@@ -81,7 +81,7 @@ func (q *requestDispatcher) lease(ctx context.Context, m *configv1.Ask, list *co
 	requests := make([]pdk.LeaseRequest, len(list.GetRequests()))
 	for i, r := range list.GetRequests() {
 		requests[i] = pdk.LeaseRequest{
-			Counter: r.GetCounter(), Start: r.GetWindowStart(), End: r.GetWindowEnd(), Limit: r.GetLimit(),
+			Counter: r.GetCounter(), Group: r.GetGroup(), Start: r.GetWindowStart(), End: r.GetWindowEnd(), Limit: r.GetLimit(),
 			Used: r.GetUsed(), Held: r.GetHeld(), Waiting: r.GetWaiting(), Ahead: r.GetAhead(),
 		}
 	}
@@ -95,7 +95,7 @@ func (q *requestDispatcher) lease(ctx context.Context, m *configv1.Ask, list *co
 		return a
 	}
 	for _, g := range grants {
-		a.Grants = append(a.Grants, &configv1.LeaseGrant{Granted: g.Granted, Taken: g.Taken, Ahead: g.Ahead, Nodes: uint32(g.Nodes)})
+		a.Grants = append(a.Grants, &configv1.LeaseGrant{Granted: g.Granted, Taken: g.Taken, Unused: g.Unused, Ahead: g.Ahead, Nodes: uint32(g.Nodes)})
 	}
 	return a
 }

@@ -158,6 +158,7 @@ type Client struct {
 	// reconnected is closed when the next session begins.
 	lost        time.Time
 	reconnected chan struct{}
+	hadSession  bool
 }
 
 // New validates the options and returns a client that is not yet connected.

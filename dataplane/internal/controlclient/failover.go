@@ -67,6 +67,7 @@ func (c *Client) setSession(s *session, a *requestMux) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.current, c.requests = s, a
+	c.hadSession = true
 	if s == nil {
 		c.lost, c.reconnected = time.Now(), make(chan struct{})
 	} else if c.reconnected != nil {
@@ -77,10 +78,15 @@ func (c *Client) setSession(s *session, a *requestMux) {
 
 // awaitSession returns the current session's requestMux, or nil. During a failover it waits up to
 // failoverGrace for the next session, so that plugins that depend on the control plane keep working.
+// It waits likewise for the first session: a node serves its cached configuration before it connects.
 func (c *Client) awaitSession(ctx context.Context) *requestMux {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if reconnected := c.reconnected; reconnected != nil && c.canFailOver.Load() {
+	if !c.hadSession && c.reconnected == nil {
+		c.lost = time.Now()
+		c.reconnected = make(chan struct{})
+	}
+	if reconnected := c.reconnected; reconnected != nil && (c.canFailOver.Load() || !c.hadSession) {
 		ctx, cancel := context.WithDeadline(ctx, c.lost.Add(failoverGrace))
 		defer cancel()
 		c.mu.Unlock()

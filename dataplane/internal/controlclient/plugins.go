@@ -51,7 +51,7 @@ func (c pluginControl) Lease(ctx context.Context, requests []pdk.LeaseRequest) (
 	m := &configv1.LeaseRequests{}
 	for _, r := range requests {
 		m.Requests = append(m.Requests, &configv1.LeaseRequest{
-			Counter: r.Counter, WindowStart: r.Start, WindowEnd: r.End, Limit: r.Limit,
+			Counter: r.Counter, Group: r.Group, WindowStart: r.Start, WindowEnd: r.End, Limit: r.Limit,
 			Used: r.Used, Held: r.Held, Waiting: r.Waiting, Ahead: r.Ahead,
 		})
 	}
@@ -68,7 +68,7 @@ func (c pluginControl) Lease(ctx context.Context, requests []pdk.LeaseRequest) (
 	}
 	out := make([]pdk.LeaseGrant, len(requests))
 	for i, g := range a.GetGrants() {
-		out[i] = pdk.LeaseGrant{Granted: g.GetGranted(), Taken: g.GetTaken(), Ahead: g.GetAhead(), Nodes: max(1, int(g.GetNodes()))}
+		out[i] = pdk.LeaseGrant{Granted: g.GetGranted(), Taken: g.GetTaken(), Unused: g.GetUnused(), Ahead: g.GetAhead(), Nodes: max(1, int(g.GetNodes()))}
 	}
 	return out, nil
 }

@@ -25,6 +25,9 @@ import (
 // UnusedStateTTL is how long shared state is kept after its last config is dropped.
 const UnusedStateTTL = time.Minute
 
+// finishTimeout is less than the time that lifecycle.Group gives an actor after the grace period.
+const finishTimeout = 1500 * time.Millisecond
+
 // Options configures a Host.
 type Options struct {
 	// NodeID is the node's UUID.
@@ -96,13 +99,30 @@ func New(o Options) *Host {
 	return h
 }
 
-// Close stops all background work and closes all shared state.
-func (h *Host) Close() error {
+// Run waits until ctx is done. It then stops the background work, and gives it finishTimeout for its last
+// calls to the control plane, such as to return leases.
+func (h *Host) Run(ctx context.Context) error {
+	<-ctx.Done()
+	wait, finished := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
+	go func() { // Close waits for the same work
+		defer finished()
+		h.stopWork()
+	}()
+	<-wait.Done()
+	return nil
+}
+
+func (h *Host) stopWork() {
 	h.mu.Lock()
 	h.closing = true
 	h.mu.Unlock()
 	h.stop()
 	h.work.Wait()
+}
+
+// Close stops all background work and closes all shared state.
+func (h *Host) Close() error {
+	h.stopWork()
 	h.mu.Lock()
 	var last []*sharedState
 	for _, n := range h.nodes {

@@ -55,9 +55,9 @@ type Options struct {
 	// Redis is the server for the Redis strategy, and RedisPrefix is the prefix of its keys.
 	Redis       *redis.Config
 	RedisPrefix string
-	// KongKeys uses the Redis key names of Kong's open-source plugins, so that both gateways share
-	// counters. Those keys contain the route and service IDs instead of Namespace, and omit the
-	// identifier type prefix.
+	// KongKeys counts like Kong's open-source plugins: configs with the same route and service share
+	// counters by default. In Redis it uses Kong's key names, so that both gateways share counters. Those
+	// ignore Namespace, and omit the identifier type prefix.
 	KongKeys bool
 	// Buffered keeps counts on the node between synchronizations and while Redis is down.
 	Buffered bool
@@ -82,9 +82,15 @@ func Open(env pdk.Env, o Options) Store {
 	if o.Namespace != "" {
 		name = workspace + "ns:" + shortHash(o.Namespace)
 	}
+	byScope := o.KongKeys && o.Namespace == ""
 	switch o.Strategy {
 	case Cluster:
 		leases, _ := env.Shared("leases/"+name, func() any { return lease.NewSized(env.Control(), capacity) }).(*lease.Table)
+		if byScope {
+			// The counters are named after the plugin's ID, as on older nodes and in stored counts. The
+			// control plane adds up those of a scope.
+			leases.SetGroup(name+":", workspace+scopeKey(env))
+		}
 		env.Go(leases.Run)
 		return &clusterStore{leases: leases, prefix: name + ":", maxAge: o.SyncRate}
 	case Redis:
@@ -98,6 +104,9 @@ func Open(env pdk.Env, o Options) Store {
 		}
 		return openBuffered(env, &o, openTable(env, name, capacity), remote)
 	}
+	if byScope {
+		name = workspace + scopeKey(env)
+	}
 	return localStore{openTable(env, name, capacity)}
 }
 
@@ -105,12 +114,18 @@ func redisPrefix(env pdk.Env, o *Options, workspace, name string) string {
 	if !o.KongKeys {
 		return o.RedisPrefix + ":" + name + ":"
 	}
-	const noID = "00000000-0000-0000-0000-000000000000"
 	route, service, _ := env.Scope()
 	if route != "" || service != "" {
 		workspace = "" // route and service IDs are unique across workspaces
 	}
-	return o.RedisPrefix + ":" + workspace + cmp.Or(route, noID) + ":" + cmp.Or(service, noID) + ":"
+	return o.RedisPrefix + ":" + workspace + scopeKey(env)
+}
+
+// scopeKey identifies the route and the service that a config is attached to, not those of a request.
+func scopeKey(env pdk.Env) string {
+	const noID = "00000000-0000-0000-0000-000000000000"
+	route, service, _ := env.Scope()
+	return cmp.Or(route, noID) + ":" + cmp.Or(service, noID) + ":"
 }
 
 func openTable(env pdk.Env, name string, capacity *eviction.Capacity) *table {

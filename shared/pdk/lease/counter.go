@@ -24,6 +24,12 @@ type Counter struct {
 	// held is the amount granted to this node but not yet consumed.
 	// others is the last known amount used or held by other nodes.
 	used, held, others uint64
+	// othersUnused is the part of others that is only prefetched.
+	othersUnused uint64
+	// shown is the value of used that other nodes see: reported, plus the grant for waiting requests.
+	shown uint64
+	// takes is the number of requests admitted from leases, in all windows.
+	takes uint64
 	// reported is the value of used that the control plane last received.
 	// acknowledged is the value of used+held that the control plane knows of.
 	reported, acknowledged uint64
@@ -44,7 +50,7 @@ type Counter struct {
 }
 
 // Take consumes one unit of the window unless limit is reached, and returns the previous cluster-wide
-// count. If the node holds no quota, Take waits for the control plane, whose calls time out after a
+// usage. If the node holds no quota, Take waits for the control plane, whose calls time out after a
 // second.
 func (c *Counter) Take(w Window, limit uint64) (before uint64, ok bool) {
 	c.mu.Lock()
@@ -53,8 +59,10 @@ func (c *Counter) Take(w Window, limit uint64) (before uint64, ok bool) {
 	limit = c.limit // concurrent requests may change c.limit while this one waits
 	for began := time.Now(); c.used < limit; {
 		now := time.Now()
-		before = c.others + c.used
+		before = c.usageLocked()
+		taken := c.others + c.used
 		if c.held > 0 {
+			c.takes++
 			c.held--
 			c.used++
 			c.lastTake = now
@@ -64,14 +72,15 @@ func (c *Counter) Take(w Window, limit uint64) (before uint64, ok bool) {
 			return min(before, limit-1), true
 		}
 		if nodes := c.table.nodeCountIfOffline(now); nodes > 0 {
-			if before >= limit || c.used >= max(1, limit/uint64(nodes)) {
+			if taken >= limit || c.used >= max(1, limit/uint64(nodes)) {
 				break
 			}
 			c.used++
 			c.lastTake = now
 			return before, true
 		}
-		if now.Before(c.exhaustedUntil) && limit <= max(c.exhaustedLimit, before) || now.Sub(began) >= takeTimeout {
+		refused := now.Before(c.exhaustedUntil) && limit <= max(c.exhaustedLimit, taken)
+		if refused || now.Sub(began) >= takeTimeout {
 			break
 		}
 		c.limit = limit
@@ -131,15 +140,17 @@ func (c *Counter) CountSince(w Window, limit uint64, since time.Time) uint64 {
 	return c.others + c.used
 }
 
-// Known is like Count, but never waits for the control plane.
+// Known is like Count, but never waits for the control plane, and leaves out prefetched quota.
 func (c *Counter) Known(w Window) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.window != w {
 		return 0
 	}
-	return c.others + c.used
+	return c.usageLocked()
 }
+
+func (c *Counter) usageLocked() uint64 { return c.others - c.othersUnused + c.used }
 
 // advanceWindowLocked switches to w and resets the counts if w is later than the current window.
 func (c *Counter) advanceWindowLocked(w Window, limit uint64) {
@@ -149,6 +160,8 @@ func (c *Counter) advanceWindowLocked(w Window, limit uint64) {
 	}
 	c.window = w
 	c.used, c.held, c.others, c.reported, c.acknowledged = 0, 0, 0, 0, 0
+	c.othersUnused = 0
+	c.shown = 0
 	c.exhaustedUntil, c.lastSync, c.denied = time.Time{}, time.Time{}, false
 }
 
@@ -191,11 +204,13 @@ func (c *Counter) nextRequest(now time.Time) pdk.LeaseRequest {
 		c.held = 0
 	}
 	r := pdk.LeaseRequest{
-		Counter: c.name, Start: c.window.Start, End: c.window.End, Limit: c.limit,
+		Counter: c.name, Group: c.table.groupOf(c.name), Start: c.window.Start, End: c.window.End, Limit: c.limit,
 		Used: c.used, Held: c.held, Waiting: c.waiting - min(c.waiting, c.held),
 	}
-	if active || c.waiting > 1 { // do not prefetch quota for a key that has had only one request
-		r.Ahead = c.limit // the control plane caps this
+	if (active && c.takes >= prefetchAfter) || c.waiting > 1 {
+		demand := c.used - min(c.used, c.reported) + c.waiting
+		target := max(prefetchFactor*demand, c.prefetch/2)
+		r.Ahead = target - min(target, c.held) // the control plane caps this
 	}
 	return r
 }
@@ -207,7 +222,11 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 		c.held += g.Granted
 		c.acknowledged = r.Used + r.Held + g.Granted
 		c.others = g.Taken - min(g.Taken, c.acknowledged)
-		c.prefetch, c.lastSync, c.reported = g.Ahead, sent, r.Used
+		c.othersUnused = min(g.Unused, c.others)
+		c.prefetch = min(g.Ahead, r.Held+r.Ahead)
+		c.lastSync = sent
+		c.reported = r.Used
+		c.shown = r.Used + min(g.Granted, r.Waiting)
 		if g.Granted < r.Waiting {
 			c.exhaustedUntil, c.exhaustedLimit = time.Now().Add(exhaustedTTL), r.Limit
 		}
@@ -237,16 +256,30 @@ func (c *Counter) finishCallLocked() {
 // reportIfDue queues the counter for a lease call, and returns true, in any of these cases:
 //   - It holds idle quota that should be returned.
 //   - It has used more than the control plane knows of.
+//   - Other nodes have not seen its usage for usageInterval.
 //   - Its last report is older than the time stale.
 func (c *Counter) reportIfDue(now, stale time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	due := now.Unix() < c.window.End &&
-		(c.held > 0 && now.Sub(c.lastTake) >= idleTimeout || c.used+c.held > c.acknowledged || c.used+c.held > 0 && c.lastSync.Before(stale))
+	idle := c.held > 0 && now.Sub(c.lastTake) >= idleTimeout
+	overdrawn := c.used+c.held > c.acknowledged
+	unseen := c.used != c.shown && now.Sub(c.lastSync) >= usageInterval
+	old := c.used+c.held > 0 && c.lastSync.Before(stale)
+	due := now.Unix() < c.window.End && (idle || overdrawn || unseen || old)
 	if due {
 		c.queueLocked()
 	}
 	return due
+}
+
+// settle queues a lease call that returns the counter's quota and reports its usage, if one is needed.
+func (c *Counter) settle() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.held > 0 || c.used != c.reported || c.used != c.acknowledged {
+		c.lastTake = time.Time{}
+		c.queueLocked()
+	}
 }
 
 func (c *Counter) evictionRank() eviction.Rank {

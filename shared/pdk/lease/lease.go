@@ -1,6 +1,6 @@
 // Package lease provides cluster-wide counters for plugins, such as one consumer's requests per minute.
 // The control plane owns the counters and grants each node the quota that its requests are waiting for.
-// For large limits it also grants some quota in advance, so most requests do not wait. The sum of all
+// For busy counters it also grants some quota in advance, so most requests do not wait. The sum of all
 // grants never exceeds the limit, and nodes return unused quota.
 //
 // While the control plane is unreachable, a node uses the quota it holds and, in each window, up to the
@@ -36,6 +36,13 @@ const (
 	scanBudget          = 16 * batchSize
 	// idleTimeout is how long a node keeps unused quota before it returns it.
 	idleTimeout = time.Second
+	// prefetchAfter is how many requests a counter admits before it prefetches quota, unless they are
+	// concurrent. It then asks for prefetchFactor times the demand since its last call. So a lease, which
+	// a crash forfeits, covers a few seconds of traffic, and rarely used counters are exact.
+	prefetchAfter  = 20
+	prefetchFactor = 4
+	// usageInterval is how often a counter reports what it has used of its prefetched quota.
+	usageInterval = time.Second
 	// reportInterval is how often usage is reported again, in case the control plane has restarted.
 	reportInterval = 10 * time.Second
 	// exhaustedTTL is how long an exhausted counter denies requests without a lease call.
@@ -66,6 +73,8 @@ type Table struct {
 	queue   []*Counter
 	nodes   int       // last known number of connected nodes
 	retryAt time.Time // no lease calls before this time; zero while the control plane responds
+	// namePrefix and groupPrefix are the arguments of SetGroup.
+	namePrefix, groupPrefix string
 }
 
 type shard struct {
@@ -108,6 +117,23 @@ func (t *Table) Counter(name string) *Counter {
 	return c
 }
 
+// SetGroup puts each counter named namePrefix+X in the group groupPrefix+X; see [pdk.LeaseRequest].
+func (t *Table) SetGroup(namePrefix, groupPrefix string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.namePrefix = namePrefix
+	t.groupPrefix = groupPrefix
+}
+
+func (t *Table) groupOf(name string) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if rest, ok := strings.CutPrefix(name, t.namePrefix); ok && t.groupPrefix != "" {
+		return t.groupPrefix + rest
+	}
+	return ""
+}
+
 // sweepLocked drops expired counters and returns the others.
 func (s *shard) sweepLocked(now time.Time) []*Counter {
 	if len(s.counters) == 0 {
@@ -128,8 +154,8 @@ func (t *Table) Len() int {
 	return n
 }
 
-// Run sends lease calls to the control plane until ctx is done. Only one Run is active at a time;
-// further calls block.
+// Run sends lease calls to the control plane until ctx is done, and then returns the unused quota. Only
+// one Run is active at a time; further calls block.
 func (t *Table) Run(ctx context.Context) {
 	select {
 	case t.running <- struct{}{}:
@@ -148,13 +174,41 @@ func (t *Table) Run(ctx context.Context) {
 			t.sweepAndQueueReports(time.Now())
 		}
 	}
+	deadline := time.Now().Add(callTimeout)
+	for range 2 { // quota that Undo gave back takes a second call
+		t.settle(context.WithoutCancel(ctx), deadline)
+	}
+}
+
+// settle returns all unused quota and reports all usage. It starts no call after the deadline.
+func (t *Table) settle(ctx context.Context, deadline time.Time) {
+	for i := range t.shards {
+		s := &t.shards[i]
+		s.mu.Lock()
+		live := s.sweepLocked(time.Now())
+		s.mu.Unlock()
+		for _, c := range live {
+			c.settle()
+		}
+		for t.queueLen() >= batchSize && time.Now().Before(deadline) {
+			t.sendBatch(ctx)
+		}
+		if !time.Now().Before(deadline) {
+			return
+		}
+	}
+	t.sendBatch(ctx)
+}
+
+func (t *Table) queueLen() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.queue)
 }
 
 // sweepAndQueueReports drops expired counters and queues the periodic usage reports.
 func (t *Table) sweepAndQueueReports(now time.Time) {
-	t.mu.Lock()
-	queued := len(t.queue)
-	t.mu.Unlock()
+	queued := t.queueLen()
 	stale := now.Add(-reportInterval)
 	if t.reconnected.After(stale) {
 		stale = t.reconnected

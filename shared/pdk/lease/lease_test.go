@@ -161,11 +161,12 @@ func TestIdleSharesAreReturned(t *testing.T) {
 		b := &fakeControlPlane{nodes: 2}
 		tables := startTables(t, b)
 		w := window(60)
-		tables[0].Counter("c").Take(w, 1000)
-		tables[0].Counter("c").Take(w, 1000) // node 0 now holds 20 units of prefetched quota
+		for range 30 { // enough for node 0 to prefetch quota
+			tables[0].Counter("c").Take(w, 1000)
+		}
 		time.Sleep(3 * time.Second)
-		if got := generateLoad(tables, 1000, []int{0, 2000}, 1); got != 998 {
-			t.Errorf("%d came through on the other node, want 998", got)
+		if got := generateLoad(tables, 1000, []int{0, 2000}, 1); got != 970 {
+			t.Errorf("%d came through on the other node, want 970", got)
 		}
 	})
 }
@@ -292,6 +293,29 @@ func TestTakeAfterRunStops(t *testing.T) {
 		began := time.Now()
 		if _, ok := table.Counter("c").Take(window(60), 1); ok || time.Since(began) > 5*time.Second {
 			t.Errorf("passes %v after %v", ok, time.Since(began))
+		}
+	})
+}
+
+func TestStoppingReturnsQuota(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &fakeControlPlane{nodes: 1}
+		other := startTables(t, b)[0].Counter("c")
+		table := lease.New(nodeClient{b, "stopping"})
+		ctx, stop := context.WithCancel(t.Context())
+		go table.Run(ctx)
+		w := window(60)
+		for range 1000 {
+			table.Counter("c").Take(w, 1e9)
+			synctest.Wait()
+		}
+		if taken := other.Count(w, 1e9); taken <= 1000 || taken > 5000 || b.calls > 40 {
+			t.Errorf("1000 requests leased %d in %d calls, want a lease in proportion and at most 40 calls", taken, b.calls)
+		}
+		stop()
+		synctest.Wait()
+		if before, _ := other.Take(w, 1e9); before != 1000 {
+			t.Errorf("the count is %d after the stop, want 1000", before)
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
@@ -78,4 +79,17 @@ func TestClusterWithoutControlPlane(t *testing.T) {
 			t.Errorf("request %d: %d", i, r.Status)
 		}
 	}
+}
+
+func TestRemainingLeavesOutLeases(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		plane := pdktest.NewControlPlane(t, ratelimiting.Plugin)
+		plane.OnLease = func([]pdk.LeaseRequest) ([]pdk.LeaseGrant, error) {
+			return []pdk.LeaseGrant{{Granted: 1, Taken: 2016, Unused: 2000, Nodes: 2}}, nil
+		}
+		p := pdktest.Build(t, pdktest.Options{Plugin: ratelimiting.Plugin, Node: pdktest.NewNode(t).WithControl(plane), Config: `{"policy":"cluster","month":100000}`})
+		if got := p.Do(pdktest.Request{}).Get("RateLimit-Remaining"); got != "99984" {
+			t.Errorf("RateLimit-Remaining = %s, want 99984", got)
+		}
+	})
 }

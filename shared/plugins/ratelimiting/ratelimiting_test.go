@@ -195,8 +195,8 @@ func TestCountersSurviveConfigChanges(t *testing.T) {
 	if r := on("p1", `{"minute":3,"hour":9}`).Do(pdktest.Request{}); r.Get("X-RateLimit-Remaining-Minute") != "1" || r.Get("X-RateLimit-Remaining-Hour") != "8" {
 		t.Errorf("after a change: %v", headers(r))
 	}
-	if r := on("p2", `{"minute":3}`).Do(pdktest.Request{}); r.Get("X-RateLimit-Remaining-Minute") != "2" {
-		t.Errorf("another plugin: %v", headers(r))
+	if r := on("p2", `{"minute":3}`).Do(pdktest.Request{}); r.Get("X-RateLimit-Remaining-Minute") != "0" {
+		t.Errorf("another plugin of the same scope: %v", headers(r))
 	}
 }
 

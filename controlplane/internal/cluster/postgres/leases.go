@@ -52,11 +52,11 @@ type Leases struct {
 
 var _ lease.Ledger = (*Leases)(nil)
 
-// OpenLeases connects, and creates the table if it is missing.
+// OpenLeases connects, and creates or upgrades the table.
 func OpenLeases(ctx context.Context, config *pgxpool.Config, o LeaseOptions) (*Leases, error) {
 	// Disable sequential scans: a query plan cached while the table was empty would scan the whole
 	// table for each key.
-	pool, err := openPool(ctx, config, "SET enable_seqscan = off; SET jit = off", "sluice.cluster_leases", leaseSchema)
+	pool, err := openPool(ctx, config, "SET enable_seqscan = off; SET jit = off", "sluice.cluster_leases_by_group", leaseSchema)
 	if err != nil {
 		return nil, err
 	}
@@ -73,15 +73,16 @@ func (l *Leases) Evicted() int64 { return l.evicted.Load() }
 // LeaseAll implements lease.Ledger.
 func (l *Leases) LeaseAll(ctx context.Context, holder lease.Holder, nodes int, requests []lease.Request) ([]lease.Grant, error) {
 	grants := make([]lease.Grant, len(requests))
-	var keys [][]byte
+	var keys, groups [][]byte
 	var ends, quotas, useds, owns, wants, waits []int64
 	count := func(n uint64) int64 { return int64(min(n, lease.MaxCount)) }
 	mac := hmac.New(sha256.New, l.o.Key)
 	for i, r := range requests {
-		mac.Reset()
-		_, _ = fmt.Fprintf(mac, "%d %d %s", r.Start, r.End, r.Counter)
 		grants[i].Ahead = r.AheadLimit(nodes)
-		keys, ends, quotas = append(keys, mac.Sum(nil)[:16]), append(ends, r.End), append(quotas, count(r.Limit))
+		keys = append(keys, r.Sum(mac, r.Counter))
+		groups = append(groups, r.Sum(mac, r.Group))
+		ends = append(ends, r.End)
+		quotas = append(quotas, count(r.Limit))
 		useds, owns, wants = append(useds, count(r.Used)), append(owns, count(r.Used)+count(r.Held)), append(wants, count(r.Wanted(nodes)))
 		waits = append(waits, count(r.Waiting))
 	}
@@ -89,14 +90,17 @@ func (l *Leases) LeaseAll(ctx context.Context, holder lease.Holder, nodes int, r
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
 	rows, _ := l.pool.Query(ctx, `
-		SELECT array_agg(granted ORDER BY ordinal), array_agg(taken ORDER BY ordinal) FROM sluice.cluster_lease($1, $2, $3, $4, $5, $6, $7, $8, $9)`,
-		hex.EncodeToString(process[:8]), holder.Sequence, keys, ends, quotas, useds, owns, wants, waits)
-	result, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[struct{ Granted, Taken []int64 }])
+		SELECT array_agg(granted ORDER BY ordinal), array_agg(taken ORDER BY ordinal), array_agg(unused ORDER BY ordinal)
+		FROM sluice.cluster_lease_v2($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)`,
+		hex.EncodeToString(process[:8]), holder.Sequence, keys, groups, ends, quotas, useds, owns, wants, waits)
+	result, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[struct{ Granted, Taken, Unused []int64 }])
 	if err != nil {
 		return nil, fmt.Errorf("lease: %w: %w", store.ErrUnavailable, err)
 	}
 	for i := range grants {
-		grants[i].Granted, grants[i].Taken = uint64(result.Granted[i]), uint64(result.Taken[i])
+		grants[i].Granted = uint64(result.Granted[i])
+		grants[i].Taken = uint64(result.Taken[i])
+		grants[i].Unused = uint64(result.Unused[i])
 	}
 	return grants, nil
 }

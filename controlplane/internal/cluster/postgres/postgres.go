@@ -20,7 +20,7 @@ import (
 var schema string
 
 // Advisory locks take two keys. The first is always lockClass, and the second is schemaLock or
-// leaderLock.
+// leaderLock. leases.sql uses the class after it.
 const (
 	lockClass  = 0x534c4301
 	schemaLock = 1
@@ -54,7 +54,7 @@ func Open(ctx context.Context, config *pgxpool.Config) (*Backend, error) {
 }
 
 // openPool opens a small pool whose connections each run the setup SQL. It runs the ddl statements if
-// the named table does not exist.
+// the named table or index does not exist.
 func openPool(ctx context.Context, config *pgxpool.Config, setup, table, ddl string) (*pgxpool.Pool, error) {
 	config = config.Copy()
 	config.MinConns, config.MaxConns = 0, poolSize
@@ -68,7 +68,7 @@ func openPool(ctx context.Context, config *pgxpool.Config, setup, table, ddl str
 	}
 	_, err = pool.Exec(ctx, fmt.Sprintf(`DO $ddl$ BEGIN
 		PERFORM pg_advisory_xact_lock(%d, %d);
-		IF NOT EXISTS (SELECT FROM pg_tables WHERE schemaname || '.' || tablename = '%s') THEN %s END IF;
+		IF NOT EXISTS (SELECT FROM pg_class WHERE relnamespace::regnamespace || '.' || relname = '%s') THEN %s END IF;
 	END $ddl$`, lockClass, schemaLock, table, ddl))
 	if err != nil {
 		pool.Close()

@@ -2,9 +2,12 @@ package postgres_test
 
 import (
 	"context"
+	"crypto/hmac"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -117,6 +120,15 @@ func TestLeases(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
 	server, config := database(t)
+	v1, err := os.ReadFile("testdata/leases-v1.sql")
+	check(t, err)
+	server.SQL(t, string(v1))
+	mac := hmac.New(sha256.New, nil)
+	mac.Write([]byte("0 4000000000 old"))
+	useWithV1 := func(t *testing.T, used int) {
+		server.SQL(t, fmt.Sprintf(`SELECT sluice.cluster_lease('v1', 1, ARRAY[decode('%x', 'hex')], '{4000000000}', '{10}', '{%[2]d}', '{%[2]d}', '{0}', '{0}')`, mac.Sum(nil)[:16], used))
+	}
+	useWithV1(t, 4)
 	var ledgers [2]*postgres.Leases
 	for i := range ledgers {
 		var err error
@@ -134,16 +146,34 @@ func TestLeases(t *testing.T) {
 		}
 		return grants
 	}
+	t.Run("counts of version 1", func(t *testing.T) {
+		if g := ask(t, "a", 1, lease.Request{Counter: "old", Group: "g", End: 4e9, Limit: 10})[0]; g.Taken != 4 {
+			t.Errorf("got %+v, want 4 taken", g)
+		}
+		useWithV1(t, 6)
+		if g := ask(t, "a", 2, lease.Request{Counter: "new", Group: "g", End: 4e9, Limit: 10, Waiting: 10})[0]; g.Granted != 4 {
+			t.Errorf("got %+v, want 4 granted", g)
+		}
+	})
 	t.Run("equal to a book", func(t *testing.T) {
 		book, random := lease.New(lease.Options{}), rand.New(rand.NewPCG(1, 2))
 		amount := func() uint64 { return random.Uint64N(2) * random.Uint64N(60) }
+		began := time.Now()
 		for i := range 200 {
 			node, batch := fmt.Sprint(random.IntN(3)), make([]lease.Request, 4)
 			for j := range batch {
 				batch[j] = lease.Request{Counter: fmt.Sprint("\x00", random.IntN(20)), End: end, Limit: 300, Used: amount(), Held: amount(), Waiting: amount(), Ahead: amount()}
+				batch[j].Group = strings.Repeat("g", random.IntN(12))
 			}
+			slices.SortStableFunc(batch, func(a, b lease.Request) int { // the order in which PostgreSQL grants
+				return slices.Compare(a.Sum(mac, a.Counter), b.Sum(mac, b.Counter))
+			})
 			want, _ := book.LeaseAll(t.Context(), lease.Holder{Process: node}, 3, batch)
-			if got := ask(t, node, i, batch...); !slices.Equal(got, want) {
+			got := ask(t, node, i, batch...)
+			for j := 0; j < len(got) && time.Since(began) > 10*time.Second; j++ {
+				got[j].Unused = want[j].Unused // after a stall, reports expire at different moments
+			}
+			if !slices.Equal(got, want) {
 				t.Fatalf("call %d, %+v: got %+v, want %+v", i, batch, got, want)
 			}
 		}
@@ -153,8 +183,8 @@ func TestLeases(t *testing.T) {
 		var work sync.WaitGroup
 		for i := range 16 {
 			work.Go(func() {
-				x := lease.Request{Counter: fmt.Sprint(i % 2), End: end, Limit: 50, Waiting: 7}
-				y := lease.Request{Counter: fmt.Sprint(1 - i%2), End: end, Limit: 50, Waiting: 7}
+				x := lease.Request{Counter: fmt.Sprint("x", i%4), Group: fmt.Sprint(i % 2), End: end, Limit: 50, Waiting: 7}
+				y := lease.Request{Counter: fmt.Sprint("y", i%4), Group: fmt.Sprint(1 - i%2), End: end, Limit: 50, Waiting: 7}
 				for _, g := range ask(t, fmt.Sprint(i), i, x, y) {
 					granted.Add(g.Granted)
 				}
