@@ -21,11 +21,13 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/pluginhost"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/dataplane/internal/requestlog"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/logging"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/schema/render"
 	"github.com/sluice-gateway/sluice/shared/version"
+	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
 // openControlClient opens the disk cache and creates the control plane client.
@@ -92,6 +94,7 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 			draining: func() bool { return d.status.Draining() }, counters: d.counters,
 		}).report, Logger: d.log.Named("controlclient"),
 	}
+	options.Vocabulary = describeVocabulary(registry)
 	if d.counters != nil {
 		options.Traffic = d.counters
 	}
@@ -144,6 +147,17 @@ func describePlugins(registry *plugins.Registry) ([]controlclient.Plugin, error)
 		out = append(out, controlclient.Plugin{Name: p.Name, Version: p.Version, SchemaHash: sum[:]})
 	}
 	return out, nil
+}
+
+// describeVocabulary returns what the node understands, for the control plane. It names the bundled plugins
+// that are disabled too, which tells them from those of a later version.
+func describeVocabulary(registry *plugins.Registry) []byte {
+	kinds := entity.NewKinds(entity.Options{Plugins: registry.Schema, Extra: registry.Entities()})
+	terms := vocabulary.Of(kinds, registry.Names())
+	for _, name := range plugins.Bundled().Names() {
+		terms["plugins:"+name] = true
+	}
+	return terms.Encode()
 }
 
 // runNodeCommand runs a node command from the control plane: "drain" or "log-level".

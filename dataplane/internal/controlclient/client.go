@@ -52,6 +52,8 @@ type Options struct {
 	Hostname, Version string
 	Labels            map[string]string
 	Plugins           []Plugin
+	// Vocabulary is the encoded set of terms that the node understands.
+	Vocabulary []byte
 	// Applier builds each configuration and swaps it in.
 	Applier config.Applier
 	// Cache persists the served configuration; nil disables it.

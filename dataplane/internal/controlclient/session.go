@@ -232,7 +232,7 @@ func (s *session) sendHello() error {
 	s.c.applyMu.Unlock()
 	h := &configv1.Hello{
 		NodeId: o.NodeID, BootId: o.BootID, Hostname: o.Hostname, Version: o.Version,
-		ProtocolMin: protocolVersion, ProtocolMax: protocolVersion, Labels: o.Labels,
+		ProtocolMin: protocolVersion, ProtocolMax: protocolVersion, Labels: o.Labels, Vocabulary: o.Vocabulary,
 		Position: positionToProto(at), Features: supportedFeatures(), Source: f.Source.String(), Refused: positionToProto(f.Refused), Refusals: helloErrors(f.Reasons),
 		HeldBack: heldToProto(s.ackedHeld),
 	}
