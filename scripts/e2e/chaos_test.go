@@ -144,7 +144,6 @@ type chaosNode struct {
 	// downEpoch is odd while the process is stopped or suspended. It is incremented at the start and at
 	// the end of each such period.
 	downEpoch atomic.Int64
-	kills     int // consecutive kills
 
 	mu    sync.Mutex
 	reads map[string][]registerRead // keyed by register name
@@ -432,14 +431,6 @@ func (x *chaos) restartNode(ctx context.Context, n *chaosNode, kill, damage bool
 func (x *chaos) restartNodeWhile(ctx context.Context, n *chaosNode, kill, damage bool, afterStart func()) {
 	n.syncEpoch.Add(1)
 	n.downEpoch.Add(1)
-	// Avoid a third consecutive kill. The node would treat it as a crash loop, and would not apply the
-	// registers' newest values.
-	if n.kills++; n.kills == 3 {
-		kill = false
-	}
-	if !kill {
-		n.kills = 0
-	}
 	if kill {
 		n.kill()
 	} else {

@@ -84,10 +84,8 @@ func TestCrashLoop(t *testing.T) {
 	}
 }
 
-// Three consecutive kills look like a crash loop caused by the configuration. A node that has no
-// earlier configuration to fall back to serves the same one again after a delay, with or without a
-// control plane.
-func TestCrashLoopWithoutEarlierConfiguration(t *testing.T) {
+// Kills are not blamed on the configuration, with or without a control plane.
+func TestKillsHoldNothingBack(t *testing.T) {
 	t.Parallel()
 	for name, control := range map[string]bool{"control plane": true, "no control plane": false} {
 		t.Run(name, func(t *testing.T) {
@@ -109,27 +107,14 @@ func TestCrashLoopWithoutEarlierConfiguration(t *testing.T) {
 			if !control {
 				c.control.stop()
 			}
-			for i := range 3 {
+			for range 4 {
 				n.kill()
 				n.start()
-				if i < 2 {
-					serves()
+				serves()
+				if strings.Contains(n.proc.Output(), "exited 3 times") {
+					t.Fatal("the node blames its configuration")
 				}
 			}
-			eventually(t, waitTimeout, func() error {
-				r := n.status.try("GET", "/status", nil)
-				if err := r.checkStatus(200); err != nil {
-					return err
-				}
-				if f := fmt.Sprint(r.field("configuration")); !strings.Contains(f, "exited 3 times") {
-					return fmt.Errorf("the node says %s", f)
-				}
-				return nil
-			}, n.program)
-			if r := n.try("GET", "/one", nil); r.checkStatus(200) == nil {
-				t.Error("what is refused is served")
-			}
-			serves()
 			n.awaitReady()
 			if f := n.configuration(); f["refused"] != nil || f["source"] != "cache" {
 				t.Errorf("the node says %v", f)

@@ -32,14 +32,9 @@ func (m *modelRun) restart(n *modelNode, kill bool, between ...func()) {
 	if kill {
 		m.logStep("kill and start %s", n.name)
 		n.kill()
-		n.kills++
 	} else {
 		m.logStep("stop and start %s", n.name)
 		n.stop()
-		n.kills = 0
-	}
-	if n.kills >= 3 {
-		n.suspect = m.serial
 	}
 	clear(n.lastGood)
 	for _, f := range between {
@@ -77,10 +72,8 @@ func (m *modelRun) killDuringRevocation() {
 	m.syncAndCheckNodes()
 	n, r := pickRandom(m, m.connectedNodes()), modelRequest{path: "/keys?apikey=" + c.key}
 	m.deleteKeyOf(name, c)
-	if n.suspect < c.serial {
-		m.await(n, "does not apply the deletion", func() error { return r.send(n.node).checkStatus(401) })
-		m.deny(n, r)
-	}
+	m.await(n, "does not apply the deletion", func() error { return r.send(n.node).checkStatus(401) })
+	m.deny(n, r)
 	m.restartWithoutControlPlane(n, true, func() {})
 }
 
@@ -168,7 +161,6 @@ func (m *modelRun) startFromPeers() {
 		if err != nil {
 			m.t.Fatal(err)
 		}
-		n.suspect = 0
 	})
 	if source != "peer" {
 		m.t.Fatalf("%s has its configuration from %v, want peer", n.name, source)
@@ -300,10 +292,10 @@ func (m *modelRun) startRollout(canary *modelNode, operations ...object) string 
 func (m *modelRun) rollOut(action string) {
 	consumer, c := m.aclMemberConsumer()
 	canary := pickRandom(m, m.nodes)
-	route, serial := m.newName("route")
+	route := m.newName("route")
 	change := func(s *modelState) {
-		s.routes[route] = modelRoute{plugin: "key-auth", serial: serial}
-		s.consumers[consumer] = modelConsumer{"", true, c.serial}
+		s.routes[route] = modelRoute{plugin: "key-auth"}
+		s.consumers[consumer] = modelConsumer{"", true}
 	}
 	staged := m.state.clone()
 	change(&staged)
@@ -335,7 +327,7 @@ func (m *modelRun) rollOut(action string) {
 	switch {
 	case r.text("state") == "completed" && action != "abort":
 		change(&m.state)
-	case r.text("state") != "rolled_back", canary.suspect < serial && strings.Contains(r.text("reason"), "rejected_config"):
+	case r.text("state") != "rolled_back", strings.Contains(r.text("reason"), "rejected_config"):
 		m.t.Fatalf("the rollout ended wrongly after the response %d %s: %s", result.status, result.body, r.body)
 	}
 	m.staged, m.reserved = nil, ""
@@ -343,7 +335,7 @@ func (m *modelRun) rollOut(action string) {
 
 // rollOutBadPlugin rolls out a plugin to the node that does not have it installed.
 func (m *modelRun) rollOutBadPlugin() {
-	route, _ := m.newName("route")
+	route := m.newName("route")
 	m.logStep("roll out %s with turnstile to the node that lacks it", route)
 	m.known = append(m.known, modelRequest{path: "/" + route + "/"}, modelRequest{path: "/" + route + "/?ticket=valid"})
 	for _, n := range m.nodes {

@@ -23,7 +23,6 @@ type modelState struct {
 type modelConsumer struct {
 	key    string
 	member bool
-	serial int
 }
 
 type modelRoute struct {
@@ -32,7 +31,6 @@ type modelRoute struct {
 	// secret is the content of the standard-webhooks plugin's secret file, or "" while that file does
 	// not exist.
 	secret string
-	serial int
 }
 
 type modelCertificate struct {
@@ -40,7 +38,6 @@ type modelCertificate struct {
 	// pendingKey is the private key that has not been written to its file yet. It is "" while the
 	// certificate file and the key file match.
 	pendingKey string
-	serial     int
 }
 
 // modelRequest is a request that the model sends to nodes. It passes if it gets 200.
@@ -55,29 +52,28 @@ func (s modelState) clone() modelState {
 	return modelState{maps.Clone(s.consumers), maps.Clone(s.routes), maps.Clone(s.certificates), s.marker}
 }
 
-// allowed returns the requests that must get 200 from a node. Each maps to the serial number of the
-// entity that the request depends on.
-func (s modelState) allowed(hasTurnstile bool) map[modelRequest]int {
-	out := map[modelRequest]int{{path: "/keys?apikey=kept"}: 0}
+// allowed returns the requests that must get 200 from a node.
+func (s modelState) allowed(hasTurnstile bool) map[modelRequest]bool {
+	out := map[modelRequest]bool{{path: "/keys?apikey=kept"}: true}
 	for _, c := range s.consumers {
 		if c.key != "" {
-			out[modelRequest{path: "/keys?apikey=" + c.key}] = c.serial
+			out[modelRequest{path: "/keys?apikey=" + c.key}] = true
 		}
 		if c.key != "" && c.member {
-			out[modelRequest{path: "/members?apikey=" + c.key}] = c.serial
+			out[modelRequest{path: "/members?apikey=" + c.key}] = true
 		}
 	}
 	for name, r := range s.routes {
 		path := "/" + name + "/"
 		switch {
 		case r.plugin == "":
-			out[modelRequest{path: path}] = r.serial
+			out[modelRequest{path: path}] = true
 		case r.plugin == "key-auth":
-			out[modelRequest{path: path + "?apikey=kept"}] = r.serial
+			out[modelRequest{path: path + "?apikey=kept"}] = true
 		case r.plugin == "turnstile" && hasTurnstile:
-			out[modelRequest{path: path + "?ticket=valid"}] = r.serial
+			out[modelRequest{path: path + "?ticket=valid"}] = true
 		case r.plugin == "standard-webhooks" && r.secret != "":
-			out[modelRequest{path, true, r.secret}] = r.serial
+			out[modelRequest{path, true, r.secret}] = true
 		}
 	}
 	return out

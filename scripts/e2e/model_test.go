@@ -85,11 +85,6 @@ type modelNode struct {
 	lacksGlobal bool
 	// denied holds the requests that must not pass, oldest first.
 	denied []modelRequest
-	// kills is the number of consecutive kills. From the third on, the node's crash-loop guard may
-	// refuse to apply added or changed entities.
-	// suspect is the highest serial number of the entities that may be affected. Their requests are
-	// allowed to fail.
-	kills, suspect int
 	// lastGood maps each certificate to the common name that the node's current process last served for
 	// it.
 	lastGood map[string]string
@@ -160,10 +155,10 @@ func (m *modelRun) logStep(format string, args ...any) {
 	m.log = append(m.log, fmt.Sprintf("%6.1fs  ", time.Since(m.began).Seconds())+fmt.Sprintf(format, args...))
 }
 
-// newName returns an unused name that is not a prefix of another, and its serial number.
-func (m *modelRun) newName(prefix string) (string, int) {
+// newName returns an unused name that is not a prefix of another.
+func (m *modelRun) newName(prefix string) string {
 	m.serial++
-	return fmt.Sprintf("%s%05d", prefix, m.serial), m.serial
+	return fmt.Sprintf("%s%05d", prefix, m.serial)
 }
 
 // registerExpectedState records that nodes may serve the configuration s from now on.
@@ -203,14 +198,14 @@ func (m *modelRun) write(change func(*modelState), operations ...object) *respon
 // model.
 func (m *modelRun) syncAndCheckNodes() {
 	m.t.Helper()
-	name, serial := m.newName("marker")
+	name := m.newName("marker")
 	operations := []object{addRoute(name)}
 	if m.state.marker != "" {
 		operations = append(operations, operation("DELETE", "/routes/"+m.state.marker, nil))
 	}
 	r := m.write(func(s *modelState) {
 		delete(s.routes, s.marker)
-		s.marker, s.routes[name] = name, modelRoute{serial: serial}
+		s.marker, s.routes[name] = name, modelRoute{}
 	}, operations...)
 	m.logStep("    %s is revision %s", name, r.header.Get("X-Sluice-Revision"))
 	for _, n := range m.nodes {
@@ -240,8 +235,8 @@ func (m *modelRun) await(n *modelNode, fault string, check func() error) {
 // checkAllowed waits until a node serves all that the model allows.
 func (m *modelRun) checkAllowed(n *modelNode) {
 	m.t.Helper()
-	for r, serial := range m.state.allowed(n.hasTurnstile) {
-		excused := serial != 0 && serial <= n.suspect || n.lacksGlobal && r.path == "/"+m.state.marker+"/"
+	for r := range m.state.allowed(n.hasTurnstile) {
+		excused := n.lacksGlobal && r.path == "/"+m.state.marker+"/"
 		if !excused && !slices.Contains(m.staged, r) {
 			m.await(n, fmt.Sprint("refuses ", r), func() error { return r.send(n.node).checkStatus(200) })
 		}
@@ -250,7 +245,7 @@ func (m *modelRun) checkAllowed(n *modelNode) {
 		if c.pendingKey == "" {
 			n.lastGood[name] = c.commonName
 		}
-		if want, ok := n.lastGood[name]; ok && c.serial > n.suspect {
+		if want, ok := n.lastGood[name]; ok {
 			m.await(n, "has the wrong certificate", func() error {
 				if got := n.commonName(name + ".test"); got != want {
 					return fmt.Errorf("%s.test: got %s, want %s", name, got, want)

@@ -43,10 +43,10 @@ func chooseOrAddEntity[T any](m *modelRun, entities map[string]T, matches func(s
 }
 
 func (m *modelRun) addConsumer() string {
-	name, serial := m.newName("consumer")
-	key, _ := m.newName("key")
+	name := m.newName("consumer")
+	key := m.newName("key")
 	m.logStep("add %s with %s", name, key)
-	m.write(func(s *modelState) { s.consumers[name] = modelConsumer{key, true, serial} },
+	m.write(func(s *modelState) { s.consumers[name] = modelConsumer{key, true} },
 		operation("PUT", "/consumers/"+name, object{}),
 		operation("POST", "/consumers/"+name+"/key-auth", object{"key": key}),
 		operation("POST", "/consumers/"+name+"/acls", object{"group": "members"}))
@@ -63,14 +63,14 @@ func (m *modelRun) deleteKey() { m.deleteKeyOf(m.aclMemberConsumer()) }
 
 func (m *modelRun) deleteKeyOf(name string, c modelConsumer) {
 	m.logStep("delete %s", c.key)
-	m.write(func(s *modelState) { s.consumers[name] = modelConsumer{"", true, c.serial} }, operation("DELETE", "/key-auths/"+c.key, nil))
+	m.write(func(s *modelState) { s.consumers[name] = modelConsumer{"", true} }, operation("DELETE", "/key-auths/"+c.key, nil))
 }
 
 func (m *modelRun) replaceKey() {
 	name, c := m.aclMemberConsumer()
-	key, _ := m.newName("key")
+	key := m.newName("key")
 	m.logStep("change %s to %s", c.key, key)
-	m.write(func(s *modelState) { s.consumers[name] = modelConsumer{key, true, c.serial} },
+	m.write(func(s *modelState) { s.consumers[name] = modelConsumer{key, true} },
 		operation("PATCH", "/consumers/"+name+"/key-auth/"+c.key, object{"key": key}))
 }
 
@@ -81,7 +81,7 @@ func (m *modelRun) leaveGroup() {
 		operation("PATCH", "/consumers/"+name+"/acls/members", object{"group": "former"}),
 	})
 	m.logStep("take %s out of its group with %s", name, op["method"])
-	m.write(func(s *modelState) { s.consumers[name] = modelConsumer{c.key, false, c.serial} }, op)
+	m.write(func(s *modelState) { s.consumers[name] = modelConsumer{c.key, false} }, op)
 }
 
 func (m *modelRun) deleteConsumer() {
@@ -93,7 +93,7 @@ func (m *modelRun) deleteConsumer() {
 // addRoute adds a route together with its plugin, if any. The plugin may fail to build: one node lacks
 // turnstile, and the secret file of standard-webhooks does not exist yet.
 func (m *modelRun) addRoute(plugin string) string {
-	name, serial := m.newName("route")
+	name := m.newName("route")
 	m.logStep("add %s with plugin %q", name, plugin)
 	operations := []object{addRoute(name)}
 	switch plugin {
@@ -103,7 +103,7 @@ func (m *modelRun) addRoute(plugin string) string {
 	default:
 		operations = append(operations, addPlugin(name, plugin, nil))
 	}
-	m.write(func(s *modelState) { s.routes[name] = modelRoute{plugin: plugin, serial: serial} }, operations...)
+	m.write(func(s *modelState) { s.routes[name] = modelRoute{plugin: plugin} }, operations...)
 	return name
 }
 
@@ -150,7 +150,7 @@ func (m *modelRun) rotateSecret() {
 	name, r := m.routeWithPlugin("standard-webhooks")
 	for rotated := false; !rotated; {
 		rotated = r.secret != ""
-		r.secret, _ = m.newName("secret")
+		r.secret = m.newName("secret")
 		m.logStep("write %s for %s", r.secret, name)
 		m.state.routes[name] = r
 		m.registerExpectedState(m.state)
@@ -171,16 +171,16 @@ func (m *modelRun) checkWithoutWrite() {
 // match.
 func (m *modelRun) writeCertificate(name string, c modelCertificate) modelCertificate {
 	var cert string
-	c.commonName, _ = m.newName(name + "-")
+	c.commonName = m.newName(name + "-")
 	cert, c.pendingKey = selfSignedPEMPair(m.t, c.commonName)
 	m.secrets.write(name+".crt", cert)
 	return c
 }
 
 func (m *modelRun) addCertificate(matching bool) string {
-	name, serial := m.newName("cert")
+	name := m.newName("cert")
 	m.logStep("add %s, matching its key: %v", name, matching)
-	c := m.writeCertificate(name, modelCertificate{serial: serial})
+	c := m.writeCertificate(name, modelCertificate{})
 	_, key := selfSignedPEMPair(m.t, "unrelated")
 	if matching {
 		key, c.pendingKey = c.pendingKey, ""
@@ -227,12 +227,12 @@ func (m *modelRun) deleteCertificate() {
 
 // addClientCertificate adds a service, with a route, whose client certificate does not match its key.
 func (m *modelRun) addClientCertificate() {
-	name, serial := m.newName("client")
+	name := m.newName("client")
 	m.logStep("add the service %s with a mismatched client certificate", name)
 	m.writeCertificate(name, modelCertificate{})
 	_, key := selfSignedPEMPair(m.t, "unrelated")
 	m.secrets.write(name+".key", key)
-	id := fmt.Sprintf("00000000-0000-4000-8000-%012d", serial)
+	id := fmt.Sprintf("00000000-0000-4000-8000-%012d", m.serial)
 	m.write(func(*modelState) {},
 		operation("PUT", "/certificates/"+id, vaultCertificate(name)),
 		operation("PUT", "/services/"+name, object{"url": "https://" + deadAddress(), "client_certificate": object{"id": id}}),

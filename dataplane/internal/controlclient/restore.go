@@ -123,6 +123,7 @@ func (c *Client) build(ctx context.Context, u config.Update) ([]config.EntityErr
 	before := c.state.position
 	if c.o.Guard != nil {
 		c.o.Guard.MarkApplying(u.To)
+		defer c.o.Guard.MarkBuilt()
 	}
 	suspects := c.markSuspects(&u, c.introducesSuspects(u.To))
 	reasons, err := c.tryBuild(ctx, u)

@@ -125,8 +125,8 @@ func (c *Client) loadSuspects() map[key]suspect {
 	return suspects
 }
 
-// retrySuspects retries the held-back entities after a delay, because they may be harmless: a process
-// that is killed three times looks as if it had crashed. It runs until ctx is done.
+// retrySuspects retries the held-back entities after a delay, because they may be harmless: the crashes
+// can have had another cause. It runs until ctx is done.
 func (c *Client) retrySuspects(ctx context.Context) {
 	for {
 		select {

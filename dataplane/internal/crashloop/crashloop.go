@@ -1,17 +1,14 @@
 // Package crashloop stops a configuration that crashes the process from crashing it forever. It records
 // on disk what is being served and how long it ran without a crash.
 //
-// A crash is an unrequested exit within a minute of applying a revision that no process has yet served
-// for a minute. After three crashes in a row, the revisions involved are refused. Serving those or
-// later revisions for a minute resets the count, even if updates keep arriving: on a busy node every
-// kill follows a recent change, and kills that are hours apart are not caused by a revision.
+// A crash is a panic within a minute of applying a revision that no process has yet served for a
+// minute, or any death while building such a revision, which is how running out of memory looks. After
+// three crashes, the revisions involved are refused. Serving those or later revisions for a minute
+// resets the count, even if updates keep arriving.
 //
 // The next start holds back what the refused revisions added or changed, until the process retries
 // them. If the retry crashes, the same revisions are refused at once. If the process keeps crashing
 // without them, everything since the last revision that was served for a minute is refused too.
-//
-// A killed process counts as crashed, because that is how running out of memory looks. A process that
-// is killed during a requested shutdown does not.
 //
 // The record also holds the floor: the last position that revoked access, below which no later process
 // may start.
@@ -49,6 +46,9 @@ const (
 	// checkInterval is the time between checks that the record file still exists.
 	checkInterval = time.Second
 
+	// recordVersion is the format of the record. Records without one counted every kill as a crash.
+	recordVersion = 2
+
 	recordFile = "crashes.json"
 	outputFile = "crash.txt"
 )
@@ -62,7 +62,6 @@ type Guard struct {
 	record     record
 	appliedAt  time.Time // when the served position was applied
 	trialStart time.Time // when this process began to serve the last crashed revision, or a later one
-	closed     bool      // shutdown was requested
 	writeErr   error     // error of the last write
 	file       *os.File  // the record file; nil while closed
 	size       int       // size of file in bytes
@@ -71,6 +70,9 @@ type Guard struct {
 
 // record is the content of the record file.
 type record struct {
+	Version int `json:"version"`
+	// Building is set while Trying is being built.
+	Building bool `json:"building,omitempty"`
 	// Trusted is the last position that was served for a minute without a crash.
 	// Trying is the position being served, if it is not trusted yet.
 	Trusted *position `json:"trusted,omitempty"`
@@ -146,14 +148,19 @@ func Open(o Options) (*Guard, error) {
 	b, err := os.ReadFile(g.path(recordFile))
 	if err != nil || json.Unmarshal(b, &g.record) != nil || !g.record.valid() {
 		g.record = record{}
-		return g, nil
 	}
 	r := &g.record
+	if r.Version < recordVersion {
+		*r = record{Version: recordVersion, Trusted: r.Trusted, Floor: r.Floor}
+	}
 	if r.Trying == nil {
 		return g, nil
 	}
-	r.Crashes = append(r.Crashes, *r.Trying)
+	if r.Building || g.crashMessage() != "" {
+		r.Crashes = append(r.Crashes, *r.Trying)
+	}
 	r.Trying = nil
+	r.Building = false
 	if len(r.Crashes) >= maxCrashes {
 		g.refuseCrashedRevisions()
 	}
@@ -199,7 +206,8 @@ func (g *Guard) refuseCrashedRevisions() {
 	r.Refused, r.Retrying, r.Crashes = next, nil, nil
 }
 
-// crashMessage returns the first line of the previous process's crash output.
+// crashMessage returns the first line of the previous process's crash output. It ignores the dump
+// that an operator or a watchdog asks for with a signal.
 func (g *Guard) crashMessage() string {
 	f, err := os.Open(g.path(outputFile))
 	if err != nil {
@@ -208,7 +216,11 @@ func (g *Guard) crashMessage() string {
 	defer func() { _ = f.Close() }()
 	scanner := bufio.NewScanner(f)
 	for scanner.Scan() {
-		if line := strings.TrimSpace(scanner.Text()); line != "" {
+		line := strings.TrimSpace(scanner.Text())
+		if strings.HasPrefix(line, "SIGABRT") || strings.HasPrefix(line, "SIGQUIT") {
+			break
+		}
+		if line != "" {
 			return line[:min(len(line), 200)]
 		}
 	}
@@ -322,15 +334,12 @@ func (g *Guard) FailedRetries() int {
 	return max(g.record.Refused.FailedRetries, 0)
 }
 
-// MarkApplying must be called before the configuration at p is applied. If applying it fails, call Applying
-// again with the previous position.
+// MarkApplying must be called before the configuration at p is built, and MarkBuilt afterwards. If the
+// build fails, first call MarkApplying again with the previous position.
 func (g *Guard) MarkApplying(p config.Position) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	r := &g.record
-	if g.closed {
-		return
-	}
 	g.updateTrust()
 	g.appliedAt = g.now()
 	switch {
@@ -347,7 +356,18 @@ func (g *Guard) MarkApplying(p config.Position) {
 	} else {
 		r.Trying = positionFromConfig(p)
 	}
+	r.Building = true
 	g.writeRecord()
+}
+
+// MarkBuilt records that the build has ended. From then on, only a panic counts as a crash.
+func (g *Guard) MarkBuilt() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.record.Building {
+		g.record.Building = false
+		g.writeRecord()
+	}
 }
 
 // MarkApplied must be called once a position is served with no suspects held back. It clears earlier
@@ -410,12 +430,10 @@ func (g *Guard) updateTrust() bool {
 	return changed
 }
 
-// Close records a requested shutdown. Positions applied afterwards do not count. It is safe to call
-// more than once.
+// Close records a requested shutdown. It is safe to call more than once.
 func (g *Guard) Close() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.closed = true
 	defer g.closeFile()
 	if g.updateTrust() || g.record.Trying != nil {
 		g.record.Trying, g.record.Crashes, g.record.Retrying = nil, nil, nil

@@ -175,7 +175,7 @@ func TestCrashLoopDetection(t *testing.T) {
 	}
 }
 
-// runBusy simulates a process that gets a change every five seconds and is killed after the given
+// runBusy simulates a process that gets a change every five seconds and crashes after the given
 // lifetime.
 func (m *machine) runBusy(lifetime time.Duration, revision *uint64) {
 	m.t.Helper()
@@ -189,7 +189,7 @@ func (m *machine) runBusy(lifetime time.Duration, revision *uint64) {
 	}
 }
 
-// Occasional kills of a node with constant configuration changes are not blamed on a revision, however
+// Occasional crashes of a node with constant configuration changes are not blamed on a revision, however
 // briefly the last one was served.
 func TestCrashDetectionOnBusyNode(t *testing.T) {
 	for name, lives := range map[string][]time.Duration{
@@ -220,20 +220,32 @@ func TestCrashDetectionOnBusyNode(t *testing.T) {
 	}
 }
 
-// A process that is killed during a requested shutdown, such as a slow drain, has not crashed.
-func TestKilledDuringShutdown(t *testing.T) {
-	m := newMachine(t)
-	for range 4 {
-		g := m.start()
-		g.MarkApplying(positionAt(5))
-		if err := g.Close(); err != nil {
-			t.Error(err)
+func TestOnlyPanicsCountAfterTheBuild(t *testing.T) {
+	for output, want := range map[string]bool{"": false, "SIGABRT: abort\nPC=0x1\n": false, "panic: boom\n": true, "\nruntime stack:\n": true} {
+		m := newMachine(t)
+		for range 3 {
+			g := m.start()
+			g.MarkApplying(positionAt(5))
+			g.MarkBuilt()
+			if err := os.WriteFile(filepath.Join(m.dir, "crash.txt"), []byte(output), 0o600); err != nil {
+				t.Fatal(err)
+			}
 		}
-		g.MarkApplying(positionAt(6)) // updates continue during shutdown
-		g.MarkApplied(positionAt(6))
+		if got := m.start().Excludes(positionAt(5)); got != want {
+			t.Errorf("after three exits with the output %q: Excludes = %v, want %v", output, got, want)
+		}
 	}
-	if _, _, ok := m.start().LastRefused(); ok {
-		t.Error("what ran when the process was told to end is refused")
+}
+
+// Release 205fee0 wrote the fixture after a revocation and three kills.
+func TestOldRecordKeepsItsFloorAndBlamesNothing(t *testing.T) {
+	m := newMachine(t)
+	if err := os.CopyFS(m.dir, os.DirFS("testdata/v1")); err != nil {
+		t.Fatal(err)
+	}
+	g := m.start()
+	if _, _, refused := g.LastRefused(); refused || g.Floor().Revision == 0 {
+		t.Errorf("refused = %v, floor = %v, want only a floor", refused, g.Floor())
 	}
 }
 

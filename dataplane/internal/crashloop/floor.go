@@ -9,9 +9,6 @@ func (g *Guard) RecordRevocation(p config.Position) {
 	defer g.mu.Unlock()
 	g.record.Floor = positionFromConfig(p)
 	g.writeRecord()
-	if g.closed {
-		g.closeFile()
-	}
 }
 
 // Floor returns the last position passed to Revoked by this or an earlier process, or zero.

@@ -42,10 +42,10 @@ func (h *heldEntities) all(yield func(*heldEntry) bool) {
 
 // reportHeldBack logs and publishes how the held-back entities of p differ from those of old.
 func (b *Builder) reportHeldBack(old, p *Plan) {
-	if old.holds == p.holds {
+	if old.holds == p.holds && old.RouteCount() == p.RouteCount() {
 		return
 	}
-	list, unready := p.heldBack()
+	list, unready := p.HeldBack()
 	last := b.held.Load()
 	for i := range list[:min(len(list), config.MaxHeld)] {
 		e := &list[i]
@@ -65,10 +65,10 @@ func (b *Builder) reportHeldBack(old, p *Plan) {
 	}
 }
 
-// heldBack lists the held-back entities, newest first. unready is the entity that makes the node
+// HeldBack lists the held-back entities, newest first. unready is the entity that makes the node
 // unready, such as a required global plugin of the default workspace. A tenant's plugin cannot take the
 // node out of service.
-func (p *Plan) heldBack() (list []config.Held, unready *config.Held) {
+func (p *Plan) HeldBack() (list []config.Held, unready *config.Held) {
 	blocking := map[string]bool{}
 	for _, r := range p.holds.blocked.All {
 		for _, key := range r.missingKeys {
@@ -78,6 +78,7 @@ func (p *Plan) heldBack() (list []config.Held, unready *config.Held) {
 			list = append(list, e)
 		}
 	}
+	suspectRoutes := 0
 	for h := range p.holds.all {
 		key := h.Kind + "/" + h.ID
 		if unbuilt, ok := p.holds.unbuilt.Get(key); ok && unbuilt != h {
@@ -92,12 +93,24 @@ func (p *Plan) heldBack() (list []config.Held, unready *config.Held) {
 		if global && (unready == nil || e.ID < unready.ID) {
 			unready = &e
 		}
+		if p.holds.isSuspectRoute(key) {
+			suspectRoutes++
+		}
 		list = append(list, e)
 	}
 	slices.SortFunc(list, func(a, b config.Held) int {
 		return cmp.Or(cmp.Compare(b.Revision, a.Revision), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.ID, b.ID))
 	})
+	if unready == nil && suspectRoutes > 0 && suspectRoutes >= p.RouteCount() {
+		unready = new(list[0]) // no route is left to serve
+	}
 	return list, unready
+}
+
+// isSuspectRoute reports whether key is a route that responds with 503 after a crash loop.
+func (h *heldEntities) isSuspectRoute(key string) bool {
+	e, ok := h.withheld.Get(key)
+	return ok && e.Kind == "routes" && e.Outcome == config.Blocking
 }
 
 // blockedRouteEntry returns a held-back entry for a route that responds with 503 because it depends on

@@ -14,6 +14,9 @@ import (
 // An earlier process may have served the suspect version, so the replacement must not allow a request
 // that the suspect version refused. Changes that only revoke access are applied unchanged.
 func (n *buildState) replaceSuspect(c config.Change, previous []byte, reason string) config.Change {
+	if c.Kind == "upstreams" || c.Kind == "targets" {
+		return c // those that they replace are already deleted
+	}
 	s := n.b.schemas[c.Kind]
 	if s == nil || !isRoutingKind(c.Kind) && (previous != nil || !s.grantsAccess()) || isDisabled(c.Body) {
 		return c
@@ -52,11 +55,5 @@ func (s *tableSchema) grantsAccess() bool {
 	return slices.ContainsFunc(s.refs, func(c column) bool { return c.name == "consumer" })
 }
 
-// isDisabled reports whether a body describes a disabled entity or a target with weight 0.
-func isDisabled(body []byte) bool {
-	e := struct {
-		Enabled bool `json:"enabled"`
-		Weight  int  `json:"weight"`
-	}{true, 1}
-	return json.Unmarshal(body, &e) == nil && (!e.Enabled || e.Weight == 0)
-}
+// isDisabled reports whether a body describes a disabled entity.
+func isDisabled(body []byte) bool { return !decodePluginScope(body).Enabled }
