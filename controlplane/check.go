@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/command"
 	"github.com/sluice-gateway/sluice/shared/logging"
@@ -16,12 +17,33 @@ import (
 // checkStoreTimeout bounds how long Check waits for the database.
 const checkStoreTimeout = 10 * time.Second
 
-// Check returns the errors that New would, and logs the same warnings. It uses an empty, temporary
-// store and free ports, so it is safe to call while a control plane runs with the same settings.
+// copyStoreTimeout bounds how long Check takes to copy the store.
+const copyStoreTimeout = 2 * time.Minute
+
+// Check returns the errors that New would, and logs the same warnings. It also names the stored plugins
+// that do not build, and fails if routes need them. It uses a temporary copy of the store and free
+// ports, so it is safe to call while a control plane runs with the same settings.
 func Check(ctx context.Context, o Options) error {
+	return rehearse(ctx, o, func(c *ControlPlane) error { return c.checkPlugins(ctx) })
+}
+
+// CheckAndExport is like Check, but returns the configuration for a data plane to build.
+func CheckAndExport(ctx context.Context, o Options) (entities []command.StoredEntity, err error) {
+	err = rehearse(ctx, o, func(c *ControlPlane) (err error) {
+		entities, err = c.storedEntities(c.catalog.StreamedKinds()...)
+		return err
+	})
+	return entities, err
+}
+
+// rehearse opens a control plane on a copy of the store, and passes it to inspect.
+func rehearse(ctx context.Context, o Options, inspect func(*ControlPlane) error) error {
 	c := newWithDefaults(o)
-	scratch := c.s.Without("store_url")
-	return errors.Join(c.checkDatabase(ctx), command.Rehearse(scratch, c.log, func(s *settings.Settings) error {
+	databaseErr := c.checkDatabase(ctx)
+	return errors.Join(databaseErr, command.Rehearse(c.s.Without("store_url"), c.log, func(s *settings.Settings) error {
+		if databaseErr == nil {
+			c.copyStore(ctx, s.Path("prefix"))
+		}
 		errorLog, err := OpenErrorLog(s, io.Discard) //nolint:contextcheck // a syslog connection has its own timeout
 		if err != nil {
 			return err
@@ -32,8 +54,18 @@ func Check(ctx context.Context, o Options) error {
 		if err != nil {
 			return err
 		}
-		return plane.Close()
+		plane.logCollisions(ctx)
+		return errors.Join(inspect(plane), plane.Close())
 	}))
+}
+
+// copyStore only warns of a failure, because a user without access to the store may check the settings.
+func (c *ControlPlane) copyStore(ctx context.Context, prefix string) {
+	ctx, cancel := context.WithTimeout(ctx, copyStoreTimeout)
+	defer cancel()
+	if err := ops.CopyStore(ctx, c.s, prefix); err != nil {
+		c.log.Warn("the stored configuration is not checked", "error", err)
+	}
 }
 
 // checkDatabase checks that the database at store_url is reachable, without writing to it.

@@ -3,6 +3,7 @@ package dataplane
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/identity"
 	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/command"
@@ -17,10 +19,33 @@ import (
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
-// Check returns the errors that New would return, and logs the same warnings. It uses a temporary
-// prefix and free ports, and contacts no control plane, so it can run beside a node with the same
-// settings.
+// Check returns the errors that New would return, and logs the same warnings. It also builds the cached
+// configuration, names the entities that would be held back, and fails if routes need them. It uses a
+// temporary prefix and free ports, and contacts no control plane, so it can run beside a node with the
+// same settings.
 func Check(o Options) error {
+	return rehearse(o, func(d *DataPlane) error {
+		u, err := d.readCache(o.Settings.Path("prefix"))
+		if err != nil {
+			d.log.Warn("the cached configuration is not checked", "error", err)
+		}
+		return d.checkConfiguration(u.Changes)
+	})
+}
+
+// CheckEntities is like Check, but builds the given configuration.
+func CheckEntities(o Options, entities []command.StoredEntity) error {
+	return rehearse(o, func(d *DataPlane) error {
+		changes := make([]config.Change, len(entities))
+		for i, e := range entities {
+			changes[i] = config.Change{Op: config.Put, Kind: e.Kind, ID: e.ID, Body: e.Body}
+		}
+		return d.checkConfiguration(changes)
+	})
+}
+
+// rehearse opens a node in a temporary prefix, and passes it to inspect.
+func rehearse(o Options, inspect func(*DataPlane) error) error {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
@@ -45,7 +70,7 @@ func Check(o Options) error {
 		if err != nil {
 			return err
 		}
-		return node.Close()
+		return errors.Join(inspect(node), node.Close())
 	})
 }
 

@@ -64,6 +64,7 @@ type Builder struct {
 	schemas map[string]*tableSchema
 	current atomic.Pointer[Plan]
 	held    atomic.Pointer[heldReport]
+	dryRun  bool
 	// mu serializes builds.
 	mu sync.Mutex
 }

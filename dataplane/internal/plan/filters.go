@@ -103,6 +103,9 @@ func (n *buildState) buildFilter(scope pluginhost.Scope, e entity.Filter) (filte
 	var failed error
 	// Host.Build fails only if the callback does, and this one always succeeds.
 	_, env, _ := n.b.options.Host.Build(&pdk.Plugin{Name: filterPlugin, Build: func(env pdk.Env, raw json.RawMessage) (pdk.Phases, error) {
+		if n.b.dryRun {
+			env = validating(env)
+		}
 		if out.Filter, failed = n.b.options.Filters.NewFilter(env, e.Name, raw); failed != nil {
 			out.Filter = wasm.Broken(env, e.Name, failed)
 		}

@@ -57,10 +57,9 @@ func (b bothPlanes) serve(ctx context.Context, c *command.Invocation, control, d
 // check reports the errors and warnings that serve would, without serving.
 func (b bothPlanes) check(ctx context.Context, c *command.Invocation, control, data *settings.Settings) error {
 	return command.CheckStart(c.Stdout, func(log hclog.Logger) error {
-		return errors.Join(
-			controlplane.Check(ctx, controlplane.Options{Settings: control, Registry: b.registry, Logger: log}),
-			dataplane.Check(dataplane.Options{Settings: data, Registry: b.registry, Logger: log}), //nolint:contextcheck // the callee takes no context
-		)
+		entities, controlErr := controlplane.CheckAndExport(ctx, controlplane.Options{Settings: control, Registry: b.registry, Logger: log})
+		dataErr := dataplane.CheckEntities(dataplane.Options{Settings: data, Registry: b.registry, Logger: log}, entities) //nolint:contextcheck // the callee takes no context
+		return errors.Join(controlErr, dataErr)
 	}, control, data)
 }
 

@@ -1,0 +1,62 @@
+package dataplane
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/config"
+	"github.com/sluice-gateway/sluice/dataplane/internal/diskcache"
+	"github.com/sluice-gateway/sluice/shared/command"
+)
+
+// readCache returns the configuration in the disk cache of another prefix, or else
+// cluster_fallback_config. It reads a copy, because opening a cache tidies and re-encrypts it.
+func (d *DataPlane) readCache(prefix string) (config.Update, error) {
+	key, keyErr := d.s.AESKey("cache_encryption_key")
+	previous, previousErr := d.s.PreviousAESKeys("cache_encryption_key_previous")
+	from := filepath.Join(prefix, "cache")
+	copied := filepath.Join(d.s.Path("prefix"), "cache")
+	var copyErr error
+	if _, err := os.Stat(from); !errors.Is(err, fs.ErrNotExist) {
+		copyErr = os.CopyFS(copied, os.DirFS(from))
+	}
+	if err := errors.Join(keyErr, previousErr, copyErr); err != nil {
+		return config.Update{}, err
+	}
+	cache, err := diskcache.Open(copied, key, previous...)
+	if err != nil {
+		return config.Update{}, err
+	}
+	defer func() { _ = cache.Close() }()
+	loaded := cache.Load(nil)
+	for _, fault := range loaded.Faults {
+		d.log.Warn("disk cache is damaged", "fault", fault)
+	}
+	if fallback := d.fallbackLoader(key, previous); fallback != nil && loaded.Update.To.IsZero() {
+		return fallback()
+	}
+	return loaded.Update, nil
+}
+
+// checkConfiguration names the entities that a start would hold back, and fails if routes need them.
+func (d *DataPlane) checkConfiguration(entities []config.Change) error {
+	held, leftOut, err := d.plans.DryRun(context.Background(), entities)
+	if err != nil {
+		return err
+	}
+	for _, e := range leftOut {
+		d.log.Warn("entity would be left out", "kind", e.Kind, "id", e.ID, "reason", e.Message)
+	}
+	needed := 0
+	for _, e := range held {
+		d.log.Warn("entity would be held back", "kind", e.Kind, "id", e.ID, "name", e.Name, "field", e.Field, "reason", e.Message, "outcome", string(e.Outcome))
+		if e.Outcome == config.Blocking || slices.Contains([]string{"routes", "services", "upstreams", "listeners"}, e.Kind) {
+			needed++
+		}
+	}
+	return command.LostRoutesError(needed, d.log)
+}
