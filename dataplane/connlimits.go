@@ -12,9 +12,9 @@ import (
 
 const (
 	// Bytes of the process's memory limit that are required per client connection, per QUIC connection,
-	// and per connection with a large unfinished header. They are several times what a connection uses,
+	// and per connection with a large unfinished header. They are more than what a connection uses,
 	// because the configuration and the memory budget need most of the limit.
-	memoryPerClient, memoryPerQUIC, memoryPerLargeHeader = 128 << 10, 1 << 20, 4 << 20
+	memoryPerClient, memoryPerQUIC, memoryPerLargeHeader = 80 << 10, 1 << 20, 4 << 20
 	// minReserve is the minimum number of descriptors reserved for uses other than proxied traffic.
 	minReserve = 64
 	// statusMaxHeader bounds the request headers on the status listener, in bytes.
@@ -35,7 +35,7 @@ type connLimits struct {
 //
 // A quarter of the descriptors is reserved for the status and peer listeners, the configuration
 // stream, DNS, health checks, plugins, logs and files. The rest is split 2:3, so that there is an
-// upstream connection for each client connection, and for half as many further HTTP/2 streams.
+// upstream connection for each client connection, and for half as many mirrors, hedges and idle ones.
 func deriveConnLimits(descriptors int, memory int64, configured int) connLimits {
 	client := min((descriptors-max(descriptors/4, minReserve))/5*2, int(memory/memoryPerClient))
 	if configured > 0 {
@@ -76,14 +76,14 @@ func (d *DataPlane) openConnLimiters() error {
 	c := &d.conns
 	c.listening = n.listening
 	c.upstream, c.largeHeader, c.status, c.peer = limit(n.upstream), limit(n.largeHeader), limit(n.internal), limit(n.internal)
-	c.client = connlimit.New(connlimit.Options{Connections: n.client, Streams: n.client / 2, Large: c.largeHeader})
-	c.quic = connlimit.New(connlimit.Options{Connections: n.quic, Streams: n.client / 4})
+	c.client = connlimit.New(connlimit.Options{Connections: n.client, Streams: n.client, Large: c.largeHeader})
+	c.quic = connlimit.New(connlimit.Options{Connections: n.quic, Streams: n.client})
 	return nil
 }
 
 // TakePeak implements memory.Usage. It estimates the peak memory use of connections.
 func (c *connLimiters) TakePeak() int64 {
-	return int64(c.client.TakePeak())*(memoryPerClient/4) + int64(c.quic.TakePeak())*(memoryPerQUIC/4)
+	return int64(c.client.TakePeak())*(estimatedClientBytes/2) + int64(c.quic.TakePeak())*(memoryPerQUIC/4)
 }
 
 func (c *connLimiters) appendMetrics(b []byte) []byte {

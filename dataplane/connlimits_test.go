@@ -11,9 +11,9 @@ func TestDeriveConnLimits(t *testing.T) {
 	}{
 		{1024, 8 << 30, 0, connLimits{client: 306, upstream: 459, quic: 306, largeHeader: 2048, internal: 32, listening: 64}},
 		{65536, 8 << 30, 0, connLimits{client: 19660, upstream: 29490, quic: 8192, largeHeader: 2048, internal: 256, listening: 4096}},
-		{1 << 20, 512 << 20, 0, connLimits{client: 4096, upstream: 6144, quic: 512, largeHeader: 128, internal: 256, listening: 4096}},
+		{1 << 20, 512 << 20, 0, connLimits{client: 6553, upstream: 9829, quic: 512, largeHeader: 128, internal: 256, listening: 4096}},
 		{1 << 20, 512 << 20, 100, connLimits{client: 100, upstream: 150, quic: 100, largeHeader: 128, internal: 256, listening: 4096}},
-		{1 << 20, 512 << 20, 1 << 20, connLimits{client: 4096, upstream: 6144, quic: 512, largeHeader: 128, internal: 256, listening: 4096}},
+		{1 << 20, 512 << 20, 1 << 20, connLimits{client: 6553, upstream: 9829, quic: 512, largeHeader: 128, internal: 256, listening: 4096}},
 		{32, 16 << 20, 0, connLimits{client: 8, upstream: 12, quic: 8, largeHeader: 8, internal: 8, listening: 8}},
 	} {
 		if got := deriveConnLimits(c.descriptors, c.memory, c.configured); got != c.want {

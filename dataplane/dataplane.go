@@ -242,9 +242,6 @@ func (d *DataPlane) Run(ctx context.Context) error {
 	d.saveCrashOutput()
 	// Load the cached configuration before contacting the control plane.
 	d.client.Restore(ctx)
-	// Record a clean exit as soon as shutdown starts, because a supervisor may kill the process during
-	// a long drain. A process that is killed before this point counts as crashed.
-	defer context.AfterFunc(ctx, func() { _ = d.crashGuard.Close() })() // d.Close reports any error
 	group := lifecycle.Group{StopTimeout: d.gracePeriod(), Logger: d.log}
 	group.Add(lifecycle.Func("vaults", d.watchSecrets))              //nolint:contextcheck // actors are stopped by Interrupt, in order
 	group.Add(lifecycle.Func("held-back entities", d.retryHeldBack)) //nolint:contextcheck // same reason as above

@@ -9,24 +9,37 @@ import (
 )
 
 // Estimates of the memory that a connection uses, in bytes. The monitor corrects them by measuring.
-const estimatedClientBytes, estimatedQUICBytes = memoryPerClient / 2, memoryPerQUIC / 2
+const estimatedClientBytes, estimatedQUICBytes = 64 << 10, memoryPerQUIC / 2
+
+// spareRequestsDivisor keeps 1/spareRequestsDivisor of the request limit free whatever the memory use, so
+// that services with few requests in flight are not shed.
+const spareRequestsDivisor = 64
 
 // watchMemory adapts the node's limits to the memory that is left. The status and peer listeners and
 // the configuration stream are exempt.
 func (d *DataPlane) watchMemory(ctx context.Context) error {
 	b, c := &d.budgets, &d.conns
 	divisor, size := int64(1), b.memory.Stats().Limit
+	maxRequests := c.client.Stats().Limit
+	// A multiplexed request takes about as much memory as a connection.
+	clients := func() int64 { return max(c.client.Stats().Open, d.proxy.Shares.Active.Load()) }
 	var shrunk, shed time.Time
 	memory.Monitor(ctx, memory.MonitorOptions{
 		Limit: memory.Limit(), Logger: d.log,
 		Load: func() memory.Load {
-			return memory.Load{Bodies: b.memory.Stats().Used, Connections: c.client.Stats().Open*estimatedClientBytes + c.quic.Stats().Open*estimatedQUICBytes}
+			return memory.Load{Bodies: b.memory.Stats().Used, Connections: clients()*estimatedClientBytes + c.quic.Stats().Open*estimatedQUICBytes}
 		},
 		Apply: func(a memory.Allowance) {
 			b.allowance.Store(&a)
 			b.memory.SetCeiling(a.Bodies)
-			c.client.SetHeadroom(max(a.Headroom, 0) / estimatedClientBytes)
 			c.quic.SetHeadroom(max(a.Headroom, 0) / estimatedQUICBytes)
+			affordable := clients() + a.Headroom/estimatedClientBytes
+			guaranteed := d.proxy.Shares.Active.Load() + maxRequests/spareRequestsDivisor + 1
+			c.client.SetHeadroom(max(a.Headroom/estimatedClientBytes, guaranteed-c.client.Stats().Open, 0))
+			d.proxy.Shares.SetCapacity(min(max(affordable, guaranteed), maxRequests))
+			if a.Excess > 0 {
+				d.shedTunnels(a.Excess, maxRequests)
+			}
 			if a.Headroom < 0 && time.Since(shed) >= time.Second {
 				shed = time.Now()
 				c.client.Shed()
@@ -42,6 +55,15 @@ func (d *DataPlane) watchMemory(ctx context.Context) error {
 		},
 	})
 	return nil
+}
+
+// shedTunnels closes tunnels to free excess bytes. Those that fill a quarter of the request limit stay,
+// because so few cannot be the cause.
+func (d *DataPlane) shedTunnels(excess, maxRequests int64) {
+	closed := d.proxy.Shares.Tunnels.Shed(int(excess/estimatedClientBytes)+1, int(maxRequests/4))
+	if closed > 0 {
+		d.log.Warn("memory pressure: closing WebSockets and streams of the service that has the most", "closed", closed)
+	}
 }
 
 func (b *budgets) appendPressureMetrics(out []byte) []byte {

@@ -88,7 +88,7 @@ func (d *DataPlane) openProxy(lb *balancer.Balancer) error {
 		Ports:  ports, AllowDebug: d.s.Bool("allow_debug_header"), ErrorType: errorType, Errors: templates, MaxBody: d.s.Size("nginx_http_client_max_body_size"), Gzip: gzipOptions(d.s),
 		Charset: d.s.String("nginx_http_charset"), AccessLog: access, StreamLog: streams, Counters: d.counters, Memory: d.budgets.memory, Logger: log,
 		Recent: d.recent, SlowRequest: d.s.Duration("debug_requests_slow"), KeepRevoked: !d.s.Bool("close_revoked_streams"),
-		MaxMirrors: max(int(d.conns.upstream.Stats().Limit)/8, 1),
+		MaxMirrors: max(int(d.conns.upstream.Stats().Limit)/8, 1), Clients: d.conns.client,
 	})
 	d.onClose(d.proxy.Close)
 	return nil

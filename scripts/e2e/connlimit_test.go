@@ -157,7 +157,7 @@ func checkGoAwayReceived(t *testing.T, conn net.Conn) {
 }
 
 // addBlockingRoute adds the route /held, whose upstream blocks requests until release is called. await waits
-// until count requests are blocked.
+// until at least count requests are blocked.
 func (o *overloadCluster) addBlockingRoute(t *testing.T) (await func(count int), release func()) {
 	t.Helper()
 	var held atomic.Int64
@@ -174,7 +174,7 @@ func (o *overloadCluster) addBlockingRoute(t *testing.T) (await func(count int),
 	return func(count int) {
 		t.Helper()
 		eventually(t, waitTimeout, func() error {
-			if n := int(held.Load()); n != count {
+			if n := int(held.Load()); n < count {
 				return fmt.Errorf("the upstream holds %d requests, want %d", n, count)
 			}
 			return nil
@@ -195,32 +195,29 @@ func streamOpeningClient(count uint32) idleClient {
 	}
 }
 
+// A hung upstream gets three quarters of the requests in flight, over HTTP/1 and HTTP/2 together.
 func TestBusyClientsAtTheDescriptorLimit(t *testing.T) {
 	t.Parallel()
 	o := newOverloadCluster(t, func(n *node) { n.wrap = descriptorLimitCommand(lowDescriptorLimit) })
 	o.addHealthCheckedRoute(t)
 	await, release := o.addBlockingRoute(t)
-	limit, streams := o.poolMetric(t, "connections_limit", "client"), o.poolMetric(t, "streams_limit", "client")
-
-	const multiplexed = 10 * lowDescriptorLimit / 128
-	_, closeAll := openIdleClients(t, "tcp", o.h2c, multiplexed, multiplexed, streamOpeningClient(128))
-	await(multiplexed + streams)
-	o.checkStillWorking(t)
-	if o.poolMetric(t, "streams_refused_total", "client") == 0 {
-		t.Error("no stream was refused")
-	}
+	share := o.poolMetric(t, "connections_limit", "client")*3/4 - 1
 
 	plain := strings.TrimPrefix(o.node.base, "http://")
-	admitted, _ := openIdleClients(t, "tcp", plain, limit-multiplexed, limit, sendingClient("GET /held/wait HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"))
-	await(limit + streams)
-	refused, _ := openIdleClients(t, "tcp", plain, 1, 1, sendingClient(""))
-	if text, _ := io.ReadAll(refused[0]); !strings.HasPrefix(string(text), "HTTP/1.1 503 ") || !strings.Contains(string(text), "Retry-After: 1\r\n") {
-		t.Errorf("past the limit, got %q", text)
+	hung := sendingClient("GET /held/wait HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
+	admitted, _ := openIdleClients(t, "tcp", plain, share, share, hung)
+	await(share)
+	o.must("PATCH", "/services/held", form("retries", "1"), 200) // an edit does not renew the share
+	o.checkStillWorking(t)
+
+	_, closeAll := openIdleClients(t, "tcp", o.h2c, 1, 1, streamOpeningClient(128))
+	await(share + 1)
+	for range lowDescriptorLimit {
+		if r := o.node.must("GET", "/held/wait", nil, 503); r.header.Get("Retry-After") != "1" {
+			t.Fatalf("past the share, got the headers %v", r.header)
+		}
 	}
-	o.node.status.get("/status/ready")
-	if o.poolMetric(t, "connections_evicted_total", "upstream") == 0 {
-		t.Error("no pooled upstream connection made room")
-	}
+	o.checkStillWorking(t)
 
 	release()
 	for _, conn := range admitted {

@@ -131,7 +131,7 @@ func TestImportLayers(t *testing.T) {
 			{"dataplane/internal/controldial"},
 			{"dataplane/internal/config", "dataplane/internal/h2", "dataplane/internal/cow", "dataplane/internal/counters", "dataplane/internal/requestlog"},
 			{"dataplane/internal/message"},
-			{"dataplane/internal/rawio", "dataplane/internal/memory", "dataplane/internal/clock"},
+			{"dataplane/internal/rawio", "dataplane/internal/memory", "dataplane/internal/clock", "dataplane/internal/fairshare"},
 		},
 		{
 			{"shared/plugins"},

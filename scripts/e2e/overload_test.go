@@ -34,19 +34,25 @@ func parallelUnlessFullOverload(t *testing.T) {
 	}
 }
 
-// overloadCluster is a cluster with one node that has default settings and a memory limit of overloadMemoryLimit.
+// overloadCluster is a cluster with one node that has default settings and a memory limit.
 type overloadCluster struct {
 	*cluster
 
-	node *node
-	h2c  string // address of a listener for HTTP/2 without TLS
-	keys int
+	node  *node
+	h2c   string // address of a listener for HTTP/2 without TLS
+	keys  int
+	limit int64 // of the node's memory, in bytes
 }
 
 // newOverloadCluster starts the cluster. prepare may change how the node is started.
 func newOverloadCluster(t *testing.T, prepare ...func(n *node)) *overloadCluster {
 	t.Helper()
-	o := &overloadCluster{cluster: newCluster(t, 0), h2c: process.FreeAddress()}
+	return newOverloadClusterWithLimit(t, overloadMemoryLimit, prepare...)
+}
+
+func newOverloadClusterWithLimit(t *testing.T, limit int, prepare ...func(n *node)) *overloadCluster {
+	t.Helper()
+	o := &overloadCluster{limit: int64(limit), cluster: newCluster(t, 0), h2c: process.FreeAddress()}
 	o.addService("plain", newEcho(t, "up").URL, "/plain")
 	o.addService("keyed", newEcho(t, "up").URL, "/keyed")
 	o.must("POST", "/routes/keyed/plugins", form("name", "key-auth"), 201)
@@ -60,11 +66,11 @@ func newOverloadCluster(t *testing.T, prepare ...func(n *node)) *overloadCluster
 	for _, p := range prepare {
 		p(n)
 	}
-	if dir := createMemoryCgroup(t); dir != "" {
+	if dir := createMemoryCgroup(t, limit); dir != "" {
 		n.wrap = append([]string{"sh", "-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, dir}, n.wrap...)
 	} else {
 		t.Log("cannot create a cgroup: using GOMEMLIMIT at 90% of the limit, as the Helm chart does")
-		n.env = append(n.env, "GOMEMLIMIT="+strconv.Itoa(overloadMemoryLimit/10*9))
+		n.env = append(n.env, "GOMEMLIMIT="+strconv.Itoa(limit/10*9))
 	}
 	n.start()
 	n.awaitReady()
@@ -72,9 +78,9 @@ func newOverloadCluster(t *testing.T, prepare ...func(n *node)) *overloadCluster
 	return o
 }
 
-// createMemoryCgroup creates a child of the test's own cgroup, with its memory limited to overloadMemoryLimit. It
+// createMemoryCgroup creates a child of the test's own cgroup, with its memory limited to limit bytes. It
 // returns the cgroup's directory, or "" if creating it is not permitted.
-func createMemoryCgroup(t *testing.T) string {
+func createMemoryCgroup(t *testing.T, limit int) string {
 	t.Helper()
 	groups, _ := os.ReadFile("/proc/self/cgroup")
 	for line := range strings.Lines(string(groups)) {
@@ -99,7 +105,7 @@ func createMemoryCgroup(t *testing.T) string {
 				t.Error(err)
 			}
 		})
-		if os.WriteFile(filepath.Join(dir, file), []byte(strconv.Itoa(overloadMemoryLimit)), 0o600) == nil {
+		if os.WriteFile(filepath.Join(dir, file), []byte(strconv.Itoa(limit)), 0o600) == nil {
 			return dir
 		}
 	}
@@ -143,8 +149,8 @@ func (o *overloadCluster) checkSurvivesLoad(t *testing.T, load func(ctx context.
 		return err
 	}, n.program)
 	highest, err := o.procStatus("VmHWM:")
-	if err != nil || highest >= overloadMemoryLimit {
-		t.Errorf("peak RSS is %d MiB (%v), want less than %d MiB", highest>>20, err, overloadMemoryLimit>>20)
+	if err != nil || highest >= o.limit {
+		t.Errorf("peak RSS is %d MiB (%v), want less than %d MiB", highest>>20, err, o.limit>>20)
 	}
 	t.Logf("anonymous memory: %d MiB before, %d MiB at most, %d MiB %.0f s after; peak RSS since the start: %d MiB",
 		before>>20, peak>>20, after>>20, time.Since(ended).Seconds(), highest>>20)

@@ -49,6 +49,21 @@ func clientKey(addr netip.Addr) netip.Addr {
 	return addr
 }
 
+// EvictStalled evicts a stalled upload of the client that holds over half of the connections, unless
+// that is newcomer. It reports whether it did.
+func (l *Limiter) EvictStalled(newcomer netip.Addr) bool {
+	if l == nil {
+		return false
+	}
+	l.mu.Lock()
+	victim := l.evictStalledLocked(clientKey(newcomer))
+	l.mu.Unlock()
+	if victim != nil {
+		(*victim.evict.Load())()
+	}
+	return victim != nil
+}
+
 // evictStalledLocked removes a stalled connection of the client that holds over half of the
 // connections, unless that is newcomer. The caller must call its evict function.
 func (l *Limiter) evictStalledLocked(newcomer netip.Addr) *Slot {

@@ -58,6 +58,9 @@ type Allowance struct {
 	// Headroom is the number of bytes left for new connections. If it is negative, idle connections
 	// should be closed.
 	Headroom int64
+	// Excess is how far two garbage collections in a row were above connectionPercent, in bytes. It is
+	// reported once for each collection, and is 0 otherwise.
+	Excess int64
 	// Divisor is the factor by which the size limits of caches and queues must be reduced. It is 1
 	// without memory pressure.
 	Divisor int64
@@ -149,7 +152,9 @@ func (m *monitor) percentOfLimit(n int64) int64 { return m.o.Limit / 100 * n }
 // sampleOnce takes one sample, and returns the time until the next.
 func (m *monitor) sampleOnce() time.Duration {
 	s, load := m.read(), m.o.Load()
+	var confirmed int64
 	if s.cycles != m.measured.cycles {
+		confirmed = min(s.live, m.measured.live)
 		m.recordCollection(s, load)
 	}
 	m.load = load
@@ -165,6 +170,7 @@ func (m *monitor) sampleOnce() time.Duration {
 	m.o.Apply(Allowance{
 		Bodies:   max(m.percentOfLimit(bodyPercent)+raise-other, m.o.Limit/minBodyDivisor),
 		Headroom: m.percentOfLimit(connectionPercent) + raise - used,
+		Excess:   max(confirmed-m.percentOfLimit(connectionPercent)-raise, 0),
 		Divisor:  m.divisor, Used: used,
 	})
 	if used >= m.percentOfLimit(restorePercent) {

@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/counters"
 	"github.com/sluice-gateway/sluice/dataplane/internal/cow"
+	"github.com/sluice-gateway/sluice/dataplane/internal/fairshare"
 	"github.com/sluice-gateway/sluice/dataplane/internal/router"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
@@ -136,6 +137,8 @@ type Service struct {
 	TLS *UpstreamTLS
 	// Endpoints caches the transport's endpoint of each address.
 	Endpoints EndpointCache
+	// Usage counts the requests in flight. All versions of a service share it.
+	Usage *fairshare.Usage
 	// blocked is set if the service's TLS settings cannot be built. Its routes respond with 503.
 	blocked bool
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/cow"
+	"github.com/sluice-gateway/sluice/dataplane/internal/fairshare"
 	"github.com/sluice-gateway/sluice/shared/entity"
 )
 
@@ -31,7 +32,10 @@ func (n *buildState) buildServices(p *Plan) map[string]struct{} {
 			edit.Delete(id)
 			continue
 		}
-		s := &Service{Entity: e, Base: e.Path}
+		s := &Service{Entity: e, Base: e.Path, Usage: new(fairshare.Usage)}
+		if old, ok := n.old.services.Get(id); ok {
+			s.Usage = old.Usage
+		}
 		if s.Base == "" {
 			s.Base = "/"
 		}

@@ -11,11 +11,12 @@ type heldSlots struct {
 	peer, limit bool
 }
 
-// admitToUpstream applies the upstream's concurrency limits. If the request is rejected, it sets a 503 response
-// and returns false.
+// admitToUpstream applies the service's share and the upstream's concurrency limits. If the request is
+// rejected, it sets a 503 response and returns false.
 func (rc *requestContext) admitToUpstream(x *pdk.Exchange) bool {
-	if rc.upstream == nil {
-		return true
+	withinShare := rc.beginWait(x)
+	if !withinShare || rc.upstream == nil {
+		return withinShare
 	}
 	admitted, reason := rc.upstream.Admit(&rc.clientCtx)
 	if reason != "" {

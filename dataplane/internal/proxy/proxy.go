@@ -14,12 +14,14 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
 	"github.com/sluice-gateway/sluice/dataplane/internal/clock"
 	"github.com/sluice-gateway/sluice/dataplane/internal/counters"
+	"github.com/sluice-gateway/sluice/dataplane/internal/fairshare"
 	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/requestlog"
 	"github.com/sluice-gateway/sluice/dataplane/internal/router"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/accesslog"
 	"github.com/sluice-gateway/sluice/shared/budget"
+	"github.com/sluice-gateway/sluice/shared/connlimit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/percpu"
 )
@@ -68,6 +70,8 @@ type Options struct {
 	Counters     *counters.Set  // nil disables traffic metrics
 	Memory       *budget.Budget // memory budget for bodies; nil means no limit
 	MaxMirrors   int            // mirrored requests in flight; 0 means, and the most is, 1024
+	// Clients limits the client connections. It may be nil.
+	Clients *connlimit.Limiter
 	// KeepRevoked lets open requests and tunnels outlive their consumer and credential.
 	KeepRevoked bool
 	// Recent receives refused, failed and slow requests; nil keeps none. A request is slow if its response
@@ -97,6 +101,9 @@ type Proxy struct {
 	// refreshes limits the background refreshes of caches. They end with the mirrors.
 	refreshes mirrorPool
 	Counts    Counters
+	// Shares divides the requests in flight among services. The routes without one share serviceless.
+	Shares      fairshare.Pool
+	serviceless fairshare.Usage
 	// subrequests are the running requests that plugins sent to the node's own routes.
 	subrequests sync.WaitGroup
 	streamLinks streamLinks
@@ -187,6 +194,7 @@ type requestState struct {
 	upstream *balancer.Upstream
 	peer     balancer.Peer
 	held     heldSlots
+	share    serviceShare
 	// upstreamBody is the response body before plugins could wrap it.
 	upstreamBody pdk.Body
 	// lastError is the error of the final attempt, or nil if it succeeded.
@@ -274,6 +282,7 @@ func (p *Proxy) beginRequest(x *pdk.Exchange) *requestContext {
 // endRequest releases what the request holds and resets the context for reuse.
 func (p *Proxy) endRequest(rc *requestContext) {
 	rc.releaseUpstream()
+	rc.releaseShare()
 	rc.slot.End()
 	p.Counts.Active.Add(-1)
 	if !rc.stream {
@@ -351,6 +360,7 @@ func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) 
 		rc.selectGlobalPlugins()
 	} else {
 		p.trackPendingRequest(rc, x)
+		rc.admitToService(x)
 		rc.runAccessPhase()
 	}
 	rc.timing.endStep()
@@ -438,6 +448,7 @@ func (p *Proxy) sendResponse(rc *requestContext, x *pdk.Exchange, r Responder) {
 		filter = p.o.Gzip.compress(x, filter)
 	}
 	rc.slot.End()
+	rc.share.endWait()
 	if err := r.Send(x, filter); err != nil {
 		rc.sendErr = err
 		if !x.Response.HeadSent && rc.call.ClientGone() {

@@ -39,6 +39,7 @@ func (p *Proxy) Stream(ctx context.Context, x *pdk.Exchange, c StreamClient) {
 	accepted := p.runPrereadPhase(rc, x, c)
 	x.AccessDone = clock.Now()
 	if accepted && p.connectStream(ctx, rc, x) {
+		rc.trackTunnel()
 		unlink := p.streamLinks.link(&x.Request, rc.call.Upgraded.Conn)
 		defer unlink()
 		rc.sendErr = c.Join(rc.call.Upgraded, rc.call.Timeouts)
@@ -69,6 +70,9 @@ func (p *Proxy) runPrereadPhase(rc *requestContext, x *pdk.Exchange, c StreamCli
 	}
 	if rc.route.Service != nil {
 		rc.prepareStreamUpstream() // before the plugins, which may change the target
+	}
+	if x.Request.Scheme != "udp" { // the connection limiter evicts UDP sessions instead
+		rc.admitToService(x)
 	}
 	rc.runAccessPhase()
 	switch {

@@ -410,6 +410,7 @@ func (p *Proxy) serveTunnel(rc *requestContext, x *pdk.Exchange, r Responder) {
 		return
 	}
 	rc.slot.End()
+	rc.trackTunnel()
 	conn, buffered, err := r.Hijack(x)
 	if err != nil {
 		rc.sendErr = err

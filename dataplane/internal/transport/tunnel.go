@@ -24,8 +24,9 @@ type Upgraded struct {
 	Revoked context.Context //nolint:containedctx // lives as long as the connection
 
 	slot     *connlimit.Slot
-	buffered []byte         // data read along with the 101 response
-	hangups  *rawio.Hangups // may be nil
+	buffered []byte                      // data read along with the 101 response
+	hangups  *rawio.Hangups              // may be nil
+	tunnel   atomic.Pointer[tunnelState] // nil unless a tunnel runs
 }
 
 // Connect opens an unpooled connection for a TCP, TLS or UDP proxy session. The caller must call
@@ -46,6 +47,13 @@ func (u *Upgraded) Release() { u.slot.Release() }
 
 // Close closes the connection without a tunnel.
 func (u *Upgraded) Close() error { return u.Conn.Close() }
+
+// Abort makes a running tunnel close both of its connections. It does not wait for that.
+func (u *Upgraded) Abort() {
+	if state := u.tunnel.Load(); state != nil {
+		go state.close() // closing TLS writes to the peer
+	}
+}
 
 // halfCloseTimeout is how long a tunnel may be idle after one side has closed.
 const halfCloseTimeout = 5 * time.Second
@@ -87,6 +95,8 @@ func newTunnel(client net.Conn, u *Upgraded, t Timeouts) (up, down *tunnelDirect
 
 func runTunnel(up, down *tunnelDirection, ahead []byte, u *Upgraded) error {
 	state := up.tunnelState
+	u.tunnel.Store(state)
+	defer u.tunnel.Store(nil)
 	var wait sync.WaitGroup
 	wait.Go(func() { up.run(ahead) })
 	down.run(u.buffered)
