@@ -73,6 +73,7 @@ func serve(s *settings.Settings, o Options) error {
 		return err
 	}
 	defer errorLog.Close()
+	errorLog.SetSynchronous(false)
 	logger := errorLog.Logger
 	for _, warning := range command.Warnings(s) {
 		logger.Warn(warning)

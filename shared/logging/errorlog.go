@@ -14,8 +14,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
-// ErrorLog is a message log whose destination comes from a setting. Logging never blocks; see Writer.
-// It must be closed, or its last messages may be lost.
+// ErrorLog is a message log whose destination comes from a setting. Unless it is synchronous, logging
+// never blocks (see Writer), and it must be closed, or its last messages may be lost.
 type ErrorLog struct {
 	// Logger writes to the destination.
 	Logger hclog.Logger
@@ -81,6 +81,10 @@ func (l *ErrorLog) setOutput(w *Writer, minLevel hclog.Level) (err error) {
 	return err
 }
 
+// SetSynchronous sets whether logging waits until the message is written, so that a program can exit
+// without Close. The first write that takes over half a second turns this off.
+func (l *ErrorLog) SetSynchronous(on bool) { l.out.synchronous.Store(on) }
+
 // CaptureStandardLog sends the output of package log, which net/http and quic-go use, to this log.
 // Otherwise they write to standard error directly, and block if it is not being read.
 func (l *ErrorLog) CaptureStandardLog() {
@@ -141,8 +145,13 @@ func (o errorOutput) Write(p []byte) (int, error) { return o.LevelWrite(hclog.Er
 var syslogSeverities = map[hclog.Level]int{hclog.Error: 3, hclog.Warn: 4, hclog.Info: 5, hclog.Debug: 7, hclog.Trace: 7}
 
 func (o errorOutput) LevelWrite(level hclog.Level, p []byte) (int, error) {
-	if level >= o.minLevel {
-		o.to.addWithSeverity(syslogSeverities[level], p)
+	if level < o.minLevel {
+		return len(p), nil
+	}
+	o.to.addWithSeverity(syslogSeverities[level], p)
+	if o.to.synchronous.Load() {
+		inTime := o.to.awaitFlush()
+		o.to.synchronous.CompareAndSwap(true, inTime)
 	}
 	return len(p), nil
 }

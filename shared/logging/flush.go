@@ -63,6 +63,7 @@ func (w *Writer) run() {
 		select {
 		case <-ticker.C:
 		case <-w.wake:
+		case <-w.beginFlush:
 		}
 		// Check for close and reopen requests before flushing, so that the flush includes every entry
 		// added before the request.
@@ -87,6 +88,22 @@ func (w *Writer) run() {
 		w.closing.err = w.file.close()
 	}
 	close(w.closing.done)
+}
+
+// awaitFlush waits until the queued entries are written, and reports whether that happened in time.
+func (w *Writer) awaitFlush() bool {
+	timeout := time.NewTimer(maxSynchronousWait)
+	defer timeout.Stop()
+	for range 2 { // when the second flush begins, the first has ended
+		select {
+		case w.beginFlush <- struct{}{}:
+		case <-w.closing.done:
+			return false
+		case <-timeout.C:
+			return false
+		}
+	}
+	return true
 }
 
 // markWriteStart records when an operation on the destination began, so that a stall can be detected.

@@ -19,6 +19,8 @@ const (
 	stallTimeout = 2 * time.Second
 	// maxWait bounds Close and Reopen when the destination is slow but makes progress.
 	maxWait = 5 * time.Second
+	// maxSynchronousWait is how long a synchronous error log waits for one message to be written.
+	maxSynchronousWait = 500 * time.Millisecond
 )
 
 // Writer writes entries to a Target in the background. It never blocks a caller: when the
@@ -51,6 +53,11 @@ type Writer struct {
 	// Only the writer's goroutine uses these two and lastError.
 	external, internal dropReporter
 	lastError          error
+
+	// synchronous is set by ErrorLog.SetSynchronous.
+	synchronous atomic.Bool
+	// beginFlush is like wake, but unbuffered.
+	beginFlush chan struct{}
 
 	wake    chan struct{}
 	closed  atomic.Bool
@@ -89,6 +96,7 @@ func WriteLast(out io.Writer, lines []byte) {
 // newWriter returns a writer without a destination. The caller sets one and starts run.
 func newWriter(t Target, kind string) *Writer {
 	w := &Writer{target: t, kind: kind, wake: make(chan struct{}, 1), closing: controlRequest{done: make(chan struct{})}}
+	w.beginFlush = make(chan struct{})
 	if kind != errorKind && !t.isSyslog() {
 		w.flushAt = cmp.Or(t.Buffer, defaultBuffer)
 	}

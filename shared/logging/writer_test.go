@@ -50,6 +50,28 @@ func errorLog(t *testing.T, stderr io.Writer, args ...string) *ErrorLog {
 	return l
 }
 
+func TestSynchronousLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		out := &destination{gate: make(chan struct{}, 1), capacity: -1}
+		l := errorLog(t, out)
+		defer l.Close()
+		defer close(out.gate)
+		l.SetSynchronous(true)
+		out.gate <- struct{}{}
+		l.Logger.Error("first")
+		if !strings.Contains(out.text.String(), "first") {
+			t.Error("the message is not written yet")
+		}
+		began := time.Now()
+		for range 3 {
+			l.Logger.Error("stuck")
+		}
+		if waited := time.Since(began); waited != maxSynchronousWait {
+			t.Errorf("waited %v for a stuck destination", waited)
+		}
+	})
+}
+
 func TestStuckDestinationDropsAndReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const lines = 10_000

@@ -24,6 +24,7 @@ func (b bothPlanes) serve(ctx context.Context, c *command.Invocation, control, d
 		return err
 	}
 	defer errorLog.Close()
+	errorLog.SetSynchronous(false)
 	controlLog, err := controlplane.OpenErrorLog(control, c.Stderr) //nolint:contextcheck // same reason as above
 	if err != nil {
 		return err
