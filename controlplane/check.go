@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/command"
 	"github.com/sluice-gateway/sluice/shared/logging"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -65,6 +68,10 @@ func (c *ControlPlane) copyStore(ctx context.Context, prefix string) {
 	defer cancel()
 	if err := ops.CopyStore(ctx, c.s, prefix); err != nil {
 		c.log.Warn("the stored configuration is not checked", "error", err)
+	}
+	// Without this file, the check verifies each password of declarative_config against its stored hash.
+	if memo, err := os.ReadFile(filepath.Join(c.s.Path("prefix"), hashMemoFile)); err == nil {
+		_ = atomicfile.Write(filepath.Join(prefix, hashMemoFile), memo, 0o600)
 	}
 }
 

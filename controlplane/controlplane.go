@@ -244,7 +244,7 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 	if err != nil {
 		return nil, nil, err
 	}
-	c.hashes = hashmemo.Open(filepath.Join(prefix, "declared-hashes"), key)
+	c.hashes = hashmemo.Open(filepath.Join(prefix, hashMemoFile), key)
 	writeStore, err := c.openAudit(kinds)
 	if err != nil {
 		return nil, nil, err

@@ -76,6 +76,9 @@ func importIntoStoppedStore(ctx context.Context, o Options, document io.Reader) 
 	return done.Created, done.Updated, err
 }
 
+// hashMemoFile is the file in the prefix that recognizes the unchanged passwords of declarative_config.
+const hashMemoFile = "declared-hashes"
+
 // loadDeclarativeConfig replaces the configuration with declarative_config or
 // declarative_config_string, if either is set.
 func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context) error {
