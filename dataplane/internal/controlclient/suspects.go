@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
+	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/roothash"
 )
 
@@ -138,7 +139,7 @@ func (c *Client) retrySuspects(ctx context.Context) {
 		if !c.Status().Position.IsZero() {
 			wait *= holdFactor
 			if c.o.Guard != nil {
-				wait <<= min(c.o.Guard.FailedRetries(), 10)
+				wait = retry.Backoff{First: wait, Max: maxHold}.Delay(c.o.Guard.FailedRetries())
 			}
 		}
 		timer := time.NewTimer(min(wait, maxHold))
