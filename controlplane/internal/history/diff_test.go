@@ -1,6 +1,7 @@
 package history
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
@@ -16,5 +17,19 @@ func TestSecretIsNotUsedAsName(t *testing.T) {
 	h := &History{o: Options{Kinds: kinds, Mask: func(kind string, o schema.Object) (schema.Object, []string) { return audit.Mask(kinds, kind, o) }}}
 	if got := h.diffEntity("badges", "1", nil, []byte(`{"username":"hidden","group":"staff"}`)).Name; got != "staff" {
 		t.Errorf("got name %q, want staff", got)
+	}
+}
+
+func TestRemask(t *testing.T) {
+	kinds := entity.NewKinds(entity.Options{})
+	h := &History{o: Options{Mask: func(kind string, o schema.Object) (schema.Object, []string) { return audit.Mask(kinds, kind, o) }}}
+	const format = `[{"fields":[{"after":[{"name":"X-K","value":%q}],"before":null,"field":"filters.request_headers.set","secret":%t},` +
+		`{"after":["/b"],"before":["/a"],"field":"paths","secret":false}],"kind":"routes","name":"r"}]`
+	want := fmt.Sprintf(format, audit.Masked, true)
+	for _, stored := range []string{fmt.Sprintf(format, "hidden", false), want} {
+		got, err := h.Remask([]byte(stored))
+		if string(got) != want {
+			t.Errorf("got %s and %v, want %s", got, err, want)
+		}
 	}
 }

@@ -92,8 +92,9 @@ func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Positi
 	}
 	r := &Rollout{
 		ID: uuid.NewString(), Workspace: q.Workspace, CreatedBy: actorFromContext(ctx), CreatedAt: now(), Stages: q.Stages, Gates: q.Gates, Changes: len(changes),
-		Scope:    scopeOf(q.Change.Changes()),
-		Evidence: Evidence{Verdict: gate.Insufficient, Baseline: otherNodes, Checks: []gate.Check{}},
+		Scope:      scopeOf(q.Change.Changes()),
+		Evidence:   Evidence{Verdict: gate.Insufficient, Baseline: otherNodes, Checks: []gate.Check{}},
+		DiffMasked: true,
 	}
 	set, err := newChangeSet(r.ID, m.o.Store.Catalog, changes)
 	if err != nil {

@@ -73,6 +73,8 @@ type Rollout struct {
 	WatchedRoutes []string `json:"watched_routes,omitempty"`
 	// Scope is the traffic that the change can affect. It is nil in records of older versions.
 	Scope *gate.Scope `json:"scope,omitempty"`
+	// DiffMasked means that the stored diff shows only public values. It is false in records of older versions.
+	DiffMasked bool `json:"diff_masked,omitempty"`
 
 	// restored means that the record came from a backup and its pause has not been stored yet.
 	restored bool

@@ -151,8 +151,14 @@ func (a *API) controlRollout(c *rest.Call, action rollout.Action) (rest.Response
 
 func (a *API) findRollout(c *rest.Call) (*rollout.Rollout, json.RawMessage, error) {
 	r, diff, err := a.o.Rollouts.Get(c.Ctx, rest.ParseKey(c.Params[0]).ID)
-	if err == nil && isForeignRollout(c, r) {
-		err = rest.ErrNotFound
+	if err != nil {
+		return nil, nil, err
+	}
+	if isForeignRollout(c, r) {
+		return nil, nil, rest.ErrNotFound
+	}
+	if !r.DiffMasked {
+		diff, err = a.o.History.Remask(diff)
 	}
 	return r, diff, err
 }
