@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -78,6 +79,28 @@ func TestLoopsStaySmall(t *testing.T) {
 			r := nodes[0].get("/", "Accept: */*"+test.header)
 			if requests := awaitIdle(t, nodes...); r.StatusCode != 508 || requests > 50 {
 				t.Errorf("%d %s after %d requests, want 508 after at most 50", r.StatusCode, r.body, requests)
+			}
+		})
+	}
+}
+
+// Each pass asks about the same token or client, so it must not wait for the call of an earlier pass.
+func TestOpenIDConnectLoops(t *testing.T) {
+	for _, methods := range []string{`"userinfo"`, `"introspection","password","client_credentials"`} {
+		t.Run(methods, func(t *testing.T) {
+			t.Parallel()
+			g := newGateway(t, nil)
+			issuer := testServer(t, func(w http.ResponseWriter, r *http.Request) {
+				_, _ = fmt.Fprintf(w, `{"issuer":%q,"userinfo_endpoint":%[2]q,"introspection_endpoint":%[2]q,"token_endpoint":%[2]q}`,
+					"http://"+r.Host, "http://"+g.address+"/provider")
+			})
+			g.serve(
+				g.put("routes", 1, `"paths":["/"]`), g.put("routes", 2, `"paths":["/provider"]`),
+				g.put("plugins", 1, `"name":"openid-connect","config":{"issuer":%q,"client_id":["a"],"client_secret":["b"],"auth_methods":[%s]}`, issuer, methods),
+			)
+			r := g.get("/", "Authorization: Bearer t")
+			if requests := awaitIdle(t, g); r.StatusCode != 508 || requests > 10 {
+				t.Errorf("%d %s after %d requests, want 508 after at most 10", r.StatusCode, r.body, requests)
 			}
 		})
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"net/http"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -56,6 +57,15 @@ func TracedOriginOf(x *pdk.Exchange) Origin {
 	o := OriginOf(x)
 	o.trace = traceContext(x)
 	return o
+}
+
+// SharingKey returns a text that must be equal for exchanges to wait for one call. Otherwise a call that
+// leads back to the gateway would wait for itself. It is "" for a request that came without hops.
+func (o Origin) SharingKey() string {
+	if _, rest, _ := strings.Cut(o.hops, "="); rest == "1" {
+		return "" // the only hop is the first pass of the current route
+	}
+	return o.hops
 }
 
 // Send adds the origin's headers to r and calls send. It replaces no header of the caller, so a signature

@@ -44,10 +44,11 @@ func (r *request) cachedIdentity(kind, key string, load func() (*identity, error
 	for _, name := range r.calls.copiedArgs {
 		scope = scope.With(r.argument(name))
 	}
-	return r.cachedIdentityInScope(scope, key, load)
+	return r.cachedIdentityInScope(scope, key, false, load)
 }
 
-func (r *request) cachedIdentityInScope(scope tokencache.Scope, key string, load func() (*identity, error)) (*identity, error) {
+// cachedIdentityInScope is like cachedIdentity. With singleUse, requests share a load whatever their hops.
+func (r *request) cachedIdentityInScope(scope tokencache.Scope, key string, singleUse bool, load func() (*identity, error)) (*identity, error) {
 	old, found := r.cache.Get(scope, key)
 	if !found || old.id != nil && !r.isStillTrusted(old.id) {
 		old = cacheEntry{}
@@ -55,7 +56,11 @@ func (r *request) cachedIdentityInScope(scope tokencache.Scope, key string, load
 	if r.now < old.until {
 		return old.id, old.err
 	}
-	v, err, _ := r.cache.loads.Do(strconv.FormatUint(uint64(scope), 36)+" "+key, func() (any, error) {
+	hops := ""
+	if !singleUse {
+		hops = relay.OriginOf(r.x).SharingKey()
+	}
+	v, err, _ := r.cache.loads.Do(strconv.FormatUint(uint64(scope), 36)+" "+hops+" "+key, func() (any, error) {
 		if e, _ := r.cache.Get(scope, key); e.id != nil && r.now < e.until && r.isStillTrusted(e.id) {
 			return e.id, nil // another load has just finished
 		}
