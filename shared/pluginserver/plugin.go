@@ -52,7 +52,7 @@ func (u *hostRef) Close() error {
 }
 
 func buildPhases(h *host, env pdk.Env, name string, phases []string, config json.RawMessage) (p pdk.Phases, err error) {
-	i := &instance{plugin: name, host: ops.HostOf(env), scope: &ops.Scope{Plugin: name, ID: env.PluginID()}}
+	i := &instance{plugin: name, host: ops.HostOf(env), scope: ops.ScopeOf(env, name)}
 	if i.config, err = ops.PluginConfig(env, config); err != nil {
 		return p, err
 	}
@@ -118,7 +118,7 @@ func (i *instance) logAsync(x *pdk.Exchange) {
 		defer release()
 		defer copied.Reset()
 		if err := i.runEvent(copied, ops.Log, "log", entry); err != nil && shouldLog(&l.counters.lastFailureLog) {
-			l.log.Error("log phase failed", "plugin", i.plugin, "request_id", copied.ID, "error", err)
+			l.log.Error("log phase failed", "plugin", i.plugin, "request_id", copied.ID, "error", i.scope.Redact(err))
 		}
 	}) {
 		release()

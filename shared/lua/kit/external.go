@@ -20,7 +20,7 @@ type Caller struct {
 
 // NewCaller returns the Caller for one plugin config.
 func NewCaller(env pdk.Env, plugin string) *Caller {
-	return &Caller{host: ops.HostOf(env), scope: &Scope{Plugin: plugin, ID: env.PluginID()}}
+	return &Caller{host: ops.HostOf(env), scope: ops.ScopeOf(env, plugin)}
 }
 
 // Call calls the named PDK function; see ops.Caller.Call.

@@ -33,7 +33,7 @@ func Compile(env pdk.Env, plugin, field, source string) (*Function, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Function{field: field, pool: env.Lua(), program: program, scope: &Scope{Plugin: plugin, ID: env.PluginID()}}
+	f := &Function{field: field, pool: env.Lua(), program: program, scope: ops.ScopeOf(env, plugin)}
 	env.Go(func(ctx context.Context) {
 		<-ctx.Done()
 		program.Close()

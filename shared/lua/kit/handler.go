@@ -12,6 +12,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -39,7 +40,7 @@ type binding struct {
 // NewHandler returns the handler for one plugin config, which is a JSON object.
 func NewHandler(env pdk.Env, plugin string, config []byte) *Handler {
 	h := &Handler{
-		kit: kitOf(env.Lua()), scope: &Scope{Plugin: plugin, ID: env.PluginID()}, config: config,
+		kit: kitOf(env.Lua()), scope: ops.ScopeOf(env, plugin), config: config,
 		bindings: make([]atomic.Pointer[binding], env.Lua().Size()),
 	}
 	h.kit.handlers.add(h)

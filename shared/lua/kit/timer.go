@@ -169,7 +169,7 @@ func threadMethods() map[string]method {
 	return map[string]method{
 		"spawn": func(c call) int {
 			t := lua.RunOf(c.LState).Spawn(c.LState, c.CheckFunction(1), lua.Arguments(c.LState, 2), func(err error) {
-				c.s.log(c.k, hclog.Error, "Lua thread failed", "error", err)
+				c.s.log(c.k, hclog.Error, "Lua thread failed", "error", c.s.plugin.Redact(err))
 			})
 			return lua.Return(c.LState, t.Value())
 		},

@@ -76,7 +76,7 @@ func (o origin) newSession(name string) *session {
 func (k *kit) requestlessRun(s *session, fn func(l *glua.LState)) func(r *lua.Run) error {
 	return func(r *lua.Run) error {
 		if err := r.Do(fn); err != nil && !errors.Is(err, lua.ErrKilled) {
-			s.log(k, hclog.Error, "Lua code failed", "phase", s.backgroundPhase, "error", withTraceback(r, err))
+			s.log(k, hclog.Error, "Lua code failed", "phase", s.backgroundPhase, "error", s.plugin.Redact(withTraceback(r, err)))
 		}
 		if finally := s.finally; finally != nil {
 			s.finally = nil

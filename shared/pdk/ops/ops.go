@@ -19,6 +19,25 @@ import (
 type Scope struct {
 	// Plugin is the plugin's name, and ID is the ID of the config.
 	Plugin, ID string
+
+	secrets redactor // may be nil
+}
+
+// redactor is a pdk.Env that knows the secrets of its config.
+type redactor interface{ Redact(message string) string }
+
+// ScopeOf returns the scope of the config that env belongs to.
+func ScopeOf(env pdk.Env, plugin string) *Scope {
+	secrets, _ := env.(redactor)
+	return &Scope{Plugin: plugin, ID: env.PluginID(), secrets: secrets}
+}
+
+// Redact returns the text of err without the secrets of the config.
+func (s *Scope) Redact(err error) string {
+	if s.secrets == nil {
+		return err.Error()
+	}
+	return s.secrets.Redact(err.Error())
 }
 
 // Node describes the process that operations run in.
