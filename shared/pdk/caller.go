@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/binary"
 	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
 )
 
 // caller holds what identifies the caller besides the exchange's current consumer and credential.
@@ -14,6 +16,8 @@ type caller struct {
 	key       string
 	nameStart int32
 	unknown   bool
+	// anonymous is the consumer that AuthenticateAnonymous received.
+	anonymous *entity.Consumer
 }
 
 // SharedCredential is implemented by a [Credential.Entity] that many users may share, such as the key of
@@ -45,11 +49,32 @@ func (x *Exchange) NameCaller(authority, name string) {
 // CallerName returns the name that was passed to [Exchange.NameCaller], or "".
 func (x *Exchange) CallerName() string { return x.caller.key[x.caller.nameStart:] }
 
-// CallerKey returns the key by which to count or balance a caller's requests: the ID of the consumer, or
-// else the [Exchange.CredentialKey].
+// AuthenticateAnonymous is like [Exchange.Authenticate], for a consumer that stands in for a caller who
+// failed to authenticate.
+func (x *Exchange) AuthenticateAnonymous(consumer *entity.Consumer) {
+	x.caller.anonymous = consumer
+	x.Authenticate(consumer, Credential{})
+}
+
+// CallerAnonymous reports whether the current consumer comes from [Exchange.AuthenticateAnonymous].
+func (x *Exchange) CallerAnonymous() bool {
+	return x.Consumer != nil && x.Consumer == x.caller.anonymous && x.Credential == (Credential{})
+}
+
+// CountedConsumer returns the consumer by which to count the request, or nil. A named caller takes
+// precedence over a consumer without a credential, such as an anonymous one.
+func (x *Exchange) CountedConsumer() *entity.Consumer {
+	if x.caller.key != "" && x.Credential == (Credential{}) {
+		return nil
+	}
+	return x.Consumer
+}
+
+// CallerKey returns the key by which to count or balance a caller's requests: the ID of the
+// [Exchange.CountedConsumer], or else the [Exchange.CredentialKey].
 func (x *Exchange) CallerKey() string {
-	if x.Consumer != nil {
-		return x.Consumer.ID
+	if c := x.CountedConsumer(); c != nil {
+		return c.ID
 	}
 	return x.CredentialKey()
 }

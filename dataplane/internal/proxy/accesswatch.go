@@ -41,6 +41,7 @@ type authentication struct {
 	workspace  string
 	consumer   *entity.Consumer
 	credential pdk.Credential
+	anonymous  bool
 }
 
 // accessWatch ends a request whose consumer or credential is revoked. It stands in for the exchange's
@@ -99,12 +100,11 @@ func (w *accessWatch) add(admitted *plan.Plan, x *pdk.Exchange) {
 		return
 	}
 	if n := len(w.authentications); n > 0 {
-		wasAnonymous := w.authentications[n-1].credential == pdk.Credential{}
-		if wasAnonymous || n == maxAuthentications {
+		if w.authentications[n-1].anonymous || n == maxAuthentications {
 			w.authentications = w.authentications[:n-1]
 		}
 	}
-	w.authentications = append(w.authentications, authentication{admitted, x.Workspace, x.Consumer, x.Credential})
+	w.authentications = append(w.authentications, authentication{admitted, x.Workspace, x.Consumer, x.Credential, x.CallerAnonymous()})
 	w.requestBody, _ = x.Request.Body.(io.Closer)
 	w.stopFollowingLocked()
 	switch {

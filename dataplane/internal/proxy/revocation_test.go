@@ -87,6 +87,7 @@ func TestWhatRevokesAStream(t *testing.T) {
 		"token expired":        {list{oauth2}, list{alice, app, token + `,"ttl":2`}, list{alice, app}, ""},
 		"session":              {list{keyAuth + orGuest, `"name":"session"`}, list{alice, guest, key}, list{alice, guest}, deleted},
 		"Lua, stored consumer": {list{lua("{id='" + numberedID(10) + "'}")}, list{alice}, nil, noConsumer},
+		"Lua, then a key":      {list{lua("{id='" + numberedID(11) + "'}"), keyAuth}, list{alice, guest, key}, list{alice, key}, noConsumer},
 		"Lua, made up":         {list{lua("{username='alice'},{id='x'}")}, list{alice}, nil, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -137,7 +137,7 @@ func authenticateAsAnonymous(x *pdk.Exchange, name string) error {
 	h := &x.Request.Header
 	setConsumerHeaders(h, c)
 	h.Add(HeaderAnonymous, "true")
-	x.Authenticate(c, pdk.Credential{})
+	x.AuthenticateAnonymous(c)
 	return nil
 }
 

@@ -46,7 +46,7 @@ func (id *Identity) Key(x *pdk.Exchange, identifier string) string {
 func (id *Identity) identifierValue(x *pdk.Exchange, identifier string) (kind, value string) {
 	switch identifier {
 	case "consumer":
-		switch c := x.Consumer; {
+		switch c := x.CountedConsumer(); {
 		case c == nil:
 			return kindEntity, x.CredentialKey()
 		case id.ConsumerKey == "consumer.username" && c.Username != "":
