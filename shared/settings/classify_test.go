@@ -2,6 +2,7 @@ package settings_test
 
 import (
 	"errors"
+	"os"
 	"strings"
 	"testing"
 
@@ -101,7 +102,18 @@ func TestClassification(t *testing.T) {
 }
 
 func TestIncludedDirectivesAreClassified(t *testing.T) {
+	include := func(text string) string { return "include " + writeSettingsFile(t, text) + ";" }
+	cycle := writeSettingsFile(t, "")
+	if err := os.WriteFile(cycle, []byte("include "+cycle+";"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	for _, test := range []struct{ text, name, want string }{
+		{"location /a { location /a/b {" + include(include("add_header A b;")) + "} }", "nginx_http_location", "warns"},
+		{"location /a {" + include(include("deny all;")) + "}", "nginx_http_location", "stops"},
+		{"location /a { include missing.conf; }", "nginx_http_location", "stops"},
+		{"location /a { include " + cycle + "; }", "nginx_http_location", "stops"},
+		{"server { listen 9542;" + include("deny all;") + "}", "nginx_http_server", "warns"},
+		{"server { listen 9542;" + include("listen 8443;") + "}", "nginx_http_server", "stops"},
 		{"location /x { deny all; }", "nginx_http_location", "stops"},
 		{"location = /health { access_log off; add_header A b; return 200 ok; }", "nginx_http_location", "warns"},
 		{"location /a { root /srv; location /a/old { return 301 /new; } }", "nginx_http_location", "warns"},

@@ -82,6 +82,9 @@ func (l *loader) classifyDirective(d *directive) {
 	if planesOfDirective(d.Name)&l.plane == 0 {
 		return
 	}
+	if matchesAnyPattern("server location if", d.Name) {
+		d.Block = l.inlineIncludes(d.Block, new(maxNestedFiles))
+	}
 	class, text := classOfDirective(d.Name), strings.Join(d.Args, " ")
 	// isSSLDirective matches a directive of any module that makes outgoing connections, such as
 	// proxy_ssl_<suffix> or grpc_ssl_<suffix>.

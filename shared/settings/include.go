@@ -17,6 +17,8 @@ import (
 const (
 	maxIncludeSize  = 32 << 20
 	maxIncludeFiles = 10000
+	// maxNestedFiles limits the files that one unsupported block includes, and so ends a cycle.
+	maxNestedFiles = 256
 )
 
 // includeFiles reads the files of an include directive into its block.
@@ -55,6 +57,41 @@ func (l *loader) includeFiles(d *directive) {
 			})
 		}
 	}
+}
+
+// inlineIncludes replaces the includes in an unsupported block with their directives, so that the block
+// can be classified. An include that cannot be read stays, and counts as a possible restriction.
+func (l *loader) inlineIncludes(block []nginxconf.Directive, filesLeft *int) (out []nginxconf.Directive) {
+	for _, d := range block {
+		included, ok := l.readNestedInclude(&d, filesLeft)
+		if ok {
+			out = append(out, l.inlineIncludes(included, filesLeft)...)
+			continue
+		}
+		d.Block = l.inlineIncludes(d.Block, filesLeft)
+		out = append(out, d)
+	}
+	return out
+}
+
+// readNestedInclude returns the directives that d includes, if it is an include whose files are all readable.
+func (l *loader) readNestedInclude(d *nginxconf.Directive, filesLeft *int) (all []nginxconf.Directive, ok bool) {
+	if d.Name != "include" || len(d.Args) != 1 || l.offline {
+		return nil, false
+	}
+	paths, err := includedPaths(l.nginxPrefix, d.Args[0])
+	*filesLeft -= len(paths)
+	if err != nil || len(paths) == 0 || *filesLeft < 0 {
+		return nil, false
+	}
+	for _, path := range paths {
+		list, err := readInclude(path)
+		if err != nil {
+			return nil, false
+		}
+		all = append(all, list...)
+	}
+	return all, true
 }
 
 // includedPaths expands a pattern as glob(3) does: sorted, and without hidden files.
