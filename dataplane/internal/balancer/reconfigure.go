@@ -26,6 +26,26 @@ func sameCheck(a, b *entity.Upstream, cause string) bool {
 	return true
 }
 
+// sameCriteria is like sameCheck, but ignores the pace of probes, on which no verdict depends.
+func sameCriteria(a, b *entity.Upstream, cause string) bool {
+	if cause == byChecks {
+		return reflect.DeepEqual(withoutPace(a.HealthChecks.Active), withoutPace(b.HealthChecks.Active))
+	}
+	return sameCheck(a, b, cause)
+}
+
+// withoutPace drops the concurrency, and reduces each interval to whether its probes are on.
+func withoutPace(c entity.ActiveCheck) entity.ActiveCheck {
+	c.Concurrency = 0
+	if c.Healthy.Interval > 0 {
+		c.Healthy.Interval = 1
+	}
+	if c.Unhealthy.Interval > 0 {
+		c.Unhealthy.Interval = 1
+	}
+	return c
+}
+
 // isCheckCurrent reports whether one of u's checks is still configured. Requests and probes can outlive it.
 func (u *Upstream) isCheckCurrent(cause string) bool {
 	newest := u.group.config.Load()
@@ -42,9 +62,12 @@ func (u *Upstream) configureGroup() {
 		return
 	}
 	for _, cause := range []string{byChecks, byTraffic, byOutliers} {
-		if !sameCheck(before, u.Entity, cause) {
+		if !sameCriteria(before, u.Entity, cause) {
 			u.releaseVerdicts(cause)
 		}
+	}
+	if !sameCheck(before, u.Entity, byChecks) {
+		g.b.checker.expedite(g)
 	}
 }
 
@@ -63,9 +86,6 @@ func (u *Upstream) releaseVerdicts(cause string) {
 		if changed {
 			u.onHealthChange(s)
 		}
-	}
-	if cause == byChecks {
-		g.b.checker.expedite(g)
 	}
 }
 

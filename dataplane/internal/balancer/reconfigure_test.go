@@ -28,6 +28,10 @@ func TestEditReleasesOnlyThatChecksVerdicts(t *testing.T) {
 		{"passive", func(e *entity.Upstream) { e.HealthChecks.Passive.Unhealthy.HTTPFailures = 9 }},
 		{"outlier", func(e *entity.Upstream) { e.OutlierDetection = nil }},
 		{"outlier", func(e *entity.Upstream) { e.OutlierDetection = &entity.OutlierDetection{ConsecutiveErrors: 9} }},
+		{"nothing", func(e *entity.Upstream) { e.HealthChecks.Active.Concurrency++ }},
+		{"nothing", func(e *entity.Upstream) { e.HealthChecks.Active.Healthy.Interval *= 2 }},
+		{"nothing", func(e *entity.Upstream) { e.HealthChecks.Active.Unhealthy.Interval *= 2 }},
+		{"active", func(e *entity.Upstream) { e.HealthChecks.Active.Healthy.Interval = 0 }},
 		{"nothing", func(e *entity.Upstream) { e.Tags = []string{"a"} }},
 	} {
 		for check, e := range checks {
