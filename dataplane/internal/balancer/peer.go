@@ -47,12 +47,15 @@ func (p *Peer) Done() {
 
 func (p *Peer) pickedBy(a algorithm) bool { return p.addr != nil && p.view.algorithm == a }
 
+// isScored reports whether the peer's algorithm reads its score.
+func (p *Peer) isScored() bool { return p.pickedBy(peakEWMA) || p.pickedBy(leastConnections) }
+
 // Observe records the time to the headers of a successful response, which arrived at now.
 func (p *Peer) Observe(took time.Duration, now time.Time) {
 	if p.addr != nil && p.addr.state.score.failures.Load() > 0 {
 		p.addr.state.score.failures.Store(0)
 	}
-	if p.pickedBy(peakEWMA) {
+	if p.isScored() {
 		p.addr.state.score.observeLatency(took, now)
 	}
 }
@@ -67,7 +70,7 @@ func (p *Peer) ObserveFailure(took time.Duration, now time.Time) {
 // ObserveCanceled records an attempt that was given up at now. It is a failure if the response was
 // overdue.
 func (p *Peer) ObserveCanceled(took time.Duration, now time.Time) {
-	if p.pickedBy(peakEWMA) && float64(took) > p.addr.state.score.latency(now.UnixNano()) {
+	if p.isScored() && float64(took) > p.addr.state.score.latency(now.UnixNano()) {
 		p.ObserveFailure(took, now)
 	}
 }

@@ -49,3 +49,23 @@ func TestHangWithoutTimeout(t *testing.T) {
 		})
 	}
 }
+
+func TestLeastConnectionsAvoidsOnlyOverdueTargets(t *testing.T) {
+	for waited, want := range map[time.Duration]bool{time.Millisecond: false, time.Second: true} {
+		synctest.Test(t, func(t *testing.T) {
+			u := newUpstream(t, &entity.Upstream{Algorithm: "least-connections"}, targets(1, 1))
+			left := pick(t, u, nil, nil)
+			left.Observe(10*time.Millisecond, time.Now())
+			left.ObserveCanceled(waited, time.Now())
+			avoided := true
+			for range 64 {
+				if pick(t, u, nil, nil).Port == left.Port {
+					avoided = false
+				}
+			}
+			if avoided != want {
+				t.Errorf("after a client left in %v, avoided = %v, want %v", waited, avoided, want)
+			}
+		})
+	}
+}
