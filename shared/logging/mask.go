@@ -31,11 +31,14 @@ func Redacting(log hclog.Logger, redact func(string) string) hclog.Logger {
 func (g maskingLogger) Log(level hclog.Level, msg string, args ...any) {
 	g.Logger.Log(level, msg, g.maskSecrets(args)...)
 }
+
 func (g maskingLogger) Trace(msg string, args ...any) { g.Logger.Trace(msg, g.maskSecrets(args)...) }
+
 func (g maskingLogger) Debug(msg string, args ...any) { g.Logger.Debug(msg, g.maskSecrets(args)...) }
 func (g maskingLogger) Info(msg string, args ...any)  { g.Logger.Info(msg, g.maskSecrets(args)...) }
 func (g maskingLogger) Warn(msg string, args ...any)  { g.Logger.Warn(msg, g.maskSecrets(args)...) }
 func (g maskingLogger) Error(msg string, args ...any) { g.Logger.Error(msg, g.maskSecrets(args)...) }
+
 func (g maskingLogger) With(args ...any) hclog.Logger {
 	return maskingLogger{g.Logger.With(g.maskSecrets(args)...), g.redact}
 }

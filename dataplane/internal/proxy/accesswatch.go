@@ -169,7 +169,7 @@ func (w *accessWatch) Watch(watcher pdk.Watcher) bool {
 func (w *accessWatch) beginTunnel() context.Context {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	ctx, cancel := context.WithCancel(context.Background()) //nolint:gosec // it has no parent to leak into
+	ctx, cancel := context.WithCancel(context.Background())
 	w.closeTunnel = cancel
 	if w.cause != nil {
 		cancel()
@@ -196,7 +196,7 @@ func (w *accessWatch) onTimer() {
 	for i, a := range w.authentications {
 		grants[i] = a.plan.Grant(a.workspace, a.consumer, a.credential)
 	}
-	ctx, cancel := context.WithCancel(context.Background()) //nolint:gosec // stop cancels it
+	ctx, cancel := context.WithCancel(context.Background())
 	w.stopFollowing = cancel
 	go w.follow(ctx, grants)
 }

@@ -54,7 +54,7 @@ func (c callerConfig) call(x *pdk.Exchange) error {
 		_, _ = relay.OwnRoutes().DoFor(x, r)
 		return nil
 	}
-	response, err := relay.OwnRoutes().Stream(x, r) //nolint:bodyclose // it ends with the exchange
+	response, err := relay.OwnRoutes().Stream(x, r)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func TestSubrequestStreams(t *testing.T) {
 	})
 	for _, upstreamAborts := range []bool{false, true} {
 		conn := g.dialAndSend("GET /outer HTTP/1.1\r\nHost: example.com\r\n\r\n", testkit.Timeout)
-		response, err := http.ReadResponse(bufio.NewReader(conn), nil) //nolint:bodyclose // conn is closed
+		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -93,7 +93,7 @@ func (g *testGateway) send(method, url string, header http.Header, body string) 
 	g.check(err)
 	request.Header = header
 	header.Set("Content-Type", "application/json")
-	response, err := http.DefaultTransport.RoundTrip(request) //nolint:forbidigo // a loopback address needs no DNS
+	response, err := http.DefaultTransport.RoundTrip(request)
 	g.check(err)
 	defer func() { _ = response.Body.Close() }()
 	text, err := io.ReadAll(response.Body)

@@ -15,7 +15,7 @@ import (
 // Fields of ngx.ctx that say who the caller is.
 const (
 	consumerKey   = "authenticated_consumer"
-	credentialKey = "authenticated_credential" //nolint:gosec // a field name
+	credentialKey = "authenticated_credential"
 	groupsKey     = "authenticated_groups"
 )
 

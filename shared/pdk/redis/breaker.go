@@ -99,7 +99,7 @@ func (b *breaker) guardCommand(ctx context.Context, command string, send func() 
 			return errBacklog
 		}
 	}
-	err := b.sendUnlessOpen(send)
+	err := b.sendUnlessOpen(send) //nolint:contextcheck // the probes outlive the command
 	if b.reloadSlots != nil && command != "cluster" && (isServerUnavailable(err) || redis.IsClusterDownError(err)) {
 		b.reloadSlots(ctx) // asynchronous and rate-limited
 	}

@@ -31,7 +31,7 @@ func (b *breaker) DialHook(next redis.DialHook) redis.DialHook {
 		g := b.generation.Load()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		defer context.AfterFunc(g.ctx, cancel)()
+		defer context.AfterFunc(g.ctx, cancel)() //nolint:contextcheck // the generation also ends the dial
 		conn, err := b.client.dialer.hedged(next)(ctx, network, address)
 		if err != nil {
 			unconnected, _ := net.Pipe()
@@ -41,7 +41,7 @@ func (b *breaker) DialHook(next redis.DialHook) redis.DialHook {
 		if secure, ok := conn.(*tls.Conn); ok {
 			c.socket = secure.NetConn()
 		}
-		c.unregister = context.AfterFunc(g.ctx, func() { _ = c.socket.Close() })
+		c.unregister = context.AfterFunc(g.ctx, func() { _ = c.socket.Close() }) //nolint:contextcheck // the connection outlives the dial
 		return c, nil
 	}
 }

@@ -81,8 +81,9 @@ func (ca *caClient) discover(ctx context.Context, apiURI string) error {
 
 // download returns the chains of a certificate, the default first.
 func (ca *caClient) download(ctx context.Context, account acme.Account, certURL string) ([]acme.Certificate, error) {
-	ca.HTTPClient.Transport = withoutARI{ca.transport}
-	defer func() { ca.HTTPClient.Transport = ca.transport }()
+	usual := ca.HTTPClient
+	ca.HTTPClient = dial.NewClient(withoutARI{ca.transport}, usual.Timeout)
+	defer func() { ca.HTTPClient = usual }()
 	return ca.GetCertificateChain(ctx, account, certURL)
 }
 
