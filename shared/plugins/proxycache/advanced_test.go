@@ -234,6 +234,7 @@ func TestHitOverBudgetIsNotLoadedFromRedis(t *testing.T) {
 }
 
 func TestRedisACLWithoutOptionalCommands(t *testing.T) {
+	testkit.Integration(t)
 	server := redistest.Start(t)
 	server.Must("ACL", "SETUSER", "default", "-hstrlen", "-sadd", "-scard", "-spop", "-pttl")
 	p := buildAdvanced(t, `"cache_control":true,"strategy":"redis","redis":`+server.Config())
