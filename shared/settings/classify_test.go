@@ -122,6 +122,8 @@ func TestIncludedDirectivesAreClassified(t *testing.T) {
 		{"location /a { root /srv; location /a/b { return 404; } }", "nginx_http_location", "stops"},
 		{"location / { return 301 https://$host$request_uri; }", "nginx_http_location", "stops"},
 		{"location /a { if ($arg_a) { return 302 /login; } }", "nginx_http_location", "stops"},
+		{"location /admin { return 302 /login; }", "nginx_http_location", "stops"},
+		{"location = / { return 302 /app; }", "nginx_http_location", "warns"},
 		{"location = /a { internal; }", "nginx_http_location", "stops"},
 		{`if ($host = a) { return 403; }`, "nginx_http_if", "stops"},
 		{"access_by_lua_block { ngx.exit(403) }", "nginx_http_access_by_lua_block", "stops"},

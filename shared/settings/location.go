@@ -34,8 +34,11 @@ func mayRestrictIn(block, d *nginxconf.Directive) bool {
 	case slices.Contains(d.Args, "deny"): // a semicolon is missing
 		return true
 	case d.Name == "return":
-		// A conditional response may demand a login, and a redirect to the same URI enforces HTTPS.
-		isMove := strings.HasPrefix(text, "3") && !strings.Contains(text, "uri")
+		// A conditional response or a temporary redirect may demand a login, and a redirect to the same URI
+		// enforces HTTPS.
+		isPermanent := strings.HasPrefix(text, "301") || strings.HasPrefix(text, "308")
+		leavesRoot := strings.HasPrefix(text, "3") && strings.Join(block.Args, "") == "=/"
+		isMove := (isPermanent || leavesRoot) && !strings.Contains(text, "uri")
 		return block.Name == "if" || (!strings.HasPrefix(text, "2") && !isMove)
 	case matchesAnyPattern(contentDirectives+" add_header allow client_max_body_size *_next_upstream*", d.Name):
 		return false
