@@ -24,7 +24,7 @@ func CopyStore(ctx context.Context, s *settings.Settings, prefix string) error {
 	if !exists || err != nil {
 		return err
 	}
-	into, err := os.Create(filepath.Join(prefix, state.StoreFile))
+	into, err := os.Create(filepath.Join(prefix, state.StoreFile)) //nolint:forbidigo // a scratch copy need not be durable
 	if err != nil {
 		return err
 	}

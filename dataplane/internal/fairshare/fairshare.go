@@ -52,7 +52,7 @@ func (p *Pool) MayWait(u *Usage) bool { return p.allows(&u.Waiting, waitingFacto
 func (p *Pool) allows(held *percpu.Counter, factor int64) bool {
 	capacity := p.capacity.Load()
 	wasAmple := p.ample.Load()
-	if capacity == 0 || (wasAmple && rand.Uint32()%sampleRate != 0) { //nolint:gosec // sampling
+	if capacity == 0 || (wasAmple && rand.Uint32()%sampleRate != 0) {
 		return true
 	}
 	free := max(capacity-p.Active.Load(), 0)

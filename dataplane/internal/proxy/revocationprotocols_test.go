@@ -211,7 +211,7 @@ func TestRevokedWebSockets(t *testing.T) {
 	g := newRecordingGateway(t, 0)
 	revoke := g.serveWithKeys(g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/"],"service":1`))
 	transports := g.transportsByVersion(t)
-	h2, err := new(wire.Transport).NewClientConn(g.dialAndSend("", testkit.Timeout)) // net/http has no extended CONNECT //nolint:staticcheck // net/http has no extended CONNECT
+	h2, err := new(wire.Transport).NewClientConn(g.dialAndSend("", testkit.Timeout)) //nolint:staticcheck // net/http has no extended CONNECT
 	if err != nil {
 		t.Fatal(err)
 	}
