@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/memory"
 	"github.com/sluice-gateway/sluice/shared/budget"
+	"github.com/sluice-gateway/sluice/shared/memlimit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 )
@@ -46,7 +47,7 @@ func (d *DataPlane) openBudgets(tempDir string) error {
 			return fmt.Errorf("%s: %d bytes is too small: expected at least 1m, or 0 for the default", name, n)
 		}
 	}
-	limit, files := memory.Limit(), int64(defaultTempFiles)
+	limit, files := memlimit.Limit(), int64(defaultTempFiles)
 	if memory.IsRAM(tempDir) {
 		files = min(files, limit/100*tmpfsPercent)
 	}
@@ -68,7 +69,7 @@ func (d *DataPlane) cacheSize() int64 {
 	if d.s.IsSet("mem_cache_size") {
 		return size
 	}
-	return min(size, memory.Limit()/cacheDivisor)
+	return min(size, memlimit.Limit()/cacheDivisor)
 }
 
 func (d *DataPlane) reclaimMemory(ctx context.Context) error {

@@ -5,8 +5,8 @@ import (
 	"runtime"
 	"strconv"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/memory"
 	"github.com/sluice-gateway/sluice/shared/connlimit"
+	"github.com/sluice-gateway/sluice/shared/memlimit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -68,7 +68,7 @@ func (d *DataPlane) openConnLimiters() error {
 	if d.o.InProcess != nil {
 		descriptors /= 2 // the other half is the control plane's
 	}
-	n := deriveConnLimits(descriptors, memory.Limit(), configured)
+	n := deriveConnLimits(descriptors, memlimit.Limit(), configured)
 	d.log.Info("connection limits", "client", n.client, "upstream", n.upstream, "quic", n.quic, "descriptors", descriptors)
 	limit := func(connections int) *connlimit.Limiter {
 		return connlimit.New(connlimit.Options{Connections: connections})

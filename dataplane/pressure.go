@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/memory"
+	"github.com/sluice-gateway/sluice/shared/memlimit"
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 )
 
@@ -25,7 +26,7 @@ func (d *DataPlane) watchMemory(ctx context.Context) error {
 	clients := func() int64 { return max(c.client.Stats().Open, d.proxy.Shares.Active.Load()) }
 	var shrunk, shed time.Time
 	memory.Monitor(ctx, memory.MonitorOptions{
-		Limit: memory.Limit(), Logger: d.log,
+		Limit: memlimit.Limit(), Logger: d.log,
 		Load: func() memory.Load {
 			return memory.Load{Bodies: b.memory.Stats().Used, Connections: clients()*estimatedClientBytes + c.quic.Stats().Open*estimatedQUICBytes}
 		},
@@ -76,7 +77,7 @@ func (b *budgets) appendPressureMetrics(out []byte) []byte {
 			level = 1
 		}
 	}
-	out = appendGauge(out, "sluice_dataplane_memory_limit_bytes", "Memory that the process may use.", memory.Limit())
+	out = appendGauge(out, "sluice_dataplane_memory_limit_bytes", "Memory that the process may use.", memlimit.Limit())
 	out = appendGauge(out, "sluice_dataplane_memory_used_bytes", "Estimate of the memory in use, without garbage.", used)
 	return appendGauge(out, "sluice_dataplane_memory_pressure", "0: none. 1: caches and log queues are shrunk. 2: new connections only replace idle ones.", level)
 }

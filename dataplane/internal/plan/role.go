@@ -12,10 +12,7 @@ func (b *Builder) roleOf(name string) pdk.Role {
 	if p, ok := b.options.Plugin(name); ok {
 		return p.Role
 	}
-	if p := plugins.Bundled().ByName(name); p != nil {
-		return p.Role
-	}
-	return pdk.RoleUndeclared
+	return plugins.Bundled().Role(name)
 }
 
 // accessControlPriority is the priority of acl. By Kong's convention, custom authentication and

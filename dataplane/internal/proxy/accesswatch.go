@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // A revoked request is ended in three steps, each of which applies only if it is still open.
@@ -211,7 +212,7 @@ func (w *accessWatch) follow(ctx context.Context, grants []*plan.Grant) {
 
 // stepAfter waits and then calls step with the lock held, unless ctx is done.
 func (w *accessWatch) stepAfter(ctx context.Context, delay time.Duration, step func()) {
-	pause(ctx, delay)
+	retry.Sleep(ctx, delay)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if ctx.Err() == nil {
@@ -261,17 +262,11 @@ func (p *Proxy) awaitRevocation(ctx context.Context, grants []*plan.Grant) (caus
 		}
 		select {
 		case <-current.Replaced():
-			pause(ctx, checkDelay)
+			retry.Sleep(ctx, checkDelay)
 		case <-ctx.Done():
 		}
 	}
 	return ctx.Err()
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	<-ctx.Done()
 }
 
 // isInterrupted reports whether a revocation, rather than the client, ended the request's waits.

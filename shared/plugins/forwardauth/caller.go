@@ -37,7 +37,7 @@ func (p *plugin) identifyCaller(x *pdk.Exchange, response http.Header) {
 	user := p.user(response)
 	switch {
 	case user != "":
-		x.NameCaller(p.serverHost(), user)
+		x.NameCaller(p.server, user)
 	case described, x.Credential != (pdk.Credential{}):
 		// The response may name only a role, and any header that the server received may be the credential.
 		x.DistinguishCaller("forward-auth", p.sentHeadersDigest(x))
@@ -60,11 +60,6 @@ func (p *plugin) user(response http.Header) string {
 }
 
 func joinedValue(h http.Header, name string) string { return strings.Join(h.Values(name), ",") }
-
-func (c *config) serverHost() string {
-	_, rest, _ := strings.Cut(c.URL, "://")
-	return rest[:strings.IndexAny(rest+"/", "/?")]
-}
 
 // sentHeadersDigest returns a binary hash of the client's headers that the server received.
 func (p *plugin) sentHeadersDigest(x *pdk.Exchange) string {

@@ -40,6 +40,8 @@ type plugin struct {
 	log    hclog.Logger
 	client *relay.Client
 	health *retry.Health
+	// server is the host and port of the URL.
+	server string
 	// cookieSlot holds the Set-Cookie values of a response that allowed the request.
 	cookieSlot int
 }
@@ -48,15 +50,14 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if err := c.validate(); err != nil {
 		return pdk.Phases{}, err
 	}
-	p := &plugin{config: c, log: env.Logger(), cookieSlot: env.Slot()}
+	p := &plugin{config: c, server: retry.ServerName(c.URL), log: env.Logger(), cookieSlot: env.Slot()}
 	if !env.Validating() {
 		p.client, _ = env.Shared("client "+strconv.FormatBool(c.SSLVerify), func() any {
 			client := tlsclient.HTTP(tlsclient.HTTPOptions{Connect: 10 * time.Second, Idle: time.Minute, Verify: c.SSLVerify, Roots: env.TrustedRoots()})
 			client.Transport.(*http.Transport).MaxResponseHeaderBytes = maxResponseHeader
 			return &relay.Client{HTTP: client, MaxBody: maxResponseBody}
 		}).(*relay.Client)
-		server := retry.ServerName(c.URL)
-		p.health, _ = env.Shared("health "+server, func() any { return retry.NewHealth("forward-auth", server) }).(*retry.Health)
+		p.health, _ = env.Shared("health "+p.server, func() any { return retry.NewHealth("forward-auth", p.server) }).(*retry.Health)
 	}
 	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
 }
