@@ -183,12 +183,13 @@ func (o *overloadCluster) addBlockingRoute(t *testing.T) (await func(count int),
 }
 
 // streamOpeningClient returns a client that sends count requests for /held/wait over HTTP/2.
+// Each has its number as the host, in the form h000.
 func streamOpeningClient(count uint32) idleClient {
 	return func(conn net.Conn) error {
 		var b strings.Builder
 		b.WriteString(h2Preface)
 		for i := range count {
-			block := []byte("\x82\x86\x04\x0a/held/wait\x01\x01h") // HPACK for :method GET, :scheme http, :path and :authority
+			block := fmt.Appendf(nil, "\x82\x86\x04\x0a/held/wait\x01\x04h%03d", i) // HPACK for :method GET, :scheme http, :path and :authority
 			_ = http2.NewFramer(&b, nil).WriteHeaders(http2.HeadersFrameParam{StreamID: 2*i + 1, BlockFragment: block, EndStream: true, EndHeaders: true})
 		}
 		return sendingClient(b.String())(conn)

@@ -68,12 +68,19 @@ func TestClusterRateLimiting(t *testing.T) {
 			t.Errorf("calls %v: %d came through in the end, want %d", calls, got, limit)
 		}
 	}
-	// Requests counted on one node are reflected in another node's headers, except those of its current lease.
+	// Requests counted on one node are reflected in another node's headers once it has reported them.
 	sendConcurrentBurst(t, c.nodes, []int{100, 0, 0}, "/one", caller("told"))
-	left, err := strconv.Atoi(c.nodes[1].get("/one", caller("told")).header.Get("X-RateLimit-Remaining-Year"))
-	if err != nil || left > 199+limit/25 || left < 180 {
-		t.Errorf("the second node says %d left, %v, want about 199", left, err)
-	}
+	earlierProbes := 0
+	eventually(t, waitTimeout, func() error {
+		time.Sleep(time.Duration(earlierProbes) * 50 * time.Millisecond) // a slow client, whose probes leave quota
+		left, err := strconv.Atoi(c.nodes[1].get("/one", caller("told")).header.Get("X-RateLimit-Remaining-Year"))
+		left += earlierProbes
+		earlierProbes++
+		if err == nil && (left > 199 || left < 180) {
+			return fmt.Errorf("the second node says %d left, want about 199", left)
+		}
+		return err
+	})
 	sendConcurrentBurst(t, c.nodes, []int{50, 20, 10}, "/one", caller("half"))
 
 	c.control.kill()
