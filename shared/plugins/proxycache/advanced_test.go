@@ -245,3 +245,14 @@ func TestRedisACLWithoutOptionalCommands(t *testing.T) {
 		}
 	}
 }
+
+func TestRedisLifetimeFollowsRequestClock(t *testing.T) {
+	testkit.Integration(t)
+	server := redistest.Start(t)
+	p := buildAdvanced(t, `"cache_ttl":3600,"strategy":"redis","redis":`+server.Config())
+	r := p.DoWith(pdktest.Request{}, upstreamWith("body"))
+	ttl, err := server.Do("TTL", "sluice:proxy-cache:2:"+r.Get("X-Cache-Key"))
+	if seconds, _ := ttl.(int64); err != nil || seconds < 1800 || seconds > 3600 {
+		t.Errorf("got a TTL of %v s, %v", ttl, err)
+	}
+}

@@ -124,7 +124,7 @@ func (m *memory) invalidate(url key) error {
 func (k *key) redisIndex() string { return redisIndexPrefix + hex.EncodeToString(k[:]) }
 
 // index adds an entry to the set of its URL, and makes the set last as long as the entry.
-func (s *redisStore) index(e *entry) error {
+func (s *redisStore) index(e *entry, lifetime time.Duration) error {
 	ctx, cancel := s.client.Context()
 	defer cancel()
 	name, pipe := e.url.redisIndex(), s.client.Pipeline()
@@ -137,7 +137,7 @@ func (s *redisStore) index(e *entry) error {
 	if size.Val() > maxIndexSize {
 		return s.invalidate(e.url)
 	}
-	if keep := max(time.Until(e.expires), 0) + time.Second; keep > left.Val() {
+	if keep := lifetime + time.Second; keep > left.Val() {
 		return s.client.PExpire(ctx, name, keep).Err()
 	}
 	return nil

@@ -106,8 +106,9 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 		return pdk.ErrOverloaded
 	}
 	defer x.Release(needed)
+	lifetime := max(e.expires.Sub(later(x.Start, x.UpstreamFirst)), time.Millisecond)
 	if e.url != (key{}) { // first, so that a failure leaves no entry that cannot be invalidated
-		if err := s.index(e); err != nil {
+		if err := s.index(e, lifetime); err != nil {
 			return err
 		}
 	}
@@ -123,7 +124,7 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 	}
 	pipe := s.client.Pipeline()
 	pipe.HSet(ctx, name, field, encodeVariants(e))
-	pipe.PExpire(ctx, name, max(time.Until(e.expires), time.Millisecond))
+	pipe.PExpire(ctx, name, lifetime)
 	resources := pipe.HLen(ctx, name)
 	if _, err := pipe.Exec(ctx); err != nil || resources.Val() <= maxResources {
 		return err
