@@ -117,8 +117,12 @@ func manifestPaths() ([]string, error) {
 	}
 	for {
 		paths, err := filepath.Glob(filepath.Join(dir, "shared", "plugins", "*", "*.yaml"))
-		if err != nil || len(paths) > 0 {
-			return paths, err
+		if err != nil {
+			return nil, err
+		}
+		if len(paths) > 0 {
+			internal, err := filepath.Glob(filepath.Join(dir, "shared", "plugins", "internal", "*", "*.yaml"))
+			return append(paths, internal...), err
 		}
 		if dir == filepath.Dir(dir) {
 			return nil, errors.New("the working directory is not in a checkout of Sluice")
