@@ -51,6 +51,7 @@ var partialSlots = map[string]PartialSlot{
 	"openid-connect":            {PartialRedisEE, "config.redis"},
 	"proxy-cache-advanced":      {PartialRedisEE, "config.redis"},
 	"rate-limiting-advanced":    {PartialRedisEE, "config.redis"},
+	"service-protection":        {PartialRedisEE, "config.redis"},
 	"ai-proxy-advanced":         {PartialModel, "config.targets[]"},
 	"ai-request-transformer":    {PartialModel, "config.llm"},
 	"ai-response-transformer":   {PartialModel, "config.llm"},

@@ -36,6 +36,9 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/hmacauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/htpasswdauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/httplog"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/jsonthreat"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/routebyheader"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/upstreamtimeout"
 	"github.com/sluice-gateway/sluice/shared/plugins/iprestriction"
 	"github.com/sluice-gateway/sluice/shared/plugins/jwt"
 	"github.com/sluice-gateway/sluice/shared/plugins/keyauth"
@@ -95,6 +98,7 @@ var All = []*pdk.Plugin{
 	withHints(htpasswdauth.Plugin, htpasswdauth.Hints),
 	withHints(httplog.Plugin, httplog.Hints),
 	withHints(iprestriction.Plugin, iprestriction.Hints),
+	withHints(jsonthreat.Plugin, jsonthreat.Hints),
 	withHints(jwt.Plugin, jwt.Hints),
 	withHints(keyauth.Plugin, keyauth.Hints),
 	withHints(ldapauth.Plugin, ldapauth.Hints),
@@ -110,6 +114,7 @@ var All = []*pdk.Plugin{
 	withHints(proxycache.Advanced, proxycache.AdvancedHints),
 	withHints(ratelimiting.Plugin, ratelimiting.Hints),
 	withHints(ratelimitingadvanced.Plugin, ratelimitingadvanced.Hints),
+	withHints(ratelimitingadvanced.ServiceProtection, ratelimitingadvanced.ServiceProtectionHints),
 	withHints(redirect.Plugin, redirect.Hints),
 	withHints(requestsizelimiting.Plugin, requestsizelimiting.Hints),
 	withHints(requesttermination.Plugin, requesttermination.Hints),
@@ -118,12 +123,14 @@ var All = []*pdk.Plugin{
 	withHints(responseratelimiting.Plugin, responseratelimiting.Hints),
 	withHints(responsetransformer.Plugin, responsetransformer.Hints),
 	withHints(retry.Plugin, retry.Hints),
+	withHints(routebyheader.Plugin, routebyheader.Hints),
 	withHints(session.Plugin, session.Hints),
 	withHints(standardwebhooks.Plugin, standardwebhooks.Hints),
 	withHints(statsd.Plugin, statsd.Hints),
 	withHints(syslog.Plugin, syslog.Hints),
 	withHints(tcplog.Plugin, tcplog.Hints),
 	withHints(udplog.Plugin, udplog.Hints),
+	withHints(upstreamtimeout.Plugin, upstreamtimeout.Hints),
 	withHints(zipkin.Plugin, zipkin.Hints),
 	withHints(function.Post, function.PostHints),
 	withHints(function.Pre, function.PreHints),

@@ -21,3 +21,15 @@ var Hints = schema.Hints{
 		layout.OnlyIf("throttling.interval throttling.retry_times throttling.queue_limit", "throttling.enabled"),
 	},
 }
+
+// ServiceProtectionHints lays out the form of [ServiceProtection].
+var ServiceProtectionHints = schema.Hints{
+	Summary:  "Limits the requests to a service from all callers together.",
+	Category: layout.TrafficControl,
+	First:    layout.Paths("limit window_size window_type strategy sync_rate redis"),
+	Groups:   []schema.FieldGroup{layout.Group("Responses", "error_* hide_client_headers retry_after_jitter_max")},
+	Conditions: []schema.FieldCondition{
+		layout.OnlyIf("redis", "strategy", "redis"),
+		layout.OnlyIf("sync_rate", "strategy", "redis", "cluster"),
+	},
+}

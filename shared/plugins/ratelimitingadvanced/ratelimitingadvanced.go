@@ -1,6 +1,6 @@
 // Package ratelimitingadvanced implements the rate-limiting-advanced plugin: request limits in sliding
 // or fixed windows of any size, with shared namespaces, overrides for consumer groups, and throttling.
-// Package counter does the counting.
+// The service-protection plugin is a subset of it. Package counter does the counting.
 package ratelimitingadvanced
 
 import (
@@ -47,6 +47,10 @@ type plugin struct {
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
+	return buildLimiter(env, c, "ratelimit-advanced")
+}
+
+func buildLimiter(env pdk.Env, c config, redisPrefix string) (pdk.Phases, error) {
 	p := &plugin{config: c, defaultLimits: c.compile(), identifiers: c.CompoundIdentifier, slot: env.Slot()}
 	if len(p.identifiers) == 0 {
 		p.identifiers = []string{c.Identifier}
@@ -57,7 +61,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if c.EnforceConsumerGroups && len(c.ConsumerGroups) == 0 {
 		return pdk.Phases{}, schema.Violate("config.consumer_groups", "required when enforce_consumer_groups is true")
 	}
-	p.store, p.identity = c.Open(env, "ratelimit-advanced")
+	p.store, p.identity = c.Open(env, redisPrefix)
 	p.identity.ConsumerKey = c.CounterKey
 	if c.Throttling.Enabled {
 		p.waiting, _ = env.Shared("throttled/"+env.PluginID(), func() any { return new(atomic.Int64) }).(*atomic.Int64)

@@ -1,0 +1,62 @@
+// Package routebyheader implements the route-by-header plugin, which chooses the upstream by request headers.
+package routebyheader
+
+import (
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Plugin is the route-by-header plugin.
+var Plugin = &pdk.Plugin{Name: "route-by-header", Priority: 850, Role: pdk.RolePolicy, Schema: pluginSchema, Build: pdk.Build(build)}
+
+var pluginSchema = &schema.Schema{
+	Name:   "route-by-header",
+	Fields: []schema.Field{schema.ProtocolsHTTP(), schema.PluginConfig(rulesField()).DefaultingNulls()},
+}
+
+func rulesField() schema.Field {
+	condition := schema.MapOf(schema.HeaderName(), schema.Field{Type: schema.String}).Named("condition").AsRequired().
+		Described("Headers that the request must have, each once and with exactly this value.")
+	condition.LenMin = new(1)
+	upstream := schema.Host().Named("upstream_name").AsRequired().Described("Name of the upstream that replaces the service's host.")
+	return schema.ArrayOf(schema.RecordOf(upstream, condition)).Named("rules").Defaults([]any{}).
+		Described("The first rule that matches applies. If none does, the request goes to the service's host.")
+}
+
+type config struct {
+	Rules []rule `json:"rules"`
+}
+
+type rule struct {
+	Upstream  string            `json:"upstream_name"`
+	Condition map[string]string `json:"condition"`
+}
+
+func build(_ pdk.Env, c config) (pdk.Phases, error) { return pdk.Phases{Access: c.access}, nil }
+
+func (c config) access(x *pdk.Exchange) error {
+	for _, r := range c.Rules {
+		if r.matches(&x.Request) {
+			x.Upstream.Host = r.Upstream
+			break
+		}
+	}
+	return nil
+}
+
+func (r rule) matches(q *pdk.Request) bool {
+	for name, value := range r.Condition {
+		if !hasHeader(q, name, value) {
+			return false
+		}
+	}
+	return true
+}
+
+func hasHeader(q *pdk.Request, name, value string) bool {
+	if pdk.EqualFold(name, "Host") {
+		return q.Host == value
+	}
+	name = q.Header.ResolveName(name)
+	return q.Header.Count(name) == 1 && q.Header.Get(name) == value
+}
