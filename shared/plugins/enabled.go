@@ -65,7 +65,9 @@ func enable(ctx context.Context, compiled *Registry, names []string, installed [
 	missing = slices.DeleteFunc(missing, func(name string) bool { return compiled.ByName(name) != nil })
 	for _, name := range missing {
 		hint := "install kong/plugins/" + name + "/handler.lua in lua_package_path"
-		if near := intendedName(name, append(compiled.Names(), "bundled")); near != "" {
+		if slices.Contains(lacking, name) {
+			hint = "Sluice does not have this plugin of Kong Enterprise"
+		} else if near := intendedName(name, append(compiled.Names(), "bundled")); near != "" {
 			hint = "did you mean " + near + "? If not, " + hint
 		}
 		log.Warn(notInstalledMessage, "plugin", name, "hint", hint)

@@ -100,6 +100,7 @@ func (r *Registry) LuaOptions() kit.Options { return r.lua }
 // ExplainMissing improves the unknown-plugin error. It suggests a name if one was mistyped, and does not
 // tell users to add a name that the plugins setting already lists. Call it before kinds is in use.
 func (r *Registry) ExplainMissing(kinds *entity.Kinds) {
+	kinds.ByKind("plugins").Schema.SubschemaErrors = lackingErrors()
 	kinds.ByKind("plugins").Schema.SubschemaHint = func(name string) string {
 		if near := intendedName(name, r.Names()); near != "" {
 			return "; did you mean '" + near + "'?"

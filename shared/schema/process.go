@@ -199,6 +199,9 @@ func (s *Schema) selectRecord(in Object, op Op, stored Object) (*record, *Schema
 	if _, ok := key.(Object); ok {
 		first = "nil"
 	}
+	if message, ok := s.SubschemaErrors[first]; ok {
+		return nil, nil, Violate(s.SubschemaKey, message)
+	}
 	message := fmt.Sprintf(format, first)
 	if s.SubschemaHint != nil {
 		message += s.SubschemaHint(first)

@@ -82,6 +82,8 @@ type Schema struct {
 	SubschemaError string
 	// SubschemaHint, if not nil, returns text to append to that error, such as a suggestion.
 	SubschemaHint func(name string) string
+	// SubschemaErrors holds the errors for particular names, which replace that error and the hint.
+	SubschemaErrors map[string]string
 
 	compiled atomic.Pointer[compiledSchema]
 }

@@ -1,0 +1,21 @@
+package plugins
+
+import "strings"
+
+// lacking lists the plugins of Kong Enterprise 3.15 that are not bundled.
+var lacking = strings.Fields(`ace ai-a2a-proxy ai-aws-guardrails ai-azure-content-safety ai-custom-guardrail ai-gcp-model-armor ai-lakera-guard
+	ai-llm-as-judge ai-mcp-oauth2 ai-mcp-proxy ai-prompt-compressor ai-rag-injector ai-sanitizer ai-semantic-cache
+	ai-semantic-prompt-guard ai-semantic-response-guard app-dynamics confluent confluent-consume datakit degraphql
+	graphql-proxy-cache-advanced graphql-rate-limiting-advanced header-cert-auth injection-protection jq jwe-decrypt
+	kafka-consume kafka-log kafka-upstream key-auth-enc konnect-application-auth metering-and-billing request-callout saml
+	solace-consume solace-log solace-upstream statsd-advanced tls-handshake-modifier tls-metadata-headers vault-auth
+	websocket-size-limit websocket-validator xml-threat-protection`)
+
+// lackingErrors returns the error for a config of each such plugin. A custom plugin may still have the name.
+func lackingErrors() map[string]string {
+	messages := make(map[string]string, len(lacking))
+	for _, name := range lacking {
+		messages[name] = "plugin '" + name + "' not enabled; it is a Kong Enterprise plugin that Sluice does not have"
+	}
+	return messages
+}
