@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -81,6 +82,10 @@ func (p *plugin) appendIdentity(b []byte, x *pdk.Exchange, arguments []argument)
 	q, start := &x.Request, len(b)
 	for _, s := range [...]string{x.Workspace, q.ForwardedProto, pdk.HostName(q.Host), pdk.HostName(q.ForwardedHost), x.Upstream.HostHeader} {
 		b = append(append(b, s...), 0)
+	}
+	if isRedirected(x) {
+		b = append(append(b, x.Upstream.Host...), 0)
+		b = append(strconv.AppendInt(b, int64(x.Upstream.Port), 10), 0)
 	}
 	lowercaseInPlace(b[start:])
 	b = binary.AppendUvarint(b, uint64(len(q.RawPath)))
@@ -198,4 +203,12 @@ func (p *plugin) appendHeaders(b []byte, x *pdk.Exchange) []byte {
 		}
 	}
 	return b
+}
+
+// isRedirected reports whether an earlier plugin chose another upstream than the service's.
+func isRedirected(x *pdk.Exchange) bool {
+	if x.Service == nil {
+		return x.Upstream.Host != ""
+	}
+	return x.Upstream.Host != x.Service.Host || x.Upstream.Port != x.Service.Port
 }

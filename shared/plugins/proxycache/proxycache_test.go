@@ -561,3 +561,15 @@ func TestAdmin(t *testing.T) {
 		}
 	}
 }
+
+func TestUpstreamsThatPluginsChooseStayApart(t *testing.T) {
+	p := build(t, `{"strategy":"memory"}`)
+	for _, step := range [][2]string{{"east", "Miss"}, {"west", "Miss"}, {"east", "Hit"}} {
+		x := p.NewExchange(pdktest.Request{})
+		x.Upstream.Host = step[0]
+		r := pdktest.Run(t, x, []*pdktest.Plugin{p}, upstreamWith(step[0]))
+		if r.Body != step[0] || r.Get("X-Cache-Status") != step[1] {
+			t.Errorf("%v: got %q, %v", step, r.Body, r.Header)
+		}
+	}
+}
