@@ -26,6 +26,7 @@ revision. Kong is only read. The control plane may be running or stopped.`,
 		Flags: func(f *flag.FlagSet) {
 			f.String("from", "", "`SOURCE`: the URL of Kong's Admin API, a declarative file, or - for standard input")
 			f.Bool("dry-run", false, "report only")
+			f.Bool("all-errors", false, "list each error instead of grouping them by cause")
 			f.String("output", "", "write the configuration to a new `FILE` instead of copying it")
 			f.Var(new(repeatedFlag), "skip-plugins", "comma-separated `NAMES` of plugins to leave out")
 			f.String("kong-version", "", "`VERSION` of Kong that a file is from; from 3.15 on, its plugin conditions are CEL")
@@ -50,8 +51,8 @@ func (r *repeatedFlag) Set(text string) error {
 func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 	m := controlplane.Migration{
 		From: c.Flag("from"), Header: http.Header{}, CACert: c.Flag("ca-cert"), Workspace: c.Flag("workspace"), KongVersion: c.Flag("kong-version"),
-		SkipPlugins: strings.Fields(strings.ReplaceAll(c.Flag("skip-plugins"), ",", " ")),
-		DryRun:      c.Bool("dry-run") || c.Flag("output") != "", Output: c.Flag("output"), Report: c.Stdout, Progress: c.Stderr,
+		SkipPlugins: strings.Fields(strings.ReplaceAll(c.Flag("skip-plugins"), ",", " ")), AllErrors: c.Bool("all-errors"),
+		DryRun: c.Bool("dry-run") || c.Flag("output") != "", Output: c.Flag("output"), Report: c.Stdout, Progress: c.Stderr,
 	}
 	for line := range strings.Lines(c.Flag("header")) {
 		name, value, ok := strings.Cut(line, ":")

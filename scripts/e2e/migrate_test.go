@@ -54,6 +54,8 @@ func TestMigrateReportsThenCopies(t *testing.T) {
 	g.expect("migrate", 2, "--from is required")
 	g.expect("migrate"+strings.Replace(from, "secret", "wrong", 1), 1, "401")
 	g.expect("migrate"+from, 3, "'geo'", "config.shade: unknown field", "nginx_proxy_include", "trusted_ips = 10.0.0.0/8", `workspace "team"`, "/event-hooks: 1")
+	g.expect("migrate"+from, 3, "150 entities: name: plugin 'geo'", "and 147 more")
+	g.expect("migrate --all-errors"+from, 3, `plugins[150] "geo"`)
 	g.expect("migrate --output "+filepath.Join(t.TempDir(), "kong.json")+from, 3, "kong.json before you load it")
 	from += " --skip-plugins geo,cors"
 	g.expect("migrate --dry-run"+from, 0, "would create 5", "tls_certificate_verify = on")

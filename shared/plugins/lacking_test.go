@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -13,7 +14,7 @@ func TestLackingPlugins(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kinds := Bundled().Kinds()
+	kinds := entity.NewKinds(entity.Options{Plugins: Bundled().Schema})
 	Bundled().ExplainMissing(kinds)
 	for _, name := range lacking {
 		_, err := kinds.ByKind("plugins").Schema.Process(schema.Object{"name": name}, schema.Insert, nil)

@@ -52,6 +52,8 @@ type Options struct {
 	KongVersion string
 	// SkipPlugins names plugins whose entities are left out.
 	SkipPlugins []string
+	// AllErrors lists each error, instead of grouping them by cause.
+	AllErrors bool
 	// DryRun stops after the report.
 	DryRun bool
 	// Output, if set, is a new file that receives the configuration as it was read.
@@ -114,7 +116,7 @@ func Run(ctx context.Context, s *settings.Settings, o Options, offline Opener) e
 	printLine(o.Report, "Found: %s", formatCounts(checked.Counts))
 	printSection(o.Report, "Settings to set on Sluice (settings are not copied)", changed)
 	printSection(o.Report, "Warnings", slices.Concat(from.warnings, unsupported, s.Warnings(), checked.Warnings))
-	printSection(o.Report, "Errors", checked.Errors)
+	o.printErrors(checked.Errors)
 	switch {
 	case len(checked.Errors) > 0 && o.Output != "":
 		return blockedError("fix the errors above in " + o.Output + " before you load it")
@@ -133,7 +135,7 @@ func Run(ctx context.Context, s *settings.Settings, o Options, offline Opener) e
 		return err
 	}
 	if len(done.Errors) > 0 { // the destination changed after the check
-		printSection(o.Report, "Errors", done.Errors)
+		o.printErrors(done.Errors)
 		return ErrBlocked
 	}
 	printLine(o.Report, "Migrated: %d created, %d updated, revision %d.", done.Created, done.Updated, done.Revision)
