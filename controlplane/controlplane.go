@@ -261,7 +261,7 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 		return nil, nil, err
 	}
 	c.guard.Catalog = c.catalog
-	c.declarative = declarative.New(declarative.Options{Catalog: c.catalog, Kinds: kinds, DBLess: c.s.String("database") == "off"})
+	c.declarative = declarative.New(declarative.Options{Catalog: c.catalog, Kinds: kinds, DBLess: c.s.String("database") == "off", Logger: c.log})
 	return registry, writeStore, nil
 }
 

@@ -130,6 +130,13 @@ func TestAmbiguousFlagsChangeNothing(t *testing.T) {
 	f.send(304, "POST /config?check_hash=1&check_hash=true", parts("config", "check_hash"), "Content-Type", multipart)
 }
 
+func TestPasswordThatLooksHashedGetsWarning(t *testing.T) {
+	w := newFlagFixture(t).send(201, "POST /consumers/x/basic-auth", `{"username":"u","password":"`+strings.Repeat("0a", 32)+`"}`)
+	if got := w.Header().Get("X-Sluice-Warning"); !strings.Contains(got, "looks like a hash") {
+		t.Errorf("the warning is %q", got)
+	}
+}
+
 func TestDryRunOfAnEntityShowsTheCascade(t *testing.T) {
 	f := newFlagFixture(t)
 	if got := f.send(200, "DELETE /consumers/x?dry_run=1", "").Body.String(); !strings.Contains(got, `"deleted":3`) {

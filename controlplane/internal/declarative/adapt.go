@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
-	"github.com/sluice-gateway/sluice/shared/plugins/basicauth"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
@@ -40,9 +39,6 @@ func upgradePath(path string) string {
 	})
 }
 
-// kongHash matches the password hashes in Kong's dumps.
-var kongHash = regexp.MustCompile(`^[0-9a-f]{40}$`)
-
 // upgradeEntity converts an entity to the current format version.
 func (f *flattener) upgradeEntity(def *entity.Def, fields schema.Object, at *pathNode) {
 	switch def.Kind() {
@@ -58,18 +54,6 @@ func (f *flattener) upgradeEntity(def *entity.Def, fields schema.Object, at *pat
 			}
 		}
 		fields["paths"] = paths
-	case "basicauth_credentials":
-		// Without _transform, a document does not say whether passwords are hashed, so detect hashes by
-		// their format.
-		_, bundled := def.New().(*basicauth.Credential) // a Lua plugin's entity does not know the mark
-		password, _ := fields["password"].(string)
-		isHash := bundled && kongHash.MatchString(password)
-		if f.info.hashedPasswords && !isHash {
-			f.addError(append(at.path(), "password"), "expected a SHA-1 hash from Kong, because _info.skip_hash_for_basic_auth is set")
-		}
-		if isHash && (f.transformUnset || f.info.hashedPasswords) {
-			fields["password"] = basicauth.KongMark + password
-		}
 	case "plugins":
 		name, ok := fields["_config"].(string)
 		if !ok {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/spool"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -34,6 +36,8 @@ type Options struct {
 	Kinds   *entity.Kinds
 	// DBLess means that documents are the only source of the configuration, so merging is not allowed.
 	DBLess bool
+	// Logger may be nil.
+	Logger hclog.Logger
 }
 
 // Service loads and exports documents. It is safe for concurrent use.

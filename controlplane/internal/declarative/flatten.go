@@ -17,22 +17,23 @@ import (
 
 // flattener converts a nested document to one list of entities per kind.
 type flattener struct {
-	s              *Service
-	source         *documentSource
-	version        string
-	configs        schema.Object // _plugin_configs
-	transformUnset bool          // _transform is absent
-	info           deckInfo
-	records        map[string]*spool.Spool // encoded flatEntity values, by kind
-	record         []byte
-	order          int
-	duplicates     map[uuid.UUID]int       // number of parents without ID or name, by content hash
-	errs           schema.Object           // structural errors of the document
-	members        map[[2]string]bool      // consumer and group of each membership seen
-	links          map[string]partialLinks // by plugin ID; an entry is removed when its plugin is added
-	errorCount     int                     // calls of addError
-	expanded       int                     // total bytes of the entities so far, with aliases expanded
-	sampler        *sampler                // nil for a small document and in a migration
+	s          *Service
+	source     *documentSource
+	version    string
+	configs    schema.Object // _plugin_configs
+	transform  any           // _transform, or nil
+	reported   []string      // the password problems so far
+	info       deckInfo
+	records    map[string]*spool.Spool // encoded flatEntity values, by kind
+	record     []byte
+	order      int
+	duplicates map[uuid.UUID]int       // number of parents without ID or name, by content hash
+	errs       schema.Object           // structural errors of the document
+	members    map[[2]string]bool      // consumer and group of each membership seen
+	links      map[string]partialLinks // by plugin ID; an entry is removed when its plugin is added
+	errorCount int                     // calls of addError
+	expanded   int                     // total bytes of the entities so far, with aliases expanded
+	sampler    *sampler                // nil for a small document and in a migration
 	// count is the number of entities, and kinds lists their kinds. Done sets both.
 	count int
 	kinds []string
@@ -63,7 +64,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 		f.errs["_format_version"] = "expected one of: 1.1, 2.1, 3.0"
 	}
 	f.configs, _ = top["_plugin_configs"].(schema.Object)
-	f.transformUnset = top["_transform"] == nil
+	f.transform = top["_transform"]
 	f.readDeckInfo(top["_info"])
 	f.readPartialLinks(top[keyPartialLinks])
 	if from.large && s.keep == nil {
@@ -179,6 +180,7 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 	}
 	f.info.applyTagsAndDefaults(def, fields)
 	f.upgradeEntity(def, fields, at)
+	f.markPasswordHash(def, fields, at, outer == nil || outer.known)
 	f.adaptEnterprise(def.Kind(), fields, at)
 	if err := f.checkLimits(fields, at); err != nil {
 		return err

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // kongHashOfBob is Kong's hash of the password "bp" for the consumer bob.
@@ -104,5 +106,42 @@ func TestManyPasswords(t *testing.T) {
 		if n, err := w.c.Upgrade(t.Context()); n != want || err != nil {
 			t.Errorf("%d were upgraded, want %d: %v", n, want, err)
 		}
+	}
+}
+
+func TestAmbiguousPasswordsAreReported(t *testing.T) {
+	long := strings.Repeat("0a", 32)
+	withoutID := func(document string) string { return strings.Replace(document, "id: "+bob, "custom_id: c", 1) }
+	for name, c := range map[string]struct {
+		document        string
+		migrate, isHash bool
+		warning, err    string
+	}{
+		"a SHA-256 dump":          {document: documentWithPassword("", long), migrate: true, isHash: true, warning: "taken as Kong's hashes"},
+		"a SHA-256 export":        {document: documentWithPassword("_transform: false\n", long), isHash: true},
+		"a generated password":    {document: documentWithPassword("", long), warning: "taken as the password"},
+		"a declared password":     {document: withoutID(documentWithPassword("_transform: true\n", long)), migrate: true},
+		"a migration without IDs": {document: withoutID(documentWithPassword("", kongHashOfBob)), migrate: true, err: "--with-id"},
+		"a load without IDs":      {document: withoutID(documentWithPassword("", kongHashOfBob)), isHash: true, warning: "--with-id"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newFixture(t)
+			warning := ""
+			ctx := declarative.WithWarnings(t.Context(), func(line string) { warning += line })
+			var m declarative.Migration // without Keep, it is a plain merge
+			if c.migrate {
+				m.Keep = func(string, schema.Object) bool { return true }
+			}
+			_, err := w.Migrate(ctx, strings.NewReader(c.document), m)
+			if (err == nil) != (c.err == "") || !strings.Contains(fmt.Sprint(err), c.err) {
+				t.Fatalf("got %v, want %q", err, c.err)
+			}
+			if (warning == "") != (c.warning == "") || !strings.Contains(warning, c.warning) {
+				t.Errorf("got the warning %q, want %q", warning, c.warning)
+			}
+			if err == nil && strings.Contains(c.document, w.password()) != c.isHash {
+				t.Errorf("stored %s", w.password())
+			}
+		})
 	}
 }

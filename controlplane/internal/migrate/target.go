@@ -67,6 +67,7 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 	out.DBLess = t.Settings.String("database") == "off"
 	adapted := conditionAdapter{version: r.KongVersion}
 	ctx = audit.WithRequest(ctx, &audit.Request{UserName: "command line", Path: "migrate"})
+	ctx = declarative.WithWarnings(ctx, func(line string) { out.Warnings = append(out.Warnings, line) })
 	done, err := t.Declarative.Migrate(ctx, document, declarative.Migration{DryRun: r.DryRun, Keep: func(kind string, o schema.Object) bool {
 		if name, _ := o["name"].(string); kind == "plugins" {
 			if slices.Contains(r.SkipPlugins, name) {

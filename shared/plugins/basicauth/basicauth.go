@@ -1,6 +1,6 @@
 // Package basicauth implements the basic-auth plugin, which authenticates consumers by username and
 // password. It defines the basicauth_credentials entity and its password hashes. New passwords use
-// Argon2id. Kong's salted SHA-1 hashes are accepted on import, and the control plane later upgrades
+// Argon2id. Kong's salted hashes are accepted on import, and the control plane later upgrades
 // them without knowing the password.
 package basicauth
 

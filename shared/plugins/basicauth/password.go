@@ -3,6 +3,7 @@ package basicauth
 import (
 	"crypto/rand"
 	"crypto/sha1" //nolint:gosec // verifies Kong's password hashes
+	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/base64"
 	"encoding/hex"
@@ -21,6 +22,7 @@ import (
 //	$sha1+argon2id$v=19$m=7168,t=5,p=1$SALT$KEY   Argon2id of Kong's hash, after an upgrade
 //	$2b$10$...                                    bcrypt, accepted as is
 //	40 hex digits                                 Kong's hash: SHA-1 of password and consumer ID
+//	64 hex digits, and $sha256+argon2id$...       the same with SHA-256, from Kong Enterprise 3.14
 //
 // The Argon2id parameters are the OWASP recommendation with the lowest memory use, because nodes verify
 // passwords while they proxy traffic. bcrypt needs less memory, but truncates passwords at 72 bytes.
@@ -39,7 +41,8 @@ const (
 	maxBcryptCost = 13
 
 	argonPrefix   = "$argon2id$"
-	wrappedPrefix = "$sha1+argon2id$"
+	wrappedSHA1   = "$sha1+argon2id$"
+	wrappedSHA256 = "$sha256+argon2id$"
 )
 
 var (
@@ -105,7 +108,7 @@ func parseArgonHash(text string) (d argonHash, err error) {
 // isHash reports whether text is an Argon2id or bcrypt hash. It returns an error for a hash that is too
 // expensive to verify.
 func isHash(text string) (bool, error) {
-	for _, hashPrefix := range []string{argonPrefix, wrappedPrefix} {
+	for _, hashPrefix := range []string{argonPrefix, wrappedSHA1, wrappedSHA256} {
 		if rest, ok := strings.CutPrefix(text, hashPrefix); ok {
 			_, err := parseArgonHash(rest)
 			return err == nil, ignoreMalformed(err)
@@ -132,9 +135,9 @@ func isBcrypt(text string) bool {
 	return len(text) == 60 && (strings.HasPrefix(text, "$2a$") || strings.HasPrefix(text, "$2b$") || strings.HasPrefix(text, "$2y$"))
 }
 
-// isKongHash reports whether text has the format of Kong's SHA-1 hashes.
+// isKongHash reports whether text has the format of Kong's SHA-1 or SHA-256 hashes.
 func isKongHash(text string) bool {
-	if len(text) != 2*sha1.Size {
+	if len(text) != 2*sha1.Size && len(text) != 2*sha256.Size {
 		return false
 	}
 	for i := range len(text) {
@@ -156,7 +159,23 @@ func hashPassword(password string) string {
 func wrapKongHash(kongHash string) string {
 	d := newArgonHash()
 	d.key = d.deriveKey(kongHash)
-	return d.encode(wrappedPrefix)
+	if usesSHA256(kongHash) {
+		return d.encode(wrappedSHA256)
+	}
+	return d.encode(wrappedSHA1)
+}
+
+// cutWrapped returns the Argon2id part of an upgraded Kong hash.
+func cutWrapped(stored string) (rest string, ok bool) {
+	if usesSHA256(stored) {
+		return strings.CutPrefix(stored, wrappedSHA256)
+	}
+	return strings.CutPrefix(stored, wrappedSHA1)
+}
+
+// usesSHA256 reports whether a Kong hash, upgraded or not, was made with SHA-256.
+func usesSHA256(stored string) bool {
+	return strings.HasPrefix(stored, wrappedSHA256) || (len(stored) == 2*sha256.Size && stored[0] != '$')
 }
 
 // verifyPassword reports whether a consumer's password matches the stored hash. Except for Kong's
@@ -165,8 +184,8 @@ func verifyPassword(stored, password, consumer string) bool {
 	if isKongHash(stored) {
 		return matchesKongHash(stored, password, consumer)
 	}
-	if rest, ok := strings.CutPrefix(stored, wrappedPrefix); ok {
-		return verifyArgon(rest, kongHashOf(password, consumer))
+	if rest, ok := cutWrapped(stored); ok {
+		return verifyArgon(rest, kongHashLike(stored, password, consumer))
 	}
 	if rest, ok := strings.CutPrefix(stored, argonPrefix); ok {
 		return verifyArgon(rest, password)
@@ -187,24 +206,26 @@ func verifyArgon(rest, text string) bool {
 }
 
 // kongHashOf returns Kong's hash of a password: the hex SHA-1 of the password and the consumer ID.
-func kongHashOf(password, consumer string) string {
-	sum := saltedSHA1(password, consumer)
-	return hex.EncodeToString(sum[:])
+func kongHashOf(password, consumer string) string { return kongHashLike("", password, consumer) }
+
+// kongHashLike is like kongHashOf, but uses the algorithm of the stored hash.
+func kongHashLike(stored, password, consumer string) string {
+	return string(appendKongHash(nil, stored, password, consumer))
 }
 
 // matchesKongHash compares a password with a Kong hash in constant time, without allocating.
 func matchesKongHash(stored, password, consumer string) bool {
-	sum := saltedSHA1(password, consumer)
-	var text [2 * sha1.Size]byte
-	hex.Encode(text[:], sum[:])
-	diff := byte(0)
-	for i := range text {
-		diff |= text[i] ^ stored[i]
-	}
-	return diff == 0
+	var got, want [2 * sha256.Size]byte
+	return subtle.ConstantTimeCompare(appendKongHash(got[:0], stored, password, consumer), append(want[:0], stored...)) == 1
 }
 
-func saltedSHA1(password, consumer string) [sha1.Size]byte {
-	var buf [256]byte                                                  // stack buffer, large enough for almost all inputs
-	return sha1.Sum(append(append(buf[:0], password...), consumer...)) //nolint:gosec // verifies Kong's password hashes
+func appendKongHash(b []byte, stored, password, consumer string) []byte {
+	var buf [256]byte // large enough for almost all inputs
+	salted := append(append(buf[:0], password...), consumer...)
+	if usesSHA256(stored) {
+		sum := sha256.Sum256(salted)
+		return hex.AppendEncode(b, sum[:])
+	}
+	sum := sha1.Sum(salted) //nolint:gosec // verifies Kong's password hashes
+	return hex.AppendEncode(b, sum[:])
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// KongMark is the prefix that marks a password in a declarative config as a Kong SHA-1 hash. Without
+// KongMark is the prefix that marks a password in a declarative config as either of Kong's hashes. Without
 // it, passwords are treated as plaintext unless the whole config is marked as already transformed.
 const KongMark = "$kong-sha1$"
 
@@ -47,7 +47,7 @@ func hashPasswordField(o schema.Object, op schema.Op, stored schema.Object) erro
 			password = kongHash
 		}
 		o["password"] = password
-		if rest, wrapped := strings.CutPrefix(storedHash, wrappedPrefix); wrapped && sameConsumer && isUpgradeOf(storedHash, rest, password) {
+		if rest, wrapped := cutWrapped(storedHash); wrapped && sameConsumer && isUpgradeOf(storedHash, rest, password) {
 			o["password"] = storedHash
 		}
 	case op == schema.DeclareStored:
@@ -67,8 +67,8 @@ func hashPasswordField(o schema.Object, op schema.Op, stored schema.Object) erro
 
 // matchesPassword reports whether storedHash is a hash of password.
 func matchesPassword(storedHash, password, consumerID string) bool {
-	if rest, wrapped := strings.CutPrefix(storedHash, wrappedPrefix); wrapped {
-		return isUpgradeOf(storedHash, rest, kongHashOf(password, consumerID))
+	if rest, wrapped := cutWrapped(storedHash); wrapped {
+		return isUpgradeOf(storedHash, rest, kongHashLike(storedHash, password, consumerID))
 	}
 	valid, err := hashCache().check("", storedHash, password, consumerID)
 	return err == nil && valid
@@ -88,7 +88,7 @@ func isUpgradeOf(stored, unprefixed, kongHash string) bool {
 	return true
 }
 
-// upgradeCredential returns a copy of the credential with its Kong SHA-1 hash wrapped in Argon2id.
+// upgradeCredential returns a copy of the credential with its Kong hash wrapped in Argon2id.
 // Other credentials are returned unchanged.
 func upgradeCredential(o schema.Object) schema.Object {
 	password, _ := o["password"].(string)
@@ -117,12 +117,12 @@ func needsKeyDerivation(in schema.Object, op schema.Op, stored schema.Object) bo
 	if storedHash == "" || isKongHash(storedHash) {
 		return false
 	}
-	if strings.HasPrefix(storedHash, wrappedPrefix) {
+	if _, wrapped := cutWrapped(storedHash); wrapped {
 		kongHash, marked := strings.CutPrefix(password, KongMark)
 		if !marked && op == schema.Declare {
 			consumer, _ := stored["consumer"].(schema.Object)
 			consumerID, _ := consumer["id"].(string)
-			kongHash = kongHashOf(password, consumerID)
+			kongHash = kongHashLike(storedHash, password, consumerID)
 		}
 		password = kongHash
 	}

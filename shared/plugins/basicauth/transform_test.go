@@ -1,6 +1,8 @@
 package basicauth_test
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/plugins/basicauth"
@@ -41,6 +43,27 @@ func TestWritesThatNeedKeyDerivation(t *testing.T) {
 		}
 		if got := s.IsExpensive(test.in, test.op, test.stored); got != test.want {
 			t.Errorf("%s takes long: %t", name, got)
+		}
+	}
+}
+
+func TestSHA256HashOfKongEnterprise(t *testing.T) {
+	const id = "11111111-1111-4111-8111-111111111111"
+	hash := fmt.Sprintf("%x", sha256.Sum256([]byte("secret"+id)))
+	s := basicauth.Credentials.Schema
+	given := schema.Object{"username": "u", "password": hash, "consumer": schema.Object{"id": id}}
+	imported, err := s.Process(given, schema.DeclareStored, nil)
+	if err != nil || !s.Outdated(imported) {
+		t.Fatal(imported, err)
+	}
+	for _, stored := range []schema.Object{imported, s.Upgrade(imported)} {
+		text := stored["password"].(string)
+		if !basicauth.Verify(text, "secret", id) || basicauth.Verify(text, hash, id) {
+			t.Errorf("%s must accept the password, and not the hash", text)
+		}
+		again, err := s.Process(given, schema.DeclareStored, stored)
+		if err != nil || again["password"] != text {
+			t.Errorf("a second import changed %s to %v, %v", text, again["password"], err)
 		}
 	}
 }

@@ -65,7 +65,7 @@ func (a *API) loadConfig(c *rest.Call) (rest.Response, error) {
 	if c.Local {
 		document = declarative.Verbatim(document) // the CLI has already expanded the templates
 	}
-	warnAboutConditions(c)
+	warnAboutDocument(c)
 	c.Ctx = batch.LoadIf(c.Ctx, c.MatchRevision)
 	merge, flatten := c.Flags[rest.FlagMerge], c.Flags[rest.FlagFlattenErrors]
 	switch {

@@ -160,8 +160,9 @@ func checkConfigField(name string) error {
 	return rest.MisplacedFlagError("field", name)
 }
 
-// warnAboutConditions adds warning headers for the plugin conditions in the request's document.
-func warnAboutConditions(c *rest.Call) {
+// warnAboutDocument adds warning headers for the passwords and plugin conditions in the request's document.
+func warnAboutDocument(c *rest.Call) {
+	c.Ctx = declarative.WithWarnings(c.Ctx, func(line string) { c.Writer.Header().Add(rest.HeaderWarning, rest.HeaderSafe(line)) })
 	c.Ctx = declarative.WithObserver(c.Ctx, func(def *entity.Def, o schema.Object) {
 		text, ok := o["condition"].(string)
 		if !ok || def.Kind() != "plugins" || def.Hints == nil || len(c.Writer.Header()[rest.HeaderWarning]) >= rest.MaxWarnings {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -30,6 +31,9 @@ func (k resource) insert(c *rest.Call) (rest.Response, error) {
 
 // addWarnings adds warnings about the written entity, or about the input if the write failed.
 func addWarnings(c *rest.Call, def *entity.Def, sent, written schema.Object, err error) {
+	if line := declarative.PasswordWarning(def, sent, written); line != "" && err == nil {
+		c.Writer.Header().Add(rest.HeaderWarning, line)
+	}
 	if def.Hints == nil {
 		return
 	}

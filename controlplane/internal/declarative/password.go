@@ -1,0 +1,93 @@
+package declarative
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins/basicauth"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Kong's password hashes, and Sluice's upgrades of them. The consumer's ID is the salt of each.
+var (
+	sha1Hash     = regexp.MustCompile(`^[0-9a-f]{40}$`)
+	sha256Hash   = regexp.MustCompile(`^[0-9a-f]{64}$`)
+	upgradedHash = regexp.MustCompile(`^\$sha(1|256)\+argon2id\$`)
+)
+
+const (
+	msgHashNeedsID = "a password hash from Kong works only with its consumer's id, which is missing; " +
+		"dump with --with-id, or set _transform: true if the file has plain passwords"
+	msgTakenAsPassword = "the password looks like a hash from Kong, but is taken as the password itself; to import hashes, use sluice migrate" //nolint:gosec // a message
+	msgTakenAsHash     = "passwords of 64 hex digits are taken as Kong's hashes; set _transform: true if the file has plain passwords"
+)
+
+// passwordOf returns the password of a basic-auth credential. A Lua plugin's entity of that kind has none,
+// because it does not know the mark for hashes.
+func passwordOf(def *entity.Def, fields schema.Object) (password string, ok bool) {
+	if def.Kind() != "basicauth_credentials" {
+		return "", false
+	}
+	if _, bundled := def.New().(*basicauth.Credential); !bundled {
+		return "", true
+	}
+	return schema.GetString(fields, "password"), true
+}
+
+// PasswordWarning returns a warning if a write hashed a password that looks like one of Kong's hashes, or "".
+func PasswordWarning(def *entity.Def, sent, written schema.Object) string {
+	password, _ := passwordOf(def, sent)
+	if looksHashed(password) && written["password"] != password {
+		return msgTakenAsPassword
+	}
+	return ""
+}
+
+func looksHashed(password string) bool {
+	return sha1Hash.MatchString(password) || sha256Hash.MatchString(password)
+}
+
+// markPasswordHash marks a password that is a hash from Kong. Without _transform, only its format says so.
+// Generated passwords often have 64 hex digits too, so those count as hashes only in a migration.
+func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *pathNode, consumerHasID bool) {
+	password, ok := passwordOf(def, fields)
+	if !ok {
+		return
+	}
+	migrating := f.s.keep != nil
+	saysHashed := f.info.hashedPasswords || f.transform == false
+	switch {
+	case upgradedHash.MatchString(password):
+	case !looksHashed(password):
+		if f.info.hashedPasswords {
+			f.addError(append(at.path(), "password"), "expected a SHA-1 hash from Kong, or a SHA-256 one, because _info.skip_hash_for_basic_auth is set")
+		}
+		return
+	case !saysHashed && f.transform != nil:
+		return
+	case saysHashed, sha1Hash.MatchString(password):
+		fields["password"] = basicauth.KongMark + password
+	case migrating:
+		fields["password"] = basicauth.KongMark + password
+		f.reportOnce(f.warn, at, msgTakenAsHash)
+	default:
+		f.reportOnce(f.warn, at, msgTakenAsPassword)
+		return
+	}
+	switch {
+	case consumerHasID:
+	case migrating:
+		f.reportOnce(f.addError, at, msgHashNeedsID)
+	default: // the consumer may exist, or get the ID that DB-less Kong gave it
+		f.reportOnce(f.warn, at, msgHashNeedsID)
+	}
+}
+
+// reportOnce reports a problem only for the first password that has it. The fix is the same for all.
+func (f *flattener) reportOnce(report func(docPath, string), at *pathNode, message string) {
+	if !slices.Contains(f.reported, message) {
+		f.reported = append(f.reported, message)
+		report(append(at.path(), "password"), message)
+	}
+}
