@@ -153,11 +153,11 @@ shell_image() {
 for image in "${images[@]}"; do
   case $image in
     sluice)
-      gateway_image sluice sluice gateway 77
-      shell_image 82
+      gateway_image sluice sluice gateway 86
+      shell_image 90
       ;;
-    controlplane) gateway_image controlplane sluice-controlplane controlplane 70 ;;
-    dataplane) gateway_image dataplane sluice-dataplane dataplane 57 ;;
+    controlplane) gateway_image controlplane sluice-controlplane controlplane 75 ;;
+    dataplane) gateway_image dataplane sluice-dataplane dataplane 63 ;;
     demo)
       accounts "$stage/demo/rootfs"
       build "$stage/demo/rootfs/usr/local/bin" upstream front
