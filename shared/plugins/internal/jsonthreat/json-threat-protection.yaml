@@ -14,4 +14,4 @@ denials:
     denied: {body: '[[]]'}
     allowed: {body: '{}'}
     status: 400
-    refuses: [websocket, grpc]
+    refuses: [grpc]
