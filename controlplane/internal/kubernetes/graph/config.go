@@ -13,6 +13,8 @@ type Config struct {
 	// ProxyService is the data planes' Service. Its addresses go into the status of Ingresses, and it is
 	// the template for the Service of each Gateway. It is zero if the operator named none.
 	ProxyService Name
+	// NginxConfigMap is the ConfigMap of ingress-nginx's controller. It is zero if the operator named none.
+	NginxConfigMap Name
 	// FirstGatewayPort and LastGatewayPort bound the ports that data planes open for Gateways.
 	FirstGatewayPort, LastGatewayPort int
 	// ClusterDomain is the DNS suffix of Services, such as "cluster.local".

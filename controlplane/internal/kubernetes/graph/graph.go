@@ -63,6 +63,7 @@ type Graph struct {
 	readers map[any]map[*Unit]struct{}
 
 	undecodable map[Ref]error
+	unsupported []string // see SetUnsupported
 	// epoch counts the changes of objects.
 	epoch uint64
 
