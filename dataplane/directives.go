@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
@@ -62,7 +63,7 @@ func loadCAs(s *settings.Settings, name string) (*x509.CertPool, error) {
 		return nil, err
 	}
 	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
+	if !pool.AppendCertsFromPEM(pemdata.Bytes(text)) {
 		return nil, fmt.Errorf("%s: no certificate found", name)
 	}
 	return pool, nil

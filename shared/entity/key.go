@@ -110,7 +110,7 @@ func checkPEM(v any) error {
 	}
 	var fromPublic, fromPrivate []byte
 	if public != "" {
-		block, _ := pem.Decode([]byte(public))
+		block, _ := pem.Decode(pemdata.Bytes(public))
 		if block == nil {
 			return errors.New("could not load public key")
 		}

@@ -11,10 +11,16 @@ import (
 	"strings"
 )
 
+// Bytes returns PEM text for the standard library, which skips a block that follows a byte order mark.
+// Windows tools write that mark, so a chain of concatenated files can have several.
+func Bytes[T string | []byte](text T) []byte {
+	return bytes.ReplaceAll([]byte(text), []byte("\ufeff-----BEGIN "), []byte("-----BEGIN "))
+}
+
 // ParseCertificates reads the certificates of a PEM text, the leaf first.
 func ParseCertificates(text string) ([]*x509.Certificate, error) {
 	var out []*x509.Certificate
-	for rest := []byte(text); ; {
+	for rest := Bytes(text); ; {
 		var block *pem.Block
 		if block, rest = pem.Decode(rest); block == nil {
 			break
@@ -36,7 +42,7 @@ func ParseCertificates(text string) ([]*x509.Certificate, error) {
 
 // ParseKey reads the first private key of a PEM text.
 func ParseKey(text string) (crypto.Signer, error) {
-	for rest := []byte(text); ; {
+	for rest := Bytes(text); ; {
 		var block *pem.Block
 		if block, rest = pem.Decode(rest); block == nil {
 			return nil, errors.New("no private key in PEM form found")

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -77,7 +78,7 @@ func readPEMBlocks(file settings.PEMFile, kind string) (blocks [][]byte, err err
 	if text == nil {
 		return nil, err
 	}
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(pemdata.Bytes(text)); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type == kind {
 			blocks = append(blocks, block.Bytes)
 		}

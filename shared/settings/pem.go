@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
 const (
@@ -15,10 +17,10 @@ const (
 // readPEM returns PEM data that is given inline, in base64 or as a path.
 func readPEM(key, text string) ([]byte, error) {
 	if strings.Contains(text, pemBegin) && strings.Contains(text, pemEnd) {
-		return []byte(text), nil
+		return pemdata.Bytes(text), nil
 	}
 	if decoded, err := base64.StdEncoding.DecodeString(text); err == nil && strings.Contains(string(decoded), pemBegin) {
-		return decoded, nil
+		return pemdata.Bytes(decoded), nil
 	}
 	data, err := os.ReadFile(text)
 	if err != nil {
@@ -27,5 +29,5 @@ func readPEM(key, text string) ([]byte, error) {
 	if !strings.Contains(string(data), pemBegin) {
 		return nil, fmt.Errorf("read %s: %s contains no PEM block", key, text)
 	}
-	return data, nil
+	return pemdata.Bytes(data), nil
 }

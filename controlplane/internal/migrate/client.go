@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
 const (
@@ -51,7 +52,7 @@ func newClient(o Options) (*client, error) {
 		if err != nil {
 			return nil, fmt.Errorf("--ca-cert: %w", err)
 		}
-		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(text) {
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pemdata.Bytes(text)) {
 			return nil, fmt.Errorf("--ca-cert: no certificate in %s", o.CACert)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
 // anyServerName is the key of certificate requests that apply to every handshake.
@@ -54,7 +55,7 @@ func (n *buildState) buildCertificateRequests(p *Plan) {
 			pools[key] = x509.NewCertPool()
 			for _, id := range all {
 				if ca := getEntity[entity.CACertificate](p, "ca_certificates", id); ca != nil {
-					pools[key].AppendCertsFromPEM([]byte(ca.Cert))
+					pools[key].AppendCertsFromPEM(pemdata.Bytes(ca.Cert))
 				}
 			}
 		}

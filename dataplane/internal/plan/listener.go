@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
@@ -129,7 +130,7 @@ func (l *Listener) loadClientAuth(p *Plan, old *Listener) *failure {
 	// The pool is never nil, which crypto/tls would take for the system CAs.
 	auth.CAs = x509.NewCertPool()
 	for i, text := range cas {
-		if !auth.CAs.AppendCertsFromPEM([]byte(text)) {
+		if !auth.CAs.AppendCertsFromPEM(pemdata.Bytes(text)) {
 			return &failure{field: "ca_certificates", message: "cannot parse CA certificate " + e.CACertificates[i]}
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
@@ -173,7 +174,7 @@ func (b *Builder) upstreamTLS(p *Plan, s *entity.Service) (*UpstreamTLS, error) 
 				_, _ = fmt.Fprintf(id, " no ca %s", ca)
 				continue
 			}
-			if !roots.AppendCertsFromPEM([]byte(e.Cert)) {
+			if !roots.AppendCertsFromPEM(pemdata.Bytes(e.Cert)) {
 				return nil, fmt.Errorf("ca_certificates: no usable certificate %s", ca)
 			}
 			_, _ = fmt.Fprintf(id, " ca %s %s", ca, e.CertDigest)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk/ops"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -22,7 +23,7 @@ func setClientCertificate(c call) int {
 	w, id := workerOf(r), sha256.Sum256([]byte(chain+key))
 	if w.keyPairs[id] == nil {
 		r.Work(c.LState, 10_000)
-		pair, err := tls.X509KeyPair([]byte(chain), []byte(key))
+		pair, err := tls.X509KeyPair(pemdata.Bytes(chain), pemdata.Bytes(key))
 		if err != nil {
 			return c.fail(err.Error())
 		}

@@ -15,6 +15,7 @@ import (
 	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
 // certificateChain is the Go value of a parsed certificate or chain. It is never empty.
@@ -62,7 +63,7 @@ func parseCertificates(l *glua.LState) int {
 	data, format := bytesArg(l, 1), l.OptString(2, "*")
 	lua.RunOf(l).Work(l, len(data))
 	var der []byte
-	for block, rest := pem.Decode(data); block != nil && format != "DER"; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(pemdata.Bytes(data)); block != nil && format != "DER"; block, rest = pem.Decode(rest) {
 		if block.Type == "CERTIFICATE" {
 			der = append(der, block.Bytes...)
 		}

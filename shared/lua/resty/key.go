@@ -20,6 +20,7 @@ import (
 	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
 // keyCost is the cost of one public-key operation, in Lua instructions.
@@ -117,7 +118,7 @@ func parseKey(data []byte) (any, error) {
 		return key.Key, err
 	}
 	found := false
-	for block, rest := pem.Decode(bytes.TrimSpace(data)); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(pemdata.Bytes(bytes.TrimSpace(data))); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type == "ENCRYPTED PRIVATE KEY" || block.Headers["DEK-Info"] != "" {
 			return nil, errors.New("encrypted keys are not supported by Sluice")
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
 // clientCertificate holds the current version of the certificates entity used for mTLS. Each logged
@@ -27,6 +28,6 @@ func (c *clientCertificate) get(*tls.CertificateRequestInfo) (*tls.Certificate, 
 	if e == nil {
 		return nil, fmt.Errorf("client_certificate %s does not exist", c.id)
 	}
-	pair, err := tls.X509KeyPair([]byte(e.Cert), []byte(e.Key))
+	pair, err := tls.X509KeyPair(pemdata.Bytes(e.Cert), pemdata.Bytes(e.Key))
 	return &pair, err
 }

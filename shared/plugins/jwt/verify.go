@@ -18,6 +18,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
 // algorithmAliases maps the fully specified algorithm names of RFC 9864 to their older JWS names.
@@ -149,7 +150,7 @@ func (p *plugin) verificationKey(c *Credential) (any, bool) {
 
 // parsePublicKey returns the key from a PEM public key or certificate.
 func parsePublicKey(text string) (any, error) {
-	block, _ := pem.Decode([]byte(text))
+	block, _ := pem.Decode(pemdata.Bytes(text))
 	if block == nil {
 		return nil, errors.New("no PEM")
 	}

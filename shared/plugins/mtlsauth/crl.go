@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ocsp"
+
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
 // OIDs of the certificate and CRL extensions defined in RFC 5280.
@@ -85,7 +87,7 @@ type issuingDistributionPoint struct {
 
 // parseCRL parses a DER or PEM CRL and checks that its issuer name matches issuer.
 func parseCRL(der []byte, issuer *x509.Certificate) (*crl, error) {
-	if block, _ := pem.Decode(der); block != nil {
+	if block, _ := pem.Decode(pemdata.Bytes(der)); block != nil {
 		der = block.Bytes
 	}
 	var (

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
 // failureTTL is the longest time for which a rejection or an unavailable status is cached.
@@ -60,7 +61,7 @@ func (p *plugin) verifyChain(sent []*x509.Certificate, cas []*entity.CACertifica
 	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	ids := map[string]string{} // CA entity IDs by DER encoding
 	for _, ca := range cas {
-		block, _ := pem.Decode([]byte(ca.Cert))
+		block, _ := pem.Decode(pemdata.Bytes(ca.Cert))
 		if block == nil {
 			return nil, until, fmt.Errorf("CA certificate %s is not PEM", ca.ID)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
 )
 
@@ -65,7 +66,7 @@ func (p *Provider) transportWith(c *entity.Certificate) (*http.Transport, error)
 	if m := p.mutual.Load(); m != nil && m.certificate == c {
 		return m.Transport, nil
 	}
-	pair, err := tls.X509KeyPair([]byte(c.Cert), []byte(c.Key))
+	pair, err := tls.X509KeyPair(pemdata.Bytes(c.Cert), pemdata.Bytes(c.Key))
 	if err != nil {
 		return nil, fmt.Errorf("load certificate %s: %w", c.ID, err)
 	}
