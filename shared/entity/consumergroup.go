@@ -1,6 +1,11 @@
 package entity
 
-import "github.com/sluice-gateway/sluice/shared/schema"
+import (
+	"fmt"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
 
 // ConsumerGroup is a typed consumer_groups entity.
 type ConsumerGroup struct {
@@ -24,10 +29,23 @@ var ConsumerGroups = &Def{
 			schema.ID(),
 			schema.CreatedAt(),
 			schema.UpdatedAt(),
-			schema.Name().Named("name").AsUnique().AsRequired(),
+			{
+				Name: "name", Type: schema.String, Visibility: schema.Public, Required: true, Unique: true,
+				Check: checkGroupName, CheckName: "group_name",
+			},
 			schema.Tags(),
 		},
 	}),
+}
+
+// checkGroupName accepts names with spaces between their words. A space at either end would get lost in
+// X-Consumer-Groups.
+func checkGroupName(v any) error {
+	name, _ := v.(string)
+	if strings.Trim(name, " ") != name || schema.Name().Check(strings.ReplaceAll(name, " ", "-")) != nil {
+		return fmt.Errorf("invalid value '%s': the only accepted ascii characters are alphanumerics or ., -, _, ~ and inner spaces", name)
+	}
+	return nil
 }
 
 // GroupMember is a typed consumer_group_consumers entity: a consumer in a group.
