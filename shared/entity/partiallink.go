@@ -6,6 +6,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -139,7 +140,7 @@ func extractShorthandValues(record *schema.Field, o schema.Object, path []string
 	for ; record != nil && len(path) > 0; path = path[1:] {
 		for _, s := range record.Shorthands {
 			if d := cmp.Or(s.Deprecation, s.Field.Deprecation); d != nil && len(d.ReplacedWith) > 0 && slices.Equal(d.ReplacedWith[0].Path, path) {
-				values = append(values, o[s.Field.Name])
+				values = append(values, expandedValue(&s, o[s.Field.Name], path))
 				delete(o, s.Field.Name)
 			}
 		}
@@ -147,6 +148,18 @@ func extractShorthandValues(record *schema.Field, o schema.Object, path []string
 		o, _ = o[path[0]].(schema.Object)
 	}
 	return values
+}
+
+// expandedValue returns what the value of a shorthand means for the field at path.
+func expandedValue(s *schema.Shorthand, v any, path []string) any {
+	if s.Expand == nil {
+		return v
+	}
+	fields, err := s.Expand(v)
+	if err != nil {
+		return v
+	}
+	return schema.Get(fields, strings.Join(path, "."))
 }
 
 // conflictsWithPartial reports whether an inline value is not null, not the field's default, and not

@@ -45,6 +45,7 @@ func Plugins(lookup func(name string) (*schema.Schema, bool), compile func(expre
 			EndpointKey:   "instance_name",
 			CacheKey:      []string{"name", "route", "service", "consumer", "consumer_group"},
 			Workspaceable: true,
+			KeepsExtras:   true,
 			Fields: []schema.Field{
 				schema.ID(),
 				{Name: "name", Type: schema.String, Visibility: schema.Public, Required: true},

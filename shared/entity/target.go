@@ -28,6 +28,7 @@ var Targets = &Def{
 		EndpointKey:   "target",
 		CacheKey:      []string{"upstream", "target"},
 		Workspaceable: true,
+		KeepsExtras:   true,
 		NoTopLevel:    true,
 		Fields: []schema.Field{
 			schema.ID(),

@@ -37,6 +37,8 @@ type processState struct {
 	featureOff bool
 	// amend is set where an Amendment is kept.
 	amend bool
+	// keepExtras is Schema.KeepsExtras.
+	keepExtras bool
 }
 
 // Process converts an object to its stored form. It expands shorthands, merges with the stored object
@@ -75,7 +77,7 @@ func (s *Schema) validateAndFill(in Object, op Op, stored Object) (Object, error
 			return nil, err
 		}
 	}
-	c := processState{op: op, stored: stored, now: time.Now(), allowTTL: s.TTL, amend: amend}
+	c := processState{op: op, stored: stored, now: time.Now(), allowTTL: s.TTL, amend: amend, keepExtras: s.KeepsExtras}
 	if stored != nil && op != Insert {
 		c.id = stored["id"]
 	}
@@ -315,7 +317,11 @@ func (r *record) validateAndFill(in Object, c *processState) (out, errs Object) 
 		errs = r.checks[i].run(out, errs, c)
 	}
 	for _, f := range r.fields {
-		if f.Extra && errs == nil && f.isUnused(out[f.Name]) {
+		if !f.Extra || errs != nil {
+			continue
+		}
+		kept := c.keepExtras && !isBlank(in[f.Name])
+		if !kept && f.isUnused(out[f.Name]) {
 			delete(out, f.Name)
 		}
 	}

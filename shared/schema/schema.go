@@ -45,6 +45,8 @@ type Schema struct {
 	// Runtime marks entity kinds that the running gateway writes, such as tokens. They are streamed to
 	// data planes even if NotExported is set. Loading a declarative file does not delete them.
 	Runtime bool
+	// KeepsExtras stores an Extra field that the input sets to its default, so that it reads back.
+	KeepsExtras bool
 
 	Fields     []Field
 	Checks     []EntityCheck

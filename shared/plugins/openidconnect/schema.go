@@ -89,8 +89,12 @@ func renamedFields() []schema.Shorthand {
 		if kind == schema.Array {
 			f.Elements = &schema.Field{Type: schema.Any}
 		}
+		if kind == schema.String {
+			f.LenMin = new(0) // the new field decides
+		}
+		read := func(config schema.Object) any { return schema.Get(config, strings.Join(path, ".")) }
 		replaced := &schema.Deprecation{ReplacedWith: []schema.Replacement{{Path: path}}}
-		all = append(all, schema.Shorthand{Field: f, Deprecation: replaced, Expand: func(v any) (schema.Object, error) {
+		all = append(all, schema.Shorthand{Field: f, Deprecation: replaced, Translate: read, Expand: func(v any) (schema.Object, error) {
 			switch {
 			case v == nil: // dumps list unused old names as null
 				return schema.Object{}, nil

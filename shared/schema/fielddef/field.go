@@ -122,8 +122,8 @@ type Field struct {
 	Hidden bool
 	// Extra marks a field that Kong 3.9 does not have. Such a field never appears in /schemas. While it
 	// is unset or has its default value, it is neither stored nor returned, so that an exported
-	// configuration still loads into Kong. CompleteConfig adds the default before a plugin reads its
-	// config.
+	// configuration still loads into Kong; but see Schema.KeepsExtras. CompleteConfig adds the default
+	// before a plugin reads its config.
 	Extra bool
 	// NullIsDefault makes an explicit null act as the default. See DefaultingNulls.
 	NullIsDefault bool
@@ -180,7 +180,7 @@ type Replacement struct {
 //
 // If it has Deprecation.ReplacedWith and neither Expand nor Translate, it is an alias: its value is
 // written to the replacement path and read back from there. If it has both ReplacedWith and Expand, it
-// never overwrites replacement fields that are set, and responses omit it.
+// never overwrites replacement fields that are set, and responses omit it unless it has Translate.
 type Shorthand struct {
 	Field Field
 	// Expand returns the fields that value expands to. A nil value is null.

@@ -3,12 +3,14 @@
 package pluginfields
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/schema/fielddef"
 )
@@ -77,7 +79,7 @@ func RedisEnterprise(more ...fielddef.Field) fielddef.Field {
 				return fielddef.Object{}, nil
 			}
 			return fielddef.Object{"connect_timeout": v, "send_timeout": v, "read_timeout": v}, nil
-		}},
+		}, Translate: func(redis fielddef.Object) any { return redis["connect_timeout"] }},
 		redisAddresses("cluster", "ip"),
 		redisAddresses("sentinel", "host"),
 	}
@@ -130,7 +132,24 @@ func redisTopologyFields(role fielddef.Field) []fielddef.Field {
 // redisAddresses returns the shorthand cluster_addresses or sentinel_addresses, the older way to list
 // nodes as host:port strings.
 func redisAddresses(kind, hostField string) fielddef.Shorthand {
-	return fielddef.Shorthand{Field: fielddef.ArrayOf(fielddef.Field{Type: fielddef.String}).Named(kind + "_addresses"), Expand: func(v any) (fielddef.Object, error) {
+	s := fielddef.Shorthand{
+		Field:       fielddef.ArrayOf(fielddef.Field{Type: fielddef.String}).Named(kind + "_addresses"),
+		Deprecation: &fielddef.Deprecation{ReplacedWith: []fielddef.Replacement{{Path: []string{kind + "_nodes"}}}},
+	}
+	s.Translate = func(redis fielddef.Object) any {
+		nodes, set := redis[kind+"_nodes"].([]any)
+		if !set {
+			return nil
+		}
+		addresses := make([]any, len(nodes))
+		for i, v := range nodes {
+			node, _ := v.(fielddef.Object)
+			host := strings.Trim(fmt.Sprint(node[hostField]), "[]")
+			addresses[i] = net.JoinHostPort(host, fmt.Sprint(cmp.Or[any](node["port"], 6379)))
+		}
+		return addresses
+	}
+	s.Expand = func(v any) (fielddef.Object, error) {
 		addresses, _ := v.([]any)
 		if texts, ok := v.([]string); ok {
 			for _, text := range texts {
@@ -150,7 +169,8 @@ func redisAddresses(kind, hostField string) fielddef.Shorthand {
 			nodes[i] = fielddef.Object{hostField: host, "port": number}
 		}
 		return fielddef.Object{kind + "_nodes": nodes}, nil
-	}}
+	}
+	return s
 }
 
 func redisCloudAuth() fielddef.Field {
