@@ -50,7 +50,14 @@ func renderRole(r *access.RBACRole) schema.Object {
 	return out
 }
 
-func listRoles(c *rbacCall) (rest.Response, error) { return listPage(c, c.realm.Roles, renderRole) }
+// listRoles hides the built-in roles from decK, which deletes every listed role that its file lacks, and
+// whose files cannot express their scopes.
+func listRoles(c *rbacCall) (rest.Response, error) {
+	return listPage(c, func() ([]*access.RBACRole, error) {
+		roles, err := c.realm.Roles()
+		return slices.DeleteFunc(roles, func(r *access.RBACRole) bool { return r.Builtin && c.FromDecK() }), err
+	}, renderRole)
+}
 
 func getRole(_ *rbacCall, role *access.RBACRole) (rest.Response, error) {
 	return rest.OK(renderRole(role))
@@ -82,22 +89,36 @@ func renderRule(role *access.RBACRole, r *access.Rule) schema.Object {
 		"role": schema.Object{"id": role.ID}, "workspace": r.Workspace, "endpoint": r.Endpoint, "actions": r.Actions, "negative": r.Negative,
 		"comment": rest.OrNull(r.Comment), "created_at": max(r.CreatedAt, role.CreatedAt), "updated_at": max(r.UpdatedAt, role.CreatedAt),
 	}
-	if role.Builtin {
-		var names []string
-		for _, area := range access.Areas() {
-			if r.Covers(area) {
-				names = append(names, area.String())
-			}
-		}
-		out["scopes"] = names
+	if !role.Builtin {
+		return out
+	}
+	out["scopes"] = scopeNames(r)
+	// A built-in role may have a second rule, for writes. Clients identify a rule by its workspace and
+	// endpoint, so they see both as one.
+	if len(role.Rules) > 1 {
+		out["actions"] = slices.Concat(r.Actions, role.Rules[1].Actions)
+		out["write_scopes"] = scopeNames(&role.Rules[1])
 	}
 	return out
 }
 
+func scopeNames(r *access.Rule) (names []string) {
+	for _, area := range access.Areas() {
+		if r.Covers(area) {
+			names = append(names, area.String())
+		}
+	}
+	return names
+}
+
 func listRules(_ *rbacCall, role *access.RBACRole) (rest.Response, error) {
-	list := make([]any, len(role.Rules))
-	for i := range role.Rules {
-		list[i] = renderRule(role, &role.Rules[i])
+	rules := role.Rules
+	if role.Builtin {
+		rules = rules[:1] // see renderRule
+	}
+	list := make([]any, len(rules))
+	for i := range rules {
+		list[i] = renderRule(role, &rules[i])
 	}
 	return rest.OK(schema.Object{"data": list, "next": nil})
 }

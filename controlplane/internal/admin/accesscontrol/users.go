@@ -20,6 +20,7 @@ var (
 	}}
 	userRolesSchema = &schema.Schema{Name: "rbac_user_roles", Fields: []schema.Field{
 		{Name: "roles", Type: schema.Array, Elements: &schema.Field{Type: schema.String}, Required: true, LenMin: new(1), LenMax: new(1000)},
+		schema.RecordOf(schema.Field{Name: "id", Type: schema.String}).Named("user"), // Terraform repeats the user of the path
 	}}
 )
 
@@ -102,6 +103,9 @@ func handleUserRoles(c *rbacCall) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+	if id := schema.GetString(c.in, "user.id"); id != "" && id != u.ID && id != u.Name {
+		return rest.Response{}, schema.Violate("user", "must be the user in the path")
+	}
 	names, changes := c.in["roles"].([]any)
 	for _, name := range names {
 		role, err := c.realm.Role(fmt.Sprint(name))
@@ -127,6 +131,10 @@ func handleUserRoles(c *rbacCall) (rest.Response, error) {
 		}
 	}
 	roles, err := c.realm.RolesOf(u)
+	// Terraform takes the first role of the response for the one that it added.
+	if i := slices.IndexFunc(roles, func(r *access.RBACRole) bool { return slices.Contains(names, any(r.Name)) }); i > 0 {
+		roles[0], roles[i] = roles[i], roles[0]
+	}
 	shown := make([]any, len(roles))
 	for i, role := range roles {
 		row := renderRole(role)

@@ -1,6 +1,12 @@
 package rest
 
-import "net/http"
+import (
+	"net/http"
+	"strings"
+)
+
+// FromDecK reports whether the client is decK.
+func (c *Call) FromDecK() bool { return strings.HasPrefix(c.Request.UserAgent(), "decK/") }
 
 // WantsExtras reports whether the query has extra=true, which asks for what Kong 3.9 lacks.
 func (c *Call) WantsExtras() (bool, error) {

@@ -52,5 +52,6 @@ const keyOf = (rule: Values) => [rule.workspace, rule.endpoint].map((part) => en
   >
     <code>{{ row.endpoint }}</code>
     <small v-if="Array.isArray(row.scopes)"> ({{ row.scopes.join(', ') }})</small>
+    <small v-if="Array.isArray(row.write_scopes)"> (writes only {{ row.write_scopes.join(', ') }})</small>
   </RecordTable>
 </template>
