@@ -28,6 +28,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/dialect"
 	"github.com/sluice-gateway/sluice/controlplane/internal/filters"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hashmemo"
 	"github.com/sluice-gateway/sluice/controlplane/internal/history"
@@ -254,7 +255,8 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 		return nil, nil, err
 	}
 	c.catalog, err = catalog.New(ctx, catalog.Options{
-		Store: writeStore, Kinds: kinds, Hashes: c.hashes, Check: catalog.PluginLoadCheck(registry, luaPool), RequireTLSVerify: c.s.Bool("tls_certificate_verify"),
+		Dialect: dialect.Of(c.s.String("kong_version")),
+		Store:   writeStore, Kinds: kinds, Hashes: c.hashes, Check: catalog.PluginLoadCheck(registry, luaPool), RequireTLSVerify: c.s.Bool("tls_certificate_verify"),
 		ProtectManaged: c.s.Bool("kubernetes_controller"), GatewayPorts: kubernetes.GatewayPorts(c.s), Logger: c.log.Named("catalog"),
 	})
 	if err != nil {
@@ -319,7 +321,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		HideServer: !has("server_tokens", "server"), HideLatency: !has("latency_tokens", "x-kong-admin-latency"),
 		Catalog: entities, Kinds: kinds, Plugins: registry, Filters: c.filters, Fleet: c.hub, NodeRequests: c.nodeRequests, Traffic: c.traffic.Store, History: revisions, Declarative: c.declarative, DBLess: dbless,
 		Tokens: c.tokens, Members: c.members, EnforceTokens: c.s.Bool("enforce_rbac"), TokenHeader: c.s.String("rbac_auth_header"), Audit: c.audit,
-		Configuration: c.s.Configuration, Position: c.latestPosition,
+		Configuration: c.s.Configuration, Position: c.latestPosition, Dialect: dialect.Of(c.s.String("kong_version")),
 		Health: func() error { return c.store.Health().Unavailable }, WriteError: func() error { return c.store.Health().LastWrite },
 		LogLevel: logging.LevelOf(c.log, c.s.String("log_level")), NodeID: c.id, Hostname: c.hostname,
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: zeroAsUnlimited(c.s.Size("nginx_admin_client_max_body_size")),

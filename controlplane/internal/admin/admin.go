@@ -23,6 +23,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/dialect"
 	"github.com/sluice-gateway/sluice/controlplane/internal/filters"
 	"github.com/sluice-gateway/sluice/controlplane/internal/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
@@ -42,6 +43,8 @@ type Options struct {
 	Kinds   *entity.Kinds
 	Plugins *plugins.Registry
 	Fleet   Fleet
+	// Dialect is the Kong version to present, and must be the catalog's. Nil means Kong 3.9.
+	Dialect *dialect.Dialect
 	// ControlPlanes lists the control planes that share the store. Nil disables the endpoint and its
 	// metrics.
 	ControlPlanes func() []cluster.Member
@@ -174,12 +177,12 @@ func (a *API) register() {
 		evictedLeases = o.NodeRequests.EvictedLeases
 	}
 	a.node = node.Register(a.router, node.Options{
-		NodeID: o.NodeID, Hostname: o.Hostname, DBLess: o.DBLess, Plugins: o.Plugins, Fleet: o.Fleet, Conns: &a.conns,
+		NodeID: o.NodeID, Hostname: o.Hostname, DBLess: o.DBLess, Dialect: o.Dialect, Plugins: o.Plugins, Fleet: o.Fleet, Conns: &a.conns,
 		StreamStats: o.Fleet.Stats, EvictedLeases: evictedLeases, ControlPlanes: o.ControlPlanes, Configuration: o.Configuration,
 		AppendMetrics: o.AppendMetrics, Position: o.Position, Health: o.Health, WriteError: o.WriteError, LogLevel: o.LogLevel, Logger: o.Logger,
 	})
 	a.addOpenAPI()
-	a.entities = entities.Register(a.router, entities.Options{Kinds: o.Kinds, Plugins: o.Plugins, Filters: o.Filters, OtherSchemas: accesscontrol.Schemas()})
+	a.entities = entities.Register(a.router, entities.Options{Kinds: o.Kinds, Dialect: o.Dialect, Plugins: o.Plugins, Filters: o.Filters, OtherSchemas: accesscontrol.Schemas()})
 	clustering.Register(a.router, clustering.Options{
 		Fleet: o.Fleet, Kinds: o.Kinds, Members: o.Members, Traffic: o.Traffic, ItemHandlers: entities.ItemHandlers,
 		Collisions: o.Collisions, NodeID: o.NodeID, MaxBody: o.MaxBody,

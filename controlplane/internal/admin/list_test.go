@@ -73,7 +73,7 @@ func TestTargetsListedNewestFirst(t *testing.T) {
 		s.do("POST", "/upstreams/u/targets", asJSON, body).wantStatus(201)
 	}
 	var got rows
-	s.do("GET", "/upstreams/u/targets?size=2&tags=t1", nil, "").wantStatus(200).decode(&got)
+	s.do("GET", "/upstreams/u/targets?size=2", nil, "").wantStatus(200).decode(&got)
 	if got.names() != "h2:1 h1:1" || got.Next != "/upstreams/u/targets?offset=2" {
 		t.Fatalf("first page: %+v", got)
 	}

@@ -23,7 +23,7 @@ func (a *API) addOpenAPI() {
 func (a *API) openAPI() schema.Object {
 	api := openapi.API{
 		Kinds: a.o.Kinds, Variants: a.subschemas, TokenHeader: a.o.TokenHeader, YAMLTypes: rest.YAMLTypes,
-		PageSize: rest.DefaultPageSize, MaxPageSize: rest.MaxPageSize, MaxTags: entities.MaxTags,
+		PageSize: rest.DefaultPageSize, MaxPageSize: rest.MaxPageSize, MaxTags: rest.MaxTags,
 	}
 	for _, e := range a.router.Endpoints {
 		d := a.entities.Paths[e.Pattern]

@@ -131,7 +131,7 @@ func (c *Catalog) loadWithValidation(ctx context.Context, info store.Info, fn fu
 // it.
 func (c *Catalog) validateEntity(k *kind, in schema.Object, op schema.Op, stored schema.Object) (schema.Object, error) {
 	validate := func() (schema.Object, error) {
-		o, err := k.schema.Process(in, op, stored)
+		o, err := c.o.Dialect.Input(k.schema, op).Process(in, op, stored)
 		if err != nil {
 			return nil, err
 		}

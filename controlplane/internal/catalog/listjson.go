@@ -107,7 +107,7 @@ func (l *jsonList) matches(body []byte) bool {
 
 // appendJSON appends an entity in its response form.
 func (c *Catalog) appendJSON(tx store.Tx, k *kind, dst, body []byte) ([]byte, error) {
-	if out, ok := k.schema.AppendResponse(dst, body); ok {
+	if out, ok := c.o.Dialect.Output(k.schema).AppendResponse(dst, body); ok {
 		return out, nil
 	}
 	stored, err := k.schema.Decode(body)

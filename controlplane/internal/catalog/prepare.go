@@ -19,7 +19,10 @@ func (c *Catalog) Prepare(def *entity.Def, in, stored schema.Object) (schema.Obj
 			return nil, schema.Violate(field, "not supported for entities of a controller")
 		}
 	}
-	o, err := c.validateEntity(k, in, schema.Declare, stored)
+	// A controller writes its entities again at every start, so new defaults would change existing ones.
+	plain := *c
+	plain.o.Dialect = nil
+	o, err := plain.validateEntity(k, in, schema.Declare, stored)
 	if err != nil {
 		return nil, c.o.Kinds.Explain(def, in, err)
 	}

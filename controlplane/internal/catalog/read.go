@@ -138,7 +138,7 @@ func (c *Catalog) find(tx store.Tx, k *kind, key Key, scope Scope) (schema.Objec
 // toResponse converts a stored entity to its response form.
 func (c *Catalog) toResponse(tx store.Tx, k *kind, o schema.Object) (schema.Object, error) {
 	if k.name != kindCertificates || c.byName[kindSNIs] == nil {
-		return k.schema.Read(o), nil
+		return c.o.Dialect.Output(k.schema).Read(o), nil
 	}
 	names, err := c.serverNames(tx, k.id(o))
 	if err != nil {
@@ -151,7 +151,7 @@ func (c *Catalog) toResponse(tx store.Tx, k *kind, o schema.Object) (schema.Obje
 		list[i] = name.name
 	}
 	withSNIs[fieldSNIs] = list
-	return k.schema.Read(withSNIs), nil
+	return c.o.Dialect.Output(k.schema).Read(withSNIs), nil
 }
 
 type serverName struct{ id, name string }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/dialect"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hashmemo"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -25,6 +26,8 @@ const (
 type Options struct {
 	Store store.Store
 	Kinds *entity.Kinds
+	// Dialect selects the defaults of writes and the fields of responses. Nil means Kong 3.9.
+	Dialect *dialect.Dialect
 	// Check verifies that a data plane could load a plugin entity, given in its stored form. Its error
 	// becomes a violation of the config field. If nil, all plugins are accepted.
 	Check func(plugin schema.Object) error

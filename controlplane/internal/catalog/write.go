@@ -179,7 +179,7 @@ func (c *Catalog) Validate(def *entity.Def, in schema.Object) error {
 			return err
 		}
 	}
-	o, err := k.schema.Process(in, schema.Insert, nil)
+	o, err := c.o.Dialect.Input(k.schema, schema.Insert).Process(in, schema.Insert, nil)
 	if err == nil && k.schema.TTL && in["ttl"] != nil {
 		return schema.Violate("ttl", "unknown field") // ttl is a write option, not a field
 	}

@@ -21,10 +21,11 @@ func (a *api) upstreamHealth(c *rest.Call) (rest.Response, error) {
 	}
 	id, _ := upstream["id"].(string)
 	query := c.Request.URL.Query()
-	o := catalog.ListOptions{Scope: catalog.Scope{Field: "upstream", ParentID: id}, Newest: true}
-	if o.Size, o.Offset, err = rest.ParsePaging(query); err != nil {
+	o, err := rest.ParseList(query, catalog.Scope{Field: "upstream", ParentID: id})
+	if err != nil {
 		return rest.Response{}, err
 	}
+	o.Newest = true
 	if query.Get("balancer_health") == "1" {
 		return a.balancerHealth(c, upstream, o.Scope)
 	}

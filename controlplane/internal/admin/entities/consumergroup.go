@@ -76,14 +76,14 @@ func (s membership) list(c *rest.Call) (rest.Response, error) {
 		return rest.Response{}, err
 	}
 	query := c.Request.URL.Query()
-	o := catalog.ListOptions{Scope: scope}
-	if o.Size, o.Offset, err = rest.ParsePaging(query); err != nil {
+	o, err := rest.ParseList(query, scope)
+	if err != nil {
 		return rest.Response{}, err
 	}
-	if err := rest.ParseSearch(query, &o); err != nil {
-		return rest.Response{}, err
+	if query.Has("custom_id") {
+		return rest.Response{}, rest.NewError(http.StatusBadRequest, "custom_id: only /consumers has this filter; use search")
 	}
-	if o.Search != "" || o.SortBy != "" {
+	if o.Search != "" || o.SortBy != "" || o.NameContains != "" || o.Tags != nil {
 		return s.search(c, o)
 	}
 	page, err := c.Catalog().List(c.Ctx, s.members, o)
@@ -105,7 +105,7 @@ func (s membership) list(c *rest.Call) (rest.Response, error) {
 	return rest.OK(rest.PageBody(c, page, query, true))
 }
 
-// search is list with a search or a sort order. These apply to the members, not to the memberships in
+// search is list with a filter or a sort order. These apply to the members, not to the memberships in
 // o.Scope.
 func (s membership) search(c *rest.Call, o catalog.ListOptions) (rest.Response, error) {
 	o.IDs = map[string]bool{}

@@ -6,6 +6,7 @@ package entities
 import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/openapi"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/dialect"
 	"github.com/sluice-gateway/sluice/controlplane/internal/filters"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
@@ -16,6 +17,7 @@ import (
 type Options struct {
 	Kinds   *entity.Kinds
 	Plugins *plugins.Registry
+	Dialect *dialect.Dialect
 	// Filters holds the WebAssembly filters. Nil means that wasm is off.
 	Filters *filters.Filters
 	// OtherSchemas are served by /schemas/{name} too, although they are not those of entities.

@@ -4,12 +4,8 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"net/http"
-	"net/url"
-	"strconv"
-	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
-	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -29,11 +25,8 @@ func (k resource) list(c *rest.Call) (rest.Response, error) {
 		}
 		return findOne(c, k.def, field, query.Get(field))
 	}
-	o := catalog.ListOptions{Scope: scope, NameContains: query.Get(rest.ParamNameContains)}
-	if o.Size, o.Offset, err = rest.ParsePaging(query); err != nil {
-		return rest.Response{}, err
-	}
-	if err := rest.ParseSearch(query, &o); err != nil {
+	o, err := rest.ParseList(query, scope)
+	if err != nil {
 		return rest.Response{}, err
 	}
 	withNames := query.Has(rest.ParamExpand)
@@ -43,11 +36,10 @@ func (k resource) list(c *rest.Call) (rest.Response, error) {
 	if isNonUUIDOffset(o.Offset) {
 		return rest.Response{}, rest.NewError(http.StatusInternalServerError, rest.MsgUnexpected)
 	}
-	if o.Tags, o.AnyTag, err = parseTagFilter(query); err != nil {
-		return rest.Response{}, err
+	if k.def.Kind() == rest.KindTargets && c.FromDecK() {
+		o.Tags = nil // decK sends its select tags, but gets every target of a selected upstream from Kong
 	}
 	if k.parent != nil {
-		o.Tags = nil // Kong validates but ignores tags on nested lists
 		o.Newest = k.def.Kind() == rest.KindTargets && !k.all
 	}
 	p, err := c.Catalog().List(c.Ctx, k.def, o)
@@ -85,55 +77,6 @@ func isNonUUIDOffset(offset string) bool {
 	}
 	var parts []string
 	return json.Unmarshal(text, &parts) == nil && len(parts) > 0 && !rest.IsUUID(parts[0])
-}
-
-// parseTagFilter parses the tags parameter: a,b matches all tags and a/b matches any.
-func parseTagFilter(query url.Values) (list []string, either bool, err error) {
-	given, filter := query.Has("tags"), query.Get("tags")
-	if !given && query.Has("tags[]") {
-		given, filter = true, strings.Join(query["tags[]"], ",")
-	}
-	if !given {
-		return nil, false, nil
-	}
-	separator := ","
-	if either = strings.Contains(filter, "/"); either {
-		separator = "/"
-	}
-	if filter == "" {
-		return nil, false, invalidTagsError("cannot be null")
-	}
-	list = strings.Split(filter, separator)
-	for i, tag := range list {
-		// The last tag may be empty; it matches no entity.
-		if !isTag(tag) || tag == "" && (i == 0 || i < len(list)-1) {
-			return nil, false, invalidTagsError("invalid filter syntax")
-		}
-	}
-	if len(list) > MaxTags {
-		return nil, false, invalidTagsError("cannot query more than " + strconv.Itoa(MaxTags) + " tags")
-	}
-	return list, either, nil
-}
-
-// MaxTags limits the tags in a filter, as in Kong.
-const MaxTags = 5
-
-// isTag reports whether all bytes of s are valid in a tag.
-func isTag(s string) bool {
-	for i := range len(s) {
-		if c := s[i]; c < ' ' || c == ',' || c == '/' || c == 0x7f || c > 0xf4 {
-			return false
-		}
-	}
-	return true
-}
-
-func invalidTagsError(reason string) error {
-	return &catalog.Error{
-		Code: catalog.CodeInvalidOptions, Name: "invalid options",
-		Message: "invalid option (tags: " + reason + ")", Fields: schema.Object{"tags": reason},
-	}
 }
 
 // addTagRoutes registers the read-only /tags endpoints.

@@ -24,8 +24,9 @@ func partialLinks(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
-	query, o := c.Request.URL.Query(), catalog.ListOptions{Scope: scope}
-	if o.Size, o.Offset, err = rest.ParsePaging(query); err != nil {
+	query := c.Request.URL.Query()
+	o, err := rest.ParseList(query, scope)
+	if err != nil {
 		return rest.Response{}, err
 	}
 	page, err := c.Catalog().List(c.Ctx, k.def, o)
@@ -47,15 +48,15 @@ func partialLinks(c *rest.Call) (rest.Response, error) {
 	}
 }
 
-// addSupportedPartials adds supported_partials, which decK reads, to a plugin schema. It does so only
-// if the workspace has a partial; otherwise the schema stays identical to Kong 3.9's.
-func addSupportedPartials(c *rest.Call, rendered schema.Object, plugin string) error {
+// addSupportedPartials adds supported_partials, which decK reads, to a plugin schema. Without a dialect
+// it does so only if the workspace has a partial, so that the schema stays identical to Kong 3.9's.
+func (a *API) addSupportedPartials(c *rest.Call, rendered schema.Object, plugin string) error {
 	slot, ok := entity.PartialSlotOf(plugin)
 	if !ok {
 		return nil
 	}
 	page, err := c.Catalog().List(c.Ctx, c.Kinds().ByKind(KindPartials), catalog.ListOptions{Size: 1})
-	if len(page.Entities) > 0 {
+	if len(page.Entities) > 0 || a.o.Dialect != nil {
 		rendered["supported_partials"] = schema.Object{slot.Type: []any{slot.Path}}
 	}
 	return err

@@ -16,7 +16,7 @@ func (a *API) addSchemaRoutes() {
 		if err != nil {
 			return rest.Response{}, err
 		}
-		rendered, err := renderSchema(c, s)
+		rendered, err := renderSchema(c, a.o.Dialect.Published(s))
 		if err != nil {
 			return rest.Response{}, err
 		}
@@ -43,7 +43,7 @@ func (a *API) addSchemaRoutes() {
 		if !found {
 			return rest.Response{}, rest.NewError(http.StatusNotFound, "No plugin named '"+c.Params[0]+"'")
 		}
-		return rest.OK(configOf(render.Schema(s)))
+		return rest.OK(configOf(render.Schema(a.o.Dialect.Published(s))))
 	})
 }
 
@@ -73,7 +73,7 @@ func (a *API) lookupSchema(name string) (*schema.Schema, error) {
 func (a *API) lookupKind(name string) (*entity.Def, error) {
 	// Hide the schema of group overrides. decK requests it on every sync, and open-source Kong does not
 	// have it.
-	if def := a.o.Kinds.ByKind(name); def != nil && name != kindGroupOverrides {
+	if def := a.o.Kinds.ByKind(name); def != nil && (name != kindGroupOverrides || a.o.Dialect != nil) {
 		return def, nil
 	}
 	return nil, rest.NewError(http.StatusNotFound, "No entity named '"+name+"'")
@@ -90,11 +90,11 @@ func (a *API) addSubschemaRoutes(kindName, noun string) {
 		if !found {
 			return rest.Response{}, rest.NewError(http.StatusNotFound, "No "+noun+" named '"+c.Params[0]+"'")
 		}
-		rendered, err := renderSchema(c, s)
+		rendered, err := renderSchema(c, a.o.Dialect.Published(s))
 		if err != nil {
 			return rest.Response{}, err
 		}
-		if err := addSupportedPartials(c, rendered, s.Name); err != nil {
+		if err := a.addSupportedPartials(c, rendered, s.Name); err != nil {
 			return rest.Response{}, err
 		}
 		return rest.PageResponse(rendered)

@@ -67,7 +67,7 @@ func (a *API) handleRoot(c *rest.Call, inCluster *clusterPlugins) (rest.Response
 	for _, p := range a.o.Plugins.Ordered() {
 		v := p.Version
 		if v == "" {
-			v = version.Kong
+			v = a.o.Dialect.Version()
 		}
 		available[p.Name] = schema.Object{"version": v, "priority": p.Priority}
 	}
@@ -81,9 +81,9 @@ func (a *API) handleRoot(c *rest.Call, inCluster *clusterPlugins) (rest.Response
 	}
 	configuration["loaded_plugins"] = loaded
 	return rest.OK(schema.Object{
-		"version":        version.Kong,
+		"version":        a.o.Dialect.Version(),
 		"sluice_version": version.Sluice(),
-		"edition":        "community",
+		"edition":        a.o.Dialect.Edition(),
 		"tagline":        "Welcome to kong",
 		"hostname":       a.o.Hostname,
 		"node_id":        a.o.NodeID,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/dialect"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/logging"
@@ -29,6 +30,7 @@ type Options struct {
 	NodeID, Hostname string
 	DBLess           bool
 	Plugins          *plugins.Registry
+	Dialect          *dialect.Dialect
 	Fleet            Fleet
 	Conns            *rest.ConnStats
 	// StreamStats returns the metrics of the config stream.

@@ -79,10 +79,7 @@ func (a *API) describeKind(o schema.Object, method string, e *Endpoint) {
 	switch {
 	case e.Role == Collection && method == http.MethodGet:
 		o["summary"] = "List " + kind
-		list := []string{"size", "offset"}
-		if e.Parent == nil {
-			list = append(list, "tags")
-		}
+		list := []string{"size", "offset", "tags"}
 		if e.Entity.Schema.EndpointKey != "" || e.Entity.Schema.Field("name") != nil {
 			list = append(list, "name_contains")
 		}

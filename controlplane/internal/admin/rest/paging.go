@@ -27,8 +27,8 @@ const (
 	paramSortDesc     = "sort_desc"
 )
 
-// ParseSearch parses the parameters that search and sort a list of entities into o.
-func ParseSearch(query url.Values, o *catalog.ListOptions) error {
+// parseSearch parses the parameters that search and sort a list of entities into o.
+func parseSearch(query url.Values, o *catalog.ListOptions) error {
 	o.Search, o.SortBy = query.Get(paramSearch), query.Get(paramSortBy)
 	switch query.Get(paramSortDesc) {
 	case "1", "true":
@@ -71,7 +71,7 @@ func InvalidOffset(offset string) error {
 }
 
 // PageBody returns the body of a list response, with a link to the next page. If topLevel is false, the
-// link omits size and tags, as Kong does for nested lists.
+// link omits size, as Kong does for nested lists.
 func PageBody(c *Call, p catalog.Page, query url.Values, topLevel bool) schema.Object {
 	out := schema.Object{"next": nil}
 	if p.JSON != nil {
@@ -90,7 +90,7 @@ func PageBody(c *Call, p catalog.Page, query url.Values, topLevel bool) schema.O
 			if name == "tags" && value == "" {
 				value = strings.Join(query["tags[]"], ",")
 			}
-			if value != "" && (topLevel || name != "tags" && name != "size") && (name != paramSortDesc || query.Get(paramSortBy) != "") {
+			if value != "" && (topLevel || name != "size") && (name != paramSortDesc || query.Get(paramSortBy) != "") {
 				next = append(next, name+"="+strings.ReplaceAll(url.QueryEscape(value), "+", "%20"))
 			}
 		}

@@ -1,0 +1,73 @@
+package rest
+
+import (
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// ParseList parses the parameters that page, filter and sort a list of entities in a scope.
+func ParseList(query url.Values, scope catalog.Scope) (o catalog.ListOptions, err error) {
+	o = catalog.ListOptions{Scope: scope, NameContains: query.Get(ParamNameContains)}
+	o.Size, o.Offset, err = ParsePaging(query)
+	if err != nil {
+		return o, err
+	}
+	if err := parseSearch(query, &o); err != nil {
+		return o, err
+	}
+	o.Tags, o.AnyTag, err = parseTagFilter(query)
+	return o, err
+}
+
+// parseTagFilter parses the tags parameter: a,b matches all tags and a/b matches any.
+func parseTagFilter(query url.Values) (list []string, either bool, err error) {
+	given, filter := query.Has("tags"), query.Get("tags")
+	if !given && query.Has("tags[]") {
+		given, filter = true, strings.Join(query["tags[]"], ",")
+	}
+	if !given {
+		return nil, false, nil
+	}
+	separator := ","
+	if either = strings.Contains(filter, "/"); either {
+		separator = "/"
+	}
+	if filter == "" {
+		return nil, false, invalidTagsError("cannot be null")
+	}
+	list = strings.Split(filter, separator)
+	for i, tag := range list {
+		// The last tag may be empty; it matches no entity.
+		if !isTag(tag) || tag == "" && (i == 0 || i < len(list)-1) {
+			return nil, false, invalidTagsError("invalid filter syntax")
+		}
+	}
+	if len(list) > MaxTags {
+		return nil, false, invalidTagsError("cannot query more than " + strconv.Itoa(MaxTags) + " tags")
+	}
+	return list, either, nil
+}
+
+// MaxTags limits the tags in a filter, as in Kong.
+const MaxTags = 5
+
+// isTag reports whether all bytes of s are valid in a tag.
+func isTag(s string) bool {
+	for i := range len(s) {
+		if c := s[i]; c < ' ' || c == ',' || c == '/' || c == 0x7f || c > 0xf4 {
+			return false
+		}
+	}
+	return true
+}
+
+func invalidTagsError(reason string) error {
+	return &catalog.Error{
+		Code: catalog.CodeInvalidOptions, Name: "invalid options",
+		Message: "invalid option (tags: " + reason + ")", Fields: schema.Object{"tags": reason},
+	}
+}

@@ -1,0 +1,40 @@
+package dialect
+
+import "regexp"
+
+var (
+	// fields315 matches the Extra fields that Kong 3.15 has, except for those that ownFields matches.
+	fields315 = regexp.MustCompile(`\.config\.|^(services\.tls_sans|targets\.failover|keys\.x5t|upstreams\.sticky_sessions_cookie(_path)?|` +
+		`plugins\.(consumer_group|ordering|condition|partials))$`)
+	ownFields = regexp.MustCompile(`\.(cluster_nodes|sentinel_\w+|allow_requested_method|preflight_exposed_headers|access_logs_endpoint|` +
+		`options\.response_streaming)$|^env\.config\.\w*ttl$`)
+)
+
+func kong315() *Dialect {
+	defaults := map[string]any{
+		"routes.protocols":                            []any{"https"},
+		"acme.config.storage_config.redis.ssl_verify": true,
+		"azure-functions.config.https_verify":         true,
+		"hmac-auth.config.algorithms":                 []any{"hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512"},
+		"ldap-auth.config.verify_ldap_host":           true,
+	}
+	const authentication = "basic-auth hmac-auth key-auth ldap-auth oauth2"
+	setAll(defaults, authentication, "config.hide_credentials", true)
+	setAll(defaults, authentication+" ldap-auth-advanced ai-proxy ai-proxy-advanced", "protocols", []any{"grpc", "grpcs", "http", "https", "ws", "wss"})
+	setAll(defaults, "aws-lambda http-log tcp-log redis-ce", "config.ssl_verify", true)
+	setAll(defaults, "rate-limiting response-ratelimiting", "config.redis.ssl_verify", true)
+
+	unset := map[string]any{
+		"upstreams.sticky_sessions_cookie_path": "/",
+		"acl.config.include_consumer_groups":    false,
+		"key-auth.config.identity_realms":       nil,
+		"prometheus.config.wasm_metrics":        nil,
+	}
+	for _, phase := range []string{"ws_handshake", "ws_client_frame", "ws_upstream_frame", "ws_close"} {
+		setAll(unset, "pre-function post-function", "config."+phase, []any{})
+	}
+	return &Dialect{
+		version: "3.15.0.0", defaults: defaults, unset: unset,
+		has: func(path string) bool { return fields315.MatchString(path) && !ownFields.MatchString(path) },
+	}
+}
