@@ -42,6 +42,10 @@ func newClients(kubeconfig string) (c clients, err error) {
 	if err != nil {
 		return c, fmt.Errorf("kubeconfig: %w", err)
 	}
+	return clientsFor(config)
+}
+
+func clientsFor(config *rest.Config) (c clients, err error) {
 	config = dynamic.ConfigFor(config)
 	config.Dial, config.UserAgent = dial.Dialer{Timeout: 10 * time.Second}.DialContext, fieldManager+"/"+version.Sluice()
 	config.WarningHandler = rest.NoWarnings{}

@@ -76,25 +76,30 @@ func New(o Options) (*Controller, error) {
 	if c.clients, err = newClients(o.Settings.Path("kubeconfig")); err != nil {
 		return nil, err
 	}
+	c.addWatchers(namespaces)
+	validator := validation.Validator{Catalog: o.Catalog, Kinds: o.Kinds}
+	c.graph = graph.New(graph.Options{Config: config, Translators: translators(), Validate: validator.Validate, IsStored: storedIn(o.Store), OnPanic: c.logPanic})
+	c.graph.AllowWaits()
+	c.writer = newWriter(c.graph, o.Store, validator)
+	return c, nil
+}
+
+func (c *Controller) addWatchers(namespaces []string) {
 	for _, kind := range kinds.All {
 		watched := namespaces
 		if kind.ClusterScoped || len(namespaces) == 0 {
 			watched = []string{""}
-		} else if own := config.ProxyService.Namespace; kind == kinds.Service.Kind && own != "" && !slices.Contains(namespaces, own) {
+		} else if own := c.config.ProxyService.Namespace; kind == kinds.Service.Kind && own != "" && !slices.Contains(namespaces, own) {
 			watched = append(slices.Clone(namespaces), own)
 		}
 		for _, namespace := range watched {
-			log := o.Logger.With("kind", kind.Name)
+			log := c.o.Logger.With("kind", kind.Name)
 			if namespace != "" {
 				log = log.With("namespace", namespace)
 			}
 			c.watchers = append(c.watchers, &watcher{kind: kind, namespace: namespace, clients: c.clients, cache: c.cache, log: log})
 		}
 	}
-	validator := validation.Validator{Catalog: o.Catalog, Kinds: o.Kinds}
-	c.graph = graph.New(graph.Options{Config: config, Translators: translators(), Validate: validator.Validate, IsStored: storedIn(o.Store), OnPanic: c.logPanic})
-	c.writer = newWriter(c.graph, o.Store, validator)
-	return c, nil
 }
 
 func (c *Controller) logPanic(u *graph.Unit, value any, stack []byte) {
@@ -214,7 +219,7 @@ func (c *Controller) lead(ctx context.Context) {
 			pending = c.writer.retryRejected(true) || c.writer.written == nil || portsChanged || err != nil
 		case <-ticker.C:
 			reporter.setFleet(c.fleet())
-			pending = c.former.expire(c.graph, time.Now()) || c.writer.retryRejected(false) || c.writer.verifyNext()
+			pending = c.former.expire(c.graph, time.Now()) || c.writer.expireWaits(time.Now()) || c.writer.retryRejected(false) || c.writer.verifyNext()
 		}
 	}
 }
@@ -292,7 +297,7 @@ func (c *Controller) sync(ctx context.Context, r *reporter) bool {
 			c.firstSync.Store(&position)
 		}
 	}
-	c.metrics.rejected.Store(int64(len(c.writer.blocked)))
+	c.metrics.rejected.Store(int64(c.writer.countRefused()))
 	reports := make(map[string]*report, len(ran))
 	for name, u := range ran {
 		reports[name] = newReport(c.graph, u, c.writer.revisionOf(u))

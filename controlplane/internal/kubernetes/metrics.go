@@ -22,7 +22,7 @@ func (c *Controller) AppendMetrics(b []byte) []byte {
 		value            int64
 	}{
 		{"sluice_kubernetes_synced", "gauge", "Whether all objects were listed and the last write to the store succeeded.", number[c.allListed() && !c.metrics.writeFailing.Load()]},
-		{"sluice_kubernetes_rejected_objects", "gauge", "Objects whose entities the leader could not store, for example because a name is taken.", c.metrics.rejected.Load()},
+		{"sluice_kubernetes_rejected_objects", "gauge", "Objects that the leader refuses in whole or in part.", c.metrics.rejected.Load()},
 		{"sluice_kubernetes_update_errors_total", "counter", "Failed updates of statuses, Events and Services, apart from conflicts.", c.metrics.reportErrors.Load()},
 	} {
 		b = fmt.Appendf(pdk.AppendMetric(b, m.name, m.kind, m.help), "%s %d\n", m.name, m.value)

@@ -34,10 +34,8 @@ type report struct {
 
 // newReport returns nil if the unit has nothing to report.
 func newReport(g *graph.Graph, u *graph.Unit, revision uint64) *report {
-	r := &report{source: u.Source, statuses: u.Output.Statuses, events: u.Output.Events, owned: u.Output.Owned, revision: revision, at: time.Now()}
-	if r.failure = u.Problem(); r.failure != nil && u.Source.Kind != nil {
-		r.events = append(slices.Clip(r.events), graph.Event{Object: u.Source, Reason: "Rejected", Message: r.failure.Error()})
-	}
+	r := &report{source: u.Source, statuses: u.Output.Statuses, events: eventsOf(u), owned: u.Output.Owned, revision: revision, at: time.Now()}
+	r.failure = u.Problem()
 	if len(r.statuses)+len(r.events)+len(r.owned) == 0 {
 		return nil
 	}

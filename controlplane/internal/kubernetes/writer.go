@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
@@ -32,6 +33,8 @@ type writer struct {
 	owners  map[catalog.Ref]string // the unit of each written entity
 	orphans []catalog.Ref          // managed entities that the store held before the comparison
 	blocked map[string]blocker     // the rejected units
+	refused map[string][]graph.Ref // the objects that each unit refuses
+	waits   waits
 	// unverified lists the units with a stored password hash that was not yet compared with their input.
 	unverified []string
 	// seen is the position up to which the store was checked for changes of others.
@@ -48,7 +51,10 @@ type writtenUnit struct {
 }
 
 func newWriter(g *graph.Graph, st store.Store, v validation.Validator) *writer {
-	return &writer{graph: g, store: st, validator: v, units: map[string]*graph.Unit{}, dirty: map[string]*graph.Unit{}, blocked: map[string]blocker{}}
+	return &writer{
+		graph: g, store: st, validator: v, units: map[string]*graph.Unit{}, dirty: map[string]*graph.Unit{}, blocked: map[string]blocker{},
+		refused: map[string][]graph.Ref{}, waits: waits{since: map[string]time.Time{}, closed: map[string]bool{}},
+	}
 }
 
 // translate runs the units whose inputs changed.
@@ -62,6 +68,11 @@ func (w *writer) translate() {
 		if u.Rejection() == nil {
 			delete(w.blocked, u.Name)
 		}
+		w.trackRefusals(u)
+		w.trackWait(u)
+	}
+	if w.waits.ended {
+		w.reopenRoutes()
 	}
 }
 
@@ -101,6 +112,13 @@ func (w *writer) write(ctx context.Context) (ran map[string]*graph.Unit, err err
 		next, changes, deletes := w.diff()
 		if err := w.prepare(ctx, changes, known, loading); err != nil {
 			return nil, fmt.Errorf("read managed entities: %w", err)
+		}
+		confined, err := w.confineWaits(changes, deletes)
+		if err != nil {
+			return nil, fmt.Errorf("read managed entities: %w", err)
+		}
+		if confined {
+			continue
 		}
 		revision, rejected, err := w.apply(ctx, changes, deletes)
 		if err != nil {

@@ -19,7 +19,7 @@ func serveUnmanaged(v *graph.View, owner graph.Ref, l *listener, proxy *corev1.S
 		v.Warn(owner, string(gatewayv1.ListenerReasonPortUnavailable), "listener %s: Service %s has no port %d; routes are served on the ports that it has", l.name, graph.NameOf(proxy), l.port)
 	}
 	if len(l.certificates) > 1 {
-		v.Warn(owner, string(gatewayv1.ListenerReasonUnsupportedValue), "listener %s: an unmanaged Gateway uses only the first certificate", l.name)
+		v.Warn(owner, "IgnoredCertificate", "listener %s: an unmanaged Gateway uses only the first certificate", l.name)
 	}
 	if len(l.certificates) > 0 {
 		offerCertificate.Call(v, serverName{parentKey{owner.Name, owner.Kind == kinds.ListenerSet.Kind}, cmp.Or(l.hostname, "*"), l.certificates[0]})

@@ -47,6 +47,7 @@ type Unit struct {
 	failure      error // why the unit is quarantined, or nil
 	dependencies map[any]struct{}
 	facts        []fact
+	waitEnded    bool
 }
 
 type unitKey struct{ owner, argument any }
@@ -63,6 +64,7 @@ type Graph struct {
 	readers map[any]map[*Unit]struct{}
 
 	undecodable map[Ref]error
+	allowsWaits bool
 	unsupported []string // see SetUnsupported
 	// epoch counts the changes of objects.
 	epoch uint64
@@ -197,6 +199,7 @@ func (g *Graph) commit(u *Unit, v *View) {
 		g.countFacts(v.facts, 1)
 	}
 	u.dependencies, u.facts, u.Output = v.dependencies, v.facts, v.output
+	u.waitEnded = u.waitEnded && v.lacksPlugin
 	g.changed[u.Name] = u
 }
 

@@ -58,6 +58,7 @@ type Output struct {
 	Events   []Event
 	Statuses []Status
 	Owned    []Owned
+	Wait     Wait
 }
 
 // View gives a unit the cluster's objects, records what it reads, and collects its output. It is valid
@@ -68,6 +69,7 @@ type View struct {
 	dependencies map[any]struct{}
 	facts        []fact
 	output       Output
+	lacksPlugin  bool
 }
 
 func (v *View) dependOn(key any) { v.dependencies[key] = struct{}{} }

@@ -76,7 +76,7 @@ func collectPlugins(v *graph.View, from graph.Ref, names []string, expand func(k
 		key, p, err := findPlugin(v, from, name)
 		if err != nil {
 			if !p.disabled {
-				firstErr = cmp.Or(firstErr, err)
+				firstErr = cmp.Or(firstErr, awaitPlugin(v, from, name, err))
 			}
 			continue
 		}
@@ -101,13 +101,13 @@ func findPlugin(v *graph.View, from graph.Ref, text string) (key graph.Name, p p
 		key = graph.Name{Namespace: namespace, Name: name}
 	}
 	if !Granted(v, from, graph.Ref{Kind: kinds.KongPlugin.Kind, Name: key}) {
-		return key, p, fmt.Errorf("no ReferenceGrant allows the reference to KongPlugin %s", key)
+		return key, p, absentError{fmt.Errorf("no ReferenceGrant allows the reference to KongPlugin %s", key)}
 	}
 	name := key
 	if kinds.KongPlugin.Get(v, key.Namespace, key.Name) == nil {
 		name.Namespace = ""
 		if shared := kinds.KongClusterPlugin.Get(v, "", key.Name); shared == nil {
-			return key, p, fmt.Errorf("there is no KongPlugin %s or KongClusterPlugin %s", key, key.Name)
+			return key, p, absentError{fmt.Errorf("there is no KongPlugin %s or KongClusterPlugin %s", key, key.Name)}
 		} else if !inClass(v, shared) {
 			return key, p, fmt.Errorf("KongClusterPlugin %s needs the annotation kubernetes.io/ingress.class: %s", key.Name, v.Config().IngressClass)
 		}

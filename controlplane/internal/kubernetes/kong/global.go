@@ -55,6 +55,8 @@ func translateGlobalPlugin(v *graph.View, object *kinds.Plugin) {
 		p.err = fmt.Errorf("the last valid version stays in effect: %w", p.err)
 	case p.err != nil && v.Config().PluginRole(object.Plugin) == pdk.RoleOptional:
 		p.err = fmt.Errorf("requests are served without this plugin: %w", p.err)
+	case p.err != nil && awaitGlobal(v, object, p.err):
+		p.err = fmt.Errorf("existing routes are served without this plugin, and new or changed ones are refused: %w", p.err)
 	case p.err != nil:
 		p.err = fmt.Errorf("all requests are refused until this global plugin is fixed, disabled or deleted: %w", p.err)
 		brokenGlobals.Publish(v, struct{}{}, object.Name)

@@ -1,0 +1,61 @@
+package kubernetes
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+)
+
+// refusingReason matches the reasons of Events which say that an object, or a part of it, is not served.
+// After any other Event the object is served, but not exactly as written.
+var refusingReason = regexp.MustCompile(`^(Invalid|Unsupported|Rejected|NoMatching|NoValid)|Not(Served|Allowed|Accepted|Permitted|Found)|.Conflict$`)
+
+func refuses(g *graph.Graph, e graph.Event) bool {
+	if p, ok := g.Object(e.Object).(*kinds.Plugin); ok && p.Disabled {
+		return false
+	}
+	// An Ingress without its certificate is served with the default one.
+	return e.Reason != "InvalidCertificate" && refusingReason.MatchString(e.Reason)
+}
+
+// eventsOf returns the Events that the controller records for a unit.
+func eventsOf(u *graph.Unit) []graph.Event {
+	if u.Problem() == nil || u.Source.Kind == nil {
+		return u.Output.Events
+	}
+	return append(slices.Clip(u.Output.Events), graph.Event{Object: u.Source, Reason: "Rejected", Message: u.Problem().Error()})
+}
+
+// blames reports whether an Event names another object that its unit looked for, and that matches. A
+// search is passed as a Ref without a name.
+func blames(u *graph.Unit, e graph.Event, match func(graph.Ref) bool) bool {
+	return u.Reads(func(read graph.Ref) bool {
+		byKind := strings.Contains(e.Message, read.Kind.Name) && strings.Contains(e.Message, read.Name.Name)
+		byNamespace := read.Name.Namespace != "" && strings.Contains(e.Message, read.Name.String())
+		return read != e.Object && (byKind || byNamespace) && match(read)
+	})
+}
+
+// trackRefusals records which objects a unit refuses.
+func (w *writer) trackRefusals(u *graph.Unit) {
+	delete(w.refused, u.Name)
+	for _, e := range eventsOf(u) {
+		if refuses(w.graph, e) {
+			w.refused[u.Name] = append(w.refused[u.Name], e.Object)
+		}
+	}
+}
+
+// countRefused returns the number of objects that are refused in whole or in part.
+func (w *writer) countRefused() int {
+	objects := map[graph.Ref]bool{}
+	for _, refs := range w.refused {
+		for _, ref := range refs {
+			objects[ref] = true
+		}
+	}
+	return len(objects)
+}
