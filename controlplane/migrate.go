@@ -17,6 +17,9 @@ type Migration = migrate.Options
 // Migrate reports what would not carry over from Kong, then copies its configuration in one
 // revision. The control plane may be running or stopped.
 func Migrate(ctx context.Context, o Options, m Migration) error {
+	if m.Kubernetes {
+		return o.checkKubernetes(ctx, m)
+	}
 	return migrate.Run(ctx, o.Settings, m, o.migrateOffline)
 }
 

@@ -22,9 +22,16 @@ func (o Options) migrateCommand() command.Command {
 
 Reports the plugins, fields, settings and Lua modules that would not carry over. With errors, nothing
 is copied and the exit code is 3. Otherwise all entities are merged into the configuration in one
-revision. Kong is only read. The control plane may be running or stopped.`,
+revision. Kong is only read. The control plane may be running or stopped.
+
+Example: migrate --kubernetes --ingress_class nginx [--from manifests/]
+
+Reports how the Kubernetes controller would serve each object of kubectl's current cluster, or of a
+file or folder. It changes nothing. The exit code is 3 if an object would be refused.`,
 		Flags: func(f *flag.FlagSet) {
 			f.String("from", "", "`SOURCE`: the URL of Kong's Admin API, a declarative file, or - for standard input")
+			f.Bool("kubernetes", false, "check a cluster, or the manifests in --from")
+			f.Bool("json", false, "with --kubernetes, write JSON")
 			f.Bool("dry-run", false, "report only")
 			f.Bool("all-errors", false, "list each error instead of grouping them by cause")
 			f.String("output", "", "write the configuration to a new `FILE` instead of copying it")
@@ -53,6 +60,7 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 		From: c.Flag("from"), Header: http.Header{}, CACert: c.Flag("ca-cert"), Workspace: c.Flag("workspace"), KongVersion: c.Flag("kong-version"),
 		SkipPlugins: strings.Fields(strings.ReplaceAll(c.Flag("skip-plugins"), ",", " ")), AllErrors: c.Bool("all-errors"),
 		DryRun: c.Bool("dry-run") || c.Flag("output") != "", Output: c.Flag("output"), Report: c.Stdout, Progress: c.Stderr,
+		Kubernetes: c.Bool("kubernetes"), JSON: c.Bool("json"),
 	}
 	for line := range strings.Lines(c.Flag("header")) {
 		name, value, ok := strings.Cut(line, ":")
@@ -62,7 +70,13 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 		m.Header.Add(name, strings.TrimSpace(value))
 	}
 	switch {
-	case m.From == "":
+	case m.Kubernetes && m.IsURL():
+		return command.UsageError("migrate: --kubernetes takes a file or folder in --from; name a cluster with --kubeconfig")
+	case m.Kubernetes && (m.Output != "" || m.KongVersion != "" || len(m.SkipPlugins) > 0):
+		return command.UsageError("migrate: --kubernetes cannot be used with --output, --kong-version or --skip-plugins")
+	case m.JSON && !m.Kubernetes:
+		return command.UsageError("migrate: --json requires --kubernetes")
+	case m.From == "" && !m.Kubernetes:
 		return command.UsageError("migrate: --from is required: the URL of Kong's Admin API, or a declarative file")
 	case !m.IsURL() && (m.Workspace != "" || m.CACert != "" || len(m.Header) > 0):
 		return command.UsageError("migrate: --workspace, --header and --ca-cert require a URL in --from")

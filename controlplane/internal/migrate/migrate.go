@@ -58,6 +58,10 @@ type Options struct {
 	DryRun bool
 	// Output, if set, is a new file that receives the configuration as it was read.
 	Output string
+	// Kubernetes checks the manifests in From, or a cluster if that is empty. It copies nothing.
+	Kubernetes bool
+	// JSON prints the report of that check as JSON.
+	JSON bool
 	// Report and Progress are required.
 	Report, Progress io.Writer
 }

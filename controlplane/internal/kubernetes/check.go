@@ -1,0 +1,181 @@
+package kubernetes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/ingress"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/validation"
+)
+
+// supporting lists the kinds whose objects are reported only if they have a problem.
+var supporting = []*graph.Kind{
+	kinds.Namespace.Kind, kinds.Service.Kind, kinds.Secret.Kind, kinds.ConfigMap.Kind, kinds.EndpointSlice.Kind,
+	kinds.IngressClass.Kind, kinds.GatewayClass.Kind, kinds.ReferenceGrant.Kind,
+}
+
+// checker runs the controller's translators and writer once.
+type checker struct {
+	graph *graph.Graph
+	// watchers never run. They tell what the controller would read.
+	watchers  []*watcher
+	fromFiles bool
+	objects   map[graph.Ref]*Checked
+	// used holds the objects that the controller acts on.
+	used   map[graph.Ref]bool
+	result CheckResult
+}
+
+// Check reports what the controller would do with the manifests in a file, a folder or "-", or with the
+// cluster's objects if from is empty. It only reads those, but writes to the catalog, which must be a
+// temporary one. Options.Acknowledged is not needed.
+func Check(ctx context.Context, o Options, from string) (*CheckResult, error) {
+	config, namespaces, err := readSettings(o.Settings)
+	if err != nil {
+		return nil, err
+	}
+	config.PluginRole = o.Plugins.Role
+	logLibraryTo(o.Logger)
+	controller := &Controller{o: o, config: config}
+	controller.addWatchers(namespaces)
+	c := &checker{
+		watchers: controller.watchers, fromFiles: from != "", objects: map[graph.Ref]*Checked{}, used: map[graph.Ref]bool{},
+		result: CheckResult{Objects: []*Checked{}, Counts: map[Verdict]int{}, UnreadKinds: map[string]int{}},
+	}
+	validator := validation.Validator{Catalog: o.Catalog, Kinds: o.Kinds}
+	c.graph = graph.New(graph.Options{
+		Config: config, Translators: append(translators(), ingress.RecordClass(c.used)), Validate: validator.Validate, OnPanic: controller.logPanic,
+	})
+	if c.fromFiles {
+		err = c.readManifests(from)
+	} else {
+		err = c.readCluster(ctx, o.Settings.Path("kubeconfig"), namespaces)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if _, err := newWriter(c.graph, o.Store, validator).write(ctx); err != nil {
+		return nil, err
+	}
+	for u := range c.graph.Units() {
+		c.collect(u)
+	}
+	c.conclude()
+	return &c.result, nil
+}
+
+// kindOf returns a kind that the controller reads, or nil.
+func kindOf(name schema.GroupKind) *graph.Kind {
+	for _, kind := range kinds.All {
+		if kind.Name == name.Kind && kind.Resource.Group == name.Group {
+			return kind
+		}
+	}
+	return nil
+}
+
+func isWatched(watchers []*watcher, ref graph.Ref) bool {
+	return slices.ContainsFunc(watchers, func(w *watcher) bool {
+		return w.kind == ref.Kind && (w.namespace == "" || w.namespace == ref.Name.Namespace)
+	})
+}
+
+// configuresGateways reports whether an API group is Kong's or the Gateway API's.
+func configuresGateways(group string) bool {
+	return strings.HasSuffix(group, ".konghq.com") || strings.HasPrefix(group, "gateway.networking.")
+}
+
+// add takes an object as the API server would return it.
+func (c *checker) add(u *unstructured.Unstructured, file string) {
+	kind := u.GroupVersionKind().GroupKind()
+	ref := graph.Ref{Kind: kindOf(kind), Name: graph.NameOf(u)}
+	checked := &Checked{Kind: kind.Kind, Name: ref.Name.String(), File: file, Verdict: Served}
+	switch {
+	case kind.Kind == "Ingress" && u.GroupVersionKind().Version == "v1beta1":
+		c.refuse(checked, "Kubernetes 1.22 removed this apiVersion", "convert it to networking.k8s.io/v1")
+	case ref.Kind == nil:
+		c.result.UnreadKinds[kind.String()]++
+		if configuresGateways(kind.Group) {
+			c.refuse(checked, "Sluice does not read this kind", "move what it configures to a supported kind or to the Admin API")
+		}
+	default:
+		if earlier := c.objects[ref]; earlier != nil && !slices.Contains(supporting, ref.Kind) {
+			checked.note(Different, "replaces the object of the same name in "+earlier.File, "check one environment at a time")
+		}
+		c.objects[ref] = checked
+		if isWatched(c.watchers, ref) {
+			i := decode(ref.Kind, u)
+			c.graph.SetPartial(ref, i.object, i.err)
+			if i.err != nil {
+				checked.note(Refused, i.err.Error(), fixFor("Rejected", Refused))
+			}
+		}
+	}
+}
+
+// refuse reports something that does not reach the translators.
+func (c *checker) refuse(checked *Checked, message, fix string) {
+	checked.note(Refused, message, fix)
+	c.result.Objects = append(c.result.Objects, checked)
+}
+
+func (c *checker) collect(u *graph.Unit) {
+	if len(u.Output.Entities) > 0 {
+		c.used[u.Source] = true
+	}
+	for _, s := range u.Output.Statuses {
+		// Other controllers' Ingresses and routes get updates too, which remove our former status.
+		if name := s.Object.Kind.Name; !strings.HasSuffix(name, "Ingress") && !strings.HasSuffix(name, "Route") {
+			c.used[s.Object] = true
+		}
+	}
+	for _, e := range eventsOf(u) {
+		if c.objects[e.Object] == nil {
+			c.objects[e.Object] = &Checked{Kind: e.Object.Kind.Name, Name: e.Object.Name.String(), Verdict: Served}
+		}
+		switch checked := c.objects[e.Object]; {
+		case c.fromFiles && e.Reason == "NoEndpoints":
+		case c.fromFiles && blames(u, e, c.isElsewhere):
+			checked.note(Incomplete, e.Message, "add that object to the manifests, or check the cluster")
+		case refuses(c.graph, e):
+			checked.note(Refused, e.Message, fixFor(e.Reason, Refused))
+		default:
+			checked.note(Different, e.Message, fixFor(e.Reason, Different))
+		}
+	}
+}
+
+// isElsewhere reports whether an object is missing that is often not kept with the manifests.
+func (c *checker) isElsewhere(ref graph.Ref) bool {
+	return ref.Name.Name != "" && slices.Contains(supporting, ref.Kind) && c.objects[ref] == nil
+}
+
+func (c *checker) conclude() {
+	for ref, checked := range c.objects {
+		switch {
+		case len(checked.Findings) > 0:
+		case slices.Contains(supporting, ref.Kind):
+			continue
+		case !isWatched(c.watchers, ref):
+			checked.note(Skipped, "its namespace is not watched", fmt.Sprintf("add %s to kubernetes_namespaces", ref.Name.Namespace))
+		case !c.used[ref]:
+			checked.note(Skipped, "it has another class, or is attached to nothing that is served", "if Sluice should serve it, compare its class with ingress_class, or check its Gateway")
+		}
+		c.result.Objects = append(c.result.Objects, checked)
+	}
+	for _, checked := range c.result.Objects {
+		c.result.Counts[checked.Verdict]++
+		slices.SortFunc(checked.Findings, func(a, b Finding) int { return cmp.Compare(a.Message, b.Message) })
+	}
+	slices.SortStableFunc(c.result.Objects, func(a, b *Checked) int {
+		return cmp.Or(cmp.Compare(a.Verdict.rank(), b.Verdict.rank()), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
+	})
+}

@@ -1,0 +1,79 @@
+package kubernetes
+
+import (
+	"slices"
+	"strings"
+)
+
+// Verdict is what the controller would do with an object.
+type Verdict string
+
+// Skipped is for an object that is not Sluice's, and Incomplete for one that refers to something outside
+// the manifests.
+const (
+	Served     Verdict = "served"
+	Skipped    Verdict = "skipped"
+	Incomplete Verdict = "incomplete"
+	Different  Verdict = "different"
+	Refused    Verdict = "refused"
+)
+
+// Verdicts lists the verdicts from best to worst.
+var Verdicts = []Verdict{Served, Skipped, Incomplete, Different, Refused}
+
+func (v Verdict) rank() int { return slices.Index(Verdicts, v) }
+
+// CheckResult is the result of Check.
+type CheckResult struct {
+	Objects []*Checked      `json:"objects"`
+	Counts  map[Verdict]int `json:"counts"`
+	// UnreadKinds counts the objects of each kind that the controller does not read.
+	UnreadKinds map[string]int `json:"unread_kinds"`
+	// OtherFiles lists the YAML and JSON files without manifests.
+	OtherFiles []string `json:"other_files,omitempty"`
+}
+
+// Checked is an object, or a file that cannot be read, with the worst verdict of its findings.
+type Checked struct {
+	Kind     string    `json:"kind"`
+	Name     string    `json:"name"`
+	File     string    `json:"file,omitempty"`
+	Verdict  Verdict   `json:"verdict"`
+	Findings []Finding `json:"findings,omitempty"`
+}
+
+// Finding is a problem and its remedy.
+type Finding struct {
+	Message string `json:"message"`
+	Fix     string `json:"fix"`
+}
+
+func (c *Checked) note(verdict Verdict, message, fix string) {
+	if verdict.rank() > c.Verdict.rank() {
+		c.Verdict = verdict
+	}
+	if f := (Finding{message, fix}); !slices.Contains(c.Findings, f) {
+		c.Findings = append(c.Findings, f)
+	}
+}
+
+// fixFor returns the remedy for the reason of an Event, whose message names the field.
+func fixFor(reason string, verdict Verdict) string {
+	switch {
+	case strings.HasPrefix(reason, "Ignored"):
+		return "remove it, or replace it with a plugin or setting if you rely on it"
+	case strings.Contains(reason, "Conflict"):
+		return "remove or change one of the two"
+	case strings.Contains(reason, "Backend"):
+		return "name an existing Service and one of its ports"
+	case strings.Contains(reason, "Certificate"):
+		return "create or correct the certificate, or the reference to it"
+	case reason == "RefNotPermitted":
+		return "create a ReferenceGrant in the namespace of the target"
+	case strings.HasPrefix(reason, "NoMatching"), strings.HasPrefix(reason, "NotAllowed"):
+		return "make the parent reference and host names agree with the Gateway's listeners"
+	case verdict == Refused:
+		return "correct or create what is named; replace an unsupported feature with a plugin"
+	}
+	return "change what is named, unless the difference is acceptable"
+}

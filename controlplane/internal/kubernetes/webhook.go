@@ -1,0 +1,124 @@
+package kubernetes
+
+import (
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kong"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/validation"
+)
+
+const (
+	// maxReviewBytes fits two versions of the largest object that the API server accepts.
+	maxReviewBytes    = 7 << 20
+	concurrentReviews = 4
+)
+
+// reviewContext lists the kinds that decide whether and how an object is translated. A review sees no
+// others, so it cannot reveal a Secret.
+var reviewContext = []*graph.Kind{
+	kinds.IngressClass.Kind, kinds.GatewayClass.Kind, kinds.Gateway.Kind, kinds.ListenerSet.Kind, kinds.Namespace.Kind, kinds.ConfigMap.Kind,
+}
+
+// Webhook returns the handler of a validating admission webhook. It works on followers too.
+func (c *Controller) Webhook() http.Handler {
+	slots := make(chan struct{}, concurrentReviews)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+		case <-r.Context().Done():
+			return
+		}
+		var in admissionv1.AdmissionReview
+		err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxReviewBytes)).Decode(&in)
+		if err != nil || in.Request == nil {
+			http.Error(w, "expected an AdmissionReview of at most 7 MiB", http.StatusBadRequest)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: in.TypeMeta, Response: c.admit(in.Request)})
+	})
+}
+
+func (c *Controller) admit(r *admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
+	response := &admissionv1.AdmissionResponse{UID: r.UID, Allowed: true}
+	if !c.allListed() {
+		response.Warnings = []string{"not checked: Sluice has not read the cluster yet"}
+		return response
+	}
+	faults, warnings := c.review(r.Object.Raw)
+	response.Warnings = warnings
+	if len(faults) == 0 {
+		return response
+	}
+	if before, _ := c.review(r.OldObject.Raw); len(before) > 0 { // a repair may take several steps
+		response.Warnings = append(response.Warnings, faults...)
+		return response
+	}
+	response.Allowed = false
+	response.Result = &metav1.Status{Code: http.StatusBadRequest, Message: "if this were applied: " + strings.Join(faults, "; ")}
+	return response
+}
+
+// review translates an object in a graph of its own. It leaves out problems that involve other objects,
+// because those may be applied next.
+func (c *Controller) review(manifest []byte) (faults, warnings []string) {
+	object := &unstructured.Unstructured{}
+	err := object.UnmarshalJSON(manifest)
+	if err != nil || object.GetDeletionTimestamp() != nil {
+		return nil, nil
+	}
+	ref := graph.Ref{Kind: kindOf(object.GroupVersionKind().GroupKind()), Name: graph.NameOf(object)}
+	if !isWatched(c.watchers, ref) {
+		return nil, nil
+	}
+	validator := validation.Validator{Catalog: c.o.Catalog, Kinds: c.o.Kinds}
+	g := graph.New(graph.Options{Config: c.config, Translators: append(translators(), kong.PluginChecks...), Validate: validator.Validate, OnPanic: c.logPanic})
+	i := decode(ref.Kind, object)
+	g.SetPartial(ref, i.object, i.err)
+	for ran := g.Flush(); len(ran) > 0; ran = g.Flush() {
+		for _, u := range ran {
+			u.Reads(func(read graph.Ref) bool {
+				if read.Name.Name != "" && g.Object(read) == nil {
+					g.Set(read, c.reviewObject(read))
+				}
+				return false
+			})
+		}
+	}
+	for u := range g.Units() {
+		for _, e := range eventsOf(u) {
+			switch {
+			case e.Object != ref, blames(u, e, func(graph.Ref) bool { return true }):
+			case strings.HasPrefix(e.Reason, "NoValid"): // it only sums up references
+			case refuses(g, e):
+				faults = append(faults, e.Message)
+			default:
+				warnings = append(warnings, e.Message)
+			}
+		}
+	}
+	slices.Sort(faults)
+	slices.Sort(warnings)
+	return slices.Compact(faults), slices.Compact(warnings)
+}
+
+// reviewObject returns what a review sees of another object, or nil.
+func (c *Controller) reviewObject(ref graph.Ref) metav1.Object {
+	if ref.Kind == kinds.KongPlugin.Kind { // a missing one would hide the next error
+		return &kinds.Plugin{ObjectMeta: metav1.ObjectMeta{Namespace: ref.Name.Namespace, Name: ref.Name.Name}, Disabled: true}
+	}
+	if slices.Contains(reviewContext, ref.Kind) {
+		return c.cache.get(ref)
+	}
+	return nil
+}

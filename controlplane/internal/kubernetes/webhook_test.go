@@ -1,0 +1,82 @@
+package kubernetes
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/go-hclog"
+	admissionv1 "k8s.io/api/admission/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/yaml"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph/graphtest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+)
+
+func TestAdmission(t *testing.T) {
+	t.Parallel()
+	v := graphtest.NewValidator(t)
+	c := &Controller{o: Options{Catalog: v.Catalog, Kinds: v.Kinds, Logger: hclog.NewNullLogger()}, config: graphtest.Config, cache: newObjectCache(kinds.All)}
+	c.addWatchers([]string{"default"})
+	for _, w := range c.watchers {
+		w.listed.Store(true)
+	}
+	const listener = "spec: {gatewayClassName: sluice, listeners: [{name: a, port: 443, protocol: HTTPS, tls: {certificateRefs: [{name: later}]}}]}"
+	object := func(kind, fields string) string {
+		group := "gateway.networking.k8s.io"
+		if strings.HasPrefix(kind, "Kong") {
+			group = kinds.KongGroup
+		}
+		return fmt.Sprintf("{apiVersion: %s/v1, kind: %s, metadata: {name: x, namespace: default, annotations: {kubernetes.io/ingress.class: sluice}}, %s}", group, kind, fields)
+	}
+	for _, o := range graphtest.Parse(t, `{kind: GatewayClass, metadata: {name: sluice}, spec: {controllerName: sluice-gateway.github.io/controller}}
+---
+{kind: Secret, metadata: {name: s}, stringData: {k: '{"hunter2": 1}'}}
+---
+`+object("Gateway", listener)) {
+		c.cache.set(o.Ref, &item{object: o.Object})
+	}
+	raw := func(manifest string) runtime.RawExtension {
+		text, err := yaml.YAMLToJSON([]byte(manifest))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return runtime.RawExtension{Raw: text}
+	}
+	typo := globalPlugin("plugin: key-auth, config: {typo: 1}")
+	broken := shopIngress("konghq.com/plugins: later, nginx.ingress.kubernetes.io/whitelist-source-range: nonsense", "/a")
+	for _, test := range []struct{ name, old, object, denial, warning string }{
+		{name: "typo", object: typo, denial: "config.typo"},
+		{name: "bad edit", old: globalPlugin("plugin: key-auth"), object: typo, denial: "config.typo"},
+		{name: "unused plugin", object: object("KongPlugin", "plugin: crs"), denial: "crs"},
+		{name: "error after a missing plugin", object: broken, denial: "whitelist-source-range"},
+		{name: "bad regex", object: object("HTTPRoute", "spec: {parentRefs: [{name: x}], rules: [{matches: [{path: {type: RegularExpression, value: '/('}}]}]}"), denial: "spec.rules[0]"},
+		{name: "partial repair", old: globalPlugin("plugin: crs"), object: typo, warning: "config.typo"},
+		{name: "disabled", object: globalPlugin("plugin: crs, disabled: true"), warning: "crs"},
+		{name: "ignored annotation", object: shopIngress("haproxy.org/x: z", "/a"), warning: "haproxy.org/x"},
+		{name: "delete", old: typo},
+		{name: "other class", object: strings.Replace(broken, "sluice", "other", 1)},
+		{name: "other namespace", object: strings.Replace(broken, "default", "other", 1)},
+		{name: "Secret is not read", object: object("KongPlugin", "plugin: cors, configFrom: {secretKeyRef: {name: s, key: k}}")},
+		{name: "early Ingress", object: shopIngress("konghq.com/plugins: later", "/a")},
+		{name: "early grant", object: shopIngress("konghq.com/plugins: 'other:later'", "/a")},
+		{name: "early auth", object: shopIngress("nginx.ingress.kubernetes.io/auth-type: basic, nginx.ingress.kubernetes.io/auth-secret: later", "/a")},
+		{name: "early canary", object: shopIngress("nginx.ingress.kubernetes.io/canary: 'true'", "/a")},
+		{name: "early consumer", object: object("KongConsumer", "username: a, credentials: [later]")},
+		{name: "early member", object: object("KongConsumer", "username: a, consumerGroups: [later]")},
+		{name: "early CA", object: object("KongPlugin", "plugin: mtls-auth, config: {ca_certificates: [00000000-0000-4000-8000-000000000001]}")},
+		{name: "early Gateway", object: object("Gateway", listener)},
+		{name: "early client CA", object: object("Gateway", strings.Replace(listener, "{", "{tls: {frontend: {default: {validation: {caCertificateRefs: [{group: '', kind: ConfigMap, name: later}]}}}}, ", 1))},
+		{name: "early policy", object: object("BackendTLSPolicy", "spec: {targetRefs: [{group: '', kind: Service, name: web}], validation: {hostname: a.test, caCertificateRefs: [{group: '', kind: ConfigMap, name: later}]}}")},
+		{name: "early route", object: object("HTTPRoute", "spec: {parentRefs: [{name: x, sectionName: later}], rules: [{backendRefs: [{name: later, port: 80}]}]}")},
+	} {
+		r := c.admit(&admissionv1.AdmissionRequest{Object: raw(test.object), OldObject: raw(test.old)})
+		if r.Allowed != (test.denial == "") || !strings.Contains(r.Result.String(), test.denial) {
+			t.Errorf("%s: got %v, want the denial %q", test.name, r.Result, test.denial)
+		}
+		if got := strings.Join(r.Warnings, ";"); (got == "") != (test.warning == "") || !strings.Contains(got, test.warning) {
+			t.Errorf("%s: got the warnings %q, want %q", test.name, got, test.warning)
+		}
+	}
+}

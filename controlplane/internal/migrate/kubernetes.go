@@ -1,0 +1,53 @@
+package migrate
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
+)
+
+// ReportKubernetes prints the result of a check. The error matches ErrBlocked if an object is refused.
+func ReportKubernetes(o Options, r *kubernetes.CheckResult) error {
+	if !o.JSON {
+		printKubernetes(o, r)
+	} else if err := json.NewEncoder(o.Report).Encode(r); err != nil {
+		return err
+	}
+	switch {
+	case r.Counts[kubernetes.Refused] > 0:
+		return blockedError("fix the refused objects before you switch")
+	case r.Counts[kubernetes.Skipped] == len(r.Objects):
+		return errors.New("found nothing to serve; name your class with --ingress_class, such as nginx or kong")
+	}
+	return nil
+}
+
+func printKubernetes(o Options, r *kubernetes.CheckResult) {
+	for _, object := range r.Objects {
+		name := object.Name
+		if object.File != "" {
+			name += " (" + object.File + ")"
+		}
+		printLine(o.Report, "%s: %s %s", object.Verdict, object.Kind, name)
+		for i, f := range object.Findings {
+			printLine(o.Report, "  %s", f.Message)
+			if i+1 == len(object.Findings) || object.Findings[i+1].Fix != f.Fix {
+				printLine(o.Report, "    fix: %s", f.Fix)
+			}
+		}
+	}
+	if len(r.UnreadKinds) > 0 {
+		printLine(o.Report, "Kinds that Sluice does not read: %s", formatCounts(r.UnreadKinds))
+	}
+	if len(r.OtherFiles) > 0 {
+		printLine(o.Report, "Files without manifests: %s", strings.Join(r.OtherFiles, ", "))
+	}
+	var counts []string
+	for _, verdict := range kubernetes.Verdicts {
+		counts = append(counts, fmt.Sprintf("%d %s", r.Counts[verdict], verdict))
+	}
+	printLine(o.Report, "%s. Nothing was changed.", strings.Join(counts, ", "))
+}

@@ -1,0 +1,36 @@
+package controlplane
+
+import (
+	"context"
+	"errors"
+	"os"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
+	"github.com/sluice-gateway/sluice/controlplane/internal/migrate"
+)
+
+// checkKubernetes runs the controller once against a temporary store, and prints the result.
+func (o Options) checkKubernetes(ctx context.Context, m Migration) (err error) {
+	scratch, err := os.MkdirTemp("", "sluice-migrate-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(scratch) }()
+	original := o.Settings
+	for name, value := range map[string]string{"prefix": scratch, "store_url": "", "kubernetes_controller": "on"} {
+		if o.Settings, err = o.Settings.With(name, value); err != nil {
+			return err
+		}
+	}
+	c := newWithDefaults(o)
+	defer func() { err = errors.Join(err, c.Close()) }()
+	registry, _, err := c.openCatalog(ctx)
+	if err != nil {
+		return err
+	}
+	result, err := kubernetes.Check(ctx, kubernetes.Options{Settings: original, Catalog: c.catalog, Kinds: c.kinds, Plugins: registry, Store: c.store, Logger: c.log}, m.From)
+	if err != nil {
+		return err
+	}
+	return migrate.ReportKubernetes(m, result)
+}
