@@ -408,8 +408,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a}
             exp_annotations:
-              summary: a cannot store the entities of some Kubernetes objects
-              description: Their routes refuse requests. Events with the reason Rejected name them.
+              summary: a refuses some Kubernetes objects
+              description: The controller's Warning Events name them.
       - {eval_time: 15m, alertname: SluiceKubernetesObjectsRejected}
       - {eval_time: 4m, alertname: SluiceKubernetesUpdatesFailing}
       - eval_time: 8m

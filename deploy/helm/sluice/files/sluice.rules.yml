@@ -300,8 +300,8 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} cannot store the entities of some Kubernetes objects"
-          description: Their routes refuse requests. Events with the reason Rejected name them.
+          summary: "{{ $labels.instance }} refuses some Kubernetes objects"
+          description: The controller's Warning Events name them.
       - alert: SluiceKubernetesUpdatesFailing
         expr: increase(sluice_kubernetes_update_errors_total[2m]) > 0
         for: 5m
