@@ -34,7 +34,7 @@ var RouteBackends = &Def{
 				Name: "weight", Type: schema.Integer, Required: true, Default: 100, Between: []float64{0, 1_000_000},
 				Description: "Share of the traffic, relative to the route's other backends.",
 			},
-			routeFiltersField("Changes to the requests and responses of this backend, made after those of the route."),
+			backendFiltersField(),
 			schema.Tags(),
 		},
 	}),
@@ -73,4 +73,15 @@ var RouteMirrors = &Def{
 			schema.Tags(),
 		},
 	}),
+}
+
+func backendFiltersField() schema.Field {
+	f := routeFiltersField("Changes to the requests and responses of this backend, made after those of the route.")
+	f.Check = func(v any) error {
+		if filters, _ := v.(schema.Object); filters["ingress_nginx"] != nil {
+			return schema.Violate("ingress_nginx", "affects matching, so it can only be set on a route")
+		}
+		return nil
+	}
+	return f
 }

@@ -15,6 +15,7 @@ type RouteFilters struct {
 	ResponseHeaders *HeaderFilter   `json:"response_headers"`
 	Rewrite         *RewriteFilter  `json:"rewrite"`
 	Redirect        *RedirectFilter `json:"redirect"`
+	IngressNginx    *NginxFilter    `json:"ingress_nginx,omitempty"`
 }
 
 // HeaderFilter removes, then sets, then adds headers.
@@ -59,6 +60,7 @@ func routeFiltersField(description string) schema.Field {
 		extraField(headerFilterField(false).Named("response_headers"), "Changes to the headers of the response."),
 		extraField(rewriteFilterField(), "Changes to the host and path of the upstream request."),
 		extraField(redirectFilterField(), "Respond with a redirect. Parts that are not set are the request's."),
+		nginxFilterField(),
 	).Named("filters")
 	f.Checks = []schema.EntityCheck{{MutuallyExclusive: []string{"rewrite", "redirect"}}}
 	return extraField(f, description)

@@ -15,7 +15,7 @@ func Normalize(s string) string {
 	if !needsNormalizing(s) {
 		return s
 	}
-	s = normalizeEscapes(s)
+	s = normalizeEscapes(s, reserved)
 	out := make([]byte, 0, len(s))
 	for i := 0; i < len(s); {
 		if s[i] != '/' {
@@ -93,7 +93,8 @@ func needsNormalizing(s string) bool {
 // reserved are the characters that mean something else when they are not escaped.
 const reserved = "!*'();:@&=+$,/?%#[]"
 
-func normalizeEscapes(s string) string {
+// normalizeEscapes decodes all escapes, except those of the kept characters.
+func normalizeEscapes(s, kept string) string {
 	if !strings.Contains(s, "%") {
 		return s
 	}
@@ -104,7 +105,7 @@ func normalizeEscapes(s string) string {
 			b.WriteByte(s[i])
 			continue
 		}
-		if strings.IndexByte(reserved, c) >= 0 {
+		if strings.IndexByte(kept, c) >= 0 {
 			b.WriteString(strings.ToUpper(s[i : i+3]))
 		} else {
 			b.WriteByte(c)

@@ -112,6 +112,9 @@ func (rc *requestContext) addForwardedHeaders(x *pdk.Exchange) {
 	}
 	upgrade := rc.removeHopByHopHeaders(x)
 	removeRangeHeaders(x)
+	if filter := nginxFilter(rc.rules); filter != nil {
+		filter.AddRequestHeaders(x)
+	}
 
 	f := x.Forwarded()
 	setOrDel(h, "X-Forwarded-For", f.For)

@@ -15,6 +15,9 @@ func (p *Proxy) matchRoute(rc *requestContext, x *pdk.Exchange) bool {
 	rc.query.Load(x)
 	_, rc.query.HostPort = expression.SplitHost(x.Request.Host)
 	route, ok := rc.plan.Match(rc.listener, &rc.query, &rc.match)
+	if !ok || nginxFilter(route.Chain.Rules) != nil {
+		route, ok = rc.rematchAsNginx(route, ok)
+	}
 	if !ok {
 		rc.failRouting()
 		return false
@@ -23,6 +26,10 @@ func (p *Proxy) matchRoute(rc *requestContext, x *pdk.Exchange) bool {
 	x.Captures.Names = append(x.Captures.Names, rc.match.Names...)
 	x.Captures.Values = append(x.Captures.Values, rc.match.Values...)
 	x.Captures.Absent = rc.match.Absent
+	if filter := nginxFilter(rc.rules); filter != nil {
+		rc.prepareAsNginx(x, filter)
+		return true
+	}
 	if rc.rejectProtocol(x) {
 		return true
 	}

@@ -58,6 +58,8 @@ func (rc *requestContext) rewrite(x *pdk.Exchange, base string) {
 		failWith(x.WithReason("the route's rewrite filter failed; see the error log"), 500, "")
 	case path != "":
 		x.MatchedPrefix, x.Upstream.Path = "", urlpath.Escape(upstreamPath(&x.Text, base, path, "", false, false))
+	case nginxFilter(rc.rules) != nil && base == "/" && !rc.route.StripPath:
+		x.Upstream.Path = x.Request.RawPath
 	}
 }
 
@@ -128,6 +130,9 @@ func redirectLocation(x *pdk.Exchange, scheme, host string, port int, path strin
 // filterResponseHeaders applies the route's response_headers filters. They run last, so that they also
 // apply to the headers of plugins and of the gateway.
 func (rc *requestContext) filterResponseHeaders(x *pdk.Exchange) {
+	if filter := nginxFilter(rc.rules); filter != nil {
+		filter.AddResponseHeaders(x)
+	}
 	if rc.rules != nil {
 		rc.rules.Filters.ChangeResponseHeaders(&x.Response.Header)
 	}

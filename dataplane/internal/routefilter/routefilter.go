@@ -18,7 +18,8 @@ type filters struct {
 	*entity.RouteFilters
 
 	// path is the path change of Rewrite or Redirect, which exclude each other.
-	path pathChange
+	path  pathChange
+	nginx *Nginx
 }
 
 // With returns a copy of the list that ends with e, which may be nil.
@@ -27,6 +28,12 @@ func (l List) With(e *entity.RouteFilters) (List, error) {
 		return l, nil
 	}
 	f := &filters{RouteFilters: e}
+	if e.IngressNginx != nil {
+		var err error
+		if f.nginx, err = newNginx(e.IngressNginx); err != nil {
+			return nil, fmt.Errorf("ingress_nginx: %w", err)
+		}
+	}
 	switch {
 	case e.Redirect != nil:
 		f.path = newPathChange(e.Redirect.Path, e.Redirect.Prefix, e.Redirect.ReplacePrefix)

@@ -48,6 +48,8 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "allow_origin_absent", Type: schema.Boolean, Default: true}.AsExtra().Described("Whether requests without an Origin header get CORS headers."),
 			schema.Field{Name: "allow_requested_method", Type: schema.Boolean}.AsExtra().Described("Allow the method that a preflight request asks for, in place of methods."),
 			schema.Field{Name: "preflight_exposed_headers", Type: schema.Boolean}.AsExtra().Described("Send exposed_headers in preflight responses too."),
+			schema.Field{Name: "ingress_nginx", Type: schema.Boolean}.AsExtra().
+				Described("Respond to allowed origins as ingress-nginx does: all headers on every response, 204 to every OPTIONS request, and * even with credentials."),
 		).With(schema.Public, "origins headers exposed_headers"),
 	},
 }
@@ -76,6 +78,7 @@ type config struct {
 
 	AllowRequestedMethod    bool `json:"allow_requested_method"`
 	PreflightExposedHeaders bool `json:"preflight_exposed_headers"`
+	IngressNginx            bool `json:"ingress_nginx"`
 }
 
 // origin is one entry of config.origins.
@@ -135,6 +138,10 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 	}
 	if len(c.Origins) == 1 && len(p.origins) == 1 && p.origins[0].regex == nil {
 		p.single = c.Origins[0]
+	}
+	if c.IngressNginx {
+		p.methods = strings.ReplaceAll(p.methods, ",", ", ")
+		return pdk.Phases{Access: p.nginxAccess, HeaderFilter: p.nginxHeaderFilter}, nil
 	}
 	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
 }

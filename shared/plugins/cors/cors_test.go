@@ -50,6 +50,8 @@ func TestCORSHeaders(t *testing.T) {
 			"Access-Control-Allow-Methods": "PUT", "Access-Control-Expose-Headers": "",
 		}},
 		{"exposed in a preflight", `{"preflight_exposed_headers":true,"exposed_headers":["x-e"]}`, "OPTIONS", ask("http://a.example"), false, map[string]string{"Access-Control-Expose-Headers": "x-e"}},
+		{"ingress-nginx, any with credentials", `{"ingress_nginx":true,"credentials":true}`, "GET", ask("http://z.example"), true, map[string]string{"Access-Control-Allow-Origin": "*"}},
+		{"ingress-nginx, not listed", `{"ingress_nginx":true,"origins":["http://a.example"]}`, "OPTIONS", ask("http://z.example"), true, map[string]string{"Access-Control-Allow-Origin": ""}},
 		{"no preflight", ``, "OPTIONS", [][2]string{{"Origin", "http://a.example"}}, true, map[string]string{"Access-Control-Allow-Origin": "*"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

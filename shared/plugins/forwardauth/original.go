@@ -25,7 +25,7 @@ func describe(q *pdk.Request) original {
 	if q.ForwardedProto == "https" {
 		o.scheme = "https"
 	}
-	o.path = strings.Clone(urlpath.Escape(q.Path))
+	o.path = strings.Clone(urlpath.EscapeAsSent(q.Path, q.RawPath))
 	if o.uri = o.path; q.RawQuery != "" {
 		o.uri += "?" + strings.ReplaceAll(q.RawQuery, "#", "%23")
 	}

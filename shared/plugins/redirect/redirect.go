@@ -64,7 +64,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	location := p.location
 	if p.origin != "" {
 		q := &x.Request
-		location = x.Text.Concat(p.origin, urlpath.Escape(q.Path))
+		location = x.Text.Concat(p.origin, urlpath.EscapeAsSent(q.Path, q.RawPath))
 		if q.HasQuery && q.RawQuery != "" {
 			location = x.Text.Concat(location, "?", q.RawQuery)
 		}

@@ -1,0 +1,139 @@
+package routefilter
+
+import (
+	"cmp"
+	"errors"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/serverblock"
+)
+
+// Nginx is a compiled ingress_nginx filter.
+type Nginx struct {
+	config               *entity.NginxFilter
+	realIPHeader         string
+	proxies, blocked     networks
+	userAgents, referers *schema.Regex
+}
+
+type networks []netip.Prefix
+
+func parseNetworks(list []string) (networks, error) {
+	var parsed networks
+	for _, text := range list {
+		network, err := netip.ParsePrefix(text)
+		if err != nil {
+			return nil, err
+		}
+		parsed = append(parsed, network)
+	}
+	return parsed, nil
+}
+
+func (n networks) contains(a netip.Addr) bool {
+	return slices.ContainsFunc(n, func(network netip.Prefix) bool { return network.Contains(a.Unmap()) })
+}
+
+func newNginx(e *entity.NginxFilter) (*Nginx, error) {
+	n := &Nginx{config: e, realIPHeader: cmp.Or(e.RealIPHeader, "X-Forwarded-For")}
+	var errs [4]error
+	n.proxies, errs[0] = parseNetworks(e.RealIPFrom)
+	n.blocked, errs[1] = parseNetworks(e.BlockCIDRs)
+	if e.BlockUserAgents != "" {
+		n.userAgents, errs[2] = schema.CompileRegex(e.BlockUserAgents)
+	}
+	if e.BlockReferers != "" {
+		n.referers, errs[3] = schema.CompileRegex(e.BlockReferers)
+	}
+	return n, errors.Join(errs[:]...)
+}
+
+// Nginx returns the route's ingress_nginx filter, or nil.
+func (l List) Nginx() *Nginx {
+	if len(l) == 0 {
+		return nil
+	}
+	return l[0].nginx
+}
+
+// ResolveClient finds the client behind the filter's proxies, and sets what the upstream is told about it.
+// It returns the Host header to forward.
+func (n *Nginx) ResolveClient(x *pdk.Exchange) (host string) {
+	q := &x.Request
+	h := &q.Header
+	f := x.Forwarded()
+	if n.config.DropUnderscoreHeaders {
+		h.DelFunc(func(field *pdk.Field) bool { return strings.Contains(field.Name, "_") })
+	}
+	fromProxy := n.proxies.contains(q.Client.Addr())
+	if fromProxy {
+		var values [8]string
+		q.Client = serverblock.RealIP(q.Client, h.Values(values[:0], n.realIPHeader), true, n.proxies.contains)
+	}
+	if n.config.ForwardedFor == "replace" && !q.Trusted {
+		f.For = x.Text.Commit(q.Client.Addr().Unmap().AppendTo(x.Text.Reserve(46)))
+	}
+	if !q.Trusted || !h.Has("X-Forwarded-Host") {
+		f.Host = q.Host
+	}
+	if !n.config.UseForwardedHeaders {
+		return q.Host
+	}
+	f.Proto = cmp.Or(h.Get("X-Forwarded-Proto"), f.Proto)
+	q.ForwardedProto, _, _ = strings.Cut(f.Proto, ",")
+	f.Port = cmp.Or(h.Get("X-Forwarded-Port"), f.Port)
+	if port, err := strconv.ParseUint(f.Port, 10, 16); err == nil {
+		q.ForwardedPort = int(port)
+	}
+	if first, _, _ := strings.Cut(h.Get("X-Forwarded-Host"), ","); first != "" && fromProxy {
+		f.Host = first
+		q.ForwardedHost = pdk.HostName(first)
+	}
+	return f.Host
+}
+
+// Blocks reports whether the request is on one of the block lists.
+func (n *Nginx) Blocks(q *pdk.Request) bool {
+	return n.blocked.contains(q.Client.Addr()) || mayMatch(n.userAgents, &q.Header, "User-Agent") || mayMatch(n.referers, &q.Header, "Referer")
+}
+
+func mayMatch(r *schema.Regex, h *pdk.Header, name string) bool {
+	if r == nil {
+		return false
+	}
+	matches, undecided := r.Test(h.Get(name), nil)
+	return matches || undecided != nil
+}
+
+// AddRequestHeaders adds the headers that ingress-nginx sends and Kong does not. The request must still
+// have the client's X-Forwarded-* headers.
+func (n *Nginx) AddRequestHeaders(x *pdk.Exchange) {
+	h := &x.Request.Header
+	copyHeader(h, "X-Original-Forwarded-For", n.realIPHeader)
+	copyHeader(h, "X-Original-Forwarded-Host", "X-Forwarded-Host")
+	h.Set("X-Request-ID", cmp.Or(h.Get("X-Request-ID"), x.ID))
+	h.Set("X-Forwarded-Scheme", x.Forwarded().Proto)
+	h.Set("X-Scheme", x.Forwarded().Proto)
+}
+
+func copyHeader(h *pdk.Header, to, from string) {
+	var values [8]string
+	if value := strings.Join(h.Values(values[:0], from), ", "); value != "" {
+		h.Set(to, value)
+	} else {
+		h.Del(to)
+	}
+}
+
+// AddResponseHeaders adds Strict-Transport-Security.
+func (n *Nginx) AddResponseHeaders(x *pdk.Exchange) {
+	if n.config.HSTS != "" && x.Request.Scheme == "https" {
+		x.Response.Header.Set("Strict-Transport-Security", n.config.HSTS)
+	}
+}
