@@ -12,6 +12,7 @@ func (c *ControlPlane) openKubernetes(registry *plugins.Registry) (err error) {
 	}
 	c.kubernetes, err = kubernetes.New(kubernetes.Options{
 		Settings: c.s, Catalog: c.catalog, Kinds: c.kinds, Plugins: registry, Store: c.store, Acknowledged: c.hub.Acknowledged, Logger: c.log.Named("kubernetes"),
+		Unsupported: c.hub.Unsupported,
 	})
 	if err == nil {
 		c.coordination.jobs = append(c.coordination.jobs, c.kubernetes.Lead)

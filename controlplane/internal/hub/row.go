@@ -86,6 +86,8 @@ type Row struct {
 	Forked bool `json:"forked,omitempty"`
 	// Lacks is what the node does not understand.
 	Lacks skew.Lacks `json:"lacks,omitempty"`
+	// Compared means that Lacks is known. It is unset in the rows of control planes that predate Lacks.
+	Compared bool `json:"compared,omitempty"`
 	// Reduced means that Position may be that of a reduced snapshot, whose root hash the store never had.
 	Reduced bool `json:"reduced,omitempty"`
 }

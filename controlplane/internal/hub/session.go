@@ -150,6 +150,7 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	n.resumeStallTimer(&hello, now)
 	n.heldBack = hello.HeldBack
 	n.Lacks = lacks
+	n.Compared = true
 	h.setRemoteLocked(n, nil)
 	n.ControlPlane, n.Connection = h.o.ControlPlane, max(now.UnixNano(), n.Connection+1)
 	h.markChangedLocked(n, stateChanged)

@@ -36,6 +36,31 @@ func (h *Hub) Lacking() []skew.Group {
 	return groups
 }
 
+// Unsupported returns the sorted terms that any of the nodes that writes wait for lacks. A node that only
+// an old control plane has seen counts as old, so that it finds nothing new when it reconnects.
+func (h *Hub) Unsupported() []string {
+	var terms []string
+	if h.hasUncomparedNode() {
+		terms = h.o.Skew.NewTerms()
+	}
+	for _, group := range h.Lacking() {
+		terms = append(terms, group.Lacks...)
+	}
+	slices.Sort(terms)
+	return slices.Compact(terms)
+}
+
+func (h *Hub) hasUncomparedNode() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, n := range h.nodes {
+		if !n.Compared && !n.departed && (n.isOnline() || h.graceLeftLocked(n) > 0) {
+			return true
+		}
+	}
+	return false
+}
+
 // addUnsupported adds the entities that a node misapplies unknowingly to those that it holds back. It reads
 // the store, so the caller must not hold h.mu.
 func (h *Hub) addUnsupported(held *HeldBack, lacks skew.Lacks, t *transition) *HeldBack {

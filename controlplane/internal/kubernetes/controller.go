@@ -40,6 +40,8 @@ type Options struct {
 	Plugins  *plugins.Registry
 	// Store is only read. Writes go through Catalog.
 	Store store.Store
+	// Unsupported returns the sorted vocabulary terms that some data plane lacks.
+	Unsupported func() []string
 	// Acknowledged returns what the data planes serve.
 	Acknowledged func() hub.Acknowledgment
 	Logger       hclog.Logger
@@ -153,6 +155,7 @@ func (c *Controller) allListed() bool {
 
 // updateGraph passes the changed objects to the graph, and returns them.
 func (c *Controller) updateGraph() map[graph.Ref]*item {
+	c.graph.SetUnsupported(c.o.Unsupported())
 	changes, now := c.cache.takeChanges(), time.Now()
 	c.former.expire(c.graph, now)
 	for ref, i := range changes {
@@ -220,6 +223,8 @@ func (c *Controller) lead(ctx context.Context) {
 		case <-ticker.C:
 			reporter.setFleet(c.fleet())
 			pending = c.former.expire(c.graph, time.Now()) || c.writer.expireWaits(time.Now()) || c.writer.retryRejected(false) || c.writer.verifyNext()
+			fleetChanged := c.graph.SetUnsupported(c.o.Unsupported())
+			pending = pending || fleetChanged
 		}
 	}
 }

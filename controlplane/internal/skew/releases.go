@@ -3,7 +3,9 @@ package skew
 import (
 	"embed"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
@@ -71,4 +73,14 @@ func identify(b Build) (*node, error) {
 		}
 	}
 	return best, nil
+}
+
+var newestRelease = sync.OnceValue(func() *node {
+	n, _ := identify(Build{Version: releases[0].commit}) // its file is embedded
+	return n
+})
+
+// NewTerms returns the control plane's terms that the newest of the [releases] does not have.
+func (c *Checker) NewTerms() []string {
+	return slices.DeleteFunc(slices.Clone(c.terms), func(term string) bool { return newestRelease().terms[term] })
 }
