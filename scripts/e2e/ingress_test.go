@@ -117,7 +117,7 @@ spec: {ingressClassName: nginx, rules: [{host: bare.test}]}}`, authServer.URL)
 		{"GET|basic.test/|Cookie=beta=always|X-Canary=never|" + alice, 200, `"stable"`},
 		{"GET|sso.test/a?b", 302, "Location:[https://sso.test/in?rd=http://sso.test%2Fa%3Fb]"},
 		{"GET|sso.test/|Cookie=session=valid|X-User=root", 200, `"X-User":["alice"]`},
-		{"OPTIONS|sso.test/|Origin=https://b.a.test|Access-Control-Request-Method=PUT", 200, "Allow-Origin:[https://b.a.test]"},
+		{"OPTIONS|sso.test/|Origin=https://b.a.test|Access-Control-Request-Method=PUT", 204, "Allow-Origin:[https://b.a.test]"},
 		{"GET|office.test/|X-Forwarded-For=192.0.2.1", 403, ""},
 		{"GET|inside.test/", 200, `"stable"`},
 		{"GET|outside.test/|X-Forwarded-For=192.0.2.1|X-Real-IP=192.0.2.1", 401, "Basic realm"},
@@ -160,7 +160,7 @@ spec: {ingressClassName: nginx, rules: [{host: bare.test}]}}`, authServer.URL)
 	k.await(path, "ingress:[map[ip:192.0.2.1]]")
 	k.must(k.Do(t.Context(), "PATCH", path, object{"spec": object{"ingressClassName": "other"}}, nil))
 	k.await(path, "status:map[loadBalancer:map[]]")
-	n.awaitProxyStatus("/", 200, headers{"Host", "grpc.test"})
+	n.awaitProxyStatus("/", 404, headers{"Host", "grpc.test"})
 	k.must(checkContains(n.commonName("grpc.test"), "grpc.test"))
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/backend"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/ingress/nginx"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kong"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/routing"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -141,6 +142,10 @@ func (t *translation) entity(r route, x variant) graph.Entity {
 	}
 	fields["name"], fields["expression"], fields["priority"] = strings.Join(name, "."), expression, r.match.priority()
 	fields["tie_break"] = fmt.Sprintf("%s%s %d", routing.TieBreak(t.ing), hash, 9-x.rank)
+	if t.class.nginx {
+		fields["tie_break"] = r.match.path.locationOrder() + schema.GetString(fields, "tie_break")
+		nginx.AddClassFilters(t.v, fields)
+	}
 	if r.match.host == "" {
 		fields["fallback"] = true // otherwise it would hide the routes of the Admin API on every host
 	}

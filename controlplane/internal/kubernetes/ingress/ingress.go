@@ -8,6 +8,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/ingress/nginx"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
 )
 
@@ -18,12 +19,11 @@ var Translators = []*graph.Translator{
 	graph.NewTranslator("ingress-tls", kinds.Ingress, translateTLS),
 	graph.NewTranslator("ingress-status", kinds.Ingress, translateStatus),
 	graph.NewTranslator("ingress-class-parameters", kinds.IngressClass, warnParameters),
+	graph.NewTranslator("ingress-class-events", kinds.IngressClass, warnClass),
 }
 
-const nginxController = "k8s.io/ingress-nginx"
-
-// controllers lists the values of an IngressClass's spec.controller that Sluice serves.
-var controllers = []string{"sluice-gateway.github.io/controller", "ingress-controllers.konghq.com/kong", nginxController}
+// controllers lists the values of an IngressClass's spec.controller that Sluice serves, besides ingress-nginx's.
+var controllers = []string{"sluice-gateway.github.io/controller", "ingress-controllers.konghq.com/kong"}
 
 // class describes the IngressClass that the ingress_class setting names.
 type class struct {
@@ -40,12 +40,13 @@ var configuredClass = graph.NewFunc("ingress-class", nil, func(v *graph.View, _ 
 	name := v.Config().IngressClass
 	c := kinds.IngressClass.Get(v, "", name)
 	if c == nil {
-		return class{nginx: name == "nginx"}
+		return class{nginx: name == "nginx" || nginx.HasConfigMap(v)}
 	}
+	replacesNginx := isNginxController(c.Spec.Controller) || nginx.HasConfigMap(v)
 	return class{
-		foreign:   !slices.Contains(controllers, c.Spec.Controller),
+		foreign:   !replacesNginx && !slices.Contains(controllers, c.Spec.Controller),
 		isDefault: c.Annotations[networkingv1.AnnotationIsDefaultIngressClass] == "true",
-		nginx:     c.Spec.Controller == nginxController || name == "nginx",
+		nginx:     replacesNginx || name == "nginx",
 	}
 })
 

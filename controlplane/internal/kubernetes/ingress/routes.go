@@ -62,6 +62,7 @@ func translateRoutes(v *graph.View, ing *networkingv1.Ingress) {
 	for _, r := range t.rules() {
 		t.planRule(r)
 	}
+	t.asLocations()
 	t.dropConflicts()
 	for _, r := range t.routes {
 		t.validate(r)
@@ -72,6 +73,7 @@ func translateRoutes(v *graph.View, ing *networkingv1.Ingress) {
 	for _, r := range t.routes {
 		t.add(r)
 	}
+	t.addImplicitLocations()
 }
 
 func (t *translation) fail(err error) { t.err = cmp.Or(t.err, err) }

@@ -68,6 +68,10 @@ type reader struct {
 	ing    *networkingv1.Ingress
 	unread map[string]bool
 	err    error
+
+	globals globals
+	// inherited lists the annotations whose values come from the ConfigMap.
+	inherited []string
 }
 
 func newReader(v *graph.View, ing *networkingv1.Ingress) *reader {
@@ -121,13 +125,18 @@ func (r *reader) number(name string, lowest, highest, fallback int) int {
 
 // ignore reports an annotation that the Ingress is served without.
 func (r *reader) ignore(name, reason string) {
-	r.v.Warn(kinds.Ingress.Ref(r.ing), "IgnoredAnnotation", "annotation %s%s is ignored: %s", Prefix, name, reason)
+	switch {
+	case r.readsConfigMap():
+		r.v.Warn(configMapRef(r.v.Config().NginxConfigMap), "IgnoredKey", "%s is ignored: %s", r.describe(name), reason)
+	case !slices.Contains(r.inherited, name):
+		r.v.Warn(kinds.Ingress.Ref(r.ing), "IgnoredAnnotation", "%s is ignored: %s", r.describe(name), reason)
+	}
 }
 
 // refuse records an annotation that the Ingress must not be served without.
 func (r *reader) refuse(name, format string, arguments ...any) {
 	if r.err == nil {
-		r.err = fmt.Errorf("annotation %s%s: %s", Prefix, name, fmt.Sprintf(format, arguments...))
+		r.err = fmt.Errorf("%s: %s", r.describe(name), fmt.Sprintf(format, arguments...))
 	}
 }
 

@@ -97,7 +97,7 @@ var variableNames = strings.NewReplacer("$pass_access_scheme", "${scheme}", "$be
 func (r *reader) externalAuth() []graph.Entity {
 	address := r.text("auth-url")
 	if address == "" {
-		return nil
+		return r.globalAuth()
 	}
 	// ingress-nginx does not verify the server's certificate, and waits for 60 seconds.
 	config := schema.Object{"url": variableNames.Replace(address), "ssl_verify": false, "timeout": int64(60000)}

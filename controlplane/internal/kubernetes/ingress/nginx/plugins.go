@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"cmp"
 	"net/http"
 	"net/netip"
 	"regexp"
@@ -108,6 +109,11 @@ func (r *reader) cors() []graph.Entity {
 	if exposed := r.list("cors-expose-headers", ""); exposed != nil {
 		config["exposed_headers"] = kong.Array(exposed)
 	}
+	if r.v.Supports("plugins:cors.config.ingress_nginx") {
+		config["ingress_nginx"] = true
+	} else if origins[0] == "*" {
+		config["credentials"] = false // the plugin would allow them for every origin
+	}
 	return []graph.Entity{plugin("cors", config)}
 }
 
@@ -149,7 +155,7 @@ func (r *reader) rateLimit() []graph.Entity {
 	}
 	e := plugin("rate-limiting-advanced", schema.Object{
 		"limit": limits, "window_size": windows, "identifier": "ip", "strategy": "local", "namespace": "ingress " + graph.NameOf(r.ing).String(),
-		"error_code": int64(http.StatusServiceUnavailable), "hide_client_headers": true, "disable_penalty": true,
+		"error_code": int64(cmp.Or(r.globals.limitStatus, http.StatusServiceUnavailable)), "hide_client_headers": true, "disable_penalty": true,
 	})
 	if exempt := r.networks("limit-allowlist", "limit-whitelist"); exempt != nil {
 		e.Fields["condition"] = outside(exempt)

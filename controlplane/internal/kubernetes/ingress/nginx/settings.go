@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"net/url"
@@ -33,6 +34,7 @@ type Settings struct {
 	RedirectWWW bool
 
 	sslRedirect, forceSSLRedirect bool
+	sslRedirectStatus             int
 	rewriteTarget, upstreamHost   string
 	// fields and filters apply to every route.
 	fields, filters schema.Object
@@ -44,6 +46,11 @@ type Settings struct {
 // defaults. After an error, the Ingress must refuse all requests.
 func Parse(v *graph.View, ing *networkingv1.Ingress, nginxClass bool) (*Settings, error) {
 	r := newReader(v, ing)
+	r.inherit()
+	return r.settings(nginxClass)
+}
+
+func (r *reader) settings(nginxClass bool) (*Settings, error) {
 	s := &Settings{
 		Backend: r.backendOptions(), AppRoot: r.text("app-root"), RedirectWWW: r.boolean("from-to-www-redirect", false),
 		sslRedirect: r.boolean("ssl-redirect", nginxClass), forceSSLRedirect: r.boolean("force-ssl-redirect", false),
@@ -51,6 +58,7 @@ func Parse(v *graph.View, ing *networkingv1.Ingress, nginxClass bool) (*Settings
 		fields: schema.Object{}, filters: schema.Object{},
 		sourceRanges: r.sourceRanges(), plugins: slices.Concat(r.cors(), r.bodySize(), r.rateLimit()),
 	}
+	s.sslRedirectStatus = cmp.Or(r.globals.redirectStatus, http.StatusPermanentRedirect)
 	// UsesRegex, Aliases and IsCanary read these.
 	r.boolean("use-regex", false)
 	r.text("server-alias")
@@ -61,7 +69,7 @@ func Parse(v *graph.View, ing *networkingv1.Ingress, nginxClass bool) (*Settings
 		s.upstreamHost = ""
 	}
 	for _, pair := range [][2]string{{"proxy-request-buffering", "request_buffering"}, {"proxy-buffering", "response_buffering"}} {
-		if value := annotation(ing, pair[0]); value == "on" || value == "off" {
+		if value := annotation(r.ing, pair[0]); value == "on" || value == "off" {
 			s.fields[pair[1]] = r.text(pair[0]) == "on"
 		}
 	}
@@ -163,7 +171,7 @@ func (s *Settings) Apply(l Location, fields schema.Object) (plugins []graph.Enti
 		return slices.Concat(s.sourceRanges, s.plugins), nil
 	}
 	if s.forceSSLRedirect || s.sslRedirect && l.TLS {
-		fields["protocols"], fields["https_redirect_status_code"] = kong.Array([]string{"https"}), int64(http.StatusPermanentRedirect)
+		fields["protocols"], fields["https_redirect_status_code"] = kong.Array([]string{"https"}), int64(s.sslRedirectStatus)
 	}
 	for _, e := range slices.Concat(s.access, s.plugins) {
 		plugins = append(plugins, withHost(e, l.Host))
