@@ -36,6 +36,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
 	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
+	"github.com/sluice-gateway/sluice/controlplane/internal/login"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rpc"
 	"github.com/sluice-gateway/sluice/controlplane/internal/skew"
@@ -91,6 +92,7 @@ type ControlPlane struct {
 	collisions   *isolation.Scanner
 	audit        *audit.Log // nil when audit_log is off
 	tokens       *access.Directory
+	logins       *login.Service // nil when admins cannot log in
 	hub          *hub.Hub
 	members      members
 	rpc          *rpc.Server
@@ -172,6 +174,9 @@ func (c *ControlPlane) open(ctx context.Context) error {
 		return err
 	}
 	if err := c.openTokens(ctx, writeStore, prefix); err != nil {
+		return err
+	}
+	if err := c.openLogins(ctx); err != nil {
 		return err
 	}
 	if err := c.openCluster(ctx); err != nil {
@@ -320,7 +325,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 	c.admin, err = admin.New(admin.Options{
 		HideServer: !has("server_tokens", "server"), HideLatency: !has("latency_tokens", "x-kong-admin-latency"),
 		Catalog: entities, Kinds: kinds, Plugins: registry, Filters: c.filters, Fleet: c.hub, NodeRequests: c.nodeRequests, Traffic: c.traffic.Store, History: revisions, Declarative: c.declarative, DBLess: dbless,
-		Tokens: c.tokens, Members: c.members, EnforceTokens: c.s.Bool("enforce_rbac"), TokenHeader: c.s.String("rbac_auth_header"), Audit: c.audit,
+		Tokens: c.tokens, Logins: c.logins, Members: c.members, EnforceTokens: c.s.Bool("enforce_rbac"), TokenHeader: c.s.String("rbac_auth_header"), Audit: c.audit,
 		Configuration: c.s.Configuration, Position: c.latestPosition, Dialect: dialect.Of(c.s.String("kong_version")),
 		Health: func() error { return c.store.Health().Unavailable }, WriteError: func() error { return c.store.Health().LastWrite },
 		LogLevel: logging.LevelOf(c.log, c.s.String("log_level")), NodeID: c.id, Hostname: c.hostname,

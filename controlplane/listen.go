@@ -140,7 +140,7 @@ func (c *ControlPlane) loadIdentity(ctx context.Context, prefix string) (*tlsuti
 func (c *ControlPlane) newManagerHandler() (http.Handler, error) {
 	o := manager.Options{
 		Path: c.s.String("admin_gui_path"), APIURL: c.s.String("admin_gui_api_url"), URLs: c.s.List("admin_gui_url"),
-		Version: version.Sluice(),
+		Auth: c.logins.Method(), Version: version.Sluice(),
 	}
 	for _, l := range c.s.Listeners("admin_listen") {
 		if l.TLS && o.SecurePort == 0 {

@@ -45,7 +45,7 @@ type oidcSetup struct {
 	nginx             string // URL of an nginx with default limits in front of the first node, or ""
 }
 
-func newOIDCSetup(t *testing.T, withNginx bool) *oidcSetup {
+func newOIDCSetup(t *testing.T, withNginx bool, redirects ...string) *oidcSetup {
 	node := testkit.Program(t, "node")
 	s := &oidcSetup{project: npmProject(t, "oidc"), cluster: newCluster(t, 2), upstream: newEcho(t, "up").URL}
 	var err error
@@ -59,7 +59,7 @@ func newOIDCSetup(t *testing.T, withNginx bool) *oidcSetup {
 	_, tlsPort, _ := net.SplitHostPort(process.FreeAddress())
 	// For a browser, localhost and the gateway's 127.0.0.1 are different sites.
 	s.issuer, s.mtlsURL = "http://localhost:"+port, "https://127.0.0.1:"+tlsPort
-	redirects := []string{s.nodes[0].base + "/bye"}
+	redirects = append(redirects, s.nodes[0].base+"/bye")
 	if withNginx {
 		blocks := nginxBlocks{"location": "proxy_set_header Host $http_host;"}
 		s.nginx = "http://" + startNginx(t, blocks, "", strings.TrimPrefix(s.nodes[0].base, "http://")).plain

@@ -68,6 +68,7 @@ func (l *loader) classifyUnimplementedSettings() {
 	l.protocols = cmp.Or(l.resolvedText("ssl_protocols"), defaultProtocols)
 	l.nginxPrefix, _ = filepath.Abs(l.resolvedText("prefix")) // parseAndValidate reports any error later
 	l.readDirectives()
+	l.classifyLoginSettings()
 	for _, s := range stricterValues {
 		if text := l.resolvedText(s.name); slices.Contains(s.values, text) && lookupKey(l.plane, s.name) != nil {
 			source := l.values[s.name].source

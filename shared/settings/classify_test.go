@@ -163,7 +163,7 @@ func TestKongDeploymentsStart(t *testing.T) {
 		vitals=off portal=off keyring_enabled=off license_data={} lua_package_path=/opt/?.lua;; port_maps=80:8000`
 	enterprise := ` enforce_rbac=on admin_gui_auth=basic-auth admin_gui_auth_conf={} admin_gui_session_conf={} admin_gui_ssl_cert=/a admin_gui_ssl_cert_key=/a
 		portal_gui_ssl_cert=/a portal_api_ssl_cert_key=/a nginx_admin_ssl_verify_client=on nginx_admin_ssl_client_certificate=/ca.crt`
-	for text, ownWarnings := range map[string]int{common: 0, common + enterprise: 2} {
+	for text, ownWarnings := range map[string]int{common: 0, common + enterprise: 1} {
 		var environ []string
 		var file strings.Builder
 		for pair := range strings.FieldsSeq(text) {

@@ -30,6 +30,10 @@ type fileLine struct {
 func parseFile(text string) (lines, bad []fileLine) {
 	for i, line := range strings.Split(decodeText(text), "\n") {
 		line = strings.TrimSpace(cutComment(line))
+		if n := len(lines) - 1; n >= 0 && lines[n].continues() {
+			lines[n].text = strings.TrimSuffix(lines[n].text, `\`) + line
+			continue
+		}
 		if line == "" {
 			continue
 		}
@@ -45,6 +49,12 @@ func parseFile(text string) (lines, bad []fileLine) {
 		lines = append(lines, fileLine{number: i + 1, key: key, text: strings.TrimSpace(value)})
 	}
 	return lines, bad
+}
+
+// continues reports whether the value goes on in the next line. Only JSON values can, because others,
+// such as passwords, may end in a backslash.
+func (l fileLine) continues() bool {
+	return matchesAnyPattern("admin_gui_*_conf", l.key) && strings.HasSuffix(l.text, `\`)
 }
 
 func cutComment(line string) string {

@@ -72,12 +72,6 @@ var stricterValues = []struct {
 // kongRules classify the settings of Kong 3.15 (open source and Enterprise) and of older versions. The
 // first matching rule applies.
 var kongRules = []kongSettingRule{
-	{"admin_gui_auth", ControlPlane, func(l *loader, text string) Class {
-		if l.isOn("enforce_rbac") {
-			return classUnlessDisabled(Changes)(l, text)
-		}
-		return classUnlessDisabled(Restricts)(l, text)
-	}, "with enforce_rbac = on, the web UI asks for an RBAC token"},
 	{"admin_gui_ssl_protocols", ControlPlane, classifyTLSVersions, "set ssl_protocols"},
 	{"cluster_ocsp", ControlPlane, classUnlessDisabled(Restricts), "limit data planes with cluster_allowed_common_names, or revoke joined nodes"},
 	{"route_validation_strategy", ControlPlane, classUnlessDisabled(Restricts, "smart", "static"), ""},
@@ -118,7 +112,7 @@ var kongRules = []kongSettingRule{
 
 	{`_debug_* acme_* admin_api_uri admin_emails_* admin_gui_auth_* admin_gui_csp*
 		admin_gui_flags admin_gui_footer_* admin_gui_header_* admin_gui_hide_* admin_gui_login_* admin_gui_session*
-		admin_gui_ssl_* admin_http2 admin_invitation_expiry admin_ssl ai_mcp_listener_enabled analytics_* anonymous_reports audit_log*
+		admin_gui_ssl_* admin_http2 admin_ssl ai_mcp_listener_enabled analytics_* anonymous_reports audit_log*
 		cassandra_* client_ssl* cluster_cjson cluster_fallback_* cluster_incremental_sync cluster_max_payload cluster_rpc* cluster_telemetry_*
 		cluster_v2 consumers_mem_cache_size data_plane_config_cache_* db_* debug_* dedicated_config_processing enforce_rbac*
 		event_hooks_enabled generate_trace_details go_plugins_dir go_pluginserver_exe host_ports http2 identity_service incremental_sync

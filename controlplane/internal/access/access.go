@@ -25,7 +25,7 @@ const (
 	Operations
 	// Workspaces covers the list of workspaces.
 	Workspaces
-	// Security covers admin tokens, join tokens and the audit log.
+	// Security covers admins, groups, admin tokens, join tokens and the audit log.
 	Security
 	// RBAC covers the users and roles of one workspace.
 	RBAC

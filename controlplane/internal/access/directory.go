@@ -17,6 +17,7 @@ const (
 	KindTokens = "admin_tokens"
 	KindUsers  = "rbac_users"
 	KindRoles  = "rbac_roles"
+	KindGroups = "rbac_groups"
 )
 
 // Directory holds the admin tokens, users and roles of a store. It is safe for concurrent use.
@@ -84,7 +85,7 @@ func (d *Directory) authenticate(view func(func(store.Tx) error) error, token st
 	for u, p := range users {
 		switch {
 		case !d.verifier.verify(u.TokenHash, token):
-		case !u.Enabled:
+		case !u.Enabled, !u.mayUseToken():
 			return p, ErrDisabled
 		default:
 			return p, nil
@@ -124,7 +125,11 @@ func (d *Directory) hasAdmin(tx store.Tx) (bool, error) {
 	}
 	users, err := readAll[User](tx, KindUsers, "")
 	for _, u := range users {
-		if p, err := u.principal(tx); err != nil || u.Enabled && p.isSuperAdmin() {
+		// A login does not count, because it depends on a setting and perhaps on a provider.
+		if !u.Enabled || u.TokenHash == "" || !u.mayUseToken() {
+			continue
+		}
+		if p, err := u.principal(tx); err != nil || p.isSuperAdmin() {
 			return err == nil, err
 		}
 	}
@@ -194,6 +199,7 @@ const (
 	nameIndex      = ".name"
 	workspaceIndex = ".ws_id"
 	bucketIndex    = ".bucket"
+	loginIndex     = ".login"
 )
 
 // putRecord stores a record under a unique name.

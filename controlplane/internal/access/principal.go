@@ -14,6 +14,20 @@ type Principal struct {
 	Rules     []Rule
 	// Token is nil for an RBAC user.
 	Token *Token
+	// Account is set for an admin.
+	Account *Account
+}
+
+// Workspaces returns the sorted names of the workspaces in the principal's positive rules, including Any.
+func (p *Principal) Workspaces() []string {
+	names := []string{}
+	for _, r := range p.Rules {
+		if !r.Negative {
+			names = append(names, r.Workspace)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Allows reports whether the principal may make a request.
@@ -92,6 +106,6 @@ func (p *Principal) holdsPermissions(rules []Rule) bool {
 	return true
 }
 
-func (p *Principal) isSuperAdmin() bool {
-	return p.holdsPermissions([]Rule{{Workspace: Any, Endpoint: Any, Actions: Actions()}})
-}
+var allPermissions = []Rule{{Workspace: Any, Endpoint: Any, Actions: Actions()}}
+
+func (p *Principal) isSuperAdmin() bool { return p.holdsPermissions(allPermissions) }

@@ -51,7 +51,7 @@ func (r *Realm) runInWorkspace(workspace string, fn func(*Realm) error) (err err
 
 // findRecord returns a stored user or role of the workspace by id or name.
 func findRecord[T any](r *Realm, kind, key string) (*T, error) {
-	if len(key) > maxNameLength {
+	if len(key) > MaxNameLength {
 		return nil, ErrNotFound
 	}
 	switch record, err := getRecord[Record](r.tx, kind, key); {

@@ -23,18 +23,18 @@ type TokenRequest struct {
 	CreatedBy string
 }
 
-const (
-	maxNameLength    = 128
-	maxCommentLength = 1024
-)
+// MaxNameLength limits the names of tokens, users, roles and groups, in bytes.
+const MaxNameLength = 128
+
+const maxCommentLength = 1024
 
 // Check validates the request and returns the name of the invalid field with the error.
 func (r *TokenRequest) Check(now time.Time) (field string, err error) {
 	switch {
 	case r.Name == "":
 		return "name", errors.New("required field missing")
-	case len(r.Name) > maxNameLength:
-		return "name", fmt.Errorf("length must be at most %d", maxNameLength)
+	case len(r.Name) > MaxNameLength:
+		return "name", fmt.Errorf("length must be at most %d", MaxNameLength)
 	case !isValidName(r.Name):
 		return "name", errors.New("expected letters, digits and any of . - _ ~ @")
 	case r.Role == "":

@@ -123,5 +123,8 @@ func (r *Realm) DeleteRole(role *RBACRole) error {
 			}
 		}
 	}
+	if err := dropRoleRefs(r.write, func(ref RoleRef) bool { return ref.RoleID == role.ID }); err != nil {
+		return err
+	}
 	return r.write.DeleteLocal(KindRoles, role.ID)
 }

@@ -32,7 +32,7 @@ var gatewayRoots = []string{
 
 // nonEntityRoots are the first segments of endpoints whose data bulk endpoints do not expose.
 var nonEntityRoots = []string{
-	"", "admin-tokens", "admins", "audit", "cache", "clustering", "debug", "metrics", "rbac", "schemas", "status", "timers", "workspaces",
+	"", "admin-tokens", "admins", "audit", "cache", "clustering", "debug", "groups", "metrics", "rbac", "schemas", "status", "timers", "workspaces",
 }
 
 // Covers reports whether the rule applies to an area. Only built-in rules are limited to some.

@@ -1,7 +1,9 @@
 package access
 
 import (
+	"crypto/rand"
 	"errors"
+	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -14,17 +16,28 @@ type User struct {
 	Roles       []string `json:"roles"`
 	TokenHash   string   `json:"token_hash"`
 	TokenBucket string   `json:"token_bucket"`
+	// Account is set for an admin.
+	Account *Account `json:"account,omitempty"`
 }
+
+func (u *User) mayUseToken() bool { return u.Account == nil || u.Account.TokenEnabled }
 
 // TokenIdent returns a short value that changes with the token and reveals nothing about it.
 func (u *User) TokenIdent() string { return tokenDigest(u.TokenHash)[:5] }
 
 func (u *User) put(tx store.WriteTx) error {
-	return u.putAs(tx, KindUsers, u, store.Index{Name: KindUsers + bucketIndex, Key: u.TokenBucket})
+	var indexes []store.Index
+	if u.Account != nil {
+		indexes = u.loginIndexes()
+	}
+	if u.TokenBucket != "" {
+		indexes = append(indexes, store.Index{Name: KindUsers + bucketIndex, Key: u.TokenBucket})
+	}
+	return u.putAs(tx, KindUsers, u, indexes...)
 }
 
 func (u *User) principal(tx store.Tx) (*Principal, error) {
-	p := &Principal{ID: u.ID, Name: u.Name}
+	p := &Principal{ID: u.ID, Name: u.Name, Account: u.Account}
 	home, err := getRecord[workspace](tx, kindWorkspaces, u.WorkspaceID)
 	if errors.Is(err, ErrNotFound) {
 		return p, nil // an older release without RBAC deleted the user's workspace
@@ -35,8 +48,8 @@ func (u *User) principal(tx store.Tx) (*Principal, error) {
 	if home.Name != DefaultWorkspace {
 		p.Workspace = home.Name
 	}
-	roles, err := (&Realm{tx: tx, workspace: home}).RolesOf(u)
-	for _, role := range roles {
+	assigned, mapped, err := (&Realm{tx: tx, workspace: home}).AllRolesOf(u)
+	for _, role := range slices.Concat(assigned, mapped) {
 		p.Roles, p.Rules = append(p.Roles, role.Name), append(p.Rules, role.Rules...)
 	}
 	return p, err
@@ -70,6 +83,9 @@ func (r *Realm) SaveUser(u *User, token *UserToken) error {
 	if err := r.checkCanManageUsers(stored, u); err != nil {
 		return err
 	}
+	if u.Account != nil && !u.Enabled {
+		u.Account.SessionStamp = rand.Text()
+	}
 	if token == nil {
 		return u.put(r.write)
 	}
@@ -98,6 +114,9 @@ func (r *Realm) checkCanManageUsers(users ...*User) error {
 	for _, u := range users {
 		if u == nil {
 			continue
+		}
+		if u.Account != nil { // the next login can give an admin any role
+			return r.grant.checkCanManage(allPermissions)
 		}
 		p, err := u.principal(r.tx)
 		if err != nil {

@@ -28,12 +28,17 @@ func NewUserToken(token string) (*UserToken, error) {
 	case token == "" || strings.TrimSpace(token) != token || strings.ContainsFunc(token, unicode.IsControl):
 		return nil, errors.New("must be a valid header value without leading or trailing spaces")
 	}
-	// bcrypt accepts at most 72 bytes, so hash the token's digest instead of the token.
-	hash, err := bcrypt.GenerateFromPassword([]byte(tokenDigest(token)), bcryptCost)
+	hash, err := hashSecret(token)
 	if err != nil {
 		return nil, fmt.Errorf("hash token: %w", err)
 	}
-	return &UserToken{token, string(hash)}, nil
+	return &UserToken{token, hash}, nil
+}
+
+// hashSecret hashes the digest of a token or a password, because bcrypt accepts at most 72 bytes.
+func hashSecret(secret string) (string, error) {
+	hash, err := bcrypt.GenerateFromPassword([]byte(tokenDigest(secret)), bcryptCost)
+	return string(hash), err
 }
 
 // minStrongTokenLength is the minimum length at which a token is assumed to be random: 128 bits in base64.

@@ -57,6 +57,9 @@ func SyncWorkspacePermissions(tx store.WriteTx, id, before, after string) error 
 		return err
 	}
 	if after == "" {
+		if err := dropRoleRefs(tx, func(ref RoleRef) bool { return ref.WorkspaceID == id }); err != nil {
+			return err
+		}
 		for _, kind := range []string{KindUsers, KindRoles} {
 			records, err := scanIndex[Record](tx, kind, workspaceIndex, id)
 			for _, record := range records {

@@ -28,6 +28,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
 	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
+	"github.com/sluice-gateway/sluice/controlplane/internal/login"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
@@ -81,6 +82,8 @@ type Options struct {
 	WriteError func() error
 	// Tokens authenticates callers and serves /admin-tokens and /rbac. If it is nil, they return 404.
 	Tokens *access.Directory
+	// Logins serves /auth and authenticates sessions. It requires EnforceTokens. Nil disables logins.
+	Logins *login.Service
 	// EnforceTokens rejects requests that no token authorizes.
 	EnforceTokens bool
 	// TokenHeader is the header that carries a token, besides Authorization. Default: Kong-Admin-Token.
@@ -163,7 +166,7 @@ func New(o Options) (*API, error) {
 	a.declareParameters()
 	a.server = rest.NewServer(a.router, rest.Options{
 		Catalog: o.Catalog, Kinds: o.Kinds, Wait: o.Fleet.Wait, DryRun: a.changes.WithoutCommit, Conns: &a.conns,
-		Tokens: o.Tokens, EnforceTokens: o.EnforceTokens, TokenHeader: o.TokenHeader, Audit: o.Audit, AllowedOrigins: o.AllowedOrigins,
+		Tokens: o.Tokens, Logins: o.Logins, EnforceTokens: o.EnforceTokens, TokenHeader: o.TokenHeader, Audit: o.Audit, AllowedOrigins: o.AllowedOrigins,
 		ServerHeader: o.Server, HideServer: o.HideServer, HideLatency: o.HideLatency, MaxBody: o.MaxBody, Logger: o.Logger,
 	})
 	return a, nil
@@ -193,7 +196,7 @@ func (a *API) register() {
 	})
 	pluginapi.Register(a.router, pluginapi.Options{Plugins: o.Plugins, Fleet: o.Fleet, NodeRequests: o.NodeRequests, MaxBody: o.MaxBody})
 	accesscontrol.Register(a.router, accesscontrol.Options{
-		Tokens: o.Tokens, Audit: o.Audit, EnforceTokens: o.EnforceTokens, Kinds: o.Kinds, Logger: o.Logger,
+		Tokens: o.Tokens, Logins: o.Logins, Audit: o.Audit, EnforceTokens: o.EnforceTokens, Kinds: o.Kinds, Logger: o.Logger,
 	})
 }
 

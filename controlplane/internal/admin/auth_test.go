@@ -240,7 +240,7 @@ func TestEveryEndpointHasAnArea(t *testing.T) {
 	}
 	for _, pattern := range endpoints.Data {
 		path := strings.NewReplacer("{", "", "}", "").Replace(pattern)
-		secured := strings.HasPrefix(pattern, "/admin-tokens") || strings.HasPrefix(pattern, "/audit") || strings.HasPrefix(pattern, "/rbac")
+		secured := slices.Contains([]string{"admin-tokens", "admins", "audit", "groups", "rbac", "userinfo"}, strings.Split(pattern, "/")[1])
 		if got := g.send("GET", path, editor, "").Code == 403; got != secured {
 			t.Errorf("GET %s by an editor: refused is %v", pattern, got)
 		}

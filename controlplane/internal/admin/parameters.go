@@ -30,6 +30,10 @@ func (a *API) queryParametersForWrite(method, pattern string) []string {
 		return []string{rest.FlagDryRun, rest.FlagMerge, rest.FlagCheckHash, rest.FlagFlattenErrors}
 	case pattern == rest.PathRollouts:
 		return []string{rest.FlagDryRun, rest.FlagMerge, rest.FlagFlattenErrors}
+	case pattern == rest.PathAuth && method == http.MethodDelete:
+		return []string{"session_logout"} // Kong requires it
+	case pattern == "/groups/{groups}/roles":
+		return []string{rest.ParamRoleID, rest.ParamWorkspaceID}
 	case strings.HasPrefix(pattern, "/debug/"):
 		return []string{rest.ParamTimeout}
 	case pattern == rest.PathRollout+"/"+string(rollout.Promote):

@@ -57,6 +57,13 @@ var scopes = map[string]rest.Scope{
 	"/audit/*":             {Area: access.Security},
 	"/clustering/tokens/*": {Area: access.Security},
 
+	"/admins/*":        {Area: access.Security},
+	"/groups/*":        {Area: access.Security},
+	"/admins/self/*":   {Area: access.Security, Self: true},
+	"/userinfo":        {Area: access.Security, Self: true},
+	"/admins/register": {Area: access.Security, Anonymous: true},
+	rest.PathAuth:      {Area: access.Security, Anonymous: true},
+
 	rest.PathRouteCollisions:  {Area: access.Operations, PerWorkspace: true},
 	rest.PathUnhealthyTargets: {Area: access.Operations, PerWorkspace: true},
 }

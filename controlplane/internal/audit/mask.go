@@ -18,7 +18,8 @@ var (
 	// localKinds declares the public fields of the control plane's own records, which are not entities.
 	localKinds = map[string]*schema.Schema{
 		"admin_tokens":  publicFields("id name role workspace comment created_by prefix"),
-		"rbac_users":    publicFields("id name comment roles"),
+		"rbac_users":    userFields(),
+		"rbac_groups":   publicFields("id name comment roles"),
 		"rbac_roles":    publicFields("id name comment endpoints"),
 		"join_tokens":   publicFields("id comment created_by"),
 		"cluster_nodes": publicFields("id hostname joined_with public_key"),
@@ -32,6 +33,12 @@ func publicFields(names string) *schema.Schema {
 	for name := range strings.FieldsSeq(names) {
 		s.Fields = append(s.Fields, schema.Field{Name: name, Visibility: schema.Public})
 	}
+	return s
+}
+
+func userFields() *schema.Schema {
+	s := publicFields("id name comment roles")
+	s.Fields = append(s.Fields, schema.RecordOf(publicFields("email custom_id roles groups").Fields...).Named("account"))
 	return s
 }
 

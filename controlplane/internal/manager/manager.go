@@ -26,6 +26,8 @@ type Options struct {
 	URLs []string
 	// Port and SecurePort are the Admin API's HTTP and HTTPS ports; 0 means none.
 	Port, SecurePort int
+	// Auth is how admins log in; "" means with a token only.
+	Auth string
 	// Version is the control plane's version.
 	Version string
 	// Files is the built UI. Files whose names end in .gz are gzip-compressed. nil means Built.
@@ -87,7 +89,7 @@ func kconfigScript(o Options, prefix string) ([]byte, error) {
 	}
 	b, err := schema.EncodeJSON(schema.Object{
 		"ADMIN_GUI_PATH": prefix, "ADMIN_API_URL": o.APIURL, "ADMIN_API_PORT": port(o.Port), "ADMIN_API_SSL_PORT": port(o.SecurePort),
-		"ANONYMOUS_REPORTS": "false", "SLUICE_VERSION": o.Version, "ADMIN_GUI_URL": strings.Join(o.URLs, ","),
+		"ADMIN_GUI_AUTH": o.Auth, "ANONYMOUS_REPORTS": "false", "SLUICE_VERSION": o.Version, "ADMIN_GUI_URL": strings.Join(o.URLs, ","),
 	})
 	if err != nil {
 		return nil, err

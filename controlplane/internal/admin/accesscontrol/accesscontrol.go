@@ -1,5 +1,5 @@
-// Package accesscontrol serves the Admin API's endpoints for admin tokens, RBAC users and roles, the audit
-// log and /whoami. Package rest enforces the permissions that they manage.
+// Package accesscontrol serves the Admin API's endpoints for admin tokens, RBAC users and roles, admins, groups,
+// logins, the audit log and /whoami. Package rest enforces the permissions that they manage.
 package accesscontrol
 
 import (
@@ -8,13 +8,15 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/login"
 	"github.com/sluice-gateway/sluice/shared/entity"
 )
 
 // Options holds the dependencies of the endpoints.
 type Options struct {
-	// Tokens and Audit are optional; nil disables their endpoints.
+	// Tokens, Logins and Audit are optional; nil disables their endpoints.
 	Tokens *access.Directory
+	Logins *login.Service
 	Audit  *audit.Log
 	// EnforceTokens is reported by /whoami.
 	EnforceTokens bool
@@ -36,6 +38,8 @@ func Register(router *rest.Router, o Options) {
 	if o.Tokens != nil {
 		a.addTokenRoutes()
 		a.addRBACRoutes()
+		a.addAdminRoutes()
+		a.addLoginRoutes()
 	}
 	if o.Audit != nil {
 		a.addAuditRoutes()

@@ -56,16 +56,19 @@ func (a *api) realmHandler(s *schema.Schema, fn func(*rbacCall) (rest.Response, 
 	}
 }
 
-func (a *api) runInTransaction(c *rest.Call, in schema.Object, fn func(*rbacCall) (rest.Response, error)) (out rest.Response, err error) {
+func (a *api) runInTransaction(c *rest.Call, in schema.Object, fn func(*rbacCall) (rest.Response, error)) (rest.Response, error) {
+	return a.runInRealm(c, cmp.Or(c.WorkspaceName, access.DefaultWorkspace), rest.ActionOf(c.Request.Method), in, fn)
+}
+
+func (a *api) runInRealm(c *rest.Call, workspace string, action access.Action, in schema.Object, fn func(*rbacCall) (rest.Response, error)) (out rest.Response, err error) {
 	run := func(r *access.Realm) (err error) {
 		out, err = fn(&rbacCall{c, r, in})
 		return err
 	}
-	workspace := cmp.Or(c.WorkspaceName, access.DefaultWorkspace)
-	if action := rest.ActionOf(c.Request.Method); action == access.Read {
+	if action == access.Read {
 		err = a.o.Tokens.View(c.Ctx, workspace, run)
 	} else {
-		err = a.o.Tokens.Update(c.Ctx, workspace, string(action)+" RBAC "+rest.SplitPath(c.Pattern)[1], run)
+		err = a.o.Tokens.Update(c.Ctx, workspace, string(action)+" RBAC "+rest.SplitPath(strings.TrimPrefix(c.Pattern, "/rbac"))[0], run)
 	}
 	return out, accessError(err, in)
 }
@@ -158,7 +161,7 @@ var (
 )
 
 // findOrNewRecord returns the user or role that a POST, PUT or PATCH writes: the stored one, or a new one.
-func findOrNewRecord[T any](c *rbacCall, find func(key string) (*T, error)) (*T, error) {
+func findOrNewRecord[T any](c *rbacCall, s *schema.Schema, find func(key string) (*T, error)) (*T, error) {
 	if c.Request.Method == http.MethodPost {
 		return new(T), nil
 	}
@@ -172,7 +175,7 @@ func findOrNewRecord[T any](c *rbacCall, find func(key string) (*T, error)) (*T,
 	} else {
 		c.in["name"] = key.Value
 	}
-	if reason := roleSchema.Partial(schema.Object{"name": c.in["name"]}); reason != nil {
+	if reason := s.Partial(schema.Object{"name": c.in["name"]}); reason != nil {
 		return nil, &schema.Violation{Fields: reason}
 	}
 	if errors.Is(err, access.ErrNotFound) {
@@ -234,7 +237,7 @@ func listPage[T any](c *rbacCall, all func() ([]T, error), show func(T) schema.O
 	id := func(row schema.Object) string { return fmt.Sprint(row["id"]) }
 	for _, v := range list {
 		row := show(v)
-		if id(row) > offset && strings.Contains(strings.ToLower(fmt.Sprint(row["name"])), strings.ToLower(query.Get(rest.ParamNameContains))) {
+		if id(row) > offset && strings.Contains(strings.ToLower(fmt.Sprint(cmp.Or(row["name"], row["username"]))), strings.ToLower(query.Get(rest.ParamNameContains))) {
 			p.Entities = append(p.Entities, row)
 		}
 	}

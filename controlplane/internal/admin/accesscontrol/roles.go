@@ -64,7 +64,7 @@ func getRole(_ *rbacCall, role *access.RBACRole) (rest.Response, error) {
 }
 
 func saveRole(c *rbacCall) (rest.Response, error) {
-	role, err := findOrNewRecord(c, c.realm.Role)
+	role, err := findOrNewRecord(c, roleSchema, c.realm.Role)
 	if err != nil {
 		return rest.Response{}, err
 	}

@@ -54,11 +54,12 @@ func (a *api) saveUser(c *rest.Call) (rest.Response, error) {
 			return rest.Response{}, schema.Violate("user_token", err.Error())
 		}
 		if access.IsGuessableToken(text) {
+			c.Writer.Header().Add(rest.HeaderWarning, "user_token "+access.GuessableAdvice)
 			a.o.Logger.Warn("a user_token "+access.GuessableAdvice, "path", a.maskPath(c.Request.URL.Path), "name", in["name"])
 		}
 	}
 	return a.runInTransaction(c, in, func(c *rbacCall) (rest.Response, error) {
-		u, err := findOrNewRecord(c, c.realm.User)
+		u, err := findOrNewRecord(c, userSchema, c.realm.User)
 		if err != nil {
 			return rest.Response{}, err
 		}

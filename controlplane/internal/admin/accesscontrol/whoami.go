@@ -1,7 +1,6 @@
 package accesscontrol
 
 import (
-	"net/http"
 	"slices"
 	"strings"
 
@@ -32,6 +31,9 @@ func (a *api) handleWhoami(c *rest.Call) (rest.Response, error) {
 		if p.Token != nil {
 			body["role"], body["expires_at"] = string(p.Token.Role), renderToken(p.Token)["expires_at"]
 		}
+		if p.Token == nil {
+			body["user"] = schema.Object{"admin": p.Account != nil, "workspaces": p.Workspaces(), "weak_token": c.HasWeakToken()}
+		}
 		if read := p.Authorize(access.Attributes{Area: access.Entities, Action: access.Read, Workspace: c.WorkspaceName, Path: []string{"plugins"}}); read != nil && read.Masked {
 			body["masked"] = true
 		}
@@ -45,7 +47,7 @@ func (a *api) handleWhoami(c *rest.Call) (rest.Response, error) {
 		})
 	}
 	body["may"] = may
-	return rest.Response{Status: http.StatusOK, Body: body, Header: [][2]string{{"Cache-Control", "no-store"}}}, nil
+	return uncached(body), nil
 }
 
 // allowsAnyInArea reports whether p may use the endpoint in attrs, or any other endpoint of the same
@@ -73,7 +75,11 @@ func WhoamiSchema() schema.Object {
 		"type": "object", "required": []any{"enforced", "name", "role", "workspace", "expires_at", "may"},
 		"properties": schema.Object{
 			"enforced": schema.Object{"type": "boolean"}, "name": text(), "role": text(), "workspace": text(),
-			"masked":     schema.Object{"type": "boolean"},
+			"masked": schema.Object{"type": "boolean"},
+			"user": schema.Object{"type": "object", "properties": schema.Object{
+				"admin": schema.Object{"type": "boolean"}, "weak_token": schema.Object{"type": "boolean"},
+				"workspaces": schema.Object{"type": "array", "items": schema.Object{"type": "string"}},
+			}},
 			"roles":      schema.Object{"type": "array", "items": schema.Object{"type": "string"}},
 			"expires_at": schema.Object{"type": []any{"integer", "null"}},
 			"may":        schema.Object{"type": "object", "required": required, "properties": properties},

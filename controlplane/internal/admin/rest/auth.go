@@ -15,7 +15,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
-	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -67,11 +66,19 @@ func (c *Call) checkAccess(t *Router, e *Endpoint) error {
 	if s.o.Tokens == nil || c.Request.Method == http.MethodOptions { // a CORS preflight has no token
 		return nil
 	}
+	if e != nil && e.Scope.Anonymous {
+		return nil
+	}
 	attrs := c.accessAttributes(e)
 	who.Request.Workspace = attrs.Workspace
 	p, err := c.authenticate(t, &attrs)
 	if err != nil || !s.o.EnforceTokens {
 		return err
+	}
+	if e != nil && e.Scope.Self && p.Token == nil {
+		who.Grant = &access.Grant{Principal: p, Attributes: attrs, Confined: true, Masked: true}
+		c.Ctx = access.WithGrant(c.Ctx, who.Grant)
+		return nil
 	}
 	return c.authorize(p, attrs)
 }
@@ -139,12 +146,7 @@ func (c *Call) authenticate(t *Router, attrs *access.Attributes) (*access.Princi
 	if t.local {
 		return (&access.Token{Name: who.Request.UserName, Role: access.Admin}).Principal(), nil
 	}
-	p, err := s.o.Tokens.Authenticate(c.Ctx, s.requestToken(c.Request))
-	if errors.Is(err, store.ErrUnavailable) && attrs.Action == access.Read && (attrs.Area == access.Information || attrs.Area == access.Operations) {
-		// During a database outage, monitoring endpoints authenticate against the cache. Other
-		// endpoints do not, because the cache could still contain a revoked token.
-		p, err = s.o.Tokens.AuthenticateCached(s.requestToken(c.Request))
-	}
+	p, err := c.identify(attrs)
 	if p != nil {
 		who.Request.UserID, who.Request.UserName = p.ID, p.Name
 	}

@@ -23,8 +23,14 @@ const (
 	FlagFull          = "full"
 )
 
-// ParamTimeout is the only write parameter that is not a boolean flag.
-const ParamTimeout = "timeout"
+// Write parameters that are not boolean flags.
+const (
+	ParamTimeout     = "timeout"
+	ParamRoleID      = "rbac_role_id"
+	ParamWorkspaceID = "workspace_id"
+)
+
+var valueParameters = []string{ParamTimeout, ParamRoleID, ParamWorkspaceID}
 
 // flagNames are the flags that are recognized when they are misspelled or misplaced.
 var flagNames = []string{FlagDryRun, FlagMerge, FlagCheckHash, FlagFlattenErrors, FlagCascade}
@@ -51,7 +57,7 @@ func (c *Call) ParseFlags(e *Endpoint) error {
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		meant := intendedFlag(name)
 		switch {
-		case name != ParamTimeout && slices.Contains(accepted, name):
+		case !slices.Contains(valueParameters, name) && slices.Contains(accepted, name):
 			if err := c.setFlag(name, query[name]); err != nil {
 				return err
 			}

@@ -11,6 +11,7 @@ const (
 	PathRollouts = "/rollouts"
 	PathRollout  = PathRollouts + "/{rollout}"
 	PathTraffic  = "/clustering/traffic"
+	PathAuth     = "/auth"
 	PathWhoami   = "/whoami"
 
 	PathUnhealthyTargets = "/clustering/unhealthy-targets"

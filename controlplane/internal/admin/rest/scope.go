@@ -17,6 +17,10 @@ type Scope struct {
 	Public bool
 	// ReadOnly means that the endpoint changes nothing, regardless of the HTTP method.
 	ReadOnly bool
+	// Anonymous means that the endpoint needs no token or session, because it checks other credentials.
+	Anonymous bool
+	// Self means that the endpoint serves only the caller's own user, so every user may call it.
+	Self bool
 	// Bulk and Unmaskable are as in access.Attributes.
 	Bulk, Unmaskable bool
 }

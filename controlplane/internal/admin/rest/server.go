@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/login"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 )
@@ -32,6 +33,7 @@ type Options struct {
 	Conns *ConnStats
 
 	Tokens         *access.Directory
+	Logins         *login.Service
 	EnforceTokens  bool
 	TokenHeader    string
 	Audit          *audit.Log
@@ -42,6 +44,9 @@ type Options struct {
 	MaxBody                 int64
 	Logger                  hclog.Logger
 }
+
+// maxAnonymousBody limits the decompressed body of a request that needs no authentication, in bytes.
+const maxAnonymousBody = 16 << 10
 
 // Server runs the request pipeline. It is safe for concurrent use.
 type Server struct {
@@ -150,6 +155,9 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t *Router, who
 	}
 	if err := c.decompress(); err != nil {
 		return s.errorResponse(r, err)
+	}
+	if e.Scope.Anonymous {
+		r.Body = http.MaxBytesReader(w, r.Body, maxAnonymousBody)
 	}
 	if err := c.checkContentType(); err != nil {
 		return s.errorResponse(r, err)

@@ -34,7 +34,7 @@ const provider = new Provider(`http://localhost:${port}`, {
   jwks: { keys: [{ ...signingKey, kid: randomUUID() }] },
   cookies: { keys: [secret] },
   claims: { openid: ['sub', 'groups'], email: ['email'] },
-  findAccount: (_, id) => ({ accountId: id, claims: () => ({ sub: id, email: `${id}@example.test`, groups: id === 'manager' ? groups : [] }) }),
+  findAccount: (_, id) => ({ accountId: id, claims: () => ({ sub: id, email: `${id}@example.test`, groups: { manager: groups, operator: ['/platform'] }[id] ?? [] }) }),
   pkce: { required: () => true },
   issueRefreshToken: () => true,
   rotateRefreshToken: true,
