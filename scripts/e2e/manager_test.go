@@ -77,7 +77,7 @@ func TestManager(t *testing.T) {
 	if err := try(20*time.Minute, []string{
 		"LOCKED_URL=http://" + locked, "LOCKED_ADMIN_URL=http://" + lockedAPI, "LOCKED_TOKEN=" + token,
 		"MANAGER_URL=http://" + manager, "ADMIN_URL=" + c.base, "PROXY_URL=" + c.nodes[0].base, "PREFIXED_URL=http://" + prefixed + "/ui", "PREFIXED_ADMIN_URL=" + other.base,
-		"PROXY_TLS_URL=https://" + c.nodes[0].tls,
+		"PROXY_TLS_URL=https://" + c.nodes[0].tls, "LOGIN_PLANES=" + startLoginPlanes(t),
 		"UNLISTED_URL=http://" + unlisted + "/ui", "MANY_URL=http://" + largeUI, "MANY_ADMIN_URL=" + fourth.base,
 		"ROLLOUT_URL=http://" + staged, "ROLLOUT_ADMIN_URL=" + fifth.base, "ROLLOUT_PROXY_URLS=" + fifth.nodes[0].base + "," + fifth.nodes[1].base,
 	}, filepath.Join(root, "controlplane", "manager"), "npm", "test", "--silent"); err != nil {

@@ -1,21 +1,28 @@
 <script setup lang="ts">
 import { AppLayout, type SidebarPrimaryItem } from '@kong-ui-public/app-layout'
-import { computed, reactive, watch } from 'vue'
+import { computed, defineAsyncComponent, reactive, ref, watch } from 'vue'
 import { useRoute } from 'vue-router'
-import { LogoutIcon } from '@kong/icons'
-import { originRefused, useToken } from '@/api/client'
-import { may } from '@/api/rights'
+import { LogoutIcon, ProfileIcon } from '@kong/icons'
+import { messageOf, originRefused, useToken } from '@/api/client'
+import { invitation, logOut } from '@/api/login'
+import { caller, may } from '@/api/rights'
 import LoginPanel from '@/components/LoginPanel.vue'
 import SluiceLogo from '@/components/SluiceLogo.vue'
 import ThemeSwitch from '@/components/ThemeSwitch.vue'
 import WorkspaceSwitch from '@/components/WorkspaceSwitch.vue'
+import { useNotify } from '@/composables/useNotify'
 import { config } from '@/config'
 import { groups } from '@/fleet'
 import { navItems } from '@/nav'
 import { workspaceError } from '@/workspace'
 
 const route = useRoute()
-const { token, locked, forget } = useToken()
+const { token, locked: refused } = useToken()
+const locked = computed(() => refused.value || !!invitation)
+const leave = () => logOut().catch((failure: unknown) => useNotify().failed(messageOf(failure)))
+
+const AccountDialog = defineAsyncComponent(() => import('@/components/AccountDialog.vue'))
+const accountOpen = ref(false)
 
 const shown = computed(() => navItems.filter((item) => !item.area || may(item.area, 'read')))
 const items = computed<SidebarPrimaryItem[]>(() => shown.value.map((item) => ({
@@ -61,13 +68,23 @@ const skip = () => document.getElementById('content')?.focus()
       <WorkspaceSwitch />
       <ThemeSwitch />
       <button
-        v-if="token"
+        v-if="caller?.user"
+        :aria-label="`Account of ${caller.name}`"
+        class="bar-button"
+        :title="`Account of ${caller.name}`"
+        type="button"
+        @click="accountOpen = true"
+      >
+        <ProfileIcon decorative />
+      </button>
+      <button
+        v-if="token || caller?.user"
         aria-label="Log out"
         class="bar-button"
         data-testid="log-out"
         title="Log out"
         type="button"
-        @click="forget"
+        @click="leave"
       >
         <LogoutIcon decorative />
       </button>
@@ -114,6 +131,11 @@ const skip = () => document.getElementById('content')?.focus()
         {{ config.urls.join(' or ') }}.
       </KAlert>
       <KAlert
+        v-if="caller?.user?.weak_token"
+        appearance="warning"
+        message="Your token is short enough to guess. Open your account at the top right to generate a new one."
+      />
+      <KAlert
         v-if="workspaceError"
         appearance="danger"
         data-testid="workspace-error"
@@ -131,6 +153,10 @@ const skip = () => document.getElementById('content')?.focus()
       </router-view>
     </div>
   </AppLayout>
+  <AccountDialog
+    v-if="accountOpen && !locked"
+    @close="accountOpen = false"
+  />
 </template>
 
 <style scoped>

@@ -21,6 +21,8 @@ export const config = {
   adminURL: adminURL(),
   /** The URLs in admin_gui_url. */
   urls: setting('ADMIN_GUI_URL').split(',').filter(Boolean),
+  /** How admins log in (admin_gui_auth); empty if only tokens work. */
+  auth: setting('ADMIN_GUI_AUTH'),
   /** Version of the control plane. */
   version: setting('SLUICE_VERSION'),
 }

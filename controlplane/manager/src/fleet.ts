@@ -1,10 +1,11 @@
 // Routes and navigation items of the pages that are specific to Sluice.
 import {
-  BookIcon, DeployIcon, DeviceHubIcon, HistoryIcon, KeyIcon, LinkIcon, OrganizationIcon, ProfileIcon, RegexIcon, SecurityIcon, SwapIcon, VitalsIcon,
-  WarningOutlineIcon,
+  BookIcon, DeployIcon, DeviceHubIcon, GroupsIcon, HistoryIcon, KeyIcon, LinkIcon, OrganizationIcon, PeopleIcon, ProfileIcon, RegexIcon, SecurityIcon,
+  SwapIcon, VitalsIcon, WarningOutlineIcon,
 } from '@kong/icons'
 import type { Component } from 'vue'
 import type { Area } from '@/api/rights'
+import { config } from '@/config'
 import type { RouteRecordRaw } from 'vue-router'
 
 /** The titles of the navigation's groups, in order. */
@@ -28,6 +29,14 @@ export interface FleetPage {
 
 const { access, changes } = groups
 
+const roleAssignment = () => import('@/pages/access/UserRoles.vue')
+const adminsPage: FleetPage = {
+  name: 'admins', title: 'Admins', icon: PeopleIcon, area: 'security', group: access, component: () => import('@/pages/access/Admins.vue'), detail: roleAssignment,
+}
+const groupsPage: FleetPage = {
+  name: 'groups', title: 'Admin Groups', icon: GroupsIcon, area: 'security', group: access, component: () => import('@/pages/access/Groups.vue'), detail: roleAssignment,
+}
+
 export const fleetPages: FleetPage[] = [
   {
     name: 'requests', title: 'Failed Requests', icon: WarningOutlineIcon,
@@ -47,9 +56,11 @@ export const fleetPages: FleetPage[] = [
   { name: 'explain', title: 'Explain', icon: RegexIcon, component: () => import('@/pages/explain/Explain.vue') },
   { name: 'import-export', title: 'Import and Export', icon: SwapIcon, component: () => import('@/pages/import-export/ImportExport.vue'), area: 'configuration', group: changes },
   { name: 'workspaces', title: 'Workspaces', icon: OrganizationIcon, component: () => import('@/pages/access/Workspaces.vue'), area: 'workspaces', group: access },
+  ...config.auth ? [adminsPage] : [],
+  ...config.auth && config.auth !== 'basic-auth' ? [groupsPage] : [],
   {
     name: 'rbac/users', title: 'Users', icon: ProfileIcon, area: 'rbac', group: access,
-    component: () => import('@/pages/access/Users.vue'), detail: () => import('@/pages/access/UserRoles.vue'),
+    component: () => import('@/pages/access/Users.vue'), detail: roleAssignment,
   },
   {
     name: 'rbac/roles', title: 'Roles', icon: SecurityIcon, area: 'rbac', group: access,

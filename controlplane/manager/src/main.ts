@@ -7,6 +7,7 @@ import './styles/theme.css'
 
 import Kongponents from '@kong/kongponents'
 import { createApp } from 'vue'
+import { resumeLogin } from './api/login'
 import App from './App.vue'
 import ImpactPrompt from './components/impact/ImpactPrompt.vue'
 import ListTable from './components/list/ListTable'
@@ -14,5 +15,7 @@ import { keepRepaired } from './repair'
 import { startRouter } from './router'
 
 keepRepaired()
-void startRouter().then((router) => createApp(App).use(Kongponents)
-  .component('KPrompt', ImpactPrompt).component('KTableData', ListTable).use(router).mount('#app'))
+if (resumeLogin()) {
+  void startRouter().then((router) => createApp(App).use(Kongponents)
+    .component('KPrompt', ImpactPrompt).component('KTableData', ListTable).use(router).mount('#app'))
+}

@@ -13,9 +13,12 @@ export const workspaceNames = ref<string[]>([])
 
 export const workspaceURL = (name: string, page = 'overview'): string => `${config.path}${encodeURIComponent(name)}/${page}`
 
+/** The workspaces that the caller belongs to or has roles in. */
+const ownWorkspaces = (): string[] => [caller.value?.workspace ?? [], caller.value?.user?.workspaces ?? []].flat().filter((name) => name !== '*')
+
 export async function loadWorkspaceNames(): Promise<void> {
   const listed = may('workspaces', 'read') ? await listAll<{ name: string }>('workspaces', { global: true }).catch(() => []) : []
-  workspaceNames.value = [...new Set([workspace.value, caller.value?.workspace ?? workspace.value, ...listed.map((w) => w.name)])].sort()
+  workspaceNames.value = [...new Set([workspace.value, ...ownWorkspaces(), ...listed.map((w) => w.name)])].sort()
 }
 
 /** The workspace that a path starts with. A workspace may be named like a page, as in /health/services. */
@@ -62,8 +65,8 @@ export async function selectWorkspace(pages: Set<string>): Promise<string> {
     return workspaceURL(named, '')
   }
   const saved = savedWorkspace()
-  if (!(saved && await enter(saved)) && !await enter(defaultWorkspace) && caller.value?.workspace) {
-    await enter(caller.value.workspace)
+  if (!(saved && await enter(saved)) && !await enter(defaultWorkspace) && ownWorkspaces().length) {
+    await enter(ownWorkspaces()[0]!)
   }
   if (workspace.value === defaultWorkspace) {
     return config.path

@@ -74,6 +74,10 @@ axios.defaults.adapter = async (request: InternalAxiosRequestConfig) => {
   if (token.value && (request.url ?? '').startsWith(config.adminURL)) {
     request.headers.set('Authorization', `Bearer ${token.value}`, false) // the login form sends its own
   }
+  if (config.auth && (request.url ?? '').startsWith(config.adminURL)) {
+    request.withCredentials = true
+    request.headers.set('Kong-Admin-User', 'session') // without this header, the Admin API ignores the cookie
+  }
   const writes = request.method !== 'get' && (request.url ?? '').startsWith(config.adminURL)
   if (request.method === 'get' && (request.url ?? '').startsWith(config.adminURL)) {
     translateSearch(request)

@@ -8,6 +8,10 @@ export type Action = 'read' | 'create' | 'update' | 'delete'
 
 export interface Caller {
   enforced: boolean
+  name: string | null
+  roles: string[]
+  /** Absent for an admin token. */
+  user?: { admin: boolean, workspaces: string[], weak_token: boolean }
   /** The workspace that the token or user belongs to. */
   workspace: string | null
   /** Secrets are masked for this caller. */

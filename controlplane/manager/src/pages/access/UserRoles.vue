@@ -1,6 +1,7 @@
 <script setup lang="ts">
+// The roles of a user, an admin or a group in the current workspace.
 import { useRoute } from 'vue-router'
-import { adminAPI, listAll, messageOf } from '@/api/client'
+import { adminAPI, listAll, messageOf, workspace } from '@/api/client'
 import { may } from '@/api/rights'
 import PageHeader from '@/components/PageHeader.vue'
 import PlainTable from '@/components/PlainTable.vue'
@@ -8,17 +9,32 @@ import { useNotify } from '@/composables/useNotify'
 import { usePolling } from '@/composables/usePolling'
 import type { Role } from './role'
 
-const path = `rbac/users/${encodeURIComponent(String(useRoute().params.id))}/roles`
+type HeldRole = Role & { role_source?: string }
+
+const route = useRoute()
+const collection = route.meta.entity!
+const noun = { admins: 'Admin', groups: 'Group' }[collection] ?? 'User'
+const ownerPath = `${collection}/${encodeURIComponent(String(route.params.id))}`
+const path = `${ownerPath}/roles`
 const { done, failed } = useNotify()
 const { data, error, refresh } = usePolling(async () => {
-  const [{ user, roles }, all] = await Promise.all([adminAPI.get<{ user: { name: string }, roles: Role[] }>(path), listAll<Role>('rbac/roles')])
+  const [held, all] = await Promise.all([
+    adminAPI.get<{ user?: { name: string }, roles?: HeldRole[], data?: { rbac_role: Role }[] }>(path), listAll<Role>('rbac/roles'),
+  ])
+  const owner: { name?: string, username?: string } = held.user ?? await adminAPI.get(ownerPath)
+  const roles = held.roles?.filter((role) => role.role_source !== 'idp') ?? all.filter((role) => held.data?.some((row) => row.rbac_role.id === role.id))
   const assigned = new Set(roles.map((role) => role.id))
-  return { user, assigned, roles: [...roles, ...all.filter((role) => !assigned.has(role.id))].sort((a, b) => a.name.localeCompare(b.name)) }
+  return {
+    name: owner.name ?? owner.username,
+    assigned,
+    mapped: new Set(held.roles?.filter((role) => role.role_source === 'idp').map((role) => role.id)),
+    roles: [...roles, ...all.filter((role) => !assigned.has(role.id))].sort((a, b) => a.name.localeCompare(b.name)),
+  }
 }, 30_000)
 const has = (role: Role) => data.value?.assigned.has(role.id)
 
 async function toggle(role: Role) {
-  const body = { roles: [role.id] }
+  const body = collection === 'groups' ? { rbac_role_id: role.id } : { roles: [role.id] }
   const remove = has(role)
   try {
     await (remove ? adminAPI.delete(path, { data: body }) : adminAPI.post(path, body))
@@ -32,12 +48,12 @@ async function toggle(role: Role) {
 
 <template>
   <PageHeader
-    about="Role changes apply to the user's next request."
-    :title="`User: ${data?.user.name ?? ''}`"
+    :about="`Roles of workspace ${workspace}. Changes apply to the next request.`"
+    :title="`${noun}: ${data?.name ?? ''}`"
   >
     <KButton
       appearance="tertiary"
-      :to="{ name: 'rbac/users' }"
+      :to="{ name: collection }"
     >
       Back
     </KButton>
@@ -49,7 +65,7 @@ async function toggle(role: Role) {
   />
   <PlainTable
     v-if="data"
-    caption="Roles of this user"
+    :caption="`Roles of this ${noun.toLowerCase()}`"
   >
     <template #head>
       <tr>
@@ -72,6 +88,7 @@ async function toggle(role: Role) {
         >
           assigned
         </KBadge>
+        <KBadge v-if="data.mapped.has(role.id)">from a group</KBadge>
       </td>
       <td>
         <KButton
