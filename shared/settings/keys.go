@@ -50,6 +50,7 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 	{Name: "kubernetes_controller", Kind: Bool, Default: "off", Planes: ControlPlane, Own: true, Description: "Watch a Kubernetes cluster and serve its Ingresses, Gateway API routes and Kong resources."},
 	{Name: "kubeconfig", Kind: Path, Planes: ControlPlane, Own: true, Description: "kubeconfig file of the cluster to watch. Unset uses the pod's service account."},
 	{Name: "ingress_class", Kind: String, Default: "sluice", Planes: ControlPlane, Own: true, Description: "Class of the Ingresses and Kong resources to serve."},
+	{Name: "kubernetes_nginx_configmap", Kind: String, Planes: ControlPlane, Own: true, Description: "ConfigMap of ingress-nginx's controller, as namespace/name. Its keys and ingress-nginx's defaults apply to all Ingresses."},
 	{Name: "kubernetes_namespaces", Kind: List, Planes: ControlPlane, Own: true, Description: "Namespaces to watch; unset watches all."},
 	{Name: "kubernetes_proxy_service", Kind: String, Planes: ControlPlane, Own: true, Description: "The data planes' Service, as namespace/name. Ingresses report its addresses, and it is the template for the Service of each Gateway."},
 	{Name: "kubernetes_gateway_ports", Kind: String, Default: "10000-19999", Planes: ControlPlane, Own: true, Description: "Range of ports that data planes open for the listeners of Gateways."},

@@ -40,6 +40,12 @@ func readSettings(s *settings.Settings) (config graph.Config, namespaces []strin
 		config.ProxyService = graph.Name{Namespace: namespace, Name: name}
 		expect(isLabel(namespace) && isLabel(name), "kubernetes_proxy_service", service, "namespace/name")
 	}
+	if configMap := s.String("kubernetes_nginx_configmap"); configMap != "" {
+		namespace, name, _ := strings.Cut(configMap, "/")
+		config.NginxConfigMap = graph.Name{Namespace: namespace, Name: name}
+		expect(isLabel(namespace) && len(validation.IsDNS1123Subdomain(name)) == 0, "kubernetes_nginx_configmap", configMap, "namespace/name")
+		expect(len(namespaces) == 0 || slices.Contains(namespaces, namespace), "kubernetes_nginx_configmap", configMap, "a ConfigMap in one of kubernetes_namespaces")
+	}
 	ports := s.String("kubernetes_gateway_ports")
 	from, to, _ := strings.Cut(ports, "-")
 	first, firstErr := strconv.ParseUint(strings.TrimSpace(from), 10, 16)

@@ -132,8 +132,8 @@ func (r *reader) globalHeaders(filters schema.Object, key, filter string) {
 	}
 	namespace, object, _ := strings.Cut(r.text(key), "/")
 	m := kinds.ConfigMap.Get(r.v, namespace, object)
-	if m == nil {
-		r.refuse(key, "expected the namespace/name of an existing ConfigMap")
+	if m == nil || len(m.Data) == 0 {
+		r.refuse(key, "ConfigMap %s is missing, empty or too large", r.text(key))
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.Data)) {
