@@ -37,6 +37,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/htpasswdauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/httplog"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/jsonthreat"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/nginxdirectives"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/routebyheader"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/upstreamtimeout"
 	"github.com/sluice-gateway/sluice/shared/plugins/iprestriction"
@@ -105,6 +106,7 @@ var All = []*pdk.Plugin{
 	withHints(ldapauth.Advanced, ldapauth.AdvancedHints),
 	withHints(loggly.Plugin, loggly.Hints),
 	withHints(mtlsauth.Plugin, mtlsauth.Hints),
+	withHints(nginxdirectives.Plugin, nginxdirectives.Hints),
 	withHints(oasvalidation.Plugin, oasvalidation.Hints),
 	withHints(oauth2.Plugin, oauth2.Hints),
 	withHints(openidconnect.Plugin, openidconnect.Hints),

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/shared/settings/internal/nginxconf"
+	"github.com/sluice-gateway/sluice/shared/nginxconf"
 )
 
 // Limits on the files that nginx directives include.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/shared/settings/internal/nginxconf"
+	"github.com/sluice-gateway/sluice/shared/nginxconf"
 )
 
 // contentDirectives make nginx itself respond to a request, or pass it on.

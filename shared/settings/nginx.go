@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/shared/settings/internal/nginxconf"
+	"github.com/sluice-gateway/sluice/shared/nginxconf"
 )
 
 // nginxBlocks are the blocks of Kong's nginx configuration, into which a setting named

@@ -178,6 +178,8 @@ type requestState struct {
 	// without timeouts.
 	rules     *plan.Rules
 	deadlines *deadlines
+	// afterAccess is nil unless a plugin has called AfterAccess.
+	afterAccess func() func()
 	// access is nil unless the request is authenticated.
 	access *accessWatch
 	// explanation is nil except in Explain.
@@ -366,10 +368,7 @@ func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) 
 	rc.timing.endStep()
 	x.AccessDone = clock.Now()
 	if !rc.shedIfOverloaded() && !x.Exited() {
-		if rc.addForwardedHeaders(x); rc.rules != nil {
-			rc.applyRules(x)
-		}
-		rc.writeHops(x)
+		rc.completeRequest(x)
 	}
 	if x.Cache != nil && !x.Exited() {
 		rc.prepareCache(x)

@@ -130,6 +130,9 @@ func (s *subrequest) serve(p *Proxy, x *pdk.Exchange) {
 	p.Serve(x, s)
 }
 
+// CallValue gives the route's plugins a value from the context of the calling plugin's request.
+func (s *subrequest) CallValue(key any) any { return s.ctx.Value(key) }
+
 // Send implements Responder.
 func (s *subrequest) Send(x *pdk.Exchange, filter func(chunk []byte, last bool) ([]byte, error)) error {
 	r := &x.Response

@@ -16,6 +16,8 @@ type Call struct {
 	BufferRequest bool
 	// MaxBody is the request body limit in bytes; 0 means no limit.
 	MaxBody int64
+	// MaxLine replaces Options.MaxLine for the final response, if it is larger.
+	MaxLine int
 	// Upgrade sends the request with "Connection: keep-alive, Upgrade" and the exchange's Upgrade
 	// header, so that the upstream may respond with 101. HTTP/1.1 endpoints only.
 	Upgrade bool

@@ -188,7 +188,7 @@ func (t *roundTrip) readResponse(x *pdk.Exchange, c *Call) *Error {
 			}
 			continue
 		}
-		if err := t.resp.Parse(head, &x.Response.Header, x.Upstream.Method == "HEAD", t.e.transport.options.MaxLine); err != nil {
+		if err := t.resp.Parse(head, &x.Response.Header, x.Upstream.Method == "HEAD", max(t.e.transport.options.MaxLine, c.MaxLine)); err != nil {
 			return t.badResponse(err)
 		}
 		t.setResponse(x, start)

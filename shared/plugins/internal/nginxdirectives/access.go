@@ -1,0 +1,86 @@
+package nginxdirectives
+
+import (
+	"net/netip"
+	"slices"
+	"sync"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// accessRule is an allow or deny directive. The zero network stands for "all".
+type accessRule struct {
+	network netip.Prefix
+	allow   bool
+}
+
+func (a accessRule) matches(address netip.Addr) bool {
+	return !a.network.IsValid() || a.network.Contains(address.Unmap().WithZone(""))
+}
+
+func (c *compiler) accessRule(text string, allow bool) accessRule {
+	network, err := netip.ParsePrefix(text)
+	if address, addressErr := netip.ParseAddr(text); addressErr == nil {
+		network, err = address.Prefix(address.BitLen())
+	}
+	if err != nil && text != "all" {
+		c.failf("%q is not an IP address or CIDR range", text)
+	}
+	return accessRule{network, allow}
+}
+
+func (c *compiler) access(d directive) {
+	c.block.access = append(c.block.access, c.accessRule(d.Args[0], d.Name == "allow"))
+}
+
+func (r *request) allowed() bool {
+	for _, rule := range inherited(r.block, func(b *block) []accessRule { return b.access }) {
+		if rule.matches(r.x.Request.Client.Addr()) {
+			return rule.allow
+		}
+	}
+	return true
+}
+
+// connections counts the requests in flight in one zone, as nginx's limit_conn does.
+type connections struct {
+	mu   sync.Mutex
+	open map[client]int
+}
+
+type client struct {
+	workspace string
+	address   netip.Addr
+}
+
+// admit counts a request until its exchange ends, unless its client has reached the limit.
+func (p *plugin) admit(x *pdk.Exchange) bool {
+	who := client{x.Workspace, x.Request.Client.Addr().Unmap()}
+	zone := p.connections
+	if zone == nil || slices.ContainsFunc(p.exempt, func(a accessRule) bool { return a.matches(who.address) }) {
+		return true
+	}
+	zone.mu.Lock()
+	defer zone.mu.Unlock()
+	if zone.open[who] >= p.ConnectionLimit {
+		return false
+	}
+	zone.open[who]++
+	x.OnRelease(admission{zone, who})
+	return true
+}
+
+type admission struct {
+	zone *connections
+	who  client
+}
+
+// Release implements pdk.Releaser.
+func (a admission) Release() {
+	a.zone.mu.Lock()
+	defer a.zone.mu.Unlock()
+	a.zone.open[a.who]--
+	if a.zone.open[a.who] == 0 {
+		delete(a.zone.open, a.who)
+	}
+}

@@ -1,0 +1,152 @@
+package nginxdirectives
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// blockContext is a set of the places where a directive can stand.
+type blockContext uint8
+
+const (
+	inServer blockContext = 1 << iota
+	inLocation
+	inServerIf
+	inLocationIf
+
+	outsideIf   = inServer | inLocation
+	withHeaders = outsideIf | inLocationIf
+	anywhere    = withHeaders | inServerIf
+)
+
+// block is a compiled server, location or if.
+type block struct {
+	context blockContext
+	parent  *block
+	// steps are the directives of nginx's rewrite module, which run in order. All others are declarative.
+	steps, afterAuth []func(*request)
+	locations        []location
+	internal         bool
+	access           []accessRule
+	defaultType      []string
+	expires          []expiry
+	cookiePaths      [][2]template
+
+	inputHeaders, proxyHeaders, hiddenHeaders, addedHeaders, moreHeaders []headerEdit
+}
+
+// inherited returns the list of the innermost block that has one, which is how nginx inherits directives.
+func inherited[T any](b *block, list func(*block) []T) []T {
+	for ; b != nil; b = b.parent {
+		if found := list(b); len(found) > 0 {
+			return found
+		}
+	}
+	return nil
+}
+
+var syntax = map[string]struct {
+	context          blockContext
+	minArgs, maxArgs int
+	compile          func(*compiler, directive)
+}{
+	"location":                 {outsideIf, 1, 2, (*compiler).location},
+	"if":                       {outsideIf, 1, 3, (*compiler).condition},
+	"end":                      {anywhere, 0, 0, func(c *compiler, _ directive) { c.block = c.block.parent }},
+	"internal":                 {inLocation, 0, 0, func(c *compiler, _ directive) { c.block.internal = true }},
+	"default_type":             {outsideIf, 1, 1, func(c *compiler, d directive) { c.block.defaultType = d.Args }},
+	"break":                    {anywhere, 0, 0, func(c *compiler, _ directive) { c.step((*request).stay) }},
+	"set":                      {anywhere, 2, 2, (*compiler).set},
+	"return":                   {anywhere, 1, 2, (*compiler).respond},
+	"rewrite":                  {anywhere, 2, 3, (*compiler).rewrite},
+	"allow":                    {outsideIf, 1, 1, (*compiler).access},
+	"deny":                     {outsideIf, 1, 1, (*compiler).access},
+	"auth_request_set":         {inLocation, 2, 2, (*compiler).setAfterAuth},
+	"proxy_set_header":         {outsideIf, 2, 2, (*compiler).proxyHeader},
+	"proxy_hide_header":        {outsideIf, 1, 1, (*compiler).hideHeader},
+	"proxy_cookie_path":        {outsideIf, 2, 2, (*compiler).cookiePath},
+	"add_header":               {withHeaders, 2, 3, (*compiler).addHeader},
+	"expires":                  {withHeaders, 1, 1, (*compiler).expires},
+	"more_set_headers":         {withHeaders, 1, math.MaxInt, (*compiler).moreHeaders},
+	"more_clear_headers":       {withHeaders, 1, math.MaxInt, (*compiler).moreHeaders},
+	"more_set_input_headers":   {withHeaders, 1, math.MaxInt, (*compiler).moreHeaders},
+	"more_clear_input_headers": {withHeaders, 1, math.MaxInt, (*compiler).moreHeaders},
+}
+
+// compiler turns directives into blocks, and remembers the first error.
+type compiler struct {
+	block *block
+	// declared and used are the variables that are not built in.
+	declared map[string]bool
+	used     []string
+	err      error
+}
+
+func (c *compiler) failf(format string, arguments ...any) {
+	c.err = cmp.Or(c.err, fmt.Errorf(format, arguments...))
+}
+
+func (c *compiler) compile(root *block, list []directive) error {
+	c.block = root
+	for _, d := range list {
+		switch s, known := syntax[d.Name]; {
+		case !known:
+			c.failf("is not supported")
+		case s.context&c.block.context == 0, d.Name == "end" && c.block == root:
+			c.failf("is not allowed here")
+		case len(d.Args) < s.minArgs || len(d.Args) > s.maxArgs:
+			c.failf("unsupported number of arguments")
+		default:
+			s.compile(c, d)
+		}
+		if c.err != nil {
+			return fmt.Errorf("directive %s: %w", d.Name, c.err)
+		}
+	}
+	if c.block != root {
+		c.failf("a block has no end")
+	}
+	return c.err
+}
+
+// finish checks the variables, which may be declared after their use.
+func (c *compiler) finish() error {
+	for _, name := range c.used {
+		if !c.declared[name] {
+			c.failf("variable $%s is not supported", name)
+		}
+	}
+	return c.err
+}
+
+func (c *compiler) open(context blockContext) *block {
+	c.block = &block{context: context, parent: c.block}
+	return c.block
+}
+
+func (c *compiler) step(run func(*request)) { c.block.steps = append(c.block.steps, run) }
+
+// regex compiles a pattern, and declares its named groups as variables.
+func (c *compiler) regex(pattern string, ignoreCase bool) *schema.Regex {
+	if ignoreCase {
+		pattern = "(?i)" + pattern
+	}
+	if err := schema.CheckRegexSize(pattern); err != nil {
+		c.failf("%w", err)
+		return nil
+	}
+	regex, err := schema.CompileRegex(pattern)
+	if err != nil {
+		c.failf("%w", err)
+		return nil
+	}
+	for _, name := range regex.Names() {
+		if name != "" {
+			c.declare("$" + name)
+		}
+	}
+	return regex
+}

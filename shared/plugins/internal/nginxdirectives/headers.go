@@ -1,0 +1,241 @@
+package nginxdirectives
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/sluice-gateway/sluice/shared/nginxconf"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
+)
+
+// headerEdit sets a header, or removes it if the value is empty.
+type headerEdit struct {
+	name  string
+	value template
+	// statuses are those of the responses to edit. Nil means all.
+	statuses []int
+}
+
+func (e headerEdit) appliesTo(status int) bool {
+	return e.statuses == nil || slices.Contains(e.statuses, status)
+}
+
+// successStatuses are those to which expires, and add_header without "always", apply.
+var successStatuses = []int{200, 201, 204, 206, 301, 302, 303, 304, 307, 308}
+
+func (c *compiler) edit(name, value string) headerEdit {
+	if !httpguts.ValidHeaderFieldName(name) || auth.MatchesHeader(name, "Content-Length", "Transfer-Encoding", "Connection", "Upgrade") {
+		c.failf("cannot change the header %q", name)
+	}
+	return headerEdit{name: name, value: c.template(value)}
+}
+
+func (c *compiler) proxyHeader(d directive) {
+	e := c.edit(d.Args[0], d.Args[1])
+	if c.block.context != inServer { // every location of ingress-nginx has its own, so it inherits none
+		c.block.proxyHeaders = append(c.block.proxyHeaders, e)
+	}
+}
+
+func (c *compiler) hideHeader(d directive) {
+	c.block.hiddenHeaders = append(c.block.hiddenHeaders, c.edit(d.Args[0], ""))
+}
+
+func (c *compiler) addHeader(d directive) {
+	e := c.edit(d.Args[0], d.Args[1])
+	if len(d.Args) == 2 {
+		e.statuses = successStatuses
+	} else if d.Args[2] != "always" {
+		c.failf(`expected "always" after the value`)
+	}
+	c.block.addedHeaders = append(c.block.addedHeaders, e)
+}
+
+// moreHeaders compiles the directives of the headers-more module.
+func (c *compiler) moreHeaders(d directive) {
+	list := &c.block.moreHeaders
+	var statuses []int
+	if strings.Contains(d.Name, "input") {
+		list = &c.block.inputHeaders
+	} else if d.Args[0] == "-s" && len(d.Args) > 2 {
+		for word := range strings.FieldsSeq(d.Args[1]) {
+			status, err := strconv.Atoi(word)
+			if err != nil {
+				c.failf("expected statuses after -s")
+			}
+			statuses = append(statuses, status)
+		}
+		d.Args = d.Args[2:]
+	}
+	for _, line := range d.Args {
+		name, value, _ := strings.Cut(line, ":")
+		if strings.HasPrefix(name, "-") {
+			c.failf("the option %s is not supported", name)
+		}
+		if strings.Contains(d.Name, "clear") {
+			value = ""
+		}
+		e := c.edit(strings.TrimSpace(name), value)
+		e.statuses = statuses
+		*list = append(*list, e)
+	}
+}
+
+func (c *compiler) cookiePath(d directive) {
+	if strings.HasPrefix(d.Args[0], "~") {
+		c.failf("regular expressions are not supported")
+	}
+	c.block.cookiePaths = append(c.block.cookiePaths, [2]template{c.template(d.Args[0]), c.template(d.Args[1])})
+}
+
+// expiry is an expires directive. It is off if cacheControl is empty, and relative if date is.
+type expiry struct {
+	date, cacheControl string
+	after              time.Duration
+}
+
+func (c *compiler) expires(d directive) {
+	var e expiry
+	text := d.Args[0]
+	switch after, ok := nginxconf.Duration(strings.TrimLeft(text, "+-")); {
+	case text == "off":
+	case text == "epoch":
+		e = expiry{date: "Thu, 01 Jan 1970 00:00:01 GMT", cacheControl: "no-cache"}
+	case text == "max":
+		e = expiry{date: "Thu, 31 Dec 2037 23:55:55 GMT", cacheControl: "max-age=315360000"}
+	case !ok:
+		c.failf("expected a time, epoch, max or off")
+	case text[0] == '-':
+		e = expiry{after: -after, cacheControl: "no-cache"}
+	default:
+		e = expiry{after: after, cacheControl: "max-age=" + strconv.Itoa(int(after.Seconds()))}
+	}
+	c.block.expires = []expiry{e}
+}
+
+// headerValue replaces control characters, which a decoded path or a value over several lines may have.
+func headerValue(text string) string {
+	if !httpguts.ValidHeaderFieldValue(text) {
+		text = strings.Join(strings.FieldsFunc(text, func(c rune) bool { return c < ' ' || c == 0x7f }), " ")
+	}
+	return strings.TrimSpace(text)
+}
+
+// matchesName reports whether a header has a name, which may end with "*".
+func matchesName(pattern, name string) bool {
+	if prefix, ok := strings.CutSuffix(pattern, "*"); ok {
+		return len(name) >= len(prefix) && pdk.EqualFold(name[:len(prefix)], prefix)
+	}
+	return auth.MatchesHeader(name, pattern)
+}
+
+func (r *request) setHeader(h *pdk.Header, name, value string) {
+	value = headerValue(value)
+	if h == &r.x.Request.Header && pdk.EqualFold(name, "Host") {
+		r.x.Upstream.HostHeader = urlpath.Escape(value)
+		return
+	}
+	h.DelFunc(func(f *pdk.Field) bool { return matchesName(name, f.Name) })
+	if value != "" {
+		h.Add(name, value)
+	}
+}
+
+// editHeaders applies the edits of a block after those of the blocks around it, as headers-more does.
+func (r *request) editHeaders(h *pdk.Header, b *block, list func(*block) []headerEdit) {
+	if b.parent != nil {
+		r.editHeaders(h, b.parent, list)
+	}
+	for _, e := range list(b) {
+		if e.appliesTo(r.x.Response.Status) {
+			r.setHeader(h, e.name, r.expand(e.value))
+		}
+	}
+}
+
+// proxyHeaders evaluates proxy_set_header after authentication. The result sets the headers.
+func (r *request) proxyHeaders() (set func()) {
+	for _, step := range inherited(r.block, func(b *block) []func(*request) { return b.afterAuth }) {
+		step(r)
+	}
+	var fields []pdk.Field
+	for _, e := range inherited(r.block, func(b *block) []headerEdit { return b.proxyHeaders }) {
+		fields = append(fields, pdk.Field{Name: e.name, Value: r.expand(e.value)})
+	}
+	return func() {
+		if r.err != nil {
+			_ = r.x.WithReason(r.err.Error()).Fail(http.StatusInternalServerError, "")
+		}
+		for _, f := range fields {
+			r.setHeader(&r.x.Request.Header, f.Name, f.Value)
+		}
+	}
+}
+
+func (r *request) setResponseHeaders() {
+	x := r.x
+	h := &x.Response.Header
+	added := make([]pdk.Field, 0, 8) // evaluated first, because a value may come from a hidden header
+	for _, e := range inherited(r.block, func(b *block) []headerEdit { return b.addedHeaders }) {
+		if value := headerValue(r.expand(e.value)); value != "" && e.appliesTo(x.Response.Status) {
+			added = append(added, pdk.Field{Name: e.name, Value: value})
+		}
+	}
+	if x.Source == pdk.SourceUpstream {
+		for _, e := range inherited(r.block, func(b *block) []headerEdit { return b.hiddenHeaders }) {
+			h.Del(e.name)
+		}
+		r.rewriteCookiePaths(h)
+	}
+	for _, e := range inherited(r.block, func(b *block) []expiry { return b.expires }) {
+		if e.date == "" {
+			e.date = x.Start.Add(e.after).UTC().Format(http.TimeFormat)
+		}
+		if e.cacheControl != "" && slices.Contains(successStatuses, x.Response.Status) {
+			h.Set("Expires", e.date)
+			h.Set("Cache-Control", e.cacheControl)
+		}
+	}
+	for _, f := range added {
+		if pdk.EqualFold(f.Name, "Content-Type") {
+			h.Del(f.Name) // nginx sends both, of which browsers use the last
+		}
+		h.Add(f.Name, f.Value)
+	}
+	r.editHeaders(h, r.block, func(b *block) []headerEdit { return b.moreHeaders })
+}
+
+var cookiePathAttribute = regexp.MustCompile(`(?i)^(.*?;\s*path=)(.*)$`)
+
+func (r *request) rewriteCookiePaths(h *pdk.Header) {
+	rules := inherited(r.block, func(b *block) [][2]template { return b.cookiePaths })
+	if rules == nil {
+		return
+	}
+	cookies := h.Values(nil, "Set-Cookie")
+	h.Del("Set-Cookie")
+	for _, cookie := range cookies {
+		h.Add("Set-Cookie", r.withCookiePath(cookie, rules))
+	}
+}
+
+func (r *request) withCookiePath(cookie string, rules [][2]template) string {
+	parts := cookiePathAttribute.FindStringSubmatch(cookie)
+	if parts == nil {
+		return cookie
+	}
+	for _, rule := range rules {
+		if rest, ok := strings.CutPrefix(parts[2], r.expand(rule[0])); ok {
+			return headerValue(parts[1] + r.expand(rule[1]) + rest)
+		}
+	}
+	return cookie
+}

@@ -1,0 +1,165 @@
+package nginxdirectives
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/urlpath"
+)
+
+// maxReroutedBody is the largest body of a request that changes its route, in bytes.
+const maxReroutedBody = 16 << 20
+
+// location is a location of a snippet. It has no backend.
+type location struct {
+	modifier, path string
+	regex          *schema.Regex
+	block          *block
+}
+
+func (c *compiler) location(d directive) {
+	l := location{path: strings.Join(d.Args, "")}
+	for _, modifier := range []string{"=", "^~", "~*", "~"} {
+		if path, ok := strings.CutPrefix(l.path, modifier); ok {
+			l = location{modifier: modifier, path: path}
+			break
+		}
+	}
+	if strings.HasPrefix(l.modifier, "~") {
+		l.regex = c.regex(l.path, l.modifier == "~*")
+	} else if !strings.HasPrefix(l.path, "/") {
+		c.failf("expected a path or a regular expression")
+	}
+	outer := c.block
+	l.block = c.open(inLocation)
+	outer.locations = append(outer.locations, l)
+}
+
+// chooseLocation chooses between the route's own location and those of the snippets.
+func (p *plugin) chooseLocation(r *request) *block {
+	chosen := p.location
+	if l := r.find(p.server.locations, p.PrefixLength); l != nil && (l.modifier == "=" || r.uri != p.ExactMatch) {
+		chosen = l.block
+	}
+	for {
+		nested := r.find(chosen.locations, new(0))
+		if nested == nil {
+			return chosen
+		}
+		chosen = nested.block
+	}
+}
+
+// find returns an exact match, or else the longest prefix if it has "^~", the first regular expression, or
+// the longest prefix. It returns nil if a rival wins: a prefix of that length or, if nil, a later expression.
+func (r *request) find(list []location, rival *int) *location {
+	var prefix *location
+	longest := 0
+	if rival != nil {
+		longest = *rival
+	}
+	for i, l := range list {
+		switch {
+		case l.modifier == "=" && l.path == r.uri:
+			return &list[i]
+		case l.modifier == "=", l.regex != nil:
+		case len(l.path) >= longest && strings.HasPrefix(r.uri, l.path):
+			prefix = &list[i]
+			longest = len(l.path)
+		}
+	}
+	if prefix != nil && prefix.modifier == "^~" {
+		return prefix
+	}
+	for i, l := range list {
+		if l.regex == nil {
+			continue
+		}
+		if matched := r.match(l.regex, r.uri); matched {
+			return &list[i]
+		}
+	}
+	if rival == nil {
+		return nil
+	}
+	return prefix
+}
+
+// handover is what a request keeps when a rewrite takes it to another route. It travels in the context of
+// the call, where no client can put one.
+type handover struct {
+	requestURI string
+	variables  map[string]string
+}
+
+type handoverKey struct{}
+
+// resume reports whether delegate sent the request, and restores its state if so.
+func (r *request) resume() bool {
+	call, ok := r.x.Client.(interface{ CallValue(key any) any })
+	if !ok {
+		return false
+	}
+	h, ok := call.CallValue(handoverKey{}).(handover)
+	if ok {
+		r.requestURI = h.requestURI
+		r.variables = maps.Clone(h.variables)
+	}
+	return ok
+}
+
+// delegate routes a rewritten request again, so that the plugins of its new path protect it.
+func (r *request) delegate() error {
+	x := r.x
+	if x.IsGRPC() || x.Request.OpensWebSocket() {
+		return x.WithReason("a rewrite cannot move gRPC or a WebSocket to another location").Fail(http.StatusNotImplemented, "")
+	}
+	body, err := x.BufferBody(maxReroutedBody)
+	if errors.Is(err, pdk.ErrBodyTooLarge) {
+		return x.Fail(http.StatusRequestEntityTooLarge, "")
+	}
+	if err == nil {
+		err = x.Retain(len(body)) // for the copy, which may outlive the exchange
+	}
+	if err != nil {
+		return fmt.Errorf("read the body: %w", err)
+	}
+	h := handover{requestURI: strings.Clone(r.requestURI), variables: map[string]string{}}
+	for name, value := range r.variables {
+		h.variables[name] = strings.Clone(value)
+	}
+	ctx := context.WithValue(context.Background(), handoverKey{}, h)
+	target := join("/"+strings.TrimLeft(urlpath.Escape(r.uri), "/"), "?", x.Upstream.RawQuery) // "//" would start a host
+	call, err := http.NewRequestWithContext(ctx, strings.Clone(x.Request.Method), target, bytes.NewReader(bytes.Clone(body)))
+	if err != nil {
+		return x.Fail(http.StatusBadRequest, "Invalid path")
+	}
+	call.Header = clientHeaders(x)
+	response, err := relay.OwnRoutes().Stream(x, call)
+	if err != nil {
+		return fmt.Errorf("route the rewritten request: %w", err)
+	}
+	r.delegated = true
+	err = (&relay.Response{Status: response.StatusCode, Header: response.Header}).Exit(x)
+	x.Response.Body = response.Body
+	x.Response.ContentLength = response.ContentLength
+	return err
+}
+
+// clientHeaders returns copies of the request headers, for a call that may outlive the exchange.
+func clientHeaders(x *pdk.Exchange) http.Header {
+	header := http.Header{}
+	for _, f := range x.Request.Header.Fields() {
+		header.Add(strings.Clone(f.Name), strings.Clone(f.Value))
+	}
+	relay.RemoveHopByHopHeaders(header)
+	return header
+}

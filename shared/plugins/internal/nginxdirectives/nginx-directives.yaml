@@ -1,0 +1,12 @@
+example: {location: [{name: add_header, args: [X-Served-Host, $host]}]}
+failure: >-
+  A request gets 500 if a regular expression reaches its step limit, or its variables expand to more than 256 KiB.
+  If the server of `error_url` fails, the original response is sent. [Snippets](../ingress-snippets.md) lists the directives.
+reach_reviewed: true
+cases:
+  - config: &header {location: [{name: proxy_set_header, args: [X-Served-Host, $host]}]}
+benchmark: {config: *header}
+denials:
+  - config: {server: [{name: deny, args: [192.0.2.1]}]}
+    denied: {headers: {X-Real-IP: 192.0.2.1}}
+    status: 403

@@ -1,0 +1,54 @@
+package nginxdirectives
+
+import "github.com/sluice-gateway/sluice/shared/schema"
+
+var pluginSchema = &schema.Schema{
+	Name: "nginx-directives",
+	Fields: []schema.Field{
+		schema.NoConsumer(),
+		schema.ProtocolsHTTP(),
+		schema.PluginConfig(
+			directivesField().Named("server").Described("Directives of the server block."),
+			directivesField().Named("location").Described("Directives of the route's own location."),
+			schema.Field{Name: "exact_match", Type: schema.String}.Described("The URI for which the route outranks all locations of the server block."),
+			schema.Field{Name: "prefix_length", Type: schema.Integer}.
+				Described("Length of the route's prefix, which a prefix location must reach to outrank it. Unset means that the route is a regular expression."),
+			schema.Field{Name: "proxy_buffer_size", Type: schema.Integer, Between: []float64{1, 1 << 30}}.
+				Described("Size that one response header may have, in bytes. The node's limit on all headers still applies."),
+			schema.Field{Name: "connection_limit", Type: schema.Integer, Between: []float64{1, 65535}}.
+				Described("Requests that one client address may have in flight on a node. Further ones get 503."),
+			schema.Field{Name: "connection_zone", Type: schema.String}.Described("Configs with the same zone count together."),
+			schema.ArrayOf(schema.IPOrCIDR()).Named("connection_exempt").Described("Clients without a limit."),
+			schema.ArrayOf(schema.Field{Type: schema.Integer, Between: []float64{300, 599}}).Named("error_codes").
+				Described("Statuses whose responses are replaced by that of error_url."),
+			schema.Field{Name: "error_url", Type: schema.String}.Described("HTTP URL that serves error pages. It receives X-Code, X-Format and X-Original-URI."),
+			schema.MapOf(schema.HeaderName(), schema.Field{Type: schema.String, LenMin: new(0)}).Named("error_headers").Described("Further headers for error_url."),
+		).With(schema.Public, "exact_match connection_zone").With(schema.PublicURL, "error_url"),
+	},
+}
+
+func directivesField() schema.Field {
+	return schema.ArrayOf(schema.RecordOf(
+		schema.Field{Name: "name", Type: schema.String, Required: true, Visibility: schema.Public}.Described("Name of the directive. The block of an if or location lasts until end."),
+		schema.ArrayOf(schema.Field{Type: schema.String, LenMin: new(0)}).Named("args").Described("Its arguments, without quotes and without the parentheses of if."),
+	))
+}
+
+type config struct {
+	Server           []directive       `json:"server"`
+	Location         []directive       `json:"location"`
+	ExactMatch       string            `json:"exact_match"`
+	PrefixLength     *int              `json:"prefix_length"`
+	ProxyBufferSize  int               `json:"proxy_buffer_size"`
+	ConnectionLimit  int               `json:"connection_limit"`
+	ConnectionZone   string            `json:"connection_zone"`
+	ConnectionExempt []string          `json:"connection_exempt"`
+	ErrorCodes       []int             `json:"error_codes"`
+	ErrorURL         string            `json:"error_url"`
+	ErrorHeaders     map[string]string `json:"error_headers"`
+}
+
+type directive struct {
+	Name string   `json:"name"`
+	Args []string `json:"args"`
+}
