@@ -59,7 +59,7 @@ func TestIngress(t *testing.T) {
 		"nginx/rewrite-target: /$2, nginx/upstream-vhost: inner.test, nginx/x-forwarded-prefix: /app, nginx/custom-headers: headers", "")
 	k.applyRule("strip", "Prefix", "/api", "stable", "konghq.com/strip-path: 'true'", "")
 	k.applyRule("root", "Prefix", "/", "stable", "nginx/app-root: /app, nginx/from-to-www-redirect: 'true', nginx/proxy-body-size: '4'", "")
-	k.applyRule("root-admin", "Prefix", "/admin", "stable", "nginx/configuration-snippet: deny all;", "")
+	k.applyRule("root-admin", "Prefix", "/admin", "stable", "nginx/configuration-snippet: root /srv;", "")
 	k.applyRule("moved", "Prefix", "/", "none", "nginx/permanent-redirect: 'https://new.test/old$request_uri'", "")
 	k.applyRule("basic", "Prefix", "/", "stable", "nginx/auth-type: basic, nginx/auth-secret: users", "")
 	k.applyRule("basic-canary", "Prefix", "/", "next", "nginx/canary: 'true', nginx/canary-weight: '100', nginx/canary-by-header: X-Canary, nginx/canary-by-cookie: beta", "")
@@ -153,7 +153,7 @@ spec: {ingressClassName: nginx, rules: [{host: bare.test}]}}`, authServer.URL)
 	defer func() { _ = conn.Close() }()
 	_, err = testgrpc.NewTestServiceClient(conn).EmptyCall(t.Context(), &testgrpc.Empty{})
 	k.must(err)
-	k.await("/api/v1/namespaces/default/events", "snippets are not supported")
+	k.await("/api/v1/namespaces/default/events", "directive root: is not supported")
 
 	t.Log("an Ingress that leaves the class loses its address, and the next one keeps the certificate")
 	const path = "/apis/networking.k8s.io/v1/namespaces/default/ingresses/grpc"

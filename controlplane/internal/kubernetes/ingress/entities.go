@@ -44,17 +44,17 @@ func (t *translation) add(r route) {
 		t.deny(r, http.StatusInternalServerError)
 	case r.rule.backend == networkingv1.IngressBackend{}: // a host without paths or a default backend
 		if !redirects(r) && !t.plugins.Has("request-termination") {
-			t.v.Warn(t.ref, "NoBackend", "spec.rules: %s has no paths and spec.defaultBackend is not set, so its requests get 404", describeHost(r.match.host))
-			r.plugins = append(slices.Clip(r.plugins), graph.Entity{Kind: "plugins", Fields: schema.Object{
-				"name": "request-termination", "config": schema.Object{"status_code": int64(http.StatusNotFound)},
-			}})
+			if nginx.ServerSnippetOf(t.ing).Text == "" && !t.nginx.Directives.Responds() {
+				t.v.Warn(t.ref, "NoBackend", "spec.rules: %s has no paths and spec.defaultBackend is not set, so its requests get 404", describeHost(r.match.host))
+			}
+			r.plugins = append(slices.Clip(r.plugins), termination(http.StatusNotFound))
 		}
 		t.addVariant(r, variant{})
 	default:
-		service, err := t.resolve(r.rule.backend)
-		if err != nil && !redirects(r) {
+		service, err := t.resolve(t.orDefaultBackend(r.rule.backend))
+		if err != nil && !redirects(r) && !t.nginx.Directives.Responds() {
 			t.v.Warn(t.ref, "InvalidBackend", "%s: %v", r, err)
-			t.deny(r, http.StatusServiceUnavailable)
+			t.addWithoutBackend(r, http.StatusServiceUnavailable)
 			return
 		}
 		for _, x := range t.variants(r, service) {

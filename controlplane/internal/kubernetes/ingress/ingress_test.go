@@ -100,7 +100,12 @@ func TestIngressesThatCannotBeProtectedRefuseRequests(t *testing.T) {
 ---
 `
 	cases := [][2]string{
-		{"nginx/configuration-snippet: deny all;", "snippets are not supported"},
+		{"nginx/configuration-snippet: include /x;", "directive include: is not supported"},
+		{"nginx/configuration-snippet: 'access_by_lua_block { x() }'", "directive access_by_lua_block: is not supported"},
+		{"nginx/server-snippet: 'location /a { proxy_pass http://a.test; }'", "directive proxy_pass: is not supported"},
+		{"nginx/server-snippet: 'deny all; }'", "server-snippet: unexpected"},
+		{"nginx/auth-url: 'http://auth.test', nginx/auth-snippet: return 200;", "directive return: is not supported"},
+		{"nginx/stream-snippet: deny all;", "stream-snippet: is not supported"},
 		{"nginx/auth-tls-secret: default/ca", "auth-tls-secret"},
 		{"nginx/enable-modsecurity: 'true'", "enable-modsecurity"},
 		{"nginx/ssl-passthrough: 'true'", "ssl-passthrough: an Ingress cannot pass TLS through to its backend; use a TLSRoute"},
@@ -120,7 +125,8 @@ func TestIngressesThatCannotBeProtectedRefuseRequests(t *testing.T) {
 		{"nginx/auth-url: 'http://opa.test/v1/data/allow'", "Open Policy Agent"},
 		{"nginx/auth-url: 'http://auth.test', nginx/auth-proxy-set-headers: missing", "ConfigMap default/missing"},
 		{"nginx/backend-protocol: FCGI", "backend-protocol"},
-		{"nginx/rewrite-target: /$host", "/rewrite-target: schema violation (filters.rewrite: { substitution"},
+		{"nginx/rewrite-target: /$geo", "variable $geo is not supported"},
+		{"nginx/rewrite-target: /$", "/rewrite-target: schema violation (filters.rewrite: { substitution"},
 		{"nginx/app-root: app", "/app-root: schema violation"},
 		{"nginx/auth-url: 'http://auth.test', nginx/auth-method: 'a b'", "/auth-method or"},
 		{"nginx/affinity: cookie, nginx/session-cookie-path: a", "/session-cookie-path: schema violation"},

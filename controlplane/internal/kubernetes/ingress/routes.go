@@ -62,6 +62,7 @@ func translateRoutes(v *graph.View, ing *networkingv1.Ingress) {
 	for _, r := range t.rules() {
 		t.planRule(r)
 	}
+	t.planServerSnippet()
 	t.asLocations()
 	t.dropConflicts()
 	for _, r := range t.routes {
@@ -141,6 +142,7 @@ func (t *translation) planRule(r rule) {
 	fields := schema.Clone(t.fields)
 	plugins, err := t.nginx.Apply(location, fields)
 	t.fail(err)
+	plugins = t.withDirectives(r, p, location, plugins)
 	t.applyKongRewrite(p, fields)
 	for _, host := range t.names(r.host) {
 		t.routes = append(t.routes, route{match{host, p, t.conditions}, fields, plugins, &r})

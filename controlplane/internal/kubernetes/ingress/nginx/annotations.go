@@ -42,6 +42,7 @@ var sources = map[string][]string{
 	"filters.rewrite":          {"rewrite-target", "upstream-vhost"},
 	"filters.request_headers":  {"x-forwarded-prefix"},
 	"filters.response_headers": {"custom-headers"},
+	DirectivesPlugin:           {"configuration-snippet", "server-snippet", "rewrite-target"},
 	"upstream":                 {"session-cookie-", "upstream-hash-by"},
 }
 
@@ -175,7 +176,7 @@ func (r *reader) finish() error {
 	for _, name := range slices.Sorted(maps.Keys(r.unread)) {
 		switch value := annotation(r.ing, name); {
 		case strings.Contains(name, "snippet"):
-			r.refuse(name, "snippets are not supported")
+			r.refuse(name, "is not supported, or lacks the annotation that it depends on")
 		case name == "ssl-passthrough" && restrictsAccess(name, value):
 			r.refuse(name, "an Ingress cannot pass TLS through to its backend; use a TLSRoute on a Gateway listener with tls.mode Passthrough")
 		case name == "proxy-ssl-verify" && restrictsAccess(name, value):

@@ -112,6 +112,9 @@ func (r *reader) externalAuth() []graph.Entity {
 	}
 	headers := schema.Object{}
 	addHeader := func(annotation, name, value string) {
+		if isSentToAuth(name, value) {
+			return
+		}
 		if strings.Contains(value, "$") {
 			r.refuse(annotation, "the value of %s contains a variable, which is not supported", name)
 		}
@@ -124,6 +127,7 @@ func (r *reader) externalAuth() []graph.Entity {
 	for _, name := range slices.Sorted(maps.Keys(data)) {
 		addHeader("auth-proxy-set-headers", name, data[name])
 	}
+	r.authSnippet(addHeader)
 	if isTrue(annotation(r.ing, "auth-always-set-cookie")) {
 		r.text("auth-always-set-cookie") // forward-auth always does
 	}

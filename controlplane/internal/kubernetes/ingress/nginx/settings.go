@@ -27,7 +27,8 @@ func IsChallenge(path string) bool { return challengePath.MatchString(path) }
 
 // Settings holds what the annotations of one Ingress ask for.
 type Settings struct {
-	Backend backend.Options
+	Backend    backend.Options
+	Directives *Directives
 	// AppRoot is the path that requests for "/" are redirected to, or "".
 	AppRoot string
 	// RedirectWWW redirects from each host with "www." added or removed.
@@ -51,8 +52,10 @@ func Parse(v *graph.View, ing *networkingv1.Ingress, nginxClass bool) (*Settings
 }
 
 func (r *reader) settings(nginxClass bool) (*Settings, error) {
+	directives := r.directives()
 	s := &Settings{
-		Backend: r.backendOptions(), AppRoot: r.text("app-root"), RedirectWWW: r.boolean("from-to-www-redirect", false),
+		Directives: directives,
+		Backend:    r.backendOptions(), AppRoot: r.text("app-root"), RedirectWWW: r.boolean("from-to-www-redirect", false),
 		sslRedirect: r.boolean("ssl-redirect", nginxClass), forceSSLRedirect: r.boolean("force-ssl-redirect", false),
 		rewriteTarget: r.text("rewrite-target"), upstreamHost: r.text("upstream-vhost"),
 		fields: schema.Object{}, filters: schema.Object{},

@@ -43,7 +43,7 @@ spec:
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
-  name: unsupported
+  name: any-group
   annotations:
     nginx.ingress.kubernetes.io/rewrite-target: "https://new.test/$1/x"
 spec:

@@ -46,7 +46,7 @@ kind: Ingress
 metadata:
   name: snippet
   annotations:
-    nginx.ingress.kubernetes.io/server-snippet: "deny all;"
+    nginx.ingress.kubernetes.io/server-snippet: "root /srv;"
 spec:
   ingressClassName: sluice
   rules:

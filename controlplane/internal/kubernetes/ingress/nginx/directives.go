@@ -1,0 +1,143 @@
+package nginx
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// DirectivesPlugin is the name of the plugin that applies snippets.
+const DirectivesPlugin = "nginx-directives"
+
+const (
+	directivesTerm = "plugins:" + DirectivesPlugin
+	lacksPlugin    = "a data plane lacks the plugin " + DirectivesPlugin
+)
+
+// Directives holds what an Ingress needs the nginx-directives plugin for.
+type Directives struct {
+	// DefaultBackend serves the paths whose Service has no endpoints. It may be nil.
+	DefaultBackend *networkingv1.IngressServiceBackend
+
+	ing                 *networkingv1.Ingress
+	ownServer, location []directive
+	rewriteTarget       string
+	// config holds the plugin's other fields.
+	config schema.Object
+}
+
+// directives must run before the other readers, because it changes the annotations that they see.
+func (r *reader) directives() *Directives {
+	d := &Directives{ing: r.ing, config: schema.Object{}}
+	d.location = r.snippet("configuration-snippet")
+	d.ownServer = r.snippet("server-snippet")
+	r.copyAuthHeaders(d.location)
+	r.headersWithVariables(d)
+	redirects := r.redirectWithVariables(d)
+	if !redirects {
+		r.rewriteWithVariables(d)
+	}
+	r.connectionLimit(d)
+	r.errorPages(d)
+	r.buffers(d)
+	return d
+}
+
+// Responds reports whether the locations end with a response, so that they need no backend.
+func (d *Directives) Responds() bool {
+	return strings.HasPrefix(d.rewriteTarget, "http") || (len(d.location) > 0 && d.location[len(d.location)-1].Name == "return")
+}
+
+// Placement tells where a location stands in its server block.
+type Placement struct {
+	Location
+	Server ServerSnippet
+	// Service and Port name the backend.
+	Service, Port string
+	// Exact and Prefix are what the location matches. Both are "" for a regular expression.
+	Exact, Prefix string
+}
+
+// Apply returns the plugins of a location with its variables replaced, and with nginx-directives if needed.
+func (d *Directives) Apply(v *graph.View, p Placement, plugins []graph.Entity) ([]graph.Entity, error) {
+	c := constantsOf(d.ing, p)
+	plugins = c.expandAuthURLs(plugins)
+	server, err := d.serverDirectives(v, p.Server, c)
+	if err != nil {
+		return nil, err
+	}
+	config := maps.Clone(d.config)
+	if server != nil {
+		config["server"] = c.encode(server)
+	}
+	if location := d.locationDirectives(p.Path); location != nil {
+		config["location"] = c.encode(location)
+	}
+	if hasDirective(server, "location") && p.Exact != "" {
+		config["exact_match"] = p.Exact
+	}
+	if hasDirective(server, "location") && p.Prefix != "" {
+		config["prefix_length"] = int64(len(p.Prefix))
+	}
+	if config["error_url"] != nil {
+		config["error_headers"] = schema.Object{"X-Namespace": d.ing.Namespace, "X-Ingress-Name": d.ing.Name, "X-Service-Name": p.Service, "X-Service-Port": p.Port}
+	}
+	if len(config) == 0 {
+		return plugins, nil
+	}
+	return append(plugins, plugin(DirectivesPlugin, config)), nil
+}
+
+func (d *Directives) serverDirectives(v *graph.View, s ServerSnippet, c constants) ([]directive, error) {
+	list, err := s.directives()
+	if err != nil || list == nil {
+		return nil, err
+	}
+	if err := v.Validate(plugin(DirectivesPlugin, schema.Object{"server": c.encode(list)})); err != nil {
+		return nil, s.blame(err)
+	}
+	if v.Supports(directivesTerm) {
+		return list, nil
+	}
+	err = s.blame(errors.New(lacksPlugin))
+	if s.Responds() {
+		return nil, err
+	}
+	v.Warn(kinds.Ingress.Ref(d.ing), "IgnoredAnnotation", "%v", err)
+	return nil, nil
+}
+
+func (d *Directives) locationDirectives(path string) []directive {
+	list := slices.Clone(d.location)
+	switch {
+	case IsChallenge(path):
+		for i := range list {
+			list[i] = withoutAuth(list[i])
+		}
+	case d.rewriteTarget != "" && path != "" && path != d.rewriteTarget:
+		list = append(list, newDirective("rewrite", "(?i)"+path, d.rewriteTarget, "break"))
+	}
+	return list
+}
+
+func (c constants) expandAuthURLs(plugins []graph.Entity) []graph.Entity {
+	plugins = slices.Clone(plugins)
+	isConstant := func(variable string) bool { return c.expand(variable) != variable }
+	for i, e := range plugins {
+		for _, field := range []string{"url", "signin_url"} {
+			text := schema.GetString(e.Fields, "config."+field)
+			if slices.ContainsFunc(namedVariable.FindAllString(text, -1), isConstant) {
+				plugins[i].Fields = schema.Clone(plugins[i].Fields)
+				plugins[i].Fields["config"].(schema.Object)[field] = c.expand(text)
+			}
+		}
+	}
+	return plugins
+}
