@@ -43,6 +43,7 @@ func TestNginxConfigMap(t *testing.T) {
 		{data: "allow-snippet-annotations: 'false'", annotations: "nginx/configuration-snippet: allow all;", want: "allow-snippet-annotations off", unwanted: `"services"`},
 		{data: "enable-real-ip: 'true', use-proxy-protocol: 'true'", want: "proxy_listen", unwanted: "real_ip_from"},
 		{data: "proxy-set-headers: default/headers", annotations: "nginx/x-forwarded-prefix: /p", want: `{"remove":["B"],"set":[{"name":"A","value":"a"},{"name":"X-Forwarded-Prefix"`},
+		{data: "add-headers: default/headers", want: `"C: $host"`},
 		{data: "add-headers: default/none", want: refused, unwanted: `"services"`},
 		{data: "limit-req-status-code: '429'", annotations: "nginx/limit-rps: '1'", want: `"error_code":429`},
 		{data: "force-ssl-redirect: 'true', http-redirect-code: '301'", want: `"https_redirect_status_code":301`},
@@ -53,7 +54,7 @@ func TestNginxConfigMap(t *testing.T) {
 		config.NginxConfigMap = graph.Name{Namespace: "default", Name: "nginx"}
 		g := graph.New(graph.Options{Config: config, Translators: ingress.Translators, Validate: validator.Validate})
 		g.SetUnsupported(c.unsupported)
-		manifests := service + manifest("a", "a.test", "Prefix", "/", c.annotations, "") + "{kind: ConfigMap, metadata: {name: headers}, data: {A: a, B: $geoip_city}}"
+		manifests := service + manifest("a", "a.test", "Prefix", "/", c.annotations, "") + "{kind: ConfigMap, metadata: {name: headers}, data: {A: a, B: $geoip_city, C: $host}}"
 		if c.data != "missing" {
 			manifests += "\n---\n{kind: ConfigMap, metadata: {name: nginx}, data: {" + c.data + "}}"
 		}

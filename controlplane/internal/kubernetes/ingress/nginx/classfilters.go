@@ -137,14 +137,21 @@ func (r *reader) globalHeaders(filters schema.Object, key, filter string) {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.Data)) {
-		switch value := strings.TrimSpace(m.Data[name]); {
+		value := strings.TrimSpace(m.Data[name])
+		set := newDirective("more_set_headers", name+": "+value)
+		if filter == "request_headers" {
+			set = newDirective("proxy_set_header", name, value)
+		}
+		switch {
 		case !strings.Contains(value, "$"):
 			r.changeHeader(filters, key, filter, name, value)
+		case r.canRun(&Directives{}, []directive{set}):
+			r.globals.directives = append(r.globals.directives, set)
 		case filter == "request_headers" && !slices.Contains(ownHeaders, strings.ToLower(name)):
-			r.ignore(key, name+" has a variable, so it is removed from requests; the others apply")
+			r.ignore(key, name+" has an unsupported variable, so it is removed from requests; the others apply")
 			r.changeHeader(filters, key, filter, name, "")
 		default:
-			r.ignore(key, name+" has a variable; the others apply")
+			r.ignore(key, name+" has an unsupported variable; the others apply")
 		}
 	}
 }

@@ -22,6 +22,8 @@ type globals struct {
 	defaults map[string]string
 	auth     []graph.Entity
 	filters  schema.Object
+	// directives set the headers that have variables.
+	directives []directive
 	// redirectStatus and limitStatus are 0 without a ConfigMap.
 	redirectStatus, limitStatus int
 	forbidsSnippets             bool
@@ -99,6 +101,7 @@ func readGlobals(v *graph.View, data map[string]string) globals {
 		r.ignore("http-redirect-code", "expected 301, 302, 307 or 308")
 		g.redirectStatus = http.StatusPermanentRedirect
 	}
+	g.directives = r.globals.directives
 	authKeys := map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(r.unread)) {
 		switch value := r.text(key); {

@@ -36,7 +36,7 @@ type Directives struct {
 // directives must run before the other readers, because it changes the annotations that they see.
 func (r *reader) directives() *Directives {
 	d := &Directives{ing: r.ing, config: schema.Object{}}
-	d.location = r.snippet("configuration-snippet")
+	d.location = slices.Concat(r.globals.directives, r.snippet("configuration-snippet"))
 	d.ownServer = r.snippet("server-snippet")
 	r.copyAuthHeaders(d.location)
 	r.headersWithVariables(d)
