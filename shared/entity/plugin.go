@@ -28,6 +28,8 @@ type Plugin struct {
 	UpdatedAt int64           `json:"updated_at"`
 	// Partials lists the linked partials. Their values have already been copied into Config.
 	Partials []PartialLink `json:"partials,omitempty"`
+	// CounterScope replaces the route's ID in the keys of a rate limiter's counters.
+	CounterScope string `json:"counter_scope,omitempty"`
 }
 
 // Plugins is the kind "plugins": a plugin's config, either global or scoped to a route, service,
@@ -63,6 +65,7 @@ func Plugins(lookup func(name string) (*schema.Schema, bool), compile func(expre
 				orderingField(lookup),
 				conditionField(compile),
 				partialsField(),
+				schema.UUID().Named("counter_scope").AsExtra(),
 			},
 			Present:        withoutPartialElements,
 			PresentOn:      "partials",

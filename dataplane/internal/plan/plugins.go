@@ -132,7 +132,7 @@ func (b *Builder) newInstance(e *entity.Plugin, space string) (*Instance, *failu
 	}
 	scope := pluginhost.Scope{
 		PluginID: e.ID, RouteID: entity.RefID(e.Route), ServiceID: entity.RefID(e.Service), ConsumerID: entity.RefID(e.Consumer),
-		ConsumerGroupID: entity.RefID(e.ConsumerGroup), WorkspaceID: space,
+		ConsumerGroupID: entity.RefID(e.ConsumerGroup), WorkspaceID: space, SharedCounters: e.CounterScope,
 	}
 	body := e.Config
 	if len(body) == 0 {

@@ -18,6 +18,8 @@ import (
 type Scope struct {
 	PluginID                       string
 	RouteID, ServiceID, ConsumerID string
+	// SharedCounters is the config's counter_scope.
+	SharedCounters string
 	// ConsumerGroupID is the config's consumer group. WorkspaceID is its workspace, or "" for the
 	// default one.
 	ConsumerGroupID, WorkspaceID string
@@ -55,6 +57,9 @@ func (e *Env) UsesLua() bool { return e.usesLua.Load() }
 
 // PluginID implements pdk.Env.
 func (e *Env) PluginID() string { return e.scope.PluginID }
+
+// SharedCounters returns the config's counter_scope, for package counter.
+func (e *Env) SharedCounters() string { return e.scope.SharedCounters }
 
 // Scope implements pdk.Env.
 func (e *Env) Scope() (routeID, serviceID, consumerID string) {

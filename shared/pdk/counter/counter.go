@@ -73,8 +73,13 @@ func Open(env pdk.Env, o Options) Store {
 	}
 	workspace, capacity := "", new(eviction.Capacity)
 	if h, ok := env.(Host); ok {
-		if id, _ := h.CounterScope(); id != "" {
+		id, group := h.CounterScope()
+		if id != "" {
 			workspace = "ws:" + id + ":"
+		}
+		if shared := sharedCounters(env); shared != "" && !o.KongKeys {
+			_, _, consumer := env.Scope()
+			o.Namespace = cmp.Or(o.Namespace, shared+consumer+group)
 		}
 		capacity = h.CounterCapacity()
 	}
@@ -125,7 +130,16 @@ func redisPrefix(env pdk.Env, o *Options, workspace, name string) string {
 func scopeKey(env pdk.Env) string {
 	const noID = "00000000-0000-0000-0000-000000000000"
 	route, service, _ := env.Scope()
-	return cmp.Or(route, noID) + ":" + cmp.Or(service, noID) + ":"
+	return cmp.Or(sharedCounters(env), route, noID) + ":" + cmp.Or(service, noID) + ":"
+}
+
+// sharedCounters returns the counter_scope of a config on a route, or "".
+func sharedCounters(env pdk.Env) string {
+	route, _, _ := env.Scope()
+	if h, ok := env.(interface{ SharedCounters() string }); ok && route != "" {
+		return h.SharedCounters()
+	}
+	return ""
 }
 
 func openTable(env pdk.Env, name string, capacity *eviction.Capacity) *table {
