@@ -18,5 +18,8 @@ func (d *DataPlane) portOptions() server.PortOptions {
 // before the first plan is built.
 type serverSockets struct{ d *DataPlane }
 
-func (s serverSockets) SetPorts(ports []uint16) map[uint16]error { return s.d.server.SetPorts(ports) }
-func (s serverSockets) AcceptOnPorts()                           { s.d.server.AcceptOnPorts() }
+func (s serverSockets) SetPorts(ports []uint16, udp map[uint16]bool) map[uint16]error {
+	return s.d.server.SetPorts(ports, udp)
+}
+
+func (s serverSockets) AcceptOnPorts() { s.d.server.AcceptOnPorts() }

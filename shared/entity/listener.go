@@ -39,7 +39,7 @@ var Listeners = &Def{
 			schema.UpdatedAt(),
 			schema.Name().Named("name").AsUnique().AsRequired(),
 			{Name: "port", Type: schema.Integer, Required: true, Between: []float64{1, math.MaxUint16}},
-			schema.OneOf("http", "https", "tls", "tls_passthrough").Named("protocol").Defaults("http").AsRequired(),
+			schema.OneOf("http", "https", "tls", "tls_passthrough", "tcp", "udp").Named("protocol").Defaults("http").AsRequired(),
 			{Name: "hostname", Type: schema.String, Visibility: schema.Public, Check: checkListenerHostname},
 			{Name: "public_port", Type: schema.Integer, Between: []float64{1, math.MaxUint16}},
 			schema.ArrayOf(schema.UUID()).Named("certificates"),
@@ -49,14 +49,14 @@ var Listeners = &Def{
 			schema.Tags(),
 		},
 		Checks: []schema.EntityCheck{{
-			FuncName: "listener_tls", Func: checkListenerTLS, Fields: []string{"protocol", "certificates", "ca_certificates", "verify_client"},
+			FuncName: "listener_tls", Func: checkListenerTLS, Fields: []string{"protocol", "certificates", "ca_certificates", "verify_client", "hostname", "proxy_protocol"},
 		}},
 	}),
 }
 
 var listenersDescriptions = schema.Descriptions{
 	"name":            "Unique name, by which routes attach to the listener.",
-	"port":            "TCP port that data planes open.",
+	"port":            "Port that data planes open.",
 	"protocol":        "Protocol that clients use. https, tls and tls_passthrough can share a port.",
 	"hostname":        "Host or server name that the listener accepts, optionally with a leading wildcard. Unset accepts any.",
 	"public_port":     "Port that clients connect to, if a load balancer maps it to port.",
@@ -83,6 +83,10 @@ func checkListenerTLS(o schema.Object) error {
 	hasCertificates, hasCAs := len(stringElements(o["certificates"])) > 0, len(stringElements(o["ca_certificates"])) > 0
 	const needsTLS = "can only be set when 'protocol' is 'https' or 'tls'"
 	switch verify := o["verify_client"]; {
+	case o["hostname"] != nil && (o["protocol"] == "tcp" || o["protocol"] == "udp"):
+		return schema.Violate("hostname", "cannot be set when 'protocol' is 'tcp' or 'udp'")
+	case o["proxy_protocol"] == true && o["protocol"] == "udp":
+		return schema.Violate("proxy_protocol", "cannot be set when 'protocol' is 'udp'")
 	case terminates && !hasCertificates:
 		return schema.Violate("certificates", "required when 'protocol' is 'https' or 'tls'")
 	case !terminates && hasCertificates:

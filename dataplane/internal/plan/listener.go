@@ -33,7 +33,13 @@ type Listener struct {
 var NoListener = &Listener{Entity: &entity.Listener{}}
 
 // IsStream reports whether the listener serves stream routes.
-func (l *Listener) IsStream() bool { return l.Entity.Protocol == "tls" || l.IsPassthrough() }
+func (l *Listener) IsStream() bool {
+	return l.Entity.Protocol == "tls" || l.IsPassthrough() || isPlainStream(l.Entity)
+}
+
+func isPlainStream(e *entity.Listener) bool { return e.Protocol == "tcp" || e.Protocol == "udp" }
+
+func usesTLS(e *entity.Listener) bool { return e.Protocol != "http" && !isPlainStream(e) }
 
 // IsPassthrough reports whether the listener leaves TLS to the upstream.
 func (l *Listener) IsPassthrough() bool { return l.Entity.Protocol == "tls_passthrough" }
@@ -97,7 +103,7 @@ func (l *Listener) loadCertificates(p *Plan) *failure {
 			return &failure{field: "certificates", message: "unknown certificate " + id}
 		}
 	}
-	if len(l.certificates) == 0 && l.Entity.Protocol != "http" && !l.IsPassthrough() {
+	if len(l.certificates) == 0 && usesTLS(l.Entity) && !l.IsPassthrough() {
 		return &failure{field: "certificates", message: "no usable certificate"}
 	}
 	return nil

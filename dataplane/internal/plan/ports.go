@@ -13,8 +13,8 @@ import (
 // Sockets opens the ports of listeners.
 type Sockets interface {
 	// SetPorts opens the given ports, in that order, and closes all others that it opened before. It
-	// returns why a port is not open, by port.
-	SetPorts(ports []uint16) map[uint16]error
+	// returns why a port is not open, by port. The ports in udp are UDP ports.
+	SetPorts(ports []uint16, udp map[uint16]bool) map[uint16]error
 	// AcceptOnPorts starts accepting connections on the ports that SetPorts opened.
 	AcceptOnPorts()
 }
@@ -26,6 +26,8 @@ type Port struct {
 
 	// oldest is the name of the listener that decided TLS and ProxyProtocol.
 	oldest string
+	// plain is the protocol of that listener if it is tcp or udp.
+	plain string
 	// listeners is indexed by hostKey.
 	listeners map[string]*Listener
 }
@@ -52,11 +54,22 @@ func (p *Port) Listener(name string) *Listener {
 	return cmp.Or(l, p.listeners[""])
 }
 
+// StreamListener returns the port's listener if its protocol is the given one, tcp or udp. It returns nil
+// otherwise, or if p is nil.
+func (p *Port) StreamListener(protocol string) *Listener {
+	if p == nil || p.plain != protocol {
+		return nil
+	}
+	return p.listeners[""]
+}
+
 // conflict returns why a listener cannot join those that the port already has, or nil.
 func (p *Port) conflict(e *entity.Listener) *failure {
 	on := " on port " + strconv.Itoa(e.Port)
 	switch other := p.listeners[hostKey(e)]; {
-	case p.TLS != (e.Protocol != "http"):
+	case p.plain != "" && p.plain != e.Protocol, p.plain == "" && isPlainStream(e):
+		return &failure{field: "protocol", message: "conflicts with listener " + p.oldest + on + ": tcp and udp need a port of their own"}
+	case p.TLS != usesTLS(e):
 		return &failure{field: "protocol", message: "conflicts with listener " + p.oldest + on + ": http cannot share a port with TLS"}
 	case p.ProxyProtocol != e.ProxyProtocol:
 		return &failure{field: "proxy_protocol", message: "differs from that of listener " + p.oldest + on}
@@ -75,23 +88,28 @@ func (n *buildState) buildPorts(p *Plan) {
 	}
 	p.ports = map[uint16]*Port{}
 	var numbers []uint16
+	udp := map[uint16]bool{}
 	for _, e := range listenersByAge(p) {
 		n.holds.unbuilt.Delete("listeners/" + e.ID)
-		if !slices.Contains([]string{"http", "https", "tls", "tls_passthrough"}, e.Protocol) {
+		if !slices.Contains([]string{"http", "https", "tls", "tls_passthrough", "tcp", "udp"}, e.Protocol) {
 			n.holdListener(p, e, config.Omitted, &failure{field: "protocol", message: "this node does not support " + e.Protocol})
 			continue
 		}
 		number := uint16(e.Port)
 		if p.ports[number] == nil {
-			p.ports[number] = &Port{TLS: e.Protocol != "http", ProxyProtocol: e.ProxyProtocol, oldest: e.Name, listeners: map[string]*Listener{}}
+			p.ports[number] = &Port{TLS: usesTLS(e), ProxyProtocol: e.ProxyProtocol, oldest: e.Name, listeners: map[string]*Listener{}}
 			numbers = append(numbers, number)
+			if isPlainStream(e) {
+				p.ports[number].plain = e.Protocol
+				udp[number] = e.Protocol == "udp"
+			}
 		}
 		n.addListener(p, p.ports[number], e)
 	}
 	if n.b.options.Sockets == nil {
 		return
 	}
-	failed := n.b.options.Sockets.SetPorts(numbers)
+	failed := n.b.options.Sockets.SetPorts(numbers, udp)
 	n.portsChanged, p.hasClosedPorts = true, len(failed) > 0
 	for number, err := range failed {
 		for _, l := range p.ports[number].listeners {

@@ -14,8 +14,8 @@ import (
 // The connection can outlive many plans, so each request finds its listener again.
 type ListenerConn struct {
 	p *Proxy
-	// secured is the listener that the server name selected when the connection began. It is nil without
-	// TLS.
+	// secured is the listener that the server name selected when the connection began, or a tcp or udp
+	// listener. It is nil for plain HTTP.
 	secured *plan.Listener
 	// drain makes the connection close after the requests in flight. It may be nil.
 	drain func()
@@ -88,14 +88,14 @@ func (c *ListenerConn) listenerOf(current *plan.Plan, x *pdk.Exchange) (l *plan.
 	if c.secured != nil {
 		bySNI = port.Listener(q.SNI)
 	}
-	if port == nil || port.TLS != (c.secured != nil) || port.TLS && !c.isValidFor(bySNI, q) {
+	if port == nil || port.TLS != (c.secured != nil) || (port.TLS && !c.isValidFor(bySNI, q)) {
 		if c.drain != nil {
 			c.drain()
 		}
 		return plan.NoListener, true
 	}
 	switch l = port.Listener(forwardedHost(&x.Text, q.Host)); {
-	case l == nil:
+	case l == nil, !port.TLS && l.IsStream():
 		return plan.NoListener, false
 	case port.TLS && l != bySNI:
 		return plan.NoListener, true
@@ -126,13 +126,14 @@ func (c *ListenerConn) isValidFor(l *plan.Listener, q *pdk.Request) bool {
 func (rc *requestContext) explainListener() {
 	q := &rc.x.Request
 	port := rc.plan.Port(q.Local.Port())
-	if port == nil || q.Scheme == "udp" {
+	if port == nil || (q.Scheme == "udp") != (port.StreamListener("udp") != nil) {
 		return
 	}
 	rc.conn = &ListenerConn{p: rc.p}
 	if q.Scheme != "http" {
 		l := port.Listener(q.SNI)
-		if q.Scheme == "tcp" || l == nil || l.Blocked || l.IsStream() != q.IsStream() {
+		plain := q.Scheme == "tcp" || q.Scheme == "udp"
+		if plain == port.TLS || l == nil || l.Blocked || l.IsStream() != q.IsStream() {
 			l = plan.NoListener
 		}
 		rc.conn.secured = l

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -23,7 +24,7 @@ type portConn struct {
 	*proxy.ListenerConn
 
 	port *port
-	// secured is the listener that the TLS server name selected, or nil without TLS.
+	// secured is the listener that the TLS server name selected, or a tcp listener. It is nil for plain HTTP.
 	secured *plan.Listener
 	// drain is the function given to Watch.
 	drain func()
@@ -92,6 +93,7 @@ func (s *Server) selectListener(c *portConn, nc net.Conn, i *http1.Info) (buffer
 		}
 	}
 	if !current.TLS {
+		c.secured = current.StreamListener("tcp")
 		return buffered, nil
 	}
 	if i.SNI, buffered, err = peekServerName(&handshakeMeter{Conn: nc, slot: i.Slot}, buffered); err != nil {
@@ -105,7 +107,7 @@ func (s *Server) selectListener(c *portConn, nc net.Conn, i *http1.Info) (buffer
 	return buffered, nil
 }
 
-// servePortStream serves a stream whose server name has been read.
+// servePortStream serves a stream whose server name, if any, has been read.
 func (s *Server) servePortStream(c *portConn, nc net.Conn, buffered []byte, i *http1.Info) {
 	client := &streamClient{s: s, conn: nc, buffered: buffered, info: i, tls: func() tlsSetup { return s.portTLS(c, i.SNI) }}
 	defer context.AfterFunc(c.port.expired, client.abort)()
@@ -113,6 +115,9 @@ func (s *Server) servePortStream(c *portConn, nc net.Conn, buffered []byte, i *h
 		x := &pdk.Exchange{Start: time.Now()}
 		q := &x.Request
 		q.Scheme, q.SNI, q.Peer, q.Local, q.Client = "tls", i.SNI, i.Peer, i.Local, i.Client
+		if c.secured.Entity.Protocol == "tcp" {
+			q.Scheme = "tcp"
+		}
 		return x, nil
 	})
 }
@@ -147,5 +152,14 @@ func (s *Server) speaksPlainHTTP(l *listener) bool {
 		return !l.stream && !l.TLS
 	}
 	current := s.o.Ports.Plan().Port(l.port.number)
-	return current != nil && !current.TLS
+	return current != nil && !current.TLS && current.StreamListener("tcp") == nil
+}
+
+// udpHandler returns the handler of a new session on a UDP socket.
+func (s *Server) udpHandler(l *listener) Handler {
+	if l.port == nil {
+		return s.o.Handler
+	}
+	current := s.o.Ports.Plan().Port(l.port.number).StreamListener("udp")
+	return s.o.Ports.Proxy.NewListenerConn(cmp.Or(current, plan.NoListener), nil)
 }

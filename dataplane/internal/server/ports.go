@@ -30,10 +30,11 @@ type PortOptions struct {
 	GracePeriod time.Duration
 }
 
-// port is an open port of listeners entities. It knows only its number: how a connection is served is
+// port is an open port of listeners entities. It knows only its address: how a connection is served is
 // decided from the current plan, so that editing a listener does not close the socket.
 type port struct {
 	number    uint16
+	udp       bool
 	sockets   []*listener
 	accepting bool
 	// removed is done once the port is closed, and expired once the grace period after that has ended.
@@ -47,7 +48,7 @@ func (l *listener) isRemoved() bool { return l.port != nil && l.port.removed.Err
 var _ plan.Sockets = (*Server)(nil)
 
 // SetPorts implements plan.Sockets. After Shutdown it does nothing.
-func (s *Server) SetPorts(numbers []uint16) map[uint16]error {
+func (s *Server) SetPorts(numbers []uint16, udp map[uint16]bool) map[uint16]error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing.Load() || s.listenersClosed {
@@ -56,7 +57,7 @@ func (s *Server) SetPorts(numbers []uint16) map[uint16]error {
 	old := s.ports
 	s.ports = make(map[uint16]*port, len(numbers))
 	for _, number := range numbers {
-		if p := old[number]; p != nil {
+		if p := old[number]; p != nil && p.udp == udp[number] {
 			s.ports[number] = p
 			delete(old, number)
 		}
@@ -67,7 +68,7 @@ func (s *Server) SetPorts(numbers []uint16) map[uint16]error {
 	failed := map[uint16]error{}
 	for _, number := range numbers {
 		if s.ports[number] == nil {
-			if err := s.openPort(number); err != nil {
+			if err := s.openPort(number, udp[number]); err != nil {
 				failed[number] = err
 			}
 		}
@@ -111,16 +112,24 @@ func (s *Server) acceptOnPort(l *listener) {
 }
 
 // openPort opens a port on every address, or on none. The caller must hold s.mu.
-func (s *Server) openPort(number uint16) error {
-	if err := s.checkPort(number); err != nil {
+func (s *Server) openPort(number uint16, udp bool) error {
+	network := "tcp"
+	open := s.openHTTP
+	if udp {
+		network = "udp"
+		open = openStream
+	}
+	if err := s.checkPort(network, number); err != nil {
 		return err
 	}
-	p := &port{number: number}
+	p := &port{number: number, udp: udp}
 	p.removed, p.remove = context.WithCancel(context.Background())
 	p.expired, p.expire = context.WithCancel(context.Background()) //nolint:gosec // a context without a parent holds no resources
 	for _, address := range s.portAddresses {
 		address.Port, address.Address = int(number), net.JoinHostPort(address.IP, strconv.Itoa(int(number)))
-		l, err := s.openOrStandBy(address, s.openHTTP)
+		address.Network = network
+		address.TLS = false // the plan decides
+		l, err := s.openOrStandBy(address, open)
 		if err != nil {
 			s.closeSockets(p)
 			return err
@@ -135,9 +144,9 @@ func (s *Server) openPort(number uint16) error {
 
 // checkPort returns why a port may not be opened. It must catch the process's own ports, because binding
 // succeeds for those with reuseport or another address.
-func (s *Server) checkPort(number uint16) error {
+func (s *Server) checkPort(network string, number uint16) error {
 	for _, setting := range slices.Sorted(maps.Keys(s.o.Ports.Reserved)) {
-		if slices.ContainsFunc(s.o.Ports.Reserved[setting], func(l settings.Listener) bool { return l.Network == "tcp" && l.Port == int(number) }) {
+		if slices.ContainsFunc(s.o.Ports.Reserved[setting], func(l settings.Listener) bool { return l.Network == network && l.Port == int(number) }) {
 			return fmt.Errorf("port %d is used by %s", number, setting)
 		}
 	}
@@ -166,6 +175,10 @@ func (s *Server) closeSockets(p *port) {
 			s.standby.Add(-1)
 		}
 		_ = l.close()
+		if l.udp != nil { // without a grace period, because sessions would keep the port bound
+			l.udp.abortSessions()
+			_ = l.udp.conn.Close()
+		}
 	}
 }
 

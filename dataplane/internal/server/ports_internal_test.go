@@ -53,10 +53,10 @@ func TestPortLimit(t *testing.T) {
 		defer func() { _ = l.Close() }()
 		ports = append(ports, l.Addr().(*net.TCPAddr).AddrPort().Port())
 	}
-	if failed := s.SetPorts(ports); len(failed) != 1 || failed[ports[1]] == nil || !strings.Contains(failed[ports[1]].Error(), "limit of 1 ports") {
+	if failed := s.SetPorts(ports, nil); len(failed) != 1 || failed[ports[1]] == nil || !strings.Contains(failed[ports[1]].Error(), "limit of 1 ports") {
 		t.Errorf("got %v", failed)
 	}
-	if failed := s.SetPorts(ports[1:]); len(failed) > 0 {
+	if failed := s.SetPorts(ports[1:], nil); len(failed) > 0 {
 		t.Errorf("a removed port made no room: %v", failed)
 	}
 }

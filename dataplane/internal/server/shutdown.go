@@ -50,7 +50,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	var errs [4]error
 	var wg sync.WaitGroup
 	wg.Go(func() { errs[3] = s.streams.drain(ctx) })
-	for _, l := range s.listeners {
+	for _, l := range s.allListeners() {
 		if l.udp != nil {
 			wg.Go(func() { l.udp.drain(ctx) })
 		}

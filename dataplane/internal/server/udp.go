@@ -144,7 +144,7 @@ func (s *Server) serveUDP(l *listener) error {
 				x := &pdk.Exchange{Start: time.Now()}
 				q := &x.Request
 				q.Scheme, q.Peer, q.Client, q.Local = "udp", key.client, key.client, netip.AddrPortFrom(key.local, p.local.Port())
-				s.handleStream(s.o.Handler, x, c)
+				s.handleStream(s.udpHandler(l), x, c)
 			})
 		}
 	}
@@ -186,17 +186,21 @@ func (p *udpListener) drain(ctx context.Context) {
 	drainCtx, cancel := context.WithTimeout(ctx, udpDrainTimeout)
 	defer cancel()
 	if !waitContext(drainCtx, &p.wg) {
-		p.mu.Lock()
-		remaining := slices.Collect(maps.Values(p.sessions))
-		p.mu.Unlock()
-		for _, c := range remaining {
-			c.abort()
-		}
+		p.abortSessions()
 		abortCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 		defer cancel()
 		waitContext(abortCtx, &p.wg)
 	}
 	_ = p.conn.Close()
+}
+
+func (p *udpListener) abortSessions() {
+	p.mu.Lock()
+	remaining := slices.Collect(maps.Values(p.sessions))
+	p.mu.Unlock()
+	for _, c := range remaining {
+		c.abort()
+	}
 }
 
 // udpSession is the client side of a UDP session.
