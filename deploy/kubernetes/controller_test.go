@@ -147,7 +147,7 @@ func checkCRDLifecycle(t *testing.T, a *apiServer) {
 	for _, crd := range listItems[metav1.PartialObjectMetadata](t, a, crds+"?labelSelector=app.kubernetes.io/part-of=sluice") {
 		owned = append(owned, strings.TrimSuffix(crd.GetName(), ".configuration.konghq.com"))
 	}
-	if want := []string{"kongclusterplugins", "kongconsumergroups", "kongplugins", "kongupstreampolicies"}; !slices.Equal(owned, want) {
+	if want := []string{"kongclusterplugins", "kongconsumergroups", "kongplugins", "kongupstreampolicies", "kongvaults", "tcpingresses", "udpingresses"}; !slices.Equal(owned, want) {
 		t.Errorf("the chart's CRDs after the uninstall are %v, want %v", owned, want)
 	}
 	for _, path := range []string{"configuration.konghq.com/v1/kongplugins", "configuration.konghq.com/v1/kongconsumers", "networking.k8s.io/v1/ingressclasses"} {

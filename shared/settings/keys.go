@@ -53,6 +53,8 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 	{Name: "kubernetes_nginx_configmap", Kind: String, Planes: ControlPlane, Own: true, Description: "ConfigMap of ingress-nginx's controller, as namespace/name. Its keys and ingress-nginx's defaults apply to all Ingresses."},
 	{Name: "kubernetes_namespaces", Kind: List, Planes: ControlPlane, Own: true, Description: "Namespaces to watch; unset watches all."},
 	{Name: "kubernetes_proxy_service", Kind: String, Planes: ControlPlane, Own: true, Description: "The data planes' Service, as namespace/name. Ingresses report its addresses, and it is the template for the Service of each Gateway."},
+	{Name: "kubernetes_tcp_services", Kind: String, Planes: ControlPlane, Own: true, Description: "ingress-nginx's tcp-services ConfigMap, as namespace/name. Its keys are ports of stream_listen."},
+	{Name: "kubernetes_udp_services", Kind: String, Planes: ControlPlane, Own: true, Description: "ingress-nginx's udp-services ConfigMap, as namespace/name. Its keys are ports of stream_listen."},
 	{Name: "kubernetes_gateway_ports", Kind: String, Default: "10000-19999", Planes: ControlPlane, Own: true, Description: "Range of ports that data planes open for the listeners of Gateways."},
 	{Name: "kubernetes_cluster_domain", Kind: String, Default: "cluster.local", Planes: ControlPlane, Own: true, Description: "DNS suffix of the cluster's Services."},
 	{Name: "kubernetes_trusted_namespaces", Kind: List, Planes: ControlPlane, Own: true, Description: "Namespaces whose plugins and credentials may use vaults, files, Lua code and other access to the node; * for all."},

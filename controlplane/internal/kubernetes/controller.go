@@ -328,7 +328,13 @@ func (c *Controller) fleet() fleet {
 		held := a.HeldBack[id]
 		if u := c.writer.units[c.writer.owners[catalog.Ref{Kind: held.Kind, ID: id}]]; u != nil {
 			// The node's message could quote a Secret.
-			mark(u, fmt.Sprintf("a data plane holds back %s %s; GET /clustering/data-planes gives the reason", held.Kind, id))
+			message := fmt.Sprintf("a data plane holds back %s %s; GET /clustering/data-planes gives the reason", held.Kind, id)
+			mark(u, message)
+			for _, e := range u.Output.Entities {
+				if e.ID == id && e.Origin != "" {
+					f.heldBack[e.Origin] = message
+				}
+			}
 		}
 	}
 	return f

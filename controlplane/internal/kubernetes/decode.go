@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -17,7 +18,7 @@ import (
 )
 
 // maxConfigMapData is the size in bytes up to which a ConfigMap's data is kept. Translators read lists of
-// headers from small ones, and only CAs from the others.
+// headers from small ones, and only CAs and stream ports from the others.
 const maxConfigMapData = 4 << 10
 
 // item is a decoded object. It is immutable.
@@ -46,10 +47,14 @@ func decode(kind *graph.Kind, u *unstructured.Unstructured) *item {
 		for _, field := range []string{"data", "binaryData"} {
 			data, _ := u.Object[field].(map[string]any)
 			if text, _ := json.Marshal(data); len(text) > maxConfigMapData {
-				maps.DeleteFunc(data, func(key string, _ any) bool { return key != "ca.crt" && key != "cert" && key != "id" })
+				maps.DeleteFunc(data, func(key string, _ any) bool {
+					isPort := strings.Trim(key, "0123456789") == ""
+					return !isPort && key != "ca.crt" && key != "cert" && key != "id"
+				})
 			}
 		}
 	}
+	modernize(kind, u)
 	object := kind.New()
 	if convert(u.Object, object) == nil {
 		return &item{object: object}
@@ -79,6 +84,6 @@ func encode(kind *graph.Kind, object metav1.Object) (*unstructured.Unstructured,
 	if err := convert(object, &u.Object); err != nil {
 		return nil, err
 	}
-	u.SetGroupVersionKind(kind.Resource.GroupVersion().WithKind(kind.Name))
+	u.SetGroupVersionKind(resourceOf(kind, object).GroupVersion().WithKind(kind.Name))
 	return u, nil
 }

@@ -43,7 +43,7 @@ func (c *objectCache) decodeOnce(kind *graph.Kind, u *unstructured.Unstructured)
 	c.mu.Lock()
 	i := c.objects[kind][graph.NameOf(u)]
 	c.mu.Unlock()
-	if i != nil && i.object.GetResourceVersion() == u.GetResourceVersion() && i.object.GetUID() == u.GetUID() {
+	if i != nil && i.object.GetResourceVersion() == u.GetResourceVersion() && i.object.GetUID() == u.GetUID() && resourceOf(kind, i.object) == resourceOf(kind, u) {
 		return i
 	}
 	return decode(kind, u)

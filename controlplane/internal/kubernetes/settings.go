@@ -40,12 +40,18 @@ func readSettings(s *settings.Settings) (config graph.Config, namespaces []strin
 		config.ProxyService = graph.Name{Namespace: namespace, Name: name}
 		expect(isLabel(namespace) && isLabel(name), "kubernetes_proxy_service", service, "namespace/name")
 	}
-	if configMap := s.String("kubernetes_nginx_configmap"); configMap != "" {
-		namespace, name, _ := strings.Cut(configMap, "/")
-		config.NginxConfigMap = graph.Name{Namespace: namespace, Name: name}
-		expect(isLabel(namespace) && len(validation.IsDNS1123Subdomain(name)) == 0, "kubernetes_nginx_configmap", configMap, "namespace/name")
-		expect(len(namespaces) == 0 || slices.Contains(namespaces, namespace), "kubernetes_nginx_configmap", configMap, "a ConfigMap in one of kubernetes_namespaces")
+	configMap := func(key string) graph.Name {
+		value := s.String(key)
+		namespace, name, _ := strings.Cut(value, "/")
+		if value != "" {
+			expect(isLabel(namespace) && len(validation.IsDNS1123Subdomain(name)) == 0, key, value, "namespace/name")
+			expect(len(namespaces) == 0 || slices.Contains(namespaces, namespace), key, value, "a ConfigMap in one of kubernetes_namespaces")
+		}
+		return graph.Name{Namespace: namespace, Name: name}
 	}
+	config.NginxConfigMap = configMap("kubernetes_nginx_configmap")
+	config.TCPServices = configMap("kubernetes_tcp_services")
+	config.UDPServices = configMap("kubernetes_udp_services")
 	ports := s.String("kubernetes_gateway_ports")
 	from, to, _ := strings.Cut(ports, "-")
 	first, firstErr := strconv.ParseUint(strings.TrimSpace(from), 10, 16)

@@ -124,7 +124,7 @@ func (r *reporter) updateStatus(ctx context.Context, t task) error {
 	if err != nil {
 		return err
 	}
-	_, err = r.client.Resource(t.object.Kind.Resource).Namespace(t.object.Name.Namespace).UpdateStatus(ctx, u, metav1.UpdateOptions{FieldManager: fieldManager})
+	_, err = r.client.Resource(resourceOf(t.object.Kind, updated)).Namespace(t.object.Name.Namespace).UpdateStatus(ctx, u, metav1.UpdateOptions{FieldManager: fieldManager})
 	if apierrors.IsNotFound(err) { // deleted, or the CRD has no status
 		return nil
 	}

@@ -16,6 +16,7 @@ func translators() []*graph.Translator {
 		backend.Translators,
 		gateway.Translators,
 		ingress.Translators,
+		ingress.StreamTranslators,
 		kong.Translators,
 	)
 }

@@ -64,13 +64,16 @@ func (w *watcher) run(ctx context.Context) {
 
 // attempt lists and watches until that fails. There are no objects if the CRD or the namespace is missing.
 func (w *watcher) attempt(ctx context.Context) error {
-	err := w.listAndWatch(ctx, w.kind.Resource)
-	if apierrors.IsNotFound(err) && w.kind == kinds.ReferenceGrant.Kind { // before Gateway API 1.5
-		err = w.listAndWatch(ctx, w.kind.Resource.GroupResource().WithVersion("v1beta1"))
-	}
+	err := tryVersions(w.kind, func(r schema.GroupVersionResource) error { return w.listAndWatch(ctx, r) })
 	if apierrors.IsForbidden(err) && w.namespace != "" && w.namespaceIsGone(ctx) { // its Role went with it
 		if !w.absent && w.kind == kinds.Service.Kind {
 			w.log.Warn("the namespace does not exist or is terminating; waiting for it")
+		}
+		return w.markAbsent()
+	}
+	if apierrors.IsForbidden(err) && w.kind.Optional && (w.absent || !w.listed.Load()) {
+		if !w.absent {
+			w.log.Warn("objects of this kind are not served until the controller's role allows list and watch", "resource", w.kind.Resource.GroupResource().String())
 		}
 		return w.markAbsent()
 	}
@@ -116,7 +119,10 @@ func (w *watcher) confirmAbsence(ctx context.Context) error {
 	if err := w.clients.raw.Get().AbsPath("/readyz").Do(ctx).Error(); err != nil {
 		return fmt.Errorf("got 404, and the API server is not ready: %w", err)
 	}
-	_, err := w.clients.reads.Resource(*w.resource.Load()).Namespace(w.namespace).List(ctx, metav1.ListOptions{Limit: 1})
+	err := tryVersions(w.kind, func(r schema.GroupVersionResource) error {
+		_, err := w.clients.reads.Resource(r).Namespace(w.namespace).List(ctx, metav1.ListOptions{Limit: 1})
+		return err
+	})
 	switch {
 	case apierrors.IsNotFound(err):
 		return nil

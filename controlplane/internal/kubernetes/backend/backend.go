@@ -37,7 +37,7 @@ type Ref struct {
 // Options holds what a route sets for its backend. A field that is set overrides the Service's
 // annotations and KongUpstreamPolicy.
 type Options struct {
-	// Protocol is http, https, grpc, grpcs, tcp or tls. Leave it empty for an HTTP route, so that the
+	// Protocol is http, https, grpc, grpcs, tcp, tls or udp. Leave it empty for an HTTP route, so that the
 	// Service decides. With grpc and tcp, the Service can still ask for TLS.
 	Protocol string
 	// Passthrough forwards a stream unchanged, whatever TLS the Service asks for.
@@ -63,13 +63,14 @@ type UpstreamOptions struct {
 type port struct {
 	service graph.Name
 	number  int32
+	udp     bool
 }
 
 func (p port) source() graph.Ref { return graph.Ref{Kind: kinds.Service.Kind, Name: p.service} }
 
 // get returns the Service and its port. It fails only in a unit that is about to lose its callers.
 func (p port) get(v *graph.View) (*corev1.Service, corev1.ServicePort, error) {
-	return findPort(v, p.service, intstr.FromInt32(p.number))
+	return findPort(v, p.service, intstr.FromInt32(p.number), p.udp)
 }
 
 type serviceKey struct {
@@ -99,14 +100,20 @@ func Resolve(v *graph.View, ref Ref) (serviceID string, err error) {
 
 // resolve keeps routes from depending on the Service itself.
 var resolve = graph.NewFunc("backend", nil, func(v *graph.View, ref Ref) result {
-	_, p, err := findPort(v, ref.Service, ref.Port)
+	p, err := ref.find(v)
 	if err != nil {
 		return result{err: err}
 	}
-	return service.Call(v, serviceKey{port{ref.Service, p.Port}, ref.Options})
+	return service.Call(v, serviceKey{p, ref.Options})
 })
 
-func findPort(v *graph.View, name graph.Name, want intstr.IntOrString) (*corev1.Service, corev1.ServicePort, error) {
+func (r Ref) find(v *graph.View) (port, error) {
+	udp := r.Options.Protocol == "udp"
+	_, p, err := findPort(v, r.Service, r.Port, udp)
+	return port{r.Service, p.Port, udp}, err
+}
+
+func findPort(v *graph.View, name graph.Name, want intstr.IntOrString, udp bool) (*corev1.Service, corev1.ServicePort, error) {
 	s := kinds.Service.Get(v, name.Namespace, name.Name)
 	if s == nil {
 		return nil, corev1.ServicePort{}, fmt.Errorf("the Service %s was %w", name, ErrNotFound)
@@ -116,10 +123,10 @@ func findPort(v *graph.View, name graph.Name, want intstr.IntOrString) (*corev1.
 		if want != intstr.FromInt32(p.Port) && want != intstr.FromString(p.Name) {
 			continue
 		}
-		if cmp.Or(p.Protocol, corev1.ProtocolTCP) == corev1.ProtocolTCP {
+		if p.Protocol != corev1.ProtocolSCTP && (p.Protocol == corev1.ProtocolUDP) == udp {
 			return s, p, nil
 		}
-		err = fmt.Errorf("port %s of Service %s: %w %s", want.String(), name, ErrUnsupportedProtocol, p.Protocol)
+		err = fmt.Errorf("port %s of Service %s: %w %s", want.String(), name, ErrUnsupportedProtocol, cmp.Or(p.Protocol, corev1.ProtocolTCP))
 	}
 	if s.Spec.Type == corev1.ServiceTypeExternalName && want.IntVal > 0 && errors.Is(err, ErrNotFound) {
 		return s, corev1.ServicePort{Port: want.IntVal}, nil // such a Service need not list its ports
@@ -184,7 +191,7 @@ func addRefusingService(v *graph.View, k serviceKey, p protocol) string {
 		fields["name"] = k.String()
 	}
 	id := v.Add("", graph.Entity{Kind: "services", Fields: fields})
-	if p.family != "tcp" {
+	if p.family != "tcp" && p.family != "udp" {
 		kong.DenyService(v, "", id, http.StatusInternalServerError)
 	}
 	return id

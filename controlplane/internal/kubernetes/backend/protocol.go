@@ -15,7 +15,7 @@ import (
 
 // protocol is how the data planes talk to a backend.
 type protocol struct {
-	// family is the service's protocol without TLS: http, grpc or tcp.
+	// family is the service's protocol without TLS: http, grpc, tcp or udp.
 	family     string
 	tls, http2 bool
 }
@@ -40,6 +40,9 @@ var protocols = map[string]protocol{
 var withTLS = map[string]string{"http": "https", "grpc": "grpcs", "tcp": "tls"}
 
 func chooseProtocol(s *corev1.Service, port corev1.ServicePort, o Options) (protocol, error) {
+	if o.Protocol == "udp" {
+		return protocol{family: "udp"}, nil
+	}
 	name := s.Annotations[kong.Prefix+"protocol"]
 	if name == "" && port.AppProtocol != nil {
 		// Meshes and cloud load balancers define many other values, which say nothing to a gateway.
@@ -73,7 +76,7 @@ func chooseProtocol(s *corev1.Service, port corev1.ServicePort, o Options) (prot
 // applyProtocol sets a service's protocol and TLS fields.
 func applyProtocol(v *graph.View, s *corev1.Service, port corev1.ServicePort, o Options, p protocol, fields schema.Object) error {
 	policy := tlsPolicyFor(v, graph.NameOf(s), port.Name)
-	if o.Passthrough {
+	if o.Passthrough || p.family == "udp" {
 		policy = nil
 	}
 	fields["protocol"] = p.family

@@ -1,6 +1,8 @@
 package backend
 
 import (
+	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 
@@ -21,11 +23,16 @@ type targetsKey struct {
 	upstreamID string
 }
 
+// String names the unit. The IDs of stored targets depend on this format.
+func (k targetsKey) String() string {
+	return fmt.Sprintf("{{{%s %s} %d} %s}", k.service.Namespace, k.service.Name, k.number, k.upstreamID)
+}
+
 // targets adds the targets of an upstream. It is the only unit that reads EndpointSlices, and has no
 // result, so an endpoint change reruns nothing else. Removing a target lets its requests finish.
 var targets = graph.NewFunc("targets", targetsKey.source, func(v *graph.View, k targetsKey) struct{} {
 	if s, p, err := k.get(v); err == nil {
-		addresses := endpoints(v, s, p.Name)
+		addresses := endpoints(v, s, p)
 		if len(addresses) == 0 {
 			emptyUpstreams.Publish(v, k.upstreamID, struct{}{})
 		}
@@ -44,11 +51,11 @@ var emptyUpstreams graph.Fact[string, struct{}]
 func HasEndpoints(v *graph.View, ref Ref) bool { return hasEndpoints.Call(v, ref) }
 
 var hasEndpoints = graph.NewFunc("has-endpoints", nil, func(v *graph.View, ref Ref) bool {
-	_, p, err := findPort(v, ref.Service, ref.Port)
+	p, err := ref.find(v)
 	if err != nil {
 		return false
 	}
-	u := upstream.Call(v, upstreamKey{port{ref.Service, p.Port}, ref.Options.Upstream})
+	u := upstream.Call(v, upstreamKey{p, ref.Options.Upstream})
 	return u.err == nil && len(emptyUpstreams.Values(v, u.upstreamID)) == 0
 })
 
@@ -59,7 +66,7 @@ func addTarget(v *graph.View, upstreamID, address string) {
 // endpoints returns the addresses that should get new requests. It takes the first of these groups that
 // is not empty: ready in the Service's primary IP family, ready in the other family, and then the same
 // for terminating endpoints that still serve. One family is used, because a dual-stack pod is in both.
-func endpoints(v *graph.View, s *corev1.Service, portName string) []netip.AddrPort {
+func endpoints(v *graph.View, s *corev1.Service, servicePort corev1.ServicePort) []netip.AddrPort {
 	primaryIsIPv6 := len(s.Spec.IPFamilies) > 0 && s.Spec.IPFamilies[0] == corev1.IPv6Protocol
 	var groups [2][2][]netip.AddrPort // by terminating, then by secondary family
 	for _, slice := range slicesByService.List(v, graph.NameOf(s)) {
@@ -67,7 +74,7 @@ func endpoints(v *graph.View, s *corev1.Service, portName string) []netip.AddrPo
 			v.Warn(kinds.Service.Ref(s), "IgnoredEndpoints", "EndpointSlice %s: addressType FQDN is not supported; use an ExternalName Service", slice.Name)
 			continue
 		}
-		port := slicePort(slice, portName)
+		port := slicePort(slice, servicePort)
 		for _, e := range slice.Endpoints {
 			if port == 0 || len(e.Addresses) == 0 || !usable(e.Conditions) {
 				continue
@@ -97,9 +104,9 @@ func usable(c discoveryv1.EndpointConditions) bool {
 }
 
 // slicePort returns the number that a slice has for a port of its Service, or 0.
-func slicePort(slice *discoveryv1.EndpointSlice, name string) uint16 {
+func slicePort(slice *discoveryv1.EndpointSlice, want corev1.ServicePort) uint16 {
 	for _, p := range slice.Ports {
-		if valueOr(p.Name, "") == name && valueOr(p.Protocol, corev1.ProtocolTCP) == corev1.ProtocolTCP {
+		if valueOr(p.Name, "") == want.Name && valueOr(p.Protocol, corev1.ProtocolTCP) == cmp.Or(want.Protocol, corev1.ProtocolTCP) {
 			return uint16(valueOr(p.Port, 0))
 		}
 	}

@@ -22,7 +22,11 @@ type upstreamKey struct {
 
 // String returns the upstream's name.
 func (k upstreamKey) String() string {
-	return fmt.Sprintf("%s.%s.%d%s.svc", k.service.Name, k.service.Namespace, k.number, variant(k.options))
+	suffix := variant(k.options)
+	if k.udp {
+		suffix += ".udp"
+	}
+	return fmt.Sprintf("%s.%s.%d%s.svc", k.service.Name, k.service.Namespace, k.number, suffix)
 }
 
 // upstream adds an upstream and its targets. The id of its result is the upstream's name.

@@ -33,6 +33,7 @@ func translateUpstreamPolicy(v *graph.View, policy *kinds.UpstreamPolicy) {
 		accepted = falseCondition("Accepted", gatewayv1.PolicyReasonInvalid, err)
 		v.Warn(kinds.KongUpstreamPolicy.Ref(policy), "Invalid", "%v", err)
 	}
+	v.KeepStatusIf(kong.IsTrial(v))
 	kinds.KongUpstreamPolicy.SetStatus(v, policy, func(o *kinds.UpstreamPolicy, p graph.Progress) {
 		setAncestors(&o.Status, ancestors, policy.Generation, accepted, kong.Programmed(policy.Generation, p, err))
 	})

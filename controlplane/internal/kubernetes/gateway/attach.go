@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -129,6 +130,8 @@ type placement struct {
 	rank      int
 	// listeners is empty for unmanaged Gateways.
 	listeners []string
+	// ports holds an expression for each TCP or UDP listener of an unmanaged Gateway.
+	ports []string
 	// protocols holds the protocols of the listeners.
 	protocols         []string
 	clientCertificate string
@@ -168,6 +171,9 @@ func addPlacement(list []*placement, to *parent, s section, rank int, hostnames 
 		i, list = len(list), append(list, &placement{hostnames: hostnames, rank: rank, clientCertificate: to.clientCertificate, closed: s.closed})
 	}
 	p := list[i]
+	if to.class.unmanaged && isPlainStream(s.protocol) {
+		p.ports = append(p.ports, fmt.Sprintf("net.dst.port == %d", s.port))
+	}
 	if p.protocols = append(p.protocols, s.protocol); !to.class.unmanaged && !slices.Contains(p.listeners, s.entity) {
 		p.listeners = append(p.listeners, s.entity)
 	}

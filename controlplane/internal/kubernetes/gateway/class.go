@@ -51,7 +51,9 @@ var routeFeatures = []gatewayv1.FeatureName{
 	"HTTPRouteResponseHeaderModification",
 	"HTTPRouteSchemeRedirect",
 	"ReferenceGrant",
+	"TCPRoute",
 	"TLSRoute",
+	"UDPRoute",
 }
 
 // listenerFeatures are the supported features that unmanaged Gateways lack.
@@ -81,10 +83,16 @@ type class struct {
 	refused *problem
 }
 
-// ownsController reports whether this installation writes statuses under a controller name. It acts as
+// ownsController reports whether this installation serves the classes of a controller name. It acts as
 // Kong's controller only if it also took over Kong's IngressClass, so that both can run side by side.
 func ownsController(config *graph.Config, name gatewayv1.GatewayController) bool {
 	return name == controllerName || name == kongControllerName && config.IngressClass == "kong"
+}
+
+// leavesStatus reports whether the statuses under a controller name stay with Kong's controller, because
+// this installation is a trial that publishes no address.
+func leavesStatus(config *graph.Config, name gatewayv1.GatewayController) bool {
+	return name == kongControllerName && config.ProxyService.Name == ""
 }
 
 // classOfGateway returns the class of a Gateway. One whose class is missing stays with the installation
@@ -125,6 +133,7 @@ func translateClass(v *graph.View, object *gatewayv1.GatewayClass) {
 	for _, name := range names {
 		features = append(features, gatewayv1.SupportedFeature{Name: name})
 	}
+	v.KeepStatusIf(leavesStatus(v.Config(), c.controller))
 	kinds.GatewayClass.SetStatus(v, object, func(o *gatewayv1.GatewayClass, _ graph.Progress) {
 		setConditions(&o.Status.Conditions, object.Generation, condition(accepted, c.refused))
 		o.Status.SupportedFeatures = features

@@ -9,26 +9,26 @@ import (
 
 // portClaims holds the listeners of one Gateway that use each port. A listener that is not valid keeps
 // its claim, so that neither a later ListenerSet nor a wildcard listener takes over its hostname.
-type portClaims map[int32][]*listener
+type portClaims map[socket][]*listener
 
 // add claims ports for the listeners of one object. A listener loses a conflict with one that was added
 // before. Within one object there is no winner, and the first keeps the others out.
 func (c portClaims) add(listeners []*listener) {
 	for _, l := range listeners {
-		for _, earlier := range c[l.port] {
+		for _, earlier := range c[l.socket()] {
 			if l.conflict = findConflict(l, earlier); l.conflict != nil {
 				l.displaced = true
 				break
 			}
 		}
 		for _, sibling := range listeners {
-			if l.conflict == nil && sibling != l && sibling.port == l.port && l.protocol != "" && sibling.protocol != "" {
+			if l.conflict == nil && sibling != l && sibling.socket() == l.socket() && l.protocol != "" && sibling.protocol != "" {
 				l.conflict = findConflict(l, sibling)
 			}
 		}
 	}
 	for _, l := range listeners {
-		if l.protocol != "" && !slices.ContainsFunc(c[l.port], func(other *listener) bool { return findConflict(l, other) != nil }) {
+		if l.protocol != "" && !slices.ContainsFunc(c[l.socket()], func(other *listener) bool { return findConflict(l, other) != nil }) {
 			c.claim(l, l.protocol)
 		}
 	}
@@ -37,7 +37,7 @@ func (c portClaims) add(listeners []*listener) {
 // addUnsupported claims the hostnames of listeners with an unsupported protocol on the ports in use.
 func (c portClaims) addUnsupported(listeners []*listener) {
 	for _, l := range listeners {
-		others := c[l.port]
+		others := c[l.socket()]
 		if l.protocol == "" && l.hostname != "" && len(others) > 0 && !slices.ContainsFunc(others, func(other *listener) bool { return other.hostname == l.hostname }) {
 			c.claim(l, others[0].protocol)
 		}
@@ -45,16 +45,16 @@ func (c portClaims) addUnsupported(listeners []*listener) {
 }
 
 func (c portClaims) claim(l *listener, protocol string) {
-	if l.placeholder = "tls_passthrough"; protocol == "http" {
+	if l.placeholder = "tls_passthrough"; protocol == "http" || isPlainStream(protocol) {
 		l.placeholder = protocol
 	}
-	c[l.port] = append(c[l.port], l)
+	c[l.socket()] = append(c[l.socket()], l)
 }
 
 // findConflict returns why l cannot share a port with other. The protocols over TLS can share one.
 func findConflict(l, other *listener) *problem {
 	switch {
-	case l.protocol == "" || (l.protocol == "http") != (other.protocol == "http"):
+	case l.protocol == "" || (l.protocol == "http") != (other.protocol == "http"), isPlainStream(l.protocol), isPlainStream(other.protocol):
 		return newProblem(gatewayv1.ListenerReasonProtocolConflict, "another listener uses port %d with another protocol", l.port)
 	case l.hostname == other.hostname:
 		return newProblem(gatewayv1.ListenerReasonHostnameConflict, "another listener uses port %d with the same hostname", l.port)

@@ -31,6 +31,7 @@ func routeCounter(v *graph.View, key parentKey) func([]gatewayv1.ListenerStatus)
 	if p == nil || !p.class.served {
 		return nil
 	}
+	v.KeepStatusIf(leavesStatus(v.Config(), p.class.controller))
 	counts := attachedRoutes.Values(v, key)
 	return func(list []gatewayv1.ListenerStatus) []gatewayv1.ListenerStatus {
 		for _, s := range p.sections {

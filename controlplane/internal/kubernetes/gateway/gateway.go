@@ -28,6 +28,8 @@ var Translators = []*graph.Translator{
 	graph.NewTranslator("httproute", kinds.HTTPRoute, translateHTTPRoute),
 	graph.NewTranslator("grpcroute", kinds.GRPCRoute, translateGRPCRoute),
 	graph.NewTranslator("tlsroute", kinds.TLSRoute, translateTLSRoute),
+	graph.NewTranslator("tcproute", kinds.TCPRoute, translateTCPRoute),
+	graph.NewTranslator("udproute", kinds.UDPRoute, translateUDPRoute),
 }
 
 // gateway is a validated Gateway.

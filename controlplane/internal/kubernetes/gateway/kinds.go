@@ -46,15 +46,39 @@ func translateGRPCRoute(v *graph.View, object *gatewayv1.GRPCRoute) {
 func translateTLSRoute(v *graph.View, object *gatewayv1.TLSRoute) {
 	var rules []ruleSpec
 	for _, spec := range object.Spec.Rules {
-		rule := ruleSpec{matches: []match{{terms: []string{routing.Predicate("net.protocol", "==", "tls")}}}}
-		for _, ref := range spec.BackendRefs {
-			rule.BackendRefs = append(rule.BackendRefs, gatewayv1.HTTPBackendRef{BackendRef: ref})
-		}
-		rules = append(rules, rule)
+		rules = append(rules, streamRule("tls", spec.BackendRefs))
 	}
 	r := route{v: v, ref: kinds.TLSRoute.Ref(object), object: object, backendProtocol: "tcp"}
 	update := r.translate(object.Spec.CommonRouteSpec, object.Spec.Hostnames, rules)
 	kinds.TLSRoute.SetStatus(v, object, func(o *gatewayv1.TLSRoute, _ graph.Progress) { update(&o.Status.RouteStatus) })
+}
+
+func translateTCPRoute(v *graph.View, object *gatewayv1.TCPRoute) {
+	var rules []ruleSpec
+	for _, spec := range object.Spec.Rules {
+		rules = append(rules, streamRule("tcp", spec.BackendRefs))
+	}
+	r := route{v: v, ref: kinds.TCPRoute.Ref(object), object: object, backendProtocol: "tcp"}
+	update := r.translate(object.Spec.CommonRouteSpec, nil, rules)
+	kinds.TCPRoute.SetStatus(v, object, func(o *gatewayv1.TCPRoute, _ graph.Progress) { update(&o.Status.RouteStatus) })
+}
+
+func translateUDPRoute(v *graph.View, object *gatewayv1.UDPRoute) {
+	var rules []ruleSpec
+	for _, spec := range object.Spec.Rules {
+		rules = append(rules, streamRule("udp", spec.BackendRefs))
+	}
+	r := route{v: v, ref: kinds.UDPRoute.Ref(object), object: object, backendProtocol: "udp"}
+	update := r.translate(object.Spec.CommonRouteSpec, nil, rules)
+	kinds.UDPRoute.SetStatus(v, object, func(o *gatewayv1.UDPRoute, _ graph.Progress) { update(&o.Status.RouteStatus) })
+}
+
+func streamRule(protocol string, backends []gatewayv1.BackendRef) ruleSpec {
+	rule := ruleSpec{matches: []match{{terms: []string{routing.Predicate("net.protocol", "==", protocol)}}}}
+	for _, ref := range backends {
+		rule.BackendRefs = append(rule.BackendRefs, gatewayv1.HTTPBackendRef{BackendRef: ref})
+	}
+	return rule
 }
 
 // convertMatches converts the matches of a rule. A rule without matches has one that is empty.

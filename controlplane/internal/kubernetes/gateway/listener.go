@@ -34,6 +34,11 @@ type section struct {
 	displaced bool
 }
 
+func (s *section) socket() socket { return socket{s.port, s.protocol == "udp"} }
+
+// isPlainStream reports whether a listener's protocol has no hostnames.
+func isPlainStream(protocol string) bool { return protocol == "tcp" || protocol == "udp" }
+
 // listener is a validated listener of a Gateway or ListenerSet.
 type listener struct {
 	section
@@ -83,8 +88,16 @@ func resolveListener(v *graph.View, object *gatewayv1.Gateway, c class, owner gr
 		if l.protocol, l.kinds = "tls", []gatewayv1.Kind{"TLSRoute"}; passthrough {
 			l.protocol = "tls_passthrough"
 		}
+	case gatewayv1.TCPProtocolType, gatewayv1.UDPProtocolType:
+		protocol := strings.ToLower(string(spec.Protocol))
+		if !c.unmanaged && !v.Supports("listeners.protocol="+protocol) {
+			l.refused = newProblem(gatewayv1.ListenerReasonUnsupportedProtocol, "protocol %s needs an upgrade of all data planes", spec.Protocol)
+			return l
+		}
+		l.protocol = protocol
+		l.kinds = []gatewayv1.Kind{gatewayv1.Kind(spec.Protocol + "Route")}
 	default:
-		l.refused = newProblem(gatewayv1.ListenerReasonUnsupportedProtocol, "protocol %s is not supported, only HTTP, HTTPS and TLS", spec.Protocol)
+		l.refused = newProblem(gatewayv1.ListenerReasonUnsupportedProtocol, "protocol %s is not supported, only HTTP, HTTPS, TLS, TCP and UDP", spec.Protocol)
 		return l
 	}
 	if len(tls.Options) > 0 {

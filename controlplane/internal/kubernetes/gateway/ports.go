@@ -1,11 +1,13 @@
 package gateway
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
@@ -14,8 +16,32 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
 )
 
+// socket is a port of a Gateway. TCP and UDP can use the same number.
+type socket struct {
+	port int32
+	udp  bool
+}
+
+func (s socket) String() string {
+	if s.udp {
+		return fmt.Sprintf("%d-udp", s.port)
+	}
+	return strconv.Itoa(int(s.port))
+}
+
+func (s socket) protocol() corev1.Protocol {
+	if s.udp {
+		return corev1.ProtocolUDP
+	}
+	return corev1.ProtocolTCP
+}
+
+func (s socket) compare(other socket) int {
+	return cmp.Or(cmp.Compare(s.port, other.port), cmp.Compare(s.protocol(), other.protocol()))
+}
+
 // portMap maps the ports of a Gateway to ports of the data planes.
-type portMap map[int32]int32
+type portMap map[socket]int32
 
 // gatewayPorts returns a Gateway's ports. It is a unit so that other Gateways do not rerun with allPorts.
 var gatewayPorts = graph.NewFunc("gateway-ports", nil, func(v *graph.View, name graph.Name) portMap {
@@ -25,20 +51,20 @@ var gatewayPorts = graph.NewFunc("gateway-ports", nil, func(v *graph.View, name 
 // wantedPorts returns the sorted ports that a Gateway needs. They include those of listeners that are
 // not valid, so that a missing Secret does not change a load balancer. The result is nil if the Gateway
 // gets no Service.
-var wantedPorts = graph.NewFunc("gateway-wanted-ports", nil, func(v *graph.View, name graph.Name) []int32 {
+var wantedPorts = graph.NewFunc("gateway-wanted-ports", nil, func(v *graph.View, name graph.Name) []socket {
 	g := resolveGateway.Call(v, name)
 	if g == nil || !g.class.served || g.class.unmanaged {
 		return nil
 	}
-	ports := []int32{}
+	ports := []socket{}
 	for _, listeners := range append(slices.Collect(maps.Values(g.sets)), g.listeners) {
 		for _, l := range listeners {
 			if l.protocol != "" {
-				ports = append(ports, l.port)
+				ports = append(ports, l.socket())
 			}
 		}
 	}
-	slices.Sort(ports)
+	slices.SortFunc(ports, socket.compare)
 	return slices.Compact(ports)
 })
 
@@ -66,8 +92,9 @@ var allPorts = graph.NewFunc("gateway-port-allocation", nil, func(v *graph.View,
 			recorded[service.Name] = portMap{}
 		}
 		for _, port := range service.Spec.Ports {
-			if pool.take(port.TargetPort.IntVal) && recorded[service.Name][port.Port] == 0 {
-				recorded[service.Name][port.Port] = port.TargetPort.IntVal
+			key := socket{port.Port, port.Protocol == corev1.ProtocolUDP}
+			if pool.take(port.TargetPort.IntVal) && recorded[service.Name][key] == 0 {
+				recorded[service.Name][key] = port.TargetPort.IntVal
 			}
 		}
 	}
@@ -80,7 +107,7 @@ var allPorts = graph.NewFunc("gateway-port-allocation", nil, func(v *graph.View,
 		for _, port := range wanted {
 			if target := previous[port]; target != 0 {
 				ports[port] = target
-			} else if target = pool.allocate(fmt.Sprintf("%s:%d", name, port)); target != 0 {
+			} else if target = pool.allocate(fmt.Sprintf("%s:%s", name, port)); target != 0 {
 				ports[port] = target
 			}
 		}

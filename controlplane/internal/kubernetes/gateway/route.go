@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -18,16 +19,16 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// route translates an HTTPRoute, GRPCRoute or TLSRoute to one routes entity for each match and
-// placement.
+// route translates a route of any kind to one routes entity for each match and placement.
 type route struct {
 	v      *graph.View
 	ref    graph.Ref
 	object metav1.Object
-	// backendProtocol is grpc, tcp, or empty for HTTP.
+	// backendProtocol is grpc, tcp, udp, or empty for HTTP.
 	backendProtocol string
 
 	attachments []attachment
+	groups      kong.RouteGroups
 	// annotated and conditions are what annotations add to every entity.
 	annotated  schema.Object
 	conditions routing.Conditions
@@ -35,7 +36,7 @@ type route struct {
 	unresolved *problem
 }
 
-func (r *route) isStream() bool { return r.backendProtocol == "tcp" }
+func (r *route) isStream() bool { return isPlainStream(r.backendProtocol) }
 
 // translate adds the route's entities, and returns the function that updates its status.
 func (r *route) translate(common gatewayv1.CommonRouteSpec, hostnames []gatewayv1.Hostname, specs []ruleSpec) func(*gatewayv1.RouteStatus) {
@@ -87,7 +88,7 @@ func (r *route) readAnnotations() error {
 	r.annotated = schema.Object{}
 	invalid := kong.ApplyRouteAnnotations(r.object.GetAnnotations(), r.annotated)
 	if r.isStream() && (r.annotated["methods"] != nil || r.annotated["headers"] != nil) {
-		return errors.New("annotations cannot make a TLSRoute match methods or headers")
+		return fmt.Errorf("annotations cannot make a %s match methods or headers", r.ref.Kind.Name)
 	}
 	if protocols, _ := r.annotated["protocols"].([]any); r.backendProtocol == "grpc" && slices.Equal(protocols, []any{"https"}) {
 		r.annotated["protocols"] = []any{"grpcs"}
@@ -133,11 +134,19 @@ func (r *route) addRule(rule *rule, index int, p *placement) {
 		maps.Copy(fields, rule.timeouts)
 		rule.filters.setOn(fields, m.prefix)
 		id := targets.addRoute(r.v, name, fields, m.prefix)
-		rule.plugins.Attach(r.v, name, "route", id)
+		r.groups.Attach(r.v, rule.plugins, kongRoute(rule, m), name, id)
 		if rule.filters.cors != nil {
 			r.v.Add(name+" cors", graph.Entity{Kind: "plugins", Fields: corsPlugin(rule.filters.cors, id), Tenant: true})
 		}
 	}
+}
+
+// kongRoute identifies the route that Kong's controller would give a match. It merges those that differ
+// only in their paths.
+func kongRoute(rule *rule, m match) string {
+	terms := slices.DeleteFunc(slices.Clone(m.terms), func(term string) bool { return strings.Contains(term, "http.path ") })
+	text, _ := json.Marshal([]any{terms, rule.BackendRefs, rule.Filters}) // they were decoded from JSON
+	return string(text)
 }
 
 // deny makes a route refuse everything. Leaving it out would let a broader route serve its requests.
@@ -153,7 +162,7 @@ func (r *route) deny(key, id string) {
 func (r *route) matchFields(rule *rule, m match, p *placement) schema.Object {
 	fields, host := schema.Object{"strip_path": false, "preserve_host": true}, "http.host"
 	switch plain := len(p.listeners) > 0 || slices.Contains(p.protocols, "http"); {
-	case r.isStream() && len(p.listeners) == 0:
+	case r.isStream() && len(p.listeners) == 0, isPlainStream(p.protocols[0]):
 		fields, host = schema.Object{"protocols": []any{p.protocols[0]}}, "tls.sni"
 	case r.isStream():
 		fields, host = schema.Object{"protocols": []any{"tls"}}, "tls.sni" // the listener decides on passthrough
@@ -166,7 +175,7 @@ func (r *route) matchFields(rule *rule, m match, p *placement) schema.Object {
 	default:
 		fields["protocols"] = []any{"https"}
 	}
-	var hosts []string
+	hosts := slices.Clone(p.ports) // a placement has ports or hostnames
 	for _, hostname := range p.hostnames {
 		hosts = append(hosts, routing.Hostname(host, hostname))
 	}

@@ -37,7 +37,9 @@ func (r *route) status(refused, partial *problem) func(*gatewayv1.RouteStatus) {
 		if partial != nil && a.refused == nil {
 			status.Conditions = append(status.Conditions, trueBecause(partiallyInvalid, partial))
 		}
-		ours = append(ours, status)
+		if !leavesStatus(r.v.Config(), status.ControllerName) {
+			ours = append(ours, status)
+		}
 		for _, s := range a.sections {
 			if key := (listenerKey{a.key, s.name}); refused == nil && !counted[key] {
 				counted[key] = true
@@ -48,7 +50,8 @@ func (r *route) status(refused, partial *problem) func(*gatewayv1.RouteStatus) {
 	generation, config := r.object.GetGeneration(), r.v.Config()
 	return func(status *gatewayv1.RouteStatus) {
 		status.Parents = slices.DeleteFunc(status.Parents, func(p gatewayv1.RouteParentStatus) bool {
-			return ownsController(config, p.ControllerName) && indexOfParent(ours, p) < 0 && !slices.ContainsFunc(others, func(o gatewayv1.RouteParentStatus) bool { return sameParent(o, p) })
+			owned := ownsController(config, p.ControllerName) && !leavesStatus(config, p.ControllerName)
+			return owned && indexOfParent(ours, p) < 0 && !slices.ContainsFunc(others, func(o gatewayv1.RouteParentStatus) bool { return sameParent(o, p) })
 		})
 		for _, p := range ours {
 			i := indexOfParent(status.Parents, p)

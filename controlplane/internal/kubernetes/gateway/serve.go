@@ -44,6 +44,7 @@ func translateGateway(v *graph.View, object *gatewayv1.Gateway) {
 			sets++
 		}
 	}
+	v.KeepStatusIf(leavesStatus(v.Config(), g.class.controller))
 	kinds.Gateway.SetStatus(v, object, func(o *gatewayv1.Gateway, p graph.Progress) {
 		setConditions(&o.Status.Conditions, object.Generation, append(slices.Clip(conditions), condition(programmed, cmp.Or(notProgrammed, exposed.unreachable, pending(p))))...)
 		o.Status.Addresses, o.Status.AttachedListenerSets = exposed.addresses, &sets
@@ -84,6 +85,7 @@ func translateListenerSet(v *graph.View, object *gatewayv1.ListenerSet) {
 		refused.warn(v, ref)
 		acceptance = condition(accepted, refused)
 	}
+	v.KeepStatusIf(leavesStatus(v.Config(), g.class.controller))
 	kinds.ListenerSet.SetStatus(v, object, func(o *gatewayv1.ListenerSet, p graph.Progress) {
 		setConditions(&o.Status.Conditions, object.Generation, acceptance, condition(programmed, cmp.Or(refused, served.stopped, served.exhausted, pending(p))))
 		updateEntries(o, func(list []gatewayv1.ListenerStatus) []gatewayv1.ListenerStatus {
@@ -113,7 +115,7 @@ func serve(v *graph.View, owner graph.Ref, g *gateway, listeners []*listener, po
 	proxyProtocol := template != nil && template.Annotations[proxyProtocolAnnotation] == "true"
 	for _, shared := range listeners {
 		l := *shared
-		if l.invalid() == nil && !g.class.unmanaged && ports[l.port] == 0 {
+		if l.invalid() == nil && !g.class.unmanaged && ports[l.socket()] == 0 {
 			l.refused = newProblem(gatewayv1.ListenerReasonPortUnavailable, "all ports of kubernetes_gateway_ports are in use")
 			s.exhausted = newProblem(gatewayv1.GatewayReasonNoResources, "listener %s: %s", l.name, l.refused.message)
 		}
@@ -126,11 +128,11 @@ func serve(v *graph.View, owner graph.Ref, g *gateway, listeners []*listener, po
 		case valid && g.class.unmanaged:
 			serveUnmanaged(v, owner, &l, proxyService(v))
 		case valid:
-			v.Add(string(l.name), listenerEntity(&l, ports[l.port], proxyProtocol))
-		case g.refused == nil && l.placeholder != "" && ports[l.port] != 0:
+			v.Add(string(l.name), listenerEntity(&l, ports[l.socket()], proxyProtocol))
+		case g.refused == nil && l.placeholder != "" && ports[l.socket()] != 0:
 			// No route refers to this name, so the placeholder closes TLS connections and responds to HTTP with 404.
 			placeholder := &listener{section: section{entity: l.entity + "_invalid", port: l.port, protocol: l.placeholder, hostname: l.hostname}}
-			if e := listenerEntity(placeholder, ports[l.port], proxyProtocol); v.Validate(e) == nil {
+			if e := listenerEntity(placeholder, ports[l.socket()], proxyProtocol); v.Validate(e) == nil {
 				v.Add(string(l.name), e)
 			}
 		}
@@ -144,7 +146,7 @@ func listenerEntity(l *listener, port int32, proxyProtocol bool) graph.Entity {
 	setText(fields, "verify_client", l.verifyClient)
 	setList(fields, "certificates", l.certificates)
 	setList(fields, "ca_certificates", l.caCertificates)
-	if proxyProtocol {
+	if proxyProtocol && l.protocol != "udp" {
 		fields["proxy_protocol"] = true
 	}
 	return graph.Entity{Kind: "listeners", Fields: fields}

@@ -159,9 +159,9 @@ func newService(template *corev1.Service, name string, ports portMap) *corev1.Se
 			service.Annotations[key] = value
 		}
 	}
-	for _, port := range slices.Sorted(maps.Keys(ports)) {
+	for _, s := range slices.SortedFunc(maps.Keys(ports), socket.compare) {
 		service.Spec.Ports = append(service.Spec.Ports, corev1.ServicePort{
-			Name: fmt.Sprintf("port-%d", port), Protocol: corev1.ProtocolTCP, Port: port, TargetPort: intstr.FromInt32(ports[port]),
+			Name: "port-" + s.String(), Protocol: s.protocol(), Port: s.port, TargetPort: intstr.FromInt32(ports[s]),
 		})
 	}
 	return service

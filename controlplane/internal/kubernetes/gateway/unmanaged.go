@@ -15,6 +15,9 @@ import (
 
 // serveUnmanaged offers a listener's certificate on the ports that the data planes already have.
 func serveUnmanaged(v *graph.View, owner graph.Ref, l *listener, proxy *corev1.Service) {
+	if isPlainStream(l.protocol) { // its routes match its port, which may be in another Service
+		return
+	}
 	if proxy != nil && !slices.ContainsFunc(proxy.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == l.port }) {
 		v.Warn(owner, string(gatewayv1.ListenerReasonPortUnavailable), "listener %s: Service %s has no port %d; routes are served on the ports that it has", l.name, graph.NameOf(proxy), l.port)
 	}

@@ -15,6 +15,8 @@ type Config struct {
 	ProxyService Name
 	// NginxConfigMap is the ConfigMap of ingress-nginx's controller. It is zero if the operator named none.
 	NginxConfigMap Name
+	// TCPServices and UDPServices are ingress-nginx's ConfigMaps of streams, or zero.
+	TCPServices, UDPServices Name
 	// FirstGatewayPort and LastGatewayPort bound the ports that data planes open for Gateways.
 	FirstGatewayPort, LastGatewayPort int
 	// ClusterDomain is the DNS suffix of Services, such as "cluster.local".

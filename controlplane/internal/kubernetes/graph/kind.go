@@ -46,6 +46,10 @@ type Kind struct {
 	Name          string
 	Resource      schema.GroupVersionResource
 	ClusterScoped bool
+	// OlderVersions are read, in this order, if the cluster does not serve the version of Resource.
+	OlderVersions []string
+	// Optional is set if the roles of an earlier release do not allow reading the kind.
+	Optional bool
 	// ReadsStatus is set if translators depend on the status of this kind. Otherwise an update of only
 	// the status, such as the controller's own, reruns nothing.
 	ReadsStatus bool

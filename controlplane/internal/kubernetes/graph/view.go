@@ -23,6 +23,8 @@ type Entity struct {
 	Sensitive []string
 	// Kept means that the stored version stays as it is; see View.Keep.
 	Kept bool
+	// Origin names another unit that prepared the entity. It is not programmed while the entity is held back.
+	Origin string
 }
 
 // Event is a warning about an object. Its message must not contain the content of a Secret.
@@ -70,6 +72,7 @@ type View struct {
 	facts        []fact
 	output       Output
 	lacksPlugin  bool
+	keepsStatus  bool
 }
 
 func (v *View) dependOn(key any) { v.dependencies[key] = struct{}{} }
@@ -130,8 +133,17 @@ func (v *View) Warn(object Ref, reason, format string, arguments ...any) {
 	v.output.Events = append(v.output.Events, Event{object, reason, OneLine(fmt.Sprintf(format, arguments...))})
 }
 
+// UnitName returns the name of the running unit.
+func (v *View) UnitName() string { return v.unit.Name }
+
+// KeepStatusIf makes later calls of SetStatus change nothing if another controller owns the status.
+func (v *View) KeepStatusIf(foreign bool) { v.keepsStatus = foreign }
+
 // SetStatus registers the function that updates an object's status; see Status.
 func (t Type[T]) SetStatus(v *View, object *T, update func(o *T, p Progress)) {
+	if v.keepsStatus {
+		update = func(*T, Progress) {}
+	}
 	v.output.Statuses = append(v.output.Statuses, Status{t.Ref(object), func(o metav1.Object, p Progress) { update(any(o).(*T), p) }})
 }
 

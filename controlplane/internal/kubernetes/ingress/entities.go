@@ -104,7 +104,8 @@ func (t *translation) addVariant(r route, x variant) {
 			}})
 		}
 	}
-	t.plugins.Attach(t.v, key, "route", id)
+	group := fmt.Sprint(r.rule.host, " ", r.rule.backend.Service) // one route in Kong's controller
+	t.groups.Attach(t.v, t.plugins, group, key, id)
 	for _, plugin := range r.plugins {
 		plugin.Fields = schema.Clone(plugin.Fields)
 		plugin.Fields["route"] = graph.Reference(id)

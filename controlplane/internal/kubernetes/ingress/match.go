@@ -48,6 +48,9 @@ func (t *translation) parsePath(r rule, s server) (path, error) {
 		return path{kind: anyPath}, nil
 	case marked && r.pathType == networkingv1.PathTypeImplementationSpecific && !t.class.nginx:
 		p = path{kind: kongRegex, text: "^" + pattern, length: len(pattern)}
+	case marked && r.pathType == networkingv1.PathTypePrefix && !t.class.nginx && strings.HasPrefix(pattern, "/"): // not /~alice
+		pattern = strings.TrimRight(pattern, "/")
+		p = path{kind: kongRegex, text: "^(?:" + pattern + ")(?:/|$)", length: len(pattern)}
 	case s.regex && !nginx.IsChallenge(r.path) && (nginx.UsesRegex(t.ing, r.path) || compiles(r.path)): // another Ingress cannot break this one
 		pattern, p = r.path, path{kind: nginxRegex, text: "(?i)^(?:" + r.path + ")", length: len(r.path)}
 	case r.pathType == networkingv1.PathTypeExact:

@@ -33,6 +33,7 @@ type translation struct {
 	nginx      *nginx.Settings
 
 	routes []route
+	groups kong.RouteGroups
 	// err is the first reason to refuse all requests.
 	err error
 }

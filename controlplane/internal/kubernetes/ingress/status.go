@@ -37,11 +37,15 @@ func translateStatus(v *graph.View, ing *networkingv1.Ingress) {
 		return
 	}
 	kinds.Ingress.SetStatus(v, ing, func(ing *networkingv1.Ingress, _ graph.Progress) {
-		switch status := &ing.Status.LoadBalancer; {
-		case served:
-			status.Ingress = addresses
-		case reflect.DeepEqual(status.Ingress, addresses):
-			status.Ingress = nil
-		}
+		setAddresses(&ing.Status.LoadBalancer, addresses, served)
 	})
+}
+
+func setAddresses(status *networkingv1.IngressLoadBalancerStatus, addresses []networkingv1.IngressLoadBalancerIngress, served bool) {
+	switch {
+	case served:
+		status.Ingress = addresses
+	case reflect.DeepEqual(status.Ingress, addresses):
+		status.Ingress = nil
+	}
 }

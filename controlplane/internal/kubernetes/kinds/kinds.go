@@ -18,6 +18,7 @@ var (
 	gateway    = schema.GroupVersion{Group: gatewayv1.GroupName, Version: "v1"}
 	kong       = schema.GroupVersion{Group: KongGroup, Version: "v1"}
 	kongBeta   = schema.GroupVersion{Group: KongGroup, Version: "v1beta1"}
+	kongAlpha  = schema.GroupVersion{Group: KongGroup, Version: "v1alpha1"}
 )
 
 // The built-in resources.
@@ -33,14 +34,16 @@ var (
 
 // The resources of the Gateway API.
 var (
-	GatewayClass     = graph.NewType[gatewayv1.GatewayClass](graph.Kind{Name: "GatewayClass", Resource: gateway.WithResource("gatewayclasses"), ClusterScoped: true})
-	Gateway          = graph.NewType[gatewayv1.Gateway](graph.Kind{Name: "Gateway", Resource: gateway.WithResource("gateways")})
+	GatewayClass     = graph.NewType[gatewayv1.GatewayClass](graph.Kind{Name: "GatewayClass", Resource: gateway.WithResource("gatewayclasses"), OlderVersions: []string{"v1beta1", "v1alpha2"}, ClusterScoped: true})
+	Gateway          = graph.NewType[gatewayv1.Gateway](graph.Kind{Name: "Gateway", Resource: gateway.WithResource("gateways"), OlderVersions: []string{"v1beta1", "v1alpha2"}})
 	ListenerSet      = graph.NewType[gatewayv1.ListenerSet](graph.Kind{Name: "ListenerSet", Resource: gateway.WithResource("listenersets")})
-	HTTPRoute        = graph.NewType[gatewayv1.HTTPRoute](graph.Kind{Name: "HTTPRoute", Resource: gateway.WithResource("httproutes")})
-	GRPCRoute        = graph.NewType[gatewayv1.GRPCRoute](graph.Kind{Name: "GRPCRoute", Resource: gateway.WithResource("grpcroutes")})
-	TLSRoute         = graph.NewType[gatewayv1.TLSRoute](graph.Kind{Name: "TLSRoute", Resource: gateway.WithResource("tlsroutes")})
-	ReferenceGrant   = graph.NewType[gatewayv1.ReferenceGrant](graph.Kind{Name: "ReferenceGrant", Resource: gateway.WithResource("referencegrants")})
-	BackendTLSPolicy = graph.NewType[gatewayv1.BackendTLSPolicy](graph.Kind{Name: "BackendTLSPolicy", Resource: gateway.WithResource("backendtlspolicies")})
+	HTTPRoute        = graph.NewType[gatewayv1.HTTPRoute](graph.Kind{Name: "HTTPRoute", Resource: gateway.WithResource("httproutes"), OlderVersions: []string{"v1beta1", "v1alpha2"}})
+	GRPCRoute        = graph.NewType[gatewayv1.GRPCRoute](graph.Kind{Name: "GRPCRoute", Resource: gateway.WithResource("grpcroutes"), OlderVersions: []string{"v1alpha2"}})
+	TLSRoute         = graph.NewType[gatewayv1.TLSRoute](graph.Kind{Name: "TLSRoute", Resource: gateway.WithResource("tlsroutes"), OlderVersions: []string{"v1alpha3", "v1alpha2"}})
+	TCPRoute         = graph.NewType[gatewayv1.TCPRoute](graph.Kind{Name: "TCPRoute", Resource: gateway.WithResource("tcproutes"), OlderVersions: []string{"v1alpha2"}, Optional: true})
+	UDPRoute         = graph.NewType[gatewayv1.UDPRoute](graph.Kind{Name: "UDPRoute", Resource: gateway.WithResource("udproutes"), OlderVersions: []string{"v1alpha2"}, Optional: true})
+	ReferenceGrant   = graph.NewType[gatewayv1.ReferenceGrant](graph.Kind{Name: "ReferenceGrant", Resource: gateway.WithResource("referencegrants"), OlderVersions: []string{"v1beta1", "v1alpha2"}})
+	BackendTLSPolicy = graph.NewType[gatewayv1.BackendTLSPolicy](graph.Kind{Name: "BackendTLSPolicy", Resource: gateway.WithResource("backendtlspolicies"), OlderVersions: []string{"v1alpha3", "v1alpha2"}})
 )
 
 // Kong's resources.
@@ -50,6 +53,9 @@ var (
 	KongConsumer       = graph.NewType[Consumer](graph.Kind{Name: "KongConsumer", Resource: kong.WithResource("kongconsumers")})
 	KongConsumerGroup  = graph.NewType[ConsumerGroup](graph.Kind{Name: "KongConsumerGroup", Resource: kongBeta.WithResource("kongconsumergroups")})
 	KongUpstreamPolicy = graph.NewType[UpstreamPolicy](graph.Kind{Name: "KongUpstreamPolicy", Resource: kongBeta.WithResource("kongupstreampolicies")})
+	KongVault          = graph.NewType[Vault](graph.Kind{Name: "KongVault", Resource: kongAlpha.WithResource("kongvaults"), ClusterScoped: true, Optional: true})
+	TCPIngress         = graph.NewType[StreamIngress](graph.Kind{Name: "TCPIngress", Resource: kongBeta.WithResource("tcpingresses"), Optional: true})
+	UDPIngress         = graph.NewType[StreamIngress](graph.Kind{Name: "UDPIngress", Resource: kongBeta.WithResource("udpingresses"), Optional: true})
 )
 
 // FormerService is not a resource. The controller keeps the last version of a Gateway's Service under
@@ -65,4 +71,5 @@ var All = []*graph.Kind{
 	Namespace.Kind, Service.Kind, Secret.Kind, ConfigMap.Kind, EndpointSlice.Kind, Ingress.Kind, IngressClass.Kind,
 	GatewayClass.Kind, Gateway.Kind, ListenerSet.Kind, HTTPRoute.Kind, GRPCRoute.Kind, TLSRoute.Kind, ReferenceGrant.Kind, BackendTLSPolicy.Kind,
 	KongPlugin.Kind, KongClusterPlugin.Kind, KongConsumer.Kind, KongConsumerGroup.Kind, KongUpstreamPolicy.Kind,
+	TCPRoute.Kind, UDPRoute.Kind, KongVault.Kind, TCPIngress.Kind, UDPIngress.Kind,
 }

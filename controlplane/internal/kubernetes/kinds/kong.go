@@ -3,6 +3,7 @@ package kinds
 import (
 	"encoding/json"
 
+	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 )
@@ -100,4 +101,42 @@ type UpstreamPolicy struct {
 
 	Spec   json.RawMessage        `json:"spec,omitempty"`
 	Status gatewayv1.PolicyStatus `json:"status,omitzero"`
+}
+
+// Vault is a KongVault.
+type Vault struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata"`
+
+	Spec struct {
+		ConsumerSpec `json:",inline"`
+
+		Backend     string          `json:"backend"`
+		Prefix      string          `json:"prefix"`
+		Description string          `json:"description,omitempty"`
+		Config      json.RawMessage `json:"config,omitempty"`
+	} `json:"spec"`
+	Status Conditions `json:"status,omitzero"`
+}
+
+// StreamIngress is a TCPIngress or a UDPIngress. Only the former has hosts and TLS.
+type StreamIngress struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata"`
+
+	Spec struct {
+		Rules []StreamRule              `json:"rules,omitempty"`
+		TLS   []networkingv1.IngressTLS `json:"tls,omitempty"`
+	} `json:"spec"`
+	Status networkingv1.IngressStatus `json:"status,omitzero"`
+}
+
+// StreamRule sends the streams on a port, or those with a TLS server name, to a Service.
+type StreamRule struct {
+	Host    string `json:"host,omitempty"`
+	Port    int    `json:"port"`
+	Backend struct {
+		ServiceName string `json:"serviceName"`
+		ServicePort int32  `json:"servicePort"`
+	} `json:"backend"`
 }

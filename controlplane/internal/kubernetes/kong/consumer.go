@@ -74,10 +74,17 @@ func addConsumer(v *graph.View, c *kinds.Consumer) error {
 
 func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
+func checkControlPlane(ref *kinds.ControlPlaneRef) error {
+	if ref != nil && cmp.Or(ref.Type, "kic") != "kic" {
+		return fmt.Errorf("spec.controlPlaneRef of type %q is not supported", ref.Type)
+	}
+	return nil
+}
+
 // addSubject adds a consumer or group and resolves its plugins. The ID is empty if it was not added.
 func addSubject(v *graph.View, ref graph.Ref, annotations map[string]string, spec kinds.ConsumerSpec, e graph.Entity) (string, PluginSet, error) {
-	if spec.ControlPlaneRef != nil && cmp.Or(spec.ControlPlaneRef.Type, "kic") != "kic" {
-		return "", PluginSet{}, fmt.Errorf("spec.controlPlaneRef of type %q is not supported", spec.ControlPlaneRef.Type)
+	if err := checkControlPlane(spec.ControlPlaneRef); err != nil {
+		return "", PluginSet{}, err
 	}
 	WarnMisplaced(v, ref, annotations)
 	annotationErr := applyAnnotations(scopeOf(ref.Kind), annotations, e.Fields)

@@ -12,9 +12,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// Translators translate global plugins, consumers and consumer groups.
+// Translators translate global plugins, vaults, consumers and consumer groups.
 var Translators = []*graph.Translator{
 	graph.NewTranslator("global-plugin", kinds.KongClusterPlugin, translateGlobalPlugin),
+	graph.NewTranslator("vault", kinds.KongVault, translateVault),
 	graph.NewTranslator("consumer", kinds.KongConsumer, translateConsumer),
 	graph.NewTranslator("consumer-group", kinds.KongConsumerGroup, func(v *graph.View, g *kinds.ConsumerGroup) {
 		if inClass(v, g) {

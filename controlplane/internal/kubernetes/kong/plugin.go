@@ -44,6 +44,7 @@ var loadPlugin = graph.NewFunc("plugin", pluginRef, func(v *graph.View, name gra
 	if p.entity, p.err = pluginEntity(v, object); p.err == nil {
 		p.err = v.Validate(p.entity)
 	}
+	p.entity.Origin = v.UnitName()
 	if !isGlobal(object) { // translateGlobalPlugin reports on the others
 		reportPlugin(v, object, p.err)
 	}

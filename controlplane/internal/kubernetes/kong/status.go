@@ -9,12 +9,24 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
+// IsTrial reports whether Sluice serves the class of Kong's controller without publishing an address. The
+// statuses of Kong's resources then still belong to that controller.
+func IsTrial(v *graph.View) bool {
+	config := v.Config()
+	if config.ProxyService.Name != "" {
+		return false
+	}
+	class := kinds.IngressClass.Get(v, "", config.IngressClass)
+	return config.IngressClass == "kong" || (class != nil && class.Spec.Controller == "ingress-controllers.konghq.com/kong")
+}
+
 // report sets an object's Programmed condition, and records an Event if err is not nil.
 func report[T any](v *graph.View, kind graph.Type[T], object *T, err error, status func(*T) *kinds.Conditions) {
 	if err != nil {
 		v.Warn(kind.Ref(object), "Invalid", "%v", err)
 	}
 	generation := any(object).(metav1.Object).GetGeneration()
+	v.KeepStatusIf(IsTrial(v))
 	kind.SetStatus(v, object, func(o *T, p graph.Progress) {
 		meta.SetStatusCondition(&status(o).Conditions, Programmed(generation, p, err))
 	})

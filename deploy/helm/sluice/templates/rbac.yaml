@@ -13,16 +13,16 @@
   resources: [ingresses/status]
   verbs: [update]
 - apiGroups: [gateway.networking.k8s.io]
-  resources: [gateways, listenersets, httproutes, grpcroutes, tlsroutes, backendtlspolicies, referencegrants]
+  resources: [gateways, listenersets, httproutes, grpcroutes, tlsroutes, tcproutes, udproutes, backendtlspolicies, referencegrants]
   verbs: [get, list, watch]
 - apiGroups: [gateway.networking.k8s.io]
-  resources: [gateways/status, listenersets/status, httproutes/status, grpcroutes/status, tlsroutes/status, backendtlspolicies/status]
+  resources: [gateways/status, listenersets/status, httproutes/status, grpcroutes/status, tlsroutes/status, tcproutes/status, udproutes/status, backendtlspolicies/status]
   verbs: [update]
 - apiGroups: [configuration.konghq.com]
-  resources: [kongplugins, kongconsumers, kongconsumergroups, kongupstreampolicies]
+  resources: [kongplugins, kongconsumers, kongconsumergroups, kongupstreampolicies, tcpingresses, udpingresses]
   verbs: [get, list, watch]
 - apiGroups: [configuration.konghq.com]
-  resources: [kongplugins/status, kongconsumers/status, kongconsumergroups/status, kongupstreampolicies/status]
+  resources: [kongplugins/status, kongconsumers/status, kongconsumergroups/status, kongupstreampolicies/status, tcpingresses/status, udpingresses/status]
   verbs: [update]
 {{- include "sluice.eventRules" . }}
 {{- end }}
@@ -47,10 +47,10 @@
   resources: [gatewayclasses/status]
   verbs: [update]
 - apiGroups: [configuration.konghq.com]
-  resources: [kongclusterplugins]
+  resources: [kongclusterplugins, kongvaults]
   verbs: [get, list, watch]
 - apiGroups: [configuration.konghq.com]
-  resources: [kongclusterplugins/status]
+  resources: [kongclusterplugins/status, kongvaults/status]
   verbs: [update]
 {{- end }}
 

@@ -32,7 +32,7 @@ spec:
   - {name: a, port: 80, protocol: HTTP, hostname: a.example}
   - {name: plain, port: 81, protocol: HTTP}
   - {name: secure, port: 81, protocol: TLS, tls: {mode: Passthrough}}
-  - {name: tcp, port: 82, protocol: TCP}
+  - {name: sctp, port: 82, protocol: SCTP}
   - {name: https, port: 443, protocol: HTTPS, tls: {certificateRefs: [{name: missing}]}}
 ---
 apiVersion: gateway.networking.k8s.io/v1
