@@ -86,7 +86,7 @@ bin/sluice bin/sluice-controlplane: web
 bin/sluice bin/sluice-controlplane bin/sluice-dataplane bin/upstream bin/run bin/run-kubernetes:
 	@$(build) bin $(notdir $@)
 bin/echo-basic:
-	@GOWORK=off go -C scripts/conformance build -o '$(CURDIR)/$@' sigs.k8s.io/gateway-api/conformance/echo-basic
+	@GOWORK=off go -C scripts/conformance build -o '$(CURDIR)/bin/' sigs.k8s.io/gateway-api/conformance/echo-basic ./echo-dns
 
 .PHONY: deps
 deps: ## Install the programs that integration tests and benchmarks need (as root on Debian; otherwise lists them)
@@ -300,6 +300,6 @@ vuln: ## Look for known vulnerabilities (needs the network)
 
 .PHONY: clean
 clean: ## Remove build output, keeping the tools and the state of make run
-	rm -f bin/sluice bin/sluice-controlplane bin/sluice-dataplane bin/upstream bin/run bin/run-kubernetes bin/echo-basic .run/cover.out
+	rm -f bin/sluice bin/sluice-controlplane bin/sluice-dataplane bin/upstream bin/run bin/run-kubernetes bin/echo-basic bin/echo-dns .run/cover.out
 	rm -rf controlplane/manager/dist
 	find controlplane/internal/manager/dist -mindepth 1 ! -name README.md -delete

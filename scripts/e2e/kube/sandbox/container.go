@@ -40,10 +40,6 @@ func (p *pod) start(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if image.binary == "" {
-		p.process.Store(p.pause)
-		return nil
-	}
 	command := slices.Concat(c.Command, c.Args)
 	if len(command) == 0 {
 		command = image.args
@@ -89,9 +85,7 @@ func (p *pod) prepare(ctx context.Context, image image) error {
 	if err != nil {
 		return err
 	}
-	if image.binary != "" {
-		mounts = append(mounts, mount{filepath.Join(p.sandbox.bin, image.binary), "/usr/local/bin/" + image.entrypoint, true}, mount{"/proc", "/proc", true})
-	}
+	mounts = append(mounts, mount{filepath.Join(p.sandbox.bin, image.binary), "/usr/local/bin/" + image.entrypoint, true}, mount{"/proc", "/proc", true})
 	resolvConf := fmt.Sprintf("search %s.svc.cluster.local svc.cluster.local cluster.local\nnameserver %s\noptions ndots:5\n", p.Namespace, nodeIP)
 	hosts := fmt.Sprintf("127.0.0.1 localhost\n%s %s\n", p.ip, p.Name)
 	if err := writeFiles(filepath.Join(p.root(), "etc"), map[string]string{"resolv.conf": resolvConf, "hosts": hosts}); err != nil {

@@ -10,7 +10,7 @@ import (
 
 // image stands in for a container image with one static binary.
 type image struct {
-	// binary is a file in the directory that Start was given. If it is empty, the pod becomes ready without a process.
+	// binary is a file in the directory that Start was given.
 	binary string
 	// entrypoint is the binary's name in the container.
 	entrypoint string
@@ -24,8 +24,7 @@ var images = map[string]image{
 	"sluice":       {binary: "sluice", entrypoint: "sluice", env: []string{"SLUICE_PREFIX=/var/lib/sluice/gateway"}},
 	"demo":         {binary: "upstream", entrypoint: "upstream", args: []string{"-listen", "0.0.0.0:8100"}},
 	"echo-basic":   {binary: "echo-basic", entrypoint: "echo-basic"},
-	// The conformance suite waits for this pod, but only its UDPRoute tests use it.
-	"coredns": {},
+	"coredns":      {binary: "echo-dns", entrypoint: "echo-dns"},
 }
 
 func findImage(reference string) (image, error) {

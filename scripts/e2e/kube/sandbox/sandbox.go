@@ -3,7 +3,7 @@
 // kube-proxy, cluster DNS and a cloud load balancer, well enough to run Sluice's Helm chart.
 //
 // A pod is a process with its own network namespace and root directory. Only the images in images.go
-// exist, pods have one container, Services forward only TCP, volumes are not refreshed, and resource
+// exist, pods have one container, volumes are not refreshed, and resource
 // limits, liveness probes and NetworkPolicies have no effect.
 //
 // The cluster lives in private network, mount and PID namespaces, so it reaches nothing else and leaves

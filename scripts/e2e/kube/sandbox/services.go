@@ -22,7 +22,7 @@ const staticRange = "10.98.0.0/16"
 
 // startServiceProxy does the work of kube-proxy and of a cloud load balancer.
 func (s *Sandbox) startServiceProxy(ctx context.Context) {
-	listeners := map[string]map[frontend]net.Listener{}
+	listeners := map[string]map[frontend]io.Closer{}
 	watch(ctx, s, "/api/v1/services", func(service *corev1.Service, deleted bool) {
 		key := service.Namespace + "/" + service.Name
 		s.services.setService(key, service, deleted)
@@ -63,13 +63,16 @@ func loadBalancerIP(service *corev1.Service) string {
 }
 
 // frontend is an address at which a port of a Service is reachable.
-type frontend struct{ address, portName string }
+type frontend struct {
+	address, portName string
+	udp               bool
+}
 
 func frontends(service *corev1.Service) (all []frontend) {
 	for _, ip := range []string{service.Spec.ClusterIP, loadBalancerIP(service)} {
 		for _, port := range service.Spec.Ports {
-			if net.ParseIP(ip) != nil && ip != kube.APIServerIP && port.Protocol == corev1.ProtocolTCP {
-				all = append(all, frontend{net.JoinHostPort(ip, strconv.Itoa(int(port.Port))), port.Name})
+			if net.ParseIP(ip) != nil && ip != kube.APIServerIP && port.Protocol != corev1.ProtocolSCTP {
+				all = append(all, frontend{net.JoinHostPort(ip, strconv.Itoa(int(port.Port))), port.Name, port.Protocol == corev1.ProtocolUDP})
 			}
 		}
 	}
@@ -77,8 +80,8 @@ func frontends(service *corev1.Service) (all []frontend) {
 }
 
 // updateListeners closes and opens listeners so that a Service has the wanted ones.
-func (s *Sandbox) updateListeners(ctx context.Context, service string, open map[frontend]net.Listener, wanted []frontend) map[frontend]net.Listener {
-	kept := map[frontend]net.Listener{}
+func (s *Sandbox) updateListeners(ctx context.Context, service string, open map[frontend]io.Closer, wanted []frontend) map[frontend]io.Closer {
+	kept := map[frontend]io.Closer{}
 	for f, listener := range open {
 		if slices.Contains(wanted, f) {
 			kept[f] = listener
@@ -90,7 +93,7 @@ func (s *Sandbox) updateListeners(ctx context.Context, service string, open map[
 		if kept[f] != nil {
 			continue
 		}
-		listener, err := s.forward(ctx, f.address, func() string { return s.services.pick(service, f.portName) })
+		listener, err := s.open(ctx, f, func() string { return s.services.pick(service, f.portName) })
 		if err != nil {
 			s.warn(ctx, "cannot serve a Service", err)
 			continue
@@ -98,6 +101,13 @@ func (s *Sandbox) updateListeners(ctx context.Context, service string, open map[
 		kept[f] = listener
 	}
 	return kept
+}
+
+func (s *Sandbox) open(ctx context.Context, f frontend, target func() string) (io.Closer, error) {
+	if f.udp {
+		return forwardUDP(ctx, f.address, target)
+	}
+	return s.forward(ctx, f.address, target)
 }
 
 // Expose makes a server on the node's loopback interface reachable from pods, until ctx is done. It
