@@ -128,7 +128,10 @@ func TestKongVersion(t *testing.T) {
 	}
 	older, _ := open("3.9")
 	newer, newerCatalog := open("3.15")
-	newer.shows("GET /", "", `"version":"3.15.0.0"`, `"edition":"enterprise"`)
+	newer.shows("GET /", "", `"version":"3.15.0.0"`, `"edition":"enterprise"`, `"rbac":"off"`)
+	basic := newer.shows("PUT /plugins/b", `{"name":"basic-auth"}`, `"strategy":"off"`, `"error_on_miss":true`)
+	newer.shows("PUT /plugins/b", basic)
+	newer.shows("DELETE /plugins/b", "")
 	newer.shows("GET /schemas/routes", "", `"default":["https"]`, "!tie_break")
 	newer.shows("GET /schemas/plugins/cors", "", "allow_origin_absent", "!allow_requested_method")
 	newer.shows("POST /plugins", `{"name":"cors"}`, `"allow_origin_absent":true`, "!allow_requested_method")

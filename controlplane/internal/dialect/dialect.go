@@ -23,6 +23,8 @@ type Dialect struct {
 	defaults map[string]any
 	// unset holds, by path, how the version shows an Extra field that is not set.
 	unset map[string]any
+	// required lists the paths of the unset records that the version shows with their defaults, not as null.
+	required []string
 	// has reports whether the version has the Extra field at a path.
 	has func(path string) bool
 
@@ -120,6 +122,9 @@ func (d *Dialect) fields(how derivation, parent string, list []schema.Field) []s
 		f.Fields = d.fields(how, path, f.Fields)
 		if how.output && f.Extra && !f.Hidden && d.has(path) {
 			f.Extra = false
+		}
+		if how.output && slices.Contains(d.required, path) {
+			f.Required = true
 		}
 		if value, found := d.unset[path]; found && how.output {
 			f.Default = value

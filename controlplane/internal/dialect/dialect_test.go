@@ -1,6 +1,8 @@
 package dialect
 
 import (
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -11,7 +13,8 @@ import (
 func TestEveryPathIsAFieldThatAcceptsItsValue(t *testing.T) {
 	d := kong315()
 	partial, _ := entity.Partials(nil).Schema.Subschema(entity.PartialRedisCE)
-	schemas := []*schema.Schema{partial}
+	vault, _ := entity.Vaults.Schema.Subschema("env")
+	schemas := []*schema.Schema{partial, vault}
 	for _, def := range entity.All(entity.Options{}) {
 		schemas = append(schemas, def.Schema)
 	}
@@ -30,11 +33,9 @@ func TestEveryPathIsAFieldThatAcceptsItsValue(t *testing.T) {
 		d.Published(s).Compile() // panics on an invalid default
 		visit(s.Name, s.Fields)
 	}
-	for _, values := range []map[string]any{d.defaults, d.unset} {
-		for path := range values {
-			if !exists[path] {
-				t.Errorf("%s is not a field", path)
-			}
+	for _, path := range slices.Concat(d.required, slices.Collect(maps.Keys(d.defaults)), slices.Collect(maps.Keys(d.unset))) {
+		if !exists[path] {
+			t.Errorf("%s is not a field", path)
 		}
 	}
 }

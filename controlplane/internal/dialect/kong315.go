@@ -12,7 +12,7 @@ var (
 
 func kong315() *Dialect {
 	defaults := map[string]any{
-		"routes.protocols":                            []any{"https"},
+		"routes.protocols": []any{"https"},
 		"acme.config.storage_config.redis.ssl_verify": true,
 		"azure-functions.config.https_verify":         true,
 		"hmac-auth.config.algorithms":                 []any{"hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512"},
@@ -27,7 +27,7 @@ func kong315() *Dialect {
 	unset := map[string]any{
 		"upstreams.sticky_sessions_cookie_path": "/",
 		"acl.config.include_consumer_groups":    false,
-		"key-auth.config.identity_realms":       nil,
+		"env.config.base64_decode":              false,
 		"prometheus.config.wasm_metrics":        nil,
 	}
 	for _, phase := range []string{"ws_handshake", "ws_client_frame", "ws_upstream_frame", "ws_close"} {
@@ -35,6 +35,10 @@ func kong315() *Dialect {
 	}
 	return &Dialect{
 		version: "3.15.0.0", defaults: defaults, unset: unset,
+		required: []string{
+			"key-auth.config.principals", "basic-auth.config.principals",
+			"basic-auth.config.brute_force_protection", "basic-auth.config.brute_force_protection.redis",
+		},
 		has: func(path string) bool { return fields315.MatchString(path) && !ownFields.MatchString(path) },
 	}
 }

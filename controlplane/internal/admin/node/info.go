@@ -80,6 +80,14 @@ func (a *API) handleRoot(c *rest.Call, inCluster *clusterPlugins) (rest.Response
 		loaded[name] = true
 	}
 	configuration["loaded_plugins"] = loaded
+	if a.o.Dialect != nil {
+		// Clients of Kong Enterprise expect these.
+		configuration["portal"] = false
+		configuration["rbac"] = "off"
+		if enforced, _ := configuration["enforce_rbac"].(bool); enforced {
+			configuration["rbac"] = "on"
+		}
+	}
 	return rest.OK(schema.Object{
 		"version":        a.o.Dialect.Version(),
 		"sluice_version": version.Sluice(),
