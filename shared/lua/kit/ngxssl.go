@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/pdk/record"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
 // openSSL loads the module ngx.ssl, which describes the client's connection.
@@ -56,7 +57,7 @@ func requestClientCertificate(c call) int {
 	options, text := &c.s.x.Handshake, c.OptString(1, "")
 	if lua.RunOf(c.LState).Work(c.LState, len(text)); text != "" {
 		cas := x509.NewCertPool()
-		if !cas.AppendCertsFromPEM([]byte(text)) {
+		if !cas.AppendCertsFromPEM(pemdata.Bytes(text)) {
 			return c.fail("ca_certs must be a parsed certificate chain")
 		}
 		options.ClientCAs = cas

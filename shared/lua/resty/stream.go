@@ -16,6 +16,7 @@ import (
 	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
 const (
@@ -61,10 +62,10 @@ func sslHandshake(s *socket, l *glua.LState) int {
 	config.Certificates = s.certificates
 	if cas := l.ToString(6); cas != "" {
 		config.RootCAs = x509.NewCertPool()
-		config.RootCAs.AppendCertsFromPEM([]byte(cas))
+		config.RootCAs.AppendCertsFromPEM(pemdata.Bytes(cas))
 	}
 	if certificate := l.ToString(7); certificate != "" {
-		pair, err := tls.X509KeyPair([]byte(certificate), bytesArg(l, 8))
+		pair, err := tls.X509KeyPair(pemdata.Bytes(certificate), pemdata.Bytes(bytesArg(l, 8)))
 		if err != nil {
 			return pushStatus(l, err)
 		}
