@@ -127,7 +127,11 @@ func partialTypes(lookup func(name string) (*schema.Schema, bool)) map[string]*s
 		types[name] = &schema.Schema{Name: name, Fields: []schema.Field{config.Named("config").AsRequired()}}
 	}
 	add(PartialRedisCE, schema.Redis())
-	add(PartialRedisEE, schema.RedisEnterprise())
+	enterprise := schema.RedisEnterprise()
+	for i := range enterprise.Shorthands {
+		enterprise.Shorthands[i].Translate = nil // decK ignores unused older names only in plugins
+	}
+	add(PartialRedisEE, enterprise)
 	if lookup == nil {
 		return types
 	}

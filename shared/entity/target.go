@@ -28,7 +28,6 @@ var Targets = &Def{
 		EndpointKey:   "target",
 		CacheKey:      []string{"upstream", "target"},
 		Workspaceable: true,
-		KeepsExtras:   true,
 		NoTopLevel:    true,
 		Fields: []schema.Field{
 			schema.ID(),

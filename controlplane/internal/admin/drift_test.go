@@ -41,12 +41,11 @@ func TestWrittenValuesReadBack(t *testing.T) {
 	f.shows("PATCH /plugins/x", `{"config":{"allow_origin_absent":true}}`)
 	f.shows("PATCH /plugins/x", `{"config":{"max_age":1}}`, `"allow_origin_absent":true`)
 	f.shows("PATCH /plugins/x", `{"config":{"allow_origin_absent":null}}`, "!allow_origin_absent")
-	f.shows("POST /upstreams/x/targets", `{"target":"a:1","failover":false}`, `"failover":false`)
 	f.shows("POST /plugins", `{"name":"openid-connect","config":{"issuer":"http://127.0.0.1:9","auth_methods":["bearer"],"session_redis_host":"r"}}`, `"session_redis_host":"r"`)
 
 	const addresses, limiter = `"cluster_addresses":["a:1","b:2"]`, `"name":"rate-limiting-advanced","config":{"limit":[1],"window_size":[1]`
 	f.shows("PUT /plugins/r", `{`+limiter+`,"redis":{"timeout":7,`+addresses+`}}}`, `"timeout":7`, addresses)
-	f.shows("PUT /partials/p", `{"type":"redis-ee","config":{`+addresses+`}}`)
+	f.shows("PUT /partials/p", `{"type":"redis-ee","config":{`+addresses+`}}`, "!cluster_addresses")
 	linked := f.shows("PUT /plugins/r", `{`+limiter+`},"partials":[{"name":"p"}]}`, addresses)
 	f.shows("PATCH /plugins/r", linked, addresses)
 
@@ -91,7 +90,7 @@ func TestRBACForDecKAndTerraform(t *testing.T) {
 	}
 	f.shows("POST /rbac/roles", `{"name":"own"}`)
 	roles := f.send(200, "GET /rbac/roles", "", "User-Agent", "decK/v1").Body.String()
-	if strings.Count(roles, `"name":`) != 1 || !strings.Contains(roles, `"own"`) {
+	if strings.Count(roles, `"name":`) != 1 || !strings.Contains(roles, `"own"`) || strings.Contains(roles, "is_default") {
 		t.Errorf("roles for decK = %s, want only the custom one", roles)
 	}
 	f.shows("PUT /rbac/users/"+nodeID, `{"name":"u","user_token":"token"}`)

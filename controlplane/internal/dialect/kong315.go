@@ -16,6 +16,7 @@ func kong315() *Dialect {
 		"acme.config.storage_config.redis.ssl_verify": true,
 		"azure-functions.config.https_verify":         true,
 		"hmac-auth.config.algorithms":                 []any{"hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512"},
+		"openid-connect.config.consumer_by":           []any{"username", "custom_id"},
 		"ldap-auth.config.verify_ldap_host":           true,
 	}
 	const authentication = "basic-auth hmac-auth key-auth ldap-auth oauth2"

@@ -51,12 +51,16 @@ func renderRole(r *access.RBACRole) schema.Object {
 }
 
 // listRoles hides the built-in roles from decK, which deletes every listed role that its file lacks, and
-// whose files cannot express their scopes.
+// whose files cannot express their scopes. It would also report is_default as a change.
 func listRoles(c *rbacCall) (rest.Response, error) {
-	return listPage(c, func() ([]*access.RBACRole, error) {
+	if !c.FromDecK() {
+		return listPage(c, c.realm.Roles, renderRole)
+	}
+	custom := func() ([]*access.RBACRole, error) {
 		roles, err := c.realm.Roles()
-		return slices.DeleteFunc(roles, func(r *access.RBACRole) bool { return r.Builtin && c.FromDecK() }), err
-	}, renderRole)
+		return slices.DeleteFunc(roles, func(r *access.RBACRole) bool { return r.Builtin }), err
+	}
+	return listPage(c, custom, func(r *access.RBACRole) schema.Object { return renderRecord(&r.Record) })
 }
 
 func getRole(_ *rbacCall, role *access.RBACRole) (rest.Response, error) {
