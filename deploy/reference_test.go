@@ -30,7 +30,7 @@ Each page lists the fields under ` + "`config`" + `, an example for a declarativ
 - *required*: has no default, and must be set whenever its parent is.
 - *vault*: accepts a [vault reference](../how-to/vaults.md).
 - *secret*: a password or key, which forms hide. Other strings are also [masked](../../SECURITY.md#masking) unless they are public.
-- *extra*: not in Kong 3.9, so responses and dumps omit it while it has its default.
+- *extra*: not in Kong 3.9, so responses and dumps omit it until you set it.
 
 | Name | Fields not or only partly supported |
 |---|---:|
