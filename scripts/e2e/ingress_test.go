@@ -60,6 +60,9 @@ func TestIngress(t *testing.T) {
 	k.applyRule("strip", "Prefix", "/api", "stable", "konghq.com/strip-path: 'true'", "")
 	k.applyRule("root", "Prefix", "/", "stable", "nginx/app-root: /app, nginx/from-to-www-redirect: 'true', nginx/proxy-body-size: '4'", "")
 	k.applyRule("root-admin", "Prefix", "/admin", "stable", "nginx/configuration-snippet: root /srv;", "")
+	k.applyRule("snippet", "ImplementationSpecific", "/(v1|v2)/(.*)", "stable", "nginx/x-forwarded-prefix: /$1, "+
+		"nginx/server-snippet: 'location ~ /metrics { deny all; } rewrite ^/door /staff;'", "")
+	k.applyRule("snippet-staff", "Prefix", "/staff", "stable", "nginx/auth-type: basic, nginx/auth-secret: users, nginx/rewrite-target: '/?in=$namespace'", "")
 	k.applyRule("moved", "Prefix", "/", "none", "nginx/permanent-redirect: 'https://new.test/old$request_uri'", "")
 	k.applyRule("basic", "Prefix", "/", "stable", "nginx/auth-type: basic, nginx/auth-secret: users", "")
 	k.applyRule("basic-canary", "Prefix", "/", "next", "nginx/canary: 'true', nginx/canary-weight: '100', nginx/canary-by-header: X-Canary, nginx/canary-by-cookie: beta", "")
@@ -108,6 +111,10 @@ spec: {ingressClassName: nginx, rules: [{host: bare.test}]}}`, authServer.URL)
 		{"GET|www.root.test/a?b", 308, "Location:[http://root.test:" + port + "/a?b]"},
 		{"POST|root.test/a", 413, ""},
 		{"GET|root.test/a/../admin", 500, ""},
+		{"GET|snippet.test/v2/a", 200, `"X-Forwarded-Prefix":["/v2"]`},
+		{"GET|snippet.test/staff%2Fmetrics|" + alice, 403, ""},
+		{"GET|snippet.test/door", 401, "Basic realm"},
+		{"GET|snippet.test/door|" + alice, 200, `"/?in=default"`},
 		{"GET|moved.test/a?b", 301, "Location:[https://new.test/old/a?b]"},
 		{"GET|basic.test/|X-Canary=always", 401, "Basic realm"},
 		{"GET|basic.test/", 401, "Basic realm"},

@@ -93,7 +93,7 @@ func (rc *requestContext) newSubrequestExchange(r *http.Request) (*pdk.Exchange,
 			}
 		}
 	}
-	if from.Trusted {
+	if from.Trusted || from.ForwardedProto != from.Scheme { // the ingress_nginx filter may have trusted the peer
 		q.Header.Set("X-Forwarded-Proto", strings.Clone(from.ForwardedProto))
 		q.Header.Set("X-Forwarded-Port", strconv.Itoa(from.ForwardedPort))
 	}

@@ -65,7 +65,7 @@ func (c *compiler) test(args []string) func(*request) bool {
 		return func(r *request) bool { return (r.expand(left) == r.expand(right)) != negated }
 	case "~", "~*":
 		regex := c.regex(args[2], operator == "~*")
-		return func(r *request) bool { return r.match(regex, r.expand(left)) != negated }
+		return func(r *request) bool { return r.test(regex, r.expand(left)) != negated }
 	}
 	c.failf("the operator %s is not supported", args[1])
 	return nil
@@ -115,7 +115,7 @@ func (r *request) redirect(status int, target string) {
 }
 
 var (
-	escapeArgument = strings.NewReplacer("&", "%26", "+", "%2B", ";", "%3B")
+	escapeArgument = strings.NewReplacer(" ", "%20", "&", "%26", "+", "%2B", ";", "%3B")
 	escapePathEnd  = strings.NewReplacer("?", "%3F", "#", "%23")
 )
 
@@ -130,7 +130,7 @@ func (c *compiler) rewrite(d directive) {
 		c.failf("unknown flag %s", flag)
 	}
 	c.step(func(r *request) {
-		matched := r.match(regex, r.uri)
+		matched := r.test(regex, r.uri)
 		if !matched {
 			return
 		}

@@ -47,7 +47,8 @@ type template []func(*request) string
 
 func (c *compiler) template(text string) template { return c.escapedTemplate(text, nil) }
 
-// escapedTemplate applies escape, unless it is nil, to the values of $1 to $9.
+// escapedTemplate applies escape, unless it is nil, to the values of $1 to $9. As in nginx, it does so only
+// if the client's path had escapes.
 func (c *compiler) escapedTemplate(text string, escape *strings.Replacer) (t template) {
 	names := variablePattern.FindAllString(text, -1)
 	for i, literal := range variablePattern.Split(text, -1) {
@@ -67,7 +68,7 @@ func (c *compiler) variable(name string, escape *strings.Replacer) func(*request
 			switch {
 			case group >= len(r.captures):
 				return ""
-			case escape != nil:
+			case escape != nil && strings.ContainsAny(r.x.Request.RawPath, "%+"):
 				return escape.Replace(r.captures[group])
 			}
 			return r.captures[group]
@@ -103,7 +104,7 @@ func (c *compiler) declare(word string) string {
 
 func (c *compiler) set(d directive) {
 	name := c.declare(d.Args[0])
-	value := c.template(d.Args[1])
+	value := c.escapedTemplate(d.Args[1], escapeArgument)
 	c.step(func(r *request) { r.assign(name, r.expand(value)) })
 }
 
@@ -143,6 +144,15 @@ func (r *request) expand(t template) string {
 		parts = append(parts, value)
 	}
 	return r.x.Text.Concat(parts...)
+}
+
+// test is match for "if" and "rewrite", which forget earlier groups if text does not match.
+func (r *request) test(regex *schema.Regex, text string) bool {
+	matched := r.match(regex, text)
+	if !matched {
+		r.captures = nil
+	}
+	return matched
 }
 
 // match reports whether text matches, and keeps the groups. An undecided match fails the request.
