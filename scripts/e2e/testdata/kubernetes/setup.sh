@@ -29,7 +29,7 @@ from-ingress-nginx() {
   new-cluster
   helm install ingress-nginx ingress-nginx/ingress-nginx -n ingress-nginx --create-namespace
   kubectl create secret generic users --from-literal=auth="alice:$(openssl passwd -apr1 secret-of-alice)"
-  create_application --class=nginx --annotation=nginx.ingress.kubernetes.io/{auth-type=basic,auth-secret=users,proxy-buffer-size=16k}
+  create_application --class=nginx --annotation=nginx.ingress.kubernetes.io/{auth-type=basic,auth-secret=users,http2-push-preload=true}
 }
 
 from-kong() {
