@@ -75,6 +75,7 @@ func New(o Options) (*Controller, error) {
 	config.PluginRole = o.Plugins.Role
 	logLibraryTo(o.Logger)
 	c := &Controller{o: o, config: config, cache: newObjectCache(kinds.All), terms: make(chan context.Context)}
+	c.cache.whole = namedConfigMaps(config)
 	if c.clients, err = newClients(o.Settings.Path("kubeconfig")); err != nil {
 		return nil, err
 	}

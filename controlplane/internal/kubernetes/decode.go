@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -21,6 +22,11 @@ import (
 // headers from small ones, and only CAs and stream ports from the others.
 const maxConfigMapData = 4 << 10
 
+// namedConfigMaps returns the ConfigMaps that settings name.
+func namedConfigMaps(c graph.Config) []graph.Name {
+	return []graph.Name{c.NginxConfigMap, c.TCPServices, c.UDPServices}
+}
+
 // item is a decoded object. It is immutable.
 type item struct {
 	object metav1.Object
@@ -35,12 +41,13 @@ func (*item) GetObjectKind() schema.ObjectKind { return schema.EmptyObjectKind }
 func (i *item) DeepCopyObject() runtime.Object { return i }
 
 // decode converts an object to the Go type of its kind. It drops what no translator reads, from u too.
-func decode(kind *graph.Kind, u *unstructured.Unstructured) *item {
+// The ConfigMaps in whole keep their data, whatever its size.
+func decode(kind *graph.Kind, u *unstructured.Unstructured, whole ...graph.Name) *item {
 	unstructured.RemoveNestedField(u.Object, "metadata", "managedFields")
 	if kind != kinds.Ingress.Kind { // an update of an Ingress's status also stores its annotations
 		unstructured.RemoveNestedField(u.Object, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
 	}
-	if kind == kinds.ConfigMap.Kind {
+	if kind == kinds.ConfigMap.Kind && !slices.Contains(whole, graph.NameOf(u)) {
 		if u.GetLabels()["konghq.com/ca-cert"] != "true" { // a labeled CA has a class annotation
 			unstructured.RemoveNestedField(u.Object, "metadata", "annotations")
 		}

@@ -14,6 +14,8 @@ import (
 type objectCache struct {
 	// wake has capacity 1. It is signaled after each change.
 	wake chan struct{}
+	// whole is passed to decode.
+	whole []graph.Name
 
 	mu      sync.Mutex
 	objects map[*graph.Kind]map[graph.Name]*item
@@ -46,7 +48,7 @@ func (c *objectCache) decodeOnce(kind *graph.Kind, u *unstructured.Unstructured)
 	if i != nil && i.object.GetResourceVersion() == u.GetResourceVersion() && i.object.GetUID() == u.GetUID() && resourceOf(kind, i.object) == resourceOf(kind, u) {
 		return i
 	}
-	return decode(kind, u)
+	return decode(kind, u, c.whole...)
 }
 
 // names returns the names of the objects of a kind in a namespace.

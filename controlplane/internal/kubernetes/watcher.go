@@ -200,7 +200,7 @@ func (*watcher) IsWatchListSemanticsUnSupported() bool { return true }
 // Add implements cache.ReflectorStore.
 func (w *watcher) Add(object any) error {
 	u := object.(*unstructured.Unstructured)
-	w.cache.set(graph.Ref{Kind: w.kind, Name: graph.NameOf(u)}, decode(w.kind, u))
+	w.cache.set(graph.Ref{Kind: w.kind, Name: graph.NameOf(u)}, decode(w.kind, u, w.cache.whole...))
 	return nil
 }
 
