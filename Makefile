@@ -163,7 +163,7 @@ overload-test: test-binaries ## Overload a node that is limited to 512 MiB, with
 
 .PHONY: upgrade-test
 upgrade-test: test-binaries $(RELEASE_BIN) ## Upgrade a cluster of LAST_RELEASE that runs every plugin, under traffic
-	UPGRADE_FROM='$(abspath $(RELEASE_BIN))' E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestUpgradeFromRelease$$' ./scripts/e2e
+	UPGRADE_FROM='$(abspath $(RELEASE_BIN))' E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestUpgradeFromRelease' ./scripts/e2e
 
 bin/releases/%:
 	@source=$$(mktemp -d)
