@@ -117,7 +117,7 @@ func TestImportLayers(t *testing.T) {
 			{"controlplane/internal/snapshot", "controlplane/internal/history", "controlplane/internal/access", "controlplane/internal/audit", "controlplane/internal/identity", "controlplane/internal/traffic", "controlplane/internal/filters"},
 			{"controlplane/internal/cluster", "controlplane/internal/batch", "controlplane/internal/skew"},
 			{"controlplane/internal/lease", "controlplane/internal/store"},
-			{"controlplane/internal/spool", "controlplane/internal/managed", "controlplane/internal/hashmemo"},
+			{"controlplane/internal/spool", "controlplane/internal/managed", "controlplane/internal/hashmemo", "controlplane/internal/dialect"},
 		},
 		{
 			{"dataplane/cmd"},
