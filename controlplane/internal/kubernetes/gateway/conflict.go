@@ -12,7 +12,8 @@ import (
 type portClaims map[socket][]*listener
 
 // add claims ports for the listeners of one object. A listener loses a conflict with one that was added
-// before. Within one object there is no winner, and the first keeps the others out.
+// before. Within one object there is no winner, and the first keeps the others out; but a TCP listener
+// yields to those of other protocols.
 func (c portClaims) add(listeners []*listener) {
 	for _, l := range listeners {
 		for _, earlier := range c[l.socket()] {
@@ -22,16 +23,26 @@ func (c portClaims) add(listeners []*listener) {
 			}
 		}
 		for _, sibling := range listeners {
+			if yields(sibling, l) {
+				continue
+			}
 			if l.conflict == nil && sibling != l && sibling.socket() == l.socket() && l.protocol != "" && sibling.protocol != "" {
 				l.conflict = findConflict(l, sibling)
 			}
 		}
 	}
 	for _, l := range listeners {
+		if slices.ContainsFunc(listeners, func(sibling *listener) bool { return yields(l, sibling) }) {
+			continue
+		}
 		if l.protocol != "" && !slices.ContainsFunc(c[l.socket()], func(other *listener) bool { return findConflict(l, other) != nil }) {
 			c.claim(l, l.protocol)
 		}
 	}
+}
+
+func yields(l, to *listener) bool {
+	return l.protocol == "tcp" && l.port == to.port && to.protocol != "" && !isPlainStream(to.protocol)
 }
 
 // addUnsupported claims the hostnames of listeners with an unsupported protocol on the ports in use.

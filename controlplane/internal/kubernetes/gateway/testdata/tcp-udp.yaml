@@ -19,3 +19,5 @@ endpoints: [{addresses: [10.0.0.1]}]
 {kind: TCPRoute, metadata: {name: dns}, spec: {parentRefs: [{name: own}, {name: shared}], rules: [{backendRefs: [{name: dns, port: 53}]}]}}
 ---
 {kind: UDPRoute, metadata: {name: dns}, spec: {parentRefs: [{name: own}, {name: shared}], rules: [{backendRefs: [{name: dns, port: 53}]}]}}
+---
+{kind: Gateway, metadata: {name: mixed}, spec: {gatewayClassName: own, listeners: [{name: tcp, port: 80, protocol: TCP}, {name: http, port: 80, protocol: HTTP}]}}
