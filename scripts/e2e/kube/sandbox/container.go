@@ -79,6 +79,11 @@ func (p *pod) user() int {
 	return int(*cmp.Or(container.RunAsUser, all.RunAsUser, new(int64(defaultUser))))
 }
 
+func (p *pod) bindsLowPorts() bool {
+	c := p.container().SecurityContext
+	return c != nil && c.Capabilities != nil && slices.Contains(c.Capabilities.Add, "NET_BIND_SERVICE")
+}
+
 // prepare creates the root directory and the namespaces.
 func (p *pod) prepare(ctx context.Context, image image) error {
 	mounts, err := p.writeVolumes(ctx)
@@ -125,6 +130,9 @@ func (p *pod) createNetwork(ctx context.Context) error {
 	if err == nil {
 		script := fmt.Sprintf("link set lo up\naddress add %s/16 dev eth0\nlink set eth0 up\nroute add default via %s", p.ip, nodeIP)
 		err = run(ctx, script, "nsenter", "--target", pid, "--net", "ip", "-batch", "-")
+	}
+	if err == nil && p.bindsLowPorts() { // the setting belongs to the pod's network namespace
+		err = run(ctx, "0", "nsenter", "--target", pid, "--net", "tee", "/proc/sys/net/ipv4/ip_unprivileged_port_start")
 	}
 	if err != nil {
 		pause.Kill()
