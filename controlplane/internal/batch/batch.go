@@ -53,7 +53,7 @@ func RecordLoad(ctx context.Context, r *Recorder) context.Context {
 
 // LoadIf returns a context in which a Store.Load first calls check inside its transaction, and fails if
 // that does.
-func LoadIf(ctx context.Context, check func(store.Position) error) context.Context {
+func LoadIf(ctx context.Context, check func(store.Tx) error) context.Context {
 	return context.WithValue(ctx, preconditionKey{}, check)
 }
 
@@ -79,10 +79,10 @@ func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx)
 	if ctx.Value(txKey{}) != nil {
 		return store.Position{}, errors.New("a bulk load cannot be part of a batch")
 	}
-	if check, conditional := ctx.Value(preconditionKey{}).(func(store.Position) error); conditional {
+	if check, conditional := ctx.Value(preconditionKey{}).(func(store.Tx) error); conditional {
 		load := fn
 		fn = func(tx store.BulkTx) error {
-			if err := check(tx.Position()); err != nil {
+			if err := check(tx); err != nil {
 				return err
 			}
 			return load(tx)

@@ -1,6 +1,6 @@
 // Package history presents the change log to users: the revisions, their authors, and their changes per
 // entity and field, with secrets masked. It also computes the changes needed to roll back to a
-// revision. It has no data of its own, so history reaches back only as far as the store's log. It never
+// revision. It has no data of its own, so history reaches back only as far as the store's. It never
 // writes; package catalog applies rollbacks.
 package history
 
@@ -59,6 +59,9 @@ type GoneError struct {
 }
 
 func (e *GoneError) Error() string {
+	if e.Revision >= e.Oldest {
+		return fmt.Sprintf("revision %d changed only Kubernetes endpoints, and is no longer retained", e.Revision)
+	}
 	return fmt.Sprintf("revision %d is no longer retained; the oldest is %d", e.Revision, e.Oldest)
 }
 
@@ -106,13 +109,16 @@ func (h *History) Search(ctx context.Context, text string, before uint64, size i
 		}
 		// The log can only be read forwards, so read it in page-sized windows. One window suffices
 		// unless most revisions are filtered out.
+		window := windowSize(size)
 		for last >= oldest && last > 0 && len(out) <= size {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			first := max(oldest, last-min(last-1, windowSize(size)-1))
+			first := max(oldest, last-min(last-1, window-1))
+			window *= 2 // to cross a long run of dropped endpoint changes
 			var part []Revision
 			if err := eachChangeSet(tx, first, last, func(c *store.ChangeSet) {
+				window = windowSize(size)
 				if changes, found := h.filterChanges(c, workspace); found && h.contains(c, changes, text) {
 					part = append(part, h.summarize(c, changes))
 				}
@@ -146,24 +152,12 @@ func (h *History) contains(c *store.ChangeSet, changes []store.Change, text stri
 	})
 }
 
-// eachChangeSet calls fn for the change sets of revisions first to last, which must all still be in the
-// log. It continues past change sets whose changes were too large to record.
+// eachChangeSet calls fn for the retained change sets of revisions first to last.
 func eachChangeSet(tx store.Tx, first, last uint64, fn func(c *store.ChangeSet)) error {
-	for next := first; next <= last; {
-		began := next
-		err := tx.ChangeSets(next-1, func(c *store.ChangeSet) bool {
-			fn(c)
-			next = c.To.Revision + 1
-			return next <= last
-		})
-		if err != nil && (!errors.Is(err, store.ErrCompacted) || next == began) {
-			return err
-		}
-		if next == began {
-			return nil // reached the latest revision
-		}
-	}
-	return nil
+	return tx.History(first, last, func(c *store.ChangeSet) bool {
+		fn(c)
+		return true
+	})
 }
 
 // windowSize returns the number of revisions to read at once for a page.
@@ -192,12 +186,9 @@ func (h *History) readChangeSet(ctx context.Context, n uint64, fn func(tx store.
 		if n < oldest || n == 0 {
 			return &GoneError{n, oldest}
 		}
-		var failed error
-		err = tx.ChangeSets(n-1, func(c *store.ChangeSet) bool {
-			failed = fn(tx, c)
-			return false
-		})
-		return errors.Join(err, failed)
+		var failed error = &GoneError{n, oldest}
+		err = eachChangeSet(tx, n, n, func(c *store.ChangeSet) { failed = fn(tx, c) })
+		return cmp.Or(err, failed)
 	})
 }
 
@@ -208,7 +199,7 @@ func oldestRetainedRevision(tx store.Tx) (uint64, error) {
 	low, high := uint64(1), head+1 // the oldest is in [low, high]
 	for low < high {
 		middle := low + (high-low)/2
-		err := tx.ChangeSets(middle-1, func(*store.ChangeSet) bool { return false })
+		err := tx.History(middle, middle, func(*store.ChangeSet) bool { return false })
 		switch {
 		case errors.Is(err, store.ErrCompacted):
 			low = middle + 1

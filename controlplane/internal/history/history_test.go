@@ -18,7 +18,7 @@ import (
 
 type fixture struct {
 	*testing.T
-	store *bolt.Store
+	store store.Store
 	*history.History
 }
 

@@ -13,11 +13,9 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/validation"
+	"github.com/sluice-gateway/sluice/controlplane/internal/managed"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
-
-// actor names the controller in the history and the audit log.
-const actor = "kubernetes controller"
 
 // writer makes the store hold the entities of the graph's units. It remembers a digest of what it wrote,
 // so the cost of a write depends only on the units that ran.
@@ -214,7 +212,7 @@ func (w *writer) apply(ctx context.Context, changes []*change, deletes []catalog
 		return before.Revision, rejected, err
 	}
 	// The removal is intended, because the lists that it follows from are complete.
-	p, rejected, err := w.validator.Catalog.WriteManaged(ctx, store.Info{Actor: actor, Summary: summarize(sources), RemovalIntended: true}, writes)
+	p, rejected, err := w.validator.Catalog.WriteManaged(ctx, store.Info{Actor: managed.Actor, Summary: summarize(sources), RemovalIntended: true}, writes)
 	if err == nil && len(rejected) == 0 {
 		if w.ownRevisions[p.Revision] = true; p.Revision == w.seen.Revision+1 && p.Generation == w.seen.Generation {
 			w.seen = p

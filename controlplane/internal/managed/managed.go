@@ -12,6 +12,9 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
+// Actor names the controller in the history and the audit log.
+const Actor = "kubernetes controller"
+
 // Marker is the tag of every managed entity.
 const Marker = "managed-by-sluice-controller"
 

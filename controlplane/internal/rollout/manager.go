@@ -57,8 +57,8 @@ type Request struct {
 	// Diff describes the change without secrets.
 	Diff      json.RawMessage
 	Workspace *Workspace
-	// Precondition is called with the store's position in the transaction that starts the rollout.
-	Precondition func(store.Position) error
+	// Precondition is called in the transaction that starts the rollout.
+	Precondition func(store.Tx) error
 }
 
 // Validate returns a *schema.Violation for a change that cannot be staged.
@@ -152,7 +152,7 @@ func (m *Manager) affectedRoutes(changes []store.Change) (ids []string, err erro
 // checkStillValid checks the precondition, and that no write since the rollout's dry run conflicts with
 // it.
 func (q *Request) checkStillValid(tx store.Tx, set *changeSet) error {
-	if err := q.Precondition(tx.Position()); err != nil {
+	if err := q.Precondition(tx); err != nil {
 		return err
 	}
 	var conflict error

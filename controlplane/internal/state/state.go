@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/identity"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
@@ -63,6 +64,9 @@ func BackupBackend(s *settings.Settings, file string) (store.Backend, error) {
 func fileOptions(s *settings.Settings, path string) (o bolt.Options, err error) {
 	o.Path = path
 	o.LogRevisions, o.LogBytes = uint64(max(0, s.Int("history_revisions"))), uint64(max(0, s.Size("history_size")))
+	if s.Bool("kubernetes_controller") {
+		o.IsTransient = history.IsEndpointChange
+	}
 	if o.Key, err = s.AESKey("store_encryption_key"); err != nil {
 		return o, err
 	}

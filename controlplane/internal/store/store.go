@@ -131,6 +131,10 @@ type Tx interface {
 	// after calling fn with a change set that has Omitted set, which cannot be replayed. In a WriteTx
 	// it excludes the uncommitted writes.
 	ChangeSets(after uint64, fn func(*ChangeSet) bool) error
+	// History calls fn for the retained change sets of revisions first to last, until fn returns false.
+	// It can reach further back than ChangeSets, but there it lacks the transient change sets, which no
+	// rollback needs. It returns ErrCompacted if any other is missing.
+	History(first, last uint64, fn func(*ChangeSet) bool) error
 	// Meta reads a value that belongs to the control plane itself, such as the cluster CA.
 	Meta(key string) ([]byte, error)
 }

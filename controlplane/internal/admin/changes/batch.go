@@ -72,7 +72,7 @@ func newBatch(c *rest.Call, list json.RawMessage) (*batchRun, error) {
 }
 
 func (b *batchRun) apply(ctx context.Context, tx store.WriteTx) error {
-	if err := b.MatchRevision(tx.Position()); err != nil {
+	if err := b.MatchRevision(tx); err != nil {
 		return err
 	}
 	ctx, began := isolation.InBatch(ctx), time.Now()

@@ -112,10 +112,11 @@ func (a *API) recordConfig(c *rest.Call, document []byte) (*batch.Recorder, erro
 		document = []byte(text)
 	}
 	r, merge, flatten := &batch.Recorder{}, c.Flags[rest.FlagMerge], c.Flags[rest.FlagFlattenErrors]
+	load.Ctx = batch.LoadIf(load.Ctx, c.MatchRevision)
 	if _, err := a.o.Declarative.Preview(batch.RecordLoad(load.Ctx, r), load.WorkspaceName, bytes.NewReader(document), merge, flatten); err != nil {
 		return nil, err
 	}
-	return r, c.MatchRevision(r.Base)
+	return r, nil
 }
 
 func (a *API) listRollouts(c *rest.Call) (rest.Response, error) {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -134,8 +135,9 @@ func matchesIfNoneMatch(r *http.Request, tag string) bool {
 // RevisionTag returns the revision of p as an ETag.
 func RevisionTag(p store.Position) string { return `"` + strconv.FormatUint(p.Revision, 10) + `"` }
 
-// MatchRevision checks the If-Match header against the revision. Quotes are optional.
-func (c *Call) MatchRevision(p store.Position) error {
+// MatchRevision checks the If-Match header against the revision. Quotes are optional. Changes of Kubernetes
+// endpoints do not outdate a revision.
+func (c *Call) MatchRevision(tx store.Tx) error {
 	header, given := c.headerValue(headerIfMatch)
 	if !given {
 		return nil
@@ -144,8 +146,18 @@ func (c *Call) MatchRevision(p store.Position) error {
 		header = `"` + header + `"`
 	}
 	tags, err := parseETags(headerIfMatch, header)
-	if err != nil || tags.has(RevisionTag(p)) {
+	if err != nil || tags.any {
 		return err
+	}
+	p := tx.Position()
+	var revisions []uint64
+	for _, tag := range tags.list {
+		if n, err := strconv.ParseUint(strings.Trim(tag, `"`), 10, 64); err == nil && n <= p.Revision {
+			revisions = append(revisions, n)
+		}
+	}
+	if len(revisions) > 0 && history.IsCurrent(tx, slices.Max(revisions)) {
+		return nil
 	}
 	return ResponseError{Response{Status: http.StatusPreconditionFailed, Header: [][2]string{{HeaderETag, RevisionTag(p)}}, Body: schema.Object{
 		"message": fmt.Sprintf("%s: the current revision is %d", headerIfMatch, p.Revision), "revision": int64(p.Revision),

@@ -29,6 +29,9 @@ type Options struct {
 	LogRevisions uint64
 	// LogBytes is the maximum size of the change log in bytes; 0 means 256 MiB.
 	LogBytes uint64
+	// IsTransient selects the change sets that must not displace others from the history. If it is set, the
+	// others move from the log to an archive, which has the same limits.
+	IsTransient func(*store.ChangeSet) bool
 	// Logger receives lifecycle events and errors; nil discards them.
 	Logger hclog.Logger
 }

@@ -23,6 +23,7 @@
 //	stage                      uncommitted data of a bulk load, see stage.go
 //	value
 //	  <key>                    values that belong to the control plane itself
+//	  archive, archive/<revision>  optional change sets that are older than the log, see archive.go
 //
 // IDs are unique across workspaces, so entity keys need no workspace. The catalog builds the
 // index keys and prefixes them with the workspace.

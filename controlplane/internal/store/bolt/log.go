@@ -48,12 +48,16 @@ func (s *Store) compact(b *bbolt.Tx, next *head) error {
 	}
 	log := b.Bucket(bucketLog)
 	cursor := log.Cursor()
+	before := *next
 	var drop [][]byte
 	for k, v := cursor.First(); k != nil && (kept > s.o.LogRevisions || next.logBytes > s.o.LogBytes); k, v = cursor.Next() {
 		drop = append(drop, k)
 		next.logBytes -= uint64(len(v))
 		next.logFirst = binary.BigEndian.Uint64(k) + 1
 		kept--
+	}
+	if err := s.archive(b, before, next.logFirst); err != nil {
+		return fmt.Errorf("archive change sets: %w", err)
 	}
 	for _, k := range drop {
 		s.journalWrite(bucketLog, nil, k, nil)

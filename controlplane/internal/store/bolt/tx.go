@@ -167,9 +167,25 @@ func (t *tx) ChangeSets(after uint64, fn func(*store.ChangeSet) bool) error {
 	if after+1 < t.head.logFirst {
 		return store.ErrCompacted
 	}
+	var omitted bool
+	err := t.readLog(after+1, t.head.revision, func(set *store.ChangeSet) bool {
+		if !fn(set) {
+			return false
+		}
+		omitted = set.Omitted
+		return !omitted
+	})
+	if omitted {
+		return store.ErrCompacted
+	}
+	return err
+}
+
+// readLog calls fn for the change sets of revisions first to last, until it returns false.
+func (t *tx) readLog(first, last uint64, fn func(*store.ChangeSet) bool) error {
 	cursor := t.b.Bucket(bucketLog).Cursor()
-	want := after + 1
-	for k, v := cursor.Seek(logKey(want)); k != nil; k, v = cursor.Next() {
+	want := first
+	for k, v := cursor.Seek(logKey(want)); k != nil && want <= last; k, v = cursor.Next() {
 		if !bytes.Equal(k, logKey(want)) {
 			return fmt.Errorf("change log has no revision %d: %w", want, store.ErrDamaged)
 		}
@@ -183,9 +199,6 @@ func (t *tx) ChangeSets(after uint64, fn func(*store.ChangeSet) bool) error {
 		}
 		if !fn(set) {
 			return nil
-		}
-		if set.Omitted {
-			return store.ErrCompacted
 		}
 		want++
 	}
