@@ -38,10 +38,17 @@ func (c *ControlPlane) openCluster(ctx context.Context) (err error) {
 
 func (c *ControlPlane) clusterDetails() cluster.Details {
 	head, _ := c.store.Position() // zero when the store is damaged, which /status reports
-	return cluster.Details{
+	details := cluster.Details{
 		NodeID: c.id, Hostname: c.hostname, Version: version.Sluice(), Address: c.members.advertised,
 		DataPlanes: c.hub.ConnectedHere(), Revision: head.Revision, Root: head.Root.String(), Dependencies: retry.Statuses(),
 	}
+	if c.kubernetes != nil {
+		details.Fit = c.kubernetes.HasAPIServer()
+		if c.kubernetes.LostAPIServer() {
+			details.Impairment = "it cannot reach the Kubernetes API server"
+		}
+	}
+	return details
 }
 
 // joinCluster announces this control plane and fetches the in-memory state of the others.

@@ -52,24 +52,19 @@ func (p *InProcess) Dial(ctx context.Context, _ string) (net.Conn, error) {
 func (p *InProcess) TLS(host string) *tls.Config { return p.identity.Client(host) }
 
 // ReadyRevision returns the revision that the data plane must have applied before it reports ready. A
-// DB-less gateway waits for its Kubernetes controller or, without a declarative file, for the first
-// POST /config, as Kong does.
+// gateway waits for its Kubernetes controller. A DB-less one without that or a declarative file waits for
+// the first POST /config, as Kong does.
 func (p *InProcess) ReadyRevision() uint64 { return p.plane.readyRevision() }
 
 // awaitsFirstLoad implements hub.Options.AwaitsFirstLoad.
-func (c *ControlPlane) awaitsFirstLoad() bool {
-	if c.kubernetes != nil && c.cluster.Shared() {
-		return false // the leader may have found nothing to write
-	}
-	return c.readyRevision() > 0
-}
+func (c *ControlPlane) awaitsFirstLoad(revision uint64) bool { return revision < c.readyRevision() }
 
 func (c *ControlPlane) readyRevision() uint64 {
-	switch s, controller := c.s, c.kubernetes; {
+	switch s := c.s; {
+	case c.kubernetes != nil:
+		return c.kubernetes.SyncedRevision()
 	case s.String("database") != "off":
 		return 0
-	case controller != nil && s.String("store_url") == "": // in a shared store only the leader's controller writes
-		return controller.SyncedRevision()
 	case s.Path("declarative_config") != "", s.String("declarative_config_string") != "":
 		return 0
 	}

@@ -107,15 +107,18 @@ func TestKubernetesController(t *testing.T) {
 	k.must(err)
 	k.applyIngress("open", "")
 	k.applyIngress("private", "auth")
-	c := newCluster(t, 1, "--kubernetes_controller=on", "--kubeconfig", kubeconfig, "--kubernetes_trusted_namespaces=default", "--kubernetes_proxy_service=default/proxy")
-	n, key := c.nodes[0], headers{"apikey", "hunter2"}
+	c := newCluster(t, 0, "--kubernetes_controller=on", "--kubeconfig", kubeconfig, "--kubernetes_trusted_namespaces=default", "--kubernetes_proxy_service=default/proxy")
+	n, key := c.newNode(), headers{"apikey", "hunter2"}
 	revision := func() float64 { return c.must("GET", "/status", nil, 200).number("sluice", "revision") }
 
 	t.Log("a forbidden list blocks the controller, but not the Admin API")
 	c.awaitMetric(`sluice_kubernetes_watch_failing{kind="Secret"} 1`)
 	c.must("POST", "/consumers", object{"username": "alice"}, 201)
 	beforeController := revision()
-	n.must("GET", "/open", nil, 404)
+	n.start()
+	eventually(t, waitTimeout, func() error { return checkContains(fmt.Sprint(c.listNodes()), "has no configuration yet") })
+	n.awaitProxyStatus("/open", 404)
+	n.status.must("GET", "/status/ready", nil, 503)
 	k.grant("secrets")
 	n.awaitProxyStatus("/open", 200)
 	n.must("GET", "/private", nil, 500)
@@ -178,6 +181,7 @@ spec: {gatewayClassName: sluice, listeners: [{name: web, port: 8080, protocol: H
 	c.awaitMetric(`sluice_kubernetes_watch_failing{kind="Ingress"} 1`)
 	c.awaitMetric("sluice_kubernetes_synced 0")
 	n.must("GET", "/private", nil, 200, key)
+	c.addNode().must("GET", "/private", nil, 200, key)
 	k.must(k.StartAPIServer(ctx))
 	c.awaitMetric("sluice_kubernetes_synced 1")
 	k.must(k.Do(ctx, "DELETE", "/api/v1/namespaces/default/secrets/key", nil, nil))

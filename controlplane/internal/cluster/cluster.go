@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -173,6 +174,20 @@ func (c *Cluster) Lead(ctx context.Context, jobs ...func(context.Context) error)
 		return nil
 	}
 	runPeriodically(ctx, retryInterval, nil, func(ctx context.Context) {
+		if c.reasonToYield() != nil {
+			return
+		}
+		var watching sync.WaitGroup
+		defer watching.Wait()
+		ctx, resign := context.WithCancelCause(ctx)
+		defer resign(nil)
+		watching.Go(func() {
+			runPeriodically(ctx, heartbeatInterval, nil, func(context.Context) {
+				if reason := c.reasonToYield(); reason != nil {
+					resign(reason)
+				}
+			})
+		})
 		err := c.o.Backend.Lead(ctx, func(ctx context.Context) {
 			c.o.Logger.Info("this control plane is the leader")
 			run(ctx)
@@ -181,6 +196,15 @@ func (c *Cluster) Lead(ctx context.Context, jobs ...func(context.Context) error)
 		c.o.Logger.Debug("left the leader election", "error", err)
 	})
 	return nil
+}
+
+// reasonToYield returns why another control plane should lead instead of this one, or nil.
+func (c *Cluster) reasonToYield() error {
+	impairment := c.o.Describe().Impairment
+	if impairment == "" || !slices.ContainsFunc(c.Members(), func(m Member) bool { return m.Fit && m.Up() }) {
+		return nil
+	}
+	return errors.New(impairment)
 }
 
 // runPeriodically calls fn now, then at each interval and wake-up, until ctx is done.

@@ -25,6 +25,10 @@ type Details struct {
 	Root     string `json:"root"`
 	// Dependencies lists the servers that its plugins have called, such as an ACME CA.
 	Dependencies []retry.Status `json:"dependencies,omitempty"`
+	// Impairment is why it cannot do all of a leader's work, and Fit means that it can. Neither is set while
+	// that is uncertain. An impaired member does not lead while another is fit.
+	Impairment string `json:"impairment,omitempty"`
+	Fit        bool   `json:"fit,omitempty"`
 }
 
 // Member is one control plane process.

@@ -127,9 +127,9 @@ func (s *Session) nextStep(need *snapshot.StepRequest) (*snapshot.Step, error) {
 	if err != nil {
 		return nil, err
 	}
-	// An empty first configuration would make the node ready.
-	emptyFirst := need.From == store.Position{} && step.To.Revision == 0
-	if emptyFirst && !s.inProcess && h.o.AwaitsFirstLoad != nil && h.o.AwaitsFirstLoad() {
+	// An incomplete first configuration would make the node ready.
+	isFirst := need.From == store.Position{}
+	if isFirst && !s.inProcess && h.o.AwaitsFirstLoad != nil && h.o.AwaitsFirstLoad(step.To.Revision) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		s.node.Reason = reasonUnconfigured

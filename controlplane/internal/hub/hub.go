@@ -35,9 +35,9 @@ type Options struct {
 	PurgeDelay time.Duration
 	// Skew finds what nodes do not support; nil means that they support everything.
 	Skew *skew.Checker
-	// AwaitsFirstLoad reports whether a store without revisions is still waiting for its configuration; nil
+	// AwaitsFirstLoad reports whether a revision precedes the store's first complete configuration; nil
 	// means never.
-	AwaitsFirstLoad func() bool
+	AwaitsFirstLoad func(revision uint64) bool
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 	// Logger receives the hub's logs; nil discards them.

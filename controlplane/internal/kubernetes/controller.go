@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -38,7 +37,7 @@ type Options struct {
 	Catalog  *catalog.Catalog
 	Kinds    *entity.Kinds
 	Plugins  *plugins.Registry
-	// Store is only read. Writes go through Catalog.
+	// Store is for reads and syncedKey. Entities are written through Catalog.
 	Store store.Store
 	// Unsupported returns the sorted vocabulary terms that some data plane lacks.
 	Unsupported func() []string
@@ -57,13 +56,15 @@ type Controller struct {
 	// terms passes the context of each term as the leader from Lead to Run.
 	terms   chan context.Context
 	metrics metrics
-	// firstSync is the store's position after the first write of all objects, or nil until then.
-	firstSync atomic.Pointer[store.Position]
+	// syncedAt caches the result of SyncedRevision once there is one.
+	syncedAt   atomic.Pointer[uint64]
+	connection connection
 
 	// Only Run uses these.
 	graph  *graph.Graph
 	writer *writer
 	former formerServices
+	marked bool // the store has syncedKey
 }
 
 // New checks the settings and reads the kubeconfig. It does not contact the API server.
@@ -84,6 +85,9 @@ func New(o Options) (*Controller, error) {
 	c.graph = graph.New(graph.Options{Config: config, Translators: translators(), Validate: validator.Validate, IsStored: storedIn(o.Store), OnPanic: c.logPanic})
 	c.graph.AllowWaits()
 	c.writer = newWriter(c.graph, o.Store, validator)
+	if c.SyncedRevision() != notSynced { // by an earlier process, so nodes need not wait for any revision
+		c.syncedAt.Store(new(uint64))
+	}
 	return c, nil
 }
 
@@ -109,15 +113,6 @@ func (c *Controller) logPanic(u *graph.Unit, value any, stack []byte) {
 	c.o.Logger.Error("translator panicked", "unit", u.Name, "panic", fmt.Sprint(value), "stack", string(stack))
 }
 
-// SyncedRevision returns the first revision that held all of the cluster's objects. It is math.MaxUint64
-// until this controller has written them.
-func (c *Controller) SyncedRevision() uint64 {
-	if position := c.firstSync.Load(); position != nil {
-		return position.Revision
-	}
-	return math.MaxUint64
-}
-
 // Lead makes Run write until ctx is done.
 func (c *Controller) Lead(ctx context.Context) error {
 	select {
@@ -129,6 +124,9 @@ func (c *Controller) Lead(ctx context.Context) error {
 
 // Run watches and translates until ctx is done.
 func (c *Controller) Run(ctx context.Context) error {
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { c.connection.monitor(ctx, c.probe) })
 	for term := c.follow(ctx); term != nil; term = c.follow(ctx) {
 		leading, cancel := context.WithCancel(ctx)
 		stop := context.AfterFunc(term, cancel)
@@ -295,13 +293,11 @@ func (c *Controller) sync(ctx context.Context, r *reporter) bool {
 	if err == nil {
 		ran, err = c.writer.write(ctx)
 	}
+	if err == nil && !c.marked {
+		err = c.markSynced(ctx)
+	}
 	if c.recordWrite(ctx, err); err != nil {
 		return false
-	}
-	if c.firstSync.Load() == nil {
-		if position, err := c.o.Store.Position(); err == nil {
-			c.firstSync.Store(&position)
-		}
 	}
 	c.metrics.rejected.Store(int64(c.writer.countRefused()))
 	reports := make(map[string]*report, len(ran))
