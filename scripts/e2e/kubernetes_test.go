@@ -151,6 +151,14 @@ func TestKubernetesController(t *testing.T) {
 		t.Errorf("the export, Events, audit log and history must name the controller and not the key:\n%s", trail)
 	}
 
+	t.Log("a newly referenced Secret is fetched")
+	k.apply(`{apiVersion: v1, kind: Secret, metadata: {name: teapot, namespace: default}, stringData: {config: '{"status_code": 418}'}}
+---
+{apiVersion: configuration.konghq.com/v1, kind: KongPlugin, metadata: {name: teapot, namespace: default}, plugin: request-termination,
+configFrom: {secretKeyRef: {name: teapot, key: config}}}`)
+	k.applyIngress("tea", "teapot")
+	n.awaitProxyStatus("/tea", 418)
+
 	t.Log("a Gateway's Service is created, repaired and deleted")
 	const services = "/api/v1/namespaces/default/services"
 	const gateway = `{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: edge, namespace: default},

@@ -24,8 +24,7 @@ var supporting = []*graph.Kind{
 
 // checker runs the controller's translators and writer once.
 type checker struct {
-	graph  *graph.Graph
-	config graph.Config
+	graph *graph.Graph
 	// watchers never run. They tell what the controller would read.
 	watchers  []*watcher
 	fromFiles bool
@@ -48,7 +47,6 @@ func Check(ctx context.Context, o Options, from string) (*CheckResult, error) {
 	controller := &Controller{o: o, config: config}
 	controller.addWatchers(namespaces)
 	c := &checker{
-		config:   config,
 		watchers: controller.watchers, fromFiles: from != "", objects: map[graph.Ref]*Checked{}, used: map[graph.Ref]bool{},
 		result: CheckResult{Objects: []*Checked{}, Counts: map[Verdict]int{}, UnreadKinds: map[string]int{}},
 	}
@@ -114,7 +112,7 @@ func (c *checker) add(u *unstructured.Unstructured, file string) {
 		}
 		c.objects[ref] = checked
 		if isWatched(c.watchers, ref) {
-			i := decode(ref.Kind, u, namedConfigMaps(c.config)...)
+			i := decode(ref.Kind, u)
 			c.graph.SetPartial(ref, i.object, i.err)
 			if i.err != nil {
 				checked.note(Refused, i.err.Error(), fixFor("Rejected", Refused))

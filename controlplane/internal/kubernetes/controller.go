@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -63,7 +64,7 @@ type Controller struct {
 	// Only Run uses these.
 	graph  *graph.Graph
 	writer *writer
-	former formerServices
+	feeder *feeder
 	marked bool // the store has syncedKey
 }
 
@@ -76,7 +77,7 @@ func New(o Options) (*Controller, error) {
 	config.PluginRole = o.Plugins.Role
 	logLibraryTo(o.Logger)
 	c := &Controller{o: o, config: config, cache: newObjectCache(kinds.All), terms: make(chan context.Context)}
-	c.cache.whole = namedConfigMaps(config)
+	c.cache.named = []graph.Name{config.NginxConfigMap, config.TCPServices, config.UDPServices}
 	if c.clients, err = newClients(o.Settings.Path("kubeconfig")); err != nil {
 		return nil, err
 	}
@@ -85,6 +86,8 @@ func New(o Options) (*Controller, error) {
 	c.graph = graph.New(graph.Options{Config: config, Translators: translators(), Validate: validator.Validate, IsStored: storedIn(o.Store), OnPanic: c.logPanic})
 	c.graph.AllowWaits()
 	c.writer = newWriter(c.graph, o.Store, validator)
+	c.feeder = newFeeder(c.graph, c.cache)
+	c.writer.unloaded = c.feeder.unloaded
 	if c.SyncedRevision() != notSynced { // by an earlier process, so nodes need not wait for any revision
 		c.syncedAt.Store(new(uint64))
 	}
@@ -127,6 +130,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
 	background.Go(func() { c.connection.monitor(ctx, c.probe) })
+	defer startFetcher(ctx, c.clients.raw, c.cache, c.o.Logger)()
 	for term := c.follow(ctx); term != nil; term = c.follow(ctx) {
 		leading, cancel := context.WithCancel(ctx)
 		stop := context.AfterFunc(term, cancel)
@@ -152,32 +156,27 @@ func (c *Controller) allListed() bool {
 	return !slices.ContainsFunc(c.watchers, func(w *watcher) bool { return !w.listed.Load() })
 }
 
-// updateGraph passes the changed objects to the graph, and returns them.
-func (c *Controller) updateGraph() map[graph.Ref]*item {
+// updateGraph passes all changed objects to the graph. It reports whether those that they refer to are loaded.
+func (c *Controller) updateGraph() bool {
 	c.graph.SetUnsupported(c.o.Unsupported())
-	changes, now := c.cache.takeChanges(), time.Now()
-	c.former.expire(c.graph, now)
-	for ref, i := range changes {
-		if i == nil {
-			c.former.record(c.graph, ref, nil, now)
-			c.graph.Set(ref, nil)
-		} else {
-			c.former.record(c.graph, ref, i.object, now)
-			c.graph.SetPartial(ref, i.object, i.err)
-		}
-	}
-	return changes
+	loaded := c.feeder.feedAll()
+	c.metrics.fetching.Store(!loaded)
+	return loaded
 }
 
 // follow keeps the translation up to date, until it returns the context of a term or ctx is done.
 func (c *Controller) follow(ctx context.Context) context.Context {
 	defer c.watch(ctx)()
+	evictions := time.NewTicker(evictInterval)
+	defer evictions.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case term := <-c.terms:
 			return term
+		case <-evictions.C:
+			c.feeder.evict()
 		case <-c.cache.wake:
 			if c.allListed() {
 				c.updateGraph()
@@ -192,6 +191,14 @@ func (c *Controller) follow(ctx context.Context) context.Context {
 // what the former leader wrote.
 func (c *Controller) lead(ctx context.Context) {
 	defer c.watch(ctx)()
+	for ctx.Err() == nil {
+		c.writeChanges(ctx)
+	}
+}
+
+// writeChanges waits for all objects, and then writes until ctx is done, or until units need an unloaded
+// object although there is no change to postpone.
+func (c *Controller) writeChanges(ctx context.Context) {
 	started := time.Now()
 	c.writer.forget()
 	if c.awaitLists(ctx); ctx.Err() != nil {
@@ -202,12 +209,23 @@ func (c *Controller) lead(ctx context.Context) {
 	defer unsubscribe()
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
+	evictions := time.NewTicker(evictInterval)
+	defer evictions.Stop()
+	ctx, cancel := context.WithCancel(ctx)
 	reporter := newReporter(c.clients.writes, c.cache, c.config.ProxyService, c.o.Logger, &c.metrics)
 	reporter.start(ctx)
 	defer reporter.stop()
+	defer cancel()
 	defer c.metrics.rejected.Store(0)
 	for pending := true; ctx.Err() == nil; {
-		if pending && !c.sync(ctx, reporter) {
+		var err error
+		if pending {
+			err = c.sync(ctx, reporter)
+		}
+		if errors.Is(err, errUnloaded) {
+			return
+		}
+		if err != nil {
 			sleep(ctx, writeRetryInterval)
 			continue
 		}
@@ -215,26 +233,34 @@ func (c *Controller) lead(ctx context.Context) {
 		case <-ctx.Done():
 		case <-c.cache.wake:
 			pending = true
+		case <-evictions.C:
+			c.feeder.evict()
 		case <-positions:
 			c.writer.checkForeignChanges()
 			portsChanged, err := c.readAdminListeners() // after an error, sync reads them again
 			pending = c.writer.retryRejected(true) || c.writer.written == nil || portsChanged || err != nil
 		case <-ticker.C:
 			reporter.setFleet(c.fleet())
-			pending = c.former.expire(c.graph, time.Now()) || c.writer.expireWaits(time.Now()) || c.writer.retryRejected(false) || c.writer.verifyNext()
+			pending = c.feeder.former.expire(c.graph, time.Now()) || c.writer.expireWaits(time.Now()) || c.writer.retryRejected(false) || c.writer.verifyNext()
 			fleetChanged := c.graph.SetUnsupported(c.o.Unsupported())
 			pending = pending || fleetChanged
 		}
 	}
 }
 
-// awaitLists returns when all lists are complete or ctx is done. While a list fails, it keeps targets and
-// credentials up to date.
+// awaitLists returns when all lists and fetches are complete or ctx is done. While a list fails or a fetch
+// is outstanding, it keeps targets and credentials up to date.
 func (c *Controller) awaitLists(ctx context.Context) {
 	partial := &partialWriter{writer: c.writer, compared: map[catalog.Ref]digest{}}
 	ticker := time.NewTicker(partialWriteInterval)
 	defer ticker.Stop()
-	for pending := true; !c.allListed(); {
+	for pending := true; ; {
+		if c.allListed() {
+			loaded := c.updateGraph()
+			if loaded {
+				return
+			}
+		}
 		select {
 		case <-ctx.Done():
 			return
@@ -243,7 +269,7 @@ func (c *Controller) awaitLists(ctx context.Context) {
 		case <-ticker.C:
 			// This precedes updateGraph, so that the graph has every list that counts as complete.
 			missing, failing := c.missingLists()
-			if !pending || !failing {
+			if !pending || (len(missing) > 0 && !failing) {
 				continue
 			}
 			c.updateGraph()
@@ -285,19 +311,22 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// sync applies the changed objects. It reports whether the store accepted them.
-func (c *Controller) sync(ctx context.Context, r *reporter) bool {
-	changed := c.updateGraph()
+// sync applies the changed objects.
+func (c *Controller) sync(ctx context.Context, r *reporter) error {
+	c.graph.SetUnsupported(c.o.Unsupported())
+	var changed map[graph.Ref]*item
 	var ran map[string]*graph.Unit
 	_, err := c.readAdminListeners()
 	if err == nil {
+		changed = c.feeder.feed(ctx)
+		c.metrics.fetching.Store(len(c.feeder.postponed) > 0)
 		ran, err = c.writer.write(ctx)
 	}
 	if err == nil && !c.marked {
 		err = c.markSynced(ctx)
 	}
 	if c.recordWrite(ctx, err); err != nil {
-		return false
+		return err
 	}
 	c.metrics.rejected.Store(int64(c.writer.countRefused()))
 	reports := make(map[string]*report, len(ran))
@@ -305,7 +334,7 @@ func (c *Controller) sync(ctx context.Context, r *reporter) bool {
 		reports[name] = newReport(c.graph, u, c.writer.revisionOf(u))
 	}
 	r.update(reports, maps.Keys(changed))
-	return true
+	return nil
 }
 
 // fleet returns what the data planes serve, by unit.

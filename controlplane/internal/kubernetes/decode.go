@@ -3,9 +3,6 @@ package kubernetes
 import (
 	"encoding/json"
 	"errors"
-	"maps"
-	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -18,18 +15,12 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
 )
 
-// maxConfigMapData is the size in bytes up to which a ConfigMap's data is kept. Translators read lists of
-// headers from small ones, and only CAs and stream ports from the others.
-const maxConfigMapData = 4 << 10
-
-// namedConfigMaps returns the ConfigMaps that settings name.
-func namedConfigMaps(c graph.Config) []graph.Name {
-	return []graph.Name{c.NginxConfigMap, c.TCPServices, c.UDPServices}
-}
-
 // item is a decoded object. It is immutable.
 type item struct {
-	object metav1.Object
+	// object is nil in a stub, which records only that an object of an OnDemand kind exists.
+	object  metav1.Object
+	name    graph.Name
+	version string
 	// err is set if the object decoded only in part.
 	err error
 }
@@ -41,30 +32,15 @@ func (*item) GetObjectKind() schema.ObjectKind { return schema.EmptyObjectKind }
 func (i *item) DeepCopyObject() runtime.Object { return i }
 
 // decode converts an object to the Go type of its kind. It drops what no translator reads, from u too.
-// The ConfigMaps in whole keep their data, whatever its size.
-func decode(kind *graph.Kind, u *unstructured.Unstructured, whole ...graph.Name) *item {
+func decode(kind *graph.Kind, u *unstructured.Unstructured) *item {
 	unstructured.RemoveNestedField(u.Object, "metadata", "managedFields")
 	if kind != kinds.Ingress.Kind { // an update of an Ingress's status also stores its annotations
 		unstructured.RemoveNestedField(u.Object, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
 	}
-	if kind == kinds.ConfigMap.Kind && !slices.Contains(whole, graph.NameOf(u)) {
-		if u.GetLabels()["konghq.com/ca-cert"] != "true" { // a labeled CA has a class annotation
-			unstructured.RemoveNestedField(u.Object, "metadata", "annotations")
-		}
-		for _, field := range []string{"data", "binaryData"} {
-			data, _ := u.Object[field].(map[string]any)
-			if text, _ := json.Marshal(data); len(text) > maxConfigMapData {
-				maps.DeleteFunc(data, func(key string, _ any) bool {
-					isPort := strings.Trim(key, "0123456789") == ""
-					return !isPort && key != "ca.crt" && key != "cert" && key != "id"
-				})
-			}
-		}
-	}
 	modernize(kind, u)
 	object := kind.New()
 	if convert(u.Object, object) == nil {
-		return &item{object: object}
+		return &item{object: object, name: graph.NameOf(u), version: u.GetResourceVersion()}
 	}
 	delete(u.Object, "status") // another controller's status does not break an object
 	object = kind.New()
@@ -73,7 +49,7 @@ func decode(kind *graph.Kind, u *unstructured.Unstructured, whole ...graph.Name)
 		_ = convert(map[string]any{"metadata": u.Object["metadata"]}, object) // the API server has validated it
 		err = errors.New("decode " + kind.Name + ": " + err.Error())
 	}
-	return &item{object, err}
+	return &item{object: object, name: graph.NameOf(u), version: u.GetResourceVersion(), err: err}
 }
 
 // convert copies a value to another type through JSON.

@@ -10,6 +10,7 @@ import (
 
 type metrics struct {
 	writeFailing atomic.Bool
+	fetching     atomic.Bool // changes wait for a Secret or ConfigMap
 	rejected     atomic.Int64
 	reportErrors atomic.Int64
 }
@@ -21,7 +22,7 @@ func (c *Controller) AppendMetrics(b []byte) []byte {
 		name, kind, help string
 		value            int64
 	}{
-		{"sluice_kubernetes_synced", "gauge", "Whether all objects were listed and the last write to the store succeeded.", number[c.allListed() && !c.metrics.writeFailing.Load()]},
+		{"sluice_kubernetes_synced", "gauge", "Whether all objects were listed and the last write to the store succeeded.", number[c.allListed() && !c.metrics.fetching.Load() && !c.metrics.writeFailing.Load()]},
 		{"sluice_kubernetes_rejected_objects", "gauge", "Objects that the leader refuses in whole or in part.", c.metrics.rejected.Load()},
 		{"sluice_kubernetes_update_errors_total", "counter", "Failed updates of statuses, Events and Services, apart from conflicts.", c.metrics.reportErrors.Load()},
 	} {

@@ -14,16 +14,20 @@ import (
 type objectCache struct {
 	// wake has capacity 1. It is signaled after each change.
 	wake chan struct{}
-	// whole is passed to decode.
-	whole []graph.Name
+	// named lists the ConfigMaps that settings name.
+	named []graph.Name
+	// fetch asks for the content of a stub, without blocking.
+	fetch func(graph.Ref)
 
 	mu      sync.Mutex
 	objects map[*graph.Kind]map[graph.Name]*item
 	changed map[graph.Ref]*item
+	// wanted holds the objects of OnDemand kinds that units have asked for, even if they do not exist.
+	wanted map[graph.Ref]bool
 }
 
 func newObjectCache(all []*graph.Kind) *objectCache {
-	c := &objectCache{wake: make(chan struct{}, 1), objects: map[*graph.Kind]map[graph.Name]*item{}, changed: map[graph.Ref]*item{}}
+	c := &objectCache{wake: make(chan struct{}, 1), objects: map[*graph.Kind]map[graph.Name]*item{}, changed: map[graph.Ref]*item{}, wanted: map[graph.Ref]bool{}}
 	for _, kind := range all {
 		c.objects[kind] = map[graph.Name]*item{}
 	}
@@ -45,10 +49,10 @@ func (c *objectCache) decodeOnce(kind *graph.Kind, u *unstructured.Unstructured)
 	c.mu.Lock()
 	i := c.objects[kind][graph.NameOf(u)]
 	c.mu.Unlock()
-	if i != nil && i.object.GetResourceVersion() == u.GetResourceVersion() && i.object.GetUID() == u.GetUID() && resourceOf(kind, i.object) == resourceOf(kind, u) {
+	if i != nil && i.object != nil && i.version == u.GetResourceVersion() && i.object.GetUID() == u.GetUID() && resourceOf(kind, i.object) == resourceOf(kind, u) {
 		return i
 	}
-	return decode(kind, u, c.whole...)
+	return decode(kind, u)
 }
 
 // names returns the names of the objects of a kind in a namespace.
@@ -71,11 +75,17 @@ func (c *objectCache) set(ref graph.Ref, i *item) {
 }
 
 func (c *objectCache) setLocked(ref graph.Ref, i *item) {
-	if c.changed[ref] = i; i == nil {
+	if i != nil && i.object != nil {
+		c.changed[ref] = i
+	} else if c.isLoadedLocked(ref) { // the graph never sees a stub
+		c.changed[ref] = nil
+	}
+	if i == nil {
 		delete(c.objects[ref.Kind], ref.Name)
 	} else {
 		c.objects[ref.Kind][ref.Name] = i
 	}
+	c.fetchLocked(ref)
 	c.signal()
 }
 

@@ -139,8 +139,10 @@ func (p *partialWriter) readStored(ctx context.Context, missing missingLists) (p
 			}
 		}
 	}
+	unloaded := p.unloaded()
+	isHidden := func(read graph.Ref) bool { return unloaded[read] || missing.hides(read) }
 	for u := range p.graph.Units() {
-		if u.Source.Kind == kinds.KongConsumer.Kind && u.Reads(missing.hides) {
+		if u.Source.Kind == kinds.KongConsumer.Kind && u.Reads(isHidden) {
 			uncertain[sourceOf(u)] = true
 		}
 	}

@@ -151,8 +151,8 @@ func (w *watcher) observe(ctx context.Context, err error) {
 	}
 }
 
-func (w *watcher) withSelector(o metav1.ListOptions) metav1.ListOptions {
-	if w.kind == kinds.Secret.Kind {
+func withSelector(kind *graph.Kind, o metav1.ListOptions) metav1.ListOptions {
+	if kind == kinds.Secret.Kind {
 		o.FieldSelector = unreadSecrets
 	}
 	return o
@@ -164,7 +164,10 @@ func (w *watcher) ListWithContext(ctx context.Context, o metav1.ListOptions) (ru
 	defer cancel()
 	// A consistent read: an API server that lags could otherwise bring back a deleted credential.
 	o.ResourceVersion, o.ResourceVersionMatch, o.Limit = "", "", listPageSize
-	page, err := w.clients.reads.Resource(*w.resource.Load()).Namespace(w.namespace).List(ctx, w.withSelector(o))
+	if w.kind.OnDemand {
+		return streamPage(ctx, w.clients.raw, w.cache, w.kind, w.namespace, withSelector(w.kind, o))
+	}
+	page, err := w.clients.reads.Resource(*w.resource.Load()).Namespace(w.namespace).List(ctx, withSelector(w.kind, o))
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +180,7 @@ func (w *watcher) ListWithContext(ctx context.Context, o metav1.ListOptions) (ru
 
 // WatchWithContext starts a watch. The reflector retries some failures without returning them.
 func (w *watcher) WatchWithContext(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-	events, err := w.clients.reads.Resource(*w.resource.Load()).Namespace(w.namespace).Watch(ctx, w.withSelector(o))
+	events, err := w.clients.reads.Resource(*w.resource.Load()).Namespace(w.namespace).Watch(ctx, withSelector(w.kind, o))
 	if !apierrors.IsNotFound(err) && !apierrors.IsResourceExpired(err) {
 		w.observe(ctx, err)
 	}
@@ -200,7 +203,11 @@ func (*watcher) IsWatchListSemanticsUnSupported() bool { return true }
 // Add implements cache.ReflectorStore.
 func (w *watcher) Add(object any) error {
 	u := object.(*unstructured.Unstructured)
-	w.cache.set(graph.Ref{Kind: w.kind, Name: graph.NameOf(u)}, decode(w.kind, u, w.cache.whole...))
+	i := w.cache.stubFor(w.kind, u)
+	if i == nil {
+		i = decode(w.kind, u)
+	}
+	w.cache.set(graph.Ref{Kind: w.kind, Name: i.name}, i)
 	return nil
 }
 
@@ -218,7 +225,7 @@ func (w *watcher) Replace(list []any, _ string) error {
 	w.absent = false
 	items := make(map[graph.Name]*item, len(list))
 	for _, i := range list {
-		items[graph.NameOf(i.(*item).object)] = i.(*item)
+		items[i.(*item).name] = i.(*item)
 	}
 	if w.cache.replace(w.kind, w.namespace, items); !w.listed.Swap(true) {
 		w.cache.signal()

@@ -23,6 +23,8 @@ type writer struct {
 	graph     *graph.Graph
 	store     store.Store
 	validator validation.Validator
+	// unloaded returns the objects that units wrongly take for missing.
+	unloaded func() map[graph.Ref]bool
 
 	// units holds the units that have any output. dirty holds those that ran since the last write.
 	units, dirty map[string]*graph.Unit
@@ -52,6 +54,7 @@ func newWriter(g *graph.Graph, st store.Store, v validation.Validator) *writer {
 	return &writer{
 		graph: g, store: st, validator: v, units: map[string]*graph.Unit{}, dirty: map[string]*graph.Unit{}, blocked: map[string]blocker{},
 		refused: map[string][]graph.Ref{}, waits: waits{since: map[string]time.Time{}, closed: map[string]bool{}},
+		unloaded: func() map[graph.Ref]bool { return nil },
 	}
 }
 
@@ -107,6 +110,9 @@ func (w *writer) write(ctx context.Context) (ran map[string]*graph.Unit, err err
 	}
 	known := map[digest]*change{}
 	for ; len(w.dirty)+len(w.orphans) > 0; w.translate() {
+		if len(w.unloaded()) > 0 {
+			return nil, errUnloaded
+		}
 		next, changes, deletes := w.diff()
 		if err := w.prepare(ctx, changes, known, loading); err != nil {
 			return nil, fmt.Errorf("read managed entities: %w", err)

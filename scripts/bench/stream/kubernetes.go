@@ -64,6 +64,9 @@ func (k *kubernetesBench) measureAll(ctx context.Context, routes int) error {
 	if err := k.addRoutes(ctx, fewRoutes); err != nil {
 		return err
 	}
+	if err := k.measureUnrelatedSecrets(ctx); err != nil {
+		return err
+	}
 	few, err := k.measureEndpointChanges(ctx)
 	if err != nil {
 		return err
@@ -78,7 +81,7 @@ func (k *kubernetesBench) measureAll(ctx context.Context, routes int) error {
 		return err
 	}
 	k.table.add("Kubernetes: endpoint change, p50, to that at 50 routes", k.size(), goal{1.25, 1.1}, many/few, "x", "", "")
-	for _, measure := range []func(context.Context) error{k.measureRouteChanges, k.measureRollingUpdate, k.measureMemory, k.measureLeaderChange} {
+	for _, measure := range []func(context.Context) error{k.measureRouteChanges, k.measureRollingUpdate, k.measureMemory, k.deleteUnrelatedSecrets, k.measureLeaderChange} {
 		if err := measure(ctx); err != nil {
 			return err
 		}

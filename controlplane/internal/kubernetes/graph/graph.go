@@ -64,6 +64,7 @@ type Graph struct {
 	readers map[any]map[*Unit]struct{}
 
 	undecodable map[Ref]error
+	missing     map[Ref]bool // see Missing
 	allowsWaits bool
 	unsupported []string // see SetUnsupported
 	// epoch counts the changes of objects.
@@ -79,7 +80,7 @@ func New(o Options) *Graph {
 	return &Graph{
 		o: o, objects: map[*Kind]map[Name]metav1.Object{}, indexes: map[*Kind][]index{}, indexed: map[indexEntry]map[Name]metav1.Object{},
 		facts: map[factKey]map[any]int{}, units: map[unitKey]*Unit{}, readers: map[any]map[*Unit]struct{}{}, changed: map[string]*Unit{},
-		undecodable: map[Ref]error{},
+		undecodable: map[Ref]error{}, missing: map[Ref]bool{},
 	}
 }
 
@@ -123,6 +124,13 @@ func (g *Graph) Callers(u *Unit) []*Unit { return slices.Collect(maps.Keys(g.rea
 
 // Flush runs the units whose inputs changed. It returns the units that ran or were removed, by name.
 func (g *Graph) Flush() []*Unit {
+	g.runDirty()
+	changed := slices.SortedFunc(maps.Values(g.changed), func(a, b *Unit) int { return cmp.Compare(a.Name, b.Name) })
+	g.changed = map[string]*Unit{}
+	return changed
+}
+
+func (g *Graph) runDirty() {
 	for len(g.queue) > 0 {
 		queue := g.queue
 		g.queue = nil
@@ -142,9 +150,6 @@ func (g *Graph) Flush() []*Unit {
 			}
 		}
 	}
-	changed := slices.SortedFunc(maps.Values(g.changed), func(a, b *Unit) int { return cmp.Compare(a.Name, b.Name) })
-	g.changed = map[string]*Unit{}
-	return changed
 }
 
 func (g *Graph) markDirty(u *Unit) {
@@ -186,6 +191,7 @@ func (g *Graph) commit(u *Unit, v *View) {
 	for dependency := range u.dependencies {
 		if _, kept := v.dependencies[dependency]; !kept {
 			deleteNested(g.readers, dependency, u)
+			g.trackMissing(dependency)
 			if callee, ok := dependency.(*Unit); ok {
 				g.unused = append(g.unused, callee)
 			}
@@ -193,6 +199,7 @@ func (g *Graph) commit(u *Unit, v *View) {
 	}
 	for dependency := range v.dependencies {
 		setNested(g.readers, dependency, u, struct{}{})
+		g.trackMissing(dependency)
 	}
 	if !slices.Equal(u.facts, v.facts) {
 		g.countFacts(u.facts, -1)

@@ -50,6 +50,9 @@ type Kind struct {
 	OlderVersions []string
 	// Optional is set if the roles of an earlier release do not allow reading the kind.
 	Optional bool
+	// OnDemand is set if objects are loaded only when a unit gets them by name. Translators, lists and indexes
+	// of such a kind can rely only on the objects that the controller pins.
+	OnDemand bool
 	// ReadsStatus is set if translators depend on the status of this kind. Otherwise an update of only
 	// the status, such as the controller's own, reruns nothing.
 	ReadsStatus bool

@@ -165,7 +165,7 @@ func (r *reader) configMap(name string) map[string]string {
 	}
 	m := kinds.ConfigMap.Get(r.v, target.Namespace, target.Name)
 	if m == nil || len(m.Data) == 0 {
-		r.refuse(name, "ConfigMap %s is missing, empty or too large", target)
+		r.refuse(name, "ConfigMap %s is missing or empty", target)
 		return nil
 	}
 	return m.Data

@@ -133,7 +133,7 @@ func (r *reader) globalHeaders(filters schema.Object, key, filter string) {
 	namespace, object, _ := strings.Cut(r.text(key), "/")
 	m := kinds.ConfigMap.Get(r.v, namespace, object)
 	if m == nil || len(m.Data) == 0 {
-		r.refuse(key, "ConfigMap %s is missing, empty or too large", r.text(key))
+		r.refuse(key, "ConfigMap %s is missing or empty", r.text(key))
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.Data)) {

@@ -1,0 +1,28 @@
+package graph
+
+import "maps"
+
+// Missing returns the objects of OnDemand kinds that units ask for and the graph lacks. It first runs the
+// units whose inputs changed; the next Flush still returns them.
+func (g *Graph) Missing() map[Ref]bool {
+	g.runDirty()
+	return maps.Clone(g.missing)
+}
+
+// IsRead reports whether a unit asks for an object by name.
+func (g *Graph) IsRead(ref Ref) bool { return len(g.readers[ref]) > 0 }
+
+// DecodeError returns the error that was passed to SetPartial.
+func (g *Graph) DecodeError(ref Ref) error { return g.undecodable[ref] }
+
+func (g *Graph) trackMissing(dependency any) {
+	ref, ok := dependency.(Ref)
+	if !ok || !ref.Kind.OnDemand {
+		return
+	}
+	if g.IsRead(ref) && g.Object(ref) == nil {
+		g.missing[ref] = true
+	} else {
+		delete(g.missing, ref)
+	}
+}
