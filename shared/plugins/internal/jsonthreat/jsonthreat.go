@@ -55,10 +55,11 @@ func (p *plugin) access(x *pdk.Exchange) error {
 }
 
 func (p *plugin) appliesTo(q *pdk.Request) bool {
-	if q.Method != http.MethodPost && q.Method != http.MethodPut && q.Method != http.MethodPatch {
+	if q.ContentLength == 0 {
 		return false
 	}
-	if !p.AllowNonJSON || q.Header.Count("Content-Type") != 1 {
+	expectsJSON := q.Method == http.MethodPost || q.Method == http.MethodPut || q.Method == http.MethodPatch
+	if (expectsJSON && !p.AllowNonJSON) || q.Header.Count("Content-Type") != 1 {
 		return true
 	}
 	for kind := range payload.LenientKinds(q.Header.Get("Content-Type")) {

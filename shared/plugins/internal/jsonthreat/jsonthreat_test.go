@@ -40,6 +40,7 @@ func TestRequests(t *testing.T) {
 		{`{}`, "POST", "application/json", `{"a":1,"a":2}`, 200},
 		{`{}`, "POST", "application/json", "", 200},
 		{`{}`, "PUT", "text/plain", "text", 400},
+		{`{}`, "DELETE", "application/json", large, 400},
 		{`{}`, "DELETE", "text/plain", "text", 200},
 		{`{"error_status_code":413}`, "PATCH", "application/json", large, 413},
 		{`{"max_body_size":0}`, "POST", "application/json", "1", 400},
