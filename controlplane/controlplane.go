@@ -100,6 +100,7 @@ type ControlPlane struct {
 	traffic      *traffic.Replica
 	filters      *filters.Filters       // nil when wasm is off
 	kubernetes   *kubernetes.Controller // nil when kubernetes_controller is off
+	webhooks     []lifecycle.Actor
 	admin        *admin.API
 	logs         *accesslog.Set
 	ui           http.Handler // serves admin_gui_listen; nil when that is off
@@ -209,6 +210,9 @@ func (c *ControlPlane) open(ctx context.Context) error {
 		return err
 	}
 	if err := c.listen(ctx, prefix); err != nil {
+		return err
+	}
+	if err := c.listenWebhook(); err != nil {
 		return err
 	}
 	return c.joinCluster(ctx)
@@ -365,6 +369,9 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 	group.Add(lifecycle.Func("cluster", c.runCluster)) //nolint:contextcheck // same reason as above
 	if c.kubernetes != nil {
 		group.Add(lifecycle.Func("kubernetes controller", c.kubernetes.Run)) //nolint:contextcheck // same reason as above
+	}
+	for _, webhook := range c.webhooks {
+		group.Add(webhook)
 	}
 	for i, l := range c.clusterListeners {
 		last := i == len(c.clusterListeners)-1 // the last listener is stopped first

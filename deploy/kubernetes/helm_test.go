@@ -24,7 +24,7 @@ const chart = "../helm/sluice"
 // installations holds the helm flags for each way to install the chart.
 var installations = map[string]string{
 	"hybrid": "--set=mode=hybrid",
-	"ha":     "--set=mode=ha,store.url=postgres://sluice:secret@db/sluice,controller.enabled=true,networkPolicy.apiServer={10.0.0.1/32}",
+	"ha":     "--set=mode=ha,store.url=postgres://sluice:secret@db/sluice,controller.enabled=true,controller.webhook.enabled=true,controller.webhook.from[0].ipBlock.cidr=10.0.0.1/32,networkPolicy.apiServer={10.0.0.1/32}",
 	"single": "--set=mode=single",
 	"dbless": "--set=mode=single,dataPlane.replicas=2,declarativeConfig=_format_version: '3.0'",
 	"edge":   "--values=testdata/edge-values.yaml",

@@ -57,6 +57,9 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 	{Name: "kubernetes_udp_services", Kind: String, Planes: ControlPlane, Own: true, Description: "ingress-nginx's udp-services ConfigMap, as namespace/name. Its keys are ports of stream_listen."},
 	{Name: "kubernetes_gateway_ports", Kind: String, Default: "10000-19999", Planes: ControlPlane, Own: true, Description: "Range of ports that data planes open for the listeners of Gateways."},
 	{Name: "kubernetes_cluster_domain", Kind: String, Default: "cluster.local", Planes: ControlPlane, Own: true, Description: "DNS suffix of the cluster's Services."},
+	{Name: "kubernetes_webhook_listen", Kind: Listeners, Default: "off", Planes: ControlPlane, Own: true, Description: "Listen addresses of the admission webhook, which always uses TLS."},
+	{Name: "kubernetes_webhook_cert", Kind: Path, Planes: ControlPlane, Own: true, Description: "PEM file with the admission webhook's certificate. It is read for each connection."},
+	{Name: "kubernetes_webhook_cert_key", Kind: Path, Planes: ControlPlane, Own: true, Description: "PEM file with the key of kubernetes_webhook_cert."},
 	{Name: "kubernetes_trusted_namespaces", Kind: List, Planes: ControlPlane, Own: true, Description: "Namespaces whose plugins and credentials may use vaults, files, Lua code and other access to the node; * for all."},
 
 	// Listeners.

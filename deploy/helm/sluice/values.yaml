@@ -50,6 +50,15 @@ controller:
   # see those, so turn these off if they exist.
   createClasses: true
   createCRDs: true
+  # An admission webhook that refuses invalid objects when they are applied.
+  webhook:
+    enabled: false
+    # A TLS Secret for NAME-webhook.NAMESPACE.svc. Default: generated once, which Argo CD cannot do.
+    existingSecret: ""
+    # Its CA as PEM. Default: cert-manager injects that of the Certificate with the Secret's name.
+    caBundle: ""
+    # NetworkPolicy peers that may call it. Default: all, because the API server's source address varies.
+    from: []
 
 store:
   # store_url for mode ha: either the URL, or a Secret that has it under the key "url".

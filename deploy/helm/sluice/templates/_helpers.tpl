@@ -86,6 +86,9 @@ port, and "setting" and "flags" say how the data plane listens.
     admin: 8001
     gui: 8002
     {{- end }}
+    {{- if and $control (($.Values.controller).webhook).enabled }}
+    webhook: 8009
+    {{- end }}
     {{- if not $data }}
     cluster: 8005
     {{- else if and (not $single) $.Values.cluster.peers }}
@@ -152,6 +155,11 @@ ssl_cert: /etc/sluice/proxy/tls.crt
 ssl_cert_key: /etc/sluice/proxy/tls.key
 ssl_cert_watch: "on"
 {{- end }}
+{{- end }}
+{{- with $w.ports.webhook }}
+kubernetes_webhook_listen: 0.0.0.0:{{ . }}
+kubernetes_webhook_cert: /etc/sluice/webhook/tls.crt
+kubernetes_webhook_cert_key: /etc/sluice/webhook/tls.key
 {{- end }}
 {{- with $w.ports.peer }}
 cluster_peer_listen: 0.0.0.0:{{ . }}

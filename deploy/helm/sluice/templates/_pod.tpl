@@ -128,6 +128,9 @@ spec:
         {{- if $proxyCertificate }}
         - {name: proxy-certificate, mountPath: /etc/sluice/proxy, readOnly: true}
         {{- end }}
+        {{- if $w.ports.webhook }}
+        - {name: webhook, mountPath: /etc/sluice/webhook, readOnly: true}
+        {{- end }}
         {{- if $declarative }}
         - {name: config, mountPath: /etc/sluice/config, readOnly: true}
         {{- end }}
@@ -153,6 +156,12 @@ spec:
     - name: proxy-certificate
       secret:
         secretName: {{ $name }}-proxy-tls
+        defaultMode: 288
+    {{- end }}
+    {{- if $w.ports.webhook }}
+    - name: webhook
+      secret:
+        secretName: {{ $.Values.controller.webhook.existingSecret | default (print $name "-webhook") | quote }}
         defaultMode: 288
     {{- end }}
     {{- if $declarative }}

@@ -41,6 +41,12 @@ spec:
             matchLabels: {{- toYaml (last $workloads).selector | nindent 14 }}
       {{- end }}
     {{- end }}
+    {{- if .ports.webhook }}
+    - ports: [{port: webhook}]
+      {{- with $controller.webhook.from }}
+      from: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- end }}
     {{- with and .admin $.Values.networkPolicy.adminFrom }}
     - ports: [{port: admin}, {port: gui}]
       from: {{- toYaml . | nindent 8 }}

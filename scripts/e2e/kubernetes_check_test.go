@@ -1,0 +1,72 @@
+package e2e
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/testkit"
+)
+
+// TestKubernetesChecks uses the chart's webhook configuration and certificate with a local control plane.
+func TestKubernetesChecks(t *testing.T) {
+	t.Parallel()
+	ctx, k, dir := t.Context(), newKubeFixture(t), t.TempDir()
+	k.must(k.InstallCRDs(ctx, kongCRDs))
+	install := func() {
+		helm := exec.CommandContext(ctx, testkit.Program(t, "helm"), "upgrade", "--install", "sluice", "../../deploy/helm/sluice",
+			"--kubeconfig", k.Kubeconfig, "--namespace=default", "--set=controller.enabled=true,controller.webhook.enabled=true")
+		helm.Env = []string{"HOME=" + dir}
+		if out, err := helm.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	install()
+	var secret struct{ Data map[string][]byte }
+	k.must(k.Get(ctx, "/api/v1/namespaces/default/secrets/sluice-webhook", &secret))
+	for name, text := range secret.Data {
+		k.must(os.WriteFile(filepath.Join(dir, name), text, 0o600))
+	}
+	install() // the first certificate must stay valid
+	address := process.FreeAddress()
+	_, port, _ := net.SplitHostPort(address)
+	const service = `{apiVersion: v1, kind: Service, metadata: {name: sluice-webhook, namespace: default}, spec: {type: ExternalName, externalName: localhost}}`
+	k.must(k.Delete(ctx, service))
+	k.apply(service)
+	k.apply(`{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: sluice-webhook.default.svc},
+webhooks: [{name: validate.sluice-gateway.github.io, clientConfig: {service: {name: sluice-webhook, namespace: default, port: %s}}}]}`, port)
+
+	t.Log("nothing is blocked while no control plane runs, and migrate finds the error")
+	const typo = `{apiVersion: configuration.konghq.com/v1, kind: KongPlugin, metadata: {name: %s, namespace: default}, plugin: cors, config: {%s: 1}}`
+	k.apply(typo, "old", "typo")
+	k.applyIngress("broken", "old")
+	k.applyIngress("shop", "")
+	out, code := runBinary(t, "sluice-controlplane", "migrate --kubernetes --kubernetes_trusted_namespaces=default", "KUBECONFIG="+k.Kubeconfig)
+	for _, want := range []string{"served: Ingress default/shop", "refused: Ingress default/broken", "config.typo"} {
+		k.must(checkContains(out, want))
+	}
+	if code != 3 || strings.Contains(k.text("/api/v1/events"), "config.typo") {
+		t.Errorf("migrate exited with %d; want 3 and no Events", code)
+	}
+
+	c := newCluster(t, 1, "--kubernetes_controller=on", "--kubeconfig", k.Kubeconfig, "--kubernetes_trusted_namespaces=default", "--kubernetes_webhook_listen", address,
+		"--kubernetes_webhook_cert", filepath.Join(dir, "tls.crt"), "--kubernetes_webhook_cert_key", filepath.Join(dir, "tls.key"))
+	c.awaitMetric("sluice_kubernetes_rejected_objects 2")
+	eventually(t, waitTimeout, func() error {
+		err := k.Do(ctx, "POST", "/apis/configuration.konghq.com/v1/namespaces/default/kongplugins?dryRun=All", fmt.Sprintf(typo, "new", "typo"), nil)
+		return checkContains(fmt.Sprint(err), "config.typo: unknown field")
+	}, c.control)
+
+	t.Log("repairs and early objects are admitted")
+	k.apply(typo, "old", "max_ages")
+	k.apply(typo, "old", "max_age")
+	k.applyIngress("shop", "auth")
+	k.apply(keyAuthManifests)
+	c.nodes[0].awaitProxyStatus("/shop", 401)
+	c.awaitMetric("sluice_kubernetes_rejected_objects 0")
+}
