@@ -37,6 +37,10 @@ controller:
   ingressClass: sluice
   # Makes it the class of Ingresses that name none.
   defaultIngressClass: false
+  # ingress-nginx's tcp-services and udp-services ConfigMaps, as namespace/name. Each of their keys
+  # must be a containerPort of proxy.streams.
+  tcpServices: ""
+  udpServices: ""
   # The GatewayClass to create if the cluster has the Gateway API's CRDs.
   gatewayClass: sluice
   # The namespaces to watch, which must exist. Default: all.

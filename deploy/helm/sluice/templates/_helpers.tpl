@@ -135,6 +135,12 @@ ingress_class: {{ quote $controller.ingressClass }}
 kubernetes_namespaces: {{ join "," $controller.namespaces | quote }}
 kubernetes_trusted_namespaces: {{ join "," $controller.trustedNamespaces | quote }}
 kubernetes_proxy_service: {{ $.Release.Namespace }}/{{ include "sluice.name" $ }}-proxy
+{{- with $controller.tcpServices }}
+kubernetes_tcp_services: {{ quote . }}
+{{- end }}
+{{- with $controller.udpServices }}
+kubernetes_udp_services: {{ quote . }}
+{{- end }}
 kubernetes_gateway_ports: {{ $controller.firstPort }}-{{ $controller.lastPort }}
 {{- end }}
 {{- if $w.data }}

@@ -29,6 +29,7 @@ spec:
         - {port: {{ .target }}, protocol: {{ .protocol }}}
         {{- end }}
         {{- if $controller.enabled }}
+        - {port: {{ $controller.firstPort }}, endPort: {{ $controller.lastPort }}, protocol: UDP}
         - {port: {{ $controller.firstPort }}, endPort: {{ $controller.lastPort }}, protocol: TCP}
         {{- end }}
     {{- end }}
