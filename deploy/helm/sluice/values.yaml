@@ -41,6 +41,9 @@ controller:
   # must be a containerPort of proxy.streams.
   tcpServices: ""
   udpServices: ""
+  # ingress-nginx's ConfigMap, as namespace/name. Its keys and ingress-nginx's defaults, such as HSTS
+  # and the 1m body limit, then apply. While it is missing, all Ingresses refuse requests.
+  nginxConfigMap: ""
   # The GatewayClass to create if the cluster has the Gateway API's CRDs.
   gatewayClass: sluice
   # The namespaces to watch, which must exist. Default: all.

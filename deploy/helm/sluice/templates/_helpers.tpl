@@ -132,6 +132,9 @@ declarative_config: /etc/sluice/config/kong.yml
 {{- $controller := include "sluice.controller" $ | fromYaml }}
 kubernetes_controller: "on"
 ingress_class: {{ quote $controller.ingressClass }}
+{{- with $controller.nginxConfigMap }}
+kubernetes_nginx_configmap: {{ quote . }}
+{{- end }}
 kubernetes_namespaces: {{ join "," $controller.namespaces | quote }}
 kubernetes_trusted_namespaces: {{ join "," $controller.trustedNamespaces | quote }}
 kubernetes_proxy_service: {{ $.Release.Namespace }}/{{ include "sluice.name" $ }}-proxy
