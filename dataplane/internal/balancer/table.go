@@ -107,6 +107,13 @@ func (u *Upstream) updateAddresses(t *Target, l *pickTable, now time.Time) {
 		t.answer = answer
 		return
 	}
+	if err := t.checkAnswer(answer); err != nil {
+		t.answer = &resolver.Answer{Err: err}
+		t.addresses = nil
+		t.dnsError = true
+		l.degraded = true
+		return
+	}
 	before := t.addresses
 	t.answer, t.addresses = answer, make([]*address, 0, len(answer.Records))
 	for _, rec := range answer.Endpoints(t.Port).List {

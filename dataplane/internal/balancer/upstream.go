@@ -213,6 +213,9 @@ func (u *Upstream) resolvePeer(ctx context.Context, a *address) (Peer, error) {
 		u.group.invalidate()
 		return Peer{}, resolveError(a.target.Host, err)
 	}
+	if err := a.target.checkAnswer(answer); err != nil {
+		return Peer{}, u.noPeerError(a.target.Host + ": " + err.Error())
+	}
 	to, host := answer.Endpoints(a.target.Port).Next(), a.target.Host
 	if to.Target != "" && u.Entity.UseSRVName {
 		host = to.Target

@@ -102,6 +102,9 @@ func TestExternalName(t *testing.T) {
 			for _, e := range u.Output.Entities {
 				if e.Kind == "targets" {
 					targets = append(targets, e.Fields["target"])
+					if tags := fmt.Sprint(e.Fields["tags"]); (tags == "[sluice-dns:remote-only]") != (test.namespace == "shop") {
+						t.Errorf("%s in %s has the tags %s, want only a tenant's target to be remote-only", test.host, test.namespace, tags)
+					}
 				}
 			}
 		}

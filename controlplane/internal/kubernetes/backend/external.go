@@ -33,7 +33,7 @@ func externalTarget(v *graph.View, s *corev1.Service, port int32) (string, error
 
 // checkTenantHost refuses a host that names the data plane itself, or crosses into another namespace.
 // The data planes resolve it, so it could otherwise publish the Admin API or another tenant's Service.
-// It sees only the name, not what DNS returns for it.
+// It sees only the name; the data planes check what DNS returns for it.
 func checkTenantHost(v *graph.View, s *corev1.Service, host string) error {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		if !ip.Unmap().IsGlobalUnicast() {

@@ -59,8 +59,12 @@ var hasEndpoints = graph.NewFunc("has-endpoints", nil, func(v *graph.View, ref R
 	return u.err == nil && len(emptyUpstreams.Values(v, u.upstreamID)) == 0
 })
 
-func addTarget(v *graph.View, upstreamID, address string) {
-	v.Add(address, graph.Entity{Kind: "targets", Fields: schema.Object{"upstream": graph.Reference(upstreamID), "target": address}})
+func addTarget(v *graph.View, upstreamID, address string, tags ...any) {
+	fields := schema.Object{"upstream": graph.Reference(upstreamID), "target": address}
+	if len(tags) > 0 {
+		fields["tags"] = tags
+	}
+	v.Add(address, graph.Entity{Kind: "targets", Fields: fields})
 }
 
 // endpoints returns the addresses that should get new requests. It takes the first of these groups that

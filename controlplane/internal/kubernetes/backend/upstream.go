@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kong"
+	"github.com/sluice-gateway/sluice/shared/resolver"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -51,9 +52,12 @@ var upstream = graph.NewFunc("upstream", upstreamKey.source, func(v *graph.View,
 		return result{err: err}
 	}
 	id := v.Add("", e)
-	if address != "" {
+	switch {
+	case s.Spec.Type == corev1.ServiceTypeExternalName && !v.Config().Trusts(s.Namespace):
+		addTarget(v, id, address, resolver.RemoteOnlyTag)
+	case address != "":
 		addTarget(v, id, address)
-	} else {
+	default:
 		targets.Call(v, targetsKey{k.port, id})
 	}
 	return result{id: k.String(), upstreamID: id}
