@@ -48,6 +48,7 @@ type Options struct {
 	Tries int
 	// ClientCertificate is the ID of the certificate to present if the backend uses TLS.
 	ClientCertificate string
+	TLS               TLSOptions
 	Upstream          UpstreamOptions
 }
 

@@ -93,10 +93,11 @@ func applyProtocol(v *graph.View, s *corev1.Service, port corev1.ServicePort, o 
 	if err := applyTLSAnnotations(v, s, o, fields); err != nil {
 		return err
 	}
-	if policy != nil {
-		if err := applyTLSPolicy(v, policy, fields); err != nil {
-			return fmt.Errorf("BackendTLSPolicy %s: %w", policy.Name, err)
-		}
+	if policy == nil {
+		return o.TLS.apply(v, fields)
+	}
+	if err := applyTLSPolicy(v, policy, fields); err != nil {
+		return fmt.Errorf("BackendTLSPolicy %s: %w", policy.Name, err)
 	}
 	return nil
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/backend"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
-	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -34,14 +33,7 @@ func (r *reader) backendOptions() backend.Options {
 		r.text("proxy-next-upstream")
 		o.Tries = 1
 	}
-	if r.text("proxy-ssl-secret") != "" {
-		if secret, ok := r.reference("proxy-ssl-secret", kinds.Secret.Kind); ok {
-			var err error
-			if o.ClientCertificate, err = backend.Certificate(r.v, secret); err != nil {
-				r.refuse("proxy-ssl-secret", "%v", err)
-			}
-		}
-	}
+	r.proxySSL(&o)
 	if fields := r.balancing(); fields != nil {
 		upstream := schema.Clone(fields)
 		upstream["name"] = "validation"
