@@ -60,6 +60,7 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 	{Name: "kubernetes_webhook_listen", Kind: Listeners, Default: "off", Planes: ControlPlane, Own: true, Description: "Listen addresses of the admission webhook, which always uses TLS."},
 	{Name: "kubernetes_webhook_cert", Kind: Path, Planes: ControlPlane, Own: true, Description: "PEM file with the admission webhook's certificate. It is read for each connection."},
 	{Name: "kubernetes_webhook_cert_key", Kind: Path, Planes: ControlPlane, Own: true, Description: "PEM file with the key of kubernetes_webhook_cert."},
+	{Name: "kubernetes_bind_hosts", Kind: Bool, Default: "off", Planes: ControlPlane, Own: true, Description: "Bind each host of an Ingress to the first namespace that uses it. Ingresses of other namespaces cannot add paths, aliases, snippets or certificates to it."},
 	{Name: "kubernetes_trusted_namespaces", Kind: List, Planes: ControlPlane, Own: true, Description: "Namespaces whose plugins and credentials may use vaults, files, Lua code and other access to the node; * for all."},
 
 	// Listeners.

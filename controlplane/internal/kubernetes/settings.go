@@ -17,7 +17,7 @@ import (
 func readSettings(s *settings.Settings) (config graph.Config, namespaces []string, err error) {
 	config = graph.Config{
 		IngressClass: s.String("ingress_class"), ClusterDomain: strings.Trim(s.String("kubernetes_cluster_domain"), "."),
-		TrustedNamespaces: s.List("kubernetes_trusted_namespaces"),
+		TrustedNamespaces: s.List("kubernetes_trusted_namespaces"), BindHosts: s.Bool("kubernetes_bind_hosts"),
 	}
 	var errs []error
 	expect := func(ok bool, key, value, what string) {

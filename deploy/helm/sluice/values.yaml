@@ -50,6 +50,8 @@ controller:
   namespaces: []
   # Namespaces whose KongPlugins may do all that a KongClusterPlugin may, or ["*"].
   trustedNamespaces: []
+  # Binds each host of an Ingress to the first namespace that uses it.
+  bindHosts: false
   # The data planes' ports that Gateway listeners are mapped to. Default: 10000-19999, or
   # 20000-29999 with dataPlane.hostNetwork, where Kubernetes itself uses ports near 10250.
   gatewayPorts: ""

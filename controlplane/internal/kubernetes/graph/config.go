@@ -23,6 +23,8 @@ type Config struct {
 	ClusterDomain string
 	// TrustedNamespaces lists the namespaces for which Entity.Tenant has no effect; "*" means all.
 	TrustedNamespaces []string
+	// BindHosts gives each host of an Ingress to the first namespace that uses it.
+	BindHosts bool
 	// PluginRole returns the role of the named plugin.
 	PluginRole func(name string) pdk.Role
 }

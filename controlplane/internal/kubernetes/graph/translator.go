@@ -35,12 +35,14 @@ func NewFunc[K comparable, R any](name string, source func(K) Ref, run func(*Vie
 	return &Func[K, R]{name, source, run}
 }
 
+func (f *Func[K, R]) unitName(argument K) string { return fmt.Sprintf("%s %v", f.name, argument) }
+
 // Call returns the result for an argument. The result is shared and must not be modified.
 func (f *Func[K, R]) Call(v *View, argument K) R {
 	g, key := v.graph, unitKey{f, argument}
 	u := g.units[key]
 	if u == nil {
-		u = &Unit{Name: fmt.Sprintf("%s %v", f.name, argument), key: key, memoized: true}
+		u = &Unit{Name: f.unitName(argument), key: key, memoized: true}
 		u.run = func(v *View) any { return f.run(v, argument) }
 		if f.source != nil {
 			u.Source = f.source(argument)

@@ -92,8 +92,8 @@ func (v *View) Add(key string, e Entity) string {
 	return e.ID
 }
 
-// Keep leaves the stored version of an entity in place, and reports whether there is one. It is the only
-// way in which a unit's output depends on earlier runs.
+// Keep leaves the stored version of an entity in place, and reports whether there is one. Only it and
+// Func.IsStored make a unit's output depend on earlier runs.
 func (v *View) Keep(kind, key string) bool {
 	if isStored := v.graph.o.IsStored; isStored == nil || v.Rejection() != nil || !isStored(kind, v.entityID(kind, key)) {
 		return false

@@ -75,7 +75,7 @@ func describeHost(host string) string {
 	return "host " + host
 }
 
-var byHost = graph.NewIndex(kinds.Ingress, ruleHosts)
+var byHost = hostIndex{all: graph.NewIndex(kinds.Ingress, ruleHosts)}
 
 // server holds what all Ingresses of a host share, as in a server block of nginx.
 type server struct {
@@ -98,7 +98,7 @@ var serverOf = graph.NewFunc("ingress-server", nil, func(v *graph.View, host str
 			return r.host == host && r.pathType != pathTypeDefault && nginx.UsesRegex(ing, r.path)
 		})
 		for _, alias := range nginx.Aliases(ing) {
-			if host != "" && isHost(alias) && !slices.Contains(s.aliases, alias) && !isTaken.Call(v, alias) {
+			if host != "" && isHost(alias) && mayUse(v, ing.Namespace, alias) && !slices.Contains(s.aliases, alias) && !isTaken.Call(v, alias) {
 				s.aliases = append(s.aliases, alias)
 			}
 		}

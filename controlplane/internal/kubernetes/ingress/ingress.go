@@ -17,6 +17,7 @@ import (
 var Translators = []*graph.Translator{
 	graph.NewTranslator("ingress", kinds.Ingress, translateRoutes),
 	graph.NewTranslator("ingress-tls", kinds.Ingress, translateTLS),
+	graph.NewTranslator("ingress-bindings", kinds.Ingress, translateBindings),
 	graph.NewTranslator("ingress-status", kinds.Ingress, translateStatus),
 	graph.NewTranslator("ingress-class-parameters", kinds.IngressClass, warnParameters),
 	graph.NewTranslator("ingress-class-events", kinds.IngressClass, warnClass),

@@ -58,9 +58,10 @@ var servesBroadHost = graph.NewFunc("ingress-broad-host", nil, func(v *graph.Vie
 	return len(ours(v, byBroadHost.List(v, host))) > 0
 })
 
-// addImplicitLocations adds what nginx does with the requests that match no path of a host.
+// addImplicitLocations adds what nginx does with the requests that match no path of a host. A bound host is
+// closed in every class.
 func (t *translation) addImplicitLocations() {
-	if !t.class.nginx {
+	if !t.class.nginx && !t.v.Config().BindHosts {
 		return
 	}
 	closed := map[string]bool{"": true}
@@ -72,7 +73,7 @@ func (t *translation) addImplicitLocations() {
 		switch {
 		case m.path.kind == anyPath, m.path == literalPath(stringPrefix, "/"):
 			closed[m.host] = true
-		case m.path.kind == stringPrefix && strings.HasSuffix(m.path.text, "/"):
+		case t.class.nginx && m.path.kind == stringPrefix && strings.HasSuffix(m.path.text, "/"):
 			t.addSlashRedirect(m)
 		}
 	}
@@ -99,8 +100,8 @@ func (t *translation) addSlashRedirect(to match) {
 // closeHost responds with 404 where the rules for a wildcard or for any host would otherwise serve a host.
 func (t *translation) closeHost(host string) {
 	_, parent, _ := strings.Cut(host, ".")
-	underWildcard := isExactHost(host) && servesBroadHost.Call(t.v, "*."+parent)
-	if !underWildcard && !servesBroadHost.Call(t.v, "") {
+	underWildcard := isExactHost(host) && t.mustNotReach("*."+parent)
+	if !underWildcard && !t.mustNotReach("") {
 		return
 	}
 	e := t.implicitRoute(match{host: host, path: path{kind: anyPath}}, schema.Object{})

@@ -59,12 +59,14 @@ func translateRoutes(v *graph.View, ing *networkingv1.Ingress) {
 	t := &translation{v: v, ing: ing, ref: kinds.Ingress.Ref(ing), class: classOf(v), err: v.Rejection()}
 	t.readAnnotations()
 	t.warnIneffective()
+	t.warnUnverified()
 	t.planRedirects()
 	for _, r := range t.rules() {
 		t.planRule(r)
 	}
 	t.planServerSnippet()
 	t.asLocations()
+	t.dropForeignHosts()
 	t.dropConflicts()
 	for _, r := range t.routes {
 		t.validate(r)
@@ -178,10 +180,7 @@ func (t *translation) planRedirects() {
 				redirect(name, literalPath(exactPath, "/"), schema.Object{"status_code": int64(http.StatusFound), "path": root})
 			}
 		}
-		other, hasWWW := strings.CutPrefix(host, "www.")
-		if !hasWWW {
-			other = "www." + host
-		}
+		other := toggleWWW(host)
 		switch {
 		case !t.nginx.RedirectWWW || !isExactHost(host):
 		case isTaken.Call(t.v, other):

@@ -3,6 +3,7 @@ package ingress
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
 
@@ -48,6 +49,7 @@ func (t *translation) planServerSnippet() {
 	}
 	for _, host := range ruleHosts(t.ing) {
 		switch s := snippetOf.Call(t.v, host); {
+		case !mayUse(t.v, t.ing.Namespace, host):
 		case s.Text != own.Text:
 			t.ignore("server-snippet", describeHost(host)+" has that of the older Ingress "+s.Owner)
 		case s.Owner == own.Owner && s.needsRoute:
@@ -59,6 +61,9 @@ func (t *translation) planServerSnippet() {
 // withDirectives adds the snippets of a rule's Ingress and host to its plugins.
 func (t *translation) withDirectives(r rule, p path, l nginx.Location, plugins []graph.Entity) []graph.Entity {
 	place := nginx.Placement{Location: l, Server: snippetOf.Call(t.v, r.host).ServerSnippet}
+	if t.v.Config().BindHosts && !strings.HasPrefix(place.Server.Owner, t.ing.Namespace+"/") {
+		place.Server = nginx.ServerSnippet{}
+	}
 	if r.host == "" { // a default backend has no rule that would list its Ingress under a host
 		place.Server = cmp.Or(place.Server, nginx.ServerSnippetOf(t.ing))
 	}

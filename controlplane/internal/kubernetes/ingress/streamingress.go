@@ -35,6 +35,10 @@ func translateStreamIngress(v *graph.View, kind graph.Type[kinds.StreamIngress],
 	}
 	for _, entry := range object.Spec.TLS {
 		for _, host := range entry.Hosts {
+			allowed := checkOwner(v, s.ref, certificateName(strings.ToLower(host)))
+			if !allowed {
+				continue
+			}
 			err := addStreamSNI.Call(v, streamSNI{host, graph.Name{Namespace: object.Namespace, Name: entry.SecretName}})
 			if err != nil {
 				v.Warn(s.ref, "InvalidCertificate", "host %s: %v", host, err)

@@ -19,12 +19,12 @@ func tlsHosts(ing *networkingv1.Ingress, entry networkingv1.IngressTLS) []string
 	return slices.DeleteFunc(ruleHosts(ing), func(host string) bool { return host == "" })
 }
 
-var byTLSHost = graph.NewIndex(kinds.Ingress, func(ing *networkingv1.Ingress) (hosts []string) {
+var byTLSHost = hostIndex{tls: true, all: graph.NewIndex(kinds.Ingress, func(ing *networkingv1.Ingress) (hosts []string) {
 	for _, entry := range ing.Spec.TLS {
 		hosts = append(hosts, tlsHosts(ing, entry)...)
 	}
 	return hosts
-})
+})}
 
 // serverName is a host, and the Ingress and certificate that serve it.
 type serverName struct {
@@ -83,6 +83,7 @@ func translateTLS(v *graph.View, ing *networkingv1.Ingress) {
 		}
 		for _, host := range hosts {
 			switch chosen := chooseCertificate.Call(v, host); {
+			case !mayUse(v, ing.Namespace, certificateName(host)): // translateBindings reports it
 			case chosen.certificate != id:
 				v.Warn(ref, "Conflict", "host %s uses another certificate, from Ingress %s", host, chosen.ingress)
 			case chosen.ingress == ref.Name:

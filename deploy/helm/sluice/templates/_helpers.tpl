@@ -137,6 +137,9 @@ kubernetes_nginx_configmap: {{ quote . }}
 {{- end }}
 kubernetes_namespaces: {{ join "," $controller.namespaces | quote }}
 kubernetes_trusted_namespaces: {{ join "," $controller.trustedNamespaces | quote }}
+{{- if $controller.bindHosts }}
+kubernetes_bind_hosts: "on"
+{{- end }}
 kubernetes_proxy_service: {{ $.Release.Namespace }}/{{ include "sluice.name" $ }}-proxy
 {{- with $controller.tcpServices }}
 kubernetes_tcp_services: {{ quote . }}

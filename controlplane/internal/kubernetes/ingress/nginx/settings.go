@@ -89,6 +89,11 @@ func UsesRegex(ing *networkingv1.Ingress, path string) bool {
 	return isTrue(annotation(ing, "use-regex")) || target != "" && target != path
 }
 
+// RedirectsWWW returns Settings.RedirectWWW without parsing the other annotations.
+func RedirectsWWW(ing *networkingv1.Ingress) bool {
+	return isTrue(annotation(ing, "from-to-www-redirect"))
+}
+
 // Aliases returns the further names that an Ingress gives to its hosts.
 func Aliases(ing *networkingv1.Ingress) []string {
 	return strings.Fields(strings.ToLower(strings.ReplaceAll(annotation(ing, "server-alias"), ",", " ")))
