@@ -185,13 +185,18 @@ func (u *Upstream) hashCookie(x *pdk.Exchange) string {
 
 // cookieOf returns the value of a request's cookie, "" for none.
 func cookieOf(h *pdk.Header, name string) string {
+	return findCookie(h, name, func(value string) bool { return value != "" })
+}
+
+// findCookie returns the first accepted value of a cookie, or "".
+func findCookie(h *pdk.Header, name string, accept func(value string) bool) string {
 	fields := h.Fields()
 	for i := range fields {
 		if !pdk.EqualFold(fields[i].Name, "Cookie") {
 			continue
 		}
 		for pair := range strings.SplitSeq(fields[i].Value, ";") {
-			if k, v, ok := strings.Cut(strings.TrimSpace(pair), "="); ok && k == name && v != "" {
+			if k, v, ok := strings.Cut(strings.TrimSpace(pair), "="); ok && k == name && accept(v) {
 				return v
 			}
 		}

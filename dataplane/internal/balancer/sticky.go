@@ -29,13 +29,19 @@ func (u *Upstream) stickyCookies(list []*address) map[string]*address {
 	return out
 }
 
+// HasSession reports whether a request has a sticky-session cookie for a usable address.
+func (u *Upstream) HasSession(h *pdk.Header) bool {
+	return u.algorithm == stickySessions && u.sessionAddress(u.table(), h) != nil
+}
+
+// sessionAddress tries every cookie of the name, because other upstreams may use it on other paths.
+func (u *Upstream) sessionAddress(l *pickTable, h *pdk.Header) *address {
+	return l.cookies[findCookie(h, u.Entity.StickySessionsCookie, func(value string) bool { return l.cookies[value] != nil })]
+}
+
 // stickyAddress returns the address that the request's cookie names, or nil if it is not usable.
 func (u *Upstream) stickyAddress(l *pickTable, x *pdk.Exchange, skip *Skip) *address {
-	v := cookieOf(&x.Request.Header, u.Entity.StickySessionsCookie)
-	if v == "" {
-		return nil
-	}
-	a := l.cookies[v]
+	a := u.sessionAddress(l, &x.Request.Header)
 	if a == nil || skip.n > 0 && skip.has(a.state) {
 		return nil
 	}

@@ -23,7 +23,7 @@ func (rc *requestContext) chooseBackend(route *plan.Route) *plan.Route {
 		rc.explanation.addBackends(rules.Backends)
 		route = rules.Backends[0].Route
 	default:
-		route = rules.PickBackend()
+		route = rc.pickBackend(rules)
 	}
 	rc.rules = route.Chain.Rules
 	return route

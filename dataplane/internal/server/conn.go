@@ -24,9 +24,9 @@ import (
 // setupTimeout limits connection setup: the PROXY header and the TLS handshake.
 const setupTimeout = 30 * time.Second
 
-// serve detects a connection's protocol and passes the connection to the matching engine.
+// serve detects a plain connection's protocol and passes the connection to the matching engine.
 func (s *Server) serve(l *listener, nc net.Conn, slot *connlimit.Slot) {
-	if !l.TLS && !l.ProxyProtocol && !l.HTTP2 {
+	if !l.ProxyProtocol && !l.HTTP2 {
 		s.serveHTTP1(nc, newConnInfo(nc, slot))
 		return
 	}
@@ -120,7 +120,7 @@ func (s *Server) setupConn(l *listener, nc net.Conn, i *http1.Info) (conn net.Co
 	}
 	switch {
 	case l.TLS:
-		return s.handshakeTLS(s.tlsOf(l), nc, buffered, i)
+		return s.handshakeOrPassThrough(s.tlsOf(l), nc, buffered, i)
 	case l.HTTP2:
 		return detectHTTP2(nc, buffered, i)
 	}

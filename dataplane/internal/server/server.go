@@ -402,6 +402,10 @@ func (s *Server) accept(l *listener) error {
 			continue
 		}
 		s.accepted.Add(1)
+		if l.TLS {
+			s.startTLSConn(l, nc, slot)
+			continue
+		}
 		s.conns.Go(func() { s.serve(l, nc, slot) })
 	}
 }

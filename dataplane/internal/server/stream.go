@@ -220,7 +220,8 @@ func peekServerName(nc net.Conn, buffered []byte) (name string, all []byte, err 
 			return nil, errGotServerName
 		},
 	}).Handshake()
-	return name, r.recorded, r.err
+	unread := buffered[len(buffered)-r.prefix.Len():]
+	return name, append(r.recorded, unread...), r.err
 }
 
 // recordingConn records the bytes read from a connection and discards writes.

@@ -1,0 +1,22 @@
+package proxy
+
+import (
+	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
+	"github.com/sluice-gateway/sluice/dataplane/internal/router"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// PassesThrough reports whether a route of plan.ProxyPassthrough matches a TLS connection. x is as for Stream.
+func (p *Proxy) PassesThrough(x *pdk.Exchange) bool {
+	p.resolveClient(x)
+	var query router.Request
+	query.Load(x)
+	_, found := p.o.Plan().MatchStream(plan.ProxyPassthrough, &query, &router.Match{})
+	return found
+}
+
+// isPassthroughDenied applies the allow and deny directives of proxy_listen to the streams on its ports.
+func (rc *requestContext) isPassthroughDenied() bool {
+	rules := rc.p.directives.Load().Requests.Access
+	return rc.listener == plan.ProxyPassthrough && len(rules) > 0 && !rules.Allows(accessRuleAddr(&rc.x.Request))
+}
