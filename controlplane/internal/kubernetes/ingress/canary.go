@@ -84,7 +84,11 @@ func (t *translation) canaryVariants(r route, mainID string, canary *networkingv
 	}
 	rules := rulesOf(canary)
 	target := rules[slices.IndexFunc(rules, func(other rule) bool { return other.ruleKey == r.rule.ruleKey })].backend
-	canaryID, err := t.resolve(target)
+	upstream := t.upstreamFields(*r.rule)
+	if c.DropsAffinity {
+		upstream = ""
+	}
+	canaryID, err := t.resolve(target, upstream)
 	if err != nil {
 		return nil, fmt.Errorf("the backend of %s: %w", r, err)
 	}

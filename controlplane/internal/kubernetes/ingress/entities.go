@@ -51,7 +51,7 @@ func (t *translation) add(r route) {
 		}
 		t.addVariant(r, variant{})
 	default:
-		service, err := t.resolve(t.orDefaultBackend(r.rule.backend))
+		service, err := t.resolve(t.orDefaultBackend(r.rule.backend), t.upstreamFields(*r.rule))
 		if err != nil && !redirects(r) && !t.nginx.Directives.Responds() {
 			t.v.Warn(t.ref, "InvalidBackend", "%s: %v", r, err)
 			t.addWithoutBackend(r, http.StatusServiceUnavailable)
@@ -73,11 +73,13 @@ func redirects(r route) bool {
 	return schema.Get(r.fields, "filters.redirect") != nil
 }
 
-func (t *translation) resolve(b networkingv1.IngressBackend) (serviceID string, err error) {
+func (t *translation) resolve(b networkingv1.IngressBackend, upstreamFields string) (serviceID string, err error) {
 	if b.Service == nil {
 		return "", errors.New("backend.resource is not supported; use backend.service")
 	}
-	return backend.Resolve(t.v, t.backendRef(b.Service))
+	ref := t.backendRef(b.Service)
+	ref.Options.Upstream.Fields = upstreamFields
+	return backend.Resolve(t.v, ref)
 }
 
 func (t *translation) backendRef(s *networkingv1.IngressServiceBackend) backend.Ref {
@@ -106,7 +108,12 @@ func (t *translation) addVariant(r route, x variant) {
 	}
 	group := fmt.Sprint(r.rule.host, " ", r.rule.backend.Service) // one route in Kong's controller
 	t.groups.Attach(t.v, t.plugins, group, key, id)
-	for _, plugin := range r.plugins {
+	t.addPlugins(key, id, r.plugins)
+}
+
+// addPlugins adds plugins to the route with a key and an id.
+func (t *translation) addPlugins(key, id string, plugins []graph.Entity) {
+	for _, plugin := range plugins {
 		plugin.Fields = schema.Clone(plugin.Fields)
 		plugin.Fields["route"] = graph.Reference(id)
 		t.v.Add(fmt.Sprint(key, " ", plugin.Fields["name"]), plugin)

@@ -68,6 +68,7 @@ func translateRoutes(v *graph.View, ing *networkingv1.Ingress) {
 	t.asLocations()
 	t.dropForeignHosts()
 	t.dropConflicts()
+	passedThrough := t.planPassthrough()
 	for _, r := range t.routes {
 		t.validate(r)
 	}
@@ -76,6 +77,9 @@ func translateRoutes(v *graph.View, ing *networkingv1.Ingress) {
 	}
 	for _, r := range t.routes {
 		t.add(r)
+	}
+	for _, r := range passedThrough {
+		t.addPassthrough(r)
 	}
 	t.addImplicitLocations()
 }

@@ -177,8 +177,6 @@ func (r *reader) finish() error {
 		switch value := annotation(r.ing, name); {
 		case strings.Contains(name, "snippet"):
 			r.refuse(name, "is not supported, or lacks the annotation that it depends on")
-		case name == "ssl-passthrough" && restrictsAccess(name, value):
-			r.refuse(name, "an Ingress cannot pass TLS through to its backend; use a TLSRoute on a Gateway listener with tls.mode Passthrough")
 		case restrictsAccess(name, value):
 			r.refuse(name, "restricts access, but is not supported or lacks the annotation that it depends on")
 		default:

@@ -17,6 +17,9 @@ import (
 // authentication instead of being required.
 func (r *reader) access(s *Settings) {
 	authentication := slices.Concat(r.basicAuth(), r.externalAuth())
+	if len(authentication) == 2 {
+		r.shareCredentials(s, authentication[0], authentication[1])
+	}
 	s.access = slices.Concat(s.sourceRanges, authentication)
 	switch satisfy := r.text("satisfy"); {
 	case satisfy == "", satisfy == "all":

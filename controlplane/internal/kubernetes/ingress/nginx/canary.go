@@ -20,6 +20,8 @@ type Canary struct {
 	// Rules are tried in order. Of the requests that match none, Weight in Total go to the canary.
 	Rules         []CanaryRule
 	Weight, Total int
+	// DropsAffinity is set if the main Ingress has sticky sessions and the canary has none.
+	DropsAffinity bool
 }
 
 // CanaryRule decides the requests in which a header matches a regular expression.
@@ -52,8 +54,12 @@ func ParseCanary(v *graph.View, canary, main *networkingv1.Ingress) (*Canary, er
 			c.Rules = append(c.Rules, CanaryRule{"cookie-" + value, "cookie", pattern, value == "always"})
 		}
 	}
-	if r.text("affinity-canary-behavior") != "legacy" && annotation(main, "affinity") != "" && c.Weight > 0 && c.Weight < c.Total {
-		r.ignore("affinity", "canary-weight splits requests, not sessions")
+	switch r.text("affinity-canary-behavior") {
+	case "", "sticky":
+	case "legacy":
+		c.DropsAffinity = SessionCookie(main) != "" && SessionCookie(canary) == ""
+	default:
+		r.ignore("affinity-canary-behavior", "expected sticky or legacy")
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.unread)) {
 		switch value := r.text(name); {

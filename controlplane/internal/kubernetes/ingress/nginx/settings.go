@@ -33,6 +33,8 @@ type Settings struct {
 	AppRoot string
 	// RedirectWWW redirects from each host with "www." added or removed.
 	RedirectWWW bool
+	// Passthrough is nil without ssl-passthrough.
+	Passthrough *Passthrough
 
 	sslRedirect, forceSSLRedirect bool
 	sslRedirectStatus             int
@@ -78,6 +80,7 @@ func (r *reader) settings(nginxClass bool) (*Settings, error) {
 	}
 	r.headers(s)
 	r.access(s)
+	s.Passthrough = r.passthrough(s)
 	r.redirect(s)
 	return s, r.finish()
 }
