@@ -260,3 +260,11 @@ func TestLoginSettingsNeverFailTheStart(t *testing.T) {
 		p.browser().send(401, "GET /services")
 	}
 }
+
+func TestReplacedFirstTokenIsNoPassword(t *testing.T) {
+	t.Parallel()
+	b := openLoginPlane(t, "basic-auth").browser()
+	token := b.token("PATCH /admins/self/token", "Kong-Admin-Token", "root")
+	b.logIn(401, "kong_admin:root")
+	b.logIn(200, "kong_admin:"+token)
+}

@@ -88,8 +88,7 @@ func (d *Directory) RenewToken(ctx context.Context, id string) (string, error) {
 		if !u.mayUseToken() {
 			return ErrTokenDisabled
 		}
-		u.TokenHash = hash
-		u.TokenBucket = tokenDigestBucket(token)
+		u.setToken(hash, token)
 		return nil
 	})
 	return token, err
@@ -109,4 +108,14 @@ func (d *Directory) updateSelf(ctx context.Context, id, summary string, change f
 		return u.put(tx)
 	})
 	return u, err
+}
+
+// setToken replaces the user's token. A password that is still that token changes with it, so that the old
+// token gives no access.
+func (u *User) setToken(hash, plaintext string) {
+	if u.Account != nil && u.TokenHash != "" && u.Account.PasswordHash == u.TokenHash {
+		u.Account.PasswordHash = hash
+	}
+	u.TokenHash = hash
+	u.TokenBucket = tokenDigestBucket(plaintext)
 }

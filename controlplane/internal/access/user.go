@@ -89,7 +89,7 @@ func (r *Realm) SaveUser(u *User, token *UserToken) error {
 	if token == nil {
 		return u.put(r.write)
 	}
-	u.TokenHash, u.TokenBucket = token.hash, tokenDigestBucket(token.plaintext)
+	u.setToken(token.hash, token.plaintext)
 	if err := u.put(r.write); err != nil {
 		return err
 	}
