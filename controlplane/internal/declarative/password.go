@@ -19,7 +19,7 @@ var (
 const (
 	msgHashNeedsID = "a password hash from Kong works only with its consumer's id, which is missing; " +
 		"dump with --with-id, or set _transform: true if the file has plain passwords"
-	msgTakenAsPassword = "the password looks like a hash from Kong, but is taken as the password itself; to import hashes, use sluice migrate" //nolint:gosec // a message
+	msgTakenAsPassword = "the password looks like a hash from Kong, but is taken as the password itself; to import hashes, use sluice migrate"
 	msgTakenAsHash     = "passwords of 64 hex digits are taken as Kong's hashes; set _transform: true if the file has plain passwords"
 )
 

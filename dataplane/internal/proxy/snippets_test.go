@@ -94,7 +94,7 @@ func TestSnippetsBehaveAsInNginx(t *testing.T) {
 	for i, c := range snippetCases {
 		g := newGateway(t, nil)
 		g.serveSnippets(t, backend, c[0], c[1], "")
-		for _, target := range strings.Fields("/ /?q=1 /a /a?q=0 /a/b?q=1 /a/b.png?q=1 /a/c%20d /a/c%26d /a%2Fb /missing?q=1 /private/x /privy") {
+		for target := range strings.FieldsSeq("/ /?q=1 /a /a?q=0 /a/b?q=1 /a/b.png?q=1 /a/c%20d /a/c%26d /a%2Fb /missing?q=1 /private/x /privy") {
 			request := fmt.Sprintf("GET %s HTTP/1.1\r\nHost: case%d.test\r\nX-A: client\r\n\r\n", target, i)
 			if got, want := snippetOutcome(g.do(request)), snippetOutcome(peer.do(request)); got != want {
 				t.Errorf("%q, %s:\n  got %s\nnginx %s", c, target, got, want)

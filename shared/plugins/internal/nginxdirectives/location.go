@@ -143,7 +143,7 @@ func (r *request) delegate() error {
 		return x.Fail(http.StatusBadRequest, "Invalid path")
 	}
 	call.Header = clientHeaders(x)
-	response, err := relay.OwnRoutes().Stream(x, call)
+	response, err := relay.OwnRoutes().Stream(x, call) //nolint:bodyclose // the exchange closes it
 	if err != nil {
 		return fmt.Errorf("route the rewritten request: %w", err)
 	}
