@@ -32,9 +32,29 @@ type ClientAuth struct {
 
 // NewClientAuth loads the CA and CRL files for ssl_verify_client and its related directives.
 func NewClientAuth(c *settings.ClientCertificates) (*ClientAuth, error) {
+	return newClientAuth(c, settings.PEMFile.Read)
+}
+
+// ParseClientAuth is NewClientAuth for PEM text. It reads no files. crl may be empty.
+func ParseClientAuth(mode tls.ClientAuthType, depth int, cas, crl string) (*ClientAuth, error) {
+	c := &settings.ClientCertificates{Setting: "verify_client", Mode: mode, Depth: depth}
+	c.CAs.Setting = "CAs"
+	c.CRL.Setting = "CRL"
+	texts := map[settings.PEMFile]string{c.CAs: cas, c.CRL: crl}
+	return newClientAuth(c, func(f settings.PEMFile) ([]byte, error) {
+		if texts[f] == "" {
+			return nil, nil
+		}
+		return []byte(texts[f]), nil
+	})
+}
+
+type pemReader func(settings.PEMFile) ([]byte, error)
+
+func newClientAuth(c *settings.ClientCertificates, read pemReader) (*ClientAuth, error) {
 	a := &ClientAuth{Mode: c.Mode, Depth: c.Depth}
 	for _, file := range []settings.PEMFile{c.CAs, c.Trusted} {
-		blocks, err := readPEMBlocks(file, "CERTIFICATE")
+		blocks, err := readPEMBlocks(read, file, "CERTIFICATE")
 		if err != nil {
 			return nil, err
 		}
@@ -58,7 +78,7 @@ func NewClientAuth(c *settings.ClientCertificates) (*ClientAuth, error) {
 	if a.Mode >= tls.VerifyClientCertIfGiven && a.CAs == nil {
 		return nil, fmt.Errorf("%s: is required with %s, and must be set to the client CAs", strings.Replace(c.Setting, "verify_client", "client_certificate", 1), c.Setting)
 	}
-	blocks, err := readPEMBlocks(c.CRL, "X509 CRL")
+	blocks, err := readPEMBlocks(read, c.CRL, "X509 CRL")
 	if err != nil {
 		return nil, err
 	}
@@ -73,8 +93,8 @@ func NewClientAuth(c *settings.ClientCertificates) (*ClientAuth, error) {
 }
 
 // readPEMBlocks returns the PEM blocks of one type. A file that is set must have at least one.
-func readPEMBlocks(file settings.PEMFile, kind string) (blocks [][]byte, err error) {
-	text, err := file.Read()
+func readPEMBlocks(read pemReader, file settings.PEMFile, kind string) (blocks [][]byte, err error) {
+	text, err := read(file)
 	if text == nil {
 		return nil, err
 	}

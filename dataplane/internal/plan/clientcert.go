@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/expression"
 	"github.com/sluice-gateway/sluice/shared/pemdata"
 )
 
@@ -19,6 +20,9 @@ func (p *Plan) ClientCertificateRequest(serverName string) (*x509.CertPool, bool
 		return nil, false
 	}
 	cas, ok := p.certificateRequests[strings.ToLower(serverName)]
+	if dot := strings.IndexByte(serverName, '.'); !ok && dot >= 0 {
+		cas, ok = p.certificateRequests[strings.ToLower(serverName[dot:])]
+	}
 	if !ok {
 		cas, ok = p.certificateRequests[anyServerName]
 	}
@@ -63,6 +67,21 @@ func (n *buildState) buildCertificateRequests(p *Plan) {
 	}
 }
 
+// hostsOfExpression returns the hosts that an expression can match, with ".test" for *.test.
+func hostsOfExpression(source string) (hosts []string) {
+	program, err := expression.Compile(source, expression.SetOf([]string{"https"}))
+	if err != nil {
+		return []string{anyServerName}
+	}
+	for _, anchor := range program.Anchors() {
+		if anchor.Kind != expression.ExactHost && anchor.Kind != expression.HostSuffix {
+			return []string{anyServerName}
+		}
+		hosts = append(hosts, anchor.Host)
+	}
+	return hosts
+}
+
 // serverNamesOf returns the SNIs of the routes that a plugin applies to.
 func serverNamesOf(p *Plan, e *entity.Plugin) (names []string) {
 	var routes []*entity.Route
@@ -77,6 +96,10 @@ func serverNamesOf(p *Plan, e *entity.Plugin) (names []string) {
 		return []string{anyServerName}
 	}
 	for _, r := range routes {
+		if e.Name == "nginx-directives" && r.Expression != "" { // it requires the server name to be the host
+			names = append(names, hostsOfExpression(r.Expression)...)
+			continue
+		}
 		if len(r.SNIs) == 0 || slices.ContainsFunc(r.SNIs, func(name string) bool { return strings.Contains(name, "*") }) {
 			return []string{anyServerName}
 		}

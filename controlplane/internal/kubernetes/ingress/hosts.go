@@ -94,6 +94,7 @@ var serverOf = graph.NewFunc("ingress-server", nil, func(v *graph.View, host str
 			hosts := tlsHosts(ing, entry)
 			return slices.Contains(hosts, host) || slices.Contains(hosts, "*."+parent)
 		})
+		s.tls = s.tls || (len(ing.Spec.TLS) > 0 && impliedCertificate.Call(v, host).host != "")
 		s.regex = s.regex || slices.ContainsFunc(rulesOf(ing), func(r rule) bool {
 			return r.host == host && r.pathType != pathTypeDefault && nginx.UsesRegex(ing, r.path)
 		})

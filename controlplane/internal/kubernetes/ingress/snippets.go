@@ -67,6 +67,7 @@ func (t *translation) withDirectives(r rule, p path, l nginx.Location, plugins [
 	if r.host == "" { // a default backend has no rule that would list its Ingress under a host
 		place.Server = cmp.Or(place.Server, nginx.ServerSnippetOf(t.ing))
 	}
+	place.Clients = t.clientAuth(r.host, p)
 	if service := r.backend.Service; service != nil {
 		port := portOf(service)
 		place.Service = service.Name

@@ -64,6 +64,7 @@ var addSNI = graph.NewFunc("ingress-sni",
 	})
 
 func translateTLS(v *graph.View, ing *networkingv1.Ingress) {
+	addImpliedSNIs(v, ing)
 	if len(ing.Spec.TLS) == 0 || !isOurs(v, ing) {
 		return
 	}

@@ -27,6 +27,7 @@ type plugin struct {
 	exempt           []accessRule
 	connections      *connections
 	errorClient      *relay.Client
+	clients          *clientVerifier // nil unless certificates are verified
 	// slot holds the *request.
 	slot int
 }
@@ -85,7 +86,14 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 			p.errorClient, _ = env.Shared("client", func() any { return relay.New(relay.Options{Timeout: 5 * time.Second}) }).(*relay.Client)
 		}
 	}
-	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
+	phases := pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}
+	if c.VerifyClient == "" || c.VerifyClient == "off" {
+		return phases, nil
+	}
+	phases.ClientCertificate = &pdk.CertificateRequest{CAs: c.NamedCAs}
+	var err error
+	p.clients, err = newClientVerifier(c.clientConfig)
+	return phases, err
 }
 
 var escapeDelimiters = strings.NewReplacer("%", "%25", "?", "%3F", "#", "%23")
@@ -102,6 +110,10 @@ func (p *plugin) requestOf(x *pdk.Exchange) *request {
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
+	err := p.checkClient(x)
+	if err != nil || x.Exited() {
+		return err
+	}
 	r := p.requestOf(x)
 	proxied := p.rewritePhases(r)
 	switch {

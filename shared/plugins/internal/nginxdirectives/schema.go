@@ -8,6 +8,14 @@ var pluginSchema = &schema.Schema{
 		schema.NoConsumer(),
 		schema.ProtocolsHTTP(),
 		schema.PluginConfig(
+			schema.Field{Name: "verify_client", Type: schema.String}.Described("As ssl_verify_client: on, optional, optional_no_ca or off. Each removes the client's ssl-client-* headers."),
+			schema.Field{Name: "client_cas", Type: schema.String}.Described("CAs that verify client certificates, in PEM."),
+			schema.Field{Name: "client_crl", Type: schema.String}.Described("Their revocation lists, in PEM."),
+			schema.Field{Name: "client_depth", Type: schema.Integer, Between: []float64{0, 100}}.Described("Intermediate CAs that a chain may have. Unset means none."),
+			schema.Field{Name: "client_subject", Type: schema.String}.Described("Regular expression that the subject DN must match."),
+			schema.Field{Name: "client_error_page", Type: schema.String}.Described("Where to redirect a client whose certificate is missing or invalid."),
+			schema.Field{Name: "pass_certificate", Type: schema.Boolean}.Described("Sends the client's certificate in ssl-client-cert."),
+			schema.ArrayOf(schema.Field{Type: schema.String, UUID: true}).Named("ca_certificates").Described("CAs that the handshake names to the client."),
 			directivesField().Named("server").Described("Directives of the server block."),
 			directivesField().Named("location").Described("Directives of the route's own location."),
 			schema.Field{Name: "exact_match", Type: schema.String}.Described("The URI for which the route outranks all locations of the server block."),
@@ -23,7 +31,7 @@ var pluginSchema = &schema.Schema{
 				Described("Statuses whose responses are replaced by that of error_url."),
 			schema.Field{Name: "error_url", Type: schema.String}.Described("HTTP URL that serves error pages. It receives X-Code, X-Format and X-Original-URI."),
 			schema.MapOf(schema.HeaderName(), schema.Field{Type: schema.String, LenMin: new(0)}).Named("error_headers").Described("Further headers for error_url."),
-		).With(schema.Public, "exact_match connection_zone").With(schema.PublicURL, "error_url"),
+		).With(schema.Public, "exact_match connection_zone verify_client client_subject ca_certificates").With(schema.PublicURL, "error_url"),
 	},
 }
 
@@ -35,6 +43,7 @@ func directivesField() schema.Field {
 }
 
 type config struct {
+	clientConfig
 	Server           []directive       `json:"server"`
 	Location         []directive       `json:"location"`
 	ExactMatch       string            `json:"exact_match"`

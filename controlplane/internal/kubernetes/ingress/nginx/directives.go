@@ -47,6 +47,7 @@ func (r *reader) directives() *Directives {
 	r.connectionLimit(d)
 	r.errorPages(d)
 	r.buffers(d)
+	r.clientAuth() // only to check it: the host decides whose applies
 	return d
 }
 
@@ -58,7 +59,8 @@ func (d *Directives) Responds() bool {
 // Placement tells where a location stands in its server block.
 type Placement struct {
 	Location
-	Server ServerSnippet
+	Server  ServerSnippet
+	Clients ClientAuth
 	// Service and Port name the backend.
 	Service, Port string
 	// Exact and Prefix are what the location matches. Both are "" for a regular expression.
@@ -73,7 +75,11 @@ func (d *Directives) Apply(v *graph.View, p Placement, plugins []graph.Entity) (
 	if err != nil {
 		return nil, err
 	}
+	if p.Clients.Err != nil {
+		return nil, p.Clients.Err
+	}
 	config := maps.Clone(d.config)
+	maps.Copy(config, p.Clients.Config)
 	if server != nil {
 		config["server"] = c.encode(server)
 	}

@@ -1,0 +1,100 @@
+package ingress
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/backend"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/ingress/nginx"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/shared/pemdata"
+)
+
+// hostsByName maps an Ingress's hosts, aliases and www redirects to the hosts that they stand for.
+func hostsByName(ing *networkingv1.Ingress) map[string][]string {
+	hosts := map[string][]string{}
+	redirects, _ := strconv.ParseBool(strings.TrimSpace(ing.Annotations[nginx.Prefix+"from-to-www-redirect"]))
+	for _, host := range ruleHosts(ing) {
+		names := append(nginx.Aliases(ing), host)
+		if redirects {
+			names = append(names, toggleWWW(host))
+		}
+		for _, name := range names {
+			if host != "" && isHost(name) {
+				hosts[name] = append(hosts[name], host)
+			}
+		}
+	}
+	return hosts
+}
+
+func servedNames(ing *networkingv1.Ingress) []string {
+	return slices.Sorted(maps.Keys(hostsByName(ing)))
+}
+
+var byServedName = graph.NewIndex(kinds.Ingress, servedNames)
+
+// impliedCertificate chooses for a name that spec.tls does not list: a certificate of its host that is valid for it.
+var impliedCertificate = graph.NewFunc("ingress-implied-certificate", nil, func(v *graph.View, name string) serverName {
+	_, parent, _ := strings.Cut(name, ".")
+	if chooseCertificate.Call(v, name).host != "" || chooseCertificate.Call(v, "*."+parent).host != "" {
+		return serverName{}
+	}
+	seen := map[string]bool{name: !classOf(v).nginx}
+	for _, ing := range ours(v, byServedName.List(v, name)) {
+		for _, host := range hostsByName(ing)[name] {
+			if seen[host] || !mayUse(v, ing.Namespace, certificateName(name)) || (host != name && isTaken.Call(v, name)) {
+				continue
+			}
+			seen[host] = true
+			if id := certificateFor(v, host, name); id != "" {
+				return serverName{name, graph.NameOf(ing), id}
+			}
+		}
+	}
+	return serverName{}
+})
+
+func certificateFor(v *graph.View, host, name string) string {
+	for _, ing := range ours(v, byHost.List(v, host)) {
+		for _, entry := range ing.Spec.TLS {
+			if entry.SecretName == "" || !isValidFor(kinds.Secret.Get(v, ing.Namespace, entry.SecretName), name) {
+				continue
+			}
+			if id, err := backend.Certificate(v, graph.Name{Namespace: ing.Namespace, Name: entry.SecretName}); err == nil {
+				return id
+			}
+		}
+	}
+	return ""
+}
+
+func isValidFor(secret *corev1.Secret, name string) bool {
+	if secret == nil {
+		return false
+	}
+	chain, err := pemdata.ParseCertificates(string(secret.Data[corev1.TLSCertKey]))
+	return err == nil && chain[0].VerifyHostname(name) == nil
+}
+
+func addImpliedSNIs(v *graph.View, ing *networkingv1.Ingress) {
+	if !isOurs(v, ing) || (len(ing.Spec.TLS) == 0 && !nginx.HasAnnotations(ing)) {
+		return
+	}
+	for _, name := range servedNames(ing) {
+		chosen := impliedCertificate.Call(v, name)
+		if chosen.host == "" {
+			continue
+		}
+		err := addSNI.Call(v, chosen)
+		if err != nil {
+			v.Warn(kinds.Ingress.Ref(ing), "InvalidCertificate", "host %s: %v", name, err)
+		}
+	}
+}
