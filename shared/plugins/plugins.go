@@ -121,6 +121,8 @@ var All = []*pdk.Plugin{
 	withHints(requestsizelimiting.Plugin, requestsizelimiting.Hints),
 	withHints(requesttermination.Plugin, requesttermination.Hints),
 	withHints(requesttransformer.Plugin, requesttransformer.Hints),
+	withHints(requesttransformer.Advanced, requesttransformer.AdvancedHints),
+	withHints(requesttransformer.Route, requesttransformer.RouteHints),
 	withHints(requestvalidator.Plugin, requestvalidator.Hints),
 	withHints(responseratelimiting.Plugin, responseratelimiting.Hints),
 	withHints(responsetransformer.Plugin, responsetransformer.Hints),

@@ -88,6 +88,11 @@ func (p *plugin) appendIdentity(b []byte, x *pdk.Exchange, arguments []argument)
 		b = append(strconv.AppendInt(b, int64(x.Upstream.Port), 10), 0)
 	}
 	lowercaseInPlace(b[start:])
+	start = len(b)
+	b = append(append(b, x.Upstream.Path...), 0) // a plugin may have chosen it
+	if p.IgnoreURICase {
+		lowercaseInPlace(b[start:])
+	}
 	b = binary.AppendUvarint(b, uint64(len(q.RawPath)))
 	b = binary.AppendUvarint(b, uint64(len(arguments)))
 	for i := range arguments {

@@ -14,7 +14,7 @@ const MaxBody = 8 << 20
 // fields, it rejects the request. Otherwise a client could bypass those edits by padding or compressing
 // the body.
 func (p *plugin) editBody(s *templateScope) error {
-	if err := p.rewriteBody(s); err != nil && len(p.body.remove)+len(p.body.replace) > 0 {
+	if err := p.rewriteBody(s); err != nil && len(p.body.remove)+len(p.body.replace)+len(p.allowed) > 0 {
 		return s.x.Exit(payload.ErrorResponse(err, MaxBody))
 	}
 	return nil
@@ -43,9 +43,12 @@ func (p *plugin) rewriteBody(s *templateScope) error {
 		return err
 	}
 	if isJSON {
+		contentType = "application/json"
 		if len(raw) == 0 {
 			raw = []byte("{}")
 		}
+	}
+	if isJSON && len(p.allowed) == 0 { // an Editor may pass on members that no rule names
 		if raw, err = p.newBodyEditor(s).ApplyFor(s.x, raw); err != nil {
 			return err
 		}
@@ -55,6 +58,7 @@ func (p *plugin) rewriteBody(s *templateScope) error {
 			return err
 		}
 		p.editArguments(s, body)
+		p.dropUnlisted(body)
 		raw = body.Encode()
 	}
 	s.x.SetBody(raw)

@@ -16,3 +16,22 @@ var Hints = schema.Hints{
 		layout.Group("Body", "*.body"),
 	},
 }
+
+// AdvancedHints lays out the form of [Advanced].
+var AdvancedHints = schema.Hints{
+	Summary:  "Edits the request, and keeps only the allowed body fields.",
+	Category: layout.Transformations,
+	First:    Hints.First,
+	Groups: []schema.FieldGroup{
+		layout.Group("Headers", "*.headers"),
+		layout.Group("Query string", "*.querystring"),
+		layout.Group("Body", "*.body *.json_types"),
+	},
+}
+
+// RouteHints lays out the form of [Route].
+var RouteHints = schema.Hints{
+	Summary:  "Sets the upstream host, port and path from templates.",
+	Category: layout.Transformations,
+	First:    layout.Paths("path host port escape_path"),
+}

@@ -38,6 +38,7 @@ type config struct {
 	Replace    stepConfig `json:"replace"`
 	Add        stepConfig `json:"add"`
 	Append     stepConfig `json:"append"`
+	Allow      stepConfig `json:"allow"`
 }
 
 // edits holds the operations on one part of a request: its headers, query or body.
@@ -58,10 +59,12 @@ type plugin struct {
 	script *kit.Function
 	// templated is set if any value has a template.
 	templated bool
+	// allowed lists the body fields to keep. If it is empty, all are kept.
+	allowed []string
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
-	p := &plugin{method: c.HTTPMethod, templated: hasTemplate(c.Replace.URI)}
+	p := &plugin{method: c.HTTPMethod, allowed: c.Allow.Body, templated: hasTemplate(c.Replace.URI)}
 	var err error
 	var scripts []string
 	if c.Replace.URI != "" {
@@ -100,37 +103,43 @@ var scopePool = sync.Pool{New: func() any { return new(templateScope) }}
 
 func (s *templateScope) release() {
 	s.header.Reset()
+	s.query = ""
 	s.x, s.computed = nil, nil
 	scopePool.Put(s)
 }
 
-func (p *plugin) access(x *pdk.Exchange) error {
-	s := scopePool.Get().(*templateScope)
-	defer s.release()
+// load captures the request before it is edited. script may be nil.
+func (s *templateScope) load(x *pdk.Exchange, templated bool, script *kit.Function) error {
 	s.x = x
-	if p.templated { // keep a copy, so that templates see the unedited headers
+	s.query = x.Upstream.RawQuery
+	if templated { // keep a copy, so that templates see the unedited headers
 		s.header.CopyFrom(&x.Request.Header)
 	}
-	if p.script != nil {
-		values, err := p.script.Eval(x, kit.Access)
+	if script != nil {
+		values, err := script.Eval(x, kit.Access)
 		if err != nil {
 			return err
 		}
 		s.computed, _ = values.([]any)
 	}
+	return nil
+}
+
+func (p *plugin) access(x *pdk.Exchange) error {
+	s := scopePool.Get().(*templateScope)
+	defer s.release()
+	if err := s.load(x, p.templated, p.script); err != nil {
+		return err
+	}
 	if p.method != "" {
 		x.Upstream.Method = p.method
 		if p.method == "GET" || p.method == "HEAD" || p.method == "TRACE" {
 			formToQuery(x)
+			s.query = x.Upstream.RawQuery
 		}
 	}
 	if p.uri != nil {
-		if path := p.uri.value(s); path != "" {
-			if path[0] != '/' {
-				path = "/" + path
-			}
-			x.Upstream.Path = urlpath.Escape(pathDelimiterEscaper.Replace(path))
-		}
+		setPath(x, p.uri.value(s))
 	}
 	if !p.headers.isEmpty() {
 		p.editHeaders(s)
@@ -138,10 +147,21 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if !p.query.isEmpty() {
 		p.editQuery(s)
 	}
-	if !p.body.isEmpty() {
+	if !p.body.isEmpty() || len(p.allowed) > 0 {
 		return p.editBody(s)
 	}
 	return nil
+}
+
+// setPath sets the upstream path, unless path is empty.
+func setPath(x *pdk.Exchange, path string) {
+	if path == "" {
+		return
+	}
+	if path[0] != '/' {
+		path = "/" + path
+	}
+	x.Upstream.Path = urlpath.Escape(pathDelimiterEscaper.Replace(path))
 }
 
 // pathDelimiterEscaper escapes the characters that would end a path.

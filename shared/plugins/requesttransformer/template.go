@@ -36,6 +36,8 @@ type templateScope struct {
 	x *pdk.Exchange
 	// header is a copy of the unedited request headers.
 	header pdk.Header
+	// query is the query before the querystring rules.
+	query string
 	// computed holds the results of the Lua expressions.
 	computed []any
 }
@@ -305,7 +307,7 @@ func (o *operand) value(s *templateScope) (string, bool) {
 			}
 		}
 	case "query_params":
-		arg, ok := pdk.QueryArg(x.Upstream.RawQuery, o.key)
+		arg, ok := pdk.QueryArg(s.query, o.key)
 		if ok && !arg.HasValue {
 			return "true", true
 		}

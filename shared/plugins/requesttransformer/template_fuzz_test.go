@@ -36,7 +36,7 @@ func FuzzTemplate(f *testing.F) {
 		reference := &pdk.Plugin{Name: Plugin.Name, Schema: pluginSchema, Build: pdk.Build(func(env pdk.Env, _ config) (pdk.Phases, error) {
 			script, err := kit.Compile(env, Plugin.Name, "template", luaChunk([]string{expression}))
 			return pdk.Phases{Access: func(x *pdk.Exchange) error {
-				s := &templateScope{x: x}
+				s := &templateScope{x: x, query: x.Upstream.RawQuery}
 				s.header.CopyFrom(&x.Request.Header)
 				got := parsed.value(s)
 				if want, err := script.Eval(x, kit.Access); err == nil && got != want.([]any)[0] {

@@ -1,0 +1,49 @@
+package requesttransformer
+
+import (
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Advanced is the request-transformer-advanced plugin.
+var Advanced = &pdk.Plugin{Name: "request-transformer-advanced", Priority: 802, Role: pdk.RolePolicy, Schema: advancedSchema(), Build: pdk.Build(build)}
+
+func advancedSchema() *schema.Schema {
+	c := *pluginSchema.Field("config")
+	c.Fields = slices.Clone(c.Fields)
+	types := schema.ArrayOf(schema.OneOf("string")).Named("json_types").Defaults([]any{}).Described("Types of the values in body. Only string is supported.")
+	for i, f := range c.Fields {
+		if f.Name == "replace" || f.Name == "add" || f.Name == "append" {
+			c.Fields[i].Fields = append(slices.Clone(f.Fields), types)
+		}
+	}
+	body := schema.ArrayOf(schema.Field{Type: schema.String}).Named("body").Described("Fields of a JSON, form or multipart body. Empty keeps all.")
+	c.Fields = append(c.Fields,
+		schema.RecordOf(body).Named("allow").AsRequired().Described("Names to keep after the other edits."),
+		schema.Field{Name: "dots_in_keys", Type: schema.Boolean, Default: true}.AsUnsupported(),
+	)
+	return &schema.Schema{
+		Name:      "request-transformer-advanced",
+		Normalize: checkTemplateSize,
+		Fields:    []schema.Field{schema.ProtocolsHTTP(), c.With(schema.Public, "allow")},
+	}
+}
+
+// dropUnlisted removes the fields that allow.body omits.
+func (p *plugin) dropUnlisted(body *payload.Payload) {
+	if len(p.allowed) == 0 {
+		return
+	}
+	var unlisted []string
+	for name := range body.All {
+		if !slices.Contains(p.allowed, name) {
+			unlisted = append(unlisted, name)
+		}
+	}
+	for _, name := range unlisted {
+		body.Del(name)
+	}
+}

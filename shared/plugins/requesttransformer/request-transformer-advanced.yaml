@@ -1,0 +1,7 @@
+example: {add: {headers: ["X-Gateway:sluice"]}, remove: {querystring: [debug]}}
+failure: With `allow`, `remove` or `replace` rules for the body, one that [cannot be edited](../bodies.md#transformers) gets 400, 413 or 415. With `allow`, JSON must be an object of at most 1,000 members.
+reach_reviewed: true
+cases:
+  - config: {remove: {body: [a]}}
+benchmark: {config: {add: {headers: ["X-A:b"]}, remove: {headers: [X-C]}}}
+no_denials: It only edits requests.

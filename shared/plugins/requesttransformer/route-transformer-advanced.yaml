@@ -1,0 +1,7 @@
+example: {path: "/v2/$(uri_captures.id)"}
+failure: A request for which a template yields an invalid host or port gets 400.
+reach_reviewed: true
+cases:
+  - config: {host: 127.0.0.1}
+benchmark: {config: {path: /}}
+no_denials: It only chooses the upstream.
