@@ -2,20 +2,19 @@
 package main
 
 import (
-	"log"
 	"net"
 )
 
 func main() {
 	socket, err := net.ListenUDP("udp", &net.UDPAddr{Port: 53})
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	b := make([]byte, 512)
 	for {
 		n, client, err := socket.ReadFrom(b)
 		if err != nil {
-			log.Fatal(err)
+			panic(err)
 		}
 		b[2] |= 0x80 // the QR flag
 		_, _ = socket.WriteTo(b[:n], client)
