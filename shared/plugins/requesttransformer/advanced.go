@@ -16,6 +16,10 @@ func advancedSchema() *schema.Schema {
 	c.Fields = slices.Clone(c.Fields)
 	types := schema.ArrayOf(schema.OneOf("string")).Named("json_types").Defaults([]any{}).Described("Types of the values in body. Only string is supported.")
 	for i, f := range c.Fields {
+		if f.Type == schema.Record && f.Name != "remove" {
+			f = withReferences(f)
+			c.Fields[i] = f
+		}
 		if f.Name == "replace" || f.Name == "add" || f.Name == "append" {
 			c.Fields[i].Fields = append(slices.Clone(f.Fields), types)
 		}
@@ -30,6 +34,35 @@ func advancedSchema() *schema.Schema {
 		Normalize: checkTemplateSize,
 		Fields:    []schema.Field{schema.ProtocolsHTTP(), c.With(schema.Public, "allow")},
 	}
+}
+
+// withReferences lets each entry of an operation be a vault reference. Its value may be a Lua template, so
+// it needs the same permissions.
+func withReferences(operation schema.Field) schema.Field {
+	operation.Fields = slices.Clone(operation.Fields)
+	for i, list := range operation.Fields {
+		if list.Elements != nil {
+			entry := *list.Elements
+			entry.Referenceable = true
+			operation.Fields[i].Elements = &entry
+		}
+	}
+	return operation.ReachingWhen(schema.ReachEnvironment|schema.ReachAllTraffic, func(config schema.Object) bool {
+		lists, _ := config[operation.Name].(schema.Object)
+		return runsLua(lists) || hasReference(lists)
+	})
+}
+
+func hasReference(lists schema.Object) bool {
+	for _, list := range lists {
+		entries, _ := list.([]any)
+		for _, entry := range entries {
+			if text, _ := entry.(string); schema.IsReference(text) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // dropUnlisted removes the fields that allow.body omits.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/requesttransformer"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 func TestAdvancedKeepsAllowedFields(t *testing.T) {
@@ -27,5 +28,21 @@ func TestAdvancedRefusesByName(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: got %v", config, err)
 		}
+	}
+}
+
+func TestAdvancedEntriesMayBeVaultReferences(t *testing.T) {
+	const config = `{"add":{"headers":["{vault://env/header}"]}}`
+	if _, err := pdktest.Config(requesttransformer.Advanced, config); err != nil {
+		t.Fatal(err)
+	}
+	plugin, _ := schema.DecodeObject([]byte(`{"config":` + config + `}`))
+	found := ""
+	requesttransformer.Advanced.Schema.ReplaceReferences(plugin, func(reference string) string {
+		found = reference
+		return "A:b"
+	})
+	if found != "{vault://env/header}" {
+		t.Errorf("found the reference %q", found)
 	}
 }
