@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestLackingPlugins(t *testing.T) {
@@ -23,6 +25,23 @@ func TestLackingPlugins(t *testing.T) {
 		}
 		if !strings.Contains(string(page), "`"+name+"`") {
 			t.Errorf("docs/from-kong.md does not list %s", name)
+		}
+	}
+}
+
+func TestEachKongPluginIsBundledOrLacking(t *testing.T) {
+	testkit.Reference(t)
+	text, err := os.ReadFile(referencetest.Dir(t) + "/newer/schemas/priorities.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	priorities, err := schema.DecodeObject(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name := range priorities {
+		if Bundled().ByName(name) == nil && lackingErrors()[name] == "" {
+			t.Errorf("%s is neither bundled nor listed as lacking", name)
 		}
 	}
 }
