@@ -363,5 +363,10 @@ func (c *Controller) fleet() fleet {
 			}
 		}
 	}
+	for _, b := range c.writer.blocked {
+		if b.origin != "" {
+			f.heldBack[b.origin] = "a data plane does not support it; see the Events of the objects that name it"
+		}
+	}
 	return f
 }

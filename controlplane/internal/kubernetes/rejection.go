@@ -21,6 +21,7 @@ type blocker struct {
 	cause   catalog.Ref
 	body    []byte // of the cause; nil if it was missing
 	retryAt time.Time
+	origin  string // of the entity, if a data plane does not support it
 }
 
 // reject tells the graph which units to run again, each with its first error.
@@ -45,6 +46,9 @@ func (w *writer) reject(rejected []catalog.Rejection, changes []*change) error {
 			b := blocker{cause: r.Cause, retryAt: time.Now().Add(retryRejectedAfter)}
 			if r.Cause.ID != "" {
 				b.body, _ = w.read(r.Cause) // after an error, the unit is retried early
+			}
+			if c := byRef[r.Ref]; c != nil && graph.IsUnsupported(err) {
+				b.origin = c.entity.Origin
 			}
 			w.blocked[u.Name] = b
 		}

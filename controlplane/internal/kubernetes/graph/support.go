@@ -1,8 +1,11 @@
 package graph
 
 import (
+	"errors"
 	"slices"
 	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/skew"
 )
 
 // fleetSupport is the dependency of the units that call View.Supports.
@@ -34,3 +37,6 @@ func (v *View) Supports(term string) bool {
 		return found && (rest == "" || rest[0] == '.' || rest[0] == '=')
 	})
 }
+
+// IsUnsupported reports whether the cause of a rejection is a term that a data plane lacks.
+func IsUnsupported(rejection error) bool { return errors.As(rejection, new(*skew.Error)) }

@@ -23,7 +23,7 @@ type Entity struct {
 	Sensitive []string
 	// Kept means that the stored version stays as it is; see View.Keep.
 	Kept bool
-	// Origin names another unit that prepared the entity. It is not programmed while the entity is held back.
+	// Origin names another unit that prepared the entity. It is not programmed while the entity is held back or rejected.
 	Origin string
 }
 
@@ -95,7 +95,10 @@ func (v *View) Add(key string, e Entity) string {
 // Keep leaves the stored version of an entity in place, and reports whether there is one. Only it and
 // Func.IsStored make a unit's output depend on earlier runs.
 func (v *View) Keep(kind, key string) bool {
-	if isStored := v.graph.o.IsStored; isStored == nil || v.Rejection() != nil || !isStored(kind, v.entityID(kind, key)) {
+	if err := v.Rejection(); err != nil && !IsUnsupported(err) {
+		return false
+	}
+	if isStored := v.graph.o.IsStored; isStored == nil || !isStored(kind, v.entityID(kind, key)) {
 		return false
 	}
 	v.Add(key, Entity{Kind: kind, Kept: true})

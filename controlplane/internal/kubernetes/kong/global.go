@@ -47,6 +47,9 @@ func translateGlobalPlugin(v *graph.View, object *kinds.Plugin) {
 		return
 	}
 	p := loadPlugin.Call(v, graph.NameOf(object))
+	if graph.IsUnsupported(v.Rejection()) {
+		p.err = v.Rejection()
+	}
 	winner := oldestInClass(v, globalPlugins.List(v, object.Plugin))
 	switch {
 	case object.Disabled:
@@ -67,7 +70,7 @@ func translateGlobalPlugin(v *graph.View, object *kinds.Plugin) {
 	case v.Rejection() == nil:
 		v.Add("plugin", p.entity)
 	case object.InstanceName != "":
-		// A valid plugin is rejected only for a unique value. Either the Admin API has configured this
+		// Any other rejection is for a unique value. Either the Admin API has configured this
 		// plugin globally, or the instance name is taken, which must not keep the plugin from running.
 		p.entity.Fields = maps.Clone(p.entity.Fields)
 		delete(p.entity.Fields, "instance_name")

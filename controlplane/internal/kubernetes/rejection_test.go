@@ -1,0 +1,57 @@
+package kubernetes
+
+import (
+	"testing"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph/graphtest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/skew"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+)
+
+func TestPluginThatADataPlaneLacks(t *testing.T) {
+	t.Parallel()
+	const newer = "plugin: key-auth, config: {realm: shop}"
+	for name, test := range map[string]struct {
+		manifests []string
+		want      string
+	}{
+		"new global":    {[]string{globalPlugin(newer)}, "/a=500"},
+		"edited global": {[]string{globalPlugin("plugin: key-auth"), globalPlugin(newer)}, "/a=key-auth"},
+		"on a route":    {[]string{"{kind: KongPlugin, metadata: {name: auth}, " + newer + "}", shopIngress("konghq.com/plugins: auth", "/a")}, "/a=500"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newWriterFixture(t)
+			lacks := skew.Lacks{"plugins:key-auth.config.realm"}
+			guard := &skew.Guard{Store: f.store, Checker: skew.NewChecker(f.validator.Kinds, plugins.Bundled())}
+			guard.Groups = func() []skew.Group { return []skew.Group{{Lacks: lacks}} }
+			guarded, err := catalog.New(t.Context(), catalog.Options{Store: guard, Kinds: f.validator.Kinds})
+			f.must(err)
+			f.validator.Catalog = guarded
+			f.restart()
+			c := &Controller{graph: f.graph, writer: f.writer}
+			c.o.Acknowledged = func() hub.Acknowledgment { return hub.Acknowledgment{} }
+			write := func() {
+				f.graph.SetUnsupported(lacks)
+				_, err := f.write(t.Context())
+				f.must(err)
+			}
+			base := []string{"{kind: Service, metadata: {name: web}, spec: {ports: [{port: 80}]}}", shopIngress("", "/a")}
+			for _, manifest := range append(base, test.manifests...) {
+				o := graphtest.Parse(t, manifest)[0]
+				f.graph.Set(o.Ref, o.Object)
+				write()
+			}
+			if got := f.served(); got != test.want || len(c.fleet().heldBack) != 1 {
+				t.Errorf("got %q and held back %v, want %q and the plugin", got, c.fleet().heldBack, test.want)
+			}
+			lacks = nil
+			write()
+			if got := f.served(); got != "/a=key-auth" || len(c.fleet().heldBack) != 0 {
+				t.Errorf("after the upgrade, got %q and held back %v", got, c.fleet().heldBack)
+			}
+		})
+	}
+}
