@@ -23,7 +23,7 @@ kind: IngressClass
 metadata: {name: kong}
 spec: {controller: ingress-controllers.konghq.com/kong}
 {{- end }}
-{{- range $kind, $plural := dict "TCPIngress" "tcpingresses" "UDPIngress" "udpingresses" "KongIngress" "kongingresses" "KongVault" "kongvaults" "KongCustomEntity" "kongcustomentities" }}
+{{- range $kind, $plural := dict "KongIngress" "kongingresses" "KongCustomEntity" "kongcustomentities" }}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
