@@ -24,6 +24,8 @@ func TestNginxConfigMap(t *testing.T) {
 	}{
 		{want: `"allowed_payload_size":1,`, unwanted: "Ignored"},
 		{want: "max-age=31536000; includeSubDomains"},
+		{annotations: "nginx/proxy-http-version: '1.1'", want: `"services"`, unwanted: "Ignored"},
+		{annotations: "nginx/proxy-http-version: '1.0'", want: "IgnoredAnnotation"},
 		{data: "missing", want: refused, unwanted: `"services"`},
 		{data: "hsts: 'false'", want: "ingress_nginx", unwanted: "max-age"},
 		{data: "proxy-body-size: 8m", annotations: "nginx/proxy-body-size: '0'", want: `"services"`, unwanted: "allowed_payload_size"},

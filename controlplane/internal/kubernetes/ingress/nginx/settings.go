@@ -78,6 +78,9 @@ func (r *reader) settings(nginxClass bool) (*Settings, error) {
 			s.fields[pair[1]] = r.text(pair[0]) == "on"
 		}
 	}
+	if annotation(r.ing, "proxy-http-version") == "1.1" {
+		r.text("proxy-http-version")
+	}
 	r.headers(s)
 	r.access(s)
 	s.Passthrough = r.passthrough(s)
