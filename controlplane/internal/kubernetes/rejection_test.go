@@ -25,12 +25,7 @@ func TestPluginThatADataPlaneLacks(t *testing.T) {
 			t.Parallel()
 			f := newWriterFixture(t)
 			lacks := skew.Lacks{"plugins:key-auth.config.realm"}
-			guard := &skew.Guard{Store: f.store, Checker: skew.NewChecker(f.validator.Kinds, plugins.Bundled())}
-			guard.Groups = func() []skew.Group { return []skew.Group{{Lacks: lacks}} }
-			guarded, err := catalog.New(t.Context(), catalog.Options{Store: guard, Kinds: f.validator.Kinds})
-			f.must(err)
-			f.validator.Catalog = guarded
-			f.restart()
+			f.guard(t, &lacks)
 			c := &Controller{graph: f.graph, writer: f.writer}
 			c.o.Acknowledged = func() hub.Acknowledgment { return hub.Acknowledgment{} }
 			write := func() {
@@ -53,5 +48,43 @@ func TestPluginThatADataPlaneLacks(t *testing.T) {
 				t.Errorf("after the upgrade, got %q and held back %v", got, c.fleet().heldBack)
 			}
 		})
+	}
+}
+
+// guard makes the store refuse what a data plane lacks.
+func (f *writerFixture) guard(t *testing.T, lacks *skew.Lacks) {
+	t.Helper()
+	guard := &skew.Guard{Store: f.store, Checker: skew.NewChecker(f.validator.Kinds, plugins.Bundled())}
+	guard.Groups = func() []skew.Group { return []skew.Group{{Lacks: *lacks}} }
+	guarded, err := catalog.New(t.Context(), catalog.Options{Store: guard, Kinds: f.validator.Kinds})
+	f.must(err)
+	f.validator.Catalog = guarded
+	f.restart()
+}
+
+func TestOldDataPlaneLeavesStoredProtection(t *testing.T) {
+	t.Parallel()
+	f := newWriterFixture(t)
+	var lacks skew.Lacks
+	f.guard(t, &lacks)
+	for _, manifest := range []string{
+		"{kind: Service, metadata: {name: web}, spec: {ports: [{port: 80}]}}",
+		shopIngress("nginx.ingress.kubernetes.io/server-snippet: 'deny 192.0.2.1;'", "/a"),
+	} {
+		o := graphtest.Parse(t, manifest)[0]
+		f.graph.Set(o.Ref, o.Object)
+	}
+	old := skew.Lacks{"plugins:nginx-directives"}
+	for i, step := range []struct {
+		lacks skew.Lacks
+		want  string
+	}{{old, "/a=500"}, {nil, "/a=nginx-directives"}, {old, "/a=nginx-directives"}} {
+		lacks = step.lacks
+		f.graph.SetUnsupported(lacks)
+		_, err := f.write(t.Context())
+		f.must(err)
+		if got := f.served(); got != step.want {
+			t.Errorf("step %d: got %q, want %q", i, got, step.want)
+		}
 	}
 }

@@ -72,9 +72,6 @@ func (r *reader) clientAuth() schema.Object {
 	if err := r.v.Validate(plugin(DirectivesPlugin, config)); err != nil {
 		r.refuse("auth-tls-*", "%v", err)
 	}
-	if !r.v.Supports(directivesTerm) {
-		r.refuse(authTLSSecret, lacksPlugin)
-	}
 	return config
 }
 

@@ -109,14 +109,11 @@ func (d *Directives) serverDirectives(v *graph.View, s ServerSnippet, c constant
 	if err := v.Validate(plugin(DirectivesPlugin, schema.Object{"server": c.encode(list)})); err != nil {
 		return nil, s.blame(err)
 	}
-	if v.Supports(directivesTerm) {
+	// If a data plane lacks the plugin, the store keeps a protection that it has and rejects a new one.
+	if v.Supports(directivesTerm) || s.Responds() {
 		return list, nil
 	}
-	err = s.blame(errors.New(lacksPlugin))
-	if s.Responds() {
-		return nil, err
-	}
-	v.Warn(kinds.Ingress.Ref(d.ing), "IgnoredAnnotation", "%v", err)
+	v.Warn(kinds.Ingress.Ref(d.ing), "IgnoredAnnotation", "%v", s.blame(errors.New(lacksPlugin)))
 	return nil, nil
 }
 
