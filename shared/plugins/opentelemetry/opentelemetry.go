@@ -1,5 +1,5 @@
 // Package opentelemetry implements the opentelemetry plugin. It propagates trace context from clients
-// to upstreams and exports the spans of sampled requests as OTLP over HTTP. The
+// to upstreams and exports the spans of sampled requests as OTLP over HTTP or gRPC. The
 // tracing_instrumentations setting selects the spans; without any, the plugin only propagates context.
 // With logs_endpoint it also exports the node's log.
 package opentelemetry
@@ -7,6 +7,7 @@ package opentelemetry
 import (
 	"context"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -46,6 +47,7 @@ type plugin struct {
 	config
 	propagation propagation.Config
 	spans       *sink.Feed
+	slot        int
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
@@ -58,7 +60,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if c.BatchFlushDelay != nil && *c.BatchFlushDelay != 3 {
 		c.Queue.MaxCoalescingDelay = float64(*c.BatchFlushDelay)
 	}
-	p := &plugin{config: c, propagation: c.Propagation.WithLegacy(c.HeaderType, "")}
+	p := &plugin{config: c, slot: env.Slot(), propagation: c.Propagation.WithLegacy(c.HeaderType, "")}
 	if c.LogsEndpoint != "" {
 		if err := p.exportLogs(env); err != nil {
 			return pdk.Phases{}, err
@@ -92,7 +94,7 @@ func (p *plugin) sharedFeed(env pdk.Env, kind, endpoint string) (*sink.Feed, err
 			header.Set(name, value)
 		}
 		millis := func(n int) time.Duration { return time.Duration(n) * time.Millisecond }
-		exporter := sink.NewHTTP(sink.HTTPOptions{
+		exporter := newExporter(env, kind, sink.HTTPOptions{
 			URL: endpoint, Header: header, Verify: true, TrustedRoots: env.TrustedRoots(), Connect: millis(p.ConnectTimeout), Send: millis(p.SendTimeout), Read: millis(p.ReadTimeout),
 			Retryable: isRetryableStatus, OnSuccess: func(body []byte) { logPartialSuccess(env.Logger(), kind, body) },
 		})
@@ -105,9 +107,36 @@ func (p *plugin) sharedFeed(env pdk.Env, kind, endpoint string) (*sink.Feed, err
 	return feed, nil
 }
 
-// access extracts the client's trace context and injects it into the upstream request. It runs after
-// all plugins except the logging ones.
+// exportMethods holds the gRPC method for each kind of data.
+var exportMethods = map[string]string{
+	"traces": "/opentelemetry.proto.collector.trace.v1.TraceService/Export",
+	"logs":   "/opentelemetry.proto.collector.logs.v1.LogsService/Export",
+}
+
+func newExporter(env pdk.Env, kind string, o sink.HTTPOptions) sink.Sender {
+	scheme, _, _ := strings.Cut(strings.ToLower(o.URL), ":")
+	host, hasGRPC := env.(sink.GRPCHost)
+	if hasGRPC && (scheme == "grpc" || scheme == "grpcs") {
+		return host.NewGRPCSink(exportMethods[kind], o)
+	}
+	return sink.NewHTTP(o)
+}
+
+// access passes the client's trace context on to the upstream. It runs after all plugins except the
+// logging ones.
 func (p *plugin) access(x *pdk.Exchange) error {
+	p.joinTrace(x)
+	return nil
+}
+
+// joinTrace adopts the client's trace context and decides on sampling, once per request. Each phase calls
+// it, because a refused request skips the access phase.
+func (p *plugin) joinTrace(x *pdk.Exchange) {
+	joined := x.Slot(p.slot)
+	if *joined != nil {
+		return
+	}
+	*joined = true
 	c, from := p.propagation.Read(&x.Request.Header)
 	t := &x.Trace
 	if c.Size > 0 {
@@ -146,17 +175,16 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		c.Sampling = propagation.Sampled
 	}
 	p.propagation.Write(x, &c, from)
-	return nil
 }
 
 func (p *plugin) headerFilter(x *pdk.Exchange) error {
-	if id := x.Trace.TraceID; !id.IsZero() {
-		x.Response.Header.Add(p.ResponseHeader, hexText(&x.Text, id[:]))
-	}
+	p.joinTrace(x)
+	x.Response.Header.Add(p.ResponseHeader, hexText(&x.Text, x.Trace.TraceID[:]))
 	return nil
 }
 
 func (p *plugin) log(x *pdk.Exchange) {
+	p.joinTrace(x)
 	if t := &x.Trace; !t.Sampled || t.On == 0 {
 		return
 	}

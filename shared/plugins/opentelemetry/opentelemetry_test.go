@@ -187,12 +187,20 @@ func TestSpans(t *testing.T) {
 		{"kong", id, trace.Span_SPAN_KIND_SERVER, false, 50, map[string]any{
 			"http.method": "POST", "http.url": "http://proxy.test/a/b?q=******", "http.host": "proxy.test", "http.scheme": "http", "http.flavor": "1.1",
 			"http.client_ip": "10.0.0.9", "net.peer.ip": "10.0.0.9", "kong.request.id": x.ID, "http.status_code": int64(200), "http.route": "/a",
+			"http.request.method": "POST", "url.scheme": "http", "url.path": "/a/b", "url.query": "q=******", "server.address": "proxy.test",
+			"network.protocol.version": "1.1", "client.address": "10.0.0.9", "network.peer.address": "10.0.0.9", "http.response.status_code": int64(200),
 		}},
 		{"kong.router", root, trace.Span_SPAN_KIND_INTERNAL, false, 0, map[string]any{"team": "red", "n": 1.5, "on": true}},
 		{"kong.access.plugin.key-auth", root, trace.Span_SPAN_KIND_INTERNAL, true, 0, map[string]any{}},
 		{"kong.dns", root, trace.Span_SPAN_KIND_CLIENT, false, 0, map[string]any{"dns.record.domain": "up.test", "dns.record.port": 80.0, "dns.record.ip": "10.0.0.1"}},
-		{"kong.balancer", root, trace.Span_SPAN_KIND_CLIENT, true, 16, map[string]any{"try_count": 1.0, "net.peer.ip": "10.0.0.1", "net.peer.port": 80.0, "net.peer.name": "up.test", "http.status_code": int64(502)}},
-		{"kong.balancer", root, trace.Span_SPAN_KIND_CLIENT, false, 31, map[string]any{"try_count": 2.0, "net.peer.ip": "10.0.0.2", "net.peer.port": 80.0, "net.peer.name": "up.test"}},
+		{"kong.balancer", root, trace.Span_SPAN_KIND_CLIENT, true, 16, map[string]any{
+			"try_count": 1.0, "net.peer.ip": "10.0.0.1", "net.peer.port": 80.0, "net.peer.name": "up.test", "http.status_code": int64(502),
+			"http.request.method": "POST", "network.peer.address": "10.0.0.1", "server.address": "up.test", "server.port": int64(80), "error.type": "connect",
+		}},
+		{"kong.balancer", root, trace.Span_SPAN_KIND_CLIENT, false, 31, map[string]any{
+			"try_count": 2.0, "net.peer.ip": "10.0.0.2", "net.peer.port": 80.0, "net.peer.name": "up.test",
+			"http.request.method": "POST", "network.peer.address": "10.0.0.2", "server.address": "up.test", "server.port": int64(80), "http.response.status_code": int64(200),
+		}},
 	}
 	if len(list) != len(want) {
 		t.Fatalf("%d spans: %v", len(list), list)

@@ -26,8 +26,8 @@ func configField() schema.Field {
 		}}.Described("Deprecated alias of queue." + replacement + ".")
 	}
 	f := schema.PluginConfig(
-		schema.URL().Named("traces_endpoint").AsReferenceable().Described("OTLP/HTTP endpoint for spans."),
-		schema.URL().Named("logs_endpoint").Reaching(schema.ReachAllTraffic).AsReferenceable().Described("OTLP/HTTP endpoint for the node's own log."),
+		schema.URL().Named("traces_endpoint").AsReferenceable().Described("OTLP endpoint for spans: an HTTP URL, grpc://host:4317, or grpcs://host:443 for gRPC over TLS."),
+		schema.URL().Named("logs_endpoint").Reaching(schema.ReachAllTraffic).AsReferenceable().Described("OTLP endpoint for the node's own log, like traces_endpoint."),
 		schema.MapOf(schema.HeaderName(), schema.Field{Type: schema.String, Referenceable: true}).Named("headers").Described("Additional headers to send."),
 		attributes,
 		queue,

@@ -2,7 +2,10 @@ package opentelemetry
 
 import (
 	"encoding/hex"
+	"net/http"
 	"net/netip"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -50,6 +53,7 @@ func forEachSpan(x *pdk.Exchange, fn func(s *span)) {
 		switch {
 		case i == 0:
 			s.attributes, s.end = appendRequestAttributes, x.Done
+			s.failed = s.failed || x.Response.Status >= http.StatusInternalServerError
 		case source.Domain != "":
 			s.attributes = appendDNSLookupAttributes
 		}
@@ -64,7 +68,7 @@ func forEachSpan(x *pdk.Exchange, fn func(s *span)) {
 	for i := range x.Tries {
 		try := &x.Tries[i]
 		*s = span{
-			x: x, trace: t.TraceID, parent: t.Spans[0].ID, name: "kong.balancer", kind: pdk.SpanClient, failed: x.TryFailed(i),
+			x: x, trace: t.TraceID, parent: t.Spans[0].ID, name: "kong.balancer", kind: pdk.SpanClient, failed: x.TryFailed(i) || try.Code >= http.StatusInternalServerError,
 			start: try.Start.Add(-try.Latency), attributes: appendTryAttributes, try: i + 1,
 		}
 		if i == len(x.Tries)-1 {
@@ -139,7 +143,49 @@ func appendRequestAttributes(s *span, b []byte) []byte {
 	if x.Route != nil && len(x.Route.Paths) > 0 {
 		route = x.Route.Paths[0]
 	}
-	return appendStringAttribute(b, spanAttributes, "http.route", route)
+	b = appendStringAttribute(b, spanAttributes, "http.route", route)
+	return appendStableAttributes(s, b, host, query)
+}
+
+// appendStableAttributes appends the request's attributes under the names of the stable HTTP conventions.
+func appendStableAttributes(s *span, b []byte, host, query string) []byte {
+	q := &s.x.Request
+	b = appendMethodAttribute(b, q.Method)
+	b = appendStringAttribute(b, spanAttributes, "url.scheme", q.Scheme)
+	b = appendStringAttribute(b, spanAttributes, "url.path", q.RawPath)
+	if query != "" {
+		b = appendStringAttribute(b, spanAttributes, "url.query", query)
+	}
+	b = appendStringAttribute(b, spanAttributes, "server.address", host)
+	version := q.Protocol()[len("HTTP/"):]
+	if version != "1.0" {
+		version = strings.TrimSuffix(version, ".0")
+	}
+	b = appendStringAttribute(b, spanAttributes, "network.protocol.version", version)
+	b = appendAddressAttribute(b, "client.address", q.Client.Addr())
+	b = appendAddressAttribute(b, "network.peer.address", q.Peer.Addr())
+	if agent := q.Header.Get("User-Agent"); agent != "" {
+		b = appendStringAttribute(b, spanAttributes, "user_agent.original", agent[:min(len(agent), maxUserAgentBytes)])
+	}
+	return appendStatusAttributes(b, s.x.Response.Status)
+}
+
+const maxUserAgentBytes = 256
+
+func appendMethodAttribute(b []byte, method string) []byte {
+	switch method {
+	case "GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE", "QUERY":
+		return appendStringAttribute(b, spanAttributes, "http.request.method", method)
+	}
+	b = appendStringAttribute(b, spanAttributes, "http.request.method", "_OTHER")
+	return appendStringAttribute(b, spanAttributes, "http.request.method_original", method)
+}
+
+func appendStatusAttributes(b []byte, status int) []byte {
+	if status >= http.StatusInternalServerError {
+		b = appendStringAttribute(b, spanAttributes, "error.type", strconv.Itoa(status))
+	}
+	return appendIntAttribute(b, spanAttributes, "http.response.status_code", int64(status))
 }
 
 func appendTryAttributes(s *span, b []byte) []byte {
@@ -148,14 +194,23 @@ func appendTryAttributes(s *span, b []byte) []byte {
 	if a, err := netip.ParseAddrPort(try.Address); err == nil {
 		b = appendAddressAttribute(b, "net.peer.ip", a.Addr())
 		b = appendDoubleAttribute(b, spanAttributes, "net.peer.port", float64(a.Port()))
+		b = appendAddressAttribute(b, "network.peer.address", a.Addr())
+		b = appendIntAttribute(b, spanAttributes, "server.port", int64(a.Port()))
 	}
 	if s.failed {
 		b = appendIntAttribute(b, spanAttributes, "http.status_code", int64(try.Code))
 	}
 	if try.Host != "" {
 		b = appendStringAttribute(b, spanAttributes, "net.peer.name", try.Host)
+		b = appendStringAttribute(b, spanAttributes, "server.address", try.Host)
 	}
-	return b
+	switch {
+	case try.Err != "":
+		b = appendStringAttribute(b, spanAttributes, "error.type", try.Err)
+	case try.Code != 0:
+		b = appendStatusAttributes(b, try.Code)
+	}
+	return appendMethodAttribute(b, s.x.Request.Method)
 }
 
 func appendDNSLookupAttributes(s *span, b []byte) []byte {

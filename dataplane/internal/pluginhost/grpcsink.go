@@ -1,0 +1,110 @@
+package pluginhost
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/pdk/queue"
+	"github.com/sluice-gateway/sluice/shared/pdk/sink"
+	"github.com/sluice-gateway/sluice/shared/retry"
+	"github.com/sluice-gateway/sluice/shared/tlsclient"
+)
+
+// retryableCodes are those after which OTLP allows a retry.
+var retryableCodes = []codes.Code{codes.Canceled, codes.DeadlineExceeded, codes.Aborted, codes.OutOfRange, codes.Unavailable, codes.DataLoss}
+
+type grpcSink struct {
+	o      sink.HTTPOptions
+	method string
+	health *retry.Health
+
+	mu   sync.Mutex
+	conn *grpc.ClientConn // nil until the next call connects
+}
+
+// NewGRPCSink implements sink.GRPCHost.
+func (n *node) NewGRPCSink(method string, o sink.HTTPOptions) sink.Sender {
+	return &grpcSink{o: o, method: method, health: retry.NewHealth("log", retry.ServerName(o.URL))}
+}
+
+func (s *grpcSink) connection() (*grpc.ClientConn, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.conn != nil {
+		return s.conn, nil
+	}
+	u, err := url.Parse(s.o.URL)
+	if err != nil {
+		return nil, errors.New("invalid URL") // it may contain secrets
+	}
+	transport := insecure.NewCredentials()
+	port := "4317"
+	if u.Scheme == "grpcs" {
+		config := tlsclient.Config()
+		config.RootCAs = s.o.TrustedRoots
+		transport = credentials.NewTLS(config)
+		port = "443"
+	}
+	s.conn, err = grpc.NewClient("passthrough:///"+net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port)), //nolint:forbidigo // uses package dial
+		grpc.WithContextDialer(dial.TCP), grpc.WithTransportCredentials(transport), grpc.WithNoProxy(), grpc.WithDisableServiceConfig())
+	return s.conn, err
+}
+
+// disconnect makes the next call connect anew. It then neither waits for gRPC's backoff nor uses a dead connection.
+func (s *grpcSink) disconnect() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.conn != nil {
+		_ = s.conn.Close()
+		s.conn = nil
+	}
+}
+
+func (s *grpcSink) Send(ctx context.Context, body []byte) (err error) {
+	defer func() { s.health.Report(err) }()
+	conn, err := s.connection()
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithTimeout(ctx, cmp.Or(s.o.Connect+s.o.Send+s.o.Read, time.Minute))
+	defer stop()
+	header := metadata.MD{}
+	for name, values := range s.o.Header {
+		header.Append(name, values...)
+	}
+	// As unknown fields, encoded messages pass through unchanged.
+	var request, response emptypb.Empty
+	request.ProtoReflect().SetUnknown(body)
+	err = conn.Invoke(metadata.NewOutgoingContext(ctx, header), s.method, &request, &response)
+	code := status.Code(err)
+	if code == codes.Unavailable || code == codes.DeadlineExceeded {
+		s.disconnect()
+	}
+	if err != nil {
+		return &queue.SendError{Err: err, Permanent: !slices.Contains(retryableCodes, code)}
+	}
+	if s.o.OnSuccess != nil {
+		s.o.OnSuccess(response.ProtoReflect().GetUnknown())
+	}
+	return nil
+}
+
+func (s *grpcSink) Close() error {
+	s.disconnect()
+	return s.health.Close()
+}
