@@ -53,6 +53,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/memlimit"
 	"github.com/sluice-gateway/sluice/shared/nodeid"
 	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/procmetrics"
 	"github.com/sluice-gateway/sluice/shared/resolver"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -384,8 +385,12 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 			},
 		})
 	}
+	statusAPI := c.admin.Status()
+	if c.s.Bool("status_pprof") {
+		statusAPI = procmetrics.WithProfiles(statusAPI)
+	}
 	for _, l := range c.statusListeners {
-		server := &http.Server{Handler: c.guards[settings.StatusServer].Handler(c.admin.Status()), ReadHeaderTimeout: readHeaderTimeout}
+		server := &http.Server{Handler: c.guards[settings.StatusServer].Handler(statusAPI), ReadHeaderTimeout: readHeaderTimeout}
 		group.Add(lifecycle.HTTP("status listener", c.logs.Attach("status", server, nil), l))
 	}
 	for _, l := range c.managerListeners {

@@ -37,6 +37,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/nodeid"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/procmetrics"
 	"github.com/sluice-gateway/sluice/shared/resolver"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -261,8 +262,12 @@ func (d *DataPlane) Run(ctx context.Context) error {
 	for _, actor := range d.peerServers {
 		group.Add(actor)
 	}
+	var statusAPI http.Handler = d.status
+	if d.s.Bool("status_pprof") {
+		statusAPI = procmetrics.WithProfiles(statusAPI)
+	}
 	for _, l := range d.statusListeners {
-		server := &http.Server{Handler: d.statusGuard.Handler(d.status), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: statusMaxHeader}
+		server := &http.Server{Handler: d.statusGuard.Handler(statusAPI), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: statusMaxHeader}
 		group.Add(lifecycle.HTTP("status listener", d.logs.Attach("status", server, nil), l))
 	}
 	group.Add(lifecycle.Actor{

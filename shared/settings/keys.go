@@ -69,6 +69,7 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 	{Name: "cluster_listen", Kind: Listeners, Default: "0.0.0.0:8005", Planes: ControlPlane, Description: "Listen addresses for data plane connections, which always use mTLS."},
 	{Name: "status_listen", Kind: Listeners, Default: "127.0.0.1:8006", Planes: ControlPlane, Description: "Listen addresses for /status, /status/ready and /metrics."},
 	{Name: "status_listen", Kind: Listeners, Default: "127.0.0.1:8007", Planes: DataPlane, Description: "Listen addresses for /status, /status/ready and /metrics."},
+	{Name: "status_pprof", Kind: Bool, Default: "off", Planes: BothPlanes, Own: true, Description: "Serve Go's profiles at /debug/pprof/ on status_listen, without authentication."},
 	{Name: "proxy_listen", Kind: Listeners, Default: proxyListen, Planes: DataPlane, Description: "Listen addresses for proxy traffic. The quic flag serves HTTP/3 over UDP."},
 	{Name: "proxy_listen", Kind: Listeners, Default: proxyListen, Planes: ControlPlane, Description: "Data plane proxy addresses that GET / reports. The control plane does not listen on them."},
 	{Name: "stream_listen", Kind: Listeners, Default: "off", Planes: DataPlane, Description: "Listen addresses for TCP streams, TLS streams (ssl flag) and UDP (udp flag)."},
