@@ -36,6 +36,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/hmacauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/htpasswdauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/httplog"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/exittransformer"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/jsonthreat"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/nginxdirectives"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/routebyheader"
@@ -91,6 +92,7 @@ var All = []*pdk.Plugin{
 	withHints(correlationid.Plugin, correlationid.Hints),
 	withHints(cors.Plugin, cors.Hints),
 	withHints(datadog.Plugin, datadog.Hints),
+	withHints(exittransformer.Plugin, exittransformer.Hints),
 	withHints(filelog.Plugin, filelog.Hints),
 	withHints(forwardauth.Plugin, forwardauth.Hints),
 	withHints(grpcgateway.Plugin, grpcgateway.Hints),
@@ -126,6 +128,7 @@ var All = []*pdk.Plugin{
 	withHints(requestvalidator.Plugin, requestvalidator.Hints),
 	withHints(responseratelimiting.Plugin, responseratelimiting.Hints),
 	withHints(responsetransformer.Plugin, responsetransformer.Hints),
+	withHints(responsetransformer.Advanced, responsetransformer.AdvancedHints),
 	withHints(retry.Plugin, retry.Hints),
 	withHints(routebyheader.Plugin, routebyheader.Hints),
 	withHints(session.Plugin, session.Hints),

@@ -48,6 +48,10 @@ func (u *luaUsage) add(plugin string, config any) {
 			chunks = append(chunks, list...)
 		}
 	}
+	if plugin == "response-transformer-advanced" {
+		list, _ := schema.Get(fields, "transform.functions").([]any)
+		chunks = append(chunks, list...)
+	}
 	for _, chunk := range chunks {
 		code, _ := chunk.(string)
 		required, _ := lua.SourceDependencies(plugin, code) // validation reports syntax errors

@@ -14,7 +14,8 @@ var Advanced = &pdk.Plugin{Name: "request-transformer-advanced", Priority: 802, 
 func advancedSchema() *schema.Schema {
 	c := *pluginSchema.Field("config")
 	c.Fields = slices.Clone(c.Fields)
-	types := schema.ArrayOf(schema.OneOf("string")).Named("json_types").Defaults([]any{}).Described("Types of the values in body. Only string is supported.")
+	types := schema.ArrayOf(schema.OneOf("boolean", "number", "string")).Named("json_types").Defaults([]any{}).
+		Described("JSON types of the values in body, in the same order. Defaults to string.")
 	for i, f := range c.Fields {
 		if f.Type == schema.Record && f.Name != "remove" {
 			f = withReferences(f)
@@ -27,7 +28,7 @@ func advancedSchema() *schema.Schema {
 	body := schema.ArrayOf(schema.Field{Type: schema.String}).Named("body").Described("Fields of a JSON, form or multipart body. Empty keeps all.")
 	c.Fields = append(c.Fields,
 		schema.RecordOf(body).Named("allow").AsRequired().Described("Names to keep after the other edits."),
-		schema.Field{Name: "dots_in_keys", Type: schema.Boolean, Default: true}.AsUnsupported(),
+		schema.Field{Name: "dots_in_keys", Type: schema.Boolean, Default: true}.Described("If false, JSON names are paths, such as `a.b`, `a[*].b` or `a[1]`."),
 	)
 	return &schema.Schema{
 		Name:      "request-transformer-advanced",

@@ -1,6 +1,7 @@
 package requesttransformer
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -14,7 +15,11 @@ const MaxBody = 8 << 20
 // fields, it rejects the request. Otherwise a client could bypass those edits by padding or compressing
 // the body.
 func (p *plugin) editBody(s *templateScope) error {
-	if err := p.rewriteBody(s); err != nil && len(p.body.remove)+len(p.body.replace)+len(p.allowed) > 0 {
+	err := p.rewriteBody(s)
+	if errors.Is(err, errTemplateResult) {
+		return s.x.Exit(400, err.Error())
+	}
+	if err != nil && len(p.body.remove)+len(p.body.replace)+len(p.allowed) > 0 {
 		return s.x.Exit(payload.ErrorResponse(err, MaxBody))
 	}
 	return nil
@@ -48,11 +53,16 @@ func (p *plugin) rewriteBody(s *templateScope) error {
 			raw = []byte("{}")
 		}
 	}
-	if isJSON && len(p.allowed) == 0 { // an Editor may pass on members that no rule names
+	switch {
+	case isJSON && p.document != nil:
+		if raw, err = p.document.apply(s, raw); err != nil {
+			return err
+		}
+	case isJSON && len(p.allowed) == 0: // an Editor may pass on members that no rule names
 		if raw, err = p.newBodyEditor(s).ApplyFor(s.x, raw); err != nil {
 			return err
 		}
-	} else {
+	default:
 		body, err := payload.ParseFor(s.x, contentType, raw)
 		if err != nil {
 			return err

@@ -25,7 +25,7 @@ var AdvancedHints = schema.Hints{
 	Groups: []schema.FieldGroup{
 		layout.Group("Headers", "*.headers"),
 		layout.Group("Query string", "*.querystring"),
-		layout.Group("Body", "*.body *.json_types"),
+		layout.Group("Body", "*.body *.json_types dots_in_keys"),
 	},
 }
 

@@ -29,6 +29,7 @@ type stepConfig struct {
 	Headers     []string `json:"headers"`
 	Querystring []string `json:"querystring"`
 	URI         string   `json:"uri"`
+	JSONTypes   []string `json:"json_types"`
 }
 
 type config struct {
@@ -39,6 +40,7 @@ type config struct {
 	Add        stepConfig `json:"add"`
 	Append     stepConfig `json:"append"`
 	Allow      stepConfig `json:"allow"`
+	DotsInKeys *bool      `json:"dots_in_keys"`
 }
 
 // edits holds the operations on one part of a request: its headers, query or body.
@@ -61,6 +63,8 @@ type plugin struct {
 	templated bool
 	// allowed lists the body fields to keep. If it is empty, all are kept.
 	allowed []string
+	// document, if not nil, edits JSON in place of body and allowed.
+	document *documentRules
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
@@ -96,7 +100,8 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if err != nil {
 		return pdk.Phases{}, err
 	}
-	return pdk.Phases{Access: p.access}, nil
+	p.document, err = newDocumentRules(&c, &p.body)
+	return pdk.Phases{Access: p.access}, err
 }
 
 var scopePool = sync.Pool{New: func() any { return new(templateScope) }}

@@ -154,6 +154,7 @@ var pluginSchema = schema.Describe(requestTransformerDescriptions, &schema.Schem
 type entry struct {
 	name  string
 	value *template
+	index int // position in the config's list
 }
 
 // entryNames returns the names of the entries to remove. Like Kong, it ignores anything after a colon.
@@ -169,7 +170,7 @@ func entryNames(list []string) []string {
 // expressions that need Lua to scripts.
 func compileEntries(list []string, scripts *[]string) ([]entry, error) {
 	var out []entry
-	for _, text := range list {
+	for i, text := range list {
 		name, value := schema.SplitEntry(text)
 		if value == "" {
 			continue
@@ -178,7 +179,7 @@ func compileEntries(list []string, scripts *[]string) ([]entry, error) {
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, entry{strings.TrimSpace(name), t})
+		out = append(out, entry{strings.TrimSpace(name), t, i})
 	}
 	return out, nil
 }

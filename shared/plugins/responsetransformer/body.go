@@ -35,10 +35,14 @@ func (p *plugin) newEditor() payload.Editor {
 	return e
 }
 
+func (p *plugin) hidesFields() bool {
+	return len(p.editor.Hidden) > 0 || p.document.hidesUnnamedFields()
+}
+
 // errIfFieldsMustBeHidden returns err if the config removes or replaces JSON members, because forwarding the
 // unedited body would expose them. Otherwise it returns nil, and the body is forwarded unchanged.
 func (p *plugin) errIfFieldsMustBeHidden(err error) error {
-	if len(p.editor.Hidden) == 0 {
+	if !p.hidesFields() {
 		return nil
 	}
 	return err
@@ -47,6 +51,9 @@ func (p *plugin) errIfFieldsMustBeHidden(err error) error {
 // prepareBody reads and checks the response body before the headers are sent, so that a failure can
 // still become a 502. original holds the headers from before this plugin edited them.
 func (p *plugin) prepareBody(x *pdk.Exchange, original headerSnapshot) error {
+	if len(p.replacement) > 0 {
+		return p.replaceBody(x)
+	}
 	r := &x.Response
 	contentType := original.get("Content-Type")
 	if r.Status == 206 && strings.HasPrefix(strings.ToLower(contentType), "multipart/byteranges") {
@@ -63,14 +70,42 @@ func (p *plugin) prepareBody(x *pdk.Exchange, original headerSnapshot) error {
 		r.Status = 200
 		r.Header.Del("Content-Range")
 	}
-	if len(p.editor.Hidden) > 0 {
+	if p.hidesFields() {
 		r.Header.Del("Accept-Ranges")
 	}
 	if strings.HasPrefix(x.Upstream.Scheme, "grpc") { // an earlier body filter produces the JSON
-		*x.Slot(p.slot) = getBodyBuffer(x)
+		*x.Slot(p.slot) = getBodyBuffer(x, p)
 		return nil
 	}
 	return p.decodeBody(x, payload.Codings(original))
+}
+
+// replaceBody drops the body unread. The body filter sends the replacement, because earlier plugins' filters
+// expect the upstream's format.
+func (p *plugin) replaceBody(x *pdk.Exchange) error {
+	r := &x.Response
+	hasNoBody := r.Status < 200 || r.Status == 204 || r.Status == 304
+	if hasNoBody || strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
+		return nil
+	}
+	if r.Status == 206 {
+		r.Status = 200
+	}
+	r.Body = nil
+	r.Buffered = nil
+	payload.RemoveEncodingHeaders(&r.Header)
+	for _, name := range [...]string{"Content-Range", "Accept-Ranges", "ETag"} {
+		r.Header.Del(name)
+	}
+	g := getBodyBuffer(x, p)
+	*x.Slot(p.slot) = g
+	if err := g.add(x, p.replacement); err != nil {
+		return err
+	}
+	if p.editsJSON() && mayBeJSON(r.Header.Fields()) {
+		return g.edit(x, g.body.bytes)
+	}
+	return nil
 }
 
 // mayBeJSON reports whether any Content-Type header could make a client treat the body as JSON.
@@ -95,7 +130,7 @@ func (p *plugin) decodeBody(x *pdk.Exchange, codings []string) error {
 		source = bytes.NewReader(r.Buffered)
 	}
 	var raw *rewindableReader
-	if len(codings) > 0 && len(p.editor.Hidden) == 0 {
+	if len(codings) > 0 && !p.hidesFields() {
 		raw = &rewindableReader{x: x, source: source}
 		source = raw
 	}
@@ -106,7 +141,7 @@ func (p *plugin) decodeBody(x *pdk.Exchange, codings []string) error {
 	if err != nil {
 		return raw.rewind(r, err)
 	}
-	g, length := getBodyBuffer(x), r.ContentLength
+	g, length := getBodyBuffer(x, p), r.ContentLength
 	if len(codings) > 0 {
 		length = -1
 	}
@@ -124,11 +159,13 @@ func (p *plugin) decodeBody(x *pdk.Exchange, codings []string) error {
 		// earlier plugin's filter has changed the body.
 		r.Buffered, r.Body = body, nil
 		*x.Slot(p.slot) = g
-		return g.edit(x, &p.editor, body)
+		return g.edit(x, body)
 	}
 	r.Buffered, r.Body = nil, io.MultiReader(bytes.NewReader(payload.TrimBOM(body)), decoded)
 	x.Upstream.BufferResponse = false
 	switch {
+	case p.document != nil:
+		return p.errIfFieldsMustBeHidden(errTooLarge)
 	case payload.StartsWith(body, '{'):
 		r.Body = p.editor.StreamFor(x, r.Body)
 	case !payload.StartsWith(body, '['):
@@ -151,11 +188,23 @@ func (p *plugin) failResponse(x *pdk.Exchange, err error) error {
 	return x.Fail(502, "the upstream response could not be transformed")
 }
 
-func (p *plugin) bodyFilter(x *pdk.Exchange, chunk []byte, last bool) ([]byte, error) {
-	g, _ := (*x.Slot(p.slot)).(*bodyBuffer)
-	if g == nil {
-		return chunk, nil
+// bodyFilter returns a filter for the responses that have a bodyBuffer in slot.
+func bodyFilter(slot int) func(x *pdk.Exchange, chunk []byte, last bool) ([]byte, error) {
+	return func(x *pdk.Exchange, chunk []byte, last bool) ([]byte, error) {
+		g, _ := (*x.Slot(slot)).(*bodyBuffer)
+		switch {
+		case g == nil:
+			return chunk, nil
+		case len(g.rules.replacement) == 0:
+			return g.rules.collectChunk(x, g, chunk, last)
+		case last:
+			return g.finish(x), nil
+		}
+		return nil, nil
 	}
+}
+
+func (p *plugin) collectChunk(x *pdk.Exchange, g *bodyBuffer, chunk []byte, last bool) ([]byte, error) {
 	if err := g.add(x, chunk); err != nil {
 		return nil, err
 	}
@@ -168,12 +217,24 @@ func (p *plugin) bodyFilter(x *pdk.Exchange, chunk []byte, last bool) ([]byte, e
 		g.result.free(x)
 		return g.body.bytes, nil
 	case last:
-		if err := g.edit(x, &p.editor, g.body.bytes); err != nil {
+		if err := g.edit(x, g.body.bytes); err != nil {
 			return nil, err
 		}
 		return g.finish(x), nil
 	}
 	return nil, nil
+}
+
+// appendEdited appends the edited body to dst. If ok is false, the body is to be sent as it is.
+func (p *plugin) appendEdited(x *pdk.Exchange, dst, body []byte) (_ []byte, ok bool, _ error) {
+	if p.document == nil || len(body) == 0 {
+		return p.editor.AppendFor(x, dst, body)
+	}
+	result, err := p.document.apply(x, body)
+	if err != nil {
+		return dst, false, p.errIfFieldsMustBeHidden(err)
+	}
+	return append(dst, result...), true, nil
 }
 
 func (p *plugin) editBody(body *payload.Payload) {

@@ -13,15 +13,16 @@ import (
 
 // bodyBuffer accumulates a body so that it can be edited as a whole.
 type bodyBuffer struct {
+	rules  *plugin
 	read   pooledBytes // the body as read from the upstream
 	body   pooledBytes // the body as received from earlier plugins' body filters
-	result pooledBytes // the edited body, if isObject is set
+	result pooledBytes // the edited body, if hasResult is set
 	// readCharge is what Exchange.ReadAll reserved for a large body in read.
 	readCharge int64
 	// edited is set once a body has been edited, and inputHash identifies that body. Its address would
 	// not, because a filter may change a chunk in place.
-	edited, isObject bool
-	inputHash        uint64
+	edited, hasResult bool
+	inputHash         uint64
 }
 
 var (
@@ -30,8 +31,9 @@ var (
 )
 
 // getBodyBuffer returns an empty buffer that is valid until the exchange ends.
-func getBodyBuffer(x *pdk.Exchange) *bodyBuffer {
+func getBodyBuffer(x *pdk.Exchange, rules *plugin) *bodyBuffer {
 	g := bufferPool.Get().(*bodyBuffer)
+	g.rules = rules
 	x.OnRelease(g)
 	return g
 }
@@ -80,7 +82,7 @@ func (g *bodyBuffer) add(x *pdk.Exchange, chunk []byte) error {
 }
 
 // edit edits body into g.result, unless the previous call was for the same bytes.
-func (g *bodyBuffer) edit(x *pdk.Exchange, editor *payload.Editor, body []byte) (err error) {
+func (g *bodyBuffer) edit(x *pdk.Exchange, body []byte) (err error) {
 	hash := maphash.Bytes(hashSeed, body)
 	if g.edited && hash == g.inputHash {
 		return nil
@@ -91,7 +93,7 @@ func (g *bodyBuffer) edit(x *pdk.Exchange, editor *payload.Editor, body []byte) 
 			return err
 		}
 	}
-	if g.result.bytes, g.isObject, err = editor.AppendFor(x, g.result.bytes, body); err != nil {
+	if g.result.bytes, g.hasResult, err = g.rules.appendEdited(x, g.result.bytes, body); err != nil {
 		return err
 	}
 	g.edited, g.inputHash = true, hash
@@ -105,7 +107,7 @@ func (g *bodyBuffer) finish(x *pdk.Exchange) []byte {
 		x.Response.Buffered, g.read.bytes = nil, nil
 		x.Release(g.readCharge)
 	}
-	if !g.isObject {
+	if !g.hasResult {
 		return g.body.bytes
 	}
 	g.body.free(x)

@@ -15,3 +15,16 @@ var Hints = schema.Hints{
 		layout.Group("JSON body", "*.json*"),
 	},
 }
+
+// AdvancedHints lays out the form of [Advanced].
+var AdvancedHints = schema.Hints{
+	Summary:  "Edits the response by status, with nested JSON paths, an allow list and Lua.",
+	Category: layout.Transformations,
+	First:    Hints.First,
+	Groups: []schema.FieldGroup{
+		layout.Group("Headers", "*.headers"),
+		layout.Group("Body", "*.json* replace.body transform.functions dots_in_keys"),
+		layout.Group("Status codes", "*.if_status"),
+	},
+	Multiline: layout.Paths("replace.body transform.functions"),
+}

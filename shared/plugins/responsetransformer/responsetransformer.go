@@ -5,15 +5,14 @@
 package responsetransformer
 
 import (
-	"encoding/json"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/jsonedit"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -64,6 +63,10 @@ type stepConfig struct {
 	JSON      []string `json:"json"`
 	JSONTypes []string `json:"json_types"`
 	Headers   []string `json:"headers"`
+	// Only the advanced plugin has these.
+	IfStatus  []string `json:"if_status"`
+	Body      string   `json:"body"`
+	Functions []string `json:"functions"`
 }
 
 type config struct {
@@ -96,24 +99,13 @@ func parseEntries(texts, types []string) []entry {
 	for i, text := range texts {
 		name, value := schema.SplitEntry(text)
 		e := entry{name: strings.TrimSpace(name), value: value}
-		if i < len(types) {
-			switch types[i] {
-			case "number":
-				n, err := strconv.ParseFloat(strings.TrimSpace(value), 64)
-				if err != nil {
-					continue
-				}
-				b, err := json.Marshal(n)
-				if err != nil {
-					continue
-				}
-				if literal := []byte(strings.TrimSpace(value)); len(literal) > 15 && json.Valid(literal) {
-					b = literal // keep a long number as written, because float64 may round it
-				}
-				e.value, e.raw = string(b), true
-			case "boolean":
-				e.value, e.raw = strconv.FormatBool(strings.TrimSpace(value) == "true"), true
+		if jsonType := jsonedit.TypeAt(types, i); jsonType != "string" {
+			encoded, err := jsonedit.Encode(value, jsonType)
+			if err != nil {
+				continue
 			}
+			e.value = string(encoded)
+			e.raw = true
 		}
 		out = append(out, e)
 	}
@@ -149,9 +141,16 @@ type plugin struct {
 	slot             int
 	editor           payload.Editor
 	log              hclog.Logger
+	// Only the advanced plugin has these.
+	removedValues []valueRemoval
+	replacement   []byte
+	document      *documentRules // if not nil, it takes the place of editor
 }
 
-func build(env pdk.Env, c config) (pdk.Phases, error) {
+func (p *plugin) editsJSON() bool { return !p.members.isEmpty() || p.document != nil }
+func (p *plugin) editsBody() bool { return p.editsJSON() || len(p.replacement) > 0 }
+
+func newPlugin(c config) *plugin {
 	p := &plugin{
 		headers: edits{
 			entryNames(c.Remove.Headers), parseHeaderEntries(c.Rename.Headers, true), parseHeaderEntries(c.Replace.Headers, false), parseHeaderEntries(c.Add.Headers, false),
@@ -162,10 +161,17 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 			parseEntries(c.Append.JSON, c.Append.JSONTypes),
 		},
 	}
+	p.editor = p.newEditor()
+	return p
+}
+
+func build(env pdk.Env, c config) (pdk.Phases, error) {
+	p := newPlugin(c)
 	phases := pdk.Phases{HeaderFilter: p.headerFilter}
-	if !p.members.isEmpty() {
-		p.slot, p.editor, p.log = env.Slot(), p.newEditor(), env.Logger()
-		phases.BodyFilter = p.bodyFilter
+	if p.editsBody() {
+		p.slot = env.Slot()
+		p.log = env.Logger()
+		phases.BodyFilter = bodyFilter(p.slot)
 	}
 	return phases, nil
 }
@@ -198,6 +204,9 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	for _, name := range p.headers.remove {
 		h.Del(h.ResolveName(name))
 	}
+	for _, r := range p.removedValues {
+		r.apply(h)
+	}
 	for _, r := range p.headers.rename {
 		if !before.has(r.name) {
 			continue
@@ -223,7 +232,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	for _, a := range p.headers.append {
 		h.Add(a.name, a.value)
 	}
-	if !p.members.isEmpty() {
+	if p.editsBody() {
 		if err := p.prepareBody(x, before); err != nil {
 			return p.failResponse(x, err)
 		}

@@ -1,0 +1,14 @@
+package exittransformer
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:   "Rewrites the gateway's own responses with sandboxed Lua.",
+	Category:  layout.Transformations,
+	First:     layout.Paths("functions handle_unknown handle_unexpected"),
+	Multiline: layout.Paths("functions"),
+}

@@ -1,0 +1,58 @@
+package responsetransformer
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// valueRemoval removes the values of a header that match a pattern.
+type valueRemoval struct {
+	name    string
+	pattern *regexp.Regexp
+}
+
+// parseHeaderRemovals separates bare names from entries of the forms name:value and name:/regex/.
+func parseHeaderRemovals(texts []string) (names []string, values []valueRemoval, _ error) {
+	for _, text := range texts {
+		name, value := schema.SplitEntry(text)
+		name = strings.TrimSpace(name)
+		value = strings.TrimSpace(value)
+		if value == "" {
+			names = append(names, name)
+			continue
+		}
+		source := "^" + regexp.QuoteMeta(value) + "$"
+		if len(value) > 2 && value[0] == '/' && value[len(value)-1] == '/' {
+			source = value[1 : len(value)-1]
+		}
+		if err := schema.CheckRegexSize(source); err != nil {
+			return nil, nil, err
+		}
+		pattern, err := regexp.Compile(source)
+		if err != nil {
+			return nil, nil, err
+		}
+		values = append(values, valueRemoval{name, pattern})
+	}
+	return names, values, nil
+}
+
+func (r valueRemoval) apply(h *pdk.Header) {
+	name := h.ResolveName(r.name)
+	lines := h.Values(nil, name)
+	h.Del(name)
+	for _, line := range lines {
+		values := []string{line}
+		if !pdk.EqualFold(name, "Set-Cookie") { // its commas separate nothing
+			values = strings.Split(line, ",")
+		}
+		values = slices.DeleteFunc(values, func(v string) bool { return r.pattern.MatchString(strings.TrimSpace(v)) })
+		if len(values) > 0 {
+			h.Add(name, strings.TrimSpace(strings.Join(values, ",")))
+		}
+	}
+}
