@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
@@ -45,22 +46,22 @@ func RevokeJoinToken(ctx context.Context, s *settings.Settings, id string) error
 
 // ListNodes runs the "nodes" command.
 func ListNodes(ctx context.Context, s *settings.Settings, asJSON bool, out io.Writer) error {
-	return ops.ListNodes(ctx, s, asJSON, out)
+	return withSocket(ctx, s, func(client *local.Client) error { return ops.ListNodes(ctx, client, asJSON, out) })
 }
 
 // RevokeNode runs the "nodes revoke" command.
 func RevokeNode(ctx context.Context, s *settings.Settings, id string) error {
-	return ops.RevokeNode(ctx, s, id)
+	return withSocket(ctx, s, func(client *local.Client) error { return ops.RevokeNode(ctx, client, id) })
 }
 
 // ForgetNode runs the "nodes forget" command.
 func ForgetNode(ctx context.Context, s *settings.Settings, id string) error {
-	return ops.ForgetNode(ctx, s, id)
+	return withSocket(ctx, s, func(client *local.Client) error { return ops.ForgetNode(ctx, client, id) })
 }
 
 // DrainNode runs the "nodes drain" command.
 func DrainNode(ctx context.Context, s *settings.Settings, id string, off bool) error {
-	return ops.DrainNode(ctx, s, id, off)
+	return withSocket(ctx, s, func(client *local.Client) error { return ops.DrainNode(ctx, client, id, off) })
 }
 
 // Backup runs the "backup" command.
@@ -91,4 +92,13 @@ func CheckDeclared(ctx context.Context, s *settings.Settings, environ []string, 
 // ImportDeclared is Import with the bundled plugins.
 func ImportDeclared(ctx context.Context, s *settings.Settings, file string, out io.Writer) error {
 	return Import(ctx, Options{Settings: s}, file, out)
+}
+
+func withSocket(ctx context.Context, s *settings.Settings, use func(*local.Client) error) error {
+	client, err := local.Dial(ctx, s.Path("prefix"))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	return use(client)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane"
+	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/command"
@@ -62,40 +63,36 @@ if there is none. With database = off, the configuration comes from declarative_
 		o.migrateCommand(),
 		command.MigrationsCommand(),
 		genCertCommand,
-		{
+		clientCommand(command.Command{
 			Name: "nodes", Summary: "list the data planes", Flags: addJSONFlag,
 			Help: `IDENTITY is "own" for nodes that joined with a token, and "shared" for those that use cluster_cert.
 HELD BACK counts the entities that a node cannot build; REASON names the latest, or why the node does not advance.
 --json prints the rows of /clustering/data-planes. The control plane must be running.`,
-			Run: func(ctx context.Context, c *command.Invocation) error {
-				return ops.ListNodes(ctx, c.Settings, c.Bool("json"), c.Stdout)
-			},
-		},
-		{
+		}, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
+			return ops.ListNodes(ctx, client, c.Bool("json"), c.Stdout)
+		}),
+		clientCommand(command.Command{
 			Name: "nodes revoke", Args: []string{"ID"}, Summary: "disconnect a data plane and revoke its certificates",
 			Help: `The node is disconnected immediately, its certificates become invalid, and it cannot rejoin until you run
 "nodes forget". It keeps proxying with its last configuration, so stop it too. A node with the shared
 certificate can reconnect under another id: rotate that certificate on the other nodes.`,
-			Run: func(ctx context.Context, c *command.Invocation) error {
-				return ops.RevokeNode(ctx, c.Settings, c.Args[0])
-			},
-		},
-		{
+		}, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
+			return ops.RevokeNode(ctx, client, c.Args[0])
+		}),
+		clientCommand(command.Command{
 			Name: "nodes forget", Args: []string{"ID"}, Summary: "remove a data plane; it must join again to reconnect",
-			Run: func(ctx context.Context, c *command.Invocation) error {
-				return ops.ForgetNode(ctx, c.Settings, c.Args[0])
-			},
-		},
-		{
+		}, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
+			return ops.ForgetNode(ctx, client, c.Args[0])
+		}),
+		clientCommand(command.Command{
 			Name: "nodes drain", Args: []string{"ID"}, Summary: "mark a data plane as not ready for traffic",
 			Help: `The node's /status/ready returns 503, so load balancers remove it, and its idle connections are closed.
 Requests that still arrive are served. --off, or a restart of the node, makes it ready again.`,
 			Flags: func(f *flag.FlagSet) { f.Bool("off", false, "mark the node as ready again") },
-			Run: func(ctx context.Context, c *command.Invocation) error {
-				return ops.DrainNode(ctx, c.Settings, c.Args[0], c.Bool("off"))
-			},
-		},
-		{
+		}, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
+			return ops.DrainNode(ctx, client, c.Args[0], c.Bool("off"))
+		}),
+		clientCommand(command.Command{
 			Name: "nodes release", Summary: "make held data planes follow the store",
 			Help: `Nodes are held when the store is older than what they serve, as after a restore from a database dump or a copied
 file. Released nodes discard every change that the store lacks, including deletions: repeat those first.
@@ -103,10 +100,9 @@ The control plane must be running. Fails if a node does not follow within a minu
 			Flags: func(f *flag.FlagSet) {
 				f.Bool("force", false, "also replace the configuration of nodes that come from another store, even with an empty one")
 			},
-			Run: func(ctx context.Context, c *command.Invocation) error {
-				return ops.ReleaseNodes(ctx, c.Settings, c.Bool("force"), c.Stdout)
-			},
-		},
+		}, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
+			return ops.ReleaseNodes(ctx, client, c.Bool("force"), c.Stdout)
+		}),
 		{
 			Name: "token create", Summary: "create a join token and print TOKEN@host:port",
 			Help: `Pass the output to a data plane as --join. It is shown only once: the store keeps a hash of the secret.`,

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"net/url"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
 	"github.com/sluice-gateway/sluice/shared/command"
 )
@@ -19,7 +20,7 @@ var requestFilters = [][2]string{
 	{"limit", "`number` of requests, up to 1000 (default 100)"},
 }
 
-var requestsCommand = command.Command{
+var requestsCommand = clientCommand(command.Command{
 	Name: "requests", Args: []string{"[ID]"}, Summary: "show why recent requests were refused, failed or slow",
 	Help: `Lists the requests of all data planes, newest first. ID is the X-Kong-Request-Id of one request to show in detail.
 Data planes that could not be searched are named on standard error. The control plane must be running.
@@ -28,32 +29,22 @@ It is an error if nothing is found and the route, service or consumer does not e
 		for _, filter := range requestFilters {
 			f.String(filter[0], "", filter[1])
 		}
-		f.String("workspace", "", "only the routes of the workspace with this `name`")
+		addWorkspaceFlag(f)
 		addJSONFlag(f)
 	},
-	Run: func(ctx context.Context, c *command.Invocation) error {
-		requests := ops.Requests{Prefix: c.Settings.Path("prefix"), Workspace: c.Flag("workspace"), JSON: c.Bool("json"), Out: c.Stdout, Warnings: c.Stderr}
-		query := url.Values{}
-		var empty string // usually an unset variable in a script
-		c.Flags.Visit(func(f *flag.Flag) {
-			if f.Value.String() == "" {
-				empty = f.Name
-			}
-		})
-		if empty != "" {
-			return command.UsageError("requests: --%s is empty", empty)
+}, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
+	requests := ops.Requests{Client: client, JSON: c.Bool("json"), Out: c.Stdout, Warnings: c.Stderr}
+	query := url.Values{}
+	for _, filter := range requestFilters {
+		if value := c.Flag(filter[0]); value != "" {
+			query.Set(filter[0], value)
 		}
-		for _, filter := range requestFilters {
-			if value := c.Flag(filter[0]); value != "" {
-				query.Set(filter[0], value)
-			}
-		}
-		switch {
-		case len(c.Args) == 0:
-			return requests.List(ctx, query)
-		case len(query) > 0:
-			return command.UsageError("requests: filters do not apply to an ID")
-		}
-		return requests.Show(ctx, c.Args[0])
-	},
-}
+	}
+	switch {
+	case len(c.Args) == 0:
+		return requests.List(ctx, query)
+	case len(query) > 0:
+		return command.UsageError("requests: filters do not apply to an ID")
+	}
+	return requests.Show(ctx, c.Args[0])
+})

@@ -1,60 +1,55 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"flag"
-	"os"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
 	"github.com/sluice-gateway/sluice/shared/command"
 )
 
 var rolloutCommands = []command.Command{
-	{
+	rolloutCommand(command.Command{
 		Name: "rollout start", Args: []string{"FILE"}, Summary: "start a staged rollout", Flags: addWaitFlags,
-		Help: `FILE is the JSON body of POST /rollouts; "-" is standard input.`,
-		Run: func(ctx context.Context, c *command.Invocation) error {
-			if c.Args[0] == "-" {
-				return rollouts(c).Start(ctx, os.Stdin)
-			}
-			file, err := os.Open(c.Args[0])
-			if err != nil {
-				return err
-			}
-			defer func() { _ = file.Close() }()
-			return rollouts(c).Start(ctx, file)
-		},
-	},
-	{
+		Help: `FILE is the body of POST /rollouts, in YAML or JSON; "-" is standard input.`,
+	}, func(ctx context.Context, c *command.Invocation, r ops.Rollouts) error {
+		file, err := declarative.ReadFile(ctx, c.Args[0])
+		if err != nil {
+			return err
+		}
+		return r.Start(ctx, bytes.NewReader(file.JSON))
+	}),
+	rolloutCommand(command.Command{
 		Name: "rollout list", Summary: "list rollouts", Flags: addJSONFlag,
-		Run: func(ctx context.Context, c *command.Invocation) error { return rollouts(c).List(ctx) },
-	},
-	{
+	}, func(ctx context.Context, _ *command.Invocation, r ops.Rollouts) error { return r.List(ctx) }),
+	rolloutCommand(command.Command{
 		Name: "rollout status", Args: []string{"ID"}, Summary: "show a rollout and the results of its gates", Flags: addWaitFlags,
-		Run: func(ctx context.Context, c *command.Invocation) error { return rollouts(c).Status(ctx, c.Args[0]) },
-	},
+	}, func(ctx context.Context, c *command.Invocation, r ops.Rollouts) error {
+		return r.Status(ctx, c.Args[0])
+	}),
 	rolloutAction("pause", "stop a rollout from advancing"),
 	rolloutAction("resume", "restart the current stage of a paused rollout"),
-	{
+	rolloutCommand(command.Command{
 		Name: "rollout promote", Args: []string{"ID"}, Summary: "start the next stage, or complete the rollout",
 		Flags: func(f *flag.FlagSet) {
 			f.Bool("full", false, "skip all remaining stages")
 			addJSONFlag(f)
 		},
-		Run: func(ctx context.Context, c *command.Invocation) error {
-			return rollouts(c).Control(ctx, c.Args[0], "promote?full="+c.Flag("full"))
-		},
-	},
+	}, func(ctx context.Context, c *command.Invocation, r ops.Rollouts) error {
+		return r.Control(ctx, c.Args[0], "promote?full="+c.Flag("full"))
+	}),
 	rolloutAction("abort", "roll a rollout back"),
 }
 
 func rolloutAction(action, summary string) command.Command {
-	return command.Command{
+	return rolloutCommand(command.Command{
 		Name: "rollout " + action, Args: []string{"ID"}, Summary: summary, Flags: addJSONFlag,
-		Run: func(ctx context.Context, c *command.Invocation) error {
-			return rollouts(c).Control(ctx, c.Args[0], action)
-		},
-	}
+	}, func(ctx context.Context, c *command.Invocation, r ops.Rollouts) error {
+		return r.Control(ctx, c.Args[0], action)
+	})
 }
 
 func addWaitFlags(f *flag.FlagSet) {
@@ -62,6 +57,14 @@ func addWaitFlags(f *flag.FlagSet) {
 	addJSONFlag(f)
 }
 
-func rollouts(c *command.Invocation) ops.Rollouts {
-	return ops.Rollouts{Prefix: c.Settings.Path("prefix"), JSON: c.Bool("json"), Wait: c.Flags.Lookup("wait") != nil && c.Bool("wait"), Out: c.Stdout}
+func rolloutCommand(c command.Command, run func(context.Context, *command.Invocation, ops.Rollouts) error) command.Command {
+	addOwnFlags := c.Flags
+	c.Flags = func(f *flag.FlagSet) {
+		addWorkspaceFlag(f)
+		addOwnFlags(f)
+	}
+	return clientCommand(c, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
+		wait := c.Flags.Lookup("wait") != nil && c.Bool("wait")
+		return run(ctx, c, ops.Rollouts{Client: client, JSON: c.Bool("json"), Wait: wait, Out: c.Stdout})
+	})
 }

@@ -18,7 +18,7 @@ Exit codes:
   0  success
   1  failure, including invalid settings or files, as reported by check and config parse
   2  usage error: an unknown command or flag, or a missing or invalid argument
-  3  verify or migrate found problems
+  3  verify or migrate found problems, a test failed, or diff --exit-code found a difference
 `
 
 type exitError struct {

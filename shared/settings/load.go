@@ -311,9 +311,9 @@ func isOwn(name string) bool {
 // The matching port variable needs no exception, because isServiceLink already skips it.
 const datadogHostVariable = "DATADOG_AGENT_HOST"
 
-// nonSettingVariables lists the SLUICE_ variables, without that prefix, that tests and scripts use.
+// nonSettingVariables lists the SLUICE_ variables, without that prefix, that commands and tests use.
 // They are not settings.
-var nonSettingVariables = []string{"REFERENCE"}
+var nonSettingVariables = []string{"ADMIN_URL", "CA_CERT", "REFERENCE", "WORKSPACE"}
 
 // addIgnoredGroup adds an ignoredGroup for a source, and returns the map in which to record its ignored
 // settings.

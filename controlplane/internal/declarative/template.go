@@ -51,13 +51,18 @@ func Render(document io.Reader) (io.Reader, error) {
 
 // RenderBytes is Render for a document in memory.
 func RenderBytes(document []byte) ([]byte, error) {
+	r, err := render(document)
+	return r.text, err
+}
+
+func render(document []byte) (rendering, error) {
 	var finder templateFinder
 	if _, err := io.Copy(&finder, toUTF8(bytes.NewReader(document))); err != nil || finder.err() == nil {
-		return document, err
+		return rendering{text: document}, err
 	}
 	text, err := io.ReadAll(toUTF8(bytes.NewReader(document)))
 	if err != nil {
-		return nil, err
+		return rendering{}, err
 	}
 	var source strings.Builder
 	done := 0

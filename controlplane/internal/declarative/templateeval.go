@@ -91,23 +91,24 @@ func isTruthy(v any) bool { return v != "" && v != false && v != 0 && v != 0.0 }
 
 // evaluator expands one template. Its values are strings, booleans, ints and float64s.
 type evaluator struct {
-	tree *parse.Tree
-	out  bytes.Buffer
+	tree   *parse.Tree
+	out    bytes.Buffer
+	copies []copiedText
 }
 
 // variables holds the variables in scope, with "." for the value of the enclosing "with".
 type variables map[string]*any
 
-func expandTemplates(source string) ([]byte, error) {
+func expandTemplates(source string) (rendering, error) {
 	e := evaluator{tree: parse.New("line")}
 	_, err := e.tree.Parse(source, templateStart, "}}", map[string]*parse.Tree{}, templateFunctions)
 	if err == nil {
 		err = e.evalList(e.tree.Root, variables{})
 	}
 	if err != nil {
-		return nil, errors.New(strings.Replace(strings.TrimPrefix(err.Error(), "template: "), "line:", "template on line ", 1))
+		return rendering{}, errors.New(strings.Replace(strings.TrimPrefix(err.Error(), "template: "), "line:", "template on line ", 1))
 	}
-	return e.out.Bytes(), nil
+	return rendering{e.out.Bytes(), source, e.copies}, nil
 }
 
 func (e *evaluator) errorAtNode(n parse.Node, err error) error {
@@ -119,6 +120,7 @@ func (e *evaluator) evalList(list *parse.ListNode, vars variables) (err error) {
 	for i := 0; list != nil && i < len(list.Nodes) && err == nil; i++ {
 		switch n := list.Nodes[i].(type) {
 		case *parse.TextNode:
+			e.copies = append(e.copies, copiedText{from: int(n.Pos), to: e.out.Len(), length: len(n.Text)})
 			e.out.Write(n.Text)
 		case *parse.ActionNode:
 			var v any

@@ -1,6 +1,6 @@
 // Package local connects the command line to the control plane that runs on the same host with the same
 // prefix directory. It uses a Unix socket in that directory that only the process's user can open, so
-// no token is needed. It provides the listener and an HTTP client, but no endpoints.
+// no token is needed. It provides the listener and an HTTP client, which also works with a URL, but no endpoints.
 package local
 
 import (
@@ -10,8 +10,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -85,7 +87,28 @@ func listenIn(folder string) (l net.Listener, err error) {
 
 // Client calls the running control plane. The caller must close it.
 type Client struct {
-	http *http.Client
+	// Workspace is the workspace that the user selected, or "".
+	Workspace string
+
+	http   *http.Client
+	base   string
+	header http.Header
+}
+
+// NewClient returns a client that sends header with each request to the Admin API at the URL base.
+func NewClient(transport *http.Transport, base string, header http.Header) *Client {
+	client := dial.NewClient(transport, 0)
+	// A redirect would take the token to another host, or turn a write into a GET.
+	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &Client{http: client, base: base, header: header}
+}
+
+// InWorkspace prefixes a path with c.Workspace, if it is set.
+func (c *Client) InWorkspace(path string) string {
+	if c.Workspace == "" {
+		return path
+	}
+	return "/" + url.PathEscape(c.Workspace) + path
 }
 
 // Dial returns a client for the control plane that runs with the prefix, or ErrNotRunning.
@@ -98,7 +121,7 @@ func Dial(ctx context.Context, prefix string) (*Client, error) {
 	transport := dial.NewTransport(0)
 	transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return connect(ctx, prefix) }
 	transport.DisableCompression = true
-	return &Client{dial.NewClient(transport, 0)}, nil
+	return NewClient(transport, "http://local", nil), nil
 }
 
 func connect(ctx context.Context, prefix string) (conn net.Conn, err error) {
@@ -126,57 +149,71 @@ type ResponseError struct {
 
 func (a *ResponseError) Error() string {
 	var body struct {
-		Message string            `json:"message"`
-		Fields  map[string]string `json:"fields"`
+		Message string `json:"message"`
+	}
+	if a.Status == http.StatusUnauthorized {
+		return "the Admin API returned 401: pass a valid token in SLUICE_ADMIN_TOKEN or --admin-token"
 	}
 	if json.Unmarshal(a.Body, &body) == nil && body.Message != "" {
 		return body.Message
 	}
-	return fmt.Sprintf("the control plane returned %d: %s", a.Status, a.Body)
+	return fmt.Sprintf("the control plane returned %d: %.1000s", a.Status, a.Body)
 }
 
-const maxResponseSize = 64 << 20
+const maxResponseSize = 512 << 20
 
 // Call sends a request and decodes the JSON response into result, unless result is nil. body is an
 // io.Reader, a value to encode as JSON, or nil. An error status yields a *ResponseError.
 func (c *Client) Call(ctx context.Context, method, path string, body, result any) error {
+	_, err := c.Send(ctx, method, path, nil, body, result)
+	return err
+}
+
+// Send is Call with request headers, and returns the response headers.
+func (c *Client) Send(ctx context.Context, method, path string, header http.Header, body, result any) (http.Header, error) {
 	content, isReader := body.(io.Reader)
 	if body != nil && !isReader {
 		b, err := json.Marshal(body)
 		if err != nil {
-			return fmt.Errorf("encode request: %w", err)
+			return nil, fmt.Errorf("encode request: %w", err)
 		}
 		content = bytes.NewReader(b)
 	}
-	response, err := c.do(ctx, method, path, content)
+	response, err := c.do(ctx, method, path, header, content)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer func() { _ = response.Close() }()
-	text, err := io.ReadAll(io.LimitReader(response, maxResponseSize))
+	defer func() { _ = response.Body.Close() }()
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxResponseSize))
 	if err != nil {
-		return fmt.Errorf("contact the running control plane: %w", err)
+		return nil, fmt.Errorf("contact the running control plane: %w", err)
 	}
 	if result == nil || len(text) == 0 {
-		return nil
+		return response.Header, nil
 	}
 	if err := json.Unmarshal(text, result); err != nil {
-		return fmt.Errorf("read the control plane's response: %w", err)
+		return nil, fmt.Errorf("read the control plane's response: %w", err)
 	}
-	return nil
+	return response.Header, nil
 }
 
 // Get returns the response body for a path, which the caller must close. An error status yields a
 // *ResponseError.
 func (c *Client) Get(ctx context.Context, path string) (io.ReadCloser, error) {
-	return c.do(ctx, http.MethodGet, path, nil)
+	response, err := c.do(ctx, http.MethodGet, path, nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	return response.Body, nil
 }
 
-func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (io.ReadCloser, error) {
-	request, err := http.NewRequestWithContext(ctx, method, "http://local"+path, body)
+func (c *Client) do(ctx context.Context, method, path string, header http.Header, body io.Reader) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, c.base+path, body)
 	if err != nil {
 		return nil, fmt.Errorf("contact the running control plane: %w", err)
 	}
+	maps.Copy(request.Header, c.header)
+	maps.Copy(request.Header, header)
 	if body != nil {
 		request.Header.Set("Content-Type", "application/json")
 	}
@@ -189,5 +226,5 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (i
 		text, _ := io.ReadAll(io.LimitReader(response.Body, maxResponseSize))
 		return nil, &ResponseError{response.StatusCode, text}
 	}
-	return response.Body, nil
+	return response, nil
 }

@@ -2,12 +2,11 @@ package ops
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -16,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -23,53 +23,29 @@ import (
 
 // callAPI makes one call to the Admin API configured in s, with admin_token or the token in the prefix.
 func callAPI(ctx context.Context, s *settings.Settings, method, path string, in, into any) error {
-	var body []byte
-	if in != nil {
-		var err error
-		if body, err = json.Marshal(in); err != nil {
-			return err
-		}
-	}
-	token := s.String("admin_token")
-	if token == "" {
-		if text, err := os.ReadFile(filepath.Join(s.Path("prefix"), state.TokenFile)); err == nil {
-			token = strings.TrimSpace(string(text))
-		}
-	}
-	client, base, err := apiClient(s)
+	transport, base, err := adminTransport(s)
 	if err != nil {
 		return err
 	}
-	defer client.CloseIdleConnections()
-	request, err := http.NewRequestWithContext(ctx, method, base+path, bytes.NewReader(body))
-	if err != nil {
-		return err
+	client := local.NewClient(transport, base, tokenHeader(s, localToken(s)))
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	err = client.Call(ctx, method, path, in, into)
+	if refused, ok := errors.AsType[*local.ResponseError](err); ok {
+		return fmt.Errorf("the running control plane returned %d %s: %s", refused.Status, http.StatusText(refused.Status), refused.Body)
 	}
-	request.Header.Set("Content-Type", "application/json")
-	if token != "" {
-		request.Header.Set(s.String("rbac_auth_header"), token)
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return fmt.Errorf("contact the running control plane: %w", err)
-	}
-	defer func() { _ = response.Body.Close() }()
-	text, err := io.ReadAll(io.LimitReader(response.Body, 16<<20))
-	if err != nil {
-		return fmt.Errorf("contact the running control plane: %w", err)
-	}
-	if response.StatusCode >= 300 {
-		return fmt.Errorf("the running control plane returned %s: %s", response.Status, text)
-	}
-	if into == nil || len(text) == 0 {
-		return nil
-	}
-	return json.Unmarshal(text, into)
+	return err
 }
 
-// apiClient returns a client and base URL for the first admin_listen address, preferring one without
+func localToken(s *settings.Settings) string {
+	text, _ := os.ReadFile(filepath.Join(s.Path("prefix"), state.TokenFile)) // it exists only with RBAC
+	return cmp.Or(s.String("admin_token"), strings.TrimSpace(string(text)))
+}
+
+// adminTransport returns a transport and base URL for the first admin_listen address, preferring one without
 // TLS.
-func apiClient(s *settings.Settings) (*http.Client, string, error) {
+func adminTransport(s *settings.Settings) (*http.Transport, string, error) {
 	listeners := s.Listeners("admin_listen")
 	if len(listeners) == 0 {
 		return nil, "", errors.New("a control plane is running, but admin_listen is off")
@@ -93,9 +69,8 @@ func apiClient(s *settings.Settings) (*http.Client, string, error) {
 	transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return dial.Dialer{Timeout: 5 * time.Second}.DialContext(ctx, l.Network, address)
 	}
-	client := dial.NewClient(transport, 30*time.Second)
 	if !l.TLS {
-		return client, "http://admin", nil
+		return transport, "http://admin", nil
 	}
 	// Pin the certificate: the server must present one of those in admin_ssl_cert.
 	pairs, err := state.AdminCertificates(s, s.Path("prefix"))
@@ -113,5 +88,5 @@ func apiClient(s *settings.Settings) (*http.Client, string, error) {
 			return errors.New("the certificate does not match admin_ssl_cert")
 		},
 	}
-	return client, "https://admin", nil
+	return transport, "https://admin", nil
 }

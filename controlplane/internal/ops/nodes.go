@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
-	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
 // nodeRow has the fields of /clustering/data-planes that the table shows.
@@ -58,14 +57,9 @@ func readNodes[T any](ctx context.Context, client *local.Client) ([]T, error) {
 
 // ListNodes writes a table of the data planes that the running control plane knows, or its
 // rows of /clustering/data-planes as JSON.
-func ListNodes(ctx context.Context, s *settings.Settings, asJSON bool, out io.Writer) error {
+func ListNodes(ctx context.Context, client *local.Client, asJSON bool, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	client, err := local.Dial(ctx, s.Path("prefix"))
-	if err != nil {
-		return err
-	}
-	defer client.Close()
 	all, err := readNodes[json.RawMessage](ctx, client)
 	if err != nil {
 		return err
@@ -99,33 +93,28 @@ func ListNodes(ctx context.Context, s *settings.Settings, asJSON bool, out io.Wr
 
 // RevokeNode disconnects a node and invalidates its certificates until ForgetNode removes it from the
 // node list.
-func RevokeNode(ctx context.Context, s *settings.Settings, id string) error {
-	return callNodeEndpoint(ctx, s, http.MethodPost, id, "/revoke")
+func RevokeNode(ctx context.Context, client *local.Client, id string) error {
+	return callNodeEndpoint(ctx, client, http.MethodPost, id, "/revoke")
 }
 
 // ForgetNode removes a node from the list; it must join again to come back.
-func ForgetNode(ctx context.Context, s *settings.Settings, id string) error {
-	return callNodeEndpoint(ctx, s, http.MethodDelete, id, "")
+func ForgetNode(ctx context.Context, client *local.Client, id string) error {
+	return callNodeEndpoint(ctx, client, http.MethodDelete, id, "")
 }
 
 // DrainNode makes a node report that it is not ready for traffic. If off is set, it makes the node
 // ready again.
-func DrainNode(ctx context.Context, s *settings.Settings, id string, off bool) error {
+func DrainNode(ctx context.Context, client *local.Client, id string, off bool) error {
 	if off {
-		return callNodeEndpoint(ctx, s, http.MethodDelete, id, "/drain")
+		return callNodeEndpoint(ctx, client, http.MethodDelete, id, "/drain")
 	}
-	return callNodeEndpoint(ctx, s, http.MethodPost, id, "/drain")
+	return callNodeEndpoint(ctx, client, http.MethodPost, id, "/drain")
 }
 
-func callNodeEndpoint(ctx context.Context, s *settings.Settings, method, id, suffix string) error {
+func callNodeEndpoint(ctx context.Context, client *local.Client, method, id, suffix string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	client, err := local.Dial(ctx, s.Path("prefix"))
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	err = client.Call(ctx, method, "/clustering/data-planes/"+url.PathEscape(id)+suffix, nil, nil)
+	err := client.Call(ctx, method, "/clustering/data-planes/"+url.PathEscape(id)+suffix, nil, nil)
 	if rejected, ok := errors.AsType[*local.ResponseError](err); ok && rejected.Status == http.StatusNotFound {
 		return fmt.Errorf("node %q not found", id)
 	}

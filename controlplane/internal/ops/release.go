@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
-	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
 // releaseTimeout is how long released nodes have to apply the store's configuration.
@@ -19,20 +18,16 @@ const releaseTimeout = time.Minute
 // ReleaseNodes tells data planes whose configuration is newer than the store's to accept the store's,
 // and waits until they have applied it. With force, it also does so for nodes that serve another
 // store's configuration.
-func ReleaseNodes(ctx context.Context, s *settings.Settings, force bool, out io.Writer) error {
+func ReleaseNodes(ctx context.Context, client *local.Client, force bool, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout+time.Minute)
 	defer cancel()
-	client, err := local.Dial(ctx, s.Path("prefix"))
-	if err != nil {
-		return err
-	}
-	defer client.Close()
 	var result struct {
 		Position nodePosition `json:"position"`
 		Released []string     `json:"released"`
 		Foreign  []string     `json:"foreign"`
 	}
-	if err := client.Call(ctx, http.MethodPost, "/clustering/release", map[string]bool{"force": force}, &result); err != nil {
+	err := client.Call(ctx, http.MethodPost, "/clustering/release", map[string]bool{"force": force}, &result)
+	if err != nil {
 		return err
 	}
 	if len(result.Released)+len(result.Foreign) == 0 {

@@ -16,21 +16,16 @@ import (
 func (c Requests) checkFilters(ctx context.Context, query url.Values) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	client, err := local.Dial(ctx, c.Prefix)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
 	for _, kind := range []string{"route", "service", "consumer"} {
 		name := query.Get(kind)
 		if name == "" {
 			continue
 		}
-		switch found, err := c.exists(ctx, client, "/"+kind+"s/"+url.PathEscape(name)); {
+		switch found, err := c.exists(ctx, "/"+kind+"s/"+url.PathEscape(name)); {
 		case err != nil:
 			return fmt.Errorf("requests: look up %s %q: %w", kind, name, err)
-		case !found && c.Workspace != "":
-			return fmt.Errorf("requests: %s %q does not exist in workspace %q", kind, name, c.Workspace)
+		case !found && c.Client.Workspace != "":
+			return fmt.Errorf("requests: %s %q does not exist in workspace %q", kind, name, c.Client.Workspace)
 		case !found:
 			return fmt.Errorf("requests: %s %q does not exist", kind, name)
 		}
@@ -39,20 +34,20 @@ func (c Requests) checkFilters(ctx context.Context, query url.Values) error {
 }
 
 // exists reports whether one of the searched workspaces has the entity at path.
-func (c Requests) exists(ctx context.Context, client *local.Client, path string) (bool, error) {
-	if c.Workspace != "" {
-		return existsIn(ctx, client, c.Workspace, path)
+func (c Requests) exists(ctx context.Context, path string) (bool, error) {
+	if c.Client.Workspace != "" {
+		return existsIn(ctx, c.Client, c.Client.Workspace, path)
 	}
 	for next := "/workspaces"; next != ""; {
 		var page struct {
 			Data []entityName
 			Next string
 		}
-		if err := client.Call(ctx, http.MethodGet, next, nil, &page); err != nil {
+		if err := c.Client.Call(ctx, http.MethodGet, next, nil, &page); err != nil {
 			return false, err
 		}
 		for _, workspace := range page.Data {
-			if found, err := existsIn(ctx, client, workspace.Name, path); found || err != nil {
+			if found, err := existsIn(ctx, c.Client, workspace.Name, path); found || err != nil {
 				return found, err
 			}
 		}

@@ -15,13 +15,11 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 )
 
-// Requests prints recent refused, failed and slow requests from the control plane that uses the directory
-// Prefix.
+// Requests prints recent refused, failed and slow requests.
 type Requests struct {
-	Prefix string
-	// Workspace limits the search to a workspace; "" means all, and requests without a route.
-	Workspace string
-	JSON      bool
+	// Client searches all workspaces, and requests without a route, unless it has a workspace.
+	Client *local.Client
+	JSON   bool
 	// Warnings receives the nodes that could not be searched.
 	Out, Warnings io.Writer
 }
@@ -112,17 +110,8 @@ func (c Requests) Show(ctx context.Context, id string) error {
 func (c Requests) fetch(ctx context.Context, suffix string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	client, err := local.Dial(ctx, c.Prefix)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	path := "/debug/requests" + suffix
-	if c.Workspace != "" {
-		path = "/" + url.PathEscape(c.Workspace) + path
-	}
 	var body json.RawMessage
-	err = client.Call(ctx, http.MethodGet, path, nil, &body)
+	err := c.Client.Call(ctx, http.MethodGet, c.Client.InWorkspace("/debug/requests"+suffix), nil, &body)
 	if refused, ok := errors.AsType[*local.ResponseError](err); ok {
 		if body = refused.Body; refused.Status == http.StatusBadRequest {
 			return invalidArgument("requests: %w", err)

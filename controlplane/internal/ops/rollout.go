@@ -17,9 +17,9 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 )
 
-// Rollouts runs the rollout commands against the control plane that uses the directory Prefix.
+// Rollouts runs the rollout commands.
 type Rollouts struct {
-	Prefix string
+	Client *local.Client
 	JSON   bool
 	// Wait makes a command block while the rollout is running, and fail unless the rollout completes.
 	Wait bool
@@ -77,12 +77,7 @@ func (c Rollouts) callAndPrint(ctx context.Context, method, path string, body an
 func (c Rollouts) call(ctx context.Context, method, path string, body, into any) (raw json.RawMessage, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	client, err := local.Dial(ctx, c.Prefix)
-	if err != nil {
-		return nil, err
-	}
-	defer client.Close()
-	if err = client.Call(ctx, method, "/rollouts"+path, body, &raw); err == nil {
+	if err = c.Client.Call(ctx, method, c.Client.InWorkspace("/rollouts"+path), body, &raw); err == nil {
 		return raw, json.Unmarshal(raw, into)
 	}
 	var failed struct{ Index *int }

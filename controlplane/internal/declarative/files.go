@@ -1,0 +1,215 @@
+package declarative
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/spool"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Files is a document that a command read from one or more files. It is not safe for concurrent use.
+type Files struct {
+	// JSON is the merged document, with its templates expanded.
+	JSON []byte
+	// Workspace is the document's _workspace, or "".
+	Workspace string
+
+	sources []*sourceFile
+}
+
+// ListFiles replaces each folder among paths with the YAML and JSON files below it, except hidden ones.
+func ListFiles(paths []string) ([]string, error) {
+	var names []string
+	for _, path := range paths {
+		if info, err := os.Stat(path); err != nil || !info.IsDir() {
+			names = append(names, path)
+			continue
+		}
+		before := len(names)
+		entries, err := os.ReadDir(path)
+		if err != nil {
+			return nil, err
+		}
+		for _, entry := range entries {
+			found, err := listEntry(path, entry)
+			if err != nil {
+				return nil, err
+			}
+			names = append(names, found...)
+		}
+		if len(names) == before {
+			return nil, fmt.Errorf("%s: %w", path, errNoFiles)
+		}
+	}
+	return names, nil
+}
+
+var errNoFiles = errors.New("the folder has no .yaml, .yml or .json file")
+
+// listEntry follows symbolic links, because the entities of a skipped folder would be deleted.
+func listEntry(folder string, entry fs.DirEntry) ([]string, error) {
+	if strings.HasPrefix(entry.Name(), ".") {
+		return nil, nil
+	}
+	path := filepath.Join(folder, entry.Name())
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	if !info.IsDir() && !slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(path))) {
+		return nil, nil
+	}
+	names, err := ListFiles([]string{path})
+	if errors.Is(err, errNoFiles) {
+		return nil, nil
+	}
+	return names, err
+}
+
+// ReadFile reads a YAML or JSON object from one file; "-" is standard input.
+func ReadFile(ctx context.Context, path string) (*Files, error) {
+	return mergeFiles(ctx, []string{path})
+}
+
+// ReadFiles merges files and folders, without the files in except. Lists are concatenated, and other
+// values must agree. A file that is named twice is read once.
+func ReadFiles(ctx context.Context, paths []string, except ...string) (*Files, error) {
+	all, err := ListFiles(paths)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	seen := map[string]bool{}
+	for i, name := range slices.Concat(except, all) {
+		full, err := filepath.Abs(name)
+		if err != nil {
+			return nil, err
+		}
+		if i >= len(except) && !seen[full] {
+			names = append(names, name)
+		}
+		seen[full] = true
+	}
+	return mergeFiles(ctx, names)
+}
+
+func mergeFiles(ctx context.Context, names []string) (*Files, error) {
+	files := &Files{}
+	merged := schema.Object{}
+	codec := spool.NewCodec()
+	for _, name := range names {
+		source := &sourceFile{name: name}
+		if err := source.read(ctx, codec); err != nil {
+			return nil, source.locateSyntaxError(err)
+		}
+		files.sources = append(files.sources, source)
+		if key := files.merge(merged, source.top); key != "" {
+			return nil, fmt.Errorf("%s: %s differs from that of the earlier files; use them separately", source.position(strings.Split(key, ".")), key)
+		}
+	}
+	text, err := schema.EncodeJSON(merged)
+	files.JSON = EscapeTemplates(text)
+	files.Workspace = schema.GetString(merged, "_workspace")
+	return files, err
+}
+
+// merge adds the top level of a file to merged. It returns the key that conflicts, if any.
+func (f *Files) merge(merged, top schema.Object) string {
+	// A file must not inherit _transform, which says whether its passwords are hashed.
+	if (top["_transform"] == false) != (f.sources[0].top["_transform"] == false) {
+		return "_transform"
+	}
+	for _, key := range sortedKeys(top) {
+		v := top[key]
+		list, isList := v.([]any)
+		earlier, wasList := merged[key].([]any)
+		section, isSection := v.(schema.Object)
+		base, wasSection := merged[key].(schema.Object)
+		switch {
+		case merged[key] == nil:
+			merged[key] = v
+		case v == nil, key == "_comment", key == "_ignore":
+		case isList && wasList:
+			merged[key] = append(earlier, list...)
+		case isSection && wasSection:
+			for _, name := range sortedKeys(section) {
+				if base[name] != nil && !reflect.DeepEqual(base[name], section[name]) {
+					return key + "." + name
+				}
+			}
+			merged[key] = mergeObjects(base, section)
+		case !reflect.DeepEqual(merged[key], v):
+			return key
+		}
+	}
+	return ""
+}
+
+func (s *sourceFile) read(ctx context.Context, codec *spool.Codec) error {
+	in := os.Stdin
+	if s.name != "-" {
+		file, err := os.Open(s.name)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = file.Close() }()
+		in = file
+	}
+	text, err := io.ReadAll(io.LimitReader(toUTF8(in), maxRenderedBytes+1))
+	if err != nil {
+		return err
+	}
+	if len(text) > maxRenderedBytes {
+		return errors.New("a file may have up to 1 GiB")
+	}
+	s.rendering, err = render(text)
+	if err != nil {
+		return err
+	}
+	sp := splitter{source: &documentSource{ctx: ctx, r: bytes.NewReader(s.text)}, isKind: mayBeLongList, codec: codec, onLarge: func() {}}
+	s.top, err = sp.readText(sp.source)
+	if err != nil {
+		return err
+	}
+	if version, unquoted := s.top["_format_version"].(float64); unquoted {
+		s.top["_format_version"] = fmt.Sprintf("%.1f", version)
+	}
+	return decodeLists(s.top)
+}
+
+// mayBeLongList stands in for the gateway's kinds, which a client does not know. Other lists are parsed at once.
+func mayBeLongList(name string) bool {
+	return strings.HasSuffix(name, "_credentials") || slices.Contains([]string{
+		"services", "routes", "consumers", "plugins", "upstreams", "targets", "certificates", "snis", "acls", "jwt_secrets", kindMembers,
+	}, name)
+}
+
+// decodeLists replaces each *spooledList in and below an object with its elements.
+func decodeLists(o schema.Object) error {
+	for key, v := range o {
+		if _, spooled := v.(*spooledList); !spooled {
+			continue
+		}
+		items := []any{}
+		err := eachItem(v, func(_ int, item any) error {
+			items = append(items, item)
+			child, _ := item.(schema.Object)
+			return decodeLists(child)
+		})
+		if err != nil {
+			return err
+		}
+		o[key] = items
+	}
+	return nil
+}

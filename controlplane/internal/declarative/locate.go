@@ -1,0 +1,156 @@
+package declarative
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// sourceFile is one of the files of a document.
+type sourceFile struct {
+	rendering
+
+	name string
+	top  schema.Object
+	// tree has the line numbers. It is slow to build, so it is nil until a message needs it.
+	tree *yaml.Node
+}
+
+// rendering is a text with its templates expanded.
+type rendering struct {
+	text []byte
+	// source is the template, and copies are its parts that text contains. Both are empty without templates.
+	source string
+	copies []copiedText
+}
+
+// copiedText holds byte offsets in a template and in its output.
+type copiedText struct{ from, to, length int }
+
+// sourceLine converts a line number in the text to one in the template.
+func (r *rendering) sourceLine(line int) int {
+	if r.source == "" {
+		return line
+	}
+	offset := 0
+	for range line - 1 {
+		offset += bytes.IndexByte(r.text[offset:], '\n') + 1
+	}
+	at := 0
+	for _, c := range r.copies {
+		if c.to <= offset {
+			at = c.from + min(offset-c.to, c.length)
+		}
+	}
+	return 1 + strings.Count(r.source[:at], "\n")
+}
+
+var (
+	syntaxPosition = regexp.MustCompile(`^(?:template on )?(line|byte) (\d+)`)
+	// messagePath matches the list, index, rest of the path and field at the start of one of Error.Lines.
+	messagePath = regexp.MustCompile(`^([\w-]+)(?:[.\[](\d+)\]?)?([^\s:]*)(?: "(?:[^"\\]|\\.)*")?: (?:([^\s:]+): |invalid reference '(\w+))?`)
+)
+
+// locateSyntaxError makes an error of read start with "file:line".
+func (s *sourceFile) locateSyntaxError(err error) error {
+	if errors.As(err, new(*fs.PathError)) {
+		return err
+	}
+	m := syntaxPosition.FindStringSubmatch(err.Error())
+	if m == nil {
+		return fmt.Errorf("%s: %w", s.name, err)
+	}
+	n, _ := strconv.Atoi(m[2])
+	if m[1] == "byte" {
+		n = 1 + bytes.Count(s.text[:min(n, len(s.text))], []byte("\n"))
+	}
+	return fmt.Errorf("%s:%d%s", s.name, s.sourceLine(n), strings.TrimPrefix(err.Error(), m[0]))
+}
+
+// Invalid returns an error that lists Error.Lines with their files and lines.
+func (f *Files) Invalid(lines []string) error {
+	errs := make([]error, len(lines))
+	for i, line := range lines {
+		errs[i] = errors.New(f.Locate(line))
+	}
+	return errors.Join(errs...)
+}
+
+// Locate adds "file:line: " to a message that starts with a path in the document, such as
+// `services[2] "orders": port: `, and makes the index count from the start of that file.
+func (f *Files) Locate(message string) string {
+	m := messagePath.FindStringSubmatch(message)
+	if m == nil {
+		return message
+	}
+	key := m[1]
+	index, _ := strconv.Atoi(m[2]) // 0 if there is none
+	below := strings.FieldsFunc(m[3]+"."+m[4]+m[5], func(r rune) bool { return strings.ContainsRune(".[]", r) })
+	for _, s := range f.sources {
+		v, present := s.top[key]
+		list, _ := v.([]any)
+		switch {
+		case !present:
+		case index == 0:
+			return s.position(append([]string{key}, below...)) + ": " + message
+		case index <= len(list):
+			own := strconv.Itoa(index)
+			return s.position(append([]string{key, own}, below...)) + ": " + key + strings.Replace(message[len(key):], m[2], own, 1)
+		default:
+			index -= len(list)
+		}
+	}
+	if key == "_format_version" && len(f.sources) > 0 {
+		return f.sources[0].name + ":1: " + message
+	}
+	return message
+}
+
+// position returns "file:line" for as much of a path as the file has. Indexes count from 1.
+func (s *sourceFile) position(path []string) string {
+	if s.tree == nil {
+		s.tree = &yaml.Node{}
+		_ = yaml.Unmarshal(s.text, s.tree) // some JSON is not YAML, and gets no line
+	}
+	if len(s.tree.Content) == 0 {
+		return s.name
+	}
+	node := s.tree.Content[0]
+	line := node.Line
+	for _, step := range path {
+		start, child := childNode(node, step)
+		if child == nil {
+			break
+		}
+		line = start.Line
+		node = child
+	}
+	return fmt.Sprintf("%s:%d", s.name, s.sourceLine(line))
+}
+
+// childNode returns a mapping's key and value, or a sequence's element as both, or nils.
+func childNode(n *yaml.Node, step string) (start, child *yaml.Node) {
+	if n.Alias != nil {
+		n = n.Alias
+	}
+	if n.Kind == yaml.SequenceNode {
+		if i, _ := strconv.Atoi(step); i >= 1 && i <= len(n.Content) {
+			return n.Content[i-1], n.Content[i-1]
+		}
+		return nil, nil
+	}
+	for i := 0; i+1 < len(n.Content); i += 2 {
+		if n.Content[i].Value == step {
+			return n.Content[i], n.Content[i+1]
+		}
+	}
+	return nil, nil
+}
