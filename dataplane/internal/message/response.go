@@ -21,6 +21,8 @@ type Response struct {
 	UntilClose bool
 	// KeepAlive reports whether the connection can be reused.
 	KeepAlive bool
+	// SaysKeepAlive reports whether Connection lists keep-alive.
+	SaysKeepAlive bool
 	// Upgrade is the protocol in the Upgrade header of a 101 response.
 	Upgrade string
 }
@@ -100,6 +102,7 @@ func (r *Response) applyFraming(f *framingHeaders, headRequest bool) error {
 		r.Upgrade = f.upgrade
 	}
 	r.KeepAlive = !f.close && (r.Proto >= 11 || f.keepAlive)
+	r.SaysKeepAlive = f.keepAlive
 	switch {
 	case headRequest, r.Status < 200, r.Status == 204, r.Status == 304:
 		r.DeclaredLength = f.length

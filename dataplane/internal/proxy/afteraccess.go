@@ -4,10 +4,24 @@ import "github.com/sluice-gateway/sluice/shared/pdk"
 
 // AfterAccess lets the nginx-directives plugin set request headers last, although it runs before
 // authentication. prepare sees the headers as the access phase left them. Its result runs after the gateway
-// and the route have set theirs.
-func (rc *requestContext) AfterAccess(prepare func() (apply func())) { rc.afterAccess = prepare }
+// and the route have set theirs. The forward-proxy plugin uses it too; the earlier caller has the last word.
+func (rc *requestContext) AfterAccess(prepare func() (apply func())) {
+	earlier := rc.afterAccess
+	if earlier == nil {
+		rc.afterAccess = prepare
+		return
+	}
+	rc.afterAccess = func() func() {
+		first := prepare()
+		last := earlier()
+		return func() {
+			first()
+			last()
+		}
+	}
+}
 
-// AllowHeaderSize lets the same plugin raise the limit on one header of the upstream's response.
+// AllowHeaderSize lets nginx-directives raise the limit on one header of the upstream's response.
 func (rc *requestContext) AllowHeaderSize(bytes int) { rc.call.MaxLine = bytes }
 
 // completeRequest gives a request that has passed the access phase its final headers. It may set the response.

@@ -69,7 +69,7 @@ func (rc *requestContext) startRefresh(x *pdk.Exchange) {
 	}
 	background := &requestContext{
 		plugins:      slices.Clone(plugins),
-		requestState: requestState{p: p, plan: rc.plan, route: rc.route, x: refresh, deadlines: d},
+		requestState: requestState{p: p, plan: rc.plan, route: rc.route, x: refresh, deadlines: d, forward: rc.forward},
 	}
 	finish := x.Cache.Detach(x, refresh)
 	p.mirrors.running.Go(func() {

@@ -180,6 +180,8 @@ type requestState struct {
 	deadlines *deadlines
 	// afterAccess is nil unless a plugin has called AfterAccess.
 	afterAccess func() func()
+	// forward is nil unless a plugin has called UseForwardProxy.
+	forward *forwardProxies
 	// access is nil unless the request is authenticated.
 	access *accessWatch
 	// explanation is nil except in Explain.

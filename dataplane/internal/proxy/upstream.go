@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -278,6 +279,10 @@ func (p *Proxy) pickPeer(ctx context.Context, rc *requestContext, x *pdk.Exchang
 		}
 		return peer, hostHeader(&x.Text, up.Scheme, peer.Host, peer.Port), nil
 	}
+	if rc.forward != nil { // the proxy resolves the name, which this node may be unable to do
+		peer := balancer.Peer{Address: hostHeader(&x.Text, "", up.Host, up.Port), Host: up.Host, Port: up.Port}
+		return peer, hostHeader(&x.Text, up.Scheme, up.Host, up.Port), nil
+	}
 	span := -1
 	if x.Trace.On&pdk.TraceDNS != 0 {
 		span = rc.startDNSSpan(up)
@@ -299,7 +304,12 @@ func (p *Proxy) pickPeer(ctx context.Context, rc *requestContext, x *pdk.Exchang
 //
 //go:noinline
 func (rc *requestContext) endpointFor(s *plan.Service, up *pdk.Upstream, peer balancer.Peer) *transport.Endpoint {
-	key := peer.Address
+	address := peer.Address
+	key := address
+	if f := rc.forward; f != nil {
+		address = hostHeader(&rc.x.Text, "", peer.Host, peer.Port) // proxies allow servers by name
+		key = rc.x.Text.Concat("via ", f.plain, " ", f.secure, " ", f.authorization, " ", strconv.FormatBool(rc.call.Upgrade), " ", address)
+	}
 	serverName := ""
 	var client *balancer.ClientCertificate
 	settings, schemeChanged := s.TLS, up.Scheme != s.Entity.Scheme()
@@ -310,7 +320,7 @@ func (rc *requestContext) endpointFor(s *plan.Service, up *pdk.Upstream, peer ba
 		if serverName = s.Entity.TLSServerName; serverName == "" {
 			serverName, _ = expression.SplitHost(up.HostHeader)
 		}
-		key = rc.x.Text.Concat(peer.Address, " ", serverName)
+		key = rc.x.Text.Concat(key, " ", serverName)
 		if rc.upstream != nil && rc.upstream.Client != nil && s.Entity.ClientCertificate == nil {
 			client = rc.upstream.Client
 			key = rc.x.Text.Concat(key, " ", client.ID)
@@ -330,7 +340,7 @@ func (rc *requestContext) endpointFor(s *plan.Service, up *pdk.Upstream, peer ba
 		return e
 	}
 	return s.Endpoints.Get(key, func() *transport.Endpoint {
-		return rc.newEndpoint(settings.WithClientCertificate(client).WithOverrides(up), up.Scheme, peer.Address, strings.Clone(serverName), http2)
+		return rc.newEndpoint(settings.WithClientCertificate(client).WithOverrides(up), up.Scheme, address, strings.Clone(serverName), http2)
 	})
 }
 
@@ -343,6 +353,9 @@ func (rc *requestContext) newEndpoint(settings *plan.UpstreamTLS, scheme, addres
 		k.Protocol = transport.H2C
 	case scheme == "grpcs", scheme == "https" && http2:
 		k.Protocol = transport.H2
+	}
+	if rc.forward != nil {
+		k.Proxy = rc.forward.proxyFor(settings != nil, k.Protocol, rc.call.Upgrade)
 	}
 	if settings == nil {
 		return rc.p.o.Transport.Endpoint(k, nil)

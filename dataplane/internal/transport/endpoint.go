@@ -267,7 +267,7 @@ func (e *Endpoint) connect(callCtx context.Context, timeout time.Duration, slot 
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	nc, err := e.transport.options.Dial(ctx, e.key.Network, e.key.Address) //nolint:contextcheck // canceled by the transport and by the call
+	nc, err := e.dialSocket(ctx) //nolint:contextcheck // canceled by the transport and by the call
 	if turn.end(err == nil); err != nil {
 		return nil, dialError(ErrConnect, err)
 	}

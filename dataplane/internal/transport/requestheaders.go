@@ -1,8 +1,10 @@
 package transport
 
 import (
+	"cmp"
 	"errors"
 	"strconv"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/message"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -16,7 +18,7 @@ var (
 
 // appendRequestHeaders appends the request line and headers of the upstream request. length is the body
 // length, or -1 for a chunked body.
-func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, fallbackHost string, length int64) ([]byte, error) {
+func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, key *EndpointKey, length int64) ([]byte, error) {
 	u := &x.Upstream
 	if !message.ValidMethod(u.Method) {
 		return b, errInvalidMethod
@@ -26,6 +28,15 @@ func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, fallbackHost 
 	path := u.Path
 	if path == "" {
 		path = "/"
+	}
+	toProxy := key.Proxy.readsRequests()
+	if toProxy {
+		if path[0] != '/' {
+			return b, errInvalidTarget
+		}
+		// The URI does not follow the Host header, with which a client could choose the server.
+		b = append(b, "http://"...)
+		b = append(b, strings.TrimSuffix(key.Address, ":80")...)
 	}
 	b = append(b, path...)
 	if !message.ValidTarget(path) || u.HasQuery && u.RawQuery != "" && !message.ValidTarget(u.RawQuery) {
@@ -37,7 +48,7 @@ func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, fallbackHost 
 	}
 	host := u.HostHeader
 	if host == "" {
-		host = fallbackHost
+		host = cmp.Or(key.ServerName, key.Address)
 	}
 	if !message.ValidValue(host) {
 		return b, errInvalidHeader
@@ -49,12 +60,19 @@ func appendRequestHeaders(b []byte, x *pdk.Exchange, upgrade bool, fallbackHost 
 	} else {
 		b = append(b, "\r\nConnection: keep-alive\r\n"...)
 	}
+	if toProxy {
+		b = key.Proxy.appendAuthorization(b)
+	}
 	framed := false
 	for i, fields := 0, x.Request.Header.Fields(); i < len(fields); i++ {
 		f := &fields[i]
 		switch classifyHeader(f.Name) {
 		case headerManaged:
 			continue
+		case headerForwarded:
+			if toProxy && pdk.EqualFold(f.Name, "Proxy-Authorization") {
+				continue
+			}
 		case headerUpgrade:
 			if !upgrade {
 				continue

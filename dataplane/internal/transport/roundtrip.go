@@ -82,11 +82,7 @@ func (t *roundTrip) prepare(e *Endpoint, x *pdk.Exchange, c *Call) *Error {
 			t.length = -1
 		}
 	}
-	fallback := e.key.ServerName
-	if fallback == "" {
-		fallback = e.key.Address
-	}
-	out, err := appendRequestHeaders(t.out[:0], x, c.Upgrade, fallback, t.length)
+	out, err := appendRequestHeaders(t.out[:0], x, c.Upgrade, &e.key, t.length)
 	t.out = out
 	if err != nil {
 		return &Error{Kind: ErrRequest, Err: err}
@@ -287,7 +283,7 @@ func (t *roundTrip) releaseConn() {
 	}
 	t.cn = nil
 	canceled := t.stopCancel != nil && !t.stopCancel()
-	if connected := t.client == nil || t.client.Watch(nil); connected && !canceled && t.complete && t.resp.KeepAlive && t.body.Done() && t.body.Buffered() == 0 {
+	if connected := t.client == nil || t.client.Watch(nil); connected && !canceled && t.complete && t.keepsAlive() && t.body.Done() && t.body.Buffered() == 0 {
 		cn.idleSince = clock.Now()
 		t.e.putConn(cn)
 	} else {

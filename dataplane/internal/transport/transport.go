@@ -36,6 +36,8 @@ type EndpointKey struct {
 	TLS        bool
 	ServerName string
 	TLSID      string
+	// Proxy, if set, connects to Address, which may then have a host name.
+	Proxy ForwardProxy
 }
 
 // Protocols of an endpoint.

@@ -1,0 +1,23 @@
+package proxy
+
+import (
+	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
+)
+
+// forwardProxies holds the host:port of the proxies for plaintext and TLS upstreams, and their
+// Proxy-Authorization. It is immutable.
+type forwardProxies struct{ plain, secure, authorization string }
+
+// UseForwardProxy lets the forward-proxy plugin send the upstream request through a proxy. The strings must
+// outlive the exchange.
+func (rc *requestContext) UseForwardProxy(plain, secure, authorization string) {
+	rc.forward = &forwardProxies{plain: plain, secure: secure, authorization: authorization}
+}
+
+// proxyFor returns the proxy for an endpoint. WebSockets need a tunnel, because proxies drop Upgrade.
+func (f *forwardProxies) proxyFor(tls bool, protocol string, upgrade bool) transport.ForwardProxy {
+	if tls {
+		return transport.ForwardProxy{Address: f.secure, Authorization: f.authorization, Tunnel: true}
+	}
+	return transport.ForwardProxy{Address: f.plain, Authorization: f.authorization, Tunnel: upgrade || protocol != transport.HTTP1}
+}
