@@ -8,7 +8,7 @@ wanted=(busybox:busybox-static bash-static:bash-static rpm:rpm gcc:build-essenti
   curl:curl jq:jq redis-server:redis-server slapd:slapd wrk:wrk h2load:nghttp2-client nginx:nginx-light haproxy:haproxy
   dockerd:docker.io docker:docker-cli docker-compose:docker-compose iptables:iptables ip:iproute2 unshare:util-linux strace:strace perf:linux-perf
   systemd-analyze:systemd promtool:prometheus chromium:chromium chromium-headless-shell:chromium-headless-shell
-  openssl:openssl initdb:postgresql pgbouncer:pgbouncer dnsmasq:dnsmasq-base
+  openssl:openssl initdb:postgresql pgbouncer:pgbouncer dnsmasq:dnsmasq-base tinyproxy:tinyproxy-bin
   /usr/lib/nginx/modules/ngx_http_lua_module.so:libnginx-mod-http-lua /usr/share/doc/lua-cjson:lua-cjson
   /usr/share/doc/lua-lpeg:lua-lpeg /usr/share/doc/lua-zlib:lua-zlib /usr/share/doc/lua-yaml:lua-yaml /usr/share/doc/lua-nginx-string:lua-nginx-string
   /usr/share/doc/lua-penlight:lua-penlight /usr/share/doc/lua-inspect:lua-inspect /usr/share/doc/lua-binaryheap:lua-binaryheap

@@ -37,6 +37,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/htpasswdauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/httplog"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/exittransformer"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/forwardproxy"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/jsonthreat"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/nginxdirectives"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/routebyheader"
@@ -95,6 +96,8 @@ var All = []*pdk.Plugin{
 	withHints(exittransformer.Plugin, exittransformer.Hints),
 	withHints(filelog.Plugin, filelog.Hints),
 	withHints(forwardauth.Plugin, forwardauth.Hints),
+	withHints(forwardauth.OPA, forwardauth.OPAHints),
+	withHints(forwardproxy.Plugin, forwardproxy.Hints),
 	withHints(grpcgateway.Plugin, grpcgateway.Hints),
 	withHints(grpcweb.Plugin, grpcweb.Hints),
 	withHints(hmacauth.Plugin, hmacauth.Hints),
@@ -110,6 +113,7 @@ var All = []*pdk.Plugin{
 	withHints(mtlsauth.Plugin, mtlsauth.Hints),
 	withHints(nginxdirectives.Plugin, nginxdirectives.Hints),
 	withHints(oasvalidation.Plugin, oasvalidation.Hints),
+	withHints(oasvalidation.Mocking, oasvalidation.MockingHints),
 	withHints(oauth2.Plugin, oauth2.Hints),
 	withHints(openidconnect.Plugin, openidconnect.Hints),
 	withHints(opentelemetry.Plugin, opentelemetry.Hints),

@@ -26,15 +26,15 @@ var usualUserHeader = regexp.MustCompile(`(?i)^(x-)?((auth|auth-request|authenti
 	`(user|user-?id|user-?name|uid|sub|subject|email|user-email)$`)
 
 // identifyCaller publishes who the authorization server admitted.
-func (p *plugin) identifyCaller(x *pdk.Exchange, response http.Header) {
+func (p *plugin) identifyCaller(x *pdk.Exchange, response http.Header, upstreamHeaders []string) {
 	described := false
-	for _, name := range p.UpstreamHeaders {
+	for _, name := range upstreamHeaders {
 		if value := joinedValue(response, name); value != "" {
 			x.DistinguishCaller(name, value)
 			described = true
 		}
 	}
-	user := p.user(response)
+	user := p.user(response, upstreamHeaders)
 	switch {
 	case user != "":
 		x.NameCaller(p.server, user)
@@ -47,11 +47,11 @@ func (p *plugin) identifyCaller(x *pdk.Exchange, response http.Header) {
 }
 
 // user returns the user whom the server's response names, or "".
-func (p *plugin) user(response http.Header) string {
+func (p *plugin) user(response http.Header, upstreamHeaders []string) string {
 	if p.UserHeader != "" {
 		return joinedValue(response, p.UserHeader)
 	}
-	for _, name := range p.UpstreamHeaders {
+	for _, name := range upstreamHeaders {
 		if value := joinedValue(response, name); value != "" && usualUserHeader.MatchString(name) {
 			return value
 		}

@@ -1,6 +1,6 @@
 // Package forwardauth implements the forward-auth plugin, which asks an authorization server such as
 // oauth2-proxy, Authelia or Open Policy Agent whether to allow each request. Without a decision, it
-// denies the request.
+// denies the request. It also implements the opa plugin.
 package forwardauth
 
 import (
@@ -50,16 +50,23 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if err := c.validate(); err != nil {
 		return pdk.Phases{}, err
 	}
-	p := &plugin{config: c, server: retry.ServerName(c.URL), log: env.Logger(), cookieSlot: env.Slot()}
+	p := newPlugin(env, "forward-auth", c)
+	p.cookieSlot = env.Slot()
+	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
+}
+
+// newPlugin sets up the client of a server, whose health is reported as a dependency of the given kind.
+func newPlugin(env pdk.Env, kind string, c config) *plugin {
+	p := &plugin{config: c, server: retry.ServerName(c.URL), log: env.Logger()}
 	if !env.Validating() {
 		p.client, _ = env.Shared("client "+strconv.FormatBool(c.SSLVerify), func() any {
 			client := tlsclient.HTTP(tlsclient.HTTPOptions{Connect: 10 * time.Second, Idle: time.Minute, Verify: c.SSLVerify, Roots: env.TrustedRoots()})
 			client.Transport.(*http.Transport).MaxResponseHeaderBytes = maxResponseHeader
 			return &relay.Client{HTTP: client, MaxBody: maxResponseBody}
 		}).(*relay.Client)
-		p.health, _ = env.Shared("health "+p.server, func() any { return retry.NewHealth("forward-auth", p.server) }).(*retry.Health)
+		p.health, _ = env.Shared("health "+p.server, func() any { return retry.NewHealth(kind, p.server) }).(*retry.Health)
 	}
-	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
+	return p
 }
 
 func (c *config) validate() error {
@@ -112,17 +119,22 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	case response.Status >= http.StatusMultipleChoices:
 		return p.deny(x, request, response)
 	}
-	p.identifyCaller(x, response.Header)
-	auth.StripHeaders(x, p.UpstreamHeaders...)
-	for _, name := range p.UpstreamHeaders {
-		for _, value := range response.Header.Values(name) {
-			x.Request.Header.Add(name, value)
-		}
-	}
+	p.admit(x, response.Header, p.UpstreamHeaders)
 	if cookies := response.Header["Set-Cookie"]; cookies != nil {
 		*x.Slot(p.cookieSlot) = cookies
 	}
 	return nil
+}
+
+// admit identifies the caller, and replaces the named request headers with those of the server's response.
+func (p *plugin) admit(x *pdk.Exchange, response http.Header, names []string) {
+	p.identifyCaller(x, response, names)
+	auth.StripHeaders(x, names...)
+	for _, name := range names {
+		for _, value := range response.Values(name) {
+			x.Request.Header.Add(name, value)
+		}
+	}
 }
 
 // deny sends the client the authorization server's response, or redirects it to the sign-in page.

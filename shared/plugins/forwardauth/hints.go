@@ -12,3 +12,11 @@ var Hints = schema.Hints{
 	First:    layout.Paths("url mode upstream_headers user_header signin_url"),
 	Groups:   []schema.FieldGroup{layout.Group("Authorization request", "method request_headers headers timeout ssl_verify")},
 }
+
+// OPAHints lays out the form of [OPA].
+var OPAHints = schema.Hints{
+	Summary:  "Asks Open Policy Agent whether to allow each request.",
+	Category: layout.Security,
+	First:    layout.Paths("opa_protocol opa_host opa_port opa_path ssl_verify"),
+	Groups:   []schema.FieldGroup{layout.Group("Input", "include_*")},
+}

@@ -1,7 +1,6 @@
 package forwardauth
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -40,7 +39,16 @@ func (p *plugin) askOPA(x *pdk.Exchange, request original) (*relay.Response, err
 	if c := x.Consumer; c != nil {
 		input["consumer"] = schema.Object{"id": c.ID, "username": c.Username, "custom_id": c.CustomID}
 	}
-	body, err := json.Marshal(schema.Object{"input": input})
+	result, err := p.evaluate(x, input)
+	if err != nil {
+		return nil, err
+	}
+	return parseDecision(result)
+}
+
+// evaluate returns the result of the rule as an object. Any other result becomes its member "allow".
+func (p *plugin) evaluate(x *pdk.Exchange, input schema.Object) (schema.Object, error) {
+	body, err := pdk.EncodeJSON(schema.Object{"input": input})
 	if err != nil {
 		return nil, fmt.Errorf("encode the input: %w", err)
 	}
@@ -51,7 +59,15 @@ func (p *plugin) askOPA(x *pdk.Exchange, request original) (*relay.Response, err
 	if response.Status != http.StatusOK {
 		return nil, fmt.Errorf("evaluate the policy: status %d", response.Status)
 	}
-	return parseDecision(response.Body)
+	document, err := schema.DecodeObject(response.Body)
+	if err != nil {
+		return nil, fmt.Errorf("read the decision: %w", err)
+	}
+	result, isObject := document["result"].(schema.Object)
+	if !isObject {
+		result = schema.Object{"allow": document["result"]}
+	}
+	return result, nil
 }
 
 // policyPath returns the path that routes match, but escapes invalid UTF-8, which JSON cannot carry, and
@@ -70,17 +86,9 @@ func policyPath(path string) string {
 	return b.String()
 }
 
-// parseDecision reads a result that is a boolean, or an object with allow, headers, status and message.
+// parseDecision reads a result with allow, headers, status and message.
 // Only true allows. An undefined rule has no result.
-func parseDecision(body []byte) (*relay.Response, error) {
-	document, err := schema.DecodeObject(body)
-	if err != nil {
-		return nil, fmt.Errorf("read the decision: %w", err)
-	}
-	result, isObject := document["result"].(schema.Object)
-	if !isObject {
-		result = schema.Object{"allow": document["result"]}
-	}
+func parseDecision(result schema.Object) (*relay.Response, error) {
 	header := http.Header{}
 	fields, _ := result["headers"].(schema.Object)
 	for name, field := range fields {

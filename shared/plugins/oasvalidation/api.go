@@ -32,12 +32,15 @@ type operation struct {
 	// bufferResponse is set if any response may be JSON.
 	responses      map[string]schemasByMediaType
 	bufferResponse bool
+	// source is the operation as the document has it. Only the mocking plugin sets it.
+	source object
 }
 
 // schemasByMediaType maps media types and media ranges, such as "text/*", to their schemas, which may be nil.
 type schemasByMediaType map[string]*validation.Schema
 
-func (c schemasByMediaType) find(contentType string) (*validation.Schema, bool) {
+// findMediaType returns the entry of the most specific media type or range that covers contentType.
+func findMediaType[V any](c map[string]V, contentType string) (none V, _ bool) {
 	name := mediaType(contentType)
 	major, _, _ := strings.Cut(name, "/")
 	for _, key := range []string{name, major + "/*", "*/*"} {
@@ -45,7 +48,7 @@ func (c schemasByMediaType) find(contentType string) (*validation.Schema, bool) 
 			return s, true
 		}
 	}
-	return nil, false
+	return none, false
 }
 
 func mediaType(contentType string) string {
@@ -61,12 +64,16 @@ type builder struct {
 	partCount int
 }
 
+// recoverMalformed turns a panic into an error. A null in the document can cause a nil dereference, because
+// kin-openapi decodes it as a nil pointer.
+func recoverMalformed(err *error) {
+	if r := recover(); r != nil {
+		*err = fmt.Errorf("malformed document: %v", r)
+	}
+}
+
 func compileSpec(c *config) (_ *api, err error) {
-	defer func() { // a null in the document can cause a nil dereference, because kin-openapi decodes it as a nil pointer
-		if r := recover(); r != nil {
-			err = fmt.Errorf("malformed document: %v", r)
-		}
-	}()
+	defer recoverMalformed(&err)
 	text, err := specJSON(c.APISpec, c.APISpecEncoded)
 	if err != nil {
 		return nil, err
@@ -98,10 +105,13 @@ func compileSpec(c *config) (_ *api, err error) {
 		}
 		defer b.responses.Close()
 	}
-	return b.buildAPI(c, spec)
+	return buildAPI(c, spec, func(template, method string) (*operation, error) {
+		item := spec.Paths.Value(template)
+		return b.buildOperation(item.Operations()[method], item.Parameters)
+	})
 }
 
-func (b *builder) buildAPI(c *config, spec *openapi3.T) (_ *api, err error) {
+func buildAPI(c *config, spec *openapi3.T, compile func(template, method string) (*operation, error)) (_ *api, err error) {
 	if spec.Paths == nil {
 		return nil, errors.New("the document has no paths")
 	}
@@ -112,8 +122,8 @@ func (b *builder) buildAPI(c *config, spec *openapi3.T) (_ *api, err error) {
 		if err != nil {
 			return nil, err
 		}
-		for method, op := range from.Operations() {
-			if item.operations[method], err = b.buildOperation(op, from.Parameters); err != nil {
+		for method := range from.Operations() {
+			if item.operations[method], err = compile(template, method); err != nil {
 				return nil, fmt.Errorf("%s %s: %w", method, template, err)
 			}
 		}

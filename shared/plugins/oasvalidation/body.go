@@ -24,7 +24,7 @@ func (op *operation) checkBody(x *pdk.Exchange) (status int, _ validation.Faults
 		return 0, nil
 	}
 	contentType := strings.Join(q.Header.Values(nil, "Content-Type"), ", ")
-	s, ok := op.body.find(contentType)
+	s, ok := findMediaType(op.body, contentType)
 	if !ok || q.Header.Count("Content-Type") > 1 {
 		return 400, unsupportedType(contentType)
 	}
@@ -63,7 +63,7 @@ func (op *operation) checkResponse(x *pdk.Exchange) validation.Faults {
 		return nil
 	}
 	contentType := r.Header.Get("Content-Type")
-	s, ok := declared.find(contentType)
+	s, ok := findMediaType(declared, contentType)
 	switch {
 	case !ok:
 		return unsupportedType(contentType)

@@ -17,3 +17,15 @@ var Hints = schema.Hints{
 	},
 	Multiline: layout.Paths("api_spec"),
 }
+
+// MockingHints lays out the form of [Mocking].
+var MockingHints = schema.Hints{
+	Summary:  "Responds with the examples in an OpenAPI document.",
+	Category: layout.TrafficControl,
+	First:    layout.Paths("api_specification random_examples random_status_code included_status_codes"),
+	Groups: []schema.FieldGroup{
+		layout.Group("Delay", "random_delay *_delay_time"),
+		layout.Group("Base path", "*_base_path"),
+	},
+	Multiline: layout.Paths("api_specification"),
+}

@@ -1,6 +1,7 @@
 package plugintest
 
 import (
+	"encoding/json"
 	"io"
 	"net"
 	"net/http"
@@ -32,7 +33,7 @@ type Fixture struct {
 // NewFixture returns a fixture that lasts until the test ends. The upstream must listen on 127.0.0.1.
 func NewFixture(t testing.TB, upstream net.Addr) *Fixture {
 	t.Helper()
-	sink := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
+	sink := httptest.NewServer(http.HandlerFunc(serveSink))
 	t.Cleanup(sink.Close)
 	udp, err := new(net.ListenConfig).ListenPacket(t.Context(), "udp", "127.0.0.1:0")
 	if err != nil {
@@ -51,10 +52,19 @@ func NewFixture(t testing.TB, upstream net.Addr) *Fixture {
 	return &Fixture{placeholders: strings.NewReplacer(pairs...)}
 }
 
+// serveSink discards a request. At /allow it plays an OPA rule that denies requests with the header X-Deny.
+func serveSink(w http.ResponseWriter, r *http.Request) {
+	start, _ := io.ReadAll(io.LimitReader(r.Body, 4<<10))
+	_, _ = io.Copy(io.Discard, r.Body)
+	if r.URL.Path == "/allow" {
+		_ = json.NewEncoder(w).Encode(map[string]bool{"result": !strings.Contains(string(start), `"x-deny"`)})
+	}
+}
+
 // Expand replaces the placeholders in a config:
 //
 //	$UPSTREAM       the address of the test's upstream
-//	$SINK           the address of an HTTP server that responds with an empty 200
+//	$SINK           the address of an HTTP server that responds with an empty 200, or as OPA at /allow
 //	$UDP            the address of a UDP socket
 //	$DIR            a temporary directory with echo.proto, which describes /test.Echo/Call
 //	$CONSUMER, $CA  ConsumerID and CAID

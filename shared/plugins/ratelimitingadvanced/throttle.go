@@ -1,11 +1,11 @@
 package ratelimitingadvanced
 
 import (
-	"context"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/counter"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/disconnect"
 )
 
 type throttling struct {
@@ -15,11 +15,6 @@ type throttling struct {
 	RetryTimes float64 `json:"retry_times"`
 }
 
-// watcherFunc adapts a function to pdk.Watcher.
-type watcherFunc func()
-
-func (f *watcherFunc) Gone() { (*f)() }
-
 // throttle delays a denied request and retries it at the configured interval. It returns nil if the
 // client disconnects.
 func (p *plugin) throttle(x *pdk.Exchange, key string, t *limitSet) *counter.Usage {
@@ -28,12 +23,8 @@ func (p *plugin) throttle(x *pdk.Exchange, key string, t *limitSet) *counter.Usa
 		return p.countRequest(key, t, time.Now(), true)
 	}
 	defer p.waiting.Add(-1)
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	if x.Client != nil {
-		x.Client.Watch(new(watcherFunc(cancel)))
-		defer x.Client.Watch(nil)
-	}
+	ctx, stop := disconnect.Context(x)
+	defer stop()
 	ticker := time.NewTicker(counter.Seconds(p.Throttling.Interval))
 	defer ticker.Stop()
 	for left := int(p.Throttling.RetryTimes); ; left-- {
