@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
 // checkClaims applies the claim requirements. Its result is cached with the identity.
@@ -32,33 +33,26 @@ func (c *config) checkClaims(id *identity) error {
 		if len(rule.required) == 0 {
 			continue
 		}
-		have := claimValues(rule.find(rule.path...))
+		have := idp.ClaimValues(rule.find(rule.path...))
 		if len(have) == 0 && id.accessClaims == "" && id.Introspection == "" {
 			have = strings.Fields(rule.fallback)
 		}
-		if !slices.ContainsFunc(rule.required, func(entry string) bool { return satisfiesRequirement(have, entry) }) {
-			return forbiddenError("required " + rule.name + " not found")
+		if !idp.SatisfiesAny(have, rule.required) {
+			return idp.ForbiddenError("required " + rule.name + " not found")
 		}
 	}
 	// Enforcing claims_forbidden requires the access token's own claims. An ID token does not reveal
 	// the claims of an opaque access token.
 	known := id.accessClaims != "" || id.Introspection != "" || id.Method == byUserInfo && id.userInfo != ""
 	if len(c.ClaimsForbidden) > 0 && !known {
-		return forbiddenError("claims_forbidden is set, but the token's claims are unavailable")
+		return idp.ForbiddenError("claims_forbidden is set, but the token's claims are unavailable")
 	}
 	for _, name := range c.ClaimsForbidden {
 		if id.claim(name).Exists() {
-			return forbiddenError("forbidden claim " + name)
+			return idp.ForbiddenError("forbidden claim " + name)
 		}
 	}
 	return nil
-}
-
-// satisfiesRequirement reports whether the claim values in have include every word of a required entry.
-// The entry also matches as a whole, because a group name may contain spaces.
-func satisfiesRequirement(have []string, entry string) bool {
-	words := strings.Fields(entry)
-	return slices.Contains(have, entry) || len(words) > 0 && !slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(have, w) })
 }
 
 func (r *request) isExpired(id *identity) bool {
@@ -68,12 +62,11 @@ func (r *request) isExpired(id *identity) bool {
 // checkTimes checks the token's expiry, nbf and max_age. It runs on every request, even if the identity
 // is cached.
 func (r *request) checkTimes(id *identity) error {
-	switch {
-	case r.isExpired(id):
-		return errExpired
-	case r.now+int64(r.Leeway) < id.notBefore:
-		return errNotYetValid
-	case r.MaxAge != nil && (id.IDToken != "" || id.authTime != 0) && r.now > id.authTime+int64(*r.MaxAge+r.Leeway):
+	validity := idp.Validity{NotBefore: id.notBefore, Expires: id.Expires, Leeway: int64(r.Leeway)}
+	if err := validity.Check(r.now); err != nil {
+		return err
+	}
+	if r.MaxAge != nil && (id.IDToken != "" || id.authTime != 0) && r.now > id.authTime+int64(*r.MaxAge+r.Leeway) {
 		return errors.New("auth_time is missing or older than max_age")
 	}
 	return nil
@@ -87,14 +80,14 @@ func (r *request) authorize(id *identity) (*entity.Consumer, []*entity.ConsumerG
 	}
 	consumer := r.findConsumer(id)
 	if consumer == nil && len(r.ConsumerClaims) > 0 && !r.ConsumerOptional {
-		return nil, nil, forbiddenError("no matching consumer")
+		return nil, nil, idp.ForbiddenError("no matching consumer")
 	}
 	if len(r.ConsumerGroupsClaim) == 0 {
 		return consumer, nil, nil
 	}
 	groups := r.findConsumerGroups(id, consumer)
 	if groups == nil && !r.ConsumerGroupsOptional {
-		return nil, nil, forbiddenError("no matching consumer group")
+		return nil, nil, idp.ForbiddenError("no matching consumer group")
 	}
 	return consumer, groups, nil
 }

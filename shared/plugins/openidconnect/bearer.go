@@ -11,15 +11,15 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 	"github.com/sluice-gateway/sluice/shared/plugins/oauth2"
-	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
 )
 
 // verifyBearer authenticates an access token that the caller presented.
 func (r *request) verifyBearer(token string) (*identity, error) {
 	return r.cachedIdentity("bearer", token, func() (*identity, error) {
-		if len(token) > maxCredentialBytes || strings.ContainsFunc(token, func(c rune) bool { return c <= ' ' || c > '~' }) {
-			return nil, errors.New("malformed token")
+		if err := idp.CheckSyntax(token); err != nil {
+			return nil, err
 		}
 		return r.verifyAccessToken(strings.Clone(token), r.AuthMethods)
 	})
@@ -157,7 +157,7 @@ func (r *request) describeGatewayToken(id *identity) error {
 	id.Method, id.gatewayToken, id.Expires = byKongOAuth2, t, int64(t.ExpiresAt)
 	application := r.findOAuth2Application(t)
 	if application == nil {
-		return errInactive
+		return idp.ErrInactive
 	}
 	claims := map[string]any{"active": true, "client_id": application.ClientID, "scope": t.Scope, "sub": cmp.Or(t.AuthenticatedUserID, application.ClientID)}
 	if t.ExpiresIn > 0 {

@@ -2,7 +2,6 @@ package openidconnect
 
 import (
 	"errors"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -10,8 +9,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
-	"github.com/sluice-gateway/sluice/shared/pdk/relay"
-	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
 // extraValues are configured headers or arguments to add to a call to the provider.
@@ -65,8 +63,8 @@ func newCallExtras(c *config) callExtras {
 // newCall prepares a call to the provider on behalf of the selected OAuth client. Callers set the OAuth
 // arguments afterwards, so values copied from the request cannot override them.
 func (r *request) newCall(e *endpointExtras) *idp.Call {
-	c := &idp.Call{Now: r.x.Start, Client: &r.clients[r.client], Auth: e.auth, Args: url.Values{}, Header: http.Header{}}
-	c.Origin = relay.TracedOriginOf(r.x)
+	c := idp.NewCall(r.x, &r.clients[r.client])
+	c.Auth = e.auth
 	if r.TLSClientAuthCertID != "" {
 		c.Certificate, _ = r.x.View.ByID(entity.Certificates, r.TLSClientAuthCertID).(*entity.Certificate)
 	}
@@ -113,7 +111,7 @@ func (r *request) introspectionCall(token string) *idp.Call {
 func (r *request) introspect(id *identity) error {
 	c := r.introspectionCall(id.Access)
 	shared := r.sharedIntrospection(c)
-	result, found := shared.load(r.now)
+	result, found := shared.Load(r.now)
 	if !found {
 		var err error
 		if result.Body, err = r.provider.Introspect(c); err != nil {
@@ -121,14 +119,11 @@ func (r *request) introspect(id *identity) error {
 		}
 		result.Until = r.cacheExpiry(r.CacheIntrospection, gjson.Get(result.Body, "exp").Int())
 	}
-	if active := gjson.Get(result.Body, "active").Type; active == gjson.False || r.IntrospectionCheckActive && active != gjson.True {
-		return errInactive
-	}
-	if strings.HasPrefix(strings.ToLower(gjson.Get(result.Body, "token_type").Str), "refresh") {
-		return errors.New("a refresh token is not an access token")
+	if err := idp.CheckActive(result.Body, r.IntrospectionCheckActive); err != nil {
+		return err
 	}
 	if !found {
-		shared.store(result, r.now)
+		shared.Store(result, r.now)
 	}
 	id.Introspection, id.freshUntil = result.Body, min(id.freshUntil, result.Until)
 	return nil

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
-	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -114,7 +114,7 @@ func checkHeaderNames(o schema.Object) error {
 		}
 		for _, v := range asList(o[field]) {
 			spec, isText := v.(string)
-			if name, _ := splitHeaderSpec(spec); isText && !httpguts.ValidHeaderFieldName(name) {
+			if name, _ := idp.SplitHeaderSpec(spec); isText && !httpguts.ValidHeaderFieldName(name) {
 				return schema.Violate(field, fmt.Sprintf("%q is not a valid header name", spec))
 			}
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
 	"github.com/sluice-gateway/sluice/shared/pdk/websession"
-	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
 const (
@@ -69,12 +69,12 @@ func (p *plugin) buildSessions(env pdk.Env) (err error) {
 	if p.SessionStorage == "redis" {
 		s.redis = redis.Shared(env, &p.Redis.Config)
 	}
-	s.context = digest(strings.TrimSuffix(p.provider.Issuer, "/"), p.SessionAudience, p.SessionStorage)
+	s.context = idp.Digest(strings.TrimSuffix(p.provider.Issuer, "/"), p.SessionAudience, p.SessionStorage)
 	switch {
 	case p.SessionSecret == nil:
 		// Without session_secret, all configs share one generated key. Add the token endpoints to the
 		// context, so that a config with another endpoint cannot issue sessions for this one.
-		s.context = digest(s.context, p.Token, p.MTLSToken)
+		s.context = idp.Digest(s.context, p.Token, p.MTLSToken)
 	case *p.SessionSecret != "": // "" means an unresolved vault reference; the cipher then stays nil
 		s.cipher, err = websession.NewCipher(*p.SessionSecret)
 	}

@@ -3,19 +3,12 @@ package openidconnect
 import (
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 	"github.com/sluice-gateway/sluice/shared/pdk/websession"
-)
-
-const (
-	// maxBodyBytes is the size of the largest request body that is searched for arguments.
-	maxBodyBytes = 1 << 20
-	// maxCredentialBytes is the maximum length of a token or password.
-	maxCredentialBytes = 32 << 10
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
 // credentialSource records where a credential was found: the location (header, cookie, query or body) and up to
@@ -50,11 +43,7 @@ func (r *request) parsedBody() *payload.Payload {
 		return r.body
 	}
 	r.bodyRead = true
-	if contentType := r.x.Request.Header.Get("Content-Type"); payload.KindOf(contentType) != payload.None && !r.x.IsGRPC() {
-		if raw, err := r.x.BufferBody(maxBodyBytes); err == nil && len(raw) > 0 {
-			r.body, _ = payload.ParseFor(r.x, contentType, raw) // a malformed body has no arguments
-		}
-	}
+	r.body = idp.BodyArguments(r.x)
 	return r.body
 }
 
@@ -102,15 +91,14 @@ func (r *request) useClient(id string) bool {
 }
 
 func (r *request) bearerToken() (token string) {
-	const scheme = "bearer "
 	headers := []string{"Authorization", "Access-Token", "X-Access-Token"}
 	if r.BearerTokenHeaderName != "" {
 		headers = []string{r.BearerTokenHeaderName}
 	}
 	for _, name := range headers {
 		token, r.source = r.findValue(name, r.BearerTokenParamType, "header")
-		if len(token) > len(scheme) && pdk.EqualFold(token[:len(scheme)], scheme) {
-			return strings.TrimSpace(token[len(scheme):])
+		if bare, found := idp.CutBearer(token); found {
+			return bare
 		}
 		if token != "" && !pdk.EqualFold(name, "Authorization") {
 			return token

@@ -1,8 +1,6 @@
 package openidconnect
 
-import (
-	"github.com/sluice-gateway/sluice/shared/schema"
-)
+import "github.com/sluice-gateway/sluice/shared/schema"
 
 // credentialFields returns the fields that select the accepted credentials and how they are verified.
 func credentialFields() []schema.Field {

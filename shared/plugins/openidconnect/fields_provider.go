@@ -35,11 +35,6 @@ func providerFields() []schema.Field {
 		boolField("ssl_verify", true, "Verifies the provider's TLS certificate."),
 		schema.UUID().Named("tls_client_auth_cert_id").Described("ID of the certificate entity for mTLS client authentication."),
 		boolField("tls_client_auth_ssl_verify", true, "Verifies the provider's TLS certificate on mTLS calls."),
-		urlField("http_proxy", "Forward proxy for http endpoints."),
-		stringField("http_proxy_authorization", nil, "Proxy-Authorization value for http_proxy.").AsReferenceable().AsEncrypted(),
-		urlField("https_proxy", "Forward proxy for https endpoints."),
-		stringField("https_proxy_authorization", nil, "Proxy-Authorization value for https_proxy.").AsReferenceable().AsEncrypted(),
-		stringField("no_proxy", nil, "Comma-separated hosts and domains that bypass the proxies."),
 	}
 }
 

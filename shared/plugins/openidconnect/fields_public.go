@@ -18,4 +18,4 @@ const publicFields = `
 	token_post_args_client introspection_hint introspection_token_param_name introspection_headers_names introspection_headers_client
 	introspection_post_args_names introspection_post_args_client introspection_post_args_client_headers userinfo_headers_names
 	userinfo_headers_client userinfo_query_args_names userinfo_query_args_client revocation_token_param_name discovery_headers_names
-	no_proxy response_type redis.prefix redis.socket`
+	response_type redis.prefix redis.socket`

@@ -12,7 +12,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/tidwall/gjson"
 
-	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
 // tryGrants exchanges a refresh token, a password or client credentials for tokens.
@@ -24,12 +24,12 @@ func (r *request) tryGrants() (*identity, error) {
 	user := r.findSecretPair(byPassword, r.PasswordParamType, "username", "password")
 	caller := r.findSecretPair(byClientCredentials, r.ClientCredentialsParamType, "client_id", "client_secret")
 	if refresh == "" && user.name == "" && caller.name == "" {
-		return nil, errNoCredential
+		return nil, idp.ErrNoCredential
 	}
-	if max(len(refresh), len(user.name)+len(user.secret), len(caller.name)+len(caller.secret)) > maxCredentialBytes {
+	if max(len(refresh), len(user.name)+len(user.secret), len(caller.name)+len(caller.secret)) > idp.MaxCredentialBytes {
 		return nil, errors.New("credential too long")
 	}
-	granted, err := r.cachedIdentity("grant", digest(refresh, user.name, user.secret, caller.name, caller.secret), func() (*identity, error) {
+	granted, err := r.cachedIdentity("grant", idp.Digest(refresh, user.name, user.secret, caller.name, caller.secret), func() (*identity, error) {
 		if refresh != "" {
 			return r.refreshGrant(strings.Clone(refresh))
 		}

@@ -2,23 +2,18 @@ package openidconnect
 
 import (
 	"encoding/base64"
-	"net/http"
 	"slices"
 	"strings"
 
-	"github.com/tidwall/gjson"
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/pdk/websession"
-	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
 const headerGroups = "X-Authenticated-Groups"
-
-// consumerHeaders are set by whichever plugin authenticates the request.
-var consumerHeaders = []string{auth.HeaderID, auth.HeaderCustomID, auth.HeaderUsername, auth.HeaderCredential, auth.HeaderAnonymous}
 
 // headerRule sets a header to a value derived from an identity. If the value is "", the header is not
 // set.
@@ -27,20 +22,9 @@ type headerRule struct {
 	value        func(*identity) string
 }
 
-// splitHeaderSpec reads a header name, or Kong's authorization:bearer and authorization:basic.
-func splitHeaderSpec(spec string) (name, scheme string) {
-	switch name, suffix, _ := strings.Cut(spec, ":"); strings.ToLower(suffix) {
-	case "bearer":
-		return http.CanonicalHeaderKey(name), "Bearer "
-	case "basic":
-		return http.CanonicalHeaderKey(name), "Basic "
-	}
-	return spec, ""
-}
-
 func (p *plugin) buildHeaderRules() {
 	add := func(upstream, downstream string, value func(*identity) string) {
-		if name, scheme := splitHeaderSpec(upstream); name != "" {
+		if name, scheme := idp.SplitHeaderSpec(upstream); name != "" {
 			p.upstreamRules = append(p.upstreamRules, headerRule{name, scheme, value})
 			// Do not strip Authorization. It is overwritten on success, and on failure other plugins
 			// may need it.
@@ -48,7 +32,7 @@ func (p *plugin) buildHeaderRules() {
 				p.reserved = append(p.reserved, name)
 			}
 		}
-		if name, scheme := splitHeaderSpec(downstream); name != "" {
+		if name, scheme := idp.SplitHeaderSpec(downstream); name != "" {
 			p.downstreamRules = append(p.downstreamRules, headerRule{name, scheme, value})
 		}
 	}
@@ -62,7 +46,7 @@ func (p *plugin) buildHeaderRules() {
 	p.upstreamRules = append(p.upstreamRules, headerRule{name: headerGroups, value: func(id *identity) string { return strings.Join(id.groups, ", ") }})
 
 	claim := func(path ...string) func(*identity) string {
-		return func(id *identity) string { return headerValue(id.claim(path...)) }
+		return func(id *identity) string { return idp.HeaderValue(id.claim(path...)) }
 	}
 	for i, name := range p.UpstreamHeadersNames {
 		add(name, "", claim(p.UpstreamHeadersClaims[i]))
@@ -77,7 +61,7 @@ func (p *plugin) buildHeaderRules() {
 		add("", h.Header, claim(h.Path...))
 	}
 	p.reserved = slices.Concat(p.reserved, websession.HeaderNames(p.SessionRequestHeaders), []string{p.UpstreamSessionIDHeader, "X-Consumer-Groups"})
-	for _, name := range slices.Concat(p.reserved, consumerHeaders) {
+	for _, name := range slices.Concat(p.reserved, idp.ConsumerHeaders) {
 		p.reservedFirstChars |= firstCharBit(name)
 	}
 }
@@ -100,24 +84,6 @@ func encodeKey(k *idp.Key) string {
 	return encodeBase64(string(k.JSON))
 }
 
-// headerValue formats a claim as a header value. It joins arrays with commas and encodes objects in
-// base64. A value with control characters becomes "".
-func headerValue(claim gjson.Result) string {
-	switch {
-	case claim.IsObject():
-		return encodeBase64(claim.Raw)
-	case claim.IsArray():
-		var values []string
-		for _, element := range claim.Array() {
-			values = append(values, headerValue(element))
-		}
-		return strings.Join(values, ", ")
-	case httpguts.ValidHeaderFieldValue(claim.String()):
-		return claim.String()
-	}
-	return ""
-}
-
 func applyRules(rules []headerRule, id *identity) (fields []pdk.Field) {
 	for _, rule := range rules {
 		if value := rule.value(id); value != "" && httpguts.ValidHeaderFieldValue(value) {
@@ -131,14 +97,14 @@ func applyRules(rules []headerRule, id *identity) (fields []pdk.Field) {
 // authentication plugin. Names with underscores are always removed, because plugins never use that
 // spelling.
 func (p *plugin) stripReservedHeaders(x *pdk.Exchange) {
-	identified := x.Consumer != nil || x.Credential.ID != "" || x.Credential.Token != ""
+	identified := idp.Identified(x)
 	x.Request.Header.DelFunc(func(f *pdk.Field) bool {
 		switch {
 		case firstCharBit(f.Name)&p.reservedFirstChars == 0:
 			return false
 		case auth.MatchesHeader(f.Name, p.reserved...):
 			return true
-		case auth.MatchesHeader(f.Name, consumerHeaders...):
+		case auth.MatchesHeader(f.Name, idp.ConsumerHeaders...):
 			return !identified || strings.Contains(f.Name, "_")
 		}
 		return auth.MatchesHeader(f.Name, headerGroups) && (len(x.Groups) == 0 || strings.Contains(f.Name, "_"))

@@ -2,10 +2,8 @@ package openidconnect
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/tidwall/gjson"
@@ -13,8 +11,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 	"github.com/sluice-gateway/sluice/shared/plugins/oauth2"
-	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
 )
 
 // tokenSet holds the tokens that result from authentication. Sessions store it.
@@ -82,45 +80,12 @@ func (id *identity) size() int {
 
 // accessClaim returns a claim about the access token.
 func (id *identity) accessClaim(path ...string) gjson.Result {
-	return findClaim(path, id.Introspection, id.accessClaims)
+	return idp.FindClaim(path, id.Introspection, id.accessClaims)
 }
 
 // claim returns a claim about the access token or the user.
 func (id *identity) claim(path ...string) gjson.Result {
-	return findClaim(path, id.Introspection, id.accessClaims, id.idClaims, id.userInfo)
-}
-
-func findClaim(path []string, objects ...string) gjson.Result {
-	for _, object := range objects {
-		if object == "" || len(path) == 0 {
-			continue
-		}
-		v := gjson.Parse(object)
-		for _, name := range path {
-			if v.Type != gjson.JSON { // only objects and arrays have members; gjson would otherwise parse a string's content as JSON
-				v = gjson.Result{}
-				break
-			}
-			v = v.Get(gjson.Escape(name))
-		}
-		if v.Type != gjson.Null {
-			return v
-		}
-	}
-	return gjson.Result{}
-}
-
-// claimValues returns the elements of an array, or the words of a scalar.
-func claimValues(v gjson.Result) (values []string) {
-	if v.Type != gjson.JSON {
-		return strings.FieldsFunc(v.String(), func(c rune) bool { return c == ' ' })
-	}
-	for _, element := range v.Array() {
-		if element.Type != gjson.JSON && element.String() != "" {
-			values = append(values, element.String())
-		}
-	}
-	return values
+	return idp.FindClaim(path, id.Introspection, id.accessClaims, id.idClaims, id.userInfo)
 }
 
 // applyTimeClaims restricts the identity's validity period to the exp, nbf and iat claims of its access
@@ -128,12 +93,11 @@ func claimValues(v gjson.Result) (values []string) {
 func (id *identity) applyTimeClaims() error {
 	for _, object := range []string{id.accessClaims, id.Introspection} {
 		for _, name := range []string{"exp", "nbf", "iat"} {
-			v := gjson.Get(object, name)
-			seconds := int64(min(max(v.Num, 1), 1<<40))
+			seconds, err := idp.TimeClaim(object, name)
 			switch {
-			case v.Type == gjson.Null:
-			case v.Type != gjson.Number:
-				return fmt.Errorf("the %s claim is not a number", name)
+			case err != nil:
+				return err
+			case seconds == 0:
 			case name == "exp":
 				id.Expires = min(seconds, cmp.Or(id.Expires, seconds))
 			case name == "nbf" && id.Method&byAccessToken != 0:
@@ -180,9 +144,9 @@ func (r *request) completeIdentity(id *identity) (*identity, error) {
 			id.consumerNames = append(id.consumerNames, v.String())
 		}
 	}
-	id.consumerGroupNames = claimValues(id.claim(r.ConsumerGroupsClaim...))
-	id.groups = slices.Clip(claimValues(id.claim(r.AuthenticatedGroupsClaim...)))
-	name := headerValue(id.claim(r.CredentialClaim...))
+	id.consumerGroupNames = idp.ClaimValues(id.claim(r.ConsumerGroupsClaim...))
+	id.groups = slices.Clip(idp.ClaimValues(id.claim(r.AuthenticatedGroupsClaim...)))
+	name := idp.HeaderValue(id.claim(r.CredentialClaim...))
 	id.credential = pdk.Credential{ID: name, Key: name, Token: id.Access}
 	// The ID token counts only if the access token is opaque, so that a login and its bearer token are one caller.
 	id.claimsDigest = auth.ClaimsDigest(id.Introspection, cmp.Or(id.accessClaims, id.idClaims), id.userInfo)

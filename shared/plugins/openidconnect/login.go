@@ -14,7 +14,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/websession"
-	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
 // canLogin reports whether the caller can be sent to the provider's login page.
@@ -144,7 +144,7 @@ func (r *request) checkParameters(m *idp.Metadata) error {
 	case !r.VerifyParameters:
 	case m.ResponseModes != nil && !slices.Contains(m.ResponseModes, r.ResponseMode):
 		return fmt.Errorf("the provider does not list response_mode %q", r.ResponseMode)
-	case m.Scopes != nil && len(r.Scopes) > 0 && !satisfiesRequirement(m.Scopes, strings.Join(r.Scopes, " ")):
+	case m.Scopes != nil && len(r.Scopes) > 0 && !idp.Satisfies(m.Scopes, strings.Join(r.Scopes, " ")):
 		return fmt.Errorf("the provider does not list all of the scopes %q", r.Scopes)
 	}
 	return nil

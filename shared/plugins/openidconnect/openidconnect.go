@@ -26,7 +26,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
 	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
-	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
 // Plugin is the openid-connect plugin.
@@ -49,7 +49,7 @@ type plugin struct {
 	realm    string
 
 	baseScope    tokencache.Scope
-	cache        *identityCache
+	cache        *idp.Cache[identity]
 	clusterCache *redis.Client // nil if the cluster cache is disabled
 
 	records  *recordStore
@@ -71,14 +71,13 @@ func build(env pdk.Env, raw json.RawMessage) (pdk.Phases, error) {
 	if p.clients, err = newClients(&p.config); err != nil || env.Validating() {
 		return pdk.Phases{}, err
 	}
-	key, err := pdk.SharedKey(&p.Config)
+	p.provider, err = idp.Shared(env, &p.Config)
 	if err != nil {
 		return pdk.Phases{}, err
 	}
-	roots, log, control, size := env.TrustedRoots(), env.Logger(), env.Control(), env.CacheSize()/4
-	p.provider, _ = env.Shared("provider/"+key, func() any { return idp.New(&p.Config, roots, log) }).(*idp.Provider)
+	log, control := env.Logger(), env.Control()
 	p.records, _ = env.Shared("records", func() any { return newRecordStore(control, log) }).(*recordStore)
-	p.cache, _ = env.Shared("identities", func() any { return &identityCache{Cache: tokencache.New[cacheEntry](size)} }).(*identityCache)
+	p.cache = idp.SharedCache[identity](env)
 	// Scope cache entries by the raw config. Identical configs then share entries, and any config
 	// change invalidates them.
 	p.baseScope = p.baseScope.With(string(raw))
@@ -156,7 +155,7 @@ func (r *request) handle() error {
 	}
 	id, err := r.authenticate()
 	if err != nil {
-		if errors.Is(err, errNoCredential) && r.canLogin() {
+		if errors.Is(err, idp.ErrNoCredential) && r.canLogin() {
 			return r.startLogin()
 		}
 		if errors.Is(err, errRestartLogin) {
@@ -211,11 +210,7 @@ func (r *request) admitIdentity(id *identity, consumer *entity.Consumer, groups 
 	if r.HideCredentials {
 		r.hideCredential()
 	}
-	credential := id.credential
-	if consumer != nil {
-		credential.ConsumerID = consumer.ID
-	}
-	auth.Succeed(r.x, consumer, credential)
+	idp.Admit(r.x, consumer, id.credential)
 	r.x.DistinguishCaller("claims", id.claimsDigest)
 	if groups != nil {
 		r.x.ConsumerGroups = groups

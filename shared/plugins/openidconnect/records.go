@@ -16,7 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
 	"github.com/sluice-gateway/sluice/shared/pdk/websession"
-	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -70,10 +70,10 @@ func stateKey(state string) string { return "state:" + state }
 func (r *request) revocationKey(token string) string {
 	if parts := strings.Split(token, "."); len(parts) == 3 && idp.IsJWT(token) {
 		if claims, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(parts[1], "=")); err == nil {
-			return "jwt:" + digest(r.x.Workspace, string(claims))
+			return "jwt:" + idp.Digest(r.x.Workspace, string(claims))
 		}
 	}
-	return "token:" + digest(r.x.Workspace, token)
+	return "token:" + idp.Digest(r.x.Workspace, token)
 }
 
 // recordStore reads records from the node's configuration and writes them through the control plane.

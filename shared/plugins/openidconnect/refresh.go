@@ -8,6 +8,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
 // refreshGraceSeconds is how long the result of a token refresh is cached for requests that still have
@@ -36,7 +37,7 @@ func (r *request) refreshSession(old *identity) (*identity, error) {
 	}
 	// The cache scope omits the config, so routes that share a session also share its refresh.
 	scope := tokencache.Scope(0).With(r.sessions.context).With(r.x.Workspace)
-	fresh, err := r.cachedIdentityInScope(scope, digest(old.Refresh, old.Access), true, func() (*identity, error) {
+	fresh, err := r.cachedIdentityInScope(scope, idp.Digest(old.Refresh, old.Access), true, func() (*identity, error) {
 		id, err := r.refreshGrant(old.Refresh)
 		if err == nil {
 			id.freshUntil = min(r.now+refreshGraceSeconds, cmp.Or(id.Expires, math.MaxInt64))

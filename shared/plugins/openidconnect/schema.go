@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -23,7 +23,7 @@ var pluginSchema = &schema.Schema{
 func configField() schema.Field {
 	fields := slices.Concat(
 		credentialFields(), claimFields(), loginFields(), sessionFields(), headerFields(), errorFields(),
-		clientFields(), providerFields(), cacheFields(), unsupportedFields(),
+		clientFields(), providerFields(), idp.ProxyFields(), cacheFields(), unsupportedFields(),
 	)
 	// The plugin reference follows the schema's order, so the most common fields come first.
 	first := []string{"issuer", "client_id", "client_secret", "client_auth", "auth_methods", "scopes", "redirect_uri", "audience_required"}

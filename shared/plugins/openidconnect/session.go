@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/websession"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
 // session is the first part of a session cookie. The tokens are encrypted separately, so that extending
@@ -65,7 +66,7 @@ func (r *request) startSession(id *identity) error {
 		}
 	}
 	r.session = session{Client: id.Client, LoggedIn: r.now, Session: websession.Session{
-		ID: websession.NewID(), Audience: r.SessionAudience, Subject: headerValue(id.claim("sub")), Created: r.now, Rolled: r.now, Touched: r.now,
+		ID: websession.NewID(), Audience: r.SessionAudience, Subject: idp.HeaderValue(id.claim("sub")), Created: r.now, Rolled: r.now, Touched: r.now,
 	}}
 	err := r.storeTokens(id.tokenSet, true)
 	if err == nil {

@@ -9,7 +9,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
-	"github.com/sluice-gateway/sluice/shared/plugins/openidconnect/internal/idp"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
 // lockPollInterval is how often a node tries to lock a session that another node is refreshing.
@@ -22,7 +22,7 @@ func (r *request) withRedis(kind, id string, command func(ctx context.Context, c
 		return nil
 	}
 	if r.SessionHashStorageKey {
-		id = digest(id)
+		id = idp.Digest(id)
 	}
 	ctx, stop := c.Context()
 	defer stop()

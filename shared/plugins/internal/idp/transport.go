@@ -1,6 +1,7 @@
 package idp
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"maps"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/tlsclient"
@@ -25,31 +27,13 @@ const (
 
 func (p *Provider) newTransport(verify bool) *http.Transport {
 	t, _ := tlsclient.HTTP(tlsclient.HTTPOptions{
-		Connect: p.Timeout, Idle: 30 * time.Second, Verify: verify, Roots: p.roots, Proxy: p.proxy,
+		Connect: p.Timeout, Idle: cmp.Or(p.config.IdleTimeout, 30*time.Second), Verify: verify, Roots: p.roots, Proxy: p.proxy,
 	}).Transport.(*http.Transport)
 	t.DisableKeepAlives, t.MaxConnsPerHost = !p.config.Keepalive, maxConnections
 	if value := p.config.HTTPSProxyAuthorization; value != "" {
 		t.ProxyConnectHeader = http.Header{"Proxy-Authorization": {value}}
 	}
 	return t
-}
-
-// proxy returns the forward proxy for a request, or nil.
-func (p *Provider) proxy(r *http.Request) (*url.URL, error) {
-	address := p.config.HTTPProxy
-	if r.URL.Scheme == "https" {
-		address = p.config.HTTPSProxy
-	}
-	for domain := range strings.SplitSeq(strings.ToLower(p.config.NoProxy), ",") {
-		domain = strings.Trim(domain, " .")
-		if domain == "*" || domain != "" && strings.HasSuffix("."+strings.ToLower(r.URL.Hostname()), "."+domain) {
-			address = ""
-		}
-	}
-	if address == "" {
-		return nil, nil
-	}
-	return url.Parse(address)
 }
 
 // mutualTransport is an HTTP transport that presents a client certificate. It is replaced when the
@@ -76,6 +60,21 @@ func (p *Provider) transportWith(c *entity.Certificate) (*http.Transport, error)
 		old.CloseIdleConnections()
 	}
 	return t, nil
+}
+
+// PresentCertificate makes fetches of keys present the configured client certificate, if there is one,
+// in the version that view has.
+func (p *Provider) PresentCertificate(view pdk.View) error {
+	if p.config.TLSClientAuthCertID == "" {
+		return nil
+	}
+	certificate, _ := view.ByID(entity.Certificates, p.config.TLSClientAuthCertID).(*entity.Certificate)
+	t, err := p.transportWith(certificate)
+	if err != nil {
+		return Unavailable("client certificate", err)
+	}
+	p.documents.Store(t)
+	return nil
 }
 
 type roundTripper func(*http.Request) (*http.Response, error)

@@ -38,6 +38,8 @@ type Client struct {
 	Algorithm string
 	// JWK is the private key for PrivateKeyJWT.
 	JWK json.RawMessage
+	// Authorization is a ready-made Authorization header, for a client without an ID.
+	Authorization string
 }
 
 // Assertion returns a single-use client assertion (RFC 7523) for SecretJWT or PrivateKeyJWT.
@@ -84,6 +86,9 @@ func (c *Call) method() string {
 // authenticate adds the client's credentials to a call. audience is that of an assertion. If rawBasic
 // is set, Basic credentials are not form-encoded.
 func (c *Call) authenticate(audience string, rawBasic bool) error {
+	if c.Client.Authorization != "" {
+		c.Header.Set("Authorization", c.Client.Authorization)
+	}
 	switch method := c.method(); method {
 	case SecretBasic:
 		id, secret := c.Client.ID, c.Client.Secret

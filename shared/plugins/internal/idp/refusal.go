@@ -36,11 +36,12 @@ func (r *Refusal) Error() string {
 // caller's credential.
 func (c *Call) statusError(endpoint string, status int, body []byte) error {
 	r := &Refusal{Status: status, Code: gjson.GetBytes(body, "error").Str, description: gjson.GetBytes(body, "error_description").Str}
+	hasHeader := c.Client.Authorization != ""
 	switch {
-	case c.FromCaller || c.Client.ID == "" || endpoint == userInfoEndpoint:
+	case c.FromCaller || (c.Client.ID == "" && !hasHeader) || endpoint == userInfoEndpoint:
 	case endpoint == introspectionEndpoint:
 		// An unknown token gets status 200 (RFC 7662, section 2.3). Public clients cannot introspect.
-		r.OfClient = c.method() != None && r.Code != "invalid_token" &&
+		r.OfClient = (hasHeader || c.method() != None) && r.Code != "invalid_token" &&
 			(status == http.StatusUnauthorized || status == http.StatusForbidden || r.Code == "invalid_client")
 	default:
 		// For a wrong secret, Keycloak sends unauthorized_client, and Auth0 access_denied with status 401.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
@@ -30,6 +31,11 @@ type Call struct {
 	// Origin is the request that causes the call. It does not cancel it: other requests wait for the same
 	// result, a code or refresh token works only once, and a logout must revoke its tokens.
 	Origin relay.Origin
+}
+
+// NewCall returns a call that client makes for a request.
+func NewCall(x *pdk.Exchange, client *Client) *Call {
+	return &Call{Now: x.Start, Client: client, Args: url.Values{}, Header: http.Header{}, Origin: relay.TracedOriginOf(x)}
 }
 
 // Grant calls the token endpoint with the grant_type in c.Args.

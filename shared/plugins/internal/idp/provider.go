@@ -1,9 +1,10 @@
 // Package idp is a client for an OpenID provider: discovery, signing keys, and the token,
-// introspection, userinfo, revocation and pushed authorization endpoints. It is independent of proxied
-// requests and sessions.
+// introspection, userinfo, revocation and pushed authorization endpoints. It also has the token checks
+// and caches that the OAuth plugins share.
 package idp
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/json"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
@@ -38,30 +40,41 @@ func Unavailable(operation string, err error) error {
 }
 
 // Config holds the plugin fields that describe the provider. Plugin configs with equal values share one
-// Provider. Timeout is in milliseconds. All other durations are in seconds.
+// Provider. Timeout is in milliseconds. Other numbers are in seconds.
 type Config struct {
 	Endpoints
-	Issuer                  string   `json:"issuer"`
-	UsingPseudoIssuer       bool     `json:"using_pseudo_issuer"`
-	DiscoveryHeadersNames   []string `json:"discovery_headers_names"`
-	DiscoveryHeadersValues  []string `json:"discovery_headers_values"`
-	JWKSEndpoint            string   `json:"jwks_endpoint"`
-	ExtraJWKSURIs           []string `json:"extra_jwks_uris"`
-	MTLSToken               string   `json:"mtls_token_endpoint"`
-	MTLSIntrospection       string   `json:"mtls_introspection_endpoint"`
-	MTLSRevocation          string   `json:"mtls_revocation_endpoint"`
-	RediscoveryLifetime     float64  `json:"rediscovery_lifetime"`
-	CacheTTL                float64  `json:"cache_ttl"`
-	Timeout                 float64  `json:"timeout"`
-	Keepalive               bool     `json:"keepalive"`
-	SSLVerify               bool     `json:"ssl_verify"`
-	TLSClientAuthCertID     string   `json:"tls_client_auth_cert_id"`
-	TLSClientAuthSSLVerify  bool     `json:"tls_client_auth_ssl_verify"`
-	HTTPProxy               string   `json:"http_proxy"`
-	HTTPProxyAuthorization  string   `json:"http_proxy_authorization"`
-	HTTPSProxy              string   `json:"https_proxy"`
-	HTTPSProxyAuthorization string   `json:"https_proxy_authorization"`
-	NoProxy                 string   `json:"no_proxy"`
+	Proxies
+	Issuer                 string   `json:"issuer"`
+	UsingPseudoIssuer      bool     `json:"using_pseudo_issuer"`
+	DiscoveryHeadersNames  []string `json:"discovery_headers_names"`
+	DiscoveryHeadersValues []string `json:"discovery_headers_values"`
+	JWKSEndpoint           string   `json:"jwks_endpoint"`
+	ExtraJWKSURIs          []string `json:"extra_jwks_uris"`
+	MTLSToken              string   `json:"mtls_token_endpoint"`
+	MTLSIntrospection      string   `json:"mtls_introspection_endpoint"`
+	MTLSRevocation         string   `json:"mtls_revocation_endpoint"`
+	RediscoveryLifetime    float64  `json:"rediscovery_lifetime"`
+	CacheTTL               float64  `json:"cache_ttl"`
+	Timeout                float64  `json:"timeout"`
+	Keepalive              bool     `json:"keepalive"`
+	SSLVerify              bool     `json:"ssl_verify"`
+	TLSClientAuthCertID    string   `json:"tls_client_auth_cert_id"`
+	TLSClientAuthSSLVerify bool     `json:"tls_client_auth_ssl_verify"`
+
+	// IdleTimeout closes unused connections. The default is 30s.
+	IdleTimeout time.Duration
+	// SecretKeys keeps the private and HMAC keys of key sets, which are otherwise skipped.
+	SecretKeys bool
+}
+
+// WithoutDiscovery returns the defaults for the server of one endpoint, which the caller then sets. A
+// timeout of 0 means 10000 milliseconds.
+func WithoutDiscovery(endpoint string, timeout float64, verify bool) *Config {
+	scheme, _, _ := strings.Cut(endpoint, "://")
+	return &Config{
+		Issuer: scheme + "://" + retry.ServerName(endpoint) + "/", UsingPseudoIssuer: true, RediscoveryLifetime: 30, CacheTTL: 3600,
+		Timeout: cmp.Or(timeout, 10000), Keepalive: true, SSLVerify: verify, TLSClientAuthSSLVerify: verify,
+	}
 }
 
 // Endpoints holds the provider's endpoint URLs. Their JSON names are the same in the plugin's config
@@ -104,12 +117,25 @@ type Provider struct {
 	mutual    atomic.Pointer[mutualTransport]
 	discovery *document[Metadata]
 	keySets   []*document[[]*Key]
+	// documents is the transport that fetches metadata and keys; nil means plain.
+	documents atomic.Pointer[http.Transport]
 	// assertsToIssuer and sendsRawBasic select the variants of client authentication that last worked.
 	assertsToIssuer, sendsRawBasic atomic.Bool
 
 	ctx     context.Context //nolint:containedctx // the lifetime of background fetches
 	stop    context.CancelFunc
 	fetches sync.WaitGroup
+}
+
+// Shared returns the provider that a plugin's configs with equal values of c share on a node.
+func Shared(node pdk.Node, c *Config) (*Provider, error) {
+	key, err := pdk.SharedKey(c)
+	if err != nil {
+		return nil, err
+	}
+	roots, log := node.TrustedRoots(), node.Logger()
+	p, _ := node.Shared("provider/"+key, func() any { return New(c, roots, log) }).(*Provider)
+	return p, nil
 }
 
 // New returns a provider that is contacted on first use. If roots is nil, the system CAs are used.
@@ -170,7 +196,8 @@ func (p *Provider) getJSON(address string, discoveryHeaders bool, into any) erro
 			header.Add(name, p.config.DiscoveryHeadersValues[i])
 		}
 	}
-	status, body, err := p.send(p.client(p.plain, relay.Origin{}, header), address, nil)
+	transport := cmp.Or(p.documents.Load(), p.plain)
+	status, body, err := p.send(p.client(transport, relay.Origin{}, header), address, nil)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ var Algorithms = []jose.SignatureAlgorithm{
 
 var errSignature = errors.New("invalid signature")
 
-// Key is a public signing key of the provider.
+// Key is a signing key of the provider.
 type Key struct {
 	// JSON is the JWK as published.
 	JSON []byte
@@ -39,6 +39,22 @@ func (p *Provider) Trusts(now time.Time, k *Key) bool {
 		set.cached(now)
 	}
 	return !k.retired.Load()
+}
+
+// SigningKey returns the first private or HMAC key of the key set whose alg is algorithm. It needs SecretKeys.
+func (p *Provider) SigningKey(now time.Time, algorithm string) (*jose.JSONWebKey, error) {
+	set := p.keySets[0]
+	keys, err := set.get(now)
+	if err != nil {
+		return nil, err
+	}
+	for _, k := range *keys {
+		if k.jwk.Algorithm == algorithm && !k.jwk.IsPublic() {
+			return &k.jwk, nil
+		}
+	}
+	set.startFetch(now, true)
+	return nil, Unavailable("keyset", errors.New("no private key has the alg "+algorithm))
 }
 
 // fetchKeys loads a key set; an empty address means the discovered jwks_uri. Keys in old that are no
@@ -73,7 +89,7 @@ func (p *Provider) fetchKeys(now time.Time, address string, old *[]*Key) (*[]*Ke
 		k := &Key{JSON: raw}
 		if i := slices.IndexFunc(before, func(k *Key) bool { return bytes.Equal(k.JSON, raw) }); i >= 0 {
 			keys = append(keys, before[i])
-		} else if k.jwk.UnmarshalJSON(withoutCertificates(raw)) == nil && k.jwk.IsPublic() && k.jwk.Use != "enc" {
+		} else if k.jwk.UnmarshalJSON(withoutCertificates(raw)) == nil && (k.jwk.IsPublic() || p.config.SecretKeys) && k.jwk.Use != "enc" {
 			keys = append(keys, k) // RFC 7517, section 5: keys that are not understood are skipped
 		}
 	}
@@ -133,11 +149,11 @@ func (t *JWT) Algorithm() string { return t.signed.Signatures[0].Header.Algorith
 // Symmetric reports whether the token claims an HMAC signature.
 func (t *JWT) Symmetric() bool { return strings.HasPrefix(t.Algorithm(), "HS") }
 
-// Verify checks a token's signature and returns the key that made it. HMAC signatures are
+// Verify checks a token's signature and returns the key that made it. Without SecretKeys, HMAC signatures are
 // checked against secret only, never against a published key, and have a nil Key. Keys and
 // URLs in the token's own header are ignored.
 func (p *Provider) Verify(now time.Time, t *JWT, secret string) (*Key, error) {
-	if t.Symmetric() {
+	if t.Symmetric() && !p.config.SecretKeys {
 		if _, err := t.signed.Verify([]byte(secret)); err != nil || secret == "" {
 			return nil, errSignature
 		}

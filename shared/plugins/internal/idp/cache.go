@@ -1,0 +1,84 @@
+package idp
+
+import (
+	"errors"
+	"strconv"
+
+	"golang.org/x/sync/singleflight"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
+)
+
+// Cache holds what a plugin has derived from tokens, for all of its configs on a node.
+type Cache[V any] struct {
+	ErrorLog
+	entries *tokencache.Cache[Entry[V]]
+	loads   singleflight.Group
+}
+
+// Entry is a value or a rejection.
+type Entry[V any] struct {
+	Value *V
+	// Until is the entry's expiry, in Unix seconds.
+	Until int64
+	// Bytes estimates the value's memory use.
+	Bytes int
+
+	err error
+}
+
+// Lookup identifies an entry and says how to treat a failure to load it.
+type Lookup struct {
+	Scope tokencache.Scope
+	Key   string
+	// SingleUse makes requests share a load whatever their hops.
+	SingleUse bool
+	// RejectionTTL is the seconds to cache a rejection.
+	// StaleTTL is the seconds to keep using an expired value while the provider is down.
+	RejectionTTL, StaleTTL int64
+}
+
+// SharedCache returns the plugin's cache, which takes at most a quarter of mem_cache_size.
+func SharedCache[V any](node pdk.Node) *Cache[V] {
+	size := node.CacheSize() / 4
+	c, _ := node.Shared("tokens", func() any { return &Cache[V]{entries: tokencache.New[Entry[V]](size)} }).(*Cache[V])
+	return c
+}
+
+// Find returns the cached value if it is fresh and still trusted, and otherwise calls load. Concurrent
+// misses share one load. A hit takes no lock and does not allocate.
+func (c *Cache[V]) Find(x *pdk.Exchange, l Lookup, trusted func(*V) bool, load func() (Entry[V], error)) (*V, error) {
+	now := x.Start.Unix()
+	old, found := c.entries.Get(l.Scope, l.Key)
+	if old.Value != nil && !trusted(old.Value) {
+		old = Entry[V]{}
+	}
+	if now < old.Until {
+		return old.Value, old.err
+	}
+	hops := ""
+	if !l.SingleUse {
+		hops = relay.OriginOf(x).SharingKey()
+	}
+	result, err, _ := c.loads.Do(strconv.FormatUint(uint64(l.Scope), 36)+" "+hops+" "+l.Key, func() (any, error) {
+		if e, _ := c.entries.Get(l.Scope, l.Key); e.Value != nil && now < e.Until && trusted(e.Value) {
+			return e.Value, nil // another load has just finished
+		}
+		e, err := load()
+		outage := errors.Is(err, ErrUnavailable)
+		switch {
+		case err == nil && now < e.Until:
+			c.entries.Put(l.Scope, l.Key, e, e.Bytes)
+		case errors.Is(err, relay.ErrLoop): // a client can provoke it, so it must not extend an old result
+		case outage && old.Value != nil && now < old.Until+l.StaleTTL:
+			return old.Value, nil
+		case err != nil && !outage && (found || l.RejectionTTL > 0):
+			c.entries.Put(l.Scope, l.Key, Entry[V]{err: err, Until: now + l.RejectionTTL}, len(err.Error()))
+		}
+		return e.Value, err
+	})
+	value, _ := result.(*V)
+	return value, err
+}

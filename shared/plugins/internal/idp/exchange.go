@@ -1,0 +1,64 @@
+package idp
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+)
+
+// maxBodyBytes is the size of the largest request body that is searched for arguments.
+const maxBodyBytes = 1 << 20
+
+// ConsumerHeaders are set by whichever plugin authenticates the request.
+var ConsumerHeaders = []string{auth.HeaderID, auth.HeaderCustomID, auth.HeaderUsername, auth.HeaderCredential, auth.HeaderAnonymous}
+
+// BodyArguments returns the parsed request body, or nil if it has no arguments.
+func BodyArguments(x *pdk.Exchange) *payload.Payload {
+	contentType := x.Request.Header.Get("Content-Type")
+	if payload.KindOf(contentType) == payload.None || x.IsGRPC() {
+		return nil
+	}
+	raw, err := x.BufferBody(maxBodyBytes)
+	if err != nil || len(raw) == 0 {
+		return nil
+	}
+	body, _ := payload.ParseFor(x, contentType, raw) // a malformed body has no arguments
+	return body
+}
+
+// Caller returns the credential of a verified token, and the value for [pdk.Exchange.DistinguishCaller].
+// claims are the JSON objects that describe the token.
+func Caller(token string, claims ...string) (credential pdk.Credential, distinction string) {
+	claim := func(name string) string { return HeaderValue(FindClaim([]string{name}, claims...)) }
+	user := cmp.Or(claim("sub"), claim("username"))
+	credential = pdk.Credential{ID: cmp.Or(user, claim("client_id")), Key: cmp.Or(claim("username"), user), Token: strings.Clone(token)}
+	if user == "" {
+		return credential, Digest(token) // different users may have equal claims
+	}
+	return credential, auth.ClaimsDigest(claims...)
+}
+
+// Admit authenticates a request with a token's credential. consumer may be nil.
+func Admit(x *pdk.Exchange, consumer *entity.Consumer, credential pdk.Credential) {
+	if consumer != nil {
+		credential.ConsumerID = consumer.ID
+	}
+	auth.Succeed(x, consumer, credential)
+}
+
+// Identified reports whether a plugin has authenticated the request, if only as anonymous.
+func Identified(x *pdk.Exchange) bool {
+	return x.Consumer != nil || x.Credential.ID != "" || x.Credential.Token != ""
+}
+
+// StripUnverifiedIdentity removes the consumer headers that the client sent, for a request that passes
+// without a token.
+func StripUnverifiedIdentity(x *pdk.Exchange) {
+	if !Identified(x) {
+		auth.StripHeaders(x, ConsumerHeaders...)
+	}
+}

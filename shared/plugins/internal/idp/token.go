@@ -1,0 +1,69 @@
+package idp
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// MaxCredentialBytes is the maximum length of a token or password.
+const MaxCredentialBytes = 32 << 10
+
+// CutBearer returns a header value without the scheme Bearer, and whether it had that scheme.
+func CutBearer(value string) (token string, found bool) {
+	const scheme = "bearer "
+	if len(value) > len(scheme) && pdk.EqualFold(value[:len(scheme)], scheme) {
+		return strings.TrimSpace(value[len(scheme):]), true
+	}
+	return value, false
+}
+
+// CheckSyntax refuses a text that cannot be a token.
+func CheckSyntax(token string) error {
+	if len(token) > MaxCredentialBytes || strings.ContainsFunc(token, func(c rune) bool { return c <= ' ' || c > '~' }) {
+		return errors.New("malformed token")
+	}
+	return nil
+}
+
+// CheckActive checks that an introspection response describes an active access token. Unless strict is
+// set, the response may omit "active".
+func CheckActive(response string, strict bool) error {
+	if active := gjson.Get(response, "active").Type; active == gjson.False || (strict && active != gjson.True) {
+		return ErrInactive
+	}
+	if strings.HasPrefix(strings.ToLower(gjson.Get(response, "token_type").Str), "refresh") {
+		return errors.New("a refresh token is not an access token")
+	}
+	return nil
+}
+
+// IntrospectActive returns the introspection response for an active access token. hint may be "".
+func (p *Provider) IntrospectActive(c *Call, token, hint string) (string, error) {
+	c.Args.Set("token", token)
+	if hint != "" {
+		c.Args.Set("token_type_hint", hint)
+	}
+	response, err := p.Introspect(c)
+	if err != nil {
+		return "", err
+	}
+	return response, CheckActive(response, true)
+}
+
+// Validity is the period in which a token is accepted, in Unix seconds. A zero bound does not apply.
+type Validity struct{ NotBefore, Expires, Leeway int64 }
+
+// Check returns an error if now is outside the period.
+func (v Validity) Check(now int64) error {
+	switch {
+	case v.Expires != 0 && now >= v.Expires+v.Leeway:
+		return ErrExpired
+	case now+v.Leeway < v.NotBefore:
+		return ErrNotYetValid
+	}
+	return nil
+}
