@@ -52,6 +52,7 @@ var partialSlots = map[string]PartialSlot{
 	"proxy-cache-advanced":      {PartialRedisEE, "config.redis"},
 	"rate-limiting-advanced":    {PartialRedisEE, "config.redis"},
 	"service-protection":        {PartialRedisEE, "config.redis"},
+	"upstream-oauth":            {PartialRedisEE, "config.cache.redis"},
 	"ai-proxy-advanced":         {PartialModel, "config.targets[]"},
 	"ai-request-transformer":    {PartialModel, "config.llm"},
 	"ai-response-transformer":   {PartialModel, "config.llm"},

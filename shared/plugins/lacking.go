@@ -7,10 +7,10 @@ var lacking = strings.Fields(`ace ai-a2a-proxy ai-aws-guardrails ai-azure-conten
 	ai-lakera-guard ai-llm-as-judge ai-mcp-oauth2 ai-mcp-proxy ai-prompt-compressor ai-rag-injector ai-sanitizer
 	ai-semantic-cache ai-semantic-prompt-guard ai-semantic-response-guard app-dynamics confluent confluent-consume
 	datakit degraphql graphql-proxy-cache-advanced graphql-rate-limiting-advanced
-	header-cert-auth injection-protection jq jwe-decrypt jwt-signer kafka-consume kafka-log kafka-upstream
-	key-auth-enc konnect-application-auth metering-and-billing oauth2-introspection request-callout
+	header-cert-auth injection-protection jq jwe-decrypt kafka-consume kafka-log kafka-upstream
+	key-auth-enc konnect-application-auth metering-and-billing request-callout
 	saml solace-consume solace-log solace-upstream statsd-advanced
-	tls-handshake-modifier tls-metadata-headers upstream-oauth vault-auth websocket-size-limit websocket-validator
+	tls-handshake-modifier tls-metadata-headers vault-auth websocket-size-limit websocket-validator
 	xml-threat-protection`)
 
 // lackingErrors returns the error for a config of each such plugin. A custom plugin may still have the name.

@@ -38,9 +38,12 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/httplog"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/exittransformer"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/forwardproxy"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/introspection"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/jsonthreat"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/jwtsigner"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/nginxdirectives"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/routebyheader"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/upstreamoauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/upstreamtimeout"
 	"github.com/sluice-gateway/sluice/shared/plugins/iprestriction"
 	"github.com/sluice-gateway/sluice/shared/plugins/jwt"
@@ -103,9 +106,11 @@ var All = []*pdk.Plugin{
 	withHints(hmacauth.Plugin, hmacauth.Hints),
 	withHints(htpasswdauth.Plugin, htpasswdauth.Hints),
 	withHints(httplog.Plugin, httplog.Hints),
+	withHints(introspection.Plugin, introspection.Hints),
 	withHints(iprestriction.Plugin, iprestriction.Hints),
 	withHints(jsonthreat.Plugin, jsonthreat.Hints),
 	withHints(jwt.Plugin, jwt.Hints),
+	withHints(jwtsigner.Plugin, jwtsigner.Hints),
 	withHints(keyauth.Plugin, keyauth.Hints),
 	withHints(ldapauth.Plugin, ldapauth.Hints),
 	withHints(ldapauth.Advanced, ldapauth.AdvancedHints),
@@ -141,6 +146,7 @@ var All = []*pdk.Plugin{
 	withHints(syslog.Plugin, syslog.Hints),
 	withHints(tcplog.Plugin, tcplog.Hints),
 	withHints(udplog.Plugin, udplog.Hints),
+	withHints(upstreamoauth.Plugin, upstreamoauth.Hints),
 	withHints(upstreamtimeout.Plugin, upstreamtimeout.Hints),
 	withHints(zipkin.Plugin, zipkin.Hints),
 	withHints(function.Post, function.PostHints),

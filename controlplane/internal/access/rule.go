@@ -27,7 +27,8 @@ type Rule struct {
 // gatewayRoots are the first segments of gateway-wide endpoints. A rule of the default workspace grants
 // access to one only by naming it explicitly.
 var gatewayRoots = []string{
-	"acme", "acme_storage", "admin-tokens", "audit", "ca_certificates", "cache", "clustering", "config", "debug", "history", "listeners", "rollouts", "sessions", "workspaces",
+	"acme", "acme_storage", "admin-tokens", "audit", "ca_certificates", "cache", "clustering", "config", "debug", "history",
+	"jwt-signer", "listeners", "rollouts", "sessions", "workspaces",
 }
 
 // nonEntityRoots are the first segments of endpoints whose data bulk endpoints do not expose.

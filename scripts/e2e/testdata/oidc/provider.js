@@ -32,6 +32,7 @@ const provider = new Provider(`http://localhost:${port}`, {
   clients,
   clientAuthMethods: clients.map((c) => c.client_id),
   jwks: { keys: [{ ...signingKey, kid: randomUUID() }] },
+  enabledJWA: { clientAuthSigningAlgValues: ['HS256', 'HS512', 'RS256'] },
   cookies: { keys: [secret] },
   claims: { openid: ['sub', 'groups'], email: ['email'] },
   findAccount: (_, id) => ({ accountId: id, claims: () => ({ sub: id, email: `${id}@example.test`, groups: { manager: groups, operator: ['/platform'] }[id] ?? [] }) }),

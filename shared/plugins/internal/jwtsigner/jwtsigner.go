@@ -1,0 +1,141 @@
+// Package jwtsigner implements the jwt-signer plugin, which verifies a request's access token and channel
+// token, and replaces them with JWTs that the gateway signs.
+package jwtsigner
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
+)
+
+// Plugin is the jwt-signer plugin.
+var Plugin = &pdk.Plugin{
+	Name:      "jwt-signer",
+	Priority:  1020,
+	Role:      pdk.RoleAuthentication,
+	Schema:    pluginSchema,
+	Build:     pdk.Build(build),
+	Entities:  []*entity.Def{keysets},
+	Endpoints: endpoints,
+}
+
+type plugin struct {
+	realm string
+	log   hclog.Logger
+	cache *idp.Cache[token]
+	// kinds are the tokens that have a request header.
+	kinds []*tokenKind
+	// reserved are the request headers that never reach the upstream as the client sent them.
+	reserved []string
+}
+
+// tokenKind handles the access token or the channel token.
+type tokenKind struct {
+	name     string
+	scope    tokencache.Scope
+	verifier verifier
+	signer   signer
+}
+
+func build(env pdk.Env, c config) (pdk.Phases, error) {
+	key, err := pdk.SharedKey(c)
+	if err != nil || env.Validating() {
+		return pdk.Phases{}, err
+	}
+	p := &plugin{realm: gjson.ParseBytes(c["realm"]).Str, log: env.Logger().With("plugin_id", env.PluginID()), cache: idp.SharedCache[token](env)}
+	for _, name := range []string{accessToken, channelToken} {
+		k := &tokenKind{name: name, scope: tokencache.Scope(0).With(key).With(name)}
+		err := errors.Join(k.verifier.configure(env, c, name), k.signer.configure(env, c, name))
+		if err != nil {
+			return pdk.Phases{}, fmt.Errorf("configure %s: %w", name, err)
+		}
+		p.reserved = append(p.reserved, k.verifier.Header.name, k.signer.Header.name, k.signer.OriginalHeader.name)
+		if k.verifier.Header.name != "" {
+			p.kinds = append(p.kinds, k)
+		} else if !k.verifier.Optional {
+			// Kong accepts this config, which is its default, and fails each request.
+			reason := "set " + name + "_request_header or " + name + "_optional"
+			p.log.Warn("all requests will fail: " + reason)
+			return pdk.Phases{Access: func(x *pdk.Exchange) error { return x.WithReason(reason).Fail(500, "") }}, nil
+		}
+	}
+	return pdk.Phases{Access: p.access}, nil
+}
+
+func (p *plugin) access(x *pdk.Exchange) error {
+	return auth.Access(x, "", func(x *pdk.Exchange) (auth.Failure, error) {
+		err := p.replaceTokens(x)
+		if err == nil {
+			return auth.Failure{}, nil
+		}
+		if errors.Is(err, idp.ErrUnavailable) {
+			p.cache.LogError(p.log, x, err)
+		}
+		return idp.BearerFailure(err, cmp.Or(p.realm, x.Request.Host, "kong")), nil
+	})
+}
+
+// presented is a token that has passed its checks.
+type presented struct {
+	*token
+	kind *tokenKind
+}
+
+func (p *plugin) replaceTokens(x *pdk.Exchange) error {
+	tokens := make([]presented, 0, 2)
+	for _, k := range p.kinds {
+		t, err := k.verifier.verify(x, p.cache, k.scope.With(x.Workspace))
+		if err != nil {
+			return fmt.Errorf("%s: %w", k.name, err)
+		}
+		if t != nil {
+			tokens = append(tokens, presented{t, k})
+		}
+	}
+	if err := identify(x, tokens); err != nil {
+		return err
+	}
+	auth.StripHeaders(x, p.reserved...)
+	for _, t := range tokens {
+		x.DistinguishCaller(t.kind.name, t.distinction)
+		if err := t.kind.signer.setHeaders(x, t.token); err != nil {
+			return fmt.Errorf("%s: %w", t.kind.name, err)
+		}
+	}
+	return nil
+}
+
+// identify authenticates the first consumer that the tokens name. Without consumer claims, the consumer of
+// an earlier plugin stays.
+func identify(x *pdk.Exchange, tokens []presented) error {
+	needsConsumer := false
+	for _, t := range tokens {
+		for _, name := range t.consumers {
+			needsConsumer = true
+			if consumer := auth.ConsumerBy(x, name.value, name.fields...); consumer != nil {
+				idp.Admit(x, consumer, t.credential)
+				return nil
+			}
+		}
+	}
+	switch {
+	case needsConsumer:
+		return idp.ForbiddenError("no matching consumer")
+	case len(tokens) == 0:
+		idp.StripUnverifiedIdentity(x)
+	case !idp.Identified(x):
+		idp.Admit(x, nil, tokens[0].credential)
+	case x.CallerAnonymous() && tokens[0].credential.ID != "":
+		x.NameCaller("jwt-signer", tokens[0].credential.ID)
+	}
+	return nil
+}

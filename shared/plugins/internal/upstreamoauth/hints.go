@@ -1,0 +1,22 @@
+package upstreamoauth
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Obtains an OAuth 2.0 token and sends it to the upstream.",
+	Category: layout.Authentication,
+	First:    layout.Paths("oauth.token_endpoint oauth.grant_type oauth.client_* oauth.username oauth.password oauth.scopes"),
+	Groups: []schema.FieldGroup{
+		layout.Group("Token requests", "oauth client"),
+		layout.Group("Token cache", "cache"),
+		layout.Group("Header and errors", "behavior"),
+	},
+	Conditions: []schema.FieldCondition{
+		layout.OnlyIf("oauth.username oauth.password", "oauth.grant_type", "password"),
+		layout.OnlyIf("cache.redis", "cache.strategy", "redis"),
+	},
+}

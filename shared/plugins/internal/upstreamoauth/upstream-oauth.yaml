@@ -1,0 +1,9 @@
+description: |
+  [Obtains an OAuth 2.0 token](../oauth-tokens.md#upstream-oauth) and sends it to the upstream.
+example: {oauth: {token_endpoint: "https://id.example.com/token", client_id: gateway, client_secret: "{vault://env/client-secret}", scopes: [orders]}}
+failure: Without a token, the request gets 502 and is not proxied. While Redis is down, each node obtains its own token.
+reach_reviewed: true
+form: {oauth: {token_endpoint: "http://127.0.0.1:9/token", client_id: walk, client_secret: walk}}
+no_cases: needs a token endpoint
+benchmark: {skip: needs a token endpoint}
+no_denials: treats all requests alike

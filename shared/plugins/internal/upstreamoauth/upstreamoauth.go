@@ -1,0 +1,139 @@
+// Package upstreamoauth implements the upstream-oauth plugin, which obtains an OAuth 2.0 token and sends
+// it to the upstream.
+package upstreamoauth
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis"
+	"github.com/sluice-gateway/sluice/shared/pdk/tokencache"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
+)
+
+// Plugin is the upstream-oauth plugin.
+var Plugin = &pdk.Plugin{Name: "upstream-oauth", Priority: 760, Role: pdk.RolePolicy, Schema: pluginSchema, Build: pdk.Build(build)}
+
+type plugin struct {
+	config
+	log      hclog.Logger
+	slot     int
+	provider *idp.Provider
+	tokens   *idp.Cache[token]
+	redis    *redis.Client // nil with the memory strategy
+	// key is equal for the configs that may share a token.
+	key       string
+	errorBody string
+}
+
+type token struct {
+	header string
+	shared *idp.RedisEntry
+	purged atomic.Bool
+}
+
+func (t *token) usable() bool { return !t.purged.Load() }
+
+func build(env pdk.Env, c config) (pdk.Phases, error) {
+	key, err := pdk.SharedKey([]any{c.OAuth, c.Client, c.Cache})
+	if err != nil || env.Validating() {
+		return pdk.Phases{}, err
+	}
+	p := &plugin{config: c, log: env.Logger().With("plugin_id", env.PluginID()), slot: env.Slot(), tokens: idp.SharedCache[token](env), key: key}
+	p.errorBody = strings.NewReplacer("{{status}}", strconv.Itoa(c.Behavior.Status), "{{message}}", c.Behavior.Message).Replace(c.Behavior.Template)
+	if c.Cache.Strategy == "redis" {
+		p.redis = redis.Shared(env, &c.Cache.Redis)
+	}
+	server := idp.WithoutDiscovery(c.OAuth.Endpoint, c.Client.Timeout, c.Client.SSLVerify)
+	server.Token = c.OAuth.Endpoint
+	server.Proxies = c.Client.Proxies
+	server.Keepalive = c.Client.KeepAlive
+	p.provider, err = idp.Shared(env, server)
+	return pdk.Phases{Access: p.access, HeaderFilter: p.purgeRefusedToken}, err
+}
+
+func (p *plugin) access(x *pdk.Exchange) error {
+	lookup := idp.Lookup{Scope: tokencache.Scope(0).With(x.Workspace), Key: p.key, StaleTTL: p.Cache.EagerlyExpire}
+	t, err := p.tokens.Find(x, lookup, (*token).usable, func() (idp.Entry[token], error) { return p.load(x) })
+	if err != nil {
+		p.tokens.LogError(p.log, x, err)
+		x.WithReason(idp.Reason(err))
+		if x.IsGRPC() {
+			return x.Fail(p.Behavior.Status, p.Behavior.Message)
+		}
+		return x.ExitBody(p.Behavior.Status, p.Behavior.ContentType, []byte(p.errorBody))
+	}
+	*x.Slot(p.slot) = t
+	x.Request.Header.Set(p.Behavior.Header, t.header)
+	x.ConfiguredHeader().Set(p.Behavior.Header, t.header)
+	return nil
+}
+
+// load returns the token that is in Redis, or else a new one.
+func (p *plugin) load(x *pdk.Exchange) (idp.Entry[token], error) {
+	now := x.Start.Unix()
+	shared := idp.NewRedisEntry(p.redis, "upstream-oauth:", idp.Digest(x.Workspace, p.key))
+	stored, found := shared.Load(now)
+	if !found {
+		granted, err := p.provider.Grant(p.newCall(x))
+		if err != nil {
+			return idp.Entry[token]{}, err
+		}
+		if err := idp.CheckSyntax(granted.AccessToken); err != nil {
+			return idp.Entry[token]{}, idp.Unavailable("token endpoint", err)
+		}
+		lifetime := p.Cache.DefaultTTL
+		if !granted.Expiry.IsZero() {
+			lifetime = time.Until(granted.Expiry).Round(time.Second).Seconds()
+		}
+		stored = idp.StoredResponse{Body: "Bearer " + granted.AccessToken, Until: now + int64(lifetime) - p.Cache.EagerlyExpire}
+		shared.Store(stored, now)
+	}
+	return idp.Entry[token]{Value: &token{header: stored.Body, shared: shared}, Until: stored.Until, Bytes: 1024 + len(stored.Body)}, nil
+}
+
+func (p *plugin) newCall(x *pdk.Exchange) *idp.Call {
+	o := &p.OAuth
+	client := &idp.Client{ID: o.ClientID, Secret: o.ClientSecret, Auth: p.Client.AuthMethod, Algorithm: p.Client.Algorithm}
+	if client.Secret == "" {
+		client.Auth = idp.None
+	}
+	if client.Auth == idp.SecretJWT {
+		// go-jose wants 64 bytes for HS512, the default here, and many providers issue shorter secrets.
+		// HMAC itself pads a key with zeros, so the signature is the same.
+		client.Secret += strings.Repeat("\x00", max(0, 64-len(client.Secret)))
+	}
+	call := idp.NewCall(x, client)
+	for name, value := range o.Headers {
+		call.Header.Set(name, value)
+	}
+	args := map[string]string{"grant_type": o.GrantType, "scope": strings.Join(o.Scopes, " "), "audience": strings.Join(o.Audience, " ")}
+	if o.GrantType == "password" {
+		args["username"] = o.Username
+		args["password"] = o.Password
+	}
+	maps.Copy(args, o.Args)
+	for name, value := range args {
+		if value != "" {
+			call.Args.Set(name, value)
+		}
+	}
+	return call
+}
+
+// purgeRefusedToken discards only the token that this request sent, so a late response spares its successor.
+func (p *plugin) purgeRefusedToken(x *pdk.Exchange) error {
+	t, _ := (*x.Slot(p.slot)).(*token)
+	if t != nil && t.usable() && slices.Contains(p.Behavior.PurgeOn, x.Response.UpstreamStatus) {
+		t.shared.Discard(t.header) // first, or the next request would load it again
+		t.purged.Store(true)
+	}
+	return nil
+}
