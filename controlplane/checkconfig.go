@@ -61,7 +61,7 @@ func (c *ControlPlane) checkPlugins(ctx context.Context) error {
 		p := registry.ByName(schema.GetString(o, "name"))
 		reason := mask.SecretsOf(p.Schema, schema.Object{"config": o["config"]}).Redact(err.Error())
 		c.log.Warn("entity would be held back", "kind", e.Kind, "id", e.ID, "name", p.Name, "reason", reason)
-		if p.Role != pdk.RoleOptional {
+		if p.Role != pdk.RoleOptional && o["log_only"] != true {
 			needed++
 		}
 	}

@@ -77,8 +77,8 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 			if target == "router" {
 				return d.runRouterCommand(name, arguments)
 			}
-			if target == "node" && name == "requests" {
-				return d.findRequests(arguments)
+			if target == "node" && (name == "requests" || name == "trace" || name == "traced-requests") {
+				return d.runRequestsCommand(name, arguments)
 			}
 			if target == "node" {
 				return d.runNodeCommand(name, arguments)
@@ -186,10 +186,17 @@ func (d *DataPlane) runNodeCommand(name string, arguments json.RawMessage) (any,
 	return map[string]any{"drained": a.On}, nil
 }
 
-// findRequests runs the "requests" command, which searches the recent refused, failed and slow requests.
-func (d *DataPlane) findRequests(arguments json.RawMessage) (any, error) {
+// runRequestsCommand starts a trace, or searches the recent requests.
+func (d *DataPlane) runRequestsCommand(name string, arguments json.RawMessage) (any, error) {
 	if d.recent == nil {
 		return nil, errors.New("debug_requests_max is 0 on this node")
+	}
+	if name == "trace" {
+		var trace requestlog.Trace
+		if err := json.Unmarshal(arguments, &trace); err != nil {
+			return nil, fmt.Errorf("arguments of node trace: %w", err)
+		}
+		return requestlog.Reply{}, d.proxy.Traces.Start(trace)
 	}
 	var q requestlog.Query
 	if err := json.Unmarshal(arguments, &q); err != nil {

@@ -14,6 +14,7 @@ import (
 func (d *DataPlane) appendMetrics(b []byte) []byte {
 	b = d.conns.appendMetrics(d.budgets.appendMetrics(b))
 	b = procmetrics.Append(d.proxy.AppendMirrorMetrics(b))
+	b = d.plans.Current().AppendLogOnlyMetrics(b)
 	for _, p := range d.registry.Ordered() {
 		b = d.host.Metrics(p, b)
 	}

@@ -84,6 +84,7 @@ var partialsDescriptions = schema.Descriptions{
 }
 
 var pluginsDescriptions = schema.Descriptions{
+	"log_only":       "Record and count the requests that the plugin would refuse, but let them pass.",
 	"counter_scope":  "Rate limiters on routes share their counters if they have the same UUID here.",
 	"name":           "Plugin to run, such as key-auth.",
 	"instance_name":  "Unique name of this plugin instance.",

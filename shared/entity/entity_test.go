@@ -34,7 +34,7 @@ var extraFields = map[string][]string{
 		"sticky_sessions_cookie", "sticky_sessions_cookie_path", "sticky_sessions_cookie_attributes", "sticky_sessions_key", "slow_start", "zone_label", "outlier_detection", "limits",
 	},
 	"targets":  {"failover"},
-	"plugins":  {"consumer_group", "ordering", "condition", "partials", "counter_scope"},
+	"plugins":  {"consumer_group", "ordering", "condition", "partials", "counter_scope", "log_only"},
 	"services": {"tls_sans", "tls_server_name", "http2"},
 	"keys":     {"x5t"},
 	"routes":   {"expression", "priority", "tie_break", "fallback", "listeners", "filters", "request_timeout", "try_timeout"},

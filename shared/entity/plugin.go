@@ -2,6 +2,7 @@ package entity
 
 import (
 	"encoding/json"
+	"slices"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -30,6 +31,8 @@ type Plugin struct {
 	Partials []PartialLink `json:"partials,omitempty"`
 	// CounterScope replaces the route's ID in the keys of a rate limiter's counters.
 	CounterScope string `json:"counter_scope,omitempty"`
+	// LogOnly records the requests that the plugin would refuse, and lets them pass.
+	LogOnly bool `json:"log_only,omitempty"`
 }
 
 // Plugins is the kind "plugins": a plugin's config, either global or scoped to a route, service,
@@ -66,7 +69,9 @@ func Plugins(lookup func(name string) (*schema.Schema, bool), compile func(expre
 				conditionField(compile),
 				partialsField(),
 				schema.UUID().Named("counter_scope").AsExtra(),
+				{Name: "log_only", Type: schema.Boolean, Default: false, Extra: true},
 			},
+			TransformFor:   applyLogOnlyTag,
 			Present:        withoutPartialElements,
 			PresentOn:      "partials",
 			SubschemaKey:   "name",
@@ -81,4 +86,28 @@ func consumerGroupField() schema.Field {
 	f := schema.ForeignTo("consumer_groups", "cascade").Named("consumer_group")
 	f.Extra, f.NullWith = true, "consumer"
 	return f
+}
+
+// LogOnlyTag sets log_only for tools that do not know the field, such as decK.
+const LogOnlyTag = "sluice-log-only"
+
+func applyLogOnlyTag(plugin schema.Object, _ schema.Op, _ schema.Object) error {
+	tags, _ := plugin["tags"].([]any)
+	if !slices.Contains(tags, any(LogOnlyTag)) {
+		return nil
+	}
+	if plugin["log_only"] == false {
+		return schema.Violate("log_only", "cannot be false while the plugin has the tag "+LogOnlyTag)
+	}
+	plugin["log_only"] = true
+	return nil
+}
+
+// StepName names a config's step in a plugin chain. Log-only configs have their own step, so that they
+// never replace one that enforces.
+func StepName(plugin string, logOnly bool) string {
+	if logOnly {
+		return plugin + " (log-only)"
+	}
+	return plugin
 }

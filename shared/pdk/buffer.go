@@ -33,6 +33,10 @@ func (x *Exchange) BufferBody(limit int64) ([]byte, error) {
 		return nil, nil
 	case limit > 0 && r.ContentLength > limit:
 		return nil, ErrBodyTooLarge
+	case x.trial != noTrial && x.IsOpenStream(): // waiting for the body could end the call
+		x.trial = trialUndecided
+		x.Note("not checked: the gRPC call is still sending")
+		return nil, ErrOpenStream
 	}
 	b, err := x.readAll(x.bodyForBuffering(), r.ContentLength, limit, true)
 	switch {
@@ -43,7 +47,7 @@ func (x *Exchange) BufferBody(limit int64) ([]byte, error) {
 	case errors.Is(err, ErrBodyTooLarge) && (limit == 0 || int64(len(b)) <= limit):
 		r.Body = &resumedBody{err: err}
 		_ = x.Fail(413, "") // the body exceeded an earlier plugin's limit and is incomplete, so the request must not be proxied
-	case errors.Is(err, ErrBodyTooLarge):
+	case errors.Is(err, ErrBodyTooLarge), x.trial != noTrial && errors.Is(err, ErrOverloaded):
 		r.Body = &resumedBody{WrappedBody: WrappedBody{r.Body}, read: b}
 	default:
 		r.Body = &resumedBody{read: b, err: err}

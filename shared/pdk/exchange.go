@@ -141,6 +141,9 @@ type Exchange struct {
 
 	// streamRefused is set by RefuseStream.
 	streamRefused bool
+	trial         trialState
+	// notes is nil unless an operator traces the request.
+	notes *[]string
 	// nextReason is the text that WithReason set for the next exit.
 	nextReason string
 

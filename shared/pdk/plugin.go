@@ -22,6 +22,9 @@ type Plugin struct {
 	Priority int
 	// Role decides whether requests are denied or served while a config of the plugin cannot be built.
 	Role Role
+	// OnlyRefuses declares that the plugin's job is to admit or refuse requests, as a limiter or validator
+	// does. Its configs may then set log_only, unless its role is authentication.
+	OnlyRefuses bool
 	// Schema describes the plugin entity's protocols, consumer, route, service and config fields.
 	Schema *schema.Schema
 	// Build returns the phases for one config. Use the [Build] function to create it from a function

@@ -65,7 +65,7 @@ func toOrderedPlugin(o schema.Object) (p orderedPlugin, ok bool) {
 		return p, false
 	}
 	p = orderedPlugin{route: refID(o, "route"), service: refID(o, "service")}
-	p.name, _ = o["name"].(string)
+	p.name = entity.StepName(schema.GetString(o, "name"), o["log_only"] == true)
 	if ordering, has := o["ordering"].(schema.Object); has {
 		p.ordering = &entity.Ordering{Before: namesByPhase(ordering["before"]), After: namesByPhase(ordering["after"])}
 	}

@@ -17,6 +17,11 @@ func PluginLoadCheck(registry *plugins.Registry, luaPool *lua.Pool) func(schema.
 		if p == nil || !ok {
 			return nil
 		}
+		if o["log_only"] == true {
+			if err := p.CheckLogOnly(); err != nil {
+				return schema.Violate("log_only", err.Error())
+			}
+		}
 		hasReferences := false
 		p.Schema.ReplaceReferences(schema.Object{"config": config}, func(reference string) string {
 			hasReferences = true

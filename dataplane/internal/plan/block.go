@@ -90,6 +90,7 @@ func newRefusal(name string, e *entity.Plugin, message, reason string) *Instance
 // markPluginMissing records that a plugin config has no version in force.
 func (n *buildState) markPluginMissing(h *heldEntry, e *entity.Plugin, wasInForce bool) {
 	key := h.Kind + "/" + h.ID
+	logOnly := e.LogOnly
 	// Copy only the name, scope and protocols: a blocker ignores dynamic ordering. Its ID is the key of
 	// the held-back entity.
 	e = &entity.Plugin{ID: key, Name: e.Name, Route: e.Route, Service: e.Service, Consumer: e.Consumer, ConsumerGroup: e.ConsumerGroup, Protocols: e.Protocols}
@@ -99,6 +100,10 @@ func (n *buildState) markPluginMissing(h *heldEntry, e *entity.Plugin, wasInForc
 	}
 	if h.Kind == "plugins" {
 		m.role = n.b.roleOf(e.Name)
+	}
+	if logOnly && m.role != pdk.RoleAuthentication {
+		m.role = pdk.RoleOptional
+		e.Name = entity.StepName(e.Name, true)
 	}
 	if m.role == pdk.RoleOptional {
 		m.required = false
@@ -259,12 +264,12 @@ func keepsEnforcingPlugins(old, next *Chain) bool {
 	}
 	for _, s := range old.Steps {
 		was := s.Base
-		if was == nil || was.Plugin.Role == pdk.RoleOptional || was.onlyLogs() {
+		if was == nil || was.Plugin.Role == pdk.RoleOptional || was.onlyLogs() || was.IsLogOnly() {
 			continue
 		}
 		kept := slices.ContainsFunc(next.Steps, func(s Step) bool {
 			now := s.Base
-			return now != nil && now.Entity.ID == was.Entity.ID && now.Entity.Condition == was.Entity.Condition &&
+			return now != nil && !now.IsLogOnly() && now.Entity.ID == was.Entity.ID && now.Entity.Condition == was.Entity.Condition &&
 				now.WebSocketOnly == was.WebSocketOnly && (now.env == was.env || !controlsAccess(now.Plugin))
 		})
 		if !kept {

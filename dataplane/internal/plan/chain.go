@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/cow"
 	"github.com/sluice-gateway/sluice/dataplane/internal/pluginhost"
@@ -24,7 +25,9 @@ type Instance struct {
 	WebSocketOnly bool
 	// ScriptedAfterAccess is set if the config has phases after access, and runs Lua code or uses a plugin server.
 	ScriptedAfterAccess bool
-	env                 *pluginhost.Env
+	// WouldRefuse counts the requests that a log-only config would refuse. It is nil for other configs.
+	WouldRefuse *atomic.Int64
+	env         *pluginhost.Env
 }
 
 // scopeRank is the precedence of a scope. Lower ranks win.
@@ -67,7 +70,8 @@ type Step struct {
 	// Both are empty if Base is scoped to both the route and the service, because Base then takes
 	// precedence.
 	wide, wideGroups cow.Map[*Instance]
-	name             string // plugin name
+	name             string // see entity.StepName
+	logOnly          bool   // see scopeIndex
 	// omitted selects the configs of an optional plugin that this node cannot build, or is nil. A wider
 	// config does not stand in for one of them, because it may log or cache what that one leaves out.
 	omitted *Step
@@ -80,6 +84,9 @@ func (s *Step) For(consumer *entity.Consumer, groups []*entity.ConsumerGroup) *I
 		return s.Base
 	}
 	chosen := s.forConsumer(consumer, groups)
+	if s.logOnly && !chosen.IsLogOnly() {
+		return nil
+	}
 	if s.omitted == nil || chosen == nil {
 		return chosen
 	}
@@ -179,6 +186,8 @@ type scopeIndex struct {
 	// routes and services hold the ids of the routes and services that have their own config of the
 	// plugin.
 	routes, services map[string]struct{}
+	// logOnly makes the step run the config with the highest precedence only if that one is log-only.
+	logOnly bool
 }
 
 func newScopeIndex(p *pdk.Plugin, instances []*Instance) *scopeIndex {
@@ -240,13 +249,16 @@ func (s scope) rank() scopeRank {
 // step returns the plugin's chain step for a route and service, either of which may be "". It reports
 // false if no config of the plugin applies.
 func (s *scopeIndex) step(route, service string) (Step, bool) {
-	st := Step{name: s.plugin.Name}
+	st := Step{name: entity.StepName(s.plugin.Name, s.logOnly), logOnly: s.logOnly}
 	wide := true
 	for _, at := range []scope{{route: route, service: service}, {route: route}, {service: service}, {}} {
 		if i := s.byScope[at]; i != nil {
 			st.Base, wide = i, at.rank() > groupOnly
 			break
 		}
+	}
+	if s.logOnly && !st.Base.IsLogOnly() {
+		st.Base = nil
 	}
 	if wide {
 		st.wide, st.wideGroups = s.consumers, s.groups
@@ -282,7 +294,7 @@ func putIfHigher(m map[string]rankedInstance, id string, r rankedInstance) map[s
 // sortByPriority sorts plugins into execution order: by descending priority, then in reverse
 // alphabetical order.
 func sortByPriority(list []*scopeIndex) {
-	slices.SortFunc(list, func(a, b *scopeIndex) int { return comparePriority(a.plugin, b.plugin) })
+	slices.SortStableFunc(list, func(a, b *scopeIndex) int { return comparePriority(a.plugin, b.plugin) })
 }
 
 func comparePriority(a, b *pdk.Plugin) int {

@@ -68,7 +68,7 @@ func (p *Plan) indexScopes(traffic trafficKind) {
 		if at.space != "" {
 			all = &p.spaces[at.space].scopes[traffic]
 		}
-		*all = append(*all, newScopeIndex(list[0].Plugin, list))
+		*all = append(*all, indexesOf(list)...)
 	}
 	sortByPriority(p.scopes[traffic])
 	for _, s := range p.spaces {
@@ -130,9 +130,14 @@ func (b *Builder) newInstance(e *entity.Plugin, space string) (*Instance, *failu
 	if !ok {
 		return nil, &failure{field: "name", message: "this node does not have the plugin"}
 	}
+	if e.LogOnly {
+		if err := plugin.CheckLogOnly(); err != nil {
+			return nil, &failure{field: "log_only", message: err.Error()}
+		}
+	}
 	scope := pluginhost.Scope{
 		PluginID: e.ID, RouteID: entity.RefID(e.Route), ServiceID: entity.RefID(e.Service), ConsumerID: entity.RefID(e.Consumer),
-		ConsumerGroupID: entity.RefID(e.ConsumerGroup), WorkspaceID: space, SharedCounters: e.CounterScope,
+		ConsumerGroupID: entity.RefID(e.ConsumerGroup), WorkspaceID: space, SharedCounters: e.CounterScope, LogOnly: e.LogOnly,
 	}
 	body := e.Config
 	if len(body) == 0 {
@@ -147,14 +152,18 @@ func (b *Builder) newInstance(e *entity.Plugin, space string) (*Instance, *failu
 		return nil, why
 	}
 	late := phases.Response != nil || phases.HeaderFilter != nil || phases.BodyFilter != nil || phases.Log != nil
-	return &Instance{
+	i := &Instance{
 		Plugin: plugin, Entity: e, Workspace: space, Phases: phases, WebSocketOnly: webSocketOnly(e), ScriptedAfterAccess: late && env.UsesLua(), env: env,
-	}, nil
+	}
+	if e.LogOnly {
+		i.makeLogOnly()
+	}
+	return i, nil
 }
 
-// samePlacement reports whether two versions of a config are for the same plugin and the same traffic.
+// samePlacement reports whether two versions of a config are for the same plugin, mode and traffic.
 func samePlacement(a, b *entity.Plugin) bool {
-	return a.Name == b.Name && scopeOf(a) == scopeOf(b) && slices.Equal(a.Protocols, b.Protocols)
+	return a.Name == b.Name && a.LogOnly == b.LogOnly && scopeOf(a) == scopeOf(b) && slices.Equal(a.Protocols, b.Protocols)
 }
 
 // appliesTo reports whether a plugin config lists any protocol of the given kind of traffic. As in
@@ -175,5 +184,5 @@ func webSocketOnly(e *entity.Plugin) bool {
 }
 
 func sameConfig(a, b *entity.Plugin) bool {
-	return a.Name == b.Name && scopeOf(a) == scopeOf(b) && bytes.Equal(a.Config, b.Config)
+	return a.Name == b.Name && a.LogOnly == b.LogOnly && scopeOf(a) == scopeOf(b) && bytes.Equal(a.Config, b.Config)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -20,6 +21,7 @@ type Scope struct {
 	RouteID, ServiceID, ConsumerID string
 	// SharedCounters is the config's counter_scope.
 	SharedCounters string
+	LogOnly        bool
 	// ConsumerGroupID is the config's consumer group. WorkspaceID is its workspace, or "" for the
 	// default one.
 	ConsumerGroupID, WorkspaceID string
@@ -61,6 +63,9 @@ func (e *Env) PluginID() string { return e.scope.PluginID }
 // SharedCounters returns the config's counter_scope, for package counter.
 func (e *Env) SharedCounters() string { return e.scope.SharedCounters }
 
+// LogOnly returns the config's log_only, for pdk.IsLogOnly.
+func (e *Env) LogOnly() bool { return e.scope.LogOnly }
+
 // Scope implements pdk.Env.
 func (e *Env) Scope() (routeID, serviceID, consumerID string) {
 	return e.scope.RouteID, e.scope.ServiceID, e.scope.ConsumerID
@@ -86,13 +91,13 @@ func (e *Env) Control() pdk.Control {
 	return e.host.options.Control(e.plugin)
 }
 
-// Slot implements pdk.Env. All configs of a plugin share their slots, because only one of them runs per
+// Slot implements pdk.Env. All configs of a chain step share their slots, because only one of them runs per
 // request.
 func (e *Env) Slot() int {
 	h := e.host
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	key := slotKey{e.plugin, e.slotsAllocated}
+	key := slotKey{entity.StepName(e.plugin, e.scope.LogOnly), e.slotsAllocated}
 	e.slotsAllocated++
 	slot, ok := h.slots[key]
 	if !ok {

@@ -20,6 +20,9 @@ func (rc *requestContext) RecordAuthFailure(reason, message string) {
 	if len(rc.plugins) == 0 || rc.numAuthFailures == maxAuthFailures {
 		return
 	}
+	if rc.traced {
+		rc.x.Note("not authenticated: ", cmp.Or(reason, requestlog.Mask(rc.x, rc.redactConfigs(message))))
+	}
 	plugin := rc.plugins[len(rc.plugins)-1].Plugin.Name
 	rc.authFailures = append(rc.authFailures[:rc.numAuthFailures], authFailure{plugin, reason, message})
 	rc.numAuthFailures++

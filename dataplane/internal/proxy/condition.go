@@ -31,12 +31,17 @@ func (rc *requestContext) evalCondition(i *plan.Instance) bool {
 	ok, err := i.Condition.Eval(&rc.query.Request, rc)
 	switch {
 	case err == nil:
+	case i.IsLogOnly():
+		rc.p.log.Warn("condition of a log-only plugin failed", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "error", rc.redact(i, err))
 	case rc.isRejected():
 		// An unauthenticated request has no consumer, so a condition that refers to one fails. That
 		// must not turn the 401 into a 500.
 		rc.p.log.Debug("plugin condition failed on a refused request", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "error", err)
 	default:
 		rc.handlePluginError(i, fmt.Errorf("evaluate condition: %w", err))
+	}
+	if !ok && rc.traced {
+		rc.traceSkipped(i, "its condition is not met")
 	}
 	return ok
 }
@@ -62,7 +67,7 @@ func (rc *requestContext) PluginState(name string) condition.PluginState {
 	}
 	return condition.PluginState{
 		Configured: true, Matched: chain.Has(plugin.Name), Priority: plugin.Priority,
-		Executed: slices.ContainsFunc(rc.plugins[:rc.accessed], func(i *plan.Instance) bool { return i.Plugin.Name == plugin.Name }),
+		Executed: slices.ContainsFunc(rc.plugins[:rc.accessed], func(i *plan.Instance) bool { return i.Plugin.Name == plugin.Name && !i.IsLogOnly() }),
 	}
 }
 

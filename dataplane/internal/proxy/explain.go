@@ -121,6 +121,7 @@ type PluginStep struct {
 	Priority int             `json:"priority"`
 	Scope    []string        `json:"scope"`
 	Config   json.RawMessage `json:"config"`
+	LogOnly  bool            `json:"log_only,omitempty"`
 	// ConditionMet is the result of the plugin's condition. It is nil if there is no condition, or if
 	// ConditionError is set.
 	ConditionMet   *bool  `json:"condition_met,omitempty"`
@@ -253,7 +254,7 @@ func (rc *requestContext) explainPlugins(chain *plan.Chain, out *Explanation) (l
 			} else {
 				step.ConditionError = err.Error()
 			}
-			if limitErr == nil && errors.Is(err, condition.ErrLimit) {
+			if limitErr == nil && !inst.IsLogOnly() && errors.Is(err, condition.ErrLimit) {
 				limitErr = fmt.Errorf("condition of plugin %s: %w", inst.Plugin.Name, err)
 			}
 		}
@@ -375,7 +376,7 @@ func errorMessageOf(body []byte) string {
 }
 
 func pluginStep(i *plan.Instance) PluginStep {
-	s := PluginStep{Name: i.Plugin.Name, ID: i.Entity.ID, Priority: i.Plugin.Priority, Config: i.Entity.Config, Scope: []string{}}
+	s := PluginStep{Name: i.Plugin.Name, ID: i.Entity.ID, Priority: i.Plugin.Priority, Config: i.Entity.Config, Scope: []string{}, LogOnly: i.IsLogOnly()}
 	for _, part := range []struct {
 		name string
 		ref  *entity.Ref

@@ -49,6 +49,9 @@ func (rc *requestContext) runAccessPhase() {
 		if rc.stream {
 			phase = inst.Phases.Preread
 		}
+		if rc.traced {
+			rc.traceSelected(inst, phase != nil)
+		}
 		if rc.x.Exited() {
 			continue
 		}
@@ -70,6 +73,10 @@ func (rc *requestContext) runAccessPhase() {
 // runPhase runs one plugin's phase and turns an error or panic into a 500. It reports whether
 // processing should continue.
 func (rc *requestContext) runPhase(i *plan.Instance, phase func(*pdk.Exchange) error) (ok bool) {
+	if rc.observes(i) {
+		rc.beginPhase(i)
+		defer rc.endPhase(i, &ok)
+	}
 	defer rc.recoverPlugin(i, &ok)
 	before := rc.x.Ending.Status
 	err := phase(rc.x)
@@ -97,6 +104,10 @@ func (rc *requestContext) runHeaderFilter(i *plan.Instance) (ok bool) {
 	span := rc.startSpan(pdk.TraceHeaderFilter, "kong.header_filter.plugin", i.Plugin.Name, pdk.SpanInternal)
 	if span >= 0 {
 		defer func() { rc.endSpan(span, !ok) }()
+	}
+	if rc.observes(i) {
+		rc.beginPhase(i)
+		defer rc.endPhase(i, &ok)
 	}
 	defer rc.recoverPlugin(i, &ok)
 	before := rc.x.Ending.Status
@@ -182,7 +193,7 @@ func (rc *requestContext) bodyFilter(chunk []byte, last bool) (out []byte, err e
 	}()
 	for _, i := range rc.plugins {
 		if i.Phases.BodyFilter != nil {
-			if chunk, err = i.Phases.BodyFilter(rc.x, chunk, last); err != nil {
+			if chunk, err = rc.runBodyFilter(i, chunk, last); err != nil {
 				if rc.x.Overloaded() != nil {
 					break // logged below
 				}

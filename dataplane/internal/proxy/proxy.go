@@ -115,6 +115,8 @@ type Proxy struct {
 	overloadLoggedAt atomic.Int64
 
 	directives atomic.Pointer[Directives]
+	// Traces selects the requests whose plugins are recorded in Options.Recent.
+	Traces requestlog.Traces
 }
 
 // Counters are the node's request and panic totals since startup, and its number of active requests.
@@ -207,6 +209,8 @@ type requestState struct {
 	sendErr error
 	// timing is nil unless the client asked for request debugging.
 	timing *timing
+	// observer is nil unless the request is traced or has a log-only plugin.
+	observer *observer
 	// calls is nil until a plugin calls out.
 	calls atomic.Pointer[callScope]
 	// accessed is the number of plugins that the access phase has reached.
@@ -217,6 +221,8 @@ type requestState struct {
 	hasLatePhase bool
 	// hasCapturePhase is set if a selected plugin has a Capture phase.
 	hasCapturePhase bool
+	// traced is set if an operator traces the request, and wouldRefuse if a log-only plugin would have refused it.
+	traced, wouldRefuse bool
 	// stream is set for TCP, TLS and UDP streams.
 	stream bool
 	// countsHops is set if the request has passed a Sluice gateway before.
@@ -496,8 +502,8 @@ func (p *Proxy) runLogPhase(rc *requestContext, x *pdk.Exchange) {
 		rc.endAccessWatch()
 	}
 	failure := rc.failureCode(x)
-	if rc.needsDiagnosis(x, failure) {
-		p.recordProblem(rc, x, failure)
+	if rc.needsDiagnosis(x, failure) || rc.traced || rc.wouldRefuse {
+		p.recordRequest(rc, x, failure)
 	}
 	rc.timing.beginStep("log")
 	for _, i := range rc.plugins {

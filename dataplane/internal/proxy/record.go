@@ -11,13 +11,24 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// recordProblem diagnoses a refused, failed or slow exchange, adds it to the recent requests and logs it
-// at debug level. It is not inlined, to keep the record off the stack of successful requests.
+// recordRequest diagnoses an exchange that had a problem or was traced, adds it to the recent requests and
+// logs it at debug level. It is not inlined, to keep the record off the stack of successful requests.
 //
 //go:noinline
-func (p *Proxy) recordProblem(rc *requestContext, x *pdk.Exchange, failure int) {
-	status := rc.diagnose(x, failure)
+func (p *Proxy) recordRequest(rc *requestContext, x *pdk.Exchange, failure int) {
+	status := x.Response.Status
 	e, q := &x.Ending, &x.Request
+	switch {
+	case rc.needsDiagnosis(x, failure):
+		status = rc.diagnose(x, failure)
+	case rc.wouldRefuse:
+		rc.observer.reportWouldRefuse(x)
+	default: // a trace must not change the access log
+		e = &pdk.Ending{Outcome: requestlog.Succeeded, Source: sourceGateway, Reason: "the request succeeded"}
+		if len(x.Tries) > 0 {
+			e.Source = sourceUpstream
+		}
+	}
 	if p.log.IsDebug() {
 		p.log.Debug("request ended", "request_id", strings.Clone(x.ID), "outcome", e.Outcome, "status", status, "reason", strings.Clone(e.Reason))
 	}
@@ -35,6 +46,10 @@ func (p *Proxy) recordProblem(rc *requestContext, x *pdk.Exchange, failure int) 
 	r.Host = r.Host[strings.LastIndexByte(r.Host, '@')+1:] // an invalid request can have a password there
 	if rc.stream {
 		r.Protocol, r.Host = q.Scheme, q.SNI
+	}
+	if o := rc.observer; o != nil {
+		r.Traces = o.traces
+		r.Steps = o.steps
 	}
 	if failure >= 400 {
 		r.GRPCStatus = grpcStatus(x)

@@ -44,6 +44,9 @@ func (rc *requestContext) setRoute(route *plan.Route) {
 		route = rc.chooseBackend(route)
 	}
 	rc.route, x.Route = route, route.Entity
+	if rc.p.Traces.Any() && rc.explanation == nil {
+		rc.claimTrace()
+	}
 	if rc.p.o.Counters != nil {
 		rc.series = rc.p.o.Counters.Cached(&route.Counters)
 	}

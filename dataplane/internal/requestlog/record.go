@@ -15,12 +15,14 @@ const (
 	UpstreamError = "upstream_error" // the upstream responded with 4xx, 5xx or a gRPC error
 	Aborted       = "aborted"        // the client disconnected
 	Slow          = "slow"           // the request succeeded, but its response began late
+	WouldRefuse   = "would_refuse"   // the request succeeded, but a log-only plugin would have refused it
+	Succeeded     = "succeeded"      // the request is recorded only because it was traced
 )
 
 // MaxTries is the number of upstream attempts that a record holds.
 const MaxTries = 10
 
-// Length limits of a record's strings in bytes. They keep a record below 4 KiB.
+// Length limits of a record's strings in bytes. They keep a record below 4 KiB, without its Steps.
 const (
 	maxID      = 36
 	maxMethod  = 32
@@ -62,6 +64,11 @@ type Record struct {
 	NumTries int
 	// Upstream is negative if no upstream was called.
 	Total, Gateway, Upstream time.Duration
+
+	// Traces holds the IDs of the traces that selected the request. Steps has all plugins of a traced request,
+	// and otherwise the log-only ones that would have refused it. Neither is copied.
+	Traces []string
+	Steps  []Step
 }
 
 // Ref identifies an entity. The zero value means none.
@@ -153,7 +160,7 @@ func (r *Record) encode() ([]byte, error) {
 	if r.Client.IsValid() {
 		client = r.Client.Unmap().String()
 	}
-	return json.Marshal(object{
+	out := object{
 		"id": r.ID, "started_at": r.Start.UnixMilli(), "revision": r.Revision,
 		"outcome": r.Outcome, "source": r.Source, "reason": r.Reason, "status": r.Status, "grpc_status": nullIfZero(r.GRPCStatus),
 		"protocol": r.Protocol, "scheme": r.Scheme, "method": r.Method, "host": r.Host, "path": r.Path, "client_ip": client,
@@ -161,7 +168,11 @@ func (r *Record) encode() ([]byte, error) {
 		"workspace": nullIfZero(r.Workspace), "route": nullIfZero(r.Route), "service": nullIfZero(r.Service),
 		"consumer": nullIfZero(r.Consumer), "plugin": nullIfZero(r.Plugin), "upstream_path": nullIfZero(r.UpstreamPath), "tries": tries,
 		"timings": object{"total_ms": milliseconds(r.Total), "gateway_ms": milliseconds(r.Gateway), "upstream_ms": milliseconds(r.Upstream)},
-	})
+	}
+	if len(r.Steps) > 0 {
+		out["plugins"] = r.Steps
+	}
+	return json.Marshal(out)
 }
 
 func nullIfZero[T comparable](v T) any {

@@ -25,7 +25,7 @@ const (
 	protectedFor = time.Hour
 )
 
-var outcomes = [...]string{Refused, Failed, UpstreamError, Aborted, Slow}
+var outcomes = [...]string{Refused, Failed, UpstreamError, Aborted, Slow, WouldRefuse, Succeeded}
 
 // Buffer holds recent records. It is safe for concurrent use.
 type Buffer struct {
@@ -75,7 +75,11 @@ func (b *Buffer) shardOf(id string) *shard {
 func (b *Buffer) Add(r *Record) {
 	bucket := (maphash.String(b.seed, r.Route.ID) + uint64(r.Status)) % queuesPerOutcome
 	s := b.shardOf(r.ID)
-	q := &s.queues[slices.Index(outcomes[:], r.Outcome)*queuesPerOutcome+int(bucket)]
+	outcome := r.Outcome
+	if len(r.Traces) > 0 {
+		outcome = Succeeded // a flood of the same failure must not evict it
+	}
+	q := &s.queues[slices.Index(outcomes[:], outcome)*queuesPerOutcome+int(bucket)]
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var e *entry
@@ -131,6 +135,7 @@ type Query struct {
 	Service  string `json:"service"`
 	Consumer string `json:"consumer"`
 	Outcome  string `json:"outcome"`
+	Trace    string `json:"trace"`
 	// Statuses are inclusive ranges.
 	Statuses [][2]int `json:"statuses"`
 	// Workspace selects the requests that matched a route of the workspace with this ID. The default
@@ -143,10 +148,21 @@ type Query struct {
 }
 
 func (q *Query) matches(r *Record) bool {
-	return (q.ID == "" || q.ID == r.ID) && (q.Outcome == "" || q.Outcome == r.Outcome) && r.Start.UnixMilli() >= q.Since &&
+	return (q.ID == "" || q.ID == r.ID) && q.matchesOutcome(r) && r.Start.UnixMilli() >= q.Since &&
+		(q.Trace == "" || slices.Contains(r.Traces, q.Trace)) &&
 		r.Route.matches(q.Route) && r.Service.matches(q.Service) && r.Consumer.matches(q.Consumer) &&
 		(q.Workspace == nil || r.Route.ID != "" && r.Workspace.ID == *q.Workspace) &&
 		(len(q.Statuses) == 0 || slices.ContainsFunc(q.Statuses, func(s [2]int) bool { return s[0] <= r.Status && r.Status <= s[1] }))
+}
+
+func (q *Query) matchesOutcome(r *Record) bool {
+	switch q.Outcome {
+	case "":
+		return r.Outcome != Succeeded || q.ID != "" || q.Trace != ""
+	case WouldRefuse: // also if the request then failed for another reason
+		return slices.ContainsFunc(r.Steps, func(s Step) bool { return s.Result == WouldRefuse })
+	}
+	return q.Outcome == r.Outcome
 }
 
 func (r Ref) matches(nameOrID string) bool {

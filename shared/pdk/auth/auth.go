@@ -53,7 +53,8 @@ type failureRecorder interface {
 // calls Succeed if it is valid; it returns an error only for internal failures.
 func Access(x *pdk.Exchange, anonymous string, attempt func(x *pdk.Exchange) (Failure, error)) error {
 	if anonymous != "" && x.Credential != (pdk.Credential{}) {
-		return nil // already authenticated by another plugin
+		x.Note("skipped: another plugin has authenticated the request")
+		return nil
 	}
 	failure, err := attempt(x)
 	switch {

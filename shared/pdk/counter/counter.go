@@ -83,6 +83,9 @@ func Open(env pdk.Env, o Options) Store {
 		}
 		capacity = h.CounterCapacity()
 	}
+	if pdk.IsLogOnly(env) {
+		o.separateFromEnforcing(env)
+	}
 	name := env.PluginID() // unique across workspaces
 	if o.Namespace != "" {
 		name = workspace + "ns:" + shortHash(o.Namespace)
@@ -113,6 +116,16 @@ func Open(env pdk.Env, o Options) Store {
 		name = workspace + scopeKey(env)
 	}
 	return localStore{openTable(env, name, capacity)}
+}
+
+// separateFromEnforcing keeps a log-only config from using up the quota of one that enforces.
+func (o *Options) separateFromEnforcing(env pdk.Env) {
+	own := env.PluginID()
+	if o.KongKeys {
+		own = scopeKey(env)
+	}
+	o.Namespace = "log-only\x00" + cmp.Or(o.Namespace, own)
+	o.RedisPrefix += "-log-only"
 }
 
 func redisPrefix(env pdk.Env, o *Options, workspace, name string) string {

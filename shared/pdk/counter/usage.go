@@ -86,6 +86,17 @@ func (u *Usage) Reason(x *pdk.Exchange) string {
 	return "limit reached"
 }
 
+// Note adds the use of each limit to the request's trace.
+func (u *Usage) Note(x *pdk.Exchange) {
+	if !x.KeepsNotes() {
+		return
+	}
+	for i := range u.Windows {
+		w := &u.Windows[i]
+		x.Note(Decimal(x, math.Round(w.Used())), " of ", w.Text, " used in the window ", w.Label)
+	}
+}
+
 // Reset returns the seconds until a window ends or, if it is an exhausted sliding window, until
 // it admits a request again.
 func (u *Usage) Reset(w *Window) int64 {

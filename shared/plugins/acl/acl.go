@@ -12,12 +12,13 @@ import (
 
 // Plugin is the acl plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "acl",
-	Priority: 950,
-	Role:     pdk.RoleAuthorization,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
-	Entities: []*entity.Def{Groups},
+	Name:        "acl",
+	Priority:    950,
+	Role:        pdk.RoleAuthorization,
+	OnlyRefuses: true,
+	Schema:      pluginSchema,
+	Build:       pdk.Build(build),
+	Entities:    []*entity.Def{Groups},
 }
 
 var pluginSchema = &schema.Schema{
@@ -76,10 +77,13 @@ type config struct {
 	IncludeConsumerGroups        bool     `json:"include_consumer_groups"`
 }
 
-type plugin struct{ config }
+type plugin struct {
+	config
+	logOnly bool
+}
 
-func build(_ pdk.Env, c config) (pdk.Phases, error) {
-	p := &plugin{c}
+func build(env pdk.Env, c config) (pdk.Phases, error) {
+	p := &plugin{c, pdk.IsLogOnly(env)}
 	return pdk.Phases{Access: p.access}, nil
 }
 
@@ -98,10 +102,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	authenticated := x.Credential != (pdk.Credential{})
 	if len(x.Groups) > 0 && (x.Consumer == nil || !authenticated || p.AlwaysUseAuthenticatedGroups) {
 		groups, header = append(groups, x.Groups...), "X-Authenticated-Groups"
-	} else {
-		if x.Consumer == nil {
-			return p.rejectWithoutGroups(x, authenticated)
-		}
+	} else if x.Consumer != nil {
 		for _, v := range x.View.ByForeign(Groups, "consumer", x.Consumer.ID) {
 			if g, ok := v.(*Group); ok {
 				groups = append(groups, g.Group)
@@ -115,7 +116,10 @@ func (p *plugin) access(x *pdk.Exchange) error {
 			}
 		}
 	}
-	if len(groups) == 0 && len(p.Deny) == 0 {
+	if p.logOnly { // a refused request is proxied too, and must not keep the client's header
+		p.setGroupsHeader(x, header, groups)
+	}
+	if len(groups) == 0 && (x.Consumer == nil || len(p.Deny) == 0) {
 		return p.rejectWithoutGroups(x, authenticated)
 	}
 	if p.isBlocked(groups) {
@@ -125,16 +129,26 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		}
 		return x.WithReason(reason).Fail(403, "You cannot consume this service")
 	}
+	if len(p.Deny) > 0 {
+		x.Note("consumer is in none of the denied groups")
+	} else {
+		x.Note("consumer is in an allowed group")
+	}
+	p.setGroupsHeader(x, header, groups)
+	return nil
+}
+
+func (p *plugin) setGroupsHeader(x *pdk.Exchange, header string, groups []string) {
 	if p.HideGroupsHeader {
-		return nil
+		return
 	}
 	switch len(groups) {
 	case 0:
 		x.Request.Header.Set(header, "") // overwrite any value sent by the client
-		return nil
+		return
 	case 1:
 		x.Request.Header.Set(header, groups[0])
-		return nil
+		return
 	}
 	if header == "X-Consumer-Groups" {
 		slices.Sort(groups) // authenticated groups keep the order set by the auth plugin
@@ -151,7 +165,6 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		text = append(text, g...)
 	}
 	x.Request.Header.Set(header, x.Text.Commit(text))
-	return nil
 }
 
 func (p *plugin) isBlocked(groups []string) bool {

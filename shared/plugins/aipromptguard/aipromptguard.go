@@ -14,11 +14,12 @@ import (
 
 // Plugin is the ai-prompt-guard plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "ai-prompt-guard",
-	Priority: 771,
-	Role:     pdk.RolePolicy,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
+	Name:        "ai-prompt-guard",
+	Priority:    771,
+	Role:        pdk.RolePolicy,
+	OnlyRefuses: true,
+	Schema:      pluginSchema,
+	Build:       pdk.Build(build),
 }
 
 func patternsField(name, description string) schema.Field {

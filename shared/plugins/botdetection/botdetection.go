@@ -14,11 +14,12 @@ import (
 
 // Plugin is the bot-detection plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "bot-detection",
-	Priority: 2500,
-	Role:     pdk.RoleAuthorization,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
+	Name:        "bot-detection",
+	Priority:    2500,
+	Role:        pdk.RoleAuthorization,
+	OnlyRefuses: true,
+	Schema:      pluginSchema,
+	Build:       pdk.Build(build),
 }
 
 var pluginSchema = &schema.Schema{

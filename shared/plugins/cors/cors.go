@@ -164,9 +164,14 @@ func isPreflight(x *pdk.Exchange) bool {
 
 // access responds to preflight requests.
 func (p *plugin) access(x *pdk.Exchange) error {
-	if p.PreflightContinue || !isPreflight(x) {
+	if !isPreflight(x) {
 		return nil
 	}
+	if p.PreflightContinue {
+		x.Note("headers withheld: preflight_continue leaves the preflight request to the upstream")
+		return nil
+	}
+	p.notePreflight(x)
 	p.setOriginHeaders(x)
 	q, h := &x.Request, &x.Response.Header
 	switch {
@@ -199,6 +204,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 		return nil // the access phase or the upstream has already set the CORS headers
 	}
 	if !p.AllowOriginAbsent && x.Request.Header.Get("Origin") == "" {
+		x.Note(noteNoOrigin)
 		addVary(&x.Response.Header)
 		return nil
 	}
@@ -213,6 +219,9 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 func (p *plugin) setOriginHeaders(x *pdk.Exchange) {
 	h, requested := &x.Response.Header, x.Request.Header.Get("Origin")
 	all := p.setAllowOrigin(x, requested)
+	if x.KeepsNotes() {
+		x.Note(describeOrigin(x, h.Get("Access-Control-Allow-Origin")))
+	}
 	switch {
 	case !p.Credentials:
 	case !all:

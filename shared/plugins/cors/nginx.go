@@ -30,6 +30,9 @@ func (p *plugin) nginxAccess(x *pdk.Exchange) error {
 func (p *plugin) nginxHeaderFilter(x *pdk.Exchange) error {
 	h := &x.Response.Header
 	allowed := p.nginxOrigin(x)
+	if x.KeepsNotes() {
+		x.Note(describeOrigin(x, allowed))
+	}
 	if allowed != "*" {
 		addVary(h)
 	}

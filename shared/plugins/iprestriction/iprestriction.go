@@ -13,11 +13,12 @@ import (
 
 // Plugin is the ip-restriction plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "ip-restriction",
-	Priority: 990,
-	Role:     pdk.RoleAuthorization,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
+	Name:        "ip-restriction",
+	Priority:    990,
+	Role:        pdk.RoleAuthorization,
+	OnlyRefuses: true,
+	Schema:      pluginSchema,
+	Build:       pdk.Build(build),
 }
 
 var pluginSchema = &schema.Schema{

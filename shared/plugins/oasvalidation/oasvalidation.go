@@ -16,7 +16,7 @@ import (
 )
 
 // Plugin is the oas-validation plugin.
-var Plugin = &pdk.Plugin{Name: "oas-validation", Priority: 840, Role: pdk.RolePolicy, Schema: pluginSchema, Build: pdk.Build(build)}
+var Plugin = &pdk.Plugin{Name: "oas-validation", Priority: 840, Role: pdk.RolePolicy, OnlyRefuses: true, Schema: pluginSchema, Build: pdk.Build(build)}
 
 // Error messages used when verbose_response is off.
 const (

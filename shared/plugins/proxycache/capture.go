@@ -76,7 +76,11 @@ func (r *bodyRecorder) drop() {
 func (p *plugin) captureResponse(x *pdk.Exchange) error {
 	w, _ := (*x.Slot(p.slot)).(*requestState)
 	r := &x.Response
-	if w == nil || w.keyText == "" || r.Status == 206 || r.Status == 304 {
+	if w == nil || w.keyText == "" {
+		return nil
+	}
+	if r.Status == 206 || r.Status == 304 {
+		x.Note("bypass: 206 and 304 responses are never stored")
 		return nil
 	}
 	w.entry = p.newEntry(x, w)
@@ -140,6 +144,7 @@ func (p *plugin) bodyFilter(x *pdk.Exchange, chunk []byte, _ bool) ([]byte, erro
 func (p *plugin) storeIfComplete(x *pdk.Exchange, w *requestState) {
 	switch {
 	case w.recorder.dropped || w.entry.expires.IsZero(): // expires is zero if headerFilter was skipped because of an error
+		x.Note("not stored: the body is too large, is incomplete or has trailers")
 		if w.superseded {
 			p.logError(p.store.remove(w.address))
 		}

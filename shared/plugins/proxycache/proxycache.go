@@ -136,7 +136,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if p.CacheControl {
 		d = parseDirectives(&x.Request.Header)
 	}
-	if cacheable := slices.Contains(p.RequestMethod, x.Upstream.Method); !cacheable || d.noStore || d.noCache || x.CallerUnknown() {
+	cacheable := slices.Contains(p.RequestMethod, x.Upstream.Method)
+	if reason := bypassReason(x, cacheable, &d); reason != "" {
+		x.Note("bypass: ", reason)
 		w := p.newState(x, statusBypass)
 		if p.CacheControl && !cacheable && !isSafeMethod(x.Upstream.Method) {
 			w.invalidates, w.url = true, p.urlOf(x)
@@ -153,6 +155,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		if !p.bypassOnErr {
 			return x.Fail(502, "the cache is unavailable")
 		}
+		x.Note("bypass: the cache is unavailable")
 		p.newState(x, statusBypass)
 		return nil
 	}
@@ -171,6 +174,19 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return x.WithReason("only-if-cached, and the response is not cached").FailWithDefault(504, "", pdk.ErrorText)
 	}
 	return p.forward(x, a, &d, status, p.newRevalidation(x, variants, e, &d))
+}
+
+// bypassReason returns why a request does not use the cache, or "" if it does.
+func bypassReason(x *pdk.Exchange, cacheableMethod bool, d *directives) string {
+	switch {
+	case !cacheableMethod:
+		return "the method is not in request_method"
+	case d.noStore || d.noCache:
+		return "the request's Cache-Control has no-store or no-cache"
+	case x.CallerUnknown():
+		return "a plugin admitted the caller without saying who it is"
+	}
+	return ""
 }
 
 // forward lets a request without a fresh response continue to the upstream, unless another request is
@@ -199,6 +215,11 @@ func (p *plugin) forward(x *pdk.Exchange, a cacheAddress, d *directives, status 
 			x.Release(r.held)
 		}
 		return p.serveCachedResponse(x, hit)
+	}
+	if status == statusMiss {
+		x.Note("miss: no response is stored for this request")
+	} else {
+		x.Note("refresh: the stored response is stale or another variant")
 	}
 	w := p.newState(x, status)
 	w.address, w.keyText, w.flight, w.url, w.writes = a, a.key.text(&x.Text), own, url, writes
@@ -270,6 +291,7 @@ func (p *plugin) serveCachedResponse(x *pdk.Exchange, e *entry) error {
 	if p.ResponseHeaders.Key || wantsDebug(x) {
 		h.Set("X-Cache-Key", e.key.text(&x.Text))
 	}
+	x.Note("hit")
 	err := x.ExitBody(e.status, "", e.body)
 	x.Source = pdk.SourceUpstream
 	if p.CacheControl {

@@ -14,9 +14,16 @@ import (
 // headers as modified by earlier plugins, so that a transformer can set Cache-Control.
 func (p *plugin) checkStorable(x *pdk.Exchange, e *entry) bool {
 	r := &x.Response
-	if x.Source != pdk.SourceUpstream || !slices.Contains(p.ResponseCode, r.Status) || !p.isCacheableContentType(&r.Header) ||
-		!e.recordVary(e.header, &x.Request.Header) {
-		return false
+	switch {
+	case x.Source != pdk.SourceUpstream:
+		return notStored(x, "a plugin replaced the response")
+	case !slices.Contains(p.ResponseCode, r.Status):
+		return notStored(x, "the status is not in response_code")
+	case !p.isCacheableContentType(&r.Header):
+		return notStored(x, "the Content-Type, with its parameters such as charset, is not in content_type")
+	}
+	if !e.recordVary(e.header, &x.Request.Header) {
+		return notStored(x, reasonVary)
 	}
 	now := later(x.Start, x.UpstreamFirst)
 	e.stored, e.ttl = now, time.Duration(p.CacheTTL)*time.Second
@@ -35,6 +42,14 @@ func (p *plugin) checkStorable(x *pdk.Exchange, e *entry) bool {
 	return true
 }
 
+const reasonVary = "the response's Vary header does not allow it"
+
+// notStored notes why a response is not stored, and returns false.
+func notStored(x *pdk.Exchange, reason string) bool {
+	x.Note("bypass: ", reason)
+	return false
+}
+
 func (p *plugin) isCacheableContentType(h *pdk.Header) bool {
 	if h.Count("Content-Type") != 1 {
 		return false
@@ -49,8 +64,13 @@ func (p *plugin) applyCacheControl(x *pdk.Exchange, e *entry, now time.Time) boo
 	h := &x.Response.Header
 	d := parseDirectives(h)
 	lifetime := d.lifetime(h, now)
-	if d.private || d.noStore || lifetime == unset && !d.noCache || d.mustUnderstand && http.StatusText(e.status) == "" {
-		return false
+	switch {
+	case d.private || d.noStore:
+		return notStored(x, "the response's Cache-Control has private or no-store")
+	case lifetime == unset && !d.noCache:
+		return notStored(x, "cache_control is on, and the response has no max-age, s-maxage or Expires")
+	case d.mustUnderstand && http.StatusText(e.status) == "":
+		return notStored(x, "the response has must-understand and an unknown status")
 	}
 	if e.ttl = duration(lifetime); d.noCache {
 		e.ttl = 0
@@ -61,7 +81,7 @@ func (p *plugin) applyCacheControl(x *pdk.Exchange, e *entry, now time.Time) boo
 	}
 	authorized := x.Request.Header.Has("Authorization")
 	if authorized && !d.public && !d.mustRevalidate && d.sharedMaxAge == unset {
-		return false
+		return notStored(x, "the request has Authorization, and the response is not public")
 	}
 	if e.ttl == 0 {
 		// Upstreams often mark a personal response only with no-cache or max-age=0, and two users' responses
@@ -69,7 +89,7 @@ func (p *plugin) applyCacheControl(x *pdk.Exchange, e *entry, now time.Time) boo
 		personal := !d.public && (authorized || x.Request.Header.Has("Cookie") || h.Has("Set-Cookie"))
 		reusable := isGet(x) && e.hasValidator() && e.get("ETag") != "" || e.staleWhileRevalidate+e.staleIfError > 0
 		if personal || !reusable {
-			return false
+			return notStored(x, "the response is never fresh, and is personal or has no ETag")
 		}
 	}
 	var delay time.Duration
@@ -77,7 +97,10 @@ func (p *plugin) applyCacheControl(x *pdk.Exchange, e *entry, now time.Time) boo
 		delay = now.Sub(x.UpstreamSent)
 	}
 	e.stored = now.Add(-duration(initialAge(h, now, delay)))
-	return e.recordVary(h.Fields(), &x.Request.Header)
+	if !e.recordVary(h.Fields(), &x.Request.Header) {
+		return notStored(x, reasonVary)
+	}
+	return true
 }
 
 // unstoredHeaders are specific to one connection, request or client, and are never cached.

@@ -20,11 +20,12 @@ const syncAlways = -1
 
 // Plugin is the rate-limiting plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "rate-limiting",
-	Priority: 910,
-	Role:     pdk.RolePolicy,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
+	Name:        "rate-limiting",
+	Priority:    910,
+	Role:        pdk.RolePolicy,
+	OnlyRefuses: true,
+	Schema:      pluginSchema,
+	Build:       pdk.Build(build),
 }
 
 type config struct {
@@ -63,10 +64,12 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if p.store.Take(u) != nil {
 		u.Release()
 		if p.FaultTolerant {
+			x.Note("not counted: the counter store is unavailable and fault_tolerant is on")
 			return nil
 		}
 		return x.WithReason("the counter store is unavailable and fault_tolerant is off").Fail(500, "")
 	}
+	u.Note(x)
 	*x.Slot(p.slot) = u
 	if u.Denied {
 		return x.WithReason(u.Reason(x)).Fail(cmp.Or(int(p.ErrorCode), 429), p.ErrorMessage)

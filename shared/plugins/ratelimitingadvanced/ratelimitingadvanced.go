@@ -17,12 +17,13 @@ const pluginName = "rate-limiting-advanced"
 
 // Plugin is the rate-limiting-advanced plugin.
 var Plugin = &pdk.Plugin{
-	Name:     pluginName,
-	Priority: 910,
-	Role:     pdk.RolePolicy,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
-	Entities: []*entity.Def{Overrides},
+	Name:        pluginName,
+	Priority:    910,
+	Role:        pdk.RolePolicy,
+	OnlyRefuses: true,
+	Schema:      pluginSchema,
+	Build:       pdk.Build(build),
+	Entities:    []*entity.Def{Overrides},
 }
 
 type config struct {
@@ -51,6 +52,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 }
 
 func buildLimiter(env pdk.Env, c config, redisPrefix string) (pdk.Phases, error) {
+	if pdk.IsLogOnly(env) {
+		c.Throttling.Enabled = false
+	}
 	p := &plugin{config: c, defaultLimits: c.compile(), identifiers: c.CompoundIdentifier, slot: env.Slot()}
 	if len(p.identifiers) == 0 {
 		p.identifiers = []string{c.Identifier}
@@ -81,10 +85,12 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	u := p.countRequest(key, t, x.Start, !p.Throttling.Enabled)
 	if u.Denied && p.Throttling.Enabled {
 		u.Release()
+		x.Note("delayed by throttling")
 		if u = p.throttle(x, key, t); u == nil {
 			return pdk.ErrClientGone
 		}
 	}
+	u.Note(x)
 	if p.HideClientHeaders {
 		defer u.Release()
 	} else {

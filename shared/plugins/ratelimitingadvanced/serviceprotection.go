@@ -13,9 +13,10 @@ const protectionName = "service-protection"
 // ServiceProtection is the service-protection plugin, which counts all callers of a service together. It
 // runs after the per-caller limiters, and so does not count what they deny.
 var ServiceProtection = &pdk.Plugin{
-	Name:     protectionName,
-	Priority: 901,
-	Role:     pdk.RolePolicy,
+	Name:        protectionName,
+	Priority:    901,
+	Role:        pdk.RolePolicy,
+	OnlyRefuses: true,
 	Schema: &schema.Schema{
 		Name:   protectionName,
 		Fields: []schema.Field{schema.NoConsumer(), schema.NoRoute(), schema.ProtocolsHTTP(), protectionConfigField()},

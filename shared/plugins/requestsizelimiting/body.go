@@ -16,17 +16,20 @@ type countedBody struct {
 
 	remaining int64
 	exceeded  atomic.Bool
+	logOnly   bool // the whole body passes
 }
 
 // Read implements pdk.Body.
 func (b *countedBody) Read(p []byte) (int, error) {
-	if b.exceeded.Load() {
+	if b.exceeded.Load() && !b.logOnly {
 		return 0, pdk.ErrBodyTooLarge
 	}
 	n, err := b.Body.Read(p)
 	if b.remaining -= int64(n); b.remaining < 0 {
 		b.exceeded.Store(true)
-		return 0, pdk.ErrBodyTooLarge
+		if !b.logOnly {
+			return 0, pdk.ErrBodyTooLarge
+		}
 	}
 	return n, err
 }

@@ -11,11 +11,12 @@ import (
 
 // Plugin is the request-size-limiting plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "request-size-limiting",
-	Priority: 951,
-	Role:     pdk.RolePolicy,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
+	Name:        "request-size-limiting",
+	Priority:    951,
+	Role:        pdk.RolePolicy,
+	OnlyRefuses: true,
+	Schema:      pluginSchema,
+	Build:       pdk.Build(build),
 }
 
 var pluginSchema = &schema.Schema{
@@ -39,6 +40,7 @@ type config struct {
 type plugin struct {
 	limit         int64
 	requireLength bool
+	logOnly       bool
 	slot          int
 }
 
@@ -54,7 +56,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if c.AllowedPayloadSize < math.MaxInt64/unit {
 		limit = c.AllowedPayloadSize * unit
 	}
-	p := &plugin{limit: limit, requireLength: c.RequireContentLength, slot: env.Slot()}
+	p := &plugin{limit: limit, requireLength: c.RequireContentLength, logOnly: pdk.IsLogOnly(env), slot: env.Slot()}
 	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
 }
 
@@ -71,7 +73,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	case q.Buffered != nil && int64(len(q.Buffered)) > p.limit:
 		return p.rejectTooLarge(x)
 	case q.Body != nil:
-		body := &countedBody{WrappedBody: pdk.WrappedBody{Body: q.Body}, remaining: p.limit}
+		body := &countedBody{WrappedBody: pdk.WrappedBody{Body: q.Body}, remaining: p.limit, logOnly: p.logOnly}
 		q.Body, *x.Slot(p.slot) = body, body
 	}
 	return nil

@@ -16,7 +16,7 @@ import (
 )
 
 // Plugin is the request-validator plugin.
-var Plugin = &pdk.Plugin{Name: "request-validator", Priority: 999, Role: pdk.RolePolicy, Schema: pluginSchema, Build: pdk.Build(build)}
+var Plugin = &pdk.Plugin{Name: "request-validator", Priority: 999, Role: pdk.RolePolicy, OnlyRefuses: true, Schema: pluginSchema, Build: pdk.Build(build)}
 
 type plugin struct {
 	config

@@ -22,11 +22,12 @@ import (
 
 // Plugin is the response-ratelimiting plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "response-ratelimiting",
-	Priority: 900,
-	Role:     pdk.RolePolicy,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
+	Name:        "response-ratelimiting",
+	Priority:    900,
+	Role:        pdk.RolePolicy,
+	OnlyRefuses: true,
+	Schema:      pluginSchema,
+	Build:       pdk.Build(build),
 }
 
 type config struct {
@@ -82,6 +83,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if p.store.Read(u) != nil {
 		u.Release()
 		if p.FaultTolerant {
+			x.Note("not counted: the counter store is unavailable and fault_tolerant is on")
 			return nil
 		}
 		return x.WithReason("the counter store is unavailable and fault_tolerant is off").Fail(500, "")
@@ -92,6 +94,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 			return x.WithReason("quota "+q.name+" is used up").Fail(429, "API rate limit exceeded for '"+q.name+"'")
 		}
 	}
+	u.Note(x)
 	*x.Slot(p.slot) = u
 	return nil
 }

@@ -3,9 +3,11 @@ package kong
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -84,6 +86,9 @@ func pluginEntity(v *graph.View, object *kinds.Plugin) (graph.Entity, error) {
 		}
 	}
 	setTags(object.Annotations, fields)
+	if slices.Contains(Split(object.Annotations[Prefix+"tags"]), entity.LogOnlyTag) && !v.Supports("plugins.log_only") {
+		fields["enabled"] = false // an older data plane would enforce it
+	}
 	return e, nil
 }
 

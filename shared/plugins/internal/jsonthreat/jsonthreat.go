@@ -24,7 +24,7 @@ const (
 )
 
 // Plugin is the json-threat-protection plugin.
-var Plugin = &pdk.Plugin{Name: pluginName, Priority: 1009, Role: pdk.RolePolicy, Schema: pluginSchema, Build: pdk.Build(build)}
+var Plugin = &pdk.Plugin{Name: pluginName, Priority: 1009, Role: pdk.RolePolicy, OnlyRefuses: true, Schema: pluginSchema, Build: pdk.Build(build)}
 
 type plugin struct {
 	config
