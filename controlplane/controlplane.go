@@ -37,6 +37,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
 	"github.com/sluice-gateway/sluice/controlplane/internal/login"
+	"github.com/sluice-gateway/sluice/controlplane/internal/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rpc"
 	"github.com/sluice-gateway/sluice/controlplane/internal/skew"
@@ -91,6 +92,7 @@ type ControlPlane struct {
 	catalog      *catalog.Catalog
 	declarative  *declarative.Service
 	collisions   *isolation.Scanner
+	problems     *problems.Checker
 	audit        *audit.Log // nil when audit_log is off
 	tokens       *access.Directory
 	logins       *login.Service // nil when admins cannot log in
@@ -327,6 +329,10 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		return err
 	}
 	c.collisions = &isolation.Scanner{Store: c.store}
+	c.problems = problems.New(problems.Options{
+		Store: c.store, Kinds: kinds, Plugins: registry, Nodes: c.hub.Nodes, ControlPlanes: c.cluster.Members,
+		Traffic: c.traffic.Store, Collisions: c.collisions, Logger: c.log.Named("problems"),
+	})
 	c.admin, err = admin.New(admin.Options{
 		HideServer: !has("server_tokens", "server"), HideLatency: !has("latency_tokens", "x-kong-admin-latency"),
 		Catalog: entities, Kinds: kinds, Plugins: registry, Filters: c.filters, Fleet: c.hub, NodeRequests: c.nodeRequests, Traffic: c.traffic.Store, History: revisions, Declarative: c.declarative, DBLess: dbless,
@@ -335,7 +341,8 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		Health: func() error { return c.store.Health().Unavailable }, WriteError: func() error { return c.store.Health().LastWrite },
 		LogLevel: logging.LevelOf(c.log, c.s.String("log_level")), NodeID: c.id, Hostname: c.hostname,
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: zeroAsUnlimited(c.s.Size("nginx_admin_client_max_body_size")),
-		Collisions: c.collisions, Batches: c.batches, Rollouts: c.rollouts, ControlPlanes: c.cluster.Members, AppendMetrics: c.appendKubernetesMetrics, Logger: c.log.Named("admin"),
+		Collisions: c.collisions, Batches: c.batches, Rollouts: c.rollouts, ControlPlanes: c.cluster.Members, Logger: c.log.Named("admin"),
+		Problems: c.problems, AppendMetrics: func(b []byte) []byte { return c.problems.AppendMetrics(c.appendKubernetesMetrics(b)) },
 	})
 	if err != nil {
 		return err
@@ -366,8 +373,9 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 	if c.audit != nil {
 		group.Add(lifecycle.Func("audit log", c.audit.Run)) //nolint:contextcheck // actors are stopped by Interrupt, in order
 	}
-	group.Add(lifecycle.Func("hub", c.hub.Run))        //nolint:contextcheck // same reason as above
-	group.Add(lifecycle.Func("cluster", c.runCluster)) //nolint:contextcheck // same reason as above
+	group.Add(lifecycle.Func("hub", c.hub.Run))           //nolint:contextcheck // same reason as above
+	group.Add(lifecycle.Func("cluster", c.runCluster))    //nolint:contextcheck // same reason as above
+	group.Add(lifecycle.Func("problems", c.problems.Run)) //nolint:contextcheck // same reason as above
 	if c.kubernetes != nil {
 		group.Add(lifecycle.Func("kubernetes controller", c.kubernetes.Run)) //nolint:contextcheck // same reason as above
 	}

@@ -18,7 +18,12 @@ import (
 )
 
 // Validate checks a declarative file by loading it into a temporary control plane.
-func Validate(ctx context.Context, o Options, environ []string, file string) (err error) {
+func Validate(ctx context.Context, o Options, environ []string, file string) error {
+	return Lint(ctx, o, environ, file, io.Discard)
+}
+
+// Lint is like Validate, and also writes the problems of a valid file to out, one per line.
+func Lint(ctx context.Context, o Options, environ []string, file string, out io.Writer) (err error) {
 	s := o.Settings
 	prefix, err := os.MkdirTemp("", "sluice-parse-")
 	if err != nil {
@@ -39,6 +44,7 @@ func Validate(ctx context.Context, o Options, environ []string, file string) (er
 	if err != nil {
 		return err
 	}
+	ctx = declarative.WithWarnings(ctx, func(line string) { _, _ = fmt.Fprintln(out, "warning:", line) })
 	c, err := New(ctx, Options{Settings: isolated, Registry: o.Registry})
 	if invalid, ok := errors.AsType[*declarative.Error](err); ok {
 		return fmt.Errorf("config parse: %s is invalid:\n  %s", file, strings.Join(invalid.Lines, "\n  "))
@@ -46,7 +52,11 @@ func Validate(ctx context.Context, o Options, environ []string, file string) (er
 	if err != nil {
 		return err
 	}
-	return c.Close()
+	report, err := c.problems.List(ctx)
+	for _, p := range report.Problems {
+		_, _ = fmt.Fprintln(out, p)
+	}
+	return errors.Join(err, c.Close())
 }
 
 // Import merges a declarative file ("-" for standard input) into the configuration, in one

@@ -29,6 +29,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/intake"
 	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/login"
+	"github.com/sluice-gateway/sluice/controlplane/internal/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
@@ -67,6 +68,8 @@ type Options struct {
 	Traffic *traffic.Store
 	// Collisions serves /clustering/route-collisions. If it is nil, that returns 404.
 	Collisions *isolation.Scanner
+	// Problems serves /clustering/problems and checks the writes that go through Batches. It is optional.
+	Problems *problems.Checker
 	// Declarative serves /config. If it is nil, /config returns 400.
 	Declarative changes.Declarative
 	// DBLess means that the configuration is always loaded as one document. /status then includes
@@ -165,7 +168,7 @@ func New(o Options) (*API, error) {
 	a.declareScopes()
 	a.declareParameters()
 	a.server = rest.NewServer(a.router, rest.Options{
-		Catalog: o.Catalog, Kinds: o.Kinds, Wait: o.Fleet.Wait, DryRun: a.changes.WithoutCommit, Conns: &a.conns,
+		Catalog: o.Catalog, Kinds: o.Kinds, Wait: o.Fleet.Wait, DryRun: a.changes.WithoutCommit, Middleware: a.reportProblems, Conns: &a.conns,
 		Tokens: o.Tokens, Logins: o.Logins, EnforceTokens: o.EnforceTokens, TokenHeader: o.TokenHeader, Audit: o.Audit, AllowedOrigins: o.AllowedOrigins,
 		ServerHeader: o.Server, HideServer: o.HideServer, HideLatency: o.HideLatency, MaxBody: o.MaxBody, Logger: o.Logger,
 	})
@@ -190,6 +193,7 @@ func (a *API) register() {
 		Fleet: o.Fleet, Kinds: o.Kinds, Members: o.Members, Traffic: o.Traffic, ItemHandlers: entities.ItemHandlers,
 		Collisions: o.Collisions, NodeID: o.NodeID, MaxBody: o.MaxBody,
 	})
+	a.router.Get(pathProblems, a.listProblems)
 	a.changes = changes.Register(a.router, changes.Options{
 		Declarative: o.Declarative, Batches: o.Batches, Rollouts: o.Rollouts, History: o.History, Traffic: o.Traffic, Audit: o.Audit,
 		Position: o.Position, Revision: o.Fleet.Revision, RevisionCounts: o.Fleet.RevisionCounts, MaxBody: o.MaxBody, MaxConfig: o.MaxConfig,

@@ -34,6 +34,8 @@ func (a *API) openAPI() schema.Object {
 		switch e.Pattern {
 		case "/routes/" + clustering.CommandExplain:
 			out.Query = clustering.ExplainParameters()
+		case pathProblems:
+			out.Query = clustering.QueryParameters(problemParameters)
 		case rest.PathTraffic:
 			out.Query = clustering.QueryParameters(clustering.TrafficParameters)
 		case clustering.PathRequests:

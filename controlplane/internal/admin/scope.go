@@ -64,6 +64,7 @@ var scopes = map[string]rest.Scope{
 	"/admins/register": {Area: access.Security, Anonymous: true},
 	rest.PathAuth:      {Area: access.Security, Anonymous: true},
 
+	pathProblems:              {Area: access.Operations, PerWorkspace: true},
 	rest.PathRouteCollisions:  {Area: access.Operations, PerWorkspace: true},
 	rest.PathUnhealthyTargets: {Area: access.Operations, PerWorkspace: true},
 }

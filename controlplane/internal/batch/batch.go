@@ -16,6 +16,7 @@ type Store struct{ store.Store }
 
 type (
 	txKey           struct{}
+	observerKey     struct{}
 	recorderKey     struct{}
 	preconditionKey struct{}
 )
@@ -26,13 +27,13 @@ var errDryRun = errors.New("dry run")
 // as one revision. A failed write may be partly applied, so fn must return that write's error. The
 // context is not safe for concurrent use.
 func (s *Store) Run(ctx context.Context, info store.Info, fn func(context.Context, store.WriteTx) error) (store.Position, error) {
-	return s.Store.Update(ctx, info, func(tx store.WriteTx) error { return fn(context.WithValue(ctx, txKey{}, tx), tx) })
+	return s.begin(ctx, info, func(tx store.WriteTx) error { return fn(context.WithValue(ctx, txKey{}, tx), tx) })
 }
 
 // DryRun is Run without the commit. It returns what would have changed.
 func (s *Store) DryRun(ctx context.Context, fn func(context.Context, store.WriteTx) error) (*Recorder, error) {
 	r := &Recorder{}
-	_, err := s.Store.Update(ctx, store.Info{}, func(tx store.WriteTx) error {
+	_, err := s.begin(ctx, store.Info{}, func(tx store.WriteTx) error {
 		tx = r.Track(tx)
 		if err := fn(context.WithValue(ctx, txKey{}, tx), tx); err != nil {
 			return err
@@ -57,6 +58,22 @@ func LoadIf(ctx context.Context, check func(store.Tx) error) context.Context {
 	return context.WithValue(ctx, preconditionKey{}, check)
 }
 
+// Observer receives each write of a streamed entity. body is nil for a deletion, and valid only during the call.
+type Observer func(kind, id string, body []byte)
+
+// Observe returns a context whose transactions call fn, whether or not they commit.
+func Observe(ctx context.Context, fn Observer) context.Context {
+	return context.WithValue(ctx, observerKey{}, &Recorder{observe: fn})
+}
+
+// begin runs fn in a new transaction.
+func (s *Store) begin(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
+	if r, observed := ctx.Value(observerKey{}).(*Recorder); observed {
+		return s.Store.Update(ctx, info, func(tx store.WriteTx) error { return fn(r.Track(tx)) })
+	}
+	return s.Store.Update(ctx, info, fn)
+}
+
 // View implements store.Store.
 func (s *Store) View(ctx context.Context, fn func(store.Tx) error) error {
 	if tx, open := ctx.Value(txKey{}).(store.WriteTx); open {
@@ -71,7 +88,7 @@ func (s *Store) Update(ctx context.Context, info store.Info, fn func(store.Write
 	if tx, open := ctx.Value(txKey{}).(store.WriteTx); open {
 		return tx.Position(), fn(tx)
 	}
-	return s.Store.Update(ctx, info, fn)
+	return s.begin(ctx, info, fn)
 }
 
 // Load implements store.Store.
@@ -87,6 +104,10 @@ func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx)
 			}
 			return load(tx)
 		}
+	}
+	if r, observed := ctx.Value(observerKey{}).(*Recorder); observed {
+		load := fn
+		fn = func(tx store.BulkTx) error { return load(r.TrackBulk(tx, nil)) }
 	}
 	if r, recording := ctx.Value(recorderKey{}).(*Recorder); recording {
 		return s.Store.Load(ctx, info, func(tx store.BulkTx) error { return fn(r.TrackBulk(tx, nil)) })

@@ -18,6 +18,8 @@ type Recorder struct {
 	// kind.
 	LocalKind string
 
+	// observe, if set, receives the changes instead.
+	observe Observer
 	changes []store.Change
 	index   map[[2]string]int
 }
@@ -29,7 +31,7 @@ func (r *Recorder) Changes() []store.Change {
 
 // Track discards what was recorded and returns a transaction that records its writes.
 func (r *Recorder) Track(tx store.WriteTx) store.WriteTx {
-	*r = Recorder{Keep: r.Keep, Base: tx.Position(), index: map[[2]string]int{}}
+	*r = Recorder{Keep: r.Keep, observe: r.observe, Base: tx.Position(), index: map[[2]string]int{}}
 	return &recordingTx{tx, r}
 }
 
@@ -40,6 +42,10 @@ func (r *Recorder) TrackBulk(tx store.BulkTx, merged func() error) store.BulkTx 
 }
 
 func (r *Recorder) record(kind, id string, before, after []byte) {
+	if r.observe != nil {
+		r.observe(kind, id, after)
+		return
+	}
 	if r.Keep != nil && !r.Keep(kind, before) {
 		return
 	}

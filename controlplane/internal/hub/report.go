@@ -2,6 +2,7 @@ package hub
 
 import (
 	"encoding/json"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +22,18 @@ type NodeReport struct {
 	Waiting *WaitingReport `json:"waiting,omitempty"`
 	// Dependencies lists the servers that the node's plugins and vaults have called.
 	Dependencies []retry.Status `json:"dependencies,omitempty"`
+	// LimitedProxies lists the untrusted proxies that recently reached a rate limit.
+	LimitedProxies []LimitedProxy `json:"limited_proxies,omitempty"`
+	// SSLCertExpiry is when the first certificate of ssl_cert expires, in Unix seconds, or 0.
+	SSLCertExpiry int64 `json:"ssl_cert_expiry,omitempty"`
+}
+
+// LimitedProxy is a peer that forwarded a client's address in vain, and got 429 from the plugin with the ID Plugin.
+type LimitedProxy struct {
+	Plugin  string     `json:"plugin"`
+	Address netip.Addr `json:"address"`
+	// Anonymous means that the request had no consumer or credential.
+	Anonymous bool `json:"anonymous"`
 }
 
 // WaitingReport lists the proxied requests that were still waiting for a response at time At. The hub
@@ -88,6 +101,7 @@ const (
 	maxReport           = 256 << 10
 	maxUnhealthyTargets = 1000
 	maxDetail           = 256
+	maxLimitedProxies   = 16
 	maxWaiting          = 300
 )
 
@@ -106,6 +120,8 @@ func parseReport(b []byte) (r NodeReport) {
 		w.Groups = slices.DeleteFunc(w.Groups, func(g Waiting) bool { return len(g.Workspace)+len(g.Route) > maxDetail })
 		w.Groups = slices.Clone(w.Groups[:min(len(w.Groups), maxWaiting)])
 	}
+	r.LimitedProxies = slices.DeleteFunc(r.LimitedProxies, func(l LimitedProxy) bool { return len(l.Plugin)+len(l.Address.Zone()) > maxDetail })
+	r.LimitedProxies = slices.Clone(r.LimitedProxies[:min(len(r.LimitedProxies), maxLimitedProxies)])
 	r.Dependencies = slices.Clone(r.Dependencies[:min(len(r.Dependencies), retry.MaxStatuses)])
 	for i := range r.Dependencies {
 		d := &r.Dependencies[i]

@@ -275,6 +275,12 @@ func (h *Hub) renderNodeLocked(n *node) map[string]any {
 	if n.isOnline() && len(n.report.Dependencies) > 0 {
 		row["dependencies"] = n.report.Dependencies
 	}
+	if n.isOnline() && len(n.report.LimitedProxies) > 0 {
+		row["limited_proxies"] = n.report.LimitedProxies
+	}
+	if n.isOnline() && n.report.SSLCertExpiry != 0 {
+		row["ssl_cert_expiry"] = n.report.SSLCertExpiry
+	}
 	if n.report.Balancer != nil {
 		row["balancer"] = *n.report.Balancer
 	}

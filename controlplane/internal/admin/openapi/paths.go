@@ -175,6 +175,7 @@ var summaries = map[string]string{
 	"POST /clustering/release": "Make held data planes follow the store",
 	"GET /clustering/traffic":  "Get traffic metrics for the last hour",
 	"GET /routes/explain":      "Explain how a request would be handled", "POST /routes/explain": "Explain how a request would be handled",
+	"GET /clustering/problems":          "List configuration mistakes and current faults, with their fixes",
 	"GET /clustering/route-collisions":  "List the routes that could take requests from another workspace",
 	"GET /clustering/unhealthy-targets": "List the targets that data planes report as unhealthy",
 	"GET /upstreams/{upstreams}/health": "Get an upstream's target health as seen by data planes",

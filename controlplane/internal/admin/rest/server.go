@@ -29,6 +29,8 @@ type Options struct {
 	Wait func(ctx context.Context, p store.Position, spec hub.WaitSpec) (hub.WaitResult, error)
 	// DryRun wraps the handler of a transactional endpoint so that it does not commit.
 	DryRun func(Handler) Handler
+	// Middleware wraps the handler of an authorized request. It is optional.
+	Middleware func(Handler) Handler
 	// Conns receives the request count.
 	Conns *ConnStats
 
@@ -173,6 +175,9 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t *Router, who
 	}
 	if c.Flags[FlagDryRun] && e.Transactional {
 		handle = s.o.DryRun(handle)
+	}
+	if s.o.Middleware != nil {
+		handle = s.o.Middleware(handle)
 	}
 	out, err := handle(c)
 	if err != nil {

@@ -1,0 +1,164 @@
+package admin
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/batch"
+	"github.com/sluice-gateway/sluice/controlplane/internal/problems"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const (
+	pathProblems = "/clustering/problems"
+	// maxListedProblems bounds the problems of each check in a response.
+	maxListedProblems = 100
+	// maxWarningBytes keeps the headers within the 4 KiB that nginx allows an upstream by default.
+	maxWarningBytes = 2048
+)
+
+var problemParameters = [][2]string{
+	{"service", "Only the problems of this service and its routes and plugins, by id or name."},
+	{"route", "Only the problems of this route and its plugins, by id or name."},
+}
+
+type listedProblem struct {
+	*problems.Problem
+	Text string `json:"text"`
+}
+
+// listProblems responds with the problems of the workspace in the path, or of the whole gateway.
+func (a *API) listProblems(c *rest.Call) (rest.Response, error) {
+	if a.o.Problems == nil {
+		return rest.Response{}, rest.ErrNotFound
+	}
+	ids, err := parseProblemQuery(c)
+	if err != nil {
+		return rest.Response{}, err
+	}
+	report, err := a.o.Problems.List(c.Ctx)
+	if err != nil {
+		return rest.Response{}, err
+	}
+	found := slices.DeleteFunc(visibleProblems(c, report.Problems), func(p *problems.Problem) bool {
+		otherService := ids["service"] != "" && ids["service"] != p.Entity.Service
+		otherRoute := ids["route"] != "" && ids["route"] != p.Entity.Route
+		return otherService || otherRoute
+	})
+	data := renderProblems(found)
+	return rest.OK(struct {
+		Data       []listedProblem `json:"data"`
+		Total      int             `json:"total"`
+		Incomplete bool            `json:"incomplete"`
+	}{data, len(found), report.Incomplete || len(data) < len(found)})
+}
+
+// parseProblemQuery returns the IDs that the filters select, by parameter.
+func parseProblemQuery(c *rest.Call) (map[string]string, error) {
+	ids := map[string]string{}
+	for name, values := range c.Request.URL.Query() {
+		switch {
+		case name != "service" && name != "route":
+			return nil, rest.NewError(http.StatusBadRequest, name+": unknown field")
+		case len(values) != 1 || values[0] == "":
+			return nil, rest.NewError(http.StatusBadRequest, name+": expected one value")
+		case rest.IsUUID(values[0]):
+			ids[name] = strings.ToLower(values[0])
+		default:
+			o, err := c.FindEntity(c.Kinds().ByKind(name+"s"), values[0])
+			if err != nil {
+				return nil, err
+			}
+			ids[name] = schema.GetString(o, "id")
+		}
+	}
+	return ids, nil
+}
+
+// reportProblems makes a write of the configuration report its problems: in the body of a dry run, and
+// otherwise in warning headers.
+func (a *API) reportProblems(handle rest.Handler) rest.Handler {
+	return func(c *rest.Call) (rest.Response, error) {
+		configures := c.Transactional || c.Pattern == rest.PathBatch || c.Pattern == rest.PathRollouts || strings.HasPrefix(c.Pattern, "/config")
+		if a.o.Problems == nil || !configures || c.Request.Method == http.MethodGet {
+			return handle(c)
+		}
+		dryRun := c.Flags[rest.FlagDryRun]
+		change := a.o.Problems.Write()
+		if dryRun || c.Pattern == rest.PathRollouts {
+			change = a.o.Problems.Draft()
+		}
+		ctx := c.Ctx // a handler may replace it with one that ends earlier
+		c.Ctx = batch.Observe(ctx, change.Observe)
+		out, err := handle(c)
+		if err != nil || out.Status >= http.StatusBadRequest {
+			return out, err
+		}
+		found, err := change.Problems(ctx)
+		if err != nil && ctx.Err() == nil { // the write has succeeded anyway
+			a.o.Logger.Warn("cannot check a write for problems", "error", err)
+		}
+		found = visibleProblems(c, found)
+		if body, ok := out.Body.(schema.Object); ok && dryRun && len(found) > 0 {
+			body["problems"] = renderProblems(found)
+		} else {
+			addWarnings(c.Writer.Header(), found)
+		}
+		return out, nil
+	}
+}
+
+func addWarnings(h http.Header, found []*problems.Problem) {
+	size := 0
+	for _, p := range found {
+		line := rest.HeaderSafe(p.String())
+		size += len(line)
+		if size > maxWarningBytes || len(h[rest.HeaderWarning]) >= rest.MaxWarnings {
+			return
+		}
+		h.Add(rest.HeaderWarning, line)
+	}
+}
+
+// visibleProblems removes what the caller may not read. It modifies found.
+func visibleProblems(c *rest.Call, found []*problems.Problem) []*problems.Problem {
+	found = slices.DeleteFunc(found, func(p *problems.Problem) bool { return !canRead(c, &p.Entity) })
+	for _, p := range found {
+		if !canRead(c, &p.Related) {
+			p.Related = problems.Entity{}
+		}
+		if !c.CanRead(p.Entity.Workspace, "/routes") || !c.CanRead(p.Entity.Workspace, "/services") {
+			p.Entity.On = ""
+		}
+	}
+	return found
+}
+
+func canRead(c *rest.Call, e *problems.Entity) bool {
+	only := c.WorkspaceFilter()
+	def := c.Kinds().ByKind(e.Kind)
+	switch {
+	case def == nil: // a data plane or dependency
+		return only == nil && c.CanReadDataPlanes()
+	case def == entity.CACertificates && only != nil: // all workspaces share them
+		return c.CanReadEntity(c.WorkspaceName, def, schema.Object{"id": e.ID})
+	case only != nil && *only != e.WorkspaceID:
+		return false
+	}
+	return c.CanReadEntity(e.Workspace, def, schema.Object{def.Schema.EndpointKey: e.Key, "id": e.ID})
+}
+
+func renderProblems(found []*problems.Problem) []listedProblem {
+	list := []listedProblem{}
+	counts := map[string]int{}
+	for _, p := range found {
+		counts[p.Check]++
+		if counts[p.Check] <= maxListedProblems {
+			list = append(list, listedProblem{p, p.String()})
+		}
+	}
+	return list
+}

@@ -1,0 +1,73 @@
+package problems
+
+import "fmt"
+
+// check is a kind of problem. Its value is the label of the metric, and must not change.
+type check string
+
+const (
+	certificateExpired  check = "certificate_expired"
+	certificateExpiring check = "certificate_expiring"
+	noAuthentication    check = "no_authentication"
+	lateAuthentication  check = "late_authentication"
+	literalReference    check = "literal_vault_reference"
+	duplicateRoute      check = "duplicate_route"
+	literalPath         check = "literal_path"
+	unusableURL         check = "unusable_url"
+	wrongPort           check = "wrong_port"
+	riskyPattern        check = "risky_pattern"
+	riskyConfig         check = "risky_config"
+	routeCollision      check = "route_collision"
+	failingService      check = "failing_service"
+	refusingService     check = "refusing_service"
+	untrustedProxy      check = "untrusted_proxy"
+	unhealthyTarget     check = "unhealthy_target"
+	unresolvedTarget    check = "unresolved_target"
+	dependencyDown      check = "dependency_down"
+	heldBack            check = "held_back"
+	nodeDisconnected    check = "node_disconnected"
+	nodeStuck           check = "node_stuck"
+	nodeLagging         check = "node_lagging"
+)
+
+var checks = map[check]struct{ severity, title, fix string }{
+	certificateExpired:  {Error, "Invalid certificate", "Replace it with a current certificate, or delete it."},
+	certificateExpiring: {Warning, "Expiring certificate", "Renew it, or find out why its automatic renewal fails."},
+	noAuthentication:    {Warning, "No authentication", "Add an authentication plugin, such as key-auth, to the route or service."},
+	lateAuthentication:  {Warning, "Plugin runs too early", "Scope it to a route or service instead of a consumer, or change the order with the field ordering."},
+	literalReference:    {Error, "Unresolved secret", "Make the reference the whole value of a referenceable field, and put any prefix into the secret."},
+	duplicateRoute:      {Warning, "Duplicate route", "Delete one of them, or change its conditions."},
+	literalPath:         {Warning, "Path is not a pattern", "Use a plain prefix such as /users, or a regular expression such as ~/users/[^/]+$. Only an expression can match the query."},
+	unusableURL:         {Error, "Unusable URL", "Change the scheme of the URL."},
+	wrongPort:           {Warning, "Unusual port", "Change the protocol or the port."},
+	riskyPattern:        {Warning, "Risky pattern", "Rewrite it."},
+	riskyConfig:         {Warning, "Risky configuration", "Set that field."},
+	routeCollision:      {Warning, "Route collision", "Change the hosts or paths, or tag the route that loses requests allow-overlap."},
+	failingService:      {Warning, "Failing service", "See the reasons with: sluice requests --status 5xx"},
+	refusingService:     {Warning, "Requests refused", "See the reasons with: sluice requests --status 4xx"},
+	untrustedProxy:      {Warning, "Clients limited as one", "If that is your load balancer, add it to trusted_ips and set real_ip_header to the header that it sends."},
+	unhealthyTarget:     {Error, "Unhealthy target", "Repair or remove the target. Without active health checks, mark it healthy afterward."},
+	unresolvedTarget:    {Error, "Unresolved target", "Correct the host name or its DNS record."},
+	dependencyDown:      {Error, "Dependency down", "Start the server, or correct its address and credentials. The node's log has the error."},
+	heldBack:            {Warning, "Held back", "Correct the entity, or give the data planes what it needs."},
+	nodeDisconnected:    {Warning, "Disconnected node", "Check that it runs and can reach cluster_listen."},
+	nodeStuck:           {Error, "Node not updating", "See its log, and: sluice nodes"},
+	nodeLagging:         {Warning, "Lagging node", "Check its CPU, memory and network."},
+}
+
+// allowTag, followed by the name of a check, is a tag that turns the check off for an entity.
+const allowTag = "allow-"
+
+// at returns a problem of the entity e.
+func (c check) at(e Entity, format string, args ...any) *Problem {
+	about := checks[c]
+	return &Problem{Check: string(c), Severity: about.severity, Title: about.title, Entity: e, Message: fmt.Sprintf(format, args...), Fix: about.fix}
+}
+
+// errorIf raises the severity of p if serious is set.
+func (p *Problem) errorIf(serious bool) *Problem {
+	if serious {
+		p.Severity = Error
+	}
+	return p
+}

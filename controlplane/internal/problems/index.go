@@ -1,0 +1,80 @@
+package problems
+
+import (
+	"hash/maphash"
+	"slices"
+)
+
+// group identifies the entities that have the same relation to a key. It holds a hash of the key to save memory.
+type group struct {
+	relation relation
+	key      uint64
+}
+
+type relation uint8
+
+const (
+	matching   relation = iota // routes by their conditions
+	routesOf                   // routes and backends by service
+	backendsOf                 // backends by route
+	loginsOn                   // authentication plugins by scope
+	loginsIn                   // authentication plugins by workspace
+)
+
+var seed = maphash.MakeSeed()
+
+func groupOf(r relation, key string) group { return group{r, maphash.String(seed, key)} }
+
+// index holds the summaries of one configuration.
+type index struct {
+	entities map[ref]*summary
+	groups   map[group][]*summary
+}
+
+func newIndex() *index {
+	return &index{entities: map[ref]*summary{}, groups: map[group][]*summary{}}
+}
+
+// add adds a new entity. It omits one that no check would read, such as most services and plugins.
+func (x *index) add(s *summary) {
+	if s == nil {
+		return
+	}
+	needed := len(s.findings) > 0 || len(s.groups) > 0 || s.validity != nil || s.needsConsumer || s.disabled
+	if !needed {
+		return
+	}
+	x.entities[s.ref] = s
+	for _, g := range s.groups {
+		x.groups[g] = append(x.groups[g], s)
+	}
+}
+
+func (x *index) remove(r ref) {
+	s := x.entities[r]
+	if s == nil {
+		return
+	}
+	delete(x.entities, r)
+	for _, g := range s.groups {
+		i := slices.Index(x.groups[g], s)
+		x.groups[g] = slices.Delete(x.groups[g], i, i+1)
+		if len(x.groups[g]) == 0 {
+			delete(x.groups, g)
+		}
+	}
+}
+
+// with returns a copy of the index with some entities replaced, or deleted if they are nil.
+func (x *index) with(changed map[ref]*summary) *index {
+	out := newIndex()
+	for r, s := range x.entities {
+		if _, replaced := changed[r]; !replaced {
+			out.add(s)
+		}
+	}
+	for _, s := range changed {
+		out.add(s)
+	}
+	return out
+}

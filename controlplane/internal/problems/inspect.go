@@ -1,0 +1,148 @@
+package problems
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/mask"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const referencePrefix = "{vault://"
+
+type ref struct{ kind, id string }
+
+// summary is what the checks remember of an entity. It is immutable once inspect has returned it.
+type summary struct {
+	ref
+	workspace, route, service string
+	// findings are the problems that depend on nothing but the entity.
+	findings []finding
+	groups   []group
+	validity *validity
+	// priority orders plugins. One whose order is unknown has the value that raises no problem.
+	priority      int
+	needsConsumer bool
+	disabled      bool
+	// label is set only in a dry run, whose entities are not in the store.
+	label *label
+}
+
+type finding struct {
+	check   check
+	message string
+}
+
+func (s *summary) report(c check, format string, args ...any) {
+	s.findings = append(s.findings, finding{c, fmt.Sprintf(format, args...)})
+}
+
+// isChecked reports whether a check applies to a stored entity, without decoding it.
+func isChecked(kind string, body []byte) bool {
+	switch kind {
+	case kindRoutes, kindServices, kindPlugins, kindBackends, kindCertificates, kindCACertificates:
+		return body != nil
+	}
+	return bytes.Contains(body, []byte(referencePrefix))
+}
+
+// inspect returns the summary and the decoded form of a stored entity, or nil if no check applies to it.
+func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
+	def := c.o.Kinds.ByKind(r.kind)
+	if def == nil || def.Schema.Runtime || !isChecked(r.kind, body) {
+		return nil, nil
+	}
+	o, err := schema.DecodeObject(body)
+	if err != nil {
+		return nil, nil // data planes report it as held back
+	}
+	s := &summary{ref: ref{def.Kind(), strings.Clone(r.id)}, workspace: text(o, schema.WorkspaceID), route: text(o, "route.id"), service: text(o, "service.id")}
+	if o["enabled"] == false {
+		s.disabled = true
+		return s, o
+	}
+	switch r.kind {
+	case kindRoutes:
+		s.inspectRoute(o)
+	case kindServices:
+		s.inspectService(o)
+	case kindBackends:
+		s.groups = []group{groupOf(routesOf, s.service), groupOf(backendsOf, s.route)}
+	case kindPlugins:
+		s.inspectPlugin(o, c.o.Plugins.ByName(text(o, "name")))
+	case kindCertificates, kindCACertificates:
+		s.validity = validityOf(o)
+	}
+	if def.Hints != nil {
+		s.addHints(def, o)
+	}
+	if bytes.Contains(body, []byte(referencePrefix)) {
+		s.findReferences(def.Schema.FieldsOf(o), o, "")
+	}
+	return s, o
+}
+
+// addHints reports the warnings that a kind declares. They quote the field, so those of a secret one are cut.
+func (s *summary) addHints(def *entity.Def, o schema.Object) {
+	for _, hint := range def.Hints(o) {
+		field := hint[:max(0, strings.IndexAny(hint, ".:"))]
+		_, secrets := mask.Entity(def.Schema, schema.Object{field: o[field]})
+		if len(secrets) > 0 {
+			hint = field + " is slow, outdated or ambiguous; the response to a write of it has the details"
+		}
+		s.report(riskyPattern, "%s", hint)
+	}
+}
+
+// findReferences reports the fields of a record that have a vault reference that no data plane resolves.
+func (s *summary) findReferences(fields []schema.Field, record schema.Object, prefix string) {
+	for i := range fields {
+		f := &fields[i]
+		s.findReferencesIn(f, record[f.Name], prefix+f.Name)
+	}
+}
+
+func (s *summary) findReferencesIn(f *schema.Field, value any, path string) {
+	if f == nil {
+		return
+	}
+	switch v := value.(type) {
+	case schema.Object:
+		s.findReferences(f.Fields, v, path+".")
+		for _, element := range v {
+			s.findReferencesIn(f.Values, element, path) // the keys of a map can be secret
+		}
+	case []any:
+		for _, element := range v {
+			s.findReferencesIn(f.Elements, element, path)
+		}
+	case string:
+		switch {
+		case !strings.Contains(v, referencePrefix), strings.Contains(v, "kong.vault"): // Lua resolves its own
+		case !f.Referenceable:
+			s.report(literalReference, "%s is not referenceable, so its vault reference is used literally", path)
+		case !schema.IsReference(v):
+			s.report(literalReference, "%s has a vault reference inside a longer string, which is used literally", path)
+		}
+		s.findings = slices.Compact(s.findings)
+	}
+}
+
+// text returns a copy of the string at a dotted path, which does not keep the entity in memory.
+func text(o schema.Object, path string) string {
+	value, _ := schema.Get(o, path).(string)
+	return strings.Clone(value)
+}
+
+// texts returns the elements of a list as strings.
+func texts(value any) []string {
+	list, _ := value.([]any)
+	out := make([]string, len(list))
+	for i, element := range list {
+		out[i] = fmt.Sprint(element)
+	}
+	return out
+}

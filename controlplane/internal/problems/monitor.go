@@ -1,0 +1,69 @@
+package problems
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+const (
+	monitorInterval = 15 * time.Second
+	// maxLogged bounds the log lines of one check in one round.
+	maxLogged = 5
+)
+
+// loggedElsewhere are the checks whose events have their own log lines.
+var loggedElsewhere = []check{routeCollision, nodeDisconnected}
+
+// Run keeps the metric current, and logs each problem when it appears, until ctx is done.
+func (c *Checker) Run(ctx context.Context) error {
+	ticker := time.NewTicker(monitorInterval)
+	defer ticker.Stop()
+	var known map[identity]bool
+	for {
+		report, err := c.List(ctx)
+		if err == nil {
+			known = c.logNew(report.Problems, known)
+		} else if ctx.Err() == nil {
+			c.o.Logger.Warn("cannot check for problems", "error", err)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+		}
+	}
+}
+
+// logNew logs the problems that are not known, and returns those that are known now.
+func (c *Checker) logNew(list []*Problem, known map[identity]bool) map[identity]bool {
+	current := map[identity]bool{}
+	logged := map[string]int{}
+	for _, p := range list {
+		current[p.identity()] = true
+		if known[p.identity()] || logged[p.Check] == maxLogged || slices.Contains(loggedElsewhere, check(p.Check)) {
+			continue
+		}
+		logged[p.Check]++
+		c.o.Logger.Warn("found a problem: "+p.Check, "entity", p.Entity.String(), "problem", p.Message, "fix", p.Fix)
+	}
+	return current
+}
+
+// AppendMetrics appends the number of problems that each check last found, in the Prometheus text format.
+func (c *Checker) AppendMetrics(b []byte) []byte {
+	const name = "sluice_problems"
+	counts := c.counts.Load()
+	if counts == nil {
+		return b
+	}
+	b = pdk.AppendMetric(b, name, "gauge", "Problems that GET /clustering/problems lists.")
+	for _, label := range slices.Sorted(maps.Keys(checks)) {
+		b = fmt.Appendf(b, "%s{check=%q} %d\n", name, label, (*counts)[label])
+	}
+	return b
+}

@@ -1,0 +1,98 @@
+// Package problems finds mistakes in a valid configuration, and faults of the running gateway. Write
+// warnings, dry runs, config parse, the Admin API, the metric and the log all use its checks.
+//
+// Each entity is inspected once per change. Its summary goes into an index that follows the store's change
+// log, so checks across entities read nothing from the store.
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Severities of a problem.
+const (
+	Error   = "error"
+	Warning = "warning"
+)
+
+// Problem is one finding. It contains no secret.
+type Problem struct {
+	Check    string `json:"check"`
+	Severity string `json:"severity"`
+	Title    string `json:"title"`
+	Entity   Entity `json:"entity"`
+	// Related is the other route of a duplicate or collision. Message does not name it, because a caller
+	// may be allowed to read only one of the two.
+	Related Entity `json:"related,omitzero"`
+	Message string `json:"message"`
+	Fix     string `json:"fix"`
+}
+
+// Entity is what a problem is about: an entity, a data plane or a dependency.
+type Entity struct {
+	Kind string `json:"kind"`
+	ID   string `json:"id"`
+	Name string `json:"name,omitempty"`
+	// Workspace is the name of the workspace, and empty for a data plane or dependency.
+	Workspace   string `json:"workspace,omitempty"`
+	WorkspaceID string `json:"-"`
+	// Key is the name by which paths and RBAC rules address the entity. It can be a secret.
+	Key string `json:"-"`
+	// Route and Service are the IDs of those that the entity is, or belongs to.
+	Route   string `json:"route,omitempty"`
+	Service string `json:"service,omitempty"`
+	// On names the route or service of a plugin, such as "route orders".
+	On string `json:"on,omitempty"`
+}
+
+const (
+	kindRoutes         = "routes"
+	kindServices       = "services"
+	kindPlugins        = "plugins"
+	kindBackends       = "route_backends"
+	kindCertificates   = "certificates"
+	kindCACertificates = "ca_certificates"
+	kindNodes          = "data_planes"
+	kindDependencies   = "dependencies"
+
+	defaultWorkspace = "default"
+)
+
+func (e Entity) String() string {
+	if e.Kind == kindDependencies {
+		return e.Name
+	}
+	text := strings.ReplaceAll(strings.TrimSuffix(e.Kind, "s"), "_", " ") + " " + cmp.Or(e.Name, e.ID)
+	if e.On != "" {
+		text += " on " + e.On
+	}
+	if e.WorkspaceID != "" {
+		text += " in workspace " + e.Workspace
+	}
+	return text
+}
+
+// String returns the problem and its fix as one line.
+func (p *Problem) String() string {
+	message := p.Message
+	if p.Related.ID != "" {
+		message += " (" + p.Related.String() + ")"
+	}
+	return fmt.Sprintf("%s: %s: %s. %s", p.Severity, p.Entity, message, p.Fix)
+}
+
+// identity is what stays the same while a problem lasts.
+type identity struct{ check, kind, id string }
+
+func (p *Problem) identity() identity { return identity{p.Check, p.Entity.Kind, p.Entity.ID} }
+
+// sortProblems puts errors first.
+func sortProblems(list []*Problem) {
+	slices.SortFunc(list, func(a, b *Problem) int {
+		return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(a.Check, b.Check), cmp.Compare(a.Entity.Name, b.Entity.Name),
+			cmp.Compare(a.Entity.ID, b.Entity.ID), cmp.Compare(a.Message, b.Message))
+	})
+}

@@ -1,0 +1,131 @@
+package controlplane
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
+)
+
+// checksIn returns the sorted checks of a list of problems or a dry run.
+func checksIn(t *testing.T, body string) string {
+	t.Helper()
+	var page struct{ Data, Problems []struct{ Check string } }
+	if err := json.Unmarshal([]byte(body), &page); err != nil {
+		t.Fatal(err)
+	}
+	var checks []string
+	for _, p := range slices.Concat(page.Data, page.Problems) {
+		checks = append(checks, p.Check)
+	}
+	slices.Sort(checks)
+	return strings.Join(checks, " ")
+}
+
+func TestProblemsOfDocuments(t *testing.T) {
+	t.Parallel()
+	b := openTestPlane(t, t.TempDir()).browser()
+	certificate := func(from, until int, tag string) string {
+		c := tlstest.Issue(t, tlstest.Options{NotBefore: time.Now().AddDate(0, 0, from), NotAfter: time.Now().AddDate(0, 0, until)})
+		return fmt.Sprintf(`"certificates":[{"cert":%q,"key":%q,"tags":[%q]}]`, c.PEM, c.KeyPEM, tag)
+	}
+	plugins := func(list string) string {
+		return `"consumers":[{"username":"c"}],"services":[{"name":"s","host":"h","routes":[{"name":"a","paths":["/a"]},{"name":"b","paths":["/b"]}]}],"plugins":[` + list + `]`
+	}
+	const limit = `{"name":"rate-limiting","consumer":"c","config":{"minute":1}`
+	const log = `{"name":"http-log","config":{"http_endpoint":`
+	for _, c := range [][2]string{
+		{certificate(-9, -1, "x"), "certificate_expired"},
+		{certificate(1, 90, "x"), "certificate_expired"},
+		{certificate(-1, 5, "x"), "certificate_expiring"},
+		{certificate(-1, 5, "allow-certificate_expiring"), ""},
+		{certificate(-1, 5, "managed-by-acme"), ""},
+		{certificate(-85, 5, "managed-by-acme"), "certificate_expiring"},
+		{certificate(-1, 60, "x"), ""},
+		{plugins(limit + `}`), "no_authentication"},
+		{plugins(limit + `,"enabled":false}`), ""},
+		{plugins(limit + `},{"name":"key-auth","route":"b"}`), ""},
+		{plugins(limit + `,"route":"a"},{"name":"key-auth","route":"b"}`), "no_authentication"},
+		{plugins(limit + `,"route":"a"},{"name":"key-auth","service":"s"}`), ""},
+		{plugins(limit + `,"route":"a"},{"name":"key-auth"}`), ""},
+		{plugins(limit + `,"route":"a"},{"name":"key-auth","enabled":false}`), "no_authentication"},
+		{plugins(limit + `,"service":"s"},{"name":"key-auth","route":"b"}`), ""},
+		{plugins(`{"name":"zipkin","consumer":"c"},{"name":"key-auth"}`), "late_authentication"},
+		{plugins(`{"name":"acl","route":"a","config":{"allow":["g"]}}`), "no_authentication"},
+		{plugins(log + `"http://h","headers":{"A":"s3cr3t {vault://env/x}"}}}`), "literal_vault_reference"},
+		{plugins(log + `"{vault://env/x}","headers":{"A":"{vault://env/x}"}}}`), ""},
+		{plugins(`{"name":"request-transformer","config":{"add":{"headers":["A:s3cr3t {vault://env/x}"]}}}`), "literal_vault_reference"},
+		{plugins(`{"name":"pre-function","config":{"access":["kong.vault.get('{vault://env/x}')"]}}`), ""},
+		{`"consumers":[{"username":"c","keyauth_credentials":[{"key":"s3cr3t{vault://env/x}"}]}]`, "literal_vault_reference"},
+		{plugins(log + `"tcp://h/s3cr3t"}}`), "unusable_url"},
+		{plugins(`{"name":"zipkin","config":{"http_endpoint":"grpc://h"}}`), "unusable_url"},
+		{plugins(`{"name":"opentelemetry","config":{"traces_endpoint":"grpc://h:1"}}`), ""},
+		{plugins(`{"name":"openid-connect","config":{"issuer":"https://h","auth_methods":["bearer"]}}`), "risky_config"},
+		{`"routes":[{"paths":["/a","/b"],"hosts":["x","y"]},{"paths":["/a"],"hosts":["y","x"]}]`, "duplicate_route duplicate_route"},
+		{`"routes":[{"paths":["/a"]},{"paths":["/a"],"methods":["GET"]},{"paths":["/a"],"headers":{"a":["b"]}}]`, ""},
+		{`"routes":[{"paths":["/a"]}],"services":[{"host":"h","enabled":false,"routes":[{"paths":["/a"]}]}]`, ""},
+		{`"routes":[{"paths":["/a/*","/b/:id","/c:run","~/d/.*"]}]`, "literal_path literal_path"},
+		{`"routes":[{"headers":{"a":["~*(?=s3cr3t)"]}}]`, "risky_pattern"},
+		{`"services":[{"host":"h","port":443}]`, "wrong_port"},
+	} {
+		b.send(201, `POST /config {"_format_version":"3.0"}`)
+		document := `{"_format_version":"3.0",` + c[0] + "}"
+		preview := b.send(200, "POST /config?dry_run=1 "+document).Body.String()
+		warnings := b.send(201, "POST /config "+document).Header().Values("X-Sluice-Warning")
+		list := b.send(200, "GET /clustering/problems").Body.String()
+		if checksIn(t, preview) != c[1] || checksIn(t, list) != c[1] || strings.Contains(list, "s3cr3t") {
+			t.Errorf("%s: want %q and no secret\ndry run: %s\nlist: %s", c[0], c[1], checksIn(t, preview), list)
+		}
+		if c[1] != "risky_pattern" && len(warnings) != len(strings.Fields(c[1])) {
+			t.Errorf("%s: got the warnings %q, want %q", c[0], warnings, c[1])
+		}
+	}
+	if got := b.send(200, "GET /metrics").Body.String(); !strings.Contains(got, `sluice_problems{check="wrong_port"} 1`) {
+		t.Errorf("the metrics lack the last problem:\n%s", got)
+	}
+}
+
+func TestProblemsOfWorkspaces(t *testing.T) {
+	t.Parallel()
+	root, ann := openWithAdmins(t)
+	root.send(201, `POST /workspaces {"name":"team"}`)
+	root.send(201, `POST /team/admins/ann/roles {"roles":"workspace-super-admin"}`)
+	root.send(201, `POST /plugins {"name":"key-auth"}`)
+	root.send(201, `POST /services {"host":"h","port":443}`)
+	ann.send(200, `PUT /team/services/s {"host":"h"}`)
+	ann.send(200, `PUT /team/services/s/routes/r {"paths":["/r"]}`)
+	const acl = `{"name":"acl","config":{"allow":["g"]}}`
+	warning := ann.send(200, "PUT /team/routes/r/plugins/acl "+acl).Header().Get("X-Sluice-Warning")
+	if !strings.HasPrefix(warning, "warning: plugin acl on route r in workspace team: it needs a consumer") {
+		t.Errorf("got the warning %q", warning)
+	}
+	expect := func(b browser, request, want string) {
+		t.Helper()
+		body := b.send(200, request).Body.String()
+		if checksIn(t, body) != want || strings.Contains(body, "taker") {
+			t.Errorf("%s: got %s, want %q", request, body, want)
+		}
+	}
+	expect(root, "GET /clustering/problems", "no_authentication wrong_port")
+	expect(ann, "GET /team/clustering/problems", "no_authentication")
+	expect(ann, "GET /team/clustering/problems?service=s", "no_authentication")
+	expect(ann, "GET /team/clustering/problems?route=0a0a0a0a-0000-4000-8000-000000000000", "")
+	ann.send(403, "GET /clustering/problems")
+	ann.send(400, "GET /team/clustering/problems?servce=s")
+
+	// A batch is checked as a whole, and a dry run finds what a deletion does to other entities.
+	batch := ann.send(200, `POST /team/batch {"operations":[{"method":"PATCH","path":"/plugins/acl","body":{"tags":["t"]}},
+		{"method":"PUT","path":"/services/s/plugins/login","body":{"name":"key-auth"}}]}`)
+	if got := batch.Header().Get("X-Sluice-Warning"); got != "" {
+		t.Errorf("the batch got the warning %q", got)
+	}
+	expect(ann, "DELETE /team/plugins/login?dry_run=1", "no_authentication")
+	expect(ann, "GET /team/clustering/problems", "")
+
+	root.send(200, `PUT /routes/taker {"paths":["/r/x"]}`)
+	expect(ann, "GET /team/clustering/problems", "route_collision")
+}
