@@ -60,6 +60,7 @@ if there is none. With database = off, the configuration comes from declarative_
 				return controlplane.Import(ctx, o.controlPlaneOptions(c), c.Args[0], c.Stdout)
 			},
 		},
+		o.importOpenAPICommand(),
 		o.migrateCommand(),
 		command.MigrationsCommand(),
 		genCertCommand,

@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/apispec"
+	"github.com/sluice-gateway/sluice/shared/command"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+)
+
+func (o Options) importOpenAPICommand() command.Command {
+	return command.Command{
+		Name: "import openapi", Args: []string{"FILE"}, Summary: "print a configuration for an OpenAPI document", NoSettings: true,
+		Help: `Example: import openapi orders.yaml --validate > kong.yml
+
+FILE is OpenAPI 3.0 or 3.1, in YAML or JSON; "-" reads standard input. Each operation becomes a route, and
+x-kong-* extensions add plugins and defaults. A $ref to another file or a URL is refused.`,
+		Flags: func(f *flag.FlagSet) {
+			f.Bool("validate", false, "refuse requests that do not match the document")
+			f.Bool("mock", false, "respond with the document's examples instead of calling its servers")
+			f.String("server", "", "`URL` of the upstream, instead of the document's servers")
+			f.Var(new(repeatedFlag), "select-tag", "`TAG` that limits apply to this API's entities; repeatable")
+			f.Bool("json", false, "write JSON")
+		},
+		Run: func(_ context.Context, c *command.Invocation) error {
+			if err := o.importOpenAPI(c); err != nil {
+				return fmt.Errorf("import openapi: %s: %w", c.Args[0], err)
+			}
+			return nil
+		},
+	}
+}
+
+func (o Options) importOpenAPI(c *command.Invocation) error {
+	read := os.ReadFile
+	if c.Args[0] == "-" {
+		read = func(string) ([]byte, error) { return io.ReadAll(os.Stdin) }
+	}
+	text, err := read(c.Args[0])
+	if err != nil {
+		return err
+	}
+	document, err := apispec.Read(text)
+	if err != nil {
+		return err
+	}
+	registry := cmp.Or(o.Registry, plugins.Bundled())
+	config, warnings, err := apispec.Convert(document, apispec.Options{
+		Server: c.Flag("server"), Validate: c.Bool("validate"), Mock: c.Bool("mock"),
+		SelectTags: strings.FieldsFunc(c.Flag("select-tag"), func(r rune) bool { return r == ',' || r == '\n' }),
+		Authenticates: func(name string) bool {
+			p := registry.ByName(name)
+			return p != nil && p.Role == pdk.RoleAuthentication
+		},
+	})
+	if err != nil {
+		return err
+	}
+	for _, warning := range warnings {
+		_, _ = fmt.Fprintln(c.Stderr, "warning:", warning)
+	}
+	if !c.Bool("json") {
+		return apispec.WriteYAML(c.Stdout, config)
+	}
+	encoder := json.NewEncoder(c.Stdout)
+	encoder.SetIndent("", "  ")
+	encoder.SetEscapeHTML(false)
+	return encoder.Encode(config)
+}
