@@ -27,6 +27,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/pluginhost"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/dataplane/internal/requestlog"
+	"github.com/sluice-gateway/sluice/dataplane/internal/sandbox"
 	"github.com/sluice-gateway/sluice/dataplane/internal/server"
 	"github.com/sluice-gateway/sluice/dataplane/internal/status"
 	"github.com/sluice-gateway/sluice/dataplane/internal/vault"
@@ -95,6 +96,8 @@ type DataPlane struct {
 	statusListeners []net.Listener
 	// statusGuard applies the nginx directives of status_listen.
 	statusGuard serverblock.Guard
+	// sandbox is nil except in RunCases.
+	sandbox *sandbox.Sandbox
 }
 
 // New opens the node's files and listeners. Its errors name the invalid setting. The caller must call
@@ -196,9 +199,8 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 		AlwaysVerify:     d.s.Bool("tls_certificate_verify"),
 		MaxRateLimitKeys: d.s.Int("rate_limiting_max_keys"),
 		NodeID:           d.id, CacheSize: d.cacheSize(), BodyBuffer: d.s.Size("client_body_buffer_size"), TrustedRoots: roots,
-		Logger: d.log.Named("plugin"),
-		// d.client is set before any plugin config is built.
-		Control: func(plugin string) pdk.Control { return d.client.Control(plugin) },
+		Logger:  d.log.Named("plugin"),
+		Control: d.controlOf,
 	})
 	d.host = host
 	d.onClose(host.Close)
@@ -215,15 +217,27 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	} else if upstreamCAs != nil {
 		roots = upstreamCAs
 	}
-	d.plans = plan.New(plan.Options{
+	options := plan.Options{
 		Lua:             luaPool,
 		Filters:         d.filters,
 		VerifyUpstreams: d.s.Bool("nginx_proxy_proxy_ssl_verify"), ClientCertificate: d.upstreamCert,
 		AlwaysVerify: d.s.Bool("tls_certificate_verify"), VerifyDepth: new(d.s.Int("nginx_proxy_proxy_ssl_verify_depth")),
 		Flavor: entity.Flavor(d.s.String("router_flavor")), Sockets: serverSockets{d},
 		Kinds: kinds, Plugin: findPlugin(registry), Host: host, Balancer: lb, TrustedRoots: roots, Secrets: d.vaults, Logger: d.log.Named("plan"),
-	})
+	}
+	if d.sandbox != nil {
+		d.sandbox.ConfigurePlans(&options)
+	}
+	d.plans = plan.New(options)
 	return lb, nil
+}
+
+// controlOf returns a plugin's client of the control plane. d.client is set before any plugin config is built.
+func (d *DataPlane) controlOf(plugin string) pdk.Control {
+	if d.sandbox != nil {
+		return d.sandbox.Control(plugin)
+	}
+	return d.client.Control(plugin)
 }
 
 func findPlugin(r *plugins.Registry) func(name string) (*pdk.Plugin, bool) {

@@ -123,6 +123,8 @@ func TestImportLayers(t *testing.T) {
 			{"dataplane/cmd"},
 			{"dataplane/cli"},
 			{"dataplane"},
+			{"dataplane/internal/cases"},
+			{"dataplane/internal/sandbox"},
 			{"dataplane/internal/server", "dataplane/internal/status"},
 			{"dataplane/internal/controlclient", "dataplane/internal/proxy", "dataplane/internal/peer"},
 			{"dataplane/internal/plan"},

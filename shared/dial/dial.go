@@ -39,6 +39,9 @@ func TCP(ctx context.Context, address string) (net.Conn, error) {
 // host, so an SRV record may replace the port. It tries the addresses in turn. If all fail, it resolves
 // the name again and tries any new addresses.
 func (d Dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	if err := Blocked(address); err != nil {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+	}
 	r := currentResolver()
 	host, port, named := splitNamedAddress(network, address)
 	if r == nil || !named {

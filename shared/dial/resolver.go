@@ -53,6 +53,9 @@ func currentResolver() Resolver {
 // LookupHost is like net.LookupHost. It is for callers that choose among the addresses
 // themselves, and ignores SRV records.
 func LookupHost(ctx context.Context, host string) ([]string, error) {
+	if err := Blocked(host); err != nil {
+		return nil, lookupError(host, err)
+	}
 	r := currentResolver()
 	if r == nil {
 		return net.DefaultResolver.LookupHost(ctx, host)

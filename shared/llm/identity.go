@@ -149,6 +149,9 @@ func (i *Identity) googleTokenSource() (oauth2.TokenSource, error) {
 		return metadataTokenSource(*address), nil
 	}
 	if key == "" {
+		if err := dial.Blocked("metadata.google.internal"); err != nil {
+			return nil, err
+		}
 		return google.ComputeTokenSource("", scope), nil //nolint:forbidigo // the metadata server has a fixed IP
 	}
 	account, err := google.JWTConfigFromJSON([]byte(key), scope)

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -69,6 +70,8 @@ type Options struct {
 	CacheSize int
 	// NoSync makes concurrent lookups of a name send their own queries instead of sharing one.
 	NoSync bool
+	// Static, if valid, is the address of every name. No server is asked.
+	Static netip.Addr
 	// Dial opens connections to servers; nil means dial.Context.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Now is the clock; nil means time.Now.

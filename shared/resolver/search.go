@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -100,6 +101,9 @@ func (o searchResult) errorAnswer(previous *Answer) *Answer {
 
 // resolve looks up a cache key in the hosts file, then in DNS. previous may be nil.
 func (r *Resolver) resolve(ctx context.Context, key string, previous *Answer) searchResult {
+	if r.o.Static.IsValid() {
+		return searchResult{answer: hostsAnswer([]netip.Addr{r.o.Static})}
+	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	now := r.o.Now()

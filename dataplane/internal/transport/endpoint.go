@@ -274,7 +274,7 @@ func (e *Endpoint) connect(callCtx context.Context, timeout time.Duration, slot 
 	if e.http2 != nil {
 		nc = &countedConn{nc, slot}
 	}
-	if !e.key.TLS {
+	if !e.key.TLS || e.transport.options.SkipTLS {
 		return newConn(nc, nil), nil
 	}
 	tc := tls.Client(&rawio.RecordConn{Conn: nc}, e.clientConfig())

@@ -98,6 +98,8 @@ type Options struct {
 	Limiter *connlimit.Limiter
 	// Dial opens connections; nil means dial.Context.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// SkipTLS leaves out TLS for all endpoints. It is for a Dial that never leaves the process.
+	SkipTLS bool
 }
 
 // Transport owns the endpoints. It is safe for concurrent use.

@@ -52,6 +52,7 @@ func singleProcessProgram(registry *plugins.Registry) *command.Program {
 	p.Replace(
 		withBothPlanes(command.StartCommand, bothPlanes{registry}.serve), withBothPlanes(command.CheckCommand, bothPlanes{registry}.check),
 		withBothPlanes(command.HealthCommand, health), withBothPlanes(command.DrainCommand, drain),
+		withBothPlanes(testCommand, bothPlanes{registry}.test),
 	)
 	return p
 }

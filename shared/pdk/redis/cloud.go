@@ -95,6 +95,9 @@ func (c *Cloud) tokenSource(ctx context.Context) (oauth2.TokenSource, error) {
 	case c.Provider != "gcp":
 		return nil, errors.New("auth_provider must be aws, azure or gcp")
 	case c.GCPServiceAccount == nil:
+		if err := dial.Blocked("metadata.google.internal"); err != nil {
+			return nil, err
+		}
 		return google.ComputeTokenSource("", googleScope), nil //nolint:forbidigo // the metadata server has a fixed IP
 	}
 	account, err := google.JWTConfigFromJSON([]byte(*c.GCPServiceAccount), googleScope)

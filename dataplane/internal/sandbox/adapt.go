@@ -1,0 +1,152 @@
+package sandbox
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/config"
+	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
+	"github.com/sluice-gateway/sluice/shared/command"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// neverRun are the plugins that only send data to a file, or to or through another server.
+var neverRun = []string{"acme", "datadog", "file-log", "forward-proxy", "http-log", "loggly", "opentelemetry", "statsd", "syslog", "tcp-log", "udp-log", "zipkin"}
+
+// localStores has the config value that keeps a plugin's state on the node, by plugin.
+var localStores = map[string]struct{ field, value string }{
+	"rate-limiting":             {"policy", "local"},
+	"response-ratelimiting":     {"policy", "local"},
+	"rate-limiting-advanced":    {"strategy", "local"},
+	"ai-rate-limiting-advanced": {"strategy", "local"},
+	"service-protection":        {"strategy", "local"},
+	"proxy-cache-advanced":      {"strategy", "memory"},
+}
+
+// Adapt returns a configuration without the work that would run beside the requests.
+func (s *Sandbox) Adapt(entities []command.StoredEntity) (changes []config.Change, err error) {
+	for _, e := range entities {
+		o, err := schema.DecodeObject(e.Body)
+		if err != nil {
+			return nil, fmt.Errorf("decode %s %s: %w", e.Kind, e.ID, err)
+		}
+		name := schema.GetString(o, "name")
+		switch e.Kind {
+		case "route_mirrors":
+			s.Note("requests were not mirrored")
+			continue
+		case "upstreams":
+			checks, _ := o["healthchecks"].(schema.Object)
+			delete(checks, "active")
+		case "plugins":
+			if slices.Contains(neverRun, name) || slices.Contains(s.o.SkipPlugins, name) {
+				s.Note("%s did not run", name)
+				continue
+			}
+			s.useLocalStore(name, o)
+		}
+		body, err := pdk.EncodeJSON(o)
+		if err != nil {
+			return nil, fmt.Errorf("encode %s %s: %w", e.Kind, e.ID, err)
+		}
+		changes = append(changes, config.Change{Op: config.Put, Kind: e.Kind, ID: e.ID, Body: body})
+	}
+	return changes, nil
+}
+
+func (s *Sandbox) useLocalStore(name string, plugin schema.Object) {
+	local, known := localStores[name]
+	fields, _ := plugin["config"].(schema.Object)
+	if store := schema.GetString(fields, local.field); known && store != "" && store != local.value {
+		s.Note("%s used %s %s instead of %s", name, local.field, local.value, store)
+		fields[local.field] = local.value
+		delete(fields, "sync_rate")
+		delete(fields, "redis") // its password may be in a vault
+	}
+}
+
+// ConfigurePlans makes a plan builder open no ports, read no remote vaults and stop the rate limiters' clock.
+func (s *Sandbox) ConfigurePlans(o *plan.Options) {
+	o.Sockets = nil
+	o.Secrets = &secrets{Secrets: o.Secrets, given: s.o.Secrets}
+	find := o.Plugin
+	o.Plugin = func(name string) (*pdk.Plugin, bool) {
+		p, ok := find(name)
+		if ok && localStores[name].value == "local" {
+			p = withStoppedClock(p)
+		}
+		return p, ok
+	}
+}
+
+// limiterTime is in the future, so that counters do not expire.
+var limiterTime = time.Date(2100, time.January, 1, 0, 0, 0, 0, time.UTC)
+
+// withStoppedClock returns a rate limiter whose windows cannot end between two cases.
+func withStoppedClock(p *pdk.Plugin) *pdk.Plugin {
+	stopped := *p
+	stopped.Build = func(env pdk.Env, raw json.RawMessage) (pdk.Phases, error) {
+		phases, err := p.Build(env, raw)
+		if access := phases.Access; access != nil {
+			phases.Access = func(x *pdk.Exchange) error {
+				start := x.Start
+				defer func() { x.Start = start }()
+				x.Start = limiterTime
+				return access(x)
+			}
+		}
+		return phases, err
+	}
+	return &stopped
+}
+
+// secrets resolves references from the given values, or else from the environment and files.
+type secrets struct {
+	plan.Secrets
+
+	given  map[string]string
+	vaults map[string]*entity.Vault
+}
+
+func (s *secrets) Configure(vaults map[string]*entity.Vault) map[string]bool {
+	s.vaults = vaults
+	return s.Secrets.Configure(vaults)
+}
+
+func (s *secrets) Use(reference string) (string, error) {
+	if value, ok := s.given[reference]; ok {
+		return value, nil
+	}
+	r, err := schema.ParseReference(reference)
+	if err != nil {
+		return "", err
+	}
+	kind := r.Vault
+	if v := s.vaults[r.Vault]; v != nil {
+		kind = v.Name
+	}
+	if !slices.Contains([]string{"env", "file", "fs"}, kind) {
+		return "", fmt.Errorf("%w; give its value under secrets in the cases file", errNoNetwork)
+	}
+	return s.Secrets.Use(reference)
+}
+
+// Control returns a plugin's client of the control plane, which is always unreachable.
+func (s *Sandbox) Control(plugin string) pdk.Control { return control{sandbox: s, plugin: plugin} }
+
+type control struct {
+	pdk.NoControl
+
+	sandbox *Sandbox
+	plugin  string
+}
+
+func (c control) Write(context.Context, ...pdk.EntityWrite) error {
+	c.sandbox.Note("%s could not store data, because tests have no control plane", c.plugin)
+	return pdk.ErrControlPlaneUnreachable
+}
