@@ -3,6 +3,7 @@ package dataplane
 import (
 	"context"
 	"crypto/sha256"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -92,6 +93,7 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 		Report: (&statusReporter{
 			balancer: d.balancer, integrity: func() controlclient.Integrity { return d.client.Status().Integrity }, plan: d.plans.Current, cacheDir: filepath.Join(prefix, "cache"),
 			draining: func() bool { return d.status.Draining() }, counters: d.counters,
+			limited: &d.proxy.LimitedProxies, certificates: func() []tls.Certificate { return d.server.Certificates() },
 		}).report, Logger: d.log.Named("controlclient"),
 	}
 	options.Vocabulary = describeVocabulary(registry)

@@ -2,6 +2,7 @@ package dataplane
 
 import (
 	"bytes"
+	"crypto/tls"
 	"encoding/json"
 	"os"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/controlclient"
 	"github.com/sluice-gateway/sluice/dataplane/internal/counters"
 	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
@@ -32,6 +34,9 @@ type statusReporter struct {
 	draining func() bool
 	// counters tracks the requests that wait for a response; nil when traffic is not reported.
 	counters *counters.Set
+	// limited and certificates, which returns those of ssl_cert, may be nil.
+	limited      *proxy.LimitedProxies
+	certificates func() []tls.Certificate
 	// cacheDir is the directory of the disk cache.
 	cacheDir  string
 	last      []byte
@@ -49,6 +54,12 @@ func (r *statusReporter) report(force bool) []byte {
 	}
 	if r.draining != nil && r.draining() {
 		fields["draining"] = true
+	}
+	if r.limited != nil {
+		fields["limited_proxies"] = r.limited.List()
+	}
+	if r.certificates != nil {
+		fields["ssl_cert_expiry"] = firstExpiry(r.certificates())
 	}
 	if r.integrity != nil {
 		if i := r.integrity(); i.Found > 0 {
@@ -71,6 +82,16 @@ func (r *statusReporter) report(force bool) []byte {
 	}
 	r.last, r.unchanged = b, 0
 	return b
+}
+
+// firstExpiry returns when the first of the certificates expires, in Unix seconds, or 0 if there are none.
+func firstExpiry(pairs []tls.Certificate) (first int64) {
+	for i := range pairs {
+		if leaf := pairs[i].Leaf; leaf != nil && (first == 0 || leaf.NotAfter.Unix() < first) {
+			first = leaf.NotAfter.Unix()
+		}
+	}
+	return first
 }
 
 // dirSize returns the total size of the regular files in a directory.

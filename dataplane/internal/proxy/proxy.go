@@ -101,6 +101,8 @@ type Proxy struct {
 	// refreshes limits the background refreshes of caches. They end with the mirrors.
 	refreshes mirrorPool
 	Counts    Counters
+	// LimitedProxies lets the control plane find limiters behind an untrusted load balancer.
+	LimitedProxies LimitedProxies
 	// Shares divides the requests in flight among services. The routes without one share serviceless.
 	Shares      fairshare.Pool
 	serviceless fairshare.Usage

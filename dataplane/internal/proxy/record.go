@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"cmp"
+	"net/http"
 	"net/netip"
 	"strings"
 	"time"
@@ -28,6 +29,9 @@ func (p *Proxy) recordRequest(rc *requestContext, x *pdk.Exchange, failure int) 
 		if len(x.Tries) > 0 {
 			e.Source = sourceUpstream
 		}
+	}
+	if status == http.StatusTooManyRequests {
+		p.LimitedProxies.record(x)
 	}
 	if p.log.IsDebug() {
 		p.log.Debug("request ended", "request_id", strings.Clone(x.ID), "outcome", e.Outcome, "status", status, "reason", strings.Clone(e.Reason))
