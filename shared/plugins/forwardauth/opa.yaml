@@ -5,6 +5,7 @@ failure: |
   A denied request gets the policy's status, or 403. If OPA is unreachable, takes over 60 seconds or returns no decision, the client gets 500.
   A body that the policy needs gets 413 if it is too large, and 400 if it is invalid JSON or repeats a member.
 reach_reviewed: true
+harmless_fields: [opa_path] # of a URL
 form: {opa_path: /v1/data/app/allow}
 cases:
   - config: {opa_host: 127.0.0.1, opa_port: $SINK_PORT, opa_path: /allow}
