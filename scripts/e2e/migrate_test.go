@@ -69,6 +69,19 @@ func TestMigrateReportsThenCopies(t *testing.T) {
 	g.proxy.get("/s", headers{"Authorization", "Basic YTpi"})
 }
 
+func TestMigrateWarnsAboutKeysetsAndAdmins(t *testing.T) {
+	t.Parallel()
+	const keysets = "keysets that Kong generated are not copied"
+	g := newGateway(t)
+	kong := fakeKong(t, `{}`, map[string]string{"/services": "", "/routes": "", "/plugins": `{"name":"jwt-signer"}`, "/admins": `{}`})
+	g.expect("migrate --dry-run"+kong, 0, keysets, "/admins: 1 not copied")
+	migrate := "migrate --dry-run --from " + saveText(t, filepath.Join(t.TempDir(), "kong.json"), `{"_format_version":"3.0","plugins":[{"name":"jwt-signer"}]}`)
+	g.expect(migrate+" --enforce_rbac on --admin_gui_auth basic-auth", 0, keysets, "Kong's admins")
+	if report := g.expect(migrate+" --skip-plugins jwt-signer", 0); strings.Contains(report, "not copied") {
+		t.Errorf("warned without jwt-signer or admin_gui_auth:\n%s", report)
+	}
+}
+
 func TestMigrateRoundTrip(t *testing.T) {
 	t.Parallel()
 	certificate, key, err := tlsutil.Generate("a.test", time.Hour, time.Now())

@@ -21,6 +21,12 @@ import (
 // Path is where a running control plane serves its Target, on the local socket only.
 const Path = "/local/migrate"
 
+// These warnings name data that no declarative file has, so they apply to every source.
+const (
+	keysetsWarning = `plugin "jwt-signer": keysets that Kong generated are not copied; upstreams must trust the new keys in /jwt-signer/jwks`
+	adminsWarning  = "admin_gui_auth: Kong's admins, their passwords, groups and roles are not copied; create them again"
+)
+
 // Target is the control plane's side of a migration.
 type Target struct {
 	Declarative *declarative.Service
@@ -74,6 +80,9 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 				skipped[name]++
 				return false
 			}
+			if name == "jwt-signer" && !slices.Contains(out.Warnings, keysetsWarning) {
+				out.Warnings = append(out.Warnings, keysetsWarning)
+			}
 			used.add(name, o["config"])
 			adapted.adaptDeclared(o)
 		}
@@ -87,6 +96,9 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 	}
 	out.Created, out.Updated, out.Revision = done.Created, done.Updated, done.Position.Revision
 	out.Warnings = append(out.Warnings, adapted.warnings...)
+	if t.Settings.String("admin_gui_auth") != "" {
+		out.Warnings = append(out.Warnings, adminsWarning)
+	}
 	for _, name := range r.SkipPlugins {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("plugin %q: %d left out by --skip-plugins", name, skipped[name]))
 	}
