@@ -106,3 +106,11 @@ func TestAdvancedRefusesByName(t *testing.T) {
 		}
 	}
 }
+
+func TestAdvancedRemovesListedHeaderValues(t *testing.T) {
+	response := pdktest.Response{Header: [][2]string{{"A", "1,2"}, {"B", "2, 12, 1"}, {"Set-Cookie", "c=1,2"}, {"Set-Cookie", "c=1"}}}
+	r := transformAdvanced(t, `"remove":{"headers":["A:1,2","B:1, 2","Set-Cookie:c=1,2"]}`, response)
+	if r.Get("A") != "" || r.Get("B") != "12" || r.Get("Set-Cookie") != "c=1" {
+		t.Errorf("got %v, want only B: 12 and Set-Cookie: c=1", r.Header)
+	}
+}

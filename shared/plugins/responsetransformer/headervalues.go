@@ -25,7 +25,7 @@ func parseHeaderRemovals(texts []string) (names []string, values []valueRemoval,
 			names = append(names, name)
 			continue
 		}
-		source := "^" + regexp.QuoteMeta(value) + "$"
+		source := literalPattern(name, value)
 		if len(value) > 2 && value[0] == '/' && value[len(value)-1] == '/' {
 			source = value[1 : len(value)-1]
 		}
@@ -41,16 +41,28 @@ func parseHeaderRemovals(texts []string) (names []string, values []valueRemoval,
 	return names, values, nil
 }
 
+// literalPattern returns a pattern that matches each of the values in line.
+func literalPattern(name, line string) string {
+	values := splitValues(name, line)
+	for i, v := range values {
+		values[i] = regexp.QuoteMeta(strings.TrimSpace(v))
+	}
+	return "^(?:" + strings.Join(values, "|") + ")$"
+}
+
+func splitValues(name, line string) []string {
+	if pdk.EqualFold(name, "Set-Cookie") { // its commas separate nothing
+		return []string{line}
+	}
+	return strings.Split(line, ",")
+}
+
 func (r valueRemoval) apply(h *pdk.Header) {
 	name := h.ResolveName(r.name)
 	lines := h.Values(nil, name)
 	h.Del(name)
 	for _, line := range lines {
-		values := []string{line}
-		if !pdk.EqualFold(name, "Set-Cookie") { // its commas separate nothing
-			values = strings.Split(line, ",")
-		}
-		values = slices.DeleteFunc(values, func(v string) bool { return r.pattern.MatchString(strings.TrimSpace(v)) })
+		values := slices.DeleteFunc(splitValues(name, line), func(v string) bool { return r.pattern.MatchString(strings.TrimSpace(v)) })
 		if len(values) > 0 {
 			h.Add(name, strings.TrimSpace(strings.Join(values, ",")))
 		}
