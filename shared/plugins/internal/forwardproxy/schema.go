@@ -14,7 +14,7 @@ var pluginSchema = &schema.Schema{
 	},
 	Fields: []schema.Field{
 		schema.ProtocolsHTTP(),
-		schema.PluginConfig(
+		withOlderNames(schema.PluginConfig(
 			schema.Host().Named("http_proxy_host").Described("Proxy for plaintext upstreams. Defaults to https_proxy_host."),
 			schema.Port().Named("http_proxy_port").Described("Port of http_proxy_host."),
 			schema.Host().Named("https_proxy_host").Described("Proxy for TLS upstreams. Defaults to http_proxy_host."),
@@ -27,8 +27,21 @@ var pluginSchema = &schema.Schema{
 			schema.ArrayOf(schema.UUID()).Named("ca_certificates").Described("IDs of the CAs that https_verify trusts instead of the service's."),
 			schema.OneOf("append", "transparent", "delete").Named("x_headers").Defaults("append").
 				Described("Whether to add this hop to X-Real-IP and X-Forwarded-For, -Proto, -Host and -Port, pass them on as received, or remove them. Received values count only from trusted_ips."),
-		).DefaultingNulls(),
+		).DefaultingNulls()),
 	},
+}
+
+// withOlderNames adds proxy_host and proxy_port, which the dumps of Kong 2 have.
+func withOlderNames(record schema.Field) schema.Field {
+	for _, old := range []schema.Field{schema.Host().Named("proxy_host"), schema.Port().Named("proxy_port")} {
+		record.Shorthands = append(record.Shorthands, schema.Shorthand{Field: old, Expand: func(v any) (schema.Object, error) {
+			if v == nil {
+				return schema.Object{}, nil
+			}
+			return schema.Object{"http_" + old.Name: v}, nil
+		}})
+	}
+	return record
 }
 
 type config struct {
