@@ -35,7 +35,7 @@ func clientCommand(c command.Command, run func(context.Context, *command.Invocat
 }
 
 func addWorkspaceFlag(f *flag.FlagSet) {
-	f.String("workspace", "", "`NAME` of the workspace (default: $SLUICE_WORKSPACE)")
+	f.String("workspace", "", "`NAME` of the workspace (default: $SLUICE_WORKSPACE, or that of the token)")
 }
 
 func connect(ctx context.Context, c *command.Invocation) (*local.Client, error) {
@@ -59,6 +59,9 @@ func connect(ctx context.Context, c *command.Invocation) (*local.Client, error) 
 	client, err := ops.Connect(ctx, c.Settings, address, cmp.Or(caFile, os.Getenv("SLUICE_CA_CERT")))
 	if err == nil && c.Flags.Lookup("workspace") != nil {
 		client.Workspace = cmp.Or(c.Flag("workspace"), os.Getenv("SLUICE_WORKSPACE"))
+		if client.Workspace == "" && c.Settings.IsSet("admin_token") {
+			client.Workspace, err = ops.TokenWorkspace(ctx, client)
+		}
 	}
 	return client, err
 }

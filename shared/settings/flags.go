@@ -29,14 +29,14 @@ func (l *loader) readFlags(args []string) (flagSet, error) {
 		}
 		name, text, inline := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		name = strings.ToLower(strings.ReplaceAll(name, "-", "_"))
-		if len(l.args) > 0 && slices.Contains(l.passThroughFlags, name) {
-			l.args = append(l.args, arg)
-			continue
-		}
 		if ignored, hasValue := isIgnoredKongFlag(l.args, name); ignored {
 			if hasValue && !inline {
 				i++
 			}
+			continue
+		}
+		if len(l.args) > 0 && slices.Contains(l.passThroughFlags, name) {
+			l.args = append(l.args, arg)
 			continue
 		}
 		switch name {

@@ -279,6 +279,10 @@ func (d *fakeDeclarative) Preview(ctx context.Context, workspace string, in io.R
 	return &catalog.Preview{Tally: catalog.Tally{Created: 1}}, nil
 }
 
+func (d *fakeDeclarative) Dump(context.Context, string, []string) (map[string]any, error) {
+	return map[string]any{}, nil
+}
+
 func (d *fakeDeclarative) Export(context.Context, string) (string, error) {
 	return "_format_version: '3.0'\n", d.err
 }

@@ -28,6 +28,8 @@ func (a *API) queryParametersForWrite(method, pattern string) []string {
 	switch {
 	case pattern == "/config":
 		return []string{rest.FlagDryRun, rest.FlagMerge, rest.FlagCheckHash, rest.FlagFlattenErrors}
+	case pattern == rest.PathSync:
+		return []string{rest.FlagDryRun, rest.ParamFingerprint}
 	case pattern == rest.PathRollouts:
 		return []string{rest.FlagDryRun, rest.FlagMerge, rest.FlagFlattenErrors}
 	case pattern == rest.PathAuth && method == http.MethodDelete:

@@ -46,6 +46,7 @@ var scopes = map[string]rest.Scope{
 	"/ca_certificates/*":   {Area: access.Configuration, Public: true},
 	"/cache/*":             {Area: access.Configuration},
 	"/config":              {Area: access.Configuration, Bulk: true, Unmaskable: true},
+	rest.PathSync:          {Area: access.Configuration, Bulk: true, Unmaskable: true, PerWorkspace: true},
 	"/rollouts/*":          {Area: access.Configuration, Bulk: true, PerWorkspace: true},
 	"/history/*":           {Area: access.Configuration, Bulk: true, PerWorkspace: true},
 	"/clustering/*":        {Area: access.Operations},

@@ -14,7 +14,7 @@ import (
 // in use.
 
 // keepsStored reports whether the document is less than the whole workspace.
-func (r *replacer) keepsStored() bool { return r.isMerge || len(r.selection.Tags) > 0 }
+func (r *replacer) keepsStored() bool { return r.isMerge || r.sync != nil || len(r.selection.Tags) > 0 }
 
 // resolveRetained resolves a reference among the stored entities that a merge keeps.
 func (r *replacer) resolveRetained(target *kind, ref any) (id string, ok bool) {

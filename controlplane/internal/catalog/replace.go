@@ -47,10 +47,11 @@ func (c *Catalog) checkDeclarable(entities EntitySource) error {
 // changes.
 func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaration, changed func(kind, id string, before, after []byte) error) error {
 	r := &replacer{
-		c: c, tx: tx, op: d.op(), isMerge: d.Merge, selection: d.Selection, allFailures: d.AllFailures,
+		selector: newSelector(ctx, c, tx, d.Selection), tx: tx, op: d.op(), allFailures: d.AllFailures,
 		names: map[string]*nameIndex{}, added: map[string]bool{}, listsSNIs: map[string]bool{}, repeats: map[nameHash]int{},
-		partials: map[string]*pendingEntity{}, neededBy: map[Ref]Ref{}, selected: map[*kind]map[string]bool{},
+		partials: map[string]*pendingEntity{}, neededBy: map[Ref]Ref{},
 	}
+	r.isMerge = d.Merge
 	r.rememberHashes = c.o.Hashes != nil && ctx.Value(rememberKey{}) != nil
 	if d.Entities.Len(kindRouteBackends)+d.Entities.Len(kindRouteMirrors) > 0 {
 		r.routes = map[string]routeTraits{}
@@ -99,20 +100,18 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 	if r.keepsStored() {
 		kinds = slices.DeleteFunc(kinds, func(kind string) bool { return !r.added[kind] && len(r.selected[c.byName[kind]]) == 0 })
 	}
+	if r.sync != nil {
+		return r.mergeSync(kinds, changed)
+	}
 	return tx.Merge(kinds, r.keepUndeclared, changed)
 }
 
 // replacer holds the state of one Replace.
 type replacer struct {
-	c  *Catalog
+	selector
+
 	tx store.BulkTx
 	op schema.Op
-	// isMerge means that undeclared entities are retained.
-	isMerge   bool
-	selection Selection
-	// selected holds the IDs of the stored entities that a replace with a Selection deletes unless they
-	// are declared.
-	selected map[*kind]map[string]bool
 	// rememberHashes is set by RememberHashes.
 	rememberHashes bool
 	// allFailures is Declaration.AllFailures.

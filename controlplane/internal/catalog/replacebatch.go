@@ -196,6 +196,9 @@ func (r *replacer) resolveEntity(k *kind, p *pendingEntity) error {
 		p.err = r.crossWorkspaceConflict(k, id, p.given, stored)
 		return nil
 	}
+	if r.staysUntagged(k, id, in, stored) {
+		delete(in, fieldTags)
+	}
 	p.in, p.id, p.stored = in, id, stored
 	if p.err = r.checkReparenting(k, p); p.err == nil && k.name == kindPlugins {
 		p.in, _, p.err = r.c.o.Kinds.LinkPartials(in, r.op, stored, r.findPartial)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/managed"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -18,6 +20,25 @@ type Selection struct {
 	// Lookup holds, by kind, the tags of the unselected entities that declared ones may refer to. A kind
 	// with no tags allows no such reference, and an absent kind allows any.
 	Lookup map[string][]string
+}
+
+// selector finds the stored entities that a document stands for.
+type selector struct {
+	c         *Catalog
+	tx        store.Tx
+	selection Selection
+	// sync is set by WithSync.
+	sync *Sync
+	// isMerge means that undeclared entities are retained.
+	isMerge bool
+	// selected holds the IDs of the stored entities that a sync, or a replace with a Selection, deletes
+	// unless they are declared.
+	selected map[*kind]map[string]bool
+}
+
+func newSelector(ctx context.Context, c *Catalog, tx store.Tx, selection Selection) selector {
+	sync, _ := ctx.Value(syncKey{}).(*Sync)
+	return selector{c: c, tx: tx, selection: selection, sync: sync, selected: map[*kind]map[string]bool{}}
 }
 
 // hasAllTags reports whether an entity has every one of the tags. It is false if there are none.
@@ -38,10 +59,15 @@ func (k *kind) followsParent() bool {
 }
 
 // selectStored adds the selected entities of a kind to r.selected. Their parents must be there already.
-func (r *replacer) selectStored(ctx context.Context, k *kind) error {
+func (r *selector) selectStored(ctx context.Context, k *kind) error {
 	r.selected[k] = map[string]bool{}
-	if r.isMerge || len(r.selection.Tags) == 0 || k.schema.Runtime {
+	switch whole := len(r.selection.Tags) == 0; {
+	case r.isMerge, k.local, k.schema.Runtime, whole && r.sync == nil:
 		return nil
+	case r.sync != nil && r.sync.WorkspaceOnly && !k.workspaceScoped:
+		return nil
+	case whole:
+		return r.selectWorkspace(ctx, k)
 	}
 	var filter ListOptions
 	if !k.followsParent() {
@@ -59,7 +85,7 @@ func (r *replacer) selectStored(ctx context.Context, k *kind) error {
 		if err != nil {
 			return err
 		}
-		if k.workspace(o) != r.c.workspace || r.c.isProtected(r.tx, k.name, id) {
+		if k.workspace(o) != r.c.workspace || r.c.isProtected(r.tx, k.name, id) || (r.sync != nil && managed.IsObject(o)) {
 			continue
 		}
 		if hasAllTags(o, r.selection.Tags) || (isUntagged(o) && r.hasSelectedParent(k, o)) {
@@ -71,7 +97,7 @@ func (r *replacer) selectStored(ctx context.Context, k *kind) error {
 
 // hasSelectedParent reports whether an entity refers to a selected one, and to none that the document
 // could not refer to.
-func (r *replacer) hasSelectedParent(k *kind, o schema.Object) (found bool) {
+func (r *selector) hasSelectedParent(k *kind, o schema.Object) (found bool) {
 	for _, ref := range k.foreign {
 		id := refID(o, ref.field)
 		if r.selected[ref.target][id] {
@@ -84,7 +110,7 @@ func (r *replacer) hasSelectedParent(k *kind, o schema.Object) (found bool) {
 }
 
 // mayReferTo reports whether Selection.Lookup allows a reference to a stored entity.
-func (r *replacer) mayReferTo(k *kind, id string) bool {
+func (r *selector) mayReferTo(k *kind, id string) bool {
 	tags, limited := r.selection.Lookup[k.name]
 	if !limited {
 		return true
@@ -180,7 +206,11 @@ func (r *replacer) cascadeFrom(k *kind, id string) error {
 			}
 			cascades := ref.onDelete == onDeleteCascade && isUntagged(o)
 			if !cascades && !ref.kind.schema.Runtime {
-				message := fmt.Sprintf("the document deletes %s, but %s is outside _info.select_tags and refers to it", r.describe(k, id), r.describe(ref.kind, child))
+				scope := "_info.select_tags"
+				if len(r.selection.Tags) == 0 {
+					scope = "its scope"
+				}
+				message := fmt.Sprintf("the document deletes %s, but %s is outside %s and refers to it", r.describe(k, id), r.describe(ref.kind, child), scope)
 				return &Error{CodeReferencedByOthers, "referenced by others", message, nil}
 			}
 			r.selected[ref.kind][child] = true

@@ -28,6 +28,7 @@ type Catalog interface {
 	Workspace(ctx context.Context, nameOrID string) (id, name string, err error)
 	Declare(ctx context.Context, d catalog.Declaration) (catalog.DeclareResult, error)
 	Preview(ctx context.Context, d catalog.Declaration) (*catalog.Preview, error)
+	Dump(ctx context.Context, workspace string, selection catalog.Selection) (*catalog.Dump, error)
 }
 
 // Options configures a Service.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/pemdata"
@@ -64,6 +65,19 @@ func connectToURL(s *settings.Settings, address, caFile string) (*local.Client, 
 	}
 	// The token in the prefix belongs to the local gateway, and is never sent to a URL.
 	return local.NewClient(transport, strings.TrimRight(address, "/"), tokenHeader(s, s.String("admin_token"))), nil
+}
+
+// TokenWorkspace returns the workspace that the client's token is bound to, or "" for none or the default one.
+func TokenWorkspace(ctx context.Context, client *local.Client) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	var caller struct{ Workspace string }
+	err := client.Call(ctx, http.MethodGet, "/whoami", nil, &caller)
+	// The command's own request reports a refusal, but any other failure must not select the wrong workspace.
+	if caller.Workspace == access.DefaultWorkspace || hasStatus(err, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound) {
+		return "", nil
+	}
+	return caller.Workspace, err
 }
 
 func tokenHeader(s *settings.Settings, token string) http.Header {

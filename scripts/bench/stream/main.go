@@ -149,6 +149,7 @@ var benchmarkParts = []benchmarkPart{
 	{"disk", (*bench).measureStartFromDisk, largeSizes},
 	{"memory", (*bench).measureMemory, anySize},
 	{"batch", (*bench).measureBatch, 1_000},
+	{"diff", (*bench).measureDiff, 20_000},
 }
 
 func (p benchmarkPart) appliesTo(routes int) bool {

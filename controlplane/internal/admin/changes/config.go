@@ -32,12 +32,17 @@ type Declarative interface {
 	// Export returns the configuration of a workspace, "" for the default one, as a YAML
 	// document.
 	Export(ctx context.Context, workspace string) (string, error)
+	// Dump returns a minimal document for the entities of a workspace that have all of the tags.
+	Dump(ctx context.Context, workspace string, tags []string) (schema.Object, error)
 }
 
 const msgNoDeclarative = "this endpoint is only available when Kong is configured to not use a database"
 
 func (a *API) addConfigRoutes() {
 	a.router.Add("/config", map[string]rest.Handler{http.MethodGet: a.exportConfig, http.MethodPost: a.loads.cancelOnStop(a.loadConfig)})
+	if a.o.Declarative != nil && a.o.Batches != nil {
+		a.router.Add(rest.PathSync, map[string]rest.Handler{http.MethodGet: a.dumpConfig, http.MethodPost: a.loads.cancelOnStop(a.syncConfig)})
+	}
 }
 
 func (a *API) exportConfig(c *rest.Call) (rest.Response, error) {

@@ -67,10 +67,11 @@ func (a *API) startRollout(c *rest.Call) (rest.Response, error) {
 // parseRolloutRequest reads a new rollout, and validates and authorizes its change by a dry run.
 func (a *API) parseRolloutRequest(c *rest.Call) (_ *rollout.Request, err error) {
 	in := struct {
-		Operations *json.RawMessage `json:"operations"`
-		Config     *json.RawMessage `json:"config"`
-		Stages     []rollout.Stage  `json:"stages"`
-		Gates      gate.Settings    `json:"gates"`
+		Operations  *json.RawMessage `json:"operations"`
+		Config      *json.RawMessage `json:"config"`
+		Fingerprint string           `json:"fingerprint"`
+		Stages      []rollout.Stage  `json:"stages"`
+		Gates       gate.Settings    `json:"gates"`
 	}{Gates: gate.Defaults()}
 	if err := c.DecodeJSON(min(a.o.MaxConfig, declarative.MaxEmbedded), &in); err != nil {
 		return nil, err
@@ -85,8 +86,10 @@ func (a *API) parseRolloutRequest(c *rest.Call) (_ *rollout.Request, err error) 
 	switch {
 	case (in.Operations == nil) == (in.Config == nil):
 		err = schema.Violate("operations", "expected either operations or config")
+	case in.Fingerprint != "" && (in.Config == nil || c.Flags[rest.FlagMerge]):
+		err = schema.Violate(rest.ParamFingerprint, "applies only to config without merge")
 	case in.Config != nil:
-		q.Change, err = a.recordConfig(c, *in.Config)
+		q.Change, err = a.recordConfig(c, *in.Config, in.Fingerprint)
 	case c.Flags[rest.FlagMerge]:
 		err = schema.Violate(rest.FlagMerge, "applies to config, not to operations")
 	default:
@@ -99,9 +102,16 @@ func (a *API) parseRolloutRequest(c *rest.Call) (_ *rollout.Request, err error) 
 }
 
 // recordConfig performs a dry run of POST /config and returns the recorded changes. The document is a
-// JSON object, or a string that contains YAML or JSON.
-func (a *API) recordConfig(c *rest.Call, document []byte) (*batch.Recorder, error) {
-	load, _, err := c.Subcall(c.Ctx, &batch.Operation{Method: http.MethodPost, URL: &url.URL{Path: "/config"}})
+// JSON object, or a string that contains YAML or JSON. With a fingerprint it is a sync.
+func (a *API) recordConfig(c *rest.Call, document []byte, fingerprint string) (*batch.Recorder, error) {
+	path := "/config"
+	if fingerprint != "" {
+		path = rest.PathSync
+	}
+	load, _, err := c.Subcall(c.Ctx, &batch.Operation{Method: http.MethodPost, URL: &url.URL{Path: path}})
+	if err == nil && fingerprint != "" {
+		_, err = beginSync(load, fingerprint, access.Actions()...)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +124,7 @@ func (a *API) recordConfig(c *rest.Call, document []byte) (*batch.Recorder, erro
 	r, merge, flatten := &batch.Recorder{}, c.Flags[rest.FlagMerge], c.Flags[rest.FlagFlattenErrors]
 	load.Ctx = batch.LoadIf(load.Ctx, c.MatchRevision)
 	if _, err := a.o.Declarative.Preview(batch.RecordLoad(load.Ctx, r), load.WorkspaceName, bytes.NewReader(document), merge, flatten); err != nil {
-		return nil, err
+		return nil, syncError(err)
 	}
 	return r, nil
 }

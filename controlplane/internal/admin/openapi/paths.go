@@ -162,6 +162,7 @@ var summaries = map[string]string{
 	"GET /status/dns": "Get DNS status", "DELETE /cache": "Purge the cache", "GET /cache/{key}": "Get a cache entry",
 	"DELETE /cache/{key}": "Delete a cache entry", "GET /config": "Export the whole configuration",
 	"POST /config": "Replace the whole configuration", "GET /schemas/{name}": "Get an entity schema",
+	"GET /config/sync": "Dump a workspace as a minimal document", "POST /config/sync": "Make a workspace, or its tagged part, match a document",
 	"GET /schemas/plugins/{name}": "Get a plugin schema", "GET /schemas/vaults/{name}": "Get a vault schema",
 	"GET /schemas/filters/{name}": "Get a filter schema", "GET /plugins/schema/{name}": "Get a plugin's config schema",
 	"POST /schemas/{db_entity_name}/validate": "Validate an entity without storing it", "POST /schemas/plugins/validate": "Validate a plugin without storing it",

@@ -26,11 +26,12 @@ const (
 // Write parameters that are not boolean flags.
 const (
 	ParamTimeout     = "timeout"
+	ParamFingerprint = "fingerprint"
 	ParamRoleID      = "rbac_role_id"
 	ParamWorkspaceID = "workspace_id"
 )
 
-var valueParameters = []string{ParamTimeout, ParamRoleID, ParamWorkspaceID}
+var valueParameters = []string{ParamTimeout, ParamFingerprint, ParamRoleID, ParamWorkspaceID}
 
 // flagNames are the flags that are recognized when they are misspelled or misplaced.
 var flagNames = []string{FlagDryRun, FlagMerge, FlagCheckHash, FlagFlattenErrors, FlagCascade}

@@ -7,6 +7,7 @@ const CommandTimeout = 10 * time.Second
 
 // Route patterns that more than one package refers to.
 const (
+	PathSync     = "/config/sync"
 	PathBatch    = "/batch"
 	PathRollouts = "/rollouts"
 	PathRollout  = PathRollouts + "/{rollout}"

@@ -40,6 +40,9 @@ func (c *Call) accessAttributes(e *Endpoint) access.Attributes {
 			u.Path[i], values = values[0], values[1:]
 		}
 	}
+	if e.Pattern == PathSync {
+		u.Path = u.Path[:1] // the rules for /config apply
+	}
 	if s.ReadOnly {
 		u.Action = access.Read
 	}

@@ -1,0 +1,121 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"flag"
+	"os"
+	"os/signal"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/local"
+	"github.com/sluice-gateway/sluice/controlplane/internal/ops"
+	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
+	"github.com/sluice-gateway/sluice/shared/command"
+)
+
+const filesHelp = `FILE is YAML or JSON with decK's templates, a folder of such files, or "-" for standard input. The files
+are the whole workspace, or the part of it that has all of _info.select_tags.`
+
+var diffCommand = clientCommand(command.Command{
+	Name: "diff", Args: []string{"FILE", "[FILE]..."}, Summary: "show what apply would change, and the traffic affected", Help: filesHelp,
+	Flags: func(f *flag.FlagSet) {
+		f.Bool("exit-code", false, "exit with 3 if there is a difference")
+		addSyncFlags(f)
+	},
+}, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
+	changes, err := newSync(c, client).Diff(ctx)
+	if err == nil && changes > 0 && c.Bool("exit-code") {
+		return command.WithExitCode(errors.New("the gateway differs from the files"), command.ExitProblemsFound)
+	}
+	return err
+})
+
+var applyCommand = clientCommand(command.Command{
+	Name: "apply", Args: []string{"FILE", "[FILE]..."}, Summary: "make the gateway match files, deletions included",
+	Help: filesHelp + `
+Shows the diff, asks, and writes one revision. Fails if that scope has changed since the diff, or if a
+connected data plane does not apply the revision.`,
+	Flags: func(f *flag.FlagSet) {
+		f.Bool("yes", false, "do not ask")
+		f.Bool("watch", false, "apply again whenever a file is saved")
+		f.Duration("wait-timeout", time.Minute, "`TIME` to wait for the data planes, up to 10m (default 1m)")
+		f.Bool("rollout", false, "stage the change; exit with 1 if it pauses or is rolled back")
+		f.String("stages", "25", "with --rollout, `PERCENTAGES` of the data planes, such as 10,50 (default 25)")
+		f.Duration("bake", time.Minute, "with --rollout, `TIME` to observe each stage (default 1m)")
+		addSyncFlags(f)
+	},
+}, runApply)
+
+var dumpCommand = clientCommand(command.Command{
+	Name: "dump", Args: []string{"[FILE]"}, Summary: "write the configuration as a minimal file",
+	Help: `Writes to standard output, or to FILE, which must not exist. The output contains credentials.`,
+	Flags: func(f *flag.FlagSet) {
+		f.Var(new(repeatedFlag), "select-tag", "only entities with this `TAG`; repeatable")
+		addSyncFlags(f)
+	},
+}, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
+	return newSync(c, client).Dump(ctx, c.Arg(0, "-"), *c.Flags.Lookup("select-tag").Value.(*repeatedFlag))
+})
+
+func addSyncFlags(f *flag.FlagSet) {
+	addWorkspaceFlag(f)
+	f.Bool("json", false, "write JSON")
+}
+
+func newSync(c *command.Invocation, client *local.Client) ops.Sync {
+	return ops.Sync{Client: client, Paths: c.Args, JSON: c.Bool("json"), Out: c.Stdout, Messages: c.Stderr}
+}
+
+func runApply(ctx context.Context, c *command.Invocation, client *local.Client) (err error) {
+	given := map[string]bool{}
+	c.Flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	a := ops.Apply{Sync: newSync(c, client)}
+	a.WaitTimeout, _ = time.ParseDuration(c.Flag("wait-timeout")) // the flag has parsed it
+	switch {
+	case slices.Contains(c.Args, "-") && (c.Bool("watch") || !c.Bool("yes")):
+		err = errors.New("standard input requires --yes, and cannot be watched")
+	case a.WaitTimeout <= 0 || a.WaitTimeout > 10*time.Minute:
+		err = errors.New("--wait-timeout: expected more than 0 and at most 10m")
+	case c.Bool("rollout") && (given["wait-timeout"] || c.Bool("watch")):
+		err = errors.New("--rollout cannot be used with --wait-timeout or --watch")
+	case c.Bool("rollout"):
+		a.Stages, err = parseStages(c)
+	case given["stages"] || given["bake"]:
+		err = errors.New("--stages and --bake require --rollout")
+	}
+	if err != nil {
+		return command.UsageError("apply: %w", err)
+	}
+	if !c.Bool("yes") {
+		a.Answers = bufio.NewReader(os.Stdin)
+	}
+	if !c.Bool("watch") {
+		return a.Run(ctx)
+	}
+	if a.Answers == nil { // a question cannot be canceled, so there a signal must end the process
+		var stop func()
+		ctx, stop = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+		defer stop()
+	}
+	a.Watch(ctx, func(err error) { command.PrintError(c.Stderr, c.Name, err) })
+	return nil
+}
+
+func parseStages(c *command.Invocation) ([]rollout.Stage, error) {
+	bake, _ := time.ParseDuration(c.Flag("bake")) // the flag has parsed it
+	var stages []rollout.Stage
+	for text := range strings.SplitSeq(c.Flag("stages"), ",") {
+		percent, err := strconv.ParseFloat(strings.Trim(text, " %"), 64)
+		if err != nil {
+			return nil, errors.New("--stages: expected percentages such as 10,50")
+		}
+		stages = append(stages, rollout.Stage{Percent: &percent, BakeSeconds: new(bake.Seconds())})
+	}
+	return stages, rollout.ValidateStages(stages)
+}

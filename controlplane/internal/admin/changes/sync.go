@@ -1,0 +1,136 @@
+package changes
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// beginSync makes the call's document a sync. A caller without a gateway-wide permission needs the actions
+// on every endpoint of the workspace, because a document stands for any of them.
+func beginSync(c *rest.Call, fingerprint string, actions ...access.Action) (*catalog.Sync, error) {
+	s := &catalog.Sync{WorkspaceOnly: c.Confined(), Expect: fingerprint}
+	c.Ctx = catalog.WithSync(c.Ctx, s)
+	g := c.Caller.Grant
+	if g == nil {
+		return s, nil
+	}
+	wide := g.Attributes
+	wide.Area = access.Configuration
+	if g.Principal.Allows(wide) {
+		return s, nil
+	}
+	s.WorkspaceOnly = true
+	for _, action := range actions {
+		if !g.Principal.Allows(access.Attributes{Action: action, Area: access.Entities, Workspace: c.WorkspaceName, Bulk: true, Unmaskable: true}) {
+			return nil, &isolation.Error{Action: action, Reason: "a sync needs that permission on all endpoints of the workspace"}
+		}
+	}
+	return s, nil
+}
+
+func (a *API) dumpConfig(c *rest.Call) (rest.Response, error) {
+	if _, err := beginSync(c, "", access.Read); err != nil {
+		return rest.Response{}, err
+	}
+	var tags []string
+	for _, list := range c.Request.URL.Query()["tags"] {
+		tags = append(tags, strings.Split(list, ",")...)
+	}
+	if slices.Contains(tags, "") {
+		return rest.Response{}, schema.Violate("tags", "expected tags separated by commas")
+	}
+	document, err := a.o.Declarative.Dump(c.Ctx, c.WorkspaceName, tags)
+	if err != nil {
+		return rest.Response{}, err
+	}
+	return rest.OK(document)
+}
+
+// syncConfig is POST /config for "sluice diff" and "sluice apply".
+func (a *API) syncConfig(c *rest.Call) (rest.Response, error) {
+	query := c.Request.URL.Query()
+	if slices.Contains(query[rest.ParamFingerprint], "") {
+		return rest.Response{}, schema.Violate(rest.ParamFingerprint, "is empty")
+	}
+	s, err := beginSync(c, query.Get(rest.ParamFingerprint), access.Actions()...)
+	if err != nil {
+		return rest.Response{}, err
+	}
+	out, err := a.loadConfig(c)
+	if err != nil {
+		return out, syncError(err)
+	}
+	if !c.Flags[rest.FlagDryRun] {
+		out.Status = http.StatusOK
+		out.Body = schema.Object{"created": s.Created, "updated": s.Updated, "deleted": s.Deleted}
+		return out, nil
+	}
+	body := out.Body.(schema.Object)
+	body[rest.ParamFingerprint] = s.Fingerprint()
+	return out, a.o.Batches.ViewCached(func(tx store.Tx) error {
+		a.makeReadable(c, tx, body["entities"].([]any), s.Changes)
+		return nil
+	})
+}
+
+func syncError(err error) error {
+	if errors.Is(err, catalog.ErrScopeChanged) {
+		return rest.NewError(http.StatusPreconditionFailed, catalog.ErrScopeChanged.Error())
+	}
+	if invalid, ok := errors.AsType[*declarative.Error](err); ok {
+		body := invalid.Body().(schema.Object)
+		body["errors"] = invalid.Lines
+		return rest.ResponseError{Response: rest.Response{Status: http.StatusBadRequest, Body: body}}
+	}
+	return err
+}
+
+// makeReadable adds the names of its parents to the row of each change, and removes the defaults from
+// the fields of new entities.
+func (a *API) makeReadable(c *rest.Call, tx store.Tx, rows []any, changes []store.Change) {
+	names := map[catalog.Ref]string{}
+	for i, change := range changes {
+		names[catalog.Ref{Kind: change.Kind, ID: change.ID}] = schema.GetString(rows[i].(schema.Object), "name")
+	}
+	nameOf := func(ref catalog.Ref) string {
+		if _, known := names[ref]; !known {
+			body, _ := tx.Get(ref.Kind, ref.ID) // the ID will do
+			names[ref] = a.o.History.Compare([]store.Change{{Kind: ref.Kind, Body: body}})[0].Name
+		}
+		return cmp.Or(names[ref], ref.ID)
+	}
+	for i, change := range changes {
+		body := change.Body
+		if body == nil {
+			body = change.Before
+		}
+		s := c.Kinds().ByKind(change.Kind).Schema
+		o, _ := s.Decode(body) // an invalid body has no parents
+		given := catalog.WithoutDefaults(s, o)
+		parents := schema.Object{}
+		for j := range s.Fields {
+			f := &s.Fields[j]
+			if f.Type == schema.Foreign && o[f.Name] != nil {
+				parents[f.Name] = nameOf(catalog.Ref{Kind: f.Reference, ID: schema.GetString(o, f.Name+".id")})
+				delete(given, f.Name)
+			}
+		}
+		row := rows[i].(schema.Object)
+		row["parents"] = parents
+		row["fields"] = slices.DeleteFunc(row["fields"].([]any), func(field any) bool {
+			path := schema.GetString(field.(schema.Object), "field")
+			return change.Before == nil && schema.Get(o, path) != nil && schema.Get(given, path) == nil
+		})
+	}
+}

@@ -1,0 +1,206 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Dump holds the entities that a Sync would replace, in a form that makes it change nothing.
+type Dump struct {
+	// Entities holds sorted lists by kind. Children are nested, and references use names.
+	Entities schema.Object
+	// Stored and Selection are as in a Declaration.
+	Stored    bool
+	Selection Selection
+}
+
+type dumpedEntity struct {
+	kind       *kind
+	stored, in schema.Object
+	sortKey    string
+}
+
+type dumper struct {
+	selector
+
+	entities map[Ref]*dumpedEntity
+	// referenced holds the entities outside the selection that selected ones refer to.
+	referenced map[Ref]schema.Object
+	// usedIDs is the set of IDs that the document mentions, whose entities must therefore keep them.
+	usedIDs map[string]bool
+}
+
+// Dump reads a selection of the workspace with the given ID in one transaction. It fills in the tags for
+// the kinds in selection.Lookup. ctx must come from WithSync.
+func (c *Catalog) Dump(ctx context.Context, workspace string, selection Selection) (*Dump, error) {
+	d := &dumper{usedIDs: map[string]bool{}}
+	err := c.o.Store.View(ctx, func(tx store.Tx) error {
+		d.selector = newSelector(ctx, c.scopedToWorkspace(workspace), tx, selection)
+		if err := d.read(ctx); err != nil || len(selection.Tags) == 0 {
+			return err
+		}
+		if err := d.inferLookupTags(); err != nil {
+			return err
+		}
+		return d.read(ctx) // lookups can select more memberships
+	})
+	if err != nil {
+		return nil, err
+	}
+	out := &Dump{Entities: schema.Object{}, Selection: d.selection}
+	for _, e := range d.entities {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		transformed := d.minimize(e)
+		out.Stored = out.Stored || transformed
+	}
+	for ref, e := range d.entities {
+		if !d.usedIDs[ref.ID] && e.isFoundWithoutID() {
+			delete(e.in, "id")
+		}
+		text, _ := schema.EncodeJSON(e.in) // it was decoded from JSON
+		e.sortKey = cmp.Or(uniqueValue(e.in, "name"), uniqueValue(e.in, e.kind.schema.EndpointKey)) + "\x00" + string(text)
+	}
+	for _, e := range slices.SortedFunc(maps.Values(d.entities), func(a, b *dumpedEntity) int { return cmp.Compare(a.sortKey, b.sortKey) }) {
+		into := out.Entities
+		if parent, field := d.parentOf(e); parent != nil {
+			into = parent.in
+			delete(e.in, field)
+		}
+		list, _ := into[e.kind.name].([]any)
+		into[e.kind.name] = append(list, e.in)
+	}
+	return out, nil
+}
+
+func (d *dumper) read(ctx context.Context) error {
+	d.entities = map[Ref]*dumpedEntity{}
+	d.referenced = map[Ref]schema.Object{}
+	for _, k := range d.c.kinds {
+		if err := d.selectStored(ctx, k); err != nil {
+			return err
+		}
+		for id := range d.selected[k] {
+			o, err := k.load(d.tx, id)
+			if err != nil {
+				return err
+			}
+			d.entities[Ref{k.name, id}] = &dumpedEntity{kind: k, stored: o}
+		}
+	}
+	for _, e := range d.entities {
+		indexes, err := e.kind.indexes(e.stored)
+		if err != nil {
+			return err
+		}
+		for _, ref := range d.c.referencesIn(e.kind, indexes) {
+			if d.entities[ref] == nil && d.referenced[ref] == nil {
+				d.referenced[ref], _ = d.c.byName[ref.Kind].load(d.tx, ref.ID) // a list may hold a missing ID
+			}
+		}
+	}
+	return nil
+}
+
+// inferLookupTags finds, for each kind, the tags that all referenced entities share.
+func (d *dumper) inferLookupTags() error {
+	for ref, o := range d.referenced {
+		earlier, limited := d.selection.Lookup[ref.Kind]
+		if !limited {
+			continue
+		}
+		tags := slices.DeleteFunc(linkedIDs(o[fieldTags]), func(tag string) bool { return earlier != nil && !slices.Contains(earlier, tag) })
+		if len(tags) == 0 {
+			return schema.Violate("tags", fmt.Sprintf("the selected entities refer to other %s, such as %s, which need a common tag for _info.default_lookup_tags", ref.Kind, ref.ID))
+		}
+		slices.Sort(tags)
+		d.selection.Lookup[ref.Kind] = tags
+	}
+	return nil
+}
+
+// minimize sets e.in, and reports whether it needs Dump.Stored.
+func (d *dumper) minimize(e *dumpedEntity) (transformed bool) {
+	e.in, transformed = d.c.minimalInput(e.kind, e.stored)
+	for _, ref := range e.kind.foreign {
+		if id := refID(e.stored, ref.field); id != "" {
+			e.in[ref.field] = d.nameOrID(ref.target, id)
+		}
+	}
+	if len(d.selection.Tags) > 0 && slices.Equal(linkedIDs(e.in[fieldTags]), d.selection.Tags) {
+		delete(e.in, fieldTags)
+	}
+	for name, v := range e.in {
+		if name != "id" {
+			d.collectIDs(v)
+		}
+	}
+	// Kong's hashes are salted with the consumer's ID, and one of SHA-256 looks like a password.
+	if hash := uniqueValue(e.in, "password"); e.kind.name == "basicauth_credentials" && !strings.HasPrefix(hash, "$argon2") {
+		d.usedIDs[refID(e.stored, "consumer")] = true
+		return transformed || len(hash) == 2*sha256.Size
+	}
+	return transformed
+}
+
+func (d *dumper) nameOrID(k *kind, id string) string {
+	o := d.referenced[Ref{k.name, id}]
+	if e := d.entities[Ref{k.name, id}]; e != nil {
+		o = e.stored
+	}
+	name := uniqueValue(o, k.schema.EndpointKey)
+	if name == "" || k.findUniqueField(k.schema.EndpointKey) == nil || uuid.Validate(name) == nil {
+		return id
+	}
+	return name
+}
+
+func (d *dumper) collectIDs(v any) {
+	switch v := v.(type) {
+	case string:
+		if uuid.Validate(v) == nil {
+			d.usedIDs[canonicalID(v)] = true
+		}
+	case []any:
+		for _, element := range v {
+			d.collectIDs(element)
+		}
+	case schema.Object:
+		for _, member := range v {
+			d.collectIDs(member)
+		}
+	}
+}
+
+// isFoundWithoutID reports whether the input has a unique value or tuple that leads to the stored entity.
+func (e *dumpedEntity) isFoundWithoutID() bool {
+	hasUnique := slices.ContainsFunc(e.kind.uniques, func(u uniqueField) bool { return uniqueValue(e.in, u.name) != "" })
+	lacksPart := slices.ContainsFunc(e.kind.tuple, func(name string) bool { return e.in[name] == nil && e.stored[name] != nil })
+	return hasUnique || (e.kind.tuple != nil && !lacksPart)
+}
+
+// parentOf returns the entity to nest e in, if e has one owner, and the field that refers to it.
+func (d *dumper) parentOf(e *dumpedEntity) (*dumpedEntity, string) {
+	refs := slices.DeleteFunc(slices.Clone(e.kind.foreign), func(ref reference) bool { return e.stored[ref.field] == nil })
+	if len(refs) != 1 {
+		return nil, ""
+	}
+	ref := refs[0]
+	owns := ref.onDelete == onDeleteCascade || e.kind.name == kindRoutes
+	ambiguous := slices.ContainsFunc(e.kind.foreign, func(other reference) bool { return other != ref && other.target == ref.target })
+	if !owns || ambiguous || ref.target == e.kind {
+		return nil, ""
+	}
+	return d.entities[Ref{ref.target.name, refID(e.stored, ref.field)}], ref.field
+}

@@ -1,0 +1,92 @@
+package catalog
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/managed"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// tagACME marks the certificates that the acme plugin renews.
+const tagACME = "managed-by-acme"
+
+// ErrScopeChanged means that a sync would no longer make the changes that its preview showed.
+var ErrScopeChanged = errors.New("the configuration in this scope has changed since the diff")
+
+// Sync turns a replace into one that keeps generated entities, and records what it changes.
+type Sync struct {
+	// WorkspaceOnly leaves global kinds, such as CA certificates, out of the default workspace.
+	WorkspaceOnly bool
+	// Expect is the Fingerprint of an earlier preview, or "" for no precondition.
+	Expect string
+
+	// Preview holds the changes afterwards.
+	Preview
+	sum [sha256.Size]byte
+}
+
+type syncKey struct{}
+
+// WithSync returns a context in which Declare, Preview and Dump use s.
+func WithSync(ctx context.Context, s *Sync) context.Context {
+	return context.WithValue(ctx, syncKey{}, s)
+}
+
+// Fingerprint identifies the stored entities that the document overwrites or deletes, and how many it
+// creates. For one document, writes within its scope change it and other writes do not.
+func (s *Sync) Fingerprint() string { return fmt.Sprintf("%x-%d", s.sum[:16], s.Created) }
+
+// mergeSync writes the changes of a sync, and checks its precondition.
+func (r *replacer) mergeSync(kinds []string, changed func(kind, id string, before, after []byte) error) error {
+	s := r.sync
+	err := r.tx.Merge(kinds, r.keepUndeclared, func(kind, id string, before, after []byte) error {
+		s.Add(kind, id, before, after)
+		if before != nil && !r.c.byName[kind].schema.Runtime {
+			sum := sha256.Sum256(before)
+			subtle.XORBytes(s.sum[:], s.sum[:], sum[:])
+		}
+		return changed(kind, id, before, after)
+	})
+	if err == nil && s.Expect != "" && s.Expect != s.Fingerprint() {
+		return ErrScopeChanged
+	}
+	return err
+}
+
+// selectWorkspace selects the workspace's entities of a kind, except generated ones.
+func (r *selector) selectWorkspace(ctx context.Context, k *kind) error {
+	var failed error
+	err := r.tx.List(k.name, "", noLimit, func(id string, body []byte) bool {
+		owned, err := r.c.isReplaceableEntity(k, body)
+		if owned && !r.isGenerated(k, body) {
+			r.selected[k][strings.Clone(id)] = true
+		}
+		failed = cmp.Or(err, ctx.Err())
+		return failed == nil
+	})
+	return cmp.Or(err, failed)
+}
+
+// isGenerated reports whether an entity belongs to the Kubernetes controller or to the acme plugin.
+func (r *selector) isGenerated(k *kind, body []byte) bool {
+	if (k.name != kindCertificates && k.name != kindSNIs) || !bytes.Contains(body, []byte(tagACME)) {
+		return managed.Is(body)
+	}
+	o, _ := k.schema.Decode(body) // an invalid body has no tags
+	hasOwnCertificate := r.selected[r.c.byName[kindCertificates]][refID(o, "certificate")]
+	return managed.Is(body) || (hasAllTags(o, []string{tagACME}) && !hasOwnCertificate)
+}
+
+// staysUntagged reports whether a sync need not add the selection's tags to an entity, because it is
+// already selected with its parent.
+func (r *selector) staysUntagged(k *kind, id string, in, stored schema.Object) bool {
+	tags, _ := in[fieldTags].([]any)
+	return r.sync != nil && r.selected[k][id] && stored[fieldTags] == nil && len(tags) == len(r.selection.Tags) && hasAllTags(in, r.selection.Tags)
+}

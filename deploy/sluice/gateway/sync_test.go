@@ -1,0 +1,164 @@
+package gateway
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	controlcli "github.com/sluice-gateway/sluice/controlplane/cli"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
+	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
+)
+
+// wantCommand runs a command against the gateway, checks its exit code and output, and returns its standard output.
+func (g *testGateway) wantCommand(token, line string, code int, want string) string {
+	g.t.Helper()
+	var stdout, stderr recorder
+	args := append(strings.Fields(line), "--admin-url", g.admin, "--admin-token", token)
+	got := controlcli.Run(controlcli.Options{Args: args, Stdout: &stdout, Stderr: &stderr})
+	if output := stdout.String() + stderr.String(); got != code || !strings.Contains(output, want) {
+		g.t.Errorf("%s: exit code %d, want %d and %q in:\n%s", line, got, code, want, output)
+	}
+	return stdout.String()
+}
+
+func (g *testGateway) configFile(text string) string {
+	path := filepath.Join(g.t.TempDir(), "kong.yaml")
+	g.check(os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+func (g *testGateway) create(requests ...string) {
+	g.t.Helper()
+	for _, request := range requests {
+		path, body, _ := strings.Cut(request, " ")
+		g.mustWrite(http.MethodPost, path, body)
+	}
+}
+
+const ordersFile = `_format_version: "3.0"
+_workspace: team
+services:
+  - host: orders.test
+    name: orders
+    routes:
+      - name: orders
+        paths:
+          - "/orders"
+        plugins:
+          - config:
+              minute: 5
+            name: rate-limiting
+`
+
+func TestEditorSyncsItsWorkspace(t *testing.T) {
+	g := startGateway(t, plugins.Bundled())
+	g.create(`/workspaces {"name":"team"}`, `/services {"name":"other","host":"h"}`, `/team/services {"name":"old","host":"h"}`)
+	editor := schema.GetString(g.mustWrite(http.MethodPost, "/admin-tokens", `{"name":"ci","role":"editor","workspace":"team"}`), "token")
+	file := g.configFile(ordersFile)
+	changed := g.configFile(strings.Replace(ordersFile, "minute: 5", "minute: 6", 1))
+
+	g.wantCommand(editor, "diff --exit-code "+file, 3, "+ create plugin rate-limiting (route orders)\n    config.minute: 5\n    name:")
+	g.wantCommand(editor, "apply --yes "+file, 0, "- delete service old\n")
+	g.wantCommand(editor, "diff --exit-code --json "+file, 0, `"changes": 0`)
+	g.wantCommand(editor, "diff "+changed, 0, "config.minute: 5 -> 6")
+	g.wantCommand(editor, "apply --yes "+g.configFile(ordersFile+"    port: -1\n"), 1, "kong.yaml:14: ")
+	g.wantCommand(editor, "apply --yes "+g.configFile(ordersFile+"plugins: [{name: syslog}]\n"), 1, "do not have permissions")
+	g.wantCommand(editor, "apply --yes "+g.configFile(strings.Replace(ordersFile, "team", "default", 1)), 1, "kong.yaml:2: _workspace")
+	g.wantCommand(editor, "dump --workspace default", 1, "do not have permissions")
+	g.wantCommand(editor, "dump", 0, ordersFile)
+	g.wantCommand(editor, "requests", 0, "REASON")
+	g.wantCommand(rootToken, "dump", 0, "name: other")
+	g.wantCommand(rootToken, "apply --yes "+g.configFile(strings.Replace(ordersFile, "team", "new", 1)), 0, "Applied revision")
+
+	// A role that cannot delete must not get that from a document.
+	g.create(`/team/rbac/users {"name":"maker","user_token":"the-token-of-the-maker"}`,
+		`/team/rbac/roles {"name":"makers"}`, `/team/rbac/users/maker/roles {"roles":"makers"}`,
+		`/team/rbac/roles/makers/endpoints {"endpoint":"*","workspace":"team","actions":"read,create,update"}`)
+	g.wantCommand("the-token-of-the-maker", "apply --yes "+changed, 1, "permissions to delete")
+}
+
+func TestSyncPreconditionCoversOnlyItsScope(t *testing.T) {
+	g := startGateway(t, plugins.Bundled())
+	const document = `{"_format_version":"3.0","_info":{"select_tags":["a"]},"services":[{"name":"a","host":"h"}]}`
+	g.mustWrite(http.MethodPost, "/config/sync", document)
+	for write, conflicts := range map[string]bool{
+		`POST /services {"host":"h","tags":["b"]}`: false,
+		`POST /services {"host":"h","tags":["a"]}`: true,
+		`PATCH /services/a {"port":81}`:            true,
+		`DELETE /services/a `:                      true,
+	} {
+		fingerprint := schema.GetString(g.mustWrite(http.MethodPost, "/config/sync?dry_run=1", document), "fingerprint")
+		parts := strings.SplitN(write, " ", 3)
+		_, err := g.write(parts[0], parts[1], parts[2])
+		g.check(err)
+		for path, body := range map[string]string{
+			"/config/sync?fingerprint=" + fingerprint: document,
+			"/rollouts?dry_run=1":                     fmt.Sprintf(`{"config":%s,"fingerprint":%q,"stages":[{"percent":50}]}`, document, fingerprint),
+		} {
+			_, err = g.write(http.MethodPost, path, body)
+			if (err != nil) != conflicts || (conflicts && !strings.Contains(err.Error(), " 412 ")) {
+				t.Errorf("%s after %s: error %v, want a 412: %t", path, write, err, conflicts)
+			}
+		}
+		g.mustWrite(http.MethodPost, "/config/sync", document)
+	}
+}
+
+func TestDumpHasNoDiff(t *testing.T) {
+	g := startGateway(t, plugins.Bundled())
+	cert, key, err := tlsutil.Generate("test", tlsutil.DefaultLife, time.Now())
+	g.check(err)
+	const guest = "0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a01"
+	g.create(
+		fmt.Sprintf(`/certificates {"cert":%q,"key":%q,"snis":["a.test"],"tags":["a"]}`, cert, key),
+		fmt.Sprintf(`/certificates {"id":"%s","cert":%q,"key":%q,"tags":["managed-by-acme"]}`, guest, cert, key),
+		`/certificates/`+guest+`/snis {"name":"acme.test","tags":["managed-by-acme"]}`,
+		`/services {"name":"s","url":"https://h/x","retries":0,"tags":["shared"]}`,
+		`/services {"protocol":"grpc","host":"h"}`,
+		`/services/s/routes {"name":"r","paths":["/r"],"strip_path":false,"tags":["a"]}`,
+		`/services/s/routes {"protocols":["grpc"],"hosts":["g"],"strip_path":false}`,
+		`/routes {"expression":"http.path == \"/e\"","priority":3}`,
+		`/upstreams {"name":"u","hash_on":"ip"}`, `/upstreams/u/targets {"target":"127.0.0.1"}`,
+		`/consumers {"id":"`+guest+`","username":"guest"}`, `/consumers {"custom_id":"${{ x }}"}`, `/consumers {"username":"c","tags":["a","b"]}`,
+		`/consumers/c/key-auth {"ttl":9000}`, `/consumers/c/basic-auth {"username":"c","password":"p"}`, `/consumers/c/jwt {}`,
+		`/consumers/c/acls {"group":"g"}`, `/consumers/c/oauth2 {"name":"app"}`, `/consumers/c/hmac-auth {"username":"c"}`,
+		`/consumer_groups {"name":"g","tags":["a"]}`, `/consumer_groups/g/consumers {"consumer":"c"}`,
+		`/vaults {"name":"env","prefix":"my-env"}`, `/partials {"name":"p","type":"redis-ce","config":{"host":"redis.test"}}`,
+		`/routes/r/plugins {"name":"key-auth","config":{"anonymous":"`+guest+`"}}`,
+		`/routes/r/plugins {"name":"rate-limiting","consumer":{"username":"c"},"config":{"minute":1},"partials":[{"name":"p"}]}`,
+	)
+	for _, p := range plugins.All {
+		g.create(fmt.Sprintf(`/plugins {"name":%q,"enabled":false,"config":%s}`, p.Name, cmp.Or(string(plugintest.Of(t, p.Name).Example), "{}")))
+	}
+	for _, flags := range []string{"", "--json", "--select-tag a"} {
+		dump := g.wantCommand(rootToken, "dump "+flags, 0, "a.test")
+		g.wantCommand(rootToken, "diff --exit-code "+g.configFile(dump), 0, "No changes.")
+		for _, needless := range []string{"created_at", "_transform:", "write_timeout: 60000", "acme.test", "generated_secret"} {
+			if strings.Contains(dump, needless) {
+				t.Errorf("dump %s contains %s", flags, needless)
+			}
+		}
+	}
+
+	dump := g.wantCommand(rootToken, "dump", 0, "id: \""+guest)
+	g.mustWrite(http.MethodPost, "/config/sync", `{"_format_version":"3.0"}`)
+	g.read(rootToken, "/snis/acme.test")
+	g.mustWrite(http.MethodPost, "/config/sync", dump)
+	g.wantCommand(rootToken, "dump", 0, dump)
+}
+
+// Kong's scripts pass flags that are also the flags of other commands here.
+func TestMigrationsIgnoresFlagsOfApply(t *testing.T) {
+	var out recorder
+	if code := controlcli.Run(controlcli.Options{Args: strings.Fields("migrations up --yes --force"), Stdout: &out, Stderr: &out}); code != 0 {
+		t.Errorf("exit code %d, want 0: %s", code, &out)
+	}
+}
