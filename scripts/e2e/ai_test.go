@@ -18,7 +18,13 @@ import (
 // TestAISDKs runs tool loops with the official OpenAI and Anthropic SDKs against every provider.
 func TestAISDKs(t *testing.T) {
 	t.Parallel()
-	dir := npmProject(t, "aisdk")
+	runSDKTests(t, "aisdk")
+}
+
+// runSDKTests runs sdk.test.js in a folder of testdata against a new cluster.
+func runSDKTests(t *testing.T, folder string) {
+	t.Helper()
+	dir := npmProject(t, folder)
 	c := newCluster(t, 1)
 	run := exec.CommandContext(t.Context(), "node", "--test-reporter=spec", "sdk.test.js")
 	run.Dir, run.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "ADMIN_URL=" + c.base, "PROXY_URL=" + c.nodes[0].base}

@@ -3,7 +3,7 @@ package plugins
 import "strings"
 
 // lacking lists the plugins of Kong Enterprise 3.15 that are not bundled.
-var lacking = strings.Fields(`ace ai-a2a-proxy ai-aws-guardrails ai-azure-content-safety ai-custom-guardrail ai-gcp-model-armor
+var lacking = strings.Fields(`ace ai-aws-guardrails ai-azure-content-safety ai-custom-guardrail ai-gcp-model-armor
 	ai-lakera-guard ai-llm-as-judge ai-mcp-oauth2 ai-mcp-proxy ai-prompt-compressor ai-rag-injector ai-sanitizer
 	ai-semantic-cache ai-semantic-prompt-guard ai-semantic-response-guard app-dynamics confluent confluent-consume
 	datakit degraphql graphql-proxy-cache-advanced graphql-rate-limiting-advanced

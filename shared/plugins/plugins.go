@@ -36,6 +36,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/hmacauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/htpasswdauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/httplog"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/a2aproxy"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/exittransformer"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/forwardproxy"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/introspection"
@@ -80,6 +81,7 @@ import (
 var All = []*pdk.Plugin{
 	withHints(acl.Plugin, acl.Hints),
 	withHints(acme.Plugin, acme.Hints),
+	withHints(a2aproxy.Plugin, a2aproxy.Hints),
 	withHints(aipromptdecorator.Plugin, aipromptdecorator.Hints),
 	withHints(aipromptguard.Plugin, aipromptguard.Hints),
 	withHints(aiprompttemplate.Plugin, aiprompttemplate.Hints),
