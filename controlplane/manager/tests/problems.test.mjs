@@ -126,18 +126,36 @@ describe('problems', { skip: !proxyURL && 'needs a data plane' }, () => {
     assert.equal(await page.locator('.sidebar-menu-toggle .line').first().evaluate((line) => getComputedStyle(line).backgroundColor), 'rgb(255, 255, 255)')
   })
 
-  // The data plane is shared with other tests, so these states are added to its real row.
+  test('the page of a service that refuses every request says so, and names its mistakes', async () => {
+    const { page } = t
+    const service = await call('PUT', 'services/closed', { url: 'http://127.0.0.1:9' })
+    await call('PUT', 'services/closed/routes/closed', { paths: [`/${run}/closed`] })
+    await call('POST', 'routes/closed/plugins', { name: 'acl', config: { allow: ['staff'] } })
+    await page.setViewportSize({ width: 1440, height: 900 })
+    await t.go(`/services/${service.id}`)
+    const problems = page.getByTestId('entity-problems').getByRole('listitem')
+    await problems.filter({ hasText: /No authentication\s*acl\s*on route closed.*Add an authentication plugin/ }).waitFor()
+    for (let i = 0; i < 100; i++) await provoke('closed', 401)
+    await problems.filter({ hasText: /Requests refused.*401/ }).waitFor()
+    await page.getByTestId('overview-tiles').getByText('got 4xx').waitFor()
+    await shot(page, 'service-problems')
+    await accessible(page, 'the problems of a service')
+  })
+
+  // The data plane is shared with other tests, so these problems are made up. TestFaultsOfTheFleet finds them.
   test('the overview lists nodes that are disconnected, lag or hold entities back', async () => {
     const { page } = t
-    await page.route('**/clustering/data-planes?*', async (route) => {
-      const response = await route.fetch()
-      const [node] = (await response.json()).data
-      const held = { kind: 'plugins', id: 'p', name: 'http-log', message: 'no such secret', outcome: 'blocking', revision: 1 }
-      const data = [{ ...node, id: 'gone', connected: false }, { ...node, state: 'syncing', lag: 3, held_back: [held], held_back_total: 1 }]
-      await route.fulfill({ response, json: { data } })
+    await page.route('**/clustering/problems*', async (route) => {
+      const node = { kind: 'data_planes', id: 'n', name: 'edge' }
+      const data = [
+        { check: 'held_back', title: 'Held back', entity: { kind: 'plugins', id: 'p', name: 'http-log', workspace }, message: 'no such secret' },
+        { check: 'node_disconnected', title: 'Disconnected node', entity: node },
+        { check: 'node_lagging', title: 'Lagging node', entity: node, message: 'it is 9 seconds behind' },
+      ]
+      await route.fulfill({ response: await route.fetch(), json: { data, total: 3 } })
     })
     await t.go('/')
-    for (const text of [/Disconnected node/, /Held back\s*plugin http-log.*no such secret/, /Lagging node.*3 revisions behind/]) {
+    for (const text of [/Disconnected node/, /Held back\s*http-log.*no such secret/, /Lagging node.*9 seconds behind/]) {
       await page.getByTestId('overview-problems').getByRole('listitem').filter({ hasText: text }).waitFor()
     }
     await t.check()

@@ -59,30 +59,22 @@ export interface TrafficQuery { window: number, step?: number, service?: string,
 export const traffic = (query: TrafficQuery): Promise<Traffic> =>
   adminAPI.get<Traffic>('clustering/traffic', { global: seesAll('operations'), params: query })
 
-export interface UnhealthyTarget {
-  id: string
-  target: string
-  upstream: { id: string, name: string }
-  workspace: string
-  health: string
-  since: number
-  why: string
-  detail: string
-  /** The number of data planes that report it. */
-  nodes: number
+export interface ProblemEntity { kind: string, id: string, name?: string, workspace?: string, on?: string }
+
+export interface Problem {
+  check: string
+  severity: 'error' | 'warning'
+  title: string
+  entity: ProblemEntity
+  /** The other route of a duplicate or collision. */
+  related?: ProblemEntity
+  message: string
+  fix: string
 }
 
-/** The unhealthy targets of the same workspaces as `traffic`. */
-export const unhealthyTargets = async (): Promise<UnhealthyTarget[]> =>
-  (await adminAPI.get<{ data: UnhealthyTarget[] }>('clustering/unhealthy-targets', { global: seesAll('operations') })).data
-
-export interface CollidingRoute { id: string, name: string | null, workspace: string }
-
-/** A route that could take requests from another workspace. The caller may read at least one of the two. */
-export interface RouteCollision { route?: CollidingRoute, takes_from?: CollidingRoute }
-
-export const routeCollisions = (): Promise<{ data: RouteCollision[], incomplete: boolean }> =>
-  adminAPI.get('clustering/route-collisions', { global: seesAll('operations') })
+/** The problems of the same workspaces as `traffic`, sorted by severity and check. */
+export const problems = (params = {}): Promise<{ data: Problem[], total: number, incomplete: boolean }> =>
+  adminAPI.get('clustering/problems', { params, global: seesAll('operations') })
 
 export interface Position { lineage: string, generation: number, revision: number, root: string }
 

@@ -14,6 +14,15 @@ const props = defineProps<{
 
 const height = props.compact ? 110 : undefined
 const total = computed(() => props.traffic?.total)
+const refused = computed(() => total.value?.requests ? total.value.statuses['4xx'] / total.value.requests : 0)
+// Few 5xx responses are no good sign if nearly all requests are refused.
+const errorTile = computed(() => {
+  const tone = total.value?.requests ? errorTone(total.value.error_rate) : undefined
+  if (tone === 'good' && refused.value >= 0.9) {
+    return { tone: 'warning' as const, about: `5xx only; ${percent(refused.value)} got 4xx` }
+  }
+  return { tone, about: total.value?.upstream_errors ? plural(total.value.upstream_errors, 'failed attempt') : 'share of 5xx responses' }
+})
 const times = computed(() => props.traffic?.times ?? [])
 const statuses = computed<Series[]>(() => {
   const points = total.value?.points
@@ -52,9 +61,8 @@ const latencies = computed<Series[]>(() => {
       :value="total ? number(total.rate) : '–'"
     />
     <StatTile
-      :about="total?.upstream_errors ? plural(total.upstream_errors, 'failed attempt') : 'share of 5xx responses'"
+      v-bind="errorTile"
       label="Error rate"
-      :tone="total?.requests ? errorTone(total.error_rate) : undefined"
       :value="total ? percent(total.error_rate) : '–'"
     />
     <StatTile

@@ -9,6 +9,7 @@ import HeaderBackButton from '@/components/HeaderBackButton.vue'
 import HeaderEditButton from '@/components/HeaderEditButton.vue'
 import ManagedNotice from '@/components/ManagedNotice.vue'
 import PageHeader from '@/components/PageHeader.vue'
+import ProblemList from '@/components/ProblemList.vue'
 import EntityActivity from '@/components/traffic/EntityActivity.vue'
 import { queryText, useBack } from '@/composables/useBack'
 import { useBaseConfig } from '@/composables/useConfig'
@@ -72,6 +73,11 @@ const follow = (parent: string) => {
     :first="kind.hasTraffic ? 'Overview' : 'Configuration'"
     :tabs="kind.tabs"
   >
+    <ProblemList
+      v-if="kind.hasTraffic && loaded"
+      data-testid="entity-problems"
+      :filter="{ [kind.key]: loaded.id }"
+    />
     <EntityActivity
       v-if="kind.hasTraffic && loaded"
       :entity="loaded"

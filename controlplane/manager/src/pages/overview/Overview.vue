@@ -1,17 +1,17 @@
 <script setup lang="ts">
 import { computed, ref, watch } from 'vue'
-import { dataPlanes, routeCollisions, traffic, unhealthyTargets, type TrafficGroup } from '@/api/fleet'
+import { dataPlanes, traffic, type TrafficGroup } from '@/api/fleet'
 import { useInfo } from '@/api/info'
 import { may } from '@/api/rights'
 import EntityLink from '@/components/EntityLink.vue'
 import PageHeader from '@/components/PageHeader.vue'
+import ProblemList from '@/components/ProblemList.vue'
 import StatTile from '@/components/StatTile.vue'
 import TrafficPanel from '@/components/traffic/TrafficPanel.vue'
 import { usePolling } from '@/composables/usePolling'
 import { config } from '@/config'
 import { plural } from '@/format'
 import FirstSteps from './FirstSteps.vue'
-import Problems from './Problems.vue'
 import TrafficTable from './TrafficTable.vue'
 
 const { info } = useInfo()
@@ -23,14 +23,8 @@ const node = ref('')
 // A node with many busy routes reports 5 seconds at a time, which shorter steps would draw as spikes.
 const load = (filter = {}) => traffic({ window: chosen.value, step: Math.max(5, chosen.value / 60), top: 100, sort_by: 'error_rate', ...filter })
 const flow = usePolling(() => load({ service: service.value || undefined, node: node.value || undefined }), 2000)
-// The filters must not hide problems.
-const unfiltered = usePolling(async () => service.value || node.value ? load() : undefined, 5000)
-const whole = computed(() => unfiltered.data.value ?? flow.data.value)
 const fleet = usePolling(async () => may('operations', 'read') ? dataPlanes() : [], 5000)
-const targets = usePolling(unhealthyTargets, 5000)
-const collisions = usePolling(routeCollisions, 30_000)
-const collisionsError = computed(() => collisions.data.value?.incomplete ? 'Not all route collisions are listed.' : collisions.error.value)
-watch([chosen, service, node], () => void Promise.all([flow.refresh(), unfiltered.refresh()]))
+watch([chosen, service, node], () => void flow.refresh())
 
 // Filter options accumulate across responses, because a filtered response lists fewer services and nodes.
 const services = ref(new Map<string, string>())
@@ -75,24 +69,21 @@ const planesAbout = computed(() => {
   <PageHeader title="Overview" />
 
   <KAlert
-    v-if="flow.error.value"
+    v-if="flow.error.value || fleet.error.value"
     appearance="danger"
     class="alert"
     data-testid="overview-error"
-    :message="flow.error.value"
+    :message="flow.error.value || fleet.error.value"
   />
 
   <FirstSteps
-    v-if="whole"
+    v-if="flow.data.value && !service && !node"
     :connected="fleet.data.value && may('operations', 'read') ? planes.connected > 0 : undefined"
-    :served="whole.routes.length > 0"
+    :served="flow.data.value.routes.length > 0"
   />
-  <Problems
-    :collisions="collisions.data.value?.data"
-    :error="fleet.error.value || targets.error.value || collisionsError"
-    :nodes="may('operations', 'read') ? fleet.data.value : undefined"
-    :services="whole?.services"
-    :targets="targets.data.value"
+  <ProblemList
+    :confirm="services.size > 0"
+    data-testid="overview-problems"
   />
 
   <div class="sluice-toolbar choices">

@@ -1,0 +1,155 @@
+<script setup lang="ts">
+// What needs attention, most serious first.
+import { computed, ref } from 'vue'
+import { problems, type Problem } from '@/api/fleet'
+import EntityLink from '@/components/EntityLink.vue'
+import StatusText from '@/components/StatusText.vue'
+import { usePolling } from '@/composables/usePolling'
+import { plural } from '@/format'
+
+const props = defineProps<{
+  /** Limits the list to a service or route. */
+  filter?: Record<string, unknown>
+  /** Says so if there are no problems. */
+  confirm?: boolean
+}>()
+
+const { data, error } = usePolling(() => problems(props.filter), 3000)
+const listed = computed(() => data.value?.data ?? [])
+
+// Each check shows its first few problems, so that many of one kind do not hide the others.
+const perCheck = 4
+const all = ref(false)
+const shown = computed(() => all.value ? listed.value : listed.value.filter((p, i, list) => list[i - perCheck]?.check !== p.check))
+
+const pages: Record<string, string> = {
+  services: 'service', routes: 'route', plugins: 'plugin', upstreams: 'upstream', consumers: 'consumer', certificates: 'certificate', ca_certificates: 'ca-certificate',
+}
+const tone = (p: Problem) => p.severity === 'error' ? 'bad' : 'warning'
+
+function more({ check, entity }: Problem) {
+  if (check === 'failing_service' || check === 'refusing_service') {
+    return { text: 'Failed requests', to: { name: 'requests', query: { service: entity.id, status: check === 'failing_service' ? '5xx' : '4xx' } } }
+  }
+  if (entity.kind === 'upstreams') {
+    return { text: 'Health', to: { name: 'health', query: { upstream: entity.name } } }
+  }
+  return entity.workspace ? undefined : { text: 'Data planes', to: { name: 'data-planes' } }
+}
+</script>
+
+<template>
+  <section class="problems">
+    <KAlert
+      v-if="error || data?.incomplete"
+      appearance="warning"
+      :message="`Some problems may be missing. ${error}`"
+    />
+    <div
+      v-if="data && shown[0]"
+      class="sluice-panel list"
+      :class="tone(shown[0])"
+    >
+      <h2>{{ plural(data.total, 'problem') }}</h2>
+      <ul>
+        <li
+          v-for="(p, i) in shown"
+          :key="i"
+        >
+          <StatusText :tone="tone(p)">{{ p.title }}</StatusText>
+          <span class="subject">
+            <EntityLink
+              v-if="pages[p.entity.kind]"
+              :entity="p.entity"
+              :kind="pages[p.entity.kind]!"
+              :workspace="p.entity.workspace"
+            />
+            <template v-else>{{ p.entity.name ?? `${p.entity.kind} ${p.entity.id}` }}</template>
+            {{ p.entity.on && `on ${p.entity.on}` }}
+          </span>
+          <div class="detail">
+            {{ p.message }}<template v-if="p.related">
+              (<EntityLink
+                :entity="p.related"
+                kind="route"
+                :workspace="p.related.workspace"
+              />)
+            </template>
+            <div class="sluice-muted">{{ p.fix }}</div>
+          </div>
+          <router-link
+            v-if="more(p)"
+            :to="more(p)!.to"
+          >
+            {{ more(p)!.text }}
+          </router-link>
+        </li>
+      </ul>
+      <KButton
+        v-if="listed.length > shown.length"
+        appearance="tertiary"
+        size="small"
+        @click="all = true"
+      >
+        Show {{ listed.length - shown.length }} more
+      </KButton>
+    </div>
+    <StatusText
+      v-else-if="confirm && data && !error"
+      tone="good"
+    >
+      No problems found.
+    </StatusText>
+  </section>
+</template>
+
+<style scoped>
+.problems {
+  margin-bottom: 16px;
+}
+
+.list.bad {
+  border-left: 3px solid var(--sluice-series-5);
+}
+
+.list.warning {
+  border-left: 3px solid var(--sluice-series-2);
+}
+
+h2 {
+  font-size: 16px;
+  margin: 0 0 4px;
+}
+
+ul {
+  list-style: none;
+  margin: 0;
+  padding: 0;
+}
+
+li {
+  align-items: start;
+  border-top: 1px solid var(--kui-color-border);
+  display: grid;
+  font-size: 13px;
+  gap: 2px 12px;
+  grid-template-columns: 160px minmax(0, 1fr) minmax(0, 2.5fr) 110px;
+  overflow-wrap: anywhere;
+  padding: 6px 0;
+}
+
+.subject {
+  font-weight: 600;
+}
+
+@media (max-width: 760px) {
+  li {
+    grid-template-columns: auto minmax(0, 1fr);
+  }
+
+  .detail,
+  .detail + * {
+    grid-column: 1 / -1;
+  }
+}
+</style>
