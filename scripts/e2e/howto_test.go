@@ -37,6 +37,8 @@ type howTo struct {
 	env   []string
 	// values holds the text that stands for each placeholder of the page.
 	values map[string]string
+	// epilogue runs after the page, and must print nothing.
+	epilogue string
 	// timeout bounds the whole page. Zero means three minutes.
 	timeout time.Duration
 }
@@ -92,6 +94,11 @@ var howToSetups = map[string]func(h *howTo){
 // howTosTestedElsewhere are run by TestProviderRecipes and by "make kubernetes-howto-test".
 var howTosTestedElsewhere = regexp.MustCompile(`^(openid-connect-providers|kubernetes-.*)$`)
 
+// listMistakes prints the problems of a page's configuration, without the faults that pages cause on purpose.
+const listMistakes = `problems=$(curl -fsS -H "Kong-Admin-Token: $(cat state/admin.token)" http://localhost:8001/clustering/problems)
+jq -r '.data[] | select(.check | test("_service$|_target$|^node_|^dependency_") | not) | .text' <<<"$problems"
+`
+
 func TestHowTos(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"curl", "jq", "openssl"} {
@@ -115,6 +122,7 @@ func TestHowTos(t *testing.T) {
 			if setup := howToSetups[name]; setup != nil {
 				setup(h)
 			}
+			h.epilogue = h.substitute(listMistakes)
 			h.run()
 		})
 	}
@@ -201,12 +209,16 @@ func (h *howTo) run() {
 	for _, step := range steps {
 		script.WriteString(step[1] + "printf %s '" + separator + "'\n")
 	}
+	script.WriteString(h.epilogue)
 	stdout, stderr, err := h.bash(script.String())
 	outputs := strings.Split(strings.ReplaceAll(stdout, "\r", ""), separator)
 	for i, step := range steps {
 		if failed := i == len(outputs)-1; failed || strings.TrimSuffix(outputs[i], "\n") != strings.TrimSuffix(step[2], "\n") {
 			t.Fatalf("%s\ngot:\n%s\nwant:\n%s\nerror: %v\n%s", step[1], outputs[i], step[2], err, stderr)
 		}
+	}
+	if got := outputs[len(steps)]; h.epilogue != "" && (got != "" || err != nil) {
+		t.Errorf("%s\ngot:\n%s\nerror: %v\n%s", h.epilogue, got, err, stderr)
 	}
 }
 

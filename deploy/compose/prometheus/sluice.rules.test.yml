@@ -61,6 +61,21 @@ tests:
               summary: redis r:6379 fails for 2 node(s)
               description: Plugins that need it refuse requests, or fail open, as rate limits do by default. The nodes' logs have the error.
       - {eval_time: 7m, alertname: SluiceDependencyDown}
+  - name: a certificate expires, and a mistake is corrected in time
+    interval: 1m
+    input_series:
+      - {series: 'sluice_problems{instance="c", check="certificate_expiring"}', values: 1x20}
+      - {series: 'sluice_problems{instance="d", check="certificate_expiring"}', values: 1x20}
+      - {series: 'sluice_problems{instance="c", check="no_authentication"}', values: 1x5 0x15}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: SluiceCertificateExpiry
+        exp_alerts:
+          - exp_labels: {severity: ticket, check: certificate_expiring}
+            exp_annotations:
+              summary: "certificate_expiring: 1 certificate(s)"
+              description: Run sluice status for their names and dates.
+      - {eval_time: 16m, alertname: SluiceConfigurationMistake}
   - name: two control planes report a held node, and one that recovers
     interval: 1m
     input_series:

@@ -175,6 +175,20 @@ groups:
         annotations:
           summary: "{{ $labels.kind }} {{ $labels.name }} fails for {{ $value }} node(s)"
           description: Plugins that need it refuse requests, or fail open, as rate limits do by default. The nodes' logs have the error.
+      - alert: SluiceCertificateExpiry
+        expr: max by (check) (sluice_problems{check=~"certificate_.*"}) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.check }}: {{ $value }} certificate(s)"
+          description: Run sluice status for their names and dates.
+      - alert: SluiceConfigurationMistake
+        expr: max by (check) (sluice_problems{check=~".*_authentication|literal_.*|duplicate_route|unusable_url|wrong_port|untrusted_proxy"}) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.check }}: {{ $value }} problem(s)"
+          description: Run sluice status for the entities and the fixes.
       - alert: SluicePluginPanics
         expr: increase(sluice_dataplane_plugin_panics_total[10m]) > 0
         labels: {severity: ticket}
