@@ -135,24 +135,13 @@ func (r *request) findConsumer(id *identity) (c *entity.Consumer) {
 	return nil
 }
 
-// findConsumerGroups returns the claimed groups that exist together with the consumer's own,
-// sorted by name. It returns nil if no claimed group exists.
+// findConsumerGroups is [idp.ClaimedGroups], without allocations while the result stays the same.
 func (r *request) findConsumerGroups(id *identity, consumer *entity.Consumer) []*entity.ConsumerGroup {
 	var space [16]*entity.ConsumerGroup
-	groups := space[:0]
-	for _, name := range id.consumerGroupNames {
-		if g, ok := r.x.View.ByKey(entity.ConsumerGroups, "name", name).(*entity.ConsumerGroup); ok {
-			groups = append(groups, g)
-		}
-	}
-	if len(groups) == 0 {
+	groups := idp.ClaimedGroups(r.x, id.consumerGroupNames, consumer, space[:])
+	if groups == nil {
 		return nil
 	}
-	if consumer != nil {
-		groups = append(groups, r.x.View.ConsumerGroups(consumer.ID)...)
-	}
-	slices.SortFunc(groups, func(a, b *entity.ConsumerGroup) int { return strings.Compare(a.Name, b.Name) })
-	groups = slices.Compact(groups)
 	if last := id.consumerGroups.Load(); last != nil && slices.Equal(*last, groups) {
 		return *last
 	}

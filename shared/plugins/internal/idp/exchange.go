@@ -2,6 +2,7 @@ package idp
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -48,6 +49,25 @@ func Admit(x *pdk.Exchange, consumer *entity.Consumer, credential pdk.Credential
 		credential.ConsumerID = consumer.ID
 	}
 	auth.Succeed(x, consumer, credential)
+}
+
+// ClaimedGroups returns the claimed groups that exist together with the consumer's own,
+// sorted by name. It returns nil if no claimed group exists. The result uses space if it fits.
+func ClaimedGroups(x *pdk.Exchange, names []string, consumer *entity.Consumer, space []*entity.ConsumerGroup) []*entity.ConsumerGroup {
+	groups := space[:0]
+	for _, name := range names {
+		if g, ok := x.View.ByKey(entity.ConsumerGroups, "name", name).(*entity.ConsumerGroup); ok {
+			groups = append(groups, g)
+		}
+	}
+	if len(groups) == 0 {
+		return nil
+	}
+	if consumer != nil {
+		groups = append(groups, x.View.ConsumerGroups(consumer.ID)...)
+	}
+	slices.SortFunc(groups, func(a, b *entity.ConsumerGroup) int { return strings.Compare(a.Name, b.Name) })
+	return slices.Compact(groups)
 }
 
 // Identified reports whether a plugin has authenticated the request, if only as anonymous.

@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -63,6 +64,8 @@ type Config struct {
 
 	// IdleTimeout closes unused connections. The default is 30s.
 	IdleTimeout time.Duration
+	// DiscoveryURLs are tried in order, in place of the OpenID configuration below Issuer.
+	DiscoveryURLs []string
 	// SecretKeys keeps the private and HMAC keys of key sets, which are otherwise skipped.
 	SecretKeys bool
 }
@@ -171,15 +174,32 @@ func Seconds(n float64) time.Duration { return time.Duration(min(n, 3e9) * float
 // Metadata returns the discovery document. It is empty with using_pseudo_issuer.
 func (p *Provider) Metadata(now time.Time) (*Metadata, error) { return p.discovery.get(now) }
 
-func (p *Provider) discover(time.Time, *Metadata) (*Metadata, error) {
-	m := new(Metadata)
+func (p *Provider) discover(time.Time, *Metadata) (m *Metadata, err error) {
 	if p.config.UsingPseudoIssuer {
-		return m, nil
+		return new(Metadata), nil
+	}
+	for _, address := range p.discoveryURLs() {
+		m, err = p.fetchMetadata(address)
+		if _, unreachable := errors.AsType[net.Error](err); err == nil || unreachable {
+			break
+		}
+	}
+	return m, err
+}
+
+func (p *Provider) discoveryURLs() []string {
+	if len(p.config.DiscoveryURLs) > 0 {
+		return p.config.DiscoveryURLs
 	}
 	address := p.config.Issuer
 	if address == p.Issuer {
 		address = strings.TrimSuffix(address, "/") + "/.well-known/openid-configuration"
 	}
+	return []string{address}
+}
+
+func (p *Provider) fetchMetadata(address string) (*Metadata, error) {
+	m := new(Metadata)
 	if err := p.getJSON(address, true, m); err != nil {
 		return nil, Unavailable("discovery", err)
 	}

@@ -47,7 +47,7 @@ func (p *Provider) transportWith(c *entity.Certificate) (*http.Transport, error)
 	if c == nil {
 		return nil, fmt.Errorf("certificate %s does not exist", p.config.TLSClientAuthCertID)
 	}
-	if m := p.mutual.Load(); m != nil && m.certificate == c {
+	if m := p.mutual.Load(); m != nil && m.certificate.Cert == c.Cert && m.certificate.Key == c.Key {
 		return m.Transport, nil
 	}
 	pair, err := tls.X509KeyPair(pemdata.Bytes(c.Cert), pemdata.Bytes(c.Key))
