@@ -76,7 +76,7 @@ func (c *Cases) write(report *cases.Report) error {
 	if err := write(c.Report); err != nil || c.JUnit == "" {
 		return err
 	}
-	return os.WriteFile(c.JUnit, report.JUnit(c.Name), 0o644) //nolint:gosec // a CI runner may read it as another user
+	return os.WriteFile(c.JUnit, report.JUnit(c.Name), 0o644) //nolint:gosec,forbidigo // it may be a pipe, or be read by a CI runner as another user
 }
 
 const sandboxNodeID = "00000000-0000-4000-8000-000000000000"

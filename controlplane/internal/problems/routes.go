@@ -27,15 +27,15 @@ func (s *summary) inspectRoute(o schema.Object) {
 	if o["tie_break"] != nil { // the route expects to have equals, as in Kubernetes
 		return
 	}
-	conditions := fmt.Sprintln(s.workspace, o["headers"], o["expression"], o["fallback"])
+	conditions := fmt.Appendln(nil, s.workspace, o["headers"], o["expression"], o["fallback"])
 	for _, field := range []string{"protocols", "hosts", "methods", "snis", "sources", "destinations", "listeners"} {
-		conditions += strings.Join(sortedSet(texts(o[field])), ",") + "\n"
+		conditions = fmt.Appendln(conditions, strings.Join(sortedSet(texts(o[field])), ","))
 	}
 	if len(paths) == 0 {
 		paths = []string{""}
 	}
 	for _, path := range sortedSet(paths) {
-		s.groups = append(s.groups, groupOf(matching, conditions+path))
+		s.groups = append(s.groups, groupOf(matching, string(conditions)+path))
 	}
 }
 

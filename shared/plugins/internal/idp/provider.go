@@ -121,7 +121,7 @@ type Provider struct {
 	discovery *document[Metadata]
 	keySets   []*document[[]*Key]
 	// documents is the transport that fetches metadata and keys; nil means plain.
-	documents atomic.Pointer[http.Transport]
+	documents atomic.Pointer[http.Transport] //nolint:forbidigo // newTransport creates it
 	// assertsToIssuer and sendsRawBasic select the variants of client authentication that last worked.
 	assertsToIssuer, sendsRawBasic atomic.Bool
 
