@@ -26,18 +26,32 @@ func copyNonDefaults(out, o schema.Object, fields []schema.Field) {
 		if !present || f.Transient || isSameJSON(v, f.Default) {
 			continue
 		}
-		if record, ok := v.(schema.Object); ok && len(f.Fields) > 0 {
-			members := schema.Object{}
-			copyNonDefaults(members, record, f.Fields)
-			if len(members) == 0 {
-				continue
-			}
-			v = members
+		v = withoutDefaultMembers(f, v)
+		if record, ok := v.(schema.Object); ok && f.Type == schema.Record && len(record) == 0 {
+			continue
 		}
 		if v != nil || f.Default != schema.Null {
 			out[f.Name] = v
 		}
 	}
+}
+
+// withoutDefaultMembers shortens a record, or the records in a list.
+func withoutDefaultMembers(f *schema.Field, v any) any {
+	if record, ok := v.(schema.Object); ok && len(f.Fields) > 0 {
+		members := schema.Object{}
+		copyNonDefaults(members, record, f.Fields)
+		return members
+	}
+	list, ok := v.([]any)
+	if !ok || f.Elements == nil {
+		return v
+	}
+	out := make([]any, len(list))
+	for i, element := range list {
+		out[i] = withoutDefaultMembers(f.Elements, element)
+	}
+	return out
 }
 
 func isSameJSON(a, b any) bool {

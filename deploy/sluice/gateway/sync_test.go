@@ -141,7 +141,7 @@ func TestDumpHasNoDiff(t *testing.T) {
 	for _, flags := range []string{"", "--json", "--select-tag a"} {
 		dump := g.wantCommand(rootToken, "dump "+flags, 0, "a.test")
 		g.wantCommand(rootToken, "diff --exit-code "+g.configFile(dump), 0, "No changes.")
-		for _, needless := range []string{"created_at", "_transform:", "write_timeout: 60000", "acme.test", "generated_secret"} {
+		for _, needless := range []string{"created_at", "_transform:", "write_timeout: 60000", "acme.test", "generated_secret", "param_name: null"} {
 			if strings.Contains(dump, needless) {
 				t.Errorf("dump %s contains %s", flags, needless)
 			}
