@@ -166,6 +166,7 @@ is running. Exits with code 3 if it finds problems.`,
 			},
 		},
 		requestsCommand,
+		traceCommand,
 	}, rolloutCommands...)
 }
 

@@ -16,7 +16,7 @@ var requestFilters = [][2]string{
 	{"service", "only this service, by `name` or ID"},
 	{"consumer", "only this consumer, by `username` or ID"},
 	{"status", "only these `statuses`, such as 401,5xx"},
-	{"outcome", "only this `outcome`: refused, failed, upstream_error, aborted or slow"},
+	{"outcome", "only this `outcome`: refused, failed, upstream_error, aborted, slow or would_refuse"},
 	{"limit", "`number` of requests, up to 1000 (default 100)"},
 }
 

@@ -118,6 +118,13 @@ func TestDebugRequestsAcrossControlPlanes(t *testing.T) {
 	a, b := newCluster(t, 1, "--store_url", url), newCluster(t, 0, "--store_url", url)
 	id := a.nodes[0].must("GET", "/nowhere", nil, 404).header.Get("X-Kong-Request-Id")
 	eventually(t, waitTimeout, func() error { return b.try("GET", "/debug/requests/"+id, nil).checkStatus(200) })
+
+	a.must("POST", "/routes", object{"name": "orders", "paths": []string{"/orders"}}, 201)
+	eventually(t, waitTimeout, func() error { return a.nodes[0].try("GET", "/orders", nil).checkStatus(503) })
+	eventually(t, waitTimeout, func() error { return b.try("GET", "/routes/orders", nil).checkStatus(200) })
+	trace := b.must("POST", "/routes/orders/trace", object{"timeout": 600}, 201).text("id")
+	a.nodes[0].must("GET", "/orders", nil, 503)
+	awaitReasons(a.client, "/debug/requests?trace="+trace, nil, "the route has no service")
 }
 
 func TestRequestsCommandInDBLessMode(t *testing.T) {

@@ -34,6 +34,8 @@ var scopes = map[string]rest.Scope{
 	"/routes/explain":                                              {Area: access.Entities},
 	"/routes/{routes}/filter-chains/*":                             {Area: access.Entities},
 	"/routes/{routes}/filters/*":                                   {Area: access.Entities},
+	"/routes/{routes}/plugin-chain":                                {Area: access.Entities},
+	"/routes/{routes}/trace":                                       {Area: access.Entities},
 	"/services/{services}/filter-chains/*":                         {Area: access.Entities},
 	"/tags/*":                                                      {Area: access.Entities},
 	"/upstreams/{upstreams}/health":                                {Area: access.Entities},

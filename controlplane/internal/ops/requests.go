@@ -38,6 +38,7 @@ type recentRequest struct {
 		Status        int
 		Duration      float64 `json:"duration_ms"`
 	}
+	Plugins []pluginDecision
 	Timings struct {
 		Total    float64 `json:"total_ms"`
 		Gateway  float64 `json:"gateway_ms"`
@@ -103,6 +104,7 @@ func (c Requests) Show(ctx context.Context, id string) error {
 		t.addRow(fmt.Sprintf("Try %d:", i+1), fmt.Sprintf("%s, %.1f ms, %s", try.Target, try.Duration, cmp.Or(try.Error, "status "+strconv.Itoa(try.Status))))
 	}
 	t.addRow("Timings:", fmt.Sprintf("total %.1f ms, gateway %.1f ms, upstream %.1f ms", r.Timings.Total, r.Timings.Gateway, r.Timings.Upstream))
+	addDecisions(t, r.Plugins)
 	return t.flush()
 }
 

@@ -16,7 +16,7 @@ const (
 	maxRequestLimit     = 1000
 )
 
-var requestOutcomes = []string{"refused", "failed", "upstream_error", "aborted", "slow"}
+var requestOutcomes = []string{"refused", "failed", "upstream_error", "aborted", "slow", "would_refuse", "succeeded"}
 
 // requestQuery is the argument of the nodes' "requests" command. An empty field selects all.
 type requestQuery struct {
@@ -25,6 +25,7 @@ type requestQuery struct {
 	Service  string `json:"service,omitempty"`
 	Consumer string `json:"consumer,omitempty"`
 	Outcome  string `json:"outcome,omitempty"`
+	Trace    string `json:"trace,omitempty"`
 	// Statuses are inclusive ranges.
 	Statuses [][2]int `json:"statuses,omitempty"`
 	// Workspace selects the requests that matched a route of the workspace with this ID.
@@ -60,6 +61,11 @@ func (q *requestQuery) set(name, value string) (problem string) {
 		q.Service = value
 	case "consumer":
 		q.Consumer = value
+	case "trace":
+		if !rest.IsUUID(value) {
+			return "expected the id of a trace"
+		}
+		q.Trace = value
 	case "outcome":
 		if q.Outcome = value; !slices.Contains(requestOutcomes, value) {
 			return "expected one of: " + strings.Join(requestOutcomes, ", ")
@@ -96,6 +102,7 @@ func RequestParameters() []any {
 		{"consumer", "Filter by consumer id or username."},
 		{"status", "Filter by statuses or classes, separated by commas, such as 401,5xx."},
 		{"outcome", "Filter by outcome: " + strings.Join(requestOutcomes, ", ") + "."},
+		{"trace", "Filter by the id from POST /routes/{routes}/trace."},
 		{"limit", "Number of requests to return, newest first, up to 1000. Defaults to 100."},
 	})
 }
@@ -118,6 +125,7 @@ func RequestSchemas() (one, list schema.Object) {
 		"sni": of("string", "null"), "port": of("integer", "null"),
 		"workspace": named, "route": named, "service": named, "consumer": named, "plugin": named, "upstream_path": of("string", "null"),
 		"tries":   array(object(schema.Object{"target": text, "status": integer, "error": text, "duration_ms": number})),
+		"plugins": array(object(schema.Object{"id": text, "name": text, "result": text, "notes": array(text), "log_only": of("boolean"), "duration_ms": number})),
 		"timings": object(schema.Object{"total_ms": number, "gateway_ms": number, "upstream_ms": of("number", "null")}),
 	})
 	return one, object(schema.Object{

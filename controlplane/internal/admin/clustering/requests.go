@@ -61,6 +61,7 @@ type requestSearch struct {
 func (a *api) addRequestRoutes() {
 	a.router.Get(PathRequests, a.handleRequests)
 	a.router.Get(PathRequest, a.handleRequest)
+	a.router.Add("/routes/{routes}/trace", map[string]rest.Handler{http.MethodPost: a.startTrace})
 }
 
 func (a *api) handleRequests(c *rest.Call) (rest.Response, error) {
@@ -115,15 +116,24 @@ func (a *api) searchRequests(c *rest.Call, q requestQuery) requestSearch {
 
 // askNodes sends a query to the connected nodes. nodes lists all that the control plane knows.
 func (a *api) askNodes(ctx context.Context, q requestQuery, nodes []map[string]any) requestSearch {
+	command := "requests"
+	if q.Trace != "" {
+		command = "traced-requests" // an older node would ignore the filter
+	}
+	return a.sendToNodes(ctx, command, q, q.Limit, nodes)
+}
+
+// sendToNodes sends a command to which each node replies with up to limit requests.
+func (a *api) sendToNodes(ctx context.Context, command string, arguments any, limit int, nodes []map[string]any) requestSearch {
 	ctx, cancel := context.WithTimeout(ctx, requestsTimeout)
 	defer cancel()
 	s := requestSearch{missing: []missingNode{}}
 	asked := map[string]bool{}
-	replies := a.o.Fleet.Broadcast(ctx, "node", "requests", q)
+	replies := a.o.Fleet.Broadcast(ctx, "node", command, arguments)
 	for i := range replies {
 		reply := &replies[i]
 		asked[reply.NodeID] = true
-		if err := s.add(reply, q.Limit); err != nil {
+		if err := s.add(reply, limit); err != nil {
 			s.missing = append(s.missing, missingNode{reply.NodeID, reply.Hostname, describeNodeError(err)})
 		}
 	}
@@ -176,6 +186,8 @@ func (s *requestSearch) add(reply *pdk.NodeReply, limit int) error {
 // describeNodeError compares texts, because errors lose their identity between processes.
 func describeNodeError(err error) string {
 	switch text := err.Error(); {
+	case strings.Contains(text, "unknown node command trace"):
+		return "its version is too old to trace requests"
 	case strings.Contains(text, "unknown node command"):
 		return "its version is too old to keep recent requests"
 	case strings.HasSuffix(text, context.DeadlineExceeded.Error()):

@@ -43,6 +43,7 @@ func Register(router *rest.Router, o Options) *API {
 	a.addEntityRoutes()
 	a.addWorkspaceRoutes()
 	a.addConsumerGroupRoutes()
+	router.Get("/routes/{routes}/plugin-chain", a.listPluginChains)
 	return a
 }
 

@@ -94,6 +94,10 @@ func (a *API) addSubschemaRoutes(kindName, noun string) {
 		if err != nil {
 			return rest.Response{}, err
 		}
+		extra, _ := c.WantsExtras() // renderSchema has checked it
+		if p := a.o.Plugins.ByName(s.Name); extra && p != nil && p.CheckLogOnly() == nil {
+			rendered["supports_log_only"] = true
+		}
 		if err := a.addSupportedPartials(c, rendered, s.Name); err != nil {
 			return rest.Response{}, err
 		}

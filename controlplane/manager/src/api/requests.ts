@@ -4,6 +4,8 @@ import { seesAll } from './rights'
 
 export interface Named { id: string, name: string }
 
+export interface PluginDecision extends Named { result: string, notes: string[], log_only: boolean, duration_ms: number }
+
 export interface FailedRequest {
   id: string
   /** Unix milliseconds. */
@@ -32,6 +34,8 @@ export interface FailedRequest {
   service: Named | null
   consumer: Named | null
   plugin: Named | null
+  /** All plugins of a traced request. Otherwise the log-only ones that would have refused it, if any. */
+  plugins?: PluginDecision[]
   tries: Array<{ target: string, status: number, error: string, duration_ms: number }>
   timings: { total_ms: number, gateway_ms: number, upstream_ms: number | null }
 }
@@ -51,6 +55,7 @@ export const failedRequest = (id: string): Promise<FailedRequest> =>
 
 export const outcomes: Record<string, string> = {
   refused: 'Refused', failed: 'Failed', upstream_error: 'Upstream error', aborted: 'Aborted by the client', slow: 'Slow',
+  would_refuse: 'Would be refused (log-only)', succeeded: 'Succeeded (traced)',
 }
 
 export const workspaceOf = (request: FailedRequest): string => request.workspace?.name ?? 'default'

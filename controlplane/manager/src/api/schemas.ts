@@ -53,6 +53,7 @@ export interface Field {
 export interface Schema extends Field {
   /** For a plugin: the config path that each type of partial fills. */
   supported_partials?: Record<string, string[]>
+  supports_log_only?: boolean
 }
 
 export const membersOf = (record?: Field): Array<[string, Field]> => (record?.fields ?? []).flatMap((named) => Object.entries(named))

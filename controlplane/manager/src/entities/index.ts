@@ -33,7 +33,11 @@ export const kinds: Kind[] = [
     listProps: () => ({ hasExpressionColumn: useInfo().expressions.value }),
     cardProps: (query) => ({ serviceId: query.serviceId ?? '' }),
     parents: { service: 'serviceId' },
-    tabs: [pluginTab('route'), { name: 'backends', title: 'Backends', component: () => import('@/pages/routes/Backends.vue') }],
+    tabs: [
+      pluginTab('route'),
+      { name: 'backends', title: 'Backends', component: () => import('@/pages/routes/Backends.vue') },
+      { name: 'trace', title: 'Trace', component: () => import('@/pages/routes/Trace.vue') },
+    ],
   },
   {
     key: 'consumer', path: 'consumers', collection: 'consumers', title: 'Consumer', titles: 'Consumers',

@@ -26,4 +26,5 @@ const links = computed(() => props.fields.flatMap((field) => {
     />
   </div>
   <span v-if="!links.length">{{ none }}</span>
+  <div v-if="row.log_only"><b>log-only</b></div>
 </template>

@@ -32,6 +32,7 @@ const config = reactive({
     :data-testid="`credentials-${credential.plugin}`"
   >
     <h2>{{ credential.title }}</h2>
+    <slot />
     <MTLSCredentials
       v-if="!credential.list"
       :consumer="id"

@@ -1,41 +1,33 @@
 <script setup lang="ts">
+// A consumer's credentials of each type. They can be created before their plugin.
 import { computed, onMounted, ref } from 'vue'
-import { useRouter } from 'vue-router'
 import { loadInfo, useInfo } from '@/api/info'
-import { useBack } from '@/composables/useBack'
 import CredentialList from './CredentialList.vue'
-import { credentials } from './credentials'
+import { credentials, type Credential } from './credentials'
 
-const router = useRouter()
 const { info } = useInfo()
-const { here } = useBack()
 
 const known = ref(false)
 // A plugin may have been added since the page was loaded.
 onMounted(() => loadInfo(true).catch(() => undefined).finally(() => { known.value = true }))
 
-const enabled = computed(() => credentials.filter((c) => info.value.plugins?.enabled_in_cluster?.includes(c.plugin)))
-const available = computed(() => credentials.filter((c) => c.plugin in (info.value.plugins?.available_on_server ?? {})))
-const select = () => router.push({ name: 'plugin-select', query: here() })
+const inUse = (c: Credential) => !!info.value.plugins?.enabled_in_cluster?.includes(c.plugin)
+// The types in use come first, then keys, which most people start with.
+const rank = (c: Credential) => inUse(c) ? 0 : c.plugin === 'key-auth' ? 1 : 2
+const available = computed(() => credentials.filter((c) => c.plugin in (info.value.plugins?.available_on_server ?? {})).sort((a, b) => rank(a) - rank(b)))
 </script>
 
 <template>
   <CredentialList
-    v-for="credential in enabled"
+    v-for="credential in known ? available : []"
     :key="credential.plugin"
     :credential="credential"
-  />
-  <KEmptyState
-    v-if="known && !enabled.length"
-    action-button-text="Add a plugin"
-    data-testid="no-credential-plugins"
-    @click-action="select"
   >
-    <template #title>
-      No authentication plugins enabled
-    </template>
-    <template #default>
-      To add credentials, enable one of these plugins: {{ available.map((c) => c.title).join(', ') }}.
-    </template>
-  </KEmptyState>
+    <p
+      v-if="!inUse(credential)"
+      class="sluice-muted"
+    >
+      These take effect once you add the {{ credential.plugin }} plugin.
+    </p>
+  </CredentialList>
 </template>

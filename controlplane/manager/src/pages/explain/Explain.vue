@@ -20,7 +20,7 @@ interface Explanation {
   /** Routes that almost match. Absent from older data planes. */
   nearest?: Array<{ route: Named, failed: Array<{ condition: string, message: string }> }>
   answer: { status: number, message?: string, location?: string } | null
-  plugins: Array<{ id: string, name: string, priority: number, scope: string[], config: unknown, condition?: string }> | null
+  plugins: Array<{ id: string, name: string, priority: number, log_only?: boolean, scope: string[], config: unknown, condition?: string }> | null
   upstream: {
     scheme: string, host: string, port: number, path: string, host_header: string
     upstream?: Named | null
@@ -305,6 +305,7 @@ const target = computed(() => {
         <summary>
           <b>{{ p.name }}</b>
           <span>scope: {{ p.scope.join(', ') }}; priority {{ p.priority }}</span>
+          <span v-if="p.log_only">log-only</span>
           <span v-if="p.condition">when {{ p.condition }}</span>
         </summary>
         <pre tabindex="0">{{ JSON.stringify(p.config, null, 2) }}</pre>

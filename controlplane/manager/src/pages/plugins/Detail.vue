@@ -14,6 +14,7 @@ const route = useRoute()
 const type = String(route.params.pluginType)
 const scope = scopeOf(route.query)
 const source = ref('')
+const logOnly = ref(false)
 const config = reactive({ ...useBaseConfig(), entityId: String(route.params.id), pluginType: type })
 </script>
 
@@ -27,10 +28,18 @@ const config = reactive({ ...useBaseConfig(), entityId: String(route.params.id),
     />
   </PageHeader>
   <ManagedNotice :source="source" />
+  <KAlert
+    v-if="logOnly"
+    appearance="warning"
+    data-testid="log-only-notice"
+  >
+    This plugin is in log-only mode and refuses nothing.
+    <div><router-link :to="{ name: 'requests', query: { outcome: 'would_refuse' } }">Requests that would be refused</router-link></div>
+  </KAlert>
   <PluginConfigCard
     :config="config"
     :scoped-entity-id="scope?.id"
     :scoped-entity-type="scope?.collection"
-    @fetch:success="source = sourceOf($event)"
+    @fetch:success="source = sourceOf($event); logOnly = !!$event.log_only"
   />
 </template>

@@ -8,6 +8,7 @@ import { useEntityList } from '@/components/list/entityList'
 import PageHeader from '@/components/PageHeader.vue'
 import { useBack } from '@/composables/useBack'
 import { useNotify } from '@/composables/useNotify'
+import PluginChain from '@/pages/routes/PluginChain.vue'
 import { PluginList } from './parts'
 import { scopes } from './scope'
 
@@ -22,6 +23,12 @@ const scope = scopes.find((s) => s.kind === props.scope)
 const id = scope ? String(route.params.id) : ''
 const scoped = scope ? { [scope.parameter]: id } : {}
 const name = (plugin: Row) => plugin.instance_name || plugin.name
+
+const changes = ref(0)
+function changed(message: string) {
+  changes.value++
+  done(message)
+}
 
 const selected = ref('')
 provide(selectedPlugin, selected)
@@ -60,8 +67,13 @@ const config = reactive({
     v-bind="entityRights"
     @copy:error="notCopied"
     @copy:success="copied"
-    @delete:success="(plugin: Row) => done(`Plugin &quot;${name(plugin)}&quot; was deleted.`)"
+    @delete:success="(plugin: Row) => changed(`Plugin &quot;${name(plugin)}&quot; was deleted.`)"
     @error="notToggled"
-    @toggle-enabled="(on: boolean, plugin: Row) => done(`Plugin &quot;${name(plugin)}&quot; was ${on ? 'enabled' : 'disabled'}.`)"
+    @toggle-enabled="(on: boolean, plugin: Row) => changed(`Plugin &quot;${name(plugin)}&quot; was ${on ? 'enabled' : 'disabled'}.`)"
+  />
+  <PluginChain
+    v-if="scope?.kind === 'route'"
+    :key="changes"
+    :route="id"
   />
 </template>

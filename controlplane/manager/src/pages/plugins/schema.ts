@@ -8,15 +8,18 @@ import type { PartialEntity } from '@/pages/partials/partials'
 const scopeFields = ['service', 'route', 'consumer', 'consumer_group']
 
 const hints: Hints = {
-  first: [...scopeFields, 'config', 'enabled'],
+  first: [...scopeFields, 'config', 'enabled', 'log_only'],
   groups: [{ title: 'Name and tags', fields: ['instance_name', 'tags'] }, { title: 'Protocols, condition and order', fields: ['*'] }],
   multiline: ['condition'],
 }
 
-export function pluginSchema(base: Field, own: Field): Field {
+export function pluginSchema(base: Field, own: Schema): Field {
   let schema: Field = { ...editable(withMembers(base, membersOf(own))), hints }
   if (!memberOf(schema, 'consumer')) {
     schema = withField(schema, 'consumer_group', () => undefined) // a plugin that refuses consumers refuses their groups too
+  }
+  if (!own.supports_log_only) {
+    schema = withField(schema, 'log_only', () => undefined)
   }
   for (const name of ['name', 'partials']) {
     schema = withField(schema, name, (f) => ({ ...f, hidden: true }))

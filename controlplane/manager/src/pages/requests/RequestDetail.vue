@@ -8,6 +8,7 @@ import { failedRequest, outcomes, workspaceOf, type FailedRequest, type FailedRe
 import EntityLink from '@/components/EntityLink.vue'
 import PageHeader from '@/components/PageHeader.vue'
 import PlainTable from '@/components/PlainTable.vue'
+import DecisionTable from '@/components/traffic/DecisionTable.vue'
 import { useBack } from '@/composables/useBack'
 import { milliseconds, moment, relative } from '@/format'
 import { workspaceURL } from '@/workspace'
@@ -75,7 +76,7 @@ const explainURL = computed(() => {
     data-testid="request-detail"
   >
     <KAlert
-      :appearance="request.status >= 500 ? 'danger' : 'warning'"
+      :appearance="request.status >= 500 ? 'danger' : request.outcome === 'succeeded' ? 'success' : 'warning'"
       :message="request.reason"
       show-icon
       :title="`${request.status}: ${outcomes[request.outcome] ?? request.outcome}`"
@@ -120,6 +121,10 @@ const explainURL = computed(() => {
       <dt>Data plane</dt>
       <dd>{{ request.node.hostname }} ({{ request.node.id.slice(0, 8) }}) at revision {{ request.revision }}</dd>
     </dl>
+    <template v-if="request.plugins">
+      <h2 class="sluice-heading">Plugins</h2>
+      <DecisionTable :request="request" />
+    </template>
     <h2 class="sluice-heading">Timings</h2>
     <dl class="sluice-facts">
       <dt>Total</dt>
