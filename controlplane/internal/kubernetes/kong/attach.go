@@ -75,7 +75,7 @@ func collectPlugins(v *graph.View, from graph.Ref, names []string, expand func(k
 	for _, name := range names {
 		key, p, err := findPlugin(v, from, name)
 		if err != nil {
-			if !p.disabled {
+			if !p.optional {
 				firstErr = cmp.Or(firstErr, awaitPlugin(v, from, name, err))
 			}
 			continue

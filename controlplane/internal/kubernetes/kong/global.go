@@ -57,7 +57,7 @@ func translateGlobalPlugin(v *graph.View, object *kinds.Plugin) {
 		p.err = fmt.Errorf("the older KongClusterPlugin %s already configures %s globally", winner.Name, object.Plugin)
 	case p.err != nil && v.Keep("plugins", "plugin"):
 		p.err = fmt.Errorf("the last valid version stays in effect: %w", p.err)
-	case p.err != nil && v.Config().PluginRole(object.Plugin) == pdk.RoleOptional:
+	case p.err != nil && (p.optional || v.Config().PluginRole(object.Plugin) == pdk.RoleOptional):
 		p.err = fmt.Errorf("requests are served without this plugin: %w", p.err)
 	case p.err != nil && awaitGlobal(v, object, p.err):
 		p.err = fmt.Errorf("existing routes are served without this plugin, and new or changed ones are refused: %w", p.err)

@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -18,8 +19,8 @@ const placeholderID = "00000000-0000-4000-8000-000000000000"
 type plugin struct {
 	source graph.Ref
 	entity graph.Entity
-	// disabled is set even if the plugin is invalid.
-	disabled bool
+	// optional is set for a disabled or log-only plugin, which refuses no request even if it is invalid.
+	optional bool
 	err      error
 }
 
@@ -42,7 +43,7 @@ var loadPlugin = graph.NewFunc("plugin", pluginRef, func(v *graph.View, name gra
 		p.err = errors.New("does not exist")
 		return p
 	}
-	p.disabled = object.Disabled
+	p.optional = object.Disabled || isLogOnly(v, object)
 	if p.entity, p.err = pluginEntity(v, object); p.err == nil {
 		p.err = v.Validate(p.entity)
 	}
@@ -52,6 +53,11 @@ var loadPlugin = graph.NewFunc("plugin", pluginRef, func(v *graph.View, name gra
 	}
 	return p
 })
+
+func isLogOnly(v *graph.View, object *kinds.Plugin) bool {
+	tagged := slices.Contains(Split(object.Annotations[Prefix+"tags"]), entity.LogOnlyTag)
+	return tagged && v.Config().PluginRole(object.Plugin) != pdk.RoleAuthentication
+}
 
 func reportPlugin(v *graph.View, object *kinds.Plugin, err error) {
 	report(v, pluginType(graph.NameOf(object)), object, err, func(o *kinds.Plugin) *kinds.Conditions { return &o.Status })
@@ -86,7 +92,7 @@ func pluginEntity(v *graph.View, object *kinds.Plugin) (graph.Entity, error) {
 		}
 	}
 	setTags(object.Annotations, fields)
-	if slices.Contains(Split(object.Annotations[Prefix+"tags"]), entity.LogOnlyTag) && !v.Supports("plugins.log_only") {
+	if isLogOnly(v, object) && !v.Supports("plugins.log_only") {
 		fields["enabled"] = false // an older data plane would enforce it
 	}
 	return e, nil
