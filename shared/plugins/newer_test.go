@@ -64,7 +64,7 @@ var minAcceptedPercent = map[string]int{
 	"openid-connect": 80, "ldap-auth-advanced": 80, "mtls-auth": 80, "rate-limiting-advanced": 80, "proxy-cache-advanced": 80,
 	"canary": 80, "request-validator": 80, "oas-validation": 80, "ai-rate-limiting-advanced": 80, "ai-proxy-advanced": 50,
 	"request-transformer-advanced": 90, "route-transformer-advanced": 90, "response-transformer-advanced": 90,
-	"jwt-signer": 90, "oauth2-introspection": 90, "upstream-oauth": 90,
+	"jwt-signer": 90, "oauth2-introspection": 90, "upstream-oauth": 90, "ai-mcp-oauth2": 90,
 	"json-threat-protection": 90, "route-by-header": 90, "service-protection": 90, "upstream-timeout": 90,
 	"forward-proxy": 90, "opa": 90, "ai-a2a-proxy": 90,
 }

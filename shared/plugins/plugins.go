@@ -42,6 +42,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/introspection"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/jsonthreat"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/jwtsigner"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcpoauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/nginxdirectives"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/routebyheader"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/upstreamoauth"
@@ -117,6 +118,7 @@ var All = []*pdk.Plugin{
 	withHints(ldapauth.Plugin, ldapauth.Hints),
 	withHints(ldapauth.Advanced, ldapauth.AdvancedHints),
 	withHints(loggly.Plugin, loggly.Hints),
+	withHints(mcpoauth.Plugin, mcpoauth.Hints),
 	withHints(mtlsauth.Plugin, mtlsauth.Hints),
 	withHints(nginxdirectives.Plugin, nginxdirectives.Hints),
 	withHints(oasvalidation.Plugin, oasvalidation.Hints),

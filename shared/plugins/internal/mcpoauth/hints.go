@@ -1,0 +1,20 @@
+package mcpoauth
+
+import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Hints lays out the form of [Plugin].
+var Hints = schema.Hints{
+	Summary:  "Sends MCP clients to an OAuth 2.0 login, and checks their tokens.",
+	Category: layout.AI,
+	First:    layout.Paths("resource authorization_servers scopes_supported"),
+	Groups: []schema.FieldGroup{
+		layout.Group("Discovery and keys", "metadata_* jwks_*"),
+		layout.Group("Introspection", "introspection_endpoint mtls_introspection_endpoint cache_introspection client_* tls_* args headers"),
+		layout.Group("Consumers", "consumer_* credential_claim"),
+		layout.Group("Upstream request", "claim_to_header upstream_headers passthrough_credentials token_exchange"),
+		layout.Group("Connections", "timeout keepalive ssl_verify *_proxy *_proxy_authorization"),
+	},
+}
