@@ -33,8 +33,9 @@ func (o Options) commands() []command.Command {
 		command.ConfigShowCommand(),
 		{
 			Name: "config parse", Args: []string{"FILE"}, Summary: "validate a declarative file",
+			Help: "Likely mistakes in a valid file are listed on standard error, and do not change the exit code.",
 			Run: func(ctx context.Context, c *command.Invocation) error {
-				if err := controlplane.Validate(ctx, o.controlPlaneOptions(c), os.Environ(), c.Args[0]); err != nil {
+				if err := controlplane.Lint(ctx, o.controlPlaneOptions(c), os.Environ(), c.Args[0], c.Stderr); err != nil {
 					return err
 				}
 				_, err := fmt.Fprintln(c.Stdout, "parse successful")
@@ -67,6 +68,8 @@ if there is none. With database = off, the configuration comes from declarative_
 		o.migrateCommand(),
 		command.MigrationsCommand(),
 		genCertCommand,
+		statusCommand,
+		tailCommand,
 		clientCommand(command.Command{
 			Name: "nodes", Summary: "list the data planes", Flags: addJSONFlag,
 			Help: `IDENTITY is "own" for nodes that joined with a token, and "shared" for those that use cluster_cert.
