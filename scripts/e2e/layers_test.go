@@ -112,7 +112,7 @@ func TestImportLayers(t *testing.T) {
 			{"controlplane/internal/admin", "controlplane/internal/rpc", "controlplane/internal/manager", "controlplane/internal/local"},
 			{"controlplane/internal/admin/entities", "controlplane/internal/admin/changes", "controlplane/internal/admin/clustering", "controlplane/internal/admin/accesscontrol", "controlplane/internal/admin/node", "controlplane/internal/admin/pluginapi"},
 			{"controlplane/internal/admin/rest", "controlplane/internal/admin/health", "controlplane/internal/admin/metrics", "controlplane/internal/admin/openapi"},
-			{"controlplane/internal/declarative", "controlplane/internal/intake", "controlplane/internal/rollout"},
+			{"controlplane/internal/declarative", "controlplane/internal/intake", "controlplane/internal/problems", "controlplane/internal/rollout"},
 			{"controlplane/internal/catalog", "controlplane/internal/isolation", "controlplane/internal/hub", "controlplane/internal/gate", "controlplane/internal/impact", "controlplane/internal/login"},
 			{"controlplane/internal/snapshot", "controlplane/internal/history", "controlplane/internal/access", "controlplane/internal/audit", "controlplane/internal/identity", "controlplane/internal/traffic", "controlplane/internal/filters"},
 			{"controlplane/internal/cluster", "controlplane/internal/batch", "controlplane/internal/skew"},
