@@ -4,7 +4,7 @@ import "strings"
 
 // lacking lists the plugins of Kong Enterprise 3.15 that are not bundled.
 var lacking = strings.Fields(`ace ai-aws-guardrails ai-azure-content-safety ai-custom-guardrail ai-gcp-model-armor
-	ai-lakera-guard ai-llm-as-judge ai-mcp-proxy ai-prompt-compressor ai-rag-injector ai-sanitizer
+	ai-lakera-guard ai-llm-as-judge ai-prompt-compressor ai-rag-injector ai-sanitizer
 	ai-semantic-cache ai-semantic-prompt-guard ai-semantic-response-guard app-dynamics confluent confluent-consume
 	datakit degraphql graphql-proxy-cache-advanced graphql-rate-limiting-advanced
 	header-cert-auth injection-protection jq jwe-decrypt kafka-consume kafka-log kafka-upstream

@@ -66,7 +66,7 @@ var minAcceptedPercent = map[string]int{
 	"request-transformer-advanced": 90, "route-transformer-advanced": 90, "response-transformer-advanced": 90,
 	"jwt-signer": 90, "oauth2-introspection": 90, "upstream-oauth": 90, "ai-mcp-oauth2": 90,
 	"json-threat-protection": 90, "route-by-header": 90, "service-protection": 90, "upstream-timeout": 90,
-	"forward-proxy": 90, "opa": 90, "ai-a2a-proxy": 90,
+	"forward-proxy": 90, "opa": 90, "ai-mcp-proxy": 100, "ai-a2a-proxy": 90,
 }
 
 func TestExamplesOfNewerKongVersions(t *testing.T) {

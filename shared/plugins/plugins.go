@@ -43,6 +43,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/jsonthreat"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/jwtsigner"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcpoauth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcpproxy"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/nginxdirectives"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/routebyheader"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/upstreamoauth"
@@ -83,6 +84,7 @@ var All = []*pdk.Plugin{
 	withHints(acl.Plugin, acl.Hints),
 	withHints(acme.Plugin, acme.Hints),
 	withHints(a2aproxy.Plugin, a2aproxy.Hints),
+	withHints(mcpproxy.Plugin, mcpproxy.Hints),
 	withHints(aipromptdecorator.Plugin, aipromptdecorator.Hints),
 	withHints(aipromptguard.Plugin, aipromptguard.Hints),
 	withHints(aiprompttemplate.Plugin, aiprompttemplate.Hints),

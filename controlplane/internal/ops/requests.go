@@ -30,6 +30,7 @@ type recentRequest struct {
 	StartedAt                                         int64  `json:"started_at"`
 	ClientIP                                          string `json:"client_ip"`
 	UpstreamPath                                      string `json:"upstream_path"`
+	Tool                                              string
 	Status                                            int
 	Node                                              struct{ ID, Hostname string }
 	Workspace, Route, Service, Consumer, Plugin       entityName
@@ -96,6 +97,9 @@ func (c Requests) Show(ctx context.Context, id string) error {
 	t.addRow("Consumer:", r.Consumer.String())
 	if r.Plugin.Name != "" {
 		t.addRow("Plugin:", r.Plugin.Name+" "+r.Plugin.ID)
+	}
+	if r.Tool != "" {
+		t.addRow("MCP tool:", r.Tool)
 	}
 	if r.UpstreamPath != "" {
 		t.addRow("Upstream path:", r.UpstreamPath)

@@ -70,6 +70,11 @@ func (p *Proxy) recordRequest(rc *requestContext, x *pdk.Exchange, failure int) 
 	if c := x.Consumer; c != nil {
 		r.Consumer = requestlog.Ref{ID: c.ID, Name: cmp.Or(c.Username, c.CustomID)}
 	}
+	for _, edit := range x.LogEdits() {
+		if edit.Key == "ai.mcp.tool_name" {
+			r.Tool = edit.Text
+		}
+	}
 	r.Gateway, r.Upstream = splitLatency(x)
 	upstreamEnd := x.UpstreamFirst
 	if len(x.Tries) > 0 {

@@ -56,6 +56,8 @@ type Record struct {
 	Port uint16
 	// UpstreamPath is a result of MaskPath, or "" if no HTTP upstream was called.
 	UpstreamPath string
+	// Tool is the name of the called MCP tool, or "".
+	Tool string
 
 	Workspace, Route, Service, Consumer, Plugin Ref
 
@@ -91,7 +93,8 @@ func (r *Record) eachString(fn func(s *string, limit int)) {
 	fn(&r.Method, maxMethod)
 	fn(&r.Host, maxHost)
 	fn(&r.SNI, maxHost)
-	fn(&r.Path, maxPath)
+	fn(&r.Tool, maxName)
+	fn(&r.Path, maxPath-len(r.Tool))
 	fn(&r.UpstreamPath, maxUpstreamPath)
 	for _, ref := range [...]*Ref{&r.Workspace, &r.Route, &r.Service, &r.Consumer, &r.Plugin} {
 		fn(&ref.ID, maxID)
@@ -164,7 +167,7 @@ func (r *Record) encode() ([]byte, error) {
 		"id": r.ID, "started_at": r.Start.UnixMilli(), "revision": r.Revision,
 		"outcome": r.Outcome, "source": r.Source, "reason": r.Reason, "status": r.Status, "grpc_status": nullIfZero(r.GRPCStatus),
 		"protocol": r.Protocol, "scheme": r.Scheme, "method": r.Method, "host": r.Host, "path": r.Path, "client_ip": client,
-		"sni": nullIfZero(r.SNI), "port": nullIfZero(r.Port),
+		"sni": nullIfZero(r.SNI), "port": nullIfZero(r.Port), "tool": nullIfZero(r.Tool),
 		"workspace": nullIfZero(r.Workspace), "route": nullIfZero(r.Route), "service": nullIfZero(r.Service),
 		"consumer": nullIfZero(r.Consumer), "plugin": nullIfZero(r.Plugin), "upstream_path": nullIfZero(r.UpstreamPath), "tries": tries,
 		"timings": object{"total_ms": milliseconds(r.Total), "gateway_ms": milliseconds(r.Gateway), "upstream_ms": milliseconds(r.Upstream)},

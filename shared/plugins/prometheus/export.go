@@ -52,6 +52,7 @@ func (s *seriesSet) append(b []byte) []byte {
 	b = appendLatency(b, requests, "kong_upstream_latency_ms", "Upstream latency, in milliseconds.", func(l *latencies) *histogram { return &l.upstream })
 	b = appendLatency(b, requests, "kong_request_latency_ms", "Milliseconds from the first byte of a request to the last one of the response.", func(l *latencies) *histogram { return &l.request })
 	b = appendLatency(b, streams, "kong_session_duration_ms", "Milliseconds that streams were open.", func(l *latencies) *histogram { return &l.request })
+	b = appendMCP(b, requests)
 	b = s.appendSeriesUsage(s.appendModels(b))
 	b = pdk.AppendMetric(b, "kong_nginx_metric_errors_total", "counter", "Measurements that were not counted because there are too many series.")
 	b = append(b, "kong_nginx_metric_errors_total "...)
@@ -121,8 +122,6 @@ func appendBandwidth(b []byte, all []exportedRoute) []byte {
 
 func appendLatency(b []byte, all []exportedRoute, name, help string, pick func(l *latencies) *histogram) []byte {
 	wroteHeader := false
-	var buckets []uint64
-	var sum uint64
 	for _, r := range all {
 		l := r.latencies.Load()
 		if l == nil {
@@ -132,27 +131,30 @@ func appendLatency(b []byte, all []exportedRoute, name, help string, pick func(l
 			b = pdk.AppendMetric(b, name, "histogram", help)
 			wroteHeader = true
 		}
-		h := pick(l)
-		buckets, sum = h.read(buckets)
-		count := uint64(0)
-		line := func(suffix, le string, v uint64) {
-			b = append(append(append(append(b, name...), suffix...), '{'), r.labels...)
-			b = append(b, r.workspaceLabel...)
-			if le != "" {
-				b = pdk.AppendLabel(b, "le", le)
-			}
-			b = append(strconv.AppendUint(append(b, "} "...), v, 10), '\n')
-		}
-		for i, n := range buckets {
-			count += n
-			le := "+Inf"
-			if i < len(h.bounds) {
-				le = strconv.FormatInt(h.bounds[i], 10)
-			}
-			line("_bucket", le, count)
-		}
-		line("_count", "", count)
-		line("_sum", "", sum)
+		b = appendHistogram(b, name, r.labels+r.workspaceLabel, pick(l))
 	}
+	return b
+}
+
+func appendHistogram(b []byte, name, labels string, h *histogram) []byte {
+	buckets, sum := h.read(make([]uint64, 0, 32))
+	count := uint64(0)
+	line := func(suffix, le string, v uint64) {
+		b = append(append(append(append(b, name...), suffix...), '{'), labels...)
+		if le != "" {
+			b = pdk.AppendLabel(b, "le", le)
+		}
+		b = append(strconv.AppendUint(append(b, "} "...), v, 10), '\n')
+	}
+	for i, n := range buckets {
+		count += n
+		le := "+Inf"
+		if i < len(h.bounds) {
+			le = strconv.FormatInt(h.bounds[i], 10)
+		}
+		line("_bucket", le, count)
+	}
+	line("_count", "", count)
+	line("_sum", "", sum)
 	return b
 }

@@ -92,6 +92,7 @@ func (p *plugin) log(x *pdk.Exchange) {
 	}
 	if p.AIMetrics {
 		p.set.observeModels(x, key.workspace)
+		p.set.observeMCP(x, r)
 	}
 	if p.BandwidthMetrics {
 		if b := p.set.bandwidthCounters(x, r, consumer); b != nil {

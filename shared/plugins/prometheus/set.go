@@ -44,6 +44,8 @@ type routeMetrics struct {
 	codes     atomic.Pointer[map[codeKey]*counter]
 	traffic   atomic.Pointer[map[string]*byteCounters]
 	latencies atomic.Pointer[latencies]
+	mcp       byLabels[mcpMetrics]
+	mcpErrors byLabels[counter]
 	lastUsed  atomic.Int64 // time of last use, in minutes since the Unix epoch
 	// configured is set if the route was in the configuration when it was first counted.
 	configured bool

@@ -11,7 +11,7 @@ var Hints = schema.Hints{
 	Category: layout.TrafficControl,
 	First:    layout.Paths("limit window_size window_type identifier strategy sync_rate redis"),
 	Groups: []schema.FieldGroup{
-		layout.Group("Counter key", "compound_identifier counter_key header_name path namespace"),
+		layout.Group("Counter key", "compound_identifier counter_key header_name mcp_tools path namespace"),
 		layout.Group("Consumer groups", "*consumer_groups"),
 		layout.Group("Responses", "error_* hide_client_headers retry_after_jitter_max"),
 	},

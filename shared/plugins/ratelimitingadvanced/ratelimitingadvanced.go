@@ -35,11 +35,14 @@ type config struct {
 	EnforceConsumerGroups bool       `json:"enforce_consumer_groups"`
 	ConsumerGroups        []string   `json:"consumer_groups"`
 	Throttling            throttling `json:"throttling"`
+
+	Tools []toolWindows `json:"mcp_tools"`
 }
 
 type plugin struct {
 	config
 	defaultLimits *limitSet
+	toolLimits    map[string]*limitSet // by toolKey; nil unless tool calls are counted
 	identifiers   []string
 	identity      counter.Identity
 	store         counter.Store
@@ -65,6 +68,9 @@ func buildLimiter(env pdk.Env, c config, redisPrefix string) (pdk.Phases, error)
 	if c.EnforceConsumerGroups && len(c.ConsumerGroups) == 0 {
 		return pdk.Phases{}, schema.Violate("config.consumer_groups", "required when enforce_consumer_groups is true")
 	}
+	if err := p.compileToolLimits(); err != nil {
+		return pdk.Phases{}, err
+	}
 	p.store, p.identity = c.Open(env, redisPrefix)
 	p.identity.ConsumerKey = c.CounterKey
 	if c.Throttling.Enabled {
@@ -77,11 +83,18 @@ func buildLimiter(env pdk.Env, c config, redisPrefix string) (pdk.Phases, error)
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
+	if p.toolLimits != nil {
+		return p.limitToolCall(x)
+	}
 	key := p.identity.Key(x, p.identifiers[0])
 	for _, identifier := range p.identifiers[1:] {
 		key = counter.Join(x, key, p.identity.Key(x, identifier))
 	}
-	t := p.limitsFor(x)
+	return p.limit(x, key, p.limitsFor(x))
+}
+
+// limit counts the request under a key, and denies it if that exceeds a limit.
+func (p *plugin) limit(x *pdk.Exchange, key string, t *limitSet) error {
 	u := p.countRequest(key, t, x.Start, !p.Throttling.Enabled)
 	if u.Denied && p.Throttling.Enabled {
 		u.Release()

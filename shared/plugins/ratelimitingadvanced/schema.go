@@ -17,7 +17,7 @@ func windowsConfig(more ...schema.Field) schema.Field {
 }
 
 func configField() schema.Field {
-	identifier := schema.OneOf("ip", "credential", "consumer", "service", "header", "path", "consumer-group", "route")
+	identifier := schema.OneOf("ip", "credential", "consumer", "service", "header", "path", "consumer-group", "route").And(byTool)
 	compound := schema.ArrayOf(identifier).Named("compound_identifier").Described("Identifiers whose combination is counted. Replaces identifier.")
 	compound.LenMax = new(len(identifier.OneOf))
 	number := func(name string, value int, description string) schema.Field {
@@ -27,6 +27,7 @@ func configField() schema.Field {
 		identifier.Named("identifier").Defaults("consumer").AsRequired().
 			Described("Whose requests are counted together. The client's IP address is used when a request has no such identity."),
 		compound,
+		toolsField(),
 		schema.OneOf("consumer.id", "consumer.username", "consumer.custom_id").Named("counter_key").
 			Described("Attribute that identifies a consumer. Defaults to the ID."),
 	}, counter.Fields(), []schema.Field{

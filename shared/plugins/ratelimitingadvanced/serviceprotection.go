@@ -25,7 +25,7 @@ var ServiceProtection = &pdk.Plugin{
 }
 
 func protectionConfigField() schema.Field {
-	perCaller := strings.Fields("identifier compound_identifier counter_key header_name path enforce_consumer_groups consumer_groups throttling")
+	perCaller := strings.Fields("identifier compound_identifier counter_key header_name mcp_tools path enforce_consumer_groups consumer_groups throttling")
 	f := configField()
 	f.Fields = slices.DeleteFunc(f.Fields, func(field schema.Field) bool { return slices.Contains(perCaller, field.Name) })
 	return f

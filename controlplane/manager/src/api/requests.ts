@@ -26,6 +26,7 @@ export interface FailedRequest {
   sni?: string | null
   port?: number | null
   /** Segments that are not in the request are masked. Older data planes omit it. */
+  tool?: string | null
   upstream_path?: string | null
   client_ip: string
   /** Null for the default workspace. */

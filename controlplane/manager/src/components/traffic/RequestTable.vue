@@ -49,7 +49,7 @@ const time = (ms: number) => (new Date(ms).toDateString() === new Date().toDateS
       </th>
       <td><StatusText :tone="r.status >= 500 ? 'bad' : 'warning'">{{ r.status }}</StatusText></td>
       <td class="text">{{ r.reason }}</td>
-      <td class="text">{{ r.method || r.protocol }} {{ r.path }}</td>
+      <td class="text">{{ r.method || r.protocol }} {{ r.path }}{{ r.tool ? ` (${r.tool})` : '' }}</td>
       <td
         v-for="kind in (['route', 'consumer'] as const)"
         :key="kind"

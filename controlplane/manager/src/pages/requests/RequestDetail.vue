@@ -89,6 +89,10 @@ const explainURL = computed(() => {
         <dt>Server name (SNI)</dt>
         <dd>{{ request.sni }}</dd>
       </template>
+      <template v-if="request.tool">
+        <dt>MCP tool</dt>
+        <dd><code>{{ request.tool }}</code></dd>
+      </template>
       <template v-if="request.upstream_path">
         <dt>Upstream path</dt>
         <dd><code>{{ request.upstream_path }}</code></dd>

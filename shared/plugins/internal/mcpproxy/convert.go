@@ -1,0 +1,183 @@
+package mcpproxy
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+	"github.com/sluice-gateway/sluice/shared/pdk/validation"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcprpc"
+)
+
+// maxRequestHead is the most bytes in the URL and headers of a converted call, which no listener has limited.
+const maxRequestHead = 64 << 10
+
+// callREST sends a tool call through the gateway's routes.
+func (r *request) callREST(ctx context.Context, to target, text json.RawMessage) *callResult {
+	arguments, err := r.readArguments(to.tool, text)
+	if err != nil {
+		return failure("Invalid arguments: " + err.Error())
+	}
+	call, err := r.newRESTRequest(mcprpc.MarkConverted(ctx), to, arguments)
+	if err != nil {
+		return failure("Cannot call the tool: " + err.Error())
+	}
+	response, err := relay.OwnRoutes().DoFor(r.x, call)
+	if err == nil {
+		err = r.x.ReserveTemporary(encodingCopies * payload.QuotedCost(response.Body))
+	}
+	if err != nil {
+		return failure("The call failed: " + err.Error())
+	}
+	return r.convertResponse(to.tool, response)
+}
+
+func (r *request) readArguments(t *tool, text json.RawMessage) (object, error) {
+	if len(text) > 0 {
+		if err := validation.CheckAndReserve(r.x, text); err != nil {
+			return nil, err
+		}
+	}
+	given, err := decodeFragment[object](text)
+	if err != nil {
+		return nil, err
+	}
+	arguments := object{}
+	for _, p := range t.parameters {
+		if value := p.schema["default"]; value != nil {
+			arguments[p.argument()] = value
+		}
+	}
+	maps.DeleteFunc(given, func(_ string, value any) bool { return value == nil }) // models send null for "not set"
+	maps.Copy(arguments, given)
+	if faults := t.input.Validate(arguments); faults != nil {
+		return nil, errors.New(faults.String())
+	}
+	return arguments, nil
+}
+
+func (r *request) newRESTRequest(ctx context.Context, to target, arguments object) (*http.Request, error) {
+	t := to.tool
+	path, err := to.absolutePath(t.Path)
+	if err != nil {
+		return nil, err
+	}
+	q := restRequest{path: path, query: url.Values{}, header: r.headerFor(to.source)}
+	q.header.Set("Accept", "application/json, */*;q=0.8")
+	if err := t.fill(&q, arguments); err != nil {
+		return nil, err
+	}
+	body, err := r.encodeBody(t.bodyType, arguments[bodyArgument])
+	if err != nil {
+		return nil, err
+	}
+	method := t.Method
+	if method == "" && len(to.route.Methods) == 1 {
+		method = to.route.Methods[0]
+	}
+	call, err := http.NewRequestWithContext(ctx, method, q.path, strings.NewReader(body))
+	if err != nil {
+		return nil, errors.New("its path is invalid")
+	}
+	call.URL.RawQuery = strings.Trim(call.URL.RawQuery+"&"+q.query.Encode(), "&")
+	call.Host = cmp.Or(t.Host, r.hostFor(to.source))
+	call.Header = q.header
+	return call, nil
+}
+
+// fill puts the arguments in a request, and then the fixed values, which take precedence.
+func (t *tool) fill(q *restRequest, arguments object) error {
+	for _, p := range t.parameters {
+		value := arguments[p.argument()]
+		if value == nil {
+			continue
+		}
+		if err := p.put(q, value); err != nil {
+			return fmt.Errorf("%s %w", p.argument(), err)
+		}
+	}
+	if arguments[bodyArgument] != nil {
+		q.header.Set("Content-Type", t.bodyType)
+	}
+	maps.Copy(q.query, t.Query)
+	for name, values := range t.Headers {
+		q.header[http.CanonicalHeaderKey(name)] = values
+	}
+	if int64(len(q.path))+pairsSize(q.query)+pairsSize(q.header) > maxRequestHead {
+		return errors.New("the arguments are too long for a URL and headers")
+	}
+	return nil
+}
+
+func (r *request) encodeBody(contentType string, value any) (string, error) {
+	if value == nil {
+		return "", nil
+	}
+	if contentType != formType {
+		return jsonText(value), nil
+	}
+	members, ok := value.(object)
+	if !ok {
+		return "", errors.New("body must be an object")
+	}
+	form := url.Values{}
+	for name, member := range members {
+		addExploded(form, name, member)
+	}
+	size := pairsSize(form)
+	if size > validation.MaxBody {
+		return "", errors.New("body is too long for a form")
+	}
+	if err := r.x.ReserveTemporary(encodingCopies * size); err != nil {
+		return "", err
+	}
+	return form.Encode(), nil
+}
+
+// pairsSize returns the length of a query or header before escaping. A name counts once for each of its values.
+func pairsSize(values map[string][]string) (size int64) {
+	for name, list := range values {
+		for _, value := range list {
+			size += int64(len(name) + len(value) + 2)
+		}
+	}
+	return size
+}
+
+func (r *request) convertResponse(t *tool, response *relay.Response) *callResult {
+	if response.Status >= http.StatusMultipleChoices {
+		return failure(fmt.Sprintf("HTTP %d: %s", response.Status, response.Body))
+	}
+	result := newResult(r.contentOf(response.Header.Get("Content-Type"), response.Body))
+	if t.output.Schema != nil {
+		if faults := t.output.ValidateBody(r.x, response.Body); faults != nil {
+			return failure("The call ran, but its response does not match the output schema: " + faults.String())
+		}
+		result.Structured = response.Body
+	}
+	return result
+}
+
+func (r *request) contentOf(contentType string, body []byte) mcp.Content {
+	switch media := mediaType(contentType); {
+	case strings.HasPrefix(media, "image/"):
+		return &mcp.ImageContent{MIMEType: media, Data: body}
+	case strings.HasPrefix(media, "audio/"):
+		return &mcp.AudioContent{MIMEType: media, Data: body}
+	case utf8.Valid(body), strings.HasPrefix(media, "text/"):
+		return &mcp.TextContent{Text: string(body)}
+	default:
+		return &mcp.EmbeddedResource{Resource: &mcp.ResourceContents{URI: "urn:sluice:response:" + r.x.ID, MIMEType: media, Blob: body}}
+	}
+}

@@ -1,0 +1,125 @@
+package prometheus
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+var sizeBuckets = []int64{256, 1 << 10, 4 << 10, 16 << 10, 64 << 10, 256 << 10, 1 << 20, 4 << 20}
+
+// Clients choose method and tool names, so a route gets only so many label sets. Successful tool calls have the higher
+// limit, since the server knew their names.
+const (
+	maxMCPLabels     = 64
+	maxMCPToolLabels = 512
+)
+
+// otherMCPLabels stands in for the labels past those limits.
+const otherMCPLabels = `method="other",tool_name=""`
+
+type mcpMetrics struct{ latency, size histogram }
+
+// observeMCP counts the messages that ai-mcp-proxy recorded in the exchange's log entry.
+func (s *seriesSet) observeMCP(x *pdk.Exchange, r *routeMetrics) {
+	for _, edit := range x.LogEdits() {
+		if edit.Key != "ai.mcp.rpc" {
+			continue
+		}
+		messages, _ := edit.Value.([]any)
+		for _, entry := range messages {
+			message, _ := entry.(map[string]any)
+			s.observeMCPMessage(x, r, message)
+		}
+	}
+}
+
+func (s *seriesSet) observeMCPMessage(x *pdk.Exchange, r *routeMetrics, message map[string]any) {
+	method, _ := message["method"].(string)
+	tool, _ := message["tool_name"].(string)
+	errorType, _ := message["error_type"].(string)
+	latency, _ := message["latency"].(int64)
+	size, _ := message["response_body_size"].(int64)
+
+	labels := string(pdk.AppendLabel(pdk.AppendLabel(nil, "method", method), "tool_name", tool))
+	limit := maxMCPLabels
+	if tool != "" && errorType == "" {
+		limit = maxMCPToolLabels
+	}
+	if known := r.mcp.load(); known[labels] == nil && len(known) >= limit {
+		labels = otherMCPLabels
+	}
+	m := r.mcp.find(s, x, r, labels, len(upstreamBuckets)+len(sizeBuckets)+2*3, func() mcpMetrics {
+		return mcpMetrics{newHistogram(upstreamBuckets), newHistogram(sizeBuckets)}
+	})
+	if m != nil {
+		m.latency.observe(latency)
+		m.size.observe(size)
+	}
+	if errorType == "" {
+		return
+	}
+	c := r.mcpErrors.find(s, x, r, string(pdk.AppendLabel([]byte(labels), "type", errorType)), 1, newCounter)
+	if c != nil {
+		c.add(1)
+	}
+}
+
+// byLabels is a copy-on-write map of a route's metrics by their formatted labels. The zero value is empty.
+type byLabels[V any] struct{ all atomic.Pointer[map[string]*V] }
+
+func (l *byLabels[V]) load() map[string]*V {
+	if all := l.all.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+// find returns the metrics with the labels, creating them if needed. It returns nil if their series do not fit.
+func (l *byLabels[V]) find(s *seriesSet, x *pdk.Exchange, r *routeMetrics, labels string, series int, create func() V) *V {
+	if v := l.load()[labels]; v != nil {
+		return v
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if v := l.load()[labels]; v != nil {
+		return v
+	}
+	if !s.reserveLocked(x, r, series) {
+		return nil
+	}
+	v := create()
+	l.all.CompareAndSwap(nil, &map[string]*V{})
+	insertCopyOnWrite(&l.all, labels, &v)
+	return &v
+}
+
+func appendMCP(b []byte, routes []exportedRoute) []byte {
+	if !slices.ContainsFunc(routes, func(r exportedRoute) bool { return r.mcp.load() != nil }) {
+		return b
+	}
+	b = appendMCPHistograms(b, routes, "kong_ai_mcp_latency_ms", "MCP latency, in milliseconds.", func(m *mcpMetrics) *histogram { return &m.latency })
+	b = appendMCPHistograms(b, routes, "kong_ai_mcp_response_body_size_bytes", "Size of MCP responses.", func(m *mcpMetrics) *histogram { return &m.size })
+	b = pdk.AppendMetric(b, "kong_ai_mcp_error_total", "counter", "MCP errors by type.")
+	for _, r := range routes {
+		all := r.mcpErrors.load()
+		for _, labels := range slices.Sorted(maps.Keys(all)) {
+			b = fmt.Appendf(b, "kong_ai_mcp_error_total{%s%s,%s} %d\n", r.labels, r.workspaceLabel, labels, all[labels].total())
+		}
+	}
+	return b
+}
+
+func appendMCPHistograms(b []byte, routes []exportedRoute, name, help string, pick func(*mcpMetrics) *histogram) []byte {
+	b = pdk.AppendMetric(b, name, "histogram", help)
+	for _, r := range routes {
+		all := r.mcp.load()
+		for _, labels := range slices.Sorted(maps.Keys(all)) {
+			b = appendHistogram(b, name, r.labels+r.workspaceLabel+","+labels, pick(all[labels]))
+		}
+	}
+	return b
+}
