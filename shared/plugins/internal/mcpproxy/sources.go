@@ -46,7 +46,10 @@ func newToolSet(c config) (*toolSet, error) {
 }
 
 func (s *toolSet) add(t *tool, usage *validation.Usage) error {
-	t.Name = cmp.Or(t.Name, strings.TrimSpace(t.Annotations.Title))
+	title := strings.TrimSpace(t.Annotations.Title)
+	if t.Name == "" && s.byName[title] == nil { // titles need not be unique
+		t.Name = title
+	}
 	switch {
 	case t.Name == "" && s.converts(): // the route names it
 	case !mcprpc.ValidName(t.Name):
