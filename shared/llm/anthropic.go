@@ -201,7 +201,7 @@ func fromAnthropicEvent(s *Stream, e *event) {
 		for _, name := range []string{"input_tokens", "output_tokens", "cache_read_input_tokens", "cache_creation_input_tokens"} {
 			s.counts[name] = max(number(s.counts[name]), number(valueAt(counts, name)))
 		}
-		s.updateUsage(copyMembers(s.counts, object(counts), "output_tokens_details"))
+		s.updateUsage(copyMembers(s.counts, object(counts), "output_tokens_details", "iterations"))
 	}
 	switch kind {
 	case "message_start":
@@ -237,6 +237,8 @@ func fromAnthropicEvent(s *Stream, e *event) {
 		}
 	case "completion":
 		s.writeDelta(Object{"content": text(valueAt(v, "completion"))}, valueAt(v, "stop_reason"))
+	case "ping":
+		s.writePing()
 	case "message_stop":
 		s.endSuccessfully()
 	case "error":

@@ -31,6 +31,7 @@ type Call struct {
 	oneToolCall  bool   // the client forbids parallel tool calls, and the provider cannot
 
 	promptWords int
+	toolNames   *toolNames // nil if none was shortened
 	// output is nil until a response is read. It is a pointer so that Call stays comparable.
 	output *output
 }

@@ -48,6 +48,17 @@ func (s *Stream) writeData(b []byte) {
 	}
 }
 
+// writePing passes on a keep-alive, so that the client's connection is not idle while the model thinks.
+func (s *Stream) writePing() {
+	switch {
+	case s.raw || s.done:
+	case s.messages != nil:
+		s.messages.writeEvent("ping", Object{})
+	default:
+		s.out = append(s.out, ": ping\n\n"...)
+	}
+}
+
 // writeChunk adds the common fields to a chunk and sends it.
 func (s *Stream) writeChunk(o Object) {
 	if s.raw {

@@ -100,7 +100,7 @@ func (a *Client) Ask(x *pdk.Exchange, body, clientBody []byte) (output string, o
 		if x.Source == pdk.SourceUpstream {
 			x.Response.Header.Reset()
 		}
-		if err = MeterOf(x).Reject(x); err == nil {
+		if err = RejectOverBudget(x, OpenAI); err == nil {
 			return "", false
 		}
 	}

@@ -52,8 +52,24 @@ func ReshapeGatewayError(x *pdk.Exchange, format string) {
 		return
 	}
 	body := object(parseJSON(string(r.Buffered)))
+	if body["request_id"] != nil {
+		addErrorMembers(x, format, body)
+	}
+}
+
+// RejectOverBudget has the request's meter end the exchange, and adds the members that the SDKs of an
+// llm_format read to its response.
+func RejectOverBudget(x *pdk.Exchange, format string) error {
+	err := MeterOf(x).Reject(x)
+	addErrorMembers(x, format, object(parseJSON(string(x.Response.Buffered))))
+	return err
+}
+
+// addErrorMembers repeats the message of body, the decoded response, in the error shape of format.
+func addErrorMembers(x *pdk.Exchange, format string, body Object) {
+	r := &x.Response
 	message := text(body["message"])
-	if message == "" || body["request_id"] == nil || body["error"] != nil {
+	if message == "" || body["error"] != nil {
 		return
 	}
 	maps.Copy(body, errorBodyAs(format, r.Status, message))

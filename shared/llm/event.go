@@ -25,6 +25,8 @@ type event struct {
 	data []byte
 	// failed marks an error event, which ends the stream.
 	failed bool
+	// comment marks a comment between server-sent events, which has no data.
+	comment bool
 	// counted is set once the event's output is included in the stream's length.
 	counted bool
 }
@@ -118,6 +120,10 @@ func readServerSentEvent(r *bufio.Reader) (event, error) {
 		field, value, _ := bytes.Cut(line, []byte{':'})
 		value = bytes.TrimPrefix(value, []byte{' '})
 		switch string(field) {
+		case "":
+			if !hasData && e.name == "" {
+				return event{comment: true}, nil
+			}
 		case "event":
 			e.name = string(value)
 		case "data":

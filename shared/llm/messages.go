@@ -46,7 +46,8 @@ func (c *Call) fromMessages(r Object) (Object, error) {
 		putNonNil(out, "reasoning_effort", effort)
 	}
 	for _, t := range list(r["tools"]) {
-		function := putNonNil(copyMembers(copyStrict(Object{}, t), object(t), "name", "description"), "parameters", valueAt(t, "input_schema"))
+		function := putNonNil(copyMembers(copyStrict(Object{}, t), object(t), "description"), "parameters", valueAt(t, "input_schema"))
+		putNonNil(function, "name", c.providerToolName(valueAt(t, "name")))
 		tools = append(tools, c.keepCacheControl(Object{"type": "function", "function": function}, t))
 	}
 	if tools != nil {
@@ -56,7 +57,7 @@ func (c *Call) fromMessages(r Object) (Object, error) {
 		}
 		out["tools"], out["tool_choice"] = tools, mode
 		if name != "" {
-			out["tool_choice"] = Object{"type": "function", "function": Object{"name": name}}
+			out["tool_choice"] = Object{"type": "function", "function": Object{"name": c.providerToolName(name)}}
 		}
 		if valueAt(r, "tool_choice", "disable_parallel_tool_use") == true {
 			out["parallel_tool_calls"] = false
@@ -106,7 +107,8 @@ func (c *Call) fromMessage(m Object) (out []any, err error) {
 			thinking = append(thinking, block)
 			continue
 		case "tool_use":
-			calls = append(calls, c.keepCacheControl(newToolCall(valueAt(block, "id"), valueAt(block, "name"), encodedArguments(valueAt(block, "input"))), block))
+			name := c.providerToolName(valueAt(block, "name"))
+			calls = append(calls, c.keepCacheControl(newToolCall(valueAt(block, "id"), name, encodedArguments(valueAt(block, "input"))), block))
 			continue
 		case "tool_result":
 			result := Object{"role": "tool", "tool_call_id": valueAt(block, "tool_use_id"), "content": toolResultText(block)}
@@ -193,7 +195,7 @@ func (c *Call) toMessage(body []byte) ([]byte, error) {
 		switch {
 		case valueAt(call, "function") == nil: // reported above
 		case err == nil:
-			content = append(content, block)
+			content = append(content, putNonNil(block, "name", c.clientToolName(block["name"])))
 		case reason == "tool_use":
 			return nil, err
 		default:

@@ -1,5 +1,11 @@
 package llm
 
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+)
+
 // messageWriter converts chat completion chunks to the events of Anthropic's Messages API.
 type messageWriter struct {
 	s       *Stream
@@ -11,8 +17,15 @@ type messageWriter struct {
 	open   string
 	// lastText is the number of blocks up to and including the last text block.
 	lastText int64
-	// tools maps the index of a tool call to its block.
-	tools map[int64]int64
+	tools    []*toolBlock
+}
+
+// toolBlock is the content block of a tool call. index, id and name are the provider's.
+type toolBlock struct {
+	block, index int64
+	id, name     string
+	// whole is set if the call's first delta had all of its arguments.
+	whole bool
 }
 
 func (w *messageWriter) write(chunk []byte) {
@@ -57,19 +70,57 @@ func (w *messageWriter) write(chunk []byte) {
 		w.writeEvent("content_block_delta", Object{"index": w.lastText - 1, "delta": Object{"type": "citations_delta", "citation": citation}})
 	}
 	for _, call := range list(valueAt(delta, "tool_calls")) {
-		index := number(valueAt(call, "index"))
-		if _, known := w.tools[index]; !known {
-			if len(w.tools) == maxToolCalls {
-				w.s.endWithError("the model made too many tool calls")
-				return
-			}
-			w.tools[index] = w.blocks
-			w.openBlock(Object{"type": "tool_use", "id": valueAt(call, "id"), "name": valueAt(call, "function", "name"), "input": Object{}})
-		}
-		if part := text(valueAt(call, "function", "arguments")); part != "" {
-			w.writeEvent("content_block_delta", Object{"index": w.tools[index], "delta": Object{"type": "input_json_delta", "partial_json": part}})
+		if !w.s.done {
+			w.writeToolCall(call)
 		}
 	}
+}
+
+// writeToolCall sends a delta of a tool call.
+func (w *messageWriter) writeToolCall(call any) {
+	id := text(valueAt(call, "id"))
+	name := text(valueAt(call, "function", "name"))
+	arguments := text(valueAt(call, "function", "arguments"))
+	delta := &toolBlock{block: w.blocks, index: number(valueAt(call, "index")), id: spanText(id), name: spanText(name)}
+	tool := w.continuedBy(delta, arguments)
+	if tool == nil {
+		if len(w.tools) == maxToolCalls {
+			w.s.endWithError("the model made too many tool calls")
+			return
+		}
+		tool = delta
+		tool.whole = json.Valid([]byte(arguments))
+		w.tools = append(w.tools, tool)
+		w.openBlock(Object{"type": "tool_use", "id": cmp.Or(id, newID(generatedCallPrefix)), "name": w.s.call.clientToolName(name), "input": Object{}})
+	}
+	if arguments != "" {
+		w.writeEvent("content_block_delta", Object{"index": tool.block, "delta": Object{"type": "input_json_delta", "partial_json": arguments}})
+	}
+}
+
+// continuedBy returns the tool call that a delta continues, or nil if it starts one. The index alone does
+// not tell, because some servers give all calls the same one.
+func (w *messageWriter) continuedBy(delta *toolBlock, arguments string) *toolBlock {
+	var last *toolBlock
+	for _, tool := range slices.Backward(w.tools) {
+		if tool.index != delta.index {
+			continue
+		}
+		if delta.id == "" || delta.id == tool.id {
+			last = tool
+			break
+		}
+		if last == nil && delta.name == "" { // some servers give each delta an ID of its own
+			last = tool
+		}
+	}
+	switch {
+	case last == nil, delta.name == "":
+		return last
+	case delta.name != last.name, last.whole && arguments != "":
+		return nil
+	}
+	return last
 }
 
 // writeThinking sends a delta's piece of thinking, and the signatures of the blocks that it completes.

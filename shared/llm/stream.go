@@ -61,7 +61,7 @@ func (c *Call) NewStream(r io.Reader, contentType, encoding string, native, keep
 	s.output = c.output
 	s.keepText = keepText || !native && c.Model.Provider == Gemini // its citations have byte offsets
 	if c.FromMessages {
-		s.messages = &messageWriter{s: s, tools: map[int64]int64{}}
+		s.messages = &messageWriter{s: s}
 	}
 	if native {
 		r, s.output = &passthroughReader{s}, &output{size: maxOutputBytes} // holds nothing
@@ -109,6 +109,10 @@ func (s *Stream) Read(p []byte) (int, error) {
 
 func (s *Stream) processEvent() {
 	e, err := s.next()
+	if e.comment {
+		s.writePing()
+		return
+	}
 	if err == nil && s.memory.updateCharge(payload.TreeCost(e.data, 0)) != nil {
 		return // Read returns the memory budget error
 	}

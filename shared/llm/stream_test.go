@@ -38,6 +38,10 @@ func summarizeChunks(t testing.TB, s string) string {
 	t.Helper()
 	var out []string
 	for part := range strings.SplitSeq(strings.TrimSuffix(s, "\n\n"), "\n\n") {
+		if part == ": ping" {
+			out = append(out, "ping")
+			continue
+		}
 		data, ok := strings.CutPrefix(part, "data: ")
 		if !ok {
 			t.Fatalf("%q is no event", part)
@@ -83,7 +87,7 @@ func TestStreams(t *testing.T) {
 		{
 			"openai", llm.Chat, `{"provider":"openai"}`, events,
 			"data: {\"choices\":[{\"index\":0,\"delta\":{\"content\":\"Hi\"}}]}\r\n\r\n: a comment\n\ndata: {\"choices\":[{\"delta\":{},\"finish_reason\":\"stop\"}],\"usage\":{\"prompt_tokens\":2,\"completion_tokens\":3}}\n\ndata: [DONE]\n\n",
-			"Hi|/stop|[DONE]",
+			"Hi|ping|/stop|[DONE]",
 			llm.Usage{Prompt: 2, Completion: 3},
 		},
 		{"anthropic", llm.Chat, `{"provider":"anthropic"}`, events, `event: message_start
@@ -110,7 +114,7 @@ data: {"type":"message_delta","delta":{"stop_reason":"end_turn"},"usage":{"outpu
 event: message_stop
 data: {"type":"message_stop"}
 
-`, "||Hi|(add )|( {})|/tool_calls|[DONE]", llm.Usage{Prompt: 2, Completion: 3}},
+`, "||ping|Hi|(add )|( {})|/tool_calls|[DONE]", llm.Usage{Prompt: 2, Completion: 3}},
 		{"anthropic is busy", llm.Chat, `{"provider":"anthropic"}`, events, "event: error\ndata: {\"type\":\"error\",\"error\":{\"type\":\"overloaded_error\"}}\n\n", `{"error":{"type":"overloaded_error"}}`, llm.Usage{}},
 		{
 			"cohere", llm.Chat, `{"provider":"cohere"}`, "application/stream+json",

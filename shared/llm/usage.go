@@ -76,6 +76,17 @@ func readUsage(v any) (u Usage, found bool) {
 		u.Completion += reasoning
 	}
 	u.Reasoning += reasoning
+
+	// Anthropic bills these iterations, but leaves them out of its totals.
+	for _, iteration := range list(o["iterations"]) {
+		if kind := valueAt(iteration, "type"); kind == "compaction" || kind == "advisor_message" {
+			extra, _ := readUsage(iteration)
+			u.Prompt += extra.Prompt
+			u.Completion += extra.Completion
+			u.CacheRead += extra.CacheRead
+			u.CacheWrite += extra.CacheWrite
+		}
+	}
 	return u, found
 }
 

@@ -124,7 +124,7 @@ func (p *proxy) access(x *pdk.Exchange) error {
 	r.body = nil // also after a refusal: with failover, the exchange refers to r until it ends
 	switch {
 	case errors.Is(err, errOverBudget):
-		return r.meter.Reject(x)
+		return llm.RejectOverBudget(x, p.LLMFormat)
 	case errors.Is(err, errUnhealthy):
 		return llm.RefuseAs(x, p.LLMFormat, 500, err.Error())
 	case errors.Is(err, llm.ErrIdentity):
@@ -148,7 +148,7 @@ func (r *request) releaseBodies(x *pdk.Exchange) error {
 	if !a.Logging.LogPayloads {
 		a.logged = nil
 	}
-	return r.reservation.Update(x, int64(cap(r.raw)+cap(a.logged)+3*len(r.model))) // the model name counts three times, because the URL has copies of it
+	return r.reservation.Update(x, int64(cap(r.raw)+cap(a.logged)+a.RetainedBytes()+3*len(r.model))) // the model name counts three times, because the URL has copies of it
 }
 
 var (
