@@ -15,7 +15,8 @@ import (
 	"testing"
 )
 
-// TestAISDKs runs tool loops with the official OpenAI and Anthropic SDKs against every provider.
+// TestAISDKs runs tool loops with the official OpenAI and Anthropic SDKs against every provider, and
+// then the calls of coding agents on two nodes.
 func TestAISDKs(t *testing.T) {
 	t.Parallel()
 	runSDKTests(t, "aisdk")
@@ -25,11 +26,14 @@ func TestAISDKs(t *testing.T) {
 func runSDKTests(t *testing.T, folder string) {
 	t.Helper()
 	dir := npmProject(t, folder)
-	c := newCluster(t, 1)
-	run := exec.CommandContext(t.Context(), "node", "--test-reporter=spec", "sdk.test.js")
-	run.Dir, run.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "ADMIN_URL=" + c.base, "PROXY_URL=" + c.nodes[0].base}
-	if out, err := run.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	c := newCluster(t, 2)
+	for _, script := range []string{"sdk.test.js", "agents.test.js"} {
+		run := exec.CommandContext(t.Context(), "node", "--test-reporter=spec", script)
+		run.Dir = dir
+		run.Env = []string{"PATH=" + os.Getenv("PATH"), "ADMIN_URL=" + c.base, "PROXY_URL=" + c.nodes[0].base, "OTHER_PROXY_URL=" + c.nodes[1].base}
+		if out, err := run.CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s", script, err, out)
+		}
 	}
 }
 

@@ -155,7 +155,7 @@ func (a *Client) transformWithModel(x *pdk.Exchange, input string, clientBody []
 	raw, err := a.post(x, c, body)
 	if meter != nil && errors.Is(err, pdk.ErrClientGone) { // the provider still charges for the prompt
 		u := c.EstimateUsage(Usage{}, Object{"messages": messages}, new(Stream)) // as for an interrupted stream
-		meter.Record(x, Result{c.Target(), u, c.Cost(u)})
+		meter.Record(x, Result{Target: c.Target(), Usage: u, Cost: c.Cost(u)})
 	}
 	if err != nil {
 		span.End(x, nil, Usage{}, nil, "_OTHER")
@@ -168,7 +168,7 @@ func (a *Client) transformWithModel(x *pdk.Exchange, input string, clientBody []
 		span.SetResponse(raw)
 		span.End(x, nil, u, nil, "")
 		if meter != nil {
-			meter.Record(x, Result{c.Target(), u, c.Cost(u)})
+			meter.Record(x, Result{Target: c.Target(), Usage: u, Cost: c.Cost(u)})
 		}
 	}
 	if v, err := schema.DecodeJSON(raw); err == nil && c.Model.Provider == "gemini" && valueAt(v, "candidates", 0, "finishReason") == "SAFETY" {

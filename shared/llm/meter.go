@@ -17,6 +17,9 @@ type Result struct {
 	Usage Usage
 	// Cost is calculated from the model's configured prices. It is 0 if there are none.
 	Cost float64
+	// BackgroundID is the ID of a finished background response, or "". Such a response is reported each
+	// time that a client reads it, and should be charged once.
+	BackgroundID string
 }
 
 // Meter limits and counts the model calls of one request. Its methods run on the request's

@@ -87,6 +87,9 @@ func observeEvent(s *Stream, e *event) {
 	v = firstNonNil(valueAt(v, "response"), v)
 	s.setModel(valueAt(v, "model"))
 	s.id = firstNonNil(s.id, valueAt(v, "id"))
+	if valueAt(v, "background") == true {
+		s.BackgroundID = text(s.id)
+	}
 	s.complete = s.updateUsage(v) || s.complete // these APIs report usage in their last event
 }
 

@@ -56,15 +56,14 @@ var apis = map[string]api{
 	},
 }
 
-// freeOperations consume no tokens.
-var freeOperations = []string{"/count_tokens", "/count-tokens", ":countTokens", ":computeTokens", "/input_tokens"}
-
 // SelectOperation reads the operation from the path of a request in the given format. It fails if the
 // operation cannot be passed on, so that no other runs in its place. Errors are safe to send to the
 // client.
 func (c *Call) SelectOperation(format string, x *pdk.Exchange) error {
 	_, operation := modelAndOperation(format, x)
-	return c.selectOperation(format, x.Request.Path, operation)
+	err := c.selectOperation(format, x.Request.Path, operation)
+	c.free = c.free || !Classify(x).HasPrompt()
+	return err
 }
 
 // selectOperation selects operation or, if that is "", the one at the end of clientPath.
@@ -85,7 +84,10 @@ func (c *Call) selectOperation(format, clientPath, operation string) error {
 	case c.FromMessages:
 		return errors.New("count_tokens needs the anthropic provider")
 	}
-	c.operation, c.free = operation, slices.Contains(freeOperations, operation)
+	c.operation = operation
+	// With a fixed upstream path, the provider may generate whatever the client's path says.
+	followsPath := c.RouteType == Chat || (c.RouteType == Preserve && c.Model.Options.UpstreamPath == "")
+	c.free = followsPath && countTokensPath.MatchString(operation)
 	if format == Anthropic {
 		c.operation = "/v1/messages" + operation
 	}

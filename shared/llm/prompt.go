@@ -35,6 +35,8 @@ type Message struct {
 	Text string
 	// Opaque is set if the message has non-text content, such as an image.
 	Opaque bool
+	// OnlyImages is set if the message has non-text content, and all of that is images.
+	OnlyImages bool
 }
 
 // messageLayout holds the JSON keys and role names that an API format uses for chat messages.
@@ -56,7 +58,7 @@ var nativeLayouts = map[string]messageLayout{
 // if the messages are missing or one is malformed.
 func Messages(format string, request Object) (out []Message, ok bool) {
 	layout, isNative := nativeLayouts[format]
-	if !isNative && request["input"] != nil {
+	if !isNative && hasInput(request) {
 		return inputMessages(request)
 	}
 	if !isNative {
@@ -94,6 +96,18 @@ func Messages(format string, request Object) (out []Message, ok bool) {
 	return out, true
 }
 
+// hasInput reports whether a request has the form of the Responses API. One that continues or compacts a
+// stored response needs no input of its own.
+func hasInput(request Object) bool {
+	return request["input"] != nil || continuesResponse(request)
+}
+
+func continuesResponse(request Object) bool {
+	input, isList := request["input"].([]any)
+	empty := request["input"] == nil || (isList && len(input) == 0)
+	return empty && request["messages"] == nil && text(request["previous_response_id"]) != ""
+}
+
 // inputItems returns the input of a Responses request as a list.
 func inputItems(request Object) []any {
 	if s, ok := request["input"].(string); ok {
@@ -117,7 +131,7 @@ func inputMessages(request Object) (out []Message, ok bool) {
 			out = append(out, Message{Role: "tool", Text: jsonString(item)})
 		}
 	}
-	return out, len(inputItems(request)) > 0 && request["messages"] == nil
+	return out, continuesResponse(request) || (len(inputItems(request)) > 0 && request["messages"] == nil)
 }
 
 // contentParts normalizes a system prompt or message content to a list of parts.
@@ -159,7 +173,10 @@ func messageFromParts(role string, parts []any) Message {
 		if kind := o["type"]; kind == "tool_use" || kind == "tool_result" || kind == "thinking" {
 			texts, found = append(texts, jsonString(firstNonNil(o["input"], o["content"], o["thinking"]))), true
 		}
-		m.Opaque = m.Opaque || !found
+		if !found {
+			m.OnlyImages = isImage(o) && (m.OnlyImages || !m.Opaque)
+			m.Opaque = true
+		}
 	}
 	// A message with text next to a tool result keeps its original role.
 	if slices.ContainsFunc(parts, func(part any) bool { return valueAt(part, "text") != nil }) {
@@ -171,19 +188,32 @@ func messageFromParts(role string, parts []any) Message {
 	return m
 }
 
+// isImage reports whether a content part in any format is an image.
+func isImage(part Object) bool {
+	if kind := part["type"]; kind != nil {
+		return kind == "image" || kind == "image_url" || kind == "input_image"
+	}
+	if len(part) != 1 {
+		return false
+	}
+	media := firstNonNil(part["inlineData"], part["inline_data"], part["fileData"], part["file_data"])
+	mediaType := text(firstNonNil(valueAt(media, "mimeType"), valueAt(media, "mime_type")))
+	return part["image"] != nil || strings.HasPrefix(mediaType, "image/")
+}
+
 // Decorate adds messages before and after those of a chat request. It returns false if the request has
 // no messages.
 func Decorate(format string, request Object, before, after []Prompt) bool {
 	layout, isNative := nativeLayouts[format]
 	if !isNative {
 		key, old := "messages", list(request["messages"])
-		if request["input"] != nil {
+		if hasInput(request) {
 			if old != nil {
 				return false // with both input and messages, one would remain undecorated
 			}
 			key, old = "input", inputItems(request)
 		}
-		if len(old) == 0 {
+		if len(old) == 0 && !continuesResponse(request) {
 			return false
 		}
 		wrap := func(p Prompt) (any, bool) { return Object{"role": p.Role, "content": p.Content}, true }

@@ -15,6 +15,8 @@ import (
 type Stream struct {
 	// Usage is the token usage that the provider has reported so far.
 	Usage Usage
+	// BackgroundID is the ID of the response if it runs in the background, or "".
+	BackgroundID string
 	// Broken counts the events that could not be parsed.
 	Broken int
 	// Err is the error that ended the stream: io.EOF at its end, and nil before that.

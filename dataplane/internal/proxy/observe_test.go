@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/netip"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -92,6 +93,9 @@ func TestEveryDenialInLogOnlyMode(t *testing.T) {
 				for _, p := range protocolsOf(plugin, &d) {
 					if p.kind == "websocket" && d.Denied.Body != "" {
 						continue
+					}
+					if d.With["ai-proxy"] != "" && slices.Contains(d.Refuses, p.kind) {
+						continue // the proxy refuses the protocol
 					}
 					g.serveShape(routeShapes[0], p, setup, nil)
 					for range 2 {

@@ -19,7 +19,7 @@ func (r *request) setDestination(x *pdk.Exchange, a *attempt, identity *llm.Iden
 	if err != nil {
 		return err
 	}
-	if a.url, err = a.URL(urlpath.Escape(x.Request.Path), region); err != nil {
+	if a.url, err = a.URL(urlpath.Escape(r.path), region); err != nil {
 		return err
 	}
 	query, add := r.removeClientCredentials(x, a, r.query), a.Arguments()
@@ -45,6 +45,12 @@ func (r *request) setDestination(x *pdk.Exchange, a *attempt, identity *llm.Iden
 		}
 		a.setHeader("Accept-Encoding", encodings)
 		a.buffer = !a.Stream
+	}
+	if r.tagsIDs(a) {
+		a.buffer = !a.Stream
+	}
+	if r.tagsIDs(a) || r.affinity.searches() {
+		a.setHeader("Accept-Encoding", "identity")
 	}
 	fields, err := identity.Fields(x.Upstream.Method, a.url, a.body, region)
 	a.headers = append(a.headers, fields...)

@@ -33,6 +33,7 @@ type attempt struct {
 	succeeded, counted bool
 	usage              llm.Usage
 	responseModel      string
+	backgroundID       string // see llm.Result
 	response           []byte
 	stream             *llm.Stream
 	span               *llm.Span
@@ -66,7 +67,7 @@ func (r *request) prepareAttempt(x *pdk.Exchange, lease *balancer.Lease) (*attem
 	if err := r.encodeBody(x, a); err != nil {
 		return nil, err
 	}
-	if r.meter != nil && !r.meter.Admit(x, a.Target()) {
+	if r.meter != nil && r.operation.HasPrompt() && !r.meter.Admit(x, a.Target()) {
 		return nil, errOverBudget
 	}
 	return a, r.setDestination(x, a, t.identity)

@@ -73,6 +73,11 @@ func (r *request) enableFailover(x *pdk.Exchange) {
 // Next implements pdk.Failover. The criteria work as in nginx's proxy_next_upstream.
 func (r *request) Next(x *pdk.Exchange, result pdk.Attempt) func(*pdk.Exchange) {
 	b, previous, status := r.Balancing, r.current, x.Response.Status
+	if result.Fault == 0 && result.Replayable && r.affinity.searches() && lacksObject(x) {
+		previous.lease.Report(false)
+		r.ruleOutAccount()
+		return r.nextAttempt(x, strconv.Itoa(status))
+	}
 	if result.Fault == 0 && b.lists(failoverCriterion(0, statusOverloaded)) && previous.startsOverloaded(x) {
 		status = statusOverloaded
 	}
@@ -86,6 +91,18 @@ func (r *request) Next(x *pdk.Exchange, result pdk.Attempt) func(*pdk.Exchange) 
 	if !listed || !repeatable || !result.Replayable || r.retries >= b.Retries {
 		return nil
 	}
+	redirect := r.nextAttempt(x, strings.TrimPrefix(outcome, "http_"))
+	if redirect != nil {
+		r.log.Warn("failing over to another model", "request_id", strings.Clone(x.ID), "reason", outcome, "from_target", previous.lease.Index, "to_target", r.current.lease.Index)
+		r.retries++
+	}
+	return redirect
+}
+
+// nextAttempt ends the current attempt with errorType, and returns a function that applies the next one.
+// It returns nil if no target accepts the request.
+func (r *request) nextAttempt(x *pdk.Exchange, errorType string) func(*pdk.Exchange) {
+	previous := r.current
 	defer x.ReleaseTemporary()
 	if r.bodyErr == nil {
 		if r.body, _ = llm.DecodeOrdered(x, r.contentType, r.raw); x.Overloaded() != nil { // the body decoded successfully before, so the only possible error is an exhausted memory budget
@@ -100,10 +117,8 @@ func (r *request) Next(x *pdk.Exchange, result pdk.Attempt) func(*pdk.Exchange) 
 			return nil // return the last failure, which is more useful to the client than the pick error
 		}
 	}
-	r.log.Warn("failing over to another model", "request_id", strings.Clone(x.ID), "reason", outcome, "from_target", previous.lease.Index, "to_target", next.lease.Index)
 	previous.lease.Release()
-	previous.span.End(x, previous.url, llm.Usage{}, nil, strings.TrimPrefix(outcome, "http_"))
-	r.retries++
+	previous.span.End(x, previous.url, llm.Usage{}, nil, errorType)
 	r.current = next
 	return func(x *pdk.Exchange) {
 		next.rewriteRequest(x, previous)

@@ -16,19 +16,31 @@ func (a *attempt) startsOverloaded(x *pdk.Exchange) bool {
 	if !a.Stream || a.Model.Provider != llm.Anthropic || x.Response.Status != 200 {
 		return false
 	}
-	const maxErrorEventBytes = 1024
-	errorEvent, start := []byte("event: error"), x.Response.Buffered
-	if from := x.Response.Body; from != nil {
-		body := &peekedBody{WrappedBody: pdk.WrappedBody{Body: from}}
-		start = make([]byte, 0, maxErrorEventBytes)
-		for body.err == nil && len(start) < cap(start) && bytes.HasPrefix(errorEvent, start[:min(len(start), len(errorEvent))]) && !bytes.Contains(start, []byte("\n\n")) {
-			var n int
-			n, body.err = from.Read(start[len(start):cap(start)])
-			start = start[:len(start)+n]
-		}
-		body.start, x.Response.Body = start, body
-	}
+	errorEvent := []byte("event: error")
+	start := peekResponse(x, func(start []byte) bool {
+		return bytes.HasPrefix(errorEvent, start[:min(len(start), len(errorEvent))]) && !bytes.Contains(start, []byte("\n\n"))
+	})
 	return bytes.HasPrefix(start, errorEvent) && bytes.Contains(start, []byte(`"overloaded_error"`))
+}
+
+// peekResponse reads the start of the response body while needsMore returns true, and leaves it to be
+// read again.
+func peekResponse(x *pdk.Exchange, needsMore func(start []byte) bool) []byte {
+	const maxBytes = 1024
+	from := x.Response.Body
+	if from == nil {
+		return x.Response.Buffered
+	}
+	body := &peekedBody{WrappedBody: pdk.WrappedBody{Body: from}}
+	start := make([]byte, 0, maxBytes)
+	for body.err == nil && len(start) < cap(start) && needsMore(start) {
+		var n int
+		n, body.err = from.Read(start[len(start):cap(start)])
+		start = start[:len(start)+n]
+	}
+	body.start = start
+	x.Response.Body = body
+	return start
 }
 
 // peekedBody returns the bytes and the error that were read ahead, and then the rest of a body.

@@ -34,6 +34,8 @@ type Target struct {
 	Weight int `json:"weight"`
 
 	identity *llm.Identity
+	// account is the tag of the target's provider account.
+	account string
 }
 
 type proxy struct {
@@ -66,6 +68,7 @@ func New(env pdk.Env, o Options) (pdk.Phases, error) {
 		return pdk.Phases{}, err
 	}
 	p.findCredentialNames()
+	p.nameAccounts()
 	p.slot = env.Slot()
 	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter, SkipsCacheHits: true, Log: p.logPhase}, nil
 }
@@ -73,7 +76,9 @@ func New(env pdk.Env, o Options) (pdk.Phases, error) {
 // request is a client's request, kept unchanged for every attempt.
 type request struct {
 	*proxy
-	meter llm.Meter
+	meter     llm.Meter
+	operation llm.Operation
+	affinity  affinity
 
 	// body is the decoded request body. It is set only while an attempt is being prepared.
 	// raw is the encoded body. It is kept afterwards only if a failover is possible.
@@ -81,6 +86,7 @@ type request struct {
 	bodyErr     error
 	raw         []byte
 	contentType string
+	path        string // without an account tag
 	query       string
 	model       string
 	stream      bool
@@ -102,10 +108,13 @@ type request struct {
 }
 
 func (p *proxy) access(x *pdk.Exchange) error {
-	if x.Request.OpensWebSocket() {
+	operation := llm.Classify(x)
+	if operation == llm.OpTunnel {
 		return llm.RefuseWebSocket(x, p.LLMFormat)
 	}
 	r := &request{proxy: p, meter: llm.MeterOf(x), gzip: acceptsGzip(x), query: x.Upstream.RawQuery, contentType: x.Request.Header.Get("Content-Type")}
+	r.operation = operation
+	r.path = x.Request.Path
 	if r.modelID, r.listsModels = p.modelsRequest(x); r.listsModels {
 		if models := p.configuredModels(x); len(models) > 0 {
 			return p.serveModels(x, models, r.modelID)
@@ -113,6 +122,7 @@ func (p *proxy) access(x *pdk.Exchange) error {
 	}
 	r.body, r.bodyErr = llm.DecodeBodyOrdered(x, p.MaxRequestBodySize)
 	r.raw = x.Request.Buffered
+	r.removeTag()
 	r.model, r.stream = llm.RequestedModel(p.LLMFormat, x, r.body)
 	if p.Balancing != nil {
 		r.enableFailover(x)
@@ -142,7 +152,8 @@ func (p *proxy) access(x *pdk.Exchange) error {
 func (r *request) releaseBodies(x *pdk.Exchange) error {
 	a := r.current
 	a.body = nil
-	if r.Balancing == nil || r.retries >= r.Balancing.Retries {
+	mayRetry := r.Balancing != nil && r.retries < r.Balancing.Retries
+	if !mayRetry && !r.affinity.searches() {
 		r.raw = nil
 	}
 	if !a.Logging.LogPayloads {

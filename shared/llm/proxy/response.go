@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"compress/gzip"
@@ -95,19 +96,23 @@ func (r *request) streamResponse(x *pdk.Exchange) {
 		out.Header.Del("Content-Encoding")
 		out.Header.Set("Content-Type", "text/event-stream")
 	}
+	body := pdk.Body(a.stream)
+	if r.tagsIDs(a) && !out.Header.Has("Content-Encoding") {
+		body = &streamTagger{request: r, x: x, from: bufio.NewReader(body)}
+	}
 	if out.Body == nil { // another plugin has already buffered the body
-		out.Buffered, _ = x.ReadAll(a.stream, -1, 0) // on error, the client gets a stream without the [DONE] event
+		out.Buffered, _ = x.ReadAll(body, -1, 0) // on error, the client gets a stream without the [DONE] event
 		out.ContentLength = int64(len(out.Buffered))
 		return
 	}
-	out.Body, out.ContentLength = a.stream, -1
+	out.Body, out.ContentLength = body, -1
 }
 
 // processBufferedResponse translates a complete response and counts its tokens.
 func (r *request) processBufferedResponse(x *pdk.Exchange) error {
 	a, out := r.current, &x.Response
 	body, err := llm.InflateFor(x, out.Buffered, out.Header.Get("Content-Encoding"))
-	if a.translate || a.CountTokens {
+	if a.translate || a.CountTokens || r.tagsIDs(a) {
 		_ = llm.ReserveResponse(x, body) // Overloaded, below, reports a failed reservation
 	}
 	if err := x.Overloaded(); err != nil {
@@ -151,6 +156,12 @@ func (r *request) processBufferedResponse(x *pdk.Exchange) error {
 			a.usage = usageInHeaders(&out.Header)
 		}
 		a.span.SetResponse(billed)
+	}
+	if r.meter != nil && !a.Translated() {
+		a.backgroundID = backgroundID(billed)
+	}
+	if a.succeeded && r.tagsIDs(a) {
+		body = r.addTags(body)
 	}
 	r.recordUsage(x, true)
 	out.Header.Del("Content-Encoding")

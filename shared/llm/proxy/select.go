@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/llm"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -37,11 +38,14 @@ func (r *request) selectTargets(x *pdk.Exchange) error {
 	case r.model != "":
 		slices.Sort(choices)
 		return errors.New("cannot use own model - must be: " + strings.Join(slices.Compact(choices), ", "))
+	case others != nil && r.operation == llm.OpManage: // a target with an alias may have stored the object
+		r.tiers = [2][]int{others, slices.DeleteFunc(all, func(i int) bool { return r.Targets[i].Model.Alias == "" })}
 	case others != nil:
 		r.tiers[0] = others
 	default:
 		r.tiers[0] = all
 	}
+	r.selectAccount()
 	r.untried = r.tiers
 	return nil
 }

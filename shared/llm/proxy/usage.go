@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"cmp"
+	"encoding/json"
 	"strconv"
 	"strings"
 	"time"
@@ -24,8 +25,15 @@ func (r *request) recordUsage(x *pdk.Exchange, finished bool) {
 	defer a.endSpan(x)
 	if a.stream != nil {
 		a.usage, a.responseModel = a.stream.Usage, a.stream.Model()
+		a.backgroundID = a.stream.BackgroundID
+	}
+	if a.usage == (llm.Usage{}) {
+		a.backgroundID = "" // the response is still running
 	}
 	if a.Free() || !a.Translated() && x.Upstream.Method != "POST" {
+		if a.backgroundID != "" && r.meter != nil {
+			r.meter.Record(x, a.result())
+		}
 		a.usage = llm.Usage{} // fetching a stored response consumes no tokens, although it includes the original usage
 		return
 	}
@@ -35,7 +43,7 @@ func (r *request) recordUsage(x *pdk.Exchange, finished bool) {
 	if !a.succeeded {
 		return
 	}
-	result := llm.Result{Target: a.Target(), Usage: a.usage, Cost: a.Cost(a.usage)}
+	result := a.result()
 	if r.meter != nil {
 		r.meter.Record(x, result)
 	}
@@ -46,6 +54,26 @@ func (r *request) recordUsage(x *pdk.Exchange, finished bool) {
 	case finished:
 		a.lease.Observe(r.Balancing.measureCall(result, time.Since(a.start)))
 	}
+}
+
+func (a *attempt) result() llm.Result {
+	target := a.Target()
+	if a.Free() && a.responseModel != "" && target.Model == "" { // a request for a stored response names no model
+		target.Model = a.responseModel
+	}
+	return llm.Result{Target: target, Usage: a.usage, Cost: a.Cost(a.usage), BackgroundID: a.backgroundID}
+}
+
+// backgroundID returns the ID of a response that runs in the background, or "".
+func backgroundID(body []byte) string {
+	var response struct {
+		ID         string `json:"id"`
+		Background bool   `json:"background"`
+	}
+	if err := json.Unmarshal(body, &response); err != nil || !response.Background {
+		return ""
+	}
+	return response.ID
 }
 
 // usageInHeaders returns the token counts in the response headers of Bedrock's InvokeModel.

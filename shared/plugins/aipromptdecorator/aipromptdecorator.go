@@ -53,16 +53,10 @@ type config struct {
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	c.MaxRequestBodySize = llm.BodyLimit(env, c.MaxRequestBodySize)
-	return pdk.Phases{Access: c.access}, nil
+	return pdk.Phases{Access: llm.WithPrompt(c.LLMFormat, c.access)}, nil
 }
 
 func (c *config) access(x *pdk.Exchange) error {
-	if x.Request.OpensWebSocket() {
-		return llm.RefuseWebSocket(x, c.LLMFormat)
-	}
-	if _, ok := llm.ModelsRequest(x); ok {
-		return nil
-	}
 	request, err := llm.DecodeBodyOrdered(x, c.MaxRequestBodySize)
 	if err != nil {
 		return llm.RefuseAs(x, c.LLMFormat, 400, err.Error())

@@ -75,7 +75,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p := &plugin{config: c, log: env.Logger()}
 	p.MaxRequestBodySize = llm.BodyLimit(env, c.MaxRequestBodySize)
 	p.allow, p.deny = p.compilePatterns(c.AllowPatterns), p.compilePatterns(c.DenyPatterns)
-	return pdk.Phases{Access: p.access}, nil
+	return pdk.Phases{Access: llm.WithPrompt(c.LLMFormat, p.access)}, nil
 }
 
 func (p *plugin) compilePatterns(list []string) []*schema.Regex {
@@ -92,12 +92,6 @@ func (p *plugin) compilePatterns(list []string) []*schema.Regex {
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
-	if x.Request.OpensWebSocket() {
-		return llm.RefuseWebSocket(x, p.LLMFormat)
-	}
-	if _, ok := llm.ModelsRequest(x); ok {
-		return nil
-	}
 	request, err := llm.DecodeBody(x, p.MaxRequestBodySize)
 	if err != nil {
 		return llm.RefuseAs(x, p.LLMFormat, 400, err.Error())
@@ -151,13 +145,19 @@ func (p *plugin) promptText(request llm.Object) (text string, ok bool) {
 		return "", false
 	}
 	var out strings.Builder
+	hasImages := false
 	for i := len(messages) - 1; i >= 0; i-- {
 		m := &messages[i]
 		if m.Role != "user" && !p.MatchAllRoles {
 			continue
 		}
-		if m.Opaque {
+		skipsImages := m.OnlyImages && len(p.allow) == 0 // no pattern can allow an image
+		if m.Opaque && !skipsImages {
 			return "", false
+		}
+		hasImages = hasImages || skipsImages
+		if skipsImages && m.Text == "" {
+			continue
 		}
 		out.WriteString(m.Text)
 		if p.AllowAllConversationHistory {
@@ -165,7 +165,7 @@ func (p *plugin) promptText(request llm.Object) (text string, ok bool) {
 		}
 		out.WriteByte(' ')
 	}
-	return out.String(), true
+	return out.String(), out.Len() > 0 || !hasImages
 }
 
 // matchesAny reports whether any pattern matches text. valid is false if an invalid pattern comes

@@ -56,16 +56,10 @@ type config struct {
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	c.MaxRequestBodySize = llm.BodyLimit(env, c.MaxRequestBodySize)
-	return pdk.Phases{Access: c.access}, nil
+	return pdk.Phases{Access: llm.WithPrompt(llm.OpenAI, c.access)}, nil
 }
 
 func (c *config) access(x *pdk.Exchange) error {
-	if x.Request.OpensWebSocket() {
-		return llm.RefuseWebSocket(x, llm.OpenAI)
-	}
-	if _, ok := llm.ModelsRequest(x); ok {
-		return nil
-	}
 	refuse := func(message string) error { return llm.Refuse(x, 400, message) }
 	raw, err := llm.ReadBody(x, c.MaxRequestBodySize)
 	if err != nil {

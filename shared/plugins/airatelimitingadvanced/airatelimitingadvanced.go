@@ -12,11 +12,12 @@ import (
 
 // Plugin is the ai-rate-limiting-advanced plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "ai-rate-limiting-advanced",
-	Priority: 905,
-	Role:     pdk.RolePolicy,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
+	Name:        "ai-rate-limiting-advanced",
+	Priority:    905,
+	Role:        pdk.RolePolicy,
+	OnlyRefuses: true,
+	Schema:      pluginSchema,
+	Build:       pdk.Build(build),
 }
 
 type config struct {
@@ -34,6 +35,7 @@ type plugin struct {
 	rules    []*rule
 	identity counter.Identity
 	store    counter.Store
+	logOnly  bool
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
@@ -44,7 +46,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if err != nil {
 		return pdk.Phases{}, err
 	}
-	p := &plugin{config: c, rules: rules}
+	p := &plugin{config: c, rules: rules, logOnly: pdk.IsLogOnly(env)}
 	p.store, p.identity = c.Open(env, "ai-ratelimit")
 	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
 }
@@ -62,13 +64,27 @@ func (p *plugin) access(x *pdk.Exchange) error {
 			m.candidates = append(m.candidates, budget{rule: r, key: key})
 		}
 	}
-	llm.SetMeter(x, m)
+	all, ok := llm.MeterOf(x).(*meters)
+	if !ok {
+		all = &meters{}
+		llm.SetMeter(x, all)
+	}
+	if p.logOnly {
+		all.logOnly = m
+	} else {
+		all.enforcing = m
+	}
 	return nil
 }
 
 func (p *plugin) headerFilter(x *pdk.Exchange) error {
-	if m, ok := llm.MeterOf(x).(*meter); ok && !p.HideClientHeaders {
-		m.setHeaders(x)
+	m, ok := llm.MeterOf(x).(*meters)
+	switch {
+	case !ok:
+	case p.logOnly && m.wouldRefuse: // the host records and undoes a refusal only in the plugin's own phases
+		return m.logOnly.Reject(x)
+	case !p.logOnly && m.enforcing != nil && !p.HideClientHeaders:
+		m.enforcing.setHeaders(x)
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (b budget) retryAfter() (seconds int64) {
 	return seconds
 }
 
-// meter is the llm.Meter of one request.
+// meter applies one config to one request.
 type meter struct {
 	*plugin
 	// candidates are the budgets whose request conditions match. Their provider and model conditions
@@ -89,7 +89,28 @@ func (m *meter) Reject(x *pdk.Exchange) error {
 	return x.Exit(int(m.ErrorCode), m.ErrorMessage+strings.Join(names, ", "))
 }
 
+// chargedResponses remembers a background response for one to two days.
+var chargedResponses = []counter.Limit{counter.Every(24*60*60, 1, true)}
+
+// markCharged notes in the counters that a background response is charged, and reports whether it was
+// already.
+func (m *meter) markCharged(x *pdk.Exchange, id string) (already bool) {
+	u := counter.NewUsage(counter.Join(x, "background", id), chargedResponses, time.Now())
+	defer u.Release()
+	_ = m.store.Read(u) // on error, the store falls back to local counters
+	already = u.Windows[0].Used() > 0
+	u.Windows[0].Amount = 1
+	m.store.Add(u)
+	return already
+}
+
 func (m *meter) Record(x *pdk.Exchange, r llm.Result) {
+	if r.BackgroundID != "" {
+		already := m.markCharged(x, r.BackgroundID)
+		if already {
+			return
+		}
+	}
 	for _, b := range m.matchingBudgets(x, r.Target) {
 		u := counter.NewUsage(b.key, b.limits, time.Now()) // use the current time, because a stream may end in a later window than it began in
 		for i := range u.Windows {
