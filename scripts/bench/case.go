@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"net/http"
 	"strconv"
 	"strings"
 )
@@ -56,6 +57,13 @@ type testCase struct {
 	// wantHeader and wantBody must appear in each response.
 	authenticates, logs  bool
 	wantHeader, wantBody string
+}
+
+func (c testCase) method() string {
+	if c.body != "" {
+		return http.MethodPost
+	}
+	return http.MethodGet
 }
 
 const (

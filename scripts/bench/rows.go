@@ -43,7 +43,7 @@ return Handler
 
 // cases returns the rows of the main table.
 func (s *stack) cases() []testCase {
-	rows := slices.Concat(s.pluginRows(), s.trafficRows())
+	rows := slices.Concat(s.pluginRows(), s.trafficRows(), s.mcpRows())
 	for i := range rows {
 		if c := &rows[i]; c.proxy == "" {
 			c.proxy = sluice
@@ -135,6 +135,26 @@ func (s *stack) trafficRows() []testCase {
 		{id: "handshake", base: "nginx-handshake", name: "a new TLS connection per request", tls: true, reconnect: true, config: bare},
 		{id: "nginx-conns", name: "5,000 connections", proxy: nginx, connections: 5000},
 		{id: "conns", base: "nginx-conns", name: "5,000 connections", connections: 5000, config: bare, target: 1.15},
+	}
+}
+
+// mcpRows compares a tool call that passes an ACL with the same POST on a plain route. The cost includes
+// key-auth, because the ACL allows only one consumer.
+func (s *stack) mcpRows() []testCase {
+	const (
+		plugins = `"plugins":[{"name":"key-auth"},
+  {"name":"ai-mcp-proxy","config":{"mode":"passthrough-listener","default_acl":[{"allow":["c0"]}]}}],`
+		call = `{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"search","arguments":{"query":"water bottle","limit":10},` +
+			`"_meta":{"io.modelcontextprotocol/protocolVersion":"2026-07-28","io.modelcontextprotocol/clientCapabilities":{},` +
+			`"io.modelcontextprotocol/clientInfo":{"name":"bench","version":"1.0.0"}}}}`
+	)
+	headers := []string{"Content-Type: application/json", "MCP-Protocol-Version: 2026-07-28", "Mcp-Method: tools/call", "Mcp-Name: search"}
+	return []testCase{
+		{id: "post", name: "an MCP tool call, no plugins", config: s.declarativeConfig("", 1, 1), keys: 1, headers: headers, body: call},
+		{
+			id: "mcp", base: "post", name: "key-auth and ai-mcp-proxy, passthrough with an ACL", config: s.declarativeConfig(plugins, 1, 1),
+			keys: 1, headers: headers, body: call, target: 1.5,
+		},
 	}
 }
 

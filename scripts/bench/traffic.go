@@ -45,6 +45,9 @@ func (s *stack) requestHeaders(c testCase, n int) []string {
 	if c.keys > 0 {
 		lines = append(lines, "apikey: key-"+strconv.Itoa(n%c.keys))
 	}
+	if c.body != "" {
+		lines = append(lines, "Content-Length: "+strconv.Itoa(len(c.body)))
+	}
 	return lines
 }
 
@@ -53,9 +56,9 @@ func (s *stack) requestURL(c testCase, n int) string {
 }
 
 // requestAfterPrefix returns the raw text of the nth request, from the end of the route's path prefix
-// to the end of the headers.
+// to the end of the body.
 func (s *stack) requestAfterPrefix(c testCase, n int) string {
-	return c.path + " HTTP/1.1\r\nHost: api.example.com\r\n" + strings.Join(s.requestHeaders(c, n), "\r\n") + "\r\n\r\n"
+	return c.path + " HTTP/1.1\r\nHost: api.example.com\r\n" + strings.Join(s.requestHeaders(c, n), "\r\n") + "\r\n\r\n" + c.body
 }
 
 // rotationScript returns a wrk script that cycles through the routes and tokens of a test case.
@@ -66,8 +69,8 @@ func (s *stack) rotationScript(c testCase) string {
 	for n := range tokenCount {
 		fmt.Fprintf(&b, "%q,\n", s.requestAfterPrefix(c, n))
 	}
-	fmt.Fprintf(&b, "}\nfunction request()\n  n = n + 1\n  return 'GET /r' .. n * %d %% %d * %d .. rest[n %% #rest + 1]\nend\n",
-		routeStep, max(1, c.routes), max(1, c.routeGap))
+	fmt.Fprintf(&b, "}\nfunction request()\n  n = n + 1\n  return '%s /r' .. n * %d %% %d * %d .. rest[n %% #rest + 1]\nend\n",
+		c.method(), routeStep, max(1, c.routes), max(1, c.routeGap))
 	return b.String()
 }
 
@@ -90,7 +93,7 @@ func (s *stack) newRowClient(c testCase) *rowClient {
 
 func (r *rowClient) send(ctx context.Context) error {
 	s, c, n := r.stack, r.row, int(r.sent.Add(1))
-	request, err := newRequest(ctx, http.MethodGet, s.requestURL(c, n), "", s.requestHeaders(c, n))
+	request, err := newRequest(ctx, c.method(), s.requestURL(c, n), c.body, s.requestHeaders(c, n))
 	if err != nil {
 		return err
 	}
