@@ -12,7 +12,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/apispec"
 	"github.com/sluice-gateway/sluice/shared/command"
-	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 )
 
@@ -26,6 +25,7 @@ x-kong-* extensions add plugins and defaults. A $ref to another file or a URL is
 		Flags: func(f *flag.FlagSet) {
 			f.Bool("validate", false, "refuse requests that do not match the document")
 			f.Bool("mock", false, "respond with the document's examples instead of calling its servers")
+			f.Bool("mcp", false, "also serve the operations as MCP tools, at /TITLE-mcp")
 			f.String("server", "", "`URL` of the upstream, instead of the document's servers")
 			f.Var(new(repeatedFlag), "select-tag", "`TAG` that limits apply to this API's entities; repeatable")
 			f.Bool("json", false, "write JSON")
@@ -54,12 +54,9 @@ func (o Options) importOpenAPI(c *command.Invocation) error {
 	}
 	registry := cmp.Or(o.Registry, plugins.Bundled())
 	config, warnings, err := apispec.Convert(document, apispec.Options{
-		Server: c.Flag("server"), Validate: c.Bool("validate"), Mock: c.Bool("mock"),
+		Server: c.Flag("server"), Validate: c.Bool("validate"), Mock: c.Bool("mock"), MCP: c.Bool("mcp"),
 		SelectTags: strings.FieldsFunc(c.Flag("select-tag"), func(r rune) bool { return r == ',' || r == '\n' }),
-		Authenticates: func(name string) bool {
-			p := registry.ByName(name)
-			return p != nil && p.Role == pdk.RoleAuthentication
-		},
+		Plugin:     registry.ByName,
 	})
 	if err != nil {
 		return err

@@ -54,6 +54,7 @@ var howToSetups = map[string]func(h *howTo){
 	"websockets":           func(h *howTo) { testkit.Program(h.t, "node") },
 	// A minute could end between two requests.
 	"rate-limiting": func(h *howTo) { h.replace("config.minute=3", "config.year=3") },
+	"mcp-server":    func(h *howTo) { h.replace("[86400]", "[31536000]") },
 	"rate-limiting-advanced": func(h *howTo) {
 		h.replace("config.limit=3 -d config.window_size=60", "config.limit=3 -d config.window_size=31536000")
 	},

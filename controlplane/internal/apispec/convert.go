@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/getkin/kin-openapi/openapi3"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // Options configures Convert.
@@ -19,8 +21,10 @@ type Options struct {
 	SelectTags []string
 	// Validate and Mock add the plugins oas-validation and mocking to each service.
 	Validate, Mock bool
-	// Authenticates reports whether a plugin authenticates callers. It is required.
-	Authenticates func(plugin string) bool
+	// MCP adds a route that serves the operations as tools.
+	MCP bool
+	// Plugin returns the plugin with a name, or nil. It is required.
+	Plugin func(name string) *pdk.Plugin
 }
 
 // Extensions whose value is an object.
@@ -45,6 +49,8 @@ type converter struct {
 	warnings []string
 	// unprotected are the operations that declare security, but have no authentication plugin.
 	unprotected []string
+	// tools are those of the MCP route.
+	tools []any
 }
 
 // scope is what applies to the document, a path or an operation, including what it inherits.
@@ -63,6 +69,9 @@ type scope struct {
 // Convert returns a declarative configuration with a route for each operation. Names and extensions are
 // those of decK's openapi2kong.
 func Convert(d *Document, o Options) (config map[string]any, warnings []string, err error) {
+	if o.MCP && o.Plugin(mcpPlugin) == nil {
+		return nil, nil, fmt.Errorf("--mcp: this binary lacks the plugin %s", mcpPlugin)
+	}
 	c := &converter{o: o, document: d, spec: embed(withoutExtensions(d.root), "  "), out: object{"_format_version": "3.0"}, names: map[string]bool{}}
 	if len(o.SelectTags) > 0 {
 		c.out["_info"] = object{"select_tags": o.SelectTags}
@@ -82,6 +91,11 @@ func Convert(d *Document, o Options) (config map[string]any, warnings []string, 
 		}
 		if err := c.addRoute(top, paths[op.Path], op); err != nil {
 			return nil, nil, fmt.Errorf("%s %s: %w", op.Method, op.Path, err)
+		}
+	}
+	if o.MCP {
+		if err := c.addMCPRoute(top); err != nil {
+			return nil, nil, fmt.Errorf("--mcp: %w", err)
 		}
 	}
 	if n := len(c.unprotected); n > 0 {
@@ -107,6 +121,7 @@ func (c *converter) documentScope() (*scope, error) {
 		return nil, fmt.Errorf("x-kong-tags: expected a list, got %v", tags)
 	}
 	delete(extensions, "x-kong-tags")
+	delete(extensions, mcpOverride)
 	info, _ := c.document.root["info"].(object)
 	title, _ := info["title"].(string)
 	return c.newScope(outer, cmp.Or(givenName(extensions), slug(title, "-"), "api"), c.document.outline.Servers, extensions)
@@ -201,6 +216,13 @@ func (c *converter) add(owner object, kind string, entity object) {
 	}
 	list, _ := owner[kind].([]any)
 	owner[kind] = append(slices.Clip(list), entity) // the list may come from defaults that other entities share
+}
+
+func (c *converter) roleOf(plugin string) pdk.Role {
+	if p := c.o.Plugin(plugin); p != nil {
+		return p.Role
+	}
+	return pdk.RoleUndeclared
 }
 
 func (c *converter) warn(format string, args ...any) {

@@ -3,15 +3,18 @@ package apispec
 import (
 	"strings"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/plugins"
 )
 
 // convert returns the configuration as JSON followed by the warnings, or the error.
-func convert(text string) string {
+func convert(text string, o Options) string {
 	d, err := Read([]byte(text))
 	if err != nil {
 		return "error: " + err.Error()
 	}
-	config, warnings, err := Convert(d, Options{Authenticates: func(name string) bool { return name == "jwt" }})
+	o.Plugin = plugins.Bundled().ByName
+	config, warnings, err := Convert(d, o)
 	if err != nil {
 		return "error: " + err.Error()
 	}
@@ -46,7 +49,7 @@ func TestConvert(t *testing.T) {
 			`\"type\":[\"string\",\"null\"]`,
 		},
 	} {
-		if got := convert(tt.document); !strings.Contains(got, tt.want) {
+		if got := convert(tt.document, Options{}); !strings.Contains(got, tt.want) {
 			t.Errorf("convert(%q) = %s\nwant it to contain %s", tt.document, got, tt.want)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/urlpath"
 )
 
@@ -30,7 +31,11 @@ func (c *converter) addRoute(top, path *scope, op *Operation) error {
 	if id := slug(op.OperationID, "-"); id != "" && givenName(op.Extensions) == "" {
 		name = top.name + "_" + id
 	}
-	s, err := c.newScope(path, c.uniqueName("routes", name), *cmp.Or(op.Servers, new(openapi3.Servers)), op.Extensions)
+	extensions := maps.Clone(op.Extensions)
+	for _, key := range []string{toolExclude, toolName, toolDescription} {
+		delete(extensions, key)
+	}
+	s, err := c.newScope(path, c.uniqueName("routes", name), *cmp.Or(op.Servers, new(openapi3.Servers)), extensions)
 	if err != nil {
 		return err
 	}
@@ -56,6 +61,9 @@ func (c *converter) addRoute(top, path *scope, op *Operation) error {
 	c.add(service, "routes", route)
 	if c.isUnprotected(s, op) {
 		c.unprotected = append(c.unprotected, op.Method+" "+op.Path)
+	}
+	if c.o.MCP {
+		return c.addTool(op, route)
 	}
 	return nil
 }
@@ -127,7 +135,7 @@ func (c *converter) priority(op *Operation, pattern string, given any) (int, err
 // isUnprotected reports whether an operation requires credentials that no plugin checks.
 func (c *converter) isUnprotected(s *scope, op *Operation) bool {
 	for name, plugin := range s.plugins {
-		if c.o.Authenticates(name) && plugin["enabled"] != false {
+		if c.roleOf(name) == pdk.RoleAuthentication && plugin["enabled"] != false {
 			return false
 		}
 	}
