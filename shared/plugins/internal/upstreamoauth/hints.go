@@ -8,7 +8,7 @@ import (
 // Hints lays out the form of [Plugin].
 var Hints = schema.Hints{
 	Summary:  "Obtains an OAuth 2.0 token and sends it to the upstream.",
-	Category: layout.Authentication,
+	Category: layout.Security,
 	First:    layout.Paths("oauth.token_endpoint oauth.grant_type oauth.client_* oauth.username oauth.password oauth.scopes"),
 	Groups: []schema.FieldGroup{
 		layout.Group("Token requests", "oauth client"),
