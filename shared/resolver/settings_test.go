@@ -1,6 +1,7 @@
 package resolver
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -55,7 +56,7 @@ func TestResolverOptions(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(c.want, got, cmpopts.IgnoreFields(Options{}, "Logger", "Dial", "Now")); diff != "" {
+			if diff := cmp.Diff(c.want, got, cmpopts.IgnoreFields(Options{}, "Logger", "Dial", "Now"), cmpopts.EquateComparable(netip.Addr{})); diff != "" {
 				t.Errorf("(-want +got)\n%s", diff)
 			}
 		})
