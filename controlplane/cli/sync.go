@@ -54,22 +54,21 @@ connected data plane does not apply the revision.`,
 
 var dumpCommand = clientCommand(command.Command{
 	Name: "dump", Args: []string{"[FILE]"}, Summary: "write the configuration as a minimal file",
-	Help: `Writes to standard output, or to FILE, which must not exist. The output contains credentials.`,
-	Flags: func(f *flag.FlagSet) {
-		f.Var(new(repeatedFlag), "select-tag", "only entities with this `TAG`; repeatable")
-		addSyncFlags(f)
-	},
+	Help:  `Writes to standard output, or to FILE, which must not exist. The output contains credentials.`,
+	Flags: addSyncFlags,
 }, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
-	return newSync(c, client).Dump(ctx, c.Arg(0, "-"), *c.Flags.Lookup("select-tag").Value.(*repeatedFlag))
+	return newSync(c, client).Dump(ctx, c.Arg(0, "-"))
 })
 
 func addSyncFlags(f *flag.FlagSet) {
 	addWorkspaceFlag(f)
+	f.Var(new(repeatedFlag), "select-tag", "only entities with this `TAG`; repeatable")
 	f.Bool("json", false, "write JSON")
 }
 
 func newSync(c *command.Invocation, client *local.Client) ops.Sync {
-	return ops.Sync{Client: client, Paths: c.Args, JSON: c.Bool("json"), Out: c.Stdout, Messages: c.Stderr}
+	tags := *c.Flags.Lookup("select-tag").Value.(*repeatedFlag)
+	return ops.Sync{Client: client, Paths: c.Args, Tags: tags, JSON: c.Bool("json"), Out: c.Stdout, Messages: c.Stderr}
 }
 
 func runApply(ctx context.Context, c *command.Invocation, client *local.Client) (err error) {

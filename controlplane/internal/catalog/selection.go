@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/managed"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -65,6 +66,8 @@ func (r *selector) selectStored(ctx context.Context, k *kind) error {
 	case r.isMerge, k.local, k.schema.Runtime, whole && r.sync == nil:
 		return nil
 	case r.sync != nil && r.sync.WorkspaceOnly && !k.workspaceScoped:
+		return nil
+	case r.sync != nil && r.sync.KeepVaults && k.name == entity.Vaults.Kind():
 		return nil
 	case whole:
 		return r.selectWorkspace(ctx, k)

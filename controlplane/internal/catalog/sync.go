@@ -24,6 +24,8 @@ var ErrScopeChanged = errors.New("the configuration in this scope has changed si
 type Sync struct {
 	// WorkspaceOnly leaves global kinds, such as CA certificates, out of the default workspace.
 	WorkspaceOnly bool
+	// KeepVaults leaves vaults out, for a caller that may not change them.
+	KeepVaults bool
 	// Expect is the Fingerprint of an earlier preview, or "" for no precondition.
 	Expect string
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -25,6 +26,7 @@ type Files struct {
 	Workspace string
 
 	sources []*sourceFile
+	merged  schema.Object
 }
 
 // ListFiles replaces each folder among paths with the YAML and JSON files below it, except hidden ones.
@@ -104,8 +106,7 @@ func ReadFiles(ctx context.Context, paths []string, except ...string) (*Files, e
 }
 
 func mergeFiles(ctx context.Context, names []string) (*Files, error) {
-	files := &Files{}
-	merged := schema.Object{}
+	files := &Files{merged: schema.Object{}}
 	codec := spool.NewCodec()
 	for _, name := range names {
 		source := &sourceFile{name: name}
@@ -113,22 +114,52 @@ func mergeFiles(ctx context.Context, names []string) (*Files, error) {
 			return nil, source.locateSyntaxError(err)
 		}
 		files.sources = append(files.sources, source)
-		if key := files.merge(merged, source.top); key != "" {
+		if key := files.merge(source.top); key != "" {
 			return nil, fmt.Errorf("%s: %s differs from that of the earlier files; use them separately", source.position(strings.Split(key, ".")), key)
 		}
 	}
-	text, err := schema.EncodeJSON(merged)
-	files.JSON = EscapeTemplates(text)
-	files.Workspace = schema.GetString(merged, "_workspace")
-	return files, err
+	files.Workspace = schema.GetString(files.merged, "_workspace")
+	return files, files.encode()
 }
 
-// merge adds the top level of a file to merged. It returns the key that conflicts, if any.
-func (f *Files) merge(merged, top schema.Object) string {
+func (f *Files) encode() error {
+	text, err := schema.EncodeJSON(f.merged)
+	f.JSON = EscapeTemplates(text)
+	return err
+}
+
+// SelectTags sets _info.select_tags, unless the files have other ones.
+func (f *Files) SelectTags(tags []string) error {
+	list := make([]any, len(tags))
+	for i, tag := range tags {
+		list[i] = tag
+	}
+	if key := mergeTop(f.merged, schema.Object{"_info": schema.Object{"select_tags": list}}); key != "" {
+		return errors.New(f.Locate(key + ": differs from --select-tag"))
+	}
+	return f.encode()
+}
+
+// HasList reports whether the document has a list of entities, even an empty one.
+func (f *Files) HasList() bool {
+	for key, v := range f.merged {
+		if _, isList := v.([]any); isList && !strings.HasPrefix(key, "_") {
+			return true
+		}
+	}
+	return false
+}
+
+// merge adds the top level of a file to the document. It returns the key that conflicts, if any.
+func (f *Files) merge(top schema.Object) string {
 	// A file must not inherit _transform, which says whether its passwords are hashed.
 	if (top["_transform"] == false) != (f.sources[0].top["_transform"] == false) {
 		return "_transform"
 	}
+	return mergeTop(f.merged, top)
+}
+
+func mergeTop(merged, top schema.Object) string {
 	for _, key := range sortedKeys(top) {
 		v := top[key]
 		list, isList := v.([]any)
@@ -143,7 +174,7 @@ func (f *Files) merge(merged, top schema.Object) string {
 			merged[key] = append(earlier, list...)
 		case isSection && wasSection:
 			for _, name := range sortedKeys(section) {
-				if base[name] != nil && !reflect.DeepEqual(base[name], section[name]) {
+				if base[name] != nil && !agree(key+"."+name, base[name], section[name]) {
 					return key + "." + name
 				}
 			}
@@ -153,6 +184,34 @@ func (f *Files) merge(merged, top schema.Object) string {
 		}
 	}
 	return ""
+}
+
+// agree reports whether two files' values at a path can be merged.
+func agree(path string, a, b any) bool {
+	x, isList := a.([]any)
+	y, _ := b.([]any)
+	if isList && path == "_info.select_tags" {
+		return maps.Equal(tagSet(x), tagSet(y))
+	}
+	earlier, wasObject := a.(schema.Object)
+	later, isObject := b.(schema.Object)
+	if !wasObject || !isObject || path != "_info.default_lookup_tags" {
+		return reflect.DeepEqual(a, b)
+	}
+	for kind, tags := range later {
+		if earlier[kind] != nil && !reflect.DeepEqual(earlier[kind], tags) {
+			return false
+		}
+	}
+	return true
+}
+
+func tagSet(tags []any) map[string]bool {
+	set := map[string]bool{}
+	for _, tag := range tags {
+		set[fmt.Sprint(tag)] = true
+	}
+	return set
 }
 
 func (s *sourceFile) read(ctx context.Context, codec *spool.Codec) error {

@@ -86,6 +86,7 @@ func (t *tracker) checkChanges(ctx context.Context) error {
 		}
 		if refused, ok := errors.AsType[*Error](err); ok {
 			refused.Action = c.action()
+			refused.Entity = in.describe(c)
 		}
 		if err != nil {
 			return err
@@ -145,6 +146,15 @@ func (t *tracker) newConfinement() (*confinement, error) {
 			in.vaults = append(in.vaults, v.Prefix)
 		}
 	})
+}
+
+// describe returns the value for Error.Entity.
+func (in *confinement) describe(c *change) string {
+	e, err := decode[entityIdentity](c.after)
+	if err != nil || e.Name == "" || e.Workspace != in.workspace {
+		return ""
+	}
+	return fmt.Sprintf("%s %q", c.kind, e.Name)
 }
 
 func (in *confinement) check(ctx context.Context, c *change) error {

@@ -34,7 +34,9 @@ type Sync struct {
 	Client *local.Client
 	// Paths are files and folders.
 	Paths []string
-	JSON  bool
+	// Tags selects the entities that have all of them, like _info.select_tags.
+	Tags []string
+	JSON bool
 	// Messages receives progress, warnings and questions.
 	Out, Messages io.Writer
 }
@@ -55,6 +57,9 @@ func (s Sync) preview(ctx context.Context) (*syncPlan, error) {
 	stop := s.showProgress("Reading the files", false)
 	files, err := declarative.ReadFiles(ctx, s.Paths)
 	stop()
+	if err == nil && len(s.Tags) > 0 {
+		err = files.SelectTags(s.Tags)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -73,6 +78,9 @@ func (s Sync) preview(ctx context.Context) (*syncPlan, error) {
 	err = errors.Join(json.Unmarshal(body, p), json.Unmarshal(body, &p.members))
 	if err != nil || p.Fingerprint == "" {
 		return nil, errNoSync
+	}
+	if p.Deleted > 0 && !files.HasList() {
+		return nil, errors.New(`the files list no entities, so everything in their scope would be deleted; to do that, add "services: []"`)
 	}
 	warnings := []string{}
 	for _, line := range header.Values(rest.HeaderWarning) {
@@ -116,11 +124,11 @@ func hasStatus(err error, statuses ...int) bool {
 	return ok && slices.Contains(statuses, refused.Status)
 }
 
-// Dump writes the entities that have all of the tags to a file, or to s.Out for "-".
-func (s Sync) Dump(ctx context.Context, file string, tags []string) error {
+// Dump writes the selected entities to a file, or to s.Out for "-".
+func (s Sync) Dump(ctx context.Context, file string) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	path := rest.PathSync + "?" + url.Values{"tags": tags}.Encode()
+	path := rest.PathSync + "?" + url.Values{"tags": s.Tags}.Encode()
 	var document json.RawMessage
 	stop := s.showProgress("Reading the configuration", false)
 	err := s.Client.Call(ctx, http.MethodGet, s.Client.InWorkspace(path), nil, &document)

@@ -85,6 +85,37 @@ func TestEditorSyncsItsWorkspace(t *testing.T) {
 	g.wantCommand("the-token-of-the-maker", "apply --yes "+changed, 1, "permissions to delete")
 }
 
+func TestTenantSyncsBesideAnOperatorsEntities(t *testing.T) {
+	g := startGateway(t, plugins.Bundled())
+	g.create(`/workspaces {"name":"team"}`, `/team/vaults {"name":"env","prefix":"given"}`, `/routes {"paths":["/taken"]}`)
+	editor := schema.GetString(g.mustWrite(http.MethodPost, "/admin-tokens", `{"name":"ci","role":"editor","workspace":"team"}`), "token")
+	file := g.configFile(ordersFile)
+
+	g.wantCommand(editor, "apply --yes "+file, 0, "0 to delete")
+	g.wantCommand(rootToken, "diff "+file, 0, "- delete vault")
+	g.wantCommand(editor, "diff "+g.configFile(ordersFile+"vaults: [{name: env, prefix: given}]"), 0, "No changes.")
+	g.wantCommand(editor, "diff "+g.configFile(ordersFile+"vaults: [{name: env, prefix: given, description: x}]"), 1, "permissions to update")
+	g.wantCommand(editor, "diff "+g.configFile(ordersFile+"plugins: [{name: http-log, config: {http_endpoint: '{vault://given/url}'}}]"), 0, "1 to create")
+	g.wantCommand(editor, "diff "+g.configFile(ordersFile+"routes: [{name: mine, paths: [/taken]}]"), 1, `; see routes "mine"`)
+}
+
+func TestApplyWithPartOfTheFiles(t *testing.T) {
+	g := startGateway(t, plugins.Bundled())
+	g.create(`/consumers {"username":"other"}`)
+	const version = "_format_version: '3.0'\n"
+	header := g.configFile(version + "_info: {select_tags: [a, b], default_lookup_tags: {routes: [x]}}")
+	reordered := g.configFile("_info: {select_tags: [b, a], default_lookup_tags: {services: [y]}}")
+	entities := g.configFile(version + "consumers: [{username: mine}]")
+
+	g.wantCommand(rootToken, "apply --yes "+header+" "+reordered+" "+entities, 0, "1 to create, 0 to update, 0 to delete")
+	g.wantCommand(rootToken, "diff --select-tag b --select-tag a "+entities, 0, "No changes.")
+	g.wantCommand(rootToken, "diff --select-tag a "+header, 1, "kong.yaml:2: _info.select_tags: differs")
+	g.wantCommand(rootToken, "diff "+header+" "+g.configFile("_info: {default_lookup_tags: {routes: [y]}}"), 1, "default_lookup_tags differs")
+	g.wantCommand(rootToken, "apply --yes "+header, 1, "list no entities")
+	g.wantCommand(rootToken, "apply --yes "+g.configFile(version+"services:"), 1, "list no entities")
+	g.wantCommand(rootToken, "apply --yes "+g.configFile(version+"services: []"), 0, "2 to delete")
+}
+
 func TestSyncPreconditionCoversOnlyItsScope(t *testing.T) {
 	g := startGateway(t, plugins.Bundled())
 	const document = `{"_format_version":"3.0","_info":{"select_tags":["a"]},"services":[{"name":"a","host":"h"}]}`

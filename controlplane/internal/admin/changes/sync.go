@@ -19,7 +19,7 @@ import (
 // beginSync makes the call's document a sync. A caller without a gateway-wide permission needs the actions
 // on every endpoint of the workspace, because a document stands for any of them.
 func beginSync(c *rest.Call, fingerprint string, actions ...access.Action) (*catalog.Sync, error) {
-	s := &catalog.Sync{WorkspaceOnly: c.Confined(), Expect: fingerprint}
+	s := &catalog.Sync{WorkspaceOnly: c.Confined(), KeepVaults: c.Confined(), Expect: fingerprint}
 	c.Ctx = catalog.WithSync(c.Ctx, s)
 	g := c.Caller.Grant
 	if g == nil {
@@ -87,6 +87,9 @@ func (a *API) syncConfig(c *rest.Call) (rest.Response, error) {
 func syncError(err error) error {
 	if errors.Is(err, catalog.ErrScopeChanged) {
 		return rest.NewError(http.StatusPreconditionFailed, catalog.ErrScopeChanged.Error())
+	}
+	if refused, ok := errors.AsType[*isolation.Error](err); ok && refused.Entity != "" {
+		refused.Reason += "; see " + refused.Entity
 	}
 	if invalid, ok := errors.AsType[*declarative.Error](err); ok {
 		body := invalid.Body().(schema.Object)
