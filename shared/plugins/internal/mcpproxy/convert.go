@@ -10,9 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"unicode/utf8"
-
-	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
@@ -159,7 +156,7 @@ func (r *request) convertResponse(t *tool, response *relay.Response) *callResult
 	if response.Status >= http.StatusMultipleChoices {
 		return failure(fmt.Sprintf("HTTP %d: %s", response.Status, response.Body))
 	}
-	result := newResult(r.contentOf(response.Header.Get("Content-Type"), response.Body))
+	result := newResult(r.contentsOf(response.Header.Get("Content-Type"), response.Body)...)
 	if t.output.Schema != nil {
 		if faults := t.output.ValidateBody(r.x, response.Body); faults != nil {
 			return failure("The call ran, but its response does not match the output schema: " + faults.String())
@@ -167,17 +164,4 @@ func (r *request) convertResponse(t *tool, response *relay.Response) *callResult
 		result.Structured = response.Body
 	}
 	return result
-}
-
-func (r *request) contentOf(contentType string, body []byte) mcp.Content {
-	switch media := mediaType(contentType); {
-	case strings.HasPrefix(media, "image/"):
-		return &mcp.ImageContent{MIMEType: media, Data: body}
-	case strings.HasPrefix(media, "audio/"):
-		return &mcp.AudioContent{MIMEType: media, Data: body}
-	case utf8.Valid(body), strings.HasPrefix(media, "text/"):
-		return &mcp.TextContent{Text: string(body)}
-	default:
-		return &mcp.EmbeddedResource{Resource: &mcp.ResourceContents{URI: "urn:sluice:response:" + r.x.ID, MIMEType: media, Blob: body}}
-	}
 }

@@ -81,7 +81,7 @@ func (p *plugin) track(x *pdk.Exchange, m mcprpc.Message) *request {
 
 // passThrough checks a request that the route's service will answer.
 func (p *plugin) passThrough(x *pdk.Exchange) error {
-	m, refusal := mcprpc.Read(x, p.MaxBody)
+	m, refusal := p.read(x)
 	if p.filtersResponse(x, m) || p.logsMessages() || p.Logging.Audits {
 		p.track(x, m)
 		x.Request.Header.Set("Accept-Encoding", "identity")
@@ -100,7 +100,7 @@ func (p *plugin) listen(x *pdk.Exchange) error {
 	if p.Mode == conversionListener && !p.isMCP(x) {
 		return nil
 	}
-	m, refusal := mcprpc.Read(x, p.MaxBody)
+	m, refusal := p.read(x)
 	r := p.track(x, m)
 	if refusal != nil {
 		return refusal.Exit(x, m, refusal.Text)
