@@ -90,7 +90,7 @@ bin/echo-basic:
 
 .PHONY: deps
 deps: ## Install the programs that integration tests and benchmarks need (as root on Debian; otherwise lists them)
-	@scripts/deps.sh
+	@scripts/deps.sh $(if $(filter mcp-test,$(MAKECMDGOALS)),--node22)
 
 # The binaries that end-to-end tests run. They embed the web UI if it has been built.
 .PHONY: test-binaries
@@ -181,6 +181,12 @@ chaos: test-binaries ## Inject random process and network faults for CHAOS_TIME,
 conformance: test-binaries bin/echo-basic ## Run the Gateway API conformance suite, or its TESTS (needs root)
 	@cd scripts/conformance
 	GOWORK=off go test -vet=off -v -parallel 8 -timeout 1h -run 'TestConformance$(if $(TESTS),/($(TESTS)))' -sluice-version '$(VERSION)'
+
+.PHONY: mcp-test
+mcp-test: test-binaries ## Run the official MCP conformance suite and TypeScript client (needs Node.js 22: make deps mcp-test)
+	@export MCP_SERVER='$(CURDIR)/$(tools)/mcp-server' PATH="/opt/sluice-deps/nodejs/bin:$$PATH"
+	go build -o "$$MCP_SERVER" github.com/modelcontextprotocol/go-sdk/conformance/everything-server
+	E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestOfficialMCP' -timeout 20m ./scripts/e2e
 
 .PHONY: kubernetes-howto-test
 kubernetes-howto-test: web test-binaries ## Run the commands of the Kubernetes how-tos in sandboxed clusters (needs root)

@@ -36,6 +36,7 @@ const provider = new Provider(`http://localhost:${port}`, {
   cookies: { keys: [secret] },
   claims: { openid: ['sub', 'groups'], email: ['email'] },
   findAccount: (_, id) => ({ accountId: id, claims: () => ({ sub: id, email: `${id}@example.test`, groups: { manager: groups, operator: ['/platform'] }[id] ?? [] }) }),
+  scopes: ['openid', 'offline_access', 'read'],
   pkce: { required: () => true },
   issueRefreshToken: () => true,
   rotateRefreshToken: true,
@@ -43,6 +44,7 @@ const provider = new Provider(`http://localhost:${port}`, {
   features: {
     clientCredentials: { enabled: true },
     introspection: { enabled: true },
+    registration: { enabled: true },
     revocation: { enabled: true },
     resourceIndicators: { getResourceServerInfo: (_, audience) => ({ audience, scope: 'read', accessTokenFormat: 'jwt' }) },
     mTLS: {
