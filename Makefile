@@ -59,7 +59,7 @@ ci: ## Run every check that a change must pass
 
 .PHONY: run
 run: web ## Start both planes and an example upstream until Ctrl-C
-	@$(build_without_pgo) bin sluice-controlplane sluice-dataplane upstream run
+	@$(build_without_pgo) bin sluice sluice-controlplane sluice-dataplane upstream run
 	exec bin/run $(RUN_ARGS)
 
 .PHONY: run-kubernetes
