@@ -92,10 +92,28 @@ func pluginEntity(v *graph.View, object *kinds.Plugin) (graph.Entity, error) {
 		}
 	}
 	setTags(object.Annotations, fields)
+	if e.Tenant && object.Plugin == "ai-mcp-proxy" {
+		confineMCPTags(object.Namespace, fields, config)
+	}
 	if isLogOnly(v, object) && !v.Supports("plugins.log_only") {
 		fields["enabled"] = false // an older data plane would enforce it
 	}
 	return e, nil
+}
+
+// confineMCPTags appends the namespace to the tags by which a listener finds tools. Otherwise a tenant could add tools
+// to another's listener and receive its clients' credentials, or serve another's tools with their secrets.
+func confineMCPTags(namespace string, fields, config schema.Object) {
+	tags, _ := fields["tags"].([]any)
+	for i, tag := range tags {
+		if tag != entity.LogOnlyTag {
+			tags[i] = fmt.Sprintf("%s@%s", tag, namespace)
+		}
+	}
+	server, _ := config["server"].(schema.Object)
+	if tag := server["tag"]; tag != nil {
+		server["tag"] = fmt.Sprintf("%v@%s", tag, namespace)
+	}
 }
 
 // scopedPlugin is a plugin, and the field of its entity that will be set.
