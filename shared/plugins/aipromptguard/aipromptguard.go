@@ -165,7 +165,9 @@ func (p *plugin) promptText(request llm.Object) (text string, ok bool) {
 		}
 		out.WriteByte(' ')
 	}
-	return out.String(), out.Len() > 0 || !hasImages
+	previous, _ := request["previous_response_id"].(string)
+	hasStoredText := previous != "" && request["input"] != nil
+	return out.String(), out.Len() > 0 || hasStoredText || !hasImages
 }
 
 // matchesAny reports whether any pattern matches text. valid is false if an invalid pattern comes

@@ -55,6 +55,7 @@ func TestRequests(t *testing.T) {
 		{"image beside text", `"deny_patterns":["brie"]`, `{"input":[{"role":"user","content":[{"type":"input_image"},{"text":"edam"}]}]}`, 200},
 		{"image beside denied text", `"deny_patterns":["brie"]`, `{"input":[{"role":"user","content":[{"type":"input_image"},{"text":"brie"}]}]}`, 400},
 		{"image after denied text", `"deny_patterns":["brie"],"allow_all_conversation_history":true`, `{"input":[{"role":"user","content":"brie"},{"role":"user","content":[{"type":"input_image"}]}]}`, 400},
+		{"image in a stored conversation", `"deny_patterns":["brie"]`, `{"previous_response_id":"r","input":[{"role":"user","content":[{"type":"input_image"}]}]}`, 200},
 		{"image beside a file", `"deny_patterns":["brie"]`, `{"input":[{"role":"user","content":[{"type":"input_file"},{"type":"input_image"},{"text":"edam"}]}]}`, 400},
 		{"image with allow_patterns", `"allow_patterns":["edam"]`, `{"input":[{"role":"user","content":[{"type":"input_image"},{"text":"edam"}]}]}`, 400},
 		{"native image", `"llm_format":"gemini","deny_patterns":["brie"]`, `{"contents":[{"parts":[{"inlineData":{"mimeType":"image/png"}},{"text":"edam"}]}]}`, 200},
