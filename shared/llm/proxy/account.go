@@ -79,7 +79,7 @@ func (r *request) selectAccount() {
 		return
 	}
 	picksSameTarget := r.hashKey != "" || r.Balancing.Algorithm == balancer.Priority
-	if r.operation == llm.OpGenerate && !picksSameTarget && r.spansAccounts(r.tiers[0]) {
+	if r.operation == llm.OpGenerate && !picksSameTarget && r.accountsDiffer.Load() && r.spansAccounts(r.tiers[0]) {
 		f.tagsResponse = true
 	}
 	if r.operation == llm.OpManage || refersToAccount(r.body) {

@@ -78,6 +78,9 @@ func (r *request) Next(x *pdk.Exchange, result pdk.Attempt) func(*pdk.Exchange) 
 		r.ruleOutAccount()
 		return r.nextAttempt(x, strconv.Itoa(status))
 	}
+	if result.Fault == 0 && r.affinity.asked > 0 && status == 200 {
+		r.accountsDiffer.Store(true)
+	}
 	if result.Fault == 0 && b.lists(failoverCriterion(0, statusOverloaded)) && previous.startsOverloaded(x) {
 		status = statusOverloaded
 	}

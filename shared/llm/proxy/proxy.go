@@ -50,6 +50,9 @@ type proxy struct {
 	hasCredentials, lacksCredentials bool
 	// warnedAt is the time of the last warning about omitted members, in Unix nanoseconds.
 	warnedAt atomic.Int64
+	// accountsDiffer is set once an account has had an object that another lacked. Until then IDs get no tag: the keys
+	// may share their objects, and neither older nodes nor the provider can read a tagged ID.
+	accountsDiffer atomic.Bool
 }
 
 // New builds the phases of a plugin config.

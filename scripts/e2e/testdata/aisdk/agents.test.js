@@ -63,6 +63,7 @@ const route = ([name, plugins]) => ({ paths: [`/${name}`], plugins })
 const routes = Object.entries({
   balanced: [accounts(['a', 'b', 'c']), { name: 'ai-prompt-guard', config: { deny_patterns: ['forbidden'] } }],
   rotated: [accounts(['a2', 'b2', 'c2'], { failover_criteria: ['http_429', 'non_idempotent'] })],
+  shared: [accounts(['a', 'a2'])],
   reordered: [accounts(['c', 'a', 'b'])],
   priority: [accounts(['a', 'b', 'c'], { algorithm: 'priority' })],
   budget: [accounts(['a', 'b']), budget(250)],
@@ -82,7 +83,17 @@ const there = (path) => client(OpenAI, path, process.env.OTHER_PROXY_URL).respon
 const ask = { model: 'm', input: 'Hi' }
 const spent = { status: 429, message: /AI token rate limit exceeded/ }
 
+test('keys that share their responses leave IDs as they are', async () => {
+  const api = here('shared')
+  await assert.rejects(api.retrieve('resp_none'), /404 not found/)
+  const first = await api.create(ask)
+  const second = await api.create({ ...ask, previous_response_id: first.id })
+  assert.ok(stored.has(first.id) && stored.has(second.id))
+})
+
 test('another node goes straight to the account of a response', async () => {
+  const first = await here('balanced').create(ask)
+  for (let i = 0; i < 3; i++) await here('balanced').retrieve(first.id) // shows the node that the accounts differ
   const seen = new Set()
   misses = 0
   for (const stream of [false, true, true]) {
