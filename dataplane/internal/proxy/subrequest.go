@@ -97,6 +97,10 @@ func (rc *requestContext) newSubrequestExchange(r *http.Request) (*pdk.Exchange,
 		q.Header.Set("X-Forwarded-Proto", strings.Clone(from.ForwardedProto))
 		q.Header.Set("X-Forwarded-Port", strconv.Itoa(from.ForwardedPort))
 	}
+	if r.URL.Scheme == "https" && from.ForwardedProto != "https" {
+		q.Scheme = "https"
+		q.Header.Del("X-Forwarded-Proto")
+	}
 	if r.Body != nil && r.Body != http.NoBody {
 		q.Body = r.Body
 		q.ContentLength = cmp.Or(r.ContentLength, -1)
