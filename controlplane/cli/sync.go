@@ -102,7 +102,7 @@ func runApply(ctx context.Context, c *command.Invocation, client *local.Client) 
 		ctx, stop = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer stop()
 	}
-	a.Watch(ctx, func(err error) { command.PrintError(c.Stderr, c.Name, err) })
+	a.Watch(ctx, func(err error) { command.PrintError(c.Stderr, c.Name, err) }) //nolint:contextcheck // log output outlives ctx
 	return nil
 }
 

@@ -44,11 +44,11 @@ type plannedChange struct {
 
 // label returns a text such as "plugin cors (route orders)".
 func (c *plannedChange) label() string {
-	label := strings.TrimSuffix(c.Kind, "s") + " " + cmp.Or(c.Name, c.ID)
+	words := []string{strings.TrimSuffix(c.Kind, "s"), cmp.Or(c.Name, c.ID)}
 	for _, field := range slices.Sorted(maps.Keys(c.Parents)) {
-		label += " (" + field + " " + c.Parents[field] + ")"
+		words = append(words, "("+field+" "+c.Parents[field]+")")
 	}
-	return label
+	return strings.Join(words, " ")
 }
 
 func (p *syncPlan) print(out io.Writer) error {

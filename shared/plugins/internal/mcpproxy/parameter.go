@@ -91,7 +91,7 @@ func (p *parameter) put(q *restRequest, value any) error {
 		}
 		q.header.Set(p.name, text)
 	default:
-		cookie := http.Cookie{Name: p.name, Value: text}
+		cookie := http.Cookie{Name: p.name, Value: text} //nolint:gosec // a request's cookie has no attributes
 		if cookie.Valid() != nil {
 			return errors.New("is not a valid cookie value")
 		}
