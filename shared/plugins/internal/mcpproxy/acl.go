@@ -100,6 +100,12 @@ func (p *plugin) forbid(x *pdk.Exchange, m mcprpc.Message) error {
 // subjectsKey is the context key for the subjects that a listener passes to the route of a merged server.
 type subjectsKey struct{}
 
+// passedSubjects are valid only on one route. The router may choose another, even in another workspace.
+type passedSubjects struct {
+	routeID  string
+	subjects []subject
+}
+
 // appendSubjects appends the caller's subjects. If the route has identified nobody, it adds those of the calling listener.
 func (p *plugin) appendSubjects(list []subject, x *pdk.Exchange) []subject {
 	if p.AttributeType == byToken {
@@ -110,8 +116,11 @@ func (p *plugin) appendSubjects(list []subject, x *pdk.Exchange) []subject {
 	if len(list) > 0 && !x.CallerAnonymous() {
 		return list
 	}
-	inherited, _ := mcprpc.CallValue(x, subjectsKey{}).([]subject)
-	return append(list, inherited...)
+	passed, ok := mcprpc.CallValue(x, subjectsKey{}).(passedSubjects)
+	if !ok || passed.routeID != x.Route.ID {
+		return list
+	}
+	return append(list, passed.subjects...)
 }
 
 func (p *plugin) appendConsumer(list []subject, x *pdk.Exchange) []subject {

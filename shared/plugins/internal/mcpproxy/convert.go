@@ -32,6 +32,9 @@ func (r *request) callREST(ctx context.Context, to target, text json.RawMessage)
 	}
 	response, err := relay.OwnRoutes().DoFor(r.x, call)
 	if err == nil {
+		response.Body, err = payload.DecodeFor(r.x, encodingOf(response.Header), response.Body, relay.MaxResponseSize)
+	}
+	if err == nil {
 		err = r.x.ReserveTemporary(encodingCopies * payload.QuotedCost(response.Body))
 	}
 	if err != nil {
@@ -88,6 +91,7 @@ func (r *request) newRESTRequest(ctx context.Context, to target, arguments objec
 		return nil, errors.New("its path is invalid")
 	}
 	call.URL.RawQuery = strings.Trim(call.URL.RawQuery+"&"+q.query.Encode(), "&")
+	call.URL.Scheme = cmp.Or(t.Scheme, to.scheme())
 	call.Host = cmp.Or(t.Host, r.hostFor(to.source))
 	call.Header = q.header
 	return call, nil

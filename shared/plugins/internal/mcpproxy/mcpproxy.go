@@ -3,6 +3,7 @@
 package mcpproxy
 
 import (
+	"crypto/rand"
 	"net/http"
 	"strings"
 	"time"
@@ -28,6 +29,7 @@ var Plugin = &pdk.Plugin{
 type plugin struct {
 	*toolSet
 	claimPath string
+	viaToken  string
 	tagged    toolSetCache
 	logger    hclog.Logger
 	slot      int
@@ -55,7 +57,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		}
 		return pdk.Phases{}, nil
 	}
-	p := &plugin{toolSet: set, claimPath: claimPath(c.Claim), logger: env.Logger(), slot: env.Slot()}
+	p := &plugin{toolSet: set, claimPath: claimPath(c.Claim), viaToken: rand.Text(), logger: env.Logger(), slot: env.Slot()}
 	if c.AttributeType == byToken && p.claimPath == "" {
 		return pdk.Phases{}, schema.Violate("config.access_token_claim_field", "expected the name of a claim, or a path such as .user.email")
 	}
@@ -81,6 +83,7 @@ func (p *plugin) track(x *pdk.Exchange, m mcprpc.Message) *request {
 
 // passThrough checks a request that the route's service will answer.
 func (p *plugin) passThrough(x *pdk.Exchange) error {
+	x.MarkCallerUnknown() // turns caches off, whose keys lack the message and the session
 	m, refusal := p.read(x)
 	if p.filtersResponse(x, m) || p.logsMessages() || p.Logging.Audits {
 		p.track(x, m)
@@ -104,6 +107,10 @@ func (p *plugin) listen(x *pdk.Exchange) error {
 	r := p.track(x, m)
 	if refusal != nil {
 		return refusal.Exit(x, m, refusal.Text)
+	}
+	if x.Request.Header.HasToken(viaHeader, p.viaToken) {
+		loop := mcprpc.Refusal{Status: http.StatusLoopDetected, Code: http.StatusLoopDetected, Text: "a merged server leads back to its listener"}
+		return loop.Exit(x, m, loop.Text)
 	}
 	return r.serve()
 }

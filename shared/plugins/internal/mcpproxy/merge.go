@@ -31,6 +31,8 @@ const (
 	closeTimeout = time.Second
 	// maxRoundTrips bounds the pages of a server's tool list.
 	maxRoundTrips = 100
+	// viaHeader lists the listeners that a request has passed. A hop count would let a loop fan out at every hop.
+	viaHeader = "X-Sluice-Mcp-Via"
 )
 
 // listMerged returns the tools of the merged servers that respond, with their prefixes.
@@ -128,6 +130,7 @@ type client struct {
 
 func (r *request) newClient(server source) *client {
 	c := &client{request: r, server: server, header: r.headerFor(server), host: r.hostFor(server)}
+	c.header.Set(viaHeader, strings.TrimSuffix(r.viaToken+","+r.x.Request.Header.Get(viaHeader), ","))
 	for _, s := range r.appendSubjects(nil, r.x) {
 		c.subjects = append(c.subjects, subject{s.kind, strings.Clone(s.name)})
 	}
@@ -172,9 +175,10 @@ func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 	case c.trips > maxRoundTrips, c.received > pdk.MaxBufferedResponse:
 		return nil, errors.New("the tool list is too long")
 	}
-	ctx, cancel := context.WithDeadline(context.WithValue(r.Context(), subjectsKey{}, c.subjects), deadline)
+	ctx, cancel := context.WithDeadline(context.WithValue(r.Context(), subjectsKey{}, passedSubjects{c.server.route.ID, c.subjects}), deadline)
 	defer cancel()
-	call := r.WithContext(ctx)
+	call := r.Clone(ctx)
+	call.URL.Scheme = c.server.scheme()
 	call.Host = c.host
 	call.Header = c.header.Clone()
 	maps.Copy(call.Header, r.Header)
@@ -197,7 +201,8 @@ func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (c *client) readReply(response *http.Response) ([]byte, error) {
-	frames := newFrameScanner(c.x, response.Body, response.Header.Get("Content-Type"), pdk.MaxBufferedResponse)
+	body := newDecodedBody(c.x, response.Body, encodingOf(response.Header))
+	frames := newFrameScanner(c.x, body, response.Header.Get("Content-Type"), pdk.MaxBufferedResponse)
 	for frames.Scan() {
 		if frames.partial {
 			return nil, errMessageTooLarge

@@ -8,7 +8,6 @@ import (
 	"net/http"
 
 	"github.com/go-json-experiment/json/jsontext"
-	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -32,16 +31,13 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	compressed := len(payload.Codings(response.Header.Fields())) > 0
 	filters := p.filtersResponse(x, r.Message) && response.Status == http.StatusOK
 	switch {
-	case filters && compressed:
-		response.Header.Del("Content-Encoding")
-		refusal := mcprpc.Refusal{Status: http.StatusBadGateway, Code: jsonrpc.CodeInternalError, Text: "the MCP server ignored Accept-Encoding: identity"}
-		return refusal.Exit(x, r.Message, refusal.Text)
 	case filters:
 		response.ContentLength = -1
 		response.Header.Del("Content-Length")
 		response.Header.Del("ETag")
 		response.Header.Set("Cache-Control", "no-store, no-transform")
 		r.wrapBody(pdk.MaxBufferedResponse).filters = true
+		payload.RemoveEncodingHeaders(&response.Header)
 	case compressed, !p.logsMessages(), x.Request.Method != http.MethodPost:
 	case response.Body == nil && mediaType(response.Header.Get("Content-Type")) != eventStreamType:
 		r.observe(response.Buffered)
@@ -66,7 +62,8 @@ func (r *request) wrapBody(limit int) *messageBody {
 		response.Body = bytes.NewReader(response.Buffered)
 		response.Buffered = nil
 	}
-	frames := newFrameScanner(r.x, response.Body, response.Header.Get("Content-Type"), limit)
+	body := newDecodedBody(r.x, response.Body, &response.Header)
+	frames := newFrameScanner(r.x, body, response.Header.Get("Content-Type"), limit)
 	b := &messageBody{WrappedBody: pdk.WrappedBody{Body: response.Body}, r: r, frames: frames}
 	response.Body = b
 	return b

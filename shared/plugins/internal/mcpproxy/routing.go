@@ -46,6 +46,14 @@ func (r *request) hostFor(s source) string {
 	return ""
 }
 
+// scheme returns "https" if the source's route requires that, or "" for the client's.
+func (s source) scheme() string {
+	if slices.Contains(s.route.Protocols, "https") && !slices.Contains(s.route.Protocols, "http") {
+		return "https"
+	}
+	return ""
+}
+
 // absolutePath puts the route's path before a relative one.
 func (s source) absolutePath(path string) (string, error) {
 	if strings.HasPrefix(path, "/") {

@@ -59,7 +59,7 @@ func toolField() schema.Field {
 		schema.OneOf("DELETE", "GET", "PATCH", "POST", "PUT").Named("method").Described("Method of the request. Defaults to the route's only method, or else GET."),
 		textField("path", "URL path on the gateway, with {name} for parameters. Without a leading slash, it follows the route's."),
 		schema.HostWithOptionalPort().Named("host").Described("Host header for routing. Defaults to one that the route matches."),
-		schema.OneOf("http", "https").Named("scheme").Described("Has no effect: a call has the scheme of the client's connection."),
+		schema.OneOf("http", "https").Named("scheme").Described("With https, a call passes as HTTPS whatever the client uses. That is the default if the route requires it."),
 		schema.MapOf(schema.HeaderName(), values).Named("headers").Described("Fixed request headers."),
 		schema.MapOf(schema.Field{Type: schema.String}, values).Named("query").Described("Fixed query arguments."),
 		schema.Field{Name: "parameters", Type: schema.JSON, Description: "List of OpenAPI parameter objects."},
@@ -134,6 +134,7 @@ type toolConfig struct {
 	Method      string              `json:"method"`
 	Path        string              `json:"path"`
 	Host        string              `json:"host"`
+	Scheme      string              `json:"scheme"`
 	Headers     map[string][]string `json:"headers"`
 	Query       url.Values          `json:"query"`
 	Parameters  json.RawMessage     `json:"parameters"`
