@@ -395,7 +395,7 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 	}
 	statusAPI := c.admin.Status()
 	if c.s.Bool("status_pprof") {
-		statusAPI = procmetrics.WithProfiles(statusAPI)
+		statusAPI = procmetrics.WithProfiles(ctx, statusAPI)
 	}
 	for _, l := range c.statusListeners {
 		server := &http.Server{Handler: c.guards[settings.StatusServer].Handler(statusAPI), ReadHeaderTimeout: readHeaderTimeout}

@@ -278,7 +278,7 @@ func (d *DataPlane) Run(ctx context.Context) error {
 	}
 	var statusAPI http.Handler = d.status
 	if d.s.Bool("status_pprof") {
-		statusAPI = procmetrics.WithProfiles(statusAPI)
+		statusAPI = procmetrics.WithProfiles(ctx, statusAPI)
 	}
 	for _, l := range d.statusListeners {
 		server := &http.Server{Handler: d.statusGuard.Handler(statusAPI), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: statusMaxHeader}

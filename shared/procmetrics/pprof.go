@@ -1,22 +1,30 @@
 package procmetrics
 
 import (
+	"context"
 	"net/http"
 	"net/http/pprof"
 	"strings"
 )
 
 // WithProfiles adds Go's profiles to a handler, under /debug/pprof/. It leaves out the command line, which
-// may hold secrets.
-func WithProfiles(next http.Handler) http.Handler {
+// may hold secrets. Running profiles end with stopping, so that they do not delay a shutdown.
+func WithProfiles(stopping context.Context, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name, isProfile := strings.CutPrefix(r.URL.Path, "/debug/pprof/")
-		switch {
-		case !isProfile:
+		if !isProfile {
 			next.ServeHTTP(w, r)
-		case name == "profile":
+			return
+		}
+		ctx, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		release := context.AfterFunc(stopping, cancel)
+		defer release()
+		r = r.WithContext(ctx)
+		switch name {
+		case "profile":
 			pprof.Profile(w, r)
-		case name == "trace":
+		case "trace":
 			pprof.Trace(w, r)
 		default:
 			pprof.Index(w, r)
