@@ -163,3 +163,15 @@ func TestEveryCheckIsDocumented(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUpstreamMakesTheServicePortIrrelevant(t *testing.T) {
+	t.Parallel()
+	c := newChecker(t)
+	if got := put(t, c, `services s {"protocol":"https","host":"pool","port":80}`, `upstreams u {"name":"pool"}`); len(got) != 0 {
+		t.Errorf("with the upstream: got %v, want none", got)
+	}
+	put(t, c, `upstreams u {"name":"renamed"}`)
+	if got := list(t, c).Problems; len(got) != 1 || got[0].Check != string(wrongPort) {
+		t.Errorf("without the upstream: got %v, want wrong_port", got)
+	}
+}

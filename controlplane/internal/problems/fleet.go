@@ -72,7 +72,7 @@ func (q *search) checkTargets(nodes []map[string]any) {
 			c = unresolvedTarget
 		}
 		target := q.read(ref{"targets", id})
-		q.add(c, ref{"upstreams", text(target, "upstream.id")}, "%s is down on %s since %s: %s",
+		q.add(c, ref{kindUpstreams, text(target, "upstream.id")}, "%s is down on %s since %s: %s",
 			target["target"], plural(len(list), "data plane"), formatTime(time.Unix(t.Since, 0)), cmp.Or(t.Detail, t.Reason))
 	}
 }

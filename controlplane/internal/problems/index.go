@@ -19,6 +19,7 @@ const (
 	backendsOf                 // backends by route
 	loginsOn                   // authentication plugins by scope
 	loginsIn                   // authentication plugins by workspace
+	named                      // upstreams by workspace and name
 )
 
 var seed = maphash.MakeSeed()

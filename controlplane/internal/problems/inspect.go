@@ -23,6 +23,8 @@ type summary struct {
 	findings []finding
 	groups   []group
 	validity *validity
+	// upstream is the group of the upstream that a service's host would name.
+	upstream group
 	// priority orders plugins. One whose order is unknown has the value that raises no problem.
 	priority      int
 	needsConsumer bool
@@ -43,7 +45,7 @@ func (s *summary) report(c check, format string, args ...any) {
 // isChecked reports whether a check applies to a stored entity, without decoding it.
 func isChecked(kind string, body []byte) bool {
 	switch kind {
-	case kindRoutes, kindServices, kindPlugins, kindBackends, kindCertificates, kindCACertificates:
+	case kindRoutes, kindServices, kindUpstreams, kindPlugins, kindBackends, kindCertificates, kindCACertificates:
 		return body != nil
 	}
 	return bytes.Contains(body, []byte(referencePrefix))
@@ -69,6 +71,8 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 		s.inspectRoute(o)
 	case kindServices:
 		s.inspectService(o)
+	case kindUpstreams:
+		s.groups = []group{groupOf(named, s.workspace+text(o, "name"))}
 	case kindBackends:
 		s.groups = []group{groupOf(routesOf, s.service), groupOf(backendsOf, s.route)}
 	case kindPlugins:

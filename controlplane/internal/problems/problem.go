@@ -51,6 +51,7 @@ type Entity struct {
 const (
 	kindRoutes         = "routes"
 	kindServices       = "services"
+	kindUpstreams      = "upstreams"
 	kindPlugins        = "plugins"
 	kindBackends       = "route_backends"
 	kindCertificates   = "certificates"

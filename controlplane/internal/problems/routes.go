@@ -45,6 +45,7 @@ func sortedSet(list []string) []string {
 }
 
 func (s *summary) inspectService(o schema.Object) {
+	s.upstream = groupOf(named, s.workspace+text(o, "host"))
 	switch fmt.Sprintf("%v:%v", o["protocol"], o["port"]) {
 	case "http:443", "grpc:443":
 		s.report(wrongPort, "it sends plain text to port 443, which usually expects TLS")

@@ -62,6 +62,9 @@ func (q *search) findingsOf(s *summary) []finding {
 	if s.validity != nil {
 		list = append(list, s.validity.findings(time.Now())...)
 	}
+	if q.index == nil || len(q.index.groups[s.upstream]) > 0 { // an upstream's targets have their own ports
+		list = slices.DeleteFunc(list, func(f finding) bool { return f.check == wrongPort })
+	}
 	if q.index == nil {
 		return list
 	}
