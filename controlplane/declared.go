@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/audit"
@@ -39,6 +40,10 @@ func Lint(ctx context.Context, o Options, environ []string, file string, out io.
 		if k.Kind == settings.Listeners { // turning a listener off also turns off its access log
 			args = append(args, "--"+k.Name+"=off")
 		}
+		overridden := slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--"+k.Name+"=") })
+		if flag := s.Flag(k.Name); flag != "" && !overridden {
+			args = append(args, flag)
+		}
 	}
 	isolated, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Args: args, Environ: environ, Files: []string{}})
 	if err != nil {
@@ -47,6 +52,7 @@ func Lint(ctx context.Context, o Options, environ []string, file string, out io.
 	ctx = declarative.WithWarnings(ctx, func(line string) { _, _ = fmt.Fprintln(out, "warning:", line) })
 	c, err := New(ctx, Options{Settings: isolated, Registry: o.Registry})
 	if invalid, ok := errors.AsType[*declarative.Error](err); ok {
+		addLineNumbers(ctx, file, invalid.Lines)
 		return fmt.Errorf("config parse: %s is invalid:\n  %s", file, strings.Join(invalid.Lines, "\n  "))
 	}
 	if err != nil {
@@ -57,6 +63,24 @@ func Lint(ctx context.Context, o Options, environ []string, file string, out io.
 		_, _ = fmt.Fprintln(out, p)
 	}
 	return errors.Join(err, c.Close())
+}
+
+// maxLocatedBytes bounds the files whose errors get line numbers, which takes a syntax tree of the whole file.
+const maxLocatedBytes = 4 << 20
+
+// addLineNumbers prefixes each message with its position in a file, if that can be read again.
+func addLineNumbers(ctx context.Context, path string, messages []string) {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() || info.Size() > maxLocatedBytes {
+		return
+	}
+	file, err := declarative.ReadFile(ctx, path)
+	if err != nil {
+		return
+	}
+	for i, message := range messages {
+		messages[i] = file.Locate(message)
+	}
 }
 
 // Import merges a declarative file ("-" for standard input) into the configuration, in one

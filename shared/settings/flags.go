@@ -115,3 +115,12 @@ func (l *loader) reportUnknownFlag(name string) {
 		l.reportUnknownSetting(name, source, name)
 	}
 }
+
+// Flag returns the argument that set a setting, as "--name=value", or "" if no flag did.
+func (s *Settings) Flag(name string) string {
+	v := s.values[name]
+	if !strings.HasPrefix(v.source, "flag ") {
+		return ""
+	}
+	return "--" + name + "=" + v.text
+}

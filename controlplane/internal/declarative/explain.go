@@ -47,7 +47,12 @@ func (f *flattener) buildError(rejected *catalog.ReplaceError, flatten bool) err
 	for _, failure := range list {
 		def := f.s.names[failure.Kind]
 		errs, named := f.entityErrors(def, failure.Err, failure.errorEntity)
-		e.Lines = append(e.Lines, errorLines(failure.label(), errs)...)
+		for _, line := range errorLines(failure.label(), errs) {
+			if failure.Kind == "routes" && line == failure.label()+"expression: unknown field" {
+				line += "; it requires router_flavor = expressions"
+			}
+			e.Lines = append(e.Lines, line)
+		}
 		switch {
 		case flatten:
 			e.Flattened = append(e.Flattened, flattenedError(def, failure.errorEntity, errs))
