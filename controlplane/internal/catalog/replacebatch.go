@@ -199,6 +199,10 @@ func (r *replacer) resolveEntity(k *kind, p *pendingEntity) error {
 	if r.staysUntagged(k, id, in, stored) {
 		delete(in, fieldTags)
 	}
+	if r.keepsExpiry(k, in, stored) {
+		delete(in, "ttl")
+		in[schema.ExpiresAt] = stored[schema.ExpiresAt]
+	}
 	p.in, p.id, p.stored = in, id, stored
 	if p.err = r.checkReparenting(k, p); p.err == nil && k.name == kindPlugins {
 		p.in, _, p.err = r.c.o.Kinds.LinkPartials(in, r.op, stored, r.findPartial)

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/managed"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -91,4 +92,18 @@ func (r *selector) isGenerated(k *kind, body []byte) bool {
 func (r *selector) staysUntagged(k *kind, id string, in, stored schema.Object) bool {
 	tags, _ := in[fieldTags].([]any)
 	return r.sync != nil && r.selected[k][id] && stored[fieldTags] == nil && len(tags) == len(r.selection.Tags) && hasAllTags(in, r.selection.Tags)
+}
+
+// keepsExpiry reports whether a sync leaves a credential's expiry as it is, instead of restarting its ttl.
+func (r *selector) keepsExpiry(k *kind, in, stored schema.Object) bool {
+	at, expires := schema.Expiry(stored)
+	if r.sync == nil || !k.schema.TTL || !expires || checkTTL(k, in) != nil {
+		return false
+	}
+	if key := uniqueValue(in, k.schema.EndpointKey); key != "" && key != stored[k.schema.EndpointKey] {
+		return false // a new key under the old ID
+	}
+	seconds, _ := in["ttl"].(int64)
+	left := at.Sub(r.c.o.Now())
+	return left > 0 && left <= time.Duration(seconds)*time.Second
 }

@@ -20,7 +20,7 @@ import (
 
 const (
 	watchInterval = 250 * time.Millisecond
-	// watchRetryDelay is the pause after the gateway was unavailable.
+	// watchRetryDelay is the pause before the same files are tried again.
 	watchRetryDelay = 3 * time.Second
 )
 
@@ -36,25 +36,24 @@ type Apply struct {
 	Stages []rollout.Stage
 }
 
-// Run shows the diff, asks for confirmation and applies it.
+// Run shows the diff, asks for confirmation and applies it. Without changes it still waits for the data
+// planes, because an earlier run may have stored the files and then failed.
 func (a Apply) Run(ctx context.Context) error {
 	p, err := a.preview(ctx)
 	switch {
 	case err != nil:
 	case !a.JSON:
 		err = p.print(a.Out)
-	case p.Changes == 0:
-		err = printJSON(a.Out, p.members)
 	case a.Answers != nil:
 		err = p.print(a.Messages)
 	}
-	if err != nil || p.Changes == 0 {
+	if err != nil {
 		return err
 	}
-	if err := a.confirm(); err != nil {
+	if err := a.confirm(p); err != nil {
 		return err
 	}
-	if len(a.Stages) > 0 {
+	if len(a.Stages) > 0 && p.Changes > 0 {
 		a.say("Rolling out. An interrupt does not abort the rollout; see \"rollout list\".")
 		request := map[string]any{"config": json.RawMessage(p.files.JSON), "fingerprint": p.Fingerprint, "stages": a.Stages}
 		err = Rollouts{Client: &p.client, JSON: a.JSON, Wait: true, Out: a.Out}.callAndPrint(ctx, http.MethodPost, "", request)
@@ -67,8 +66,8 @@ func (a Apply) Run(ctx context.Context) error {
 	return err
 }
 
-func (a Apply) confirm() error {
-	if a.Answers == nil {
+func (a Apply) confirm(p *syncPlan) error {
+	if a.Answers == nil || p.Changes == 0 {
 		return nil
 	}
 	_, _ = fmt.Fprint(a.Messages, "Apply these changes? [y/N] ")
@@ -99,7 +98,7 @@ func (a Apply) commit(ctx context.Context, p *syncPlan) error {
 		p.members["revision"] = revision
 		p.members["nodes"] = map[string]int{"applied": applied, "total": total}
 		err = printJSON(a.Out, p.members)
-	} else {
+	} else if p.Changes > 0 {
 		_, err = fmt.Fprintf(a.Out, "Applied revision %d, live on %d of %d data planes.\n", revision, applied, total)
 	}
 	var details strings.Builder
@@ -115,7 +114,7 @@ func (a Apply) commit(ctx context.Context, p *syncPlan) error {
 }
 
 // Watch calls Run at the start and after each change of the files, until ctx ends. It passes errors to
-// report, and retries while the gateway is unavailable.
+// report, and retries while the gateway is unavailable or a rollout is in the way.
 func (a Apply) Watch(ctx context.Context, report func(error)) {
 	tick := time.NewTicker(watchInterval)
 	defer tick.Stop()
@@ -129,7 +128,7 @@ func (a Apply) Watch(ctx context.Context, report func(error)) {
 			if err != nil && ctx.Err() == nil {
 				report(err)
 			}
-			if errors.As(err, new(*url.Error)) || hasStatus(err, http.StatusBadGateway, http.StatusServiceUnavailable) {
+			if isOutage(err) || isRolloutConflict(err) {
 				tick.Reset(watchRetryDelay)
 			} else {
 				applied = current

@@ -17,6 +17,9 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 )
 
+// maxRolloutOutage is how long a command that waits for a rollout retries an unavailable control plane.
+const maxRolloutOutage = 2 * time.Minute
+
 // Rollouts runs the rollout commands.
 type Rollouts struct {
 	Client *local.Client
@@ -57,9 +60,7 @@ func (c Rollouts) callAndPrint(ctx context.Context, method, path string, body an
 	r := &rollout.Rollout{}
 	raw, err := c.call(ctx, method, path, body, r)
 	for err == nil && c.Wait && r.State == rollout.Running {
-		time.Sleep(500 * time.Millisecond)
-		path, r = "/"+r.ID, &rollout.Rollout{}
-		raw, err = c.call(ctx, http.MethodGet, path, nil, r)
+		r, raw, err = c.poll(ctx, r.ID)
 	}
 	switch {
 	case err != nil:
@@ -72,6 +73,19 @@ func (c Rollouts) callAndPrint(ctx context.Context, method, path string, body an
 		return fmt.Errorf("rollout %s is %s", r.ID, r.State)
 	}
 	return err
+}
+
+// poll reads a rollout after a pause. It retries during an outage, which the rollout survives.
+func (c Rollouts) poll(ctx context.Context, id string) (*rollout.Rollout, json.RawMessage, error) {
+	began := time.Now()
+	for {
+		time.Sleep(500 * time.Millisecond)
+		r := &rollout.Rollout{}
+		raw, err := c.call(ctx, http.MethodGet, "/"+id, nil, r)
+		if !isOutage(err) || ctx.Err() != nil || time.Since(began) > maxRolloutOutage {
+			return r, raw, err
+		}
+	}
 }
 
 func (c Rollouts) call(ctx context.Context, method, path string, body, into any) (raw json.RawMessage, err error) {

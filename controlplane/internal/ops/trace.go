@@ -45,14 +45,15 @@ func (c Requests) Trace(ctx context.Context, route string, count int, timeout ti
 			return nil
 		case <-ticker.C:
 		}
-		if err := c.printTraced(ctx, id, count, printed); err != nil {
+		err = c.printTraced(ctx, id, count, printed)
+		if err != nil && !isOutage(err) {
 			return err
 		}
 	}
-	if len(printed) == 0 {
+	if err == nil && len(printed) == 0 {
 		return fmt.Errorf("no request of route %q finished within %s", route, timeout)
 	}
-	return nil
+	return err
 }
 
 func (c Requests) startTrace(ctx context.Context, route string, count int, timeout time.Duration) (id string, _ error) {

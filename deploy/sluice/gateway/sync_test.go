@@ -193,3 +193,35 @@ func TestMigrationsIgnoresFlagsOfApply(t *testing.T) {
 		t.Errorf("exit code %d, want 0: %s", code, &out)
 	}
 }
+
+func TestSyncKeepsACredentialsExpiry(t *testing.T) {
+	g := startGateway(t, plugins.Bundled())
+	const document = `{"_format_version":"3.0","consumers":[{"username":"c","keyauth_credentials":[{"id":"0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a01","key":%q,"ttl":%d}]}]}`
+	file := func(key string, ttl int) string { return g.configFile(fmt.Sprintf(document, key, ttl)) }
+	g.wantCommand(rootToken, "apply --yes "+file("a", 90000), 0, "2 to create")
+	g.wantCommand(rootToken, "apply --yes "+file("a", 90000), 0, "No changes.")
+	g.wantCommand(rootToken, "diff "+file("a", 900000), 0, "No changes.")
+	g.wantCommand(rootToken, "diff "+file("a", 9000), 0, "1 to update")
+	g.wantCommand(rootToken, "diff "+file("a", 0), 0, "1 to update")
+	g.wantCommand(rootToken, "diff "+file("a", 900000000), 1, "ttl")
+	g.wantCommand(rootToken, "diff "+file("b", 900000), 0, "expires_at")
+	g.mustWrite(http.MethodPost, "/config", fmt.Sprintf(document, "a", 900000))
+	g.wantCommand(rootToken, "diff "+file("a", 90000), 0, "1 to update")
+}
+
+func TestConfigParseLocatesErrorsAndTakesFlags(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "kong.yaml")
+	if err := os.WriteFile(file, []byte("_format_version: '3.0'\nroutes:\n- name: r\n  expression: http.path == \"/\"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for flavor, want := range map[string]string{
+		"traditional": `kong.yaml:4: routes[1] "r": expression: unknown field; it requires router_flavor = expressions`,
+		"expressions": "parse successful",
+	} {
+		var out recorder
+		controlcli.Run(controlcli.Options{Args: []string{"config", "parse", "--router_flavor", flavor, file}, Stdout: &out, Stderr: &out})
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%s: got %q, want %q", flavor, &out, want)
+		}
+	}
+}
