@@ -48,7 +48,7 @@ func (c *Command) synopsis() string {
 // printHelp describes the command or the group of commands in words, or else the whole program.
 func (p *Program) printHelp(words []string) error {
 	if len(words) == 0 {
-		_, err := io.WriteString(p.Stdout, Help(p.Name, p.Summaries(), p.Examples...)+ExitCodes)
+		_, err := io.WriteString(p.Stdout, Help(p.Name, p.Summaries(), p.Examples...)+ExitCodes+moreExitCodes)
 		return err
 	}
 	c, _, err := p.find(words)
