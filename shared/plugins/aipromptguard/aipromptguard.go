@@ -145,7 +145,6 @@ func (p *plugin) promptText(request llm.Object) (text string, ok bool) {
 		return "", false
 	}
 	var out strings.Builder
-	hasImages := false
 	for i := len(messages) - 1; i >= 0; i-- {
 		m := &messages[i]
 		if m.Role != "user" && !p.MatchAllRoles {
@@ -155,7 +154,6 @@ func (p *plugin) promptText(request llm.Object) (text string, ok bool) {
 		if m.Opaque && !skipsImages {
 			return "", false
 		}
-		hasImages = hasImages || skipsImages
 		if skipsImages && m.Text == "" {
 			continue
 		}
@@ -165,9 +163,7 @@ func (p *plugin) promptText(request llm.Object) (text string, ok bool) {
 		}
 		out.WriteByte(' ')
 	}
-	previous, _ := request["previous_response_id"].(string)
-	hasStoredText := previous != "" && request["input"] != nil
-	return out.String(), out.Len() > 0 || hasStoredText || !hasImages
+	return out.String(), true
 }
 
 // matchesAny reports whether any pattern matches text. valid is false if an invalid pattern comes
