@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -94,10 +95,13 @@ func (c *Client) Do(r *Request) (*Result, error) {
 	}
 	<-o.done
 	o.result.Response = response
-	if o.result.UpstreamHost != "" { // otherwise only a plugin's subrequest can have reached the stand-in
+	if o.result.UpstreamHost != "" || o.callsTool { // otherwise only a plugin's subrequest can have reached the stand-in
 		s.mu.Lock()
 		o.result.Upstream = s.received
 		s.mu.Unlock()
+	}
+	if got := o.result.Upstream; got != nil && o.result.UpstreamHost == "" {
+		o.result.UpstreamHost = pdk.HostName(got.Header.Get("Host"))
 	}
 	return &o.result, nil
 }
@@ -166,11 +170,14 @@ type observer struct {
 
 	result Result
 	done   chan struct{}
+	// callsTool is set for an MCP tool call, which may reach its upstream as a subrequest.
+	callsTool bool
 }
 
 func (o *observer) Serve(x *pdk.Exchange, r proxy.Responder) {
 	o.Handler.Serve(x, r)
 	o.result.Reason = strings.Clone(x.Ending.Reason)
+	o.callsTool = slices.ContainsFunc(x.LogEdits(), func(e pdk.LogEdit) bool { return e.Key == "ai.mcp.tool_name" })
 	if x.Route != nil {
 		o.result.RouteID = x.Route.ID
 		o.result.Route = cmp.Or(x.Route.Name, x.Route.ID)

@@ -134,3 +134,17 @@ func TestImportedOpenAPIServes(t *testing.T) {
 		runCommand(t, 0, "test", "--cases", tempFile(t, "cases.yml", cases), tempFile(t, "kong.yml", config))
 	}
 }
+
+func TestCasesSeeAConvertedToolCall(t *testing.T) {
+	config := tempFile(t, "kong.yml", oneRoute+`plugins:
+- {name: ai-mcp-proxy, route: r, config: {mode: conversion-listener, tools: [{name: users, description: d, path: users}]}}
+`)
+	cases := tempFile(t, "cases.yml", `tests:
+- request: {method: POST, path: /r, body: {jsonrpc: "2.0", id: 1, method: tools/call, params: {name: users}}}
+  expect: {upstream: {method: GET, host: s.test, path: /users}}
+- request: {method: POST, path: /r, body: {jsonrpc: "2.0", id: 1, method: tools/call, params: {name: other}}}
+  expect: {upstream: false}
+`)
+	out, _ := runCommand(t, 0, "test", "--cases", cases, config)
+	wantTexts(t, out, "2 passed, 0 failed")
+}
