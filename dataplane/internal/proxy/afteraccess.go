@@ -37,5 +37,6 @@ func (rc *requestContext) completeRequest(x *pdk.Exchange) {
 	if apply != nil {
 		apply()
 	}
+	rc.recheckAfter(nil)
 	rc.writeHops(x)
 }

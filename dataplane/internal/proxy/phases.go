@@ -57,6 +57,7 @@ func (rc *requestContext) runAccessPhase() {
 		}
 		if rc.accessed = len(rc.plugins); phase != nil {
 			rc.runTracedPhase(pdk.TraceAccess, "kong.access.plugin", inst, phase)
+			rc.recheckAfter(inst)
 		}
 	}
 	if rc.route.Chain.Ordered {

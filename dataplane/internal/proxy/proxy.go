@@ -184,6 +184,8 @@ type requestState struct {
 	deadlines *deadlines
 	// afterAccess is nil unless a plugin has called AfterAccess.
 	afterAccess func() func()
+	// recheck is zero unless a plugin has called RecheckOnChange.
+	recheck recheck
 	// forward is nil unless a plugin has called UseForwardProxy.
 	forward *forwardProxies
 	// access is nil unless the request is authenticated.

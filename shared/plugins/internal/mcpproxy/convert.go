@@ -61,10 +61,33 @@ func (r *request) readArguments(t *tool, text json.RawMessage) (object, error) {
 	}
 	maps.DeleteFunc(given, func(_ string, value any) bool { return value == nil }) // models send null for "not set"
 	maps.Copy(arguments, given)
-	if faults := t.input.Validate(arguments); faults != nil {
+	faults := t.input.Validate(arguments)
+	if faults != nil {
+		r.decodeStringified(arguments, faults)
+		faults = t.input.Validate(arguments)
+	}
+	if faults != nil {
 		return nil, errors.New(faults.String())
 	}
 	return arguments, nil
+}
+
+// decodeStringified reads strings as JSON where another type is expected. Some clients send objects and numbers so.
+func (r *request) decodeStringified(arguments object, faults validation.Faults) {
+	for _, f := range faults {
+		if f.Location == nil || !strings.HasSuffix(f.Keyword, "/type") {
+			continue
+		}
+		name := strings.TrimPrefix(f.Instance, "/")
+		text := []byte(as[string](arguments[name]))
+		if err := validation.CheckAndReserve(r.x, text); err != nil {
+			continue
+		}
+		value, err := validation.DecodeJSON(text)
+		if err == nil && value != nil {
+			arguments[name] = value
+		}
+	}
 }
 
 func (r *request) newRESTRequest(ctx context.Context, to target, arguments object) (*http.Request, error) {

@@ -25,7 +25,9 @@ func TestArgumentsStayData(t *testing.T) {
 	const (
 		path  = `"path":"./u/{id}","parameters":[{"name":"id","in":"path"}]`
 		query = `"query":{"key":["k"]},"parameters":[{"name":"q","in":"query","default":1},{"name":"key","in":"query"},{"name":"f","in":"query","style":"deepObject"}]`
-		head  = `"parameters":[{"name":"X-A","in":"header","type":"string"},{"name":"c","in":"cookie"}]`
+		typed = `"method":"PUT","parameters":[{"name":"n","in":"query","type":"integer","maximum":9},{"name":"s","in":"query","type":"string"}],
+			"request_body":{"content":{"application/json":{"schema":{"anyOf":[{"type":"object"},{"type":"null"}]}}}}`
+		head = `"parameters":[{"name":"X-A","in":"header","type":"string"},{"name":"c","in":"cookie"}]`
 	)
 	echo := func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
@@ -39,6 +41,10 @@ func TestArgumentsStayData(t *testing.T) {
 		{path, `{"path_id":"a/b"}`, ""},
 		{path, `{"path_id":[]}`, ""},
 		{path, `null`, ""},
+		{path, `{"path_id":[10.0,10.50,1.0e10,"1.0"]}`, "GET /api/u/10,10.50,1.0e10,1.0 "},
+		{typed, `{"query_n":"8","query_s":"1.0","body":"{\"a\":1}"}`, `PUT /api?n=8&s=1.0 {"a":1}`},
+		{typed, `{"query_n":"10"}`, ""},
+		{typed, `{"body":"{\"a\":1,\"a\":2}"}`, ""},
 		{query, `{"query_q":null}`, "GET /api?key=k&q=1 "},
 		{query, `{"query_q":["a&key=x",true],"query_f":{"a":1}}`, "GET /api?f%5Ba%5D=1&key=k&q=a%26key%3Dx&q=true "},
 		{query, `{"query_key":"x"}`, ""},

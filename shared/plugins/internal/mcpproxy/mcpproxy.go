@@ -33,6 +33,13 @@ type plugin struct {
 	tagged    toolSetCache
 	logger    hclog.Logger
 	slot      int
+	// recheck is checkChanged, bound once so that requests do not allocate.
+	recheck func(*pdk.Exchange) error
+}
+
+// recheckHost is implemented by the data plane's [pdk.Exchange.Kept].
+type recheckHost interface {
+	RecheckOnChange(digest func(*pdk.Exchange) uint64, check func(*pdk.Exchange) error)
 }
 
 // request is the state of one MCP request.
@@ -67,6 +74,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	phases := pdk.Phases{Access: p.listen, HeaderFilter: p.headerFilter}
 	if c.Mode == passthrough {
 		phases.Access = p.passThrough
+		p.recheck = p.checkChanged
 	}
 	if p.logsMessages() || c.Logging.Audits {
 		phases.Log = p.log
@@ -85,6 +93,19 @@ func (p *plugin) track(x *pdk.Exchange, m mcprpc.Message) *request {
 func (p *plugin) passThrough(x *pdk.Exchange) error {
 	x.MarkCallerUnknown() // turns caches off, whose keys lack the message and the session
 	m, refusal := p.read(x)
+	if host, ok := x.Kept.(recheckHost); ok && p.hasRules {
+		host.RecheckOnChange(mcprpc.Digest, p.recheck)
+	}
+	return p.check(x, m, refusal)
+}
+
+// checkChanged checks a request that a later plugin has changed.
+func (p *plugin) checkChanged(x *pdk.Exchange) error {
+	m, refusal := mcprpc.Read(x, p.MaxBody)
+	return p.check(x, m, refusal)
+}
+
+func (p *plugin) check(x *pdk.Exchange, m mcprpc.Message, refusal *mcprpc.Refusal) error {
 	if p.filtersResponse(x, m) || p.logsMessages() || p.Logging.Audits {
 		p.track(x, m)
 		x.Request.Header.Set("Accept-Encoding", "identity")

@@ -96,6 +96,7 @@ func (s *servedRequest) callMerged(ctx context.Context, arguments json.RawMessag
 	})
 	if err != nil {
 		s.refusedWith = c.status
+		s.retryAfter = c.retryAfter
 		if e := mcprpc.View(c.reply).Get("error"); e.Get("code").Int() == jsonrpc.CodeInvalidParams {
 			return nil, &jsonrpc.Error{Code: jsonrpc.CodeInvalidParams, Message: e.Get("message").Str}
 		}
@@ -123,9 +124,10 @@ type client struct {
 	closed   bool
 	trips    int
 	received int
-	// status and reply are those of the last POST.
-	status int
-	reply  []byte
+	// status, retryAfter and reply are those of the last POST.
+	status     int
+	retryAfter string
+	reply      []byte
 }
 
 func (r *request) newClient(server source) *client {
@@ -194,6 +196,7 @@ func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 	c.received += len(reply)
 	if r.Method == http.MethodPost {
 		c.status = response.StatusCode
+		c.retryAfter = response.Header.Get("Retry-After")
 		c.reply = reply
 	}
 	response.Header.Set("Content-Type", mcprpc.JSONType)

@@ -169,7 +169,12 @@ func plainText(value any) string {
 	if text, ok := value.(string); ok {
 		return text
 	}
-	return jsonText(value)
+	text := jsonText(value)
+	whole, fraction, _ := strings.Cut(text, ".")
+	if strings.Trim(fraction, "0") == "" { // 10.0 is an integer to JSON Schema, but not to an API
+		return whole
+	}
+	return text
 }
 
 func jsonText(decoded any) string {

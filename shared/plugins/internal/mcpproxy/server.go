@@ -50,6 +50,7 @@ type servedRequest struct {
 	reply   replyBuffer
 	// refusedWith is the status with which the route of a merged server refused the call, or 0.
 	refusedWith int
+	retryAfter  string
 }
 
 type servedKey struct{}
@@ -125,6 +126,12 @@ func (s *servedRequest) respond() error {
 	switch {
 	case s.refusedWith == http.StatusForbidden:
 		return s.forbid(s.x, s.Message)
+	case s.refusedWith == http.StatusTooManyRequests:
+		if s.retryAfter != "" {
+			s.x.Response.Header.Set("Retry-After", s.retryAfter)
+		}
+		refusal := mcprpc.Refusal{Status: s.refusedWith, Code: s.refusedWith, Text: "API rate limit exceeded"}
+		return refusal.Exit(s.x, s.Message, "the route of the merged server responded with 429")
 	case s.reply.header.Get("Content-Type") != mcprpc.JSONType:
 		refusal := mcprpc.Refusal{Status: s.reply.status, Code: jsonrpc.CodeInvalidRequest, Text: strings.TrimSpace(s.reply.String())}
 		return refusal.Exit(s.x, s.Message, "invalid MCP request")

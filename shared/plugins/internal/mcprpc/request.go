@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"mime"
 	"net/http"
 	"strings"
@@ -82,6 +83,29 @@ func Read(x *pdk.Exchange, limit int64) (Message, *Refusal) {
 		refusal = &Refusal{400, mcp.CodeHeaderMismatch, "Mcp-Method or Mcp-Name does not match the body"}
 	}
 	return m, refusal
+}
+
+var (
+	digestSeed = maphash.MakeSeed()
+	// readHeaders are the headers that Read depends on.
+	readHeaders = []string{"Content-Type", "Content-Encoding", "Upgrade", MethodHeader, NameHeader}
+)
+
+// Digest returns a number that changes when a plugin changes what [Read] has read. It hashes only a replaced body.
+func Digest(x *pdk.Exchange) uint64 {
+	q := &x.Request
+	sum := maphash.String(digestSeed, q.Method)
+	if q.Replaced {
+		sum += maphash.Bytes(digestSeed, q.Buffered)
+	}
+	for _, f := range q.Header.Fields() {
+		for _, name := range readHeaders {
+			if len(f.Name) == len(name) && pdk.EqualFold(f.Name, name) {
+				sum += maphash.Comparable(digestSeed, [2]string{name, f.Value})
+			}
+		}
+	}
+	return sum
 }
 
 func isPlainJSON(h *pdk.Header) bool {
