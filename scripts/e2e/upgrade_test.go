@@ -14,7 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
-// TestUpgradeFromRelease follows the upgrade steps of docs/operating.md, from the binaries in UPGRADE_FROM.
+// TestUpgradeFromRelease follows the upgrade steps of docs/upgrading.md, from the binaries in UPGRADE_FROM.
 func TestUpgradeFromRelease(t *testing.T) {
 	release := os.Getenv("UPGRADE_FROM")
 	if release == "" {
