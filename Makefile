@@ -121,6 +121,13 @@ e2e: web test-binaries ## Run the end-to-end tests of every tier
 manager-test: web test-binaries ## Test the web UI in Chromium
 	@MANAGER_TEST=1 E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -timeout 30m -run '^TestManager$$' ./scripts/e2e
 
+.PHONY: docs
+docs: docs/node_modules/.package-lock.json ## Build the manual as a searchable site into bin/docs (needs Node.js)
+	@npm --prefix docs run --silent build
+
+docs/node_modules/.package-lock.json: docs/package-lock.json
+	npm --prefix docs ci
+
 .PHONY: release
 release: manager ## Build reproducible archives, deb and rpm packages, SBOMs and checksums into bin/release
 	@VERSION='$(VERSION)' PGO='$(PGO)' scripts/release.sh bin/release
@@ -307,5 +314,5 @@ vuln: ## Look for known vulnerabilities (needs the network)
 .PHONY: clean
 clean: ## Remove build output, keeping the tools and the state of make run
 	rm -f bin/sluice bin/sluice-controlplane bin/sluice-dataplane bin/upstream bin/run bin/run-kubernetes bin/echo-basic bin/echo-dns .run/cover.out
-	rm -rf controlplane/manager/dist
+	rm -rf bin/docs controlplane/manager/dist
 	find controlplane/internal/manager/dist -mindepth 1 ! -name README.md -delete

@@ -48,7 +48,7 @@ func hasAnchor(page, anchor string) bool {
 	})
 }
 
-// Relative links lead to existing files and headings, and the README links every page of the manual.
+// Relative links lead to existing files and headings, and the front page links every page of the manual.
 func TestDocLinks(t *testing.T) {
 	root := os.DirFS("..")
 	pages := markdownPages(t, root)
@@ -67,8 +67,14 @@ func TestDocLinks(t *testing.T) {
 				t.Errorf("%s links to the missing heading %s#%s", name, target, anchor)
 			}
 		}
-		if dir := path.Dir(name); (dir == "docs" || dir == "docs/how-to") && !strings.Contains(pages["README.md"], "]("+name) {
-			t.Errorf("README.md does not link to %s", name)
+		index := "docs/README.md"
+		relative := strings.TrimPrefix(name, "docs/")
+		if name == index {
+			index = "README.md"
+			relative = name
+		}
+		if dir := path.Dir(name); (dir == "docs" || dir == "docs/how-to") && !strings.Contains(pages[index], "]("+relative+")") {
+			t.Errorf("%s does not link to %s", index, name)
 		}
 	}
 }

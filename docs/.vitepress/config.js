@@ -1,0 +1,44 @@
+// The manual as a static site. The pages are written for GitHub, and are rendered here as they are there.
+import { readFileSync } from 'node:fs'
+import { defineConfig } from 'vitepress'
+import { checkLinks, recordPage, repository, rewriteLinks, sitePath, slugify } from './links.js'
+
+// sidebar has a group for each section of the front page, with the pages that the section links.
+function sidebar() {
+  const front = readFileSync(new URL('../README.md', import.meta.url), 'utf8')
+  return front.split('\n## ').slice(1).map((section) => ({
+    text: section.split('\n')[0],
+    collapsed: true,
+    items: [...section.matchAll(/\[([^\]]+)\]\(([\w/-]+\.md)\)/g)].map(([, text, page]) => ({ text, link: '/' + sitePath(page) })),
+  }))
+}
+
+// literalCode keeps Vue from evaluating {{ }} in code spans.
+function literalCode(md) {
+  md.renderer.rules.code_inline = (tokens, i) => `<code v-pre>${md.utils.escapeHtml(tokens[i].content)}</code>`
+}
+
+export default defineConfig({
+  title: 'Sluice',
+  description: 'The manual of Sluice, a Kong-compatible API gateway',
+  base: process.env.DOCS_BASE || '/',
+  outDir: '../bin/docs',
+  rewrites: sitePath,
+  ignoreDeadLinks: 'localhostLinks',
+  markdown: {
+    anchor: { slugify },
+    attrs: { disable: true },
+    config: (md) => md.use(rewriteLinks).use(literalCode),
+  },
+  transformHtml: recordPage,
+  buildEnd: checkLinks,
+  themeConfig: {
+    nav: [
+      { text: 'Plugins', link: '/plugins/' },
+      { text: 'Changelog', link: `${repository}/CHANGELOG.md` },
+    ],
+    sidebar: sidebar(),
+    outline: [2, 3],
+    search: { provider: 'local' },
+  },
+})
