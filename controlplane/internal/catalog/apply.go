@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -104,34 +105,28 @@ func (c *Catalog) applyChange(tx store.WriteTx, k *kind, change *Change) error {
 		}
 		return c.remove(tx, k, change.ID)
 	case InsertChange:
-		in, err := c.resolveReferences(tx, k, change.In)
-		if err != nil {
-			return err
-		}
+		in := schema.Object{}
+		maps.Copy(in, change.In)
 		if change.ID != "" {
 			in[k.pk] = change.ID
 		}
-		_, err = c.insert(tx, k, in)
-		return err
+		return c.newWrite(tx, k, writeRequest{op: schema.Insert, in: in}).run()
 	case UpdateChange:
-		stored, err := c.find(tx, k, Key{ID: change.ID}, Scope{})
-		if err != nil {
-			return err
-		}
-		in, err := c.resolveReferences(tx, k, change.In)
-		if err != nil {
-			return err
-		}
-		o, err := c.validateEntity(k, in, schema.Update, stored)
-		if err != nil {
-			return err
-		}
-		k.keepStoredIDs(o, stored)
-		_, err = c.storeEntity(tx, k, o, in)
-		return err
+		w := c.newWrite(tx, k, writeRequest{op: schema.Update, key: Key{ID: change.ID}, in: change.In})
+		return w.runSteps((*entityWrite).loadStored, (*entityWrite).resolveInput, (*entityWrite).validateChange, (*entityWrite).save)
 	default:
 		return fmt.Errorf("change of %s has no operation", k.name)
 	}
+}
+
+// validateChange is validate for an UpdateChange. It neither links partials nor explains errors.
+func (w *entityWrite) validateChange() (err error) {
+	w.out, err = w.c.validateEntity(w.k, w.in, w.op, w.stored)
+	if err != nil {
+		return err
+	}
+	w.k.keepStoredIDs(w.out, w.stored)
+	return nil
 }
 
 // workspaceOfChange returns the workspace that a change applies to.

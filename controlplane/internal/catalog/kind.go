@@ -13,6 +13,7 @@ type kind struct {
 	def    *entity.Def
 	schema *schema.Schema
 	name   string
+	hooks  writeHooks
 	// pk is the primary key field, almost always "id".
 	pk string
 	// local is set for kinds that are not streamed to data planes.
@@ -63,6 +64,7 @@ const (
 	kindCertificates   = "certificates"
 	kindCACertificates = "ca_certificates"
 	kindSNIs           = "snis"
+	kindServices       = "services"
 	kindRoutes         = "routes"
 	kindPlugins        = "plugins"
 	kindTargets        = "targets"
@@ -88,7 +90,15 @@ func compileKinds(defs []*entity.Def) ([]*kind, map[string]*kind, error) {
 		if byName[def.Kind()] != nil {
 			return nil, nil, fmt.Errorf("two kinds are named %s", def.Kind())
 		}
-		k := &kind{def: def, schema: def.Schema, name: def.Kind(), pk: "id", local: def.Hidden || def.Schema.NotExported && !def.Schema.Runtime, workspaceScoped: def.Schema.Workspaceable}
+		k := &kind{
+			def:             def,
+			schema:          def.Schema,
+			name:            def.Kind(),
+			hooks:           hooksFor(def.Kind()),
+			pk:              "id",
+			local:           def.Hidden || (def.Schema.NotExported && !def.Schema.Runtime),
+			workspaceScoped: def.Schema.Workspaceable,
+		}
 		if len(def.Schema.PrimaryKey) > 0 {
 			k.pk = def.Schema.PrimaryKey[0]
 		}

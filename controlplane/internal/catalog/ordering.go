@@ -14,15 +14,15 @@ const maxRouteServicePairs = 1000
 
 // checkOrdering rejects a plugin that would create an ordering cycle on any route. Only a plugin with
 // an ordering can create one.
-func (c *Catalog) checkOrdering(tx store.Tx, k *kind, o schema.Object) error {
-	if k.name != kindPlugins || o["ordering"] == nil {
+func (w *entityWrite) checkOrdering() error {
+	if w.out["ordering"] == nil {
 		return nil
 	}
-	own, ok := toOrderedPlugin(o)
+	own, ok := toOrderedPlugin(w.out)
 	if !ok {
 		return nil
 	}
-	others, err := c.orderedPlugins(tx, k, func(id string) bool { return id == k.id(o) })
+	others, err := w.c.orderedPlugins(w.tx, w.k, func(id string) bool { return id == w.k.id(w.out) })
 	if err != nil {
 		return err
 	}
@@ -173,10 +173,7 @@ func findCycle(all []orderedPlugin, route, service string) []string {
 
 // checkOrdering checks for cycles during a Replace. Plugins are added one at a time, so the one that
 // closes a cycle is rejected.
-func (r *replacer) checkOrdering(k *kind, p *pendingEntity) error {
-	if k.name != kindPlugins {
-		return nil
-	}
+func (r *replacer) checkOrdering(_ *kind, p *pendingEntity) error {
 	own, ok := toOrderedPlugin(p.out)
 	if !ok {
 		return nil

@@ -35,19 +35,21 @@ func (c *Catalog) storedPartials(tx store.Tx) entity.FindPartial {
 	}
 }
 
-// validateWithPartials fills in the values of a plugin's linked partials and then calls process.
+// validateWithPartials fills in the values of a plugin's linked partials and then calls validateEntity.
 func (c *Catalog) validateWithPartials(find entity.FindPartial, k *kind, in schema.Object, op schema.Op, stored schema.Object) (_ schema.Object, err error) {
-	if k.name == kindPlugins {
-		if in, stored, err = c.o.Kinds.LinkPartials(in, op, stored, find); err != nil {
-			return nil, err
-		}
+	in, stored, err = k.hooks.expandInput(c, in, op, stored, find)
+	if err != nil {
+		return nil, err
 	}
 	return c.validateEntity(k, in, op, stored)
 }
 
-// withPlaceholderPartials links a plugin to placeholder partials for Validate, which does not resolve
-// references.
-func (c *Catalog) withPlaceholderPartials(plugin schema.Object) (schema.Object, error) {
+func (c *Catalog) linkPartials(in schema.Object, op schema.Op, stored schema.Object, find entity.FindPartial) (_, _ schema.Object, _ error) {
+	return c.o.Kinds.LinkPartials(in, op, stored, find)
+}
+
+// placeholderPartials stands in for a plugin's partials in Validate, which does not resolve references.
+func placeholderPartials(plugin schema.Object) entity.FindPartial {
 	slot, _ := entity.PartialSlotOf(schema.GetString(plugin, "name"))
 	config := schema.Object{"host": "partial.invalid"}
 	if slot.Type == entity.PartialModel {
@@ -56,19 +58,18 @@ func (c *Catalog) withPlaceholderPartials(plugin schema.Object) (schema.Object, 
 			"auth": schema.Object{"header_name": "Authorization", "header_value": "partial"},
 		}
 	}
-	linked, _, err := c.o.Kinds.LinkPartials(plugin, schema.Upsert, nil, func(_, _ string) (schema.Object, error) {
+	return func(_, _ string) (schema.Object, error) {
 		return schema.Object{"type": slot.Type, "config": config}, nil
-	})
-	return linked, err
+	}
 }
 
 // refreshLinkedPlugins rewrites the plugins that link to a partial that was just written.
-func (c *Catalog) refreshLinkedPlugins(tx store.WriteTx, partial string) error {
-	ids, err := scanAll(tx, linkIndex, partial)
+func (w *entityWrite) refreshLinkedPlugins() error {
+	ids, err := scanAll(w.tx, linkIndex, w.k.id(w.out))
 	if err != nil {
 		return err
 	}
-	return c.reapplyStoredPartials(tx, ids)
+	return w.c.reapplyStoredPartials(w.tx, ids)
 }
 
 func (c *Catalog) reapplyStoredPartials(tx store.WriteTx, ids []string) error {

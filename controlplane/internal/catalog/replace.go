@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -148,11 +147,6 @@ type replacer struct {
 // add adds a processed entity to the transaction. index is its position in the input.
 func (r *replacer) add(k *kind, index int, id string, o schema.Object, body []byte) error {
 	r.added[k.name] = true
-	if k.name == kindPlugins {
-		for _, ca := range linkedIDs(schema.Get(o, pathPluginCAs)) {
-			r.neededBy[Ref{kindCACertificates, ca}] = Ref{k.name, id}
-		}
-	}
 	if len(r.failures) == 0 { // nothing is written after a failure
 		indexes, err := k.indexes(o)
 		if err != nil {
@@ -162,53 +156,13 @@ func (r *replacer) add(k *kind, index int, id string, o schema.Object, body []by
 			return err
 		}
 	}
-	names, ok := o[fieldSNIs].([]any)
-	if k.name != kindCertificates || !ok {
-		return nil
-	}
-	// A certificate's SNIs are separate entities, which the document may also declare.
-	snis := r.c.byName[kindSNIs]
-	for _, n := range names {
-		name, _ := n.(string)
-		if _, declared := r.names[snis.name].find("name", name); declared {
-			continue
-		}
-		id := r.unusedID(snis, name)
-		if stored, err := r.tx.Lookup(snis.name+".name", snis.findUniqueField("name").key(r.c.workspace, name)); err == nil {
-			id = canonicalID(stored)
-		}
-		stored, err := snis.load(r.tx, id)
-		if err != nil && !errors.Is(err, store.ErrNotFound) {
-			return err
-		}
-		if stored != nil && !snis.inWorkspace(stored, r.c.workspace) {
-			r.recordRejection(k, index, o, uniqueViolation(schema.Object{"name": name}))
-			continue
-		}
-		if other, taken := r.sniOwner(stored, k.id(o)); taken {
-			r.recordRejection(k, index, o, sniTakenError(name, other))
-			continue
-		}
-		in := schema.Object{"id": id, "name": name, "certificate": schema.Object{"id": k.id(o)}}
-		if r.keepsStored() && stored != nil {
-			in["tags"] = stored["tags"] // a list of names cannot carry tags
-		}
-		s, err := snis.schema.Process(in, schema.Declare, stored)
-		if err != nil {
-			return err
-		}
-		r.c.setWorkspace(snis, s)
-		if err := r.checkUnique(snis, s, ""); err != nil {
-			r.recordRejection(k, index, o, err)
-			continue
-		}
-		body, err := snis.schema.Encode(s)
-		if err != nil {
-			return err
-		}
-		if err := r.add(snis, index, id, s, body); err != nil {
-			return err
-		}
+	return k.hooks.afterDeclared(r, k, index, id, o)
+}
+
+// keepPluginCAs prevents the deletion of the CA certificates that a plugin lists.
+func (r *replacer) keepPluginCAs(k *kind, _ int, id string, o schema.Object) error {
+	for _, ca := range linkedIDs(schema.Get(o, pathPluginCAs)) {
+		r.neededBy[Ref{kindCACertificates, ca}] = Ref{k.name, id}
 	}
 	return nil
 }

@@ -95,10 +95,7 @@ func (r *replacer) processBatch(ctx context.Context, k *kind, list []*pendingEnt
 			p.err = r.checkSelection(k, p)
 		}
 		if p.err == nil {
-			p.err = r.checkOrdering(k, p)
-		}
-		if p.err == nil {
-			p.err = r.checkBackends(k, p)
+			p.err = k.hooks.checkDeclared(r, k, p)
 		}
 		if p.err == nil {
 			p.err = r.checkUnique(k, p.out, p.preferredID)
@@ -203,9 +200,12 @@ func (r *replacer) resolveEntity(k *kind, p *pendingEntity) error {
 		delete(in, "ttl")
 		in[schema.ExpiresAt] = stored[schema.ExpiresAt]
 	}
-	p.in, p.id, p.stored = in, id, stored
-	if p.err = r.checkReparenting(k, p); p.err == nil && k.name == kindPlugins {
-		p.in, _, p.err = r.c.o.Kinds.LinkPartials(in, r.op, stored, r.findPartial)
+	p.in = in
+	p.id = id
+	p.stored = stored
+	p.err = r.checkReparenting(k, p)
+	if p.err == nil {
+		p.in, _, p.err = k.hooks.expandInput(r.c, in, r.op, stored, r.findPartial)
 	}
 	return nil
 }

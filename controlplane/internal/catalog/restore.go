@@ -100,7 +100,7 @@ func (r *restorer) validate(k *kind, o schema.Object) error {
 		if _, err := k.schema.Process(in, schema.DeclareStored, nil); err != nil {
 			return nil, err
 		}
-		return nil, r.c.checkLoadable(k, o)
+		return nil, k.hooks.checkLoadable(r.c, o)
 	}
 	if !k.isExpensive(in, schema.DeclareStored, nil) {
 		_, err := compute()
@@ -160,29 +160,19 @@ func (r *restorer) remove(k *kind, id string) error {
 // checkReferences checks that everything an entity references exists.
 func (r *restorer) checkReferences(k *kind, e *restoredEntity) error {
 	in := r.c.scopedToWorkspace(k.workspace(e.o))
-	for _, f := range k.foreign {
-		id := refID(e.o, f.field)
-		if id == "" {
-			continue
-		}
-		if err := in.checkExists(r.tx, f.target, id); errors.Is(err, store.ErrNotFound) {
-			return foreignKeyViolation(f.field, f.target.name, id)
-		} else if err != nil {
-			return err
-		}
+	if err := in.checkReferences(r.tx, k, e.o); err != nil {
+		return err
 	}
+	w := &entityWrite{c: in, tx: r.tx, k: k, out: e.o}
 	if k.name == kindPartials {
-		return in.refreshLinkedPlugins(r.tx, e.ID)
+		return w.refreshLinkedPlugins()
 	}
 	if k.name == kindPlugins && e.o[fieldPartials] != nil {
 		if err := in.reapplyStoredPartials(r.tx, []string{e.ID}); err != nil {
 			return err
 		}
 	}
-	if err := in.checkBackends(r.tx, k, e.o, nil); err != nil {
-		return err
-	}
-	return in.checkOrdering(r.tx, k, e.o)
+	return k.hooks.checkConflicts(w)
 }
 
 // checkUnreferenced checks that nothing references a deleted entity. Referrers written by data planes

@@ -43,58 +43,69 @@ func (t routeTraits) checkChild(kind string, child schema.Object) error {
 	return nil
 }
 
-// checkBackends rejects a backend or mirror that conflicts with its stored route, and a route that
-// conflicts with its stored backends or mirrors, except the replaced ones.
-func (c *Catalog) checkBackends(tx store.Tx, k *kind, o schema.Object, replaced map[*kind]map[string]bool) error {
-	switch k.name {
-	case kindRouteBackends, kindRouteMirrors:
-		route, err := c.byName[kindRoutes].load(tx, refID(o, "route"))
-		if errors.Is(err, store.ErrNotFound) {
-			return nil // the check of references reports that
-		} else if err != nil {
+// checkStoredRoute rejects a backend or mirror that conflicts with its stored route.
+func (c *Catalog) checkStoredRoute(tx store.Tx, k *kind, o schema.Object) error {
+	route, err := c.byName[kindRoutes].load(tx, refID(o, "route"))
+	if errors.Is(err, store.ErrNotFound) {
+		return nil // the check of references reports that
+	}
+	if err != nil {
+		return err
+	}
+	return traitsOf(route).checkChild(k.name, o)
+}
+
+// checkStoredChildren rejects a route that conflicts with its stored backends or mirrors, except the
+// replaced ones.
+func checkStoredChildren(tx store.Tx, k *kind, o schema.Object, replaced map[*kind]map[string]bool) error {
+	traits := traitsOf(o)
+	for _, r := range k.referrers {
+		if r.kind.name != kindRouteBackends && r.kind.name != kindRouteMirrors {
+			continue
+		}
+		ids, err := scanAll(tx, r.index, k.id(o))
+		if err != nil {
 			return err
 		}
-		return traitsOf(route).checkChild(k.name, o)
-	case kindRoutes:
-		traits := traitsOf(o)
-		for _, r := range k.referrers {
-			if r.kind.name != kindRouteBackends && r.kind.name != kindRouteMirrors {
+		for _, id := range ids {
+			if replaced[r.kind][id] {
 				continue
 			}
-			ids, err := scanAll(tx, r.index, k.id(o))
+			child, err := r.kind.load(tx, id)
 			if err != nil {
 				return err
 			}
-			for _, id := range ids {
-				if replaced[r.kind][id] {
-					continue
-				}
-				child, err := r.kind.load(tx, id)
-				if err != nil {
-					return err
-				}
-				if field, reason := traits.conflict(r.kind.name, child); reason != "" {
-					return schema.Violate(field, reason)
-				}
+			if field, reason := traits.conflict(r.kind.name, child); reason != "" {
+				return schema.Violate(field, reason)
 			}
 		}
 	}
 	return nil
 }
 
-// checkBackends is Catalog.checkBackends for an entity of a document. Routes are processed before their
-// backends and mirrors.
-func (r *replacer) checkBackends(k *kind, p *pendingEntity) error {
-	switch {
-	case k.name == kindRoutes && r.routes != nil:
+func (w *entityWrite) checkRoute() error { return checkStoredChildren(w.tx, w.k, w.out, nil) }
+
+func (w *entityWrite) checkRouteChild() error { return w.c.checkStoredRoute(w.tx, w.k, w.out) }
+
+// checkRoute checks a route of a document, and records it for its backends and mirrors, which are
+// processed later.
+func (r *replacer) checkRoute(k *kind, p *pendingEntity) error {
+	if r.routes != nil {
 		r.routes[p.id] = traitsOf(p.out)
-	case k.name == kindRouteBackends || k.name == kindRouteMirrors:
-		if traits, declared := r.routes[refID(p.out, "route")]; declared {
-			return traits.checkChild(k.name, p.out)
-		}
 	}
 	if !r.keepsStored() {
 		return nil
 	}
-	return r.c.checkBackends(r.tx, k, p.out, r.selected)
+	return checkStoredChildren(r.tx, k, p.out, r.selected)
+}
+
+// checkRouteChild checks a backend or mirror of a document against its declared or stored route.
+func (r *replacer) checkRouteChild(k *kind, p *pendingEntity) error {
+	if traits, declared := r.routes[refID(p.out, "route")]; declared {
+		return traits.checkChild(k.name, p.out)
+	}
+	if !r.keepsStored() {
+		return nil
+	}
+	return r.c.checkStoredRoute(r.tx, k, p.out)
 }

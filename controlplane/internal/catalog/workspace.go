@@ -160,6 +160,14 @@ func (c *Catalog) checkWorkspace(k *kind, o, stored schema.Object, partial bool)
 	return nil
 }
 
+func (w *entityWrite) checkWorkspaceName() error {
+	return w.c.checkWorkspace(w.k, w.out, w.stored, w.op == schema.Update)
+}
+
+func (w *entityWrite) publishWorkspaceName() error {
+	return w.c.publishWorkspaceName(w.tx, w.k, w.out)
+}
+
 // setWorkspace assigns a new entity to the catalog's workspace.
 func (c *Catalog) setWorkspace(k *kind, o schema.Object) {
 	if k.workspaceScoped && c.workspace != defaultWorkspace {

@@ -3,7 +3,6 @@ package catalog
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -11,136 +10,34 @@ import (
 )
 
 // Insert implements API.
-func (c *Catalog) Insert(ctx context.Context, def *entity.Def, in schema.Object) (w WriteResult, err error) {
-	k, err := c.kind(def)
-	if err != nil {
-		return w, err
-	}
-	w.Position, err = c.updateWithValidation(ctx, store.Info{Summary: "insert " + k.name}, func(c *Catalog, tx store.WriteTx) error {
-		in, err := c.resolveReferences(tx, k, in)
-		if err != nil {
-			return err
-		}
-		w.Entity, err = c.insert(tx, k, in)
-		return err
-	})
-	return w, err
-}
-
-// insert stores a new entity.
-func (c *Catalog) insert(tx store.WriteTx, k *kind, in schema.Object) (schema.Object, error) {
-	o, err := c.validateWithPartials(c.storedPartials(tx), k, in, schema.Insert, nil)
-	if err != nil {
-		return nil, c.o.Kinds.Explain(k.def, in, err)
-	}
-	if k.name == kindWorkspaces {
-		if err := c.checkWorkspace(k, o, nil, false); err != nil {
-			return nil, err
-		}
-	}
-	if err := c.checkIDUnused(tx, k, k.id(o)); err != nil {
-		return nil, err
-	}
-	if err := c.checkProtocols(tx, k, o, in, fieldProtocols); err != nil {
-		return nil, err
-	}
-	return c.storeEntity(tx, k, o, in)
+func (c *Catalog) Insert(ctx context.Context, def *entity.Def, in schema.Object) (WriteResult, error) {
+	return c.write(ctx, "insert", def, writeRequest{op: schema.Insert, in: in})
 }
 
 // Update implements API.
-func (c *Catalog) Update(ctx context.Context, def *entity.Def, key Key, scope Scope, in schema.Object) (w WriteResult, err error) {
-	k, err := c.kind(def)
-	if err != nil {
-		return w, err
-	}
-	w.Position, err = c.updateWithValidation(ctx, store.Info{Summary: "update " + k.name}, func(c *Catalog, tx store.WriteTx) error {
-		stored, err := c.find(tx, k, key, scope)
-		if err != nil {
-			return err
-		}
-		if w.Before, err = c.toResponse(tx, k, stored); err != nil {
-			return err
-		}
-		if err := key.checkPrecondition(w.Before); err != nil {
-			return err
-		}
-		in, err := c.resolveReferences(tx, k, in)
-		if err != nil {
-			return err
-		}
-		o, err := c.validateWithPartials(c.storedPartials(tx), k, in, schema.Update, stored)
-		if err != nil {
-			return c.o.Kinds.Explain(k.def, in, err)
-		}
-		k.keepStoredIDs(o, stored)
-		if k.name == kindWorkspaces {
-			if err := c.checkWorkspace(k, o, stored, true); err != nil {
-				return err
-			}
-		}
-		if err := c.checkProtocols(tx, k, o, in, fieldProtocols, "route", "service"); err != nil {
-			return err
-		}
-		w.Entity, err = c.storeEntity(tx, k, o, in)
-		return err
-	})
-	return w, err
+func (c *Catalog) Update(ctx context.Context, def *entity.Def, key Key, scope Scope, in schema.Object) (WriteResult, error) {
+	return c.write(ctx, "update", def, writeRequest{op: schema.Update, key: key, scope: scope, in: in})
 }
 
 // Upsert implements API.
-func (c *Catalog) Upsert(ctx context.Context, def *entity.Def, key Key, scope Scope, in schema.Object) (w WriteResult, err error) {
+func (c *Catalog) Upsert(ctx context.Context, def *entity.Def, key Key, scope Scope, in schema.Object) (WriteResult, error) {
+	return c.write(ctx, "upsert", def, writeRequest{op: schema.Upsert, key: key, scope: scope, in: in})
+}
+
+// write runs the write pipeline in its own transaction. verb starts the summary of the change set.
+func (c *Catalog) write(ctx context.Context, verb string, def *entity.Def, request writeRequest) (result WriteResult, err error) {
 	k, err := c.kind(def)
 	if err != nil {
-		return w, err
+		return result, err
 	}
-	w.Position, err = c.updateWithValidation(ctx, store.Info{Summary: "upsert " + k.name}, func(c *Catalog, tx store.WriteTx) error {
-		w.Before = nil // reset after a retry
-		within := scope
-		if k.pairedField(scope.Field) == "" {
-			within = Scope{} // an entity of another parent moves to this one
-		}
-		stored, err := c.find(tx, k, key, within)
-		if err != nil && !errors.Is(err, ErrNotFound) {
-			return err
-		}
-		if stored != nil {
-			if w.Before, err = c.toResponse(tx, k, stored); err != nil {
-				return err
-			}
-		}
-		if err := key.checkPrecondition(w.Before); err != nil {
-			return err
-		}
-		in, err := c.resolveReferences(tx, k, in)
-		if err != nil {
-			return err
-		}
-		k.applyKey(in, key, scope, stored)
-		o, err := c.validateWithPartials(c.storedPartials(tx), k, in, schema.Upsert, stored)
-		if err != nil {
-			return c.o.Kinds.Explain(k.def, in, err)
-		}
-		if stored != nil {
-			k.keepStoredIDs(o, stored)
-		}
-		if k.name == kindWorkspaces {
-			if err := c.checkWorkspace(k, o, stored, false); err != nil {
-				return err
-			}
-		}
-		if stored == nil && (k.workspaceScoped || key.ID == "") {
-			// The ID may be in use in another workspace, or under another name.
-			if err := c.checkIDUnused(tx, k, k.id(o)); err != nil {
-				return err
-			}
-		}
-		if err := c.checkProtocols(tx, k, o, in, fieldProtocols); err != nil {
-			return err
-		}
-		w.Entity, err = c.storeEntity(tx, k, o, in)
+	result.Position, err = c.updateWithValidation(ctx, store.Info{Summary: verb + " " + k.name}, func(c *Catalog, tx store.WriteTx) error {
+		w := c.newWrite(tx, k, request)
+		err := w.run()
+		result.Before = w.before
+		result.Entity = w.after
 		return err
 	})
-	return w, err
+	return result, err
 }
 
 // applyKey copies the key and scope of an upsert into the input.
@@ -174,10 +71,9 @@ func (c *Catalog) Validate(def *entity.Def, in schema.Object) error {
 	if err != nil {
 		return err
 	}
-	if k.name == kindPlugins {
-		if in, err = c.withPlaceholderPartials(in); err != nil {
-			return err
-		}
+	in, _, err = k.hooks.expandInput(c, in, schema.Upsert, nil, placeholderPartials(in))
+	if err != nil {
+		return err
 	}
 	o, err := c.o.Dialect.Input(k.schema, schema.Insert).Process(in, schema.Insert, nil)
 	if err == nil && k.schema.TTL && in["ttl"] != nil {
@@ -186,15 +82,20 @@ func (c *Catalog) Validate(def *entity.Def, in schema.Object) error {
 	if err != nil {
 		return c.o.Kinds.Explain(def, in, err)
 	}
-	return c.checkLoadable(k, o)
+	return k.hooks.checkLoadable(c, o)
 }
 
-// checkLoadable checks that a data plane could load the entity.
-func (c *Catalog) checkLoadable(k *kind, o schema.Object) error {
-	if c.o.RequireTLSVerify && k.name == "services" && o["tls_verify"] == false {
+// checkServiceTLS rejects a service that turns off the TLS verification that the settings require.
+func (c *Catalog) checkServiceTLS(o schema.Object) error {
+	if c.o.RequireTLSVerify && o["tls_verify"] == false {
 		return schema.Violate("tls_verify", "cannot be false while the setting tls_certificate_verify is on")
 	}
-	if k.name != kindPlugins || c.o.Check == nil {
+	return nil
+}
+
+// checkPluginBuilds rejects a plugin config that a data plane could not build.
+func (c *Catalog) checkPluginBuilds(o schema.Object) error {
+	if c.o.Check == nil {
 		return nil
 	}
 	if err := c.o.Check(o); err != nil {
@@ -240,116 +141,18 @@ func (c *Catalog) resolveReferences(tx store.Tx, k *kind, in schema.Object) (sch
 	return out, missing.err()
 }
 
-// storeEntity stores a processed entity and its dependent records, and returns its response form. in is the
-// original input.
-func (c *Catalog) storeEntity(tx store.WriteTx, k *kind, o, in schema.Object) (schema.Object, error) {
-	c.setWorkspace(k, o)
+// checkReferences rejects an entity that references one that is not in the workspace.
+func (c *Catalog) checkReferences(tx store.Tx, k *kind, o schema.Object) error {
 	for _, r := range k.foreign {
 		id := refID(o, r.field)
 		if id == "" {
 			continue
 		}
-		if err := c.checkExists(tx, r.target, id); errors.Is(err, store.ErrNotFound) {
-			return nil, foreignKeyViolation(r.field, r.target.name, id)
-		} else if err != nil {
-			return nil, err
+		err := c.checkExists(tx, r.target, id)
+		if errors.Is(err, store.ErrNotFound) {
+			return foreignKeyViolation(r.field, r.target.name, id)
 		}
-	}
-	if err := c.checkBackends(tx, k, o, nil); err != nil {
-		return nil, err
-	}
-	if err := c.checkOrdering(tx, k, o); err != nil {
-		return nil, err
-	}
-	list, given := in[fieldSNIs]
-	names, _ := list.([]any) // null means an empty list
-	if k.name == kindCertificates && given {
-		seen := map[string]bool{}
-		for _, n := range names {
-			name := fmt.Sprint(n)
-			if seen[name] {
-				return nil, schema.Violate(fieldSNIs, name+" is duplicated")
-			}
-			seen[name] = true
-		}
-		if processed, ok := o[fieldSNIs].([]any); ok {
-			names = processed
-		}
-		if err := c.checkServerNames(tx, k.id(o), names); err != nil {
-			return nil, err
-		}
-	}
-	if err := k.put(tx, o); err != nil {
-		return nil, err
-	}
-	if k.name == kindPartials {
-		if err := c.refreshLinkedPlugins(tx, k.id(o)); err != nil {
-			return nil, err
-		}
-	}
-	if k.name == kindWorkspaces {
-		if err := c.publishWorkspaceName(tx, k, o); err != nil {
-			return nil, err
-		}
-	}
-	if k.name == kindCertificates && given {
-		if err := c.setServerNames(tx, k.id(o), names); err != nil {
-			return nil, err
-		}
-	}
-	return c.toResponse(tx, k, o)
-}
-
-// checkServerNames rejects SNIs that belong to another certificate.
-func (c *Catalog) checkServerNames(tx store.Tx, certificate string, names []any) error {
-	for _, n := range names {
-		name, _ := n.(string)
-		other, err := c.certificateIDBySNI(tx, name)
-		switch {
-		case errors.Is(err, ErrNotFound):
-		case err != nil:
-			return err
-		case other != certificate:
-			return sniTakenError(name, other)
-		}
-	}
-	return nil
-}
-
-// setServerNames replaces the SNIs of a certificate.
-func (c *Catalog) setServerNames(tx store.WriteTx, certificate string, names []any) error {
-	snis := c.byName[kindSNIs]
-	have, err := c.serverNames(tx, certificate)
-	if err != nil {
-		return err
-	}
-	want := map[string]bool{}
-	for _, n := range names {
-		if name, ok := n.(string); ok {
-			want[name] = true
-		}
-	}
-	for _, s := range have {
-		if want[s.name] {
-			delete(want, s.name)
-			continue
-		}
-		if err := tx.Delete(snis.name, s.id); err != nil {
-			return err
-		}
-	}
-	for _, n := range names {
-		name, _ := n.(string)
-		if !want[name] {
-			continue
-		}
-		delete(want, name)
-		o, err := snis.schema.Process(schema.Object{"name": name, "certificate": schema.Object{"id": certificate}}, schema.Insert, nil)
 		if err != nil {
-			return err
-		}
-		c.setWorkspace(snis, o)
-		if err := snis.put(tx, o); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,83 @@
+package catalog
+
+import (
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// writeHooks holds what one kind adds to a write, in the order of the calls. No hook is nil.
+type writeHooks struct {
+	// expandInput returns the input and the stored entity as schema validation must see them.
+	expandInput func(c *Catalog, in schema.Object, op schema.Op, stored schema.Object, find entity.FindPartial) (_, _ schema.Object, _ error)
+	// checkLoadable rejects a valid entity that a data plane could not load. It may run outside the
+	// transaction.
+	checkLoadable func(c *Catalog, o schema.Object) error
+
+	// A write of one entity continues with these hooks. See entityWrite.run.
+
+	// checkName rejects a name or a rename.
+	checkName writeStep
+	// checkInput applies the rules that depend on which fields the client sent.
+	checkInput writeStep
+	// checkConflicts rejects an entity that conflicts with stored ones. Its references exist. Restore
+	// calls it too, without an input.
+	checkConflicts writeStep
+	// writeDependents updates the records that derive from the entity, which is now stored.
+	writeDependents writeStep
+
+	// A declarative document continues with these instead. See replacer.processBatch.
+
+	// checkDeclared rejects an entity that conflicts with the document or the entities that it keeps.
+	checkDeclared func(r *replacer, k *kind, p *pendingEntity) error
+	// afterDeclared runs for an accepted entity. index is its position in the input.
+	afterDeclared func(r *replacer, k *kind, index int, id string, o schema.Object) error
+}
+
+// hooksFor returns the hooks of a kind.
+func hooksFor(name string) writeHooks {
+	h := noHooks()
+	switch name {
+	case kindCertificates:
+		h.checkConflicts = (*entityWrite).checkSNIs
+		h.writeDependents = (*entityWrite).writeSNIs
+		h.afterDeclared = (*replacer).addSNIs
+	case kindPartials:
+		h.writeDependents = (*entityWrite).refreshLinkedPlugins
+	case kindPlugins:
+		h.expandInput = (*Catalog).linkPartials
+		h.checkLoadable = (*Catalog).checkPluginBuilds
+		h.checkInput = (*entityWrite).checkProtocols
+		h.checkConflicts = (*entityWrite).checkOrdering
+		h.checkDeclared = (*replacer).checkOrdering
+		h.afterDeclared = (*replacer).keepPluginCAs
+	case kindRoutes:
+		h.checkConflicts = (*entityWrite).checkRoute
+		h.checkDeclared = (*replacer).checkRoute
+	case kindRouteBackends, kindRouteMirrors:
+		h.checkConflicts = (*entityWrite).checkRouteChild
+		h.checkDeclared = (*replacer).checkRouteChild
+	case kindServices:
+		h.checkLoadable = (*Catalog).checkServiceTLS
+	case kindWorkspaces:
+		h.checkName = (*entityWrite).checkWorkspaceName
+		h.writeDependents = (*entityWrite).publishWorkspaceName
+	}
+	return h
+}
+
+// noHooks returns hooks that do nothing.
+func noHooks() writeHooks {
+	skip := func(*entityWrite) error { return nil }
+	return writeHooks{
+		expandInput: func(_ *Catalog, in schema.Object, _ schema.Op, stored schema.Object, _ entity.FindPartial) (_, _ schema.Object, _ error) {
+			return in, stored, nil
+		},
+		checkLoadable:   func(*Catalog, schema.Object) error { return nil },
+		checkName:       skip,
+		checkInput:      skip,
+		checkConflicts:  skip,
+		writeDependents: skip,
+		checkDeclared:   func(*replacer, *kind, *pendingEntity) error { return nil },
+		afterDeclared:   func(*replacer, *kind, int, string, schema.Object) error { return nil },
+	}
+}

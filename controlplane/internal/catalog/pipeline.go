@@ -1,0 +1,140 @@
+package catalog
+
+import (
+	"errors"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// writeRequest is an insert, update or upsert of one entity. An insert has no key or scope.
+type writeRequest struct {
+	op    schema.Op
+	key   Key
+	scope Scope
+	in    schema.Object
+}
+
+// entityWrite is the state of one attempt at a writeRequest.
+type entityWrite struct {
+	writeRequest
+
+	c  *Catalog
+	tx store.WriteTx
+	k  *kind
+	// stored is the entity that is replaced, or nil, and out is the new one. Both are in stored form.
+	stored, out schema.Object
+	// before and after are stored and out in response form.
+	before, after schema.Object
+}
+
+// writeStep is a step of the write pipeline. An error ends the write.
+type writeStep func(*entityWrite) error
+
+func (c *Catalog) newWrite(tx store.WriteTx, k *kind, request writeRequest) *entityWrite {
+	return &entityWrite{writeRequest: request, c: c, tx: tx, k: k}
+}
+
+// run is the write pipeline. The order of its steps decides which error a client sees.
+func (w *entityWrite) run() error {
+	return w.runSteps(
+		(*entityWrite).loadStored,
+		(*entityWrite).checkPrecondition,
+		(*entityWrite).resolveInput,
+		(*entityWrite).validate,
+		w.k.hooks.checkName,
+		(*entityWrite).checkNewID,
+		w.k.hooks.checkInput,
+		(*entityWrite).save,
+	)
+}
+
+func (w *entityWrite) runSteps(steps ...writeStep) error {
+	for _, step := range steps {
+		if err := step(w); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// loadStored finds the entity that the write replaces. Only an update requires one.
+func (w *entityWrite) loadStored() (err error) {
+	if w.op == schema.Insert {
+		return nil
+	}
+	within := w.scope
+	if w.op == schema.Upsert && w.k.pairedField(within.Field) == "" {
+		within = Scope{} // an entity of another parent moves to this one
+	}
+	w.stored, err = w.c.find(w.tx, w.k, w.key, within)
+	if w.op == schema.Upsert && errors.Is(err, ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+// checkPrecondition sets before and passes it to the key's precondition.
+func (w *entityWrite) checkPrecondition() (err error) {
+	if w.stored != nil {
+		w.before, err = w.c.toResponse(w.tx, w.k, w.stored)
+		if err != nil {
+			return err
+		}
+	}
+	return w.key.checkPrecondition(w.before)
+}
+
+// resolveInput replaces the input with a copy that has its references as IDs, and the key of an upsert.
+func (w *entityWrite) resolveInput() (err error) {
+	w.in, err = w.c.resolveReferences(w.tx, w.k, w.in)
+	if err != nil {
+		return err
+	}
+	if w.op == schema.Upsert {
+		w.k.applyKey(w.in, w.key, w.scope, w.stored)
+	}
+	return nil
+}
+
+// validate converts the input to out.
+func (w *entityWrite) validate() (err error) {
+	w.out, err = w.c.validateWithPartials(w.c.storedPartials(w.tx), w.k, w.in, w.op, w.stored)
+	if err != nil {
+		return w.c.o.Kinds.Explain(w.k.def, w.in, err)
+	}
+	if w.stored != nil {
+		w.k.keepStoredIDs(w.out, w.stored)
+	}
+	return nil
+}
+
+// checkNewID rejects a new entity whose ID is in use under another name or in another workspace.
+func (w *entityWrite) checkNewID() error {
+	if w.stored != nil {
+		return nil
+	}
+	if w.key.ID != "" && !w.k.workspaceScoped {
+		return nil // loadStored has looked for this ID
+	}
+	return w.c.checkIDUnused(w.tx, w.k, w.k.id(w.out))
+}
+
+// save checks out against the other entities, stores it with its dependent records, and sets after.
+func (w *entityWrite) save() (err error) {
+	w.c.setWorkspace(w.k, w.out)
+	if err := w.c.checkReferences(w.tx, w.k, w.out); err != nil {
+		return err
+	}
+	if err := w.k.hooks.checkConflicts(w); err != nil {
+		return err
+	}
+	if err := w.k.put(w.tx, w.out); err != nil {
+		return err
+	}
+	if err := w.k.hooks.writeDependents(w); err != nil {
+		return err
+	}
+	w.after, err = w.c.toResponse(w.tx, w.k, w.out)
+	return err
+}

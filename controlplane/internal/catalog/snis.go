@@ -1,0 +1,151 @@
+package catalog
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// A certificate lists its SNIs by name, but they are stored as separate entities.
+
+// checkSNIs rejects a certificate that lists an SNI twice, or one of another certificate.
+func (w *entityWrite) checkSNIs() error {
+	list, given := w.in[fieldSNIs]
+	if !given {
+		return nil
+	}
+	names, _ := list.([]any)
+	seen := map[string]bool{}
+	for _, n := range names {
+		name := fmt.Sprint(n)
+		if seen[name] {
+			return schema.Violate(fieldSNIs, name+" is duplicated")
+		}
+		seen[name] = true
+	}
+	return w.c.checkServerNames(w.tx, w.k.id(w.out), w.listedSNIs())
+}
+
+// writeSNIs replaces the SNIs of a certificate if the input lists them.
+func (w *entityWrite) writeSNIs() error {
+	if _, given := w.in[fieldSNIs]; !given {
+		return nil
+	}
+	return w.c.setServerNames(w.tx, w.k.id(w.out), w.listedSNIs())
+}
+
+// listedSNIs returns the names that the input lists. Null means an empty list.
+func (w *entityWrite) listedSNIs() []any {
+	if normalized, ok := w.out[fieldSNIs].([]any); ok {
+		return normalized
+	}
+	names, _ := w.in[fieldSNIs].([]any)
+	return names
+}
+
+// checkServerNames rejects SNIs that belong to another certificate.
+func (c *Catalog) checkServerNames(tx store.Tx, certificate string, names []any) error {
+	for _, n := range names {
+		name, _ := n.(string)
+		other, err := c.certificateIDBySNI(tx, name)
+		switch {
+		case errors.Is(err, ErrNotFound):
+		case err != nil:
+			return err
+		case other != certificate:
+			return sniTakenError(name, other)
+		}
+	}
+	return nil
+}
+
+// setServerNames replaces the SNIs of a certificate.
+func (c *Catalog) setServerNames(tx store.WriteTx, certificate string, names []any) error {
+	snis := c.byName[kindSNIs]
+	have, err := c.serverNames(tx, certificate)
+	if err != nil {
+		return err
+	}
+	want := map[string]bool{}
+	for _, n := range names {
+		if name, ok := n.(string); ok {
+			want[name] = true
+		}
+	}
+	for _, s := range have {
+		if want[s.name] {
+			delete(want, s.name)
+			continue
+		}
+		if err := tx.Delete(snis.name, s.id); err != nil {
+			return err
+		}
+	}
+	for _, n := range names {
+		name, _ := n.(string)
+		if !want[name] {
+			continue
+		}
+		delete(want, name)
+		o, err := snis.schema.Process(schema.Object{"name": name, "certificate": schema.Object{"id": certificate}}, schema.Insert, nil)
+		if err != nil {
+			return err
+		}
+		c.setWorkspace(snis, o)
+		if err := snis.put(tx, o); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addSNIs adds the SNIs that a certificate lists, except those that the document also declares.
+func (r *replacer) addSNIs(k *kind, index int, _ string, o schema.Object) error {
+	names, _ := o[fieldSNIs].([]any)
+	snis := r.c.byName[kindSNIs]
+	for _, n := range names {
+		name, _ := n.(string)
+		if _, declared := r.names[snis.name].find("name", name); declared {
+			continue
+		}
+		id := r.unusedID(snis, name)
+		if stored, err := r.tx.Lookup(snis.name+".name", snis.findUniqueField("name").key(r.c.workspace, name)); err == nil {
+			id = canonicalID(stored)
+		}
+		stored, err := snis.load(r.tx, id)
+		if err != nil && !errors.Is(err, store.ErrNotFound) {
+			return err
+		}
+		if stored != nil && !snis.inWorkspace(stored, r.c.workspace) {
+			r.recordRejection(k, index, o, uniqueViolation(schema.Object{"name": name}))
+			continue
+		}
+		if other, taken := r.sniOwner(stored, k.id(o)); taken {
+			r.recordRejection(k, index, o, sniTakenError(name, other))
+			continue
+		}
+		in := schema.Object{"id": id, "name": name, "certificate": schema.Object{"id": k.id(o)}}
+		if r.keepsStored() && stored != nil {
+			in["tags"] = stored["tags"] // a list of names cannot carry tags
+		}
+		s, err := snis.schema.Process(in, schema.Declare, stored)
+		if err != nil {
+			return err
+		}
+		r.c.setWorkspace(snis, s)
+		if err := r.checkUnique(snis, s, ""); err != nil {
+			r.recordRejection(k, index, o, err)
+			continue
+		}
+		body, err := snis.schema.Encode(s)
+		if err != nil {
+			return err
+		}
+		if err := r.add(snis, index, id, s, body); err != nil {
+			return err
+		}
+	}
+	return nil
+}
