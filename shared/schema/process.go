@@ -48,36 +48,64 @@ type processState struct {
 // Nulls are omitted unless they override a default. This keeps the stored form canonical and lets later
 // versions add fields. The error is a *Violation.
 func (s *Schema) Process(in Object, op Op, stored Object) (Object, error) {
-	out, err := s.validateAndFill(in, op, stored)
+	out, err := s.toStoredForm(in, op, stored)
 	if err != nil {
 		return nil, asViolation(err).Bounded()
 	}
 	return out, nil
 }
 
-func (s *Schema) validateAndFill(in Object, op Op, stored Object) (Object, error) {
-	r, sub, err := s.selectRecord(in, op, stored)
+func (s *Schema) toStoredForm(given Object, op Op, stored Object) (Object, error) {
+	r, sub, err := s.selectRecord(given, op, stored)
 	if err != nil {
 		return nil, err
-	}
-	given, alreadyTransformed := in, op == DeclareStored
-	amend := op != Declare && op != DeclareStored
-	if alreadyTransformed || op == Import {
-		op = Declare
 	}
 	if op == Update {
 		stored = s.padStoredIfSubschemaChanges(sub, stored)
 	}
-	if in, err = r.expandShorthands(in); err != nil {
+	in, err := s.normalizeInput(r, sub, given)
+	if err != nil {
 		return nil, err
 	}
-	if s.Normalize != nil || sub != nil && sub.Normalize != nil {
-		in = Clone(in)
-		if err := runHook(s, sub, in, func(s *Schema) func(Object) error { return s.Normalize }); err != nil {
-			return nil, err
-		}
+	out, err := s.mergeAndValidate(r, in, op, stored)
+	if err != nil {
+		return nil, err
 	}
-	c := processState{op: op, stored: stored, now: time.Now(), allowTTL: s.TTL, amend: amend, keepExtras: s.KeepsExtras}
+	if err := s.applyTransforms(sub, out, given, op, stored); err != nil {
+		return nil, err
+	}
+	if isDeclarative(op) && stored != nil && given["updated_at"] == nil {
+		s.keepUpdatedAtIfUnchanged(out, stored)
+	}
+	return out, nil
+}
+
+// isDeclarative reports whether op is Declare or one of its variants.
+func isDeclarative(op Op) bool { return op == Declare || op == DeclareStored || op == Import }
+
+// normalizeInput expands shorthands and runs the Normalize hooks. It does not modify given.
+func (s *Schema) normalizeInput(r *record, sub *Schema, given Object) (Object, error) {
+	in, err := r.expandShorthands(given)
+	if err != nil {
+		return nil, err
+	}
+	hasHook := s.Normalize != nil || (sub != nil && sub.Normalize != nil)
+	if !hasHook {
+		return in, nil
+	}
+	in = Clone(in)
+	err = runHook(s, sub, in, func(s *Schema) func(Object) error { return s.Normalize })
+	return in, err
+}
+
+// mergeAndValidate merges an update with the stored object, validates the fields and fills in defaults,
+// the workspace and the expiry time.
+func (s *Schema) mergeAndValidate(r *record, in Object, op Op, stored Object) (Object, error) {
+	c := processState{op: op, stored: stored, now: time.Now(), allowTTL: s.TTL, keepExtras: s.KeepsExtras}
+	c.amend = op != Declare && op != DeclareStored
+	if isDeclarative(op) {
+		c.op = Declare
+	}
 	if stored != nil && op != Insert {
 		c.id = stored["id"]
 	}
@@ -100,33 +128,39 @@ func (s *Schema) validateAndFill(in Object, op Op, stored Object) (Object, error
 	if errs != nil {
 		return nil, &Violation{Fields: errs}
 	}
-	if !alreadyTransformed {
-		if err := runTransforms(s, sub, out, given); err != nil {
-			return nil, err
-		}
+	return out, nil
+}
+
+// applyTransforms runs the Transform hooks on out, and then the TransformFor hooks.
+func (s *Schema) applyTransforms(sub *Schema, out, given Object, op Op, stored Object) error {
+	if op == Import {
+		op = Declare
 	}
-	purpose := op
-	if alreadyTransformed {
-		purpose = DeclareStored
+	if op != DeclareStored { // the stored form is already transformed
+		if err := runTransforms(s, sub, out, given); err != nil {
+			return err
+		}
 	}
 	for _, s := range [...]*Schema{s, sub} {
 		if s != nil && s.TransformFor != nil && needsTransform(s, given) {
-			if err := s.TransformFor(out, purpose, stored); err != nil {
-				return nil, asViolation(err)
+			if err := s.TransformFor(out, op, stored); err != nil {
+				return asViolation(err)
 			}
 		}
 	}
-	if op == Declare && stored != nil && given["updated_at"] == nil {
-		now := out["updated_at"]
-		out["updated_at"] = stored["updated_at"]
-		if out["updated_at"] == nil || !equal(s.withoutTransient(out), stored) {
-			out["updated_at"] = now
-		}
-		if out["updated_at"] == nil {
-			delete(out, "updated_at")
-		}
+	return nil
+}
+
+// keepUpdatedAtIfUnchanged gives out the stored updated_at if the two objects are otherwise equal.
+func (s *Schema) keepUpdatedAtIfUnchanged(out, stored Object) {
+	now := out["updated_at"]
+	out["updated_at"] = stored["updated_at"]
+	if out["updated_at"] == nil || !equal(s.withoutTransient(out), stored) {
+		out["updated_at"] = now
 	}
-	return out, nil
+	if out["updated_at"] == nil {
+		delete(out, "updated_at")
+	}
 }
 
 // IsExpensive reports whether processing the object may take many milliseconds. See Schema.Slow.
@@ -247,139 +281,6 @@ func asViolation(err error) *Violation {
 	return &Violation{Fields: Object{"@entity": []any{err.Error()}}}
 }
 
-// validateAndFill validates one record and fills in its defaults. errs holds the messages by field, or nil if
-// it is valid.
-func (r *record) validateAndFill(in Object, c *processState) (out, errs Object) {
-	out = make(Object, min(len(r.fields), len(in)+r.filled))
-	known := 0
-	for _, f := range r.fields {
-		v, given := in[f.Name]
-		if given {
-			known++
-		}
-		if f.KnownWith != nil && !anySet(in, f.KnownWith) {
-			// An update can still remove a stored value.
-			if given && (v != nil || c.stored[f.Name] == nil) {
-				if errs == nil {
-					errs = Object{}
-				}
-				errs[f.Name] = msgUnknown
-			}
-			continue
-		}
-		if v == nil && (f.Extra || f.Required && f.NullIsDefault) || f.Unsupported && isBlank(v) && (f.Required || f.record != nil || f.Extra) && f.nonDefaultParts(v) == nil {
-			given = false
-		}
-		featureOff := given && f.FeatureOn != nil && !f.FeatureOn(r.withDefaults(in))
-		if _, isRecord := v.(Object); featureOff && isRecord && f.record != nil && len(f.record.fields) == 0 {
-			given = false // members that are not declared cannot be validated or encrypted
-		}
-		if f.Auto {
-			v, given = f.autoValue(v, given, c)
-		}
-		if !given {
-			done := false
-			if v, done = f.fillMissing(out); done {
-				continue
-			}
-		}
-		outer := c.featureOff
-		c.featureOff = outer || featureOff
-		final, err := f.validateAndNormalize(v, c)
-		c.featureOff = outer
-		if f.Immutable && err == nil && c.op == Update && c.stored[f.Name] != nil && !equal(final, c.stored[f.Name]) {
-			err = msgImmutable
-		}
-		if err != nil {
-			if errs == nil {
-				errs = Object{}
-			}
-			errs[f.Name] = err
-			if final == nil {
-				final = v // entity checks still need the invalid value
-			}
-		}
-		if final != nil || f.hasDefault {
-			out[f.Name] = final
-		}
-	}
-	if known < len(in) {
-		for name := range in {
-			if r.index[name] == nil && !(c.allowTTL && (name == "ttl" || name == ExpiresAt)) && !(c.allowWorkspace && name == WorkspaceID) {
-				if errs == nil {
-					errs = Object{}
-				}
-				errs[name] = msgUnknown
-			}
-		}
-	}
-	for i := range r.checks {
-		errs = r.checks[i].run(out, errs, c)
-	}
-	for _, f := range r.fields {
-		if !f.Extra || errs != nil {
-			continue
-		}
-		kept := c.keepExtras && !isBlank(in[f.Name])
-		if !kept && f.isUnused(out[f.Name]) {
-			delete(out, f.Name)
-		}
-	}
-	return out, errs
-}
-
-// fillMissing writes the default of an absent field to out, if it has a valid one. The boolean is true
-// if the field needs no further processing. If it is false, the caller must validate the returned
-// value.
-func (f *field) fillMissing(out Object) (any, bool) {
-	switch {
-	case f.record != nil && f.record.defaults != nil:
-		if !f.record.defaultsValid || f.Check != nil {
-			if f.hasDefault {
-				return f.Default, false
-			}
-			return Object{}, false
-		}
-		out[f.Name] = Clone(f.record.defaults)
-	case f.record == nil && f.hasDefault:
-		out[f.Name] = cloneValue(f.def)
-	default:
-		return nil, !f.Required && f.Eq == nil && f.Ne == nil
-	}
-	return nil, true
-}
-
-// autoValue generates IDs, timestamps and random strings.
-func (f *field) autoValue(v any, given bool, c *processState) (any, bool) {
-	if c.now.IsZero() {
-		c.now = time.Now()
-	}
-	insert := c.op == Insert || c.op == Upsert || c.op == Declare
-	switch {
-	case f.Name == "id" && c.id != nil:
-		return c.id, true
-	case c.op == Declare && f.Name == "updated_at" && v != nil:
-		return v, true
-	case c.op == Declare && !given && c.stored[f.Name] != nil && f.Name != "updated_at":
-		return c.stored[f.Name], true
-	case f.UUID:
-		if insert && !given {
-			return newUUID(), true
-		}
-	case f.Type == String:
-		if insert && !given {
-			return RandomString(), true
-		}
-	case f.Name == "updated_at", f.Name == "created_at" && insert && v == nil:
-		if f.Type == Number {
-			v, _ = normalizeNumber(float64(c.now.UnixMilli()) / 1000)
-			return v, true
-		}
-		return c.now.Unix(), true
-	}
-	return v, given
-}
-
 // setExpiry converts ttl to an absolute expiry time.
 func (s *Schema) setExpiry(in, out Object, errs *Object, c *processState) {
 	ttl, given := in["ttl"]
@@ -398,10 +299,7 @@ func (s *Schema) setExpiry(in, out Object, errs *Object, c *processState) {
 	seconds, ok := n.(int64)
 	switch {
 	case !ok || seconds < 0 || seconds > maxTTL:
-		if *errs == nil {
-			*errs = Object{}
-		}
-		(*errs)["ttl"] = msgTTL
+		*errs = withFieldError(*errs, "ttl", msgTTL)
 	case seconds > 0:
 		out[ExpiresAt], _ = normalizeNumber(float64(c.now.Add(time.Duration(seconds)*time.Second).UnixMilli()) / 1000)
 	}
