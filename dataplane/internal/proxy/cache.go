@@ -35,8 +35,13 @@ func withoutFilters(i *plan.Instance) *plan.Instance {
 //go:noinline
 func (rc *requestContext) prepareCache(x *pdk.Exchange) {
 	verbatim := !rc.hasResponsePhase(x) && !slices.ContainsFunc(rc.plugins, rc.runsBeforeCapture)
-	if x.Cache.Prepare(x, verbatim) && verbatim && rc.route.Service != nil && !rc.call.Upgrade &&
-		x.Script == nil && x.Failover == nil && x.Request.Body == nil && len(x.Request.Buffered) == 0 {
+	wantsRefresh := x.Cache.Prepare(x, verbatim)
+	if !wantsRefresh || !verbatim || rc.route.Service == nil {
+		return
+	}
+	hasBody := x.Request.Body != nil || len(x.Request.Buffered) > 0
+	hasState := rc.call.Upgrade || x.Script != nil || x.Failover != nil
+	if !hasBody && !hasState {
 		rc.startRefresh(x)
 	}
 }
@@ -57,7 +62,8 @@ func (rc *requestContext) startRefresh(x *pdk.Exchange) {
 	refresh.Response.Header.Reset()
 	d, timeout := &deadlines{}, refreshTimeout
 	if rc.rules != nil {
-		if d.tryTimeout = rc.rules.TryTimeout; rc.rules.RequestTimeout > 0 {
+		d.tryTimeout = rc.rules.TryTimeout
+		if rc.rules.RequestTimeout > 0 {
 			timeout = min(timeout, rc.rules.RequestTimeout)
 		}
 	}

@@ -33,7 +33,13 @@ func (rc *requestContext) runCapturePhases(x *pdk.Exchange) {
 // applyFilters applies filters that do not run on a cache hit, such as Wasm filters, to the upstream
 // response, so that their output is what gets captured.
 func (rc *requestContext) applyFilters(x *pdk.Exchange, f *plan.Instance) {
-	if f.Phases.HeaderFilter != nil && !rc.runHeaderFilter(f) || f.Phases.BodyFilter == nil {
+	if f.Phases.HeaderFilter != nil {
+		ok := rc.runHeaderFilter(f)
+		if !ok {
+			return
+		}
+	}
+	if f.Phases.BodyFilter == nil {
 		return
 	}
 	r := &x.Response
@@ -64,7 +70,8 @@ type filteredBody struct {
 // Read implements pdk.Body.
 func (b *filteredBody) Read(p []byte) (n int, _ error) {
 	for b.out.Len() == 0 && b.err == nil && len(p) > 0 {
-		if n, b.err = b.source.Read(p); n > 0 {
+		n, b.err = b.source.Read(p)
+		if n > 0 {
 			b.filterChunk(p[:n], false)
 		}
 		if errors.Is(b.err, io.EOF) {
@@ -82,7 +89,8 @@ func (b *filteredBody) filterChunk(chunk []byte, last bool) {
 	if err == nil && len(out) > b.reserved {
 		b.reserved, err = len(out), b.x.Reserve(int64(len(out)-b.reserved))
 	}
-	if err = cmp.Or(b.x.Overloaded(), err); err != nil {
+	err = cmp.Or(b.x.Overloaded(), err)
+	if err != nil {
 		b.err = err
 		return
 	}

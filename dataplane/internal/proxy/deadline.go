@@ -60,7 +60,8 @@ func (d *deadlines) beginTry() context.Context {
 	if d.cancelTry != nil {
 		d.cancelTry()
 	}
-	if d.try = d.request; d.tryTimeout > 0 {
+	d.try = d.request
+	if d.tryTimeout > 0 {
 		d.try, d.cancelTry = context.WithTimeout(d.request, d.tryTimeout)
 	}
 	return d.try

@@ -44,7 +44,8 @@ func (rc *requestContext) attributeExit(i *plan.Instance, before int) {
 // needsDiagnosis reports whether a finished exchange was refused, failed or slow. failure is its
 // failureCode. It is all that a successful request pays for the diagnosis.
 func (rc *requestContext) needsDiagnosis(x *pdk.Exchange, failure int) bool {
-	return x.Response.Status >= 400 || failure != 0 && failure != counters.NoReply || rc.sendErr != nil || rc.isSlow(x)
+	failed := failure != 0 && failure != counters.NoReply
+	return x.Response.Status >= 400 || failed || rc.sendErr != nil || rc.isSlow(x)
 }
 
 // isSlow reports whether the response began late. The time to send it does not count, because downloads,

@@ -171,7 +171,8 @@ func (p *Proxy) Explain(q *ExplainRequest) (*Explanation, error) {
 		out.Listener = &EntityRef{l.Entity.ID, l.Entity.Name}
 	}
 	candidates, chain := rc.plan.Explain, &rc.plan.Global
-	if rc.stream = q.IsStream(); rc.stream {
+	rc.stream = q.IsStream()
+	if rc.stream {
 		candidates, chain = rc.plan.ExplainStream, &rc.plan.GlobalStreams
 		out.Matched = rc.matchStreamRoute()
 	} else {

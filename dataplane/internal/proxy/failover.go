@@ -35,7 +35,8 @@ func (p *Proxy) failover(rc *requestContext, x *pdk.Exchange, r Responder) (fini
 			x.Response.Status, x.Response.ContentLength, x.Response.Buffered = 0, 0, nil
 		}
 		x.Source, rc.skip, rc.lastError = pdk.SourceNone, balancer.Skip{}, nil
-		if redirect(x); rc.shedIfOverloaded() {
+		redirect(x)
+		if rc.shedIfOverloaded() {
 			return false
 		}
 		if p.finishIfClientClosed(rc, x) || p.callUpstream(rc, x, r) {

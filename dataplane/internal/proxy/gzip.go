@@ -46,8 +46,9 @@ func (g *Gzip) shouldCompress(x *pdk.Exchange, product string) bool {
 	case r.Body == nil && q.Method != "HEAD":
 		return false
 	}
-	if r.Status != 200 && r.Status != 403 && r.Status != 404 || length >= 0 && length < g.MinLength ||
-		x.IsGRPC() || r.Header.Has("Content-Encoding") {
+	eligibleStatus := r.Status == 200 || r.Status == 403 || r.Status == 404
+	tooShort := length >= 0 && length < g.MinLength
+	if !eligibleStatus || tooShort || x.IsGRPC() || r.Header.Has("Content-Encoding") {
 		return false
 	}
 	kind, _, _ := strings.Cut(r.Header.Get("Content-Type"), ";")
@@ -94,7 +95,8 @@ func (g *Gzip) compress(x *pdk.Exchange, pluginFilter func(chunk []byte, last bo
 	}
 	return func(chunk []byte, last bool) (_ []byte, err error) {
 		if pluginFilter != nil {
-			if chunk, err = pluginFilter(chunk, last); err != nil {
+			chunk, err = pluginFilter(chunk, last)
+			if err != nil {
 				return nil, err
 			}
 		}

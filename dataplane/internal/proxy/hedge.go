@@ -80,7 +80,8 @@ func (p *Proxy) tryHedged(rc *requestContext, x *pdk.Exchange, s *plan.Service, 
 				p.cancelHedgeLosers(attempts, attempt, finished, len(attempts)-done)
 				return nil, nil
 			}
-			if fault = attempt.fault; clientCtx.Err() != nil {
+			fault = attempt.fault
+			if clientCtx.Err() != nil {
 				fault.Kind = transport.ErrClient
 			}
 			rc.deadlines.reclassify(x, fault)

@@ -142,7 +142,8 @@ func (c *requestCopy) sendTo(s *plan.Service) mirrorResult {
 	route := &plan.Route{RouteConfig: plan.RouteConfig{Entity: c.route, Service: s}}
 	rc := &requestContext{requestState: requestState{p: c.p, plan: c.plan, route: route, x: x, deadlines: d}}
 	defer rc.releaseUpstream()
-	if c.p.callUpstream(rc, x, nil); x.Source != pdk.SourceUpstream {
+	c.p.callUpstream(rc, x, nil)
+	if x.Source != pdk.SourceUpstream {
 		return mirrorFailed
 	}
 	if body := x.Response.Body; body != nil {
@@ -162,7 +163,7 @@ func (c *requestCopy) newExchange(s *plan.Service) *pdk.Exchange {
 	up.Method, up.Path, up.RawQuery, up.HasQuery, up.HasRetries = c.method, c.path, c.query, c.query != "", true
 	if s.Base != c.base { // the mirror's path replaces that of the request's service
 		rest, ok := strings.CutPrefix(c.path, strings.TrimSuffix(c.base, "/"))
-		if !ok || rest != "" && rest[0] != '/' {
+		if !ok || (rest != "" && rest[0] != '/') {
 			rest = c.path
 		}
 		up.Path = upstreamPath(&x.Text, s.Base, rest, "", false, false)

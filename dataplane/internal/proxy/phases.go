@@ -41,7 +41,10 @@ func (rc *requestContext) runAccessPhase() {
 	steps := rc.route.Chain.Steps
 	for i := range steps {
 		inst := steps[i].For(rc.x.Consumer, rc.x.ConsumerGroups)
-		if inst == nil || inst.WebSocketOnly && !rc.route.WebSocket || !rc.conditionMet(inst) {
+		if inst == nil || (inst.WebSocketOnly && !rc.route.WebSocket) {
+			continue
+		}
+		if !rc.conditionMet(inst) {
 			continue
 		}
 		rc.selectPlugin(inst)
@@ -55,7 +58,8 @@ func (rc *requestContext) runAccessPhase() {
 		if rc.x.Exited() {
 			continue
 		}
-		if rc.accessed = len(rc.plugins); phase != nil {
+		rc.accessed = len(rc.plugins)
+		if phase != nil {
 			rc.runTracedPhase(pdk.TraceAccess, "kong.access.plugin", inst, phase)
 			rc.recheckAfter(inst)
 		}
@@ -189,19 +193,25 @@ func (rc *requestContext) bodyFilter(chunk []byte, last bool) (out []byte, err e
 		if r := recover(); r != nil {
 			rc.p.Counts.Panics.Add(1)
 			rc.p.log.Error("plugin panicked in a body filter", "panic", rc.redact(nil, r))
-			rc.filterFailed, err = true, fmt.Errorf("body filter panicked: %v", r)
+			rc.filterFailed = true
+			err = fmt.Errorf("body filter panicked: %v", r)
 		}
 	}()
 	for _, i := range rc.plugins {
-		if i.Phases.BodyFilter != nil {
-			if chunk, err = rc.runBodyFilter(i, chunk, last); err != nil {
-				if rc.x.Overloaded() != nil {
-					break // logged below
-				}
-				rc.filterFailed, rc.x.Ending.Plugin, rc.x.Ending.PluginID = true, i.Plugin.Name, i.Entity.ID
-				return nil, err
-			}
+		if i.Phases.BodyFilter == nil {
+			continue
 		}
+		chunk, err = rc.runBodyFilter(i, chunk, last)
+		if err == nil {
+			continue
+		}
+		if rc.x.Overloaded() != nil {
+			break // logged below
+		}
+		rc.filterFailed = true
+		rc.x.Ending.Plugin = i.Plugin.Name
+		rc.x.Ending.PluginID = i.Entity.ID
+		return nil, err
 	}
 	rc.x.ReleaseTemporary()
 	if err := rc.x.Overloaded(); err != nil {

@@ -107,7 +107,7 @@ func trimDotSegment(s string) string {
 func (rc *requestContext) addForwardedHeaders(x *pdk.Exchange) {
 	p, q := rc.p, &x.Request
 	h := &q.Header
-	if rc.hasLatePhase || p.o.AccessLog != nil && p.o.AccessLog.Format != nil {
+	if rc.hasLatePhase || (p.o.AccessLog != nil && p.o.AccessLog.Format != nil) {
 		q.SaveLogHeader()
 	}
 	upgrade := rc.removeHopByHopHeaders(x)
@@ -168,7 +168,11 @@ func removeConnectionListedHeaders(h *pdk.Header) {
 	fields := h.Fields()
 	listed := false
 	for i := range fields {
-		listed = listed || len(fields[i].Name) == len("Connection") && pdk.EqualFold(fields[i].Name, "Connection") && !isPlainConnection(fields[i].Value)
+		f := &fields[i]
+		if len(f.Name) == len("Connection") && pdk.EqualFold(f.Name, "Connection") && !isPlainConnection(f.Value) {
+			listed = true
+			break
+		}
 	}
 	if !listed {
 		return
@@ -240,8 +244,18 @@ func hostHeader(t *pdk.Arena, scheme, name string, port int) string {
 	if strings.Contains(name, ":") && !strings.HasPrefix(name, "[") {
 		name = t.Concat("[", name, "]")
 	}
-	if port == 80 && (scheme == "http" || scheme == "grpc") || port == 443 && (scheme == "https" || scheme == "grpcs") {
+	if isDefaultPort(scheme, port) {
 		return name
 	}
 	return t.Commit(strconv.AppendInt(append(append(t.Reserve(len(name)+6), name...), ':'), int64(port), 10))
+}
+
+func isDefaultPort(scheme string, port int) bool {
+	switch port {
+	case 80:
+		return scheme == "http" || scheme == "grpc"
+	case 443:
+		return scheme == "https" || scheme == "grpcs"
+	}
+	return false
 }

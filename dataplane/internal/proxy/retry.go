@@ -76,7 +76,15 @@ func (r *retryRules) retriesOn(f pdk.Fault) bool {
 		return r.policy.On&f != 0
 	}
 	on := &r.nextUpstream.RetryOn
-	return on.Error && f&(pdk.FaultConnect|pdk.FaultReset) != 0 || on.Timeout && f == pdk.FaultTimeout || on.InvalidHeader && f == pdk.FaultInvalid
+	switch f {
+	case pdk.FaultConnect, pdk.FaultReset:
+		return on.Error
+	case pdk.FaultTimeout:
+		return on.Timeout
+	case pdk.FaultInvalid:
+		return on.InvalidHeader
+	}
+	return false
 }
 
 // isRetryableMethod reports whether a request that a target may already have received can be sent

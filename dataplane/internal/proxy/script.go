@@ -25,7 +25,8 @@ func (rc *requestContext) readsUpstreamHeader() bool {
 func (rc *requestContext) runBeforeRetry(x *pdk.Exchange, hostFixed *bool) bool {
 	host := x.Upstream.HostHeader
 	err := x.BeforeRetry(x)
-	if x.ReleaseTemporary(); rc.shedIfOverloaded() {
+	x.ReleaseTemporary()
+	if rc.shedIfOverloaded() {
 		return false
 	}
 	if err != nil || x.Exited() {

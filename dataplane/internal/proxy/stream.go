@@ -184,7 +184,8 @@ func (p *Proxy) connectStream(ctx context.Context, rc *requestContext, x *pdk.Ex
 // dialStream opens the upstream connection of a stream.
 func (rc *requestContext) dialStream(e *transport.Endpoint) *transport.Error {
 	up, err := e.Connect(&rc.clientCtx, rc.call.Timeouts.Connect)
-	if rc.call.Upgraded = up; up != nil {
+	rc.call.Upgraded = up
+	if up != nil {
 		rc.x.OnRelease(up)
 	}
 	return err

@@ -317,7 +317,8 @@ func (rc *requestContext) endpointFor(s *plan.Service, up *pdk.Upstream, peer ba
 		settings = rc.plan.TLS(s, up.Scheme) // a plugin chose the scheme
 	}
 	if settings != nil {
-		if serverName = s.Entity.TLSServerName; serverName == "" {
+		serverName = s.Entity.TLSServerName
+		if serverName == "" {
 			serverName, _ = expression.SplitHost(up.HostHeader)
 		}
 		key = rc.x.Text.Concat(key, " ", serverName)
