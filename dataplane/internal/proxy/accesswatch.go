@@ -288,9 +288,9 @@ func (rc *requestContext) refuseRevoked(x *pdk.Exchange) {
 func (rc *requestContext) endAccessWatch() {
 	w := rc.access
 	cause := w.stop()
-	wasCut := rc.sendErr != nil || w.body.ended || w.closeTunnel != nil
+	wasCut := rc.response.sendErr != nil || w.body.ended || w.closeTunnel != nil
 	if cause != nil && wasCut {
-		rc.sendErr = cause
+		rc.response.sendErr = cause
 	}
 }
 

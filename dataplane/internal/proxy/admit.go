@@ -11,37 +11,37 @@ type heldSlots struct {
 	peer, limit bool
 }
 
-// admitToUpstream applies the service's share and the upstream's concurrency limits. If the request is
+// admit applies the service's share and the upstream's concurrency limits. If the request is
 // rejected, it sets a 503 response and returns false.
-func (rc *requestContext) admitToUpstream(x *pdk.Exchange) bool {
-	withinShare := rc.beginWait(x)
-	if !withinShare || rc.upstream == nil {
+func (u *upstreamCall) admit(x *pdk.Exchange) bool {
+	withinShare := u.rc.beginWait(x)
+	if !withinShare || u.balanced == nil {
 		return withinShare
 	}
-	admitted, reason := rc.upstream.Admit(&rc.clientCtx)
+	admitted, reason := u.balanced.Admit(&u.clientCtx)
 	if reason != "" {
 		x.Response.Header.Set(headerOverload, string(reason))
 		_ = x.WithReason(x.Text.Concat("the upstream's concurrency limit is reached: ", string(reason))).Fail(503, "upstream has no capacity for the request")
 		x.Source = pdk.SourceError
 		return false
 	}
-	rc.held.limit = admitted
+	u.held.limit = admitted
 	return true
 }
 
 // releasePeer decrements the in-flight count of the current target.
-func (rc *requestContext) releasePeer() {
-	if rc.held.peer {
-		rc.peer.Done()
-		rc.held.peer = false
+func (u *upstreamCall) releasePeer() {
+	if u.held.peer {
+		u.peer.Done()
+		u.held.peer = false
 	}
 }
 
-// releaseUpstream releases the target and the upstream's concurrency slot once the response has ended.
-func (rc *requestContext) releaseUpstream() {
-	rc.releasePeer()
-	if rc.held.limit {
-		rc.upstream.Leave()
-		rc.held.limit = false
+// release releases the target and the upstream's concurrency slot once the response has ended.
+func (u *upstreamCall) release() {
+	u.releasePeer()
+	if u.held.limit {
+		u.balanced.Leave()
+		u.held.limit = false
 	}
 }

@@ -22,10 +22,14 @@ func (rc *requestContext) AfterAccess(prepare func() (apply func())) {
 }
 
 // AllowHeaderSize lets nginx-directives raise the limit on one header of the upstream's response.
-func (rc *requestContext) AllowHeaderSize(bytes int) { rc.call.MaxLine = bytes }
+func (rc *requestContext) AllowHeaderSize(bytes int) { rc.upstream.call.MaxLine = bytes }
 
 // completeRequest gives a request that has passed the access phase its final headers. It may set the response.
 func (rc *requestContext) completeRequest(x *pdk.Exchange) {
+	shed := rc.shedIfOverloaded()
+	if shed || x.Exited() {
+		return
+	}
 	var apply func()
 	if rc.afterAccess != nil {
 		apply = rc.afterAccess()
@@ -39,4 +43,7 @@ func (rc *requestContext) completeRequest(x *pdk.Exchange) {
 	}
 	rc.recheckAfter(nil)
 	rc.writeHops(x)
+	if x.Cache != nil && !x.Exited() {
+		rc.prepareCache(x)
+	}
 }

@@ -15,8 +15,8 @@ import (
 var errResponseTooLarge = fmt.Errorf("the body is larger than %d bytes", pdk.MaxBufferedResponse)
 
 // hasResponsePhase reports whether a plugin has to see the whole response before the client does.
-func (rc *requestContext) hasResponsePhase(x *pdk.Exchange) bool {
-	return x.Upstream.BufferResponse && slices.ContainsFunc(rc.plugins, func(i *plan.Instance) bool { return i.Phases.Response != nil })
+func (resp *clientResponse) hasResponsePhase(x *pdk.Exchange) bool {
+	return x.Upstream.BufferResponse && slices.ContainsFunc(resp.rc.plugins, func(i *plan.Instance) bool { return i.Phases.Response != nil })
 }
 
 // removeRangeHeaders removes Range headers with byte ranges from the request if a plugin buffers the response.
@@ -31,16 +31,32 @@ func removeRangeHeaders(x *pdk.Exchange) {
 	})
 }
 
-// bufferResponse reads the whole response body before the header filters run. A body that is too large
-// is streamed, unless a response phase has to see it. It returns false if the client has disconnected.
-func (rc *requestContext) bufferResponse(x *pdk.Exchange) (connected bool) {
+// buffer takes over the result of the upstream call. If a plugin asked for the whole response, it reads
+// that and runs the response phases.
+func (resp *clientResponse) buffer(x *pdk.Exchange) callOutcome {
+	resp.upstreamBody = x.Response.Body
+	shed := resp.rc.shedIfOverloaded()
+	if shed || !x.Upstream.BufferResponse {
+		return responseReady
+	}
+	result := resp.readBody(x)
+	if result == responseReady {
+		resp.processBuffered(x)
+	}
+	return result
+}
+
+// readBody reads the whole response body before the header filters run. A body that is too large
+// is streamed, unless a response phase has to see it.
+func (resp *clientResponse) readBody(x *pdk.Exchange) callOutcome {
+	rc := resp.rc
 	r := &x.Response
-	if x.Source != pdk.SourceUpstream || rc.isGRPCStream(x) {
+	if x.Source != pdk.SourceUpstream || resp.isGRPCStream(x) {
 		x.Upstream.BufferResponse = false
-		return true
+		return responseReady
 	}
 	if r.Body == nil {
-		return true
+		return responseReady
 	}
 	body, err := x.ReadAll(bufferingReader{x}, r.ContentLength, pdk.MaxBufferedResponse)
 	switch tooLarge := errors.Is(err, pdk.ErrBodyTooLarge); {
@@ -50,24 +66,24 @@ func (rc *requestContext) bufferResponse(x *pdk.Exchange) (connected bool) {
 	case errors.Is(err, pdk.ErrOpenStream):
 		r.Header.Reset()
 		_ = x.RefuseStream() // the result is the same error as err
-	case tooLarge && rc.hasResponsePhase(x):
-		rc.rejectResponse(x, errResponseTooLarge)
+	case tooLarge && resp.hasResponsePhase(x):
+		resp.reject(x, errResponseTooLarge)
 	case tooLarge:
 		rc.p.log.Warn("response is too large to buffer", "request_id", strings.Clone(x.ID), "limit", pdk.MaxBufferedResponse)
 		x.Upstream.BufferResponse = false
 		r.Body = &prefixedBody{prefix: body, rest: r.Body}
-	case rc.call.ClientGone():
-		return false
+	case rc.upstream.call.ClientGone():
+		return clientLeft
 	default:
-		rc.p.log.Warn("upstream failed", "request_id", strings.Clone(x.ID), "address", rc.peer.Address, "step", "body", "error", err)
+		rc.p.log.Warn("upstream failed", "request_id", strings.Clone(x.ID), "address", rc.upstream.peer.Address, "step", "body", "error", err)
 		r.UpstreamStatus = 0
 		status := 502
 		if rc.deadlines.tryExpired() {
 			status = 504
 		}
-		rc.failGateway(x, status, "read the response body: "+rc.recordBodyFailure(err))
+		rc.failGateway(x, status, "read the response body: "+resp.recordBodyFailure(err))
 	}
-	return true
+	return responseReady
 }
 
 // bufferingReader reads a response body for buffering. It fails with pdk.ErrOpenStream on an open gRPC
@@ -86,15 +102,15 @@ func (b bufferingReader) Read(p []byte) (int, error) {
 // isGRPCStream reports whether the response is a gRPC stream, which may never end and is therefore not
 // buffered. If a plugin has a response phase, the route must also be a gRPC route. Otherwise a client
 // could bypass that plugin by sending a gRPC request.
-func (rc *requestContext) isGRPCStream(x *pdk.Exchange) bool {
+func (resp *clientResponse) isGRPCStream(x *pdk.Exchange) bool {
 	return strings.HasPrefix(x.Upstream.Scheme, "grpc") && strings.HasPrefix(x.Response.Header.Get("Content-Type"), "application/grpc") &&
-		(rc.route.GRPC != 0 || !rc.hasResponsePhase(x))
+		(resp.rc.route.GRPC != 0 || !resp.hasResponsePhase(x))
 }
 
-// rejectResponse replaces a response that the response phases cannot inspect with a 502.
-func (rc *requestContext) rejectResponse(x *pdk.Exchange, err error) {
-	rc.p.log.Error("cannot pass the response to a plugin's response phase", "request_id", strings.Clone(x.ID), "error", err)
-	rc.failGateway(x, 502, "cannot pass the response to a plugin: "+err.Error())
+// reject replaces a response that the response phases cannot inspect with a 502.
+func (resp *clientResponse) reject(x *pdk.Exchange, err error) {
+	resp.rc.p.log.Error("cannot pass the response to a plugin's response phase", "request_id", strings.Clone(x.ID), "error", err)
+	resp.rc.failGateway(x, 502, "cannot pass the response to a plugin: "+err.Error())
 }
 
 // failGateway replaces the response with the gateway's error page for an upstream failure.
@@ -104,38 +120,38 @@ func (rc *requestContext) failGateway(x *pdk.Exchange, status int, reason string
 	x.Source = pdk.SourceError
 }
 
-// processBufferedResponse runs the response phases on a buffered response. The body is decompressed
+// processBuffered runs the response phases on a buffered response. The body is decompressed
 // first, so that a client cannot hide it from plugins by requesting compression. If the plugins leave
 // the body unchanged, the original compressed bytes are sent.
-func (rc *requestContext) processBufferedResponse(x *pdk.Exchange) {
-	if x.Source != pdk.SourceUpstream || !rc.hasResponsePhase(x) {
+func (resp *clientResponse) processBuffered(x *pdk.Exchange) {
+	if x.Source != pdk.SourceUpstream || !resp.hasResponsePhase(x) {
 		return
 	}
 	r := &x.Response
 	codings := payload.Codings(r.Header.Fields())
 	if len(codings) == 0 || len(r.Buffered) == 0 {
-		rc.runResponsePhases()
+		resp.runResponsePhases()
 		return
 	}
 	encoded := r.Buffered
 	decoded, err := payload.DecodeFor(x, &r.Header, encoded, pdk.MaxBufferedResponse)
 	var charge pdk.Reservation
 	_ = charge.Update(x, int64(cap(decoded))) // shedIfOverloaded handles a failure
-	if rc.shedIfOverloaded() {
+	if resp.rc.shedIfOverloaded() {
 		return
 	}
 	if errors.Is(err, pdk.ErrBodyTooLarge) {
 		err = errResponseTooLarge
 	}
 	if err != nil {
-		rc.rejectResponse(x, err)
+		resp.reject(x, err)
 		return
 	}
 	r.Header.Del("Content-Encoding")
 	setBufferedBody(x, decoded)
 	seed := maphash.MakeSeed()
 	sum := maphash.Bytes(seed, decoded) // detect changes by hash, because a Go plugin may edit the body in place
-	rc.runResponsePhases()
+	resp.runResponsePhases()
 	if !x.Exited() && r.Body == nil && !r.Header.Has("Content-Encoding") && maphash.Bytes(seed, r.Buffered) == sum {
 		r.Header.Set("Content-Encoding", strings.Join(codings, ", "))
 		setBufferedBody(x, encoded)
@@ -151,7 +167,8 @@ func setBufferedBody(x *pdk.Exchange, body []byte) {
 	}
 }
 
-func (rc *requestContext) runResponsePhases() {
+func (resp *clientResponse) runResponsePhases() {
+	rc := resp.rc
 	rc.timing.beginStep("response")
 	defer rc.timing.endStep()
 	for _, i := range rc.plugins {

@@ -20,8 +20,8 @@ const (
 )
 
 // runsBeforeCapture reports whether a cache stores the output of a plugin's filters.
-func (rc *requestContext) runsBeforeCapture(i *plan.Instance) bool {
-	return i.Phases.SkipsCacheHits || i == rc.route.Chain.Filters
+func (resp *clientResponse) runsBeforeCapture(i *plan.Instance) bool {
+	return i.Phases.SkipsCacheHits || i == resp.rc.route.Chain.Filters
 }
 
 // withoutFilters returns an instance that has only the log phase of i.
@@ -34,13 +34,13 @@ func withoutFilters(i *plan.Instance) *plan.Instance {
 //
 //go:noinline
 func (rc *requestContext) prepareCache(x *pdk.Exchange) {
-	verbatim := !rc.hasResponsePhase(x) && !slices.ContainsFunc(rc.plugins, rc.runsBeforeCapture)
+	verbatim := !rc.response.hasResponsePhase(x) && !slices.ContainsFunc(rc.plugins, rc.response.runsBeforeCapture)
 	wantsRefresh := x.Cache.Prepare(x, verbatim)
 	if !wantsRefresh || !verbatim || rc.route.Service == nil {
 		return
 	}
 	hasBody := x.Request.Body != nil || len(x.Request.Buffered) > 0
-	hasState := rc.call.Upgrade || x.Script != nil || x.Failover != nil
+	hasState := rc.upstream.call.Upgrade || x.Script != nil || x.Failover != nil
 	if !hasBody && !hasState {
 		rc.startRefresh(x)
 	}
@@ -73,10 +73,11 @@ func (rc *requestContext) startRefresh(x *pdk.Exchange) {
 	for len(plugins) > 0 && plugins[len(plugins)-1].Phases.Capture == nil { // later filters do not affect what is stored
 		plugins = plugins[:len(plugins)-1]
 	}
-	background := &requestContext{
-		plugins:      slices.Clone(plugins),
-		requestState: requestState{p: p, plan: rc.plan, route: rc.route, x: refresh, deadlines: d, forward: rc.forward},
-	}
+	background := p.newContext(rc.plan, refresh)
+	background.plugins = slices.Clone(plugins)
+	background.route = rc.route
+	background.deadlines = d
+	background.upstream.forward = rc.upstream.forward
 	finish := x.Cache.Detach(x, refresh)
 	p.mirrors.running.Go(func() {
 		defer p.refreshes.release(service)
@@ -93,25 +94,23 @@ func (rc *requestContext) refresh(x *pdk.Exchange, finish func()) {
 		}
 	}()
 	defer x.Reset()
-	defer rc.releaseUpstream()
+	defer rc.upstream.release()
 	defer finish()
-	if rc.p.callUpstream(rc, x, nil) {
+	result := rc.upstream.run(x, nil)
+	if result != responseReady {
 		return
 	}
-	rc.substituteCached(x)
+	rc.response.substituteCached(x)
 	rc.p.prepareResponseHeaders(x)
-	rc.runCapturePhases(x)
-	for _, i := range rc.plugins {
-		if i.Phases.HeaderFilter != nil && !rc.runHeaderFilter(i) {
-			return
-		}
-	}
+	rc.response.runCapturePhases(x)
+	rc.response.runHeaderFilters()
 }
 
 // substituteCached lets x.Cache replace the result of the upstream call with a stored response.
 //
 //go:noinline
-func (rc *requestContext) substituteCached(x *pdk.Exchange) {
+func (resp *clientResponse) substituteCached(x *pdk.Exchange) {
+	rc := resp.rc
 	if x.Overloaded() != nil {
 		return
 	}
@@ -122,14 +121,14 @@ func (rc *requestContext) substituteCached(x *pdk.Exchange) {
 	if respond == nil {
 		return
 	}
-	rc.releaseUpstream()
+	rc.upstream.release()
 	if !x.Exited() {
 		transport.Discard(x)
 	}
 	x.Response.Header.Reset()
 	x.Upstream.BufferResponse = false // the stored response has already passed the response phases
 	for n, i := range rc.plugins {
-		if rc.runsBeforeCapture(i) {
+		if resp.runsBeforeCapture(i) {
 			rc.plugins[n] = withoutFilters(i)
 		}
 	}

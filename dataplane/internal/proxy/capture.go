@@ -13,14 +13,15 @@ import (
 // runCapturePhases runs the Capture phases. It is not inlined, to keep its caller's stack frame small.
 //
 //go:noinline
-func (rc *requestContext) runCapturePhases(x *pdk.Exchange) {
+func (resp *clientResponse) runCapturePhases(x *pdk.Exchange) {
+	rc := resp.rc
 	if x.Exited() || x.Source != pdk.SourceUpstream {
 		return
 	}
 	for n, i := range rc.plugins {
-		if rc.runsBeforeCapture(i) {
+		if resp.runsBeforeCapture(i) {
 			rc.plugins[n] = withoutFilters(i)
-			rc.applyFilters(x, i)
+			resp.applyFilters(x, i)
 		}
 	}
 	for _, i := range rc.plugins {
@@ -32,9 +33,9 @@ func (rc *requestContext) runCapturePhases(x *pdk.Exchange) {
 
 // applyFilters applies filters that do not run on a cache hit, such as Wasm filters, to the upstream
 // response, so that their output is what gets captured.
-func (rc *requestContext) applyFilters(x *pdk.Exchange, f *plan.Instance) {
+func (resp *clientResponse) applyFilters(x *pdk.Exchange, f *plan.Instance) {
 	if f.Phases.HeaderFilter != nil {
-		ok := rc.runHeaderFilter(f)
+		ok := resp.runHeaderFilter(f)
 		if !ok {
 			return
 		}
@@ -51,7 +52,7 @@ func (rc *requestContext) applyFilters(x *pdk.Exchange, f *plan.Instance) {
 		r.Body = &filteredBody{x: x, filters: f, source: r.Body}
 		return
 	}
-	rc.runPhase(f, func(x *pdk.Exchange) (err error) {
+	resp.rc.runPhase(f, func(x *pdk.Exchange) (err error) {
 		r.Buffered, err = x.ReadAll(&filteredBody{x: x, filters: f, source: bytes.NewReader(r.Buffered)}, -1, 0)
 		return err
 	})

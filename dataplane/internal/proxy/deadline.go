@@ -90,10 +90,10 @@ func (d *deadlines) reclassify(x *pdk.Exchange, fault *transport.Error) {
 // prepareBody buffers the request body if the endpoint needs that. The request's timeout interrupts it.
 //
 //go:noinline
-func (rc *requestContext) prepareBody(x *pdk.Exchange, endpoint *transport.Endpoint) *transport.Error {
-	if body, ok := x.Request.Body.(io.Closer); ok && rc.deadlines != nil {
+func (u *upstreamCall) prepareBody(x *pdk.Exchange, endpoint *transport.Endpoint) *transport.Error {
+	if body, ok := x.Request.Body.(io.Closer); ok && u.rc.deadlines != nil {
 		closed := make(chan struct{})
-		stop := context.AfterFunc(rc.deadlines.request, func() {
+		stop := context.AfterFunc(u.rc.deadlines.request, func() {
 			_ = body.Close()
 			close(closed)
 		})
@@ -103,17 +103,17 @@ func (rc *requestContext) prepareBody(x *pdk.Exchange, endpoint *transport.Endpo
 			}
 		}()
 	}
-	return endpoint.PrepareBody(x, &rc.call)
+	return endpoint.PrepareBody(x, &u.call)
 }
 
 // failIfExpired responds with 504 if the request's timeout has passed, and reports whether it did.
 //
 //go:noinline
-func (rc *requestContext) failIfExpired(x *pdk.Exchange) bool {
-	if !rc.deadlines.requestExpired() {
+func (u *upstreamCall) failIfExpired(x *pdk.Exchange) bool {
+	if !u.rc.deadlines.requestExpired() {
 		return false
 	}
-	rc.lastError = &transport.Error{Kind: transport.ErrDeadline, Err: errRequestTimeout}
-	rc.failGateway(x, 504, errRequestTimeout.Error())
+	u.lastError = &transport.Error{Kind: transport.ErrDeadline, Err: errRequestTimeout}
+	u.rc.failGateway(x, 504, errRequestTimeout.Error())
 	return true
 }

@@ -45,7 +45,7 @@ func (rc *requestContext) attributeExit(i *plan.Instance, before int) {
 // failureCode. It is all that a successful request pays for the diagnosis.
 func (rc *requestContext) needsDiagnosis(x *pdk.Exchange, failure int) bool {
 	failed := failure != 0 && failure != counters.NoReply
-	return x.Response.Status >= 400 || failed || rc.sendErr != nil || rc.isSlow(x)
+	return x.Response.Status >= 400 || failed || rc.response.sendErr != nil || rc.isSlow(x)
 }
 
 // isSlow reports whether the response began late. The time to send it does not count, because downloads,
@@ -85,13 +85,13 @@ func (rc *requestContext) diagnose(x *pdk.Exchange, failure int) (status int) {
 func (rc *requestContext) classify(x *pdk.Exchange, status int) (outcome, source, reason string) {
 	e, r := &x.Ending, &x.Response
 	switch {
-	case errors.Is(rc.sendErr, plan.ErrRevoked):
-		return requestlog.Refused, sourceGateway, rc.sendErr.Error()
+	case errors.Is(rc.response.sendErr, plan.ErrRevoked):
+		return requestlog.Refused, sourceGateway, rc.response.sendErr.Error()
 	case r.Status == statusClientClosed && r.UpstreamStatus != statusClientClosed && !r.HeadSent:
 		return requestlog.Aborted, sourceClient, "the client disconnected before the response"
-	case rc.sendErr != nil && (rc.stream || r.Status == 101):
+	case rc.response.sendErr != nil && (rc.stream || r.Status == 101):
 		return rc.classifyTunnel(x)
-	case status < 400 && rc.sendErr != nil:
+	case status < 400 && rc.response.sendErr != nil:
 		return rc.classifyIncomplete(x)
 	case status < 400 && len(x.Tries) == 0 && x.Waited == 0:
 		return requestlog.Slow, sourceGateway, "the response began late"
@@ -128,14 +128,14 @@ func (rc *requestContext) classify(x *pdk.Exchange, status int) (outcome, source
 // classifyIncomplete describes a response that was not sent completely.
 func (rc *requestContext) classifyIncomplete(x *pdk.Exchange) (outcome, source, reason string) {
 	const prefix = "the response was cut short: "
-	sendErr, ok := errors.AsType[*SendError](rc.sendErr)
+	sendErr, ok := errors.AsType[*SendError](rc.response.sendErr)
 	switch {
 	case x.Overloaded() != nil:
 		return requestlog.Failed, sourceGateway, prefix + "the memory or temporary file budget is exhausted"
-	case rc.filterFailed:
-		return requestlog.Failed, sourcePlugin, prefix + requestlog.Mask(x, rc.redactConfigs(rc.sendErr.Error()))
-	case ok && sendErr.Upstream && !rc.call.ClientGone():
-		return requestlog.Failed, sourceUpstream, prefix + rc.recordBodyFailure(sendErr.Err)
+	case rc.response.filterFailed:
+		return requestlog.Failed, sourcePlugin, prefix + requestlog.Mask(x, rc.redactConfigs(rc.response.sendErr.Error()))
+	case ok && sendErr.Upstream && !rc.upstream.call.ClientGone():
+		return requestlog.Failed, sourceUpstream, prefix + rc.response.recordBodyFailure(sendErr.Err)
 	}
 	return requestlog.Aborted, sourceClient, "the client disconnected or stopped reading during the response"
 }
@@ -148,15 +148,15 @@ func (rc *requestContext) classifyTunnel(x *pdk.Exchange) (outcome, source, reas
 	} else if pdk.EqualFold(x.Response.Header.Get("Upgrade"), "websocket") {
 		prefix = "the WebSocket was cut: "
 	}
-	cause := rootCause(rc.sendErr)
-	broken, ok := errors.AsType[*transport.TunnelError](rc.sendErr)
+	cause := rootCause(rc.response.sendErr)
+	broken, ok := errors.AsType[*transport.TunnelError](rc.response.sendErr)
 	if ok && cause == timedOut {
-		cause = "stopped reading for write_timeout (" + rc.call.Timeouts.Write.String() + ")"
+		cause = "stopped reading for write_timeout (" + rc.upstream.call.Timeouts.Write.String() + ")"
 	}
 	switch {
-	case errors.Is(rc.sendErr, transport.ErrTunnelIdle):
-		return requestlog.Failed, sourceGateway, prefix + "idle for read_timeout (" + rc.call.Timeouts.Read.String() + ")"
-	case errors.Is(rc.sendErr, net.ErrClosed):
+	case errors.Is(rc.response.sendErr, transport.ErrTunnelIdle):
+		return requestlog.Failed, sourceGateway, prefix + "idle for read_timeout (" + rc.upstream.call.Timeouts.Read.String() + ")"
+	case errors.Is(rc.response.sendErr, net.ErrClosed):
 		return requestlog.Failed, sourceGateway, prefix + "this node closed the connection"
 	case ok && !broken.Upstream:
 		return requestlog.Aborted, sourceClient, prefix + "client: " + cause
@@ -167,13 +167,13 @@ func (rc *requestContext) classifyTunnel(x *pdk.Exchange) (outcome, source, reas
 }
 
 // recordBodyFailure notes that reading the upstream's response body failed with err, and returns the cause.
-func (rc *requestContext) recordBodyFailure(err error) string {
-	rc.bodyFailed = true
+func (resp *clientResponse) recordBodyFailure(err error) string {
+	resp.bodyFailed = true
 	cause := rootCause(err)
 	switch {
-	case rc.deadlines.requestExpired():
+	case resp.rc.deadlines.requestExpired():
 		return errRequestTimeout.Error()
-	case rc.deadlines.tryExpired():
+	case resp.rc.deadlines.tryExpired():
 		return errTryTimeout.Error()
 	case cause == timedOut:
 		return timedOut + " (read_timeout)"

@@ -49,7 +49,7 @@ func (p *Proxy) respondForbidden(rc *requestContext, x *pdk.Exchange, r Responde
 	exitWithHTMLPage(x.WithReason("an allow or deny directive refuses the client's address"), 403)
 	rc.selectGlobalPlugins()
 	x.AccessDone = clock.Now()
-	p.sendResponse(rc, x, r)
+	rc.response.send(x, r)
 }
 
 // accessRuleAddr returns the client address to check against allow and deny rules. For a client on a

@@ -152,7 +152,7 @@ func (p *Proxy) Explain(q *ExplainRequest) (*Explanation, error) {
 	if err != nil {
 		return nil, err
 	}
-	rc := &requestContext{requestState: requestState{p: p, plan: p.o.Plan(), x: x}}
+	rc := p.newContext(p.o.Plan(), x)
 	x.View = rc.plan
 	p.resolveClient(x)
 	rc.explainListener()

@@ -7,25 +7,25 @@ import (
 )
 
 // failover reports each upstream attempt to x.Failover and makes the further attempts that it requests.
-// Its result has the same meaning as that of callUpstream.
-func (p *Proxy) failover(rc *requestContext, x *pdk.Exchange, r Responder) (finished bool) {
+func (u *upstreamCall) failover(x *pdk.Exchange, r Responder) callOutcome {
+	rc := u.rc
 	for rc.route.Service != nil && x.Overloaded() == nil && !isLoopResponse(&x.Response) && !rc.isRevisit() {
 		a := pdk.Attempt{Replayable: transport.Replayable(x)}
-		switch e := rc.lastError; {
+		switch e := u.lastError; {
 		case !x.Exited():
 			a.Sent = true
 		case e == nil: // DNS failed, or the upstream has no healthy target or no capacity
 			a.Fault = pdk.FaultConnect
 		case faultOf(e.Kind) == 0: // the client or a lack of local resources caused the error, so another upstream would not help
-			return false
+			return responseReady
 		default:
 			a = pdk.Attempt{Fault: faultOf(e.Kind), Sent: e.Sent, Replayable: !e.BodyConsumed}
 		}
 		redirect := x.Failover.Next(x, a)
 		if redirect == nil {
-			return false
+			return responseReady
 		}
-		rc.releaseUpstream()
+		u.release()
 		if a.Fault == 0 {
 			x.Tries[len(x.Tries)-1].Err = "status"
 			transport.Discard(x)
@@ -34,14 +34,20 @@ func (p *Proxy) failover(rc *requestContext, x *pdk.Exchange, r Responder) (fini
 			x.Response.Header.Reset()
 			x.Response.Status, x.Response.ContentLength, x.Response.Buffered = 0, 0, nil
 		}
-		x.Source, rc.skip, rc.lastError = pdk.SourceNone, balancer.Skip{}, nil
+		x.Source = pdk.SourceNone
+		u.skip = balancer.Skip{}
+		u.lastError = nil
 		redirect(x)
 		if rc.shedIfOverloaded() {
-			return false
+			return responseReady
 		}
-		if p.finishIfClientClosed(rc, x) || p.callUpstream(rc, x, r) {
-			return true
+		if u.call.ClientGone() {
+			return clientLeft
+		}
+		result := u.run(x, r)
+		if result != responseReady {
+			return result
 		}
 	}
-	return false
+	return responseReady
 }

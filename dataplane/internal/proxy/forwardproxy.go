@@ -11,7 +11,7 @@ type forwardProxies struct{ plain, secure, authorization string }
 // UseForwardProxy lets the forward-proxy plugin send the upstream request through a proxy. The strings must
 // outlive the exchange.
 func (rc *requestContext) UseForwardProxy(plain, secure, authorization string) {
-	rc.forward = &forwardProxies{plain: plain, secure: secure, authorization: authorization}
+	rc.upstream.forward = &forwardProxies{plain: plain, secure: secure, authorization: authorization}
 }
 
 // proxyFor returns the proxy for an endpoint. WebSockets need a tunnel, because proxies drop Upgrade.

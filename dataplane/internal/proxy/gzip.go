@@ -76,7 +76,7 @@ func acceptsGzip(header string) bool {
 
 // compress updates the response headers and returns a body filter that compresses the body.
 // pluginFilter, if not nil, is applied to each chunk first.
-func (g *Gzip) compress(x *pdk.Exchange, pluginFilter func(chunk []byte, last bool) ([]byte, error)) func(chunk []byte, last bool) ([]byte, error) {
+func (g *Gzip) compress(x *pdk.Exchange, pluginFilter chunkFilter) chunkFilter {
 	r := &x.Response
 	r.Header.Set("Content-Encoding", "gzip")
 	r.Header.Del("Content-Length")

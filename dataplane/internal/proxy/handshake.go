@@ -36,7 +36,7 @@ func (p *Proxy) runCertificatePhase(current *plan.Plan, hello *tls.ClientHelloIn
 	}
 	q.Client = q.Peer
 	x.ID = p.ids.next(&x.Text)
-	rc := &requestContext{requestState: requestState{p: p, plan: current, x: x}}
+	rc := p.newContext(current, x)
 	for _, i := range current.Handshakes {
 		if !rc.runPhase(i, i.Phases.Certificate) {
 			return nil, pdk.HandshakeOptions{}, errHandshake

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
-	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -28,8 +27,9 @@ type hedgeAttempt struct {
 
 // canHedge reports whether the request may be hedged: the policy enables it, the upstream is load
 // balanced, and the request is repeatable, has no body and is not an upgrade.
-func (r *retryRules) canHedge(rc *requestContext, x *pdk.Exchange) bool {
-	if r.policy == nil || r.policy.Hedge <= 0 || rc.upstream == nil || rc.call.Upgrade || !r.isRetryableMethod(x.Upstream.Method) {
+func (u *upstreamCall) canHedge(x *pdk.Exchange) bool {
+	r := &u.retry
+	if r.policy == nil || r.policy.Hedge <= 0 || u.balanced == nil || u.call.Upgrade || !r.isRetryableMethod(x.Upstream.Method) {
 		return false
 	}
 	return x.Request.Body == nil && len(x.Request.Buffered) == 0 && strings.HasPrefix(x.Upstream.Scheme, "http")
@@ -37,22 +37,23 @@ func (r *retryRules) canHedge(rc *requestContext, x *pdk.Exchange) bool {
 
 // tryHedged sends the request to one target and, after the hedge delay, to a second one. The first
 // response wins, and the other attempt is canceled. err is set if no target is available.
-func (p *Proxy) tryHedged(rc *requestContext, x *pdk.Exchange, s *plan.Service, hostFixed bool, policy *pdk.RetryPolicy) (fault *transport.Error, err error) {
+func (u *upstreamCall) tryHedged(x *pdk.Exchange, policy *pdk.RetryPolicy) (fault *transport.Error, err error) {
+	rc := u.rc
 	finished := make(chan *hedgeAttempt, 2)
 	clientCtx, cancel := context.WithCancel(cmp.Or(rc.deadlines.beginTry(), context.Background())) // canceled when the client disconnects
 	x.OnRelease(releaseFunc(cancel))
-	if rc.call.Client != nil {
-		rc.call.Client.Watch(transport.WatcherFunc(cancel))
+	if u.call.Client != nil {
+		u.call.Client.Watch(transport.WatcherFunc(cancel))
 	}
 	var attempts []*hedgeAttempt
 	start := func() error {
-		attempt, err := p.newHedgeAttempt(clientCtx, rc, x, s, hostFixed)
+		attempt, err := u.newHedgeAttempt(clientCtx, x)
 		if err != nil {
 			return err
 		}
 		attempts = append(attempts, attempt)
-		endpoint := rc.endpointFor(s, &attempt.x.Upstream, attempt.peer)
-		p.hedges.Go(func() { //nolint:contextcheck // the call holds the context
+		endpoint := u.endpointFor(&attempt.x.Upstream, attempt.peer)
+		rc.p.hedges.Go(func() { //nolint:contextcheck // the call holds the context
 			attempt.fault = endpoint.RoundTrip(&attempt.x, &attempt.call)
 			attempt.firstByte = time.Now()
 			finished <- attempt
@@ -67,17 +68,17 @@ func (p *Proxy) tryHedged(rc *requestContext, x *pdk.Exchange, s *plan.Service, 
 	for done := 0; done < len(attempts); {
 		select {
 		case <-timer.C:
-			rc.skip.Add(attempts[0].peer)
+			u.skip.Add(attempts[0].peer)
 			if policy.Allow == nil || policy.Allow() {
 				_ = start() // if there is no other target, keep waiting for the first
 			}
 		case attempt := <-finished:
 			done++
-			rc.peer, rc.held.peer, x.UpstreamSent, x.UpstreamFirst = attempt.peer, true, attempt.x.UpstreamSent, attempt.firstByte
+			u.peer, u.held.peer, x.UpstreamSent, x.UpstreamFirst = attempt.peer, true, attempt.x.UpstreamSent, attempt.firstByte
 			if attempt.fault == nil {
-				rc.readAhead(&attempt.x)
-				p.adoptHedgeResponse(x, attempt)
-				p.cancelHedgeLosers(attempts, attempt, finished, len(attempts)-done)
+				u.readAhead(&attempt.x)
+				rc.p.adoptHedgeResponse(x, attempt)
+				rc.p.cancelHedgeLosers(attempts, attempt, finished, len(attempts)-done)
 				return nil, nil
 			}
 			fault = attempt.fault
@@ -85,9 +86,9 @@ func (p *Proxy) tryHedged(rc *requestContext, x *pdk.Exchange, s *plan.Service, 
 				fault.Kind = transport.ErrClient
 			}
 			rc.deadlines.reclassify(x, fault)
-			p.recordHedgeFailure(x, attempt)
+			rc.p.recordHedgeFailure(x, attempt)
 			if done < len(attempts) {
-				rc.releasePeer()
+				u.releasePeer()
 			}
 		}
 	}
@@ -101,19 +102,19 @@ type releaseFunc func()
 func (f releaseFunc) Release() { f() }
 
 // newHedgeAttempt picks a target and builds a separate exchange for it, which is canceled with ctx.
-func (p *Proxy) newHedgeAttempt(ctx context.Context, rc *requestContext, x *pdk.Exchange, s *plan.Service, hostFixed bool) (*hedgeAttempt, error) {
+func (u *upstreamCall) newHedgeAttempt(ctx context.Context, x *pdk.Exchange) (*hedgeAttempt, error) {
 	start := time.Now()
-	peer, hostHeader, err := p.pickPeer(ctx, rc, x)
+	peer, hostHeader, err := u.pickPeer(ctx, x)
 	if err != nil {
 		return nil, err
 	}
-	if hostFixed {
+	if u.hostFixed {
 		hostHeader = x.Upstream.HostHeader
 	}
-	attempt := &hedgeAttempt{peer: peer, call: rc.call, index: len(x.Tries)}
+	attempt := &hedgeAttempt{peer: peer, call: u.call, index: len(x.Tries)}
 	attempt.call.Informational, attempt.call.Client, attempt.call.Upgraded = nil, &contextClient{ctx: ctx}, nil
 	attempt.call.Context, attempt.cancel = context.WithCancel(ctx)
-	attempt.x.SetBudget(p.o.Memory)
+	attempt.x.SetBudget(u.rc.p.o.Memory)
 	attempt.x.Route, attempt.x.Request.Client = x.Route, x.Request.Client // the memory budget has limits per route and per client
 	attempt.x.Request.Method, attempt.x.Request.Proto = strings.Clone(x.Request.Method), x.Request.Proto
 	for _, f := range x.Request.Header.Fields() {

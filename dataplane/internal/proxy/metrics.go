@@ -68,8 +68,8 @@ func (rc *requestContext) failureCode(x *pdk.Exchange) int {
 		if x.Response.Bytes == 0 {
 			return counters.NoReply
 		}
-	case rc.sendErr != nil:
-		if e, ok := errors.AsType[*SendError](rc.sendErr); ok && e.Upstream && !rc.call.ClientGone() {
+	case rc.response.sendErr != nil:
+		if e, ok := errors.AsType[*SendError](rc.response.sendErr); ok && e.Upstream && !rc.upstream.call.ClientGone() {
 			return counters.Truncated
 		}
 	case x.IsGRPC() || strings.HasPrefix(x.Upstream.Scheme, "grpc"):

@@ -139,10 +139,11 @@ func (c *requestCopy) sendTo(s *plan.Service) mirrorResult {
 	d := &deadlines{}
 	d.request, d.cancelRequest = context.WithTimeout(c.p.mirrors.ctx, mirrorTimeout) //nolint:gosec // Release cancels it
 	x.OnRelease(d)
-	route := &plan.Route{RouteConfig: plan.RouteConfig{Entity: c.route, Service: s}}
-	rc := &requestContext{requestState: requestState{p: c.p, plan: c.plan, route: route, x: x, deadlines: d}}
-	defer rc.releaseUpstream()
-	c.p.callUpstream(rc, x, nil)
+	rc := c.p.newContext(c.plan, x)
+	rc.route = &plan.Route{RouteConfig: plan.RouteConfig{Entity: c.route, Service: s}}
+	rc.deadlines = d
+	defer rc.upstream.release()
+	rc.upstream.run(x, nil)
 	if x.Source != pdk.SourceUpstream {
 		return mirrorFailed
 	}

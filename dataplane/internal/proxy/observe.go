@@ -131,7 +131,7 @@ func (rc *requestContext) endTrial(ok *bool) pdk.Ending {
 		_ = rc.x.Exit(statusClientClosed, "") // always nil
 	default:
 		*ok = true
-		rc.shedInFilter = false
+		rc.response.shedInFilter = false
 		return refusal
 	}
 	return pdk.Ending{}
@@ -181,7 +181,8 @@ func (o *observer) reportWouldRefuse(x *pdk.Exchange) {
 }
 
 // runBodyFilter passes a chunk through one plugin's body filter.
-func (rc *requestContext) runBodyFilter(i *plan.Instance, chunk []byte, last bool) ([]byte, error) {
+func (resp *clientResponse) runBodyFilter(i *plan.Instance, chunk []byte, last bool) ([]byte, error) {
+	rc := resp.rc
 	if rc.traced {
 		rc.beginPhase(i)
 		defer rc.endPhase(i, new(bool))

@@ -34,6 +34,6 @@ func (rc *requestContext) logOverload(err error) {
 
 // hasPluginBody reports whether a plugin has replaced or wrapped the streamed response body. Such a
 // body must go through bodyFilter, which aborts the response if a memory reservation fails.
-func (rc *requestContext) hasPluginBody(x *pdk.Exchange) bool {
-	return x.Response.Body != nil && x.Response.Body != rc.upstreamBody
+func (resp *clientResponse) hasPluginBody(x *pdk.Exchange) bool {
+	return x.Response.Body != nil && x.Response.Body != resp.upstreamBody
 }

@@ -34,6 +34,27 @@ func (rc *requestContext) selectPlugin(i *plan.Instance) {
 	rc.hasCapturePhase = rc.hasCapturePhase || i.Phases.Capture != nil
 }
 
+// runRewritePhase runs the rewrite phase of the global plugins, until one of them exits.
+func (rc *requestContext) runRewritePhase() {
+	rc.timing.beginStep("rewrite")
+	for _, i := range rc.plan.Rewrites {
+		if rc.x.Exited() {
+			break
+		}
+		if i.WebSocketOnly && !rc.x.Request.OpensWebSocket() {
+			continue
+		}
+		if !rc.conditionMetInRewrite(i) {
+			continue
+		}
+		ok := rc.runTracedPhase(pdk.TraceRewrite, "kong.rewrite.plugin", i, i.Phases.Rewrite)
+		if !ok {
+			break
+		}
+	}
+	rc.timing.endStep()
+}
+
 // runAccessPhase selects the instance of each of the route's plugins and runs its access phase, or its
 // preread phase for a stream. After a plugin exits, the remaining plugins are still selected for the
 // later phases, but their access phase is skipped.
@@ -101,7 +122,8 @@ func (rc *requestContext) runPhase(i *plan.Instance, phase func(*pdk.Exchange) e
 
 // runHeaderFilter runs one plugin's header filter and reports whether the remaining filters should run.
 // An exit does not stop them, since filters also see the gateway's own responses.
-func (rc *requestContext) runHeaderFilter(i *plan.Instance) (ok bool) {
+func (resp *clientResponse) runHeaderFilter(i *plan.Instance) (ok bool) {
+	rc := resp.rc
 	if rc.timing != nil {
 		rc.timing.beginPlugin(i)
 		defer rc.timing.endPlugin()
@@ -123,7 +145,7 @@ func (rc *requestContext) runHeaderFilter(i *plan.Instance) (ok bool) {
 	rc.x.ReleaseTemporary()
 	switch {
 	case rc.shedIfOverloaded(), rc.failIfCallsAborted(i):
-		rc.shedInFilter = true
+		resp.shedInFilter = true
 		return false
 	case err != nil:
 		rc.handlePluginError(i, err)
@@ -188,12 +210,13 @@ func (rc *requestContext) runPluginLog(i *plan.Instance) {
 }
 
 // bodyFilter passes a body chunk through each plugin's body filter in order.
-func (rc *requestContext) bodyFilter(chunk []byte, last bool) (out []byte, err error) {
+func (resp *clientResponse) bodyFilter(chunk []byte, last bool) (out []byte, err error) {
+	rc := resp.rc
 	defer func() {
 		if r := recover(); r != nil {
 			rc.p.Counts.Panics.Add(1)
 			rc.p.log.Error("plugin panicked in a body filter", "panic", rc.redact(nil, r))
-			rc.filterFailed = true
+			resp.filterFailed = true
 			err = fmt.Errorf("body filter panicked: %v", r)
 		}
 	}()
@@ -201,14 +224,14 @@ func (rc *requestContext) bodyFilter(chunk []byte, last bool) (out []byte, err e
 		if i.Phases.BodyFilter == nil {
 			continue
 		}
-		chunk, err = rc.runBodyFilter(i, chunk, last)
+		chunk, err = resp.runBodyFilter(i, chunk, last)
 		if err == nil {
 			continue
 		}
 		if rc.x.Overloaded() != nil {
 			break // logged below
 		}
-		rc.filterFailed = true
+		resp.filterFailed = true
 		rc.x.Ending.Plugin = i.Plugin.Name
 		rc.x.Ending.PluginID = i.Entity.ID
 		return nil, err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/netip"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -146,7 +145,7 @@ func New(o Options) *Proxy {
 
 // requestContext holds the proxy's working state for one exchange. It is reused along with the
 // exchange: the fields declared here keep their memory, while requestState is zeroed after each
-// request.
+// request. Plugins reach its exported methods by type assertion on x.Kept, so those must stay on this type.
 type requestContext struct {
 	query router.Request
 	match router.Match
@@ -157,7 +156,7 @@ type requestContext struct {
 	// hops are the hop counts that the request arrived with.
 	hops hopCounts
 	// filter caches the method value of bodyFilter, to avoid an allocation per request.
-	filter func(chunk []byte, last bool) ([]byte, error)
+	filter chunkFilter
 	// worker selects the counter shard. A requestContext usually stays on one CPU.
 	worker uint32
 	// slot shows the request as pending in the traffic metrics until its response begins. It is nil
@@ -186,31 +185,17 @@ type requestState struct {
 	afterAccess func() func()
 	// recheck is zero unless a plugin has called RecheckOnChange.
 	recheck recheck
-	// forward is nil unless a plugin has called UseForwardProxy.
-	forward *forwardProxies
 	// access is nil unless the request is authenticated.
 	access *accessWatch
 	// explanation is nil except in Explain.
 	explanation *Explanation
 	// series is the route's counter series, or nil if it has none yet. It is loaded during routing,
 	// while the route is in the CPU cache.
-	series    *counters.Series
-	x         *pdk.Exchange
-	call      transport.Call
-	clientCtx clientContext
-	skip      balancer.Skip
-	// upstream is the upstream entity that the service's host names, or nil. peer is the target of the
-	// current attempt.
-	upstream *balancer.Upstream
-	peer     balancer.Peer
-	held     heldSlots
+	series   *counters.Series
+	x        *pdk.Exchange
 	share    serviceShare
-	// upstreamBody is the response body before plugins could wrap it.
-	upstreamBody pdk.Body
-	// lastError is the error of the final attempt, or nil if it succeeded.
-	lastError *transport.Error
-	// sendErr is the error that prevented the response from being sent completely, or that cut a tunnel or stream.
-	sendErr error
+	upstream upstreamCall
+	response clientResponse
 	// timing is nil unless the client asked for request debugging.
 	timing *timing
 	// observer is nil unless the request is traced or has a log-only plugin.
@@ -233,13 +218,6 @@ type requestState struct {
 	countsHops bool
 	// misdirected is set if the request came on a connection that is not valid for its listener.
 	misdirected bool
-	// shedInFilter is set if a header filter failed to reserve memory or ran into a loop, so the response was
-	// replaced. Body filters are then skipped, because they expect the original response.
-	shedInFilter bool
-	// filterFailed is set if a body filter returned an error or panicked.
-	filterFailed bool
-	// bodyFailed is set if the upstream's response body could not be read.
-	bodyFailed bool
 	// numAuthFailures is the number of this request's entries in authFailures.
 	numAuthFailures uint8
 	// clientClosed is set if a plugin detected that the client disconnected.
@@ -272,11 +250,27 @@ func (p *Proxy) contextOf(x *pdk.Exchange) *requestContext {
 	return rc
 }
 
+// newContext returns a requestContext for an exchange that no server owns, such as a mirror's.
+func (p *Proxy) newContext(current *plan.Plan, x *pdk.Exchange) *requestContext {
+	rc := &requestContext{}
+	rc.bind(p, current, x)
+	return rc
+}
+
+// bind prepares a zero requestState for use.
+func (rc *requestContext) bind(p *Proxy, current *plan.Plan, x *pdk.Exchange) {
+	rc.p = p
+	rc.plan = current
+	rc.x = x
+	rc.upstream.rc = rc
+	rc.response.rc = rc
+}
+
 // beginRequest returns the exchange's requestContext and initializes what every request needs: the
 // plan, request ID, memory budget and client address.
 func (p *Proxy) beginRequest(x *pdk.Exchange) *requestContext {
 	rc := p.contextOf(x)
-	rc.p, rc.plan, rc.x = p, p.o.Plan(), x
+	rc.bind(p, p.o.Plan(), x)
 	if x.Start.IsZero() {
 		x.Start = clock.Now()
 	}
@@ -295,7 +289,7 @@ func (p *Proxy) beginRequest(x *pdk.Exchange) *requestContext {
 
 // endRequest releases what the request holds and resets the context for reuse.
 func (p *Proxy) endRequest(rc *requestContext) {
-	rc.releaseUpstream()
+	rc.upstream.release()
 	rc.releaseShare()
 	rc.slot.End()
 	p.Counts.Active.Add(-1)
@@ -308,7 +302,7 @@ func (p *Proxy) endRequest(rc *requestContext) {
 	rc.plugins = rc.plugins[:0]
 	rc.query.Reset()
 	rc.match.Reset()
-	rc.requestState, rc.clientClosed = requestState{}, false
+	rc.requestState = requestState{}
 }
 
 // Refuse responds to a malformed or oversized request with the error page for status. The
@@ -329,12 +323,44 @@ func (p *Proxy) Refuse(x *pdk.Exchange, r Responder, status int) {
 	x.Source = pdk.SourceError
 	rc.selectGlobalPlugins()
 	x.AccessDone = clock.Now()
-	p.sendResponse(rc, x, r)
+	rc.response.send(x, r)
 }
 
-// handleRequest runs the rewrite phase, routing and the access phase, calls the upstream unless a
-// plugin has exited, and sends the response.
+// handleRequest takes a request through steps 3 to 8 of the request path in docs/architecture.md. Once
+// the gateway or a plugin has set a response, x has exited and the steps before sending are skipped.
 func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) {
+	p.prepareForPlugins(rc, x, r)
+	rc.runRewritePhase()
+
+	rc.timing.beginStep("access")
+	p.routeRequest(rc, x)
+	p.checkAccess(rc, x)
+	rc.timing.endStep()
+	x.AccessDone = clock.Now()
+
+	rc.completeRequest(x)
+	if x.Exited() {
+		rc.response.send(x, r)
+		return
+	}
+
+	result := p.callUpstream(rc, x, r)
+	if result == responseReady {
+		result = rc.response.buffer(x)
+	}
+
+	switch result { // each case ends with the log phase
+	case upgraded:
+		rc.response.serveTunnel(x, r)
+	case clientLeft:
+		rc.response.finishClientClosed(x)
+	default:
+		rc.response.send(x, r)
+	}
+}
+
+// prepareForPlugins does what has to precede the first plugin. It refuses a request that loops.
+func (p *Proxy) prepareForPlugins(rc *requestContext, x *pdk.Exchange, r Responder) {
 	x.Client, _ = r.(pdk.Client)
 	if !p.o.KeepRevoked {
 		x.OnConsumer(watchAccess)
@@ -346,158 +372,45 @@ func (p *Proxy) handleRequest(rc *requestContext, x *pdk.Exchange, r Responder) 
 	if p.o.Tracing != 0 {
 		x.Trace.Begin(p.o.Tracing, p.o.TraceRate, x.Start)
 	}
-
 	rc.refuseLoop(x)
-	rc.timing.beginStep("rewrite")
-	for _, i := range rc.plan.Rewrites {
-		if x.Exited() {
-			break
-		}
-		if i.WebSocketOnly && !x.Request.OpensWebSocket() {
-			continue
-		}
-		if rc.conditionMetInRewrite(i) && !rc.runTracedPhase(pdk.TraceRewrite, "kong.rewrite.plugin", i, i.Phases.Rewrite) {
-			break
-		}
+}
+
+// routeRequest finds the route, and refuses a request that has passed it too often.
+func (p *Proxy) routeRequest(rc *requestContext, x *pdk.Exchange) {
+	if x.Exited() {
+		return
 	}
+	span := rc.startSpan(pdk.TraceRouter, "kong.router", "", pdk.SpanInternal)
+	rc.timing.beginStep("router")
+	found := p.matchRoute(rc, x)
 	rc.timing.endStep()
-	rc.timing.beginStep("access")
-	if !x.Exited() {
-		span := rc.startSpan(pdk.TraceRouter, "kong.router", "", pdk.SpanInternal)
-		rc.timing.beginStep("router")
-		found := p.matchRoute(rc, x)
-		rc.timing.endStep()
-		rc.endSpan(span, !found)
-		rc.refuseLoop(x)
-	}
+	rc.endSpan(span, !found)
+	rc.refuseLoop(x)
+}
+
+// checkAccess admits the request to its service and runs the access phase. A request that already has a
+// response gets the global plugins instead, for their later phases.
+func (p *Proxy) checkAccess(rc *requestContext, x *pdk.Exchange) {
 	if x.Exited() {
 		rc.selectGlobalPlugins()
-	} else {
-		p.trackPendingRequest(rc, x)
-		rc.admitToService(x)
-		rc.runAccessPhase()
-	}
-	rc.timing.endStep()
-	x.AccessDone = clock.Now()
-	if !rc.shedIfOverloaded() && !x.Exited() {
-		rc.completeRequest(x)
-	}
-	if x.Cache != nil && !x.Exited() {
-		rc.prepareCache(x)
-	}
-	if !x.Exited() {
-		if p.callUpstream(rc, x, r) || x.Failover != nil && p.failover(rc, x, r) {
-			return
-		}
-		if x.Cache != nil {
-			rc.substituteCached(x)
-		}
-		rc.upstreamBody = x.Response.Body
-		if !rc.shedIfOverloaded() && x.Upstream.BufferResponse {
-			if !rc.bufferResponse(x) {
-				p.finishClientClosed(rc, x)
-				return
-			}
-			rc.processBufferedResponse(x)
-		}
-	}
-	p.sendResponse(rc, x, r)
-}
-
-// sendResponse runs the header and body filters, sends the response and runs the log phase.
-func (p *Proxy) sendResponse(rc *requestContext, x *pdk.Exchange, r Responder) {
-	if rc.isInterrupted() {
-		rc.refuseRevoked(x)
-	}
-	if rc.clientClosed {
-		p.finishClientClosed(rc, x)
 		return
 	}
-	rc.shedIfOverloaded()
-	via := p.prepareResponseHeaders(x)
-	hasBodyFilter, keepsLength := false, true
-	rc.timing.beginStep("header_filter")
-	if rc.hasCapturePhase {
-		rc.runCapturePhases(x)
-	}
-	for _, i := range rc.plugins {
-		if i.Phases.HeaderFilter != nil && !rc.runHeaderFilter(i) {
-			hasBodyFilter = hasBodyFilter && !rc.shedInFilter
-			break
-		}
-		if i.Phases.BodyFilter != nil {
-			hasBodyFilter, keepsLength = true, keepsLength && i.Phases.KeepsBody
-		}
-	}
-	rc.timing.endStep()
-	p.addGatewayHeaders(x, via)
-	rc.timing.addHeader(x)
-	if x.Source != pdk.SourceError {
-		p.addCharset(x)
-	}
-	rc.filterResponseHeaders(x)
-	var filter func(chunk []byte, last bool) ([]byte, error)
-	if hasBodyFilter {
-		x.HeaderDone = clock.Now()
-	}
-	if hasBodyFilter && !keepsLength && rc.keepsLocalLength(x) {
-		filter = rc.filterLocalBody(x)
-	} else if hasBodyFilter || rc.hasPluginBody(x) {
-		if !keepsLength {
-			x.Response.ContentLength = -1
-			x.Response.Header.Del("Content-Length")
-		}
-		if rc.filter == nil {
-			rc.filter = rc.bodyFilter
-		}
-		filter = rc.filter
-	}
-	if rc.access != nil {
-		rc.access.wrapResponse(x)
-	}
-	if p.o.Gzip != nil && p.o.Gzip.shouldCompress(x, p.o.Product) && x.TryReserve(gzipMemory) {
-		filter = p.o.Gzip.compress(x, filter)
-	}
-	rc.slot.End()
-	rc.share.endWait()
-	if err := r.Send(x, filter); err != nil {
-		rc.sendErr = err
-		if !x.Response.HeadSent && rc.call.ClientGone() {
-			x.Response.Status = statusClientClosed
-		}
-		if p.log.IsDebug() {
-			p.log.Debug("failed to send the complete response", "request_id", strings.Clone(x.ID), "error", rc.redact(nil, err))
-		}
-	}
-	p.runLogPhase(rc, x)
+	p.trackPendingRequest(rc, x)
+	rc.admitToService(x)
+	rc.runAccessPhase()
 }
 
-// finishIfClientClosed finishes the exchange if the client has disconnected, and reports whether it
-// did.
-func (p *Proxy) finishIfClientClosed(rc *requestContext, x *pdk.Exchange) bool {
-	if !rc.call.ClientGone() {
-		return false
+// callUpstream calls the service, and lets a plugin's failover or cache replace the result.
+func (p *Proxy) callUpstream(rc *requestContext, x *pdk.Exchange, r Responder) callOutcome {
+	result := rc.upstream.run(x, r)
+	if result == responseReady && x.Failover != nil {
+		result = rc.upstream.failover(x, r)
 	}
-	p.finishClientClosed(rc, x)
-	return true
-}
-
-// finishClientClosed finishes an exchange whose client disconnected before the response. Nothing is
-// sent, and the request is logged with status 499. If the disconnect stands for a revocation, it sends 401.
-func (p *Proxy) finishClientClosed(rc *requestContext, x *pdk.Exchange) {
-	if rc.isInterrupted() {
-		p.sendResponse(rc, x, rc.access.client)
-		return
+	if result == responseReady && x.Cache != nil {
+		rc.response.substituteCached(x)
 	}
-	r := &x.Response
-	r.Header.Reset()
-	r.Status, r.UpstreamStatus, r.Reason, r.ContentLength, r.Body, r.Buffered = statusClientClosed, 0, "", 0, nil, nil
-	x.Source = pdk.SourceError
-	p.runLogPhase(rc, x)
+	return result
 }
-
-// statusClientClosed is the status that nginx logs when the client disconnects before the response.
-const statusClientClosed = 499
 
 // runLogPhase runs the plugins' log phases, records metrics and writes the access log.
 func (p *Proxy) runLogPhase(rc *requestContext, x *pdk.Exchange) {

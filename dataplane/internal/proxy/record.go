@@ -81,7 +81,7 @@ func (p *Proxy) recordRequest(rc *requestContext, x *pdk.Exchange, failure int) 
 		if !rc.stream {
 			r.UpstreamPath = requestlog.MaskPath(&x.Text, x.Upstream.Path, r.Path)
 		}
-		if rc.bodyFailed { // the wait for the body is the upstream's time too
+		if rc.response.bodyFailed { // the wait for the body is the upstream's time too
 			upstreamEnd, r.Upstream = x.Done, x.Done.Sub(x.Tries[0].Start)
 		}
 	}

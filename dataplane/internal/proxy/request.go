@@ -140,7 +140,7 @@ func (rc *requestContext) addForwardedHeaders(x *pdk.Exchange) {
 	if p.o.UpstreamID {
 		h.Set("X-Kong-Request-Id", x.ID)
 	}
-	rc.call.Upgrade = upgrade
+	rc.upstream.call.Upgrade = upgrade
 }
 
 func setOrDel(h *pdk.Header, name, value string) {

@@ -32,7 +32,8 @@ func nginxRetryRules(next *settings.Upstreams, retries int) retryRules {
 }
 
 // resolveRetryRules returns the exchange's retry rules and applies their per-try timeout.
-func (rc *requestContext) resolveRetryRules(x *pdk.Exchange, retries int) retryRules {
+func (u *upstreamCall) resolveRetryRules(x *pdk.Exchange, retries int) retryRules {
+	rc := u.rc
 	if rc.isRevisit() {
 		return nginxRetryRules(rc.p.upstreamDirectives(x), 0)
 	}
@@ -41,7 +42,7 @@ func (rc *requestContext) resolveRetryRules(x *pdk.Exchange, retries int) retryR
 		return nginxRetryRules(rc.p.upstreamDirectives(x), retries)
 	}
 	if p.PerTry > 0 {
-		t := &rc.call.Timeouts
+		t := &u.call.Timeouts
 		if t.Connect <= 0 || t.Connect > p.PerTry {
 			t.Connect = p.PerTry
 		}

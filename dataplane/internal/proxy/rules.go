@@ -77,7 +77,7 @@ func (rc *requestContext) applyRules(x *pdk.Exchange) {
 		return
 	}
 	rc.rules.Filters.ChangeRequestHeaders(&x.Request.Header)
-	if len(rc.rules.Mirrors) > 0 && !rc.call.Upgrade {
+	if len(rc.rules.Mirrors) > 0 && !rc.upstream.call.Upgrade {
 		rc.startMirrors(x)
 	}
 	if rc.rules.RequestTimeout > 0 || rc.rules.TryTimeout > 0 {
@@ -127,9 +127,10 @@ func redirectLocation(x *pdk.Exchange, scheme, host string, port int, path strin
 	return x.Text.Concat(scheme, "://", hostHeader(&x.Text, scheme, cmp.Or(host, q.ForwardedHost), cmp.Or(port, 80)), path)
 }
 
-// filterResponseHeaders applies the route's response_headers filters. They run last, so that they also
+// applyRouteFilters applies the route's response_headers filters. They run last, so that they also
 // apply to the headers of plugins and of the gateway.
-func (rc *requestContext) filterResponseHeaders(x *pdk.Exchange) {
+func (resp *clientResponse) applyRouteFilters(x *pdk.Exchange) {
+	rc := resp.rc
 	if filter := nginxFilter(rc.rules); filter != nil {
 		filter.AddResponseHeaders(x)
 	}

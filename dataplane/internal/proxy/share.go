@@ -71,14 +71,14 @@ func (rc *requestContext) trackTunnel() {
 	rc.share.endWait()
 	rc.share.tunnel = rc.share.usage != nil
 	if rc.share.tunnel {
-		rc.p.Shares.Tunnels.Add(rc.call.Upgraded, rc.share.usage)
+		rc.p.Shares.Tunnels.Add(rc.upstream.call.Upgraded, rc.share.usage)
 	}
 }
 
 func (rc *requestContext) releaseShare() {
 	s := &rc.share
 	if s.tunnel {
-		rc.p.Shares.Tunnels.Remove(rc.call.Upgraded)
+		rc.p.Shares.Tunnels.Remove(rc.upstream.call.Upgraded)
 	}
 	s.endWait()
 	if s.usage != nil {

@@ -17,7 +17,7 @@ func markResourceShortage(fault *transport.Error) {
 // failResourceShortage responds with 503 because the node lacks a local resource, such as file descriptors, to
 // send the request upstream.
 func (rc *requestContext) failResourceShortage(x *pdk.Exchange, err error) {
-	rc.lastError = &transport.Error{Kind: transport.ErrShortage, Err: err}
+	rc.upstream.lastError = &transport.Error{Kind: transport.ErrShortage, Err: err}
 	if x.FailOverloaded() {
 		return
 	}

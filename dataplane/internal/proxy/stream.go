@@ -40,10 +40,11 @@ func (p *Proxy) Stream(ctx context.Context, x *pdk.Exchange, c StreamClient) {
 	x.AccessDone = clock.Now()
 	if accepted && p.connectStream(ctx, rc, x) {
 		rc.trackTunnel()
-		unlink := p.streamLinks.link(&x.Request, rc.call.Upgraded.Conn)
+		call := &rc.upstream.call
+		unlink := p.streamLinks.link(&x.Request, call.Upgraded.Conn)
 		defer unlink()
-		rc.sendErr = c.Join(rc.call.Upgraded, rc.call.Timeouts)
-		x.Request.Bytes, x.Response.Bytes = rc.call.Upgraded.Sent, rc.call.Upgraded.Received
+		rc.response.sendErr = c.Join(call.Upgraded, call.Timeouts)
+		x.Request.Bytes, x.Response.Bytes = call.Upgraded.Sent, call.Upgraded.Received
 	}
 	p.runLogPhase(rc, x)
 }
@@ -152,19 +153,20 @@ func (p *Proxy) rejectStream(x *pdk.Exchange, status int, err error) bool {
 // connectStream connects to a target of the service, retrying on other targets. It reports whether it
 // succeeded.
 func (p *Proxy) connectStream(ctx context.Context, rc *requestContext, x *pdk.Exchange) bool {
-	s := rc.route.Service
-	e := s.Entity
-	rc.call.Timeouts = serviceTimeouts(e)
-	rc.clientCtx = clientContext{Context: ctx}
-	rc.upstream, _ = rc.plan.UpstreamIn(x.Workspace, x.Upstream.Host)
-	if !rc.admitToUpstream(x) { //nolint:contextcheck // ctx is in rc.clientCtx
+	u := &rc.upstream
+	e := rc.route.Service.Entity
+	u.call.Timeouts = serviceTimeouts(e)
+	u.clientCtx = clientContext{Context: ctx}
+	u.balanced, _ = rc.plan.UpstreamIn(x.Workspace, x.Upstream.Host)
+	if !u.admit(x) { //nolint:contextcheck // ctx is in u.clientCtx
 		chargeWaitToGateway(x)
 		return p.rejectStream(x, 503, errors.New("upstream has no capacity for the stream"))
 	}
-	hostFixed, rules := x.Upstream.HostHeader != "", nginxRetryRules(&p.directives.Load().Streams.Proxy, e.Retries)
+	u.hostFixed = x.Upstream.HostHeader != ""
+	rules := nginxRetryRules(&p.directives.Load().Streams.Proxy, e.Retries)
 	for try := 0; ; try++ {
 		x.Response.Status = statusStreamOK
-		fault, err := p.tryTarget(rc, x, s, hostFixed) //nolint:contextcheck // same reason as above
+		fault, err := u.tryTarget(x) //nolint:contextcheck // same reason as above
 		switch {
 		case err != nil:
 			chargeWaitToGateway(x)
@@ -176,17 +178,17 @@ func (p *Proxy) connectStream(ctx context.Context, rc *requestContext, x *pdk.Ex
 		case !rules.nextUpstream.RetryOn.Error || !rules.allowsRetry(x, try) || ctx.Err() != nil:
 			return p.rejectStream(x, 502, fault)
 		}
-		rc.releasePeer()
-		rc.skip.Add(rc.peer)
+		u.releasePeer()
+		u.skip.Add(u.peer)
 	}
 }
 
 // dialStream opens the upstream connection of a stream.
-func (rc *requestContext) dialStream(e *transport.Endpoint) *transport.Error {
-	up, err := e.Connect(&rc.clientCtx, rc.call.Timeouts.Connect)
-	rc.call.Upgraded = up
+func (u *upstreamCall) dialStream(e *transport.Endpoint) *transport.Error {
+	up, err := e.Connect(&u.clientCtx, u.call.Timeouts.Connect)
+	u.call.Upgraded = up
 	if up != nil {
-		rc.x.OnRelease(up)
+		u.rc.x.OnRelease(up)
 	}
 	return err
 }

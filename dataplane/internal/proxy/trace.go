@@ -38,12 +38,12 @@ func (rc *requestContext) endSpan(span int, failed bool) {
 }
 
 // startDNSSpan starts the span of a DNS lookup. It returns -1 if the host is an IP address.
-func (rc *requestContext) startDNSSpan(up *pdk.Upstream) int {
+func (u *upstreamCall) startDNSSpan(up *pdk.Upstream) int {
 	if _, err := netip.ParseAddr(up.Host); err == nil {
 		return -1
 	}
-	span := rc.x.Trace.Span("kong.dns", "", pdk.SpanClient)
-	s := &rc.x.Trace.Spans[span]
+	span := u.rc.x.Trace.Span("kong.dns", "", pdk.SpanClient)
+	s := &u.rc.x.Trace.Spans[span]
 	s.Domain, s.Port = up.Host, up.Port
 	return span
 }

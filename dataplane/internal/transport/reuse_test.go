@@ -98,7 +98,7 @@ func TestSlowBufferedBody(t *testing.T) {
 						_ = pw.Close()
 					}()
 					x := newExchange(&streamedBody{r: pr}, -1)
-					x.UpstreamSent = time.Now() // as Proxy.tryTarget does
+					x.UpstreamSent = time.Now() // as the proxy's tryTarget does
 					err := e.RoundTrip(x, c)
 					if err != nil {
 						t.Errorf("request %d: kind %d %v", i, err.Kind, err)

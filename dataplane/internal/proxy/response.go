@@ -1,0 +1,211 @@
+package proxy
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/clock"
+	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// clientResponse is the part of a request's state that filters x.Response and sends it to the client.
+type clientResponse struct {
+	rc *requestContext
+	// upstreamBody is the response body before plugins could wrap it.
+	upstreamBody pdk.Body
+	// sendErr is the error that prevented the response from being sent completely, or that cut a tunnel or stream.
+	sendErr error
+	// shedInFilter is set if a header filter failed to reserve memory or ran into a loop, so the response was
+	// replaced. Body filters are then skipped, because they expect the original response.
+	shedInFilter bool
+	// filterFailed is set if a body filter returned an error or panicked.
+	filterFailed bool
+	// bodyFailed is set if the upstream's response body could not be read.
+	bodyFailed bool
+}
+
+// chunkFilter is the filter of [Responder.Send].
+type chunkFilter = func(chunk []byte, last bool) ([]byte, error)
+
+// bodyEffect is the most that a response's body filters do to its body.
+type bodyEffect uint8
+
+const (
+	bodyUnfiltered bodyEffect = iota
+	bodyObserved
+	bodyChanged
+)
+
+// send runs the header and body filters, sends the response and runs the log phase.
+func (resp *clientResponse) send(x *pdk.Exchange, r Responder) {
+	rc := resp.rc
+	p := rc.p
+	if rc.isInterrupted() {
+		rc.refuseRevoked(x)
+	}
+	if rc.clientClosed {
+		resp.finishClientClosed(x)
+		return
+	}
+	rc.shedIfOverloaded()
+	effect := resp.completeHeaders(x)
+	filter := resp.prepareBodyFilters(x, effect)
+	if rc.access != nil {
+		rc.access.wrapResponse(x)
+	}
+	if p.o.Gzip != nil && p.o.Gzip.shouldCompress(x, p.o.Product) {
+		reserved := x.TryReserve(gzipMemory)
+		if reserved {
+			filter = p.o.Gzip.compress(x, filter)
+		}
+	}
+	rc.slot.End()
+	rc.share.endWait()
+	err := r.Send(x, filter)
+	if err != nil {
+		resp.recordSendFailure(x, err)
+	}
+	p.runLogPhase(rc, x)
+}
+
+// completeHeaders lets the plugins, the gateway and the route change the headers, in that order.
+func (resp *clientResponse) completeHeaders(x *pdk.Exchange) bodyEffect {
+	rc := resp.rc
+	via := rc.p.prepareResponseHeaders(x)
+	rc.timing.beginStep("header_filter")
+	if rc.hasCapturePhase {
+		resp.runCapturePhases(x)
+	}
+	effect := resp.runHeaderFilters()
+	rc.timing.endStep()
+	rc.p.addGatewayHeaders(x, via)
+	rc.timing.addHeader(x)
+	if x.Source != pdk.SourceError {
+		rc.p.addCharset(x)
+	}
+	resp.applyRouteFilters(x)
+	return effect
+}
+
+// runHeaderFilters runs the header filters until one fails. It returns the effect of the body filters of
+// the plugins before that one.
+func (resp *clientResponse) runHeaderFilters() bodyEffect {
+	effect := bodyUnfiltered
+	for _, i := range resp.rc.plugins {
+		if i.Phases.HeaderFilter != nil {
+			ok := resp.runHeaderFilter(i)
+			if !ok && resp.shedInFilter {
+				return bodyUnfiltered
+			}
+			if !ok {
+				return effect
+			}
+		}
+		switch {
+		case i.Phases.BodyFilter == nil:
+		case i.Phases.KeepsBody:
+			effect = max(effect, bodyObserved)
+		default:
+			effect = bodyChanged
+		}
+	}
+	return effect
+}
+
+// prepareBodyFilters returns the filter that the body has to pass, or nil. It removes a Content-Length
+// that the filter may make wrong.
+func (resp *clientResponse) prepareBodyFilters(x *pdk.Exchange, effect bodyEffect) chunkFilter {
+	if effect != bodyUnfiltered {
+		x.HeaderDone = clock.Now()
+	}
+	switch {
+	case effect == bodyUnfiltered && !resp.hasPluginBody(x):
+		return nil
+	case effect == bodyChanged && resp.keepsLocalLength(x):
+		return resp.filterLocalBody(x)
+	case effect == bodyChanged:
+		x.Response.ContentLength = -1
+		x.Response.Header.Del("Content-Length")
+	}
+	if resp.rc.filter == nil {
+		resp.rc.filter = resp.bodyFilter
+	}
+	return resp.rc.filter
+}
+
+func (resp *clientResponse) recordSendFailure(x *pdk.Exchange, err error) {
+	rc := resp.rc
+	resp.sendErr = err
+	if !x.Response.HeadSent && rc.upstream.call.ClientGone() {
+		x.Response.Status = statusClientClosed
+	}
+	if rc.p.log.IsDebug() {
+		rc.p.log.Debug("failed to send the complete response", "request_id", strings.Clone(x.ID), "error", rc.redact(nil, err))
+	}
+}
+
+// finishClientClosed finishes an exchange whose client disconnected before the response. Nothing is
+// sent, and the request is logged with status 499. If the disconnect stands for a revocation, it sends 401.
+func (resp *clientResponse) finishClientClosed(x *pdk.Exchange) {
+	rc := resp.rc
+	if rc.isInterrupted() {
+		resp.send(x, rc.access.client)
+		return
+	}
+	r := &x.Response
+	r.Header.Reset()
+	r.Status = statusClientClosed
+	r.UpstreamStatus = 0
+	r.Reason = ""
+	r.ContentLength = 0
+	r.Body = nil
+	r.Buffered = nil
+	x.Source = pdk.SourceError
+	rc.p.runLogPhase(rc, x)
+}
+
+// statusClientClosed is the status that nginx logs when the client disconnects before the response.
+const statusClientClosed = 499
+
+// serveTunnel sends the 101 response, then copies data between the client and the upgraded upstream
+// connection until one side closes.
+func (resp *clientResponse) serveTunnel(x *pdk.Exchange, r Responder) {
+	rc := resp.rc
+	p := rc.p
+	call := &rc.upstream.call
+	resp.processBuffered(x) // response phases see the handshake and can reject it
+	via := p.prepareResponseHeaders(x)
+	resp.runHeaderFilters()
+	p.addGatewayHeaders(x, via)
+	resp.applyRouteFilters(x)
+	if x.Response.Status != 101 { // a plugin replaced the response, so there is no tunnel
+		_ = call.Upgraded.Close()
+		x.Response.Header.Del("Connection")
+		x.Response.Header.Del("Upgrade")
+		err := r.Send(x, nil)
+		if err != nil && p.log.IsDebug() {
+			p.log.Debug("failed to send the complete response", "request_id", strings.Clone(x.ID), "error", err)
+		}
+		p.runLogPhase(rc, x)
+		return
+	}
+	rc.slot.End()
+	rc.trackTunnel()
+	conn, buffered, err := r.Hijack(x)
+	if err != nil {
+		resp.sendErr = err
+		p.log.Warn("failed to open tunnel", "request_id", strings.Clone(x.ID), "error", errors.Join(err, call.Upgraded.Close()))
+		p.runLogPhase(rc, x)
+		return
+	}
+	if rc.access != nil {
+		call.Upgraded.Revoked = rc.access.beginTunnel()
+	}
+	tunnel := transport.Tunnel
+	if pdk.EqualFold(x.Response.Header.Get("Upgrade"), "websocket") {
+		tunnel = p.o.Transport.WebSocketTunnel
+	}
+	resp.sendErr = tunnel(conn, buffered, call.Upgraded, call.Timeouts)
+	p.runLogPhase(rc, x)
+}

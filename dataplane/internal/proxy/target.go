@@ -1,0 +1,224 @@
+package proxy
+
+import (
+	"context"
+	"crypto/tls"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
+	"github.com/sluice-gateway/sluice/dataplane/internal/clock"
+	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
+	"github.com/sluice-gateway/sluice/dataplane/internal/transport"
+	"github.com/sluice-gateway/sluice/shared/expression"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// tryTarget picks a target and sends the request to it once. fault is the attempt's error; err is set
+// if no target is available.
+func (u *upstreamCall) tryTarget(x *pdk.Exchange) (fault *transport.Error, err error) {
+	rc := u.rc
+	start := x.AccessDone
+	if len(x.Tries) > 0 {
+		start = clock.Now()
+	}
+	rc.timing.beginStep("balancer")
+	peer, hostHeader, err := u.pickPeer(&u.clientCtx, x)
+	rc.timing.endStep()
+	if err != nil {
+		return nil, err
+	}
+	u.peer = peer
+	if !u.hostFixed {
+		x.Upstream.HostHeader = hostHeader
+	}
+	endpoint := u.endpointFor(&x.Upstream, peer)
+	if x.Request.Body != nil && len(x.Tries) == 0 {
+		// Time spent reading the client's body counts toward neither upstream nor balancer latency.
+		picked := clock.Now()
+		fault = u.prepareBody(x, endpoint)
+		start = start.Add(clock.Now().Sub(picked))
+	}
+	x.UpstreamSent = clock.Now()
+	x.Tries = append(x.Tries, pdk.Try{Address: peer.Address, Host: peer.Host, Start: x.UpstreamSent, Latency: x.UpstreamSent.Sub(start)})
+	u.peer.Start()
+	u.held.peer = true
+	switch {
+	case fault != nil:
+	case rc.stream:
+		fault = u.dialStream(endpoint)
+	default:
+		u.call.Context = rc.deadlines.beginTry()
+		fault = endpoint.RoundTrip(x, &u.call)
+	}
+	x.UpstreamFirst = clock.Now()
+	last := &x.Tries[len(x.Tries)-1]
+	last.Connect = u.call.DialTime
+	if fault == nil {
+		reportResponse(&peer, x)
+		x.Source = pdk.SourceUpstream
+		last.Code = x.Response.Status
+		return nil, nil
+	}
+	markResourceShortage(fault)
+	rc.deadlines.reclassify(x, fault)
+	if rc.isInterrupted() {
+		fault.Kind = transport.ErrClient
+		fault.Err = plan.ErrRevoked
+	}
+	last.Err = failedStepName(fault.Kind)
+	last.Code = statusForError(fault.Kind)
+	last.Reason = describeFault(&x.Text, fault)
+	if last.Code == 502 && pdk.GRPCDeadlineExceeded(x, x.UpstreamFirst) {
+		last.Code = 504 // the upstream aborted because the client's gRPC deadline passed
+	}
+	reportFailure(&peer, fault, last, x.UpstreamFirst)
+	return fault, nil
+}
+
+// pickPeer picks a target. It also returns the Host header to send, which the caller ignores if the
+// route has preserve_host. ctx bounds the wait for DNS.
+//
+// It is not inlined, because its stack frame would otherwise stay in use for the whole round trip. That
+// would grow the goroutine's stack, which an idle connection then keeps. See TestIdleConnections in
+// scripts/e2e.
+//
+//go:noinline
+func (u *upstreamCall) pickPeer(ctx context.Context, x *pdk.Exchange) (balancer.Peer, string, error) {
+	up := &x.Upstream
+	if b := u.balanced; b != nil {
+		peer, err := b.Pick(ctx, x, &u.skip)
+		if err != nil {
+			return peer, "", err
+		}
+		if b.Entity.HostHeader != "" {
+			if _, port := expression.SplitHost(b.Entity.HostHeader); port != 0 {
+				return peer, b.Entity.HostHeader, nil
+			}
+			return peer, hostHeader(&x.Text, up.Scheme, b.Entity.HostHeader, peer.Port), nil
+		}
+		return peer, hostHeader(&x.Text, up.Scheme, peer.Host, peer.Port), nil
+	}
+	if u.forward != nil { // the proxy resolves the name, which this node may be unable to do
+		peer := balancer.Peer{Address: hostHeader(&x.Text, "", up.Host, up.Port), Host: up.Host, Port: up.Port}
+		return peer, hostHeader(&x.Text, up.Scheme, up.Host, up.Port), nil
+	}
+	span := -1
+	if x.Trace.On&pdk.TraceDNS != 0 {
+		span = u.startDNSSpan(up)
+	}
+	peer, err := u.rc.p.o.Balancer.Direct(ctx, up.Host, up.Port)
+	if span >= 0 {
+		x.Trace.Spans[span].Address, _ = expression.SplitHost(peer.Address)
+		u.rc.endSpan(span, err != nil)
+	}
+	if err != nil {
+		return peer, "", err
+	}
+	return peer, hostHeader(&x.Text, up.Scheme, up.Host, peer.Port), nil
+}
+
+// endpointFor returns the connection pool for a peer.
+//
+// It is not inlined, to keep the stacks of idle connections small. See pickPeer.
+//
+//go:noinline
+func (u *upstreamCall) endpointFor(up *pdk.Upstream, peer balancer.Peer) *transport.Endpoint {
+	rc := u.rc
+	s := rc.route.Service
+	address := peer.Address
+	key := address
+	if f := u.forward; f != nil {
+		address = hostHeader(&rc.x.Text, "", peer.Host, peer.Port) // proxies allow servers by name
+		key = rc.x.Text.Concat("via ", f.plain, " ", f.secure, " ", f.authorization, " ", strconv.FormatBool(u.call.Upgrade), " ", address)
+	}
+	serverName := ""
+	var client *balancer.ClientCertificate
+	settings, schemeChanged := s.TLS, up.Scheme != s.Entity.Scheme()
+	if schemeChanged {
+		settings = rc.plan.TLS(s, up.Scheme) // a plugin chose the scheme
+	}
+	if settings != nil {
+		serverName = s.Entity.TLSServerName
+		if serverName == "" {
+			serverName, _ = expression.SplitHost(up.HostHeader)
+		}
+		key = rc.x.Text.Concat(key, " ", serverName)
+		if u.balanced != nil && u.balanced.Client != nil && s.Entity.ClientCertificate == nil {
+			client = u.balanced.Client
+			key = rc.x.Text.Concat(key, " ", client.ID)
+		}
+		if overrides := plan.TLSOverrideKey(up); overrides != "" {
+			key = rc.x.Text.Concat(key, " ", overrides)
+		}
+	}
+	if schemeChanged {
+		key = rc.x.Text.Concat(up.Scheme, " ", key)
+	}
+	http2 := s.Entity.HTTP2
+	if http2 && u.call.Upgrade { // the transport upgrades only HTTP/1.1 connections
+		http2, key = false, rc.x.Text.Concat("upgrade ", key)
+	}
+	if e := s.Endpoints.Find(key); e != nil {
+		return e
+	}
+	return s.Endpoints.Get(key, func() *transport.Endpoint {
+		return u.newEndpoint(settings.WithClientCertificate(client).WithOverrides(up), up.Scheme, address, strings.Clone(serverName), http2)
+	})
+}
+
+func (u *upstreamCall) newEndpoint(settings *plan.UpstreamTLS, scheme, address, serverName string, http2 bool) *transport.Endpoint {
+	k := transport.EndpointKey{Network: "tcp", Address: strings.Clone(address), Protocol: transport.HTTP1}
+	switch {
+	case scheme == "udp":
+		k.Network = "udp"
+	case scheme == "grpc", scheme == "http" && http2:
+		k.Protocol = transport.H2C
+	case scheme == "grpcs", scheme == "https" && http2:
+		k.Protocol = transport.H2
+	}
+	if u.forward != nil {
+		k.Proxy = u.forward.proxyFor(settings != nil, k.Protocol, u.call.Upgrade)
+	}
+	if settings == nil {
+		return u.rc.p.o.Transport.Endpoint(k, nil)
+	}
+	k.TLS, k.ServerName, k.TLSID = true, serverName, settings.ID
+	return u.rc.p.o.Transport.Endpoint(k, func() *tls.Config { return settings.Config(serverName) })
+}
+
+func statusForError(k transport.ErrorKind) int {
+	switch k {
+	case transport.ErrConnectTimeout, transport.ErrWriteTimeout, transport.ErrReadTimeout, transport.ErrDeadline:
+		return 504
+	case transport.ErrBodyTooLarge:
+		return 413
+	case transport.ErrBodyStorage:
+		return 500
+	case transport.ErrShortage:
+		return 503
+	case transport.ErrClient:
+		return statusClientClosed
+	}
+	return 502
+}
+
+func failedStepName(k transport.ErrorKind) string {
+	switch k {
+	case transport.ErrConnect:
+		return "connect"
+	case transport.ErrConnectTimeout, transport.ErrReadTimeout, transport.ErrWriteTimeout, transport.ErrDeadline:
+		return "timeout"
+	case transport.ErrTLS:
+		return "tls"
+	case transport.ErrWrite:
+		return "write"
+	case transport.ErrRequestBody, transport.ErrBodyTooLarge, transport.ErrBodyStorage:
+		return "request"
+	case transport.ErrClient:
+		return "client"
+	case transport.ErrShortage:
+		return "overload"
+	}
+	return "read"
+}
