@@ -6,7 +6,7 @@ failure: |
   is down, and 500 if a token has no request header and is not optional.
 reach_reviewed: true
 cases:
-  - config: {access_token_optional: true, channel_token_optional: true, access_token_signing: false}
+  - config: {access_token_request_header: X-Access-Token, access_token_optional: true, channel_token_optional: true, access_token_signing: false}
 benchmark: {skip: needs a token issuer}
 logins:
   - config: {access_token_introspection_endpoint: "http://$PEER", access_token_signing: false, channel_token_optional: true}
