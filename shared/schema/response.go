@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"sync"
+
+	"github.com/sluice-gateway/sluice/shared/internal/jsonstring"
 )
 
 // responseTemplate turns the canonical JSON of a stored record into an Admin API response without decoding it.
@@ -55,7 +57,7 @@ func makeTemplate(r *record) *responseTemplate {
 }
 
 func (f *field) template() (out templateField, ok bool) {
-	out = templateField{name: f.Name, key: append(appendString(nil, f.Name), ':'), nullAsAbsent: f.Required || f.Extra, hidden: f.Hidden}
+	out = templateField{name: f.Name, key: append(jsonstring.Canonical.AppendQuoted(nil, f.Name), ':'), nullAsAbsent: f.Required || f.Extra, hidden: f.Hidden}
 	below := func(f *field, to **responseTemplate) bool {
 		if f == nil || f.record == nil {
 			return true

@@ -11,6 +11,8 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/shared/internal/jsonstring"
 )
 
 // Limits of a JSON body that is decoded for another process.
@@ -101,7 +103,9 @@ func appendJSON(b []byte, v any, depth int) (_ []byte, err error) {
 	case map[string]any:
 		b = append(b, '{')
 		for i, name := range slices.Sorted(maps.Keys(v)) {
-			if b, err = appendJSON(append(appendQuoted(appendComma(b, i), name), ':'), v[name], depth+1); err != nil {
+			b = jsonstring.Script.AppendQuoted(appendComma(b, i), name)
+			b, err = appendJSON(append(b, ':'), v[name], depth+1)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -111,7 +115,7 @@ func appendJSON(b []byte, v any, depth int) (_ []byte, err error) {
 	case a.Kind == KindNil:
 		return append(b, "null"...), nil
 	case a.Kind == KindString:
-		return appendQuoted(b, a.Text), nil
+		return jsonstring.Script.AppendQuoted(b, a.Text), nil
 	case a.isScalar() && !math.IsNaN(a.Number) && !math.IsInf(a.Number, 0):
 		return append(b, a.Text...), nil
 	default:
@@ -124,22 +128,4 @@ func appendComma(b []byte, index int) []byte {
 		return append(b, ',')
 	}
 	return b
-}
-
-// appendQuoted escapes slashes and keeps bytes that are not UTF-8, as Kong does.
-func appendQuoted(b []byte, s string) []byte {
-	b = append(b, '"')
-	for i := range len(s) {
-		switch c := s[i]; {
-		case c == '"' || c == '\\' || c == '/':
-			b = append(b, '\\', c)
-		case c == '\n':
-			b = append(b, `\n`...)
-		case c < ' ':
-			b = fmt.Appendf(b, `\u%04x`, c)
-		default:
-			b = append(b, c)
-		}
-	}
-	return append(b, '"')
 }

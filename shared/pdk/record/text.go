@@ -3,8 +3,8 @@ package record
 import (
 	"encoding/binary"
 	"slices"
-	"unicode/utf8"
-	"unsafe"
+
+	"github.com/sluice-gateway/sluice/shared/internal/jsonstring"
 )
 
 // AppendString appends s as a JSON string. Invalid UTF-8 becomes U+FFFD, so a log entry is valid JSON
@@ -55,7 +55,7 @@ func copyPlain(to []byte, s string, lower bool) bool {
 		}
 		return true
 	}
-	from := unsafe.Slice(unsafe.StringData(s), len(s))
+	from := []byte(s) // only read, so the compiler makes no copy
 	for i := 0; i < len(s); i += 8 {
 		at := min(i, len(s)-8) // the last 8 bytes may overlap the previous 8
 		w := binary.LittleEndian.Uint64(from[at : at+8])
@@ -73,43 +73,14 @@ func copyPlain(to []byte, s string, lower bool) bool {
 
 // appendEscaping is the byte-by-byte slow path of appendText.
 func appendEscaping(b []byte, s string, lower bool) []byte {
-	const hex = "0123456789abcdef"
-	for i := 0; i < len(s); {
-		from := i
-		for i < len(s) && !needsEscape[s[i]] {
-			i++
-		}
-		at := len(b)
-		b = append(b, s[from:i]...)
-		if lower {
-			for k := at; k < len(b); k++ {
-				if c := b[k]; c >= 'A' && c <= 'Z' {
-					b[k] = c + 'a' - 'A'
-				}
+	at := len(b)
+	b = jsonstring.Log.AppendEscaped(b, s)
+	if lower {
+		for i := at; i < len(b); i++ {
+			if b[i] >= 'A' && b[i] <= 'Z' {
+				b[i] += 'a' - 'A'
 			}
 		}
-		if i == len(s) {
-			break
-		}
-		switch c := s[i]; c {
-		case '"', '\\':
-			b = append(b, '\\', c)
-		case '\n':
-			b = append(b, '\\', 'n')
-		case '\r':
-			b = append(b, '\\', 'r')
-		case '\t':
-			b = append(b, '\\', 't')
-		default:
-			if c >= utf8.RuneSelf {
-				r, size := utf8.DecodeRuneInString(s[i:])
-				b = utf8.AppendRune(b, r)
-				i += size - 1
-			} else {
-				b = append(b, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
-			}
-		}
-		i++
 	}
 	return b
 }
