@@ -3,7 +3,6 @@ package llm
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,12 +12,11 @@ import (
 	"time"
 
 	"golang.org/x/oauth2"
-	"golang.org/x/oauth2/google"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/googleauth"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/amazon"
-	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 )
 
 // identityTimeout is the timeout for fetching cloud credentials.
@@ -140,7 +138,6 @@ func (i *Identity) googleToken() (string, error) {
 // googleTokenSource uses the configured service account, then GCP_SERVICE_ACCOUNT, then the metadata
 // server.
 func (i *Identity) googleTokenSource() (oauth2.TokenSource, error) {
-	const scope = "https://www.googleapis.com/auth/cloud-platform"
 	key := os.Getenv("GCP_SERVICE_ACCOUNT")
 	if configured := i.config.Auth.GCPServiceAccountJSON; configured != nil {
 		key = *configured
@@ -149,42 +146,26 @@ func (i *Identity) googleTokenSource() (oauth2.TokenSource, error) {
 		return metadataTokenSource(*address), nil
 	}
 	if key == "" {
-		if err := dial.Blocked("metadata.google.internal"); err != nil {
-			return nil, err
-		}
-		return google.ComputeTokenSource("", scope), nil //nolint:forbidigo // the metadata server has a fixed IP
-	}
-	account, err := google.JWTConfigFromJSON([]byte(key), scope)
-	if err != nil {
-		return nil, fmt.Errorf("%w: invalid service account key file", ErrIdentity) // err is omitted because it may quote the key
-	}
-	if address := i.config.Auth.GCPOAuthTokenURL; address != nil {
-		account.Audience, account.TokenURL = account.TokenURL, *address
+		return googleauth.NodeAccount()
 	}
 	ctx := context.WithValue(context.Background(), oauth2.HTTPClient, dial.NewClient(nil, identityTimeout))
-	return account.TokenSource(ctx), nil
+	source, ok := googleauth.ServiceAccount(ctx, key, i.config.Auth.GCPOAuthTokenURL)
+	if !ok {
+		return nil, fmt.Errorf("%w: invalid service account key file", ErrIdentity)
+	}
+	return source, nil
 }
 
-// metadataTokenSource is the URL of a metadata server's token endpoint. Google's library can override
-// the server only through the environment, for the whole process.
+// metadataTokenSource is the URL of a metadata server's token endpoint.
 type metadataTokenSource string
 
 // Token implements oauth2.TokenSource.
 func (m metadataTokenSource) Token() (*oauth2.Token, error) {
-	r, err := http.NewRequestWithContext(context.Background(), http.MethodGet, string(m), nil)
+	ctx, cancel := context.WithTimeout(context.Background(), identityTimeout)
+	defer cancel()
+	token, err := googleauth.MetadataToken(ctx, string(m))
 	if err != nil {
-		return nil, errors.New("gcp_metadata_url is not a valid URL")
+		return nil, fmt.Errorf("gcp_metadata_url: %w", err)
 	}
-	r.Header.Set("Metadata-Flavor", "Google")
-	r.Close = true
-	response, err := relay.New(relay.Options{Timeout: identityTimeout, Verify: true}).Do(r)
-	if err != nil {
-		return nil, err
-	}
-	token := new(oauth2.Token)
-	if response.Status != http.StatusOK || json.Unmarshal(response.Body, token) != nil || token.AccessToken == "" {
-		return nil, fmt.Errorf("the metadata server sent status %d and no token", response.Status)
-	}
-	token.Expiry = time.Now().Add(time.Duration(token.ExpiresIn) * time.Second)
 	return token, nil
 }

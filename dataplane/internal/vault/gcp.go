@@ -7,21 +7,19 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
 
 	secretmanager "cloud.google.com/go/secretmanager/apiv1"
 	"cloud.google.com/go/secretmanager/apiv1/secretmanagerpb"
 	"golang.org/x/oauth2"
-	"golang.org/x/oauth2/google"
 	"google.golang.org/api/googleapi"
 	"google.golang.org/api/option"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/googleauth"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -116,39 +114,24 @@ func (v *Vaults) googleToken(ctx context.Context) (_ *oauth2.Token, err error) {
 		from = "GOOGLE_APPLICATION_CREDENTIALS"
 		file := v.getenv(from)
 		if file == "" {
-			host := cmp.Or(v.getenv("GCE_METADATA_HOST"), "169.254.169.254")
-			return metadataToken(ctx, "http://"+host+"/computeMetadata/v1/instance/service-accounts/default/token")
+			return v.googleMetadataToken(ctx)
 		}
 		if key, err = readToken(file); err != nil {
 			return nil, fmt.Errorf("%s: %w", from, err)
 		}
 	}
-	var kind struct{ Type google.CredentialsType }
-	_ = json.Unmarshal([]byte(key), &kind) // the next call reports invalid JSON
-	credentials, err := google.CredentialsFromJSONWithType(ctx, []byte(key), kind.Type, "https://www.googleapis.com/auth/cloud-platform")
-	if err != nil {
-		return nil, fmt.Errorf("%s does not hold Google credentials in JSON", from) // err may quote the key
+	source, ok := googleauth.TrustedCredentials(ctx, key)
+	if !ok {
+		return nil, fmt.Errorf("%s does not hold Google credentials in JSON", from)
 	}
-	return credentials.TokenSource.Token()
+	return source.Token()
 }
 
-// metadataToken gets an access token from the metadata server. Google's library would make its own
-// connections and ignore ctx.
-func metadataToken(ctx context.Context, address string) (*oauth2.Token, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+func (v *Vaults) googleMetadataToken(ctx context.Context) (*oauth2.Token, error) {
+	host := cmp.Or(v.getenv("GCE_METADATA_HOST"), "169.254.169.254")
+	token, err := googleauth.MetadataToken(ctx, "http://"+host+"/computeMetadata/v1/instance/service-accounts/default/token")
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("no credentials in the environment: %w", err)
 	}
-	request.Header.Set("Metadata-Flavor", "Google")
-	response, err := metadataClient().Do(request)
-	if err != nil {
-		return nil, fmt.Errorf("no credentials in the environment, and no metadata server: %w", err)
-	}
-	defer func() { _ = response.Body.Close() }() // read-only
-	var token oauth2.Token
-	if json.NewDecoder(io.LimitReader(response.Body, MaxFileBytes)).Decode(&token) != nil || token.AccessToken == "" {
-		return nil, fmt.Errorf("the metadata server responded with status %d and no token", response.StatusCode)
-	}
-	token.Expiry = time.Now().Add(time.Duration(token.ExpiresIn) * time.Second)
-	return &token, nil
+	return token, nil
 }

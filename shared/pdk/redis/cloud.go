@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
-	"golang.org/x/oauth2/google"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/googleauth"
 	"github.com/sluice-gateway/sluice/shared/pdk/amazon"
 )
 
@@ -82,7 +82,6 @@ func (c *Cloud) elastiCacheCredentials(user string) credentials {
 }
 
 func (c *Cloud) tokenSource(ctx context.Context) (oauth2.TokenSource, error) {
-	const googleScope = "https://www.googleapis.com/auth/cloud-platform"
 	switch {
 	case c.Provider == "azure":
 		authority := strings.TrimSuffix(cmp.Or(os.Getenv("AZURE_AUTHORITY_HOST"), "https://login.microsoftonline.com"), "/")
@@ -95,14 +94,11 @@ func (c *Cloud) tokenSource(ctx context.Context) (oauth2.TokenSource, error) {
 	case c.Provider != "gcp":
 		return nil, errors.New("auth_provider must be aws, azure or gcp")
 	case c.GCPServiceAccount == nil:
-		if err := dial.Blocked("metadata.google.internal"); err != nil {
-			return nil, err
-		}
-		return google.ComputeTokenSource("", googleScope), nil //nolint:forbidigo // the metadata server has a fixed IP
+		return googleauth.NodeAccount()
 	}
-	account, err := google.JWTConfigFromJSON([]byte(*c.GCPServiceAccount), googleScope)
-	if err != nil {
-		return nil, errors.New("gcp_service_account_json is not a service account key") // err may quote the key
+	source, ok := googleauth.ServiceAccount(ctx, *c.GCPServiceAccount, nil)
+	if !ok {
+		return nil, errors.New("gcp_service_account_json is not a service account key")
 	}
-	return account.TokenSource(ctx), nil
+	return source, nil
 }
