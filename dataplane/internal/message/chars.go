@@ -67,7 +67,7 @@ func ValidValue(s string) bool {
 	if len(s) < 8 {
 		return hasNoControlBytes(s)
 	}
-	b := unsafe.Slice(unsafe.StringData(s), len(s))
+	b := []byte(s) // only read, so the compiler makes no copy
 	found := unprintableMask(b[len(b)-8:])
 	for ; len(b) > 32; b = b[32:] {
 		found |= unprintableMask(b) | unprintableMask(b[8:]) | unprintableMask(b[16:]) | unprintableMask(b[24:])

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"io"
 	"strings"
-	"unsafe"
 
 	"github.com/sluice-gateway/sluice/shared/llm"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -177,12 +176,20 @@ func (r *request) processBufferedResponse(x *pdk.Exchange) error {
 		out.Header.Set("Content-Encoding", "gzip")
 	}
 	out.Header.Del("Content-Length")
-	unchanged := unsafe.SliceData(body) == unsafe.SliceData(out.Buffered)
+	unchanged := sameBuffer(body, out.Buffered)
 	out.Buffered, out.ContentLength = body, int64(len(body))
 	if unchanged {
 		return nil
 	}
 	return x.Retain(cap(body))
+}
+
+// sameBuffer reports whether a and b start at the same address, or both have no memory.
+func sameBuffer(a, b []byte) bool {
+	if cap(a) == 0 || cap(b) == 0 {
+		return cap(a) == cap(b)
+	}
+	return &a[:1][0] == &b[:1][0]
 }
 
 // gzipWriterSize is the memory used by a gzip.Writer, in bytes.

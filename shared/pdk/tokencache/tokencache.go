@@ -8,10 +8,10 @@ package tokencache
 import (
 	"hash/maphash"
 	"math/rand/v2"
+	"reflect"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"unsafe"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -96,7 +96,7 @@ func (c *Cache[V]) Get(scope Scope, token string) (value V, ok bool) {
 // to. An entry larger than 1/64 of the cache is not stored.
 func (c *Cache[V]) Put(scope Scope, token string, value V, extraBytes int) {
 	e := &entry[V]{hash: maphash.String(seed, token) ^ uint64(scope), token: strings.Clone(token), value: value}
-	e.bytes = int64(unsafe.Sizeof(*e)) + int64(len(token)+extraBytes)
+	e.bytes = int64(reflect.TypeFor[entry[V]]().Size()) + int64(len(token)+extraBytes)
 	shardPtr := &c.shards[e.hash%shardCount]
 	if shardPtr.Load() == nil {
 		shardPtr.CompareAndSwap(nil, new(shard[V]))
