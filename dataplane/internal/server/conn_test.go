@@ -69,6 +69,8 @@ func TestProxyProtocol(t *testing.T) {
 		{"version 2", proxyHeader(t, 2, ipv4[0], ipv4[1]), "192.0.2.7"},
 		{"IPv6, version 1", proxyHeader(t, 1, ipv6[0], ipv6[1]), "2001:db8::7"},
 		{"IPv6, version 2", proxyHeader(t, 2, ipv6[0], ipv6[1]), "2001:db8::7"},
+		{"IPv6 with a zone", "PROXY TCP6 fe80::7%eth0 fe80::1%eth0 4711 80\r\n", "fe80::7"},
+		{"padded", "PROXY TCP4 192.0.2.7 192.0.2.1 04711 00080 \r\n", "192.0.2.7"},
 		{"unknown", "PROXY UNKNOWN\r\n", "invalid IP"},
 		{"local", string(local), "invalid IP"},
 		{"unix socket", proxyHeader(t, 2, &net.UnixAddr{Net: "unix", Name: "/a"}, &net.UnixAddr{Net: "unix", Name: "/b"}), "invalid IP"},
