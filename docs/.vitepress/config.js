@@ -13,9 +13,12 @@ function sidebar() {
   }))
 }
 
-// literalCode keeps Vue from evaluating {{ }} in code spans.
-function literalCode(md) {
-  md.renderer.rules.code_inline = (tokens, i) => `<code v-pre>${md.utils.escapeHtml(tokens[i].content)}</code>`
+// literalBraces keeps Vue from evaluating {{ }} in text and code spans.
+function literalBraces(md) {
+  for (const rule of ['text', 'code_inline']) {
+    const render = md.renderer.rules[rule]
+    md.renderer.rules[rule] = (...args) => render(...args).replaceAll('{{', '<span v-pre>{{</span>')
+  }
 }
 
 export default defineConfig({
@@ -25,10 +28,17 @@ export default defineConfig({
   outDir: '../bin/docs',
   rewrites: sitePath,
   ignoreDeadLinks: 'localhostLinks',
+  // Long field names wrap and plugin pages have no outline, so that descriptions stay in view.
+  head: [['style', {}, '.vp-doc td:not(:last-child) { max-width: 19em }']],
+  transformPageData(page) {
+    if (page.relativePath.startsWith('plugins/')) page.frontmatter.aside = false
+  },
+  // The search index is one large chunk, which loads at the first search.
+  vite: { build: { chunkSizeWarningLimit: 2000 } },
   markdown: {
     anchor: { slugify },
     attrs: { disable: true },
-    config: (md) => md.use(rewriteLinks).use(literalCode),
+    config: (md) => md.use(rewriteLinks).use(literalBraces),
   },
   transformHtml: recordPage,
   buildEnd: checkLinks,
