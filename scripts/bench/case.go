@@ -47,6 +47,7 @@ type testCase struct {
 	connections      int    // 0 means the -connections flag
 	hmac             bool   // HS256 tokens instead of RS256
 	http2, reconnect bool
+	shape            requestShape
 	// settings holds flags for both the control plane and the data plane.
 	// nodeSettings holds flags for the data plane only.
 	settings, nodeSettings []string
@@ -57,6 +58,8 @@ type testCase struct {
 	// wantHeader and wantBody must appear in each response.
 	authenticates, logs  bool
 	wantHeader, wantBody string
+	// probes are sent once, before the measurement.
+	probes []probe
 }
 
 func (c testCase) method() string {

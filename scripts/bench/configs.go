@@ -54,7 +54,7 @@ func (s *stack) upstreamConf() string {
       return 200 '{"issuer":"`+s.issuer()+`","jwks_uri":"`+s.issuer()+`/keys"}';
     }
     location = /idp/keys { return 200 '`+s.tokens.jwks+`'; }
-    location = /v1/traces { return 200; }
+    location = /v1/traces { return 200; }`+s.echoLocations()+`
     location ~ `+documentPath+`$ {
       set $items '`+strings.Repeat(documentItem+",", 25)+`';
       return 200 '{"answer":"`+s.responseBody+`","internal":true,"items":[$items$items$items$items{}]}';
@@ -69,7 +69,11 @@ func (s *stack) nginxConf(directives string) string {
 	if !strings.Contains(directives, "access_log ") {
 		directives += "access_log off;"
 	}
-	return nginxConf("nginx", "2", directives+`
+	modules := ""
+	if strings.Contains(directives, "_by_lua") {
+		modules = nginxLuaModules
+	}
+	return modules + nginxConf("nginx", "2", directives+`
   upstream backend {
     server `+s.upstream+`;
     keepalive 256;

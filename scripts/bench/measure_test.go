@@ -162,6 +162,18 @@ func TestPeersAndOtherBuild(t *testing.T) {
 	}
 }
 
+func TestSmallRequests(t *testing.T) {
+	var s stack
+	const host = " HTTP/1.1\r\nHost: api.example.com\r\n"
+	const token = host + "Authorization: Bearer \r\n"
+	want := map[string]string{"nginx-small": host, "bare-small": host, "nginx-token": token, "stack-small": token}
+	for _, c := range s.smallRows() {
+		if got := s.requestAfterPrefix(c, 0); got != want[c.id]+"\r\n" {
+			t.Errorf("%s sends %q", c.id, got)
+		}
+	}
+}
+
 func TestConfigsAreJSON(t *testing.T) {
 	s := &stack{upstream: "127.0.0.1:1", redis: "127.0.0.1:2"}
 	for _, c := range s.cases() {

@@ -36,7 +36,7 @@ func (s *stack) startRow(ctx context.Context, c testCase, o options) (*rowClient
 	}
 	switch c.proxy {
 	case nginx:
-		err = own.startNginx(ctx, c.config)
+		err = own.startNginx(c.config)
 	case haproxy:
 		err = own.startHAProxy(c.config)
 	case sluice:
@@ -61,6 +61,11 @@ func (r *rowClient) warmUp(ctx context.Context) error {
 	if c.authenticates {
 		if _, err := fetch(ctx, http.MethodGet, s.requestURL(c, 0), "", nil, http.StatusUnauthorized); err != nil {
 			return fmt.Errorf("request without a token: %w", err)
+		}
+	}
+	for _, p := range c.probes {
+		if err := s.sendProbe(ctx, c, p); err != nil {
+			return err
 		}
 	}
 	// Send each token and request each route once: the first request verifies the signature and looks up

@@ -38,14 +38,12 @@ func (s *stack) stopChildren() error {
 	return errors.Join(failed...)
 }
 
-func (s *stack) startNginx(ctx context.Context, directives string) (err error) {
+func (s *stack) startNginx(directives string) (err error) {
 	if err := os.WriteFile(filepath.Join(s.dir, "nginx.conf"), []byte(s.nginxConf(directives)), 0o600); err != nil {
 		return err
 	}
-	if s.measured[nginx], err = s.launchTool("nginx", "-p", s.dir, "-c", "nginx.conf"); err != nil {
-		return err
-	}
-	return s.waitServing(ctx, "http://"+s.httpAddr[nginx]+"/r0", nil)
+	s.measured[nginx], err = s.launchTool("nginx", "-p", s.dir, "-c", "nginx.conf")
+	return err
 }
 
 func (s *stack) startHAProxy(rules string) (err error) {

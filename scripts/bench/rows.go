@@ -43,7 +43,7 @@ return Handler
 
 // cases returns the rows of the main table.
 func (s *stack) cases() []testCase {
-	rows := slices.Concat(s.pluginRows(), s.trafficRows(), s.mcpRows())
+	rows := slices.Concat(s.pluginRows(), s.smallRows(), s.trafficRows(), s.mcpRows(), s.luaRows())
 	for i := range rows {
 		if c := &rows[i]; c.proxy == "" {
 			c.proxy = sluice
@@ -101,6 +101,23 @@ func (s *stack) pluginRows() []testCase {
 	}
 }
 
+// smallRows returns the rows whose requests have only the headers needed, like calls between services.
+// Large headers hide a proxy's fixed cost per request.
+func (s *stack) smallRows() []testCase {
+	return []testCase{
+		{id: "nginx-small", name: "plain proxy, only Host", proxy: nginx, shape: hostOnly},
+		{
+			id: "bare-small", base: "nginx-small", name: "no plugins, only Host", config: s.declarativeConfig("", 1, 1),
+			shape: hostOnly, target: 1.05, userTarget: 1.15,
+		},
+		{id: "nginx-token", name: "plain proxy, only Host and a token", proxy: nginx, shape: hostAndToken},
+		{
+			id: "stack-small", base: "nginx-token", name: "the production stack, only Host and a token", config: s.withPlugins(productionStack),
+			shape: hostAndToken, authenticates: true, wantHeader: rateLimitHeader, logs: true, target: 1.6, userTarget: 2.2,
+		},
+	}
+}
+
 // trafficRows returns the rows that have their own baselines.
 func (s *stack) trafficRows() []testCase {
 	bare, manyRoutes := s.declarativeConfig("", 1, 1), s.declarativeConfig("", 100_000, 1)
@@ -130,7 +147,7 @@ func (s *stack) trafficRows() []testCase {
 			keys: 1, wantHeader: rateLimitHeader, target: 1.5,
 		},
 		{id: "nginx-h2", name: "HTTP/2 clients", proxy: nginx, tls: true, http2: true},
-		{id: "h2", base: "nginx-h2", name: "HTTP/2 clients", tls: true, http2: true, config: bare, target: 1.2},
+		{id: "h2", base: "nginx-h2", name: "HTTP/2 clients", tls: true, http2: true, config: bare, target: 1.15},
 		{id: "nginx-handshake", name: "a new TLS connection per request", proxy: nginx, tls: true, reconnect: true},
 		{id: "handshake", base: "nginx-handshake", name: "a new TLS connection per request", tls: true, reconnect: true, config: bare},
 		{id: "nginx-conns", name: "5,000 connections", proxy: nginx, connections: 5000},

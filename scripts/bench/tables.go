@@ -62,7 +62,10 @@ func withBothProxies[T any](measure measureFunc[T]) measureFunc[T] {
 		if err != nil {
 			return rows, err
 		}
-		if err := errors.Join(both.startNginx(ctx, ""), both.startSluice(ctx)); err != nil {
+		if err := errors.Join(both.startNginx(""), both.startSluice(ctx)); err != nil {
+			return rows, err
+		}
+		if err := both.waitServing(ctx, "http://"+both.httpAddr[nginx]+"/r0", nil); err != nil {
 			return rows, err
 		}
 		return measure(both, ctx, o)

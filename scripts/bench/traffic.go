@@ -8,7 +8,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -17,7 +16,15 @@ import (
 	"github.com/sluice-gateway/sluice/scripts/bench/pace"
 )
 
-// browserHeaders are sent with every request of the main table, to every proxy.
+// requestShape selects the headers that a row sends besides its own.
+type requestShape int
+
+const (
+	fromBrowser requestShape = iota // Host, browserHeaders and a token
+	hostAndToken
+	hostOnly
+)
+
 var browserHeaders = []string{
 	"User-Agent: Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Safari/537.36",
 	"Accept: application/json, text/plain, */*",
@@ -41,7 +48,14 @@ func (s *stack) requestHeaders(c testCase, n int) []string {
 	if c.hmac {
 		tokens = &s.tokens.hs256
 	}
-	lines := slices.Concat(browserHeaders, c.headers, []string{"Authorization: Bearer " + tokens[n%len(tokens)]})
+	var lines []string
+	if c.shape == fromBrowser {
+		lines = append(lines, browserHeaders...)
+	}
+	lines = append(lines, c.headers...)
+	if c.shape != hostOnly {
+		lines = append(lines, "Authorization: Bearer "+tokens[n%len(tokens)])
+	}
 	if c.keys > 0 {
 		lines = append(lines, "apikey: key-"+strconv.Itoa(n%c.keys))
 	}
@@ -58,7 +72,8 @@ func (s *stack) requestURL(c testCase, n int) string {
 // requestAfterPrefix returns the raw text of the nth request, from the end of the route's path prefix
 // to the end of the body.
 func (s *stack) requestAfterPrefix(c testCase, n int) string {
-	return c.path + " HTTP/1.1\r\nHost: api.example.com\r\n" + strings.Join(s.requestHeaders(c, n), "\r\n") + "\r\n\r\n" + c.body
+	lines := append([]string{c.path + " HTTP/1.1", "Host: api.example.com"}, s.requestHeaders(c, n)...)
+	return strings.Join(lines, "\r\n") + "\r\n\r\n" + c.body
 }
 
 // rotationScript returns a wrk script that cycles through the routes and tokens of a test case.
