@@ -47,6 +47,8 @@ type Regexp struct {
 	anchored bool
 	// bytes is set if a character is one byte.
 	bytes bool
+	// prefilter may be nil. Only a Searcher builds one, because its subjects may be whole bodies.
+	prefilter *prefilter
 }
 
 // Compile compiles a pattern. Errors are *SyntaxError.

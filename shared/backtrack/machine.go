@@ -55,18 +55,12 @@ func (m *machine) search(re *Regexp, subject string, from, limit int) (bool, err
 	m.re, m.subject, m.steps, m.limitReached, m.stack = re, subject, 0, false, m.stack[:0]
 	m.groups = resetOffsets(m.groups, 3*len(re.names))
 	m.loops = resetOffsets(m.loops, re.loops)
-	first := ""
-	if re.program[0].op == instText {
-		first = re.program[0].text
-	}
 	for start := from; start <= len(subject); {
-		if first != "" && !re.anchored {
-			i := strings.Index(subject[start:], first)
-			if i < 0 {
-				return false, nil
-			}
-			start += i
+		skipped := re.nextStart(subject[start:])
+		if skipped < 0 {
+			return false, nil
 		}
+		start += skipped
 		m.groups[0] = start
 		end, ok := m.run(0, start)
 		switch {
@@ -82,6 +76,17 @@ func (m *machine) search(re *Regexp, subject string, from, limit int) (bool, err
 		start += max(n, 1)
 	}
 	return false, nil
+}
+
+// nextStart returns the first offset of s where a match may start, or -1.
+func (re *Regexp) nextStart(s string) int {
+	switch {
+	case re.prefilter != nil:
+		return re.prefilter.index(s)
+	case re.program[0].op == instText && !re.anchored:
+		return strings.Index(s, re.program[0].text)
+	}
+	return 0
 }
 
 // resetOffsets resizes list to n elements of -1.

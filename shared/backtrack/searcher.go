@@ -48,6 +48,7 @@ func NewSearcher(pattern string, o Options) (*Searcher, error) {
 		return nil, err
 	}
 	re.anchored = re.anchored || o.Anchored
+	re.prefilter = newPrefilter(re)
 	s := &Searcher{re: re}
 	var source strings.Builder
 	if !s.writeGoSyntax(&source, tree) {
@@ -97,7 +98,7 @@ func (s *Searcher) backtrack(subject string, from, limit int) (offsets []int, st
 	} else if s.re.anchored || err != nil {
 		end = from
 	}
-	return offsets, m.steps + (end-from)/16, err // the search for a literal prefix takes no steps
+	return offsets, m.steps + (end-from)/16, err // nextStart takes no steps
 }
 
 func (s *Searcher) searchLinear(subject string, from int) (offsets []int, read int, ok bool) {
