@@ -137,6 +137,9 @@ func (e *encoder) encodeNumber(f float64) error {
 
 // arrayLength returns the length of a table that is encoded as an array, and -1 for an object.
 func (e *encoder) arrayLength(t *glua.LTable) (int, error) {
+	if len(tableOf(t).strdict) > 0 && !IsArray(e.l, t) {
+		return -1, nil
+	}
 	n, maxKey, array := 0, 0.0, true
 	forEachEntry(e.l, t, func(key, _ glua.LValue) {
 		k, ok := key.(glua.LNumber)

@@ -92,11 +92,19 @@ func tableMaxn(l *glua.LState) int {
 }
 
 // forEachEntry charges the run for traversing t, and calls fn for each entry in the order of Lua's next
-// function.
+// function. fn must not add entries.
 func forEachEntry(l *glua.LState, t *glua.LTable, fn func(key, value glua.LValue)) {
-	RunOf(l).Work(l, len(tableOf(t).array)+len(tableOf(t).keys))
-	for key, value := Next(t, glua.LNil); key != glua.LNil; key, value = Next(t, key) {
-		fn(key, value)
+	f := tableOf(t)
+	RunOf(l).Work(l, len(f.array)+len(f.keys))
+	for i, value := range f.array {
+		if value != glua.LNil {
+			fn(glua.LNumber(i+1), value)
+		}
+	}
+	for _, key := range f.keys {
+		if value := t.RawGetH(key); value != glua.LNil {
+			fn(key, value)
+		}
 	}
 }
 
