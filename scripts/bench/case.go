@@ -46,6 +46,7 @@ type testCase struct {
 	routes, keys     int    // numbers of routes and API keys that the requests cycle through
 	connections      int    // 0 means the -connections flag
 	hmac             bool   // HS256 tokens instead of RS256
+	rateDivisor      int    // divides the fixed request rate for a row that cannot sustain it
 	http2, reconnect bool
 	shape            requestShape
 	// settings holds flags for both the control plane and the data plane.

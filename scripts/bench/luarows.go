@@ -36,7 +36,7 @@ func (s *stack) luaRows() []testCase {
 			probes: []probe{{wantHeaders: "user-0 orders openid orders:read"}},
 		}),
 		s.luaPair(maskScript, testCase{
-			id: "lua-mask", name: "Lua that masks fields in 7 KB of JSON", body: body, target: 3,
+			id: "lua-mask", name: "Lua that masks fields in 7 KB of JSON", body: body, rateDivisor: 5, target: 3,
 			probes: []probe{{body: body, wantBody: customersJSON("***", "***")}},
 		}),
 		s.luaPair(rulesScript, testCase{
@@ -44,7 +44,7 @@ func (s *stack) luaRows() []testCase {
 			probes: []probe{{body: body, wantHeaders: "none"}, {body: suspicious, wantHeaders: "sql,script,path,shell,card,secret"}},
 		}),
 		s.luaPair(bytesScript, testCase{
-			id: "lua-bytes", name: "Lua that loops over each byte of 7 KB", body: body,
+			id: "lua-bytes", name: "Lua that loops over each byte of 7 KB", body: body, rateDivisor: 20,
 			probes: []probe{{body: body, wantHeaders: fmt.Sprint(adler32.Checksum([]byte(body)))}},
 		}),
 	)

@@ -14,10 +14,6 @@ import (
 	"time"
 )
 
-// handshakeRateDivisor divides the fixed request rate for test cases that open a connection per
-// request.
-const handshakeRateDivisor = 5
-
 // startRow starts a proxy that serves only this row, so that no row inherits another's heap, caches or
 // connections.
 func (s *stack) startRow(ctx context.Context, c testCase, o options) (*rowClient, error) {
@@ -147,9 +143,7 @@ func measureRound(ctx context.Context, rows []*rowClient, o options, out *result
 
 // fixedRateP99 returns the p99 latency of one second of load at a fixed rate.
 func fixedRateP99(ctx context.Context, requests *rowClient, rate float64) (float64, error) {
-	if requests.row.reconnect {
-		rate /= handshakeRateDivisor
-	}
+	rate /= float64(max(1, requests.row.rateDivisor))
 	if err := requests.reopenPool(ctx); err != nil {
 		return 0, err
 	}

@@ -148,8 +148,8 @@ func (s *stack) trafficRows() []testCase {
 		},
 		{id: "nginx-h2", name: "HTTP/2 clients", proxy: nginx, tls: true, http2: true},
 		{id: "h2", base: "nginx-h2", name: "HTTP/2 clients", tls: true, http2: true, config: bare, target: 1.15},
-		{id: "nginx-handshake", name: "a new TLS connection per request", proxy: nginx, tls: true, reconnect: true},
-		{id: "handshake", base: "nginx-handshake", name: "a new TLS connection per request", tls: true, reconnect: true, config: bare},
+		{id: "nginx-handshake", name: "a new TLS connection per request", proxy: nginx, tls: true, reconnect: true, rateDivisor: 5},
+		{id: "handshake", base: "nginx-handshake", name: "a new TLS connection per request", tls: true, reconnect: true, rateDivisor: 5, config: bare},
 		{id: "nginx-conns", name: "5,000 connections", proxy: nginx, connections: 5000},
 		{id: "conns", base: "nginx-conns", name: "5,000 connections", connections: 5000, config: bare, target: 1.15},
 	}
