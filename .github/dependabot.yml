@@ -13,11 +13,11 @@ updates:
           - github.com/pires/go-proxyproto # 0.12 and 0.15 change which headers are accepted
         update-types: [minor, patch]
   - package-ecosystem: npm
-    directory: /controlplane/manager
+    directories: [/controlplane/manager, /docs]
     schedule:
       interval: weekly
     commit-message:
-      prefix: manager
+      prefix: deps
     groups:
       npm:
         update-types: [minor, patch]
