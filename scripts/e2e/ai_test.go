@@ -19,15 +19,15 @@ import (
 // then the calls of coding agents on two nodes.
 func TestAISDKs(t *testing.T) {
 	t.Parallel()
-	runSDKTests(t, "aisdk")
+	runSDKTests(t, "aisdk", "sdk.test.js", "agents.test.js")
 }
 
-// runSDKTests runs sdk.test.js in a folder of testdata against a new cluster.
-func runSDKTests(t *testing.T, folder string) {
+// runSDKTests runs scripts in a folder of testdata against a new cluster.
+func runSDKTests(t *testing.T, folder string, scripts ...string) {
 	t.Helper()
 	dir := npmProject(t, folder)
 	c := newCluster(t, 2)
-	for _, script := range []string{"sdk.test.js", "agents.test.js"} {
+	for _, script := range scripts {
 		run := exec.CommandContext(t.Context(), "node", "--test-reporter=spec", script)
 		run.Dir = dir
 		run.Env = []string{"PATH=" + os.Getenv("PATH"), "ADMIN_URL=" + c.base, "PROXY_URL=" + c.nodes[0].base, "OTHER_PROXY_URL=" + c.nodes[1].base}
