@@ -83,7 +83,8 @@ func TestPluginPanic(t *testing.T) {
 		n.get("/other")
 	}
 	traffic.stopAndCheck()
-	if n.proc.PID() != pid || !strings.Contains(n.proc.Output(), "faulty was told to") {
+	n.awaitOutput("faulty was told to")
+	if n.proc.PID() != pid {
 		t.Error("the log does not tell of the panic")
 	}
 	if r := n.status.get("/metrics"); !strings.Contains(string(r.body), "panics") {

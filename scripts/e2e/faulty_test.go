@@ -98,6 +98,7 @@ func TestKillsHoldNothingBack(t *testing.T) {
 				eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil).checkStatus(200) }, n.program)
 			}
 			serves()
+			c.awaitStateWithin(n, waitTimeout, "applied") // until then, both positions below are the initial one
 			eventually(t, waitTimeout, func() error {
 				if row := c.listNodes()["node1"]; fmt.Sprint(row["persisted"]) != fmt.Sprint(row["position"]) {
 					return fmt.Errorf("on disk is %v of %v", row["persisted"], row["position"])

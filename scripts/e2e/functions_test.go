@@ -88,6 +88,7 @@ func TestLuaFunctions(t *testing.T) {
 	c.addPreFunction("memory", object{"access": []string{"local t = {} while true do t[#t + 1] = ('x'):rep(100000) end"}})
 	n.awaitResponse("/memory", 500, "An unexpected error occurred")
 	n.awaitResponse("/count", 200, "call ") // other functions keep working
+	n.awaitOutput("exceeded the Lua VM's memory limit")
 	if out := n.proc.Output(); !strings.Contains(out, "exceeded its instruction limit") || !strings.Contains(out, "exceeded the Lua VM's memory limit") {
 		t.Error("the log does not say why functions were stopped")
 	}
@@ -127,9 +128,7 @@ func TestLuaFunctions(t *testing.T) {
 	if got := servedCertificateName(n.tls, "good.test"); strings.Contains(got, "remote error") {
 		t.Errorf("good.test: %s", got)
 	}
-	if out := n.proc.Output(); !strings.Contains(out, "not for you") {
-		t.Error("the log does not say why a handshake was refused")
-	}
+	n.awaitOutput("not for you")
 	n.awaitResponse("/count", 200, "call ")
 }
 

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
@@ -22,7 +21,5 @@ func TestHealthChecksTheProcessInThePrefix(t *testing.T) {
 	g.stop()
 	g.env = nil
 	g.expect("health -p "+g.prefix, 1, "is not running with the prefix")
-	if out := g.proc.Output(); !strings.Contains(out, "http://"+ui+"/manager") {
-		t.Errorf("the log lacks the web UI's path:\n%s", out)
-	}
+	g.awaitOutput("http://" + ui + "/manager")
 }

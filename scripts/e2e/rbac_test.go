@@ -15,9 +15,7 @@ func newEnforcingCluster(t *testing.T, settings ...string) *cluster {
 	t.Helper()
 	c := newCluster(t, 0, settings...)
 	c.control.stop()
-	if log := c.control.proc.Output(); !strings.Contains(log, "set admin_gui_url or enforce_rbac") {
-		t.Errorf("no warning about origins in %s", log)
-	}
+	c.control.awaitOutput("set admin_gui_url or enforce_rbac")
 	c.control.args = append(c.control.args, "--enforce_rbac", "on", "--password", "root")
 	c.control.start()
 	eventually(t, waitTimeout, func() error { return c.try("GET", "/", nil).checkStatus(401) }, c.control)

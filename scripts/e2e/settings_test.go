@@ -41,9 +41,7 @@ func TestKongEnvironment(t *testing.T) {
 	control.start()
 	api := &client{t: t, base: "http://" + admin}
 	eventually(t, waitTimeout, func() error { return api.try("GET", "/", nil).checkStatus(200) }, control)
-	if out := control.proc.Output(); !strings.Contains(out, "KONG_PG_HOST") {
-		t.Errorf("no warning names the settings that mean nothing here:\n%s", out)
-	}
+	control.awaitOutput("KONG_PG_HOST")
 	if out := control.proc.Output(); strings.Contains(out, "KONG_PG_PASSWORD=kong") {
 		t.Errorf("the log shows a password:\n%s", out)
 	}

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/bufbuild/protocompile"
@@ -191,7 +190,5 @@ func TestTranscoding(t *testing.T) {
 		}
 		return cc.Invoke(ctx, "/books.Books/Get", new(emptypb.Empty), new(emptypb.Empty))
 	}, n.program)
-	if !strings.Contains(n.proc.Output(), "proto file cannot be used") {
-		t.Error("the log does not say that a file is missing")
-	}
+	n.awaitOutput("proto file cannot be used")
 }

@@ -143,9 +143,7 @@ func TestWasm(t *testing.T) {
 	if r := n.get("/two", headers{"X-Probe", "body upper"}); r.status != 200 || !strings.Contains(string(r.body), `"NAME":"UP"`) {
 		t.Errorf("a changed body is %d %s", r.status, r.body)
 	}
-	if !strings.Contains(n.proc.Output(), "as it was told") {
-		t.Error("the log does not say why the filter failed")
-	}
+	n.awaitOutput("as it was told")
 
 	// The node restarts with its filters while the control plane is down.
 	c.control.kill()
