@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -178,6 +179,7 @@ func (w *markerWriter) markPlugins(def *entity.Def, fixture *plugintest.Fixture)
 		cases := plugintest.Of(w.t, p.Name).Cases
 		if len(cases) == 0 {
 			o["enabled"] = false
+			o["config"] = w.decode(fixture.Expand(cmp.Or(plugintest.Of(w.t, p.Name).Form, "{}")))
 		} else {
 			o["config"] = w.decode(fixture.Expand(cases[0].Config))
 			if w.putFirstValid("/plugins/"+id, []schema.Object{o}) == nil {
