@@ -85,7 +85,7 @@ func TestPluginPanic(t *testing.T) {
 	traffic.stopAndCheck()
 	n.awaitOutput("faulty was told to")
 	if n.proc.PID() != pid {
-		t.Error("the log does not tell of the panic")
+		t.Error("the panic restarted the node")
 	}
 	if r := n.status.get("/metrics"); !strings.Contains(string(r.body), "panics") {
 		t.Errorf("no metric tells of panics")
