@@ -55,8 +55,11 @@ describe('problems', { skip: !proxyURL && 'needs a data plane' }, () => {
     const problems = page.getByTestId('overview-problems').getByRole('listitem')
     await problems.filter({ hasText: /Failing service\s*down\s*100% of 1 request failed with 502/ }).waitFor()
     await problems.filter({ hasText: /Unhealthy target\s*pool\s*127.0.0.1:9/ }).waitFor()
-    assert.equal(await page.getByTestId('first-steps').count(), 0)
-    assert.match(await page.getByTestId('overview-services').locator('tbody tr').first().innerText(), /^down/)
+    // The traffic is polled separately from the problems.
+    await eventually(async () => {
+      assert.equal(await page.getByTestId('first-steps').count(), 0)
+      assert.match(await page.getByTestId('overview-services').locator('tbody tr').first().innerText(), /^down/)
+    })
     await shot(page, 'problems')
     await accessible(page, 'problems')
   })
