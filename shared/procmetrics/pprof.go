@@ -20,7 +20,7 @@ func WithProfiles(stopping context.Context, next http.Handler) http.Handler {
 		defer cancel()
 		release := context.AfterFunc(stopping, cancel)
 		defer release()
-		r = r.WithContext(ctx)
+		r = r.WithContext(ctx) //nolint:contextcheck // it ends with the request or with stopping
 		switch name {
 		case "profile":
 			pprof.Profile(w, r)
