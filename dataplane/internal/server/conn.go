@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/pires/go-proxyproto"
-
 	"github.com/sluice-gateway/sluice/dataplane/internal/rawio"
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/http1"
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/http2"
@@ -141,7 +139,7 @@ func detectHTTP2(nc net.Conn, buffered []byte, i *http1.Info) (conn net.Conn, h2
 // any bytes that were read past the header.
 func readProxyHeader(nc net.Conn, peer netip.Addr, trusted []netip.Prefix) (client netip.AddrPort, buffered []byte, err error) {
 	r := bufio.NewReader(nc)
-	header, err := proxyproto.Read(r)
+	header, err := parseProxyHeader(r)
 	if err != nil {
 		return client, nil, fmt.Errorf("read PROXY header: %w", err)
 	}
