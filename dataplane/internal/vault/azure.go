@@ -65,7 +65,9 @@ func newAzure(v *Vaults, config []byte) (backend, error) {
 	if a.credential, err = v.azureCredential(&c, authority); err != nil {
 		return nil, err
 	}
-	a.client, err = azsecrets.NewClient(c.URI, a, &azsecrets.ClientOptions{ClientOptions: azureOptions(azureTransport{v.cloudClient(c.Verify)}), DisableChallengeResourceVerification: true})
+	options := azureOptions(azureTransport{v.cloudClient(c.Verify)})
+	options.APIVersion = "7.6" // the library defaults to the newest, which a cloud may not serve yet
+	a.client, err = azsecrets.NewClient(c.URI, a, &azsecrets.ClientOptions{ClientOptions: options, DisableChallengeResourceVerification: true})
 	if err != nil {
 		return nil, err
 	}

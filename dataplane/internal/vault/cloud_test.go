@@ -143,7 +143,10 @@ func TestAzureKeyVault(t *testing.T) {
 		_, err := jwt.Parse(assertion, func(*jwt.Token) (any, error) { return &key.PublicKey, nil })
 		return err == nil
 	}
-	m.HandleFunc("GET /secrets/denied/", func(w http.ResponseWriter, _ *http.Request) {
+	m.HandleFunc("GET /secrets/denied/", func(w http.ResponseWriter, r *http.Request) {
+		if got := r.FormValue("api-version"); got != "7.6" {
+			t.Errorf("api-version %q, want 7.6", got)
+		}
 		w.Header().Set("WWW-Authenticate", `Bearer authorization="https://login.test", resource="`+resource+`"`) // no tenant
 		respond(w, http.StatusUnauthorized, `{"error":{"code":"Unauthorized","message":"AKV10032: Invalid issuer."}}`)
 	})
