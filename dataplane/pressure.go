@@ -25,6 +25,7 @@ func (d *DataPlane) watchMemory(ctx context.Context) error {
 	// A multiplexed request takes about as much memory as a connection.
 	clients := func() int64 { return max(c.client.Stats().Open, d.proxy.Shares.Active.Load()) }
 	var shrunk, shed time.Time
+	memlimit.AllowHeapGrowth()
 	memory.Monitor(ctx, memory.MonitorOptions{
 		Limit: memlimit.Limit(), Logger: d.log,
 		Load: func() memory.Load {

@@ -1,4 +1,4 @@
-// Package memlimit determines how much memory the process may use, and sets the Go runtime's soft limit.
+// Package memlimit determines how much memory the process may use, and sets the Go runtime's soft limit and GOGC.
 package memlimit
 
 import (

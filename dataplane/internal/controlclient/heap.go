@@ -5,8 +5,9 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
-	"runtime/metrics"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/memlimit"
 )
 
 const (
@@ -45,7 +46,7 @@ func reserveHeap(base int64) (done func()) {
 	reservation := make([]byte, n)
 	var ballast []byte
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(loadGCPercent)
+		memlimit.SetGCPercent(loadGCPercent)
 		// The ballast survives the collection below, so the next is not due before the reservation is used up.
 		ballast = make([]byte, n*100/loadGCPercent)
 	}
@@ -78,26 +79,14 @@ func (c *Client) runHeapTrimmer(ctx context.Context) {
 			timer.Reset(trimDelay)
 		case <-timer.C:
 			debug.FreeOSMemory()
-			if os.Getenv("GOGC") == "" {
-				debug.SetGCPercent(gcPercentFor(liveHeapBytes()))
-			}
+			memlimit.SetGCPercent(gcPercentFor(memlimit.LiveHeap()))
 		}
 	}
 }
 
-func gcPercentFor(live uint64) int {
+func gcPercentFor(live int64) int {
 	if live >= largeHeap {
 		return largePercent
 	}
 	return 100
-}
-
-// liveHeapBytes returns the heap in use after the last GC.
-func liveHeapBytes() uint64 {
-	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(sample)
-	if sample[0].Value.Kind() != metrics.KindUint64 {
-		return 0 // the runtime lacks this metric
-	}
-	return sample[0].Value.Uint64()
 }
