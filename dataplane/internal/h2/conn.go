@@ -79,6 +79,7 @@ type Conn struct {
 	writeDeadline rawio.Deadline // owned by the goroutine that is flushing
 	drained       sync.Cond      // signaled when out has been written
 	encoder       *hpack.Encoder
+	encodeField   func(name, value string, secret bool) // encodeFieldLocked, bound once to avoid allocations
 	encoded       bytes.Buffer
 	interned      map[hpack.HeaderField]hpack.HeaderField
 
@@ -146,6 +147,7 @@ func New(nc net.Conn, o Options) *Conn {
 	}
 	c.drained.L = &c.mu
 	c.encoder = hpack.NewEncoder(&c.encoded)
+	c.encodeField = c.encodeFieldLocked
 	c.decoder = hpack.NewDecoder(4096, c.block.addField)
 	c.decoder.SetMaxStringLength(2 * maxHeaderBlockBytes)
 	c.block.limit = o.MaxHeaderBytes

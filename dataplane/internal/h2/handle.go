@@ -267,10 +267,12 @@ func (c *Conn) acceptRequestLocked() *ConnError {
 		c.rapidResets-- // a refusal caused by the node's request limit does not count against the client
 		return nil
 	}
-	s := c.newStreamLocked(b.stream)
+	s := c.newStreamLocked(b.stream, b.endStream)
 	c.peerStreams++
 	c.running++
-	s.headers, s.tooLarge, s.contentLength, s.recvEnded = append(s.headers, b.fields), b.tooLarge, b.length, b.endStream
+	s.headers = append(s.headers, b.fields)
+	s.tooLarge = b.tooLarge
+	s.contentLength = b.length
 	if b.malformed != "" || !b.tooLarge && b.validateRequest() != "" || b.endStream && b.length > 0 {
 		c.markMalformedLocked(s)
 	}

@@ -15,7 +15,8 @@ type Stream struct {
 	id uint32
 
 	// The remaining fields are guarded by Conn.mu.
-	headers       [][]hpack.HeaderField // received header blocks not yet read
+	headers       [][]hpack.HeaderField  // received header blocks not yet read
+	firstHeaders  [1][]hpack.HeaderField // initial memory of headers
 	trailer       []hpack.HeaderField
 	in            []byte // receive buffer; in[readPos:] is unread
 	readPos       int
@@ -41,15 +42,19 @@ type Stream struct {
 	err         error
 	sendWindow  int64 // bytes that we may still send
 	watcher     Watcher
-	queued      bool // the stream is in Conn.woken; owned by the read goroutine
-	readWake    chan struct{}
-	writeWake   chan struct{}
+	queued      bool          // the stream is in Conn.woken; owned by the read goroutine
+	readWake    chan struct{} // nil if the request ended with its headers, so that no read waits
+	writeWake   chan struct{} // nil until a write has to wait
 }
 
-func (c *Conn) newStreamLocked(id uint32) *Stream {
+func (c *Conn) newStreamLocked(id uint32, recvEnded bool) *Stream {
 	s := &Stream{
 		c: c, id: id, recvWindow: c.initialStreamWindow(), windowSize: c.initialStreamWindow(), sendWindow: c.peer.window, contentLength: -1,
-		readWake: make(chan struct{}, 1), writeWake: make(chan struct{}, 1),
+		recvEnded: recvEnded,
+	}
+	s.headers = s.firstHeaders[:0]
+	if !recvEnded {
+		s.readWake = make(chan struct{}, 1)
 	}
 	c.streams[id] = s
 	c.idleSince = time.Time{}
@@ -78,7 +83,7 @@ func (c *Conn) Open(fields Fields, end, noBody bool) (s *Stream, ok bool, err er
 	if c.availableStreamsLocked() <= 0 {
 		return nil, false, nil
 	}
-	s = c.newStreamLocked(c.nextID)
+	s = c.newStreamLocked(c.nextID, false)
 	c.nextID += 2
 	c.running++
 	s.bodiless = noBody
@@ -406,6 +411,9 @@ func (s *Stream) Write(p []byte, end bool, limit time.Duration) (n int, err erro
 		part := int64(min(len(p), c.peer.maxFrame))
 		part = max(min(part, s.sendWindow, c.sendWindow), 0) // the window can be negative after a SETTINGS change
 		if part == 0 && len(p) > 0 {
+			if s.writeWake == nil {
+				s.writeWake = make(chan struct{}, 1)
+			}
 			c.flushLocked()
 			if min(s.sendWindow, c.sendWindow) > 0 || s.err != nil {
 				continue

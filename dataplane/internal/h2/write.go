@@ -117,7 +117,7 @@ type Fields func(add func(name, value string, secret bool))
 // queueHeadersLocked encodes and queues a header block.
 func (c *Conn) queueHeadersLocked(id uint32, fields Fields, end bool) {
 	c.encoded.Reset()
-	fields(c.encodeFieldLocked)
+	fields(c.encodeField)
 	b := c.encoded.Bytes()
 	flags := uint8(0)
 	if end {

@@ -69,6 +69,9 @@ type Engine struct {
 	conns     sync.WaitGroup
 	streams   sync.WaitGroup
 	sweeping  sync.WaitGroup
+	// Idle workers receive from jobs. It is closed when the sweeper and all connections have ended.
+	jobs      chan streamJob
+	closeJobs sync.Once
 
 	mu          sync.Mutex
 	open        map[*h2.Conn]struct{}
@@ -150,7 +153,7 @@ func New(o Options) *Engine {
 	if o.Limits == (message.Limits{}) {
 		o.Limits = message.DefaultLimits
 	}
-	e := &Engine{o: o, open: map[*h2.Conn]struct{}{}, stopped: make(chan struct{})}
+	e := &Engine{o: o, open: map[*h2.Conn]struct{}{}, jobs: make(chan streamJob), stopped: make(chan struct{})}
 	e.exchanges.New = func() any { return new(pdk.Exchange) }
 	e.sweeping.Go(e.sweep)
 	return e
@@ -172,11 +175,7 @@ func (e *Engine) Serve(nc net.Conn, info Info) {
 		Budget: e.o.Memory, Owner: budget.ConnectionOwner(cmp.Or(info.Client, info.Peer).Addr()),
 		OnStream: func(s *h2.Stream) {
 			used.Store(true)
-			e.streams.Add(1)
-			go func() {
-				growStack()
-				e.handle(s, &info)
-			}()
+			e.dispatch(streamJob{s, &info})
 		},
 	})
 	e.mu.Lock()
@@ -246,6 +245,7 @@ func (e *Engine) sweep() {
 				c.Sweep(now, l)
 			}
 			e.goAwayIdle()
+			e.stopIdleWorkers()
 		case <-e.stopped:
 			return
 		}
@@ -311,6 +311,7 @@ func (e *Engine) Drain(ctx context.Context) error {
 	go func() {
 		defer close(done)
 		e.conns.Wait()
+		e.closeJobs.Do(func() { close(e.jobs) })
 	}()
 	select {
 	case <-done:
