@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"strings"
 	"time"
-	"unsafe"
 )
 
 // Outcomes of a recorded request.
@@ -106,23 +106,21 @@ func (r *Record) eachString(fn func(s *string, limit int)) {
 	}
 }
 
-// moveStrings cuts the record's strings to their limits and copies them to buf, or to a new buffer if
-// buf is too small. It returns the buffer, which must not change while the record is in use.
-func (r *Record) moveStrings(buf []byte) []byte {
-	size := 0
+// copyStrings cuts the record's strings to their limits, and replaces them with copies that share one
+// allocation. It returns their size in bytes.
+func (r *Record) copyStrings() (size int) {
 	r.eachString(func(s *string, limit int) {
 		*s = (*s)[:min(len(*s), limit)]
 		size += len(*s)
 	})
-	if buf = buf[:0]; cap(buf) < size {
-		buf = make([]byte, 0, size|127)
-	}
+	var text strings.Builder
+	text.Grow(size)
 	r.eachString(func(s *string, _ int) {
-		start := len(buf)
-		buf = append(buf, *s...)
-		*s = unsafe.String(unsafe.SliceData(buf[start:]), len(*s))
+		start := text.Len()
+		text.WriteString(*s)
+		*s = text.String()[start:]
 	})
-	return buf
+	return size
 }
 
 // maxReplyBytes keeps a Reply below the 4 MiB that a control plane accepts in one message.

@@ -51,7 +51,6 @@ type queue struct {
 type entry struct {
 	next *entry
 	Record
-	text []byte
 }
 
 // New returns a buffer for size records, or nil if size is 0.
@@ -90,7 +89,7 @@ func (b *Buffer) Add(r *Record) {
 		e = s.queueToEvict(q, r.Start.Add(-protectedFor)).pop()
 	}
 	e.Record = *r
-	e.text = e.moveStrings(e.text)
+	e.copyStrings()
 	q.push(e)
 }
 
@@ -191,7 +190,6 @@ func (s *shard) appendMatches(found []*Record, q *Query, since time.Time) []*Rec
 		for e := s.queues[i].head; e != nil; e = e.next {
 			if e.Start.After(since) && q.matches(&e.Record) {
 				r := e.Record
-				r.moveStrings(nil)
 				found = append(found, &r)
 			}
 		}

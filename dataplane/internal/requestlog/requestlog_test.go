@@ -42,8 +42,8 @@ func TestFloodLeavesRareFailures(t *testing.T) {
 		t.Error("an old record is still protected")
 	}
 	r := record(5_000_000, Refused, 404, "")
-	if n := testing.AllocsPerRun(1000, func() { b.Add(r) }); n != 0 {
-		t.Errorf("a full buffer allocates %v times for a record", n)
+	if n := testing.AllocsPerRun(1000, func() { b.Add(r) }); n != 1 {
+		t.Errorf("a full buffer allocates %v times for a record, want once for its text", n)
 	}
 }
 
@@ -82,7 +82,7 @@ func TestRecordsAndRepliesAreBounded(t *testing.T) {
 		b.Add(r)
 	}
 	found := b.Find(&Query{Limit: 1000})
-	if n := cap(found[0].moveStrings(nil)); n > 3<<10 {
+	if n := found[0].copyStrings(); n > 3<<10 {
 		t.Errorf("a record has %d bytes of text", n)
 	}
 	reply, err := Encode(found)

@@ -2,7 +2,6 @@ package payload
 
 import (
 	"fmt"
-	"unsafe"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -39,6 +38,5 @@ func (p *Payload) encodeForm() []byte {
 }
 
 func unescape(s string) string {
-	b := pdk.AppendUnescaped(make([]byte, 0, len(s)), s)
-	return unsafe.String(unsafe.SliceData(b), len(b))
+	return string(pdk.AppendUnescaped(make([]byte, 0, len(s)), s))
 }
