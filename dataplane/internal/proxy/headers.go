@@ -168,7 +168,7 @@ func (p *Proxy) sanitizeUpstreamHeaders(x *pdk.Exchange) {
 			hasHopByHop = hasHopByHop || pdk.EqualFold(name, "Connection") || pdk.EqualFold(name, "Keep-Alive") || pdk.EqualFold(name, "Upgrade") || pdk.EqualFold(name, "Proxy-Connection") ||
 				pdk.EqualFold(name, "Trailer")
 		}
-		hasAccel = hasAccel || len(name) > len(accelPrefix) && pdk.EqualFold(name[:len(accelPrefix)], accelPrefix)
+		hasAccel = hasAccel || isAccelHeader(name)
 	}
 	if repeated {
 		seen = 0
@@ -183,9 +183,7 @@ func (p *Proxy) sanitizeUpstreamHeaders(x *pdk.Exchange) {
 		if charset := h.Get("X-Accel-Charset"); charset != "" && !strings.Contains(h.Get("Content-Type"), "charset") && h.Has("Content-Type") {
 			h.Set("Content-Type", x.Text.Concat(h.Get("Content-Type"), "; charset=", charset))
 		}
-		h.DelFunc(func(f *pdk.Field) bool {
-			return len(f.Name) > len(accelPrefix) && pdk.EqualFold(f.Name[:len(accelPrefix)], accelPrefix)
-		})
+		h.DelFunc(func(f *pdk.Field) bool { return isAccelHeader(f.Name) })
 	}
 	if x.Response.Status == 101 {
 		return
@@ -210,12 +208,20 @@ func (p *Proxy) sanitizeUpstreamHeaders(x *pdk.Exchange) {
 	// handshake.
 	upgrade := x.Request.Header.Get("Upgrade")
 	h.DelFunc(func(f *pdk.Field) bool {
-		return pdk.EqualFold(f.Name, "Trailer") && !acceptsTrailers || pdk.EqualFold(f.Name, "Connection") || pdk.EqualFold(f.Name, "Keep-Alive") ||
-			pdk.EqualFold(f.Name, "Upgrade") && !pdk.EqualFold(f.Value, upgrade) || pdk.EqualFold(f.Name, "Proxy-Connection")
+		switch {
+		case pdk.EqualFold(f.Name, "Trailer"):
+			return !acceptsTrailers
+		case pdk.EqualFold(f.Name, "Upgrade"):
+			return !pdk.EqualFold(f.Value, upgrade)
+		}
+		return pdk.EqualFold(f.Name, "Connection") || pdk.EqualFold(f.Name, "Keep-Alive") || pdk.EqualFold(f.Name, "Proxy-Connection")
 	})
 }
 
-const accelPrefix = "X-Accel-"
+func isAccelHeader(name string) bool {
+	const prefix = "X-Accel-"
+	return len(name) > len(prefix) && pdk.EqualFold(name[:len(prefix)], prefix)
+}
 
 // singletonHeaderSet is a bit set of the headers that may appear only once in a response. Clients disagree on
 // which duplicate wins, so only the first is forwarded, as in nginx.

@@ -155,7 +155,8 @@ func (*closedError) Error() string { return "connection was closed by the upstre
 func (c *conn) writeThenRead(out, in []byte, reused bool) (sent, n int, err error) {
 	c.out, c.in, c.n, c.err = out, in, 0, nil
 	c.phase = phaseWrite
-	if c.reused = reused; reused {
+	c.reused = reused
+	if reused {
 		c.phase = phaseCheck
 	}
 	if err := c.raw.Read(c.stepFunc); err != nil && c.err == nil {
@@ -172,7 +173,9 @@ func (c *conn) writeThenRead(out, in []byte, reused bool) (sent, n int, err erro
 func (c *conn) writeThenReadStep(fd uintptr) bool {
 	switch c.phase {
 	case phaseCheck:
-		if c.peek(fd); c.stale {
+		// Without this read, bytes that the upstream sent after its last response would reach this client.
+		c.peek(fd)
+		if c.stale {
 			c.err = errClosedWhileIdle
 			return true
 		}
@@ -192,7 +195,8 @@ func (c *conn) writeThenReadStep(fd uintptr) bool {
 			c.phase = phaseBlocked
 			return true
 		}
-		if c.phase = phaseRead; c.reused {
+		c.phase = phaseRead
+		if c.reused {
 			return false
 		}
 		// On a new connection, read before waiting. The peer may have sent data already, and the

@@ -89,7 +89,8 @@ func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 		default:
 			c.Client.Watch(cn)
 		}
-		if err = t.run(cn, reused, x, c); err == nil {
+		err = t.run(cn, reused, x, c)
+		if err == nil {
 			if c.Upgraded != nil {
 				stop()
 			}
@@ -107,7 +108,9 @@ func (e *Endpoint) RoundTrip(x *pdk.Exchange, c *Call) *Error {
 			t.free()
 			return err.asClientClosed()
 		}
-		if !reused || !t.maybeStale(err) || err.Sent && !isRetryableMethod(x.Upstream.Method) {
+		stale := reused && t.maybeStale(err)
+		safeToResend := !err.Sent || isRetryableMethod(x.Upstream.Method)
+		if !stale || !safeToResend {
 			t.free()
 			return err
 		}
@@ -268,7 +271,8 @@ func (e *Endpoint) connect(callCtx context.Context, timeout time.Duration, slot 
 		defer cancel()
 	}
 	nc, err := e.dialSocket(ctx) //nolint:contextcheck // canceled by the transport and by the call
-	if turn.end(err == nil); err != nil {
+	turn.end(err == nil)
+	if err != nil {
 		return nil, dialError(ErrConnect, err)
 	}
 	if e.http2 != nil {

@@ -165,7 +165,8 @@ func (t *roundTrip) readResponse(x *pdk.Exchange, c *Call) *Error {
 			}
 			t.cn.armReadDeadline(clock.Now(), t.timeouts.headerTimeout())
 			n, err := t.cn.readWithGrace(t.in[t.n:])
-			if t.n += n; n > 0 {
+			t.n += n
+			if n > 0 {
 				t.noResponse = false
 			} else if err != nil {
 				return t.readError(err)
@@ -175,7 +176,8 @@ func (t *roundTrip) readResponse(x *pdk.Exchange, c *Call) *Error {
 		head := t.in[start : start+end]
 		start, seen = start+end, 0
 		if len(head) > 12 && head[9] == '1' {
-			if interims++; interims > maxInterim {
+			interims++
+			if interims > maxInterim {
 				return t.badResponse(errTooManyInterim)
 			}
 			done, fault := t.handleInterim(x, c, head, start)
@@ -283,12 +285,17 @@ func (t *roundTrip) releaseConn() {
 	}
 	t.cn = nil
 	canceled := t.stopCancel != nil && !t.stopCancel()
-	if connected := t.client == nil || t.client.Watch(nil); connected && !canceled && t.complete && t.keepsAlive() && t.body.Done() && t.body.Buffered() == 0 {
+	connected := t.client == nil || t.client.Watch(nil)
+	if connected && !canceled && t.endedCleanly() {
 		cn.idleSince = clock.Now()
 		t.e.putConn(cn)
 	} else {
 		cn.close()
 	}
+}
+
+func (t *roundTrip) endedCleanly() bool {
+	return t.complete && t.keepsAlive() && t.body.Done() && t.body.Buffered() == 0
 }
 
 // setTrailer implements responseSource.

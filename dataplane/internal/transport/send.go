@@ -25,7 +25,8 @@ func (t *roundTrip) writeAndRead(now time.Time, reused bool) *Error {
 	cn := t.cn
 	cn.armReadDeadline(now, t.timeouts.headerTimeout())
 	written, n, err := cn.writeThenRead(t.out, t.in, reused)
-	if t.sent = written > 0; written == len(t.out) && n == 0 && err != nil && isTimeout(err) {
+	t.sent = written > 0
+	if written == len(t.out) && n == 0 && err != nil && isTimeout(err) {
 		n, err = cn.readWithShortDeadline(t.in)
 	}
 	switch {
