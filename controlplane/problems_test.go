@@ -37,6 +37,8 @@ func TestProblemsOfDocuments(t *testing.T) {
 		return `"consumers":[{"username":"c"}],"services":[{"name":"s","host":"h","routes":[{"name":"a","paths":["/a"]},{"name":"b","paths":["/b"]}]}],"plugins":[` + list + `]`
 	}
 	const limit = `{"name":"rate-limiting","consumer":"c","config":{"minute":1}`
+	const mcp = `{"name":"ai-mcp-proxy","config":{"tools":[{"name":"t","description":"d","path":"/t"}],"mode":`
+	const oauth = `{"name":"ai-mcp-oauth2","config":{"resource":"https://h","authorization_servers":["https://h"],"max_request_body_size":`
 	const log = `{"name":"http-log","config":{"http_endpoint":`
 	for _, c := range [][2]string{
 		{certificate(-9, -1, "x"), "certificate_expired"},
@@ -65,6 +67,13 @@ func TestProblemsOfDocuments(t *testing.T) {
 		{plugins(`{"name":"zipkin","config":{"http_endpoint":"grpc://h"}}`), "unusable_url"},
 		{plugins(`{"name":"opentelemetry","config":{"traces_endpoint":"grpc://h:1"}}`), ""},
 		{plugins(`{"name":"openid-connect","config":{"issuer":"https://h","auth_methods":["bearer"]}}`), "risky_config"},
+		{plugins(oauth + `1}}`), "ignored_field"},
+		{plugins(oauth + `1048576}}`), ""},
+		{plugins(mcp + `"conversion-listener","server":{"session":{"strategy":"client","client":{"secrets":["s3cr3t"]}}}}}`), "ignored_field"},
+		{plugins(mcp + `"conversion-listener","server":{"timeout":5,"session":{"managed":false,"client":{"secrets":null},"redis":{}}}}}`), ""},
+		{plugins(mcp + `"conversion-only"}}`), ""},
+		{plugins(mcp + `"conversion-only","server":{"forward_client_headers":false}}}`), "ignored_field"},
+		{plugins(mcp + `"passthrough-listener"}}`), "ignored_field"},
 		{`"routes":[{"paths":["/a","/b"],"hosts":["x","y"]},{"paths":["/a"],"hosts":["y","x"]}]`, "duplicate_route duplicate_route"},
 		{`"routes":[{"paths":["/a"]},{"paths":["/a"],"methods":["GET"]},{"paths":["/a"],"headers":{"a":["b"]}}]`, ""},
 		{`"routes":[{"paths":["/a"]}],"services":[{"host":"h","enabled":false,"routes":[{"paths":["/a"]}]}]`, ""},

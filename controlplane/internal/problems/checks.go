@@ -17,6 +17,7 @@ const (
 	wrongPort           check = "wrong_port"
 	riskyPattern        check = "risky_pattern"
 	riskyConfig         check = "risky_config"
+	ignoredField        check = "ignored_field"
 	routeCollision      check = "route_collision"
 	failingService      check = "failing_service"
 	refusingService     check = "refusing_service"
@@ -42,6 +43,7 @@ var checks = map[check]struct{ severity, title, fix string }{
 	wrongPort:           {Warning, "Unusual port", "Change the protocol or the port."},
 	riskyPattern:        {Warning, "Risky pattern", "Rewrite it."},
 	riskyConfig:         {Warning, "Risky configuration", "Set that field."},
+	ignoredField:        {Warning, "Ignored field", "Remove what is ignored."},
 	routeCollision:      {Warning, "Route collision", "Change the hosts or paths, or tag the route that loses requests allow-overlap."},
 	failingService:      {Warning, "Failing service", "See the reasons with: sluice requests --status 5xx"},
 	refusingService:     {Warning, "Requests refused", "See the reasons with: sluice requests --status 4xx"},

@@ -40,6 +40,7 @@ func (s *summary) inspectPlugin(o schema.Object, p *pdk.Plugin) {
 	if field == nil {
 		return
 	}
+	s.findIgnoredFields(p.Schema, o)
 	if schemes := urlSchemes[p.Name]; schemes != nil {
 		s.checkURLs(field.Fields, config, schemes)
 	}
