@@ -30,6 +30,9 @@ func TestMigrateKubernetesManifests(t *testing.T) {
 	if err := check("--ingress_class kong --from testdata/manifests/app.yaml --json", `"counts":{"incomplete":1,"served":4,"skipped":1}`); err != nil {
 		t.Error(err)
 	}
+	if err := check("--ingress_class nginx --from testdata/location.yaml", "different: Ingress default/static", "location /static has no backend"); err != nil {
+		t.Error(err)
+	}
 	for _, flags := range []string{"--from testdata/absent", "--from testdata/manifests/app.yaml --kubernetes_namespaces other"} {
 		if err := check(flags); err == nil || strings.Contains(err.Error(), "fix the refused") {
 			t.Errorf("%s: got %v, want a failure", flags, err)

@@ -77,6 +77,7 @@ var snippetCases = [][2]string{
 	{"# it's a comment\nlocation /priv{ return 200 '{\"a\": \"b;#\"}'; } # another\n", `rewrite ^/a$ /#/start? redirect;`},
 	{``, `add_header X-A "default-src 'self'; img-src *" always; if ($uri ~ ^/a/(.*)) { set $a $1; } if ($uri ~ ^/none) { return 400; } add_header X-B "$a,$1";`},
 	{``, `location ~ ^/a/b { deny all; }`},
+	{``, `location ~* \.png$ { expires 1y; add_header X-A static; }`},
 	{``, `rewrite ^(/a)$ $1/ redirect; rewrite ^/a/(.*) https://other.test/$1?x=1 permanent; rewrite ^/m /n? permanent;`},
 	{``, `rewrite ^/a/(.*) /one/$1; rewrite ^/one/(?<rest>.*) /private/$rest break; rewrite ^/a$ /two?x=1? break;`},
 	{``, `rewrite ^/a/(.*) /search?for=$1 break; set $args "$args&x=1";`},

@@ -108,6 +108,8 @@ func (r *reader) snippet(name string) []directive {
 	if err != nil {
 		r.refuse(name, "%v", err)
 	}
+	tree, _ := nginxconf.Parse(r.text(name)) // refused above
+	r.warnUnproxied(name, tree)
 	for _, d := range settings {
 		switch equal := equalAnnotations[d.Name]; {
 		case equal == "", name == "auth-snippet":
