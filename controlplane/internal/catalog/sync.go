@@ -33,6 +33,8 @@ type Sync struct {
 	// Preview holds the changes afterwards.
 	Preview
 	sum [sha256.Size]byte
+	// selected holds the IDs of the entities that were in the scope, by kind.
+	selected map[string]map[string]bool
 }
 
 type syncKey struct{}
@@ -46,9 +48,19 @@ func WithSync(ctx context.Context, s *Sync) context.Context {
 // creates. For one document, writes within its scope change it and other writes do not.
 func (s *Sync) Fingerprint() string { return fmt.Sprintf("%x-%d", s.sum[:16], s.Created) }
 
+// Unchanged reports whether the scope already matched the document.
+func (s *Sync) Unchanged() bool { return s.Created+s.Updated+s.Deleted == 0 }
+
+// Includes reports whether an entity was in the scope before the sync.
+func (s *Sync) Includes(kind, id string) bool { return s.selected[kind][id] }
+
 // mergeSync writes the changes of a sync, and checks its precondition.
 func (r *replacer) mergeSync(kinds []string, changed func(kind, id string, before, after []byte) error) error {
 	s := r.sync
+	s.selected = map[string]map[string]bool{}
+	for k, ids := range r.selected {
+		s.selected[k.name] = ids
+	}
 	err := r.tx.Merge(kinds, r.keepUndeclared, func(kind, id string, before, after []byte) error {
 		s.Add(kind, id, before, after)
 		if before != nil && !r.c.byName[kind].schema.Runtime {

@@ -82,6 +82,23 @@ func (b *HeldBack) causedBy(revision uint64) (out []HeldEntity) {
 	return out
 }
 
+// ofWrite returns the held-back entities that make a write count as not applied. A truncated list cannot
+// clear a scope, so the revision's entities then count too.
+func (b *HeldBack) ofWrite(revision uint64, scope Scope) (out []HeldEntity) {
+	if scope == nil || !scope.Unchanged() {
+		return b.causedBy(revision)
+	}
+	for i := range b.entities() {
+		if e := &b.Entities[i]; scope.Includes(e.Kind, e.ID) {
+			out = append(out, *e)
+		}
+	}
+	if len(out) == 0 && b.total() > len(b.entities()) {
+		return b.causedBy(revision)
+	}
+	return out
+}
+
 // size estimates the list's memory use in bytes.
 func (b *HeldBack) size() (size int) {
 	for i := range b.entities() {

@@ -18,6 +18,15 @@ type WaitSpec struct {
 	quorum  bool
 	percent int
 	number  int
+	// Scope may be nil.
+	Scope Scope
+}
+
+// Scope is the part of the configuration that a write declares. A write that leaves it unchanged gets
+// another writer's revision, so Wait checks the scope's entities instead of that revision's.
+type Scope interface {
+	Unchanged() bool
+	Includes(kind, id string) bool
 }
 
 // ParseWaitSpec parses "all", "quorum", a percentage such as "90%", or a number.
@@ -107,7 +116,7 @@ func (h *Hub) Wait(ctx context.Context, p store.Position, spec WaitSpec) (WaitRe
 	}()
 	for expired := false; ; {
 		h.mu.Lock()
-		result, never, recheckIn := h.countAppliedLocked(p)
+		result, never, recheckIn := h.countAppliedLocked(p, spec.Scope)
 		need, disabled := spec.requiredNodeCount(result.Total), h.waitDisabled
 		achievable := result.Total - never
 		impossible := achievable < need && need <= result.Total
@@ -192,7 +201,7 @@ func (h *Hub) StopWaiting() {
 
 // countAppliedLocked counts the nodes that serve p. The result never is the number of nodes that are
 // not expected to apply p. The result recheckIn is the time until the next grace period expires.
-func (h *Hub) countAppliedLocked(p store.Position) (r WaitResult, never int, recheckIn time.Duration) {
+func (h *Hub) countAppliedLocked(p store.Position, scope Scope) (r WaitResult, never int, recheckIn time.Duration) {
 	recheckIn = time.Hour
 	for _, n := range h.nodes {
 		q := n.Position
@@ -211,7 +220,7 @@ func (h *Hub) countAppliedLocked(p store.Position) (r WaitResult, never int, rec
 		r.Total++
 		var held []HeldEntity
 		if applied && sameHistory(q, p) {
-			held = n.heldBack.causedBy(p.Revision)
+			held = n.heldBack.ofWrite(p.Revision, scope)
 		}
 		if applied && n.hasVerifiedPosition() && len(held) == 0 {
 			r.Applied++

@@ -99,6 +99,22 @@ func TestTenantSyncsBesideAnOperatorsEntities(t *testing.T) {
 	g.wantCommand(editor, "diff "+g.configFile(ordersFile+"routes: [{name: mine, paths: [/taken]}]"), 1, `; see routes "mine"`)
 }
 
+func TestUnchangedApplyFailsOnlyForItsScope(t *testing.T) {
+	const version = "_format_version: '3.0'\n"
+	const heldBack = "plugins: [{name: http-log, config: {http_endpoint: '{vault://env/sluice-unset-url}'}}]\n"
+	for _, scope := range []string{"_workspace: %s", "_info: {select_tags: [%s]}"} {
+		g := startGateway(t, plugins.Bundled())
+		good := "apply --yes " + g.configFile(version+"consumers: [{username: c}]\n"+fmt.Sprintf(scope, "good"))
+		bad := "apply --yes " + g.configFile(version+heldBack+fmt.Sprintf(scope, "bad"))
+
+		g.wantCommand(rootToken, good, 0, "Applied revision")
+		g.wantCommand(rootToken, bad, 1, "Refused-Reasons")
+		g.wantCommand(rootToken, good, 0, "No changes.")
+		g.create(`/consumers {"username":"later"}`)
+		g.wantCommand(rootToken, bad, 1, "Refused-Reasons")
+	}
+}
+
 func TestApplyWithPartOfTheFiles(t *testing.T) {
 	g := startGateway(t, plugins.Bundled())
 	g.create(`/consumers {"username":"other"}`)

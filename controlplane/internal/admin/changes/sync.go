@@ -67,6 +67,7 @@ func (a *API) syncConfig(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
+	c.SetWaitScope(s)
 	out, err := a.loadConfig(c)
 	if err != nil {
 		return out, syncError(err)

@@ -59,6 +59,13 @@ func (c *Call) parseWait() error {
 	return nil
 }
 
+// SetWaitScope gives FinishWrite the scope of the write.
+func (c *Call) SetWaitScope(scope hub.Scope) {
+	if c.Wait != nil {
+		c.Wait.spec.Scope = scope
+	}
+}
+
 // FinishWrite adds the revision to the response of a write. If the client asked to wait, it waits and
 // adds how many nodes applied the revision. A partial result is not an error, because the write is
 // durable.
