@@ -138,3 +138,31 @@ func TestProblemsOfWorkspaces(t *testing.T) {
 	root.send(200, `PUT /routes/taker {"paths":["/r/x"]}`)
 	expect(ann, "GET /team/clustering/problems", "route_collision")
 }
+
+func TestOperatorsSecretInAWorkspace(t *testing.T) {
+	t.Parallel()
+	root, _ := openWithAdmins(t)
+	root.send(201, `POST /workspaces {"name":"team"}`)
+	root.send(201, `POST /team/vaults {"name":"env","prefix":"given"}`)
+	root.send(201, `POST /vaults {"name":"env","prefix":"kept"}`)
+	withKey := func(key string) string {
+		return `"model":{"provider":"openai"},"auth":{"header_name":"Authorization","header_value":"` + key + `"}`
+	}
+	for _, c := range []struct {
+		workspace, config string
+		exposed           bool
+	}{
+		{"team", withKey("{vault://env/key}"), true},
+		{"team", withKey("{vault://kept/key}"), true},
+		{"team", `"model":{"provider":"bedrock"},"auth":{"allow_override":false}`, true},
+		{"team", withKey("{vault://given/key}"), false},
+		{"team", withKey("literal"), false},
+		{"default", withKey("{vault://env/key}"), false},
+	} {
+		request := fmt.Sprintf(`PUT /%s/plugins/ai {"name":"ai-proxy","config":{"route_type":"llm/v1/chat",%s}}`, c.workspace, c.config)
+		warning := root.send(200, request).Header().Get("X-Sluice-Warning")
+		if strings.Contains(warning, "tenants can capture") != c.exposed {
+			t.Errorf("%s: got the warning %q, want one: %v", request, warning, c.exposed)
+		}
+	}
+}

@@ -35,6 +35,8 @@ type Options struct {
 	Traffic       *traffic.Store
 	Collisions    *isolation.Scanner
 	Logger        hclog.Logger
+	// EnforceRBAC means that workspaces can have tenants.
+	EnforceRBAC bool
 }
 
 // Checker finds problems. It is safe for concurrent use.

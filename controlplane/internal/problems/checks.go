@@ -18,6 +18,7 @@ const (
 	riskyPattern        check = "risky_pattern"
 	riskyConfig         check = "risky_config"
 	ignoredField        check = "ignored_field"
+	exposedSecret       check = "exposed_secret"
 	routeCollision      check = "route_collision"
 	failingService      check = "failing_service"
 	refusingService     check = "refusing_service"
@@ -44,6 +45,7 @@ var checks = map[check]struct{ severity, title, fix string }{
 	riskyPattern:        {Warning, "Risky pattern", "Rewrite it."},
 	riskyConfig:         {Warning, "Risky configuration", "Set that field."},
 	ignoredField:        {Warning, "Ignored field", "Remove what is ignored."},
+	exposedSecret:       {Warning, "Secret exposed to tenants", "Keep it in a workspace that only operators can change, and tag it allow-exposed_secret there."},
 	routeCollision:      {Warning, "Route collision", "Change the hosts or paths, or tag the route that loses requests allow-overlap."},
 	failingService:      {Warning, "Failing service", "See the reasons with: sluice requests --status 5xx"},
 	refusingService:     {Warning, "Requests refused", "See the reasons with: sluice requests --status 4xx"},

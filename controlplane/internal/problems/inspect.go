@@ -25,6 +25,8 @@ type summary struct {
 	validity *validity
 	// upstream is the group of the upstream that a service's host would name.
 	upstream group
+	// vaults are the groups of the workspace's vaults that a plugin's references would name.
+	vaults []group
 	// priority orders plugins. One whose order is unknown has the value that raises no problem.
 	priority      int
 	needsConsumer bool
@@ -45,7 +47,7 @@ func (s *summary) report(c check, format string, args ...any) {
 // isChecked reports whether a check applies to a stored entity, without decoding it.
 func isChecked(kind string, body []byte) bool {
 	switch kind {
-	case kindRoutes, kindServices, kindUpstreams, kindPlugins, kindBackends, kindCertificates, kindCACertificates:
+	case kindRoutes, kindServices, kindUpstreams, kindPlugins, kindVaults, kindBackends, kindCertificates, kindCACertificates:
 		return body != nil
 	}
 	return bytes.Contains(body, []byte(referencePrefix))
@@ -77,6 +79,11 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 		s.groups = []group{groupOf(routesOf, s.service), groupOf(backendsOf, s.route)}
 	case kindPlugins:
 		s.inspectPlugin(o, c.o.Plugins.ByName(text(o, "name")))
+		if c.o.EnforceRBAC {
+			s.inspectCredentials(def.Schema, o)
+		}
+	case kindVaults:
+		s.groups = []group{groupOf(prefixed, s.workspace+text(o, "prefix"))}
 	case kindCertificates, kindCACertificates:
 		s.validity = validityOf(o)
 	}

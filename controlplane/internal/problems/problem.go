@@ -53,6 +53,7 @@ const (
 	kindServices       = "services"
 	kindUpstreams      = "upstreams"
 	kindPlugins        = "plugins"
+	kindVaults         = "vaults"
 	kindBackends       = "route_backends"
 	kindCertificates   = "certificates"
 	kindCACertificates = "ca_certificates"

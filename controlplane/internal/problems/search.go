@@ -75,6 +75,9 @@ func (q *search) findingsOf(s *summary) []finding {
 	default:
 		list = append(list, finding{noAuthentication, "it needs a consumer, but no authentication plugin runs where it applies"})
 	}
+	if q.index.usesForeignVault(s) {
+		list = append(list, finding{exposedSecret, "it uses a vault outside its workspace, whose tenants can capture the credentials that it sends"})
+	}
 	if q.index.duplicateOf(s) != nil {
 		list = append(list, finding{duplicateRoute, "another route matches the same requests, so one of the two never gets them"})
 	}
