@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Records default.pgo, the profile for the data plane's profile-guided optimization, under three of the
-# benchmark's rows: the production plugin stack, HTTP/2 clients and response-transformer.
+# Records default.pgo, the profile for the data plane's profile-guided optimization, under four of the
+# benchmark's rows: small requests, the production plugin stack, HTTP/2 clients and response-transformer.
 #
 #   scripts/pgo.sh [SECONDS]        duration of the load; default 72
 #
@@ -14,9 +14,9 @@ cp bin/sluice-controlplane "$stage/"
 # The previous profile's inlining would hide calls.
 CGO_ENABLED=0 go build -trimpath -pgo=off -tags grpcnotrace,profile -o "$stage/sluice-dataplane" "./$folder"
 # Short rounds keep the log file small.
-go run ./scripts/bench -bin "$stage" -profile "$stage" -case stack,h2,transform -rate 0 -each 3 -rounds $(((${1:-72} + 17) / 18))
+go run ./scripts/bench -bin "$stage" -profile "$stage" -case bare-small,stack,h2,transform -rate 0 -each 3 -rounds $(((${1:-72} + 23) / 24))
 # Only requests and their log entries count: each hot call site adds compile time.
 go tool pprof -proto -symbolize=none -focus 'http1\.|http2\.|h2\.|queue\.' -ignore 'crypto/rsa\.|[hH]andshake' \
-  -output "$stage/default.pgo" "$stage"/{stack,h2,transform}.cpu
+  -output "$stage/default.pgo" "$stage"/{bare-small,stack,h2,transform}.cpu
 mv "$stage/default.pgo" "$folder/default.pgo"
 ls -l "$folder/default.pgo"
