@@ -2,7 +2,6 @@ package server
 
 import (
 	"bufio"
-	"bytes"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -18,12 +17,11 @@ const maxProxyLine = 107
 func parseProxyHeader(r *bufio.Reader) (*proxyproto.Header, error) {
 	switch {
 	case hasSignature(r, proxyproto.SIGV1):
-		start, _ := r.Peek(min(r.Buffered(), maxProxyLine))
-		length := bytes.IndexByte(start, '\n') + 1
-		if line, ok := strings.CutSuffix(string(start[:length]), "\r\n"); ok {
-			_, _ = r.Discard(length)
-			r = bufio.NewReaderSize(strings.NewReader(normalizeProxyLine(line)+"\r\n"), maxProxyLine)
+		line, err := readProxyLine(r)
+		if err != nil {
+			return nil, err
 		}
+		r = bufio.NewReaderSize(strings.NewReader(normalizeProxyLine(line)+"\r\n"), maxProxyLine)
 	case hasSignature(r, proxyproto.SIGV2):
 		start, err := r.Peek(len(proxyproto.SIGV2) + 2)
 		if err != nil {
@@ -45,16 +43,36 @@ func hasSignature(r *bufio.Reader, signature []byte) bool {
 	return true
 }
 
+// readProxyLine reads a version 1 header, which may arrive in pieces, and returns it without its CRLF.
+func readProxyLine(r *bufio.Reader) (string, error) {
+	raw, err := r.ReadSlice('\n')
+	if err != nil {
+		return "", err
+	}
+	if len(raw) > maxProxyLine {
+		return "", proxyproto.ErrVersion1HeaderTooLong
+	}
+	line, ok := strings.CutSuffix(string(raw), "\r\n")
+	if !ok {
+		return "", proxyproto.ErrLineMustEndWithCrlf
+	}
+	return line, nil
+}
+
 // normalizeProxyLine removes IPv6 zones, the padding of ports and extra fields from a version 1 header.
+// It maps IPv4 addresses to IPv6, because nginx mixes both families in one header.
 func normalizeProxyLine(line string) string {
 	fields := strings.Split(line, " ")
 	if len(fields) < 6 {
 		return line
 	}
+	if fields[1] == "TCP4" {
+		fields[1] = "TCP6"
+	}
 	addresses := fields[2:4]
 	for i, text := range addresses {
 		if address, err := netip.ParseAddr(text); err == nil {
-			addresses[i] = address.WithZone("").String()
+			addresses[i] = netip.AddrFrom16(address.As16()).String()
 		}
 	}
 	ports := fields[4:6]

@@ -26,6 +26,8 @@ func TestParseProxyHeader(t *testing.T) {
 		{"extra fields", tcp4 + "4711 80 a b\r\n", client},
 		{"zones", "PROXY TCP6 fe80::7%eth0 fe80::1%2 4711 80\r\n", "[fe80::7]:4711"},
 		{"mapped IPv4", "PROXY TCP6 ::ffff:192.0.2.7 ::1 4711 80\r\n", client},
+		{"IPv6 to IPv4", "PROXY TCP6 2001:db8::7 192.0.2.1 4711 80\r\n", "[2001:db8::7]:4711"},
+		{"IPv4 to IPv6", "PROXY TCP4 192.0.2.7 2001:db8::1 4711 80\r\n", client},
 		{"unknown with fields", "PROXY UNKNOWN a b c d e\r\n", "local"},
 		{"longest line", tcp4 + "4711 80" + strings.Repeat(" ", 67) + "\r\n", client},
 		{"line too long", tcp4 + "4711 80" + strings.Repeat(" ", 68) + "\r\n", "refused"},
@@ -45,7 +47,7 @@ func TestParseProxyHeader(t *testing.T) {
 		{"short addresses", v2(0x21, 0x11, addresses[:8]), "refused"},
 		{"version 3", v2(0x31, 0x00, ""), "refused"},
 	} {
-		for _, split := range []int{0, 3} {
+		for split := range min(len(c.header), maxProxyLine) {
 			r := bufio.NewReader(io.MultiReader(strings.NewReader(c.header[:split]), strings.NewReader(c.header[split:]+payload)))
 			header, err := parseProxyHeader(r)
 			var got string
