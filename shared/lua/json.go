@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	glua "github.com/yuin/gopher-lua"
+
+	"github.com/sluice-gateway/sluice/shared/internal/jsonstring"
 )
 
 // nullValue is ngx.null and cjson.null. It is immutable, so all VMs share it.
@@ -77,6 +79,9 @@ func (e *encoder) encode(v glua.LValue, depth int) error {
 		case emptyArrayValue:
 			e.b = append(e.b, "[]"...)
 		default:
+			if e.skipUnsupported {
+				return nil
+			}
 			return jsonError(fmt.Sprintf("Cannot serialise %s: type not supported", v.Type().String()))
 		}
 	}
@@ -85,36 +90,11 @@ func (e *encoder) encode(v glua.LValue, depth int) error {
 }
 
 func (e *encoder) encodeString(s string) {
-	const hex = "0123456789abcdef"
-	e.b = append(e.b, '"')
-	for i := range len(s) {
-		switch c := s[i]; c {
-		case '"', '\\':
-			e.b = append(e.b, '\\', c)
-		case '/':
-			if e.escapeSlash {
-				e.b = append(e.b, '\\')
-			}
-			e.b = append(e.b, c)
-		case '\b':
-			e.b = append(e.b, '\\', 'b')
-		case '\f':
-			e.b = append(e.b, '\\', 'f')
-		case '\n':
-			e.b = append(e.b, '\\', 'n')
-		case '\r':
-			e.b = append(e.b, '\\', 'r')
-		case '\t':
-			e.b = append(e.b, '\\', 't')
-		default:
-			if c < 0x20 || c == 0x7f {
-				e.b = append(e.b, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
-			} else {
-				e.b = append(e.b, c)
-			}
-		}
+	style := jsonstring.CJSON
+	if !e.escapeSlash {
+		style = jsonstring.CJSONPlainSlash
 	}
-	e.b = append(e.b, '"')
+	e.b = style.AppendQuoted(e.b, s)
 }
 
 func (e *encoder) encodeNumber(f float64) error {

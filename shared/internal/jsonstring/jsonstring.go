@@ -17,6 +17,10 @@ var (
 	Message = newStyle(keepInvalid, map[byte]string{0x7f: `\u007f`})
 	// Script is for the tables that custom code sends as bodies. It escapes slashes, as Kong does.
 	Script = newStyle(keepInvalid, map[byte]string{'/': `\/`, '\r': `\u000d`, '\t': `\u0009`})
+	// CJSON is for Lua's cjson module.
+	CJSON = newStyle(keepInvalid, map[byte]string{'/': `\/`, '\b': `\b`, '\f': `\f`, 0x7f: `\u007f`})
+	// CJSONPlainSlash is CJSON with encode_escape_forward_slash turned off.
+	CJSONPlainSlash = newStyle(keepInvalid, map[byte]string{'\b': `\b`, '\f': `\f`, 0x7f: `\u007f`})
 )
 
 // Replacements for a byte that is not valid UTF-8.
