@@ -107,6 +107,38 @@ func TestNodeAheadOfStore(t *testing.T) {
 	})
 }
 
+// A write does not wait for a forked node. A release does, even before the node's session has noticed it.
+func TestWaitForForkedNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, 0, nil)
+		fork := f.put("one")
+		fork.Revision++
+		s := join(t, f.hub, hub.Hello{Position: fork, Ahead: true})
+		if _, err := s.Greet(); err != nil {
+			t.Fatal(err)
+		}
+		waitsFor := func(p store.Position) bool {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if _, err := f.hub.Wait(ctx, p, mustParseWaitSpec(t, "all")); !errors.Is(err, hub.ErrNotApplied) {
+				t.Fatalf("Wait() = %v, want ErrNotApplied", err)
+			}
+			return ctx.Err() != nil
+		}
+		f.put("two")
+		if waitsFor(f.put("three")) {
+			t.Error("a write waited for the held node")
+		}
+		r, err := f.hub.Release(t.Context(), "", false)
+		if err != nil || len(r.Released) != 1 {
+			t.Fatalf("Release() = %+v, %v; want one released node", r, err)
+		}
+		if !waitsFor(r.Position) {
+			t.Error("the release did not wait for the node")
+		}
+	})
+}
+
 // A node reports its persisted position with the next heartbeat, and may serve a later position by
 // then. The hub must still record the persisted one.
 func TestPersistedLagsBehindApplied(t *testing.T) {

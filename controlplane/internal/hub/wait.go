@@ -227,8 +227,9 @@ func (h *Hub) countAppliedLocked(p store.Position, scope Scope) (r WaitResult, n
 			continue
 		}
 		r.Missing = append(r.Missing, n.ID)
+		forked := n.Forked && sameHistory(q, p) // a later generation replaces the fork
 		switch {
-		case n.isAheadOfStore() && (ahead || n.Forked):
+		case n.isAheadOfStore() && (ahead || forked):
 			never++ // it gets no updates until Release is called
 		case n.RefusedAt != nil && n.RefusedAt.Lineage == p.Lineage && n.RefusedAt.Generation == p.Generation && n.RefusedAt.Revision >= p.Revision:
 			never++
