@@ -69,11 +69,18 @@ func checkSignerKeys(t *testing.T, s *oidcSetup) {
 		}
 		return published.Keys[0].KeyID
 	}
-	keyID(s.token(""))
+	s.must("GET", "/jwt-signer/jwks/unused", nil, 404)
+	deleted := keyID(s.token(""))
 	s.must("DELETE", path, nil, 204)
-	s.must("GET", path, nil, 404)
+	// A node that is still generating its first key may create a new keyset at once.
+	if r := s.try("GET", path, nil); strings.Contains(string(r.body), deleted) {
+		t.Errorf("the deleted key is still published: %s", r.body)
+	}
 	s.awaitEqualRootHashes()
 	first := keyID(token)
+	if first == deleted {
+		t.Error("the deleted key still signs")
+	}
 	if previous := s.must("POST", path+"/rotate", nil, 200).list("previous"); len(previous) != 1 || previous[0]["kid"] != first {
 		t.Errorf("previous = %v, want the key %s", previous, first)
 	}
