@@ -25,6 +25,8 @@ const (
 type Usage struct {
 	// Open counts all of them, and Waiting those whose upstream has not responded yet.
 	Open, Waiting percpu.Counter
+	// Responses counts the responses of its upstream.
+	Responses Rate
 }
 
 // Pool is the capacity of a node. It is safe for concurrent use.
@@ -44,12 +46,18 @@ func (p *Pool) SetCapacity(n int64) {
 }
 
 // MayOpen reports whether a service may begin another request.
-func (p *Pool) MayOpen(u *Usage) bool { return p.allows(&u.Open, openFactor) }
+func (p *Pool) MayOpen(u *Usage) bool { return p.allows(&u.Open, openFactor, 0) }
 
-// MayWait reports whether another request may wait for a service's upstream.
-func (p *Pool) MayWait(u *Usage) bool { return p.allows(&u.Waiting, waitingFactor) }
+// MayWait reports whether another request may wait for a service's upstream. Requests that the
+// upstream would serve within a second are exempt, so that a busy service is not taken for a hung one.
+func (p *Pool) MayWait(u *Usage) bool {
+	if p.allows(&u.Waiting, waitingFactor, 0) {
+		return true // without the lock of Responses
+	}
+	return p.allows(&u.Waiting, waitingFactor, u.Responses.perSecond())
+}
 
-func (p *Pool) allows(held *percpu.Counter, factor int64) bool {
+func (p *Pool) allows(held *percpu.Counter, factor, exempt int64) bool {
 	capacity := p.capacity.Load()
 	wasAmple := p.ample.Load()
 	if capacity == 0 || (wasAmple && rand.Uint32()%sampleRate != 0) {
@@ -60,5 +68,5 @@ func (p *Pool) allows(held *percpu.Counter, factor int64) bool {
 	if ample != wasAmple {
 		p.ample.Store(ample)
 	}
-	return ample || held.Load() <= factor*free
+	return ample || held.Load()-exempt <= factor*free
 }

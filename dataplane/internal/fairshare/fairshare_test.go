@@ -1,6 +1,10 @@
 package fairshare
 
-import "testing"
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
 
 func TestHungServicesLeaveRoom(t *testing.T) {
 	for _, c := range []struct{ capacity, tunnels, hungServices, wantActive int64 }{
@@ -29,6 +33,41 @@ func TestHungServicesLeaveRoom(t *testing.T) {
 		if !p.MayOpen(&healthy) || !p.MayWait(&healthy) {
 			t.Errorf("%+v: the healthy service is refused", c)
 		}
+	}
+}
+
+func TestBusyServiceIsNotTakenForHung(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		responses int
+		silence   time.Duration
+		low, high int64
+	}{
+		{"busy", 20_000, 0, 5626, 5626},
+		{"busy a second ago", 20_000, time.Second, 5626, 5626},
+		{"hung for two seconds", 20_000, 2 * time.Second, 4501, 4501},
+		{"mostly hung", 20, 0, 4501, 4581},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var p Pool
+			p.SetCapacity(6000)
+			var u, other Usage
+			for range c.responses {
+				u.Responses.Add()
+			}
+			time.Sleep(c.silence)
+			for p.MayOpen(&u) && p.MayWait(&u) {
+				u.Open.Add(1)
+				u.Waiting.Add(1)
+				p.Active.Add(1)
+			}
+			if got := p.Active.Load(); got < c.low || got > c.high {
+				t.Errorf("%s: %d requests are in flight, want %d to %d", c.name, got, c.low, c.high)
+			}
+			if !p.MayOpen(&other) || !p.MayWait(&other) {
+				t.Errorf("%s: another service is refused", c.name)
+			}
+		})
 	}
 }
 

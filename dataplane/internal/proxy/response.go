@@ -61,6 +61,7 @@ func (resp *clientResponse) send(x *pdk.Exchange, r Responder) {
 		}
 	}
 	rc.slot.End()
+	rc.share.countResponse(x)
 	rc.share.endWait()
 	err := r.Send(x, filter)
 	if err != nil {

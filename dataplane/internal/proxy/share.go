@@ -59,6 +59,13 @@ func (rc *requestContext) makeRoomOrShed(x *pdk.Exchange) bool {
 	return evicted
 }
 
+// countResponse counts a response of the upstream. A timeout is no sign that the upstream works.
+func (s *serviceShare) countResponse(x *pdk.Exchange) {
+	if s.waiting && x.Source == pdk.SourceUpstream {
+		s.usage.Responses.Add()
+	}
+}
+
 func (s *serviceShare) endWait() {
 	if s.waiting {
 		s.usage.Waiting.Add(-1)
