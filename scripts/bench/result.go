@@ -127,16 +127,18 @@ func (r *result) printMarkdown(out io.Writer) {
 	}
 	_, _ = fmt.Fprintf(out, "\n%s, %s cores, %s. Medians of %d rounds of %d s; p99 %s.\n\n",
 		r.Machine["cpu"], r.Machine["cores"], r.Machine["go"], r.Rounds, r.Seconds, rate)
-	_, _ = fmt.Fprint(out, "| id | case | CPU per request | ratio | user mode | ratio | compared with | p99 |\n|---|---|---:|---:|---:|---:|---|---:|\n")
+	_, _ = fmt.Fprint(out, "| id | case | CPU per request | ratio | user mode | ratio | throughput | compared with | p99 |\n|---|---|---:|---:|---:|---:|---:|---|---:|\n")
 	for _, c := range r.Comparisons {
-		p99, total, user := "-", "", ""
+		p99 := "-"
+		var total, user, throughput string
 		if c.FixedP99 > 0 {
 			p99 = fmt.Sprintf("%.2f ms", c.FixedP99/1000)
 		}
 		if c.ID != c.Base {
 			total, user = c.CPURatio.String(), c.UserRatio.String()
+			throughput = fmt.Sprintf("%.2f", c.RateRatio)
 		}
-		_, _ = fmt.Fprintf(out, "| `%s` | %s | %.1f µs | %s | %.1f µs | %s | `%s` | %s |\n", c.ID, c.Name, c.CPU, total, c.User, user, c.Base, p99)
+		_, _ = fmt.Fprintf(out, "| `%s` | %s | %.1f µs | %s | %.1f µs | %s | %s | `%s` | %s |\n", c.ID, c.Name, c.CPU, total, c.User, user, throughput, c.Base, p99)
 	}
 }
 
