@@ -131,12 +131,12 @@ func TestSelectedRowsAndMarkdown(t *testing.T) {
 	}
 	var r result
 	for i, c := range cases {
-		r.add(c, measurement{CPU: float64(10 * (i + 1)), User: float64(1 + i*i), FixedP99: 250})
+		r.add(c, measurement{CPU: float64(10 * (i + 1)), User: float64(1 + i*i), PerSecond: float64(60 - 10*i), FixedP99: 250})
 	}
 	r.summarize()
 	var out strings.Builder
 	r.printMarkdown(&out)
-	if want := "| `h2` | Sluice: HTTP/2 clients | 30.0 µs | 1.50 (1.50-1.50) | 5.0 µs | 2.50 (2.50-2.50) | `nginx-h2` | 0.25 ms |\n"; !strings.HasSuffix(out.String(), want) {
+	if want := "| `h2` | Sluice: HTTP/2 clients | 30.0 µs | 1.50 (1.50-1.50) | 5.0 µs | 2.50 (2.50-2.50) | 0.80 | `nginx-h2` | 0.25 ms |\n"; !strings.HasSuffix(out.String(), want) {
 		t.Errorf("table:\n%s", out.String())
 	}
 }
