@@ -17,8 +17,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
-// refuseFirstStream is an HTTP/2 server that refuses the first stream after its body has begun, and
-// responds to the others with their body length.
+// refuseFirstStream is an HTTP/2 server that refuses the first stream after 32 KiB of its body, which is more
+// than a client can copy without a reservation, or at its end. It responds to the others with their body length.
 func refuseFirstStream(c net.Conn, _ int) {
 	preface := make([]byte, len(http2.ClientPreface))
 	if _, err := io.ReadFull(c, preface); err != nil {
@@ -43,7 +43,7 @@ func refuseFirstStream(c net.Conn, _ int) {
 			sizes[frame.StreamID] = 0
 		case *http2.DataFrame:
 			sizes[frame.StreamID] += len(frame.Data())
-			if streams == 1 {
+			if streams == 1 && (sizes[frame.StreamID] >= 32<<10 || frame.StreamEnded()) {
 				_ = f.WriteRSTStream(frame.StreamID, http2.ErrCodeRefusedStream)
 				streams++
 				continue
