@@ -95,13 +95,13 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 	if err := r.cascadeSelection(); err != nil {
 		return err
 	}
-	d.Entities.Done()
 	if r.keepsStored() {
 		kinds = slices.DeleteFunc(kinds, func(kind string) bool { return !r.added[kind] && len(r.selected[c.byName[kind]]) == 0 })
 	}
 	if r.sync != nil {
 		return r.mergeSync(kinds, changed)
 	}
+	d.Entities.Done()
 	return tx.Merge(kinds, r.keepUndeclared, changed)
 }
 
@@ -153,7 +153,7 @@ func (r *replacer) add(k *kind, index int, id string, o schema.Object, body []by
 			return err
 		}
 		if err := r.tx.Add(k.name, id, body, indexes); err != nil {
-			return err
+			return &store.EntityError{Kind: k.name, ID: id, Err: err}
 		}
 	}
 	return k.hooks.afterDeclared(r, k, index, id, o)
@@ -176,7 +176,7 @@ func (r *replacer) keepUndeclared(kind, id string, body []byte) (bool, error) {
 		return true, err
 	}
 	if by, needed := r.neededBy[Ref{kind, id}]; needed {
-		return false, stillReferencedError(k, id, by.Kind, by.ID)
+		return false, &store.EntityError{Kind: by.Kind, ID: by.ID, Err: stillReferencedError(k, id, by.Kind, by.ID)}
 	}
 	return false, r.c.checkOtherWorkspaceRefs(r.tx, k, id)
 }

@@ -187,7 +187,7 @@ func (s *Service) parseAndDeclare(ctx context.Context, workspace string, documen
 	if v, ok := errors.AsType[*schema.Violation](err); ok {
 		return nil, newError(schema.Object{"_workspace": v.Fields["name"]})
 	}
-	return f, err
+	return f, f.locateRefusal(ctx, err)
 }
 
 // targetWorkspace returns the name of the workspace that a document targets.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -86,7 +87,7 @@ func (t *tracker) checkChanges(ctx context.Context) error {
 		}
 		if refused, ok := errors.AsType[*Error](err); ok {
 			refused.Action = c.action()
-			refused.Entity = in.describe(c)
+			return &store.EntityError{Kind: c.kind, ID: c.id, Field: refused.Field, Err: err}
 		}
 		if err != nil {
 			return err
@@ -146,15 +147,6 @@ func (t *tracker) newConfinement() (*confinement, error) {
 			in.vaults = append(in.vaults, v.Prefix)
 		}
 	})
-}
-
-// describe returns the value for Error.Entity.
-func (in *confinement) describe(c *change) string {
-	e, err := decode[entityIdentity](c.after)
-	if err != nil || e.Name == "" || e.Workspace != in.workspace {
-		return ""
-	}
-	return fmt.Sprintf("%s %q", c.kind, e.Name)
 }
 
 func (in *confinement) check(ctx context.Context, c *change) error {

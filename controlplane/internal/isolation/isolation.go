@@ -23,8 +23,6 @@ type Error struct {
 	// Field is the path of the offending field, "" for the whole entity.
 	Field  string
 	Reason string
-	// Entity is the kind and name of the written entity, if it has a name and is the caller's.
-	Entity string
 }
 
 func (e *Error) Error() string {

@@ -127,7 +127,7 @@ func (t *guardedLoad) Add(kind, id string, body []byte, indexes []store.Index) e
 func (t *guardedLoad) Merge(kinds []string, keep func(string, string, []byte) (bool, error), changed func(string, string, []byte, []byte) error) error {
 	return t.bulk.Merge(kinds, keep, func(kind, id string, before, after []byte) error {
 		if err := t.check(kind, strings.Clone(id), before, after); err != nil {
-			return err
+			return &store.EntityError{Kind: kind, ID: strings.Clone(id), Err: err}
 		}
 		return changed(kind, id, before, after)
 	})

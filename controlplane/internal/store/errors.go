@@ -49,3 +49,15 @@ func (e *ConflictError) Error() string { return "index " + e.Index + " has " + e
 
 // Is makes errors.Is(err, ErrConflict) true.
 func (e *ConflictError) Is(target error) bool { return target == ErrConflict }
+
+// EntityError says which entity of a transaction caused Err, without changing the message.
+type EntityError struct {
+	Kind, ID string
+	// Field is the path of the offending field, or "".
+	Field string
+	Err   error
+}
+
+func (e *EntityError) Error() string { return e.Err.Error() }
+
+func (e *EntityError) Unwrap() error { return e.Err }

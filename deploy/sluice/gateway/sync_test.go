@@ -96,7 +96,25 @@ func TestTenantSyncsBesideAnOperatorsEntities(t *testing.T) {
 	g.wantCommand(editor, "diff "+g.configFile(ordersFile+"vaults: [{name: env, prefix: given}]"), 0, "No changes.")
 	g.wantCommand(editor, "diff "+g.configFile(ordersFile+"vaults: [{name: env, prefix: given, description: x}]"), 1, "permissions to update")
 	g.wantCommand(editor, "diff "+g.configFile(ordersFile+"plugins: [{name: http-log, config: {http_endpoint: '{vault://given/url}'}}]"), 0, "1 to create")
-	g.wantCommand(editor, "diff "+g.configFile(ordersFile+"routes: [{name: mine, paths: [/taken]}]"), 1, `; see routes "mine"`)
+	g.wantCommand(editor, "diff "+g.configFile(ordersFile+"routes: [{name: mine, paths: [/taken]}]"), 1, `kong.yaml:14: routes[1] "mine": API route collides`)
+}
+
+func TestRefusedEntitiesHaveFileAndLine(t *testing.T) {
+	g := startGateway(t, plugins.Bundled())
+	g.create(`/workspaces {"name":"team"}`)
+	editor := schema.GetString(g.mustWrite(http.MethodPost, "/admin-tokens", `{"name":"ci","role":"editor","workspace":"team"}`), "token")
+	first := g.configFile(ordersFile)
+	for text, want := range map[string]string{
+		"plugins:\n- name: cors\n- name: syslog": `:3: plugins[2] "syslog": `,
+		"\nvaults:\n- prefix: mine\n  name: env": `:4: vaults[1] "env": name: `,
+		"services:\n- host: h\n  plugins:\n  - name: http-log\n    config:\n      http_endpoint: '{vault://env/url}'": `:6: services[1].plugins[1] "http-log": config.http_endpoint: `,
+		"consumers:\n- username: a\n- {username: b, tags: [managed-by-sluice-controller, 'k8s-kind:KongConsumer']}":   `:3: consumers[2] "b": the tag`,
+	} {
+		second := g.configFile(text)
+		g.wantCommand(editor, "diff "+first+" "+second, 1, second+want)
+		g.wantCommand(editor, "apply --yes "+first+" "+second, 1, second+want)
+	}
+	g.wantCommand(editor, "diff "+first, 0, "3 to create")
 }
 
 func TestUnchangedApplyFailsOnlyForItsScope(t *testing.T) {

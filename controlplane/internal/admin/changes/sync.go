@@ -70,7 +70,7 @@ func (a *API) syncConfig(c *rest.Call) (rest.Response, error) {
 	c.SetWaitScope(s)
 	out, err := a.loadConfig(c)
 	if err != nil {
-		return out, syncError(err)
+		return out, syncError(c, err)
 	}
 	if !c.Flags[rest.FlagDryRun] {
 		out.Status = http.StatusOK
@@ -85,12 +85,16 @@ func (a *API) syncConfig(c *rest.Call) (rest.Response, error) {
 	})
 }
 
-func syncError(err error) error {
+func syncError(c *rest.Call, err error) error {
 	if errors.Is(err, catalog.ErrScopeChanged) {
 		return rest.NewError(http.StatusPreconditionFailed, catalog.ErrScopeChanged.Error())
 	}
-	if refused, ok := errors.AsType[*isolation.Error](err); ok && refused.Entity != "" {
-		refused.Reason += "; see " + refused.Entity
+	if refused, ok := errors.AsType[*declarative.RefusalError](err); ok {
+		out := c.ErrorResponse(c.MapIsolationError(err))
+		if body, ok := out.Body.(schema.Object); ok && out.Status < http.StatusInternalServerError {
+			body["errors"] = []string{refused.Line(schema.GetString(body, "message"))}
+		}
+		return rest.ResponseError{Response: out}
 	}
 	if invalid, ok := errors.AsType[*declarative.Error](err); ok {
 		body := invalid.Body().(schema.Object)

@@ -1,0 +1,38 @@
+package declarative
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// RefusalError means that a sync may not store a valid entity of its document, for example for lack of permission.
+type RefusalError struct {
+	*store.EntityError
+	label string
+}
+
+// Line returns a message about the entity in the form of Error.Lines.
+func (e *RefusalError) Line(message string) string {
+	if e.Field == "" || strings.HasPrefix(message, e.Field+": ") {
+		return e.label + message
+	}
+	return e.label + e.Field + ": " + message
+}
+
+// locateRefusal returns a *RefusalError if an entity of a sync's document caused err, or else err.
+func (f *flattener) locateRefusal(ctx context.Context, err error) error {
+	refused, ok := errors.AsType[*store.EntityError](err)
+	if !ok {
+		return err
+	}
+	origin, ok := catalog.OriginOf(ctx, catalog.Ref{Kind: refused.Kind, ID: refused.ID})
+	if !ok {
+		return err
+	}
+	found := f.entitiesAt(origin.Kind, map[int]bool{origin.Index: true})
+	return &RefusalError{refused, f.describeFailure(catalog.Failure{Kind: origin.Kind, Index: origin.Index}, found).label()}
+}
