@@ -170,7 +170,9 @@ func (o *overloadCluster) addBlockingRoute(t *testing.T) (await func(count int),
 	}))
 	release = sync.OnceFunc(func() { close(released) })
 	t.Cleanup(func() { release(); upstream.Close() })
-	o.addService("held", upstream.URL, "/held")
+	// addService would probe the route, and a recent response can raise the service's share.
+	o.must("POST", "/services", form("name", "held", "url", upstream.URL), 201)
+	o.must("POST", "/services/held/routes", form("name", "held", "paths[]", "/held"), 201, untilApplied)
 	return func(count int) {
 		t.Helper()
 		eventually(t, waitTimeout, func() error {
@@ -208,11 +210,13 @@ func TestBusyClientsAtTheDescriptorLimit(t *testing.T) {
 	hung := sendingClient("GET /held/wait HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
 	admitted, _ := openIdleClients(t, "tcp", plain, share, share, hung)
 	await(share)
+	// The last request is sent alone: simultaneous ones count against each other, and may all be refused.
+	_, closeLast := openIdleClients(t, "tcp", o.h2c, 1, 1, streamOpeningClient(1))
+	await(share + 1)
 	o.must("PATCH", "/services/held", form("retries", "1"), 200) // an edit does not renew the share
 	o.checkStillWorking(t)
 
 	_, closeAll := openIdleClients(t, "tcp", o.h2c, 1, 1, streamOpeningClient(128))
-	await(share + 1)
 	for range lowDescriptorLimit {
 		if r := o.node.must("GET", "/held/wait", nil, 503); r.header.Get("Retry-After") != "1" {
 			t.Fatalf("past the share, got the headers %v", r.header)
@@ -226,6 +230,7 @@ func TestBusyClientsAtTheDescriptorLimit(t *testing.T) {
 			t.Fatalf("an admitted request got %q, %v", text, err)
 		}
 	}
+	closeLast()
 	closeAll()
 	o.awaitNoConnections(t, "client")
 	o.checkStillWorking(t)
