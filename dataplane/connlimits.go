@@ -15,6 +15,8 @@ const (
 	// and per connection with a large unfinished header. They are more than what a connection uses,
 	// because the configuration and the memory budget need most of the limit.
 	memoryPerClient, memoryPerQUIC, memoryPerLargeHeader = 80 << 10, 1 << 20, 4 << 20
+	// estimatedLargeHeaderBytes is an unfinished header block and the buffers that it has outgrown.
+	estimatedLargeHeaderBytes = 256 << 10
 	// minReserve is the minimum number of descriptors reserved for uses other than proxied traffic.
 	minReserve = 64
 	// statusMaxHeader bounds the request headers on the status listener, in bytes.
@@ -83,7 +85,10 @@ func (d *DataPlane) openConnLimiters() error {
 
 // TakePeak implements memory.Usage. It estimates the peak memory use of connections.
 func (c *connLimiters) TakePeak() int64 {
-	return int64(c.client.TakePeak())*(estimatedClientBytes/2) + int64(c.quic.TakePeak())*(memoryPerQUIC/4)
+	clients := int64(c.client.TakePeak()) * (estimatedClientBytes / 2)
+	quic := int64(c.quic.TakePeak()) * (memoryPerQUIC / 4)
+	headers := int64(c.largeHeader.TakePeak()) * estimatedLargeHeaderBytes
+	return clients + quic + headers
 }
 
 func (c *connLimiters) appendMetrics(b []byte) []byte {

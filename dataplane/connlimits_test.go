@@ -1,6 +1,10 @@
 package dataplane
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/connlimit"
+)
 
 func TestDeriveConnLimits(t *testing.T) {
 	for _, c := range []struct {
@@ -19,5 +23,16 @@ func TestDeriveConnLimits(t *testing.T) {
 		if got := deriveConnLimits(c.descriptors, c.memory, c.configured); got != c.want {
 			t.Errorf("%d descriptors, %d MiB, %d configured: got %+v, want %+v", c.descriptors, c.memory>>20, c.configured, got, c.want)
 		}
+	}
+}
+
+func TestPeakMemoryIncludesLargeHeaders(t *testing.T) {
+	o := connlimit.Options{Connections: 128}
+	c := connLimiters{client: connlimit.New(o), quic: connlimit.New(o), largeHeader: connlimit.New(o)}
+	for range o.Connections {
+		c.largeHeader.Acquire()
+	}
+	if got := c.TakePeak(); got != 32<<20 {
+		t.Errorf("TakePeak() = %d, want 32 MiB", got)
 	}
 }
