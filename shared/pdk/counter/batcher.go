@@ -54,6 +54,7 @@ type batchKey struct {
 	key     string
 	second  int64
 	penalty bool
+	extra   float64
 }
 
 func newBatcher(client *redis.Client, log hclog.Logger) *batcher {
@@ -141,7 +142,7 @@ func coalesceTakes(batch []*redisOperation, tails map[batchKey]*redisOperation) 
 	heads := batch[:0]
 	for _, op := range batch {
 		if u := op.usage; op.take {
-			g := batchKey{op.store, u.Windows[0].Limit, u.key, u.at.Unix(), u.Penalty}
+			g := batchKey{op.store, u.Windows[0].Limit, u.key, u.at.Unix(), u.Penalty, u.extra}
 			tail := tails[g]
 			if tails[g] = op; tail != nil {
 				tail.next = op

@@ -50,7 +50,7 @@ func (s *bufferedStore) Read(u *Usage) error { s.takeOrRead(u, false); return ni
 func (s *bufferedStore) takeOrRead(u *Usage, take bool) {
 	e := s.table.attachEntry(u)
 	e.mu.Lock()
-	if exhausted := u.loadCounts(); s.isStaleLocked(u) || take && !exhausted && s.exceedsDriftLocked(u, 1) {
+	if exhausted := u.loadCounts(); s.isStaleLocked(u) || take && !exhausted && s.exceedsDriftLocked(u, u.cost()) {
 		onResult := s.beginSendLocked(e, u)
 		e.mu.Unlock()
 		if s.remote.submitAndWait(u, take, onResult) == nil {
@@ -62,7 +62,7 @@ func (s *bufferedStore) takeOrRead(u *Usage, take bool) {
 	if take {
 		u.takeLocal()
 		for i := 0; i < len(u.Windows) && (!u.Denied || u.Penalty); i++ {
-			u.Windows[i].pendingLocked().unsent++
+			u.Windows[i].pendingLocked().unsent += u.cost()
 		}
 	}
 	s.scheduleSync(e)

@@ -53,6 +53,7 @@ func (s *clusterStore) readPrevious(u *Usage, w *Window) {
 
 func (s *clusterStore) Take(u *Usage) error {
 	denied := -1
+	cost := uint64(u.cost())
 	for i := len(u.Windows) - 1; i >= 0; i-- {
 		w := &u.Windows[i]
 		s.readPrevious(u, w)
@@ -60,8 +61,8 @@ func (s *clusterStore) Take(u *Usage) error {
 		quota := uint64(0)
 		if denied < 0 {
 			if quota = w.leaseUnits(w.threshold - w.previous*w.weight); quota > 0 {
-				if before, ok := c.Take(window, quota); ok {
-					w.current = float64(before + 1)
+				if before, ok := c.TakeN(window, quota, cost); ok {
+					w.current = float64(before + cost)
 					continue
 				}
 			}
@@ -70,13 +71,13 @@ func (s *clusterStore) Take(u *Usage) error {
 		if u.Penalty {
 			c.Penalize(window, w.leaseUnits(w.Max))
 		}
-		w.current = float64(max(quota, c.Known(window)))
+		w.current = max(float64(quota)-u.extra, float64(c.Known(window)))
 	}
 	if u.Denied = denied >= 0; u.Denied && !u.Penalty {
 		for i := denied + 1; i < len(u.Windows); i++ {
 			c, window := s.leaseCounter(u, &u.Windows[i], 0)
-			c.Undo(window)
-			u.Windows[i].current--
+			c.UndoN(window, cost)
+			u.Windows[i].current -= u.cost()
 		}
 	}
 	return nil

@@ -37,14 +37,14 @@ func (u *Usage) takeLocal() {
 	counted := 0
 	for ok := !u.loadCounts(); ok && counted < len(u.Windows); {
 		w := &u.Windows[counted]
-		if w.current, ok = w.counter().addIfBelow(1, w.threshold-w.previous*w.weight); ok {
+		if w.current, ok = w.counter().addIfBelow(u.cost(), w.threshold-w.extra-w.previous*w.weight); ok {
 			counted++
 		}
 	}
 	if u.Denied = counted < len(u.Windows); !u.Denied {
 		return
 	}
-	adjust, delta := u.Windows[:counted], -1.0 // roll back: a concurrent request exhausted a later window
+	adjust, delta := u.Windows[:counted], -u.cost() // roll back: a concurrent request exhausted a later window
 	if u.Penalty {
 		adjust, delta = u.Windows[counted:], 1
 	}

@@ -16,14 +16,14 @@ import (
 // one after another.
 //
 //	KEYS:   per window, its key, then the previous window's key if it is sliding
-//	ARGV:   requests, penalty, then per window: threshold, weight, TTL, amount to add unconditionally
+//	ARGV:   requests, penalty, cost of each minus 1, then per window: threshold, weight, TTL, amount to add unconditionally
 //	result: admitted requests, then per window: its count before the requests, the previous window's count
 //
 // For whole numbers it uses only GET, INCRBY and EXPIRE, so it works with a Redis ACL written for Kong.
 var countScript = redis.NewScript(`
-local requests = tonumber(ARGV[1])
+local requests, extra = tonumber(ARGV[1]), tonumber(ARGV[3])
 local admitted, result, windows, k = requests, {''}, {}, 1
-for a = 3, #ARGV, 4 do
+for a = 4, #ARGV, 4 do
   local w = {key = KEYS[k], ttl = ARGV[a + 2], amount = tonumber(ARGV[a + 3])}
   w.stored = redis.call('GET', w.key)
   local count, previous, weight = (w.stored or 0) + w.amount, '0', tonumber(ARGV[a + 1])
@@ -32,14 +32,14 @@ for a = 3, #ARGV, 4 do
     previous = redis.call('GET', KEYS[k]) or '0'
   end
   k = k + 1
-  admitted = math.min(admitted, math.ceil(ARGV[a] - count - previous * weight))
+  admitted = math.min(admitted, math.ceil((ARGV[a] - extra - count - previous * weight) / (1 + extra)))
   windows[#windows + 1] = w
   result[#result + 1] = string.format('%.17g', count)
   result[#result + 1] = previous
 end
 admitted = math.max(0, admitted)
 for _, w in ipairs(windows) do
-  local n = w.amount + (ARGV[2] == '1' and requests or admitted)
+  local n = w.amount + (ARGV[2] == '1' and requests or admitted) * (1 + extra)
   if n ~= 0 then
     local whole = n % 1 == 0 and not string.find(w.stored or '', '.', 1, true)
     redis.call(whole and 'INCRBY' or 'INCRBYFLOAT', w.key, n)
@@ -120,7 +120,7 @@ func (s *redisStore) key(u *Usage, w *Window, start int64) string {
 // scriptCall returns the script call for an operation and those chained to it.
 func (op *redisOperation) scriptCall() *redis.Call {
 	u := op.usage
-	args := slices.Grow(op.request.Args[:0], 2+6*len(u.Windows))
+	args := slices.Grow(op.request.Args[:0], 3+6*len(u.Windows))
 	for i := range u.Windows {
 		w := &u.Windows[i]
 		args = append(args, op.store.key(u, w, w.start))
@@ -132,7 +132,7 @@ func (op *redisOperation) scriptCall() *redis.Call {
 	for o := op; o != nil && o.take; o = o.next {
 		requests++
 	}
-	args = append(args, requests, u.Penalty)
+	args = append(args, requests, u.Penalty, &u.extra)
 	for i := range u.Windows {
 		w, amount := &u.Windows[i], 0.0
 		for o := op; o != nil; o = o.next {
@@ -156,7 +156,7 @@ func (op *redisOperation) finish(result []float64, err error) {
 				counted++
 			}
 			for i := range u.Windows {
-				u.Windows[i].current, u.Windows[i].previous = result[1+2*i]+counted, result[2+2*i]
+				u.Windows[i].current, u.Windows[i].previous = result[1+2*i]+counted*u.cost(), result[2+2*i]
 			}
 		}
 		if o.onResult != nil {

@@ -22,6 +22,8 @@ type Usage struct {
 
 	key string
 	at  time.Time
+	// extra is the request's cost minus 1.
+	extra float64
 }
 
 // Window is the current window of a limit.
@@ -34,6 +36,7 @@ type Window struct {
 	parity            int
 	weight            float64     // weight of the previous window
 	current, previous float64     // counts, including this request once it is counted
+	extra             float64     // as in Usage
 	pair              *windowPair // set by table.bind
 }
 
@@ -55,6 +58,16 @@ func NewUsage(key string, limits []Limit, at time.Time) *Usage {
 	return u
 }
 
+// SetCost makes Take count the request as n requests, all or none. n must be positive, and Penalty unset.
+func (u *Usage) SetCost(n uint64) {
+	u.extra = float64(n - 1)
+	for i := range u.Windows {
+		u.Windows[i].extra = u.extra
+	}
+}
+
+func (u *Usage) cost() float64 { return 1 + u.extra }
+
 // Pop removes the Usage from a slot of the exchange and returns it, or nil.
 func Pop(x *pdk.Exchange, slot int) *Usage {
 	u, _ := (*x.Slot(slot)).(*Usage)
@@ -69,7 +82,7 @@ func (u *Usage) Release() { usagePool.Put(u) }
 func (w *Window) Used() float64 { return w.current + w.previous*w.weight }
 
 // Exhausted reports whether the next request would be denied.
-func (w *Window) Exhausted() bool { return w.Used() >= w.threshold }
+func (w *Window) Exhausted() bool { return w.Used()+w.extra >= w.threshold }
 
 // Reason describes the limit that denied the request, such as "minute limit of 10 reached".
 func (u *Usage) Reason(x *pdk.Exchange) string {
@@ -100,14 +113,15 @@ func (u *Usage) Note(x *pdk.Exchange) {
 // Reset returns the seconds until a window ends or, if it is an exhausted sliding window, until
 // it admits a request again.
 func (u *Usage) Reset(w *Window) int64 {
-	if !w.sliding || !w.Exhausted() {
+	threshold := w.threshold - w.extra
+	if !w.sliding || !w.Exhausted() || threshold <= 0 {
 		return max(1, w.start+w.size-u.at.Unix())
 	}
 	var windows float64
-	if w.current < w.threshold {
-		windows = w.weight - (w.threshold-w.current)/w.previous
+	if w.current < threshold {
+		windows = w.weight - (threshold-w.current)/w.previous
 	} else {
-		windows = w.weight + 1 - w.threshold/w.current
+		windows = w.weight + 1 - threshold/w.current
 	}
 	return int64(windows*float64(w.size)) + 1
 }

@@ -35,9 +35,10 @@ type Counter struct {
 	reported, acknowledged uint64
 	// prefetch is the amount that may be held in advance.
 	prefetch uint64
-	// waiting is the number of requests blocked on a lease call. Closing responded wakes them.
-	waiting   uint64
-	responded chan struct{}
+	// waiters is the number of requests blocked on a lease call, and waiting the amount that they need.
+	// Closing responded wakes them.
+	waiters, waiting uint64
+	responded        chan struct{}
 	// queued is set while the counter waits to be included in a lease call.
 	// inFlight is set during that call.
 	queued, inFlight bool
@@ -53,29 +54,34 @@ type Counter struct {
 // usage. If the node holds no quota, Take waits for the control plane, whose calls time out after a
 // second.
 func (c *Counter) Take(w Window, limit uint64) (before uint64, ok bool) {
+	return c.TakeN(w, limit, 1)
+}
+
+// TakeN is like Take for n units, of which it consumes all or none.
+func (c *Counter) TakeN(w Window, limit, n uint64) (before uint64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.advanceWindowLocked(w, limit)
 	limit = c.limit // concurrent requests may change c.limit while this one waits
-	for began := time.Now(); c.used < limit; {
+	for began := time.Now(); c.used+n <= limit; {
 		now := time.Now()
 		before = c.usageLocked()
 		taken := c.others + c.used
-		if c.held > 0 {
+		if c.held >= n {
 			c.takes++
-			c.held--
-			c.used++
+			c.held -= n
+			c.used += n
 			c.lastTake = now
-			if c.used > 1 && c.held < c.prefetch/2 && !now.Before(c.exhaustedUntil) {
+			if c.used > n && c.held < c.prefetch/2 && !now.Before(c.exhaustedUntil) {
 				c.queueLocked()
 			}
-			return min(before, limit-1), true
+			return min(before, limit-n), true
 		}
 		if nodes := c.table.nodeCountIfOffline(now); nodes > 0 {
-			if taken >= limit || c.used >= max(1, limit/uint64(nodes)) {
+			if taken+n > limit || c.used+n > max(n, limit/uint64(nodes)) {
 				break
 			}
-			c.used++
+			c.used += n
 			c.lastTake = now
 			return before, true
 		}
@@ -84,21 +90,26 @@ func (c *Counter) Take(w Window, limit uint64) (before uint64, ok bool) {
 			break
 		}
 		c.limit = limit
-		c.waiting++
+		c.waiting += n
+		c.waiters++
 		c.waitLocked()
-		c.waiting--
+		c.waiting -= n
+		c.waiters--
 	}
 	c.denied = true
 	return limit, false
 }
 
 // Undo reverts a successful Take in the window.
-func (c *Counter) Undo(w Window) {
+func (c *Counter) Undo(w Window) { c.UndoN(w, 1) }
+
+// UndoN reverts a successful TakeN in the window.
+func (c *Counter) UndoN(w Window, n uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.window == w && c.used > 0 {
-		c.used--
-		c.held++
+	if c.window == w && c.used >= n {
+		c.used -= n
+		c.held += n
 	}
 }
 
@@ -207,7 +218,7 @@ func (c *Counter) nextRequest(now time.Time) pdk.LeaseRequest {
 		Counter: c.name, Group: c.table.groupOf(c.name), Start: c.window.Start, End: c.window.End, Limit: c.limit,
 		Used: c.used, Held: c.held, Waiting: c.waiting - min(c.waiting, c.held),
 	}
-	if (active && c.takes >= prefetchAfter) || c.waiting > 1 {
+	if (active && c.takes >= prefetchAfter) || c.waiters > 1 {
 		demand := c.used - min(c.used, c.reported) + c.waiting
 		target := max(prefetchFactor*demand, c.prefetch/2)
 		r.Ahead = target - min(target, c.held) // the control plane caps this
