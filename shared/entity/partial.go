@@ -56,6 +56,8 @@ var partialSlots = map[string]PartialSlot{
 	"ai-proxy-advanced":         {PartialModel, "config.targets[]"},
 	"ai-request-transformer":    {PartialModel, "config.llm"},
 	"ai-response-transformer":   {PartialModel, "config.llm"},
+
+	"graphql-rate-limiting-advanced": {PartialRedisEE, "config.redis"},
 }
 
 // PartialSlotOf returns the slot of a plugin, and whether the plugin supports partials.

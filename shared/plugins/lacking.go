@@ -6,7 +6,7 @@ import "strings"
 var lacking = strings.Fields(`ace ai-aws-guardrails ai-azure-content-safety ai-custom-guardrail ai-gcp-model-armor
 	ai-lakera-guard ai-llm-as-judge ai-prompt-compressor ai-rag-injector ai-sanitizer
 	ai-semantic-cache ai-semantic-prompt-guard ai-semantic-response-guard app-dynamics confluent confluent-consume
-	datakit degraphql graphql-proxy-cache-advanced graphql-rate-limiting-advanced
+	datakit graphql-proxy-cache-advanced
 	header-cert-auth injection-protection jq jwe-decrypt kafka-consume kafka-log kafka-upstream
 	key-auth-enc konnect-application-auth metering-and-billing request-callout
 	saml solace-consume solace-log solace-upstream statsd-advanced

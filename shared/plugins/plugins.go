@@ -37,6 +37,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/htpasswdauth"
 	"github.com/sluice-gateway/sluice/shared/plugins/httplog"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/a2aproxy"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/degraphql"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/exittransformer"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/forwardproxy"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/introspection"
@@ -101,6 +102,7 @@ var All = []*pdk.Plugin{
 	withHints(correlationid.Plugin, correlationid.Hints),
 	withHints(cors.Plugin, cors.Hints),
 	withHints(datadog.Plugin, datadog.Hints),
+	withHints(degraphql.Plugin, degraphql.Hints),
 	withHints(exittransformer.Plugin, exittransformer.Hints),
 	withHints(filelog.Plugin, filelog.Hints),
 	withHints(forwardauth.Plugin, forwardauth.Hints),
@@ -133,6 +135,7 @@ var All = []*pdk.Plugin{
 	withHints(proxycache.Advanced, proxycache.AdvancedHints),
 	withHints(ratelimiting.Plugin, ratelimiting.Hints),
 	withHints(ratelimitingadvanced.Plugin, ratelimitingadvanced.Hints),
+	withHints(ratelimitingadvanced.GraphQL, ratelimitingadvanced.GraphQLHints),
 	withHints(ratelimitingadvanced.ServiceProtection, ratelimitingadvanced.ServiceProtectionHints),
 	withHints(redirect.Plugin, redirect.Hints),
 	withHints(requestsizelimiting.Plugin, requestsizelimiting.Hints),

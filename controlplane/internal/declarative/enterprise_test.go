@@ -38,6 +38,14 @@ func TestEnterpriseDocuments(t *testing.T) {
 			"_info: {consumer_group_policy_overrides: true}\nconsumer_groups: [{name: g, plugins: [{name: rate-limiting-advanced, config: {limit: [9], window_size: [60]}}]}]",
 			"consumer_group_plugins", "config", "limit:[9]",
 		},
+		{
+			"custom entity",
+			"services: [{name: s, host: a.test}]\ncustom_entities: [{type: degraphql_routes, id: " + one + ", fields: {service: {name: s}, uri: /a, query: '{a}'}}]",
+			"degraphql_routes", "id", one,
+		},
+		{"invalid custom entity", "custom_entities: [{type: degraphql_routes, fields: {query: '{'}}]", "", "", "expected valid GraphQL"},
+		{"custom entity without fields", "custom_entities: [{type: degraphql_routes, uri: /a}]", "", "", `uri="unknown field"`},
+		{"unknown custom entity", "custom_entities: [{type: other}]", "", "", "expected an entity type"},
 		{"scoped plugins", "consumer_groups: [{name: g, plugins: [" + limits + "]}]", "plugins", "name", "rate-limiting-advanced"},
 		{
 			"a membership that both ends list",

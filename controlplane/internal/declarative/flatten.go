@@ -40,7 +40,7 @@ type flattener struct {
 }
 
 // unsupportedLists are the lists in decK's files that Sluice accepts only when they are empty.
-var unsupportedLists = []string{"ai_models", "cloned_plugins", "custom_entities", "custom_plugins", "licenses", "rbac_roles", "service_packages"}
+var unsupportedLists = []string{"ai_models", "cloned_plugins", "custom_plugins", "licenses", "rbac_roles", "service_packages"}
 
 // errTooManyErrors stops flatten once the error list is full.
 var errTooManyErrors = errors.New(schema.MsgMoreErrors)
@@ -81,7 +81,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 			if items, ok := v.([]any); v != nil && (!ok || len(items) > 0) {
 				f.addError(docPath{name}, schema.MsgUnsupported)
 			}
-		case s.names[name] == nil:
+		case s.names[name] == nil && name != keyCustomEntities:
 			f.addError(docPath{schema.Shorten(name)}, "unknown field")
 		case v == nil, isList(v), isObject && len(empty) == 0:
 		default:
@@ -96,6 +96,9 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 		} else if err != nil {
 			return nil, err
 		}
+	}
+	if err := f.addCustomEntities(top[keyCustomEntities]); err != nil && !errors.Is(err, errTooManyErrors) {
+		return nil, err
 	}
 	f.rejectUnusedLinks()
 	return f, nil

@@ -17,7 +17,7 @@ var (
 	// harmless matches the fields whose names suggest access to the node's files or environment, but
 	// which give none.
 	harmless = regexp.MustCompile(strings.Join([]string{
-		`^(services|plugins\.partials)\.path$`, `(cookie|http|upstream|base)_path$`, // paths of URLs and fields
+		`^(services|plugins\.partials)\.path$`, `(cookie|http|upstream|base|type)_path$`, // paths of URLs and fields
 		`\.filters\.(rewrite|redirect)\.path$`, // paths of URLs
 	}, "|"))
 )

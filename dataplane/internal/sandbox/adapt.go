@@ -15,8 +15,12 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// neverRun are the plugins that only send data to a file, or to or through another server.
-var neverRun = []string{"acme", "datadog", "file-log", "forward-proxy", "http-log", "loggly", "opentelemetry", "statsd", "syslog", "tcp-log", "udp-log", "zipkin"}
+// neverRun are the plugins that only send data to a file, or to or through another server, or that need
+// a real service.
+var neverRun = []string{
+	"acme", "datadog", "file-log", "forward-proxy", "graphql-rate-limiting-advanced",
+	"http-log", "loggly", "opentelemetry", "statsd", "syslog", "tcp-log", "udp-log", "zipkin",
+}
 
 // localStores has the config value that keeps a plugin's state on the node, by plugin.
 var localStores = map[string]struct{ field, value string }{

@@ -33,3 +33,12 @@ var ServiceProtectionHints = schema.Hints{
 		layout.OnlyIf("sync_rate", "strategy", "redis", "cluster"),
 	},
 }
+
+// GraphQLHints lays out the form of [GraphQL].
+var GraphQLHints = schema.Hints{
+	Summary:    "Limits the cost of GraphQL queries per window and per request.",
+	Category:   layout.TrafficControl,
+	First:      layout.Paths("limit window_size window_type identifier strategy sync_rate redis"),
+	Groups:     []schema.FieldGroup{layout.Group("Query cost", "cost_strategy score_factor max_cost pass_all_downstream_headers")},
+	Conditions: []schema.FieldCondition{layout.OnlyIf("redis", "strategy", "redis")},
+}

@@ -1,6 +1,7 @@
 // Package ratelimitingadvanced implements the rate-limiting-advanced plugin: request limits in sliding
 // or fixed windows of any size, with shared namespaces, overrides for consumer groups, and throttling.
-// The service-protection plugin is a subset of it. Package counter does the counting.
+// The service-protection plugin is a subset of it, and graphql-rate-limiting-advanced counts query costs.
+// Package counter does the counting.
 package ratelimitingadvanced
 
 import (
@@ -55,6 +56,17 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 }
 
 func buildLimiter(env pdk.Env, c config, redisPrefix string) (pdk.Phases, error) {
+	p, err := newLimiter(env, c, redisPrefix)
+	if err != nil {
+		return pdk.Phases{}, err
+	}
+	if c.HideClientHeaders {
+		return pdk.Phases{Access: p.access}, nil
+	}
+	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
+}
+
+func newLimiter(env pdk.Env, c config, redisPrefix string) (*plugin, error) {
 	if pdk.IsLogOnly(env) {
 		c.Throttling.Enabled = false
 	}
@@ -63,23 +75,20 @@ func buildLimiter(env pdk.Env, c config, redisPrefix string) (pdk.Phases, error)
 		p.identifiers = []string{c.Identifier}
 	}
 	if err := c.Check(p.identifiers...); err != nil {
-		return pdk.Phases{}, err
+		return nil, err
 	}
 	if c.EnforceConsumerGroups && len(c.ConsumerGroups) == 0 {
-		return pdk.Phases{}, schema.Violate("config.consumer_groups", "required when enforce_consumer_groups is true")
+		return nil, schema.Violate("config.consumer_groups", "required when enforce_consumer_groups is true")
 	}
 	if err := p.compileToolLimits(); err != nil {
-		return pdk.Phases{}, err
+		return nil, err
 	}
 	p.store, p.identity = c.Open(env, redisPrefix)
 	p.identity.ConsumerKey = c.CounterKey
 	if c.Throttling.Enabled {
 		p.waiting, _ = env.Shared("throttled/"+env.PluginID(), func() any { return new(atomic.Int64) }).(*atomic.Int64)
 	}
-	if c.HideClientHeaders {
-		return pdk.Phases{Access: p.access}, nil
-	}
-	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
+	return p, nil
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
@@ -103,6 +112,11 @@ func (p *plugin) limit(x *pdk.Exchange, key string, t *limitSet) error {
 			return pdk.ErrClientGone
 		}
 	}
+	return p.enforce(x, u, t)
+}
+
+// enforce acts on the result of counting a request, and takes ownership of u.
+func (p *plugin) enforce(x *pdk.Exchange, u *counter.Usage, t *limitSet) error {
 	u.Note(x)
 	if p.HideClientHeaders {
 		defer u.Release()

@@ -1,0 +1,50 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/clock"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+)
+
+// PostToService lets a plugin's access phase post to the path of the request's service, with its balancer, TLS
+// settings and timeouts but without plugins. It returns the body of a 200 response, of at most limit bytes,
+// which is charged to the memory budget until the phase returns.
+func (rc *requestContext) PostToService(ctx context.Context, header *pdk.Header, body []byte, limit int64) ([]byte, error) {
+	from := rc.x
+	x := &pdk.Exchange{
+		ID: from.ID, Route: from.Route, Service: from.Service, Workspace: from.Workspace, Consumer: from.Consumer,
+		Request:  pdk.Request{Method: http.MethodPost, Proto: 11, Client: from.Request.Client},
+		Upstream: from.Upstream, Start: clock.Now(), AccessDone: clock.Now(),
+	}
+	defer x.Reset()
+	x.Upstream.Method = http.MethodPost
+	x.Upstream.Path = rc.route.Service.Base
+	x.Upstream.RawQuery = ""
+	x.Upstream.HasQuery = false
+	x.SetBody(body)
+	x.Request.Header.CopyFrom(header)
+	x.Request.Header.DelFunc(func(f *pdk.Field) bool { return rc.p.describesConnection(f.Name) })
+	x.Request.Header.Set(relay.HopsHeader, rc.Hops())
+
+	call := rc.p.newContext(rc.plan, x)
+	call.route = rc.route
+	call.deadlines = &deadlines{request: ctx}
+	call.upstream.forward = rc.upstream.forward
+	defer call.upstream.release()
+	call.upstream.run(x, nil)
+	switch {
+	case x.Source != pdk.SourceUpstream:
+		return nil, fmt.Errorf("call the service: %s", x.Ending.Reason)
+	case x.Response.Status != http.StatusOK:
+		return nil, fmt.Errorf("the service responded with %d", x.Response.Status)
+	case x.Response.Body == nil:
+		return append([]byte(nil), x.Response.Buffered...), nil
+	}
+	response, err := from.ReadAll(x.Response.Body, x.Response.ContentLength, limit)
+	from.ReleaseAfterPhase(int64(cap(response)))
+	return response, err
+}

@@ -1,0 +1,111 @@
+package ratelimitingadvanced
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/counter"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/graphql"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+const graphQLName = "graphql-rate-limiting-advanced"
+
+// maxQueryCost is the highest cost that counters can hold. A query that costs more is always denied.
+const maxQueryCost = 1 << 46
+
+// GraphQL is the graphql-rate-limiting-advanced plugin, which counts the cost of queries instead of requests.
+var GraphQL = &pdk.Plugin{
+	Name:        graphQLName,
+	Priority:    902,
+	Role:        pdk.RolePolicy,
+	OnlyRefuses: true,
+	Schema:      &schema.Schema{Name: graphQLName, Fields: []schema.Field{schema.ProtocolsHTTP(), graphQLConfigField()}},
+	Build:       pdk.Build(buildGraphQL),
+	Entities:    []*entity.Def{graphql.Decorations},
+}
+
+func graphQLConfigField() schema.Field {
+	shared := strings.Fields("limit window_size window_type namespace dictionary_name sync_rate hide_client_headers")
+	f := configField()
+	f.Fields = append(slices.DeleteFunc(f.Fields, func(field schema.Field) bool { return !slices.Contains(shared, field.Name) }),
+		schema.OneOf("ip", "credential", "consumer").Named("identifier").Defaults("consumer").
+			Described("Whose queries are counted together. The client's IP address is used when a request has no such identity."),
+		schema.OneOf(counter.Cluster, counter.Redis).Named("strategy").Defaults(counter.Cluster).Described("Where to count: through the control plane, or in Redis."),
+		schema.OneOf("default", "node_quantifier").Named("cost_strategy").Defaults("default").Described("Whether every field has a cost, or only decorated ones."),
+		schema.Field{Name: "score_factor", Type: schema.Number, Default: 1, Gt: new(0.0), Description: "Factor for each request's cost. The result is rounded up."},
+		schema.Field{Name: "max_cost", Type: schema.Number, Default: 0, Between: []float64{0, maxQueryCost}, Description: "Highest cost of one request, after score_factor. 0 means no limit."},
+		schema.Field{Name: "pass_all_downstream_headers", Type: schema.Boolean, Default: false, Description: "Introspect with all of the client's headers, and not only Authorization."},
+		schema.RedisEnterprise(),
+	)
+	return f.DefaultingNulls()
+}
+
+type graphQLConfig struct {
+	counter.Config
+	Windows
+	CostStrategy string  `json:"cost_strategy"`
+	ScoreFactor  float64 `json:"score_factor"`
+	MaxCost      float64 `json:"max_cost"`
+	AllHeaders   bool    `json:"pass_all_downstream_headers"`
+}
+
+type costLimiter struct {
+	*plugin
+	meter                graphql.Meter
+	scoreFactor, maxCost float64
+	costSlot             int
+}
+
+func buildGraphQL(env pdk.Env, c graphQLConfig) (pdk.Phases, error) {
+	c.ErrorCode = http.StatusTooManyRequests
+	c.ErrorMessage = "API rate limit exceeded"
+	p, err := newLimiter(env, config{Config: c.Config, Windows: c.Windows}, "graphql-ratelimit")
+	if err != nil {
+		return pdk.Phases{}, err
+	}
+	l := &costLimiter{plugin: p, scoreFactor: c.ScoreFactor, maxCost: cmp.Or(c.MaxCost, maxQueryCost), costSlot: env.Slot()}
+	l.meter.AllHeaders = c.AllHeaders
+	l.meter.Schemas, _ = env.Shared("schemas", func() any { return new(sync.Map) }).(*sync.Map)
+	if c.CostStrategy == "default" {
+		l.meter.PlainCost = 1
+	}
+	return pdk.Phases{Access: l.limitCost, HeaderFilter: l.showCost}, nil
+}
+
+func (l *costLimiter) limitCost(x *pdk.Exchange) error {
+	if x.Service == nil {
+		return x.WithReason("the route has no service to introspect").Exit(http.StatusBadGateway, graphql.ErrIntrospection.Error())
+	}
+	key := l.identity.Key(x, l.Identifier)
+	cost, err := l.meter.Cost(x, key)
+	if errors.Is(err, graphql.ErrIntrospection) {
+		return x.WithReason(err.Error()).Exit(http.StatusBadGateway, graphql.ErrIntrospection.Error())
+	}
+	if err != nil {
+		return graphql.Refuse(x, err)
+	}
+	cost = max(1, math.Ceil(cost*l.scoreFactor-1e-9)) // 700 * 0.01 is slightly above 7
+	*x.Slot(l.costSlot) = min(cost, maxQueryCost)
+	if cost > l.maxCost {
+		return x.WithReason("the query costs more than max_cost").Exit(http.StatusForbidden, "API max cost limit exceeded")
+	}
+	u := counter.NewUsage(key, l.defaultLimits.limits, x.Start)
+	u.SetCost(uint64(cost))
+	_ = l.store.Take(u) // on error, the store falls back to local counters
+	return l.enforce(x, u, l.defaultLimits)
+}
+
+func (l *costLimiter) showCost(x *pdk.Exchange) error {
+	if cost, ok := (*x.Slot(l.costSlot)).(float64); ok && !l.HideClientHeaders {
+		x.Response.Header.Set("X-Gql-Query-Cost", counter.Decimal(x, cost))
+	}
+	return l.headerFilter(x)
+}
