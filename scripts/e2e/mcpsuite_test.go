@@ -53,8 +53,49 @@ var restResponses = map[string]struct {
 	},
 }
 
+// restEvents holds the events that each streaming operation sends before its result.
+var restEvents = map[string]struct {
+	kind string
+	data []string
+}{
+	"test_tool_with_progress": {"progress", []string{`{"progress":0,"total":100}`, `{"progress":50,"total":100}`, `{"progress":100,"total":100}`}},
+	"test_tool_with_logging":  {"log", []string{`{"level":"info","data":"started"}`, `{"level":"info","data":"working"}`, `{"level":"info","data":"done"}`}},
+	"test_sampling":           {"sampling", []string{`{"messages":[{"role":"user","content":{"type":"text","text":"Hello"}}],"maxTokens":100}`}},
+	"test_elicitation":        {"elicitation", []string{`{"message":"Who?","requestedSchema":{"type":"object","properties":{"username":{"type":"string"}}}}`}},
+}
+
+// streamingOperations serves restEvents. The result of a question is its answer.
+func streamingOperations() http.HandlerFunc {
+	answers := make(chan []byte, 1) // the suite makes one call at a time
+	return func(w http.ResponseWriter, r *http.Request) {
+		if path.Base(r.URL.Path) == "answers" {
+			body, _ := io.ReadAll(r.Body)
+			answers <- body
+		}
+		events, ok := restEvents[path.Base(r.URL.Path)]
+		if !ok {
+			return
+		}
+		w.Header().Set("Content-Type", "text/event-stream")
+		for i, data := range events.data {
+			_, _ = fmt.Fprintf(w, "event: %s\nid: %d\ndata: %s\n\n", events.kind, i, data)
+			_ = http.NewResponseController(w).Flush()
+		}
+		result := []byte("done")
+		if events.kind == "sampling" || events.kind == "elicitation" {
+			select {
+			case result = <-answers:
+			case <-r.Context().Done():
+			}
+		}
+		_, _ = fmt.Fprintf(w, "event: result\ndata: %s\n\n", result)
+	}
+}
+
 func startRESTTools(t *testing.T) string {
+	streaming := streamingOperations()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		streaming(w, r)
 		if response, ok := restResponses[path.Base(r.URL.Path)]; ok {
 			w.Header().Set("Content-Type", response.contentType)
 			w.WriteHeader(response.status)
@@ -149,13 +190,18 @@ func TestOfficialMCPSuiteConversion(t *testing.T) {
 	for name := range restResponses {
 		tools = append(tools, restTool(name))
 	}
+	for name := range restEvents {
+		tool := restTool(name)
+		tool["events"] = true
+		tool["answer_path"] = "answers"
+		tool["parameters"] = []object{{"name": "p", "in": "query", "x-mcp-argument": "prompt"}, {"name": "m", "in": "query", "x-mcp-argument": "message"}}
+		tools = append(tools, tool)
+	}
 	c.addRoutePlugin("rest", "ai-mcp-proxy", object{"mode": "conversion-listener", "tools": tools})
 	required := regexp.MustCompile(`^(tools-|server-initialize|ping|http-header-validation|dns-rebinding)`)
-	// In these scenarios the tool sends messages to the client while it runs, which a REST operation cannot do.
-	interactive := []string{"tools-call-with-logging", "tools-call-with-progress", "tools-call-sampling", "tools-call-elicitation"}
 	for _, revision := range suiteRevisions {
 		for name, checks := range runMCPSuite(t, project, c.nodes[0].base+"/rest", revision) {
-			if required.MatchString(name) && !slices.Contains(interactive, name) && !checks.passed() {
+			if required.MatchString(name) && !checks.passed() {
 				t.Errorf("%s, %s: %v", revision, name, checks)
 			}
 		}

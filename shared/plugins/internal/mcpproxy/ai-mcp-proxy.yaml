@@ -4,7 +4,7 @@ failure: |
   A malformed, oversized or denied request gets a [JSON-RPC error](../mcp.md#errors) and reaches no server. A converted call that
   fails has a result with `isError`. A merged server that is down hides only its own tools.
 reach_reviewed: true
-harmless_fields: [tools.path]
+harmless_fields: [tools.path, tools.answer_path]
 form: {mode: passthrough-listener}
 cases:
   - config: {mode: conversion-listener, max_request_body_size: 0, tools: [{description: Echo}]}

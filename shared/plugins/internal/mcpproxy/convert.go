@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
 	"github.com/sluice-gateway/sluice/shared/pdk/validation"
@@ -21,26 +22,36 @@ import (
 const maxRequestHead = 64 << 10
 
 // callREST sends a tool call through the gateway's routes.
-func (r *request) callREST(ctx context.Context, to target, text json.RawMessage) *callResult {
-	arguments, err := r.readArguments(to.tool, text)
+func (s *servedRequest) callREST(ctx context.Context, text json.RawMessage) *callResult {
+	t := s.target.tool
+	arguments, err := s.readArguments(t, text)
 	if err != nil {
 		return failure("Invalid arguments: " + err.Error())
 	}
-	call, err := r.newRESTRequest(mcprpc.MarkConverted(ctx), to, arguments)
+	call, err := s.newRESTRequest(ctx, s.target, arguments)
 	if err != nil {
 		return failure("Cannot call the tool: " + err.Error())
 	}
-	response, err := relay.OwnRoutes().DoFor(r.x, call)
-	if err == nil {
-		response.Body, err = payload.DecodeFor(r.x, encodingOf(response.Header), response.Body, relay.MaxResponseSize)
+	response, err := relay.OwnRoutes().Stream(s.x, call) //nolint:bodyclose // the exchange closes it
+	if err != nil {
+		return callFailure(err)
 	}
+	contentType := response.Header.Get("Content-Type")
+	succeeded := response.StatusCode < http.StatusMultipleChoices
+	if t.Events && succeeded && mediaType(contentType) == eventStreamType {
+		return s.readEvents(ctx, response)
+	}
+	body, err := s.x.ReadAll(response.Body, response.ContentLength, relay.MaxResponseSize)
 	if err == nil {
-		err = r.x.ReserveTemporary(encodingCopies * payload.QuotedCost(response.Body))
+		body, err = payload.DecodeFor(s.x, encodingOf(response.Header), body, relay.MaxResponseSize)
+	}
+	if errors.Is(err, pdk.ErrBodyTooLarge) {
+		err = fmt.Errorf("the response is larger than %d bytes", relay.MaxResponseSize)
 	}
 	if err != nil {
-		return failure("The call failed: " + err.Error())
+		return callFailure(err)
 	}
-	return r.convertResponse(to.tool, response)
+	return s.convertResponse(response.StatusCode, contentType, body)
 }
 
 func (r *request) readArguments(t *tool, text json.RawMessage) (object, error) {
@@ -56,7 +67,7 @@ func (r *request) readArguments(t *tool, text json.RawMessage) (object, error) {
 	arguments := object{}
 	for _, p := range t.parameters {
 		if value := p.schema["default"]; value != nil {
-			arguments[p.argument()] = value
+			arguments[p.argument] = value
 		}
 	}
 	maps.DeleteFunc(given, func(_ string, value any) bool { return value == nil }) // models send null for "not set"
@@ -98,6 +109,9 @@ func (r *request) newRESTRequest(ctx context.Context, to target, arguments objec
 	}
 	q := restRequest{path: path, query: url.Values{}, header: r.headerFor(to.source)}
 	q.header.Set("Accept", "application/json, */*;q=0.8")
+	if t.Events {
+		q.header.Set("Accept", eventStreamType+", */*;q=0.8")
+	}
 	if err := t.fill(&q, arguments); err != nil {
 		return nil, err
 	}
@@ -109,7 +123,7 @@ func (r *request) newRESTRequest(ctx context.Context, to target, arguments objec
 	if method == "" && len(to.route.Methods) == 1 {
 		method = to.route.Methods[0]
 	}
-	call, err := http.NewRequestWithContext(ctx, method, q.path, strings.NewReader(body))
+	call, err := http.NewRequestWithContext(mcprpc.MarkConverted(ctx), method, q.path, strings.NewReader(body))
 	if err != nil {
 		return nil, errors.New("its path is invalid")
 	}
@@ -123,12 +137,12 @@ func (r *request) newRESTRequest(ctx context.Context, to target, arguments objec
 // fill puts the arguments in a request, and then the fixed values, which take precedence.
 func (t *tool) fill(q *restRequest, arguments object) error {
 	for _, p := range t.parameters {
-		value := arguments[p.argument()]
+		value := arguments[p.argument]
 		if value == nil {
 			continue
 		}
 		if err := p.put(q, value); err != nil {
-			return fmt.Errorf("%s %w", p.argument(), err)
+			return fmt.Errorf("%s %w", p.argument, err)
 		}
 	}
 	if arguments[bodyArgument] != nil {
@@ -179,16 +193,19 @@ func pairsSize(values map[string][]string) (size int64) {
 	return size
 }
 
-func (r *request) convertResponse(t *tool, response *relay.Response) *callResult {
-	if response.Status >= http.StatusMultipleChoices {
-		return failure(fmt.Sprintf("HTTP %d: %s", response.Status, response.Body))
+func (s *servedRequest) convertResponse(status int, contentType string, body []byte) *callResult {
+	if err := s.x.ReserveTemporary(encodingCopies * payload.QuotedCost(body)); err != nil {
+		return callFailure(err)
 	}
-	result := newResult(r.contentsOf(response.Header.Get("Content-Type"), response.Body)...)
-	if t.output.Schema != nil {
-		if faults := t.output.ValidateBody(r.x, response.Body); faults != nil {
+	if status >= http.StatusMultipleChoices {
+		return failure(fmt.Sprintf("HTTP %d: %s", status, body))
+	}
+	result := newResult(s.contentsOf(contentType, body)...)
+	if output := s.target.tool.output; output.Schema != nil {
+		if faults := output.ValidateBody(s.x, body); faults != nil {
 			return failure("The call ran, but its response does not match the output schema: " + faults.String())
 		}
-		result.Structured = response.Body
+		result.Structured = body
 	}
 	return result
 }

@@ -41,6 +41,7 @@ func TestArgumentsStayData(t *testing.T) {
 		{path, `{"path_id":"a/b"}`, ""},
 		{path, `{"path_id":[]}`, ""},
 		{path, `null`, ""},
+		{`"path":"{id}","parameters":[{"name":"id","in":"path","x-mcp-argument":"order"}]`, `{"order":7}`, "GET /api/7 "},
 		{path, `{"path_id":[10.0,10.50,1.0e10,"1.0"]}`, "GET /api/u/10,10.50,1.0e10,1.0 "},
 		{typed, `{"query_n":"8","query_s":"1.0","body":"{\"a\":1}"}`, `PUT /api?n=8&s=1.0 {"a":1}`},
 		{typed, `{"query_n":"10"}`, ""},
@@ -98,6 +99,9 @@ func TestInvalidTools(t *testing.T) {
 		`"parameters":[{"name":"a","in":"path","style":"matrix"}]`:         "matrix",
 		`"parameters":[{"name":"a","in":"query","schema":{"$ref":"#/x"}}]`: "#/x",
 		`"request_body":{"content":{"text/xml":{}}}`:                       "must have JSON",
+		`"answer_path":"a"`:                                                "needs events",
+		`"events":true,"answer_path":"{a}"`:                                "cannot have parameters",
+		`"parameters":[{"name":"a","in":"query","x-mcp-argument":"body"}]`: "other than body",
 	} {
 		if _, err := buildConversion(t, tool, nil); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v, want %q", tool, err, want)

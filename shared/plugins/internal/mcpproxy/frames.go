@@ -98,6 +98,18 @@ func (s *frameScanner) message() (message []byte) {
 	return bytes.TrimSpace(message)
 }
 
+// field returns the values of a field of the current event, one per line.
+func (s *frameScanner) field(name string) (text []byte) {
+	for line := range s.lines() {
+		key, value, _ := bytes.Cut(line, []byte(":"))
+		if string(key) == name {
+			text = append(text, bytes.TrimPrefix(value, []byte(" "))...)
+			text = append(text, '\n')
+		}
+	}
+	return bytes.TrimSuffix(text, []byte("\n"))
+}
+
 // withMessage returns the current frame with another message. An event keeps its other fields.
 func (s *frameScanner) withMessage(message []byte) (frame []byte) {
 	if !s.events {

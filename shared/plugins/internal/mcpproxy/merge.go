@@ -100,7 +100,7 @@ func (s *servedRequest) callMerged(ctx context.Context, arguments json.RawMessag
 		if e := mcprpc.View(c.reply).Get("error"); e.Get("code").Int() == jsonrpc.CodeInvalidParams {
 			return nil, &jsonrpc.Error{Code: jsonrpc.CodeInvalidParams, Message: e.Get("message").Str}
 		}
-		return failure("The call failed: " + err.Error()), nil
+		return callFailure(err), nil
 	}
 	result := newResult(reply.Content...)
 	result.IsError = reply.IsError

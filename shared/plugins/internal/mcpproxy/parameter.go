@@ -17,6 +17,8 @@ import (
 
 // parameter is an OpenAPI parameter.
 type parameter struct {
+	// argument is its name in a tool call.
+	argument        string
 	name, in, style string
 	explode, isJSON bool
 	schema          object
@@ -33,6 +35,13 @@ func newParameter(spec object) (parameter, error) {
 	p := parameter{name: as[string](spec["name"]), in: as[string](spec["in"]), schema: object{}}
 	if p.name == "" || styles[p.in] == nil {
 		return p, errors.New(`each needs a name, and "in" with path, query, header or cookie`)
+	}
+	p.argument = p.in + "_" + p.name
+	if name, renamed := spec["x-mcp-argument"]; renamed {
+		p.argument = as[string](name)
+	}
+	if p.argument == "" || p.argument == bodyArgument {
+		return p, fmt.Errorf("x-mcp-argument of %q must be a name other than %s", p.name, bodyArgument)
 	}
 	p.style = cmp.Or(as[string](spec["style"]), styles[p.in][0])
 	if !slices.Contains(styles[p.in], p.style) {
@@ -59,8 +68,6 @@ func newParameter(spec object) (parameter, error) {
 	}
 	return p, nil
 }
-
-func (p *parameter) argument() string { return p.in + "_" + p.name }
 
 // restRequest holds the parts of a request that arguments fill in. path is escaped.
 type restRequest struct {

@@ -65,6 +65,8 @@ func toolField() schema.Field {
 		schema.Field{Name: "parameters", Type: schema.JSON, Description: "List of OpenAPI parameter objects."},
 		schema.Field{Name: "request_body", Type: schema.JSON, Description: "OpenAPI request body object, for JSON or a form."},
 		schema.Field{Name: "responses", Type: schema.JSON, Description: "OpenAPI responses object, for structured output."},
+		flagField("events", "Read an event stream as progress, log messages, questions and the result.").AsExtra(),
+		textField("answer_path", "Where to POST the client's answers to the questions among the events. It is resolved like path.").AsExtra(),
 		schema.RecordOf(
 			textField("title", "Name to show to people."),
 			flagField("read_only_hint", "The tool changes nothing."),
@@ -140,6 +142,8 @@ type toolConfig struct {
 	Parameters  json.RawMessage     `json:"parameters"`
 	RequestBody json.RawMessage     `json:"request_body"`
 	Responses   json.RawMessage     `json:"responses"`
+	Events      bool                `json:"events"`
+	AnswerPath  string              `json:"answer_path"`
 	ACL         rules               `json:"acl"`
 	Annotations struct {
 		DestructiveHint *bool  `json:"destructive_hint"`

@@ -15,6 +15,7 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
+	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcprpc"
@@ -26,17 +27,30 @@ const (
 	statelessRevision = "2026-07-28"
 	// encodingCopies estimates how many copies of a message exist while the SDK encodes or decodes it.
 	encodingCopies = 8
+	setLogLevel    = "logging/setLevel"
 )
 
-var servedMethods = []string{"initialize", "ping", "server/discover", "logging/setLevel", mcprpc.ListTools, mcprpc.CallTool}
+var servedMethods = []string{"initialize", "ping", "server/discover", setLogLevel, mcprpc.ListTools, mcprpc.CallTool}
 
 // sdkHandler speaks the protocol for all configs. It has no tools; dispatch asks the request for them.
 var sdkHandler = sync.OnceValue(func() http.Handler {
-	server := mcp.NewServer(implementation(), &mcp.ServerOptions{Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}}})
-	server.AddReceivingMiddleware(dispatch)
+	plain := newSDKServer(&mcp.ServerCapabilities{})
+	logging := newSDKServer(&mcp.ServerCapabilities{Logging: &mcp.LoggingCapabilities{}})
 	options := &mcp.StreamableHTTPOptions{Stateless: true, JSONResponse: true, MaxRequestBodyBytes: -1}
-	return mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server }, options)
+	return mcp.NewStreamableHTTPHandler(func(r *http.Request) *mcp.Server {
+		if as[*servedRequest](r.Context().Value(servedKey{})).sendsLogs() {
+			return logging
+		}
+		return plain
+	}, options)
 })
+
+func newSDKServer(capabilities *mcp.ServerCapabilities) *mcp.Server {
+	capabilities.Tools = &mcp.ToolCapabilities{}
+	server := mcp.NewServer(implementation(), &mcp.ServerOptions{Capabilities: capabilities})
+	server.AddReceivingMiddleware(dispatch)
+	return server
+}
 
 func implementation() *mcp.Implementation {
 	return &mcp.Implementation{Name: "sluice", Version: version.Sluice()}
@@ -51,6 +65,33 @@ type servedRequest struct {
 	// refusedWith is the status with which the route of a merged server refused the call, or 0.
 	refusedWith int
 	retryAfter  string
+	// stream is set if the response is an event stream. The SDK's reply then has a provisional result.
+	stream *eventStream
+	// cancel ends the request's calls.
+	cancel context.CancelFunc
+}
+
+// limit returns the context of the request's calls, which may outlast the phase but not server.timeout.
+func (s *servedRequest) limit(ctx context.Context) context.Context {
+	ctx, s.cancel = context.WithTimeout(context.WithoutCancel(ctx), time.Duration(s.Server.Timeout)*time.Millisecond)
+	s.x.OnRelease(s)
+	return ctx
+}
+
+// Release implements pdk.Releaser.
+func (s *servedRequest) Release() { s.cancel() }
+
+func (s *servedRequest) sendsLogs() bool {
+	return slices.ContainsFunc(s.sources, func(from source) bool { return from.hasEvents })
+}
+
+// params returns the parameters as the client wrote them, since the SDK rounds large integers.
+func (r *request) params() gjson.Result { return mcprpc.View(r.x.Request.Buffered).Get("params") }
+
+func (r *request) meta(key string) gjson.Result { return r.params().Get("_meta." + gjson.Escape(key)) }
+
+func (r *request) isStateless() bool {
+	return r.x.Request.Header.Get(mcprpc.VersionHeader) >= statelessRevision
 }
 
 type servedKey struct{}
@@ -59,7 +100,7 @@ func (r *request) serve() error {
 	if refusal := r.checkMethod(); refusal != nil {
 		return refusal.Exit(r.x, r.Message, refusal.Text)
 	}
-	if r.ID == "" || r.Method == "" { // without a session, notifications and responses refer to nothing
+	if r.ID == "" { // without a session, a notification refers to nothing
 		return r.x.ExitBody(http.StatusAccepted, "", nil)
 	}
 	sources, err := r.findSources()
@@ -67,6 +108,9 @@ func (r *request) serve() error {
 		return err
 	}
 	s := &servedRequest{request: r, sources: sources, reply: replyBuffer{status: http.StatusOK, header: http.Header{}}}
+	if r.Method == "" {
+		return s.serveAnswer()
+	}
 	if r.Tool != "" {
 		s.target = resolve(sources, r.Tool)
 		if !r.permits(r.x, r.Tool, s.target.tool) {
@@ -88,7 +132,7 @@ func (r *request) checkMethod() *mcprpc.Refusal {
 		return nil
 	}
 	status := http.StatusOK // to older clients, 404 means that their session has expired
-	if r.x.Request.Header.Get(mcprpc.VersionHeader) >= statelessRevision {
+	if r.isStateless() {
 		status = http.StatusNotFound
 	}
 	return &mcprpc.Refusal{Status: status, Code: jsonrpc.CodeMethodNotFound, Text: "Method not found"}
@@ -135,6 +179,13 @@ func (s *servedRequest) respond() error {
 	case s.reply.header.Get("Content-Type") != mcprpc.JSONType:
 		refusal := mcprpc.Refusal{Status: s.reply.status, Code: jsonrpc.CodeInvalidRequest, Text: strings.TrimSpace(s.reply.String())}
 		return refusal.Exit(s.x, s.Message, "invalid MCP request")
+	case s.stream != nil:
+		err := s.x.ExitBody(http.StatusOK, eventStreamType, nil)
+		s.x.Response.Header.Set("Cache-Control", "no-store, no-transform")
+		s.x.Response.Header.Set("X-Accel-Buffering", "no")
+		s.x.Response.Body = s.stream
+		s.x.Response.ContentLength = -1
+		return err
 	}
 	return s.x.ExitBody(s.reply.status, mcprpc.JSONType, s.reply.Bytes())
 }
@@ -144,13 +195,15 @@ func dispatch(next mcp.MethodHandler) mcp.MethodHandler {
 	return func(ctx context.Context, method string, call mcp.Request) (_ mcp.Result, err error) {
 		s := as[*servedRequest](ctx.Value(servedKey{}))
 		defer s.recoverInto(&err)
-		ctx, cancel := context.WithTimeout(ctx, time.Duration(s.Server.Timeout)*time.Millisecond)
-		defer cancel()
 		switch method {
 		case mcprpc.ListTools:
-			return s.list(ctx)
+			return s.list(s.limit(ctx))
 		case mcprpc.CallTool:
-			return s.call(ctx, as[*mcp.CallToolParamsRaw](call.GetParams()).Arguments)
+			return s.call(s.limit(ctx), as[*mcp.CallToolParamsRaw](call.GetParams()).Arguments)
+		case setLogLevel:
+			if s.sendsLogs() && s.params().Get("level").Str != logLevels[0] {
+				return nil, &jsonrpc.Error{Code: jsonrpc.CodeInvalidParams, Message: "level must be debug: without sessions, this server sends all log messages"}
+			}
 		}
 		return next(ctx, method, call)
 	}
@@ -198,27 +251,7 @@ func (s *servedRequest) call(ctx context.Context, arguments json.RawMessage) (mc
 	if s.target.tool == nil {
 		return s.callMerged(ctx, arguments)
 	}
-	return s.callREST(ctx, s.target, arguments), nil
-}
-
-// callResult is like mcp.CallToolResult, whose result type a middleware cannot set.
-type callResult struct {
-	mcp.ResultBase
-	Type       string          `json:"resultType"`
-	Content    []mcp.Content   `json:"content"`
-	Structured json.RawMessage `json:"structuredContent,omitempty"`
-	IsError    bool            `json:"isError"`
-}
-
-func newResult(content ...mcp.Content) *callResult {
-	return &callResult{Type: "complete", Content: append([]mcp.Content{}, content...)}
-}
-
-// failure returns an error for the model to read.
-func failure(text string) *callResult {
-	result := newResult(&mcp.TextContent{Text: text})
-	result.IsError = true
-	return result
+	return s.callREST(ctx, arguments), nil
 }
 
 // replyBuffer is an http.ResponseWriter in memory.

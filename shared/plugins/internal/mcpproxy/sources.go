@@ -19,10 +19,11 @@ import (
 // toolSet is a compiled config.
 type toolSet struct {
 	config
-	tools    []*tool
-	byName   map[string]*tool
-	defaults rules
-	hasRules bool
+	tools     []*tool
+	byName    map[string]*tool
+	defaults  rules
+	hasRules  bool
+	hasEvents bool
 }
 
 func newToolSet(c config) (*toolSet, error) {
@@ -66,9 +67,17 @@ func (s *toolSet) add(t *tool, usage *validation.Usage) error {
 		t.ACL = s.defaults
 	}
 	s.tools = append(s.tools, t)
-	if !s.converts() {
+	switch {
+	case t.Events && !s.converts():
+		return errors.New("events needs a conversion mode")
+	case t.AnswerPath != "" && !t.Events:
+		return errors.New("answer_path needs events")
+	case placeholder.MatchString(t.AnswerPath):
+		return errors.New("answer_path cannot have parameters")
+	case !s.converts():
 		return nil
 	}
+	s.hasEvents = s.hasEvents || t.Events
 	return t.compile(usage)
 }
 

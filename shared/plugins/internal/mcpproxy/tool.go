@@ -102,22 +102,28 @@ func (t *tool) addParameters(arguments *argumentSchemas) error {
 		switch {
 		case err != nil:
 			return err
-		case arguments.properties[p.argument()] != nil:
+		case t.hasParameter(p.in, p.name):
 			return fmt.Errorf("%q is declared twice", p.name)
+		case arguments.properties[p.argument] != nil:
+			return fmt.Errorf("two arguments have the name %q", p.argument)
 		case p.in == "path" && !strings.Contains(t.Path, "{"+p.name+"}"):
 			return fmt.Errorf("the path has no {%s}", p.name)
 		case p.in == "query" && t.Query.Has(p.name):
 			continue
 		}
 		t.parameters = append(t.parameters, p)
-		arguments.add(p.argument(), spec, p.schema)
+		arguments.add(p.argument, spec, p.schema)
 	}
 	for _, name := range placeholder.FindAllString(t.Path, -1) {
-		if arguments.properties["path_"+strings.Trim(name, "{}")] == nil {
+		if !t.hasParameter("path", strings.Trim(name, "{}")) {
 			return fmt.Errorf("%s in the path is not declared", name)
 		}
 	}
 	return nil
+}
+
+func (t *tool) hasParameter(in, name string) bool {
+	return slices.ContainsFunc(t.parameters, func(p parameter) bool { return p.in == in && p.name == name })
 }
 
 func (t *tool) addBody(arguments *argumentSchemas) error {
