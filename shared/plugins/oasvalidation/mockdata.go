@@ -30,12 +30,16 @@ type generator struct {
 	// expanding holds the references that lead to the current schema.
 	expanding map[string]bool
 	bytesLeft int
+	// missing is a reference that was needed and leads nowhere, or "".
+	missing string
 }
 
-// generate returns sample data for a schema. It shares memory with the document.
-func (d *mockDocument) generate(s any) any {
+// generate returns sample data for a schema, and a reference that it could not follow, if any. The data
+// shares memory with the document.
+func (d *mockDocument) generate(s any) (value any, missing string) {
 	g := generator{document: d, expanding: map[string]bool{}, bytesLeft: maxGeneratedBytes}
-	return g.value(s)
+	value = g.value(s)
+	return value, g.missing
 }
 
 // value returns nil for a value to leave out.
@@ -55,8 +59,12 @@ func (g *generator) value(node any) any {
 		if g.expanding[ref] {
 			return nil
 		}
+		target := g.document.target(ref)
+		if target == nil {
+			g.missing = ref
+		}
 		g.expanding[ref] = true
-		value = g.value(g.document.target(ref))
+		value = g.value(target)
 		delete(g.expanding, ref)
 	}
 	parts, _ := s["allOf"].([]any)

@@ -48,7 +48,8 @@ func readMockDocument(c *mockingConfig) (_ *mockDocument, err error) {
 	return d, err
 }
 
-// checkTargets returns an error for a $ref that leads nowhere. It skips the data of examples.
+// checkTargets returns an error for a $ref that leads nowhere. It skips the data of examples, and
+// schemas, which only a response without an example needs.
 func (d *mockDocument) checkTargets(node any) error {
 	if ref, ok := asObject(node)["$ref"].(string); ok && d.target(ref) == nil {
 		return fmt.Errorf("$ref %q: not found in the document", ref)
@@ -56,7 +57,8 @@ func (d *mockDocument) checkTargets(node any) error {
 	children, _ := node.([]any)
 	for name, child := range asObject(node) {
 		isData := name == "example" || name == "value" || (name == "examples" && d.isSwagger())
-		if !isData {
+		isSchema := name == "schema" || name == "schemas" || name == "definitions"
+		if !isData && !isSchema {
 			children = append(children, child)
 		}
 	}

@@ -163,8 +163,12 @@ func (m *mock) respond(x *pdk.Exchange, status int, content object) error {
 	if !found && id != "" {
 		return x.Exit(400, "X-Kong-Mocking-Example-Id is not an example of this response")
 	}
-	if !found {
-		value = m.document.generate(media["schema"])
+	if found {
+		return exitWithValue(x, status, contentType, value)
+	}
+	value, missing := m.document.generate(media["schema"])
+	if missing != "" {
+		return x.Exit(500, "The API specification lacks the schema "+missing)
 	}
 	return exitWithValue(x, status, contentType, value)
 }

@@ -110,6 +110,20 @@ func TestMockRandomnessAndDelay(t *testing.T) {
 	})
 }
 
+func TestMockWithMissingSchema(t *testing.T) {
+	p := pdktest.Build(t, mockOptions(`openapi: 3.0.2
+paths:
+  /example: {get: {responses: {200: {content: {application/json: {schema: {$ref: "#/components/schemas/Pet"}, example: [1]}}}}}}
+  /generated: {get: {responses: {200: {content: {application/json: {schema: {items: {$ref: "#/components/schemas/Pet"}}}}}}}}
+`, ""))
+	if r := p.Do(get("/example")); r.Status != 200 {
+		t.Errorf("with an example: got %d %s, want 200", r.Status, r.Body)
+	}
+	if r := p.Do(get("/generated")); r.Called || r.Status != 500 || !strings.Contains(r.Body, "Pet") {
+		t.Errorf("without an example: got %d %s, want a 500 that names Pet", r.Status, r.Body)
+	}
+}
+
 func TestMockRefusedConfigs(t *testing.T) {
 	for want, o := range map[string]pdktest.Options{
 		"api_specification_filename": mockOptions(mockSpec, `,"api_specification_filename":"a.yaml"`),
