@@ -10,6 +10,9 @@ vaults:
   azure:
     example: {vault_uri: "https://example.vault.azure.net", location: eastus, ttl: 300}
     failure: *vault
+  conjur:
+    example: {endpoint_url: "https://conjur.example.com", account: my-org, login: host/gateway, api_key: "{vault://env/conjur-api-key}"}
+    failure: *vault
   env:
     example: {prefix: APP_}
     failure: *vault

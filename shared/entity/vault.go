@@ -56,7 +56,7 @@ func VaultSchema(name string) (*schema.Schema, bool) {
 	return nil, false
 }
 
-var vaultSchemas = []*schema.Schema{envVault, fileVault, hcvVault, awsVault, fsVault, gcpVault, azureVault}
+var vaultSchemas = []*schema.Schema{envVault, fileVault, hcvVault, awsVault, fsVault, gcpVault, azureVault, conjurVault}
 
 // VaultNames returns the names of the vault backends.
 func VaultNames() (names []string) {

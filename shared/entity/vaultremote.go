@@ -2,7 +2,6 @@ package entity
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -38,10 +37,13 @@ var hcvVault = &schema.Schema{
 		vaultStringField("oauth2_client_id", "Client ID at the token endpoint."),
 		vaultSecretField("oauth2_client_secret", "Client secret at the token endpoint."),
 		vaultStringField("oauth2_audiences", "Comma-separated audiences to request."),
-	}, "aws_access_key_id", "aws_assume_role_arn", "aws_auth_nonce", "aws_auth_region", "aws_auth_role", "aws_login_path", "aws_role_session_name",
-		"aws_secret_access_key", "aws_sts_endpoint_url", "azure_auth_role", "azure_login_path", "gcp_auth_role", "gcp_jwt_exp", "gcp_login_path", "gcp_service_account").
+		cloudLoginPath("aws"),
+		cloudLoginPath("azure"),
+		cloudLoginPath("gcp"),
+	}, "aws_access_key_id", "aws_assume_role_arn", "aws_auth_nonce", "aws_auth_region", "aws_auth_role", "aws_role_session_name",
+		"aws_secret_access_key", "aws_sts_endpoint_url", "azure_auth_role", "gcp_auth_role", "gcp_jwt_exp", "gcp_service_account").
 		With(schema.Public, `namespace mount kube_role kube_auth_path kube_api_token_file approle_auth_path approle_secret_id_file
-			cert_auth_role_name cert_auth_cert jwt_role oauth2_role_name oauth2_client_id oauth2_audiences`)},
+			cert_auth_role_name cert_auth_cert jwt_role oauth2_role_name oauth2_client_id oauth2_audiences aws_login_path azure_login_path gcp_login_path`)},
 	Checks: slices.Concat(
 		authMethodRequires("token", "token"),
 		authMethodRequires("kubernetes", "kube_role"),
@@ -89,17 +91,32 @@ var azureVault = &schema.Schema{
 	}).With(schema.Public, "location client_id tenant_id credentials_prefix").Reaching(schema.ReachEnvironment)},
 }
 
+// conjurVault reads secrets from CyberArk Secrets Manager (Conjur).
+var conjurVault = &schema.Schema{
+	Name: "conjur",
+	Fields: []schema.Field{remoteVaultConfig([]schema.Field{
+		schema.URL().Named("endpoint_url").AsRequired().Described("URL of the Conjur API."),
+		vaultStringField("account", "Organization account.").AsRequired(),
+		schema.OneOf("api_key").Named("auth_method").Defaults("api_key").Described("How the data plane authenticates to Conjur."),
+		vaultStringField("login", "ID of a user, or host/ID for a workload.").AsRequired(),
+		vaultSecretField("api_key", "API key of the login.").AsRequired(),
+		{Name: "ssl_verify", Type: schema.Boolean, Default: true, Extra: true, Description: "Whether the certificate of endpoint_url is verified."},
+	}).With(schema.Public, "account login")},
+}
+
+// cloudLoginPath returns a field that Kong's dumps have with every auth_method.
+func cloudLoginPath(cloud string) schema.Field {
+	f := vaultStringField(cloud+"_login_path", "It has no effect, because the "+cloud+" auth methods are not supported.")
+	return f.Defaults("/v1/auth/" + cloud + "/login").AsExtra()
+}
+
 func vaultSecondsField(name, description string) schema.Field {
 	return schema.Field{Name: name, Type: schema.Number, Between: []float64{0, 1e8}, Description: description}
 }
 
 func remoteVaultConfig(fields []schema.Field, unsupported ...string) schema.Field {
 	for _, name := range unsupported {
-		f := vaultStringField(name, "").AsUnsupported().AsExtra()
-		if cloud, ok := strings.CutSuffix(name, "_login_path"); ok {
-			f.Default = "/v1/auth/" + cloud + "/login"
-		}
-		fields = append(fields, f)
+		fields = append(fields, vaultStringField(name, "").AsUnsupported().AsExtra())
 	}
 	return schema.PluginConfig(append(fields,
 		vaultSecondsField("ttl", "Seconds after which a secret is read again. Unset or 0 turns rotation off."),

@@ -34,7 +34,7 @@ func TestEveryFieldIsDescribed(t *testing.T) {
 	for _, kind := range kinds {
 		check(kind.Kind(), kind.Schema.Fields)
 	}
-	for _, name := range []string{"env", "file", "fs", "hcv", "aws", "gcp", "azure"} {
+	for _, name := range entity.VaultNames() {
 		s, _ := entity.VaultSchema(name)
 		check(name, s.Field("config").Fields)
 	}

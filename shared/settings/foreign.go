@@ -106,7 +106,7 @@ var kongRules = []kongSettingRule{
 	{"route_match_calculation", DataPlane, classUnlessDisabled(Changes, "original"), ""},
 	{"via_header_comply_rfc pdk_response_exit_header_filter_early_exit", DataPlane, classUnlessDisabled(Changes), ""},
 	{
-		"vault_azure_certs_vault_uri vault_conjur_endpoint_url vault_hcv_*_auth_role",
+		"vault_azure_certs_vault_uri vault_hcv_*_auth_role",
 		DataPlane, classUnlessDisabled(Changes), "references to this vault do not resolve",
 	},
 

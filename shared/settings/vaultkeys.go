@@ -10,10 +10,11 @@ import (
 // the built-in vaults, such as {vault://hcv/...}. They are validated with the same schema
 // as the config of a vault entity.
 var vaultFields = map[string][]string{
-	"aws":   {"region", "endpoint_url", "assume_role_arn", "role_session_name", "sts_endpoint_url", "ttl", "neg_ttl", "resurrect_ttl", "decode_base64"},
-	"azure": {"vault_uri", "location", "type", "client_id", "tenant_id", "credentials_prefix", "ttl", "neg_ttl", "resurrect_ttl", "decode_base64"},
-	"fs":    {"prefix", "ttl", "neg_ttl", "resurrect_ttl", "decode_base64"},
-	"gcp":   {"project_id", "ttl", "neg_ttl", "resurrect_ttl", "decode_base64"},
+	"aws":    {"region", "endpoint_url", "assume_role_arn", "role_session_name", "sts_endpoint_url", "ttl", "neg_ttl", "resurrect_ttl", "decode_base64"},
+	"azure":  {"vault_uri", "location", "type", "client_id", "tenant_id", "credentials_prefix", "ttl", "neg_ttl", "resurrect_ttl", "decode_base64"},
+	"conjur": {"endpoint_url", "account", "auth_method", "login", "api_key", "ttl", "neg_ttl", "resurrect_ttl", "decode_base64"},
+	"fs":     {"prefix", "ttl", "neg_ttl", "resurrect_ttl", "decode_base64"},
+	"gcp":    {"project_id", "ttl", "neg_ttl", "resurrect_ttl", "decode_base64"},
 	"hcv": {
 		"protocol", "host", "port", "ssl_verify", "namespace", "mount", "kv", "auth_method", "token", "kube_role", "kube_auth_path",
 		"kube_api_token_file", "approle_auth_path", "approle_role_id", "approle_secret_id", "approle_secret_id_file", "approle_response_wrapping",
@@ -27,7 +28,7 @@ func vaultKeys() (list []Key) {
 		for _, field := range vaultFields[kind] {
 			list = append(list, Key{
 				Name: "vault_" + kind + "_" + field, Kind: String, Planes: DataPlane,
-				Secret:      slices.Contains([]string{"token", "approle_secret_id", "cert_auth_cert_key", "oauth2_client_secret"}, field),
+				Secret:      slices.Contains([]string{"token", "api_key", "approle_secret_id", "cert_auth_cert_key", "oauth2_client_secret"}, field),
 				Description: "Sets config." + vaultConfigName(field) + " of the built-in vault {vault://" + kind + "/...}.",
 			})
 		}

@@ -16,6 +16,7 @@ func TestWorkspaceTokensCannotAccessNodeResources(t *testing.T) {
 	g.wantStatus(201, g.team, `POST /team/services {"name":"s","host":"h"}`)
 	for body, field := range map[string]string{
 		logPluginWithHeader("{vault://env/home}"):         "config.headers.A",
+		logPluginWithHeader("{vault://conjur/a}"):         "config.headers.A",
 		logPluginWithHeader("{vault://hcv/a/b}"):          "config.headers.A",
 		logPluginWithHeader("{vault://theirs/a}"):         "config.headers.A",
 		logPluginWithHeader("{vault://ours/a?prefix=X_}"): "config.headers.A",

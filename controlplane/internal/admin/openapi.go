@@ -61,7 +61,7 @@ func (a *API) subschemas(def *entity.Def) []*schema.Schema {
 		names = []string{entity.PartialRedisCE, entity.PartialRedisEE, entity.PartialModel}
 	}
 	if def == entity.Vaults {
-		names = []string{"env", "file", "fs", "hcv", "aws", "gcp", "azure"}
+		names = entity.VaultNames()
 	}
 	var out []*schema.Schema
 	for _, name := range names {

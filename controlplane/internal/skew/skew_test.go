@@ -54,6 +54,8 @@ func TestFind(t *testing.T) {
 		{"7ec7796", "routes", `{"filters":{},"fallback":false,"listeners":null}`, ""},
 		{"7ec7796", "listeners", `{}`, "listeners"},
 		{"7ec7796", "vaults", `{"name":"gcp"}`, "vaults:gcp"},
+		{"205fee0", "vaults", `{"name":"conjur"}`, "vaults:conjur"},
+		{"205fee0", "vaults", `{"name":"hcv","config":{"aws_login_path":"/a"}}`, "vaults:hcv.config.aws_login_path"},
 		{"7ec7796", "consumer_group_consumers", `{"tags":["a"]}`, ""},
 		{"7ec7796", "plugins", `{"name":"forward-auth"}`, "plugins:forward-auth"},
 		{"7ec7796", "plugins", `{"name":"forward-auth","enabled":false}`, ""},

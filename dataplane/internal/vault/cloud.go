@@ -23,7 +23,7 @@ func metadataClient() *http.Client {
 	return tlsclient.HTTP(tlsclient.HTTPOptions{Idle: time.Second, Verify: true})
 }
 
-// responseError describes an error response of a Google or Azure API, or of a token endpoint. It leaves
+// responseError describes an error response of Google, Azure or Conjur, or of a token endpoint. It leaves
 // out a body in any other format, which may echo credentials.
 func responseError(status int, body []byte) error {
 	var api struct{ Error struct{ Message string } }

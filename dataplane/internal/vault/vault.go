@@ -1,5 +1,5 @@
 // Package vault resolves the secret references in a configuration: {vault://BACKEND/...} for the backends
-// env, file, fs, hcv (HashiCorp Vault), aws, gcp and azure, or {vault://PREFIX/...} for a vault entity.
+// env, file, fs, hcv (HashiCorp Vault), aws, gcp, azure and conjur, or {vault://PREFIX/...} for a vault entity.
 // Secrets are read only on the data plane and kept only in memory.
 //
 // A secret is read when a configuration is built and again when its ttl expires, both off the request

@@ -55,7 +55,7 @@ func TestGet(t *testing.T) {
 	r.Configure(map[string]*entity.Vault{
 		"my-env":  {Prefix: "my-env", Name: "env", Config: []byte(`{"prefix":"KV_"}`)},
 		"my-file": {Prefix: "my-file", Name: "file", Config: []byte(`{"path":"` + r.dir + `/db"}`)},
-		"strange": {Prefix: "strange", Name: "conjur"},
+		"strange": {Prefix: "strange", Name: "unknown"},
 	})
 	for text, want := range map[string]string{
 		"{vault://env/my-secret}":              "s1",
@@ -80,7 +80,7 @@ func TestGet(t *testing.T) {
 		"{vault://env/my-secret?base64_decode=true}": "not valid Base64",
 		"{vault://env/my-secret?ttl=x}":              "ttl",
 		"{vault://nope/x}":                           "could not find vault (nope)",
-		"{vault://strange/x}":                        "could not find vault (conjur)",
+		"{vault://strange/x}":                        "could not find vault (unknown)",
 		"{vault://file/none}":                        "no such file",
 		"{vault://file/..%2f..%2fetc%2fpasswd}":      "no value found",
 		"{vault://file/out}":                         "no value found",

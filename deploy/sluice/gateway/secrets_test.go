@@ -148,7 +148,7 @@ func (w *markerWriter) markEntities(kinds *entity.Kinds, cert *tlstest.Certifica
 		"keys":           {`{}`, `{"kid":"pem"}`},
 		"partials":       {`{"type":"redis-ce"}`, `{"type":"redis-ee"}`, `{"type":"model","config":{"model":{"provider":"openai"}}}`},
 	}
-	for name := range strings.FieldsSeq("aws azure env file fs gcp hcv") {
+	for _, name := range entity.VaultNames() {
 		bases["vaults"] = append(bases["vaults"], `{"name":"`+name+`","prefix":"my-`+name+`"}`)
 	}
 	for _, def := range kinds.All() {

@@ -95,7 +95,7 @@ const vault: FormSpec = {
   ...simple('vaults', 'vault', 'vault', 'name prefix config description tags'),
   initial: () => ({ name: 'env' }),
   fields: () => ({
-    name: { label: 'Backend', one_of: ['env', 'file', 'fs', 'hcv', 'aws', 'gcp', 'azure'], immutable: true, testID: 'provider-select' },
+    name: { label: 'Backend', one_of: ['env', 'file', 'fs', 'hcv', 'aws', 'gcp', 'azure', 'conjur'], immutable: true, testID: 'provider-select' },
     prefix: { placeholder: 'my-vault' },
   }),
   subschema: {
@@ -106,13 +106,14 @@ const vault: FormSpec = {
       aws: { first: ['region'], groups: [cache] },
       gcp: { first: ['project_id'], groups: [cache] },
       azure: { first: list('vault_uri client_id tenant_id credentials_prefix'), groups: [cache] },
+      conjur: { first: list('endpoint_url account login api_key'), groups: [cache] },
       hcv: {
         first: list('protocol host port mount kv auth_method token kube_* approle_* cert_auth_* jwt_* oauth2_*'),
         groups: [cache],
         conditions: [
           onlyIf('token', 'auth_method', 'token'), onlyIf('kube_*', 'auth_method', 'kubernetes'), onlyIf('approle_*', 'auth_method', 'approle'),
           onlyIf('cert_auth_*', 'auth_method', 'cert'), onlyIf('jwt_*', 'auth_method', 'jwt'), onlyIf('oauth2_*', 'auth_method', 'jwt', 'oauth2'),
-          onlyIf('oauth2_role_name', 'auth_method', 'oauth2'),
+          onlyIf('oauth2_role_name', 'auth_method', 'oauth2'), onlyIf('*_login_path', 'auth_method', 'aws_iam', 'aws_ec2', 'azure', 'gcp_iam', 'gcp_gce'),
         ],
         multiline: ['cert_auth_cert*'],
       },
