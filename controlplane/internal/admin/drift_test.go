@@ -104,6 +104,14 @@ func TestRBACForDecKAndTerraform(t *testing.T) {
 	}
 }
 
+func TestVaultKeepsUnusedLoginPaths(t *testing.T) {
+	t.Parallel()
+	f := newFlagFixture(t)
+	f.shows("PUT /vaults/my-vault", `{"name":"hcv","config":{"token":"t","aws_login_path":"/a","gcp_login_path":"/v1/auth/gcp/login"}}`)
+	f.shows("GET /vaults/my-vault", "", `"aws_login_path":"/a"`, "!gcp_login_path")
+	f.send(400, "PATCH /vaults/my-vault", `{"config":{"auth_method":"aws_iam"}}`)
+}
+
 func TestKongVersion(t *testing.T) {
 	t.Parallel()
 	st, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(t.TempDir(), "s.db")})
@@ -140,6 +148,7 @@ func TestKongVersion(t *testing.T) {
 		{"/routes", `{"paths":["/"]}`, `"protocols":["http","https"]`, `"protocols":["https"]`},
 		{"/plugins", `{"name":"key-auth"}`, `"hide_credentials":false`, `"hide_credentials":true`},
 		{"/plugins", `{"name":"tcp-log","config":{"host":"h","port":1}}`, `"ssl_verify":false`, `"ssl_verify":true`},
+		{"/plugins", `{"name":"openid-connect","config":{"issuer":"https://idp.test"}}`, `["body","header","query"]`, `["header","query","body"]`},
 		{"/partials", `{"type":"redis-ce","config":{}}`, `"ssl_verify":false`, `"ssl_verify":true`},
 	} {
 		item := tt.list + "/x"

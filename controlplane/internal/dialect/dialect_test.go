@@ -13,8 +13,11 @@ import (
 func TestEveryPathIsAFieldThatAcceptsItsValue(t *testing.T) {
 	d := kong315()
 	partial, _ := entity.Partials(nil).Schema.Subschema(entity.PartialRedisCE)
-	vault, _ := entity.Vaults.Schema.Subschema("env")
-	schemas := []*schema.Schema{partial, vault}
+	schemas := []*schema.Schema{partial}
+	for _, name := range entity.VaultNames() {
+		vault, _ := entity.VaultSchema(name)
+		schemas = append(schemas, vault)
+	}
 	for _, def := range entity.All(entity.Options{}) {
 		schemas = append(schemas, def.Schema)
 	}

@@ -18,12 +18,20 @@ func kong315() *Dialect {
 		"hmac-auth.config.algorithms":                 []any{"hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512"},
 		"openid-connect.config.consumer_by":           []any{"username", "custom_id"},
 		"ldap-auth.config.verify_ldap_host":           true,
+		"openid-connect.config.logout_methods":        []any{"POST", "DELETE"},
+		"openid-connect.config.auth_methods": []any{
+			"password", "client_credentials", "authorization_code", "bearer", "introspection", "userinfo", "kong_oauth2", "refresh_token", "session",
+		},
+	}
+	for _, credential := range []string{"bearer_token", "client_credentials", "id_token", "password", "refresh_token"} {
+		defaults["openid-connect.config."+credential+"_param_type"] = []any{"header", "query", "body"}
 	}
 	const authentication = "basic-auth hmac-auth key-auth ldap-auth oauth2"
 	setAll(defaults, authentication, "config.hide_credentials", true)
 	setAll(defaults, authentication+" ldap-auth-advanced ai-proxy ai-proxy-advanced", "protocols", []any{"grpc", "grpcs", "http", "https", "ws", "wss"})
 	setAll(defaults, "aws-lambda http-log tcp-log redis-ce", "config.ssl_verify", true)
 	setAll(defaults, "rate-limiting response-ratelimiting", "config.redis.ssl_verify", true)
+	setAll(defaults, "aws azure conjur gcp hcv", "config.base64_decode", false)
 
 	unset := map[string]any{
 		"upstreams.sticky_sessions_cookie_path": "/",
