@@ -218,10 +218,14 @@ func (c *Counter) nextRequest(now time.Time) pdk.LeaseRequest {
 		Counter: c.name, Group: c.table.groupOf(c.name), Start: c.window.Start, End: c.window.End, Limit: c.limit,
 		Used: c.used, Held: c.held, Waiting: c.waiting - min(c.waiting, c.held),
 	}
+	if c.held >= c.waiting { // a grant has woken these requests, but they have not run yet
+		r.Used += c.waiting
+		r.Held -= c.waiting
+	}
 	if (active && c.takes >= prefetchAfter) || c.waiters > 1 {
 		demand := c.used - min(c.used, c.reported) + c.waiting
 		target := max(prefetchFactor*demand, c.prefetch/2)
-		r.Ahead = target - min(target, c.held) // the control plane caps this
+		r.Ahead = target - min(target, r.Held) // the control plane caps this
 	}
 	return r
 }
@@ -272,7 +276,7 @@ func (c *Counter) finishCallLocked() {
 func (c *Counter) reportIfDue(now, stale time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	idle := c.held > 0 && now.Sub(c.lastTake) >= idleTimeout
+	idle := c.held > c.waiting && now.Sub(c.lastTake) >= idleTimeout
 	overdrawn := c.used+c.held > c.acknowledged
 	unseen := c.used != c.shown && now.Sub(c.lastSync) >= usageInterval
 	old := c.used+c.held > 0 && c.lastSync.Before(stale)

@@ -319,3 +319,36 @@ func TestStoppingReturnsQuota(t *testing.T) {
 		}
 	})
 }
+
+// slowControl grants what requests wait for, so slowly that maintenance is due after every call.
+type slowControl struct {
+	pdk.NoControl
+
+	t *testing.T
+}
+
+func (c slowControl) Lease(_ context.Context, requests []pdk.LeaseRequest) ([]pdk.LeaseGrant, error) {
+	r := requests[0]
+	if r.Held > 0 {
+		c.t.Errorf("%+v reports unused quota, although nothing was prefetched", r)
+	}
+	time.Sleep(300 * time.Millisecond)
+	return []pdk.LeaseGrant{{Granted: r.Waiting, Taken: r.Used + r.Held + r.Waiting}}, nil
+}
+
+func TestGrantOfAWaitingRequestIsNotReportedAsUnused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := lease.New(slowControl{t: t})
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { table.Run(ctx) })
+		w := window(60)
+		for want := range uint64(5) {
+			if before, ok := table.Counter("c").Take(w, 100); before != want || !ok {
+				t.Errorf("Take() = %d, %t, want %d, true", before, ok, want)
+			}
+		}
+		stop()
+		running.Wait()
+	})
+}
