@@ -52,8 +52,7 @@ func Lint(ctx context.Context, o Options, environ []string, file string, out io.
 	ctx = declarative.WithWarnings(ctx, func(line string) { _, _ = fmt.Fprintln(out, "warning:", line) })
 	c, err := New(ctx, Options{Settings: isolated, Registry: o.Registry})
 	if invalid, ok := errors.AsType[*declarative.Error](err); ok {
-		addLineNumbers(ctx, file, invalid.Lines)
-		return fmt.Errorf("config parse: %s is invalid:\n  %s", file, strings.Join(invalid.Lines, "\n  "))
+		return fmt.Errorf("config parse: %s is invalid:\n  %s", file, strings.Join(addLineNumbers(ctx, file, invalid.Lines), "\n  "))
 	}
 	if err != nil {
 		return err
@@ -69,18 +68,19 @@ func Lint(ctx context.Context, o Options, environ []string, file string, out io.
 const maxLocatedBytes = 4 << 20
 
 // addLineNumbers prefixes each message with its position in a file, if that can be read again.
-func addLineNumbers(ctx context.Context, path string, messages []string) {
+func addLineNumbers(ctx context.Context, path string, messages []string) []string {
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() || info.Size() > maxLocatedBytes {
-		return
+		return messages
 	}
 	file, err := declarative.ReadFile(ctx, path)
 	if err != nil {
-		return
+		return []string{err.Error()} // the same syntax error, but with the line in the template
 	}
 	for i, message := range messages {
 		messages[i] = file.Locate(message)
 	}
+	return messages
 }
 
 // Import merges a declarative file ("-" for standard input) into the configuration, in one

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/apispec"
+	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
 	"github.com/sluice-gateway/sluice/shared/command"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 )
@@ -31,23 +33,30 @@ x-kong-* extensions add plugins and defaults. A $ref to another file or a URL is
 			f.Bool("json", false, "write JSON")
 		},
 		Run: func(_ context.Context, c *command.Invocation) error {
-			if err := o.importOpenAPI(c); err != nil {
-				return fmt.Errorf("import openapi: %s: %w", c.Args[0], err)
+			place := c.Args[0]
+			text, err := readInput(place)
+			if err == nil {
+				err = o.importOpenAPI(c, text)
+			}
+			if located, ok := errors.AsType[*apispec.PathError](err); ok {
+				place = declarative.PositionIn(place, text, located.Path)
+			}
+			if err != nil {
+				return fmt.Errorf("import openapi: %s: %w", place, err)
 			}
 			return nil
 		},
 	}
 }
 
-func (o Options) importOpenAPI(c *command.Invocation) error {
-	read := os.ReadFile
-	if c.Args[0] == "-" {
-		read = func(string) ([]byte, error) { return io.ReadAll(os.Stdin) }
+func readInput(name string) ([]byte, error) {
+	if name == "-" {
+		return io.ReadAll(os.Stdin)
 	}
-	text, err := read(c.Args[0])
-	if err != nil {
-		return err
-	}
+	return os.ReadFile(name)
+}
+
+func (o Options) importOpenAPI(c *command.Invocation, text []byte) error {
 	document, err := apispec.Read(text)
 	if err != nil {
 		return err

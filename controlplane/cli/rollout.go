@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"flag"
 
@@ -20,7 +19,7 @@ var rolloutCommands = []command.Command{
 		if err != nil {
 			return err
 		}
-		return r.Start(ctx, bytes.NewReader(file.JSON))
+		return r.Start(ctx, file)
 	}),
 	rolloutCommand(command.Command{
 		Name: "rollout list", Summary: "list rollouts", Flags: addJSONFlag,

@@ -72,6 +72,7 @@ func Convert(d *Document, o Options) (config map[string]any, warnings []string, 
 	if o.MCP && o.Plugin(mcpPlugin) == nil {
 		return nil, nil, fmt.Errorf("--mcp: this binary lacks the plugin %s", mcpPlugin)
 	}
+	defer func() { err = locate(d.root, err) }()
 	c := &converter{o: o, document: d, spec: embed(withoutExtensions(d.root), "  "), out: object{"_format_version": "3.0"}, names: map[string]bool{}}
 	if len(o.SelectTags) > 0 {
 		c.out["_info"] = object{"select_tags": o.SelectTags}
@@ -86,11 +87,11 @@ func Convert(d *Document, o Options) (config map[string]any, warnings []string, 
 		if paths[op.Path] == nil {
 			paths[op.Path], err = c.newScope(top, top.name+"_"+pathName(op), op.item.Servers, op.item.Extensions)
 			if err != nil {
-				return nil, nil, fmt.Errorf("%s: %w", op.Path, err)
+				return nil, nil, errorAt(fmt.Errorf("%s: %w", op.Path, err), "paths", op.Path)
 			}
 		}
 		if err := c.addRoute(top, paths[op.Path], op); err != nil {
-			return nil, nil, fmt.Errorf("%s %s: %w", op.Method, op.Path, err)
+			return nil, nil, errorAt(fmt.Errorf("%s %s: %w", op.Method, op.Path, err), "paths", op.Path, strings.ToLower(op.Method))
 		}
 	}
 	if o.MCP {
@@ -118,7 +119,7 @@ func (c *converter) documentScope() (*scope, error) {
 	extensions := maps.Clone(c.document.outline.Extensions)
 	tags := extensions["x-kong-tags"]
 	if _, isList := tags.([]any); tags != nil && !isList {
-		return nil, fmt.Errorf("x-kong-tags: expected a list, got %v", tags)
+		return nil, errorAt(fmt.Errorf("x-kong-tags: expected a list, got %v", tags), "x-kong-tags")
 	}
 	delete(extensions, "x-kong-tags")
 	delete(extensions, mcpOverride)
@@ -168,7 +169,7 @@ func (c *converter) readExtensions(extensions object) (defaults, plugins map[str
 			c.warn("ignored %s: unknown or misplaced extension", key)
 		}
 		if err != nil {
-			return nil, nil, fmt.Errorf("%s: %w", key, err)
+			return nil, nil, errorAt(fmt.Errorf("%s: %w", key, err), key)
 		}
 	}
 	return defaults, plugins, nil

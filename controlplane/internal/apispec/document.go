@@ -44,8 +44,11 @@ type Operation struct {
 var supportedVersion = regexp.MustCompile(`^3(\.[01](\..*)?)?$`)
 
 // Read parses a document in JSON or YAML.
-func Read(text []byte) (*Document, error) {
+func Read(text []byte) (_ *Document, err error) {
 	root, err := oasvalidation.Decode(text)
+	if root != nil { // a syntax error has its own line
+		defer func() { err = locate(root, err) }()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +73,7 @@ func Read(text []byte) (*Document, error) {
 	items := d.outline.Paths.Map()
 	for _, path := range slices.Sorted(maps.Keys(items)) {
 		if !strings.HasPrefix(path, "/") {
-			return nil, fmt.Errorf("path %q must start with /", path)
+			return nil, errorAt(fmt.Errorf("path %q must start with /", path), "paths", path)
 		}
 		if item := items[path]; item != nil {
 			d.addOperations(path, item)

@@ -3,6 +3,7 @@ package catalog
 import (
 	"errors"
 	"fmt"
+	"strconv"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -105,7 +106,7 @@ func (c *Catalog) setServerNames(tx store.WriteTx, certificate string, names []a
 func (r *replacer) addSNIs(k *kind, index int, _ string, o schema.Object) error {
 	names, _ := o[fieldSNIs].([]any)
 	snis := r.c.byName[kindSNIs]
-	for _, n := range names {
+	for i, n := range names {
 		name, _ := n.(string)
 		if _, declared := r.names[snis.name].find("name", name); declared {
 			continue
@@ -143,7 +144,7 @@ func (r *replacer) addSNIs(k *kind, index int, _ string, o schema.Object) error 
 		if err != nil {
 			return err
 		}
-		r.sync.noteOrigin(Ref{snis.name, id}, Origin{k.name, index})
+		r.sync.noteOrigin(Ref{snis.name, id}, Origin{k.name, index, fieldSNIs + "." + strconv.Itoa(i+1)})
 		if err := r.add(snis, index, id, s, body); err != nil {
 			return err
 		}

@@ -38,10 +38,12 @@ type Sync struct {
 	origins  map[Ref]Origin
 }
 
-// Origin is the position in an EntitySource of the entity that caused a write. For an SNI it may be a certificate.
+// Origin is the position in an EntitySource of the entity that caused a write.
 type Origin struct {
 	Kind  string
 	Index int
+	// Field is set if only a field of that entity stands for the written one, as in a certificate's "snis.2".
+	Field string
 }
 
 func (s *Sync) noteOrigin(written Ref, origin Origin) {

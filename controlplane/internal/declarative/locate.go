@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,6 +21,8 @@ type sourceFile struct {
 
 	name string
 	top  schema.Object
+	// root is the path of top in the file.
+	root []string
 	// tree has the line numbers. It is slow to build, so it is nil until a message needs it.
 	tree *yaml.Node
 }
@@ -55,6 +58,8 @@ func (r *rendering) sourceLine(line int) int {
 
 var (
 	syntaxPosition = regexp.MustCompile(`^(?:template on )?(line|byte) (\d+)`)
+	// surrogateEscape matches the start of an escape that only JSON allows.
+	surrogateEscape = regexp.MustCompile(`\\u[dD]`)
 	// messagePath matches the list, index, rest of the path and field at the start of one of Error.Lines.
 	messagePath = regexp.MustCompile(`^([\w-]+)(?:[.\[](\d+)\]?)?([^\s:]*)(?: "(?:[^"\\]|\\.)*")?: (?:([^\s:]+): |invalid reference '(\w+))?`)
 )
@@ -114,18 +119,35 @@ func (f *Files) Locate(message string) string {
 	return message
 }
 
+// Position returns "file:line" for a path in the first file. Indexes count from 1.
+func (f *Files) Position(path ...string) string { return f.sources[0].position(path) }
+
+// Embedded returns the document under a key of the first file, for locating its errors.
+func (f *Files) Embedded(key string) *Files {
+	s := *f.sources[0]
+	s.top, _ = s.top[key].(schema.Object)
+	s.root = []string{key}
+	return &Files{sources: []*sourceFile{&s}}
+}
+
+// PositionIn is like Files.Position for any text in YAML or JSON.
+func PositionIn(name string, text []byte, path []string) string {
+	s := sourceFile{name: name, rendering: rendering{text: text}}
+	return s.position(path)
+}
+
 // position returns "file:line" for as much of a path as the file has. Indexes count from 1.
 func (s *sourceFile) position(path []string) string {
 	if s.tree == nil {
 		s.tree = &yaml.Node{}
-		_ = yaml.Unmarshal(s.text, s.tree) // some JSON is not YAML, and gets no line
+		_ = yaml.Unmarshal(surrogateEscape.ReplaceAllLiteral(s.text, []byte(`\u0`)), s.tree) // what is not YAML gets no line
 	}
 	if len(s.tree.Content) == 0 {
 		return s.name
 	}
 	node := s.tree.Content[0]
 	line := node.Line
-	for _, step := range path {
+	for _, step := range slices.Concat(s.root, path) {
 		start, child := childNode(node, step)
 		if child == nil {
 			break

@@ -1,6 +1,7 @@
 package declarative
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -33,6 +34,7 @@ func (f *flattener) locateRefusal(ctx context.Context, err error) error {
 	if !ok {
 		return err
 	}
+	refused.Field = cmp.Or(origin.Field, refused.Field)
 	found := f.entitiesAt(origin.Kind, map[int]bool{origin.Index: true})
 	return &RefusalError{refused, f.describeFailure(catalog.Failure{Kind: origin.Kind, Index: origin.Index}, found).label()}
 }

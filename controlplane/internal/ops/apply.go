@@ -57,6 +57,7 @@ func (a Apply) Run(ctx context.Context) error {
 		a.say("Rolling out. An interrupt does not abort the rollout; see \"rollout list\".")
 		request := map[string]any{"config": json.RawMessage(p.files.JSON), "fingerprint": p.Fingerprint, "stages": a.Stages}
 		err = Rollouts{Client: &p.client, JSON: a.JSON, Wait: true, Out: a.Out}.callAndPrint(ctx, http.MethodPost, "", request)
+		err = locateInDocument(p.files, err)
 	} else {
 		err = a.commit(ctx, p)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/gate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
@@ -42,8 +42,8 @@ func (c Rollouts) List(ctx context.Context) error {
 }
 
 // Start starts a rollout from the body of POST /rollouts.
-func (c Rollouts) Start(ctx context.Context, request io.Reader) error {
-	return c.callAndPrint(ctx, http.MethodPost, "", request)
+func (c Rollouts) Start(ctx context.Context, request *declarative.Files) error {
+	return locateInRollout(request, c.callAndPrint(ctx, http.MethodPost, "", json.RawMessage(request.JSON)))
 }
 
 // Status prints a rollout and the results of its gate checks.
@@ -94,9 +94,8 @@ func (c Rollouts) call(ctx context.Context, method, path string, body, into any)
 	if err = c.Client.Call(ctx, method, c.Client.InWorkspace("/rollouts"+path), body, &raw); err == nil {
 		return raw, json.Unmarshal(raw, into)
 	}
-	var failed struct{ Index *int }
-	if rejected, ok := errors.AsType[*local.ResponseError](err); ok && json.Unmarshal(rejected.Body, &failed) == nil && failed.Index != nil {
-		return nil, fmt.Errorf("operations[%d]: %w", *failed.Index, err)
+	if index := rejectionOf(err).Index; index != nil {
+		return nil, fmt.Errorf("operations[%d]: %w", *index, err)
 	}
 	return nil, fmt.Errorf("%s /rollouts%s: %w", method, path, err)
 }

@@ -100,14 +100,7 @@ func (p *syncPlan) post(ctx context.Context, query string, header http.Header) (
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	header, err = p.client.Send(ctx, http.MethodPost, p.client.InWorkspace(rest.PathSync+query), header, bytes.NewReader(p.files.JSON), &body)
-	var invalid struct{ Errors []string }
-	if refused, ok := errors.AsType[*local.ResponseError](err); ok {
-		_ = json.Unmarshal(refused.Body, &invalid) // other errors have no such list
-	}
-	if len(invalid.Errors) > 0 {
-		return nil, nil, p.files.Invalid(invalid.Errors)
-	}
-	return header, body, explainMissingSync(err)
+	return header, body, explainMissingSync(locateInDocument(p.files, err))
 }
 
 var errNoSync = errors.New("the server has no " + rest.PathSync + ": check --admin-url, or upgrade the control plane")

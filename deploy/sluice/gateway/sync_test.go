@@ -117,6 +117,41 @@ func TestRefusedEntitiesHaveFileAndLine(t *testing.T) {
 	g.wantCommand(editor, "diff "+first, 0, "3 to create")
 }
 
+func TestRolloutErrorsHaveFileAndLine(t *testing.T) {
+	g := startGateway(t, plugins.Bundled())
+	const stages = "stages: [{percent: 50}]\n"
+	for text, want := range map[string]string{
+		stages + "config:\n  _format_version: '3.0'\n  services:\n  - host: h\n    port: -1":          ":6: services[1]: port",
+		stages + "operations:\n- method: POST\n  path: /services\n  body:\n    host: h\n    port: -1": ":7: operations[0]: ",
+		`{"operations": ["\ud83d\ude00"],` + "\n" + `"stages": [{"percent": 500}]}`:                   ":2: ",
+	} {
+		g.wantCommand(rootToken, "rollout start "+g.configFile(text), 1, "kong.yaml"+want)
+	}
+}
+
+func TestFileErrorsHaveTheirLine(t *testing.T) {
+	t.Setenv("DECK_LINES", "a\nb\n: c: d")
+	const api = "openapi: 3.0.0\npaths:\n  /a:\n    get:\n      summary: s\n"
+	for _, c := range []struct{ command, text, want string }{
+		{"import openapi", api + "      x-kong-plugin-cors: 1", ":6: GET /a: x-kong-plugin-cors"},
+		{"import openapi", api + "      parameters:\n      - $ref: '#/components/parameters/no'", ":7: "},
+		{"import openapi", api + "      parameters:\n      - $ref: other.yaml", ":7: "},
+		{"import openapi", api + "servers:\n- url: 'http://{no}'", ":7: "},
+		{"import openapi", api + "  b: {}", ":6: path"},
+		{"config parse", "_format_version: '3.0'\n_comment: ${{ env \"DECK_LINES\" }}\n", ":2"},
+	} {
+		path := filepath.Join(t.TempDir(), "in.yaml")
+		if err := os.WriteFile(path, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var out recorder
+		code := controlcli.Run(controlcli.Options{Args: append(strings.Fields(c.command), path), Stdout: &out, Stderr: &out})
+		if code != 1 || !strings.Contains(out.String(), "in.yaml"+c.want) {
+			t.Errorf("%s %q: got %d %s, want in.yaml%s", c.command, c.text, code, out.String(), c.want)
+		}
+	}
+}
+
 func TestUnchangedApplyFailsOnlyForItsScope(t *testing.T) {
 	const version = "_format_version: '3.0'\n"
 	const heldBack = "plugins: [{name: http-log, config: {http_endpoint: '{vault://env/sluice-unset-url}'}}]\n"
