@@ -119,7 +119,7 @@ func TestMCPEvents(t *testing.T) {
 		newMeta   = `"io.modelcontextprotocol/protocolVersion":"2026-07-28","io.modelcontextprotocol/clientCapabilities":{}`
 		progress  = "event: progress\ndata: {\"progress\":1}\n\n"
 		logs      = "event: log\ndata: {\"level\":\"info\",\"data\":1}\n\nevent: log\ndata: {\"level\":\"error\",\"data\":2}\n\n"
-		result    = ": comment\r\n\r\nevent: result\r\ndata: a\r\ndata:  b\r\n\r\n"
+		result    = "event: result\r\ndata: a\r\ndata:  b\r\n\r\n"
 		text      = `"text":"a\n b"`
 	)
 	call := func(meta string) string {
@@ -135,7 +135,11 @@ func TestMCPEvents(t *testing.T) {
 		"JSON only":     {"", call(`"progressToken":1`), progress + logs + result, false, []string{text}},
 		"level":         {stateless, call(newMeta + `,"io.modelcontextprotocol/logLevel":"warning"`), logs + result, false, []string{"error", "serverInfo"}},
 		"no level":      {stateless, call(newMeta), logs + result, false, []string{text}},
-		"set level":     {listens, `"id":7,"method":"logging/setLevel","params":{"level":"error"}`, "", false, []string{"level must be debug"}},
+		"set level":     {listens, `"id":7,"method":"logging/setLevel","params":{"level":"error"}`, "", false, []string{"the level is not kept"}},
+		"bad level":     {stateless, call(newMeta + `,"io.modelcontextprotocol/logLevel":"warn"`), result, false, []string{"-32602"}},
+		"null token":    {listens, call(`"progressToken":null`), progress + result, false, []string{text}},
+		"heartbeats":    {listens, call(""), ": a\n\nevent: ping\ndata: b\n\n" + result, false, []string{":", ":", text}},
+		"bad answer":    {listens, `"id":"id=1&tool=job","result":"no"`, "", false, []string{"-32602"}},
 		"error":         {listens, call(""), "event: error\ndata: sold out\n\n", false, []string{`"sold out"}],"isError":true`}},
 		"cut off":       {listens, call(""), logs + "event: result\ndata: hal", false, []string{"info", "error", "without a result"}},
 		"hung":          {listens, call(""), logs, true, []string{"info", "error", "deadline exceeded"}},
@@ -163,4 +167,20 @@ func TestMCPEvents(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestMCPRevokedCallGetsAnError(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := newGateway(t, nil)
+		g.serveEventTool(testServer(t, func(w http.ResponseWriter, r *http.Request) {
+			sendEvents(w, ":\n\n")
+			synctest.Wait()
+			g.apply(g.parseEntities([]string{`keyauth_credentials 11 "consumer":@11,"key":"new"`})...)
+			<-r.Context().Done()
+		}))
+		g.apply(g.parseEntities([]string{`consumers 11 "username":"a"`, `keyauth_credentials 11 "consumer":@11,"key":"old"`})...)
+		g.apply(g.put("routes", 2, `"paths":["/api/job"],"service":1`), g.put("plugins", 2, `"name":"key-auth","route":1`))
+		g.wantMCP("/api", "old\r\nAccept: text/event-stream", "tools/call", "job", 200, `"id":7,"error":{"code":401`)
+	})
 }

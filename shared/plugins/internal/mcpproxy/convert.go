@@ -39,7 +39,7 @@ func (s *servedRequest) callREST(ctx context.Context, text json.RawMessage) *cal
 	contentType := response.Header.Get("Content-Type")
 	succeeded := response.StatusCode < http.StatusMultipleChoices
 	if t.Events && succeeded && mediaType(contentType) == eventStreamType {
-		return s.readEvents(ctx, response)
+		return s.readEvents(ctx, arguments, response)
 	}
 	body, err := s.x.ReadAll(response.Body, response.ContentLength, relay.MaxResponseSize)
 	if err == nil {

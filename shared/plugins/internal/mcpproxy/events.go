@@ -3,6 +3,7 @@ package mcpproxy
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,6 +28,8 @@ const maxParams = 1 << 20
 // logLevels is in order of severity.
 var logLevels = []string{"debug", "info", "notice", "warning", "error", "critical", "alert", "emergency"}
 
+var errLogLevel = &jsonrpc.Error{Code: jsonrpc.CodeInvalidParams, Message: fmt.Sprint("the log level must be one of ", logLevels)}
+
 // eventStream converts the server-sent events of a REST operation to MCP messages. It reads an event only after
 // the client has taken the last message.
 type eventStream struct {
@@ -40,6 +43,8 @@ type eventStream struct {
 	// wantedLevels are the levels of the log messages that the client gets.
 	wantedLevels []string
 	asked        int
+	// callDigest covers the tool and its arguments.
+	callDigest [sha256.Size]byte
 	// answers holds the answers that came with the call and were used, by the key of their question.
 	answers map[string]json.RawMessage
 
@@ -50,12 +55,16 @@ type eventStream struct {
 }
 
 // readEvents returns the result if no message for the client precedes it. Otherwise it starts a streamed response.
-func (s *servedRequest) readEvents(ctx context.Context, response *http.Response) *callResult {
+func (s *servedRequest) readEvents(ctx context.Context, arguments object, response *http.Response) *callResult {
 	body := newDecodedBody(s.x, response.Body, encodingOf(response.Header))
 	e := &eventStream{
 		servedRequest: s, ctx: ctx, body: response.Body, frames: newFrameScanner(s.x, body, eventStreamType, relay.MaxResponseSize),
-		listens: s.x.Request.Header.HasToken("Accept", eventStreamType), progressToken: s.meta("progressToken").Raw,
+		listens: s.x.Request.Header.HasToken("Accept", eventStreamType),
 		answers: map[string]json.RawMessage{}, provisional: newResult(),
+		callDigest: sha256.Sum256([]byte(jsonText([]any{s.Tool, arguments}))),
+	}
+	if token := s.meta("progressToken"); token.Type == gjson.String || token.Type == gjson.Number {
+		e.progressToken = token.Raw
 	}
 	if !s.isStateless() {
 		e.wantedLevels = logLevels
@@ -85,7 +94,7 @@ func (e *eventStream) convertNext() error {
 	case e.frames.partial:
 		return errMessageTooLarge
 	case !scanned, eventEnd(e.frames.Bytes(), 0) == 0: // an event that was cut off does not count
-		return cmp.Or(e.frames.Err(), errors.New("the event stream ended without a result"))
+		return cmp.Or(e.ctx.Err(), e.frames.Err(), errors.New("the event stream ended without a result"))
 	}
 	name := string(e.frames.field("event"))
 	data := e.frames.field("data")
@@ -103,10 +112,11 @@ func (e *eventStream) convertNext() error {
 		err = withParams(data, e.sendLog)
 	case "sampling", "elicitation":
 		err = withParams(data, func(params gjson.Result) error { return e.ask(name, params) })
-	case "ping":
 	default:
-		if len(data) > 0 {
+		if name != "ping" && len(data) > 0 {
 			err = errors.New("unknown type")
+		} else if e.listens {
+			e.pending = []byte(":\n\n") // keeps load balancers from closing a stream that waits
 		}
 	}
 	if err != nil {

@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
+	"github.com/sluice-gateway/sluice/shared/pdk/validation"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/mcprpc"
 )
 
@@ -85,14 +87,19 @@ func (e *eventStream) canAsk(kind string, params gjson.Result) bool {
 // askInResult delivers the answer that came with the call. Without one, it ends the call with the question, and
 // the client calls again. The state needs no signature, because it holds only the client's own earlier answers.
 func (e *eventStream) askInResult(id string, q question) error {
-	sum := sha256.Sum256(append([]byte(q.Method), q.Params...))
-	key := fmt.Sprintf("q%d-%x", e.asked, sum[:16]) // an answer does not fit a question that has changed
+	key, err := e.keyOf(q)
+	if err != nil {
+		return err
+	}
 	given := e.params().Get("inputResponses." + key)
 	if !given.Exists() {
 		given = gjson.Get(e.params().Get("requestState").Str, key)
 	}
 	result := json.RawMessage(given.Raw)
-	if given.IsObject() && json.Valid(result) {
+	if given.Exists() {
+		if !json.Valid(result) || methodAnsweredBy(given) != q.Method {
+			return errors.New("the answer is not a result of " + q.Method)
+		}
 		e.answers[key] = result
 		if err := e.x.Reserve(encodingCopies * int64(len(result))); err != nil {
 			return err
@@ -101,6 +108,32 @@ func (e *eventStream) askInResult(id string, q question) error {
 	}
 	e.result = &callResult{Type: "input_required", Questions: map[string]question{key: q}, State: jsonText(e.answers)}
 	return nil
+}
+
+// keyOf identifies a question across calls, so that an answer fits no other tool, arguments or wording.
+func (e *eventStream) keyOf(q question) (string, error) {
+	if err := validation.CheckAndReserve(e.x, q.Params); err != nil {
+		return "", err
+	}
+	params, err := decodeFragment[object](q.Params)
+	if err != nil {
+		return "", err
+	}
+	delete(params, "url") // these differ in each run
+	delete(params, "elicitationId")
+	sum := sha256.Sum256([]byte(jsonText([]any{e.callDigest, q.Method, params})))
+	return fmt.Sprintf("q%d-%x", e.asked, sum[:16]), nil
+}
+
+// methodAnsweredBy returns the method whose result has this shape, or "".
+func methodAnsweredBy(result gjson.Result) string {
+	switch {
+	case slices.Contains([]string{"accept", "decline", "cancel"}, result.Get("action").Str):
+		return questionMethods["elicitation"]
+	case result.Get("role").Str != "" && result.Get("content").Type == gjson.JSON:
+		return questionMethods["sampling"]
+	}
+	return ""
 }
 
 // serveAnswer handles a JSON-RPC response, with which clients of the older revisions answer.
@@ -112,6 +145,7 @@ func (s *servedRequest) serveAnswer() error {
 		refusal := mcprpc.Refusal{Status: http.StatusBadRequest, Code: jsonrpc.CodeInvalidRequest, Text: "id is not that of a tool's question"}
 		return refusal.Exit(s.x, s.Message, refusal.Text)
 	}
+	s.Tool = name
 	if !s.permits(s.x, name, s.target.tool) {
 		return s.forbid(s.x, s.Message)
 	}
@@ -120,11 +154,30 @@ func (s *servedRequest) serveAnswer() error {
 	}
 	m := mcprpc.View(s.x.Request.Buffered)
 	a := answer{asked.Get("id"), json.RawMessage(m.Get("result").Raw), json.RawMessage(m.Get("error").Raw)}
+	isResult := len(a.Error) == 0 && methodAnsweredBy(m.Get("result")) != ""
+	isError := len(a.Result) == 0 && m.Get("error.code").Type == gjson.Number
+	if !isResult && !isError {
+		refusal := mcprpc.Refusal{Status: http.StatusBadRequest, Code: jsonrpc.CodeInvalidParams, Text: "expected the result of a question, or an error"}
+		return refusal.Exit(s.x, s.Message, refusal.Text)
+	}
 	if err := s.deliver(s.limit(context.Background()), a); err != nil {
-		refusal := mcprpc.Refusal{Status: http.StatusBadGateway, Code: jsonrpc.CodeInternalError, Text: err.Error()}
-		return refusal.Exit(s.x, s.Message, "the tool did not take the answer")
+		refusal := mcprpc.Refusal{Status: http.StatusBadGateway, Code: jsonrpc.CodeInternalError, Text: "the answer could not be delivered"}
+		if status, ok := errors.AsType[answerRefusedError](err); ok && status/100 == 4 {
+			refusal = mcprpc.Refusal{Status: int(status), Code: int(status), Text: err.Error()}
+		}
+		if refusal.Status == http.StatusNotFound { // which means that a session has expired
+			refusal.Status = http.StatusGone
+		}
+		return refusal.Exit(s.x, s.Message, err.Error())
 	}
 	return s.x.ExitBody(http.StatusAccepted, "", nil)
+}
+
+// answerRefusedError is the status of a failed request to answer_path.
+type answerRefusedError int
+
+func (status answerRefusedError) Error() string {
+	return fmt.Sprintf("deliver the answer: HTTP %d", int(status))
 }
 
 // deliver sends an answer like a call of the tool, but to its answer_path.
@@ -142,7 +195,7 @@ func (s *servedRequest) deliver(ctx context.Context, a answer) error {
 		return fmt.Errorf("deliver the answer: %w", err)
 	}
 	if response.Status >= http.StatusMultipleChoices {
-		return fmt.Errorf("deliver the answer: HTTP %d", response.Status)
+		return answerRefusedError(response.Status)
 	}
 	return nil
 }

@@ -82,6 +82,18 @@ func (b *messageBody) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
+// RevokedEvent passes on that of the request.
+func (b *messageBody) RevokedEvent() string { return b.r.RevokedEvent() }
+
+// RevokedEvent returns the last event of a stream whose credential was revoked. Without a response, the client
+// would wait until its own timeout.
+func (r *request) RevokedEvent() string {
+	if r.ID == "" {
+		return ""
+	}
+	return `data: {"jsonrpc":"2.0","id":` + r.ID + `,"error":{"code":401,"message":"access was revoked"}}` + "\n\n"
+}
+
 func (b *messageBody) nextFrame() ([]byte, error) {
 	if !b.frames.Scan() {
 		return nil, cmp.Or(b.frames.Err(), io.EOF)

@@ -2,6 +2,8 @@ package mcpproxy
 
 import (
 	"encoding/json"
+	"errors"
+	"net"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 )
@@ -29,4 +31,10 @@ func failure(text string) *callResult {
 	return result
 }
 
-func callFailure(err error) *callResult { return failure("The call failed: " + err.Error()) }
+// callFailure keeps the addresses in network errors from the client.
+func callFailure(err error) *callResult {
+	if errors.As(err, new(*net.OpError)) {
+		return failure("The call failed: the connection broke or timed out")
+	}
+	return failure("The call failed: " + err.Error())
+}

@@ -201,9 +201,7 @@ func dispatch(next mcp.MethodHandler) mcp.MethodHandler {
 		case mcprpc.CallTool:
 			return s.call(s.limit(ctx), as[*mcp.CallToolParamsRaw](call.GetParams()).Arguments)
 		case setLogLevel:
-			if s.sendsLogs() && s.params().Get("level").Str != logLevels[0] {
-				return nil, &jsonrpc.Error{Code: jsonrpc.CodeInvalidParams, Message: "level must be debug: without sessions, this server sends all log messages"}
-			}
+			return s.acceptLogLevel()
 		}
 		return next(ctx, method, call)
 	}
@@ -215,6 +213,19 @@ func (p *plugin) recoverInto(err *error) {
 		p.logger.Error("plugin panicked", "panic", fmt.Sprint(cause), "stack", string(debug.Stack()))
 		*err = errors.New("internal error")
 	}
+}
+
+// acceptLogLevel says that the level is not kept. An error would keep clients from connecting.
+func (s *servedRequest) acceptLogLevel() (mcp.Result, error) {
+	level := slices.Index(logLevels, s.params().Get("level").Str)
+	if level < 0 {
+		return nil, errLogLevel
+	}
+	result := &mcp.ResultBase{}
+	if level > 0 && s.sendsLogs() {
+		result.Meta = mcp.Meta{"sluice/warning": "the level is not kept: without sessions, this server sends all log messages"}
+	}
+	return result, nil
 }
 
 func (s *servedRequest) list(ctx context.Context) (mcp.Result, error) {
@@ -245,6 +256,9 @@ func (s *servedRequest) list(ctx context.Context) (mcp.Result, error) {
 func (s *servedRequest) call(ctx context.Context, arguments json.RawMessage) (mcp.Result, error) {
 	if s.target.toolSet == nil {
 		return nil, &jsonrpc.Error{Code: jsonrpc.CodeInvalidParams, Message: "Unknown tool: " + s.Tool}
+	}
+	if level := s.meta(mcp.MetaKeyLogLevel); level.Type != gjson.Null && !slices.Contains(logLevels, level.Str) {
+		return nil, errLogLevel
 	}
 	start := time.Now()
 	defer func() { s.x.Waited = time.Since(start) }()
