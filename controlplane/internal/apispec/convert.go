@@ -72,6 +72,9 @@ func Convert(d *Document, o Options) (config map[string]any, warnings []string, 
 	if o.MCP && o.Plugin(mcpPlugin) == nil {
 		return nil, nil, fmt.Errorf("--mcp: this binary lacks the plugin %s", mcpPlugin)
 	}
+	if _, err := parseServer(&openapi3.Server{URL: o.Server}, ""); err != nil {
+		return nil, nil, fmt.Errorf("--%w", err)
+	}
 	defer func() { err = locate(d.root, err) }()
 	c := &converter{o: o, document: d, spec: embed(withoutExtensions(d.root), "  "), out: object{"_format_version": "3.0"}, names: map[string]bool{}}
 	if len(o.SelectTags) > 0 {
@@ -108,6 +111,9 @@ func Convert(d *Document, o Options) (config map[string]any, warnings []string, 
 func (c *converter) documentScope() (*scope, error) {
 	outer := &scope{plugins: map[string]object{}}
 	if c.o.Validate {
+		if err := c.checkValidation(); err != nil {
+			return nil, fmt.Errorf("--validate: %w", err)
+		}
 		outer.plugins["oas-validation"] = object{}
 	}
 	if c.o.Mock {
@@ -126,6 +132,16 @@ func (c *converter) documentScope() (*scope, error) {
 	info, _ := c.document.root["info"].(object)
 	title, _ := info["title"].(string)
 	return c.newScope(outer, cmp.Or(givenName(extensions), slug(title, "-"), "api"), c.document.outline.Servers, extensions)
+}
+
+// checkValidation asks oas-validation whether it accepts the document, while errors can still point into that.
+func (c *converter) checkValidation() error {
+	plugin := c.o.Plugin("oas-validation")
+	if plugin == nil {
+		return nil // the gateway may have it
+	}
+	_, err := plugin.Instantiate(pdk.ValidatingEnv(nil, nil), []byte(embed(object{"api_spec": c.spec}, "")))
+	return err
 }
 
 func (c *converter) newScope(outer *scope, name string, servers openapi3.Servers, extensions object) (*scope, error) {

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // PathError says where in the document an error is, without changing its message.
@@ -27,36 +28,59 @@ func errorAt(err error, path ...string) error {
 	return &PathError{path, err}
 }
 
-var quoted = regexp.MustCompile(`"([^"]+)"`)
+var (
+	quoted      = regexp.MustCompile(`"([^"]+)"`)
+	lastPointer = regexp.MustCompile(`(?s).*[ ']/((?:paths|components|servers)/[^ ']+)`)
+)
 
-// locate returns a *PathError at the $ref or server URL that err quotes, or else at its own path. An operation
-// inherits these from elsewhere, and kin-openapi reports no positions.
+// locate returns a *PathError at the $ref, server URL or JSON Pointer that err mentions, or else err. An operation
+// inherits the first two from elsewhere, and the libraries report no other positions.
 func locate(root object, err error) error {
 	if err == nil {
 		return nil
 	}
 	for _, match := range quoted.FindAllStringSubmatch(err.Error(), -1) {
-		if path := findLink(root, match[1]); path != nil {
+		if path := findLink(root, "", match[1]); path != nil {
 			return &PathError{path, err}
 		}
 	}
-	return errorAt(err)
+	if match := lastPointer.FindStringSubmatch(err.Error()); match != nil && !errors.As(err, new(*PathError)) {
+		return &PathError{pathOf(root, match[1]), err}
+	}
+	return err
 }
 
-// findLink returns the path of a $ref or url that has a value, or nil.
-func findLink(node any, value string) []string {
+// pathOf converts a JSON Pointer to a PathError.Path.
+func pathOf(node any, pointer string) (path []string) {
+	for key := range strings.SplitSeq(pointer, "/") {
+		key = pointerUnescaper.Replace(key)
+		list, _ := node.([]any)
+		fields, _ := node.(object)
+		node = fields[key]
+		if i, err := strconv.Atoi(key); err == nil && i >= 0 && i < len(list) {
+			node = list[i]
+			key = strconv.Itoa(i + 1)
+		}
+		path = append(path, key)
+	}
+	return path
+}
+
+// findLink returns the path of a $ref or server URL that has a value, or nil.
+func findLink(node any, parent, value string) []string {
 	list, _ := node.([]any)
 	for i, child := range list {
-		if path := findLink(child, value); path != nil {
+		if path := findLink(child, parent, value); path != nil {
 			return slices.Insert(path, 0, strconv.Itoa(i+1))
 		}
 	}
 	fields, _ := node.(object)
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
-		if fields[key] == value && (key == "$ref" || key == "url") {
+		isLink := key == "$ref" || (key == "url" && parent == "servers")
+		if isLink && fields[key] == value {
 			return []string{key}
 		}
-		if path := findLink(fields[key], value); path != nil {
+		if path := findLink(fields[key], key, value); path != nil {
 			return slices.Insert(path, 0, key)
 		}
 	}

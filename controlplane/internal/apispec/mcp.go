@@ -45,7 +45,7 @@ func (c *converter) addTool(op *Operation, route object) error {
 		return nil
 	case false, nil:
 	default:
-		return fmt.Errorf("%s: expected true or false, got %v", toolExclude, exclude)
+		return errorAt(fmt.Errorf("%s: expected true or false, got %v", toolExclude, exclude), toolExclude)
 	}
 	if !slices.Contains(toolMethods, op.Method) {
 		c.warn("%s operations get no tools", op.Method)
@@ -75,7 +75,7 @@ func (c *converter) newTool(op *Operation) (object, error) {
 			texts[key], _ = given.(string)
 		}
 		if texts[key] == "" {
-			return nil, fmt.Errorf("%s: expected a string, got %v", key, op.Extensions[key])
+			return nil, errorAt(fmt.Errorf("%s: expected a string, got %v", key, op.Extensions[key]), key)
 		}
 	}
 	tool := object{
@@ -152,7 +152,7 @@ func (c *converter) newMCPPlugin() (object, error) {
 	}
 	given, err := c.extensionObject(c.document.root[mcpOverride])
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", mcpOverride, err)
+		return nil, errorAt(fmt.Errorf("%s: %w", mcpOverride, err), mcpOverride)
 	}
 	return object{"config": merged(object{"mode": mcpMode, "tools": c.tools}, given)}, nil
 }

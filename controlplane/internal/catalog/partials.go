@@ -137,7 +137,7 @@ func (r *replacer) refreshRetained() error {
 			if err != nil {
 				return err
 			}
-			r.sync.noteOrigin(Ref{k.name, k.id(o)}, Origin{kindPartials, r.partials[partial].index, "config"})
+			r.origins.note(Ref{k.name, k.id(o)}, Origin{kindPartials, r.partials[partial].index, "config"})
 			return r.add(k, 0, k.id(o), o, body)
 		})
 		if _, invalid := errors.AsType[*schema.Violation](err); invalid {

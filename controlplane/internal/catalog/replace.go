@@ -48,7 +48,7 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 	r := &replacer{
 		selector: newSelector(ctx, c, tx, d.Selection), tx: tx, op: d.op(), allFailures: d.AllFailures,
 		names: map[string]*nameIndex{}, added: map[string]bool{}, listsSNIs: map[string]bool{}, repeats: map[nameHash]int{},
-		partials: map[string]*pendingEntity{}, neededBy: map[Ref]Ref{},
+		partials: map[string]*pendingEntity{}, neededBy: map[Ref]Ref{}, origins: OriginsOf(ctx),
 	}
 	r.isMerge = d.Merge
 	r.rememberHashes = c.o.Hashes != nil && ctx.Value(rememberKey{}) != nil
@@ -95,13 +95,15 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 	if err := r.cascadeSelection(); err != nil {
 		return err
 	}
+	if r.origins == nil {
+		d.Entities.Done()
+	}
 	if r.keepsStored() {
 		kinds = slices.DeleteFunc(kinds, func(kind string) bool { return !r.added[kind] && len(r.selected[c.byName[kind]]) == 0 })
 	}
 	if r.sync != nil {
 		return r.mergeSync(kinds, changed)
 	}
-	d.Entities.Done()
 	return tx.Merge(kinds, r.keepUndeclared, changed)
 }
 
@@ -109,8 +111,9 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 type replacer struct {
 	selector
 
-	tx store.BulkTx
-	op schema.Op
+	tx      store.BulkTx
+	op      schema.Op
+	origins Origins
 	// rememberHashes is set by RememberHashes.
 	rememberHashes bool
 	// allFailures is Declaration.AllFailures.

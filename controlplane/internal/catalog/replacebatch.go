@@ -107,7 +107,7 @@ func (r *replacer) processBatch(ctx context.Context, k *kind, list []*pendingEnt
 		if k.name == kindPartials {
 			r.partials[p.id] = p
 		}
-		r.sync.noteOrigin(Ref{k.name, p.id}, Origin{Kind: k.name, Index: p.index})
+		r.origins.note(Ref{k.name, p.id}, Origin{Kind: k.name, Index: p.index})
 		if err := r.add(k, p.index, p.id, p.out, p.body); err != nil {
 			return err
 		}

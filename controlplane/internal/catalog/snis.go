@@ -144,7 +144,7 @@ func (r *replacer) addSNIs(k *kind, index int, _ string, o schema.Object) error 
 		if err != nil {
 			return err
 		}
-		r.sync.noteOrigin(Ref{snis.name, id}, Origin{k.name, index, fieldSNIs + "." + strconv.Itoa(i+1)})
+		r.origins.note(Ref{snis.name, id}, Origin{k.name, index, fieldSNIs + "." + strconv.Itoa(i+1)})
 		if err := r.add(snis, index, id, s, body); err != nil {
 			return err
 		}

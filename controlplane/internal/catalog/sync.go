@@ -35,42 +35,13 @@ type Sync struct {
 	sum [sha256.Size]byte
 	// selected holds the IDs of the entities that were in the scope, by kind.
 	selected map[string]map[string]bool
-	origins  map[Ref]Origin
-}
-
-// Origin is the position in an EntitySource of the entity that caused a write.
-type Origin struct {
-	Kind  string
-	Index int
-	// Field is set if only a field of that entity stands for the written one, as in a certificate's "snis.2".
-	Field string
-}
-
-func (s *Sync) noteOrigin(written Ref, origin Origin) {
-	if s == nil {
-		return
-	}
-	if s.origins == nil {
-		s.origins = map[Ref]Origin{}
-	}
-	s.origins[written] = origin
-}
-
-// OriginOf returns the origin of an entity that the context's Sync has tried to write.
-func OriginOf(ctx context.Context, written Ref) (Origin, bool) {
-	s, ok := ctx.Value(syncKey{}).(*Sync)
-	if !ok {
-		return Origin{}, false
-	}
-	origin, ok := s.origins[written]
-	return origin, ok
 }
 
 type syncKey struct{}
 
 // WithSync returns a context in which Declare, Preview and Dump use s.
 func WithSync(ctx context.Context, s *Sync) context.Context {
-	return context.WithValue(ctx, syncKey{}, s)
+	return context.WithValue(WithOrigins(ctx), syncKey{}, s)
 }
 
 // Fingerprint identifies the stored entities that the document overwrites or deletes, and how many it

@@ -125,7 +125,11 @@ func (f *Files) Position(path ...string) string { return f.sources[0].position(p
 // Embedded returns the document under a key of the first file, for locating its errors.
 func (f *Files) Embedded(key string) *Files {
 	s := *f.sources[0]
+	text, isText := s.top[key].(string)
 	s.top, _ = s.top[key].(schema.Object)
+	if isText {
+		_ = yaml.Unmarshal([]byte(text), &s.top) // a syntax error names no entity
+	}
 	s.root = []string{key}
 	return &Files{sources: []*sourceFile{&s}}
 }
@@ -162,6 +166,13 @@ func (s *sourceFile) position(path []string) string {
 func childNode(n *yaml.Node, step string) (start, child *yaml.Node) {
 	if n.Alias != nil {
 		n = n.Alias
+	}
+	if n.Style&yaml.LiteralStyle != 0 { // a document in a string, which starts on the next line
+		var embedded yaml.Node
+		_ = yaml.Unmarshal([]byte(strings.Repeat("\n", n.Line)+n.Value), &embedded) // any other text has no children
+		if len(embedded.Content) > 0 {
+			n = embedded.Content[0]
+		}
 	}
 	if n.Kind == yaml.SequenceNode {
 		if i, _ := strconv.Atoi(step); i >= 1 && i <= len(n.Content) {

@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
-// RefusalError means that a sync may not store a valid entity of its document, for example for lack of permission.
+// RefusalError means that a valid entity of a document may not be stored, for example for lack of permission.
 type RefusalError struct {
 	*store.EntityError
 	label string
@@ -24,13 +24,13 @@ func (e *RefusalError) Line(message string) string {
 	return e.label + e.Field + ": " + message
 }
 
-// locateRefusal returns a *RefusalError if an entity of a sync's document caused err, or else err.
+// locateRefusal returns a *RefusalError if an entity of known origin caused err, or else err.
 func (f *flattener) locateRefusal(ctx context.Context, err error) error {
 	refused, ok := errors.AsType[*store.EntityError](err)
 	if !ok {
 		return err
 	}
-	origin, ok := catalog.OriginOf(ctx, catalog.Ref{Kind: refused.Kind, ID: refused.ID})
+	origin, ok := catalog.OriginsOf(ctx)[catalog.Ref{Kind: refused.Kind, ID: refused.ID}]
 	if !ok {
 		return err
 	}

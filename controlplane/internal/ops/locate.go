@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
+	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 )
 
 // rejection holds the members of an error response that say what was wrong.
@@ -43,16 +45,36 @@ func locateInRollout(file *declarative.Files, err error) error {
 		return file.Embedded("config").Invalid(r.Errors)
 	}
 	var path []string
-	if r.Index != nil {
-		path = []string{"operations", strconv.Itoa(*r.Index + 1), "body"}
-	}
 	for len(r.Fields) > 0 {
 		name := slices.Min(slices.Collect(maps.Keys(r.Fields)))
 		path = append(path, name)
 		r.Fields, _ = r.Fields[name].(map[string]any)
 	}
-	if path == nil {
+	switch stage := firstInvalidStage(file.JSON); {
+	case r.Index != nil && path == nil:
+		path = []string{"operations", strconv.Itoa(*r.Index + 1)}
+	case r.Index != nil:
+		path = append([]string{"operations", strconv.Itoa(*r.Index + 1), "body"}, path...)
+	case path == nil:
 		return err
+	case stage > 0:
+		path = []string{"stages", strconv.Itoa(stage), path[len(path)-1]}
 	}
 	return fmt.Errorf("%s: %w", file.Position(path...), err)
+}
+
+// firstInvalidStage returns a position from 1, or 0. The fields of an error response do not have it.
+func firstInvalidStage(request []byte) int {
+	var in struct{ Stages []json.RawMessage }
+	_ = json.Unmarshal(request, &in) // anything else has no stages
+	stages := make([]rollout.Stage, len(in.Stages))
+	for i, text := range in.Stages {
+		decoder := json.NewDecoder(bytes.NewReader(text))
+		decoder.DisallowUnknownFields()
+		err := decoder.Decode(&stages[i])
+		if err != nil || rollout.ValidateStages(slices.Clone(stages[:i+1])) != nil {
+			return i + 1
+		}
+	}
+	return 0
 }

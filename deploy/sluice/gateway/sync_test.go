@@ -121,9 +121,12 @@ func TestRolloutErrorsHaveFileAndLine(t *testing.T) {
 	g := startGateway(t, plugins.Bundled())
 	const stages = "stages: [{percent: 50}]\n"
 	for text, want := range map[string]string{
-		stages + "config:\n  _format_version: '3.0'\n  services:\n  - host: h\n    port: -1":          ":6: services[1]: port",
-		stages + "operations:\n- method: POST\n  path: /services\n  body:\n    host: h\n    port: -1": ":7: operations[0]: ",
-		`{"operations": ["\ud83d\ude00"],` + "\n" + `"stages": [{"percent": 500}]}`:                   ":2: ",
+		stages + "config:\n  _format_version: '3.0'\n  services:\n  - host: h\n    port: -1":                                                         ":6: services[1]: port",
+		stages + "operations:\n- method: POST\n  path: /services\n  body:\n    host: h\n    port: -1":                                                ":7: operations[0]: ",
+		stages + "config: |\n  _format_version: '3.0'\n  services:\n  - host: h\n    port: -1":                                                       ":6: services[1]: port",
+		stages + "config:\n  _format_version: '3.0'\n  consumers:\n  - {username: b, tags: [managed-by-sluice-controller, 'k8s-kind:KongConsumer']}": ":5: consumers[1]",
+		"stages:\n- percent: 5\n- percent: 50\n  bake_second: 3":                                                                                     ":4: ",
+		`{"operations": ["\ud83d\ude00"],` + "\n" + `"stages": [{"percent": 500}]}`:                                                                  ":2: ",
 	} {
 		g.wantCommand(rootToken, "rollout start "+g.configFile(text), 1, "kong.yaml"+want)
 	}
@@ -138,6 +141,10 @@ func TestFileErrorsHaveTheirLine(t *testing.T) {
 		{"import openapi", api + "      parameters:\n      - $ref: other.yaml", ":7: "},
 		{"import openapi", api + "servers:\n- url: 'http://{no}'", ":7: "},
 		{"import openapi", api + "  b: {}", ":6: path"},
+		{"import openapi", api + "      parameters:\n      - in: query\n        required: 'true'", ":8: "},
+		{"import openapi --mcp", api + "x-kong-mcp-proxy: 3", ":6: "},
+		{"import openapi --server ftp:/x", api, ": --server"},
+		{"import openapi --validate", api + "      parameters:\n      - in: query\n        name: q\n        schema: {required: true}", ":9: --validate"},
 		{"config parse", "_format_version: '3.0'\n_comment: ${{ env \"DECK_LINES\" }}\n", ":2"},
 	} {
 		path := filepath.Join(t.TempDir(), "in.yaml")
