@@ -23,13 +23,13 @@ type inliner struct {
 	err          error
 }
 
-// replacePlaceholders returns a part of the outline with its schemas, and without extensions.
+// replacePlaceholders returns a part of the outline with its schemas, and without other extensions than argumentName.
 func (in *inliner) replacePlaceholders(node any) any {
 	return mapChildren(node, func(name string, child any) (any, bool) {
 		if placeholder, ok := child.(object); ok && name == "schema" {
 			return in.fit(in.document.schemas[fmt.Sprint(placeholder["title"])]), true
 		}
-		return in.replacePlaceholders(child), !strings.HasPrefix(name, "x-")
+		return in.replacePlaceholders(child), name == argumentName || !strings.HasPrefix(name, "x-")
 	})
 }
 

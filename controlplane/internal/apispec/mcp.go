@@ -21,6 +21,8 @@ const (
 	mcpMode   = "conversion-listener"
 	// maxToolName leaves room for a number within the 64 characters that OpenAI accepts.
 	maxToolName = 60
+	// argumentName is the extension that renames the argument of a parameter.
+	argumentName = "x-mcp-argument"
 )
 
 // The extensions of decK's openapi2mcp. The first is for the document, and the others are for operations.
@@ -35,7 +37,9 @@ var (
 	toolMethods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}
 	// ignoredHeaders are the header parameters that OpenAPI says to ignore.
 	ignoredHeaders = []string{"accept", "authorization", "content-type"}
-	camelHump      = regexp.MustCompile(`([a-z0-9])([A-Z])`)
+	// portableArgument matches the argument names that Anthropic accepts.
+	portableArgument = regexp.MustCompile(`^[\w.-]{1,64}$`)
+	camelHump        = regexp.MustCompile(`([a-z0-9])([A-Z])`)
 )
 
 // addTool adds a tool that calls an operation's route, or warns that the plugin cannot serve it.
@@ -85,6 +89,11 @@ func (c *converter) newTool(op *Operation) (object, error) {
 	parameters := slices.DeleteFunc(slices.Clone(op.AllParameters), func(p *openapi3.Parameter) bool {
 		return p.In == openapi3.ParameterInHeader && slices.Contains(ignoredHeaders, strings.ToLower(p.Name))
 	})
+	for _, p := range parameters {
+		if argument := p.In + "_" + p.Name; p.Extensions[argumentName] == nil && !portableArgument.MatchString(argument) {
+			c.warn("some models refuse the argument name %s; rename it with %s", argument, argumentName)
+		}
+	}
 	if len(parameters) > 0 {
 		tool["parameters"] = parameters
 	}

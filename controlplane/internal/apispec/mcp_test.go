@@ -39,6 +39,8 @@ func TestMCP(t *testing.T) {
 			body + "  '0': {required: [id, xml], properties: {id: {readOnly: true}, xml: {$ref: '#/components/schemas/0'}}}",
 			`"schema":{"properties":{"xml":{}},"required":["xml"]}`,
 		},
+		{"paths: {/a: {get: {parameters: [{name: $f, in: query}]}}}", "refuse the argument name query_$f"},
+		{"paths: {/a: {get: {parameters: [{name: $f, in: query, x-mcp-argument: f}]}}}", `"x-mcp-argument":"f"`},
 		{body + "  other: {}", "not found"},
 		{body + exponential.String(), `"schema":{"anyOf":[{"anyOf":[{},`},
 	} {

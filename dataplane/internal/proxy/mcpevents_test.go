@@ -117,7 +117,7 @@ func TestMCPEvents(t *testing.T) {
 		listens   = "Accept: application/json, text/event-stream\r\n"
 		stateless = listens + "Mcp-Protocol-Version: 2026-07-28\r\nMcp-Method: tools/call\r\nMcp-Name: job\r\n"
 		newMeta   = `"io.modelcontextprotocol/protocolVersion":"2026-07-28","io.modelcontextprotocol/clientCapabilities":{}`
-		progress  = "event: progress\ndata: {\"progress\":1}\n\n"
+		progress  = "event: progress\ndata: {\"progress\":1,\"total\":null}\n\n"
 		logs      = "event: log\ndata: {\"level\":\"info\",\"data\":1}\n\nevent: log\ndata: {\"level\":\"error\",\"data\":2}\n\n"
 		result    = "event: result\r\ndata: a\r\ndata:  b\r\n\r\n"
 		text      = `"text":"a\n b"`
@@ -130,7 +130,7 @@ func TestMCPEvents(t *testing.T) {
 		hangs                   bool
 		want                    []string // part of each message
 	}{
-		"all":           {listens, call(`"progressToken":9007199254740993`), progress + logs + result, false, []string{`9007199254740993,"progress":1`, "info", "error", text}},
+		"all":           {listens, call(`"progressToken":9007199254740993`), progress + logs + result, false, []string{`9007199254740993,"progress":1}`, "info", "error", text}},
 		"no token":      {listens, call(""), progress + result, false, []string{text}},
 		"JSON only":     {"", call(`"progressToken":1`), progress + logs + result, false, []string{text}},
 		"level":         {stateless, call(newMeta + `,"io.modelcontextprotocol/logLevel":"warning"`), logs + result, false, []string{"error", "serverInfo"}},
@@ -142,7 +142,7 @@ func TestMCPEvents(t *testing.T) {
 		"bad answer":    {listens, `"id":"id=1&tool=job","result":"no"`, "", false, []string{"-32602"}},
 		"error":         {listens, call(""), "event: error\ndata: sold out\n\n", false, []string{`"sold out"}],"isError":true`}},
 		"cut off":       {listens, call(""), logs + "event: result\ndata: hal", false, []string{"info", "error", "without a result"}},
-		"hung":          {listens, call(""), logs, true, []string{"info", "error", "deadline exceeded"}},
+		"hung":          {listens, call(""), logs, true, []string{"info", "error", "server.timeout"}},
 		"left open":     {listens, call(""), result, true, []string{text}},
 		"unknown":       {listens, call(""), "data: x\n\n" + result, false, []string{"unknown type"}},
 		"not JSON":      {listens, call(""), "event: log\ndata: {\n\n", false, []string{"must be a JSON object"}},
@@ -171,16 +171,22 @@ func TestMCPEvents(t *testing.T) {
 
 func TestMCPRevokedCallGetsAnError(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		g := newGateway(t, nil)
-		g.serveEventTool(testServer(t, func(w http.ResponseWriter, r *http.Request) {
-			sendEvents(w, ":\n\n")
-			synctest.Wait()
-			g.apply(g.parseEntities([]string{`keyauth_credentials 11 "consumer":@11,"key":"new"`})...)
-			<-r.Context().Done()
-		}))
-		g.apply(g.parseEntities([]string{`consumers 11 "username":"a"`, `keyauth_credentials 11 "consumer":@11,"key":"old"`})...)
-		g.apply(g.put("routes", 2, `"paths":["/api/job"],"service":1`), g.put("plugins", 2, `"name":"key-auth","route":1`))
-		g.wantMCP("/api", "old\r\nAccept: text/event-stream", "tools/call", "job", 200, `"id":7,"error":{"code":401`)
-	})
+	for _, passthrough := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newGateway(t, nil)
+			g.serveEventTool(testServer(t, func(w http.ResponseWriter, r *http.Request) {
+				_, _ = io.Copy(io.Discard, r.Body)
+				sendEvents(w, ":\n\n")
+				synctest.Wait()
+				g.apply(g.parseEntities([]string{`keyauth_credentials 11 "consumer":@11,"key":"new"`})...)
+				<-r.Context().Done()
+			}))
+			g.apply(g.parseEntities([]string{`consumers 11 "username":"a"`, `keyauth_credentials 11 "consumer":@11,"key":"old"`})...)
+			g.apply(g.put("routes", 2, `"paths":["/api/job"],"service":1`), g.put("plugins", 2, `"name":"key-auth","route":1`))
+			if passthrough {
+				g.apply(g.put("plugins", 1, `"name":"ai-mcp-proxy","route":1,"config":{"mode":"passthrough-listener"}`))
+			}
+			g.wantMCP("/api", "old\r\nAccept: text/event-stream", "tools/call", "job", 200, `"id":7,"error":{"code":401`)
+		})
+	}
 }

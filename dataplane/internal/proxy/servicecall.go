@@ -35,7 +35,7 @@ func (rc *requestContext) PostToService(ctx context.Context, header *pdk.Header,
 	call.deadlines = &deadlines{request: ctx}
 	call.upstream.forward = rc.upstream.forward
 	defer call.upstream.release()
-	call.upstream.run(x, nil)
+	call.upstream.run(x, nil) //nolint:contextcheck // call.deadlines holds the context
 	switch {
 	case x.Source != pdk.SourceUpstream:
 		return nil, fmt.Errorf("call the service: %s", x.Ending.Reason)

@@ -10,11 +10,11 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
-	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
@@ -34,7 +34,7 @@ var errLogLevel = &jsonrpc.Error{Code: jsonrpc.CodeInvalidParams, Message: fmt.S
 // the client has taken the last message.
 type eventStream struct {
 	*servedRequest
-	ctx    context.Context
+	ctx    context.Context //nolint:containedctx // Read has none
 	body   io.Reader
 	frames *frameScanner
 	// listens is set if the client accepts an event stream.
@@ -68,7 +68,7 @@ func (s *servedRequest) readEvents(ctx context.Context, arguments object, respon
 	}
 	if !s.isStateless() {
 		e.wantedLevels = logLevels
-	} else if least := slices.Index(logLevels, s.meta(mcp.MetaKeyLogLevel).Str); least >= 0 {
+	} else if least := slices.Index(logLevels, s.logLevel().Str); least >= 0 {
 		e.wantedLevels = logLevels[least:]
 	}
 	e.advance()
@@ -94,7 +94,7 @@ func (e *eventStream) convertNext() error {
 	case e.frames.partial:
 		return errMessageTooLarge
 	case !scanned, eventEnd(e.frames.Bytes(), 0) == 0: // an event that was cut off does not count
-		return cmp.Or(e.ctx.Err(), e.frames.Err(), errors.New("the event stream ended without a result"))
+		return cmp.Or(context.Cause(e.ctx), e.frames.Err(), errors.New("the event stream ended without a result"))
 	}
 	name := string(e.frames.field("event"))
 	data := e.frames.field("data")
@@ -138,7 +138,18 @@ func withParams(data []byte, use func(gjson.Result) error) error {
 	if len(data) > maxParams || !params.IsObject() || !jsontext.Value(data).IsValid() {
 		return errors.New("data must be a JSON object of up to 1 MiB")
 	}
-	return use(params)
+	return use(withoutNulls(params))
+}
+
+// withoutNulls removes the null members of an object. Many encoders write them for "not set", and clients refuse them.
+func withoutNulls(o gjson.Result) gjson.Result {
+	var members strings.Builder
+	for key, value := range o.ForEach {
+		if value.Type != gjson.Null {
+			members.WriteString("," + key.Raw + ":" + value.Raw)
+		}
+	}
+	return gjson.Parse("{" + strings.TrimPrefix(members.String(), ",") + "}")
 }
 
 func (e *eventStream) sendProgress(params gjson.Result) error {

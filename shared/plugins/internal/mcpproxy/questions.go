@@ -152,7 +152,7 @@ func (s *servedRequest) serveAnswer() error {
 	if err := s.x.ReserveTemporary(encodingCopies * int64(len(s.x.Request.Buffered))); err != nil {
 		return err
 	}
-	m := mcprpc.View(s.x.Request.Buffered)
+	m := withoutNulls(mcprpc.View(s.x.Request.Buffered))
 	a := answer{asked.Get("id"), json.RawMessage(m.Get("result").Raw), json.RawMessage(m.Get("error").Raw)}
 	isResult := len(a.Error) == 0 && methodAnsweredBy(m.Get("result")) != ""
 	isError := len(a.Result) == 0 && m.Get("error.code").Type == gjson.Number

@@ -23,13 +23,39 @@ func (p *plugin) filtersResponse(x *pdk.Exchange, m mcprpc.Message) bool {
 }
 
 func (p *plugin) headerFilter(x *pdk.Exchange) error {
-	r, ok := (*x.Slot(p.slot)).(*request)
-	if !ok {
-		return nil
+	r, tracked := (*x.Slot(p.slot)).(*request)
+	if tracked {
+		r.watchResponse()
 	}
+	isMCP := tracked || p.Mode == passthrough
+	if isMCP && x.Response.Body != nil && mediaType(x.Response.Header.Get("Content-Type")) == eventStreamType {
+		x.Response.Body = &callStream{pdk.WrappedBody{Body: x.Response.Body}, x}
+	}
+	return nil
+}
+
+// callStream is an event stream that answers its request if the caller's access is revoked. Without a response, the
+// client would wait until its own timeout.
+type callStream struct {
+	pdk.WrappedBody
+	x *pdk.Exchange
+}
+
+// RevokedEvent returns the last event of the stream.
+func (s *callStream) RevokedEvent() string {
+	id := mcprpc.View(s.x.Request.Buffered).Get("id").Raw
+	if id == "" {
+		return ""
+	}
+	return `data: {"jsonrpc":"2.0","id":` + id + `,"error":{"code":401,"message":"access was revoked"}}` + "\n\n"
+}
+
+// watchResponse arranges for the response to be filtered and logged.
+func (r *request) watchResponse() {
+	x := r.x
 	response := &x.Response
 	compressed := len(payload.Codings(response.Header.Fields())) > 0
-	filters := p.filtersResponse(x, r.Message) && response.Status == http.StatusOK
+	filters := r.filtersResponse(x, r.Message) && response.Status == http.StatusOK
 	switch {
 	case filters:
 		response.ContentLength = -1
@@ -38,13 +64,12 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 		response.Header.Set("Cache-Control", "no-store, no-transform")
 		r.wrapBody(pdk.MaxBufferedResponse).filters = true
 		payload.RemoveEncodingHeaders(&response.Header)
-	case compressed, !p.logsMessages(), x.Request.Method != http.MethodPost:
+	case compressed, !r.logsMessages(), x.Request.Method != http.MethodPost:
 	case response.Body == nil && mediaType(response.Header.Get("Content-Type")) != eventStreamType:
 		r.observe(response.Buffered)
 	default:
 		r.wrapBody(maxLogged)
 	}
-	return nil
 }
 
 // messageBody is a response body whose messages are logged and, if filters is set, lose the tools that are denied.
@@ -80,18 +105,6 @@ func (b *messageBody) Read(p []byte) (n int, err error) {
 	n = copy(p, b.pending)
 	b.pending = b.pending[n:]
 	return n, err
-}
-
-// RevokedEvent passes on that of the request.
-func (b *messageBody) RevokedEvent() string { return b.r.RevokedEvent() }
-
-// RevokedEvent returns the last event of a stream whose credential was revoked. Without a response, the client
-// would wait until its own timeout.
-func (r *request) RevokedEvent() string {
-	if r.ID == "" {
-		return ""
-	}
-	return `data: {"jsonrpc":"2.0","id":` + r.ID + `,"error":{"code":401,"message":"access was revoked"}}` + "\n\n"
 }
 
 func (b *messageBody) nextFrame() ([]byte, error) {

@@ -30,12 +30,14 @@ const (
 	setLogLevel    = "logging/setLevel"
 )
 
+var errTimeout = fmt.Errorf("server.timeout: %w", context.DeadlineExceeded)
+
 var servedMethods = []string{"initialize", "ping", "server/discover", setLogLevel, mcprpc.ListTools, mcprpc.CallTool}
 
 // sdkHandler speaks the protocol for all configs. It has no tools; dispatch asks the request for them.
 var sdkHandler = sync.OnceValue(func() http.Handler {
 	plain := newSDKServer(&mcp.ServerCapabilities{})
-	logging := newSDKServer(&mcp.ServerCapabilities{Logging: &mcp.LoggingCapabilities{}})
+	logging := newSDKServer(&mcp.ServerCapabilities{Logging: &mcp.LoggingCapabilities{}}) //nolint:staticcheck // see logLevel
 	options := &mcp.StreamableHTTPOptions{Stateless: true, JSONResponse: true, MaxRequestBodyBytes: -1}
 	return mcp.NewStreamableHTTPHandler(func(r *http.Request) *mcp.Server {
 		if as[*servedRequest](r.Context().Value(servedKey{})).sendsLogs() {
@@ -73,7 +75,7 @@ type servedRequest struct {
 
 // limit returns the context of the request's calls, which may outlast the phase but not server.timeout.
 func (s *servedRequest) limit(ctx context.Context) context.Context {
-	ctx, s.cancel = context.WithTimeout(context.WithoutCancel(ctx), time.Duration(s.Server.Timeout)*time.Millisecond)
+	ctx, s.cancel = context.WithTimeoutCause(context.WithoutCancel(ctx), time.Duration(s.Server.Timeout)*time.Millisecond, errTimeout)
 	s.x.OnRelease(s)
 	return ctx
 }
@@ -89,6 +91,10 @@ func (s *servedRequest) sendsLogs() bool {
 func (r *request) params() gjson.Result { return mcprpc.View(r.x.Request.Buffered).Get("params") }
 
 func (r *request) meta(key string) gjson.Result { return r.params().Get("_meta." + gjson.Escape(key)) }
+
+func (r *request) logLevel() gjson.Result {
+	return r.meta(mcp.MetaKeyLogLevel) //nolint:staticcheck // logging is deprecated, but all revisions have it
+}
 
 func (r *request) isStateless() bool {
 	return r.x.Request.Header.Get(mcprpc.VersionHeader) >= statelessRevision
@@ -257,7 +263,7 @@ func (s *servedRequest) call(ctx context.Context, arguments json.RawMessage) (mc
 	if s.target.toolSet == nil {
 		return nil, &jsonrpc.Error{Code: jsonrpc.CodeInvalidParams, Message: "Unknown tool: " + s.Tool}
 	}
-	if level := s.meta(mcp.MetaKeyLogLevel); level.Type != gjson.Null && !slices.Contains(logLevels, level.Str) {
+	if level := s.logLevel(); level.Type != gjson.Null && !slices.Contains(logLevels, level.Str) {
 		return nil, errLogLevel
 	}
 	start := time.Now()
