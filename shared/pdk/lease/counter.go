@@ -47,6 +47,7 @@ type Counter struct {
 	// whose limit is at most exhaustedLimit without making a lease call.
 	exhaustedUntil     time.Time
 	exhaustedLimit     uint64
+	returned           uint64    // given back since that refusal, and so worth a call for a cheaper request
 	lastTake, lastSync time.Time // times of the last Take and the last successful lease call
 }
 
@@ -85,7 +86,7 @@ func (c *Counter) TakeN(w Window, limit, n uint64) (before uint64, ok bool) {
 			c.lastTake = now
 			return before, true
 		}
-		refused := now.Before(c.exhaustedUntil) && limit <= max(c.exhaustedLimit, taken)
+		refused := now.Before(c.exhaustedUntil) && limit <= max(c.exhaustedLimit, taken) && n > c.held+c.returned
 		if refused || now.Sub(began) >= takeTimeout {
 			break
 		}
@@ -97,7 +98,21 @@ func (c *Counter) TakeN(w Window, limit, n uint64) (before uint64, ok bool) {
 		c.waiters--
 	}
 	c.denied = true
+	if n > 1 {
+		c.returnSurplusLocked()
+	}
 	return limit, false
+}
+
+// returnSurplusLocked gives back a grant that was too small for its request, so that other nodes can use it.
+func (c *Counter) returnSurplusLocked() {
+	keep := c.prefetch + c.waiting
+	if c.held <= keep || c.reported > c.used { // see nextRequest on Undo
+		return
+	}
+	c.returned += c.held - keep
+	c.held = keep
+	c.queueLocked()
 }
 
 // Undo reverts a successful Take in the window.
@@ -244,6 +259,7 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 		c.shown = r.Used + min(g.Granted, r.Waiting)
 		if g.Granted < r.Waiting {
 			c.exhaustedUntil, c.exhaustedLimit = time.Now().Add(exhaustedTTL), r.Limit
+			c.returned = 0
 		}
 	}
 	c.finishCallLocked()

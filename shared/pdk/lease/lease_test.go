@@ -352,3 +352,20 @@ func TestGrantOfAWaitingRequestIsNotReportedAsUnused(t *testing.T) {
 		running.Wait()
 	})
 }
+
+func TestDeniedCostLeavesTheRestToAllNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tables := startTables(t, &fakeControlPlane{nodes: 2})
+		w := window(60)
+		for i, step := range []struct {
+			node int
+			cost uint64
+			want bool
+		}{{0, 600, true}, {1, 500, false}, {1, 100, true}, {0, 300, true}, {1, 1, false}} {
+			if _, ok := tables[step.node].Counter("c").TakeN(w, 1000, step.cost); ok != step.want {
+				t.Errorf("step %d: TakeN(%d) = %t, want %t", i, step.cost, ok, step.want)
+			}
+			synctest.Wait()
+		}
+	})
+}
