@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"flag"
 	"io"
 	"net"
 	"net/http"
@@ -158,5 +159,17 @@ func TestDrain(t *testing.T) {
 	refuses := startListener(t, "tcp", http.NotFoundHandler())
 	if err := command.Drain(t.Context(), nil, refuses, io.Discard); err == nil || !strings.Contains(err.Error(), "404") {
 		t.Errorf("refused: %v", err)
+	}
+}
+
+func TestFlagHidesASettingOnlyInItsCommand(t *testing.T) {
+	p := command.Program{Plane: settings.ControlPlane, Commands: []command.Command{
+		{Name: "start"}, {Name: "migrate", Flags: func(f *flag.FlagSet) { f.String("kong-version", "", "") }},
+	}}
+	for line, want := range map[string]int{"--kong_version 3.15": 0, "start --kong_version 3.15": 1, "migrate --kong-version 3.4": 3} {
+		words, err := settings.Split(p.SourcesFor(strings.Fields(line)))
+		if err != nil || len(words) != want {
+			t.Errorf("%s: the command gets %q, %v, want %d words", line, words, err, want)
+		}
 	}
 }

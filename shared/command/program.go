@@ -116,9 +116,26 @@ func (p *Program) SourcesFor(args []string) settings.Options {
 	args, _ = CheckArgs(args)
 	o := settings.Options{Plane: p.Plane, SingleProcess: p.SingleProcess, Args: args, Environ: os.Environ(), Pass: []string{"help", "h"}}
 	for _, c := range p.Commands {
-		c.flagSet().VisitAll(func(f *flag.Flag) { o.Pass = append(o.Pass, strings.ReplaceAll(f.Name, "-", "_")) })
+		o.Pass = append(o.Pass, c.settingStyleFlags()...)
+	}
+	// A flag that has the name of a setting hides it only in its own command.
+	for _, k := range settings.Keys(p.Plane) {
+		o.Pass = slices.DeleteFunc(o.Pass, func(name string) bool { return name == k.Name })
+	}
+	words, _ := settings.Split(o) // loading the settings reports the error
+	if len(words) == 0 {
+		return o
+	}
+	if found, _, err := p.find(NormalizeArgs(words)); err == nil {
+		o.Pass = append(o.Pass, found.settingStyleFlags()...)
 	}
 	return o
+}
+
+// settingStyleFlags returns the names of the command's flags with underscores.
+func (c *Command) settingStyleFlags() (names []string) {
+	c.flagSet().VisitAll(func(f *flag.Flag) { names = append(names, strings.ReplaceAll(f.Name, "-", "_")) })
+	return names
 }
 
 // Replace puts each command in the place of the one with the same name, or else appends it.
