@@ -2,12 +2,16 @@ package dialect
 
 import (
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/referencetest"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestEveryPathIsAFieldThatAcceptsItsValue(t *testing.T) {
@@ -40,5 +44,34 @@ func TestEveryPathIsAFieldThatAcceptsItsValue(t *testing.T) {
 		if !exists[path] {
 			t.Errorf("%s is not a field", path)
 		}
+	}
+}
+
+// decK's dumps show every published field, so Sluice's own must stay hidden until they are set.
+func TestOnlyKongsFieldsBecomeVisible(t *testing.T) {
+	testkit.Reference(t)
+	d := kong315()
+	var visit func(path string, fields []schema.Field, kong any)
+	visit = func(path string, fields []schema.Field, kong any) {
+		parent, _ := kong.(schema.Object)
+		for _, f := range fields {
+			child := schema.Get(parent, "properties."+f.Name)
+			if child != nil {
+				visit(path+"."+f.Name, f.Fields, child)
+			} else if f.Extra && !f.Hidden && d.has(path+"."+f.Name) {
+				t.Errorf("Kong lacks %s.%s: add it to ownFields", path, f.Name)
+			}
+		}
+	}
+	compared := 0
+	for _, p := range plugins.All {
+		text, _ := os.ReadFile(filepath.Join(referencetest.Dir(t), "newer", "schemas", p.Name+".json"))
+		if kong, err := schema.DecodeObject(text); err == nil && kong["config"] != nil {
+			visit(p.Name+".config", p.Schema.Field("config").Fields, kong["config"])
+			compared++
+		}
+	}
+	if compared == 0 {
+		t.Error("the reference has no schemas")
 	}
 }
