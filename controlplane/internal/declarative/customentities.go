@@ -36,3 +36,12 @@ func (f *flattener) addCustomEntities(items any) error {
 		return f.addEntity(def, given, &pathNode{at, "fields", -1}, nil)
 	})
 }
+
+// renameCostTable gives the GraphQL costs in Kong's db_export the name that decK has for them.
+func renameCostTable(top schema.Object) {
+	const table, kind = "graphql_ratelimiting_advanced_cost_decoration", "graphql_ratelimiting_cost_decorations"
+	if items, ok := top[table]; ok && top[kind] == nil {
+		top[kind] = items
+		delete(top, table)
+	}
+}

@@ -43,6 +43,7 @@ func TestEnterpriseDocuments(t *testing.T) {
 			"services: [{name: s, host: a.test}]\ncustom_entities: [{type: degraphql_routes, id: " + one + ", fields: {service: {name: s}, uri: /a, query: '{a}'}}]",
 			"degraphql_routes", "id", one,
 		},
+		{"Kong's cost table", "graphql_ratelimiting_advanced_cost_decoration: [{type_path: Query.a}]", "graphql_ratelimiting_cost_decorations", "type_path", "Query.a"},
 		{"invalid custom entity", "custom_entities: [{type: degraphql_routes, fields: {query: '{'}}]", "", "", "expected valid GraphQL"},
 		{"custom entity without fields", "custom_entities: [{type: degraphql_routes, uri: /a}]", "", "", `uri="unknown field"`},
 		{"unknown custom entity", "custom_entities: [{type: other}]", "", "", "expected an entity type"},

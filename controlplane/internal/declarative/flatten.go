@@ -67,6 +67,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 	f.transform = top["_transform"]
 	f.readDeckInfo(top["_info"])
 	f.readPartialLinks(top[keyPartialLinks])
+	renameCostTable(top)
 	if from.large && s.keep == nil {
 		f.sampler = newSampler(top["_transform"] == false)
 	}

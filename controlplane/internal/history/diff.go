@@ -95,6 +95,12 @@ func (h *History) diffEntity(kind, id string, before, after []byte) Change {
 	maskedNew, _ := h.o.Mask(kind, updated)
 	d.diffObjects("", old, updated, maskedOld, maskedNew)
 	c.Fields = d.fields
+	if def := h.o.Kinds.ByKind(kind); def != nil {
+		c.Fields = slices.DeleteFunc(c.Fields, func(changed Field) bool {
+			f := def.Schema.Field(changed.Path)
+			return f != nil && f.Hidden
+		})
+	}
 	return c
 }
 

@@ -33,3 +33,14 @@ func TestRemask(t *testing.T) {
 		}
 	}
 }
+
+func TestDiffOmitsHiddenFields(t *testing.T) {
+	kinds := entity.NewKinds(entity.Options{Extra: []*entity.Def{{Schema: &schema.Schema{
+		Name: "badges", PrimaryKey: []string{"id"},
+		Fields: []schema.Field{schema.ID(), {Name: "index", Type: schema.String, Hidden: true}, {Name: "group", Type: schema.String}},
+	}}}})
+	h := &History{o: Options{Kinds: kinds, Mask: func(_ string, o schema.Object) (schema.Object, []string) { return o, nil }}}
+	if got := h.diffEntity("badges", "1", nil, []byte(`{"index":"a","group":"b"}`)).Fields; len(got) != 1 || got[0].Path != "group" {
+		t.Errorf("got %v, want only group", got)
+	}
+}
