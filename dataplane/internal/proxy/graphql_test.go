@@ -14,9 +14,13 @@ import (
 func (g *gateway) serveGraphQL(t *testing.T) {
 	url := testServer(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		if !strings.Contains(string(body), "__schema") {
+		switch {
+		case r.Header.Get("Authorization") == "expired":
+			w.Header().Set("WWW-Authenticate", "Bearer")
+			w.WriteHeader(http.StatusUnauthorized)
+		case !strings.Contains(string(body), "__schema"):
 			_, _ = fmt.Fprintf(w, "%s %s %s", r.Method, r.RequestURI, body)
-		} else if r.RequestURI == "/graphql" && r.Header.Get("Authorization") == "t" && r.Header.Get("Cookie") == "" {
+		case r.RequestURI == "/graphql" && r.Header.Get("Authorization") == "t" && r.Header.Get("Cookie") == "":
 			_, _ = io.WriteString(w, `{"data":{"__schema":{"queryType":{"name":"Query"},"types":[{"name":"Query","fields":[{"name":"a"}]}]}}}`)
 		}
 	})
@@ -51,6 +55,39 @@ func TestDegraphql(t *testing.T) {
 		r := g.do(fmt.Sprintf("%s HTTP/1.1\r\nHost: a\r\nContent-Type: application/%s\r\nContent-Length: %d\r\n\r\n%s", c.line, c.media, len(c.body), c.body))
 		if !strings.Contains(r.body, c.want) {
 			t.Errorf("%s: got %s, want %s", c.line, r.body, c.want)
+		}
+	}
+}
+
+func TestDegraphqlCachesOnlyEqualQueries(t *testing.T) {
+	t.Parallel()
+	g := newGateway(t, nil)
+	g.serveGraphQL(t)
+	g.apply(g.put("plugins", 2, `"name":"proxy-cache","config":{"strategy":"memory","request_method":["POST"],"vary_query_params":["z"],"content_type":["text/plain; charset=utf-8"]}`))
+	for i, c := range []struct{ operation, n, want string }{
+		{"query", "1", "Miss"}, {"query", "1", "Hit"}, {"query", "2", "Miss"}, {"query other", "2", "Miss"}, {"mutation", "2", "Bypass"},
+	} {
+		// The new route wins, also within one second.
+		g.apply(g.put("degraphql_routes", 3+i, `"service":1,"uri":"/b","query":"`+c.operation+`($n:Int){a(n:$n)}"`))
+		if got := g.get("/api/b?n=" + c.n).Header.Get("X-Cache-Status"); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestGraphQLClientsCanRetry(t *testing.T) {
+	t.Parallel()
+	g := newGateway(t, nil)
+	g.serveGraphQL(t)
+	g.apply(g.put("plugins", 1, `"name":"graphql-rate-limiting-advanced","config":{"limit":[10],"window_size":[60],"sync_rate":-1}`))
+	for _, c := range []struct{ arguments, token, want string }{
+		{"query={a}", "expired", "401 Bearer"},
+		{"query={a}", "t", "200"},
+		{`extensions={"persistedQuery":{"sha256Hash":"0"}}`, "t", `400 {"errors":[{"message":"PersistedQueryNotSupported"`},
+	} {
+		r := g.get("/api?"+c.arguments, "Authorization: "+c.token)
+		if got := fmt.Sprint(r.StatusCode, " ", r.Header.Get("WWW-Authenticate"), r.body); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%+v: got %s", c, got)
 		}
 	}
 }

@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"runtime/debug"
+	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/clock"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -39,6 +42,8 @@ func (rc *requestContext) PostToService(ctx context.Context, header *pdk.Header,
 	switch {
 	case x.Source != pdk.SourceUpstream:
 		return nil, fmt.Errorf("call the service: %s", x.Ending.Reason)
+	case x.Response.Status == http.StatusUnauthorized, x.Response.Status == http.StatusForbidden:
+		return nil, serviceDenialError{x.Response.Status, strings.Clone(x.Response.Header.Get("WWW-Authenticate"))}
 	case x.Response.Status != http.StatusOK:
 		return nil, fmt.Errorf("the service responded with %d", x.Response.Status)
 	case x.Response.Body == nil:
@@ -47,4 +52,38 @@ func (rc *requestContext) PostToService(ctx context.Context, header *pdk.Header,
 	response, err := from.ReadAll(x.Response.Body, x.Response.ContentLength, limit)
 	from.ReleaseAfterPhase(int64(cap(response)))
 	return response, err
+}
+
+type serviceDenialError struct {
+	status    int
+	challenge string
+}
+
+func (e serviceDenialError) Error() string {
+	return fmt.Sprintf("the service responded with %d", e.status)
+}
+
+// Denial returns the response's status and WWW-Authenticate header.
+func (e serviceDenialError) Denial() (status int, challenge string) { return e.status, e.challenge }
+
+// InBackground runs work with a copy of the exchange, on which it may call PostToService after the request has
+// ended. The context ends when the node stops. The caller must bound how much work it starts.
+func (rc *requestContext) InBackground(work func(context.Context, *pdk.Exchange)) {
+	p := rc.p
+	x := rc.x.Detach()
+	background := p.newContext(rc.plan, x)
+	background.route = rc.route
+	background.hops = slices.Clone(rc.hops)
+	background.upstream.forward = rc.upstream.forward
+	x.Kept = background
+	p.mirrors.running.Go(func() {
+		defer func() {
+			if r := recover(); r != nil {
+				p.Counts.Panics.Add(1)
+				p.log.Error("background call panicked", "panic", fmt.Sprint(r), "stack", string(debug.Stack()))
+			}
+		}()
+		defer x.Reset()
+		work(p.mirrors.ctx, x)
+	})
 }

@@ -3,6 +3,7 @@
 package degraphql
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -58,6 +59,11 @@ func (c config) access(x *pdk.Exchange) error {
 	if err != nil {
 		return err
 	}
+	digest := sha256.Sum256(body)
+	x.DistinguishCaller("degraphql", string(digest[:])) // the keys of caches lack the body
+	if r.operation != ast.Query {
+		x.MarkCallerUnknown() // turns caches off
+	}
 	removeParameters(x, arguments)
 	x.Upstream.Method = http.MethodPost
 	x.Upstream.Path = c.ServerPath
@@ -74,7 +80,6 @@ func removeParameters(x *pdk.Exchange, arguments url.Values) {
 	if len(arguments) < count {
 		x.Upstream.RawQuery = arguments.Encode()
 		x.Upstream.HasQuery = len(arguments) > 0
-		x.MarkCallerUnknown() // turns caches off, whose keys now lack a variable
 	}
 }
 
@@ -113,7 +118,6 @@ func readBody(x *pdk.Exchange) (members schema.Object, form url.Values, _ error)
 	if err != nil || len(body) == 0 {
 		return nil, nil, err
 	}
-	x.MarkCallerUnknown()                                                    // turns caches off, whose keys lack the body
 	if err := x.ReserveTemporary(3 * payload.QuotedCost(body)); err != nil { // for encoding it again
 		return nil, nil, err
 	}

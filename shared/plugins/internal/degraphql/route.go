@@ -25,6 +25,7 @@ type route struct {
 
 	once      sync.Once // sets the following fields
 	segments  []string
+	operation ast.Operation
 	variables ast.VariableDefinitionList
 }
 
@@ -56,6 +57,7 @@ func checkQuery(value any) error {
 func (r *route) compile() {
 	r.segments = splitPath(r.URI)
 	if op, err := graphql.Parse(r.Query, ""); err == nil { // checkQuery has accepted it
+		r.operation = op.Operation
 		r.variables = op.VariableDefinitions
 	}
 }
@@ -109,6 +111,9 @@ func (r *route) precedes(other *route) bool {
 		if isVariable(s) != isVariable(r.segments[i]) {
 			return isVariable(s)
 		}
+	}
+	if r.UpdatedAt == other.UpdatedAt {
+		return r.ID > other.ID // the same on all nodes
 	}
 	return r.UpdatedAt > other.UpdatedAt
 }

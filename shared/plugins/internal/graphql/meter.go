@@ -31,6 +31,13 @@ var callerSeed = maphash.MakeSeed()
 // serviceHost is implemented by the data plane's [pdk.Exchange.Kept].
 type serviceHost interface {
 	PostToService(ctx context.Context, header *pdk.Header, body []byte, limit int64) ([]byte, error)
+	InBackground(work func(context.Context, *pdk.Exchange))
+}
+
+// denialError is the error of PostToService for a 401 or 403.
+type denialError interface {
+	error
+	Denial() (status int, challenge string)
 }
 
 // Meter computes the cost of requests. It is safe for concurrent use.
@@ -54,14 +61,22 @@ type cachedSchema struct {
 	checked atomic.Int64
 	// turn is a semaphore that allows one introspection at a time, and guards attempts.
 	turn chan struct{}
-	// attempts is indexed by a hash of the caller, so that one caller's bad credentials do not stop the others.
+	// attempts is indexed by a hash of the caller and its headers, so that bad credentials do not stop good ones.
 	attempts [16]attempt
 }
 
 type attempt struct {
+	hash  uint64
 	ended time.Time
 	err   error
 }
+
+// answers reports whether a's result stands in for a new attempt. A denial holds only for the same credentials.
+func (a *attempt) answers(hash uint64) bool {
+	return time.Since(a.ended) < introspectionPause && (a.hash == hash || !isDenial(a.err))
+}
+
+func isDenial(err error) bool { return errors.As(err, new(denialError)) }
 
 // Cost returns the cost of a request that has a service. caller is its counter key.
 func (m *Meter) Cost(x *pdk.Exchange, caller string) (float64, error) {
@@ -83,13 +98,22 @@ func (m *Meter) Cost(x *pdk.Exchange, caller string) (float64, error) {
 		return p.batch(operations)
 	}
 	due := s.claimRefresh()
-	if types != nil && !due {
+	callerHash := maphash.String(callerSeed, caller)
+	if types != nil {
 		cost, err := price()
 		if !errors.Is(err, errUnknownField) {
+			if host, ok := x.Kept.(serviceHost); ok && due {
+				host.InBackground(func(ctx context.Context, detached *pdk.Exchange) {
+					_ = m.refresh(ctx, detached, s, types, callerHash) // the old schema stays in use
+				})
+			}
 			return cost, err
 		}
 	}
-	err = m.refresh(x, s, types, caller)
+	err = m.refresh(context.Background(), x, s, types, callerHash)
+	if isDenial(err) {
+		return 0, err
+	}
 	if s.types.Load() == nil {
 		return 0, fmt.Errorf("%w: %w", ErrIntrospection, err)
 	}
@@ -122,8 +146,8 @@ func (s *cachedSchema) claimRefresh() bool {
 }
 
 // refresh replaces old, which may be nil, unless another request has done so.
-func (m *Meter) refresh(x *pdk.Exchange, s *cachedSchema, old *typeSystem, caller string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), introspectionTimeout)
+func (m *Meter) refresh(ctx context.Context, x *pdk.Exchange, s *cachedSchema, old *typeSystem, callerHash uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, introspectionTimeout)
 	defer cancel()
 	select {
 	case s.turn <- struct{}{}:
@@ -131,12 +155,23 @@ func (m *Meter) refresh(x *pdk.Exchange, s *cachedSchema, old *typeSystem, calle
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	last := &s.attempts[maphash.String(callerSeed, caller)%uint64(len(s.attempts))]
-	if s.types.Load() != old || time.Since(last.ended) < introspectionPause {
+	if s.types.Load() != old {
+		return nil
+	}
+	var header pdk.Header
+	hash := callerHash
+	for _, f := range x.Request.Header.Fields() {
+		if m.AllHeaders || strings.EqualFold(f.Name, "Authorization") {
+			header.Add(f.Name, f.Value)
+			hash += maphash.Comparable(callerSeed, [2]string{f.Name, f.Value})
+		}
+	}
+	last := &s.attempts[hash%uint64(len(s.attempts))]
+	if last.answers(hash) {
 		return last.err
 	}
-	types, err := m.introspect(ctx, x)
-	*last = attempt{time.Now(), err}
+	types, err := introspect(ctx, x, &header)
+	*last = attempt{hash, time.Now(), err}
 	if err != nil {
 		return err
 	}
@@ -147,21 +182,15 @@ func (m *Meter) refresh(x *pdk.Exchange, s *cachedSchema, old *typeSystem, calle
 	return nil
 }
 
-func (m *Meter) introspect(ctx context.Context, x *pdk.Exchange) (*typeSystem, error) {
+func introspect(ctx context.Context, x *pdk.Exchange, header *pdk.Header) (*typeSystem, error) {
 	host, ok := x.Kept.(serviceHost)
 	if !ok {
 		return nil, errors.New("the host cannot call services")
 	}
-	var header pdk.Header
-	for _, f := range x.Request.Header.Fields() {
-		if m.AllHeaders || strings.EqualFold(f.Name, "Authorization") {
-			header.Add(f.Name, f.Value)
-		}
-	}
 	header.Set("Content-Type", JSONType)
 	header.Set("Accept", JSONType)
 	header.Set("Accept-Encoding", "identity")
-	body, err := host.PostToService(ctx, &header, []byte(introspection), maxSchemaSize)
+	body, err := host.PostToService(ctx, header, []byte(introspection), maxSchemaSize)
 	if err != nil {
 		return nil, err
 	}

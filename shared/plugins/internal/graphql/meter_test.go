@@ -30,6 +30,8 @@ type service struct {
 	view     pdk.View
 	response string
 	calls    int
+
+	background []func(context.Context, *pdk.Exchange)
 }
 
 func (s *service) PostToService(ctx context.Context, _ *pdk.Header, _ []byte, _ int64) ([]byte, error) {
@@ -39,6 +41,18 @@ func (s *service) PostToService(ctx context.Context, _ *pdk.Header, _ []byte, _ 
 		return nil, ctx.Err()
 	}
 	return []byte(s.response), nil
+}
+
+func (s *service) InBackground(work func(context.Context, *pdk.Exchange)) {
+	s.background = append(s.background, work)
+}
+
+// finish runs the background work.
+func (s *service) finish(ctx context.Context) {
+	for _, work := range s.background {
+		work(ctx, &pdk.Exchange{Kept: s})
+	}
+	s.background = nil
 }
 
 func newService(t testing.TB) *service {
@@ -125,6 +139,10 @@ func TestFormsOfRequests(t *testing.T) {
 		{"POST", "", JSONType, "[" + body + "," + body + "]", "costs 6."},
 		{"POST", "", JSONType, `{"query":"query a{__typename} query b{users{id}}","operationName":"b"}`, "costs 3."},
 		{"GET", "query=" + query + `&variables={"n":50}`, "", "", "costs 52."},
+		{"POST", "operationName=b", JSONType, `{"query":"query b{users{id}}","operationName":"b"}`, "costs 3."},
+		{"POST", "operationName=a", JSONType, `{"query":"query b{users{id}}","operationName":"b"}`, "differs"},
+		{"POST", "operationName=a", JSONType, "[" + body + "]", "differs"},
+		{"POST", "operationName=a&variables={}", JSONType, body, "either in the URL"},
 		{"OPTIONS", "", "", "", "costs 0."},
 		{"GET", "", "", "", "no GraphQL query"},
 		{"GET", "query={a}&query={b}", "", "", "repeated"},
@@ -163,14 +181,41 @@ func TestIntrospection(t *testing.T) {
 			{0, strings.ReplaceAll(testSchema, `"id"`, `"age"`), "{users{id age}}", "costs 4.", 4},
 			{schemaTTL, "", "{users{id}}", "costs 3.", 5},
 			{time.Second, "", "{users{id}}", "costs 3.", 5},
-			{schemaTTL, strings.ReplaceAll(testSchema, "7", "8"), "{node{friends{id}}}", "costs 23.", 6},
+			{schemaTTL, strings.ReplaceAll(testSchema, "7", "8"), "{node{friends{id}}}", "costs 21.", 6}, // does not wait
+			{0, "", "{node{friends{id}}}", "costs 23.", 6},
+			{0, "", "{users{age}}", "does not have", 6},
 		} {
 			time.Sleep(c.after)
 			s.response = c.response
 			s.want(t, c.query, c.want)
+			s.finish(t.Context())
 			if s.calls != c.calls {
 				t.Errorf("step %d: %d introspections, want %d", i, s.calls, c.calls)
 			}
+		}
+	})
+}
+
+func TestRemovedImplementation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newService(t)
+		s.response = strings.Replace(testSchema, `{"name":"Node","possibleTypes":[`,
+			`{"name":"Bot","fields":[{"name":"friends"}]},{"name":"Node","possibleTypes":[{"name":"Bot"},`, 1)
+		s.want(t, "{node{friends{id}}}", "costs 21.")
+		withoutUser := strings.ReplaceAll(testSchema, "User", "Bot")
+		for _, c := range []struct {
+			after          time.Duration
+			response, want string
+		}{
+			{schemaTTL, strings.ReplaceAll(testSchema, "7", "8"), "costs 23."},
+			{schemaTTL, withoutUser, "costs 23."},
+			{schemaIdleTime, withoutUser, "costs 4."},
+		} {
+			time.Sleep(c.after)
+			s.response = c.response
+			s.want(t, "{__typename}", "costs 2.")
+			s.finish(t.Context())
+			s.want(t, "{node{friends{id}}}", c.want)
 		}
 	})
 }

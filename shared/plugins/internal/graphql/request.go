@@ -27,6 +27,11 @@ const (
 
 const maxBatch = 64
 
+// hashOnlyResponse makes a client of automatic persisted queries send the text from now on.
+const hashOnlyResponse = `{"errors":[{"message":"PersistedQueryNotSupported","extensions":{"code":"PERSISTED_QUERY_NOT_SUPPORTED"}}]}`
+
+var errHashOnly = errors.New("a persisted query cannot be priced without its text")
+
 var (
 	members = []string{"query", "operationName", "variables", "extensions"}
 	// parameters adds the names by which servers select a stored query.
@@ -92,6 +97,8 @@ func readBatch(x *pdk.Exchange) ([]any, error) {
 		return nil, err
 	}
 	inURL, err := readURL(x)
+	name, named := inURL["operationName"].(string)
+	onlyNamed := named && len(inURL) == 1 && media == JSONType
 	switch {
 	case err != nil:
 		return nil, err
@@ -99,7 +106,7 @@ func readBatch(x *pdk.Exchange) ([]any, error) {
 		return nil, nil
 	case len(body) == 0:
 		return []any{inURL}, nil
-	case len(inURL) > 0 || x.Upstream.Method != http.MethodPost:
+	case (len(inURL) > 0 && !onlyNamed) || x.Upstream.Method != http.MethodPost:
 		return nil, errors.New("expected GraphQL parameters either in the URL or in the body of a POST")
 	case media == "application/graphql":
 		return []any{schema.Object{"query": string(body)}}, nil
@@ -107,6 +114,9 @@ func readBatch(x *pdk.Exchange) ([]any, error) {
 		return nil, errors.New("expected application/json or application/graphql")
 	}
 	v, err := DecodeJSON(x, body)
+	if o, _ := v.(schema.Object); err == nil && named && o["operationName"] != name {
+		return nil, errors.New("the URL's operationName differs from the body's")
+	}
 	batch, isBatch := v.([]any)
 	if !isBatch {
 		return []any{v}, err
@@ -153,13 +163,16 @@ func readOperation(x *pdk.Exchange, v any) (*Operation, error) {
 		}
 	}
 	query := schema.GetString(o, "query")
+	hash := schema.GetString(o, "extensions.persistedQuery.sha256Hash")
+	if query == "" && hash != "" {
+		return nil, errHashOnly
+	}
 	if query == "" {
 		return nil, errors.New("the request has no GraphQL query")
 	}
 	if err := x.ReserveTemporary(parseMemory(query)); err != nil {
 		return nil, err
 	}
-	hash := schema.GetString(o, "extensions.persistedQuery.sha256Hash")
 	if hash != "" && hash != fmt.Sprintf("%x", sha256.Sum256([]byte(query))) {
 		return nil, errors.New("the persisted query's hash does not match the query")
 	}
@@ -175,8 +188,19 @@ func readOperation(x *pdk.Exchange, v any) (*Operation, error) {
 // Refuse responds to a request that could not be read or priced.
 func Refuse(x *pdk.Exchange, err error) error {
 	status := http.StatusBadRequest
-	if errors.Is(err, pdk.ErrBodyTooLarge) {
+	var denial denialError
+	switch {
+	case errors.Is(err, errHashOnly):
+		return x.WithReason(err.Error()).ExitBody(status, JSONType, []byte(hashOnlyResponse))
+	case errors.Is(err, pdk.ErrBodyTooLarge):
 		status = http.StatusRequestEntityTooLarge
+	case errors.As(err, &denial):
+		var challenge string
+		status, challenge = denial.Denial()
+		if challenge != "" {
+			x.Response.Header.Set("WWW-Authenticate", challenge)
+		}
+		err = fmt.Errorf("%w: %w", ErrIntrospection, err)
 	}
 	return x.WithReason(err.Error()).Exit(status, err.Error())
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/vektah/gqlparser/v2/ast"
 )
@@ -39,6 +40,8 @@ type field struct {
 	// resolvers has the field itself and, for an interface, that of each implementation.
 	resolvers []*field
 	size      int
+	// seen is when introspection returned the field.
+	seen time.Time
 }
 
 type introspectedType struct {
@@ -89,7 +92,7 @@ func readTypes(body []byte) (*typeSystem, error) {
 }
 
 func (t *typeSystem) add(parent string, from introspectedField) {
-	f := &field{paths: []string{parent + "." + from.Name}, defaults: map[string]float64{}}
+	f := &field{paths: []string{parent + "." + from.Name}, defaults: map[string]float64{}, seen: time.Now()}
 	f.resolvers = []*field{f}
 	for _, root := range []string{"Query", "Mutation", "Subscription"} {
 		if t.roots[ast.Operation(strings.ToLower(root))] == parent {
@@ -130,14 +133,24 @@ func (t *typeSystem) linkInterfaces(types []introspectedType) error {
 	return nil
 }
 
-// inherit adds the fields that only old has, because a server may show each caller a part of its schema.
+// inherit keeps for a while what only old has, because a server may show each caller a part of its schema.
+// Implementations stay longer than fields: they can only raise a cost, and their absence causes no refresh.
 func (t *typeSystem) inherit(old *typeSystem) {
 	for operation, name := range old.roots {
 		t.roots[operation] = cmp.Or(t.roots[operation], name)
 	}
 	for path, f := range old.fields {
 		own := t.fields[path]
-		if own != nil && len(own.resolvers) >= len(f.resolvers) {
+		for _, r := range f.resolvers {
+			hidden := own != nil && t.fields[r.paths[0]] == nil
+			if hidden && time.Since(r.seen) < schemaIdleTime && t.size < maxSchemaSize {
+				own.resolvers = append(own.resolvers, r)
+				t.size += r.size
+			}
+		}
+	}
+	for path, f := range old.fields {
+		if t.fields[path] != nil || time.Since(f.seen) >= schemaTTL {
 			continue
 		}
 		for _, r := range f.resolvers {
