@@ -5,9 +5,12 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestCostIsTakenWholeOrNotAtAll(t *testing.T) {
+	testkit.Integration(t)
 	test := func(t *testing.T, o Options) {
 		s := Open(newHosts(t, 1)[0], o)
 		limits := []Limit{Every(maxSeconds/2, 100, true), Every(maxSeconds, 1000, false)}
