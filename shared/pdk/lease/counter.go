@@ -47,8 +47,10 @@ type Counter struct {
 	// whose limit is at most exhaustedLimit without making a lease call.
 	exhaustedUntil     time.Time
 	exhaustedLimit     uint64
-	returned           uint64    // given back since that refusal, and so worth a call for a cheaper request
 	lastTake, lastSync time.Time // times of the last Take and the last successful lease call
+	// returned is the amount given back since that refusal, which is worth a call for a cheaper request.
+	// returnedAtCall is its value when the last call was sent.
+	returned, returnedAtCall uint64
 }
 
 // Take consumes one unit of the window unless limit is reached, and returns the previous cluster-wide
@@ -223,6 +225,7 @@ func (c *Counter) nextRequest(now time.Time) pdk.LeaseRequest {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.queued, c.inFlight = false, true
+	c.returnedAtCall = c.returned
 	active := now.Sub(c.lastTake) < idleTimeout
 	// Return idle quota, but not in the same report as an Undo. If used and held both dropped to zero
 	// at once, the control plane would assume that the node had evicted the counter.
@@ -259,7 +262,7 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 		c.shown = r.Used + min(g.Granted, r.Waiting)
 		if g.Granted < r.Waiting {
 			c.exhaustedUntil, c.exhaustedLimit = time.Now().Add(exhaustedTTL), r.Limit
-			c.returned = 0
+			c.returned -= c.returnedAtCall
 		}
 	}
 	c.finishCallLocked()
