@@ -5,7 +5,10 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -106,4 +109,29 @@ func TestGraphQLCostLimit(t *testing.T) {
 	}
 	g.apply(g.put("services", 1, `"url":"http://pool/other"`))
 	g.wantStatus("/api/a/1", 502)
+}
+
+func TestGraphQLSchemaRefreshesInTheBackground(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := newGateway(t, nil)
+		var introspections atomic.Int32
+		url := testServer(t, func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			if r.Method == http.MethodPost {
+				time.Sleep(time.Second)
+				_, _ = fmt.Fprintf(w, `{"data":{"__schema":{"queryType":{"name":"Query"},"types":[
+					{"name":"Query","fields":[{"name":"a","args":[{"name":"n","defaultValue":"%d"}]}]}]}}}`, introspections.Add(1))
+			}
+		})
+		g.serve(g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/"],"service":1`),
+			g.put("graphql_ratelimiting_cost_decorations", 1, `"type_path":"Query.a","add_arguments":["n"]`),
+			g.put("plugins", 1, `"name":"graphql-rate-limiting-advanced","config":{"limit":[99],"window_size":[60],"sync_rate":-1}`))
+		for i, want := range []string{"3", "3", "4"} {
+			if got := g.get("/?query={a}").Header.Get("X-Gql-Query-Cost"); got != want {
+				t.Errorf("request %d costs %q, want %s", i, got, want)
+			}
+			time.Sleep(2 * time.Minute)
+		}
+	})
 }
