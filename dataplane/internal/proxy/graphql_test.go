@@ -135,3 +135,13 @@ func TestGraphQLSchemaRefreshesInTheBackground(t *testing.T) {
 		}
 	})
 }
+
+func TestIntrospectionLeavesTargetsHealthy(t *testing.T) {
+	t.Parallel()
+	g := newGateway(t, nil)
+	g.serveGraphQL(t)
+	g.apply(g.put("upstreams", 1, `"name":"pool","healthchecks":{"passive":{"unhealthy":{"http_statuses":[401],"http_failures":1}}}`),
+		g.put("plugins", 1, `"name":"graphql-rate-limiting-advanced","config":{"limit":[10],"window_size":[60],"sync_rate":-1}`))
+	g.wantStatus("/api?query={a}", 401, "Authorization: expired")
+	g.wantStatus("/api?query={a}", 200, "Authorization: t")
+}

@@ -37,6 +37,7 @@ func (rc *requestContext) PostToService(ctx context.Context, header *pdk.Header,
 	call.route = rc.route
 	call.deadlines = &deadlines{request: ctx}
 	call.upstream.forward = rc.upstream.forward
+	call.upstream.unreported = true
 	defer call.upstream.release()
 	call.upstream.run(x, nil) //nolint:contextcheck // call.deadlines holds the context
 	switch {

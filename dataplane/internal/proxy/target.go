@@ -55,7 +55,9 @@ func (u *upstreamCall) tryTarget(x *pdk.Exchange) (fault *transport.Error, err e
 	last := &x.Tries[len(x.Tries)-1]
 	last.Connect = u.call.DialTime
 	if fault == nil {
-		reportResponse(&peer, x)
+		if !u.unreported {
+			reportResponse(&peer, x)
+		}
 		x.Source = pdk.SourceUpstream
 		last.Code = x.Response.Status
 		return nil, nil
@@ -72,7 +74,9 @@ func (u *upstreamCall) tryTarget(x *pdk.Exchange) (fault *transport.Error, err e
 	if last.Code == 502 && pdk.GRPCDeadlineExceeded(x, x.UpstreamFirst) {
 		last.Code = 504 // the upstream aborted because the client's gRPC deadline passed
 	}
-	reportFailure(&peer, fault, last, x.UpstreamFirst)
+	if !u.unreported {
+		reportFailure(&peer, fault, last, x.UpstreamFirst)
+	}
 	return fault, nil
 }
 

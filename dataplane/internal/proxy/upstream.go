@@ -32,6 +32,8 @@ type upstreamCall struct {
 	held heldSlots
 	// hostFixed is set if the route or a plugin chose the Host header, which otherwise follows the target.
 	hostFixed bool
+	// unreported keeps a plugin's own call from deciding the target's health.
+	unreported bool
 	// lastError is the error of the final attempt, or nil if it succeeded.
 	lastError *transport.Error
 }

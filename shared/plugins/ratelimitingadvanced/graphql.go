@@ -72,6 +72,8 @@ func buildGraphQL(env pdk.Env, c graphQLConfig) (pdk.Phases, error) {
 		return pdk.Phases{}, err
 	}
 	l := &costLimiter{plugin: p, scoreFactor: c.ScoreFactor, maxCost: cmp.Or(c.MaxCost, maxQueryCost), costSlot: env.Slot()}
+	l.meter.NoWait = pdk.IsLogOnly(env)
+	l.meter.Logger = env.Logger()
 	l.meter.AllHeaders = c.AllHeaders
 	l.meter.Schemas, _ = env.Shared("schemas", func() any { return new(sync.Map) }).(*sync.Map)
 	if c.CostStrategy == "default" {

@@ -54,7 +54,8 @@ func constantField(name string) schema.Field {
 }
 
 func argumentsField(name string) schema.Field {
-	return schema.ArrayOf(schema.Field{Type: schema.String}).Named(name).Defaults([]any{}).As(schema.Public)
+	argument := schema.Field{Type: schema.String, Match: "^[%w_]+$", Err: "expected the name of an argument"}
+	return schema.ArrayOf(argument).Named(name).Defaults([]any{}).As(schema.Public)
 }
 
 // findDecoration returns the decoration of the first path that has one, or nil. The service's own come first.

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
 )
@@ -19,6 +21,8 @@ const (
 	// introspectionPause is the least time between two introspections for one caller.
 	introspectionPause = time.Second
 	schemaTTL          = time.Minute
+	// refreshRetryDelay replaces schemaTTL after a failure, which may be due to one caller's credentials.
+	refreshRetryDelay = 5 * time.Second
 	// schemaIdleTime is how long the schema of a service without requests is kept at least.
 	schemaIdleTime = time.Hour
 )
@@ -46,6 +50,10 @@ type Meter struct {
 	PlainCost float64
 	// AllHeaders makes introspection send all of the request's headers, and not only Authorization.
 	AllHeaders bool
+	// NoWait makes Cost fail instead of waiting for introspection.
+	NoWait bool
+	// Logger gets the failures of background refreshes. It is required.
+	Logger hclog.Logger
 	// Schemas caches the services' schemas. Meters may share it.
 	Schemas *sync.Map
 }
@@ -57,8 +65,8 @@ type serviceKey struct {
 
 type cachedSchema struct {
 	types atomic.Pointer[typeSystem]
-	// checked is when the last periodic refresh began, in Unix seconds.
-	checked atomic.Int64
+	// due is when the next periodic refresh may begin, in Unix seconds.
+	due atomic.Int64
 	// turn is a semaphore that allows one introspection at a time, and guards attempts.
 	turn chan struct{}
 	// attempts is indexed by a hash of the caller and its headers, so that bad credentials do not stop good ones.
@@ -97,18 +105,15 @@ func (m *Meter) Cost(x *pdk.Exchange, caller string) (float64, error) {
 		p := pricer{x: x, types: s.types.Load(), plain: m.PlainCost}
 		return p.batch(operations)
 	}
-	due := s.claimRefresh()
 	callerHash := maphash.String(callerSeed, caller)
+	cost, err := 0.0, ErrIntrospection
 	if types != nil {
-		cost, err := price()
-		if !errors.Is(err, errUnknownField) {
-			if host, ok := x.Kept.(serviceHost); ok && due {
-				host.InBackground(func(ctx context.Context, detached *pdk.Exchange) {
-					_ = m.refresh(ctx, detached, s, types, callerHash) // the old schema stays in use
-				})
-			}
-			return cost, err
-		}
+		cost, err = price()
+	}
+	needsSchema := types == nil || errors.Is(err, errUnknownField)
+	if m.NoWait || !needsSchema {
+		m.refreshIfDue(x, s, callerHash)
+		return cost, err
 	}
 	err = m.refresh(context.Background(), x, s, types, callerHash)
 	if isDenial(err) {
@@ -126,23 +131,38 @@ func (m *Meter) schemaOf(x *pdk.Exchange) *cachedSchema {
 		return s.(*cachedSchema)
 	}
 	for other, s := range m.Schemas.Range {
-		if time.Since(time.Unix(s.(*cachedSchema).checked.Load(), 0)) > schemaIdleTime {
+		if time.Since(time.Unix(s.(*cachedSchema).due.Load(), 0)) > schemaIdleTime {
 			m.Schemas.Delete(other)
 		}
 	}
 	added := &cachedSchema{turn: make(chan struct{}, 1)}
-	added.checked.Store(time.Now().Unix())
+	added.due.Store(time.Now().Unix())
 	s, _ := m.Schemas.LoadOrStore(key, added)
 	return s.(*cachedSchema)
 }
 
 // claimRefresh returns true to one request in each schemaTTL.
 func (s *cachedSchema) claimRefresh() bool {
-	last := s.checked.Load()
-	if time.Since(time.Unix(last, 0)) < schemaTTL {
+	due := s.due.Load()
+	if time.Now().Unix() < due {
 		return false
 	}
-	return s.checked.CompareAndSwap(last, time.Now().Unix())
+	return s.due.CompareAndSwap(due, time.Now().Add(schemaTTL).Unix())
+}
+
+// refreshIfDue starts a refresh in the background. The old schema stays in use if it fails.
+func (m *Meter) refreshIfDue(x *pdk.Exchange, s *cachedSchema, callerHash uint64) {
+	host, ok := x.Kept.(serviceHost)
+	if !ok || !s.claimRefresh() {
+		return
+	}
+	old := s.types.Load()
+	host.InBackground(func(ctx context.Context, detached *pdk.Exchange) {
+		if err := m.refresh(ctx, detached, s, old, callerHash); err != nil && ctx.Err() == nil {
+			s.due.Store(time.Now().Add(refreshRetryDelay).Unix())
+			m.Logger.Warn("cannot refresh a GraphQL schema", "error", err)
+		}
+	})
 }
 
 // refresh replaces old, which may be nil, unless another request has done so.
@@ -170,7 +190,10 @@ func (m *Meter) refresh(ctx context.Context, x *pdk.Exchange, s *cachedSchema, o
 	if last.answers(hash) {
 		return last.err
 	}
-	types, err := introspect(ctx, x, &header)
+	types, err := introspect(ctx, x, &header, introspection)
+	if err != nil && ctx.Err() == nil && !isDenial(err) { // older servers cannot deprecate arguments
+		types, err = introspect(ctx, x, &header, strings.Replace(introspection, allArguments, "args", 1))
+	}
 	*last = attempt{hash, time.Now(), err}
 	if err != nil {
 		return err
@@ -178,11 +201,12 @@ func (m *Meter) refresh(ctx context.Context, x *pdk.Exchange, s *cachedSchema, o
 	if old != nil {
 		types.inherit(old)
 	}
+	s.due.Store(time.Now().Add(schemaTTL).Unix())
 	s.types.Store(types)
 	return nil
 }
 
-func introspect(ctx context.Context, x *pdk.Exchange, header *pdk.Header) (*typeSystem, error) {
+func introspect(ctx context.Context, x *pdk.Exchange, header *pdk.Header, query string) (*typeSystem, error) {
 	host, ok := x.Kept.(serviceHost)
 	if !ok {
 		return nil, errors.New("the host cannot call services")
@@ -190,7 +214,7 @@ func introspect(ctx context.Context, x *pdk.Exchange, header *pdk.Header) (*type
 	header.Set("Content-Type", JSONType)
 	header.Set("Accept", JSONType)
 	header.Set("Accept-Encoding", "identity")
-	body, err := host.PostToService(ctx, header, []byte(introspection), maxSchemaSize)
+	body, err := host.PostToService(ctx, header, []byte(query), maxSchemaSize)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
@@ -34,7 +36,10 @@ type service struct {
 	background []func(context.Context, *pdk.Exchange)
 }
 
-func (s *service) PostToService(ctx context.Context, _ *pdk.Header, _ []byte, _ int64) ([]byte, error) {
+func (s *service) PostToService(ctx context.Context, _ *pdk.Header, query []byte, _ int64) ([]byte, error) {
+	if strings.Contains(string(query), allArguments) { // like an older server
+		return []byte(`{"errors":[]}`), nil
+	}
 	s.calls++
 	if s.response == "" {
 		<-ctx.Done()
@@ -65,7 +70,7 @@ func newService(t testing.TB) *service {
 	} {
 		entities = append(entities, pdktest.NewEntity(t, Decorations, o))
 	}
-	return &service{Meter: Meter{PlainCost: 1, Schemas: new(sync.Map)}, view: pdktest.NewView(entities...), response: testSchema}
+	return &service{Meter: Meter{PlainCost: 1, Logger: hclog.NewNullLogger(), Schemas: new(sync.Map)}, view: pdktest.NewView(entities...), response: testSchema}
 }
 
 // price returns the cost or the error as text.
@@ -193,6 +198,20 @@ func TestIntrospection(t *testing.T) {
 				t.Errorf("step %d: %d introspections, want %d", i, s.calls, c.calls)
 			}
 		}
+	})
+}
+
+func TestFailedRefreshIsRepeatedSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newService(t)
+		s.NoWait = true
+		for _, response := range []string{"", testSchema} {
+			s.response = response
+			s.want(t, "{users{id}}", "introspection failed")
+			s.finish(t.Context())
+			time.Sleep(refreshRetryDelay)
+		}
+		s.want(t, "{users{id}}", "costs 3.")
 	})
 }
 

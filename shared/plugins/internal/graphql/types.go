@@ -10,8 +10,10 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 )
 
+const allArguments = "args(includeDeprecated:true)"
+
 const introspection = `{"query":"{__schema{queryType{name} mutationType{name} subscriptionType{name} ` +
-	`types{name possibleTypes{name} fields(includeDeprecated:true){name args{name defaultValue} ` +
+	`types{name possibleTypes{name} fields(includeDeprecated:true){name ` + allArguments + `{name defaultValue} ` +
 	`type{name ofType{name ofType{name ofType{name ofType{name ofType{name ofType{name ofType{name}}}}}}}}}}}}"}`
 
 const (
