@@ -28,6 +28,8 @@ func (l *loader) readFlags(args []string) (flagSet, error) {
 			continue
 		}
 		name, text, inline := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+		// Commands spell their flags with hyphens, so migrate takes both --kong-version and --kong_version.
+		onlySetting := strings.Contains(name, "_") && slices.ContainsFunc(Keys(l.plane), func(k Key) bool { return k.Name == name })
 		name = strings.ToLower(strings.ReplaceAll(name, "-", "_"))
 		if ignored, hasValue := isIgnoredKongFlag(l.args, name); ignored {
 			if hasValue && !inline {
@@ -35,7 +37,7 @@ func (l *loader) readFlags(args []string) (flagSet, error) {
 			}
 			continue
 		}
-		if len(l.args) > 0 && slices.Contains(l.passThroughFlags, name) {
+		if len(l.args) > 0 && !onlySetting && slices.Contains(l.passThroughFlags, name) {
 			l.args = append(l.args, arg)
 			continue
 		}
