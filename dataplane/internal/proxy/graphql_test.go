@@ -76,6 +76,10 @@ func TestDegraphqlCachesOnlyEqualQueries(t *testing.T) {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}
+	g.apply(g.put("plugins", 2, `"name":"proxy-cache","ordering":{"before":{"access":["degraphql"]}},"config":{"strategy":"memory","content_type":["text/plain; charset=utf-8"]}`))
+	if got := g.get("/api/b").Header.Get("X-Cache-Status"); got != "Bypass" {
+		t.Errorf("a mutation behind the cache: got %s, want Bypass", got)
+	}
 }
 
 func TestGraphQLClientsCanRetry(t *testing.T) {

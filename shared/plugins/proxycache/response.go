@@ -17,6 +17,8 @@ func (p *plugin) checkStorable(x *pdk.Exchange, e *entry) bool {
 	switch {
 	case x.Source != pdk.SourceUpstream:
 		return notStored(x, "a plugin replaced the response")
+	case x.CallerUnknown():
+		return notStored(x, "a later plugin forbade sharing the response")
 	case !slices.Contains(p.ResponseCode, r.Status):
 		return notStored(x, "the status is not in response_code")
 	case !p.isCacheableContentType(&r.Header):
