@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 )
@@ -189,4 +190,17 @@ func TestMCPRevokedCallGetsAnError(t *testing.T) {
 			g.wantMCP("/api", "old\r\nAccept: text/event-stream", "tools/call", "job", 200, `"id":7,"error":{"code":401`)
 		})
 	}
+}
+
+func TestMCPQuestionOutlastsTheDefaultTimeout(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := newGateway(t, nil)
+		g.serveEventTool(testServer(t, func(w http.ResponseWriter, _ *http.Request) {
+			sendEvents(w, "event: elicitation\nid: 1\ndata: {}\n\n")
+			time.Sleep(15 * time.Second)
+			sendEvents(w, "event: result\ndata: done\n\n")
+		}))
+		g.wantMCP("/api", "k\r\nAccept: text/event-stream", "tools/call", "job", 200, `"text":"done"`)
+	})
 }

@@ -154,7 +154,7 @@ func withoutNulls(o gjson.Result) gjson.Result {
 
 func (e *eventStream) sendProgress(params gjson.Result) error {
 	if params.Get("progress").Type != gjson.Number || params.Get("progressToken").Exists() {
-		return errors.New("data must have the number progress, and no progressToken")
+		return errors.New(`expected a number in "progress", and no "progressToken"`)
 	}
 	if e.progressToken == "" {
 		return nil
@@ -165,7 +165,7 @@ func (e *eventStream) sendProgress(params gjson.Result) error {
 func (e *eventStream) sendLog(params gjson.Result) error {
 	level := params.Get("level").Str
 	if !slices.Contains(logLevels, level) || !params.Get("data").Exists() {
-		return fmt.Errorf("data must have data, and a level of %v", logLevels)
+		return fmt.Errorf(`expected the members "data" and "level", which is one of %v`, logLevels)
 	}
 	if !slices.Contains(e.wantedLevels, level) {
 		return nil

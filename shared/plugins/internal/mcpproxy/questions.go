@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -24,6 +25,8 @@ const (
 	maxQuestions = 32
 	// maxQuestionID is the length limit of a question's event ID, in bytes.
 	maxQuestionID = 1024
+	// answerTime is how long a person has for a question, besides server.timeout.
+	answerTime = 5 * time.Minute
 )
 
 // questionMethods is keyed by event type, which is also the name of the capability that the client needs.
@@ -60,6 +63,7 @@ func (e *eventStream) ask(kind string, params gjson.Result) error {
 	case e.isStateless():
 		return e.askInResult(id, q)
 	}
+	e.expiry.Reset(answerTime + e.timeout())
 	// The client repeats this ID, which tells any node where the answer goes.
 	requestID, err := jsonrpc.MakeID(url.Values{"tool": {e.Tool}, "id": {id}}.Encode())
 	if err != nil {

@@ -71,14 +71,28 @@ type servedRequest struct {
 	stream *eventStream
 	// cancel ends the request's calls.
 	cancel context.CancelFunc
+	// expiry replaces the deadline for a tool that may ask questions, because each one postpones it.
+	expiry *time.Timer
 }
 
 // limit returns the context of the request's calls, which may outlast the phase but not server.timeout.
 func (s *servedRequest) limit(ctx context.Context) context.Context {
-	ctx, s.cancel = context.WithTimeoutCause(context.WithoutCancel(ctx), time.Duration(s.Server.Timeout)*time.Millisecond, errTimeout)
 	s.x.OnRelease(s)
+	ctx = context.WithoutCancel(ctx)
+	if t := s.target.tool; t == nil || t.AnswerPath == "" {
+		ctx, s.cancel = context.WithTimeoutCause(ctx, s.timeout(), errTimeout)
+		return ctx
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	s.expiry = time.AfterFunc(s.timeout(), func() { cancel(errTimeout) })
+	s.cancel = func() {
+		s.expiry.Stop()
+		cancel(nil)
+	}
 	return ctx
 }
+
+func (r *request) timeout() time.Duration { return time.Duration(r.Server.Timeout) * time.Millisecond }
 
 // Release implements pdk.Releaser.
 func (s *servedRequest) Release() { s.cancel() }
