@@ -46,14 +46,15 @@ func TestMetricsFollowTheProcess(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = f.Close() })
+	}
+	for range 2 * files { // others, such as that of the previous test, may end between the scrapes
 		go func() { <-t.Context().Done() }()
 	}
 	held := bytes.Repeat([]byte{1}, size)
 	runtime.GC()
 	after := scrape(t)
 	runtime.KeepAlive(held)
-	// Other goroutines, such as that of the previous test, may end between the scrapes.
-	growth := map[string]float64{"go_goroutines": files / 2, "go_memstats_heap_inuse_bytes": size / 2, "go_gc_duration_seconds": 1}
+	growth := map[string]float64{"go_goroutines": files, "go_memstats_heap_inuse_bytes": size / 2, "go_gc_duration_seconds": 1}
 	if runtime.GOOS == "linux" {
 		growth["process_open_fds"], growth["process_resident_memory_bytes"] = files, size/2
 	}
