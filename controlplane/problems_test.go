@@ -67,6 +67,8 @@ func TestProblemsOfDocuments(t *testing.T) {
 		{plugins(`{"name":"zipkin","config":{"http_endpoint":"grpc://h"}}`), "unusable_url"},
 		{plugins(`{"name":"opentelemetry","config":{"traces_endpoint":"grpc://h:1"}}`), ""},
 		{plugins(`{"name":"openid-connect","config":{"issuer":"https://h","auth_methods":["bearer"]}}`), "risky_config"},
+		{`"vaults":[{"name":"hcv","prefix":"hh","config":{"token":"s3cr3t","aws_login_path":"/x"}}]`, "ignored_field"},
+		{`"vaults":[{"name":"hcv","prefix":"hh","config":{"token":"s3cr3t","aws_login_path":"/v1/auth/aws/login"}}]`, ""},
 		{plugins(oauth + `1}}`), "ignored_field"},
 		{plugins(oauth + `1048576}}`), ""},
 		{plugins(mcp + `"conversion-listener","server":{"session":{"strategy":"client","client":{"secrets":["s3cr3t"]}}}}}`), "ignored_field"},

@@ -8,11 +8,12 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// ignoredFields lists, by plugin, the fields that are accepted without effect so that Kong's configs load.
+// ignoredFields lists, by plugin or vault, the fields that are accepted without effect so that Kong's configs load.
 var ignoredFields = map[string][]struct {
 	// paths and modes are separated by spaces. modes limits the entry to some values of config.mode.
 	paths, modes, reason string
 }{
+	"hcv":           {{paths: "aws_login_path azure_login_path gcp_login_path", reason: "the cloud auth methods are not supported"}},
 	"ai-mcp-oauth2": {{paths: "max_request_body_size", reason: "the plugin does not read the body"}},
 	"ai-mcp-proxy": {
 		{
@@ -37,12 +38,12 @@ var ignoredFields = map[string][]struct {
 }
 
 // findIgnoredFields skips fields that have their default, as those of a dump do.
-func (s *summary) findIgnoredFields(plugin *schema.Schema, o schema.Object) {
+func (s *summary) findIgnoredFields(of *schema.Schema, o schema.Object) {
 	entries := ignoredFields[text(o, "name")]
 	if entries == nil {
 		return
 	}
-	given := catalog.WithoutDefaults(plugin, o)["config"]
+	given := catalog.WithoutDefaults(of, o)["config"]
 	for _, e := range entries {
 		if e.modes != "" && !slices.Contains(strings.Fields(e.modes), text(o, "config.mode")) {
 			continue

@@ -84,6 +84,7 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 		}
 	case kindVaults:
 		s.groups = []group{groupOf(prefixed, s.workspace+text(o, "prefix"))}
+		s.findIgnoredFields(def.Schema, o)
 	case kindCertificates, kindCACertificates:
 		s.validity = validityOf(o)
 	}
