@@ -10,10 +10,8 @@ import (
 
 // Fleet is the Admin API's view of the data planes. It is safe for concurrent use.
 type Fleet interface {
-	// Nodes returns the rows of /clustering/data-planes, sorted by id. Each has Kong's fields: id, ip,
-	// hostname, version, config_hash, last_seen, updated_at, sync_status, labels, cert_details,
-	// rpc_capabilities and ttl.
-	Nodes() []map[string]any
+	// Nodes returns the listed data planes, sorted by ID.
+	Nodes() []*hub.NodeInfo
 	// Wait blocks until as many nodes as spec requires have applied revision p or a later one. It
 	// returns hub.ErrNotApplied if ctx ends first or too many nodes reject the revision.
 	Wait(ctx context.Context, p store.Position, spec hub.WaitSpec) (hub.WaitResult, error)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
@@ -19,13 +20,15 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/referencetest"
+	"github.com/sluice-gateway/sluice/shared/roothash"
 	"github.com/sluice-gateway/sluice/shared/testkit"
+	"github.com/sluice-gateway/sluice/shared/version"
 )
 
 // fakeFleet returns canned responses.
 type fakeFleet struct {
 	mu       sync.Mutex
-	nodes    []map[string]any
+	nodes    []*hub.NodeInfo
 	result   hub.WaitResult
 	err      error
 	waited   []store.Position
@@ -35,7 +38,7 @@ type fakeFleet struct {
 	stats    hub.Stats
 }
 
-func (f *fakeFleet) Nodes() []map[string]any { return f.nodes }
+func (f *fakeFleet) Nodes() []*hub.NodeInfo { return f.nodes }
 
 func (f *fakeFleet) Revision(uint64) hub.Revision { return f.revision }
 
@@ -220,9 +223,9 @@ func TestLogLevel(t *testing.T) {
 }
 
 func TestDataPlanes(t *testing.T) {
-	f := &fakeFleet{nodes: []map[string]any{
-		{"id": "a", "hostname": "ha", "ip": "1.1.1.1", "config_hash": "x", "last_seen": 1, "state": "applied"},
-		{"id": "b", "hostname": "hb", "ip": "1.1.1.2", "config_hash": "x", "last_seen": 2, "state": "syncing"},
+	f := &fakeFleet{nodes: []*hub.NodeInfo{
+		{Row: hub.Row{ID: "a", Hostname: "ha"}, State: hub.Applied},
+		{Row: hub.Row{ID: "b", Hostname: "hb", LastSeen: time.Unix(2, 0)}, State: hub.Syncing},
 	}}
 	s := newServer(t, func(o *admin.Options) { o.Fleet = f })
 	var page struct {
@@ -337,9 +340,9 @@ func TestConfig(t *testing.T) {
 }
 
 func TestMetrics(t *testing.T) {
-	f := &fakeFleet{nodes: []map[string]any{
-		{"id": "a", "hostname": "ha", "ip": "1.1.1.1", "config_hash": "ff", "last_seen": 17, "version": "1", "sync_status": "normal"},
-		{"id": "b", "hostname": "hb", "ip": "1.1.1.2", "config_hash": "", "last_seen": int64(18), "version": "0", "sync_status": "plugin_set_incompatible"},
+	f := &fakeFleet{nodes: []*hub.NodeInfo{
+		{Row: hub.Row{ID: "a", Hostname: "ha", IP: "1.1.1.1", LastSeen: time.Unix(17, 0), Position: store.Position{Root: roothash.Root{15: 255}}}},
+		{Row: hub.Row{ID: "b", Hostname: "hb", IP: "1.1.1.2", LastSeen: time.Unix(18, 0), Refusals: []hub.Refusal{{Kind: "plugins", Field: "name"}}}},
 	}}
 	s := newServer(t, func(o *admin.Options) { o.Fleet = f })
 	answer := s.do("GET", "/metrics", nil, "").wantStatus(200)
@@ -348,8 +351,8 @@ func TestMetrics(t *testing.T) {
 		`kong_data_plane_last_seen{node_id="a",hostname="ha",ip="1.1.1.1"} 17`,
 		`kong_data_plane_last_seen{node_id="b",hostname="hb",ip="1.1.1.2"} 18`,
 		`kong_data_plane_config_hash{node_id="a",hostname="ha",ip="1.1.1.1"} 255`,
-		`kong_data_plane_version_compatible{node_id="a",hostname="ha",ip="1.1.1.1",kong_version="1"} 1`,
-		`kong_data_plane_version_compatible{node_id="b",hostname="hb",ip="1.1.1.2",kong_version="0"} 0`,
+		`kong_data_plane_version_compatible{node_id="a",hostname="ha",ip="1.1.1.1",kong_version="` + version.Kong + `"} 1`,
+		`kong_data_plane_version_compatible{node_id="b",hostname="hb",ip="1.1.1.2",kong_version="` + version.Kong + `"} 0`,
 		`# TYPE kong_node_info gauge`,
 	} {
 		answer.wantBody(line + "\n")

@@ -115,8 +115,8 @@ func TestUnhealthyTargets(t *testing.T) {
 		id := g.wantStatus(201, g.root, "POST /"+workspace+`/upstreams {"name":"u"}`, "POST /"+workspace+`/upstreams/u/targets {"target":"`+workspace+`:1"}`).id()
 		report.UnhealthyTargets = append(report.UnhealthyTargets, hub.UnhealthyTarget{Target: id, Health: "UNHEALTHY", Since: 5, Reason: "traffic"})
 	}
-	for _, connected := range []bool{true, true, false} {
-		fleet.nodes = append(fleet.nodes, map[string]any{"connected": connected, "balancer": report})
+	for _, state := range []hub.State{hub.Applied, hub.Applied, hub.Away} {
+		fleet.nodes = append(fleet.nodes, &hub.NodeInfo{State: state, Report: hub.NodeReport{Balancer: &report}})
 	}
 	g.wantStatus(200, g.root, "GET /clustering/unhealthy-targets").wantBody(`"target":"team:1"`).wantBody(`"target":"pay:1"`).
 		wantBody(`"name":"u"},"workspace":"pay","health":"UNHEALTHY","since":5,"why":"traffic","detail":"","nodes":2}`).wantAbsent("00000000-0000")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
+	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
 )
 
@@ -54,7 +55,7 @@ func TestTraffic(t *testing.T) {
 	store := traffic.New(traffic.Options{Now: func() time.Time { return at }})
 	s := newServer(t, func(o *admin.Options) {
 		o.Traffic = store
-		o.Fleet = &fakeFleet{nodes: []map[string]any{{"id": "n1", "hostname": "east"}, {"id": "n2", "hostname": "west"}}}
+		o.Fleet = &fakeFleet{nodes: []*hub.NodeInfo{{Row: hub.Row{ID: "n1", Hostname: "east"}}, {Row: hub.Row{ID: "n2", Hostname: "west"}}}}
 	})
 	s.do("GET", "/clustering/traffic", nil, "").wantStatus(200).wantBody(`"groups":[]`).wantBody(`"latency":{"total":null`)
 	var one, route, two, team struct{ ID string }

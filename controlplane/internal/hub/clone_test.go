@@ -32,14 +32,13 @@ func TestDuplicateNodeID(t *testing.T) {
 			t.Fatalf("the clone is %s, then %s: %v", clone.NodeID(), again.NodeID(), h.Nodes())
 		}
 		for _, row := range h.Nodes() {
-			reason, _ := row["reason"].(string)
-			if is := row["id"] != "n"; is != (row["duplicate_of"] == "n") || is != strings.Contains(reason, "same node id") {
+			if is := row.ID != "n"; is != (row.DuplicateOf == "n") || is != strings.Contains(row.Reason, "same node id") {
 				t.Errorf("listed is %v", row)
 			}
 		}
 		again.Close(nil)
 		time.Sleep(time.Minute)
-		if rows := h.Nodes(); len(rows) != 1 || rows[0]["id"] != "n" {
+		if rows := h.Nodes(); len(rows) != 1 || rows[0].ID != "n" {
 			t.Errorf("after the clone has gone: %v", rows)
 		}
 	})
@@ -56,7 +55,7 @@ func TestRestartBeforeTheOldConnectionTimesOut(t *testing.T) {
 		}
 		restarted.Close(nil)
 		s := connectAs(t, h, "second")
-		if rows := h.Nodes(); len(rows) != 1 || rows[0]["id"] != "n" || rows[0]["connected"] != true || s.Process() != restarted.Process() {
+		if rows := h.Nodes(); len(rows) != 1 || rows[0].ID != "n" || !rows[0].Connected() || s.Process() != restarted.Process() {
 			t.Errorf("process %s, before %s: %v", s.Process(), restarted.Process(), rows)
 		}
 	})

@@ -140,7 +140,7 @@ func TestHeldBackChangesWithoutRevision(t *testing.T) {
 		p := st.write(t, "services", "s", "{}")
 		s := join(t, h, hub.Hello{Position: p})
 		shown := func() string {
-			row := h.Nodes()[0]
+			row := h.Nodes()[0].JSON()
 			return fmt.Sprintln(row["state"], row["sync_status"], row["held_back_total"], row["reason"], len(h.Stats().EntityErrors))
 		}
 		s.Applied(p, 0, nil, heldServices(p.Revision, "s"))

@@ -73,15 +73,15 @@ func describeRefusal(r Refusal) string {
 	return fmt.Sprintf("%s %s, %s: %s", r.Kind, cmp.Or(r.Name, r.ID), r.Field, r.Message)
 }
 
-// syncStatus returns Kong's sync_status. Kong has no value for most faults, so they are "unknown".
-func (n *node) syncStatus(state State) string {
-	faults := slices.Concat(n.Refusals, n.LeftOut, refusalsOf(n.heldBack.entities()))
+// SyncStatus returns Kong's sync_status. Kong has no value for most faults, so they are "unknown".
+func (n *NodeInfo) SyncStatus() string {
+	faults := slices.Concat(n.Refusals, n.LeftOut, refusalsOf(n.HeldBack.Entities))
 	switch {
 	case slices.ContainsFunc(faults, func(r Refusal) bool { return r.Kind == "filter_chains" }):
 		return "filter_set_incompatible"
 	case slices.ContainsFunc(faults, func(r Refusal) bool { return r.Kind == "plugins" && r.Field == "name" }):
 		return "plugin_set_incompatible"
-	case state.Stuck(), n.heldBack != nil:
+	case n.State.Stuck(), len(n.HeldBack.Entities) > 0:
 		return "unknown"
 	}
 	return "normal"

@@ -13,7 +13,7 @@ import (
 
 func wantState(t *testing.T, h *hub.Hub, when, want string) {
 	t.Helper()
-	row := h.Nodes()[0]
+	row := h.Nodes()[0].JSON()
 	state := hub.State(row["state"].(string))
 	if got := fmt.Sprint(state, " ", row["sync_status"]); got != want || state.Stuck() != (row["reason"] != nil) || h.Stats().States[state] != 1 {
 		t.Errorf("%s: got %s with reason %v, want %s", when, got, row["reason"], want)

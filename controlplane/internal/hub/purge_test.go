@@ -53,7 +53,7 @@ func TestFakeNodesDoNotFillTheList(t *testing.T) {
 			}
 			listed := map[any]bool{}
 			for _, row := range rows {
-				listed[row["id"]] = true
+				listed[row.ID] = true
 			}
 			for i, s := range f.sessions {
 				if !listed[s.NodeID()] {
@@ -84,7 +84,7 @@ func TestReportsOfDisconnectedNodesAreBounded(t *testing.T) {
 	}
 	rows, kept := f.hub.Nodes(), 0
 	for _, row := range rows {
-		if row["balancer"] != nil {
+		if row.Report.Balancer != nil {
 			kept++
 		}
 	}

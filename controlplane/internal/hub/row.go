@@ -11,7 +11,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/shared/version"
 )
 
 // Refusal is one error that a node reports for a position.
@@ -198,125 +197,24 @@ func (h *Hub) nodeStateLocked(n *node) State {
 	}
 }
 
-// Nodes returns the rows of /clustering/data-planes: Kong's fields plus position, state, lag and
-// rejections.
-func (h *Hub) Nodes() []map[string]any {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	ids := make([]string, 0, len(h.nodes))
-	for id := range h.nodes {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	out := make([]map[string]any, 0, len(ids))
-	for _, id := range ids {
-		out = append(out, h.renderNodeLocked(h.nodes[id]))
-	}
-	return out
-}
-
-func (h *Hub) renderNodeLocked(n *node) map[string]any {
-	hash := strings.Repeat("0", 32)
-	if n.Position != (store.Position{}) {
-		hash = n.Position.Root.String()[:32]
-	}
-	seen := n.LastSeen
-	if n.isOnline() {
-		seen = h.o.Now()
-	}
-	ttl := max(0, int64(h.o.PurgeDelay.Seconds()-h.o.Now().Sub(seen).Seconds()))
-	labels := n.Labels
-	if labels == nil {
-		labels = map[string]string{}
-	}
-	cert := map[string]any{}
-	if !n.CertExpiry.IsZero() {
-		cert["expiry_timestamp"] = n.CertExpiry.Unix()
-	}
-	state := h.nodeStateLocked(n)
-	row := map[string]any{
-		"id": n.ID, "hostname": n.Hostname, "ip": n.IP, "version": version.Kong, "sluice_version": n.Version, "sync_status": n.syncStatus(state),
-		"config_hash": hash, "last_seen": n.LastSeen.Unix(), "updated_at": n.LastSeen.Unix(), "created_at": n.CreatedAt.Unix(),
-		"ttl": ttl, "labels": labels, "cert_details": cert, "rpc_capabilities": []any{},
-		"joined": n.Joined, "connected": n.isOnline(), "state": string(state), "source": n.Source,
-		"position": PositionJSON(n.Position), "persisted": PositionJSON(n.Persisted), "lag": h.revisionLagLocked(n),
-		"applied_at": nil, "apply_time_us": n.ApplyTime.Microseconds(), "reason": nil, "refused": nil, "left_out": emptyNotNil(n.LeftOut),
-		"held_back": n.heldBack.render(), "held_back_total": n.heldBack.total(),
-	}
-	if n.report.Integrity != nil {
-		row["integrity"] = *n.report.Integrity
-	}
-	row["lag_seconds"], row["seconds_since_heard"] = h.lagSecondsLocked(n), max(0, h.o.Now().Sub(n.LastSeen).Seconds())
-	row["applied_revision"], row["refused_revision"] = nil, nil
-	if n.Position != (store.Position{}) {
-		row["applied_revision"] = n.Position.Revision
-	}
-	if n.departed && !n.isOnline() {
-		row["departed"] = true
-	}
-	row["draining"] = n.isOnline() && n.report.Draining
-	if h.staged.Includes(n.ID) {
-		row["rollout"] = h.staged.ID
-	}
-	if len(n.Lacks) > 0 {
-		row["unsupported"] = []string(n.Lacks)
-	}
-	if n.DuplicateOf != "" {
-		row["duplicate_of"] = n.DuplicateOf
-	}
-	row["control_plane"] = nil
-	if n.isOnline() {
-		row["control_plane"] = n.ControlPlane
-	}
-	row["configuration"] = nil
-	if n.report.Configuration != nil {
-		row["configuration"] = *n.report.Configuration
-	}
-	if n.isOnline() && len(n.report.Dependencies) > 0 {
-		row["dependencies"] = n.report.Dependencies
-	}
-	if n.isOnline() && len(n.report.LimitedProxies) > 0 {
-		row["limited_proxies"] = n.report.LimitedProxies
-	}
-	if n.isOnline() && n.report.SSLCertExpiry != 0 {
-		row["ssl_cert_expiry"] = n.report.SSLCertExpiry
-	}
-	if n.report.Balancer != nil {
-		row["balancer"] = *n.report.Balancer
-	}
-	if !n.AppliedAt.IsZero() {
-		row["applied_at"] = float64(n.AppliedAt.UnixMilli()) / 1000
-	}
-	if reason := h.describeNodeProblemLocked(n, state); reason != "" {
-		row["reason"] = reason
-	}
-	if n.RefusedAt != nil {
-		row["refused_revision"] = n.RefusedAt.Revision
-		row["refused"] = map[string]any{"position": PositionJSON(*n.RefusedAt), "errors": slices.Clone(n.Refusals)}
-	}
-	return row
-}
-
-func emptyNotNil(list []Refusal) []Refusal { return append([]Refusal{}, list...) }
-
 // revisionLagLocked returns how many revisions a node is behind, or nil if its position is not comparable with
 // the head.
-func (h *Hub) revisionLagLocked(n *node) any {
+func (h *Hub) revisionLagLocked(n *node) *uint64 {
 	switch {
 	case n.Position == (store.Position{}):
-		return h.head.Revision
+		return new(h.head.Revision)
 	case n.Position.Lineage != h.head.Lineage || n.Position.Generation != h.head.Generation || n.Position.Revision > h.head.Revision:
 		return nil
 	}
-	return h.head.Revision - n.Position.Revision
+	return new(h.head.Revision - n.Position.Revision)
 }
 
 // lagSecondsLocked returns the age in seconds of the oldest revision that a node lacks: 0 if it lacks
 // none, nil if unknown.
-func (h *Hub) lagSecondsLocked(n *node) any {
+func (h *Hub) lagSecondsLocked(n *node) *float64 {
 	switch {
 	case n.Position == h.desiredPositionLocked(n, h.head):
-		return 0.0
+		return new(0.0)
 	case n.Position != store.Position{} && (n.Position.Lineage != h.head.Lineage || n.Position.Generation != h.head.Generation):
 		return nil
 	}
@@ -325,7 +223,7 @@ func (h *Hub) lagSecondsLocked(n *node) any {
 		return nil
 	}
 	// For a revision older than the ledger, this is a lower bound.
-	return max(0, h.o.Now().Sub(list[0].announcedAt).Seconds())
+	return new(max(0, h.o.Now().Sub(list[0].announcedAt).Seconds()))
 }
 
 // PositionJSON returns a position as a JSON-encodable value, or nil for the zero position.

@@ -67,7 +67,7 @@ func TestNewProcessDoesNotDrain(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := f.hub.Nodes()[0]["draining"]; got != c.drains {
+		if got := f.hub.Nodes()[0].JSON()["draining"]; got != c.drains {
 			t.Errorf("the %s process: draining is %v, want %v", c.boot, got, c.drains)
 		}
 		s.Beat([]byte(`{"draining":true}`))
@@ -144,7 +144,7 @@ func TestWaitForForkedNode(t *testing.T) {
 func TestPersistedLagsBehindApplied(t *testing.T) {
 	f := newFleet(t, 1, nil)
 	s := f.sessions[0]
-	persisted := func() any { return f.hub.Nodes()[0]["persisted"] }
+	persisted := func() any { return f.hub.Nodes()[0].JSON()["persisted"] }
 	first := f.put("one")
 	f.nextStep(0)
 	s.Applied(first, 0, nil, nil)

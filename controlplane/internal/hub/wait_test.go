@@ -182,7 +182,7 @@ func TestAcksOfEvictedNodesAreIgnored(t *testing.T) {
 	s.Rejected(p, store.Position{}, nil)
 	s.Diverged(p, store.Position{})
 	for _, row := range f.hub.Nodes() {
-		if row["id"] == s.NodeID() && (row["applied_revision"] != p.Revision-1 || row["refused"] != nil) {
+		if row.ID == s.NodeID() && (row.Position.Revision != p.Revision-1 || row.RefusedAt != nil) {
 			t.Errorf("the node is listed as %v", row)
 		}
 	}

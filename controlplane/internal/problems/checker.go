@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/traffic"
@@ -26,11 +27,10 @@ var errBehind = errors.New("the index is too far behind")
 
 // Options configures a Checker. All fields are required.
 type Options struct {
-	Store   store.Store
-	Kinds   *entity.Kinds
-	Plugins *plugins.Registry
-	// Nodes returns the rows of /clustering/data-planes.
-	Nodes         func() []map[string]any
+	Store         store.Store
+	Kinds         *entity.Kinds
+	Plugins       *plugins.Registry
+	Nodes         func() []*hub.NodeInfo
 	ControlPlanes func() []cluster.Member
 	Traffic       *traffic.Store
 	Collisions    *isolation.Scanner

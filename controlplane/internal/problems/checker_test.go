@@ -25,9 +25,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
-type row = map[string]any
-
-func newChecker(t *testing.T, nodes ...row) *Checker {
+func newChecker(t *testing.T, nodes ...*hub.NodeInfo) *Checker {
 	t.Helper()
 	st, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(t.TempDir(), "db")})
 	if err != nil {
@@ -36,7 +34,7 @@ func newChecker(t *testing.T, nodes ...row) *Checker {
 	t.Cleanup(func() { _ = st.Close() })
 	return New(Options{
 		Store: st, Kinds: entity.NewKinds(entity.Options{Plugins: plugins.Bundled().Schema}), Plugins: plugins.Bundled(),
-		Nodes: func() []row { return nodes }, ControlPlanes: func() []cluster.Member { return nil },
+		Nodes: func() []*hub.NodeInfo { return nodes }, ControlPlanes: func() []cluster.Member { return nil },
 		Traffic: traffic.New(traffic.Options{}), Collisions: &isolation.Scanner{Store: st},
 	})
 }
@@ -78,20 +76,20 @@ func TestFaultsOfTheFleet(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		proxy := netip.MustParseAddr("10.0.0.1")
-		held := func(outcome string) []row {
-			return []row{{"kind": "plugins", "id": "log", "outcome": outcome, "message": "no such secret"}}
+		held := func(outcome string) hub.HeldBack {
+			return hub.HeldBack{Entities: []hub.HeldEntity{{Refusal: hub.Refusal{Kind: "plugins", ID: "log", Message: "no such secret"}, Outcome: outcome}}}
 		}
 		c := newChecker(t,
-			row{"id": "gone", "state": "away", "held_back": held("omitted")},
-			row{"id": "left", "state": "away", "departed": true},
-			row{"id": "busy", "connected": true, "state": "syncing", "lag_seconds": 0.1, "held_back": held("previous")},
-			row{"id": "slow", "connected": true, "state": "syncing", "lag_seconds": 9.0, "held_back": held("blocking")},
-			row{
-				"id": "stuck", "connected": true, "state": "held", "reason": "it is ahead", "ssl_cert_expiry": int64(60),
-				"dependencies":    []retry.Status{{Kind: "redis", Name: "r:1", Cause: "refused"}, {Kind: "log", Up: true}},
-				"balancer":        hub.BalancerReport{UnhealthyTargets: []hub.UnhealthyTarget{{Target: "t", Reason: "timeout"}, {Target: "deleted"}}},
-				"limited_proxies": []hub.LimitedProxy{{Plugin: "shared", Address: proxy, Anonymous: true}, {Plugin: "own", Address: proxy}},
-			})
+			&hub.NodeInfo{Row: hub.Row{ID: "gone", LastSeen: time.Unix(0, 0)}, State: hub.Away, HeldBack: held("omitted")},
+			&hub.NodeInfo{Row: hub.Row{ID: "left"}, State: hub.Away, Departed: true},
+			&hub.NodeInfo{Row: hub.Row{ID: "busy"}, State: hub.Syncing, LagSeconds: new(0.1), HeldBack: held("previous")},
+			&hub.NodeInfo{Row: hub.Row{ID: "slow"}, State: hub.Syncing, LagSeconds: new(9.0), HeldBack: held("blocking")},
+			&hub.NodeInfo{Row: hub.Row{ID: "stuck", Reason: "it is ahead"}, State: hub.Held, Report: hub.NodeReport{
+				SSLCertExpiry:  60,
+				Dependencies:   []retry.Status{{Kind: "redis", Name: "r:1", Cause: "refused"}, {Kind: "log", Up: true}},
+				Balancer:       &hub.BalancerReport{UnhealthyTargets: []hub.UnhealthyTarget{{Target: "t", Reason: "timeout"}, {Target: "deleted"}}},
+				LimitedProxies: []hub.LimitedProxy{{Plugin: "shared", Address: proxy, Anonymous: true}, {Plugin: "own", Address: proxy}},
+			}})
 		const limiter = ` {"config":{"limit_by":"consumer"}}`
 		put(t, c, "plugins log {}", "plugins shared"+limiter, "plugins own"+limiter, "upstreams u {}", `targets t {"target":"h:1","upstream":{"id":"u"}}`,
 			"services locked {}", "services down {}", "services fine {}")

@@ -18,11 +18,11 @@ var heldOutcomes = map[string]string{
 	hub.OutcomeBlocking: "its requests get 503", hub.OutcomeUnsupported: "it needs an upgrade",
 }
 
-// checkFleet takes the rows of /clustering/data-planes. What several nodes report is one problem.
-func (q *search) checkFleet(nodes []map[string]any, members []cluster.Member) {
-	connected := slices.DeleteFunc(slices.Clone(nodes), func(row map[string]any) bool { return row["connected"] != true })
-	for _, row := range nodes {
-		q.found = append(q.found, nodeProblems(row, len(connected) == 0)...)
+// checkFleet checks the nodes of both planes. What several nodes report is one problem.
+func (q *search) checkFleet(nodes []*hub.NodeInfo, members []cluster.Member) {
+	connected := slices.DeleteFunc(slices.Clone(nodes), func(n *hub.NodeInfo) bool { return !n.Connected() })
+	for _, n := range nodes {
+		q.found = append(q.found, nodeProblems(n, len(connected) == 0)...)
 	}
 	q.checkTargets(connected)
 	q.checkHeldBack(connected)
@@ -30,24 +30,22 @@ func (q *search) checkFleet(nodes []map[string]any, members []cluster.Member) {
 	q.checkSharedLimits(connected)
 }
 
-func nodeProblems(row map[string]any, noneConnected bool) (found []*Problem) {
-	node := Entity{Kind: kindNodes, ID: text(row, "id"), Name: text(row, "hostname")}
-	lag, _ := row["lag_seconds"].(float64)
-	switch state := hub.State(text(row, "state")); state {
+func nodeProblems(n *hub.NodeInfo, noneConnected bool) (found []*Problem) {
+	node := Entity{Kind: kindNodes, ID: n.ID, Name: n.Hostname}
+	switch n.State {
 	case hub.Applied:
 	case hub.Away:
-		seen, _ := row["last_seen"].(int64)
-		if noneConnected || row["departed"] != true {
-			found = append(found, nodeDisconnected.at(node, "last seen on %s", formatTime(time.Unix(seen, 0))).errorIf(noneConnected))
+		if noneConnected || !n.Departed {
+			found = append(found, nodeDisconnected.at(node, "last seen on %s", formatTime(n.LastSeen)).errorIf(noneConnected))
 		}
 	case hub.Syncing:
-		if lag > maxLagSeconds {
-			found = append(found, nodeLagging.at(node, "it is %.0f seconds behind", lag))
+		if n.LagSeconds != nil && *n.LagSeconds > maxLagSeconds {
+			found = append(found, nodeLagging.at(node, "it is %.0f seconds behind", *n.LagSeconds))
 		}
 	case hub.Refused, hub.Held, hub.Stalled:
-		found = append(found, nodeStuck.at(node, "%s: %s", state, text(row, "reason")))
+		found = append(found, nodeStuck.at(node, "%s: %s", n.State, n.Reason))
 	}
-	if expiry, ok := row["ssl_cert_expiry"].(int64); ok {
+	if expiry := n.Report.SSLCertExpiry; expiry != 0 && n.Connected() {
 		v := validity{name: "ssl_cert", until: time.Unix(expiry, 0), notice: expiryNotice}
 		for _, f := range v.findings(time.Now()) {
 			found = append(found, f.check.at(node, "%s", f.message))
@@ -56,12 +54,10 @@ func nodeProblems(row map[string]any, noneConnected bool) (found []*Problem) {
 	return found
 }
 
-func (q *search) checkTargets(nodes []map[string]any) {
-	reports := map[string][]*hub.UnhealthyTarget{}
-	for _, row := range nodes {
-		balancer, _ := row["balancer"].(hub.BalancerReport)
-		for i := range balancer.UnhealthyTargets {
-			t := &balancer.UnhealthyTargets[i]
+func (q *search) checkTargets(nodes []*hub.NodeInfo) {
+	reports := map[string][]hub.UnhealthyTarget{}
+	for _, n := range nodes {
+		for _, t := range n.UnhealthyTargets() {
 			reports[t.Target] = append(reports[t.Target], t)
 		}
 	}
@@ -77,28 +73,26 @@ func (q *search) checkTargets(nodes []map[string]any) {
 	}
 }
 
-func (q *search) checkHeldBack(nodes []map[string]any) {
-	reports := map[ref][]map[string]any{}
-	for _, row := range nodes {
-		held, _ := row["held_back"].([]map[string]any)
-		for _, e := range held {
-			r := ref{text(e, "kind"), text(e, "id")}
+func (q *search) checkHeldBack(nodes []*hub.NodeInfo) {
+	reports := map[ref][]hub.HeldEntity{}
+	for _, n := range nodes {
+		for _, e := range n.HeldBack.Entities {
+			r := ref{e.Kind, e.ID}
 			reports[r] = append(reports[r], e)
 		}
 	}
 	for r, list := range reports {
-		blocking := slices.IndexFunc(list, func(e map[string]any) bool { return e["outcome"] == hub.OutcomeBlocking })
+		blocking := slices.IndexFunc(list, func(e hub.HeldEntity) bool { return e.Outcome == hub.OutcomeBlocking })
 		worst := list[max(0, blocking)]
-		reason := text(worst, "message")
-		if field := text(worst, "field"); field != "" {
-			reason = field + ": " + reason
+		reason := worst.Message
+		if worst.Field != "" {
+			reason = worst.Field + ": " + reason
 		}
-		outcome := text(worst, "outcome")
-		q.add(heldBack, r, "held back on %s, and %s: %s", plural(len(list), "data plane"), cmp.Or(heldOutcomes[outcome], outcome), reason).errorIf(blocking >= 0)
+		q.add(heldBack, r, "held back on %s, and %s: %s", plural(len(list), "data plane"), cmp.Or(heldOutcomes[worst.Outcome], worst.Outcome), reason).errorIf(blocking >= 0)
 	}
 }
 
-func (q *search) checkDependencies(nodes []map[string]any, members []cluster.Member) {
+func (q *search) checkDependencies(nodes []*hub.NodeInfo, members []cluster.Member) {
 	causes := map[string]string{}
 	// "sluice start" reports a dependency as both planes, so the nodes are not counted.
 	add := func(list []retry.Status) {
@@ -108,9 +102,8 @@ func (q *search) checkDependencies(nodes []map[string]any, members []cluster.Mem
 			}
 		}
 	}
-	for _, row := range nodes {
-		list, _ := row["dependencies"].([]retry.Status)
-		add(list)
+	for _, n := range nodes {
+		add(n.Report.Dependencies)
 	}
 	for i := range members {
 		if members[i].Up() {
@@ -123,11 +116,10 @@ func (q *search) checkDependencies(nodes []map[string]any, members []cluster.Mem
 }
 
 // checkSharedLimits reports the limiters that count the clients behind a proxy by that proxy's address.
-func (q *search) checkSharedLimits(nodes []map[string]any) {
+func (q *search) checkSharedLimits(nodes []*hub.NodeInfo) {
 	reports := map[string]hub.LimitedProxy{}
-	for _, row := range nodes {
-		list, _ := row["limited_proxies"].([]hub.LimitedProxy)
-		for _, l := range list {
+	for _, n := range nodes {
+		for _, l := range n.Report.LimitedProxies {
 			reports[l.Plugin] = l
 		}
 	}

@@ -235,7 +235,7 @@ func TestPositionRejectedInHelloIsNotResent(t *testing.T) {
 		h.Refusals = []*configv1.EntityError{{Kind: "services", Id: id("bad"), Name: "bad", Field: "host", Message: "no such thing"}}
 		n := p.connect(h)
 		n.recv()
-		row := p.hub.Nodes()[0]
+		row := p.hub.Nodes()[0].JSON()
 		if row["state"] != "refused" || !strings.Contains(fmt.Sprint(row["refused"]), "no such thing") {
 			t.Errorf("row %v", row)
 		}

@@ -142,7 +142,7 @@ func TestJoining(t *testing.T) {
 	p.assertCode("a token for the id of a node that is connected", thief.join(p.token(1)), codes.AlreadyExists)
 	rows := p.hub.Nodes()
 	for _, row := range rows {
-		if joined := row["id"] == j.id; row["joined"] != joined {
+		if joined := row.ID == j.id; row.Joined != joined {
 			t.Errorf("the row %v", row)
 		}
 	}
@@ -159,8 +159,8 @@ func TestJoining(t *testing.T) {
 func expiry(t *testing.T, p *testPlane, id string) int64 {
 	t.Helper()
 	for _, row := range p.hub.Nodes() {
-		if row["id"] == id {
-			at, _ := row["cert_details"].(map[string]any)["expiry_timestamp"].(int64)
+		if row.ID == id {
+			at, _ := row.JSON()["cert_details"].(map[string]any)["expiry_timestamp"].(int64)
 			return at
 		}
 	}

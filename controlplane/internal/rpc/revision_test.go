@@ -27,7 +27,7 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 	testkit.WaitFor(t, "all nodes to be where they are", func() bool {
 		first = p.hub.Nodes()
 		for _, row := range first {
-			if row["state"] != "applied" {
+			if row.State != "applied" {
 				return false
 			}
 		}
@@ -61,7 +61,8 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 	if c := p.hub.RevisionCounts([]uint64{head.Revision, head.Revision - 1}); c[0].Applied != 1 || c[0].Refused != 1 || c[0].Missing != 1 || c[1].Applied != 3 {
 		t.Errorf("counts %+v", c)
 	}
-	for _, row := range p.hub.Nodes() {
+	for _, n := range p.hub.Nodes() {
+		row := n.JSON()
 		lag, _ := row["lag_seconds"].(float64)
 		if behind := row["hostname"] != "good"; behind != (lag > 0) || row["applied_revision"] == nil {
 			t.Errorf("%s is %v s behind, at %v", row["hostname"], lag, row["applied_revision"])

@@ -433,7 +433,7 @@ func TestRefusalIsNotRepeated(t *testing.T) {
 	if ctx.Err() != nil {
 		t.Error("waiting for what was refused goes on")
 	}
-	row := p.hub.Nodes()[0]
+	row := p.hub.Nodes()[0].JSON()
 	if row["state"] != "refused" || row["refused"] == nil {
 		t.Errorf("row %v", row)
 	}

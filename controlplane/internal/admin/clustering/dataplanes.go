@@ -33,7 +33,7 @@ func (a *api) listDataPlanes(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
-	rows := a.addRevocationState(a.o.Fleet.Nodes())
+	rows := a.o.Fleet.Nodes()
 	start := 0
 	if offset != "" {
 		if start, err = strconv.Atoi(offset); err != nil || start < 0 {
@@ -45,20 +45,17 @@ func (a *api) listDataPlanes(c *rest.Call) (rest.Response, error) {
 	if len(rows) > size {
 		rows, p.Next = rows[:size], strconv.Itoa(start+size)
 	}
-	p.Entities = rows
+	for _, n := range rows {
+		p.Entities = append(p.Entities, a.renderNode(n))
+	}
 	return rest.OK(rest.PageBody(c, p, query, true))
 }
 
 // clusterStatus serves the deprecated list of data planes, keyed by id.
 func (a *api) clusterStatus(*rest.Call) (rest.Response, error) {
 	out := schema.Object{}
-	for _, row := range a.o.Fleet.Nodes() {
-		id, _ := row["id"].(string)
-		short := schema.Object{}
-		for _, name := range []string{"config_hash", "hostname", "ip", "last_seen"} {
-			short[name] = row[name]
-		}
-		out[id] = short
+	for _, n := range a.o.Fleet.Nodes() {
+		out[n.ID] = schema.Object{"config_hash": n.ConfigHash(), "hostname": n.Hostname, "ip": n.IP, "last_seen": n.LastSeen.Unix()}
 	}
 	return rest.Response{Status: http.StatusOK, Body: out, Header: [][2]string{{"Deprecation", "true"}}}, nil
 }

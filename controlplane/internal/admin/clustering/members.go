@@ -143,25 +143,24 @@ func (a *api) revokeJoinToken(c *rest.Call) (rest.Response, error) {
 	return rest.Response{Status: http.StatusNoContent}, nil
 }
 
-// addRevocationState adds the revocation state to data plane rows.
-func (a *api) addRevocationState(rows []map[string]any) []map[string]any {
-	for _, row := range rows {
-		row["revoked_at"] = nil
-		id, _ := row["id"].(string)
-		if a.o.Members == nil {
-			continue
-		}
-		if n := a.o.Members.Node(id); n != nil && n.RevokedAt != 0 {
-			row["revoked_at"], row["state"] = n.RevokedAt, "revoked"
-		}
+// renderNode returns a node's row, with its revocation state.
+func (a *api) renderNode(n *hub.NodeInfo) schema.Object {
+	row := n.JSON()
+	row["revoked_at"] = nil
+	if a.o.Members == nil {
+		return row
 	}
-	return rows
+	if member := a.o.Members.Node(n.ID); member != nil && member.RevokedAt != 0 {
+		row["revoked_at"] = member.RevokedAt
+		row["state"] = "revoked"
+	}
+	return row
 }
 
 func (a *api) getDataPlane(c *rest.Call) (rest.Response, error) {
-	for _, row := range a.addRevocationState(a.o.Fleet.Nodes()) {
-		if row["id"] == c.Params[0] {
-			return rest.OK(row)
+	for _, n := range a.o.Fleet.Nodes() {
+		if n.ID == c.Params[0] {
+			return rest.OK(a.renderNode(n))
 		}
 	}
 	return rest.Response{}, rest.ErrNotFound

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -115,7 +116,7 @@ func (a *api) searchRequests(c *rest.Call, q requestQuery) requestSearch {
 }
 
 // askNodes sends a query to the connected nodes. nodes lists all that the control plane knows.
-func (a *api) askNodes(ctx context.Context, q requestQuery, nodes []map[string]any) requestSearch {
+func (a *api) askNodes(ctx context.Context, q requestQuery, nodes []*hub.NodeInfo) requestSearch {
 	command := "requests"
 	if q.Trace != "" {
 		command = "traced-requests" // an older node would ignore the filter
@@ -124,7 +125,7 @@ func (a *api) askNodes(ctx context.Context, q requestQuery, nodes []map[string]a
 }
 
 // sendToNodes sends a command to which each node replies with up to limit requests.
-func (a *api) sendToNodes(ctx context.Context, command string, arguments any, limit int, nodes []map[string]any) requestSearch {
+func (a *api) sendToNodes(ctx context.Context, command string, arguments any, limit int, nodes []*hub.NodeInfo) requestSearch {
 	ctx, cancel := context.WithTimeout(ctx, requestsTimeout)
 	defer cancel()
 	s := requestSearch{missing: []missingNode{}}
@@ -137,16 +138,13 @@ func (a *api) sendToNodes(ctx context.Context, command string, arguments any, li
 			s.missing = append(s.missing, missingNode{reply.NodeID, reply.Hostname, describeNodeError(err)})
 		}
 	}
-	for _, row := range nodes {
-		id, _ := row["id"].(string)
-		hostname, _ := row["hostname"].(string)
-		seconds, _ := row["last_seen"].(int64)
-		switch seen := time.Unix(seconds, 0).UTC(); {
-		case asked[id]:
-		case row["departed"] != true:
-			s.missing = append(s.missing, missingNode{id, hostname, "disconnected since " + seen.Format(time.RFC3339)})
-		case time.Since(seen) < departedListedFor:
-			s.missing = append(s.missing, missingNode{id, hostname, "left the cluster at " + seen.Format(time.RFC3339)})
+	for _, n := range nodes {
+		switch seen := n.LastSeen.UTC().Format(time.RFC3339); {
+		case asked[n.ID]:
+		case !n.Departed:
+			s.missing = append(s.missing, missingNode{n.ID, n.Hostname, "disconnected since " + seen})
+		case time.Since(n.LastSeen) < departedListedFor:
+			s.missing = append(s.missing, missingNode{n.ID, n.Hostname, "left the cluster at " + seen})
 		}
 	}
 	slices.SortStableFunc(s.found, func(x, y recentRequest) int { return cmp.Compare(y.startedAt, x.startedAt) })

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -19,13 +20,13 @@ import (
 type requestFleet struct {
 	Fleet
 
-	rows    []map[string]any
+	rows    []*hub.NodeInfo
 	replies []pdk.NodeReply
 	starts  [][]int64
 	sent    int
 }
 
-func (f *requestFleet) Nodes() []map[string]any { return f.rows }
+func (f *requestFleet) Nodes() []*hub.NodeInfo { return f.rows }
 
 func (f *requestFleet) Broadcast(_ context.Context, _, _ string, arguments any) []pdk.NodeReply {
 	q, replies := arguments.(requestQuery), f.replies
@@ -51,7 +52,7 @@ func (f *requestFleet) search(t *testing.T, limit int) requestSearch {
 func TestSearchOfLargeFleetIsExactAndBounded(t *testing.T) {
 	f := &requestFleet{starts: make([][]int64, 100)}
 	for node := range f.starts {
-		f.rows = append(f.rows, map[string]any{"id": strconv.Itoa(node)})
+		f.rows = append(f.rows, &hub.NodeInfo{Row: hub.Row{ID: strconv.Itoa(node)}})
 		for i := range 1000 {
 			f.starts[node] = append(f.starts[node], int64(1000*(node+1)-i))
 		}
@@ -71,10 +72,10 @@ func TestSearchNamesMissingNodes(t *testing.T) {
 			{NodeID: "broken", Result: []byte(`{"data":[null]}`)},
 			{NodeID: "full", Result: []byte(`{"data":[{"started_at":1}],"truncated":true}`)},
 		},
-		rows: []map[string]any{
-			{"id": "lost", "last_seen": int64(0)},
-			{"id": "replaced long ago", "last_seen": int64(0), "departed": true},
-			{"id": "replaced", "last_seen": now.Unix(), "departed": true},
+		rows: []*hub.NodeInfo{
+			{Row: hub.Row{ID: "lost", LastSeen: time.Unix(0, 0)}},
+			{Row: hub.Row{ID: "replaced long ago", LastSeen: time.Unix(0, 0)}, Departed: true},
+			{Row: hub.Row{ID: "replaced", LastSeen: now}, Departed: true},
 		},
 	}
 	want := []missingNode{

@@ -74,11 +74,10 @@ func (a *api) handleTraffic(c *rest.Call) (rest.Response, error) {
 	rows := a.o.Fleet.Nodes()
 	hostnames := make(map[string]any, len(rows))
 	named := ""
-	for _, row := range rows {
-		id, _ := row["id"].(string)
-		hostnames[id] = row["hostname"]
-		if row["hostname"] == q.Node {
-			named = id
+	for _, n := range rows {
+		hostnames[n.ID] = n.Hostname
+		if n.Hostname == q.Node {
+			named = n.ID
 		}
 	}
 	if _, listed := hostnames[q.Node]; q.Node != "" && !listed && !rest.IsUUID(q.Node) {

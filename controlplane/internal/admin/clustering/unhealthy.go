@@ -7,7 +7,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
-	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -30,12 +29,11 @@ type unhealthyTarget struct {
 // oldest first. It is limited to the workspace in the path if there is one.
 func (a *api) listUnhealthyTargets(c *rest.Call) (_ rest.Response, err error) {
 	reported := map[string]*unhealthyTarget{}
-	for _, row := range a.o.Fleet.Nodes() {
-		report, _ := row["balancer"].(hub.BalancerReport)
-		if row["connected"] != true {
+	for _, n := range a.o.Fleet.Nodes() {
+		if !n.Connected() {
 			continue
 		}
-		for _, t := range report.UnhealthyTargets {
+		for _, t := range n.UnhealthyTargets() {
 			u := reported[t.Target]
 			if u == nil {
 				u = &unhealthyTarget{ID: t.Target}

@@ -87,7 +87,7 @@ type Report struct {
 // Fleet provides access to the data planes.
 type Fleet interface {
 	Broadcast(ctx context.Context, target, name string, arguments any) []pdk.NodeReply
-	Nodes() []map[string]any
+	Nodes() []*hub.NodeInfo
 }
 
 // Collect queries all data planes until ctx ends. For those that do not respond it uses their last report.
@@ -112,24 +112,23 @@ func Collect(ctx context.Context, fleet Fleet, upstream string) Report {
 // addLastReports adds the last reports of the nodes that did not reply. Disconnected nodes are listed
 // but do not affect the merged health.
 func addLastReports(fleet Fleet, upstream string, out *Report) {
-	for _, row := range fleet.Nodes() {
-		id, _ := row["id"].(string)
-		report, ok := row["balancer"].(hub.BalancerReport)
-		if _, answered := out.nodes[id]; answered && !out.fromLastReport[id] || !ok {
+	for _, n := range fleet.Nodes() {
+		id := n.ID
+		if _, answered := out.nodes[id]; answered && !out.fromLastReport[id] {
 			continue
 		}
-		for _, t := range report.UnhealthyTargets {
+		for _, t := range n.UnhealthyTargets() {
 			if t.Upstream != upstream {
 				continue
 			}
 			h := targetHealth{Health: t.Health, Addresses: []addressHealth{}, lastChange: lastChange{t.Since, t.Reason, t.Detail}}
 			if out.nodes[id] == nil {
 				out.nodes[id] = map[string]targetHealth{}
-				out.hostnames[id], _ = row["hostname"].(string)
+				out.hostnames[id] = n.Hostname
 				out.fromLastReport[id] = true
 			}
 			out.nodes[id][t.Target] = h
-			if row["connected"] == true && severity[h.Health] > severity[out.merged[t.Target].Health] {
+			if n.Connected() && severity[h.Health] > severity[out.merged[t.Target].Health] {
 				h.Addresses = out.merged[t.Target].Addresses
 				out.merged[t.Target] = h
 			}

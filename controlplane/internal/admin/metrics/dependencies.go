@@ -5,20 +5,22 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // maxDependencySeries bounds the series of all data planes together.
 const maxDependencySeries = 1000
 
 // appendDependencies appends, for each dependency, the number of data planes for which it is down.
-func appendDependencies(b []byte, rows []map[string]any) []byte {
+func appendDependencies(b []byte, nodes []*hub.NodeInfo) []byte {
 	const name = "sluice_dependency_failing_data_planes"
 	failing := map[string]int{} // by labels
-	for _, row := range rows {
-		statuses, _ := row["dependencies"].([]retry.Status)
-		for _, s := range statuses {
+	for _, node := range nodes {
+		if !node.Connected() {
+			continue
+		}
+		for _, s := range node.Report.Dependencies {
 			labels := string(pdk.AppendLabel(pdk.AppendLabel([]byte("{"), "kind", s.Kind), "name", s.Name))
 			n := failing[labels]
 			if !s.Up {

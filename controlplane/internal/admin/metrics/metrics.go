@@ -26,10 +26,9 @@ type Snapshot struct {
 	StoreReachable, StoreWritable             bool
 	EvictedLeases                             int64
 	// Revision is nil when the store cannot be read.
-	Revision *uint64
-	Stream   hub.Stats
-	// DataPlanes are the rows of /clustering/data-planes.
-	DataPlanes []map[string]any
+	Revision   *uint64
+	Stream     hub.Stats
+	DataPlanes []*hub.NodeInfo
 	// ControlPlanes is the number of control planes in each state.
 	// Self is this control plane.
 	ControlPlanes map[string]int

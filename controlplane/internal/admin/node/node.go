@@ -20,7 +20,7 @@ import (
 
 // Fleet provides access to the data planes; see admin.Fleet.
 type Fleet interface {
-	Nodes() []map[string]any
+	Nodes() []*hub.NodeInfo
 	Broadcast(ctx context.Context, target, name string, arguments any) []pdk.NodeReply
 }
 
