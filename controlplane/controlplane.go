@@ -300,7 +300,7 @@ func (c *ControlPlane) openHub(registry *plugins.Registry) error {
 	}
 	c.hub, err = hub.New(hub.Options{
 		Store: c.store, Source: source, Cluster: c.cluster, ControlPlane: c.id, Skew: c.skew.Checker, AwaitsFirstLoad: c.awaitsFirstLoad,
-		PurgeDelay: c.s.Duration("cluster_data_plane_purge_delay"), Logger: c.log.Named("hub"),
+		PurgeDelay: c.s.Duration("cluster_data_plane_purge_delay"), Caches: describeCaches(), Logger: c.log.Named("hub"),
 	})
 	if err != nil {
 		return err

@@ -20,6 +20,8 @@ type commandRequest struct {
 	Target    string          `json:"target"`
 	Name      string          `json:"name"`
 	Arguments json.RawMessage `json:"arguments"`
+	// Purge is the ID of a cache purge, and "" for other commands.
+	Purge string `json:"purge,omitempty"`
 }
 
 // commandReply is the encoding of a pdk.NodeReply between control planes.
@@ -44,7 +46,7 @@ func (h *Hub) Command(ctx context.Context, id, target, name string, arguments an
 	}
 	h.mu.Unlock()
 	var replies []pdk.NodeReply
-	switch r := (commandRequest{id, target, name, encoded}); {
+	switch r := (commandRequest{Node: id, Target: target, Name: name, Arguments: encoded}); {
 	case n == nil:
 		return nil, ErrUnknown
 	case peer != "":
@@ -59,13 +61,20 @@ func (h *Hub) Command(ctx context.Context, id, target, name string, arguments an
 }
 
 // Broadcast implements pdk.Fleet. It sends a command to the nodes of all control planes and waits for
-// their replies until ctx is done.
+// their replies until ctx is done. A purge of one of Options.Caches also reaches the nodes that connect later.
 func (h *Hub) Broadcast(ctx context.Context, target, name string, arguments any) []pdk.NodeReply {
 	encoded, err := json.Marshal(arguments)
 	if err != nil {
 		return []pdk.NodeReply{{Err: fmt.Errorf("encode arguments of %s %s: %w", target, name, err)}}
 	}
 	r := commandRequest{Target: target, Name: name, Arguments: encoded}
+	if h.cacheOf(&r) != nil {
+		return h.purgeCaches(ctx, r)
+	}
+	return h.broadcast(ctx, r)
+}
+
+func (h *Hub) broadcast(ctx context.Context, r commandRequest) []pdk.NodeReply {
 	var peers []string
 	var replies []pdk.NodeReply
 	if c := h.o.Cluster; c.Shared() {
@@ -121,6 +130,9 @@ func (h *Hub) forwardCommand(ctx context.Context, peer string, r commandRequest)
 }
 
 func (h *Hub) serveCommand(ctx context.Context, r commandRequest) (out []commandReply) {
+	if r.Purge != "" {
+		h.followPurges() // or a burst of purges would overrun the nodes' marks
+	}
 	for _, reply := range h.sendCommand(ctx, r) {
 		f := commandReply{NodeID: reply.NodeID, Hostname: reply.Hostname, Result: reply.Result}
 		if reply.Err != nil {
@@ -142,10 +154,14 @@ func (h *Hub) sendCommand(ctx context.Context, r commandRequest) []pdk.NodeReply
 		if s == nil || s.ended || r.Node != "" && r.Node != id {
 			continue
 		}
-		h.lastCommandID++
-		c := &Command{ID: h.lastCommandID, Target: r.Target, Name: r.Name, Arguments: r.Arguments, done: make(chan struct{})}
-		s.commands = append(s.commands, c)
-		s.wake()
+		c := s.queueCommandLocked(r)
+		if r.Purge != "" {
+			c.onReply = func(err error) {
+				if err == nil {
+					s.recordPurgeLocked(r.Purge)
+				}
+			}
+		}
 		replies, sessions, commands = append(replies, pdk.NodeReply{NodeID: id, Hostname: n.Hostname}), append(sessions, s), append(commands, c)
 	}
 	h.mu.Unlock()
@@ -153,6 +169,14 @@ func (h *Hub) sendCommand(ctx context.Context, r commandRequest) []pdk.NodeReply
 		replies[i].Result, replies[i].Err = sessions[i].awaitCommandResult(ctx, c)
 	}
 	return replies
+}
+
+func (s *Session) queueCommandLocked(r commandRequest) *Command {
+	s.hub.lastCommandID++
+	c := &Command{ID: s.hub.lastCommandID, Target: r.Target, Name: r.Name, Arguments: r.Arguments, done: make(chan struct{})}
+	s.commands = append(s.commands, c)
+	s.wake()
+	return c
 }
 
 // awaitCommandResult returns a command's result. A result that has already arrived is returned even if ctx is done.
@@ -179,7 +203,9 @@ type Command struct {
 	Target, Name string
 	Arguments    json.RawMessage
 
-	done chan struct{}
+	// onReply, if not nil, is called with hub.mu held when the node replies.
+	onReply func(err error)
+	done    chan struct{}
 	// result and err are set before done is closed.
 	result json.RawMessage
 	err    error
@@ -198,5 +224,8 @@ func (s *Session) CompleteCommand(id uint64, result json.RawMessage, err error) 
 	if c := s.pending[id]; c != nil {
 		delete(s.pending, id)
 		c.complete(result, err)
+		if c.onReply != nil {
+			c.onReply(err)
+		}
 	}
 }

@@ -88,6 +88,11 @@ func (s *Session) pollDelivery() (Delivery, error) {
 		s.replies = s.replies[1:]
 		return Delivery{Reply: r}, nil
 	}
+	if s.replayPurgesLocked() {
+		defer h.mu.Unlock()
+		h.leaveRoundLocked(s)
+		return Delivery{}, nil
+	}
 	if d := s.takeReadyLocked(); d != nil {
 		defer h.mu.Unlock()
 		return *d, nil

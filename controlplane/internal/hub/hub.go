@@ -38,6 +38,8 @@ type Options struct {
 	// AwaitsFirstLoad reports whether a revision precedes the store's first complete configuration; nil
 	// means never.
 	AwaitsFirstLoad func(revision uint64) bool
+	// Caches are the plugins whose purges no node may miss.
+	Caches []Cache
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 	// Logger receives the hub's logs; nil discards them.
@@ -55,7 +57,11 @@ type Hub struct {
 	publishSoon chan struct{} // capacity 1
 	publishMu   sync.Mutex    // keeps published updates in order; lock it before mu
 
+	purgesMu   sync.Mutex // keeps reads of the purge log in order; lock it before mu
+	purgesJSON []byte     // the stored form of purges
+
 	mu           sync.Mutex
+	purges       purgeLog
 	nodes        map[string]*node
 	head         store.Position
 	target       store.Position   // the position that is currently being sent to nodes; see round
@@ -126,7 +132,7 @@ func New(o Options) (*Hub, error) {
 	if o.Cluster.Shared() {
 		h.subscribe()
 	}
-	return h, h.loadNodes()
+	return h, errors.Join(h.loadNodes(), h.loadPurges())
 }
 
 // ReconnectWindow is how long a restarted control plane expects previously connected nodes to
@@ -177,6 +183,7 @@ func (h *Hub) Run(ctx context.Context) error {
 			h.slots.grantFreeSlotsLocked(h.o.Now())
 			h.expireReconnectWindowLocked(h.o.Now())
 			h.reconcileClonesLocked()
+			h.replayPurgesLocked()
 			h.mu.Unlock()
 		}
 	}
@@ -193,6 +200,7 @@ func (h *Hub) runMaintenance(ctx context.Context) {
 			return
 		case <-ticker.C:
 			h.o.Source.Trim()
+			h.followPurges()
 		case <-h.persistSoon:
 		}
 		if err := h.persistNodes(ctx); err != nil && ctx.Err() == nil {

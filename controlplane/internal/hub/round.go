@@ -22,6 +22,7 @@ const roundTimeout = 100 * time.Millisecond
 // setHead records the store's newest position. It reports whether distribution started at once, rather
 // than waiting for the current round to end.
 func (h *Hub) setHead(head store.Position) bool {
+	h.followPurges()
 	staged, err := h.o.Source.Staged(head)
 	if err != nil {
 		h.log.Error("cannot read the staged configuration", "error", err)

@@ -89,6 +89,8 @@ type Row struct {
 	Compared bool `json:"compared,omitempty"`
 	// Reduced means that Position may be that of a reduced snapshot, whose root hash the store never had.
 	Reduced bool `json:"reduced,omitempty"`
+	// Purged says which cache purges the node has done.
+	Purged PurgeMark `json:"purged,omitzero"`
 }
 
 const metaNodes = "nodes"
@@ -186,6 +188,8 @@ func (h *Hub) nodeStateLocked(n *node) State {
 		return Away
 	case n.isAheadOfStore():
 		return Held
+	case n.Position == h.desiredPositionLocked(n, h.head) && n.session != nil && n.session.replaying:
+		return Syncing
 	case n.Position == h.desiredPositionLocked(n, h.head):
 		return Applied
 	case n.RefusedAt != nil:

@@ -84,6 +84,8 @@ type Session struct {
 	commands                   []*Command
 	pending                    map[uint64]*Command
 	replies                    []any
+	purged                     map[string]bool // IDs of the purges that the node has done beyond its mark
+	replaying                  bool            // a missed purge awaits the node's reply
 	ended                      bool
 	goodbye                    string
 	retry                      time.Duration
@@ -93,6 +95,7 @@ type Session struct {
 // replaces that session. A second process with the same node ID is listed under a derived ID as a
 // clone, or gets ErrDuplicate if there are too many clones.
 func (h *Hub) Connect(hello Hello) (*Session, error) {
+	h.followPurges()
 	var lacks skew.Lacks
 	if h.o.Skew != nil {
 		var err error
@@ -173,6 +176,8 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 		n.RefusedAt, n.Refusals = &hello.Refused, hello.Refusals
 	}
 	s.verified = hello.Position == h.head
+	h.resumeMarkLocked(n, &hello)
+	s.replayPurgesLocked()
 	h.dirty = true
 	h.wakeWaitersLocked()
 	s.wake()

@@ -141,6 +141,9 @@ func (n *Node) session(ctx context.Context) (welcomed bool, retryAfter time.Dura
 
 func (n *Node) handleMessage(w *Conn, m *configv1.SyncResponse) error {
 	switch m := m.GetMessage().(type) {
+	case *configv1.SyncResponse_Command:
+		result := &configv1.CommandResult{Id: m.Command.GetId(), Error: "the node does not accept commands"}
+		return w.Send(&configv1.SyncRequest{Message: &configv1.SyncRequest_CommandResult{CommandResult: result}})
 	case *configv1.SyncResponse_Frame:
 		return n.apply(w, m.Frame.GetTo())
 	case *configv1.SyncResponse_SnapshotChunk:

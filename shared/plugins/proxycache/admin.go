@@ -34,6 +34,9 @@ func (a adminAPI) endpoint(method, path, command string) pdk.Endpoint {
 		if workspace, limited := pdk.EndpointWorkspace(ctx); limited {
 			which.Workspace, name = &workspace, command+workspaceSuffix
 		}
+		if _, valid := parseKey(which.Key); !valid && command == commandDelete {
+			return http.StatusNotFound, nil, nil // the control plane would store the text
+		}
 		replies := fleet.Broadcast(ctx, string(a), name, which)
 		if len(replies) == 0 && a == advancedName && (which.Workspace != nil || usesRedis(ctx, fleet)) {
 			return http.StatusServiceUnavailable, map[string]string{"message": "no data plane is connected to reach the cache"}, nil

@@ -155,7 +155,7 @@ func (p *plugin) storeIfComplete(x *pdk.Exchange, w *requestState) {
 	}
 }
 
-// save stores the response, unless its URL has been invalidated since it was requested.
+// save stores the response, unless it has been invalidated or purged since it was requested.
 func (p *plugin) save(x *pdk.Exchange, w *requestState) {
 	var err error
 	if !p.wasInvalidated(w) {
@@ -168,7 +168,7 @@ func (p *plugin) save(x *pdk.Exchange, w *requestState) {
 }
 
 func (p *plugin) wasInvalidated(w *requestState) bool {
-	return p.CacheControl && p.writes.of(w.url).Load() != w.writes
+	return p.writes.sum(&w.address, w.url) != w.writes
 }
 
 // finishCapture stops recording and releases the requests that wait for this response.

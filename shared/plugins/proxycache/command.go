@@ -24,6 +24,24 @@ const (
 	workspaceSuffix = "-in-workspace"
 )
 
+// noPlugin is a plugin ID that selects no Redis store.
+const noPlugin = "none"
+
+// PurgeCommands returns the commands that drop entries, which the control plane replays to nodes that
+// missed them. Without arguments, the first one drops all.
+func PurgeCommands() []string {
+	return []string{commandPurge, commandDelete, commandPurge + workspaceSuffix, commandDelete + workspaceSuffix}
+}
+
+// MemoryOnly limits the arguments of a purge command, which may be nil, to the node's memory.
+func MemoryOnly(arguments json.RawMessage) json.RawMessage {
+	var which entrySelector
+	_ = json.Unmarshal(arguments, &which) // without arguments, it selects everything
+	which.Plugin = noPlugin
+	b, _ := json.Marshal(which) // it has only strings
+	return b
+}
+
 // errStore is returned instead of the Redis error, which could reveal the address of another
 // workspace's server.
 var errStore = errors.New("a Redis store failed; see the data plane's log")
@@ -45,9 +63,15 @@ func handleCommand(ctx context.Context, node pdk.Node, name string, arguments js
 	if which.key, valid = parseKey(which.Key); !valid && name != commandPurge {
 		return nil, nil
 	}
+	stores := storesOf(node, which.Plugin)
+	for _, s := range stores {
+		if m, ok := s.(*memory); ok && name != commandGet {
+			m.writes.countPurge(&which) // before any store is purged
+		}
+	}
 	var result any
 	var failure error
-	for _, s := range storesOf(node, which.Plugin) {
+	for _, s := range stores {
 		var e *entry
 		var evicted bool
 		var err error

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"hash/maphash"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -51,12 +52,36 @@ func (p *plugin) invalidateAfterWrite(x *pdk.Exchange, url key) {
 	}
 }
 
-// writeCounters counts a node's invalidations, so that a response which was requested before a write is
-// not stored after it. URLs share counters, which at worst costs a miss.
+// writeCounters counts a node's invalidations and purges, so that a response which was requested before
+// one is not stored after it. URLs, keys and workspaces share counters, which at worst costs a miss.
 type writeCounters [4096]atomic.Uint32
 
 func (c *writeCounters) of(url key) *atomic.Uint32 {
 	return &c[int(binary.LittleEndian.Uint16(url[:]))%len(c)]
+}
+
+func (c *writeCounters) ofWorkspace(id string) *atomic.Uint32 {
+	return &c[maphash.String(workspaceSeed, id)%uint64(len(c))]
+}
+
+var workspaceSeed = maphash.MakeSeed()
+
+func (c *writeCounters) countPurge(which *entrySelector) {
+	switch {
+	case which.Key != "":
+		c.of(which.key).Add(1)
+	case which.Workspace != nil:
+		c.ofWorkspace(*which.Workspace).Add(1)
+	default:
+		for i := range c {
+			c[i].Add(1)
+		}
+	}
+}
+
+// sum returns a number that changes with each purge of a, and each invalidation of url.
+func (c *writeCounters) sum(a *cacheAddress, url key) uint32 {
+	return c.of(url).Load() + c.of(a.key).Load() + c.ofWorkspace(a.workspace).Load()
 }
 
 // urlIndex links the entries in memory that have the same URL. Its lock is taken after a shard's.

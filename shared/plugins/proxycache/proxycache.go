@@ -122,7 +122,7 @@ type requestState struct {
 	recorder *bodyRecorder
 	// flight is the flight that this request leads, or nil.
 	flight *flight
-	// url is set with cache_control. writes is the value of its write counter before the upstream call.
+	// url is set with cache_control. writes is the sum of the write counters before the upstream call.
 	url    key
 	writes uint32
 	// invalidates is set for an unsafe request.
@@ -259,10 +259,7 @@ func bypassReason(x *pdk.Exchange, cacheableMethod bool, d *directives) string {
 func (p *plugin) forward(x *pdk.Exchange, a cacheAddress, url key, d *directives, status string, r *revalidation) error {
 	var hit *entry
 	var own *flight
-	var writes uint32
-	if p.CacheControl {
-		writes = p.writes.of(url).Load()
-	}
+	writes := p.writes.sum(&a, url)
 	switch {
 	case r != nil && isGet(x) && x.Request.Body == nil && d.maxAge == unset && d.minFresh == unset &&
 		r.stale.isWithin(r.stale.staleWhileRevalidate, x.Start):

@@ -1,0 +1,122 @@
+package hub
+
+import (
+	"strings"
+)
+
+// PurgeMark says which cache purges a node has done. The hub keeps it, so nodes of any version catch up.
+type PurgeMark struct {
+	// Boot is the boot ID of the process whose memory this describes.
+	Boot string `json:"boot"`
+	// Lineage and Generation identify the purge log, which a restore replaces.
+	Lineage    string `json:"lineage"`
+	Generation uint64 `json:"generation"`
+	// Last is the ID of the purge up to which the node has done all, or "" for none.
+	Last string `json:"last,omitempty"`
+}
+
+// unknownPurge is a PurgeMark.Last that no log contains.
+const unknownPurge = "unknown"
+
+// latestMarkLocked returns the mark of a process that has missed nothing.
+func (h *Hub) latestMarkLocked(boot string) PurgeMark {
+	return PurgeMark{Boot: boot, Lineage: h.head.Lineage, Generation: h.head.Generation, Last: h.purges.last()}
+}
+
+// resumeMarkLocked sets the mark of a node that connects.
+func (h *Hub) resumeMarkLocked(n *node, hello *Hello) {
+	switch {
+	case hello.Position.Lineage == "": // without a configuration, it has cached nothing
+		n.Purged = h.latestMarkLocked(hello.BootID)
+	case n.Purged.Boot != hello.BootID || n.Purged.Lineage == "": // it may have served for any time
+		n.Purged = PurgeMark{Boot: hello.BootID, Lineage: hello.Position.Lineage, Generation: hello.Position.Generation}
+		if h.purges.last() != "" {
+			n.Purged.Last = unknownPurge
+		}
+	}
+}
+
+// replayPurgesLocked continues the replay for all connected nodes.
+func (h *Hub) replayPurgesLocked() {
+	for _, n := range h.nodes {
+		if n.session != nil {
+			n.session.replayPurgesLocked()
+		}
+	}
+}
+
+// replayPurgesLocked advances the node's mark, and queues the first purge that it has missed. It reports
+// whether the node is behind, in which case it must not get a configuration. A replay touches only the
+// node's memory, so that a slow Redis cannot delay one.
+func (s *Session) replayPurgesLocked() (behind bool) {
+	h, n := s.hub, s.node
+	if s.ended || len(h.o.Caches) == 0 {
+		return false
+	}
+	latest := h.latestMarkLocked(n.Purged.Boot)
+	for !s.replaying && n.Purged != latest {
+		missed, known := h.purges.after(n.Purged.Last)
+		if !known || n.Purged.Lineage != latest.Lineage || n.Purged.Generation != latest.Generation {
+			s.emptyCachesLocked(latest)
+			break
+		}
+		r := missed[0]
+		next := latest
+		next.Last = r.Purge
+		cache := h.cacheOf(&r)
+		if cache == nil || s.purged[r.Purge] {
+			delete(s.purged, r.Purge)
+			s.setMarkLocked(next)
+			continue
+		}
+		s.replayLocked([]commandRequest{{Target: r.Target, Name: r.Name, Arguments: cache.MemoryOnly(r.Arguments)}}, func() {
+			s.setMarkLocked(next)
+			if cache.Shared { // the node may have stored a response there that was in flight during the purge
+				s.queueCommandLocked(r)
+			}
+		})
+	}
+	return s.replaying
+}
+
+// emptyCachesLocked is the replay for a node that may have missed any purge.
+func (s *Session) emptyCachesLocked(latest PurgeMark) {
+	var all []commandRequest
+	for _, c := range s.hub.o.Caches {
+		all = append(all, commandRequest{Target: c.Plugin, Name: c.Purges[0], Arguments: c.MemoryOnly(nil)})
+	}
+	s.replayLocked(all, func() { s.setMarkLocked(latest) })
+}
+
+// replayLocked sends commands one after the other, and then calls done. If the node is busy, the next
+// call of replayPurgesLocked starts over. Any other error means that the node lacks the plugin or the
+// command.
+func (s *Session) replayLocked(commands []commandRequest, done func()) {
+	s.replaying = true
+	s.queueCommandLocked(commands[0]).onReply = func(err error) {
+		s.replaying = false
+		switch {
+		case s.ended, err != nil && strings.Contains(err.Error(), "the node is busy"):
+		case len(commands) > 1:
+			s.replayLocked(commands[1:], done)
+		default:
+			done()
+			s.replayPurgesLocked()
+			s.wake()
+		}
+	}
+}
+
+// recordPurgeLocked notes that the node has done a purge that is about to be logged.
+func (s *Session) recordPurgeLocked(id string) {
+	if s.purged == nil || len(s.purged) == maxPurges { // those that could not be logged are never removed
+		s.purged = map[string]bool{}
+	}
+	s.purged[id] = true
+}
+
+func (s *Session) setMarkLocked(m PurgeMark) {
+	s.node.Purged = m
+	s.hub.dirty = true
+	s.hub.markChangedLocked(s.node, stateChanged)
+}
