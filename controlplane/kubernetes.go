@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
+	"github.com/sluice-gateway/sluice/controlplane/internal/problems"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 )
 
@@ -18,6 +19,13 @@ func (c *ControlPlane) openKubernetes(registry *plugins.Registry) (err error) {
 		c.coordination.jobs = append(c.coordination.jobs, c.kubernetes.Lead)
 	}
 	return err
+}
+
+func (c *ControlPlane) kubernetesStatus() problems.KubernetesStatus {
+	if c.kubernetes == nil {
+		return problems.KubernetesStatus{}
+	}
+	return problems.KubernetesStatus{Behind: !c.kubernetes.Synced(), Unwatched: c.kubernetes.Unwatched(), Rejected: c.kubernetes.Rejected()}
 }
 
 func (c *ControlPlane) appendKubernetesMetrics(b []byte) []byte {

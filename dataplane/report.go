@@ -37,6 +37,8 @@ type statusReporter struct {
 	// limited and certificates, which returns those of ssl_cert, may be nil.
 	limited      *proxy.LimitedProxies
 	certificates func() []tls.Certificate
+	// cacheError returns the error of the disk cache or the prefix. It may be nil.
+	cacheError func() string
 	// cacheDir is the directory of the disk cache.
 	cacheDir  string
 	last      []byte
@@ -54,6 +56,9 @@ func (r *statusReporter) report(force bool) []byte {
 	}
 	if r.draining != nil && r.draining() {
 		fields["draining"] = true
+	}
+	if r.cacheError != nil {
+		fields["cache_error"] = r.cacheError()
 	}
 	if r.limited != nil {
 		fields["limited_proxies"] = r.limited.List()

@@ -131,7 +131,7 @@ func TestHealthOfNodes(t *testing.T) {
 	report := hub.BalancerReport{UnhealthyTargets: []hub.UnhealthyTarget{
 		{Upstream: upstream.ID, Target: target.ID, Health: "DNS_ERROR", Since: 5, Reason: "names"}, {Upstream: "other", Target: "t", Health: "UNHEALTHY"},
 	}}
-	f.nodes = []*hub.NodeInfo{{Row: hub.Row{ID: "b", Hostname: "host-b"}, State: hub.Away, Report: hub.NodeReport{Balancer: &report}}, {State: hub.Applied}}
+	f.nodes = []*hub.NodeInfo{{Row: hub.Row{ID: "b", Hostname: "host-b"}, State: hub.Away, Missing: true, Report: hub.NodeReport{Balancer: &report}}, {State: hub.Applied}}
 	s.do("GET", "/upstreams/u/health", nil, "").wantStatus(200).wantBody(`"health":"HEALTHCHECKS_OFF"`).
 		wantBody(`"nodes":[{"addresses":[],"health":"DNS_ERROR","hostname":"host-b","node_id":"b","reported":true,"since":5,"why":"names"}]`)
 	f.nodes[0].State = hub.Applied

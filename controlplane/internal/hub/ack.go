@@ -208,6 +208,7 @@ func (s *Session) Beat(data []byte) {
 	}
 	if len(data) > 0 {
 		s.node.report.Draining, s.node.report.Waiting = r.Draining, r.Waiting
+		s.node.report.CacheError = r.CacheError
 		s.node.report.Dependencies = r.Dependencies
 		s.node.report.LimitedProxies = r.LimitedProxies
 		s.node.report.SSLCertExpiry = r.SSLCertExpiry

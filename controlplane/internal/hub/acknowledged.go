@@ -16,7 +16,7 @@ func (h *Hub) Acknowledged() Acknowledgment {
 	defer h.mu.Unlock()
 	a := Acknowledgment{Revision: h.head.Revision}
 	for _, n := range h.nodes {
-		if !n.isOnline() || n.departed || n.report.Draining {
+		if !n.isOnline() || n.Departed || n.report.Draining {
 			continue
 		}
 		a.Nodes++

@@ -52,7 +52,7 @@ func (n *node) isAlive(now time.Time) bool {
 // not about to reconnect.
 func (h *Hub) isIDVacantLocked(id string) bool {
 	n := h.nodes[id]
-	return n == nil || !n.isOnline() && (n.departed || h.graceLeftLocked(n) <= 0)
+	return n == nil || !n.isOnline() && (n.Departed || h.graceLeftLocked(n) <= 0)
 }
 
 // reconcileClonesLocked drops clones (processes with a duplicate node ID) that are gone. When the

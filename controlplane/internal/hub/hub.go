@@ -93,7 +93,6 @@ type node struct {
 	session     *Session       // nil when not connected here
 	remote      *remoteSession // nil when not connected elsewhere
 	bootID      string         // boot ID of the latest process
-	departed    bool           // evicted or shut down cleanly; writes do not wait for it
 	report      NodeReport     // the node's latest report
 	number      uint32         // the node's index in each ledger entry's results
 	lastWarning time.Time      // time of the last divergence warning

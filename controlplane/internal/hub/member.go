@@ -70,7 +70,8 @@ func (h *Hub) evictLocked(id, reason string, retry time.Duration) {
 	if n == nil {
 		return
 	}
-	n.departed = true
+	n.Departed = true
+	h.dirty = true
 	if n.session != nil && !n.session.ended {
 		h.log.Warn("closing the node's session", "node_id", id, "hostname", n.Hostname, "reason", reason)
 		n.session.end(reason, retry)

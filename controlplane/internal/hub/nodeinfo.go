@@ -9,14 +9,18 @@ import (
 	"github.com/sluice-gateway/sluice/shared/version"
 )
 
+// missingFor is how long a node that vanished is assumed to be running. A killed node looks the same as
+// one that is cut off, and autoscalers kill many.
+const missingFor = 15 * time.Minute
+
 // NodeInfo is what the control plane knows about a node at one moment. Its maps, slices and pointers must
 // not be changed.
 type NodeInfo struct {
 	// Row.Reason also covers stalls, rejections, held-back entities and duplicate IDs.
 	Row
 	State State
-	// Departed means that the node is disconnected because it shut down cleanly or was evicted.
-	Departed bool
+	// Missing means that the node vanished within missingFor, so it may be cut off and still serving.
+	Missing bool
 	// Report is the node's latest report, which is out of date unless the node is connected.
 	Report   NodeReport
 	HeldBack HeldBack
@@ -51,7 +55,8 @@ func (h *Hub) nodeInfoLocked(n *node) *NodeInfo {
 	}
 	info.Reason = h.describeNodeProblemLocked(n, info.State)
 	if !n.isOnline() {
-		info.Departed = n.departed
+		recent := info.Silence < missingFor || h.o.Now().Sub(n.ExpectedAt) < missingFor
+		info.Missing = recent && !n.Departed && !n.report.Draining
 		info.TTL = max(0, info.TTL-info.Silence)
 	}
 	if h.staged.Includes(n.ID) {
@@ -105,7 +110,7 @@ func (n *NodeInfo) JSON() map[string]any {
 	setIf(!n.AppliedAt.IsZero(), "applied_at", float64(n.AppliedAt.UnixMilli())/1000)
 	setIf(n.Position != store.Position{}, "applied_revision", n.Position.Revision)
 	setIf(n.Reason != "", "reason", n.Reason)
-	setIf(n.Departed, "departed", true)
+	setIf(n.Departed && !n.Connected(), "departed", true)
 	setIf(n.Rollout != "", "rollout", n.Rollout)
 	setIf(len(n.Lacks) > 0, "unsupported", []string(n.Lacks))
 	setIf(n.DuplicateOf != "", "duplicate_of", n.DuplicateOf)

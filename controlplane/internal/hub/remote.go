@@ -132,7 +132,7 @@ func (h *Hub) mergeNodeLocked(peer string, s *nodeState, now time.Time) {
 	if at := s.Row.RefusedAt; at != nil && n.remote != nil && (n.RefusedAt == nil || *n.RefusedAt != *at) {
 		h.ledger.recordRejected(n.number, s.Row.Position, *at, s.Row.Refusals, now)
 	}
-	n.Row, n.report, n.bootID, n.departed = s.Row, s.Report, s.Boot, s.Departed
+	n.Row, n.report, n.bootID, n.Departed = s.Row, s.Report, s.Boot, s.Departed
 	n.LastSeen, n.Reconnecting = now.Add(-s.Silence), false
 	n.heldBack, n.lastProgressAt = s.HeldBack, now.Add(-s.SinceProgress)
 	if s.Connected {

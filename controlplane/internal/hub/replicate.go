@@ -200,7 +200,7 @@ func (h *Hub) takeUpdate() nodesUpdate {
 		default:
 			u.Nodes = append(u.Nodes, nodeState{
 				Row: n.Row, Report: n.report, Boot: n.bootID, Silence: h.o.Now().Sub(n.LastSeen),
-				Connected: n.session != nil, Known: n.hasVerifiedPosition(), Held: n.isAheadOfStore(), Departed: n.departed,
+				Connected: n.session != nil, Known: n.hasVerifiedPosition(), Held: n.isAheadOfStore(), Departed: n.Departed,
 				HeldBack: n.heldBack, SinceProgress: h.o.Now().Sub(cmp.Or(h.lastProgressLocked(n), n.LastSeen)),
 			})
 		}

@@ -26,6 +26,8 @@ type NodeReport struct {
 	LimitedProxies []LimitedProxy `json:"limited_proxies,omitempty"`
 	// SSLCertExpiry is when the first certificate of ssl_cert expires, in Unix seconds, or 0.
 	SSLCertExpiry int64 `json:"ssl_cert_expiry,omitempty"`
+	// CacheError is why the node's configuration would not survive a restart, or "".
+	CacheError string `json:"cache_error,omitempty"`
 }
 
 // LimitedProxy is a peer that forwarded a client's address in vain, and got 429 from the plugin with the ID Plugin.
@@ -111,6 +113,7 @@ func parseReport(b []byte) (r NodeReport) {
 	if len(b) == 0 || len(b) > maxReport || json.Unmarshal(b, &r) != nil {
 		return NodeReport{}
 	}
+	r.CacheError = strings.ToValidUTF8(r.CacheError[:min(len(r.CacheError), maxDetail)], "")
 	if i := r.Integrity; i != nil {
 		for _, s := range []*string{&i.Kind, &i.ID, &i.Message} {
 			*s = (*s)[:min(len(*s), maxDetail)]

@@ -68,6 +68,10 @@ type Row struct {
 	// Reconnecting means that the node was connected when the row was stored, and is expected back
 	// after a control plane restart.
 	Reconnecting bool `json:"due,omitempty"`
+	// ExpectedAt is when a control plane last started with Reconnecting set.
+	ExpectedAt time.Time `json:"expected_at,omitzero"`
+	// Departed means that the node shut down cleanly or was evicted. Writes do not wait for it.
+	Departed bool `json:"departed,omitempty"`
 	// ControlPlane is the node id of the control plane that the node last connected to.
 	ControlPlane string `json:"control_plane,omitempty"`
 	// Connection orders a node's connections: a hybrid logical clock, in nanoseconds since 1970.
@@ -114,6 +118,9 @@ func (h *Hub) loadNodes() error {
 	for _, r := range rows {
 		if ahead := r.LastSeen.Sub(now); ahead > 0 { // the clock was set back
 			r.LastSeen, r.CreatedAt = now, r.CreatedAt.Add(-ahead)
+		}
+		if r.Reconnecting {
+			r.ExpectedAt = now
 		}
 		h.nodes[r.ID] = &node{Row: r, number: h.ledger.allocNumber()}
 	}

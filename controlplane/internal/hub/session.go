@@ -167,8 +167,9 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	}
 	if n.bootID != hello.BootID {
 		n.bootID, n.report.Draining = hello.BootID, false // the previous process was the one draining
+		n.report.CacheError = ""
 	}
-	n.session, n.departed, n.Reconnecting = s, false, false
+	n.session, n.Departed, n.Reconnecting = s, false, false
 	n.Hostname, n.IP, n.Version, n.Labels = hello.Hostname, hello.IP, hello.Version, hello.Labels
 	n.Position, n.Persisted, n.Source = hello.Position, store.Position{}, hello.Source
 	n.CertExpiry, n.Joined, n.LastSeen, n.Reason, n.RefusedAt, n.Refusals, n.LeftOut = hello.CertExpiry, hello.Joined, now, "", nil, nil, nil
@@ -234,8 +235,8 @@ func (s *Session) Close(reason error) {
 		return
 	}
 	s.node.session, s.node.report.Waiting = nil, nil
-	s.node.departed = s.node.departed || errors.Is(reason, io.EOF)
-	s.node.Reconnecting = h.stopping && !s.node.departed // expect the node to reconnect after this control plane restarts
+	s.node.Departed = s.node.Departed || errors.Is(reason, io.EOF)
+	s.node.Reconnecting = h.stopping && !s.node.Departed // expect the node to reconnect after this control plane restarts
 	if !dismissed {
 		h.markLostLocked(s.node)
 	}
@@ -253,7 +254,7 @@ func (s *Session) Close(reason error) {
 
 // markLostLocked records an unexpected disconnect. Evicted, stopped and draining nodes are exempt.
 func (h *Hub) markLostLocked(n *node) {
-	if !n.departed && !n.report.Draining {
+	if !n.Departed && !n.report.Draining {
 		n.LostAt = h.head.Revision
 	}
 }

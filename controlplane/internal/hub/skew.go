@@ -19,7 +19,7 @@ func (h *Hub) Lacking() []skew.Group {
 	defer h.mu.Unlock()
 	var groups []skew.Group
 	for _, n := range h.nodes {
-		if len(n.Lacks) == 0 || n.departed {
+		if len(n.Lacks) == 0 || n.Departed {
 			continue
 		}
 		if !n.isOnline() && h.graceLeftLocked(n) <= 0 {
@@ -54,7 +54,7 @@ func (h *Hub) hasUncomparedNode() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, n := range h.nodes {
-		if !n.Compared && !n.departed && (n.isOnline() || h.graceLeftLocked(n) > 0) {
+		if !n.Compared && !n.Departed && (n.isOnline() || h.graceLeftLocked(n) > 0) {
 			return true
 		}
 	}

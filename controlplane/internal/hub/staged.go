@@ -24,7 +24,7 @@ func (h *Hub) Statuses() []NodeStatus {
 	defer h.mu.Unlock()
 	out := make([]NodeStatus, 0, len(h.nodes))
 	for _, n := range h.nodes {
-		status := NodeStatus{n.Row, h.nodeStateLocked(n), n.departed || n.report.Draining, n.report.Waiting}
+		status := NodeStatus{n.Row, h.nodeStateLocked(n), n.Departed || n.report.Draining, n.report.Waiting}
 		if why := h.heldByRolloutLocked(n); len(why) > 0 {
 			status.RefusedAt, status.Refusals = cmp.Or(n.RefusedAt, new(n.Position)), append(why, n.Refusals...)
 		}

@@ -207,7 +207,7 @@ func (h *Hub) countAppliedLocked(p store.Position, scope Scope) (r WaitResult, n
 		q := n.Position
 		ahead := q.Lineage == p.Lineage && (q.Generation > p.Generation || q.Generation == p.Generation && q.Revision > p.Revision)
 		applied := ahead || q.Lineage == p.Lineage && q.Generation == p.Generation && q.Revision == p.Revision
-		if n.departed || !n.isOnline() && applied {
+		if n.Departed || !n.isOnline() && applied {
 			continue
 		}
 		if !n.isOnline() {

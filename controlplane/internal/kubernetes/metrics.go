@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
@@ -15,6 +16,25 @@ type metrics struct {
 	reportErrors atomic.Int64
 }
 
+// Synced reports whether all objects were listed and the last write to the store succeeded.
+func (c *Controller) Synced() bool {
+	return c.allListed() && !c.metrics.fetching.Load() && !c.metrics.writeFailing.Load()
+}
+
+// Rejected returns the number of objects that the leader refuses in whole or in part.
+func (c *Controller) Rejected() int { return int(c.metrics.rejected.Load()) }
+
+// Unwatched returns the sorted kinds whose last list or watch request failed.
+func (c *Controller) Unwatched() (names []string) {
+	for _, w := range c.watchers {
+		if w.failing.Load() {
+			names = append(names, w.kind.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // AppendMetrics appends the controller's metrics in the Prometheus text format.
 func (c *Controller) AppendMetrics(b []byte) []byte {
 	number := map[bool]int64{true: 1}
@@ -22,7 +42,7 @@ func (c *Controller) AppendMetrics(b []byte) []byte {
 		name, kind, help string
 		value            int64
 	}{
-		{"sluice_kubernetes_synced", "gauge", "Whether all objects were listed and the last write to the store succeeded.", number[c.allListed() && !c.metrics.fetching.Load() && !c.metrics.writeFailing.Load()]},
+		{"sluice_kubernetes_synced", "gauge", "Whether all objects were listed and the last write to the store succeeded.", number[c.Synced()]},
 		{"sluice_kubernetes_rejected_objects", "gauge", "Objects that the leader refuses in whole or in part.", c.metrics.rejected.Load()},
 		{"sluice_kubernetes_update_errors_total", "counter", "Failed updates of statuses, Events and Services, apart from conflicts.", c.metrics.reportErrors.Load()},
 	} {
@@ -30,12 +50,9 @@ func (c *Controller) AppendMetrics(b []byte) []byte {
 	}
 	const name = "sluice_kubernetes_watch_failing"
 	b = pdk.AppendMetric(b, name, "gauge", "Whether the last list or watch request for a kind failed.")
-	failing := map[string]bool{}
-	for _, w := range c.watchers {
-		failing[w.kind.Name] = failing[w.kind.Name] || w.failing.Load()
-	}
+	failing := c.Unwatched()
 	for _, kind := range kinds.All {
-		b = fmt.Appendf(b, "%s{kind=%q} %d\n", name, kind.Name, number[failing[kind.Name]])
+		b = fmt.Appendf(b, "%s{kind=%q} %d\n", name, kind.Name, number[slices.Contains(failing, kind.Name)])
 	}
 	return b
 }

@@ -139,8 +139,12 @@ func (c Requests) warnAboutNodes(body []byte) {
 		Missing  []struct{ ID, Hostname, Reason string } `json:"nodes_missing"`
 	}
 	_ = json.Unmarshal(body, &search) // other responses have nothing to warn about
-	for _, n := range search.Missing {
-		_, _ = fmt.Fprintf(c.Warnings, "warning: requests of node %q (%s) are missing: %q\n", n.Hostname, n.ID, n.Reason)
+	if len(search.Missing) > 0 {
+		n, others := search.Missing[0], ""
+		if len(search.Missing) > 1 {
+			others = fmt.Sprintf(`; so are those of %d more, see "sluice nodes"`, len(search.Missing)-1)
+		}
+		_, _ = fmt.Fprintf(c.Warnings, "warning: requests of node %q (%s) are missing: %q%s\n", n.Hostname, n.ID, n.Reason, others)
 	}
 	if search.Searched != nil && *search.Searched == 0 {
 		_, _ = fmt.Fprintln(c.Warnings, "warning: no data plane was searched")

@@ -28,7 +28,10 @@ type gatewayStatus struct {
 			ID, Name, Workspace string
 		}
 	}
-	Problems   []struct{ Text string }
+	Problems []struct {
+		Check, Text string
+		Nodes       []json.RawMessage
+	}
 	Incomplete bool `json:"problems_incomplete"`
 }
 
@@ -80,7 +83,13 @@ func (s *gatewayStatus) printNodes(out io.Writer) error {
 			connected = append(connected, &s.Nodes[i])
 		}
 	}
-	t := newTable(out, fmt.Sprintf("Data planes: %d of %d connected", len(connected), len(s.Nodes)))
+	expected := len(connected) // not the nodes that have been scaled in
+	for _, p := range s.Problems {
+		if p.Check == "node_disconnected" {
+			expected += max(1, len(p.Nodes))
+		}
+	}
+	t := newTable(out, fmt.Sprintf("Data planes: %d of %d connected", len(connected), expected))
 	for _, n := range connected[:min(len(connected), maxStatusNodes)] {
 		t.addRow("", n.Hostname, n.ID, n.Version, n.State)
 	}

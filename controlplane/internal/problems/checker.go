@@ -25,7 +25,7 @@ const maxInline = 5000
 
 var errBehind = errors.New("the index is too far behind")
 
-// Options configures a Checker. All fields are required.
+// Options configures a Checker. Fields are required unless they say otherwise.
 type Options struct {
 	Store         store.Store
 	Kinds         *entity.Kinds
@@ -37,6 +37,10 @@ type Options struct {
 	Logger        hclog.Logger
 	// EnforceRBAC means that workspaces can have tenants.
 	EnforceRBAC bool
+	// StoreDir is the directory of the store's file, or "" to leave its disk unchecked.
+	StoreDir string
+	// Kubernetes may be nil.
+	Kubernetes func() KubernetesStatus
 }
 
 // Checker finds problems. It is safe for concurrent use.
@@ -71,13 +75,14 @@ func (c *Checker) List(ctx context.Context) (Report, error) {
 	nodes := c.o.Nodes()
 	members := c.o.ControlPlanes()
 	statuses := recentStatuses(c.o.Traffic)
+	own := c.controlPlaneProblems(members)
 	var r Report
 	err = c.view(ctx, math.MaxInt, func(q *search) {
 		q.checkAll()
 		q.checkCollisions(collisions)
 		q.checkTraffic(statuses)
 		q.checkFleet(nodes, members)
-		r = Report{q.found, q.incomplete || collisions.Incomplete}
+		r = Report{append(q.found, own...), q.incomplete || collisions.Incomplete}
 	})
 	if err != nil {
 		return Report{}, err

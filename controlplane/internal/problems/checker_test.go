@@ -80,8 +80,8 @@ func TestFaultsOfTheFleet(t *testing.T) {
 			return hub.HeldBack{Entities: []hub.HeldEntity{{Refusal: hub.Refusal{Kind: "plugins", ID: "log", Message: "no such secret"}, Outcome: outcome}}}
 		}
 		c := newChecker(t,
-			&hub.NodeInfo{Row: hub.Row{ID: "gone", LastSeen: time.Unix(0, 0)}, State: hub.Away, HeldBack: held("omitted")},
-			&hub.NodeInfo{Row: hub.Row{ID: "left"}, State: hub.Away, Departed: true},
+			&hub.NodeInfo{Row: hub.Row{ID: "gone", LastSeen: time.Unix(0, 0)}, State: hub.Away, Missing: true, HeldBack: held("omitted")},
+			&hub.NodeInfo{Row: hub.Row{ID: "left"}, State: hub.Away},
 			&hub.NodeInfo{Row: hub.Row{ID: "busy"}, State: hub.Syncing, LagSeconds: new(0.1), HeldBack: held("previous")},
 			&hub.NodeInfo{Row: hub.Row{ID: "slow"}, State: hub.Syncing, LagSeconds: new(9.0), HeldBack: held("blocking")},
 			&hub.NodeInfo{Row: hub.Row{ID: "stuck", Reason: "it is ahead"}, State: hub.Held, Report: hub.NodeReport{

@@ -31,6 +31,12 @@ const (
 	nodeDisconnected    check = "node_disconnected"
 	nodeStuck           check = "node_stuck"
 	nodeLagging         check = "node_lagging"
+	diskUnwritable      check = "disk_unwritable"
+	storeUnwritable     check = "store_unwritable"
+	controlPlaneDown    check = "control_plane_down"
+	kubernetesBehind    check = "kubernetes_not_synced"
+	kubernetesWatch     check = "kubernetes_watch_failing"
+	kubernetesRejected  check = "kubernetes_rejected"
 )
 
 var checks = map[check]struct{ severity, title, fix string }{
@@ -56,9 +62,15 @@ var checks = map[check]struct{ severity, title, fix string }{
 	unresolvedTarget:    {Error, "Unresolved target", "Correct the host name or its DNS record."},
 	dependencyDown:      {Error, "Dependency down", "Start the server, or correct its address and credentials. The node's log has the error."},
 	heldBack:            {Warning, "Held back", "Correct the entity, or give the data planes what it needs."},
-	nodeDisconnected:    {Warning, "Disconnected node", "Check that it runs and can reach cluster_listen."},
+	nodeDisconnected:    {Warning, "Disconnected node", "Check that it runs and can reach cluster_listen. If it is gone for good, run: sluice nodes forget ID"},
 	nodeStuck:           {Error, "Node not updating", "See its log, and: sluice nodes"},
 	nodeLagging:         {Warning, "Lagging node", "Check its CPU, memory and network."},
+	diskUnwritable:      {Error, "Node cannot save its configuration", "Free space in its prefix, or make it writable. Do not restart it while the control plane is down."},
+	storeUnwritable:     {Error, "Store not writable", "Free space in the prefix, or restore the connection to a writable PostgreSQL. After a disk error, restart the control plane."},
+	controlPlaneDown:    {Warning, "Control plane down", "Check that it runs and can reach PostgreSQL."},
+	kubernetesBehind:    {Error, "Kubernetes changes are waiting", "See the control plane's log."},
+	kubernetesWatch:     {Error, "Kubernetes watch failing", "Check the API server and the controller's RBAC rules."},
+	kubernetesRejected:  {Warning, "Kubernetes objects refused", "See the controller's Warning Events."},
 }
 
 // allowTag, followed by the name of a check, is a tag that turns the check off for an entity.

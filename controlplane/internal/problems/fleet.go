@@ -21,23 +21,25 @@ var heldOutcomes = map[string]string{
 // checkFleet checks the nodes of both planes. What several nodes report is one problem.
 func (q *search) checkFleet(nodes []*hub.NodeInfo, members []cluster.Member) {
 	connected := slices.DeleteFunc(slices.Clone(nodes), func(n *hub.NodeInfo) bool { return !n.Connected() })
-	for _, n := range nodes {
-		q.found = append(q.found, nodeProblems(n, len(connected) == 0)...)
+	found := disconnectedNodes(nodes)
+	for _, n := range connected {
+		found = append(found, nodeProblems(n)...)
 	}
+	q.found = append(q.found, mergeNodes(found)...)
 	q.checkTargets(connected)
 	q.checkHeldBack(connected)
 	q.checkDependencies(connected, members)
 	q.checkSharedLimits(connected)
 }
 
-func nodeProblems(n *hub.NodeInfo, noneConnected bool) (found []*Problem) {
-	node := Entity{Kind: kindNodes, ID: n.ID, Name: n.Hostname}
+// nodeProblems returns the problems of a connected node.
+func nodeProblems(n *hub.NodeInfo) (found []*Problem) {
+	node := nodeEntity(n)
+	if n.Report.CacheError != "" {
+		found = append(found, diskUnwritable.at(node, "its configuration would not survive a restart: %s", n.Report.CacheError))
+	}
 	switch n.State {
-	case hub.Applied:
-	case hub.Away:
-		if noneConnected || !n.Departed {
-			found = append(found, nodeDisconnected.at(node, "last seen on %s", formatTime(n.LastSeen)).errorIf(noneConnected))
-		}
+	case hub.Applied, hub.Away:
 	case hub.Syncing:
 		if n.LagSeconds != nil && *n.LagSeconds > maxLagSeconds {
 			found = append(found, nodeLagging.at(node, "it is %.0f seconds behind", *n.LagSeconds))
@@ -45,7 +47,7 @@ func nodeProblems(n *hub.NodeInfo, noneConnected bool) (found []*Problem) {
 	case hub.Refused, hub.Held, hub.Stalled:
 		found = append(found, nodeStuck.at(node, "%s: %s", n.State, n.Reason))
 	}
-	if expiry := n.Report.SSLCertExpiry; expiry != 0 && n.Connected() {
+	if expiry := n.Report.SSLCertExpiry; expiry != 0 {
 		v := validity{name: "ssl_cert", until: time.Unix(expiry, 0), notice: expiryNotice}
 		for _, f := range v.findings(time.Now()) {
 			found = append(found, f.check.at(node, "%s", f.message))

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -18,10 +19,13 @@ const (
 )
 
 // loggedElsewhere are the checks whose events have their own log lines.
-var loggedElsewhere = []check{routeCollision, nodeDisconnected}
+var loggedElsewhere = []check{routeCollision, nodeDisconnected, controlPlaneDown, kubernetesBehind, kubernetesWatch, kubernetesRejected}
 
 // Run keeps the metric current, and logs each problem when it appears, until ctx is done.
 func (c *Checker) Run(ctx context.Context) error {
+	var probe sync.WaitGroup
+	defer probe.Wait()
+	probe.Go(func() { c.probeStore(ctx) })
 	ticker := time.NewTicker(monitorInterval)
 	defer ticker.Stop()
 	var known map[identity]bool

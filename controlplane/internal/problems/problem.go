@@ -27,11 +27,13 @@ type Problem struct {
 	// Related is the other route of a duplicate or collision. Message does not name it, because a caller
 	// may be allowed to read only one of the two.
 	Related Entity `json:"related,omitzero"`
-	Message string `json:"message"`
-	Fix     string `json:"fix"`
+	// Nodes lists all data planes or control planes that have the problem. Entity is the first.
+	Nodes   []Entity `json:"nodes,omitempty"`
+	Message string   `json:"message"`
+	Fix     string   `json:"fix"`
 }
 
-// Entity is what a problem is about: an entity, a data plane or a dependency.
+// Entity is what a problem is about: an entity, a node of either plane or a dependency.
 type Entity struct {
 	Kind string `json:"kind"`
 	ID   string `json:"id"`
@@ -58,6 +60,7 @@ const (
 	kindCertificates   = "certificates"
 	kindCACertificates = "ca_certificates"
 	kindNodes          = "data_planes"
+	kindControlPlanes  = "control_planes"
 	kindDependencies   = "dependencies"
 
 	defaultWorkspace = "default"

@@ -80,6 +80,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'sluice_data_plane_stuck{instance="c", node_id="1", hostname="a", state="held"}', values: 1x10}
+      - {series: 'sluice_problems{instance="c", check="node_stuck"}', values: 1x10}
       - {series: 'sluice_data_plane_stuck{instance="d", node_id="1", hostname="a", state="held"}', values: 1x10}
       - {series: 'sluice_data_plane_stuck{instance="c", node_id="2", hostname="b", state="stalled"}', values: 1 1 stale}
       - {series: 'sluice_data_plane_stuck{instance="c", node_id="2", hostname="b"}', values: _ _ 0x8}
@@ -96,6 +97,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'sluice_config_entity_error{instance="c", kind="certificates", id="1", outcome="previous", message="wrong key"}', values: 3x10}
+      - {series: 'sluice_problems{instance="c", check="held_back"}', values: 2x10}
       - {series: 'sluice_config_entity_error{instance="d", kind="certificates", id="1", outcome="previous", message="wrong key"}', values: 3x10}
       - {series: 'sluice_config_entity_error{instance="c", kind="plugins", id="2", name="gate", outcome="blocking", field="name", message="not installed"}', values: 1x10}
     alert_rule_test:
@@ -167,6 +169,28 @@ tests:
             exp_annotations:
               summary: Data plane a is not connected
               description: It keeps serving its current configuration. See /status on its status port for the cause.
+  - name: only the control plane is scraped, and both planes' disks are full
+    interval: 1m
+    input_series:
+      - {series: 'sluice_problems{instance="c", check="disk_unwritable"}', values: 1x30}
+      - {series: 'sluice_problems{instance="c", check="store_unwritable"}', values: 1x30}
+      - {series: 'sluice_problems{instance="c", check="node_disconnected"}', values: 1x15 0x15}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: SluiceConfigurationNotOnDisk
+        exp_alerts:
+          - exp_labels: {severity: ticket, check: disk_unwritable}
+            exp_annotations:
+              summary: Data plane (see sluice status) cannot write its disk cache
+              description: It cannot restore its current configuration if it restarts while the control plane is down.
+      - eval_time: 2m
+        alertname: SluiceStoreNotWritable
+        exp_alerts:
+          - exp_labels: {severity: page, instance: c}
+            exp_annotations:
+              summary: The control plane cannot write its store
+              description: Writes are rejected; traffic is unaffected. See /status on the control plane. After a full disk, it recovers once space is freed.
+      - {eval_time: 15m, alertname: SluiceNodesVanishing}
   - name: one in ten requests fails
     interval: 1m
     input_series:
@@ -222,7 +246,7 @@ tests:
     input_series:
       - {series: 'up{job="sluice-controlplane", instance="a"}', values: 1x12 0x20}
       - {series: 'up{job="sluice-controlplane", instance="b"}', values: 1x20 0x12}
-      - {series: 'sluice_control_planes{instance="b", state="down"}', values: 0x5 1x15}
+      - {series: 'sluice_problems{instance="b", check="control_plane_down"}', values: 0x5 1x15}
       - {series: 'sluice_controlplane_leader{instance="a"}', values: 1x5 0x6}
       - {series: 'sluice_controlplane_leader{instance="b"}', values: 0x20}
       - {series: 'sluice_controlplane_revision{instance="a"}', values: 0+10x5 50x6}
@@ -390,11 +414,13 @@ tests:
   - name: the Kubernetes controller fails and recovers
     interval: 1m
     input_series:
-      - series: sluice_kubernetes_synced{instance="a"}
-        values: 0x10 1x10
+      - series: sluice_problems{instance="a", check="kubernetes_not_synced"}
+        values: 1x10 0x10
+      - series: sluice_problems{instance="a", check="kubernetes_watch_failing"}
+        values: 1x10 0x10
       - series: sluice_kubernetes_watch_failing{instance="a", kind="Secret"}
         values: 1x10 0x10
-      - series: sluice_kubernetes_rejected_objects{instance="a"}
+      - series: sluice_problems{instance="a", check="kubernetes_rejected"}
         values: 2x10 0x10
       - series: sluice_kubernetes_update_errors_total{instance="a"}
         values: 0+2x10 20x10

@@ -1,5 +1,8 @@
 # Alerts for Sluice. Severity "page" is urgent; "ticket" can wait for working hours. Request alerts need the
 # prometheus plugin with status_code_metrics, latency_metrics and upstream_health_metrics.
+#
+# What a control plane can know is decided by its checks, sluice_problems. With "and on()", another of its
+# metrics adds the labels. With "or on()", the nodes' metrics also raise the alert, even while it is down.
 groups:
   - name: sluice-planes
     rules:
@@ -32,7 +35,7 @@ groups:
           summary: All control planes are down
           description: Data planes keep serving, but writes, new nodes and new OAuth2 tokens fail, and cluster rate limits are enforced per node.
       - alert: SluiceControlPlaneMissing
-        expr: min(sluice_control_planes{state="down"}) > 0
+        expr: min(sluice_problems{check="control_plane_down"}) > 0
         for: 2m
         labels: {severity: ticket}
         annotations:
@@ -60,7 +63,7 @@ groups:
           summary: The control plane cannot read its store
           description: PostgreSQL is unreachable or the store is damaged. The cause is at /status and in the log.
       - alert: SluiceStoreNotWritable
-        expr: sluice_store_writable == 0
+        expr: max without (check) (sluice_problems{check="store_unwritable"}) > 0
         for: 1m
         labels: {severity: page}
         annotations:
@@ -73,31 +76,47 @@ groups:
         annotations:
           summary: Data plane {{ $labels.instance }} is not connected
           description: It keeps serving its current configuration. See /status on its status port for the cause.
+      # A killed node is a problem for 15 minutes, so one alone raises no alert.
+      - alert: SluiceNodesVanishing
+        expr: max by (check) (sluice_problems{check="node_disconnected"}) > 0
+        for: 20m
+        labels: {severity: ticket}
+        annotations:
+          summary: Data planes keep vanishing without a shutdown, or none is connected
+          description: Run sluice status for their names. Those that still run get no changes.
       # The planes are scraped at different moments, so their latest samples differ while writes continue.
       - alert: SluiceNodeBehind
-        expr: sluice_dataplane_revision < on() group_left() max(sluice_controlplane_revision offset 1m)
+        expr: |
+          sluice_dataplane_revision < on() group_left() max(sluice_controlplane_revision offset 1m)
+            or on() max by (check) (sluice_problems{check="node_lagging"}) > 0
         for: 2m
         labels: {severity: ticket}
         annotations:
-          summary: Data plane {{ $labels.instance }} serves an old configuration
-          description: It serves revision {{ $value }}. If it rejected a newer one, see /clustering/data-planes in the Admin API.
+          summary: Data plane {{ or $labels.instance "(see sluice status)" }} serves an old configuration
+          description: "{{ if $labels.instance }}It serves revision {{ $value }}. {{ end }}If it rejected a newer one, see /clustering/data-planes in the Admin API."
       # Every control plane reports all data planes, hence max.
       - alert: SluiceNodeStuck
-        expr: max by (node_id, hostname, state) (sluice_data_plane_stuck) == 1
+        expr: |
+          max by (node_id, hostname, state) (sluice_data_plane_stuck) == 1
+            and on() sluice_problems{check="node_stuck"} > 0
         for: 2m
         labels: {severity: page}
         annotations:
           summary: Data plane {{ $labels.hostname }} is connected but does not follow the configuration ({{ $labels.state }})
           description: Changes, including revoked credentials, do not reach it. "sluice nodes" shows the reason; "sluice nodes release" releases held nodes.
       - alert: SluiceEntityNotApplied
-        expr: max by (kind, id, name, workspace_id, outcome, field, message) (sluice_config_entity_error{outcome!="blocking"})
+        expr: |
+          max by (kind, id, name, workspace_id, outcome, field, message) (sluice_config_entity_error{outcome!="blocking"})
+            and on() sluice_problems{check=~"held_back|node_stuck"} > 0
         for: 2m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.kind }} {{ or $labels.name $labels.id }} is not applied on {{ $value }} data plane(s) ({{ $labels.outcome }})"
           description: "{{ with $labels.field }}{{ . }}: {{ end }}{{ $labels.message }}"
       - alert: SluiceEntityBlocksRequests
-        expr: max by (kind, id, name, workspace_id, field, message) (sluice_config_entity_error{outcome="blocking"})
+        expr: |
+          max by (kind, id, name, workspace_id, field, message) (sluice_config_entity_error{outcome="blocking"})
+            and on() sluice_problems{check="held_back"} > 0
         for: 1m
         labels: {severity: page}
         annotations:
@@ -121,11 +140,13 @@ groups:
           summary: Data plane {{ $labels.instance }} holds back {{ $value }} entities
           description: See configuration.held_back in /status on its status port for the entities and reasons.
       - alert: SluiceConfigurationNotOnDisk
-        expr: kong_datastore_reachable{job="sluice-dataplane"} == 0
+        expr: |
+          kong_datastore_reachable{job="sluice-dataplane"} == 0
+            or on() max by (check) (sluice_problems{check="disk_unwritable"}) > 0
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: Data plane {{ $labels.instance }} cannot write its disk cache
+          summary: Data plane {{ or $labels.instance "(see sluice status)" }} cannot write its disk cache
           description: It cannot restore its current configuration if it restarts while the control plane is down.
       # Joined nodes renew their certificates every 12 hours, so 6 hours remain only if renewal fails.
       - alert: SluiceCertificateNotRenewed
@@ -153,6 +174,13 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.service }} fail"
           description: More than 5% of the requests in the last five minutes returned 5xx.
+      - alert: SluiceServiceFailing
+        expr: max by (check) (sluice_problems{check=~"failing_service|refusing_service"}) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.check }}: {{ $value }} service(s)"
+          description: Run sluice status for their names, and sluice requests for the reasons.
       - alert: SluiceSlow
         expr: histogram_quantile(0.99, sum by (service, le) (rate(kong_request_latency_ms_bucket[5m]))) > 1000
         for: 10m
@@ -161,19 +189,23 @@ groups:
           summary: p99 latency of {{ $labels.service }} is {{ $value | humanize }} ms
           description: Compare kong_kong_latency_ms (time in the gateway) with kong_upstream_latency_ms.
       - alert: SluiceTargetDown
-        expr: max by (upstream, target) (kong_upstream_target_health{state=~"unhealthy|dns_error"}) == 1
+        expr: |
+          max by (upstream, target) (kong_upstream_target_health{state=~"unhealthy|dns_error"}) == 1
+            or on() max by (check) (sluice_problems{check=~"unhealthy_target|unresolved_target"}) > 0
         for: 2m
         labels: {severity: ticket}
         annotations:
-          summary: Target {{ $labels.target }} of {{ $labels.upstream }} is unhealthy
+          summary: Target {{ if $labels.target }}{{ $labels.target }} of {{ $labels.upstream }}{{ else }}(see sluice status){{ end }} is unhealthy
           description: At least one data plane has taken it out of rotation.
       # The control planes' metric stands in for data planes that are not scraped.
       - alert: SluiceDependencyDown
-        expr: count by (kind, name) (sluice_dependency_up == 0) or max by (kind, name) (sluice_dependency_failing_data_planes > 0)
+        expr: |
+          count by (kind, name) (sluice_dependency_up == 0) or max by (kind, name) (sluice_dependency_failing_data_planes > 0)
+            or on() max by (check) (sluice_problems{check="dependency_down"}) > 0
         for: 2m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.kind }} {{ $labels.name }} fails for {{ $value }} node(s)"
+          summary: "{{ if $labels.kind }}{{ $labels.kind }} {{ $labels.name }} fails for {{ $value }} node(s){{ else }}A dependency (see sluice status) fails{{ end }}"
           description: Plugins that need it refuse requests, or fail open, as rate limits do by default. The nodes' logs have the error.
       - alert: SluiceCertificateExpiry
         expr: max by (check) (sluice_problems{check=~"certificate_.*"}) > 0
@@ -183,7 +215,7 @@ groups:
           summary: "{{ $labels.check }}: {{ $value }} certificate(s)"
           description: Run sluice status for their names and dates.
       - alert: SluiceConfigurationMistake
-        expr: max by (check) (sluice_problems{check=~".*_authentication|literal_.*|duplicate_route|unusable_url|wrong_port|untrusted_proxy"}) > 0
+        expr: max by (check) (sluice_problems{check=~".*_authentication|literal_.*|duplicate_route|unusable_url|wrong_port|untrusted_proxy|route_collision"}) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:
@@ -296,21 +328,21 @@ groups:
   - name: sluice-kubernetes
     rules:
       - alert: SluiceKubernetesNotSynced
-        expr: sluice_kubernetes_synced == 0
+        expr: max without (check) (sluice_problems{check="kubernetes_not_synced"}) > 0
         for: 5m
         labels: {severity: page}
         annotations:
           summary: The Kubernetes controller on {{ $labels.instance }} is not in sync
           description: A list is incomplete or the store refuses writes, so changes of routes and plugins wait if it is the leader. Its log has the error.
       - alert: SluiceKubernetesWatchFailing
-        expr: sluice_kubernetes_watch_failing == 1
+        expr: sluice_kubernetes_watch_failing == 1 and on(instance) sluice_problems{check="kubernetes_watch_failing"} > 0
         for: 5m
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} cannot watch the kind {{ $labels.kind }}"
           description: Changes of these objects do not arrive. Check the API server and the controller's RBAC rules.
       - alert: SluiceKubernetesObjectsRejected
-        expr: sluice_kubernetes_rejected_objects > 0
+        expr: max without (check) (sluice_problems{check="kubernetes_rejected"}) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:

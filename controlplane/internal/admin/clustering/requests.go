@@ -26,9 +26,6 @@ const (
 const (
 	// requestsTimeout is how long a search waits for the slowest node.
 	requestsTimeout = 3 * time.Second
-	// departedListedFor is how long a node that shut down or was evicted is named as missing. It stays in
-	// the list of nodes for days.
-	departedListedFor = time.Hour
 	// firstRoundRecords bounds the records that all nodes together send in the first round of a search.
 	firstRoundRecords = 10000
 )
@@ -139,12 +136,8 @@ func (a *api) sendToNodes(ctx context.Context, command string, arguments any, li
 		}
 	}
 	for _, n := range nodes {
-		switch seen := n.LastSeen.UTC().Format(time.RFC3339); {
-		case asked[n.ID]:
-		case !n.Departed:
-			s.missing = append(s.missing, missingNode{n.ID, n.Hostname, "disconnected since " + seen})
-		case time.Since(n.LastSeen) < departedListedFor:
-			s.missing = append(s.missing, missingNode{n.ID, n.Hostname, "left the cluster at " + seen})
+		if n.Missing && !asked[n.ID] {
+			s.missing = append(s.missing, missingNode{n.ID, n.Hostname, "disconnected since " + n.LastSeen.UTC().Format(time.RFC3339)})
 		}
 	}
 	slices.SortStableFunc(s.found, func(x, y recentRequest) int { return cmp.Compare(y.startedAt, x.startedAt) })

@@ -64,7 +64,6 @@ func TestSearchOfLargeFleetIsExactAndBounded(t *testing.T) {
 }
 
 func TestSearchNamesMissingNodes(t *testing.T) {
-	now := time.Now().UTC()
 	f := &requestFleet{
 		replies: []pdk.NodeReply{
 			{NodeID: "old", Err: errors.New("unknown node command requests")},
@@ -73,9 +72,8 @@ func TestSearchNamesMissingNodes(t *testing.T) {
 			{NodeID: "full", Result: []byte(`{"data":[{"started_at":1}],"truncated":true}`)},
 		},
 		rows: []*hub.NodeInfo{
-			{Row: hub.Row{ID: "lost", LastSeen: time.Unix(0, 0)}},
-			{Row: hub.Row{ID: "replaced long ago", LastSeen: time.Unix(0, 0)}, Departed: true},
-			{Row: hub.Row{ID: "replaced", LastSeen: now}, Departed: true},
+			{Row: hub.Row{ID: "lost", LastSeen: time.Unix(0, 0)}, State: hub.Away, Missing: true},
+			{Row: hub.Row{ID: "replaced"}, State: hub.Away},
 		},
 	}
 	want := []missingNode{
@@ -84,7 +82,6 @@ func TestSearchNamesMissingNodes(t *testing.T) {
 		{ID: "broken", Reason: "invalid reply: a request has no started_at"},
 		{ID: "full", Reason: "only its newest 1 requests fit in the reply"},
 		{ID: "lost", Reason: "disconnected since 1970-01-01T00:00:00Z"},
-		{ID: "replaced", Reason: "left the cluster at " + now.Format(time.RFC3339)},
 	}
 	if diff := cmp.Diff(want, f.search(t, 10).missing); diff != "" {
 		t.Error(diff)

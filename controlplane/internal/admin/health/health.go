@@ -109,12 +109,14 @@ func Collect(ctx context.Context, fleet Fleet, upstream string) Report {
 	return out
 }
 
-// addLastReports adds the last reports of the nodes that did not reply. Disconnected nodes are listed
+// addLastReports adds the last reports of the nodes that did not reply. Missing nodes are listed
 // but do not affect the merged health.
 func addLastReports(fleet Fleet, upstream string, out *Report) {
 	for _, n := range fleet.Nodes() {
 		id := n.ID
-		if _, answered := out.nodes[id]; answered && !out.fromLastReport[id] {
+		_, answered := out.nodes[id]
+		gone := !n.Connected() && !n.Missing
+		if answered || gone {
 			continue
 		}
 		for _, t := range n.UnhealthyTargets() {
