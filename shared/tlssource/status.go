@@ -1,0 +1,112 @@
+package tlssource
+
+import (
+	"cmp"
+	"crypto/x509"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// maxNotice is how long before its expiry a long-lived certificate is reported.
+const maxNotice = 21 * 24 * time.Hour
+
+// Status is the state of one setting. Its JSON form is part of a node's report and of the Admin API.
+type Status struct {
+	Setting string `json:"setting"`
+	// Subject names the certificate in use that needs attention first. NotBefore and NotAfter are its
+	// validity in Unix seconds, and 0 if the setting has no certificate whose validity matters.
+	Subject   string `json:"subject,omitempty"`
+	NotBefore int64  `json:"not_before,omitempty"`
+	NotAfter  int64  `json:"not_after,omitempty"`
+	// Error is why the current contents of the files are not in use.
+	Error string `json:"error,omitempty"`
+}
+
+// StatusOf returns the status of a setting that has one certificate.
+func StatusOf(setting string, c *x509.Certificate) Status {
+	return Status{Setting: setting, Subject: cmp.Or(c.Subject.CommonName, cmp.Or(c.DNSNames...)), NotBefore: c.NotBefore.Unix(), NotAfter: c.NotAfter.Unix()}
+}
+
+// Invalid reports whether the certificate has expired, or is not valid yet.
+func (s Status) Invalid(now time.Time) bool {
+	return s.NotAfter != 0 && (now.After(time.Unix(s.NotAfter, 0)) || now.Unix() < s.NotBefore)
+}
+
+// isExpiring allows for short lifetimes: cert-manager and most ACME clients renew when a third is left.
+func (s Status) isExpiring(now time.Time) bool {
+	end := time.Unix(s.NotAfter, 0)
+	notice := min(maxNotice, end.Sub(time.Unix(s.NotBefore, 0))/4)
+	return s.NotAfter != 0 && end.Sub(now) < notice
+}
+
+// Warning describes a certificate that is invalid or about to expire. Otherwise it returns "".
+func (s Status) Warning(now time.Time) string {
+	format := func(t int64) string { return time.Unix(t, 0).UTC().Format("2006-01-02 15:04 MST") }
+	switch {
+	case s.Invalid(now) && now.Unix() < s.NotBefore:
+		return s.Setting + " is not valid before " + format(s.NotBefore)
+	case s.Invalid(now):
+		return s.Setting + " expired on " + format(s.NotAfter)
+	case s.isExpiring(now):
+		return s.Setting + " expires on " + format(s.NotAfter)
+	}
+	return ""
+}
+
+// isMoreUrgent puts invalid certificates first, then expiring ones, and then those that expire earlier.
+func (s Status) isMoreUrgent(other Status, now time.Time) bool {
+	switch {
+	case s.Invalid(now) != other.Invalid(now):
+		return s.Invalid(now)
+	case s.isExpiring(now) != other.isExpiring(now):
+		return s.isExpiring(now)
+	}
+	return s.NotAfter < other.NotAfter
+}
+
+// Statuses returns the settings that have a certificate or an error, sorted by name.
+func (s *Set) Statuses() []Status {
+	now := time.Now()
+	results := *s.results.Load()
+	bySetting := map[string]Status{}
+	for _, r := range results {
+		if r.good == nil {
+			continue
+		}
+		for _, c := range r.good.certificates {
+			if known, ok := bySetting[c.Setting]; !ok || c.isMoreUrgent(known, now) {
+				bySetting[c.Setting] = c
+			}
+		}
+	}
+	for _, r := range results {
+		if r.err != nil {
+			status := bySetting[r.setting]
+			status.Setting = r.setting
+			status.Error = r.err.Error()
+			bySetting[r.setting] = status
+		}
+	}
+	return slices.SortedFunc(maps.Values(bySetting), func(a, b Status) int { return cmp.Compare(a.Setting, b.Setting) })
+}
+
+// AppendMetrics appends the statuses in the Prometheus text format.
+func (s *Set) AppendMetrics(b []byte) []byte {
+	const expiry, failed = "sluice_tls_setting_expiry_timestamp_seconds", "sluice_tls_setting_error"
+	statuses := s.Statuses()
+	b = pdk.AppendMetric(b, expiry, "gauge", "Unix time at which a certificate of the setting expires.")
+	for _, status := range statuses {
+		if status.NotAfter != 0 {
+			b = fmt.Appendf(b, "%s{setting=%q} %d\n", expiry, status.Setting, status.NotAfter)
+		}
+	}
+	b = pdk.AppendMetric(b, failed, "gauge", "1 if the current files of the setting are not in use.")
+	for _, status := range statuses {
+		b = fmt.Appendf(b, "%s{setting=%q} %d\n", failed, status.Setting, min(len(status.Error), 1))
+	}
+	return b
+}
