@@ -8,7 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/tlssource"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
@@ -42,8 +45,10 @@ func TestClientCertificate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := clientCertificate(s)
-		if (got != nil) != c.wantCert || (err == nil) != (c.wantErr == "") || err != nil && !strings.HasPrefix(err.Error(), c.wantErr) {
+		d := &DataPlane{s: s, tls: tlssource.New(s, hclog.NewNullLogger())}
+		err = d.followUpstreamTLS()
+		got := err == nil && d.upstreamCert != nil
+		if got != c.wantCert || (err == nil) != (c.wantErr == "") || err != nil && !strings.HasPrefix(err.Error(), c.wantErr) {
 			t.Errorf("%s: %v, %v, want %q", c.name, got, err, c.wantErr)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -20,13 +21,14 @@ type connectDialer struct {
 	address string
 	header  http.Header // carries Proxy-Authorization
 	tls     *tls.Config // for the connection to the proxy; nil for plain HTTP
+	roots   func() *x509.CertPool
 }
 
 // defaultProxyPort is Kong's default port for proxy_server, whatever the scheme.
 const defaultProxyPort = "443"
 
 // controlPlaneDialer returns the dial function for the control plane, or nil for a direct connection.
-func controlPlaneDialer(s *settings.Settings) (func(ctx context.Context, address string) (net.Conn, error), error) {
+func controlPlaneDialer(s *settings.Settings, roots func() *x509.CertPool) (func(ctx context.Context, address string) (net.Conn, error), error) {
 	if !s.Bool("cluster_use_proxy") {
 		return nil, nil
 	}
@@ -34,7 +36,7 @@ func controlPlaneDialer(s *settings.Settings) (func(ctx context.Context, address
 	if err != nil {
 		return nil, errors.New("proxy_server: invalid URL") // err would contain the password
 	}
-	t := &connectDialer{address: net.JoinHostPort(proxy.Hostname(), proxy.Port()), header: http.Header{}}
+	t := &connectDialer{address: net.JoinHostPort(proxy.Hostname(), proxy.Port()), header: http.Header{}, roots: roots}
 	if proxy.Port() == "" {
 		t.address = net.JoinHostPort(proxy.Hostname(), defaultProxyPort)
 	}
@@ -45,9 +47,6 @@ func controlPlaneDialer(s *settings.Settings) (func(ctx context.Context, address
 	}
 	if proxy.Scheme == "https" {
 		t.tls = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: proxy.Hostname(), InsecureSkipVerify: !s.Bool("proxy_server_ssl_verify")} //nolint:gosec // follows proxy_server_ssl_verify; the tunneled connection is verified separately
-		if t.tls.RootCAs, err = s.TrustedRoots(); err != nil {
-			return nil, err
-		}
 	}
 	return t.dial, nil
 }
@@ -60,7 +59,9 @@ func (t *connectDialer) dial(ctx context.Context, address string) (net.Conn, err
 		return nil, fmt.Errorf("proxy_server: %w", err)
 	}
 	if t.tls != nil {
-		conn = tls.Client(conn, t.tls)
+		config := t.tls.Clone()
+		config.RootCAs = t.roots()
+		conn = tls.Client(conn, config)
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	if err := t.connect(conn, address); err != nil {

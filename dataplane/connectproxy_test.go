@@ -2,6 +2,7 @@ package dataplane
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/pem"
 	"io"
 	"net"
@@ -53,7 +54,11 @@ func newDialer(t *testing.T, args ...string) func(context.Context, string) (net.
 	if err != nil {
 		t.Fatal(err)
 	}
-	dial, err := controlPlaneDialer(s)
+	roots, err := s.TrustedRoots()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dial, err := controlPlaneDialer(s, func() *x509.CertPool { return roots })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -59,7 +59,7 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 	if err != nil {
 		return err
 	}
-	dial, err := controlPlaneDialer(d.s)
+	dial, err := controlPlaneDialer(d.s, d.roots)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 		Report: (&statusReporter{
 			balancer: d.balancer, integrity: func() controlclient.Integrity { return d.client.Status().Integrity }, plan: d.plans.Current, cacheDir: filepath.Join(prefix, "cache"),
 			draining: func() bool { return d.status.Draining() }, counters: d.counters, cacheError: func() string { return d.nodeState().CacheError },
-			limited: &d.proxy.LimitedProxies, certificates: func() []tls.Certificate { return d.server.Certificates() },
+			limited: &d.proxy.LimitedProxies, certificates: func() []tls.Certificate { return d.server.Certificates() }, tls: d.tls.Statuses,
 		}).report, Logger: d.log.Named("controlclient"),
 	}
 	options.Vocabulary = describeVocabulary(registry)

@@ -7,12 +7,14 @@ package dataplane
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -42,6 +44,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/resolver"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/tlssource"
 	"github.com/sluice-gateway/sluice/shared/version"
 	"github.com/sluice-gateway/sluice/shared/wasm"
 )
@@ -70,9 +73,16 @@ type DataPlane struct {
 
 	id, hostname string
 	closers      []func() error // in opening order
+	tls          *tlssource.Set
 	auth         *clusterAuth
 	peers        *peer.Node // nil when peers are disabled
 	peerServers  []lifecycle.Actor
+
+	// roots returns the current CAs of lua_ssl_trusted_certificate, and upstreamRoots those that verify
+	// upstreams. A nil pool means the system CAs.
+	roots, upstreamRoots func() *x509.CertPool
+	// directives holds the settings whose nginx directives apply. A reload replaces it.
+	directives atomic.Pointer[settings.Settings]
 
 	registry        *plugins.Registry
 	host            *pluginhost.Host
@@ -112,7 +122,7 @@ func New(o Options) (*DataPlane, error) {
 	if o.Registry == nil {
 		o.Registry = plugins.Bundled()
 	}
-	d := &DataPlane{o: o, s: o.Settings, log: o.Logger}
+	d := &DataPlane{o: o, s: o.Settings, log: o.Logger, tls: tlssource.New(o.Settings, o.Logger.Named("tls"))}
 	if err := d.open(); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
@@ -179,10 +189,10 @@ func (d *DataPlane) open() error {
 // filters, the plugin host and the balancer.
 func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balancer, error) {
 	kinds := entity.NewKinds(entity.Options{Flavor: entity.Flavor(d.s.String("router_flavor")), Plugins: registry.Schema, Extra: registry.Entities()})
-	roots, err := d.s.TrustedRoots()
-	if err != nil {
+	if err := d.followUpstreamTLS(); err != nil {
 		return nil, err
 	}
+	roots := d.roots()
 	d.vaults = vault.New(vault.Options{
 		Settings: d.s.Vault, Own: d.s, TrustedRoots: roots,
 		EnvPrefix: d.s.String("vault_env_prefix"), FilePath: d.s.Path("vault_file_path"), Logger: d.log.Named("vault"),
@@ -204,26 +214,18 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	})
 	d.host = host
 	d.onClose(host.Close)
-	if d.upstreamCert, err = clientCertificate(d.s); err != nil {
-		return nil, err
-	}
 	lb := balancer.New(balancer.Options{
-		Resolver: d.resolver, Labels: d.s.Labels("cluster_dp_labels"), TrustedRoots: roots, ClientCertificate: d.upstreamCert, Logger: d.log.Named("balancer"),
+		Resolver: d.resolver, Labels: d.s.Labels("cluster_dp_labels"), TrustedRoots: d.roots, ClientCertificate: d.upstreamCert, Logger: d.log.Named("balancer"),
 	})
 	d.balancer = lb
 	d.onClose(func() error { lb.Close(); return nil })
-	if upstreamCAs, err := loadCAs(d.s, "nginx_proxy_proxy_ssl_trusted_certificate"); err != nil {
-		return nil, err
-	} else if upstreamCAs != nil {
-		roots = upstreamCAs
-	}
 	options := plan.Options{
 		Lua:             luaPool,
 		Filters:         d.filters,
 		VerifyUpstreams: d.s.Bool("nginx_proxy_proxy_ssl_verify"), ClientCertificate: d.upstreamCert,
 		AlwaysVerify: d.s.Bool("tls_certificate_verify"), VerifyDepth: new(d.s.Int("nginx_proxy_proxy_ssl_verify_depth")),
 		Flavor: entity.Flavor(d.s.String("router_flavor")), Sockets: serverSockets{d},
-		Kinds: kinds, Plugin: findPlugin(registry), Host: host, Balancer: lb, TrustedRoots: roots, Secrets: d.vaults, Logger: d.log.Named("plan"),
+		Kinds: kinds, Plugin: findPlugin(registry), Host: host, Balancer: lb, TrustedRoots: d.upstreamRoots, Secrets: d.vaults, Logger: d.log.Named("plan"),
 	}
 	if d.sandbox != nil {
 		d.sandbox.ConfigurePlans(&options)
@@ -262,9 +264,7 @@ func (d *DataPlane) Run(ctx context.Context) error {
 	group.Add(lifecycle.Func("held-back entities", d.retryHeldBack)) //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("memory", d.reclaimMemory))             //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("memory monitor", d.watchMemory))       //nolint:contextcheck // same reason as above
-	if d.s.Bool("ssl_cert_watch") {
-		group.Add(lifecycle.Func("certificate watcher", d.watchCertificates)) //nolint:contextcheck // same reason as above
-	}
+	group.Add(lifecycle.Func("TLS settings", d.tls.Run))             //nolint:contextcheck // same reason as above
 	if d.auth.issued != nil {
 		group.Add(lifecycle.Func("identity", d.auth.issued.Run)) //nolint:contextcheck // actors are stopped by Interrupt, in order
 	}
@@ -305,23 +305,14 @@ func (d *DataPlane) Reload() {
 	}
 }
 
-// TryReload reopens the access logs and rereads ssl_cert, client_ssl_cert, the nginx directives and the
-// session ticket key. Anything that fails to load keeps its previous value.
+// TryReload reopens the access logs and rereads the TLS settings and the nginx directives. Anything that
+// fails to load keeps its previous value.
 func (d *DataPlane) TryReload() error {
-	key, keyErr := ticketKey(d.s)
-	if key != nil {
-		d.server.SetTicketKey(*key)
-	}
-	directivesErr := d.reloadDirectives()
-	clientCert, clientCertErr := clientCertificate(d.s)
-	if clientCert != nil {
-		d.upstreamCert.Renew(&clientCert.Pair)
-	}
-	certificates, err := d.defaultCertificates(d.s.Path("prefix"))
+	s, err := d.s.Reread()
 	if err == nil {
-		d.server.SetCertificates(certificates)
+		d.directives.Store(s)
 	}
-	if err = errors.Join(err, keyErr, directivesErr, clientCertErr, d.logs.Reopen()); err == nil {
+	if err = errors.Join(err, d.tls.Reload(), d.logs.Reopen()); err == nil {
 		d.log.Info("logs reopened and certificates reloaded")
 	}
 	return err

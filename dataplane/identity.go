@@ -9,10 +9,12 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/controlclient"
 	"github.com/sluice-gateway/sluice/dataplane/internal/identity"
+	"github.com/sluice-gateway/sluice/shared/tlssource"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -21,22 +23,47 @@ import (
 type clusterAuth struct {
 	address string
 	tls     func(host string) *tls.Config
-	static  *tlsutil.Identity  // from cluster_cert
-	expires time.Time          // expiry of static
+	static  *staticIdentity    // from cluster_cert
 	issued  *identity.Identity // issued by the control plane; nil with cluster_cert
 	err     error              // why no credentials could be loaded
 }
 
-// credentials returns the renewable credentials for the control plane client, or nil if the TLS
-// configuration is static.
+// staticIdentity is the last usable state of the files of cluster_cert.
+type staticIdentity struct {
+	current atomic.Pointer[tlsutil.Identity] // nil until they have been usable
+	err     atomic.Pointer[error]            // of the last load
+}
+
+// get returns the identity, or why there is none yet.
+func (s *staticIdentity) get() (*tlsutil.Identity, error) {
+	err := *s.err.Load()
+	if id := s.current.Load(); id != nil {
+		return id, nil
+	}
+	return nil, err
+}
+
+// TLS implements controlclient.Credentials. It returns no configuration, because clusterAuth.tls has one
+// for each host, but prevents dialing without an identity.
+func (s *staticIdentity) TLS(context.Context) (*tls.Config, error) {
+	_, err := s.get()
+	return nil, err
+}
+
+// SessionEnded implements controlclient.Credentials.
+func (s *staticIdentity) SessionEnded(error) bool { return false }
+
+// credentials returns the credentials for the control plane client, or nil in a process with both planes.
 func (l *clusterAuth) credentials() controlclient.Credentials {
 	switch {
 	case l.err != nil:
 		return failedCredentials{l.err}
-	case l.issued == nil:
-		return nil
+	case l.issued != nil:
+		return l.issued
+	case l.static != nil:
+		return l.static
 	}
-	return l.issued
+	return nil
 }
 
 // failedCredentials are the credentials of a node whose certificate could not be loaded. Every
@@ -54,10 +81,18 @@ func (l *clusterAuth) certificateStatus() (expires time.Time, lastError string) 
 	switch {
 	case l.err != nil:
 		return time.Time{}, l.err.Error()
-	case l.issued == nil:
-		return l.expires, ""
+	case l.issued != nil:
+		return l.issued.Expires(), l.issued.LastError()
+	case l.static == nil:
+		return time.Time{}, ""
 	}
-	return l.issued.Expires(), l.issued.LastError()
+	if id := l.static.current.Load(); id != nil {
+		expires = id.Certificate.Leaf.NotAfter
+	}
+	if err := *l.static.err.Load(); err != nil {
+		lastError = err.Error()
+	}
+	return expires, lastError
 }
 
 // openClusterAuth selects the node's credentials: cluster_cert if it is set, otherwise the identity
@@ -83,7 +118,7 @@ func (d *DataPlane) openClusterAuth(prefix string, hasConfig bool) (*clusterAuth
 	if line != nil || !hasCert && identity.Exists(prefix) {
 		d.auth, err = d.authFromJoin(prefix, line)
 	} else {
-		d.auth, err = d.authFromSettings()
+		d.auth, err = d.authFromSettings(hasConfig)
 	}
 	if err != nil && hasConfig {
 		d.log.Error("serving the cached configuration without a control plane; fix the error or set a join token, then restart", "error", err)
@@ -93,7 +128,7 @@ func (d *DataPlane) openClusterAuth(prefix string, hasConfig bool) (*clusterAuth
 }
 
 func (d *DataPlane) authFromJoin(prefix string, line *tlsutil.JoinLine) (*clusterAuth, error) {
-	dial, err := controlPlaneDialer(d.s)
+	dial, err := controlPlaneDialer(d.s, d.roots)
 	if err != nil {
 		return nil, err
 	}
@@ -108,53 +143,32 @@ func (d *DataPlane) authFromJoin(prefix string, line *tlsutil.JoinLine) (*cluste
 	return &clusterAuth{address: issued.Address(), issued: issued}, nil
 }
 
-func (d *DataPlane) authFromSettings() (*clusterAuth, error) {
-	var pems [3][]byte
-	for i, key := range []string{"cluster_cert", "cluster_cert_key", "cluster_ca_cert"} {
-		var err error
-		if pems[i], err = d.s.PEM(key); err != nil {
-			return nil, err
-		}
-	}
-	if pems[0] == nil || pems[1] == nil {
+// authFromSettings follows cluster_cert. If hasConfig is set, unusable files are no error: the node
+// connects when they are repaired.
+func (d *DataPlane) authFromSettings(hasConfig bool) (*clusterAuth, error) {
+	if !d.s.IsSet("cluster_cert") {
 		return nil, errors.New("join must be set to the output of sluice-controlplane token create, or cluster_cert and cluster_cert_key to the files that the control plane creates in its prefix at first startup")
 	}
-	modeName, checkNames := d.s.ClusterMTLS()
-	mode := tlsutil.Mode(modeName)
-	var id *tlsutil.Identity
-	var err error
-	if mode == tlsutil.PKI && pems[2] == nil {
-		id, err = d.identityWithTrustedRoots(pems[0], pems[1])
-	} else {
-		id, err = tlsutil.Load(mode, pems[0], pems[1], pems[2])
-	}
-	if err == nil && checkNames && len(d.s.Listeners("cluster_peer_listen")) > 0 {
-		err = id.AllowCommonNames(d.s.List("cluster_allowed_common_names"))
-	}
-	if err != nil {
-		return nil, fmt.Errorf("cluster_cert: %w", err)
-	}
-	out := &clusterAuth{address: d.s.String("cluster_control_plane"), static: id}
-	name := d.s.String("cluster_server_name")
-	out.tls = func(host string) *tls.Config { return id.Client(cmp.Or(name, host)) }
-	if leaf := id.Certificate.Leaf; leaf != nil {
-		out.expires = leaf.NotAfter
-	}
-	return out, nil
-}
-
-// identityWithTrustedRoots returns a PKI identity that verifies the control plane with the node's
-// general trusted CAs, as Kong does when cluster_ca_cert is unset.
-func (d *DataPlane) identityWithTrustedRoots(certificate, key []byte) (*tlsutil.Identity, error) {
-	pair, err := tls.X509KeyPair(certificate, key)
-	if err != nil {
-		return nil, fmt.Errorf("read cluster certificate: %w", err)
-	}
-	roots, err := d.s.TrustedRoots()
-	if err != nil {
+	_, checkNames := d.s.ClusterMTLS()
+	servesPeers := len(d.s.Listeners("cluster_peer_listen")) > 0
+	static := &staticIdentity{}
+	err := d.tls.Follow("cluster_cert", func(f *tlssource.Files) error {
+		id, err := f.ClusterIdentity(checkNames && servesPeers)
+		if err == nil {
+			static.current.Store(id)
+		}
+		static.err.Store(&err)
+		return err
+	})
+	if err != nil && !hasConfig {
 		return nil, err
 	}
-	return &tlsutil.Identity{Mode: tlsutil.PKI, Certificate: pair, Authorities: roots}, nil
+	if err != nil {
+		d.log.Error("serving the cached configuration without a control plane; fix the error, or restart with a join token", "error", err)
+	}
+	name := d.s.String("cluster_server_name")
+	config := func(host string) *tls.Config { return static.current.Load().Client(cmp.Or(name, host)) }
+	return &clusterAuth{address: d.s.String("cluster_control_plane"), static: static, tls: config}, nil
 }
 
 func isFilePath(text string) bool { return filepath.IsAbs(text) || strings.HasPrefix(text, ".") }

@@ -10,10 +10,11 @@ import (
 	"github.com/sluice-gateway/sluice/shared/procmetrics"
 )
 
-// appendMetrics appends the metrics of the budgets, the connection limits, mirrors, the process and the plugins.
+// appendMetrics appends the metrics of the budgets, the connection limits, mirrors, the TLS settings, the process and the plugins.
 func (d *DataPlane) appendMetrics(b []byte) []byte {
 	b = d.conns.appendMetrics(d.budgets.appendMetrics(b))
 	b = procmetrics.Append(d.proxy.AppendMirrorMetrics(b))
+	b = d.tls.AppendMetrics(b)
 	b = d.plans.Current().AppendLogOnlyMetrics(b)
 	for _, p := range d.registry.Ordered() {
 		b = d.host.Metrics(p, b)

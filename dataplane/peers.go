@@ -20,6 +20,10 @@ func (d *DataPlane) openPeers(prefix string, hasConfig bool) error {
 		return nil
 	}
 	trust, err := d.auth.peerTrust()
+	if err != nil && hasConfig && d.auth.static != nil {
+		d.log.Error("cluster_peers and cluster_peer_listen do not work until cluster_cert is usable", "error", err)
+		err = nil
+	}
 	if err != nil && hasConfig {
 		d.log.Error("cluster_peers and cluster_peer_listen are disabled", "error", err)
 		_ = peer.RemoveList(prefix)
@@ -49,5 +53,5 @@ func (l *clusterAuth) peerTrust() (peer.Trust, error) {
 	case l.static == nil:
 		return peer.Trust{}, errors.New("a process that runs both planes has no peers; set role = data_plane")
 	}
-	return peer.TrustOf(l.static)
+	return peer.TrustOf(l.static.get)
 }

@@ -111,17 +111,7 @@ func gzipOptions(s *settings.Settings) *proxy.Gzip {
 }
 
 func (d *DataPlane) openServer(prefix string) error {
-	pairs, err := d.defaultCertificates(prefix)
-	if err != nil {
-		return err
-	}
-	p, err := d.readPolicies(d.s)
-	if err != nil {
-		return err
-	}
-	d.proxy.SetDirectives(p.directives())
-	d.statusGuard.Store(p.status)
-	key, err := ticketKey(d.s)
+	p, err := d.followDirectives()
 	if err != nil {
 		return err
 	}
@@ -134,7 +124,7 @@ func (d *DataPlane) openServer(prefix string) error {
 		requests = 1
 	}
 	d.server, err = server.New(server.Options{
-		Listeners: d.s.Listeners("proxy_listen"), Streams: d.s.Listeners("stream_listen"), Handler: d.proxy, Certificates: pairs,
+		Listeners: d.s.Listeners("proxy_listen"), Streams: d.s.Listeners("stream_listen"), Handler: d.proxy,
 		Ports:     d.portOptions(),
 		Handshake: d.proxy.Handshake,
 		OnRefused: d.proxy.RecordRefusedConnection, OnTLSFailure: d.proxy.CountTLSFailure,
@@ -145,10 +135,10 @@ func (d *DataPlane) openServer(prefix string) error {
 		Suites: p.proxy.Suites, NoTickets: d.s.String("ssl_session_tickets") == "off",
 		HeaderTimeout: d.s.Duration("nginx_http_client_header_timeout"), BodyTimeout: d.s.Duration("nginx_http_client_body_timeout"),
 		WriteTimeout: d.s.Duration("nginx_http_send_timeout"), IdleTimeout: d.s.Duration("nginx_http_keepalive_timeout"), MaxRequests: requests,
-		Limits:       message.Limits{Line: headerBuffers.Size, Total: headerBuffers.Number * headerBuffers.Size},
-		QUICResetKey: quicResetKey(prefix, d.s.Listeners("proxy_listen"), d.log),
-		TicketKey:    key, SessionTimeout: d.s.Duration("ssl_session_timeout"),
-		Configured: d.portSharingCheck(), Clients: d.conns.client, QUIC: d.conns.quic, Memory: d.budgets.memory, Logger: d.log.Named("server"),
+		Limits:         message.Limits{Line: headerBuffers.Size, Total: headerBuffers.Number * headerBuffers.Size},
+		QUICResetKey:   quicResetKey(prefix, d.s.Listeners("proxy_listen"), d.log),
+		SessionTimeout: d.s.Duration("ssl_session_timeout"),
+		Configured:     d.portSharingCheck(), Clients: d.conns.client, QUIC: d.conns.quic, Memory: d.budgets.memory, Logger: d.log.Named("server"),
 	})
 	if err != nil {
 		return err
@@ -160,7 +150,7 @@ func (d *DataPlane) openServer(prefix string) error {
 		_ = d.server.Shutdown(ctx)
 		return nil
 	})
-	return nil
+	return d.followServerTLS()
 }
 
 // zeroToNegative converts a setting's 0 to -1, because 0 selects the default in the options that it is
@@ -328,24 +318,6 @@ func parseHeadersSetting(list []string) proxy.Headers {
 		}
 	}
 	return h
-}
-
-// defaultCertificates returns the certificates for server names without an SNI entity: ssl_cert, or
-// else one that is generated once and kept in the prefix.
-func (d *DataPlane) defaultCertificates(prefix string) ([]tls.Certificate, error) {
-	certs, err := d.s.PEMs("ssl_cert")
-	if err != nil {
-		return nil, err
-	}
-	keys, err := d.s.PEMs("ssl_cert_key")
-	if err != nil {
-		return nil, err
-	}
-	pairs, err := tlsutil.ServerPairs(certs, keys, filepath.Join(prefix, "ssl"), "default")
-	if err != nil {
-		return nil, fmt.Errorf("ssl_cert: %w", err)
-	}
-	return pairs, nil
 }
 
 func (d *DataPlane) openStatus() error {

@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/shared/retry"
+	"github.com/sluice-gateway/sluice/shared/tlssource"
 )
 
 const (
@@ -39,6 +40,8 @@ type statusReporter struct {
 	certificates func() []tls.Certificate
 	// cacheError returns the error of the disk cache or the prefix. It may be nil.
 	cacheError func() string
+	// tls returns the state of the TLS settings.
+	tls func() []tlssource.Status
 	// cacheDir is the directory of the disk cache.
 	cacheDir  string
 	last      []byte
@@ -52,6 +55,7 @@ func (r *statusReporter) report(force bool) []byte {
 	fields := map[string]any{
 		"balancer":      r.balancer.Report(maxUnhealthyTargets),
 		"dependencies":  retry.Statuses(),
+		"tls_settings":  r.tls(),
 		"configuration": map[string]any{"entities": p.EntityCount(), "routes": p.RouteCount(), "disk_bytes": dirSize(r.cacheDir)},
 	}
 	if r.draining != nil && r.draining() {

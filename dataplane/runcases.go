@@ -20,6 +20,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/resolver"
+	"github.com/sluice-gateway/sluice/shared/tlssource"
 )
 
 // Cases is the input of RunCases.
@@ -89,6 +90,7 @@ func (d *DataPlane) openInSandbox() (err error) {
 			return err
 		}
 	}
+	d.tls = tlssource.New(d.s, d.log)
 	if err := d.openConnLimiters(); err != nil {
 		return err
 	}
@@ -108,12 +110,8 @@ func (d *DataPlane) openInSandbox() (err error) {
 	if err := d.openProxy(lb); err != nil {
 		return err
 	}
-	policies, err := d.readPolicies(d.s)
-	if err != nil {
-		return err
-	}
-	d.proxy.SetDirectives(policies.directives())
-	return nil
+	_, err = d.followDirectives()
+	return err
 }
 
 func (d *DataPlane) applyInSandbox(ctx context.Context, entities []command.StoredEntity) error {

@@ -7,8 +7,10 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/tlssource"
 )
 
 func TestTicketKey(t *testing.T) {
@@ -36,7 +38,11 @@ func TestTicketKey(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		key, err := ticketKey(s)
+		var key *[32]byte
+		err = tlssource.New(s, hclog.NewNullLogger()).Follow(ticketKeySetting, func(f *tlssource.Files) (err error) {
+			key, err = ticketKey(s, f)
+			return err
+		})
 		switch {
 		case tt.wantErr != "":
 			if err == nil || !strings.Contains(err.Error(), tt.wantErr) {

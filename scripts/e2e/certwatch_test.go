@@ -18,7 +18,7 @@ func TestCertificateWatch(t *testing.T) {
 	t.Parallel()
 	cert, key, address := filepath.Join(t.TempDir(), "crt"), filepath.Join(t.TempDir(), "key"), process.FreeAddress()
 	tlstest.Write(t, cert, key, "a")
-	g := newGateway(t, "KONG_PROXY_LISTEN="+address+" ssl", "KONG_SSL_CERT="+cert, "KONG_SSL_CERT_KEY="+key, "SLUICE_SSL_CERT_WATCH=on").startAndWait()
+	g := newGateway(t, "KONG_PROXY_LISTEN="+address+" ssl", "KONG_SSL_CERT="+cert, "KONG_SSL_CERT_KEY="+key).startAndWait()
 	servesFile := func() error {
 		dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}
 		conn, err := dialer.DialContext(t.Context(), "tcp", address)
@@ -35,7 +35,7 @@ func TestCertificateWatch(t *testing.T) {
 
 	saveText(t, key, "half-written")
 	eventually(t, waitTimeout, func() error {
-		if !strings.Contains(g.proc.Output(), "keeping the current default certificates") {
+		if !strings.Contains(g.proc.Output(), "cannot apply a changed TLS setting") {
 			return errors.New("the broken key is not reported")
 		}
 		return servesFile()

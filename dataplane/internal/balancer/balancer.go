@@ -39,8 +39,8 @@ type Options struct {
 	Resolver *resolver.Resolver
 	// Labels are the node's labels, matched against an upstream's zone_label.
 	Labels map[string]string
-	// TrustedRoots are the CAs for active health checks; nil means the system CAs.
-	TrustedRoots *x509.CertPool
+	// TrustedRoots returns the current CAs for active health checks; nil, or a nil pool, means the system CAs.
+	TrustedRoots func() *x509.CertPool
 	// ClientCertificate is presented by health checks if the upstream has none. It may be nil.
 	ClientCertificate *ClientCertificate
 	// Logger may be nil, which disables logging.

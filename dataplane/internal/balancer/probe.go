@@ -33,7 +33,7 @@ type prober struct {
 	client  *http.Client
 	tls     *tls.Config
 	verify  bool
-	roots   *x509.CertPool
+	roots   func() *x509.CertPool
 	limit   int32
 	running atomic.Int32
 	ctx     context.Context //nolint:containedctx // the view's lifetime
@@ -51,6 +51,9 @@ const defaultConcurrency = 10
 func newProber(u *Upstream, o *Options) *prober {
 	c := &u.Entity.HealthChecks.Active
 	p := &prober{limit: defaultConcurrency, tls: tlsclient.Config(), verify: c.HTTPSVerifyCertificate, roots: o.TrustedRoots}
+	if p.roots == nil {
+		p.roots = func() *x509.CertPool { return nil }
+	}
 	if c.Concurrency > 0 {
 		p.limit = int32(min(c.Concurrency, 1<<30))
 	}
@@ -77,7 +80,7 @@ func (p *prober) config(server string) *tls.Config {
 	c := p.tls.Clone()
 	c.ServerName = server
 	if p.verify {
-		c.VerifyConnection = func(state tls.ConnectionState) error { return tlsclient.Verify(&state, server, p.roots, -1) }
+		c.VerifyConnection = func(state tls.ConnectionState) error { return tlsclient.Verify(&state, server, p.roots(), -1) }
 	}
 	return c
 }

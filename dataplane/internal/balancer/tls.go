@@ -15,13 +15,16 @@ type ClientCertificate struct {
 	renewed atomic.Pointer[tls.Certificate]
 }
 
-// Renew replaces Pair for future handshakes. Existing connections and sessions are unaffected.
+// Renew replaces Pair for future handshakes. Existing connections are unaffected.
 func (c *ClientCertificate) Renew(pair *tls.Certificate) { c.renewed.Store(pair) }
 
 // ApplyTo makes config present the certificate to any server that requests one. Like OpenSSL, it
 // ignores the server's list of acceptable CAs, because the server may know intermediates that the
 // client does not.
 func (c *ClientCertificate) ApplyTo(config *tls.Config) {
+	if config.ClientSessionCache != nil {
+		config.ClientSessionCache = sessionsOf{c, config.ClientSessionCache}
+	}
 	config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		pair := cmp.Or(c.renewed.Load(), &c.Pair)
 		request.AcceptableCAs = nil
@@ -30,4 +33,28 @@ func (c *ClientCertificate) ApplyTo(config *tls.Config) {
 		}
 		return pair, nil
 	}
+}
+
+// sessionsOf resumes only the sessions of the current certificate. A resumed session keeps the identity of
+// its first handshake, and each resumption yields a new ticket, so a renewal might never reach the server.
+type sessionsOf struct {
+	client *ClientCertificate
+	cache  tls.ClientSessionCache
+}
+
+func (s sessionsOf) key(server string) string {
+	if pair := s.client.renewed.Load(); pair != nil {
+		return server + " " + string(pair.Certificate[0])
+	}
+	return server
+}
+
+// Get implements tls.ClientSessionCache.
+func (s sessionsOf) Get(server string) (*tls.ClientSessionState, bool) {
+	return s.cache.Get(s.key(server))
+}
+
+// Put implements tls.ClientSessionCache.
+func (s sessionsOf) Put(server string, session *tls.ClientSessionState) {
+	s.cache.Put(s.key(server), session)
 }

@@ -47,7 +47,7 @@ func issueCertificate(t *testing.T, ca *tls.Certificate, life time.Duration, uri
 }
 
 func sharedTrust(t *testing.T) Trust {
-	return must(TrustOf(&tlsutil.Identity{Mode: tlsutil.Shared, Certificate: *issueCertificate(t, nil, time.Hour)}))
+	return must(TrustOf(unchanging(&tlsutil.Identity{Mode: tlsutil.Shared, Certificate: *issueCertificate(t, nil, time.Hour)})))
 }
 
 // revision is a fake Source at the given revision. Its three entities are large enough to need several
@@ -92,7 +92,7 @@ func TestMembership(t *testing.T) {
 	roots.AddCert(ca.Leaf)
 	roots.AddCert(otherCA.Leaf)
 	pki := func(ca *tls.Certificate) Trust {
-		return must(TrustOf(&tlsutil.Identity{Mode: tlsutil.PKI, Certificate: *issueCertificate(t, ca, time.Hour), Authorities: roots}))
+		return must(TrustOf(unchanging(&tlsutil.Identity{Mode: tlsutil.PKI, Certificate: *issueCertificate(t, ca, time.Hour), Authorities: roots})))
 	}
 	holding := func(c *tls.Certificate) Trust {
 		return JoinedTrust(func() (*tls.Certificate, *x509.Certificate) { return c, ca.Leaf })
@@ -130,7 +130,7 @@ func TestMembership(t *testing.T) {
 			c.other.verify = func(*x509.Certificate) error { return nil } // the other node trusts everyone, so only the member's checks are tested
 			address, caller := startPeer(t, self, c.member, 1, list...), newClientNode(t, c.id, c.other)
 			_, offerErr := caller.requestOffer(t.Context(), address)
-			_, fetchErr := caller.download(t.Context(), &offer{address: address, leaf: c.member.certificate().Leaf})
+			_, fetchErr := caller.download(t.Context(), &offer{address: address, leaf: must(c.member.ownCertificate()).Leaf})
 			sourceErr := newClientNode(t, self, c.member, startPeer(t, c.id, c.other, 1, list...)).Fetch(t.Context(), func(config.Update) error { return nil })
 			for role, err := range map[string]error{"caller of Offer": offerErr, "caller of Fetch": fetchErr, "source": sourceErr} {
 				if (err == nil) != c.admitted {
@@ -155,7 +155,7 @@ func TestFetchTriesNewestFirstAndSkipsRevokedPeers(t *testing.T) {
 	if err != nil || !slices.Equal(tried, []uint64{3, 2}) {
 		t.Errorf("tried %v: %v", tried, err)
 	}
-	if checkNotRevoked(must(readRevocationList(n.o.Dir)), trust.certificate().Leaf, revoked) == nil {
+	if checkNotRevoked(must(readRevocationList(n.o.Dir)), must(trust.ownCertificate()).Leaf, revoked) == nil {
 		t.Error("the new node has not inherited the revocation")
 	}
 }
@@ -170,4 +170,8 @@ func TestDamagedListRefusesAllPeers(t *testing.T) {
 			t.Errorf("a peer is served with the list %q", text)
 		}
 	}
+}
+
+func unchanging(id *tlsutil.Identity) func() (*tlsutil.Identity, error) {
+	return func() (*tlsutil.Identity, error) { return id, nil }
 }

@@ -17,38 +17,56 @@ var errNotJoined = errors.New("this node has not joined the cluster yet, and onl
 // Trust authenticates peers. Both sides present their data plane certificate, which is a client
 // certificate without a host name, so both verify the other as a client.
 type Trust struct {
-	certificate func() *tls.Certificate // nil until the node has joined
-	verify      func(leaf *x509.Certificate) error
+	ownCertificate func() (*tls.Certificate, error)
+	verify         func(leaf *x509.Certificate) error
 }
 
-// TrustOf returns the Trust for a node with a static certificate. In shared mode, peers must present
-// the same certificate. In pki mode, their certificates must have the same issuer.
-func TrustOf(id *tlsutil.Identity) (Trust, error) {
-	t := Trust{certificate: func() *tls.Certificate { return &id.Certificate }}
-	if id.Mode == tlsutil.Shared {
-		t.verify = func(leaf *x509.Certificate) error {
-			if !bytes.Equal(leaf.Raw, id.Certificate.Certificate[0]) {
-				return errors.New("it differs from cluster_cert")
+// TrustOf returns the Trust for a node with a cluster_cert, which calls current for each handshake. In
+// shared mode, peers must present the same certificate. In pki mode, their certificates must have the same
+// issuer. An error means that the Trust refuses all peers until the identity changes.
+func TrustOf(current func() (*tlsutil.Identity, error)) (Trust, error) {
+	t := Trust{
+		ownCertificate: func() (*tls.Certificate, error) {
+			id, err := current()
+			if err != nil {
+				return nil, err
 			}
-			return nil
+			return &id.Certificate, nil
+		},
+		verify: func(leaf *x509.Certificate) error {
+			id, err := current()
+			if err != nil {
+				return err
+			}
+			return verifyPeer(id, leaf)
+		},
+	}
+	id, err := current()
+	if err == nil && id.Mode == tlsutil.PKI {
+		_, err = issuerOf(id)
+	}
+	return t, err
+}
+
+func verifyPeer(id *tlsutil.Identity, leaf *x509.Certificate) error {
+	if id.Mode == tlsutil.Shared {
+		if !bytes.Equal(leaf.Raw, id.Certificate.Certificate[0]) {
+			return errors.New("it differs from cluster_cert")
 		}
-		return t, nil
+		return nil
 	}
 	// id.Authorities cannot be used: they verify control planes and may be public CAs. The issuer of
 	// this node's certificate is the only CA that is known to issue data plane certificates.
 	issuer, err := issuerOf(id)
 	if err != nil {
-		return t, fmt.Errorf("the issuer of cluster_cert must follow it in its file, or be in cluster_ca_cert: %w", err)
+		return err
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(issuer)
-	t.verify = func(leaf *x509.Certificate) error {
-		if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}); err != nil {
-			return err
-		}
-		return id.CheckCommonName(leaf)
+	if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}); err != nil {
+		return err
 	}
-	return t, nil
+	return id.CheckCommonName(leaf)
 }
 
 func issuerOf(id *tlsutil.Identity) (*x509.Certificate, error) {
@@ -61,7 +79,7 @@ func issuerOf(id *tlsutil.Identity) (*x509.Certificate, error) {
 	o := x509.VerifyOptions{Roots: id.Authorities, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
 	chains, err := leaf.Verify(o)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("the issuer of cluster_cert must follow it in its file, or be in cluster_ca_cert: %w", err)
 	}
 	return chains[0][min(1, len(chains[0])-1)], nil
 }
@@ -71,9 +89,11 @@ func issuerOf(id *tlsutil.Identity) (*x509.Certificate, error) {
 // the grace period in the revocation list.
 func JoinedTrust(current func() (*tls.Certificate, *x509.Certificate)) Trust {
 	return Trust{
-		certificate: func() *tls.Certificate {
-			own, _ := current()
-			return own
+		ownCertificate: func() (*tls.Certificate, error) {
+			if own, _ := current(); own != nil {
+				return own, nil
+			}
+			return nil, errNotJoined
 		},
 		verify: func(leaf *x509.Certificate) error {
 			_, ca := current()
@@ -86,13 +106,6 @@ func JoinedTrust(current func() (*tls.Certificate, *x509.Certificate)) Trust {
 			return leaf.CheckSignatureFrom(ca)
 		},
 	}
-}
-
-func (t Trust) ownCertificate() (*tls.Certificate, error) {
-	if c := t.certificate(); c != nil {
-		return c, nil
-	}
-	return nil, errNotJoined
 }
 
 // credentials returns transport credentials for both the client and the server side.

@@ -38,8 +38,8 @@ type Options struct {
 	// Host and Balancer own the state that outlives plans.
 	Host     *pluginhost.Host
 	Balancer *balancer.Balancer
-	// TrustedRoots are the CAs that verify upstreams; nil means the system CAs.
-	TrustedRoots *x509.CertPool
+	// TrustedRoots returns the current CAs that verify upstreams; nil, or a nil pool, means the system CAs.
+	TrustedRoots func() *x509.CertPool
 	// Secrets resolves vault references in entities; nil leaves them unresolved.
 	Secrets Secrets
 	// VerifyUpstreams is the default for services that do not set tls_verify.

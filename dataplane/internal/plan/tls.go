@@ -25,12 +25,13 @@ type UpstreamTLS struct {
 	ID     string
 	config *tls.Config
 	// verify enables verification of the server certificate.
-	// roots holds the trusted CAs.
+	// roots holds the trusted CAs; nil means those that defaultRoots returns.
 	// depth is the maximum chain depth, or -1 for no limit.
-	verify bool
-	roots  *x509.CertPool
-	depth  int
-	sans   tlsclient.AltNames
+	verify       bool
+	roots        *x509.CertPool
+	defaultRoots func() *x509.CertPool
+	depth        int
+	sans         tlsclient.AltNames
 	// onlySANs is set if the server name does not identify the server.
 	onlySANs bool
 	// alwaysVerify prevents plugins from disabling verification.
@@ -43,10 +44,14 @@ func (u *UpstreamTLS) Config(serverName string) *tls.Config {
 	c.ServerName = serverName
 	if u.verify {
 		c.VerifyConnection = func(state tls.ConnectionState) error {
-			if u.onlySANs {
-				return tlsclient.VerifyAltNames(&state, u.sans, u.roots, u.depth)
+			roots := u.roots
+			if roots == nil && u.defaultRoots != nil {
+				roots = u.defaultRoots()
 			}
-			return tlsclient.VerifyAny(&state, serverName, u.sans, u.roots, u.depth)
+			if u.onlySANs {
+				return tlsclient.VerifyAltNames(&state, u.sans, roots, u.depth)
+			}
+			return tlsclient.VerifyAny(&state, serverName, u.sans, roots, u.depth)
 		}
 	}
 	return c
@@ -109,8 +114,8 @@ func (u *UpstreamTLS) WithClientCertificate(client *balancer.ClientCertificate) 
 	}
 	out := *u
 	out.ID, out.config = u.ID+" "+client.ID, u.config.Clone()
-	client.ApplyTo(out.config)
 	out.config.ClientSessionCache = tls.NewLRUClientSessionCache(64) // a resumed session would keep the other certificate's identity
+	client.ApplyTo(out.config)
 	return &out
 }
 
@@ -163,7 +168,7 @@ func (b *Builder) upstreamTLS(p *Plan, s *entity.Service) (*UpstreamTLS, error) 
 	}
 	verify = verify || b.options.AlwaysVerify
 	_, _ = fmt.Fprintf(id, "%v", verify)
-	roots := b.options.TrustedRoots
+	var roots *x509.CertPool
 	if len(s.CACertificates) > 0 {
 		roots = x509.NewCertPool()
 		for _, ca := range s.CACertificates {
@@ -180,7 +185,7 @@ func (b *Builder) upstreamTLS(p *Plan, s *entity.Service) (*UpstreamTLS, error) 
 			_, _ = fmt.Fprintf(id, " ca %s %s", ca, e.CertDigest)
 		}
 	}
-	u := &UpstreamTLS{config: c, verify: verify, roots: roots, depth: -1, alwaysVerify: b.options.AlwaysVerify}
+	u := &UpstreamTLS{config: c, verify: verify, roots: roots, defaultRoots: b.options.TrustedRoots, depth: -1, alwaysVerify: b.options.AlwaysVerify}
 	if depth := cmp.Or(s.TLSVerifyDepth, b.options.VerifyDepth); depth != nil {
 		u.depth = *depth
 	}
