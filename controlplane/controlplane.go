@@ -7,6 +7,7 @@ package controlplane
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -58,6 +59,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/resolver"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/tlssource"
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
 
@@ -116,6 +119,12 @@ type ControlPlane struct {
 	guards                                                              serverGuards
 	certificates                                                        atomic.Pointer[[]tls.Certificate] // for listeners with the ssl flag
 
+	tls          *tlssource.Set
+	roots        *x509.CertPool                    // of lua_ssl_trusted_certificate at the start
+	identity     atomic.Pointer[tlsutil.Identity]  // of cluster_listen
+	directives   atomic.Pointer[settings.Settings] // those whose nginx directives apply; a reload replaces it
+	expiredNodes tlssource.Refusals
+
 	pluginCheck pluginCheck
 }
 
@@ -147,7 +156,7 @@ func newWithDefaults(o Options) *ControlPlane {
 	if o.StopTimeout == 0 {
 		o.StopTimeout = 10 * time.Second
 	}
-	return &ControlPlane{o: o, s: o.Settings, log: o.Logger}
+	return &ControlPlane{o: o, s: o.Settings, log: o.Logger, tls: tlssource.New(o.Settings, o.Logger.Named("tls"))}
 }
 
 // Close releases the resources that New opened, in reverse order. Run calls it before returning.
@@ -168,6 +177,11 @@ func (c *ControlPlane) open(ctx context.Context) error {
 		return err
 	}
 	c.onClose(func() error { dns.Close(); return nil })
+	roots, err := c.tls.FollowTrustedRoots("the control plane's plugins and logins")
+	if err != nil {
+		return err
+	}
+	c.roots = roots()
 	registry, writeStore, err := c.openCatalog(ctx)
 	if err != nil {
 		return err
@@ -307,12 +321,8 @@ func (c *ControlPlane) openHub(registry *plugins.Registry) error {
 	}
 	c.traffic = traffic.NewReplica(traffic.New(traffic.Options{MaxBytes: c.s.Size("traffic_memory")}), c.cluster)
 	c.rollouts = rollout.New(rollout.Options{Store: c.guard, Traffic: c.traffic.Store, Fleet: c.hub.Statuses, Logger: c.log.Named("rollout")})
-	roots, err := c.s.TrustedRoots()
-	if err != nil {
-		return err
-	}
 	c.nodeRequests, err = intake.New(intake.Options{
-		Catalog: c.catalog, Hub: c.hub, Plugins: registry, Leases: c.coordination.leases, Kinds: c.kinds, TrustedRoots: roots,
+		Catalog: c.catalog, Hub: c.hub, Plugins: registry, Leases: c.coordination.leases, Kinds: c.kinds, TrustedRoots: c.roots,
 		Cluster: c.cluster, Logger: c.log.Named("intake"),
 	})
 	return err
@@ -349,7 +359,9 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		LogLevel: logging.LevelOf(c.log, c.s.String("log_level")), NodeID: c.id, Hostname: c.hostname,
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: zeroAsUnlimited(c.s.Size("nginx_admin_client_max_body_size")),
 		Collisions: c.collisions, Batches: c.batches, Rollouts: c.rollouts, ControlPlanes: c.cluster.Members, Logger: c.log.Named("admin"),
-		Problems: c.problems, AppendMetrics: func(b []byte) []byte { return c.problems.AppendMetrics(c.appendKubernetesMetrics(b)) },
+		Problems: c.problems, AppendMetrics: func(b []byte) []byte {
+			return c.problems.AppendMetrics(c.appendKubernetesMetrics(c.tls.AppendMetrics(b)))
+		},
 	})
 	if err != nil {
 		return err
@@ -383,6 +395,7 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 	group.Add(lifecycle.Func("hub", c.hub.Run))           //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("cluster", c.runCluster))    //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("problems", c.problems.Run)) //nolint:contextcheck // same reason as above
+	group.Add(lifecycle.Func("TLS settings", c.tls.Run))  //nolint:contextcheck // same reason as above
 	if c.kubernetes != nil {
 		group.Add(lifecycle.Func("kubernetes controller", c.kubernetes.Run)) //nolint:contextcheck // same reason as above
 	}

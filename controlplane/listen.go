@@ -2,8 +2,6 @@ package controlplane
 
 import (
 	"context"
-	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -23,12 +21,12 @@ import (
 
 // listen opens all listeners.
 func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
-	identity, err := c.loadIdentity(ctx, prefix)
+	err := c.followClusterIdentity(ctx, prefix)
 	if err != nil {
 		return err
 	}
 	c.rpc, err = rpc.New(rpc.Options{ //nolint:contextcheck // the server outlives the start
-		Hub: c.hub, Requests: c.nodeRequests, Traffic: c.traffic, TLS: withInProcess(c.members.Server(c.clusterTLS(identity))), Members: c.members, Audit: c.audit,
+		Hub: c.hub, Requests: c.nodeRequests, Traffic: c.traffic, TLS: withInProcess(c.clusterTLS()), Members: c.members, Audit: c.audit,
 		Replicated: c.cluster.Shared(), Version: version.Sluice(), Logger: c.log.Named("rpc"),
 	})
 	if err != nil {
@@ -39,7 +37,7 @@ func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
 	} else {
 		c.onClose(func() error { _ = c.localListener.Close(); return nil })
 	}
-	if err := c.applyDirectives(c.s); err != nil {
+	if err := c.followListenerSettings(); err != nil {
 		return err
 	}
 	for _, group := range []struct {
@@ -83,55 +81,24 @@ func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
 	return err
 }
 
-// clusterTLS returns the cluster listener's TLS configuration. It logs data planes that are rejected
-// for their certificate's common name, because the data plane itself sees only a TLS alert.
-func (c *ControlPlane) clusterTLS(id *tlsutil.Identity) *tls.Config {
-	config := id.Server()
-	verify := config.VerifyConnection
-	config.VerifyConnection = func(s tls.ConnectionState) error {
-		err := verify(s)
-		if errors.Is(err, tlsutil.ErrCommonName) {
-			c.log.Warn("data plane refused", "error", err)
+// generatedIdentity loads the shared certificate in the prefix, and generates it on the first start.
+func (c *ControlPlane) generatedIdentity(ctx context.Context, prefix string) (*tlsutil.Identity, error) {
+	var id *tlsutil.Identity
+	var generated bool
+	err := state.StoredPair(c.s, c.store, "cluster", c.log).Open(ctx, func() (_ bool, err error) {
+		var certificate, key []byte
+		if certificate, key, generated, err = tlsutil.Ensure(prefix, time.Now()); err != nil {
+			return false, fmt.Errorf("%w; copy the file from a data plane or a backup, or remove the other file too to generate a new pair for all data planes", err)
 		}
-		return err
-	}
-	return config
-}
-
-// loadIdentity loads the cluster certificate. If none is configured, it generates one on the first
-// start.
-func (c *ControlPlane) loadIdentity(ctx context.Context, prefix string) (*tlsutil.Identity, error) {
-	var texts [3][]byte
-	for i, key := range []string{"cluster_cert", "cluster_cert_key", "cluster_ca_cert"} {
-		var err error
-		if texts[i], err = c.s.PEM(key); err != nil {
-			return nil, err
-		}
-	}
-	if texts[0] == nil && texts[1] == nil {
-		var generated bool
-		err := state.StoredPair(c.s, c.store, "cluster", c.log).Open(ctx, func() (_ bool, err error) {
-			if texts[0], texts[1], generated, err = tlsutil.Ensure(prefix, time.Now()); err != nil {
-				return false, fmt.Errorf("%w; copy the file from a data plane or a backup, or remove the other file too to generate a new pair for all data planes", err)
-			}
-			_, err = tlsutil.Load(tlsutil.Shared, texts[0], texts[1], nil) // a damaged pair must not reach the store
-			return generated, err
-		})
-		if err != nil {
-			return nil, fmt.Errorf("cluster_cert: %w", err)
-		}
-		if generated && len(c.s.Listeners("cluster_listen")) > 0 {
-			c.log.Info("created the cluster certificate: copy both files to the data planes",
-				"files", filepath.Join(prefix, "cluster.crt")+", "+filepath.Join(prefix, "cluster.key"))
-		}
-	}
-	mode, checkNames := c.s.ClusterMTLS()
-	id, err := tlsutil.Load(tlsutil.Mode(mode), texts[0], texts[1], texts[2])
-	if err == nil && checkNames {
-		err = id.AllowCommonNames(c.s.List("cluster_allowed_common_names"))
-	}
+		id, err = tlsutil.Load(tlsutil.Shared, certificate, key, nil) // a damaged pair must not reach the store
+		return generated, err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("cluster_cert: %w", err)
+	}
+	if generated && len(c.s.Listeners("cluster_listen")) > 0 {
+		c.log.Info("created the cluster certificate: copy both files to the data planes",
+			"files", filepath.Join(prefix, "cluster.crt")+", "+filepath.Join(prefix, "cluster.key"))
 	}
 	return id, nil
 }

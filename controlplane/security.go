@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/tlssource"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
@@ -77,24 +78,43 @@ func (c *ControlPlane) openTokens(ctx context.Context, writeStore store.Store, p
 // serverGuards enforce the nginx directives on the listeners. The index is a settings.Server.
 type serverGuards [settings.ClusterServer + 1]serverblock.Guard
 
-// applyDirectives applies the nginx directives and certificates to all listeners. On error it changes
-// nothing.
-func (c *ControlPlane) applyDirectives(s *settings.Settings) error {
+// followListenerSettings applies the nginx directives and admin_ssl_cert, and follows their files.
+func (c *ControlPlane) followListenerSettings() error {
+	c.directives.Store(c.s)
+	if err := c.tls.Follow("ssl_client_certificate", c.loadDirectives); err != nil {
+		return err
+	}
+	listeners := slices.Concat(c.s.Listeners("admin_listen"), c.s.Listeners("status_listen"), c.s.Listeners("admin_gui_listen"))
+	if !slices.ContainsFunc(listeners, hasTLS) {
+		return nil
+	}
+	return c.tls.Follow("admin_ssl_cert", func(f *tlssource.Files) error {
+		pairs, err := f.Pairs("admin_ssl_cert", "admin_ssl_cert_key")
+		if err == nil && len(pairs) == 0 {
+			pairs, err = state.AdminCertificates(c.s, c.s.Path("prefix"))
+		}
+		if err == nil {
+			c.certificates.Store(&pairs)
+		}
+		return err
+	})
+}
+
+// loadDirectives applies the nginx directives to all listeners. On error it changes nothing.
+func (c *ControlPlane) loadDirectives(f *tlssource.Files) error {
+	s := c.directives.Load()
+	servers := []settings.Server{settings.AdminServer, settings.StatusServer, settings.GUIServer}
+	if err := f.ClientCAs(s, servers...); err != nil {
+		return err
+	}
 	cluster := &serverblock.Policy{ServerBlock: s.Server(settings.ClusterServer)} // the cluster listener has a separate TLS configuration
-	policies, secure := map[settings.Server]*serverblock.Policy{settings.ClusterServer: cluster}, false
-	for _, server := range []settings.Server{settings.AdminServer, settings.StatusServer, settings.GUIServer} {
+	policies := map[settings.Server]*serverblock.Policy{settings.ClusterServer: cluster}
+	for _, server := range servers {
 		p, err := serverblock.NewPolicy(s, server, c.log)
 		if err != nil {
 			return err
 		}
-		policies[server], secure = p, secure || slices.ContainsFunc(p.Listeners, hasTLS)
-	}
-	if secure {
-		pairs, err := state.AdminCertificates(c.s, c.s.Path("prefix"))
-		if err != nil {
-			return err
-		}
-		c.certificates.Store(&pairs)
+		policies[server] = p
 	}
 	for server, p := range policies {
 		c.guards[server].Store(p)
@@ -114,18 +134,17 @@ func (c *ControlPlane) wrapTLS(listener net.Listener, server settings.Server) ne
 	}))
 }
 
-// reloadCertificates reloads the listeners' certificates and nginx directives. On error, all listeners
-// keep their current configuration.
+// reloadCertificates rereads the TLS settings and the nginx directives. What fails to load keeps its
+// previous value.
 func (c *ControlPlane) reloadCertificates() error {
 	s, err := c.s.Reread()
-	if err != nil {
-		return err
+	if err == nil {
+		c.directives.Store(s)
 	}
-	if err := c.applyDirectives(s); err != nil {
-		return err
+	if err = errors.Join(err, c.tls.Reload()); err == nil {
+		c.log.Info("certificates reloaded")
 	}
-	c.log.Info("certificates reloaded")
-	return nil
+	return err
 }
 
 // checkAdminListeners rejects security settings that would have no effect, and warns if the Admin API

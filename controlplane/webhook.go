@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -13,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/connlimit"
 	"github.com/sluice-gateway/sluice/shared/lifecycle"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/tlssource"
 )
 
 // webhookTimeout bounds reading an admission review, and responding to it.
@@ -20,15 +22,19 @@ const webhookTimeout = 10 * time.Second
 
 // listenWebhook opens the listeners of the admission webhook.
 func (c *ControlPlane) listenWebhook() error {
+	listeners := c.s.Listeners("kubernetes_webhook_listen")
+	if len(listeners) == 0 {
+		return nil
+	}
+	if c.kubernetes == nil {
+		return errors.New("kubernetes_webhook_listen requires kubernetes_controller = on")
+	}
+	config, err := c.webhookTLS()
+	if err != nil {
+		return err
+	}
 	limiter := newConnLimiter(settings.StatusServer)
-	config := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: c.webhookCertificate}
-	for _, l := range c.s.Listeners("kubernetes_webhook_listen") {
-		if c.kubernetes == nil {
-			return errors.New("kubernetes_webhook_listen requires kubernetes_controller = on")
-		}
-		if _, err := c.webhookCertificate(nil); err != nil {
-			return err
-		}
+	for _, l := range listeners {
 		listener, err := net.Listen(l.Family(), l.Address)
 		if err != nil {
 			return fmt.Errorf("kubernetes_webhook_listen: %w", err)
@@ -44,11 +50,22 @@ func (c *ControlPlane) listenWebhook() error {
 	return nil
 }
 
-// webhookCertificate reads the files for each handshake, so that a renewal needs no restart.
-func (c *ControlPlane) webhookCertificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-	pair, err := tls.LoadX509KeyPair(c.s.Path("kubernetes_webhook_cert"), c.s.Path("kubernetes_webhook_cert_key"))
-	if err != nil {
-		return nil, fmt.Errorf("kubernetes_webhook_cert and kubernetes_webhook_cert_key: %w", err)
+// webhookTLS returns a configuration that follows kubernetes_webhook_cert.
+func (c *ControlPlane) webhookTLS() (*tls.Config, error) {
+	var current atomic.Pointer[tls.Certificate]
+	config := &tls.Config{
+		MinVersion:     tls.VersionTLS12,
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return current.Load(), nil },
 	}
-	return &pair, nil
+	return config, c.tls.Follow("kubernetes_webhook_cert", func(f *tlssource.Files) error {
+		pairs, err := f.Pairs("kubernetes_webhook_cert", "kubernetes_webhook_cert_key")
+		if err != nil {
+			return err
+		}
+		if len(pairs) == 0 {
+			return errors.New("kubernetes_webhook_listen requires kubernetes_webhook_cert and kubernetes_webhook_cert_key")
+		}
+		current.Store(&pairs[0])
+		return nil
+	})
 }

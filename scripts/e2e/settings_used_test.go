@@ -26,7 +26,7 @@ func TestEverySettingIsRead(t *testing.T) {
 	}
 	// Both planes read these settings through dedicated methods instead of by name.
 	methods := map[string]string{
-		"lua_ssl_trusted_certificate": ".TrustedRoots()", "pluginserver_names": ".PluginServers()", "pluginserver_xxx_socket": ".PluginServers()",
+		"lua_ssl_trusted_certificate": ".FollowTrustedRoots(", "pluginserver_names": ".PluginServers()", "pluginserver_xxx_socket": ".PluginServers()",
 		"pluginserver_xxx_start_cmd": ".PluginServers()", "pluginserver_xxx_query_cmd": ".PluginServers()",
 	}
 	for _, k := range settings.Keys(settings.DataPlane) {
@@ -60,6 +60,7 @@ func TestEverySettingIsRead(t *testing.T) {
 		}
 		// Shared code reads settings for the planes that call it.
 		for call, from := range map[string][]string{
+			".ClusterIdentity(":      {"shared/tlssource/parse.go"},
 			"resolver.Start(":        {"shared/resolver/settings.go"},
 			"serverblock.NewPolicy(": {"shared/serverblock", "shared/settings/server.go", "shared/settings/classify.go"},
 		} {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/retry"
+	"github.com/sluice-gateway/sluice/shared/tlssource"
 )
 
 // Details are what a control plane publishes about itself.
@@ -25,6 +26,10 @@ type Details struct {
 	Root     string `json:"root"`
 	// Dependencies lists the servers that its plugins have called, such as an ACME CA.
 	Dependencies []retry.Status `json:"dependencies,omitempty"`
+	// TLSSettings is the state of its TLS settings. ExpiredNodes are the data planes that it refuses because
+	// their certificates have expired.
+	TLSSettings  []tlssource.Status  `json:"tls_settings,omitempty"`
+	ExpiredNodes []tlssource.Refusal `json:"expired_nodes,omitempty"`
 	// Impairment is why it cannot do all of a leader's work, and Fit means that it can. Neither is set while
 	// that is uncertain. An impaired member does not lead while another is fit.
 	Impairment string `json:"impairment,omitempty"`

@@ -33,12 +33,15 @@ func (s *Server) accept(ctx context.Context, l net.Listener, nodes, anonymous *h
 			_ = raw.SetDeadline(time.Now().Add(handshakeTimeout)) // grpc-go resets it
 			secure := tls.Server(raw, s.tls)
 			err := secure.HandshakeContext(ctx)
-			authenticated := err == nil && len(secure.ConnectionState().PeerCertificates) > 0
+			var authenticated *tls.Conn
+			if err == nil && len(secure.ConnectionState().PeerCertificates) > 0 {
+				authenticated = secure
+			}
 			s.limiter.handshakeDone(raw, authenticated)
 			switch {
 			case err != nil:
 				_ = raw.Close()
-			case authenticated:
+			case authenticated != nil:
 				nodes.put(newMeteredConn(secure, nodeAllowance, func() { s.limiter.untrack(raw) }))
 			default:
 				anonymous.put(newMeteredConn(secure, anonymousAllowance, s.limiter.trackAnonymous(raw)))

@@ -1,6 +1,8 @@
 package rpc
 
 import (
+	"crypto/tls"
+	"maps"
 	"net"
 	"sync"
 	"syscall"
@@ -24,14 +26,14 @@ type connLimiter struct {
 
 	mu                     sync.Mutex
 	handshaking, anonymous *connSet
-	authenticated          map[net.Conn]struct{}
+	authenticated          map[net.Conn]*tls.Conn
 	lastAuthenticated      time.Time
 	closed                 bool
 }
 
 func newConnLimiter(handshakes, anonymous int) *connLimiter {
 	return &connLimiter{
-		freed: make(chan struct{}, 1), handshaking: newConnSet(handshakes), anonymous: newConnSet(anonymous), authenticated: map[net.Conn]struct{}{},
+		freed: make(chan struct{}, 1), handshaking: newConnSet(handshakes), anonymous: newConnSet(anonymous), authenticated: map[net.Conn]*tls.Conn{},
 	}
 }
 
@@ -75,13 +77,14 @@ func (l *connLimiter) addLocked(set *connSet, raw net.Conn) {
 	set.add(raw)
 }
 
-// handshakeDone releases the slot that admit took.
-func (l *connLimiter) handshakeDone(raw net.Conn, authenticated bool) {
+// handshakeDone releases the slot that admit took. authenticated is nil unless the peer has shown a
+// certificate.
+func (l *connLimiter) handshakeDone(raw net.Conn, authenticated *tls.Conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.handshaking.remove(raw)
-	if authenticated {
-		l.authenticated[raw], l.lastAuthenticated = struct{}{}, time.Now()
+	if authenticated != nil {
+		l.authenticated[raw], l.lastAuthenticated = authenticated, time.Now()
 	}
 	select {
 	case l.freed <- struct{}{}:
@@ -119,6 +122,21 @@ func (l *connLimiter) closeAuthenticated() {
 	for raw := range l.authenticated {
 		_ = raw.Close()
 	}
+}
+
+// CloseConnections closes the authenticated network connections for which untrusted returns true, and
+// returns their number.
+func (s *Server) CloseConnections(untrusted func(tls.ConnectionState) bool) (closed int) {
+	s.limiter.mu.Lock()
+	conns := maps.Clone(s.limiter.authenticated)
+	s.limiter.mu.Unlock()
+	for raw, secure := range conns {
+		if _, inProcess := raw.(interface{ InProcess() }); !inProcess && untrusted(secure.ConnectionState()) {
+			_ = raw.Close()
+			closed++
+		}
+	}
+	return closed
 }
 
 // close closes all unauthenticated connections, which would otherwise delay a graceful stop.

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net"
 	"sync/atomic"
@@ -54,7 +55,7 @@ func TestReconnectingFleetIsNotEvicted(t *testing.T) {
 			c := &fakeConn{ip: "192.0.2.1"}
 			if l.admit(c); i%51 != 0 { // four connections never complete the handshake
 				nodes = append(nodes, c)
-				time.AfterFunc(10*time.Millisecond, func() { l.handshakeDone(c, true) })
+				time.AfterFunc(10*time.Millisecond, func() { l.handshakeDone(c, new(tls.Conn)) })
 			}
 		}
 		if n := countOpen(nodes); n != 200 {

@@ -1,0 +1,74 @@
+package controlplane
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+
+	"github.com/sluice-gateway/sluice/shared/tlssource"
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
+)
+
+// followClusterIdentity sets c.identity.
+func (c *ControlPlane) followClusterIdentity(ctx context.Context, prefix string) error {
+	mode, checkNames := c.s.ClusterMTLS()
+	if text, err := c.s.PEM("cluster_cert"); text == nil && err == nil && mode == "shared" {
+		id, err := c.generatedIdentity(ctx, prefix)
+		c.identity.Store(id)
+		return err
+	}
+	return c.tls.Follow("cluster_cert", func(f *tlssource.Files) error {
+		id, err := f.ClusterIdentity(checkNames)
+		if err != nil {
+			return err
+		}
+		// A mere renewal in pki mode changes no trust, and must not make the fleet reconnect.
+		old := c.identity.Swap(id)
+		if old != nil && (id.Mode == tlsutil.Shared || !old.Authorities.Equal(id.Authorities)) {
+			c.closeUntrusted(id)
+		}
+		return nil
+	})
+}
+
+// closeUntrusted disconnects the data planes that id would refuse, so that a removed CA or a replaced shared
+// certificate loses its access at once. Nodes that have a newer certificate reconnect with it.
+func (c *ControlPlane) closeUntrusted(id *tlsutil.Identity) {
+	verify := id.Server().VerifyConnection
+	closed := c.rpc.CloseConnections(func(s tls.ConnectionState) bool { return !tlsutil.IsJoined(s.ServerName) && verify(s) != nil })
+	if closed > 0 {
+		c.log.Warn("closed connections whose certificate is no longer trusted", "connections", closed)
+	}
+}
+
+// clusterTLS returns the cluster listener's TLS configuration, which uses the current c.identity.
+func (c *ControlPlane) clusterTLS() *tls.Config {
+	config := c.members.Server(c.identity.Load().Server())
+	forJoined := config.GetConfigForClient
+	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if tlsutil.IsJoined(hello.ServerName) {
+			return forJoined(hello)
+		}
+		return c.identityTLS(hello), nil
+	}
+	return config
+}
+
+// identityTLS returns the configuration for one data plane that has a cluster_cert. It records why a
+// certificate is refused, because the data plane itself sees only a TLS alert.
+func (c *ControlPlane) identityTLS(hello *tls.ClientHelloInfo) *tls.Config {
+	id := c.identity.Load()
+	config := id.Server()
+	verify := config.VerifyConnection
+	config.VerifyConnection = func(s tls.ConnectionState) error {
+		err := verify(s)
+		if errors.Is(err, tlsutil.ErrCommonName) {
+			c.log.Warn("data plane refused", "error", err)
+		}
+		if id.Mode == tlsutil.PKI {
+			c.expiredNodes.Observe(hello.Conn.RemoteAddr(), s.PeerCertificates, id.Authorities, err)
+		}
+		return err
+	}
+	return config
+}
