@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
@@ -13,7 +14,7 @@ import (
 func TestStatusNamesWhatOnlyNodesKnow(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
-	cert, key := tlstest.Issue(t, tlstest.Options{}).Files(t)
+	cert, key := tlstest.Issue(t, tlstest.Options{NotBefore: time.Now().AddDate(-1, 0, 0)}).Files(t)
 	n := c.addNode("--ssl_cert", cert, "--ssl_cert_key", key)
 	c.must("POST", "/plugins", object{"name": "rate-limiting", "config": object{"year": 1}}, 201)
 	c.must("POST", "/plugins", object{"name": "http-log", "config": object{"http_endpoint": "http://" + deadAddress()}}, 201)

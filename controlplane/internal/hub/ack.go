@@ -212,6 +212,12 @@ func (s *Session) Beat(data []byte) {
 		s.node.report.Dependencies = r.Dependencies
 		s.node.report.LimitedProxies = r.LimitedProxies
 		s.node.report.SSLCertExpiry = r.SSLCertExpiry
+		s.node.report.TLSSettings = r.TLSSettings
+		for _, t := range r.TLSSettings {
+			if t.Setting == "cluster_cert" && t.NotAfter != 0 { // the connection outlives a renewal
+				s.node.CertExpiry = time.Unix(t.NotAfter, 0)
+			}
+		}
 		s.hub.markChangedLocked(s.node, stateChanged)
 	}
 	if r.Balancer != nil {

@@ -120,6 +120,7 @@ func (n *NodeInfo) JSON() map[string]any {
 		row["control_plane"] = n.ControlPlane
 		setIf(len(n.Report.Dependencies) > 0, "dependencies", n.Report.Dependencies)
 		setIf(len(n.Report.LimitedProxies) > 0, "limited_proxies", n.Report.LimitedProxies)
+		setIf(len(n.Report.TLSSettings) > 0, "tls_settings", n.Report.TLSSettings)
 		setIf(n.Report.SSLCertExpiry != 0, "ssl_cert_expiry", n.Report.SSLCertExpiry)
 	}
 	if n.RefusedAt != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/retry"
+	"github.com/sluice-gateway/sluice/shared/tlssource"
 )
 
 // NodeReport is the status that a node sends with its heartbeats. Sections that it has not sent are
@@ -24,6 +25,8 @@ type NodeReport struct {
 	Dependencies []retry.Status `json:"dependencies,omitempty"`
 	// LimitedProxies lists the untrusted proxies that recently reached a rate limit.
 	LimitedProxies []LimitedProxy `json:"limited_proxies,omitempty"`
+	// TLSSettings is the state of the settings that name certificates.
+	TLSSettings []tlssource.Status `json:"tls_settings,omitempty"`
 	// SSLCertExpiry is when the first certificate of ssl_cert expires, in Unix seconds, or 0.
 	SSLCertExpiry int64 `json:"ssl_cert_expiry,omitempty"`
 	// CacheError is why the node's configuration would not survive a restart, or "".
@@ -104,6 +107,7 @@ const (
 	maxUnhealthyTargets = 1000
 	maxDetail           = 256
 	maxLimitedProxies   = 16
+	maxTLSSettings      = 32
 	maxWaiting          = 300
 )
 
@@ -129,6 +133,13 @@ func parseReport(b []byte) (r NodeReport) {
 	for i := range r.Dependencies {
 		d := &r.Dependencies[i]
 		for _, s := range []*string{&d.Kind, &d.Name, &d.Cause} {
+			*s = strings.ToValidUTF8((*s)[:min(len(*s), maxDetail)], "")
+		}
+	}
+	r.TLSSettings = slices.Clone(r.TLSSettings[:min(len(r.TLSSettings), maxTLSSettings)])
+	for i := range r.TLSSettings {
+		t := &r.TLSSettings[i]
+		for _, s := range []*string{&t.Setting, &t.Subject, &t.Error} {
 			*s = strings.ToValidUTF8((*s)[:min(len(*s), maxDetail)], "")
 		}
 	}

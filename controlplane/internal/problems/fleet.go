@@ -26,6 +26,7 @@ func (q *search) checkFleet(nodes []*hub.NodeInfo, members []cluster.Member) {
 		found = append(found, nodeProblems(n)...)
 	}
 	q.found = append(q.found, mergeNodes(found)...)
+	q.found = append(q.found, memberTLSProblems(members)...)
 	q.checkTargets(connected)
 	q.checkHeldBack(connected)
 	q.checkDependencies(connected, members)
@@ -47,13 +48,7 @@ func nodeProblems(n *hub.NodeInfo) (found []*Problem) {
 	case hub.Refused, hub.Held, hub.Stalled:
 		found = append(found, nodeStuck.at(node, "%s: %s", n.State, n.Reason))
 	}
-	if expiry := n.Report.SSLCertExpiry; expiry != 0 {
-		v := validity{name: "ssl_cert", until: time.Unix(expiry, 0), notice: expiryNotice}
-		for _, f := range v.findings(time.Now()) {
-			found = append(found, f.check.at(node, "%s", f.message))
-		}
-	}
-	return found
+	return append(found, nodeTLSProblems(node, n)...)
 }
 
 func (q *search) checkTargets(nodes []*hub.NodeInfo) {

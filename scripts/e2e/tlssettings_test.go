@@ -1,0 +1,283 @@
+package e2e
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/scripts/e2e/relay"
+	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
+)
+
+// pkiFiles is the directory of one process's cluster_cert, cluster_cert_key and cluster_ca_cert.
+type pkiFiles struct {
+	t         *testing.T
+	dir, name string
+}
+
+func newPKIFiles(t *testing.T, name string, ca *tlstest.Certificate) pkiFiles {
+	p := pkiFiles{t, t.TempDir(), name}
+	p.trust(ca.PEM)
+	p.issue(ca, time.Hour*24)
+	return p
+}
+
+func newRenewalCA(t *testing.T, name string) *tlstest.Certificate {
+	return tlstest.Issue(t, tlstest.Options{Name: name, CA: true})
+}
+
+func (p pkiFiles) trust(bundle string) { saveText(p.t, p.dir+"/ca.crt", bundle) }
+
+// issue writes a certificate that expires after left, and returns that time.
+func (p pkiFiles) issue(ca *tlstest.Certificate, left time.Duration) time.Time {
+	c := tlstest.Issue(p.t, tlstest.Options{Name: p.name, Issuer: ca, NotAfter: time.Now().Add(left)})
+	saveText(p.t, p.dir+"/tls.crt", c.PEM)
+	saveText(p.t, p.dir+"/tls.key", c.KeyPEM)
+	return c.Leaf.NotAfter
+}
+
+func (p pkiFiles) flags() []string {
+	return []string{"--cluster_mtls=pki", "--cluster_cert=" + p.dir + "/tls.crt", "--cluster_cert_key=" + p.dir + "/tls.key", "--cluster_ca_cert=" + p.dir + "/ca.crt"}
+}
+
+func (p pkiFiles) startNode(c *cluster, settings ...string) *node {
+	n := c.newNodeWithIdentity(append(p.flags(), "--cluster_server_name=cp", "--cluster_control_plane="+c.clusterAddress), settings...)
+	n.start()
+	return n
+}
+
+// awaitCertificateProblems waits until the problems with certificates match pattern.
+func (c *cluster) awaitCertificateProblems(pattern string) {
+	c.t.Helper()
+	eventually(c.t, waitTimeout, func() error {
+		got := ""
+		for _, p := range c.get("/clustering/problems").list("data") {
+			if check, _ := p["check"].(string); strings.HasPrefix(check, "certificate_") {
+				got += fmt.Sprintln(check, p["text"])
+			}
+		}
+		if !regexp.MustCompile(pattern).MatchString(got) {
+			return fmt.Errorf("the problems are %q, want %s", got, pattern)
+		}
+		return nil
+	}, c.control)
+}
+
+func awaitTLSMetric(t *testing.T, status *client, sample string) {
+	t.Helper()
+	eventually(t, waitTimeout, func() error {
+		if !strings.Contains(string(status.try("GET", "/metrics", nil).body), sample+"\n") {
+			return fmt.Errorf("%s/metrics lacks %s", status.base, sample)
+		}
+		return nil
+	})
+}
+
+func clusterCertExpirySample(at time.Time) string {
+	return fmt.Sprintf(`sluice_tls_setting_expiry_timestamp_seconds{setting="cluster_cert"} %d`, at.Unix())
+}
+
+func TestClusterOutlivesItsFirstCertificates(t *testing.T) {
+	t.Parallel()
+	ca := newRenewalCA(t, "ca")
+	control, data := newPKIFiles(t, "cp", ca), newPKIFiles(t, "dp", ca)
+	control.issue(ca, 5*time.Second)
+	expiry := data.issue(ca, 5*time.Second)
+	c := newCluster(t, 0, control.flags()...)
+	link, err := relay.New(c.clusterAddress)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = link.Close() }()
+	n := data.startNode(c, "--cluster_control_plane", link.Address())
+	n.awaitOutput("data plane started")
+	control.issue(ca, 24*time.Hour)
+	data.issue(ca, 24*time.Hour)
+	n.awaitReady()
+	time.Sleep(time.Until(expiry.Add(time.Second))) // the expiry is the condition
+	link.Cut()
+	c.addService("one", newEcho(t, "up").URL, "/one")
+}
+
+// Both planes are renewed from a new CA while they run, and the old CA is then removed.
+func TestClusterCARotation(t *testing.T) {
+	t.Parallel()
+	oldCA, newCA := newRenewalCA(t, "old"), newRenewalCA(t, "new")
+	control, data, forgotten := newPKIFiles(t, "cp", oldCA), newPKIFiles(t, "dp", oldCA), newPKIFiles(t, "forgotten", oldCA)
+	control.issue(oldCA, 10*time.Minute)
+	data.issue(oldCA, 10*time.Minute)
+	c := newCluster(t, 0, control.flags()...)
+	peerAddress := process.FreeAddress()
+	n, left := data.startNode(c, "--cluster_peer_listen", peerAddress), forgotten.startNode(c)
+	n.awaitReady()
+	left.awaitReady()
+	c.addService("one", newEcho(t, "up").URL, "/one")
+
+	control.trust(oldCA.PEM + newCA.PEM)
+	data.trust(oldCA.PEM + newCA.PEM)
+	forgotten.trust(oldCA.PEM + newCA.PEM)
+	c.awaitCertificateProblems(`certificate_expiring .*control plane .*cluster_cert expires`)
+	c.awaitCertificateProblems(`certificate_expiring .*data plane .*cluster_cert expires`)
+	n.awaitOutput("cluster_cert expires on")
+	controlExpiry, dataExpiry := control.issue(newCA, 24*time.Hour), data.issue(newCA, 24*time.Hour)
+	awaitTLSMetric(t, &client{t: t, base: c.status}, clusterCertExpirySample(controlExpiry))
+	awaitTLSMetric(t, n.status, clusterCertExpirySample(dataExpiry))
+
+	data.trust(newCA.PEM)
+	control.trust(newCA.PEM)
+	left.awaitDisconnected(waitTimeout, "")
+	c.must("POST", "/services/one/routes", form("paths[]", "/late"), 201)
+	n.awaitRoute("/late")
+	left.must("GET", "/late", nil, 404)
+	c.awaitCertificateProblems(`^$`)
+
+	n.awaitSavedRevocations("graceMs", true)
+	c.control.stop()
+	newPKIFiles(t, "new", newCA).startNode(c, "--cluster_peers", peerAddress).awaitReady()
+}
+
+func TestClusterRecoversFromExpiredCertificates(t *testing.T) {
+	t.Parallel()
+	ca := newRenewalCA(t, "ca")
+	control, data := newPKIFiles(t, "cp", ca), newPKIFiles(t, "dp", ca)
+	control.issue(ca, -time.Minute)
+	data.issue(ca, -time.Minute)
+	c := newCluster(t, 0, control.flags()...)
+	n := data.startNode(c)
+	n.awaitDisconnected(waitTimeout, "expired")
+	c.awaitCertificateProblems(`^certificate_expired .*control plane .*cluster_cert expired.*\n$`)
+	control.issue(ca, 24*time.Hour)
+	c.awaitCertificateProblems(`^certificate_expired .*data plane dp.*cluster_cert expired.*\n$`)
+	data.issue(ca, 24*time.Hour)
+	n.awaitReady()
+	c.addService("one", newEcho(t, "up").URL, "/one")
+	c.awaitCertificateProblems(`^$`)
+
+	// A node that starts from its cache with a damaged key connects once the key is repaired.
+	c.awaitEqualRootHashes()
+	n.stop()
+	saveText(t, data.dir+"/tls.key", "damaged")
+	n.start()
+	n.awaitDisconnected(waitTimeout, "cluster_cert_key")
+	data.issue(ca, 24*time.Hour)
+	c.must("POST", "/services/one/routes", form("paths[]", "/late"), 201)
+	n.awaitRoute("/late")
+}
+
+// The upstream closes each connection, so every request has a handshake, which could resume a session.
+func TestUpstreamTLSSettingsAreRenewed(t *testing.T) {
+	t.Parallel()
+	ca := newRenewalCA(t, "ca")
+	up := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Connection", "close")
+		_, _ = fmt.Fprint(w, r.TLS.PeerCertificates[0].Subject.CommonName)
+	}))
+	own := tlstest.Issue(t, tlstest.Options{Issuer: ca, Hosts: []string{"127.0.0.1"}})
+	up.TLS = &tls.Config{Certificates: []tls.Certificate{own.TLS()}, ClientAuth: tls.RequireAnyClientCert}
+	up.StartTLS()
+	defer up.Close()
+	files := newPKIFiles(t, "first", ca)
+	c := newCluster(t, 0)
+	n := c.addNode("--client_ssl=on", "--client_ssl_cert", files.dir+"/tls.crt", "--client_ssl_cert_key", files.dir+"/tls.key",
+		"--nginx_proxy_proxy_ssl_verify=on", "--nginx_proxy_proxy_ssl_trusted_certificate", files.dir+"/ca.crt")
+	c.addService("one", up.URL, "/one")
+	files.name = "second"
+	files.issue(ca, time.Hour)
+	eventually(t, waitTimeout, func() error {
+		if got := string(n.get("/one").body); got != "second" {
+			return fmt.Errorf("the upstream sees the client certificate %q", got)
+		}
+		return nil
+	}, n.program)
+	files.trust(newRenewalCA(t, "other").PEM)
+	eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil).checkStatus(502) }, n.program)
+}
+
+// tlsFileSettings returns the settings of a plane that name a certificate, a key, a CA or a CRL file.
+func tlsFileSettings(plane settings.Plane) (names []string) {
+	aboutTLS := regexp.MustCompile(`(cert|certificate|key|ca|crl)(_file)?$`)
+	for _, k := range settings.Keys(plane) {
+		namesFile := k.Kind == settings.Path || k.Kind == settings.Directive
+		if k.Kind == settings.PEM || k.Kind == settings.PEMs || namesFile && aboutTLS.MatchString(k.Name) {
+			names = append(names, k.Name)
+		}
+	}
+	return names
+}
+
+// TestEveryTLSSettingIsFollowed damages the file of each TLS setting in turn. The metric shows that package
+// tlssource follows the file. A new setting that needs another one to take effect gets that in planes.
+func TestEveryTLSSettingIsFollowed(t *testing.T) {
+	t.Parallel()
+	ca := newPKICert(t, nil, "ca", true)
+	own := newPKICert(t, ca, "own", false)
+	binaries, err := binDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
+	saveText(t, kubeconfig, `{"current-context":"a","contexts":[{"name":"a","context":{"cluster":"a","user":"a"}}],"users":[{"name":"a","user":{}}],
+		"clusters":[{"name":"a","cluster":{"server":"https://`+deadAddress()+`"}}]}`)
+	planes := map[settings.Plane][]string{
+		settings.ControlPlane: {
+			"--admin_listen", process.FreeAddress() + " ssl", "--admin_gui_listen=off", "--cluster_listen", process.FreeAddress(),
+			"--kubernetes_controller=on", "--kubeconfig", kubeconfig, "--kubernetes_webhook_listen", process.FreeAddress(),
+		},
+		settings.DataPlane: {"--proxy_listen", process.FreeAddress() + " ssl", "--cluster_control_plane", deadAddress(), "--client_ssl=on"},
+	}
+	for plane, args := range planes {
+		t.Run(plane.String(), func(t *testing.T) {
+			t.Parallel()
+			dir, prefix, address := t.TempDir(), t.TempDir(), process.FreeAddress()
+			contents := map[string]string{}
+			for _, name := range tlsFileSettings(plane) {
+				switch {
+				case strings.HasSuffix(name, "ticket_key"):
+					contents[name] = strings.Repeat("k", 48)
+				case strings.HasSuffix(name, "_key"):
+					contents[name] = own.KeyPEM
+				case strings.HasSuffix(name, "_crl"):
+					contents[name] = ca.revoke()
+				default:
+					contents[name] = own.PEM
+				}
+				saveText(t, filepath.Join(dir, name), contents[name])
+				args = append(args, "--"+name, filepath.Join(dir, name))
+			}
+			p := &program{t: t, name: "sluice-" + strings.ReplaceAll(plane.String(), " ", "")}
+			p.args = append(args, "--prefix", prefix, "--status_listen", address, "--cluster_mtls=pki")
+			p.start()
+			p.awaitOutput("plane started")
+			status := &client{t: t, base: "http://" + address}
+			failed := regexp.MustCompile(`(?m)^sluice_tls_setting_error.* 1$`)
+			reload := func() (string, error) {
+				command := exec.CommandContext(t.Context(), filepath.Join(binaries, p.name), "reload", "--prefix", prefix)
+				command.Env = process.Environ()
+				out, err := command.CombinedOutput()
+				return string(out), err
+			}
+			for name, text := range contents {
+				saveText(t, filepath.Join(dir, name), "damaged")
+				if out, err := reload(); err == nil || !strings.Contains(out, name) {
+					t.Errorf("reload with a damaged %s: %v, %q, want an error that names it", name, err, out)
+				}
+				if !failed.Match(status.get("/metrics").body) {
+					t.Errorf("the metrics show no error for a damaged %s", name)
+				}
+				saveText(t, filepath.Join(dir, name), text)
+			}
+			if out, err := reload(); err != nil || failed.Match(status.get("/metrics").body) {
+				t.Errorf("reload with repaired files: %v, %q, want no error, also in the metrics", err, out)
+			}
+		})
+	}
+}
