@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/identity"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/manager"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rpc"
@@ -85,7 +86,7 @@ func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
 func (c *ControlPlane) generatedIdentity(ctx context.Context, prefix string) (*tlsutil.Identity, error) {
 	var id *tlsutil.Identity
 	var generated bool
-	err := state.StoredPair(c.s, c.store, "cluster", c.log).Open(ctx, func() (_ bool, err error) {
+	err := state.StoredPair(c.s, c.store, identity.SharedPair, c.log).Open(ctx, func() (_ bool, err error) {
 		var certificate, key []byte
 		if certificate, key, generated, err = tlsutil.Ensure(prefix, time.Now()); err != nil {
 			return false, fmt.Errorf("%w; copy the file from a data plane or a backup, or remove the other file too to generate a new pair for all data planes", err)

@@ -155,7 +155,8 @@ The control plane must be running. Fails if a node does not follow within a minu
 			Name: "restore", Args: []string{"FILE"}, Summary: "replace the store with a backup",
 			Help: `Stop the control plane first. FILE "-" is standard input. The restored store gets a higher generation than both the old
 store and the backup, so nodes follow it even if they have seen later revisions. Nodes and tokens revoked since the
-backup become valid: revoke them again.`,
+backup become valid: revoke them again. The next start uses the backup's cluster CA and certificate, and renames
+other ones in the prefix to *.replaced-*.`,
 			Run: func(ctx context.Context, c *command.Invocation) error { return ops.Restore(ctx, c.Settings, c.Args[0]) },
 		},
 		{

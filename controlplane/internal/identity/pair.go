@@ -21,11 +21,13 @@ import (
 //
 // A marker file records the last pair that was the same in both places. When the two differ:
 //
-//	the store has none                          the files win, or are generated
-//	one control plane, a file is present        the files win
-//	one control plane, files were moved away    a new pair is generated
-//	shared store, files were replaced           the files win
-//	otherwise                                   the store wins
+//	the store has none                                  the files win, or are generated
+//	the marker matches the store, files were replaced   the files win
+//	the same, but files were moved away                 a new pair is generated, unless the store is shared
+//	no marker, a file is present                        the files win, unless the store is shared
+//	otherwise, as when the store was replaced           the store wins
+//
+// Files that lose are renamed, never overwritten.
 type Pair struct {
 	Store store.Store
 	// Shared means that other control planes may use the store.
@@ -78,6 +80,20 @@ func (p Pair) metaKey() string           { return "certificate/" + p.Name }
 
 const markerSuffix = ".stored"
 
+// SharedPair names the generated certificate of cluster_mtls = shared.
+const SharedPair = "cluster"
+
+// PreferStoredPairs makes the store's pairs replace the files in dir when they are next opened, whatever
+// was done to those files. It leaves markers that match no pair.
+func PreferStoredPairs(dir string) error {
+	for _, name := range []string{CAPair, SharedPair} {
+		if err := atomicfile.Write(filepath.Join(dir, name+markerSuffix), []byte("restored"), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // readFile returns a file's content, or "" if it cannot be read. The load callback of Open reports the
 // error.
 func (p Pair) readFile(suffix string) string {
@@ -103,29 +119,46 @@ func (p Pair) readStoredPEM(tx store.Tx) (out pairPEM, err error) {
 	return out, err
 }
 
-// install writes the stored pair to the files, if the rules in the Pair comment prefer the store's
-// copy.
+// filesWin applies the rules in the Pair comment to files that differ from the stored pair.
+func (p Pair) filesWin(files, stored pairPEM) bool {
+	marker := p.readFile(markerSuffix)
+	changedHere := marker == stored.digest()
+	switch {
+	case stored == pairPEM{}:
+		return true
+	case p.Shared:
+		return changedHere && p.exists(".key") && (files.Key != stored.Key || p.exists(".crt"))
+	case marker == "":
+		return p.exists(".crt") || p.exists(".key")
+	}
+	return changedHere
+}
+
+// install writes the stored pair to the files, unless they win.
 func (p Pair) install(stored pairPEM) error {
 	files := p.readPEMFiles()
-	changedHere := p.readFile(markerSuffix) == stored.digest()
-	switch {
-	case stored == pairPEM{} || stored == files:
-		return nil
-	case !p.Shared && (changedHere || p.exists(".crt") || p.exists(".key")):
-		return nil
-	case changedHere && p.exists(".key") && (files.Key != stored.Key || p.exists(".crt")):
+	if files == stored || p.filesWin(files, stored) {
 		return nil
 	}
-	if p.exists(".key") && files.Key != stored.Key {
-		aside := ".replaced-" + files.digest()[:8]
-		p.Logger.Warn("replacing the certificate in the prefix with the one from the store", "name", p.Name, "old_key", p.path(".key"+aside))
-		for _, suffix := range []string{".crt", ".key"} {
-			if err := atomicfile.Rename(p.path(suffix), p.path(suffix+aside)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return err
-			}
+	aside := ".replaced-" + files.digest()[:8]
+	if err := p.replaceFile(".key", aside, stored.Key, 0o600); err != nil {
+		return err
+	}
+	return p.replaceFile(".crt", aside, stored.Certificate, 0o644)
+}
+
+// replaceFile writes one file of the pair. A file with other content is kept, with aside appended to its name.
+func (p Pair) replaceFile(suffix, aside, content string, mode fs.FileMode) error {
+	if p.readFile(suffix) == content {
+		return nil
+	}
+	if p.exists(suffix) {
+		if err := atomicfile.Rename(p.path(suffix), p.path(suffix+aside)); err != nil {
+			return fmt.Errorf("replace %s with the store's copy: %w", p.Name+suffix, err)
 		}
+		p.Logger.Warn("replacing the certificate in the prefix with the one from the store", "name", p.Name, "old_file", p.path(suffix+aside))
 	}
-	return errors.Join(atomicfile.Write(p.path(".key"), []byte(stored.Key), 0o600), atomicfile.Write(p.path(".crt"), []byte(stored.Certificate), 0o644))
+	return atomicfile.Write(p.path(suffix), []byte(content), mode)
 }
 
 // save copies the files to the store. It returns errConcurrentStore if the stored pair has changed since the

@@ -6,12 +6,17 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/identity"
 	"github.com/sluice-gateway/sluice/controlplane/internal/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
+
+// maxClockWait bounds how long Restore waits for a clock that is behind the generation.
+const maxClockWait = 3 * time.Second
 
 // stdio is the file name for standard input or output.
 const stdio = "-"
@@ -85,7 +90,8 @@ func (c readCloser) Close() error { return c.close() }
 
 // Restore replaces the store with a backup file, or with standard input for "-". It increments the
 // store's generation number, so that data planes accept the restored configuration although its
-// revision is older. The control plane must be stopped.
+// revision is older. The next start takes the cluster CA and certificate from the restored store. The
+// control plane must be stopped. An interrupted restore can be repeated.
 func Restore(ctx context.Context, s *settings.Settings, file string) error {
 	prefix := s.Path("prefix")
 	if err := os.MkdirAll(prefix, 0o750); err != nil {
@@ -103,11 +109,18 @@ func Restore(ctx context.Context, s *settings.Settings, file string) error {
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
-	if _, err = backend.Restore(ctx, in); err != nil {
+	restored, err := backend.Restore(ctx, in)
+	if err != nil {
 		return err
 	}
 	if err = state.RestoreOwner(prefix); err != nil {
 		return fmt.Errorf("restore: change the store's owner to the control plane's user: %w", err)
 	}
+	if err = identity.PreferStoredPairs(prefix); err != nil {
+		return fmt.Errorf("restore: the store is restored, but the keys in the prefix may override its own; repeat the command: %w", err)
+	}
+	// A generation is the Unix time plus one. Once the clock has reached it, the next restore gets a
+	// higher one even if this store is lost too.
+	time.Sleep(min(time.Until(time.Unix(int64(restored.Generation), 0)), maxClockWait))
 	return nil
 }
