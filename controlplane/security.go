@@ -17,7 +17,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -60,9 +59,12 @@ func (c *ControlPlane) openTokens(ctx context.Context, writeStore store.Store, p
 	case !errors.Is(err, access.ErrNotFound):
 		return fmt.Errorf("enforce_rbac: %w", err)
 	}
+	if err := state.ReconcileTokenFile(ctx, prefix, c.tokens, c.log); err != nil {
+		c.log.Warn("could not check the admin token in the prefix", "file", path, "error", err)
+	}
 	if err := c.tokens.Bootstrap(ctx, c.s.String("password"), func(name, token string) error {
 		created = name
-		return atomicfile.Write(path, []byte(token+"\n"), 0o600)
+		return state.WriteTokenFile(prefix, token)
 	}); err != nil {
 		return fmt.Errorf("enforce_rbac: %w", err)
 	}

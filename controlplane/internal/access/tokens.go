@@ -81,6 +81,16 @@ func (d *Directory) Token(ctx context.Context, key string) (*Token, error) {
 	return nil, ErrNotFound
 }
 
+// IsAdminToken reports whether text has the form of an admin token.
+func IsAdminToken(text string) bool { return tokenPrefix(text) != "" }
+
+// HasToken reports whether the store has an admin token with this secret, expired or not.
+func (d *Directory) HasToken(ctx context.Context, token string) (bool, error) {
+	tokens, err := d.Tokens(ctx)
+	digest := tokenDigest(token)
+	return slices.ContainsFunc(tokens, func(t *Token) bool { return t.hasDigest(digest) }), err
+}
+
 // Tokens returns all admin tokens, sorted by name.
 func (d *Directory) Tokens(ctx context.Context) (tokens []*Token, err error) {
 	err = d.store.View(ctx, func(tx store.Tx) error {
