@@ -282,11 +282,16 @@ func heldStep(head, from store.Position, what string) *Step {
 		what, theirs, ours)}
 }
 
-// removalIntended reports whether a whole configuration was ever loaded into this store. Only then may
-// nodes that come from another store delete their entities; a new, empty store must not wipe them.
+// removalIntended reports whether a whole configuration was ever loaded or restored into this store. Only
+// then may nodes that come from another store delete their entities; a new, empty store must not wipe
+// them, and neither must its backup.
 func (s *Source) removalIntended() (bool, error) {
 	found := false
 	err := s.o.Store.ViewCached(func(tx store.Tx) error {
+		if _, err := tx.Meta(store.MetaRestored); err == nil && tx.Position().Revision > 0 {
+			found = true
+			return nil
+		}
 		err := tx.ChangeSets(0, func(c *store.ChangeSet) bool {
 			found = found || c.RemovalIntended
 			return !found

@@ -95,6 +95,10 @@ func RestoreAbove(ctx context.Context, backup io.Reader, o Options, floor uint64
 	if err != nil {
 		return fail(err)
 	}
+	mark := func(tx store.WriteTx) error { return tx.SetMeta(store.MetaRestored, []byte{1}) }
+	if _, err := s.Update(ctx, store.Info{Summary: "restore"}, mark); err != nil {
+		return fail(err)
+	}
 	p, err := s.RaiseGenerationAbove(max(floor, before.generation, uint64(max(0, time.Now().Unix()))))
 	if err != nil {
 		return fail(err)
