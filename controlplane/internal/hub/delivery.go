@@ -132,6 +132,9 @@ func (s *Session) nextStep(need *snapshot.StepRequest) (*snapshot.Step, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.withholdEmptyStore(need.From) {
+		return &snapshot.Step{Reason: reasonLostStore}, nil
+	}
 	// An incomplete first configuration would make the node ready.
 	isFirst := need.From == store.Position{}
 	if isFirst && !s.inProcess && h.o.AwaitsFirstLoad != nil && h.o.AwaitsFirstLoad(step.To.Revision) {
@@ -262,6 +265,9 @@ func (s *Session) Greet() (Greeting, error) {
 	g := Greeting{Plan: step.Plan, Head: h.desiredPositionLocked(s.node, h.head), Reason: step.Reason}
 	s.greetingHead = g.Head
 	s.acceptStepLocked(step)
+	if step.Reason == reasonLostStore {
+		g.Plan = snapshot.Held
+	}
 	if step.Reason == reasonUnconfigured {
 		g.Plan = snapshot.Held
 		g.Place = 1 // nodes log a hold without a place as an error

@@ -85,6 +85,7 @@ type Hub struct {
 	disconnects int // disconnects since the last purge
 	ledger      ledger
 	sent        sentCounters
+	lostStore   lostStore
 }
 
 // node is a listed node, connected or not.
@@ -183,6 +184,7 @@ func (h *Hub) Run(ctx context.Context) error {
 			h.expireReconnectWindowLocked(h.o.Now())
 			h.reconcileClonesLocked()
 			h.replayPurgesLocked()
+			h.checkLostStoreLocked()
 			h.mu.Unlock()
 		}
 	}

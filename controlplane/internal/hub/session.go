@@ -113,6 +113,9 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	if h.stopping {
 		return nil, ErrStopping
 	}
+	if h.isForeignLocked(hello.Position) {
+		h.noteForeignLocked()
+	}
 	now := h.o.Now()
 	id, previous := h.assignIDLocked(&hello, now)
 	if id == "" {

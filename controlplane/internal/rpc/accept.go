@@ -31,8 +31,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener, nodes, anonymous *h
 		s.limiter.admit(raw)
 		handshakes.Go(func() {
 			_ = raw.SetDeadline(time.Now().Add(handshakeTimeout)) // grpc-go resets it
-			secure := tls.Server(raw, s.tls)
-			err := secure.HandshakeContext(ctx)
+			secure, err := s.handshake(ctx, raw)
 			var authenticated *tls.Conn
 			if err == nil && len(secure.ConnectionState().PeerCertificates) > 0 {
 				authenticated = secure
