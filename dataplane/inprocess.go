@@ -40,8 +40,12 @@ func (d *DataPlane) awaitFirstSync(ctx context.Context) {
 }
 
 // isUnconfigured reports whether the in-process control plane is still waiting to be given its first
-// configuration, or the node has not applied that yet.
+// configuration, or the node has not applied that yet. It is also true while a control plane disowns the
+// empty configuration that it sent earlier.
 func (d *DataPlane) isUnconfigured(f *controlclient.Status) bool {
+	if f.ServesLostStore() {
+		return true
+	}
 	control, ok := d.o.InProcess.(interface{ ReadyRevision() uint64 })
 	return ok && f.Position.Revision < control.ReadyRevision()
 }

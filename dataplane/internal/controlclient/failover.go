@@ -36,7 +36,7 @@ func (c *Client) dial(ctx context.Context) (*controldial.Conn, error) {
 		tlsFor = func(string) *tls.Config { return config }
 	}
 	conn, err := controldial.Dial(ctx, controldial.Options{
-		Addresses: c.o.Address, Avoid: c.dialed, TLS: tlsFor, Proxy: c.o.Dial,
+		Addresses: c.o.Address, Avoid: c.dialed, TLS: c.announceConfigured(tlsFor), Proxy: c.o.Dial,
 		GRPC: []grpc.DialOption{
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxReceive)),
 			grpc.WithReadBufferSize(bufferSize), grpc.WithWriteBufferSize(bufferSize),

@@ -23,11 +23,13 @@ const (
 // Peers are the other data planes; see peer.Node.
 type Peers interface {
 	Fetch(ctx context.Context, apply func(config.Update) error) error
+	HasOtherStore(ctx context.Context, lineage string) bool
 	WatchRevocations(ctx context.Context, conn grpc.ClientConnInterface)
 	CheckMembership(ctx context.Context, conn grpc.ClientConnInterface)
 }
 
-// bootstrap fetches from peers for as long as the node has neither a configuration nor a control plane.
+// bootstrap fetches from peers for as long as the node has neither a configuration nor a control plane
+// that has one.
 func (c *Client) bootstrap(ctx context.Context) {
 	wait := peerDelay
 	for try := 0; retry.Sleep(ctx, wait); try++ {
@@ -35,7 +37,7 @@ func (c *Client) bootstrap(ctx context.Context) {
 		if !f.Position.IsZero() {
 			return
 		}
-		if !f.Connected {
+		if !f.controlPlaneHasConfig() {
 			attempt, cancel := context.WithCancel(ctx)
 			err := c.o.Peers.Fetch(attempt, func(u config.Update) error { return c.applyFromPeer(ctx, u, cancel) })
 			if err != nil && attempt.Err() == nil {
@@ -51,13 +53,17 @@ func (c *Client) bootstrap(ctx context.Context) {
 }
 
 // applyFromPeer verifies the root hash of u and serves it. It calls abort instead if a control plane
-// has become reachable.
+// with a configuration has become reachable.
 func (c *Client) applyFromPeer(ctx context.Context, u config.Update, abort func()) error {
 	c.lockForApply()
 	defer c.applyMu.Unlock()
-	if !c.state.position.IsZero() || c.Status().Connected {
+	f := c.Status()
+	if !c.state.position.IsZero() || f.controlPlaneHasConfig() {
 		abort()
 		return context.Canceled
+	}
+	if u.To.Revision == 0 && (f.Connected || c.servedOtherStore(u.To.Lineage)) {
+		return errors.New("the peer's configuration is empty")
 	}
 	if c.allEntitiesSuspect(u.To) {
 		return errors.New("the configuration has crashed this node repeatedly")
@@ -72,6 +78,9 @@ func (c *Client) applyFromPeer(ctx context.Context, u config.Update, abort func(
 	}
 	if len(reasons) > 0 {
 		return errors.Join(err, reasons[0])
+	}
+	if err == nil {
+		c.reportPeerConfig()
 	}
 	return err
 }

@@ -117,6 +117,9 @@ func badMessageError(what string, err error) error {
 // that a repair removes.
 func (s *session) apply(ctx context.Context, u config.Update, dropped []byte, confirmed bool, began time.Time) error {
 	c := s.c
+	if err := c.checkEmptyStore(ctx, u.To); err != nil {
+		return s.refuseEmptyStore(u.To, err)
+	}
 	if s.postponeSnapshot(&u, &confirmed) {
 		s.ackMu.Lock()
 		defer s.ackMu.Unlock()

@@ -56,18 +56,11 @@ func (n *Node) Fetch(ctx context.Context, apply func(config.Update) error) error
 	if _, err := n.o.Trust.ownCertificate(); err != nil {
 		return err
 	}
-	offers, errs := n.collectOffers(ctx)
-	// A peer may not know that it is revoked, so check each peer against the merged revocation lists of
-	// all peers.
-	known := n.list.Load()
-	for _, o := range offers {
-		known = mergeRevocationLists(known, o.GetRevocations())
+	offers, known, errs := n.trustedOffers(ctx)
+	// An empty store may have replaced a lost one, so use its followers only if there are no others.
+	if slices.ContainsFunc(offers, (*offer).isWritten) {
+		offers = slices.DeleteFunc(offers, func(o *offer) bool { return !o.isWritten() })
 	}
-	offers = slices.DeleteFunc(offers, func(o *offer) bool {
-		err := checkNotRevoked(known, o.leaf, o.GetNodeId())
-		errs = append(errs, err)
-		return err != nil
-	})
 	order := newestFirst(offers)
 	slices.SortStableFunc(offers, order)
 	var busy *offer
@@ -90,6 +83,35 @@ func (n *Node) Fetch(ctx context.Context, apply func(config.Update) error) error
 		errs = append(errs, fmt.Errorf("%s: %w", o.address, err))
 	}
 	return cmp.Or(errors.Join(errs...), errors.New("cluster_peers resolves to no address"))
+}
+
+// HasOtherStore reports whether a peer serves a configuration that was written to a store of another lineage.
+func (n *Node) HasOtherStore(ctx context.Context, lineage string) bool {
+	if _, err := n.o.Trust.ownCertificate(); err != nil {
+		return false
+	}
+	offers, _, _ := n.trustedOffers(ctx)
+	return slices.ContainsFunc(offers, func(o *offer) bool { return o.isWritten() && o.GetPosition().GetLineage() != lineage })
+}
+
+// isWritten reports whether anything was ever written to the store that the peer follows.
+func (o *offer) isWritten() bool { return o.GetPosition().GetRevision() > 0 }
+
+// trustedOffers returns the offers of the peers that are not revoked, and the merged revocation lists.
+func (n *Node) trustedOffers(ctx context.Context) ([]*offer, *revocationList, []error) {
+	offers, errs := n.collectOffers(ctx)
+	// A peer may not know that it is revoked, so check each peer against the merged revocation lists of
+	// all peers.
+	known := n.list.Load()
+	for _, o := range offers {
+		known = mergeRevocationLists(known, o.GetRevocations())
+	}
+	offers = slices.DeleteFunc(offers, func(o *offer) bool {
+		err := checkNotRevoked(known, o.leaf, o.GetNodeId())
+		errs = append(errs, err)
+		return err != nil
+	})
+	return offers, known, errs
 }
 
 // newestFirst returns a function that sorts offers by descending revision. Revisions of different

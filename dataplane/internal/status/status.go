@@ -34,7 +34,8 @@ type NodeState struct {
 	ControlError string
 	// Behind is set while a node that started empty is catching up after its first snapshot.
 	Behind bool
-	// Unconfigured is set while a DB-less gateway waits for its first configuration.
+	// Unconfigured is set while a DB-less gateway waits for its first configuration, and while the node
+	// serves an empty store that has replaced a lost one.
 	Unconfigured bool
 	// CacheError is the disk cache's last error, or "".
 	CacheError string
