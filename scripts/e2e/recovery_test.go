@@ -1,0 +1,243 @@
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/postgrestest"
+)
+
+// copiedCertificateFlags returns the flags for a copy of the shared certificate, which outlives the prefix.
+func (c *cluster) copiedCertificateFlags() []string {
+	dir := c.t.TempDir()
+	for _, name := range []string{process.ClusterCert, process.ClusterKey} {
+		copyFile(c.t, filepath.Join(dir, name), filepath.Join(c.prefix, name))
+	}
+	return []string{"--cluster_cert", filepath.Join(dir, process.ClusterCert), "--cluster_cert_key", filepath.Join(dir, process.ClusterKey)}
+}
+
+// removeFromPrefix deletes a file of the stopped control plane, or with "" the whole prefix.
+func (c *cluster) removeFromPrefix(name string) {
+	c.t.Helper()
+	if err := os.RemoveAll(filepath.Join(c.prefix, name)); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *cluster) readPrefixFile(name string) string {
+	text, _ := os.ReadFile(filepath.Join(c.prefix, name))
+	return strings.TrimSpace(string(text))
+}
+
+func (c *cluster) startUntilReady() {
+	c.t.Helper()
+	c.control.start()
+	status := &client{t: c.t, base: c.status}
+	eventually(c.t, waitTimeout, func() error { return status.try("GET", "/status/ready", nil).checkStatus(200) }, c.control)
+}
+
+// The store is lost, the control planes run on an interim one, and the backup is restored. That happens
+// twice, the second time with a backup of the restored store.
+func TestRestoreAfterInterimStore(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		name string
+		// secret means that cluster_cert is outside the prefix.
+		postgres, secret, keepPrefix bool
+	}{
+		{name: "bbolt"},
+		{name: "bbolt with a secret", secret: true},
+		{name: "bbolt, only the store is lost", keepPrefix: true},
+		{name: "PostgreSQL", postgres: true},
+		{name: "PostgreSQL, only the store is lost", postgres: true, keepPrefix: true},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			var db *postgrestest.Server
+			planes, up := []*cluster{nil}, newEcho(t, "up")
+			if test.postgres {
+				db = postgrestest.New(t)
+				planes = []*cluster{newCluster(t, 0, "--store_url", db.URL()), newCluster(t, 0, "--store_url", db.URL())}
+			} else {
+				planes[0] = newCluster(t, 0)
+			}
+			c, last := planes[0], planes[len(planes)-1]
+			certificate := c.copiedCertificateFlags()
+			c.joinNode(c.mustCommand("token", "create"))
+			c.addNode(append(certificate, "--cluster_control_plane", last.clusterAddress)...)
+			c.addService("one", up.URL, "/one")
+			for _, p := range planes {
+				p.control.stop()
+				p.control.args = append(p.control.args, "--enforce_rbac=on")
+				if test.secret {
+					p.control.args = append(p.control.args, certificate...)
+				}
+				p.startUntilReady()
+			}
+			token := c.readPrefixFile("admin.token")
+			keys := c.readPrefixFile("cluster-ca.key")
+
+			for round := range 2 {
+				backup := filepath.Join(t.TempDir(), "backup")
+				c.mustCommand("backup", backup)
+				c.nodes[0].kill() // this node never sees the interim store
+				lost := ""
+				if test.keepPrefix {
+					lost = "sluice.db"
+				}
+				for _, p := range planes {
+					p.control.kill()
+					p.removeFromPrefix(lost)
+				}
+				if test.postgres {
+					db.SQL(t, "DROP SCHEMA sluice CASCADE")
+				}
+				for _, p := range planes {
+					p.startUntilReady()
+				}
+				// The interim store outgrows the backup, so that its nodes lose most entities by the restore.
+				interim := headers{"Kong-Admin-Token", c.readPrefixFile("admin.token")}
+				for i := range 8 {
+					c.must("POST", "/consumers", object{"username": fmt.Sprint("interim", i)}, 201, interim)
+				}
+				if test.secret || test.keepPrefix {
+					c.addNode(certificate...)
+				}
+				for _, p := range planes {
+					p.control.stop()
+				}
+
+				mustRunCLI(t, c.control.args, "restore", backup)
+				for _, p := range slices.Backward(planes) {
+					p.startUntilReady()
+					if p.readPrefixFile("cluster-ca.key") != keys {
+						t.Fatal("the CA is not the backup's")
+					}
+				}
+				c.must("GET", "/", nil, 401, interim)
+				want := ""
+				if test.keepPrefix {
+					want = token
+				}
+				if got := c.readPrefixFile("admin.token"); got != want {
+					t.Errorf("admin.token = %q, want %q", got, want)
+				}
+				c.nodes[0].start()
+				c.nodes[0].awaitReady()
+				path := fmt.Sprint("/after", round)
+				c.must("POST", "/services/one/routes", form("paths[]", path), 201, headers{"Kong-Admin-Token", token})
+				for _, n := range c.nodes {
+					n.awaitRoute(path)
+				}
+			}
+		})
+	}
+}
+
+// A backup of a release that kept the keys only in the prefix leaves them there.
+func TestRestoreOfBackupWithoutKeys(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	joined := c.joinNode(c.mustCommand("token", "create"))
+	c.control.stop()
+	c.mustCommand("restore", filepath.Join(unpackReleased(t, "plain", "").dir, "backup.db"))
+	c.startUntilReady()
+	c.addService("after", newEcho(t, "up").URL, "/after-restore")
+	c.awaitState(joined, "applied")
+}
+
+// awaitLostStoreAdvice waits until the node is unready and its status says what to do.
+func (n *node) awaitLostStoreAdvice() {
+	n.program.t.Helper()
+	eventually(n.program.t, waitTimeout, func() error {
+		if status := n.status.try("GET", "/status", nil); !strings.Contains(string(status.body), "run `restore`") {
+			return errors.Join(status.err, fmt.Errorf("the status has no advice: %s", status.body))
+		}
+		return n.status.try("GET", "/status/ready", nil).checkStatus(503)
+	}, n.program)
+}
+
+func TestNewNodeBesideLostStore(t *testing.T) {
+	t.Parallel()
+	// lose replaces the store of a cluster that has one node and the route /one. The node is stopped.
+	lose := func(t *testing.T, name string, settings ...string) (c *cluster, old *node, restore func()) {
+		t.Parallel()
+		c = newCluster(t, 0)
+		c.addService("one", newEcho(t, "up").URL, "/one")
+		old = c.addNode(append(c.copiedCertificateFlags(), settings...)...)
+		if len(settings) > 0 {
+			old.awaitSavedRevocations("graceMs", true)
+		}
+		backup := filepath.Join(t.TempDir(), "backup")
+		c.mustCommand("backup", backup)
+		old.stop()
+		c.control.stop()
+		c.removeFromPrefix(name)
+		c.startUntilReady()
+		return c, old, func() {
+			c.control.stop()
+			c.mustCommand("restore", backup)
+			c.startUntilReady()
+		}
+	}
+	for name, lost := range map[string]string{"connected node": "sluice.db", "node with the lost certificate": ""} {
+		t.Run(name, func(t *testing.T) {
+			c, old, restore := lose(t, lost)
+			early := c.addNode() // nothing tells this store from a new one yet
+			old.start()
+			early.awaitLostStoreAdvice()
+			late := c.newNode()
+			late.start()
+			late.awaitLostStoreAdvice()
+			c.control.awaitOutput("run `restore`")
+			old.awaitReady()
+			old.get("/one")
+			restore()
+			for _, n := range []*node{early, late} {
+				if lost == "" { // to read the restored certificate
+					n.kill()
+					n.start()
+				}
+				n.awaitRoute("/one")
+				n.awaitReady()
+			}
+		})
+	}
+	t.Run("peer", func(t *testing.T) {
+		address := process.FreeAddress()
+		c, old, restore := lose(t, "sluice.db", "--cluster_peer_listen", address)
+		old.args = append(old.args, "--cluster_control_plane", process.FreeAddress()) // the control plane never hears of it
+		old.start()
+		old.awaitReady()
+		n := c.addNode(peerFlags(t, address)...)
+		n.get("/one")
+		awaitEqual(t, "the control plane knows the node's configuration", true, func() any { return c.nodeRow(n)["position"] != nil })
+		c.must("POST", "/consumers", object{"username": "stray"}, 201)
+		awaitEqual(t, "refused revision", any(1.0), func() any { return c.nodeRow(n)["refused_revision"] })
+		n.get("/one")
+		restore()
+		c.awaitState(n, "applied")
+	})
+	t.Run("own disk", func(t *testing.T) {
+		c, old, _ := lose(t, "sluice.db")
+		old.restartWithout([]string{"cache"})
+		old.awaitLostStoreAdvice()
+		c.addService("anew", newEcho(t, "up").URL, "/anew")
+		old.awaitReady()
+	})
+	t.Run("new installation", func(t *testing.T) {
+		t.Parallel()
+		c, address := newCluster(t, 0), process.FreeAddress()
+		stranger := c.newNode(newCluster(t, 0).certificateFlags()...)
+		stranger.start()
+		stranger.awaitOutput("does not belong to this cluster")
+		c.addNode(append(peerFlags(t, address), "--cluster_peer_listen", address)...).awaitSavedRevocations("graceMs", true)
+		c.addNode(peerFlags(t, address)...)
+	})
+}
