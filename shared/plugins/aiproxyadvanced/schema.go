@@ -29,6 +29,9 @@ func configField() schema.Field {
 	f.Fields = append(f.Fields, schema.RecordOf().Named("acls").AsOptional().AsUnsupported())
 	f.Check, f.CheckName = checkConfig, "llm_targets"
 	exposeExtras(&f)
+	// No Kong has this field, and release 0.4.0 cannot edit a config that stores it.
+	websocket := slices.IndexFunc(f.Fields, func(member schema.Field) bool { return member.Name == "allow_websocket" })
+	f.Fields[websocket].Extra = true
 	return f.DefaultingNulls()
 }
 
