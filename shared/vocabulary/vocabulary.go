@@ -1,5 +1,6 @@
 // Package vocabulary derives from the schemas what a binary understands, so that a control plane can
-// tell what a data plane of another version would ignore. A vocabulary is a set of terms:
+// tell what a data plane of another version would ignore, and stored data can say which format version it
+// needs. A vocabulary is a set of terms:
 //
 //	routes                       a kind
 //	routes.filters               a field; the members of lists and maps share its term

@@ -1,0 +1,58 @@
+package vocabulary
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/version"
+)
+
+// releases lists the releases since 0.4.0, oldest first. The first reads format 1, and each later one reads
+// one more. The file releases/COMMIT.gz holds the result of Stored at each commit; zcat prints it.
+var releases = [...]struct{ version, commit string }{
+	{"0.4.0", "d03a8ed9"},
+}
+
+// Format versions of the store, its backups and the disk cache. Data has the lowest one that covers the
+// features which it has used, and a binary refuses a format that is newer than its own.
+const (
+	FirstFormat uint32 = 1
+	// LastReleaseFormat is the newest format that the last release reads.
+	LastReleaseFormat = uint32(len(releases))
+	// CurrentFormat is the newest format that this binary reads.
+	CurrentFormat = LastReleaseFormat + 1
+)
+
+// ReleaseBefore returns the version of the newest release that cannot read a format. The format must be
+// above FirstFormat and at most CurrentFormat.
+func ReleaseBefore(format uint32) string { return releases[format-FirstFormat-1].version }
+
+// Need is the format that data needs, and why. It is stored as JSON, so that an older binary can name what
+// it lacks. The zero value needs nothing.
+type Need struct {
+	Format uint32 `json:"format"`
+	// Features are the terms that need the format, and Version is that of the binary which stored them. Both
+	// may be unknown.
+	Features []string `json:"features,omitempty"`
+	Version  string   `json:"version,omitempty"`
+}
+
+// NeedOf returns the Need of features that this binary stores.
+func NeedOf(format uint32, features ...string) Need {
+	return Need{Format: format, Features: features, Version: version.Sluice()}
+}
+
+func (n Need) String() string {
+	if len(n.Features) == 0 {
+		return fmt.Sprintf("format %d", n.Format)
+	}
+	return fmt.Sprintf("format %d, since Sluice %s stored %s", n.Format, n.Version, strings.Join(n.Features, ", "))
+}
+
+// Check returns an error if this binary cannot read the format.
+func (n Need) Check() error {
+	if n.Format <= CurrentFormat {
+		return nil
+	}
+	return fmt.Errorf("it has %s; this is Sluice %s, which reads formats up to %d", n, version.Sluice(), CurrentFormat)
+}
