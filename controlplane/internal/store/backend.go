@@ -3,6 +3,8 @@ package store
 import (
 	"context"
 	"io"
+
+	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
 // MetaRestored is the key of a value that Tx.Meta has in every store that came from Backend.Restore.
@@ -39,6 +41,7 @@ type Check = func(tx Tx, found func(problem string)) error
 type Report struct {
 	Position  Position
 	Encrypted bool
+	Format    vocabulary.Need
 	// Entities is the number of entities that are streamed to data planes.
 	// Locals is the number of entities that only the control plane uses.
 	// ChangeSets is the number of revisions in the change log.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/roothash"
+	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
 // Position identifies one version of the configuration. Lineage is a random ID chosen when the store is
@@ -137,6 +138,8 @@ type Tx interface {
 	History(first, last uint64, fn func(*ChangeSet) bool) error
 	// Meta reads a value that belongs to the control plane itself, such as the cluster CA.
 	Meta(key string) ([]byte, error)
+	// Format returns the format version of the store. Binaries that read only older ones refuse it.
+	Format() vocabulary.Need
 }
 
 // WriteTx is a read-write transaction. It copies bodies and keys.
@@ -153,6 +156,9 @@ type WriteTx interface {
 	DeleteLocal(kind, id string) error
 	// SetMeta sets or, when value is nil, removes a value.
 	SetMeta(key string, value []byte) error
+	// SetFormat changes the format version. Lowering it, which only Update may do, also deletes the change
+	// log and the history, because they hold what needed the higher one.
+	SetFormat(need vocabulary.Need) error
 }
 
 // BulkTx is a transaction that replaces all entities of some streamed kinds.

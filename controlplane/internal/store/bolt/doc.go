@@ -6,7 +6,8 @@
 // Bucket layout, version 1. Names are literal, and <...> stands for a value:
 //
 //	meta
-//	  version                  layout version, uint32
+//	  version                  format version, uint32: 1, or more once newer features were stored
+//	  need                     the features that raised it, as JSON
 //	  lineage                  random UUID, generated when the store was created
 //	  head                     position of the newest revision, extent of the log
 //	  cipher                   the data key of an encrypted file, see seal.go

@@ -196,11 +196,14 @@ func TestOpenRejectsUnusableFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := errors.Join(db.Update(func(b *bbolt.Tx) error {
-			return b.Bucket([]byte("meta")).Put([]byte("version"), []byte{0, 0, 0, 99})
+			meta := b.Bucket([]byte("meta"))
+			need := `{"format":99,"features":["routes.later"],"version":"9.0.0"}`
+			return errors.Join(meta.Put([]byte("version"), []byte{0, 0, 0, 99}), meta.Put([]byte("need"), []byte(need)), b.DeleteBucket([]byte("log")))
 		}), db.Close()); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := bolt.Open(t.Context(), bolt.Options{Path: path}); !errors.Is(err, store.ErrNewer) {
+		_, err = bolt.Open(t.Context(), bolt.Options{Path: path})
+		if !errors.Is(err, store.ErrNewer) || !strings.Contains(err.Error(), "format 99, since Sluice 9.0.0 stored routes.later") {
 			t.Errorf("a newer store gave %v", err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())

@@ -9,7 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
-// layoutVersion is the version of the bucket layout shown in the package comment.
+// layoutVersion is the first format with the bucket layout shown in the package comment.
 const layoutVersion = 1
 
 // migration upgrades the layout by one version.
@@ -19,7 +19,8 @@ type migration struct {
 	run  func(b *bbolt.Tx) error
 }
 
-// migrations lists the migrations in order. A layout change adds one and raises layoutVersion.
+// migrations lists the migrations in order. A layout change raises layoutVersion to
+// vocabulary.CurrentFormat, and adds one from each earlier format.
 var migrations []migration
 
 func readVersion(b *bbolt.Tx) (uint32, error) {
@@ -31,11 +32,8 @@ func readVersion(b *bbolt.Tx) (uint32, error) {
 	if len(v) != 4 {
 		return 0, fmt.Errorf("%w: the layout version is missing", store.ErrDamaged)
 	}
-	version := binary.BigEndian.Uint32(v)
-	if version > layoutVersion {
-		return version, fmt.Errorf("%w: layout %d, but this version supports %d", store.ErrNewer, version, layoutVersion)
-	}
-	return version, nil
+	need := decodeFormat(v, meta.Get(keyNeed))
+	return need.Format, CheckFormat(need)
 }
 
 // migrate upgrades the layout to the given version, with one transaction per step.
@@ -45,7 +43,7 @@ func migrate(db *bbolt.DB, steps []migration, to uint32) (migrated bool, err err
 		if err := db.View(func(b *bbolt.Tx) (err error) {
 			version, err = readVersion(b)
 			return err
-		}); err != nil || version == to {
+		}); err != nil || version >= to {
 			return migrated, err
 		}
 		step := -1

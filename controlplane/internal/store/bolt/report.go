@@ -95,6 +95,7 @@ func verifyContents(ctx context.Context, r *store.Report, b *bbolt.Tx, s *sealer
 		return fmt.Errorf("%w: %w", store.ErrDamaged, err)
 	}
 	r.Position = t.Position()
+	r.Format = t.Format()
 	for _, name := range topBuckets {
 		if b.Bucket(name) == nil {
 			return nil // verify has reported it

@@ -24,6 +24,8 @@ type tx struct {
 	decryptErr error
 	// bytesRead counts the bytes of the entity bodies that were read.
 	bytesRead int64
+	// formatLowered means that the commit must drop the history.
+	formatLowered bool
 }
 
 type tableKey struct{ top, name string }

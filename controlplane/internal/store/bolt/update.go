@@ -89,6 +89,11 @@ func (s *Store) runRequest(b *bbolt.Tx, r *store.Request, next *head, tree *stor
 	if w.decryptErr != nil {
 		return true, w.decryptErr
 	}
+	if w.formatLowered {
+		if err := s.dropHistory(b, next); err != nil {
+			return true, fmt.Errorf("drop the history: %w", err)
+		}
+	}
 	if len(changes) == 0 && !forced {
 		return true, nil
 	}

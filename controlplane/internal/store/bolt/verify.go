@@ -59,14 +59,14 @@ func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*store.Tree, error) {
 	damaged := func(format string, arguments ...any) error {
 		return fmt.Errorf("%w: "+format, append([]any{store.ErrDamaged}, arguments...)...)
 	}
+	version, err := readVersion(b) // first, because a newer format may have other buckets
+	if err != nil {
+		return nil, err
+	}
 	for _, name := range topBuckets {
 		if b.Bucket(name) == nil {
 			return nil, damaged("bucket %s is missing", name)
 		}
-	}
-	version, err := readVersion(b)
-	if err != nil {
-		return nil, err
 	}
 	meta := b.Bucket(bucketMeta)
 	h, err := decodeHead(meta.Get(keyHead))
@@ -102,7 +102,7 @@ func verify(ctx context.Context, b *bbolt.Tx, s *sealer) (*store.Tree, error) {
 	if err != nil {
 		return nil, err
 	}
-	if version == layoutVersion && tree.Root() != h.root {
+	if version >= layoutVersion && tree.Root() != h.root {
 		return nil, damaged("the entities have root hash %s, but revision %d has %s", tree.Root(), h.revision, h.root)
 	}
 	return tree, nil

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -46,6 +47,8 @@ type journal struct {
 	keys, values   [][]byte
 	rows           map[recordKey]int
 	size           int
+	// format is the format that the records give the store, or 0 if they leave it unchanged.
+	format uint32
 
 	timeout   time.Duration
 	sending   time.Duration // time spent waiting for PostgreSQL
@@ -63,6 +66,7 @@ func (j *journal) Add(r bolt.Record) {
 	if j.err != nil {
 		return
 	}
+	j.format = cmp.Or(r.Format(), j.format)
 	key := recordKey{r.Bucket, r.Kind, string(r.Key)}
 	if row, ok := j.rows[key]; ok { // one statement cannot update a row twice
 		j.values[row] = bytes.Clone(r.Value)
@@ -83,6 +87,9 @@ func (j *journal) Commit() error {
 		return j.err
 	}
 	batch := j.takeUnsentBatch()
+	if j.format != 0 {
+		batch.Queue("UPDATE sluice.schema_version SET version = $1", j.format)
+	}
 	batch.Queue("INSERT INTO sluice.commits VALUES ($1, $2)", j.id.seq, j.id.token)
 	if keep := j.b.keepCommits; j.id.seq > keep && j.id.seq%(keep/100+1) == 0 {
 		j.timeout = bulkTimeout

@@ -10,9 +10,8 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
-
-const schemaVersion = 1
 
 //go:embed schema.sql
 var schemaSQL string
@@ -34,18 +33,18 @@ func hasSchema(ctx context.Context, conn *pgx.Conn) (exists bool, err error) {
 	if err != nil || !exists {
 		return false, err
 	}
-	var version int
+	var version uint32
 	if err := conn.QueryRow(ctx, "SELECT version FROM sluice.schema_version").Scan(&version); err != nil {
 		return false, fmt.Errorf("read schema version: %w", err)
 	}
-	return true, checkVersion(version)
-}
-
-func checkVersion(version int) error {
-	if version > schemaVersion {
-		return fmt.Errorf("%w: schema version %d, expected %d", store.ErrNewer, version, schemaVersion)
+	need := vocabulary.Need{Format: version}
+	if need.Check() != nil {
+		meta, _ := readMeta(ctx, conn) // it only explains the version, and a newer schema may lack the table
+		if meta.Format().Format == version {
+			need = meta.Format()
+		}
 	}
-	return nil
+	return true, bolt.CheckFormat(need)
 }
 
 func createSchema(ctx context.Context, conn *pgx.Conn) error {
@@ -97,7 +96,7 @@ const selectHead = `SELECT seq, token, EXISTS (SELECT FROM sluice.commits WHERE 
 	(SELECT version FROM sluice.schema_version) FROM sluice.commits ORDER BY seq DESC LIMIT 1`
 
 func (h *head) scan(row pgx.Row) error {
-	var version int
+	var version uint32
 	err := row.Scan(&h.seq, &h.token, &h.hasReplicaCommit, &version)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return fmt.Errorf("%w: sluice.commits is empty", store.ErrDamaged)
@@ -105,7 +104,7 @@ func (h *head) scan(row pgx.Row) error {
 	if err != nil {
 		return err
 	}
-	return checkVersion(version)
+	return bolt.CheckFormat(vocabulary.Need{Format: version})
 }
 
 // sessionSQL configures a new connection:

@@ -1,3 +1,5 @@
+-- The version equals the store's format. Every read and write checks it, so raising it shuts out older
+-- control planes, even one that was paused meanwhile.
 CREATE TABLE sluice.schema_version (version integer NOT NULL);
 INSERT INTO sluice.schema_version VALUES (1);
 

@@ -186,11 +186,14 @@ func TestRejectsDamagedAndNewerStores(t *testing.T) {
 	if _, err := b.Open(t.Context()); !errors.Is(err, store.ErrDamaged) {
 		t.Errorf("got %v, want ErrDamaged", err)
 	}
-	server.SQL(t, "UPDATE sluice.schema_version SET version = 2")
-	if _, err := b.Open(t.Context()); !errors.Is(err, store.ErrNewer) {
-		t.Errorf("got %v, want ErrNewer", err)
+	server.SQL(t, "UPDATE sluice.schema_version SET version = 99")
+	server.SQL(t, `UPDATE sluice.records SET value = '\x00000063' WHERE bucket = 'meta' AND key = 'version';
+		INSERT INTO sluice.records VALUES ('meta', '', 'need', '{"features":["routes.later"],"version":"9.0.0"}', 0)`)
+	_, err := b.Open(t.Context())
+	if !errors.Is(err, store.ErrNewer) || !strings.Contains(err.Error(), "format 99, since Sluice 9.0.0 stored routes.later") {
+		t.Errorf("got %v, want ErrNewer with the feature", err)
 	}
-	wantUnavailable(t, put(t, s, "b", "1"), "schema version 2")
+	wantUnavailable(t, put(t, s, "b", "1"), "format 99")
 }
 
 func TestConfigErrorsHideThePassword(t *testing.T) {

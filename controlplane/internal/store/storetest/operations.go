@@ -40,7 +40,7 @@ func Transfer(t *testing.T, from, to store.Backend) {
 	for _, body := range []string{"old", "new"} {
 		before = update(t, s, func(w store.WriteTx) error {
 			return errors.Join(w.Put("k", "1", []byte(body), []store.Index{unique("k.u", body)}),
-				w.PutLocal("l", "1", []byte(body), nil), w.SetMeta("m", []byte(body)))
+				w.PutLocal("l", "1", []byte(body), nil), w.SetMeta("m", []byte(body)), w.SetFormat(raised))
 		})
 	}
 	var backup bytes.Buffer
@@ -67,6 +67,7 @@ func Transfer(t *testing.T, from, to store.Backend) {
 	before.Generation = generation
 	equal(t, "history", changeSets(t, restored, 0), changeSets(t, s, 0))
 	report, err := restored.Verify(t.Context(), func(r store.Tx, _ func(string)) error {
+		equal(t, "format", r.Format(), raised)
 		meta, err := r.Meta("m")
 		equal(t, "contents", []string{get(t, r, "k", "1"), get(t, r, "l", "1"), string(meta), lookup(t, r, "k.u", "new")}, []string{"new", "new", "new", "1"})
 		return err
@@ -74,7 +75,7 @@ func Transfer(t *testing.T, from, to store.Backend) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	equal(t, "report", *report, store.Report{Position: before, Encrypted: report.Encrypted, Entities: 1, Locals: 1, ChangeSets: 2})
+	equal(t, "report", *report, store.Report{Position: before, Format: raised, Encrypted: report.Encrypted, Entities: 1, Locals: 1, ChangeSets: 2})
 }
 
 // Open opens a store that is closed when the test ends.

@@ -35,6 +35,7 @@ func Run(t *testing.T, open func(t *testing.T) store.Store) {
 		{"change sets", testChangeSets},
 		{"root", testRootHash},
 		{"meta", testMeta},
+		{"format", testFormat},
 		{"bad names", testBadNames},
 		{"copies", testPutCopiesInput},
 		{"notify", testNotify},
