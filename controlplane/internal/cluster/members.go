@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/tlssource"
+	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
 // Details are what a control plane publishes about itself.
@@ -43,6 +44,8 @@ type Member struct {
 	ID        string    `json:"id"`
 	StartedAt time.Time `json:"started_at"`
 	Leader    bool      `json:"leader"`
+	// Format is the newest format of the store that it reads. Releases up to 0.4.0 leave it 0.
+	Format uint32 `json:"format,omitempty"`
 	// Age is the time since its last heartbeat.
 	Age time.Duration `json:"-"`
 	// Self marks the local control plane.
@@ -98,6 +101,11 @@ func (c *Cluster) Members() []Member {
 		all = append(all, m)
 	}
 	c.mu.Unlock()
+	return WithoutReplaced(all)
+}
+
+// WithoutReplaced sorts members by node ID, and omits those that are down and have a successor.
+func WithoutReplaced(all []Member) []Member {
 	slices.SortFunc(all, func(a, b Member) int { return cmp.Or(cmp.Compare(a.NodeID, b.NodeID), cmp.Compare(a.Age, b.Age)) })
 	var out []Member
 	for i, m := range all {
@@ -109,7 +117,7 @@ func (c *Cluster) Members() []Member {
 }
 
 func (c *Cluster) self() Member {
-	return Member{Details: c.o.Describe(), ID: c.id, StartedAt: c.started, Leader: c.leader.Load() || !c.Shared(), Self: true}
+	return Member{Details: c.o.Describe(), ID: c.id, StartedAt: c.started, Leader: c.leader.Load() || !c.Shared(), Format: vocabulary.CurrentFormat, Self: true}
 }
 
 func (c *Cluster) heartbeat(ctx context.Context) error {

@@ -25,9 +25,19 @@ type Group struct {
 type Error struct {
 	Use
 	Node string
+	// controlPlane is set if the node is a control plane.
+	controlPlane *ControlPlane
 }
 
 func (e *Error) Error() string {
+	if m := e.controlPlane; m != nil {
+		advice := "upgrade it or stop it"
+		if !m.Up {
+			advice = fmt.Sprintf("it is down: if it will not come back, override with the header \"%s: true\" or the setting cluster_allow_unsupported", HeaderAllow)
+		}
+		return fmt.Sprintf("%s %s: control plane %s (%s, version %s) would misread %s; %s",
+			e.Kind, cmp.Or(e.Name, e.ID), m.NodeID, m.Hostname, m.Version, strings.Join(e.Terms, ", "), advice)
+	}
 	return fmt.Sprintf("%s %s: data plane %s does not support %s; upgrade it, or override with the header \"%s: true\" or the setting cluster_allow_unsupported",
 		e.Kind, cmp.Or(e.Name, e.ID), e.Node, strings.Join(e.Terms, ", "), HeaderAllow)
 }
@@ -109,7 +119,7 @@ func (t *guardedTx) check(kind, id string, before, after []byte) error {
 		kept := t.checker.Find(group.Lacks, kind, id, before).Terms
 		use.Terms = slices.DeleteFunc(use.Terms, func(term string) bool { return slices.Contains(kept, term) })
 		if len(use.Terms) > 0 {
-			return &Error{use, group.Node}
+			return &Error{Use: use, Node: group.Node}
 		}
 	}
 	return nil

@@ -1,5 +1,6 @@
 // Package skew handles version skew between the planes. It finds the terms (see package vocabulary) that
-// a node lacks and the entities that use them, and refuses writes that would add such a use.
+// a node lacks and the entities that use them, and refuses writes that would add such a use. It also
+// keeps the format version of the store true, so that older control planes refuse what they would misread.
 package skew
 
 import (

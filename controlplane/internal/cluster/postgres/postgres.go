@@ -36,6 +36,8 @@ const (
 	pingTimeout  = 2 * time.Second
 	// leaderTimeout is how long a frozen or partitioned leader keeps the lock.
 	leaderTimeout = "4s"
+	// memberLifetime is how long a control plane that went down without leaving stays a member.
+	memberLifetime = "interval '15 minutes'"
 )
 
 // Backend implements cluster.Backend.
@@ -99,16 +101,37 @@ func (b *Backend) Heartbeat(ctx context.Context, self cluster.Member) ([]cluster
 			ON CONFLICT (id) DO UPDATE SET member = excluded.member, seen_at = excluded.seen_at
 		), dead AS (
 			DELETE FROM sluice.cluster_members WHERE id IN (
-				SELECT id FROM sluice.cluster_members WHERE id <> $1 AND seen_at < now() - interval '15 minutes' FOR UPDATE SKIP LOCKED)
+				SELECT id FROM sluice.cluster_members WHERE id <> $1 AND seen_at < now() - `+memberLifetime+` FOR UPDATE SKIP LOCKED)
 		), undelivered AS (
 			DELETE FROM sluice.cluster_messages WHERE (recipient, id) IN (
 				SELECT recipient, id FROM sluice.cluster_messages WHERE sent_at < now() - interval '2 minutes' FOR UPDATE SKIP LOCKED)
 		)
 		SELECT member, greatest(now() - seen_at, '0') FROM sluice.cluster_members WHERE id <> $1`, self.ID, self)
-	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (m cluster.Member, err error) {
-		err = row.Scan(&m, &m.Age)
-		return m, err
-	})
+	return pgx.CollectRows(rows, scanMember)
+}
+
+func scanMember(row pgx.CollectableRow) (m cluster.Member, err error) {
+	err = row.Scan(&m, &m.Age)
+	return m, err
+}
+
+// ReadMembers lists the members without joining them, on a connection of its own.
+func ReadMembers(ctx context.Context, config *pgxpool.Config) ([]cluster.Member, error) {
+	ctx, cancel := context.WithTimeout(ctx, cluster.DownAfter)
+	defer cancel()
+	conn, err := pgx.ConnectConfig(ctx, config.ConnConfig)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = conn.Close(ctx) }()
+	var exists bool
+	err = conn.QueryRow(ctx, "SELECT to_regclass('sluice.cluster_members') IS NOT NULL").Scan(&exists)
+	if err != nil || !exists {
+		return nil, err
+	}
+	rows, _ := conn.Query(ctx, "SELECT member, greatest(now() - seen_at, '0') FROM sluice.cluster_members WHERE seen_at >= now() - "+memberLifetime)
+	members, err := pgx.CollectRows(rows, scanMember)
+	return cluster.WithoutReplaced(members), err
 }
 
 // Leave implements cluster.Backend. It also removes earlier processes with the member's node ID.

@@ -1,0 +1,164 @@
+package skew
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/vocabulary"
+)
+
+var detector = sync.OnceValue(func() *vocabulary.Detector { return vocabulary.NewDetector(plugins.Bundled()) })
+
+// ControlPlane is a member of the cluster.
+type ControlPlane struct {
+	NodeID, Hostname, Version string
+	// Format is the newest format that it reads.
+	Format uint32
+	Up     bool
+}
+
+// FormatGuard is a store that raises its format in the transaction that first stores a feature which older
+// releases would misread. It refuses that write while a control plane that cannot read the format is a member.
+type FormatGuard struct {
+	store.Store
+	// Members reads the control planes that share the store; nil means that there can be no others.
+	Members func(context.Context) ([]ControlPlane, error)
+	// IgnoreDown makes every write disregard members that are down, as Allow does for one.
+	IgnoreDown bool
+}
+
+// Update implements store.Store.
+func (g *FormatGuard) Update(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
+	return g.Store.Update(ctx, info, func(tx store.WriteTx) error { return fn(g.wrap(ctx, tx)) })
+}
+
+// Load implements store.Store.
+func (g *FormatGuard) Load(ctx context.Context, info store.Info, fn func(store.BulkTx) error) (store.Position, error) {
+	return g.Store.Load(ctx, info, func(tx store.BulkTx) error { return fn(&formatLoad{g.wrap(ctx, tx), tx}) })
+}
+
+func (g *FormatGuard) wrap(ctx context.Context, tx store.WriteTx) *formatTx {
+	return &formatTx{
+		WriteTx:    tx,
+		ignoreDown: g.IgnoreDown || ctx.Value(allowKey{}) != nil,
+		members: sync.OnceValues(func() ([]ControlPlane, error) {
+			if g.Members == nil {
+				return nil, nil
+			}
+			return g.Members(ctx)
+		}),
+	}
+}
+
+type formatTx struct {
+	store.WriteTx
+	members    func() ([]ControlPlane, error)
+	ignoreDown bool
+}
+
+func (t *formatTx) Put(kind, id string, body []byte, indexes []store.Index) error {
+	if err := t.admit(findingOf(kind, id, body)); err != nil {
+		return err
+	}
+	return t.WriteTx.Put(kind, id, body, indexes)
+}
+
+func (t *formatTx) PutLocal(kind, id string, body []byte, indexes []store.Index) error {
+	if err := t.admit(findingOf(kind, id, body)); err != nil {
+		return err
+	}
+	return t.WriteTx.PutLocal(kind, id, body, indexes)
+}
+
+func (t *formatTx) SetMeta(key string, value []byte) error {
+	findings, err := findingsOfMeta(key, value)
+	if err != nil {
+		return err
+	}
+	for _, f := range findings {
+		if err := t.admit(f); err != nil {
+			return err
+		}
+	}
+	return t.WriteTx.SetMeta(key, value)
+}
+
+// admit raises the format to what is about to be stored, or returns an *Error.
+func (t *formatTx) admit(f finding) error {
+	if f.need.Format == 0 || f.need.Format <= t.Format().Format {
+		return nil
+	}
+	members, err := t.members()
+	if err != nil {
+		return fmt.Errorf("%w: list the control planes: %s", store.ErrUnavailable, err.Error())
+	}
+	for _, m := range members {
+		counts := m.Up || !t.ignoreDown
+		if counts && m.Format < f.need.Format {
+			return &Error{Use: f.Use, Node: m.NodeID, controlPlane: &m}
+		}
+	}
+	return t.SetFormat(f.need)
+}
+
+type formatLoad struct {
+	*formatTx
+	bulk store.BulkTx
+}
+
+func (t *formatLoad) Add(kind, id string, body []byte, indexes []store.Index) error {
+	return t.bulk.Add(kind, id, body, indexes)
+}
+
+func (t *formatLoad) Merge(kinds []string, keep func(string, string, []byte) (bool, error), changed func(string, string, []byte, []byte) error) error {
+	return t.bulk.Merge(kinds, keep, func(kind, id string, before, after []byte) error {
+		if err := t.admit(findingOf(kind, id, after)); err != nil {
+			return &store.EntityError{Kind: kind, ID: strings.Clone(id), Err: err}
+		}
+		return changed(kind, id, before, after)
+	})
+}
+
+// finding is a stored item and the format that it needs. The zero value needs nothing.
+type finding struct {
+	Use
+	need vocabulary.Need
+}
+
+// findingOf inspects an entity or a local record.
+func findingOf(kind, id string, body []byte) finding {
+	need := detector().ToStore(kind, body)
+	if need.Format == 0 {
+		need = recordNeed(kind, body)
+	}
+	if need.Format == 0 {
+		return finding{}
+	}
+	name := schema.GetString(schema.Peek(body, "name"), "name")
+	return finding{Use{Kind: kind, ID: strings.Clone(id), Name: strings.Clone(name), Terms: need.Features}, need}
+}
+
+// findingsOfMeta inspects a value of Tx.Meta.
+func findingsOfMeta(key string, value []byte) ([]finding, error) {
+	need := recordNeed(key, value)
+	findings := []finding{{Use{Kind: "record", ID: key, Terms: need.Features}, need}}
+	if key != stagedChangesKey || value == nil {
+		return findings, nil
+	}
+	var changes []store.Change
+	if err := json.Unmarshal(value, &changes); err != nil {
+		return nil, fmt.Errorf("decode the staged changes: %w", err)
+	}
+	for _, change := range changes {
+		f := findingOf(change.Kind, change.ID, change.Body)
+		f.Kind = "staged " + f.Kind
+		findings = append(findings, f)
+	}
+	return findings, nil
+}
