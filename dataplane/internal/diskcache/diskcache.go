@@ -18,7 +18,10 @@
 // With a key, payloads are encrypted and the magic strings end in 2. When the key changes and the
 // previous one is given, the files are re-encrypted at startup.
 //
-// The package does not decode entities and does not know their origin.
+// A configuration with features that older releases would misread raises the format in the magic string of
+// every base; see format.go. When the last of them is removed, a new base has the lower format again.
+//
+// The package decodes entities only to find those features, and does not know their origin.
 package diskcache
 
 import (
@@ -37,6 +40,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/config"
 	"github.com/sluice-gateway/sluice/shared/atomicfile"
+	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
 const (
@@ -71,6 +75,9 @@ type Cache struct {
 	// validLogSize is the number of valid bytes at the start of the log, or 0 if the log does not
 	// belong to the newest base file. The next Save truncates the log to this size.
 	validLogSize int64
+	// format is the format of the current base, and newUses describes the configuration at position.
+	format  uint32
+	newUses newUses
 }
 
 // LoadResult is the result of Load.
@@ -87,7 +94,7 @@ type LoadResult struct {
 // the 32-byte encryption key for new files, or nil for no encryption. Files encrypted with one of the
 // previous keys are re-encrypted. Files with any other key are rejected.
 func Open(dir string, key []byte, previous ...[]byte) (*Cache, error) {
-	c := &Cache{dir: dir}
+	c := &Cache{dir: dir, newUses: newUses{}}
 	var err error
 	if c.sealer, err = newSealer(key); err != nil {
 		return nil, fmt.Errorf("open disk cache: %w", err)
@@ -185,6 +192,9 @@ func (c *Cache) Load(exclude func(config.Position) bool) LoadResult {
 		state, err := readBase(c.path(serial, "base"), from)
 		if err != nil {
 			out.Faults = append(out.Faults, err.Error())
+			if errors.As(err, new(newerError)) {
+				break // an older base may hold credentials that were revoked since
+			}
 			continue
 		}
 		if exclude(state.position) {
@@ -201,6 +211,11 @@ func (c *Cache) Load(exclude func(config.Position) bool) LoadResult {
 		}
 		out.Update = state.toUpdate()
 		c.position = state.position
+		c.format = state.format
+		c.newUses = newUses{}
+		if need := c.newUses.apply(out.Update.Changes); need.Format > c.format {
+			_ = c.raise(need) // an older release wrote the cache; after an error it can still read it, as before
+		}
 		if serial == c.serial && from == c.sealer && reader == c.sealer { // otherwise the next Save writes a new base and log
 			c.validLogSize = max(validSize, int64(len(logMagic)))
 		}
@@ -278,12 +293,20 @@ func (c *Cache) Save(u config.Update, snapshot func() (config.Position, []config
 	if c.log == nil || !c.filesExist() || u.From != c.position {
 		return c.saveBase(snapshot())
 	}
-	if c.logSize > c.logLimit {
+	hadNewUses := len(c.newUses) > 0
+	need := c.newUses.apply(u.Changes)
+	canLowerFormat := hadNewUses && len(c.newUses) == 0
+	if c.logSize > c.logLimit || canLowerFormat {
 		err := c.saveBase(snapshot())
 		if !errors.Is(err, syscall.ENOSPC) || c.log == nil {
 			return err
 		}
 		c.logLimit = 2 * c.logSize // the update alone may still fit
+	}
+	if need.Format > c.format {
+		if err := c.raise(need); err != nil {
+			return c.saveBase(snapshot())
+		}
 	}
 	b := c.sealer.sealRecord(c.sealer.logMagic(), encodeUpdate(u))
 	if _, err := c.log.Write(b); err != nil {
@@ -314,15 +337,21 @@ func (c *Cache) saveBase(p config.Position, changes []config.Change) error {
 	if err := os.MkdirAll(c.dir, 0o700); err != nil {
 		return fmt.Errorf("write disk cache: %w", err)
 	}
+	uses := newUses{}
+	need := uses.apply(changes)
+	keep := maxBases
+	if err := c.raise(need); err != nil {
+		keep = 1 // older releases must not find a base that they can read
+	}
 	serial := c.serial + 1
 	final := c.path(serial, "base")
-	size, err := writeBase(final, p, changes, c.sealer)
+	size, err := writeBase(final, p, changes, c.sealer, need.Format)
 	for _, old := range c.serials() {
 		if !errors.Is(err, syscall.ENOSPC) || c.log == nil || old >= c.serial {
 			break // never delete the base file of the current log: it holds the configuration served last
 		}
 		c.removeGeneration(old)
-		size, err = writeBase(final, p, changes, c.sealer)
+		size, err = writeBase(final, p, changes, c.sealer, need.Format)
 	}
 	if err != nil {
 		return fmt.Errorf("write disk cache: %w", err)
@@ -331,6 +360,8 @@ func (c *Cache) saveBase(p config.Position, changes []config.Change) error {
 		return fmt.Errorf("close disk cache log: %w", err)
 	}
 	c.serial, c.logLimit, c.position = serial, max(size/2, minLogLimit), p
+	c.format = max(need.Format, vocabulary.FirstFormat)
+	c.newUses = uses
 	f, err := os.OpenFile(c.path(serial, "log"), os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return fmt.Errorf("create disk cache log: %w", err)
@@ -349,7 +380,7 @@ func (c *Cache) saveBase(p config.Position, changes []config.Change) error {
 	serials := c.serials()
 	for i, old := range serials {
 		// Also remove files that use another key, or are plaintext from before encryption was enabled.
-		if i < len(serials)-maxBases || !c.sealerOf(c.path(old, "base")).canRead(c.path(old, "base")) {
+		if i < len(serials)-keep || !c.sealerOf(c.path(old, "base")).canRead(c.path(old, "base")) {
 			c.removeGeneration(old)
 		}
 	}
@@ -426,15 +457,15 @@ func readRecord(r io.Reader) ([]byte, error) {
 	return payload, nil
 }
 
-func writeBase(path string, p config.Position, changes []config.Change, s *sealer) (size int64, err error) {
+func writeBase(path string, p config.Position, changes []config.Change, s *sealer, format uint32) (size int64, err error) {
 	err = atomicfile.WriteFunc(path, 0o600, func(w io.Writer) error {
-		size, err = encodeBase(w, p, changes, s)
+		size, err = encodeBase(w, p, changes, s, format)
 		return err
 	})
 	return size, err
 }
 
-func encodeBase(f io.Writer, p config.Position, changes []config.Change, s *sealer) (size int64, err error) {
+func encodeBase(f io.Writer, p config.Position, changes []config.Change, s *sealer, format uint32) (size int64, err error) {
 	w := bufio.NewWriterSize(f, chunkSize)
 	magic := s.baseMagic()
 	write := func(b []byte) error {
@@ -442,7 +473,7 @@ func encodeBase(f io.Writer, p config.Position, changes []config.Change, s *seal
 		_, err := w.Write(b)
 		return err
 	}
-	if err = write([]byte(magic)); err != nil {
+	if err = write([]byte(withFormat(magic, format))); err != nil {
 		return 0, err
 	}
 	header := appendPosition(nil, p)

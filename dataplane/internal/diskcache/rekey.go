@@ -30,8 +30,7 @@ func (s *sealer) canRead(path string) bool {
 	}
 	defer func() { _ = f.Close() }()
 	magic := s.magicOf(path)
-	prefix := make([]byte, len(magic))
-	if _, err := io.ReadFull(f, prefix); err != nil || string(prefix) != magic {
+	if _, err := s.checkMagic(f, magic, magic, "file"); err != nil {
 		return false
 	}
 	_, _, err = s.readRecord(f, magic)
@@ -87,11 +86,12 @@ func reencrypt(out io.Writer, path string, from, to *sealer) error {
 	}
 	defer func() { _ = in.Close() }()
 	r := bufio.NewReaderSize(in, chunkSize)
-	if _, err := r.Discard(len(from.magicOf(path))); err != nil {
+	_, format, err := readMagic(r)
+	if err != nil {
 		return err
 	}
 	w := bufio.NewWriterSize(out, chunkSize)
-	if _, err := w.WriteString(to.magicOf(path)); err != nil {
+	if _, err := w.WriteString(withFormat(to.magicOf(path), format)); err != nil {
 		return err
 	}
 	for {

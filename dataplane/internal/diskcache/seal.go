@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
 // Magic strings of encrypted files.
@@ -69,19 +71,20 @@ func (s *sealer) logMagic() string {
 	return sealedLogMagic
 }
 
-// checkMagic reads and verifies the magic string at the start of a file.
-func (s *sealer) checkMagic(r io.Reader, want, other, what string) error {
-	magic := make([]byte, len(want))
-	_, err := io.ReadFull(r, magic)
+// checkMagic reads and verifies the magic string at the start of a file, and returns its format.
+func (s *sealer) checkMagic(r io.Reader, want, other, what string) (uint32, error) {
+	magic, format, _ := readMagic(r) // after an error, magic is empty
 	switch {
-	case err == nil && string(magic) == want:
-		return nil
-	case err == nil && string(magic) == other && s != nil:
-		return errNotSealed
-	case err == nil && string(magic) == other:
-		return errSealed
+	case format > vocabulary.CurrentFormat:
+		return 0, newerError(format)
+	case magic == want:
+		return format, nil
+	case magic == other && s != nil:
+		return 0, errNotSealed
+	case magic == other:
+		return 0, errSealed
 	}
-	return errors.New("not a " + what + " of this format")
+	return 0, errors.New("not a " + what + " of this format")
 }
 
 // sealRecord encrypts a payload and encodes it as a record.

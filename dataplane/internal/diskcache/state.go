@@ -18,6 +18,7 @@ import (
 // state is a configuration that is being loaded.
 type state struct {
 	position config.Position
+	format   uint32
 	tree     *roothash.Tree
 	// changes holds the entities. An entity that the log deleted is left as a zero Change.
 	// hashes holds the hash of each element of changes.
@@ -38,6 +39,9 @@ func readBase(path string, sealed *sealer) (*state, error) {
 	}
 	defer func() { _ = f.Close() }()
 	s, err := decodeBase(bufio.NewReaderSize(f, chunkSize), sealed)
+	if newer, ok := errors.AsType[newerError](err); ok {
+		err = newer.explain(filepath.Dir(path))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("disk cache %s: %w", name, err)
 	}
@@ -50,14 +54,15 @@ func decodeBase(r io.Reader, sealed *sealer) (*state, error) {
 	if sealed != nil {
 		magic, other = other, magic
 	}
-	if err := sealed.checkMagic(r, magic, other, "base"); err != nil {
+	format, err := sealed.checkMagic(r, magic, other, "base")
+	if err != nil {
 		return nil, err
 	}
 	header, _, err := sealed.readRecord(r, magic)
 	if err != nil {
 		return nil, fmt.Errorf("header: %w", err)
 	}
-	s := &state{tree: roothash.New()}
+	s := &state{format: format, tree: roothash.New()}
 	d := decoder{b: header}
 	s.position = d.position()
 	count := d.uvarint()
@@ -181,7 +186,7 @@ func (s *state) replayLog(path string, sealed *sealer, exclude func(config.Posit
 	if sealed != nil {
 		magic, other = other, magic
 	}
-	if err := sealed.checkMagic(r, magic, other, "log"); err != nil {
+	if _, err := sealed.checkMagic(r, magic, other, "log"); err != nil {
 		return 0, "disk cache " + name + ": " + err.Error()
 	}
 	validSize = int64(len(logMagic))
