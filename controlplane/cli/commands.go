@@ -169,6 +169,15 @@ is running. Exits with code 3 if it finds problems.`,
 				return ops.Verify(ctx, c.Settings, c.Arg(0, ""), c.Bool("json"), c.Stdout)
 			},
 		},
+		{
+			Name: "downgrade", Summary: "prepare the store for a rollback to the last release",
+			Help: `Lists the stored features that the last release would misread, and fails if there are any. If there once were,
+it deletes the revision history and lowers the store's format. Works online or offline.`,
+			Flags: func(f *flag.FlagSet) { f.Bool("dry-run", false, "only report whether a rollback is possible") },
+			Run: func(ctx context.Context, c *command.Invocation) error {
+				return ops.Downgrade(ctx, c.Settings, c.Bool("dry-run"), c.Stdout)
+			},
+		},
 		requestsCommand,
 		traceCommand,
 	}, rolloutCommands...)

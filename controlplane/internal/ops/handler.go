@@ -12,8 +12,9 @@ import (
 
 // Paths that the local socket serves in addition to the Admin API.
 const (
-	localBackup = "/local/backup"
-	localVerify = "/local/verify"
+	localBackup    = "/local/backup"
+	localVerify    = "/local/verify"
+	localDowngrade = "/local/downgrade"
 )
 
 type handler struct {
@@ -22,13 +23,15 @@ type handler struct {
 	log   hclog.Logger
 }
 
-// Handler serves the local socket: the Admin API, plus backup and verify.
+// Handler serves the local socket: the Admin API, plus backup, verify and downgrade.
 func Handler(admin http.Handler, st store.Store, kinds *entity.Kinds, log hclog.Logger) http.Handler {
 	c := &handler{store: st, kinds: kinds, log: log}
 	mux := http.NewServeMux()
 	mux.Handle("/", admin)
 	mux.HandleFunc("GET "+localBackup, c.serveBackup)
 	mux.HandleFunc("GET "+localVerify, c.serveVerify)
+	mux.HandleFunc("GET "+localDowngrade, c.serveDowngrade)
+	mux.HandleFunc("POST "+localDowngrade, c.serveDowngrade)
 	return mux
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/settings"
+	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
 // ErrVerificationFailed means that Verify found problems and has printed them.
@@ -22,22 +23,23 @@ var ErrVerificationFailed = errors.New("the store failed verification")
 
 // verifyResult is the JSON output of Verify.
 type verifyResult struct {
-	Lineage    string   `json:"lineage"`
-	Generation uint64   `json:"generation"`
-	Revision   uint64   `json:"revision"`
-	Root       string   `json:"root"`
-	Encrypted  bool     `json:"encrypted"`
-	Running    bool     `json:"running"`
-	Entities   int      `json:"entities"`
-	Locals     int      `json:"local_entities"`
-	ChangeSets int      `json:"change_sets"`
-	Problems   []string `json:"problems"`
+	Lineage    string          `json:"lineage"`
+	Generation uint64          `json:"generation"`
+	Revision   uint64          `json:"revision"`
+	Root       string          `json:"root"`
+	Encrypted  bool            `json:"encrypted"`
+	Format     vocabulary.Need `json:"format"`
+	Running    bool            `json:"running"`
+	Entities   int             `json:"entities"`
+	Locals     int             `json:"local_entities"`
+	ChangeSets int             `json:"change_sets"`
+	Problems   []string        `json:"problems"`
 }
 
 func newVerifyResult(r *store.Report, running bool) verifyResult {
 	return verifyResult{
 		Lineage: r.Position.Lineage, Generation: r.Position.Generation, Revision: r.Position.Revision, Root: r.Position.Root.String(),
-		Encrypted: r.Encrypted, Running: running, Entities: r.Entities, Locals: r.Locals, ChangeSets: r.ChangeSets,
+		Encrypted: r.Encrypted, Format: r.Format, Running: running, Entities: r.Entities, Locals: r.Locals, ChangeSets: r.ChangeSets,
 		Problems: append([]string{}, r.Problems...),
 	}
 }
@@ -56,6 +58,9 @@ func Verify(ctx context.Context, s *settings.Settings, file string, asJSON bool,
 	} else {
 		for _, problem := range v.Problems {
 			_, _ = fmt.Fprintln(out, problem)
+		}
+		if f := v.Format; f.Format > vocabulary.FirstFormat && f.Check() == nil {
+			_, _ = fmt.Fprintf(out, "Sluice %s cannot open it: it has %s\n", vocabulary.ReleaseBefore(f.Format), f)
 		}
 		summary := "good"
 		if n := len(v.Problems); n > 0 {

@@ -80,7 +80,11 @@ func Open(ctx context.Context, s *settings.Settings, log hclog.Logger) (store.St
 	if err != nil {
 		return nil, err
 	}
-	return backend.Open(ctx)
+	opened, err := backend.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return guardFormat(s, opened), nil
 }
 
 // Require returns an error if there is no store, for commands that must not create one.
