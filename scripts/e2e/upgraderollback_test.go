@@ -1,0 +1,223 @@
+package e2e
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/postgrestest"
+)
+
+// unreleasedTerm is a feature that the last release lacks, and unreleasedPlugin uses it.
+const (
+	unreleasedTerm = "plugins:forward-auth.config.policy_only"
+	unreleasedPath = "/plugins/5f0d1c1e-7a0b-4c57-9d53-0c6f3c2b8a11"
+)
+
+func unreleasedPlugin(value any) object {
+	config := object{"url": "http://127.0.0.1:1/", "policy_only": value}
+	return object{"id": filepath.Base(unreleasedPath), "name": "forward-auth", "enabled": false, "config": config}
+}
+
+// lastReleaseBinaries is releaseBinaries for the only release that is promised a rollback.
+func lastReleaseBinaries(t *testing.T) string {
+	t.Helper()
+	dir := releaseBinaries(t)
+	makefile, err := os.ReadFile("../../Makefile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(makefile), "\nLAST_RELEASE ?= "+filepath.Base(dir)) {
+		t.Skip("not the last release")
+	}
+	return dir
+}
+
+func onEitherStore(t *testing.T, run func(t *testing.T, settings []string)) {
+	t.Run("bbolt", func(t *testing.T) { run(t, nil) })
+	t.Run("postgres", func(t *testing.T) { run(t, []string{"--store_url", postgrestest.New(t).URL()}) })
+}
+
+// startControlFrom starts the stopped control plane with the binary in dir.
+func (c *cluster) startControlFrom(dir string) {
+	c.t.Helper()
+	c.control.dir = dir
+	c.control.start()
+	c.awaitAdminAPI()
+}
+
+// storeCommand returns a command of the binary in dir, with the control plane's settings.
+func (c *cluster) storeCommand(dir string, args ...string) *program {
+	return &program{t: c.t, name: c.control.name, dir: dir, args: slices.Concat(c.control.args, args)}
+}
+
+func (c *cluster) runStoreCommand(dir string, args ...string) string {
+	c.t.Helper()
+	p := c.storeCommand(dir, args...)
+	p.start()
+	p.awaitExit(waitTimeout)
+	return p.proc.Output()
+}
+
+func expectAllWords(t *testing.T, text string, words ...string) {
+	t.Helper()
+	for _, word := range words {
+		if !strings.Contains(text, word) {
+			t.Errorf("got %q, want it to contain %q", text, word)
+		}
+	}
+}
+
+// The new version stores every plugin of the release, and the release can still serve and edit them.
+func TestUpgradeFromReleaseRollsBack(t *testing.T) {
+	release := lastReleaseBinaries(t)
+	onEitherStore(t, func(t *testing.T, settings []string) {
+		c := newClusterWithBinaries(t, release, 0, settings...)
+		addEveryPlugin(t, c)
+		stored := c.get("/plugins?size=1000").list("data")
+		c.control.stop()
+		c.startControlFrom("")
+		c.dir = ""
+		n := c.addNode()
+		for _, plugin := range stored {
+			c.must("PUT", fmt.Sprint("/plugins/", plugin["id"]), plugin, 200)
+			c.must("PATCH", fmt.Sprint("/plugins/", plugin["id"]), object{"tags": []string{"upgraded"}}, 200)
+		}
+		expectChangeArrives(t, c, "upgraded")
+		revision := c.get("/status").number("sluice", "revision")
+		backup := filepath.Join(t.TempDir(), "backup.db")
+		c.runStoreCommand("", "backup", backup)
+		expectAllWords(t, c.runStoreCommand("", "downgrade", "--dry-run"), "can open the store.")
+		c.control.stop()
+
+		n.stop()
+		n.dir = release
+		n.start()
+		n.awaitReady()
+		n.awaitRoute("/upgraded")
+
+		c.startControlFrom(release)
+		for _, plugin := range stored {
+			c.must("PATCH", fmt.Sprint("/plugins/", plugin["id"]), object{"tags": []string{"rolled-back"}}, 200)
+		}
+		c.must("POST", fmt.Sprintf("/history/%.0f/restore", revision), nil, 200)
+		expectChangeArrives(t, c, "rolled-back")
+		c.control.stop()
+
+		c.runStoreCommand(release, "restore", backup)
+		c.startControlFrom(release)
+		c.must("GET", "/routes/rolled-back", nil, 404)
+		expectChangeArrives(t, c, "restored")
+	})
+}
+
+func TestUpgradeFromReleaseRefusesNewerData(t *testing.T) {
+	release := lastReleaseBinaries(t)
+	const refusal = "written by a newer version"
+	onEitherStore(t, func(t *testing.T, settings []string) {
+		c := newCluster(t, 1, settings...)
+		n := c.nodes[0]
+		c.addService("up", "http://127.0.0.1:1", "/up")
+		earlier, later := filepath.Join(t.TempDir(), "earlier.db"), filepath.Join(t.TempDir(), "later.db")
+		c.runStoreCommand("", "backup", earlier)
+		c.must("PUT", unreleasedPath, unreleasedPlugin(true), 200, headers{"X-Sluice-Wait", "all"})
+		c.runStoreCommand("", "backup", later)
+		expectAllWords(t, c.runStoreCommand("", "verify", later), "cannot open it", unreleasedTerm)
+		expectAllWords(t, c.storeCommand("", "downgrade").expectFailure(), filepath.Base(unreleasedPath), unreleasedTerm)
+		c.control.stop()
+		n.stop()
+
+		expectAllWords(t, c.storeCommand(release).expectFailure(), refusal)
+		n.dir = release
+		n.start()
+		eventually(t, waitTimeout, func() error {
+			if !strings.Contains(n.proc.Output(), "not a base of this format") {
+				return errors.New("the node has not refused its cache")
+			}
+			return n.status.try("GET", "/status/ready", nil).checkStatus(503)
+		}, n.program)
+		n.stop()
+
+		// The release has damaged nothing.
+		n.dir = ""
+		n.start()
+		n.awaitReady()
+		c.startControlFrom("")
+
+		// The release could not edit an entity that has the field, even with its default.
+		c.must("PUT", unreleasedPath, unreleasedPlugin(false), 200)
+		expectAllWords(t, c.storeCommand("", "downgrade", "--dry-run").expectFailure(), unreleasedTerm)
+		c.must("PATCH", unreleasedPath, unreleasedPlugin(nil), 200, headers{"X-Sluice-Wait", "all"})
+		expectAllWords(t, c.runStoreCommand("", "downgrade", "--dry-run"), "Only the history")
+		c.control.stop()
+		expectAllWords(t, c.runStoreCommand("", "downgrade"), "Deleted the history")
+		n.stop()
+		n.dir = release
+		n.start()
+		n.awaitReady()
+		c.startControlFrom(release)
+		c.must("PATCH", unreleasedPath, object{"tags": []string{"rolled-back"}}, 200)
+		expectChangeArrives(t, c, "rolled-back")
+		c.get("/history")
+		c.control.stop()
+
+		// A restore gives the store the format of the backup.
+		expectAllWords(t, c.storeCommand(release, "restore", later).expectFailure(), refusal)
+		c.runStoreCommand(release, "verify")
+		c.runStoreCommand("", "restore", later)
+		expectAllWords(t, c.storeCommand(release).expectFailure(), refusal)
+		c.runStoreCommand("", "restore", earlier)
+		c.startControlFrom(release)
+		c.must("GET", unreleasedPath, nil, 404)
+		expectChangeArrives(t, c, "restored")
+	})
+}
+
+func TestUpgradeFromReleaseWaitsForControlPlanes(t *testing.T) {
+	release := lastReleaseBinaries(t)
+	url := postgrestest.New(t).URL()
+	old := newClusterWithBinaries(t, release, 0, "--store_url", url)
+	c := newCluster(t, 1, "--store_url", url)
+	awaitEqual(t, "state of the old control plane", "up", func() any { return c.controlPlaneField(old, "state") })
+	id := fmt.Sprint(c.controlPlaneField(old, "id"))
+
+	plugin := unreleasedPlugin(true)
+	document := object{"_format_version": "3.0", "plugins": []object{plugin}}
+	operations := []object{{"method": "POST", "path": "/plugins", "body": plugin}}
+	rollout := object{"operations": operations, "stages": []object{{"percent": 50}}}
+	for path, body := range map[string]object{"/plugins": plugin, "/plugins?dry_run=true": plugin, "/config": document, "/batch": {"operations": operations}, "/rollouts": rollout} {
+		expectAllWords(t, string(c.must("POST", path, body, 409).body), id, unreleasedTerm)
+	}
+	file := filepath.Join(t.TempDir(), "kong.json")
+	text, _ := json.Marshal(document)
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	offline := []string{"--prefix", t.TempDir(), "--store_url", url}
+	for _, args := range [][]string{{"config", "db_import", file}, {"--declarative_config", file, "--admin_listen=off", "--cluster_listen=off", "--status_listen=off"}} {
+		p := &program{t: t, name: c.control.name, args: slices.Concat(offline, args)}
+		expectAllWords(t, p.expectFailure(), id, unreleasedTerm)
+	}
+	old.must("POST", "/consumers", object{"username": "before"}, 201)
+
+	// A paused control plane is still a member. After an override, it can neither read nor write.
+	old.control.signal(syscall.SIGSTOP)
+	awaitEqual(t, "state of the paused control plane", "down", func() any { return c.controlPlaneField(old, "state") })
+	expectAllWords(t, string(c.must("POST", "/plugins", plugin, 409).body), id, "it is down")
+	c.must("POST", "/plugins", plugin, 201, headers{"X-Sluice-Allow-Unsupported", "true"})
+	old.control.signal(syscall.SIGCONT)
+	eventually(t, waitTimeout, func() error {
+		if r := old.try("GET", "/plugins", nil); !strings.Contains(string(r.body), "written by a newer version") {
+			return fmt.Errorf("the old control plane responds with %d %s", r.status, r.body)
+		}
+		return nil
+	}, old.control)
+	old.must("POST", "/consumers", object{"username": "after"}, 503)
+	c.addService("up", "http://127.0.0.1:1", "/up")
+}
