@@ -186,9 +186,11 @@ bin/releases/%:
 	mv '$@.partial' '$@'
 
 .PHONY: chaos
-chaos: test-binaries ## Inject random process and network faults for CHAOS_TIME, kill -9 KILLS times, and check the history
-	@CHAOS=$(CHAOS_TIME) KILLS=$(KILLS) FLEET=$(FLEET) E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v \
-		-run '^(TestKilledControlPlane|TestReconnectsDuringSync|TestChaos|TestChaosHighAvailability|TestModel)$$' -timeout 24h ./scripts/e2e
+chaos: test-binaries bin/releases/$(LAST_RELEASE) ## Inject random faults for CHAOS_TIME, kill -9 KILLS times, and check the history; or run MODEL_SEEDS seeds of the model test
+	@tests='TestKilledControlPlane|TestReconnectsDuringSync|TestChaos|TestChaosHighAvailability|TestModel'
+	[ -z "$${MODEL_SEEDS:-}$${MODEL_SEED:-}$${MODEL_STEPS:-}" ] || tests=TestModel
+	CHAOS=$(CHAOS_TIME) KILLS=$(KILLS) FLEET=$(FLEET) MODEL_RELEASE='$(CURDIR)/bin/releases/$(LAST_RELEASE)' E2E_BIN='$(CURDIR)/bin' \
+		go test -vet=off -count=1 -v -run "^($$tests)\$$" -timeout 24h ./scripts/e2e
 
 .PHONY: conformance
 conformance: test-binaries bin/echo-basic ## Run the Gateway API conformance suite, or its TESTS (needs root)

@@ -128,16 +128,22 @@ var prefixTemplate = sync.OnceValues(func() (string, error) {
 func (c *cluster) addNode(settings ...string) *node {
 	c.t.Helper()
 	n := c.newNode(settings...)
-	template, err := prefixTemplate()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	if err := errors.Join(os.MkdirAll(n.prefix, 0o700), os.CopyFS(n.prefix, os.DirFS(template))); err != nil {
-		c.t.Fatal(err)
-	}
+	n.copyPrefixTemplate()
 	n.start()
 	n.awaitReady()
 	return n
+}
+
+// copyPrefixTemplate creates the node's prefix from prefixTemplate.
+func (n *node) copyPrefixTemplate() {
+	n.program.t.Helper()
+	template, err := prefixTemplate()
+	if err != nil {
+		n.program.t.Fatal(err)
+	}
+	if err := errors.Join(os.MkdirAll(n.prefix, 0o700), os.CopyFS(n.prefix, os.DirFS(template))); err != nil {
+		n.program.t.Fatal(err)
+	}
 }
 
 // awaitReady waits until the node serves a configuration.

@@ -12,15 +12,35 @@ import (
 
 // faultSteps returns the steps that break a plane or the store. Most first revoke some access, to check
 // that the fault does not restore it.
-func (m *modelRun) faultSteps() []func() {
-	steps := []func(){
-		func() { m.killNode(1) }, func() { m.killNode(3) }, m.killDuringRevocation, m.killControlPlane,
-		m.restartFromCache, m.damageCache, m.startFromPeers, m.restoreBackup,
+func faultSteps(store string) []modelStep {
+	steps := []modelStep{
+		{name: "killNode", run: func(m *modelRun) { m.killNode(1) }},
+		{name: "killNodeThrice", run: func(m *modelRun) { m.killNode(3) }},
+		{name: "killDuringRevocation", run: (*modelRun).killDuringRevocation},
+		{name: "killControlPlane", run: (*modelRun).killControlPlane},
+		{name: "restartFromCache", run: (*modelRun).restartFromCache},
+		{name: "damageCache", run: (*modelRun).damageCache},
+		{name: "startFromPeers", run: (*modelRun).startFromPeers},
+		{name: "restoreBackup", run: (*modelRun).restoreBackup},
 	}
-	if m.db != nil {
-		return append(steps, m.promoteLagging, m.promoteUnnoticed)
+	if store == "postgres" {
+		return append(steps,
+			modelStep{name: "promoteLagging", run: (*modelRun).promoteLagging},
+			modelStep{name: "promoteUnnoticed", run: (*modelRun).promoteUnnoticed})
 	}
-	return append(steps, m.copyOldStore)
+	return append(steps, modelStep{name: "copyOldStore", run: (*modelRun).copyOldStore})
+}
+
+// longSteps returns the steps during which other steps run.
+func longSteps() []modelStep {
+	return []modelStep{
+		{name: "cutOff", run: (*modelRun).cutOff},
+		{name: "addGlobalPlugin", run: (*modelRun).addGlobalPlugin},
+		{name: "rollOutBadPlugin", run: (*modelRun).rollOutBadPlugin},
+		{name: "promoteRollout", run: func(m *modelRun) { m.rollOut("promote?full=1") }},
+		{name: "abortRollout", run: func(m *modelRun) { m.rollOut("abort") }},
+		{name: "runLastRelease", run: (*modelRun).runLastRelease, needs: needsRelease},
+	}
 }
 
 func (m *modelRun) connectedNodes() []*modelNode {
@@ -43,11 +63,12 @@ func (m *modelRun) restart(n *modelNode, kill bool, between ...func()) {
 	n.start()
 }
 
-// awaitRecovery waits until a restarted node is ready, and checks that it still denies revoked
-// requests.
+// awaitRecovery waits until a restarted node is ready, and checks that it serves a configuration that
+// the operator wrote, and still denies revoked requests.
 func (m *modelRun) awaitRecovery(n *modelNode) {
 	m.t.Helper()
-	m.await(n, "is not ready", func() error { return n.status.try("GET", "/status/ready", nil).checkStatus(200) })
+	m.awaitProgress(n, n.checkReady)
+	m.probeIfReady(n)
 	m.checkDenied(n)
 }
 
@@ -72,8 +93,8 @@ func (m *modelRun) killDuringRevocation() {
 	m.syncAndCheckNodes()
 	n, r := pickRandom(m, m.connectedNodes()), modelRequest{path: "/keys?apikey=" + c.key}
 	m.deleteKeyOf(name, c)
-	m.await(n, "does not apply the deletion", func() error { return r.send(n.node).checkStatus(401) })
-	m.deny(n, r)
+	m.awaitProgress(n, func() error { return r.send(n.node).checkStatus(401) })
+	m.record(denialsApplied{n.name, []modelRequest{r}})
 	m.restartWithoutControlPlane(n, true, func() {})
 }
 
@@ -119,8 +140,24 @@ func (m *modelRun) restartWithoutControlPlane(n *modelNode, kill bool, between f
 
 func (m *modelRun) killControlPlane() {
 	m.revokeSomething()
-	m.logStep("kill and start the control plane")
+	m.logStep("kill the control plane")
 	m.c.control.kill()
+	m.startControlPlane()
+}
+
+// stopControlPlane stops or kills the control plane.
+func (m *modelRun) stopControlPlane() {
+	if m.rnd.IntN(2) == 0 {
+		m.logStep("kill the control plane")
+		m.c.control.kill()
+		return
+	}
+	m.logStep("stop the control plane")
+	m.c.control.stop()
+}
+
+func (m *modelRun) startControlPlane() {
+	m.logStep("start the control plane")
 	m.c.control.start()
 	m.c.awaitAdminAPI()
 }
@@ -129,8 +166,9 @@ func (m *modelRun) killControlPlane() {
 func (m *modelRun) restartFromCache() {
 	m.revokeSomething()
 	m.syncAndCheckNodes()
-	m.logStep("stop the control plane")
-	m.c.control.stop()
+	client := m.startClient()
+	m.stopControlPlane()
+	client.send()
 	for _, n := range m.nodes {
 		m.restart(n, m.rnd.IntN(2) == 0)
 	}
@@ -140,9 +178,9 @@ func (m *modelRun) restartFromCache() {
 			m.checkAllowed(n)
 		}
 	}
-	m.logStep("start the control plane")
-	m.c.control.start()
-	m.c.awaitAdminAPI()
+	client.send()
+	m.startControlPlane()
+	client.finish()
 }
 
 // startFromPeers starts a node that has only its ID on disk and cannot reach the control plane.
@@ -193,11 +231,14 @@ func (m *modelRun) restoreBackup() {
 	m.logStep("back up the store")
 	m.c.mustCommand("backup", backup)
 	m.makeLostWrites()
+	m.restore(backup)
+}
+
+func (m *modelRun) restore(backup string) {
 	m.logStep("restore the backup")
 	m.c.control.stop()
 	mustRunCLI(m.t, m.c.control.args, "restore", backup)
-	m.c.control.start()
-	m.c.awaitAdminAPI()
+	m.startControlPlane()
 	m.deleteKey()
 }
 
@@ -227,11 +268,11 @@ func (m *modelRun) copyOldStore() {
 // startAndRelease starts the control plane with a store that is older than the nodes' configuration,
 // and tells the nodes to accept it.
 func (m *modelRun) startAndRelease() {
-	m.c.control.start()
-	m.c.awaitAdminAPI()
+	m.startControlPlane()
 	for _, n := range m.connectedNodes() {
 		m.c.awaitState(n.node, "held")
 	}
+	m.awaitProblem(causeHeldByAnOlderStore, modelControlPlane)
 	m.logStep("release the nodes")
 	m.c.mustCommand("nodes", "release")
 	m.deleteKey()
@@ -239,11 +280,11 @@ func (m *modelRun) startAndRelease() {
 
 // runRandomStep runs a random write or fault. Longer steps call it while they are in progress.
 func (m *modelRun) runRandomStep() {
-	pickRandom(m, pickRandom(m, [][]func(){m.writeSteps(), m.faultSteps()}))()
+	pickRandom(m, pickRandom(m, [][]modelStep{writeSteps(), faultSteps(m.plan.store)})).run(m)
 	m.syncAndCheckNodes()
 }
 
-// cutOff disconnects a node from the control plane during a revocation and another step.
+// cutOff disconnects a node from the control plane during a revocation, a purge and another step.
 func (m *modelRun) cutOff() {
 	n := pickRandom(m, m.nodes)
 	m.logStep("cut %s off", n.name)
@@ -251,15 +292,30 @@ func (m *modelRun) cutOff() {
 	n.cutOff = true
 	clear(n.lastGood)
 	m.revokeSomething()
+	m.awaitProblem(causeLink, n.name)
+	m.purge()
 	m.runRandomStep()
 	m.logStep("reconnect %s", n.name)
 	n.link.Set(relay.Pass)
 	n.cutOff = false
 }
 
+// runLastRelease rolls a node back to the last release, which it runs for the rest of the plan.
+func (m *modelRun) runLastRelease() {
+	n := pickRandom(m, m.nodes)
+	m.restart(n, false, func() {
+		m.logStep("    as the last release")
+		n.dir = os.Getenv("MODEL_RELEASE")
+		m.record(releaseStarted{n.name})
+	})
+	m.awaitRecovery(n)
+	m.syncAndCheckNodes()
+	m.runRandomStep()
+}
+
 // addGlobalPlugin adds a global plugin that one node lacks, restarts that node, and deletes the plugin.
 func (m *modelRun) addGlobalPlugin() {
-	n := m.nodes[2]
+	n := m.withoutTurnstile
 	m.logStep("add a global turnstile")
 	m.write(func(*modelState) {}, operation("POST", "/plugins", object{"name": "turnstile", "instance_name": "global", "config": object{"enforce": false}}))
 	n.lacksGlobal = true
@@ -302,6 +358,7 @@ func (m *modelRun) rollOut(action string) {
 	m.registerExpectedState(staged)
 	m.reserved = consumer
 	m.staged = []modelRequest{{path: "/" + route + "/?apikey=kept"}, {path: "/keys?apikey=" + c.key}, {path: "/members?apikey=" + c.key}}
+	m.everStaged = append(m.everStaged, m.staged...)
 	m.logStep("roll out %s and the deletion of %s to %s", route, c.key, canary.name)
 	path := m.startRollout(canary, addRoute(route), addPlugin(route, "key-auth", nil), operation("DELETE", "/key-auths/"+c.key, nil))
 	m.await(canary, "does not serve the staged route", func() error { return m.staged[0].send(canary.node).checkStatus(200) })
@@ -341,7 +398,7 @@ func (m *modelRun) rollOutBadPlugin() {
 	for _, n := range m.nodes {
 		m.markApplied(n)
 	}
-	path := m.startRollout(m.nodes[2], addRoute(route), addPlugin(route, "turnstile", nil))
+	path := m.startRollout(m.withoutTurnstile, addRoute(route), addPlugin(route, "turnstile", nil))
 	if reason := m.c.awaitRollout(path, "rolled_back").text("reason"); !strings.Contains(reason, "gate rejected_config failed") {
 		m.t.Fatalf("the rollout was rolled back for %q", reason)
 	}

@@ -14,7 +14,7 @@ type modelState struct {
 	consumers    map[string]modelConsumer
 	routes       map[string]modelRoute
 	certificates map[string]modelCertificate
-	// marker is the name of the route that the most recent call of settle added. A node that serves it
+	// marker is the name of the route that the most recent call of syncAndCheckNodes added. A node that serves it
 	// is up to date.
 	marker string
 }
@@ -52,8 +52,11 @@ func (s modelState) clone() modelState {
 	return modelState{maps.Clone(s.consumers), maps.Clone(s.routes), maps.Clone(s.certificates), s.marker}
 }
 
+// nodeWithoutTurnstile is the name of the only node that lacks the plugin turnstile.
+const nodeWithoutTurnstile = "node3"
+
 // allowed returns the requests that must get 200 from a node.
-func (s modelState) allowed(hasTurnstile bool) map[modelRequest]bool {
+func (s modelState) allowed(node string) map[modelRequest]bool {
 	out := map[modelRequest]bool{{path: "/keys?apikey=kept"}: true}
 	for _, c := range s.consumers {
 		if c.key != "" {
@@ -70,7 +73,7 @@ func (s modelState) allowed(hasTurnstile bool) map[modelRequest]bool {
 			out[modelRequest{path: path}] = true
 		case r.plugin == "key-auth":
 			out[modelRequest{path: path + "?apikey=kept"}] = true
-		case r.plugin == "turnstile" && hasTurnstile:
+		case r.plugin == "turnstile" && node != nodeWithoutTurnstile:
 			out[modelRequest{path: path + "?ticket=valid"}] = true
 		case r.plugin == "standard-webhooks" && r.secret != "":
 			out[modelRequest{path, true, r.secret}] = true
@@ -82,7 +85,7 @@ func (s modelState) allowed(hasTurnstile bool) map[modelRequest]bool {
 // requests returns all allowed requests, plus a request without credentials for every route.
 func (s modelState) requests() []modelRequest {
 	out := []modelRequest{{path: "/keys"}, {path: "/members"}, {path: "/members?apikey=kept"}}
-	for r := range s.allowed(true) {
+	for r := range s.allowed("") {
 		out = append(out, r)
 	}
 	for name, r := range s.routes {

@@ -6,20 +6,25 @@ import (
 	"slices"
 )
 
-// modelSteps returns every kind of step. Each creates the entities that it needs, if there are none.
-func (m *modelRun) modelSteps() []func() {
-	return slices.Concat(m.writeSteps(), m.faultSteps(), []func(){
-		m.cutOff, m.addGlobalPlugin, m.rollOutBadPlugin, func() { m.rollOut("promote?full=1") }, func() { m.rollOut("abort") },
-	})
-}
-
 // writeSteps returns the steps that change entities or secrets.
-func (m *modelRun) writeSteps() []func() {
-	return []func(){
-		func() { m.addConsumer() }, m.deleteKey, m.replaceKey, m.leaveGroup, m.deleteConsumer,
-		m.protectRoute, m.deleteRoute, m.replacePlugin, func() { m.addRoute("turnstile") },
-		func() { m.addRoute("standard-webhooks") }, m.rotateSecret,
-		func() { m.addCertificate(false) }, m.replaceCertificateOnly, m.repairCertificate, m.deleteCertificate, m.addClientCertificate,
+func writeSteps() []modelStep {
+	return []modelStep{
+		{name: "addConsumer", run: func(m *modelRun) { m.addConsumer() }},
+		{name: "deleteKey", run: (*modelRun).deleteKey},
+		{name: "replaceKey", run: (*modelRun).replaceKey},
+		{name: "leaveGroup", run: (*modelRun).leaveGroup},
+		{name: "deleteConsumer", run: (*modelRun).deleteConsumer},
+		{name: "protectRoute", run: (*modelRun).protectRoute},
+		{name: "deleteRoute", run: (*modelRun).deleteRoute},
+		{name: "replacePlugin", run: (*modelRun).replacePlugin},
+		{name: "addTurnstileRoute", run: func(m *modelRun) { m.addRoute("turnstile") }},
+		{name: "addWebhookRoute", run: func(m *modelRun) { m.addRoute("standard-webhooks") }},
+		{name: "rotateSecret", run: (*modelRun).rotateSecret},
+		{name: "addMismatchedCertificate", run: func(m *modelRun) { m.addCertificate(false) }},
+		{name: "replaceCertificateOnly", run: (*modelRun).replaceCertificateOnly},
+		{name: "repairCertificate", run: (*modelRun).repairCertificate},
+		{name: "deleteCertificate", run: (*modelRun).deleteCertificate},
+		{name: "addClientCertificate", run: (*modelRun).addClientCertificate},
 	}
 }
 

@@ -72,6 +72,9 @@ func (r *Relay) Set(m Mode) { r.set(m, true) }
 // SetOld sets the mode of existing connections only.
 func (r *Relay) SetOld(m Mode) { r.set(m, false) }
 
+// SetNew sets the mode of future connections only.
+func (r *Relay) SetNew(m Mode) { r.mode.Store(int32(m)) }
+
 func (r *Relay) set(m Mode, includeFuture bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
