@@ -19,14 +19,12 @@ type Delivery struct {
 	Manifest []byte
 	Query    *Query
 	Command  *Command
-	// Reply is the value passed to Session.Reply.
-	Reply   any
-	Beat    bool
-	Goodbye *Goodbye
+	Beat     bool
+	Goodbye  *Goodbye
 }
 
 func (d *Delivery) empty() bool {
-	return d.Step == nil && d.Snapshot == nil && d.Manifest == nil && d.Query == nil && d.Command == nil && d.Reply == nil && !d.Beat && d.Goodbye == nil
+	return d.Step == nil && d.Snapshot == nil && d.Manifest == nil && d.Query == nil && d.Command == nil && !d.Beat && d.Goodbye == nil
 }
 
 // Goodbye is the last message of a session.
@@ -81,12 +79,6 @@ func (s *Session) pollDelivery() (Delivery, error) {
 		s.commands = s.commands[1:]
 		s.pending[c.ID] = c
 		return Delivery{Command: c}, nil
-	}
-	if len(s.replies) > 0 {
-		defer h.mu.Unlock()
-		r := s.replies[0]
-		s.replies = s.replies[1:]
-		return Delivery{Reply: r}, nil
 	}
 	if s.replayPurgesLocked() {
 		defer h.mu.Unlock()

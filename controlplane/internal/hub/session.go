@@ -83,7 +83,6 @@ type Session struct {
 	round                      uint64         // the last distribution round that included the session
 	commands                   []*Command
 	pending                    map[uint64]*Command
-	replies                    []any
 	purged                     map[string]bool // IDs of the purges that the node has done beyond its mark
 	replaying                  bool            // a missed purge awaits the node's reply
 	ended                      bool
@@ -231,7 +230,7 @@ func (s *Session) Close(reason error) {
 	for _, c := range s.commands {
 		c.complete(nil, errors.New("the node has disconnected"))
 	}
-	s.commands, s.replies, s.transfer, s.ready = nil, nil, nil, nil
+	s.commands, s.transfer, s.ready = nil, nil, nil
 	h.leaveRoundLocked(s)
 	h.slots.releaseOrDequeueLocked(s, h.o.Now())
 	if s.node.session != s {

@@ -27,21 +27,6 @@ func TestNoGoodbyeAfterClose(t *testing.T) {
 	}
 }
 
-// The queue of unread replies is bounded.
-func TestUnreadRepliesEndSession(t *testing.T) {
-	f := newFleet(t, 1, nil)
-	s := f.sessions[0]
-	for range 100_000 {
-		s.Reply("an answer")
-	}
-	if !s.Ended() {
-		t.Error("a hundred thousand answers wait for a node")
-	}
-	if d, err := s.Next(t.Context(), nil); d.Goodbye == nil || d.Goodbye.Reason != "the node is not reading responses to its requests" {
-		t.Errorf("the node is sent %+v, %v", d, err)
-	}
-}
-
 // Repeated divergence reports are not logged each time.
 func TestDivergingNodeDoesNotFillTheLog(t *testing.T) {
 	var lines bytes.Buffer

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// maxConcurrentRequests bounds the requests of one node that are handled concurrently. A conforming
-	// node never exceeds it.
+	// maxConcurrentRequests bounds the writes of one node that are handled concurrently, and likewise its
+	// lease requests.
 	maxConcurrentRequests = 64
 	// requestTimeout bounds the handling of one request.
 	requestTimeout = 10 * time.Second
@@ -33,47 +33,54 @@ type NodeRequestHandler interface {
 type requestDispatcher struct {
 	service *syncService
 	session *hub.Session
-	slots   chan struct{} // semaphore of maxConcurrentRequests, created on first use
+	answer  func(*configv1.Answer)
+	// These are semaphores of maxConcurrentRequests. Leases have their own, because writes can wait
+	// behind a long transaction.
+	writeSlots, leaseSlots chan struct{}
+}
+
+func newRequestDispatcher(t *nodeStream, session *hub.Session) requestDispatcher {
+	return requestDispatcher{
+		service: t.syncService, session: session, answer: t.answer,
+		writeSlots: make(chan struct{}, maxConcurrentRequests), leaseSlots: make(chan struct{}, maxConcurrentRequests),
+	}
 }
 
 // dispatch handles a request, in a new goroutine if it needs the disk or the database.
 func (q *requestDispatcher) dispatch(ctx context.Context, m *configv1.Ask) {
 	if q.service.requests == nil {
-		q.session.Reply(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_FORBIDDEN, Error: "this control plane does not accept node requests"})
+		q.answer(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_FORBIDDEN, Error: "this control plane does not accept node requests"})
 		return
 	}
 	switch request := m.GetQuestion().(type) {
 	case *configv1.Ask_LeaseRequests:
 		respond := func(ctx context.Context) *configv1.Answer { return q.lease(ctx, m, request.LeaseRequests) }
 		if q.service.replicated {
-			q.respondInBackground(ctx, m, respond)
+			q.respondInBackground(ctx, q.leaseSlots, m, respond)
 		} else {
-			q.session.Reply(respond(ctx))
+			q.answer(respond(ctx))
 		}
 	case *configv1.Ask_EntityWrites:
-		q.respondInBackground(ctx, m, func(ctx context.Context) *configv1.Answer { return q.write(ctx, m, request.EntityWrites) })
+		q.respondInBackground(ctx, q.writeSlots, m, func(ctx context.Context) *configv1.Answer { return q.write(ctx, m, request.EntityWrites) })
 	default:
-		q.session.Reply(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_INVALID, Error: "this control plane does not support the request"})
+		q.answer(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_INVALID, Error: "this control plane does not support the request"})
 	}
 }
 
 // respondInBackground runs respond in a goroutine, which finishes even if the node disconnects.
-func (q *requestDispatcher) respondInBackground(ctx context.Context, m *configv1.Ask, respond func(context.Context) *configv1.Answer) {
-	if q.slots == nil { // most nodes never send requests
-		q.slots = make(chan struct{}, maxConcurrentRequests)
-	}
+func (q *requestDispatcher) respondInBackground(ctx context.Context, slots chan struct{}, m *configv1.Ask, respond func(context.Context) *configv1.Answer) {
 	select {
-	case q.slots <- struct{}{}:
+	case slots <- struct{}{}:
 	default:
-		q.session.Reply(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_BUSY, Error: "too many concurrent requests from the node"})
+		q.answer(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_BUSY, Error: "too many concurrent requests from the node"})
 		return
 	}
 	q.service.work.Go(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 		defer cancel()
 		a := respond(ctx)
-		<-q.slots // release before replying, since the reply lets the node send another request
-		q.session.Reply(a)
+		<-slots // release before replying, since the reply lets the node send another request
+		q.answer(a)
 	})
 }
 

@@ -3,8 +3,10 @@ package rpc_test
 import (
 	"context"
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/catalog"
@@ -113,4 +115,47 @@ func TestManyLeaseRequestsKeepTheStream(t *testing.T) {
 		n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: ask}})
 		n.awaitAnswer(id)
 	}
+}
+
+func leaseAsk(id uint64) *configv1.SyncRequest {
+	requests := &configv1.LeaseRequests{Requests: []*configv1.LeaseRequest{{Counter: "c"}}}
+	ask := &configv1.Ask{Id: id, Plugin: "nonsense", Question: &configv1.Ask_LeaseRequests{LeaseRequests: requests}}
+	return &configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: ask}}
+}
+
+func TestAnswerOvertakesSnapshot(t *testing.T) {
+	withSynctestPlane(t, func(t *testing.T, p *testPlane) {
+		p.handler.Store(&fakeHandler{})
+		names := make([]string, 4000)
+		for i := range names {
+			names[i] = strconv.Itoa(i)
+		}
+		p.put(names...)
+		n := p.connect(hello("n"))
+		synctest.Wait() // the snapshot has filled the flow-control window
+		n.send(leaseAsk(1))
+		synctest.Wait()
+		if m := n.recv(); m.GetWelcome() == nil {
+			t.Fatalf("the first message is %v, want the welcome", m)
+		}
+		for m := n.recv(); m.GetAnswer() == nil; m = n.recv() {
+			if c := m.GetSnapshotChunk(); c.GetIndex() > c.GetCount()/2 {
+				t.Fatalf("the answer is behind chunk %d of %d", c.GetIndex(), c.GetCount())
+			}
+		}
+	})
+}
+
+func TestUnreadAnswersEndTheStream(t *testing.T) {
+	withSynctestPlane(t, func(t *testing.T, p *testPlane) {
+		p.handler.Store(&fakeHandler{})
+		n := p.connect(hello("n"))
+		for id := range uint64(10_000) {
+			n.send(leaseAsk(id))
+		}
+		synctest.Wait()
+		if got := p.hub.Connected(); got != 0 {
+			t.Errorf("Connected() = %d, want 0", got)
+		}
+	})
 }

@@ -29,6 +29,7 @@ func (t *nodeStream) send(session *hub.Session) error {
 	if err := t.writeMessage(&configv1.SyncResponse{Message: &configv1.SyncResponse_Welcome{Welcome: welcome}}); err != nil {
 		return err
 	}
+	close(t.welcomed)
 	ticker := time.NewTicker(hub.BeatInterval)
 	defer ticker.Stop()
 	for {
@@ -58,10 +59,6 @@ func (t *nodeStream) writeDelivery(session *hub.Session, d *hub.Delivery) error 
 	case d.Command != nil:
 		c := &configv1.Command{Id: d.Command.ID, Target: d.Command.Target, Name: d.Command.Name, Arguments: d.Command.Arguments}
 		return t.writeMessage(&configv1.SyncResponse{Message: &configv1.SyncResponse_Command{Command: c}})
-	case d.Reply != nil:
-		if answer, ok := d.Reply.(*configv1.Answer); ok {
-			return t.writeMessage(&configv1.SyncResponse{Message: &configv1.SyncResponse_Answer{Answer: answer}})
-		}
 	case d.Goodbye != nil:
 		g := &configv1.Goodbye{Reason: d.Goodbye.Reason, RetryAfterMs: uint32(d.Goodbye.Retry.Milliseconds())}
 		if err := t.writeMessage(&configv1.SyncResponse{Message: &configv1.SyncResponse_Goodbye{Goodbye: g}}); err != nil {

@@ -67,10 +67,11 @@ type syncService struct {
 	version    string
 	log        hclog.Logger
 	watchdog   *watchdog
-	work       sync.WaitGroup // receive loops and request handlers
+	work       sync.WaitGroup // receive loops, answer loops and request handlers
 }
 
-// nodeStream is one node's Sync call. The handler's goroutine sends, and a second one receives.
+// nodeStream is one node's Sync call. The handler's goroutine sends, and a second one receives. A third
+// one sends the answers to the node's requests.
 type nodeStream struct {
 	*syncService
 
@@ -80,6 +81,11 @@ type nodeStream struct {
 	ctx      context.Context //nolint:containedctx // shared by both directions of the call
 	cancel   context.CancelCauseFunc
 	sessions chan *hub.Session // capacity 1
+	welcomed chan struct{}     // closed once the welcome is sent
+	writing  chan struct{}     // a semaphore held during a write; unlike a mutex, it is first come, first served
+
+	startAnswers sync.Once
+	answers      chan *configv1.Answer
 
 	mu         sync.Mutex   // held while a message is handled
 	session    *hub.Session // nil before the hello
@@ -98,7 +104,10 @@ func (s *syncService) Sync(stream configv1.SyncService_SyncServer) error {
 		return joinStatus(identity.ErrNoCertificate)
 	}
 	defer link.conn.holdOpen()()
-	t := &nodeStream{syncService: s, stream: stream, link: link, liveness: s.watchdog.add(link.conn.raw), sessions: make(chan *hub.Session, 1)}
+	t := &nodeStream{
+		syncService: s, stream: stream, link: link, liveness: s.watchdog.add(link.conn.raw),
+		sessions: make(chan *hub.Session, 1), welcomed: make(chan struct{}), writing: make(chan struct{}, 1),
+	}
 	defer s.watchdog.remove(t.liveness)
 	t.ctx, t.cancel = context.WithCancelCause(stream.Context())
 	s.work.Go(func() { t.close(t.receive()) })
@@ -190,6 +199,12 @@ func (t *nodeStream) handle(message []byte) error {
 
 // write sends an encoded message, and records the start time for the watchdog.
 func (t *nodeStream) write(message []byte) error {
+	select {
+	case t.writing <- struct{}{}:
+	case <-t.ctx.Done():
+		return context.Cause(t.ctx)
+	}
+	defer func() { <-t.writing }()
 	t.liveness.sendStarted.Store(t.liveness.nanosSinceStart(time.Now()))
 	defer t.liveness.sendStarted.Store(0)
 	return t.stream.SendMsg(rawMessage(message))
@@ -253,7 +268,7 @@ func (t *nodeStream) handleHello(first *configv1.SyncRequest) error {
 		}
 	}
 	t.liveness.session.Store(session)
-	t.dispatcher = requestDispatcher{service: t.syncService, session: session}
+	t.dispatcher = newRequestDispatcher(t, session)
 	t.rateLimit = newRateLimiter(time.Now())
 	t.sessions <- session
 	return nil

@@ -1,29 +1,5 @@
 package hub
 
-import (
-	"time"
-)
-
-// maxQueuedReplies bounds the replies queued for a node.
-const maxQueuedReplies = 256
-
-// Reply queues the response to a node's request; package rpc sends the value as is. If too many are
-// queued, because the node is not reading them, the session is ended.
-func (s *Session) Reply(response any) {
-	s.hub.mu.Lock()
-	defer s.hub.mu.Unlock()
-	if s.ended {
-		return
-	}
-	if len(s.replies) == maxQueuedReplies {
-		s.replies = nil
-		s.end("the node is not reading responses to its requests", time.Second)
-		return
-	}
-	s.replies = append(s.replies, response)
-	s.wake()
-}
-
 // NodeID returns the id that the node is listed under.
 func (s *Session) NodeID() string { return s.nodeID }
 
