@@ -14,6 +14,8 @@ import (
 const (
 	// maxInFlight limits the concurrent plugin requests to the control plane.
 	maxInFlight = 64
+	// maxWritesInFlight leaves room for leases while writes wait behind a long transaction.
+	maxWritesInFlight = 48
 	// requestTimeout limits a request whose context has no earlier deadline.
 	requestTimeout = 5 * time.Second
 	// writeWait is how long the control plane may delay its response to a write while connected nodes
@@ -112,9 +114,10 @@ func outcomeError(a *configv1.Answer) error {
 
 // requestMux matches the plugin requests of one session with their responses.
 type requestMux struct {
-	send   func(m *configv1.SyncRequest) error
-	slots  chan struct{}
-	closed chan struct{}
+	send       func(m *configv1.SyncRequest) error
+	slots      chan struct{}
+	writeSlots chan struct{}
+	closed     chan struct{}
 
 	mu      sync.Mutex
 	lastID  uint64
@@ -123,20 +126,35 @@ type requestMux struct {
 
 func newRequestMux(send func(m *configv1.SyncRequest) error) *requestMux {
 	return &requestMux{
-		send: send, slots: make(chan struct{}, maxInFlight), closed: make(chan struct{}), pending: map[uint64]chan *configv1.Answer{},
+		send: send, slots: make(chan struct{}, maxInFlight), writeSlots: make(chan struct{}, maxWritesInFlight),
+		closed: make(chan struct{}), pending: map[uint64]chan *configv1.Answer{},
 	}
 }
 
 // shutdown fails all pending requests.
 func (a *requestMux) shutdown() { close(a.closed) }
 
-func (a *requestMux) roundTrip(ctx context.Context, m *configv1.Ask) (*configv1.Answer, error) {
+// acquire waits for a slot of a semaphore.
+func (a *requestMux) acquire(ctx context.Context, slots chan struct{}) error {
 	select {
-	case a.slots <- struct{}{}:
+	case slots <- struct{}{}:
+		return nil
 	case <-a.closed:
-		return nil, pdk.ErrControlPlaneUnreachable
+		return pdk.ErrControlPlaneUnreachable
 	case <-ctx.Done():
-		return nil, pdk.ErrControlBusy
+		return pdk.ErrControlBusy
+	}
+}
+
+func (a *requestMux) roundTrip(ctx context.Context, m *configv1.Ask) (*configv1.Answer, error) {
+	if m.GetEntityWrites() != nil {
+		if err := a.acquire(ctx, a.writeSlots); err != nil {
+			return nil, err
+		}
+		defer func() { <-a.writeSlots }()
+	}
+	if err := a.acquire(ctx, a.slots); err != nil {
+		return nil, err
 	}
 	defer func() { <-a.slots }()
 	response := make(chan *configv1.Answer, 1)

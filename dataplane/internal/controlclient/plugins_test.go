@@ -118,16 +118,22 @@ func TestPluginRequests(t *testing.T) {
 	t.Run("too many", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var work sync.WaitGroup
-		for range 64 {
+		for range 48 {
 			work.Go(func() { _ = control.Write(ctx, write) })
 		}
-		for range 64 {
+		for range 48 {
 			s.nextAsk()
 		}
 		short, stop := context.WithTimeout(t.Context(), 20*time.Millisecond)
 		defer stop()
 		if err := control.Write(short, write); !errors.Is(err, pdk.ErrControlBusy) {
 			t.Errorf("got %v", err)
+		}
+		work.Go(func() {
+			s.sendAnswer(&configv1.Answer{Id: s.nextAsk().GetId(), Outcome: configv1.Answer_OUTCOME_DONE, Grants: []*configv1.LeaseGrant{{}}})
+		})
+		if _, err := control.Lease(t.Context(), []pdk.LeaseRequest{{}}); err != nil {
+			t.Errorf("Lease() = %v while writes wait, want a grant", err)
 		}
 		cancel()
 		work.Wait()
