@@ -204,7 +204,12 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	if err := d.openFilters(roots); err != nil { // before the host, so that they are closed after it
 		return nil, err
 	}
+	leases, err := d.openLeases() // before the host, for the same reason
+	if err != nil {
+		return nil, err
+	}
 	host := pluginhost.New(pluginhost.Options{
+		Leases:           leases,
 		Lua:              luaPool,
 		AlwaysVerify:     d.s.Bool("tls_certificate_verify"),
 		MaxRateLimitKeys: d.s.Int("rate_limiting_max_keys"),

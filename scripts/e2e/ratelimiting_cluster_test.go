@@ -94,13 +94,15 @@ func TestClusterRateLimiting(t *testing.T) {
 	})
 	for i, name := range []string{"away", "half"} {
 		got := sendConcurrentBurst(t, c.nodes, []int{400, 150, 150}, "/one", caller(name))
+		unheard := 0
 		if name == "half" {
 			got += 80
+			unheard = 80 * 2 / 3 // two nodes may have missed each request, and each takes a third of it again
 		}
 		t.Logf("without a control plane, %s: %d of %d came through", name, got, limit)
 		// The total may slightly exceed the limit, because nodes can also use quota that they leased
 		// before the outage.
-		if got > limit+limit/25 || i == 0 && got < limit*9/10 {
+		if got > limit+limit/25+unheard || i == 0 && got < limit*9/10 {
 			t.Errorf("%s: %d came through without a control plane, want %d", name, got, limit)
 		}
 	}

@@ -8,9 +8,18 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/counter"
 	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
+	"github.com/sluice-gateway/sluice/shared/pdk/lease"
 )
 
 var _ counter.Host = (*Env)(nil)
+
+// NewLeases returns a table of cluster counters that survives restarts, for counter.Open.
+func (e *Env) NewLeases(name string, capacity *eviction.Capacity) *lease.Table {
+	if e.host.options.Leases == nil {
+		return lease.NewSized(e.Control(), capacity)
+	}
+	return e.host.options.Leases.NewTable(e.plugin+"/"+name, e.Control(), capacity)
+}
 
 // CounterScope implements counter.Host.
 func (e *Env) CounterScope() (workspaceID, consumerGroupID string) {

@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/lua/kit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
+	"github.com/sluice-gateway/sluice/shared/pdk/lease"
 	"github.com/sluice-gateway/sluice/shared/pdk/queue"
 )
 
@@ -45,6 +46,8 @@ type Options struct {
 	BodyBuffer int64
 	// Control returns a plugin's client for the control plane. It may be nil.
 	Control func(plugin string) pdk.Control
+	// Leases keeps the state of cluster counters across restarts. It may be nil.
+	Leases *lease.Node
 	// Lua runs user-supplied Lua code; nil means a pool with the defaults.
 	Lua *lua.Pool
 	// Logger may be nil, which disables logging.

@@ -13,6 +13,8 @@ const (
 	// settleSeconds is how long the total of a finished window may still change, because nodes return
 	// unused quota.
 	settleSeconds = 3
+	// shareRetrySeconds is when a client should try again after a node has used its share in an outage.
+	shareRetrySeconds = 5
 )
 
 // clusterStore counts with leases from the control plane. For a sliding window it leases the limit
@@ -54,6 +56,7 @@ func (s *clusterStore) readPrevious(u *Usage, w *Window) {
 func (s *clusterStore) Take(u *Usage) error {
 	denied := -1
 	cost := uint64(u.cost())
+	penalty := u.Penalty
 	for i := len(u.Windows) - 1; i >= 0; i-- {
 		w := &u.Windows[i]
 		s.readPrevious(u, w)
@@ -61,19 +64,22 @@ func (s *clusterStore) Take(u *Usage) error {
 		quota := uint64(0)
 		if denied < 0 {
 			if quota = w.leaseUnits(w.threshold - w.previous*w.weight); quota > 0 {
-				if before, ok := c.TakeN(window, quota, cost); ok {
+				before, outcome := c.Acquire(window, quota, cost)
+				if outcome == lease.Admitted {
 					w.current = float64(before + cost)
 					continue
 				}
+				w.shareUsed = outcome == lease.ShareUsed
+				penalty = penalty && !w.shareUsed
 			}
 			denied = i
 		}
-		if u.Penalty {
+		if penalty {
 			c.Penalize(window, w.leaseUnits(w.Max))
 		}
 		w.current = max(float64(quota)-u.extra, float64(c.Known(window)))
 	}
-	if u.Denied = denied >= 0; u.Denied && !u.Penalty {
+	if u.Denied = denied >= 0; u.Denied && !penalty {
 		for i := denied + 1; i < len(u.Windows); i++ {
 			c, window := s.leaseCounter(u, &u.Windows[i], 0)
 			c.UndoN(window, cost)
@@ -90,6 +96,10 @@ func (s *clusterStore) Read(u *Usage) error {
 		s.readPrevious(u, w)
 		c, window := s.leaseCounter(u, w, 0)
 		w.current = float64(c.CountSince(window, w.leaseUnits(w.Max), since)) / w.scale
+		if assumed := c.Assumed(window); assumed > 0 && !w.Exhausted() {
+			w.current += float64(assumed) / w.scale
+			w.shareUsed = w.Exhausted()
+		}
 	}
 	return nil
 }

@@ -43,6 +43,13 @@ type Host interface {
 	CounterCapacity() *eviction.Capacity
 }
 
+// leaseHost is the additional interface of a pdk.Env whose node keeps its leases across restarts.
+type leaseHost interface {
+	// NewLeases returns the plugin's table of cluster counters with the given name. It is called from
+	// the create function of pdk.Env.Shared.
+	NewLeases(name string, capacity *eviction.Capacity) *lease.Table
+}
+
 // Options configures Open.
 type Options struct {
 	// Strategy is Local, Cluster or Redis; "" means Local.
@@ -93,7 +100,7 @@ func Open(env pdk.Env, o Options) Store {
 	byScope := o.KongKeys && o.Namespace == ""
 	switch o.Strategy {
 	case Cluster:
-		leases, _ := env.Shared("leases/"+name, func() any { return lease.NewSized(env.Control(), capacity) }).(*lease.Table)
+		leases, _ := env.Shared("leases/"+name, func() any { return newLeases(env, name, capacity) }).(*lease.Table)
 		if byScope {
 			// The counters are named after the plugin's ID, as on older nodes and in stored counts. The
 			// control plane adds up those of a scope.
@@ -116,6 +123,13 @@ func Open(env pdk.Env, o Options) Store {
 		name = workspace + scopeKey(env)
 	}
 	return localStore{openTable(env, name, capacity)}
+}
+
+func newLeases(env pdk.Env, name string, capacity *eviction.Capacity) *lease.Table {
+	if h, ok := env.(leaseHost); ok {
+		return h.NewLeases(name, capacity)
+	}
+	return lease.NewSized(env.Control(), capacity)
 }
 
 // separateFromEnforcing keeps a log-only config from using up the quota of one that enforces.

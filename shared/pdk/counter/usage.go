@@ -38,6 +38,7 @@ type Window struct {
 	current, previous float64     // counts, including this request once it is counted
 	extra             float64     // as in Usage
 	pair              *windowPair // set by table.bind
+	shareUsed         bool        // exhausted only on this node, and only until the control plane is back
 }
 
 var usagePool = sync.Pool{New: func() any { return new(Usage) }}
@@ -91,6 +92,9 @@ func (u *Usage) Reason(x *pdk.Exchange) string {
 		if !w.Exhausted() || w.Label == "" {
 			continue
 		}
+		if w.shareUsed {
+			return x.Text.Concat("the control plane is unreachable, and this node has used its share of the limit of ", w.Text)
+		}
 		if '0' <= w.Label[0] && w.Label[0] <= '9' {
 			return x.Text.Concat(w.Label, "-second limit of ", w.Text, " reached")
 		}
@@ -111,8 +115,11 @@ func (u *Usage) Note(x *pdk.Exchange) {
 }
 
 // Reset returns the seconds until a window ends or, if it is an exhausted sliding window, until
-// it admits a request again.
+// it admits a request again. It is a few seconds if only the node's share is exhausted.
 func (u *Usage) Reset(w *Window) int64 {
+	if w.shareUsed {
+		return min(shareRetrySeconds, max(1, w.start+w.size-u.at.Unix()))
+	}
 	threshold := w.threshold - w.extra
 	if !w.sliding || !w.Exhausted() || threshold <= 0 {
 		return max(1, w.start+w.size-u.at.Unix())

@@ -11,6 +11,19 @@ import (
 // takeTimeout bounds how long Take retries when concurrent requests use up each grant of quota first.
 const takeTimeout = 2 * callTimeout
 
+// Outcome is the result of Counter.Acquire.
+type Outcome uint8
+
+// Outcomes of Counter.Acquire.
+const (
+	// Admitted means that the units were consumed.
+	Admitted Outcome = iota
+	// LimitReached means that the cluster has used the window's quota.
+	LimitReached
+	// ShareUsed means that quota may remain, but that the node cannot lease it and has used its share.
+	ShareUsed
+)
+
 // Counter is this node's view of a cluster-wide counter, for one window at a time. It is safe for
 // concurrent use.
 type Counter struct {
@@ -33,6 +46,12 @@ type Counter struct {
 	// reported is the value of used that the control plane last received.
 	// acknowledged is the value of used+held that the control plane knows of.
 	reported, acknowledged uint64
+	// sent is the highest value of used in any call, even one that failed.
+	// usedOffline is the value of used when it last grew without a lease.
+	// inherited is what earlier processes used of the share, and this one does not report.
+	sent, usedOffline, inherited uint64
+	// failures is the number of lease calls that failed.
+	failures uint64
 	// prefetch is the amount that may be held in advance.
 	prefetch uint64
 	// waiters is the number of requests blocked on a lease call, and waiting the amount that they need.
@@ -62,10 +81,25 @@ func (c *Counter) Take(w Window, limit uint64) (before uint64, ok bool) {
 
 // TakeN is like Take for n units, of which it consumes all or none.
 func (c *Counter) TakeN(w Window, limit, n uint64) (before uint64, ok bool) {
+	before, outcome := c.Acquire(w, limit, n)
+	return before, outcome == Admitted
+}
+
+// Acquire is like TakeN, but also tells why it denies a request.
+func (c *Counter) Acquire(w Window, limit, n uint64) (before uint64, outcome Outcome) {
+	before, outcome, fromShare := c.acquire(w, limit, n)
+	if fromShare {
+		c.table.node.file.flush()
+	}
+	return before, outcome
+}
+
+func (c *Counter) acquire(w Window, limit, n uint64) (before uint64, outcome Outcome, fromShare bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.advanceWindowLocked(w, limit)
 	limit = c.limit // concurrent requests may change c.limit while this one waits
+	failures := c.failures
 	for began := time.Now(); c.used+n <= limit; {
 		now := time.Now()
 		before = c.usageLocked()
@@ -78,19 +112,21 @@ func (c *Counter) TakeN(w Window, limit, n uint64) (before uint64, ok bool) {
 			if c.used > n && c.held < c.prefetch/2 && !now.Before(c.exhaustedUntil) {
 				c.queueLocked()
 			}
-			return min(before, limit-n), true
+			return min(before, limit-n), Admitted, false
 		}
-		if nodes := c.table.nodeCountIfOffline(now); nodes > 0 {
-			if taken+n > limit || c.used+n > max(n, limit/uint64(nodes)) {
-				break
-			}
-			c.used += n
-			c.lastTake = now
-			return before, true
-		}
+		noLease := c.table.node.offline.Load() || c.failures != failures
 		refused := now.Before(c.exhaustedUntil) && limit <= max(c.exhaustedLimit, taken) && n > c.held+c.returned
-		if refused || now.Sub(began) >= takeTimeout {
+		if refused && !noLease {
 			break
+		}
+		if noLease || now.Sub(began) >= takeTimeout {
+			outcome = c.takeShareLocked(limit, n)
+			if outcome != Admitted {
+				c.denied = true
+				return limit, outcome, false
+			}
+			c.lastTake = now
+			return before, Admitted, true
 		}
 		c.limit = limit
 		c.waiting += n
@@ -103,7 +139,7 @@ func (c *Counter) TakeN(w Window, limit, n uint64) (before uint64, ok bool) {
 	if n > 1 {
 		c.returnSurplusLocked()
 	}
-	return limit, false
+	return limit, LimitReached, false
 }
 
 // returnSurplusLocked gives back a grant that was too small for its request, so that other nodes can use it.
@@ -127,16 +163,26 @@ func (c *Counter) UndoN(w Window, n uint64) {
 	if c.window == w && c.used >= n {
 		c.used -= n
 		c.held += n
+		if c.usedOffline > c.acknowledged {
+			c.saveLocked()
+		}
 	}
 }
 
 // Add adds n to the window's count, whether or not the limit is reached.
 func (c *Counter) Add(w Window, limit, n uint64) {
+	offline := c.table.node.offline.Load()
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.advanceWindowLocked(w, limit)
 	c.used += n
 	c.queueLocked()
+	if offline {
+		c.saveOfflineUsageLocked()
+	}
+	c.mu.Unlock()
+	if offline {
+		c.table.node.file.flush()
+	}
 }
 
 // Penalize counts a denied request. It is reported in the background, so a flood of denied
@@ -162,7 +208,7 @@ func (c *Counter) CountSince(w Window, limit uint64, since time.Time) uint64 {
 	defer c.mu.Unlock()
 	c.advanceWindowLocked(w, limit)
 	// Wait up to twice: the first response may belong to a call that was sent before since.
-	for i := 0; i < 2 && c.lastSync.Before(since) && c.table.nodeCountIfOffline(time.Now()) == 0; i++ {
+	for i := 0; i < 2 && c.lastSync.Before(since) && !c.table.node.offline.Load(); i++ {
 		c.waitLocked()
 	}
 	return c.others + c.used
@@ -190,6 +236,9 @@ func (c *Counter) advanceWindowLocked(w Window, limit uint64) {
 	c.used, c.held, c.others, c.reported, c.acknowledged = 0, 0, 0, 0, 0
 	c.othersUnused = 0
 	c.shown = 0
+	c.sent = 0
+	c.usedOffline = 0
+	c.inherited = 0
 	c.exhaustedUntil, c.lastSync, c.denied = time.Time{}, time.Time{}, false
 }
 
@@ -220,8 +269,9 @@ func (c *Counter) queueLocked() {
 	}
 }
 
-// nextRequest builds the counter's next lease request and marks it as in flight.
-func (c *Counter) nextRequest(now time.Time) pdk.LeaseRequest {
+// nextRequest builds the counter's next lease request and marks it as in flight. reportsSaved means that
+// it reports usage that the node's file lists as unsent.
+func (c *Counter) nextRequest(now time.Time) (r pdk.LeaseRequest, reportsSaved bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.queued, c.inFlight = false, true
@@ -232,7 +282,7 @@ func (c *Counter) nextRequest(now time.Time) pdk.LeaseRequest {
 	if !active && c.waiting == 0 && c.reported <= c.used {
 		c.held = 0
 	}
-	r := pdk.LeaseRequest{
+	r = pdk.LeaseRequest{
 		Counter: c.name, Group: c.table.groupOf(c.name), Start: c.window.Start, End: c.window.End, Limit: c.limit,
 		Used: c.used, Held: c.held, Waiting: c.waiting - min(c.waiting, c.held),
 	}
@@ -245,7 +295,13 @@ func (c *Counter) nextRequest(now time.Time) pdk.LeaseRequest {
 		target := max(prefetchFactor*demand, c.prefetch/2)
 		r.Ahead = target - min(target, r.Held) // the control plane caps this
 	}
-	return r
+	c.acknowledged = min(c.acknowledged, r.Used+r.Held) // returned quota is gone even if the response is lost
+	reportsSaved = c.recordLocked().unsent > 0
+	c.sent = max(c.sent, r.Used)
+	if reportsSaved {
+		c.saveLocked()
+	}
+	return r, reportsSaved
 }
 
 func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.Time) {
@@ -264,6 +320,8 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 			c.exhaustedUntil, c.exhaustedLimit = time.Now().Add(exhaustedTTL), r.Limit
 			c.returned -= c.returnedAtCall
 		}
+		c.inherited = 0
+		c.saveLocked()
 	}
 	c.finishCallLocked()
 }
@@ -271,6 +329,17 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 func (c *Counter) handleCallFailure() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.failures++
+	c.saveOfflineUsageLocked()
+	c.finishCallLocked()
+}
+
+// skipCall takes the counter off the queue during an outage.
+func (c *Counter) skipCall() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.queued = false
+	c.saveOfflineUsageLocked()
 	c.finishCallLocked()
 }
 

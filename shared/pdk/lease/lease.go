@@ -3,16 +3,17 @@
 // For busy counters it also grants some quota in advance, so most requests do not wait. The sum of all
 // grants never exceeds the limit, and nodes return unused quota.
 //
-// While the control plane is unreachable, a node uses the quota it holds and, in each window, up to the
-// limit divided by the last known number of nodes. The cluster then exceeds the limit by at most that
-// amount. A node that has not reached the control plane since it started assumes that it is the only
-// node.
+// While the control plane is unreachable, a node uses the quota it holds and then its share: what remained
+// of the limit at its last lease, divided by the number of nodes. The cluster then exceeds the limit by at
+// most one share per node. A Node keeps what is left of each share across restarts.
 package lease
 
 import (
 	"context"
+	"errors"
 	"hash/maphash"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -47,8 +48,6 @@ const (
 	reportInterval = 10 * time.Second
 	// exhaustedTTL is how long an exhausted counter denies requests without a lease call.
 	exhaustedTTL = 50 * time.Millisecond
-	// outageBackoff is the pause in lease calls after one has failed.
-	outageBackoff = 500 * time.Millisecond
 )
 
 // Window is a time span in Unix seconds.
@@ -58,21 +57,19 @@ type Window struct {
 
 // Table holds the counters of one plugin config on this node. It is safe for concurrent use.
 type Table struct {
+	node     *Node
+	id       string // identifies the table in the node's file
 	control  pdk.Control
 	capacity *eviction.Capacity
 	seed     maphash.Seed
 	shards   []shard
 
 	wake    chan struct{}
-	running chan struct{} // a semaphore held by Run; it guards cursor and reconnected
+	running chan struct{} // a semaphore held by Run; it guards cursor
 	cursor  int           // the shard that maintenance visits next
-	// reconnected is when the last outage ended; the control plane may have lost earlier reports.
-	reconnected time.Time
 
-	mu      sync.Mutex
-	queue   []*Counter
-	nodes   int       // last known number of connected nodes
-	retryAt time.Time // no lease calls before this time; zero while the control plane responds
+	mu    sync.Mutex
+	queue []*Counter
 	// namePrefix and groupPrefix are the arguments of SetGroup.
 	namePrefix, groupPrefix string
 }
@@ -87,11 +84,23 @@ func New(control pdk.Control) *Table { return NewSized(control, &eviction.Capaci
 
 // NewSized is like New with the given capacity.
 func NewSized(control pdk.Control, capacity *eviction.Capacity) *Table {
+	return (&Node{nodes: 1}).NewTable("", control, capacity)
+}
+
+// NewTable returns a table with the counts that the node has saved under id. The caller must call Run.
+func (n *Node) NewTable(id string, control pdk.Control, capacity *eviction.Capacity) *Table {
 	count, _ := capacity.Shards()
-	return &Table{
-		control: control, capacity: capacity, seed: maphash.MakeSeed(), shards: make([]shard, count),
-		running: make(chan struct{}, 1), wake: make(chan struct{}, 1), nodes: 1,
+	t := &Table{
+		node: n, id: id, control: control, capacity: capacity, seed: maphash.MakeSeed(), shards: make([]shard, count),
+		running: make(chan struct{}, 1), wake: make(chan struct{}, 1),
 	}
+	for _, r := range n.file.recordsOf(id) {
+		t.Counter(r.name).restore(r)
+		if r.unsent > 0 {
+			n.markOffline() // a report that fails is not repeated after a restart, so a probe goes first
+		}
+	}
+	return t
 }
 
 // Counter returns the named counter, creating it if needed. Within a plugin, a name identifies the same
@@ -110,6 +119,7 @@ func (t *Table) Counter(name string) *Counter {
 		_, drop := eviction.Select(t.capacity, s.sweepLocked(time.Now()), (*Counter).evictionRank)
 		for _, c := range drop {
 			delete(s.counters, c.name)
+			t.node.file.put(record{table: t.id, name: c.name})
 		}
 	}
 	c := &Counter{table: t, name: strings.Clone(name)}
@@ -165,12 +175,16 @@ func (t *Table) Run(ctx context.Context) {
 	defer func() { <-t.running }()
 	ticker := time.NewTicker(maintenanceInterval)
 	defer ticker.Stop()
+	if ctx.Err() == nil {
+		t.probeIfDue(context.WithoutCancel(ctx))
+	}
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
 		case <-t.wake:
 			t.sendBatch(context.WithoutCancel(ctx)) // canceling the call on a config change would be mistaken for a control plane outage
 		case <-ticker.C:
+			t.probeIfDue(context.WithoutCancel(ctx))
 			t.sweepAndQueueReports(time.Now())
 		}
 	}
@@ -210,9 +224,10 @@ func (t *Table) queueLen() int {
 func (t *Table) sweepAndQueueReports(now time.Time) {
 	queued := t.queueLen()
 	stale := now.Add(-reportInterval)
-	if t.reconnected.After(stale) {
-		stale = t.reconnected
+	if reconnected := t.node.reconnectedAt(); reconnected.After(stale) {
+		stale = reconnected // the control plane may have lost earlier reports
 	}
+	online := !t.node.offline.Load()
 	for i, visited := 0, 0; i < len(t.shards) && visited < scanBudget && queued < batchSize; i++ {
 		s := &t.shards[t.cursor]
 		t.cursor = (t.cursor + 1) % len(t.shards)
@@ -221,7 +236,7 @@ func (t *Table) sweepAndQueueReports(now time.Time) {
 		s.mu.Unlock()
 		visited += len(live)
 		for _, c := range live {
-			if c.reportIfDue(now, stale) {
+			if online && c.reportIfDue(now, stale) {
 				queued++
 			}
 		}
@@ -242,8 +257,23 @@ func (t *Table) wakeSender() {
 	}
 }
 
+// skipQueue empties the queue during an outage, which wakes the requests that wait for it.
+func (t *Table) skipQueue() {
+	t.mu.Lock()
+	list := t.queue
+	t.queue = nil
+	t.mu.Unlock()
+	for _, c := range list {
+		c.skipCall()
+	}
+}
+
 // sendBatch sends one batch of the queue to the control plane.
 func (t *Table) sendBatch(ctx context.Context) {
+	if t.node.offline.Load() {
+		t.skipQueue()
+		return
+	}
 	t.mu.Lock()
 	n := min(len(t.queue), batchSize)
 	list := t.queue[:n:n]
@@ -258,10 +288,23 @@ func (t *Table) sendBatch(ctx context.Context) {
 	}
 	sent := time.Now()
 	requests := make([]pdk.LeaseRequest, n)
+	mustFlush := false
 	for i, c := range list {
-		requests[i] = c.nextRequest(sent)
+		var reportsSaved bool
+		requests[i], reportsSaved = c.nextRequest(sent)
+		mustFlush = mustFlush || reportsSaved
 	}
-	grants, err := t.callLease(ctx, requests, sent)
+	if mustFlush {
+		t.node.file.flush() // the next process must not report the same usage
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	grants, err := t.control.Lease(ctx, requests)
+	if err == nil {
+		t.node.markOnline(sent, grants[0].Nodes)
+	} else if !errors.Is(err, pdk.ErrWriteRefused) { // a refusal says nothing about other tables
+		t.node.markOffline()
+	}
 	for i, c := range list {
 		if err != nil {
 			c.handleCallFailure()
@@ -271,35 +314,25 @@ func (t *Table) sendBatch(ctx context.Context) {
 	}
 }
 
-// callLease makes a lease call and records whether the control plane is reachable. It fails at once
-// during the backoff after a failed call.
-func (t *Table) callLease(ctx context.Context, requests []pdk.LeaseRequest, now time.Time) ([]pdk.LeaseGrant, error) {
-	if t.nodeCountIfOffline(now) > 0 {
-		return nil, pdk.ErrControlPlaneUnreachable
+// probeIfDue reads a counter that nobody uses, to learn the number of nodes and whether the control plane
+// responds. One table does so for the whole node.
+func (t *Table) probeIfDue(ctx context.Context) {
+	sent := time.Now()
+	claimed := t.node.claimProbe(sent)
+	if !claimed {
+		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	grants, err := t.control.Lease(ctx, requests)
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	probe := pdk.LeaseRequest{Start: sent.Unix(), End: sent.Unix() + 1, Limit: math.MaxUint32}
+	if t.node.offline.Load() {
+		t.skipQueue()  // or requests would wait for this call too
+		probe.Used = 1 // a database that can only be read does not end the outage
+	}
+	grants, err := t.control.Lease(ctx, []pdk.LeaseRequest{probe})
 	if err != nil {
-		t.retryAt = time.Now().Add(outageBackoff)
-		return nil, err
+		t.node.handleProbeFailure(ctx.Err() != nil)
+		return
 	}
-	if !t.retryAt.IsZero() {
-		t.retryAt, t.reconnected = time.Time{}, now
-	}
-	t.nodes = max(1, grants[0].Nodes)
-	return grants, nil
-}
-
-// nodeCountIfOffline returns the last known number of nodes while the control plane is unreachable, and
-// 0 otherwise.
-func (t *Table) nodeCountIfOffline(now time.Time) int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if now.Before(t.retryAt) {
-		return t.nodes
-	}
-	return 0
+	t.node.markOnline(sent, grants[0].Nodes)
 }

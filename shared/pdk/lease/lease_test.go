@@ -291,8 +291,8 @@ func TestTakeAfterRunStops(t *testing.T) {
 		cancel()
 		table.Run(ctx)
 		began := time.Now()
-		if _, ok := table.Counter("c").Take(window(60), 1); ok || time.Since(began) > 5*time.Second {
-			t.Errorf("passes %v after %v", ok, time.Since(began))
+		if _, ok := table.Counter("c").Take(window(60), 1); !ok || time.Since(began) > 5*time.Second {
+			t.Errorf("Take() = %t after %v, want true within 5s", ok, time.Since(began))
 		}
 	})
 }

@@ -1,0 +1,30 @@
+package dataplane
+
+import (
+	"path/filepath"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/lease"
+)
+
+// openLeases loads the saved state of the cluster counters. It returns nil in a sandbox.
+func (d *DataPlane) openLeases() (*lease.Node, error) {
+	if d.sandbox != nil {
+		return nil, nil
+	}
+	key, err := d.s.AESKey("cache_encryption_key")
+	if err != nil {
+		return nil, err
+	}
+	previous, err := d.s.PreviousAESKeys("cache_encryption_key_previous")
+	if err != nil {
+		return nil, err
+	}
+	node, err := lease.OpenNode(lease.NodeOptions{
+		Path: filepath.Join(d.s.Path("prefix"), "leases.state"), Key: key, PreviousKeys: previous, Logger: d.log.Named("lease"),
+	})
+	if err != nil {
+		return nil, err
+	}
+	d.onClose(node.Close)
+	return node, nil
+}

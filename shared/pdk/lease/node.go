@@ -1,0 +1,137 @@
+package lease
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+)
+
+const (
+	// probeInterval is how often a node without lease calls asks for the number of nodes. It is at least
+	// probeSpacing per node, which bounds the load on the control plane. In an outage it is a quarter of that.
+	probeInterval = time.Second
+	probeSpacing  = 10 * time.Millisecond
+	// regroupTime is how long after an outage a lower number of nodes is ignored, because the others
+	// may still be reconnecting.
+	regroupTime = 15 * time.Second
+)
+
+// NodeOptions configures a Node.
+type NodeOptions struct {
+	// Path is the file that keeps the node's state. It is created when there is something to save.
+	Path string
+	// Key encrypts the counters in the file; nil leaves them in plaintext.
+	Key []byte
+	// PreviousKeys are tried too when the file is read. A nil key stands for plaintext.
+	PreviousKeys [][]byte
+	// Logger may be nil.
+	Logger hclog.Logger
+}
+
+// Node is what all tables of a data plane share: whether the control plane responds, the number of nodes,
+// and the file that keeps their counts across restarts. It is safe for concurrent use.
+type Node struct {
+	file *stateFile // nil for the private Node of a Table made by New
+	stop context.CancelFunc
+	work sync.WaitGroup
+	// offline is set from a failed call until one succeeds. Meanwhile only probes are sent.
+	offline atomic.Bool
+
+	mu          sync.Mutex
+	nodes       int       // last known number of connected nodes
+	lastCall    time.Time // when the last probe or successful call was sent
+	reconnected time.Time // when the first call since the start or the last failure succeeded
+	responding  bool      // the last call succeeded
+}
+
+// OpenNode loads the saved state. It logs and skips what it cannot read. The caller must call Close after
+// its tables have stopped.
+func OpenNode(o NodeOptions) (*Node, error) {
+	if o.Logger == nil {
+		o.Logger = hclog.NewNullLogger()
+	}
+	file, err := openStateFile(o)
+	if err != nil {
+		return nil, err
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	n := &Node{file: file, stop: stop, nodes: max(1, file.nodes)}
+	n.work.Go(func() { file.run(ctx) })
+	return n, nil
+}
+
+// Close saves the state and closes the file.
+func (n *Node) Close() error {
+	n.stop()
+	n.work.Wait()
+	return n.file.close()
+}
+
+// count returns the last known number of nodes.
+func (n *Node) count() uint64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return uint64(n.nodes)
+}
+
+func (n *Node) reconnectedAt() time.Time {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.reconnected
+}
+
+// markOnline records the response to a call that was sent at the given time.
+func (n *Node) markOnline(sent time.Time, nodes int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.responding {
+		n.responding = true
+		n.reconnected = sent
+	}
+	n.offline.Store(false)
+	n.lastCall = sent
+	if nodes > n.nodes || sent.Sub(n.reconnected) >= regroupTime {
+		n.nodes = max(1, nodes)
+		n.file.putNodes(n.nodes)
+	}
+}
+
+func (n *Node) markOffline() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.responding = false
+	n.offline.Store(true)
+}
+
+// handleProbeFailure starts an outage only if the control plane hangs. Requests notice other failures
+// without waiting, and can then use a new connection at once.
+func (n *Node) handleProbeFailure(timedOut bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if timedOut {
+		n.offline.Store(true)
+	}
+	n.responding = false
+}
+
+// claimProbe reports whether the caller should send a probe now.
+func (n *Node) claimProbe(now time.Time) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	offline := n.offline.Load()
+	if !offline && n.file == nil {
+		return false // or every table would probe
+	}
+	interval := max(probeInterval, time.Duration(n.nodes)*probeSpacing)
+	if offline || !n.responding {
+		interval /= 4
+	}
+	if now.Sub(n.lastCall) < interval {
+		return false
+	}
+	n.lastCall = now
+	return true
+}

@@ -1,0 +1,225 @@
+package lease
+
+import (
+	"context"
+	"crypto/cipher"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+)
+
+const (
+	// durableSeconds is the length from which a window is saved.
+	durableSeconds = 10
+	// maxRecords bounds the file.
+	maxRecords = 1 << 16
+	// sweepInterval is the time between two searches for the records of ended windows.
+	sweepInterval = 5 * time.Second
+)
+
+// stateFile keeps a node's counters in a file of fixed-size slots. The first holds the version and the
+// number of nodes. A record is overwritten in place, which needs neither compaction nor free disk space.
+// A nil stateFile saves nothing.
+type stateFile struct {
+	path    string
+	ciphers []cipher.AEAD // the first one writes
+	log     hclog.Logger
+
+	// mu is never held during I/O.
+	mu           sync.Mutex
+	nodes        int
+	nodesChanged bool
+	tables       map[string]map[string]*entry
+	slots        int   // the highest slot in use
+	free         []int // unused slots below it
+	changed      []*entry
+
+	// writing is held during a flush, and guards the remaining fields.
+	writing      sync.Mutex
+	file         *os.File
+	loaded       int64 // the number of bytes that load understood; opening the file cuts off the rest
+	failing      bool
+	batch        []*entry
+	plain, frame [slotSize]byte
+	slot         [slotSize]byte
+}
+
+// entry is a record and its place in the file. An entry with the zero record erases its slot.
+type entry struct {
+	record
+	slot    int
+	changed bool
+}
+
+func openStateFile(o NodeOptions) (*stateFile, error) {
+	f := &stateFile{path: o.Path, log: o.Logger, tables: map[string]map[string]*entry{}}
+	for _, key := range append([][]byte{o.Key}, o.PreviousKeys...) {
+		aead, err := newCipher(key)
+		if err != nil {
+			return nil, fmt.Errorf("encrypt %s: %w", o.Path, err)
+		}
+		f.ciphers = append(f.ciphers, aead)
+	}
+	if err := f.load(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		f.log.Warn("some rate limit counts could not be restored", "path", f.path, "error", err)
+		f.nodesChanged = true // so that the flush removes what is unreadable, which may be plaintext
+	}
+	f.flush() // rewrites the records with the current key
+	if f.failing {
+		// A report could not be noted in the file, so every restart would repeat it.
+		for _, entries := range f.tables {
+			for _, e := range entries {
+				e.unsent = 0
+			}
+		}
+	}
+	return f, nil
+}
+
+// recordsOf returns a table's records.
+func (f *stateFile) recordsOf(table string) (records []record) {
+	if f == nil {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, e := range f.tables[table] {
+		records = append(records, e.record)
+	}
+	return records
+}
+
+func (f *stateFile) putNodes(nodes int) {
+	if f == nil {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.nodesChanged = f.nodesChanged || nodes != f.nodes
+	f.nodes = nodes
+}
+
+// room returns how full the file may be for the record to be kept. Usage that the control plane does not
+// know comes first, and then the counters that are closer to their limit.
+func (r *record) room() int {
+	switch {
+	case len(r.table)+len(r.name) > maxNames:
+		return 0
+	case r.overdraft > 0:
+		return maxRecords
+	case r.taken == 0:
+		return 0
+	case r.taken >= r.limit/10:
+		return maxRecords / 2
+	}
+	return maxRecords / 16
+}
+
+// put replaces a counter's record, or removes it if there is no room for it. It does no I/O.
+func (f *stateFile) put(r record) {
+	if f == nil {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	e := f.tables[r.table][r.name]
+	others := f.slots - len(f.free)
+	if e != nil {
+		others--
+	}
+	if others >= r.room() {
+		if e != nil {
+			f.removeLocked(e)
+		}
+		return
+	}
+	if e == nil {
+		e = &entry{slot: f.allocateLocked()}
+		f.indexLocked(&r, e)
+	}
+	if e.record != r {
+		e.record = r
+		f.markLocked(e)
+	}
+}
+
+func (f *stateFile) allocateLocked() (slot int) {
+	last := len(f.free) - 1
+	if last < 0 {
+		f.slots++
+		return f.slots
+	}
+	slot = f.free[last]
+	f.free = f.free[:last]
+	return slot
+}
+
+func (f *stateFile) indexLocked(r *record, e *entry) {
+	if f.tables[r.table] == nil {
+		f.tables[r.table] = map[string]*entry{}
+	}
+	f.tables[r.table][r.name] = e
+}
+
+// removeLocked forgets an entry. Its slot is free once a flush has erased it.
+func (f *stateFile) removeLocked(e *entry) {
+	delete(f.tables[e.table], e.name)
+	if len(f.tables[e.table]) == 0 {
+		delete(f.tables, e.table)
+	}
+	e.record = record{}
+	f.markLocked(e)
+}
+
+func (f *stateFile) markLocked(e *entry) {
+	if !e.changed {
+		e.changed = true
+		f.changed = append(f.changed, e)
+	}
+}
+
+// run writes the changes and removes the records of ended windows, until ctx is done.
+func (f *stateFile) run(ctx context.Context) {
+	flushes := time.NewTicker(maintenanceInterval)
+	defer flushes.Stop()
+	sweeps := time.NewTicker(sweepInterval)
+	defer sweeps.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-flushes.C:
+			f.flush()
+		case now := <-sweeps.C:
+			f.sweep(now.Unix())
+		}
+	}
+}
+
+// sweep removes the records of ended windows. After a failed write, it has all others written again.
+func (f *stateFile) sweep(now int64) {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	f.mu.Lock()
+	f.nodesChanged = f.nodesChanged || f.failing
+	retry := f.failing
+	for _, entries := range f.tables {
+		for _, e := range entries {
+			if e.window.End < now {
+				f.removeLocked(e)
+			} else if retry {
+				f.markLocked(e)
+			}
+		}
+	}
+	f.mu.Unlock()
+	if err := f.writeChanges(); err == nil && retry {
+		f.failing = false
+		f.log.Info("rate limit counts are saved again", "path", f.path)
+	}
+}

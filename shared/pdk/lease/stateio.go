@@ -1,0 +1,161 @@
+package lease
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+)
+
+// fileVersion starts the payload of the first slot. The number of nodes follows.
+const fileVersion = "sluice leases 1\n"
+
+// load reads the file, and marks every used slot as changed.
+func (f *stateFile) load() error {
+	file, err := os.Open(f.path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }()
+	in := bufio.NewReaderSize(file, 64*slotSize)
+	if _, err := io.ReadFull(in, f.slot[:]); err != nil {
+		return fmt.Errorf("read the header: %w", err)
+	}
+	header, intact := payloadOf(f.slot[:])
+	nodes, known := bytes.CutPrefix(header, []byte(fileVersion))
+	if !intact || !known || len(nodes) != 4 {
+		return errors.New("the file is damaged or has another version, and will be replaced")
+	}
+	f.nodes = int(binary.BigEndian.Uint32(nodes))
+	skipped := 0
+	for f.slots < maxRecords {
+		if _, err = io.ReadFull(in, f.slot[:]); err != nil {
+			break
+		}
+		f.slots++
+		if readable := f.loadSlot(); !readable {
+			skipped++
+		}
+	}
+	f.loaded = int64(1+f.slots) * slotSize
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	if skipped > 0 {
+		return errors.Join(fmt.Errorf("skipped %d counters that are damaged or do not match cache_encryption_key", skipped), err)
+	}
+	return err
+}
+
+// loadSlot adds the record in the slot that was read last.
+func (f *stateFile) loadSlot() (readable bool) {
+	payload, intact := payloadOf(f.slot[:])
+	if intact && len(payload) == 0 {
+		f.free = append(f.free, f.slots)
+		return true
+	}
+	e := &entry{slot: f.slots}
+	f.markLocked(e)
+	if !intact {
+		return false
+	}
+	r, ok := decodeRecord(payload, f.ciphers)
+	if !ok || r.room() == 0 {
+		return false
+	}
+	if r.window.End >= time.Now().Unix() && f.tables[r.table][r.name] == nil {
+		e.record = r
+		f.indexLocked(&r, e)
+	}
+	return true
+}
+
+// flush writes the changed records. When it returns, they survive the end of the process.
+func (f *stateFile) flush() {
+	if f == nil {
+		return
+	}
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	_ = f.writeChanges() // it has logged the error
+}
+
+// writeChanges needs f.writing. It continues after an error, because a full disk still allows overwriting.
+func (f *stateFile) writeChanges() (err error) {
+	f.mu.Lock()
+	f.batch, f.changed = f.changed, f.batch[:0]
+	nodes := f.nodes
+	nodesChanged := f.nodesChanged
+	f.nodesChanged = false
+	f.mu.Unlock()
+	mustOpen := f.file == nil && len(f.batch) > 0
+	if nodesChanged || mustOpen {
+		err = f.writeHeader(nodes)
+	}
+	for _, e := range f.batch {
+		f.mu.Lock()
+		r := e.record
+		e.changed = false
+		if r == (record{}) {
+			f.free = append(f.free, e.slot)
+		}
+		f.mu.Unlock()
+		if f.file != nil {
+			err = cmp.Or(err, f.writeSlot(e.slot, f.encode(&r)))
+		}
+	}
+	clear(f.batch)
+	if err != nil && !f.failing {
+		f.failing = true
+		f.log.Warn("a restart during a control plane outage would lose rate limit counts", "error", err)
+	}
+	return err
+}
+
+// writeHeader writes the first slot, and opens the file if necessary.
+func (f *stateFile) writeHeader(nodes int) error {
+	if f.file == nil {
+		file, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
+		if err != nil {
+			return err
+		}
+		if err := file.Truncate(f.loaded); err != nil {
+			return errors.Join(err, file.Close())
+		}
+		f.file = file
+	}
+	return f.writeSlot(0, binary.BigEndian.AppendUint32([]byte(fileVersion), uint32(nodes)))
+}
+
+// encode returns a record's payload, which is valid until the next call.
+func (f *stateFile) encode(r *record) []byte {
+	if *r == (record{}) {
+		return nil
+	}
+	aead := f.ciphers[0]
+	if aead == nil {
+		return r.appendTo(append(f.frame[:0], plainRecord))
+	}
+	return aead.Seal(append(f.frame[:0], sealedRecord), nil, r.appendTo(f.plain[:0]), nil)
+}
+
+func (f *stateFile) writeSlot(slot int, payload []byte) error {
+	fillSlot(f.slot[:], payload)
+	_, err := f.file.WriteAt(f.slot[:], int64(slot)*slotSize)
+	return err
+}
+
+func (f *stateFile) close() error {
+	f.flush()
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	if f.file == nil {
+		return nil
+	}
+	return errors.Join(f.file.Sync(), f.file.Close())
+}
