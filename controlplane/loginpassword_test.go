@@ -96,7 +96,8 @@ func TestLockoutFollowsTrustedProxiesOnly(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := p.applyDirectives(s); err != nil {
+		p.directives.Store(s)
+		if err := p.tls.Reload(); err != nil {
 			t.Fatal(err)
 		}
 		server := httptest.NewServer(p.guards[settings.AdminServer].Handler(p.admin))
