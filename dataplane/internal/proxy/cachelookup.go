@@ -26,13 +26,13 @@ func (l *cacheLookup) reset() {
 	*l = cacheLookup{caches: l.caches[:0]}
 }
 
-// precedes reports whether dynamic ordering puts a cache before a plugin, by name.
+// precedes reports whether dynamic ordering puts a cache before a plugin.
 func (l *cacheLookup) precedes(i *plan.Instance) bool {
 	own := i.Entity.Ordering
 	follows := own != nil && slices.ContainsFunc(l.caches, func(cache *plan.Instance) bool {
 		return slices.Contains(own.After[entity.OrderedPhase], cache.Plugin.Name)
 	})
-	return follows || l.orderedBefore(i.Plugin.Name)
+	return follows || l.orderedBefore(i.Plugin.Name) || l.orderedBefore("*")
 }
 
 func (l *cacheLookup) orderedBefore(name string) bool {
@@ -74,10 +74,26 @@ func (rc *requestContext) postponeCaches() {
 // lookUpIfDue runs the waiting caches if they must run before next, the config of the first remaining step,
 // or have nothing left to wait for.
 func (rc *requestContext) lookUpIfDue(next *plan.Instance, remaining []plan.Step) {
-	ordered := rc.lookup.precedes(next) || rc.lookup.orderedBefore("*")
+	ordered := rc.lookup.precedes(next) && !rc.hitWouldSkipGuard(next, remaining)
 	if ordered || !rc.mayChangeRequest(remaining) {
 		rc.lookUp()
 	}
+}
+
+// hitWouldSkipGuard reports whether a remaining step may refuse the request, and the ordering does not name it.
+// A cache that is ordered before one limiter or validator may skip the later ones too.
+func (rc *requestContext) hitWouldSkipGuard(next *plan.Instance, steps []plan.Step) bool {
+	for n := range steps {
+		i := rc.configOf(&steps[n])
+		if i == nil || i.Phases.Access == nil || rc.lookup.precedes(i) {
+			continue
+		}
+		p := i.Plugin
+		if authenticates(p) || p.Role == pdk.RoleAuthorization || (p.OnlyRefuses && !next.Plugin.OnlyRefuses) {
+			return true
+		}
+	}
+	return false
 }
 
 func (rc *requestContext) mayChangeRequest(steps []plan.Step) bool {

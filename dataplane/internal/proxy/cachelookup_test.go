@@ -1,11 +1,15 @@
 package proxy_test
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 )
 
 // In each case, the requests of a and b look equal to the cache when it runs.
@@ -66,6 +70,45 @@ func TestCacheBesideARewrite(t *testing.T) {
 	for _, c := range [][2]string{{"/old/a?utm=1", "Miss"}, {"/old/a?utm=2", "Hit"}, {"/old/b?utm=1", "Miss"}, {"/api?write=1", "Bypass"}} {
 		if got := g.get(c[0]).Header.Get("X-Cache-Status"); got != c[1] {
 			t.Errorf("GET %s: got %q, want %q", c[0], got, c[1])
+		}
+	}
+}
+
+// Naming pre-function in a cache's ordering moves the cache ahead of every plugin. It still keeps users apart.
+func TestEveryLoginWithACacheOrderedBeforeANonce(t *testing.T) {
+	t.Parallel()
+	g := newSecureGateway(t)
+	forEveryLogin(t, func(t *testing.T, name string, login *plugintest.Login) {
+		if name == "pre-function" || login.With["pre-function"] != "" {
+			return // the ordering would name the login itself
+		}
+		g := g.in(t)
+		cache := g.start(t, "proxy-cache", &plugintest.Of(t, "proxy-cache").Cache.Setup)
+		cache.configs["proxy-cache"] += `,"ordering":{"before":{"access":["pre-function"]}}`
+		cache.configs["pre-function"] = `{"access":["kong.service.request.set_header('X-Random', math.random())"]}`
+		got := g.visitTwice(g.start(t, name, &login.Setup), cache, login.Request)
+		want := cacheOutcomes[cmp.Or(login.Cached, "apart")]
+		if name == "forward-auth" && (login.Variant == "names a role" || login.Variant == "after key-auth") {
+			want = []string{"200 Miss 1", "200 Miss 2", "200 Miss 3", "200 Miss 4"} // any header that it was sent may be the credential
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("alice, bob, alice and bob got %q, want %q", got, want)
+		}
+	})
+}
+
+func TestHitSkipsOnlyTheLimiterThatOrderingNames(t *testing.T) {
+	t.Parallel()
+	api := testServer(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Type", "text/plain") })
+	for named, want := range map[string]int{"rate-limiting": 200, "*": 200, "pre-function": 429} {
+		g := newGateway(t, nil)
+		g.serve(g.put("services", 1, `"url":%q`, api), g.put("routes", 1, `"paths":["/"],"service":1`),
+			g.put("plugins", 1, `"name":"proxy-cache","config":{"strategy":"memory"},"ordering":{"before":{"access":[%q]}}`, named),
+			g.put("plugins", 2, `"name":"rate-limiting","config":{"year":1}`),
+			g.put("plugins", 3, `"name":"pre-function","config":{"access":["local a = 1"]}`))
+		g.get("/")
+		if got := g.get("/").StatusCode; got != want {
+			t.Errorf("before %s: the second request got %d, want %d", named, got, want)
 		}
 	}
 }

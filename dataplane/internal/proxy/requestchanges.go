@@ -186,6 +186,7 @@ func (rc *requestContext) changesDigest() (digest [sha256.Size]byte) {
 	forwarded := x.ChangedForwarded() // before Reserve, because it uses the arena
 	b := c.appendMessage(x.Text.Reserve(512), x)
 	b = rc.appendConnection(b)
+	b = rc.appendStoredFilters(b)
 	if forwarded != nil {
 		b = appendTexts(b, "forwarded", forwarded.Proto, forwarded.Host, forwarded.Port, forwarded.Path, forwarded.Prefix)
 	}
@@ -197,6 +198,16 @@ func (rc *requestContext) changesDigest() (digest [sha256.Size]byte) {
 		return digest
 	}
 	return sha256.Sum256(b)
+}
+
+// appendStoredFilters appends the configs that have met their condition, and whose changes to the response a cache stores.
+func (rc *requestContext) appendStoredFilters(b []byte) []byte {
+	for _, i := range rc.plugins {
+		if i.Condition != nil && (i.Phases.SkipsCacheHits || i.Phases.Response != nil) {
+			b = appendTexts(b, "filter", i.Entity.ID)
+		}
+	}
+	return b
 }
 
 // appendMessage appends the current values of the changed headers and body.

@@ -2,6 +2,7 @@ package proxy_test
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"path"
@@ -25,10 +26,9 @@ type toolRoutes struct {
 	call           string // the body of a call
 }
 
-// newToolRoutes returns routes whose tool sends body, if there is one. server is config.server.
-func (g *secureGateway) newToolRoutes(upstream, body, server string) toolRoutes {
-	listener := g.next()
-	tool := g.next()
+// newTool returns the plugin of a listener's route, and the body of a call. The tool sends body, if there is one.
+// server is config.server.
+func (g *secureGateway) newTool(listener int, body, server string) (change config.Change, call string) {
 	operation := `"method":"GET"`
 	arguments := "{}"
 	if body != "" {
@@ -37,15 +37,24 @@ func (g *secureGateway) newToolRoutes(upstream, body, server string) toolRoutes 
 	}
 	const plugin = `"name":"ai-mcp-proxy","route":%d,"config":{"mode":"conversion-listener","server":%s,` +
 		`"tools":[{"name":"t","description":"d","host":"tool.test","path":"/test.Echo/Call",%s}]}`
+	call = `{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"t","arguments":` + arguments + `}}`
+	return g.put("plugins", listener, plugin, listener, server, operation), call
+}
+
+// newToolRoutes returns the routes for newTool.
+func (g *secureGateway) newToolRoutes(upstream, body, server string) toolRoutes {
+	listener := g.next()
+	tool := g.next()
+	plugin, call := g.newTool(listener, body, server)
 	return toolRoutes{
 		listener: fmt.Sprintf(`"route":%d`, listener),
 		tool:     fmt.Sprintf(`"route":%d`, tool),
-		call:     `{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"t","arguments":` + arguments + `}}`,
+		call:     call,
 		changes: append(slices.Clone(g.common),
 			g.put("services", tool, `"url":"http://%s"`, upstream),
 			g.put("routes", listener, `"paths":["/"],"service":%d`, tool),
 			g.put("routes", tool, `"hosts":["tool.test"],"paths":["/"],"service":%d`, tool),
-			g.put("plugins", listener, plugin, listener, server, operation),
+			plugin,
 		),
 	}
 }
@@ -211,4 +220,69 @@ func TestNoLoginIsSkippedForTheCallerOfATool(t *testing.T) {
 			}
 		}
 	})
+}
+
+// What a plugin denies to a client, it denies to the client's tool call.
+func TestEveryDenialThroughATool(t *testing.T) {
+	t.Parallel()
+	g := newSecureGateway(t)
+	for _, p := range plugins.All {
+		for _, d := range plugintest.Of(t, p.Name).DenialsOrDefault() {
+			if d.Denied.Method+d.Denied.Path+d.Allowed.Method+d.Allowed.Path != "" {
+				continue // the tool chooses those
+			}
+			t.Run(path.Join(p.Name, d.Variant), func(t *testing.T) {
+				g := g.in(t)
+				setup := g.start(t, p.Name, &d.Setup)
+				arrives := func(q plugintest.Request, repeated bool) bool {
+					routes := g.newToolRoutes(setup.upstream, q.Body, "{}")
+					g.serve(slices.Concat(routes.changes, setup.changes(g, routes.tool))...)
+					q.Body = routes.call
+					if repeated {
+						g.sendAs(plainHTTP, userRequest{Request: q, user: "alice"})
+					}
+					return g.arrived("backend", g.sendAs(plainHTTP, userRequest{Request: q, user: "alice"}).id)
+				}
+				signsBody := p.Name == "standard-webhooks" // the client can sign only the call's body
+				if got, want := arrives(d.Allowed, false), !slices.Contains(d.Refuses, "http") && !signsBody; got != want {
+					t.Errorf("the allowed call arrived: %t, want %t", got, want)
+				}
+				if arrives(d.Denied, d.Repeated) {
+					t.Error("the denied call arrived")
+				}
+			})
+		}
+	}
+}
+
+// A cache on a tool's route keeps apart the calls that a plugin there changes differently.
+func TestEveryRequestChangeThroughATool(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	g := newSecureGateway(t)
+	for _, p := range plugins.All {
+		for _, change := range plugintest.Of(t, p.Name).Changes {
+			if change.Skip != "" || change.Global || change.Cached == "together" {
+				continue
+			}
+			t.Run(path.Join(p.Name, change.Variant), func(t *testing.T) {
+				g := g.in(t)
+				const cache = `"name":"proxy-cache","service":1,"config":{"strategy":"memory","request_method":["GET","POST"]}`
+				listener := g.next()
+				if change.Body != "" && !json.Valid([]byte(change.Body)) {
+					change.Body = fmt.Sprintf(`{"text":%q}`, change.Body)
+				}
+				tool, body := g.newTool(listener, change.Body, "{}")
+				g.startChange(t, p.Name, &change)(tool, g.put("routes", listener, `"paths":["/mcp"]`), g.put("plugins", g.next(), cache))
+				for _, user := range []string{"alice", "bob"} {
+					g.arrivals.Store("last", "")
+					call := plugintest.Request{Path: "/mcp", Headers: map[string]string{"X-User": user}, Body: strings.ReplaceAll(body, "$USER", user)}
+					g.sendAs(plainHTTP, userRequest{Request: call})
+					if last, _ := g.arrivals.Load("last"); last == "" {
+						t.Errorf("the call of %s reached no upstream", user)
+					}
+				}
+			})
+		}
+	}
 }
