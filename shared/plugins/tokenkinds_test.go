@@ -73,6 +73,9 @@ var providerTokens = []providerToken{
 	// views/introspection.py responds with the claims of the ID token.
 	{name: "authentik access", claims: `"nonce":"n","aud":"app","azp":"app"`, reply: `"nonce":"n","at_hash":"h","scope":"openid"`},
 	{name: "authentik refresh", verdict: admittedByDefault, reply: `"nonce":"n","at_hash":"h","scope":"openid"`},
+	// services/oauth2_provider/token.go
+	{name: "Gitea access", claims: `"gnt":7,"tt":0`, reply: `"scope":"openid"`},
+	{name: "Gitea refresh", verdict: admittedNever, claims: `"gnt":7,"tt":1`, reply: `"scope":"openid"`},
 	{name: "Zitadel access", reply: `"token_type":"Bearer","scope":"openid","aud":["app"],"client_id":"app","auth_time":1`},
 	// Tokens and responses that users of the providers have published
 	{name: "Okta access", claims: `"jti":"AT.1","cid":"app","scp":["openid"],"auth_time":1`},
@@ -87,6 +90,7 @@ var providerTokens = []providerToken{
 	// Standards and variations
 	{name: "RFC 9068", typ: "application/at+JWT", claims: `"nonce":"n"`, reply: `"client_id":"app"`},
 	{name: "minimal access", verdict: admittedByDefault, claims: `"aud":"app"`, reply: `"aud":"app","client_id":"app"`},
+	{name: "scope only in the reply", verdict: admittedByDefault, claims: `"jti":"1"`, reply: `"scope":"openid"`},
 	{name: "logout type", verdict: admittedNever, typ: "logout+jwt", claims: `"sid":"s"`},
 	{name: "logout event", verdict: admittedNever, claims: `"events":{"http://schemas.openid.net/event/backchannel-logout":{}}`},
 	{name: "ID called Bearer", verdict: admittedBySignature, claims: `"at_hash":"h"`, reply: `"token_type":"Bearer"`},

@@ -67,6 +67,7 @@ var (
 	}
 	// keycloakKinds apply only to the claim typ. A token_type of Bearer also comes with refresh and ID tokens.
 	keycloakKinds = map[string]tokenKind{"Bearer": accessToken, "DPoP": accessToken, "Offline": refreshToken}
+	giteaKinds    = map[string]tokenKind{"0": accessToken, "1": refreshToken}
 )
 
 const logoutEvent = "http://schemas.openid.net/event/backchannel-logout"
@@ -100,11 +101,13 @@ func (d description) inferredKind() tokenKind {
 		return refreshToken
 	case d.hasAny("previous_logon_time") && d.hasAny("zid"): // UAA, whose ID tokens have a scope
 		return idToken
+	case d.hasAny("gnt") && d.hasAny("tt"): // Gitea and Forgejo
+		return giteaKinds[gjson.Get(d.claims, "tt").Raw]
 	case !hasScope && d.hasAny("at_hash", "c_hash"):
 		return idToken
 	case d.hasAny("token_type", "azpacr", "appid"): // the last two are in Entra ID's tokens for applications
 		return accessToken
-	case hasScope && isJWT:
+	case hasScope && (description{claims: d.claims}).hasAny("scope", "scp", "azp", "client_id"):
 		return accessToken
 	case hasScope:
 		return unknownToken // refresh tokens have scopes too
