@@ -3,6 +3,8 @@ package llm
 import (
 	"net/http"
 	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -29,8 +31,11 @@ func StoredObjects(whenUnset string) schema.Field {
 	return UncheckedField("stored_objects", "Whether clients may list, read, cancel and delete responses, uploads and other objects that the provider has stored. "+whenUnset)
 }
 
-// PromptPhase is [WithPrompt], but also applies a config's choice for stored objects.
-func PromptPhase(format string, storedObjects Unchecked, isAllowList bool, access func(*pdk.Exchange) error) func(*pdk.Exchange) error {
+// PromptPhase is [WithPrompt], but also applies a config's choice for stored objects. limit is the config's [BodyLimit].
+func PromptPhase(format string, limit int64, storedObjects Unchecked, isAllowList bool, access func(*pdk.Exchange) error) func(*pdk.Exchange) error {
+	if storedObjects == "deny" {
+		access = withoutReferences(format, limit, access)
+	}
 	checkPrompt := WithPrompt(format, access)
 	return func(x *pdk.Exchange) error {
 		denied := !storedObjects.Allowed(isAllowList)
@@ -45,6 +50,50 @@ func PromptPhase(format string, storedObjects Unchecked, isAllowList bool, acces
 		}
 		return checkPrompt(x)
 	}
+}
+
+// withoutReferences refuses a request whose body refers to a stored object, since the model would repeat the
+// object's content on request. It passes others to access.
+func withoutReferences(format string, limit int64, access func(*pdk.Exchange) error) func(*pdk.Exchange) error {
+	return func(x *pdk.Exchange) error {
+		request, err := DecodeBody(x, limit)
+		if err != nil {
+			return RefuseAs(x, format, http.StatusBadRequest, err.Error())
+		}
+		if refersToStoredObject(request) {
+			return RefuseStoredObject(x, format)
+		}
+		return access(x)
+	}
+}
+
+// referencePaths are the members of a request that name a stored object. A path passes through lists.
+var referencePaths = strings.Fields(`previous_response_id conversation container prompt.id cachedContent cached_content
+	input.content.file_id input.output.file_id messages.content.file.file_id messages.content.source.file_id messages.content.file_id
+	messages.content.content.source.file_id messages.audio.id tools.vector_store_ids tools.container.file_ids
+	contents.parts.fileData contents.parts.file_data`)
+
+func refersToStoredObject(request Object) bool {
+	hasPath := func(path string) bool { return hasMember(request, path) }
+	return slices.ContainsFunc(referencePaths, hasPath) || slices.ContainsFunc(list(request["input"]), isItemReference)
+}
+
+// isItemReference reports whether an input item stands for a stored one. The type is optional.
+func isItemReference(v any) bool {
+	item := object(v)
+	untyped := item["type"] == nil && item["role"] == nil
+	return item["type"] == "item_reference" || (untyped && item["id"] != nil)
+}
+
+func hasMember(v any, path string) bool {
+	if elements, isList := v.([]any); isList {
+		return slices.ContainsFunc(elements, func(element any) bool { return hasMember(element, path) })
+	}
+	if path == "" {
+		return v != nil && v != ""
+	}
+	name, rest, _ := strings.Cut(path, ".")
+	return hasMember(object(v)[name], rest)
 }
 
 // RefuseStoredObject responds to a request for a stored object that a prompt plugin does not allow.

@@ -56,7 +56,7 @@ type config struct {
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	c.MaxRequestBodySize = llm.BodyLimit(env, c.MaxRequestBodySize)
-	return pdk.Phases{Access: llm.PromptPhase(c.LLMFormat, c.StoredObjects, false, c.access)}, nil
+	return pdk.Phases{Access: llm.PromptPhase(c.LLMFormat, c.MaxRequestBodySize, c.StoredObjects, false, c.access)}, nil
 }
 
 func (c *config) access(x *pdk.Exchange) error {

@@ -85,7 +85,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	isAllowList := len(p.allow) > 0
 	p.allowsStoredObjects = c.StoredObjects.Allowed(isAllowList)
 	p.allowsImages = c.Images.Allowed(isAllowList)
-	return pdk.Phases{Access: llm.PromptPhase(c.LLMFormat, c.StoredObjects, isAllowList, p.access)}, nil
+	return pdk.Phases{Access: llm.PromptPhase(c.LLMFormat, p.MaxRequestBodySize, c.StoredObjects, isAllowList, p.access)}, nil
 }
 
 func (p *plugin) compilePatterns(list []string) []*schema.Regex {

@@ -60,7 +60,7 @@ type config struct {
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	c.MaxRequestBodySize = llm.BodyLimit(env, c.MaxRequestBodySize)
 	isAllowList := !c.AllowUntemplatedRequests
-	return pdk.Phases{Access: llm.PromptPhase(llm.OpenAI, c.StoredObjects, isAllowList, c.access)}, nil
+	return pdk.Phases{Access: llm.PromptPhase(llm.OpenAI, c.MaxRequestBodySize, c.StoredObjects, isAllowList, c.access)}, nil
 }
 
 func (c *config) access(x *pdk.Exchange) error {

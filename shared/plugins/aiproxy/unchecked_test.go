@@ -65,6 +65,31 @@ func TestStoredObjectsAgainstEveryPromptControl(t *testing.T) {
 	}
 }
 
+func TestDenialCoversReferencesBesideAnAdmittedPrompt(t *testing.T) {
+	t.Parallel()
+	for _, control := range promptControls {
+		t.Run(control.fields, func(t *testing.T) {
+			p := pdktest.Build(t, pdktest.Options{Plugin: control.plugin, Config: "{" + control.fields + `,"stored_objects":"deny"}`})
+			for member, want := range map[string]bool{
+				`"previous_response_id":"r"`:                   false,
+				`"conversation":{"id":"c"}`:                    false,
+				`"cachedContent":"cachedContents/c"`:           false,
+				`"input":[{"type":"item_reference","id":"m"}]`: false,
+				`"input":[{"id":"m"}]`:                         false,
+				`"input":[{"role":"assistant","content":[{"type":"input_file","file_id":"f"}]}]`: false,
+				`"tools":[{"type":"file_search","vector_store_ids":["v"]}]`:                      false,
+				`"previous_response_id":null`:                                                    true,
+				`"tools":[{"parameters":{"properties":{"file_id":{},"conversation":{}}}}]`:       true,
+			} {
+				r := p.Do(pdktest.Request{Method: "POST", Path: "/v1/responses", Body: "{" + member + "," + control.body[1:]})
+				if r.Called != want {
+					t.Errorf("%s: got %d, want admitted = %t", member, r.Status, want)
+				}
+			}
+		})
+	}
+}
+
 func TestGuardChoosesUncheckedContent(t *testing.T) {
 	t.Parallel()
 	for field, body := range map[string]string{
