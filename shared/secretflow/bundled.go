@@ -14,8 +14,10 @@ type traits struct {
 	// sources are the config fields whose secrets are sent, or nil for all.
 	sources []string
 	// lua means that the plugin reaches the node only through the Lua code in its config.
-	lua    bool
-	access Access
+	lua bool
+	// onlyLua means that it changes the request only where that code does.
+	onlyLua bool
+	access  Access
 	// reads and redirects, if not nil, select the entities that have that access instead.
 	reads, redirects func(o schema.Object) bool
 }
@@ -23,7 +25,7 @@ type traits struct {
 var bundled = byName(map[string]traits{
 	"ai-proxy ai-proxy-advanced": {sends: ToProvider},
 	"ai-mcp-proxy":               {sends: ToRoutes, sources: []string{"tools"}},
-	"pre-function post-function": {lua: true, sources: []string{"rewrite", "access"}},
+	"pre-function post-function": {lua: true, onlyLua: true, sources: []string{"rewrite", "access"}},
 	"route-transformer-advanced": {lua: true},
 	"upstream-oauth":             {access: Reads},
 

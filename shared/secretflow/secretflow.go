@@ -84,6 +84,9 @@ func DestinationOf(s *schema.Schema, o schema.Object, isSecret func(reference st
 	if reach == 0 || (t.lua && !anyString(sources, luaFetchesSecret)) {
 		return Nowhere
 	}
+	if t.onlyLua && !anyString(sources, luaMayChangeRequest) {
+		return Nowhere
+	}
 	return t.sends
 }
 
@@ -106,14 +109,20 @@ func AccessOf(s *schema.Schema, o schema.Object) Access {
 }
 
 var (
-	luaLibrary      = regexp.MustCompile(`require[\s(]*["'](cjson|bit|string|table|ngx|pl|resty|kong\.tools)["'.]`)
-	luaSecretSource = regexp.MustCompile(`vault|getenv|\b(require|dofile|loadfile|io\.\w+|kong\.(configuration|db|cache)|ngx\.shared|resty\.(aws|gcp))\b`)
+	luaLibrary       = regexp.MustCompile(`require[\s(]*["'](cjson|bit|string|table|ngx|pl|resty|kong\.tools)["'.]`)
+	luaRequestChange = regexp.MustCompile(`\b(service|req|var|ctx|require|dofile|loadfile)\b`)
+	luaSecretSource  = regexp.MustCompile(`vault|getenv|\b(require|dofile|loadfile|io\.\w+|kong\.(configuration|db|cache)|ngx\.shared|resty\.(aws|gcp))\b`)
 )
 
 // luaFetchesSecret reports whether Lua code names a source of secrets, or a module that may. A text search
 // is enough, because the author is an operator.
 func luaFetchesSecret(code string) bool {
 	return !schema.IsReference(code) && luaSecretSource.MatchString(luaLibrary.ReplaceAllString(code, " $1."))
+}
+
+// luaMayChangeRequest reports whether Lua code names a way to change the request, or to pass a value to other code.
+func luaMayChangeRequest(code string) bool {
+	return schema.IsReference(code) || luaRequestChange.MatchString(luaLibrary.ReplaceAllString(code, " $1."))
 }
 
 func valuesOf(o schema.Object, fields []string) (values []any) {

@@ -44,3 +44,21 @@ func TestLuaFetchesSecret(t *testing.T) {
 		}
 	}
 }
+
+func TestFunctionSendsOnlyIfItMayChangeTheRequest(t *testing.T) {
+	for code, want := range map[string]bool{
+		`if not kong.cache:get("open") then kong.response.exit(503) end`:                     false,
+		`if kong.request.get_header("k") ~= os.getenv("K") then kong.response.exit(401) end`: false,
+		`require("cjson").encode(kong.db)`:                                                   false,
+		`kong.service.request.set_header("k", os.getenv("K"))`:                               true,
+		`ngx.req.set_header("k", os.getenv("K"))`:                                            true,
+		`ngx.var.upstream_uri = os.getenv("K")`:                                              true,
+		`kong.ctx.shared.key = os.getenv("K")`:                                               true,
+		`require("company.keys").sign()`:                                                     true,
+		`{vault://env/code}`:                                                                 true,
+	} {
+		if got := luaMayChangeRequest(code); got != want {
+			t.Errorf("luaMayChangeRequest(%q) = %v, want %v", code, got, want)
+		}
+	}
+}

@@ -49,6 +49,7 @@ func TestWritesBesideAnOperatorsSecret(t *testing.T) {
 		response := g.wantStatus(test.want, g.team, test.write)
 		if test.want == 403 {
 			response.wantBody("the secret of the operator's plugin")
+			response.wantBody("share-secret")
 		}
 		g.wantStatus(200, g.root, "POST /team/history/"+revision+"/restore")
 	}

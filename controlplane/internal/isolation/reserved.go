@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/secretflow"
 )
 
 // limits decides which entities a workspace's tenants may write. The others are reserved for operators.
@@ -150,7 +151,11 @@ func (in *confinement) loadWorkspace(changes []*change) (err error) {
 func (in *confinement) refusal(added risks, c *change) error {
 	causes := map[string]*member{}
 	for r, m := range added {
-		causes[fmt.Sprintf("%s would %s the operator's %s", m, r.effect, r.plugin)] = m
+		cause := fmt.Sprintf("%s would %s the operator's %s", m, r.effect, r.plugin)
+		if r.effect == receives || r.effect == reveals {
+			cause += " (it lacks the tag " + secretflow.SharedTag + ")"
+		}
+		causes[cause] = m
 	}
 	reason := slices.Min(slices.Collect(maps.Keys(causes)))
 	if own := in.byKey[causes[reason].entityKey]; own != nil {
