@@ -108,6 +108,20 @@ func TestFirstLoginOfExistingAdmin(t *testing.T) {
 	}
 }
 
+// Providers such as authentik call every address unverified.
+func TestBoundAdminNeedsNoVerifiedAddress(t *testing.T) {
+	t.Parallel()
+	idp := newLoginProvider(t)
+	plane := idp.open(t.TempDir(), "")
+	person := func(subject, name string, verified bool) claims {
+		return claims{"sub": subject, "email": name, "email_verified": verified, "groups": "default:read-only"}
+	}
+	idp.logIn(plane, 403, person("a", "ann", false))
+	idp.logIn(plane, 302, person("a", "ann", true))
+	idp.logIn(plane, 302, person("a", "ann", false)).expectIn("GET /userinfo", "ann")
+	idp.logIn(plane, 403, person("b", "ann", false))
+}
+
 func TestOperatorsManageIdentities(t *testing.T) {
 	t.Parallel()
 	idp := newLoginProvider(t)

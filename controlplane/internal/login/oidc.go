@@ -42,9 +42,6 @@ func (s *Service) WithProvider(w http.ResponseWriter, r *http.Request) (location
 		return "", fmt.Errorf("%w: the claim %s is missing or too long; check admin_claim, scopes and search_user_info", ErrNotAdmitted, claim)
 	}
 	h := &x.Request.Header
-	if claim == "email" && strings.EqualFold(h.Get(headerEmailVerified), "false") {
-		return "", fmt.Errorf("%w: the provider has not verified the address %s", ErrNotAdmitted, name)
-	}
 	attribute(r, "", name)
 	l := &access.Login{
 		Match: s.mapping.matcher(name), Groups: x.Groups, GroupsDelimiter: s.mapping.GroupsDelimiter,
