@@ -348,7 +348,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 	c.problems = problems.New(problems.Options{
 		Store: c.store, Kinds: kinds, Plugins: registry, Nodes: c.hub.Nodes, ControlPlanes: c.cluster.Members,
 		Traffic: c.traffic.Store, Collisions: c.collisions, Logger: c.log.Named("problems"), EnforceRBAC: c.s.Bool("enforce_rbac"),
-		StoreDir: c.s.Path("prefix"), Kubernetes: c.kubernetesStatus,
+		StoreDir: c.s.Path("prefix"), Kubernetes: c.kubernetesStatus, StoreSeemsLost: c.hub.StoreSeemsLost,
 	})
 	c.admin, err = admin.New(admin.Options{
 		HideServer: !has("server_tokens", "server"), HideLatency: !has("latency_tokens", "x-kong-admin-latency"),

@@ -81,6 +81,8 @@ var howToSetups = map[string]func(h *howTo){
 		h.replace("Let's Encrypt\n```", "Pebble\n```")
 		h.replace(`grep -o "Let's Encrypt"`, "grep -o Pebble")
 	},
+	// TestUpgradeFromReleaseRecoveryHowTo has the real release.
+	"recovery": func(h *howTo) { h.replace(previousRelease+":", "") },
 	"move-to-postgresql": func(h *howTo) {
 		h.replace("postgres://sluice:change-me@db.example.com/sluice", postgrestest.New(h.t).URL())
 	},
@@ -91,6 +93,9 @@ var howToSetups = map[string]func(h *howTo){
 		h.replace("CLIENT_ID=gateway CLIENT_SECRET=change-me", "CLIENT_ID=client_secret_basic CLIENT_SECRET="+oidcSecret)
 	},
 }
+
+// previousRelease is the folder in which the recovery page expects the binaries of the last release.
+const previousRelease = "/opt/sluice-0.4.0"
 
 // howTosTestedElsewhere are run by TestProviderRecipes and by "make kubernetes-howto-test".
 var howTosTestedElsewhere = regexp.MustCompile(`^(openid-connect-providers|kubernetes-.*)$`)

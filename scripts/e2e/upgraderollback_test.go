@@ -221,3 +221,10 @@ func TestUpgradeFromReleaseWaitsForControlPlanes(t *testing.T) {
 	old.must("POST", "/consumers", object{"username": "after"}, 503)
 	c.addService("up", "http://127.0.0.1:1", "/up")
 }
+
+func TestUpgradeFromReleaseRecoveryHowTo(t *testing.T) {
+	t.Parallel()
+	h := &howTo{t: t, page: readDoc(t, "../../docs/how-to/recovery.md"), ports: map[string]string{}}
+	h.replace(previousRelease, lastReleaseBinaries(t))
+	h.run()
+}

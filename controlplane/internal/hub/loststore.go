@@ -33,6 +33,13 @@ func (h *Hub) NoteUnreachableNode() {
 	h.noteForeignLocked()
 }
 
+// StoreSeemsLost reports whether the store is empty while data planes serve another store's configuration.
+func (h *Hub) StoreSeemsLost() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.lostStore.suspected && h.head.Revision == 0
+}
+
 // isForeignLocked reports whether p is a configuration of another store, and not an empty one.
 func (h *Hub) isForeignLocked(p store.Position) bool {
 	return h.head.Revision == 0 && p.Revision > 0 && p.Lineage != h.head.Lineage && p.Root != roothash.New().Root()

@@ -39,8 +39,9 @@ type Options struct {
 	EnforceRBAC bool
 	// StoreDir is the directory of the store's file, or "" to leave its disk unchecked.
 	StoreDir string
-	// Kubernetes may be nil.
-	Kubernetes func() KubernetesStatus
+	// Kubernetes and StoreSeemsLost may be nil.
+	Kubernetes     func() KubernetesStatus
+	StoreSeemsLost func() bool
 }
 
 // Checker finds problems. It is safe for concurrent use.

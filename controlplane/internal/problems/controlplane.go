@@ -28,6 +28,9 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 	} else { // heartbeats go through the store's database
 		found = mergeNodes(downControlPlanes(members))
 	}
+	if c.o.StoreSeemsLost != nil && c.o.StoreSeemsLost() {
+		found = append(found, storeLost.at(self, "its store is empty, but data planes serve another store's configuration"))
+	}
 	if c.o.Kubernetes == nil {
 		return found
 	}

@@ -191,6 +191,18 @@ tests:
               summary: The control plane cannot write its store
               description: Writes are rejected; traffic is unaffected. See /status on the control plane. After a full disk, it recovers once space is freed.
       - {eval_time: 15m, alertname: SluiceNodesVanishing}
+  - name: the store is lost
+    interval: 1m
+    input_series:
+      - {series: 'sluice_problems{instance="c", check="store_lost"}', values: 1x5}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: SluiceStoreLost
+        exp_alerts:
+          - exp_labels: {severity: page, check: store_lost}
+            exp_annotations:
+              summary: The control plane has an empty store in place of its own
+              description: Data planes keep serving; do not restart them, and write nothing. Restore a backup.
   - name: one in ten requests fails
     interval: 1m
     input_series:

@@ -62,6 +62,13 @@ groups:
         annotations:
           summary: The control plane cannot read its store
           description: PostgreSQL is unreachable or the store is damaged. The cause is at /status and in the log.
+      - alert: SluiceStoreLost
+        expr: max by (check) (sluice_problems{check="store_lost"}) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: The control plane has an empty store in place of its own
+          description: Data planes keep serving; do not restart them, and write nothing. Restore a backup.
       - alert: SluiceStoreNotWritable
         expr: max without (check) (sluice_problems{check="store_unwritable"}) > 0
         for: 1m
