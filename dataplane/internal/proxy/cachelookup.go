@@ -81,7 +81,7 @@ func (rc *requestContext) lookUpIfDue(next *plan.Instance, remaining []plan.Step
 }
 
 // hitWouldSkipGuard reports whether a remaining step may refuse the request, and the ordering does not name it.
-// A cache that is ordered before one limiter or validator may skip the later ones too.
+// A cache that is ordered before a limiter or validator waits only for authentication and authorization.
 func (rc *requestContext) hitWouldSkipGuard(next *plan.Instance, steps []plan.Step) bool {
 	for n := range steps {
 		i := rc.configOf(&steps[n])
@@ -89,7 +89,7 @@ func (rc *requestContext) hitWouldSkipGuard(next *plan.Instance, steps []plan.St
 			continue
 		}
 		p := i.Plugin
-		if authenticates(p) || p.Role == pdk.RoleAuthorization || (p.OnlyRefuses && !next.Plugin.OnlyRefuses) {
+		if authenticates(p) || p.Role == pdk.RoleAuthorization || (p.Role != pdk.RoleOptional && !next.Plugin.OnlyRefuses) {
 			return true
 		}
 	}

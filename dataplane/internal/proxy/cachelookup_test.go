@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/config"
+	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 )
 
@@ -109,6 +112,41 @@ func TestHitSkipsOnlyTheLimiterThatOrderingNames(t *testing.T) {
 		g.get("/")
 		if got := g.get("/").StatusCode; got != want {
 			t.Errorf("before %s: the second request got %d, want %d", named, got, want)
+		}
+	}
+}
+
+// What a plugin denies, it also denies when a cache that is ordered before a nonce has the response.
+func TestEveryDenialWithACacheOrderedBeforeANonce(t *testing.T) {
+	t.Parallel()
+	g := newSecureGateway(t)
+	for _, p := range plugins.All {
+		for _, d := range plugintest.Of(t, p.Name).DenialsOrDefault() {
+			// The ordering names the first. As in Kong, a hit precedes the second, and costs nothing in the third.
+			if p.Name == "pre-function" || p.Name == "request-termination" || p.Name == "response-ratelimiting" {
+				continue
+			}
+			t.Run(path.Join(p.Name, d.Variant), func(t *testing.T) {
+				g := g.in(t)
+				setup := g.start(t, p.Name, &d.Setup)
+				n := g.next()
+				scope := fmt.Sprintf(`"route":%d`, n)
+				const cache = `"name":"proxy-cache",%s,"ordering":{"before":{"access":["pre-function"]}},` +
+					`"config":{"strategy":"memory","request_method":["GET","POST"],"content_type":["*/*"]}`
+				g.serve(slices.Concat(g.common, []config.Change{
+					g.put("services", n, `"url":"http://%s"`, setup.upstream), g.put("routes", n, `"paths":["/"],"service":%d`, n),
+					g.put("plugins", g.next(), cache, scope),
+					g.put("plugins", g.next(), `"name":"pre-function",%s,"config":{"access":["ngx.req.set_header('X-Random', math.random())"]}`, scope),
+				})...)
+				g.sendAs(plainHTTP, userRequest{Request: d.Denied, user: "alice"}) // fills the cache
+				g.apply(setup.changes(g, scope)...)
+				if d.Repeated {
+					g.sendAs(plainHTTP, userRequest{Request: d.Denied, user: "alice"})
+				}
+				if r := g.sendAs(plainHTTP, userRequest{Request: d.Denied, user: "alice"}); r.header.Get("X-Cache-Status") == "Hit" {
+					t.Errorf("the denied request got %s from the cache", r.status)
+				}
+			})
 		}
 	}
 }
