@@ -76,6 +76,10 @@ var providerTokens = []providerToken{
 	// services/oauth2_provider/token.go
 	{name: "Gitea access", claims: `"gnt":7,"tt":0`, reply: `"scope":"openid"`},
 	{name: "Gitea refresh", verdict: admittedNever, claims: `"gnt":7,"tt":1`, reply: `"scope":"openid"`},
+	// jwt_service.go
+	{name: "Pocket ID access", claims: `"aud":"app","type":"oauth-access-token"`},
+	{name: "Pocket ID ID", verdict: admittedBySignature, claims: `"aud":"app","type":"id-token"`},
+	{name: "Pocket ID refresh", verdict: admittedNever, claims: `"aud":"app","type":"refresh-token"`},
 	{name: "Zitadel access", reply: `"token_type":"Bearer","scope":"openid","aud":["app"],"client_id":"app","auth_time":1`},
 	// Tokens and responses that users of the providers have published
 	{name: "Okta access", claims: `"jti":"AT.1","cid":"app","scp":["openid"],"auth_time":1`},

@@ -67,6 +67,8 @@ var (
 	}
 	// keycloakKinds apply only to the claim typ. A token_type of Bearer also comes with refresh and ID tokens.
 	keycloakKinds = map[string]tokenKind{"Bearer": accessToken, "DPoP": accessToken, "Offline": refreshToken}
+	// pocketIDKinds apply only to the claim type, a name that others use for other purposes.
+	pocketIDKinds = map[string]tokenKind{"oauth-access-token": accessToken, "id-token": idToken, "refresh-token": refreshToken}
 	giteaKinds    = map[string]tokenKind{"0": accessToken, "1": refreshToken}
 )
 
@@ -129,7 +131,7 @@ func (d description) isForItsOwnClient() bool {
 
 // declaredKind returns the kind that the members of a JSON object state.
 func declaredKind(object string) tokenKind {
-	kind := keycloakKinds[gjson.Get(object, "typ").Str]
+	kind := max(keycloakKinds[gjson.Get(object, "typ").Str], pocketIDKinds[gjson.Get(object, "type").Str])
 	for _, name := range labelClaims {
 		kind = max(kind, kindOfLabel(gjson.Get(object, name).Str))
 	}
