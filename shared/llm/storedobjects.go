@@ -41,7 +41,11 @@ func PromptPhase(format string, limit int64, storedObjects Unchecked, isAllowLis
 		denied := !storedObjects.Allowed(isAllowList)
 		x.PromptsOnly = x.PromptsOnly || denied
 		switch {
-		case !addressesStoredObject(x), x.Request.OpensWebSocket():
+		case x.Request.OpensWebSocket():
+			return checkPrompt(x)
+		case storedObjects == "allow" && isUnversionedRead(x) && hasEmptyBody(x):
+			return nil
+		case !addressesStoredObject(x):
 			return checkPrompt(x)
 		case denied:
 			return RefuseStoredObject(x, format)
@@ -71,11 +75,14 @@ func withoutReferences(format string, limit int64, access func(*pdk.Exchange) er
 var referencePaths = strings.Fields(`previous_response_id conversation container prompt.id cachedContent cached_content
 	input.content.file_id input.output.file_id messages.content.file.file_id messages.content.source.file_id messages.content.file_id
 	messages.content.content.source.file_id messages.audio.id tools.vector_store_ids tools.container.file_ids
+	tools.input_image_mask.file_id
 	contents.parts.fileData contents.parts.file_data`)
 
 func refersToStoredObject(request Object) bool {
 	hasPath := func(path string) bool { return hasMember(request, path) }
-	return slices.ContainsFunc(referencePaths, hasPath) || slices.ContainsFunc(list(request["input"]), isItemReference)
+	namesContainer := func(tool any) bool { return text(object(tool)["container"]) != "" } // an object asks for a new one
+	return slices.ContainsFunc(referencePaths, hasPath) || slices.ContainsFunc(list(request["input"]), isItemReference) ||
+		slices.ContainsFunc(list(request["tools"]), namesContainer)
 }
 
 // isItemReference reports whether an input item stands for a stored one. The type is optional.
@@ -103,8 +110,17 @@ func RefuseStoredObject(x *pdk.Exchange, format string) error {
 
 // otherCollection matches the stored objects that no route type has. It needs the version, because a route's own
 // path may have the same words.
-var otherCollection = regexp.MustCompile(`(^|/)(chat/completions/.|v1(beta)?/(fine_tuning|vector_stores|conversations|containers|evals|` +
-	`videos|skills|cachedContents|tunedModels)(/|$))`)
+var otherCollection = regexp.MustCompile(`(^|/)(chat/completions/.|v1(beta)?/` + collectionNames + `)`)
+
+const collectionNames = `(fine_tuning|vector_stores|conversations|containers|evals|videos|skills|cachedContents|tunedModels)(/|$)`
+
+var unversionedCollection = regexp.MustCompile(`(^|/)` + collectionNames)
+
+// isUnversionedRead reports whether a request may read a stored object, from a client whose base URL has no version.
+func isUnversionedRead(x *pdk.Exchange) bool {
+	isRead := x.Request.Method == http.MethodGet || x.Request.Method == http.MethodHead
+	return isRead && unversionedCollection.MatchString(operationPath(x.Request.Path))
+}
 
 var jobAction = regexp.MustCompile(`/(fine_tuning/jobs|file_batches|uploads)/[^/]+/(cancel|pause|resume)$`)
 

@@ -56,6 +56,7 @@ func TestStoredObjectsAgainstEveryPromptControl(t *testing.T) {
 						expect(request, "", want)
 					}
 				}
+				expect("GET /ai/conversations/c/items", "", strings.Contains(choice, "allow"))
 				expect("POST /support/orders/cancel", control.body, true)
 				expect("GET /operations/chat", control.body, true)
 				expect("POST /v1/responses", control.body, true)
@@ -78,6 +79,9 @@ func TestDenialCoversReferencesBesideAnAdmittedPrompt(t *testing.T) {
 				`"input":[{"id":"m"}]`:                         false,
 				`"input":[{"role":"assistant","content":[{"type":"input_file","file_id":"f"}]}]`: false,
 				`"tools":[{"type":"file_search","vector_store_ids":["v"]}]`:                      false,
+				`"tools":[{"container":"c"}]`:                                                    false,
+				`"tools":[{"container":{"type":"auto"}}]`:                                        true,
+				`"tools":[{"input_image_mask":{"file_id":"f"}}]`:                                 false,
 				`"previous_response_id":null`:                                                    true,
 				`"tools":[{"parameters":{"properties":{"file_id":{},"conversation":{}}}}]`:       true,
 			} {
