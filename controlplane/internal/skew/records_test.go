@@ -152,6 +152,10 @@ func (s *source) evaluate(t *testing.T, pkg string, in *ast.FuncDecl, e ast.Expr
 				return s.evaluate(t, pkg, f, result.Results[0])
 			}
 		}
+	case *ast.SelectorExpr:
+		if other, ok := e.X.(*ast.Ident); ok && s.values[other.Name+"."+e.Sel.Name] != nil {
+			return s.evaluate(t, other.Name, in, s.values[other.Name+"."+e.Sel.Name])
+		}
 	case *ast.Ident:
 		var parameters []*ast.Ident
 		for _, field := range in.Type.Params.List {
@@ -164,7 +168,7 @@ func (s *source) evaluate(t *testing.T, pkg string, in *ast.FuncDecl, e ast.Expr
 			return s.evaluate(t, pkg, in, value)
 		}
 	}
-	t.Errorf("%s.%s stores a record whose name is not a constant of its package", pkg, in.Name.Name)
+	t.Errorf("%s.%s stores a record whose name is not a constant", pkg, in.Name.Name)
 	return nil
 }
 
