@@ -11,9 +11,12 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/lease"
 )
 
-var _ counter.Host = (*Env)(nil)
+var (
+	_ counter.Host      = (*Env)(nil)
+	_ counter.LeaseHost = (*Env)(nil)
+)
 
-// NewLeases returns a table of cluster counters that survives restarts, for counter.Open.
+// NewLeases implements counter.LeaseHost.
 func (e *Env) NewLeases(name string, capacity *eviction.Capacity) *lease.Table {
 	if e.host.options.Leases == nil {
 		return lease.NewSized(e.Control(), capacity)

@@ -43,8 +43,8 @@ type Host interface {
 	CounterCapacity() *eviction.Capacity
 }
 
-// leaseHost is the additional interface of a pdk.Env whose node keeps its leases across restarts.
-type leaseHost interface {
+// LeaseHost is the additional interface of a pdk.Env whose node keeps its leases across restarts.
+type LeaseHost interface {
 	// NewLeases returns the plugin's table of cluster counters with the given name. It is called from
 	// the create function of pdk.Env.Shared.
 	NewLeases(name string, capacity *eviction.Capacity) *lease.Table
@@ -126,7 +126,7 @@ func Open(env pdk.Env, o Options) Store {
 }
 
 func newLeases(env pdk.Env, name string, capacity *eviction.Capacity) *lease.Table {
-	if h, ok := env.(leaseHost); ok {
+	if h, ok := env.(LeaseHost); ok {
 		return h.NewLeases(name, capacity)
 	}
 	return lease.NewSized(env.Control(), capacity)
