@@ -163,6 +163,26 @@ func (n *node) awaitLostStoreAdvice() {
 	}, n.program)
 }
 
+// A plugin on an old node stores what its clients cause. That must not pass for an operator's new start.
+func TestClientsCannotWriteToLostStore(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.addService("one", newEcho(t, "up").URL, "/one")
+	c.must("PUT", "/consumers/alice", object{}, 200)
+	c.must("POST", "/consumers/alice/key-auth", object{"key": "k"}, 201)
+	c.addRoutePlugin("one", "key-auth", object{})
+	c.addRoutePlugin("one", "session", object{"storage": "kong"})
+	old := c.nodes[0]
+	c.control.stop()
+	c.removeFromPrefix("sluice.db")
+	c.startUntilReady()
+	c.awaitState(old, "refused")
+	old.get("/one?apikey=k")
+	added := c.newNode()
+	added.start()
+	added.awaitLostStoreAdvice()
+}
+
 func TestNewNodeBesideLostStore(t *testing.T) {
 	t.Parallel()
 	// lose replaces the store of a cluster that has one node and the route /one. The node is stopped.
