@@ -13,12 +13,16 @@ func TestDeletedKeyStaysDeletedWithReadOnlyPrefix(t *testing.T) {
 	c := newCluster(t, 0)
 	n := c.newNode()
 	mountTmpfs(t, n.prefix, "2m")
-	restartWithMount := func(mode string) {
+	remount := func(mode string) {
 		t.Helper()
-		n.kill()
 		if out, err := exec.Command("mount", "-o", "remount,"+mode, n.prefix).CombinedOutput(); err != nil {
 			t.Fatalf("%v %s", err, out)
 		}
+	}
+	restartWithMount := func(mode string) {
+		t.Helper()
+		n.kill()
+		remount(mode)
 		n.start()
 		eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil).err }, n.program)
 	}
@@ -66,4 +70,17 @@ func TestDeletedKeyStaysDeletedWithReadOnlyPrefix(t *testing.T) {
 	n.awaitReady()
 	n.must("GET", "/one?apikey=kept", nil, 200)
 	n.must("GET", "/one?apikey=deleted", nil, 401)
+
+	// A node that stops right after the repair saves its configuration first.
+	c.control.start()
+	c.awaitAdminAPI()
+	restartWithMount("ro")
+	c.must("DELETE", "/consumers/alice/key-auth/kept", nil, 204)
+	n.awaitResponse("/one?apikey=kept", 401, "")
+	c.control.stop()
+	remount("rw")
+	n.stop()
+	n.start()
+	n.awaitReady()
+	n.must("GET", "/one?apikey=kept", nil, 401)
 }

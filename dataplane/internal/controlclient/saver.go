@@ -187,17 +187,28 @@ func (s *saver) run(ctx context.Context, c *Client) {
 			s.sync(c)
 		case <-retry.C:
 			if now := time.Now(); !now.Before(s.nextAttempt) && (s.broken || s.filesMissing(now)) {
-				// Disk space may be available again.
-				u, changes := s.snapshot()
-				u.Full, u.Changes = true, changes
-				s.save(u, c)
+				s.saveAgain(c)
 				s.sync(c)
 			}
 		case <-ctx.Done():
+			if s.broken {
+				s.saveAgain(c)
+			}
 			s.sync(c)
 			return
 		}
 	}
+}
+
+// saveAgain writes a full snapshot, because the disk may have been repaired.
+func (s *saver) saveAgain(c *Client) {
+	if s.broken {
+		s.nextAttempt = time.Time{}
+	}
+	u, changes := s.snapshot()
+	u.Full = true
+	u.Changes = changes
+	s.save(u, c)
 }
 
 // filesMissing reports whether the cache files were deleted, and schedules the next check.
