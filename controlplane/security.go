@@ -20,8 +20,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/settings"
-	"github.com/sluice-gateway/sluice/shared/tlssource"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
 // TokenFile is the name of the file in the prefix directory that holds the first admin token.

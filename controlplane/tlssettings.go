@@ -5,8 +5,8 @@ import (
 	"crypto/tls"
 	"errors"
 
-	"github.com/sluice-gateway/sluice/shared/tlssource"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
 // followClusterIdentity sets c.identity.

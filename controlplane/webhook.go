@@ -14,7 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/connlimit"
 	"github.com/sluice-gateway/sluice/shared/lifecycle"
 	"github.com/sluice-gateway/sluice/shared/settings"
-	"github.com/sluice-gateway/sluice/shared/tlssource"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
 // webhookTimeout bounds reading an admission review, and responding to it.

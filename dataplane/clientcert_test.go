@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/settings"
-	"github.com/sluice-gateway/sluice/shared/tlssource"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 

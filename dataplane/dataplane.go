@@ -44,7 +44,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/resolver"
 	"github.com/sluice-gateway/sluice/shared/serverblock"
 	"github.com/sluice-gateway/sluice/shared/settings"
-	"github.com/sluice-gateway/sluice/shared/tlssource"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 	"github.com/sluice-gateway/sluice/shared/version"
 	"github.com/sluice-gateway/sluice/shared/wasm"
 )

@@ -14,8 +14,8 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/controlclient"
 	"github.com/sluice-gateway/sluice/dataplane/internal/identity"
-	"github.com/sluice-gateway/sluice/shared/tlssource"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
 // clusterAuth holds the control plane's address and the node's credentials for it: either a configured

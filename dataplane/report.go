@@ -12,7 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/shared/retry"
-	"github.com/sluice-gateway/sluice/shared/tlssource"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
 const (

@@ -20,7 +20,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/resolver"
-	"github.com/sluice-gateway/sluice/shared/tlssource"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
 // Cases is the input of RunCases.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/sluice-gateway/sluice/shared/settings"
-	"github.com/sluice-gateway/sluice/shared/tlssource"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
 const ticketKeySetting = "nginx_proxy_ssl_session_ticket_key"

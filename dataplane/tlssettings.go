@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/balancer"
-	"github.com/sluice-gateway/sluice/shared/tlssource"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
 // followUpstreamTLS sets d.roots, d.upstreamRoots and d.upstreamCert.

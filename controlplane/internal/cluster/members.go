@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/retry"
-	"github.com/sluice-gateway/sluice/shared/tlssource"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/hub"
-	"github.com/sluice-gateway/sluice/shared/tlssource"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
 // nodeTLSProblems returns the problems with a data plane's TLS settings.
