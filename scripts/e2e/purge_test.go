@@ -50,7 +50,7 @@ func newPurgeRig(t *testing.T, settings ...string) *purgeRig {
 
 // catchUp reconnects the node, and waits until it has applied a new write.
 func (r *purgeRig) catchUp() {
-	r.cluster.t.Helper()
+	r.t.Helper()
 	r.link.Set(relay.Pass)
 	r.awaitState(r.n, "applied")
 	r.must("POST", "/services", object{"host": "127.0.0.1"}, 201, headers{"X-Sluice-Wait", "all"})
@@ -63,11 +63,11 @@ func (r *purgeRig) cutOff() {
 
 // want requests paths, checks their cache status, and returns the cache key of the last one.
 func (r *purgeRig) want(status string, paths ...string) (key string) {
-	r.cluster.t.Helper()
+	r.t.Helper()
 	for _, path := range paths {
 		header := r.n.get(path).header
 		if got := header.Get("X-Cache-Status"); got != status {
-			r.cluster.t.Errorf("%s: got %q, want %s", path, got, status)
+			r.t.Errorf("%s: got %q, want %s", path, got, status)
 		}
 		key = header.Get("X-Cache-Key")
 	}

@@ -51,12 +51,8 @@ func (l *purgeLog) last() string {
 
 // after returns the purges that follow the one with the given ID, and whether the log knows that one.
 func (l *purgeLog) after(id string) (later []commandRequest, known bool) {
-	for i := len(l.Entries) - 1; i >= 0; i-- {
-		if l.Entries[i].Purge == id {
-			return l.Entries[i+1:], true
-		}
-	}
-	return l.Entries, id == l.Dropped
+	i := slices.IndexFunc(l.Entries, func(r commandRequest) bool { return r.Purge == id })
+	return l.Entries[i+1:], i >= 0 || id == l.Dropped
 }
 
 func readPurgeLog(tx store.Tx) (l purgeLog, err error) {
