@@ -7,12 +7,11 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 )
 
-// diskSteps returns the steps that fill, write-protect or wipe a disk.
+// diskSteps returns the steps that fill, write-protect or wipe a disk, or make the database unwritable.
 func diskSteps(store string) []modelStep {
 	steps := []modelStep{
 		{name: "fullNodeDisk", run: (*modelRun).fullNodeDisk, needs: needsMount},
@@ -23,7 +22,10 @@ func diskSteps(store string) []modelStep {
 		{name: "loseStore", run: (*modelRun).loseStore},
 	}
 	if store == "postgres" {
-		return append(steps, modelStep{name: "wipeControlPlaneDisk", run: (*modelRun).wipeControlPlaneDisk})
+		return append(steps,
+			modelStep{name: "wipeControlPlaneDisk", run: (*modelRun).wipeControlPlaneDisk},
+			modelStep{name: "readOnlyDatabase", run: (*modelRun).readOnlyDatabase},
+			modelStep{name: "crashDatabase", run: (*modelRun).crashDatabase})
 	}
 	return steps
 }
@@ -110,24 +112,23 @@ func (m *modelRun) wipeNodeDisk() {
 	n.awaitSavedRevocations("graceMs", true)
 }
 
-// fullControlPlaneDisk writes until the store refuses, and then tries a revocation. That holds if it is
-// acknowledged, and is repeated later if not.
-func (m *modelRun) fullControlPlaneDisk() {
+// breakStore calls begin, which returns the function that ends its fault, and writes until the store refuses.
+// It then tries a revocation. That holds if it is acknowledged, and is repeated later if not.
+func (m *modelRun) breakStore(begin func() (end func())) {
 	name, c := m.aclMemberConsumer()
 	client := m.startClient()
-	m.logStep("fill the disk of the control plane")
-	free := fillDisk(m.t, filepath.Dir(m.c.prefix))
+	end := begin()
 	for written := 0; m.writePadding().status == 200; written++ {
 		if written == 1000 {
-			m.t.Fatalf("%d writes fit on a full disk", written)
+			m.t.Fatalf("the store took %d writes during its fault", written)
 		}
 	}
 	m.awaitProblem(causeStore, modelControlPlane)
 	client.send()
 	r := m.c.try("DELETE", "/key-auths/"+c.key, nil)
 	m.logStep("delete %s: status %d", c.key, r.status)
-	m.logStep("free the disk")
-	free()
+	m.logStep("repair the store")
+	end()
 	if r.status != 204 {
 		m.recordAwaited(func() any {
 			return writeAwaited{modelControlPlane, m.c.try("DELETE", "/key-auths/"+c.key, nil).checkStatus(204)}
@@ -136,6 +137,36 @@ func (m *modelRun) fullControlPlaneDisk() {
 	m.state.consumers[name] = modelConsumer{"", true}
 	client.finish()
 	m.awaitNoProblem(causeStore)
+}
+
+// fullControlPlaneDisk fills the disk that holds the store, or the replica of a store in PostgreSQL.
+func (m *modelRun) fullControlPlaneDisk() {
+	m.breakStore(func() func() {
+		m.logStep("fill the disk of the control plane")
+		return fillDisk(m.t, filepath.Dir(m.c.prefix))
+	})
+}
+
+// readOnlyDatabase does what managed PostgreSQL services do when their disk is full.
+func (m *modelRun) readOnlyDatabase() {
+	set := func(value string) {
+		m.db.primary.SQL(m.t, "ALTER SYSTEM SET default_transaction_read_only = "+value)
+		m.db.primary.SQL(m.t, "SELECT pg_reload_conf()")
+	}
+	m.breakStore(func() func() {
+		m.logStep("make the database read-only")
+		set("on")
+		return func() { set("off") }
+	})
+}
+
+func (m *modelRun) crashDatabase() {
+	m.revokeSomething()
+	m.breakStore(func() func() {
+		m.logStep("crash the database")
+		m.db.primary.Crash()
+		return func() { m.db.primary.Start(m.t) }
+	})
 }
 
 // readOnlyControlPlaneDisk starts the control plane on a read-only disk. It may exit, or refuse writes.
@@ -181,16 +212,15 @@ func (m *modelRun) loseStore() {
 	}
 	m.startControlPlane()
 	if len(m.nodes) < maxModelNodes {
-		// The new node need not become ready, so this wait only gives it the chance.
 		added := m.startNode()
-		for began := time.Now(); added.checkReady() != nil && time.Since(began) < 3*time.Second; {
-			time.Sleep(modelPollInterval(began))
-		}
+		m.awaitProgress(added, added.checkReady) // its peers have a configuration
 	}
 	for _, n := range m.nodes {
 		m.probeIfReady(n)
 	}
+	m.awaitProblem(causeLostStore, modelControlPlane)
 	m.restore(backup)
 	m.syncAndCheckNodes()
+	m.awaitNoProblem(causeLostStore)
 	m.nodes[len(m.nodes)-1].awaitSavedRevocations("graceMs", true)
 }

@@ -44,6 +44,7 @@ const (
 	causeScaleIn            modelCause = "a node that was scaled in"
 	causeNodeDisk           modelCause = "a node's unwritable disk"
 	causeStore              modelCause = "an unwritable store"
+	causeLostStore          modelCause = "a lost store"
 	causeExpiring           modelCause = "a certificate that expires soon"
 	causeExpired            modelCause = "an expired certificate"
 	causeHeldByAnOlderStore modelCause = "a store that is older than the nodes' configuration"
@@ -55,6 +56,7 @@ var problemChecks = map[modelCause][]string{
 	causeScaleIn:            {"node_disconnected"},
 	causeNodeDisk:           {"disk_unwritable"},
 	causeStore:              {"store_unwritable"},
+	causeLostStore:          {"store_lost"},
 	causeExpiring:           {"certificate_expiring"},
 	causeExpired:            {"certificate_expired"},
 	causeHeldByAnOlderStore: {"node_stuck"},
@@ -130,12 +132,16 @@ type modelJudge struct {
 	denied map[string]map[modelRequest]int
 	// released holds the nodes of the last release, which are excused from the rules that it is known to break.
 	released map[string]bool
-	purged   int
-	quotas   map[string]quotaUse
+	// stale holds those of them that serve a cache that they could not update, until they have caught up.
+	stale  map[string]bool
+	purged int
+	quotas map[string]quotaUse
 }
 
 func newModelJudge() *modelJudge {
-	return &modelJudge{denied: map[string]map[modelRequest]int{}, released: map[string]bool{}, quotas: map[string]quotaUse{}}
+	return &modelJudge{
+		denied: map[string]map[modelRequest]int{}, released: map[string]bool{}, stale: map[string]bool{}, quotas: map[string]quotaUse{},
+	}
 }
 
 // add appends an event to the history, and returns the violation that it is, if any.
@@ -147,6 +153,7 @@ func (j *modelJudge) add(event any) *modelViolation {
 		j.written = append(j.written, e.state)
 		j.liftDenials(e.state)
 	case denialsApplied:
+		delete(j.stale, e.node)
 		if j.denied[e.node] == nil {
 			j.denied[e.node] = map[modelRequest]int{}
 		}
@@ -156,7 +163,8 @@ func (j *modelJudge) add(event any) *modelViolation {
 	case releaseStarted:
 		j.released[e.node] = true
 	case readOnlyStarted:
-		if j.released[e.node] { // it serves the cache that it could not update
+		if j.released[e.node] {
+			j.stale[e.node] = true
 			delete(j.denied, e.node)
 		}
 	case purgeAcknowledged:
@@ -187,7 +195,8 @@ func (j *modelJudge) check(event any) *modelViolation {
 			return violate(ruleRevokedAccess, "%s lets %v pass", e.node, e.request)
 		}
 	case accessAwaited:
-		if j.written[len(j.written)-1].allowed(e.node)[e.request] && e.status != 200 {
+		allowed := j.written[len(j.written)-1].allowed(e.node)[e.request]
+		if allowed && e.status != 200 && !j.stale[e.node] {
 			return violate(ruleLostWrite, "%s responds to %v with %d", e.node, e.request, e.status)
 		}
 	case readyProbed:

@@ -14,6 +14,7 @@ func TestModelJudgesHistories(t *testing.T) {
 	key, kept := modelRequest{path: "/keys?apikey=k"}, modelRequest{path: "/keys?apikey=kept"}
 	revoked := []any{withKey, withoutKey, denialsApplied{"a", []modelRequest{key}}}
 	keyPasses := accessTried{"a", key, 200, len(revoked)}
+	keyFails := accessAwaited{"a", key, 401}
 	release := releaseStarted{"a"}
 
 	fleet := quotaFleet{counted: 4, ever: 4}
@@ -28,7 +29,7 @@ func TestModelJudgesHistories(t *testing.T) {
 		want    modelRule
 	}{
 		"a write is served":             {[]any{withKey, accessAwaited{"a", key, 200}}, ""},
-		"a write is lost":               {[]any{withKey, accessAwaited{"a", key, 401}}, ruleLostWrite},
+		"a write is lost":               {[]any{withKey, keyFails}, ruleLostWrite},
 		"a key returns":                 {[]any{revoked, keyPasses}, ruleRevokedAccess},
 		"a key returns after a write":   {[]any{revoked, withoutKey, keyPasses}, ruleRevokedAccess},
 		"a key returns by a restore":    {[]any{revoked, withKey, keyPasses}, ""},
@@ -37,6 +38,10 @@ func TestModelJudgesHistories(t *testing.T) {
 		"a key returns when read-only":  {[]any{revoked, readOnlyStarted{"a"}, keyPasses}, ruleRevokedAccess},
 		"the same on the last release":  {[]any{revoked, release, readOnlyStarted{"a"}, keyPasses}, ""},
 		"the last release has no other": {[]any{revoked, release, keyPasses}, ruleRevokedAccess},
+
+		"a read-only node loses a write": {[]any{withKey, readOnlyStarted{"a"}, keyFails}, ruleLostWrite},
+		"the last release loses it":      {[]any{withKey, release, readOnlyStarted{"a"}, keyFails}, ""},
+		"it loses it after catching up":  {[]any{withKey, release, readOnlyStarted{"a"}, denialsApplied{node: "a"}, keyFails}, ruleLostWrite},
 
 		"a ready node is behind": {[]any{withKey, withoutKey, readyProbed{"a", map[modelRequest]bool{kept: true, key: true}}}, ""},
 		"a ready node is empty":  {[]any{withKey, withoutKey, readyProbed{"a", map[modelRequest]bool{kept: false, key: false}}}, ruleUnwritten},
