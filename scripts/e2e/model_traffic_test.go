@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strconv"
 )
 
@@ -37,14 +38,16 @@ func (m *modelRun) readCached(n *modelNode) {
 	m.record(cacheRead{n.name, version})
 }
 
-// purge asks all nodes to drop their cached responses. During a fault, the control plane may refuse.
+// purge asks all nodes to drop their cached responses. The response is 503 or 504 if nodes are unreachable,
+// and those must still purge when they catch up.
 func (m *modelRun) purge() {
 	version := int(m.version.Load())
 	r := m.c.try("DELETE", "/proxy-cache", nil)
 	m.logStep("purge the cache: status %d", r.status)
-	if r.status == 204 {
-		m.record(purgeAcknowledged{version})
+	if !slices.Contains([]int{204, 503, 504}, r.status) {
+		m.t.Fatal(r.checkStatus(204))
 	}
+	m.record(purgeAcknowledged{version})
 }
 
 // modelClient is a client of /quota whose requests span one fault. A modest client stays well below its
