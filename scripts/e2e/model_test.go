@@ -27,7 +27,7 @@ import (
 //	MODEL_SEEDS     runs this many fresh seeds; with CHAOS, fresh seeds run for that long
 //	MODEL_SEED      runs this seed, or MODEL_SEEDS seeds from this one
 //	MODEL_STEPS     runs one plan, as a failure prints it
-//	MODEL_PARALLEL  is how many plans run at once; the default is 4 per core
+//	MODEL_PARALLEL  is how many plans run at once; the default is 4 per core, up to 24
 //	MODEL_SHRINK    is the time for shortening failed plans; the default is 5m, and 0 for the default seeds
 //	MODEL_RELEASE   is the folder with the binaries of the last release
 func TestModel(t *testing.T) {
@@ -41,7 +41,8 @@ func TestModel(t *testing.T) {
 		return
 	}
 	seeds, shrinkTime := chooseModelSeeds(t)
-	slots := make(chan struct{}, max(1, modelNumber(t, "MODEL_PARALLEL", 4*uint64(runtime.GOMAXPROCS(0)))))
+	parallel := min(4*runtime.GOMAXPROCS(0), 24) // each plan reserves a block of ports, and those are limited
+	slots := make(chan struct{}, max(1, modelNumber(t, "MODEL_PARALLEL", uint64(parallel))))
 	failures := runModelSeeds(t, seeds, slots)
 	deadline := time.Now().Add(shrinkTime)
 	for _, f := range failures {
