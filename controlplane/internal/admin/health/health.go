@@ -109,14 +109,12 @@ func Collect(ctx context.Context, fleet Fleet, upstream string) Report {
 	return out
 }
 
-// addLastReports adds the last reports of the nodes that did not reply. Missing nodes are listed
+// addLastReports adds the last reports of the nodes that did not reply. Disconnected nodes are listed
 // but do not affect the merged health.
 func addLastReports(fleet Fleet, upstream string, out *Report) {
 	for _, n := range fleet.Nodes() {
 		id := n.ID
-		_, answered := out.nodes[id]
-		gone := !n.Connected() && !n.Missing
-		if answered || gone {
+		if _, answered := out.nodes[id]; answered {
 			continue
 		}
 		for _, t := range n.UnhealthyTargets() {
