@@ -118,7 +118,9 @@ func TestDamagedPrefix(t *testing.T) {
 				if err := damage(prefix+file, text); err != nil {
 					t.Fatal(err)
 				}
-				if revision, log, err := runNode(t, prefix, certArgs...); err != nil || revision == 0 {
+				// A node that cannot record its revocations may have applied one that the cache lacks.
+				wantCache := name+file != "not to be written/crashes.json"
+				if revision, log, err := runNode(t, prefix, certArgs...); err != nil || (revision > 0) != wantCache {
 					t.Errorf("revision %d, %v\n%s", revision, err, log)
 				}
 			})
