@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -111,11 +112,18 @@ type tokenProvider struct {
 	url     string
 	key     ed25519.PrivateKey
 	replies sync.Map
+	// dropsReused makes it close a connection when its second request arrives. clients holds their addresses.
+	dropsReused atomic.Bool
+	clients     sync.Map
 }
 
 func newTokenProvider(t *testing.T) *tokenProvider {
 	p := &tokenProvider{key: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, reused := p.clients.LoadOrStore(r.RemoteAddr, true); reused && p.dropsReused.Load() {
+			p.clients.Delete(r.RemoteAddr)
+			panic(http.ErrAbortHandler)
+		}
 		w.Header().Set("Content-Type", "application/json")
 		if reply, ok := p.replies.Load(r.FormValue("token")); ok {
 			_, _ = fmt.Fprint(w, reply)
@@ -199,6 +207,24 @@ func TestEveryTokenPluginWithEveryKindOfToken(t *testing.T) {
 						t.Errorf("%s, %s: got %d, want %d from %s with %s", token.name, attempt, got, want, p.Name, c.members+strict)
 					}
 				}
+			}
+		}
+	}
+}
+
+// A provider may close an idle connection just as a call is sent on it.
+func TestTokenPluginsRepeatACallOnAClosedConnection(t *testing.T) {
+	t.Parallel()
+	provider := newTokenProvider(t)
+	provider.dropsReused.Store(true)
+	for _, c := range tokenCheckers {
+		if !c.introspectsOpaque {
+			continue
+		}
+		p := provider.build(t, c.plugin, c.members)
+		for _, name := range []string{"first", "second", "third"} {
+			if got := p.Do(provider.issue(providerToken{name: name, reply: `"token_type":"Bearer"`})).Status; got != http.StatusOK {
+				t.Errorf("%s, %s token: got %d, want 200", p.Name, name, got)
 			}
 		}
 	}

@@ -99,6 +99,8 @@ func (p *Provider) client(t *http.Transport, origin relay.Origin, header http.He
 	client := dial.NewClient(roundTripper(func(r *http.Request) (*http.Response, error) {
 		r = r.Clone(r.Context())
 		r.Header.Set("Accept", "application/json")
+		// An empty key is not sent. It lets the transport repeat a POST if a pooled connection was closed.
+		r.Header["Idempotency-Key"] = nil
 		maps.Copy(r.Header, header)
 		if host := header.Get("Host"); host != "" {
 			r.Host = host
