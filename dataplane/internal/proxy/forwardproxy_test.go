@@ -31,13 +31,9 @@ func (g *gateway) forwardProxy(address, more string) config.Change {
 
 func startTinyproxy(t *testing.T) (address string) {
 	binary := testkit.Program(t, "tinyproxy")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = l.Close()
+	free := testkit.FreeAddress(t)
 	file := filepath.Join(t.TempDir(), "tinyproxy.conf")
-	conf := fmt.Appendf(nil, "Listen 127.0.0.1\nPort %d\nBasicAuth u p\nMaxClients 100\nTimeout 600\n", l.Addr().(*net.TCPAddr).Port)
+	conf := fmt.Appendf(nil, "Listen 127.0.0.1\nPort %d\nBasicAuth u p\nMaxClients 100\nTimeout 600\n", free.Port)
 	if err := os.WriteFile(file, conf, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -47,13 +43,13 @@ func startTinyproxy(t *testing.T) (address string) {
 	}
 	t.Cleanup(func() { _ = cmd.Wait() })
 	testkit.Eventually(t, func() error {
-		nc, err := net.Dial("tcp", l.Addr().String())
+		nc, err := net.Dial("tcp", free.String())
 		if err != nil {
 			return err
 		}
 		return nc.Close()
 	})
-	return l.Addr().String()
+	return free.String()
 }
 
 func describeProxied(w http.ResponseWriter, r *http.Request) {

@@ -23,12 +23,7 @@ func startPeer(t *testing.T, program, fileName, content, arguments string) strin
 	if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := listener.Addr().String()
-	_ = listener.Close()
+	address := testkit.FreeAddress(t).String()
 	cmd := exec.CommandContext(t.Context(), binary, strings.Fields(strings.NewReplacer("$ADDRESS", address, "$FILE", file).Replace(arguments))...)
 	cmd.Stderr = t.Output()
 	if err := cmd.Start(); err != nil {

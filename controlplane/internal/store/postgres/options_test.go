@@ -77,27 +77,25 @@ func TestLibpqOptions(t *testing.T) {
 // startPgBouncer returns the URL of a PgBouncer in front of server.
 func startPgBouncer(t *testing.T, server *postgrestest.Server, settings string) string {
 	binary := testkit.Program(t, "pgbouncer")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	must(t, l.Close())
+	address := testkit.FreeAddress(t)
 	if os.Geteuid() == 0 {
 		settings += "\nuser = nobody"
 	}
 	file := filepath.Join(t.TempDir(), "pgbouncer.ini")
 	must(t, os.WriteFile(file, fmt.Appendf(nil, "[databases]\npostgres = host=127.0.0.1 port=%s user=sluice password=%s\n"+
 		"[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = %d\nunix_socket_dir =\nauth_type = any\n%s\n",
-		strings.TrimPrefix(server.Address(), "127.0.0.1:"), postgrestest.Password, l.Addr().(*net.TCPAddr).Port, settings), 0o600))
+		strings.TrimPrefix(server.Address(), "127.0.0.1:"), postgrestest.Password, address.Port, settings), 0o600))
 	cmd := exec.Command(binary, file)
 	must(t, cmd.Start())
 	t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
 	testkit.Eventually(t, func() error {
-		conn, err := net.Dial("tcp", l.Addr().String())
+		conn, err := net.Dial("tcp", address.String())
 		if err != nil {
 			return err
 		}
 		return conn.Close()
 	})
-	return strings.Replace(server.URL(), server.Address(), l.Addr().String(), 1)
+	return strings.Replace(server.URL(), server.Address(), address.String(), 1)
 }
 
 func TestPgBouncer(t *testing.T) {
