@@ -257,6 +257,11 @@ func (h *howTo) bash(script string) (stdout, stderr string, err error) {
 	}
 	err = cmd.Wait()
 	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+	if logs, _ := filepath.Glob(filepath.Join(cmd.Dir, "*.log")); err != nil { // the pattern is valid
+		for _, file := range logs {
+			h.t.Logf("%s:\n%s", filepath.Base(file), readDoc(h.t, file))
+		}
+	}
 	return readDoc(h.t, files[0].Name()), readDoc(h.t, files[1].Name()), err
 }
 
