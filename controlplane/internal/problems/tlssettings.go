@@ -9,11 +9,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
-// nodeTLSProblems returns the problems with a data plane's TLS settings.
+// nodeTLSProblems returns the problems with a connected data plane's TLS settings.
 func nodeTLSProblems(node Entity, n *hub.NodeInfo) []*Problem {
-	if !n.Connected() {
-		return nil
-	}
 	statuses := n.Report.TLSSettings
 	if len(statuses) == 0 { // older nodes report only this
 		statuses = []tlssource.Status{{Setting: "ssl_cert", NotAfter: n.Report.SSLCertExpiry}}
@@ -30,7 +27,7 @@ func memberTLSProblems(members []cluster.Member) (found []*Problem) {
 		if !m.Up() {
 			continue
 		}
-		found = append(found, tlsProblems(Entity{Kind: kindControlPlanes, ID: m.NodeID, Name: m.Hostname}, m.TLSSettings...)...)
+		found = append(found, tlsProblems(memberEntity(m), m.TLSSettings...)...)
 		for _, r := range m.ExpiredNodes {
 			refused[Entity{Kind: kindNodes, ID: cmp.Or(r.IP, r.Subject), Name: r.Subject}] = r.Status
 		}
