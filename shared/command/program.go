@@ -126,7 +126,7 @@ func (p *Program) run(ctx context.Context, args []string) error {
 func (c *Invocation) execute(ctx context.Context, found *Command) (err error) {
 	if !found.NoSettings {
 		if c.Settings, err = settings.Load(c.Sources); err != nil {
-			return err
+			return found.explainSettingsError(err)
 		}
 	}
 	return found.Run(ctx, c)

@@ -88,6 +88,23 @@ func (c *Command) explainFlagError(err error) error {
 	return WithExitCode(err, ExitUsage)
 }
 
+// explainSettingsError gives a command's hint for an invalid setting whose flag means something else in
+// another tool. The hint replaces the problem, which would repeat a value that may be secret.
+func (c *Command) explainSettingsError(err error) error {
+	invalid, ok := errors.AsType[*settings.Error](err)
+	if !ok {
+		return err
+	}
+	problems := slices.Clone(invalid.Problems)
+	for i, problem := range problems {
+		hint := c.FlagHints[strings.ReplaceAll(problem.Key, "_", "-")]
+		if hint != "" && strings.HasPrefix(problem.Source, "flag ") {
+			problems[i].Message = hint
+		}
+	}
+	return &settings.Error{Problems: problems}
+}
+
 // explainParseError rewords an error of package flag, which has no error types.
 func (c *Command) explainParseError(err error) error {
 	if name, ok := strings.CutPrefix(err.Error(), "flag provided but not defined: -"); ok {

@@ -125,6 +125,21 @@ func TestMistakesInCommandsAndFlags(t *testing.T) {
 	}
 }
 
+// decK takes its token in --headers, which is also the name of a setting.
+func TestTokenInHeadersFlagIsNotPrinted(t *testing.T) {
+	p := allPrograms()[0]
+	for _, c := range p.Commands {
+		if flagsOf(c).Lookup("admin-url") == nil {
+			continue
+		}
+		line := c.Name + strings.Repeat(" a", len(c.Args)) + " --headers Kong-Admin-Token:s3cret"
+		out, code := runLine(p, line)
+		if code == 0 || !strings.Contains(out, "--admin-token") || strings.Contains(out, "s3cret") {
+			t.Errorf("%s: exit code %d, want a failure that names --admin-token and omits the token:\n%s", line, code, out)
+		}
+	}
+}
+
 func TestMistakesInFiles(t *testing.T) {
 	testkit.Integration(t)
 	g := startGateway(t, plugins.Bundled())
