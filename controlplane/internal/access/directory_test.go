@@ -65,3 +65,30 @@ func TestLeftoverTokenIsInvalidInRecreatedWorkspace(t *testing.T) {
 		t.Errorf("got %v, want ErrNotFound", err)
 	}
 }
+
+func TestOnlyASuperAdminWithAWorkingTokenReplacesTheLastOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*access.User)
+		want   error
+	}{
+		"working token":  {func(*access.User) {}, nil},
+		"disabled":       {func(u *access.User) { u.Enabled = false }, access.ErrLastAdmin},
+		"no token":       {func(u *access.User) { u.TokenHash = "" }, access.ErrLastAdmin},
+		"token disabled": {func(u *access.User) { u.Account.TokenEnabled = false }, access.ErrLastAdmin},
+		"no role":        {func(u *access.User) { u.Roles = nil }, access.ErrLastAdmin},
+	} {
+		f := newFixture(t)
+		f.ann.SetRole(f.role("default", access.SuperAdmin), true)
+		f.must(f.saveUser("default", f.ann, "token"))
+		c.change(f.ann)
+		f.update("default", f.saveAnn)
+		root, _, err := f.CreateToken(t.Context(), access.TokenRequest{Name: "root", Role: access.Admin})
+		f.must(err)
+		ctx := access.WithGrant(t.Context(), &access.Grant{Principal: root.Principal()})
+		f.wantError(name, f.RevokeToken(ctx, "root"), c.want)
+
+		// A refused write stays refused although a super-admin remains.
+		_, _, err = f.CreateToken(ctx, access.TokenRequest{Name: "ci", Role: access.Editor, Workspace: "none", MustExist: true})
+		f.wantError(name, err, access.ErrNoWorkspace)
+	}
+}

@@ -84,6 +84,52 @@ func (f *fixture) addRole(home string) *access.RBACRole {
 	return role
 }
 
+func (f *fixture) wantError(about string, got, want error) {
+	f.t.Helper()
+	if !errors.Is(got, want) {
+		f.t.Errorf("%s: got %v, want %v", about, got, want)
+	}
+}
+
+// wantToken checks the result of authenticating with a token.
+func (f *fixture) wantToken(token string, want error) {
+	f.t.Helper()
+	_, err := f.Authenticate(f.t.Context(), token)
+	f.wantError("token "+token, err, want)
+}
+
+// saveUser saves a user with a new token.
+func (f *fixture) saveUser(workspace string, u *access.User, token string) error {
+	return f.Update(f.t.Context(), workspace, "", func(r *access.Realm) error { return r.SaveUser(u, access.QuickToken(f.t, token)) })
+}
+
+// shareSecret makes one secret both ann's token and her password, as kong_admin has at first.
+func (f *fixture) shareSecret(secret string) {
+	f.t.Helper()
+	f.must(f.saveUser("default", f.ann, secret))
+	f.ann.Account.PasswordHash = f.ann.TokenHash
+	f.ann.Account.SeparateToken = false
+	f.update("default", f.saveAnn)
+}
+
+func (f *fixture) role(workspace, key string) (role *access.RBACRole) {
+	f.t.Helper()
+	f.must(f.View(f.t.Context(), workspace, func(r *access.Realm) (err error) {
+		role, err = r.Role(key)
+		return err
+	}))
+	return role
+}
+
+func (f *fixture) admin(key string) (u *access.User) {
+	f.t.Helper()
+	f.must(f.View(f.t.Context(), "default", func(r *access.Realm) (err error) {
+		u, err = r.Admin(key)
+		return err
+	}))
+	return u
+}
+
 func TestRecreatedRoleInheritsNoHolders(t *testing.T) {
 	for _, home := range []string{"default", "team"} {
 		t.Run(home, func(t *testing.T) {

@@ -62,6 +62,9 @@ func TestAuthorize(t *testing.T) {
 		{"gateway by wildcard", []Rule{allow("default", Any)}, export, denied},
 		{"gateway by name", []Rule{allow("default", "/config")}, export, confined},
 		{"gateway from a workspace", []Rule{allow("team", "/config")}, export, denied},
+		{"gateway by name, behind a prefix", []Rule{allow("default", "/debug")}, read(Operations, "team", "/debug"), denied},
+		{"undeclared area by name", []Rule{allow("default", "/debug")}, read(0, "", "/debug"), denied},
+		{"denial of the root", []Rule{all, deny(Any, "/")}, export, allowed},
 		{"gateway behind a prefix", []Rule{all, deny("default", "/debug")}, read(Operations, "team", "/debug"), denied},
 		{"export of hidden entities", []Rule{all, deny("team", "/consumers")}, export, denied},
 		{"export by name", []Rule{allow(Any, "/config"), deny(Any, "/consumers")}, export, allowed},
@@ -108,6 +111,7 @@ func TestCallerManagesOnlyItsOwnPermissions(t *testing.T) {
 		{[]Rule{allow("default", Any)}, allow("default", "/config"), false},
 		{[]Rule{allow("default", "/config")}, allow("default", "/config"), true},
 		{builtins[0].rules("team"), allow("team", Any), true},
+		{append(tokenRules(ReadOnly, ""), builtins[0].rules("default")...), allow("default", "/audit", Read), false},
 		{tokenRules(Editor, ""), allow(Any, Any), false},
 		{tokenRules(Observer, ""), tokenRules(ReadOnly, "")[0], false},
 		{tokenRules(ReadOnly, ""), tokenRules(Observer, "")[0], true},
@@ -143,5 +147,12 @@ func TestMayBatch(t *testing.T) {
 		if got := (&Principal{Rules: c.rules}).MayBatch(request); got != c.want {
 			t.Errorf("MayBatch with %v = %t, want %t", c.rules, got, c.want)
 		}
+	}
+}
+
+func TestDeniedBatchNeedsNoWorkspacePrefix(t *testing.T) {
+	p := &Principal{Rules: []Rule{allow(Any, Any), deny("default", "/batch")}}
+	if p.MayBatch(Attributes{Action: Create, Area: Information, Path: []string{"batch"}}) {
+		t.Error("MayBatch = true, want false")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -66,5 +67,63 @@ func TestAttempts(t *testing.T) {
 				t.Errorf("%+v: %d attempts were allowed", test, got)
 			}
 		}
+	}
+}
+
+func TestTwentyFirstLoginEndsTheLeastRecentlyUsedSession(t *testing.T) {
+	f := newFixture(t)
+	f.sessions.Timeouts.Idling = 400
+	bob := &access.User{Record: named("bob"), Enabled: true, Account: access.NewAccount()}
+	f.must(f.saveUser("default", bob, "token"))
+	now := time.Unix(1e9, 0)
+	var tokens []string
+	logIn := func() {
+		now = now.Add(10 * time.Second)
+		token, err := f.sessions.Start(t.Context(), bob, now)
+		f.must(err)
+		tokens = append(tokens, token)
+	}
+	for range 20 {
+		logIn()
+	}
+	_, err := f.sessions.Authenticate(t.Context(), tokens[0], now)
+	f.must(err)
+	logIn()
+	var ended []int
+	for i, token := range append(tokens, f.session) { // ann's is the oldest
+		if _, err := f.sessions.Authenticate(t.Context(), token, now); err != nil {
+			ended = append(ended, i)
+		}
+	}
+	if want := []int{1}; !slices.Equal(ended, want) {
+		t.Errorf("ended sessions: got %v, want %v", ended, want)
+	}
+}
+
+func TestUseRenewsARollingSession(t *testing.T) {
+	f := newFixture(t)
+	f.sessions.Timeouts.Rolling = 100
+	use := func(seconds int64) error {
+		_, err := f.sessions.Authenticate(t.Context(), f.session, time.Unix(1e9+seconds, 0))
+		return err
+	}
+	f.must(use(90))
+	f.must(use(180))
+	f.wantError("after 100 unused seconds", use(280), access.ErrNoToken)
+}
+
+func TestEachStoreHasOneLoginKey(t *testing.T) {
+	f := newFixture(t)
+	keyOf := func(st store.Store) string {
+		key, err := (&access.Sessions{Store: st}).Key(t.Context())
+		f.must(err)
+		return key
+	}
+	first := keyOf(f.sessions.Store)
+	if got := keyOf(f.sessions.Store); got != first {
+		t.Errorf("same store: got %q, want %q", got, first)
+	}
+	if got := keyOf(newFixture(t).sessions.Store); got == first {
+		t.Errorf("another store: got %q, want another key", got)
 	}
 }

@@ -1,0 +1,43 @@
+package access_test
+
+import (
+	"testing"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// The workspace's record stays, as if a rollback had restored it.
+func TestUsersAndRolesEndWithTheirWorkspace(t *testing.T) {
+	f := newFixture(t)
+	f.must(f.saveUser("team", &access.User{Record: named("bob"), Enabled: true}, "token"))
+	f.ann.SetRole(f.role("team", "workspace-admin"), true)
+	f.ann.Account.Groups = []string{"team:" + f.addRole("team").Name}
+	f.update("default", f.saveAnn)
+
+	f.write(func(tx store.WriteTx) error { return access.SyncWorkspacePermissions(tx, "team-id", "team", "crew") })
+	f.wantToken("token", nil)
+	f.write(func(tx store.WriteTx) error { return access.SyncWorkspacePermissions(tx, "team-id", "crew", "") })
+	f.wantToken("token", access.ErrUnknown)
+	p, err := f.useSession()
+	f.must(err)
+	if len(p.Roles) > 0 {
+		t.Errorf("got the roles %q, want none", p.Roles)
+	}
+}
+
+func TestDenialWithAWorkspacePrefixSurvivesARename(t *testing.T) {
+	f := newFixture(t)
+	role := f.addRole("default")
+	f.update("default", func(r *access.Realm) error {
+		return r.AddRule(role, &access.Rule{Workspace: "team", Endpoint: "/team/consumers", Actions: access.Actions(), Negative: true})
+	})
+	f.write(func(tx store.WriteTx) error { return access.SyncWorkspacePermissions(tx, "team-id", "team", "crew") })
+	p := &access.Principal{Rules: f.role("default", role.ID).Rules}
+	for path, want := range map[string]bool{"services": true, "consumers": false} {
+		request := access.Attributes{Action: access.Read, Area: access.Entities, Workspace: "crew", Path: []string{path}}
+		if got := p.Allows(request); got != want {
+			t.Errorf("Allows(/crew/%s) = %t, want %t", path, got, want)
+		}
+	}
+}
