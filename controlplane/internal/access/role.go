@@ -123,7 +123,8 @@ func (r *Realm) DeleteRole(role *RBACRole) error {
 			}
 		}
 	}
-	if err := dropRoleRefs(r.write, func(ref RoleRef) bool { return ref.RoleID == role.ID }); err != nil {
+	deleted := RoleRef{role.WorkspaceID, role.ID} // a built-in role of another workspace may have the same id
+	if err := dropRoleRefs(r.write, func(ref RoleRef) bool { return ref == deleted }); err != nil {
 		return err
 	}
 	return r.write.DeleteLocal(KindRoles, role.ID)

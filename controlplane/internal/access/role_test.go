@@ -44,3 +44,18 @@ func TestRoleTakesAThousandDistinctRules(t *testing.T) {
 		return nil
 	})
 }
+
+func TestDeletingARoleLeavesOtherWorkspacesAlone(t *testing.T) {
+	f := newFixture(t)
+	superAdmin := f.role("default", access.SuperAdmin)
+	group := &access.Group{Record: named("staff")}
+	group.SetRole(superAdmin, true)
+	f.update("default", func(r *access.Realm) error { return r.SaveGroup(group) })
+	f.ann.Account.Groups = []string{"staff"}
+	f.update("default", f.saveAnn)
+
+	sameID := &access.RBACRole{Record: access.Record{ID: superAdmin.ID, Name: "copy"}}
+	f.update("team", func(r *access.Realm) error { return r.SaveRole(sameID) })
+	f.update("team", func(r *access.Realm) error { return r.DeleteRole(sameID) })
+	f.wantWorkspaces(access.Any)
+}
