@@ -50,11 +50,11 @@ func readAdmins(tx store.Tx) ([]*User, error) { return readAll[User](tx, KindUse
 // Admins lists the admins.
 func (r *Realm) Admins() ([]*User, error) { return readAdmins(r.tx) }
 
-// Admin finds an admin by id, name or email address, or returns ErrNotFound.
+// Admin finds an admin by id, and otherwise by name or email address, or returns ErrNotFound.
 func (r *Realm) Admin(key string) (*User, error) {
-	u, err := findAdmin(r.tx, func(u *User) bool { return u.ID == key || u.Name == key })
+	u, err := findAdmin(r.tx, func(u *User) bool { return u.ID == key })
 	if errors.Is(err, ErrNotFound) {
-		return findAdmin(r.tx, func(u *User) bool { return u.Account.Email == key })
+		return findAdmin(r.tx, func(u *User) bool { return u.Name == key || u.Account.Email == key })
 	}
 	return u, err
 }

@@ -32,3 +32,16 @@ func TestRestartKeepsTheFirstAdminsPassword(t *testing.T) {
 		t.Errorf("password hash: got %q, want chosen", got)
 	}
 }
+
+func TestAdminIsFoundByIDBeforeName(t *testing.T) {
+	f := newFixture(t)
+	f.ann.Account.Email = "ann@example.com"
+	f.update("default", f.saveAnn)
+	namesake := &access.User{Record: access.Record{ID: "0", Name: f.ann.ID}, Account: access.NewAccount()}
+	f.must(f.saveUser("default", namesake, "token"))
+	for _, key := range []string{f.ann.ID, "ann", "ann@example.com"} {
+		if got := f.admin(key).ID; got != f.ann.ID {
+			t.Errorf("Admin(%s) = %s, want %s", key, got, f.ann.ID)
+		}
+	}
+}

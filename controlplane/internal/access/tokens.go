@@ -67,18 +67,20 @@ func (d *Directory) RevokeToken(ctx context.Context, key string) error {
 	return err
 }
 
-// Token finds an admin token by id, name or prefix, or returns ErrNotFound.
+// Token finds an admin token by id or prefix, and otherwise by name, or returns ErrNotFound.
 func (d *Directory) Token(ctx context.Context, key string) (*Token, error) {
 	tokens, err := d.Tokens(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range tokens {
-		if key == t.ID || key == t.Name || key == t.Prefix {
-			return t, nil
-		}
+	i := slices.IndexFunc(tokens, func(t *Token) bool { return t.ID == key || t.Prefix == key })
+	if i < 0 {
+		i = slices.IndexFunc(tokens, func(t *Token) bool { return t.Name == key })
 	}
-	return nil, ErrNotFound
+	if i < 0 {
+		return nil, ErrNotFound
+	}
+	return tokens[i], nil
 }
 
 // IsAdminToken reports whether text has the form of an admin token.

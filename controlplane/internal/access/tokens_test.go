@@ -56,3 +56,22 @@ func TestBootstrapDoesNotBringBackTheFirstPassword(t *testing.T) {
 		})
 	}
 }
+
+func TestRevocationEndsOnlyTheGivenToken(t *testing.T) {
+	f := newFixture(t)
+	create := func(name string) (*access.Token, string) {
+		record, token, err := f.CreateToken(t.Context(), access.TokenRequest{Name: name, Role: access.Editor})
+		f.must(err)
+		return record, token
+	}
+	for _, keyOf := range []func(*access.Token) string{
+		func(record *access.Token) string { return record.ID },
+		func(record *access.Token) string { return record.Prefix },
+	} {
+		record, token := create("zoe")
+		_, namesake := create(keyOf(record))
+		f.must(f.RevokeToken(t.Context(), keyOf(record)))
+		f.wantToken(token, access.ErrUnknown)
+		f.wantToken(namesake, nil)
+	}
+}
