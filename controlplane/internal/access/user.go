@@ -88,7 +88,9 @@ func (r *Realm) SaveUser(u *User, token *UserToken) error {
 			return err
 		}
 	}
-	if u.Account != nil && !u.Enabled {
+	disabledAdmin := u.Account != nil && !u.Enabled
+	newPassword := token != nil && u.tokenIsPassword()
+	if disabledAdmin || newPassword {
 		u.Account.SessionStamp = rand.Text()
 	}
 	if token == nil {

@@ -42,3 +42,15 @@ func TestUserIsFoundOnlyInItsWorkspace(t *testing.T) {
 		}
 	}
 }
+
+func TestNewTokenEndsSessionsOnlyIfItWasThePassword(t *testing.T) {
+	f := newFixture(t)
+	f.must(f.saveUser("default", f.ann, "separate"))
+	_, err := f.useSession()
+	f.wantError("after a new token", err, nil)
+
+	f.shareSecret("leaked")
+	f.must(f.saveUser("default", f.ann, "new"))
+	_, err = f.useSession()
+	f.wantError("after a new token and password", err, access.ErrNoToken)
+}
