@@ -91,11 +91,10 @@ func (p *Principal) holdsPermissions(rules []Rule) bool {
 			held := false
 			for j := range p.Rules {
 				switch own := &p.Rules[j]; {
-				case !slices.Contains(own.Actions, action):
-				case !own.Negative:
-					held = held || own.includes(&rules[i])
-				case own.mayOverlap(&rules[i]):
+				case own.Negative && own.mayOverlap(&rules[i], action):
 					return false
+				case !own.Negative && slices.Contains(own.Actions, action):
+					held = held || own.includes(&rules[i])
 				}
 			}
 			if !held {

@@ -154,13 +154,24 @@ func (r *Rule) includes(other *Rule) bool {
 		slices.EqualFunc(r.segments(), other.segments(), func(a, b string) bool { return a == Any || a == b }))
 }
 
-// mayOverlap reports whether other could grant something that the negative rule r denies.
-func (r *Rule) mayOverlap(other *Rule) bool {
-	if r.hidesEntities() && (other.firstSegment() == "config" || other.firstSegment() == "history" || other.firstSegment() == "rollouts") {
+// mayOverlap reports whether other, with action a, could grant something that the negative rule r denies.
+func (r *Rule) mayOverlap(other *Rule, a Action) bool {
+	sameWorkspace := r.Workspace == Any || other.Workspace == Any || r.Workspace == other.Workspace
+	if r.restrictsBulkAction(a) && other.mayMatchBulkEndpoint() {
+		return sameWorkspace || other.isGatewayEndpointRule()
+	}
+	sameRoot := r.firstSegment() == Any || other.firstSegment() == Any || r.firstSegment() == other.firstSegment()
+	return sameWorkspace && sameRoot && slices.Contains(r.Actions, a)
+}
+
+// mayMatchBulkEndpoint reports whether the rule's path could be that of a request with Attributes.Bulk.
+func (r *Rule) mayMatchBulkEndpoint() bool {
+	switch r.firstSegment() {
+	case Any, "config", "history", "rollouts":
 		return true
+	case "debug":
+		parts := r.segments()
+		return len(parts) > 1 && (parts[1] == Any || parts[1] == "requests")
 	}
-	if r.Workspace != Any && other.Workspace != Any && r.Workspace != other.Workspace {
-		return false
-	}
-	return r.firstSegment() == Any || other.firstSegment() == Any || r.firstSegment() == other.firstSegment()
+	return false
 }

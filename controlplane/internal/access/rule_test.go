@@ -1,6 +1,7 @@
 package access
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -95,6 +96,7 @@ func TestAuthorize(t *testing.T) {
 
 func TestCallerManagesOnlyItsOwnPermissions(t *testing.T) {
 	noConsumers := []Rule{allow(Any, Any), deny("team", "/consumers/*")}
+	noDeletes := []Rule{allow(Any, Any), deny("team", "/consumers/*", Delete)}
 	for _, c := range []struct {
 		own   []Rule
 		other Rule
@@ -116,6 +118,12 @@ func TestCallerManagesOnlyItsOwnPermissions(t *testing.T) {
 		{tokenRules(Observer, ""), tokenRules(ReadOnly, "")[0], false},
 		{tokenRules(ReadOnly, ""), tokenRules(Observer, "")[0], true},
 		{noConsumers, allow("team", "/services"), true},
+		{noConsumers, allow("default", "/debug/node/log-level"), true},
+		{noConsumers, allow("other", "/debug/requests"), true},
+		{noConsumers, allow("default", Any), true},
+		{noDeletes, allow("team", "/consumers", Create), true},
+		{noDeletes, allow("default", "/config", Read), true},
+		{noDeletes, allow("other", "/rollouts", Create), true},
 		{noConsumers, allow("other", "/consumers/a"), true},
 		{noConsumers, allow("team", "/consumers/a"), false},
 		{noConsumers, allow(Any, "/consumers/a"), false},
@@ -154,5 +162,42 @@ func TestDeniedBatchNeedsNoWorkspacePrefix(t *testing.T) {
 	p := &Principal{Rules: []Rule{allow(Any, Any), deny("default", "/batch")}}
 	if p.MayBatch(Attributes{Action: Create, Area: Information, Path: []string{"batch"}}) {
 		t.Error("MayBatch = true, want false")
+	}
+}
+
+func TestNobodyGrantsARequestThatTheyAreDenied(t *testing.T) {
+	paths := []string{"/consumers/a", "/config", "/history/1", "/rollouts", "/debug/requests", "/debug/requests/1"}
+	var rules []Rule
+	var requests []Attributes
+	for _, action := range []Action{Read, Create, Delete} {
+		for _, endpoint := range append([]string{Any, "/*", "/*/*", "/debug/*"}, paths...) {
+			for _, workspace := range []string{Any, "default", "team"} {
+				rules = append(rules, allow(workspace, endpoint, action))
+			}
+		}
+		for _, path := range paths {
+			segments := strings.Split(path, "/")[1:]
+			bulk := segments[0] != "consumers"
+			for _, workspace := range []string{"default", "team"} {
+				requests = append(requests, Attributes{Action: action, Area: Entities, Workspace: workspace, Path: segments, Bulk: bulk})
+				if bulk {
+					requests = append(requests, Attributes{Action: action, Area: Configuration, Workspace: workspace, Path: segments, Bulk: true})
+				}
+			}
+		}
+	}
+	for _, denial := range rules {
+		denial.Negative = true
+		caller := &Principal{Rules: []Rule{allow(Any, Any), denial}}
+		denied := slices.DeleteFunc(slices.Clone(requests), caller.Allows)
+		for _, rule := range rules {
+			grantee := &Principal{Rules: []Rule{rule}}
+			if !caller.holdsPermissions(grantee.Rules) {
+				continue
+			}
+			if i := slices.IndexFunc(denied, grantee.Allows); i >= 0 {
+				t.Fatalf("a caller with %v may grant %v, want a refusal: it allows %+v", denial, rule, denied[i])
+			}
+		}
 	}
 }
