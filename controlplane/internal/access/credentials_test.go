@@ -70,6 +70,10 @@ func TestStartRevokesOnlyAReplacedFirstPassword(t *testing.T) {
 	f.shareSecret("first")
 	start("first", access.ErrNotFound)
 
+	f.ann.Account.PasswordHash = ""
+	f.update("default", f.saveAnn)
+	start("first", access.ErrNotFound)
+
 	f.ann.Account.PasswordHash = "of a password that was set in 0.4.0"
 	f.update("default", f.saveAnn)
 	start("another", access.ErrNotFound)

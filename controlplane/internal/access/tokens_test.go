@@ -51,6 +51,7 @@ func TestBootstrapDoesNotBringBackTheFirstPassword(t *testing.T) {
 			f.ann.Account.PasswordHash = "of another password"
 			f.ann.SetRole(f.role("default", c.role), true)
 			f.update("default", f.saveAnn)
+			f.must(f.saveUser("default", &access.User{Record: named("ci")}, "token"))
 			f.must(f.Bootstrap(t.Context(), "first password", func(_, _ string) error { return nil }))
 			f.wantToken("first password", c.want)
 		})
@@ -69,9 +70,10 @@ func TestRevocationEndsOnlyTheGivenToken(t *testing.T) {
 		func(record *access.Token) string { return record.Prefix },
 	} {
 		record, token := create("zoe")
-		_, namesake := create(keyOf(record))
+		other, namesake := create(keyOf(record))
 		f.must(f.RevokeToken(t.Context(), keyOf(record)))
 		f.wantToken(token, access.ErrUnknown)
 		f.wantToken(namesake, nil)
+		f.must(f.RevokeToken(t.Context(), keyOf(other)))
 	}
 }

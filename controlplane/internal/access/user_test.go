@@ -46,10 +46,10 @@ func TestUserIsFoundOnlyInItsWorkspace(t *testing.T) {
 func TestNewTokenEndsSessionsOnlyIfItWasThePassword(t *testing.T) {
 	f := newFixture(t)
 	f.must(f.saveUser("default", f.ann, "separate"))
-	_, err := f.useSession()
-	f.wantError("after a new token", err, nil)
-
 	f.shareSecret("leaked")
+	_, err := f.useSession()
+	f.wantError("after new tokens and an edit", err, nil)
+
 	f.must(f.saveUser("default", f.ann, "new"))
 	_, err = f.useSession()
 	f.wantError("after a new token and password", err, access.ErrNoToken)
