@@ -3,6 +3,10 @@ package counter
 import (
 	"testing"
 	"testing/synctest"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // configHost is the environment of one of several configs on a node.
@@ -69,5 +73,41 @@ func TestStrictestKeepsTheLowestLimitOfEachWindow(t *testing.T) {
 	got := Strictest([]Limit{Every(3600, 100, false), Every(60, 9, false), Every(60, 5, false)})
 	if len(got) != 2 || got[0].Max != 5 || got[1].Max != 100 {
 		t.Errorf("got %+v, want 5 a minute and 100 an hour", got)
+	}
+}
+
+func TestIdentityFollowsThePlacementOfItsConfig(t *testing.T) {
+	node := newHosts(t, 1)[0]
+	for _, c := range []struct {
+		at        placement
+		namespace string
+		want      Identity
+	}{
+		{placement{group: "gold"}, "", Identity{Group: "gold"}},
+		{placement{consumer: "ann"}, "", Identity{personal: true}},
+		{placement{consumer: "ann"}, "shared with others", Identity{}},
+	} {
+		config := Config{Namespace: c.namespace}
+		_, got := config.Open(placedHost{node, "id", c.at}, "")
+		if got != c.want {
+			t.Errorf("%+v in the namespace %q: got %+v, want %+v", c.at, c.namespace, got, c.want)
+		}
+	}
+}
+
+func TestEachLimitNeedsAWindow(t *testing.T) {
+	for windows, valid := range map[int]bool{1: false, 2: true, 3: false} {
+		err := CheckWindows(schema.Object{"limit": make([]any, 2), "window_size": make([]any, windows)})
+		if (err == nil) != valid {
+			t.Errorf("2 limits and %d windows: got %v, want valid %t", windows, err, valid)
+		}
+	}
+}
+
+func TestWindowListsAreNeitherEmptyNorUnbounded(t *testing.T) {
+	for _, f := range WindowFields() {
+		if diff := cmp.Diff([]*int{new(1), new(32)}, []*int{f.LenMin, f.LenMax}); diff != "" {
+			t.Errorf("lengths of %s (-want +got):\n%s", f.Name, diff)
+		}
 	}
 }

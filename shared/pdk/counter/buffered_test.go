@@ -67,3 +67,89 @@ func TestCoalescedTakesAreDecidedInOrder(t *testing.T) {
 		}
 	}
 }
+
+// bufferedKey is one key of a buffered store, with a sliding limit of 640 a minute.
+type bufferedKey struct {
+	store  *bufferedStore
+	limits []Limit
+}
+
+func newBufferedKey() bufferedKey {
+	return bufferedKey{
+		store:  &bufferedStore{table: newTable(new(eviction.Capacity)), syncRate: time.Second, maxDrift: advancedMaxDrift},
+		limits: []Limit{Every(60, 640, true)},
+	}
+}
+
+func (k bufferedKey) add(at time.Time, amount float64) { addAmount(k.store, "k", k.limits, at, amount) }
+
+// send starts a call to Redis, and returns its usage and the function that ends it.
+func (k bufferedKey) send(at time.Time) (u *Usage, reply func(error)) {
+	u = NewUsage(kindHeader+"k", k.limits, at)
+	return u, k.store.beginSendLocked(k.store.table.attachEntry(u), u)
+}
+
+func TestUnconfirmedCountsStayWithinA64thOfTheLimit(t *testing.T) {
+	k := newBufferedKey()
+	k.add(windowEdge, 4)
+	u, _ := k.send(windowEdge)
+	k.add(windowEdge, 5)
+	for cost, want := range map[float64]bool{1: false, 2: true} {
+		if got := k.store.exceedsDriftLocked(u, cost); got != want {
+			t.Errorf("4 in flight, 5 unsent and a cost of %v: asks Redis %t, want %t", cost, got, want)
+		}
+	}
+}
+
+func TestCountIsStaleAfterAMissedSynchronization(t *testing.T) {
+	k := newBufferedKey()
+	u, reply := k.send(windowEdge)
+	reply(nil)
+	for age, want := range map[time.Duration]bool{time.Second: false, 2 * time.Second: true} {
+		u.at = windowEdge.Add(age)
+		if got := k.store.isStaleLocked(u); got != want {
+			t.Errorf("after %v with a sync_rate of 1: stale %t, want %t", age, got, want)
+		}
+	}
+}
+
+func TestReplyKeepsTheCountsThatRedisHasNotSeen(t *testing.T) {
+	k := newBufferedKey()
+	for _, at := range []time.Time{windowEdge, windowEdge.Add(3 * time.Minute)} {
+		u, reply := k.send(at)
+		k.add(at, 1)
+		k.send(at)
+		k.add(at, 2)
+		u.Windows[0].current = 10
+		u.Windows[0].previous = 100
+		reply(nil)
+		k.add(at, 4)
+		if got := usedAt(t, k.store, "k", k.limits, at); got != 117 {
+			t.Errorf("used %v, want 117: 110 in Redis, 1 in flight and 6 unsent", got)
+		}
+	}
+}
+
+func TestFailedSendIsScheduledAgain(t *testing.T) {
+	k := newBufferedKey()
+	_, reply := k.send(windowEdge)
+	reply(io.ErrUnexpectedEOF)
+	if !k.store.table.unsynced.Load() {
+		t.Error("got no pending synchronization, want one")
+	}
+}
+
+func TestUnsentCountsExpireWithTheirWindow(t *testing.T) {
+	for _, later := range []time.Duration{2 * time.Minute, 3 * time.Minute} {
+		k := newBufferedKey()
+		k.add(windowEdge, 5)
+		u, reply := k.send(windowEdge.Add(later))
+		sent := u.Windows[0].Amount
+		reply(nil)
+		u, _ = k.send(windowEdge.Add(2 * time.Minute))
+		sent += u.Windows[0].Amount
+		if sent != 0 {
+			t.Errorf("after %v: sent %v to later windows, want 0", later, sent)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package counter
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -48,9 +49,10 @@ func (c leaseClient) Lease(_ context.Context, requests []pdk.LeaseRequest) (gran
 	defer c.mu.Unlock()
 	for _, r := range requests {
 		key := fmt.Sprint(r.Counter, r.Start, r.End)
-		total := c.total[key] - c.own[key] + r.Used + r.Held
+		group := fmt.Sprint(cmp.Or(r.Group, r.Counter), r.Start, r.End)
+		total := c.total[group] - c.own[key] + r.Used + r.Held
 		granted := min(r.Waiting, r.Limit-min(r.Limit, total))
-		c.own[key], c.total[key] = r.Used+r.Held+granted, total+granted
+		c.own[key], c.total[group] = r.Used+r.Held+granted, total+granted
 		grants = append(grants, pdk.LeaseGrant{Granted: granted, Taken: total + granted, Nodes: 1})
 	}
 	return grants, nil
@@ -256,5 +258,113 @@ func TestKeysAreDistinctAndValidText(t *testing.T) {
 	x := new(pdk.Exchange)
 	if Join(x, "a", "bc") == Join(x, "ab", "c") || Join(x, "", "\xff") == Join(x, "", "\xfe") || !utf8.ValidString(prefixedKey(x, kindHeader, "\xff")) {
 		t.Error("keys collide or are not UTF-8")
+	}
+}
+
+// usedAt returns the usage of the first limit.
+func usedAt(t *testing.T, s Store, key string, limits []Limit, at time.Time) float64 {
+	t.Helper()
+	u := NewUsage(kindHeader+key, limits, at)
+	if err := s.Read(u); err != nil {
+		t.Fatal(err)
+	}
+	return u.Windows[0].Used()
+}
+
+// addAmount adds to the usage of the first limit.
+func addAmount(s Store, key string, limits []Limit, at time.Time, amount float64) {
+	u := NewUsage(kindHeader+key, limits, at)
+	u.Windows[0].Amount = amount
+	s.Add(u)
+	u.Release()
+}
+
+// placement says where a config is attached.
+type placement struct {
+	workspace, route, service, consumer, group, counterScope string
+	logOnly                                                  bool
+}
+
+// placedHost is the environment of a config with a placement.
+type placedHost struct {
+	*testHost
+	id string
+	at placement
+}
+
+func (h placedHost) PluginID() string                        { return h.id }
+func (h placedHost) LogOnly() bool                           { return h.at.logOnly }
+func (h placedHost) SharedCounters() string                  { return h.at.counterScope }
+func (h placedHost) CounterScope() (workspace, group string) { return h.at.workspace, h.at.group }
+
+func (h placedHost) Scope() (route, service, consumer string) {
+	return h.at.route, h.at.service, h.at.consumer
+}
+
+func TestPlacementDecidesWhichConfigsShareCounters(t *testing.T) {
+	route := placement{route: "a"}
+	logOnly := placement{route: "a", logOnly: true}
+	scoped := placement{route: "a", counterScope: "x"}
+	cases := []struct {
+		name          string
+		first, second placement
+		// basic and advanced say whether rate-limiting and rate-limiting-advanced share the counters.
+		basic, advanced bool
+	}{
+		{"recreated", route, route, true, false},
+		{"two routes", route, placement{route: "b"}, false, false},
+		{"two services", placement{service: "a"}, placement{service: "b"}, false, false},
+		{"two workspaces", placement{}, placement{workspace: "w"}, false, false},
+		{"global and a consumer's", placement{}, placement{consumer: "c"}, true, false},
+		{"log-only and enforcing", logOnly, route, false, false},
+		{"log-only, recreated", logOnly, logOnly, true, false},
+		{"one scope", scoped, placement{route: "b", counterScope: "x"}, true, true},
+		{"two scopes", scoped, placement{route: "b", counterScope: "y"}, false, false},
+		{"scope and consumer", scoped, placement{route: "b", counterScope: "x", consumer: "c"}, true, false},
+		{"scope and group", scoped, placement{route: "b", counterScope: "x", group: "g"}, true, false},
+		{"scope in two workspaces", scoped, placement{route: "b", counterScope: "x", workspace: "w"}, false, false},
+		{"scope without a route", scoped, placement{counterScope: "x"}, false, false},
+	}
+	test := func(t *testing.T, o Options) {
+		node := newHosts(t, 1)[0]
+		limits := Periods{Hour: 1}.Limits()
+		for _, c := range cases {
+			for kongKeys, want := range map[bool]bool{true: c.basic, false: c.advanced} {
+				o.KongKeys = kongKeys
+				key := fmt.Sprintf("%s, Kong's keys %t", c.name, kongKeys)
+				first := placedHost{node, "first " + key, c.first}
+				second := placedHost{node, "second " + key, c.second}
+				admitted := countAdmitted(Open(first, o), key, limits, windowEdge, 1, false)
+				admitted += countAdmitted(Open(second, o), key, limits, windowEdge, 1, false)
+				if shared := admitted == 1; shared != want {
+					t.Errorf("%s: shared = %t, want %t", key, shared, want)
+				}
+				// A subrequest is not counted again under the same name.
+				sameName := c.first.workspace == c.second.workspace && Name(first, "") == Name(second, "")
+				if sameName && !want {
+					t.Errorf("%s: both have the name %q, want different names", key, Name(first, ""))
+				}
+			}
+		}
+	}
+	forEachBuiltinStore(t, test)
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		forEachRedisStore(t, test)
+	})
+}
+
+func TestRedisKeysAreKongsUnlessWorkspacesCouldMix(t *testing.T) {
+	const none = "00000000-0000-0000-0000-000000000000"
+	for at, want := range map[placement]string{
+		{route: "r"}:                    "ratelimit:r:" + none + ":",
+		{service: "s"}:                  "ratelimit:" + none + ":s:",
+		{}:                              "ratelimit:ws:w:" + none + ":" + none + ":",
+		{route: "r", counterScope: "x"}: "ratelimit:ws:w:x:" + none + ":",
+	} {
+		got := redisPrefix(placedHost{at: at}, &Options{KongKeys: true, RedisPrefix: "ratelimit"}, "ws:w:", "id")
+		if got != want {
+			t.Errorf("%+v: got the prefix %q, want %q", at, got, want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package counter
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -156,5 +157,74 @@ func BenchmarkRedis(b *testing.B) {
 				}
 			})
 		})
+	}
+}
+
+func TestIncompleteReplyIsAnError(t *testing.T) {
+	limits := Periods{Minute: 1, Hour: 1}.Limits()
+	for values, valid := range map[int]bool{0: false, 3: false, 5: true} {
+		op := &redisOperation{usage: NewUsage("k", limits, windowEdge), take: true, done: make(chan error, 1)}
+		op.finish(make([]float64, values), nil)
+		if err := <-op.done; (err == nil) != valid {
+			t.Errorf("%d values for two windows: got %v, want valid %t", values, err, valid)
+		}
+	}
+}
+
+// stoppableHost is the environment of a config that the test removes.
+type stoppableHost struct {
+	*testHost
+	tasks []func(context.Context)
+}
+
+func (h *stoppableHost) Go(task func(context.Context)) { h.tasks = append(h.tasks, task) }
+
+func (h *stoppableHost) stop() {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	for _, task := range h.tasks {
+		task(ctx)
+	}
+}
+
+func TestBufferedCountsReachOtherNodes(t *testing.T) {
+	testkit.Integration(t)
+	o := redisOptions(t, redistest.Start(t).Config())
+	o.Buffered = true
+	o.SyncRate = time.Minute
+	hosts := newHosts(t, 2)
+	leaving := &stoppableHost{testHost: hosts[1]}
+	s := Open(hosts[0], o)
+	other := Open(leaving, o)
+	limits := []Limit{Every(maxSeconds, 6400, false)}
+	now := time.Now()
+
+	countAdmitted(s, "k", limits, now, 3, false)
+	addAmount(other, "k", limits, now, 4)
+	hosts[0].Tick()
+	hosts[1].Tick()
+	hosts[0].Tick()
+	if got := usedAt(t, s, "k", limits, now); got != 7 {
+		t.Errorf("used %v after two synchronizations, want 7", got)
+	}
+
+	countAdmitted(other, "k", limits, now, 5, false)
+	leaving.stop()
+	if got := usedAt(t, s, "k", limits, time.Now().Add(2*o.SyncRate)); got != 12 {
+		t.Errorf("used %v after the other node stopped and the count went stale, want 12", got)
+	}
+}
+
+func TestNamespaceIsNotSharedAcrossRedisServers(t *testing.T) {
+	testkit.Integration(t)
+	node := newHosts(t, 1)[0]
+	for server := range 2 {
+		o := redisOptions(t, redistest.Start(t).Config())
+		o.Namespace = "a"
+		o.Buffered = true
+		o.SyncRate = time.Hour
+		if got := countAdmitted(Open(node, o), "k", Periods{Hour: 2}.Limits(), windowEdge, 3, false); got != 2 {
+			t.Errorf("server %d: admitted %d, want 2", server, got)
+		}
 	}
 }

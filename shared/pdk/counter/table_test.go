@@ -84,3 +84,28 @@ func TestTableConcurrently(t *testing.T) {
 		t.Errorf("added %d to %d counters, want 10000 to 5000", sum, table.Len())
 	}
 }
+
+func TestSweepKeepsAKeyThatIsAboutToBeCounted(t *testing.T) {
+	table := newMinuteTable(64)
+	table.Add("k", windowEdge.Add(-time.Hour), 1)
+	u := NewUsage("k", Periods{Minute: 1}.Limits(), windowEdge)
+	table.attachEntry(u)
+	table.Sweep(windowEdge.Add(time.Second))
+	u.takeLocal()
+	if table.Add("k", windowEdge, 1) {
+		t.Error("admitted 2 requests, want 1")
+	}
+}
+
+func TestExpiredKeysFreeTheWholeTable(t *testing.T) {
+	const size = 64
+	table := newMinuteTable(size)
+	for _, at := range []time.Time{windowEdge, windowEdge.Add(time.Minute)} {
+		for i := range size {
+			table.Add(fmt.Sprint(at, i), at, 1)
+		}
+	}
+	if got := table.capacity.Evicted.Load(); got != 0 {
+		t.Errorf("evicted %d keys, want 0", got)
+	}
+}

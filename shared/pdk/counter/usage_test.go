@@ -83,3 +83,30 @@ func TestSlidingBudgetWeighsThePreviousWindow(t *testing.T) {
 		}
 	})
 }
+
+// A Usage that is released twice would be shared by two requests.
+func TestPopReturnsAUsageOnce(t *testing.T) {
+	x := new(pdk.Exchange)
+	u := new(Usage)
+	*x.Slot(0) = u
+	for _, want := range []*Usage{u, nil} {
+		if got := Pop(x, 0); got != want {
+			t.Errorf("Pop = %p, want %p", got, want)
+		}
+	}
+}
+
+func TestHeadersOfTwoExhaustedWindowsDescribeTheLonger(t *testing.T) {
+	s := Open(newHosts(t, 1)[0], Options{})
+	u := NewUsage(kindHeader+"k", []Limit{Every(30, 1, false), Every(3600, 1, false)}, windowEdge)
+	if err := s.Take(u); err != nil {
+		t.Fatal(err)
+	}
+	x := new(pdk.Exchange)
+	u.SetHeaders(x)
+	for name, want := range map[string]string{"X-RateLimit-Limit-30": "1", "RateLimit-Reset": "3600", "Retry-After": ""} {
+		if got := x.Response.Header.Get(name); got != want {
+			t.Errorf("%s = %q, want %q", name, got, want)
+		}
+	}
+}
