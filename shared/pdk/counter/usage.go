@@ -154,8 +154,19 @@ func (u *Usage) SetHeaders(x *pdk.Exchange) {
 	h.Set("RateLimit-Remaining", remaining)
 	h.Set("RateLimit-Reset", x.Text.Int(reset))
 	if u.Denied {
-		h.Set("Retry-After", x.Text.Int(reset+u.Jitter))
+		h.Set("Retry-After", x.Text.Int(max(reset, u.lastReset())+u.Jitter))
 	}
+}
+
+// lastReset returns the longest Reset of the exhausted windows. A costly request can exhaust others than
+// the one with the least remaining quota.
+func (u *Usage) lastReset() (seconds int64) {
+	for i := range u.Windows {
+		if w := &u.Windows[i]; w.Exhausted() {
+			seconds = max(seconds, u.Reset(w))
+		}
+	}
+	return seconds
 }
 
 // Decimal formats a number for a header without allocating.

@@ -1,10 +1,14 @@
 package counter
 
 import (
+	"math"
+	"math/rand/v2"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // A denied client is admitted after the seconds that Reset names, and no sooner.
@@ -109,4 +113,95 @@ func TestHeadersOfTwoExhaustedWindowsDescribeTheLonger(t *testing.T) {
 			t.Errorf("%s = %q, want %q", name, got, want)
 		}
 	}
+}
+
+// windowModel counts as the manual describes.
+type windowModel struct {
+	limits []Limit
+	counts map[[2]int64]float64 // by window size and number
+}
+
+func (m windowModel) admits(at time.Time, cost uint64) bool {
+	for _, l := range m.limits {
+		number := at.Unix() / l.size
+		used := m.counts[[2]int64{l.size, number}]
+		if l.sliding {
+			overlap := time.Unix((number+1)*l.size, 0).Sub(at).Seconds() / float64(l.size)
+			used += overlap * m.counts[[2]int64{l.size, number - 1}]
+		}
+		if math.Round(used)+float64(cost) > l.Max {
+			return false
+		}
+	}
+	return true
+}
+
+func (m windowModel) count(at time.Time, cost uint64) {
+	for _, l := range m.limits {
+		m.counts[[2]int64{l.size, at.Unix() / l.size}] += float64(cost)
+	}
+}
+
+// wait returns the seconds until all limits admit the cost.
+func (m windowModel) wait(at time.Time, cost uint64) (seconds int) {
+	for !m.admits(at, cost) {
+		at = at.Add(time.Second)
+		seconds++
+	}
+	return seconds
+}
+
+func TestDenialsAndRetryAfterFollowTheModel(t *testing.T) {
+	test := func(t *testing.T, o Options) {
+		h := newHosts(t, 1)[0]
+		s := Open(h, o)
+		for name, c := range map[string]struct {
+			sliding, penalty bool
+			maxCost          uint64
+		}{
+			"fixed":         {false, false, 1},
+			"sliding":       {true, false, 1},
+			"penalty":       {true, true, 1},
+			"fixed costs":   {false, false, 6},
+			"sliding costs": {true, false, 6},
+		} {
+			limits := []Limit{Every(60, 7, c.sliding), Every(300, 20, c.sliding)}
+			model := windowModel{limits, map[[2]int64]float64{}}
+			random := rand.New(rand.NewPCG(1, 2))
+			at := windowEdge
+			for i := range 200 {
+				at = at.Add(time.Duration(random.Int64N(int64(20 * time.Second))))
+				cost := 1 + random.Uint64N(c.maxCost)
+				admitted := model.admits(at, cost)
+				if admitted || c.penalty {
+					model.count(at, cost)
+				}
+				want := ""
+				if !admitted {
+					want = strconv.Itoa(model.wait(at, cost))
+				}
+
+				u := NewUsage(kindHeader+name, limits, at)
+				u.SetCost(cost)
+				u.Penalty = c.penalty
+				if err := s.Take(u); err != nil {
+					t.Fatal(err)
+				}
+				x := new(pdk.Exchange)
+				u.SetHeaders(x)
+				if got := x.Response.Header.Get("Retry-After"); got != want {
+					t.Errorf("%s, request %d of cost %d: denied %t with Retry-After %q, want %t and %q", name, i, cost, u.Denied, got, !admitted, want)
+					break
+				}
+				if c.penalty {
+					h.Tick() // with a sync_rate, penalties reach Redis in the background
+				}
+			}
+		}
+	}
+	forEachBuiltinStore(t, test)
+	t.Run("redis", func(t *testing.T) {
+		testkit.Integration(t)
+		forEachRedisStore(t, test)
+	})
 }
