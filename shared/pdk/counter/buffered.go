@@ -121,8 +121,13 @@ func (s *bufferedStore) scheduleSync(e *entry) {
 func (s *bufferedStore) beginSendLocked(e *entry, u *Usage) func(error) {
 	buffers := make([]*pendingCounts, len(u.Windows))
 	for i := range u.Windows {
-		b := u.Windows[i].pendingLocked()
-		buffers[i], u.Windows[i].Amount = b, b.unsent
+		w := &u.Windows[i]
+		b := w.pendingLocked()
+		if w.counter().start.Load() != w.start {
+			b = new(pendingCounts) // the request was delayed, and the unsent counts belong to a later window
+		}
+		buffers[i] = b
+		w.Amount = b.unsent
 		b.unsent, b.sending = 0, b.sending+b.unsent
 	}
 	return func(err error) {

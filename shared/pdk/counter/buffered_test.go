@@ -4,6 +4,7 @@ import (
 	"io"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
@@ -152,4 +153,19 @@ func TestUnsentCountsExpireWithTheirWindow(t *testing.T) {
 			t.Errorf("after %v: sent %v to later windows, want 0", later, sent)
 		}
 	}
+}
+
+func TestDelayedRequestDoesNotSendTheCountsOfALaterWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newBufferedKey()
+		k.add(time.Now(), 5)
+		for _, delay := range []time.Duration{time.Minute, 2 * time.Minute} {
+			_, reply := k.send(time.Now().Add(-delay))
+			reply(nil)
+		}
+		u, _ := k.send(time.Now())
+		if got := u.Windows[0].Amount; got != 5 {
+			t.Errorf("sent %v to the current window, want 5", got)
+		}
+	})
 }
