@@ -92,7 +92,7 @@ func (e *entry) evictionRank(now int64) (best eviction.Rank) {
 func (w *Window) counter() *windowCounter { return &w.pair.counters[w.parity] }
 
 // loadCounts reads the current and previous counts into w, and reports whether the limit is exhausted.
-// table.bind must have been called.
+// attachEntry must have been called.
 func (w *Window) loadCounts() bool {
 	w.current, w.previous = w.counter().load(), 0
 	if before := &w.pair.counters[1-w.parity]; w.sliding && before.start.Load() == w.start-w.size {

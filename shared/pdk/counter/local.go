@@ -23,7 +23,7 @@ func (s localStore) Add(u *Usage) {
 	}
 }
 
-// loadCounts reads the counts of all windows and reports whether any is exhausted. table.bind must have
+// loadCounts reads the counts of all windows and reports whether any is exhausted. attachEntry must have
 // been called.
 func (u *Usage) loadCounts() (exhausted bool) {
 	for i := range u.Windows {
@@ -32,7 +32,7 @@ func (u *Usage) loadCounts() (exhausted bool) {
 	return exhausted
 }
 
-// takeLocal implements Store.Take on the in-memory counters. table.bind must have been called.
+// takeLocal implements Store.Take on the in-memory counters. attachEntry must have been called.
 func (u *Usage) takeLocal() {
 	counted := 0
 	for ok := !u.loadCounts(); ok && counted < len(u.Windows); {

@@ -37,7 +37,7 @@ type Window struct {
 	weight            float64     // weight of the previous window
 	current, previous float64     // counts, including this request once it is counted
 	extra             float64     // as in Usage
-	pair              *windowPair // set by table.bind
+	pair              *windowPair // set by attachEntry
 	shareUsed         bool        // exhausted only on this node, and only until the control plane is back
 	reserved          bool        // exhausted only until other nodes return their reserves
 }
