@@ -8,6 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // quotaEnv is the environment of a node that reports and resets quotas.
@@ -71,4 +73,19 @@ func TestQuotaThatCannotBeReadIsUnknown(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestBufferedQuotaIsKnownOnlyWhileRedisResponds(t *testing.T) {
+	testkit.Integration(t)
+	server := redistest.Start(t)
+	o := redisOptions(t, server.Config())
+	o.Buffered = true
+	l := limiterOf(Open(newHosts(t, 1)[0], o), Periods{Hour: 5}.Limits(), "consumer")
+	if got := l.Quotas(requestOfAnn(), nil, 2); got[0].Remaining == nil {
+		t.Errorf("got %+v, want a known quota", got)
+	}
+	server.Stop()
+	if got := l.Quotas(requestOfAnn(), nil, 2); got[0].Remaining != nil {
+		t.Errorf("got %+v without Redis, want an unknown quota", got)
+	}
 }
