@@ -206,3 +206,49 @@ func TestFullBudgetOnlySkipsStoring(t *testing.T) {
 		}
 	}
 }
+
+func TestRequestThatEndsWithoutAResponseReleasesWaiters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := build(t, "")
+		began := time.Now()
+		x := p.NewExchange(pdktest.Request{At: began})
+		_ = p.Phases.Access(x)
+		time.AfterFunc(time.Second, func() { p.Phases.Log(x) })
+		p.Do(pdktest.Request{At: began})
+		if got := time.Since(began); got != time.Second {
+			t.Errorf("waited %v, want 1s", got)
+		}
+	})
+}
+
+// concurrentCalls sends three requests at once, and returns how many reach the upstream without waiting.
+func concurrentCalls(p *pdktest.Plugin, upstream func(*pdk.Exchange) pdktest.Response) int64 {
+	var calls atomic.Int64
+	var work sync.WaitGroup
+	defer work.Wait()
+	for range 3 {
+		work.Go(func() {
+			p.DoWith(pdktest.Request{At: time.Now()}, func(x *pdk.Exchange) pdktest.Response {
+				calls.Add(1)
+				time.Sleep(time.Second)
+				return upstream(x)
+			})
+		})
+	}
+	synctest.Wait()
+	return calls.Load()
+}
+
+func TestRefreshesCollapseUnlessTheResponseIsNeverFresh(t *testing.T) {
+	for control, want := range map[string]int64{"max-age=2": 1, "no-cache": 3} {
+		synctest.Test(t, func(t *testing.T) {
+			p := build(t, `{"strategy":"memory","cache_control":true}`)
+			upstream := upstreamWith("{}", "Cache-Control", control, "ETag", `"a"`)
+			p.DoWith(pdktest.Request{At: time.Now()}, upstream)
+			time.Sleep(3 * time.Second)
+			if got := concurrentCalls(p, upstream); got != want {
+				t.Errorf("%s: got %d upstream calls at once, want %d", control, got, want)
+			}
+		})
+	}
+}

@@ -1,10 +1,12 @@
 package proxycache
 
 import (
+	"crypto/sha256"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 )
 
 // Requests that differ in anything that can change the response never share an entry.
@@ -66,6 +68,11 @@ func TestDifferentRequestsHaveDifferentEntries(t *testing.T) {
 		"colon in an argument":   query("a=1:b=2"),
 		"repeated argument":      query("a=1&a=2"),
 		"comma in an argument":   query("a=1,2"),
+		"comma in a first value": query("a=1,2&a=3"),
+		"comma in a last value":  query("a=1&a=2,3"),
+		"colon in a first name":  query("a:b&c"),
+		"colon in a last name":   query("a&b:c"),
+		"another upstream host":  func(x *pdk.Exchange) { x.Upstream.Host = "third" },
 		"colon in a header":      func(x *pdk.Exchange) { x.Request.Header.Set("a", "1:b=2") },
 		"two headers": func(x *pdk.Exchange) {
 			x.Request.Header.Set("a", "1")
@@ -97,5 +104,46 @@ func TestUnlistedArgumentCountsOnlyIfAPluginSetIt(t *testing.T) {
 	}
 	if entryOf("utm=x", "utm=x&tenant=a") != entryOf("utm=y", "utm=y&tenant=a") {
 		t.Error("a client's unlisted argument has its own entry, want it ignored")
+	}
+	if entryOf("", "a=1&b=2") == entryOf("", "a=1b=2") {
+		t.Error("two arguments and their concatenation share an entry, want one each")
+	}
+	if entryOf("page=1", "page=1") == entryOf("page=2", "page=2") {
+		t.Error("two values of the listed argument share an entry, want one each")
+	}
+	rewrittenTo := func(query string) key {
+		x := new(pdk.Exchange)
+		pdktest.Fill(x, pdktest.Request{Path: "/?" + query})
+		x.Request.ReceivedURI = "/"
+		return p.addressOf(x).id
+	}
+	if rewrittenTo("tenant=a") == rewrittenTo("tenant=b") {
+		t.Error("two tenants that a rewrite set share an entry, want one each")
+	}
+}
+
+// Users compute keys to purge them, so the text that is hashed is fixed.
+func TestCacheKeyHasKongsFormat(t *testing.T) {
+	var p plugin
+	p.VaryHeaders = []string{"a", "absent", "b"}
+	for path, text := range map[string]string{
+		"/p":               "ann:route|GET|GET /p HTTP/1.1||a=1,2:b=3",
+		"/p?c&b=3&a=1&b=2": "ann:route|GET|GET /p|a=1:b=2,3:c|a=1,2:b=3",
+	} {
+		x := &pdk.Exchange{Route: &entity.Route{ID: "route"}, Consumer: &entity.Consumer{ID: "ann"}}
+		pdktest.Fill(x, pdktest.Request{Path: path, Header: [][2]string{{"B", "3"}, {"A", "1"}, {"A", "2"}}})
+		if got, want := p.addressOf(x).key, key(sha256.Sum256([]byte(text))); got != want {
+			t.Errorf("%s: got %x, want %x, the hash of %q", path, got, want, text)
+		}
+	}
+}
+
+func TestBackendsOfARouteHaveTheirOwnEntries(t *testing.T) {
+	node := pdktest.NewNode(t)
+	for _, step := range []struct{ backend, want string }{{"old", "Miss"}, {"new", "Miss"}, {"old", "Hit"}} {
+		p := pdktest.Build(t, pdktest.Options{Plugin: Plugin, Config: `{"strategy":"memory"}`, Node: node, BackendID: step.backend})
+		if got := p.Do(pdktest.Request{}).Get("X-Cache-Status"); got != step.want {
+			t.Errorf("backend %s: got %s, want %s", step.backend, got, step.want)
+		}
 	}
 }

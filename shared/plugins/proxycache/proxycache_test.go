@@ -600,3 +600,55 @@ func TestPostponedLookupKeepsBothFormsOfARequestApart(t *testing.T) {
 		}
 	}
 }
+
+// changeBeforeLookup postpones the lookups of p until a later plugin has run.
+func changeBeforeLookup(p *pdktest.Plugin, later func(x *pdk.Exchange)) {
+	lookUp := p.Phases.Access
+	p.Phases.Access = func(x *pdk.Exchange) error {
+		if err := p.Phases.Postponed(x); err != nil {
+			return err
+		}
+		later(x)
+		return lookUp(x)
+	}
+}
+
+func TestPostponedLookupStillBypassesTheCache(t *testing.T) {
+	for name, test := range map[string]struct {
+		method string
+		later  func(x *pdk.Exchange)
+	}{
+		"uncacheable method": {"POST", func(*pdk.Exchange) {}},
+		"changed method":     {"GET", func(x *pdk.Exchange) { x.Upstream.Method = "POST" }},
+		"unknown caller":     {"GET", (*pdk.Exchange).MarkCallerUnknown},
+	} {
+		p := build(t, "")
+		p.Do(pdktest.Request{})
+		changeBeforeLookup(p, test.later)
+		if got := p.Do(pdktest.Request{Method: test.method}).Get("X-Cache-Status"); got != "Bypass" {
+			t.Errorf("%s: got %s, want Bypass", name, got)
+		}
+	}
+}
+
+func TestLaterPluginsChangeNeitherTheKeyNorWhatAWriteDrops(t *testing.T) {
+	p := build(t, `{"strategy":"memory","cache_control":true}`)
+	key := p.Do(pdktest.Request{}).Get("X-Cache-Key")
+	changeBeforeLookup(p, func(x *pdk.Exchange) { x.Upstream.RawQuery = "added=1" })
+	play(t, p, "/", pdktest.Start, []exchange{
+		{response: "Cache-Control: max-age=60", want: "200 Miss 0"},
+		{want: "200 Hit 0", wantSeen: "X-Cache-Key: " + key},
+		{method: "PUT", want: "200 Bypass 2"},
+		{response: "Cache-Control: max-age=60", want: "200 Miss 3"},
+	})
+}
+
+func TestAgeIncludesTheTimeThatTheUpstreamTook(t *testing.T) {
+	p := build(t, `{"strategy":"memory","cache_control":true}`)
+	slow := &pdktest.Plugin{Phases: pdk.Phases{Capture: func(x *pdk.Exchange) error {
+		x.UpstreamFirst = x.UpstreamSent.Add(20 * time.Second)
+		return nil
+	}}}
+	pdktest.Run(t, p.NewExchange(pdktest.Request{}), []*pdktest.Plugin{p, slow}, upstreamWith("old", "Cache-Control", "max-age=60", "Age", "30"))
+	play(t, p, "/", pdktest.Start, []exchange{{at: 20, want: "200 Hit old", wantSeen: "Age: 50"}, {at: 31, want: "200 Bypass 1"}})
+}

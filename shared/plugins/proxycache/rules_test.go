@@ -118,6 +118,18 @@ func TestHTTPCachingRules(t *testing.T) {
 		"Age overflows":                  stale(cc + "max-age=60|Age: 99999999999999999999"),
 		"Age is a list":                  stale(cc + "max-age=60|Age: 70, 0"),
 		"old Date":                       stale(cc + "max-age=60|Date: " + date(-70)),
+		"public in a quoted value":       bypass("Authorization: a", cc+`max-age=60, x="a", y="b, public, c"`),
+		"no-cache without an ETag":       bypass("", cc+"no-cache|Last-Modified: "+date(-50)),
+		"304 for a weak ETag":            {miss(`ETag: W/"a"|` + cc + "max-age=10"), {request: `If-None-Match: "a"`, want: "304 Hit"}},
+		"no 304 for an invalid date":     {miss(cc + "max-age=10|Last-Modified: today"), {request: "If-Modified-Since: " + date(0), want: "200 Hit 0"}},
+		"recent Date":                    {miss(cc + "max-age=60|Date: " + date(-30)), {at: 29, want: "200 Hit 0"}, {at: 32, want: "200 Bypass 2"}},
+		"no client overrides s-maxage":   {miss(cc + "s-maxage=10" + tag), {at: 15, request: cc + "stale-if-error=60", status: 503, want: "503 Bypass 1"}},
+		"stale-if-error outlasts partial responses and other errors": {
+			fallback,
+			{at: 15, status: 206, want: "206 Bypass 1"},
+			{at: 15, status: 501, want: "501 Bypass 2"},
+			{at: 15, status: 503, want: "200 Hit 0"},
+		},
 		"stale-if-error": {
 			fallback,
 			{at: 15, status: 503, response: "A: 1", want: "200 Hit 0", wantSeen: "Age: 15|A: "},

@@ -1,0 +1,78 @@
+package proxycache_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/plugins/proxycache"
+)
+
+func TestSuccessfulWriteDropsExactlyTheEntriesOfItsURL(t *testing.T) {
+	p := buildAdvanced(t, `"strategy":"memory","cache_control":true,"ignore_uri_case":true`)
+	rnd := rand.New(rand.NewPCG(1, 2))
+	pick := func(from ...string) string { return from[rnd.IntN(len(from))] }
+	stored := map[string]map[string]bool{} // by URL and route
+	for step := range 3000 {
+		request := pdktest.Request{Host: pick("a.test", "A.test", "b.test"), Path: pick("/a", "/A", "/b", "/a?q")}
+		request.Method = pick("GET", "GET", "GET", "GET", "GET", "GET", pick("PUT", "DELETE", "OPTIONS"))
+		x := p.NewExchange(request)
+		x.Workspace = pick("team", "pay")
+		x.Route = &entity.Route{ID: pick("r1", "r2", "r3", "r4", "r5")}
+		url := strings.ToLower(x.Workspace + " " + request.Host + request.Path)
+
+		if request.Method != "GET" {
+			status := []int{200, 303, 400}[rnd.IntN(3)]
+			pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{Status: status} })
+			if status != 400 && request.Method != "OPTIONS" {
+				delete(stored, url)
+			}
+			continue
+		}
+		replaces := rnd.IntN(3) == 0
+		if replaces {
+			x.Request.Header.Set("Cache-Control", "min-fresh=100")
+		}
+		r := pdktest.Run(t, x, []*pdktest.Plugin{p}, upstreamWith("{}", "Cache-Control", "max-age=60"))
+		if got, want := r.Get("X-Cache-Status") != "Miss", stored[url][x.Route.ID]; got != want {
+			t.Fatalf("step %d: %s on route %s is stored: got %t, want %t", step, url, x.Route.ID, got, want)
+		}
+		if stored[url] == nil {
+			stored[url] = map[string]bool{}
+		}
+		stored[url][x.Route.ID] = true
+	}
+}
+
+func TestWriteThatAPluginAnswersDropsNothing(t *testing.T) {
+	p := buildWithEntry(t, "")
+	mock := &pdktest.Plugin{Phases: pdk.Phases{Access: func(x *pdk.Exchange) error { return x.Exit(200, "mocked") }}}
+	pdktest.Run(t, p.NewExchange(pdktest.Request{Method: "PUT"}), []*pdktest.Plugin{p, mock}, nil)
+	play(t, p, "/", pdktest.Start, []exchange{{want: "200 Hit old"}})
+}
+
+func TestEveryKindOfPurgeCoversAResponseInFlight(t *testing.T) {
+	key := build(t, "").Do(pdktest.Request{}).Get("X-Cache-Key")
+	for command, arguments := range map[string]string{
+		"purge":               "",
+		"purge-in-workspace":  `{"workspace":""}`,
+		"delete":              fmt.Sprintf(`{"key":%q}`, key),
+		"delete-in-workspace": fmt.Sprintf(`{"key":%q,"workspace":""}`, key),
+	} {
+		p := build(t, "")
+		p.DoWith(pdktest.Request{}, func(x *pdk.Exchange) pdktest.Response {
+			if _, err := proxycache.Plugin.Command(t.Context(), p.Env.Node, command, json.RawMessage(arguments)); err != nil {
+				t.Errorf("%s: %v", command, err)
+			}
+			return upstreamWith("old")(x)
+		})
+		if got := p.Do(pdktest.Request{}).Get("X-Cache-Status"); got != "Miss" {
+			t.Errorf("after %s: got %s, want Miss", command, got)
+		}
+	}
+}

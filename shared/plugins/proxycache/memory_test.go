@@ -1,0 +1,60 @@
+package proxycache
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// Clients and upstreams choose the size of paths, headers and variants, so all count towards the limits.
+func TestMemoryLimitsCoverEverythingThatIsKept(t *testing.T) {
+	const limit = 200_000
+	m := newMemory(limit)
+	rnd := rand.New(rand.NewPCG(1, 2))
+	text := func() string { return strings.Repeat("x", rnd.IntN(5000)) }
+	for step := range 500 {
+		k := numberedKey(1 + rnd.IntN(1+step/10))
+		_ = m.save(nil, &entry{
+			cacheAddress: cacheAddress{key: k, id: k}, url: k, expires: time.Unix(1, 0),
+			labels: labels{Path: text()}, body: []byte(text()),
+			header: []pdk.Field{{Name: "A", Value: text()}}, vary: []pdk.Field{{Name: "b", Value: fmt.Sprint(step)}},
+		})
+
+		var total, largest, resources int
+		for i := range m.shards {
+			for _, e := range m.shards[i].entries {
+				size := 0
+				for v := e; v != nil; v = v.next {
+					size += len(v.labels.Path) + len(v.body) + len(v.header[0].Value)
+				}
+				total += size
+				largest = max(largest, size)
+				resources++
+			}
+		}
+		if total > limit || largest > limit/4 {
+			t.Fatalf("step %d: got %d bytes, %d of them in one entry, want at most %d and a quarter of that", step, total, largest, limit)
+		}
+		if got := len(m.urls.first); got != resources {
+			t.Fatalf("step %d: got %d indexed URLs, want %d", step, got, resources)
+		}
+		if m.shard(&k).entries[k] == nil {
+			t.Fatalf("step %d: the newest entry was evicted, want it kept", step)
+		}
+	}
+}
+
+func TestMemoryOfUncacheableURLsIsBounded(t *testing.T) {
+	flights := newMemory(1).flights
+	for i := range maxHitForPassKeys + 1 {
+		own, _ := flights.join(new(numberedKey(i)), time.Now())
+		flights.finish(own, false, time.Now())
+	}
+	if got := len(flights.hitForPass) + len(flights.active); got > maxHitForPassKeys {
+		t.Errorf("got %d keys, want at most %d", got, maxHitForPassKeys)
+	}
+}
