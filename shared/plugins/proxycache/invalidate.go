@@ -160,7 +160,10 @@ func (s *redisStore) index(e *entry, lifetime time.Duration) error {
 		return err
 	}
 	if size.Val() > maxIndexSize {
-		return s.invalidate(e.url)
+		if err := s.invalidate(e.url); err != nil {
+			return err
+		}
+		return s.index(e, lifetime) // the set is now empty
 	}
 	if keep := lifetime + time.Second; keep > left.Val() {
 		return s.client.PExpire(ctx, name, keep).Err()

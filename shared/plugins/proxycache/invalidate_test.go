@@ -10,7 +10,9 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
 	"github.com/sluice-gateway/sluice/shared/plugins/proxycache"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestSuccessfulWriteDropsExactlyTheEntriesOfItsURL(t *testing.T) {
@@ -75,4 +77,27 @@ func TestEveryKindOfPurgeCoversAResponseInFlight(t *testing.T) {
 			t.Errorf("after %s: got %s, want Miss", command, got)
 		}
 	}
+}
+
+func TestWriteDropsTheEntryThatOverflowedTheRedisIndex(t *testing.T) {
+	testkit.Integration(t)
+	server := redistest.Start(t)
+	p := buildAdvanced(t, `"cache_control":true,"strategy":"redis","redis":`+server.Config())
+	const fresh = "Cache-Control: max-age=3600"
+	play(t, p, "/", pdktest.Start, []exchange{{caller: "ann", response: fresh, want: "200 Miss 0"}})
+	index := strings.Trim(server.Must("KEYS", "*-url:*"), "[]")
+	for batch := range 16 { // the index holds 65,536 entries
+		command := []any{"SADD", index}
+		for i := range 4096 {
+			command = append(command, batch*4096+i)
+		}
+		server.Must(command...)
+	}
+
+	play(t, p, "/", pdktest.Start, []exchange{
+		{caller: "bob", response: fresh, want: "200 Miss 0"},
+		{caller: "ann", response: fresh, want: "200 Miss 1"}, // a full index is dropped with its entries
+		{method: "PUT", want: "200 Bypass 2"},
+		{caller: "bob", response: fresh, want: "200 Miss 3"},
+	})
 }
