@@ -12,6 +12,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -73,6 +74,9 @@ const (
 // memoryKey is the Env.Shared key of the node's memory store.
 const memoryKey = "memory"
 
+// maxTTL is 68 years in seconds. Longer lifetimes are cut to it, so that their sums fit in a time.Duration.
+const maxTTL = math.MaxInt32
+
 type plugin struct {
 	config
 	types       []mediaType
@@ -90,6 +94,8 @@ func build(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
 		return pdk.Phases{}, schema.Violate("config.redis", "host, sentinel_nodes or cluster_nodes is required for the redis strategy")
 	}
 	p := &plugin{config: c.config, bypassOnErr: c.BypassOnErr, logger: env.Logger(), slot: env.Slot()}
+	p.CacheTTL = min(p.CacheTTL, maxTTL)
+	p.StorageTTL = min(p.StorageTTL, maxTTL)
 	for _, s := range c.ContentType {
 		// An invalid type matches no response.
 		if m, ok := parseMediaType(s); ok {

@@ -652,3 +652,13 @@ func TestAgeIncludesTheTimeThatTheUpstreamTook(t *testing.T) {
 	pdktest.Run(t, p.NewExchange(pdktest.Request{}), []*pdktest.Plugin{p, slow}, upstreamWith("old", "Cache-Control", "max-age=60", "Age", "30"))
 	play(t, p, "/", pdktest.Start, []exchange{{at: 20, want: "200 Hit old", wantSeen: "Age: 50"}, {at: 31, want: "200 Bypass 1"}})
 }
+
+func TestVeryLongTTLKeepsResponses(t *testing.T) {
+	const year = 365 * 24 * 3600
+	for _, fields := range []string{`"cache_ttl":9999999999`, `"cache_ttl":99999999,"storage_ttl":9999999999`} {
+		t.Run(fields, func(t *testing.T) {
+			p := build(t, `{"strategy":"memory",`+fields+`}`)
+			play(t, p, "/", pdktest.Start, []exchange{{want: "200 Miss 0"}, {at: year, want: "200 Hit 0"}})
+		})
+	}
+}
