@@ -178,7 +178,7 @@ func (p *plugin) finishCapture(x *pdk.Exchange, w *requestState, stored bool) {
 		w.recorder, w.entry = nil, nil
 	}
 	if w.flight != nil {
-		p.flights.finish(w.flight, stored, x.Start)
+		p.flights.finish(w.flight, stored)
 		w.flight = nil
 	}
 }

@@ -43,11 +43,11 @@ func newFlightGroup() *flightGroup {
 
 // join returns either a new flight that the caller leads, or an existing one to wait for. Both are nil
 // if collapsing is disabled for the key.
-func (f *flightGroup) join(k *key, now time.Time) (own, other *flight) {
+func (f *flightGroup) join(k *key) (own, other *flight) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if until, ok := f.hitForPass[*k]; ok {
-		if now.Before(until) {
+		if time.Now().Before(until) {
 			return nil, nil
 		}
 		delete(f.hitForPass, *k)
@@ -62,7 +62,7 @@ func (f *flightGroup) join(k *key, now time.Time) (own, other *flight) {
 
 // finish ends a flight and wakes its waiters. If the response was not stored, collapsing is disabled
 // for the key until hitForPassTTL has passed.
-func (f *flightGroup) finish(own *flight, stored bool, now time.Time) {
+func (f *flightGroup) finish(own *flight, stored bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.active[own.key] != own {
@@ -76,7 +76,7 @@ func (f *flightGroup) finish(own *flight, stored bool, now time.Time) {
 	if len(f.hitForPass) >= maxHitForPassKeys {
 		clear(f.hitForPass)
 	}
-	f.hitForPass[own.key] = now.Add(hitForPassTTL)
+	f.hitForPass[own.key] = time.Now().Add(hitForPassTTL)
 }
 
 // abandon wakes the requests that wait for a flight without waiting for its response. The response is
@@ -138,7 +138,7 @@ func (p *plugin) awaitConcurrentRequest(x *pdk.Exchange, a cacheAddress, d *dire
 	x.ReleaseTemporary()
 	until := time.Now().Add(collapseTimeout)
 	for range 2 {
-		own, other := p.flights.join(&a.id, x.Start)
+		own, other := p.flights.join(&a.id)
 		if other == nil {
 			return nil, own
 		}

@@ -252,3 +252,19 @@ func TestRefreshesCollapseUnlessTheResponseIsNeverFresh(t *testing.T) {
 		})
 	}
 }
+
+func TestCollapsingPausesForTenSecondsAfterASlowFailure(t *testing.T) {
+	for after, want := range map[time.Duration]int64{9 * time.Second: 3, 11 * time.Second: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			p := build(t, "")
+			p.DoWith(pdktest.Request{At: time.Now()}, func(*pdk.Exchange) pdktest.Response {
+				time.Sleep(time.Minute)
+				return pdktest.Response{Status: 504}
+			})
+			time.Sleep(after)
+			if got := concurrentCalls(p, upstreamWith("{}")); got != want {
+				t.Errorf("%v after the failure: got %d upstream calls at once, want %d", after, got, want)
+			}
+		})
+	}
+}

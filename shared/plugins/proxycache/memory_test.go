@@ -51,8 +51,8 @@ func TestMemoryLimitsCoverEverythingThatIsKept(t *testing.T) {
 func TestMemoryOfUncacheableURLsIsBounded(t *testing.T) {
 	flights := newMemory(1).flights
 	for i := range maxHitForPassKeys + 1 {
-		own, _ := flights.join(new(numberedKey(i)), time.Now())
-		flights.finish(own, false, time.Now())
+		own, _ := flights.join(new(numberedKey(i)))
+		flights.finish(own, false)
 	}
 	if got := len(flights.hitForPass) + len(flights.active); got > maxHitForPassKeys {
 		t.Errorf("got %d keys, want at most %d", got, maxHitForPassKeys)
