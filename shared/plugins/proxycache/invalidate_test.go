@@ -100,4 +100,8 @@ func TestWriteDropsTheEntryThatOverflowedTheRedisIndex(t *testing.T) {
 		{method: "PUT", want: "200 Bypass 2"},
 		{caller: "bob", response: fresh, want: "200 Miss 3"},
 	})
+	ttl, err := server.Do("TTL", index)
+	if seconds, _ := ttl.(int64); seconds < 1800 {
+		t.Errorf("the index has a TTL of %v s, %v, want about that of its entry, 3600", ttl, err)
+	}
 }

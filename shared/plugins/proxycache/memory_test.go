@@ -58,3 +58,20 @@ func TestMemoryOfUncacheableURLsIsBounded(t *testing.T) {
 		t.Errorf("got %d keys, want at most %d", got, maxHitForPassKeys)
 	}
 }
+
+// overtakenMemory is a store in which a purge overtakes each save.
+type overtakenMemory struct{ *memory }
+
+func (m overtakenMemory) save(x *pdk.Exchange, e *entry) error {
+	m.writes.countPurge(&entrySelector{})
+	return m.memory.save(x, e)
+}
+
+func TestPurgeCoversAResponseThatIsBeingSaved(t *testing.T) {
+	m := newMemory(1 << 20)
+	p := &plugin{store: overtakenMemory{m}, writes: &m.writes}
+	p.save(new(pdk.Exchange), &requestState{entry: &entry{body: []byte("old")}})
+	if got := m.used.Load(); got != 0 {
+		t.Errorf("got %d stored bytes, want 0", got)
+	}
+}

@@ -114,3 +114,18 @@ func TestOnlyAnUnchangedGetIsRevalidated(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedBackgroundRefreshKeepsTheEntry(t *testing.T) {
+	for _, gotHeaders := range []bool{false, true} {
+		p := buildWithEntry(t, "stale-while-revalidate=20")
+		x := p.NewExchange(requestAt(15, ""))
+		_ = p.Phases.Access(x)
+		refresh := x.Detach()
+		finish := x.Cache.Detach(x, refresh)
+		if gotHeaders {
+			receiveHeaders(p, refresh, iotest.TimeoutReader(strings.NewReader("a part")))
+		}
+		finish()
+		play(t, p, "/", pdktest.Start, []exchange{{at: 16, request: "Cache-Control: max-stale", want: "200 Hit old"}})
+	}
+}
