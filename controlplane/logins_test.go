@@ -113,6 +113,30 @@ func TestAdminRolesAndAudit(t *testing.T) {
 	ann.send(403, "GET /admins/kong_admin?generate_register_url=true")
 }
 
+func TestNegativeRulesMatchEveryKeyOfAdminsAndGroups(t *testing.T) {
+	t.Parallel()
+	const id = "0a0a0a0a-0000-4000-8000-000000000000"
+	root, ann := openWithAdmins(t)
+	root.send(201, `POST /workspaces {"name":"team"}`)
+	root.send(200, "PUT /admins/"+id+` {"username":"jo","email":"jo@example.test"}`)
+	root.send(200, "PUT /groups/"+id+` {"name":"ops"}`)
+	root.send(201, `POST /rbac/roles {"name":"auditor"}`)
+	root.send(201, `POST /rbac/roles/auditor/endpoints {"endpoint":"*","workspace":"*","actions":"read"}`)
+	root.send(201, `POST /admins/ann/roles {"roles":"auditor"}`)
+	for _, paths := range [][]string{{"/admins/jo", "/admins/jo@example.test", "/admins/" + id}, {"/groups/ops", "/groups/" + id}} {
+		for _, denied := range paths {
+			ann.send(200, "GET "+denied)
+			root.send(201, fmt.Sprintf(`POST /rbac/roles/auditor/endpoints {"endpoint":%q,"workspace":"*","actions":"read","negative":true}`, denied))
+			for _, path := range paths {
+				ann.send(403, "GET "+path)
+				ann.send(403, "GET /team"+path)
+			}
+			ann.send(200, "GET /admins/kong_admin")
+			root.send(204, "DELETE /rbac/roles/auditor/endpoints/*"+denied)
+		}
+	}
+}
+
 func TestGroupsMapToRoles(t *testing.T) {
 	t.Parallel()
 	root, ann := openWithAdmins(t)

@@ -18,8 +18,10 @@ func (c *Call) entityAliases(path []string) ([]string, error) {
 		return nil, nil
 	case path[0] == "admin-tokens":
 		return accessAliases(path[1], c.tokenAliases)
+	case path[0] == "admins" || path[0] == "groups":
+		return c.realmAliases(access.DefaultWorkspace, path[0], path[1])
 	case path[0] == "rbac" && len(path) > 2:
-		return accessAliases(path[2], func(key string) ([]string, error) { return c.userOrRoleAliases(path[1], key) })
+		return c.realmAliases(cmp.Or(c.WorkspaceName, access.DefaultWorkspace), path[1], path[2])
 	}
 	def := c.server.o.Kinds.ByCollection(path[0])
 	if def == nil {
@@ -63,20 +65,41 @@ func (c *Call) tokenAliases(key string) ([]string, error) {
 	return []string{t.ID, t.Name}, nil
 }
 
-func (c *Call) userOrRoleAliases(collection, key string) (found []string, err error) {
-	err = c.server.o.Tokens.View(c.Ctx, cmp.Or(c.WorkspaceName, access.DefaultWorkspace), func(r *access.Realm) error {
-		if collection == "users" {
-			user, err := r.User(key)
-			if err == nil {
-				found = []string{user.ID, user.Name}
-			}
+// realmAliases returns the keys of a workspace's user, role, admin or group.
+func (c *Call) realmAliases(workspace, collection, key string) ([]string, error) {
+	return accessAliases(key, func(key string) (found []string, err error) {
+		err = c.server.o.Tokens.View(c.Ctx, workspace, func(r *access.Realm) error {
+			found, err = recordAliases(r, collection, key)
 			return err
-		}
-		role, err := r.Role(key)
-		if err == nil {
-			found = []string{role.ID, role.Name}
-		}
-		return err
+		})
+		return found, err
 	})
-	return found, err
+}
+
+func recordAliases(r *access.Realm, collection, key string) ([]string, error) {
+	switch collection {
+	case "admins":
+		admin, err := r.Admin(key)
+		if err != nil {
+			return nil, err
+		}
+		return []string{admin.ID, admin.Name, admin.Account.Email}, nil
+	case "groups":
+		group, err := r.Group(key)
+		if err != nil {
+			return nil, err
+		}
+		return []string{group.ID, group.Name}, nil
+	case "users":
+		user, err := r.User(key)
+		if err != nil {
+			return nil, err
+		}
+		return []string{user.ID, user.Name}, nil
+	}
+	role, err := r.Role(key)
+	if err != nil {
+		return nil, err
+	}
+	return []string{role.ID, role.Name}, nil
 }
