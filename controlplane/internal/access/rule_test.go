@@ -130,6 +130,9 @@ func TestCallerManagesOnlyItsOwnPermissions(t *testing.T) {
 		{noConsumers, allow("other", "/consumers/a"), true},
 		{noConsumers, allow("team", "/consumers/a"), false},
 		{noConsumers, allow(Any, "/consumers/a"), false},
+		{noConsumers, allow(Any, "/plugins"), false}, // its holder would not be confined to a workspace
+		{noConsumers, allow(Any, "/status"), true},
+		{noDeletes, allow(Any, "/plugins", Read), true},
 		{noConsumers, allow("team", Any), false},
 		{noConsumers, allow("default", "/config"), false},
 		{noConsumers, allow("default", "/history"), false},
