@@ -69,6 +69,22 @@ func TestPasswordChangeKeepsSeparateToken(t *testing.T) {
 	ann.send(200, "GET /userinfo", "Kong-Admin-Token", token)
 }
 
+func TestRenewedFirstTokenEndsOtherSessions(t *testing.T) {
+	t.Parallel()
+	own := openLoginPlane(t, "basic-auth").browser()
+	other := own.browser()
+	own.logIn(200, "kong_admin:root")
+	other.logIn(200, "kong_admin:root")
+	token := own.token("PATCH /admins/self/token")
+	own.send(200, "GET /userinfo")
+	other.send(401, "GET /userinfo")
+
+	// A caller without a session gets none.
+	other.token("PATCH /admins/self/token", "Kong-Admin-Token", token)
+	own.send(401, "GET /userinfo")
+	other.send(401, "GET /userinfo")
+}
+
 func TestEveryLDAPLoginAsksTheServer(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()

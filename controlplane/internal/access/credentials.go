@@ -80,21 +80,21 @@ func (d *Directory) SetPassword(ctx context.Context, seen *User, password string
 	})
 }
 
-// RenewToken replaces the token of a user or an admin with a generated one.
-func (d *Directory) RenewToken(ctx context.Context, id string) (string, error) {
+// RenewToken replaces the token of a user or an admin with a generated one, and returns both.
+func (d *Directory) RenewToken(ctx context.Context, id string) (string, *User, error) {
 	token, _ := generateToken()
 	hash, err := hashSecret(token)
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
-	_, err = d.updateSelf(ctx, id, "renew own token", func(u *User) error {
+	u, err := d.updateSelf(ctx, id, "renew own token", func(u *User) error {
 		if !u.mayUseToken() {
 			return ErrTokenDisabled
 		}
 		u.setToken(hash, token)
 		return nil
 	})
-	return token, err
+	return token, u, err
 }
 
 // updateSelf changes the caller's own user, which needs no permission.
@@ -113,11 +113,12 @@ func (d *Directory) updateSelf(ctx context.Context, id, summary string, change f
 	return u, err
 }
 
-// setToken replaces the user's token. A password that is still that token changes with it, so that the old
-// token gives no access.
+// setToken replaces the user's token. A password that is still that token changes with it and its sessions
+// end, so that the old token gives no access.
 func (u *User) setToken(hash, plaintext string) {
 	if u.tokenIsPassword() {
 		u.Account.PasswordHash = hash
+		u.Account.SessionStamp = rand.Text()
 	} else if u.Account != nil {
 		u.Account.SeparateToken = true
 	}

@@ -43,7 +43,7 @@ func TestUnknownAdminHasNoPassword(t *testing.T) {
 func TestRenewedTokenOpensNothing(t *testing.T) {
 	f := newFixture(t)
 	f.shareSecret("old")
-	token, err := f.RenewToken(t.Context(), f.ann.ID)
+	token, _, err := f.RenewToken(t.Context(), f.ann.ID)
 	f.must(err)
 	f.wantToken(token, nil)
 	f.wantToken("old", access.ErrUnknown)

@@ -88,9 +88,7 @@ func (r *Realm) SaveUser(u *User, token *UserToken) error {
 			return err
 		}
 	}
-	disabledAdmin := u.Account != nil && !u.Enabled
-	newPassword := token != nil && u.tokenIsPassword()
-	if disabledAdmin || newPassword {
+	if u.Account != nil && !u.Enabled {
 		u.Account.SessionStamp = rand.Text()
 	}
 	if token == nil {

@@ -44,6 +44,20 @@ func (s *Service) ChangePassword(w http.ResponseWriter, r *http.Request, name, o
 	if err != nil {
 		return err
 	}
+	return s.ReplaceSession(w, r, u)
+}
+
+// HasSession reports whether the request has a session of the admin with this id. s may be nil.
+func (s *Service) HasSession(r *http.Request, id string) bool {
+	if s == nil {
+		return false
+	}
+	p, err := s.Authenticate(r)
+	return err == nil && p.ID == id
+}
+
+// ReplaceSession starts a session for an admin whose own request has ended theirs by changing the password.
+func (s *Service) ReplaceSession(w http.ResponseWriter, r *http.Request, u *access.User) error {
 	s.rememberBrowser(w, r, u)
 	return s.startSession(w, r, u)
 }

@@ -132,11 +132,21 @@ func (a *api) renewToken(c *rest.Call) (rest.Response, error) {
 			return rest.Response{}, err
 		}
 	}
-	token, err := a.o.Tokens.RenewToken(c.Ctx, g.Principal.ID)
+	hadSession := a.o.Logins.HasSession(c.Request, g.Principal.ID)
+	token, u, err := a.o.Tokens.RenewToken(c.Ctx, g.Principal.ID)
 	if errors.Is(err, access.ErrTokenDisabled) {
 		return rest.Response{}, rest.NewError(http.StatusForbidden, err.Error())
 	}
-	return uncached(schema.Object{"token": token}), accessError(err, nil)
+	if err != nil {
+		return rest.Response{}, accessError(err, nil)
+	}
+	if hadSession && !a.o.Logins.HasSession(c.Request, u.ID) { // the old token was also the password
+		// The response has the only copy of the new token, so it must not fail.
+		if err := a.o.Logins.ReplaceSession(c.Writer, c.Request, u); err != nil {
+			a.o.Logger.Warn("cannot replace the session after a token change", "name", u.Name, "error", err)
+		}
+	}
+	return uncached(schema.Object{"token": token}), nil
 }
 
 // userInfo describes the calling admin.
