@@ -99,3 +99,26 @@ func TestPartialDocumentChangesOnlyItsSelection(t *testing.T) {
 		}
 	}
 }
+
+func TestOwnershipOfEntitiesWithoutTheSelectedTags(t *testing.T) {
+	const ann = `"consumers": [{"username": "ann", "tags": ["t"]}]`
+	const member = ann + `, "consumer_groups": [{"name": "g", "tags": ["shared"]}], "consumer_group_consumers": [{"consumer": "ann", "consumer_group": "g"}]`
+	const plugins = ann + `, "plugins": [{"name": "cors", "tags": ["t"]}, {"id": "` + syncedID + `", "name": "request-termination", "consumer": "ann", "tags": ["t"]}]`
+	team := catalog.Selection{Tags: []string{"t"}}
+	lookingUp := func(tags ...string) catalog.Selection {
+		return catalog.Selection{Tags: team.Tags, Lookup: map[string][]string{"consumer_groups": tags}}
+	}
+	skipping := catalog.Selection{SkipConsumers: true}
+	newFixture(t).checkSyncs([]syncCase{
+		{name: "membership in a looked-up group", stored: member, document: ann, selection: lookingUp("shared"), want: "-consumer_group_consumers"},
+		{name: "membership in another group", stored: member, document: ann, selection: lookingUp()},
+		{name: "membership of another team", stored: member, selection: catalog.Selection{Tags: []string{"other"}}},
+		{name: "skipped group", stored: member, selection: skipping},
+		{name: "skipped plugin", stored: plugins, selection: skipping, want: "-cors"},
+		{name: "skipped plugin with the tags", stored: plugins, selection: catalog.Selection{Tags: team.Tags, SkipConsumers: true}, want: "-cors"},
+		{name: "ID of a skipped plugin", stored: plugins, selection: skipping, document: `"plugins": [{"id": "` + syncedID + `", "name": "request-termination"}]`, refused: "skip_consumers"},
+		{name: "apply over an untagged entity", stored: `"consumers": [{"username": "ann"}]`, document: ann, selection: team, refused: "already exists"},
+		{name: "merge over an untagged entity", stored: `"consumers": [{"username": "ann"}]`, document: ann, selection: team, merge: true, want: "~ann"},
+		{name: "merge over other tags", stored: `"consumers": [{"username": "ann", "tags": ["other"]}]`, document: ann, selection: team, merge: true, refused: "already exists"},
+	})
+}

@@ -1,0 +1,48 @@
+package catalog_test
+
+import (
+	"testing"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// syncedID is the ID of an entity whose document gives it one.
+const syncedID = "00000007-0000-4000-8000-000000000007"
+
+func TestCopyToAnotherWorkspaceGetsItsOwnIDs(t *testing.T) {
+	const ann = `"consumers": [{"id": "` + syncedID + `", "username": "ann"}]`
+	const original = ann + `, "acls": [{"id": "` + syncedID + `", "group": "g", "consumer": {"id": "` + syncedID + `"}}]`
+	w := newFixture(t)
+	apply := func(workspace, document string, want catalog.Tally) {
+		t.Helper()
+		var s catalog.Sync
+		if err := w.syncTo(workspace, "{"+document+"}", &s); err != nil || s.Tally != want {
+			t.Fatalf("apply to %s: got %+v (%v), want %+v", workspace, s.Tally, err, want)
+		}
+	}
+	apply("staging", original, catalog.Tally{Created: 2})
+	anonymous := func(who string) string {
+		return ann + `, "plugins": [{"name": "key-auth", "config": {"anonymous": "` + who + `"}}]`
+	}
+	w.checkSyncs([]syncCase{
+		{name: "name in a config", document: anonymous("ann"), want: "+ann +key-auth", warning: "another workspace"},
+		{name: "ID in a config", document: anonymous(syncedID), refused: "another workspace"},
+		{name: "merge", document: ann, merge: true, refused: "primary key"},
+	})
+	apply("default", original, catalog.Tally{Created: 2})
+	apply("default", original, catalog.Tally{})
+	apply("staging", "", catalog.Tally{Deleted: 2})
+	apply("default", original, catalog.Tally{})
+}
+
+func TestInventedIDDoesNotReplaceAStoredEntity(t *testing.T) {
+	w := newFixture(t)
+	w.insert("consumers", schema.Object{"custom_id": "1"})
+	d := w.document(`{"consumers": [{"id": "` + syncedID + `", "custom_id": "1"}], "acls": [{"group": "g", "consumer": "` + syncedID + `"}]}`)
+	d.InventedIDs = map[string]bool{syncedID: true}
+	got, err := w.Declare(catalog.WithSync(t.Context(), &catalog.Sync{}), d)
+	if want := (catalog.Tally{Created: 1}); err != nil || got.Tally != want {
+		t.Errorf("got %+v (%v), want %+v", got.Tally, err, want)
+	}
+}
