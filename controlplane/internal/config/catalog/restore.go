@@ -219,45 +219,47 @@ func scanAll(tx store.Tx, index, key string) (ids []string, err error) {
 	return ids, err
 }
 
-// restoreWorkspaces creates and deletes workspaces to match the restored workspace_names entries. The
-// change log holds only the names of workspaces, so the other fields of a deleted workspace are lost.
+// restoreWorkspaces creates, renames and deletes workspaces to match the restored workspace_names entries.
+// The change log holds only the names of workspaces, so the other fields of a deleted workspace are lost.
 func (r *restorer) restoreWorkspaces() error {
 	names, k := r.c.byName[kindWorkspaceNames], r.c.byName[kindWorkspaces]
 	if names == nil || k == nil {
 		return nil
 	}
-	for _, create := range []bool{false, true} { // delete first, to free the names
-		for _, e := range r.list[names] {
-			if (e.o != nil) != create {
-				continue
-			}
-			if err := r.restoreWorkspace(k, e); err != nil {
-				return err
-			}
+	var restored []schema.Object
+	for _, e := range r.list[names] {
+		o, err := r.restoredWorkspace(k, e)
+		if err != nil {
+			return &RestoreError{k.name, e.ID, err}
+		}
+		if o != nil {
+			restored = append(restored, o)
+		}
+		if err := r.remove(k, e.ID); err != nil { // delete all first, to free the names
+			return err
+		}
+	}
+	for _, o := range restored {
+		if err := k.put(r.tx, o); err != nil {
+			return &RestoreError{k.name, k.id(o), err}
 		}
 	}
 	return nil
 }
 
-// restoreWorkspace creates or deletes the workspace of a workspace_names entry.
-func (r *restorer) restoreWorkspace(k *kind, e *restoredEntity) error {
-	_, err := k.load(r.tx, e.ID)
-	switch {
-	case err != nil && !errors.Is(err, store.ErrNotFound):
-		return err
-	case e.o == nil && err == nil:
-		if err := r.c.scopedToWorkspace(e.ID).clearWorkspace(r.tx, false); err != nil {
-			return &RestoreError{k.name, e.ID, err}
-		}
-		return r.remove(k, e.ID)
-	case e.o != nil && err != nil:
-		o, err := k.schema.Process(schema.Object{"id": e.ID, "name": e.o["name"]}, schema.Insert, nil)
-		if err == nil {
-			err = k.put(r.tx, o)
-		}
-		if err != nil {
-			return &RestoreError{k.name, e.ID, err}
-		}
+// restoredWorkspace returns the workspace of a workspace_names entry, or nil if it is to be deleted, for
+// which it must be empty.
+func (r *restorer) restoredWorkspace(k *kind, e *restoredEntity) (schema.Object, error) {
+	if e.o == nil {
+		return nil, r.c.scopedToWorkspace(e.ID).clearWorkspace(r.tx, false)
 	}
-	return nil
+	o, err := k.load(r.tx, e.ID)
+	if errors.Is(err, store.ErrNotFound) {
+		return k.schema.Process(schema.Object{"id": e.ID, "name": e.o["name"]}, schema.Insert, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	o["name"] = e.o["name"]
+	return o, nil
 }

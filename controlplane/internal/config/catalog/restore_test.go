@@ -143,6 +143,26 @@ func TestRestoreCreatesAndDeletesWorkspaces(t *testing.T) {
 	}
 }
 
+func TestRestoreUndoesRenamesOfWorkspaces(t *testing.T) {
+	w := newFixture(t)
+	def := w.def("workspaces")
+	a := w.restorePoint("workspace_names", w.insert("workspaces", schema.Object{"name": "a"}))
+	b := w.restorePoint("workspace_names", w.insert("workspaces", schema.Object{"name": "b"}))
+	for _, rename := range []struct{ id, name string }{{a.ID, "spare"}, {b.ID, "a"}, {a.ID, "b"}} {
+		in := schema.Object{"name": rename.name, "comment": "kept"}
+		if _, err := w.Upsert(t.Context(), def, catalog.Key{ID: rename.id}, catalog.Scope{}, in); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.checkRestore("", a, b)
+	for name, want := range map[string]string{"a": a.ID, "b": b.ID} {
+		got, err := w.Get(t.Context(), def, catalog.Key{Value: name}, catalog.Scope{})
+		if err != nil || got["id"] != want || got["comment"] != "kept" {
+			t.Errorf("workspace %s: got %v (%v), want the ID %s and its comment", name, got, err, want)
+		}
+	}
+}
+
 func TestRestoreKeepsPluginsInStepWithTheirPartials(t *testing.T) {
 	w := newFixture(t)
 	partial := w.restorePoint("partials", w.insert("partials", schema.Object{"type": "redis-ce", "config": schema.Object{"host": "old"}}))
