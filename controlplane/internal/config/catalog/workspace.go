@@ -223,15 +223,18 @@ func (c *Catalog) isReplaceableEntity(k *kind, body []byte) (bool, error) {
 	return err == nil && k.inWorkspace(o, c.workspace), err
 }
 
-// checkOtherWorkspaceRefs rejects deleting an entity that another workspace references in an ID list,
-// such as ca_certificates. A global entity counts as one of the default workspace.
+// checkOtherWorkspaceRefs rejects deleting an entity that another workspace references, in a foreign field
+// or an ID list such as ca_certificates. A global entity counts as one of the default workspace.
 func (c *Catalog) checkOtherWorkspaceRefs(tx store.Tx, k *kind, id string) error {
-	for _, s := range k.softReferrers {
-		var ids []string
-		if err := tx.Scan(s.index, id, "", noLimit, func(id string) bool {
-			ids = append(ids, id)
-			return true
-		}); err != nil {
+	referrers := slices.Clone(k.softReferrers)
+	if !k.workspaceScoped { // other foreign fields stay within their workspace
+		for _, r := range k.referrers {
+			referrers = append(referrers, softReference{r.kind, r.index})
+		}
+	}
+	for _, s := range referrers {
+		ids, err := scanAll(tx, s.index, id)
+		if err != nil {
 			return err
 		}
 		for _, other := range ids {

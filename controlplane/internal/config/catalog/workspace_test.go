@@ -485,3 +485,25 @@ func TestDefaultWorkspaceHasTheIDThatDataPlanesReport(t *testing.T) {
 		t.Errorf("Workspace(%s) = %q, %v, want default", record.DefaultWorkspaceID, name, err)
 	}
 }
+
+func TestDocumentCannotDeleteACAThatAnotherWorkspaceUses(t *testing.T) {
+	pem := tlstest.Issue(t, tlstest.Options{Name: "ca", CA: true}).PEM
+	for kind, user := range map[string]schema.Object{
+		"services":              {"url": "https://h", "ca_certificates": []any{syncedID}},
+		"mtls_auth_credentials": {"subject_name": "ann", "consumer": schema.Object{"username": "ann"}, "ca_certificate": schema.Object{"id": syncedID}},
+	} {
+		w := newFixture(t)
+		use := func(in *fixture) {
+			w.insert("ca_certificates", schema.Object{"id": syncedID, "cert": pem})
+			in.insert("consumers", schema.Object{"username": "ann"})
+			in.insert(kind, schema.Clone(user))
+		}
+		use(w)
+		w.load(`{}`) // a user in the same workspace is deleted too
+		use(w.workspace("other"))
+		w.checkSyncs([]syncCase{{name: kind, refused: kind}})
+		if _, err := w.Replace(t.Context(), nil); errorCode(err) != catalog.CodeReferencedByOthers {
+			t.Errorf("%s: Replace = %v, want a refusal", kind, err)
+		}
+	}
+}
