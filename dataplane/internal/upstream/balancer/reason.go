@@ -50,7 +50,7 @@ func (u *Upstream) whyUnusable(l *pickTable, now int64) string {
 				continue
 			}
 			firstUnresolved = t.Host + ": no DNS response yet"
-			if t.dnsError && t.answer != nil {
+			if t.dnsError {
 				firstUnresolved = t.Host + ": " + t.answer.Err.Error()
 			}
 		case slices.ContainsFunc(t.addresses, func(a *address) bool { return a.state.down.Load() }):

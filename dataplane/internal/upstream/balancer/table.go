@@ -87,6 +87,7 @@ func (u *Upstream) updateAddresses(t *Target, l *pickTable, now time.Time) {
 		return
 	case dial.IsShortage(answer.Err):
 		t.answer, t.addresses = nil, nil
+		t.dnsError = false
 		l.unresolved, l.shortage = true, answer.Err
 		return
 	case answer.Err != nil:
