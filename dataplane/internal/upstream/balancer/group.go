@@ -21,12 +21,13 @@ type sharedUpstreamState struct {
 	limit  limiter
 	// config is the newest version of the entity. Only its checks can change the health of an address.
 	config atomic.Pointer[entity.Upstream]
+	// warm is set once the upstream has its initial addresses. Only those added later get a slow start.
+	warm atomic.Bool
 
 	mu      sync.Mutex
 	states  map[stateKey]*addressState
 	views   []*Upstream // the last one is the newest
 	removed bool        // removed from the balancer
-	warm    bool        // set once the upstream has had addresses; only addresses added later get a slow start
 }
 
 // addressState is the state of an address. It outlives plans.
@@ -61,7 +62,7 @@ func (g *sharedUpstreamState) stateFor(key stateKey, marks []*entity.TargetMark,
 	s := g.states[key]
 	if s == nil {
 		s = &addressState{key: key, address: key.addr.String()}
-		if g.warm {
+		if g.warm.Load() {
 			s.rampFrom.Store(now.UnixNano())
 		}
 		g.states[key] = s

@@ -62,6 +62,9 @@ func (u *Upstream) rebuildPickTable() *pickTable {
 		u.updateAddresses(t, l, now)
 		l.all = append(l.all, t.addresses...)
 	}
+	if len(l.all) > 0 && !l.unresolved {
+		u.group.warm.Store(true)
+	}
 	u.selectUsable(l, now.UnixNano())
 	if len(l.usable) == 0 {
 		l.noPeer = u.noPeerError(u.whyUnusable(l, now.UnixNano()))

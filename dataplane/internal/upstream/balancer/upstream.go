@@ -102,11 +102,8 @@ func (b *Balancer) Upstream(u *entity.Upstream, targets []*entity.Target, marks 
 			view.watches = append(view.watches, b.o.Resolver.Watch(t.Host, func(*resolver.Answer) { view.onDNSChange(t) }))
 		}
 	}
-	l := view.rebuildPickTable()
+	view.rebuildPickTable()
 	view.configureGroup()
-	view.group.mu.Lock()
-	view.group.warm = view.group.warm || len(l.all) > 0
-	view.group.mu.Unlock()
 	view.group.invalidate()
 	if view.checks {
 		b.checker.register(view)
