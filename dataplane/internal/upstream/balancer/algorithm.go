@@ -115,14 +115,27 @@ func (u *Upstream) nextRoundRobin(l *pickTable, skip *Skip) *address {
 		at = u.group.cursor.Add(1) - 1
 		a = l.nthAddress(at)
 	}
-	// Low-weight addresses rarely come up, so fall back to any untried one.
-	start := rand.IntN(len(l.usable))
-	for i := range l.usable {
-		if b := l.usable[(start+i)%len(l.usable)]; !skip.has(b.state) {
-			return b
+	return u.drawUntried(l, skip, now)
+}
+
+// drawUntried implements weighted reservoir sampling: it draws an untried address by its current weight.
+func (u *Upstream) drawUntried(l *pickTable, skip *Skip, now int64) *address {
+	var drawn *address
+	total := 0.0
+	for _, a := range l.usable {
+		if skip.has(a.state) {
+			continue
+		}
+		weight := float64(a.weight)
+		if l.ramping {
+			weight *= a.state.slowStartFactor(now, u.slowStart)
+		}
+		total += weight
+		if rand.Float64()*total <= weight {
+			drawn = a
 		}
 	}
-	return a
+	return drawn
 }
 
 // goldenRatio64 is 2^64 divided by the golden ratio. Its multiples form a low-discrepancy sequence: any number

@@ -1,0 +1,44 @@
+package balancer_test
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
+	"github.com/sluice-gateway/sluice/shared/entity"
+)
+
+func TestSlowStartScalesWeights(t *testing.T) {
+	const requests = 10_000
+	for _, c := range []struct {
+		name          string
+		before, after []int
+		wantFirst     int
+	}{
+		{"all targets are new", []int{0, 0, 1}, []int{1, 99}, requests / 100},
+		{"a heavy target is new", []int{1}, []int{1, 90}, requests / 10},
+		{"a light target is new", []int{0, 2}, []int{1, 2}, requests / 21},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			u := newUpstream(t, &entity.Upstream{SlowStart: 100}, targets(c.before...))
+			u.setTargets(targets(c.after...))
+			if got := countByPort(t, u, requests)[1]; !withinTolerance(got, c.wantFirst, requests, 0.025) {
+				t.Errorf("%s: the first target got %d requests, want about %d", c.name, got, c.wantFirst)
+			}
+		})
+	}
+}
+
+func TestRetriesFollowWeights(t *testing.T) {
+	const retries = 10_000
+	u := newUpstream(t, &entity.Upstream{}, targets(65535, 1, 9))
+	skip := &balancer.Skip{}
+	skip.Add(pick(t, u, nil, nil))
+	got := map[int]int{}
+	for range retries {
+		got[pick(t, u, nil, skip).Port]++
+	}
+	if got[1] > 0 || !withinTolerance(got[2], retries/10, retries, 0.025) {
+		t.Errorf("got retries by port %v, want none on 1 and about a tenth on 2", got)
+	}
+}
