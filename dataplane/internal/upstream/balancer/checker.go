@@ -24,10 +24,18 @@ type healthChecker struct {
 
 // scheduledCheck is the next probe of one address.
 type scheduledCheck struct {
-	dueAt  time.Time
+	dueAt  time.Time // when the scheduler next looks at the address
 	group  *sharedUpstreamState
 	state  *addressState
 	probed bool // false until the first probe
+	// from is the start of the last probe, or zero if the next one need not wait. jitter scales that wait.
+	from   time.Time
+	jitter float64
+}
+
+// probeTime returns the time of the next probe at an interval.
+func (s *scheduledCheck) probeTime(interval time.Duration) time.Time {
+	return s.from.Add(time.Duration(s.jitter * float64(interval)))
 }
 
 const (
@@ -58,7 +66,7 @@ func (c *healthChecker) close() {
 // spread randomly over a tenth of the interval.
 func (c *healthChecker) register(u *Upstream) {
 	l := u.current.Load()
-	spread := max(shorterInterval(u.Entity.HealthChecks.Active.Healthy.Interval, u.Entity.HealthChecks.Active.Unhealthy.Interval)/10, time.Millisecond)
+	spread := max(u.shorterInterval()/10, time.Millisecond)
 	now := time.Now()
 	added := false
 	c.mu.Lock()
@@ -80,7 +88,11 @@ func (c *healthChecker) expedite(g *sharedUpstreamState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i, check := range c.due {
-		if check.group == g && check.dueAt.After(now) {
+		if check.group != g {
+			continue
+		}
+		check.from = time.Time{}
+		if check.dueAt.After(now) {
 			check.dueAt = now
 			heap.Fix(&c.due, i) // moves only entries that the loop has visited
 		}
@@ -95,8 +107,10 @@ func (c *healthChecker) wakeScheduler() {
 	}
 }
 
-// shorterInterval returns the shorter of two intervals in seconds, ignoring disabled ones.
-func shorterInterval(a, b float64) time.Duration {
+// shorterInterval returns the shorter of the two probe intervals, ignoring a disabled one.
+func (u *Upstream) shorterInterval() time.Duration {
+	a := u.Entity.HealthChecks.Active.Healthy.Interval
+	b := u.Entity.HealthChecks.Active.Unhealthy.Interval
 	switch {
 	case a <= 0:
 		return secondsToDuration(b)
@@ -146,16 +160,20 @@ func (c *healthChecker) startDueProbes(now time.Time) time.Duration {
 		if next.state.down.Load() {
 			interval = secondsToDuration(u.Entity.HealthChecks.Active.Unhealthy.Interval)
 		}
+		remaining := next.probeTime(interval).Sub(now)
 		switch {
 		case interval <= 0:
 			next.dueAt = now.Add(disabledDelay) // checks are off in this health state, but the state may change
+		case remaining > 0:
+			// Traffic or a mark may change the health, and thus the interval, before the probe is due.
+			next.dueAt = now.Add(min(remaining, max(u.shorterInterval(), disabledDelay)))
 		case !u.prober.tryAcquire():
 			next.dueAt = now.Add(busyDelay + rand.N(busyDelay))
 		default:
 			// Unschedule the address during the probe, so that a slow probe cannot overlap the next
 			// one.
 			heap.Pop(&c.due)
-			c.work.Go(func() { c.probeAndReschedule(u, next, interval) })
+			c.work.Go(func() { c.probeAndReschedule(u, next) })
 			continue
 		}
 		heap.Fix(&c.due, 0)
@@ -164,8 +182,8 @@ func (c *healthChecker) startDueProbes(now time.Time) time.Duration {
 }
 
 // probeAndReschedule runs one probe and schedules the next.
-func (c *healthChecker) probeAndReschedule(u *Upstream, due *scheduledCheck, interval time.Duration) {
-	began := time.Now()
+func (c *healthChecker) probeAndReschedule(u *Upstream, due *scheduledCheck) {
+	due.from = time.Now()
 	u.prober.check(c.ctx, u, due.state)
 	u.prober.release()
 	c.mu.Lock()
@@ -175,11 +193,13 @@ func (c *healthChecker) probeAndReschedule(u *Upstream, due *scheduledCheck, int
 	}
 	// The first probes of an upstream start close together. Jitter the second probe over the whole
 	// interval to spread them out; later probes then need only slight jitter.
-	due.dueAt = began.Add(interval/2 + rand.N(interval+1))
+	due.jitter = 0.5 + rand.Float64()
 	if due.probed {
-		due.dueAt = began.Add(interval*9/10 + rand.N(interval/5+1))
+		due.jitter = 0.9 + 0.2*rand.Float64()
 	}
+	due.dueAt = due.probeTime(u.shorterInterval())
 	if !u.isCheckCurrent(byChecks) {
+		due.from = time.Time{}
 		due.dueAt = time.Now().Add(busyDelay)
 	}
 	due.probed = true
