@@ -177,7 +177,10 @@ func (p *prober) probe(ctx context.Context, u *Upstream, s *addressState) (code 
 func (p *prober) probeGRPC(ctx context.Context, c *entity.ActiveCheck, u *Upstream, s *addressState) (int, error) {
 	transport := insecure.NewCredentials()
 	if c.Type == "grpcs" {
-		transport = credentials.NewTLS(p.config(cmp.Or(c.HTTPSSNI, u.probeServerName(s))))
+		name := cmp.Or(c.HTTPSSNI, u.probeServerName(s))
+		config := p.config(name)
+		config.ServerName = "" // gRPC refuses one that differs from the authority
+		transport = namedCredentials{credentials.NewTLS(config), name}
 	}
 	var shortage atomic.Pointer[error] // gRPC keeps only the text of a dial error
 	connect := func(ctx context.Context, address string) (net.Conn, error) {
@@ -216,6 +219,17 @@ func (p *prober) probeGRPC(ctx context.Context, c *entity.ActiveCheck, u *Upstre
 		return unhealthyStatus(c), nil
 	}
 	return healthyStatus(c), nil
+}
+
+// namedCredentials sends serverName as the SNI, which gRPC otherwise takes from the authority.
+type namedCredentials struct {
+	credentials.TransportCredentials
+	serverName string
+}
+
+// ClientHandshake implements credentials.TransportCredentials.
+func (c namedCredentials) ClientHandshake(ctx context.Context, _ string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return c.TransportCredentials.ClientHandshake(ctx, c.serverName, conn)
 }
 
 // healthyStatus returns a status that the check counts as healthy.
