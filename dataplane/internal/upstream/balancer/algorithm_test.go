@@ -1,11 +1,14 @@
 package balancer_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 func TestSlowStartScalesWeights(t *testing.T) {
@@ -40,5 +43,32 @@ func TestRetriesFollowWeights(t *testing.T) {
 	}
 	if got[1] > 0 || !withinTolerance(got[2], retries/10, retries, 0.025) {
 		t.Errorf("got retries by port %v, want none on 1 and about a tenth on 2", got)
+	}
+}
+
+func TestRetriesTryEachOfManyTargetsOnce(t *testing.T) {
+	for _, algorithm := range algorithms {
+		u := newUpstream(t, &entity.Upstream{Algorithm: algorithm}, targets(slices.Repeat([]int{1}, 16)...))
+		skip := &balancer.Skip{}
+		tried := map[int]int{}
+		for range 16 {
+			p := pick(t, u, nil, skip)
+			tried[p.Port]++
+			skip.Add(p)
+		}
+		if len(tried) != 16 {
+			t.Errorf("%s: got tries by port %v, want one on each of 16", algorithm, tried)
+		}
+	}
+}
+
+func TestSessionOfSingleTargetGetsACookie(t *testing.T) {
+	for _, algorithm := range []string{"consistent-hashing", "sticky-sessions"} {
+		e := &entity.Upstream{Algorithm: algorithm, HashOn: "cookie", HashOnCookie: "c", StickySessionsCookie: "c"}
+		x := &pdk.Exchange{}
+		pick(t, newUpstream(t, e, targets(1)), x, nil)
+		if !strings.HasPrefix(x.HashCookieLine, "c=") {
+			t.Errorf("%s: got Set-Cookie %q, want the cookie c", algorithm, x.HashCookieLine)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
@@ -193,6 +194,7 @@ func TestDirect(t *testing.T) {
 		}
 		p.Start()
 		p.Report(balancer.Failed, 0)
+		p.Observe(time.Second, time.Now())
 		p.Done()
 	}
 	if _, err := b.Direct(t.Context(), "name.test", 80); !errors.Is(err, balancer.ErrResolve) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
+	"github.com/sluice-gateway/sluice/shared/entity"
 )
 
 // A target is probed at the interval of its current health, whatever changed that health.
@@ -50,6 +51,56 @@ func TestProbeIntervalFollowsHealth(t *testing.T) {
 			status.Store(200)
 			if got := probesIn(10 * time.Minute); got != 2 || !u.Usable() {
 				t.Errorf("%+v: after recovery, got %d probes and Usable() = %t, want 2 and true", c, got, u.Usable())
+			}
+		})
+	}
+}
+
+func TestEditsNeitherMultiplyNorEndProbes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var probes atomic.Int64
+		balancer.ProbeWith(t, func(context.Context, string) (int, error) { return 200, nil }, func() { probes.Add(1) })
+		e := withActiveChecks("http")
+		e.HealthChecks.Active.Concurrency = 1
+		e.HealthChecks.Active.Healthy.Interval = 1
+		e.HealthChecks.Active.Unhealthy.Interval = 0
+		u := newUpstream(t, e, nil)
+		// This upstream's target is healthy, so it gets no probes. It must not delay those of u.
+		idle := &entity.Upstream{ID: "idle"}
+		idle.HealthChecks.Active.Unhealthy.Interval = 1
+		newFixture(u.b, idle, targets(1))
+		for i, step := range []struct{ weight, want int }{{1, 20}, {2, 20}, {0, 0}, {1, 20}} {
+			u.setTargets(targets(step.weight))
+			time.Sleep(20 * time.Second)
+			if got := int(probes.Swap(0)); got < step.want-3 || got > step.want+3 {
+				t.Errorf("step %d: got %d probes in 20s, want about %d", i, got, step.want)
+			}
+		}
+	})
+}
+
+func TestChangedCheckWaitsForNoInterval(t *testing.T) {
+	for _, probeTakes := range []time.Duration{0, 30 * time.Minute} { // the slow one is running at the change
+		synctest.Test(t, func(t *testing.T) {
+			var probes atomic.Int64
+			balancer.ProbeWith(t, func(ctx context.Context, _ string) (int, error) {
+				ctx, cancel := context.WithTimeout(ctx, probeTakes)
+				defer cancel()
+				<-ctx.Done()
+				return 200, nil
+			}, func() { probes.Add(1) })
+			e := &entity.Upstream{}
+			e.HealthChecks.Active.Timeout = 3600
+			e.HealthChecks.Active.Healthy.Interval = 3600
+			u := newUpstream(t, e, targets(1, 1, 1))
+			time.Sleep(10 * time.Minute)
+			probes.Store(0)
+			u.e = new(*e)
+			u.e.HealthChecks.Active.HTTPPath = "/other"
+			u.setTargets(u.targets)
+			time.Sleep(time.Second)
+			if got := probes.Load(); got != 3 {
+				t.Errorf("with probes that take %v: got %d within a second, want 3", probeTakes, got)
 			}
 		})
 	}

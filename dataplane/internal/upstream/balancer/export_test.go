@@ -2,6 +2,8 @@ package balancer
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"testing"
 )
@@ -23,3 +25,10 @@ func ProbeWith(t testing.TB, probe func(ctx context.Context, address string) (in
 
 // NegLog2 exports negLog2 for tests.
 func NegLog2(v uint64) float64 { return negLog2(v) }
+
+// RetainedUpstreams returns the IDs of the upstreams for which b holds state.
+func (b *Balancer) RetainedUpstreams() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Sorted(maps.Keys(b.groups))
+}

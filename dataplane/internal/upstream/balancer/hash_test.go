@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -310,4 +311,37 @@ func TestStickyCookieAttributes(t *testing.T) {
 	if _, got, _ := strings.Cut(x.HashCookieLine, "; "); got != "Path=/; HttpOnly; "+attributes {
 		t.Errorf("the cookie is %s", x.HashCookieLine)
 	}
+}
+
+func TestHashFallsBackOnlyWithoutInput(t *testing.T) {
+	for _, c := range []struct{ on, name, want string }{
+		{"query_arg", "empty", ""},
+		{"query_arg", "missing", "/fallback"},
+		{"uri_capture", "0", "whole"},
+		{"uri_capture", "1", "first"},
+		{"uri_capture", "2", "/fallback"},
+	} {
+		e := &entity.Upstream{Algorithm: "consistent-hashing", HashOn: c.on, HashOnQueryArg: c.name, HashOnURICapture: c.name, HashFallback: "path"}
+		x := &pdk.Exchange{}
+		x.Request.Path = "/fallback"
+		x.Request.RawQuery = "empty="
+		x.Captures.Values = []string{"whole", "first"}
+		if got := newUpstream(t, e, targets(1)).HashValue(x); got != c.want {
+			t.Errorf("%s %s: got %q, want %q", c.on, c.name, got, c.want)
+		}
+	}
+}
+
+func TestHashingFollowsWeightsOfResolvedAddresses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := newBalancerWithDNS(t, "s.test. 60 SRV 1 1 1 a.test.", "s.test. 60 SRV 1 3 2 a.test.", "a.test. 60 A 10.0.0.1")
+		u := newFixture(b, &entity.Upstream{Algorithm: "consistent-hashing", HashOn: "path"}, []*entity.Target{namedTarget("s.test:80", 1)})
+		got := map[string]int{}
+		for _, address := range pickByPath(t, u) {
+			got[address]++
+		}
+		if !withinTolerance(got["10.0.0.1:1"], keys/4, keys, 0.02) {
+			t.Errorf("got keys by address %v, want a quarter on port 1", got)
+		}
+	})
 }

@@ -478,3 +478,17 @@ func TestReport(t *testing.T) {
 		t.Errorf("after it was dropped: %+v", r)
 	}
 }
+
+func TestRecoveredTargetStartsWithNoFailures(t *testing.T) {
+	u := newUpstream(t, withPassiveChecks(1, 2, 2, 2), targets(1))
+	p := pick(t, u, nil, nil)
+	for _, outcome := range []balancer.Outcome{balancer.Responded, balancer.Failed, balancer.TimedOut} {
+		for i, want := range []string{balancer.Healthy, balancer.Unhealthy} {
+			p.Report(outcome, 500)
+			if got := u.Health().Health; got != want {
+				t.Errorf("outcome %d, failure %d: got %s, want %s", outcome, i+1, got, want)
+			}
+		}
+		u.mark("t1", true)
+	}
+}

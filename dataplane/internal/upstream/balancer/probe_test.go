@@ -1,11 +1,15 @@
 package balancer_test
 
 import (
+	"context"
 	"crypto/tls"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health"
@@ -69,5 +73,49 @@ func TestTLSProbesSendAndVerifyConfiguredNames(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestProbeBlamesOnlyTheTargetsFaults(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		timeout float64
+		err     error
+		edit    bool
+		usable  bool
+	}{
+		{name: "response in time", timeout: 3, usable: true},
+		{name: "late response", timeout: 1.5},
+		{name: "refused connection", timeout: 3, err: syscall.ECONNREFUSED},
+		{name: "node without descriptors", timeout: 3, err: syscall.EMFILE, usable: true},
+		{name: "edit during the probe", timeout: 3, edit: true, usable: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			balancer.ProbeWith(t, func(ctx context.Context, _ string) (int, error) {
+				response := time.NewTimer(2 * time.Second)
+				select {
+				case <-ctx.Done():
+					return 0, ctx.Err()
+				case <-response.C:
+				}
+				if c.err != nil {
+					return 0, c.err
+				}
+				return 200, nil
+			}, func() {})
+			e := withActiveChecks("http")
+			e.HealthChecks.Active.Timeout = c.timeout
+			u := newUpstream(t, e, targets(1))
+			pick(t, u, nil, nil)
+			for range 5 {
+				time.Sleep(time.Second)
+				if c.edit {
+					u.setTargets(u.targets)
+				}
+			}
+			if got := u.Usable(); got != c.usable {
+				t.Errorf("%s: Usable() = %t, want %t", c.name, got, c.usable)
+			}
+		})
 	}
 }

@@ -69,3 +69,35 @@ func TestLeastConnectionsAvoidsOnlyOverdueTargets(t *testing.T) {
 		})
 	}
 }
+
+// A slow response counts at once and fades with time. A success ends the penalty of a failure.
+func TestLatencyFollowsRecentResponses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := newUpstream(t, &entity.Upstream{Algorithm: "latency"}, targets(1, 1))
+		steady := pick(t, u, nil, nil)
+		skip := &balancer.Skip{}
+		skip.Add(steady)
+		varying := pick(t, u, nil, skip)
+		const fast, usual, slow = 10 * time.Millisecond, 20 * time.Millisecond, 100 * time.Millisecond
+		for i, step := range []struct {
+			after, took time.Duration
+			observe     func(time.Duration, time.Time)
+			want        balancer.Peer
+		}{
+			{0, fast, varying.Observe, varying},
+			{0, fast, varying.ObserveFailure, steady},
+			{0, fast, varying.Observe, varying},
+			{0, slow, varying.Observe, steady},
+			{time.Second, fast, varying.Observe, steady},
+			{time.Minute, slow / 2, varying.Observe, steady},
+			{time.Minute, fast, varying.Observe, varying},
+		} {
+			time.Sleep(step.after)
+			steady.Observe(usual, time.Now())
+			step.observe(step.took, time.Now())
+			if got := pick(t, u, nil, nil).Port; got != step.want.Port {
+				t.Errorf("step %d: got port %d, want %d", i, got, step.want.Port)
+			}
+		}
+	})
+}

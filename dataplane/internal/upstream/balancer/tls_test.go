@@ -1,0 +1,37 @@
+package balancer_test
+
+import (
+	"crypto/tls"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
+)
+
+// The server lists another CA and offers to resume sessions. Neither keeps the current certificate from it.
+func TestServerSeesRenewedClientCertificate(t *testing.T) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Client", r.TLS.PeerCertificates[0].Subject.CommonName)
+	}))
+	server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert, ClientCAs: tlstest.Issue(t, tlstest.Options{Name: "other", CA: true}).Pool()}
+	server.StartTLS()
+	defer server.Close()
+	transport := server.Client().Transport.(*http.Transport)
+	transport.DisableKeepAlives = true
+	transport.TLSClientConfig.ClientSessionCache = tls.NewLRUClientSessionCache(4)
+	client := &balancer.ClientCertificate{Pair: tlstest.Issue(t, tlstest.Options{Name: "old"}).TLS()}
+	client.ApplyTo(transport.TLSClientConfig)
+	for _, want := range []string{"old", "new"} {
+		response, err := transport.RoundTrip(httptest.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, http.NoBody))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = response.Body.Close()
+		if got := response.Header.Get("Client"); got != want {
+			t.Errorf("got client %q, want %q", got, want)
+		}
+		client.Renew(new(tlstest.Issue(t, tlstest.Options{Name: "new"}).TLS()))
+	}
+}
