@@ -196,15 +196,25 @@ func (w *managedWriter) checkOrderings(writes []ManagedWrite) error {
 	}
 	var index orderingIndex
 	index.add(others...)
+	// A later plugin may override a part of a cycle, so those that close one are checked again at the end.
+	var closing []orderedPlugin
+	var refs []Ref
 	for _, write := range ordered {
 		own, ok := toOrderedPlugin(write.Entity)
 		if !ok {
 			continue
 		}
-		if err := index.check(own); err != nil {
-			w.rejected = append(w.rejected, Rejection{Ref: write.Ref, Err: err})
-		} else {
+		if index.check(own) == nil {
 			index.add(own)
+			continue
+		}
+		closing = append(closing, own)
+		refs = append(refs, write.Ref)
+	}
+	index.add(closing...)
+	for i, own := range closing {
+		if err := index.check(own); err != nil {
+			w.rejected = append(w.rejected, Rejection{Ref: refs[i], Err: err})
 		}
 	}
 	return nil

@@ -123,11 +123,16 @@ func (r *replacer) checkDeferredOrderings(ctx context.Context) error {
 		return nil
 	}
 	k := r.c.byName[kindPlugins]
-	others, err := r.c.orderedPlugins(r.tx, k, func(id string) bool { return r.isReplaced(k, id) })
-	if err != nil {
-		return err
+	for _, w := range r.deferred {
+		r.plugins.add(w.orderedPlugin)
 	}
-	r.plugins.add(others...)
+	if r.keepsStored() {
+		others, err := r.c.orderedPlugins(r.tx, k, func(id string) bool { return r.isReplaced(k, id) })
+		if err != nil {
+			return err
+		}
+		r.plugins.add(others...)
+	}
 	for _, w := range r.deferred {
 		if err := ctx.Err(); err != nil {
 			return err

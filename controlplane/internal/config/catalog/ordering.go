@@ -12,12 +12,13 @@ import (
 // maxRouteServicePairs limits the route and service combinations that are examined for cycles.
 const maxRouteServicePairs = 1000
 
-// checkPlugin rejects a plugin that would create an ordering cycle on any route. Only a plugin with
-// an ordering can create one. For a document, it also queues the check of the protocols.
+// checkPlugin rejects a plugin that would create an ordering cycle on any route. It checks only a
+// plugin that has an ordering. For a document, it queues this check and that of the protocols.
 func (e candidate) checkPlugin() error {
 	if e.document != nil {
 		e.document.recordPlacement(e.declared)
-		return e.document.checkOrdering(e.declared)
+		e.document.addOrdering(e.declared)
+		return nil
 	}
 	own, ok := toOrderedPlugin(e.out)
 	if !ok || own.ordering == nil {
@@ -172,22 +173,17 @@ func findCycle(all []orderedPlugin, route, service string) []string {
 	return cycle
 }
 
-// checkOrdering checks for cycles during a Replace. Plugins are added one at a time, so the one that
-// closes a cycle is rejected.
-func (r *replacer) checkOrdering(p *pendingEntity) error {
+// addOrdering indexes a declared plugin, or leaves it to checkDeferredOrderings if it may close a cycle.
+// That is not certain yet, because a later plugin may override a part of the cycle, and the stored plugins
+// that a merge keeps are unknown.
+func (r *replacer) addOrdering(p *pendingEntity) {
 	own, ok := toOrderedPlugin(p.out)
 	if !ok {
-		return nil
+		return
 	}
-	switch {
-	case own.ordering == nil:
-	case r.keepsStored():
-		r.deferred = append(r.deferred, deferredOrdering{own, p.index, p.given}) // the stored plugins that the merge keeps are not known yet
-	default:
-		if err := r.plugins.check(own); err != nil {
-			return err
-		}
+	if own.ordering != nil && (r.keepsStored() || r.plugins.check(own) != nil) {
+		r.deferred = append(r.deferred, deferredOrdering{own, p.index, p.given})
+		return
 	}
 	r.plugins.add(own)
-	return nil
 }

@@ -1,7 +1,9 @@
 package catalog_test
 
 import (
+	"errors"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -58,5 +60,70 @@ func TestOrderingRejectsCycles(t *testing.T) {
 	}})
 	if err == nil {
 		t.Error("a configuration with a circle is taken")
+	}
+}
+
+// orderingScopes is a document with the route and service that scopedOrdering refers to.
+const orderingScopes = `{
+	"routes": [{"id": "00000000-0000-4000-8000-000000000101", "paths": ["/"], "service": "s"}],
+	"services": [{"id": "00000000-0000-4000-8000-000000000102", "name": "s", "host": "h"}]}`
+
+// scopedOrdering returns the plugin for a text such as "route+service cors before key-auth" or "global cors".
+func scopedOrdering(text string) schema.Object {
+	words := strings.Fields(text)
+	o := schema.Object{"name": words[1]}
+	for field, n := range map[string]int{"route": 101, "service": 102} {
+		if strings.Contains(words[0], field) {
+			o[field] = refToNumber(n)
+		}
+	}
+	if len(words) > 2 {
+		o["ordering"] = schema.Object{words[2]: schema.Object{"access": []any{words[3]}}}
+	}
+	return o
+}
+
+func TestOnlyPluginsThatRunTogetherFormACycle(t *testing.T) {
+	w := newFixture(t)
+	for _, c := range []struct {
+		plugins string
+		// rejected holds the position of the plugin that closes a cycle.
+		rejected []int
+	}{
+		{"route cors before jwt, global jwt before cors", []int{1}},
+		{"service cors before jwt, global jwt before cors", []int{1}},
+		{"route cors after jwt, service jwt after cors", []int{1}},
+		{"global cors before jwt, global jwt before cors, global key-auth before cors", []int{1}},
+		{"global cors, service cors before jwt, route jwt before cors", []int{2}},
+		{"service cors before jwt, route cors, route jwt before cors", nil},
+		{"route cors before jwt, route+service cors, service jwt before cors", nil},
+		{"global cors before jwt, route jwt before cors, route cors", nil},
+		{"global cors before jwt, global jwt after cors, route jwt before cors, route cors after jwt", nil},
+	} {
+		w.load(orderingScopes)
+		var writes []catalog.ManagedWrite
+		var declared []schema.Object
+		for i, text := range strings.Split(c.plugins, ", ") {
+			declared = append(declared, scopedOrdering(text))
+			writes = append(writes, w.managedPut("plugins", i, scopedOrdering(text)))
+		}
+		w.wantManagedRejections(c.plugins, c.rejected, writes...)
+
+		_, err := w.Replace(t.Context(), map[string][]schema.Object{
+			"plugins":  declared,
+			"routes":   {{"id": idOfNumber(101), "paths": []any{"/"}, "service": refToNumber(102)}},
+			"services": {{"id": idOfNumber(102), "host": "h"}},
+		})
+		var got []int
+		if refused, ok := errors.AsType[*catalog.ReplaceError](err); ok {
+			for _, failure := range refused.Failures {
+				got = append(got, failure.Index)
+			}
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		if !slices.Equal(got, c.rejected) {
+			t.Errorf("%s: Replace rejected the plugins %v, want %v", c.plugins, got, c.rejected)
+		}
 	}
 }

@@ -161,7 +161,7 @@ type replacer struct {
 	// regexExcess is the number of instructions by which the regular expressions seen so far exceed
 	// their per-entity allowance.
 	regexExcess int
-	// plugins indexes the processed plugins for checkOrdering.
+	// plugins indexes the processed plugins for addOrdering.
 	// deferred lists the plugins that checkDeferredOrderings checks later.
 	plugins  orderingIndex
 	deferred []deferredOrdering
