@@ -53,7 +53,7 @@ func (c *Catalog) ListManaged(tx store.Tx) (refs []Ref, err error) {
 // that it has; among new claims the earlier write wins. If there are rejections, nothing is written.
 func (c *Catalog) WriteManaged(ctx context.Context, info store.Info, writes []ManagedWrite) (p store.Position, rejected []Rejection, err error) {
 	p, err = c.unguarded.Update(ctx, info, func(tx store.WriteTx) error {
-		w := &managedWriter{c: c, tx: tx}
+		w := &managedWriter{c: c, tx: tx, kept: map[store.Index]string{}}
 		// Each step runs only if the earlier ones rejected nothing, so that one fault is reported once.
 		for _, step := range []func([]ManagedWrite) error{w.deleteAll, w.putAll, w.checkKeysUnique, w.checkReferences, w.checkOrderings, w.releaseDeleted} {
 			if err := step(writes); err != nil {
@@ -75,6 +75,8 @@ type managedWriter struct {
 	c        *Catalog
 	tx       store.WriteTx
 	rejected []Rejection
+	// kept maps a unique value to the entity that has it both before and after its write.
+	kept map[store.Index]string
 }
 
 func (w *managedWriter) deleteAll(writes []ManagedWrite) error {
@@ -109,7 +111,7 @@ func (w *managedWriter) putAll(writes []ManagedWrite) error {
 			conflicting = append(conflicting, write)
 		}
 	}
-	// These entities may want each other's values, so all release theirs before the second try.
+	// These entities may want each other's values, so all release those they do not keep before the second try.
 	for _, write := range conflicting {
 		if err := w.delete(write.Ref); err != nil {
 			return err
@@ -134,17 +136,26 @@ func (w *managedWriter) put(write ManagedWrite) (*Rejection, error) {
 	if err != nil {
 		return nil, err
 	}
+	var conflict *Rejection
 	for _, index := range indexes {
 		if !index.Exclusive {
 			continue
 		}
 		holder, err := w.tx.Lookup(index.Name, index.Key)
-		if err == nil && holder != write.ID {
-			return &Rejection{write.Ref, k.conflictError(&store.ConflictError{Index: index.Name}, write.Entity), Ref{k.name, holder}}, nil
-		}
-		if err != nil && !errors.Is(err, store.ErrNotFound) {
+		if errors.Is(err, store.ErrNotFound) {
+			holder = w.kept[index]
+		} else if err != nil {
 			return nil, err
 		}
+		switch {
+		case holder == write.ID:
+			w.kept[index] = holder
+		case holder != "" && conflict == nil:
+			conflict = &Rejection{write.Ref, k.conflictError(&store.ConflictError{Index: index.Name}, write.Entity), Ref{k.name, holder}}
+		}
+	}
+	if conflict != nil {
+		return conflict, nil
 	}
 	body, err := k.schema.Encode(write.Entity)
 	if err != nil {

@@ -55,6 +55,7 @@ func TestControllersUniqueValuesMoveButAreNotTaken(t *testing.T) {
 	}
 	w.wantManagedRejections("creation", nil, consumer(1, "ann", "a"), consumer(2, "bob", "b"))
 	w.wantManagedRejections("a name in use", []int{3}, consumer(3, "ann", "c"), consumer(1, "ann", "new"))
+	w.wantManagedRejections("a name in use during a swap", []int{3}, consumer(3, "ann", "c"), consumer(1, "ann", "b"), consumer(2, "bob", "a"))
 	w.wantManagedRejections("two new claims", []int{3}, consumer(4, "eve", "d"), consumer(3, "eve", "c"))
 	w.wantManagedRejections("a swap", nil, consumer(1, "bob", "a"), consumer(2, "ann", "b"))
 	w.wantManagedRejections("a deleted name", nil, consumer(3, "ann", "c"), managedDelete("consumers", 2))
