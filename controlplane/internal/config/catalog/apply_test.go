@@ -128,3 +128,20 @@ func TestReplaceKeepsRuntimeEntities(t *testing.T) {
 		t.Errorf("an application is gone: %d tokens and %d codes, want 1", got, codes)
 	}
 }
+
+func TestRejectedFirstListDoesNotFailTheOthers(t *testing.T) {
+	w := newFixture(t)
+	w.reopen(catalog.Options{HashAPIKeys: true})
+	w.load(annWithKey(`"old"`))
+	old, _ := w.storedAPIKey()
+	setKey := func(key any) []catalog.Change {
+		return []catalog.Change{{Op: catalog.UpdateChange, Def: w.def("keyauth_credentials"), ID: old.ID, In: schema.Object{"key": key}}}
+	}
+	_, errs := w.ApplyEach(t.Context(), [][]catalog.Change{setKey(true), setKey("new")})
+	if errs[0] == nil || errs[1] != nil {
+		t.Errorf("got %v, want an error only for the first list", errs)
+	}
+	if got, body := w.storedAPIKey(); got.Key != "" || got.KeyHash != hashOfKey("new") {
+		t.Errorf("got %s, want only the hash of the new key", body)
+	}
+}

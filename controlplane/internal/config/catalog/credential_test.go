@@ -1,10 +1,13 @@
 package catalog_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/plugins/keyauth"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -99,6 +102,72 @@ func TestPreviewNamesRevokedAccessThatWouldReturn(t *testing.T) {
 		}
 		if len(p.Revoked) != want {
 			t.Errorf("key %s: got the revocations %v, want %d", key, p.Revoked, want)
+		}
+	}
+}
+
+// A credential's vault reference is not resolved, so anybody who guessed it could log in with its text.
+func TestVaultReferenceIsRefusedAsAnyProof(t *testing.T) {
+	const reference = "{vault://env/secret}"
+	w := newFixture(t)
+	custom := &entity.Def{Schema: &schema.Schema{Name: "badges", PrimaryKey: []string{"id"}, Fields: []schema.Field{
+		schema.ID(),
+		schema.ForeignTo("consumers", "cascade").Named("consumer"),
+		{Name: "label", Type: schema.String},
+		{Name: "token", Type: schema.String, Auto: true},
+	}}}
+	w.kinds = entity.NewKinds(entity.Options{Plugins: plugins.Bundled().Schema, Extra: append(plugins.Bundled().Entities(), custom)})
+	w.reopen(catalog.Options{})
+	ann := ref(w.insert("consumers", schema.Object{"username": "ann"}))
+	for kind, in := range map[string]schema.Object{
+		"keyauth_credentials":  {"consumer": ann, "key": reference},
+		"hmacauth_credentials": {"consumer": ann, "username": "ann", "secret": reference},
+		"jwt_secrets":          {"consumer": ann, "secret": reference},
+		"oauth2_credentials":   {"consumer": ann, "name": "app", "client_secret": reference},
+		"badges":               {"consumer": ann, "token": reference},
+		"plugins":              {"name": "oauth2", "config": schema.Object{"enable_password_grant": true, "provision_key": reference}},
+	} {
+		if _, err := w.Insert(t.Context(), w.def(kind), in); !strings.Contains(refusal(err), "not resolved") {
+			t.Errorf("%s: got %v, want a refusal of the reference", kind, err)
+		}
+	}
+}
+
+func TestExportedUnusableKeyCannotDisplaceAWorkingOne(t *testing.T) {
+	export := annWithKey(`"{vault://env/key}", "id": "` + numberedID(1) + `"`)
+	w := newFixture(t)
+	other := w.workspace("other")
+	other.insert("keyauth_credentials", schema.Object{"consumer": ref(other.insert("consumers", schema.Object{"username": "bob"}))})
+	for _, c := range []struct {
+		name, stored       string
+		migration, refused bool
+	}{
+		{"empty workspace", `{}`, false, false},
+		{"already stored", export, false, false},
+		{"another key", annWithKey(`"working"`), false, true},
+		{"same ID", annWithKey(`"working", "id": "` + numberedID(1) + `"`), false, true},
+		{"migration", `{}`, true, true},
+	} {
+		for how, ctx := range map[string]context.Context{"replace": t.Context(), "sync": catalog.WithSync(t.Context(), &catalog.Sync{})} {
+			if _, err := w.Declare(catalog.ForStartupFile(t.Context()), w.document(c.stored)); err != nil {
+				t.Fatal(err)
+			}
+			d := w.document(export)
+			d.Stored = true
+			d.Migration = c.migration
+			if _, err := w.Declare(ctx, d); (err != nil) != c.refused {
+				t.Errorf("%s, %s: got %v, want refused %t", c.name, how, err, c.refused)
+			}
+		}
+	}
+}
+
+func TestHandwrittenFileCannotCreateAnEmptySecret(t *testing.T) {
+	w := newFixture(t)
+	for _, fields := range []string{`"secret": null`, `"key": null`, `"secret": null, "id": "` + numberedID(1) + `"`} {
+		d := w.document(`{"consumers": [{"username": "ann"}], "jwt_secrets": [{"consumer": "ann", ` + fields + `}]}`)
+		if _, err := w.Declare(t.Context(), d); !strings.Contains(refusal(err), "is empty") {
+			t.Errorf("%s: got %v, want a refusal of the empty value", fields, err)
 		}
 	}
 }

@@ -253,3 +253,19 @@ func TestValidationConcurrencyLimit(t *testing.T) {
 		}
 	})
 }
+
+func TestSimilarEntitiesDoNotShareAValidation(t *testing.T) {
+	w := newFixture(t)
+	document := catalog.Objects{}
+	for i, name := range []string{"a", "b"} {
+		service := schema.Object{"id": numberedID(i), "host": "h"}
+		document["services"] = append(document["services"], service)
+		document["plugins"] = append(document["plugins"], expensivePlugin(schema.Object{"instance_name": name, "service": ref(service)}))
+	}
+	if _, err := w.Replace(t.Context(), document); err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Join(w.names("plugins", catalog.ListOptions{}), " "); got != "a b" {
+		t.Errorf("got the plugins %q, want a b", got)
+	}
+}
