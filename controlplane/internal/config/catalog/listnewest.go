@@ -40,7 +40,8 @@ func (c *Catalog) listNewest(tx store.Tx, k *kind, o *ListOptions, size int) (pa
 		return k.id(all[i]) > k.id(all[j])
 	})
 	page.Entities = []schema.Object{}
-	for _, stored := range all[min(start, len(all)):min(start+size, len(all))] {
+	start = min(start, len(all))
+	for _, stored := range all[start:min(start+size, len(all))] {
 		response, err := c.toResponse(tx, k, stored)
 		if err != nil {
 			return page, err
