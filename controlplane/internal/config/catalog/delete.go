@@ -68,6 +68,18 @@ func (c *Catalog) DeleteAll(ctx context.Context, def *entity.Def, scope Scope) (
 
 // remove deletes an entity and applies each referrer's on-delete rule.
 func (c *Catalog) remove(tx store.WriteTx, k *kind, id string) error {
+	return c.removeOnce(tx, k, id, map[Ref]bool{})
+}
+
+// removeOnce is remove as a depth-first search. It skips the entities in path, which are already being removed,
+// because those of a custom plugin can refer to each other in a cycle.
+func (c *Catalog) removeOnce(tx store.WriteTx, k *kind, id string, path map[Ref]bool) error {
+	self := Ref{k.name, id}
+	if path[self] {
+		return nil
+	}
+	path[self] = true
+	defer delete(path, self)
 	for _, s := range k.softReferrers {
 		other := ""
 		if err := tx.Scan(s.index, id, "", 1, func(id string) bool {
@@ -95,7 +107,7 @@ func (c *Catalog) remove(tx store.WriteTx, k *kind, id string) error {
 			var err error
 			switch r.onDelete {
 			case onDeleteCascade:
-				err = c.remove(tx, r.kind, other)
+				err = c.removeOnce(tx, r.kind, other, path)
 			case onDeleteNull:
 				err = r.kind.clearReference(tx, other, r.field)
 			default:
