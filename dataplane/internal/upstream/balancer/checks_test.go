@@ -195,7 +195,9 @@ func TestTCPChecks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	u := newFixture(newBalancer(t, balancer.Options{}), withActiveChecks("tcp"), []*entity.Target{namedTarget(l.Addr().String(), 1)})
+	e := withActiveChecks("tcp")
+	e.HealthChecks.Active.Healthy.HTTPStatuses = nil // a connection has no status
+	u := newFixture(newBalancer(t, balancer.Options{}), e, []*entity.Target{namedTarget(l.Addr().String(), 1)})
 	u.mark(u.targets[0].ID, false)
 	waitForHealth(t, u, u.targets[0].ID, balancer.Healthy)
 	if err := l.Close(); err != nil {

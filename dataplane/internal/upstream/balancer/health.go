@@ -58,7 +58,8 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 	if !u.isCheckCurrent(why) {
 		return false
 	}
-	if o == Responded && slices.Contains(good.HTTPStatuses, status) {
+	healthy := status == statusPassed || slices.Contains(good.HTTPStatuses, status)
+	if o == Responded && healthy {
 		if good.Successes <= 0 {
 			return false
 		}

@@ -136,7 +136,7 @@ func (p *prober) check(ctx context.Context, u *Upstream, s *addressState) {
 }
 
 // probe sends one probe and returns its status. A successful TCP connection and a serving gRPC service
-// count as a healthy status.
+// give statusPassed.
 func (p *prober) probe(ctx context.Context, u *Upstream, s *addressState) (code int, err error) {
 	c := &u.Entity.HealthChecks.Active
 	switch c.Type {
@@ -145,7 +145,7 @@ func (p *prober) probe(ctx context.Context, u *Upstream, s *addressState) (code 
 		if err != nil {
 			return 0, err
 		}
-		return healthyStatus(c), nc.Close()
+		return statusPassed, nc.Close()
 	case "grpc", "grpcs":
 		return p.probeGRPC(ctx, c, u, s)
 	}
@@ -218,7 +218,7 @@ func (p *prober) probeGRPC(ctx context.Context, c *entity.ActiveCheck, u *Upstre
 	case err != nil || response.GetStatus() != healthv1.HealthCheckResponse_SERVING:
 		return unhealthyStatus(c), nil
 	}
-	return healthyStatus(c), nil
+	return statusPassed, nil
 }
 
 // namedCredentials sends serverName as the SNI, which gRPC otherwise takes from the authority.
@@ -232,13 +232,8 @@ func (c namedCredentials) ClientHandshake(ctx context.Context, _ string, conn ne
 	return c.TransportCredentials.ClientHandshake(ctx, c.serverName, conn)
 }
 
-// healthyStatus returns a status that the check counts as healthy.
-func healthyStatus(c *entity.ActiveCheck) int {
-	if len(c.Healthy.HTTPStatuses) > 0 {
-		return c.Healthy.HTTPStatuses[0]
-	}
-	return 0
-}
+// statusPassed is the status of a successful probe that has no HTTP status. Every check counts it as healthy.
+const statusPassed = -1
 
 func unhealthyStatus(c *entity.ActiveCheck) int {
 	if len(c.Unhealthy.HTTPStatuses) > 0 {

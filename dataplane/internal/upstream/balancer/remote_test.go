@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -54,6 +56,19 @@ func TestRemoteOnlyTargetRefusesLocalAddresses(t *testing.T) {
 			t.Errorf("%v: got %s, want a refusal", records, got)
 		}
 	}
+}
+
+func TestRefusedTargetReportsWhenItResolved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := newBalancerWithDNS(t, "a.test. 60 A 127.0.0.1")
+		target := namedTarget("a.test:80", 1)
+		target.Tags = []string{resolver.RemoteOnlyTag}
+		u := newFixture(b, &entity.Upstream{}, []*entity.Target{target})
+		synctest.Wait()
+		if got, want := healthOf(u, target.ID).Since, time.Now().Unix(); got != want {
+			t.Errorf("Since = %d, want %d", got, want)
+		}
+	})
 }
 
 func TestRemoteOnlyTargetFollowsItsRecords(t *testing.T) {

@@ -112,7 +112,7 @@ func (u *Upstream) updateAddresses(t *Target, l *pickTable, now time.Time) {
 		return
 	}
 	if err := t.checkAnswer(answer); err != nil {
-		t.answer = &resolver.Answer{Err: err}
+		t.answer = &resolver.Answer{Err: err, Until: now}
 		t.addresses = nil
 		t.dnsError = true
 		l.degraded = true
