@@ -72,3 +72,18 @@ func TestSessionOfSingleTargetGetsACookie(t *testing.T) {
 		}
 	}
 }
+
+// Two SRV records can lead to one address, which a retry has then tried under both names.
+func TestRetryStartsOverWhenRecordsShareAnAddress(t *testing.T) {
+	for _, algorithm := range algorithms {
+		synctest.Test(t, func(t *testing.T) {
+			b, _ := newBalancerWithDNS(t, "s.test. 60 SRV 1 1 81 a.test.", "s.test. 60 SRV 1 2 81 b.test.", "a.test. 60 A 10.0.0.1", "b.test. 60 A 10.0.0.1")
+			u := newFixture(b, &entity.Upstream{Algorithm: algorithm}, []*entity.Target{namedTarget("s.test:80", 1)})
+			skip := &balancer.Skip{}
+			skip.Add(pick(t, u, nil, skip))
+			if got := pick(t, u, nil, skip).Address; got != "10.0.0.1:81" {
+				t.Errorf("%s: the retry got %s, want 10.0.0.1:81", algorithm, got)
+			}
+		})
+	}
+}

@@ -156,8 +156,9 @@ func (u *Upstream) Pick(ctx context.Context, x *pdk.Exchange, skip *Skip) (Peer,
 	if len(l.usable) == 0 {
 		return Peer{}, cmp.Or(l.shortage, l.noPeer)
 	}
-	if skip.n >= len(l.usable) && l.allTried(skip) {
-		if u.algorithm == peakEWMA && len(l.usable) > 1 && x.Retry == nil {
+	if skip.n > 0 && l.allTried(skip) {
+		several := len(l.usable) > 1 && skip.n > 1 // SRV records can share an address
+		if u.algorithm == peakEWMA && several && x.Retry == nil {
 			return Peer{}, u.noPeerError("every target was tried")
 		}
 		skip.n = 0
