@@ -18,6 +18,7 @@ func newTeamsFixture(t *testing.T, onDelete string) *fixture {
 		Name: "teams", PrimaryKey: []string{"id"}, EndpointKey: "name",
 		Fields: []schema.Field{
 			schema.ID(),
+			schema.Tags(),
 			{Name: "name", Type: schema.String, Unique: true},
 			schema.ForeignTo("teams", onDelete).Named("parent"),
 		},
@@ -26,7 +27,7 @@ func newTeamsFixture(t *testing.T, onDelete string) *fixture {
 	w.kinds = entity.NewKinds(entity.Options{Extra: []*entity.Def{teams}})
 	w.reopen(catalog.Options{})
 	w.load(`{"teams": [
-		{"name": "a", "parent": {"name": "b"}},
+		{"name": "a", "parent": {"name": "b"}, "tags": ["a"]},
 		{"name": "b", "parent": {"name": "a"}},
 		{"name": "child", "parent": {"name": "b"}},
 		{"name": "root", "parent": {"name": "root"}}]}`)

@@ -107,6 +107,9 @@ func (r *replacer) cascadeFrom(k *kind, id string) error {
 			r.warnings.add(Origin{}, "%s is outside %s, but is deleted with %s", r.describe(ref.kind, child), scope, r.describe(k, id))
 		}
 		r.selected[ref.kind][child] = true
+		if ref.kind == k { // cascadeSelection has already listed this kind
+			return r.cascadeFrom(k, child)
+		}
 		return nil
 	})
 }

@@ -74,3 +74,13 @@ func TestSelectionCannotDeleteACertificateThatOthersList(t *testing.T) {
 		t.Errorf("got %v, want a refusal because of the listener", err)
 	}
 }
+
+func TestSelectionDeletesEveryGenerationOfItsOwnKind(t *testing.T) {
+	w := newTeamsFixture(t, "cascade")
+	d := w.document(`{}`)
+	d.Selection.Tags = []string{"a"}
+	_, err := w.Declare(t.Context(), d)
+	if got := strings.Join(w.names("teams", catalog.ListOptions{}), " "); err != nil || got != "root" {
+		t.Errorf("got the teams %q, %v, want only root", got, err)
+	}
+}
