@@ -57,7 +57,7 @@ func TestLeftoverTokenIsInvalidInRecreatedWorkspace(t *testing.T) {
 	st := openStore(t, filepath.Join(t.TempDir(), "s.db"))
 	if _, err := st.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error {
 		return errors.Join(tx.PutLocal(access.KindTokens, "t", []byte(`{"id":"t","name":"old","role":"editor","workspace":"team"}`), nil),
-			access.SyncWorkspacePermissions(tx, "w", "", "team"))
+			access.SyncWorkspacePermissions(tx, access.WorkspaceChange{ID: "w", After: "team"}))
 	}); err != nil {
 		t.Fatal(err)
 	}

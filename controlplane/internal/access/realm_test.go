@@ -173,10 +173,10 @@ func TestPermissionsFollowTheirWorkspace(t *testing.T) {
 		}
 	}
 
-	f.write(func(tx store.WriteTx) error { return access.SyncWorkspacePermissions(tx, "team-id", "team", "crew") })
+	f.changeWorkspace("team-id", "team", "crew")
 	f.wantWorkspaces("crew")
 	wantTokens("", "default", "crew")
-	f.write(func(tx store.WriteTx) error { return access.SyncWorkspacePermissions(tx, "team-id", "crew", "") })
+	f.changeWorkspace("team-id", "crew", "")
 	f.wantWorkspaces()
 	wantTokens("", "default")
 }

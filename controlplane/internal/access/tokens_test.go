@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
-	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
 func TestTokenMayPrecedeItsWorkspace(t *testing.T) {
@@ -14,7 +13,7 @@ func TestTokenMayPrecedeItsWorkspace(t *testing.T) {
 	f.wantError("workspace *", err, access.ErrNoWorkspace)
 	_, token, err := f.CreateToken(t.Context(), access.TokenRequest{Name: "ci", Role: access.Editor, Workspace: "crew"})
 	f.must(err)
-	f.write(func(tx store.WriteTx) error { return access.SyncWorkspacePermissions(tx, "crew-id", "", "crew") })
+	f.changeWorkspace("crew-id", "", "crew")
 	f.wantToken(token, nil)
 }
 

@@ -46,57 +46,81 @@ func (r *Realm) WorkspaceName(key string) (string, error) {
 	return w.Name, nil
 }
 
-// SyncWorkspacePermissions must be called in the transaction that creates (before is ""), renames or deletes
-// (after is "") a workspace. It moves permissions to the new name on a rename and removes them on a
-// delete, so that a later workspace of the same name never inherits them.
-func SyncWorkspacePermissions(tx store.WriteTx, id, before, after string) error {
-	if before == after {
-		return nil
-	}
-	if err := moveTokens(tx, before, after); err != nil || before == "" {
-		return err
-	}
-	if after == "" {
-		if err := dropRoleRefs(tx, func(ref RoleRef) bool { return ref.WorkspaceID == id }); err != nil {
+// WorkspaceChange is the creation (Before is ""), rename or deletion (After is "") of a workspace.
+type WorkspaceChange struct{ ID, Before, After string }
+
+// SyncWorkspacePermissions must be called in the transaction that makes the changes. It moves permissions
+// to the new name on a rename and removes them on a delete, so that a later workspace of the same name never
+// inherits them. It takes all changes at once, because a name may pass from one workspace to another.
+func SyncWorkspacePermissions(tx store.WriteTx, changes ...WorkspaceChange) error {
+	moved := map[string]string{}
+	added := map[string]bool{}
+	for _, c := range changes {
+		if c.Before == c.After {
+			continue
+		}
+		if c.Before != "" {
+			moved[c.Before] = c.After
+		}
+		if c.After != "" {
+			added[c.After] = true
+		} else if err := deleteUsersAndRoles(tx, c.ID); err != nil {
 			return err
 		}
-		for _, kind := range []string{KindUsers, KindRoles} {
-			records, err := scanIndex[Record](tx, kind, workspaceIndex, id)
-			for _, record := range records {
-				err = errors.Join(err, tx.DeleteLocal(kind, record.ID))
-			}
-			if err != nil {
-				return err
-			}
-		}
 	}
-	return moveRules(tx, before, after)
+	if len(moved) == 0 && len(added) == 0 {
+		return nil
+	}
+	if err := moveTokens(tx, moved, added); err != nil || len(moved) == 0 {
+		return err
+	}
+	return moveRules(tx, moved)
 }
 
-func moveTokens(tx store.WriteTx, before, after string) error {
+func deleteUsersAndRoles(tx store.WriteTx, workspaceID string) error {
+	for _, kind := range []string{KindUsers, KindRoles} {
+		records, err := scanIndex[Record](tx, kind, workspaceIndex, workspaceID)
+		for _, record := range records {
+			err = errors.Join(err, tx.DeleteLocal(kind, record.ID))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return dropRoleRefs(tx, func(ref RoleRef) bool { return ref.WorkspaceID == workspaceID })
+}
+
+func moveTokens(tx store.WriteTx, moved map[string]string, added map[string]bool) error {
 	tokens, err := readAll[Token](tx, KindTokens, "")
 	for _, t := range tokens {
-		switch {
-		case t.Workspace == "" || t.Workspace != before && t.Workspace != after:
-		case after == "", t.Workspace == after && !t.Pending && after != DefaultWorkspace:
-			// Delete the tokens of a deleted workspace. Also delete tokens that an older release left
-			// behind for an earlier workspace with the new name.
-			err = errors.Join(err, tx.DeleteLocal(KindTokens, t.ID))
-		default:
-			t.Workspace, t.Pending = after, false
-			err = errors.Join(err, t.put(tx))
+		after, isMoved := moved[t.Workspace]
+		if !isMoved && !added[t.Workspace] {
+			continue
 		}
+		if !isMoved && (t.Pending || t.Workspace == DefaultWorkspace) {
+			after = t.Workspace
+		}
+		// Delete the tokens of a deleted workspace. Also delete tokens that an older release left
+		// behind for an earlier workspace with the new name.
+		if after == "" {
+			err = errors.Join(err, tx.DeleteLocal(KindTokens, t.ID))
+			continue
+		}
+		t.Workspace = after
+		t.Pending = false
+		err = errors.Join(err, t.put(tx))
 	}
 	return err
 }
 
-func moveRules(tx store.WriteTx, before, after string) error {
+func moveRules(tx store.WriteTx, moved map[string]string) error {
 	roles, err := readAll[RBACRole](tx, KindRoles, "")
 	for _, role := range roles {
 		changed := false
 		for i := range role.Rules {
-			if rule := &role.Rules[i]; rule.Workspace == before {
-				if rest, prefixed := strings.CutPrefix(rule.Endpoint, "/"+before+"/"); prefixed {
+			rule := &role.Rules[i]
+			if after, isMoved := moved[rule.Workspace]; isMoved {
+				if rest, prefixed := strings.CutPrefix(rule.Endpoint, "/"+rule.Workspace+"/"); prefixed {
 					rule.Endpoint = "/" + rest
 				}
 				rule.Workspace, changed = after, true

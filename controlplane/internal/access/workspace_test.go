@@ -7,6 +7,13 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
+func (f *fixture) changeWorkspace(id, before, after string) {
+	f.t.Helper()
+	f.write(func(tx store.WriteTx) error {
+		return access.SyncWorkspacePermissions(tx, access.WorkspaceChange{ID: id, Before: before, After: after})
+	})
+}
+
 // The workspace's record stays, as if a rollback had restored it.
 func TestUsersAndRolesEndWithTheirWorkspace(t *testing.T) {
 	f := newFixture(t)
@@ -15,9 +22,9 @@ func TestUsersAndRolesEndWithTheirWorkspace(t *testing.T) {
 	f.ann.Account.Groups = []string{"team:" + f.addRole("team").Name}
 	f.update("default", f.saveAnn)
 
-	f.write(func(tx store.WriteTx) error { return access.SyncWorkspacePermissions(tx, "team-id", "team", "crew") })
+	f.changeWorkspace("team-id", "team", "crew")
 	f.wantToken("token", nil)
-	f.write(func(tx store.WriteTx) error { return access.SyncWorkspacePermissions(tx, "team-id", "crew", "") })
+	f.changeWorkspace("team-id", "crew", "")
 	f.wantToken("token", access.ErrUnknown)
 	p, err := f.useSession()
 	f.must(err)
@@ -32,7 +39,7 @@ func TestDenialWithAWorkspacePrefixSurvivesARename(t *testing.T) {
 	f.update("default", func(r *access.Realm) error {
 		return r.AddRule(role, &access.Rule{Workspace: "team", Endpoint: "/team/consumers", Actions: access.Actions(), Negative: true})
 	})
-	f.write(func(tx store.WriteTx) error { return access.SyncWorkspacePermissions(tx, "team-id", "team", "crew") })
+	f.changeWorkspace("team-id", "team", "crew")
 	p := &access.Principal{Rules: f.role("default", role.ID).Rules}
 	for path, want := range map[string]bool{"services": true, "consumers": false} {
 		request := access.Attributes{Action: access.Read, Area: access.Entities, Workspace: "crew", Path: []string{path}}

@@ -78,11 +78,14 @@ func (t *tracker) checkChanges(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var workspaces []access.WorkspaceChange
 	for _, c := range t.changes {
 		switch {
 		case bytes.Equal(c.before, c.after):
 		case c.kind == kindWorkspaces:
-			err = t.handleWorkspaceChange(c)
+			var names access.WorkspaceChange
+			names, err = t.checkWorkspaceChange(c)
+			workspaces = append(workspaces, names)
 		default:
 			err = in.check(ctx, c)
 		}
@@ -98,13 +101,13 @@ func (t *tracker) checkChanges(ctx context.Context) error {
 		return err
 	}
 	t.changes, t.byKey = nil, nil
-	return nil
+	return access.SyncWorkspacePermissions(t.WriteTx, workspaces...)
 }
 
-func (t *tracker) handleWorkspaceChange(c *change) error {
+func (t *tracker) checkWorkspaceChange(c *change) (access.WorkspaceChange, error) {
 	before, after, err := decodeChange[entityIdentity](c)
 	if err != nil {
-		return err
+		return access.WorkspaceChange{}, err
 	}
 	if t.grant != nil && t.grant.Attributes.Area != access.Workspaces {
 		use := access.Attributes{Action: c.action(), Area: access.Workspaces, Path: []string{kindWorkspaces}, Aliases: []string{c.id}}
@@ -112,10 +115,10 @@ func (t *tracker) handleWorkspaceChange(c *change) error {
 			use.Path = append(use.Path, before.Name)
 		}
 		if !t.grant.Principal.Allows(use) {
-			return &Error{Reason: fmt.Sprintf("the request would %s a workspace", use.Action)}
+			return access.WorkspaceChange{}, &Error{Reason: fmt.Sprintf("the request would %s a workspace", use.Action)}
 		}
 	}
-	return access.SyncWorkspacePermissions(t.WriteTx, c.id, before.Name, after.Name)
+	return access.WorkspaceChange{ID: c.id, Before: before.Name, After: after.Name}, nil
 }
 
 // confinement checks the changes of a caller that is limited to one workspace.
