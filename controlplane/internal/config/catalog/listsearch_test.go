@@ -10,7 +10,7 @@ import (
 )
 
 // numberedID returns IDs that sort as their numbers do.
-func numberedID(n int) string { return fmt.Sprintf("%08d-0000-4000-8000-000000000000", n) }
+func numberedID(n int) string { return fmt.Sprintf("00000000-0000-4000-8000-%012d", n) }
 
 // listedValues returns a field of each entity in the order of the list, separated by spaces. It fails the
 // test if a page has the wrong size.

@@ -1,7 +1,6 @@
 package catalog_test
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -12,26 +11,23 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// idOfNumber returns an ID that sorts by its number.
-func idOfNumber(n int) string { return fmt.Sprintf("00000000-0000-4000-8000-%012d", n) }
-
-func refToNumber(n int) schema.Object { return schema.Object{"id": idOfNumber(n)} }
+func refToNumber(n int) schema.Object { return schema.Object{"id": numberedID(n)} }
 
 func managedDelete(kind string, n int) catalog.ManagedWrite {
-	return catalog.ManagedWrite{Ref: catalog.Ref{Kind: kind, ID: idOfNumber(n)}}
+	return catalog.ManagedWrite{Ref: catalog.Ref{Kind: kind, ID: numberedID(n)}}
 }
 
 // managedPut returns the controller's write of the entity with a number.
 func (w *fixture) managedPut(kind string, n int, in schema.Object) catalog.ManagedWrite {
 	w.t.Helper()
 	in = maps.Clone(in)
-	in["id"] = idOfNumber(n)
+	in["id"] = numberedID(n)
 	in["tags"] = []any{managed.Marker, "k8s-kind:Service"}
 	o, err := w.Prepare(w.def(kind), in, nil)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	return catalog.ManagedWrite{Ref: catalog.Ref{Kind: kind, ID: idOfNumber(n)}, Entity: o}
+	return catalog.ManagedWrite{Ref: catalog.Ref{Kind: kind, ID: numberedID(n)}, Entity: o}
 }
 
 // wantManagedRejections applies the writes, and checks the numbers of the rejected entities.
@@ -39,7 +35,7 @@ func (w *fixture) wantManagedRejections(what string, numbers []int, writes ...ca
 	w.t.Helper()
 	before := w.revision()
 	_, rejected, err := w.WriteManaged(w.t.Context(), store.Info{}, writes)
-	same := slices.EqualFunc(rejected, numbers, func(r catalog.Rejection, n int) bool { return r.ID == idOfNumber(n) })
+	same := slices.EqualFunc(rejected, numbers, func(r catalog.Rejection, n int) bool { return r.ID == numberedID(n) })
 	if err != nil || !same {
 		w.t.Errorf("%s: got the rejections %v, %v, want those of %v", what, rejected, err, numbers)
 	}
@@ -61,7 +57,7 @@ func TestControllersUniqueValuesMoveButAreNotTaken(t *testing.T) {
 	w.wantManagedRejections("a deleted name", nil, consumer(3, "ann", "c"), managedDelete("consumers", 2))
 	for name, n := range map[string]int{"bob": 1, "ann": 3} {
 		got, err := w.Find(t.Context(), w.def("consumers"), "username", name)
-		if got["id"] != idOfNumber(n) {
+		if got["id"] != numberedID(n) {
 			t.Errorf("Find(%s) = %v, %v, want consumer %d", name, got, err, n)
 		}
 	}
@@ -69,7 +65,7 @@ func TestControllersUniqueValuesMoveButAreNotTaken(t *testing.T) {
 
 func TestControllerLeavesNoDanglingReference(t *testing.T) {
 	w := newFixture(t)
-	w.workspace("other").insert("services", schema.Object{"id": idOfNumber(9), "host": "h"})
+	w.workspace("other").insert("services", schema.Object{"id": numberedID(9), "host": "h"})
 	routeTo := func(service int) catalog.ManagedWrite {
 		return w.managedPut("routes", 2, schema.Object{"paths": []any{"/"}, "service": refToNumber(service)})
 	}
@@ -88,11 +84,11 @@ func TestAttachedEntitiesDoNotDelayTheControllersDeletion(t *testing.T) {
 		w.managedPut("services", 1, schema.Object{"host": "h"}),
 		w.managedPut("consumers", 2, schema.Object{"username": "ann"}),
 		w.managedPut("certificates", 3, schema.Object{"cert": cert, "key": key}),
-		w.managedPut("listeners", 4, schema.Object{"name": "gateway", "port": 444, "protocol": "https", "certificates": []any{idOfNumber(3)}}))
+		w.managedPut("listeners", 4, schema.Object{"name": "gateway", "port": 444, "protocol": "https", "certificates": []any{numberedID(3)}}))
 	w.insert("routes", schema.Object{"name": "r", "paths": []any{"/"}, "service": refToNumber(1)})
 	w.insert("plugins", schema.Object{"name": "key-auth", "service": refToNumber(1)})
 	w.insert("keyauth_credentials", schema.Object{"key": "k", "consumer": refToNumber(2)})
-	w.insert("listeners", schema.Object{"name": "own", "port": 443, "protocol": "https", "certificates": []any{idOfNumber(3)}})
+	w.insert("listeners", schema.Object{"name": "own", "port": 443, "protocol": "https", "certificates": []any{numberedID(3)}})
 
 	w.wantManagedRejections("its own listener's certificate", []int{4}, managedDelete("certificates", 3))
 	w.wantManagedRejections("deletion", nil,

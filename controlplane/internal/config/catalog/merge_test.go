@@ -19,7 +19,7 @@ func TestMergeFitsInWithTheEntitiesThatItKeeps(t *testing.T) {
 	const renamed = `"services": [{"id": ` + id + `, "name": "new", "host": "h"}], `
 	routeTo := func(service string) string { return `"routes": [{"paths": ["/"], "service": ` + service + `}]` }
 	w := newFixture(t)
-	w.workspace("other").insert("services", schema.Object{"id": idOfNumber(9), "host": "h"})
+	w.workspace("other").insert("services", schema.Object{"id": numberedID(9), "host": "h"})
 	w.load(stored)
 	for _, c := range []struct {
 		name, lists string
@@ -29,11 +29,11 @@ func TestMergeFitsInWithTheEntitiesThatItKeeps(t *testing.T) {
 		{"reference by ID", routeTo(id), false},
 		{"reference by another unique field", `"acls": [{"group": "g", "consumer": {"custom_id": "1"}}]`, false},
 		{"reference to nothing", routeTo(`"missing"`), true},
-		{"reference to another workspace", routeTo(`"` + idOfNumber(9) + `"`), true},
+		{"reference to another workspace", routeTo(`"` + numberedID(9) + `"`), true},
 		{"reference by a name that is given up", renamed + routeTo(`"s"`), true},
 		{"the same plugin", `"plugins": [{"name": "cors"}]`, false},
 		{"a second plugin in one scope", `"plugins": [{"id": ` + id + `, "name": "cors"}]`, true},
-		{"a scope that is given up", `"plugins": [{"id": ` + id + `, "name": "jwt"}, {"id": "` + idOfNumber(7) + `", "name": "jwt", "service": "s"}]`, false},
+		{"a scope that is given up", `"plugins": [{"id": ` + id + `, "name": "jwt"}, {"id": "` + numberedID(7) + `", "name": "jwt", "service": "s"}]`, false},
 		{"a consumer's own key", `"keyauth_credentials": [{"key": "issued", "consumer": "ann"}]`, false},
 		{"another consumer's key", `"keyauth_credentials": [{"key": "issued", "consumer": "bob"}]`, true},
 		{"a key that moves by ID", `"keyauth_credentials": [{"id": ` + id + `, "key": "issued", "consumer": "bob"}]`, false},

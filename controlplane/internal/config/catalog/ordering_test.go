@@ -111,8 +111,8 @@ func TestOnlyPluginsThatRunTogetherFormACycle(t *testing.T) {
 
 		_, err := w.Replace(t.Context(), map[string][]schema.Object{
 			"plugins":  declared,
-			"routes":   {{"id": idOfNumber(101), "paths": []any{"/"}, "service": refToNumber(102)}},
-			"services": {{"id": idOfNumber(102), "host": "h"}},
+			"routes":   {{"id": numberedID(101), "paths": []any{"/"}, "service": refToNumber(102)}},
+			"services": {{"id": numberedID(102), "host": "h"}},
 		})
 		var got []int
 		if refused, ok := errors.AsType[*catalog.ReplaceError](err); ok {

@@ -26,7 +26,7 @@ func TestAttachedEntitiesAreNotLostUnnoticed(t *testing.T) {
 		{"parent is deleted", "team", `{}`, "is deleted with", ""},
 		{"parent may be renamed", "team", renamed, "", "for a rename"},
 		{"traffic moves away", "team", moved, "", `"key-auth"`},
-		{"consumer has a new ID", "people", `{"consumers": [{"id": "` + idOfNumber(1) + `", "username": "ann", "tags": ["people"]}]}`, "", "for a rename"},
+		{"consumer has a new ID", "people", `{"consumers": [{"id": "` + numberedID(1) + `", "username": "ann", "tags": ["people"]}]}`, "", "for a rename"},
 	} {
 		var warnings string
 		d := w.document(c.document)

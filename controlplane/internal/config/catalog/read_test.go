@@ -13,7 +13,7 @@ import (
 func TestFilteredPagesHaveEveryMatchOnce(t *testing.T) {
 	w := newFixture(t)
 	for i, name := range []string{"Anna", "bob", `the "ann"`, `the "eve"`, "JOANN", "Änne"} {
-		w.insert("consumers", schema.Object{"id": idOfNumber(i), "username": name, "tags": []any{"ann", fmt.Sprint(i % 3)}})
+		w.insert("consumers", schema.Object{"id": numberedID(i), "username": name, "tags": []any{"ann", fmt.Sprint(i % 3)}})
 	}
 	w.workspace("other").insert("consumers", schema.Object{"username": "hannah", "tags": []any{"0"}})
 	for _, c := range []struct {
@@ -44,11 +44,11 @@ func TestFilteredPagesHaveEveryMatchOnce(t *testing.T) {
 
 func TestTagPagesHaveEveryRowOnceAcrossKinds(t *testing.T) {
 	w := newFixture(t)
-	w.insert("consumers", schema.Object{"id": idOfNumber(3), "username": "u", "tags": []any{"b", "a"}})
-	w.insert("routes", schema.Object{"id": idOfNumber(2), "paths": []any{"/"}, "tags": []any{"b"}})
-	w.insert("services", schema.Object{"id": idOfNumber(1), "host": "h", "tags": []any{"c", "a"}})
+	w.insert("consumers", schema.Object{"id": numberedID(3), "username": "u", "tags": []any{"b", "a"}})
+	w.insert("routes", schema.Object{"id": numberedID(2), "paths": []any{"/"}, "tags": []any{"b"}})
+	w.insert("services", schema.Object{"id": numberedID(1), "host": "h", "tags": []any{"c", "a"}})
 	for i := range 4 {
-		w.insert("upstreams", schema.Object{"id": idOfNumber(i), "name": fmt.Sprint("u", i), "tags": []any{fmt.Sprint(i)}})
+		w.insert("upstreams", schema.Object{"id": numberedID(i), "name": fmt.Sprint("u", i), "tags": []any{fmt.Sprint(i)}})
 	}
 	for tag, want := range map[string][]string{
 		"":  {"consumers a", "consumers b", "routes b", "services a", "services c", "upstreams 0", "upstreams 1", "upstreams 2", "upstreams 3"},
@@ -76,13 +76,13 @@ func TestTagPagesHaveEveryRowOnceAcrossKinds(t *testing.T) {
 func TestChildIsFoundOnlyUnderItsParent(t *testing.T) {
 	w := newFixture(t)
 	w.reopen(catalog.Options{HashAPIKeys: true})
-	w.insert("consumers", schema.Object{"id": idOfNumber(1), "username": "ann"})
-	w.insert("consumers", schema.Object{"id": idOfNumber(2), "username": "bob"})
+	w.insert("consumers", schema.Object{"id": numberedID(1), "username": "ann"})
+	w.insert("consumers", schema.Object{"id": numberedID(2), "username": "bob"})
 	for kind, field := range map[string]string{"keyauth_credentials": "key", "acls": "group"} {
-		w.insert(kind, schema.Object{"id": idOfNumber(3), "consumer": refToNumber(1), field: "value"})
-		for _, key := range []catalog.Key{{ID: idOfNumber(3)}, {Value: "value"}} {
+		w.insert(kind, schema.Object{"id": numberedID(3), "consumer": refToNumber(1), field: "value"})
+		for _, key := range []catalog.Key{{ID: numberedID(3)}, {Value: "value"}} {
 			for parent, want := range map[int]error{1: nil, 2: catalog.ErrNotFound} {
-				scope := catalog.Scope{Field: "consumer", ParentID: idOfNumber(parent)}
+				scope := catalog.Scope{Field: "consumer", ParentID: numberedID(parent)}
 				if _, err := w.Get(t.Context(), w.def(kind), key, scope); !errors.Is(err, want) {
 					t.Errorf("Get(%s, %+v) under consumer %d = %v, want %v", kind, key, parent, err, want)
 				}

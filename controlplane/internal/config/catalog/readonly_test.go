@@ -12,7 +12,7 @@ func TestReadOnlyUpsertsOnlyHealthMarks(t *testing.T) {
 	upstream := w.insert("upstreams", schema.Object{"name": "u"})
 	target := w.insert("targets", schema.Object{"upstream": ref(upstream), "target": "a.test:80"})
 	api := catalog.ReadOnly(w).In("")
-	key := catalog.Key{ID: idOfNumber(1)}
+	key := catalog.Key{ID: numberedID(1)}
 	if _, err := api.Upsert(t.Context(), w.def("target_marks"), key, catalog.Scope{}, schema.Object{"target": ref(target), "healthy": true, "at": 1}); err != nil {
 		t.Errorf("Upsert(target_marks) = %v, want success", err)
 	}

@@ -11,10 +11,10 @@ func TestRevokedAccessIsRecognizedByWhatItAdmits(t *testing.T) {
 		return `{"consumers": [{"username": "ann"}], "` + kind + `": [{"consumer": "ann", ` + fields + `}]}`
 	}
 	jwt := func(n int, secret string) string {
-		return ofAnn("jwt_secrets", `"id": "`+idOfNumber(n)+`", "key": "issuer", "secret": "`+secret+`"`)
+		return ofAnn("jwt_secrets", `"id": "`+numberedID(n)+`", "key": "issuer", "secret": "`+secret+`"`)
 	}
 	named := func(name string) string {
-		return `{"consumers": [{"id": "` + idOfNumber(1) + `", "username": "` + name + `"}]}`
+		return `{"consumers": [{"id": "` + numberedID(1) + `", "username": "` + name + `"}]}`
 	}
 	const ann = `{"consumers": [{"username": "ann"}]}`
 	group := ofAnn("acls", `"group": "admins"`)

@@ -11,11 +11,11 @@ import (
 
 func TestUpsertTakesItsIdentityFromThePath(t *testing.T) {
 	w := newFixture(t)
-	w.insert("consumers", schema.Object{"id": idOfNumber(1), "username": "ann"})
-	w.insert("consumers", schema.Object{"id": idOfNumber(2), "username": "bob"})
+	w.insert("consumers", schema.Object{"id": numberedID(1), "username": "ann"})
+	w.insert("consumers", schema.Object{"id": numberedID(2), "username": "bob"})
 	put := func(kind, value string, consumer int, in schema.Object) schema.Object {
 		t.Helper()
-		result, err := w.Upsert(t.Context(), w.def(kind), catalog.Key{Value: value}, catalog.Scope{Field: "consumer", ParentID: idOfNumber(consumer)}, in)
+		result, err := w.Upsert(t.Context(), w.def(kind), catalog.Key{Value: value}, catalog.Scope{Field: "consumer", ParentID: numberedID(consumer)}, in)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -23,8 +23,8 @@ func TestUpsertTakesItsIdentityFromThePath(t *testing.T) {
 	}
 	// A key is unique in the workspace, so it moves and keeps its first ID. Each consumer has its own groups.
 	for _, consumer := range []int{1, 2, 2} {
-		key := put("keyauth_credentials", "k", consumer, schema.Object{"id": idOfNumber(10 + consumer), "key": "ignored"})
-		if key["id"] != idOfNumber(11) || key["key"] != "k" || schema.Get(key, "consumer.id") != idOfNumber(consumer) {
+		key := put("keyauth_credentials", "k", consumer, schema.Object{"id": numberedID(10 + consumer), "key": "ignored"})
+		if key["id"] != numberedID(11) || key["key"] != "k" || schema.Get(key, "consumer.id") != numberedID(consumer) {
 			t.Errorf("got %v, want the key k with ID 11 for consumer %d", key, consumer)
 		}
 		put("acls", "admins", consumer, schema.Object{})
