@@ -105,3 +105,23 @@ func TestWriteDropsTheEntryThatOverflowedTheRedisIndex(t *testing.T) {
 		t.Errorf("the index has a TTL of %v s, %v, want about that of its entry, 3600", ttl, err)
 	}
 }
+
+func TestUpstreamsStatusDecidesWhetherAReplacedWriteInvalidates(t *testing.T) {
+	for _, test := range []struct {
+		upstream, replaced int
+		want               string
+	}{
+		{200, 502, "200 Miss 0"},
+		{409, 200, "200 Hit old"},
+	} {
+		p := buildWithEntry(t, "")
+		replacer := &pdktest.Plugin{Phases: pdk.Phases{Response: func(x *pdk.Exchange) error { return x.Exit(test.replaced, "replaced") }}}
+		x := p.NewExchange(pdktest.Request{Method: "PUT"})
+		x.Upstream.BufferResponse = true
+		r := pdktest.Run(t, x, []*pdktest.Plugin{replacer, p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{Status: test.upstream} })
+		if r.Status != test.replaced {
+			t.Errorf("the write got %d, want %d", r.Status, test.replaced)
+		}
+		play(t, p, "/", pdktest.Start, []exchange{{response: "Cache-Control: max-age=10", want: test.want}})
+	}
+}
