@@ -59,7 +59,6 @@ func (rc *requestContext) startRefresh(x *pdk.Exchange) {
 		return
 	}
 	refresh.Retry, refresh.Upstream.BufferResponse = x.Retry, false
-	refresh.Response.Header.Reset()
 	d, timeout := &deadlines{}, refreshTimeout
 	if rc.rules != nil {
 		d.tryTimeout = rc.rules.TryTimeout

@@ -11,14 +11,17 @@ import (
 // the upstream's Via header.
 func (p *Proxy) prepareResponseHeaders(x *pdk.Exchange) (via string) {
 	h := &x.Response.Header
-	if x.Source == pdk.SourceUpstream && len(x.Tries) > 0 {
+	switch {
+	case x.Source == pdk.SourceUpstream && len(x.Tries) > 0:
 		p.sanitizeUpstreamHeaders(x)
 		for _, name := range p.upstreamDirectives(x).HideHeaders {
 			h.Del(name)
 		}
 		via = h.Get("Via")
-	} else if x.Relayed {
+	case x.Relayed:
 		via = h.Get("Via")
+	case x.Source == pdk.SourceUpstream: // cache hit
+		removeRepeatedSingletons(h)
 	}
 	if p.o.Headers.UpstreamStatus {
 		p.addUpstreamStatusHeader(x)
@@ -147,6 +150,17 @@ func millis(d time.Duration) int64 {
 	return d.Milliseconds()
 }
 
+// removeRepeatedSingletons keeps the first of each header that may occur only once.
+func removeRepeatedSingletons(h *pdk.Header) {
+	var seen singletonHeaderSet
+	h.DelFunc(func(f *pdk.Field) bool {
+		bit := singletonHeaderBit(f.Name)
+		duplicate := seen&bit != 0
+		seen |= bit
+		return duplicate
+	})
+}
+
 // sanitizeUpstreamHeaders removes hop-by-hop headers, duplicates of singleton headers, and the nginx
 // X-Accel-* headers that upstreams written for Kong may send.
 func (p *Proxy) sanitizeUpstreamHeaders(x *pdk.Exchange) {
@@ -171,13 +185,7 @@ func (p *Proxy) sanitizeUpstreamHeaders(x *pdk.Exchange) {
 		hasAccel = hasAccel || isAccelHeader(name)
 	}
 	if repeated {
-		seen = 0
-		h.DelFunc(func(f *pdk.Field) bool {
-			bit := singletonHeaderBit(f.Name)
-			duplicate := seen&bit != 0
-			seen |= bit
-			return duplicate
-		})
+		removeRepeatedSingletons(h)
 	}
 	if hasAccel {
 		if charset := h.Get("X-Accel-Charset"); charset != "" && !strings.Contains(h.Get("Content-Type"), "charset") && h.Has("Content-Type") {

@@ -83,7 +83,7 @@ func (p *plugin) captureResponse(x *pdk.Exchange) error {
 		x.Note("bypass: 206 and 304 responses are never stored")
 		return nil
 	}
-	w.entry = p.newEntry(x, w)
+	w.entry = p.newEntry(x, w, w.own.unstored().others(&r.Header))
 	w.recorder = &bodyRecorder{x: x, source: r.Body, length: r.ContentLength, limit: p.maxEntry}
 	switch {
 	case x.Request.Method == "HEAD":
@@ -106,7 +106,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 		p.invalidateAfterWrite(x, w.url)
 	}
 	switch {
-	case w.entry == nil || !p.checkStorable(x, w.entry):
+	case w.entry == nil || !p.checkStorable(x, w.entry, w.own):
 		if w.superseded {
 			p.logError(p.store.remove(w.address))
 		}

@@ -123,6 +123,7 @@ type requestState struct {
 	status  string
 	address cacheAddress
 	keyText string
+	own     ownHeaders
 	// entry and recorder are set once the response is captured.
 	entry    *entry
 	recorder *bodyRecorder
@@ -209,7 +210,11 @@ func (p *plugin) lookUpAgain(x *pdk.Exchange, earlier requestState, d *directive
 		both := append(x.Text.Reserve(2*len(a.id)), earlier.address.id[:]...)
 		a.id = sha256.Sum256(append(both, a.id[:]...))
 	}
-	return p.lookUp(x, a, earlier.url, d)
+	err := p.lookUp(x, a, earlier.url, d)
+	if w, ok := (*x.Slot(p.slot)).(*requestState); ok && !earlier.postponed && a.id == earlier.address.id {
+		w.own = earlier.own // the earlier lookup will find this entry, and skip the plugins since then
+	}
+	return err
 }
 
 // lookUp serves the response at an address, or prepares to store it. url is zero unless it is already known.
@@ -289,6 +294,7 @@ func (p *plugin) forward(x *pdk.Exchange, a cacheAddress, url key, d *directives
 	}
 	w := p.newState(x, status)
 	w.address, w.keyText, w.flight, w.url, w.writes = a, a.key.text(&x.Text), own, url, writes
+	w.own = slices.Clone(x.Response.Header.Fields())
 	if r != nil {
 		r.w, x.Cache = w, r
 	}
@@ -330,7 +336,8 @@ func (p *plugin) isFresh(e *entry, d *directives, x *pdk.Exchange) bool {
 	return true
 }
 
-// serveCachedResponse ends the exchange with a stored response.
+// serveCachedResponse ends the exchange with a stored response. As on a miss, its headers follow those that
+// plugins have set.
 func (p *plugin) serveCachedResponse(x *pdk.Exchange, e *entry) error {
 	if p.Strategy == strategyRedis { // a body loaded from Redis is allocated for this request, so charge it to the memory budget
 		if err := x.Retain(len(e.body)); err != nil {
@@ -338,14 +345,7 @@ func (p *plugin) serveCachedResponse(x *pdk.Exchange, e *entry) error {
 		}
 	}
 	h := &x.Response.Header
-	if h.Len() > 0 {
-		for i := range e.header {
-			h.Del(e.header[i].Name)
-		}
-	}
-	for i := range e.header {
-		h.Add(e.header[i].Name, e.header[i].Value)
-	}
+	addMissing(h, e.header)
 	if p.ResponseHeaders.Age || wantsDebug(x) {
 		// Clamp the age at 0: a collapsed request can get a response that was stored after the request
 		// started.

@@ -12,7 +12,7 @@ import (
 
 // checkStorable reports whether a captured response may be stored, and sets its lifetime. It uses the
 // headers as modified by earlier plugins, so that a transformer can set Cache-Control.
-func (p *plugin) checkStorable(x *pdk.Exchange, e *entry) bool {
+func (p *plugin) checkStorable(x *pdk.Exchange, e *entry, own ownHeaders) bool {
 	r := &x.Response
 	switch {
 	case x.Source != pdk.SourceUpstream:
@@ -24,7 +24,7 @@ func (p *plugin) checkStorable(x *pdk.Exchange, e *entry) bool {
 	case !p.isCacheableContentType(&r.Header):
 		return notStored(x, "the Content-Type, with its parameters such as charset, is not in content_type")
 	}
-	if !e.recordVary(e.header, &x.Request.Header) {
+	if !e.recordVary(own, &x.Request.Header) || !e.recordVary(e.header, &x.Request.Header) {
 		return notStored(x, reasonVary)
 	}
 	now := later(x.Start, x.UpstreamFirst)
@@ -113,10 +113,10 @@ var unstoredHeaders = []string{
 	"Set-Cookie", "Set-Cookie2", "Authentication-Info", "Kong-Route-Id", "Kong-Route-Name", "Kong-Service-Id", "Kong-Service-Name",
 }
 
-// newEntry returns an entry without a body for the exchange's response.
-func (p *plugin) newEntry(x *pdk.Exchange, w *requestState) *entry {
+// newEntry returns an entry without a body for the exchange's response, with the given headers.
+func (p *plugin) newEntry(x *pdk.Exchange, w *requestState, header []pdk.Field) *entry {
 	h := &x.Response.Header
-	e := &entry{cacheAddress: w.address, labels: p.labelsOf(x), url: w.url, status: x.Response.Status, header: storedHeader(h)}
+	e := &entry{cacheAddress: w.address, labels: p.labelsOf(x), url: w.url, status: x.Response.Status, header: storedHeader(header)}
 	e.workspace = strings.Clone(x.Workspace)
 	if p.CacheControl { // caches downstream compute the age from the original date
 		date := strings.Clone(h.Get("Date"))
@@ -129,9 +129,9 @@ func (p *plugin) newEntry(x *pdk.Exchange, w *requestState) *entry {
 }
 
 // storedHeader returns a copy of the headers that are cached.
-func storedHeader(h *pdk.Header) []pdk.Field {
-	out := make([]pdk.Field, 0, h.Len())
-	for _, f := range h.Fields() {
+func storedHeader(fields []pdk.Field) []pdk.Field {
+	out := make([]pdk.Field, 0, len(fields))
+	for _, f := range fields {
 		if !isOneOf(f.Name, unstoredHeaders...) {
 			out = append(out, pdk.Field{Name: strings.Clone(f.Name), Value: strings.Clone(f.Value)})
 		}

@@ -89,6 +89,11 @@ func (r *revalidation) Detach(x, refresh *pdk.Exchange) (finish func()) {
 	refresh.Request.Header.DelFunc(func(f *pdk.Field) bool { // the cache needs the whole response
 		return isOneOf(f.Name, "Range", "If-Range", "If-Match", "If-Unmodified-Since") || isCondition(f) && !r.conditional
 	})
+	late := slices.DeleteFunc(w.own.others(&x.Response.Header), func(f pdk.Field) bool { return hasHeader(r.stale.header, f.Name) })
+	w.own.restore(&x.Response.Header, late) // as on any hit, the headers of later plugins come from the entry
+	for i, f := range w.own {
+		w.own[i] = pdk.Field{Name: strings.Clone(f.Name), Value: strings.Clone(f.Value)}
+	}
 	x.Release(r.held)
 	_ = refresh.Retain(int(r.held))       // a failure ends the refresh
 	_ = p.serveCachedResponse(x, r.stale) // the host handles an exhausted budget
@@ -119,6 +124,7 @@ func (r *revalidation) Substitute(x *pdk.Exchange) (respond func()) {
 		}
 		return func() {
 			x.Release(r.held)
+			w.own.restore(&x.Response.Header, nil)
 			p.log(x) // the request is now a hit, which has no state
 			_ = p.serveCachedResponse(x, e)
 		}
@@ -134,23 +140,24 @@ var bodyHeaders = []string{"Content-Length", "Content-Encoding", "Content-Range"
 // freshen updates the stored response with the headers of a 304 (RFC 9111, section 4.3.4). The header
 // filter decides whether the result is stored.
 func (r *revalidation) freshen(x *pdk.Exchange) (respond func()) {
+	updates := r.w.own.others(&x.Response.Header)
 	var merged pdk.Header
 	for _, f := range r.stale.header {
-		if isOneOf(f.Name, bodyHeaders...) || !x.Response.Header.Has(f.Name) && !pdk.EqualFold(f.Name, "Date") {
+		if isOneOf(f.Name, bodyHeaders...) || !hasHeader(updates, f.Name) && !pdk.EqualFold(f.Name, "Date") {
 			merged.Add(f.Name, f.Value)
 		}
 	}
-	for _, f := range x.Response.Header.Fields() {
+	for _, f := range updates {
 		if !isOneOf(f.Name, bodyHeaders...) {
 			merged.Add(strings.Clone(f.Name), strings.Clone(f.Value))
 		}
 	}
 	return func() {
 		w := r.w
-		x.Response.Header.CopyFrom(&merged)
+		w.own.restore(&x.Response.Header, merged.Fields())
 		_ = x.ExitBody(r.stale.status, "", r.stale.body)
 		x.Source = pdk.SourceUpstream
-		w.entry, w.freshened, w.superseded = r.p.newEntry(x, w), true, true
+		w.entry, w.freshened, w.superseded = r.p.newEntry(x, w, merged.Fields()), true, true
 		w.entry.body = r.stale.body
 	}
 }
@@ -178,6 +185,10 @@ func (e *entry) get(name string) string {
 // hasValidator reports whether e can be revalidated. Servers evaluate conditions only for a 2xx response.
 func (e *entry) hasValidator() bool {
 	return e.status < http.StatusMultipleChoices && (e.get("ETag") != "" || e.get("Last-Modified") != "")
+}
+
+func hasHeader(fields []pdk.Field, name string) bool {
+	return slices.ContainsFunc(fields, func(f pdk.Field) bool { return pdk.EqualFold(f.Name, name) })
 }
 
 func isOneOf(name string, names ...string) bool {

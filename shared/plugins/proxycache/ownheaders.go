@@ -1,0 +1,52 @@
+package proxycache
+
+import (
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// ownHeaders are the response headers that a request has before its lookup. The plugins that set them also
+// run for a hit, so they belong to that request and not to the stored response.
+type ownHeaders []pdk.Field
+
+// describesEntry reports whether a header is stored whoever set it, because reading the body or purging
+// by tag depends on it.
+func describesEntry(f pdk.Field) bool {
+	return isOneOf(f.Name, "Content-Type", "Content-Encoding", "Cache-Tag", "Surrogate-Key")
+}
+
+// unstored returns those of o that an entry must not have.
+func (o ownHeaders) unstored() ownHeaders { return slices.DeleteFunc(slices.Clone(o), describesEntry) }
+
+// others returns a copy of the fields of h without o. A field that the upstream has sent too remains once.
+func (o ownHeaders) others(h *pdk.Header) []pdk.Field {
+	fields := slices.Clone(h.Fields())
+	for _, f := range o {
+		if i := indexOfField(fields, f); i >= 0 {
+			fields = slices.Delete(fields, i, i+1)
+		}
+	}
+	return fields
+}
+
+// restore sets h to o, followed by more.
+func (o ownHeaders) restore(h *pdk.Header, more []pdk.Field) {
+	h.Reset()
+	addMissing(h, o)
+	addMissing(h, more)
+}
+
+// addMissing adds fields to h, except those that it had with the same value.
+func addMissing(h *pdk.Header, fields []pdk.Field) {
+	had := h.Fields()
+	for _, f := range fields {
+		if indexOfField(had, f) < 0 {
+			h.Add(f.Name, f.Value)
+		}
+	}
+}
+
+func indexOfField(fields []pdk.Field, want pdk.Field) int {
+	return slices.IndexFunc(fields, func(f pdk.Field) bool { return f.Value == want.Value && pdk.EqualFold(f.Name, want.Name) })
+}
