@@ -99,7 +99,7 @@ func (m *memory) load(x *pdk.Exchange, a cacheAddress) (*entry, error) {
 	if e == nil {
 		return nil, nil
 	}
-	if !x.Start.Before(e.expires) {
+	if e.firstUnexpired(x.Start) == nil {
 		m.dropLocked(s, e)
 		return nil, nil
 	}
@@ -188,7 +188,8 @@ func (m *memory) find(_ context.Context, which *entrySelector) (newest *entry, _
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range s.entries {
-		if which.covers(&e.cacheAddress) && now.Before(e.expires) && (newest == nil || e.stored.After(newest.stored)) {
+		e = e.firstUnexpired(now)
+		if e != nil && which.covers(&e.cacheAddress) && (newest == nil || e.stored.After(newest.stored)) {
 			newest = e
 		}
 	}
@@ -209,7 +210,7 @@ func (m *memory) sweep(now time.Time) {
 	if now.UnixNano()-last < int64(sweepInterval) || !m.swept.CompareAndSwap(last, now.UnixNano()) {
 		return
 	}
-	m.dropMatching(m.shards[:], func(e *entry) bool { return !now.Before(e.expires) })
+	m.dropMatching(m.shards[:], func(e *entry) bool { return e.firstUnexpired(now) == nil })
 }
 
 func (m *memory) dropMatching(in []shard, match func(e *entry) bool) (dropped bool) {

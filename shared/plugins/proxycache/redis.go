@@ -109,7 +109,8 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 		return pdk.ErrOverloaded
 	}
 	defer x.Release(needed)
-	lifetime := max(e.expires.Sub(later(x.Start, x.UpstreamFirst)), time.Millisecond)
+	now := later(x.Start, x.UpstreamFirst)
+	lifetime := max(e.expires.Sub(now), time.Millisecond)
 	if e.url != (key{}) { // first, so that a failure leaves no entry that cannot be invalidated
 		if err := s.index(e, lifetime); err != nil {
 			return err
@@ -124,6 +125,9 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 			return err
 		}
 		e.chainVariants(old, s.maxEntry)
+	}
+	for v := e.next; v != nil; v = v.next {
+		lifetime = max(lifetime, v.expires.Sub(now))
 	}
 	pipe := s.client.Pipeline()
 	pipe.HSet(ctx, name, field, encodeVariants(e), field+labelsSuffix, encodeLabels(e))
@@ -150,7 +154,8 @@ func (s *entrySelector) filterFields(fields []string) []string {
 func (s *redisStore) find(ctx context.Context, which *entrySelector) (*entry, error) {
 	fields, err := s.client.HKeys(ctx, which.key.redisKey()).Result()
 	for _, field := range which.filterFields(fields) {
-		if e, err := s.read(ctx, cacheAddress{key: which.key}, field); err != nil || e != nil && time.Now().Before(e.expires) {
+		variants, err := s.read(ctx, cacheAddress{key: which.key}, field)
+		if e := variants.firstUnexpired(time.Now()); err != nil || e != nil {
 			return e, err
 		}
 	}

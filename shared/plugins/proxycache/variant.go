@@ -27,6 +27,14 @@ func (e *entry) chainVariants(old *entry, limit int64) {
 	}
 }
 
+// firstUnexpired returns the newest variant that has not expired, or nil. e may be nil.
+func (e *entry) firstUnexpired(now time.Time) *entry {
+	for e != nil && !now.Before(e.expires) {
+		e = e.next
+	}
+	return e
+}
+
 // isNegotiated reports whether the response has a Vary header or a content coding, and therefore
 // matches only some requests for its resource.
 func (e *entry) isNegotiated() bool { return len(e.vary)+len(e.codings) > 0 }

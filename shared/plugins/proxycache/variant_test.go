@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestVariantsDifferByEveryHeaderInVary(t *testing.T) {
@@ -27,5 +29,28 @@ func TestReplacedResponseDoesNotReturn(t *testing.T) {
 				{at: 10, response: long, want: "200 Refresh 3"},
 			})
 		})
+	}
+}
+
+// outlivingVariant stores a variant for an hour, and then another that expires first.
+var outlivingVariant = []exchange{
+	{request: "A: 1", response: "Cache-Control: max-age=3600|Vary: A", want: "200 Miss 0"},
+	{request: "A: 2", response: "Cache-Control: max-age=5|Vary: A", want: "200 Refresh 1"},
+	{at: 10, request: "A: 1", want: "200 Hit 0"},
+	{at: 10, request: "A: 2", want: "200 Bypass 3"},
+}
+
+func TestVariantOutlivesANewerOne(t *testing.T) {
+	play(t, build(t, `{"strategy":"memory","cache_control":true}`), "/", pdktest.Start, outlivingVariant)
+}
+
+func TestVariantOutlivesANewerOneInRedis(t *testing.T) {
+	testkit.Integration(t)
+	server := redistest.Start(t)
+	p := buildAdvanced(t, `"cache_control":true,"strategy":"redis","redis":`+server.Config())
+	play(t, p, "/", pdktest.Start, outlivingVariant)
+	ttl, err := server.Do("TTL", "sluice:proxy-cache:2:"+p.Do(requestAt(10, "A: 1")).Get("X-Cache-Key"))
+	if seconds, _ := ttl.(int64); seconds < 1800 {
+		t.Errorf("got a TTL of %v s, %v, want about 3600", ttl, err)
 	}
 }
