@@ -98,10 +98,23 @@ func combineReplies(command string, replies []pdk.NodeReply) (status int, body a
 	return status, nil
 }
 
-// usesRedis reports whether the default workspace may have entries in Redis, where they exist even if
+// pluginLister is implemented by the Admin API's pdk.Fleet, whose List covers only the default workspace.
+type pluginLister interface {
+	// PluginsNamed returns a plugin's entities in all workspaces.
+	PluginsNamed(name string) ([]json.RawMessage, error)
+}
+
+func listPlugins(ctx context.Context, fleet pdk.Fleet) ([]json.RawMessage, error) {
+	if all, ok := fleet.(pluginLister); ok {
+		return all.PluginsNamed(advancedName)
+	}
+	return fleet.List(ctx, "plugins")
+}
+
+// usesRedis reports whether any workspace may have entries in Redis, where they exist even if
 // no node is connected.
 func usesRedis(ctx context.Context, fleet pdk.Fleet) bool {
-	plugins, err := fleet.List(ctx, "plugins")
+	plugins, err := listPlugins(ctx, fleet)
 	return err != nil || slices.ContainsFunc(plugins, func(raw json.RawMessage) bool {
 		var p struct {
 			Name   string

@@ -104,4 +104,24 @@ func (f pluginFleet) RouteID(nameOrID string) (string, error) {
 	return schema.GetString(o, "id"), err
 }
 
+// PluginsNamed returns a plugin's entities in all workspaces, for the cache plugins.
+func (f pluginFleet) PluginsNamed(name string) ([]json.RawMessage, error) {
+	workspaces, err := f.c.WorkspaceIDs()
+	if err != nil {
+		return nil, err
+	}
+	var found []json.RawMessage
+	collect := func(o schema.Object) error {
+		body, err := schema.EncodeJSON(o)
+		found = append(found, body)
+		return err
+	}
+	for _, workspace := range workspaces {
+		if err := rest.ForEachEntity(f.c, f.c.RootCatalog().In(workspace), f.def, catalog.ListOptions{Name: name}, collect); err != nil {
+			return nil, fmt.Errorf("list plugins: %w", err)
+		}
+	}
+	return found, nil
+}
+
 var _ pdk.Fleet = pluginFleet{}
