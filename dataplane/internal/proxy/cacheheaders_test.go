@@ -15,7 +15,7 @@ import (
 func greetingPlugin() *pdk.Plugin {
 	p := latePlugin(pdk.Phases{Access: func(x *pdk.Exchange) error {
 		if user := x.Request.Header.Get("User"); user != "" {
-			for _, name := range []string{"User", "Link", "Location"} {
+			for _, name := range []string{"User", "Link", "Location", "Late"} {
 				x.Response.Header.Set(name, user)
 			}
 		}
@@ -64,7 +64,7 @@ func TestCachedResponseHasTheClientsOwnHeaders(t *testing.T) {
 			})
 			var misses atomic.Int32
 			g := newGateway(t, nil, greetingPlugin(), latePlugin(pdk.Phases{Access: func(x *pdk.Exchange) error {
-				x.Response.Header.Set("Late", fmt.Sprint(misses.Add(1)))
+				x.Response.Header.Set("Late", fmt.Sprint(misses.Add(1))) // overwrites the greeting's
 				return nil
 			}}))
 			g.serve(
@@ -87,7 +87,7 @@ func TestCachedResponseHasTheClientsOwnHeaders(t *testing.T) {
 			check("ann", "Miss")
 			check("bob", test.want)
 			if test.refreshes {
-				testkit.WaitFor(t, "the entry to be refreshed", func() bool { return g.get("/").Header.Get("Cache-Control") == fresh })
+				testkit.WaitFor(t, "the entry to be refreshed", func() bool { return g.get("/", "User: bob").Header.Get("Cache-Control") == fresh })
 			}
 			check("cy", "Hit")
 			check("", "Hit")

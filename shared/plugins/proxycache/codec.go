@@ -11,17 +11,23 @@ import (
 func encodeVariants(e *entry) []byte {
 	b := make([]byte, 0, e.size)
 	for ; e != nil; e = e.next {
+		if len(e.overwritten) > 0 { // release 0.4.0 cannot read such an entry, and treats it as a miss
+			b = appendFields(msgp.AppendNil(b), e.overwritten)
+		}
 		b = msgp.AppendInt(b, e.status)
 		b = msgp.AppendTime(msgp.AppendTime(b, e.stored), e.expires)
 		b = msgp.AppendBool(msgp.AppendDuration(b, e.ttl), e.mustRevalidate)
 		b = msgp.AppendDuration(msgp.AppendDuration(b, e.staleWhileRevalidate), e.staleIfError)
-		for _, fields := range [][]pdk.Field{e.header, e.vary} {
-			b = msgp.AppendInt(b, len(fields))
-			for _, f := range fields {
-				b = msgp.AppendString(msgp.AppendString(b, f.Name), f.Value)
-			}
-		}
+		b = appendFields(appendFields(b, e.header), e.vary)
 		b = msgp.AppendBytes(b, e.body)
+	}
+	return b
+}
+
+func appendFields(b []byte, fields []pdk.Field) []byte {
+	b = msgp.AppendInt(b, len(fields))
+	for _, f := range fields {
+		b = msgp.AppendString(msgp.AppendString(b, f.Name), f.Value)
 	}
 	return b
 }
@@ -31,7 +37,7 @@ func decodeVariants(b []byte, a cacheAddress) (first *entry) {
 	in := &decoder{rest: b}
 	for tail, n := &first, 0; len(in.rest) > 0 && n < maxVariants; n++ {
 		e := &entry{
-			cacheAddress: a, status: decodeNext(in, msgp.ReadIntBytes),
+			cacheAddress: a, overwritten: in.optionalFields(), status: decodeNext(in, msgp.ReadIntBytes),
 			stored: decodeNext(in, msgp.ReadTimeBytes), expires: decodeNext(in, msgp.ReadTimeBytes),
 			ttl: decodeNext(in, msgp.ReadDurationBytes), mustRevalidate: decodeNext(in, msgp.ReadBoolBytes),
 			staleWhileRevalidate: decodeNext(in, msgp.ReadDurationBytes), staleIfError: decodeNext(in, msgp.ReadDurationBytes),
@@ -65,4 +71,13 @@ func (in *decoder) fields() (fields []pdk.Field) {
 		fields = append(fields, pdk.Field{Name: decodeNext(in, msgp.ReadStringBytes), Value: decodeNext(in, msgp.ReadStringBytes)})
 	}
 	return fields
+}
+
+// optionalFields reads a list that a nil announces, if there is one.
+func (in *decoder) optionalFields() []pdk.Field {
+	if !msgp.IsNil(in.rest) {
+		return nil
+	}
+	in.rest, in.err = msgp.ReadNilBytes(in.rest)
+	return in.fields()
 }

@@ -29,7 +29,7 @@ func TestVariantsAreReadAsWrittenAndNeverInPart(t *testing.T) {
 		status: 200, body: []byte("compressed"), stored: time.Unix(1, 2), expires: time.Unix(3, 4),
 		ttl: 5, staleWhileRevalidate: 6, staleIfError: 7, mustRevalidate: true,
 		header: []pdk.Field{{Name: "A", Value: "1"}, {Name: "Content-Encoding", Value: "gzip"}}, codings: []string{"gzip"},
-		vary: []pdk.Field{{Name: "cookie", Value: "user=ann"}},
+		vary: []pdk.Field{{Name: "cookie", Value: "user=ann"}}, overwritten: []pdk.Field{{Name: "A"}},
 	}
 	want := &entry{status: 404, body: []byte("none"), next: last}
 	last.computeSize()

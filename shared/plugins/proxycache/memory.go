@@ -41,6 +41,8 @@ type entry struct {
 	link *urlLink
 	// vary holds the request headers listed in the response's Vary, with their values.
 	vary []pdk.Field
+	// overwritten names the headers that replace a request's own; see ownHeaders.overwrittenIn.
+	overwritten []pdk.Field
 	// codings lists the response's content codings, which a client must accept.
 	codings []string
 	// next is the next variant under the same key.
@@ -111,7 +113,7 @@ func (m *memory) load(x *pdk.Exchange, a cacheAddress) (*entry, error) {
 // computeSize sets size and ownSize. Call it before linking other variants to the entry.
 func (e *entry) computeSize() {
 	e.size = entryCost + int64(len(e.body)+len(e.labels.Route)+len(e.labels.Path))
-	for _, list := range [][]pdk.Field{e.header, e.vary} {
+	for _, list := range [][]pdk.Field{e.header, e.vary, e.overwritten} {
 		for _, f := range list {
 			e.size += int64(len(f.Name) + len(f.Value) + 32)
 		}

@@ -2,6 +2,7 @@ package proxycache
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -28,6 +29,17 @@ func (o ownHeaders) others(h *pdk.Header) []pdk.Field {
 		}
 	}
 	return fields
+}
+
+// overwrittenIn returns those of o, without values, that have another value in h. A plugin after the
+// lookup has set it. A hit skips that plugin, so the entry must overwrite the header in its place.
+func (o ownHeaders) overwrittenIn(h *pdk.Header) (names []pdk.Field) {
+	for _, f := range o {
+		if h.Has(f.Name) && indexOfField(h.Fields(), f) < 0 && !isOneOf(f.Name, unstoredHeaders...) {
+			names = append(names, pdk.Field{Name: strings.Clone(f.Name)})
+		}
+	}
+	return names
 }
 
 // restore sets h to o, followed by more.

@@ -345,6 +345,9 @@ func (p *plugin) serveCachedResponse(x *pdk.Exchange, e *entry) error {
 		}
 	}
 	h := &x.Response.Header
+	for _, f := range e.overwritten {
+		h.Del(f.Name)
+	}
 	addMissing(h, e.header)
 	if p.ResponseHeaders.Age || wantsDebug(x) {
 		// Clamp the age at 0: a collapsed request can get a response that was stored after the request

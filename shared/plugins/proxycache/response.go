@@ -118,6 +118,7 @@ func (p *plugin) newEntry(x *pdk.Exchange, w *requestState, header []pdk.Field) 
 	h := &x.Response.Header
 	e := &entry{cacheAddress: w.address, labels: p.labelsOf(x), url: w.url, status: x.Response.Status, header: storedHeader(header)}
 	e.workspace = strings.Clone(x.Workspace)
+	e.overwritten = w.own.overwrittenIn(h)
 	if p.CacheControl { // caches downstream compute the age from the original date
 		date := strings.Clone(h.Get("Date"))
 		if date == "" {

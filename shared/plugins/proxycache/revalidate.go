@@ -141,6 +141,7 @@ var bodyHeaders = []string{"Content-Length", "Content-Encoding", "Content-Range"
 // filter decides whether the result is stored.
 func (r *revalidation) freshen(x *pdk.Exchange) (respond func()) {
 	updates := r.w.own.others(&x.Response.Header)
+	kept := slices.DeleteFunc(slices.Clone(r.w.own), func(f pdk.Field) bool { return indexOfField(x.Response.Header.Fields(), f) < 0 })
 	var merged pdk.Header
 	for _, f := range r.stale.header {
 		if isOneOf(f.Name, bodyHeaders...) || !hasHeader(updates, f.Name) && !pdk.EqualFold(f.Name, "Date") {
@@ -154,7 +155,7 @@ func (r *revalidation) freshen(x *pdk.Exchange) (respond func()) {
 	}
 	return func() {
 		w := r.w
-		w.own.restore(&x.Response.Header, merged.Fields())
+		kept.restore(&x.Response.Header, merged.Fields())
 		_ = x.ExitBody(r.stale.status, "", r.stale.body)
 		x.Source = pdk.SourceUpstream
 		w.entry, w.freshened, w.superseded = r.p.newEntry(x, w, merged.Fields()), true, true
