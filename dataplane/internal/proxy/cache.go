@@ -122,7 +122,7 @@ func (resp *clientResponse) substituteCached(x *pdk.Exchange) {
 	}
 	rc.upstream.release()
 	if !x.Exited() {
-		transport.Discard(x)
+		transport.Discard(x, 0)
 	}
 	x.Response.Header.Reset()
 	x.Upstream.BufferResponse = false // the stored response has already passed the response phases

@@ -7,7 +7,8 @@ import (
 )
 
 // failover reports each upstream attempt to x.Failover and makes the further attempts that it requests.
-func (u *upstreamCall) failover(x *pdk.Exchange, r Responder) callOutcome {
+// Each starts with pluginHeaders, the response headers that plugins set before the first.
+func (u *upstreamCall) failover(x *pdk.Exchange, r Responder, pluginHeaders *pdk.Header) callOutcome {
 	rc := u.rc
 	for rc.route.Service != nil && x.Overloaded() == nil && !isLoopResponse(&x.Response) && !rc.isRevisit() {
 		a := pdk.Attempt{Replayable: transport.Replayable(x)}
@@ -28,12 +29,12 @@ func (u *upstreamCall) failover(x *pdk.Exchange, r Responder) callOutcome {
 		u.release()
 		if a.Fault == 0 {
 			x.Tries[len(x.Tries)-1].Err = "status"
-			transport.Discard(x)
+			transport.Discard(x, 0)
 		} else {
 			x.ClearExit()
-			x.Response.Header.Reset()
 			x.Response.Status, x.Response.ContentLength, x.Response.Buffered = 0, 0, nil
 		}
+		x.Response.Header.CopyFrom(pluginHeaders)
 		x.Source = pdk.SourceNone
 		u.skip = balancer.Skip{}
 		u.lastError = nil

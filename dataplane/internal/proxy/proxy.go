@@ -439,9 +439,13 @@ func (p *Proxy) checkAccess(rc *requestContext, x *pdk.Exchange) {
 
 // callUpstream calls the service, and lets a plugin's failover or cache replace the result.
 func (p *Proxy) callUpstream(rc *requestContext, x *pdk.Exchange, r Responder) callOutcome {
+	var pluginHeaders pdk.Header
+	if x.Failover != nil {
+		pluginHeaders.CopyFrom(&x.Response.Header)
+	}
 	result := rc.upstream.run(x, r)
 	if result == responseReady && x.Failover != nil {
-		result = rc.upstream.failover(x, r)
+		result = rc.upstream.failover(x, r, &pluginHeaders)
 	}
 	if result == responseReady && x.Cache != nil {
 		rc.response.substituteCached(x)

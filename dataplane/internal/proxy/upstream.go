@@ -34,6 +34,8 @@ type upstreamCall struct {
 	hostFixed bool
 	// unreported keeps a plugin's own call from deciding the target's health.
 	unreported bool
+	// priorHeaders is the number of response headers that plugins set before the current attempt.
+	priorHeaders int
 	// lastError is the error of the final attempt, or nil if it succeeded.
 	lastError *transport.Error
 }
@@ -114,14 +116,14 @@ func (u *upstreamCall) prepareAttempt(x *pdk.Exchange, try int) bool {
 
 // attempt sends the request to one target, or to two if it is hedged. Its results are those of tryTarget.
 func (u *upstreamCall) attempt(x *pdk.Exchange) (fault *transport.Error, err error) {
-	priorHeaders := x.Response.Header.Len()
+	u.priorHeaders = x.Response.Header.Len()
 	if u.canHedge(x) {
 		fault, err = u.tryHedged(x, u.retry.policy)
 	} else {
 		fault, err = u.tryTarget(x)
 	}
 	if fault == nil && err == nil && u.readsUpstreamHeader() {
-		x.SaveUpstreamHeader(priorHeaders)
+		x.SaveUpstreamHeader(u.priorHeaders)
 	}
 	return fault, err
 }
@@ -140,7 +142,7 @@ func (u *upstreamCall) decide(x *pdk.Exchange, try int, fault *transport.Error) 
 	case u.retry.isRetryableStatus(x) && u.retry.allowsRetry(x, try) && transport.Replayable(x):
 		x.Tries[len(x.Tries)-1].Err = "status"
 		u.releasePeer()
-		transport.Discard(x)
+		transport.Discard(x, u.priorHeaders)
 		x.Source = pdk.SourceNone
 		return tryAgain
 	case x.Request.WebSocket && x.Response.Status/100 == 2: // over HTTP/2 and HTTP/3, 2xx opens the tunnel

@@ -17,8 +17,9 @@ func Replayable(x *pdk.Exchange) bool {
 // can be reused.
 const maxDrainBytes = 16 << 10
 
-// Discard drops the response of the last round trip, so that the exchange can be sent again.
-func Discard(x *pdk.Exchange) {
+// Discard drops the response of the last round trip, so that the exchange can be sent again. It keeps
+// the first priorHeaders headers, which plugins set before.
+func Discard(x *pdk.Exchange, priorHeaders int) {
 	r := &x.Response
 	if r.Body != nil && r.ContentLength >= 0 && r.ContentLength <= maxDrainBytes {
 		var buf [4 << 10]byte
@@ -29,7 +30,16 @@ func Discard(x *pdk.Exchange) {
 		}
 	}
 	x.ReleaseLast()
-	r.Header.Reset()
+	truncateHeader(&r.Header, priorHeaders)
 	r.Trailer.Reset()
 	r.Status, r.UpstreamStatus, r.Reason, r.ContentLength, r.Body, r.Buffered = 0, 0, "", 0, nil, nil
+}
+
+// truncateHeader keeps the first n fields of h.
+func truncateHeader(h *pdk.Header, n int) {
+	seen := 0
+	h.DelFunc(func(*pdk.Field) bool {
+		seen++
+		return seen > n
+	})
 }

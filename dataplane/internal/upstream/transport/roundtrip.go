@@ -315,13 +315,7 @@ func (t *roundTrip) abandon(x *pdk.Exchange) {
 		t.cn.close()
 		t.cn = nil
 	}
-	if x.Response.Header.Len() > t.priorHeaders {
-		i := 0
-		x.Response.Header.DelFunc(func(*pdk.Field) bool {
-			i++
-			return i > t.priorHeaders
-		})
-	}
+	truncateHeader(&x.Response.Header, t.priorHeaders)
 }
 
 // maybeStale reports whether an error on a reused connection may just mean that the upstream had closed
