@@ -200,6 +200,8 @@ type buildState struct {
 	// bodiesByKind indexes them by kind and id. A kind is added when its first entity is held back.
 	bodies       []config.Change
 	bodiesByKind map[string]map[string]*config.Change
+	// loggedCycles holds the ordering cycles that the build has warned of.
+	loggedCycles []string
 }
 
 func sortErrors(errs []config.EntityError) {

@@ -142,6 +142,8 @@ type Chain struct {
 	Cached bool
 	// Rules is nil unless the route has backends, mirrors, filters or timeouts.
 	Rules *Rules
+	// cycle describes the circular ordering that left the steps in priority order, or is "".
+	cycle string
 }
 
 // Has reports whether a plugin has a step in the chain, for any consumer.
@@ -352,32 +354,4 @@ func resolveChain(list []*scopeIndex, route, service string) *Chain {
 	}
 	c.applyOrdering()
 	return c
-}
-
-// applyOrdering reorders the steps according to their dynamic ordering. The control plane rejects
-// cycles; if one occurs anyway, the priority order is kept.
-func (c *Chain) applyOrdering() {
-	if !slices.ContainsFunc(c.Steps, func(s Step) bool { return s.ordering() != nil }) {
-		return
-	}
-	names := make([]string, len(c.Steps))
-	for i := range c.Steps {
-		names[i] = c.Steps[i].name
-	}
-	order, cycle := entity.Order(names, func(i int) *entity.Ordering { return c.Steps[i].ordering() })
-	if cycle != nil || slices.IsSorted(order) {
-		return
-	}
-	steps := make([]Step, len(order))
-	for i, from := range order {
-		steps[i] = c.Steps[from]
-	}
-	c.Steps, c.Ordered = steps, true
-}
-
-func (s *Step) ordering() *entity.Ordering {
-	if s.Base == nil {
-		return nil
-	}
-	return s.Base.Entity.Ordering
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
@@ -51,6 +52,37 @@ func TestDynamicOrdering(t *testing.T) {
 	r.apply(false, put("plugins", "a-r", object{"name": "alpha", "route": ref("r")}))
 	if r.built.Load() != built {
 		t.Error("a plugin was built again")
+	}
+}
+
+func TestUncoveredOrderingCycleIsLoggedOnce(t *testing.T) {
+	before := func(name string) object { return object{"before": object{"access": []string{name}}} }
+	for name, change := range map[string]config.Change{
+		"deleted":  {Op: config.Delete, Kind: "plugins", ID: "override"},
+		"disabled": put("plugins", "override", object{"name": "beta", "service": ref("s"), "enabled": false}),
+		"moved":    put("plugins", "override", object{"name": "beta", "route": ref("q")}),
+	} {
+		var log strings.Builder
+		r := newFixtureWith(t, plan.Options{Logger: hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Warn})})
+		r.apply(true,
+			put("services", "s", object{"host": "a.test", "protocol": "http", "port": 80}),
+			put("routes", "r", object{"paths": []string{"/r"}, "service": ref("s"), "protocols": []string{"http"}}),
+			put("routes", "q", object{"paths": []string{"/q"}, "service": ref("s"), "protocols": []string{"http"}}),
+			put("plugins", "b", object{"name": "beta", "ordering": before("alpha")}),
+			put("plugins", "a", object{"name": "alpha", "service": ref("s"), "ordering": before("beta")}),
+			put("plugins", "override", object{"name": "beta", "service": ref("s")}),
+		)
+		if log.Len() > 0 {
+			t.Errorf("got the log %q, want none while the cycle is overridden", log.String())
+		}
+		r.apply(false, change)
+		r.apply(false, put("consumers", "c", object{"username": "unrelated"}))
+		if got := log.String(); strings.Count(got, "circular plugin ordering") != 1 || !strings.Contains(got, "alpha before beta") {
+			t.Errorf("%s: got the log %q, want one warning that names the cycle", name, got)
+		}
+		if diff := cmp.Diff([]string{"b", "a"}, configIDs(r.route("/r").Chain, "")); diff != "" {
+			t.Errorf("%s: %s", name, diff)
+		}
 	}
 }
 
