@@ -62,3 +62,13 @@ func TestDocumentKeepsTheIDOfAStoredKey(t *testing.T) {
 		}
 	}
 }
+
+func TestDocumentMovesAKeyToANewCredential(t *testing.T) {
+	const keys = `"consumers": [{"username": "ann"}], "keyauth_credentials": `
+	newFixture(t).checkSyncs([]syncCase{{
+		name:     "rotation that keeps the old key",
+		stored:   keys + `[{"id": "` + syncedID + `", "key": "old", "consumer": "ann"}]`,
+		document: keys + `[{"id": "` + syncedID + `", "key": "new", "consumer": "ann"}, {"key": "old", "consumer": "ann"}]`,
+		want:     "+keyauth_credentials ~keyauth_credentials",
+	}})
+}

@@ -171,3 +171,20 @@ func TestHandwrittenFileCannotCreateAnEmptySecret(t *testing.T) {
 		}
 	}
 }
+
+func TestStoredVaultReferenceIsNotHashedAndStaysEditable(t *testing.T) {
+	const reference = "{vault://env/key}"
+	w := newFixture(t)
+	w.reopen(catalog.Options{HashAPIKeys: true})
+	if _, err := w.Declare(catalog.ForStartupFile(t.Context()), w.document(annWithKey(`"`+reference+`"`))); err != nil {
+		t.Fatal(err)
+	}
+	stored, _ := w.storedAPIKey()
+	if stored.Key != reference {
+		t.Errorf("got the key %q, want %q", stored.Key, reference)
+	}
+	edit := schema.Object{"key": reference, "tags": []any{"broken"}}
+	if _, err := w.Update(t.Context(), w.def("keyauth_credentials"), catalog.Key{ID: stored.ID}, catalog.Scope{}, edit); err != nil {
+		t.Errorf("got %v, want the edit to succeed", err)
+	}
+}

@@ -36,6 +36,7 @@ func TestMergeFitsInWithTheEntitiesThatItKeeps(t *testing.T) {
 		{"a scope that is given up", `"plugins": [{"id": ` + id + `, "name": "jwt"}, {"id": "` + numberedID(7) + `", "name": "jwt", "service": "s"}]`, false},
 		{"a consumer's own key", `"keyauth_credentials": [{"key": "issued", "consumer": "ann"}]`, false},
 		{"another consumer's key", `"keyauth_credentials": [{"key": "issued", "consumer": "bob"}]`, true},
+		{"the hash of another consumer's key", `"keyauth_credentials": [{"key_hash": "` + hashOfKey("issued") + `", "consumer": "bob"}]`, true},
 		{"a key that moves by ID", `"keyauth_credentials": [{"id": ` + id + `, "key": "issued", "consumer": "bob"}]`, false},
 		{"a document's key that moves", `"keyauth_credentials": [{"key": "declared", "consumer": "bob"}]`, false},
 	} {

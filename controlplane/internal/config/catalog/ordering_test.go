@@ -127,3 +127,22 @@ func TestOnlyPluginsThatRunTogetherFormACycle(t *testing.T) {
 		}
 	}
 }
+
+func TestCycleCheckReadsEveryPluginOfItsWorkspaceOnly(t *testing.T) {
+	w := newFixture(t)
+	entities := map[string][]schema.Object{}
+	for n := range 1001 {
+		entities["services"] = append(entities["services"], schema.Object{"id": numberedID(n), "host": "h"})
+		entities["plugins"] = append(entities["plugins"], schema.Object{"id": numberedID(n), "name": "cors", "service": refToNumber(n)})
+	}
+	maps.Copy(entities["plugins"][1000], scopedOrdering("global cors before jwt"))
+	if _, err := w.Replace(t.Context(), entities); err != nil {
+		t.Fatal(err)
+	}
+	w.workspace("other").insert("plugins", scopedOrdering("global jwt before cors"))
+	if _, err := w.Insert(t.Context(), w.def("plugins"), scopedOrdering("global jwt before cors")); !strings.Contains(refusal(err), "circular") {
+		t.Errorf("got %v, want a cycle with the last plugin", err)
+	}
+	// This would form a cycle only with the other workspace's plugin.
+	w.insert("plugins", scopedOrdering("global cors before jwt"))
+}

@@ -84,3 +84,15 @@ func TestSelectionDeletesEveryGenerationOfItsOwnKind(t *testing.T) {
 		t.Errorf("got the teams %q, %v, want only root", got, err)
 	}
 }
+
+func TestRefusalShowsNoNameFromAnotherWorkspace(t *testing.T) {
+	w := newFixture(t)
+	cert, _ := newKeyPair(t)
+	ca := w.insert("ca_certificates", schema.Object{"cert": cert, "tags": []any{"team"}})
+	w.workspace("other").insert("services", schema.Object{"name": "confidential", "url": "https://h", "ca_certificates": []any{ca["id"]}})
+	d := w.document(`{}`)
+	d.Selection.Tags = []string{"team"}
+	if _, err := w.Declare(t.Context(), d); errorCode(err) != catalog.CodeReferencedByOthers || strings.Contains(refusal(err), "confidential") {
+		t.Errorf("got %v, want a refusal without the service's name", err)
+	}
+}

@@ -1,6 +1,7 @@
 package catalog_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
@@ -25,7 +26,12 @@ func TestCopyToAnotherWorkspaceGetsItsOwnIDs(t *testing.T) {
 	anonymous := func(who string) string {
 		return ann + `, "plugins": [{"name": "key-auth", "config": {"anonymous": "` + who + `"}}]`
 	}
+	withPassword := func(password string) string {
+		return ann + `, "basicauth_credentials": [{"username": "login", "password": "` + password + `", "consumer": "` + syncedID + `"}]`
+	}
 	w.checkSyncs([]syncCase{
+		{name: "password", document: withPassword("secret"), want: "+ann +login"},
+		{name: "hash salted with the ID", document: withPassword("$kong-sha1$" + strings.Repeat("a", 40)), refused: "write the password itself"},
 		{name: "name in a config", document: anonymous("ann"), want: "+ann +key-auth", warning: "another workspace"},
 		{name: "ID in a config", document: anonymous(syncedID), refused: "another workspace"},
 		{name: "merge", document: ann, merge: true, refused: "primary key"},

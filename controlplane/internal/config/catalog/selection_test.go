@@ -122,3 +122,14 @@ func TestOwnershipOfEntitiesWithoutTheSelectedTags(t *testing.T) {
 		{name: "merge over other tags", stored: `"consumers": [{"username": "ann", "tags": ["other"]}]`, document: ann, selection: team, merge: true, refused: "already exists"},
 	})
 }
+
+func TestSelectionCannotListACertificateThatItDeletes(t *testing.T) {
+	w := newFixture(t)
+	cert, key := newKeyPair(t)
+	w.insert("certificates", schema.Object{"id": syncedID, "cert": cert, "key": key, "tags": []any{"a"}})
+	const listener = `"listeners": [{"name": "l", "port": 443, "protocol": "https", "certificates": ["` + syncedID + `"], "tags": ["a", "b"]}]`
+	w.checkSyncs([]syncCase{
+		{name: "kept", document: listener, selection: catalog.Selection{Tags: []string{"b"}}, want: "+l"},
+		{name: "deleted", document: listener, selection: catalog.Selection{Tags: []string{"a"}}, refused: syncedID},
+	})
+}

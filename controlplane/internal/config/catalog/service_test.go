@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -26,6 +27,38 @@ func TestRunDeletesEveryExpiredKey(t *testing.T) {
 		counts, err := w.Counts(t.Context())
 		if got := counts["keyauth_credentials"]; err != nil || got != 2 {
 			t.Errorf("got %d stored keys (%v), want 2", got, err)
+		}
+	})
+}
+
+// overtakenStore lets another writer go first in each Update.
+type overtakenStore struct {
+	store.Store
+
+	overtake func()
+}
+
+func (s *overtakenStore) Update(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
+	s.overtake()
+	return s.Store.Update(ctx, info, fn)
+}
+
+func TestExpireKeepsAKeyThatWasJustRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFixture(t)
+		w.reopen(catalog.Options{})
+		slow := &overtakenStore{w.store, func() {}}
+		sweeper, err := catalog.New(t.Context(), catalog.Options{Store: slow, Kinds: w.kinds})
+		if err != nil {
+			t.Fatal(err)
+		}
+		document := annWithKey(`"k", "ttl": 60, "id": "` + syncedID + `"`)
+		w.load(document)
+		time.Sleep(time.Hour)
+		slow.overtake = func() { w.load(document) }
+		err = sweeper.Expire(t.Context())
+		if got := w.count("keyauth_credentials"); err != nil || got != 1 {
+			t.Errorf("got %d keys (%v), want 1", got, err)
 		}
 	})
 }

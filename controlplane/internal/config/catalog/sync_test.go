@@ -161,6 +161,16 @@ func TestSyncFailsIfItsScopeChangedSinceTheDiff(t *testing.T) {
 	}
 }
 
+func TestChangesOfASyncDoNotCancelOut(t *testing.T) {
+	for _, tally := range []catalog.Tally{{Created: 1, Updated: 1}, {Created: 1, Deleted: 1}} {
+		var s catalog.Sync
+		s.Tally = tally
+		if s.Unchanged() {
+			t.Errorf("%+v: Unchanged = true, want false", tally)
+		}
+	}
+}
+
 func TestSyncOnlyShortensTheLifeOfAKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFixture(t)
@@ -178,6 +188,21 @@ func TestSyncOnlyShortensTheLifeOfAKey(t *testing.T) {
 			if err != nil || got["ttl"] != step.want {
 				t.Errorf("key %s with ttl %d: got %v seconds left (%v), want %d", step.key, step.ttl, got["ttl"], err, step.want)
 			}
+		}
+	})
+}
+
+func TestLoadWithoutSyncRestartsTheLifeOfAKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFixture(t)
+		w.reopen(catalog.Options{})
+		for range 2 {
+			w.load(annWithKey(`"k", "ttl": 100`))
+			time.Sleep(time.Minute)
+		}
+		got, err := w.Get(t.Context(), w.def("keyauth_credentials"), catalog.Key{Value: "k"}, catalog.Scope{})
+		if err != nil || got["ttl"] != int64(40) {
+			t.Errorf("got %v seconds left (%v), want 40", got["ttl"], err)
 		}
 	})
 }
