@@ -230,6 +230,8 @@ func TestGRPCChecks(t *testing.T) {
 		}()
 		e := withActiveChecks(kind)
 		e.HealthChecks.Active.HTTPPath = "/my.Service"
+		e.HealthChecks.Active.Healthy.HTTPStatuses = nil // the protocol has its own statuses
+		e.HealthChecks.Active.Unhealthy.HTTPStatuses = nil
 		state.SetServingStatus("my.Service", healthv1.HealthCheckResponse_NOT_SERVING)
 		u := newFixture(newBalancer(t, balancer.Options{}), e, []*entity.Target{namedTarget(l.Addr().String(), 1)})
 		if h := waitForHealth(t, u, u.targets[0].ID, balancer.Unhealthy); !strings.HasPrefix(h.Detail, "2 bad statuses") {

@@ -3,6 +3,7 @@ package balancer
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -69,7 +70,7 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 		}
 		return false
 	}
-	listed := slices.Contains(bad.HTTPStatuses, status)
+	listed := status == statusNotServing || slices.Contains(bad.HTTPStatuses, status)
 	if o == Responded && !listed {
 		return false
 	}
@@ -83,7 +84,11 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 	case o == TimedOut && incrementReachesLimit(&h.timeouts, bad.Timeouts):
 		return h.setDownLocked(s, true, why, fmt.Sprintf("%d timeouts", bad.Timeouts))
 	case listed && incrementReachesLimit(&h.failures, bad.HTTPFailures):
-		return h.setDownLocked(s, true, why, fmt.Sprintf("%d bad statuses, the last one %d", bad.HTTPFailures, status))
+		last := strconv.Itoa(status)
+		if status == statusNotServing {
+			last = "not SERVING"
+		}
+		return h.setDownLocked(s, true, why, fmt.Sprintf("%d bad statuses, the last one %s", bad.HTTPFailures, last))
 	}
 	return false
 }

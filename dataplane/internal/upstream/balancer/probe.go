@@ -215,8 +215,10 @@ func (p *prober) probeGRPC(ctx context.Context, c *entity.ActiveCheck, u *Upstre
 		return 0, context.DeadlineExceeded
 	case status.Code(err) == codes.Unavailable:
 		return 0, err
-	case err != nil || response.GetStatus() != healthv1.HealthCheckResponse_SERVING:
+	case err != nil: // such as a server without the health service
 		return unhealthyStatus(c), nil
+	case response.GetStatus() != healthv1.HealthCheckResponse_SERVING:
+		return statusNotServing, nil
 	}
 	return statusPassed, nil
 }
@@ -232,8 +234,11 @@ func (c namedCredentials) ClientHandshake(ctx context.Context, _ string, conn ne
 	return c.TransportCredentials.ClientHandshake(ctx, c.serverName, conn)
 }
 
-// statusPassed is the status of a successful probe that has no HTTP status. Every check counts it as healthy.
-const statusPassed = -1
+// The statuses of probes that have no HTTP status. They count whatever a check's http_statuses are.
+const (
+	statusPassed     = -1
+	statusNotServing = -2
+)
 
 func unhealthyStatus(c *entity.ActiveCheck) int {
 	if len(c.Unhealthy.HTTPStatuses) > 0 {
