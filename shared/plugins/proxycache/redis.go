@@ -1,6 +1,7 @@
 package proxycache
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -130,13 +131,23 @@ func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 		lifetime = max(lifetime, v.expires.Sub(now))
 	}
 	pipe := s.client.Pipeline()
-	pipe.HSet(ctx, name, field, encodeVariants(e), field+labelsSuffix, encodeLabels(e))
-	pipe.PExpire(ctx, name, lifetime)
+	left := pipe.PTTL(ctx, name) // optional, because an ACL may forbid it
+	written := pipe.HSet(ctx, name, field, encodeVariants(e), field+labelsSuffix, encodeLabels(e))
+	expiry := pipe.PExpire(ctx, name, lifetime)
 	fields := pipe.HLen(ctx, name)
-	if _, err := pipe.Exec(ctx); err != nil || fields.Val() <= 2*maxResources {
-		return err
+	_, err := pipe.Exec(ctx)
+	if fields.Val() > 0 { // Redis has replied, so each command has its own error
+		err = cmp.Or(written.Err(), expiry.Err())
 	}
-	return s.client.Unlink(ctx, name).Err()
+	switch {
+	case err != nil:
+		return err
+	case fields.Val() > 2*maxResources:
+		return s.client.Unlink(ctx, name).Err()
+	case fields.Val() > 2 && left.Val() > lifetime: // another resource in the hash may live longer
+		return s.client.PExpire(ctx, name, left.Val()).Err()
+	}
+	return nil
 }
 
 func (s *redisStore) remove(a cacheAddress) error {

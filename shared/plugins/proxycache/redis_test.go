@@ -56,3 +56,15 @@ func TestRedisHashHoldsAtMost4096Resources(t *testing.T) {
 		}
 	}
 }
+
+func TestShortLivedEntryDoesNotExpireAnotherHosts(t *testing.T) {
+	testkit.Integration(t)
+	server := redistest.Start(t)
+	p := buildAdvanced(t, `"cache_control":true,"strategy":"redis","redis":`+server.Config())
+	p.DoWith(pdktest.Request{Host: "a.test"}, upstreamWith("a", "Cache-Control", "max-age=3600"))
+	key := p.DoWith(pdktest.Request{Host: "b.test"}, upstreamWith("b", "Cache-Control", "max-age=60")).Get("X-Cache-Key")
+	ttl, err := server.Do("TTL", "sluice:proxy-cache:2:"+key)
+	if seconds, _ := ttl.(int64); seconds < 1800 {
+		t.Errorf("got a TTL of %v s, %v, want about 3600", ttl, err)
+	}
+}
