@@ -108,6 +108,23 @@ func TestClientsOwnSingletonHeaderReplacesTheStoredOne(t *testing.T) {
 	}
 }
 
+func TestUpstreamsSingletonHeaderIsStoredAlthoughAPluginHidIt(t *testing.T) {
+	for _, status := range []int{http.StatusOK, http.StatusNotModified} {
+		g := newGateway(t, nil, greetingPlugin())
+		g.serveCached(t, "public", func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Location", "upstream")
+			w.WriteHeader(status)
+			_, _ = fmt.Fprint(w, "new")
+		}, g.put("plugins", 2, `"name":"greeting"`))
+		for _, step := range [][2]string{{"bob", "[Refresh] [bob]"}, {"", "[Hit] [upstream]"}} {
+			h := g.get("/", "User: "+step[0]).Header
+			if got := fmt.Sprint(h["X-Cache-Status"], h["Location"]); got != step[1] {
+				t.Errorf("status %d, user %q: got %s, want %s", status, step[0], got, step[1])
+			}
+		}
+	}
+}
+
 func TestHeaderFromLuaIsNotStored(t *testing.T) {
 	const config = `{"access":["kong.response.set_header('User', kong.request.get_header('User') or 'ann')"]}`
 	for _, plugin := range []string{"pre-function", "post-function"} {

@@ -150,6 +150,15 @@ func millis(d time.Duration) int64 {
 	return d.Milliseconds()
 }
 
+func hasSingleton(h *pdk.Header) bool {
+	for _, f := range h.Fields() {
+		if singletonHeaderBit(f.Name) != 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // removeRepeatedSingletons keeps the first of each header that may occur only once.
 func removeRepeatedSingletons(h *pdk.Header) {
 	var seen singletonHeaderSet

@@ -117,12 +117,14 @@ func (u *upstreamCall) prepareAttempt(x *pdk.Exchange, try int) bool {
 // attempt sends the request to one target, or to two if it is hedged. Its results are those of tryTarget.
 func (u *upstreamCall) attempt(x *pdk.Exchange) (fault *transport.Error, err error) {
 	u.priorHeaders = x.Response.Header.Len()
+	mayDisplace := hasSingleton(&x.Response.Header) // a cache must then store the upstream's own value
 	if u.canHedge(x) {
 		fault, err = u.tryHedged(x, u.retry.policy)
 	} else {
 		fault, err = u.tryTarget(x)
 	}
-	if fault == nil && err == nil && u.readsUpstreamHeader() {
+	responded := fault == nil && err == nil
+	if responded && (mayDisplace || u.readsUpstreamHeader()) {
 		x.SaveUpstreamHeader(u.priorHeaders)
 	}
 	return fault, err

@@ -83,7 +83,7 @@ func (p *plugin) captureResponse(x *pdk.Exchange) error {
 		x.Note("bypass: 206 and 304 responses are never stored")
 		return nil
 	}
-	w.entry = p.newEntry(x, w, w.own.unstored().others(&r.Header))
+	w.entry = p.newEntry(x, w, w.own.unstored().others(x))
 	w.recorder = &bodyRecorder{x: x, source: r.Body, length: r.ContentLength, limit: p.maxEntry}
 	switch {
 	case x.Request.Method == "HEAD":

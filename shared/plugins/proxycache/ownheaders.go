@@ -20,12 +20,20 @@ func describesEntry(f pdk.Field) bool {
 // unstored returns those of o that an entry must not have.
 func (o ownHeaders) unstored() ownHeaders { return slices.DeleteFunc(slices.Clone(o), describesEntry) }
 
-// others returns a copy of the fields of h without o. A field that the upstream has sent too remains once.
-func (o ownHeaders) others(h *pdk.Header) []pdk.Field {
-	fields := slices.Clone(h.Fields())
+// others returns a copy of the response's headers without o. A field that the upstream has sent too remains once.
+func (o ownHeaders) others(x *pdk.Exchange) []pdk.Field {
+	fields := slices.Clone(x.Response.Header.Fields())
 	for _, f := range o {
-		if i := indexOfField(fields, f); i >= 0 {
-			fields = slices.Delete(fields, i, i+1)
+		i := indexOfField(fields, f)
+		if i < 0 {
+			continue
+		}
+		fields = slices.Delete(fields, i, i+1)
+		// A header that may occur only once, such as Location, has displaced the upstream's.
+		sent := x.UpstreamHeader()
+		isSnapshot := sent != &x.Response.Header
+		if isSnapshot && sent.Has(f.Name) && !hasHeader(fields, f.Name) {
+			fields = append(fields, pdk.Field{Name: f.Name, Value: sent.Get(f.Name)})
 		}
 	}
 	return fields

@@ -89,7 +89,7 @@ func (r *revalidation) Detach(x, refresh *pdk.Exchange) (finish func()) {
 	refresh.Request.Header.DelFunc(func(f *pdk.Field) bool { // the cache needs the whole response
 		return isOneOf(f.Name, "Range", "If-Range", "If-Match", "If-Unmodified-Since") || isCondition(f) && !r.conditional
 	})
-	late := slices.DeleteFunc(w.own.others(&x.Response.Header), func(f pdk.Field) bool { return hasHeader(r.stale.header, f.Name) })
+	late := slices.DeleteFunc(w.own.others(x), func(f pdk.Field) bool { return hasHeader(r.stale.header, f.Name) })
 	w.own.restore(&x.Response.Header, late) // as on any hit, the headers of later plugins come from the entry
 	for i, f := range w.own {
 		w.own[i] = pdk.Field{Name: strings.Clone(f.Name), Value: strings.Clone(f.Value)}
@@ -140,7 +140,7 @@ var bodyHeaders = []string{"Content-Length", "Content-Encoding", "Content-Range"
 // freshen updates the stored response with the headers of a 304 (RFC 9111, section 4.3.4). The header
 // filter decides whether the result is stored.
 func (r *revalidation) freshen(x *pdk.Exchange) (respond func()) {
-	updates := r.w.own.others(&x.Response.Header)
+	updates := r.w.own.others(x)
 	kept := slices.DeleteFunc(slices.Clone(r.w.own), func(f pdk.Field) bool { return indexOfField(x.Response.Header.Fields(), f) < 0 })
 	var merged pdk.Header
 	for _, f := range r.stale.header {
