@@ -70,6 +70,9 @@ type Attributes struct {
 	Path []string
 	// Aliases are other names of the first entity in Path, such as its id. Negative rules match them.
 	Aliases []string
+	// ChildAliases are those of the second entity, as in /services/s/routes/r, and ChildCollection is its top-level path.
+	ChildAliases    []string
+	ChildCollection string
 	// Bulk marks an endpoint that covers entities of all kinds, such as /config.
 	Bulk bool
 	// Unmaskable marks an endpoint whose response may hold secrets that cannot be masked.

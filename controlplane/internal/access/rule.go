@@ -83,13 +83,26 @@ func (u *Attributes) keyIndex() int {
 	return 1
 }
 
-// hasAlias reports whether a name is one of Aliases, or an API key whose hash is.
-func (u *Attributes) hasAlias(name string) bool {
-	if slices.Contains(u.Aliases, name) {
+// ChildKeyIndex is the index in Path of the segment that ChildAliases apply to.
+const ChildKeyIndex = 3
+
+// hasAlias reports whether a name is an alias of the segment at an index of Path, or an API key whose hash is.
+func (u *Attributes) hasAlias(index int, name string) bool {
+	switch index {
+	case u.keyIndex():
+		return isAlias(name, u.Path[0], u.Aliases)
+	case ChildKeyIndex:
+		return isAlias(name, u.ChildCollection, u.ChildAliases)
+	}
+	return false
+}
+
+func isAlias(name, collection string, aliases []string) bool {
+	if slices.Contains(aliases, name) {
 		return true
 	}
-	hash := keyHashes[u.Path[0]]
-	return hash != nil && slices.Contains(u.Aliases, hash(name))
+	hash := keyHashes[collection]
+	return hash != nil && slices.Contains(aliases, hash(name))
 }
 
 func (r *Rule) matches(u *Attributes) bool {
@@ -118,7 +131,7 @@ func (r *Rule) matchesPath(u *Attributes) bool {
 		return false
 	}
 	for i, part := range parts {
-		alias := r.Negative && i == u.keyIndex() && u.hasAlias(part)
+		alias := r.Negative && u.hasAlias(i, part)
 		if part != Any && part != u.Path[i] && !alias {
 			return false
 		}

@@ -1,8 +1,11 @@
 package admin_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
 // createUser creates a role with the given rules in the default workspace, and a user with that role.
@@ -142,6 +145,30 @@ func TestRBACNegativeRulesMatchNameAndID(t *testing.T) {
 			g.wantStatus(200, user, "GET "+collection+id)
 			g.wantStatus(201, g.root, "POST /rbac/roles/"+user+`/endpoints {"workspace":"*","actions":"*","negative":true,"endpoint":"`+strings.TrimPrefix(collection, "/team")+key+`"}`)
 			g.wantStatus(403, user, "GET "+collection+name, "GET "+collection+id, "DELETE "+collection+id, "GET "+collection+strings.ToUpper(id))
+			g.wantStatus(404, user, "GET "+collection+"none")
+		}
+	}
+}
+
+func TestRBACNegativeRulesMatchEveryKeyOfAnEntity(t *testing.T) {
+	g := newTenants(t, nil)
+	byName, byID := g.createUser("by-name", allowAllRule), g.createUser("by-id", allowAllRule)
+	g.wantStatus(200, g.root, `PUT /services/s {"host":"h"}`, "PUT /consumers/c {}", "PUT /upstreams/u {}")
+	pair := tlstest.Issue(t, tlstest.Options{Name: "a.test"})
+	for collection, child := range map[string]struct{ name, body string }{
+		"/certificates":         {"a.test", fmt.Sprintf(`{"cert":%q,"key":%q,"snis":["a.test"]}`, pair.PEM, pair.KeyPEM)},
+		"/services/s/routes":    {"r", `{"name":"r","paths":["/r"]}`},
+		"/services/s/plugins":   {"p", `{"name":"cors","instance_name":"p"}`},
+		"/consumers/c/acls":     {"admins", `{"group":"admins"}`},
+		"/consumers/c/key-auth": {"k", `{"key":"k"}`},
+		"/upstreams/u/targets":  {"t.test:80", `{"target":"t.test:80"}`},
+	} {
+		id := g.wantStatus(201, g.root, "POST "+collection+" "+child.body).id()
+		collection += "/"
+		for user, key := range map[string]string{byName: child.name, byID: id} {
+			g.wantStatus(200, user, "GET "+collection+id)
+			g.wantStatus(201, g.root, "POST /rbac/roles/"+user+`/endpoints {"workspace":"*","actions":"*","negative":true,"endpoint":"`+collection+key+`"}`)
+			g.wantStatus(403, user, "GET "+collection+child.name, "GET "+collection+id, "POST /batch "+batchBody("DELETE "+collection+id))
 			g.wantStatus(404, user, "GET "+collection+"none")
 		}
 	}

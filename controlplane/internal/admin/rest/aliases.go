@@ -3,6 +3,8 @@ package rest
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
@@ -34,10 +36,46 @@ func (c *Call) entityAliases(path []string) ([]string, error) {
 	return aliasesOf(def, o), err
 }
 
-// aliasesOf returns an entity's id and name. The name of a hashed API key is its hash.
+// addChildAliases does the same for the second entity in a path. The aliases of the first must be set.
+func (c *Call) addChildAliases(attrs *access.Attributes) error {
+	pattern := SplitPath(c.Pattern)
+	if len(pattern) <= access.ChildKeyIndex || len(attrs.Aliases) == 0 {
+		return nil
+	}
+	parent := c.server.o.Kinds.ByCollection(pattern[0])
+	def := c.server.o.Kinds.ByKind(strings.Trim(pattern[access.ChildKeyIndex], "{}"))
+	if parent == nil || def == nil {
+		return nil
+	}
+	var scope catalog.Scope // some names, such as those of targets, are unique only under their parent
+	for i := range def.Schema.Fields {
+		if f := &def.Schema.Fields[i]; f.Type == schema.Foreign && f.Reference == parent.Kind() {
+			scope = catalog.Scope{Field: f.Name, ParentID: attrs.Aliases[0]}
+		}
+	}
+	o, err := c.Catalog().Get(c.Ctx, def, ParseKey(attrs.Path[access.ChildKeyIndex]), scope)
+	if _, isClientError := ClientErrorResponse(err); isClientError {
+		return nil
+	}
+	attrs.ChildAliases = aliasesOf(def, o)
+	attrs.ChildCollection = def.Schema.Collection()
+	return err
+}
+
+// aliasesOf returns an entity's id and names. The name of a hashed API key is its hash.
 func aliasesOf(def *entity.Def, o schema.Object) []string {
 	name, _ := o[def.Schema.EndpointKey].(string)
-	return []string{schema.GetString(o, "id"), cmp.Or(name, schema.GetString(o, "key_hash"))}
+	aliases := []string{schema.GetString(o, "id"), cmp.Or(name, schema.GetString(o, "key_hash"))}
+	if pair := def.Schema.CacheKey; len(pair) == 2 { // a parent, and a name under it, such as an ACL's group
+		aliases = append(aliases, schema.GetString(o, pair[0]), schema.GetString(o, pair[1]))
+	}
+	if def.Kind() == entity.Certificates.Kind() {
+		snis, _ := o["snis"].([]any)
+		for _, sni := range snis {
+			aliases = append(aliases, fmt.Sprint(sni))
+		}
+	}
+	return aliases
 }
 
 // accessAliases returns the ids and names that find yields for key. It looks the key up both as given

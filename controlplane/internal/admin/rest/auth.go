@@ -90,6 +90,9 @@ func (c *Call) authorize(p *access.Principal, attrs access.Attributes) (err erro
 		if attrs.Aliases, err = c.entityAliases(attrs.Path); err != nil {
 			return err
 		}
+		if err := c.addChildAliases(&attrs); err != nil {
+			return err
+		}
 	}
 	if who.Grant = p.Authorize(attrs); who.Grant == nil && (c.Pattern == PathWhoami && attrs.Action == access.Read || c.Pattern == PathBatch && p.MayBatch(attrs)) {
 		who.Grant = &access.Grant{Principal: p, Attributes: attrs, Confined: true, Masked: true}
