@@ -21,6 +21,9 @@ func (e *entry) chainVariants(old *entry, limit int64) {
 			continue
 		}
 		kept := *v
+		if v.overlaps(e) && v.expires.After(e.expires) { // a replaced response must not return when e expires
+			kept.expires = e.expires
+		}
 		kept.next, kept.newer, kept.older, kept.link = nil, nil, nil, nil
 		*tail, tail, n = &kept, &kept.next, n+1
 		e.size += v.ownSize
@@ -42,6 +45,11 @@ func (e *entry) isNegotiated() bool { return len(e.vary)+len(e.codings) > 0 }
 func (e *entry) sameVariant(other *entry) bool {
 	return slices.Equal(e.codings, other.codings) &&
 		slices.EqualFunc(e.vary, other.vary, func(a, b pdk.Field) bool { return pdk.EqualFold(a.Name, b.Name) && a.Value == b.Value })
+}
+
+// overlaps reports whether one request could match both variants.
+func (e *entry) overlaps(other *entry) bool {
+	return !slices.ContainsFunc(e.vary, func(f pdk.Field) bool { return hasHeader(other.vary, f.Name) && indexOfField(other.vary, f) < 0 })
 }
 
 // selectVariant returns the variant for a request's headers, or nil. e may be nil.

@@ -54,3 +54,11 @@ func TestVariantOutlivesANewerOneInRedis(t *testing.T) {
 		t.Errorf("got a TTL of %v s, %v, want about 3600", ttl, err)
 	}
 }
+
+func TestResponseReplacedUnderAnotherVaryDoesNotReturn(t *testing.T) {
+	play(t, build(t, `{"strategy":"memory","cache_control":true}`), "/", pdktest.Start, []exchange{
+		{response: "Cache-Control: max-age=600|Vary: A", want: "200 Miss 0"},
+		{at: 1, request: "Cache-Control: max-age=0", response: "Cache-Control: max-age=5|Vary: B", want: "200 Refresh 1"},
+		{at: 10, response: "Cache-Control: max-age=5", want: "200 Miss 2"},
+	})
+}
