@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // The outcomes of requests by alice, bob, alice and bob. For a cache, the last number says which of these
@@ -29,6 +30,7 @@ var (
 
 // With each authenticating plugin and each cache or limiter, two users stay apart and one user stays one.
 func TestEveryLoginWithEveryCacheAndLimiter(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	g := newSecureGateway(t)
 	t.Run("no plugin", func(t *testing.T) {

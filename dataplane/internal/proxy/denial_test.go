@@ -33,6 +33,7 @@ var routeShapes = []routeShape{
 // What a plugin denies as a plain request, it denies in every protocol and on every shape of route. Neither
 // the backend nor the mirror receives the request, while both receive one that the plugin allows.
 func TestEveryDenialInEveryProtocol(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	g := newSecureGateway(t)
 	for _, p := range plugins.All {

@@ -79,6 +79,7 @@ func TestTracedDecisions(t *testing.T) {
 
 // What a plugin denies, it counts and lets pass in log-only mode.
 func TestEveryDenialInLogOnlyMode(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	shared := newSecureGateway(t)
 	for _, plugin := range plugins.All {

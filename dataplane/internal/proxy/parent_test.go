@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func inNamespace(name string) string {
@@ -54,6 +55,7 @@ func TestToolStaysWithItsTenant(t *testing.T) {
 
 // However the listener names callers, a tool's rules hold as its own config means them.
 func TestToolRulesHoldThroughEveryListener(t *testing.T) {
+	testkit.Integration(t)
 	t.Parallel()
 	g := newGateway(t, nil)
 	g.serveMCP(t, http.NotFound)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const header = "_format_version: '3.0'\n"
@@ -86,6 +87,7 @@ func TestErrorLines(t *testing.T) {
 }
 
 func TestDocumentLimits(t *testing.T) {
+	testkit.Integration(t)
 	times := func(item string, n int) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
 	var laughs strings.Builder
 	for i := range 12 {

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative/configtest"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 const formatLine = "_format_version: '3.0'\n"
@@ -41,6 +42,7 @@ func rename(document schema.Object, kind, from, to string) {
 }
 
 func TestLawApplyChangesOnlyWhatTheFileChanged(t *testing.T) {
+	testkit.Integration(t)
 	forEachSeed(t, func(t *testing.T, g *gateway, o configtest.Options) {
 		random := rand.New(rand.NewPCG(o.Seed, 1))
 		o.IDs = o.Seed%3 == 0

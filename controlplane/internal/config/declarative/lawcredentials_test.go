@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins/keyauth"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // withSecrets returns a copy of a document in which each kind's first credential has another secret. It also
@@ -37,6 +38,7 @@ func withSecrets(document schema.Object, secret any) (schema.Object, map[string]
 }
 
 func TestLawCredentialsAreNotHarmedByAccident(t *testing.T) {
+	testkit.Integration(t)
 	forEachSeed(t, func(t *testing.T, g *gateway, o configtest.Options) {
 		o.IDs = o.Seed%3 == 0
 		document, fields := withSecrets(configtest.Generate(t, o), "first-secret")
@@ -118,6 +120,7 @@ func TestExpiryMustBeANumber(t *testing.T) {
 }
 
 func TestLawSkippedConsumersAreLeftAlone(t *testing.T) {
+	testkit.Integration(t)
 	forEachSeed(t, func(t *testing.T, g *gateway, o configtest.Options) {
 		document := configtest.Generate(t, o)
 		g.apply(document)

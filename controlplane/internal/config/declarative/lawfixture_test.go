@@ -22,6 +22,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 var lawSeeds = flag.Uint64("seeds", 8, "number of generated documents for each law")
@@ -180,6 +181,7 @@ func dropUnusedExtras(fields []schema.Field, o schema.Object) {
 }
 
 func TestGeneratedDocumentsHaveEveryKind(t *testing.T) {
+	testkit.Integration(t)
 	forEachSeed(t, func(t *testing.T, g *gateway, o configtest.Options) {
 		g.apply(configtest.Generate(t, o))
 		stored := strings.Fields(strings.Join(slices.Collect(maps.Keys(g.entities())), " "))

@@ -11,9 +11,11 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/plugins/keyauth"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 func TestLawHashingCausesNoDrift(t *testing.T) {
+	testkit.Integration(t)
 	forEachSeed(t, func(t *testing.T, g *gateway, o configtest.Options) {
 		o.IDs = o.Seed%3 == 0
 		document := configtest.Generate(t, o)
