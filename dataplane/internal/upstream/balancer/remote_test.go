@@ -64,7 +64,7 @@ func TestRefusedTargetReportsWhenItResolved(t *testing.T) {
 		target := namedTarget("a.test:80", 1)
 		target.Tags = []string{resolver.RemoteOnlyTag}
 		u := newFixture(b, &entity.Upstream{}, []*entity.Target{target})
-		synctest.Wait()
+		time.Sleep(100 * time.Millisecond) // the resolver collects new names briefly before it looks them up
 		if got, want := healthOf(u, target.ID).Since, time.Now().Unix(); got != want {
 			t.Errorf("Since = %d, want %d", got, want)
 		}
