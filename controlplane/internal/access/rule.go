@@ -169,6 +169,10 @@ func (r *Rule) includes(other *Rule) bool {
 
 // mayOverlap reports whether other, with action a, could grant something that the negative rule r denies.
 func (r *Rule) mayOverlap(other *Rule, a Action) bool {
+	namesConfiguration := slices.Contains([]string{"config", "history", "rollouts"}, other.firstSegment())
+	if namesConfiguration && r.hidesEntities() && slices.Contains(r.Actions, a) {
+		return true // in any workspace
+	}
 	sameWorkspace := r.Workspace == Any || other.Workspace == Any || r.Workspace == other.Workspace
 	if r.restrictsBulkAction(a) && other.mayMatchBulkEndpoint() {
 		return sameWorkspace || other.isGatewayEndpointRule()

@@ -135,6 +135,9 @@ func TestCallerManagesOnlyItsOwnPermissions(t *testing.T) {
 		{noDeletes, allow(Any, "/plugins", Read), true},
 		{noConsumers, allow("team", Any), false},
 		{noConsumers, allow("default", "/config"), false},
+		{noConsumers, allow("other", "/config"), false},
+		{noConsumers, allow("other", "/history"), false},
+		{noConsumers, allow("other", "/rollouts"), false},
 		{noConsumers, allow("default", "/history"), false},
 		{noConsumers, allow("default", "/rollouts"), false},
 	} {
