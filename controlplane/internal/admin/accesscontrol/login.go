@@ -140,7 +140,7 @@ func (a *api) renewToken(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, accessError(err, nil)
 	}
-	if hadSession && !a.o.Logins.HasSession(c.Request, u.ID) { // the old token was also the password
+	if hadSession && u.Account.SessionStamp != g.Principal.Account.SessionStamp { // the old token was also the password
 		// The response has the only copy of the new token, so it must not fail.
 		if err := a.o.Logins.ReplaceSession(c.Writer, c.Request, u); err != nil {
 			a.o.Logger.Warn("cannot replace the session after a token change", "name", u.Name, "error", err)
