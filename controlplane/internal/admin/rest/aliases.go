@@ -51,6 +51,7 @@ func (c *Call) addChildAliases(attrs *access.Attributes) error {
 	for i := range def.Schema.Fields {
 		if f := &def.Schema.Fields[i]; f.Type == schema.Foreign && f.Reference == parent.Kind() {
 			scope = catalog.Scope{Field: f.Name, ParentID: attrs.Aliases[0]}
+			break // the first such field has the nested path
 		}
 	}
 	o, err := c.Catalog().Get(c.Ctx, def, ParseKey(attrs.Path[access.ChildKeyIndex]), scope)
