@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"hash/maphash"
 	"sync"
 	"sync/atomic"
@@ -148,8 +149,21 @@ func (m *memory) invalidate(url key) error {
 
 func (k *key) redisIndex() string { return redisIndexPrefix + hex.EncodeToString(k[:]) }
 
-// index adds an entry to the set of its URL, and makes the set last as long as the entry.
+var errIndexFull = errors.New("the URL has too many entries in Redis")
+
+// index adds an entry to the set of its URL. A full set is first dropped with its entries.
 func (s *redisStore) index(e *entry, lifetime time.Duration) error {
+	if err := s.addToIndex(e, lifetime); !errors.Is(err, errIndexFull) {
+		return err
+	}
+	if err := s.invalidate(e.url); err != nil {
+		return err
+	}
+	return s.addToIndex(e, lifetime)
+}
+
+// addToIndex adds an entry to the set of its URL, and makes the set last as long as the entry.
+func (s *redisStore) addToIndex(e *entry, lifetime time.Duration) error {
 	ctx, cancel := s.client.Context()
 	defer cancel()
 	name, pipe := e.url.redisIndex(), s.client.Pipeline()
@@ -160,10 +174,7 @@ func (s *redisStore) index(e *entry, lifetime time.Duration) error {
 		return err
 	}
 	if size.Val() > maxIndexSize {
-		if err := s.invalidate(e.url); err != nil {
-			return err
-		}
-		return s.index(e, lifetime) // the set is now empty
+		return errIndexFull
 	}
 	if keep := lifetime + time.Second; keep > left.Val() {
 		return s.client.PExpire(ctx, name, keep).Err()
