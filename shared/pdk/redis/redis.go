@@ -17,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // maxPoolSize caps keepalive_pool_size, because go-redis allocates memory for the whole pool up front.
@@ -32,7 +33,8 @@ type Client struct {
 	// Timeout bounds how long one request waits for Redis.
 	Timeout time.Duration
 
-	breaker  *breaker // nil for a Cluster, which has one per node
+	breaker  *breaker       // nil for a Cluster, which has one per node
+	outage   *retry.Breaker // open while a Cluster keeps declining calls
 	evalOnly *atomic.Bool
 	dialer   dialer
 	log      hclog.Logger
@@ -57,6 +59,7 @@ func New(c *Config, roots *x509.CertPool) *Client { return newClient(*c, roots, 
 func newClient(c Config, roots *x509.CertPool, log hclog.Logger) *Client {
 	disableLibraryLogging()
 	client := &Client{Timeout: c.longestTimeout(), dialer: dialer{&c, roots}, log: log, evalOnly: new(atomic.Bool), breakers: new(sync.Map)}
+	client.outage = &retry.Breaker{Interval: probeInterval, Timeout: probeTimeout}
 	client.evalOnly.Store(c.Proxied)
 	o := client.dialer.options()
 	o.DB = c.Database
@@ -147,6 +150,7 @@ func (c Client) Close() error {
 	if c.breakers == nil {
 		return err
 	}
+	c.outage.Stop()
 	for key := range c.breakers.Range {
 		b := key.(*breaker)
 		b.Stop()

@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -28,8 +29,10 @@ type Call struct {
 
 // RunScript sends calls in one pipeline to the master that holds their keys. A call is repeated
 // only when Redis replies that it did not run it, so each runs at most once. It falls back from
-// EVALSHA to EVAL when the script is not cached or the command is not allowed.
+// EVALSHA to EVAL when the script is not cached or the command is not allowed. It waits briefly for
+// a Cluster to complete a failover or to move a slot.
 func (c *Client) RunScript(ctx context.Context, master *redis.Client, s *Script, calls ...*Call) {
+	start := time.Now()
 	s.runPipeline(ctx, master, c.evalOnly.Load(), calls)
 	var unsent []*Call
 	for _, call := range calls {
@@ -43,44 +46,43 @@ func (c *Client) RunScript(ctx context.Context, master *redis.Client, s *Script,
 		}
 	}
 	s.runPipeline(ctx, master, true, unsent)
-	for _, call := range calls {
-		if call.Err != nil && isRedirect(call.Err) {
-			cmd := s.newCommand(ctx, true, call)
-			call.Err = c.Process(ctx, cmd)
-			call.Result = cmd.Val()
-		}
-	}
+	left := c.Timeout - time.Since(start)
+	c.reroute(ctx, left/2, s, calls) // the other half is for running the calls
 }
 
-func isRedirect(err error) bool {
-	_, moved := redis.IsMovedError(err)
-	_, ask := redis.IsAskError(err)
-	return moved || ask || redis.IsTryAgainError(err)
-}
+// pipeliner is one server or a whole Cluster.
+type pipeliner interface{ Pipeline() redis.Pipeliner }
 
-func (s *Script) runPipeline(ctx context.Context, master *redis.Client, useEval bool, calls []*Call) {
+func (s *Script) runPipeline(ctx context.Context, target pipeliner, useEval bool, calls []*Call) {
 	if len(calls) == 0 {
 		return
 	}
-	pipe := master.Pipeline()
+	pipe := target.Pipeline()
 	for _, call := range calls {
 		_ = pipe.Process(ctx, s.newCommand(ctx, useEval, call)) // only queues the command; Exec reports errors
 	}
 	cmds, err := pipe.Exec(ctx)
 	for i, call := range calls {
-		call.Result, call.Err = cmds[i].(*redis.FloatSliceCmd).Result()
+		call.Result, call.Err = cmds[i].(scriptCommand).Result()
 		if call.Err == nil && call.Result == nil {
 			call.Err = err // a failed handshake is reported only on the pipeline
 		}
 	}
 }
 
-func (s *Script) newCommand(ctx context.Context, useEval bool, call *Call) *redis.FloatSliceCmd {
+func (s *Script) newCommand(ctx context.Context, useEval bool, call *Call) scriptCommand {
 	args := append(make([]any, 0, 3+len(call.Args)), "evalsha", s.hash, call.Keys)
 	if useEval {
 		args[0], args[1] = "eval", s.source
 	}
 	cmd := redis.NewFloatSliceCmd(ctx, append(args, call.Args...)...)
 	cmd.SetFirstKeyPos(3)
-	return cmd
+	return scriptCommand{cmd}
 }
+
+// scriptCommand is a command that go-redis redirects but does not retry. It would otherwise repeat a whole
+// pipeline whose first command failed, including the commands that ran.
+type scriptCommand struct{ *redis.FloatSliceCmd }
+
+// NoRetry implements redis.Cmder.
+func (scriptCommand) NoRetry() bool { return true }
