@@ -51,6 +51,8 @@ func (s *bufferedStore) takeOrRead(u *Usage, take bool) {
 	e := s.table.attachEntry(u)
 	e.mu.Lock()
 	if exhausted := u.loadCounts(); s.isStaleLocked(u) || take && !exhausted && s.exceedsDriftLocked(u, u.cost()) {
+		e.waiting.Add(1)
+		defer e.waiting.Add(-1)
 		onResult := s.beginSendLocked(e, u)
 		e.mu.Unlock()
 		if s.remote.submitAndWait(u, take, onResult) == nil {

@@ -16,6 +16,8 @@ type entry struct {
 	lastUsed atomic.Int64 // time of last use, in Unix seconds
 	// pendingSyncs is how many more background synchronizations must include the entry.
 	pendingSyncs atomic.Int32
+	// waiting is how many requests wait for Redis, and will count in the entry if it fails.
+	waiting atomic.Int32
 
 	// mu must be held to add a windowPair, to reset a windowCounter for a new window, and to access
 	// pendingCounts.

@@ -132,6 +132,25 @@ func TestBufferedSurvivesAnOutage(t *testing.T) {
 	})
 }
 
+func TestSweepKeepsAKeyThatWaitsForRedis(t *testing.T) {
+	testkit.Integration(t)
+	server := redistest.Start(t)
+	o, limits := redisOptions(t, server.Config()), []Limit{Every(60, 1, false)}
+	o.Buffered = true
+	s := Open(newHosts(t, 1)[0], o).(*bufferedStore)
+	server.Must("CLIENT", "PAUSE", testkit.Timeout.Milliseconds(), "WRITE")
+	first := make(chan int, 1)
+	go func() { first <- countAdmitted(s, "k", limits, windowEdge, 1, false) }()
+	testkit.WaitFor(t, "the call to reach Redis", func() bool { return strings.Contains(server.Must("INFO", "clients"), "blocked_clients:1") })
+	s.table.sweep(windowEdge.Unix() + 2)
+	server.Stop()
+	admitted := <-first
+	admitted += countAdmitted(s, "k", limits, windowEdge, 1, false)
+	if admitted != 1 {
+		t.Errorf("admitted %d, want 1", admitted)
+	}
+}
+
 func TestSyncRateReducesRedisCalls(t *testing.T) {
 	testkit.Integration(t)
 	server := redistest.Start(t)

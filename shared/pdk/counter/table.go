@@ -120,11 +120,11 @@ func (s *shard) all(yield func(*entry) bool) {
 }
 
 // liveEntries returns the entries that have a count in an unexpired window. It also includes entries
-// used in the last second, because a request may be about to count in them.
+// used in the last second or waiting for Redis, because a request may be about to count in them.
 func (s *shard) liveEntries(now int64) []*entry {
 	var list []*entry
 	for e := range s.all {
-		if e.lastUsed.Load() >= now-1 || e.evictionRank(now) != (eviction.Rank{}) {
+		if e.lastUsed.Load() >= now-1 || e.waiting.Load() > 0 || e.evictionRank(now) != (eviction.Rank{}) {
 			list = append(list, e)
 		}
 	}
