@@ -12,9 +12,9 @@ import (
 
 const (
 	maxRerouteWait = 2 * time.Second
-	// maxMigrationRetries is low because resharding moves many slots in a row, and each wait delays the
+	// migrationWait is short because resharding moves many slots in a row, and each wait delays the
 	// master's other keys.
-	maxMigrationRetries = 3
+	migrationWait = 40 * time.Millisecond
 )
 
 var rerouteBackoff = retry.Backoff{First: 10 * time.Millisecond, Max: 100 * time.Millisecond}
@@ -36,10 +36,11 @@ func (c *Client) reroute(ctx context.Context, wait time.Duration, s *Script, cal
 	}
 	waiting, cancel := context.WithTimeout(ctx, min(wait, maxRerouteWait))
 	defer cancel()
+	start := time.Now()
 	for attempt := 0; ; attempt++ {
 		s.runPipeline(ctx, c, true, calls)
 		calls = failedWith(isDeclined, calls)
-		if attempt >= maxMigrationRetries {
+		if time.Since(start) > migrationWait {
 			calls = failedWith(lacksMaster, calls)
 		}
 		if len(calls) == 0 {

@@ -129,8 +129,8 @@ func TestScriptsRetryBrieflyWhileASlotMoves(t *testing.T) {
 	sent := new(countedArgument)
 	call := &Call{Args: []any{"a", "{a}missing", sent}, Keys: 2}
 	c.RunScript(t.Context(), master, incrementScript, call)
-	if n := sent.Load(); !redis.IsTryAgainError(call.Err) || n != 5 || c.outage.Err() != nil {
-		t.Errorf("got %v after %d attempts, and the outage is %v; want TRYAGAIN after 5, and none", call.Err, n, c.outage.Err())
+	if n := sent.Load(); !redis.IsTryAgainError(call.Err) || n < 2 || n > 5 || c.outage.Err() != nil {
+		t.Errorf("got %v after %d attempts, and the outage is %v; want TRYAGAIN after 2 to 5, and none", call.Err, n, c.outage.Err())
 	}
 }
 
