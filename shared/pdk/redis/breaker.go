@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,11 +75,7 @@ func (b *breaker) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 func (b *breaker) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) error {
 		sent := false
-		err := b.guardCommand(ctx, cmds[0].Name(), func() error {
-			sent = true
-			err := next(ctx, cmds)
-			return cmp.Or(err, cmds[0].Err()) // a Cluster's pipeline leaves error replies in its commands
-		})
+		err := b.guardCommand(ctx, cmds[0].Name(), func() error { sent = true; return next(ctx, cmds) })
 		if !sent {
 			for _, cmd := range cmds {
 				cmd.SetErr(err)

@@ -2,7 +2,10 @@ package redis
 
 import (
 	"context"
+	"fmt"
+	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -30,27 +33,87 @@ func (c *Client) reroute(ctx context.Context, wait time.Duration, s *Script, cal
 	if len(calls) == 0 {
 		return
 	}
-	if c.outage.Err() != nil {
-		s.runPipeline(ctx, c, true, failedWith(isRedirect, calls))
-		return
-	}
 	waiting, cancel := context.WithTimeout(ctx, min(wait, maxRerouteWait))
 	defer cancel()
 	start := time.Now()
 	for attempt := 0; ; attempt++ {
-		s.runPipeline(ctx, c, true, calls)
+		c.followRedirects(ctx, s, calls)
 		calls = failedWith(isDeclined, calls)
 		if time.Since(start) > migrationWait {
 			calls = failedWith(lacksMaster, calls)
 		}
-		if len(calls) == 0 {
+		if len(calls) == 0 || c.outage.Err() != nil {
 			return
 		}
 		if !retry.Sleep(waiting, rerouteBackoff.Delay(attempt)) {
 			c.beginOutage(calls[0]) //nolint:contextcheck // the probes outlive the call
 			return
 		}
+		c.resend(ctx, s, calls, c.slotOwner)
 	}
+}
+
+func (c *Client) followRedirects(ctx context.Context, s *Script, calls []*Call) {
+	cluster, ok := c.UniversalClient.(*redis.ClusterClient)
+	if !ok {
+		return
+	}
+	if len(failedWith(lacksMaster, calls)) > 0 {
+		cluster.ReloadState(ctx) // asynchronous and rate-limited
+	}
+	for range cluster.Options().MaxRedirects {
+		calls = failedWith(isRedirect, calls)
+		if len(calls) == 0 {
+			return
+		}
+		c.resend(ctx, s, calls, c.redirectTarget)
+	}
+}
+
+// resend sends one pipeline to each node. Where nodeOf returns nil, go-redis routes the call and learns
+// its node. The Cluster pipeline of go-redis is not used, because it sleeps before each redirect, and
+// after a timeout it reports an error for the commands that succeeded too.
+func (c *Client) resend(ctx context.Context, s *Script, calls []*Call, nodeOf func(context.Context, *Call) *redis.Client) {
+	byNode := map[*redis.Client][]*Call{}
+	for _, call := range calls {
+		if node := nodeOf(ctx, call); node != nil {
+			byNode[node] = append(byNode[node], call)
+			continue
+		}
+		cmd := s.newCommand(ctx, true, call)
+		call.Err = c.Process(ctx, cmd)
+		call.Result = cmd.Val()
+	}
+	var pipelines sync.WaitGroup
+	for node, group := range byNode {
+		pipelines.Go(func() { s.runPipeline(ctx, node, true, group) })
+	}
+	pipelines.Wait()
+}
+
+// slotOwner returns the master that the slot map names for a call, or nil.
+func (c *Client) slotOwner(ctx context.Context, call *Call) *redis.Client {
+	if call.Keys == 0 {
+		return nil
+	}
+	master, _ := c.Master(ctx, fmt.Sprint(call.Args[0])) // routing the call reports the same error
+	return master
+}
+
+// redirectTarget returns the node that a call was redirected to, or nil if that node is new.
+func (c *Client) redirectTarget(ctx context.Context, call *Call) *redis.Client {
+	address, moved := redis.IsMovedError(call.Err)
+	if !moved {
+		address, _ = redis.IsAskError(call.Err)
+	}
+	for key := range c.breakers.Range {
+		b := key.(*breaker)
+		host, port, _ := net.SplitHostPort(b.server.Options().Addr)
+		if host+":"+port == address && !b.isRemoved(ctx) { // Redis writes IPv6 addresses without brackets
+			return b.server
+		}
+	}
+	return nil
 }
 
 // beginOutage stops calls from waiting until the Cluster serves the keys of a declined call again. Other

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -50,18 +51,19 @@ func (c *Client) RunScript(ctx context.Context, master *redis.Client, s *Script,
 	c.reroute(ctx, left/2, s, calls) // the other half is for running the calls
 }
 
-// pipeliner is one server or a whole Cluster.
-type pipeliner interface{ Pipeline() redis.Pipeliner }
-
-func (s *Script) runPipeline(ctx context.Context, target pipeliner, useEval bool, calls []*Call) {
+func (s *Script) runPipeline(ctx context.Context, master *redis.Client, useEval bool, calls []*Call) {
 	if len(calls) == 0 {
 		return
 	}
-	pipe := target.Pipeline()
+	pipe := master.Pipeline()
 	for _, call := range calls {
+		if _, ask := redis.IsAskError(call.Err); ask {
+			pipe.Do(ctx, "asking")
+		}
 		_ = pipe.Process(ctx, s.newCommand(ctx, useEval, call)) // only queues the command; Exec reports errors
 	}
 	cmds, err := pipe.Exec(ctx)
+	cmds = slices.DeleteFunc(cmds, func(cmd redis.Cmder) bool { return cmd.Name() == "asking" })
 	for i, call := range calls {
 		call.Result, call.Err = cmds[i].(scriptCommand).Result()
 		if call.Err == nil && call.Result == nil {
@@ -80,8 +82,7 @@ func (s *Script) newCommand(ctx context.Context, useEval bool, call *Call) scrip
 	return scriptCommand{cmd}
 }
 
-// scriptCommand is a command that go-redis redirects but does not retry. It would otherwise repeat a whole
-// pipeline whose first command failed, including the commands that ran.
+// scriptCommand is a command that go-redis redirects but does not retry. Only reroute decides on retries.
 type scriptCommand struct{ *redis.FloatSliceCmd }
 
 // NoRetry implements redis.Cmder.

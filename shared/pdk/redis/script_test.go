@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -15,7 +16,7 @@ import (
 )
 
 // The keys "a" and "d" are on the last master of a test Cluster. Without the slot of "a", it refuses both.
-// The key "b" is on the first master.
+// The key "b" is on the first master, and "c" on the second.
 const slotOfA = 15495
 
 var incrementScript = NewScript(`return {tostring(redis.call('INCR', KEYS[1]))}`)
@@ -129,9 +130,32 @@ func TestScriptsRetryBrieflyWhileASlotMoves(t *testing.T) {
 	sent := new(countedArgument)
 	call := &Call{Args: []any{"a", "{a}missing", sent}, Keys: 2}
 	c.RunScript(t.Context(), master, incrementScript, call)
-	if n := sent.Load(); !redis.IsTryAgainError(call.Err) || n < 2 || n > 5 || c.outage.Err() != nil {
-		t.Errorf("got %v after %d attempts, and the outage is %v; want TRYAGAIN after 2 to 5, and none", call.Err, n, c.outage.Err())
+	if n := sent.Load(); !redis.IsTryAgainError(call.Err) || n < 2 || n > 4 || c.outage.Err() != nil {
+		t.Errorf("got %v after %d attempts, and the outage is %v; want TRYAGAIN after 2 to 4, and none", call.Err, n, c.outage.Err())
 	}
+}
+
+func TestRedirectToAHungNodeFailsOnlyItsCalls(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	c, server, _ := startScriptCluster(t)
+	first := masterOf(t, c, "b")
+	middle := masterOf(t, c, "c")
+	firstID := first.ClusterMyID(t.Context()).Val()
+	middleID := middle.ClusterMyID(t.Context()).Val()
+	const slotOfB = 3300
+	if err := errors.Join(
+		middle.Do(t.Context(), "CLUSTER", "SETSLOT", slotOfB, "IMPORTING", firstID).Err(),
+		first.Do(t.Context(), "CLUSTER", "SETSLOT", slotOfB, "MIGRATING", middleID).Err(),
+	); err != nil {
+		t.Fatal(err)
+	}
+	server.Freeze()
+	calls := increment(c, first, "a", "b", "{b}2", "c")
+	if calls[0].Err == nil {
+		t.Error("a call to the hung node succeeded")
+	}
+	checkCounts(t, calls[1:], 1)
 }
 
 // countedArgument counts how often it is sent.
