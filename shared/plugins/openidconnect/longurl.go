@@ -8,9 +8,12 @@ import (
 	"sync"
 )
 
+// urlCompressionLevel is the lowest flate level at which Go 1.27 compresses text without repetitions, such as a token.
+const urlCompressionLevel = 7
+
 // urlCompressorPool pools the flate writers for long URLs.
 var urlCompressorPool = sync.Pool{New: func() any {
-	w, _ := flate.NewWriter(nil, flate.DefaultCompression) // the level is valid
+	w, _ := flate.NewWriter(nil, urlCompressionLevel) // the level is valid
 	return w
 }}
 
