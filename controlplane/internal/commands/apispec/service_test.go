@@ -14,7 +14,7 @@ import (
 type importedService struct {
 	Name, Host string
 	Routes     []struct{ Name string }
-	Plugins    []struct{ Config json.RawMessage }
+	Plugins    []struct{ Config *json.RawMessage }
 }
 
 func importServices(t *testing.T, document string, o Options) []importedService {
@@ -39,7 +39,7 @@ paths:
   /e: {get: {}, servers: *other, x-kong-service-defaults: {retries: 1}}
 `
 	const want = "[{api main.test [{api_a_get} {api_b_put}] []} {api_b other.test [{api_b_get} {api_c_get}] []} " +
-		"{api_d_get other.test [{api_d_get}] [{[]}]} {api_e other.test [{api_e_get}] []}]"
+		"{api_d_get other.test [{api_d_get}] [{<nil>}]} {api_e other.test [{api_e_get}] []}]"
 	if got := fmt.Sprint(importServices(t, document, Options{})); got != want {
 		t.Errorf("services = %s\nwant %s", got, want)
 	}
@@ -86,7 +86,7 @@ func TestEachServiceValidatesItsRoutes(t *testing.T) {
 	const servers = 30
 	document := generateAPI(rand.New(rand.NewPCG(2, 2)), 40, servers, append([]string{"{$ref: '#a@'}"}, pointerKinds...))
 	for _, service := range importServices(t, document, Options{Validate: true}) {
-		plugin := pdktest.Build(t, pdktest.Options{Plugin: oasvalidation.Plugin, Config: string(service.Plugins[0].Config)})
+		plugin := pdktest.Build(t, pdktest.Options{Plugin: oasvalidation.Plugin, Config: string(*service.Plugins[0].Config)})
 		for _, route := range service.Routes {
 			var n int
 			if _, err := fmt.Sscanf(strings.ReplaceAll(route.Name, "_", " "), "api %d put", &n); err != nil {
