@@ -29,6 +29,9 @@ concurrent = $(addprefix ./shared/,budget connlimit lifecycle logging percpu res
     proxy proxy/plan proxy/pluginhost server/... upstream/...) \
   $(addprefix ./controlplane/internal/fleet/,hub lease rpc snapshot)
 tools   := bin/tools
+# The toolchain of make race. Go 1.26's race detector crashes when two goroutines of a synctest bubble fire timers at
+# once (https://go.dev/issue/78156).
+RACE_TOOLCHAIN ?= go1.27.3
 # Duration of each fuzz target and of the soak test.
 FUZZTIME ?= 30s
 SOAK_TIME ?= 30m
@@ -214,7 +217,7 @@ kubernetes-howto-test: web test-binaries ## Run the commands of the Kubernetes h
 
 .PHONY: race
 race: ## Run the tests of every package and tier with the race detector (needs a C compiler)
-	@CGO_ENABLED=1 go test -vet=off -race -count=1 -p 4 -timeout 25m $(packages)
+	@GOTOOLCHAIN='$(RACE_TOOLCHAIN)' CGO_ENABLED=1 go test -vet=off -race -count=1 -p 4 -timeout 25m $(packages)
 
 .PHONY: race-core
 race-core: ## Run the race detector on the request path, the configuration stream and the shared limits
