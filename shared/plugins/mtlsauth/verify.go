@@ -149,13 +149,24 @@ func formatDN(dn pkix.RDNSequence) string {
 	for _, rdn := range slices.Backward(dn) {
 		var attributes []string
 		for _, a := range rdn {
-			text := pkix.RDNSequence{{a}}.String()
-			if value, ok := a.Value.(string); ok && value != "" && openSSLNames[a.Type.String()] != "" {
-				text = openSSLNames[a.Type.String()] + strings.TrimPrefix(pkix.Name{CommonName: value}.String(), "CN")
-			}
-			attributes = append(attributes, text)
+			attributes = append(attributes, formatAttribute(a))
 		}
 		rdns = append(rdns, strings.Join(attributes, "+"))
 	}
 	return strings.Join(rdns, ",")
+}
+
+// opaqueString makes package pkix write the value of an unknown attribute in hexadecimal, which is the form
+// in stored acl groups. Since Go 1.27, it writes a plain string as text.
+type opaqueString string
+
+func formatAttribute(a pkix.AttributeTypeAndValue) string {
+	value, isString := a.Value.(string)
+	if name := openSSLNames[a.Type.String()]; name != "" && value != "" {
+		return name + strings.TrimPrefix(pkix.Name{CommonName: value}.String(), "CN")
+	}
+	if isString {
+		a.Value = opaqueString(value)
+	}
+	return pkix.RDNSequence{{a}}.String()
 }
