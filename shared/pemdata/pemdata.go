@@ -4,6 +4,9 @@ package pemdata
 import (
 	"bytes"
 	"crypto"
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/rsa"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -69,7 +72,12 @@ func parseKey(der []byte) (crypto.Signer, error) {
 	if !ok {
 		return nil, errors.New("private key cannot sign")
 	}
-	return signer, nil
+	// Go 1.27 also parses ML-DSA keys, which a node that was built with Go 1.26 cannot load.
+	switch signer.(type) {
+	case *rsa.PrivateKey, *ecdsa.PrivateKey, ed25519.PrivateKey:
+		return signer, nil
+	}
+	return nil, errors.New("expected an RSA, ECDSA or Ed25519 private key")
 }
 
 // KeyMatches reports whether a private key belongs to a certificate.
