@@ -16,6 +16,8 @@ const (
 
 	// maxMessage is the longest message or field name in an error, in bytes.
 	maxMessage = 1024
+	// maxPathParts limits the nesting of a violation, because its message grows with the square of the depth.
+	maxPathParts = 16
 )
 
 // MsgMoreErrors ends an error list that was cut at MaxErrors.

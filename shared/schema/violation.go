@@ -18,7 +18,7 @@ type Violation struct {
 
 // Violate returns a violation of one field; path parts are separated by dots.
 func Violate(path, message string) *Violation {
-	parts := strings.Split(path, ".")
+	parts := strings.SplitN(Shorten(path), ".", maxPathParts)
 	var v any = message
 	for _, part := range slices.Backward(parts) {
 		v = Object{part: v}

@@ -41,7 +41,7 @@ func TestExplain(t *testing.T) {
 		`{"method":"GET"}`: "path: required", `{"path":"a"}`: "path: should start", `{"path":1}`: "path: a number", `{"path":"/","headers":{"a":1}}`: "headers.a",
 		`{"path":"/","scheme":"ftp"}`: "scheme", `{`: "Cannot parse JSON body",
 	} {
-		s.do("POST", "/routes/explain", json, body).wantStatus(400).wantBody(says)
+		s.do("POST", "/routes/explain", json, body).wantStatus(400).wantBody(says).wantAbsent("ExplainArguments")
 	}
 	for query, says := range map[string]string{"scheme=https": "path: required", "path=/&port=x": "port", "path=/&header=x": "header", "path=/&paht=/": "paht: unknown field"} {
 		s.do("GET", "/routes/explain?"+query, nil, "").wantStatus(400).wantBody(says)

@@ -94,17 +94,23 @@ func (op *Operation) normalize() (err error) {
 // the error has none.
 func Violation(whole string, err error) error {
 	if name, unknown := strings.CutPrefix(err.Error(), "json: unknown field "); unknown {
-		return schema.Violate(schema.Shorten(strings.Trim(name, `"`)), "unknown field")
+		return schema.Violate(strings.Trim(name, `"`), "unknown field")
 	}
 	typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err)
 	if !ok {
 		return schema.Violate(whole, "expected valid JSON")
 	}
 	if typeErr.Field != "" {
-		whole = typeErr.Field
+		whole = withoutIndexes(schema.Shorten(typeErr.Field))
 	}
 	return schema.Violate(whole, "expected "+map[reflect.Kind]string{
 		reflect.String: "a string", reflect.Int: "an integer", reflect.Float64: "a number", reflect.Bool: "a boolean",
 		reflect.Slice: "an array", reflect.Map: "an object", reflect.Struct: "an object",
 	}[typeErr.Type.Kind()])
+}
+
+// withoutIndexes removes the array indexes that Go 1.27 adds to a field's path.
+func withoutIndexes(path string) string {
+	isIndex := func(part string) bool { return strings.Trim(part, "0123456789") == "" }
+	return strings.Join(slices.DeleteFunc(strings.Split(path, "."), isIndex), ".")
 }
