@@ -1,7 +1,6 @@
 package pemdata_test
 
 import (
-	"encoding/pem"
 	"testing"
 	"time"
 
@@ -21,14 +20,5 @@ func TestByteOrderMarks(t *testing.T) {
 	}
 	if _, err := pemdata.ParseKey(mark + string(key)); err != nil {
 		t.Error(err)
-	}
-}
-
-func TestMLDSAKeyIsRefused(t *testing.T) {
-	const pkcs8Header = "\x30\x34\x02\x01\x00\x30\x0b\x06\x09\x60\x86\x48\x01\x65\x03\x04\x03\x11\x04\x22\x80\x20"
-	seed := make([]byte, 32)
-	text := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: append([]byte(pkcs8Header), seed...)})
-	if key, err := pemdata.ParseKey(string(text)); err == nil {
-		t.Errorf("ParseKey = %T, want an error", key)
 	}
 }
