@@ -8,6 +8,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/internal/x509compat"
 	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -120,7 +121,7 @@ func checkPEM(v any) error {
 				return errors.New("could not load public key")
 			}
 		}
-		if fromPublic, err = x509.MarshalPKIXPublicKey(key); err != nil {
+		if fromPublic, err = x509.MarshalPKIXPublicKey(key); err != nil || x509compat.CheckKey(key) != nil {
 			return errors.New("could not load public key")
 		}
 	}

@@ -4,14 +4,13 @@ package pemdata
 import (
 	"bytes"
 	"crypto"
-	"crypto/ecdsa"
-	"crypto/ed25519"
-	"crypto/rsa"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/internal/x509compat"
 )
 
 // Bytes returns PEM text for the standard library, which skips a block that follows a byte order mark.
@@ -72,12 +71,10 @@ func parseKey(der []byte) (crypto.Signer, error) {
 	if !ok {
 		return nil, errors.New("private key cannot sign")
 	}
-	// Go 1.27 also parses ML-DSA keys, which a node that was built with Go 1.26 cannot load.
-	switch signer.(type) {
-	case *rsa.PrivateKey, *ecdsa.PrivateKey, ed25519.PrivateKey:
-		return signer, nil
+	if err := x509compat.CheckKey(signer.Public()); err != nil {
+		return nil, err
 	}
-	return nil, errors.New("expected an RSA, ECDSA or Ed25519 private key")
+	return signer, nil
 }
 
 // KeyMatches reports whether a private key belongs to a certificate.

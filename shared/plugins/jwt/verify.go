@@ -17,6 +17,7 @@ import (
 	gojwt "github.com/golang-jwt/jwt/v5"
 	"github.com/tidwall/gjson"
 
+	"github.com/sluice-gateway/sluice/shared/internal/x509compat"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/pemdata"
@@ -156,7 +157,7 @@ func parsePublicKey(text string) (any, error) {
 		return nil, errors.New("no PEM")
 	}
 	if k, err := x509.ParsePKIXPublicKey(block.Bytes); err == nil {
-		return k, nil
+		return k, x509compat.CheckKey(k)
 	}
 	if k, err := x509.ParsePKCS1PublicKey(block.Bytes); err == nil {
 		return k, nil
