@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/internal/x509compat"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -120,6 +121,11 @@ func (a *ClientAuth) Request(c *tls.Config) {
 // Check verifies a client's certificate chain. refusal is nginx's status code if the client must be
 // rejected, or 0. err is the reason that the certificate is not verified, or nil.
 func (a *ClientAuth) Check(sent []*x509.Certificate) (refusal int, err error) {
+	for _, c := range sent {
+		if err := x509compat.CheckNames(c); err != nil {
+			return pdk.StatusBadCertificate, err
+		}
+	}
 	switch err = a.verify(sent); {
 	case len(sent) == 0 && a.Mode == tls.RequireAndVerifyClientCert:
 		refusal = pdk.StatusNoCertificate

@@ -3,6 +3,7 @@ package serverblock
 import (
 	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
 	"net"
 	"net/http"
 	"net/netip"
@@ -124,7 +125,7 @@ func (g *Guard) Handler(next http.Handler) http.Handler {
 			r.RemoteAddr = client.String()
 		}
 		if p.Access.Allows(client.Addr()) {
-			next.ServeHTTP(w, r)
+			next.ServeHTTP(w, withVerifiedLeaf(r, p.ClientAuth))
 			return
 		}
 		var page pdk.Exchange
@@ -133,6 +134,19 @@ func (g *Guard) Handler(next http.Handler) http.Handler {
 		w.WriteHeader(http.StatusForbidden)
 		_, _ = w.Write(page.Response.Buffered) // the client may have disconnected
 	})
+}
+
+// withVerifiedLeaf returns r with the client's certificate in TLS.VerifiedChains, if auth trusts it. The
+// handshake leaves that field empty, because it only requests a certificate.
+func withVerifiedLeaf(r *http.Request, auth *ClientAuth) *http.Request {
+	if r.TLS == nil || auth == nil || auth.verify(r.TLS.PeerCertificates) != nil {
+		return r
+	}
+	state := *r.TLS
+	state.VerifiedChains = [][]*x509.Certificate{{state.PeerCertificates[0]}}
+	r = r.WithContext(r.Context())
+	r.TLS = &state
+	return r
 }
 
 // headerWriter adds headers once the status is known.
