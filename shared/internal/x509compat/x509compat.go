@@ -1,4 +1,4 @@
-// Package x509compat refuses keys and names that crypto/x509 parses only since Go 1.27.
+// Package x509compat makes builds with Go 1.26 and Go 1.27 agree on keys and certificate names.
 package x509compat
 
 import (

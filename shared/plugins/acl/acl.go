@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/internal/x509compat"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -84,6 +85,12 @@ type plugin struct {
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p := &plugin{c, pdk.IsLogOnly(env)}
+	// Built with Go 1.27, the mtls-auth of Sluice 0.4.0 wrote DNs in another form, which must stay denied.
+	for _, group := range c.Deny {
+		if dn := x509compat.HexDN(group); dn != group {
+			p.Deny = append(p.Deny, dn)
+		}
+	}
 	return pdk.Phases{Access: p.access}, nil
 }
 
