@@ -69,7 +69,7 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 	d.logLevel = logging.NewSwitch(logging.LevelOf(d.log, d.s.String("log_level")))
 	d.onClose(d.logLevel.Close)
 	options := controlclient.Options{
-		Address: auth.address, Dial: dial, TLSFor: auth.tls, Credentials: auth.credentials(), NodeID: d.id, BootID: uuid.NewString(), Hostname: d.hostname,
+		Address: auth.address, Dial: dial, TLSFor: auth.tls, Credentials: auth.credentials(), NodeID: d.id, BootID: uuid.NewString(), Hostname: d.hostname, Kinds: allKinds(registry),
 		Version: version.Sluice(), Labels: d.s.Labels("cluster_dp_labels"), Plugins: pluginList, Applier: d.plans, Cache: cache, Guard: d.crashGuard, Fallback: d.fallbackLoader(key, previous),
 		Command: func(ctx context.Context, target, name string, arguments json.RawMessage) (any, error) {
 			if target == "balancer" {
@@ -155,11 +155,15 @@ func describePlugins(registry *plugins.Registry) ([]controlclient.Plugin, error)
 	return out, nil
 }
 
+// allKinds returns the kinds of entities that the node knows.
+func allKinds(registry *plugins.Registry) *entity.Kinds {
+	return entity.NewKinds(entity.Options{Plugins: registry.Schema, PartialSlots: registry.PartialSlots(), Extra: registry.Entities()})
+}
+
 // describeVocabulary returns what the node understands, for the control plane. It names the bundled plugins
 // that are disabled too, which tells them from those of a later version.
 func describeVocabulary(registry *plugins.Registry) []byte {
-	kinds := entity.NewKinds(entity.Options{Plugins: registry.Schema, PartialSlots: registry.PartialSlots(), Extra: registry.Entities()})
-	terms := vocabulary.Of(kinds, registry.Names())
+	terms := vocabulary.Of(allKinds(registry), registry.Names())
 	for _, name := range plugins.Bundled().Names() {
 		terms["plugins:"+name] = true
 	}

@@ -52,9 +52,9 @@ func (d *DataPlane) awaitFirstSync(ctx context.Context) {
 
 // isUnconfigured reports whether the in-process control plane is still waiting to be given its first
 // configuration, or the node has not applied that yet. It is also true while a control plane disowns the
-// empty configuration that it sent earlier.
+// configuration that it sent earlier.
 func (d *DataPlane) isUnconfigured(f *controlclient.Status) bool {
-	if f.ServesLostStore() {
+	if f.ServesLostStore {
 		return true
 	}
 	control, ok := d.o.InProcess.(interface{ ReadyRevision() uint64 })

@@ -92,7 +92,7 @@ func TestNodesReleaseAfterCopiedFile(t *testing.T) {
 	}
 	c.control.start()
 	c.awaitAdminAPI()
-	c.checkReportedAsStuck(n, "refused", "deletes most entities")
+	c.checkReportedAsStuck(n, "refused", "this store lacks")
 	if out, err := c.tryCommand("nodes", "release"); err == nil || !strings.Contains(out, "--force") {
 		t.Errorf("without --force: %v: %s", err, out)
 	}

@@ -434,7 +434,7 @@ func TestEmptyConfiguration(t *testing.T) {
 	c.control.start()
 	c.awaitAdminAPI()
 	row := c.awaitStateWithin(n, waitTimeout, "refused")
-	if !strings.Contains(fmt.Sprint(row["refused"]), "deletes most entities") {
+	if !strings.Contains(fmt.Sprint(row["refused"]), "this store lacks") {
 		t.Errorf("refused with %v", row["refused"])
 	}
 	n.get("/one")

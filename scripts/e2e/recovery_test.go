@@ -35,6 +35,14 @@ func (c *cluster) readPrefixFile(name string) string {
 	return strings.TrimSpace(string(text))
 }
 
+// startUntilListening does not wait for readiness, which a control plane on a lost store never reports.
+func (c *cluster) startUntilListening() {
+	c.t.Helper()
+	c.control.start()
+	status := &client{t: c.t, base: c.status}
+	eventually(c.t, waitTimeout, func() error { return status.try("GET", "/status", nil).checkStatus(200) }, c.control)
+}
+
 func (c *cluster) startUntilReady() {
 	c.t.Helper()
 	c.control.start()
@@ -99,10 +107,11 @@ func TestRestoreAfterInterimStore(t *testing.T) {
 					db.SQL(t, "DROP SCHEMA sluice CASCADE")
 				}
 				for _, p := range planes {
-					p.startUntilReady()
+					p.startUntilListening()
 				}
 				// The interim store outgrows the backup, so that its nodes lose most entities by the restore.
 				interim := headers{"Kong-Admin-Token", c.readPrefixFile("admin.token")}
+				c.must("POST", "/config", object{"_format_version": "3.0"}, 201, interim)
 				for i := range 8 {
 					c.must("POST", "/consumers", object{"username": fmt.Sprint("interim", i)}, 201, interim)
 				}
@@ -175,7 +184,7 @@ func TestClientsCannotWriteToLostStore(t *testing.T) {
 	old := c.nodes[0]
 	c.control.stop()
 	c.removeFromPrefix("sluice.db")
-	c.startUntilReady()
+	c.startUntilListening()
 	c.awaitState(old, "refused")
 	old.get("/one?apikey=k")
 	added := c.newNode()
@@ -238,8 +247,8 @@ func TestNewNodeBesideLostStore(t *testing.T) {
 		n := c.addNode(peerFlags(t, address)...)
 		n.get("/one")
 		awaitEqual(t, "the control plane knows the node's configuration", true, func() any { return c.nodeRow(n)["position"] != nil })
-		c.must("POST", "/consumers", object{"username": "stray"}, 201)
-		awaitEqual(t, "refused revision", any(1.0), func() any { return c.nodeRow(n)["refused_revision"] })
+		c.must("POST", "/consumers", object{"username": "stray"}, 503)
+		c.awaitState(n, "refused")
 		n.get("/one")
 		restore()
 		c.awaitState(n, "applied")
@@ -248,7 +257,7 @@ func TestNewNodeBesideLostStore(t *testing.T) {
 		c, old, _ := lose(t, "sluice.db")
 		old.restartWithout([]string{"cache"})
 		old.awaitLostStoreAdvice()
-		c.addService("anew", newEcho(t, "up").URL, "/anew")
+		c.must("POST", "/config", object{"_format_version": "3.0"}, 201)
 		old.awaitReady()
 	})
 	t.Run("new installation", func(t *testing.T) {

@@ -79,7 +79,7 @@ func (p *partialWriter) write(ctx context.Context, missing missingLists) (more b
 		return false, err
 	}
 	for accepted := slices.Clone(changes); ; {
-		_, rejected, err := p.apply(ctx, accepted, slices.Collect(maps.Keys(stale)))
+		_, rejected, err := p.apply(ctx, accepted, slices.Collect(maps.Keys(stale)), 0)
 		if err != nil {
 			return false, err
 		}

@@ -39,7 +39,7 @@ func (c *Controller) SyncedRevision() uint64 {
 
 // markSynced sets syncedKey. If the cluster had nothing to write, an empty revision wakes the waiting nodes.
 func (c *Controller) markSynced(ctx context.Context) error {
-	info := store.Info{Actor: managed.Actor, Summary: "read the cluster", ForceRevision: c.SyncedRevision() == notSynced}
+	info := store.Info{Actor: managed.Actor, Summary: "read the cluster", Confirms: store.Confirmed, ForceRevision: c.SyncedRevision() == notSynced}
 	_, err := c.o.Store.Update(ctx, info, func(tx store.WriteTx) error {
 		if by, err := syncedBy(tx); by != "" || err != nil {
 			return err

@@ -124,7 +124,7 @@ func (w *writer) write(ctx context.Context) (ran map[string]*graph.Unit, err err
 		if confined {
 			continue
 		}
-		revision, rejected, err := w.apply(ctx, changes, deletes)
+		revision, rejected, err := w.apply(ctx, changes, deletes, store.Confirmed)
 		if err != nil {
 			return nil, fmt.Errorf("write managed entities: %w", err)
 		}
@@ -197,8 +197,9 @@ func (w *writer) byAge() []*graph.Unit {
 	})
 }
 
-// apply writes the changes unless one is rejected. It returns a revision that has them.
-func (w *writer) apply(ctx context.Context, changes []*change, deletes []catalog.Ref) (revision uint64, rejected []catalog.Rejection, err error) {
+// apply writes the changes unless one is rejected. It returns a revision that has them. confirms is 0
+// unless they follow from complete lists.
+func (w *writer) apply(ctx context.Context, changes []*change, deletes []catalog.Ref, confirms store.Standing) (revision uint64, rejected []catalog.Rejection, err error) {
 	var writes []catalog.ManagedWrite
 	sources := map[graph.Ref]bool{}
 	for _, c := range changes {
@@ -217,8 +218,7 @@ func (w *writer) apply(ctx context.Context, changes []*change, deletes []catalog
 	if err != nil || len(rejected) > 0 || len(writes) == 0 {
 		return before.Revision, rejected, err
 	}
-	// The removal is intended, because the lists that it follows from are complete.
-	p, rejected, err := w.validator.Catalog.WriteManaged(ctx, store.Info{Actor: managed.Actor, Summary: summarize(sources), RemovalIntended: true}, writes)
+	p, rejected, err := w.validator.Catalog.WriteManaged(ctx, store.Info{Actor: managed.Actor, Summary: summarize(sources), Confirms: confirms}, writes)
 	if err == nil && len(rejected) == 0 {
 		if w.ownRevisions[p.Revision] = true; p.Revision == w.seen.Revision+1 && p.Generation == w.seen.Generation {
 			w.seen = p

@@ -7,9 +7,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
-// MetaRestored is the key of a value that Tx.Meta has in every store that came from Backend.Restore.
-const MetaRestored = "restored"
-
 // Backend is the storage behind a store. Its operations do not need an open store.
 type Backend interface {
 	// Open opens the store, and creates it if there is none.

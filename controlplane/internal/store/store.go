@@ -23,6 +23,11 @@ type Position struct {
 	Root       roothash.Root
 }
 
+var emptyRoot = roothash.New().Root()
+
+// HasEntities reports whether p is the position of a configuration that is not empty.
+func (p Position) HasEntities() bool { return p != Position{} && p.Root != emptyRoot }
+
 // Op is the operation of a Change.
 type Op uint8
 
@@ -49,9 +54,7 @@ type ChangeSet struct {
 	At       time.Time
 	// Actor identifies who made the change, and Summary describes it. Both may be empty.
 	Actor, Summary string
-	// RemovalIntended allows data planes to apply a change that removes most of their entities.
-	RemovalIntended bool
-	Changes         []Change
+	Changes        []Change
 	// Omitted means that the changes exceeded the log's size limit for one revision, so Changes is
 	// empty.
 	Omitted bool
@@ -105,8 +108,10 @@ type Store interface {
 
 // Info is the metadata recorded in a change set.
 type Info struct {
-	Actor, Summary  string
-	RemovalIntended bool
+	Actor, Summary string
+	// Confirms is the standing that the write gives the store by declaring a whole configuration, or 0 for a
+	// partial write.
+	Confirms Standing
 	// ForceRevision creates a revision even if no streamed entity changes.
 	ForceRevision bool
 	// DropHistory makes an Update that creates a revision delete the change log and the history before it.

@@ -80,7 +80,7 @@ var checks = map[check]struct{ severity, title, fix string }{
 	nodeLagging:         {Warning, "Lagging node", "Check its CPU, memory and network."},
 	diskUnwritable:      {Error, "Node cannot save its configuration", "Free space in its prefix, or make it writable. Do not restart it while the control plane is down."},
 	storeUnwritable:     {Error, "Store not writable", "Free space in the prefix, or restore the connection to a writable PostgreSQL. After a disk error, restart the control plane."},
-	storeLost:           {Error, "Store lost", "Stop the control plane and restore a backup. To start anew, write a configuration."},
+	storeLost:           {Error, "Store lost", "Stop the control plane and restore a backup, or apply the whole configuration. To serve this store as it is, run: sluice nodes release --force"},
 	controlPlaneDown:    {Warning, "Control plane down", "Check that it runs and can reach PostgreSQL."},
 	kubernetesBehind:    {Error, "Kubernetes changes are waiting", "See the control plane's log."},
 	kubernetesWatch:     {Error, "Kubernetes watch failing", "Check the API server and the controller's RBAC rules."},

@@ -29,7 +29,7 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 		found = mergeNodes(downControlPlanes(members))
 	}
 	if c.o.StoreSeemsLost != nil && c.o.StoreSeemsLost() {
-		found = append(found, storeLost.at(self, "its store is empty, but data planes serve another store's configuration"))
+		found = append(found, storeLost.at(self, "its store is new, but data planes serve another store's configuration"))
 	}
 	if c.o.Kubernetes == nil {
 		return found

@@ -17,6 +17,8 @@ type Declaration struct {
 	Entities  EntitySource
 	// Stored means that the entities are in their stored form, as in an export.
 	Stored bool
+	// Sole means that the gateway's configuration has no other source, as in DB-less mode.
+	Sole bool
 	// Merge keeps undeclared entities, and allows references to them.
 	Merge bool
 	// Selection limits the entities that are overwritten or deleted.
@@ -47,9 +49,22 @@ func (d *Declaration) info() store.Info {
 		return store.Info{Summary: "import into the configuration"}
 	}
 	if tags := d.Selection.Tags; len(tags) > 0 {
-		return store.Info{Summary: schema.Shorten("replace the entities tagged " + strings.Join(tags, ", ")), RemovalIntended: true}
+		return store.Info{Summary: schema.Shorten("replace the entities tagged " + strings.Join(tags, ", "))}
 	}
-	return replaceInfo
+	return store.Info{Summary: replaceSummary, Confirms: d.confirms()}
+}
+
+// confirms returns the standing that replacing a workspace gives the store.
+func (d *Declaration) confirms() store.Standing {
+	switch {
+	case d.Selection.isPartial():
+		return 0
+	case d.Sole:
+		return store.Confirmed
+	case d.Workspace == defaultWorkspaceName:
+		return store.DefaultConfirmed
+	}
+	return 0
 }
 
 // DeclareResult is the result of Declare.
@@ -80,6 +95,7 @@ func (c *Catalog) Declare(ctx context.Context, d Declaration) (out DeclareResult
 	if err := c.checkDeclarable(d.Entities); err != nil {
 		return out, err
 	}
+	d.Sole = d.Sole || ctx.Value(startupKey{}) != nil
 	out.Position, err = c.loadWithValidation(ctx, d.info(), func(c *Catalog, tx store.BulkTx) error {
 		if out.Workspace, err = c.ensureWorkspace(tx, d.Workspace); err != nil {
 			return err

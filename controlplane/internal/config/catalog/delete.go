@@ -19,6 +19,9 @@ func (c *Catalog) Delete(ctx context.Context, def *entity.Def, key Key, scope Sc
 		return c.DeleteWorkspace(ctx, key, false)
 	}
 	w.Position, err = c.o.Store.Update(ctx, store.Info{Summary: "delete " + k.name}, func(tx store.WriteTx) error {
+		if err := store.RefuseIfLost(tx); err != nil { // the nodes may serve an entity that is not found here
+			return err
+		}
 		o, err := c.find(tx, k, key, scope)
 		if errors.Is(err, ErrNotFound) {
 			if scope.Field == "" {

@@ -20,14 +20,14 @@ func (c *Catalog) ReplaceStored(ctx context.Context, entities map[string][]schem
 	return c.replace(ctx, Objects(entities), schema.DeclareStored)
 }
 
-var replaceInfo = store.Info{Summary: "replace the configuration", RemovalIntended: true}
+const replaceSummary = "replace the configuration"
 
 func (c *Catalog) replace(ctx context.Context, entities EntitySource, op schema.Op) (store.Position, error) {
 	if err := c.checkDeclarable(entities); err != nil {
 		return store.Position{}, err
 	}
 	d := &Declaration{Entities: entities, Stored: op == schema.DeclareStored}
-	return c.loadWithValidation(ctx, replaceInfo, func(c *Catalog, tx store.BulkTx) error {
+	return c.loadWithValidation(ctx, store.Info{Summary: replaceSummary}, func(c *Catalog, tx store.BulkTx) error {
 		return c.replaceAll(ctx, tx, d, func(_, _ string, _, _ []byte) error { return nil })
 	})
 }

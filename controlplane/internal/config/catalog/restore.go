@@ -29,7 +29,7 @@ func (e *RestoreError) Unwrap() error { return e.Err }
 
 // Restore implements API.
 func (c *Catalog) Restore(ctx context.Context, summary string, entries func(tx store.Tx) ([]RestoreEntry, error)) (p store.Position, changed int, err error) {
-	p, err = c.updateWithValidation(ctx, store.Info{Summary: summary, RemovalIntended: true}, func(c *Catalog, tx store.WriteTx) error {
+	p, err = c.updateWithValidation(ctx, store.Info{Summary: summary}, func(c *Catalog, tx store.WriteTx) error {
 		list, err := entries(tx)
 		if err != nil {
 			return err

@@ -301,7 +301,7 @@ func (c *Catalog) DeleteWorkspace(ctx context.Context, key Key, cascade bool) (w
 	if k == nil {
 		return w, ErrNotFound
 	}
-	w.Position, err = c.o.Store.Update(ctx, store.Info{Summary: "delete " + k.name, RemovalIntended: cascade}, func(tx store.WriteTx) error {
+	w.Position, err = c.o.Store.Update(ctx, store.Info{Summary: "delete " + k.name}, func(tx store.WriteTx) error {
 		o, err := c.find(tx, k, key, Scope{})
 		if errors.Is(err, ErrNotFound) {
 			return key.checkPrecondition(nil)

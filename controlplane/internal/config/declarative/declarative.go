@@ -167,7 +167,7 @@ func (s *Service) parseAndDeclare(ctx context.Context, workspace string, documen
 		f.ignoreLookupWithoutSelection()
 	}
 	declaration := catalog.Declaration{
-		Workspace: f.targetWorkspace(top, workspace), Entities: f, Stored: top["_transform"] == false,
+		Workspace: f.targetWorkspace(top, workspace), Entities: f, Stored: top["_transform"] == false, Sole: s.o.DBLess,
 		Merge: merge, Selection: selection, Migration: s.keep != nil, InventedIDs: f.inventedIDs, Warn: f.warnOfEntity,
 	}
 	if f.errorCount > schema.MaxErrors {

@@ -15,7 +15,7 @@ import (
 func (s *Session) ResolvePosition(revision uint64, root []byte) store.Position {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
-	for _, p := range []store.Position{s.outstanding, s.node.Position} {
+	for _, p := range []store.Position{s.state.sent.to, s.node.Position} {
 		if p.Revision == revision && bytes.HasPrefix(p.Root[:], root) {
 			return p
 		}
@@ -28,6 +28,9 @@ func (s *Session) ResolvePosition(revision uint64, root []byte) store.Position {
 // p, only held is updated. The hub takes ownership of held.
 func (s *Session) Applied(p store.Position, took time.Duration, leftOut []Refusal, held *HeldBack) {
 	h, n := s.hub, s.node
+	if from, awaited := s.originOf(p); awaited && servesOtherStore(from, p) {
+		s.reportToKeeper(h.keeper.Adopted)
+	}
 	if held != nil || len(s.lacks) > 0 {
 		t := s.transitionTo(p)
 		if t == nil {
@@ -48,10 +51,10 @@ func (s *Session) Applied(p store.Position, took time.Duration, leftOut []Refusa
 		h.markChangedLocked(n, stateChanged)
 		h.wakeWaitersLocked()
 	}
-	if p != s.outstanding {
+	if !s.awaitsLocked(p) {
 		return
 	}
-	s.outstanding, s.rejectedPosition, s.verified, s.diverged, s.servedOverlay = store.Position{}, store.Position{}, true, 0, s.sentOverlay
+	s.applyLocked()
 	h.markAppliedLocked(n, p, took, leftOut)
 	if n.Reduced && p != s.reduced {
 		n.Reduced = false
@@ -62,7 +65,6 @@ func (s *Session) Applied(p store.Position, took time.Duration, leftOut []Refusa
 	} else {
 		h.markChangedLocked(n, positionChanged)
 	}
-	h.slots.releaseOrDequeueLocked(s, n.LastSeen)
 	h.dirty = true
 	h.countAckLocked()
 	if p != h.desiredPositionLocked(n, h.target) {
@@ -73,7 +75,7 @@ func (s *Session) Applied(p store.Position, took time.Duration, leftOut []Refusa
 // expectsLocked reports whether p is valid in an acknowledgment: it was just sent to the node, or the
 // node already serves it.
 func (s *Session) expectsLocked(p store.Position) bool {
-	return !s.ended && p != store.Position{} && (p == s.outstanding || p == s.node.Position)
+	return !s.endedLocked() && p != store.Position{} && (s.awaitsLocked(p) || p == s.node.Position)
 }
 
 // transitionTo returns the transition that an acknowledgment of p refers to, or nil if p is unexpected.
@@ -84,9 +86,10 @@ func (s *Session) transitionTo(p store.Position) *transition {
 		return nil
 	}
 	t := &transition{from: s.node.Position, to: p, heldBefore: s.node.heldBack, streamed: true}
-	if p == s.outstanding {
-		t.rollout = s.sentOverlay
-		t.entersRollout, t.leavesRollout = s.sentOverlay != nil && s.servedOverlay == nil, s.sentOverlay == nil && s.servedOverlay != nil
+	if s.awaitsLocked(p) {
+		t.rollout = s.state.sent.overlay
+		t.entersRollout = t.rollout != nil && s.served.overlay == nil
+		t.leavesRollout = t.rollout == nil && s.served.overlay != nil
 	}
 	return t
 }
@@ -116,7 +119,7 @@ func (s *Session) Persisted(p store.Position) {
 	s.markSeenLocked()
 	at := s.node.Position
 	before := p.Lineage == at.Lineage && p.Generation == at.Generation && p.Revision < at.Revision
-	if !s.ended && (p == at || before) {
+	if !s.endedLocked() && (p == at || before) {
 		s.node.Persisted = p
 	}
 }
@@ -124,29 +127,21 @@ func (s *Session) Persisted(p store.Position) {
 // Rejected records that the node rejected position p, and why.
 func (s *Session) Rejected(p, serving store.Position, why []Refusal) {
 	h := s.hub
+	if from, awaited := s.originOf(p); awaited && refusalHold(from, p, why) == holdOtherStore {
+		s.reportToKeeper(h.keeper.Refused)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s.markSeenLocked()
-	if s.ended || p != s.outstanding || p == (store.Position{}) {
+	if !s.awaitsLocked(p) {
 		return
 	}
-	s.markRefusedLocked(p, why)
+	s.rejectLocked(why)
 	message := "no reason given"
 	if len(why) > 0 {
 		message = why[0].Message
 	}
 	h.log.Warn("node rejected the configuration", "node_id", s.node.ID, "hostname", s.node.Hostname, "revision", p.Revision, "serving", serving.Revision, "errors", len(why), "first", message)
-}
-
-func (s *Session) markRefusedLocked(p store.Position, why []Refusal) {
-	s.outstanding, s.rejectedPosition, s.diverged = store.Position{}, p, 0
-	s.node.RefusedAt, s.node.Refusals = &p, why
-	s.hub.ledger.recordRejected(s.node.number, s.node.Position, p, why, s.node.LastSeen)
-	s.hub.slots.releaseOrDequeueLocked(s, s.node.LastSeen)
-	s.hub.dirty = true
-	s.hub.markChangedLocked(s.node, stateChanged)
-	s.hub.wakeWaitersLocked()
-	s.wake() // a later revision may be pending
 }
 
 // warnInterval is the minimum time between divergence warnings for one node.
@@ -160,41 +155,28 @@ func (s *Session) Diverged(p, serving store.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s.markSeenLocked()
-	if s.ended {
+	if s.endedLocked() {
 		return
 	}
-	isOutstanding := s.outstanding != store.Position{} && p == s.outstanding
-	if !isOutstanding && s.transfer != nil {
+	if s.state.phase == negotiating {
 		return // the running transfer will fix it
 	}
-	plan := snapshot.Repair
-	if isOutstanding {
-		h.slots.releaseOrDequeueLocked(s, s.node.LastSeen)
-		s.outstanding = store.Position{}
-		switch s.sentPlan {
-		case snapshot.FullSnapshot:
-			s.markRefusedLocked(p, []Refusal{{Message: "the node's root hash differs after a full snapshot"}})
-			h.log.Error("node diverged after a snapshot", "node_id", s.node.ID, "revision", p.Revision)
-			return
-		case snapshot.Repair:
-			plan = snapshot.FullSnapshot
-		}
+	if s.awaitsLocked(p) && s.state.sent.plan == snapshot.FullSnapshot {
+		s.rejectLocked([]Refusal{{Message: "the node's root hash differs after a full snapshot"}})
+		h.log.Error("node diverged after a snapshot", "node_id", s.node.ID, "revision", p.Revision)
+		return
 	}
 	s.node.lastProgressAt = h.lastProgressLocked(s.node)
 	if serving.Lineage == h.head.Lineage || serving == (store.Position{}) {
 		s.node.Position = serving
 	}
-	s.verified, s.node.damaged = false, true
+	s.node.damaged = true
 	h.markChangedLocked(s.node, stateChanged)
-	s.diverged = max(s.diverged, plan)
-	if s.diverged == snapshot.Repair && !s.repair {
-		s.diverged = snapshot.FullSnapshot
-	}
+	s.divergeLocked(p)
 	if s.node.LastSeen.Sub(s.node.lastWarning) >= warnInterval {
 		s.node.lastWarning = s.node.LastSeen
-		h.log.Warn("node diverged; repairing", "node_id", s.node.ID, "revision", p.Revision, "serving", serving.Revision, "by", s.diverged.String())
+		h.log.Warn("node diverged; repairing", "node_id", s.node.ID, "revision", p.Revision, "serving", serving.Revision, "by", s.served.needs.String())
 	}
-	s.wake()
 }
 
 // Beat records a heartbeat and the node's JSON report, which is empty if nothing has changed.

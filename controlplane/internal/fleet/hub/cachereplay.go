@@ -50,7 +50,7 @@ func (h *Hub) replayPurgesLocked() {
 // node's memory, so that a slow Redis cannot delay one.
 func (s *Session) replayPurgesLocked() (behind bool) {
 	h, n := s.hub, s.node
-	if s.ended || len(h.o.Caches) == 0 {
+	if s.endedLocked() || len(h.o.Caches) == 0 {
 		return false
 	}
 	latest := h.latestMarkLocked(n.Purged.Boot)
@@ -96,7 +96,7 @@ func (s *Session) replayLocked(commands []commandRequest, done func()) {
 	s.queueCommandLocked(commands[0]).onReply = func(err error) {
 		s.replaying = false
 		switch {
-		case s.ended, err != nil && strings.Contains(err.Error(), "the node is busy"):
+		case s.endedLocked(), err != nil && strings.Contains(err.Error(), "the node is busy"):
 		case len(commands) > 1:
 			s.replayLocked(commands[1:], done)
 		default:

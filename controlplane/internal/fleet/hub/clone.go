@@ -67,7 +67,7 @@ func (h *Hub) reconcileClonesLocked() {
 			h.removeLocalNodeLocked(n)
 		case n.session != nil && !offered[n.DuplicateOf] && h.isIDVacantLocked(n.DuplicateOf):
 			offered[n.DuplicateOf] = true
-			n.session.end("the node id is no longer used by another process", 0)
+			n.session.dismissLocked("the node id is no longer used by another process", 0)
 		}
 	}
 }

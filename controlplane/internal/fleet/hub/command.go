@@ -151,7 +151,7 @@ func (h *Hub) sendCommand(ctx context.Context, r commandRequest) []pdk.NodeReply
 	h.mu.Lock()
 	for id, n := range h.nodes {
 		s := n.session
-		if s == nil || s.ended || r.Node != "" && r.Node != id {
+		if s == nil || s.endedLocked() || r.Node != "" && r.Node != id {
 			continue
 		}
 		c := s.queueCommandLocked(r)

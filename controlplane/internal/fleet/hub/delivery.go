@@ -63,114 +63,96 @@ func (s *Session) Next(ctx context.Context, beat <-chan time.Time) (Delivery, er
 
 // pollDelivery returns the delivery that is due now, if any. It builds the step without holding the lock.
 func (s *Session) pollDelivery() (Delivery, error) {
-	h := s.hub
-	h.mu.Lock()
-	if s.ended && !s.Ended() {
-		defer h.mu.Unlock()
-		return Delivery{}, ErrClosed // the connection is closed, so no goodbye is sent
+	d, need, err := s.takeDue()
+	if need == nil {
+		return d, err
 	}
-	if s.ended {
-		defer h.mu.Unlock()
-		return Delivery{Goodbye: &Goodbye{s.goodbye, s.retry}}, nil
-	}
-	if len(s.commands) > 0 {
-		defer h.mu.Unlock()
-		c := s.commands[0]
-		s.commands = s.commands[1:]
-		s.pending[c.ID] = c
-		return Delivery{Command: c}, nil
-	}
-	if s.replayPurgesLocked() {
-		defer h.mu.Unlock()
-		h.leaveRoundLocked(s)
-		return Delivery{}, nil
-	}
-	if d := s.takeReadyLocked(); d != nil {
-		defer h.mu.Unlock()
-		return *d, nil
-	}
-	need, idle := s.stepRequestLocked()
-	h.leaveRoundLocked(s)
-	h.mu.Unlock()
-	if idle {
-		return Delivery{}, nil
-	}
-	step, err := s.nextStep(&need)
+	step, err := s.nextStep(need)
 	if err != nil {
 		return Delivery{}, fmt.Errorf("prepare configuration: %w", err)
 	}
-	h.mu.Lock()
-	if !s.acceptStepLocked(step) {
-		h.mu.Unlock()
-		return Delivery{}, nil
-	}
-	if step.Plan == snapshot.Delta {
-		s.markSentLocked(snapshot.Delta, step.To)
-		s.sentOverlay = step.Overlay
+	s.hub.mu.Lock()
+	send := step != nil && s.planLocked(step)
+	if send && step.Plan == snapshot.Delta {
+		d.Step = step
+		s.sendLocked(&d)
 		s.drained = true // skip the next poll: a later change signals the session anyway
-		h.mu.Unlock()
-		return Delivery{Step: step}, nil
 	}
-	h.mu.Unlock()
-	return s.startTransfer(step)
+	s.hub.mu.Unlock()
+	if !send || step.Plan == snapshot.Delta {
+		return d, nil
+	}
+	if err := s.startTransfer(step); err != nil {
+		return Delivery{}, err
+	}
+	return s.pollDelivery()
 }
 
-const reasonUnconfigured = "the control plane has no configuration yet"
+// takeDue returns a delivery that is ready, or else the request for the node's next step if it needs one.
+func (s *Session) takeDue() (Delivery, *snapshot.StepRequest, error) {
+	h := s.hub
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch {
+	case s.state.phase == closed:
+		return Delivery{}, nil, ErrClosed
+	case s.state.phase == dismissed:
+		return Delivery{Goodbye: new(s.state.goodbye)}, nil, nil
+	case len(s.commands) > 0:
+		c := s.commands[0]
+		s.commands = s.commands[1:]
+		s.pending[c.ID] = c
+		return Delivery{Command: c}, nil, nil
+	}
+	defer h.leaveRoundLocked(s)
+	missesPurges := s.replayPurgesLocked()
+	switch next := s.state.next; {
+	case missesPurges:
+	case next != nil:
+		s.sendLocked(next)
+		return *next, nil, nil
+	case s.state.phase == negotiating && h.o.Now().Sub(s.state.queriedAt) > inventoryTimeout:
+		s.dismissLocked("the node did not send its inventory", time.Second)
+	case s.needsStepLocked():
+		return Delivery{}, s.stepRequestLocked(), nil
+	}
+	return Delivery{}, nil, nil
+}
 
-// nextStep returns the node's next step, which has no plan if there is nothing to send yet.
+// nextStep returns the node's next step. It holds the session and returns nil instead if the step would make
+// the node ready with a part of the configuration.
 func (s *Session) nextStep(need *snapshot.StepRequest) (*snapshot.Step, error) {
 	h := s.hub
 	step, err := h.o.Source.Step(*need)
 	if err != nil {
 		return nil, err
 	}
-	if s.withholdEmptyStore(need.From) {
-		return &snapshot.Step{Reason: reasonLostStore}, nil
-	}
-	// An incomplete first configuration would make the node ready.
 	isFirst := need.From == store.Position{}
-	if isFirst && !s.inProcess && h.o.AwaitsFirstLoad != nil && h.o.AwaitsFirstLoad(step.To.Revision) {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		s.node.Reason = reasonUnconfigured
+	unconfigured := isFirst && !s.inProcess && h.o.AwaitsFirstLoad != nil && h.o.AwaitsFirstLoad(step.To.Revision)
+	h.mu.Lock()
+	lost := h.storeLost && !servesOtherStore(need.From, step.To)
+	switch {
+	case lost:
+		s.holdLocked(holdStoreLost, reasonStoreLost)
+	case unconfigured:
+		s.holdLocked(holdUnconfigured, reasonUnconfigured)
 		s.node.lastProgressAt = h.o.Now()
-		return &snapshot.Step{Reason: reasonUnconfigured}, nil
+	}
+	h.mu.Unlock()
+	if lost || unconfigured {
+		return nil, nil
 	}
 	return s.reduceStep(need, step)
 }
 
-// takeReadyLocked removes and returns the delivery that a snapshot or repair has prepared, if any.
-func (s *Session) takeReadyLocked() *Delivery {
-	d := s.ready
-	if d == nil {
-		return nil
+// stepRequestLocked returns the request for the node's next step.
+func (s *Session) stepRequestLocked() *snapshot.StepRequest {
+	n := s.node
+	return &snapshot.StepRequest{
+		Node: s.nodeID, From: n.Position, To: s.hub.target, Form: s.encodingFormLocked(n.Position), Repair: s.repair,
+		Diverged: s.served.needs == snapshot.Repair, ForceSnapshot: s.served.needs == snapshot.FullSnapshot,
+		Verified: s.served.verified, Forked: !s.served.verified && n.Forked, Inexact: n.damaged || n.Reduced,
 	}
-	s.ready = nil
-	switch {
-	case d.Step != nil:
-		s.markSentLocked(snapshot.Repair, d.Step.To)
-	case d.Snapshot != nil:
-		s.markSentLocked(snapshot.FullSnapshot, d.Snapshot.To)
-	}
-	return d
-}
-
-// stepRequestLocked returns the request for the node's next step. idle means that nothing is to be sent
-// now.
-func (s *Session) stepRequestLocked() (need snapshot.StepRequest, idle bool) {
-	h := s.hub
-	if s.transfer != nil {
-		if h.o.Now().Sub(s.transfer.queriedAt) > inventoryTimeout {
-			s.end("the node did not send its inventory", time.Second)
-		}
-		return need, true
-	}
-	from, goal := s.node.Position, h.desiredPositionLocked(s.node, h.target)
-	idle = s.outstanding != store.Position{} || s.queued || s.diverged == 0 && from == goal || s.rejectedPosition != store.Position{} && s.rejectedPosition == goal
-	return snapshot.StepRequest{
-		Node: s.nodeID, From: from, To: h.target, Form: s.encodingFormLocked(from), Repair: s.repair, Diverged: s.diverged == snapshot.Repair, ForceSnapshot: s.diverged == snapshot.FullSnapshot,
-		Unverified: !s.verified && !s.node.damaged && !s.node.Reduced, Forked: !s.verified && s.node.Forked,
-	}, idle
 }
 
 // encodingFormLocked returns the encodings to use for an update that starts at from. Nodes fill in abbreviated
@@ -189,49 +171,6 @@ func sameHistory(a, b store.Position) bool {
 	return a.Lineage == b.Lineage && a.Generation == b.Generation
 }
 
-// acceptStepLocked updates the node's state from the step's plan and reports whether to send the step.
-func (s *Session) acceptStepLocked(step *snapshot.Step) bool {
-	h := s.hub
-	if s.ended {
-		return false
-	}
-	if step.Plan == snapshot.Held {
-		s.node.Reason = step.Reason // refresh it every time, since the text includes the current revisions
-		if step.Forked && !s.node.Forked {
-			s.node.Forked, h.dirty = true, true
-			h.markChangedLocked(s.node, stateChanged)
-			h.wakeWaitersLocked()
-		}
-		if !s.held {
-			h.log.Error("node is ahead of the store; updates are held", "node_id", s.node.ID, "reason", step.Reason)
-			s.held = true
-			h.markChangedLocked(s.node, stateChanged)
-			h.wakeWaitersLocked()
-		}
-	}
-	if s.held && step.Plan != snapshot.Held {
-		s.held, s.node.Reason, s.node.lastProgressAt = false, "", h.o.Now()
-		h.markChangedLocked(s.node, stateChanged)
-	}
-	if step.Plan == snapshot.UpToDate {
-		s.servedOverlay = step.Overlay
-	}
-	switch step.Plan {
-	case snapshot.UpToDate, snapshot.Delta:
-		if !s.verified {
-			s.verified, s.node.Forked = true, false
-			h.markChangedLocked(s.node, stateChanged)
-			h.wakeWaitersLocked()
-		}
-	case snapshot.FullSnapshot, snapshot.Repair:
-		s.verified = false
-		return h.slots.acquireOrQueueLocked(s, h.o.Now())
-	case snapshot.Held:
-		s.verified = false
-	}
-	return step.Plan == snapshot.Delta && step.To != s.rejectedPosition
-}
-
 // Greeting is the first message to a node.
 type Greeting struct {
 	Plan   snapshot.Plan
@@ -239,6 +178,8 @@ type Greeting struct {
 	Reason string
 	// Place is the node's 1-based position in the snapshot queue, or 0 if it is not queued.
 	Place int
+	// StoreLost tells the node not to be ready with this store's configuration.
+	StoreLost bool
 }
 
 // Greet returns the first message for the node, which says how it will be brought to the newest
@@ -246,26 +187,29 @@ type Greeting struct {
 func (s *Session) Greet() (Greeting, error) {
 	h := s.hub
 	h.mu.Lock()
-	need, _ := s.stepRequestLocked()
+	need := s.stepRequestLocked()
 	h.mu.Unlock()
-	step, err := s.nextStep(&need)
+	step, err := s.nextStep(need)
 	if err != nil {
 		return Greeting{}, err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	g := Greeting{Plan: step.Plan, Head: h.desiredPositionLocked(s.node, h.head), Reason: step.Reason}
+	g := Greeting{Plan: snapshot.Held, Head: h.desiredPositionLocked(s.node, h.head)}
 	s.greetingHead = g.Head
-	s.acceptStepLocked(step)
-	if step.Reason == reasonLostStore {
-		g.Plan = snapshot.Held
+	if step != nil {
+		g.Plan = step.Plan
+		s.planLocked(step)
 	}
-	if step.Reason == reasonUnconfigured {
-		g.Plan = snapshot.Held
+	g.Reason = s.node.Reason
+	switch {
+	case s.state.hold == holdStoreLost:
+		g.StoreLost = true
+	case s.state.hold == holdUnconfigured:
 		g.Place = 1 // nodes log a hold without a place as an error
-	}
-	if s.queued {
-		g.Plan, g.Place = snapshot.Held, h.slots.queuePositionLocked(s)
+	case s.state.phase == queued:
+		g.Plan = snapshot.Held
+		g.Place = h.slots.queuePositionLocked(s)
 		g.Reason = fmt.Sprintf("queued for a snapshot behind %d other nodes", g.Place+maxTransfers-1)
 	}
 	return g, nil

@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/standing"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -52,6 +53,7 @@ type Hub struct {
 	log hclog.Logger
 
 	lookups lookupCache
+	keeper  *standing.Keeper // do not call it with mu held
 
 	persistSoon chan struct{} // capacity 1
 	publishSoon chan struct{} // capacity 1
@@ -85,7 +87,7 @@ type Hub struct {
 	disconnects int // disconnects since the last purge
 	ledger      ledger
 	sent        sentCounters
-	lostStore   lostStore
+	storeLost   bool
 }
 
 // node is a listed node, connected or not.
@@ -129,6 +131,7 @@ func New(o Options) (*Hub, error) {
 		return nil, err
 	}
 	h.target, h.reconnectDeadline = h.head, o.Now().Add(ReconnectWindow)
+	h.keeper = standing.New(o.Store, h.setStanding)
 	if o.Cluster.Shared() {
 		h.subscribe()
 	}
@@ -184,7 +187,6 @@ func (h *Hub) Run(ctx context.Context) error {
 			h.expireReconnectWindowLocked(h.o.Now())
 			h.reconcileClonesLocked()
 			h.replayPurgesLocked()
-			h.checkLostStoreLocked()
 			h.mu.Unlock()
 		}
 	}
@@ -202,6 +204,7 @@ func (h *Hub) runMaintenance(ctx context.Context) {
 		case <-ticker.C:
 			h.o.Source.Trim()
 			h.followPurges()
+			h.observeStanding()
 		case <-h.persistSoon:
 		}
 		if err := h.persistNodes(ctx); err != nil && ctx.Err() == nil {
@@ -231,7 +234,7 @@ func (h *Hub) Stop() {
 	h.stopping = true
 	for _, n := range h.nodes {
 		if n.session != nil {
-			n.session.end("control plane is shutting down", time.Second)
+			n.session.dismissLocked("control plane is shutting down", time.Second)
 		}
 	}
 }

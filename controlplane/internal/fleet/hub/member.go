@@ -72,9 +72,9 @@ func (h *Hub) evictLocked(id, reason string, retry time.Duration) {
 	}
 	n.Departed = true
 	h.dirty = true
-	if n.session != nil && !n.session.ended {
+	if n.session != nil && !n.session.endedLocked() {
 		h.log.Warn("closing the node's session", "node_id", id, "hostname", n.Hostname, "reason", reason)
-		n.session.end(reason, retry)
+		n.session.dismissLocked(reason, retry)
 		h.ledger.recordDisconnect(n.number)
 	}
 	h.wakeWaitersLocked()
@@ -85,7 +85,7 @@ func (h *Hub) Remove(id string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	n := h.nodes[id]
-	if n == nil || n.session != nil && !n.session.ended {
+	if n == nil || n.session != nil && !n.session.endedLocked() {
 		return false
 	}
 	h.removeNodeEverywhereLocked(n)

@@ -23,9 +23,8 @@ type Release struct {
 }
 
 // Release unblocks connected nodes that have revisions that the store lacks. It raises the store's
-// generation, so that they discard those revisions. With force, it also unblocks nodes that serve
-// another store's configuration and refuse to replace it. It changes nothing if there are no such
-// nodes.
+// generation, so that they discard those revisions. With force, it also confirms a store that is lost or that
+// nodes of another store refuse. Otherwise it changes nothing.
 func (h *Hub) Release(ctx context.Context, actor string, force bool) (Release, error) {
 	// Read the nodes' positions before the store's. In the other order, a concurrent write could make a
 	// node appear to be ahead of the store.
@@ -55,8 +54,12 @@ func (h *Hub) Release(ctx context.Context, actor string, force bool) (Release, e
 			return Release{}, fmt.Errorf("release data planes: %w", err)
 		}
 	}
-	if force && len(r.Foreign) > 0 {
-		info := store.Info{Actor: actor, Summary: "release data planes", RemovalIntended: true, ForceRevision: true}
+	lost := h.keeper.Lost()
+	if lost && !force && len(r.Foreign) == 0 { // no list can show the nodes that would lose their routes
+		return Release{}, store.ErrLost
+	}
+	if force && (lost || len(r.Foreign) > 0) {
+		info := store.Info{Actor: actor, Summary: "release data planes", Confirms: store.Confirmed, ForceRevision: true}
 		if r.Position, err = h.o.Store.Update(ctx, info, func(store.WriteTx) error { return nil }); err != nil {
 			return Release{}, fmt.Errorf("release data planes: %w", err)
 		}

@@ -10,8 +10,9 @@ import (
 
 // remoteSession is a node's session with another control plane.
 type remoteSession struct {
-	peer           string
-	verified, held bool // as in Session
+	peer     string
+	verified bool // as in served
+	held     bool // for holdWritesLost
 }
 
 // isOnline reports whether the node is connected to any control plane.
@@ -19,12 +20,12 @@ func (n *node) isOnline() bool { return n.session != nil || n.remote != nil }
 
 // hasVerifiedPosition reports whether the node is connected and its position is in this store's history.
 func (n *node) hasVerifiedPosition() bool {
-	return n.session != nil && n.session.verified || n.remote != nil && n.remote.verified
+	return n.session != nil && n.session.served.verified || n.remote != nil && n.remote.verified
 }
 
 // isAheadOfStore reports whether the node is connected and ahead of the store.
 func (n *node) isAheadOfStore() bool {
-	return n.session != nil && n.session.held || n.remote != nil && n.remote.held
+	return n.session != nil && n.session.state.hold == holdWritesLost || n.remote != nil && n.remote.held
 }
 
 func (n *node) connectedTo(peer string) bool { return n.remote != nil && n.remote.peer == peer }
@@ -84,7 +85,7 @@ func (h *Hub) mergeUpdate(peer string, u nodesUpdate) {
 	for id, connection := range u.Removed {
 		if n := h.nodes[id]; n != nil && n.Connection <= connection {
 			if n.session != nil {
-				n.session.end("the node was forgotten", 0)
+				n.session.dismissLocked("the node was forgotten", 0)
 			}
 			h.removeNodeEverywhereLocked(n) // republish the removal, as one of our updates may have listed the node again
 		}
@@ -122,7 +123,7 @@ func (h *Hub) mergeNodeLocked(peer string, s *nodeState, now time.Time) {
 		return
 	}
 	if n.session != nil {
-		n.session.end("the node has connected to another control plane", 0)
+		n.session.dismissLocked("the node has connected to another control plane", 0)
 		n.session = nil
 		h.connected--
 	}

@@ -144,7 +144,7 @@ func (h *Hub) recipientsLocked(head store.Position) []uint32 {
 	for _, n := range h.nodes {
 		p := n.Position
 		has := p == head || p.Lineage == head.Lineage && p.Generation == head.Generation && p.Revision > head.Revision
-		if s := n.session; (n.remote != nil || s != nil && !s.ended) && !n.isAheadOfStore() && !has {
+		if s := n.session; (n.remote != nil || s != nil && !s.endedLocked()) && !n.isAheadOfStore() && !has {
 			out = append(out, n.number)
 		}
 	}

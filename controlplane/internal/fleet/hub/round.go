@@ -23,6 +23,7 @@ const roundTimeout = 100 * time.Millisecond
 // than waiting for the current round to end.
 func (h *Hub) setHead(head store.Position) bool {
 	h.followPurges()
+	h.keeper.Refresh()
 	staged, err := h.o.Source.Staged(head)
 	if err != nil {
 		h.log.Error("cannot read the staged configuration", "error", err)
@@ -61,15 +62,13 @@ func (h *Hub) startNextRoundLocked() {
 	h.round = round{number: h.round.number + 1, startedAt: h.o.Now()}
 	for _, n := range h.nodes {
 		s := n.session
-		if s == nil || s.ended {
+		if s == nil || s.endedLocked() {
 			continue
 		}
-		if s.held && n.Position == h.desiredPositionLocked(n, h.head) { // the store has caught up with the node
-			s.held, s.verified, n.Reason = false, true, ""
-			h.markChangedLocked(n, stateChanged)
-			h.wakeWaitersLocked()
+		if s.state.hold == holdWritesLost && n.Position == h.desiredPositionLocked(n, h.head) {
+			s.catchUpLocked()
 		}
-		if _, idle := s.stepRequestLocked(); !idle {
+		if s.needsStepLocked() {
 			s.round = h.round.number
 			h.round.pending++
 			s.wake()

@@ -97,6 +97,14 @@ type Row struct {
 	Purged PurgeMark `json:"purged,omitzero"`
 }
 
+// refusedPosition returns the position that the node rejected, or the zero position.
+func (r *Row) refusedPosition() store.Position {
+	if r.RefusedAt == nil {
+		return store.Position{}
+	}
+	return *r.RefusedAt
+}
+
 const metaNodes = "nodes"
 
 func (h *Hub) loadNodes() error {

@@ -62,32 +62,20 @@ type Session struct {
 	manifest   bool
 	lacks      skew.Lacks
 	inProcess  bool
-	endedFlag  atomic.Bool // set by end
-	drained    bool        // used only by Next: nothing more was due when it last returned
+	// wasDismissed lets Ended work without the lock.
+	wasDismissed atomic.Bool
+	drained      bool // used only by Next: nothing more was due when it last returned
 
-	// The remaining fields are guarded by hub.mu.
+	// The remaining fields are guarded by hub.mu. Only state.go changes the first two.
+	state        state
+	served       served
 	greetingHead store.Position // the head position sent in the greeting; see encodingFormLocked
-	held         bool
-	verified     bool           // the node's position is in this store's history
-	outstanding  store.Position // sent but not yet acknowledged
-	sentPlan     snapshot.Plan  // how the outstanding position was sent
-	// sentOverlay is set if the outstanding position is a rollout's staged configuration.
-	// servedOverlay is set if the node's current position is one.
-	sentOverlay, servedOverlay *snapshot.Overlay
-	rejectedPosition           store.Position // rejected by the node; not sent again
-	reduced                    store.Position // of the last reduced snapshot
-	diverged                   snapshot.Plan  // Repair or FullSnapshot while recovering from divergence
-	transfer                   *transfer      // the snapshot or repair being prepared
-	ready                      *Delivery      // the transfer's next delivery
-	queued                     bool           // waiting for a transfer slot
-	round                      uint64         // the last distribution round that included the session
-	commands                   []*Command
-	pending                    map[uint64]*Command
-	purged                     map[string]bool // IDs of the purges that the node has done beyond its mark
-	replaying                  bool            // a missed purge awaits the node's reply
-	ended                      bool
-	goodbye                    string
-	retry                      time.Duration
+	reduced      store.Position // of the last reduced snapshot
+	round        uint64         // the last distribution round that included the session
+	commands     []*Command
+	pending      map[uint64]*Command
+	purged       map[string]bool // IDs of the purges that the node has done beyond its mark
+	replaying    bool            // a missed purge awaits the node's reply
 }
 
 // Connect creates a node's session. A node that reconnects before its old connection has timed out
@@ -95,6 +83,7 @@ type Session struct {
 // clone, or gets ErrDuplicate if there are too many clones.
 func (h *Hub) Connect(hello Hello) (*Session, error) {
 	h.followPurges()
+	h.keeper.Refresh()
 	var lacks skew.Lacks
 	if h.o.Skew != nil {
 		var err error
@@ -112,9 +101,6 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	if h.stopping {
 		return nil, ErrStopping
 	}
-	if h.isForeignLocked(hello.Position) {
-		h.noteForeignLocked()
-	}
 	now := h.o.Now()
 	id, previous := h.assignIDLocked(&hello, now)
 	if id == "" {
@@ -123,7 +109,7 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	}
 	if previous != nil && previous.ID != id {
 		if previous.session != nil {
-			previous.session.end("the node has reconnected", 0)
+			previous.session.dismissLocked("the node has reconnected", 0)
 		}
 		h.removeNodeEverywhereLocked(previous)
 	}
@@ -144,9 +130,8 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	}
 	n.LostAt = 0
 	if old := n.session; old != nil {
-		old.end("the node has reconnected", 0)
+		old.dismissLocked("the node has reconnected", 0)
 		h.leaveRoundLocked(old)
-		h.slots.releaseOrDequeueLocked(old, now)
 	}
 	if n.isOnline() {
 		h.ledger.recordApplied(n.number, n.Position, hello.Position, hello.HeldBack, now) // the acknowledgment may have been lost
@@ -161,7 +146,7 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	h.markChangedLocked(n, stateChanged)
 	s := &Session{
 		hub: h, node: n, nodeID: id, process: hello.NodeID + "/" + hello.BootID, signal: make(chan struct{}, 1), pending: map[uint64]*Command{}, created: now,
-		form: hello.Form, repair: hello.Repair, manifest: hello.Manifest, rejectedPosition: hello.Refused, connection: n.Connection, greetingHead: h.head,
+		form: hello.Form, repair: hello.Repair, manifest: hello.Manifest, connection: n.Connection, greetingHead: h.head,
 		lacks: lacks, inProcess: hello.InProcess,
 	}
 	if n.session == nil {
@@ -178,7 +163,7 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	if hello.Refused != (store.Position{}) {
 		n.RefusedAt, n.Refusals = &hello.Refused, hello.Refusals
 	}
-	s.verified = hello.Position == h.head
+	s.beginLocked(&hello)
 	h.resumeMarkLocked(n, &hello)
 	s.replayPurgesLocked()
 	h.dirty = true
@@ -221,8 +206,8 @@ func (s *Session) Close(reason error) {
 	h := s.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	dismissed := s.ended
-	s.ended = true
+	expected := s.endedLocked()
+	s.closeLocked()
 	for id, c := range s.pending {
 		delete(s.pending, id)
 		c.complete(nil, errors.New("the node has disconnected"))
@@ -230,16 +215,15 @@ func (s *Session) Close(reason error) {
 	for _, c := range s.commands {
 		c.complete(nil, errors.New("the node has disconnected"))
 	}
-	s.commands, s.transfer, s.ready = nil, nil, nil
+	s.commands = nil
 	h.leaveRoundLocked(s)
-	h.slots.releaseOrDequeueLocked(s, h.o.Now())
 	if s.node.session != s {
 		return
 	}
 	s.node.session, s.node.report.Waiting = nil, nil
 	s.node.Departed = s.node.Departed || errors.Is(reason, io.EOF)
 	s.node.Reconnecting = h.stopping && !s.node.Departed // expect the node to reconnect after this control plane restarts
-	if !dismissed {
+	if !expected {
 		h.markLostLocked(s.node)
 	}
 	h.connected--
@@ -268,15 +252,6 @@ func (s *Session) wake() {
 	}
 }
 
-// end marks the session as ended, so that Next returns a Goodbye. The caller must hold hub.mu.
-func (s *Session) end(reason string, retry time.Duration) {
-	if !s.ended {
-		s.ended, s.goodbye, s.retry = true, reason, retry
-		s.endedFlag.Store(true)
-		s.wake()
-	}
-}
-
 // Ended reports whether the hub has ended the session. The node's messages are then ignored, and only
 // the Goodbye remains to be sent.
-func (s *Session) Ended() bool { return s.endedFlag.Load() }
+func (s *Session) Ended() bool { return s.wasDismissed.Load() }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
-	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
 // maxUnsupported bounds the entities that addUnsupported lists for a node.
@@ -110,7 +109,7 @@ func (s *Session) reduceStep(need *snapshot.StepRequest, step *snapshot.Step) (*
 	if !slices.ContainsFunc(uses, func(u skew.StoredUse) bool { return slices.ContainsFunc(u.Terms, snapshot.IsReducible) }) {
 		return step, nil
 	}
-	reduced, err := h.o.Source.Reduced(s.form)
+	reduced, err := h.o.Source.Reduced(s.form, need.From)
 	if err != nil {
 		return nil, err
 	}
@@ -122,14 +121,8 @@ func (s *Session) reduceStep(need *snapshot.StepRequest, step *snapshot.Step) (*
 		h.markChangedLocked(s.node, stateChanged)
 		h.persistSoonLocked()
 	}
-	switch {
-	case reduced.To == s.rejectedPosition:
-		return &snapshot.Step{}, nil
-	case reduced.To == need.From && s.diverged == 0:
+	if reduced.To == need.From && s.served.needs == 0 {
 		return &snapshot.Step{Plan: snapshot.UpToDate, To: reduced.To}, nil
 	}
-	// The snapshot is due even if the node serves or has rejected the head.
-	s.diverged = snapshot.FullSnapshot
-	s.rejectedPosition = store.Position{}
 	return &snapshot.Step{Plan: snapshot.FullSnapshot, To: reduced.To, Snapshot: reduced}, nil
 }

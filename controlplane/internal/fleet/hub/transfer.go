@@ -31,13 +31,11 @@ var errInventory = errors.New("the node sent an unsolicited inventory")
 // transfer is a snapshot or repair that is being negotiated with a node.
 type transfer struct {
 	snapshot *snapshot.Snapshot // set for a snapshot
-	// The fields from here to hashCount are for a repair.
+	// The remaining fields are for a repair.
 	from      store.Position
 	diff      *snapshot.Difference // the buckets that differ; nil until they are compared
 	hashes    map[uint32][]uint64
 	hashCount int
-	// queriedAt is when the last query was sent.
-	queriedAt time.Time
 }
 
 // Query asks a node for its inventory: the hashes of the configuration that it has.
@@ -74,8 +72,7 @@ func (s *transferSlots) acquireOrQueueLocked(session *Session, now time.Time) bo
 		s.taken[session] = now
 		return true
 	}
-	if !session.queued {
-		session.queued = true
+	if session.state.phase != queued {
 		s.queue = append(s.queue, session)
 	}
 	return false
@@ -96,10 +93,8 @@ func (s *transferSlots) hasFreeSlotLocked(now time.Time) bool {
 // releaseOrDequeueLocked releases the session's slot or removes it from the queue, and grants free slots.
 func (s *transferSlots) releaseOrDequeueLocked(session *Session, now time.Time) {
 	delete(s.taken, session)
-	if session.queued {
-		session.queued = false
-		i := slices.Index(s.queue, session)
-		s.queue = slices.Delete(s.queue, i, i+1)
+	if session.state.phase == queued {
+		s.queue = slices.DeleteFunc(s.queue, func(other *Session) bool { return other == session })
 	}
 	s.grantFreeSlotsLocked(now)
 }
@@ -108,9 +103,8 @@ func (s *transferSlots) grantFreeSlotsLocked(now time.Time) {
 	for len(s.queue) > 0 && s.hasFreeSlotLocked(now) {
 		next := s.queue[0]
 		s.queue = slices.Delete(s.queue, 0, 1)
-		next.queued = false
 		s.taken[next] = now
-		next.wake()
+		next.resumeLocked()
 	}
 }
 
@@ -119,40 +113,37 @@ func (s *transferSlots) queuePositionLocked(session *Session) int {
 	return slices.Index(s.queue, session) + 1
 }
 
-// startTransfer prepares a snapshot or repair and returns its first delivery. The session must hold a
-// slot.
-func (s *Session) startTransfer(step *snapshot.Step) (Delivery, error) {
-	h := s.hub
-	h.mu.Lock()
-	from, skip := s.node.Position, s.rejectedPosition
-	h.mu.Unlock()
-	if step.Plan == snapshot.Repair {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		s.transfer = &transfer{from: from, queriedAt: h.o.Now(), hashes: map[uint32][]uint64{}}
-		return Delivery{Query: &Query{}}, nil
-	}
-	snap := step.Snapshot
-	if snap == nil {
-		var err error
-		if snap, err = h.o.Source.Snapshot(s.form, step.RemovalIntended, from, skip); err != nil {
-			return Delivery{}, fmt.Errorf("prepare snapshot: %w", err)
+// startTransfer begins a snapshot or repair. The session must hold a slot.
+func (s *Session) startTransfer(step *snapshot.Step) (err error) {
+	t := &transfer{snapshot: step.Snapshot, hashes: map[uint32][]uint64{}}
+	first := Delivery{Query: &Query{}}
+	if step.Plan == snapshot.FullSnapshot {
+		if first, err = s.offerSnapshot(t); err != nil {
+			return err
 		}
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if s.manifest && len(snap.Messages) > 1 {
-		s.transfer = &transfer{snapshot: snap, queriedAt: h.o.Now()}
-		return Delivery{Manifest: snap.Manifest}, nil
-	}
-	s.markSentLocked(snapshot.FullSnapshot, snap.To)
-	return Delivery{Snapshot: snap}, nil
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	s.negotiateLocked(t, first)
+	return nil
 }
 
-// markSentLocked records the position and plan that now await acknowledgment.
-func (s *Session) markSentLocked(plan snapshot.Plan, to store.Position) {
-	s.transfer, s.ready, s.sentOverlay = nil, nil, nil
-	s.outstanding, s.sentPlan, s.diverged = to, plan, 0
+// offerSnapshot makes t the transfer of a snapshot, and returns its first delivery.
+func (s *Session) offerSnapshot(t *transfer) (d Delivery, err error) {
+	h := s.hub
+	h.mu.Lock()
+	serves := s.node.Position
+	refused := s.node.refusedPosition()
+	h.mu.Unlock()
+	if t.snapshot == nil {
+		if t.snapshot, err = h.o.Source.Snapshot(s.form, serves, refused); err != nil {
+			return d, fmt.Errorf("prepare snapshot: %w", err)
+		}
+	}
+	if s.manifest && len(t.snapshot.Messages) > 1 {
+		return Delivery{Manifest: t.snapshot.Manifest}, nil
+	}
+	return Delivery{Snapshot: t.snapshot}, nil
 }
 
 // Sent records that a delivery has been written, and releases its transfer slot.
@@ -171,12 +162,13 @@ func (s *Session) Inventory(in Inventory) error {
 	h := s.hub
 	h.mu.Lock()
 	s.markSeenLocked()
-	t := s.transfer
+	t := s.state.transfer
+	isNodesTurn := s.state.phase == negotiating && s.state.next == nil
 	h.mu.Unlock()
 	var d Delivery
 	var err error
 	switch {
-	case t == nil:
+	case !isNodesTurn:
 		return nil // late response
 	case t.snapshot != nil && in.Hashes == nil && len(in.Entities) == 0:
 		d.Snapshot, d.Skip = t.snapshot, in.Chunks
@@ -196,11 +188,7 @@ func (s *Session) Inventory(in Inventory) error {
 	if d.empty() {
 		return nil
 	}
-	if s.transfer != nil {
-		s.transfer.queriedAt = h.o.Now()
-	}
-	s.ready = &d
-	s.wake()
+	s.negotiateLocked(t, d)
 	return nil
 }
 
@@ -212,7 +200,7 @@ func (s *Session) compareBuckets(t *transfer, hashes []roothash.BucketHash) (Del
 	}
 	t.diff = &diff
 	if diff.Entities > maxQueriedEntities {
-		return s.fallBackToSnapshot()
+		return s.offerSnapshot(t)
 	}
 	if len(diff.Buckets) == 0 {
 		return s.buildRepair(t)
@@ -228,7 +216,7 @@ func (s *Session) addEntityHashes(t *transfer, in Inventory) (Delivery, error) {
 			return Delivery{}, errInventory
 		}
 		if t.hashCount += len(hashes); t.hashCount > maxInventory {
-			return s.fallBackToSnapshot()
+			return s.offerSnapshot(t)
 		}
 		t.hashes[number] = append(t.hashes[number], hashes...)
 	}
@@ -252,12 +240,7 @@ func (s *Session) buildRepair(t *transfer) (Delivery, error) {
 		return Delivery{}, err
 	}
 	if step.Plan == snapshot.FullSnapshot {
-		return s.fallBackToSnapshot()
+		return s.offerSnapshot(t)
 	}
 	return Delivery{Step: step}, nil
-}
-
-// fallBackToSnapshot replaces the repair with a full snapshot.
-func (s *Session) fallBackToSnapshot() (Delivery, error) {
-	return s.startTransfer(&snapshot.Step{Plan: snapshot.FullSnapshot, RemovalIntended: true})
 }

@@ -122,9 +122,6 @@ func (d *NodeRequestHandler) Write(ctx context.Context, plugin string, writes []
 			return store.Position{}, err
 		}
 	}
-	if d.o.Hub.StoreSeemsLost() { // the first write would end the protection of new nodes
-		return store.Position{}, fmt.Errorf("%w: it has replaced the node's store", store.ErrUnavailable)
-	}
 	at, err := d.batch.write(ctx, changes)
 	if err == nil {
 		d.notifyJob(ctx, plugin, writes)

@@ -93,7 +93,7 @@ func (e *Encoder) list(changes []*configv1.Change, form snapshot.Form) (snapshot
 
 // Frame implements snapshot.Encoder.
 func (e *Encoder) Frame(f *snapshot.Frame, form snapshot.Form) ([]byte, error) {
-	m := &configv1.Frame{From: positionToProto(f.From), To: positionToProto(f.To), RemovalIntended: f.RemovalIntended, Dropped: encodeShortHashes(f.Dropped)}
+	m := &configv1.Frame{From: positionToProto(f.From), To: positionToProto(f.To), RemovalIntended: true, Dropped: encodeShortHashes(f.Dropped)}
 	if !f.At.IsZero() {
 		m.CommittedAtNs = f.At.UnixNano()
 	}
@@ -122,7 +122,8 @@ const shortRootBytes = 8
 // Chunk implements snapshot.Encoder.
 func (e *Encoder) Chunk(c *snapshot.Chunk, _ snapshot.Form) ([]byte, error) {
 	m := &configv1.SnapshotChunk{
-		From: positionToProto(c.From), To: positionToProto(c.To), Index: uint32(c.Index), Count: uint32(c.Count), RemovalIntended: c.RemovalIntended,
+		From: positionToProto(c.From), To: positionToProto(c.To), Index: uint32(c.Index), Count: uint32(c.Count),
+		RemovalIntended: c.Replaces != snapshot.ReplacesNothing, DefaultWorkspaceOnly: c.Replaces == snapshot.ReplacesDefaultWorkspace,
 		Checksum: c.Part.Sum[:], Dropped: encodeShortHashes(c.Dropped),
 	}
 	if c.Part.Encoding == "" {

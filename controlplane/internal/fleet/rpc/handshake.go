@@ -13,10 +13,10 @@ const alpnConfigured = "sluice-configured"
 
 // handshake runs the TLS handshake, and tells the hub if it fails with a node that serves a configuration.
 func (s *Server) handshake(ctx context.Context, raw net.Conn) (*tls.Conn, error) {
-	configured := false
+	var offered []string
 	config := s.tls.Clone()
 	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		configured = slices.Contains(hello.SupportedProtos, alpnConfigured)
+		offered = hello.SupportedProtos
 		if s.tls.GetConfigForClient == nil {
 			return nil, nil
 		}
@@ -24,8 +24,8 @@ func (s *Server) handshake(ctx context.Context, raw net.Conn) (*tls.Conn, error)
 	}
 	secure := tls.Server(raw, config)
 	err := secure.HandshakeContext(ctx)
-	if err != nil && configured {
-		s.sync.hub.NoteUnreachableNode()
+	if err != nil && slices.Contains(offered, alpnConfigured) {
+		s.sync.hub.NoteUnreachableNode(offeredLineage(offered))
 	}
 	return secure, err
 }

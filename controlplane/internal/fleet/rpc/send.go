@@ -21,7 +21,7 @@ func (t *nodeStream) send(session *hub.Session) error {
 	}
 	welcome := &configv1.Welcome{
 		Protocol: Protocol, Plan: planToProto[greeting.Plan], Head: positionToProto(greeting.Head), Version: t.version, Features: features,
-		BeatIntervalMs: uint32(hub.BeatInterval.Milliseconds()), Reason: greeting.Reason, Place: uint32(greeting.Place),
+		BeatIntervalMs: uint32(hub.BeatInterval.Milliseconds()), Reason: greeting.Reason, Place: uint32(greeting.Place), StoreLost: greeting.StoreLost,
 	}
 	if t.replicated {
 		welcome.Features = append(slices.Clone(features), featureReplicated)

@@ -110,7 +110,6 @@ func (s *Source) countEntities(tx store.Tx) (n int, err error) {
 // encode encodes a frame as one message, or as several chunks if it is large and the node supports
 // multi-part deltas.
 func (s *Source) encode(f *Frame, size int, form Form) (*Step, error) {
-	f.RemovalIntended = true // deletions from the store that the node already follows are always deliberate
 	step := &Step{Plan: Delta, To: f.To}
 	if form&Parts == 0 || size <= s.o.ChunkSize {
 		b, err := s.o.Encoder.Frame(f, form)
@@ -134,7 +133,7 @@ func (s *Source) encode(f *Frame, size int, form Form) (*Step, error) {
 		parts, rest = append(parts, part), rest[n:]
 	}
 	for i := range parts {
-		c := &Chunk{From: f.From, To: f.To, Index: i, Count: len(parts), Part: parts[i], RemovalIntended: true}
+		c := &Chunk{From: f.From, To: f.To, Index: i, Count: len(parts), Part: parts[i], Replaces: ReplacesAll}
 		if i == 0 {
 			c.Dropped = f.Dropped
 		}

@@ -60,7 +60,7 @@ func TestDeltaStopsReadingWhenTooLarge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	step, err := source.Step(snapshot.StepRequest{From: positions[0], To: positions[10]})
+	step, err := source.Step(snapshot.StepRequest{Verified: true, From: positions[0], To: positions[10]})
 	if err != nil || step.Plan != snapshot.FullSnapshot {
 		t.Fatalf("got %+v, %v", step, err)
 	}

@@ -12,7 +12,7 @@ import (
 // nil for any other node.
 func (s *Source) forkStep(n *StepRequest, head store.Position) (*Step, error) {
 	from := n.From
-	if !n.Unverified && !n.Forked || from == head || from.Lineage != head.Lineage || from.Generation != head.Generation {
+	if n.Inexact && !n.Forked || from == head || from.Lineage != head.Lineage || from.Generation != head.Generation {
 		return nil, nil
 	}
 	if from.Revision > head.Revision {

@@ -54,7 +54,7 @@ func TestForkedNodesAreHeld(t *testing.T) {
 		"held, then the newer store": {recent, true, snapshot.Delta},
 		"held, then released":        {released, true, snapshot.Repair},
 	} {
-		step, err := source.Step(snapshot.StepRequest{From: c.from, Repair: true, Unverified: true, Forked: c.forked})
+		step, err := source.Step(snapshot.StepRequest{From: c.from, Repair: true, Forked: c.forked})
 		if err != nil || step.Plan != c.want {
 			t.Errorf("%s: got %+v and %v, want %v", name, step, err, c.want)
 		}

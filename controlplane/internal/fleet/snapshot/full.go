@@ -17,9 +17,8 @@ type Snapshot struct {
 	Manifest []byte
 	Messages [][]byte
 
-	form            Form
-	removalIntended bool
-	created, used   time.Time
+	variant       variant
+	created, used time.Time
 }
 
 const (
@@ -32,34 +31,42 @@ const (
 
 // Snapshot returns a snapshot of the head or of a recent position. A cached snapshot is not reused if
 // it is at the position that the node serves or has rejected, or if it would move the node backwards.
-func (s *Source) Snapshot(form Form, intended bool, serves, refused store.Position) (*Snapshot, error) {
-	form &^= Short | Parts // these do not affect a snapshot
+func (s *Source) Snapshot(form Form, serves, refused store.Position) (*Snapshot, error) {
 	s.snapshotMu.Lock()
 	defer s.snapshotMu.Unlock()
 	now := s.o.Now()
-	head, err := s.o.Store.Position()
+	head, want, err := s.variantFor(form, serves)
 	if err != nil {
-		return nil, fmt.Errorf("read position: %w", err)
+		return nil, err
 	}
-	if w := s.snapshot; w != nil && w.form == form && w.removalIntended == intended && s.isSnapshotReusable(w, head, now) && w.To != serves && w.To != refused && !precedes(w.To, serves) {
+	if w := s.snapshot; w != nil && w.variant == want && s.isSnapshotReusable(w, head, now) && w.To != refused && w.advances(serves, head) {
 		w.used = now
 		return w, nil
 	}
 	s.snapshot = nil
-	s.snapshot, err = s.buildSnapshot(form, intended, s.o.Store.ViewCached)
+	s.snapshot, err = s.buildSnapshot(want, s.o.Store.ViewCached)
 	return s.snapshot, err
 }
 
+// advances reports whether the snapshot is a step forward from a position. A node of another store compares
+// the snapshot with its own entities, so it needs the head.
+func (w *Snapshot) advances(from, head store.Position) bool {
+	if from.HasEntities() && from.Lineage != head.Lineage {
+		return w.To == head
+	}
+	return w.To != from && !precedes(w.To, from)
+}
+
 // buildSnapshot encodes the entities of the transaction that view opens.
-func (s *Source) buildSnapshot(form Form, intended bool, view func(func(store.Tx) error) error) (*Snapshot, error) {
+func (s *Source) buildSnapshot(v variant, view func(func(store.Tx) error) error) (*Snapshot, error) {
 	now := s.o.Now()
-	w := &Snapshot{form: form, removalIntended: intended, created: now, used: now}
+	w := &Snapshot{variant: v, created: now, used: now}
 	var parts []Part
 	m := &Manifest{Kinds: s.o.Kinds}
 	err := view(func(tx store.Tx) error {
 		w.To = tx.Position()
 		var err error
-		parts, err = s.encodeChunks(tx, m, form)
+		parts, err = s.encodeChunks(tx, m, v.form)
 		return err
 	})
 	if err != nil {
@@ -71,7 +78,7 @@ func (s *Source) buildSnapshot(form Form, intended bool, view func(func(store.Tx
 	}
 	w.Messages = make([][]byte, len(parts))
 	for i := range parts {
-		w.Messages[i], err = s.o.Encoder.Chunk(&Chunk{To: w.To, Index: i, Count: len(parts), Part: parts[i], RemovalIntended: intended}, form)
+		w.Messages[i], err = s.o.Encoder.Chunk(&Chunk{To: w.To, Index: i, Count: len(parts), Part: parts[i], Replaces: v.replaces}, v.form)
 		if err != nil {
 			return nil, fmt.Errorf("encode snapshot of revision %d: %w", w.To.Revision, err)
 		}
@@ -89,10 +96,14 @@ func (s *Source) isSnapshotReusable(w *Snapshot, head store.Position, now time.T
 		head.Revision-w.To.Revision > maxReuseRevisions || now.Sub(w.created) > maxReuseAge {
 		return false
 	}
+	inHistory := false
 	err := s.o.Store.ViewCached(func(tx store.Tx) error {
-		return tx.ChangeSets(w.To.Revision, func(*store.ChangeSet) bool { return false })
+		return tx.ChangeSets(w.To.Revision, func(next *store.ChangeSet) bool {
+			inHistory = next.From == w.To
+			return false
+		})
 	})
-	return err == nil
+	return err == nil && inHistory
 }
 
 // precedes reports whether p is an earlier revision than other, in the same lineage and generation.

@@ -18,20 +18,19 @@ func IsReducible(term string) bool {
 // every revision that has one. It leaves out both kinds, and the routes of listeners with all that is
 // attached to them. This opens no access: such routes are not served on proxy_listen, and a route without
 // its backends responds with 503. Its position differs from the head's only in the root hash.
-func (s *Source) Reduced(form Form) (*Snapshot, error) {
-	form &^= Short | Parts
+func (s *Source) Reduced(form Form, serves store.Position) (*Snapshot, error) {
 	s.snapshotMu.Lock()
 	defer s.snapshotMu.Unlock()
-	head, err := s.o.Store.Position()
+	head, want, err := s.variantFor(form, serves)
 	if err != nil {
-		return nil, fmt.Errorf("read position: %w", err)
+		return nil, err
 	}
-	if w := s.reduced; w != nil && w.form == form && s.reducedFrom == head {
+	if w := s.reduced; w != nil && w.variant == want && s.reducedFrom == head {
 		w.used = s.o.Now()
 		return w, nil
 	}
 	s.reducedFrom = head
-	s.reduced, err = s.buildSnapshot(form, true, func(read func(store.Tx) error) error {
+	s.reduced, err = s.buildSnapshot(want, func(read func(store.Tx) error) error {
 		return s.o.Store.ViewCached(func(tx store.Tx) error {
 			view, err := reduce(tx, s.o.Kinds)
 			if err != nil {

@@ -196,13 +196,13 @@ func (s *Source) Repair(from store.Position, d Difference, inventory map[uint32]
 	})
 	switch {
 	case errors.Is(err, store.ErrCompacted):
-		return &Step{Plan: FullSnapshot, To: d.At, RemovalIntended: true}, nil
+		return &Step{Plan: FullSnapshot, To: d.At}, nil
 	case err != nil:
 		return nil, fmt.Errorf("prepare a repair: %w", err)
 	case cached != nil:
 		return cached, nil
 	case m.isTooLarge(entities, form):
-		return &Step{Plan: FullSnapshot, To: m.frame.To, RemovalIntended: true}, nil
+		return &Step{Plan: FullSnapshot, To: m.frame.To}, nil
 	}
 	step, err := s.encode(&m.frame, m.size, form)
 	if err != nil {

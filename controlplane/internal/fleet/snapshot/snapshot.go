@@ -32,9 +32,8 @@ const (
 
 // Frame holds the changes from one position to another, with at most one change per entity.
 type Frame struct {
-	From, To        store.Position
-	Changes         []store.Change
-	RemovalIntended bool
+	From, To store.Position
+	Changes  []store.Change
 	// At is when the newest of the changes was committed.
 	At time.Time
 	// Dropped has the short hashes of entities that the node must delete.
@@ -53,11 +52,11 @@ type Part struct {
 
 // Chunk is one part of a snapshot or, if From is set, of a delta.
 type Chunk struct {
-	From, To        store.Position
-	Index, Count    int
-	Part            Part
-	RemovalIntended bool
-	Dropped         []uint64
+	From, To     store.Position
+	Index, Count int
+	Part         Part
+	Replaces     Replaces
+	Dropped      []uint64
 }
 
 // Manifest lists the chunks of a snapshot.
@@ -120,8 +119,6 @@ type Step struct {
 	To   store.Position
 	// Messages are the encoded delta or repair. They are shared between nodes and must not be modified.
 	Messages [][]byte
-	// RemovalIntended is passed to Source.Snapshot when Plan is FullSnapshot.
-	RemovalIntended bool
 	// Reason is a human-readable explanation of why a node is held.
 	Reason string
 	// Forked is set with plan Held if the node is not just ahead of the store but has a different
@@ -210,9 +207,11 @@ type StepRequest struct {
 	Diverged bool
 	// ForceSnapshot requests a full snapshot regardless of From.
 	ForceSnapshot bool
-	// Unverified requests a check that From is in this store's history.
+	// Verified means that From was in this store's history, so that is checked again only if no delta fits.
 	// Forked means that the last such check failed.
-	Unverified, Forked bool
+	Verified, Forked bool
+	// Inexact means that the root hash of From says nothing about the node's history.
+	Inexact bool
 }
 
 // Step returns the next step from a node's position towards the head.
@@ -221,40 +220,28 @@ func (s *Source) Step(n StepRequest) (*Step, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read position: %w", err)
 	}
-	if step, err := s.forkStep(&n, head); step != nil || err != nil {
-		return step, err
+	if !n.Verified {
+		if step, err := s.forkStep(&n, head); step != nil || err != nil {
+			return step, err
+		}
 	}
 	if step, err := s.stagedStep(&n, head); step != nil || err != nil {
 		return step, err
 	}
 	from := n.From
-	fullSnapshot := func(intended bool) *Step { return &Step{Plan: FullSnapshot, To: head, RemovalIntended: intended} }
-	repair := func() *Step {
-		if n.Repair {
-			return &Step{Plan: Repair, To: head, RemovalIntended: true}
-		}
-		return fullSnapshot(true)
-	}
 	switch {
-	case n.ForceSnapshot:
-		return fullSnapshot(true), nil
-	case n.Diverged && from.Lineage == head.Lineage:
-		return repair(), nil
+	case n.ForceSnapshot, from.Lineage != head.Lineage:
+		return &Step{Plan: FullSnapshot, To: head}, nil
+	case n.Diverged:
+		return s.repairStep(&n, head)
 	case from == head:
 		return &Step{Plan: UpToDate, To: head}, nil
-	case from == store.Position{}:
-		return fullSnapshot(true), nil
-	case from.Lineage != head.Lineage:
-		intended, err := s.removalIntended()
-		return fullSnapshot(intended), err
 	case from.Generation > head.Generation:
 		return heldStep(head, from, "generation"), nil
-	case from.Generation < head.Generation:
-		return repair(), nil
+	case from.Generation < head.Generation, from.Revision == head.Revision:
+		return s.repairStep(&n, head)
 	case from.Revision > head.Revision:
 		return heldStep(head, from, "revision"), nil
-	case from.Revision == head.Revision:
-		return repair(), nil
 	}
 	to := n.To
 	if to.Lineage != head.Lineage || to.Generation != head.Generation || to.Revision <= from.Revision || to.Revision > head.Revision {
@@ -265,11 +252,23 @@ func (s *Source) Step(n StepRequest) (*Step, error) {
 	case errors.Is(err, errHistoryMismatch), errors.Is(err, store.ErrCompacted):
 		// The node's configuration is corrupt or from a rollout, or the change log does not reach back
 		// far enough.
-		return repair(), nil
+		return s.repairStep(&n, head)
 	case errors.Is(err, errDeltaTooLarge):
-		return fullSnapshot(true), nil
+		return &Step{Plan: FullSnapshot, To: head}, nil
 	}
 	return step, err
+}
+
+// repairStep returns the step for a node that no delta fits. A database can lose writes while the node is
+// connected, so the node may have forked although it was verified.
+func (s *Source) repairStep(n *StepRequest, head store.Position) (*Step, error) {
+	if step, err := s.forkStep(n, head); step != nil || err != nil {
+		return step, err
+	}
+	if n.Repair {
+		return &Step{Plan: Repair, To: head}, nil
+	}
+	return &Step{Plan: FullSnapshot, To: head}, nil
 }
 
 func heldStep(head, from store.Position, what string) *Step {
@@ -280,32 +279,6 @@ func heldStep(head, from store.Position, what string) *Step {
 	return &Step{Plan: Held, To: head, Reason: fmt.Sprintf(
 		"the node serves %s %d but the store has %d: the store was replaced by an older copy; restore a newer one, or run `nodes release` to make nodes follow it",
 		what, theirs, ours)}
-}
-
-// removalIntended reports whether a whole configuration was ever loaded or restored into this store. Only
-// then may nodes that come from another store delete their entities; a new, empty store must not wipe
-// them, and neither must its backup.
-func (s *Source) removalIntended() (bool, error) {
-	found := false
-	err := s.o.Store.ViewCached(func(tx store.Tx) error {
-		if _, err := tx.Meta(store.MetaRestored); err == nil && tx.Position().Revision > 0 {
-			found = true
-			return nil
-		}
-		err := tx.ChangeSets(0, func(c *store.ChangeSet) bool {
-			found = found || c.RemovalIntended
-			return !found
-		})
-		if errors.Is(err, store.ErrCompacted) {
-			found = true // a store with a compacted log is not new
-			return nil
-		}
-		return err
-	})
-	if err != nil {
-		return false, fmt.Errorf("read change sets: %w", err)
-	}
-	return found, nil
 }
 
 // Trim frees the cached snapshot, index and repairs if they have not been used recently.

@@ -72,7 +72,7 @@ func (t *tx) History(first, last uint64, fn func(*store.ChangeSet) bool) error {
 
 // archive saves the log's change sets before revision end, and trims the archive to its limits.
 func (s *Store) archive(b *bbolt.Tx, h head, end uint64) error {
-	w := &writeTx{&tx{b: b, lineage: s.lineage, head: h, sealer: s.sealer}}
+	w := &writeTx{tx: &tx{b: b, lineage: s.lineage, head: h, sealer: s.sealer}}
 	values := w.table(bucketValue, "")
 	extent, err := w.archiveExtent()
 	if err != nil {

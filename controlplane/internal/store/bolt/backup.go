@@ -95,8 +95,7 @@ func RestoreAbove(ctx context.Context, backup io.Reader, o Options, floor uint64
 	if err != nil {
 		return fail(err)
 	}
-	mark := func(tx store.WriteTx) error { return tx.SetMeta(store.MetaRestored, []byte{1}) }
-	if _, err := s.Update(ctx, store.Info{Summary: "restore"}, mark); err != nil {
+	if _, err := s.Update(ctx, store.Info{Summary: "restore"}, confirmRestored); err != nil {
 		return fail(err)
 	}
 	p, err := s.RaiseGenerationAbove(max(floor, before.generation, uint64(max(0, time.Now().Unix()))))
@@ -110,6 +109,16 @@ func RestoreAbove(ctx context.Context, backup io.Reader, o Options, floor uint64
 		return fail(err)
 	}
 	return p, nil
+}
+
+// confirmRestored confirms a restored store, unless the backup was made of a store that was lost or never
+// written: scheduled backups continue during an incident.
+func confirmRestored(tx store.WriteTx) error {
+	standing, err := store.StandingOf(tx)
+	if err != nil || standing == store.Lost || tx.Position().Revision == 0 {
+		return err
+	}
+	return store.SetStanding(tx, store.Confirmed)
 }
 
 func writeFileSynced(from io.Reader, path string) error {

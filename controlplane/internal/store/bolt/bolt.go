@@ -96,8 +96,6 @@ type Store struct {
 	writtenKinds map[string]bool
 	// staged is set if bucketStage, the staging area of Load, may exist.
 	staged bool
-	// removalLogged means that the log is known to contain a change set with RemovalIntended.
-	removalLogged bool
 	// spools is the codec that compresses the input of Load. It is created on first use.
 	spools *spool.Codec
 	// rewriteThreshold defaults to the package constant rewriteThreshold. Tests override it.

@@ -31,10 +31,16 @@ func (s *Store) Load(ctx context.Context, info store.Info, fn func(store.BulkTx)
 	}
 	next, tree := *s.head.Load(), s.tree.Clone()
 	l := &bulkTx{s: s, ctx: ctx, addedByKind: map[string]*partitions{}, tree: tree}
-	if err := l.planWrites(fn); err != nil {
+	admitted := func(tx store.BulkTx) (err error) {
+		if err = fn(tx); err == nil {
+			info, err = store.Admit(tx, info, l.wroteEntities || l.changeCount > 0)
+		}
+		return err
+	}
+	if err := l.planWrites(admitted); err != nil {
 		return store.Position{}, err
 	}
-	if !l.hasPending() && l.changeCount == 0 && !s.needsRevision(info) {
+	if !l.hasPending() && l.changeCount == 0 && !info.ForceRevision {
 		return next.position(s.lineage), nil
 	}
 	if err := l.commit(&next, info); err != nil {
@@ -69,7 +75,7 @@ func (l *bulkTx) planWrites(fn func(store.BulkTx) error) error {
 		return closedError(err)
 	}
 	defer func() { _ = b.Rollback() }()
-	l.writeTx = &writeTx{&tx{b: b, lineage: l.s.lineage, head: *l.s.head.Load(), sealer: l.s.sealer}}
+	l.writeTx = &writeTx{tx: &tx{b: b, lineage: l.s.lineage, head: *l.s.head.Load(), sealer: l.s.sealer}}
 	if err := l.resultError(fn(l)); err != nil {
 		return err
 	}
@@ -207,13 +213,13 @@ func (l *bulkTx) commitFinal(st *stage, next *head, info store.Info) error {
 	if l.decryptErr != nil {
 		return l.decryptErr
 	}
-	if l.set.n > 0 || s.needsRevision(info) {
+	if l.set.n > 0 || info.ForceRevision {
 		from := next.position(s.lineage)
 		next.revision++
 		next.root = l.tree.Root()
 		set := &store.ChangeSet{
 			From: from, To: next.position(s.lineage), At: time.Now(), Changes: l.set.sorted(), Omitted: l.set.omitted, Reversible: !l.set.irreversible,
-			Actor: info.Actor, Summary: info.Summary, RemovalIntended: info.RemovalIntended,
+			Actor: info.Actor, Summary: info.Summary,
 		}
 		if err := s.appendLog(b, next, set); err != nil {
 			return fmt.Errorf("update store: %w", err)

@@ -151,7 +151,7 @@ const changeSetVersion = 1
 
 // Flags of a change set.
 const (
-	flagRemoval = 1 << iota
+	_ = 1 << iota // set by releases before 0.6.0
 	flagOmitted
 	flagReversible
 )
@@ -174,9 +174,6 @@ func encodeChangeSet(c *store.ChangeSet) []byte {
 	b = append(b, c.To.Root[:]...)
 	b = binary.BigEndian.AppendUint64(b, uint64(c.At.UnixNano()))
 	flags := byte(0)
-	if c.RemovalIntended {
-		flags |= flagRemoval
-	}
 	if c.Omitted {
 		flags |= flagOmitted
 	}
@@ -241,7 +238,8 @@ func decodeChangeSet(lineage string, b []byte) (*store.ChangeSet, error) {
 		At:   time.Unix(0, int64(r.uint64())).UTC(),
 	}
 	flags := r.byte()
-	c.RemovalIntended, c.Omitted, c.Reversible = flags&flagRemoval != 0, flags&flagOmitted != 0, flags&flagReversible != 0
+	c.Omitted = flags&flagOmitted != 0
+	c.Reversible = flags&flagReversible != 0
 	c.Actor, c.Summary = r.text(), r.text()
 	n := r.uvarint()
 	if n > uint64(len(r.rest)) { // each change takes at least three bytes

@@ -275,7 +275,7 @@ func TestMigrations(t *testing.T) {
 func FuzzDecodeChangeSet(f *testing.F) {
 	seed := encodeChangeSet(&store.ChangeSet{
 		From: store.Position{Generation: 1, Revision: 3}, To: store.Position{Generation: 1, Revision: 4}, At: time.Unix(1, 2),
-		Actor: "a", Summary: "s", RemovalIntended: true,
+		Actor: "a", Summary: "s",
 		Changes: []store.Change{{Op: store.Put, Kind: "k", ID: "1", Body: []byte("{}")}, {Op: store.Delete, Kind: "k", ID: "2"}},
 	})
 	f.Add(seed[:len(seed)-4])

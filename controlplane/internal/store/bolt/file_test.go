@@ -390,22 +390,3 @@ func TestRestoreAfterLoss(t *testing.T) {
 	}
 }
 
-// TestFirstRemovalIntendedCreatesRevision checks that a write with RemovalIntended that changes nothing
-// creates a revision, but only the first time.
-func TestFirstRemovalIntendedCreatesRevision(t *testing.T) {
-	s := open(t, filepath.Join(t.TempDir(), "store.db"))
-	last := put(t, s, "1", "one").Revision
-	for _, want := range []uint64{last + 1, last + 1} {
-		p, err := s.Update(t.Context(), store.Info{RemovalIntended: true}, func(store.WriteTx) error { return nil })
-		if err != nil || p.Revision != want {
-			t.Errorf("by Update it is revision %d, want %d: %v", p.Revision, want, err)
-		}
-		p, err = s.Load(t.Context(), store.Info{RemovalIntended: true}, func(store.BulkTx) error { return nil })
-		if err != nil || p.Revision != want {
-			t.Errorf("by Load it is revision %d, want %d: %v", p.Revision, want, err)
-		}
-	}
-	if err := s.Close(); err != nil {
-		t.Error(err)
-	}
-}

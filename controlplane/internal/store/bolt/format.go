@@ -59,7 +59,7 @@ func (w *writeTx) SetFormat(need vocabulary.Need) error {
 
 // dropHistory empties the change log and its archive.
 func (s *Store) dropHistory(b *bbolt.Tx, next *head) error {
-	w := &writeTx{&tx{b: b, lineage: s.lineage, head: *next, sealer: s.sealer}}
+	w := &writeTx{tx: &tx{b: b, lineage: s.lineage, head: *next, sealer: s.sealer}}
 	log := w.table(bucketLog, "")
 	for revision := next.logFirst; revision <= next.revision; revision++ {
 		log.set(string(logKey(revision)), nil)

@@ -117,7 +117,7 @@ func (r *Replica) Apply(records []Record) error {
 		return closedError(err)
 	}
 	defer func() { _ = b.Rollback() }()
-	w := &writeTx{&tx{b: b, sealer: r.sealer}}
+	w := &writeTx{tx: &tx{b: b, sealer: r.sealer}}
 	if err := w.replay(records); err != nil {
 		return err
 	}

@@ -63,10 +63,12 @@ func (s *Store) runRequest(b *bbolt.Tx, r *store.Request, next *head, tree *stor
 	if r.Err = r.Ctx.Err(); r.Err != nil {
 		return false, nil
 	}
-	w := &writeTx{&tx{b: b, lineage: s.lineage, head: *next, sealer: s.sealer}}
+	w := &writeTx{tx: &tx{b: b, lineage: s.lineage, head: *next, sealer: s.sealer}}
 	func() {
 		defer func() { r.Panicked = recover() }()
-		r.Err = r.Fn(w)
+		if r.Err = r.Fn(w); r.Err == nil {
+			r.Info, r.Err = store.Admit(w, r.Info, w.wroteEntities)
+		}
 	}()
 	if w.decryptErr != nil && r.Panicked == nil {
 		r.Err = w.decryptErr
@@ -75,7 +77,7 @@ func (s *Store) runRequest(b *bbolt.Tx, r *store.Request, next *head, tree *stor
 		return false, nil
 	}
 	r.Position = next.position(s.lineage)
-	forced := s.needsRevision(r.Info)
+	forced := r.Info.ForceRevision
 	if !w.hasPending() && !forced {
 		return false, nil
 	}
@@ -103,25 +105,8 @@ func (s *Store) runRequest(b *bbolt.Tx, r *store.Request, next *head, tree *stor
 	r.Position = next.position(s.lineage)
 	return true, s.appendLog(b, next, &store.ChangeSet{
 		From: from, To: r.Position, At: time.Now(), Changes: changes,
-		Actor: r.Info.Actor, Summary: r.Info.Summary, RemovalIntended: r.Info.RemovalIntended, Reversible: true,
+		Actor: r.Info.Actor, Summary: r.Info.Summary, Reversible: true,
 	})
-}
-
-// needsRevision reports whether a write creates a revision even if nothing changes. That is true with
-// ForceRevision. It is also true for the first write with RemovalIntended, which confirms to data
-// planes that the store is complete. The caller must hold s.writeMu.
-func (s *Store) needsRevision(info store.Info) bool {
-	if info.ForceRevision || !info.RemovalIntended || s.removalLogged {
-		return info.ForceRevision
-	}
-	err := s.ViewCached(func(t store.Tx) error {
-		return t.ChangeSets(0, func(c *store.ChangeSet) bool {
-			s.removalLogged = c.RemovalIntended
-			return !s.removalLogged
-		})
-	})
-	s.removalLogged = s.removalLogged || err != nil // the log has been compacted, so the store is not new
-	return !s.removalLogged
 }
 
 // commitHead completes a write: it stores the head, then commits the journal and the file.

@@ -18,9 +18,14 @@ var errEmptyName = errors.New("kinds, ids, indexes and their keys must not be em
 const maxKeyBytes = bbolt.MaxKeySize
 
 // writeTx implements store.WriteTx.
-type writeTx struct{ *tx }
+type writeTx struct {
+	*tx
+	// wroteEntities is set by Put and Delete.
+	wroteEntities bool
+}
 
 func (w *writeTx) Put(kind, id string, body []byte, indexes []store.Index) error {
+	w.wroteEntities = true
 	return w.put(bucketEntity, bucketLocal, kind, id, body, indexes)
 }
 
@@ -114,7 +119,10 @@ func (w *writeTx) unindex(id string, value []byte) error {
 	return nil
 }
 
-func (w *writeTx) Delete(kind, id string) error { return w.remove(bucketEntity, kind, id) }
+func (w *writeTx) Delete(kind, id string) error {
+	w.wroteEntities = true
+	return w.remove(bucketEntity, kind, id)
+}
 
 func (w *writeTx) DeleteLocal(kind, id string) error { return w.remove(bucketLocal, kind, id) }
 

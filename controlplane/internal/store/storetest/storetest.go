@@ -39,6 +39,7 @@ func Run(t *testing.T, open func(t *testing.T) store.Store) {
 		{"bad names", testBadNames},
 		{"copies", testPutCopiesInput},
 		{"notify", testNotify},
+		{"standing", testStanding},
 		{"raise generation", testRaiseGeneration},
 		{"watch", testWatch},
 		{"canceled view", testCanceledView},

@@ -155,7 +155,7 @@ func testChangeSets(t *testing.T, s store.Store) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	two, err := s.Update(t.Context(), store.Info{RemovalIntended: true}, func(w store.WriteTx) error {
+	two, err := s.Update(t.Context(), store.Info{}, func(w store.WriteTx) error {
 		return errors.Join(w.Delete("k", "1"), w.Put("k", "2", []byte{}, nil))
 	})
 	if err != nil {
@@ -167,7 +167,7 @@ func testChangeSets(t *testing.T, s store.Store) {
 		{From: start, To: one, Actor: "me", Summary: "first", Reversible: true, Changes: []store.Change{
 			{Op: store.Put, Kind: "a", ID: "9", Body: []byte("9")}, {Op: store.Put, Kind: "k", ID: "1", Body: []byte("1")},
 		}},
-		{From: one, To: two, RemovalIntended: true, Reversible: true, Changes: []store.Change{
+		{From: one, To: two, Reversible: true, Changes: []store.Change{
 			{Op: store.Delete, Kind: "k", ID: "1", Before: []byte("1")}, {Op: store.Put, Kind: "k", ID: "2", Body: []byte{}},
 		}},
 		{From: two, To: three, Reversible: true, Changes: []store.Change{{Op: store.Put, Kind: "k", ID: "2", Body: []byte("2"), Before: []byte{}}}},

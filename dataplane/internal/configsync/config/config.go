@@ -28,6 +28,11 @@ type Position struct {
 // IsZero reports whether p stands for no configuration.
 func (p Position) IsZero() bool { return p == Position{} }
 
+var emptyRoot = roothash.New().Root()
+
+// HasEntities reports whether p is the position of a configuration that is not empty.
+func (p Position) HasEntities() bool { return !p.IsZero() && p.Root != emptyRoot }
+
 // String returns generation, revision and the start of the root, for logs.
 func (p Position) String() string {
 	if p.IsZero() {
@@ -117,6 +122,9 @@ type EntityError struct {
 
 // Error implements error.
 func (e EntityError) Error() string {
+	if e.Kind == "" {
+		return e.Message
+	}
 	subject := e.Kind + " " + e.ID
 	if e.Name != "" {
 		subject += " (" + e.Name + ")"

@@ -5,8 +5,8 @@
 //
 // The node always advances to the newest revision: an entity that cannot be built, or that may have
 // crashed the process, is held back individually. An update is rejected only if it does not start at
-// the served position, does not match its root hash, has a lower generation, or deletes most entities
-// without confirmation.
+// the served position, does not match its root hash, has a lower generation, or comes from another store
+// that lacks some of the node's entities.
 package controlclient
 
 import (
@@ -27,6 +27,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/crashloop"
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/diskcache"
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/usage"
+	"github.com/sluice-gateway/sluice/shared/entity"
 )
 
 // Plugin is a plugin that the node can run.
@@ -55,6 +56,8 @@ type Options struct {
 	Plugins           []Plugin
 	// Vocabulary is the encoded set of terms that the node understands.
 	Vocabulary []byte
+	// Kinds tell how to recognize an entity in another store; nil means the core kinds.
+	Kinds *entity.Kinds
 	// Applier builds each configuration and swaps it in.
 	Applier config.Applier
 	// Cache persists the served configuration; nil disables it.
@@ -102,6 +105,9 @@ type Status struct {
 	// Behind reports that the node started empty, received a snapshot older than the control plane's
 	// latest revision, and is waiting for the remaining deltas. It should not receive traffic yet.
 	Behind bool
+	// ServesLostStore reports that the configuration came from a store that has replaced a lost one. It counts
+	// as no configuration.
+	ServesLostStore bool
 	// HoldReason is why the control plane withholds updates from the node, or "".
 	HoldReason   string
 	ControlError string
@@ -115,6 +121,7 @@ type Status struct {
 	Integrity Integrity
 
 	initialHead config.Position // the control plane's latest revision at the start of the session
+	headLost    bool            // the control plane's store has replaced a lost one
 }
 
 // Client follows one control plane at a time. Status is safe for concurrent use.

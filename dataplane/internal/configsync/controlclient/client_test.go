@@ -167,7 +167,18 @@ func putChanges(e entities) []*configv1.Change {
 
 func (s *stream) snapshot(revision uint64, e entities, confirmed bool) {
 	s.t.Helper()
-	changes, to := putChanges(e), positionOf(revision, e)
+	s.snapshotAt(positionOf(revision, e), e, confirmed)
+}
+
+// offerOtherStore sends an unconfirmed snapshot of another store.
+func (s *stream) offerOtherStore(e entities) {
+	s.t.Helper()
+	s.snapshotAt(&configv1.Position{Lineage: "other", Generation: 1, Revision: 2, Root: e.root()}, e, false)
+}
+
+func (s *stream) snapshotAt(to *configv1.Position, e entities, confirmed bool) {
+	s.t.Helper()
+	changes := putChanges(e)
 	parts := [][]*configv1.Change{nil}
 	if len(changes) > 0 {
 		parts = slices.Collect(slices.Chunk(changes, max(1, min(len(changes)/2, 1000))))
@@ -347,8 +358,10 @@ func TestRejectedUpdates(t *testing.T) {
 		"another start":  {func(s *stream) { s.frame(positionOf(7, base), positionOf(8, base), put("9", "x")) }, configv1.Ack_STATE_DIVERGED, ""},
 		"another root":   {func(s *stream) { s.frame(positionOf(1, base), positionOf(2, entities{"9": "y"}), put("9", "x")) }, configv1.Ack_STATE_DIVERGED, ""},
 		"can't be built": {func(s *stream) { s.snapshot(2, entities{"bad": "x", "1": "a", "2": "b", "3": "c"}, true) }, configv1.Ack_STATE_REJECTED, "no such thing"},
-		"nothing left":   {func(s *stream) { s.snapshot(2, entities{}, false) }, configv1.Ack_STATE_REJECTED, "without confirmation"},
-		"little left":    {func(s *stream) { s.snapshot(2, entities{"1": "a"}, false) }, configv1.Ack_STATE_REJECTED, "3 of 4"},
+		"nothing left":   {func(s *stream) { s.offerOtherStore(entities{}) }, configv1.Ack_STATE_REJECTED, "lacks services 1 and 3 more"},
+		"one of many missing": {func(s *stream) {
+			s.offerOtherStore(entities{"1": "a", "2": "b", "3": "c", "5": "e", "6": "f"})
+		}, configv1.Ack_STATE_REJECTED, "lacks services 4:"},
 		"twice in a whole": {func(s *stream) {
 			s.send(&configv1.SyncResponse{Message: &configv1.SyncResponse_SnapshotChunk{SnapshotChunk: &configv1.SnapshotChunk{
 				To: positionOf(2, base), Count: 1, Changes: append(putChanges(base), put("1", "a")),
@@ -383,22 +396,6 @@ func TestRejectedUpdates(t *testing.T) {
 			})
 		})
 	}
-	t.Run("nothing left of little", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			c, a := newFakeControlPlane(t), &applier{}
-			c.start(a, nil)
-			s := c.acceptNode(time.Minute)
-			s.snapshot(1, entities{"1": "a", "2": "b"}, false)
-			s.ack(configv1.Ack_STATE_APPLIED)
-			for revision, left := range []entities{{}, {"3": "c"}} {
-				s.snapshot(uint64(revision)+2, left, false)
-				s.ack(configv1.Ack_STATE_REJECTED)
-				if a.count() != 2 {
-					t.Errorf("serves %v", a.has)
-				}
-			}
-		})
-	})
 	t.Run("others in their place", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c, a := newFakeControlPlane(t), &applier{}

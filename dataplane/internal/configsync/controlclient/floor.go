@@ -49,28 +49,20 @@ func (c *Client) checkFloor(u *config.Update) error {
 	return nil
 }
 
-// postponedSnapshot is a snapshot that the node has received but does not serve yet; see session.postpone.
-type postponedSnapshot struct {
-	config.Update
-
-	confirmed bool
-}
-
 // postponeSnapshot defers a snapshot that would restore revoked access, provided that the control plane has the
 // later changes. This happens because the control plane reuses older snapshots and sends deltas after
 // them. If u is such a delta, postpone replaces it with the snapshot and the delta merged. It reports
 // whether u was deferred.
-func (s *session) postponeSnapshot(u *config.Update, confirmed *bool) bool {
+func (s *session) postponeSnapshot(u *config.Update) bool {
 	if p := s.postponed; p != nil && !u.Full { // the root hash later verifies that u follows the snapshot
 		u.Full, u.From, u.Changes = true, config.Position{}, mergeChanges(append(p.Changes, u.Changes...))
-		*confirmed = *confirmed || p.confirmed
 	}
 	s.postponed = nil
 	if !u.Full || s.c.o.Guard == nil {
 		return false
 	}
 	if floor := s.c.o.Guard.Floor(); isOlderRevision(u.To, floor) && !isOlderRevision(s.c.Status().Head, floor) {
-		s.postponed = &postponedSnapshot{*u, *confirmed}
+		s.postponed = new(*u)
 	}
 	return s.postponed != nil
 }

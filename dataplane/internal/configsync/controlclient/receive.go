@@ -22,18 +22,12 @@ import (
 // maxChunks limits the number of chunks in a snapshot.
 const maxChunks = 1 << 16
 
-// errUnconfirmedRemoval rejects a snapshot that deletes more than half of the entities and adds fewer
-// than it deletes, unless the control plane confirms the removal. This applies to configurations of any
-// size.
-var errUnconfirmedRemoval = errors.New("the snapshot deletes most entities without confirmation")
-
 // partialUpdate is a partially received snapshot or large delta.
 type partialUpdate struct {
-	from, to  config.Position // from is set for a delta only
-	chunks    []chunk
-	next      uint32
-	confirmed bool
-	dropped   []byte
+	from, to config.Position // from is set for a delta only
+	chunks   []chunk
+	next     uint32
+	dropped  []byte
 }
 
 // chunk is one part of an assembly. It is the zero value until it is received.
@@ -61,7 +55,7 @@ func (s *session) handleFrame(ctx context.Context, m *configv1.Frame) error {
 	if ns := m.GetCommittedAtNs(); ns > 0 {
 		u.CommittedAt = time.Unix(0, ns)
 	}
-	return s.apply(ctx, u, m.GetDropped(), m.GetRemovalIntended(), began)
+	return s.apply(ctx, u, m.GetDropped(), began)
 }
 
 func (s *session) handleChunk(ctx context.Context, m *configv1.SnapshotChunk) error {
@@ -95,7 +89,6 @@ func (s *session) handleChunk(ctx context.Context, m *configv1.SnapshotChunk) er
 	if err != nil {
 		return badMessageError("changes of a snapshot", err)
 	}
-	a.confirmed = m.GetRemovalIntended()
 	a.chunks[m.GetIndex()] = chunk{string(m.GetChecksum()), changes, true}
 	if a.next = m.GetIndex() + 1; int(a.next) < len(a.chunks) {
 		return nil
@@ -113,7 +106,10 @@ func (s *session) handleChunk(ctx context.Context, m *configv1.SnapshotChunk) er
 	}
 	memory.EndLoadStage(count)
 	u.Changes = slices.Concat(parts...)
-	return s.apply(ctx, u, a.dropped, a.confirmed, began)
+	if err := s.c.checkStore(ctx, &u, confirmationOf(m)); err != nil {
+		return s.refuseStore(u.To, err)
+	}
+	return s.apply(ctx, u, a.dropped, began)
 }
 
 func badMessageError(what string, err error) error {
@@ -122,18 +118,15 @@ func badMessageError(what string, err error) error {
 
 // apply verifies, builds, swaps in and acknowledges an update. dropped holds the hashes of the entities
 // that a repair removes.
-func (s *session) apply(ctx context.Context, u config.Update, dropped []byte, confirmed bool, began time.Time) error {
+func (s *session) apply(ctx context.Context, u config.Update, dropped []byte, began time.Time) error {
 	c := s.c
-	if err := c.checkEmptyStore(ctx, u.To); err != nil {
-		return s.refuseEmptyStore(u.To, err)
-	}
-	if s.postponeSnapshot(&u, &confirmed) {
+	if s.postponeSnapshot(&u) {
 		s.ackMu.Lock()
 		defer s.ackMu.Unlock()
 		return s.acknowledgeApplied(s.postponed.To, nil, 0) // the ack triggers the remaining deltas
 	}
 	c.lockForApply()
-	state, reasons, revokes, err := s.applyLocked(ctx, &u, dropped, confirmed)
+	state, reasons, revokes, err := s.applyLocked(ctx, &u, dropped)
 	serving, sequence := c.state.position, c.state.sequence
 	c.applyMu.Unlock()
 	switch {
@@ -144,9 +137,7 @@ func (s *session) apply(ctx context.Context, u config.Update, dropped []byte, co
 	case state == configv1.Ack_STATE_DIVERGED:
 		return s.acknowledge(state, u.To, serving, nil)
 	case state == configv1.Ack_STATE_REJECTED:
-		c.log.Error("configuration refused", "revision", u.To.Revision, "errors", len(reasons), "first", firstReason(reasons))
-		c.updateStatus(func(f *Status) { f.Refused, f.Reasons, f.Behind = u.To, reasons, false })
-		return s.acknowledge(state, u.To, serving, reasons)
+		return s.reject(u.To, serving, reasons)
 	}
 	took := time.Since(began)
 	c.updateStatus(func(f *Status) {
@@ -165,8 +156,15 @@ func (s *session) apply(ctx context.Context, u config.Update, dropped []byte, co
 	return err
 }
 
+// reject records and acknowledges that the node does not take a position.
+func (s *session) reject(to, serving config.Position, reasons []config.EntityError) error {
+	s.c.log.Error("configuration refused", "revision", to.Revision, "errors", len(reasons), "first", firstReason(reasons))
+	s.c.updateStatus(func(f *Status) { f.Refused, f.Reasons, f.Behind = to, reasons, false })
+	return s.acknowledge(configv1.Ack_STATE_REJECTED, to, serving, reasons)
+}
+
 // applyLocked applies an update and returns the state to acknowledge. An error ends the session.
-func (s *session) applyLocked(ctx context.Context, u *config.Update, dropped []byte, confirmed bool) (_ configv1.Ack_State, _ []config.EntityError, revokes bool, _ error) {
+func (s *session) applyLocked(ctx context.Context, u *config.Update, dropped []byte) (_ configv1.Ack_State, _ []config.EntityError, revokes bool, _ error) {
 	c := s.c
 	if c.allEntitiesSuspect(u.To) {
 		_, reason, _ := c.lastCrash()
@@ -180,11 +178,6 @@ func (s *session) applyLocked(ctx context.Context, u *config.Update, dropped []b
 	if err != nil {
 		c.log.Warn("configuration failed verification; requesting a repair", "revision", u.To.Revision, "error", err)
 		return configv1.Ack_STATE_DIVERGED, nil, false, nil
-	}
-	if u.Full && !confirmed {
-		if had, lost := c.state.count(), c.state.countRemoved(next); lost*2 > had && next.count() < had {
-			return configv1.Ack_STATE_REJECTED, []config.EntityError{{Message: fmt.Sprintf("%v: %d of %d; to confirm, load the configuration with POST /config", errUnconfirmedRemoval, lost, had)}}, false, nil
-		}
 	}
 	revokes = c.state.mayRevokeAccess(u, next)
 	// A node that is killed just after it has refused a request must remember why.

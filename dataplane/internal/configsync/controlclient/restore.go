@@ -167,7 +167,8 @@ func (c *Client) recordServed(u config.Update, skipped []config.EntityError) {
 	}
 	c.updateStatus(func(f *Status) {
 		short := isOlderRevision(u.To, f.initialHead)
-		f.Behind = u.Source == config.SourceStream && short && (f.Behind || f.Position.IsZero())
+		f.Behind = u.Source == config.SourceStream && short && (f.Behind || f.Position.IsZero() || f.ServesLostStore)
+		f.ServesLostStore = false
 		f.Position, f.Source, f.AppliedAt, f.Entities = u.To, u.Source, time.Now(), c.state.count()
 		f.Skipped = skipped
 		if u.Source == config.SourceStream {

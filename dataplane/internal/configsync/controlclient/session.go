@@ -60,7 +60,7 @@ type session struct {
 	requests     *requestMux
 	// postponed is a snapshot that would restore revoked access. It is served only once the later
 	// updates have arrived.
-	postponed *postponedSnapshot
+	postponed *config.Update
 	// replicated reports that the control plane shares its store with others.
 	replicated bool
 	// persisted is the position on disk that has not been reported yet. It is normally sent with the
@@ -233,6 +233,9 @@ func (s *session) sendHello() error {
 	if at != s.c.verified { // memory is corrupted; omit the root hash, or the control plane would conclude that the node has a different history
 		clear(at.Root[:])
 	}
+	if f.ServesLostStore {
+		at = config.Position{}
+	}
 	s.ackedHeld, _ = s.c.heldBack()
 	s.c.applyMu.Unlock()
 	h := &configv1.Hello{
@@ -281,7 +284,10 @@ func (s *session) receiveWelcome(cancel context.CancelCauseFunc) (time.Duration,
 		}
 		s.c.log.Log(level, "the control plane is holding updates; this node keeps its current configuration", "reason", held)
 	}
-	s.c.updateStatus(func(f *Status) { f.Head, f.initialHead, f.HoldReason = head, head, held })
+	s.c.updateStatus(func(f *Status) {
+		f.Head, f.initialHead, f.HoldReason = head, head, held
+		f.noteLostStore(w.GetStoreLost())
+	})
 	s.c.log.Info("connected to the control plane", "address", s.c.dialed, "version", w.GetVersion(), "plan", w.GetPlan().String(), "head", head.Revision)
 	interval := time.Duration(w.GetBeatIntervalMs()) * time.Millisecond
 	return min(max(interval, 100*time.Millisecond), time.Minute), nil

@@ -21,7 +21,7 @@ func (c *Client) StablePosition() (config.Position, error) {
 
 func (c *Client) stablePosition() (config.Position, error) {
 	p := c.state.position
-	if p.IsZero() {
+	if p.IsZero() || c.Status().ServesLostStore {
 		return p, errors.New("the node has no configuration")
 	}
 	if p != c.verified { // the integrity check recomputes the root from the corrupted data

@@ -1021,7 +1021,10 @@ type Welcome struct {
 	Features []string `protobuf:"bytes,7,rep,name=features,proto3" json:"features,omitempty"`
 	// With PLAN_HELD, the node's position in the snapshot queue, from 1; 0 if it waits for
 	// an operator instead.
-	Place         uint32 `protobuf:"varint,8,opt,name=place,proto3" json:"place,omitempty"`
+	Place uint32 `protobuf:"varint,8,opt,name=place,proto3" json:"place,omitempty"`
+	// With PLAN_HELD, the store has replaced a lost one. The node is not ready until it gets
+	// another configuration, and omits its position from later Hellos.
+	StoreLost     bool `protobuf:"varint,9,opt,name=store_lost,json=storeLost,proto3" json:"store_lost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1112,13 +1115,20 @@ func (x *Welcome) GetPlace() uint32 {
 	return 0
 }
 
+func (x *Welcome) GetStoreLost() bool {
+	if x != nil {
+		return x.StoreLost
+	}
+	return false
+}
+
 // Frame is a delta from one position to the next.
 type Frame struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	From    *Position              `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
 	To      *Position              `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
 	Changes []*Change              `protobuf:"bytes,3,rep,name=changes,proto3" json:"changes,omitempty"`
-	// Set when a node must apply the frame although it removes most entities.
+	// Always set.
 	RemovalIntended bool `protobuf:"varint,4,opt,name=removal_intended,json=removalIntended,proto3" json:"removal_intended,omitempty"`
 	// When the change was committed, nanoseconds since the epoch.
 	CommittedAtNs int64 `protobuf:"varint,5,opt,name=committed_at_ns,json=committedAtNs,proto3" json:"committed_at_ns,omitempty"`
@@ -1365,8 +1375,11 @@ type SnapshotChunk struct {
 	Index uint32 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	Count uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
 	// Entities of this chunk, all OP_PUT.
-	Changes         []*Change `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
-	RemovalIntended bool      `protobuf:"varint,5,opt,name=removal_intended,json=removalIntended,proto3" json:"removal_intended,omitempty"`
+	Changes []*Change `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	// Whether the snapshot replaces another store's configuration. If not, a node rejects a
+	// snapshot that lacks one of its entities, with an EntityError whose field is "lineage".
+	// A node without a configuration does so if it knows of another store.
+	RemovalIntended bool `protobuf:"varint,5,opt,name=removal_intended,json=removalIntended,proto3" json:"removal_intended,omitempty"`
 	// As in Frame.
 	Encoding  string `protobuf:"bytes,6,opt,name=encoding,proto3" json:"encoding,omitempty"`
 	Payload   []byte `protobuf:"bytes,7,opt,name=payload,proto3" json:"payload,omitempty"`
@@ -1376,9 +1389,11 @@ type SnapshotChunk struct {
 	// The start position if the chunks form a delta, whose changes may have any op.
 	From *Position `protobuf:"bytes,10,opt,name=from,proto3" json:"from,omitempty"`
 	// As in Frame, in the first chunk of a delta.
-	Dropped       []byte `protobuf:"bytes,11,opt,name=dropped,proto3" json:"dropped,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Dropped []byte `protobuf:"bytes,11,opt,name=dropped,proto3" json:"dropped,omitempty"`
+	// Limits removal_intended to the default workspace and the entities outside workspaces.
+	DefaultWorkspaceOnly bool `protobuf:"varint,12,opt,name=default_workspace_only,json=defaultWorkspaceOnly,proto3" json:"default_workspace_only,omitempty"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *SnapshotChunk) Reset() {
@@ -1486,6 +1501,13 @@ func (x *SnapshotChunk) GetDropped() []byte {
 		return x.Dropped
 	}
 	return nil
+}
+
+func (x *SnapshotChunk) GetDefaultWorkspaceOnly() bool {
+	if x != nil {
+		return x.DefaultWorkspaceOnly
+	}
+	return false
 }
 
 // InventoryQuery asks a node what it has, so that only the differences are sent.
@@ -3438,7 +3460,7 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1f\n" +
 	"\vschema_hash\x18\x03 \x01(\fR\n" +
-	"schemaHash\"\x8d\x03\n" +
+	"schemaHash\"\xac\x03\n" +
 	"\aWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x122\n" +
 	"\x04plan\x18\x02 \x01(\x0e2\x1e.sluice.config.v1.Welcome.PlanR\x04plan\x12.\n" +
@@ -3447,7 +3469,9 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x10beat_interval_ms\x18\x05 \x01(\rR\x0ebeatIntervalMs\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x1a\n" +
 	"\bfeatures\x18\a \x03(\tR\bfeatures\x12\x14\n" +
-	"\x05place\x18\b \x01(\rR\x05place\"t\n" +
+	"\x05place\x18\b \x01(\rR\x05place\x12\x1d\n" +
+	"\n" +
+	"store_lost\x18\t \x01(\bR\tstoreLost\"t\n" +
 	"\x04Plan\x12\x14\n" +
 	"\x10PLAN_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fPLAN_UP_TO_DATE\x10\x01\x12\x0e\n" +
@@ -3480,7 +3504,7 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x0eOP_UNSPECIFIED\x10\x00\x12\n" +
 	"\n" +
 	"\x06OP_PUT\x10\x01\x12\r\n" +
-	"\tOP_DELETE\x10\x02\"\x81\x03\n" +
+	"\tOP_DELETE\x10\x02\"\xb7\x03\n" +
 	"\rSnapshotChunk\x12*\n" +
 	"\x02to\x18\x01 \x01(\v2\x1a.sluice.config.v1.PositionR\x02to\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x14\n" +
@@ -3494,7 +3518,8 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\bchecksum\x18\t \x01(\fR\bchecksum\x12.\n" +
 	"\x04from\x18\n" +
 	" \x01(\v2\x1a.sluice.config.v1.PositionR\x04from\x12\x18\n" +
-	"\adropped\x18\v \x01(\fR\adropped\"*\n" +
+	"\adropped\x18\v \x01(\fR\adropped\x124\n" +
+	"\x16default_workspace_only\x18\f \x01(\bR\x14defaultWorkspaceOnly\"*\n" +
 	"\x0eInventoryQuery\x12\x18\n" +
 	"\abuckets\x18\x01 \x03(\rR\abuckets\"\xdb\x01\n" +
 	"\tInventory\x126\n" +

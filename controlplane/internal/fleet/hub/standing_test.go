@@ -1,0 +1,85 @@
+package hub_test
+
+import (
+	"errors"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+	"github.com/sluice-gateway/sluice/shared/roothash"
+)
+
+func TestWhatMakesAStoreLost(t *testing.T) {
+	other := store.Position{Lineage: "other", Revision: 2, Root: roothash.Root{1}}
+	type event func(*testing.T, *hub.Hub, store.Position)
+	offer := func(t *testing.T, h *hub.Hub, at store.Position) *hub.Session {
+		s := join(t, h, hub.Hello{Position: at})
+		if d, err := s.Next(t.Context(), nil); err != nil || d.Snapshot == nil {
+			t.Fatalf("Next = %+v, %v; want a snapshot", d, err)
+		}
+		return s
+	}
+	rejects := func(at store.Position, why ...hub.Refusal) event {
+		return func(t *testing.T, h *hub.Hub, head store.Position) {
+			s := offer(t, h, at)
+			s.Rejected(head, at, why)
+			s.Close(nil)
+		}
+	}
+	applies := func(at store.Position) event {
+		return func(t *testing.T, h *hub.Hub, head store.Position) { offer(t, h, at).Applied(head, 0, nil, nil) }
+	}
+	waits := func(d time.Duration) event { return func(*testing.T, *hub.Hub, store.Position) { time.Sleep(d) } }
+	ownHandshake := func(_ *testing.T, h *hub.Hub, head store.Position) { h.NoteUnreachableNode(head.Lineage) }
+	otherHandshake := func(_ *testing.T, h *hub.Hub, _ store.Position) { h.NoteUnreachableNode("other") }
+	releases := func(force bool, want error) event {
+		return func(t *testing.T, h *hub.Hub, _ store.Position) {
+			if _, err := h.Release(t.Context(), "", force); !errors.Is(err, want) {
+				t.Errorf("Release = %v, want %v", err, want)
+			}
+		}
+	}
+	var none store.Position
+	for name, test := range map[string]struct {
+		events []event
+		lost   bool
+	}{
+		"refusal by a node that has left":     {[]event{rejects(other), waits(time.Hour)}, true},
+		"late refusal":                        {[]event{waits(time.Hour), rejects(other)}, true},
+		"refusal soon after a new node":       {[]event{applies(none), waits(50 * time.Second), rejects(other)}, true},
+		"refusal for a peer":                  {[]event{rejects(none, hub.Refusal{Field: "lineage"})}, true},
+		"handshake of another store's node":   {[]event{otherHandshake}, true},
+		"release without force":               {[]event{otherHandshake, releases(false, store.ErrLost)}, true},
+		"release":                             {[]event{otherHandshake, releases(true, nil), otherHandshake}, false},
+		"handshake of its own node":           {[]event{ownHandshake}, false},
+		"crash of a new node":                 {[]event{rejects(none, hub.Refusal{Message: "crashed"})}, false},
+		"stray nodes at a store in use":       {[]event{applies(none), waits(2 * time.Minute), rejects(other), otherHandshake}, false},
+		"stale node after a blue/green move":  {[]event{applies(other), rejects(other)}, false},
+		"stale node before a blue/green move": {[]event{rejects(other), applies(other)}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				st, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(t.TempDir(), "db")})
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer func() { _ = st.Close() }()
+				head := (&busyStore{Store: st}).put(t, "partial")
+				h, stop := startHub(t, st)
+				for _, happen := range test.events {
+					happen(t, h, head)
+				}
+				stop()
+				h, stop = startHub(t, st)
+				defer stop()
+				if g, err := join(t, h, hub.Hello{}).Greet(); err != nil || g.StoreLost != test.lost {
+					t.Errorf("after a restart, Greet = %+v, %v; want StoreLost = %t", g, err, test.lost)
+				}
+			})
+		})
+	}
+}

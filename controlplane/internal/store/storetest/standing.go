@@ -1,0 +1,45 @@
+package storetest
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+func testStanding(t *testing.T, s store.Store) {
+	t.Helper()
+	put := func(tx store.BulkTx) error { return tx.Put("services", "a", []byte("{}"), nil) }
+	nothing := func(store.BulkTx) error { return nil }
+	for _, step := range []struct {
+		name     string
+		info     store.Info
+		write    func(store.BulkTx) error
+		err      error
+		standing store.Standing
+		revision uint64
+	}{
+		{"first write", store.Info{}, put, nil, store.New, 1},
+		{"mark", store.Info{}, func(tx store.BulkTx) error { return store.SetStanding(tx, store.Lost) }, nil, store.Lost, 1},
+		{"put", store.Info{}, put, store.ErrLost, store.Lost, 1},
+		{"delete", store.Info{}, func(tx store.BulkTx) error { return tx.Delete("services", "a") }, store.ErrLost, store.Lost, 1},
+		{"empty revision", store.Info{ForceRevision: true}, nothing, store.ErrLost, store.Lost, 1},
+		{"login", store.Info{}, func(tx store.BulkTx) error { return tx.PutLocal("sessions", "a", []byte("{}"), nil) }, nil, store.Lost, 1},
+		{"confirmation", store.Info{Confirms: store.Confirmed}, nothing, nil, store.Confirmed, 2},
+		{"lesser confirmation", store.Info{Confirms: store.DefaultConfirmed}, nothing, nil, store.Confirmed, 2},
+	} {
+		if _, err := s.Load(t.Context(), step.info, step.write); !errors.Is(err, step.err) {
+			t.Errorf("%s: Load = %v, want %v", step.name, err, step.err)
+		}
+		err := s.View(t.Context(), func(tx store.Tx) error {
+			standing, err := store.StandingOf(tx)
+			if revision := tx.Position().Revision; standing != step.standing || revision != step.revision {
+				t.Errorf("%s: standing %d at revision %d, want %d at %d", step.name, standing, revision, step.standing, step.revision)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}

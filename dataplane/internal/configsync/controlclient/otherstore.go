@@ -1,0 +1,139 @@
+package controlclient
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
+	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/missing"
+	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
+)
+
+// A node follows one store. It takes another store's configuration only if an operator confirmed that store,
+// or if it lacks nothing that the node serves.
+
+// A node that serves entities offers both of these in the TLS handshake, the second followed by its store's
+// lineage. A control plane that has lost its keys learns nothing else from the node.
+const (
+	alpnConfigured = "sluice-configured"
+	alpnStore      = "sluice-store/"
+)
+
+// otherStoreField marks the error with which a node keeps to its store.
+const otherStoreField = "lineage"
+
+// peerCheckTimeout bounds how long the peers can delay the configuration of a new store.
+const peerCheckTimeout = 5 * time.Second
+
+const otherStoreAdvice = "if that store was lost, stop the control plane and run `restore`, or load the whole configuration; " +
+	"to serve this store as it is, run `nodes release --force`"
+
+var errPeerConfig = errors.New("reconnecting to report the configuration from a peer")
+
+// confirmation is the part of another store's configuration that a snapshot may replace.
+type confirmation uint8
+
+const (
+	confirmsNothing confirmation = iota
+	confirmsDefaultWorkspace
+	confirmsAll
+)
+
+func confirmationOf(m *configv1.SnapshotChunk) confirmation {
+	switch {
+	case !m.GetRemovalIntended():
+		return confirmsNothing
+	case m.GetDefaultWorkspaceOnly():
+		return confirmsDefaultWorkspace
+	}
+	return confirmsAll
+}
+
+// checkStore returns an error if the node must keep to its store rather than take a snapshot.
+func (c *Client) checkStore(ctx context.Context, u *config.Update, confirmed confirmation) error {
+	f := c.Status()
+	switch {
+	case confirmed == confirmsAll, u.To.Lineage == f.Position.Lineage:
+		return nil
+	case f.Position.IsZero(), f.ServesLostStore:
+		return c.checkFirstStore(ctx, u.To.Lineage)
+	}
+	_, served := c.snapshot()
+	found := missing.Find(missing.Options{
+		Kinds: c.o.Kinds, Served: served, Offered: u.Changes, NamedWorkspacesOnly: confirmed == confirmsDefaultWorkspace,
+	})
+	if found.Count > 0 {
+		return fmt.Errorf("this node serves another store's configuration, of which this store lacks %s", found)
+	}
+	return nil
+}
+
+// checkFirstStore is checkStore for a node that has no configuration to compare.
+func (c *Client) checkFirstStore(ctx context.Context, lineage string) error {
+	if c.servedOtherStore(lineage) {
+		return errors.New("the store is new, but this node has served another store's configuration")
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerCheckTimeout)
+	defer cancel()
+	if c.o.Peers != nil && c.o.Peers.HasOtherStore(ctx, lineage) {
+		return errors.New("the store is new, but a peer serves another store's configuration")
+	}
+	return nil
+}
+
+// servedOtherStore reports whether the floor shows entities of another store.
+func (c *Client) servedOtherStore(lineage string) bool {
+	if c.o.Guard == nil {
+		return false
+	}
+	floor := c.o.Guard.Floor()
+	return floor.HasEntities() && floor.Lineage != lineage
+}
+
+// refuseStore rejects a snapshot for the reason that checkStore gave.
+func (s *session) refuseStore(to config.Position, reason error) error {
+	why := config.EntityError{Field: otherStoreField, Message: reason.Error() + ": " + otherStoreAdvice}
+	return s.reject(to, s.c.Status().Position, []config.EntityError{why})
+}
+
+// noteLostStore records what a Welcome says about the store whose head is f.Head.
+func (f *Status) noteLostStore(lost bool) {
+	f.headLost = lost
+	if lost && !f.Position.IsZero() {
+		f.ServesLostStore = true
+	}
+}
+
+// controlPlaneHasConfig reports whether the node is connected to a store whose entities it may take.
+func (f *Status) controlPlaneHasConfig() bool {
+	refused := slices.ContainsFunc(f.Reasons, func(e config.EntityError) bool { return e.Field == otherStoreField })
+	return f.Connected && f.Head.HasEntities() && !f.headLost && !refused
+}
+
+// reportPeerConfig ends a session that began without a configuration, so that the control plane learns which
+// store the node now serves.
+func (c *Client) reportPeerConfig() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.cancelSession != nil {
+		c.cancelSession(errPeerConfig)
+	}
+}
+
+// announceConfigured names the node's store in the TLS configurations if the node serves any entity.
+func (c *Client) announceConfigured(tlsFor func(host string) *tls.Config) func(host string) *tls.Config {
+	serves := c.Status().Position
+	if !serves.HasEntities() {
+		return tlsFor
+	}
+	named := fmt.Sprintf("%s%.64s", alpnStore, serves.Lineage)
+	return func(host string) *tls.Config {
+		config := tlsFor(host).Clone()
+		config.NextProtos = append(slices.Clone(config.NextProtos), alpnConfigured, named)
+		return config
+	}
+}
