@@ -352,6 +352,10 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 	checks := c.configurationChecks(registry)
 	checks.Nodes = c.hub.Nodes
 	checks.ControlPlanes = c.cluster.Members
+	startupFile := state.StartupFileOf(c.s)
+	if startupFile.Role == state.FileOverwrites {
+		checks.OverwrittenBy = startupFile.Setting
+	}
 	checks.Traffic = c.traffic.Store
 	checks.Collisions = c.collisions
 	checks.StoreDir = c.s.Path("prefix")
@@ -368,7 +372,8 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: zeroAsUnlimited(c.s.Size("nginx_admin_client_max_body_size")),
 		Collisions: c.collisions, Batches: c.batches, Rollouts: c.rollouts, ControlPlanes: c.cluster.Members, Logger: c.log.Named("admin"),
 		Cluster: c.cluster, Proxy: c.proxy.Load, WaitInProcess: c.s.SingleProcess() && c.s.String("worker_consistency") == "strict",
-		Usage: c.usageOptions(), Problems: c.problems, AppendMetrics: func(b []byte) []byte {
+		WriteWarnings: startupFile.WriteWarnings(),
+		Usage:         c.usageOptions(), Problems: c.problems, AppendMetrics: func(b []byte) []byte {
 			return c.problems.AppendMetrics(c.appendKubernetesMetrics(c.tls.AppendMetrics(b)))
 		},
 	})

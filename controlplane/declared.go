@@ -2,17 +2,16 @@ package controlplane
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/ops"
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/verdict"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -89,60 +88,8 @@ func (o Options) importOffline(ctx context.Context, in *declarative.Input) (v ve
 		})
 		return err
 	})
+	if len(v.Errors) == 0 {
+		v.Warnings = append(v.Warnings, state.StartupFileOf(o.Settings).WriteWarnings()...)
+	}
 	return v, err
-}
-
-// hashMemoFile is the file in the prefix that recognizes the unchanged passwords of declarative_config.
-const hashMemoFile = "declared-hashes"
-
-// loadDeclarativeConfig replaces the configuration with declarative_config or
-// declarative_config_string, if either is set.
-func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context) (err error) {
-	var in *declarative.Input
-	var prefix string
-	switch path, text := c.s.Path("declarative_config"), c.s.String("declarative_config_string"); {
-	case path != "":
-		prefix = "declarative_config: "
-		in, err = declarative.Open(ctx, []string{path})
-	case text != "":
-		prefix = "declarative_config_string: "
-		in, err = declarative.NewInput("", strings.NewReader(text))
-	default:
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("%s%w", prefix, err)
-	}
-	defer in.Close()
-	c.pluginCheck.loadingFile.Store(true)
-	defer c.pluginCheck.loadingFile.Store(false)
-	if err := c.replaceWith(catalog.ForStartupFile(catalog.RememberHashes(ctx)), in, prefix); err != nil {
-		return err
-	}
-	if err := c.hashes.Save(); err != nil {
-		c.log.Warn("cannot remember password hashes; the next start computes them again", "error", err)
-	}
-	return nil
-}
-
-// Reload calls TryReload and logs its error.
-func (c *ControlPlane) Reload(ctx context.Context) {
-	if err := c.TryReload(ctx); err != nil {
-		c.log.Error("reload failed", "error", err)
-	}
-}
-
-// TryReload reopens the access logs and reloads the certificates and nginx directives. With database =
-// off it also reloads declarative_config, as Kong does. A part that fails to load keeps its previous
-// state.
-func (c *ControlPlane) TryReload(ctx context.Context) error {
-	err := errors.Join(c.logs.Reopen(), c.reloadCertificates())
-	if c.s.String("database") != "off" || c.s.Path("declarative_config") == "" {
-		return err
-	}
-	if invalid := c.loadDeclarativeConfig(ctx); invalid != nil {
-		return errors.Join(err, invalid)
-	}
-	c.log.Info("reloaded declarative_config", "file", c.s.Path("declarative_config"))
-	return err
 }

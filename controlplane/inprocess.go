@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/node"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/logging"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
@@ -73,7 +74,7 @@ func (c *ControlPlane) readyRevision() uint64 {
 		return c.kubernetes.SyncedRevision()
 	case s.String("database") != "off":
 		return 0
-	case s.Path("declarative_config") != "", s.String("declarative_config_string") != "":
+	case state.StartupFileOf(s).Role == state.FileIsSource:
 		return 0
 	}
 	return 1

@@ -106,6 +106,7 @@ func (o Options) serve(ctx context.Context, c *command.Invocation) error {
 	if err != nil {
 		return err
 	}
+	reloader.Skips(plane.SkippedByReload())
 	reloader.Started(func() error { return errors.Join(errorLog.TryReopen(), plane.TryReload(ctx)) })
 	return plane.Run(ctx)
 }

@@ -28,9 +28,10 @@ const confirmTimeout = 10 * time.Second
 
 // reloadResult is what a process writes to its prefix when a reload begins, and when it ends.
 type reloadResult struct {
-	Began  time.Time `json:"began"`
-	Done   bool      `json:"done"`
-	Errors []string  `json:"errors"`
+	Began   time.Time `json:"began"`
+	Done    bool      `json:"done"`
+	Errors  []string  `json:"errors"`
+	Skipped []string  `json:"skipped,omitempty"`
 }
 
 func resultFile(prefix string, pid int) string {
@@ -43,6 +44,7 @@ type Reloader struct {
 	planes  []*settings.Settings
 	file    string
 	reload  atomic.Pointer[func() error]
+	skipped []string // read only once reload is set
 	systemd *notifier
 }
 
@@ -76,6 +78,10 @@ func lockName(planes []*settings.Settings) string {
 	return controlPlaneLock
 }
 
+// Skips names what a reload leaves out although the user may expect it, each with the reason. Every reload
+// logs and prints them. Call it before Started.
+func (r *Reloader) Skips(parts []string) { r.skipped = parts }
+
 // Started sets the function that performs a reload. Until it is called, reloads fail. It also saves the
 // process's listeners for the health command, and tells systemd that the start has succeeded.
 func (r *Reloader) Started(reload func() error) {
@@ -93,7 +99,11 @@ func (r *Reloader) run() {
 	if reload := r.reload.Load(); reload != nil {
 		r.systemd.reloading()
 		err = errors.Join((*reload)(), r.checkSettingsUnchanged())
+		result.Skipped = r.skipped
 		r.systemd.ready()
+	}
+	for _, part := range result.Skipped {
+		r.log.Warn("reload skipped " + part)
 	}
 	result.Done, result.Errors = true, errorLines(err)
 	for _, line := range result.Errors {
@@ -158,11 +168,22 @@ func (t target) reload(ctx context.Context, out io.Writer) error {
 		case !result.Done: // this reload, or an earlier one, is still running: keep waiting
 			deadline = time.Now().Add(confirmTimeout)
 		case result.Began.Before(sent):
-		case len(result.Errors) > 0:
-			return errors.New("reload: " + strings.Join(result.Errors, "\nreload: "))
 		default:
-			return printLine(out, t.name+" has reloaded")
+			return result.report(out, t.name)
 		}
 	}
 	return fmt.Errorf("reload: %s did not report a result; see its log (it may be an older version, or unable to write to %s)", t.name, t.prefix)
+}
+
+// report prints the outcome of the named program's reload, and returns its errors.
+func (r reloadResult) report(out io.Writer, program string) error {
+	for _, part := range r.Skipped {
+		if err := printLine(out, "skipped "+part); err != nil {
+			return err
+		}
+	}
+	if len(r.Errors) > 0 {
+		return errors.New("reload: " + strings.Join(r.Errors, "\nreload: "))
+	}
+	return printLine(out, program+" has reloaded")
 }

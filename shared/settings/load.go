@@ -402,6 +402,7 @@ var blockPrefixes = []string{"nginx_http_", "nginx_proxy_", "nginx_location_"}
 func (l *loader) checkRelatedSettings() {
 	s := &l.Settings
 	l.checkServers()
+	l.warnAboutKongFallback()
 	for _, cert := range []string{"cluster_cert", "ssl_cert", "admin_ssl_cert"} {
 		key := cert + "_key"
 		if lookupKey(l.plane, cert) == nil {
@@ -440,5 +441,18 @@ func (l *loader) checkRelatedSettings() {
 	}
 	if prefix := s.Path("prefix"); !filepath.IsAbs(prefix) {
 		l.addProblem("prefix", s.Source("prefix"), "%q is not an absolute path", prefix)
+	}
+}
+
+// warnAboutKongFallback warns of the settings that a data plane of Kong serves until it reaches its control plane.
+func (l *loader) warnAboutKongFallback() {
+	if l.plane != DataPlane || l.single {
+		return
+	}
+	for _, name := range []string{"declarative_config", "declarative_config_string"} {
+		if _, isSet := l.values[name]; isSet {
+			l.named[sluiceEnvPrefix+strings.ToUpper(name)] = true
+			l.warnings = append(l.warnings, "ignored "+name+": a data plane does not load it; to start without a control plane or disk cache, set cluster_fallback_config")
+		}
 	}
 }

@@ -96,10 +96,17 @@ func (a *API) reportProblems(handle rest.Handler) rest.Handler {
 		}
 		inBody := dryRun || isImport
 		ctx := c.Ctx // a handler may replace it with one that ends earlier
-		c.Ctx = batch.Observe(ctx, change.Observe)
+		wroteEntity := false
+		c.Ctx = batch.Observe(ctx, func(kind, id string, body []byte) {
+			wroteEntity = true
+			change.Observe(kind, id, body)
+		})
 		out, err := handle(c)
 		if err != nil || out.Status >= http.StatusBadRequest {
 			return out, err
+		}
+		if wroteEntity {
+			prependWarnings(c.Writer.Header(), a.o.WriteWarnings)
 		}
 		found, err := change.Problems(ctx)
 		if err != nil && ctx.Err() == nil { // the write has succeeded anyway
@@ -113,6 +120,15 @@ func (a *API) reportProblems(handle rest.Handler) rest.Handler {
 		}
 		return out, nil
 	}
+}
+
+// prependWarnings puts lines before the other warnings, so that the limit never drops them.
+func prependWarnings(h http.Header, lines []string) {
+	if len(lines) == 0 {
+		return
+	}
+	all := slices.Concat(lines, h[rest.HeaderWarning])
+	h[rest.HeaderWarning] = all[:min(len(all), rest.MaxWarnings)]
 }
 
 func addWarnings(h http.Header, found []*problems.Problem) {

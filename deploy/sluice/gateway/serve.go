@@ -49,6 +49,7 @@ func (b bothPlanes) serve(ctx context.Context, c *command.Invocation, control, d
 	if err != nil {
 		return errors.Join(err, plane.Close())
 	}
+	reloader.Skips(plane.SkippedByReload())
 	reloader.Started(func() error {
 		return errors.Join(errorLog.TryReopen(), controlLog.TryReopen(), plane.TryReload(ctx), node.TryReload())
 	})

@@ -31,6 +31,9 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 	if c.o.StoreSeemsLost != nil && c.o.StoreSeemsLost() {
 		found = append(found, storeLost.at(self, "its store is new, but data planes serve another store's configuration"))
 	}
+	if c.o.OverwrittenBy != "" {
+		found = append(found, startUndoesWrites.at(self, "it accepts writes, but each start replaces a workspace with %s", c.o.OverwrittenBy))
+	}
 	if c.o.Kubernetes == nil {
 		return found
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/verdict"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -104,6 +105,7 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 		out.Warnings = append(out.Warnings, keysetsWarning)
 	}
 	out.Warnings = append(out.Warnings, adapted.warnings...)
+	out.Warnings = append(out.Warnings, state.StartupFileOf(t.Settings).WriteWarnings()...)
 	if t.Settings.String("admin_gui_auth") != "" {
 		out.Warnings = append(out.Warnings, adminsWarning)
 	}

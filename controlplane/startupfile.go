@@ -1,0 +1,127 @@
+package controlplane
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+)
+
+// hashMemoFile is the file in the prefix that recognizes the unchanged passwords of declarative_config.
+const hashMemoFile = "declared-hashes"
+
+// loadDeclarativeConfig replaces the configuration with the startup file, if its role says so.
+func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context) error {
+	file := state.StartupFileOf(c.s)
+	if file.Role == state.NoFile {
+		return nil
+	}
+	if file.Role == state.FileIgnored {
+		c.log.Warn("ignored " + file.Setting + `: database is set to postgres; set database = off to run from it, or load it once with "apply"`)
+		return nil
+	}
+	in, err := openStartupFile(ctx, file)
+	if err != nil {
+		return fmt.Errorf("%s: %w", file.Setting, err)
+	}
+	defer in.Close()
+	c.pluginCheck.loadingFile.Store(true)
+	defer c.pluginCheck.loadingFile.Store(false)
+	deleted := deletions{}
+	ctx = batch.Observe(ctx, deleted.observe)
+	if err := c.replaceWith(catalog.ForStartupFile(catalog.RememberHashes(ctx)), in, file.Setting+": "); err != nil {
+		return err
+	}
+	deleted.log(c.log, file)
+	if err := c.hashes.Save(); err != nil {
+		c.log.Warn("cannot remember password hashes; the next start computes them again", "error", err)
+	}
+	return nil
+}
+
+func openStartupFile(ctx context.Context, file state.StartupFile) (*declarative.Input, error) {
+	if file.Path != "" {
+		return declarative.Open(ctx, []string{file.Path})
+	}
+	return declarative.NewInput("", strings.NewReader(file.Text))
+}
+
+// maxLoggedIDs bounds the IDs that are logged for each kind of deleted entity.
+const maxLoggedIDs = 10
+
+// deletions holds what a load deletes, by kind.
+type deletions map[string]struct {
+	count    int
+	firstIDs []string
+}
+
+func (d deletions) observe(kind, id string, body []byte) {
+	if body != nil {
+		return
+	}
+	ofKind := d[kind]
+	ofKind.count++
+	if ofKind.count <= maxLoggedIDs {
+		ofKind.firstIDs = append(ofKind.firstIDs, strings.Clone(id))
+	}
+	d[kind] = ofKind
+}
+
+func (d deletions) log(log hclog.Logger, file state.StartupFile) {
+	level := hclog.Warn
+	if file.Role == state.FileIsSource { // editing the file is the usual way to delete
+		level = hclog.Info
+	}
+	for _, kind := range slices.Sorted(maps.Keys(d)) {
+		log.Log(level, "loading "+file.Setting+" deletes stored entities that it lacks",
+			"kind", kind, "count", d[kind].count, "first_ids", strings.Join(d[kind].firstIDs, ","))
+	}
+}
+
+// Reload calls TryReload and logs its error.
+func (c *ControlPlane) Reload(ctx context.Context) {
+	if err := c.TryReload(ctx); err != nil {
+		c.log.Error("reload failed", "error", err)
+	}
+}
+
+// TryReload reopens the access logs and reloads the certificates and nginx directives. With database =
+// off it also reloads declarative_config, as Kong does. A part that fails to load keeps its previous
+// state.
+func (c *ControlPlane) TryReload(ctx context.Context) error {
+	err := errors.Join(c.logs.Reopen(), c.reloadCertificates())
+	file := state.StartupFileOf(c.s)
+	if file.Role != state.FileIsSource || file.Path == "" {
+		return err
+	}
+	if invalid := c.loadDeclarativeConfig(ctx); invalid != nil {
+		return errors.Join(err, invalid)
+	}
+	c.log.Info("reloaded declarative_config", "file", file.Path)
+	return err
+}
+
+// SkippedByReload names the startup file, with the reason, if TryReload does not load it.
+func (c *ControlPlane) SkippedByReload() []string {
+	file := state.StartupFileOf(c.s)
+	switch {
+	case file.Role == state.NoFile:
+		return nil
+	case file.Role == state.FileIgnored:
+		return []string{file.Setting + ": it is ignored, because database is set to postgres"}
+	case file.Path == "":
+		return []string{file.Setting + ": only a start loads it"}
+	case file.Role == state.FileOverwrites:
+		return []string{file.Setting + ": without database = off, only a start loads it"}
+	}
+	return nil
+}
