@@ -9,7 +9,7 @@ SHELL := bash
 MAKEFLAGS += --no-builtin-rules --warn-undefined-variables
 
 # The version of untagged builds. The commit hash is appended.
-VERSION ?= 0.5.0-dev
+VERSION ?= 0.6.0-dev
 build    = VERSION='$(VERSION)' PGO='$(PGO)' scripts/build.sh
 build_without_pgo = VERSION='$(VERSION)' PGO=off scripts/build.sh
 # Tests and the builds inside tests use the flags of scripts/build.sh, so that they share its build cache.
@@ -52,9 +52,9 @@ PGO_SECONDS ?= 72
 PGO ?= auto
 # The baseline commit for buf breaking; see scripts/base.sh.
 BASE ?=
-# The last two releases, 0.4.0 and 0.3.0, whose configurations and exported Go API must keep working.
-LAST_RELEASE ?= d03a8ed9
-RELEASES ?= $(LAST_RELEASE) 205fee08
+# The releases 0.5.0, 0.4.0 and 0.3.0, whose configurations and exported Go API must keep working.
+LAST_RELEASE ?= bb6b6f51
+RELEASES ?= $(LAST_RELEASE) d03a8ed9 205fee08
 # The folders with their binaries, which make upgrade-test builds from git once.
 RELEASE_BIN ?= $(addprefix bin/releases/,$(RELEASES))
 

@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [test, lint, integration, race, manager, release]
+        job: [test, lint, integration, upgrade, race, manager, release]
     runs-on: ubuntu-latest
     timeout-minutes: 45
     # The tests install Debian's packages, and create namespaces, cgroups and a Docker engine as root.
@@ -28,7 +28,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # make breaking and make api-check compare with earlier commits
+          fetch-depth: 0 # make breaking, api-check and upgrade-test need earlier commits
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: .ci/run ${{ matrix.job }}

@@ -24,7 +24,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-          fetch-depth: 0 # upgrade-test builds the last two releases
+          fetch-depth: 0 # upgrade-test builds earlier releases
       - uses: ./.github/actions/setup
       - run: make deps ${{ matrix.target }} FUZZTIME=2m
         env:

@@ -32,7 +32,7 @@ func (o Options) commands() []command.Command {
 			return c.CheckHealth(ctx, c.Settings)
 		}),
 		command.QuitCommand(state.LockName),
-		command.ReloadCommand(state.LockName, "reopen logs; reload certificates and declarative_config"),
+		command.ReloadCommand(state.LockName, "reopen logs; reload certificates and a DB-less declarative_config"),
 		command.CheckCommand(o.runCheck),
 		command.ConfigCommand(),
 		command.ConfigShowCommand(),
@@ -202,10 +202,11 @@ is running. Exits with code 3 if it finds problems.`,
 			},
 		},
 		{
-			Name: "downgrade", Summary: "prepare the store for a rollback to the last release",
+			Name: "downgrade", Summary: "prepare the store for a rollback to 0.4.0",
 			Group: command.GroupStore,
-			Help: `Lists the stored features that the last release would misread, and fails if there are any. If there once were,
-it deletes the revision history and lowers the store's format. Works online or offline.`,
+			Help: `Lists the stored features that 0.4.0 would misread, and fails if there are any. If there once were,
+it deletes the revision history and lowers the store's format. Works online or offline.
+A rollback to 0.5.0 needs no downgrade.`,
 			Flags: func(f *flag.FlagSet) { f.Bool("dry-run", false, "only report whether a rollback is possible") },
 			Run: func(ctx context.Context, c *command.Invocation) error {
 				return ops.Downgrade(ctx, c.Settings, c.Bool("dry-run"), c.Stdout)

@@ -190,7 +190,7 @@ func TestSweptKeyIsRecordedAsExpired(t *testing.T) {
 }
 
 func TestUpgradeFromReleaseTakesNoHashAsKey(t *testing.T) {
-	release := lastReleaseBinaries(t)
+	release := olderFormatBinaries(t)
 	c := newCluster(t, 0, "--hash_api_keys=on")
 	c.addProtectedAPI()
 	c.dir = release

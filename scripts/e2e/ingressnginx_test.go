@@ -160,10 +160,10 @@ func TestUpgradeFromReleaseWithIngresses(t *testing.T) {
 	awaitWithoutFailure(`"/a//b"`)
 }
 
-// newFieldsCluster runs a cluster whose Ingress and ConfigMap the last release serves without some of their features.
+// newFieldsCluster runs a cluster whose Ingress and ConfigMap release 0.4.0 serves without some of their features.
 func newFieldsCluster(t *testing.T) (k *kubeFixture, c *cluster, release string) {
 	t.Helper()
-	release = lastReleaseBinaries(t)
+	release = olderFormatBinaries(t)
 	k = newKubeFixture(t)
 	k.applyEcho("web", "before")
 	k.applyRule("a", "Prefix", "/", "web", "nginx/limit-rps: '1000', nginx/proxy-cookie-domain: a b", "")

@@ -90,8 +90,10 @@ func TestUpgradeFromReleasePurgesByFilter(t *testing.T) {
 	r.cutOff()
 	r.mustCommand("purge", "--route", "redis")
 	r.want("Miss", "/redis/a")
+}
 
-	out, err := newClusterWithBinaries(t, released, 0).tryCommand("purge", "--tag", "a")
+func TestUpgradeFromReleaseRefusesUnknownPurgeFilters(t *testing.T) {
+	out, err := newClusterWithBinaries(t, olderFormatBinaries(t), 0).tryCommand("purge", "--tag", "a")
 	if err == nil || !strings.Contains(out+err.Error(), "cannot purge by tag") {
 		t.Errorf("with the release's control plane: got %q, %v, want a refusal", out, err)
 	}

@@ -124,7 +124,7 @@ func TestClusterQuotaOnUnwritableDisk(t *testing.T) {
 
 // A quota holds with either plane of the release, and a node with saved counts can roll back.
 func TestUpgradeFromReleaseSharesQuota(t *testing.T) {
-	release := lastReleaseBinaries(t)
+	release := rollbackBinaries(t)
 	onEitherStore(t, func(t *testing.T, settings []string) {
 		c := newClusterWithBinaries(t, release, 1, settings...)
 		old := c.nodes[0]

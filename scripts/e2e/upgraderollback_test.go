@@ -14,27 +14,39 @@ import (
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
 )
 
-// unreleasedTerm is a feature that the last release lacks, and unreleasedPlugin uses it.
+// newerTerm is a feature that 0.4.0 lacks, and newerPlugin uses it.
 const (
-	unreleasedTerm = "plugins:forward-auth.config.policy_only"
-	unreleasedPath = "/plugins/5f0d1c1e-7a0b-4c57-9d53-0c6f3c2b8a11"
+	newerTerm = "plugins:forward-auth.config.policy_only"
+	newerPath = "/plugins/5f0d1c1e-7a0b-4c57-9d53-0c6f3c2b8a11"
 )
 
-func unreleasedPlugin(value any) object {
+func newerPlugin(value any) object {
 	config := object{"url": "http://127.0.0.1:1/", "policy_only": value}
-	return object{"id": filepath.Base(unreleasedPath), "name": "forward-auth", "enabled": false, "config": config}
+	return object{"id": filepath.Base(newerPath), "name": "forward-auth", "enabled": false, "config": config}
 }
 
-// lastReleaseBinaries is releaseBinaries for the only release that is promised a rollback.
-func lastReleaseBinaries(t *testing.T) string {
+// The folders in bin/releases of the releases that cannot read the current format.
+const (
+	release030 = "205fee08"
+	release040 = "d03a8ed9"
+)
+
+// rollbackBinaries is releaseBinaries for the releases that are promised a rollback.
+func rollbackBinaries(t *testing.T) string {
 	t.Helper()
 	dir := releaseBinaries(t)
-	makefile, err := os.ReadFile("../../Makefile")
-	if err != nil {
-		t.Fatal(err)
+	if filepath.Base(dir) == release030 {
+		t.Skip("there is no rollback to 0.3.0")
 	}
-	if !strings.Contains(string(makefile), "\nLAST_RELEASE ?= "+filepath.Base(dir)) {
-		t.Skip("not the last release")
+	return dir
+}
+
+// olderFormatBinaries is releaseBinaries for the release that downgrade leads to.
+func olderFormatBinaries(t *testing.T) string {
+	t.Helper()
+	dir := releaseBinaries(t)
+	if filepath.Base(dir) != release040 {
+		t.Skip("needs 0.4.0, which lacks stored features of this version")
 	}
 	return dir
 }
@@ -76,7 +88,7 @@ func expectAllWords(t *testing.T, text string, words ...string) {
 
 // The new version stores every plugin of the release, and the release can still serve and edit them.
 func TestUpgradeFromReleaseRollsBack(t *testing.T) {
-	release := lastReleaseBinaries(t)
+	release := rollbackBinaries(t)
 	onEitherStore(t, func(t *testing.T, settings []string) {
 		c := newClusterWithBinaries(t, release, 0, settings...)
 		addEveryPlugin(t, c)
@@ -93,7 +105,9 @@ func TestUpgradeFromReleaseRollsBack(t *testing.T) {
 		revision := c.get("/status").number("sluice", "revision")
 		backup := filepath.Join(t.TempDir(), "backup.db")
 		c.runStoreCommand("", "backup", backup)
-		expectAllWords(t, c.runStoreCommand("", "downgrade", "--dry-run"), "can open the store.")
+		if filepath.Base(release) == release040 { // later releases need no downgrade
+			expectAllWords(t, c.runStoreCommand("", "downgrade", "--dry-run"), "can open the store.")
+		}
 		c.control.stop()
 
 		n.stop()
@@ -118,7 +132,7 @@ func TestUpgradeFromReleaseRollsBack(t *testing.T) {
 }
 
 func TestUpgradeFromReleaseRefusesNewerData(t *testing.T) {
-	release := lastReleaseBinaries(t)
+	release := olderFormatBinaries(t)
 	const refusal = "written by a newer version"
 	onEitherStore(t, func(t *testing.T, settings []string) {
 		c := newCluster(t, 1, settings...)
@@ -126,10 +140,10 @@ func TestUpgradeFromReleaseRefusesNewerData(t *testing.T) {
 		c.addService("up", "http://127.0.0.1:1", "/up")
 		earlier, later := filepath.Join(t.TempDir(), "earlier.db"), filepath.Join(t.TempDir(), "later.db")
 		c.runStoreCommand("", "backup", earlier)
-		c.must("PUT", unreleasedPath, unreleasedPlugin(true), 200, headers{"X-Sluice-Wait", "all"})
+		c.must("PUT", newerPath, newerPlugin(true), 200, headers{"X-Sluice-Wait", "all"})
 		c.runStoreCommand("", "backup", later)
-		expectAllWords(t, c.runStoreCommand("", "verify", later), "cannot open it", unreleasedTerm)
-		expectAllWords(t, c.storeCommand("", "downgrade").expectFailure(), filepath.Base(unreleasedPath), unreleasedTerm)
+		expectAllWords(t, c.runStoreCommand("", "verify", later), "cannot open it", newerTerm)
+		expectAllWords(t, c.storeCommand("", "downgrade").expectFailure(), filepath.Base(newerPath), newerTerm)
 		c.control.stop()
 		n.stop()
 
@@ -151,9 +165,9 @@ func TestUpgradeFromReleaseRefusesNewerData(t *testing.T) {
 		c.startControlFrom("")
 
 		// The release could not edit an entity that has the field, even with its default.
-		c.must("PUT", unreleasedPath, unreleasedPlugin(false), 200)
-		expectAllWords(t, c.storeCommand("", "downgrade", "--dry-run").expectFailure(), unreleasedTerm)
-		c.must("PATCH", unreleasedPath, unreleasedPlugin(nil), 200, headers{"X-Sluice-Wait", "all"})
+		c.must("PUT", newerPath, newerPlugin(false), 200)
+		expectAllWords(t, c.storeCommand("", "downgrade", "--dry-run").expectFailure(), newerTerm)
+		c.must("PATCH", newerPath, newerPlugin(nil), 200, headers{"X-Sluice-Wait", "all"})
 		expectAllWords(t, c.runStoreCommand("", "downgrade", "--dry-run"), "Only the history")
 		c.control.stop()
 		expectAllWords(t, c.runStoreCommand("", "downgrade"), "Deleted the history")
@@ -162,7 +176,7 @@ func TestUpgradeFromReleaseRefusesNewerData(t *testing.T) {
 		n.start()
 		n.awaitReady()
 		c.startControlFrom(release)
-		c.must("PATCH", unreleasedPath, object{"tags": []string{"rolled-back"}}, 200)
+		c.must("PATCH", newerPath, object{"tags": []string{"rolled-back"}}, 200)
 		expectChangeArrives(t, c, "rolled-back")
 		c.get("/history")
 		c.control.stop()
@@ -174,25 +188,25 @@ func TestUpgradeFromReleaseRefusesNewerData(t *testing.T) {
 		expectAllWords(t, c.storeCommand(release).expectFailure(), refusal)
 		c.runStoreCommand("", "restore", earlier)
 		c.startControlFrom(release)
-		c.must("GET", unreleasedPath, nil, 404)
+		c.must("GET", newerPath, nil, 404)
 		expectChangeArrives(t, c, "restored")
 	})
 }
 
 func TestUpgradeFromReleaseWaitsForControlPlanes(t *testing.T) {
-	release := lastReleaseBinaries(t)
+	release := olderFormatBinaries(t)
 	url := postgrestest.New(t).URL()
 	old := newClusterWithBinaries(t, release, 0, "--store_url", url)
 	c := newCluster(t, 1, "--store_url", url)
 	awaitEqual(t, "state of the old control plane", "up", func() any { return c.controlPlaneField(old, "state") })
 	id := fmt.Sprint(c.controlPlaneField(old, "id"))
 
-	plugin := unreleasedPlugin(true)
+	plugin := newerPlugin(true)
 	document := object{"_format_version": "3.0", "plugins": []object{plugin}}
 	operations := []object{{"method": "POST", "path": "/plugins", "body": plugin}}
 	rollout := object{"operations": operations, "stages": []object{{"percent": 50}}}
 	for path, body := range map[string]object{"/plugins": plugin, "/plugins?dry_run=true": plugin, "/config": document, "/batch": {"operations": operations}, "/rollouts": rollout} {
-		expectAllWords(t, string(c.must("POST", path, body, 409).body), id, unreleasedTerm)
+		expectAllWords(t, string(c.must("POST", path, body, 409).body), id, newerTerm)
 	}
 	file := filepath.Join(t.TempDir(), "kong.json")
 	text, _ := json.Marshal(document)
@@ -202,7 +216,7 @@ func TestUpgradeFromReleaseWaitsForControlPlanes(t *testing.T) {
 	offline := []string{"--prefix", t.TempDir(), "--store_url", url}
 	for _, args := range [][]string{{"config", "db_import", file}, {"--declarative_config", file, "--admin_listen=off", "--cluster_listen=off", "--status_listen=off"}} {
 		p := &program{t: t, name: c.control.name, args: slices.Concat(offline, args)}
-		expectAllWords(t, p.expectFailure(), id, unreleasedTerm)
+		expectAllWords(t, p.expectFailure(), id, newerTerm)
 	}
 	old.must("POST", "/consumers", object{"username": "before"}, 201)
 
@@ -225,6 +239,6 @@ func TestUpgradeFromReleaseWaitsForControlPlanes(t *testing.T) {
 func TestUpgradeFromReleaseRecoveryHowTo(t *testing.T) {
 	t.Parallel()
 	h := &howTo{t: t, page: readDoc(t, "../../docs/how-to/recovery.md"), ports: map[string]string{}}
-	h.replace(previousRelease, lastReleaseBinaries(t))
+	h.replace(previousRelease, olderFormatBinaries(t))
 	h.run()
 }

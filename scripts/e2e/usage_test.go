@@ -353,7 +353,7 @@ func TestUsageObeysWorkspacesAndRoles(t *testing.T) {
 }
 
 func TestUpgradeFromReleaseKeepsUsageThroughARollback(t *testing.T) {
-	release := lastReleaseBinaries(t)
+	release := olderFormatBinaries(t)
 	onEitherStore(t, func(t *testing.T, settings []string) {
 		t.Parallel()
 		c := newCluster(t, 0, settings...)

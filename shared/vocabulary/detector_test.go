@@ -33,6 +33,14 @@ func TestLastRelease(t *testing.T) {
 	}
 }
 
+func TestCurrentFormatCoversEveryTerm(t *testing.T) {
+	for term, format := range NewDetector(plugins.Bundled()).formats {
+		if format > CurrentFormat {
+			t.Errorf("the last release lacks %s: raise CurrentFormat to %d", term, format)
+		}
+	}
+}
+
 // A new field that is stored unasked would keep every deployment from rolling back.
 func TestNewFieldsAreStoredOnlyIfGiven(t *testing.T) {
 	d := NewDetector(plugins.Bundled())

@@ -7,20 +7,21 @@ import (
 	"github.com/sluice-gateway/sluice/shared/version"
 )
 
-// releases lists the releases since 0.4.0, oldest first. The first reads format 1, and each later one reads
-// one more. The file releases/COMMIT.gz holds the result of Stored at each commit; zcat prints it.
+// releases lists the newest release of each format, starting with FirstFormat. The file releases/COMMIT.gz
+// holds the result of Stored at each commit; zcat prints it.
 var releases = [...]struct{ version, commit string }{
 	{"0.4.0", "d03a8ed9"},
+	{"0.5.0", "bb6b6f51"},
 }
 
 // Format versions of the store, its backups and the disk cache. Data has the lowest one that covers the
 // features which it has used, and a binary refuses a format that is newer than its own.
 const (
 	FirstFormat uint32 = 1
-	// LastReleaseFormat is the newest format that the last release reads.
-	LastReleaseFormat = uint32(len(releases))
-	// CurrentFormat is the newest format that this binary reads.
-	CurrentFormat = LastReleaseFormat + 1
+	// LastReleaseFormat is the format of the last release that cannot read CurrentFormat. A downgrade leads to it.
+	LastReleaseFormat = CurrentFormat - 1
+	// CurrentFormat is the newest format that this binary reads. The first stored feature after a release raises it.
+	CurrentFormat uint32 = 2
 )
 
 // ReleaseBefore returns the version of the newest release that cannot read a format. The format must be

@@ -13,10 +13,10 @@ import (
 
 // The values of syncedKey tell which controllers have written to the store.
 const (
-	// byLastRelease is what the last release writes after each start.
-	byLastRelease    = "\x01"
-	afterLastRelease = "upgraded"
-	byThisRelease    = "new"
+	// byOldRelease is what release 0.4.0 writes after each start.
+	byOldRelease    = "\x01"
+	afterOldRelease = "upgraded"
+	byThisRelease   = "new"
 )
 
 // syncedBy returns the value of syncedKey, or "".
@@ -28,14 +28,14 @@ func syncedBy(tx store.Tx) (string, error) {
 	return string(value), err
 }
 
-// takeOverStore forgets the kept ConfigMaps if the last release has run since, because it does not update them.
+// takeOverStore forgets the kept ConfigMaps if release 0.4.0 has run since, because it does not update them.
 func (c *Controller) takeOverStore(ctx context.Context) error {
-	info := store.Info{Actor: managed.Actor, Summary: "take over from the last release"}
+	info := store.Info{Actor: managed.Actor, Summary: "take over from release 0.4.0"}
 	_, err := c.o.Store.Update(ctx, info, func(tx store.WriteTx) error {
-		if by, err := syncedBy(tx); by != byLastRelease {
+		if by, err := syncedBy(tx); by != byOldRelease {
 			return err
 		}
-		return errors.Join(tx.SetMeta(keptKey, nil), tx.SetMeta(syncedKey, []byte(afterLastRelease)))
+		return errors.Join(tx.SetMeta(keptKey, nil), tx.SetMeta(syncedKey, []byte(afterOldRelease)))
 	})
 	return err
 }
@@ -48,8 +48,8 @@ func (c *Controller) allowsRollback() bool {
 	allows := true // if the store cannot be read
 	_ = c.o.Store.ViewCached(func(tx store.Tx) error {
 		by, err := syncedBy(tx)
-		upgraded := err != nil || by == byLastRelease || by == afterLastRelease
-		allows = upgraded && tx.Format().Format <= vocabulary.LastReleaseFormat
+		upgraded := err != nil || by == byOldRelease || by == afterOldRelease
+		allows = upgraded && tx.Format().Format <= vocabulary.FirstFormat
 		return nil
 	})
 	return allows

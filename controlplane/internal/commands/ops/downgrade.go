@@ -16,7 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
-// Downgrade prepares the store of a running or stopped control plane for the last release. If stored
+// Downgrade prepares the store of a running or stopped control plane for the previous format. If stored
 // features prevent that, it prints them and fails. With dryRun it changes nothing.
 func Downgrade(ctx context.Context, s *settings.Settings, dryRun bool, out io.Writer) error {
 	d, err := downgrade(ctx, s, dryRun)

@@ -10,11 +10,11 @@ import (
 	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
-// Downgrade is the outcome of preparing a store for the last release.
+// Downgrade is the outcome of preparing a store for the previous format.
 type Downgrade struct {
 	// Before is the format that the store had.
 	Before vocabulary.Need
-	// Blockers lists the stored items that the last release would misread. If there are any, nothing changed.
+	// Blockers lists the stored items that a release of that format would misread. If there are any, nothing changed.
 	Blockers []Use
 }
 
@@ -24,8 +24,8 @@ func CheckDowngrade(ctx context.Context, st store.Store) (d Downgrade, err error
 	return d, err
 }
 
-// LowerFormat gives the store the format of the last release, unless it holds newer features. That deletes
-// the history, from which the release would replay them.
+// LowerFormat gives the store the previous format, unless it holds newer features. That deletes
+// the history, from which an older release would replay them.
 func LowerFormat(ctx context.Context, st store.Store) (d Downgrade, err error) {
 	_, err = st.Update(ctx, store.Info{Summary: "downgrade"}, func(tx store.WriteTx) error {
 		if err := d.inspect(tx); err != nil {

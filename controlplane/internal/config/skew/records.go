@@ -13,7 +13,7 @@ type newRecord struct {
 	// member, if set, is the name of a JSON member at any depth. Only records that have it count, so it must
 	// be omitted while it is unused.
 	member string
-	// format is the number that vocabulary.CurrentFormat had when the data was added.
+	// format is the first format that no release had when the data was added. Raise vocabulary.CurrentFormat to it.
 	format uint32
 }
 

@@ -65,7 +65,7 @@ func (e newerError) explain(dir string) error {
 	return fmt.Errorf("%w: %w", e, need.Check())
 }
 
-// newUses is the set of entities that the last release would misread. If there are very many, such as
+// newUses is the set of entities that need the current format. If there are very many, such as
 // hashed keys, it holds only some. Once those are gone, the next base finds the others.
 type newUses map[entityKey]bool
 

@@ -7,7 +7,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// NewFieldsTerm is a term that counts as unsupported while the last release must be able to open the store.
+// NewFieldsTerm is a term that counts as unsupported while release 0.4.0 must be able to open the store.
 // What that release served is then translated without the fields that it lacks.
 const NewFieldsTerm = "kubernetes:new_fields"
 
@@ -19,8 +19,8 @@ var (
 	errRollback     = errors.New("it would prevent a rollback; set kubernetes_allow_rollback = off")
 )
 
-// checkField returns why a field that the last release lacks cannot be used. required means that the
-// last release refused the input.
+// checkField returns why a field that release 0.4.0 lacks cannot be used. required means that this
+// release refused the input.
 func (r *reader) checkField(term string, required bool) error {
 	switch {
 	case !required && !r.v.Supports(NewFieldsTerm):
