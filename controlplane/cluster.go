@@ -43,7 +43,7 @@ func (c *ControlPlane) clusterDetails() cluster.Details {
 	details := cluster.Details{
 		NodeID: c.id, Hostname: c.hostname, Version: version.Sluice(), Address: c.members.advertised,
 		DataPlanes: c.hub.ConnectedHere(), Revision: head.Revision, Root: head.Root.String(), Dependencies: retry.Statuses(),
-		TLSSettings: c.tls.Statuses(), ExpiredNodes: c.expiredNodes.List(),
+		TLSSettings: c.tls.Statuses(), ExpiredNodes: c.expiredNodes.List(), FailedHandshakes: c.handshakes.List(),
 	}
 	if c.kubernetes != nil {
 		details.Fit = c.kubernetes.HasAPIServer()

@@ -38,6 +38,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/handshake"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/intake"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/rpc"
@@ -126,6 +127,7 @@ type ControlPlane struct {
 	identity     atomic.Pointer[tlsutil.Identity]  // of cluster_listen
 	directives   atomic.Pointer[settings.Settings] // those whose nginx directives apply; a reload replaces it
 	expiredNodes tlssource.Refusals
+	handshakes   handshake.Failures
 
 	pluginCheck pluginCheck
 }

@@ -28,7 +28,7 @@ func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
 	}
 	c.rpc, err = rpc.New(rpc.Options{ //nolint:contextcheck // the server outlives the start
 		Hub: c.hub, Requests: c.nodeRequests, Traffic: c.traffic, TLS: withInProcess(c.clusterTLS()), Members: c.members, Audit: c.audit,
-		Usage: c.coordination.usage, QuotaResets: c.quotaResets(),
+		Usage: c.coordination.usage, QuotaResets: c.quotaResets(), Failures: &c.handshakes,
 		Replicated: c.cluster.Shared(), Version: version.Sluice(), Logger: c.log.Named("rpc"),
 	})
 	if err != nil {

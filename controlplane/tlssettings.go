@@ -3,7 +3,6 @@ package controlplane
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
@@ -62,9 +61,6 @@ func (c *ControlPlane) identityTLS(hello *tls.ClientHelloInfo) *tls.Config {
 	verify := config.VerifyConnection
 	config.VerifyConnection = func(s tls.ConnectionState) error {
 		err := verify(s)
-		if errors.Is(err, tlsutil.ErrCommonName) {
-			c.log.Warn("data plane refused", "error", err)
-		}
 		if id.Mode == tlsutil.PKI {
 			c.expiredNodes.Observe(hello.Conn.RemoteAddr(), s.PeerCertificates, id.Authorities, err)
 		}

@@ -32,6 +32,7 @@ const (
 	untrustedProxy      check = "untrusted_proxy"
 	unhealthyTarget     check = "unhealthy_target"
 	unresolvedTarget    check = "unresolved_target"
+	handshakeFailed     check = "handshake_failed"
 	dependencyDown      check = "dependency_down"
 	heldBack            check = "held_back"
 	nodeDisconnected    check = "node_disconnected"
@@ -75,6 +76,7 @@ var checks = map[check]struct{ severity, title, fix string }{
 	untrustedProxy:      {Warning, "Clients limited as one", "If that is your load balancer, add it to trusted_ips and set real_ip_header to the header that it sends."},
 	unhealthyTarget:     {Error, "Unhealthy target", "Repair or remove the target. Without active health checks, mark it healthy afterward."},
 	unresolvedTarget:    {Error, "Unresolved target", "Correct the host name or its DNS record."},
+	handshakeFailed:     {Warning, "TLS handshake fails", "Give both planes the same cluster_cert. In pki mode, check cluster_ca_cert, cluster_server_name and the allowed common names."},
 	dependencyDown:      {Error, "Dependency down", "Start the server, or correct its address and credentials. The node's log has the error."},
 	heldBack:            {Warning, "Held back", "Correct the entity, or give the data planes what it needs."},
 	nodeDisconnected:    {Warning, "Disconnected node", "Check that it runs and can reach cluster_listen. If it is gone for good, run: sluice nodes forget ID"},

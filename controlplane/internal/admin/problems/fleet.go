@@ -27,6 +27,7 @@ func (q *search) checkFleet(nodes []*hub.NodeInfo, members []cluster.Member) {
 	}
 	q.found = append(q.found, mergeNodes(found)...)
 	q.found = append(q.found, memberTLSProblems(members)...)
+	q.checkHandshakes(nodes, members)
 	q.checkTargets(connected)
 	q.checkHeldBack(connected)
 	q.checkDependencies(connected, members)

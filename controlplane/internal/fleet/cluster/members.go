@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/handshake"
 	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 	"github.com/sluice-gateway/sluice/shared/vocabulary"
@@ -31,6 +32,8 @@ type Details struct {
 	// their certificates have expired.
 	TLSSettings  []tlssource.Status  `json:"tls_settings,omitempty"`
 	ExpiredNodes []tlssource.Refusal `json:"expired_nodes,omitempty"`
+	// FailedHandshakes are the data planes that a certificate keeps from connecting to it.
+	FailedHandshakes []handshake.Failure `json:"failed_handshakes,omitempty"`
 	// Impairment is why it cannot do all of a leader's work, and Fit means that it can. Neither is set while
 	// that is uncertain. An impaired member does not lead while another is fit.
 	Impairment string `json:"impairment,omitempty"`

@@ -3,20 +3,32 @@ package rpc
 import (
 	"context"
 	"crypto/tls"
+	"errors"
+	"io"
 	"net"
 	"slices"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/handshake"
+	"github.com/sluice-gateway/sluice/shared/tlsutil"
 )
 
 // alpnConfigured is offered, and never selected, by a node that serves a configuration. It is all that
 // the control plane learns from a node that does not trust its certificate.
 const alpnConfigured = "sluice-configured"
 
-// handshake runs the TLS handshake, and tells the hub if it fails with a node that serves a configuration.
+// handshake runs the TLS handshake and reports a failure. It tells the hub if that is with a node that
+// serves a configuration.
 func (s *Server) handshake(ctx context.Context, raw net.Conn) (*tls.Conn, error) {
+	var peer handshake.Peer
+	peer.IP, _, _ = net.SplitHostPort(raw.RemoteAddr().String()) // a Unix socket has none
 	var offered []string
+	var configured, isNode bool
 	config := s.tls.Clone()
 	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		offered = hello.SupportedProtos
+		configured = slices.Contains(offered, alpnConfigured)
+		peer.Joined = tlsutil.IsJoined(hello.ServerName)
+		isNode = configured || peer.Joined || hello.ServerName == tlsutil.Name
 		if s.tls.GetConfigForClient == nil {
 			return nil, nil
 		}
@@ -24,8 +36,40 @@ func (s *Server) handshake(ctx context.Context, raw net.Conn) (*tls.Conn, error)
 	}
 	secure := tls.Server(raw, config)
 	err := secure.HandshakeContext(ctx)
-	if err != nil && slices.Contains(offered, alpnConfigured) {
+	if err == nil {
+		if len(secure.ConnectionState().PeerCertificates) > 0 {
+			s.failures.Remove(peer)
+		}
+		return secure, nil
+	}
+	if configured {
 		s.sync.hub.NoteUnreachableNode(offeredLineage(offered))
 	}
+	if ctx.Err() == nil {
+		s.reportHandshake(peer, isNode, err)
+	}
 	return secure, err
+}
+
+// reportHandshake logs a failed handshake, and lists it if a certificate keeps a data plane out.
+func (s *Server) reportHandshake(peer handshake.Peer, isNode bool, err error) {
+	network, isNetwork := errors.AsType[*net.OpError](err)
+	isAlert := isNetwork && network.Op == "remote error" // crypto/tls has no type for a received alert
+	isDisconnect := errors.Is(err, io.EOF) || isNetwork && !isAlert
+	reason := err.Error()
+	switch {
+	case isDisconnect && !isNode: // a balancer's health check
+		return
+	case isDisconnect:
+		reason = "the connection closed or timed out"
+	case isAlert && peer.Joined:
+		reason = "the data plane trusts another cluster CA"
+		s.failures.Add(peer, reason)
+	case isAlert && isNode:
+		reason = "the data plane does not trust the control plane's cluster_cert"
+		s.failures.Add(peer, reason)
+	case errors.Is(err, tlsutil.ErrForeignCertificate), errors.Is(err, tlsutil.ErrCommonName):
+		s.failures.Add(peer, reason)
+	}
+	s.failures.Log(s.sync.log, peer, reason)
 }

@@ -4,6 +4,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -21,6 +22,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/handshake"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/quotareset"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
@@ -42,6 +44,8 @@ type Options struct {
 	// TLS requests and verifies client certificates; see tlsutil.Identity.Server, or
 	// identity.Authority.Server if nodes may join.
 	TLS *tls.Config
+	// Failures receives the failed handshakes; nil only logs them.
+	Failures *handshake.Failures
 	// Members authenticates joined nodes; nil disables joining.
 	Members Members
 	// Audit records successful and rejected joins; nil disables auditing.
@@ -65,6 +69,7 @@ type Server struct {
 	sync    *syncService
 
 	revocations *revocationFeed
+	failures    *handshake.Failures
 }
 
 const (
@@ -95,6 +100,7 @@ func New(o Options) (*Server, error) {
 		nodes: newGRPCServer(maxReceive), anonymous: newGRPCServer(maxAnonymousReceive),
 		tls: o.TLS.Clone(), health: health.NewServer(), limiter: newConnLimiter(connLimits()),
 	}
+	s.failures = cmp.Or(o.Failures, &handshake.Failures{})
 	s.tls.NextProtos = []string{"h2"}
 	s.sync = &syncService{hub: o.Hub, requests: o.Requests, traffic: o.Traffic, members: o.Members, version: o.Version, replicated: o.Replicated, log: o.Logger, watchdog: newWatchdog()}
 	s.sync.usage = o.Usage

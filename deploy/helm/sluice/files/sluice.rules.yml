@@ -83,6 +83,13 @@ groups:
         annotations:
           summary: Data plane {{ $labels.instance }} is not connected
           description: It keeps serving its current configuration. See /status on its status port for the cause.
+      - alert: SluiceHandshakesFailing
+        expr: max by (check) (sluice_problems{check="handshake_failed"}) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: A certificate keeps data planes from connecting
+          description: They get no changes. Run sluice status for their addresses and the fix.
       # A killed node is a problem for 15 minutes, so one alone raises no alert.
       - alert: SluiceNodesVanishing
         expr: max by (check) (sluice_problems{check="node_disconnected"}) > 0
