@@ -71,7 +71,7 @@ func Backup(ctx context.Context, s *settings.Settings, file string, out io.Write
 
 // Restore runs the "restore" command.
 func Restore(ctx context.Context, s *settings.Settings, file string) error {
-	return ops.Restore(ctx, s, file)
+	return ops.Restore(ctx, s, file, ops.RestoreOptions{}, io.Discard)
 }
 
 // Verify runs the "verify" command.

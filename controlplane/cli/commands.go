@@ -80,6 +80,7 @@ and creates the store if there is none. With database = off, the configuration c
 		o.hashKeysCommand(),
 		command.MigrationsCommand(),
 		genCertCommand,
+		rotateCommand,
 		statusCommand,
 		tailCommand,
 		usageCommand,
@@ -181,15 +182,7 @@ On a terminal and with --json, it also prints the command that starts the data p
 				return ops.Backup(ctx, c.Settings, c.Args[0], c.Stdout)
 			},
 		},
-		{
-			Name: "restore", Args: []string{"FILE"}, Summary: "replace the store with a backup",
-			Group: command.GroupStore, Reads: command.BackupFile,
-			Help: `Stop the control plane first. FILE "-" is standard input. The restored store gets a higher generation than both the old
-store and the backup, so nodes follow it even if they have seen later revisions. Nodes and tokens revoked since the
-backup become valid: revoke them again. The next start uses the backup's cluster CA and certificate, and renames
-other ones in the prefix to *.replaced-*.`,
-			Run: func(ctx context.Context, c *command.Invocation) error { return ops.Restore(ctx, c.Settings, c.Args[0]) },
-		},
+		restoreCommand,
 		{
 			Name: "verify", Args: []string{"[FILE]"}, Summary: "check the store or a backup for corruption",
 			Group: command.GroupStore, Reads: command.BackupFile,

@@ -16,12 +16,16 @@ type Backend interface {
 	// Restore replaces the store with a backup made by any backend. It raises the generation, so that
 	// data planes accept the restored configuration even if its revision is older than theirs. It
 	// returns ErrInUse while any process has the store open. A damaged backup changes nothing.
-	Restore(ctx context.Context, backup io.Reader) (Position, error)
+	// The edits change the backup's contents before those replace the store.
+	Restore(ctx context.Context, backup io.Reader, edits ...Edit) (Position, error)
 	// Verify is Store.Verify for a store that may be too damaged to open. It is read-only.
 	Verify(ctx context.Context, extra Check) (*Report, error)
 	// String returns the storage location, without credentials.
 	String() string
 }
+
+// Edit is a transaction that is part of Backend.Restore.
+type Edit = func(WriteTx) error
 
 // Health is the condition of a store. The zero value is healthy.
 type Health struct {

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/identity"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
@@ -88,11 +89,18 @@ type readCloser struct {
 // Close implements io.Closer.
 func (c readCloser) Close() error { return c.close() }
 
+// RestoreOptions holds the command-line options of "restore".
+type RestoreOptions struct {
+	// KeepIdentity keeps the replaced store's identity.Snapshot, and discards the backup's.
+	KeepIdentity bool
+}
+
 // Restore replaces the store with a backup file, or with standard input for "-". It increments the
 // store's generation number, so that data planes accept the restored configuration although its
 // revision is older. The next start takes the cluster CA and certificate from the restored store. The
-// control plane must be stopped. An interrupted restore can be repeated.
-func Restore(ctx context.Context, s *settings.Settings, file string) error {
+// control plane must be stopped. An interrupted restore can be repeated. What happened to the
+// cluster's identity is written to notices.
+func Restore(ctx context.Context, s *settings.Settings, file string, o RestoreOptions, notices io.Writer) error {
 	prefix := s.Path("prefix")
 	if err := os.MkdirAll(prefix, 0o750); err != nil {
 		return fmt.Errorf("restore: %w", err)
@@ -109,15 +117,32 @@ func Restore(ctx context.Context, s *settings.Settings, file string) error {
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
-	restored, err := backend.Restore(ctx, in)
+	own, err := readIdentity(ctx, s)
+	if err != nil && o.KeepIdentity { // otherwise, an unreadable store may be the reason for the restore
+		return fmt.Errorf("restore: --keep-identity: read the current store: %w", err)
+	}
+	var theirs identity.Snapshot
+	restored, err := backend.Restore(ctx, in, func(tx store.WriteTx) (err error) {
+		theirs, err = identity.ReadSnapshot(tx)
+		if err != nil || !o.KeepIdentity {
+			return err
+		}
+		return own.Write(tx)
+	})
 	if err != nil {
 		return err
+	}
+	_, _ = io.WriteString(notices, identityNotice(prefix, own.CAKey, theirs.CAKey, o.KeepIdentity)) // the restore must finish
+	if o.KeepIdentity {
+		if err = state.Compact(ctx, s); err != nil {
+			return fmt.Errorf("restore: the store is restored, but its free pages may have the backup's keys; repeat the command: %w", err)
+		}
 	}
 	if err = state.RestoreOwner(prefix); err != nil {
 		return fmt.Errorf("restore: change the store's owner to the control plane's user: %w", err)
 	}
 	if err = identity.PreferStoredPairs(prefix); err != nil {
-		return fmt.Errorf("restore: the store is restored, but the keys in the prefix may override its own; repeat the command: %w", err)
+		return fmt.Errorf("restore: the store is restored, but the keys in the prefix may prevent a start; repeat the command: %w", err)
 	}
 	if err = state.MoveUsage(ctx, s); err != nil {
 		return fmt.Errorf("restore: the store is restored, but not the usage; repeat the command, or remove %s: %w", state.UsagePath(s), err)

@@ -3,10 +3,12 @@ package ops
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -118,7 +120,7 @@ func TestRestoreBringsBackTheCA(t *testing.T) {
 						p.restoreStoreOnly(backup)
 					}
 					t.Log("restore")
-					p.must(Restore(t.Context(), p.s, backup))
+					p.must(Restore(t.Context(), p.s, backup, RestoreOptions{}, io.Discard))
 					got, at, err := p.start()
 					if err != nil || got != want {
 						t.Fatalf("CA after the restore = %v, %v; want %v", got, err, want)
@@ -160,8 +162,87 @@ func TestCAFollowsReplacedStore(t *testing.T) {
 	if got, _, err := p.start(); err != nil || got != want {
 		t.Errorf("CA = %v, %v; want %v", got, err, want)
 	}
-	p.remove(identity.CAFile, identity.CAKeyFile)
+	p.must(Rotate(t.Context(), p.s, RotateOptions{}, io.Discard))
 	if got, _, err := p.start(); err != nil || got == want {
 		t.Errorf("CA after a rotation = %v, %v; want a new one", got, err)
+	}
+}
+
+func (p *testPrefix) mustStart() tlsutil.Pin {
+	p.t.Helper()
+	pin, _, err := p.start()
+	p.must(err)
+	return pin
+}
+
+func (p *testPrefix) read(name string) string {
+	text, err := os.ReadFile(filepath.Join(p.dir, name))
+	p.must(err)
+	return string(text)
+}
+
+func TestRotateToOwnKey(t *testing.T) {
+	p := newTestPrefix(t)
+	old := p.mustStart()
+	damaged := t.TempDir()
+	p.must(os.WriteFile(filepath.Join(damaged, identity.CAKeyFile), []byte("no key"), 0o600))
+	for _, from := range []string{p.dir, damaged, t.TempDir()} {
+		err := Rotate(t.Context(), p.s, RotateOptions{From: from}, io.Discard)
+		if err == nil || !strings.Contains(err.Error(), identity.CAKeyFile) || p.mustStart() != old {
+			t.Errorf("Rotate from %s = %v, want an error that names the key, and no change", from, err)
+		}
+	}
+	p.remove(identity.CAFile)
+	p.supply(identity.CAKeyFile)
+	want := p.read(identity.CAKeyFile)
+	p.must(Rotate(t.Context(), p.s, RotateOptions{From: p.dir}, io.Discard))
+	if p.mustStart() == old || p.read(identity.CAKeyFile) != want {
+		t.Error("the supplied key is not in use")
+	}
+}
+
+func (p *testPrefix) withAuthority(fn func(state.Issuer) error) {
+	p.t.Helper()
+	p.must(withControlPlane(p.t.Context(), p.s, true, nil, fn))
+}
+
+func TestRestoreKeepsIdentity(t *testing.T) {
+	for _, test := range []struct {
+		name    string
+		lost    []string
+		sameCA  bool
+		revoked bool
+	}{
+		{"a whole prefix", nil, true, true},
+		{"only key files", []string{state.StoreFile}, true, false},
+		{"a new prefix", []string{""}, false, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				source := newTestPrefix(t)
+				source.withAuthority(func(m state.Issuer) error { return m.Revoke(t.Context(), "theirs") })
+				backup := filepath.Join(t.TempDir(), "backup")
+				source.must(Backup(t.Context(), source.s, backup, nil))
+				p := newTestPrefix(t)
+				own := p.mustStart()
+				p.withAuthority(func(m state.Issuer) error { return m.Revoke(t.Context(), "ours") })
+				p.remove(test.lost...)
+
+				p.must(Restore(t.Context(), p.s, backup, RestoreOptions{KeepIdentity: true}, io.Discard))
+				keyLine := strings.Split(source.read(identity.CAKeyFile), "\n")[2]
+				if strings.Contains(p.read(state.StoreFile), keyLine) {
+					t.Error("the store's file contains the backup's CA key")
+				}
+				if got := p.mustStart(); got == source.mustStart() || (got == own) != test.sameCA {
+					t.Errorf("CA = %v, was %v; want it kept: %t, and never the backup's", got, own, test.sameCA)
+				}
+				p.withAuthority(func(m state.Issuer) error {
+					if m.Node("theirs") != nil || (m.Node("ours") != nil) != test.revoked {
+						t.Errorf("revoked nodes = %v, want only those of the replaced store", m.Nodes())
+					}
+					return nil
+				})
+			})
+		})
 	}
 }

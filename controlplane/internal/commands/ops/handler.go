@@ -15,6 +15,7 @@ const (
 	localBackup    = "/local/backup"
 	localVerify    = "/local/verify"
 	localDowngrade = "/local/downgrade"
+	localRotate    = "/local/rotate"
 )
 
 type handler struct {
@@ -23,7 +24,7 @@ type handler struct {
 	log   hclog.Logger
 }
 
-// Handler serves the local socket: the Admin API, plus backup, verify and downgrade.
+// Handler serves the local socket: the Admin API, plus backup, verify, downgrade and key rotation.
 func Handler(admin http.Handler, st store.Store, kinds *entity.Kinds, log hclog.Logger) http.Handler {
 	c := &handler{store: st, kinds: kinds, log: log}
 	mux := http.NewServeMux()
@@ -32,6 +33,7 @@ func Handler(admin http.Handler, st store.Store, kinds *entity.Kinds, log hclog.
 	mux.HandleFunc("GET "+localVerify, c.serveVerify)
 	mux.HandleFunc("GET "+localDowngrade, c.serveDowngrade)
 	mux.HandleFunc("POST "+localDowngrade, c.serveDowngrade)
+	mux.HandleFunc("POST "+localRotate, c.serveRotate)
 	return mux
 }
 

@@ -41,9 +41,8 @@ const (
 // ca signs node certificates, and the server certificate that the control plane presents to joined
 // nodes.
 //
-// Its certificate is renewed automatically, but its key never is. To rotate the key, change the files
-// as Pair describes. Nodes then keep proxying, and receive updates again once they have rejoined under
-// the new CA.
+// Its certificate is renewed automatically, but its key never is. After a Rotation, nodes keep
+// proxying, and receive updates again once they have rejoined under the new CA.
 type ca struct {
 	cert *x509.Certificate
 	key  crypto.Signer

@@ -16,18 +16,12 @@ import (
 	"github.com/sluice-gateway/sluice/shared/atomicfile"
 )
 
-// Pair is a certificate and key that are kept both as files in the prefix directory and in the store,
-// so that all control planes use the same ones and backups include them.
+// Pair is a certificate and key of the cluster. The store holds them, so that all control planes use the
+// same ones and backups include them. The files in the prefix directory are copies: they count only while
+// the store has no pair. Files that differ are renamed, never overwritten.
 //
-// A marker file records the last pair that was the same in both places. When the two differ:
-//
-//	the store has none                                  the files win, or are generated
-//	the marker matches the store, files were replaced   the files win
-//	the same, but files were moved away                 a new pair is generated, unless the store is shared
-//	no marker, a file is present                        the files win, unless the store is shared
-//	otherwise, as when the store was replaced           the store wins
-//
-// Files that lose are renamed, never overwritten.
+// A marker file records which pair was last copied. It never makes the files count. It lets Open refuse a
+// key that an operator has since changed or removed, who would otherwise believe that it was rotated.
 type Pair struct {
 	Store store.Store
 	// Shared means that other control planes may use the store.
@@ -86,7 +80,7 @@ const SharedPair = "cluster"
 // PreferStoredPairs makes the store's pairs replace the files in dir when they are next opened, whatever
 // was done to those files. It leaves markers that match no pair.
 func PreferStoredPairs(dir string) error {
-	for _, name := range []string{CAPair, SharedPair} {
+	for _, name := range pairNames {
 		if err := atomicfile.Write(filepath.Join(dir, name+markerSuffix), []byte("restored"), 0o644); err != nil {
 			return err
 		}
@@ -119,27 +113,37 @@ func (p Pair) readStoredPEM(tx store.Tx) (out pairPEM, err error) {
 	return out, err
 }
 
-// filesWin applies the rules in the Pair comment to files that differ from the stored pair.
-func (p Pair) filesWin(files, stored pairPEM) bool {
-	marker := p.readFile(markerSuffix)
-	changedHere := marker == stored.digest()
-	switch {
-	case stored == pairPEM{}:
-		return true
-	case p.Shared:
-		return changedHere && p.exists(".key") && (files.Key != stored.Key || p.exists(".crt"))
-	case marker == "":
-		return p.exists(".crt") || p.exists(".key")
+func (p Pair) writeStoredPEM(tx store.WriteTx, pair pairPEM) error {
+	b, err := json.Marshal(pair)
+	if err != nil {
+		return err
 	}
-	return changedHere
+	return tx.SetMeta(p.metaKey(), b)
 }
 
-// install writes the stored pair to the files, unless they win.
+// editedKeyError explains what to do about a key file that is no longer the copy that was made.
+func (p Pair) editedKeyError() error {
+	if _, err := os.ReadFile(p.path(".key")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	rotate := "ca rotate"
+	if p.Name == SharedPair {
+		rotate += " --shared-cert"
+	}
+	return fmt.Errorf("%s was changed or removed, but it is only a copy of the store's key: run `%s` for a new key, "+
+		"add `--from %s` to use your files, or remove %s to keep the store's", p.path(".key"), rotate, p.Dir, p.path(markerSuffix))
+}
+
+// install writes the stored pair, if there is one, to the files.
 func (p Pair) install(stored pairPEM) error {
 	files := p.readPEMFiles()
-	if files == stored || p.filesWin(files, stored) {
+	if files == stored || stored == (pairPEM{}) {
 		return nil
 	}
+	if files.Key != stored.Key && p.readFile(markerSuffix) == stored.digest() {
+		return p.editedKeyError()
+	}
+	p.Logger.Info("copying a cluster key from the store to the prefix; `ca rotate` changes it", "name", p.Name)
 	aside := ".replaced-" + files.digest()[:8]
 	if err := p.replaceFile(".key", aside, stored.Key, 0o600); err != nil {
 		return err
@@ -170,11 +174,7 @@ func (p Pair) save(ctx context.Context, before pairPEM) error {
 			if now, err := p.readStoredPEM(tx); err != nil || now != before {
 				return cmp.Or(err, errConcurrentStore)
 			}
-			b, err := json.Marshal(files)
-			if err != nil {
-				return err
-			}
-			return tx.SetMeta(p.metaKey(), b)
+			return p.writeStoredPEM(tx, files)
 		})
 		if err != nil {
 			return fmt.Errorf("store %s: %w", p.Name, err)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -29,22 +30,19 @@ func (c *cluster) openPair(dir string, shared bool, beforeLoad func()) tlsutil.P
 	return a.Pin()
 }
 
-func TestPairReconcilesPrefixAndStore(t *testing.T) {
+func TestStoredPairWins(t *testing.T) {
 	for _, test := range []struct {
-		name                                     string
-		shared, samePrefix, otherKey, storedWins bool
+		name                 string
+		samePrefix, otherKey bool
 	}{
-		{name: "restored into a new prefix", storedWins: true},
-		{name: "restored beside another CA", otherKey: true},
+		{name: "new prefix"},
+		{name: "prefix with another CA", otherKey: true},
 		{name: "files moved away", samePrefix: true},
-		{name: "shared, new prefix", shared: true, storedWins: true},
-		{name: "shared, prefix with another CA", shared: true, otherKey: true, storedWins: true},
-		{name: "shared, files lost", shared: true, samePrefix: true, storedWins: true},
-		{name: "shared, key replaced", shared: true, samePrefix: true, otherKey: true},
+		{name: "key replaced", samePrefix: true, otherKey: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c, dir := newCluster(t), t.TempDir()
-			if c.openPair(c.dir, test.shared, nil) != c.Pin() {
+			if c.openPair(c.dir, false, nil) != c.Pin() {
 				t.Fatal("the CA of an existing prefix was not imported")
 			}
 			var err error
@@ -55,18 +53,21 @@ func TestPairReconcilesPrefixAndStore(t *testing.T) {
 			if test.otherKey {
 				err = errors.Join(err, os.Rename(filepath.Join(newCluster(t).dir, identity.CAKeyFile), filepath.Join(dir, identity.CAKeyFile)))
 			}
+			if test.samePrefix {
+				refusal := identity.Pair{Store: c.store, Dir: dir, Name: identity.CAPair}.Open(t.Context(), nil)
+				if refusal == nil || !strings.Contains(refusal.Error(), "ca rotate") {
+					t.Errorf("Open() = %v, want an error that names the command", refusal)
+				}
+				err = errors.Join(err, os.Remove(filepath.Join(dir, "cluster-ca.stored")))
+			}
 			if err != nil {
 				t.Fatal(err)
 			}
-			pin := c.openPair(dir, test.shared, nil)
-			if got := pin == c.Pin(); got != test.storedWins {
-				t.Errorf("the stored CA wins: got %v, want %v", got, test.storedWins)
+			if got := c.openPair(dir, false, nil); got != c.Pin() {
+				t.Errorf("CA = %v, want the store's, %v", got, c.Pin())
 			}
-			if aside, _ := filepath.Glob(filepath.Join(dir, "*.key.replaced-*")); (len(aside) == 1) != (test.otherKey && test.storedWins) {
+			if aside, _ := filepath.Glob(filepath.Join(dir, "*.key.replaced-*")); (len(aside) == 1) != test.otherKey {
 				t.Errorf("keys moved aside: %v", aside)
-			}
-			if c.openPair(t.TempDir(), test.shared, nil) != pin {
-				t.Error("the store does not have the CA that won")
 			}
 		})
 	}

@@ -31,8 +31,8 @@ func (b Backend) Exists(context.Context) (bool, error) {
 }
 
 // Restore implements store.Backend.
-func (b Backend) Restore(ctx context.Context, backup io.Reader) (store.Position, error) {
-	return Restore(ctx, backup, Options(b))
+func (b Backend) Restore(ctx context.Context, backup io.Reader, edits ...store.Edit) (store.Position, error) {
+	return Restore(ctx, backup, Options(b), edits...)
 }
 
 // Verify implements store.Backend.

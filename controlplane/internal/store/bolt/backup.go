@@ -65,8 +65,8 @@ func (s *Store) RaiseGenerationAbove(floor uint64) (store.Position, error) {
 // generation from an earlier restore whose file is lost.
 //
 // The store must not be open. A backup that is damaged or encrypted with another key changes nothing.
-func Restore(ctx context.Context, backup io.Reader, o Options) (store.Position, error) {
-	p, err := RestoreAbove(ctx, backup, o, 0)
+func Restore(ctx context.Context, backup io.Reader, o Options, edits ...store.Edit) (store.Position, error) {
+	p, err := RestoreAbove(ctx, backup, o, 0, edits...)
 	if err != nil {
 		return p, fmt.Errorf("restore store %s: %w", o.Path, err)
 	}
@@ -74,7 +74,7 @@ func Restore(ctx context.Context, backup io.Reader, o Options) (store.Position, 
 }
 
 // RestoreAbove is like Restore, but the new generation is also higher than floor.
-func RestoreAbove(ctx context.Context, backup io.Reader, o Options, floor uint64) (store.Position, error) {
+func RestoreAbove(ctx context.Context, backup io.Reader, o Options, floor uint64, edits ...store.Edit) (store.Position, error) {
 	path := o.Path
 	fail := func(err error) (store.Position, error) { return store.Position{}, err }
 	temporary := path + ".restore"
@@ -91,6 +91,11 @@ func RestoreAbove(ctx context.Context, backup io.Reader, o Options, floor uint64
 		return fail(fmt.Errorf("read the backup: %w", err))
 	}
 	defer func() { _ = s.Close() }()
+	for _, edit := range edits {
+		if _, err := s.Update(ctx, store.Info{Summary: "restore"}, edit); err != nil {
+			return fail(err)
+		}
+	}
 	before, err := peekHead(path)
 	if err != nil {
 		return fail(err)

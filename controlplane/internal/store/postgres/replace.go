@@ -14,7 +14,7 @@ import (
 )
 
 // Restore implements store.Backend.
-func (b *Backend) Restore(ctx context.Context, backup io.Reader) (p store.Position, err error) {
+func (b *Backend) Restore(ctx context.Context, backup io.Reader, edits ...store.Edit) (p store.Position, err error) {
 	err = b.withConn(ctx, "restore", func(conn *pgx.Conn) error {
 		// Check for open stores before taking the write lock, so that a refused restore does not delay
 		// writers.
@@ -26,7 +26,7 @@ func (b *Backend) Restore(ctx context.Context, backup io.Reader) (p store.Positi
 			return err
 		}
 		return b.replaceStore(ctx, conn, func(o bolt.Options) (err error) {
-			p, err = bolt.RestoreAbove(ctx, backup, o, meta.Generation())
+			p, err = bolt.RestoreAbove(ctx, backup, o, meta.Generation(), edits...)
 			return err
 		})
 	})

@@ -1,0 +1,94 @@
+package identity
+
+import (
+	"bytes"
+	"errors"
+	"math"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+var pairNames = []string{CAPair, SharedPair}
+
+// membershipKeys are the Tx.Meta keys of other packages that belong to a cluster rather than to its
+// configuration: the hub's node list, and the key for messages between control planes.
+var membershipKeys = []string{"nodes", "cluster_message_key"}
+
+// Snapshot is a store's cluster identity: its CA, shared certificate, join tokens, and joined, revoked and
+// listed nodes. The zero value is that of a store that no control plane has used.
+type Snapshot struct {
+	// CAKey is the CA's private key in PEM, or "".
+	CAKey string
+
+	meta    map[string][]byte
+	records map[string]map[string][]byte // by kind and ID
+}
+
+func snapshotKeys() (keys []string) {
+	for _, name := range pairNames {
+		keys = append(keys, Pair{Name: name}.metaKey())
+	}
+	return append(keys, membershipKeys...)
+}
+
+// ReadSnapshot copies the identity out of a store.
+func ReadSnapshot(tx store.Tx) (Snapshot, error) {
+	pair, err := Pair{Name: CAPair}.readStoredPEM(tx)
+	if err != nil {
+		return Snapshot{}, err
+	}
+	s := Snapshot{CAKey: pair.Key, meta: map[string][]byte{}, records: map[string]map[string][]byte{}}
+	for _, key := range snapshotKeys() {
+		value, err := tx.Meta(key)
+		if err != nil && !errors.Is(err, store.ErrNotFound) {
+			return Snapshot{}, err
+		}
+		s.meta[key] = bytes.Clone(value)
+	}
+	for _, kind := range []string{KindTokens, KindNodes} {
+		if s.records[kind], err = recordBodies(tx, kind); err != nil {
+			return Snapshot{}, err
+		}
+	}
+	return s, nil
+}
+
+// Write replaces a store's identity. It deletes what the snapshot lacks.
+func (s Snapshot) Write(tx store.WriteTx) error {
+	for _, key := range snapshotKeys() {
+		if err := tx.SetMeta(key, s.meta[key]); err != nil {
+			return err
+		}
+	}
+	if err := replaceRecords(tx, KindTokens, s.records[KindTokens]); err != nil {
+		return err
+	}
+	return replaceRecords(tx, KindNodes, s.records[KindNodes])
+}
+
+func recordBodies(tx store.Tx, kind string) (map[string][]byte, error) {
+	bodies := map[string][]byte{}
+	err := tx.List(kind, "", math.MaxInt, func(id string, body []byte) bool {
+		bodies[id] = bytes.Clone(body)
+		return true
+	})
+	return bodies, err
+}
+
+func replaceRecords(tx store.WriteTx, kind string, bodies map[string][]byte) error {
+	old, err := recordBodies(tx, kind)
+	if err != nil {
+		return err
+	}
+	for id := range old {
+		if err := tx.DeleteLocal(kind, id); err != nil {
+			return err
+		}
+	}
+	for id, body := range bodies {
+		if err := tx.PutLocal(kind, id, body, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,126 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/postgrestest"
+)
+
+// onEachStore runs test on bbolt and on PostgreSQL, with a cluster that has a node with the shared
+// certificate and then a joined one.
+func onEachStore(t *testing.T, test func(*testing.T, *cluster)) {
+	for _, name := range []string{"bbolt", "PostgreSQL"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var settings []string
+			if name == "PostgreSQL" {
+				settings = []string{"--store_url", postgrestest.New(t).URL()}
+			}
+			c := newCluster(t, 0, settings...)
+			c.must("POST", "/config", object{"_format_version": "3.0"}, 201)
+			c.addNode(c.copiedCertificateFlags()...)
+			c.joinNode(c.mustCommand("token", "create"))
+			test(t, c)
+		})
+	}
+}
+
+// awaitHandshakeFix waits until a failed handshake is a problem whose fix contains text.
+func (c *cluster) awaitHandshakeFix(text string) {
+	c.t.Helper()
+	eventually(c.t, waitTimeout, func() error {
+		found := c.get("/clustering/problems").list("data")
+		for _, p := range found {
+			if p["check"] == "handshake_failed" && strings.Contains(fmt.Sprint(p["fix"]), text) {
+				return nil
+			}
+		}
+		return fmt.Errorf("problems = %v, want handshake_failed with the fix %q", found, text)
+	}, c.control)
+}
+
+func TestRestoreIntoAnotherCluster(t *testing.T) {
+	t.Parallel()
+	onEachStore(t, func(t *testing.T, staging *cluster) {
+		up := newEcho(t, "up")
+		production := newCluster(t, 0)
+		foreign := production.joinNode(production.mustCommand("token", "create"))
+		production.addService("live", up.URL, "/live")
+		backup := filepath.Join(t.TempDir(), "backup")
+		production.mustCommand("backup", backup)
+
+		staging.addService("trial", up.URL, "/trial")
+		unused := staging.mustCommand("token", "create")
+		tokens := staging.mustCommand("token", "list")
+		staging.control.stop()
+		expectAllWords(t, mustRunCLI(t, staging.control.args, "restore", "--keep-identity", backup), "Kept", "Admin")
+		staging.startUntilReady()
+		if got := staging.mustCommand("token", "list"); got != tokens {
+			t.Errorf("join tokens:\n%s\nwant:\n%s", got, tokens)
+		}
+		if row := staging.nodeRow(foreign); len(row) > 0 {
+			t.Errorf("staging lists production's node: %v", row)
+		}
+		staging.joinNode(unused)
+		staging.addService("after", up.URL, "/after")
+		for _, n := range staging.nodes {
+			n.get("/live")
+		}
+
+		stray := staging.joinNode(staging.mustCommand("token", "create"))
+		stray.stop()
+		stray.args = append(withoutFlag(stray.args, "--join"), "--cluster_control_plane", production.clusterAddress)
+		stray.start()
+		production.awaitHandshakeFix("token create")
+		if row := production.nodeRow(stray); len(row) > 0 {
+			t.Errorf("production admitted staging's node: %v", row)
+		}
+
+		staging.control.stop()
+		expectAllWords(t, mustRunCLI(t, staging.control.args, "restore", backup), "replaced", "--keep-identity")
+	})
+}
+
+func TestRotateCA(t *testing.T) {
+	t.Parallel()
+	onEachStore(t, func(t *testing.T, c *cluster) {
+		up := newEcho(t, "up")
+		c.addService("one", up.URL, "/one")
+		joined := c.nodes[1]
+		c.mustCommand("ca", "rotate")
+		c.control.stop()
+		c.startUntilReady()
+		c.awaitState(c.nodes[0], "applied")
+		c.control.awaitOutput("TLS handshake failed")
+		c.awaitHandshakeFix("token create")
+		joined.get("/one")
+		if tokens := c.get("/clustering/tokens").list("data"); len(tokens) > 0 {
+			t.Errorf("join tokens of the old CA = %v, want none", tokens)
+		}
+
+		joined.stop()
+		joined.args = append(withoutFlag(joined.args, "--join"), "--join", c.mustCommand("token", "create"))
+		joined.start()
+		c.awaitState(joined, "applied")
+		c.addService("two", up.URL, "/two")
+		c.awaitFleetChecks("")
+
+		c.control.stop()
+		c.removeFromPrefix("cluster.crt")
+		c.removeFromPrefix("cluster.key")
+		c.removeFromPrefix("cluster-ca.crt")
+		c.removeFromPrefix("cluster-ca.key")
+		expectAllWords(t, c.control.expectFailure(), "cluster-ca.key", "ca rotate")
+		mustRunCLI(t, c.control.args, "ca", "rotate")
+		mustRunCLI(t, c.control.args, "ca", "rotate", "--shared-cert")
+		c.startUntilReady()
+		c.awaitHandshakeFix("cluster_cert")
+		c.awaitHandshakeFix("token create")
+		if out := c.mustCommand("status"); strings.Contains(out, "Check that it runs") {
+			t.Errorf("status gives the wrong advice:\n%s", out)
+		}
+	})
+}
