@@ -41,6 +41,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/handshake"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/intake"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/lostwrites"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/rpc"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
@@ -98,6 +99,7 @@ type ControlPlane struct {
 	declarative  *declarative.Service
 	collisions   *isolation.Scanner
 	problems     *problems.Checker
+	lostWrites   *lostwrites.Finder
 	audit        *audit.Log // nil when audit_log is off
 	tokens       *access.Directory
 	logins       *login.Service // nil when admins cannot log in
@@ -351,6 +353,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		return err
 	}
 	c.collisions = &isolation.Scanner{Store: c.store}
+	c.lostWrites = lostwrites.New(lostwrites.Options{Store: c.store, Fleet: c.hub, Kinds: c.catalog.StreamedKinds()})
 	checks := c.configurationChecks(registry)
 	checks.Nodes = c.hub.Nodes
 	checks.ControlPlanes = c.cluster.Members
@@ -360,6 +363,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 	}
 	checks.Traffic = c.traffic.Store
 	checks.Collisions = c.collisions
+	checks.LostWrites = c.lostWrites
 	checks.StoreDir = c.s.Path("prefix")
 	checks.Kubernetes = c.kubernetesStatus
 	checks.StoreSeemsLost = c.hub.StoreSeemsLost
@@ -408,10 +412,11 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 	if c.audit != nil {
 		group.Add(lifecycle.Func("audit log", c.audit.Run)) //nolint:contextcheck // actors are stopped by Interrupt, in order
 	}
-	group.Add(lifecycle.Func("hub", c.hub.Run))           //nolint:contextcheck // same reason as above
-	group.Add(lifecycle.Func("cluster", c.runCluster))    //nolint:contextcheck // same reason as above
-	group.Add(lifecycle.Func("problems", c.problems.Run)) //nolint:contextcheck // same reason as above
-	group.Add(lifecycle.Func("TLS settings", c.tls.Run))  //nolint:contextcheck // same reason as above
+	group.Add(lifecycle.Func("hub", c.hub.Run))                //nolint:contextcheck // same reason as above
+	group.Add(lifecycle.Func("cluster", c.runCluster))         //nolint:contextcheck // same reason as above
+	group.Add(lifecycle.Func("lost writes", c.lostWrites.Run)) //nolint:contextcheck // same reason as above
+	group.Add(lifecycle.Func("problems", c.problems.Run))      //nolint:contextcheck // same reason as above
+	group.Add(lifecycle.Func("TLS settings", c.tls.Run))       //nolint:contextcheck // same reason as above
 	if c.kubernetes != nil {
 		group.Add(lifecycle.Func("kubernetes controller", c.kubernetes.Run)) //nolint:contextcheck // same reason as above
 	}

@@ -120,14 +120,15 @@ Requests that still arrive are served. --off, or a restart of the node, makes it
 		clientCommand(command.Command{
 			Name: "nodes release", Summary: "make held data planes follow the store",
 			Group: command.GroupCluster,
-			Help: `Nodes are held when the store is older than what they serve, as after a restore from a database dump or a copied
-file. Released nodes discard every change that the store lacks, including deletions: repeat those first.
+			Help: `Nodes are held when the store is older than what they serve, as after the promotion of a lagging standby.
+Released nodes discard the lost writes, including revocations: list them with --dry-run, and repeat them first.
 The control plane must be running. Fails if a node does not follow within a minute.`,
 			Flags: func(f *flag.FlagSet) {
+				f.Bool("dry-run", false, "only list the lost writes")
 				f.Bool("force", false, "also replace the configuration of nodes that come from another store, even with an empty one")
 			},
 		}, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
-			return ops.ReleaseNodes(ctx, client, c.Bool("force"), c.Stdout)
+			return ops.ReleaseNodes(ctx, client, ops.ReleaseOptions{Force: c.Bool("force"), DryRun: c.Bool("dry-run")}, c.Stdout)
 		}),
 		{
 			Name: "token create", Summary: "create a join token and print TOKEN@host:port",

@@ -101,8 +101,8 @@ func TestNodesReleaseAfterCopiedFile(t *testing.T) {
 	n.must("GET", "/one", nil, 404)
 }
 
-// Two control planes have one node each. When a lagging standby is promoted, the nodes accept its older
-// configuration automatically. When a dump is restored, they accept it only after "nodes release".
+// Two control planes have one node each. When a lagging standby is promoted or a dump is restored, the nodes
+// accept the older configuration only after "nodes release".
 func TestNodesFollowAnOlderDatabase(t *testing.T) {
 	t.Parallel()
 	primary := postgrestest.New(t)
@@ -122,6 +122,13 @@ func TestNodesFollowAnOlderDatabase(t *testing.T) {
 	primary.Crash()
 	standby.Start(t)
 	standby.Promote(t)
+	for _, c := range planes {
+		for _, n := range nodes {
+			c.awaitState(n, "held")
+		}
+		c.awaitLostWrites("the store has lost", "only the held nodes have it")
+	}
+	a.mustCommand("nodes", "release")
 	for _, n := range nodes {
 		eventually(t, waitTimeout, func() error { return n.try("GET", "/one?apikey=lost", nil).checkStatus(401) }, n.program, a.control, b.control)
 		a.awaitState(n, "applied")

@@ -53,22 +53,6 @@ func (n *node) checkDenies(keys ...string) {
 	}
 }
 
-func TestRevocationAfterLaggingPromotion(t *testing.T) {
-	t.Parallel()
-	db := newManagedPostgres(t)
-	c := newCluster(t, 1, "--store_url", db.url)
-	n := c.nodes[0]
-	c.addProtectedAPI("first", "second")
-	db.promoteLagging(func() {
-		c.must("POST", "/consumers/c/key-auth", object{"key": "lost"}, 201)
-		n.awaitStatus("/api?apikey=lost", 200)
-	})
-	n.awaitStatus("/api?apikey=lost", 401)
-	c.revokeKey("first")
-	c.revokeKey("second")
-	c.awaitEqualRootHashes()
-}
-
 // startClusterWithMismatchedCertificate starts a cluster whose node serves a certificate from a vault, and replaces the
 // certificate but not the key. It returns once the node has read the new certificate. repair replaces
 // the key too.

@@ -207,6 +207,7 @@ func (a *API) register() {
 	})
 	usageapi.Register(a.router, o.Usage)
 	a.router.Get(pathProblems, a.listProblems)
+	a.router.Add(pathRelease, map[string]rest.Handler{http.MethodPost: a.releaseNodes})
 	a.changes = changes.Register(a.router, changes.Options{
 		Declarative: o.Declarative, Batches: o.Batches, Rollouts: o.Rollouts, History: o.History, Traffic: o.Traffic, Audit: o.Audit,
 		Position: o.Position, Revision: o.Fleet.Revision, RevisionCounts: o.Fleet.RevisionCounts, MaxBody: o.MaxBody, MaxConfig: o.MaxConfig,

@@ -44,7 +44,7 @@ func (a *API) queryParametersForWrite(method, pattern string) []string {
 		return []string{rest.FlagFull}
 	case generated && d.Def.Kind() == rest.KindWorkspaces && method == http.MethodDelete:
 		return []string{rest.FlagDryRun, rest.FlagCascade}
-	case pattern == rest.PathBatch, a.isTransactional(pattern):
+	case pattern == rest.PathBatch, pattern == pathRelease, a.isTransactional(pattern):
 		return []string{rest.FlagDryRun}
 	}
 	return nil

@@ -70,6 +70,7 @@ func TestReleaseEndpoint(t *testing.T) {
 	g.wantStatus(403, g.team, "POST /team/clustering/release")
 	g.wantStatus(403, g.createToken(access.TokenRequest{Role: access.Editor}), "POST /clustering/release")
 	g.wantStatus(400, g.root, `POST /clustering/release {"force":"perhaps"}`, `POST /clustering/release {"node":"a"}`, "POST /clustering/release?force=true")
+	g.wantStatus(400, g.root, `POST /clustering/release {"dry_run":true}`, "POST /clustering/release?dryrun=1")
 	g.wantStatus(200, g.root, "POST /clustering/release").wantBody(`"released":["a"]`).wantBody(`"foreign":["b"]`)
 	g.wantStatus(200, g.root, `POST /clustering/release {"force":true}`).wantBody(`"released":["a","b"]`).wantBody(`"foreign":[]`)
 }

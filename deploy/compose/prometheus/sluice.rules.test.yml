@@ -191,6 +191,19 @@ tests:
               summary: The control plane cannot write its store
               description: Writes are rejected; traffic is unaffected. See /status on the control plane. After a full disk, it recovers once space is freed.
       - {eval_time: 15m, alertname: SluiceNodesVanishing}
+  - name: writes are lost until a release
+    interval: 1m
+    input_series:
+      - {series: 'sluice_problems{instance="c", check="writes_lost"}', values: 3 3 1 0}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: SluiceWritesLost
+        exp_alerts:
+          - exp_labels: {severity: page, check: writes_lost}
+            exp_annotations:
+              summary: The store has lost writes, and data planes are held
+              description: No change reaches them. List the writes with "sluice nodes release --dry-run", repeat them, and release the nodes.
+      - {eval_time: 3m, alertname: SluiceWritesLost}
   - name: the store is lost
     interval: 1m
     input_series:

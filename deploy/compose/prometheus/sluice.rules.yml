@@ -69,6 +69,13 @@ groups:
         annotations:
           summary: The control plane has an empty store in place of its own
           description: Data planes keep serving; do not restart them, and write nothing. Restore a backup.
+      - alert: SluiceWritesLost
+        expr: max by (check) (sluice_problems{check="writes_lost"}) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: The store has lost writes, and data planes are held
+          description: No change reaches them. List the writes with "sluice nodes release --dry-run", repeat them, and release the nodes.
       - alert: SluiceStoreNotWritable
         expr: max without (check) (sluice_problems{check="store_unwritable"}) > 0
         for: 1m

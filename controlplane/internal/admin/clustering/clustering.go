@@ -3,25 +3,16 @@
 package clustering
 
 import (
-	"context"
-
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/health"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/shared/entity"
 )
 
-// Fleet provides access to the data planes; see admin.Fleet.
-type Fleet interface {
-	health.Fleet
-	Release(ctx context.Context, actor string, force bool) (hub.Release, error)
-}
-
 // Options holds the dependencies of the endpoints.
 type Options struct {
-	Fleet Fleet
+	Fleet health.Fleet
 	Kinds *entity.Kinds
 	// Members, Traffic and Collisions are optional; nil disables their endpoints.
 	Members    Members

@@ -222,6 +222,9 @@ func (a *API) describeNonEntityEndpoint(o schema.Object, method string, e *Endpo
 	if e.Response != nil {
 		anything["content"] = schema.Object{mediaJSON: schema.Object{"schema": e.Response}}
 	}
+	if pattern == "/clustering/release" {
+		o["parameters"] = []any{flagParameter("dry_run", "Release nothing, and return the nodes and the lost writes.")}
+	}
 	if pattern == "/config" && method == http.MethodPost {
 		content, _ := o["requestBody"].(schema.Object)["content"].(schema.Object)
 		for _, yaml := range a.YAMLTypes {

@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/lostwrites"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -38,6 +39,8 @@ type Options struct {
 	Logger        hclog.Logger
 	// CheckPlugin is catalog.PluginLoadCheck. It may be nil.
 	CheckPlugin func(plugin map[string]any) error
+	// LostWrites may be nil.
+	LostWrites *lostwrites.Finder
 	// EnforceRBAC means that workspaces can have tenants.
 	EnforceRBAC bool
 	// Settings say what Lua code may do; nil leaves it unchecked.
@@ -85,10 +88,12 @@ func (c *Checker) List(ctx context.Context) (Report, error) {
 	members := c.o.ControlPlanes()
 	statuses := recentStatuses(c.o.Traffic)
 	own := c.controlPlaneProblems(members)
+	lost := c.knownLostWrites()
 	var r Report
 	err = c.view(ctx, math.MaxInt, func(q *search) {
 		q.checkAll()
 		q.checkCollisions(collisions)
+		q.checkLostWrites(lost)
 		q.checkTraffic(statuses)
 		q.checkFleet(nodes, members)
 		r = Report{append(q.found, own...), q.incomplete || collisions.Incomplete}

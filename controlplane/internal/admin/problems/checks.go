@@ -42,6 +42,7 @@ const (
 	storeUnwritable     check = "store_unwritable"
 	storeLost           check = "store_lost"
 	controlPlaneDown    check = "control_plane_down"
+	writesLost          check = "writes_lost"
 	kubernetesBehind    check = "kubernetes_not_synced"
 	kubernetesWatch     check = "kubernetes_watch_failing"
 	kubernetesRejected  check = "kubernetes_rejected"
@@ -86,6 +87,7 @@ var checks = map[check]struct{ severity, title, fix string }{
 	storeUnwritable:     {Error, "Store not writable", "Free space in the prefix, or restore the connection to a writable PostgreSQL. After a disk error, restart the control plane."},
 	storeLost:           {Error, "Store lost", "Stop the control plane and restore a backup, or apply the whole configuration. To serve this store as it is, run: sluice nodes release --force"},
 	controlPlaneDown:    {Warning, "Control plane down", "Check that it runs and can reach PostgreSQL."},
+	writesLost:          {Error, "Writes lost", "Repeat the lost writes, above all revocations. Then run: sluice nodes release"},
 	kubernetesBehind:    {Error, "Kubernetes changes are waiting", "See the control plane's log."},
 	kubernetesWatch:     {Error, "Kubernetes watch failing", "Check the API server and the controller's RBAC rules."},
 	kubernetesRejected:  {Warning, "Kubernetes objects refused", "See the controller's Warning Events."},

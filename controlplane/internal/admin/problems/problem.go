@@ -24,13 +24,16 @@ type Problem struct {
 	Severity string `json:"severity"`
 	Title    string `json:"title"`
 	Entity   Entity `json:"entity"`
-	// Related is the other route of a duplicate or collision. Message does not name it, because a caller
-	// may be allowed to read only one of the two.
+	// Related is the other route of a duplicate or collision, or the consumer of a lost write. Message does
+	// not name it, because a caller may be allowed to read only one of the two.
 	Related Entity `json:"related,omitzero"`
 	// Nodes lists all data planes or control planes that have the problem. Entity is the first.
 	Nodes   []Entity `json:"nodes,omitempty"`
 	Message string   `json:"message"`
 	Fix     string   `json:"fix"`
+
+	// rank orders the problems of one check, before their names do.
+	rank int
 }
 
 // Entity is what a problem is about: an entity, a node of either plane or a dependency.
@@ -100,7 +103,7 @@ func (p *Problem) identity() identity { return identity{p.Check, p.Entity.Kind, 
 // sortProblems puts errors first.
 func sortProblems(list []*Problem) {
 	slices.SortFunc(list, func(a, b *Problem) int {
-		return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(a.Check, b.Check), cmp.Compare(a.Entity.Name, b.Entity.Name),
+		return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(a.Check, b.Check), cmp.Compare(a.rank, b.rank), cmp.Compare(a.Entity.Name, b.Entity.Name),
 			cmp.Compare(a.Entity.ID, b.Entity.ID), cmp.Compare(a.Message, b.Message))
 	})
 }

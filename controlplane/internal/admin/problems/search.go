@@ -157,9 +157,10 @@ func (q *search) label(r ref) label {
 	return labelOf(q.kinds.ByKind(r.kind), r.id, q.read(r))
 }
 
-// describe completes an entity's label with its workspace, route and service.
-func (q *search) describe(r ref) label {
-	l := q.label(r)
+func (q *search) describe(r ref) label { return q.locate(r, q.label(r)) }
+
+// locate completes an entity's label with its workspace, route and service.
+func (q *search) locate(r ref, l label) label {
 	l.Workspace = defaultWorkspace
 	if l.WorkspaceID != "" {
 		l.Workspace = q.workspaceName(l.WorkspaceID)

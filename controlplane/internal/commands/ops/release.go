@@ -15,26 +15,43 @@ import (
 // releaseTimeout is how long released nodes have to apply the store's configuration.
 const releaseTimeout = time.Minute
 
+// ReleaseOptions configures ReleaseNodes.
+type ReleaseOptions struct {
+	// Force includes the nodes that serve another store's configuration.
+	Force bool
+	// DryRun only prints what a release would do.
+	DryRun bool
+}
+
 // ReleaseNodes tells data planes whose configuration is newer than the store's to accept the store's,
-// and waits until they have applied it. With force, it also does so for nodes that serve another
-// store's configuration.
-func ReleaseNodes(ctx context.Context, client *local.Client, force bool, out io.Writer) error {
+// prints the writes that they lose, and waits until they have applied it.
+func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout+time.Minute)
 	defer cancel()
 	var result struct {
-		Position nodePosition `json:"position"`
-		Released []string     `json:"released"`
-		Foreign  []string     `json:"foreign"`
+		Position   nodePosition `json:"position"`
+		Released   []string     `json:"released"`
+		Foreign    []string     `json:"foreign"`
+		LostWrites []lostWrite  `json:"lost_writes"`
+		Incomplete bool         `json:"incomplete"`
 	}
-	err := client.Call(ctx, http.MethodPost, "/clustering/release", map[string]bool{"force": force}, &result)
+	path := "/clustering/release"
+	if o.DryRun {
+		path += "?dry_run=1"
+	}
+	err := client.Call(ctx, http.MethodPost, path, map[string]bool{"force": o.Force}, &result)
 	if err != nil {
 		return err
 	}
-	if len(result.Released)+len(result.Foreign) == 0 {
-		_, err = fmt.Fprintln(out, "no connected data plane is held")
+	if err := printLostWrites(out, result.LostWrites, result.Incomplete); err != nil {
 		return err
 	}
-	if len(result.Released) > 0 {
+	switch {
+	case len(result.Released)+len(result.Foreign) == 0:
+		_, err = fmt.Fprintln(out, "no connected data plane is held")
+	case o.DryRun:
+		_, err = fmt.Fprintf(out, "would release %d data plane(s) to revision %d\n", len(result.Released), result.Position.Revision)
+	case len(result.Released) > 0:
 		if err := awaitNodes(ctx, client, result.Released, result.Position); err != nil {
 			return err
 		}
@@ -44,6 +61,26 @@ func ReleaseNodes(ctx context.Context, client *local.Client, force bool, out io.
 		return fmt.Errorf("not released, because they serve another store's configuration: %s; --force replaces it with this store's", strings.Join(result.Foreign, ", "))
 	}
 	return err
+}
+
+type lostWrite struct {
+	Text string `json:"text"`
+	// Nodes is set in the entry about the held nodes, which says why a list is incomplete.
+	Nodes []struct{} `json:"nodes"`
+}
+
+func printLostWrites(out io.Writer, list []lostWrite, incomplete bool) error {
+	if !incomplete {
+		list = slices.DeleteFunc(list, func(w lostWrite) bool { return len(w.Nodes) > 0 })
+	}
+	if len(list) == 0 {
+		return nil
+	}
+	t := newTable(out, "Lost writes:")
+	for _, w := range list {
+		t.addRow("", strings.TrimPrefix(w.Text, "error: "))
+	}
+	return t.flush()
 }
 
 // awaitNodes waits until the given nodes serve the wanted revision or a later one.

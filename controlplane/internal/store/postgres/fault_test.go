@@ -99,7 +99,7 @@ func TestRetryOfUnreplicatedCommitIsNotAcknowledged(t *testing.T) {
 	checkConsistent(t, b)
 }
 
-func TestLostCommitsRaiseTheGeneration(t *testing.T) {
+func TestLostCommitsKeepTheGeneration(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
 	primary := postgrestest.New(t)
@@ -114,9 +114,13 @@ func TestLostCommitsRaiseTheGeneration(t *testing.T) {
 	standby.Start(t)
 	standby.Promote(t)
 	for _, s := range []store.Store{a, b} {
-		testkit.WaitFor(t, "generation 2", func() bool { p, _ := s.Position(); return p.Generation == 2 })
+		testkit.WaitFor(t, "revision 1", func() bool { p, _ := s.Position(); return p.Revision == 1 })
 		wantBody(t, s, "lost", "")
 		wantBody(t, s, "kept", "1")
+	}
+	must(t, put(t, a, "later", "1"))
+	if p, _ := a.Position(); p.Generation != 1 {
+		t.Errorf("generation = %d, want 1: only an operator raises it", p.Generation)
 	}
 	checkConsistent(t, a, b)
 }

@@ -24,24 +24,8 @@ func (s *Store) poll(ctx context.Context, wake <-chan struct{}) {
 		case <-tick.C:
 		case <-wake:
 		}
-		if s.refreshReplica(ctx) == nil && s.position().Generation <= s.lostGeneration.Load() {
-			s.raiseGeneration(ctx)
-		}
+		_ = s.refreshReplica(ctx) // Health reports a failure
 	}
-}
-
-// raiseGeneration raises the generation after the database lost revisions, so that data planes that
-// have those revisions accept the database's state. A failure is reported by Health, and the next poll
-// tries again.
-func (s *Store) raiseGeneration(ctx context.Context) {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
-	_ = s.write(ctx.Err, func(r *bolt.Replica) (err error) { //nolint:contextcheck // writes run under s.lifetime
-		if lost := s.lostGeneration.Load(); s.position().Generation <= lost { // false if another control plane has already raised it
-			_, err = r.RaiseGenerationAbove(lost)
-		}
-		return err
-	})
 }
 
 // RaiseGenerationAbove implements store.Store.

@@ -44,8 +44,6 @@ type Store struct {
 	// ownToken is the token of this process's last commit. The listener ignores the notification with
 	// this token.
 	ownToken atomic.Int64
-	// lostGeneration is the last generation in which the database lost revisions.
-	lostGeneration atomic.Uint64
 
 	down, lastWrite lastError
 }

@@ -145,8 +145,7 @@ func (s *Store) rebuildReplica(ctx context.Context, reason string) error {
 	}
 	before := s.position()
 	if next.lacksPosition(before) {
-		s.b.log.Error("PostgreSQL has lost revisions; data planes will follow its current state", "last_seen_revision", before.Revision)
-		s.lostGeneration.Store(before.Generation)
+		s.b.log.Error("PostgreSQL has lost revisions; data planes that have them are held", "last_seen_revision", before.Revision)
 	}
 	old := s.replica.Swap(next)
 	s.background.Go(func() { _ = old.Close() }) // waits for its readers

@@ -71,7 +71,7 @@ function more({ check, entity }: Problem) {
             {{ p.message }}<template v-if="p.related">
               (<EntityLink
                 :entity="p.related"
-                kind="route"
+                :kind="p.related.kind === 'consumers' ? 'consumer' : 'route'"
                 :workspace="p.related.workspace"
               />)
             </template>

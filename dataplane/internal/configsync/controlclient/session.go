@@ -391,5 +391,8 @@ func (s *session) runCommand(ctx context.Context, m *configv1.Command) (result a
 			result, err = nil, errors.New("the command failed on the node")
 		}
 	}()
+	if m.GetTarget() == compareTarget {
+		return s.c.runCompareCommand(m.GetName(), m.GetArguments())
+	}
 	return s.c.o.Command(ctx, m.GetTarget(), m.GetName(), m.GetArguments())
 }

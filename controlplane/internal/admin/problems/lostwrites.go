@@ -1,0 +1,101 @@
+package problems
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/lostwrites"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/mask"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// LostWrites returns the problems of the check writes_lost. Unlike List, it waits for the comparison with
+// a held node, until ctx is done.
+func (c *Checker) LostWrites(ctx context.Context) (Report, error) {
+	if c.o.LostWrites != nil {
+		c.o.LostWrites.Refresh(ctx)
+	}
+	lost := c.knownLostWrites()
+	var r Report
+	err := c.o.Store.ViewCached(func(tx store.Tx) error {
+		q := c.newSearch(tx, nil)
+		q.checkLostWrites(lost)
+		r = Report{q.found, q.incomplete}
+		return nil
+	})
+	sortProblems(r.Problems)
+	return r, err
+}
+
+func (c *Checker) knownLostWrites() lostwrites.Report {
+	if c.o.LostWrites == nil {
+		return lostwrites.Report{}
+	}
+	return c.o.LostWrites.Report()
+}
+
+// checkLostWrites adds one problem for the held nodes, and then one for each entity.
+func (q *search) checkLostWrites(r lostwrites.Report) {
+	message := "it is held, because it has writes that the store has lost"
+	if r.Err != nil {
+		message += " (their list is incomplete: " + r.Err.Error() + ")"
+		q.incomplete = true
+	}
+	var held []*Problem
+	for i := range r.Nodes {
+		held = append(held, writesLost.at(Entity{Kind: kindNodes, ID: r.Nodes[i].ID, Name: r.Nodes[i].Hostname}, "%s", message))
+	}
+	q.found = append(q.found, mergeNodes(held)...)
+	for i, w := range r.Writes {
+		def := q.kinds.ByKind(w.Kind)
+		if def == nil {
+			q.incomplete = true
+			continue
+		}
+		if slices.Contains(texts(w.Entity["tags"]), allowTag+string(writesLost)) {
+			continue
+		}
+		p := q.lostWrite(def, w)
+		p.rank = 1 + i
+		if def.Schema.Runtime { // sessions and tokens are many, and expire
+			p.rank += len(r.Writes)
+		}
+		q.found = append(q.found, p)
+	}
+}
+
+func (q *search) lostWrite(def *entity.Def, w lostwrites.Write) *Problem {
+	e := q.locate(ref{w.Kind, w.ID}, labelOf(def, w.ID, w.Entity)).Entity
+	e.Name = publicName(def, w.Entity)
+	var p *Problem
+	switch w.Effect {
+	case lostwrites.Returned:
+		p = writesLost.at(e, "only the store has it, so a release puts it into effect")
+		p.Fix = "If it was deleted, delete it again."
+	case lostwrites.Reverted:
+		p = writesLost.at(e, "the held nodes' version differs in %s", strings.Join(w.Fields, ", "))
+		p.Fix = "Repeat the change."
+	case lostwrites.Missing:
+		p = writesLost.at(e, "only the held nodes have it, so a release removes it")
+		p.Fix = "Create it again."
+	}
+	if id := text(w.Entity, "consumer.id"); id != "" {
+		username := q.label(ref{"consumers", id}).Key
+		p.Related = Entity{Kind: "consumers", ID: id, Name: username, Key: username, Workspace: e.Workspace, WorkspaceID: e.WorkspaceID}
+	}
+	return p
+}
+
+// publicName returns an entity's name, or "" if it has none or that is a secret.
+func publicName(def *entity.Def, o schema.Object) string {
+	nameOf := func(o schema.Object) string { return cmp.Or(text(o, "name"), text(o, "username"), text(o, "group")) }
+	masked, _ := mask.Entity(def.Schema, o)
+	if nameOf(masked) != nameOf(o) {
+		return ""
+	}
+	return nameOf(o)
+}

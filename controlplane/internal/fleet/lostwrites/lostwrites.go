@@ -1,0 +1,165 @@
+// Package lostwrites finds the writes that a store has lost, as when a lagging standby is promoted.
+//
+// Only the held nodes still have them. A Finder compares one such node with the store once, in the
+// background, and afterward reads only the entities that differed.
+package lostwrites
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+const checkInterval = time.Second
+
+var errPending = errors.New("the comparison with a node has not finished")
+
+// Fleet is the part of hub.Hub that a Finder uses.
+type Fleet interface {
+	Statuses() []hub.NodeStatus
+	Command(ctx context.Context, id, target, name string, arguments any) (json.RawMessage, error)
+}
+
+// Options configures a Finder. All fields are required.
+type Options struct {
+	Store store.Store
+	Fleet Fleet
+	// Kinds are the streamed kinds.
+	Kinds []string
+}
+
+// Finder lists lost writes. It is safe for concurrent use.
+type Finder struct {
+	o Options
+	// refreshing is a semaphore. It guards attempts, which selects the next node to ask.
+	refreshing chan struct{}
+	attempts   int
+
+	mu sync.Mutex
+	// loss is nil while no node is held.
+	loss *loss
+}
+
+// loss is what is known about the held nodes at one position.
+type loss struct {
+	served store.Position
+	// since is a revision of the store. The nodes never had a later one.
+	since uint64
+	// found is nil until a comparison succeeds, and err says why.
+	found *differences
+	err   error
+}
+
+// New returns a Finder.
+func New(o Options) *Finder { return &Finder{o: o, refreshing: make(chan struct{}, 1)} }
+
+// Report describes what a release of the held nodes would undo.
+type Report struct {
+	// Nodes are the held nodes of this store, those with the newest revision first.
+	Nodes []hub.NodeStatus
+	// Writes are the lost writes that were not repeated: by Effect, then oldest entity first.
+	Writes []Write
+	// Err says why Writes is incomplete.
+	Err error
+}
+
+// Report returns what is known now. It waits neither for a node nor for the database.
+func (f *Finder) Report() Report {
+	r := Report{Nodes: f.heldNodes()}
+	if len(r.Nodes) == 0 {
+		return r
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch {
+	case f.loss == nil || f.loss.served != r.Nodes[0].Position:
+		r.Err = errPending
+	case f.loss.found == nil:
+		r.Err = f.loss.err
+	default:
+		r.Err = f.o.Store.ViewCached(func(tx store.Tx) (err error) {
+			r.Writes, err = f.loss.found.remaining(tx)
+			return err
+		})
+	}
+	return r
+}
+
+func (f *Finder) heldNodes() []hub.NodeStatus {
+	head, _ := f.o.Store.Position() // a closed store has no nodes
+	nodes := slices.DeleteFunc(f.o.Fleet.Statuses(), func(n hub.NodeStatus) bool {
+		return n.State != hub.Held || n.Position.Lineage != head.Lineage
+	})
+	slices.SortFunc(nodes, func(a, b hub.NodeStatus) int {
+		return cmp.Or(cmp.Compare(b.Position.Generation, a.Position.Generation), cmp.Compare(b.Position.Revision, a.Position.Revision), cmp.Compare(a.ID, b.ID))
+	})
+	return nodes
+}
+
+// Run calls Refresh periodically until ctx is done.
+func (f *Finder) Run(ctx context.Context) error {
+	ticker := time.NewTicker(checkInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+			f.Refresh(ctx)
+		}
+	}
+}
+
+// Refresh compares a held node with the store, unless that was done. After a failure, which Report
+// shows, the next call asks another node.
+func (f *Finder) Refresh(ctx context.Context) {
+	select {
+	case f.refreshing <- struct{}{}:
+		defer func() { <-f.refreshing }()
+	case <-ctx.Done():
+		return
+	}
+	nodes := f.heldNodes()
+	if len(nodes) == 0 {
+		f.setLoss(nil)
+		return
+	}
+	head, err := f.o.Store.Sync(ctx)
+	if err != nil {
+		return // the store's health has the error
+	}
+	served := nodes[0].Position
+	l := loss{served: served, since: head.Revision}
+	if served.Generation == head.Generation {
+		l.since = min(l.since, served.Revision-1) // the nodes' own revision was lost
+	}
+	// Only Refresh replaces f.loss, so it reads without f.mu. A store that went back again needs a new comparison.
+	if known := f.loss; known != nil && known.served == served && known.since <= l.since {
+		l = *known
+	}
+	if l.found != nil {
+		return
+	}
+	nodes = slices.DeleteFunc(nodes, func(n hub.NodeStatus) bool { return n.Position != served })
+	node := &nodes[f.attempts%len(nodes)]
+	f.attempts++
+	l.found, err = f.compare(ctx, node, l.since)
+	if err != nil {
+		l.err = fmt.Errorf("compare with node %s of version %s: %w", node.ID, node.Version, err)
+	}
+	f.setLoss(&l)
+}
+
+func (f *Finder) setLoss(l *loss) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.loss = l
+}

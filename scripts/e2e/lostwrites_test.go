@@ -1,0 +1,112 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// awaitLostWrites waits until the problem writes_lost has one entry that contains each text, in that order.
+func (c *cluster) awaitLostWrites(want ...string) {
+	c.t.Helper()
+	eventually(c.t, waitTimeout, func() error {
+		var got []string
+		for _, p := range c.try("GET", "/clustering/problems", nil).list("data") {
+			if p["check"] == "writes_lost" {
+				got = append(got, fmt.Sprint(p["text"]))
+			}
+		}
+		if len(got) != len(want) {
+			return fmt.Errorf("lost writes = %q, want %q", got, want)
+		}
+		for i := range want {
+			if !strings.Contains(got[i], want[i]) {
+				return fmt.Errorf("lost write %d = %q, want %q", i, got[i], want[i])
+			}
+		}
+		return nil
+	}, c.control)
+}
+
+func TestLaggingPromotionListsLostWrites(t *testing.T) {
+	t.Parallel()
+	for _, controlPlane := range []string{"running", "stopped"} {
+		t.Run(controlPlane, func(t *testing.T) {
+			t.Parallel()
+			db := newManagedPostgres(t)
+			c := newCluster(t, 1, "--store_url", db.url)
+			n := c.nodes[0]
+			c.addProtectedAPI("leaked-secret", "second")
+			key := "keyauth credential " + c.get("/key-auths/leaked-secret").text("id")
+			restriction := object{"name": "ip-restriction", "config": object{"deny": []string{"192.0.2.1"}}}
+			db.promoteLagging(func() {
+				c.must("POST", "/routes/api/plugins", restriction, 201)
+				c.must("PATCH", "/routes/api", object{"methods": []string{"GET"}}, 200)
+				c.revokeKey("leaked-secret")
+				if controlPlane == "stopped" {
+					c.control.stop()
+				}
+			})
+			if controlPlane == "stopped" {
+				c.control.start()
+				c.awaitAdminAPI()
+			}
+			const held, route, plugin = "the store has lost", "differs in methods", "plugin ip-restriction on route api"
+			c.awaitLostWrites(held, key, route, plugin)
+			for i := range 5 {
+				c.must("POST", "/consumers/c/key-auth", object{"key": fmt.Sprint("new", i)}, 201)
+			}
+			c.awaitLostWrites(held, key, route, plugin)
+
+			out := c.mustCommand("nodes", "release", "--dry-run")
+			for _, want := range []string{key, "(consumer c)", "would release 1 "} {
+				if !strings.Contains(out, want) || strings.Contains(out, "leaked-secret") {
+					t.Errorf("dry run printed %q, want %q and no secret", out, want)
+				}
+			}
+			c.awaitState(n, "held")
+			n.checkDenies("leaked-secret", "new0")
+
+			c.must("DELETE", "/key-auths/leaked-secret", nil, 204)
+			c.must("POST", "/routes/api/plugins", restriction, 201)
+			c.awaitLostWrites(held, route)
+			if out := c.mustCommand("nodes", "release"); !strings.Contains(out, route) {
+				t.Errorf("release printed %q, want %q", out, route)
+			}
+			c.control.awaitOutput("released despite lost writes")
+			c.awaitLostWrites()
+			n.checkDenies("leaked-secret")
+			n.get("/api?apikey=new0")
+			c.revokeKey("second")
+			c.awaitEqualRootHashes()
+		})
+	}
+}
+
+func TestTenantSeesOnlyItsLostWrites(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.must("POST", "/workspaces", object{"name": "team"}, 201)
+	tenant := headers{"Kong-Admin-Token", c.mustCommand("admin-token", "create", "dev", "role=editor", "workspace=team")}
+	c.must("PUT", "/team/consumers/own-deleted", object{}, 200)
+	c.must("PUT", "/consumers/other-deleted", object{}, 200)
+	old := filepath.Join(t.TempDir(), "old")
+	c.mustCommand("backup", old)
+	c.must("DELETE", "/team/consumers/own-deleted", nil, 204)
+	c.must("DELETE", "/consumers/other-deleted", nil, 204)
+	c.must("PUT", "/team/consumers/own-created", object{}, 200)
+	c.must("PUT", "/consumers/other-created", object{}, 200, waitForAll)
+	c.control.kill()
+	copyFile(t, c.storeFile(), old)
+	c.control.args = append(c.control.args, "--enforce_rbac", "on")
+	c.control.start()
+	awaitEqual(t, "the tenant's problems", "own-deleted own-created", func() any {
+		var names []string
+		for _, p := range c.try("GET", "/team/clustering/problems", nil, tenant).list("data") {
+			names = append(names, fmt.Sprint(p["entity"].(map[string]any)["name"]))
+		}
+		return strings.Join(names, " ")
+	})
+	c.must("POST", "/team/clustering/release?dry_run=1", nil, 403, tenant)
+}
