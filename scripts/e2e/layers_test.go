@@ -117,7 +117,7 @@ func TestImportLayers(t *testing.T) {
 			{"controlplane/internal/config/catalog", "controlplane/internal/access/isolation", "controlplane/internal/fleet/hub", "controlplane/internal/rollout/gate", "controlplane/internal/rollout/impact", "controlplane/internal/access/login"},
 			{"controlplane/internal/fleet/snapshot", "controlplane/internal/config/history", "controlplane/internal/access", "controlplane/internal/access/audit", "controlplane/internal/fleet/identity", "controlplane/internal/fleet/traffic", "controlplane/internal/config/filters"},
 			{"controlplane/internal/fleet/cluster", "controlplane/internal/config/batch", "controlplane/internal/config/skew", "controlplane/internal/fleet/quotareset"},
-			{"controlplane/internal/fleet/lease", "controlplane/internal/store"},
+			{"controlplane/internal/fleet/lease", "controlplane/internal/fleet/handshake", "controlplane/internal/store"},
 			{"controlplane/internal/store/spool", "controlplane/internal/config/managed", "controlplane/internal/config/hashmemo", "controlplane/internal/config/dialect", "controlplane/internal/store/usage"},
 		},
 		{
