@@ -32,8 +32,7 @@ func (c *ControlPlane) openCluster(ctx context.Context) (err error) {
 		return err
 	}
 	c.cluster, err = cluster.New(cluster.Options{
-		Backend: c.coordination.backend, Key: c.coordination.key, Describe: c.clusterDetails,
-		OnReachable: func(ok bool) { c.rpc.SetServing(ok) }, Logger: c.log.Named("cluster"),
+		Backend: c.coordination.backend, Key: c.coordination.key, Describe: c.clusterDetails, Logger: c.log.Named("cluster"),
 	})
 	return err
 }

@@ -373,7 +373,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		Catalog: entities, Kinds: kinds, Plugins: registry, Filters: c.filters, Fleet: c.hub, NodeRequests: c.nodeRequests, Traffic: c.traffic.Store, History: revisions, Declarative: c.declarative, DBLess: dbless,
 		Tokens: c.tokens, Logins: c.logins, Members: c.members, EnforceTokens: c.s.Bool("enforce_rbac"), TokenHeader: c.s.String("rbac_auth_header"), Audit: c.audit,
 		Configuration: c.s.Configuration, Position: c.latestPosition, Dialect: dialect.Of(c.s.String("kong_version")),
-		Health: func() error { return c.store.Health().Unavailable }, WriteError: func() error { return c.store.Health().LastWrite },
+		Fitness: c.checkFitness, Health: func() error { return c.store.Health().Unavailable }, WriteError: func() error { return c.store.Health().LastWrite },
 		LogLevel: logging.LevelOf(c.log, c.s.String("log_level")), NodeID: c.id, Hostname: c.hostname,
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: zeroAsUnlimited(c.s.Size("nginx_admin_client_max_body_size")),
 		Collisions: c.collisions, Batches: c.batches, Rollouts: c.rollouts, ControlPlanes: c.cluster.Members, Logger: c.log.Named("admin"),
@@ -417,6 +417,7 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 	group.Add(lifecycle.Func("lost writes", c.lostWrites.Run)) //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("problems", c.problems.Run))      //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("TLS settings", c.tls.Run))       //nolint:contextcheck // same reason as above
+	group.Add(lifecycle.Func("fitness", c.publishFitness))     //nolint:contextcheck // same reason as above
 	if c.kubernetes != nil {
 		group.Add(lifecycle.Func("kubernetes controller", c.kubernetes.Run)) //nolint:contextcheck // same reason as above
 	}

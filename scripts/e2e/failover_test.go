@@ -69,7 +69,7 @@ func TestControlPlaneFailover(t *testing.T) {
 	dbLink.Set(relay.Refuse)
 	failsOver("cut off from the database", b)
 	dbLink.Set(relay.Pass)
-	a.control.awaitOutput("coordination with other control planes has recovered")
+	a.control.awaitOutput("fit to serve again")
 	recovers(a)
 
 	b.control.kill()

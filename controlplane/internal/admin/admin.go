@@ -90,6 +90,8 @@ type Options struct {
 	Configuration func() map[string]any
 	// Position returns the store's current revision and root hash for GET /status. It is optional.
 	Position func() (store.Position, error)
+	// Fitness returns why the control plane is not fit to serve. Nil means always fit.
+	Fitness func() error
 	// Health returns an error if the store cannot be read. Nil means always healthy.
 	Health func() error
 	// WriteError returns the error of the last write if it did not reach the disk. It is optional.
@@ -197,7 +199,7 @@ func (a *API) register() {
 	a.node = node.Register(a.router, node.Options{
 		NodeID: o.NodeID, Hostname: o.Hostname, DBLess: o.DBLess, Dialect: o.Dialect, Plugins: o.Plugins, Fleet: o.Fleet, Conns: &a.conns, Proxy: o.Proxy, Cluster: o.Cluster,
 		StreamStats: o.Fleet.Stats, EvictedLeases: evictedLeases, ControlPlanes: o.ControlPlanes, Configuration: o.Configuration,
-		AppendMetrics: o.AppendMetrics, Position: o.Position, Health: o.Health, WriteError: o.WriteError, LogLevel: o.LogLevel, Logger: o.Logger,
+		AppendMetrics: o.AppendMetrics, Position: o.Position, Fitness: o.Fitness, Health: o.Health, WriteError: o.WriteError, LogLevel: o.LogLevel, Logger: o.Logger,
 	})
 	a.addOpenAPI()
 	a.entities = entities.Register(a.router, entities.Options{Kinds: o.Kinds, Dialect: o.Dialect, Plugins: o.Plugins, Filters: o.Filters, OtherSchemas: accesscontrol.Schemas()})

@@ -16,7 +16,7 @@ func TestStatusListener(t *testing.T) {
 	var sick error
 	api, err := admin.New(admin.Options{
 		Catalog: struct{ catalog.API }{}, Kinds: entity.NewKinds(entity.Options{}), Plugins: plugins.NewRegistry(nil), Fleet: &fakeFleet{},
-		Health: func() error { return sick }, WriteError: func() error { return sick },
+		Fitness: func() error { return sick }, Health: func() error { return sick }, WriteError: func() error { return sick },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -30,7 +30,8 @@ func TestStatusListener(t *testing.T) {
 		says         string
 	}{
 		{"GET", "/status/ready", nil, 200, `{"message":"ready"}`},
-		{"GET", "/status/ready", errors.New("page 7 is torn"), 503, `{"message":"the store cannot be read"}`},
+		{"GET", "/status/ready", errors.New("page 7 is torn"), 503, `{"message":"page 7 is torn"}`},
+		{"GET", "/status/ready?allow_unconfigured", errors.New("page 7 is torn"), 503, "torn"},
 		{"GET", "/status", nil, 200, `"reachable":true`},
 		{"GET", "/status", errors.New("no room"), 200, `"error":"no room"`},
 		{"GET", "/metrics", nil, 200, "sluice_store_writable 1"},

@@ -105,6 +105,20 @@ groups:
         annotations:
           summary: Data planes keep vanishing without a shutdown, or none is connected
           description: Run sluice status for their names. Those that still run get no changes.
+      - alert: SluiceNodesUnknown
+        expr: max by (check) (sluice_problems{check="node_unknown"}) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: Data planes have not left a control plane that sends no heartbeats
+          description: Run sluice status for their names. They get no changes.
+      - alert: SluiceAllNodesDrained
+        expr: max by (check) (sluice_problems{check="all_nodes_drained"}) > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: Every connected data plane is draining
+          description: Load balancers have no ready node. Start one, or run sluice nodes drain --off ID.
       # The planes are scraped at different moments, so their latest samples differ while writes continue.
       - alert: SluiceNodeBehind
         expr: |

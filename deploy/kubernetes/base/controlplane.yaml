@@ -28,6 +28,8 @@ metadata:
   labels:
     app.kubernetes.io/name: sluice-controlplane
 spec:
+  # The only control plane must stay reachable while its store is lost.
+  publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: sluice-controlplane
   ports:
@@ -83,7 +85,7 @@ spec:
               containerPort: 8006
           startupProbe:
             httpGet:
-              path: /status/ready
+              path: /status
               port: status
             periodSeconds: 2
             failureThreshold: 60

@@ -53,6 +53,7 @@ type Options struct {
 	AppendMetrics      func([]byte) []byte
 	Configuration      func() map[string]any
 	Position           func() (store.Position, error)
+	Fitness            func() error
 	Health, WriteError func() error
 	LogLevel           logging.Levels
 	Logger             hclog.Logger
@@ -70,6 +71,9 @@ type API struct {
 func Register(router *rest.Router, o Options) *API {
 	if o.Proxy == nil {
 		o.Proxy = func() *Proxy { return nil }
+	}
+	if o.Fitness == nil {
+		o.Fitness = func() error { return nil }
 	}
 	a := &API{o: o, router: router, scrapes: scrape.NewGroup()}
 	a.addNodeInfoRoutes()

@@ -15,20 +15,27 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// StatusRouter returns the endpoints of the status listener: /status, /metrics and /status/ready, which
-// returns 503 when the store cannot be read.
+// StatusRouter returns the endpoints of the status listener: /status, /metrics and /status/ready.
 func (a *API) StatusRouter() *rest.Router {
 	t := &rest.Router{}
 	t.Get("/status", a.handleStatus)
 	t.Get("/metrics", a.handleMetrics)
-	t.Get("/status/ready", func(*rest.Call) (rest.Response, error) {
-		if err := a.storeHealth(); err != nil {
-			a.o.Logger.Warn("not ready", "error", err)
-			return rest.MessageResponse(http.StatusServiceUnavailable, "the store cannot be read"), nil
-		}
-		return rest.MessageResponse(http.StatusOK, "ready"), nil
-	})
+	t.Get("/status/ready", a.handleReadiness)
 	return t
+}
+
+// handleReadiness serves GET /status/ready. The health command passes allow_unconfigured. Container runtimes
+// restart what fails that command, so it fails only for what a restart can cure: an error of the store's file.
+func (a *API) handleReadiness(c *rest.Call) (rest.Response, error) {
+	reason := a.o.Fitness()
+	if reason == nil {
+		return rest.MessageResponse(http.StatusOK, "ready"), nil
+	}
+	needsRestart := !a.o.Cluster.Shared() && a.storeHealth() != nil
+	if c.Request.URL.Query().Has("allow_unconfigured") && !needsRestart {
+		return rest.MessageResponse(http.StatusOK, "running, but not ready: "+reason.Error()), nil
+	}
+	return rest.MessageResponse(http.StatusServiceUnavailable, reason.Error()), nil
 }
 
 // handleStatus serves GET /status.

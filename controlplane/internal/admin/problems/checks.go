@@ -36,6 +36,8 @@ const (
 	dependencyDown      check = "dependency_down"
 	heldBack            check = "held_back"
 	nodeDisconnected    check = "node_disconnected"
+	nodeUnknown         check = "node_unknown"
+	allNodesDrained     check = "all_nodes_drained"
 	nodeStuck           check = "node_stuck"
 	nodeLagging         check = "node_lagging"
 	diskUnwritable      check = "disk_unwritable"
@@ -81,6 +83,8 @@ var checks = map[check]struct{ severity, title, fix string }{
 	dependencyDown:      {Error, "Dependency down", "Start the server, or correct its address and credentials. The node's log has the error."},
 	heldBack:            {Warning, "Held back", "Correct the entity, or give the data planes what it needs."},
 	nodeDisconnected:    {Warning, "Disconnected node", "Check that it runs and can reach cluster_listen. If it is gone for good, run: sluice nodes forget ID"},
+	nodeUnknown:         {Warning, "Node state unknown", "It may still serve, without getting changes. Check that all control planes run and can reach PostgreSQL."},
+	allNodesDrained:     {Error, "All nodes drained", "Start another data plane, or run: sluice nodes drain --off ID"},
 	nodeStuck:           {Error, "Node not updating", "See its log, and: sluice nodes"},
 	nodeLagging:         {Warning, "Lagging node", "Check its CPU, memory and network."},
 	diskUnwritable:      {Error, "Node cannot save its configuration", "Free space in its prefix, or make it writable. Do not restart it while the control plane is down."},

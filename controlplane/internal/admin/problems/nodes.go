@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 )
 
@@ -16,7 +17,7 @@ func nodeEntity(n *hub.NodeInfo) Entity { return Entity{Kind: kindNodes, ID: n.I
 
 // disconnectedNodes reports the nodes that may still serve, newest first. If no node is connected, it
 // reports at least the last one.
-func disconnectedNodes(nodes []*hub.NodeInfo) (found []*Problem) {
+func disconnectedNodes(nodes []*hub.NodeInfo, members []cluster.Member) (found []*Problem) {
 	noneConnected := !slices.ContainsFunc(nodes, (*hub.NodeInfo).Connected)
 	nodes = slices.Clone(nodes)
 	slices.SortStableFunc(nodes, func(a, b *hub.NodeInfo) int { return b.LastSeen.Compare(a.LastSeen) })
@@ -24,12 +25,40 @@ func disconnectedNodes(nodes []*hub.NodeInfo) (found []*Problem) {
 		found = append(found, nodeDisconnected.at(nodeEntity(n), "last seen on %s", formatTime(n.LastSeen)).errorIf(noneConnected))
 	}
 	for _, n := range nodes {
-		if n.Missing {
+		if m := silentControlPlane(n, members); m != nil {
+			found = append(found, nodeUnknown.at(nodeEntity(n), "its state is unknown, because no heartbeats arrive from its control plane %s", m.Hostname).errorIf(noneConnected))
+		} else if n.Missing {
 			report(n)
 		}
 	}
 	if noneConnected && len(found) == 0 && len(nodes) > 0 {
 		report(nodes[0])
+	}
+	return found
+}
+
+// silentControlPlane returns the control plane whose heartbeats stopped while n was connected to it, or nil.
+// While PostgreSQL is down, all other control planes are silent.
+func silentControlPlane(n *hub.NodeInfo, members []cluster.Member) *cluster.Member {
+	if n.Connected() || n.Departed {
+		return nil
+	}
+	for i := range members {
+		m := &members[i]
+		if m.NodeID == n.ControlPlane && !m.Up() && n.Silence <= m.Age {
+			return m
+		}
+	}
+	return nil
+}
+
+// drainedFleet reports the connected nodes if all of them are draining.
+func drainedFleet(connected []*hub.NodeInfo) (found []*Problem) {
+	for _, n := range connected {
+		if !n.Report.Draining {
+			return nil
+		}
+		found = append(found, allNodesDrained.at(nodeEntity(n), "it is draining, and no connected data plane is ready for traffic"))
 	}
 	return found
 }

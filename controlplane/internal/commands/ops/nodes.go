@@ -24,6 +24,7 @@ type nodeRow struct {
 	Lag         *float64      `json:"lag"`
 	LastSeen    int64         `json:"last_seen"`
 	Connected   bool          `json:"connected"`
+	Draining    bool          `json:"draining"`
 	Joined      bool          `json:"joined"`
 	Reason      string        `json:"reason"`
 	HeldBack    int           `json:"held_back_total"`

@@ -83,21 +83,42 @@ func (s *gatewayStatus) printNodes(out io.Writer) error {
 			connected = append(connected, &s.Nodes[i])
 		}
 	}
-	expected := len(connected) // not the nodes that have been scaled in
-	for _, p := range s.Problems {
-		if p.Check == "node_disconnected" {
-			expected += max(1, len(p.Nodes))
-		}
-	}
-	t := newTable(out, fmt.Sprintf("Data planes: %d of %d connected", len(connected), expected))
+	t := newTable(out, s.summarizeNodes(connected))
 	for _, n := range connected[:min(len(connected), maxStatusNodes)] {
-		t.addRow("", n.Hostname, n.ID, n.Version, n.State)
+		state := n.State
+		if n.Draining {
+			state += ", draining"
+		}
+		t.addRow("", n.Hostname, n.ID, n.Version, state)
 	}
 	if len(connected) > maxStatusNodes {
 		t.addRow(`  "sluice nodes" lists the rest.`)
 	}
 	t.addRow()
 	return t.flush()
+}
+
+// summarizeNodes returns the heading of the data planes. It does not count those that have been scaled in.
+func (s *gatewayStatus) summarizeNodes(connected []*nodeRow) string {
+	byCheck := map[string]int{}
+	for _, p := range s.Problems {
+		byCheck[p.Check] += max(1, len(p.Nodes))
+	}
+	draining := 0
+	for _, n := range connected {
+		if n.Draining {
+			draining++
+		}
+	}
+	unknown := byCheck["node_unknown"]
+	text := fmt.Sprintf("Data planes: %d of %d connected", len(connected), len(connected)+byCheck["node_disconnected"]+unknown)
+	if draining > 0 {
+		text += fmt.Sprintf(", %d draining", draining)
+	}
+	if unknown > 0 {
+		text += fmt.Sprintf(", %d unknown", unknown)
+	}
+	return text
 }
 
 func (s *gatewayStatus) printTraffic(out io.Writer) error {

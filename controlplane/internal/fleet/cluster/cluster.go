@@ -61,8 +61,6 @@ type Options struct {
 	Key []byte
 	// Describe returns this control plane's current details. It is required.
 	Describe func() Details
-	// OnReachable is called when the backend becomes unreachable or reachable again; it may be nil.
-	OnReachable func(bool)
 	// Logger receives the cluster's logs; nil discards them.
 	Logger hclog.Logger
 }

@@ -176,9 +176,6 @@ func (c *Cluster) checkMembers(ctx context.Context) {
 	default:
 		c.o.Logger.Info("coordination with other control planes has recovered")
 	}
-	if c.o.OnReachable != nil {
-		c.o.OnReachable(err == nil)
-	}
 }
 
 // markSeen records that a peer was alive the given duration ago. The caller must hold c.dispatchMu.

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -47,7 +48,9 @@ func Config(url string) (*pgxpool.Config, error) {
 	if wantsStandby.MatchString(url) {
 		return nil, errors.New("invalid option: target_session_attrs: the store needs a server that accepts writes")
 	}
-	c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+	c.ValidateConnect = checkWritable
+	config.PrepareConn = keepIfWritable
+	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // keepIfWritable is the ping
 	if c.ConnectTimeout == 0 {
 		c.ConnectTimeout = connectTimeout
 	}

@@ -63,7 +63,10 @@ func (s *Store) receiveNotifications(ctx context.Context, conn *pgx.Conn, wake c
 		n, err := conn.WaitForNotification(waiting)
 		cancel()
 		if err != nil { // the connection is idle or dead
-			if err := s.b.exec(ctx, conn, "SELECT"); err != nil {
+			checking, cancel := context.WithTimeout(ctx, s.b.o.Timeout)
+			err = checkWritable(checking, conn.PgConn())
+			cancel()
+			if err != nil {
 				return err
 			}
 		} else if n.Payload != strconv.FormatInt(s.ownToken.Load(), 10) {

@@ -24,6 +24,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
+	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/controldial"
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/crashloop"
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/diskcache"
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/usage"
@@ -157,6 +158,8 @@ type Client struct {
 	partialChunks chunkSet
 	// dialed is the address of the current or last session. Run owns it.
 	dialed string
+	// replacement is the connection for the next session, or nil.
+	replacement atomic.Pointer[controldial.Conn]
 	// canFailOver reports that there may be other control planes.
 	canFailOver atomic.Bool
 
@@ -252,6 +255,7 @@ func (c *Client) Run(ctx context.Context) error {
 		stop()
 		work.Wait()
 	}()
+	defer c.closeReplacement()
 	wait := backoff{min: c.o.MinBackoff, max: c.o.MaxBackoff}
 	for {
 		connected, hint, err := c.runSession(ctx)

@@ -23,8 +23,28 @@ const (
 	failoverGrace = time.Second
 )
 
-// dial connects to a control plane. The address of the previous session is tried last.
+// leaveWhenUnfit ends the session once its control plane is unfit and a fit one is found.
+func (c *Client) leaveWhenUnfit(ctx context.Context, conn *controldial.Conn, endSession context.CancelCauseFunc) {
+	if next := conn.AwaitReplacement(ctx); next != nil {
+		c.replacement.Store(next)
+		endSession(controldial.ErrNotServing)
+	}
+}
+
+// closeReplacement closes a connection that no session has taken.
+func (c *Client) closeReplacement() {
+	if conn := c.replacement.Swap(nil); conn != nil {
+		_ = conn.Close()
+	}
+}
+
+// dial returns the connection that leaveWhenUnfit found, or else connects to a control plane. The address of
+// the previous session is tried last.
 func (c *Client) dial(ctx context.Context) (*controldial.Conn, error) {
+	if conn := c.replacement.Swap(nil); conn != nil {
+		c.dialed = conn.Address
+		return conn, nil
+	}
 	config, tlsFor := c.o.TLS, c.o.TLSFor
 	if c.o.Credentials != nil {
 		var err error

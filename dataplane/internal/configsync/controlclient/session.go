@@ -121,9 +121,10 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 	s := &session{c: c, stream: stream, began: time.Now(), slots: make(chan struct{}, maxCommands), saved: make(chan struct{}, 1)}
 	defer s.work.Wait()
 	defer cancel(nil)
-	monitor := func() { conn.Monitor(ctx, cancel) }
+	s.work.Go(func() { c.leaveWhenUnfit(ctx, conn, cancel) })
+	watchSilence := func() { conn.WatchSilence(ctx, cancel) }
 	if conn.HasAlternatives {
-		s.work.Go(monitor)
+		s.work.Go(watchSilence)
 	}
 	if err := s.sendHello(); err != nil {
 		return false, 0, s.cancelCauseOr(ctx, err)
@@ -133,7 +134,7 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 		return false, 0, s.cancelCauseOr(ctx, err)
 	}
 	if s.replicated && !conn.HasAlternatives { // possibly behind a load balancer
-		s.work.Go(monitor)
+		s.work.Go(watchSilence)
 	}
 	c.canFailOver.Store(s.replicated || conn.HasAlternatives)
 	defer c.saver.onSaved(nil)

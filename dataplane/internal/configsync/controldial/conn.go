@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"sync"
 	"sync/atomic"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
@@ -16,24 +14,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
-	"github.com/sluice-gateway/sluice/shared/retry"
-)
-
-const (
-	// checkInterval is the time between health checks of an open connection.
-	checkInterval = time.Second
-	// maxSilence is how long a control plane may send nothing. It is measured by counting ticks rather
-	// than by the clock, so that a pause of this process is not blamed on the control plane.
-	maxSilence = 3 * time.Second
-	tick       = 250 * time.Millisecond
-	// maxSearchInterval bounds the backoff between searches for a serving control plane.
-	maxSearchInterval = 16 * time.Second
-)
-
-// Errors of Monitor.
-var (
-	ErrSilent     = status.Errorf(codes.DeadlineExceeded, "the control plane has not responded for %v", maxSilence)
-	ErrNotServing = status.Error(codes.Unavailable, "the control plane is not serving, and another one is")
 )
 
 // Conn is a connection to one control plane.
@@ -47,6 +27,7 @@ type Conn struct {
 	o       Options
 	serving bool // the control plane reported SERVING when it was dialed
 	socket  atomic.Pointer[socket]
+	watched atomic.Bool // WatchSilence runs
 }
 
 // socket records when bytes arrive, so that a large message on a slow link counts as liveness.
@@ -99,58 +80,4 @@ func (c *Conn) checkHealth(ctx context.Context) (serving bool, err error) {
 		return true, nil
 	}
 	return response.GetStatus() == healthpb.HealthCheckResponse_SERVING, err
-}
-
-// Monitor checks the control plane until ctx ends. It calls fail, which must end ctx, with
-// ErrSilent or ErrNotServing when the node should reconnect.
-func (c *Conn) Monitor(ctx context.Context, fail func(error)) {
-	var work sync.WaitGroup
-	defer work.Wait()
-	notServing := make(chan struct{})
-	work.Go(func() { c.pollHealth(ctx, notServing) })
-	if c.HasAlternatives {
-		work.Go(func() { c.searchForServing(ctx, notServing, fail) })
-	}
-	for silence := time.Duration(0); retry.Sleep(ctx, tick); {
-		if s := c.socket.Load(); s == nil || s.received.Swap(false) {
-			silence = 0
-		} else if silence += tick; silence >= maxSilence {
-			fail(ErrSilent)
-			_ = s.Close() // otherwise gRPC blocks while flushing to a peer that does not read
-			return
-		}
-	}
-}
-
-func (c *Conn) pollHealth(ctx context.Context, notServing chan<- struct{}) {
-	for retry.Sleep(ctx, checkInterval) {
-		if serving, err := c.checkHealth(ctx); err == nil && !serving {
-			select {
-			case notServing <- struct{}{}:
-			default: // a search is running
-			}
-		}
-	}
-}
-
-// searchForServing looks for another control plane that is serving whenever the connected one reports
-// that it is not.
-func (c *Conn) searchForServing(ctx context.Context, notServing <-chan struct{}, fail func(error)) {
-	for try := 0; ; try++ {
-		select {
-		case <-ctx.Done():
-			return
-		case <-notServing:
-		}
-		o := c.o
-		o.Avoid = c.Address
-		if other, err := Dial(ctx, o); err == nil {
-			_ = other.Close()
-			if other.serving && other.Address != c.Address {
-				fail(ErrNotServing)
-				return
-			}
-		}
-		retry.Sleep(ctx, retry.Backoff{First: checkInterval, Max: maxSearchInterval}.Delay(try))
-	}
 }

@@ -32,6 +32,10 @@ apiVersion: v1
 kind: Service
 metadata: {{- include "sluice.metadata" (list $ (print $name "-admin")) | nindent 2 }}
 spec:
+  {{- if .stateful }}
+  # The only control plane must stay reachable while its store is lost.
+  publishNotReadyAddresses: true
+  {{- end }}
   selector: {{- $selector }}
   ports:
     - {name: admin, port: {{ .ports.admin }}, targetPort: admin}

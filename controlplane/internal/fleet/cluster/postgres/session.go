@@ -44,6 +44,9 @@ func awaitLock(ctx context.Context, conn *pgx.Conn) error {
 	ticker := time.NewTicker(pingInterval)
 	defer ticker.Stop()
 	for {
+		if err := revalidate(ctx, conn); err != nil {
+			return err
+		}
 		var locked bool
 		timeoutCtx, cancel := context.WithTimeout(ctx, pingTimeout)
 		err := conn.QueryRow(timeoutCtx, "SELECT pg_try_advisory_lock($1, $2)", lockClass, leaderLock).Scan(&locked)
@@ -92,11 +95,19 @@ func keepAlive(ctx context.Context, conn *pgx.Conn, notified func(*pgconn.Notifi
 		if !pgconn.Timeout(err) {
 			return err
 		}
-		timeoutCtx, cancel = context.WithTimeout(ctx, pingTimeout)
-		err = conn.Ping(timeoutCtx)
-		cancel()
-		if err != nil {
+		if err := revalidate(ctx, conn); err != nil {
 			return err
 		}
 	}
+}
+
+// revalidate pings the server with the check that admitted the connection, so that no session stays on a
+// primary that has become read-only.
+func revalidate(ctx context.Context, conn *pgx.Conn) error {
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
+	if validate := conn.Config().ValidateConnect; validate != nil {
+		return validate(ctx, conn.PgConn())
+	}
+	return conn.Ping(ctx)
 }

@@ -1,0 +1,51 @@
+package controlplane
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/retry"
+)
+
+// fitnessInterval bounds how far the gRPC health service lags behind checkFitness.
+const fitnessInterval = 250 * time.Millisecond
+
+var errStoreLost = errors.New("the store is lost: data planes serve another store's configuration; `sluice status` has the fix")
+
+// checkFitness returns why this control plane cannot keep data planes current, or nil if it is fit to serve.
+// It alone decides /status/ready and the gRPC health status, by which nodes fail over. It never waits for PostgreSQL.
+func (c *ControlPlane) checkFitness() error {
+	if err := c.store.Health().Unavailable; err != nil {
+		return fmt.Errorf("the store cannot be read or written: %w", err)
+	}
+	if err := c.cluster.Unreachable(); err != nil {
+		return fmt.Errorf("heartbeats cannot be written to PostgreSQL: %w", err)
+	}
+	// A DB-less control plane has no store to lose, and waits for POST /config through its load balancer.
+	if c.s.String("database") != "off" && c.hub.StoreSeemsLost() {
+		return errStoreLost
+	}
+	return nil
+}
+
+// publishFitness logs each change of the verdict and passes it to the gRPC health service, until ctx is done.
+func (c *ControlPlane) publishFitness(ctx context.Context) error {
+	wasFit := true
+	for {
+		reason := c.checkFitness()
+		fit := reason == nil
+		c.rpc.SetServing(fit)
+		switch {
+		case wasFit && !fit:
+			c.log.Error("not fit to serve; data planes will look for another control plane", "reason", reason)
+		case fit && !wasFit:
+			c.log.Info("fit to serve again")
+		}
+		wasFit = fit
+		if !retry.Sleep(ctx, fitnessInterval) {
+			return nil
+		}
+	}
+}
