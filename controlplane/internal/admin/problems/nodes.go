@@ -40,7 +40,7 @@ func disconnectedNodes(nodes []*hub.NodeInfo, members []cluster.Member) (found [
 // silentControlPlane returns the control plane whose heartbeats stopped while n was connected to it, or nil.
 // While PostgreSQL is down, all other control planes are silent.
 func silentControlPlane(n *hub.NodeInfo, members []cluster.Member) *cluster.Member {
-	if n.Connected() || n.Departed {
+	if n.Connected() || n.Departed || n.ControlPlane == "" {
 		return nil
 	}
 	for i := range members {

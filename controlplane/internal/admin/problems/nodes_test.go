@@ -1,0 +1,28 @@
+package problems
+
+import (
+	"testing"
+	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+)
+
+func TestOnlyNodesOfSilentControlPlanesAreUnknown(t *testing.T) {
+	t.Parallel()
+	members := []cluster.Member{{Details: cluster.Details{NodeID: "up"}}, {Details: cluster.Details{NodeID: "down"}, Age: time.Minute}}
+	for _, test := range []struct {
+		controlPlane string
+		silence      time.Duration
+		want         check
+	}{
+		{"down", 57 * time.Second, nodeUnknown},
+		{"down", 2 * time.Minute, nodeDisconnected},
+		{"up", 0, nodeDisconnected},
+	} {
+		n := &hub.NodeInfo{Row: hub.Row{ControlPlane: test.controlPlane}, State: hub.Away, Missing: true, Silence: test.silence}
+		if got := disconnectedNodes([]*hub.NodeInfo{n}, members); len(got) != 1 || check(got[0].Check) != test.want {
+			t.Errorf("node of %q, silent for %v: got %v, want %s", test.controlPlane, test.silence, got, test.want)
+		}
+	}
+}
