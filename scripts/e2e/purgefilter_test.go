@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -73,10 +74,16 @@ func TestUpgradeFromReleasePurgesByFilter(t *testing.T) {
 		r.awaitState(old.n, "applied")
 	}
 	start()
+	storedByOther := "Hit"
+	if name := filepath.Base(released); name == release030 || name == release040 {
+		storedByOther = "Miss" // they share no entries in Redis with later versions
+	}
 	for range 2 {
 		r.mustCommand("purge", "--tag", "a")
+		r.want("Miss", "/redis/a")
+		old.want(storedByOther, "/redis/a")
 		for _, rig := range []*purgeRig{r, old} {
-			rig.want("Miss", "/basic/a", "/advanced/a", "/redis/a")
+			rig.want("Miss", "/basic/a", "/advanced/a")
 			rig.want("Hit", "/basic/a", "/advanced/a", "/redis/a")
 		}
 	}
@@ -86,7 +93,7 @@ func TestUpgradeFromReleasePurgesByFilter(t *testing.T) {
 	r.mustCommand("purge", "--route", "redis")
 	start()
 	old.want("Miss", "/redis/a")
-	r.want("Miss", "/redis/a")
+	r.want(storedByOther, "/redis/a")
 	r.cutOff()
 	r.mustCommand("purge", "--route", "redis")
 	r.want("Miss", "/redis/a")
