@@ -366,7 +366,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 	checks.LostWrites = c.lostWrites
 	checks.StoreDir = c.s.Path("prefix")
 	checks.Kubernetes = c.kubernetesStatus
-	checks.StoreSeemsLost = c.hub.StoreSeemsLost
+	checks.StoreLost = c.hub.StoreLost
 	c.problems = problems.New(checks)
 	c.admin, err = admin.New(admin.Options{
 		HideServer: !has("server_tokens", "server"), HideLatency: !has("latency_tokens", "x-kong-admin-latency"),
@@ -378,8 +378,8 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: zeroAsUnlimited(c.s.Size("nginx_admin_client_max_body_size")),
 		Collisions: c.collisions, Batches: c.batches, Rollouts: c.rollouts, ControlPlanes: c.cluster.Members, Logger: c.log.Named("admin"),
 		Cluster: c.cluster, Proxy: c.proxy.Load, WaitInProcess: c.s.SingleProcess() && c.s.String("worker_consistency") == "strict",
-		WriteWarnings: startupFile.WriteWarnings(),
-		Usage:         c.usageOptions(), Problems: c.problems, AppendMetrics: func(b []byte) []byte {
+		WriteWarnings: startupFile.WriteWarnings(), Release: c.releaseNodes,
+		Usage: c.usageOptions(), Problems: c.problems, AppendMetrics: func(b []byte) []byte {
 			return c.problems.AppendMetrics(c.appendKubernetesMetrics(c.tls.AppendMetrics(b)))
 		},
 	})

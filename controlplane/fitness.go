@@ -24,7 +24,7 @@ func (c *ControlPlane) checkFitness() error {
 		return fmt.Errorf("heartbeats cannot be written to PostgreSQL: %w", err)
 	}
 	// A DB-less control plane has no store to lose, and waits for POST /config through its load balancer.
-	if c.s.String("database") != "off" && c.hub.StoreSeemsLost() {
+	if c.s.String("database") != "off" && c.hub.StoreLost() {
 		return errStoreLost
 	}
 	return nil

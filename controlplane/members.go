@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/clustering"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/identity"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -85,6 +86,10 @@ func (m members) disconnect(n *identity.Node) {
 func (m members) Drain(ctx context.Context, id string, draining bool) error {
 	_, err := m.hub.Command(ctx, id, "node", "drain", map[string]any{"on": draining})
 	return err
+}
+
+func (c *ControlPlane) releaseNodes(ctx context.Context, request release.Request) (release.Result, error) {
+	return release.Run(ctx, c.store, c.hub.Statuses(), request)
 }
 
 // openMembers opens the certificate authority, and creates the first join token if the authority is

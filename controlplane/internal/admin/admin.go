@@ -5,6 +5,7 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/http"
@@ -31,6 +32,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/intake"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -90,6 +92,8 @@ type Options struct {
 	Configuration func() map[string]any
 	// Position returns the store's current revision and root hash for GET /status. It is optional.
 	Position func() (store.Position, error)
+	// Release serves /clustering/release. If it is nil, that returns 404.
+	Release func(context.Context, release.Request) (release.Result, error)
 	// Fitness returns why the control plane is not fit to serve. Nil means always fit.
 	Fitness func() error
 	// Health returns an error if the store cannot be read. Nil means always healthy.

@@ -22,7 +22,4 @@ type Fleet interface {
 	RevisionCounts(revisions []uint64) []hub.Counts
 	// Stats returns the config stream's metrics since startup.
 	Stats() hub.Stats
-	// Release tells nodes whose configuration is newer than the store's to accept the store's
-	// configuration.
-	Release(ctx context.Context, actor string, force bool) (hub.Release, error)
 }

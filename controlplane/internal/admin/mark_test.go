@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -128,10 +129,10 @@ func TestHealthOfNodes(t *testing.T) {
 		wantBody(`"dns":"SRV"`).wantBody(`"weight":{"available":0,"total":7,"unavailable":7}`).
 		wantBody(`"nodes":[{"addresses":[{"detail":"2 timeouts","health":"UNHEALTHY","ip":"10.0.0.1","port":81,"since":1700000000,"weight":7,"why":"checks"}],"detail":"2 timeouts","health":"UNHEALTHY","hostname":"host-a","node_id":"a","since":1700000000,"why":"checks"}]`)
 	f.replies = nil
-	report := hub.BalancerReport{UnhealthyTargets: []hub.UnhealthyTarget{
+	report := nodereport.Balancer{UnhealthyTargets: []nodereport.UnhealthyTarget{
 		{Upstream: upstream.ID, Target: target.ID, Health: "DNS_ERROR", Since: 5, Reason: "names"}, {Upstream: "other", Target: "t", Health: "UNHEALTHY"},
 	}}
-	f.nodes = []*hub.NodeInfo{{Row: hub.Row{ID: "b", Hostname: "host-b"}, State: hub.Away, Missing: true, Report: hub.NodeReport{Balancer: &report}}, {State: hub.Applied}}
+	f.nodes = []*hub.NodeInfo{{Row: hub.Row{ID: "b", Hostname: "host-b"}, State: hub.Away, Missing: true, Report: nodereport.Report{Balancer: &report}}, {State: hub.Applied}}
 	s.do("GET", "/upstreams/u/health", nil, "").wantStatus(200).wantBody(`"health":"HEALTHCHECKS_OFF"`).
 		wantBody(`"nodes":[{"addresses":[],"health":"DNS_ERROR","hostname":"host-b","node_id":"b","reported":true,"since":5,"why":"names"}]`)
 	f.nodes[0].State = hub.Applied

@@ -16,7 +16,9 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/referencetest"
@@ -50,11 +52,11 @@ func (f *fakeFleet) RevisionCounts(revisions []uint64) []hub.Counts {
 	return out
 }
 
-func (f *fakeFleet) Release(_ context.Context, _ string, force bool) (hub.Release, error) {
-	if force {
-		return hub.Release{Released: []string{"a", "b"}}, nil
+func fakeRelease(_ context.Context, r release.Request) (release.Result, error) {
+	if r.Force {
+		return release.Result{Released: []string{"a", "b"}}, nil
 	}
-	return hub.Release{Released: []string{"a"}, Foreign: []string{"b"}}, nil
+	return release.Result{Released: []string{"a"}, Foreign: []string{"b"}}, nil
 }
 
 func (f *fakeFleet) Stats() hub.Stats { return f.stats }
@@ -346,7 +348,7 @@ func TestConfig(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	f := &fakeFleet{nodes: []*hub.NodeInfo{
 		{Row: hub.Row{ID: "a", Hostname: "ha", IP: "1.1.1.1", LastSeen: time.Unix(17, 0), Position: store.Position{Root: roothash.Root{15: 255}}}},
-		{Row: hub.Row{ID: "b", Hostname: "hb", IP: "1.1.1.2", LastSeen: time.Unix(18, 0), Refusals: []hub.Refusal{{Kind: "plugins", Field: "name"}}}},
+		{Row: hub.Row{ID: "b", Hostname: "hb", IP: "1.1.1.2", LastSeen: time.Unix(18, 0), Refusals: []heldback.Refusal{{Kind: "plugins", Field: "name"}}}},
 	}}
 	s := newServer(t, func(o *admin.Options) { o.Fleet = f })
 	answer := s.do("GET", "/metrics", nil, "").wantStatus(200)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 )
 
@@ -36,17 +37,17 @@ func TestRefusedReasonsHideOtherWorkspaces(t *testing.T) {
 	f := &fakeFleet{err: hub.ErrNotApplied}
 	g := newTenants(t, func(o *admin.Options) { o.Fleet = f })
 	team, pay := g.wantStatus(200, g.root, "GET /workspaces/team").id(), g.wantStatus(200, g.root, "GET /workspaces/pay").id()
-	f.result.Reasons = []hub.HeldEntity{
-		{Refusal: hub.Refusal{Name: "own"}, Workspace: team, Written: true},
-		{Refusal: hub.Refusal{Name: "indirect"}, Workspace: team},
-		{Refusal: hub.Refusal{Name: "foreign"}, Workspace: pay, Written: true},
-		{Refusal: hub.Refusal{Name: "global"}, Written: true},
-		{Refusal: hub.Refusal{Name: "of an older node"}, Outcome: hub.OutcomeRejected},
+	f.result.Reasons = []heldback.Entity{
+		{Refusal: heldback.Refusal{Name: "own"}, Workspace: team, Written: true},
+		{Refusal: heldback.Refusal{Name: "indirect"}, Workspace: team},
+		{Refusal: heldback.Refusal{Name: "foreign"}, Workspace: pay, Written: true},
+		{Refusal: heldback.Refusal{Name: "global"}, Written: true},
+		{Refusal: heldback.Refusal{Name: "of an older node"}, Outcome: heldback.OutcomeRejected},
 	}
 	if own, all := g.refusedEntityNames(g.team), g.refusedEntityNames(g.root); !slices.Equal(own, []string{"own"}) || len(all) != 5 {
 		t.Errorf("the tenant sees %q and the operator %q", own, all)
 	}
-	f.stats.EntityErrors = []hub.EntityError{{Refusal: hub.Refusal{Kind: "plugins", ID: "7", Name: "foreign", Message: "a \"b\"\nc"}, Outcome: "blocking", Workspace: pay, Nodes: 2}}
+	f.stats.EntityErrors = []heldback.EntityError{{Refusal: heldback.Refusal{Kind: "plugins", ID: "7", Name: "foreign", Message: "a \"b\"\nc"}, Outcome: "blocking", Workspace: pay, Nodes: 2}}
 	g.wantStatus(200, g.team, "GET /team/metrics").wantAbsent("foreign")
 	g.wantStatus(200, g.createToken(access.TokenRequest{Role: access.Observer}), "GET /metrics").
 		wantBody(`sluice_config_entity_error{kind="plugins",id="7",name="foreign",workspace_id="` + pay + `",outcome="blocking",field="",message="a \"b\"\nc"} 2`)
@@ -55,9 +56,9 @@ func TestRefusedReasonsHideOtherWorkspaces(t *testing.T) {
 func TestReasonsHeaderIsBounded(t *testing.T) {
 	for _, text := range []string{"\r\nX-Other: é\x7f", `"`, "<"} {
 		long := strings.Repeat(text, 1000)
-		e := hub.HeldEntity{Refusal: hub.Refusal{Kind: long, ID: long, Name: long, Field: long, Message: long}, Outcome: long}
+		e := heldback.Entity{Refusal: heldback.Refusal{Kind: long, ID: long, Name: long, Field: long, Message: long}, Outcome: long}
 		g := newTenants(t, func(o *admin.Options) {
-			o.Fleet = &fakeFleet{result: hub.WaitResult{Reasons: slices.Repeat([]hub.HeldEntity{e}, 32)}}
+			o.Fleet = &fakeFleet{result: hub.WaitResult{Reasons: slices.Repeat([]heldback.Entity{e}, 32)}}
 		})
 		if len(g.refusedEntityNames(g.root)) == 0 {
 			t.Errorf("%q: no reason is left", text)
@@ -66,7 +67,7 @@ func TestReasonsHeaderIsBounded(t *testing.T) {
 }
 
 func TestReleaseEndpoint(t *testing.T) {
-	g := newTenants(t, nil)
+	g := newTenants(t, func(o *admin.Options) { o.Release = fakeRelease })
 	g.wantStatus(403, g.team, "POST /team/clustering/release")
 	g.wantStatus(403, g.createToken(access.TokenRequest{Role: access.Editor}), "POST /clustering/release")
 	g.wantStatus(400, g.root, `POST /clustering/release {"force":"perhaps"}`, `POST /clustering/release {"node":"a"}`, "POST /clustering/release?force=true")

@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -27,6 +28,9 @@ var releaseSchema = &schema.Schema{
 // releaseNodes tells data planes to accept the store's configuration although it is older than the one they
 // serve, and responds with the writes that they lose.
 func (a *API) releaseNodes(c *rest.Call) (rest.Response, error) {
+	if a.o.Release == nil {
+		return rest.Response{}, rest.ErrNotFound
+	}
 	force, err := parseRelease(c)
 	if err != nil {
 		return rest.Response{}, err
@@ -35,16 +39,16 @@ func (a *API) releaseNodes(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
-	if c.Flags[rest.FlagDryRun] {
-		r, err := a.previewRelease(force)
-		if err != nil {
-			return rest.Response{}, err
-		}
-		return rest.OK(renderRelease(c, r, lost))
-	}
-	r, err := a.o.Fleet.Release(c.Ctx, c.Caller.Request.UserName, force)
+	request := release.Request{Actor: c.Caller.Request.UserName, Force: force, DryRun: c.Flags[rest.FlagDryRun]}
+	r, err := a.o.Release(c.Ctx, request)
 	if err != nil {
 		return rest.Response{}, err
+	}
+	if request.DryRun {
+		return rest.OK(renderRelease(c, r, lost))
+	}
+	if len(r.Released) > 0 {
+		a.o.Logger.Warn("released data planes; they discard what the store lacks", "nodes", len(r.Released), "generation", r.Position.Generation, "revision", r.Position.Revision)
 	}
 	for _, p := range lost.Problems {
 		a.o.Logger.Warn("released despite lost writes", "actor", c.Caller.Request.UserName, "id", p.Entity.ID, "problem", p.String())
@@ -75,30 +79,7 @@ func (a *API) lostWrites(ctx context.Context) (problems.Report, error) {
 	return a.o.Problems.LostWrites(ctx)
 }
 
-// previewRelease returns the nodes that a release would name.
-func (a *API) previewRelease(force bool) (hub.Release, error) {
-	if a.o.Position == nil {
-		return hub.Release{}, rest.ErrNotFound
-	}
-	head, err := a.o.Position()
-	if err != nil {
-		return hub.Release{}, err
-	}
-	r := hub.Release{Position: head}
-	for _, n := range a.o.Fleet.Nodes() {
-		ours := n.Position.Lineage == head.Lineage
-		foreign := n.State == hub.Refused && !ours && n.Position.Lineage != ""
-		switch {
-		case ours && n.State == hub.Held, foreign && force:
-			r.Released = append(r.Released, n.ID)
-		case foreign:
-			r.Foreign = append(r.Foreign, n.ID)
-		}
-	}
-	return r, nil
-}
-
-func renderRelease(c *rest.Call, r hub.Release, lost problems.Report) schema.Object {
+func renderRelease(c *rest.Call, r release.Result, lost problems.Report) schema.Object {
 	listed := []listedProblem{}
 	for _, p := range visibleProblems(c, lost.Problems) {
 		listed = append(listed, listedProblem{p, p.String()})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -17,7 +18,7 @@ func TestRevisions(t *testing.T) {
 	f := &fakeFleet{revision: hub.Revision{
 		Known: true, AnnouncedAt: time.Now(), PropagationTime: 0,
 		Applied: []hub.NodeRevision{{ID: "n1", Hostname: "east", Connected: true, At: time.Now().Add(time.Minute), Serving: store.Position{Revision: 3}}},
-		Refused: []hub.NodeRevision{{ID: "n2", Hostname: "west", Connected: true, At: time.Now(), Serving: store.Position{Revision: 1}, Errors: []hub.Refusal{
+		Refused: []hub.NodeRevision{{ID: "n2", Hostname: "west", Connected: true, At: time.Now(), Serving: store.Position{Revision: 1}, Errors: []heldback.Refusal{
 			{Kind: "plugins", ID: "p", Name: "rate-limiting", Field: "config.minute", Message: "too large"},
 		}}},
 		Missing: []hub.NodeRevision{{ID: "n3"}},

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 )
 
 // allNames follows the next links of a list and returns the names on all its pages.
@@ -110,13 +111,13 @@ func TestSearchSeesOnlyWhatTheCallerSees(t *testing.T) {
 func TestUnhealthyTargets(t *testing.T) {
 	fleet := &fakeFleet{}
 	g := newTenants(t, func(o *admin.Options) { o.Fleet = fleet })
-	report := hub.BalancerReport{UnhealthyTargets: []hub.UnhealthyTarget{{Target: "00000000-0000-4000-8000-000000000000"}}}
+	report := nodereport.Balancer{UnhealthyTargets: []nodereport.UnhealthyTarget{{Target: "00000000-0000-4000-8000-000000000000"}}}
 	for _, workspace := range []string{"team", "pay"} {
 		id := g.wantStatus(201, g.root, "POST /"+workspace+`/upstreams {"name":"u"}`, "POST /"+workspace+`/upstreams/u/targets {"target":"`+workspace+`:1"}`).id()
-		report.UnhealthyTargets = append(report.UnhealthyTargets, hub.UnhealthyTarget{Target: id, Health: "UNHEALTHY", Since: 5, Reason: "traffic"})
+		report.UnhealthyTargets = append(report.UnhealthyTargets, nodereport.UnhealthyTarget{Target: id, Health: "UNHEALTHY", Since: 5, Reason: "traffic"})
 	}
 	for _, state := range []hub.State{hub.Applied, hub.Applied, hub.Away} {
-		fleet.nodes = append(fleet.nodes, &hub.NodeInfo{State: state, Report: hub.NodeReport{Balancer: &report}})
+		fleet.nodes = append(fleet.nodes, &hub.NodeInfo{State: state, Report: nodereport.Report{Balancer: &report}})
 	}
 	g.wantStatus(200, g.root, "GET /clustering/unhealthy-targets").wantBody(`"target":"team:1"`).wantBody(`"target":"pay:1"`).
 		wantBody(`"name":"u"},"workspace":"pay","health":"UNHEALTHY","since":5,"why":"traffic","detail":"","nodes":2}`).wantAbsent("00000000-0000")

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/gate"
@@ -187,7 +189,7 @@ func (m *Manager) evaluatePeriod(r *Rollout, fleet []hub.NodeStatus, past []gate
 
 // addWaiting adds to s a node's unanswered requests that arrived after the time from. Nodes report at
 // different times, so ages are adjusted to a common time that all reports cover.
-func addWaiting(s *gate.Sample, report *hub.WaitingReport, from time.Time) {
+func addWaiting(s *gate.Sample, report *nodereport.WaitingReport, from time.Time) {
 	const resolution = time.Second
 	lead := max(0, hub.BeatInterval+transitTime-time.Since(report.At))
 	for _, w := range report.Groups {
@@ -201,7 +203,7 @@ func addWaiting(s *gate.Sample, report *hub.WaitingReport, from time.Time) {
 // checkRejections returns the rejected_config check. It fails if a staged node rejects its
 // configuration for a reason that no other node has, or ignores a changed entity.
 func checkRejections(r *Rollout, set *changeSet, fleet []hub.NodeStatus) gate.Check {
-	check, members, common := gate.Check{Gate: gate.Rejected, Verdict: gate.Passed}, r.members(), map[hub.Refusal]bool{}
+	check, members, common := gate.Check{Gate: gate.Rejected, Verdict: gate.Passed}, r.members(), map[heldback.Refusal]bool{}
 	for i := range fleet {
 		if _, member := members[fleet[i].ID]; !member && fleet[i].State == hub.Refused {
 			check.Baseline.Value++
@@ -215,9 +217,9 @@ func checkRejections(r *Rollout, set *changeSet, fleet []hub.NodeStatus) gate.Ch
 		if _, member := members[n.ID]; !member {
 			continue
 		}
-		var reasons []hub.Refusal
+		var reasons []heldback.Refusal
 		if n.RefusedAt != nil && n.RefusedAt.Revision >= r.FirstRevision {
-			reasons = slices.DeleteFunc(slices.Clone(n.Refusals), func(why hub.Refusal) bool { return common[why] })
+			reasons = slices.DeleteFunc(slices.Clone(n.Refusals), func(why heldback.Refusal) bool { return common[why] })
 		}
 		for _, why := range n.LeftOut {
 			if n.Position.Revision >= r.Revision && set.bodies[snapshot.Key{Kind: why.Kind, ID: why.ID}] != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/gate"
 )
@@ -70,8 +71,8 @@ func TestBlockedClient(t *testing.T) {
 			Key: traffic.Key{Route: "r"}, Statuses: []traffic.Count{{Of: 200, N: 100}}, Total: []traffic.Count{{Of: 1, N: 100}},
 		}}}})
 		r := &Rollout{StageStartedAt: now() - 12, Nodes: []Node{{ID: "staged"}}, Gates: gate.Defaults()}
-		fleet := []hub.NodeStatus{{Row: hub.Row{ID: "staged"}, Waiting: &hub.WaitingReport{
-			At: r.StageStartedAt.add(12 * time.Second), Groups: []hub.Waiting{{Route: "r", Seconds: 12, Requests: 1}},
+		fleet := []hub.NodeStatus{{Row: hub.Row{ID: "staged"}, Waiting: &nodereport.WaitingReport{
+			At: r.StageStartedAt.add(12 * time.Second), Groups: []nodereport.Waiting{{Route: "r", Seconds: 12, Requests: 1}},
 		}}}
 		if got := m.evaluatePeriod(r, fleet, nil, r.StageStartedAt.add(m.edgeMargin()), time.Now(), 1, false).Checks[0]; got.Gate != gate.P99 || got.Verdict != gate.Failed {
 			t.Errorf("slices of %v: got %+v", slice, got)
@@ -84,9 +85,9 @@ func TestLongPollingIsNotSlower(t *testing.T) {
 	from := time.Now().Add(-9 * time.Second)
 	var samples [2]gate.Sample
 	for i, reported := range []int{9, 4} { // seconds after from
-		report := &hub.WaitingReport{At: from.Add(time.Duration(reported) * time.Second)}
+		report := &nodereport.WaitingReport{At: from.Add(time.Duration(reported) * time.Second)}
 		for age := 1; age <= reported; age++ {
-			report.Groups = append(report.Groups, hub.Waiting{Route: "r", Seconds: uint16(age), Requests: 100})
+			report.Groups = append(report.Groups, nodereport.Waiting{Route: "r", Seconds: uint16(age), Requests: 100})
 		}
 		addWaiting(&samples[i], report, from)
 	}

@@ -28,6 +28,12 @@ var emptyRoot = roothash.New().Root()
 // HasEntities reports whether p is the position of a configuration that is not empty.
 func (p Position) HasEntities() bool { return p != Position{} && p.Root != emptyRoot }
 
+// SameHistory reports whether two positions have the same lineage and generation, so that their
+// revisions can be compared.
+func SameHistory(a, b Position) bool {
+	return a.Lineage == b.Lineage && a.Generation == b.Generation
+}
+
 // Op is the operation of a Change.
 type Op uint8
 

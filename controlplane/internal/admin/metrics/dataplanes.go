@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/version"
@@ -56,7 +57,7 @@ func appendDataPlanes(b []byte, rows []*hub.NodeInfo) []byte {
 // maxMessageLabel limits the "message" label, in bytes.
 const maxMessageLabel = 200
 
-func appendEntityErrors(b []byte, list []hub.EntityError) []byte {
+func appendEntityErrors(b []byte, list []heldback.EntityError) []byte {
 	const name = "sluice_config_entity_error"
 	if len(list) > 0 {
 		b = pdk.AppendMetric(b, name, "gauge", "Connected data planes on which the current version of an entity is not in force.")

@@ -49,9 +49,9 @@ type Options struct {
 	OverwrittenBy string
 	// StoreDir is the directory of the store's file, or "" to leave its disk unchecked.
 	StoreDir string
-	// Kubernetes and StoreSeemsLost may be nil.
-	Kubernetes     func() KubernetesStatus
-	StoreSeemsLost func() bool
+	// Kubernetes and StoreLost may be nil.
+	Kubernetes func() KubernetesStatus
+	StoreLost  func() bool
 }
 
 // Checker finds problems. It is safe for concurrent use.

@@ -16,7 +16,9 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
@@ -76,19 +78,19 @@ func TestFaultsOfTheFleet(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		proxy := netip.MustParseAddr("10.0.0.1")
-		held := func(outcome string) hub.HeldBack {
-			return hub.HeldBack{Entities: []hub.HeldEntity{{Refusal: hub.Refusal{Kind: "plugins", ID: "log", Message: "no such secret"}, Outcome: outcome}}}
+		held := func(outcome string) heldback.List {
+			return heldback.List{Entities: []heldback.Entity{{Refusal: heldback.Refusal{Kind: "plugins", ID: "log", Message: "no such secret"}, Outcome: outcome}}}
 		}
 		c := newChecker(t,
 			&hub.NodeInfo{Row: hub.Row{ID: "gone", LastSeen: time.Unix(0, 0)}, State: hub.Away, Missing: true, HeldBack: held("omitted")},
 			&hub.NodeInfo{Row: hub.Row{ID: "left"}, State: hub.Away},
 			&hub.NodeInfo{Row: hub.Row{ID: "busy"}, State: hub.Syncing, LagSeconds: new(0.1), HeldBack: held("previous")},
 			&hub.NodeInfo{Row: hub.Row{ID: "slow"}, State: hub.Syncing, LagSeconds: new(9.0), HeldBack: held("blocking")},
-			&hub.NodeInfo{Row: hub.Row{ID: "stuck", Reason: "it is ahead"}, State: hub.Held, Report: hub.NodeReport{
+			&hub.NodeInfo{Row: hub.Row{ID: "stuck", Reason: "it is ahead"}, State: hub.Held, Report: nodereport.Report{
 				SSLCertExpiry:  60,
 				Dependencies:   []retry.Status{{Kind: "redis", Name: "r:1", Cause: "refused"}, {Kind: "log", Up: true}},
-				Balancer:       &hub.BalancerReport{UnhealthyTargets: []hub.UnhealthyTarget{{Target: "t", Reason: "timeout"}, {Target: "deleted"}}},
-				LimitedProxies: []hub.LimitedProxy{{Plugin: "shared", Address: proxy, Anonymous: true}, {Plugin: "own", Address: proxy}},
+				Balancer:       &nodereport.Balancer{UnhealthyTargets: []nodereport.UnhealthyTarget{{Target: "t", Reason: "timeout"}, {Target: "deleted"}}},
+				LimitedProxies: []nodereport.LimitedProxy{{Plugin: "shared", Address: proxy, Anonymous: true}, {Plugin: "own", Address: proxy}},
 			}})
 		const limiter = ` {"config":{"limit_by":"consumer"}}`
 		put(t, c, "plugins log {}", "plugins shared"+limiter, "plugins own"+limiter, "upstreams u {}", `targets t {"target":"h:1","upstream":{"id":"u"}}`,

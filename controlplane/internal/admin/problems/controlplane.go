@@ -28,7 +28,7 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 	} else { // heartbeats go through the store's database
 		found = mergeNodes(downControlPlanes(members))
 	}
-	if c.o.StoreSeemsLost != nil && c.o.StoreSeemsLost() {
+	if c.o.StoreLost != nil && c.o.StoreLost() {
 		found = append(found, storeLost.at(self, "its store is new, but data planes serve another store's configuration"))
 	}
 	if c.o.OverwrittenBy != "" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 )
 
 func TestSharedFaultsAreOneProblem(t *testing.T) {
@@ -17,7 +18,7 @@ func TestSharedFaultsAreOneProblem(t *testing.T) {
 	for i, name := range []string{"a", "b", "c", "d", "e", "f"} {
 		nodes = append(nodes,
 			&hub.NodeInfo{Row: hub.Row{ID: "lost-" + name, LastSeen: time.Unix(int64(i), 0)}, State: hub.Away, Missing: true},
-			&hub.NodeInfo{Row: hub.Row{ID: name}, State: hub.Applied, Report: hub.NodeReport{CacheError: name + " is full"}})
+			&hub.NodeInfo{Row: hub.Row{ID: name}, State: hub.Applied, Report: nodereport.Report{CacheError: name + " is full"}})
 	}
 	c := newChecker(t, nodes...)
 	c.o.ControlPlanes = func() []cluster.Member {

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
@@ -15,7 +17,7 @@ const maxLagSeconds = 5
 
 var heldOutcomes = map[string]string{
 	"previous": "its previous version is in use", "omitted": "it is not in use",
-	hub.OutcomeBlocking: "its requests get 503", hub.OutcomeUnsupported: "it needs an upgrade",
+	heldback.OutcomeBlocking: "its requests get 503", heldback.OutcomeUnsupported: "it needs an upgrade",
 }
 
 // checkFleet checks the nodes of both planes. What several nodes report is one problem.
@@ -53,7 +55,7 @@ func nodeProblems(n *hub.NodeInfo) (found []*Problem) {
 }
 
 func (q *search) checkTargets(nodes []*hub.NodeInfo) {
-	reports := map[string][]hub.UnhealthyTarget{}
+	reports := map[string][]nodereport.UnhealthyTarget{}
 	for _, n := range nodes {
 		for _, t := range n.UnhealthyTargets() {
 			reports[t.Target] = append(reports[t.Target], t)
@@ -72,7 +74,7 @@ func (q *search) checkTargets(nodes []*hub.NodeInfo) {
 }
 
 func (q *search) checkHeldBack(nodes []*hub.NodeInfo) {
-	reports := map[ref][]hub.HeldEntity{}
+	reports := map[ref][]heldback.Entity{}
 	for _, n := range nodes {
 		for _, e := range n.HeldBack.Entities {
 			r := ref{e.Kind, e.ID}
@@ -80,7 +82,7 @@ func (q *search) checkHeldBack(nodes []*hub.NodeInfo) {
 		}
 	}
 	for r, list := range reports {
-		blocking := slices.IndexFunc(list, func(e hub.HeldEntity) bool { return e.Outcome == hub.OutcomeBlocking })
+		blocking := slices.IndexFunc(list, func(e heldback.Entity) bool { return e.Outcome == heldback.OutcomeBlocking })
 		worst := list[max(0, blocking)]
 		reason := worst.Message
 		if worst.Field != "" {
@@ -119,7 +121,7 @@ func (q *search) checkDependencies(nodes []*hub.NodeInfo, members []cluster.Memb
 
 // checkSharedLimits reports the limiters that count the clients behind a proxy by that proxy's address.
 func (q *search) checkSharedLimits(nodes []*hub.NodeInfo) {
-	reports := map[string]hub.LimitedProxy{}
+	reports := map[string]nodereport.LimitedProxy{}
 	for _, n := range nodes {
 		for _, l := range n.Report.LimitedProxies {
 			reports[l.Plugin] = l

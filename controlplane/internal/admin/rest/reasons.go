@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 )
 
 const (
@@ -25,9 +25,9 @@ func (c *Call) CanReadDataPlanes() bool {
 // reasonsHeader returns why nodes rejected a write, as an ASCII JSON array, or "" if there are no
 // reasons. A caller who cannot read the data planes gets only the entities that the revision wrote in
 // its workspace.
-func (c *Call) reasonsHeader(reasons []hub.HeldEntity) string {
+func (c *Call) reasonsHeader(reasons []heldback.Entity) string {
 	type reason struct {
-		hub.Refusal
+		heldback.Refusal
 		Outcome string `json:"outcome"`
 	}
 	all, list := c.CanReadDataPlanes(), ""
@@ -39,7 +39,7 @@ func (c *Call) reasonsHeader(reasons []hub.HeldEntity) string {
 		var item strings.Builder
 		encoder := json.NewEncoder(&item)
 		encoder.SetEscapeHTML(false)
-		_ = encoder.Encode(reason{hub.Refusal{ // strings always encode
+		_ = encoder.Encode(reason{heldback.Refusal{ // strings always encode
 			Kind: toASCII(e.Kind, 64), ID: toASCII(e.ID, 64), Name: toASCII(e.Name, 128), Field: toASCII(e.Field, 128), Message: toASCII(e.Message, 320),
 		}, toASCII(e.Outcome, 16)})
 		if len(list)+item.Len() >= maxReasonsHeader {

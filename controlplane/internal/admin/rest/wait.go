@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -63,7 +64,7 @@ func (c *Call) parseWait() error {
 }
 
 // SetWaitScope gives FinishWrite the scope of the write.
-func (c *Call) SetWaitScope(scope hub.Scope) {
+func (c *Call) SetWaitScope(scope heldback.Scope) {
 	if c.Wait != nil {
 		c.Wait.spec.Scope = scope
 	}

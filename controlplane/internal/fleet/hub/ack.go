@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -26,7 +28,7 @@ func (s *Session) ResolvePosition(revision uint64, root []byte) store.Position {
 // Applied records that the node now serves position p. leftOut lists the parts of the configuration
 // that the node ignores, and held lists the entities that it cannot build. If the node already served
 // p, only held is updated. The hub takes ownership of held.
-func (s *Session) Applied(p store.Position, took time.Duration, leftOut []Refusal, held *HeldBack) {
+func (s *Session) Applied(p store.Position, took time.Duration, leftOut []heldback.Refusal, held *heldback.List) {
 	h, n := s.hub, s.node
 	if from, awaited := s.originOf(p); awaited && servesOtherStore(from, p) {
 		s.reportToKeeper(h.keeper.Adopted)
@@ -36,8 +38,7 @@ func (s *Session) Applied(p store.Position, took time.Duration, leftOut []Refusa
 		if t == nil {
 			return
 		}
-		held = h.addUnsupported(held, s.lacks, t)
-		h.findCauses(held, t)
+		held = h.causes.Complete(held, s.lacks, t)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -79,33 +80,33 @@ func (s *Session) expectsLocked(p store.Position) bool {
 }
 
 // transitionTo returns the transition that an acknowledgment of p refers to, or nil if p is unexpected.
-func (s *Session) transitionTo(p store.Position) *transition {
+func (s *Session) transitionTo(p store.Position) *heldback.Transition {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	if !s.expectsLocked(p) {
 		return nil
 	}
-	t := &transition{from: s.node.Position, to: p, heldBefore: s.node.heldBack, streamed: true}
+	t := &heldback.Transition{From: s.node.Position, To: p, HeldBefore: s.node.heldBack, Streamed: true}
 	if s.awaitsLocked(p) {
-		t.rollout = s.state.sent.overlay
-		t.entersRollout = t.rollout != nil && s.served.overlay == nil
-		t.leavesRollout = t.rollout == nil && s.served.overlay != nil
+		t.Rollout = s.state.sent.overlay
+		t.EntersRollout = t.Rollout != nil && s.served.overlay == nil
+		t.LeavesRollout = t.Rollout == nil && s.served.overlay != nil
 	}
 	return t
 }
 
 // logHeldBackLocked logs the first entity that the node holds back because of a new revision.
-func (s *Session) logHeldBackLocked(held *HeldBack) {
-	for i := range held.entities() {
+func (s *Session) logHeldBackLocked(held *heldback.List) {
+	for i := range held.Listed() {
 		if e := &held.Entities[i]; len(e.Causes) > 0 && e.Revision > s.node.Position.Revision {
-			s.hub.log.Warn("node holds back an entity", "node_id", s.node.ID, "hostname", s.node.Hostname, "revision", e.Revision, "held_back", held.Total, "reason", describeRefusal(e.Refusal))
+			s.hub.log.Warn("node holds back an entity", "node_id", s.node.ID, "hostname", s.node.Hostname, "revision", e.Revision, "held_back", held.Total, "reason", e.Describe())
 			return
 		}
 	}
 }
 
-func (h *Hub) markAppliedLocked(n *node, p store.Position, took time.Duration, leftOut []Refusal) {
-	h.ledger.recordApplied(n.number, n.Position, p, n.heldBack, n.LastSeen)
+func (h *Hub) markAppliedLocked(n *node, p store.Position, took time.Duration, leftOut []heldback.Refusal) {
+	h.ledger.RecordApplied(n.number, n.Position, p, n.heldBack, n.LastSeen)
 	n.Position, n.Source, n.AppliedAt, n.ApplyTime, n.lastProgressAt = p, "stream", n.LastSeen, took, n.LastSeen
 	n.RefusedAt, n.Refusals, n.Reason, n.LeftOut = nil, nil, "", leftOut
 	n.Forked, n.damaged = false, false
@@ -125,7 +126,7 @@ func (s *Session) Persisted(p store.Position) {
 }
 
 // Rejected records that the node rejected position p, and why.
-func (s *Session) Rejected(p, serving store.Position, why []Refusal) {
+func (s *Session) Rejected(p, serving store.Position, why []heldback.Refusal) {
 	h := s.hub
 	if from, awaited := s.originOf(p); awaited && refusalHold(from, p, why) == holdOtherStore {
 		s.reportToKeeper(h.keeper.Refused)
@@ -162,7 +163,7 @@ func (s *Session) Diverged(p, serving store.Position) {
 		return // the running transfer will fix it
 	}
 	if s.awaitsLocked(p) && s.state.sent.plan == snapshot.FullSnapshot {
-		s.rejectLocked([]Refusal{{Message: "the node's root hash differs after a full snapshot"}})
+		s.rejectLocked([]heldback.Refusal{{Message: "the node's root hash differs after a full snapshot"}})
 		h.log.Error("node diverged after a snapshot", "node_id", s.node.ID, "revision", p.Revision)
 		return
 	}
@@ -181,7 +182,7 @@ func (s *Session) Diverged(p, serving store.Position) {
 
 // Beat records a heartbeat and the node's JSON report, which is empty if nothing has changed.
 func (s *Session) Beat(data []byte) {
-	r := parseReport(data)
+	r := nodereport.Parse(data)
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	s.markSeenLocked()

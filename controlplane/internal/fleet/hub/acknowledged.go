@@ -1,5 +1,10 @@
 package hub
 
+import (
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
 // Acknowledgment summarizes what the connected nodes serve.
 type Acknowledgment struct {
 	// Nodes is the number of connected nodes that are not leaving.
@@ -7,7 +12,7 @@ type Acknowledgment struct {
 	// Revision is the newest revision that all of them have applied.
 	Revision uint64
 	// HeldBack maps the IDs of the entities that any of them holds back to the reason.
-	HeldBack map[string]Refusal
+	HeldBack map[string]heldback.Refusal
 }
 
 // Acknowledged returns what the nodes of all control planes serve.
@@ -20,12 +25,12 @@ func (h *Hub) Acknowledged() Acknowledgment {
 			continue
 		}
 		a.Nodes++
-		if a.Revision = min(a.Revision, n.Position.Revision); !n.hasVerifiedPosition() || !sameHistory(n.Position, h.head) {
+		if a.Revision = min(a.Revision, n.Position.Revision); !n.hasVerifiedPosition() || !store.SameHistory(n.Position, h.head) {
 			a.Revision = 0
 		}
-		for _, e := range n.heldBack.entities() {
+		for _, e := range n.heldBack.Listed() {
 			if a.HeldBack == nil {
-				a.HeldBack = map[string]Refusal{}
+				a.HeldBack = map[string]heldback.Refusal{}
 			}
 			// The smallest message wins, so that the result is stable.
 			if other, found := a.HeldBack[e.ID]; !found || e.Message < other.Message {

@@ -2,6 +2,9 @@ package hub
 
 import (
 	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/purgelog"
 )
 
 // PurgeMark says which cache purges a node has done. The hub keeps it, so nodes of any version catch up.
@@ -20,7 +23,7 @@ const unknownPurge = "unknown"
 
 // latestMarkLocked returns the mark of a process that has missed nothing.
 func (h *Hub) latestMarkLocked(boot string) PurgeMark {
-	return PurgeMark{Boot: boot, Lineage: h.head.Lineage, Generation: h.head.Generation, Last: h.purges.last()}
+	return PurgeMark{Boot: boot, Lineage: h.head.Lineage, Generation: h.head.Generation, Last: h.purges.Last()}
 }
 
 // resumeMarkLocked sets the mark of a node that connects.
@@ -30,7 +33,7 @@ func (h *Hub) resumeMarkLocked(n *node, hello *Hello) {
 		n.Purged = h.latestMarkLocked(hello.BootID)
 	case n.Purged.Boot != hello.BootID || n.Purged.Lineage == "": // it may have served for any time
 		n.Purged = PurgeMark{Boot: hello.BootID, Lineage: hello.Position.Lineage, Generation: hello.Position.Generation}
-		if h.purges.last() != "" {
+		if h.purges.Last() != "" {
 			n.Purged.Last = unknownPurge
 		}
 	}
@@ -55,12 +58,13 @@ func (s *Session) replayPurgesLocked() (behind bool) {
 	}
 	latest := h.latestMarkLocked(n.Purged.Boot)
 	for !s.replaying && n.Purged != latest {
-		missed, known := h.purges.after(n.Purged.Last)
+		missed, known := h.purges.After(n.Purged.Last)
 		if !known || n.Purged.Lineage != latest.Lineage || n.Purged.Generation != latest.Generation {
 			s.emptyCachesLocked(latest)
 			break
 		}
-		r := missed[0]
+		first := missed[0]
+		r := dispatch.Request{Target: first.Target, Name: first.Name, Arguments: first.Arguments, Purge: first.Purge}
 		next := latest
 		next.Last = r.Purge
 		cache := h.cacheOf(&r)
@@ -69,7 +73,7 @@ func (s *Session) replayPurgesLocked() (behind bool) {
 			s.setMarkLocked(next)
 			continue
 		}
-		s.replayLocked([]commandRequest{{Target: r.Target, Name: r.Name, Arguments: cache.MemoryOnly(r.Arguments)}}, func() {
+		s.replayLocked([]dispatch.Request{{Target: r.Target, Name: r.Name, Arguments: cache.MemoryOnly(r.Arguments)}}, func() {
 			s.setMarkLocked(next)
 			if cache.Shared { // the node may have stored a response there that was in flight during the purge
 				s.queueCommandLocked(r)
@@ -81,9 +85,9 @@ func (s *Session) replayPurgesLocked() (behind bool) {
 
 // emptyCachesLocked is the replay for a node that may have missed any purge.
 func (s *Session) emptyCachesLocked(latest PurgeMark) {
-	var all []commandRequest
+	var all []dispatch.Request
 	for _, c := range s.hub.o.Caches {
-		all = append(all, commandRequest{Target: c.Plugin, Name: c.Purges[0], Arguments: c.MemoryOnly(nil)})
+		all = append(all, dispatch.Request{Target: c.Plugin, Name: c.Purges[0], Arguments: c.MemoryOnly(nil)})
 	}
 	s.replayLocked(all, func() { s.setMarkLocked(latest) })
 }
@@ -91,7 +95,7 @@ func (s *Session) emptyCachesLocked(latest PurgeMark) {
 // replayLocked sends commands one after the other, and then calls done. If the node is busy, the next
 // call of replayPurgesLocked starts over. Any other error means that the node lacks the plugin or the
 // command.
-func (s *Session) replayLocked(commands []commandRequest, done func()) {
+func (s *Session) replayLocked(commands []dispatch.Request, done func()) {
 	s.replaying = true
 	s.queueCommandLocked(commands[0]).onReply = func(err error) {
 		s.replaying = false
@@ -109,7 +113,7 @@ func (s *Session) replayLocked(commands []commandRequest, done func()) {
 
 // recordPurgeLocked notes that the node has done a purge that is about to be logged.
 func (s *Session) recordPurgeLocked(id string) {
-	if s.purged == nil || len(s.purged) == maxPurges { // those that could not be logged are never removed
+	if s.purged == nil || len(s.purged) == purgelog.MaxEntries { // those that could not be logged are never removed
 		s.purged = map[string]bool{}
 	}
 	s.purged[id] = true

@@ -3,34 +3,12 @@ package hub
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
-
-const topicCommand = "nodes.command"
-
-// commandRequest is a command for one node, or for all when Node is "".
-type commandRequest struct {
-	Node      string          `json:"node,omitempty"`
-	Target    string          `json:"target"`
-	Name      string          `json:"name"`
-	Arguments json.RawMessage `json:"arguments"`
-	// Purge is the ID of a cache purge, and "" for other commands.
-	Purge string `json:"purge,omitempty"`
-}
-
-// commandReply is the encoding of a pdk.NodeReply between control planes.
-type commandReply struct {
-	NodeID   string `json:"node_id"`
-	Hostname string `json:"hostname"`
-	Result   []byte `json:"result,omitempty"` // not json.RawMessage, because a node may send invalid JSON
-	Error    string `json:"error,omitempty"`
-}
 
 // Command sends a command to one node, whichever control plane it is connected to, and waits for its
 // reply until ctx is done.
@@ -46,11 +24,11 @@ func (h *Hub) Command(ctx context.Context, id, target, name string, arguments an
 	}
 	h.mu.Unlock()
 	var replies []pdk.NodeReply
-	switch r := (commandRequest{Node: id, Target: target, Name: name, Arguments: encoded}); {
+	switch r := (dispatch.Request{Node: id, Target: target, Name: name, Arguments: encoded}); {
 	case n == nil:
 		return nil, ErrUnknown
 	case peer != "":
-		replies = h.forwardCommand(ctx, peer, r)
+		replies = h.commands.Forward(ctx, peer, r)
 	default:
 		replies = h.sendCommand(ctx, r)
 	}
@@ -67,43 +45,15 @@ func (h *Hub) Broadcast(ctx context.Context, target, name string, arguments any)
 	if err != nil {
 		return []pdk.NodeReply{{Err: fmt.Errorf("encode arguments of %s %s: %w", target, name, err)}}
 	}
-	r := commandRequest{Target: target, Name: name, Arguments: encoded}
+	r := dispatch.Request{Target: target, Name: name, Arguments: encoded}
 	if h.cacheOf(&r) != nil {
 		return h.purgeCaches(ctx, r)
 	}
-	return h.broadcast(ctx, r)
+	return h.commands.Broadcast(ctx, r)
 }
 
-func (h *Hub) broadcast(ctx context.Context, r commandRequest) []pdk.NodeReply {
-	var peers []string
-	var replies []pdk.NodeReply
-	if c := h.o.Cluster; c.Shared() {
-		peers = c.Peers()
-		if err := c.Unreachable(); err != nil && len(c.Members()) > 1 {
-			replies = append(replies, pdk.NodeReply{Err: fmt.Errorf("reach the nodes of other control planes: %w", err)})
-		}
-	}
-	remote := make(chan []pdk.NodeReply)
-	for _, peer := range peers {
-		go func() { remote <- h.forwardCommand(ctx, peer, r) }()
-	}
-	replies = append(replies, h.sendCommand(ctx, r)...)
-	for range peers {
-		replies = append(replies, <-remote...)
-	}
-	// A node that is failing over may have received the command twice; prefer the successful reply.
-	byNode := make(map[string]pdk.NodeReply, len(replies))
-	for _, reply := range replies {
-		if _, twice := byNode[reply.NodeID]; !twice || reply.Err == nil {
-			byNode[reply.NodeID] = reply
-		}
-	}
-	return slices.SortedFunc(maps.Values(byNode), func(a, b pdk.NodeReply) int { return strings.Compare(a.NodeID, b.NodeID) })
-}
-
-// forwardCommand sends a command through a peer. If the call fails, it returns an error for each of the
-// peer's nodes.
-func (h *Hub) forwardCommand(ctx context.Context, peer string, r commandRequest) []pdk.NodeReply {
+// nodesAt implements dispatch.Options.NodesAt.
+func (h *Hub) nodesAt(peer string, r dispatch.Request) []pdk.NodeReply {
 	var expected []pdk.NodeReply
 	h.mu.Lock()
 	for id, n := range h.nodes {
@@ -112,39 +62,14 @@ func (h *Hub) forwardCommand(ctx context.Context, peer string, r commandRequest)
 		}
 	}
 	h.mu.Unlock()
-	var forwarded []commandReply
-	if err := h.o.Cluster.Call(ctx, peer, topicCommand, r, &forwarded); err != nil {
-		for i := range expected {
-			expected[i].Err = fmt.Errorf("reach the node's control plane: %w", err)
-		}
-		return expected
-	}
-	replies := make([]pdk.NodeReply, len(forwarded))
-	for i, f := range forwarded {
-		replies[i] = pdk.NodeReply{NodeID: f.NodeID, Hostname: f.Hostname, Result: f.Result}
-		if f.Error != "" {
-			replies[i].Err = errors.New(f.Error)
-		}
-	}
-	return replies
-}
-
-func (h *Hub) serveCommand(ctx context.Context, r commandRequest) (out []commandReply) {
-	if r.Purge != "" {
-		h.followPurges() // or a burst of purges would overrun the nodes' marks
-	}
-	for _, reply := range h.sendCommand(ctx, r) {
-		f := commandReply{NodeID: reply.NodeID, Hostname: reply.Hostname, Result: reply.Result}
-		if reply.Err != nil {
-			f.Error = reply.Err.Error()
-		}
-		out = append(out, f)
-	}
-	return out
+	return expected
 }
 
 // sendCommand sends a command to the nodes that are connected to this control plane.
-func (h *Hub) sendCommand(ctx context.Context, r commandRequest) []pdk.NodeReply {
+func (h *Hub) sendCommand(ctx context.Context, r dispatch.Request) []pdk.NodeReply {
+	if r.Purge != "" {
+		h.followPurges() // or a burst of purges would overrun the nodes' marks
+	}
 	var replies []pdk.NodeReply
 	var sessions []*Session
 	var commands []*Command
@@ -171,7 +96,7 @@ func (h *Hub) sendCommand(ctx context.Context, r commandRequest) []pdk.NodeReply
 	return replies
 }
 
-func (s *Session) queueCommandLocked(r commandRequest) *Command {
+func (s *Session) queueCommandLocked(r dispatch.Request) *Command {
 	s.hub.lastCommandID++
 	c := &Command{ID: s.hub.lastCommandID, Target: r.Target, Name: r.Name, Arguments: r.Arguments, done: make(chan struct{})}
 	s.commands = append(s.commands, c)

@@ -159,16 +159,10 @@ func (s *Session) stepRequestLocked() *snapshot.StepRequest {
 // positions from the greeting, so abbreviation is turned off once the lineage or generation differs
 // from the greeting's.
 func (s *Session) encodingFormLocked(from store.Position) snapshot.Form {
-	if !sameHistory(from, s.greetingHead) {
+	if !store.SameHistory(from, s.greetingHead) {
 		return s.form &^ snapshot.Short
 	}
 	return s.form
-}
-
-// sameHistory reports whether two positions have the same lineage and generation, so that their
-// revisions can be compared.
-func sameHistory(a, b store.Position) bool {
-	return a.Lineage == b.Lineage && a.Generation == b.Generation
 }
 
 // Greeting is the first message to a node.

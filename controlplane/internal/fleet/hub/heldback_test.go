@@ -13,16 +13,17 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/uuid"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
 // heldServices returns a report of services held back since a revision.
-func heldServices(revision uint64, ids ...string) *hub.HeldBack {
-	b := &hub.HeldBack{Total: len(ids)}
+func heldServices(revision uint64, ids ...string) *heldback.List {
+	b := &heldback.List{Total: len(ids)}
 	for _, id := range ids {
-		b.Entities = append(b.Entities, hub.HeldEntity{Refusal: hub.Refusal{Kind: "services", ID: id, Message: "broken " + id}, Revision: revision, Outcome: "omitted"})
+		b.Entities = append(b.Entities, heldback.Entity{Refusal: heldback.Refusal{Kind: "services", ID: id, Message: "broken " + id}, Revision: revision, Outcome: "omitted"})
 	}
 	return b
 }
@@ -40,7 +41,7 @@ func (b *busyStore) write(t *testing.T, kind, id, body string) store.Position {
 }
 
 // applyNext makes a node receive and acknowledge its next update.
-func applyNext(t *testing.T, s *hub.Session, held *hub.HeldBack) {
+func applyNext(t *testing.T, s *hub.Session, held *heldback.List) {
 	t.Helper()
 	d, err := s.Next(t.Context(), nil)
 	switch {
@@ -103,7 +104,7 @@ func TestHeldEntityFailsOnlyItsOwnWrite(t *testing.T) {
 					writes = append(writes, st.write(t, w.kind, w.id, w.body))
 				}
 				time.Sleep(time.Second) // let the distribution round time out
-				report := func() *hub.HeldBack {
+				report := func() *heldback.List {
 					b := heldServices(writes[2].Revision, c.held)
 					b.Total += c.unlisted
 					return b
@@ -161,7 +162,7 @@ func TestEntityErrorsAreBounded(t *testing.T) {
 		for i := range 150 {
 			held := heldServices(1, "common", fmt.Sprint(i))
 			if i == 149 {
-				held.Entities[1].Outcome = hub.OutcomeBlocking
+				held.Entities[1].Outcome = heldback.OutcomeBlocking
 			}
 			join(t, h, hub.Hello{Position: p, HeldBack: held})
 		}
@@ -206,8 +207,8 @@ func TestRolloutIsBlamedOnlyForItsOwnEntities(t *testing.T) {
 				defer synctest.Wait()
 				defer cancel()
 				go func() { _ = h.Run(ctx) }()
-				report := func(lists ...[]string) *hub.HeldBack {
-					b := &hub.HeldBack{}
+				report := func(lists ...[]string) *heldback.List {
+					b := &heldback.List{}
 					for i, ids := range lists {
 						b.Entities = append(b.Entities, heldServices(first.Revision+uint64(i), ids...).Entities...)
 					}

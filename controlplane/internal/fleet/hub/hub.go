@@ -17,6 +17,11 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/ledger"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/purgelog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/standing"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -52,18 +57,18 @@ type Hub struct {
 	o   Options
 	log hclog.Logger
 
-	lookups lookupCache
-	keeper  *standing.Keeper // do not call it with mu held
+	// These can block, so do not call them with mu held.
+	commands *dispatch.Dispatcher
+	causes   *heldback.Finder
+	keeper   *standing.Keeper
+	purgeLog *purgelog.Follower
 
 	persistSoon chan struct{} // capacity 1
 	publishSoon chan struct{} // capacity 1
 	publishMu   sync.Mutex    // keeps published updates in order; lock it before mu
 
-	purgesMu   sync.Mutex // keeps reads of the purge log in order; lock it before mu
-	purgesJSON []byte     // the stored form of purges
-
 	mu           sync.Mutex
-	purges       purgeLog
+	purges       purgelog.Log
 	nodes        map[string]*node
 	head         store.Position
 	target       store.Position   // the position that is currently being sent to nodes; see round
@@ -85,7 +90,7 @@ type Hub struct {
 	remote      int // nodes connected to other control planes
 	outbox      outbox
 	disconnects int // disconnects since the last purge
-	ledger      ledger
+	ledger      ledger.Ledger
 	sent        sentCounters
 	storeLost   bool
 }
@@ -93,14 +98,14 @@ type Hub struct {
 // node is a listed node, connected or not.
 type node struct {
 	Row
-	session     *Session       // nil when not connected here
-	remote      *remoteSession // nil when not connected elsewhere
-	bootID      string         // boot ID of the latest process
-	report      NodeReport     // the node's latest report
-	number      uint32         // the node's index in each ledger entry's results
-	lastWarning time.Time      // time of the last divergence warning
+	session     *Session          // nil when not connected here
+	remote      *remoteSession    // nil when not connected elsewhere
+	bootID      string            // boot ID of the latest process
+	report      nodereport.Report // the node's latest report
+	number      uint32            // the node's index in each ledger entry's results
+	lastWarning time.Time         // time of the last divergence warning
 	// heldBack is not stored: the node reports it again when it connects.
-	heldBack *HeldBack
+	heldBack *heldback.List
 	// lastProgressAt is when the node last applied an update or was known to be up to date.
 	lastProgressAt time.Time
 	// damaged is set if the root hash in Position is wrong because the node's configuration is corrupt.
@@ -131,11 +136,14 @@ func New(o Options) (*Hub, error) {
 		return nil, err
 	}
 	h.target, h.reconnectDeadline = h.head, o.Now().Add(ReconnectWindow)
+	h.commands = dispatch.New(dispatch.Options{Cluster: o.Cluster, SendHere: h.sendCommand, NodesAt: h.nodesAt})
+	h.causes = &heldback.Finder{Store: o.Store, Skew: o.Skew, Logger: o.Logger}
+	h.purgeLog = &purgelog.Follower{Store: o.Store, OnChange: h.setPurges}
 	h.keeper = standing.New(o.Store, h.setStanding)
 	if o.Cluster.Shared() {
 		h.subscribe()
 	}
-	return h, errors.Join(h.loadNodes(), h.loadPurges())
+	return h, errors.Join(h.loadNodes(), h.purgeLog.Load())
 }
 
 // ReconnectWindow is how long a restarted control plane expects previously connected nodes to

@@ -75,7 +75,7 @@ func (h *Hub) evictLocked(id, reason string, retry time.Duration) {
 	if n.session != nil && !n.session.endedLocked() {
 		h.log.Warn("closing the node's session", "node_id", id, "hostname", n.Hostname, "reason", reason)
 		n.session.dismissLocked(reason, retry)
-		h.ledger.recordDisconnect(n.number)
+		h.ledger.RecordDisconnect(n.number)
 	}
 	h.wakeWaitersLocked()
 }
@@ -101,6 +101,6 @@ func (h *Hub) removeLocalNodeLocked(n *node) {
 	}
 	h.setRemoteLocked(n, nil)
 	delete(h.nodes, n.ID)
-	h.ledger.removeNode(n.number)
+	h.ledger.RemoveNode(n.number)
 	h.dirty = true
 }

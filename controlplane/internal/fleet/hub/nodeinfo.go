@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
@@ -22,8 +24,8 @@ type NodeInfo struct {
 	// Missing means that the node vanished within missingFor, so it may be cut off and still serving.
 	Missing bool
 	// Report is the node's latest report, which is out of date unless the node is connected.
-	Report   NodeReport
-	HeldBack HeldBack
+	Report   nodereport.Report
+	HeldBack heldback.List
 	// Lag is how many revisions the node is behind, and LagSeconds is the age of the oldest one that it
 	// lacks. Each is nil if unknown.
 	Lag        *uint64
@@ -49,7 +51,7 @@ func (h *Hub) Nodes() []*NodeInfo {
 func (h *Hub) nodeInfoLocked(n *node) *NodeInfo {
 	info := &NodeInfo{
 		Row: n.Row, State: h.nodeStateLocked(n), Report: n.report,
-		HeldBack: HeldBack{Entities: n.heldBack.entities(), Total: n.heldBack.total()},
+		HeldBack: heldback.List{Entities: n.heldBack.Listed(), Total: n.heldBack.Count()},
 		Lag:      h.revisionLagLocked(n), LagSeconds: h.lagSecondsLocked(n),
 		Silence: max(0, h.o.Now().Sub(n.LastSeen)), TTL: h.o.PurgeDelay,
 	}
@@ -72,7 +74,7 @@ func (n *NodeInfo) Connected() bool { return n.State != Away }
 func (n *NodeInfo) ConfigHash() string { return n.Position.Root.String()[:32] }
 
 // UnhealthyTargets returns the targets that the node last reported as unhealthy.
-func (n *NodeInfo) UnhealthyTargets() []UnhealthyTarget {
+func (n *NodeInfo) UnhealthyTargets() []nodereport.UnhealthyTarget {
 	if n.Report.Balancer == nil {
 		return nil
 	}
@@ -97,8 +99,8 @@ func (n *NodeInfo) JSON() map[string]any {
 		"joined": n.Joined, "connected": n.Connected(), "state": string(n.State), "source": n.Source,
 		"position": PositionJSON(n.Position), "persisted": PositionJSON(n.Persisted), "lag": valueOrNil(n.Lag),
 		"lag_seconds": valueOrNil(n.LagSeconds), "seconds_since_heard": n.Silence.Seconds(),
-		"apply_time_us": n.ApplyTime.Microseconds(), "left_out": append([]Refusal{}, n.LeftOut...),
-		"held_back": n.HeldBack.render(), "held_back_total": n.HeldBack.Total,
+		"apply_time_us": n.ApplyTime.Microseconds(), "left_out": append([]heldback.Refusal{}, n.LeftOut...),
+		"held_back": n.HeldBack.Render(), "held_back_total": n.HeldBack.Total,
 		"draining": n.Connected() && n.Report.Draining, "configuration": valueOrNil(n.Report.Configuration),
 		"applied_at": nil, "applied_revision": nil, "reason": nil, "refused": nil, "refused_revision": nil, "control_plane": nil,
 	}

@@ -1,10 +1,11 @@
 package hub
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 )
 
 // stallTimeout is how long a connected node may be behind without applying anything before its state
@@ -50,36 +51,26 @@ func (h *Hub) describeNodeProblemLocked(n *node, state State) string {
 	case state == Stalled:
 		return fmt.Sprintf("the node is behind and has not applied an update for more than %v: check its log, CPU, memory and network", stallTimeout)
 	case state == Refused && len(n.Refusals) > 0:
-		return fmt.Sprintf("rejected revision %d: %s", n.RefusedAt.Revision, describeRefusal(n.Refusals[0]))
+		return fmt.Sprintf("rejected revision %d: %s", n.RefusedAt.Revision, n.Refusals[0].Describe())
 	case state == Refused:
 		return fmt.Sprintf("rejected revision %d", n.RefusedAt.Revision)
-	case n.heldBack.total() > 1:
-		return fmt.Sprintf("holds back %d entities, most recently %s", n.heldBack.Total, describeRefusal(n.heldBack.Entities[0].Refusal))
+	case n.heldBack.Count() > 1:
+		return fmt.Sprintf("holds back %d entities, most recently %s", n.heldBack.Total, n.heldBack.Entities[0].Describe())
 	case n.heldBack != nil:
-		return "holds back " + describeRefusal(n.heldBack.Entities[0].Refusal)
+		return "holds back " + n.heldBack.Entities[0].Describe()
 	case n.DuplicateOf != "":
 		return "another process uses the same node id, " + n.DuplicateOf + ": give each its own node_id"
 	}
 	return ""
 }
 
-func describeRefusal(r Refusal) string {
-	switch {
-	case r.Kind == "":
-		return r.Message
-	case r.Field == "":
-		return fmt.Sprintf("%s %s: %s", r.Kind, cmp.Or(r.Name, r.ID), r.Message)
-	}
-	return fmt.Sprintf("%s %s, %s: %s", r.Kind, cmp.Or(r.Name, r.ID), r.Field, r.Message)
-}
-
 // SyncStatus returns Kong's sync_status. Kong has no value for most faults, so they are "unknown".
 func (n *NodeInfo) SyncStatus() string {
-	faults := slices.Concat(n.Refusals, n.LeftOut, refusalsOf(n.HeldBack.Entities))
+	faults := slices.Concat(n.Refusals, n.LeftOut, heldback.RefusalsOf(n.HeldBack.Entities))
 	switch {
-	case slices.ContainsFunc(faults, func(r Refusal) bool { return r.Kind == "filter_chains" }):
+	case slices.ContainsFunc(faults, func(r heldback.Refusal) bool { return r.Kind == "filter_chains" }):
 		return "filter_set_incompatible"
-	case slices.ContainsFunc(faults, func(r Refusal) bool { return r.Kind == "plugins" && r.Field == "name" }):
+	case slices.ContainsFunc(faults, func(r heldback.Refusal) bool { return r.Kind == "plugins" && r.Field == "name" }):
 		return "plugin_set_incompatible"
 	case n.State.Stuck(), len(n.HeldBack.Entities) > 0:
 		return "unknown"

@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -53,7 +55,7 @@ func TestReconnectingDoesNotResetStallTimer(t *testing.T) {
 }
 
 func TestRejectingNodeIsNotNormal(t *testing.T) {
-	for want, why := range map[string][]hub.Refusal{
+	for want, why := range map[string][]heldback.Refusal{
 		"refused unknown":                 nil,
 		"refused plugin_set_incompatible": {{Kind: "plugins", Field: "name", Message: "missing"}},
 	} {
@@ -92,7 +94,7 @@ func TestRelease(t *testing.T) {
 			if _, err := s.Greet(); err != nil {
 				t.Fatal(err)
 			}
-			r, err := f.hub.Release(t.Context(), "", c.force)
+			r, err := release.Run(t.Context(), f.store, f.hub.Statuses(), release.Request{Force: c.force})
 			foreign := hello.Refused == head && !c.force
 			if err != nil || slices.Contains(r.Released, s.NodeID()) != c.released || (r.Position != head) != c.released || slices.Contains(r.Foreign, s.NodeID()) != foreign {
 				t.Fatalf("got %+v, %v", r, err)

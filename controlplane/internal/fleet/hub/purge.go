@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 )
 
 // When all nodes share one certificate, node IDs are unlimited: a crash-looping container gets a new
@@ -34,26 +36,11 @@ func (r *Row) size() int {
 	for name, value := range r.Labels {
 		size += len(name) + len(value)
 	}
-	for _, list := range [][]Refusal{r.Refusals, r.LeftOut} {
+	for _, list := range [][]heldback.Refusal{r.Refusals, r.LeftOut} {
 		for i := range list {
 			f := &list[i]
 			size += 100 + len(f.Kind) + len(f.ID) + len(f.Name) + len(f.Field) + len(f.Message)
 		}
-	}
-	return size
-}
-
-// size estimates the size in bytes of the report's lists.
-func (f *NodeReport) size() (size int) {
-	for _, d := range f.Dependencies {
-		size += 100 + len(d.Kind) + len(d.Name) + len(d.Cause)
-	}
-	if f.Balancer == nil {
-		return size
-	}
-	for i := range f.Balancer.UnhealthyTargets {
-		t := &f.Balancer.UnhealthyTargets[i]
-		size += 100 + len(t.Upstream) + len(t.Target) + len(t.Health) + len(t.Reason) + len(t.Detail)
 	}
 	return size
 }
@@ -85,7 +72,7 @@ func (h *Hub) purgeLocked() {
 	})
 	size, reportSize := 0, 0
 	for _, n := range disconnected {
-		if reportSize += n.report.size() + n.heldBack.size(); reportSize > maxDisconnectedBytes {
+		if reportSize += n.report.Size() + n.heldBack.Size(); reportSize > maxDisconnectedBytes {
 			n.report.Balancer, n.heldBack = nil, nil
 		}
 		if size += n.size(); size > maxDisconnectedBytes {

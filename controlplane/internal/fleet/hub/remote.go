@@ -48,7 +48,7 @@ func (h *Hub) CatchUp(ctx context.Context, nodePosition store.Position) (ahead b
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	head, err := h.o.Store.Sync(ctx) // if Sync fails, the node gets no updates until the store has caught up
-	return err == nil && sameHistory(nodePosition, head) && nodePosition.Revision > head.Revision
+	return err == nil && store.SameHistory(nodePosition, head) && nodePosition.Revision > head.Revision
 }
 
 func (h *Hub) handlePeerChange(peer string, up bool) {
@@ -68,7 +68,7 @@ func (h *Hub) disconnectLocked(peer string, keep map[string]bool) {
 	for id, n := range h.nodes {
 		if n.connectedTo(peer) && !keep[id] {
 			h.setRemoteLocked(n, nil)
-			h.ledger.recordDisconnect(n.number)
+			h.ledger.RecordDisconnect(n.number)
 			n.LastSeen, n.report.Waiting, h.dirty = h.o.Now(), nil, true
 		}
 	}
@@ -117,7 +117,7 @@ func (h *Hub) mergeNodeLocked(peer string, s *nodeState, now time.Time) {
 	n := h.nodes[s.Row.ID]
 	switch {
 	case n == nil:
-		n = &node{number: h.ledger.allocNumber()}
+		n = &node{number: h.ledger.AllocNumber()}
 		h.nodes[s.Row.ID] = n
 	case !s.supersedes(n, peer):
 		return
@@ -128,10 +128,10 @@ func (h *Hub) mergeNodeLocked(peer string, s *nodeState, now time.Time) {
 		h.connected--
 	}
 	if n.Position != s.Row.Position && s.Known {
-		h.ledger.recordApplied(n.number, n.Position, s.Row.Position, s.HeldBack, now)
+		h.ledger.RecordApplied(n.number, n.Position, s.Row.Position, s.HeldBack, now)
 	}
 	if at := s.Row.RefusedAt; at != nil && n.remote != nil && (n.RefusedAt == nil || *n.RefusedAt != *at) {
-		h.ledger.recordRejected(n.number, s.Row.Position, *at, s.Row.Refusals, now)
+		h.ledger.RecordRejected(n.number, s.Row.Position, *at, s.Row.Refusals, now)
 	}
 	n.Row, n.report, n.bootID, n.Departed = s.Row, s.Report, s.Boot, s.Departed
 	n.LastSeen, n.Reconnecting = now.Add(-s.Silence), false
@@ -140,7 +140,7 @@ func (h *Hub) mergeNodeLocked(peer string, s *nodeState, now time.Time) {
 		h.setRemoteLocked(n, &remoteSession{peer: peer, verified: s.Known, held: s.Held})
 	} else {
 		h.setRemoteLocked(n, nil)
-		h.ledger.recordDisconnect(n.number)
+		h.ledger.RecordDisconnect(n.number)
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -40,17 +42,17 @@ type nodesUpdate struct {
 }
 
 type nodeState struct {
-	Row    Row        `json:"row"`
-	Report NodeReport `json:"facts"`
-	Boot   string     `json:"boot"`
+	Row    Row               `json:"row"`
+	Report nodereport.Report `json:"facts"`
+	Boot   string            `json:"boot"`
 	// Silence is the time since Row.LastSeen. A duration is sent because the clocks of control planes
 	// may differ.
-	Silence   time.Duration `json:"silence"`
-	Connected bool          `json:"connected,omitempty"`
-	Known     bool          `json:"known,omitempty"`
-	Held      bool          `json:"held,omitempty"`
-	Departed  bool          `json:"parted,omitempty"`
-	HeldBack  *HeldBack     `json:"held_back,omitempty"`
+	Silence   time.Duration  `json:"silence"`
+	Connected bool           `json:"connected,omitempty"`
+	Known     bool           `json:"known,omitempty"`
+	Held      bool           `json:"held,omitempty"`
+	Departed  bool           `json:"parted,omitempty"`
+	HeldBack  *heldback.List `json:"held_back,omitempty"`
 	// SinceProgress is the time since node.lastProgressAt.
 	SinceProgress time.Duration `json:"since_progress,omitempty"`
 }
@@ -86,7 +88,6 @@ func (h *Hub) subscribe() {
 	c.OnPeer(h.handlePeerChange)
 	cluster.Subscribe(c, topicNodes, h.mergeUpdate)
 	cluster.Subscribe(c, topicRenewed, h.handleRenewal)
-	cluster.Serve(c, topicCommand, h.serveCommand)
 	cluster.Serve(c, topicSync, func(ctx context.Context, _ struct{}) struct{} {
 		h.mu.Lock()
 		h.outbox.sendConnected, h.outbox.sendDisconnected = true, true

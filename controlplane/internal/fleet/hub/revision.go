@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/ledger"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -34,41 +36,25 @@ type NodeRevision struct {
 	At time.Time
 	// Serving is what the node serves now.
 	Serving store.Position
-	Errors  []Refusal
+	Errors  []heldback.Refusal
 }
 
 // Revision returns the per-node outcome of revision n.
 func (h *Hub) Revision(n uint64) Revision {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	out := Revision{}
-	e := h.ledger.entry(n)
-	if e != nil {
-		out.Known, out.AnnouncedAt, out.PropagationTime = true, e.announcedAt, e.propagation
-	}
+	timing := h.ledger.Timing(n)
+	out := Revision{Known: timing.Known, AnnouncedAt: timing.AnnouncedAt, PropagationTime: timing.Propagation}
 	for _, node := range h.nodes {
 		at := NodeRevision{ID: node.ID, Hostname: node.Hostname, Connected: node.isOnline(), Serving: node.Position}
-		state := resultNone
-		if e != nil {
-			state = e.get(node.number)
-		}
-		has := h.hasRevisionLocked(node, n)
-		why, refuses := h.rejectsRevisionLocked(node, n)
-		switch {
-		case state == resultRejected:
-			for _, r := range e.rejections {
-				if slices.Contains(r.nodes, node.number) {
-					at.At, at.Errors = r.at, r.errors
-				}
+		at.At, at.Errors = h.ledger.Details(n, node.number)
+		switch applied, rejected := h.resultLocked(node, n); {
+		case rejected:
+			if at.Errors == nil {
+				at.Errors, _ = node.rejectsRevision(h.head, n)
 			}
 			out.Refused = append(out.Refused, at)
-		case state < resultAppliedBase && refuses:
-			at.Errors = why
-			out.Refused = append(out.Refused, at)
-		case state >= resultAppliedBase:
-			at.At = e.announcedAt.Add(time.Duration(state-resultAppliedBase) * time.Millisecond)
-			out.Applied = append(out.Applied, at)
-		case has:
+		case applied:
 			out.Applied = append(out.Applied, at)
 		default:
 			out.Missing = append(out.Missing, at)
@@ -80,22 +66,29 @@ func (h *Hub) Revision(n uint64) Revision {
 	return out
 }
 
-// hasRevisionLocked reports whether a node serves the given revision of this store, or a later one.
-func (h *Hub) hasRevisionLocked(n *node, revision uint64) bool {
+// resultLocked reports what a node did with a revision: what the ledger recorded, or else what the node's
+// current state shows.
+func (h *Hub) resultLocked(n *node, revision uint64) (applied, rejected bool) {
+	if applied, rejected = h.ledger.Result(revision, n.number); applied || rejected {
+		return applied, rejected
+	}
+	if _, rejected = n.rejectsRevision(h.head, revision); rejected {
+		return false, true
+	}
 	p := n.Position
-	return p.Lineage == h.head.Lineage && p.Generation == h.head.Generation && p.Revision >= revision && p.Revision <= h.head.Revision &&
-		(!n.isOnline() || n.hasVerifiedPosition())
+	inHistory := store.SameHistory(p, h.head) && p.Revision <= h.head.Revision && (!n.isOnline() || n.hasVerifiedPosition())
+	return inHistory && p.Revision >= revision, false
 }
 
-// rejectsRevisionLocked reports whether a node's current state shows that it rejected a revision or
+// rejectsRevision reports whether a node's current state shows that it rejected a revision or
 // holds back an entity because of it. This covers rejections that the node reported on connecting,
 // which are not in the ledger.
-func (h *Hub) rejectsRevisionLocked(n *node, revision uint64) (why []Refusal, refuses bool) {
-	if p := n.RefusedAt; p != nil && p.Revision == revision && sameHistory(*p, h.head) {
+func (n *node) rejectsRevision(head store.Position, revision uint64) (why []heldback.Refusal, refuses bool) {
+	if p := n.RefusedAt; p != nil && p.Revision == revision && store.SameHistory(*p, head) {
 		return n.Refusals, true
 	}
-	if sameHistory(n.Position, h.head) {
-		why = refusalsOf(n.heldBack.causedBy(revision))
+	if store.SameHistory(n.Position, head) {
+		why = heldback.RefusalsOf(n.heldBack.CausedBy(revision))
 	}
 	return why, len(why) > 0
 }
@@ -114,19 +107,14 @@ func (h *Hub) RevisionCounts(revisions []uint64) []Counts {
 	out := make([]Counts, len(revisions))
 	for i, n := range revisions {
 		c := &out[i]
-		e := h.ledger.entry(n)
-		if e != nil {
-			c.Known, c.PropagationTime = true, e.propagation
-		}
+		timing := h.ledger.Timing(n)
+		c.Known = timing.Known
+		c.PropagationTime = timing.Propagation
 		for _, node := range h.nodes {
-			state := resultNone
-			if e != nil {
-				state = e.get(node.number)
-			}
-			switch _, refuses := h.rejectsRevisionLocked(node, n); {
-			case state == resultRejected, state < resultAppliedBase && refuses:
+			switch applied, rejected := h.resultLocked(node, n); {
+			case rejected:
 				c.Refused++
-			case state >= resultAppliedBase || h.hasRevisionLocked(node, n):
+			case applied:
 				c.Applied++
 			default:
 				c.Missing++
@@ -153,41 +141,35 @@ func (h *Hub) recipientsLocked(head store.Position) []uint32 {
 
 // Stats holds the metrics of the configuration stream since the hub started.
 type Stats struct {
-	// Bounds are the upper bucket bounds of NodeBuckets and FleetBuckets, which also have an overflow
-	// bucket.
-	Bounds []time.Duration
-	// NodeBuckets is a non-cumulative histogram of the time that each node took to apply a revision.
-	// FleetBuckets is the same for only the slowest node of each revision.
-	NodeBuckets, FleetBuckets []uint64
-	NodeSum, FleetSum         time.Duration
+	ledger.Metrics
 	// Connected is the number of connected nodes. States counts all listed nodes by state.
 	Connected int
 	States    map[State]int
-	// Refused counts rejections.
 	// Sent counts the updates sent, by type, such as "delta".
 	// SentBytes is their total size.
-	Refused   uint64
 	Sent      map[string]uint64
 	SentBytes uint64
 	// EntityErrors are the entities that are not in effect on connected nodes.
-	EntityErrors []EntityError
+	EntityErrors []heldback.EntityError
 }
 
 // Stats returns the current metrics.
 func (h *Hub) Stats() Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	l := &h.ledger
 	f := Stats{
-		Bounds: histogramBounds[:], NodeBuckets: slices.Clone(l.nodeLatency.buckets[:]), FleetBuckets: slices.Clone(l.fleetLatency.buckets[:]),
-		NodeSum: l.nodeLatency.sum, FleetSum: l.fleetLatency.sum, Connected: h.connected + h.remote, Refused: l.refused,
+		Metrics: h.ledger.Metrics(), Connected: h.connected + h.remote,
 		States: map[State]int{Syncing: 0, Applied: 0, Refused: 0, Held: 0, Stalled: 0, Away: 0},
 		Sent:   map[string]uint64{"delta": h.sent.deltas.Load(), "repair": h.sent.repairs.Load(), "snapshot": h.sent.snapshots.Load()}, SentBytes: h.sent.bytes.Load(),
 	}
+	var faults [][]heldback.Entity
 	for _, n := range h.nodes {
 		f.States[h.nodeStateLocked(n)]++
+		if n.isOnline() {
+			faults = append(faults, slices.Concat(n.heldBack.Listed(), heldback.RejectedEntities(n.Refusals)))
+		}
 	}
-	f.EntityErrors = h.entityErrorsLocked()
+	f.EntityErrors = heldback.Summarize(faults)
 	return f
 }
 

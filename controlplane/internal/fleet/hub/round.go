@@ -32,7 +32,7 @@ func (h *Hub) setHead(head store.Position) bool {
 	defer h.mu.Unlock()
 	if head != h.head {
 		h.resetStallTimersLocked()
-		h.ledger.addRevisions(h.head, head, h.o.Now(), h.recipientsLocked(head))
+		h.ledger.AddRevisions(h.head, head, h.o.Now(), h.recipientsLocked(head))
 	}
 	h.head, h.staged = head, staged
 	if h.round.pending > 0 && h.o.Now().Sub(h.round.startedAt) < roundTimeout {

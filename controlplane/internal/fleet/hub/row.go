@@ -10,17 +10,9 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
-
-// Refusal is one error that a node reports for a position.
-type Refusal struct {
-	Kind    string `json:"kind"`
-	ID      string `json:"id"`
-	Name    string `json:"name,omitempty"`
-	Field   string `json:"field,omitempty"`
-	Message string `json:"message"`
-}
 
 // State is a node's synchronization state.
 type State string
@@ -53,13 +45,13 @@ type Row struct {
 	Source    string            `json:"source,omitempty"`
 	Reason    string            `json:"reason,omitempty"`
 	// RefusedAt is the position that the node rejected, and Refusals are the errors.
-	RefusedAt *store.Position `json:"refused_at,omitempty"`
-	Refusals  []Refusal       `json:"refusals,omitempty"`
+	RefusedAt *store.Position    `json:"refused_at,omitempty"`
+	Refusals  []heldback.Refusal `json:"refusals,omitempty"`
 	// LeftOut lists the parts of the served configuration that the node ignores.
-	LeftOut   []Refusal `json:"left_out,omitempty"`
-	CreatedAt time.Time `json:"created_at"`
-	LastSeen  time.Time `json:"last_seen"`
-	AppliedAt time.Time `json:"applied_at"`
+	LeftOut   []heldback.Refusal `json:"left_out,omitempty"`
+	CreatedAt time.Time          `json:"created_at"`
+	LastSeen  time.Time          `json:"last_seen"`
+	AppliedAt time.Time          `json:"applied_at"`
 	// ApplyTime is the time from receiving the last byte of an update to serving it.
 	ApplyTime  time.Duration `json:"apply_time"`
 	CertExpiry time.Time     `json:"cert_expiry"`
@@ -130,7 +122,7 @@ func (h *Hub) loadNodes() error {
 		if r.Reconnecting {
 			r.ExpectedAt = now
 		}
-		h.nodes[r.ID] = &node{Row: r, number: h.ledger.allocNumber()}
+		h.nodes[r.ID] = &node{Row: r, number: h.ledger.AllocNumber()}
 	}
 	return nil
 }
@@ -237,12 +229,12 @@ func (h *Hub) lagSecondsLocked(n *node) *float64 {
 	case n.Position != store.Position{} && (n.Position.Lineage != h.head.Lineage || n.Position.Generation != h.head.Generation):
 		return nil
 	}
-	list := h.ledger.entriesBetween(n.Position.Revision, h.head.Revision)
-	if len(list) == 0 {
+	announcedAt, found := h.ledger.Oldest(n.Position.Revision, h.head.Revision)
+	if !found {
 		return nil
 	}
 	// For a revision older than the ledger, this is a lower bound.
-	return new(max(0, h.o.Now().Sub(list[0].announcedAt).Seconds()))
+	return new(max(0, h.o.Now().Sub(announcedAt).Seconds()))
 }
 
 // PositionJSON returns a position as a JSON-encodable value, or nil for the zero position.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -148,7 +149,7 @@ func TestRejectionSurvivesControlPlaneRestart(t *testing.T) {
 		second := st.put(t, "two")
 		st.positions <- second
 		synctest.Wait()
-		why := []hub.Refusal{{Kind: "services", ID: "two", Field: "host", Message: "no"}}
+		why := []heldback.Refusal{{Kind: "services", ID: "two", Field: "host", Message: "no"}}
 		s := join(t, h, hub.Hello{Position: first, Refused: second, Refusals: why})
 		if _, err := s.Greet(); err != nil {
 			t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -28,10 +29,10 @@ type Hello struct {
 	Repair, Manifest bool
 	// Refused is the position that the node last rejected, and Refusals are the errors.
 	Refused  store.Position
-	Refusals []Refusal
+	Refusals []heldback.Refusal
 	// HeldBack lists the entities that the node cannot build at Position. The hub takes ownership of
 	// it.
-	HeldBack *HeldBack
+	HeldBack *heldback.List
 	// Ahead is set if the node's revision is ahead of the store's; see CatchUp.
 	Ahead bool
 	Build skew.Build
@@ -93,8 +94,7 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	}
 	if hello.HeldBack != nil || len(lacks) > 0 {
 		t := h.connectTransition(&hello)
-		hello.HeldBack = h.addUnsupported(hello.HeldBack, lacks, t)
-		h.findCauses(hello.HeldBack, t)
+		hello.HeldBack = h.causes.Complete(hello.HeldBack, lacks, t)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -115,7 +115,7 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	}
 	n := h.nodes[id]
 	if n == nil {
-		n = &node{Row: Row{ID: id, CreatedAt: now}, number: h.ledger.allocNumber()}
+		n = &node{Row: Row{ID: id, CreatedAt: now}, number: h.ledger.AllocNumber()}
 		h.nodes[id] = n
 	}
 	if id != hello.NodeID {
@@ -134,7 +134,7 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 		h.leaveRoundLocked(old)
 	}
 	if n.isOnline() {
-		h.ledger.recordApplied(n.number, n.Position, hello.Position, hello.HeldBack, now) // the acknowledgment may have been lost
+		h.ledger.RecordApplied(n.number, n.Position, hello.Position, hello.HeldBack, now) // the acknowledgment may have been lost
 	}
 	n.carryOverStateLocked(&hello)
 	n.resumeStallTimer(&hello, now)
@@ -177,22 +177,22 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 // changed root hash also sets damaged, because that is the only way in which older nodes report
 // corruption found while disconnected.
 func (n *node) carryOverStateLocked(hello *Hello) {
-	same := sameHistory(n.Position, hello.Position) && n.Position.Revision == hello.Position.Revision
+	same := store.SameHistory(n.Position, hello.Position) && n.Position.Revision == hello.Position.Revision
 	n.Forked = hello.Ahead || same && n.Forked
 	n.damaged = same && n.bootID == hello.BootID && (n.damaged || n.Position != hello.Position)
 }
 
 // connectTransition returns how a connecting node reached its position, as far as that is known.
-func (h *Hub) connectTransition(hello *Hello) *transition {
+func (h *Hub) connectTransition(hello *Hello) *heldback.Transition {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	t := &transition{to: hello.Position}
+	t := &heldback.Transition{To: hello.Position}
 	id, _ := h.assignIDLocked(hello, h.o.Now())
 	if n := h.nodes[id]; n != nil {
-		t.from, t.heldBefore = n.Position, n.heldBack
+		t.From, t.HeldBefore = n.Position, n.heldBack
 	}
 	if h.staged.Includes(id) && hello.Position == h.staged.Position {
-		t.rollout = h.staged.Overlay
+		t.Rollout = h.staged.Overlay
 	}
 	return t
 }
@@ -228,7 +228,7 @@ func (s *Session) Close(reason error) {
 	}
 	h.connected--
 	h.markChangedLocked(s.node, stateChanged)
-	h.ledger.recordDisconnect(s.node.number)
+	h.ledger.RecordDisconnect(s.node.number)
 	s.node.LastSeen = h.o.Now()
 	if h.disconnects++; h.disconnects > maxShortLived {
 		h.purgeLocked()

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -114,7 +115,7 @@ func TestWaitForForkedNode(t *testing.T) {
 		if waitsFor(f.put("three")) {
 			t.Error("a write waited for the held node")
 		}
-		r, err := f.hub.Release(t.Context(), "", false)
+		r, err := release.Run(t.Context(), f.store, f.hub.Statuses(), release.Request{})
 		if err != nil || len(r.Released) != 1 {
 			t.Fatalf("Release() = %+v, %v; want one released node", r, err)
 		}

@@ -3,14 +3,10 @@ package hub
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 )
-
-// maxUnsupported bounds the entities that addUnsupported lists for a node.
-const maxUnsupported = 32
 
 // Lacking groups the nodes that writes wait for by what they lack, and omits those that lack nothing.
 func (h *Hub) Lacking() []skew.Group {
@@ -58,42 +54,6 @@ func (h *Hub) hasUncomparedNode() bool {
 		}
 	}
 	return false
-}
-
-// addUnsupported adds the entities that a node misapplies unknowingly to those that it holds back. It reads
-// the store, so the caller must not hold h.mu.
-func (h *Hub) addUnsupported(held *HeldBack, lacks skew.Lacks, t *transition) *HeldBack {
-	if len(lacks) == 0 || t.to.Revision == 0 {
-		return held
-	}
-	stored, err := h.o.Skew.FindStored(h.o.Store, lacks)
-	if err != nil {
-		h.log.Error("cannot find the entities that a node does not support", "error", err)
-	}
-	var staged []skew.StoredUse
-	if t.rollout != nil {
-		for key, body := range t.rollout.Bodies {
-			if use := h.o.Skew.Find(lacks, key.Kind, key.ID, body); len(use.Terms) > 0 {
-				staged = append(staged, skew.StoredUse{Use: use, Revision: t.rollout.Since})
-			}
-		}
-		slices.SortFunc(staged, func(a, b skew.StoredUse) int { return cmp.Compare(a.ID, b.ID) })
-	}
-	limit := len(held.entities()) + maxUnsupported
-	for _, use := range slices.Concat(staged, stored) {
-		if use.Since > t.to.Revision || held.find(snapshot.Key{Kind: use.Kind, ID: use.ID}) != nil {
-			continue
-		}
-		if held == nil {
-			held = &HeldBack{}
-		}
-		held.Total++
-		if len(held.Entities) < limit {
-			why := Refusal{Kind: use.Kind, ID: use.ID, Name: use.Name, Message: "this node does not support " + strings.Join(use.Terms, ", ")}
-			held.Entities = append(held.Entities, HeldEntity{Refusal: why, Revision: use.Revision, Outcome: OutcomeUnsupported, Workspace: use.Workspace})
-		}
-	}
-	return held
 }
 
 // reduceStep replaces a step with a reduced snapshot if the node needs one; see snapshot.Source.Reduced.

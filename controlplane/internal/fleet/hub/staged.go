@@ -3,6 +3,8 @@ package hub
 import (
 	"cmp"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -15,7 +17,7 @@ type NodeStatus struct {
 	// Leaving means that the node is draining, has shut down cleanly or was revoked.
 	Leaving bool
 	// Waiting is nil when no request is waiting for a response.
-	Waiting *WaitingReport
+	Waiting *nodereport.WaitingReport
 }
 
 // Statuses returns all known nodes, in no order.
@@ -35,8 +37,8 @@ func (h *Hub) Statuses() []NodeStatus {
 
 // heldByRolloutLocked returns the errors of the entities that a node holds back because of the active
 // rollout.
-func (h *Hub) heldByRolloutLocked(n *node) (why []Refusal) {
-	for i := range n.heldBack.entities() {
+func (h *Hub) heldByRolloutLocked(n *node) (why []heldback.Refusal) {
+	for i := range n.heldBack.Listed() {
 		if e := &n.heldBack.Entities[i]; h.staged.Includes(n.ID) && e.Rollout == h.staged.ID {
 			why = append(why, e.Refusal)
 		}
@@ -47,7 +49,7 @@ func (h *Hub) heldByRolloutLocked(n *node) (why []Refusal) {
 // desiredPositionLocked returns the position that a node should serve: the staged position if the node
 // is in a rollout, and otherwise stable or its reduced form.
 func (h *Hub) desiredPositionLocked(n *node, stable store.Position) store.Position {
-	if n.Reduced && n.Lacks.Has("listeners") && sameHistory(n.Position, stable) && n.Position.Revision == stable.Revision {
+	if n.Reduced && n.Lacks.Has("listeners") && store.SameHistory(n.Position, stable) && n.Position.Revision == stable.Revision {
 		return n.Position
 	}
 	if h.staged.Includes(n.ID) {

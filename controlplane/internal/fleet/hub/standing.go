@@ -3,14 +3,15 @@ package hub
 import (
 	"slices"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
-// otherStoreField is the Refusal.Field with which a node says that it keeps to another store.
+// otherStoreField is the heldback.Refusal.Field with which a node says that it keeps to another store.
 const otherStoreField = "lineage"
 
-// StoreSeemsLost reports whether the store has replaced a lost one.
-func (h *Hub) StoreSeemsLost() bool { return h.keeper.Lost() }
+// StoreLost reports whether the store has replaced a lost one.
+func (h *Hub) StoreLost() bool { return h.keeper.Lost() }
 
 // NoteUnreachableNode records that a node which serves the given store could not complete its TLS handshake,
 // as happens when the cluster's keys were lost with the store. Nodes of 0.5.0 do not name their store.
@@ -53,8 +54,8 @@ func servesOtherStore(p, head store.Position) bool {
 }
 
 // refusalHold returns the hold for a node that serves one position and has rejected another.
-func refusalHold(serves, rejected store.Position, why []Refusal) hold {
-	saysSo := slices.ContainsFunc(why, func(r Refusal) bool { return r.Kind == "" && r.Field == otherStoreField })
+func refusalHold(serves, rejected store.Position, why []heldback.Refusal) hold {
+	saysSo := slices.ContainsFunc(why, func(r heldback.Refusal) bool { return r.Kind == "" && r.Field == otherStoreField })
 	if saysSo || servesOtherStore(serves, rejected) {
 		return holdOtherStore
 	}

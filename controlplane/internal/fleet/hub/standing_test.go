@@ -7,7 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/shared/roothash"
@@ -15,6 +17,7 @@ import (
 
 func TestWhatMakesAStoreLost(t *testing.T) {
 	other := store.Position{Lineage: "other", Revision: 2, Root: roothash.Root{1}}
+	var st *bolt.Store // of the running subtest
 	type event func(*testing.T, *hub.Hub, store.Position)
 	offer := func(t *testing.T, h *hub.Hub, at store.Position) *hub.Session {
 		s := join(t, h, hub.Hello{Position: at})
@@ -23,7 +26,7 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 		}
 		return s
 	}
-	rejects := func(at store.Position, why ...hub.Refusal) event {
+	rejects := func(at store.Position, why ...heldback.Refusal) event {
 		return func(t *testing.T, h *hub.Hub, head store.Position) {
 			s := offer(t, h, at)
 			s.Rejected(head, at, why)
@@ -38,7 +41,7 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 	otherHandshake := func(_ *testing.T, h *hub.Hub, _ store.Position) { h.NoteUnreachableNode("other") }
 	releases := func(force bool, want error) event {
 		return func(t *testing.T, h *hub.Hub, _ store.Position) {
-			if _, err := h.Release(t.Context(), "", force); !errors.Is(err, want) {
+			if _, err := release.Run(t.Context(), st, h.Statuses(), release.Request{Force: force}); !errors.Is(err, want) {
 				t.Errorf("Release = %v, want %v", err, want)
 			}
 		}
@@ -51,19 +54,20 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 		"refusal by a node that has left":     {[]event{rejects(other), waits(time.Hour)}, true},
 		"late refusal":                        {[]event{waits(time.Hour), rejects(other)}, true},
 		"refusal soon after a new node":       {[]event{applies(none), waits(50 * time.Second), rejects(other)}, true},
-		"refusal for a peer":                  {[]event{rejects(none, hub.Refusal{Field: "lineage"})}, true},
+		"refusal for a peer":                  {[]event{rejects(none, heldback.Refusal{Field: "lineage"})}, true},
 		"handshake of another store's node":   {[]event{otherHandshake}, true},
 		"release without force":               {[]event{otherHandshake, releases(false, store.ErrLost)}, true},
 		"release":                             {[]event{otherHandshake, releases(true, nil), otherHandshake}, false},
 		"handshake of its own node":           {[]event{ownHandshake}, false},
-		"crash of a new node":                 {[]event{rejects(none, hub.Refusal{Message: "crashed"})}, false},
+		"crash of a new node":                 {[]event{rejects(none, heldback.Refusal{Message: "crashed"})}, false},
 		"stray nodes at a store in use":       {[]event{applies(none), waits(2 * time.Minute), rejects(other), otherHandshake}, false},
 		"stale node after a blue/green move":  {[]event{applies(other), rejects(other)}, false},
 		"stale node before a blue/green move": {[]event{rejects(other), applies(other)}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				st, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(t.TempDir(), "db")})
+				var err error
+				st, err = bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(t.TempDir(), "db")})
 				if err != nil {
 					t.Fatal(err)
 				}

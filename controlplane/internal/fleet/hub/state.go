@@ -3,6 +3,7 @@ package hub
 import (
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -247,12 +248,12 @@ func (s *Session) applyLocked() {
 }
 
 // rejectLocked records that the node does not take the position that was sent.
-func (s *Session) rejectLocked(why []Refusal) {
+func (s *Session) rejectLocked(why []heldback.Refusal) {
 	n := s.node
 	p := s.state.sent.to
 	n.RefusedAt = &p
 	n.Refusals = why
-	s.hub.ledger.recordRejected(n.number, n.Position, p, why, n.LastSeen)
+	s.hub.ledger.RecordRejected(n.number, n.Position, p, why, n.LastSeen)
 	s.served.needs = 0
 	s.holdLocked(refusalHold(n.Position, p, why), "")
 	s.wake() // a later revision may be pending

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -21,14 +22,7 @@ type WaitSpec struct {
 	// inProcess counts only the data plane of this process.
 	inProcess bool
 	// Scope may be nil.
-	Scope Scope
-}
-
-// Scope is the part of the configuration that a write declares. A write that leaves it unchanged gets
-// another writer's revision, so Wait checks the scope's entities instead of that revision's.
-type Scope interface {
-	Unchanged() bool
-	Includes(kind, id string) bool
+	Scope heldback.Scope
 }
 
 // WaitForInProcess returns the WaitSpec for the data plane of this process, even if it has yet to connect.
@@ -80,13 +74,13 @@ type WaitResult struct {
 	Missing []string
 	Refused map[string]string
 	// Reasons are the distinct errors of the nodes in Refused, at most maxReasons.
-	Reasons []HeldEntity
+	Reasons []heldback.Entity
 }
 
 const maxReasons = 32
 
 // addRefused records a node on which the position has not taken effect.
-func (r *WaitResult) addRefused(id string, why []HeldEntity) {
+func (r *WaitResult) addRefused(id string, why []heldback.Entity) {
 	if r.Refused == nil {
 		r.Refused = map[string]string{}
 	}
@@ -96,7 +90,7 @@ func (r *WaitResult) addRefused(id string, why []HeldEntity) {
 	}
 	for i := range why {
 		e := &why[i]
-		if len(r.Reasons) < maxReasons && !slices.ContainsFunc(r.Reasons, func(o HeldEntity) bool { return o.Refusal == e.Refusal && o.Outcome == e.Outcome }) {
+		if len(r.Reasons) < maxReasons && !slices.ContainsFunc(r.Reasons, func(o heldback.Entity) bool { return o.Refusal == e.Refusal && o.Outcome == e.Outcome }) {
 			r.Reasons = append(r.Reasons, *e)
 		}
 	}
@@ -227,22 +221,22 @@ func (h *Hub) countAppliedLocked(p store.Position, spec WaitSpec) (r WaitResult,
 			recheckIn = min(recheckIn, left)
 		}
 		r.Total++
-		var held []HeldEntity
-		if applied && sameHistory(q, p) {
-			held = n.heldBack.ofWrite(p.Revision, spec.Scope)
+		var held []heldback.Entity
+		if applied && store.SameHistory(q, p) {
+			held = n.heldBack.OfWrite(p.Revision, spec.Scope)
 		}
 		if applied && n.hasVerifiedPosition() && len(held) == 0 {
 			r.Applied++
 			continue
 		}
 		r.Missing = append(r.Missing, n.ID)
-		forked := n.Forked && sameHistory(q, p) // a later generation replaces the fork
+		forked := n.Forked && store.SameHistory(q, p) // a later generation replaces the fork
 		switch {
 		case n.isAheadOfStore() && (ahead || forked):
-			never++ // it gets no updates until Release is called
+			never++ // it gets no updates until it is released
 		case n.RefusedAt != nil && n.RefusedAt.Lineage == p.Lineage && n.RefusedAt.Generation == p.Generation && n.RefusedAt.Revision >= p.Revision:
 			never++
-			r.addRefused(n.ID, rejectedEntities(n.Refusals))
+			r.addRefused(n.ID, heldback.RejectedEntities(n.Refusals))
 		case len(held) > 0:
 			never++
 			r.addRefused(n.ID, held)

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -102,25 +103,25 @@ func handleAck(session *hub.Session, a *configv1.Ack) error {
 	return nil
 }
 
-func decodeRefusals(errs []*configv1.EntityError) []hub.Refusal {
-	var why []hub.Refusal
+func decodeRefusals(errs []*configv1.EntityError) []heldback.Refusal {
+	var why []heldback.Refusal
 	for _, e := range errs[:min(len(errs), maxErrors)] {
-		why = append(why, hub.Refusal{Kind: truncateMessage(e.GetKind()), ID: truncateMessage(e.GetId()), Name: truncateMessage(e.GetName()), Field: truncateMessage(e.GetField()), Message: truncateMessage(e.GetMessage())})
+		why = append(why, heldback.Refusal{Kind: truncateMessage(e.GetKind()), ID: truncateMessage(e.GetId()), Name: truncateMessage(e.GetName()), Field: truncateMessage(e.GetField()), Message: truncateMessage(e.GetMessage())})
 	}
 	return why
 }
 
 // decodeHeldBack converts and truncates a node's held-back entities. It returns nil if there are none.
-func decodeHeldBack(m *configv1.HeldBack) *hub.HeldBack {
+func decodeHeldBack(m *configv1.HeldBack) *heldback.List {
 	list := m.GetEntities()
 	if len(list) == 0 {
 		return nil
 	}
-	out := &hub.HeldBack{Total: max(len(list), int(min(m.GetTotal(), math.MaxInt32)))}
+	out := &heldback.List{Total: max(len(list), int(min(m.GetTotal(), math.MaxInt32)))}
 	for _, held := range list[:min(len(list), maxHeldBack)] {
 		e := held.GetError()
-		out.Entities = append(out.Entities, hub.HeldEntity{
-			Refusal: hub.Refusal{
+		out.Entities = append(out.Entities, heldback.Entity{
+			Refusal: heldback.Refusal{
 				Kind: truncateTo(e.GetKind(), maxText), ID: truncateTo(e.GetId(), maxText), Name: truncateTo(e.GetName(), maxText), Field: truncateTo(e.GetField(), maxText), Message: truncateMessage(e.GetMessage()),
 			},
 			Revision: held.GetRevision(), Outcome: truncateTo(held.GetOutcome(), maxText), Workspace: truncateTo(held.GetWorkspace(), maxText),

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 	"github.com/sluice-gateway/sluice/shared/testkit"
@@ -52,7 +53,7 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 	if !r.Known || r.PropagationTime != 0 || r.Applied[0].ID != id("good") || r.Applied[0].At.Before(began.Add(-time.Second)) || r.Applied[0].At.After(time.Now()) {
 		t.Errorf("applied %+v", r)
 	}
-	if e := r.Refused[0]; e.ID != id("bad") || e.Hostname != "bad" || len(e.Errors) != 1 || e.Errors[0] != (hub.Refusal{Kind: "services", ID: id("second"), Name: "second", Field: "host", Message: "no"}) || e.At.IsZero() {
+	if e := r.Refused[0]; e.ID != id("bad") || e.Hostname != "bad" || len(e.Errors) != 1 || e.Errors[0] != (heldback.Refusal{Kind: "services", ID: id("second"), Name: "second", Field: "host", Message: "no"}) || e.At.IsZero() {
 		t.Errorf("refused %+v", e)
 	}
 	if len(r.Missing) != 1 || r.Missing[0].ID != id("slow") || !r.Missing[0].Connected || r.Missing[0].Serving.Revision != head.Revision-1 {

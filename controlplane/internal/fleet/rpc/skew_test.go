@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 )
 
@@ -81,7 +81,7 @@ func TestIgnoredEntitiesAreListed(t *testing.T) {
 	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: &configv1.Ask{Id: 1}}})
 	n.recv()
 	row := p.hub.Nodes()[0].JSON()
-	if list, ok := row["left_out"].([]hub.Refusal); !ok || len(list) != 1 || list[0].Kind != "novelties" || row["state"] != "applied" {
+	if list, ok := row["left_out"].([]heldback.Refusal); !ok || len(list) != 1 || list[0].Kind != "novelties" || row["state"] != "applied" {
 		t.Errorf("row %v", row)
 	}
 }

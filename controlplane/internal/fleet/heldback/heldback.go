@@ -1,14 +1,44 @@
-package hub
+// Package heldback describes the entities that are not in effect on a node, and finds the revisions that
+// caused that.
+package heldback
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 )
 
-// Values of HeldEntity.Outcome. They describe what happens when an entity is not in effect on a node.
+// Refusal is one error that a node reports for a position.
+type Refusal struct {
+	Kind    string `json:"kind"`
+	ID      string `json:"id"`
+	Name    string `json:"name,omitempty"`
+	Field   string `json:"field,omitempty"`
+	Message string `json:"message"`
+}
+
+// Describe returns the message, after the entity and field that it is about.
+func (r Refusal) Describe() string {
+	switch {
+	case r.Kind == "":
+		return r.Message
+	case r.Field == "":
+		return fmt.Sprintf("%s %s: %s", r.Kind, cmp.Or(r.Name, r.ID), r.Message)
+	}
+	return fmt.Sprintf("%s %s, %s: %s", r.Kind, cmp.Or(r.Name, r.ID), r.Field, r.Message)
+}
+
+// Scope is the part of the configuration that a write declares. A write that leaves it unchanged gets
+// another writer's revision, so a wait checks the scope's entities instead of that revision's.
+type Scope interface {
+	Unchanged() bool
+	Includes(kind, id string) bool
+}
+
+// Values of Entity.Outcome. They describe what happens when an entity is not in effect on a node.
 const (
 	// OutcomeBlocking means that the requests to which the entity applies fail.
 	OutcomeBlocking = "blocking"
@@ -18,17 +48,17 @@ const (
 	OutcomeUnsupported = "unsupported"
 )
 
-// HeldBack lists the entities that a node cannot build at the position that it serves. A nil pointer
+// List has the entities that a node cannot build at the position that it serves. A nil pointer
 // means none. It is immutable once the hub has stored it.
-type HeldBack struct {
+type List struct {
 	// Entities lists the most recently held-back entities and may be truncated.
 	// Total is the full count.
-	Entities []HeldEntity `json:"entities"`
-	Total    int          `json:"total"`
+	Entities []Entity `json:"entities"`
+	Total    int      `json:"total"`
 }
 
-// HeldEntity is an entity whose current version is not in effect on a node.
-type HeldEntity struct {
+// Entity is an entity whose current version is not in effect on a node.
+type Entity struct {
 	Refusal
 	// Revision is the revision at which the node began to hold back this version.
 	Revision uint64 `json:"revision"`
@@ -36,7 +66,7 @@ type HeldEntity struct {
 	// Workspace is the workspace ID. It is "" for the default workspace and for global entities.
 	Workspace string `json:"workspace,omitempty"`
 
-	// The hub sets the remaining fields.
+	// Finder sets the remaining fields.
 
 	// Causes are the revisions that have not taken effect because of this entity.
 	Causes []uint64 `json:"causes,omitempty"`
@@ -47,24 +77,26 @@ type HeldEntity struct {
 	Rollout string `json:"rollout,omitempty"`
 }
 
-func (e *HeldEntity) key() snapshot.Key { return snapshot.Key{Kind: e.Kind, ID: e.ID} }
+func (e *Entity) key() snapshot.Key { return snapshot.Key{Kind: e.Kind, ID: e.ID} }
 
-func (b *HeldBack) entities() []HeldEntity {
+// Listed returns b.Entities, also for a nil list.
+func (b *List) Listed() []Entity {
 	if b == nil {
 		return nil
 	}
 	return b.Entities
 }
 
-func (b *HeldBack) total() int {
+// Count returns b.Total, also for a nil list.
+func (b *List) Count() int {
 	if b == nil {
 		return 0
 	}
 	return b.Total
 }
 
-func (b *HeldBack) find(key snapshot.Key) *HeldEntity {
-	for i := range b.entities() {
+func (b *List) find(key snapshot.Key) *Entity {
+	for i := range b.Listed() {
 		if b.Entities[i].key() == key {
 			return &b.Entities[i]
 		}
@@ -72,9 +104,9 @@ func (b *HeldBack) find(key snapshot.Key) *HeldEntity {
 	return nil
 }
 
-// causedBy returns the held-back entities that keep the given revision from taking full effect.
-func (b *HeldBack) causedBy(revision uint64) (out []HeldEntity) {
-	for i := range b.entities() {
+// CausedBy returns the held-back entities that keep the given revision from taking full effect.
+func (b *List) CausedBy(revision uint64) (out []Entity) {
+	for i := range b.Listed() {
 		if slices.Contains(b.Entities[i].Causes, revision) {
 			out = append(out, b.Entities[i])
 		}
@@ -82,35 +114,35 @@ func (b *HeldBack) causedBy(revision uint64) (out []HeldEntity) {
 	return out
 }
 
-// ofWrite returns the held-back entities that make a write count as not applied. A truncated list cannot
+// OfWrite returns the held-back entities that make a write count as not applied. A truncated list cannot
 // clear a scope, so the revision's entities then count too.
-func (b *HeldBack) ofWrite(revision uint64, scope Scope) (out []HeldEntity) {
+func (b *List) OfWrite(revision uint64, scope Scope) (out []Entity) {
 	if scope == nil || !scope.Unchanged() {
-		return b.causedBy(revision)
+		return b.CausedBy(revision)
 	}
-	for i := range b.entities() {
+	for i := range b.Listed() {
 		if e := &b.Entities[i]; scope.Includes(e.Kind, e.ID) {
 			out = append(out, *e)
 		}
 	}
-	if len(out) == 0 && b.total() > len(b.entities()) {
-		return b.causedBy(revision)
+	if len(out) == 0 && b.Count() > len(b.Listed()) {
+		return b.CausedBy(revision)
 	}
 	return out
 }
 
-// size estimates the list's memory use in bytes.
-func (b *HeldBack) size() (size int) {
-	for i := range b.entities() {
+// Size estimates the list's memory use in bytes.
+func (b *List) Size() (size int) {
+	for i := range b.Listed() {
 		e := &b.Entities[i]
 		size += 200 + len(e.Kind) + len(e.ID) + len(e.Name) + len(e.Field) + len(e.Message) + len(e.Outcome) + len(e.Workspace) + 8*len(e.Causes)
 	}
 	return size
 }
 
-// render returns the held_back field of /clustering/data-planes.
-func (b *HeldBack) render() []map[string]any {
-	out := make([]map[string]any, len(b.entities()))
+// Render returns the held_back field of /clustering/data-planes.
+func (b *List) Render() []map[string]any {
+	out := make([]map[string]any, len(b.Listed()))
 	for i := range out {
 		e := &b.Entities[i]
 		out[i] = map[string]any{"kind": e.Kind, "id": e.ID, "message": e.Message, "outcome": e.Outcome, "revision": e.Revision}
@@ -123,17 +155,18 @@ func (b *HeldBack) render() []map[string]any {
 	return out
 }
 
-func refusalsOf(entities []HeldEntity) (out []Refusal) {
+// RefusalsOf returns the errors of entities.
+func RefusalsOf(entities []Entity) (out []Refusal) {
 	for i := range entities {
 		out = append(out, entities[i].Refusal)
 	}
 	return out
 }
 
-// rejectedEntities converts the errors of a rejected revision to held-back entities.
-func rejectedEntities(why []Refusal) (out []HeldEntity) {
+// RejectedEntities converts the errors of a rejected revision to held-back entities.
+func RejectedEntities(why []Refusal) (out []Entity) {
 	for _, r := range why {
-		out = append(out, HeldEntity{Refusal: r, Outcome: OutcomeRejected})
+		out = append(out, Entity{Refusal: r, Outcome: OutcomeRejected})
 	}
 	return out
 }
@@ -148,21 +181,17 @@ type EntityError struct {
 // maxEntityErrors bounds the cardinality of the entity error metric.
 const maxEntityErrors = 100
 
-// entityErrorsLocked groups the entities that connected nodes hold back or reject, blocking entities
+// Summarize groups the entities that each node holds back or rejects, blocking entities
 // first. Messages can differ between nodes; the lexicographically smallest is used, so that the result
 // is stable.
-func (h *Hub) entityErrorsLocked() []EntityError {
+func Summarize(nodes [][]Entity) []EntityError {
 	type group struct {
 		snapshot.Key
 		outcome string
 	}
 	var out []EntityError
-	index, counted := map[group]int{}, map[int]*node{}
-	for _, n := range h.nodes {
-		if !n.isOnline() {
-			continue
-		}
-		list := slices.Concat(n.heldBack.entities(), rejectedEntities(n.Refusals))
+	index, counted := map[group]int{}, map[int]int{}
+	for n, list := range nodes {
 		for i := range list {
 			e := &list[i]
 			if e.Kind == "" {
@@ -176,7 +205,7 @@ func (h *Hub) entityErrorsLocked() []EntityError {
 			if e.Message < out[at].Message {
 				out[at].Refusal = e.Refusal
 			}
-			if counted[at] != n {
+			if last, seen := counted[at]; !seen || last != n {
 				counted[at] = n
 				out[at].Nodes++
 			}

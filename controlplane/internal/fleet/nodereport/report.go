@@ -1,4 +1,5 @@
-package hub
+// Package nodereport decodes and bounds the status that a node sends with its heartbeats.
+package nodereport
 
 import (
 	"encoding/json"
@@ -11,12 +12,12 @@ import (
 	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
-// NodeReport is the status that a node sends with its heartbeats. Sections that it has not sent are
+// Report is the status that a node sends with its heartbeats. Sections that it has not sent are
 // nil.
-type NodeReport struct {
-	Balancer      *BalancerReport      `json:"balancer"`
-	Configuration *ConfigurationReport `json:"configuration"`
-	Integrity     *IntegrityReport     `json:"integrity"`
+type Report struct {
+	Balancer      *Balancer      `json:"balancer"`
+	Configuration *Configuration `json:"configuration"`
+	Integrity     *Integrity     `json:"integrity"`
 	// Draining means that the node is shutting down and wants no new requests.
 	Draining bool `json:"draining"`
 	// Waiting is nil when no request is waiting for a response.
@@ -57,16 +58,16 @@ type Waiting struct {
 	Requests  uint32 `json:"requests"`
 }
 
-// ConfigurationReport describes the configuration that a node serves.
-type ConfigurationReport struct {
+// Configuration describes the configuration that a node serves.
+type Configuration struct {
 	// Entities and Routes are counts. DiskBytes is the size of the disk cache.
 	Entities  int64 `json:"entities"`
 	Routes    int64 `json:"routes"`
 	DiskBytes int64 `json:"disk_bytes"`
 }
 
-// BalancerReport describes the health of a node's upstream targets.
-type BalancerReport struct {
+// Balancer describes the health of a node's upstream targets.
+type Balancer struct {
 	// Upstreams and Targets are counts.
 	Upstreams int `json:"upstreams"`
 	Targets   int `json:"targets"`
@@ -88,8 +89,8 @@ type UnhealthyTarget struct {
 	Detail string `json:"detail"`
 }
 
-// IntegrityReport describes corruption that a node found in its in-memory configuration.
-type IntegrityReport struct {
+// Integrity describes corruption that a node found in its in-memory configuration.
+type Integrity struct {
 	// Found is the number of corrupted entities, and Repaired the number that have been restored.
 	Found    int `json:"found"`
 	Repaired int `json:"repaired"`
@@ -111,11 +112,11 @@ const (
 	maxWaiting          = 300
 )
 
-// parseReport decodes and truncates a heartbeat's report. An invalid or oversized report yields the
+// Parse decodes and truncates a heartbeat's report. An invalid or oversized report yields the
 // zero value.
-func parseReport(b []byte) (r NodeReport) {
+func Parse(b []byte) (r Report) {
 	if len(b) == 0 || len(b) > maxReport || json.Unmarshal(b, &r) != nil {
-		return NodeReport{}
+		return Report{}
 	}
 	r.CacheError = strings.ToValidUTF8(r.CacheError[:min(len(r.CacheError), maxDetail)], "")
 	if i := r.Integrity; i != nil {
@@ -155,4 +156,19 @@ func parseReport(b []byte) (r NodeReport) {
 		}
 	}
 	return r
+}
+
+// Size estimates the size in bytes of the report's lists.
+func (f *Report) Size() (size int) {
+	for _, d := range f.Dependencies {
+		size += 100 + len(d.Kind) + len(d.Name) + len(d.Cause)
+	}
+	if f.Balancer == nil {
+		return size
+	}
+	for i := range f.Balancer.UnhealthyTargets {
+		t := &f.Balancer.UnhealthyTargets[i]
+		size += 100 + len(t.Upstream) + len(t.Target) + len(t.Health) + len(t.Reason) + len(t.Detail)
+	}
+	return size
 }

@@ -1,4 +1,4 @@
-package hub
+package ledger
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -16,18 +17,18 @@ func positionAt(revision uint64) store.Position {
 
 func TestLedger(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
-	var l ledger
-	a, b, c := l.allocNumber(), l.allocNumber(), l.allocNumber()
-	l.addRevisions(positionAt(4), positionAt(5), now, []uint32{a, b, c})
-	l.recordApplied(a, positionAt(4), positionAt(5), nil, now.Add(3*time.Millisecond))
+	var l Ledger
+	a, b, c := l.AllocNumber(), l.AllocNumber(), l.AllocNumber()
+	l.AddRevisions(positionAt(4), positionAt(5), now, []uint32{a, b, c})
+	l.RecordApplied(a, positionAt(4), positionAt(5), nil, now.Add(3*time.Millisecond))
 	e := l.entry(5)
 	if e.pending != 2 || e.get(a) != resultAppliedBase+3 || e.get(b) != resultPending || e.propagation != 0 {
 		t.Errorf("after one of three: %+v", e)
 	}
 	// Two more revisions arrive before the next node acknowledges; its acknowledgment covers all three.
-	l.addRevisions(positionAt(5), positionAt(7), now.Add(time.Second), []uint32{a, b, c})
-	l.recordApplied(b, positionAt(4), positionAt(7), nil, now.Add(2*time.Second))
-	l.recordRejected(c, positionAt(4), positionAt(7), []Refusal{{Kind: "plugins", ID: "p", Field: "config.minute", Message: "no"}}, now.Add(3*time.Second))
+	l.AddRevisions(positionAt(5), positionAt(7), now.Add(time.Second), []uint32{a, b, c})
+	l.RecordApplied(b, positionAt(4), positionAt(7), nil, now.Add(2*time.Second))
+	l.RecordRejected(c, positionAt(4), positionAt(7), []heldback.Refusal{{Kind: "plugins", ID: "p", Field: "config.minute", Message: "no"}}, now.Add(3*time.Second))
 	for _, revision := range []uint64{5, 6, 7} {
 		e := l.entry(revision)
 		if e.get(b) < resultAppliedBase || e.get(c) != resultRejected || len(e.rejections) != 1 || e.rejections[0].errors[0].Message != "no" {
@@ -38,14 +39,14 @@ func TestLedger(t *testing.T) {
 		t.Errorf("revision 7: %+v", e)
 	}
 	// A node's rejection of a revision stays recorded after it applies a later one.
-	l.addRevisions(positionAt(7), positionAt(8), now.Add(4*time.Second), []uint32{a, b, c})
-	l.recordApplied(c, positionAt(4), positionAt(8), nil, now.Add(5*time.Second))
+	l.AddRevisions(positionAt(7), positionAt(8), now.Add(4*time.Second), []uint32{a, b, c})
+	l.RecordApplied(c, positionAt(4), positionAt(8), nil, now.Add(5*time.Second))
 	if l.entry(7).get(c) != resultRejected || l.entry(8).get(c) != resultAppliedBase+1000 {
 		t.Errorf("after the next revision: %d and %d", l.entry(7).get(c), l.entry(8).get(c))
 	}
 	// A disconnected node is not waited for; the others complete the revision.
-	l.recordDisconnect(b)
-	l.recordApplied(a, positionAt(5), positionAt(8), nil, now.Add(6*time.Second))
+	l.RecordDisconnect(b)
+	l.RecordApplied(a, positionAt(5), positionAt(8), nil, now.Add(6*time.Second))
 	if e := l.entry(8); e.pending != 0 || e.propagation != 2*time.Second || e.get(b) != resultNone {
 		t.Errorf("revision 8: %+v", e)
 	}
@@ -53,8 +54,8 @@ func TestLedger(t *testing.T) {
 		t.Errorf("figures %+v %+v %d", l.nodeLatency, l.fleetLatency, l.refused)
 	}
 	// A node number that is reused carries no results from its previous owner.
-	l.removeNode(c)
-	if d := l.allocNumber(); d != c || l.entry(8).get(d) != resultNone || len(l.entry(7).rejections[0].nodes) != 0 {
+	l.RemoveNode(c)
+	if d := l.AllocNumber(); d != c || l.entry(8).get(d) != resultNone || len(l.entry(7).rejections[0].nodes) != 0 {
 		t.Errorf("number %d has a past", d)
 	}
 	if l.entry(4) != nil || l.entry(9) != nil || l.entry(0) != nil {
@@ -62,7 +63,7 @@ func TestLedger(t *testing.T) {
 	}
 	// A new generation resets the ledger.
 	next := store.Position{Lineage: "l", Generation: 1, Revision: 8}
-	l.addRevisions(positionAt(8), next, now, []uint32{a})
+	l.AddRevisions(positionAt(8), next, now, []uint32{a})
 	if len(l.entries) != 1 || l.entry(8).position != next {
 		t.Errorf("%d entries after a restore", len(l.entries))
 	}
@@ -71,20 +72,20 @@ func TestLedger(t *testing.T) {
 // The ledger is bounded in revisions, also after a large jump, and in rejection reasons.
 func TestLedgerIsBounded(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
-	var l ledger
-	a := l.allocNumber()
+	var l Ledger
+	a := l.AllocNumber()
 	for i := range uint64(3 * ledgerSize) {
-		l.addRevisions(positionAt(i), positionAt(i+1), now, []uint32{a})
+		l.AddRevisions(positionAt(i), positionAt(i+1), now, []uint32{a})
 	}
 	if len(l.entries) != ledgerSize || l.entries[0].position.Revision != 2*ledgerSize+1 {
 		t.Errorf("%d entries from revision %d", len(l.entries), l.entries[0].position.Revision)
 	}
-	l.addRevisions(positionAt(3*ledgerSize), positionAt(1<<40), now, []uint32{a})
+	l.AddRevisions(positionAt(3*ledgerSize), positionAt(1<<40), now, []uint32{a})
 	if len(l.entries) != ledgerSize || l.entry(1<<40) == nil {
 		t.Errorf("%d entries after a jump", len(l.entries))
 	}
 	for i := range uint32(1000) {
-		l.recordRejected(i, positionAt(1<<40-1), positionAt(1<<40), []Refusal{{Message: fmt.Sprint(i % 100)}}, now)
+		l.RecordRejected(i, positionAt(1<<40-1), positionAt(1<<40), []heldback.Refusal{{Message: fmt.Sprint(i % 100)}}, now)
 	}
 	if n := len(l.entry(1 << 40).rejections); n != maxLedgerReasons {
 		t.Errorf("%d reasons", n)
@@ -107,28 +108,28 @@ func TestLedgerIsBounded(t *testing.T) {
 func TestLedgerAlwaysSettles(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	elsewhere := store.Position{Lineage: "other", Revision: 1_000_000}
-	for name, last := range map[string]func(l *ledger, n uint32){
-		"goes":                  func(l *ledger, n uint32) { l.recordDisconnect(n) },
-		"is taken off the list": func(l *ledger, n uint32) { l.removeNode(n) },
-		"refuses": func(l *ledger, n uint32) {
-			l.recordRejected(n, positionAt(4), positionAt(6), nil, now.Add(time.Minute))
+	for name, last := range map[string]func(l *Ledger, n uint32){
+		"goes":                  func(l *Ledger, n uint32) { l.RecordDisconnect(n) },
+		"is taken off the list": func(l *Ledger, n uint32) { l.RemoveNode(n) },
+		"refuses": func(l *Ledger, n uint32) {
+			l.RecordRejected(n, positionAt(4), positionAt(6), nil, now.Add(time.Minute))
 		},
-		"refuses, from another past": func(l *ledger, n uint32) {
-			l.recordRejected(n, elsewhere, positionAt(6), nil, now.Add(time.Minute))
+		"refuses, from another past": func(l *Ledger, n uint32) {
+			l.RecordRejected(n, elsewhere, positionAt(6), nil, now.Add(time.Minute))
 		},
-		"applies it, from another past": func(l *ledger, n uint32) {
-			l.recordApplied(n, elsewhere, positionAt(6), nil, now.Add(2*time.Second))
+		"applies it, from another past": func(l *Ledger, n uint32) {
+			l.RecordApplied(n, elsewhere, positionAt(6), nil, now.Add(2*time.Second))
 		},
-		"applies it as its first": func(l *ledger, n uint32) {
-			l.recordApplied(n, store.Position{}, positionAt(6), nil, now.Add(2*time.Second))
+		"applies it as its first": func(l *Ledger, n uint32) {
+			l.RecordApplied(n, store.Position{}, positionAt(6), nil, now.Add(2*time.Second))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var l ledger
-			a, b := l.allocNumber(), l.allocNumber()
-			l.addRevisions(positionAt(4), positionAt(5), now, []uint32{a, b})
-			l.addRevisions(positionAt(5), positionAt(6), now, []uint32{a, b})
-			l.recordApplied(a, positionAt(4), positionAt(6), nil, now.Add(2*time.Second))
+			var l Ledger
+			a, b := l.AllocNumber(), l.AllocNumber()
+			l.AddRevisions(positionAt(4), positionAt(5), now, []uint32{a, b})
+			l.AddRevisions(positionAt(5), positionAt(6), now, []uint32{a, b})
+			l.RecordApplied(a, positionAt(4), positionAt(6), nil, now.Add(2*time.Second))
 			last(&l, b)
 			for _, e := range l.entries {
 				if e.pending != 0 || e.propagation != 2*time.Second {
@@ -142,10 +143,10 @@ func TestLedgerAlwaysSettles(t *testing.T) {
 // A newly connected node that rejects its first update has not rejected earlier revisions.
 func TestLedgerRejectionSkipsEarlierRevisions(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
-	var l ledger
-	l.addRevisions(positionAt(4), positionAt(6), now, nil)
-	n := l.allocNumber()
-	l.recordRejected(n, store.Position{}, positionAt(6), nil, now)
+	var l Ledger
+	l.AddRevisions(positionAt(4), positionAt(6), now, nil)
+	n := l.AllocNumber()
+	l.RecordRejected(n, store.Position{}, positionAt(6), nil, now)
 	if l.entry(5).get(n) != resultNone || l.entry(6).get(n) != resultRejected {
 		t.Errorf("revisions 5 and 6: %d and %d", l.entry(5).get(n), l.entry(6).get(n))
 	}

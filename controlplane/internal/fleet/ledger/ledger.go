@@ -1,9 +1,11 @@
-package hub
+// Package ledger records which nodes applied or rejected each recent revision, and how long they took.
+package ledger
 
 import (
 	"slices"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -25,9 +27,9 @@ const (
 	resultAppliedBase
 )
 
-// ledger records each node's result for recent revisions, in four bytes per revision and node. The
-// caller must hold Hub.mu.
-type ledger struct {
+// Ledger records each node's result for recent revisions, in four bytes per revision and node. It is
+// not safe for concurrent use.
+type Ledger struct {
 	entries []*ledgerEntry // consecutive revisions, ascending
 	// free holds the numbers of removed nodes, for reuse.
 	free []uint32
@@ -55,11 +57,12 @@ type ledgerEntry struct {
 // rejection is a list of errors and the nodes that rejected a revision with it.
 type rejection struct {
 	at     time.Time
-	errors []Refusal
+	errors []heldback.Refusal
 	nodes  []uint32
 }
 
-func (l *ledger) allocNumber() uint32 {
+// AllocNumber returns the number that stands for a new node.
+func (l *Ledger) AllocNumber() uint32 {
 	if n := len(l.free); n > 0 {
 		number := l.free[n-1]
 		l.free = l.free[:n-1]
@@ -69,9 +72,9 @@ func (l *ledger) allocNumber() uint32 {
 	return l.next - 1
 }
 
-// removeNode clears a node's results and frees its number for reuse.
-func (l *ledger) removeNode(number uint32) {
-	l.recordDisconnect(number)
+// RemoveNode clears a node's results and frees its number for reuse.
+func (l *Ledger) RemoveNode(number uint32) {
+	l.RecordDisconnect(number)
 	for _, e := range l.entries {
 		e.set(number, resultNone)
 		for _, r := range e.rejections {
@@ -81,8 +84,8 @@ func (l *ledger) removeNode(number uint32) {
 	l.free = append(l.free, number)
 }
 
-// addRevisions creates entries for all revisions after old, up to head.
-func (l *ledger) addRevisions(old, head store.Position, now time.Time, connected []uint32) {
+// AddRevisions creates entries for all revisions after old, up to head.
+func (l *Ledger) AddRevisions(old, head store.Position, now time.Time, connected []uint32) {
 	first := max(old.Revision+1, head.Revision-min(head.Revision, ledgerSize-1))
 	if old.Lineage != head.Lineage || old.Generation != head.Generation || old.Revision >= head.Revision {
 		first, l.entries = head.Revision, nil
@@ -107,7 +110,7 @@ func (l *ledger) addRevisions(old, head store.Position, now time.Time, connected
 }
 
 // entriesBetween returns the entries for the revisions in (after, upTo].
-func (l *ledger) entriesBetween(after, upTo uint64) []*ledgerEntry {
+func (l *Ledger) entriesBetween(after, upTo uint64) []*ledgerEntry {
 	if len(l.entries) == 0 {
 		return nil
 	}
@@ -122,7 +125,7 @@ func (l *ledger) entriesBetween(after, upTo uint64) []*ledgerEntry {
 	return l.entries[from:max(from, to)]
 }
 
-func (l *ledger) entry(revision uint64) *ledgerEntry {
+func (l *Ledger) entry(revision uint64) *ledgerEntry {
 	if list := l.entriesBetween(revision-1, revision); revision > 0 && len(list) == 1 {
 		return list[0]
 	}
@@ -132,7 +135,7 @@ func (l *ledger) entry(revision uint64) *ledgerEntry {
 // acknowledgedEntries returns the entries that a node's acknowledgment covers: the revisions in (from,
 // to]. If from has another lineage or generation, it returns the entry for to and the earlier entries
 // in which the node is pending.
-func (l *ledger) acknowledgedEntries(number uint32, from, to store.Position) []*ledgerEntry {
+func (l *Ledger) acknowledgedEntries(number uint32, from, to store.Position) []*ledgerEntry {
 	if n := len(l.entries); n == 0 || l.entries[n-1].position.Lineage != to.Lineage || l.entries[n-1].position.Generation != to.Generation {
 		return nil
 	}
@@ -148,18 +151,18 @@ func (l *ledger) acknowledgedEntries(number uint32, from, to store.Position) []*
 	return out
 }
 
-// recordApplied records that a node has moved from one position to another. A revision counts as
+// RecordApplied records that a node has moved from one position to another. A revision counts as
 // rejected if the node holds back an entity because of it.
-func (l *ledger) recordApplied(number uint32, from, to store.Position, held *HeldBack, now time.Time) {
+func (l *Ledger) RecordApplied(number uint32, from, to store.Position, held *heldback.List, now time.Time) {
 	for _, e := range l.acknowledgedEntries(number, from, to) {
 		took := max(0, now.Sub(e.announcedAt))
 		was := e.get(number)
 		if was != resultPending && was != resultNone {
 			continue // keep the first result, whether applied or rejected
 		}
-		if why := held.causedBy(e.position.Revision); len(why) > 0 {
+		if why := held.CausedBy(e.position.Revision); len(why) > 0 {
 			l.refused++
-			l.reject(e, number, refusalsOf(why), now)
+			l.reject(e, number, heldback.RefusalsOf(why), now)
 			continue
 		}
 		e.set(number, resultAppliedBase+uint32(min(took.Milliseconds(), 1<<31)))
@@ -172,8 +175,8 @@ func (l *ledger) recordApplied(number uint32, from, to store.Position, held *Hel
 	}
 }
 
-// recordRejected records that a node rejected the step from one position to another, and why.
-func (l *ledger) recordRejected(number uint32, from, to store.Position, why []Refusal, now time.Time) {
+// RecordRejected records that a node rejected the step from one position to another, and why.
+func (l *Ledger) RecordRejected(number uint32, from, to store.Position, why []heldback.Refusal, now time.Time) {
 	l.refused++
 	for _, e := range l.acknowledgedEntries(number, from, to) {
 		if was := e.get(number); was == resultPending || was == resultNone {
@@ -182,7 +185,7 @@ func (l *ledger) recordRejected(number uint32, from, to store.Position, why []Re
 	}
 }
 
-func (l *ledger) reject(e *ledgerEntry, number uint32, why []Refusal, now time.Time) {
+func (l *Ledger) reject(e *ledgerEntry, number uint32, why []heldback.Refusal, now time.Time) {
 	was := e.get(number)
 	e.set(number, resultRejected)
 	e.addRejection(number, why, now)
@@ -192,8 +195,8 @@ func (l *ledger) reject(e *ledgerEntry, number uint32, why []Refusal, now time.T
 	}
 }
 
-// recordDisconnect stops waiting for a node in all entries.
-func (l *ledger) recordDisconnect(number uint32) {
+// RecordDisconnect stops waiting for a node in all entries.
+func (l *Ledger) RecordDisconnect(number uint32) {
 	for _, e := range l.entries {
 		if e.get(number) == resultPending {
 			e.set(number, resultNone)
@@ -204,7 +207,7 @@ func (l *ledger) recordDisconnect(number uint32) {
 
 // finishPending decrements the entry's pending count, and records the propagation time when it reaches
 // zero.
-func (l *ledger) finishPending(e *ledgerEntry) {
+func (l *Ledger) finishPending(e *ledgerEntry) {
 	if e.pending--; e.pending == 0 && e.applied > 0 {
 		e.propagation = e.slowest
 		l.fleetLatency.observe(e.propagation)
@@ -229,7 +232,7 @@ func (e *ledgerEntry) set(number, to uint32) {
 }
 
 // addRejection records why a node rejected the revision. Nodes with equal errors share one record.
-func (e *ledgerEntry) addRejection(number uint32, why []Refusal, now time.Time) {
+func (e *ledgerEntry) addRejection(number uint32, why []heldback.Refusal, now time.Time) {
 	why = why[:min(len(why), maxReasonErrors)]
 	for _, r := range e.rejections {
 		if slices.Equal(r.errors, why) {

@@ -1,4 +1,4 @@
-package hub
+package heldback
 
 import (
 	"fmt"
@@ -6,71 +6,92 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
 // A node may apply several revisions in one update, so it cannot tell which revision wrote an entity
-// that it holds back (cannot build). The hub looks that up in the change log, once per report.
+// that it holds back (cannot build). Finder looks that up in the change log, once per report.
 
 const (
-	// maxCauses bounds HeldEntity.Causes; the newest are kept.
+	// maxCauses bounds Entity.Causes; the newest are kept.
 	maxCauses = 64
+	// maxLookback bounds the revisions that one lookup reads.
+	maxLookback = 512
 	// maxLookups bounds the number of change log lookups that lookupCache keeps.
 	maxLookups = 64
 )
 
-// transition describes a node's move from one position to another. It is used to find the revisions
+// Transition describes a node's move from one position to another. It is used to find the revisions
 // that caused the node to hold back entities.
-type transition struct {
-	from, to store.Position
-	// heldBefore lists the entities that the node held back before the move.
-	heldBefore *HeldBack
-	// streamed is set if the update was sent to the node in the current session.
-	streamed bool
-	// rollout is set if the new position is a rollout's staged configuration.
-	// entersRollout is set if the node moves from the stable to the staged configuration.
-	// leavesRollout is set for the opposite move.
-	rollout                      *snapshot.Overlay
-	entersRollout, leavesRollout bool
+type Transition struct {
+	From, To store.Position
+	// HeldBefore lists the entities that the node held back before the move.
+	HeldBefore *List
+	// Streamed is set if the update was sent to the node in the current session.
+	Streamed bool
+	// Rollout is set if the new position is a rollout's staged configuration.
+	// EntersRollout is set if the node moves from the stable to the staged configuration.
+	// LeavesRollout is set for the opposite move.
+	Rollout                      *snapshot.Overlay
+	EntersRollout, LeavesRollout bool
 }
 
-// findCauses fills in, for each held-back entity, the revisions that caused it. It reads the store, so
-// the caller must not hold h.mu.
-func (h *Hub) findCauses(held *HeldBack, t *transition) {
+// Finder completes what nodes report. It is safe for concurrent use.
+type Finder struct {
+	Store store.Store
+	// Skew may be nil if nodes lack nothing.
+	Skew   *skew.Checker
+	Logger hclog.Logger
+
+	lookups lookupCache
+}
+
+// Complete adds the entities that the node does not support, and the causes of all. It reads the store.
+func (f *Finder) Complete(held *List, lacks skew.Lacks, t *Transition) *List {
+	held = f.addUnsupported(held, lacks, t)
+	f.findCauses(held, t)
+	return held
+}
+
+// findCauses fills in, for each held-back entity, the revisions that caused it.
+func (f *Finder) findCauses(held *List, t *Transition) {
 	if held == nil {
 		return
 	}
-	if !sameHistory(t.from, t.to) {
-		t.heldBefore = nil
+	if !store.SameHistory(t.From, t.To) {
+		t.HeldBefore = nil
 	}
 	// exact means that the node's previous position is known. Otherwise the node connected with this
 	// position or received it as its first, and may have been holding entities back since any revision.
-	exact := t.streamed && sameHistory(t.from, t.to) && t.from.Revision <= t.to.Revision
-	after := t.to.Revision - min(t.to.Revision, ledgerSize)
+	exact := t.Streamed && store.SameHistory(t.From, t.To) && t.From.Revision <= t.To.Revision
+	after := t.To.Revision - min(t.To.Revision, maxLookback)
 	if exact {
-		after = max(after, t.from.Revision)
+		after = max(after, t.From.Revision)
 	}
 	var keys []snapshot.Key
 	for i := range held.Entities {
 		e := &held.Entities[i]
-		if e.Revision = min(e.Revision, t.to.Revision); e.Revision > after || t.leavesRollout {
+		if e.Revision = min(e.Revision, t.To.Revision); e.Revision > after || t.LeavesRollout {
 			keys = append(keys, e.key())
 		}
 	}
-	log := h.lookups.findEntityWrites(h.o.Store, after, t.to, keys)
+	log := f.lookups.findEntityWrites(f.Store, after, t.To, keys)
 	// If the node's list was truncated, the omitted entities may come from any revision in the update.
-	overflow := len(keys) == len(held.Entities) && held.Total-len(held.Entities) > t.heldBefore.total()-len(t.heldBefore.entities())
+	overflow := len(keys) == len(held.Entities) && held.Total-len(held.Entities) > t.HeldBefore.Count()-len(t.HeldBefore.Listed())
 	for i := range held.Entities {
 		e := &held.Entities[i]
-		old, written, related := t.heldBefore.find(e.key()), log.written[e.key()], log.related[e.key()]
+		old, written, related := t.HeldBefore.find(e.key()), log.written[e.key()], log.related[e.key()]
 		if old != nil {
 			e.Causes, e.Written, e.Rollout = old.Causes, old.Written, old.Rollout
 		}
-		staged := t.rollout != nil && t.rollout.Bodies[e.key()] != nil
-		byRollout := staged || t.entersRollout && old == nil && len(written) == 0 && e.Revision == t.to.Revision
+		staged := t.Rollout != nil && t.Rollout.Bodies[e.key()] != nil
+		byRollout := staged || t.EntersRollout && old == nil && len(written) == 0 && e.Revision == t.To.Revision
 		if byRollout {
-			e.Rollout = t.rollout.ID
+			e.Rollout = t.Rollout.ID
 		}
 		fresh := exact && e.Revision > after
 		if fresh && (overflow || byRollout || !log.complete && len(written) == 0) { // the change log cannot identify the cause
@@ -85,7 +106,7 @@ func (h *Hub) findCauses(held *HeldBack, t *transition) {
 	}
 }
 
-func (e *HeldEntity) addCauses(revisions []uint64, written bool) {
+func (e *Entity) addCauses(revisions []uint64, written bool) {
 	all := slices.Concat(e.Causes, revisions)
 	slices.Sort(all)
 	all = slices.Compact(all)
@@ -143,7 +164,7 @@ const anyVault = "vault://"
 var referencePattern = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|` + anyVault)
 
 func (w *entityWrites) read(tx store.Tx, after uint64, to store.Position, keys []snapshot.Key) error {
-	if head := tx.Position(); !sameHistory(head, to) || head.Revision < to.Revision {
+	if head := tx.Position(); !store.SameHistory(head, to) || head.Revision < to.Revision {
 		return nil
 	}
 	referrers := map[string][]snapshot.Key{}
