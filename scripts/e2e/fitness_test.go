@@ -83,7 +83,10 @@ func TestNodesLeaveCutOffControlPlane(t *testing.T) {
 		t.Errorf("applied by %s, want 3/3", got)
 	}
 	a.awaitVerdict(503, "PostgreSQL")
-	a.mustCommand("health")
+	awaitEqual(t, "health fails", true, func() any {
+		_, err := a.tryCommand("health")
+		return err != nil
+	})
 }
 
 func TestReadOnlyPrimaryIsLeftWithoutAWrite(t *testing.T) {

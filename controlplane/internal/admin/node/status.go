@@ -25,14 +25,13 @@ func (a *API) StatusRouter() *rest.Router {
 }
 
 // handleReadiness serves GET /status/ready. The health command passes allow_unconfigured. Container runtimes
-// restart what fails that command, so it fails only for what a restart can cure: an error of the store's file.
+// restart what fails that command, so it passes while a lost store waits for its operator.
 func (a *API) handleReadiness(c *rest.Call) (rest.Response, error) {
 	reason := a.o.Fitness()
 	if reason == nil {
 		return rest.MessageResponse(http.StatusOK, "ready"), nil
 	}
-	needsRestart := !a.o.Cluster.Shared() && a.storeHealth() != nil
-	if c.Request.URL.Query().Has("allow_unconfigured") && !needsRestart {
+	if c.Request.URL.Query().Has("allow_unconfigured") && a.storeHealth() == nil {
 		return rest.MessageResponse(http.StatusOK, "running, but not ready: "+reason.Error()), nil
 	}
 	return rest.MessageResponse(http.StatusServiceUnavailable, reason.Error()), nil
