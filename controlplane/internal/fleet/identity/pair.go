@@ -140,7 +140,9 @@ func (p Pair) install(stored pairPEM) error {
 	if files == stored || stored == (pairPEM{}) {
 		return nil
 	}
-	if files.Key != stored.Key && p.readFile(markerSuffix) == stored.digest() {
+	edited := files.Key != stored.Key && p.readFile(markerSuffix) == stored.digest()
+	onlyMissing := p.Shared && !p.exists(".key") // removing the files never rotated a shared store's key
+	if edited && !onlyMissing {
 		return p.editedKeyError()
 	}
 	p.Logger.Info("copying a cluster key from the store to the prefix; `ca rotate` changes it", "name", p.Name)

@@ -80,3 +80,14 @@ func TestSimultaneousFirstStartsAgreeOnOneCA(t *testing.T) {
 		t.Error("the control planes have different CAs")
 	}
 }
+
+func TestSharedStoreReplacesAMissingKey(t *testing.T) {
+	c := newCluster(t)
+	c.openPair(c.dir, true, nil)
+	if err := os.Remove(filepath.Join(c.dir, identity.CAKeyFile)); err != nil {
+		t.Fatal(err)
+	}
+	if got := c.openPair(c.dir, true, nil); got != c.Pin() {
+		t.Errorf("CA = %v, want the store's, %v", got, c.Pin())
+	}
+}
