@@ -42,7 +42,7 @@ func (s *Server) handshake(ctx context.Context, raw net.Conn) (*tls.Conn, error)
 		}
 		return secure, nil
 	}
-	if configured {
+	if configured && !isDisconnect(err) { // a node that races several control planes drops all but one
 		s.sync.hub.NoteUnreachableNode(offeredLineage(offered))
 	}
 	if ctx.Err() == nil {
@@ -53,23 +53,32 @@ func (s *Server) handshake(ctx context.Context, raw net.Conn) (*tls.Conn, error)
 
 // reportHandshake logs a failed handshake, and lists it if a certificate keeps a data plane out.
 func (s *Server) reportHandshake(peer handshake.Peer, isNode bool, err error) {
-	network, isNetwork := errors.AsType[*net.OpError](err)
-	isAlert := isNetwork && network.Op == "remote error" // crypto/tls has no type for a received alert
-	isDisconnect := errors.Is(err, io.EOF) || isNetwork && !isAlert
 	reason := err.Error()
 	switch {
-	case isDisconnect && !isNode: // a balancer's health check
+	case isDisconnect(err) && !isNode: // a balancer's health check
 		return
-	case isDisconnect:
+	case isDisconnect(err):
 		reason = "the connection closed or timed out"
-	case isAlert && peer.Joined:
+	case isAlert(err) && peer.Joined:
 		reason = "the data plane trusts another cluster CA"
 		s.failures.Add(peer, reason)
-	case isAlert && isNode:
+	case isAlert(err) && isNode:
 		reason = "the data plane does not trust the control plane's cluster_cert"
 		s.failures.Add(peer, reason)
 	case errors.Is(err, tlsutil.ErrForeignCertificate), errors.Is(err, tlsutil.ErrCommonName):
 		s.failures.Add(peer, reason)
 	}
 	s.failures.Log(s.sync.log, peer, reason)
+}
+
+// isAlert reports whether the peer sent a TLS alert, for which crypto/tls has no type.
+func isAlert(err error) bool {
+	network, isNetwork := errors.AsType[*net.OpError](err)
+	return isNetwork && network.Op == "remote error"
+}
+
+// isDisconnect reports whether a handshake ended without either side refusing the other.
+func isDisconnect(err error) bool {
+	_, isNetwork := errors.AsType[*net.OpError](err)
+	return errors.Is(err, io.EOF) || isNetwork && !isAlert(err)
 }
