@@ -7,6 +7,14 @@ import (
 	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
+// Keys of Tx.Meta that belong to a cluster rather than to its configuration.
+const (
+	// MetaNodes holds the list of data planes.
+	MetaNodes = "nodes"
+	// MetaMessageKey holds the key for messages between control planes.
+	MetaMessageKey = "cluster_message_key"
+)
+
 // Backend is the storage behind a store. Its operations do not need an open store.
 type Backend interface {
 	// Open opens the store, and creates it if there is none.

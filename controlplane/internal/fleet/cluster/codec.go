@@ -24,7 +24,7 @@ const (
 	// maxMessage is the maximum size of a decompressed message in bytes. The largest messages carry
 	// traffic history.
 	maxMessage = 1 << 30
-	metaKey    = "cluster_message_key"
+	metaKey    = store.MetaMessageKey
 )
 
 // LoadKey returns Options.Key from the store, and creates it on first use. Messages can carry secrets,

@@ -97,12 +97,10 @@ func (r *Row) refusedPosition() store.Position {
 	return *r.RefusedAt
 }
 
-const metaNodes = "nodes"
-
 func (h *Hub) loadNodes() error {
 	var rows []Row
 	err := h.o.Store.ViewCached(func(tx store.Tx) error {
-		b, err := tx.Meta(metaNodes)
+		b, err := tx.Meta(store.MetaNodes)
 		if errors.Is(err, store.ErrNotFound) || err == nil && len(b) == 0 {
 			return nil
 		}
@@ -178,7 +176,7 @@ func (h *Hub) persistNodes(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("encode list of nodes: %w", err)
 	}
-	_, err = h.o.Store.Update(ctx, store.Info{Summary: "list of nodes"}, func(tx store.WriteTx) error { return tx.SetMeta(metaNodes, b) })
+	_, err = h.o.Store.Update(ctx, store.Info{Summary: "list of nodes"}, func(tx store.WriteTx) error { return tx.SetMeta(store.MetaNodes, b) })
 	if err != nil {
 		h.mu.Lock()
 		h.dirty = true

@@ -10,10 +10,6 @@ import (
 
 var pairNames = []string{CAPair, SharedPair}
 
-// membershipKeys are the Tx.Meta keys of other packages that belong to a cluster rather than to its
-// configuration: the hub's node list, and the key for messages between control planes.
-var membershipKeys = []string{"nodes", "cluster_message_key"}
-
 // Snapshot is a store's cluster identity: its CA, shared certificate, join tokens, and joined, revoked and
 // listed nodes. The zero value is that of a store that no control plane has used.
 type Snapshot struct {
@@ -28,7 +24,7 @@ func snapshotKeys() (keys []string) {
 	for _, name := range pairNames {
 		keys = append(keys, Pair{Name: name}.metaKey())
 	}
-	return append(keys, membershipKeys...)
+	return append(keys, store.MetaNodes, store.MetaMessageKey)
 }
 
 // ReadSnapshot copies the identity out of a store.
@@ -55,10 +51,17 @@ func ReadSnapshot(tx store.Tx) (Snapshot, error) {
 
 // Write replaces a store's identity. It deletes what the snapshot lacks.
 func (s Snapshot) Write(tx store.WriteTx) error {
-	for _, key := range snapshotKeys() {
-		if err := tx.SetMeta(key, s.meta[key]); err != nil {
+	for _, name := range pairNames {
+		p := Pair{Name: name}
+		if err := tx.SetMeta(p.metaKey(), s.meta[p.metaKey()]); err != nil {
 			return err
 		}
+	}
+	if err := tx.SetMeta(store.MetaNodes, s.meta[store.MetaNodes]); err != nil {
+		return err
+	}
+	if err := tx.SetMeta(store.MetaMessageKey, s.meta[store.MetaMessageKey]); err != nil {
+		return err
 	}
 	if err := replaceRecords(tx, KindTokens, s.records[KindTokens]); err != nil {
 		return err
