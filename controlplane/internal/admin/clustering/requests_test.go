@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/health"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -18,7 +19,7 @@ import (
 
 // requestFleet has nodes with fixed replies, and nodes that search their start times, newest first.
 type requestFleet struct {
-	Fleet
+	health.Fleet
 
 	rows    []*hub.NodeInfo
 	replies []pdk.NodeReply
