@@ -62,7 +62,7 @@ func refusalHold(serves, rejected store.Position, why []heldback.Refusal) hold {
 	return holdRejected
 }
 
-// observeStanding tells the keeper whether the store is being served.
+// observeStanding tells the keeper whether any node serves routes of the store.
 func (h *Hub) observeStanding() {
 	if h.keeper.Refresh() != store.New {
 		return
@@ -70,7 +70,9 @@ func (h *Hub) observeStanding() {
 	served := false
 	h.mu.Lock()
 	for _, n := range h.nodes {
-		served = served || n.hasVerifiedPosition() && n.Position.HasEntities()
+		if c := n.report.Configuration; n.hasVerifiedPosition() && c != nil && c.Routes > 0 {
+			served = true
+		}
 	}
 	h.mu.Unlock()
 	if err := h.keeper.Observe(h.o.Now(), served); err != nil {

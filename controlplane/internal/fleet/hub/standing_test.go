@@ -36,6 +36,9 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 	applies := func(at store.Position) event {
 		return func(t *testing.T, h *hub.Hub, head store.Position) { offer(t, h, at).Applied(head, 0, nil, nil) }
 	}
+	servesRoutes := func(t *testing.T, h *hub.Hub, head store.Position) {
+		join(t, h, hub.Hello{Position: head}).Beat([]byte(`{"configuration":{"routes":1}}`))
+	}
 	waits := func(d time.Duration) event { return func(*testing.T, *hub.Hub, store.Position) { time.Sleep(d) } }
 	ownHandshake := func(_ *testing.T, h *hub.Hub, head store.Position) { h.NoteUnreachableNode(head.Lineage) }
 	otherHandshake := func(_ *testing.T, h *hub.Hub, _ store.Position) { h.NoteUnreachableNode("other") }
@@ -52,15 +55,15 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 		lost   bool
 	}{
 		"refusal by a node that has left":     {[]event{rejects(other), waits(time.Hour)}, true},
-		"late refusal":                        {[]event{waits(time.Hour), rejects(other)}, true},
-		"refusal soon after a new node":       {[]event{applies(none), waits(50 * time.Second), rejects(other)}, true},
+		"late refusal":                        {[]event{applies(none), waits(time.Hour), rejects(other)}, true},
+		"refusal soon after a new node":       {[]event{servesRoutes, waits(50 * time.Second), rejects(other)}, true},
 		"refusal for a peer":                  {[]event{rejects(none, heldback.Refusal{Field: "lineage"})}, true},
 		"handshake of another store's node":   {[]event{otherHandshake}, true},
 		"release without force":               {[]event{otherHandshake, releases(false, store.ErrLost)}, true},
 		"release":                             {[]event{otherHandshake, releases(true, nil), otherHandshake}, false},
 		"handshake of its own node":           {[]event{ownHandshake}, false},
 		"crash of a new node":                 {[]event{rejects(none, heldback.Refusal{Message: "crashed"})}, false},
-		"stray nodes at a store in use":       {[]event{applies(none), waits(2 * time.Minute), rejects(other), otherHandshake}, false},
+		"stray nodes at a store in use":       {[]event{servesRoutes, waits(2 * time.Minute), rejects(other), otherHandshake}, false},
 		"stale node after a blue/green move":  {[]event{applies(other), rejects(other)}, false},
 		"stale node before a blue/green move": {[]event{rejects(other), applies(other)}, false},
 	} {

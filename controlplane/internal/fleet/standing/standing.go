@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// probation is how long nodes must serve a new store before it is in use. Nodes of a lost store retry at
+	// probation is how long nodes must serve a new store's routes before it is in use. Nodes of a lost store retry at
 	// least every 15 s.
 	probation = time.Minute
 	// writeTimeout bounds the wait for a busy store.
@@ -66,7 +66,7 @@ func (k *Keeper) Adopted() error {
 	return k.change(store.Lost, store.InUse)
 }
 
-// Observe is called periodically with whether any node serves entities of this store.
+// Observe is called periodically with whether any node serves routes of this store.
 func (k *Keeper) Observe(now time.Time, served bool) error {
 	k.mu.Lock()
 	if !served || k.servedSince.IsZero() {
