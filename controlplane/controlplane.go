@@ -378,7 +378,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: zeroAsUnlimited(c.s.Size("nginx_admin_client_max_body_size")),
 		Collisions: c.collisions, Batches: c.batches, Rollouts: c.rollouts, ControlPlanes: c.cluster.Members, Logger: c.log.Named("admin"),
 		Cluster: c.cluster, Proxy: c.proxy.Load, WaitInProcess: c.s.SingleProcess() && c.s.String("worker_consistency") == "strict",
-		WriteWarnings: startupFile.WriteWarnings(), Release: c.releaseNodes,
+		WriteWarnings: c.writeWarnings, Release: c.releaseNodes,
 		Usage: c.usageOptions(), Problems: c.problems, AppendMetrics: func(b []byte) []byte {
 			return c.problems.AppendMetrics(c.appendKubernetesMetrics(c.tls.AppendMetrics(b)))
 		},

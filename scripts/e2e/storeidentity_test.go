@@ -70,8 +70,19 @@ func TestPartialWritesNeverReplaceALostStore(t *testing.T) {
 			}
 			c.must("DELETE", "/consumers/unknown", nil, 503)
 			old.must("GET", "/shop", nil, 401)
+			if seed == 0 {
+				c.control.stop()
+				early.kill()
+				early.start()
+				early.awaitOutput("not connected to a control plane")
+				eventually(t, waitTimeout, func() error { return early.status.try("GET", "/status/ready", nil).checkStatus(503) })
+				c.startUntilListening()
+			}
 
-			c.must("POST", "/config", routeDocument("anew", object{}), 201)
+			whole := c.must("POST", "/config", routeDocument("anew", object{}), 201)
+			if got := whole.header.Get("X-Sluice-Warning"); !strings.Contains(got, "drop whatever") {
+				t.Errorf("warning = %q, want one about what the nodes lose", got)
+			}
 			for _, n := range []*node{old, early} {
 				n.awaitRoute("/anew")
 				n.awaitReady()

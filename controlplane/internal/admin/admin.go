@@ -81,8 +81,8 @@ type Options struct {
 	Collisions *isolation.Scanner
 	// Problems serves /clustering/problems and checks the writes that go through Batches. It is optional.
 	Problems *problems.Checker
-	// WriteWarnings are sent with every write that changes an entity. They need Problems.
-	WriteWarnings []string
+	// WriteWarnings returns the warnings for every write that changes an entity. It is optional, and needs Problems.
+	WriteWarnings func() []string
 	// Declarative serves /config. If it is nil, /config returns 400.
 	Declarative changes.Declarative
 	// DBLess means that the configuration is always loaded as one document. /status then includes

@@ -96,6 +96,10 @@ func (a *API) reportProblems(handle rest.Handler) rest.Handler {
 		}
 		inBody := dryRun || isImport
 		ctx := c.Ctx // a handler may replace it with one that ends earlier
+		var warnings []string
+		if a.o.WriteWarnings != nil {
+			warnings = a.o.WriteWarnings()
+		}
 		wroteEntity := false
 		c.Ctx = batch.Observe(ctx, func(kind, id string, body []byte) {
 			wroteEntity = true
@@ -106,7 +110,7 @@ func (a *API) reportProblems(handle rest.Handler) rest.Handler {
 			return out, err
 		}
 		if wroteEntity {
-			prependWarnings(c.Writer.Header(), a.o.WriteWarnings)
+			prependWarnings(c.Writer.Header(), warnings)
 		}
 		found, err := change.Problems(ctx)
 		if err != nil && ctx.Err() == nil { // the write has succeeded anyway

@@ -46,6 +46,9 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 	if err := printLostWrites(out, result.LostWrites, result.Incomplete); err != nil {
 		return err
 	}
+	if o.Force && o.DryRun {
+		_, _ = fmt.Fprintln(out, "Data planes of another store would drop what this one lacks, including plugins; \"nodes\" gives their reasons.")
+	}
 	switch {
 	case len(result.Released)+len(result.Foreign) == 0:
 		_, err = fmt.Fprintln(out, "no connected data plane is held")

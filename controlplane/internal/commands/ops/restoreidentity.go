@@ -17,10 +17,10 @@ Admin tokens, users and roles are the backup's; "admin-token create" makes a new
 `
 	identityEqual = `The backup has the same CA. If it is another cluster's, run "ca rotate", and again with --shared-cert.
 `
-	identityReplaced = `Warning: the backup replaced this cluster's CA. Data planes that use the previous keys cannot connect.
+	identityReplaced = `Warning: the backup replaced this cluster's CA. The backup's data planes can connect; those of the replaced store cannot.
 `
 	identityCopied = `This cluster now has the backup's identity: its CA, shared certificate, join tokens and nodes.
-If the backup's cluster still runs, each admits the other's data planes. To separate them, run "ca rotate" here,
+If you have copied another cluster that still runs, each admits the other's data planes. To separate them, run "ca rotate" here,
 and again with --shared-cert. "restore --keep-identity" copies a cluster without its identity.
 `
 )

@@ -93,6 +93,14 @@ func (f *Finder) Report() Report {
 	return r
 }
 
+// HoldsNodes reports whether the last Refresh found held nodes, and some still are.
+func (f *Finder) HoldsNodes() bool {
+	f.mu.Lock()
+	found := f.loss != nil
+	f.mu.Unlock()
+	return found && len(f.heldNodes()) > 0
+}
+
 func (f *Finder) heldNodes() []hub.NodeStatus {
 	head, _ := f.o.Store.Position() // a closed store has no nodes
 	nodes := slices.DeleteFunc(f.o.Fleet.Statuses(), func(n hub.NodeStatus) bool {

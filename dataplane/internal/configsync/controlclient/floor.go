@@ -69,13 +69,13 @@ func (s *session) postponeSnapshot(u *config.Update) bool {
 
 // updateFloor records an update from a control plane as the floor, the oldest revision that
 // the node may start from. It does so only if the update may revoke access, has another lineage or
-// generation, or rolls back, or if the floor is unknown.
+// generation, or rolls back, or if the floor is unknown or was raised by noteLostStore.
 func (c *Client) updateFloor(before config.Position, u *config.Update, revokes bool) {
 	if c.o.Guard == nil {
 		return
 	}
 	jumps := !sameHistory(before, u.To) || u.To.Revision < before.Revision
-	if revokes || jumps || c.o.Guard.FloorUnknown() {
+	if revokes || jumps || c.o.Guard.FloorUnknown() || c.Status().ServesLostStore {
 		c.o.Guard.RecordRevocation(u.To)
 	}
 }

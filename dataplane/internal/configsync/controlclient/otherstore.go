@@ -100,12 +100,20 @@ func (s *session) refuseStore(to config.Position, reason error) error {
 	return s.reject(to, s.c.Status().Position, []config.EntityError{why})
 }
 
-// noteLostStore records what a Welcome says about the store whose head is f.Head.
-func (f *Status) noteLostStore(lost bool) {
-	f.headLost = lost
-	if lost && !f.Position.IsZero() {
-		f.ServesLostStore = true
+// noteLostStore records what a Welcome says about its store. A configuration from a lost store falls below the
+// floor, so that a restart does not serve it from the disk cache.
+func (c *Client) noteLostStore(lost bool) {
+	status := c.Status()
+	floor := status.Position
+	disowned := lost && floor.Lineage == status.Head.Lineage
+	if disowned && c.o.Guard != nil {
+		floor.Revision++
+		c.o.Guard.RecordRevocation(floor)
 	}
+	c.updateStatus(func(f *Status) {
+		f.headLost = lost
+		f.ServesLostStore = f.ServesLostStore || disowned
+	})
 }
 
 // controlPlaneHasConfig reports whether the node is connected to a store whose entities it may take.

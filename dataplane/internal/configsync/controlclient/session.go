@@ -285,10 +285,8 @@ func (s *session) receiveWelcome(cancel context.CancelCauseFunc) (time.Duration,
 		}
 		s.c.log.Log(level, "the control plane is holding updates; this node keeps its current configuration", "reason", held)
 	}
-	s.c.updateStatus(func(f *Status) {
-		f.Head, f.initialHead, f.HoldReason = head, head, held
-		f.noteLostStore(w.GetStoreLost())
-	})
+	s.c.updateStatus(func(f *Status) { f.Head, f.initialHead, f.HoldReason = head, head, held })
+	s.c.noteLostStore(w.GetStoreLost())
 	s.c.log.Info("connected to the control plane", "address", s.c.dialed, "version", w.GetVersion(), "plan", w.GetPlan().String(), "head", head.Revision)
 	interval := time.Duration(w.GetBeatIntervalMs()) * time.Millisecond
 	return min(max(interval, 100*time.Millisecond), time.Minute), nil
