@@ -19,7 +19,6 @@ func diskSteps(store string) []modelStep {
 		{name: "wipeNodeDisk", run: (*modelRun).wipeNodeDisk},
 		{name: "fullControlPlaneDisk", run: (*modelRun).fullControlPlaneDisk, needs: needsMount},
 		{name: "readOnlyControlPlaneDisk", run: (*modelRun).readOnlyControlPlaneDisk, needs: needsMount},
-		{name: "loseStore", run: (*modelRun).loseStore},
 	}
 	if store == "postgres" {
 		return append(steps,
@@ -54,9 +53,9 @@ func (m *modelRun) remount(prefix, mode string) {
 	}
 }
 
-func (m *modelRun) wipe(prefix string) {
-	m.logStep("    wipe the disk")
-	if err := os.RemoveAll(prefix); err != nil {
+func (m *modelRun) wipe(path string) {
+	m.logStep("    delete %s", filepath.Base(path))
+	if err := os.RemoveAll(path); err != nil {
 		m.t.Fatal(err)
 	}
 }
@@ -150,16 +149,17 @@ func (m *modelRun) fullControlPlaneDisk() {
 	})
 }
 
+func (m *modelRun) setDatabaseReadOnly(value string) {
+	m.db.primary.SQL(m.t, "ALTER SYSTEM SET default_transaction_read_only = "+value)
+	m.db.primary.SQL(m.t, "SELECT pg_reload_conf()")
+}
+
 // readOnlyDatabase does what managed PostgreSQL services do when their disk is full.
 func (m *modelRun) readOnlyDatabase() {
-	set := func(value string) {
-		m.db.primary.SQL(m.t, "ALTER SYSTEM SET default_transaction_read_only = "+value)
-		m.db.primary.SQL(m.t, "SELECT pg_reload_conf()")
-	}
 	m.breakStore(func() func() {
 		m.logStep("make the database read-only")
-		set("on")
-		return func() { set("off") }
+		m.setDatabaseReadOnly("on")
+		return func() { m.setDatabaseReadOnly("off") }
 	})
 }
 
@@ -200,32 +200,4 @@ func (m *modelRun) wipeControlPlaneDisk() {
 	m.stopControlPlane()
 	m.wipe(m.c.prefix)
 	m.startControlPlane()
-}
-
-// loseStore loses the control plane's volume and its database. A supervisor starts the control plane with an
-// empty store, and an autoscaler adds a node, before the operator restores a backup.
-func (m *modelRun) loseStore() {
-	defer m.record(ledgerLost{})
-	backup := filepath.Join(m.t.TempDir(), "backup")
-	m.logStep("back up the store")
-	m.c.mustCommand("backup", backup)
-	m.makeLostWrites()
-	m.stopControlPlane()
-	m.wipe(m.c.prefix)
-	if m.db != nil {
-		m.db.primary.SQL(m.t, "DROP SCHEMA sluice CASCADE")
-	}
-	m.startControlPlane()
-	if len(m.nodes) < maxModelNodes {
-		added := m.startNode()
-		m.awaitProgress(added, added.checkReady) // its peers have a configuration
-	}
-	for _, n := range m.nodes {
-		m.probeIfReady(n)
-	}
-	m.awaitProblem(causeLostStore, modelControlPlane)
-	m.restore(backup)
-	m.syncAndCheckNodes()
-	m.awaitNoProblem(causeLostStore)
-	m.nodes[len(m.nodes)-1].awaitSavedRevocations("graceMs", true)
 }

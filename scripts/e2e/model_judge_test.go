@@ -6,11 +6,11 @@ import (
 	"slices"
 )
 
-// modelRule names a way in which a history can break one of the model's six rules.
+// modelRule names a way in which a history can break one of the model's eight rules.
 type modelRule string
 
 const (
-	// Rule 1: no acknowledged write is lost, and revoked access does not return, except by a restore.
+	// Rule 1: no acknowledged write is lost, and revoked access does not return, except by an operator's explicit act.
 	ruleLostWrite     modelRule = "rule 1 (an acknowledged write is lost)"
 	ruleRevokedAccess modelRule = "rule 1 (revoked access returns)"
 	// Rule 2: a ready node serves a configuration that an operator wrote.
@@ -21,12 +21,20 @@ const (
 	// Rule 4: a purged response is not served once the node has caught up.
 	ruleLostPurge modelRule = "rule 4 (a purged response is served)"
 	// Rule 5: soon after the faults end, all nodes take a new write; until then, the problem list names the cause.
-	ruleNoRecovery   modelRule = "rule 5 (the cluster does not take a new write)"
-	ruleUnnamedCause modelRule = "rule 5 (the problem list does not name the cause)"
-	ruleStaleProblem modelRule = "rule 5 (the problem list names a fault that has ended)"
+	ruleNoRecovery    modelRule = "rule 5 (the cluster does not take a new write)"
+	ruleUnnamedCause  modelRule = "rule 5 (the problem list does not name the cause)"
+	ruleUnnamedAccess modelRule = "rule 5 (the problem list does not name the access that a store has brought back)"
+	ruleStaleProblem  modelRule = "rule 5 (the problem list names a fault that has ended)"
 	// Rule 6: a consumer's request is counted once. Only a node's crash or a lost disk loses it.
 	ruleDoubleUsage modelRule = "rule 6 (a request is counted twice)"
 	ruleLostUsage   modelRule = "rule 6 (a request is not counted)"
+	// Rule 7: partial writes never replace a lost store. It refuses them, and names the acts that do.
+	ruleDroppedRoute   modelRule = "rule 7 (a node drops a route or a plugin without an operator's act)"
+	ruleReadyOnLost    modelRule = "rule 7 (a lost store makes a new node ready)"
+	ruleLostStoreWrite modelRule = "rule 7 (a lost store does not refuse a partial write and name the acts)"
+	// Rule 8: a control plane is ready only if it is fit to serve. Otherwise its nodes move to one that is.
+	ruleWrongReadiness modelRule = "rule 8 (readiness does not say whether a control plane is fit)"
+	ruleNoFailover     modelRule = "rule 8 (a node stays with an unfit control plane)"
 )
 
 // modelViolation is an observation that the model does not allow.
@@ -43,26 +51,26 @@ func violate(rule modelRule, format string, args ...any) *modelViolation {
 type modelCause string
 
 const (
-	causeLink               modelCause = "a node without a working link"
-	causeScaleIn            modelCause = "a node that was scaled in"
-	causeNodeDisk           modelCause = "a node's unwritable disk"
-	causeStore              modelCause = "an unwritable store"
-	causeLostStore          modelCause = "a lost store"
-	causeExpiring           modelCause = "a certificate that expires soon"
-	causeExpired            modelCause = "an expired certificate"
-	causeHeldByAnOlderStore modelCause = "a store that is older than the nodes' configuration"
+	causeLink       modelCause = "a node without a working link"
+	causeScaleIn    modelCause = "a node that was scaled in"
+	causeNodeDisk   modelCause = "a node's unwritable disk"
+	causeStore      modelCause = "an unwritable store"
+	causeLostStore  modelCause = "a lost store"
+	causeExpiring   modelCause = "a certificate that expires soon"
+	causeExpired    modelCause = "an expired certificate"
+	causeLostWrites modelCause = "a store that has lost writes"
 )
 
 // problemChecks lists, for each cause, the checks of which at least one must be in the problem list.
 var problemChecks = map[modelCause][]string{
-	causeLink:               {"node_disconnected", "node_lagging", "node_stuck"},
-	causeScaleIn:            {"node_disconnected"},
-	causeNodeDisk:           {"disk_unwritable"},
-	causeStore:              {"store_unwritable"},
-	causeLostStore:          {"store_lost"},
-	causeExpiring:           {"certificate_expiring"},
-	causeExpired:            {"certificate_expired"},
-	causeHeldByAnOlderStore: {"node_stuck"},
+	causeLink:       {"node_disconnected", "node_lagging", "node_stuck"},
+	causeScaleIn:    {"node_disconnected"},
+	causeNodeDisk:   {"disk_unwritable"},
+	causeStore:      {"store_unwritable"},
+	causeLostStore:  {"store_lost"},
+	causeExpiring:   {"certificate_expiring"},
+	causeExpired:    {"certificate_expired"},
+	causeLostWrites: {"writes_lost"},
 }
 
 // A history is a sequence of these events.
@@ -224,6 +232,8 @@ func (j *modelJudge) check(event any) *modelViolation {
 		}
 	case problemsAwaited:
 		return j.checkProblems(e)
+	default:
+		return checkStoreEvent(event)
 	}
 	return nil
 }

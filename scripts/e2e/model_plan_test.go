@@ -48,7 +48,11 @@ const (
 
 // modelSteps returns every kind of step for a store.
 func modelSteps(store string) (writes, faults []modelStep) {
-	return writeSteps(), slices.Concat(faultSteps(store), longSteps(), outageSteps(), diskSteps(store), certificateSteps())
+	faults = slices.Concat(faultSteps(store), longSteps(), outageSteps(), diskSteps(store), lostStoreSteps(), balancerSteps(store), certificateSteps())
+	for i := range faults {
+		faults[i].run = withAutomation(faults[i].run)
+	}
+	return writeSteps(), faults
 }
 
 // drawModelPlan returns the plan of a seed. Consecutive seeds alternate between the stores, and take their

@@ -64,6 +64,18 @@ func TestModelJudgesHistories(t *testing.T) {
 		"the list names something else":   {[]any{problemsAwaited{causeNodeDisk, "a", false, []string{"held_back"}}}, ruleUnnamedCause},
 		"the last release hides its disk": {[]any{release, problemsAwaited{causeNodeDisk, "a", false, nil}}, ""},
 		"the list keeps an ended fault":   {[]any{problemsAwaited{causeStore, "", true, []string{"store_unwritable"}}}, ruleStaleProblem},
+
+		"the list names returned access":  {[]any{lostAccessAwaited{"alice", "a key of alice"}}, ""},
+		"the list omits it":               {[]any{lostAccessAwaited{"alice", "a key of bob"}}, ruleUnnamedAccess},
+		"a node drops a route":            {[]any{protectedRouteTried{"a", 401}, protectedRouteTried{"a", 404}}, ruleDroppedRoute},
+		"a node drops a plugin":           {[]any{protectedRouteTried{"a", 200}}, ruleDroppedRoute},
+		"a new node becomes ready":        {[]any{newNodeProbed{"a", 503}, newNodeProbed{"a", 200}}, ruleReadyOnLost},
+		"a lost store names the acts":     {[]any{lostStoreWritten{"PUT", 503, "run restore or nodes release"}}, ""},
+		"a lost store names none":         {[]any{lostStoreWritten{"PUT", 503, "unavailable"}}, ruleLostStoreWrite},
+		"a lost store takes a write":      {[]any{lostStoreWritten{"PUT", 200, "run restore or nodes release"}}, ruleLostStoreWrite},
+		"an unfit control plane is ready": {[]any{fitnessAwaited{true, 200}, fitnessAwaited{false, 200}}, ruleWrongReadiness},
+		"a fit one stays unready":         {[]any{fitnessAwaited{false, 503}, fitnessAwaited{true, 503}}, ruleWrongReadiness},
+		"a node does not fail over":       {[]any{failoverAwaited{"a", key, 401}, failoverAwaited{"b", key, 200}}, ruleNoFailover},
 	} {
 		var events []any
 		for _, part := range test.history {

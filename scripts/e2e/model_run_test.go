@@ -30,6 +30,10 @@ type modelRun struct {
 	c       *cluster
 	db      *managedPostgres // nil when the store is bbolt
 	secrets secretFiles
+	// settings are those that all control planes share.
+	settings []string
+	// automation writes during the current fault.
+	automation *modelAutomation
 	// identities issues the cluster certificates.
 	identities *modelIdentities
 	nodes      []*modelNode
@@ -103,14 +107,14 @@ func runModel(t *testing.T, plan modelPlan) {
 
 func (m *modelRun) start() {
 	m.identities = newModelIdentities(m.t, m.plan.mtls)
-	settings := append(withTurnstile(m.t), m.identities.controlPlaneFlags()...)
+	m.settings = append(withTurnstile(m.t), m.identities.controlPlaneFlags()...)
 	if m.plan.store == "postgres" {
 		m.db = newManagedPostgres(m.t)
-		settings = append(settings, "--store_url", m.db.url)
+		m.settings = append(m.settings, "--store_url", m.db.url)
 	}
 	prefix := filepath.Join(m.t.TempDir(), "cp")
 	m.mountDisk(prefix, "24m")
-	m.c, m.secrets = newClusterWithPrefix(m.t, prefix, settings...), newSecretFiles(m.t)
+	m.c, m.secrets = newClusterWithPrefix(m.t, prefix, m.settings...), newSecretFiles(m.t)
 	m.identities.copyShared(prefix)
 	m.state = modelState{consumers: map[string]modelConsumer{}, routes: map[string]modelRoute{}, certificates: map[string]modelCertificate{}}
 	m.write(func(*modelState) {}, append([]object{
@@ -127,9 +131,11 @@ func (m *modelRun) start() {
 	m.syncAndCheckNodes()
 }
 
+func (m *modelRun) nextNodeName() string { return fmt.Sprint("node", len(m.c.nodes)+1) }
+
 // startNode starts a new node with an empty disk.
 func (m *modelRun) startNode() *modelNode {
-	n := &modelNode{name: fmt.Sprint("node", len(m.c.nodes)+1), link: newRelay(m.t, m.c.clusterAddress), lastGood: map[string]string{}}
+	n := &modelNode{name: m.nextNodeName(), link: newRelay(m.t, m.c.clusterAddress), lastGood: map[string]string{}}
 	m.logStep("add %s", n.name)
 	isFree := func(peer string) bool {
 		return !slices.ContainsFunc(m.nodes, func(other *modelNode) bool { return other.peer == peer })
@@ -412,6 +418,8 @@ func (m *modelRun) watchDeniedRequests(ctx context.Context, rnd *rand.Rand, n *m
 		sleepContext(ctx, 20*time.Millisecond+modelPollInterval(lastStep))
 	}
 }
+
+func (n *modelNode) isLastRelease() bool { return n.dir != "" }
 
 func (n *modelNode) checkReady() error {
 	return n.status.try("GET", "/status/ready", nil).checkStatus(200)
