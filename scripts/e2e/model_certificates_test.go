@@ -108,12 +108,8 @@ func (m *modelRun) restartWithCertificate(n *modelNode, validity time.Duration) 
 	return expiry
 }
 
-// renew replaces the files of a certificate. Only the last release needs a restart to read them.
-func (m *modelRun) renew(n *modelNode, name string, validity time.Duration) {
-	if n != nil && n.dir != "" {
-		m.restartWithCertificate(n, validity)
-		return
-	}
+// renew replaces the files of a certificate, without a restart.
+func (m *modelRun) renew(name string, validity time.Duration) {
 	m.logStep("renew the certificate of %s for %v", name, validity)
 	m.identities.issue(name, validity)
 }
@@ -131,7 +127,7 @@ func (m *modelRun) reconnectAfter(expiry time.Time) {
 func (m *modelRun) renewCertificate() {
 	n, name := m.pickCertificateHolder()
 	expiry := m.restartWithCertificate(n, shortValidity)
-	m.renew(n, name, longValidity)
+	m.renew(name, longValidity)
 	m.reconnectAfter(expiry)
 	m.revokeSomething()
 }
@@ -139,11 +135,11 @@ func (m *modelRun) renewCertificate() {
 // expireCertificate ignores the warning about a certificate, and renews it only after it has expired.
 func (m *modelRun) expireCertificate() {
 	n, name := m.pickCertificateHolder()
-	m.renew(n, name, time.Hour)
+	m.renew(name, time.Hour)
 	m.awaitProblem(causeExpiring, name)
 	m.reconnectAfter(m.restartWithCertificate(n, shortValidity))
 	m.awaitProblem(causeExpired, name)
-	m.renew(n, name, longValidity)
+	m.renew(name, longValidity)
 	m.revokeSomething()
 	m.syncAndCheckNodes()
 	m.awaitNoProblem(causeExpired)

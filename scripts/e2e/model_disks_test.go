@@ -66,14 +66,14 @@ func (m *modelRun) writePadding() *response {
 }
 
 // revokeOnUnwritableNode revokes access that a node cannot save, and restarts the node without its control plane.
-func (m *modelRun) revokeOnUnwritableNode(n *modelNode, beforeStart func()) {
+func (m *modelRun) revokeOnUnwritableNode(n *modelNode) {
 	if err := m.writePadding().checkStatus(200); err != nil {
 		m.t.Fatal(err)
 	}
 	m.revokeSomething()
 	m.syncAndCheckNodes()
 	m.awaitProblem(causeNodeDisk, n.name)
-	m.restartWithoutControlPlane(n, m.rnd.IntN(2) == 0, beforeStart)
+	m.restartWithoutControlPlane(n, m.rnd.IntN(2) == 0, func() {})
 }
 
 func (m *modelRun) fullNodeDisk() {
@@ -81,7 +81,7 @@ func (m *modelRun) fullNodeDisk() {
 	n := pickRandom(m, m.nodes)
 	m.logStep("fill the disk of %s", n.name)
 	free := fillDisk(m.t, filepath.Dir(n.prefix))
-	m.revokeOnUnwritableNode(n, func() {})
+	m.revokeOnUnwritableNode(n)
 	m.logStep("free the disk")
 	free()
 	m.syncAndCheckNodes()
@@ -91,12 +91,9 @@ func (m *modelRun) fullNodeDisk() {
 func (m *modelRun) readOnlyNodeDisk() {
 	defer m.record(usageAtRisk{})
 	n := pickRandom(m, m.nodes)
-	m.restart(n, false, func() {
-		m.remount(n.prefix, "ro")
-		m.record(readOnlyStarted{n.name})
-	})
+	m.restart(n, false, func() { m.remount(n.prefix, "ro") })
 	m.awaitRecovery(n)
-	m.revokeOnUnwritableNode(n, func() { m.record(readOnlyStarted{n.name}) })
+	m.revokeOnUnwritableNode(n)
 	m.remount(n.prefix, "rw")
 	m.syncAndCheckNodes()
 	m.awaitNoProblem(causeNodeDisk)

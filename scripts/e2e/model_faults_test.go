@@ -234,8 +234,6 @@ func (m *modelRun) runLastRelease() {
 	m.restart(n, false, func() {
 		m.logStep("    as the last release")
 		n.dir = os.Getenv("MODEL_RELEASE")
-		m.record(releaseStarted{n.name})
-		m.record(usageAtRisk{n.name}) // it does not read the outbox
 	})
 	m.awaitRecovery(n)
 	m.syncAndCheckNodes()

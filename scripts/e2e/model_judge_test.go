@@ -82,10 +82,6 @@ type (
 		node     string
 		requests []modelRequest
 	}
-	// releaseStarted means that a node runs the last release from now on.
-	releaseStarted struct{ node string }
-	// readOnlyStarted means that a node restarts with a read-only prefix.
-	readOnlyStarted struct{ node string }
 	// purgeAcknowledged means that the cached responses up to a version are purged.
 	purgeAcknowledged struct{ version int }
 	// quotaFaultBegan means that a client's further requests may meet a fault.
@@ -141,10 +137,6 @@ type modelJudge struct {
 	written []modelState
 	// denied maps each node's requests that must not pass to the history's length when that began.
 	denied map[string]map[modelRequest]int
-	// released holds the nodes of the last release, which are excused from the rules that it is known to break.
-	released map[string]bool
-	// stale holds those of them that serve a cache that they could not update, until they have caught up.
-	stale  map[string]bool
 	purged int
 	quotas map[string]quotaUse
 	usage  map[string]*usageBounds
@@ -152,7 +144,7 @@ type modelJudge struct {
 
 func newModelJudge() *modelJudge {
 	return &modelJudge{
-		denied: map[string]map[modelRequest]int{}, released: map[string]bool{}, stale: map[string]bool{}, quotas: map[string]quotaUse{},
+		denied: map[string]map[modelRequest]int{}, quotas: map[string]quotaUse{},
 		usage: map[string]*usageBounds{},
 	}
 }
@@ -166,19 +158,11 @@ func (j *modelJudge) add(event any) *modelViolation {
 		j.written = append(j.written, e.state)
 		j.liftDenials(e.state)
 	case denialsApplied:
-		delete(j.stale, e.node)
 		if j.denied[e.node] == nil {
 			j.denied[e.node] = map[modelRequest]int{}
 		}
 		for _, r := range e.requests {
 			j.denied[e.node][r] = j.length
-		}
-	case releaseStarted:
-		j.released[e.node] = true
-	case readOnlyStarted:
-		if j.released[e.node] {
-			j.stale[e.node] = true
-			delete(j.denied, e.node)
 		}
 	case purgeAcknowledged:
 		j.purged = e.version
@@ -211,7 +195,7 @@ func (j *modelJudge) check(event any) *modelViolation {
 		}
 	case accessAwaited:
 		allowed := j.written[len(j.written)-1].allowed(e.node)[e.request]
-		if allowed && e.status != 200 && !j.stale[e.node] {
+		if allowed && e.status != 200 {
 			return violate(ruleLostWrite, "%s responds to %v with %d", e.node, e.request, e.status)
 		}
 	case readyProbed:
@@ -223,7 +207,7 @@ func (j *modelJudge) check(event any) *modelViolation {
 	case usageRead:
 		return j.checkUsage(e)
 	case cacheRead:
-		if e.version <= j.purged && !j.released[e.node] {
+		if e.version <= j.purged {
 			return violate(ruleLostPurge, "%s serves version %d after the purge of version %d", e.node, e.version, j.purged)
 		}
 	case writeAwaited:
@@ -250,12 +234,11 @@ func (e readyProbed) matches(s modelState) bool {
 
 func (j *modelJudge) checkProblems(e problemsAwaited) *modelViolation {
 	named := slices.ContainsFunc(problemChecks[e.cause], func(check string) bool { return slices.Contains(e.checks, check) })
-	unreported := j.released[e.node] && slices.Contains([]modelCause{causeNodeDisk, causeExpiring, causeExpired}, e.cause)
 	switch {
 	case e.ended && named:
 		return violate(ruleStaleProblem, "it has %q after %s", e.checks, e.cause)
-	case !e.ended && !named && !unreported:
-		return violate(ruleUnnamedCause, "it has %q with %s, want one of %q", e.checks, e.cause, problemChecks[e.cause])
+	case !e.ended && !named:
+		return violate(ruleUnnamedCause, "it has %q with %s (%s), want one of %q", e.checks, e.cause, e.node, problemChecks[e.cause])
 	}
 	return nil
 }
@@ -284,8 +267,6 @@ type quotaUse struct {
 	admitted, beforeFault int
 	// inFault counts by node since the fault began. It is nil before that.
 	inFault map[string]int
-	// excused counts what the last release admitted since then, because it forgets its share when it restarts.
-	excused int
 }
 
 func (j *modelJudge) countQuota(e quotaTried) {
@@ -296,9 +277,6 @@ func (j *modelJudge) countQuota(e quotaTried) {
 	use.admitted++
 	if use.inFault != nil {
 		use.inFault[e.node]++
-		if j.released[e.node] {
-			use.excused++
-		}
 	}
 	j.quotas[e.client] = use
 }
@@ -309,13 +287,13 @@ func (j *modelJudge) checkQuota(e quotaTried) *modelViolation {
 	use := j.quotas[e.client]
 	if e.status == 200 {
 		most := modelQuota + quotaOvershoot(e.fleet)
-		if use.admitted-use.excused >= most && !j.released[e.node] {
+		if use.admitted >= most {
 			return violate(ruleOverAdmission, "%s admits %s beyond %d requests, with a limit of %d", e.node, e.client, most, modelQuota)
 		}
 		return nil
 	}
 	share := (modelQuota - use.beforeFault) / e.fleet.ever
-	withinShare := use.inFault != nil && use.inFault[e.node] < share/2 && !j.released[e.node]
+	withinShare := use.inFault != nil && use.inFault[e.node] < share/2
 	if use.admitted < modelQuota*3/4 && (e.awaited || withinShare) {
 		return violate(ruleFalseRefusal, "%s responds to %s with %d after %d of %d requests", e.node, e.client, e.status, use.admitted, modelQuota)
 	}

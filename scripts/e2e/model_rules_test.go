@@ -15,7 +15,6 @@ func TestModelJudgesHistories(t *testing.T) {
 	revoked := []any{withKey, withoutKey, denialsApplied{"a", []modelRequest{key}}}
 	keyPasses := accessTried{"a", key, 200, len(revoked)}
 	keyFails := accessAwaited{"a", key, 401}
-	release := releaseStarted{"a"}
 
 	fleet := quotaFleet{counted: 4, ever: 4}
 	admitted := func(node string, count int) []any {
@@ -28,42 +27,30 @@ func TestModelJudgesHistories(t *testing.T) {
 		history []any // events and slices of events
 		want    modelRule
 	}{
-		"a write is served":             {[]any{withKey, accessAwaited{"a", key, 200}}, ""},
-		"a write is lost":               {[]any{withKey, keyFails}, ruleLostWrite},
-		"a key returns":                 {[]any{revoked, keyPasses}, ruleRevokedAccess},
-		"a key returns after a write":   {[]any{revoked, withoutKey, keyPasses}, ruleRevokedAccess},
-		"a key returns by a restore":    {[]any{revoked, withKey, keyPasses}, ""},
-		"a key passes on a late node":   {[]any{revoked, accessTried{"b", key, 200, 3}}, ""},
-		"a key was in flight":           {[]any{revoked, accessTried{"a", key, 200, 2}}, ""},
-		"a key returns when read-only":  {[]any{revoked, readOnlyStarted{"a"}, keyPasses}, ruleRevokedAccess},
-		"the same on the last release":  {[]any{revoked, release, readOnlyStarted{"a"}, keyPasses}, ""},
-		"the last release has no other": {[]any{revoked, release, keyPasses}, ruleRevokedAccess},
-
-		"a read-only node loses a write": {[]any{withKey, readOnlyStarted{"a"}, keyFails}, ruleLostWrite},
-		"the last release loses it":      {[]any{withKey, release, readOnlyStarted{"a"}, keyFails}, ""},
-		"it loses it after catching up":  {[]any{withKey, release, readOnlyStarted{"a"}, denialsApplied{node: "a"}, keyFails}, ruleLostWrite},
+		"a write is served":           {[]any{withKey, accessAwaited{"a", key, 200}}, ""},
+		"a write is lost":             {[]any{withKey, keyFails}, ruleLostWrite},
+		"a key returns":               {[]any{revoked, keyPasses}, ruleRevokedAccess},
+		"a key returns after a write": {[]any{revoked, withoutKey, keyPasses}, ruleRevokedAccess},
+		"a key returns by a restore":  {[]any{revoked, withKey, keyPasses}, ""},
+		"a key passes on a late node": {[]any{revoked, accessTried{"b", key, 200, 3}}, ""},
+		"a key was in flight":         {[]any{revoked, accessTried{"a", key, 200, 2}}, ""},
 
 		"a ready node is behind": {[]any{withKey, withoutKey, readyProbed{"a", map[modelRequest]bool{kept: true, key: true}}}, ""},
 		"a ready node is empty":  {[]any{withKey, withoutKey, readyProbed{"a", map[modelRequest]bool{kept: false, key: false}}}, ruleUnwritten},
 
 		"a quota reaches its bound":      {[]any{inFault, admitted("a", 320)}, ""},
 		"a quota exceeds its bound":      {[]any{inFault, admitted("a", 321)}, ruleOverAdmission},
-		"the last release exceeds it":    {[]any{inFault, release, admitted("a", 400), admitted("b", 320)}, ""},
-		"a node beside it exceeds it":    {[]any{inFault, release, admitted("a", 400), admitted("b", 321)}, ruleOverAdmission},
 		"a node refuses within a share":  {[]any{inFault, admitted("a", 14), refused}, ruleFalseRefusal},
 		"a node refuses near its share":  {[]any{inFault, admitted("a", 15), refused}, ""},
 		"other nodes have used the rest": {[]any{inFault, admitted("b", 120), refused}, ""},
 		"a node refuses after the fault": {[]any{inFault, admitted("a", 30), refusedForGood}, ruleFalseRefusal},
 
-		"a purged response is served":     {[]any{purgeAcknowledged{2}, cacheRead{"a", 2}}, ruleLostPurge},
-		"a newer response is served":      {[]any{purgeAcknowledged{2}, cacheRead{"a", 3}}, ""},
-		"the last release loses a purge":  {[]any{release, purgeAcknowledged{2}, cacheRead{"a", 2}}, ""},
-		"a node beside it loses a purge":  {[]any{release, purgeAcknowledged{2}, cacheRead{"b", 2}}, ruleLostPurge},
-		"a node does not take a write":    {[]any{writeAwaited{"a", errors.New("status 404")}}, ruleNoRecovery},
-		"the list names the cause":        {[]any{problemsAwaited{causeLink, "a", false, []string{"held_back", "node_lagging"}}}, ""},
-		"the list names something else":   {[]any{problemsAwaited{causeNodeDisk, "a", false, []string{"held_back"}}}, ruleUnnamedCause},
-		"the last release hides its disk": {[]any{release, problemsAwaited{causeNodeDisk, "a", false, nil}}, ""},
-		"the list keeps an ended fault":   {[]any{problemsAwaited{causeStore, "", true, []string{"store_unwritable"}}}, ruleStaleProblem},
+		"a purged response is served":   {[]any{purgeAcknowledged{2}, cacheRead{"a", 2}}, ruleLostPurge},
+		"a newer response is served":    {[]any{purgeAcknowledged{2}, cacheRead{"a", 3}}, ""},
+		"a node does not take a write":  {[]any{writeAwaited{"a", errors.New("status 404")}}, ruleNoRecovery},
+		"the list names the cause":      {[]any{problemsAwaited{causeLink, "a", false, []string{"held_back", "node_lagging"}}}, ""},
+		"the list names something else": {[]any{problemsAwaited{causeNodeDisk, "a", false, []string{"held_back"}}}, ruleUnnamedCause},
+		"the list keeps an ended fault": {[]any{problemsAwaited{causeStore, "", true, []string{"store_unwritable"}}}, ruleStaleProblem},
 
 		"the list names returned access":  {[]any{lostAccessAwaited{"alice", "a key of alice"}}, ""},
 		"the list omits it":               {[]any{lostAccessAwaited{"alice", "a key of bob"}}, ruleUnnamedAccess},

@@ -42,7 +42,7 @@ func (j *modelJudge) addUsage(event any) {
 	case usageSent:
 		b := j.usageOf(e.consumer)
 		b.sent++
-		if e.responded && !j.released[e.node] {
+		if e.responded {
 			b.owed[e.node]++
 		}
 	case usageAtRisk:
