@@ -212,7 +212,7 @@ func (h *Hub) runMaintenance(ctx context.Context) {
 		case <-ticker.C:
 			h.o.Source.Trim()
 			h.followPurges()
-			h.observeStanding()
+			h.observeStanding() //nolint:contextcheck // the keeper bounds its own write
 		case <-h.persistSoon:
 		}
 		if err := h.persistNodes(ctx); err != nil && ctx.Err() == nil {

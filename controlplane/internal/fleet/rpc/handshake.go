@@ -43,7 +43,7 @@ func (s *Server) handshake(ctx context.Context, raw net.Conn) (*tls.Conn, error)
 		return secure, nil
 	}
 	if configured && !isDisconnect(err) { // a node that races several control planes drops all but one
-		s.sync.hub.NoteUnreachableNode(offeredLineage(offered))
+		s.sync.hub.NoteUnreachableNode(offeredLineage(offered)) //nolint:contextcheck // a shutdown must not cancel the mark of a lost store
 	}
 	if ctx.Err() == nil {
 		s.reportHandshake(peer, isNode, err)

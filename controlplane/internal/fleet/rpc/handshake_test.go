@@ -50,7 +50,7 @@ func TestFailedHandshakesAreReported(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer l.Close()
+			defer func() { _ = l.Close() }()
 			client, err := net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr))
 			if err != nil {
 				t.Fatal(err)
@@ -59,7 +59,7 @@ func TestFailedHandshakesAreReported(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer raw.Close()
+			defer func() { _ = raw.Close() }()
 			var server sync.WaitGroup
 			server.Go(func() { _, _ = s.handshake(t.Context(), raw) })
 			test.client(client)

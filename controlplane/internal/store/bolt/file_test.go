@@ -389,4 +389,3 @@ func TestRestoreAfterLoss(t *testing.T) {
 		}
 	}
 }
-
