@@ -5,8 +5,8 @@ package redistest
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -57,11 +57,10 @@ func startProcess(t testing.TB, port int, arguments ...string) *Server {
 	}
 	t.Cleanup(s.Stop)
 	waitUntilReady(t, fmt.Sprintf("port %d", port), func() error {
-		c, err := net.Dial("tcp", s.Address())
-		if err == nil {
-			_ = c.Close()
+		if !accepts(port) {
+			return errors.New("nothing listens")
 		}
-		return err
+		return nil
 	})
 	return s
 }
@@ -103,23 +102,6 @@ func waitUntilReady(t testing.TB, what string, try func() error) {
 		}
 		return nil
 	})
-}
-
-func freePort(t testing.TB) int {
-	t.Helper()
-	for {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		port := l.Addr().(*net.TCPAddr).Port
-		_ = l.Close()
-		// The Cluster bus listens on port+10000, which must be valid and free too.
-		if bus, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+10000)); err == nil {
-			_ = bus.Close()
-			return port
-		}
-	}
 }
 
 // SentinelGroup is a master with a replica and three Sentinels.
