@@ -109,10 +109,7 @@ func TestRotateCA(t *testing.T) {
 		c.awaitFleetChecks("")
 
 		c.control.stop()
-		c.removeFromPrefix("cluster.crt")
-		c.removeFromPrefix("cluster.key")
-		c.removeFromPrefix("cluster-ca.crt")
-		c.removeFromPrefix("cluster-ca.key")
+		saveText(t, filepath.Join(c.prefix, "cluster-ca.key"), "edited")
 		expectAllWords(t, c.control.expectFailure(), "cluster-ca.key", "ca rotate")
 		mustRunCLI(t, c.control.args, "ca", "rotate")
 		mustRunCLI(t, c.control.args, "ca", "rotate", "--shared-cert")

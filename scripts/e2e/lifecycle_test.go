@@ -310,6 +310,11 @@ func TestIncompleteCertificatePair(t *testing.T) {
 	if err := os.Remove(lost); err != nil {
 		t.Fatal(err)
 	}
+	c.startUntilReady() // the store has a copy
+	c.control.stop()
+
+	c.removeFromPrefix(process.ClusterCert)
+	c.removeFromPrefix(filepath.Base(c.storeFile()))
 	out := c.control.expectFailure()
 	for _, want := range []string{"cluster_cert", lost, "copy the file", "remove the other file"} {
 		if !strings.Contains(out, want) {
