@@ -87,6 +87,8 @@ type ControlPlane struct {
 
 	id, hostname string
 	closers      []func() error // in the order in which the resources were opened
+	// startPosition is the store's position once the startup file, if any, is loaded.
+	startPosition store.Position
 
 	store        store.Store
 	batches      *batch.Store
@@ -228,6 +230,9 @@ func (c *ControlPlane) open(ctx context.Context) error {
 	if err := c.loadDeclarativeConfig(ctx); err != nil {
 		return err
 	}
+	if c.startPosition, err = c.store.Position(); err != nil {
+		return err
+	}
 	if !c.s.Bool("cluster_allow_unsupported") { // only now, so that an old node cannot fail the start
 		c.skew.Groups = c.hub.Lacking
 	}
@@ -357,10 +362,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 	checks := c.configurationChecks(registry)
 	checks.Nodes = c.hub.Nodes
 	checks.ControlPlanes = c.cluster.Members
-	startupFile := state.StartupFileOf(c.s)
-	if startupFile.Role == state.FileOverwrites {
-		checks.OverwrittenBy = startupFile.Setting
-	}
+	checks.OverwrittenBy = c.overwrittenBy
 	checks.Traffic = c.traffic.Store
 	checks.Collisions = c.collisions
 	checks.LostWrites = c.lostWrites

@@ -48,6 +48,16 @@ func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context) error {
 	return nil
 }
 
+// overwrittenBy returns the setting whose document will undo the writes since the start, or "".
+func (c *ControlPlane) overwrittenBy() string {
+	file := state.StartupFileOf(c.s)
+	head, err := c.store.Position()
+	if file.Role != state.FileOverwrites || err != nil || head == c.startPosition {
+		return ""
+	}
+	return file.Setting
+}
+
 func openStartupFile(ctx context.Context, file state.StartupFile) (*declarative.Input, error) {
 	if file.Path != "" {
 		return declarative.Open(ctx, []string{file.Path})

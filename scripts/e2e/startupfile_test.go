@@ -61,13 +61,19 @@ func TestStartupFileWarnsThatItUndoesWrites(t *testing.T) {
 		g := newGateway(t, variable)
 		g.expect("config db_import "+other, 0, warning)
 		g.startAndWait()
+		if listed := g.admin.get("/clustering/problems").list("data"); len(listed) > 0 {
+			t.Errorf("problems before a write = %v, want none", listed)
+		}
 		g.expect("diff --admin-url "+g.admin.base+" "+other, 0, warning)
 		g.expect("config db_import "+other, 0, warning)
 		g.expect("migrate --from "+other, 0, warning)
 		written := g.admin.must("POST", "/consumers", form("username", "written"), 201)
 		expectAllWords(t, written.header.Get("X-Sluice-Warning"), warning)
 		expectAllWords(t, g.admin.must("DELETE", "/consumers/declared", nil, 204).header.Get("X-Sluice-Warning"), warning)
-		expectAllWords(t, string(g.admin.get("/clustering/problems").body), "start_undoes_writes", setting)
+		awaitEqual(t, "the problem's presence", true, func() any {
+			listed := string(g.admin.get("/clustering/problems").body)
+			return strings.Contains(listed, "start_undoes_writes") && strings.Contains(listed, setting)
+		})
 
 		g.expect("reload", 0, "skipped "+setting+":", "only a start loads it")
 		g.expect("check", 0, "deletes stored entities", written.text("id"))

@@ -45,8 +45,8 @@ type Options struct {
 	EnforceRBAC bool
 	// Settings say what Lua code may do; nil leaves it unchecked.
 	Settings *settings.Settings
-	// OverwrittenBy is the setting whose document undoes writes at each start, or "".
-	OverwrittenBy string
+	// OverwrittenBy returns the setting whose document will undo writes at the next start, or "". It may be nil.
+	OverwrittenBy func() string
 	// StoreDir is the directory of the store's file, or "" to leave its disk unchecked.
 	StoreDir string
 	// Kubernetes and StoreLost may be nil.

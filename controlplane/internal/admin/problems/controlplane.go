@@ -31,8 +31,10 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 	if c.o.StoreLost != nil && c.o.StoreLost() {
 		found = append(found, storeLost.at(self, "its store is new, but data planes serve another store's configuration"))
 	}
-	if c.o.OverwrittenBy != "" {
-		found = append(found, startUndoesWrites.at(self, "it accepts writes, but each start replaces a workspace with %s", c.o.OverwrittenBy))
+	if c.o.OverwrittenBy != nil {
+		if setting := c.o.OverwrittenBy(); setting != "" {
+			found = append(found, startUndoesWrites.at(self, "it has accepted writes, but each start replaces a workspace with %s", setting))
+		}
 	}
 	if c.o.Kubernetes == nil {
 		return found
