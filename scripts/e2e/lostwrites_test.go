@@ -55,7 +55,8 @@ func TestLaggingPromotionListsLostWrites(t *testing.T) {
 			const held, route, plugin = "the store has lost", "differs in methods", "plugin ip-restriction on route api"
 			c.awaitLostWrites(held, key, route, plugin)
 			for i := range 5 {
-				c.must("POST", "/consumers/c/key-auth", object{"key": fmt.Sprint("new", i)}, 201)
+				written := c.must("POST", "/consumers/c/key-auth", object{"key": fmt.Sprint("new", i)}, 201)
+				expectAllWords(t, written.header.Get("X-Sluice-Warning"), "held", "nodes release")
 			}
 			c.awaitLostWrites(held, key, route, plugin)
 

@@ -75,7 +75,6 @@ func (m *modelRun) runOnEmptyStore(fill, act func()) {
 				alone = m.startNodeWithoutPeers() // nothing tells it, or the control plane, that this is no new installation
 			}
 		})
-		m.awaitProblem(causeLostStore, modelControlPlane)
 		for _, r := range m.writeAsAutomation(m.c) {
 			m.record(lostStoreWritten{r.request, r.status, string(r.body)})
 		}
@@ -108,6 +107,8 @@ func (m *modelRun) runOnEmptyStore(fill, act func()) {
 }
 
 // startBeforeNodes starts the control plane. Automation writes, and meanwhile runs, before the nodes are back.
+// It returns once the loss is known. Nodes of 0.5.0 come back only then: they cannot compare two stores, so they
+// would take one that has enough entities.
 func (m *modelRun) startBeforeNodes(meanwhile func()) {
 	nodes := m.connectedNodes()
 	for _, n := range nodes {
@@ -118,7 +119,15 @@ func (m *modelRun) startBeforeNodes(meanwhile func()) {
 	meanwhile()
 	m.logStep("let the nodes reconnect")
 	for _, n := range nodes {
-		n.link.Set(relay.Pass)
+		if !n.isLastRelease() {
+			n.link.Set(relay.Pass)
+		}
+	}
+	m.awaitProblem(causeLostStore, modelControlPlane)
+	for _, n := range nodes {
+		if n.isLastRelease() {
+			n.link.Set(relay.Pass)
+		}
 	}
 }
 

@@ -130,10 +130,10 @@ func (s *Session) nextStep(need *snapshot.StepRequest) (*snapshot.Step, error) {
 	isFirst := need.From == store.Position{}
 	unconfigured := isFirst && !s.inProcess && h.o.AwaitsFirstLoad != nil && h.o.AwaitsFirstLoad(step.To.Revision)
 	h.mu.Lock()
-	lost := h.storeLost && !servesOtherStore(need.From, step.To)
+	lost := h.storeLost && !s.vouchesFor(need.From, step.To)
 	switch {
 	case lost:
-		s.holdLocked(holdStoreLost, reasonStoreLost)
+		s.withholdLocked(step.To)
 	case unconfigured:
 		s.holdLocked(holdUnconfigured, reasonUnconfigured)
 		s.node.lastProgressAt = h.o.Now()

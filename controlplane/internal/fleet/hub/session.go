@@ -27,6 +27,9 @@ type Hello struct {
 	// Manifest means that it can resume a snapshot.
 	Form             snapshot.Form
 	Repair, Manifest bool
+	// ComparesStores means that the node takes another store's snapshot only if that is confirmed or lacks nothing
+	// that it serves. Nodes up to 0.5.0 compare only the number of entities.
+	ComparesStores bool
 	// Refused is the position that the node last rejected, and Refusals are the errors.
 	Refused  store.Position
 	Refusals []heldback.Refusal
@@ -61,6 +64,7 @@ type Session struct {
 	form       snapshot.Form
 	repair     bool
 	manifest   bool
+	compares   bool // see Hello.ComparesStores
 	lacks      skew.Lacks
 	inProcess  bool
 	// wasDismissed lets Ended work without the lock.
@@ -147,7 +151,7 @@ func (h *Hub) Connect(hello Hello) (*Session, error) {
 	s := &Session{
 		hub: h, node: n, nodeID: id, process: hello.NodeID + "/" + hello.BootID, signal: make(chan struct{}, 1), pending: map[uint64]*Command{}, created: now,
 		form: hello.Form, repair: hello.Repair, manifest: hello.Manifest, connection: n.Connection, greetingHead: h.head,
-		lacks: lacks, inProcess: hello.InProcess,
+		compares: hello.ComparesStores, lacks: lacks, inProcess: hello.InProcess,
 	}
 	if n.session == nil {
 		h.connected++

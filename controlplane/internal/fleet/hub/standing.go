@@ -38,7 +38,7 @@ func (h *Hub) setStanding(standing store.Standing) {
 	for _, n := range h.nodes {
 		switch s := n.session; {
 		case s == nil:
-		case h.storeLost && !servesOtherStore(n.Position, h.head):
+		case h.storeLost && !s.vouchesFor(n.Position, h.head):
 			s.dismissLocked(reasonStoreLost, 0)
 		case s.state.hold == holdStoreLost:
 			s.dismissLocked("the store is no longer lost", 0)
@@ -51,6 +51,12 @@ func (h *Hub) setStanding(standing store.Standing) {
 // servesOtherStore reports whether a node at position p has entities of another store than head's.
 func servesOtherStore(p, head store.Position) bool {
 	return p.HasEntities() && p.Lineage != head.Lineage
+}
+
+// vouchesFor reports whether the node, by moving from one position to another, would show that the second one's
+// store lacks nothing. A lost store is offered only to such nodes.
+func (s *Session) vouchesFor(from, to store.Position) bool {
+	return s.compares && servesOtherStore(from, to)
 }
 
 // refusalHold returns the hold for a node that serves one position and has rejected another.

@@ -1,6 +1,7 @@
 package hub_test
 
 import (
+	"context"
 	"errors"
 	"path/filepath"
 	"testing"
@@ -20,7 +21,7 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 	var st *bolt.Store // of the running subtest
 	type event func(*testing.T, *hub.Hub, store.Position)
 	offer := func(t *testing.T, h *hub.Hub, at store.Position) *hub.Session {
-		s := join(t, h, hub.Hello{Position: at})
+		s := join(t, h, hub.Hello{Position: at, ComparesStores: true})
 		if d, err := s.Next(t.Context(), nil); err != nil || d.Snapshot == nil {
 			t.Fatalf("Next = %+v, %v; want a snapshot", d, err)
 		}
@@ -35,6 +36,16 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 	}
 	applies := func(at store.Position) event {
 		return func(t *testing.T, h *hub.Hub, head store.Position) { offer(t, h, at).Applied(head, 0, nil, nil) }
+	}
+	oldNodeTakesAnything := func(t *testing.T, h *hub.Hub, head store.Position) {
+		s := join(t, h, hub.Hello{Position: other})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		d, _ := s.Next(ctx, nil)
+		if offered := d.Snapshot != nil; offered == h.StoreLost() {
+			t.Errorf("snapshot offered = %t, want one only if the store is not lost", offered)
+		}
+		s.Applied(head, 0, nil, nil)
 	}
 	servesRoutes := func(t *testing.T, h *hub.Hub, head store.Position) {
 		join(t, h, hub.Hello{Position: head}).Beat([]byte(`{"configuration":{"routes":1}}`))
@@ -59,6 +70,8 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 		"refusal soon after a new node":       {[]event{servesRoutes, waits(50 * time.Second), rejects(other)}, true},
 		"refusal for a peer":                  {[]event{rejects(none, heldback.Refusal{Field: "lineage"})}, true},
 		"handshake of another store's node":   {[]event{otherHandshake}, true},
+		"refusal after a node of 0.5.0":       {[]event{oldNodeTakesAnything, rejects(other)}, true},
+		"refusal before a node of 0.5.0":      {[]event{rejects(other), oldNodeTakesAnything}, true},
 		"release without force":               {[]event{otherHandshake, releases(false, store.ErrLost)}, true},
 		"release":                             {[]event{otherHandshake, releases(true, nil), otherHandshake}, false},
 		"handshake of its own node":           {[]event{ownHandshake}, false},

@@ -152,6 +152,16 @@ func (s *Session) holdLocked(why hold, reason string) {
 	s.hub.slots.releaseOrDequeueLocked(s, s.hub.o.Now())
 }
 
+// withholdLocked keeps a position of a lost store from the node. A node of another store is listed as if it had
+// refused that position itself.
+func (s *Session) withholdLocked(p store.Position) {
+	if !s.endedLocked() && servesOtherStore(s.node.Position, p) {
+		s.node.RefusedAt = &p
+		s.node.Refusals = []heldback.Refusal{{Field: otherStoreField, Message: reasonStoreLost}}
+	}
+	s.holdLocked(holdStoreLost, reasonStoreLost)
+}
+
 // resumeLocked has a held or queued session look for an update again.
 func (s *Session) resumeLocked() {
 	s.enterLocked(state{phase: idle})

@@ -198,6 +198,8 @@ func applyFeatures(h *hub.Hello, features []string) {
 			h.Repair = true
 		case featureManifest:
 			h.Manifest = true
+		case featureOneStore:
+			h.ComparesStores = true
 		}
 	}
 }

@@ -49,6 +49,7 @@ const (
 	featureParts    = "parts"
 	featureShort    = "short"
 	featureHeldBack = "held-back"
+	featureOneStore = "one-store"
 	// featureReplicated asks nodes to check liveness often, as reconnecting may reach another control plane.
 	featureReplicated = "replicated"
 )

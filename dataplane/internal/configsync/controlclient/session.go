@@ -24,7 +24,7 @@ const protocolVersion = 1
 
 // supportedFeatures returns the optional features that the node supports; see Hello.features in the proto file.
 func supportedFeatures() []string {
-	return []string{encodingZstd, encodingZstd1, "repair", "manifest", "parts", featureShort}
+	return []string{encodingZstd, encodingZstd1, "repair", "manifest", "parts", featureShort, "one-store"}
 }
 
 const (

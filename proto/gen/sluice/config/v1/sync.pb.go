@@ -793,6 +793,7 @@ type Hello struct {
 	//	manifest  Manifest, and snapshots without the chunks that the node has
 	//	parts     deltas split into chunks
 	//	short     short positions
+	//	one-store the node rejects snapshots as SnapshotChunk.removal_intended describes
 	Features []string `protobuf:"bytes,10,rep,name=features,proto3" json:"features,omitempty"`
 	// Origin of the served configuration: none, cache, stream, file or peer.
 	Source string `protobuf:"bytes,11,opt,name=source,proto3" json:"source,omitempty"`
