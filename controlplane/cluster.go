@@ -41,7 +41,7 @@ func (c *ControlPlane) clusterDetails() cluster.Details {
 	head, _ := c.store.Position() // zero when the store is damaged, which /status reports
 	details := cluster.Details{
 		NodeID: c.id, Hostname: c.hostname, Version: version.Sluice(), Address: c.members.advertised,
-		DataPlanes: c.hub.ConnectedHere(), Revision: head.Revision, Root: head.Root.String(), Dependencies: retry.Statuses(),
+		DataPlanes: c.nodes.ConnectedHere(), Revision: head.Revision, Root: head.Root.String(), Dependencies: retry.Statuses(),
 		TLSSettings: c.tls.Statuses(), ExpiredNodes: c.expiredNodes.List(), FailedHandshakes: c.handshakes.List(),
 	}
 	if c.kubernetes != nil {
@@ -62,7 +62,7 @@ func (c *ControlPlane) joinCluster(ctx context.Context) error {
 	c.onClose(func() error { leave(); return nil })
 	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
 	defer cancel()
-	c.hub.Bootstrap(ctx)
+	c.nodes.Bootstrap(ctx)
 	c.traffic.Bootstrap(ctx)
 	return nil
 }

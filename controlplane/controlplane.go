@@ -42,6 +42,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/intake"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/lostwrites"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/rpc"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
@@ -105,6 +106,7 @@ type ControlPlane struct {
 	audit        *audit.Log // nil when audit_log is off
 	tokens       *access.Directory
 	logins       *login.Service // nil when admins cannot log in
+	nodes        *nodelist.List
 	hub          *hub.Hub
 	members      members
 	rpc          *rpc.Server
@@ -234,7 +236,7 @@ func (c *ControlPlane) open(ctx context.Context) error {
 		return err
 	}
 	if !c.s.Bool("cluster_allow_unsupported") { // only now, so that an old node cannot fail the start
-		c.skew.Groups = c.hub.Lacking
+		c.skew.Groups = c.nodes.Lacking
 	}
 	if err := c.checkAdminListeners(); err != nil {
 		return err
@@ -325,17 +327,24 @@ func (c *ControlPlane) openHub(registry *plugins.Registry) error {
 	if err != nil {
 		return err
 	}
+	c.nodes, err = nodelist.New(nodelist.Options{
+		Store: c.store, Cluster: c.cluster, ControlPlane: c.id, Skew: c.skew.Checker,
+		PurgeDelay: c.s.Duration("cluster_data_plane_purge_delay"), Logger: c.log.Named("hub"),
+	})
+	if err != nil {
+		return err
+	}
 	c.hub, err = hub.New(hub.Options{
-		Store: c.store, Source: source, Cluster: c.cluster, ControlPlane: c.id, Skew: c.skew.Checker, AwaitsFirstLoad: c.awaitsFirstLoad,
-		PurgeDelay: c.s.Duration("cluster_data_plane_purge_delay"), Caches: describeCaches(), Logger: c.log.Named("hub"),
+		Store: c.store, Source: source, Nodes: c.nodes, Cluster: c.cluster, Skew: c.skew.Checker, AwaitsFirstLoad: c.awaitsFirstLoad,
+		Caches: describeCaches(), Logger: c.log.Named("hub"),
 	})
 	if err != nil {
 		return err
 	}
 	c.traffic = traffic.NewReplica(traffic.New(traffic.Options{MaxBytes: c.s.Size("traffic_memory")}), c.cluster)
-	c.rollouts = rollout.New(rollout.Options{Store: c.guard, Traffic: c.traffic.Store, Fleet: c.hub.Statuses, Logger: c.log.Named("rollout")})
+	c.rollouts = rollout.New(rollout.Options{Store: c.guard, Traffic: c.traffic.Store, Fleet: c.nodes.Statuses, Logger: c.log.Named("rollout")})
 	c.nodeRequests, err = intake.New(intake.Options{
-		Catalog: c.catalog, Hub: c.hub, Plugins: registry, Leases: c.coordination.leases, Kinds: c.kinds, TrustedRoots: c.roots,
+		Catalog: c.catalog, Hub: c.hub, Nodes: c.nodes, Plugins: registry, Leases: c.coordination.leases, Kinds: c.kinds, TrustedRoots: c.roots,
 		Cluster: c.cluster, Logger: c.log.Named("intake"),
 	})
 	return err
@@ -358,9 +367,9 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		return err
 	}
 	c.collisions = &isolation.Scanner{Store: c.store}
-	c.lostWrites = lostwrites.New(lostwrites.Options{Store: c.store, Fleet: c.hub, Kinds: c.catalog.StreamedKinds()})
+	c.lostWrites = lostwrites.New(lostwrites.Options{Store: c.store, Fleet: c.fleet(), Kinds: c.catalog.StreamedKinds()})
 	checks := c.configurationChecks(registry)
-	checks.Nodes = c.hub.Nodes
+	checks.Nodes = c.nodes.Nodes
 	checks.ControlPlanes = c.cluster.Members
 	checks.OverwrittenBy = c.overwrittenBy
 	checks.Traffic = c.traffic.Store
@@ -372,7 +381,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 	c.problems = problems.New(checks)
 	c.admin, err = admin.New(admin.Options{
 		HideServer: !has("server_tokens", "server"), HideLatency: !has("latency_tokens", "x-kong-admin-latency"),
-		Catalog: entities, Kinds: kinds, Plugins: registry, Filters: c.filters, Fleet: c.hub, NodeRequests: c.nodeRequests, Traffic: c.traffic.Store, History: revisions, Declarative: c.declarative, DBLess: dbless,
+		Catalog: entities, Kinds: kinds, Plugins: registry, Filters: c.filters, Fleet: c.fleet(), NodeRequests: c.nodeRequests, Traffic: c.traffic.Store, History: revisions, Declarative: c.declarative, DBLess: dbless,
 		Tokens: c.tokens, Logins: c.logins, Members: c.members, EnforceTokens: c.s.Bool("enforce_rbac"), TokenHeader: c.s.String("rbac_auth_header"), Audit: c.audit,
 		Configuration: c.s.Configuration, Position: c.latestPosition, Dialect: dialect.Of(c.s.String("kong_version")),
 		Fitness: c.checkFitness, Health: func() error { return c.store.Health().Unavailable }, WriteError: func() error { return c.store.Health().LastWrite },
@@ -414,6 +423,7 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 	if c.audit != nil {
 		group.Add(lifecycle.Func("audit log", c.audit.Run)) //nolint:contextcheck // actors are stopped by Interrupt, in order
 	}
+	group.Add(lifecycle.Func("node list", c.nodes.Run))        //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("hub", c.hub.Run))                //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("cluster", c.runCluster))         //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("lost writes", c.lostWrites.Run)) //nolint:contextcheck // same reason as above
@@ -451,13 +461,13 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 	}
 	for _, l := range c.adminListeners {
 		server := &http.Server{Handler: c.guards[settings.AdminServer].Handler(c.admin), ConnState: c.adminConnState, ReadHeaderTimeout: readHeaderTimeout, IdleTimeout: 75 * time.Second}
-		server.RegisterOnShutdown(c.hub.StopWaiting)
+		server.RegisterOnShutdown(c.nodes.StopWaiting)
 		server.RegisterOnShutdown(c.admin.StopLoads)
 		group.Add(lifecycle.HTTP("admin listener", c.logs.Attach("admin", server, audit.PathMasker(c.kinds)), l))
 	}
 	if c.localListener != nil {
 		server := &http.Server{Handler: c.localHandler(), ReadHeaderTimeout: readHeaderTimeout}
-		server.RegisterOnShutdown(c.hub.StopWaiting)
+		server.RegisterOnShutdown(c.nodes.StopWaiting)
 		server.RegisterOnShutdown(c.admin.StopLoads)
 		group.Add(lifecycle.HTTP("local socket", server, c.localListener))
 	}

@@ -12,8 +12,8 @@ func (c *ControlPlane) openKubernetes(registry *plugins.Registry) (err error) {
 		return nil
 	}
 	c.kubernetes, err = kubernetes.New(kubernetes.Options{
-		Settings: c.s, Catalog: c.catalog, Kinds: c.kinds, Plugins: registry, Store: c.store, Acknowledged: c.hub.Acknowledged, Logger: c.log.Named("kubernetes"),
-		Unsupported: c.hub.Unsupported,
+		Settings: c.s, Catalog: c.catalog, Kinds: c.kinds, Plugins: registry, Store: c.store, Acknowledged: c.nodes.Acknowledged, Logger: c.log.Named("kubernetes"),
+		Unsupported: c.nodes.Unsupported,
 	})
 	if err == nil {
 		c.coordination.jobs = append(c.coordination.jobs, c.kubernetes.Lead)

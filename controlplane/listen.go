@@ -27,7 +27,7 @@ func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
 		return err
 	}
 	c.rpc, err = rpc.New(rpc.Options{ //nolint:contextcheck // the server outlives the start
-		Hub: c.hub, Requests: c.nodeRequests, Traffic: c.traffic, TLS: withInProcess(c.clusterTLS()), Members: c.members, Audit: c.audit,
+		Hub: c.hub, Nodes: c.nodes, Requests: c.nodeRequests, Traffic: c.traffic, TLS: withInProcess(c.clusterTLS()), Members: c.members, Audit: c.audit,
 		Usage: c.coordination.usage, QuotaResets: c.quotaResets(), Failures: &c.handshakes,
 		Replicated: c.cluster.Shared(), Version: version.Sluice(), Logger: c.log.Named("rpc"),
 	})

@@ -13,16 +13,26 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/clustering"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/identity"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
+// fleet lists the nodes and sends commands to them.
+type fleet struct {
+	*nodelist.List
+	*hub.Hub
+}
+
+func (c *ControlPlane) fleet() fleet { return fleet{c.nodes, c.hub} }
+
 // members implements the Admin API's node membership operations. It combines the certificate authority
-// with the hub, which disconnects nodes that are revoked or removed.
+// with the node list, which disconnects nodes that are revoked or removed.
 type members struct {
 	*identity.Authority
-	hub *hub.Hub
+	hub   *hub.Hub
+	nodes *nodelist.List
 	// advertised is the address at which nodes reach cluster_listen.
 	advertised string
 }
@@ -40,16 +50,16 @@ func (m members) JoinLine(record *identity.Token, secret, address string) (token
 
 // Revoke implements clustering.Members.
 func (m members) Revoke(ctx context.Context, id string) error {
-	id = m.hub.StatedID(id) // a process with a duplicate node ID is revoked under the ID that it claims
+	id = m.nodes.StatedID(id) // a process with a duplicate node ID is revoked under the ID that it claims
 	known := m.Node(id)
 	registered := known != nil && known.ForgottenAt == 0
-	if _, err := uuid.Parse(id); err != nil || !registered && !m.hub.Known(id) {
+	if _, err := uuid.Parse(id); err != nil || !registered && !m.nodes.Known(id) {
 		return identity.ErrNotFound
 	}
 	if err := m.Authority.Revoke(ctx, id); err != nil {
 		return err
 	}
-	m.hub.Evict(id, identity.ErrRevoked.Error(), revokedRetryDelay)
+	m.nodes.Evict(id, identity.ErrRevoked.Error(), revokedRetryDelay)
 	return nil
 }
 
@@ -59,15 +69,15 @@ func (m members) Forget(ctx context.Context, id string) error {
 	if known != nil {
 		revoked = known.RevokedAt != 0
 	}
-	if m.hub.Online(id) && !revoked && (known == nil || known.ForgottenAt != 0) {
+	if m.nodes.Online(id) && !revoked && (known == nil || known.ForgottenAt != 0) {
 		return clustering.ErrSharedCertificate
 	}
 	err := m.Authority.Forget(ctx, id)
 	if err != nil && !errors.Is(err, identity.ErrNotFound) {
 		return err
 	}
-	m.hub.Evict(id, "the node was forgotten", 0)
-	if m.hub.Remove(id) {
+	m.nodes.Evict(id, "the node was forgotten", 0)
+	if m.nodes.Remove(id) {
 		return nil
 	}
 	return err
@@ -76,9 +86,9 @@ func (m members) Forget(ctx context.Context, id string) error {
 // disconnect closes the session of a node that another control plane has revoked or removed.
 func (m members) disconnect(n *identity.Node) {
 	if n.RevokedAt != 0 {
-		m.hub.Evict(n.ID, identity.ErrRevoked.Error(), revokedRetryDelay)
+		m.nodes.Evict(n.ID, identity.ErrRevoked.Error(), revokedRetryDelay)
 	} else {
-		m.hub.Evict(n.ID, "the node was forgotten", 0)
+		m.nodes.Evict(n.ID, "the node was forgotten", 0)
 	}
 }
 
@@ -89,7 +99,7 @@ func (m members) Drain(ctx context.Context, id string, draining bool) error {
 }
 
 func (c *ControlPlane) releaseNodes(ctx context.Context, request release.Request) (release.Result, error) {
-	return release.Run(ctx, c.store, c.hub.Statuses(), request)
+	return release.Run(ctx, c.store, c.nodes.Statuses(), request)
 }
 
 // openMembers opens the certificate authority, and creates the first join token if the authority is
@@ -103,7 +113,7 @@ func (c *ControlPlane) openMembers(ctx context.Context, writeStore store.Store) 
 	if err != nil {
 		return err
 	}
-	c.members = members{authority, c.hub, advertised}
+	c.members = members{authority, c.hub, c.nodes, advertised}
 	if len(c.s.Listeners("cluster_listen")) == 0 {
 		if c.s.SingleProcess() {
 			return nil // no other node can join, so no token is needed

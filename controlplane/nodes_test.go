@@ -15,13 +15,14 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
-// testPlane is a control plane of which only the hub runs.
+// testPlane is a control plane of which only the hub and the node list run.
 type testPlane struct {
 	*ControlPlane
 	t    *testing.T
@@ -42,6 +43,7 @@ func openTestPlane(t *testing.T, prefix string, args ...string) *testPlane {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = c.hub.Run(ctx) })
+	running.Go(func() { _ = c.nodes.Run(ctx) })
 	p := &testPlane{c, t, func() {
 		cancel()
 		running.Wait()
@@ -87,7 +89,7 @@ func (p *testPlane) applySnapshot(s *hub.Session) (*snapshot.Snapshot, bool) {
 		p.t.Fatalf("got %+v, %v, want a snapshot", d, err)
 	}
 	s.Applied(d.Snapshot.To, 0, nil, nil)
-	result, _ := p.hub.Wait(p.t.Context(), d.Snapshot.To, hub.WaitSpec{})
+	result, _ := p.nodes.Wait(p.t.Context(), d.Snapshot.To, nodelist.WaitSpec{})
 	return d.Snapshot, result.Applied == 1
 }
 

@@ -13,7 +13,7 @@ import (
 func (c *ControlPlane) quotaResets() *quotareset.Log { return &quotareset.Log{Store: c.store} }
 
 func (c *ControlPlane) usageOptions() usageapi.Options {
-	return usageapi.Options{Ledger: c.coordination.usage, Resets: c.quotaResets(), Fleet: c.hub, Logger: c.log.Named("usage")}
+	return usageapi.Options{Ledger: c.coordination.usage, Resets: c.quotaResets(), Fleet: c.fleet(), Logger: c.log.Named("usage")}
 }
 
 // pruneUsage deletes expired usage every hour, until ctx is done. Only the leader runs it.

@@ -20,7 +20,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
@@ -58,7 +58,7 @@ func newAuthServer(t *testing.T, change func(*admin.Options)) *authServer {
 	guard.Catalog = c
 	o := admin.Options{
 		Rollouts: rollout.New(rollout.Options{
-			Store: guard, Traffic: traffic.New(traffic.Options{}), Fleet: func() []hub.NodeStatus { return nil },
+			Store: guard, Traffic: traffic.New(traffic.Options{}), Fleet: func() []nodelist.NodeStatus { return nil },
 		}),
 		Catalog: c, Kinds: kinds, Plugins: plugins.Bundled(), Fleet: &fakeFleet{}, LogLevel: &fakeLevel{current: "notice"}, Position: st.Position,
 		Batches: batches, Tokens: g.tokens, EnforceTokens: true, Audit: g.log, History: newHistory(t, st, kinds),

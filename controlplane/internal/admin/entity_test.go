@@ -11,7 +11,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins"
@@ -73,7 +73,7 @@ func TestWritesReturnRevision(t *testing.T) {
 }
 
 func TestWaitParameter(t *testing.T) {
-	f := &fakeFleet{result: hub.WaitResult{Applied: 1, Total: 3, Missing: []string{"n2"}, Refused: map[string]string{"n3": "no", "n1": "no"}}, err: hub.ErrNotApplied}
+	f := &fakeFleet{result: nodelist.WaitResult{Applied: 1, Total: 3, Missing: []string{"n2"}, Refused: map[string]string{"n3": "no", "n1": "no"}}, err: nodelist.ErrNotApplied}
 	s := newServer(t, func(o *admin.Options) { o.Fleet = f })
 	for _, bad := range []headers{
 		{"X-Sluice-Wait": "some"},

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -11,15 +12,15 @@ import (
 // Fleet is the Admin API's view of the data planes. It is safe for concurrent use.
 type Fleet interface {
 	// Nodes returns the listed data planes, sorted by ID.
-	Nodes() []*hub.NodeInfo
+	Nodes() []*nodelist.NodeInfo
 	// Wait blocks until as many nodes as spec requires have applied revision p or a later one. It
-	// returns hub.ErrNotApplied if ctx ends first or too many nodes reject the revision.
-	Wait(ctx context.Context, p store.Position, spec hub.WaitSpec) (hub.WaitResult, error)
+	// returns nodelist.ErrNotApplied if ctx ends first or too many nodes reject the revision.
+	Wait(ctx context.Context, p store.Position, spec nodelist.WaitSpec) (nodelist.WaitResult, error)
 	// Broadcast sends a command to all connected nodes; see pdk.Fleet.
 	Broadcast(ctx context.Context, target, name string, arguments any) []pdk.NodeReply
 	// Revision and RevisionCounts report which nodes applied or rejected revisions.
-	Revision(n uint64) hub.Revision
-	RevisionCounts(revisions []uint64) []hub.Counts
+	Revision(n uint64) nodelist.Revision
+	RevisionCounts(revisions []uint64) []nodelist.Counts
 	// Stats returns the config stream's metrics since startup.
 	Stats() hub.Stats
 }

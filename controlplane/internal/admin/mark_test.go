@@ -7,7 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -132,9 +132,9 @@ func TestHealthOfNodes(t *testing.T) {
 	report := nodereport.Balancer{UnhealthyTargets: []nodereport.UnhealthyTarget{
 		{Upstream: upstream.ID, Target: target.ID, Health: "DNS_ERROR", Since: 5, Reason: "names"}, {Upstream: "other", Target: "t", Health: "UNHEALTHY"},
 	}}
-	f.nodes = []*hub.NodeInfo{{Row: hub.Row{ID: "b", Hostname: "host-b"}, State: hub.Away, Missing: true, Report: nodereport.Report{Balancer: &report}}, {State: hub.Applied}}
+	f.nodes = []*nodelist.NodeInfo{{Row: nodelist.Row{ID: "b", Hostname: "host-b"}, State: nodelist.Away, Missing: true, Report: nodereport.Report{Balancer: &report}}, {State: nodelist.Applied}}
 	s.do("GET", "/upstreams/u/health", nil, "").wantStatus(200).wantBody(`"health":"HEALTHCHECKS_OFF"`).
 		wantBody(`"nodes":[{"addresses":[],"health":"DNS_ERROR","hostname":"host-b","node_id":"b","reported":true,"since":5,"why":"names"}]`)
-	f.nodes[0].State = hub.Applied
+	f.nodes[0].State = nodelist.Applied
 	s.do("GET", "/upstreams/u/health", nil, "").wantStatus(200).wantBody(`"health":"DNS_ERROR","id"`)
 }

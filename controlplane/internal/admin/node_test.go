@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -30,24 +31,24 @@ import (
 // fakeFleet returns canned responses.
 type fakeFleet struct {
 	mu       sync.Mutex
-	nodes    []*hub.NodeInfo
-	result   hub.WaitResult
+	nodes    []*nodelist.NodeInfo
+	result   nodelist.WaitResult
 	err      error
 	waited   []store.Position
 	commands []string
 	replies  func(target, name string) []pdk.NodeReply
-	revision hub.Revision
+	revision nodelist.Revision
 	stats    hub.Stats
 }
 
-func (f *fakeFleet) Nodes() []*hub.NodeInfo { return f.nodes }
+func (f *fakeFleet) Nodes() []*nodelist.NodeInfo { return f.nodes }
 
-func (f *fakeFleet) Revision(uint64) hub.Revision { return f.revision }
+func (f *fakeFleet) Revision(uint64) nodelist.Revision { return f.revision }
 
-func (f *fakeFleet) RevisionCounts(revisions []uint64) []hub.Counts {
-	out := make([]hub.Counts, len(revisions))
+func (f *fakeFleet) RevisionCounts(revisions []uint64) []nodelist.Counts {
+	out := make([]nodelist.Counts, len(revisions))
 	for i := range out {
-		out[i] = hub.Counts{Known: true, Applied: len(f.revision.Applied), Refused: len(f.revision.Refused), Missing: len(f.revision.Missing), PropagationTime: f.revision.PropagationTime}
+		out[i] = nodelist.Counts{Known: true, Applied: len(f.revision.Applied), Refused: len(f.revision.Refused), Missing: len(f.revision.Missing), PropagationTime: f.revision.PropagationTime}
 	}
 	return out
 }
@@ -61,7 +62,7 @@ func fakeRelease(_ context.Context, r release.Request) (release.Result, error) {
 
 func (f *fakeFleet) Stats() hub.Stats { return f.stats }
 
-func (f *fakeFleet) Wait(_ context.Context, p store.Position, _ hub.WaitSpec) (hub.WaitResult, error) {
+func (f *fakeFleet) Wait(_ context.Context, p store.Position, _ nodelist.WaitSpec) (nodelist.WaitResult, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.waited = append(f.waited, p)
@@ -229,9 +230,9 @@ func TestLogLevel(t *testing.T) {
 }
 
 func TestDataPlanes(t *testing.T) {
-	f := &fakeFleet{nodes: []*hub.NodeInfo{
-		{Row: hub.Row{ID: "a", Hostname: "ha"}, State: hub.Applied},
-		{Row: hub.Row{ID: "b", Hostname: "hb", LastSeen: time.Unix(2, 0)}, State: hub.Syncing},
+	f := &fakeFleet{nodes: []*nodelist.NodeInfo{
+		{Row: nodelist.Row{ID: "a", Hostname: "ha"}, State: nodelist.Applied},
+		{Row: nodelist.Row{ID: "b", Hostname: "hb", LastSeen: time.Unix(2, 0)}, State: nodelist.Syncing},
 	}}
 	s := newServer(t, func(o *admin.Options) { o.Fleet = f })
 	var page struct {
@@ -346,9 +347,9 @@ func TestConfig(t *testing.T) {
 }
 
 func TestMetrics(t *testing.T) {
-	f := &fakeFleet{nodes: []*hub.NodeInfo{
-		{Row: hub.Row{ID: "a", Hostname: "ha", IP: "1.1.1.1", LastSeen: time.Unix(17, 0), Position: store.Position{Root: roothash.Root{15: 255}}}},
-		{Row: hub.Row{ID: "b", Hostname: "hb", IP: "1.1.1.2", LastSeen: time.Unix(18, 0), Refusals: []heldback.Refusal{{Kind: "plugins", Field: "name"}}}},
+	f := &fakeFleet{nodes: []*nodelist.NodeInfo{
+		{Row: nodelist.Row{ID: "a", Hostname: "ha", IP: "1.1.1.1", LastSeen: time.Unix(17, 0), Position: store.Position{Root: roothash.Root{15: 255}}}},
+		{Row: nodelist.Row{ID: "b", Hostname: "hb", IP: "1.1.1.2", LastSeen: time.Unix(18, 0), Refusals: []heldback.Refusal{{Kind: "plugins", Field: "name"}}}},
 	}}
 	s := newServer(t, func(o *admin.Options) { o.Fleet = f })
 	answer := s.do("GET", "/metrics", nil, "").wantStatus(200)

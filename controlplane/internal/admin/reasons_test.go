@@ -11,7 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 )
 
 // refusedEntityNames makes a write with X-Sluice-Wait and returns the entity names in
@@ -34,7 +34,7 @@ func (g *tenants) refusedEntityNames(token string) (names []string) {
 }
 
 func TestRefusedReasonsHideOtherWorkspaces(t *testing.T) {
-	f := &fakeFleet{err: hub.ErrNotApplied}
+	f := &fakeFleet{err: nodelist.ErrNotApplied}
 	g := newTenants(t, func(o *admin.Options) { o.Fleet = f })
 	team, pay := g.wantStatus(200, g.root, "GET /workspaces/team").id(), g.wantStatus(200, g.root, "GET /workspaces/pay").id()
 	f.result.Reasons = []heldback.Entity{
@@ -58,7 +58,7 @@ func TestReasonsHeaderIsBounded(t *testing.T) {
 		long := strings.Repeat(text, 1000)
 		e := heldback.Entity{Refusal: heldback.Refusal{Kind: long, ID: long, Name: long, Field: long, Message: long}, Outcome: long}
 		g := newTenants(t, func(o *admin.Options) {
-			o.Fleet = &fakeFleet{result: hub.WaitResult{Reasons: slices.Repeat([]heldback.Entity{e}, 32)}}
+			o.Fleet = &fakeFleet{result: nodelist.WaitResult{Reasons: slices.Repeat([]heldback.Entity{e}, 32)}}
 		})
 		if len(g.refusedEntityNames(g.root)) == 0 {
 			t.Errorf("%q: no reason is left", text)

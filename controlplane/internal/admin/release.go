@@ -7,7 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -85,7 +85,7 @@ func renderRelease(c *rest.Call, r release.Result, lost problems.Report) schema.
 		listed = append(listed, listedProblem{p, p.String()})
 	}
 	return schema.Object{
-		"position": hub.PositionJSON(r.Position), "released": append([]string{}, r.Released...), "foreign": append([]string{}, r.Foreign...),
+		"position": nodelist.PositionJSON(r.Position), "released": append([]string{}, r.Released...), "foreign": append([]string{}, r.Foreign...),
 		"lost_writes": listed, "incomplete": lost.Incomplete,
 	}
 }

@@ -9,19 +9,19 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
 // TestRevisions checks that a revision combines data from the history, the audit log and the nodes.
 func TestRevisions(t *testing.T) {
-	f := &fakeFleet{revision: hub.Revision{
+	f := &fakeFleet{revision: nodelist.Revision{
 		Known: true, AnnouncedAt: time.Now(), PropagationTime: 0,
-		Applied: []hub.NodeRevision{{ID: "n1", Hostname: "east", Connected: true, At: time.Now().Add(time.Minute), Serving: store.Position{Revision: 3}}},
-		Refused: []hub.NodeRevision{{ID: "n2", Hostname: "west", Connected: true, At: time.Now(), Serving: store.Position{Revision: 1}, Errors: []heldback.Refusal{
+		Applied: []nodelist.NodeRevision{{ID: "n1", Hostname: "east", Connected: true, At: time.Now().Add(time.Minute), Serving: store.Position{Revision: 3}}},
+		Refused: []nodelist.NodeRevision{{ID: "n2", Hostname: "west", Connected: true, At: time.Now(), Serving: store.Position{Revision: 1}, Errors: []heldback.Refusal{
 			{Kind: "plugins", ID: "p", Name: "rate-limiting", Field: "config.minute", Message: "too large"},
 		}}},
-		Missing: []hub.NodeRevision{{ID: "n3"}},
+		Missing: []nodelist.NodeRevision{{ID: "n3"}},
 	}}
 	s := newServer(t, func(o *admin.Options) { o.Fleet = f })
 	s.do("POST", "/services", asJSON, `{"name":"one","host":"h"}`).wantStatus(201)

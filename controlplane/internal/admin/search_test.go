@@ -9,7 +9,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 )
 
@@ -116,8 +116,8 @@ func TestUnhealthyTargets(t *testing.T) {
 		id := g.wantStatus(201, g.root, "POST /"+workspace+`/upstreams {"name":"u"}`, "POST /"+workspace+`/upstreams/u/targets {"target":"`+workspace+`:1"}`).id()
 		report.UnhealthyTargets = append(report.UnhealthyTargets, nodereport.UnhealthyTarget{Target: id, Health: "UNHEALTHY", Since: 5, Reason: "traffic"})
 	}
-	for _, state := range []hub.State{hub.Applied, hub.Applied, hub.Away} {
-		fleet.nodes = append(fleet.nodes, &hub.NodeInfo{State: state, Report: nodereport.Report{Balancer: &report}})
+	for _, state := range []nodelist.State{nodelist.Applied, nodelist.Applied, nodelist.Away} {
+		fleet.nodes = append(fleet.nodes, &nodelist.NodeInfo{State: state, Report: nodereport.Report{Balancer: &report}})
 	}
 	g.wantStatus(200, g.root, "GET /clustering/unhealthy-targets").wantBody(`"target":"team:1"`).wantBody(`"target":"pay:1"`).
 		wantBody(`"name":"u"},"workspace":"pay","health":"UNHEALTHY","since":5,"why":"traffic","detail":"","nodes":2}`).wantAbsent("00000000-0000")

@@ -7,7 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 )
 
@@ -55,7 +55,7 @@ func TestTraffic(t *testing.T) {
 	store := traffic.New(traffic.Options{Now: func() time.Time { return at }})
 	s := newServer(t, func(o *admin.Options) {
 		o.Traffic = store
-		o.Fleet = &fakeFleet{nodes: []*hub.NodeInfo{{Row: hub.Row{ID: "n1", Hostname: "east"}}, {Row: hub.Row{ID: "n2", Hostname: "west"}}}}
+		o.Fleet = &fakeFleet{nodes: []*nodelist.NodeInfo{{Row: nodelist.Row{ID: "n1", Hostname: "east"}}, {Row: nodelist.Row{ID: "n2", Hostname: "west"}}}}
 	})
 	s.do("GET", "/clustering/traffic", nil, "").wantStatus(200).wantBody(`"groups":[]`).wantBody(`"latency":{"total":null`)
 	var one, route, two, team struct{ ID string }

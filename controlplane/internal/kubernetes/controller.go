@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/validation"
@@ -43,7 +43,7 @@ type Options struct {
 	// Unsupported returns the sorted vocabulary terms that some data plane lacks.
 	Unsupported func() []string
 	// Acknowledged returns what the data planes serve.
-	Acknowledged func() hub.Acknowledgment
+	Acknowledged func() nodelist.Acknowledgment
 	Logger       hclog.Logger
 }
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph/graphtest"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 )
@@ -27,7 +27,7 @@ func TestPluginThatADataPlaneLacks(t *testing.T) {
 			lacks := skew.Lacks{"plugins:key-auth.config.realm"}
 			f.guard(t, &lacks)
 			c := &Controller{graph: f.graph, writer: f.writer}
-			c.o.Acknowledged = func() hub.Acknowledgment { return hub.Acknowledgment{} }
+			c.o.Acknowledged = func() nodelist.Acknowledgment { return nodelist.Acknowledgment{} }
 			write := func() {
 				f.graph.SetUnsupported(lacks)
 				_, err := f.write(t.Context())

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
@@ -52,7 +52,7 @@ type observation struct {
 	// others counts the connected nodes outside the rollout.
 	serving, others int
 	// missing is a staged node that is disconnected or has not applied the change, or nil.
-	missing *hub.NodeStatus
+	missing *nodelist.NodeStatus
 	// mayReconnect means that a node of the stage has disappeared but may still reconnect.
 	mayReconnect bool
 	// reconnecting means that nodes are expected to reconnect after a restart of this control plane.
@@ -71,12 +71,12 @@ func (m *Manager) evaluateGates(tx store.Tx, r *Rollout) (*observation, error) {
 	for i := range fleet {
 		n := &fleet[i]
 		o.reconnecting = o.reconnecting || n.Reconnecting
-		o.nodeAhead = o.nodeAhead || n.State == hub.Held && n.Position.Lineage == tx.Position().Lineage
+		o.nodeAhead = o.nodeAhead || n.State == nodelist.Held && n.Position.Lineage == tx.Position().Lineage
 		switch _, member := members[n.ID]; {
-		case !member && n.State != hub.Away:
+		case !member && n.State != nodelist.Away:
 			o.others++
 		case !member, n.Leaving:
-		case n.State == hub.Away || n.Position.Revision < r.Revision:
+		case n.State == nodelist.Away || n.Position.Revision < r.Revision:
 			o.missing = n
 		default:
 			o.serving++
@@ -145,7 +145,7 @@ func (m *Manager) edgeMargin() time.Duration { return m.o.Traffic.Resolution()/2
 
 // evaluatePeriod runs the gates on the traffic of a period. When the other nodes have too little
 // traffic, the baseline is the traffic from before the change.
-func (m *Manager) evaluatePeriod(r *Rollout, fleet []hub.NodeStatus, past []gate.Period, from, to time.Time, others int, revoked bool) Evidence {
+func (m *Manager) evaluatePeriod(r *Rollout, fleet []nodelist.NodeStatus, past []gate.Period, from, to time.Time, others int, revoked bool) Evidence {
 	var staged, baseline gate.Sample
 	members, e, alone := r.members(), Evidence{Baseline: otherNodes}, others == 0
 	trial := &gate.Trial{Staged: &staged, Baseline: &baseline, Opening: &gate.Period{}, Past: past, Scope: r.Scope, Alone: alone, Revoked: revoked}
@@ -191,7 +191,7 @@ func (m *Manager) evaluatePeriod(r *Rollout, fleet []hub.NodeStatus, past []gate
 // different times, so ages are adjusted to a common time that all reports cover.
 func addWaiting(s *gate.Sample, report *nodereport.WaitingReport, from time.Time) {
 	const resolution = time.Second
-	lead := max(0, hub.BeatInterval+transitTime-time.Since(report.At))
+	lead := max(0, nodelist.BeatInterval+transitTime-time.Since(report.At))
 	for _, w := range report.Groups {
 		age := time.Duration(w.Seconds) * resolution
 		if age-lead >= resolution && report.At.Add(-age).After(from) {
@@ -202,10 +202,10 @@ func addWaiting(s *gate.Sample, report *nodereport.WaitingReport, from time.Time
 
 // checkRejections returns the rejected_config check. It fails if a staged node rejects its
 // configuration for a reason that no other node has, or ignores a changed entity.
-func checkRejections(r *Rollout, set *changeSet, fleet []hub.NodeStatus) gate.Check {
+func checkRejections(r *Rollout, set *changeSet, fleet []nodelist.NodeStatus) gate.Check {
 	check, members, common := gate.Check{Gate: gate.Rejected, Verdict: gate.Passed}, r.members(), map[heldback.Refusal]bool{}
 	for i := range fleet {
-		if _, member := members[fleet[i].ID]; !member && fleet[i].State == hub.Refused {
+		if _, member := members[fleet[i].ID]; !member && fleet[i].State == nodelist.Refused {
 			check.Baseline.Value++
 			for _, why := range fleet[i].Refusals {
 				common[why] = true
@@ -236,17 +236,17 @@ func checkRejections(r *Rollout, set *changeSet, fleet []hub.NodeStatus) gate.Ch
 
 // checkLostNodes compares how many staged and other nodes have crashed or disappeared in the current
 // stage.
-func (o *observation) checkLostNodes(r *Rollout, fleet []hub.NodeStatus) []gate.Check {
+func (o *observation) checkLostNodes(r *Rollout, fleet []nodelist.NodeStatus) []gate.Check {
 	var staged, others gate.Nodes
 	members, recovering := r.members(), isRecovering(r, fleet)
 	for i := range fleet {
 		n, group := &fleet[i], &others
-		gone := n.State == hub.Away && !n.Leaving && n.LostAt >= r.Revision
+		gone := n.State == nodelist.Away && !n.Leaving && n.LostAt >= r.Revision
 		if _, member := members[n.ID]; member {
 			if group = &staged; gone && (recovering || time.Since(n.LastSeen) < lostAfter) {
 				gone, o.mayReconnect = false, true
 			}
-		} else if n.State == hub.Away && !gone {
+		} else if n.State == nodelist.Away && !gone {
 			continue
 		}
 		if group.Total++; gone || n.CrashedAt >= r.Revision {
@@ -258,14 +258,14 @@ func (o *observation) checkLostNodes(r *Rollout, fleet []hub.NodeStatus) []gate.
 
 // isRecovering reports whether most connected nodes outside the stage have only just reconnected, as
 // after a network outage. The staged ones may then still be in their reconnect backoff.
-func isRecovering(r *Rollout, fleet []hub.NodeStatus) bool {
+func isRecovering(r *Rollout, fleet []nodelist.NodeStatus) bool {
 	members, began, affected, steady := r.members(), r.StageStartedAt.add(0), 0, 0
 	for i := range fleet {
 		n := &fleet[i]
 		connected := time.Unix(0, n.Connection)
 		switch _, member := members[n.ID]; {
-		case member, n.State == hub.Away, n.CreatedAt.After(began):
-		case connected.After(began) && time.Since(connected) < hub.ReconnectWindow:
+		case member, n.State == nodelist.Away, n.CreatedAt.After(began):
+		case connected.After(began) && time.Since(connected) < nodelist.ReconnectWindow:
 			affected++
 		default:
 			steady++

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/gate"
@@ -13,15 +13,15 @@ import (
 
 func TestLostNodes(t *testing.T) {
 	const began = 7
-	disconnected := func(lostAt uint64, ago time.Duration) hub.NodeStatus {
-		return hub.NodeStatus{State: hub.Away, Row: hub.Row{LostAt: lostAt, LastSeen: time.Now().Add(-ago)}}
+	disconnected := func(lostAt uint64, ago time.Duration) nodelist.NodeStatus {
+		return nodelist.NodeStatus{State: nodelist.Away, Row: nodelist.Row{LostAt: lostAt, LastSeen: time.Now().Add(-ago)}}
 	}
-	up := hub.NodeStatus{State: hub.Applied}
+	up := nodelist.NodeStatus{State: nodelist.Applied}
 	crashed, crashedEarlier, back := up, up, up
 	back.Connection = time.Now().UnixNano()
 	crashed.CrashedAt, crashedEarlier.CrashedAt = began, began-1
 	gone, justGone := disconnected(began, lostAfter), disconnected(began, 0)
-	type group map[*hub.NodeStatus]int
+	type group map[*nodelist.NodeStatus]int
 	for _, test := range []struct {
 		name           string
 		staged, others group
@@ -42,7 +42,7 @@ func TestLostNodes(t *testing.T) {
 	} {
 		r := &Rollout{State: Running, Revision: began, Stages: []Stage{{BakeSeconds: new(1.0)}}, Gates: gate.Settings{Disabled: test.disabled}}
 		o := &observation{to: time.Now(), serving: 1}
-		var fleet []hub.NodeStatus
+		var fleet []nodelist.NodeStatus
 		for i, g := range []group{test.staged, test.others} {
 			for n, count := range g {
 				for range count {
@@ -50,7 +50,7 @@ func TestLostNodes(t *testing.T) {
 					if fleet = append(fleet, *n); i > 0 {
 						continue
 					}
-					if r.Nodes = append(r.Nodes, Node{ID: n.ID}); n.State == hub.Away {
+					if r.Nodes = append(r.Nodes, Node{ID: n.ID}); n.State == nodelist.Away {
 						o.missing = n
 					}
 				}
@@ -71,7 +71,7 @@ func TestBlockedClient(t *testing.T) {
 			Key: traffic.Key{Route: "r"}, Statuses: []traffic.Count{{Of: 200, N: 100}}, Total: []traffic.Count{{Of: 1, N: 100}},
 		}}}})
 		r := &Rollout{StageStartedAt: now() - 12, Nodes: []Node{{ID: "staged"}}, Gates: gate.Defaults()}
-		fleet := []hub.NodeStatus{{Row: hub.Row{ID: "staged"}, Waiting: &nodereport.WaitingReport{
+		fleet := []nodelist.NodeStatus{{Row: nodelist.Row{ID: "staged"}, Waiting: &nodereport.WaitingReport{
 			At: r.StageStartedAt.add(12 * time.Second), Groups: []nodereport.Waiting{{Route: "r", Seconds: 12, Requests: 1}},
 		}}}
 		if got := m.evaluatePeriod(r, fleet, nil, r.StageStartedAt.add(m.edgeMargin()), time.Now(), 1, false).Checks[0]; got.Gate != gate.P99 || got.Verdict != gate.Failed {

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/gate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/impact"
@@ -30,7 +30,7 @@ type Options struct {
 	Store   *Guard
 	Traffic *traffic.Store
 	// Fleet lists the nodes of all control planes.
-	Fleet  func() []hub.NodeStatus
+	Fleet  func() []nodelist.NodeStatus
 	Logger hclog.Logger
 }
 

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/gate"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -185,7 +185,7 @@ func (r *Rollout) members() map[string]Time {
 
 // beginStage starts the bake time of the current stage and adds nodes until the stage has its full
 // size. Nodes that are no longer connected leave the rollout.
-func (r *Rollout) beginStage(fleet []hub.NodeStatus) {
+func (r *Rollout) beginStage(fleet []nodelist.NodeStatus) {
 	stage, members := &r.Stages[r.Stage], r.members()
 	r.State, r.Reason, r.StageStartedAt, r.Nodes = Running, "", now(), []Node{}
 	var candidates []Node
@@ -193,7 +193,7 @@ func (r *Rollout) beginStage(fleet []hub.NodeStatus) {
 	for i := range fleet {
 		n := &fleet[i]
 		switch since, member := members[n.ID]; {
-		case n.State == hub.Away:
+		case n.State == nodelist.Away:
 		case member:
 			if r.Nodes = append(r.Nodes, Node{n.ID, n.Hostname, since}); stage.matches(n.Labels) {
 				staged++

@@ -9,7 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -27,8 +27,8 @@ type Options struct {
 	Audit    *audit.Log
 	Position func() (store.Position, error)
 	// Revision and RevisionCounts report which data planes applied or rejected revisions.
-	Revision       func(n uint64) hub.Revision
-	RevisionCounts func(revisions []uint64) []hub.Counts
+	Revision       func(n uint64) nodelist.Revision
+	RevisionCounts func(revisions []uint64) []nodelist.Counts
 	// MaxBody limits the body of a batch, and MaxConfig a declarative document, in bytes.
 	MaxBody, MaxConfig int64
 }

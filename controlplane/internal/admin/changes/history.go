@@ -9,7 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -90,7 +90,7 @@ func (a *API) handleHistoryPreview(c *rest.Call) (rest.Response, error) {
 		return rest.Response{}, historyError(err)
 	}
 	body := schema.Object{
-		"revision": int64(n), "head": int64(head.Revision), "position": hub.PositionJSON(head),
+		"revision": int64(n), "head": int64(head.Revision), "position": nodelist.PositionJSON(head),
 		"changes": len(changes), "entities": newChangeRenderer(c).renderChanges(changes),
 	}
 	stored := make([]store.Change, len(changes))

@@ -11,7 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -127,7 +127,7 @@ func (a *API) getRevision(c *rest.Call) (rest.Response, error) {
 	}
 	status := a.o.Revision(n)
 	row := renderRevision(&r)
-	row["position"] = hub.PositionJSON(r.Position)
+	row["position"] = nodelist.PositionJSON(r.Position)
 	row["known"] = status.Known
 	row["last_applied_ms"] = millisecondsOrNull(status.PropagationTime)
 	row["nodes"] = schema.Object{"applied": len(status.Applied), "refused": len(status.Refused), "missing": len(status.Missing)}
@@ -138,7 +138,7 @@ func (a *API) getRevision(c *rest.Call) (rest.Response, error) {
 	return rest.OK(row)
 }
 
-func renderNodes(list []hub.NodeRevision, committed time.Time, refused bool) []any {
+func renderNodes(list []nodelist.NodeRevision, committed time.Time, refused bool) []any {
 	out := make([]any, len(list))
 	for i := range list {
 		n := &list[i]

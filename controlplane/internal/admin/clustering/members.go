@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/identity"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -149,7 +150,7 @@ func (a *api) revokeJoinToken(c *rest.Call) (rest.Response, error) {
 }
 
 // renderNode returns a node's row, with its revocation state.
-func (a *api) renderNode(n *hub.NodeInfo) schema.Object {
+func (a *api) renderNode(n *nodelist.NodeInfo) schema.Object {
 	row := n.JSON()
 	row["revoked_at"] = nil
 	if a.o.Members == nil {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -113,7 +113,7 @@ func (a *api) searchRequests(c *rest.Call, q requestQuery) requestSearch {
 }
 
 // askNodes sends a query to the connected nodes. nodes lists all that the control plane knows.
-func (a *api) askNodes(ctx context.Context, q requestQuery, nodes []*hub.NodeInfo) requestSearch {
+func (a *api) askNodes(ctx context.Context, q requestQuery, nodes []*nodelist.NodeInfo) requestSearch {
 	command := "requests"
 	if q.Trace != "" {
 		command = "traced-requests" // an older node would ignore the filter
@@ -122,7 +122,7 @@ func (a *api) askNodes(ctx context.Context, q requestQuery, nodes []*hub.NodeInf
 }
 
 // sendToNodes sends a command to which each node replies with up to limit requests.
-func (a *api) sendToNodes(ctx context.Context, command string, arguments any, limit int, nodes []*hub.NodeInfo) requestSearch {
+func (a *api) sendToNodes(ctx context.Context, command string, arguments any, limit int, nodes []*nodelist.NodeInfo) requestSearch {
 	ctx, cancel := context.WithTimeout(ctx, requestsTimeout)
 	defer cancel()
 	s := requestSearch{missing: []missingNode{}}

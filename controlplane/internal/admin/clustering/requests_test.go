@@ -13,7 +13,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/health"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -21,13 +21,13 @@ import (
 type requestFleet struct {
 	health.Fleet
 
-	rows    []*hub.NodeInfo
+	rows    []*nodelist.NodeInfo
 	replies []pdk.NodeReply
 	starts  [][]int64
 	sent    int
 }
 
-func (f *requestFleet) Nodes() []*hub.NodeInfo { return f.rows }
+func (f *requestFleet) Nodes() []*nodelist.NodeInfo { return f.rows }
 
 func (f *requestFleet) Broadcast(_ context.Context, _, _ string, arguments any) []pdk.NodeReply {
 	q, replies := arguments.(requestQuery), f.replies
@@ -53,7 +53,7 @@ func (f *requestFleet) search(t *testing.T, limit int) requestSearch {
 func TestSearchOfLargeFleetIsExactAndBounded(t *testing.T) {
 	f := &requestFleet{starts: make([][]int64, 100)}
 	for node := range f.starts {
-		f.rows = append(f.rows, &hub.NodeInfo{Row: hub.Row{ID: strconv.Itoa(node)}})
+		f.rows = append(f.rows, &nodelist.NodeInfo{Row: nodelist.Row{ID: strconv.Itoa(node)}})
 		for i := range 1000 {
 			f.starts[node] = append(f.starts[node], int64(1000*(node+1)-i))
 		}
@@ -72,9 +72,9 @@ func TestSearchNamesMissingNodes(t *testing.T) {
 			{NodeID: "broken", Result: []byte(`{"data":[null]}`)},
 			{NodeID: "full", Result: []byte(`{"data":[{"started_at":1}],"truncated":true}`)},
 		},
-		rows: []*hub.NodeInfo{
-			{Row: hub.Row{ID: "lost", LastSeen: time.Unix(0, 0)}, State: hub.Away, Missing: true},
-			{Row: hub.Row{ID: "replaced"}, State: hub.Away},
+		rows: []*nodelist.NodeInfo{
+			{Row: nodelist.Row{ID: "lost", LastSeen: time.Unix(0, 0)}, State: nodelist.Away, Missing: true},
+			{Row: nodelist.Row{ID: "replaced"}, State: nodelist.Away},
 		},
 	}
 	want := []missingNode{

@@ -6,7 +6,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -87,7 +87,7 @@ type Report struct {
 // Fleet provides access to the data planes.
 type Fleet interface {
 	Broadcast(ctx context.Context, target, name string, arguments any) []pdk.NodeReply
-	Nodes() []*hub.NodeInfo
+	Nodes() []*nodelist.NodeInfo
 }
 
 // Collect queries all data planes until ctx ends. For those that do not respond it uses their last report.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -13,7 +13,7 @@ import (
 const maxDependencySeries = 1000
 
 // appendDependencies appends, for each dependency, the number of data planes for which it is down.
-func appendDependencies(b []byte, nodes []*hub.NodeInfo) []byte {
+func appendDependencies(b []byte, nodes []*nodelist.NodeInfo) []byte {
 	const name = "sluice_dependency_failing_data_planes"
 	failing := map[string]int{} // by labels
 	for _, node := range nodes {

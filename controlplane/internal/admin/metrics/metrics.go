@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/procmetrics"
 	"github.com/sluice-gateway/sluice/shared/version"
@@ -28,7 +29,7 @@ type Snapshot struct {
 	// Revision is nil when the store cannot be read.
 	Revision   *uint64
 	Stream     hub.Stats
-	DataPlanes []*hub.NodeInfo
+	DataPlanes []*nodelist.NodeInfo
 	// ControlPlanes is the number of control planes in each state.
 	// Self is this control plane.
 	ControlPlanes map[string]int

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/logging"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -20,7 +21,7 @@ import (
 
 // Fleet provides access to the data planes; see admin.Fleet.
 type Fleet interface {
-	Nodes() []*hub.NodeInfo
+	Nodes() []*nodelist.NodeInfo
 	Broadcast(ctx context.Context, target, name string, arguments any) []pdk.NodeReply
 }
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/lostwrites"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -32,7 +32,7 @@ type Options struct {
 	Store         store.Store
 	Kinds         *entity.Kinds
 	Plugins       *plugins.Registry
-	Nodes         func() []*hub.NodeInfo
+	Nodes         func() []*nodelist.NodeInfo
 	ControlPlanes func() []cluster.Member
 	Traffic       *traffic.Store
 	Collisions    *isolation.Scanner

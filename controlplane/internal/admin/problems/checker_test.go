@@ -17,7 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -27,7 +27,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
-func newChecker(t *testing.T, nodes ...*hub.NodeInfo) *Checker {
+func newChecker(t *testing.T, nodes ...*nodelist.NodeInfo) *Checker {
 	t.Helper()
 	st, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(t.TempDir(), "db")})
 	if err != nil {
@@ -36,7 +36,7 @@ func newChecker(t *testing.T, nodes ...*hub.NodeInfo) *Checker {
 	t.Cleanup(func() { _ = st.Close() })
 	return New(Options{
 		Store: st, Kinds: entity.NewKinds(entity.Options{Plugins: plugins.Bundled().Schema}), Plugins: plugins.Bundled(),
-		Nodes: func() []*hub.NodeInfo { return nodes }, ControlPlanes: func() []cluster.Member { return nil },
+		Nodes: func() []*nodelist.NodeInfo { return nodes }, ControlPlanes: func() []cluster.Member { return nil },
 		Traffic: traffic.New(traffic.Options{}), Collisions: &isolation.Scanner{Store: st},
 	})
 }
@@ -82,11 +82,11 @@ func TestFaultsOfTheFleet(t *testing.T) {
 			return heldback.List{Entities: []heldback.Entity{{Refusal: heldback.Refusal{Kind: "plugins", ID: "log", Message: "no such secret"}, Outcome: outcome}}}
 		}
 		c := newChecker(t,
-			&hub.NodeInfo{Row: hub.Row{ID: "gone", LastSeen: time.Unix(0, 0)}, State: hub.Away, Missing: true, HeldBack: held("omitted")},
-			&hub.NodeInfo{Row: hub.Row{ID: "left"}, State: hub.Away},
-			&hub.NodeInfo{Row: hub.Row{ID: "busy"}, State: hub.Syncing, LagSeconds: new(0.1), HeldBack: held("previous")},
-			&hub.NodeInfo{Row: hub.Row{ID: "slow"}, State: hub.Syncing, LagSeconds: new(9.0), HeldBack: held("blocking")},
-			&hub.NodeInfo{Row: hub.Row{ID: "stuck", Reason: "it is ahead"}, State: hub.Held, Report: nodereport.Report{
+			&nodelist.NodeInfo{Row: nodelist.Row{ID: "gone", LastSeen: time.Unix(0, 0)}, State: nodelist.Away, Missing: true, HeldBack: held("omitted")},
+			&nodelist.NodeInfo{Row: nodelist.Row{ID: "left"}, State: nodelist.Away},
+			&nodelist.NodeInfo{Row: nodelist.Row{ID: "busy"}, State: nodelist.Syncing, LagSeconds: new(0.1), HeldBack: held("previous")},
+			&nodelist.NodeInfo{Row: nodelist.Row{ID: "slow"}, State: nodelist.Syncing, LagSeconds: new(9.0), HeldBack: held("blocking")},
+			&nodelist.NodeInfo{Row: nodelist.Row{ID: "stuck", Reason: "it is ahead"}, State: nodelist.Held, Report: nodereport.Report{
 				SSLCertExpiry:  60,
 				Dependencies:   []retry.Status{{Kind: "redis", Name: "r:1", Cause: "refused"}, {Kind: "log", Up: true}},
 				Balancer:       &nodereport.Balancer{UnhealthyTargets: []nodereport.UnhealthyTarget{{Target: "t", Reason: "timeout"}, {Target: "deleted"}}},

@@ -8,17 +8,17 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 )
 
 func TestSharedFaultsAreOneProblem(t *testing.T) {
 	t.Parallel()
-	var nodes []*hub.NodeInfo
+	var nodes []*nodelist.NodeInfo
 	for i, name := range []string{"a", "b", "c", "d", "e", "f"} {
 		nodes = append(nodes,
-			&hub.NodeInfo{Row: hub.Row{ID: "lost-" + name, LastSeen: time.Unix(int64(i), 0)}, State: hub.Away, Missing: true},
-			&hub.NodeInfo{Row: hub.Row{ID: name}, State: hub.Applied, Report: nodereport.Report{CacheError: name + " is full"}})
+			&nodelist.NodeInfo{Row: nodelist.Row{ID: "lost-" + name, LastSeen: time.Unix(int64(i), 0)}, State: nodelist.Away, Missing: true},
+			&nodelist.NodeInfo{Row: nodelist.Row{ID: name}, State: nodelist.Applied, Report: nodereport.Report{CacheError: name + " is full"}})
 	}
 	c := newChecker(t, nodes...)
 	c.o.ControlPlanes = func() []cluster.Member {

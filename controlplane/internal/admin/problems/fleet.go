@@ -7,7 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
@@ -21,8 +21,8 @@ var heldOutcomes = map[string]string{
 }
 
 // checkFleet checks the nodes of both planes. What several nodes report is one problem.
-func (q *search) checkFleet(nodes []*hub.NodeInfo, members []cluster.Member) {
-	connected := slices.DeleteFunc(slices.Clone(nodes), func(n *hub.NodeInfo) bool { return !n.Connected() })
+func (q *search) checkFleet(nodes []*nodelist.NodeInfo, members []cluster.Member) {
+	connected := slices.DeleteFunc(slices.Clone(nodes), func(n *nodelist.NodeInfo) bool { return !n.Connected() })
 	found := slices.Concat(disconnectedNodes(nodes, members), drainedFleet(connected))
 	for _, n := range connected {
 		found = append(found, nodeProblems(n)...)
@@ -37,24 +37,24 @@ func (q *search) checkFleet(nodes []*hub.NodeInfo, members []cluster.Member) {
 }
 
 // nodeProblems returns the problems of a connected node.
-func nodeProblems(n *hub.NodeInfo) (found []*Problem) {
+func nodeProblems(n *nodelist.NodeInfo) (found []*Problem) {
 	node := nodeEntity(n)
 	if n.Report.CacheError != "" {
 		found = append(found, diskUnwritable.at(node, "its configuration would not survive a restart: %s", n.Report.CacheError))
 	}
 	switch n.State {
-	case hub.Applied, hub.Away:
-	case hub.Syncing:
+	case nodelist.Applied, nodelist.Away:
+	case nodelist.Syncing:
 		if n.LagSeconds != nil && *n.LagSeconds > maxLagSeconds {
 			found = append(found, nodeLagging.at(node, "it is %.0f seconds behind", *n.LagSeconds))
 		}
-	case hub.Refused, hub.Held, hub.Stalled:
+	case nodelist.Refused, nodelist.Held, nodelist.Stalled:
 		found = append(found, nodeStuck.at(node, "%s: %s", n.State, n.Reason))
 	}
 	return append(found, nodeTLSProblems(node, n)...)
 }
 
-func (q *search) checkTargets(nodes []*hub.NodeInfo) {
+func (q *search) checkTargets(nodes []*nodelist.NodeInfo) {
 	reports := map[string][]nodereport.UnhealthyTarget{}
 	for _, n := range nodes {
 		for _, t := range n.UnhealthyTargets() {
@@ -73,7 +73,7 @@ func (q *search) checkTargets(nodes []*hub.NodeInfo) {
 	}
 }
 
-func (q *search) checkHeldBack(nodes []*hub.NodeInfo) {
+func (q *search) checkHeldBack(nodes []*nodelist.NodeInfo) {
 	reports := map[ref][]heldback.Entity{}
 	for _, n := range nodes {
 		for _, e := range n.HeldBack.Entities {
@@ -95,7 +95,7 @@ func (q *search) checkHeldBack(nodes []*hub.NodeInfo) {
 // dependencyStates describes the causes for which a server that responds is reported.
 var dependencyStates = map[string]string{"config": "refuses the gateway's URL, credentials or data", "throttled": "asks for fewer calls"}
 
-func (q *search) checkDependencies(nodes []*hub.NodeInfo, members []cluster.Member) {
+func (q *search) checkDependencies(nodes []*nodelist.NodeInfo, members []cluster.Member) {
 	causes := map[string]string{}
 	// "sluice start" reports a dependency as both planes, so the nodes are not counted.
 	add := func(list []retry.Status) {
@@ -120,7 +120,7 @@ func (q *search) checkDependencies(nodes []*hub.NodeInfo, members []cluster.Memb
 }
 
 // checkSharedLimits reports the limiters that count the clients behind a proxy by that proxy's address.
-func (q *search) checkSharedLimits(nodes []*hub.NodeInfo) {
+func (q *search) checkSharedLimits(nodes []*nodelist.NodeInfo) {
 	reports := map[string]nodereport.LimitedProxy{}
 	for _, n := range nodes {
 		for _, l := range n.Report.LimitedProxies {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/handshake"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
@@ -13,7 +13,7 @@ const rejoinFix = "Restart it with a new join token from: sluice token create. I
 
 // checkHandshakes reports the data planes whose TLS handshakes fail. Those have stated no node ID, so their
 // address serves as one. It also corrects the advice for disconnected nodes at those addresses.
-func (q *search) checkHandshakes(nodes []*hub.NodeInfo, members []cluster.Member) {
+func (q *search) checkHandshakes(nodes []*nodelist.NodeInfo, members []cluster.Member) {
 	failing := map[handshake.Peer]bool{}
 	var found []*Problem
 	for i := range members {

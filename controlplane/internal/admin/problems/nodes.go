@@ -7,21 +7,23 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 )
 
 // maxNamedNodes bounds the other nodes that a message names. Problem.Nodes has all.
 const maxNamedNodes = 3
 
-func nodeEntity(n *hub.NodeInfo) Entity { return Entity{Kind: kindNodes, ID: n.ID, Name: n.Hostname} }
+func nodeEntity(n *nodelist.NodeInfo) Entity {
+	return Entity{Kind: kindNodes, ID: n.ID, Name: n.Hostname}
+}
 
 // disconnectedNodes reports the nodes that may still serve, newest first. If no node is connected, it
 // reports at least the last one.
-func disconnectedNodes(nodes []*hub.NodeInfo, members []cluster.Member) (found []*Problem) {
-	noneConnected := !slices.ContainsFunc(nodes, (*hub.NodeInfo).Connected)
+func disconnectedNodes(nodes []*nodelist.NodeInfo, members []cluster.Member) (found []*Problem) {
+	noneConnected := !slices.ContainsFunc(nodes, (*nodelist.NodeInfo).Connected)
 	nodes = slices.Clone(nodes)
-	slices.SortStableFunc(nodes, func(a, b *hub.NodeInfo) int { return b.LastSeen.Compare(a.LastSeen) })
-	report := func(n *hub.NodeInfo) {
+	slices.SortStableFunc(nodes, func(a, b *nodelist.NodeInfo) int { return b.LastSeen.Compare(a.LastSeen) })
+	report := func(n *nodelist.NodeInfo) {
 		found = append(found, nodeDisconnected.at(nodeEntity(n), "last seen on %s", formatTime(n.LastSeen)).errorIf(noneConnected))
 	}
 	for _, n := range nodes {
@@ -39,7 +41,7 @@ func disconnectedNodes(nodes []*hub.NodeInfo, members []cluster.Member) (found [
 
 // silentControlPlane returns the control plane whose heartbeats stopped while n was connected to it, or nil.
 // While PostgreSQL is down, all other control planes are silent.
-func silentControlPlane(n *hub.NodeInfo, members []cluster.Member) *cluster.Member {
+func silentControlPlane(n *nodelist.NodeInfo, members []cluster.Member) *cluster.Member {
 	if n.Connected() || n.Departed || n.ControlPlane == "" {
 		return nil
 	}
@@ -53,7 +55,7 @@ func silentControlPlane(n *hub.NodeInfo, members []cluster.Member) *cluster.Memb
 }
 
 // drainedFleet reports the connected nodes if all of them are draining.
-func drainedFleet(connected []*hub.NodeInfo) (found []*Problem) {
+func drainedFleet(connected []*nodelist.NodeInfo) (found []*Problem) {
 	for _, n := range connected {
 		if !n.Report.Draining {
 			return nil

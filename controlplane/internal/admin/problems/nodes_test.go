@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 )
 
 func TestOnlyNodesOfSilentControlPlanesAreUnknown(t *testing.T) {
@@ -20,8 +20,8 @@ func TestOnlyNodesOfSilentControlPlanesAreUnknown(t *testing.T) {
 		{"down", 2 * time.Minute, nodeDisconnected},
 		{"up", 0, nodeDisconnected},
 	} {
-		n := &hub.NodeInfo{Row: hub.Row{ControlPlane: test.controlPlane}, State: hub.Away, Missing: true, Silence: test.silence}
-		if got := disconnectedNodes([]*hub.NodeInfo{n}, members); len(got) != 1 || check(got[0].Check) != test.want {
+		n := &nodelist.NodeInfo{Row: nodelist.Row{ControlPlane: test.controlPlane}, State: nodelist.Away, Missing: true, Silence: test.silence}
+		if got := disconnectedNodes([]*nodelist.NodeInfo{n}, members); len(got) != 1 || check(got[0].Check) != test.want {
 			t.Errorf("node of %q, silent for %v: got %v, want %s", test.controlPlane, test.silence, got, test.want)
 		}
 	}

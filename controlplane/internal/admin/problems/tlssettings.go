@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
 // nodeTLSProblems returns the problems with a connected data plane's TLS settings.
-func nodeTLSProblems(node Entity, n *hub.NodeInfo) []*Problem {
+func nodeTLSProblems(node Entity, n *nodelist.NodeInfo) []*Problem {
 	statuses := n.Report.TLSSettings
 	if len(statuses) == 0 { // older nodes report only this
 		statuses = []tlssource.Status{{Setting: "ssl_cert", NotAfter: n.Report.SSLCertExpiry}}

@@ -15,7 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/login"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 )
@@ -26,7 +26,7 @@ type Options struct {
 	Catalog catalog.API
 	Kinds   *entity.Kinds
 	// Wait blocks until data planes have applied the revision p.
-	Wait          func(ctx context.Context, p store.Position, spec hub.WaitSpec) (hub.WaitResult, error)
+	Wait          func(ctx context.Context, p store.Position, spec nodelist.WaitSpec) (nodelist.WaitResult, error)
 	WaitInProcess bool
 	// DryRun wraps the handler of a transactional endpoint so that it does not commit.
 	DryRun func(Handler) Handler

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -31,7 +31,7 @@ const (
 
 // WaitOptions describes which data planes a client waits for after a write, and for how long.
 type WaitOptions struct {
-	spec    hub.WaitSpec
+	spec    nodelist.WaitSpec
 	timeout time.Duration
 }
 
@@ -51,11 +51,11 @@ func (c *Call) parseWait() error {
 	requested, given := c.headerValue(headerWait)
 	if !given {
 		if c.server.o.WaitInProcess {
-			c.Wait = &WaitOptions{spec: hub.WaitForInProcess(), timeout: timeout}
+			c.Wait = &WaitOptions{spec: nodelist.WaitForInProcess(), timeout: timeout}
 		}
 		return nil
 	}
-	spec, err := hub.ParseWaitSpec(requested)
+	spec, err := nodelist.ParseWaitSpec(requested)
 	if err != nil {
 		return NewError(http.StatusBadRequest, headerWait+" "+err.Error())
 	}
@@ -81,7 +81,7 @@ func (c *Call) FinishWrite(p store.Position, out Response) (Response, error) {
 	ctx, cancel := context.WithTimeout(c.Ctx, c.Wait.timeout)
 	defer cancel()
 	result, err := c.server.o.Wait(ctx, p, c.Wait.spec)
-	if err != nil && !errors.Is(err, hub.ErrNotApplied) {
+	if err != nil && !errors.Is(err, nodelist.ErrNotApplied) {
 		// The write is committed; an error would make the client retry it.
 		c.server.o.Logger.Warn("stopped waiting for data planes", "revision", p.Revision, "error", err)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/quotareset"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -26,9 +26,9 @@ const (
 
 const ledgerTimeout = time.Minute
 
-// Fleet provides access to the data planes; see hub.Hub.
+// Fleet provides access to the data planes.
 type Fleet interface {
-	Nodes() []*hub.NodeInfo
+	Nodes() []*nodelist.NodeInfo
 	Command(ctx context.Context, id, target, name string, arguments any) (json.RawMessage, error)
 	Broadcast(ctx context.Context, target, name string, arguments any) []pdk.NodeReply
 }

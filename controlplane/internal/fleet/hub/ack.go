@@ -2,7 +2,6 @@ package hub
 
 import (
 	"bytes"
-	"reflect"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
@@ -42,33 +41,20 @@ func (s *Session) Applied(p store.Position, took time.Duration, leftOut []heldba
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s.markSeenLocked()
+	s.node.MarkSeen()
 	if !s.expectsLocked(p) {
 		return // stale or forged acknowledgment
 	}
-	if !reflect.DeepEqual(held, n.heldBack) {
-		s.logHeldBackLocked(held)
-		n.heldBack = held
-		h.markChangedLocked(n, stateChanged)
-		h.wakeWaitersLocked()
-	}
+	n.RecordHeldBack(held)
 	if !s.awaitsLocked(p) {
 		return
 	}
 	s.applyLocked()
-	h.markAppliedLocked(n, p, took, leftOut)
-	if n.Reduced && p != s.reduced {
-		n.Reduced = false
-		h.markChangedLocked(n, stateChanged)
+	n.RecordApplied(p, took, leftOut)
+	if p != s.reduced {
+		n.RecordReduced(false)
 	}
-	if len(leftOut) > 0 {
-		h.markChangedLocked(n, stateChanged)
-	} else {
-		h.markChangedLocked(n, positionChanged)
-	}
-	h.dirty = true
-	h.countAckLocked()
-	if p != h.desiredPositionLocked(n, h.target) {
+	if p != n.DesiredPosition(h.target) {
 		s.wake()
 	}
 }
@@ -86,7 +72,7 @@ func (s *Session) transitionTo(p store.Position) *heldback.Transition {
 	if !s.expectsLocked(p) {
 		return nil
 	}
-	t := &heldback.Transition{From: s.node.Position, To: p, HeldBefore: s.node.heldBack, Streamed: true}
+	t := &heldback.Transition{From: s.node.Position, To: p, HeldBefore: s.node.HeldBack(), Streamed: true}
 	if s.awaitsLocked(p) {
 		t.Rollout = s.state.sent.overlay
 		t.EntersRollout = t.Rollout != nil && s.served.overlay == nil
@@ -95,29 +81,12 @@ func (s *Session) transitionTo(p store.Position) *heldback.Transition {
 	return t
 }
 
-// logHeldBackLocked logs the first entity that the node holds back because of a new revision.
-func (s *Session) logHeldBackLocked(held *heldback.List) {
-	for i := range held.Listed() {
-		if e := &held.Entities[i]; len(e.Causes) > 0 && e.Revision > s.node.Position.Revision {
-			s.hub.log.Warn("node holds back an entity", "node_id", s.node.ID, "hostname", s.node.Hostname, "revision", e.Revision, "held_back", held.Total, "reason", e.Describe())
-			return
-		}
-	}
-}
-
-func (h *Hub) markAppliedLocked(n *node, p store.Position, took time.Duration, leftOut []heldback.Refusal) {
-	h.ledger.RecordApplied(n.number, n.Position, p, n.heldBack, n.LastSeen)
-	n.Position, n.Source, n.AppliedAt, n.ApplyTime, n.lastProgressAt = p, "stream", n.LastSeen, took, n.LastSeen
-	n.RefusedAt, n.Refusals, n.Reason, n.LeftOut = nil, nil, "", leftOut
-	n.Forked, n.damaged = false, false
-}
-
 // Persisted records the position in the node's disk cache. It must be the served position or an earlier
 // one.
 func (s *Session) Persisted(p store.Position) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
-	s.markSeenLocked()
+	s.node.MarkSeen()
 	at := s.node.Position
 	before := p.Lineage == at.Lineage && p.Generation == at.Generation && p.Revision < at.Revision
 	if !s.endedLocked() && (p == at || before) {
@@ -133,7 +102,7 @@ func (s *Session) Rejected(p, serving store.Position, why []heldback.Refusal) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s.markSeenLocked()
+	s.node.MarkSeen()
 	if !s.awaitsLocked(p) {
 		return
 	}
@@ -155,7 +124,7 @@ func (s *Session) Diverged(p, serving store.Position) {
 	h := s.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s.markSeenLocked()
+	s.node.MarkSeen()
 	if s.endedLocked() {
 		return
 	}
@@ -167,15 +136,10 @@ func (s *Session) Diverged(p, serving store.Position) {
 		h.log.Error("node diverged after a snapshot", "node_id", s.node.ID, "revision", p.Revision)
 		return
 	}
-	s.node.lastProgressAt = h.lastProgressLocked(s.node)
-	if serving.Lineage == h.head.Lineage || serving == (store.Position{}) {
-		s.node.Position = serving
-	}
-	s.node.damaged = true
-	h.markChangedLocked(s.node, stateChanged)
+	s.node.RecordDiverged(serving)
 	s.divergeLocked(p)
-	if s.node.LastSeen.Sub(s.node.lastWarning) >= warnInterval {
-		s.node.lastWarning = s.node.LastSeen
+	if s.node.LastSeen.Sub(s.node.WarnedAt) >= warnInterval {
+		s.node.WarnedAt = s.node.LastSeen
 		h.log.Warn("node diverged; repairing", "node_id", s.node.ID, "revision", p.Revision, "serving", serving.Revision, "by", s.served.needs.String())
 	}
 }
@@ -185,32 +149,9 @@ func (s *Session) Beat(data []byte) {
 	r := nodereport.Parse(data)
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
-	s.markSeenLocked()
-	if r.Waiting != nil {
-		r.Waiting.At = s.node.LastSeen
-	}
+	s.node.MarkSeen()
 	if len(data) > 0 {
-		s.node.report.Draining, s.node.report.Waiting = r.Draining, r.Waiting
-		s.node.report.CacheError = r.CacheError
-		s.node.report.Dependencies = r.Dependencies
-		s.node.report.LimitedProxies = r.LimitedProxies
-		s.node.report.SSLCertExpiry = r.SSLCertExpiry
-		s.node.report.TLSSettings = r.TLSSettings
-		for _, t := range r.TLSSettings {
-			if t.Setting == "cluster_cert" && t.NotAfter != 0 { // the connection outlives a renewal
-				s.node.CertExpiry = time.Unix(t.NotAfter, 0)
-			}
-		}
-		s.hub.markChangedLocked(s.node, stateChanged)
-	}
-	if r.Balancer != nil {
-		s.node.report.Balancer = r.Balancer
-	}
-	if r.Configuration != nil {
-		s.node.report.Configuration = r.Configuration
-	}
-	if r.Integrity != nil {
-		s.node.report.Integrity = r.Integrity
+		s.node.RecordReport(&r)
 	}
 }
 
@@ -218,7 +159,5 @@ func (s *Session) Beat(data []byte) {
 func (s *Session) MarkSeen() {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
-	s.markSeenLocked()
+	s.node.MarkSeen()
 }
-
-func (s *Session) markSeenLocked() { s.node.LastSeen = s.hub.o.Now() }

@@ -51,7 +51,7 @@ func (h *Hub) purgeCaches(ctx context.Context, r dispatch.Request) []pdk.NodeRep
 		reached[reply.NodeID] = true
 	}
 	err = fmt.Errorf("it is disconnected, and the purge could not be stored for it: %w", err)
-	for _, n := range h.Nodes() {
+	for _, n := range h.nodes.Nodes() {
 		if !reached[n.ID] && !n.Departed {
 			replies = append(replies, pdk.NodeReply{NodeID: n.ID, Hostname: n.Hostname, Err: err})
 		}

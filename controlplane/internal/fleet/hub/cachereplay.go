@@ -4,36 +4,28 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/purgelog"
 )
 
-// PurgeMark says which cache purges a node has done. The hub keeps it, so nodes of any version catch up.
-type PurgeMark struct {
-	// Boot is the boot ID of the process whose memory this describes.
-	Boot string `json:"boot"`
-	// Lineage and Generation identify the purge log, which a restore replaces.
-	Lineage    string `json:"lineage"`
-	Generation uint64 `json:"generation"`
-	// Last is the ID of the purge up to which the node has done all, or "" for none.
-	Last string `json:"last,omitempty"`
-}
-
-// unknownPurge is a PurgeMark.Last that no log contains.
+// unknownPurge is a nodelist.PurgeMark.Last that no log contains.
 const unknownPurge = "unknown"
 
 // latestMarkLocked returns the mark of a process that has missed nothing.
-func (h *Hub) latestMarkLocked(boot string) PurgeMark {
-	return PurgeMark{Boot: boot, Lineage: h.head.Lineage, Generation: h.head.Generation, Last: h.purges.Last()}
+func (h *Hub) latestMarkLocked(boot string) nodelist.PurgeMark {
+	head := h.nodes.HeadLocked()
+	return nodelist.PurgeMark{Boot: boot, Lineage: head.Lineage, Generation: head.Generation, Last: h.purges.Last()}
 }
 
 // resumeMarkLocked sets the mark of a node that connects.
-func (h *Hub) resumeMarkLocked(n *node, hello *Hello) {
+func (s *Session) resumeMarkLocked(hello *Hello) {
+	n := s.node
 	switch {
 	case hello.Position.Lineage == "": // without a configuration, it has cached nothing
-		n.Purged = h.latestMarkLocked(hello.BootID)
+		n.Purged = s.hub.latestMarkLocked(hello.BootID)
 	case n.Purged.Boot != hello.BootID || n.Purged.Lineage == "": // it may have served for any time
-		n.Purged = PurgeMark{Boot: hello.BootID, Lineage: hello.Position.Lineage, Generation: hello.Position.Generation}
-		if h.purges.Last() != "" {
+		n.Purged = nodelist.PurgeMark{Boot: hello.BootID, Lineage: hello.Position.Lineage, Generation: hello.Position.Generation}
+		if s.hub.purges.Last() != "" {
 			n.Purged.Last = unknownPurge
 		}
 	}
@@ -41,10 +33,8 @@ func (h *Hub) resumeMarkLocked(n *node, hello *Hello) {
 
 // replayPurgesLocked continues the replay for all connected nodes.
 func (h *Hub) replayPurgesLocked() {
-	for _, n := range h.nodes {
-		if n.session != nil {
-			n.session.replayPurgesLocked()
-		}
+	for s := range h.sessions {
+		s.replayPurgesLocked()
 	}
 }
 
@@ -70,11 +60,11 @@ func (s *Session) replayPurgesLocked() (behind bool) {
 		cache := h.cacheOf(&r)
 		if cache == nil || s.purged[r.Purge] {
 			delete(s.purged, r.Purge)
-			s.setMarkLocked(next)
+			s.node.RecordPurged(next)
 			continue
 		}
 		s.replayLocked([]dispatch.Request{{Target: r.Target, Name: r.Name, Arguments: cache.MemoryOnly(r.Arguments)}}, func() {
-			s.setMarkLocked(next)
+			s.node.RecordPurged(next)
 			if cache.Shared { // the node may have stored a response there that was in flight during the purge
 				s.queueCommandLocked(r)
 			}
@@ -84,12 +74,12 @@ func (s *Session) replayPurgesLocked() (behind bool) {
 }
 
 // emptyCachesLocked is the replay for a node that may have missed any purge.
-func (s *Session) emptyCachesLocked(latest PurgeMark) {
+func (s *Session) emptyCachesLocked(latest nodelist.PurgeMark) {
 	var all []dispatch.Request
 	for _, c := range s.hub.o.Caches {
 		all = append(all, dispatch.Request{Target: c.Plugin, Name: c.Purges[0], Arguments: c.MemoryOnly(nil)})
 	}
-	s.replayLocked(all, func() { s.setMarkLocked(latest) })
+	s.replayLocked(all, func() { s.node.RecordPurged(latest) })
 }
 
 // replayLocked sends commands one after the other, and then calls done. If the node is busy, the next
@@ -117,10 +107,4 @@ func (s *Session) recordPurgeLocked(id string) {
 		s.purged = map[string]bool{}
 	}
 	s.purged[id] = true
-}
-
-func (s *Session) setMarkLocked(m PurgeMark) {
-	s.node.Purged = m
-	s.hub.dirty = true
-	s.hub.markChangedLocked(s.node, stateChanged)
 }

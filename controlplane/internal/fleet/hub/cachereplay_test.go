@@ -19,18 +19,14 @@ import (
 )
 
 // newCachingHub returns a hub whose one cache takes a key as its argument, or nothing for all keys.
-func newCachingHub(t *testing.T, st store.Store) *hub.Hub {
+func newCachingHub(t *testing.T, st store.Store) *plane {
 	t.Helper()
 	source, err := snapshot.New(snapshot.Options{Store: st, Encoder: &countingEncoder{}, Kinds: []string{"services"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	cache := hub.Cache{Plugin: "cache", Purges: []string{"purge"}, MemoryOnly: func(a json.RawMessage) json.RawMessage { return a }}
-	h, err := hub.New(hub.Options{Store: st, Source: source, Caches: []hub.Cache{cache}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return h
+	return newPlane(t, hub.Options{Store: st, Source: source, Caches: []hub.Cache{cache}})
 }
 
 // cachingNode is a data plane with a cache.
@@ -45,7 +41,7 @@ type cachingNode struct {
 	refusals int             // commands to refuse as busy
 }
 
-func (n *cachingNode) connect(h *hub.Hub) {
+func (n *cachingNode) connect(h *plane) {
 	s, err := h.Connect(hub.Hello{NodeID: n.id, BootID: "b", Position: n.position})
 	if err != nil {
 		n.t.Fatal(err)
@@ -95,24 +91,21 @@ func (n *cachingNode) disconnect() {
 // missed more than the log holds.
 func TestPurgesSurviveDisconnectsAndRestarts(t *testing.T) {
 	for seed := range uint64(8) {
-		withSynctestHub(t, func(t *testing.T, _ *hub.Hub, st *busyStore) {
+		withSynctestHub(t, func(t *testing.T, _ *plane, st *busyStore) {
 			rnd := rand.New(rand.NewPCG(seed, 0))
 			overflows := seed == 0
 			first := st.put(t, "first")
 			nodes := make([]*cachingNode, 3)
-			var h *hub.Hub
+			var h *plane
 			var stop func()
 			start := func() {
 				h = newCachingHub(t, st.Store)
-				ctx, cancel := context.WithCancel(t.Context())
-				var running sync.WaitGroup
-				running.Go(func() { _ = h.Run(ctx) })
+				stopHub := h.start(t)
 				stop = func() {
 					for _, n := range nodes {
 						n.disconnect()
 					}
-					cancel()
-					running.Wait()
+					stopHub()
 				}
 			}
 			purge := func(key int) {
@@ -183,7 +176,7 @@ func (fullStore) Update(context.Context, store.Info, func(store.WriteTx) error) 
 }
 
 func TestPurgeThatCannotBeStoredFailsForAbsentNodes(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, _ *hub.Hub, st *busyStore) {
+	withSynctestHub(t, func(t *testing.T, _ *plane, st *busyStore) {
 		h := newCachingHub(t, fullStore{st.Store})
 		join(t, h, hub.Hello{}).Close(io.EOF)
 		lost := join(t, h, hub.Hello{})

@@ -9,9 +9,10 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 )
 
-func connectAs(t *testing.T, h *hub.Hub, boot string) *hub.Session {
+func connectAs(t *testing.T, h *plane, boot string) *hub.Session {
 	t.Helper()
 	s, err := h.Connect(hub.Hello{NodeID: "n", BootID: boot})
 	if err != nil {
@@ -23,7 +24,7 @@ func connectAs(t *testing.T, h *hub.Hub, boot string) *hub.Session {
 // A process with a duplicate node ID is listed under a derived ID. It keeps that ID when it reconnects,
 // and is dropped from the list once it is gone.
 func TestDuplicateNodeID(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, h *hub.Hub, _ *busyStore) {
+	withSynctestHub(t, func(t *testing.T, h *plane, _ *busyStore) {
 		connectAs(t, h, "first")
 		clone := connectAs(t, h, "second")
 		clone.Close(nil)
@@ -45,11 +46,11 @@ func TestDuplicateNodeID(t *testing.T) {
 }
 
 func TestRestartBeforeTheOldConnectionTimesOut(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, h *hub.Hub, _ *busyStore) {
+	withSynctestHub(t, func(t *testing.T, h *plane, _ *busyStore) {
 		dead, restarted := connectAs(t, h, "first"), connectAs(t, h, "second")
-		time.Sleep(3 * hub.BeatInterval)
+		time.Sleep(3 * nodelist.BeatInterval)
 		dead.Close(io.ErrUnexpectedEOF)
-		time.Sleep(2 * hub.BeatInterval)
+		time.Sleep(2 * nodelist.BeatInterval)
 		if !restarted.Ended() {
 			t.Fatal("the new process is not asked to take over the id")
 		}
@@ -62,12 +63,12 @@ func TestRestartBeforeTheOldConnectionTimesOut(t *testing.T) {
 }
 
 func TestClonesAreBoundedAndEvictedTogether(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, h *hub.Hub, _ *busyStore) {
+	withSynctestHub(t, func(t *testing.T, h *plane, _ *busyStore) {
 		var sessions []*hub.Session
 		for i := range 1 + 128 {
 			sessions = append(sessions, connectAs(t, h, fmt.Sprint(i)))
 		}
-		if _, err := h.Connect(hub.Hello{NodeID: "n", BootID: "one more"}); !errors.Is(err, hub.ErrDuplicate) || h.Connected() != len(sessions) {
+		if _, err := h.Connect(hub.Hello{NodeID: "n", BootID: "one more"}); !errors.Is(err, nodelist.ErrDuplicate) || h.Connected() != len(sessions) {
 			t.Errorf("%d are connected, and one more gets %v", h.Connected(), err)
 		}
 		h.Evict("n", "revoked", 0)

@@ -3,11 +3,18 @@ package hub
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// Errors returned by Command.
+var (
+	ErrUnknown      = errors.New("node not found")
+	ErrNotConnected = errors.New("the node is not connected")
 )
 
 // Command sends a command to one node, whichever control plane it is connected to, and waits for its
@@ -17,15 +24,10 @@ func (h *Hub) Command(ctx context.Context, id, target, name string, arguments an
 	if err != nil {
 		return nil, fmt.Errorf("encode arguments of %s %s: %w", target, name, err)
 	}
-	h.mu.Lock()
-	n, peer := h.nodes[id], ""
-	if n != nil && n.remote != nil {
-		peer = n.remote.peer
-	}
-	h.mu.Unlock()
+	peer, listed := h.nodes.PeerOf(id)
 	var replies []pdk.NodeReply
 	switch r := (dispatch.Request{Node: id, Target: target, Name: name, Arguments: encoded}); {
-	case n == nil:
+	case !listed:
 		return nil, ErrUnknown
 	case peer != "":
 		replies = h.commands.Forward(ctx, peer, r)
@@ -53,15 +55,12 @@ func (h *Hub) Broadcast(ctx context.Context, target, name string, arguments any)
 }
 
 // nodesAt implements dispatch.Options.NodesAt.
-func (h *Hub) nodesAt(peer string, r dispatch.Request) []pdk.NodeReply {
-	var expected []pdk.NodeReply
-	h.mu.Lock()
-	for id, n := range h.nodes {
-		if n.connectedTo(peer) && (r.Node == "" || r.Node == id) {
-			expected = append(expected, pdk.NodeReply{NodeID: id, Hostname: n.Hostname})
+func (h *Hub) nodesAt(peer string, r dispatch.Request) (expected []pdk.NodeReply) {
+	for id, hostname := range h.nodes.HostnamesAt(peer) {
+		if r.Node == "" || r.Node == id {
+			expected = append(expected, pdk.NodeReply{NodeID: id, Hostname: hostname})
 		}
 	}
-	h.mu.Unlock()
 	return expected
 }
 
@@ -74,9 +73,8 @@ func (h *Hub) sendCommand(ctx context.Context, r dispatch.Request) []pdk.NodeRep
 	var sessions []*Session
 	var commands []*Command
 	h.mu.Lock()
-	for id, n := range h.nodes {
-		s := n.session
-		if s == nil || s.endedLocked() || r.Node != "" && r.Node != id {
+	for s := range h.sessions {
+		if s.endedLocked() || r.Node != "" && r.Node != s.nodeID {
 			continue
 		}
 		c := s.queueCommandLocked(r)
@@ -87,7 +85,9 @@ func (h *Hub) sendCommand(ctx context.Context, r dispatch.Request) []pdk.NodeRep
 				}
 			}
 		}
-		replies, sessions, commands = append(replies, pdk.NodeReply{NodeID: id, Hostname: n.Hostname}), append(sessions, s), append(commands, c)
+		replies = append(replies, pdk.NodeReply{NodeID: s.nodeID, Hostname: s.node.Hostname})
+		sessions = append(sessions, s)
+		commands = append(commands, c)
 	}
 	h.mu.Unlock()
 	for i, c := range commands {
@@ -145,7 +145,7 @@ func (c *Command) complete(result json.RawMessage, err error) {
 func (s *Session) CompleteCommand(id uint64, result json.RawMessage, err error) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
-	s.markSeenLocked()
+	s.node.MarkSeen()
 	if c := s.pending[id]; c != nil {
 		delete(s.pending, id)
 		c.complete(result, err)

@@ -37,7 +37,7 @@ type Goodbye struct {
 func (s *Session) Head() store.Position {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
-	return s.hub.desiredPositionLocked(s.node, s.hub.head)
+	return s.node.DesiredPosition(s.hub.nodes.HeadLocked())
 }
 
 // Next blocks until there is something to send. A tick on beat yields a heartbeat. Next must not be
@@ -136,7 +136,7 @@ func (s *Session) nextStep(need *snapshot.StepRequest) (*snapshot.Step, error) {
 		s.withholdLocked(step.To)
 	case unconfigured:
 		s.holdLocked(holdUnconfigured, reasonUnconfigured)
-		s.node.lastProgressAt = h.o.Now()
+		s.node.ResetStallTimer()
 	}
 	h.mu.Unlock()
 	if lost || unconfigured {
@@ -151,7 +151,7 @@ func (s *Session) stepRequestLocked() *snapshot.StepRequest {
 	return &snapshot.StepRequest{
 		Node: s.nodeID, From: n.Position, To: s.hub.target, Form: s.encodingFormLocked(n.Position), Repair: s.repair,
 		Diverged: s.served.needs == snapshot.Repair, ForceSnapshot: s.served.needs == snapshot.FullSnapshot,
-		Verified: s.served.verified, Forked: !s.served.verified && n.Forked, Inexact: n.damaged || n.Reduced,
+		Verified: s.served.verified, Forked: !s.served.verified && n.Forked, Inexact: n.HasInexactRoot(),
 	}
 }
 
@@ -189,7 +189,7 @@ func (s *Session) Greet() (Greeting, error) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	g := Greeting{Plan: snapshot.Held, Head: h.desiredPositionLocked(s.node, h.head)}
+	g := Greeting{Plan: snapshot.Held, Head: s.node.DesiredPosition(h.nodes.HeadLocked())}
 	s.greetingHead = g.Head
 	if step != nil {
 		g.Plan = step.Plan

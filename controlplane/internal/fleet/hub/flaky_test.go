@@ -22,7 +22,7 @@ import (
 // revision.
 type flakyNode struct {
 	t      *testing.T
-	hub    *hub.Hub
+	hub    *plane
 	hello  hub.Hello
 	last   uint64
 	random *rand.Rand
@@ -116,7 +116,7 @@ func TestNoLostWakeups(t *testing.T) {
 	const changes = 60
 	for seed := range uint64(10) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+		withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 			ctx, cancel := context.WithCancel(t.Context())
 			first := st.put(t, "first")
 			st.positions <- first

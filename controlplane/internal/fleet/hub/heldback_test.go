@@ -15,6 +15,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -56,7 +57,7 @@ func applyNext(t *testing.T, s *hub.Session, held *heldback.List) {
 
 // refusedWrites returns the indexes of the writes that count as rejected. It checks that Hub.Wait and
 // Hub.Revision agree, and that neither blocks.
-func refusedWrites(t *testing.T, h *hub.Hub, writes ...store.Position) (refused []int) {
+func refusedWrites(t *testing.T, h *plane, writes ...store.Position) (refused []int) {
 	t.Helper()
 	for i, p := range writes {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -64,7 +65,7 @@ func refusedWrites(t *testing.T, h *hub.Hub, writes ...store.Position) (refused 
 		late := ctx.Err()
 		cancel()
 		revision, counts := h.Revision(p.Revision), h.RevisionCounts([]uint64{p.Revision})[0]
-		if late != nil || r.Applied+len(r.Refused) != 1 || errors.Is(err, hub.ErrNotApplied) != (len(r.Reasons) > 0) ||
+		if late != nil || r.Applied+len(r.Refused) != 1 || errors.Is(err, nodelist.ErrNotApplied) != (len(r.Reasons) > 0) ||
 			len(revision.Refused) != len(r.Refused) || counts.Refused != len(r.Refused) || counts.Applied != r.Applied {
 			t.Fatalf("write %d: wait %+v, %v, %v; revision %+v; counts %+v", i, r, err, late, revision, counts)
 		}
@@ -97,7 +98,7 @@ func TestHeldEntityFailsOnlyItsOwnWrite(t *testing.T) {
 		{name: "more than the report lists", writes: [2]write{other, bad}, held: "bad", unlisted: 5, want: []int{0, 1, 2}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+			withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 				s := join(t, h, hub.Hello{Position: st.write(t, "services", "old", `{"ca":["`+dependency+`"],"key":"{vault://v/k}"}`)})
 				var writes []store.Position
 				for _, w := range append(c.writes[:], write{"services", "last", "{}"}) {
@@ -122,7 +123,7 @@ func TestHeldEntityFailsOnlyItsOwnWrite(t *testing.T) {
 
 func TestNewNodeHoldsBackOnlyTheOldWrite(t *testing.T) {
 	for _, fromCache := range []bool{false, true} {
-		withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+		withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 			good, bad, last := st.write(t, "services", "s", "{}"), st.write(t, "services", "s", `{"a":1}`), st.write(t, "services", "last", "{}")
 			if held := heldServices(last.Revision, "s"); fromCache {
 				join(t, h, hub.Hello{Position: last, HeldBack: held})
@@ -137,7 +138,7 @@ func TestNewNodeHoldsBackOnlyTheOldWrite(t *testing.T) {
 }
 
 func TestHeldBackChangesWithoutRevision(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+	withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 		p := st.write(t, "services", "s", "{}")
 		s := join(t, h, hub.Hello{Position: p})
 		shown := func() string {
@@ -157,7 +158,7 @@ func TestHeldBackChangesWithoutRevision(t *testing.T) {
 }
 
 func TestEntityErrorsAreBounded(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+	withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 		p := st.write(t, "services", "s", "{}")
 		for i := range 150 {
 			held := heldServices(1, "common", fmt.Sprint(i))
@@ -187,7 +188,7 @@ func TestRolloutIsBlamedOnlyForItsOwnEntities(t *testing.T) {
 		{name: "unrelated write during the rollout", later: []string{"later"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			withSynctestHub(t, func(t *testing.T, _ *hub.Hub, st *busyStore) {
+			withSynctestHub(t, func(t *testing.T, _ *plane, st *busyStore) {
 				first := st.write(t, "services", "x", "{}")
 				overlay := &snapshot.Overlay{ID: "r", Since: first.Revision + 1, Bodies: map[snapshot.Key][]byte{{Kind: "services", ID: "changed"}: []byte("{}")}, Nodes: map[string]bool{"n": true}}
 				source, err := snapshot.New(snapshot.Options{Store: st, Encoder: &countingEncoder{}, Kinds: []string{"services"}, Overlay: func(tx store.Tx) (*snapshot.Overlay, error) {
@@ -199,14 +200,8 @@ func TestRolloutIsBlamedOnlyForItsOwnEntities(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				h, err := hub.New(hub.Options{Store: st.Store, Source: source})
-				if err != nil {
-					t.Fatal(err)
-				}
-				ctx, cancel := context.WithCancel(t.Context())
-				defer synctest.Wait()
-				defer cancel()
-				go func() { _ = h.Run(ctx) }()
+				h := newPlane(t, hub.Options{Store: st.Store, Source: source})
+				defer h.start(t)()
 				report := func(lists ...[]string) *heldback.List {
 					b := &heldback.List{}
 					for i, ids := range lists {
@@ -230,7 +225,7 @@ func TestRolloutIsBlamedOnlyForItsOwnEntities(t *testing.T) {
 				for _, why := range status.Refusals {
 					got = append(got, why.ID)
 				}
-				if strings.Join(got, " ") != c.want || (status.RefusedAt != nil) != (c.want != "") || status.State != hub.Applied {
+				if strings.Join(got, " ") != c.want || (status.RefusedAt != nil) != (c.want != "") || status.State != nodelist.Applied {
 					t.Errorf("%s with refusals %v at %v, want %q", status.State, got, status.RefusedAt, c.want)
 				}
 			})

@@ -10,7 +10,7 @@ import (
 )
 
 func TestOnlyNodesThatMayStillServeAreMissing(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, _ *hub.Hub, st *busyStore) {
+	withSynctestHub(t, func(t *testing.T, _ *plane, st *busyStore) {
 		h, stop := startHub(t, st.Store)
 		wantMissing := func(when string, want ...string) {
 			t.Helper()

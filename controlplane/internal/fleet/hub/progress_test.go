@@ -9,21 +9,22 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
-func wantState(t *testing.T, h *hub.Hub, when, want string) {
+func wantState(t *testing.T, h *plane, when, want string) {
 	t.Helper()
 	row := h.Nodes()[0].JSON()
-	state := hub.State(row["state"].(string))
+	state := nodelist.State(row["state"].(string))
 	if got := fmt.Sprint(state, " ", row["sync_status"]); got != want || state.Stuck() != (row["reason"] != nil) || h.Stats().States[state] != 1 {
 		t.Errorf("%s: got %s with reason %v, want %s", when, got, row["reason"], want)
 	}
 }
 
 func TestNodeThatOnlySendsHeartbeatsStalls(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+	withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 		s := join(t, h, hub.Hello{Position: st.write(t, "services", "a", "{}")})
 		time.Sleep(time.Hour)
 		for i := range 3 { // neither an idle hour nor further writes affect the timer
@@ -39,7 +40,7 @@ func TestNodeThatOnlySendsHeartbeatsStalls(t *testing.T) {
 }
 
 func TestReconnectingDoesNotResetStallTimer(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+	withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 		st.write(t, "services", "a", "{}")
 		for i, want := range []string{"syncing normal", "syncing normal", "stalled unknown"} {
 			s, err := h.Connect(hub.Hello{NodeID: "n", BootID: fmt.Sprint(i)})
@@ -59,7 +60,7 @@ func TestRejectingNodeIsNotNormal(t *testing.T) {
 		"refused unknown":                 nil,
 		"refused plugin_set_incompatible": {{Kind: "plugins", Field: "name", Message: "missing"}},
 	} {
-		withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+		withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 			first, second := st.write(t, "services", "a", "{}"), st.write(t, "services", "b", "{}")
 			join(t, h, hub.Hello{Position: first, Refused: second, Refusals: why})
 			wantState(t, h, "after a rejection", want)

@@ -30,11 +30,7 @@ func (h *Hub) setHead(head store.Position) bool {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if head != h.head {
-		h.resetStallTimersLocked()
-		h.ledger.AddRevisions(h.head, head, h.o.Now(), h.recipientsLocked(head))
-	}
-	h.head, h.staged = head, staged
+	h.nodes.SetHeadLocked(head, staged)
 	if h.round.pending > 0 && h.o.Now().Sub(h.round.startedAt) < roundTimeout {
 		return false
 	}
@@ -47,7 +43,7 @@ func (h *Hub) setHead(head store.Position) bool {
 func (h *Hub) expireRound() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.target == h.head {
+	if h.target == h.nodes.HeadLocked() {
 		return true
 	}
 	if h.o.Now().Sub(h.round.startedAt) < roundTimeout {
@@ -58,14 +54,10 @@ func (h *Hub) expireRound() bool {
 }
 
 func (h *Hub) startNextRoundLocked() {
-	h.target = h.head
+	h.target = h.nodes.HeadLocked()
 	h.round = round{number: h.round.number + 1, startedAt: h.o.Now()}
-	for _, n := range h.nodes {
-		s := n.session
-		if s == nil || s.endedLocked() {
-			continue
-		}
-		if s.state.hold == holdWritesLost && n.Position == h.desiredPositionLocked(n, h.head) {
+	for s := range h.sessions {
+		if s.state.hold == holdWritesLost && s.node.Position == s.node.DesiredPosition(h.target) {
 			s.catchUpLocked()
 		}
 		if s.needsStepLocked() {
@@ -83,7 +75,7 @@ func (h *Hub) leaveRoundLocked(s *Session) {
 		return
 	}
 	s.round = 0
-	if h.round.pending--; h.round.pending == 0 && h.target != h.head {
+	if h.round.pending--; h.round.pending == 0 && h.target != h.nodes.HeadLocked() {
 		h.startNextRoundLocked()
 	}
 }

@@ -2,7 +2,6 @@ package hub_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"sync"
@@ -44,7 +43,7 @@ func (c *countingEncoder) Manifest(*snapshot.Manifest) ([]byte, error) {
 type fleet struct {
 	t        *testing.T
 	store    *bolt.Store
-	hub      *hub.Hub
+	hub      *plane
 	encoder  *countingEncoder
 	sessions []*hub.Session
 }
@@ -67,20 +66,15 @@ func newFleetWith(t *testing.T, n int, o hub.Options) *fleet {
 		t.Fatal(err)
 	}
 	o.Store, o.Source = st, source
-	h, err := hub.New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	h := newPlane(t, o)
 	f.hub = h
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- h.Run(ctx) }()
+	stop := h.start(t)
 	t.Cleanup(func() {
 		for _, s := range f.sessions {
 			s.Close(nil)
 		}
-		cancel()
-		if err := errors.Join(<-done, st.Close()); err != nil {
+		stop()
+		if err := st.Close(); err != nil {
 			t.Error(err)
 		}
 	})

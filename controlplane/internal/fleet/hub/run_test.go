@@ -14,6 +14,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
@@ -45,7 +46,7 @@ func (b *busyStore) put(t *testing.T, id string) store.Position {
 
 // withSynctestHub runs a test in a synctest bubble, with a hub that learns of commits only when the
 // test notifies it.
-func withSynctestHub(t *testing.T, test func(t *testing.T, h *hub.Hub, st *busyStore)) {
+func withSynctestHub(t *testing.T, test func(t *testing.T, h *plane, st *busyStore)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		inner, err := bolt.Open(t.Context(), bolt.Options{Path: filepath.Join(t.TempDir(), "db")})
@@ -62,33 +63,56 @@ func withSynctestHub(t *testing.T, test func(t *testing.T, h *hub.Hub, st *busyS
 }
 
 // startHub runs a hub until stop is called.
-func startHub(t *testing.T, st store.Store) (h *hub.Hub, stop func()) {
+func startHub(t *testing.T, st store.Store) (h *plane, stop func()) {
 	t.Helper()
 	return startHubWithOffset(t, st, 0)
 }
 
 // startHubWithOffset starts a hub whose clock is ahead by the given duration.
-func startHubWithOffset(t *testing.T, st store.Store, ahead time.Duration) (h *hub.Hub, stop func()) {
+func startHubWithOffset(t *testing.T, st store.Store, ahead time.Duration) (h *plane, stop func()) {
 	t.Helper()
 	source, err := snapshot.New(snapshot.Options{Store: st, Encoder: &countingEncoder{}, Kinds: []string{"services"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if h, err = hub.New(hub.Options{Store: st, Source: source, Now: func() time.Time { return time.Now().Add(ahead) }}); err != nil {
+	h = newPlane(t, hub.Options{Store: st, Source: source, Now: func() time.Time { return time.Now().Add(ahead) }})
+	return h, h.start(t)
+}
+
+// plane is a hub with its node list.
+type plane struct {
+	*hub.Hub
+	*nodelist.List
+}
+
+func newPlane(t *testing.T, o hub.Options) *plane {
+	t.Helper()
+	var err error
+	if o.Nodes, err = nodelist.New(nodelist.Options{Store: o.Store, Now: o.Now, Skew: o.Skew, Logger: o.Logger}); err != nil {
 		t.Fatal(err)
 	}
+	h, err := hub.New(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &plane{h, o.Nodes}
+}
+
+// start runs both until stop is called.
+func (p *plane) start(t *testing.T) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() { done <- h.Run(ctx) }()
-	return h, func() {
+	done := make(chan error, 2)
+	go func() { done <- p.Hub.Run(ctx) }()
+	go func() { done <- p.List.Run(ctx) }()
+	return func() {
 		cancel()
-		if err := <-done; err != nil {
+		if err := errors.Join(<-done, <-done); err != nil {
 			t.Error(err)
 		}
 	}
 }
 
-func join(t *testing.T, h *hub.Hub, hello hub.Hello) *hub.Session {
+func join(t *testing.T, h *plane, hello hub.Hello) *hub.Session {
 	t.Helper()
 	hello.NodeID, hello.BootID = uuid.NewString(), "b"
 	s, err := h.Connect(hello)
@@ -100,7 +124,7 @@ func join(t *testing.T, h *hub.Hub, hello hub.Hello) *hub.Session {
 
 // Saving the node list, which waits for a large import, does not block streaming.
 func TestStreamContinuesWhileStoreIsBusy(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+	withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 		s := join(t, h, hub.Hello{})
 		time.Sleep(time.Minute) // fake time; the hub tries to save the node list meanwhile
 		p := st.put(t, "one")
@@ -115,7 +139,7 @@ func TestStreamContinuesWhileStoreIsBusy(t *testing.T) {
 // A connecting node may receive a revision before the hub is notified of it. The node must not count as
 // pending for that revision.
 func TestNodeAheadOfNotificationIsNotPending(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+	withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 		first := st.put(t, "one")
 		st.positions <- first
 		synctest.Wait()
@@ -144,7 +168,7 @@ func TestNodeAheadOfNotificationIsNotPending(t *testing.T) {
 // A rejection is still shown after a control plane restart, because the node reports it when it
 // connects.
 func TestRejectionSurvivesControlPlaneRestart(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+	withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 		first := st.put(t, "one")
 		second := st.put(t, "two")
 		st.positions <- second
@@ -166,14 +190,14 @@ func TestRejectionSurvivesControlPlaneRestart(t *testing.T) {
 
 // The result of a Wait that times out includes all acknowledgments up to the deadline.
 func TestWaitTimeoutReturnsCurrentCounts(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+	withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 		first := st.put(t, "one")
 		st.positions <- first
 		synctest.Wait()
 		sessions := []*hub.Session{join(t, h, hub.Hello{Position: first}), join(t, h, hub.Hello{Position: first}), join(t, h, hub.Hello{Position: first})}
 		second := st.put(t, "two")
 		st.positions <- second
-		results := make(chan hub.WaitResult, 2)
+		results := make(chan nodelist.WaitResult, 2)
 		for _, end := range []time.Duration{time.Minute, time.Hour} {
 			go func() {
 				ctx, cancel := context.WithTimeout(t.Context(), end)
@@ -203,7 +227,7 @@ func TestWaitTimeoutReturnsCurrentCounts(t *testing.T) {
 
 // Writes do not wait for a node that keeps restarting with a new ID and exits before applying anything.
 func TestCrashLoopsAreNotWaitedFor(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+	withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 		first := st.put(t, "one")
 		st.positions <- first
 		synctest.Wait()
@@ -267,14 +291,14 @@ func TestWaitIncludesNodesFromBeforeRestart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all, err := hub.ParseWaitSpec("all")
+		all, err := nodelist.ParseWaitSpec("all")
 		if err != nil {
 			t.Fatal(err)
 		}
 		at := time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if r, err := h.Wait(ctx, p, all); !errors.Is(err, hub.ErrNotApplied) || r.Total != 2 || len(r.Missing) != 2 {
+		if r, err := h.Wait(ctx, p, all); !errors.Is(err, nodelist.ErrNotApplied) || r.Total != 2 || len(r.Missing) != 2 {
 			t.Errorf("nobody is back: %+v, %v", r, err)
 		}
 		s, err := h.Connect(hub.Hello{NodeID: back.NodeID(), BootID: "b", Position: p})
@@ -326,7 +350,7 @@ func TestClockSetBack(t *testing.T) {
 
 // If a node fails to verify a snapshot, changes committed in the meantime are sent at once.
 func TestChangeAfterDivergedSnapshot(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, h *hub.Hub, st *busyStore) {
+	withSynctestHub(t, func(t *testing.T, h *plane, st *busyStore) {
 		first := st.put(t, "one")
 		st.positions <- first
 		synctest.Wait()

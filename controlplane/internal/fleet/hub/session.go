@@ -1,14 +1,14 @@
 package hub
 
 import (
-	"cmp"
+	"context"
 	"errors"
-	"io"
 	"sync/atomic"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -43,10 +43,9 @@ type Hello struct {
 	InProcess bool
 }
 
-// Session errors. Connect returns ErrStopping and ErrDuplicate.
+// Session errors.
 var (
-	ErrStopping  = errors.New("control plane is shutting down")
-	ErrDuplicate = errors.New("too many processes with this node id are connected: give each its own node_id")
+	ErrStopping = errors.New("control plane is shutting down")
 	// ErrClosed is returned by Next after Close.
 	ErrClosed = errors.New("the session is closed")
 )
@@ -55,12 +54,11 @@ var (
 // remaining methods.
 type Session struct {
 	hub        *Hub
-	node       *node
+	node       *nodelist.Node
 	nodeID     string
 	process    string
-	connection int64         // see Row.Connection
+	connection int64         // see nodelist.Row.Connection
 	signal     chan struct{} // capacity 1
-	created    time.Time
 	form       snapshot.Form
 	repair     bool
 	manifest   bool
@@ -83,126 +81,69 @@ type Session struct {
 	replaying    bool            // a missed purge awaits the node's reply
 }
 
-// Connect creates a node's session. A node that reconnects before its old connection has timed out
-// replaces that session. A second process with the same node ID is listed under a derived ID as a
-// clone, or gets ErrDuplicate if there are too many clones.
+// CatchUp refreshes the store if a node is ahead of it, which can happen when the node comes from
+// another control plane. It reports whether the node's revision is still ahead afterwards.
+func (h *Hub) CatchUp(ctx context.Context, nodePosition store.Position) (ahead bool) {
+	if head, err := h.o.Store.Position(); err == nil && nodePosition.Generation <= head.Generation && nodePosition.Revision <= head.Revision {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	head, err := h.o.Store.Sync(ctx) // if Sync fails, the node gets no updates until the store has caught up
+	return err == nil && store.SameHistory(nodePosition, head) && nodePosition.Revision > head.Revision
+}
+
+// Connect creates a node's session. It fails with ErrStopping or nodelist.ErrDuplicate if it refuses the node.
 func (h *Hub) Connect(hello Hello) (*Session, error) {
 	h.followPurges()
 	h.keeper.Refresh()
-	var lacks skew.Lacks
-	if h.o.Skew != nil {
-		var err error
-		if lacks, err = h.o.Skew.Compare(hello.Build); err != nil {
-			return nil, err
-		}
-	}
-	if hello.HeldBack != nil || len(lacks) > 0 {
-		t := h.connectTransition(&hello)
-		hello.HeldBack = h.causes.Complete(hello.HeldBack, lacks, t)
+	process, err := h.processOf(&hello)
+	if err != nil {
+		return nil, err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.stopping {
 		return nil, ErrStopping
 	}
-	now := h.o.Now()
-	id, previous := h.assignIDLocked(&hello, now)
-	if id == "" {
-		h.log.Warn("too many processes use one node id", "node_id", hello.NodeID, "hostname", hello.Hostname, "ip", hello.IP)
-		return nil, ErrDuplicate
-	}
-	if previous != nil && previous.ID != id {
-		if previous.session != nil {
-			previous.session.dismissLocked("the node has reconnected", 0)
-		}
-		h.removeNodeEverywhereLocked(previous)
-	}
-	n := h.nodes[id]
-	if n == nil {
-		n = &node{Row: Row{ID: id, CreatedAt: now}, number: h.ledger.AllocNumber()}
-		h.nodes[id] = n
-	}
-	if id != hello.NodeID {
-		n.DuplicateOf = hello.NodeID
-		h.log.Warn("duplicate node id", "node_id", hello.NodeID, "hostname", hello.Hostname, "ip", hello.IP, "listed_as", id)
-	}
-	if n.bootID != "" && n.bootID != hello.BootID {
-		if n.isOnline() { // the old process went silent
-			h.markLostLocked(n)
-		}
-		n.CrashedAt = cmp.Or(n.LostAt, n.CrashedAt)
-	}
-	n.LostAt = 0
-	if old := n.session; old != nil {
-		old.dismissLocked("the node has reconnected", 0)
-		h.leaveRoundLocked(old)
-	}
-	if n.isOnline() {
-		h.ledger.RecordApplied(n.number, n.Position, hello.Position, hello.HeldBack, now) // the acknowledgment may have been lost
-	}
-	n.carryOverStateLocked(&hello)
-	n.resumeStallTimer(&hello, now)
-	n.heldBack = hello.HeldBack
-	n.Lacks = lacks
-	n.Compared = true
-	h.setRemoteLocked(n, nil)
-	n.ControlPlane, n.Connection = h.o.ControlPlane, max(now.UnixNano(), n.Connection+1)
-	h.markChangedLocked(n, stateChanged)
 	s := &Session{
-		hub: h, node: n, nodeID: id, process: hello.NodeID + "/" + hello.BootID, signal: make(chan struct{}, 1), pending: map[uint64]*Command{}, created: now,
-		form: hello.Form, repair: hello.Repair, manifest: hello.Manifest, connection: n.Connection, greetingHead: h.head,
-		compares: hello.ComparesStores, lacks: lacks, inProcess: hello.InProcess,
+		hub: h, process: hello.NodeID + "/" + hello.BootID, signal: make(chan struct{}, 1), pending: map[uint64]*Command{},
+		form: hello.Form, repair: hello.Repair, manifest: hello.Manifest, compares: hello.ComparesStores,
+		lacks: process.Lacks, inProcess: hello.InProcess, greetingHead: h.nodes.HeadLocked(),
 	}
-	if n.session == nil {
-		h.connected++
+	if s.node, err = h.nodes.ConnectLocked(process, s); err != nil {
+		return nil, err
 	}
-	if n.bootID != hello.BootID {
-		n.bootID, n.report.Draining = hello.BootID, false // the previous process was the one draining
-		n.report.CacheError = ""
-	}
-	n.session, n.Departed, n.Reconnecting = s, false, false
-	n.Hostname, n.IP, n.Version, n.Labels = hello.Hostname, hello.IP, hello.Version, hello.Labels
-	n.Position, n.Persisted, n.Source = hello.Position, store.Position{}, hello.Source
-	n.CertExpiry, n.Joined, n.LastSeen, n.Reason, n.RefusedAt, n.Refusals, n.LeftOut = hello.CertExpiry, hello.Joined, now, "", nil, nil, nil
-	if hello.Refused != (store.Position{}) {
-		n.RefusedAt, n.Refusals = &hello.Refused, hello.Refusals
-	}
+	s.nodeID = s.node.ID
+	s.connection = s.node.Connection
+	h.sessions[s] = struct{}{}
 	s.beginLocked(&hello)
-	h.resumeMarkLocked(n, &hello)
+	s.resumeMarkLocked(&hello)
 	s.replayPurgesLocked()
-	h.dirty = true
-	h.wakeWaitersLocked()
 	s.wake()
-	h.log.Info("node connected", "node_id", n.ID, "hostname", n.Hostname, "ip", n.IP, "version", n.Version, "revision", n.Position.Revision)
 	return s, nil
 }
 
-// carryOverStateLocked keeps the Forked and damaged flags if a node reconnects with the same revision. A
-// changed root hash also sets damaged, because that is the only way in which older nodes report
-// corruption found while disconnected.
-func (n *node) carryOverStateLocked(hello *Hello) {
-	same := store.SameHistory(n.Position, hello.Position) && n.Position.Revision == hello.Position.Revision
-	n.Forked = hello.Ahead || same && n.Forked
-	n.damaged = same && n.bootID == hello.BootID && (n.damaged || n.Position != hello.Position)
+// processOf describes a connecting node for the list, with what its build lacks and why it holds entities back.
+func (h *Hub) processOf(hello *Hello) (p *nodelist.Process, err error) {
+	p = &nodelist.Process{
+		NodeID: hello.NodeID, BootID: hello.BootID, Hostname: hello.Hostname, Version: hello.Version, IP: hello.IP, Labels: hello.Labels,
+		Position: hello.Position, Source: hello.Source, CertExpiry: hello.CertExpiry, Joined: hello.Joined,
+		Refused: hello.Refused, Refusals: hello.Refusals, Ahead: hello.Ahead,
+	}
+	if h.o.Skew != nil {
+		if p.Lacks, err = h.o.Skew.Compare(hello.Build); err != nil {
+			return nil, err
+		}
+	}
+	if hello.HeldBack != nil || len(p.Lacks) > 0 {
+		p.HeldBack = h.causes.Complete(hello.HeldBack, p.Lacks, h.nodes.TransitionOf(p))
+	}
+	return p, nil
 }
 
-// connectTransition returns how a connecting node reached its position, as far as that is known.
-func (h *Hub) connectTransition(hello *Hello) *heldback.Transition {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	t := &heldback.Transition{To: hello.Position}
-	id, _ := h.assignIDLocked(hello, h.o.Now())
-	if n := h.nodes[id]; n != nil {
-		t.From, t.HeldBefore = n.Position, n.heldBack
-	}
-	if h.staged.Includes(id) && hello.Position == h.staged.Position {
-		t.Rollout = h.staged.Overlay
-	}
-	return t
-}
-
-// BeatInterval is the heartbeat interval in both directions. Three missed heartbeats end a session.
-const BeatInterval = 5 * time.Second
+// AwaitStored calls nodelist.List.AwaitStored.
+func (s *Session) AwaitStored(ctx context.Context) { s.hub.nodes.AwaitStored(ctx) }
 
 // Close ends the session when its stream closes. A reason of io.EOF means that the node shut down
 // cleanly, so writes do not wait for it.
@@ -221,32 +162,8 @@ func (s *Session) Close(reason error) {
 	}
 	s.commands = nil
 	h.leaveRoundLocked(s)
-	if s.node.session != s {
-		return
-	}
-	s.node.session, s.node.report.Waiting = nil, nil
-	s.node.Departed = s.node.Departed || errors.Is(reason, io.EOF)
-	s.node.Reconnecting = h.stopping && !s.node.Departed // expect the node to reconnect after this control plane restarts
-	if !expected {
-		h.markLostLocked(s.node)
-	}
-	h.connected--
-	h.markChangedLocked(s.node, stateChanged)
-	h.ledger.RecordDisconnect(s.node.number)
-	s.node.LastSeen = h.o.Now()
-	if h.disconnects++; h.disconnects > maxShortLived {
-		h.purgeLocked()
-	}
-	h.dirty = true
-	h.wakeWaitersLocked()
-	h.log.Info("node disconnected", "node_id", s.node.ID, "hostname", s.node.Hostname, "reason", reason)
-}
-
-// markLostLocked records an unexpected disconnect. Evicted, stopped and draining nodes are exempt.
-func (h *Hub) markLostLocked(n *node) {
-	if !n.Departed && !n.report.Draining {
-		n.LostAt = h.head.Revision
-	}
+	delete(h.sessions, s)
+	s.node.Disconnect(s, nodelist.Disconnect{Reason: reason, Dismissed: expected, Stopping: h.stopping})
 }
 
 func (s *Session) wake() {

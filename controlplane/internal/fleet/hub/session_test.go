@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -87,7 +88,7 @@ func TestNodeAheadOfStore(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
-		if _, err := f.hub.Wait(ctx, p, mustParseWaitSpec(t, "all")); !errors.Is(err, hub.ErrNotApplied) || ctx.Err() == nil {
+		if _, err := f.hub.Wait(ctx, p, mustParseWaitSpec(t, "all")); !errors.Is(err, nodelist.ErrNotApplied) || ctx.Err() == nil {
 			t.Errorf("got %v before the time was over", err)
 		}
 	})
@@ -106,7 +107,7 @@ func TestWaitForForkedNode(t *testing.T) {
 		waitsFor := func(p store.Position) bool {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			if _, err := f.hub.Wait(ctx, p, mustParseWaitSpec(t, "all")); !errors.Is(err, hub.ErrNotApplied) {
+			if _, err := f.hub.Wait(ctx, p, mustParseWaitSpec(t, "all")); !errors.Is(err, nodelist.ErrNotApplied) {
 				t.Fatalf("Wait() = %v, want ErrNotApplied", err)
 			}
 			return ctx.Err() != nil
@@ -138,7 +139,7 @@ func TestPersistedLagsBehindApplied(t *testing.T) {
 	f.nextStep(0)
 	s.Applied(second, 0, nil, nil)
 	s.Persisted(first)
-	if diff := cmp.Diff(hub.PositionJSON(first), persisted()); diff != "" {
+	if diff := cmp.Diff(nodelist.PositionJSON(first), persisted()); diff != "" {
 		t.Errorf("of what it served before: %s", diff)
 	}
 	later, other := second, first
@@ -146,7 +147,7 @@ func TestPersistedLagsBehindApplied(t *testing.T) {
 	other.Lineage = "other"
 	s.Persisted(later)
 	s.Persisted(other)
-	if diff := cmp.Diff(hub.PositionJSON(first), persisted()); diff != "" {
+	if diff := cmp.Diff(nodelist.PositionJSON(first), persisted()); diff != "" {
 		t.Errorf("of what it never served: %s", diff)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -35,10 +36,9 @@ func (h *Hub) setStanding(standing store.Standing) {
 	if h.storeLost {
 		h.log.Error(reasonStoreLost)
 	}
-	for _, n := range h.nodes {
-		switch s := n.session; {
-		case s == nil:
-		case h.storeLost && !s.vouchesFor(n.Position, h.head):
+	for s := range h.sessions {
+		switch {
+		case h.storeLost && !s.vouchesFor(s.node.Position, h.nodes.HeadLocked()):
 			s.dismissLocked(reasonStoreLost, 0)
 		case s.state.hold == holdStoreLost:
 			s.dismissLocked("the store is no longer lost", 0)
@@ -73,15 +73,7 @@ func (h *Hub) observeStanding() {
 	if h.keeper.Refresh() != store.New {
 		return
 	}
-	served := false
-	h.mu.Lock()
-	for _, n := range h.nodes {
-		if c := n.report.Configuration; n.hasVerifiedPosition() && c != nil && c.Routes > 0 {
-			served = true
-		}
-	}
-	h.mu.Unlock()
-	if err := h.keeper.Observe(h.o.Now(), served); err != nil {
+	if err := h.keeper.Observe(h.o.Now(), h.nodes.ServesRoutes()); err != nil {
 		h.log.Warn("cannot mark the store as in use", "error", err)
 	}
 }
@@ -98,6 +90,6 @@ func (s *Session) reportToKeeper(report func() error) {
 	if err := report(); err != nil {
 		s.hub.mu.Lock()
 		defer s.hub.mu.Unlock()
-		s.dismissLocked(err.Error(), BeatInterval)
+		s.dismissLocked(err.Error(), nodelist.BeatInterval)
 	}
 }

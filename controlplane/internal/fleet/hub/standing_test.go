@@ -19,8 +19,8 @@ import (
 func TestWhatMakesAStoreLost(t *testing.T) {
 	other := store.Position{Lineage: "other", Revision: 2, Root: roothash.Root{1}}
 	var st *bolt.Store // of the running subtest
-	type event func(*testing.T, *hub.Hub, store.Position)
-	offer := func(t *testing.T, h *hub.Hub, at store.Position) *hub.Session {
+	type event func(*testing.T, *plane, store.Position)
+	offer := func(t *testing.T, h *plane, at store.Position) *hub.Session {
 		s := join(t, h, hub.Hello{Position: at, ComparesStores: true})
 		if d, err := s.Next(t.Context(), nil); err != nil || d.Snapshot == nil {
 			t.Fatalf("Next = %+v, %v; want a snapshot", d, err)
@@ -28,16 +28,16 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 		return s
 	}
 	rejects := func(at store.Position, why ...heldback.Refusal) event {
-		return func(t *testing.T, h *hub.Hub, head store.Position) {
+		return func(t *testing.T, h *plane, head store.Position) {
 			s := offer(t, h, at)
 			s.Rejected(head, at, why)
 			s.Close(nil)
 		}
 	}
 	applies := func(at store.Position) event {
-		return func(t *testing.T, h *hub.Hub, head store.Position) { offer(t, h, at).Applied(head, 0, nil, nil) }
+		return func(t *testing.T, h *plane, head store.Position) { offer(t, h, at).Applied(head, 0, nil, nil) }
 	}
-	oldNodeTakesAnything := func(t *testing.T, h *hub.Hub, head store.Position) {
+	oldNodeTakesAnything := func(t *testing.T, h *plane, head store.Position) {
 		s := join(t, h, hub.Hello{Position: other})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -47,14 +47,14 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 		}
 		s.Applied(head, 0, nil, nil)
 	}
-	servesRoutes := func(t *testing.T, h *hub.Hub, head store.Position) {
+	servesRoutes := func(t *testing.T, h *plane, head store.Position) {
 		join(t, h, hub.Hello{Position: head}).Beat([]byte(`{"configuration":{"routes":1}}`))
 	}
-	waits := func(d time.Duration) event { return func(*testing.T, *hub.Hub, store.Position) { time.Sleep(d) } }
-	ownHandshake := func(_ *testing.T, h *hub.Hub, head store.Position) { h.NoteUnreachableNode(head.Lineage) }
-	otherHandshake := func(_ *testing.T, h *hub.Hub, _ store.Position) { h.NoteUnreachableNode("other") }
+	waits := func(d time.Duration) event { return func(*testing.T, *plane, store.Position) { time.Sleep(d) } }
+	ownHandshake := func(_ *testing.T, h *plane, head store.Position) { h.NoteUnreachableNode(head.Lineage) }
+	otherHandshake := func(_ *testing.T, h *plane, _ store.Position) { h.NoteUnreachableNode("other") }
 	releases := func(force bool, want error) event {
-		return func(t *testing.T, h *hub.Hub, _ store.Position) {
+		return func(t *testing.T, h *plane, _ store.Position) {
 			if _, err := release.Run(t.Context(), st, h.Statuses(), release.Request{Force: force}); !errors.Is(err, want) {
 				t.Errorf("Release = %v, want %v", err, want)
 			}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -97,7 +98,7 @@ func (s *Session) awaitsLocked(p store.Position) bool {
 // rejectsLocked reports whether the session is held because the node has rejected p.
 func (s *Session) rejectsLocked(p store.Position) bool {
 	byNode := s.state.hold == holdRejected || s.state.hold == holdOtherStore
-	return byNode && s.node.refusedPosition() == p
+	return byNode && s.node.RefusedPosition() == p
 }
 
 // needsStepLocked reports whether the session should look for an update to send.
@@ -105,7 +106,7 @@ func (s *Session) needsStepLocked() bool {
 	if s.state.phase != idle && s.state.phase != onHold {
 		return false
 	}
-	goal := s.hub.desiredPositionLocked(s.node, s.hub.target)
+	goal := s.node.DesiredPosition(s.hub.target)
 	if s.rejectsLocked(goal) {
 		return false
 	}
@@ -115,7 +116,7 @@ func (s *Session) needsStepLocked() bool {
 // beginLocked sets the first state. A node that refused this store is asked again, because the store may
 // have been confirmed since.
 func (s *Session) beginLocked(hello *Hello) {
-	s.served.verified = hello.Position == s.hub.head
+	s.served.verified = hello.Position == s.hub.nodes.HeadLocked()
 	s.state = state{phase: idle}
 	if s.node.RefusedAt != nil && refusalHold(hello.Position, hello.Refused, hello.Refusals) == holdRejected {
 		s.state = state{phase: onHold, hold: holdRejected}
@@ -129,17 +130,10 @@ func (s *Session) enterLocked(next state) {
 	}
 	if next.hold != s.state.hold {
 		s.node.Reason = ""
-		s.node.lastProgressAt = s.hub.o.Now()
-		s.announceLocked()
+		s.node.ResetStallTimer()
+		s.node.Announce()
 	}
 	s.state = next
-}
-
-// announceLocked shows a change of the node to the other control planes and to waiting writes.
-func (s *Session) announceLocked() {
-	s.hub.dirty = true
-	s.hub.markChangedLocked(s.node, stateChanged)
-	s.hub.wakeWaitersLocked()
 }
 
 // holdLocked keeps updates from the node. reason is "" if the node has given its own.
@@ -156,8 +150,7 @@ func (s *Session) holdLocked(why hold, reason string) {
 // refused that position itself.
 func (s *Session) withholdLocked(p store.Position) {
 	if !s.endedLocked() && servesOtherStore(s.node.Position, p) {
-		s.node.RefusedAt = &p
-		s.node.Refusals = []heldback.Refusal{{Field: otherStoreField, Message: reasonStoreLost}}
+		s.node.RecordRejected(p, []heldback.Refusal{{Field: otherStoreField, Message: reasonStoreLost}})
 	}
 	s.holdLocked(holdStoreLost, reasonStoreLost)
 }
@@ -208,7 +201,7 @@ func (s *Session) holdAheadLocked(step *snapshot.Step) {
 	forked := step.Forked || s.served.verified // a store that had the position is not merely behind
 	if forked && !s.node.Forked {
 		s.node.Forked = true
-		s.announceLocked()
+		s.node.Announce()
 	}
 	s.served.verified = false
 	s.holdLocked(holdWritesLost, step.Reason)
@@ -224,7 +217,7 @@ func (s *Session) verifyLocked() {
 	if !s.served.verified {
 		s.served.verified = true
 		s.node.Forked = false
-		s.announceLocked()
+		s.node.Announce()
 	}
 }
 
@@ -261,9 +254,7 @@ func (s *Session) applyLocked() {
 func (s *Session) rejectLocked(why []heldback.Refusal) {
 	n := s.node
 	p := s.state.sent.to
-	n.RefusedAt = &p
-	n.Refusals = why
-	s.hub.ledger.RecordRejected(n.number, n.Position, p, why, n.LastSeen)
+	n.RecordRejected(p, why)
 	s.served.needs = 0
 	s.holdLocked(refusalHold(n.Position, p, why), "")
 	s.wake() // a later revision may be pending
@@ -285,6 +276,20 @@ func (s *Session) divergeLocked(p store.Position) {
 		s.hub.slots.releaseOrDequeueLocked(s, s.node.LastSeen)
 	}
 	s.wake()
+}
+
+// StatusLocked implements nodelist.Session.
+func (s *Session) StatusLocked() nodelist.SessionStatus {
+	return nodelist.SessionStatus{
+		Verified: s.served.verified, Ahead: s.state.hold == holdWritesLost, Replaying: s.replaying,
+		InProcess: s.inProcess, Ended: s.endedLocked(),
+	}
+}
+
+// DismissLocked implements nodelist.Session.
+func (s *Session) DismissLocked(reason string, retry time.Duration) {
+	s.dismissLocked(reason, retry)
+	s.hub.leaveRoundLocked(s)
 }
 
 // dismissLocked ends the session, so that Next returns a Goodbye.

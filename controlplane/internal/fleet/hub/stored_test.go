@@ -8,7 +8,7 @@ import (
 )
 
 func TestNewNodeCountsAfterCrash(t *testing.T) {
-	withSynctestHub(t, func(t *testing.T, _ *hub.Hub, st *busyStore) {
+	withSynctestHub(t, func(t *testing.T, _ *plane, st *busyStore) {
 		crashed, stop := startHub(t, st.Store)
 		defer stop()
 		join(t, crashed, hub.Hello{}).AwaitStored(t.Context())

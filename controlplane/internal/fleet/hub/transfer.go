@@ -133,7 +133,7 @@ func (s *Session) offerSnapshot(t *transfer) (d Delivery, err error) {
 	h := s.hub
 	h.mu.Lock()
 	serves := s.node.Position
-	refused := s.node.refusedPosition()
+	refused := s.node.RefusedPosition()
 	h.mu.Unlock()
 	if t.snapshot == nil {
 		if t.snapshot, err = h.o.Source.Snapshot(s.form, serves, refused); err != nil {
@@ -161,7 +161,7 @@ func (s *Session) Sent(d Delivery) {
 func (s *Session) Inventory(in Inventory) error {
 	h := s.hub
 	h.mu.Lock()
-	s.markSeenLocked()
+	s.node.MarkSeen()
 	t := s.state.transfer
 	isNodesTurn := s.state.phase == negotiating && s.state.next == nil
 	h.mu.Unlock()

@@ -13,13 +13,14 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
-func mustParseWaitSpec(t *testing.T, text string) hub.WaitSpec {
+func mustParseWaitSpec(t *testing.T, text string) nodelist.WaitSpec {
 	t.Helper()
-	s, err := hub.ParseWaitSpec(text)
+	s, err := nodelist.ParseWaitSpec(text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,34 +39,34 @@ func TestWaitCountsNodes(t *testing.T) {
 		name, spec string
 		// before changes the state of the second node before the wait.
 		before func(s state)
-		want   hub.WaitResult // nodes are identified by index
+		want   nodelist.WaitResult // nodes are identified by index
 		err    error
 	}{
-		{name: "one serves it", spec: "1", want: hub.WaitResult{Applied: 1, Total: 2, Missing: []string{"1"}}},
-		{name: "revoked", spec: "all", before: func(s state) { s.hub.Evict(s.ids[1], "revoked", time.Minute) }, want: hub.WaitResult{Applied: 1, Total: 1}},
+		{name: "one serves it", spec: "1", want: nodelist.WaitResult{Applied: 1, Total: 2, Missing: []string{"1"}}},
+		{name: "revoked", spec: "all", before: func(s state) { s.hub.Evict(s.ids[1], "revoked", time.Minute) }, want: nodelist.WaitResult{Applied: 1, Total: 1}},
 		{name: "revoked and gone", spec: "all", before: func(s state) {
 			s.hub.Evict(s.ids[1], "revoked", time.Minute)
 			s.sessions[1].Close(nil)
-		}, want: hub.WaitResult{Applied: 1, Total: 1}},
+		}, want: nodelist.WaitResult{Applied: 1, Total: 1}},
 		{name: "gone a moment ago", spec: "1", before: func(s state) {
 			s.clock.Add(60)
 			s.sessions[1].Close(nil)
 			s.clock.Add(1)
-		}, want: hub.WaitResult{Applied: 1, Total: 2, Missing: []string{"1"}}},
+		}, want: nodelist.WaitResult{Applied: 1, Total: 2, Missing: []string{"1"}}},
 		{name: "gone for longer", spec: "all", before: func(s state) {
 			s.clock.Add(60)
 			s.sessions[1].Close(nil)
 			s.clock.Add(3)
-		}, want: hub.WaitResult{Applied: 1, Total: 1}},
+		}, want: nodelist.WaitResult{Applied: 1, Total: 1}},
 		{name: "gone for as long as it was there", spec: "all", before: func(s state) {
 			s.clock.Add(1)
 			s.sessions[1].Close(nil)
 			s.clock.Add(1)
-		}, want: hub.WaitResult{Applied: 1, Total: 1}},
+		}, want: nodelist.WaitResult{Applied: 1, Total: 1}},
 		{name: "stopped", spec: "all", before: func(s state) {
 			s.clock.Add(60)
 			s.sessions[1].Close(io.EOF)
-		}, want: hub.WaitResult{Applied: 1, Total: 1}},
+		}, want: nodelist.WaitResult{Applied: 1, Total: 1}},
 		{name: "none", spec: "quorum", before: func(s state) {
 			s.sessions[0].Close(nil)
 			s.sessions[1].Close(nil)
@@ -86,8 +87,8 @@ func TestWaitCountsNodes(t *testing.T) {
 			if _, err := session.Greet(); err != nil {
 				t.Fatal(err)
 			}
-		}, want: hub.WaitResult{Applied: 1, Total: 2, Missing: []string{"1"}}, err: hub.ErrNotApplied},
-		{name: "the control plane stops", spec: "all", before: func(s state) { s.hub.StopWaiting() }, want: hub.WaitResult{Applied: 1, Total: 2, Missing: []string{"1"}}, err: hub.ErrNotApplied},
+		}, want: nodelist.WaitResult{Applied: 1, Total: 2, Missing: []string{"1"}}, err: nodelist.ErrNotApplied},
+		{name: "the control plane stops", spec: "all", before: func(s state) { s.hub.StopWaiting() }, want: nodelist.WaitResult{Applied: 1, Total: 2, Missing: []string{"1"}}, err: nodelist.ErrNotApplied},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := state{clock: &atomic.Int64{}}
@@ -133,7 +134,7 @@ func TestWaitContinuesAfterRejection(t *testing.T) {
 			}
 		}()
 		r, err := f.hub.Wait(t.Context(), p, mustParseWaitSpec(t, "all"))
-		if !errors.Is(err, hub.ErrNotApplied) || r.Applied != 2 || r.Total != 3 || len(r.Refused) != 1 || time.Since(began) != 2*time.Second {
+		if !errors.Is(err, nodelist.ErrNotApplied) || r.Applied != 2 || r.Total != 3 || len(r.Refused) != 1 || time.Since(began) != 2*time.Second {
 			t.Errorf("after %v: %+v, %v", time.Since(began), r, err)
 		}
 	})
@@ -151,7 +152,7 @@ func TestWaitIncludesReconnectingNode(t *testing.T) {
 	id, p := f.sessions[0].NodeID(), f.put("one")
 	f.sessions[0].Close(nil)
 	type outcome struct {
-		hub.WaitResult
+		nodelist.WaitResult
 		err error
 	}
 	done := make(chan outcome, 1)

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -158,8 +158,8 @@ func (h pluginFleet) Write(ctx context.Context, wait time.Duration, writes ...pd
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	r, err := h.handler.o.Hub.Wait(ctx, at, h.handler.waitAll)
-	if errors.Is(err, hub.ErrNotApplied) {
+	r, err := h.handler.o.Nodes.Wait(ctx, at, h.handler.waitAll)
+	if errors.Is(err, nodelist.ErrNotApplied) {
 		h.log.Warn("some data planes have not applied the write yet", "revision", at.Revision, "missing", r.Missing)
 		return nil
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/lease"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -51,6 +52,7 @@ var ErrInvalid = errors.New("invalid node request")
 type Options struct {
 	Catalog *catalog.Catalog
 	Hub     *hub.Hub
+	Nodes   *nodelist.List
 	Plugins *plugins.Registry
 	Leases  lease.Ledger
 	// Cluster reaches the other control planes; nil means that there are none.
@@ -68,7 +70,7 @@ type Options struct {
 type NodeRequestHandler struct {
 	o       Options
 	log     hclog.Logger
-	waitAll hub.WaitSpec
+	waitAll nodelist.WaitSpec
 	batch   batcher
 	// lastWaitFailure is when a wait for nodes last failed, in Unix nanoseconds.
 	lastWaitFailure atomic.Int64
@@ -82,13 +84,13 @@ type NodeRequestHandler struct {
 
 // New returns a NodeRequestHandler.
 func New(o Options) (*NodeRequestHandler, error) {
-	if o.Catalog == nil || o.Hub == nil || o.Plugins == nil || o.Leases == nil {
-		return nil, errors.New("intake needs a catalog, a hub, plugins and a book of leases")
+	if o.Catalog == nil || o.Hub == nil || o.Nodes == nil || o.Plugins == nil || o.Leases == nil {
+		return nil, errors.New("intake needs a catalog, a hub, a node list, plugins and a book of leases")
 	}
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
-	all, err := hub.ParseWaitSpec("all")
+	all, err := nodelist.ParseWaitSpec("all")
 	d := &NodeRequestHandler{o: o, log: o.Logger, waitAll: all, batch: batcher{apply: o.Catalog.ApplyEach}, jobQueues: map[string]chan pdk.EntityWrite{}}
 	for _, p := range o.Plugins.Ordered() {
 		if p.Background != nil {
@@ -135,7 +137,7 @@ func (d *NodeRequestHandler) Write(ctx context.Context, plugin string, writes []
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	if r, err := d.o.Hub.Wait(ctx, at, d.waitAll); err != nil {
+	if r, err := d.o.Nodes.Wait(ctx, at, d.waitAll); err != nil {
 		d.lastWaitFailure.Store(time.Now().UnixNano())
 		d.log.Debug("some nodes have not applied a node's write yet", "plugin", plugin, "revision", at.Revision, "applied", r.Applied, "nodes", r.Total)
 	}
@@ -189,7 +191,7 @@ func (d *NodeRequestHandler) Lease(ctx context.Context, holder lease.Holder, plu
 	if d.o.Plugins.ByName(plugin) == nil {
 		return nil, fmt.Errorf("%w: unknown plugin %.64q", ErrForbidden, plugin)
 	}
-	nodes := max(1, d.o.Hub.Connected())
+	nodes := max(1, d.o.Nodes.Connected())
 	batch := make([]lease.Request, len(requests))
 	for i, r := range requests {
 		if r.End <= r.Start || max(len(r.Counter), len(r.Group)) > maxName {

@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/intake"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/lease"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
@@ -60,11 +61,15 @@ func newHandlerWith(t *testing.T, registry *plugins.Registry, leases *lease.Quot
 	if err != nil {
 		t.Fatal(err)
 	}
-	h, err := hub.New(hub.Options{Store: st, Source: source})
+	nodes, err := nodelist.New(nodelist.Options{Store: st})
 	if err != nil {
 		t.Fatal(err)
 	}
-	d, err := intake.New(intake.Options{Catalog: c, Hub: h, Plugins: registry, Leases: leases, Kinds: kinds})
+	h, err := hub.New(hub.Options{Store: st, Source: source, Nodes: nodes})
+	if err != nil {
+		t.Fatal(err)
+	}
+	d, err := intake.New(intake.Options{Catalog: c, Hub: h, Nodes: nodes, Plugins: registry, Leases: leases, Kinds: kinds})
 	if err != nil {
 		t.Fatal(err)
 	}

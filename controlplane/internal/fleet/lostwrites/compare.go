@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/roothash"
 )
@@ -91,7 +91,7 @@ func (v *inventory) read(tx store.Tx, kinds []string, revision uint64) error {
 }
 
 // compare returns the entities in which a node differs from the store at revision since.
-func (f *Finder) compare(ctx context.Context, node *hub.NodeStatus, since uint64) (*differences, error) {
+func (f *Finder) compare(ctx context.Context, node *nodelist.NodeStatus, since uint64) (*differences, error) {
 	var sums [roothash.Buckets]uint64
 	if err := f.ask(ctx, node, "bucket-hashes", request{}, &sums); err != nil {
 		return nil, err
@@ -134,7 +134,7 @@ func (f *Finder) compare(ctx context.Context, node *hub.NodeStatus, since uint64
 	return d, nil
 }
 
-func (f *Finder) ask(ctx context.Context, node *hub.NodeStatus, name string, r request, result any) error {
+func (f *Finder) ask(ctx context.Context, node *nodelist.NodeStatus, name string, r request, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	r.Root = node.Position.Root.String()

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -22,9 +22,9 @@ const checkInterval = time.Second
 
 var errPending = errors.New("the comparison with a node has not finished")
 
-// Fleet is the part of hub.Hub that a Finder uses.
+// Fleet lists the nodes and sends commands to them.
 type Fleet interface {
-	Statuses() []hub.NodeStatus
+	Statuses() []nodelist.NodeStatus
 	Command(ctx context.Context, id, target, name string, arguments any) (json.RawMessage, error)
 }
 
@@ -64,7 +64,7 @@ func New(o Options) *Finder { return &Finder{o: o, refreshing: make(chan struct{
 // Report describes what a release of the held nodes would undo.
 type Report struct {
 	// Nodes are the held nodes of this store, those with the newest revision first.
-	Nodes []hub.NodeStatus
+	Nodes []nodelist.NodeStatus
 	// Writes are the lost writes that were not repeated: by Effect, then oldest entity first.
 	Writes []Write
 	// Err says why Writes is incomplete.
@@ -101,12 +101,12 @@ func (f *Finder) HoldsNodes() bool {
 	return found && len(f.heldNodes()) > 0
 }
 
-func (f *Finder) heldNodes() []hub.NodeStatus {
+func (f *Finder) heldNodes() []nodelist.NodeStatus {
 	head, _ := f.o.Store.Position() // a closed store has no nodes
-	nodes := slices.DeleteFunc(f.o.Fleet.Statuses(), func(n hub.NodeStatus) bool {
-		return n.State != hub.Held || n.Position.Lineage != head.Lineage
+	nodes := slices.DeleteFunc(f.o.Fleet.Statuses(), func(n nodelist.NodeStatus) bool {
+		return n.State != nodelist.Held || n.Position.Lineage != head.Lineage
 	})
-	slices.SortFunc(nodes, func(a, b hub.NodeStatus) int {
+	slices.SortFunc(nodes, func(a, b nodelist.NodeStatus) int {
 		return cmp.Or(cmp.Compare(b.Position.Generation, a.Position.Generation), cmp.Compare(b.Position.Revision, a.Position.Revision), cmp.Compare(a.ID, b.ID))
 	})
 	return nodes
@@ -156,7 +156,7 @@ func (f *Finder) Refresh(ctx context.Context) {
 	if l.found != nil {
 		return
 	}
-	nodes = slices.DeleteFunc(nodes, func(n hub.NodeStatus) bool { return n.Position != served })
+	nodes = slices.DeleteFunc(nodes, func(n nodelist.NodeStatus) bool { return n.Position != served })
 	node := &nodes[f.attempts%len(nodes)]
 	f.attempts++
 	l.found, err = f.compare(ctx, node, l.since)

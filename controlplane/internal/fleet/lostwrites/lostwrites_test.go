@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/shared/roothash"
@@ -62,11 +62,11 @@ func (f *fixture) write(changes bodies) store.Position {
 	return p
 }
 
-func (f *fixture) Statuses() []hub.NodeStatus {
-	return []hub.NodeStatus{
-		{Row: hub.Row{ID: "a", Position: f.at}, State: hub.Held},
-		{Row: hub.Row{ID: "b", Position: f.at}, State: hub.Held},
-		{Row: hub.Row{ID: "foreign", Position: store.Position{Lineage: "other"}}, State: hub.Held},
+func (f *fixture) Statuses() []nodelist.NodeStatus {
+	return []nodelist.NodeStatus{
+		{Row: nodelist.Row{ID: "a", Position: f.at}, State: nodelist.Held},
+		{Row: nodelist.Row{ID: "b", Position: f.at}, State: nodelist.Held},
+		{Row: nodelist.Row{ID: "foreign", Position: store.Position{Lineage: "other"}}, State: nodelist.Held},
 	}
 }
 

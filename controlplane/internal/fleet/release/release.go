@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -39,7 +39,7 @@ type Result struct {
 // Run raises the store's generation if connected nodes have revisions that it lacks, so that they discard
 // those. It reads the store after the caller has listed the nodes: in the other order, a concurrent write
 // could make a node appear to be ahead.
-func Run(ctx context.Context, st store.Store, nodes []hub.NodeStatus, request Request) (r Result, err error) {
+func Run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, request Request) (r Result, err error) {
 	err = st.View(ctx, func(tx store.Tx) error {
 		r.Position = tx.Position()
 		return store.RefuseIfLost(tx)
@@ -80,17 +80,17 @@ func Run(ctx context.Context, st store.Store, nodes []hub.NodeStatus, request Re
 }
 
 // addNodes lists the connected nodes that do not follow the store, and returns their highest generation.
-func (r *Result) addNodes(nodes []hub.NodeStatus) (generation uint64) {
+func (r *Result) addNodes(nodes []nodelist.NodeStatus) (generation uint64) {
 	head := r.Position
 	for i := range nodes {
 		n := &nodes[i]
 		p := n.Position
 		laterGeneration := p.Generation > head.Generation && p.Generation < maxGeneration
-		hasLostWrites := p.Revision > head.Revision || n.State == hub.Held && n.Forked
+		hasLostWrites := p.Revision > head.Revision || n.State == nodelist.Held && n.Forked
 		switch {
-		case n.State == hub.Away, p == store.Position{}:
+		case n.State == nodelist.Away, p == store.Position{}:
 		case p.Lineage != head.Lineage:
-			if n.State == hub.Refused {
+			if n.State == nodelist.Refused {
 				r.Foreign = append(r.Foreign, n.ID)
 			}
 		case laterGeneration, p.Generation == head.Generation && hasLostWrites:

@@ -21,7 +21,7 @@ func TestHeldBackReports(t *testing.T) {
 	if features := n.recv().GetWelcome().GetFeatures(); !slices.Contains(features, "held-back") {
 		t.Errorf("features %v", features)
 	}
-	row := p.hub.Nodes()[0].JSON()
+	row := p.nodes.Nodes()[0].JSON()
 	if got := fmt.Sprint(row["held_back"], row["held_back_total"]); got != "[map[field:host id:7 kind:services message:no name:a outcome:previous revision:1 workspace:w]] 40" {
 		t.Errorf("after the hello: %s", got)
 	}
@@ -30,7 +30,7 @@ func TestHeldBackReports(t *testing.T) {
 		n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ack{Ack: &configv1.Ack{State: configv1.Ack_STATE_APPLIED, Position: short, HeldBack: held}}})
 		n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: &configv1.Ask{Id: 1}}})
 		n.recv() // the response arrives after the ack was handled
-		return p.hub.Nodes()[0].JSON()["held_back"].([]map[string]any)
+		return p.nodes.Nodes()[0].JSON()["held_back"].([]map[string]any)
 	}
 	long := strings.Repeat("é", 600)
 	huge := &configv1.HeldEntity{Error: &configv1.EntityError{Kind: long, Id: long, Name: long, Field: long, Message: long}, Revision: math.MaxUint64, Outcome: long, Workspace: long}

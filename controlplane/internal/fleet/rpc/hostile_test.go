@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 )
 
@@ -36,7 +36,7 @@ func TestOversizedHelloMessage(t *testing.T) {
 	if _, err := n.stream.Recv(); status.Code(err) != codes.ResourceExhausted {
 		t.Errorf("a hello of 8 MiB: %v", err)
 	}
-	if rows := p.hub.Nodes(); len(rows) != 0 {
+	if rows := p.nodes.Nodes(); len(rows) != 0 {
 		t.Errorf("refused nodes are listed: %v", rows)
 	}
 }
@@ -97,13 +97,13 @@ func TestForgedPositionsAreIgnored(t *testing.T) {
 				future := toProto(head)
 				future.Revision += 100
 				lie(n, future)
-				spec, err := hub.ParseWaitSpec("all")
+				spec, err := nodelist.ParseWaitSpec("all")
 				if err != nil {
 					t.Fatal(err)
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 				defer cancel()
-				if r, err := p.hub.Wait(ctx, head, spec); err == nil {
+				if r, err := p.nodes.Wait(ctx, head, spec); err == nil {
 					t.Errorf("a made-up position counts: %+v", r)
 				}
 			})
@@ -119,13 +119,13 @@ func TestForgedPositionsAreIgnored(t *testing.T) {
 		n := p.connect(h)
 		n.recv()
 		head = p.put("b")
-		spec, err := hub.ParseWaitSpec("all")
+		spec, err := nodelist.ParseWaitSpec("all")
 		if err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
-		if r, err := p.hub.Wait(ctx, head, spec); err == nil {
+		if r, err := p.nodes.Wait(ctx, head, spec); err == nil {
 			t.Errorf("another configuration of the same revision counts: %+v", r)
 		}
 	})
@@ -235,7 +235,7 @@ func TestPositionRejectedInHelloIsNotResent(t *testing.T) {
 		h.Refusals = []*configv1.EntityError{{Kind: "services", Id: id("bad"), Name: "bad", Field: "host", Message: "no such thing"}}
 		n := p.connect(h)
 		n.recv()
-		row := p.hub.Nodes()[0].JSON()
+		row := p.nodes.Nodes()[0].JSON()
 		if row["state"] != "refused" || !strings.Contains(fmt.Sprint(row["refused"]), "no such thing") {
 			t.Errorf("row %v", row)
 		}

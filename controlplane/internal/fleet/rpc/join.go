@@ -16,8 +16,8 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/identity"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
 )
 
@@ -44,7 +44,7 @@ type joinService struct {
 	clusterv1.UnimplementedJoinServiceServer
 
 	members  Members
-	hub      *hub.Hub
+	nodes    *nodelist.List
 	audit    *audit.Log // nil disables auditing
 	log      hclog.Logger
 	throttle *access.Throttle
@@ -102,7 +102,7 @@ func (j *joinService) join(ctx context.Context, m *clusterv1.JoinRequest, r *aud
 		}
 		return nil, err
 	}
-	if j.hub.Online(m.GetNodeId()) {
+	if j.nodes.Online(m.GetNodeId()) {
 		return nil, errConnected
 	}
 	select {
@@ -143,7 +143,7 @@ func (j *joinService) Renew(ctx context.Context, m *clusterv1.RenewRequest) (*cl
 		j.log.Warn("certificate renewal failed", "ip", addressOf(ctx).String(), "error", err)
 		return nil, joinStatus(err)
 	}
-	j.hub.Renewed(ctx, issued.NodeID, issued.Expires)
+	j.nodes.Renewed(ctx, issued.NodeID, issued.Expires)
 	return &clusterv1.RenewResponse{Issued: issuedProto(issued)}, nil
 }
 

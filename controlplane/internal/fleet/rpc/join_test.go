@@ -140,7 +140,7 @@ func TestJoining(t *testing.T) {
 
 	thief := p.joiner("one")
 	p.assertCode("a token for the id of a node that is connected", thief.join(p.token(1)), codes.AlreadyExists)
-	rows := p.hub.Nodes()
+	rows := p.nodes.Nodes()
 	for _, row := range rows {
 		if joined := row.ID == j.id; row.Joined != joined {
 			t.Errorf("the row %v", row)
@@ -158,7 +158,7 @@ func TestJoining(t *testing.T) {
 
 func expiry(t *testing.T, p *testPlane, id string) int64 {
 	t.Helper()
-	for _, row := range p.hub.Nodes() {
+	for _, row := range p.nodes.Nodes() {
 		if row.ID == id {
 			at, _ := row.JSON()["cert_details"].(map[string]any)["expiry_timestamp"].(int64)
 			return at
@@ -197,7 +197,7 @@ func TestRevokedNodeIsDisconnected(t *testing.T) {
 	if err := p.members.Revoke(t.Context(), j.id); err != nil {
 		t.Fatal(err)
 	}
-	p.hub.Evict(j.id, "revoked", time.Second)
+	p.nodes.Evict(j.id, "revoked", time.Second)
 	for {
 		m, err := n.stream.Recv()
 		if err != nil {

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
@@ -145,7 +145,7 @@ func TestErrorsAreTruncatedAtRuneBoundaries(t *testing.T) {
 
 // A rejection from before a restore does not count against revisions of the new generation.
 func TestRefusalsOfAnotherGeneration(t *testing.T) {
-	spec, err := hub.ParseWaitSpec("all")
+	spec, err := nodelist.ParseWaitSpec("all")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +160,7 @@ func TestRefusalsOfAnotherGeneration(t *testing.T) {
 				p.connect(h).recv()
 				ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 				defer cancel()
-				if r, err := p.hub.Wait(ctx, head, spec); err == nil || len(r.Missing) != 1 || (len(r.Refused) == 1) != (more == 0) {
+				if r, err := p.nodes.Wait(ctx, head, spec); err == nil || len(r.Missing) != 1 || (len(r.Refused) == 1) != (more == 0) {
 					t.Errorf("%+v, %v", r, err)
 				}
 			})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
@@ -511,7 +511,7 @@ func TestDeltaWireSize(t *testing.T) {
 // waitApplied waits until the hub has recorded that the node serves a revision.
 func (n *node) waitApplied(p *testPlane, at *configv1.Position) {
 	n.t.Helper()
-	spec, err := hub.ParseWaitSpec("all")
+	spec, err := nodelist.ParseWaitSpec("all")
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -521,7 +521,7 @@ func (n *node) waitApplied(p *testPlane, at *configv1.Position) {
 	}
 	ctx, cancel := context.WithTimeout(n.t.Context(), testkit.Timeout)
 	defer cancel()
-	if _, err := p.hub.Wait(ctx, head, spec); err != nil {
+	if _, err := p.nodes.Wait(ctx, head, spec); err != nil {
 		n.t.Errorf("revision %d is not known to be served: %v", at.GetRevision(), err)
 	}
 }

@@ -154,7 +154,7 @@ func TestUnreadAnswersEndTheStream(t *testing.T) {
 			n.send(leaseAsk(id))
 		}
 		synctest.Wait()
-		if got := p.hub.Connected(); got != 0 {
+		if got := p.nodes.Connected(); got != 0 {
 			t.Errorf("Connected() = %d, want 0", got)
 		}
 	})

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
@@ -24,9 +24,9 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 		n.ack(configv1.Ack_STATE_APPLIED, to)
 		nodes[name] = n
 	}
-	first := p.hub.Nodes()
+	first := p.nodes.Nodes()
 	testkit.WaitFor(t, "all nodes to be where they are", func() bool {
-		first = p.hub.Nodes()
+		first = p.nodes.Nodes()
 		for _, row := range first {
 			if row.State != "applied" {
 				return false
@@ -45,9 +45,9 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 			n.ack(configv1.Ack_STATE_REJECTED, to, &configv1.EntityError{Kind: "services", Id: id("second"), Name: "second", Field: "host", Message: "no"})
 		}
 	}
-	var r hub.Revision
+	var r nodelist.Revision
 	testkit.WaitFor(t, "two answers", func() bool {
-		r = p.hub.Revision(head.Revision)
+		r = p.nodes.Revision(head.Revision)
 		return len(r.Applied) == 1 && len(r.Refused) == 1
 	})
 	if !r.Known || r.PropagationTime != 0 || r.Applied[0].ID != id("good") || r.Applied[0].At.Before(began.Add(-time.Second)) || r.Applied[0].At.After(time.Now()) {
@@ -59,10 +59,10 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 	if len(r.Missing) != 1 || r.Missing[0].ID != id("slow") || !r.Missing[0].Connected || r.Missing[0].Serving.Revision != head.Revision-1 {
 		t.Errorf("missing %+v", r.Missing)
 	}
-	if c := p.hub.RevisionCounts([]uint64{head.Revision, head.Revision - 1}); c[0].Applied != 1 || c[0].Refused != 1 || c[0].Missing != 1 || c[1].Applied != 3 {
+	if c := p.nodes.RevisionCounts([]uint64{head.Revision, head.Revision - 1}); c[0].Applied != 1 || c[0].Refused != 1 || c[0].Missing != 1 || c[1].Applied != 3 {
 		t.Errorf("counts %+v", c)
 	}
-	for _, n := range p.hub.Nodes() {
+	for _, n := range p.nodes.Nodes() {
 		row := n.JSON()
 		lag, _ := row["lag_seconds"].(float64)
 		if behind := row["hostname"] != "good"; behind != (lag > 0) || row["applied_revision"] == nil {
@@ -75,11 +75,11 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 	// Once the slow node disconnects, the revision is complete.
 	_ = nodes["slow"].stream.CloseSend()
 	testkit.WaitFor(t, "a node to be gone", func() bool {
-		r = p.hub.Revision(head.Revision)
+		r = p.nodes.Revision(head.Revision)
 		return len(r.Missing) == 1 && !r.Missing[0].Connected
 	})
 	f := p.hub.Stats()
-	if f.Connected != 2 || f.Refused != 1 || f.States[hub.Away] != 1 || f.States[hub.Refused] != 1 || f.Sent["snapshot"] != 3 || f.Sent["delta"] != 3 || f.SentBytes < 3*500 {
+	if f.Connected != 2 || f.Refused != 1 || f.States[nodelist.Away] != 1 || f.States[nodelist.Refused] != 1 || f.Sent["snapshot"] != 3 || f.Sent["delta"] != 3 || f.SentBytes < 3*500 {
 		t.Errorf("figures %+v", f)
 	}
 	// All remaining nodes apply the next revision.
@@ -88,8 +88,8 @@ func TestRevisionOutcomePerNode(t *testing.T) {
 		to, _ := nodes[name].apply()
 		nodes[name].ack(configv1.Ack_STATE_APPLIED, to)
 	}
-	testkit.WaitFor(t, "the last of them", func() bool { return p.hub.Revision(next.Revision).PropagationTime > 0 })
-	if r := p.hub.Revision(head.Revision); len(r.Refused) != 1 || r.Refused[0].Serving.Revision != next.Revision {
+	testkit.WaitFor(t, "the last of them", func() bool { return p.nodes.Revision(next.Revision).PropagationTime > 0 })
+	if r := p.nodes.Revision(head.Revision); len(r.Refused) != 1 || r.Refused[0].Serving.Revision != next.Revision {
 		t.Errorf("the refusal is forgotten: %+v", r)
 	}
 	total := uint64(0)

@@ -28,6 +28,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	members "github.com/sluice-gateway/sluice/controlplane/internal/fleet/identity"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/lease"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/rpc"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
@@ -48,6 +49,7 @@ type testPlane struct {
 	t        *testing.T
 	store    *bolt.Store
 	hub      *hub.Hub
+	nodes    *nodelist.List
 	traffic  *traffic.Store
 	address  string
 	dialer   func(ctx context.Context, address string) (net.Conn, error)
@@ -122,31 +124,36 @@ func servePlane(t *testing.T, o bolt.Options, l net.Listener) *testPlane {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h, err := hub.New(hub.Options{Store: st, Source: source})
+	nodes, err := nodelist.New(nodelist.Options{Store: st})
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &testPlane{t: t, store: st, hub: h, traffic: traffic.New(traffic.Options{}), identity: identity(t)}
+	h, err := hub.New(hub.Options{Store: st, Source: source, Nodes: nodes})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &testPlane{t: t, store: st, hub: h, nodes: nodes, traffic: traffic.New(traffic.Options{}), identity: identity(t)}
 	if p.members, err = members.New(members.Options{
 		Dir: t.TempDir(), Store: st, Life: time.Hour, Grace: time.Hour, Now: func() time.Time { return time.Now().Add(time.Duration(p.skew.Load())) },
 	}); err != nil {
 		t.Fatal(err)
 	}
-	server, err := rpc.New(rpc.Options{Hub: h, Requests: p, Traffic: p.traffic, TLS: p.members.Server(p.identity.Server()), Members: p.members, Version: "test"})
+	server, err := rpc.New(rpc.Options{Hub: h, Nodes: nodes, Requests: p, Traffic: p.traffic, TLS: p.members.Server(p.identity.Server()), Members: p.members, Version: "test"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	p.address = l.Addr().String()
 	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 2)
+	done := make(chan error, 3)
 	go func() { done <- server.Serve(l) }()
+	go func() { done <- nodes.Run(ctx) }()
 	go func() { done <- h.Run(ctx) }()
 	t.Cleanup(func() {
 		stop, stopped := context.WithTimeout(context.Background(), 3*time.Second)
 		defer stopped()
 		server.Stop(stop)
 		cancel()
-		for range 2 {
+		for range 3 {
 			if err := <-done; err != nil {
 				t.Error(err)
 			}
@@ -191,7 +198,7 @@ func (p *testPlane) put(names ...string) store.Position {
 // awaitHub waits until the hub has learned of a committed position, and returns that position.
 func (p *testPlane) awaitHub(at store.Position) store.Position {
 	p.t.Helper()
-	testkit.WaitFor(p.t, fmt.Sprint("the hub to announce revision ", at.Revision), func() bool { return p.hub.Revision(at.Revision).Known })
+	testkit.WaitFor(p.t, fmt.Sprint("the hub to announce revision ", at.Revision), func() bool { return p.nodes.Revision(at.Revision).Known })
 	return at
 }
 
@@ -387,13 +394,13 @@ func TestNodeFollowsChanges(t *testing.T) {
 		}
 		n.assertRoot(head)
 		n.ack(configv1.Ack_STATE_APPLIED, to)
-		spec, err := hub.ParseWaitSpec("all")
+		spec, err := nodelist.ParseWaitSpec("all")
 		if err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 		defer cancel()
-		if r, err := p.hub.Wait(ctx, head, spec); err != nil || r.Applied != 1 || r.Total != 1 {
+		if r, err := p.nodes.Wait(ctx, head, spec); err != nil || r.Applied != 1 || r.Total != 1 {
 			t.Errorf("wait: %+v, %v", r, err)
 		}
 		n.ack(configv1.Ack_STATE_PERSISTED, to)
@@ -420,20 +427,20 @@ func TestRefusalIsNotRepeated(t *testing.T) {
 	n.recv()
 	to, _ := n.apply()
 	n.ack(configv1.Ack_STATE_REJECTED, to, &configv1.EntityError{Kind: "services", Id: id("bad"), Field: "host", Message: "no such thing"})
-	spec, err := hub.ParseWaitSpec("1")
+	spec, err := nodelist.ParseWaitSpec("1")
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
-	r, err := p.hub.Wait(ctx, head, spec)
-	if !errors.Is(err, hub.ErrNotApplied) || r.Refused[id("n")] != "no such thing" {
+	r, err := p.nodes.Wait(ctx, head, spec)
+	if !errors.Is(err, nodelist.ErrNotApplied) || r.Refused[id("n")] != "no such thing" {
 		t.Errorf("wait: %+v, %v", r, err)
 	}
 	if ctx.Err() != nil {
 		t.Error("waiting for what was refused goes on")
 	}
-	row := p.hub.Nodes()[0].JSON()
+	row := p.nodes.Nodes()[0].JSON()
 	if row["state"] != "refused" || row["refused"] == nil {
 		t.Errorf("row %v", row)
 	}
@@ -445,7 +452,7 @@ func TestRefusalIsNotRepeated(t *testing.T) {
 	}
 	n.assertRoot(head)
 	n.ack(configv1.Ack_STATE_APPLIED, to)
-	if _, err := p.hub.Wait(ctx, head, spec); err != nil {
+	if _, err := p.nodes.Wait(ctx, head, spec); err != nil {
 		t.Errorf("wait: %v", err)
 	}
 }
@@ -510,13 +517,13 @@ func TestForgedAcksAreIgnored(t *testing.T) {
 		future := proto.Clone(to).(*configv1.Position)
 		future.Revision += 100
 		n.ack(configv1.Ack_STATE_APPLIED, future)
-		spec, err := hub.ParseWaitSpec("all")
+		spec, err := nodelist.ParseWaitSpec("all")
 		if err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
-		if r, err := p.hub.Wait(ctx, head, spec); err == nil {
+		if r, err := p.nodes.Wait(ctx, head, spec); err == nil {
 			t.Errorf("a made-up position counts: %+v", r)
 		}
 	})
@@ -558,7 +565,7 @@ func TestInvalidHellos(t *testing.T) {
 	if _, err := stream.Recv(); status.Code(err) != codes.InvalidArgument {
 		t.Errorf("no hello: %v", err)
 	}
-	if rows := p.hub.Nodes(); len(rows) != 0 {
+	if rows := p.nodes.Nodes(); len(rows) != 0 {
 		t.Errorf("refused nodes are listed: %v", rows)
 	}
 }
@@ -568,8 +575,8 @@ func TestDuplicateNodeID(t *testing.T) {
 	n := p.connect(hello("n"))
 	n.recv()
 	other := p.connect(hello("n"))
-	if other.recv().GetWelcome() == nil || p.hub.Connected() != 2 {
-		t.Errorf("another process with the id is not admitted: %v", p.hub.Nodes())
+	if other.recv().GetWelcome() == nil || p.nodes.Connected() != 2 {
+		t.Errorf("another process with the id is not admitted: %v", p.nodes.Nodes())
 	}
 }
 

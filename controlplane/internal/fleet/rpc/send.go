@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 )
@@ -21,7 +22,7 @@ func (t *nodeStream) send(session *hub.Session) error {
 	}
 	welcome := &configv1.Welcome{
 		Protocol: Protocol, Plan: planToProto[greeting.Plan], Head: positionToProto(greeting.Head), Version: t.version, Features: features,
-		BeatIntervalMs: uint32(hub.BeatInterval.Milliseconds()), Reason: greeting.Reason, Place: uint32(greeting.Place), StoreLost: greeting.StoreLost,
+		BeatIntervalMs: uint32(nodelist.BeatInterval.Milliseconds()), Reason: greeting.Reason, Place: uint32(greeting.Place), StoreLost: greeting.StoreLost,
 	}
 	if t.replicated {
 		welcome.Features = append(slices.Clone(features), featureReplicated)
@@ -30,7 +31,7 @@ func (t *nodeStream) send(session *hub.Session) error {
 		return err
 	}
 	close(t.welcomed)
-	ticker := time.NewTicker(hub.BeatInterval)
+	ticker := time.NewTicker(nodelist.BeatInterval)
 	defer ticker.Stop()
 	for {
 		d, err := session.Next(t.ctx, ticker.C)

@@ -24,6 +24,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/handshake"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/quotareset"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
@@ -33,6 +34,8 @@ import (
 // Options configures a Server.
 type Options struct {
 	Hub *hub.Hub
+	// Nodes is the list that Hub reports to.
+	Nodes *nodelist.List
 	// Requests handles the requests of nodes; nil rejects them.
 	Requests NodeRequestHandler
 	// Traffic receives the nodes' traffic metrics; nil discards them.
@@ -90,8 +93,8 @@ const (
 
 // New returns a Server.
 func New(o Options) (*Server, error) {
-	if o.Hub == nil || o.TLS == nil {
-		return nil, errors.New("rpc server needs a hub and TLS")
+	if o.Hub == nil || o.Nodes == nil || o.TLS == nil {
+		return nil, errors.New("rpc server needs a hub, a node list and TLS")
 	}
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -102,10 +105,10 @@ func New(o Options) (*Server, error) {
 	}
 	s.failures = cmp.Or(o.Failures, &handshake.Failures{})
 	s.tls.NextProtos = []string{"h2"}
-	s.sync = &syncService{hub: o.Hub, requests: o.Requests, traffic: o.Traffic, members: o.Members, version: o.Version, replicated: o.Replicated, log: o.Logger, watchdog: newWatchdog()}
+	s.sync = &syncService{hub: o.Hub, nodes: o.Nodes, requests: o.Requests, traffic: o.Traffic, members: o.Members, version: o.Version, replicated: o.Replicated, log: o.Logger, watchdog: newWatchdog()}
 	s.sync.usage = o.Usage
 	s.sync.quotaResets = o.QuotaResets
-	join := &joinService{members: o.Members, hub: o.Hub, audit: o.Audit, log: o.Logger, throttle: access.NewThrottle(nil), slots: make(chan struct{}, maxConcurrentIssues)}
+	join := &joinService{members: o.Members, nodes: o.Nodes, audit: o.Audit, log: o.Logger, throttle: access.NewThrottle(nil), slots: make(chan struct{}, maxConcurrentIssues)}
 	for _, server := range []*grpc.Server{s.nodes, s.anonymous} {
 		configv1.RegisterSyncServiceServer(server, s.sync)
 		healthpb.RegisterHealthServer(server, s.health)

@@ -80,7 +80,7 @@ func TestIgnoredEntitiesAreListed(t *testing.T) {
 	// The response to a request shows that earlier messages have been handled.
 	n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: &configv1.Ask{Id: 1}}})
 	n.recv()
-	row := p.hub.Nodes()[0].JSON()
+	row := p.nodes.Nodes()[0].JSON()
 	if list, ok := row["left_out"].([]heldback.Refusal); !ok || len(list) != 1 || list[0].Kind != "novelties" || row["state"] != "applied" {
 		t.Errorf("row %v", row)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/identity"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/quotareset"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
@@ -27,7 +28,7 @@ const Protocol = 1
 const (
 	helloTimeout = 10 * time.Second
 	// heartbeatTimeout ends a stream after three missed heartbeats.
-	heartbeatTimeout = 3 * hub.BeatInterval
+	heartbeatTimeout = 3 * nodelist.BeatInterval
 	maxText          = 256
 	maxLabels        = 64
 	maxErrors        = 100
@@ -64,6 +65,7 @@ type syncService struct {
 
 	replicated  bool
 	hub         *hub.Hub
+	nodes       *nodelist.List
 	requests    NodeRequestHandler
 	traffic     Traffic
 	usage       usage.Ledger
@@ -256,7 +258,7 @@ func (t *nodeStream) handleHello(first *configv1.SyncRequest) error {
 	h.Ahead = t.hub.CatchUp(t.ctx, h.Position)
 	session, err := t.hub.Connect(h)
 	switch {
-	case errors.Is(err, hub.ErrDuplicate):
+	case errors.Is(err, nodelist.ErrDuplicate):
 		return status.Error(codes.AlreadyExists, err.Error())
 	case err != nil:
 		return status.Error(codes.Unavailable, err.Error())

@@ -37,7 +37,7 @@ func (s *syncService) handleTraffic(session *hub.Session, m *configv1.Traffic) e
 func (s *syncService) ackTraffic(session *hub.Session, b *configv1.Beat) {
 	if s.traffic != nil {
 		b.TrafficSequence = s.traffic.Sequence(session.Process())
-		b.TrafficIntervalMs = uint32(traffic.ReportInterval(s.hub.Connected()).Milliseconds())
+		b.TrafficIntervalMs = uint32(traffic.ReportInterval(s.nodes.Connected()).Milliseconds())
 	}
 }
 

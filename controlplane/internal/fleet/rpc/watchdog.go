@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 )
 
 // liveness tracks when a node's last message arrived, and when the current send to it started (0 if
@@ -71,7 +72,7 @@ func (w *watchdog) remove(v *liveness) {
 }
 
 func (w *watchdog) run(ctx context.Context) {
-	ticker := time.NewTicker(hub.BeatInterval)
+	ticker := time.NewTicker(nodelist.BeatInterval)
 	defer ticker.Stop()
 	for {
 		select {

@@ -1,4 +1,4 @@
-package hub
+package nodelist
 
 import (
 	"slices"
@@ -37,32 +37,32 @@ type NodeInfo struct {
 }
 
 // Nodes returns all listed nodes, sorted by ID.
-func (h *Hub) Nodes() []*NodeInfo {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	out := make([]*NodeInfo, 0, len(h.nodes))
-	for _, n := range h.nodes {
-		out = append(out, h.nodeInfoLocked(n))
+func (l *List) Nodes() []*NodeInfo {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	out := make([]*NodeInfo, 0, len(l.nodes))
+	for _, n := range l.nodes {
+		out = append(out, l.nodeInfoLocked(n))
 	}
 	slices.SortFunc(out, func(a, b *NodeInfo) int { return strings.Compare(a.ID, b.ID) })
 	return out
 }
 
-func (h *Hub) nodeInfoLocked(n *node) *NodeInfo {
+func (l *List) nodeInfoLocked(n *Node) *NodeInfo {
 	info := &NodeInfo{
-		Row: n.Row, State: h.nodeStateLocked(n), Report: n.report,
+		Row: n.Row, State: l.nodeStateLocked(n), Report: n.report,
 		HeldBack: heldback.List{Entities: n.heldBack.Listed(), Total: n.heldBack.Count()},
-		Lag:      h.revisionLagLocked(n), LagSeconds: h.lagSecondsLocked(n),
-		Silence: max(0, h.o.Now().Sub(n.LastSeen)), TTL: h.o.PurgeDelay,
+		Lag:      l.revisionLagLocked(n), LagSeconds: l.lagSecondsLocked(n),
+		Silence: max(0, l.o.Now().Sub(n.LastSeen)), TTL: l.o.PurgeDelay,
 	}
-	info.Reason = h.describeNodeProblemLocked(n, info.State)
+	info.Reason = l.describeNodeProblemLocked(n, info.State)
 	if !n.isOnline() {
-		recent := info.Silence < missingFor || h.o.Now().Sub(n.ExpectedAt) < missingFor
+		recent := info.Silence < missingFor || l.o.Now().Sub(n.ExpectedAt) < missingFor
 		info.Missing = recent && !n.Departed && !n.report.Draining
 		info.TTL = max(0, info.TTL-info.Silence)
 	}
-	if h.staged.Includes(n.ID) {
-		info.Rollout = h.staged.ID
+	if l.staged.Includes(n.ID) {
+		info.Rollout = l.staged.ID
 	}
 	return info
 }

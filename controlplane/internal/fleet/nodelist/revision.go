@@ -1,14 +1,12 @@
-package hub
+package nodelist
 
 import (
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/ledger"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -17,7 +15,7 @@ type Revision struct {
 	// Known reports whether per-node results were recorded for the revision. They are missing for old
 	// revisions and for those from before the control plane started.
 	Known bool
-	// AnnouncedAt is when the hub began to distribute the revision.
+	// AnnouncedAt is when the control plane began to distribute the revision.
 	AnnouncedAt time.Time
 	// Applied, Refused and Missing are sorted by node ID. A node that rejected the revision stays in
 	// Refused, whatever it applies later. Missing includes disconnected nodes that lack the revision.
@@ -40,18 +38,18 @@ type NodeRevision struct {
 }
 
 // Revision returns the per-node outcome of revision n.
-func (h *Hub) Revision(n uint64) Revision {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	timing := h.ledger.Timing(n)
+func (l *List) Revision(n uint64) Revision {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	timing := l.ledger.Timing(n)
 	out := Revision{Known: timing.Known, AnnouncedAt: timing.AnnouncedAt, PropagationTime: timing.Propagation}
-	for _, node := range h.nodes {
+	for _, node := range l.nodes {
 		at := NodeRevision{ID: node.ID, Hostname: node.Hostname, Connected: node.isOnline(), Serving: node.Position}
-		at.At, at.Errors = h.ledger.Details(n, node.number)
-		switch applied, rejected := h.resultLocked(node, n); {
+		at.At, at.Errors = l.ledger.Details(n, node.number)
+		switch applied, rejected := l.resultLocked(node, n); {
 		case rejected:
 			if at.Errors == nil {
-				at.Errors, _ = node.rejectsRevision(h.head, n)
+				at.Errors, _ = node.rejectsRevision(l.head, n)
 			}
 			out.Refused = append(out.Refused, at)
 		case applied:
@@ -68,22 +66,22 @@ func (h *Hub) Revision(n uint64) Revision {
 
 // resultLocked reports what a node did with a revision: what the ledger recorded, or else what the node's
 // current state shows.
-func (h *Hub) resultLocked(n *node, revision uint64) (applied, rejected bool) {
-	if applied, rejected = h.ledger.Result(revision, n.number); applied || rejected {
+func (l *List) resultLocked(n *Node, revision uint64) (applied, rejected bool) {
+	if applied, rejected = l.ledger.Result(revision, n.number); applied || rejected {
 		return applied, rejected
 	}
-	if _, rejected = n.rejectsRevision(h.head, revision); rejected {
+	if _, rejected = n.rejectsRevision(l.head, revision); rejected {
 		return false, true
 	}
 	p := n.Position
-	inHistory := store.SameHistory(p, h.head) && p.Revision <= h.head.Revision && (!n.isOnline() || n.hasVerifiedPosition())
+	inHistory := store.SameHistory(p, l.head) && p.Revision <= l.head.Revision && (!n.isOnline() || n.status().Verified)
 	return inHistory && p.Revision >= revision, false
 }
 
 // rejectsRevision reports whether a node's current state shows that it rejected a revision or
 // holds back an entity because of it. This covers rejections that the node reported on connecting,
 // which are not in the ledger.
-func (n *node) rejectsRevision(head store.Position, revision uint64) (why []heldback.Refusal, refuses bool) {
+func (n *Node) rejectsRevision(head store.Position, revision uint64) (why []heldback.Refusal, refuses bool) {
 	if p := n.RefusedAt; p != nil && p.Revision == revision && store.SameHistory(*p, head) {
 		return n.Refusals, true
 	}
@@ -101,17 +99,17 @@ type Counts struct {
 }
 
 // RevisionCounts returns the Counts of each given revision.
-func (h *Hub) RevisionCounts(revisions []uint64) []Counts {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (l *List) RevisionCounts(revisions []uint64) []Counts {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	out := make([]Counts, len(revisions))
 	for i, n := range revisions {
 		c := &out[i]
-		timing := h.ledger.Timing(n)
+		timing := l.ledger.Timing(n)
 		c.Known = timing.Known
 		c.PropagationTime = timing.Propagation
-		for _, node := range h.nodes {
-			switch applied, rejected := h.resultLocked(node, n); {
+		for _, node := range l.nodes {
+			switch applied, rejected := l.resultLocked(node, n); {
 			case rejected:
 				c.Refused++
 			case applied:
@@ -125,75 +123,45 @@ func (h *Hub) RevisionCounts(revisions []uint64) []Counts {
 }
 
 // recipientsLocked returns the ledger numbers of the connected nodes that must apply a new head. It
-// omits nodes that are ahead of the store, and nodes that received the head before the hub was notified
+// omits nodes that are ahead of the store, and nodes that received the head before the list was notified
 // of it.
-func (h *Hub) recipientsLocked(head store.Position) []uint32 {
-	out := make([]uint32, 0, h.connected)
-	for _, n := range h.nodes {
+func (l *List) recipientsLocked(head store.Position) []uint32 {
+	out := make([]uint32, 0, l.connected)
+	for _, n := range l.nodes {
 		p := n.Position
 		has := p == head || p.Lineage == head.Lineage && p.Generation == head.Generation && p.Revision > head.Revision
-		if s := n.session; (n.remote != nil || s != nil && !s.endedLocked()) && !n.isAheadOfStore() && !has {
+		if status := n.status(); n.isOnline() && !status.Ended && !status.Ahead && !has {
 			out = append(out, n.number)
 		}
 	}
 	return out
 }
 
-// Stats holds the metrics of the configuration stream since the hub started.
-type Stats struct {
+// Totals holds the list's metrics since the control plane started.
+type Totals struct {
 	ledger.Metrics
 	// Connected is the number of connected nodes. States counts all listed nodes by state.
 	Connected int
 	States    map[State]int
-	// Sent counts the updates sent, by type, such as "delta".
-	// SentBytes is their total size.
-	Sent      map[string]uint64
-	SentBytes uint64
 	// EntityErrors are the entities that are not in effect on connected nodes.
 	EntityErrors []heldback.EntityError
 }
 
-// Stats returns the current metrics.
-func (h *Hub) Stats() Stats {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	f := Stats{
-		Metrics: h.ledger.Metrics(), Connected: h.connected + h.remote,
+// Totals returns the current metrics.
+func (l *List) Totals() Totals {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := Totals{
+		Metrics: l.ledger.Metrics(), Connected: l.connected + l.remote,
 		States: map[State]int{Syncing: 0, Applied: 0, Refused: 0, Held: 0, Stalled: 0, Away: 0},
-		Sent:   map[string]uint64{"delta": h.sent.deltas.Load(), "repair": h.sent.repairs.Load(), "snapshot": h.sent.snapshots.Load()}, SentBytes: h.sent.bytes.Load(),
 	}
 	var faults [][]heldback.Entity
-	for _, n := range h.nodes {
-		f.States[h.nodeStateLocked(n)]++
+	for _, n := range l.nodes {
+		t.States[l.nodeStateLocked(n)]++
 		if n.isOnline() {
 			faults = append(faults, slices.Concat(n.heldBack.Listed(), heldback.RejectedEntities(n.Refusals)))
 		}
 	}
-	f.EntityErrors = heldback.Summarize(faults)
-	return f
-}
-
-// sentCounters counts what was sent to nodes. It needs no lock.
-type sentCounters struct{ deltas, repairs, snapshots, bytes atomic.Uint64 }
-
-// count adds a delivery to the counters.
-func (s *sentCounters) count(d *Delivery) {
-	var messages [][]byte
-	switch {
-	case d.Snapshot != nil:
-		s.snapshots.Add(1)
-		messages = d.Snapshot.Messages
-	case d.Step != nil && d.Step.Plan == snapshot.Repair:
-		s.repairs.Add(1)
-		messages = d.Step.Messages
-	case d.Step != nil:
-		s.deltas.Add(1)
-		messages = d.Step.Messages
-	}
-	for i, m := range messages {
-		if d.Snapshot != nil && i < len(messages)-1 && i/8 < len(d.Skip) && d.Skip[i/8]&(1<<(i%8)) != 0 {
-			continue
-		}
-		s.bytes.Add(uint64(len(m)))
-	}
+	t.EntityErrors = heldback.Summarize(faults)
+	return t
 }

@@ -1,4 +1,4 @@
-package hub
+package nodelist
 
 import (
 	"cmp"
@@ -53,7 +53,7 @@ type nodeState struct {
 	Held      bool           `json:"held,omitempty"`
 	Departed  bool           `json:"parted,omitempty"`
 	HeldBack  *heldback.List `json:"held_back,omitempty"`
-	// SinceProgress is the time since node.lastProgressAt.
+	// SinceProgress is the time since Node.lastProgressAt.
 	SinceProgress time.Duration `json:"since_progress,omitempty"`
 }
 
@@ -71,9 +71,9 @@ const (
 	stateChanged
 )
 
-// outbox records what the next published update must contain. Hub.mu guards it.
+// outbox records what the next published update must contain. List.mu guards it.
 type outbox struct {
-	changed map[*node]changeKind
+	changed map[*Node]changeKind
 	removed map[string]int64
 	// sendConnected makes the update include all connected nodes.
 	// sendDisconnected makes it include the disconnected nodes too.
@@ -81,29 +81,29 @@ type outbox struct {
 	resync                          bool
 }
 
-func (h *Hub) subscribe() {
-	c := h.o.Cluster
-	h.publishSoon = make(chan struct{}, 1)
-	h.outbox = outbox{changed: map[*node]changeKind{}, removed: map[string]int64{}}
-	c.OnPeer(h.handlePeerChange)
-	cluster.Subscribe(c, topicNodes, h.mergeUpdate)
-	cluster.Subscribe(c, topicRenewed, h.handleRenewal)
+func (l *List) subscribe() {
+	c := l.o.Cluster
+	l.publishSoon = make(chan struct{}, 1)
+	l.outbox = outbox{changed: map[*Node]changeKind{}, removed: map[string]int64{}}
+	c.OnPeer(l.handlePeerChange)
+	cluster.Subscribe(c, topicNodes, l.mergeUpdate)
+	cluster.Subscribe(c, topicRenewed, l.handleRenewal)
 	cluster.Serve(c, topicSync, func(ctx context.Context, _ struct{}) struct{} {
-		h.mu.Lock()
-		h.outbox.sendConnected, h.outbox.sendDisconnected = true, true
-		h.mu.Unlock()
-		h.publish(ctx) // the caller receives this update before the response
+		l.mu.Lock()
+		l.outbox.sendConnected, l.outbox.sendDisconnected = true, true
+		l.mu.Unlock()
+		l.publish(ctx) // the caller receives this update before the response
 		return struct{}{}
 	})
 }
 
 // Bootstrap fetches the nodes of the other control planes, so that the first request sees them.
-func (h *Hub) Bootstrap(ctx context.Context) {
+func (l *List) Bootstrap(ctx context.Context) {
 	var work sync.WaitGroup
-	for _, peer := range h.o.Cluster.Peers() {
+	for _, peer := range l.o.Cluster.Peers() {
 		work.Go(func() {
-			if err := h.o.Cluster.Call(ctx, peer, topicSync, struct{}{}, &struct{}{}); err != nil {
-				h.log.Debug("a control plane did not send its nodes", "instance_id", peer, "error", err)
+			if err := l.o.Cluster.Call(ctx, peer, topicSync, struct{}{}, &struct{}{}); err != nil {
+				l.log.Debug("a control plane did not send its nodes", "instance_id", peer, "error", err)
 			}
 		})
 	}
@@ -111,31 +111,31 @@ func (h *Hub) Bootstrap(ctx context.Context) {
 }
 
 // markChangedLocked queues a node's change for publication to the other control planes.
-func (h *Hub) markChangedLocked(n *node, c changeKind) {
-	if h.o.Cluster.Shared() {
-		h.outbox.changed[n] = max(h.outbox.changed[n], c)
-		h.wakePublisher()
+func (l *List) markChangedLocked(n *Node, c changeKind) {
+	if l.o.Cluster.Shared() {
+		l.outbox.changed[n] = max(l.outbox.changed[n], c)
+		l.wakePublisher()
 	}
 }
 
 // removeNodeEverywhereLocked drops a node here and on the other control planes.
-func (h *Hub) removeNodeEverywhereLocked(n *node) {
-	h.removeLocalNodeLocked(n)
-	if h.o.Cluster.Shared() {
-		h.outbox.removed[n.ID] = n.Connection
-		h.wakePublisher()
+func (l *List) removeNodeEverywhereLocked(n *Node) {
+	l.removeLocalNodeLocked(n)
+	if l.o.Cluster.Shared() {
+		l.outbox.removed[n.ID] = n.Connection
+		l.wakePublisher()
 	}
 }
 
-func (h *Hub) wakePublisher() {
+func (l *List) wakePublisher() {
 	select {
-	case h.publishSoon <- struct{}{}:
+	case l.publishSoon <- struct{}{}:
 	default:
 	}
 }
 
 // replicate publishes changes until ctx is done.
-func (h *Hub) replicate(ctx context.Context) {
+func (l *List) replicate(ctx context.Context) {
 	resync := time.NewTimer(resyncInterval)
 	defer resync.Stop()
 	for {
@@ -143,16 +143,16 @@ func (h *Hub) replicate(ctx context.Context) {
 		case <-ctx.Done():
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 			defer cancel()
-			h.publish(ctx)
+			l.publish(ctx)
 			return
-		case <-h.publishSoon:
+		case <-l.publishSoon:
 		case <-resync.C:
-			h.mu.Lock()
-			h.outbox.sendConnected = true
-			resync.Reset(resyncInterval * time.Duration(max(1, h.connected/resyncNodes)))
-			h.mu.Unlock()
+			l.mu.Lock()
+			l.outbox.sendConnected = true
+			resync.Reset(resyncInterval * time.Duration(max(1, l.connected/resyncNodes)))
+			l.mu.Unlock()
 		}
-		if !h.publish(ctx) {
+		if !l.publish(ctx) {
 			resync.Reset(time.Second)
 		}
 		time.Sleep(publishPause)
@@ -161,28 +161,28 @@ func (h *Hub) replicate(ctx context.Context) {
 
 // publish sends the outbox and reports whether it succeeded. After a failure, the next update carries
 // the full state.
-func (h *Hub) publish(ctx context.Context) bool {
-	h.publishMu.Lock()
-	defer h.publishMu.Unlock()
-	u := h.takeUpdate()
-	err := h.o.Cluster.Publish(ctx, topicNodes, u)
+func (l *List) publish(ctx context.Context) bool {
+	l.publishMu.Lock()
+	defer l.publishMu.Unlock()
+	u := l.takeUpdate()
+	err := l.o.Cluster.Publish(ctx, topicNodes, u)
 	if err != nil {
-		h.log.Debug("could not publish the nodes", "error", err)
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		h.outbox.sendConnected, h.outbox.sendDisconnected, h.outbox.resync = true, true, true
-		maps.Copy(h.outbox.removed, u.Removed)
+		l.log.Debug("could not publish the nodes", "error", err)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.outbox.sendConnected, l.outbox.sendDisconnected, l.outbox.resync = true, true, true
+		maps.Copy(l.outbox.removed, u.Removed)
 	}
 	return err == nil
 }
 
-func (h *Hub) takeUpdate() nodesUpdate {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	out := h.outbox
-	h.outbox = outbox{changed: map[*node]changeKind{}, removed: map[string]int64{}}
+func (l *List) takeUpdate() nodesUpdate {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	out := l.outbox
+	l.outbox = outbox{changed: map[*Node]changeKind{}, removed: map[string]int64{}}
 	if out.sendConnected {
-		for _, n := range h.nodes {
+		for _, n := range l.nodes {
 			if n.session != nil || out.sendDisconnected && !n.Reconnecting {
 				out.changed[n] = stateChanged
 			}
@@ -191,7 +191,7 @@ func (h *Hub) takeUpdate() nodesUpdate {
 	u := nodesUpdate{Complete: out.sendConnected, Removed: out.removed, Resync: out.resync}
 	for n, c := range out.changed {
 		switch {
-		case n.remote != nil || h.nodes[n.ID] != n:
+		case n.remote != nil || l.nodes[n.ID] != n:
 		case c == positionChanged:
 			i := slices.IndexFunc(u.Applied, func(a appliedNodes) bool { return a.Position == n.Position })
 			if i < 0 {
@@ -200,9 +200,9 @@ func (h *Hub) takeUpdate() nodesUpdate {
 			u.Applied[i].ApplyTimes[n.ID] = n.ApplyTime
 		default:
 			u.Nodes = append(u.Nodes, nodeState{
-				Row: n.Row, Report: n.report, Boot: n.bootID, Silence: h.o.Now().Sub(n.LastSeen),
-				Connected: n.session != nil, Known: n.hasVerifiedPosition(), Held: n.isAheadOfStore(), Departed: n.Departed,
-				HeldBack: n.heldBack, SinceProgress: h.o.Now().Sub(cmp.Or(h.lastProgressLocked(n), n.LastSeen)),
+				Row: n.Row, Report: n.report, Boot: n.bootID, Silence: l.o.Now().Sub(n.LastSeen),
+				Connected: n.session != nil, Known: n.status().Verified, Held: n.status().Ahead, Departed: n.Departed,
+				HeldBack: n.heldBack, SinceProgress: l.o.Now().Sub(cmp.Or(l.lastProgressLocked(n), n.LastSeen)),
 			})
 		}
 	}

@@ -1,4 +1,4 @@
-package hub
+package nodelist
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ const (
 
 // lifetime returns how long the node has been known. It is unlimited for a node that joined with a
 // token.
-func (n *node) lifetime() time.Duration {
+func (n *Node) lifetime() time.Duration {
 	if n.Joined {
 		return 1<<63 - 1
 	}
@@ -45,29 +45,29 @@ func (r *Row) size() int {
 	return size
 }
 
-// purgeLocked drops nodes that have been disconnected for too long or that exceed the limits.
-func (h *Hub) purgeLocked() {
-	h.disconnects = 0
-	oldest := h.o.Now().Add(-h.o.PurgeDelay)
-	var disconnected, shortLived []*node
-	for _, n := range h.nodes {
+// pruneLocked drops nodes that have been disconnected for too long or that exceed the limits.
+func (l *List) pruneLocked() {
+	l.disconnects = 0
+	oldest := l.o.Now().Add(-l.o.PurgeDelay)
+	var disconnected, shortLived []*Node
+	for _, n := range l.nodes {
 		switch {
 		case n.isOnline():
 		case n.LastSeen.Before(oldest):
-			h.removeLocalNodeLocked(n)
+			l.removeLocalNodeLocked(n)
 		case n.lifetime() < minLifetime:
 			shortLived = append(shortLived, n)
 		default:
 			disconnected = append(disconnected, n)
 		}
 	}
-	slices.SortFunc(shortLived, func(a, b *node) int { return b.LastSeen.Compare(a.LastSeen) })
+	slices.SortFunc(shortLived, func(a, b *Node) int { return b.LastSeen.Compare(a.LastSeen) })
 	for len(shortLived) > maxShortLived {
-		h.removeLocalNodeLocked(shortLived[len(shortLived)-1])
+		l.removeLocalNodeLocked(shortLived[len(shortLived)-1])
 		shortLived = shortLived[:len(shortLived)-1]
 	}
 	disconnected = append(disconnected, shortLived...)
-	slices.SortFunc(disconnected, func(a, b *node) int {
+	slices.SortFunc(disconnected, func(a, b *Node) int {
 		return cmp.Or(cmp.Compare(b.lifetime(), a.lifetime()), b.LastSeen.Compare(a.LastSeen))
 	})
 	size, reportSize := 0, 0
@@ -76,7 +76,7 @@ func (h *Hub) purgeLocked() {
 			n.report.Balancer, n.heldBack = nil, nil
 		}
 		if size += n.size(); size > maxDisconnectedBytes {
-			h.removeLocalNodeLocked(n)
+			l.removeLocalNodeLocked(n)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package hub
+package nodelist
 
 import (
 	"cmp"
@@ -21,13 +21,13 @@ type NodeStatus struct {
 }
 
 // Statuses returns all known nodes, in no order.
-func (h *Hub) Statuses() []NodeStatus {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	out := make([]NodeStatus, 0, len(h.nodes))
-	for _, n := range h.nodes {
-		status := NodeStatus{n.Row, h.nodeStateLocked(n), n.Departed || n.report.Draining, n.report.Waiting}
-		if why := h.heldByRolloutLocked(n); len(why) > 0 {
+func (l *List) Statuses() []NodeStatus {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	out := make([]NodeStatus, 0, len(l.nodes))
+	for _, n := range l.nodes {
+		status := NodeStatus{n.Row, l.nodeStateLocked(n), n.Departed || n.report.Draining, n.report.Waiting}
+		if why := l.heldByRolloutLocked(n); len(why) > 0 {
 			status.RefusedAt, status.Refusals = cmp.Or(n.RefusedAt, new(n.Position)), append(why, n.Refusals...)
 		}
 		out = append(out, status)
@@ -37,23 +37,23 @@ func (h *Hub) Statuses() []NodeStatus {
 
 // heldByRolloutLocked returns the errors of the entities that a node holds back because of the active
 // rollout.
-func (h *Hub) heldByRolloutLocked(n *node) (why []heldback.Refusal) {
+func (l *List) heldByRolloutLocked(n *Node) (why []heldback.Refusal) {
 	for i := range n.heldBack.Listed() {
-		if e := &n.heldBack.Entities[i]; h.staged.Includes(n.ID) && e.Rollout == h.staged.ID {
+		if e := &n.heldBack.Entities[i]; l.staged.Includes(n.ID) && e.Rollout == l.staged.ID {
 			why = append(why, e.Refusal)
 		}
 	}
 	return why
 }
 
-// desiredPositionLocked returns the position that a node should serve: the staged position if the node
+// DesiredPosition returns the position that the node should serve: the staged position if the node
 // is in a rollout, and otherwise stable or its reduced form.
-func (h *Hub) desiredPositionLocked(n *node, stable store.Position) store.Position {
+func (n *Node) DesiredPosition(stable store.Position) store.Position {
 	if n.Reduced && n.Lacks.Has("listeners") && store.SameHistory(n.Position, stable) && n.Position.Revision == stable.Revision {
 		return n.Position
 	}
-	if h.staged.Includes(n.ID) {
-		return h.staged.Position
+	if staged := n.list.staged; staged.Includes(n.ID) {
+		return staged.Position
 	}
 	return stable
 }

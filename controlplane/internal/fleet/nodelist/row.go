@@ -1,12 +1,6 @@
-package hub
+package nodelist
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
@@ -89,117 +83,39 @@ type Row struct {
 	Purged PurgeMark `json:"purged,omitzero"`
 }
 
-// refusedPosition returns the position that the node rejected, or the zero position.
-func (r *Row) refusedPosition() store.Position {
+// PurgeMark says which cache purges a node has done. The hub keeps it, so nodes of any version catch up.
+type PurgeMark struct {
+	// Boot is the boot ID of the process whose memory this describes.
+	Boot string `json:"boot"`
+	// Lineage and Generation identify the purge log, which a restore replaces.
+	Lineage    string `json:"lineage"`
+	Generation uint64 `json:"generation"`
+	// Last is the ID of the purge up to which the node has done all, or "" for none.
+	Last string `json:"last,omitempty"`
+}
+
+// RefusedPosition returns the position that the node rejected, or the zero position.
+func (r *Row) RefusedPosition() store.Position {
 	if r.RefusedAt == nil {
 		return store.Position{}
 	}
 	return *r.RefusedAt
 }
 
-func (h *Hub) loadNodes() error {
-	var rows []Row
-	err := h.o.Store.ViewCached(func(tx store.Tx) error {
-		b, err := tx.Meta(store.MetaNodes)
-		if errors.Is(err, store.ErrNotFound) || err == nil && len(b) == 0 {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		return json.Unmarshal(b, &rows)
-	})
-	if err != nil {
-		return fmt.Errorf("read list of nodes: %w", err)
-	}
-	now := h.o.Now()
-	for _, r := range rows {
-		if ahead := r.LastSeen.Sub(now); ahead > 0 { // the clock was set back
-			r.LastSeen, r.CreatedAt = now, r.CreatedAt.Add(-ahead)
-		}
-		if r.Reconnecting {
-			r.ExpectedAt = now
-		}
-		h.nodes[r.ID] = &node{Row: r, number: h.ledger.AllocNumber()}
-	}
-	return nil
-}
-
-// persistSoonLocked has the node list stored without waiting for the next interval.
-func (h *Hub) persistSoonLocked() {
-	h.dirty = true
-	select {
-	case h.persistSoon <- struct{}{}:
-	default:
-	}
-}
-
-// storeWait bounds how long a busy or unavailable store delays a new node.
-const storeWait = time.Second
-
-// AwaitStored waits until the store lists the node as connected. Call it before the node gets a
-// configuration, so that writes still wait for the node if the control plane crashes and restarts.
-func (s *Session) AwaitStored(ctx context.Context) {
-	h := s.hub
-	h.mu.Lock()
-	stored := h.nextPersist
-	h.persistSoonLocked()
-	h.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, storeWait)
-	defer cancel()
-	select {
-	case <-stored:
-	case <-ctx.Done():
-	}
-}
-
-// persistNodes stores the list of nodes when it has changed.
-func (h *Hub) persistNodes(ctx context.Context) error {
-	h.mu.Lock()
-	defer close(h.nextPersist)
-	h.nextPersist = make(chan struct{})
-	h.purgeLocked()
-	if !h.dirty {
-		h.mu.Unlock()
-		return nil
-	}
-	rows := make([]Row, 0, len(h.nodes))
-	for _, n := range h.nodes {
-		row := n.Row
-		row.Reconnecting = n.Reconnecting || n.isOnline()
-		rows = append(rows, row)
-	}
-	h.dirty = false
-	h.mu.Unlock()
-	slices.SortFunc(rows, func(a, b Row) int { return strings.Compare(a.ID, b.ID) })
-	b, err := json.Marshal(rows)
-	if err != nil {
-		return fmt.Errorf("encode list of nodes: %w", err)
-	}
-	_, err = h.o.Store.Update(ctx, store.Info{Summary: "list of nodes"}, func(tx store.WriteTx) error { return tx.SetMeta(store.MetaNodes, b) })
-	if err != nil {
-		h.mu.Lock()
-		h.dirty = true
-		h.mu.Unlock()
-		return fmt.Errorf("store list of nodes: %w", err)
-	}
-	return nil
-}
-
 // nodeStateLocked derives a node's State.
-func (h *Hub) nodeStateLocked(n *node) State {
+func (l *List) nodeStateLocked(n *Node) State {
 	switch {
 	case !n.isOnline():
 		return Away
-	case n.isAheadOfStore():
+	case n.status().Ahead:
 		return Held
-	case n.Position == h.desiredPositionLocked(n, h.head) && n.session != nil && n.session.replaying:
+	case n.Position == n.DesiredPosition(l.head) && n.status().Replaying:
 		return Syncing
-	case n.Position == h.desiredPositionLocked(n, h.head):
+	case n.Position == n.DesiredPosition(l.head):
 		return Applied
 	case n.RefusedAt != nil:
 		return Refused
-	case h.o.Now().Sub(n.lastProgressAt) > stallTimeout:
+	case l.o.Now().Sub(n.lastProgressAt) > stallTimeout:
 		return Stalled
 	default:
 		return Syncing
@@ -208,31 +124,31 @@ func (h *Hub) nodeStateLocked(n *node) State {
 
 // revisionLagLocked returns how many revisions a node is behind, or nil if its position is not comparable with
 // the head.
-func (h *Hub) revisionLagLocked(n *node) *uint64 {
+func (l *List) revisionLagLocked(n *Node) *uint64 {
 	switch {
 	case n.Position == (store.Position{}):
-		return new(h.head.Revision)
-	case n.Position.Lineage != h.head.Lineage || n.Position.Generation != h.head.Generation || n.Position.Revision > h.head.Revision:
+		return new(l.head.Revision)
+	case n.Position.Lineage != l.head.Lineage || n.Position.Generation != l.head.Generation || n.Position.Revision > l.head.Revision:
 		return nil
 	}
-	return new(h.head.Revision - n.Position.Revision)
+	return new(l.head.Revision - n.Position.Revision)
 }
 
 // lagSecondsLocked returns the age in seconds of the oldest revision that a node lacks: 0 if it lacks
 // none, nil if unknown.
-func (h *Hub) lagSecondsLocked(n *node) *float64 {
+func (l *List) lagSecondsLocked(n *Node) *float64 {
 	switch {
-	case n.Position == h.desiredPositionLocked(n, h.head):
+	case n.Position == n.DesiredPosition(l.head):
 		return new(0.0)
-	case n.Position != store.Position{} && (n.Position.Lineage != h.head.Lineage || n.Position.Generation != h.head.Generation):
+	case n.Position != store.Position{} && (n.Position.Lineage != l.head.Lineage || n.Position.Generation != l.head.Generation):
 		return nil
 	}
-	announcedAt, found := h.ledger.Oldest(n.Position.Revision, h.head.Revision)
+	announcedAt, found := l.ledger.Oldest(n.Position.Revision, l.head.Revision)
 	if !found {
 		return nil
 	}
 	// For a revision older than the ledger, this is a lower bound.
-	return new(max(0, h.o.Now().Sub(announcedAt).Seconds()))
+	return new(max(0, l.o.Now().Sub(announcedAt).Seconds()))
 }
 
 // PositionJSON returns a position as a JSON-encodable value, or nil for the zero position.

@@ -1,4 +1,4 @@
-package hub
+package nodelist
 
 import (
 	"fmt"
@@ -16,26 +16,26 @@ const stallTimeout = 30 * time.Second
 func (s State) Stuck() bool { return s == Refused || s == Held || s == Stalled }
 
 // lastProgressLocked returns n.lastProgressAt, or the current time if the node is up to date.
-func (h *Hub) lastProgressLocked(n *node) time.Time {
-	if n.Position == h.desiredPositionLocked(n, h.head) {
-		return h.o.Now()
+func (l *List) lastProgressLocked(n *Node) time.Time {
+	if n.Position == n.DesiredPosition(l.head) {
+		return l.o.Now()
 	}
 	return n.lastProgressAt
 }
 
 // resetStallTimersLocked restarts the stall timer of the nodes that are up to date. It is called before
 // the head changes.
-func (h *Hub) resetStallTimersLocked() {
-	for _, n := range h.nodes {
-		n.lastProgressAt = h.lastProgressLocked(n)
+func (l *List) resetStallTimersLocked() {
+	for _, n := range l.nodes {
+		n.lastProgressAt = l.lastProgressLocked(n)
 	}
 }
 
 // resumeStallTimer is called when a node connects. Time spent disconnected does not count as stalled.
 // The timer is not reset either, so that a node that crashes on every update is still reported as
 // stalled.
-func (n *node) resumeStallTimer(hello *Hello, now time.Time) {
-	if n.lastProgressAt.IsZero() || n.Position != hello.Position || n.lastProgressAt.After(n.LastSeen) {
+func (n *Node) resumeStallTimer(p *Process, now time.Time) {
+	if n.lastProgressAt.IsZero() || n.Position != p.Position || n.lastProgressAt.After(n.LastSeen) {
 		n.lastProgressAt = now
 	} else {
 		n.lastProgressAt = n.lastProgressAt.Add(now.Sub(n.LastSeen))
@@ -44,7 +44,7 @@ func (n *node) resumeStallTimer(hello *Hello, now time.Time) {
 
 // describeNodeProblemLocked explains why a node does not serve all of the configuration. If it does, but its node ID
 // is a duplicate, it says that instead. It returns "" if nothing is wrong.
-func (h *Hub) describeNodeProblemLocked(n *node, state State) string {
+func (l *List) describeNodeProblemLocked(n *Node, state State) string {
 	switch {
 	case n.Reason != "":
 		return n.Reason

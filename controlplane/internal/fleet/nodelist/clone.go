@@ -1,4 +1,4 @@
-package hub
+package nodelist
 
 import (
 	"cmp"
@@ -21,15 +21,15 @@ func cloneID(id string, number int) string {
 
 // assignIDLocked returns the ID under which to list a connecting process, or "" if there are too many
 // clones. previous is the node under which the process is already listed as a clone, if any.
-func (h *Hub) assignIDLocked(hello *Hello, now time.Time) (id string, previous *node) {
-	original := h.nodes[hello.NodeID]
-	if original != nil && original.bootID == hello.BootID {
-		return hello.NodeID, nil
+func (l *List) assignIDLocked(p *Process, now time.Time) (id string, previous *Node) {
+	original := l.nodes[p.NodeID]
+	if original != nil && original.bootID == p.BootID {
+		return p.NodeID, nil
 	}
 	for i := range maxClones {
-		candidate := cloneID(hello.NodeID, i)
-		n := h.nodes[candidate]
-		if n != nil && n.bootID == hello.BootID {
+		candidate := cloneID(p.NodeID, i)
+		n := l.nodes[candidate]
+		if n != nil && n.bootID == p.BootID {
 			id, previous = candidate, n
 			break
 		}
@@ -37,47 +37,47 @@ func (h *Hub) assignIDLocked(hello *Hello, now time.Time) (id string, previous *
 			id = candidate
 		}
 	}
-	if previous == nil && !original.isAlive(now) || h.isIDVacantLocked(hello.NodeID) {
-		id = hello.NodeID
+	if previous == nil && !original.isAlive(now) || l.isIDVacantLocked(p.NodeID) {
+		id = p.NodeID
 	}
 	return id, previous
 }
 
 // isAlive reports whether the node is connected and has sent a message recently. n may be nil.
-func (n *node) isAlive(now time.Time) bool {
+func (n *Node) isAlive(now time.Time) bool {
 	return n != nil && n.isOnline() && now.Sub(n.LastSeen) < 2*BeatInterval
 }
 
 // isIDVacantLocked reports whether a node ID is free for another process: its last process is gone and is
 // not about to reconnect.
-func (h *Hub) isIDVacantLocked(id string) bool {
-	n := h.nodes[id]
-	return n == nil || !n.isOnline() && (n.Departed || h.graceLeftLocked(n) <= 0)
+func (l *List) isIDVacantLocked(id string) bool {
+	n := l.nodes[id]
+	return n == nil || !n.isOnline() && (n.Departed || l.graceLeftLocked(n) <= 0)
 }
 
 // reconcileClonesLocked drops clones (processes with a duplicate node ID) that are gone. When the
 // original ID has become free, it makes one clone reconnect to take it. This is how a restarted process
 // replaces one whose connection had not yet timed out.
-func (h *Hub) reconcileClonesLocked() {
+func (l *List) reconcileClonesLocked() {
 	offered := map[string]bool{}
-	for _, n := range h.nodes {
+	for _, n := range l.nodes {
 		switch {
 		case n.DuplicateOf == "":
-		case h.isIDVacantLocked(n.ID):
-			h.removeLocalNodeLocked(n)
-		case n.session != nil && !offered[n.DuplicateOf] && h.isIDVacantLocked(n.DuplicateOf):
+		case l.isIDVacantLocked(n.ID):
+			l.removeLocalNodeLocked(n)
+		case n.session != nil && !offered[n.DuplicateOf] && l.isIDVacantLocked(n.DuplicateOf):
 			offered[n.DuplicateOf] = true
-			n.session.dismissLocked("the node id is no longer used by another process", 0)
+			n.dismiss("the node id is no longer used by another process", 0)
 		}
 	}
 }
 
 // StatedID returns the node ID claimed by the process that is listed under id. The result differs from
 // id only for a clone, a process with a duplicate node ID.
-func (h *Hub) StatedID(id string) string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if n := h.nodes[id]; n != nil {
+func (l *List) StatedID(id string) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if n := l.nodes[id]; n != nil {
 		return cmp.Or(n.DuplicateOf, id)
 	}
 	return id

@@ -1,4 +1,4 @@
-package hub
+package nodelist
 
 import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
@@ -16,16 +16,16 @@ type Acknowledgment struct {
 }
 
 // Acknowledged returns what the nodes of all control planes serve.
-func (h *Hub) Acknowledged() Acknowledgment {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	a := Acknowledgment{Revision: h.head.Revision}
-	for _, n := range h.nodes {
+func (l *List) Acknowledged() Acknowledgment {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	a := Acknowledgment{Revision: l.head.Revision}
+	for _, n := range l.nodes {
 		if !n.isOnline() || n.Departed || n.report.Draining {
 			continue
 		}
 		a.Nodes++
-		if a.Revision = min(a.Revision, n.Position.Revision); !n.hasVerifiedPosition() || !store.SameHistory(n.Position, h.head) {
+		if a.Revision = min(a.Revision, n.Position.Revision); !n.status().Verified || !store.SameHistory(n.Position, l.head) {
 			a.Revision = 0
 		}
 		for _, e := range n.heldBack.Listed() {
@@ -39,4 +39,16 @@ func (h *Hub) Acknowledged() Acknowledgment {
 		}
 	}
 	return a
+}
+
+// ServesRoutes reports whether any connected node serves routes of this store.
+func (l *List) ServesRoutes() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, n := range l.nodes {
+		if c := n.report.Configuration; n.status().Verified && c != nil && c.Routes > 0 {
+			return true
+		}
+	}
+	return false
 }

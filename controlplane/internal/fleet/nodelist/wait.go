@@ -1,4 +1,4 @@
-package hub
+package nodelist
 
 import (
 	"context"
@@ -63,7 +63,7 @@ func (s WaitSpec) requiredNodeCount(connected int) int {
 	return s.number
 }
 
-// WaitResult is the result of Hub.Wait.
+// WaitResult is the result of List.Wait.
 type WaitResult struct {
 	// Applied is the number of nodes that serve the position or a later one. Total counts connected
 	// nodes, and recently disconnected ones that lack the position.
@@ -106,26 +106,26 @@ var ErrNotApplied = errors.New("not applied by the requested number of nodes")
 // A node that lost its connection, before or after the write, still counts for a short grace period,
 // since it usually keeps serving and reconnects. So does a node that was connected before the control
 // plane restarted. A node that shut down cleanly or was evicted does not count.
-func (h *Hub) Wait(ctx context.Context, p store.Position, spec WaitSpec) (WaitResult, error) {
+func (l *List) Wait(ctx context.Context, p store.Position, spec WaitSpec) (WaitResult, error) {
 	w := &waiter{wake: make(chan struct{}, 1)}
 	defer func() {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		delete(h.waiters, w)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.waiters, w)
 	}()
 	for expired := false; ; {
-		h.mu.Lock()
-		result, never, recheckIn := h.countAppliedLocked(p, spec)
-		need, disabled := spec.requiredNodeCount(result.Total), h.waitDisabled
+		l.mu.Lock()
+		result, never, recheckIn := l.countAppliedLocked(p, spec)
+		need, disabled := spec.requiredNodeCount(result.Total), l.waitDisabled
 		achievable := result.Total - never
 		impossible := achievable < need && need <= result.Total
 		if impossible {
 			need = achievable
 		}
 		if w.remaining = need - result.Applied; w.remaining > 0 {
-			h.waiters[w] = struct{}{}
+			l.waiters[w] = struct{}{}
 		}
-		h.mu.Unlock()
+		l.mu.Unlock()
 		switch {
 		case result.Applied >= need && !impossible:
 			return result, nil
@@ -150,11 +150,11 @@ const disconnectGrace = 3 * time.Second
 // graceLeftLocked returns how much longer Wait counts a disconnected node; 0 or less means that it no
 // longer does. The grace period is capped at the node's lifetime. Otherwise a crash-looping container
 // that gets a new ID on each start would keep every Wait from succeeding.
-func (h *Hub) graceLeftLocked(n *node) time.Duration {
+func (l *List) graceLeftLocked(n *Node) time.Duration {
 	if n.Reconnecting {
 		return time.Hour // until expireReconnectWindowLocked clears the flag
 	}
-	return min(disconnectGrace, n.LastSeen.Sub(n.CreatedAt)) - h.o.Now().Sub(n.LastSeen)
+	return min(disconnectGrace, n.LastSeen.Sub(n.CreatedAt)) - l.o.Now().Sub(n.LastSeen)
 }
 
 // waiter is a blocked Wait call. Its remaining field counts down the acknowledgments that it needs, and
@@ -166,23 +166,23 @@ type waiter struct {
 }
 
 // wakeWaitersLocked makes all waiters recount.
-func (h *Hub) wakeWaitersLocked() {
-	for w := range h.waiters {
-		h.wakeWaiterLocked(w)
+func (l *List) wakeWaitersLocked() {
+	for w := range l.waiters {
+		l.wakeWaiterLocked(w)
 	}
 }
 
 // countAckLocked counts an acknowledgment for every waiter, and wakes those that may be done.
-func (h *Hub) countAckLocked() {
-	for w := range h.waiters {
+func (l *List) countAckLocked() {
+	for w := range l.waiters {
 		if w.remaining--; w.remaining <= 0 {
-			h.wakeWaiterLocked(w)
+			l.wakeWaiterLocked(w)
 		}
 	}
 }
 
-func (h *Hub) wakeWaiterLocked(w *waiter) {
-	delete(h.waiters, w) // so that it is woken once
+func (l *List) wakeWaiterLocked(w *waiter) {
+	delete(l.waiters, w) // so that it is woken once
 	select {
 	case w.wake <- struct{}{}:
 	default: // an earlier signal is still pending, so it will recount anyway
@@ -191,20 +191,19 @@ func (h *Hub) wakeWaiterLocked(w *waiter) {
 
 // StopWaiting makes current and future Wait calls return at once. It is called before shutdown, so that
 // writers still get a response.
-func (h *Hub) StopWaiting() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.waitDisabled = true
-	h.wakeWaitersLocked()
+func (l *List) StopWaiting() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.waitDisabled = true
+	l.wakeWaitersLocked()
 }
 
 // countAppliedLocked counts the nodes that serve p. The result never is the number of nodes that are
 // not expected to apply p. The result recheckIn is the time until the next grace period expires.
-func (h *Hub) countAppliedLocked(p store.Position, spec WaitSpec) (r WaitResult, never int, recheckIn time.Duration) {
+func (l *List) countAppliedLocked(p store.Position, spec WaitSpec) (r WaitResult, never int, recheckIn time.Duration) {
 	recheckIn = time.Hour
-	for _, n := range h.nodes {
-		isInProcess := n.session != nil && n.session.inProcess
-		if spec.inProcess && !isInProcess {
+	for _, n := range l.nodes {
+		if spec.inProcess && !n.status().InProcess {
 			continue
 		}
 		q := n.Position
@@ -214,7 +213,7 @@ func (h *Hub) countAppliedLocked(p store.Position, spec WaitSpec) (r WaitResult,
 			continue
 		}
 		if !n.isOnline() {
-			left := h.graceLeftLocked(n)
+			left := l.graceLeftLocked(n)
 			if left <= 0 {
 				continue
 			}
@@ -225,14 +224,14 @@ func (h *Hub) countAppliedLocked(p store.Position, spec WaitSpec) (r WaitResult,
 		if applied && store.SameHistory(q, p) {
 			held = n.heldBack.OfWrite(p.Revision, spec.Scope)
 		}
-		if applied && n.hasVerifiedPosition() && len(held) == 0 {
+		if applied && n.status().Verified && len(held) == 0 {
 			r.Applied++
 			continue
 		}
 		r.Missing = append(r.Missing, n.ID)
 		forked := n.Forked && store.SameHistory(q, p) // a later generation replaces the fork
 		switch {
-		case n.isAheadOfStore() && (ahead || forked):
+		case n.status().Ahead && (ahead || forked):
 			never++ // it gets no updates until it is released
 		case n.RefusedAt != nil && n.RefusedAt.Lineage == p.Lineage && n.RefusedAt.Generation == p.Generation && n.RefusedAt.Revision >= p.Revision:
 			never++

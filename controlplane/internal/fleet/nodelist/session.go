@@ -1,0 +1,97 @@
+package nodelist
+
+import "time"
+
+// BeatInterval is the heartbeat interval in both directions. Three missed heartbeats end a session.
+const BeatInterval = 5 * time.Second
+
+// Session is what the list needs of a node's connection to this control plane.
+type Session interface {
+	StatusLocked() SessionStatus
+	// DismissLocked ends the session. retry is how long the node should wait before it reconnects.
+	DismissLocked(reason string, retry time.Duration)
+}
+
+// SessionStatus is the part of a session's state that the list shows.
+type SessionStatus struct {
+	// Verified means that the node's position is in this store's history.
+	Verified bool
+	// Ahead means that the node is held because it has writes that the store lacks.
+	Ahead bool
+	// Replaying means that the node has yet to do a cache purge that it missed.
+	Replaying bool
+	// InProcess is set for the data plane of this process.
+	InProcess bool
+	// Ended means that the session was dismissed, and its stream is about to close.
+	Ended bool
+}
+
+// remoteSession is a node's session with another control plane.
+type remoteSession struct {
+	peer   string
+	status SessionStatus
+}
+
+// status returns the status of the node's session with any control plane. It is zero without one.
+func (n *Node) status() SessionStatus {
+	switch {
+	case n.session != nil:
+		return n.session.StatusLocked()
+	case n.remote != nil:
+		return n.remote.status
+	}
+	return SessionStatus{}
+}
+
+// isOnline reports whether the node is connected to any control plane.
+func (n *Node) isOnline() bool { return n.session != nil || n.remote != nil }
+
+// isActiveHere reports whether the node has a session with this control plane that has not ended.
+func (n *Node) isActiveHere() bool { return n.session != nil && !n.status().Ended }
+
+func (n *Node) connectedTo(peer string) bool { return n.remote != nil && n.remote.peer == peer }
+
+// dismiss ends the node's session with this control plane, if it has one.
+func (n *Node) dismiss(reason string, retry time.Duration) {
+	if n.session != nil {
+		n.session.DismissLocked(reason, retry)
+	}
+}
+
+// Connected returns how many nodes are connected to any control plane.
+func (l *List) Connected() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.connected + l.remote
+}
+
+// ConnectedHere returns how many nodes are connected to this control plane.
+func (l *List) ConnectedHere() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.connected
+}
+
+// PeerOf returns the other control plane that a node is connected to, or "".
+func (l *List) PeerOf(id string) (peer string, listed bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n := l.nodes[id]
+	if n == nil || n.remote == nil {
+		return "", n != nil
+	}
+	return n.remote.peer, true
+}
+
+// HostnamesAt returns the hostnames of the nodes that are connected to another control plane, by node ID.
+func (l *List) HostnamesAt(peer string) map[string]string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	hostnames := map[string]string{}
+	for id, n := range l.nodes {
+		if n.connectedTo(peer) {
+			hostnames[id] = n.Hostname
+		}
+	}
+	return hostnames
+}
