@@ -66,7 +66,7 @@ func (m *modelRun) runOnEmptyStore(fill, act func()) {
 	}
 	early := m.rnd.IntN(3)
 	m.whileNodesKeepServing(func() {
-		m.startBeforeNodes(func() {
+		m.startBeforeNodes(causeLostStore, func() {
 			fill()
 			switch early {
 			case 0:
@@ -107,9 +107,9 @@ func (m *modelRun) runOnEmptyStore(fill, act func()) {
 }
 
 // startBeforeNodes starts the control plane. Automation writes, and meanwhile runs, before the nodes are back.
-// It returns once the loss is known. Nodes of 0.5.0 come back only then: they cannot compare two stores, so they
-// would take one that has enough entities.
-func (m *modelRun) startBeforeNodes(meanwhile func()) {
+// It returns once the problem list has the cause. Nodes of 0.5.0 come back to a lost store only then: they
+// cannot compare two stores, and would take one that has enough entities.
+func (m *modelRun) startBeforeNodes(cause modelCause, meanwhile func()) {
 	nodes := m.connectedNodes()
 	for _, n := range nodes {
 		n.link.Set(relay.Refuse)
@@ -118,14 +118,15 @@ func (m *modelRun) startBeforeNodes(meanwhile func()) {
 	m.writeAsAutomation(m.c)
 	meanwhile()
 	m.logStep("let the nodes reconnect")
+	late := func(n *modelNode) bool { return cause == causeLostStore && n.isLastRelease() }
 	for _, n := range nodes {
-		if !n.isLastRelease() {
+		if !late(n) {
 			n.link.Set(relay.Pass)
 		}
 	}
-	m.awaitProblem(causeLostStore, modelControlPlane)
+	m.awaitProblem(cause, modelControlPlane)
 	for _, n := range nodes {
-		if n.isLastRelease() {
+		if late(n) {
 			n.link.Set(relay.Pass)
 		}
 	}

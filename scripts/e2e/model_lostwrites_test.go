@@ -74,7 +74,7 @@ func (m *modelRun) promoteLagging() {
 func (m *modelRun) promoteUnnoticed() {
 	defer m.record(ledgerLost{})
 	lost := m.failOverToLaggingStandby(m.stopControlPlane)
-	m.startBeforeNodes(func() {})
+	m.startBeforeNodes(causeLostWrites, func() {})
 	m.releaseHeldNodes(lost)
 }
 
@@ -84,7 +84,7 @@ func (m *modelRun) copyOldStore() {
 	m.logStep("stop the control plane and put the backup in place of its store")
 	m.c.control.stop()
 	copyFile(m.t, m.c.storeFile(), old)
-	m.startBeforeNodes(func() {})
+	m.startBeforeNodes(causeLostWrites, func() {})
 	m.releaseHeldNodes(lost)
 }
 
