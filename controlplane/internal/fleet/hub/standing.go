@@ -53,6 +53,13 @@ func servesOtherStore(p, head store.Position) bool {
 	return p.HasEntities() && p.Lineage != head.Lineage
 }
 
+// ServesOtherStore reports whether the node serves entities of another store.
+func (s *Session) ServesOtherStore() bool {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	return servesOtherStore(s.node.Position, s.hub.nodes.HeadLocked())
+}
+
 // vouchesFor reports whether the node, by moving from one position to another, would show that the second one's
 // store lacks nothing. A lost store is offered only to such nodes.
 func (s *Session) vouchesFor(from, to store.Position) bool {

@@ -63,12 +63,22 @@ func (q *requestDispatcher) dispatch(ctx context.Context, m *configv1.Ask) {
 	case *configv1.Ask_EntityWrites:
 		q.respondInBackground(ctx, q.writeSlots, m, func(ctx context.Context) *configv1.Answer { return q.write(ctx, m, request.EntityWrites) })
 	case *configv1.Ask_UsageBatch:
-		q.respondInBackground(ctx, q.writeSlots, m, func(ctx context.Context) *configv1.Answer { return q.addUsage(ctx, m) })
+		q.respondForOwnStore(ctx, q.writeSlots, m, q.addUsage)
 	case *configv1.Ask_QuotaResetsAfter:
-		q.respondInBackground(ctx, q.leaseSlots, m, func(ctx context.Context) *configv1.Answer { return q.listQuotaResets(ctx, m) })
+		q.respondForOwnStore(ctx, q.leaseSlots, m, q.listQuotaResets)
 	default:
 		q.answer(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_INVALID, Error: "this control plane does not support the request"})
 	}
+}
+
+// respondForOwnStore is respondInBackground for records that belong to the store that the node serves. A node of
+// another store keeps its own, as in an outage.
+func (q *requestDispatcher) respondForOwnStore(ctx context.Context, slots chan struct{}, m *configv1.Ask, respond func(context.Context, *configv1.Ask) *configv1.Answer) {
+	if q.session.ServesOtherStore() {
+		q.answer(&configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_BUSY, Error: "the node serves another store's configuration"})
+		return
+	}
+	q.respondInBackground(ctx, slots, m, func(ctx context.Context) *configv1.Answer { return respond(ctx, m) })
 }
 
 // respondInBackground runs respond in a goroutine, which finishes even if the node disconnects.

@@ -104,6 +104,26 @@ func TestNodeRequests(t *testing.T) {
 	}
 }
 
+func TestNodeOfAnotherStoreKeepsItsUsageAndResets(t *testing.T) {
+	p := startPlane(t)
+	p.handler.Store(&fakeHandler{})
+	head := p.put("a")
+	for lineage, wantBusy := range map[string]bool{head.Lineage: false, "other": true} {
+		h := hello(lineage)
+		h.Position = &configv1.Position{Lineage: lineage, Generation: head.Generation, Revision: head.Revision, Root: head.Root[:]}
+		n := p.connect(h)
+		for _, m := range []*configv1.Ask{
+			{Id: 1, Question: &configv1.Ask_UsageBatch{UsageBatch: &configv1.UsageBatch{}}},
+			{Id: 2, Question: &configv1.Ask_QuotaResetsAfter{}},
+		} {
+			n.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: m}})
+			if a := n.awaitAnswer(m.GetId()); (a.GetOutcome() == configv1.Answer_OUTCOME_BUSY) != wantBusy {
+				t.Errorf("lineage %s: %v got %v, want busy = %t", lineage, m, a, wantBusy)
+			}
+		}
+	}
+}
+
 // Lease requests follow client traffic, so no amount of them may disconnect a node.
 func TestManyLeaseRequestsKeepTheStream(t *testing.T) {
 	p := startPlane(t)
