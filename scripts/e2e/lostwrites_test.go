@@ -85,6 +85,33 @@ func TestLaggingPromotionListsLostWrites(t *testing.T) {
 	}
 }
 
+// A rollout makes a node's root differ from the store's, which must not hide lost writes. Automation has
+// written past the nodes' revision by the time they are back.
+func TestLostWritesDuringRollout(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	c.addProtectedAPI("leaked")
+	c.startRollout("POST", "/services/api/routes", object{"paths": []string{"/new"}}, object{"labels": object{"name": "node1"}, "bake_seconds": longBake})
+	old := filepath.Join(t.TempDir(), "old")
+	c.mustCommand("backup", old)
+	c.revokeKey("leaked")
+	for _, n := range c.nodes {
+		n.stop()
+	}
+	c.control.stop()
+	copyFile(t, c.storeFile(), old)
+	c.startUntilReady()
+	for range 10 {
+		c.must("POST", "/consumers/c/key-auth", object{}, 201)
+	}
+	for _, n := range c.nodes {
+		n.start()
+		n.awaitReady()
+		c.awaitState(n, "held")
+		n.checkDenies("leaked")
+	}
+}
+
 func TestTenantSeesOnlyItsLostWrites(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)

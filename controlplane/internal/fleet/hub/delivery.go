@@ -149,7 +149,7 @@ func (s *Session) nextStep(need *snapshot.StepRequest) (*snapshot.Step, error) {
 func (s *Session) stepRequestLocked() *snapshot.StepRequest {
 	n := s.node
 	return &snapshot.StepRequest{
-		Node: s.nodeID, From: n.Position, To: s.hub.target, Form: s.encodingFormLocked(n.Position), Repair: s.repair,
+		Node: s.nodeID, From: n.Position, StableRoot: s.served.stableRoot, To: s.hub.target, Form: s.encodingFormLocked(n.Position), Repair: s.repair,
 		Diverged: s.served.needs == snapshot.Repair, ForceSnapshot: s.served.needs == snapshot.FullSnapshot,
 		Verified: s.served.verified, Forked: !s.served.verified && n.Forked, Inexact: n.HasInexactRoot(),
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/roothash"
 )
 
 // Hello is a node's first message.
@@ -20,6 +21,8 @@ type Hello struct {
 	Position                              store.Position
 	Source                                string
 	CertExpiry                            time.Time
+	// StableRoot is as in snapshot.StepRequest.
+	StableRoot roothash.Root
 	// Joined means that the node has its own certificate, obtained with a join token.
 	Joined bool
 	// Form is the set of message encodings that the node supports.

@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/roothash"
 )
 
 // This file has a session's state and all of its transitions. Other files only read the state.
@@ -76,6 +77,8 @@ type update struct {
 	plan snapshot.Plan
 	// overlay is set if the position is a rollout's staged configuration.
 	overlay *snapshot.Overlay
+	// stableRoot is the root of the position without that overlay.
+	stableRoot roothash.Root
 }
 
 // served is what a session knows about the node's position. It lasts through the phases.
@@ -84,6 +87,8 @@ type served struct {
 	verified bool
 	// overlay is set if the position is a rollout's staged configuration.
 	overlay *snapshot.Overlay
+	// stableRoot is the root of the position without a rollout's changes, or zero if that is unknown.
+	stableRoot roothash.Root
 	// needs is Repair or FullSnapshot if a delta will not do.
 	needs snapshot.Plan
 }
@@ -116,7 +121,7 @@ func (s *Session) needsStepLocked() bool {
 // beginLocked sets the first state. A node that refused this store is asked again, because the store may
 // have been confirmed since.
 func (s *Session) beginLocked(hello *Hello) {
-	s.served.verified = hello.Position == s.hub.nodes.HeadLocked()
+	s.served = served{verified: hello.Position == s.hub.nodes.HeadLocked(), stableRoot: hello.StableRoot}
 	s.state = state{phase: idle}
 	if s.node.RefusedAt != nil && refusalHold(hello.Position, hello.Refused, hello.Refusals) == holdRejected {
 		s.state = state{phase: onHold, hold: holdRejected}
@@ -172,6 +177,7 @@ func (s *Session) planLocked(step *snapshot.Step) bool {
 		return false
 	case snapshot.UpToDate:
 		s.served.overlay = step.Overlay
+		s.served.stableRoot = step.StableRoot()
 		s.catchUpLocked()
 		return false
 	case snapshot.Delta:
@@ -232,9 +238,9 @@ func (s *Session) sendLocked(d *Delivery) {
 	var sent update
 	switch {
 	case d.Step != nil:
-		sent = update{to: d.Step.To, plan: d.Step.Plan, overlay: d.Step.Overlay}
+		sent = update{to: d.Step.To, plan: d.Step.Plan, overlay: d.Step.Overlay, stableRoot: d.Step.StableRoot()}
 	case d.Snapshot != nil:
-		sent = update{to: d.Snapshot.To, plan: snapshot.FullSnapshot}
+		sent = update{to: d.Snapshot.To, plan: snapshot.FullSnapshot, stableRoot: d.Snapshot.To.Root}
 	default: // a query or a manifest
 		s.state.next = nil
 		return
@@ -245,7 +251,7 @@ func (s *Session) sendLocked(d *Delivery) {
 
 // applyLocked records that the node serves the position that was sent.
 func (s *Session) applyLocked() {
-	s.served = served{verified: true, overlay: s.state.sent.overlay}
+	s.served = served{verified: true, overlay: s.state.sent.overlay, stableRoot: s.state.sent.stableRoot}
 	s.enterLocked(state{phase: idle})
 	s.hub.slots.releaseOrDequeueLocked(s, s.node.LastSeen)
 }
@@ -265,6 +271,7 @@ func (s *Session) rejectLocked(why []heldback.Refusal) {
 func (s *Session) divergeLocked(p store.Position) {
 	repairFailed := s.awaitsLocked(p) && s.state.sent.plan == snapshot.Repair
 	s.served.verified = false
+	s.served.stableRoot = roothash.Root{}
 	switch {
 	case repairFailed, !s.repair:
 		s.served.needs = snapshot.FullSnapshot

@@ -165,6 +165,11 @@ func decodeHello(link linkInfo, m *configv1.Hello) (hub.Hello, error) {
 	if h.Position, err = positionFromProto(m.GetPosition()); err != nil {
 		return h, fmt.Errorf("position: %w", err)
 	}
+	if root := m.GetStableRoot(); len(root) > 0 {
+		if h.StableRoot, err = roothash.RootFrom(root); err != nil {
+			return h, fmt.Errorf("stable_root: %w", err)
+		}
+	}
 	if h.Refused, err = positionFromProto(m.GetRefused()); err != nil {
 		return h, fmt.Errorf("refused: %w", err)
 	}

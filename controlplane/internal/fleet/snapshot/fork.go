@@ -44,11 +44,11 @@ func (s *Source) hasForked(n *StepRequest) (forked bool, err error) {
 		}
 		damaged := n.From.Root == roothash.Root{} // the node does not know its root
 		switch {
-		case ours == n.From:
+		case ours == n.stable():
 		case n.Forked:
 			forked = true
 		case damaged, ours.Revision != n.From.Revision, ours.Generation != n.From.Generation:
-		case s.o.WasStaged == nil:
+		case n.StableRoot != roothash.Root{}, s.o.WasStaged == nil:
 			forked = true
 		default:
 			staged, err := s.o.WasStaged(tx, n.From.Revision)

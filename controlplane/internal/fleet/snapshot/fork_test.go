@@ -59,4 +59,23 @@ func TestForkedNodesAreHeld(t *testing.T) {
 			t.Errorf("%s: got %+v and %v, want %v", name, step, err, c.want)
 		}
 	}
+
+	// A node that names its stable root is judged by it, whatever rollouts there were.
+	lost := other(other(staged))
+	for name, c := range map[string]struct {
+		from, stable store.Position
+		want         snapshot.Plan
+	}{
+		"in the rollout":                   {other(staged), staged, snapshot.Repair},
+		"beside the rollout":               {staged, staged, snapshot.Delta},
+		"in the rollout, with lost writes": {other(staged), lost, snapshot.Held},
+		"beside it, with lost writes":      {lost, lost, snapshot.Held},
+	} {
+		for _, verified := range []bool{false, true} {
+			step, err := source.Step(snapshot.StepRequest{From: c.from, StableRoot: c.stable.Root, Repair: true, Verified: verified})
+			if err != nil || step.Plan != c.want {
+				t.Errorf("%s, verified = %t: got %+v and %v, want %v", name, verified, step, err, c.want)
+			}
+		}
+	}
 }

@@ -5,6 +5,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/roothash"
 )
 
 // Form is the set of message encodings that a node supports.
@@ -128,7 +130,12 @@ type Step struct {
 	Snapshot *Snapshot
 	// Overlay is set when To is the staged configuration of a rollout.
 	Overlay *Overlay
+
+	stableRoot roothash.Root // set with Overlay
 }
+
+// StableRoot returns the root of To without the changes of Overlay.
+func (s *Step) StableRoot() roothash.Root { return cmp.Or(s.stableRoot, s.To.Root) }
 
 // Options configures a Source.
 type Options struct {
@@ -139,7 +146,8 @@ type Options struct {
 	// Overlay returns the entity changes of the active rollout, or nil. Its result must stay the same
 	// within one revision. A nil function means that there are no rollouts.
 	Overlay func(store.Tx) (*Overlay, error)
-	// WasStaged reports whether a rollout may have been active at a revision; nil means never.
+	// WasStaged reports whether a rollout may have been active at a revision; nil means never. It is asked only
+	// about nodes without a StepRequest.StableRoot.
 	WasStaged func(tx store.Tx, revision uint64) (bool, error)
 	// ChunkSize is the average size of a chunk's entity bodies in bytes; 0 means 256 KiB.
 	ChunkSize int
@@ -197,6 +205,9 @@ type StepRequest struct {
 	Node string
 	// From is the position that the node serves.
 	From store.Position
+	// StableRoot is the root of From without the changes of a rollout. It is zero if unknown, as when a node of
+	// 0.5.0 connects.
+	StableRoot roothash.Root
 	// To is the desired position. The store's newest position is used instead if To is not after From
 	// or is not in this store's history.
 	To   store.Position
@@ -214,13 +225,21 @@ type StepRequest struct {
 	Inexact bool
 }
 
+// stable returns From without the changes of a rollout, as far as that is known.
+func (n *StepRequest) stable() store.Position {
+	p := n.From
+	p.Root = cmp.Or(n.StableRoot, p.Root)
+	return p
+}
+
 // Step returns the next step from a node's position towards the head.
 func (s *Source) Step(n StepRequest) (*Step, error) {
 	head, err := s.o.Store.Position()
 	if err != nil {
 		return nil, fmt.Errorf("read position: %w", err)
 	}
-	if !n.Verified {
+	staged := n.stable() != n.From // a staged delta does not check the position that it starts from
+	if !n.Verified || staged {
 		if step, err := s.forkStep(&n, head); step != nil || err != nil {
 			return step, err
 		}

@@ -174,7 +174,7 @@ func (s *Source) stagedStep(n *StepRequest, head store.Position) (step *Step, er
 		return nil, err
 	}
 	if n.From == v.Position {
-		return &Step{Plan: UpToDate, To: v.Position, Overlay: v.Overlay}, nil
+		return &Step{Plan: UpToDate, To: v.Position, Overlay: v.Overlay, stableRoot: v.stable.Root}, nil
 	}
 	s.stagedMu.Lock()
 	defer s.stagedMu.Unlock()
@@ -193,6 +193,7 @@ func (s *Source) stagedStep(n *StepRequest, head store.Position) (step *Step, er
 	}
 	if step, err = s.encode(&m.frame, m.size, n.Form); err == nil {
 		step.Overlay = v.Overlay
+		step.stableRoot = v.stable.Root
 		s.stagedFrames.add(n.From, n.Form, step)
 	}
 	return step, err

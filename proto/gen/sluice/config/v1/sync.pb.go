@@ -804,7 +804,9 @@ type Hello struct {
 	// What the node holds back at its position; unset when nothing.
 	HeldBack *HeldBack `protobuf:"bytes,14,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`
 	// The kinds, fields and values that the node understands, as shared/vocabulary encodes them.
-	Vocabulary    []byte `protobuf:"bytes,15,opt,name=vocabulary,proto3" json:"vocabulary,omitempty"`
+	Vocabulary []byte `protobuf:"bytes,15,opt,name=vocabulary,proto3" json:"vocabulary,omitempty"`
+	// The root of position without the changes of a staged rollout; empty if unknown.
+	StableRoot    []byte `protobuf:"bytes,16,opt,name=stable_root,json=stableRoot,proto3" json:"stable_root,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -940,6 +942,13 @@ func (x *Hello) GetHeldBack() *HeldBack {
 func (x *Hello) GetVocabulary() []byte {
 	if x != nil {
 		return x.Vocabulary
+	}
+	return nil
+}
+
+func (x *Hello) GetStableRoot() []byte {
+	if x != nil {
+		return x.StableRoot
 	}
 	return nil
 }
@@ -3434,7 +3443,7 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x12\n" +
-	"\x04root\x18\x04 \x01(\fR\x04root\"\x97\x05\n" +
+	"\x04root\x18\x04 \x01(\fR\x04root\"\xb8\x05\n" +
 	"\x05Hello\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x17\n" +
 	"\aboot_id\x18\x02 \x01(\tR\x06bootId\x12\x1a\n" +
@@ -3453,7 +3462,9 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\theld_back\x18\x0e \x01(\v2\x1a.sluice.config.v1.HeldBackR\bheldBack\x12\x1e\n" +
 	"\n" +
 	"vocabulary\x18\x0f \x01(\fR\n" +
-	"vocabulary\x1a9\n" +
+	"vocabulary\x12\x1f\n" +
+	"\vstable_root\x18\x10 \x01(\fR\n" +
+	"stableRoot\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"W\n" +
