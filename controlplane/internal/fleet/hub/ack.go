@@ -29,7 +29,7 @@ func (s *Session) ResolvePosition(revision uint64, root []byte) store.Position {
 // p, only held is updated. The hub takes ownership of held.
 func (s *Session) Applied(p store.Position, took time.Duration, leftOut []heldback.Refusal, held *heldback.List) {
 	h, n := s.hub, s.node
-	if from, awaited := s.originOf(p); awaited && s.vouchesFor(from, p) {
+	if s.adopts(p) {
 		s.reportToKeeper(h.keeper.Adopted)
 	}
 	if held != nil || len(s.lacks) > 0 {

@@ -130,7 +130,7 @@ func (s *Session) nextStep(need *snapshot.StepRequest) (*snapshot.Step, error) {
 	isFirst := need.From == store.Position{}
 	unconfigured := isFirst && !s.inProcess && h.o.AwaitsFirstLoad != nil && h.o.AwaitsFirstLoad(step.To.Revision)
 	h.mu.Lock()
-	lost := h.storeLost && !s.vouchesFor(need.From, step.To)
+	lost := h.storeLost && !s.vouchesLocked()
 	switch {
 	case lost:
 		s.withholdLocked(step.To)

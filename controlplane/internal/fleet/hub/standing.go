@@ -38,7 +38,7 @@ func (h *Hub) setStanding(standing store.Standing) {
 	}
 	for s := range h.sessions {
 		switch {
-		case h.storeLost && !s.vouchesFor(s.node.Position, h.nodes.HeadLocked()):
+		case h.storeLost && !s.vouchesLocked():
 			s.dismissLocked(reasonStoreLost, 0)
 		case s.state.hold == holdStoreLost:
 			s.dismissLocked("the store is no longer lost", 0)
@@ -60,10 +60,22 @@ func (s *Session) ServesOtherStore() bool {
 	return servesOtherStore(s.node.Position, s.hub.nodes.HeadLocked())
 }
 
-// vouchesFor reports whether the node, by moving from one position to another, would show that the second one's
-// store lacks nothing. A lost store is offered only to such nodes.
-func (s *Session) vouchesFor(from, to store.Position) bool {
-	return s.compares && servesOtherStore(from, to)
+// vouchesLocked reports whether the node, by moving from its position to this store, would show that the store
+// lacks nothing. A lost store is offered only to such nodes.
+func (s *Session) vouchesLocked() bool {
+	h, serves := s.hub, s.node.Position
+	if !s.compares || !servesOtherStore(serves, h.nodes.HeadLocked()) {
+		return false
+	}
+	outdated := h.storeLost && h.nodes.RefusedAfterLocked(serves)
+	return !outdated
+}
+
+// adopts reports whether an acknowledgment of p shows that the store lacks nothing.
+func (s *Session) adopts(p store.Position) bool {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	return s.awaitsLocked(p) && s.vouchesLocked()
 }
 
 // refusalHold returns the hold for a node that serves one position and has rejected another.

@@ -37,16 +37,21 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 	applies := func(at store.Position) event {
 		return func(t *testing.T, h *plane, head store.Position) { offer(t, h, at).Applied(head, 0, nil, nil) }
 	}
-	oldNodeTakesAnything := func(t *testing.T, h *plane, head store.Position) {
-		s := join(t, h, hub.Hello{Position: other})
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		d, _ := s.Next(ctx, nil)
-		if offered := d.Snapshot != nil; offered == h.StoreLost() {
-			t.Errorf("snapshot offered = %t, want one only if the store is not lost", offered)
+	takesWithoutProof := func(hello hub.Hello) event {
+		return func(t *testing.T, h *plane, head store.Position) {
+			s := join(t, h, hello)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			d, _ := s.Next(ctx, nil)
+			if offered := d.Snapshot != nil; offered == h.StoreLost() {
+				t.Errorf("snapshot offered = %t, want one only if the store is not lost", offered)
+			}
+			s.Applied(head, 0, nil, nil)
 		}
-		s.Applied(head, 0, nil, nil)
 	}
+	oldNodeTakesAnything := takesWithoutProof(hub.Hello{Position: other})
+	stale := other
+	stale.Revision--
 	servesRoutes := func(t *testing.T, h *plane, head store.Position) {
 		join(t, h, hub.Hello{Position: head}).Beat([]byte(`{"configuration":{"routes":1}}`))
 	}
@@ -77,8 +82,9 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 		"handshake of its own node":           {[]event{ownHandshake}, false},
 		"crash of a new node":                 {[]event{rejects(none, heldback.Refusal{Message: "crashed"})}, false},
 		"stray nodes at a store in use":       {[]event{servesRoutes, waits(2 * time.Minute), rejects(other), otherHandshake}, false},
-		"stale node after a blue/green move":  {[]event{applies(other), rejects(other)}, false},
-		"stale node before a blue/green move": {[]event{rejects(other), applies(other)}, false},
+		"stale node after a blue/green move":  {[]event{applies(other), rejects(stale)}, false},
+		"stale node before a blue/green move": {[]event{rejects(stale), applies(other)}, false},
+		"stale node that lacks nothing":       {[]event{rejects(other), takesWithoutProof(hub.Hello{Position: stale, ComparesStores: true})}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
