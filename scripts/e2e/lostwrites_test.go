@@ -85,6 +85,28 @@ func TestLaggingPromotionListsLostWrites(t *testing.T) {
 	}
 }
 
+func TestLostWritesOutlastTheHeldNodes(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.addProtectedAPI("leaked", "other")
+	old := filepath.Join(t.TempDir(), "old")
+	c.mustCommand("backup", old)
+	c.revokeKey("leaked")
+	c.revokeKey("other")
+	c.control.stop()
+	copyFile(t, c.storeFile(), old)
+	c.startUntilReady()
+	const held, key = "the store has lost", "keyauth credential"
+	c.awaitLostWrites(held, key, key)
+
+	c.nodes[0].stop()
+	c.awaitLostWrites(key, key)
+	c.must("DELETE", "/key-auths/leaked", nil, 204)
+	c.awaitLostWrites(key)
+	expectAllWords(t, c.mustCommand("nodes", "release"), "Lost writes:", key)
+	c.awaitLostWrites()
+}
+
 // A rollout makes a node's root differ from the store's, which must not hide lost writes. Automation has
 // written past the nodes' revision by the time they are back.
 func TestLostWritesDuringRollout(t *testing.T) {

@@ -74,13 +74,13 @@ func (q *search) lostWrite(def *entity.Def, w lostwrites.Write) *Problem {
 	var p *Problem
 	switch w.Effect {
 	case lostwrites.Returned:
-		p = writesLost.at(e, "only the store has it, so a release puts it into effect")
+		p = writesLost.at(e, "only the store has it, so new and released nodes serve it")
 		p.Fix = "If it was deleted, delete it again."
 	case lostwrites.Reverted:
 		p = writesLost.at(e, "the held nodes' version differs in %s", strings.Join(w.Fields, ", "))
 		p.Fix = "Repeat the change."
 	case lostwrites.Missing:
-		p = writesLost.at(e, "only the held nodes have it, so a release removes it")
+		p = writesLost.at(e, "only the held nodes have it, so new and released nodes lack it")
 		p.Fix = "Create it again."
 	}
 	if id := text(w.Entity, "consumer.id"); id != "" {

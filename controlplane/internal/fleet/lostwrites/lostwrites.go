@@ -1,7 +1,8 @@
 // Package lostwrites finds the writes that a store has lost, as when a lagging standby is promoted.
 //
 // Only the held nodes still have them. A Finder compares one such node with the store once, in the
-// background, and afterward reads only the entities that differed.
+// background, and afterward reads only the entities that differed. It keeps the result in memory until the
+// writes are repeated or released, even if all held nodes are replaced.
 package lostwrites
 
 import (
@@ -44,13 +45,15 @@ type Finder struct {
 	attempts   int
 
 	mu sync.Mutex
-	// loss is nil while no node is held.
+	// loss is nil while none is known.
 	loss *loss
 }
 
 // loss is what is known about the held nodes at one position.
 type loss struct {
 	served store.Position
+	// head is the store's position when the loss was noticed.
+	head store.Position
 	// since is a revision of the store. The nodes never had a later one.
 	since uint64
 	// found is nil until a comparison succeeds, and err says why.
@@ -74,12 +77,11 @@ type Report struct {
 // Report returns what is known now. It waits neither for a node nor for the database.
 func (f *Finder) Report() Report {
 	r := Report{Nodes: f.heldNodes()}
-	if len(r.Nodes) == 0 {
-		return r
-	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
+	case len(r.Nodes) == 0:
+		r.Writes = f.unsettledLocked()
 	case f.loss == nil || f.loss.served != r.Nodes[0].Position:
 		r.Err = errPending
 	case f.loss.found == nil:
@@ -91,6 +93,35 @@ func (f *Finder) Report() Report {
 		})
 	}
 	return r
+}
+
+// unsettledLocked returns the lost writes of nodes that are no longer held. It forgets the loss once the writes
+// are repeated, a release or restore has raised the generation, or the store has got them back.
+func (f *Finder) unsettledLocked() (writes []Write) {
+	l := f.loss
+	if l == nil {
+		return nil
+	}
+	err := f.o.Store.ViewCached(func(tx store.Tx) (err error) {
+		if l.found != nil && store.SameHistory(tx.Position(), l.head) && !hasPosition(tx, l.served) {
+			writes, err = l.found.remaining(tx)
+		}
+		return err
+	})
+	if len(writes) == 0 && (err == nil || errors.Is(err, errTruncated)) {
+		f.loss = nil
+	}
+	return writes
+}
+
+// hasPosition reports whether p is the store's head or in its change log.
+func hasPosition(tx store.Tx, p store.Position) bool {
+	at := tx.Position()
+	_ = tx.ChangeSets(p.Revision, func(next *store.ChangeSet) bool { // a compacted log does not have it
+		at = next.From
+		return false
+	})
+	return at == p
 }
 
 // HoldsNodes reports whether the last Refresh found held nodes, and some still are.
@@ -137,7 +168,9 @@ func (f *Finder) Refresh(ctx context.Context) {
 	}
 	nodes := f.heldNodes()
 	if len(nodes) == 0 {
-		f.setLoss(nil)
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.unsettledLocked()
 		return
 	}
 	head, err := f.o.Store.Sync(ctx)
@@ -145,12 +178,15 @@ func (f *Finder) Refresh(ctx context.Context) {
 		return // the store's health has the error
 	}
 	served := nodes[0].Position
-	l := loss{served: served, since: head.Revision}
+	l := loss{served: served, head: head, since: head.Revision}
 	if served.Generation == head.Generation {
 		l.since = min(l.since, served.Revision-1) // the nodes' own revision was lost
 	}
-	// Only Refresh replaces f.loss, so it reads without f.mu. A store that went back again needs a new comparison.
-	if known := f.loss; known != nil && known.served == served && known.since <= l.since {
+	f.mu.Lock()
+	known := f.loss
+	f.mu.Unlock()
+	// A store that went back again needs a new comparison.
+	if known != nil && known.served == served && known.since <= l.since {
 		l = *known
 	}
 	if l.found != nil {
@@ -163,11 +199,7 @@ func (f *Finder) Refresh(ctx context.Context) {
 	if err != nil {
 		l.err = fmt.Errorf("compare with node %s of version %s: %w", node.ID, node.Version, err)
 	}
-	f.setLoss(&l)
-}
-
-func (f *Finder) setLoss(l *loss) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.loss = l
+	f.loss = &l
 }

@@ -22,6 +22,8 @@ type Request struct {
 	Actor string
 	// Force also confirms a store that is lost, or that nodes of another store refuse.
 	Force bool
+	// WritesLost means that lost writes are known, even if no node that has them is connected.
+	WritesLost bool
 	// DryRun returns the result without changing anything.
 	DryRun bool
 }
@@ -52,7 +54,7 @@ func Run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 	if lost && !request.Force && len(r.Foreign) == 0 { // no list can show the nodes that would lose their routes
 		return Result{}, store.ErrLost
 	}
-	raises := len(r.Released) > 0
+	raises := len(r.Released) > 0 || request.WritesLost
 	confirms := request.Force && (lost || len(r.Foreign) > 0)
 	if confirms {
 		r.Released = append(r.Released, r.Foreign...)
