@@ -92,6 +92,21 @@ func TestPartialWritesNeverReplaceALostStore(t *testing.T) {
 	}
 }
 
+func TestReleaseReopensAStoreThatANodeSawTooEarly(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	n := c.nodes[0]
+	c.addGuardedRoute("shop")
+	c.replaceStore(n, func() {})
+	c.awaitState(n, "refused")
+	n.stop()
+	expectAllWords(t, c.mustCommand("nodes", "release", "--force"), "confirmed the store")
+	c.addGuardedRoute("shop")
+	n.start()
+	c.awaitState(n, "applied")
+	n.must("GET", "/shop", nil, 401)
+}
+
 func TestNodeMovesToAStoreThatLacksNothing(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)

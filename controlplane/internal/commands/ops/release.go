@@ -33,6 +33,7 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 		Released   []string     `json:"released"`
 		Foreign    []string     `json:"foreign"`
 		LostWrites []lostWrite  `json:"lost_writes"`
+		Confirmed  bool         `json:"confirmed"`
 		Incomplete bool         `json:"incomplete"`
 	}
 	path := "/clustering/release"
@@ -48,6 +49,9 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 	}
 	if o.Force && o.DryRun {
 		_, _ = fmt.Fprintln(out, "Data planes of another store would drop what this one lacks, including plugins; \"nodes\" gives their reasons.")
+	}
+	if result.Confirmed && !o.DryRun {
+		_, _ = fmt.Fprintln(out, "confirmed the store: it takes all writes, and data planes that connect drop whatever it lacks")
 	}
 	switch {
 	case len(result.Released)+len(result.Foreign) == 0:

@@ -36,6 +36,8 @@ type Result struct {
 	// Foreign has the IDs of the nodes that still reject it because they serve another store's
 	// configuration.
 	Released, Foreign []string
+	// Confirmed means that nodes of any store now follow this one.
+	Confirmed bool
 }
 
 // Run raises the store's generation if connected nodes have revisions that it lacks, so that they discard
@@ -55,8 +57,8 @@ func Run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 		return Result{}, store.ErrLost
 	}
 	raises := len(r.Released) > 0 || request.WritesLost
-	confirms := request.Force && (lost || len(r.Foreign) > 0)
-	if confirms {
+	r.Confirmed = request.Force && (lost || len(r.Foreign) > 0)
+	if r.Confirmed {
 		r.Released = append(r.Released, r.Foreign...)
 		r.Foreign = nil
 	}
@@ -72,7 +74,7 @@ func Run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 			return Result{}, fmt.Errorf("release data planes: %w", err)
 		}
 	}
-	if confirms {
+	if r.Confirmed {
 		info := store.Info{Actor: request.Actor, Summary: "release data planes", Confirms: store.Confirmed, ForceRevision: true}
 		if r.Position, err = st.Update(ctx, info, func(store.WriteTx) error { return nil }); err != nil {
 			return Result{}, fmt.Errorf("release data planes: %w", err)
