@@ -123,7 +123,7 @@ func (d *DataPlane) fallbackLoader(key []byte, previous [][]byte) func() (config
 	return func() (config.Update, error) {
 		u, err := diskcache.ReadFile(path, key, previous...)
 		if err != nil {
-			return u, fmt.Errorf("cluster_fallback_config: %w", err)
+			return u, fmt.Errorf("cluster_fallback_config: expected a .base file from a node's cache directory: %w", err)
 		}
 		return u, nil
 	}
