@@ -30,7 +30,7 @@ type Plugin struct {
 	// ordering runs the phase earlier, it runs again after a change.
 	Caches bool
 	// CacheNeutral declares that the plugin changes nothing in a request that the response depends on. Caches
-	// do not wait for it, and ignore the headers that it sets.
+	// do not wait for it, and ignore the headers that it sets. A hit may skip it, so it must not deny requests.
 	CacheNeutral bool
 	// CallsRoutes declares that the plugin passes request headers on to the node's own routes. Their caches then know
 	// which of them earlier plugins have changed.

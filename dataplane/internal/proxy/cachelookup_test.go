@@ -116,37 +116,63 @@ func TestHitSkipsOnlyTheLimiterThatOrderingNames(t *testing.T) {
 	}
 }
 
-// What a plugin denies, it also denies when a cache that is ordered before a nonce has the response.
-func TestEveryDenialWithACacheOrderedBeforeANonce(t *testing.T) {
+func TestHitSkipsATerminationThatOrderingNames(t *testing.T) {
 	t.Parallel()
+	g := newGateway(t, nil)
+	api := testServer(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Type", "text/plain") })
+	g.serve(g.put("services", 1, `"url":%q`, api), g.put("routes", 1, `"paths":["/"],"service":1`),
+		g.put("plugins", 1, `"name":"proxy-cache","config":{"strategy":"memory"},"ordering":{"before":{"access":["request-termination"]}}`))
+	g.get("/stored")
+	g.apply(g.put("plugins", 2, `"name":"request-termination"`))
+	for path, want := range map[string]int{"/stored": 200, "/other": 503} {
+		if got := g.get(path).StatusCode; got != want {
+			t.Errorf("GET %s: got %d, want %d", path, got, want)
+		}
+	}
+}
+
+// What a plugin denies, it also denies when a cache has the response.
+func TestEveryDenialSurvivesACache(t *testing.T) {
+	t.Parallel()
+	const cache = `"name":"proxy-cache","config":{"strategy":"memory","request_method":["GET","POST"],"content_type":["*/*"]}`
+	const nonce = `"name":"pre-function","config":{"access":["ngx.req.set_header('X-Random', math.random())"]}`
 	g := newSecureGateway(t)
 	for _, p := range plugins.All {
+		if p.Name == "response-ratelimiting" { // it counts what the upstream reports, so a hit costs nothing
+			continue
+		}
 		for _, d := range plugintest.Of(t, p.Name).DenialsOrDefault() {
-			// The ordering names the first. As in Kong, a hit precedes the second, and costs nothing in the third.
-			if p.Name == "pre-function" || p.Name == "request-termination" || p.Name == "response-ratelimiting" {
+			t.Run(path.Join(p.Name, d.Variant), func(t *testing.T) { g.in(t).checkDeniedWithWarmCache(t, p.Name, &d, cache) })
+			if p.Name == "pre-function" { // the ordering would name it
 				continue
 			}
-			t.Run(path.Join(p.Name, d.Variant), func(t *testing.T) {
-				g := g.in(t)
-				setup := g.start(t, p.Name, &d.Setup)
-				n := g.next()
-				scope := fmt.Sprintf(`"route":%d`, n)
-				const cache = `"name":"proxy-cache",%s,"ordering":{"before":{"access":["pre-function"]}},` +
-					`"config":{"strategy":"memory","request_method":["GET","POST"],"content_type":["*/*"]}`
-				g.serve(slices.Concat(g.common, []config.Change{
-					g.put("services", n, `"url":"http://%s"`, setup.upstream), g.put("routes", n, `"paths":["/"],"service":%d`, n),
-					g.put("plugins", g.next(), cache, scope),
-					g.put("plugins", g.next(), `"name":"pre-function",%s,"config":{"access":["ngx.req.set_header('X-Random', math.random())"]}`, scope),
-				})...)
-				g.sendAs(plainHTTP, userRequest{Request: d.Denied, user: "alice"}) // fills the cache
-				g.apply(setup.changes(g, scope)...)
-				if d.Repeated {
-					g.sendAs(plainHTTP, userRequest{Request: d.Denied, user: "alice"})
-				}
-				if r := g.sendAs(plainHTTP, userRequest{Request: d.Denied, user: "alice"}); r.header.Get("X-Cache-Status") == "Hit" {
-					t.Errorf("the denied request got %s from the cache", r.status)
-				}
+			t.Run(path.Join(p.Name, d.Variant, "ordered before a nonce"), func(t *testing.T) {
+				g.in(t).checkDeniedWithWarmCache(t, p.Name, &d, cache+`,"ordering":{"before":{"access":["pre-function"]}}`, nonce)
 			})
 		}
+	}
+}
+
+// checkDeniedWithWarmCache lets a route with some plugins serve the denied request, and then adds the denial.
+func (g *secureGateway) checkDeniedWithWarmCache(t *testing.T, name string, d *plugintest.Denial, others ...string) {
+	t.Helper()
+	setup := g.start(t, name, &d.Setup)
+	n := g.next()
+	scope := fmt.Sprintf(`"route":%d`, n)
+	changes := slices.Concat(g.common, []config.Change{
+		g.put("services", n, `"url":"http://%s"`, setup.upstream), g.put("routes", n, `"paths":["/"],"service":%d`, n),
+	})
+	for _, fields := range others {
+		changes = append(changes, g.put("plugins", g.next(), "%s,%s", scope, fields))
+	}
+	g.serve(changes...)
+	denied := userRequest{Request: d.Denied, user: "alice"}
+	g.sendAs(plainHTTP, denied) // fills the cache
+	g.apply(setup.changes(g, scope)...)
+	if d.Repeated {
+		g.sendAs(plainHTTP, denied)
+	}
+	if r := g.sendAs(plainHTTP, denied); r.header.Get("X-Cache-Status") == "Hit" {
+		t.Errorf("the denied request got %s from the cache", r.status)
 	}
 }

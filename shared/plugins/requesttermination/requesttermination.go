@@ -13,12 +13,11 @@ import (
 
 // Plugin is the request-termination plugin.
 var Plugin = &pdk.Plugin{
-	Name:         "request-termination",
-	Priority:     2,
-	Role:         pdk.RolePolicy,
-	CacheNeutral: true,
-	Schema:       pluginSchema,
-	Build:        pdk.Build(build),
+	Name:     "request-termination",
+	Priority: 2,
+	Role:     pdk.RolePolicy,
+	Schema:   pluginSchema,
+	Build:    pdk.Build(build),
 }
 
 var pluginSchema = &schema.Schema{
