@@ -74,6 +74,7 @@ and creates the store if there is none. With database = off, the configuration c
 		diffCommand,
 		applyCommand,
 		dumpCommand,
+		historyCommand,
 		rollbackCommand,
 		purgeCommand,
 		o.migrateCommand(),

@@ -13,9 +13,9 @@ import (
 var rollbackCommand = clientCommand(command.Command{
 	Name: "rollback", Args: []string{"[REVISION]"}, Summary: "roll the configuration back to a revision",
 	Group: command.GroupConfiguration, SuggestFor: []string{"undo", "revert"},
-	Help: `Shows the diff, asks, and writes one new revision. Without REVISION, it undoes the latest change, even if
-that was a rollback. Without a workspace, it covers all workspaces. Fails if the configuration has changed
-since the diff, or if a connected data plane does not apply the revision.`,
+	Help: `Shows the diff, asks, and writes one new revision. Without REVISION, it undoes an operator's latest change,
+even if that was a rollback. Without a workspace, it covers all workspaces. Fails if the configuration has
+changed since the diff, or if a connected data plane does not apply the revision.`,
 	Flags: func(f *flag.FlagSet) {
 		addApplyFlags(f)
 		addWorkspaceFlag(f)

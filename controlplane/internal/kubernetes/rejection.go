@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/managed"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -125,7 +126,7 @@ func (w *writer) checkForeignChanges() {
 			return errForeign
 		}
 		err := tx.ChangeSets(w.seen.Revision, func(set *store.ChangeSet) bool {
-			foreign = !w.ownRevisions[set.To.Revision] && set.Summary != catalog.UpgradeSummary && slices.ContainsFunc(set.Changes, func(c store.Change) bool {
+			foreign = !w.ownRevisions[set.To.Revision] && set.Summary != history.UpgradeSummary && slices.ContainsFunc(set.Changes, func(c store.Change) bool {
 				return w.owners[catalog.Ref{Kind: c.Kind, ID: c.ID}] != "" || managed.Is(c.Body)
 			})
 			return !foreign

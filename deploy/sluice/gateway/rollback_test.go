@@ -27,6 +27,16 @@ func TestRollbackCommand(t *testing.T) {
 	g.wantCommand(editor, "dump", 0, "name: own")
 }
 
+func TestHistoryCommand(t *testing.T) {
+	g := startGateway(t, plugins.Bundled())
+	g.create(`/workspaces {"name":"team"}`, `/team/services {"name":"own","host":"h"}`, `/services {"name":"other","host":"h"}`)
+	g.wantCommand(rootToken, "history", 0, "create service own")
+	g.wantCommand(rootToken, "history --limit 1 --json", 0, `"name": "other"`)
+	g.wantCommand(rootToken, "history --limit 1 --search own", 0, "create service own")
+	g.wantCommand(g.teamToken("read-only"), "history --limit 1", 0, "create service own")
+	g.wantCommand(rootToken, "history --limit 0", 2, "--limit")
+}
+
 func TestPurgeCommand(t *testing.T) {
 	g := startGateway(t, plugins.Bundled())
 	g.create(`/workspaces {"name":"team"}`, `/team/routes {"name":"own","paths":["/own"]}`)

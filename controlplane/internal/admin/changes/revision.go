@@ -64,6 +64,7 @@ func renderRevision(r *history.Revision) schema.Object {
 		"revision": int64(r.Position.Revision), "root": r.Position.Root.String(), "committed_at": unixSeconds(r.At),
 		"actor": rest.OrNull(r.Actor), "summary": rest.OrNull(r.Summary), "changes": r.Changes, "size": r.Bytes, "kinds": kinds,
 		"created": nil, "updated": nil, "deleted": r.Deleted, "omitted": r.Omitted,
+		"author": string(r.Author), "operator_change": r.OperatorChange,
 	}
 	if r.Omitted { // the changes were not retained
 		row["changes"], row["deleted"], row["size"] = nil, nil, nil

@@ -12,16 +12,18 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 )
 
-// PreviousRevision returns the revision before the latest change in the client's workspace, or in any if it has none.
+// PreviousRevision returns the revision before an operator's latest change in the client's workspace, or in any
+// if it has none.
 func PreviousRevision(ctx context.Context, client *local.Client) (uint64, error) {
-	var page struct{ Data []struct{ Revision uint64 } }
-	if err := client.Call(ctx, http.MethodGet, client.InWorkspace("/history?size=1"), nil, &page); err != nil {
-		return 0, err
+	for row, err := range revisions(ctx, client, "") {
+		if err != nil {
+			return 0, err
+		}
+		if row.isOperatorChange() && row.Revision > 0 {
+			return row.Revision - 1, nil
+		}
 	}
-	if len(page.Data) == 0 || page.Data[0].Revision == 0 {
-		return 0, errors.New("the history has no change to roll back")
-	}
-	return page.Data[0].Revision - 1, nil
+	return 0, errors.New("the history has no change by an operator to roll back")
 }
 
 // RollBack is Run with an earlier revision in place of the files.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -50,7 +51,7 @@ func (c *Catalog) ApplyEach(ctx context.Context, lists [][]Change) (at store.Pos
 	errs = make([]error, len(lists))
 	for remaining := len(lists); remaining > 0; remaining-- {
 		bad := -1
-		at, err := c.updateWithValidation(ctx, store.Info{Summary: "changes of nodes"}, func(c *Catalog, tx store.WriteTx) error {
+		at, err := c.updateWithValidation(ctx, store.Info{Summary: history.NodeWritesSummary}, func(c *Catalog, tx store.WriteTx) error {
 			bad = -1
 			for i := range lists {
 				if errs[i] != nil {

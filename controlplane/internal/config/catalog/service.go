@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/hashmemo"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -165,7 +166,7 @@ func (c *Catalog) Expire(ctx context.Context) error {
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	_, err = c.o.Store.Update(ctx, store.Info{Summary: "expired entities"}, func(tx store.WriteTx) error {
+	_, err = c.o.Store.Update(ctx, store.Info{Summary: history.ExpirySummary}, func(tx store.WriteTx) error {
 		for _, e := range list {
 			o, err := e.kind.load(tx, e.id)
 			if errors.Is(err, store.ErrNotFound) || err == nil && !c.isExpired(e.kind, o) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -13,9 +14,6 @@ import (
 // maxEntitiesPerUpgrade limits the entities that one Upgrade call converts. Hashing a password takes tens of
 // milliseconds and must not occupy a core for long.
 const maxEntitiesPerUpgrade = 16
-
-// UpgradeSummary is the summary of the change sets of Upgrade.
-const UpgradeSummary = "upgrade of stored passwords"
 
 // outdatedIndex names the index that lists all entities in an outdated format under an empty key.
 func outdatedIndex(kind string) string { return kind + ".outdated" }
@@ -67,7 +65,7 @@ func (c *Catalog) Upgrade(ctx context.Context) (int, error) {
 		list[i].now = list[i].kind.schema.Upgrade(o)
 		c.rememberUpgrade(list[i].kind, o, list[i].now)
 	}
-	_, err = c.unguarded.Update(ctx, store.Info{Summary: UpgradeSummary}, func(tx store.WriteTx) error {
+	_, err = c.unguarded.Update(ctx, store.Info{Summary: history.UpgradeSummary}, func(tx store.WriteTx) error {
 		for _, b := range list {
 			body, err := tx.Get(b.kind.name, b.id)
 			if errors.Is(err, store.ErrNotFound) || err == nil && !bytes.Equal(body, b.was) {

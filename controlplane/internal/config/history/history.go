@@ -71,6 +71,10 @@ type Revision struct {
 	At       time.Time
 	// Actor identifies who made the change, and Summary describes it. Both may be empty.
 	Actor, Summary string
+	Author         Author
+	// OperatorChange is false for a revision of another author, and for one that changed no more than tokens
+	// and sessions.
+	OperatorChange bool
 	// Changes is the number of changed entities; the other counts break it down. If Reversible is
 	// false, the log cannot distinguish creates from updates, and Created and Updated are 0.
 	Changes, Created, Updated, Deleted int
@@ -224,6 +228,7 @@ func oldestRetainedRevision(tx store.Tx) (uint64, error) {
 func (h *History) summarize(c *store.ChangeSet, changes []store.Change) Revision {
 	r := Revision{
 		Position: c.To, At: c.At, Actor: c.Actor, Summary: c.Summary, Changes: len(changes), Reversible: c.Reversible, Kinds: map[string]int{}, Omitted: c.Omitted,
+		Author: authorOf(c), OperatorChange: h.isOperatorChange(c, changes),
 	}
 	for i := range changes {
 		change := &changes[i]

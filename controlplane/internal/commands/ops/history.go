@@ -1,0 +1,118 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/commands/local"
+)
+
+// revisionRow is an entry of /history.
+type revisionRow struct {
+	Revision       uint64
+	CommittedAt    float64 `json:"committed_at"`
+	Actor, Summary *string
+	Changes        int
+	First          []plannedChange
+	// Control planes up to 0.5.0 send neither of these.
+	Author         *string
+	OperatorChange *bool `json:"operator_change"`
+
+	raw json.RawMessage
+}
+
+func (r *revisionRow) isOperatorChange() bool { return r.OperatorChange == nil || *r.OperatorChange }
+
+// revisions yields the revisions of the client's workspace that match search, newest first. An error ends them.
+func revisions(ctx context.Context, client *local.Client, search string) iter.Seq2[*revisionRow, error] {
+	return func(yield func(*revisionRow, error) bool) {
+		query := url.Values{}
+		if search != "" {
+			query.Set("search", search)
+		}
+		for {
+			var page struct {
+				Data   []json.RawMessage
+				Offset string
+			}
+			if err := client.Call(ctx, http.MethodGet, client.InWorkspace("/history?"+query.Encode()), nil, &page); err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, raw := range page.Data {
+				row := &revisionRow{raw: raw}
+				err := json.Unmarshal(raw, row)
+				if !yield(row, err) || err != nil {
+					return
+				}
+			}
+			if page.Offset == "" {
+				return
+			}
+			query.Set("offset", page.Offset)
+		}
+	}
+}
+
+// History lists revisions.
+type History struct {
+	Client *local.Client
+	// Search is as in GET /history.
+	Search string
+	// All includes the revisions that are not an operator's changes.
+	All bool
+	// Limit is the number of revisions to list, at least 1.
+	Limit int
+	JSON  bool
+	Out   io.Writer
+}
+
+// List prints the newest revisions.
+func (h History) List(ctx context.Context) error {
+	var rows []*revisionRow
+	for row, err := range revisions(ctx, h.Client, h.Search) {
+		if err != nil {
+			return err
+		}
+		if h.All || row.isOperatorChange() {
+			rows = append(rows, row)
+		}
+		if len(rows) == h.Limit {
+			break
+		}
+	}
+	if h.JSON {
+		list := []json.RawMessage{}
+		for _, row := range rows {
+			list = append(list, row.raw)
+		}
+		return printJSON(h.Out, list)
+	}
+	t := newTable(h.Out, "REVISION", "TIME", "AUTHOR", "SUMMARY", "CHANGES")
+	for _, row := range rows {
+		author := orDash(cmp.Or(row.Actor, row.Author))
+		t.addRow(strconv.FormatUint(row.Revision, 10), formatTime(int64(row.CommittedAt)), author, orDash(row.Summary), row.describeChanges())
+	}
+	return t.flush()
+}
+
+// describeChanges returns a text such as "create route a, delete route b, 3 more".
+func (r *revisionRow) describeChanges() string {
+	const shown = 2
+	var parts []string
+	for i := range r.First[:min(shown, len(r.First))] {
+		parts = append(parts, cmp.Or(r.First[i].Operation, "write")+" "+r.First[i].label())
+	}
+	if more := r.Changes - len(parts); more > 0 {
+		parts = append(parts, fmt.Sprintf("%d more", more))
+	}
+	return cmp.Or(strings.Join(parts, ", "), "-")
+}
