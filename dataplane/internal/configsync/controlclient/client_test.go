@@ -592,3 +592,28 @@ func TestGracefulStop(t *testing.T) {
 	close(s.end)
 	node.stop()
 }
+
+// A reset of the stream could overtake the half-close, so a stopping node leaves it to the control plane to end
+// the stream, even if it cannot acknowledge an update.
+func TestUpdateDuringGracefulStop(t *testing.T) {
+	t.Parallel()
+	c := newFakeControlPlane(t)
+	node := c.start(&applier{}, nil)
+	s := c.acceptNode(time.Minute)
+	served := entities{"a": "{}"}
+	s.snapshot(1, served, false)
+	s.ack(configv1.Ack_STATE_APPLIED)
+	began := time.Now()
+	go node.stop()
+	for _, err := s.Recv(); err == nil; {
+		_, err = s.Recv()
+	}
+	frame := &configv1.Frame{From: positionOf(1, served), To: positionOf(2, served)}
+	_ = s.Send(&configv1.SyncResponse{Message: &configv1.SyncResponse_Frame{Frame: frame}}) // the node may have given up
+	<-s.Context().Done()
+	const leaveTimeout = 200 * time.Millisecond
+	if waited := time.Since(began); waited < leaveTimeout {
+		t.Errorf("the node reset the stream after %v, want at least %v", waited, leaveTimeout)
+	}
+	node.stop()
+}

@@ -179,6 +179,9 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 	})
 	for m := range queue {
 		if err := s.handleMessage(ctx, m); err != nil {
+			if stopping.Err() != nil {
+				continue // an ack fails after the half-close, which a reset of the stream could overtake
+			}
 			if _, ok := errors.AsType[*goodbyeError](err); ok {
 				hint = time.Duration(m.GetGoodbye().GetRetryAfterMs()) * time.Millisecond
 			}
