@@ -18,15 +18,17 @@ type ClientCertificate struct {
 // Renew replaces Pair for future handshakes. Existing connections are unaffected.
 func (c *ClientCertificate) Renew(pair *tls.Certificate) { c.renewed.Store(pair) }
 
+func (c *ClientCertificate) current() *tls.Certificate { return cmp.Or(c.renewed.Load(), &c.Pair) }
+
 // ApplyTo makes config present the certificate to any server that requests one. Like OpenSSL, it
 // ignores the server's list of acceptable CAs, because the server may know intermediates that the
 // client does not.
 func (c *ClientCertificate) ApplyTo(config *tls.Config) {
 	if config.ClientSessionCache != nil {
-		config.ClientSessionCache = sessionsOf{c, config.ClientSessionCache}
+		config.ClientSessionCache = sessionsOf{client: c, cache: config.ClientSessionCache}
 	}
 	config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		pair := cmp.Or(c.renewed.Load(), &c.Pair)
+		pair := c.current()
 		request.AcceptableCAs = nil
 		if err := request.SupportsCertificate(pair); err != nil {
 			return new(tls.Certificate), nil
@@ -40,10 +42,19 @@ func (c *ClientCertificate) ApplyTo(config *tls.Config) {
 type sessionsOf struct {
 	client *ClientCertificate
 	cache  tls.ClientSessionCache
+	// pair is the certificate that a connection began with; nil means the current one.
+	pair *tls.Certificate
+}
+
+// ForConnection implements transport.SessionCache. A ticket that arrives after a renewal still belongs to the
+// old certificate.
+func (s sessionsOf) ForConnection() tls.ClientSessionCache {
+	s.pair = s.client.current()
+	return s
 }
 
 func (s sessionsOf) key(server string) string {
-	if pair := s.client.renewed.Load(); pair != nil {
+	if pair := cmp.Or(s.pair, s.client.current()); pair != &s.client.Pair {
 		return server + " " + string(pair.Certificate[0])
 	}
 	return server

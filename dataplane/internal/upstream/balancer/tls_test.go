@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
+	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
 	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
 )
 
@@ -18,13 +19,13 @@ func TestServerSeesRenewedClientCertificate(t *testing.T) {
 	server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert, ClientCAs: tlstest.Issue(t, tlstest.Options{Name: "other", CA: true}).Pool()}
 	server.StartTLS()
 	defer server.Close()
-	transport := server.Client().Transport.(*http.Transport)
-	transport.DisableKeepAlives = true
-	transport.TLSClientConfig.ClientSessionCache = tls.NewLRUClientSessionCache(4)
+	httpTransport := server.Client().Transport.(*http.Transport)
+	httpTransport.DisableKeepAlives = true
+	httpTransport.TLSClientConfig.ClientSessionCache = tls.NewLRUClientSessionCache(4)
 	client := &balancer.ClientCertificate{Pair: tlstest.Issue(t, tlstest.Options{Name: "old"}).TLS()}
-	client.ApplyTo(transport.TLSClientConfig)
+	client.ApplyTo(httpTransport.TLSClientConfig)
 	for _, want := range []string{"old", "new"} {
-		response, err := transport.RoundTrip(httptest.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, http.NoBody))
+		response, err := httpTransport.RoundTrip(httptest.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, http.NoBody))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -33,5 +34,24 @@ func TestServerSeesRenewedClientCertificate(t *testing.T) {
 			t.Errorf("got client %q, want %q", got, want)
 		}
 		client.Renew(new(tlstest.Issue(t, tlstest.Options{Name: "new"}).TLS()))
+	}
+}
+
+func TestLateTicketOfTheOldCertificateIsNotResumed(t *testing.T) {
+	client := &balancer.ClientCertificate{}
+	client.Renew(new(tlstest.Issue(t, tlstest.Options{Name: "old"}).TLS()))
+	config := &tls.Config{ClientSessionCache: tls.NewLRUClientSessionCache(0)}
+	client.ApplyTo(config)
+	connect := config.ClientSessionCache.(transport.SessionCache).ForConnection
+
+	old := connect()
+	client.Renew(new(tlstest.Issue(t, tlstest.Options{Name: "new"}).TLS()))
+	old.Put("server", &tls.ClientSessionState{})
+	if _, found := connect().Get("server"); found {
+		t.Error("a new connection resumes the old certificate's session")
+	}
+	connect().Put("server", &tls.ClientSessionState{})
+	if _, found := connect().Get("server"); !found {
+		t.Error("a new connection does not resume the new certificate's session")
 	}
 }

@@ -281,7 +281,7 @@ func (e *Endpoint) connect(callCtx context.Context, timeout time.Duration, slot 
 	if !e.key.TLS || e.transport.options.SkipTLS {
 		return newConn(nc, nil), nil
 	}
-	tc := tls.Client(&rawio.RecordConn{Conn: nc}, e.clientConfig())
+	tc := tls.Client(&rawio.RecordConn{Conn: nc}, forConnection(e.clientConfig()))
 	if err := tc.HandshakeContext(ctx); err != nil { //nolint:contextcheck // same reason as above
 		_ = nc.Close()
 		return nil, dialError(ErrTLS, err)
@@ -315,6 +315,20 @@ func (e *Endpoint) clientConfig() *tls.Config {
 	}
 	e.tls.CompareAndSwap(nil, c)
 	return e.tls.Load()
+}
+
+// SessionCache is a session cache that must know which connection a session comes from.
+type SessionCache interface {
+	// ForConnection returns the cache for a connection that begins now.
+	ForConnection() tls.ClientSessionCache
+}
+
+func forConnection(c *tls.Config) *tls.Config {
+	if cache, ok := c.ClientSessionCache.(SessionCache); ok {
+		c = c.Clone()
+		c.ClientSessionCache = cache.ForConnection()
+	}
+	return c
 }
 
 func dialError(kind ErrorKind, err error) *Error {
