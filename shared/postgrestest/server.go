@@ -4,8 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,9 +24,16 @@ var ErrNotInstalled = errors.New("PostgreSQL is not installed; make deps install
 // as root.
 const nobodyUID = 65534
 
+// These ports are below the ephemeral range, so no client takes one while a server starts or restarts.
+const (
+	firstPort = 10000
+	portCount = 5000
+)
+
 // Server is one PostgreSQL server. Starting and stopping are not safe for concurrent use.
 type Server struct {
 	bin, dir, port string
+	reservation    io.Closer // of port
 	databases      atomic.Int64
 	process        *os.Process // nil while stopped
 	exited         chan struct{}
@@ -62,6 +68,7 @@ func (s *Server) Crash() { s.stop(syscall.SIGQUIT) }
 func (s *Server) Close() {
 	s.Crash()
 	_ = os.RemoveAll(s.dir)
+	_ = s.reservation.Close()
 }
 
 func (s *Server) stop(signal syscall.Signal) {
@@ -77,9 +84,12 @@ func allocateServer() (s *Server, err error) {
 	if s.bin, err = findBinDir(); err != nil {
 		return nil, err
 	}
-	if s.port, err = freePort(); err != nil {
+	port, reservation, err := testkit.ReservePort(firstPort, portCount)
+	if err != nil {
 		return nil, err
 	}
+	s.port = strconv.Itoa(port)
+	s.reservation = reservation
 	root, parent := os.Geteuid() == 0, ""
 	if root {
 		parent = "/tmp" // root's TMPDIR may be closed to other users
@@ -99,18 +109,6 @@ func findBinDir() (string, error) {
 		return "", ErrNotInstalled
 	}
 	return filepath.Dir(path), nil
-}
-
-// freePort picks a port below the ephemeral range, so that no client takes it during a restart.
-func freePort() (port string, err error) {
-	for range 100 {
-		port = strconv.Itoa(10000 + rand.IntN(5000))
-		var l net.Listener
-		if l, err = net.Listen("tcp", "127.0.0.1:"+port); err == nil {
-			return port, l.Close()
-		}
-	}
-	return "", err
 }
 
 func (s *Server) initialize(settings []string) error {

@@ -57,7 +57,7 @@ func startProcess(t testing.TB, port int, arguments ...string) *Server {
 	}
 	t.Cleanup(s.Stop)
 	waitUntilReady(t, fmt.Sprintf("port %d", port), func() error {
-		if !accepts(port) {
+		if !testkit.Listens(port) {
 			return errors.New("nothing listens")
 		}
 		return nil
