@@ -120,6 +120,7 @@ func TestImportLayers(t *testing.T) {
 			{"controlplane/internal/fleet/heldback", "controlplane/internal/fleet/dispatch"},
 			{"controlplane/internal/fleet/snapshot", "controlplane/internal/config/history", "controlplane/internal/access", "controlplane/internal/access/audit", "controlplane/internal/fleet/identity", "controlplane/internal/fleet/traffic", "controlplane/internal/config/filters"},
 			{"controlplane/internal/fleet/cluster", "controlplane/internal/config/batch", "controlplane/internal/config/skew", "controlplane/internal/fleet/quotareset", "controlplane/internal/fleet/standing", "controlplane/internal/fleet/purgelog", "controlplane/internal/fleet/nodereport"},
+			{"controlplane/internal/config/consumerdata"},
 			{"controlplane/internal/fleet/lease", "controlplane/internal/fleet/handshake", "controlplane/internal/store"},
 			{"controlplane/internal/store/spool", "controlplane/internal/config/managed", "controlplane/internal/config/hashmemo", "controlplane/internal/config/dialect", "controlplane/internal/store/usage"},
 		},

@@ -132,10 +132,7 @@ func (m *Manager) commit(ctx context.Context, tx store.WriteTx, r *Rollout) erro
 	if r.isTenantRollout() { // check workspace isolation again: another workspace may have added a colliding route
 		ctx = access.WithGrant(ctx, &access.Grant{Principal: &access.Principal{}, Confined: true, Attributes: access.Attributes{Area: access.Entities, Workspace: r.Workspace.Name}})
 	}
-	entities := make([]catalog.RestoreEntry, len(set.changes))
-	for i, c := range set.changes {
-		entities[i] = catalog.RestoreEntry{Kind: c.Kind, ID: c.ID, Body: c.Body}
-	}
+	entities := catalog.EntriesOf(set.changes)
 	_, _, err = m.o.Store.Catalog.Restore(ctx, "", func(store.Tx) ([]catalog.RestoreEntry, error) { return entities, nil })
 	return err
 }

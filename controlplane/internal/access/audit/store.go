@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -70,7 +71,7 @@ func (l *Log) newTrackingTx(tx store.WriteTx, r *Request) *trackingTx {
 // ignoresKind reports whether changes to a kind are excluded from the log. Entities that nodes write at
 // runtime, such as OAuth 2.0 tokens, are not configuration changes.
 func (l *Log) ignoresKind(kind string, r *Request) bool {
-	if slices.Contains(l.o.IgnoreKinds, kind) {
+	if slices.Contains(l.o.IgnoreKinds, kind) || kind == consumerdata.KindRetiredIDs {
 		return true
 	}
 	def := l.o.Kinds.ByKind(kind)

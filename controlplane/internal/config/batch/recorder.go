@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -86,7 +87,9 @@ func (t *recordingTx) Delete(kind, id string) error {
 }
 
 func (t *recordingTx) PutLocal(kind, id string, body []byte, indexes []store.Index) error {
-	t.r.LocalKind = kind
+	if kind != consumerdata.KindRetiredIDs { // it follows from a deletion that is recorded
+		t.r.LocalKind = kind
+	}
 	return t.WriteTx.PutLocal(kind, id, body, indexes)
 }
 

@@ -134,6 +134,8 @@ type API interface {
 	// entries inside the transaction and aborts if that fails. It returns the number of changed
 	// entities, or a *RestoreError for an entity that cannot be restored.
 	Restore(ctx context.Context, summary string, entries func(tx store.Tx) ([]RestoreEntry, error)) (p store.Position, changed int, err error)
+	// Review says which of some changes that are not stored yet lift a denial. warn may be nil.
+	Review(ctx context.Context, changes []store.Change, warn func(Warning)) (Review, error)
 	// Tagged lists (entity_name, entity_id, tag) rows, of one tag or of all ("").
 	Tagged(ctx context.Context, tag string, size int, offset string) (Page, error)
 }

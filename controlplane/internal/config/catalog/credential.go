@@ -137,3 +137,8 @@ func (k *kind) hasHashSaltedWithID(in schema.Object) bool {
 	password := schema.GetString(in, "password")
 	return k.name == kindPasswords && (strings.HasPrefix(password, basicauth.KongMark) || strings.Contains(password, "+argon2id$"))
 }
+
+// isArgon2 reports whether a basic-auth credential's password is a hash that has a salt of its own.
+func isArgon2(in schema.Object) bool {
+	return strings.HasPrefix(schema.GetString(in, "password"), "$argon2")
+}

@@ -27,11 +27,13 @@ type Declaration struct {
 	Migration bool
 	// InventedIDs holds the IDs that the reader gave to parents without a name, for their children to refer to.
 	InventedIDs map[string]bool
+	// KeepExistingIDs gives a declared ID only to an entity that the store lacks, unless the document depends on it.
+	KeepExistingIDs bool
 	// Warn receives the warnings about a valid document, before Entities.Done. It may be nil.
 	Warn func(Warning)
 
-	// regrants is set in a Preview.
-	regrants *regrants
+	// reviewer is set in a Preview.
+	reviewer *reviewer
 }
 
 func (d *Declaration) op() schema.Op {
@@ -119,9 +121,18 @@ type Preview struct {
 	Tally
 	// Changes lists the first changes. Before holds the current body.
 	Changes []store.Change
-	// Revoked holds the entities that would bring back revoked access. Only Catalog.Preview sets it.
-	Revoked map[Ref]Revocation
-	size    int
+	// Review is empty in a Sync.
+	Review
+	size int
+}
+
+// PreviewOf returns a Preview that lists all of the changes.
+func PreviewOf(changes []store.Change) *Preview {
+	p := &Preview{Changes: changes}
+	for _, change := range changes {
+		p.count(change.Before, change.Body)
+	}
+	return p
 }
 
 // Add counts a change, and lists it if the limits allow. A nil body means absent.
@@ -146,15 +157,15 @@ func (c *Catalog) Preview(ctx context.Context, d Declaration) (*Preview, error) 
 		return nil, err
 	}
 	out := &Preview{}
-	d.regrants = &regrants{c: c, gained: map[grant]grantor{}}
 	_, err := c.loadWithValidation(ctx, d.info(), func(c *Catalog, tx store.BulkTx) error {
+		d.reviewer = c.newReviewer()
 		id, err := c.ensureWorkspace(tx, d.Workspace)
 		if err != nil {
 			return err
 		}
 		if err := c.scopedToWorkspace(id).replaceAll(ctx, tx, &d, func(kind, id string, before, after []byte) error {
 			out.Add(kind, id, before, after)
-			d.regrants.noteChange(kind, before, after)
+			d.reviewer.noteChange(kind, id, before, after)
 			return nil
 		}); err != nil {
 			return err
@@ -164,6 +175,6 @@ func (c *Catalog) Preview(ctx context.Context, d Declaration) (*Preview, error) 
 	if !errors.Is(err, errDryRun) {
 		return nil, err
 	}
-	out.Revoked, err = d.regrants.search(ctx, d.Warn)
+	out.Review, err = d.reviewer.finish(ctx, d.Warn)
 	return out, err
 }

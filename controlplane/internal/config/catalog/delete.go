@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -121,10 +122,23 @@ func (c *Catalog) removeOnce(tx store.WriteTx, k *kind, id string, path map[Ref]
 			}
 		}
 	}
+	return k.delete(tx, id)
+}
+
+// delete deletes one entity, regardless of its referrers.
+func (k *kind) delete(tx store.WriteTx, id string) error {
 	if k.local {
 		return tx.DeleteLocal(k.name, id)
 	}
-	return tx.Delete(k.name, id)
+	var retirement consumerdata.Retirement
+	if k.name == kindConsumers {
+		body, _ := tx.Get(k.name, id) // Delete reports a missing entity
+		retirement.Add(body)
+	}
+	if err := tx.Delete(k.name, id); err != nil {
+		return err
+	}
+	return retirement.Save(tx)
 }
 
 // clearReference sets a foreign field of a stored entity to null.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/google/uuid"
 
@@ -19,9 +18,9 @@ import (
 type Dump struct {
 	// Entities holds sorted lists by kind. Children are nested, and references use names.
 	Entities schema.Object
-	// Stored and Selection are as in a Declaration.
-	Stored    bool
-	Selection Selection
+	// Stored, KeepExistingIDs and Selection are as in a Declaration.
+	Stored, KeepExistingIDs bool
+	Selection               Selection
 }
 
 // DumpOptions says what to dump.
@@ -78,6 +77,8 @@ func (c *Catalog) Dump(ctx context.Context, workspace string, o DumpOptions) (*D
 	for ref, e := range d.entities {
 		if !d.needsID(ref.ID, e) {
 			delete(e.in, "id")
+		} else if !d.usedIDs[ref.ID] && e.isFoundWithoutID() {
+			out.KeepExistingIDs = true
 		}
 		text, _ := schema.EncodeJSON(e.in) // it was decoded from JSON
 		e.sortKey = cmp.Or(uniqueValue(e.in, "name"), uniqueValue(e.in, e.kind.schema.EndpointKey)) + "\x00" + string(text)
@@ -187,7 +188,7 @@ func (d *dumper) minimize(e *dumpedEntity) (transformed bool) {
 		transformed = true
 	}
 	// Kong's hashes are salted with the consumer's ID, and one of SHA-256 looks like a password.
-	if hash := uniqueValue(e.in, "password"); e.kind.name == kindPasswords && !strings.HasPrefix(hash, "$argon2") {
+	if hash := uniqueValue(e.in, "password"); e.kind.name == kindPasswords && !isArgon2(e.in) {
 		d.usedIDs[refID(e.stored, "consumer")] = true
 		return transformed || len(hash) == 2*sha256.Size
 	}

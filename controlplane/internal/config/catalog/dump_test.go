@@ -16,7 +16,7 @@ func TestDumpHasWhatARestoreNeedsAndNoMore(t *testing.T) {
 	const nameless = `{"services": [{"id": "$ID", "host": "h"}]}`
 	const withID = `{"consumers": [{"id": "$ID", "username": "ann"}]}`
 	const withoutID = `{"consumers": [{"username": "ann"}]}`
-	const mentioned = `{"consumers": [{"id": "$ID", "username": "ann"}, {"username": "bob", "custom_id": "$ID"}]}`
+	const mentioned = `{"consumers": [{"id": "$ID", "username": "ann"}, {"username": "eve", "custom_id": "$ID"}]}`
 	placeholders := strings.NewReplacer("$ID", numberedID(1), "$HASH", strings.Repeat("ab", 32))
 	w := newFixture(t)
 	for _, c := range []struct {

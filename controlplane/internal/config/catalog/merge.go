@@ -55,10 +55,11 @@ func (r *replacer) isRetainedID(k *kind, id string) bool {
 	return err == nil // other store errors surface when the entity is read
 }
 
-// unusedID derives an ID from a name, skipping those of retained and declared entities.
-func (r *replacer) unusedID(k *kind, name string) string {
+// unusedID derives an ID from a name, skipping those of retained and declared entities, and those that
+// isAnothers rejects, which may be nil.
+func (r *replacer) unusedID(k *kind, name string, isAnothers func(id string) bool) string {
 	id := r.idFromName(k, name)
-	for r.isRetainedID(k, id) || r.names[k.name].hasID(id) {
+	for r.isRetainedID(k, id) || r.names[k.name].hasID(id) || (isAnothers != nil && isAnothers(id)) {
 		name = "\x00" + name
 		id = r.idFromName(k, name)
 	}
@@ -94,7 +95,7 @@ func (r *replacer) checkReparenting(k *kind, p *pendingEntity) error {
 	if name == "" {
 		name = k.identity(p.given)
 	}
-	if !r.isMerge || p.stored == nil || p.given[k.pk] != nil || name == "" || k.name == kindSNIs {
+	if !r.isMerge || p.stored == nil || k.statesID(p) || name == "" || k.name == kindSNIs {
 		return nil
 	}
 	if p.id == r.idFromName(k, cmp.Or(k.nameForDerivedID(p.given, p.given), name)) {

@@ -135,8 +135,16 @@ func (r *selector) describe(k *kind, id string) string {
 	o, _ := k.load(r.tx, id) // the ID alone will do
 	for _, field := range []string{"name", "username"} {
 		if name, ok := o[field].(string); ok && k.inWorkspace(o, r.c.workspace) {
-			return fmt.Sprintf("%s %.100q (id = %s)", k.name, name, id)
+			return describeEntity(Ref{k.name, id}, name)
 		}
 	}
-	return k.name + " " + id
+	return describeEntity(Ref{k.name, id}, "")
+}
+
+// describeEntity identifies an entity in a message. name may be "".
+func describeEntity(ref Ref, name string) string {
+	if name == "" {
+		return ref.Kind + " " + ref.ID
+	}
+	return fmt.Sprintf("%s %.100q (id = %s)", ref.Kind, name, ref.ID)
 }

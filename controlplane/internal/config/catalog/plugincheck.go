@@ -82,3 +82,13 @@ func blamedFields(o, messages schema.Object) schema.Object {
 	}
 	return out
 }
+
+// PluginRoles returns an Options.Role for a registry.
+func PluginRoles(registry *plugins.Registry) func(string) pdk.Role {
+	return func(name string) pdk.Role {
+		if p := registry.ByName(name); p != nil {
+			return p.Role
+		}
+		return pdk.RoleUndeclared
+	}
+}

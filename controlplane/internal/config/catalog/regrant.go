@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -12,17 +13,10 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// Revocation is the revision that last took away access that a document would give back.
+// Revocation is the revision that last took away access that a change would give back.
 type Revocation struct {
 	Revision uint64
 	At       time.Time
-}
-
-// regrants finds the revoked access that a document would restore. A nil value records nothing.
-type regrants struct {
-	c *Catalog
-	// gained holds the entities that give a grant which no stored entity gives.
-	gained map[grant]grantor
 }
 
 // grant is a hash of what a consumer, credential or membership admits, independent of its ID.
@@ -30,12 +24,6 @@ type grant struct {
 	hash nameHash
 	// nameOnly is set if the secret is left out, because salted hashes of one secret differ.
 	nameOnly bool
-}
-
-type grantor struct {
-	Origin
-
-	id string
 }
 
 func (c *Catalog) grantsOf(k *kind, o schema.Object) []grant {
@@ -49,7 +37,7 @@ func (c *Catalog) grantsOf(k *kind, o schema.Object) []grant {
 	for _, u := range k.uniques {
 		fields = append(fields, u.name)
 	}
-	name := likenessKey(fields, o)
+	name := keyOfFields(fields, o)
 	if name == "" {
 		return nil
 	}
@@ -79,53 +67,38 @@ func (c *Catalog) grantsOnlyOf(k *kind, o, other schema.Object) []grant {
 	return slices.DeleteFunc(c.grantsOf(k, o), func(g grant) bool { return slices.Contains(shared, g) })
 }
 
-func (g *regrants) noteDeclared(k *kind, p *pendingEntity) {
-	if g == nil {
-		return
+// findRevocations reads the retained history, and returns the revocations by the entity that would undo them.
+func (r *reviewer) findRevocations(ctx context.Context) (map[Ref]Revocation, error) {
+	out := map[Ref]Revocation{}
+	if len(r.gained) == 0 {
+		return out, nil
 	}
-	for _, grant := range g.c.grantsOnlyOf(k, p.out, p.stored) {
-		g.gained[grant] = grantor{k.origin(p.index), p.id}
-	}
-}
-
-// noteChange forgets the grants that only move from one entity to another.
-func (g *regrants) noteChange(kind string, before, after []byte) {
-	for _, grant := range g.c.lostGrants(kind, before, after) {
-		delete(g.gained, grant)
-	}
-}
-
-// search reads the retained history, and returns the revocations by the entity that would undo them.
-func (g *regrants) search(ctx context.Context, warn func(Warning)) (map[Ref]Revocation, error) {
-	if len(g.gained) == 0 {
-		return nil, nil
-	}
-	found := map[grantor]Revocation{}
-	certain := map[grantor]bool{}
-	err := g.c.o.Store.View(ctx, func(tx store.Tx) error {
+	found := map[subject]Revocation{}
+	certain := map[subject]bool{}
+	err := r.c.o.Store.View(ctx, func(tx store.Tx) error {
 		return history.EachRetained(tx, func(set *store.ChangeSet) bool {
 			for _, change := range set.Changes {
-				for _, grant := range g.c.lostGrants(change.Kind, change.Before, change.Body) {
-					if by, returns := g.gained[grant]; returns {
+				for _, g := range r.c.lostGrants(change.Kind, change.Before, change.Body) {
+					if by, returns := r.gained[g]; returns && set.Summary != history.UpgradeSummary {
 						found[by] = Revocation{set.To.Revision, set.At}
-						certain[by] = certain[by] || !grant.nameOnly
+						certain[by] = certain[by] || !g.nameOnly
 					}
 				}
 			}
 			return ctx.Err() == nil
 		})
 	})
-	var warnings warningList
-	out := map[Ref]Revocation{}
-	inOrder := func(a, b grantor) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Index, b.Index)) }
+	inOrder := func(a, b subject) int {
+		return cmp.Or(cmp.Compare(a.ref.Kind, b.ref.Kind), cmp.Compare(a.Index, b.Index), cmp.Compare(a.ref.ID, b.ref.ID))
+	}
 	for _, by := range slices.SortedFunc(maps.Keys(found), inOrder) {
 		format := "has the name of a credential that was revoked in revision %d, at %s; make sure that its secret is new"
 		if certain[by] {
 			format = "brings back access that was revoked in revision %d, at %s"
-			out[Ref{by.Kind, by.id}] = found[by]
+			out[by.ref] = found[by]
 		}
-		warnings.add(by.Origin, format, found[by].Revision, found[by].At.UTC().Format(time.RFC3339))
+		text := fmt.Sprintf(format, found[by].Revision, found[by].At.UTC().Format(time.RFC3339))
+		r.warnings.addOfSort(format, by.warning(text))
 	}
-	warnings.sendTo(warn)
 	return out, cmp.Or(err, ctx.Err())
 }

@@ -49,11 +49,17 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 		selector: newSelector(ctx, c, tx, d.Selection), tx: tx, op: d.op(), isMigration: d.Migration,
 		names: map[string]*nameIndex{}, added: map[string]bool{}, listsSNIs: map[string]bool{}, repeats: map[nameHash]int{},
 		partials: map[string]*pendingEntity{}, neededBy: map[Ref]Ref{}, origins: OriginsOf(ctx),
-		inventedIDs: d.InventedIDs, copiedIDs: map[string]bool{}, creates: map[*kind]bool{}, hasStored: map[*kind]bool{}, regrants: d.regrants,
+		inventedIDs: d.InventedIDs, copiedIDs: map[string]bool{}, creates: map[*kind]bool{}, hasStored: map[*kind]bool{}, reviewer: d.reviewer,
 		listedSNIs: map[string][]string{},
 	}
 	r.isMerge = d.Merge
 	r.isStartupFile = ctx.Value(startupKey{}) != nil
+	r.isSoleFile = r.isStartupFile || (d.Sole && !r.keepsStored())
+	if d.KeepExistingIDs && !r.isSoleFile {
+		if err := r.findBindingIDs(ctx, d.Entities); err != nil {
+			return err
+		}
+	}
 	r.rememberHashes = c.o.Hashes != nil && ctx.Value(rememberKey{}) != nil
 	if d.Entities.Len(kindRouteBackends)+d.Entities.Len(kindRouteMirrors) > 0 {
 		r.routes = map[string]routeTraits{}
@@ -105,7 +111,7 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 		return err
 	}
 	r.warnings.sendTo(d.Warn)
-	if r.origins == nil && r.regrants == nil {
+	if r.origins == nil && r.reviewer == nil {
 		d.Entities.Done()
 	}
 	if r.keepsStored() {
@@ -114,7 +120,7 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 	if r.sync != nil {
 		return r.mergeSync(kinds, changed)
 	}
-	return tx.Merge(kinds, r.keepUndeclared, changed)
+	return r.merge(kinds, changed)
 }
 
 // replacer holds the state of one Replace.
@@ -128,6 +134,11 @@ type replacer struct {
 	rememberHashes bool
 	// isStartupFile is set by ForStartupFile.
 	isStartupFile bool
+	// isSoleFile means that the document is a startup file, or replaces a DB-less configuration. A new entity's ID
+	// then depends on the document alone.
+	isSoleFile bool
+	// bindingIDs is the result of findBindingIDs, or nil if all declared IDs bind.
+	bindingIDs map[string]bool
 	// inventedIDs is Declaration.InventedIDs. copiedIDs holds the declared IDs that another workspace has.
 	inventedIDs, copiedIDs map[string]bool
 	// creates is the set of kinds of which the document has a new entity.
@@ -135,7 +146,7 @@ type replacer struct {
 	moves   routeMoves
 	// hasStored caches the results of mayDelete.
 	hasStored map[*kind]bool
-	regrants  *regrants
+	reviewer  *reviewer
 	// isMigration is Declaration.Migration.
 	isMigration bool
 	// names indexes the declared entities by kind.

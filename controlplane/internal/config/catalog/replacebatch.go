@@ -116,7 +116,7 @@ func (r *replacer) processBatch(ctx context.Context, k *kind, list []*pendingEnt
 			r.partials[p.id] = p
 		}
 		r.origins.note(Ref{k.name, p.id}, k.origin(p.index))
-		r.regrants.noteDeclared(k, p)
+		r.reviewer.noteWrite(k, subject{Origin: k.origin(p.index), ref: Ref{k.name, p.id}}, p.stored, p.out)
 		if err := r.add(k, p.index, p.id, p.out, p.body); err != nil {
 			return err
 		}

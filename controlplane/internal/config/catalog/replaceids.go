@@ -117,8 +117,12 @@ func (r *replacer) unnamedID(k *kind, p *pendingEntity, in schema.Object) (strin
 		if stored, err := r.tx.Lookup(k.tupleIndex, key); err == nil && r.names[k.name].reserve(canonicalID(stored)) {
 			return canonicalID(stored), nil
 		}
+		written := canonicalID(k.id(p.given))
+		if _, err := r.tx.Get(k.name, written); err != nil && r.isFallbackID(written) && r.names[k.name].reserve(written) {
+			return written, nil
+		}
 		// An entity that has an ID here is a copy; see wasCopied.
-		if name := cmp.Or(canonicalID(k.id(p.given)), k.nameForDerivedID(p.given, in)); name != "" {
+		if name := cmp.Or(written, k.nameForDerivedID(p.given, in)); name != "" {
 			id := r.idFromName(k, name)
 			if !r.isRetainedID(k, id) && r.names[k.name].reserve(id) {
 				return id, nil
@@ -140,7 +144,9 @@ func (r *replacer) unnamedID(k *kind, p *pendingEntity, in schema.Object) (strin
 	}
 	key := hashOf(k.name, name)
 	for n := r.repeats[key]; ; n++ {
-		if id := r.idFromName(k, fmt.Sprintf("%s\x00%d", name, n)); (k.tuple == nil || !r.isRetainedID(k, id)) && r.names[k.name].reserve(id) {
+		id := r.idFromName(k, fmt.Sprintf("%s\x00%d", name, n))
+		isTaken := (k.tuple != nil && r.isRetainedID(k, id)) || r.isAnothersID(k, id, in)
+		if !isTaken && r.names[k.name].reserve(id) {
 			if n > 0 {
 				r.repeats[key] = n + 1
 			}

@@ -21,8 +21,8 @@ type matcher struct {
 	left int
 }
 
-// assignIDs gives each entity the first of these IDs: the declared one, the stored one for its name, that of
-// a stored entity that it resembles, or one derived from its name. Each rule sees all entities before the
+// assignIDs gives each entity the first of these IDs: the declared one, the stored one for its custom_id, for
+// its name or for its natural key, or one derived from its name. Each rule sees all entities before the
 // next, so their order does not matter. The rest get theirs in resolveEntity.
 func (r *replacer) assignIDs(ctx context.Context, k *kind, entities EntitySource) error {
 	m := &matcher{replacer: r, k: k, index: newNameIndex(entities.Len(k.name)), entities: entities, left: entities.Len(k.name)}
@@ -30,10 +30,15 @@ func (r *replacer) assignIDs(ctx context.Context, k *kind, entities EntitySource
 	if err := m.assign(ctx, m.declaredID); err != nil {
 		return err
 	}
+	if k.name == kindConsumers && len(r.selected[k]) > 0 {
+		if err := m.assign(ctx, m.customerID); err != nil {
+			return err
+		}
+	}
 	if err := m.assign(ctx, m.storedID); err != nil {
 		return err
 	}
-	if err := m.assignLookalikes(ctx); err != nil {
+	if err := m.assignByNaturalKey(ctx); err != nil {
 		return err
 	}
 	return m.assign(ctx, m.derivedID)
@@ -93,8 +98,16 @@ func (m *matcher) declaredID(i int, in schema.Object) string {
 		return ""
 	case in[fieldSNIs] != nil:
 		m.listsSNIs[id] = true
+	case m.isFallbackID(id) && !m.inventedIDs[id] && !m.isHere(id):
+		return ""
 	}
 	return id
+}
+
+// isHere reports whether an entity of this workspace has an ID.
+func (m *matcher) isHere(id string) bool {
+	_, err := m.tx.Get(m.k.name, id)
+	return err == nil && !m.isElsewhere(id)
 }
 
 // isElsewhere reports whether an entity of another workspace has an ID.
@@ -122,7 +135,7 @@ func (m *matcher) storedID(_ int, in schema.Object) string {
 			return canonicalID(stored)
 		}
 		if u.name == m.k.schema.EndpointKey {
-			break // another unique value makes it a lookalike at most
+			break // no other unique value identifies an entity that has a name
 		}
 	}
 	return ""
@@ -131,15 +144,17 @@ func (m *matcher) storedID(_ int, in schema.Object) string {
 func (m *matcher) derivedID(_ int, in schema.Object) string {
 	written := canonicalID(m.k.id(in))
 	name := schema.GetString(in, m.k.schema.EndpointKey)
+	isAnothers := func(id string) bool { return !m.copiedIDs[written] && m.isAnothersID(m.k, id, in) }
+	isProposed := m.inventedIDs[written] || (m.isFallbackID(written) && m.k.tuple == nil)
 	switch {
-	case m.inventedIDs[written] && !m.index.hasID(written) && !m.isElsewhere(written):
+	case isProposed && !m.index.hasID(written) && !m.isElsewhere(written) && !isAnothers(written):
 		return written
 	case m.k.tuple != nil:
 		return ""
 	case name != "" && written == "":
-		return m.unusedID(m.k, cmp.Or(m.k.nameForDerivedID(in, in), name))
+		return m.unusedID(m.k, cmp.Or(m.k.nameForDerivedID(in, in), name), isAnothers)
 	case written != "":
-		return m.unusedID(m.k, written)
+		return m.unusedID(m.k, written, isAnothers)
 	}
 	return ""
 }

@@ -25,21 +25,22 @@ func (r *replacer) review(k *kind, p *pendingEntity) error {
 		r.creates[k] = true
 		r.warnOfNewID(k, p)
 	}
+	r.warnOfKeptID(k, p)
 	r.noteMove(k, p)
 	r.warnOfVariables(k, p)
 	r.warnOfUnseenKey(k, p)
-	return cmp.Or(r.checkSelection(k, p), r.checkCopy(k, p), r.checkCredential(k, p))
+	return cmp.Or(r.checkSelection(k, p), r.checkCopy(k, p), r.checkCustomer(k, p), r.checkCredential(k, p))
 }
 
-// warnOfNewID reports an entity that replaces its namesake, as one in the dump of another gateway does.
+// warnOfNewID reports an entity that replaces its namesake.
 func (r *replacer) warnOfNewID(k *kind, p *pendingEntity) {
 	name := uniqueValue(p.out, k.schema.EndpointKey)
-	if p.given[k.pk] == nil || name == "" || len(k.referrers) == 0 || len(r.selected[k]) == 0 {
+	if !k.statesID(p) || name == "" || len(k.referrers) == 0 || len(r.selected[k]) == 0 {
 		return
 	}
 	old, err := r.c.lookupIDByField(r.tx, k, k.schema.EndpointKey, name)
 	if err == nil && !r.names[k.name].hasID(old) {
-		r.warnings.add(k.origin(p.index), "id: replaces its namesake %s, whose counters and tokens are lost; to keep them, remove the id or dump with --no-ids", old)
+		r.warnings.add(k.origin(p.index), "id: replaces its namesake %s, whose counters and tokens are lost; to keep them, remove the id", old)
 	}
 }
 

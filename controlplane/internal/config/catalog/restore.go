@@ -16,6 +16,15 @@ type RestoreEntry struct {
 	Body     []byte
 }
 
+// EntriesOf returns the entries that make the given changes.
+func EntriesOf(changes []store.Change) []RestoreEntry {
+	entries := make([]RestoreEntry, len(changes))
+	for i, c := range changes {
+		entries[i] = RestoreEntry{Kind: c.Kind, ID: c.ID, Body: c.Body}
+	}
+	return entries
+}
+
 // RestoreError reports an entity that cannot be restored.
 type RestoreError struct {
 	Kind, ID string
@@ -151,11 +160,7 @@ func (r *restorer) run() error {
 }
 
 func (r *restorer) remove(k *kind, id string) error {
-	remove := r.tx.Delete
-	if k.local {
-		remove = r.tx.DeleteLocal
-	}
-	if err := remove(k.name, id); err != nil && !errors.Is(err, store.ErrNotFound) {
+	if err := k.delete(r.tx, id); err != nil && !errors.Is(err, store.ErrNotFound) {
 		return err
 	}
 	return nil

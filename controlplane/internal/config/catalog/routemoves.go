@@ -29,14 +29,14 @@ func (r *replacer) noteMove(k *kind, p *pendingEntity) {
 	if service := refID(p.stored, "service"); service != refID(p.out, "service") {
 		r.moves.fromServices[service] = true
 	}
-	fields := strings.Fields(likenesses[kindRoutes].fields)
-	before := likenessKey(fields, p.stored)
-	after := likenessKey(fields, p.out)
+	fields := strings.Fields(naturalKeys[kindRoutes].fields)
+	before := keyOfFields(fields, p.stored)
+	after := keyOfFields(fields, p.out)
 	if before == after {
 		return
 	}
 	r.moves.claimed[after] = true
-	if p.stored != nil && p.given[k.pk] == nil { // with its ID, the document has said which route is which
+	if p.stored != nil && !k.statesID(p) { // with its ID, the document has said which route is which
 		r.moves.vacated[p.id] = before
 	}
 }

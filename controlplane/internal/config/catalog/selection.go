@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/managed"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -20,28 +21,11 @@ type Selection struct {
 	// Lookup holds, by kind, the tags of the unselected entities that declared ones may refer to. A kind
 	// with no tags allows no such reference, and an absent kind allows any.
 	Lookup map[string][]string
-	// SkipConsumers leaves out the entities for which BelongsToConsumers is true.
+	// SkipConsumers leaves out the entities that consumerdata.Includes.
 	SkipConsumers bool
 }
 
 func (s Selection) isPartial() bool { return len(s.Tags) > 0 || s.SkipConsumers }
-
-// BelongsToConsumers reports whether an entity is a consumer or consumer group, or depends on one. For a nil
-// entity, it reports whether all of the kind do.
-func BelongsToConsumers(kinds *entity.Kinds, kind string, o schema.Object) bool {
-	if kind == kindConsumers || kind == entity.ConsumerGroups.Kind() {
-		return true
-	}
-	fields := kinds.ByKind(kind).Schema.Fields
-	for i := range fields {
-		f := &fields[i]
-		refers := f.Type == schema.Foreign && f.Reference != kind && (f.Required || o[f.Name] != nil)
-		if refers && BelongsToConsumers(kinds, f.Reference, nil) {
-			return true
-		}
-	}
-	return false
-}
 
 // selector finds the stored entities that a document stands for.
 type selector struct {
@@ -128,7 +112,7 @@ func (r *selector) selectStored(ctx context.Context, k *kind) error {
 
 // skips reports whether SkipConsumers leaves out an entity, or for nil its whole kind.
 func (r *selector) skips(k *kind, o schema.Object) bool {
-	return r.selection.SkipConsumers && BelongsToConsumers(r.c.o.Kinds, k.name, o)
+	return r.selection.SkipConsumers && consumerdata.Includes(r.c.o.Kinds, k.name, o)
 }
 
 // hasSelectedParent reports whether an entity refers to a selected one, and to none that the document

@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -32,6 +33,8 @@ type Options struct {
 	// Check verifies that a data plane could load a plugin entity, given in its stored form. Its error
 	// becomes a violation of the config field. If nil, all plugins are accepted.
 	Check func(plugin schema.Object) error
+	// Role returns the role of a plugin, for reviews. If it is nil, no plugin has declared one.
+	Role func(plugin string) pdk.Role
 	// RequireTLSVerify rejects services with tls_verify = false.
 	RequireTLSVerify bool
 	// OlderRouteWins means that the router breaks ties by created_at.

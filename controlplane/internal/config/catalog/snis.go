@@ -112,7 +112,7 @@ func (r *replacer) addSNIs(k *kind, index int, _ string, o schema.Object) error 
 			r.listedSNIs[name] = append(r.listedSNIs[name], k.id(o))
 			continue
 		}
-		id := r.unusedID(snis, name)
+		id := r.unusedID(snis, name, nil)
 		if stored, err := r.tx.Lookup(snis.name+".name", snis.findUniqueField("name").key(r.c.workspace, name)); err == nil {
 			id = canonicalID(stored)
 		}

@@ -75,7 +75,7 @@ func (r *replacer) mergeSync(kinds []string, changed func(kind, id string, befor
 	for k, ids := range r.selected {
 		s.selected[k.name] = ids
 	}
-	err := r.tx.Merge(kinds, r.keepUndeclared, func(kind, id string, before, after []byte) error {
+	err := r.merge(kinds, func(kind, id string, before, after []byte) error {
 		s.Add(kind, id, before, after)
 		if before != nil && !r.c.byName[kind].schema.Runtime {
 			sum := sha256.Sum256(before)

@@ -23,12 +23,17 @@ type warningList struct {
 }
 
 func (l *warningList) add(origin Origin, format string, args ...any) {
+	l.addOfSort(format, Warning{origin, fmt.Sprintf(format, args...)})
+}
+
+// addOfSort adds a warning that is counted with those that have the given format.
+func (l *warningList) addOfSort(format string, w Warning) {
 	if l.counts == nil {
 		l.counts = map[string]int{}
 	}
 	l.counts[format]++
 	if l.counts[format] <= maxWarnings {
-		l.kept = append(l.kept, Warning{origin, fmt.Sprintf(format, args...)})
+		l.kept = append(l.kept, w)
 		l.formats = append(l.formats, format)
 	}
 }

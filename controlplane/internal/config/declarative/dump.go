@@ -40,6 +40,9 @@ func (s *Service) Dump(ctx context.Context, workspace string, o catalog.DumpOpti
 	if o.SkipConsumers {
 		info["skip_consumers"] = true // without it, applying the dump would delete them all
 	}
+	if dump.KeepExistingIDs {
+		info["keep_existing_ids"] = true
+	}
 	lookup := schema.Object{}
 	for kind, tags := range dump.Selection.Lookup {
 		if len(tags) > 0 {

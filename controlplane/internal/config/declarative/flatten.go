@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -151,7 +151,7 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 			return nil
 		}
 	}
-	if f.info.SkipConsumers && catalog.BelongsToConsumers(f.s.o.Kinds, def.Kind(), given) {
+	if f.info.SkipConsumers && consumerdata.Includes(f.s.o.Kinds, def.Kind(), given) {
 		f.skipped[def.Kind()]++
 		delete(f.links, schema.GetString(given, "id"))
 		return nil

@@ -77,8 +77,11 @@ func TestLawApplyChangesOnlyWhatTheFileChanged(t *testing.T) {
 		g.wantChanges(document, want...)
 
 		rename(document, "consumers", "alice", "alicia")
-		rename(document, "routes", "orders", "purchases")
-		rename(document, "services", "shop", "store")
+		for kind, name := range map[string]string{"routes": "orders", "services": "shop"} {
+			list := configtest.List(document, kind)
+			list[slices.IndexFunc(list, func(e schema.Object) bool { return e["name"] == name })]["id"] = g.idOf(kind, name)
+			rename(document, kind, name, "new-"+name)
+		}
 		g.wantChanges(document, "update consumers", "update routes", "update services")
 
 		// A newcomer with a former name gets nothing of its former owner.
@@ -103,10 +106,10 @@ func TestRenameKeepsUntaggedChildren(t *testing.T) {
 	g.dump(configtest.Options{Tag: "mine"})
 	g.wantWarning(`plugins "key-auth"`)
 
-	g.wantChanges(selected+"routes: [{name: new, paths: [/a], strip_path: false}]", "update routes")
-	g.wantWarning(`plugins "key-auth"`)
-	_, err := g.diff(selected + "routes: [{name: newer, paths: [/a, /b]}]")
+	_, err := g.diff(selected + "routes: [{name: new, paths: [/a]}]")
 	wantRefusal(t, err, `plugins "key-auth"`)
+	g.wantChanges(selected+"routes: [{id: "+g.idOf("routes", "old")+", name: new, paths: [/a]}]", "update routes")
+	g.wantWarning(`plugins "key-auth"`)
 
 	g.wantChanges(selected+"routes: []", "delete plugins", "delete routes")
 	g.wantWarning("is deleted with")

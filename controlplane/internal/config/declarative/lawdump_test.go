@@ -81,7 +81,7 @@ func TestDumpCanBeCopiedToAnotherWorkspace(t *testing.T) {
 	wantRefusal(t, err, "password: this hash works only with the consumer's id")
 }
 
-func TestDumpWithoutIDsLeavesAnotherGatewayItsOwn(t *testing.T) {
+func TestOnlyWrittenIDsReplaceAnotherGatewaysOwn(t *testing.T) {
 	const document = formatLine + "consumers: [{username: c, id: 0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a0%d}]"
 	staging := newGateway(t, nil)
 	staging.apply(fmt.Sprintf(document, 1))
@@ -89,8 +89,9 @@ func TestDumpWithoutIDsLeavesAnotherGatewayItsOwn(t *testing.T) {
 	production.apply(fmt.Sprintf(document, 2))
 
 	production.wantChanges(staging.dumpWith(configtest.Options{}, catalog.DumpOptions{NoIDs: true}))
-	production.wantChanges(staging.dump(configtest.Options{}), "create consumers", "delete consumers")
-	production.wantWarning("--no-ids")
+	production.wantChanges(staging.dump(configtest.Options{}))
+	production.wantChanges(fmt.Sprintf(document, 1), "create consumers", "delete consumers")
+	production.wantWarning("replaces its namesake")
 }
 
 func TestDumpHasOnlyTheIdentityThatARestoreNeeds(t *testing.T) {

@@ -168,6 +168,18 @@ func (g *gateway) entities() map[string]schema.Object {
 	return all
 }
 
+// idOf returns the ID of the entity with a name.
+func (g *gateway) idOf(kind, name string) string {
+	g.t.Helper()
+	for key, o := range g.entities() {
+		if id, found := strings.CutPrefix(key, kind+" "); found && o["name"] == name {
+			return id
+		}
+	}
+	g.t.Fatalf("no %s has the name %s", kind, name)
+	return ""
+}
+
 // dropUnusedExtras removes what only some values of kong_version store, and hidden fields.
 func dropUnusedExtras(fields []schema.Field, o schema.Object) {
 	for _, f := range fields {

@@ -8,8 +8,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// likeness says how to recognize a stored entity after a rename, or if it has no name.
-type likeness struct {
+// naturalKey stands in for the name of an entity that has none.
+type naturalKey struct {
 	// fields are separated by spaces, and must all be equal.
 	fields string
 	// normalize means that the fields have defaults or several spellings.
@@ -18,11 +18,10 @@ type likeness struct {
 	unless string
 }
 
-// likenesses has no entry for generated keys, because a file rotates one by changing anything else.
-var likenesses = map[string]likeness{
+// naturalKeys has no entry for generated keys, because a file rotates one by changing anything else.
+var naturalKeys = map[string]naturalKey{
 	kindCACertificates:       {fields: "cert"},
 	kindCertificates:         {fields: "cert"},
-	kindConsumers:            {fields: "custom_id"},
 	kindRouteBackends:        {fields: "route service"},
 	kindRouteMirrors:         {fields: "route service"},
 	kindRoutes:               {fields: "paths hosts methods headers snis sources destinations expression listeners"},
@@ -34,42 +33,62 @@ var likenesses = map[string]likeness{
 	"oauth2_credentials":     {fields: "consumer name", unless: "client_id"},
 }
 
-// assignLookalikes pairs an entity that would be created with the one like it that would be deleted. It
-// keeps its ID, and so its counters, tokens, generated secrets and the children outside the selection.
-func (m *matcher) assignLookalikes(ctx context.Context) error {
-	like, known := likenesses[m.k.name]
+// namedID is the ID of an entity, and its unique name or "".
+type namedID struct{ id, name string }
+
+// assignByNaturalKey pairs an entity that would be created with the one that would be deleted, if they alone
+// have the same natural key. If both have a name, the names say that they differ, and it only warns.
+func (m *matcher) assignByNaturalKey(ctx context.Context) error {
+	natural, known := naturalKeys[m.k.name]
 	if !known || m.left == 0 {
 		return nil
 	}
-	fields := strings.Fields(like.fields)
-	stored, err := m.undeclaredByLikeness(fields)
+	fields := strings.Fields(natural.fields)
+	stored, err := m.undeclaredByKey(fields)
 	if err != nil || len(stored) == 0 {
 		return err
 	}
 	declared := map[string][]int{}
-	err = m.eachUnassigned(ctx, append(slices.Clone(fields), like.unless), func(i int, in schema.Object) {
-		if in[like.unless] != nil {
+	err = m.eachUnassigned(ctx, append(slices.Clone(fields), natural.unless), func(i int, in schema.Object) {
+		if in[natural.unless] != nil {
 			return
 		}
-		if key := likenessKey(fields, m.asStored(in, like.normalize)); len(stored[key]) == 1 {
+		if key := keyOfFields(fields, m.asStored(in, natural.normalize)); len(stored[key]) == 1 {
 			declared[key] = append(declared[key], i)
 		}
 	})
 	if err != nil {
 		return err
 	}
-	pairs := map[int]string{}
+	pairs := map[int]namedID{}
 	for key, list := range declared {
 		if len(list) == 1 {
 			pairs[list[0]] = stored[key][0]
 		}
 	}
-	return m.assign(ctx, func(i int, _ schema.Object) string { return pairs[i] })
+	return m.assign(ctx, func(i int, in schema.Object) string {
+		old := pairs[i]
+		if old.name == "" {
+			return old.id
+		}
+		if m.k.uniqueName(in) != "" {
+			m.warnings.add(m.k.origin(i), "name: replaces %s, whose counters, tokens and cache entries are lost; for a rename, give it that id", m.describe(m.k, old.id))
+		}
+		return ""
+	})
 }
 
-// undeclaredByLikeness returns the IDs of the entities that would be deleted.
-func (m *matcher) undeclaredByLikeness(fields []string) (map[string][]string, error) {
-	ids := map[string][]string{}
+// uniqueName returns the name that identifies an entity, or "".
+func (k *kind) uniqueName(o schema.Object) string {
+	if k.findUniqueField("name") == nil {
+		return ""
+	}
+	return uniqueValue(o, "name")
+}
+
+// undeclaredByKey returns the entities that would be deleted.
+func (m *matcher) undeclaredByKey(fields []string) (map[string][]namedID, error) {
+	found := map[string][]namedID{}
 	for id := range m.selected[m.k] {
 		if m.index.hasID(id) {
 			continue
@@ -79,11 +98,11 @@ func (m *matcher) undeclaredByLikeness(fields []string) (map[string][]string, er
 			return nil, err
 		}
 		reserved := m.sync != nil && m.sync.Reserved != nil && m.sync.Reserved(m.k.schema, o, nil) != ""
-		if key := likenessKey(fields, o); key != "" && !reserved {
-			ids[key] = append(ids[key], id)
+		if key := keyOfFields(fields, o); key != "" && !reserved {
+			found[key] = append(found[key], namedID{id, m.k.uniqueName(o)})
 		}
 	}
-	return ids, nil
+	return found, nil
 }
 
 // asStored converts some fields of a declared entity to their stored form. Validation reports their mistakes.
@@ -100,8 +119,8 @@ func (m *matcher) asStored(in schema.Object, normalize bool) schema.Object {
 	return in
 }
 
-// likenessKey returns "" if none of the fields has a value.
-func likenessKey(fields []string, o schema.Object) string {
+// keyOfFields returns "" if none of the fields has a value.
+func keyOfFields(fields []string, o schema.Object) string {
 	var key []byte
 	for _, name := range fields {
 		text, _ := schema.EncodeJSON(o[name]) // it was decoded from JSON

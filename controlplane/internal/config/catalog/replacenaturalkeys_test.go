@@ -1,17 +1,18 @@
 package catalog_test
 
-import (
-	"testing"
-)
+import "testing"
 
-func TestRenameNeedsExactlyOneLookalike(t *testing.T) {
+func TestIdentityIsStated(t *testing.T) {
 	const service = `"services": [{"name": "old", "host": "h"}]`
 	const ann = `"consumers": [{"username": "ann", "custom_id": "1"}]`
 	app := func(fields string) string {
 		return ann + `, "oauth2_credentials": [{"consumer": "ann", "name": "app", ` + fields + `}]`
 	}
 	newFixture(t).checkSyncs([]syncCase{
-		{name: "same URL", stored: service, document: `"services": [{"name": "new", "url": "http://h:80"}]`, want: "~old"},
+		{name: "same URL", stored: service, document: `"services": [{"name": "new", "url": "http://h:80"}]`, want: "+new -old", warning: "for a rename, give it that id"},
+		{name: "same paths", stored: `"routes": [{"name": "old", "paths": ["/"]}]`, document: `"routes": [{"name": "new", "paths": ["/"]}]`, want: "+new -old"},
+		{name: "no name", stored: `"services": [{"host": "h"}]`, document: `"services": [{"url": "http://h:80", "retries": 1}]`, want: "~services"},
+		{name: "first name", stored: `"services": [{"host": "h"}]`, document: service, want: "~services"},
 		{name: "other URL", stored: service, document: `"services": [{"name": "new", "url": "http://h:81"}]`, want: "+new -old"},
 		{name: "original stays", stored: service, document: `"services": [{"name": "new", "host": "h"}, {"name": "old", "host": "h"}]`, want: "+new"},
 		{name: "two new", stored: service, document: `"services": [{"name": "a", "host": "h"}, {"name": "b", "host": "h"}]`, want: "+a +b -old"},

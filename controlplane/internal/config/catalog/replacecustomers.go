@@ -1,0 +1,83 @@
+package catalog
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// This file keeps an ID, and so what is attached to it and counted under it, with one customer.
+
+const (
+	fieldCustomID = "custom_id"
+	fieldUsername = "username"
+)
+
+// customerID returns the ID of the selected consumer that has a declared one's custom_id.
+func (m *matcher) customerID(_ int, in schema.Object) string {
+	id := m.selectedWith(m.k, fieldCustomID, in)
+	if m.index.hasID(id) {
+		return ""
+	}
+	return id
+}
+
+// selectedWith returns the ID of the selected entity that has the same value in a unique field as in, or "".
+func (r *replacer) selectedWith(k *kind, field string, in schema.Object) string {
+	value := uniqueValue(in, field)
+	if value == "" {
+		return ""
+	}
+	id, err := r.c.lookupIDByField(r.tx, k, field, value)
+	if err != nil || !r.selected[k][id] {
+		return ""
+	}
+	return canonicalID(id)
+}
+
+// checkCustomer refuses a consumer that has the custom_id of one stored consumer and the username of another,
+// if the document deletes that other. Either may be meant.
+func (r *replacer) checkCustomer(k *kind, p *pendingEntity) error {
+	if k.name != kindConsumers || p.stored == nil || k.statesID(p) {
+		return nil
+	}
+	namesake := r.selectedWith(k, fieldUsername, p.given)
+	if namesake == "" || r.names[k.name].hasID(namesake) {
+		return nil
+	}
+	return schema.Violate("id", fmt.Sprintf("custom_id is that of %s, but username that of %s; give the id of the one that stays", r.describe(k, p.id), r.describe(k, namesake)))
+}
+
+// statesID reports whether an entity has the ID that the document gives it.
+func (k *kind) statesID(p *pendingEntity) bool { return canonicalID(k.id(p.given)) == p.id }
+
+// isAnothersID reports whether an ID that was derived for a new entity means another one: a stored entity
+// that was renamed, or a deleted consumer that was another customer.
+func (r *replacer) isAnothersID(k *kind, id string, in schema.Object) bool {
+	if r.isSoleFile || len(k.referrers) == 0 {
+		return false
+	}
+	body, err := r.tx.Get(k.name, id)
+	if k.name == kindConsumers {
+		return err == nil || consumerdata.WasAnothers(r.tx, id, in)
+	}
+	name := k.uniqueName(in)
+	return err == nil && name != "" && !strings.EqualFold(name, k.uniqueName(schema.Peek(body, "name")))
+}
+
+// merge writes the staged entities, and retires the IDs of the consumers that this deletes.
+func (r *replacer) merge(kinds []string, changed func(kind, id string, before, after []byte) error) error {
+	var retirement consumerdata.Retirement
+	err := r.tx.Merge(kinds, r.keepUndeclared, func(kind, id string, before, after []byte) error {
+		if kind == kindConsumers && after == nil && !r.isSoleFile {
+			retirement.Add(before)
+		}
+		return changed(kind, id, before, after)
+	})
+	if err != nil {
+		return err
+	}
+	return retirement.Save(r.tx)
+}

@@ -1,0 +1,127 @@
+package catalog
+
+import (
+	"context"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Review says which changes admit requests that are denied now. Documents, rollbacks and dry runs share it.
+type Review struct {
+	// Revoked holds the entities that would bring back revoked access.
+	Revoked map[Ref]Revocation
+	// Notes holds, by entity, the other ways in which its change lifts a denial. They have no secret.
+	Notes map[Ref][]string
+}
+
+// reviewer builds a Review. A nil value records nothing.
+type reviewer struct {
+	c *Catalog
+	// gained holds the entities that give a grant which no stored entity gives.
+	gained   map[grant]subject
+	guards   guardChanges
+	notes    map[Ref][]string
+	warnings warningList
+}
+
+// subject is a changed entity. Its Origin is zero unless a document declares it.
+type subject struct {
+	Origin
+
+	ref Ref
+	// name is its name or username, or "".
+	name string
+}
+
+func (c *Catalog) newReviewer() *reviewer {
+	return &reviewer{c: c, gained: map[grant]subject{}, guards: newGuardChanges(), notes: map[Ref][]string{}}
+}
+
+func newSubject(k *kind, id string, o schema.Object, origin Origin) subject {
+	s := subject{Origin: origin, ref: Ref{k.name, id}, name: schema.GetString(o, "name")}
+	if k.name == kindConsumers {
+		s.name = schema.GetString(o, fieldUsername)
+	}
+	return s
+}
+
+// Review implements API.
+func (c *Catalog) Review(ctx context.Context, changes []store.Change, warn func(Warning)) (Review, error) {
+	r := c.newReviewer()
+	for _, change := range changes {
+		if k := c.byName[change.Kind]; k != nil && change.Body != nil {
+			before, _ := schema.DecodeObject(change.Before) // nil if it is absent
+			after, _ := schema.DecodeObject(change.Body)
+			r.noteWrite(k, newSubject(k, change.ID, after, Origin{}), before, after)
+		}
+	}
+	for _, change := range changes {
+		r.noteChange(change.Kind, change.ID, change.Before, change.Body)
+	}
+	return r.finish(ctx, warn)
+}
+
+// noteWrite is called for each entity that is written, before any call of noteChange. before may be nil.
+func (r *reviewer) noteWrite(k *kind, s subject, before, after schema.Object) {
+	if r == nil {
+		return
+	}
+	for _, g := range r.c.grantsOnlyOf(k, after, before) {
+		r.gained[g] = s
+	}
+	if r.c.GrantsAccess(k.name) && !k.schema.Runtime && outlivesExpiry(k, before, after) {
+		r.warn(s, "lifts or postpones the credential's expiry; to keep it, give the same expires_at")
+	}
+	if k.name == kindConsumers && before[fieldCustomID] != nil && after[fieldCustomID] != nil && before[fieldCustomID] != after[fieldCustomID] {
+		r.warn(s, "keeps its credentials, quotas and cache entries under the new custom_id; for another customer, delete it first")
+	}
+}
+
+// outlivesExpiry reports whether a change lets the same secret work for longer.
+func outlivesExpiry(k *kind, before, after schema.Object) bool {
+	was, expired := schema.Expiry(before)
+	if !expired || k.identity(before) != k.identity(after) {
+		return false
+	}
+	is, expires := schema.Expiry(after)
+	return !expires || is.After(was)
+}
+
+// noteChange is called for each entity that changes. A nil body means absent.
+func (r *reviewer) noteChange(kind, id string, before, after []byte) {
+	for _, g := range r.c.lostGrants(kind, before, after) {
+		delete(r.gained, g) // it only moves from one entity to another
+	}
+	r.noteGuardChange(Ref{kind, id}, before, after)
+}
+
+// finish passes the warnings to warn, which may be nil.
+func (r *reviewer) finish(ctx context.Context, warn func(Warning)) (Review, error) {
+	revoked, err := r.findRevocations(ctx)
+	if err != nil {
+		return Review{}, err
+	}
+	if err := r.reviewGuards(ctx); err != nil {
+		return Review{}, err
+	}
+	r.warnings.sendTo(warn)
+	return Review{Revoked: revoked, Notes: r.notes}, nil
+}
+
+// note adds a note to an entity's change.
+func (r *reviewer) note(s subject, text string) { r.notes[s.ref] = append(r.notes[s.ref], text) }
+
+// warn is note with a warning, which is seen also if the list of changes is long or cut.
+func (r *reviewer) warn(s subject, text string) {
+	r.note(s, text)
+	r.warnings.addOfSort(text, s.warning(text))
+}
+
+// warning returns a warning that names the entity, by its place in the document if it has one.
+func (s subject) warning(text string) Warning {
+	if s.Kind == "" {
+		text = describeEntity(s.ref, s.name) + ": " + text
+	}
+	return Warning{s.Origin, text}
+}

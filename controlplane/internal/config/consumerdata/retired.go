@@ -1,0 +1,62 @@
+package consumerdata
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+
+	"github.com/google/uuid"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// KindRetiredIDs is the local kind that holds, by ID, a hash of the customer that a deleted consumer was.
+const KindRetiredIDs = "retired_consumer_ids"
+
+// derivedVersion is the UUID version of IDs that are derived from names. Only those can come about again.
+const derivedVersion = 5
+
+// Retirement collects deleted consumers. Their counters and cache entries outlive them, so their IDs must
+// not go to other customers.
+type Retirement struct{ retired []retiredID }
+
+type retiredID struct {
+	id       string
+	customer []byte
+}
+
+// Add notes a consumer that is being deleted, given in its stored form.
+func (r *Retirement) Add(body []byte) {
+	o := schema.Peek(body, "id", "username", "custom_id")
+	id, err := uuid.Parse(schema.GetString(o, "id"))
+	if err == nil && id.Version() == derivedVersion {
+		r.retired = append(r.retired, retiredID{id.String(), customerOf(o)})
+	}
+}
+
+// Save stores what Add has noted.
+func (r *Retirement) Save(tx store.WriteTx) error {
+	for _, e := range r.retired {
+		if err := tx.PutLocal(KindRetiredIDs, e.id, e.customer, nil); err != nil {
+			return fmt.Errorf("retire the ID of consumer %s: %w", e.id, err)
+		}
+	}
+	return nil
+}
+
+// WasAnothers reports whether an ID belonged to a deleted consumer that was not the given customer.
+func WasAnothers(tx store.Tx, id string, consumer schema.Object) bool {
+	customer, err := tx.Get(KindRetiredIDs, id)
+	return err == nil && !bytes.Equal(customer, customerOf(consumer))
+}
+
+// customerOf returns, as JSON, a hash of a consumer's custom_id, or of its username if it has none.
+func customerOf(consumer schema.Object) []byte {
+	field := "custom_id"
+	if consumer[field] == nil {
+		field = "username"
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%v", field, consumer[field]))
+	return fmt.Appendf(nil, `"%x"`, sum[:16])
+}

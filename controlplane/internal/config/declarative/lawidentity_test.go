@@ -1,0 +1,166 @@
+package declarative_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative/configtest"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// consumerIDs returns the consumers' IDs by custom_id.
+func (g *gateway) consumerIDs() map[string]string {
+	ids := map[string]string{}
+	for key, o := range g.entities() {
+		if id, isConsumer := strings.CutPrefix(key, "consumers "); isConsumer {
+			ids[schema.GetString(o, "custom_id")] = id
+		}
+	}
+	return ids
+}
+
+// Customers come, go and swap names. A name goes to another customer only with, or after, its owner's rename
+// or deletion, because within one edit the name alone would say that the consumer stays.
+func TestLawAnIDMeansOneCustomer(t *testing.T) {
+	forEachSeed(t, func(t *testing.T, g *gateway, o configtest.Options) {
+		random := rand.New(rand.NewPCG(o.Seed, 2))
+		header := formatLine
+		if o.Tag != "" {
+			header += "_info: {select_tags: [mine]}\n"
+		}
+		customerOfID := map[string]string{}
+		names := map[string]string{} // of the present customers
+		for step := range 40 {
+			before := g.consumerIDs()
+			customer := fmt.Sprint(random.IntN(5))
+			name := []string{"acme", "initech", "globex"}[random.IntN(3)]
+			if random.IntN(3) == 0 {
+				delete(names, customer)
+				if id := before[customer]; id != "" && random.IntN(2) == 0 {
+					_, err := g.c.Delete(t.Context(), entity.Consumers, catalog.Key{ID: id}, catalog.Scope{})
+					g.check(err)
+				}
+			} else {
+				for other := range names {
+					if names[other] == name && other != customer {
+						names[other] = fmt.Sprint("renamed", step)
+					}
+				}
+				names[customer] = name
+			}
+			var list []string
+			for customer, name := range names {
+				list = append(list, fmt.Sprintf("{username: %s, custom_id: %q}", name, customer))
+			}
+			g.apply(header + "consumers: [" + strings.Join(list, ", ") + "]")
+			for customer, id := range g.consumerIDs() {
+				if earlier, used := customerOfID[id]; used && earlier != customer {
+					t.Fatalf("step %d: customer %s got the ID of customer %s", step, customer, earlier)
+				}
+				if before[customer] != "" && before[customer] != id {
+					t.Fatalf("step %d: customer %s lost its ID", step, customer)
+				}
+				customerOfID[id] = customer
+			}
+		}
+	})
+}
+
+func TestOutsideKeyDoesNotGoToANamesake(t *testing.T) {
+	const document = formatLine + "_info: {select_tags: [mine]}\nconsumers: [{username: %s, custom_id: '%d'}]"
+	g := newGateway(t, nil)
+	g.apply(fmt.Sprintf(document, "acme", 1))
+	_, err := g.c.Insert(t.Context(), configtest.Kinds().ByKind("keyauth_credentials"), schema.Object{"consumer": schema.Object{"id": g.consumerIDs()["1"]}})
+	g.check(err)
+	g.wantChanges(fmt.Sprintf(document, "initech", 1), "update consumers")
+	g.wantChanges(fmt.Sprintf(document, "acme", 2), "create consumers", "delete consumers", "delete keyauth_credentials")
+
+	_, err = g.diff(fmt.Sprintf(document, "acme", 3))
+	g.check(err)
+	g.wantWarning("under the new custom_id")
+}
+
+func TestConsumerWithTwoIdentitiesIsRefused(t *testing.T) {
+	g := newGateway(t, nil)
+	g.apply(formatLine + "consumers: [{username: ann, custom_id: '1'}, {username: bob}]")
+	_, err := g.diff(formatLine + "consumers: [{username: bob, custom_id: '1'}]")
+	wantRefusal(t, err, "give the id of the one that stays")
+}
+
+func TestReturningCustomerGetsItsID(t *testing.T) {
+	const document = formatLine + "consumers: [{username: acme, custom_id: '1'}]"
+	g := newGateway(t, nil)
+	g.apply(document)
+	want := g.consumerIDs()["1"]
+	g.apply(formatLine)
+	g.apply(document)
+	if got := g.consumerIDs()["1"]; got != want {
+		t.Errorf("ID = %s, want %s", got, want)
+	}
+}
+
+func TestDBLessFileAloneDecidesItsIDs(t *testing.T) {
+	const document = formatLine + "consumers: [{username: acme, custom_id: '%d'}]"
+	g := newGateway(t, nil)
+	g.apply(fmt.Sprintf(document, 1))
+	want := g.consumerIDs()["1"]
+	g.apply(formatLine)
+	dbless := declarative.New(declarative.Options{Catalog: g.c, Kinds: configtest.Kinds(), DBLess: true})
+	_, _, err := dbless.Load(t.Context(), "", g.encode(fmt.Sprintf(document, 2)), "", false)
+	g.check(err)
+	if got := g.consumerIDs()["2"]; got != want {
+		t.Errorf("ID = %s, want %s", got, want)
+	}
+}
+
+func TestLawPromotionChangesOnlyWhatDiffers(t *testing.T) {
+	forEachSeed(t, func(t *testing.T, staging *gateway, o configtest.Options) {
+		o.IDs = true
+		document := configtest.Generate(t, o)
+		delete(document, "basicauth_credentials") // their hashes bind the consumers' IDs
+		staging.apply(document)
+		dump := staging.dump(o)
+
+		// Production has the same configuration under other IDs.
+		production := newGateway(t, nil)
+		production.apply(staging.dumpWith(o, catalog.DumpOptions{NoIDs: true}))
+		production.wantChanges(dump)
+		production.wantWarning("keep their own IDs")
+
+		configtest.List(document, "services")[0]["tags"] = []any{"edited"}
+		staging.apply(document)
+		production.wantChanges(staging.dump(o), "update services")
+	})
+}
+
+func TestDumpThatDependsOnAnIDBindsIt(t *testing.T) {
+	const document = formatLine + `services: [{name: s, host: h, id: 0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a0%[1]d}]
+plugins: [{name: key-auth, config: {anonymous: 2b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a0%[1]d}}]
+consumers:
+- {username: c, id: 1b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a0%[1]d, basicauth_credentials: [{username: u, password: p}]}
+- {username: guest, id: 2b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a0%[1]d}`
+	staging := newGateway(t, nil)
+	staging.apply(fmt.Sprintf(document, 1))
+	production := newGateway(t, nil)
+	production.apply(fmt.Sprintf(document, 2))
+	production.wantChanges(staging.dump(configtest.Options{}),
+		"create consumers", "create consumers", "delete consumers", "delete consumers", "update basicauth_credentials", "update plugins")
+}
+
+func TestOldFileThatLiftsAnExpiryWarns(t *testing.T) {
+	const document = formatLine + "consumers: [{username: c, keyauth_credentials: [{key: k, %s}]}]"
+	for lifting, want := range map[string]bool{"": true, "expires_at: 4000000001": true, "expires_at: 4000000000": false, "ttl: 60": false} {
+		g := newGateway(t, nil)
+		g.apply(fmt.Sprintf(document, "expires_at: 4000000000"))
+		_, err := g.diff(fmt.Sprintf(document, lifting))
+		g.check(err)
+		if strings.Contains(g.warnings, "expiry") != want {
+			t.Errorf("with %q: warnings = %q", lifting, g.warnings)
+		}
+	}
+}
