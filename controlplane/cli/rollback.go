@@ -13,10 +13,12 @@ import (
 var rollbackCommand = clientCommand(command.Command{
 	Name: "rollback", Args: []string{"[REVISION]"}, Summary: "roll the configuration back to a revision",
 	Group: command.GroupConfiguration, SuggestFor: []string{"undo", "revert"},
-	Help: `Shows the diff, asks, and writes one new revision. Without REVISION, it undoes an operator's latest change,
-even if that was a rollback. Without a workspace, it covers all workspaces. Fails if the configuration has
-changed since the diff, or if a connected data plane does not apply the revision.`,
+	Help: `Shows the diff and its warnings, asks, and writes one new revision. Without REVISION, it undoes an operator's
+latest change, even if that was a rollback. Without a workspace, it covers all workspaces. Fails if it would
+undo a change that the diff did not show, or if a connected data plane does not apply the revision.`,
 	Flags: func(f *flag.FlagSet) {
+		f.String("only", "", "undo only this `REVISION`, and keep the later ones")
+		f.Bool("skip-consumers", false, "leave consumers, their groups and what belongs to them alone")
 		addApplyFlags(f)
 		addWorkspaceFlag(f)
 		addJSONFlag(f)
@@ -24,24 +26,30 @@ changed since the diff, or if a connected data plane does not apply the revision
 }, runRollback)
 
 func runRollback(ctx context.Context, c *command.Invocation, client *local.Client) error {
-	a, err := newApply(c, ops.Sync{Client: client, JSON: c.Bool("json"), Out: c.Stdout, Messages: c.Stderr})
+	a, err := newApply(c, ops.Sync{Client: client, SkipConsumers: c.Bool("skip-consumers"), JSON: c.Bool("json"), Out: c.Stdout, Messages: c.Stderr})
 	if err != nil {
 		return command.UsageError("rollback: %w", err)
 	}
-	revision, err := rollbackTarget(ctx, c, client)
+	target, err := rollbackTarget(ctx, c, a)
 	if err != nil {
 		return err
 	}
-	return a.RollBack(ctx, revision)
+	return a.RollBack(ctx, target)
 }
 
-func rollbackTarget(ctx context.Context, c *command.Invocation, client *local.Client) (uint64, error) {
-	if len(c.Args) == 0 {
-		return ops.PreviousRevision(ctx, client)
+func rollbackTarget(ctx context.Context, c *command.Invocation, a ops.Apply) (ops.Rollback, error) {
+	alone := false
+	c.Flags.Visit(func(f *flag.Flag) { alone = alone || f.Name == "only" })
+	switch {
+	case alone && len(c.Args) > 0:
+		return ops.Rollback{}, command.UsageError("rollback: give either REVISION or --only")
+	case !alone && len(c.Args) == 0:
+		return a.LatestChange(ctx)
 	}
-	revision, err := strconv.ParseUint(c.Args[0], 10, 63)
+	text := c.Arg(0, c.Flag("only"))
+	revision, err := strconv.ParseUint(text, 10, 63)
 	if err != nil {
-		return 0, command.UsageError("rollback: REVISION: expected a number, not %q", c.Args[0])
+		return ops.Rollback{}, command.UsageError("rollback: REVISION: expected a number, not %q", text)
 	}
-	return revision, nil
+	return ops.Rollback{Revision: revision, Alone: alone}, nil
 }

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -23,4 +24,37 @@ func TestRollbackSkipsWhatTheGatewayWrote(t *testing.T) {
 
 	expectAllWords(t, c.mustCommand("rollback", "--yes"), "update service api", "0 to create, 1 to update, 0 to delete")
 	n.get("/api?apikey=kept")
+}
+
+func TestRollbackKeepsLaterSignUpsAndRevocations(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	n := c.nodes[0]
+	c.addProtectedAPI()
+	c.must("POST", "/consumers", object{"username": "leaky"}, 201)
+	c.must("POST", "/consumers/leaky/key-auth", object{"key": "leaked"}, 201)
+	good := c.get("/history?size=1").list("data")[0]["revision"]
+	deploy := func() { c.must("PATCH", "/services/api", object{"port": 1}, 200, waitForAll) }
+	deploy()
+	c.must("DELETE", "/consumers/leaky/key-auth/leaked", nil, 204)
+	c.must("POST", "/consumers", object{"username": "newcomer"}, 201)
+	c.must("POST", "/consumers/newcomer/key-auth", object{"key": "new"}, 201)
+	check := func(out string) {
+		t.Helper()
+		expectAllWords(t, out, "0 to create, 1 to update, 0 to delete")
+		n.get("/api?apikey=new")
+		n.must("GET", "/api?apikey=leaked", nil, 401)
+	}
+	out, err := runCLIWithInput(t, "only\ny\n", "--prefix", c.prefix, "rollback", fmt.Sprint(good))
+	if err != nil {
+		t.Fatalf("rollback: %v\n%s", err, out)
+	}
+	check(out)
+
+	deploy()
+	c.must("POST", "/consumers", object{"username": "latecomer"}, 201)
+	check(c.mustCommand("rollback", "--skip-consumers", "--yes"))
+
+	expectAllWords(t, c.mustCommand("rollback", fmt.Sprint(good), "--yes"), "! brings back access", "delete consumer newcomer")
+	n.get("/api?apikey=leaked")
 }

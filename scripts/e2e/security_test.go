@@ -35,6 +35,11 @@ func (c *pkiCert) client(name string) tls.Certificate {
 // runCLI runs a control plane command and returns its output.
 func runCLI(t testing.TB, args ...string) (string, error) {
 	t.Helper()
+	return runCLIWithInput(t, "", args...)
+}
+
+func runCLIWithInput(t testing.TB, input string, args ...string) (string, error) {
+	t.Helper()
 	dir, err := binDir()
 	if err != nil {
 		t.Fatal(err)
@@ -43,6 +48,7 @@ func runCLI(t testing.TB, args ...string) (string, error) {
 	defer cancel()
 	command := exec.CommandContext(ctx, filepath.Join(dir, "sluice-controlplane"), args...)
 	command.Env = process.Environ()
+	command.Stdin = strings.NewReader(input)
 	out, err := command.CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }

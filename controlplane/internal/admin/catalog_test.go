@@ -6,12 +6,13 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins"
 )
 
 // newCatalog creates a real catalog on a store.
 func newCatalog(t *testing.T, st store.Store, kinds *entity.Kinds) *catalog.Catalog {
 	t.Helper()
-	c, err := catalog.New(t.Context(), catalog.Options{Store: st, Kinds: kinds})
+	c, err := catalog.New(t.Context(), catalog.Options{Store: st, Kinds: kinds, Role: catalog.PluginRoles(plugins.Bundled())})
 	if err != nil {
 		t.Fatal(err)
 	}

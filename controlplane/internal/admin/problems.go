@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/changes"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
@@ -83,10 +84,11 @@ func parseProblemQuery(c *rest.Call) (map[string]string, error) {
 func (a *API) reportProblems(handle rest.Handler) rest.Handler {
 	return func(c *rest.Call) (rest.Response, error) {
 		configures := c.Transactional || c.Pattern == rest.PathBatch || c.Pattern == rest.PathRollouts || strings.HasPrefix(c.Pattern, "/config")
-		if a.o.Problems == nil || !configures || c.Request.Method == http.MethodGet {
+		writes := (configures && c.Request.Method != http.MethodGet) || c.Pattern == changes.PathRestore
+		dryRun := c.Flags[rest.FlagDryRun] || c.Pattern == changes.PathRollbackPreview
+		if a.o.Problems == nil || (!writes && c.Pattern != changes.PathRollbackPreview) {
 			return handle(c)
 		}
-		dryRun := c.Flags[rest.FlagDryRun]
 		isImport := c.Local && c.Pattern == "/config" && c.Flags[rest.FlagMerge]
 		change := a.o.Problems.Write()
 		if dryRun || c.Pattern == rest.PathRollouts {

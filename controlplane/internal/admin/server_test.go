@@ -13,6 +13,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
@@ -60,10 +61,11 @@ func newServerWithFlavor(t *testing.T, flavor entity.Flavor, change func(o *admi
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := newCatalog(t, log.Store(), kinds)
+	batches := &batch.Store{Store: log.Store()}
+	c := newCatalog(t, batches, kinds)
 	o := admin.Options{
 		Catalog: c, Kinds: kinds, Plugins: plugins.Bundled(), Fleet: &fakeFleet{}, LogLevel: &fakeLevel{current: "notice"},
-		Position: st.Position, NodeID: nodeID, Hostname: "host", History: newHistory(t, st, kinds),
+		Position: st.Position, NodeID: nodeID, Hostname: "host", History: newHistory(t, st, kinds), Batches: batches,
 	}
 	if change != nil {
 		change(&o)

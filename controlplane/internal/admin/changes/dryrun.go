@@ -37,6 +37,11 @@ func (a *API) dryRunResponse(c *rest.Call, r *batch.Recorder) (rest.Response, er
 	for _, change := range changes {
 		preview.Add(change.Kind, change.ID, change.Before, change.Body)
 	}
+	review, err := c.RootCatalog().Review(c.Ctx, changes, nil)
+	if err != nil {
+		return rest.Response{}, err
+	}
+	preview.Review = review
 	body := a.renderPreview(c, preview)
 	body["revision"] = int64(r.Base.Revision)
 	return rest.Response{Status: http.StatusOK, Body: body, Header: [][2]string{{rest.HeaderETag, rest.RevisionTag(r.Base)}}}, a.addImpact(c, body, changes)
@@ -57,8 +62,13 @@ func (a *API) renderPreview(c *rest.Call, p *catalog.Preview) schema.Object {
 	}
 	rows := names.renderChanges(changes)
 	for i, change := range p.Changes {
-		if by, returns := p.Revoked[catalog.Ref{Kind: change.Kind, ID: change.ID}]; returns {
-			rows[i].(schema.Object)["revoked_in"] = int64(by.Revision)
+		ref := catalog.Ref{Kind: change.Kind, ID: change.ID}
+		row := rows[i].(schema.Object)
+		if by, returns := p.Revoked[ref]; returns {
+			row["revoked_in"] = int64(by.Revision)
+		}
+		if notes := p.Notes[ref]; notes != nil {
+			row["warnings"] = notes
 		}
 	}
 	return schema.Object{

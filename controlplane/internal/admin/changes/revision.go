@@ -64,7 +64,7 @@ func renderRevision(r *history.Revision) schema.Object {
 		"revision": int64(r.Position.Revision), "root": r.Position.Root.String(), "committed_at": unixSeconds(r.At),
 		"actor": rest.OrNull(r.Actor), "summary": rest.OrNull(r.Summary), "changes": r.Changes, "size": r.Bytes, "kinds": kinds,
 		"created": nil, "updated": nil, "deleted": r.Deleted, "omitted": r.Omitted,
-		"author": string(r.Author), "operator_change": r.OperatorChange,
+		"author": string(r.Author), "operator_change": r.OperatorChange, "consumers_only": r.ConsumersOnly,
 	}
 	if r.Omitted { // the changes were not retained
 		row["changes"], row["deleted"], row["size"] = nil, nil, nil
@@ -111,6 +111,9 @@ func historyError(err error) error {
 		m := rest.MessageResponse(http.StatusGone, gone.Error())
 		m.Body = schema.Object{"message": gone.Error(), "oldest": int64(gone.Oldest)}
 		return rest.ResponseError{Response: m}
+	}
+	if dependent, ok := errors.AsType[*history.DependentError](err); ok {
+		return rest.NewError(http.StatusConflict, dependent.Error())
 	}
 	return err
 }

@@ -103,8 +103,16 @@ func (a *API) syncConfig(c *rest.Call) (rest.Response, error) {
 	body[rest.ParamFingerprint] = s.Fingerprint()
 	body["attached"] = s.Attached
 	body["skip_consumers"] = s.SkippedConsumers
-	return out, a.o.Batches.ViewCached(func(tx store.Tx) error {
-		a.makeReadable(c, tx, body["entities"].([]any), s.Changes)
+	return out, a.addParents(c, body, s.Changes)
+}
+
+// addParents applies makeReadable to the result of renderPreview.
+func (a *API) addParents(c *rest.Call, body schema.Object, changes []store.Change) error {
+	if a.o.Batches == nil {
+		return nil
+	}
+	return a.o.Batches.ViewCached(func(tx store.Tx) error {
+		a.makeReadable(c, tx, body["entities"].([]any), changes)
 		return nil
 	})
 }
@@ -158,7 +166,11 @@ func (a *API) makeReadable(c *rest.Call, tx store.Tx, rows []any, changes []stor
 		if body == nil {
 			body = change.Before
 		}
-		s := c.Kinds().ByKind(change.Kind).Schema
+		def := c.Kinds().ByKind(change.Kind)
+		if def == nil { // the history may have a kind of a removed plugin
+			continue
+		}
+		s := def.Schema
 		o, _ := s.Decode(body) // an invalid body has no parents
 		given := catalog.WithoutDefaults(s, o)
 		parents := schema.Object{}

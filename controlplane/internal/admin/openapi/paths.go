@@ -237,6 +237,12 @@ func (a *API) describeNonEntityEndpoint(o schema.Object, method string, e *Endpo
 			flagParameter("merge", "Merge: overwrite entities with the same id or name, keep the rest, and return 200 with change counts."),
 		}
 	}
+	if pattern == "/history/{revision}/preview" {
+		o["parameters"] = []any{
+			boolParameter("alone", "Undo only this revision, and keep the later ones."),
+			boolParameter("skip_consumers", "Leave consumers, their groups and what belongs to them alone."),
+		}
+	}
 	if slices.Contains([]string{"/tags", "/tags/{tags}", "/clustering/data-planes", "/clustering/revisions", "/history", "/upstreams/{upstreams}/health"}, pattern) && method == http.MethodGet {
 		o["parameters"] = refs("parameters", "size", "offset")
 		if pattern == "/history" {

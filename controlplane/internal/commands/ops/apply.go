@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,6 +21,8 @@ const (
 	watchInterval = 250 * time.Millisecond
 	// watchRetryDelay is the pause before the same files are tried again.
 	watchRetryDelay = 3 * time.Second
+
+	applyQuestion = "Apply these changes? [y/N] "
 )
 
 // Apply makes a gateway's configuration match files.
@@ -43,7 +44,10 @@ func (a Apply) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := a.review(p); err != nil {
+	if err := a.show(p); err != nil {
+		return err
+	}
+	if err := requireYes(a.ask(p, applyQuestion)); err != nil {
 		return err
 	}
 	if len(a.Stages) > 0 && p.Changes > 0 {
@@ -60,30 +64,32 @@ func (a Apply) Run(ctx context.Context) error {
 	return err
 }
 
-// review shows the diff and asks for confirmation.
-func (a Apply) review(p *syncPlan) (err error) {
+// show prints the diff, unless the output is JSON and nobody is asked.
+func (a Apply) show(p *syncPlan) error {
 	switch {
 	case !a.JSON:
-		err = p.print(a.Out)
+		return p.print(a.Out)
 	case a.Answers != nil:
-		err = p.print(a.Messages)
+		return p.print(a.Messages)
 	}
-	if err != nil {
-		return err
-	}
-	return a.confirm(p)
+	return nil
 }
 
-func (a Apply) confirm(p *syncPlan) error {
+// ask returns the user's answer in lower case, or "yes" if there is nothing to ask.
+func (a Apply) ask(p *syncPlan, question string) string {
 	if a.Answers == nil || p.Changes == 0 {
-		return nil
+		return "yes"
 	}
-	_, _ = fmt.Fprint(a.Messages, "Apply these changes? [y/N] ")
+	_, _ = fmt.Fprint(a.Messages, question)
 	answer, err := a.Answers.ReadString('\n')
 	if err != nil {
 		a.say("")
 	}
-	if !slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer))) {
+	return strings.ToLower(strings.TrimSpace(answer))
+}
+
+func requireYes(answer string) error {
+	if answer != "y" && answer != "yes" {
 		return errors.New("nothing was applied: answer y, or pass --yes")
 	}
 	return nil

@@ -22,9 +22,10 @@ type revisionRow struct {
 	Actor, Summary *string
 	Changes        int
 	First          []plannedChange
-	// Control planes up to 0.5.0 send neither of these.
+	// Control planes up to 0.5.0 send none of these.
 	Author         *string
 	OperatorChange *bool `json:"operator_change"`
+	ConsumersOnly  bool  `json:"consumers_only"`
 
 	raw json.RawMessage
 }

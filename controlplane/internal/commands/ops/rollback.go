@@ -6,41 +6,108 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"strconv"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
-	"github.com/sluice-gateway/sluice/controlplane/internal/commands/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 )
 
-// PreviousRevision returns the revision before an operator's latest change in the client's workspace, or in any
-// if it has none.
-func PreviousRevision(ctx context.Context, client *local.Client) (uint64, error) {
-	for row, err := range revisions(ctx, client, "") {
-		if err != nil {
-			return 0, err
+// Rollback is the revision to return to, or with Alone the only one to undo.
+type Rollback struct {
+	Revision uint64
+	Alone    bool
+}
+
+// rollbackPlan is the preview of a Rollback.
+type rollbackPlan struct {
+	syncPlan
+	Rollback
+
+	// Head is the latest revision.
+	Head uint64
+	// FirstUndone is the first of the operators' changes that are undone, or 0 unless there are several.
+	FirstUndone   uint64 `json:"first_undone"`
+	SkipConsumers bool   `json:"skip_consumers"`
+	// Refusal is the reason why the rollback would fail, or "".
+	Refusal string
+
+	header http.Header
+}
+
+// LatestChange returns the rollback of an operator's latest change in the client's workspace, or in any if it has none.
+func (a Apply) LatestChange(ctx context.Context) (Rollback, error) {
+	for row, err := range revisions(ctx, a.Client, "") {
+		switch {
+		case err != nil:
+			return Rollback{}, err
+		case row.Revision == 0, !row.isOperatorChange(), row.ConsumersOnly && a.SkipConsumers:
+			continue
+		case row.OperatorChange == nil: // such a control plane cannot undo a revision alone
+			return Rollback{Revision: row.Revision - 1}, nil
+		case row.ConsumersOnly:
+			a.say("warning: revision %d changed only consumers; with --skip-consumers, rollback undoes the latest other change", row.Revision)
 		}
-		if row.isOperatorChange() && row.Revision > 0 {
-			return row.Revision - 1, nil
-		}
+		return Rollback{Revision: row.Revision, Alone: true}, nil
 	}
-	return 0, errors.New("the history has no change by an operator to roll back")
+	return Rollback{}, errors.New("the history has no change by an operator to roll back")
 }
 
 // RollBack is Run with an earlier revision in place of the files.
-func (a Apply) RollBack(ctx context.Context, revision uint64) error {
-	path := a.Client.InWorkspace(fmt.Sprintf("/history/%d", revision))
-	p, err := a.previewRollback(ctx, path)
-	if err != nil {
-		return fmt.Errorf("preview revision %d: %w", revision, err)
-	}
-	a.say("Rolling back from revision %d to %d.", p.Head, revision)
-	if err := a.review(p); err != nil {
-		return err
-	}
+func (a Apply) RollBack(ctx context.Context, r Rollback) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
+	p, err := a.previewRollback(ctx, r)
+	if err != nil {
+		return err
+	}
+	if r.Alone {
+		a.say("Undoing revision %d.", r.Revision)
+	} else {
+		a.say("Rolling back from revision %d to %d.", p.Head, r.Revision)
+	}
+	a.reportWarnings(&p.syncPlan, p.header, func(line string) string { return line })
+	if err := a.show(&p.syncPlan); err != nil {
+		return err
+	}
+	if p.Refusal != "" {
+		return fmt.Errorf("%s; nothing was rolled back", p.Refusal)
+	}
+	question := applyQuestion
+	first, offered := a.firstAlone(ctx, p)
+	if offered {
+		a.say("This undoes several changes. \"rollback --only %d\" undoes only the first.", first.Revision)
+		question = fmt.Sprintf("Apply these changes, or undo only revision %d? [y/N/only] ", first.Revision)
+	}
+	answer := a.ask(&p.syncPlan, question)
+	if offered && (answer == "o" || answer == "only") {
+		return a.RollBack(ctx, first)
+	}
+	if err := requireYes(answer); err != nil {
+		return err
+	}
+	return a.commitRollback(ctx, p)
+}
+
+// firstAlone returns the rollback of only the first change that a plan undoes, if nothing later depends on it.
+func (a Apply) firstAlone(ctx context.Context, p *rollbackPlan) (first Rollback, possible bool) {
+	if p.FirstUndone == 0 {
+		return first, false
+	}
+	first = Rollback{Revision: p.FirstUndone, Alone: true}
+	alone, err := a.previewRollback(ctx, first)
+	return first, err == nil && alone.Refusal == "" && alone.Changes > 0
+}
+
+func (a Apply) commitRollback(ctx context.Context, p *rollbackPlan) error {
+	request := map[string]any{"head": p.Head}
+	for name, on := range map[string]bool{"alone": p.Alone, "skip_consumers": p.SkipConsumers} {
+		if on { // control planes up to 0.5.0 refuse these members
+			request[name] = true
+		}
+	}
 	stop := a.showProgress("Rolling back and waiting for the data planes", false)
-	header, err := a.Client.Send(ctx, http.MethodPost, path+"/restore", a.waitHeader(), map[string]uint64{"head": p.Head}, nil)
+	header, err := a.Client.Send(ctx, http.MethodPost, a.Client.InWorkspace(fmt.Sprintf("/history/%d/restore", p.Revision)), a.waitHeader(), request, nil)
 	stop()
 	if hasStatus(err, http.StatusConflict) {
 		return fmt.Errorf("%w; nothing was rolled back", err)
@@ -48,30 +115,44 @@ func (a Apply) RollBack(ctx context.Context, revision uint64) error {
 	if err != nil {
 		return err
 	}
-	return a.reportApplied(p, header)
+	return a.reportApplied(&p.syncPlan, header)
 }
 
-func (a Apply) previewRollback(ctx context.Context, path string) (*syncPlan, error) {
+func (a Apply) previewRollback(ctx context.Context, r Rollback) (*rollbackPlan, error) {
+	query := url.Values{"alone": {strconv.FormatBool(r.Alone)}, "skip_consumers": {strconv.FormatBool(a.SkipConsumers)}}
+	path := a.Client.InWorkspace(fmt.Sprintf("/history/%d/preview?%s", r.Revision, query.Encode()))
 	var body json.RawMessage
-	if err := a.Client.Call(ctx, http.MethodGet, path+"/preview", nil, &body); err != nil {
-		return nil, err
+	header, err := a.Client.Send(ctx, http.MethodGet, path, nil, nil, &body)
+	if err != nil {
+		return nil, fmt.Errorf("preview revision %d: %w", r.Revision, err)
 	}
-	p := &syncPlan{}
+	p := &rollbackPlan{header: header}
 	if err := errors.Join(json.Unmarshal(body, p), json.Unmarshal(body, &p.members)); err != nil {
 		return nil, fmt.Errorf("decode the preview: %w", err)
 	}
-	for i, c := range p.Entities {
-		if c.Workspace != "" && c.Workspace != access.DefaultWorkspace { // a rollback can span workspaces
-			p.Entities[i].Parents = map[string]string{"workspace": c.Workspace}
-		}
-		switch c.Operation {
-		case history.Created:
-			p.Created++
-		case history.Deleted:
-			p.Deleted++
-		default:
-			p.Updated++
-		}
+	if p.Alone != r.Alone || p.SkipConsumers != a.SkipConsumers {
+		return nil, errors.New("--only and --skip-consumers need a newer control plane")
 	}
+	p.completeRows()
 	return p, nil
+}
+
+// completeRows names the workspaces, which a rollback can span. It also counts the changes, because control
+// planes up to 0.5.0 do not.
+func (p *rollbackPlan) completeRows() {
+	counts := map[string]int{}
+	for i := range p.Entities {
+		c := &p.Entities[i]
+		counts[c.Operation]++
+		if c.Workspace == "" || c.Workspace == access.DefaultWorkspace {
+			continue
+		}
+		if c.Parents == nil {
+			c.Parents = map[string]string{}
+		}
+		c.Parents["workspace"] = c.Workspace
+	}
+	p.Created = counts[history.Created]
+	p.Updated = counts[history.Updated]
+	p.Deleted = counts[history.Deleted]
 }

@@ -92,9 +92,15 @@ func (s Sync) preview(ctx context.Context) (*syncPlan, error) {
 	if p.Deleted > 0 && !files.HasList() {
 		return nil, errors.New(`the files list no entities, so everything in their scope would be deleted; to do that, add "services: []"`)
 	}
+	s.reportWarnings(p, header, files.Locate)
+	return p, nil
+}
+
+// reportWarnings prints the warnings and problems of a dry run. locate adds the file and line to a warning.
+func (s Sync) reportWarnings(p *syncPlan, header http.Header, locate func(string) string) {
 	warnings := []string{}
 	for _, line := range header.Values(rest.HeaderWarning) {
-		line = files.Locate(line)
+		line = locate(line)
 		warnings = append(warnings, line)
 		s.say("warning: %s", line)
 	}
@@ -102,7 +108,6 @@ func (s Sync) preview(ctx context.Context) (*syncPlan, error) {
 		s.say("%s", rest.HeaderSafe(problem.Text))
 	}
 	p.members["warnings"] = warnings
-	return p, nil
 }
 
 // post sends the document, and adds files and lines to the errors in it.

@@ -32,14 +32,13 @@ type syncPlan struct {
 	Entities                           []plannedChange
 	Problems                           []struct{ Text string }
 	Impact                             impact.Report
-	// Head is the latest revision, in the preview of a rollback.
-	Head uint64
 }
 
 type plannedChange struct {
 	Operation, Kind, ID, Name string
 	Workspace                 string
 	RevokedIn                 int `json:"revoked_in"`
+	Warnings                  []string
 	Parents                   map[string]string
 	Fields                    []struct {
 		Field         string
@@ -88,6 +87,9 @@ func (p *syncPlan) print(out io.Writer) error {
 		}
 		if c.RevokedIn > 0 {
 			add("    ! brings back access that was revoked in revision %d", c.RevokedIn)
+		}
+		for _, warning := range c.Warnings {
+			add("    ! %s", warning)
 		}
 	}
 	if more := p.Changes - len(p.Entities); more > 0 {

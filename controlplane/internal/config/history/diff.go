@@ -2,12 +2,9 @@ package history
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/config/managed"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -30,8 +27,6 @@ type Change struct {
 	// Fields lists the changed fields by path. For a created or deleted entity it lists all fields that
 	// are set.
 	Fields []Field
-	// Stored has the unmasked bodies. Only Preview sets it.
-	Stored store.Change `json:"-"`
 }
 
 // Field is a field that changed. Secrets are masked.
@@ -183,156 +178,4 @@ func equalJSON(a, b any) bool {
 	x, errX := schema.EncodeJSON(a)
 	y, errY := schema.EncodeJSON(b)
 	return errX == nil && errY == nil && string(x) == string(y)
-}
-
-// Undo is the earlier version of an entity to restore. Body is nil if it did not exist.
-type Undo struct {
-	Kind, ID string
-	Body     []byte
-}
-
-// Undo returns the changes that roll the configuration in tx back to revision n. Entities that data
-// planes or the Kubernetes controller write are not rolled back. A non-nil workspace limits the result to that workspace.
-// Errors are ErrFutureRevision, a *GoneError or a store error.
-func (h *History) Undo(tx store.Tx, n uint64, workspace *string) ([]Undo, error) {
-	head := tx.Position().Revision
-	if n > head {
-		return nil, ErrFutureRevision
-	}
-	oldest, err := oldestRetainedRevision(tx)
-	if err != nil {
-		return nil, err
-	}
-	oldest-- // undoing the oldest change set yields the revision before it
-	if n < oldest {
-		return nil, &GoneError{n, max(oldest, h.lastIrreversible(tx, oldest))}
-	}
-	type key struct{ kind, id string }
-	first := map[key][]byte{}
-	var order []key
-	irreversible := uint64(0)
-	if err := eachChangeSet(tx, n+1, head, func(c *store.ChangeSet) {
-		if !c.Reversible {
-			irreversible = c.To.Revision
-			return
-		}
-		for i := range c.Changes {
-			change := &c.Changes[i]
-			k := key{change.Kind, change.ID}
-			if _, known := first[k]; known || !h.isRestorable(change.Kind, workspace) {
-				continue
-			}
-			first[k] = slices.Clone(change.Before)
-			order = append(order, k)
-		}
-	}); err != nil {
-		return nil, fmt.Errorf("read change log: %w", err)
-	}
-	if irreversible > 0 {
-		return nil, &GoneError{n, irreversible}
-	}
-	var out []Undo
-	for _, k := range order {
-		now, err := currentBody(tx, k.kind, k.id)
-		if err != nil {
-			return nil, err
-		}
-		old := first[k]
-		if old != nil && !h.inWorkspace(k.kind, nil, old, workspace) {
-			old = nil // at revision n, the ID belonged to another workspace
-		}
-		if string(now) == string(old) && (now == nil) == (old == nil) || !h.inWorkspace(k.kind, now, old, workspace) || managed.Is(now) || managed.Is(old) {
-			continue
-		}
-		out = append(out, Undo{k.kind, k.id, old})
-	}
-	return out, nil
-}
-
-// lastIrreversible returns the newest revision that cannot be undone, or 0.
-func (h *History) lastIrreversible(tx store.Tx, after uint64) (last uint64) {
-	_ = eachChangeSet(tx, after+1, tx.Position().Revision, func(c *store.ChangeSet) {
-		if !c.Reversible {
-			last = c.To.Revision
-		}
-	})
-	return last
-}
-
-// isRestorable reports whether a rollback includes the entities of a kind.
-func (h *History) isRestorable(kind string, workspace *string) bool {
-	def := h.o.Kinds.ByKind(kind)
-	switch {
-	case def == nil:
-		return workspace == nil
-	case workspace != nil:
-		return def.Schema.Workspaceable && !def.Schema.Runtime
-	}
-	return !def.Schema.Runtime || def == entity.WorkspaceNames
-}
-
-// inWorkspace reports whether an entity is in the workspace. It checks the current body, or the old
-// body if the entity was deleted. A nil workspace matches every entity.
-func (h *History) inWorkspace(kind string, now, old []byte, workspace *string) bool {
-	if workspace == nil {
-		return true
-	}
-	body := now
-	if body == nil {
-		body = old
-	}
-	def := h.o.Kinds.ByKind(kind)
-	return def != nil && workspaceOf(def, body) == *workspace
-}
-
-func currentBody(tx store.Tx, kind, id string) ([]byte, error) {
-	body, err := tx.Get(kind, id)
-	if isNotFound(err) {
-		return nil, nil
-	}
-	return body, err
-}
-
-// Preview returns what a rollback to revision n would change, and the store's latest revision.
-func (h *History) Preview(ctx context.Context, n uint64, workspace *string) (out []Change, head store.Position, err error) {
-	err = h.o.Store.View(ctx, func(tx store.Tx) error {
-		head = tx.Position()
-		list, err := h.Undo(tx, n, workspace)
-		if err != nil {
-			return err
-		}
-		for _, u := range list {
-			now, err := currentBody(tx, u.Kind, u.ID)
-			if err != nil {
-				return err
-			}
-			change := h.diffEntity(u.Kind, u.ID, now, u.Body)
-			change.Stored = store.Change{Kind: u.Kind, ID: u.ID, Before: slices.Clone(now), Body: u.Body}
-			out = append(out, change)
-		}
-		return nil
-	})
-	slices.SortStableFunc(out, func(a, b Change) int { return compareKeys(a.Kind, b.Kind, a.ID, b.ID) })
-	return out, head, err
-}
-
-// Oldest returns the oldest revision that can be restored.
-func (h *History) Oldest(ctx context.Context) (oldest uint64, err error) {
-	err = h.o.Store.View(ctx, func(tx store.Tx) error {
-		kept, err := oldestRetainedRevision(tx)
-		if err != nil {
-			return err
-		}
-		head := tx.Position()
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		if h.scanned.Lineage != head.Lineage || h.scanned.Generation != head.Generation || h.scanned.Revision > head.Revision {
-			h.scanned, h.irreversible = store.Position{}, 0
-		}
-		h.irreversible = max(h.irreversible, h.lastIrreversible(tx, max(h.scanned.Revision, kept-1)))
-		h.scanned = head
-		oldest = max(kept-1, h.irreversible)
-		return nil
-	})
-	return oldest, err
 }

@@ -92,7 +92,7 @@ func testEndpointChurn(t *testing.T, backend func(bolt.Options) store.Backend) {
 	f.wantCurrent(first, false)
 	f.wantCurrent(second, true)
 	f.wantCurrent(second+1, true)
-	undo, _, err := f.Preview(t.Context(), first+1, nil)
+	undo, _, err := f.preview(first + 1)
 	if err != nil || len(undo) != 1 || undo[0].Fields[0].After != "first" {
 		t.Errorf("Preview = %+v, %v, want the first host", undo, err)
 	}
@@ -110,7 +110,7 @@ func testEndpointChurn(t *testing.T, backend func(bolt.Options) store.Backend) {
 			last = f.put("s", fmt.Sprint(i, strings.Repeat("x", int(limit.padding))))
 		}
 		f.churn()
-		_, _, err = f.Preview(t.Context(), first, nil)
+		_, _, err = f.preview(first)
 		f.wantGone(err, last-limit.kept)
 	}
 

@@ -75,6 +75,8 @@ type Revision struct {
 	// OperatorChange is false for a revision of another author, and for one that changed no more than tokens
 	// and sessions.
 	OperatorChange bool
+	// ConsumersOnly means that an operator's change has nothing for a rollback that skips consumers.
+	ConsumersOnly bool
 	// Changes is the number of changed entities; the other counts break it down. If Reversible is
 	// false, the log cannot distinguish creates from updates, and Created and Updated are 0.
 	Changes, Created, Updated, Deleted int
@@ -230,6 +232,9 @@ func (h *History) summarize(c *store.ChangeSet, changes []store.Change) Revision
 		Position: c.To, At: c.At, Actor: c.Actor, Summary: c.Summary, Changes: len(changes), Reversible: c.Reversible, Kinds: map[string]int{}, Omitted: c.Omitted,
 		Author: authorOf(c), OperatorChange: h.isOperatorChange(c, changes),
 	}
+	r.ConsumersOnly = r.OperatorChange && !c.Omitted && !slices.ContainsFunc(changes, func(change store.Change) bool {
+		return h.isRestorable(change.Kind, nil) && !h.belongsToConsumers(change.Kind, change.Before, change.Body)
+	})
 	for i := range changes {
 		change := &changes[i]
 		r.Bytes += len(change.Body) + len(change.Kind) + len(change.ID)

@@ -69,9 +69,9 @@ func TestCompactedLog(t *testing.T) {
 	if err != nil || oldest > n-10 || oldest < n-80 {
 		t.Fatalf("the oldest of %d is %d: %v", n, oldest, err)
 	}
-	_, _, err = f.Preview(t.Context(), oldest-1, nil)
+	_, _, err = f.preview(oldest - 1)
 	f.wantGone(err, oldest)
-	list, head, err := f.Preview(t.Context(), oldest, nil)
+	list, head, err := f.preview(oldest)
 	if err != nil || len(list) != 1 || head.Revision != n || list[0].Fields[0].After != fmt.Sprint("host", oldest-1) {
 		t.Errorf("preview of the oldest: %+v %v", list, err)
 	}
@@ -114,9 +114,9 @@ func TestTooLargeToUndo(t *testing.T) {
 	if err != nil || oldest != irreversible {
 		t.Errorf("the oldest is %d, want %d: %v", oldest, irreversible, err)
 	}
-	_, _, err = f.Preview(t.Context(), irreversible-1, nil)
+	_, _, err = f.preview(irreversible - 1)
 	f.wantGone(err, irreversible)
-	if list, _, err := f.Preview(t.Context(), irreversible, nil); err != nil || len(list) != 1 || list[0].Operation != history.Deleted {
+	if list, _, err := f.preview(irreversible); err != nil || len(list) != 1 || list[0].Operation != history.Deleted {
 		t.Errorf("preview behind it: %+v %v", list, err)
 	}
 	if changes, r, err := f.Changes(t.Context(), irreversible, nil); err != nil || r.Reversible || len(changes) != 1 || changes[0].Operation != "" {
@@ -131,7 +131,7 @@ func TestTooLargeToUndo(t *testing.T) {
 	if err != nil || more || len(list) != int(last) || !list[1].Omitted || list[0].Omitted || list[2].Position.Revision != after {
 		t.Errorf("the list: %+v %v %v", list, more, err)
 	}
-	_, _, err = f.Preview(t.Context(), after, nil)
+	_, _, err = f.preview(after)
 	f.wantGone(err, omitted)
 }
 
@@ -164,4 +164,10 @@ func TestFieldDiffs(t *testing.T) {
 	if list, _, err := f.Changes(t.Context(), n, nil); err != nil || len(list) != 1 || list[0].Operation != history.Created || list[0].Fields != nil {
 		t.Errorf("what can't be read: %+v %v", list, err)
 	}
+}
+
+// preview returns the diff of a rollback to a revision.
+func (f *fixture) preview(revision uint64) ([]history.Change, store.Position, error) {
+	undo, err := f.Preview(f.Context(), history.Rollback{Revision: revision})
+	return f.Compare(undo.Changes), undo.Head, err
 }

@@ -1,0 +1,219 @@
+package changes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// The options of a rollback: query parameters of its preview, and members of its body.
+const (
+	optionAlone         = "alone"
+	optionSkipConsumers = "skip_consumers"
+)
+
+// restoreSchema is the schema of the body of a restore request.
+var restoreSchema = &schema.Schema{Name: "restore", Fields: []schema.Field{
+	{Name: "head", Type: schema.Integer}, {Name: optionAlone, Type: schema.Boolean}, {Name: optionSkipConsumers, Type: schema.Boolean},
+}}
+
+// handleHistoryPreview shows what a restore would change now, as the dry run of a document does.
+func (a *API) handleHistoryPreview(c *rest.Call) (rest.Response, error) {
+	r, err := parsePreviewRequest(c)
+	if err != nil {
+		return rest.Response{}, err
+	}
+	undo, err := a.o.History.Preview(c.Ctx, r)
+	if err != nil {
+		return rest.Response{}, historyError(err)
+	}
+	changes, refusal := a.tryRollback(c, undo.Changes)
+	preview := catalog.PreviewOf(changes)
+	warnings := []string{}
+	warn := func(w catalog.Warning) {
+		warnings = append(warnings, w.Message)
+		c.Writer.Header().Add(rest.HeaderWarning, rest.HeaderSafe(w.Message))
+	}
+	if lost := countDeletedOfConsumers(c, undo.Changes); lost > 0 && !r.Alone {
+		warn(catalog.Warning{Message: fmt.Sprintf("deletes consumers or what belongs to them (%d), created after revision %d; skip consumers to keep them", lost, r.Revision)})
+	}
+	preview.Review, err = c.RootCatalog().Review(c.Ctx, changes, warn)
+	if err != nil {
+		return rest.Response{}, err
+	}
+	body := a.renderPreview(c, preview)
+	body["revision"] = int64(r.Revision)
+	body["head"] = int64(undo.Head.Revision)
+	body["position"] = nodelist.PositionJSON(undo.Head)
+	body[optionAlone] = r.Alone
+	body[optionSkipConsumers] = r.SkipConsumers
+	body["warnings"] = warnings
+	body["refusal"] = rest.OrNull(refusal)
+	body["first_undone"] = nil
+	if len(undo.Revisions) > 1 {
+		body["first_undone"] = int64(undo.Revisions[0])
+	}
+	if err := a.addParents(c, body, changes); err != nil {
+		return rest.Response{}, err
+	}
+	return rest.Response{Status: http.StatusOK, Body: body}, a.addImpact(c, body, changes)
+}
+
+func parsePreviewRequest(c *rest.Call) (r history.Rollback, err error) {
+	r.Workspace = c.WorkspaceFilter()
+	r.Revision, err = parseRevision(c)
+	if err != nil {
+		return r, err
+	}
+	query := c.Request.URL.Query()
+	for name, option := range map[string]*bool{optionAlone: &r.Alone, optionSkipConsumers: &r.SkipConsumers} {
+		*option, err = strconv.ParseBool(query.Get(name))
+		if err != nil && query.Has(name) {
+			return r, schema.Violate(name, "expected true or false")
+		}
+	}
+	return r, nil
+}
+
+// tryRollback makes a dry run, if the caller may roll back. It returns the changes with their consequences,
+// such as deleted tokens. If the rollback would fail, it returns them as they are, with the reason.
+func (a *API) tryRollback(c *rest.Call, changes []store.Change) (all []store.Change, refusal string) {
+	if a.o.Batches == nil || len(changes) == 0 || !mayRollBack(c) {
+		return changes, ""
+	}
+	recorded, err := a.o.Batches.DryRun(c.Ctx, func(ctx context.Context, _ store.WriteTx) error {
+		_, _, err := c.RootCatalog().Restore(ctx, "", func(store.Tx) ([]catalog.RestoreEntry, error) { return catalog.EntriesOf(changes), nil })
+		return err
+	})
+	if err != nil {
+		body, _ := c.ErrorResponse(c.MapIsolationError(restoreError(err))).Body.(schema.Object)
+		return changes, schema.GetString(body, "message")
+	}
+	all = recorded.Changes()
+	history.SortChanges(all)
+	return all, ""
+}
+
+func mayRollBack(c *rest.Call) bool {
+	g := c.Caller.Grant
+	if g == nil {
+		return true
+	}
+	write := g.Attributes
+	write.Action = access.Create
+	return g.Principal.Allows(write)
+}
+
+func countDeletedOfConsumers(c *rest.Call, changes []store.Change) int {
+	return len(slices.DeleteFunc(slices.Clone(changes), func(change store.Change) bool {
+		return change.Body != nil || !consumerdata.IncludesStored(c.Kinds(), change.Kind, change.Before)
+	}))
+}
+
+// restoreRequest is a rollback and its precondition.
+type restoreRequest struct {
+	history.Rollback
+
+	// head is the latest revision at the time of a preview, or nil.
+	head *uint64
+}
+
+func parseRestoreRequest(c *rest.Call) (r restoreRequest, err error) {
+	r.Workspace = c.WorkspaceFilter()
+	r.Revision, err = parseRevision(c)
+	if err != nil {
+		return r, err
+	}
+	in, err := c.DecodeBody(restoreSchema, nil)
+	if err != nil {
+		return r, err
+	}
+	options := map[string]*bool{optionAlone: &r.Alone, optionSkipConsumers: &r.SkipConsumers}
+	for name, v := range in {
+		number, isNumber := v.(int64)
+		on, isBoolean := v.(bool)
+		switch {
+		case name == "head" && isNumber && number >= 0:
+			r.head = new(uint64(number))
+		case options[name] != nil && isBoolean:
+			*options[name] = on
+		case options[name] != nil:
+			return r, rest.NewError(http.StatusBadRequest, name+": expected true or false")
+		default:
+			return r, rest.NewError(http.StatusBadRequest, name+": expected head with the latest revision number, alone or skip_consumers")
+		}
+	}
+	return r, nil
+}
+
+func (r *restoreRequest) summary(c *rest.Call) string {
+	summary := fmt.Sprintf("restore revision %d", r.Revision)
+	if r.Alone {
+		summary = fmt.Sprintf("undo revision %d", r.Revision)
+	}
+	if c.WorkspacePrefix != "" {
+		summary += " of workspace " + c.WorkspaceName
+	}
+	if r.SkipConsumers {
+		summary += ", except consumers"
+	}
+	return summary
+}
+
+// handleHistoryRestore rolls the configuration back to a revision, or undoes that revision alone.
+func (a *API) handleHistoryRestore(c *rest.Call) (rest.Response, error) {
+	r, err := parseRestoreRequest(c)
+	if err != nil {
+		return rest.Response{}, err
+	}
+	p, changed, err := c.RootCatalog().Restore(c.Ctx, r.summary(c), func(tx store.Tx) ([]catalog.RestoreEntry, error) {
+		if err := a.checkHead(tx, &r); err != nil {
+			return nil, err
+		}
+		undo, err := a.o.History.Undo(tx, r.Rollback)
+		if err != nil {
+			return nil, historyError(err)
+		}
+		return catalog.EntriesOf(undo.Changes), nil
+	})
+	if err != nil {
+		return rest.Response{}, restoreError(err)
+	}
+	return c.FinishWrite(p, rest.Response{Status: http.StatusOK, Body: schema.Object{
+		"restored": int64(r.Revision), "revision": int64(p.Revision), "changes": changed,
+	}})
+}
+
+// checkHead returns a 409 if a rollback would undo changes that were made after its preview.
+func (a *API) checkHead(tx store.Tx, r *restoreRequest) error {
+	if r.head == nil {
+		return nil
+	}
+	since, err := a.o.History.Undo(tx, history.Rollback{Revision: *r.head, Workspace: r.Workspace, SkipConsumers: r.SkipConsumers})
+	_, gone := errors.AsType[*history.GoneError](err)
+	undoesUnseen := len(since.Changes) > 0 && !r.Alone
+	if gone || errors.Is(err, history.ErrFutureRevision) || undoesUnseen {
+		return rest.NewError(http.StatusConflict, fmt.Sprintf("head: the newest revision is %d, not %d", tx.Position().Revision, *r.head))
+	}
+	return err
+}
+
+// restoreError converts the error of Catalog.Restore.
+func restoreError(err error) error {
+	if failed, ok := errors.AsType[*catalog.RestoreError](err); ok {
+		return restoreConflict(failed)
+	}
+	return err
+}

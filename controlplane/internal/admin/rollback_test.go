@@ -1,0 +1,152 @@
+package admin_test
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
+)
+
+type rollbackPreview struct {
+	Head, Changes int
+	FirstUndone   int `json:"first_undone"`
+	Refusal       string
+	Entities      []struct {
+		Kind, ID  string
+		Warnings  []string
+		RevokedIn int `json:"revoked_in"`
+	}
+	warnings string
+}
+
+func (s *server) previewRollback(revision uint64, query string) (p rollbackPreview) {
+	s.t.Helper()
+	r := s.do("GET", fmt.Sprintf("/history/%d/preview?%s", revision, query), nil, "").wantStatus(200)
+	r.decode(&p)
+	p.warnings = strings.Join(r.header.Values(rest.HeaderWarning), "\n")
+	return p
+}
+
+// write sends a request that must succeed, and returns its revision.
+func (s *server) write(method, path, body string) uint64 {
+	s.t.Helper()
+	if r := s.do(method, path, asJSON, body); r.status >= 300 {
+		s.t.Fatalf("%s %s: %d %s", method, path, r.status, r.body)
+	}
+	return s.position().Revision
+}
+
+// A denial that follows an unrelated change survives the undoing of that change alone. A rollback past both
+// lifts it, and says so.
+func TestLawRollbackKeepsOrNamesEveryDenial(t *testing.T) {
+	denials := map[string][]string{
+		"revoked key":      {"DELETE", "/consumers/c/key-auth/k", ""},
+		"expiring key":     {"PATCH", "/consumers/c/key-auth/k", `{"ttl":600}`},
+		"deleted consumer": {"DELETE", "/consumers/c", ""},
+		"denied ACL group": {"POST", "/consumers/c/acls", `{"group":"banned"}`},
+		"denied group":     {"POST", "/consumers/c/consumer_groups", `{"group":"banned"}`},
+		"longer deny list": {"PATCH", "/plugins/ban", `{"config":{"deny":["banned","more"]}}`},
+		"enabled plugin":   {"PATCH", "/plugins/off", `{"enabled":true}`},
+		"enforced plugin":  {"PATCH", "/plugins/logging", `{"log_only":false}`},
+		"more protocols":   {"PATCH", "/plugins/ban", `{"protocols":["http","https"]}`},
+		"wider scope":      {"PATCH", "/plugins/ban", `{"service":null}`},
+	}
+	for _, p := range plugins.All {
+		if p.Role != pdk.RoleOptional {
+			config := string(plugintest.Of(t, p.Name).Example)
+			if config == "" {
+				config = "{}"
+			}
+			denials[p.Name] = []string{"POST", "/services/other/plugins", fmt.Sprintf(`{"name":%q,"config":%s}`, p.Name, config)}
+		}
+	}
+	s := newServer(t, nil)
+	s.write("POST", "/services", `{"name":"s","host":"h"}`)
+	s.write("POST", "/services", `{"name":"other","host":"h"}`)
+	s.write("POST", "/consumer_groups", `{"name":"banned"}`)
+	s.write("POST", "/consumers", `{"username":"c"}`)
+	s.write("POST", "/consumers/c/key-auth", `{"key":"k"}`)
+	s.write("POST", "/services/s/plugins", `{"name":"acl","instance_name":"ban","protocols":["https"],"config":{"deny":["banned"],"include_consumer_groups":true}}`)
+	s.write("POST", "/plugins", `{"name":"key-auth","instance_name":"off","enabled":false}`)
+	s.write("POST", "/plugins", `{"name":"bot-detection","instance_name":"logging","log_only":true}`)
+	random := rand.New(rand.NewPCG(1, 0))
+	unrelated := [][]string{
+		{"PATCH", "/services/s", `{"read_timeout":1}`}, {"POST", "/upstreams", `{"name":"u"}`},
+		{"POST", "/plugins", `{"name":"correlation-id"}`}, {"POST", "/consumers", `{"username":"d"}`},
+	}
+	for _, name := range slices.Sorted(maps.Keys(denials)) {
+		start := s.position().Revision
+		change := unrelated[random.IntN(len(unrelated))]
+		first := s.write(change[0], change[1], change[2])
+		denial := s.write(denials[name][0], denials[name][1], denials[name][2])
+
+		p := s.previewRollback(start, "")
+		isNamed := false
+		for _, e := range p.Entities {
+			isNamed = isNamed || len(e.Warnings) > 0 || e.RevokedIn > 0
+		}
+		if !isNamed || p.FirstUndone != int(first) {
+			t.Errorf("%s: preview = %+v, want a warning and first_undone %d", name, p, first)
+		}
+
+		lifted := s.previewRollback(denial, "alone=true").Changes
+		s.write("POST", fmt.Sprint("/history/", first, "/restore"), `{"alone":true}`)
+		if got := s.previewRollback(start, "").Changes; got != lifted || got == 0 {
+			t.Errorf("%s: %d changes remain, want the denial's %d", name, got, lifted)
+		}
+		s.write("POST", fmt.Sprint("/history/", start, "/restore"), "{}")
+	}
+}
+
+func TestRollbackCanSkipConsumers(t *testing.T) {
+	s := newServer(t, nil)
+	s.write("POST", "/services", `{"name":"s","host":"good"}`)
+	s.write("POST", "/consumers", `{"username":"old"}`)
+	good := s.write("POST", "/consumers/old/key-auth", `{"key":"leaked"}`)
+	s.write("PATCH", "/services/s", `{"host":"bad"}`)
+	s.write("DELETE", "/consumers/old/key-auth/leaked", "")
+	s.write("POST", "/consumers", `{"username":"new"}`)
+	s.do("GET", "/history?size=1", nil, "").wantBody(`"consumers_only":true`)
+
+	if got := s.previewRollback(good, "").warnings; !strings.Contains(got, "skip consumers") || !strings.Contains(got, "brings back access") {
+		t.Errorf("warnings = %q, want the new consumer and the revoked key", got)
+	}
+	p := s.previewRollback(good, "skip_consumers=true")
+	if p.Changes != 1 || p.warnings != "" {
+		t.Errorf("preview = %+v, want one change and no warning", p)
+	}
+	s.write("POST", "/consumers", `{"username":"newer"}`)
+	s.write("POST", fmt.Sprint("/history/", good, "/restore"), fmt.Sprintf(`{"head":%d,"skip_consumers":true}`, p.Head))
+	s.do("GET", "/services/s", nil, "").wantBody(`"good"`)
+	s.do("GET", "/consumers/new", nil, "").wantStatus(200)
+	s.do("GET", "/consumers/old/key-auth/leaked", nil, "").wantStatus(404)
+
+	s.do("GET", "/history/1/preview?skip_consumers=maybe", nil, "").wantStatus(400).wantBody("skip_consumers")
+	s.do("POST", "/history/1/restore", asJSON, `{"alone":"yes"}`).wantStatus(400).wantBody("alone")
+}
+
+func TestChangeWithDependentsIsNotUndoneAlone(t *testing.T) {
+	s := newServer(t, nil)
+	created := s.write("POST", "/services", `{"name":"s","host":"a"}`)
+	s.write("POST", "/services/s/routes", `{"name":"r","paths":["/"]}`)
+	if got := s.previewRollback(created, "alone=true").Refusal; !strings.Contains(got, "routes") {
+		t.Errorf("refusal = %q, want the route", got)
+	}
+	s.do("POST", fmt.Sprint("/history/", created, "/restore"), asJSON, `{"alone":true}`).wantStatus(409)
+
+	first := s.write("PATCH", "/services/s", `{"host":"b"}`)
+	second := s.write("PATCH", "/services/s", `{"port":81}`)
+	s.do("GET", fmt.Sprint("/history/", first, "/preview?alone=true"), nil, "").wantStatus(409).wantBody("has changed since")
+	s.do("POST", fmt.Sprint("/history/", first, "/restore"), asJSON, `{"alone":true}`).wantStatus(409)
+	s.write("POST", fmt.Sprint("/history/", second, "/restore"), `{"alone":true}`)
+	s.write("POST", fmt.Sprint("/history/", first, "/restore"), `{"alone":true}`)
+	s.do("GET", "/services/s", nil, "").wantBody(`"host":"a"`).wantBody(`"port":80`)
+	s.do("GET", "/history/0/preview?alone=true", nil, "").wantStatus(410)
+}
