@@ -253,6 +253,48 @@ describe('pages of our own', () => {
     }
   })
 
+  test('a rollback warns of what it revives, and can undo one change alone', async () => {
+    const workspace = `undo-${run}`
+    const path = `/${workspace}/services/shop`
+    const newest = async () => (await admin('GET', `/${workspace}/history?size=1`)).data[0].revision
+    await admin('POST', '/workspaces', { name: workspace })
+    try {
+      await admin('PUT', path, { host: 'localhost' })
+      await admin('PUT', `/${workspace}/consumers/ann`, {})
+      await admin('POST', `/${workspace}/consumers/ann/key-auth`, { key: 'leaked' })
+      const earlier = await newest()
+      await admin('PATCH', path, { read_timeout: 1 })
+      await admin('DELETE', `/${workspace}/consumers/ann/key-auth/leaked`)
+      const revocation = await newest()
+      t = await tab({ workspace })
+      await t.open('/history')
+      const modal = t.page.locator('.modal-container')
+      await t.page.getByTestId(`revision-undo-${revocation}`).click()
+      await modal.getByText('1 new, 0 changed, 0 removed.').waitFor()
+      await modal.getByTestId('modal-cancel-button').click()
+
+      await t.page.getByTestId(`revision-restore-${earlier}`).click()
+      await modal.getByTestId('rollback-warnings').getByText(`revoked in revision ${revocation}`).waitFor()
+      await settled(t.page)
+      await accessible(t.page, 'rollback')
+      await shot(t.page, 'own-history-warnings')
+      await modal.getByTestId('rollback-skip-consumers').click()
+      await modal.getByText('0 new, 1 changed, 0 removed.').waitFor()
+      await modal.getByTestId('rollback-skip-consumers').click()
+      await modal.getByTestId('rollback-only-first').click()
+      await modal.getByText('0 new, 1 changed, 0 removed.').waitFor()
+      await modal.getByTestId('modal-action-button').click()
+      await eventually(async () => assert.equal((await admin('GET', path)).read_timeout, 60000))
+      assert.deepEqual((await admin('GET', `/${workspace}/key-auths`)).data, [])
+      await settled(t.page)
+      await t.check()
+      await t.close()
+      t = undefined
+    } finally {
+      await admin('DELETE', `/workspaces/${workspace}?cascade=true`)
+    }
+  })
+
   test('admin tokens are made and revoked', async () => {
     t = await tab()
     await t.open('/admin-tokens')

@@ -17,7 +17,7 @@ const offered = (page, service) => [
     page.locator('.sidebar-item-name, .sidebar-item').getByText('Admin Tokens'),
   ]],
   [`/services/${service}`, page.getByText('kept').first(), [page.getByTestId('header-edit-button')]],
-  ['/history', page.getByTestId('history-table'), [page.locator('[data-testid^="revision-restore-"]')]],
+  ['/history', page.getByTestId('history-table'), [page.locator('[data-testid^="revision-restore-"], [data-testid^="revision-undo-"]')]],
   ['/import-export', page.getByTestId('export'), [page.getByTestId('import-preview')]],
 ]
 

@@ -26,6 +26,7 @@ const sums = computed(() => {
   return n
 })
 const key = (c: EntityChange) => c.operation ?? 'update'
+const warningsOf = (c: EntityChange) => [...c.revoked_in ? [`brings back access that was revoked in revision ${c.revoked_in}`] : [], ...c.warnings ?? []]
 const text = (f: FieldChange, v: unknown) => v === undefined || v === null ? 'not set' : f.secret && v === '******' ? '(secret)' : typeof v === 'string' ? v : JSON.stringify(v)
 </script>
 
@@ -60,6 +61,11 @@ const text = (f: FieldChange, v: unknown) => v === undefined || v === null ? 'no
         </KBadge>
         {{ c.kind }} <b>{{ c.name ?? c.id }}</b>
         <span v-if="c.workspace && c.workspace !== 'default'"> in {{ c.workspace }}</span>
+        <span
+          v-for="warning in warningsOf(c)"
+          :key="warning"
+          class="warning"
+        >Warning: {{ warning }}</span>
       </summary>
       <dl v-if="c.fields?.length">
         <template
@@ -101,6 +107,11 @@ details {
 summary {
   cursor: pointer;
   overflow-wrap: anywhere;
+}
+
+.warning {
+  color: var(--kui-color-text-danger);
+  display: block;
 }
 
 dl {

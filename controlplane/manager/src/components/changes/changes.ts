@@ -16,6 +16,10 @@ export interface EntityChange {
   name: string | null
   workspace?: string | null
   fields: FieldChange[] | null
+  /** The revision that revoked the access which this change brings back. */
+  revoked_in?: number
+  /** Other ways in which this change lifts a denial. */
+  warnings?: string[]
 }
 
 /** Recent traffic of the routes that a change affects, busiest first. */

@@ -1,17 +1,16 @@
 <script setup lang="ts">
 // Configuration history: who changed what, which nodes serve each revision, and rollback.
 import { watchDebounced } from '@vueuse/core'
-import { AxiosError } from 'axios'
 import { onMounted, ref } from 'vue'
 import { adminAPI, messageOf } from '@/api/client'
 import { may, seesAll, useMay } from '@/api/rights'
 import ChangeList from '@/components/changes/ChangeList.vue'
-import type { Changes, EntityChange } from '@/components/changes/changes'
+import type { EntityChange } from '@/components/changes/changes'
 import SearchBox from '@/components/list/SearchBox.vue'
 import PageHeader from '@/components/PageHeader.vue'
 import PlainTable from '@/components/PlainTable.vue'
-import { useNotify } from '@/composables/useNotify'
 import { count, milliseconds, moment, relative } from '@/format'
+import RollbackDialog from './RollbackDialog.vue'
 
 interface Revision {
   revision: number
@@ -24,6 +23,7 @@ interface Revision {
   deleted: number | null
   omitted: boolean
   restorable: boolean
+  operator_change: boolean
   first: EntityChange[] | null
 }
 interface Delivery {
@@ -33,7 +33,6 @@ interface Delivery {
   missing: Array<{ id: string, hostname: string }>
 }
 
-const { done, failed } = useNotify()
 const global = seesAll('configuration')
 const mayRestore = useMay(global ? 'configuration' : 'entities', 'create')
 
@@ -103,39 +102,11 @@ async function show(r: Revision) {
   }
 }
 
-const preview = ref<Changes & { revision: number, head: number }>()
-const restoring = ref(false)
-async function loadPreview(revision: number) {
-  try {
-    preview.value = await adminAPI.get(`history/${revision}/preview`, { global })
-  } catch (failure) {
-    failed(messageOf(failure))
-  }
-}
-async function restore() {
-  const p = preview.value
-  if (!p) {
-    return
-  }
-  restoring.value = true
-  try {
-    // Send the previewed head, so that later changes are not reverted unseen.
-    await adminAPI.post(`history/${p.revision}/restore`, { head: p.head }, { global })
-    done(`Rolled back to revision ${p.revision}.`)
-    preview.value = undefined
-    open.value = undefined
-    search.value = ''
-    await load()
-  } catch (failure) {
-    if (failure instanceof AxiosError && failure.response?.status === 409 && messageOf(failure).startsWith('head:')) {
-      await Promise.all([loadPreview(p.revision), load()])
-      failed('Rollback canceled: the configuration changed after the preview. Review the changes again.')
-    } else {
-      failed(messageOf(failure))
-    }
-  } finally {
-    restoring.value = false
-  }
+const rollback = ref<InstanceType<typeof RollbackDialog>>()
+async function showRollback() {
+  open.value = undefined
+  search.value = ''
+  await load()
 }
 
 const operationLabels = { create: 'new', update: 'changed', delete: 'removed' } as const
@@ -220,11 +191,20 @@ function about(r: Revision): string {
             {{ open === r.revision ? 'Hide' : 'Show' }}<span class="sluice-hidden"> revision {{ r.revision }}</span>
           </KButton>
           <KButton
+            v-if="mayRestore && r.operator_change && !r.omitted"
+            appearance="tertiary"
+            :data-testid="`revision-undo-${r.revision}`"
+            size="small"
+            @click="rollback?.open({ revision: r.revision, alone: true, skip_consumers: false })"
+          >
+            Undo<span class="sluice-hidden"> only revision {{ r.revision }}</span>
+          </KButton>
+          <KButton
             v-if="mayRestore && r.restorable && r.revision !== newest"
             appearance="secondary"
             :data-testid="`revision-restore-${r.revision}`"
             size="small"
-            @click="loadPreview(r.revision)"
+            @click="rollback?.open({ revision: r.revision, alone: false, skip_consumers: false })"
           >
             Roll back<span class="sluice-hidden"> to revision {{ r.revision }}</span>
           </KButton>
@@ -295,24 +275,12 @@ function about(r: Revision): string {
     Load more
   </KButton>
 
-  <KModal
-    action-button-appearance="danger"
-    :action-button-disabled="restoring || !preview?.changes"
-    action-button-text="Roll back"
-    max-width="900px"
-    :title="`Roll back to revision ${preview?.revision ?? ''}?`"
-    :visible="!!preview"
-    @cancel="preview = undefined"
-    @proceed="restore"
-  >
-    <p>The rollback applies these changes as a new revision:</p>
-    <ChangeList
-      v-if="preview"
-      :entities="preview.entities"
-      :impact="preview.impact"
-      :total="preview.changes"
-    />
-  </KModal>
+  <RollbackDialog
+    ref="rollback"
+    :global="global"
+    @done="showRollback"
+    @outdated="load()"
+  />
 </template>
 
 <style scoped>

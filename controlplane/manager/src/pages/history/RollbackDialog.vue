@@ -1,0 +1,170 @@
+<script setup lang="ts">
+// Previews a rollback with its warnings, and makes it.
+import { AxiosError } from 'axios'
+import { computed, ref } from 'vue'
+import { adminAPI, messageOf } from '@/api/client'
+import ChangeList from '@/components/changes/ChangeList.vue'
+import type { Changes } from '@/components/changes/changes'
+import { useNotify } from '@/composables/useNotify'
+
+/** The revision to return to, or with alone the only one to undo. */
+interface Rollback {
+  revision: number
+  alone: boolean
+  skip_consumers: boolean
+}
+interface Preview extends Rollback, Changes {
+  head: number
+  /** The first of the operators' changes that are undone, if there are several. */
+  first_undone: number | null
+  /** Why the rollback would fail. */
+  refusal: string | null
+  warnings: string[]
+  problems?: Array<{ text: string }>
+}
+
+const props = defineProps<{
+  /** Whether the rollback covers all workspaces. */
+  global: boolean
+}>()
+const emit = defineEmits<{ done: [], outdated: [] }>()
+
+const { done, failed } = useNotify()
+const preview = ref<Preview>()
+/** The preview of undoing only the first change, if nothing later depends on it. */
+const firstAlone = ref<Preview>()
+const restoring = ref(false)
+const warnings = computed(() => [...preview.value?.warnings ?? [], ...(preview.value?.problems ?? []).map((p) => p.text)])
+
+function fetchPreview({ revision, alone, skip_consumers }: Rollback) {
+  return adminAPI.get<Preview>(`history/${revision}/preview`, { global: props.global, params: { alone, skip_consumers } })
+}
+
+async function fetchFirstAlone(p: Preview) {
+  if (p.first_undone === null) {
+    return undefined
+  }
+  const first = await fetchPreview({ ...p, revision: p.first_undone, alone: true }).catch(() => undefined)
+  return first?.changes && !first.refusal ? first : undefined
+}
+
+async function open(rollback: Rollback) {
+  try {
+    const p = await fetchPreview(rollback)
+    firstAlone.value = await fetchFirstAlone(p)
+    preview.value = p
+  } catch (failure) {
+    failed(messageOf(failure))
+  }
+}
+defineExpose({ open })
+
+function undoFirstAlone() {
+  preview.value = firstAlone.value
+  firstAlone.value = undefined
+}
+
+async function restore() {
+  const p = preview.value
+  if (!p) {
+    return
+  }
+  restoring.value = true
+  try {
+    // Send the previewed head, so that later changes are not reverted unseen.
+    await adminAPI.post(`history/${p.revision}/restore`, { head: p.head, alone: p.alone, skip_consumers: p.skip_consumers }, { global: props.global })
+    done(p.alone ? `Undid revision ${p.revision}.` : `Rolled back to revision ${p.revision}.`)
+    preview.value = undefined
+    emit('done')
+  } catch (failure) {
+    if (failure instanceof AxiosError && failure.response?.status === 409 && messageOf(failure).startsWith('head:')) {
+      emit('outdated')
+      await open(p)
+      failed('Rollback canceled: the configuration changed after the preview. Review the changes again.')
+    } else {
+      failed(messageOf(failure))
+    }
+  } finally {
+    restoring.value = false
+  }
+}
+</script>
+
+<template>
+  <KModal
+    action-button-appearance="danger"
+    :action-button-disabled="restoring || !preview?.changes || !!preview.refusal"
+    :action-button-text="preview?.alone ? 'Undo' : 'Roll back'"
+    max-width="900px"
+    :title="`${preview?.alone ? 'Undo' : 'Roll back to'} revision ${preview?.revision ?? ''}?`"
+    :visible="!!preview"
+    @cancel="preview = undefined"
+    @proceed="restore"
+  >
+    <div
+      v-if="preview"
+      class="review"
+    >
+      <KAlert
+        v-if="preview.refusal"
+        appearance="danger"
+        data-testid="rollback-refusal"
+        :message="preview.refusal"
+      />
+      <KAlert
+        v-if="warnings.length"
+        appearance="warning"
+        data-testid="rollback-warnings"
+      >
+        <ul>
+          <li
+            v-for="warning in warnings"
+            :key="warning"
+          >
+            {{ warning }}
+          </li>
+        </ul>
+      </KAlert>
+      <p v-if="firstAlone">
+        This undoes several changes.
+        <KButton
+          appearance="secondary"
+          data-testid="rollback-only-first"
+          size="small"
+          @click="undoFirstAlone"
+        >
+          Undo only revision {{ firstAlone.revision }}
+        </KButton>
+      </p>
+      <KCheckbox
+        data-testid="rollback-skip-consumers"
+        label="Skip consumers, their groups and what belongs to them"
+        :model-value="preview.skip_consumers"
+        @update:model-value="(skip: boolean) => preview && open({ ...preview, skip_consumers: skip })"
+      />
+      <p>These changes become a new revision:</p>
+      <ChangeList
+        :entities="preview.entities"
+        :impact="preview.impact"
+        :total="preview.changes"
+      />
+    </div>
+  </KModal>
+</template>
+
+<style scoped>
+.review {
+  display: grid;
+  gap: 12px;
+}
+
+p {
+  margin: 0;
+}
+
+ul {
+  margin: 0;
+  overflow-wrap: anywhere;
+  padding-left: 20px;
+}
+</style>
