@@ -46,6 +46,14 @@ func TestBatchIsOneRevision(t *testing.T) {
 	}
 }
 
+func TestBatchErrorsHideSecrets(t *testing.T) {
+	g := newTenants(t, nil)
+	const addKey = `POST /consumers/c/key-auth {"key":"s3cr3t"}`
+	g.wantStatus(409, g.root, "POST /batch "+batchBody(`PUT /consumers/c`, addKey, addKey)).wantBody("UNIQUE violation").wantAbsent("s3cr3t")
+	const addCode = `POST /plugins {"name":"pre-function","config":{"access":["s3cr3t s3cr3t"]}}`
+	g.wantStatus(400, g.root, "POST /batch "+batchBody(addCode)).wantBody("config.access").wantAbsent("s3cr3t")
+}
+
 func TestBatchFailureChangesNothing(t *testing.T) {
 	g := newTenants(t, nil)
 	const first = `POST /services {"name":"s","host":"h"}`

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -75,7 +76,8 @@ func (b *batchRun) apply(ctx context.Context, tx store.WriteTx) error {
 	if err := b.MatchRevision(tx); err != nil {
 		return err
 	}
-	ctx, began := isolation.InBatch(ctx), time.Now()
+	ctx = catalog.WithMaskedErrors(isolation.InBatch(ctx))
+	began := time.Now()
 	for i := range b.operations {
 		out, err := b.dispatch(ctx, &b.operations[i])
 		if err != nil {

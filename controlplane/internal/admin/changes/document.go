@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -175,6 +176,7 @@ func warnAboutDocument(c *rest.Call) {
 			return
 		}
 		for _, line := range def.Hints(o) {
+			line = mask.SecretsOf(def.Schema, o).RedactExcerpts(line)
 			c.Writer.Header().Add(rest.HeaderWarning, rest.HeaderSafe(fmt.Sprintf("plugin %v: %s", o["name"], line)))
 		}
 	})

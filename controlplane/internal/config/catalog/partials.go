@@ -89,7 +89,8 @@ func (c *Catalog) reapplyPartials(tx store.Tx, ids []string, find entity.FindPar
 		case errors.Is(err, errRetry):
 			retry = err // queue all validations before the transaction is retried
 		case invalid:
-			return schema.Violate("config", schema.Shorten(fmt.Sprintf("linked plugin %v (id = %s) would be invalid: %v", stored["name"], id, v)))
+			reason := MaskError(v, k.schema, stored)
+			return schema.Violate("config", schema.Shorten(fmt.Sprintf("linked plugin %v (id = %s) would be invalid: %v", stored["name"], id, reason)))
 		case err != nil:
 			return err
 		case !reflect.DeepEqual(o["config"], stored["config"]) || !reflect.DeepEqual(o[fieldPartials], stored[fieldPartials]):

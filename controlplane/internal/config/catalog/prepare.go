@@ -7,7 +7,7 @@ import (
 
 // Prepare validates an entity of a controller and returns its stored form, without resolving its
 // references. stored is the entity that it replaces, or nil. If the input is unchanged, the result equals
-// stored, including timestamps and password hashes.
+// stored, including timestamps and password hashes. Its errors have no secrets.
 func (c *Catalog) Prepare(def *entity.Def, in, stored schema.Object) (schema.Object, error) {
 	k, err := c.kind(def)
 	if err != nil {
@@ -24,7 +24,7 @@ func (c *Catalog) Prepare(def *entity.Def, in, stored schema.Object) (schema.Obj
 	plain.o.Dialect = nil
 	o, err := plain.validateEntity(k, in, schema.Declare, stored)
 	if err != nil {
-		return nil, c.o.Kinds.Explain(def, in, err)
+		return nil, MaskError(c.o.Kinds.Explain(def, in, err), k.schema, in, stored)
 	}
 	return o, c.settleKey(k, schema.Declare, in, o, stored)
 }

@@ -109,7 +109,7 @@ func (r *replacer) processBatch(ctx context.Context, k *kind, list []*pendingEnt
 			p.err = r.checkKeyUnique(k, p)
 		}
 		if p.err != nil {
-			r.recordRejection(k, p.index, p.given, p.err)
+			r.recordRejection(k, p.index, p.given, MaskError(p.err, k.schema, p.in)) // in has the values of partials too
 			continue
 		}
 		if k.name == kindPartials {

@@ -45,10 +45,10 @@ func (c *Catalog) Restore(ctx context.Context, summary string, entries func(tx s
 		}
 		r := &restorer{c: c, tx: tx, list: map[*kind][]*restoredEntity{}}
 		if err := r.decodeAll(list); err != nil {
-			return err
+			return c.maskRestoreError(err, list)
 		}
 		changed = len(list)
-		return r.run()
+		return c.maskRestoreError(r.run(), list)
 	})
 	if err != nil {
 		return p, 0, err

@@ -35,7 +35,7 @@ func (c *Catalog) write(ctx context.Context, verb string, def *entity.Def, reque
 		err := w.run()
 		result.Before = w.before
 		result.Entity = w.after
-		return err
+		return w.maskError(ctx, err)
 	})
 	return result, err
 }

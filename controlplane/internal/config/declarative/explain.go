@@ -13,6 +13,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -51,7 +52,7 @@ func (f *flattener) buildError(rejected *catalog.ReplaceError, flatten bool) err
 	hasViolations := len(f.errs) > 0 || slices.ContainsFunc(list, func(e explained) bool { _, ok := errors.AsType[*schema.Violation](e.Err); return ok })
 	for _, failure := range list {
 		def := f.s.names[failure.Kind]
-		errs, named := f.entityErrors(def, failure.Err, failure.errorEntity)
+		errs, named := f.entityErrors(def, catalog.MaskError(failure.Err, def.Schema, failure.Entity), failure.errorEntity)
 		for _, line := range errorLines(failure.label(), errs) {
 			e.Lines = append(e.Lines, f.suggestInEntity(line, def, failure.errorEntity))
 		}
@@ -78,11 +79,20 @@ func (f *flattener) buildError(rejected *catalog.ReplaceError, flatten bool) err
 type errorEntity struct {
 	entity schema.Object // as passed to the catalog
 	given  schema.Object // without the fields added by nesting
+	shown  schema.Object // given with its secrets masked, for messages
 	path   docPath
 	order  int
 }
 
 func (f *flattener) describeFailure(failure catalog.Failure, found map[int]flatEntity) errorEntity {
+	d := findFailure(failure, found)
+	if def := f.s.o.Kinds.ByKind(failure.Kind); def != nil {
+		d.shown, _ = mask.Entity(def.Schema, d.given)
+	}
+	return d
+}
+
+func findFailure(failure catalog.Failure, found map[int]flatEntity) errorEntity {
 	d, ok := found[failure.Index]
 	if !ok {
 		return errorEntity{entity: failure.Entity, given: failure.Entity, path: docPath{failure.Kind}}
@@ -105,10 +115,10 @@ func (f *flattener) describeFailure(failure catalog.Failure, found map[int]flatE
 	return errorEntity{entity: o, given: given, path: d.path, order: d.order}
 }
 
-// name returns the entity's name for reference errors.
+// name returns the entity's name for reference errors, or its position if the name is secret.
 func (d errorEntity) name(def *entity.Def) string {
 	for _, key := range []string{def.Schema.EndpointKey, "id"} {
-		if text, ok := d.given[key].(string); ok {
+		if text, ok := d.shown[key].(string); ok && text != mask.Placeholder {
 			return schema.Shorten(text)
 		}
 	}

@@ -227,7 +227,7 @@ func convertScalar(n *yaml.Node) (any, error) {
 	case "!!bool":
 		var b bool
 		if err := n.Decode(&b); err != nil {
-			return nil, fmt.Errorf("%q is not a boolean", n.Value)
+			return nil, errors.New("expected a boolean after the tag !!bool")
 		}
 		return b, nil
 	case "!!int":
@@ -238,7 +238,7 @@ func convertScalar(n *yaml.Node) (any, error) {
 	case "!!float":
 		var f float64
 		if err := n.Decode(&f); err != nil {
-			return nil, fmt.Errorf("%q is not a number", n.Value)
+			return nil, fmt.Errorf("expected a number after the tag %s", n.ShortTag())
 		}
 		if math.IsInf(f, 0) || math.IsNaN(f) {
 			return nil, errors.New("number is not finite")

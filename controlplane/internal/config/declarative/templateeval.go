@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"text/template/parse"
+
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // Templates are parsed by the standard library but evaluated here. Template.Execute calls methods by
@@ -20,7 +22,7 @@ type templateFunction func(args []any) (any, error)
 var templateFunctions = map[string]any{
 	"env": stringFunc(func(name string) (string, error) {
 		if !strings.HasPrefix(name, envPrefix) {
-			return "", fmt.Errorf("the name of environment variable %s must start with %s", name, envPrefix)
+			return "", errors.New("the name of an environment variable must start with " + envPrefix)
 		}
 		value, set := os.LookupEnv(name)
 		if !set {
@@ -28,9 +30,9 @@ var templateFunctions = map[string]any{
 		}
 		return value, nil
 	}),
-	"toBool":  stringFunc(strconv.ParseBool),
-	"toInt":   stringFunc(strconv.Atoi),
-	"toFloat": stringFunc(func(text string) (float64, error) { return strconv.ParseFloat(text, 64) }),
+	"toBool":  conversionFunc("a boolean", strconv.ParseBool),
+	"toInt":   conversionFunc("an integer", strconv.Atoi),
+	"toFloat": conversionFunc("a number", func(text string) (float64, error) { return strconv.ParseFloat(text, 64) }),
 	"indent":  templateFunction(indentLines),
 	"eq":      equalityFunc(true),
 	"ne":      equalityFunc(false),
@@ -58,6 +60,17 @@ func stringFunc[T any](f func(string) (T, error)) templateFunction {
 		}
 		return nil, errors.New("expected one string")
 	}
+}
+
+// conversionFunc replaces the errors of convert, because they quote a value that may be secret.
+func conversionFunc[T any](expected string, convert func(string) (T, error)) templateFunction {
+	return stringFunc(func(text string) (T, error) {
+		v, err := convert(text)
+		if err != nil {
+			return v, errors.New("expected " + expected)
+		}
+		return v, nil
+	})
 }
 
 func indentLines(args []any) (any, error) {
@@ -113,7 +126,7 @@ func expandTemplates(source string) (rendering, error) {
 
 func (e *evaluator) errorAtNode(n parse.Node, err error) error {
 	location, text := e.tree.ErrorContext(n)
-	return fmt.Errorf("%s: %s: %w", location, text, err)
+	return fmt.Errorf("%s: %s: %w", location, schema.Shorten(maskLiterals(text)), err)
 }
 
 func (e *evaluator) evalList(list *parse.ListNode, vars variables) (err error) {

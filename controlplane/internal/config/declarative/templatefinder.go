@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/mask"
 )
 
 const (
@@ -15,6 +18,19 @@ const (
 // placeholder matches what follows "${{" in a text such as ${{price}}. That text is not a decK
 // template. It is common in prompts, as a dollar sign before an ai-prompt-template variable.
 var placeholder = regexp.MustCompile(`^[\w-]+\}\}$`)
+
+// literal matches a quoted string of a template, which may be cut off.
+var literal = regexp.MustCompile(`"(?:[^"\\]|\\.)*"?|` + "`[^`]*`?")
+
+// maskLiterals masks the strings in an excerpt of a template, such as a default password, but not the names of variables.
+func maskLiterals(excerpt string) string {
+	return literal.ReplaceAllStringFunc(excerpt, func(quoted string) string {
+		if strings.HasPrefix(quoted[1:], envPrefix) {
+			return quoted
+		}
+		return `"` + mask.Placeholder + `"`
+	})
+}
 
 // templateFinder is an io.Writer that finds the first decK template in a stream. Like decK, it skips
 // lines that start with #.
@@ -91,7 +107,7 @@ func (f *templateFinder) closeAction() {
 		f.reportLiteral(f.opened)
 	} else if f.found == nil {
 		f.found = atLine(f.lines+1, fmt.Errorf("the Admin API does not expand the template %s%s: use decK, migrate or config db_import, "+
-			`or write its $ as \u0024 in a double-quoted string to keep it as text`, templateStart, bytes.ToValidUTF8(f.action, nil)))
+			`or write its $ as \u0024 in a double-quoted string to keep it as text`, templateStart, maskLiterals(string(bytes.ToValidUTF8(f.action, nil)))))
 	}
 	f.opened = 0
 }

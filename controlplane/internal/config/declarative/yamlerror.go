@@ -4,16 +4,25 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/sluice-gateway/sluice/shared/mask"
 )
 
 func syntaxError(line, column int, message string) error {
 	return parseError{fmt.Errorf("line %d:%d: %s", line, column, message)}
 }
 
+// fieldName matches the names of fields. Any other key may be a secret, which only a schema could tell.
+var fieldName = regexp.MustCompile(`^[a-z_]+$`)
+
 func duplicateKeyError(name string, first, line, column int) error {
+	if !fieldName.MatchString(name) {
+		name = mask.Placeholder
+	}
 	return syntaxError(line, column, fmt.Sprintf("duplicate key %q, first defined on line %d", name, first))
 }
 
@@ -34,6 +43,8 @@ func libraryError(err error, text []byte, offset int) error {
 	}
 	at, message := e.Mark, e.Message
 	switch {
+	case strings.HasPrefix(message, "unknown anchor"): // its name may be the rest of a password
+		message = "unknown anchor referenced; quote a value that starts with *"
 	case at.Line == 0: // encoding errors have a byte offset only
 		before := text[:min(at.Index, len(text))]
 		at.Line, at.Column = 1+bytes.Count(before, []byte("\n")), len(before)-bytes.LastIndexByte(before, '\n')
