@@ -1,7 +1,9 @@
 package declarative_test
 
 import (
+	"fmt"
 	"io"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -50,6 +52,42 @@ func TestRender(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "line 5") {
 			t.Errorf("%s: got %v, want %q on line 5", action, err, want)
 		}
+	}
+}
+
+func TestTemplatesAreBounded(t *testing.T) {
+	const megabyte = `${{ $a := printf "%1000000s" "\n" }}`
+	var variables strings.Builder
+	for i := range 3000 {
+		fmt.Fprintf(&variables, "${{ $v%d := 1 }}", i)
+	}
+	for name, text := range map[string]string{
+		"nested printf": "${{ " + strings.Repeat(`printf "%[1]s%[1]s%[1]s%[1]s" (`, 20) + `"a"` + strings.Repeat(")", 20) + " }}",
+		"width":         `${{ printf "` + strings.Repeat("%9999999[1]d", 200) + `" 1 }}`,
+		"precision":     `${{ printf "` + strings.Repeat("%.9999999[1]f", 200) + `" 1.5 }}`,
+		"star":          `${{ printf "` + strings.Repeat("%[1]*[1]d", 2000) + `" -1000000 }}`,
+		"escapes":       `${{ "\\"` + strings.Repeat(` | printf "%q"`, 40) + " }}",
+		"print":         megabyte + "${{ print" + strings.Repeat(" $a", 2000) + " }}",
+		"doubling":      `${{ $a := "a" }}` + strings.Repeat("${{ $a = print $a $a }}", 40),
+		"indent":        `${{ "\n"` + strings.Repeat(` | printf "%[1]s%[1]s"`, 21) + " | indent 1000 }}",
+		"output":        megabyte + strings.Repeat("${{ $a }}", 2000),
+		"comparisons":   megabyte + "${{ eq" + strings.Repeat(" $a", 2000) + " }}",
+		"scopes":        variables.String() + strings.Repeat("${{ if 1 }}", 3000) + strings.Repeat("${{ end }}", 3000),
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := declarative.RenderBytes([]byte(text))
+		runtime.ReadMemStats(&after)
+		if err == nil || !strings.Contains(err.Error(), "the limit is 64 MiB") {
+			t.Errorf("%s: got %v, want an error that names the limit", name, err)
+		}
+		if allocated := (after.TotalAlloc - before.TotalAlloc) >> 20; allocated > 400 {
+			t.Errorf("%s: allocated %d MiB, want up to 400", name, allocated)
+		}
+	}
+	t.Setenv("DECK_PEM", strings.Repeat(strings.Repeat("a", 64)+"\n", 30))
+	if _, err := declarative.RenderBytes([]byte(strings.Repeat(`- ${{ env "DECK_PEM" | indent 8 }} ${{ printf "%s-%05d" "a" 1 }}`+"\n", 10_000))); err != nil {
+		t.Errorf("10,000 certificates: %v", err)
 	}
 }
 
@@ -103,9 +141,6 @@ func FuzzRender(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if strings.Contains(text, "printf") {
-			t.Skip("the output may be huge")
-		}
 		out, err := declarative.RenderBytes([]byte(text))
 		if !strings.Contains(strings.ReplaceAll(text, "\x00", ""), "${{") && (err != nil || string(out) != text) {
 			t.Errorf("%q became %q, %v", text, out, err)

@@ -107,13 +107,14 @@ type evaluator struct {
 	tree   *parse.Tree
 	out    bytes.Buffer
 	copies []copiedText
+	budget templateBudget
 }
 
 // variables holds the variables in scope, with "." for the value of the enclosing "with".
 type variables map[string]*any
 
 func expandTemplates(source string) (rendering, error) {
-	e := evaluator{tree: parse.New("line")}
+	e := evaluator{tree: parse.New("line"), budget: newTemplateBudget(source)}
 	_, err := e.tree.Parse(source, templateStart, "}}", map[string]*parse.Tree{}, templateFunctions)
 	if err == nil {
 		err = e.evalList(e.tree.Root, variables{})
@@ -136,14 +137,11 @@ func (e *evaluator) evalList(list *parse.ListNode, vars variables) (err error) {
 			e.copies = append(e.copies, copiedText{from: int(n.Pos), to: e.out.Len(), length: len(n.Text)})
 			e.out.Write(n.Text)
 		case *parse.ActionNode:
-			var v any
-			if v, err = e.evalPipeline(n.Pipe, vars); len(n.Pipe.Decl) == 0 {
-				fmt.Fprint(&e.out, v)
-			}
+			err = e.evalAction(n, vars)
 		case *parse.IfNode:
-			err = e.evalBranch(&n.BranchNode, maps.Clone(vars))
+			err = e.evalBranch(&n.BranchNode, vars)
 		case *parse.WithNode:
-			err = e.evalBranch(&n.BranchNode, maps.Clone(vars))
+			err = e.evalBranch(&n.BranchNode, vars)
 		default:
 			err = e.errorAtNode(n, errors.ErrUnsupported)
 		}
@@ -151,7 +149,23 @@ func (e *evaluator) evalList(list *parse.ListNode, vars variables) (err error) {
 	return err
 }
 
-func (e *evaluator) evalBranch(n *parse.BranchNode, vars variables) error {
+func (e *evaluator) evalAction(n *parse.ActionNode, vars variables) error {
+	v, err := e.evalPipeline(n.Pipe, vars)
+	if err != nil || len(n.Pipe.Decl) > 0 {
+		return err
+	}
+	if err := e.budget.spend(textCost(v)); err != nil {
+		return e.errorAtNode(n.Pipe, err)
+	}
+	fmt.Fprint(&e.out, v)
+	return nil
+}
+
+func (e *evaluator) evalBranch(n *parse.BranchNode, outer variables) error {
+	if err := e.budget.spend(variableCost * int64(len(outer))); err != nil {
+		return e.errorAtNode(n.Pipe, err)
+	}
+	vars := maps.Clone(outer)
 	v, err := e.evalPipeline(n.Pipe, vars)
 	switch {
 	case err != nil:
@@ -202,6 +216,9 @@ func (e *evaluator) evalCommand(n *parse.CommandNode, piped any, vars variables)
 	}
 	if len(args) == 0 {
 		return nil, e.errorAtNode(n, errors.New("expected an argument"))
+	}
+	if err := e.budget.spend(callCost(name.Ident, args)); err != nil {
+		return nil, e.errorAtNode(n, err)
 	}
 	v, err := templateFunctions[name.Ident].(templateFunction)(args)
 	if err != nil {
