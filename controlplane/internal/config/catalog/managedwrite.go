@@ -55,7 +55,9 @@ func (c *Catalog) WriteManaged(ctx context.Context, info store.Info, writes []Ma
 	p, err = c.unguarded.Update(ctx, info, func(tx store.WriteTx) error {
 		w := &managedWriter{c: c, tx: tx, kept: map[store.Index]string{}}
 		// Each step runs only if the earlier ones rejected nothing, so that one fault is reported once.
-		for _, step := range []func([]ManagedWrite) error{w.deleteAll, w.putAll, w.checkKeysUnique, w.checkReferences, w.checkOrderings, w.releaseDeleted} {
+		for _, step := range []func([]ManagedWrite) error{
+			w.noteOrderings, w.deleteAll, w.putAll, w.checkKeysUnique, w.checkReferences, w.checkOrderings, w.releaseDeleted,
+		} {
 			if err := step(writes); err != nil {
 				return err
 			}
@@ -77,6 +79,8 @@ type managedWriter struct {
 	rejected []Rejection
 	// kept maps a unique value to the entity that has it both before and after its write.
 	kept map[store.Index]string
+	// ordered lists the writes of plugins that get a new ordering, or a new scope for it.
+	ordered []ManagedWrite
 }
 
 func (w *managedWriter) deleteAll(writes []ManagedWrite) error {
@@ -189,17 +193,25 @@ func (w *managedWriter) checkReferences(writes []ManagedWrite) error {
 	return nil
 }
 
-// checkOrderings rejects each plugin that closes a cycle. It reads the other plugins only once.
-func (w *managedWriter) checkOrderings(writes []ManagedWrite) error {
-	var ordered []ManagedWrite
-	ids := map[string]bool{}
+// noteOrderings must run before the writes.
+func (w *managedWriter) noteOrderings(writes []ManagedWrite) error {
 	for _, write := range writes {
-		if write.Kind == kindPlugins && write.Entity["ordering"] != nil {
-			ordered, ids[write.ID] = append(ordered, write), true
+		hasOrdering := write.Kind == kindPlugins && write.Entity["ordering"] != nil
+		if hasOrdering && !w.c.byName[kindPlugins].keepsOrdering(w.tx, write.Entity) {
+			w.ordered = append(w.ordered, write)
 		}
 	}
-	if len(ordered) == 0 {
+	return nil
+}
+
+// checkOrderings rejects each plugin that closes a cycle. It reads the other plugins only once.
+func (w *managedWriter) checkOrderings([]ManagedWrite) error {
+	if len(w.ordered) == 0 {
 		return nil
+	}
+	ids := map[string]bool{}
+	for _, write := range w.ordered {
+		ids[write.ID] = true
 	}
 	others, err := w.c.orderedPlugins(w.tx, w.c.byName[kindPlugins], func(id string) bool { return ids[id] })
 	if err != nil {
@@ -210,12 +222,12 @@ func (w *managedWriter) checkOrderings(writes []ManagedWrite) error {
 	// A later plugin may override a part of a cycle, so those that close one are checked again at the end.
 	var closing []orderedPlugin
 	var refs []Ref
-	for _, write := range ordered {
+	for _, write := range w.ordered {
 		own, ok := toOrderedPlugin(write.Entity)
 		if !ok {
 			continue
 		}
-		if index.check(own) == nil {
+		if index.cycleOnAnyRoute(own) == nil {
 			index.add(own)
 			continue
 		}
@@ -224,7 +236,7 @@ func (w *managedWriter) checkOrderings(writes []ManagedWrite) error {
 	}
 	index.add(closing...)
 	for i, own := range closing {
-		if err := index.check(own); err != nil {
+		if err := cycleError(index.cycleOnAnyRoute(own)); err != nil {
 			w.rejected = append(w.rejected, Rejection{Ref: refs[i], Err: err})
 		}
 	}

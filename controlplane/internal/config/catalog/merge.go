@@ -124,9 +124,6 @@ func (r *replacer) checkDeferredOrderings(ctx context.Context) error {
 		return nil
 	}
 	k := r.c.byName[kindPlugins]
-	for _, w := range r.deferred {
-		r.plugins.add(w.orderedPlugin)
-	}
 	if r.keepsStored() {
 		others, err := r.c.orderedPlugins(r.tx, k, func(id string) bool { return r.isReplaced(k, id) })
 		if err != nil {
@@ -135,11 +132,18 @@ func (r *replacer) checkDeferredOrderings(ctx context.Context) error {
 		r.plugins.add(others...)
 	}
 	for _, w := range r.deferred {
+		if err := cycleError(r.plugins.cycleInScope(w.orderedPlugin)); err != nil {
+			r.recordRejection(k, w.index, w.given, err)
+			continue
+		}
+		r.plugins.add(w.orderedPlugin)
+	}
+	for _, w := range r.deferred {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := r.plugins.check(w.orderedPlugin); err != nil {
-			r.recordRejection(k, w.index, w.given, err)
+		if cycle := r.plugins.cycleOnAnyRoute(w.orderedPlugin); cycle != nil {
+			r.warnings.add(k.origin(w.index), "ordering: %s; where these plugins meet, all plugins run by priority", describeCycle(cycle))
 		}
 	}
 	return nil

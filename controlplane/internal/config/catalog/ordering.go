@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -9,11 +11,16 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
+// A cycle across scopes cannot be ruled out: deleting, disabling or moving an overriding plugin uncovers
+// one, and such a write may revoke access, so it is never refused. Hence only a write that states a new
+// ordering is refused for such a cycle, and a document, which may be a dump, gets a warning. A cycle among
+// the orderings of one scope cannot be uncovered, and is always refused.
+
 // maxRouteServicePairs limits the route and service combinations that are examined for cycles.
 const maxRouteServicePairs = 1000
 
-// checkPlugin rejects a plugin that would create an ordering cycle on any route. It checks only a
-// plugin that has an ordering. For a document, it queues this check and that of the protocols.
+// checkPlugin rejects a plugin whose new ordering would be part of a cycle on any route. For a document,
+// it queues the checks of the ordering and the protocols.
 func (e candidate) checkPlugin() error {
 	if e.document != nil {
 		e.document.recordPlacement(e.declared)
@@ -30,7 +37,33 @@ func (e candidate) checkPlugin() error {
 	}
 	var index orderingIndex
 	index.add(others...)
-	return index.check(own)
+	if e.k.keepsOrdering(e.tx, e.out) { // a restore has already stored the plugin
+		return cycleError(index.cycleInScope(own))
+	}
+	return cycleError(index.cycleOnAnyRoute(own))
+}
+
+// keepsOrdering reports whether a plugin has the ordering and scope of its stored version.
+func (k *kind) keepsOrdering(tx store.Tx, o schema.Object) bool {
+	stored, err := k.load(tx, k.id(o))
+	if err != nil {
+		return false
+	}
+	before, _ := toOrderedPlugin(stored)
+	after, _ := toOrderedPlugin(o)
+	return reflect.DeepEqual(before, after)
+}
+
+// cycleError returns nil if there is no cycle.
+func cycleError(cycle []string) error {
+	if cycle == nil {
+		return nil
+	}
+	return schema.Violate("ordering", describeCycle(cycle))
+}
+
+func describeCycle(cycle []string) string {
+	return "circular plugin ordering: " + strings.Join(cycle, " before ")
 }
 
 // orderedPlugins returns the workspace's stored plugins, skipping those for which except returns true.
@@ -117,9 +150,15 @@ func (o *orderingIndex) add(plugins ...orderedPlugin) {
 	}
 }
 
-// check looks for a cycle on each route and service where the plugin may run together with other
-// plugins that have an ordering.
-func (o *orderingIndex) check(own orderedPlugin) error {
+// cycleInScope returns a cycle through a plugin among the orderings of its own scope, or nil.
+func (o *orderingIndex) cycleInScope(own orderedPlugin) []string {
+	others := slices.Clone(o.byScope[pluginScope{own.route, own.service}])
+	return findCycle(own, slices.DeleteFunc(others, func(p orderedPlugin) bool { return p.ordering == nil }))
+}
+
+// cycleOnAnyRoute returns a cycle through a plugin, or nil. It looks at each route and service where the
+// plugin may run together with other plugins that have an ordering.
+func (o *orderingIndex) cycleOnAnyRoute(own orderedPlugin) []string {
 	routes, services := []string{own.route}, []string{own.service}
 	if own.route == "" {
 		routes = append(routes, o.routes...)
@@ -133,57 +172,76 @@ func (o *orderingIndex) check(own orderedPlugin) error {
 			if pairs++; pairs > maxRouteServicePairs {
 				return nil // stop checking; if there is a cycle, data planes fall back to plugin priorities
 			}
-			all := slices.Concat([]orderedPlugin{own}, o.byScope[pluginScope{route, service}],
+			others := slices.Concat(o.byScope[pluginScope{route, service}],
 				o.byScope[pluginScope{route: route}], o.byScope[pluginScope{service: service}], o.byScope[pluginScope{}])
-			if cycle := findCycle(all, route, service); cycle != nil {
-				return schema.Violate("ordering", "circular plugin ordering: "+strings.Join(cycle, " before "))
+			if cycle := findCycle(own, others); cycle != nil {
+				return cycle
 			}
 		}
 	}
 	return nil
 }
 
-// findCycle returns the ordering cycle for a route and service, or nil.
-func findCycle(all []orderedPlugin, route, service string) []string {
-	best := map[string]orderedPlugin{}
-	rank := func(p orderedPlugin) int {
-		n := 0
-		if p.route != "" {
-			n += 2
-		}
-		if p.service != "" {
-			n++
-		}
-		return n
-	}
-	for _, p := range all {
-		if p.route != "" && p.route != route || p.service != "" && p.service != service {
-			continue
-		}
-		if old, ok := best[p.name]; !ok || rank(p) > rank(old) {
-			best[p.name] = p
+// findCycle is a depth-first search for a path from own back to itself, among plugins that apply to one route.
+// Of those with one name, only the most specific counts.
+func findCycle(own orderedPlugin, others []orderedPlugin) []string {
+	unvisited := map[string]orderedPlugin{own.name: own}
+	for _, p := range others {
+		if old, ok := unvisited[p.name]; !ok || p.specificity() > old.specificity() {
+			unvisited[p.name] = p
 		}
 	}
-	names := make([]string, 0, len(best))
-	for name := range best {
-		names = append(names, name)
+	if unvisited[own.name] != own {
+		return nil
 	}
-	slices.Sort(names)
-	_, cycle := entity.Order(names, func(i int) *entity.Ordering { return best[names[i]].ordering })
-	return cycle
+	names := slices.Sorted(maps.Keys(unvisited))
+	var pathFrom func(p orderedPlugin) []string
+	pathFrom = func(p orderedPlugin) []string {
+		delete(unvisited, p.name)
+		if p.runsBefore(own) {
+			return []string{p.name, own.name}
+		}
+		for _, name := range names {
+			next, ok := unvisited[name]
+			if !ok || !p.runsBefore(next) {
+				continue
+			}
+			if path := pathFrom(next); path != nil {
+				return slices.Insert(path, 0, p.name)
+			}
+		}
+		return nil
+	}
+	return pathFrom(own)
 }
 
-// addOrdering indexes a declared plugin, or leaves it to checkDeferredOrderings if it may close a cycle.
-// That is not certain yet, because a later plugin may override a part of the cycle, and the stored plugins
-// that a merge keeps are unknown.
+func (p orderedPlugin) specificity() int {
+	n := 0
+	if p.route != "" {
+		n += 2
+	}
+	if p.service != "" {
+		n++
+	}
+	return n
+}
+
+// runsBefore reports whether the ordering of either plugin puts p before other.
+func (p orderedPlugin) runsBefore(other orderedPlugin) bool {
+	if p.ordering != nil && slices.Contains(p.ordering.Before[entity.OrderedPhase], other.name) {
+		return true
+	}
+	return other.ordering != nil && slices.Contains(other.ordering.After[entity.OrderedPhase], p.name)
+}
+
+// addOrdering indexes a declared plugin, or leaves it to checkDeferredOrderings if it has an ordering.
 func (r *replacer) addOrdering(p *pendingEntity) {
 	own, ok := toOrderedPlugin(p.out)
-	if !ok {
-		return
-	}
-	if own.ordering != nil && (r.keepsStored() || r.plugins.check(own) != nil) {
+	switch {
+	case !ok:
+	case own.ordering != nil:
 		r.deferred = append(r.deferred, deferredOrdering{own, p.index, p.given})
-		return
+	default:
+		r.plugins.add(own)
 	}
-	r.plugins.add(own)
 }

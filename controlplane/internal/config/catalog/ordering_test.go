@@ -3,7 +3,7 @@ package catalog_test
 import (
 	"errors"
 	"maps"
-	"slices"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -89,41 +89,33 @@ func TestOnlyPluginsThatRunTogetherFormACycle(t *testing.T) {
 		plugins string
 		// rejected holds the position of the plugin that closes a cycle.
 		rejected []int
+		document string
 	}{
-		{"route cors before jwt, global jwt before cors", []int{1}},
-		{"service cors before jwt, global jwt before cors", []int{1}},
-		{"route cors after jwt, service jwt after cors", []int{1}},
-		{"global cors before jwt, global jwt before cors, global key-auth before cors", []int{1}},
-		{"global cors, service cors before jwt, route jwt before cors", []int{2}},
-		{"service cors before jwt, route cors, route jwt before cors", nil},
-		{"route cors before jwt, route+service cors, service jwt before cors", nil},
-		{"global cors before jwt, route jwt before cors, route cors", nil},
-		{"global cors before jwt, global jwt after cors, route jwt before cors, route cors after jwt", nil},
+		{"route cors before jwt, global jwt before cors", []int{1}, "warned"},
+		{"service cors before jwt, global jwt before cors", []int{1}, "warned"},
+		{"route cors after jwt, service jwt after cors", []int{1}, "warned"},
+		{"global cors before jwt, global jwt before cors, global key-auth before cors", []int{1}, "refused"},
+		{"global cors, service cors before jwt, route jwt before cors", []int{2}, "warned"},
+		{"service cors before jwt, route cors, route jwt before cors", nil, "accepted"},
+		{"route cors before jwt, route+service cors, service jwt before cors", nil, "accepted"},
+		{"global cors before jwt, route jwt before cors, route cors", nil, "accepted"},
+		{"global cors before jwt, global jwt after cors, route jwt before cors, route cors after jwt", nil, "accepted"},
 	} {
 		w.load(orderingScopes)
 		var writes []catalog.ManagedWrite
-		var declared []schema.Object
+		var declared []drawn
 		for i, text := range strings.Split(c.plugins, ", ") {
-			declared = append(declared, scopedOrdering(text))
+			declared = append(declared, drawn{"plugins", scopedOrdering(text)})
 			writes = append(writes, w.managedPut("plugins", i, scopedOrdering(text)))
 		}
 		w.wantManagedRejections(c.plugins, c.rejected, writes...)
 
-		_, err := w.Replace(t.Context(), map[string][]schema.Object{
-			"plugins":  declared,
-			"routes":   {{"id": numberedID(101), "paths": []any{"/"}, "service": refToNumber(102)}},
-			"services": {{"id": numberedID(102), "host": "h"}},
-		})
-		var got []int
-		if refused, ok := errors.AsType[*catalog.ReplaceError](err); ok {
-			for _, failure := range refused.Failures {
-				got = append(got, failure.Index)
-			}
-		} else if err != nil {
-			t.Fatal(err)
+		document := []drawn{
+			{"routes", schema.Object{"id": numberedID(101), "paths": []any{"/"}, "service": refToNumber(102)}},
+			{"services", schema.Object{"id": numberedID(102), "host": "h"}},
 		}
-		if !slices.Equal(got, c.rejected) {
-			t.Errorf("%s: Replace rejected the plugins %v, want %v", c.plugins, got, c.rejected)
+		if got := w.declare(append(document, declared...), false); got != c.document {
+			t.Errorf("%s: the document is %s, want %s", c.plugins, got, c.document)
 		}
 	}
 }
@@ -145,4 +137,95 @@ func TestCycleCheckReadsEveryPluginOfItsWorkspaceOnly(t *testing.T) {
 	}
 	// This would form a cycle only with the other workspace's plugin.
 	w.insert("plugins", scopedOrdering("global cors before jwt"))
+}
+
+// drawOrderedPlugin returns a plugin in a random scope, usually with an ordering.
+func drawOrderedPlugin(r *rand.Rand, names []string) schema.Object {
+	order := r.Perm(len(names))
+	text := []string{"global", "route", "route", "service", "route+service"}[r.IntN(5)] + " " + names[order[0]]
+	if r.IntN(4) > 0 {
+		text += []string{" before ", " before ", " before ", " after "}[r.IntN(4)] + names[order[1]]
+	}
+	return scopedOrdering(text)
+}
+
+// writeRandomly makes one write. Only a create or an update may be refused.
+func (w *fixture) writeRandomly(r *rand.Rand, names []string) {
+	ctx := w.t.Context()
+	plugins := w.def("plugins")
+	key := catalog.Key{ID: numberedID(r.IntN(8))}
+	plugin := drawOrderedPlugin(r, names)
+	var mustPass error
+	switch r.IntN(16) {
+	case 0, 1:
+		_, mustPass = w.Delete(ctx, plugins, key, catalog.Scope{})
+	case 2:
+		_, mustPass = w.Update(ctx, plugins, key, catalog.Scope{}, schema.Object{"enabled": false})
+	case 3:
+		_, mustPass = w.Update(ctx, plugins, key, catalog.Scope{}, schema.Object{"tags": []any{"edited"}})
+	case 4:
+		_, _ = w.Update(ctx, plugins, key, catalog.Scope{}, schema.Object{"route": plugin["route"], "service": plugin["service"], "enabled": true})
+	case 5: // cascades to the service's plugins
+		_, mustPass = w.Delete(ctx, w.def("services"), catalog.Key{ID: numberedID(102)}, catalog.Scope{})
+		w.insert("services", schema.Object{"id": numberedID(102), "host": "h"})
+	default:
+		_, _ = w.Upsert(ctx, plugins, key, catalog.Scope{}, plugin)
+	}
+	if mustPass != nil && !errors.Is(mustPass, catalog.ErrNotFound) {
+		w.t.Fatalf("a write that changes no ordering was refused: %v", mustPass)
+	}
+}
+
+func TestLawAcceptedOrderingsCanBeDeclared(t *testing.T) {
+	w := newFixture(t)
+	empty := newFixture(t)
+	cycles := 0
+	var checked uint64
+	for seed := range uint64(6) {
+		w.load(`{"routes": [{"id": "` + numberedID(101) + `", "paths": ["/"]}], "services": [{"id": "` + numberedID(102) + `", "host": "h"}]}`)
+		r := rand.New(rand.NewPCG(seed, 0))
+		for step := range 100 {
+			w.writeRandomly(r, []string{"cors", "jwt", "key-auth"}[:2+seed%2])
+			entities, position := w.snapshot()
+			if position.Revision == checked {
+				continue
+			}
+			checked = position.Revision
+			delete(entities, "workspaces")
+			for _, target := range []*fixture{w, empty} {
+				d := catalog.Declaration{Workspace: "default", Entities: catalog.Objects(entities), Stored: true}
+				d.Warn = func(warning catalog.Warning) { cycles += strings.Count(warning.Message, "circular") }
+				if _, err := target.Preview(t.Context(), d); err != nil {
+					t.Fatalf("seed %d, step %d: the gateway's own entities are refused: %v", seed, step, err)
+				}
+			}
+		}
+	}
+	if cycles == 0 {
+		t.Error("no seed has left a cycle")
+	}
+}
+
+func TestUncoveredCycleBlocksNoOtherWrite(t *testing.T) {
+	w := newFixture(t)
+	w.load(orderingScopes)
+	w.insert("plugins", scopedOrdering("global cors before jwt"))
+	override := w.insert("plugins", scopedOrdering("route cors"))
+	member := w.restorePoint("plugins", w.insert("plugins", scopedOrdering("route jwt before cors")))
+	w.checkRestore("", restoreAbsence("plugins", override))
+
+	w.insert("plugins", scopedOrdering("route key-auth before cors"))
+	w.checkRestore("", catalog.RestoreEntry{Kind: member.Kind, ID: member.ID})
+	w.checkRestore("", member)
+}
+
+func TestControllerCanEditAPluginInAnUncoveredCycle(t *testing.T) {
+	w := newFixture(t)
+	w.load(orderingScopes)
+	member := scopedOrdering("route jwt before cors")
+	override := w.managedPut("plugins", 1, scopedOrdering("route cors"))
+	w.wantManagedRejections("create", nil, w.managedPut("plugins", 0, scopedOrdering("global cors before jwt")), override, w.managedPut("plugins", 2, member))
+	w.wantManagedRejections("delete the override", nil, catalog.ManagedWrite{Ref: override.Ref})
+	member["instance_name"] = "edited"
+	w.wantManagedRejections("edit", nil, w.managedPut("plugins", 2, member))
 }
