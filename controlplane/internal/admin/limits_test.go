@@ -42,6 +42,26 @@ func TestRequestLimits(t *testing.T) {
 	s.do("POST", "/config", headers{"Content-Type": "text/yaml", "Content-Encoding": "gzip"}, workspaces.String()).wantStatus(413).wantBody("its compressed size")
 }
 
+func TestRefusalsNameTheLimit(t *testing.T) {
+	s := newServer(t, nil)
+	const arguments = "Too many arguments: the limit is 1000"
+	s.do("GET", "/services?"+strings.Repeat("a=1&", 1001), nil, "").wantStatus(400).wantBody(arguments)
+	s.do("POST", "/services", asForm, strings.Repeat("a=1&", 1001)).wantStatus(400).wantBody(arguments)
+	multipart := headers{"Content-Type": "multipart/form-data; boundary=x"}
+	s.do("POST", "/services", multipart, strings.Repeat("--x\r\n\r\na\r\n", 1001)+"--x--").wantStatus(400).wantBody(arguments)
+	s.do("POST", "/services", asForm, strings.Repeat("a.", 63)+"a=1").wantStatus(400).wantBody("(a: unknown field").wantAbsent("limit")
+	s.do("POST", "/services", asForm, strings.Repeat("a.", 64)+"a=1").wantStatus(400).wantBody("the limit is 64 levels")
+
+	json := headers{"Content-Type": "application/json"}
+	for _, depth := range []int{600, 20_000} {
+		body := `{"a":` + strings.Repeat("[", depth) + strings.Repeat("]", depth) + "}"
+		s.do("POST", "/services", json, body).wantStatus(400).wantBody("the limit is 512 levels")
+		s.do("POST", "/routes/explain", json, body).wantStatus(400).wantBody("the limit is 512 levels")
+		g := newTenants(t, nil)
+		g.wantStatus(400, g.root, "POST /batch "+batchBody("POST /services "+body)).wantBody("the limit is 512 levels")
+	}
+}
+
 // endlessLoad runs until it is canceled.
 type endlessLoad struct {
 	fakeDeclarative

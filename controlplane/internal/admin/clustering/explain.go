@@ -124,8 +124,9 @@ func (a *api) parseExplainRequest(c *rest.Call) (*ExplainArguments, error) {
 		if err != nil {
 			return nil, rest.BodyReadError(err)
 		}
-		if _, err := schema.DecodeLimited(body, schema.MaxValues); errors.Is(err, schema.ErrTooManyValues) {
-			return nil, rest.ErrTooManyValues
+		_, err = schema.DecodeLimited(body, schema.MaxValues)
+		if refusal := rest.JSONLimitError(err); refusal != nil {
+			return nil, refusal
 		}
 		in := struct {
 			*ExplainArguments

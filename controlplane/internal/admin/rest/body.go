@@ -32,10 +32,21 @@ var YAMLTypes = []string{"text/yaml", "application/yaml", "text/x-yaml", "applic
 const MaxArguments = 1000
 
 // MsgTooManyArguments is the error message for more than MaxArguments fields.
-const MsgTooManyArguments = "Too many arguments"
+var MsgTooManyArguments = fmt.Sprintf("Too many arguments: the limit is %d", MaxArguments)
 
-// ErrTooManyValues is the 400 for a body with more than schema.MaxValues JSON values.
-var ErrTooManyValues = NewError(http.StatusBadRequest, fmt.Sprintf("request body has too many JSON values: the limit is %d", schema.MaxValues))
+// maxFormDepth is the number of levels that schema.DecodeForm accepts in the name of a field.
+const maxFormDepth = 64
+
+// JSONLimitError returns the 400 for an error of schema.DecodeLimited that is about a limit, and nil for any other.
+func JSONLimitError(err error) error {
+	switch {
+	case errors.Is(err, schema.ErrTooManyValues):
+		return NewError(http.StatusBadRequest, fmt.Sprintf("request body has too many JSON values: the limit is %d", schema.MaxValues))
+	case errors.Is(err, schema.ErrTooDeep):
+		return NewError(http.StatusBadRequest, fmt.Sprintf("request body is nested too deeply: the limit is %d levels", schema.MaxDepth))
+	}
+	return nil
+}
 
 // HasTooManyArguments reports whether a form or query exceeds MaxArguments.
 func HasTooManyArguments(encoded string) bool {
@@ -106,15 +117,26 @@ func (c *Call) DecodeBody(s *schema.Schema, stored schema.Object) (schema.Object
 		if HasTooManyArguments(string(body)) {
 			return nil, NewError(http.StatusBadRequest, MsgTooManyArguments)
 		}
-		return s.DecodeForm(schema.ParseForm(string(body)), stored)
+		return decodeForm(s, schema.ParseForm(string(body)), stored)
 	case MediaMultipart:
 		pairs, err := multipartPairs(string(body), params["boundary"])
 		if err != nil {
 			return nil, err
 		}
-		return s.DecodeForm(schema.LastPairs(pairs), stored)
+		return decodeForm(s, schema.LastPairs(pairs), stored)
 	}
 	return schema.Object{}, nil
+}
+
+// decodeForm names the limit on depth, which the schema would report as an unknown field.
+func decodeForm(s *schema.Schema, pairs []schema.Pair, stored schema.Object) (schema.Object, error) {
+	for _, p := range pairs {
+		name := strings.TrimSuffix(p.Name, "[]")
+		if strings.Count(name, ".")+strings.Count(name, "[") >= maxFormDepth {
+			return nil, NewError(http.StatusBadRequest, fmt.Sprintf("a form field is nested too deeply: the limit is %d levels", maxFormDepth))
+		}
+	}
+	return s.DecodeForm(pairs, stored)
 }
 
 // decodeJSONObject decodes a JSON body. As in Kong, valid JSON that is not an object causes a 500,
@@ -127,8 +149,8 @@ func decodeJSONObject(body []byte) (schema.Object, error) {
 	if in, ok := v.(schema.Object); ok {
 		return in, nil
 	}
-	if errors.Is(err, schema.ErrTooManyValues) {
-		return nil, ErrTooManyValues
+	if refusal := JSONLimitError(err); refusal != nil {
+		return nil, refusal
 	}
 	if err != nil || v == false {
 		return nil, NewError(http.StatusBadRequest, MsgInvalidJSON)
@@ -163,8 +185,11 @@ func multipartPairs(body, boundary string) ([]schema.Pair, error) {
 		if errors.Is(err, io.EOF) && strings.Contains(body, "--"+boundary+"--") {
 			return pairs, nil
 		}
-		if err != nil || parts == MaxArguments {
+		if err != nil {
 			return nil, NewError(http.StatusBadRequest, "Cannot parse multipart body")
+		}
+		if parts == MaxArguments {
+			return nil, NewError(http.StatusBadRequest, MsgTooManyArguments)
 		}
 		value, err := io.ReadAll(part)
 		if err != nil {
@@ -188,6 +213,9 @@ func (c *Call) DecodeJSON(limit int64, into any) error {
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.DisallowUnknownFields()
 	if err := d.Decode(into); err != nil {
+		if strings.Contains(err.Error(), "exceeded max depth") { // the library's own limit, which is higher
+			return JSONLimitError(schema.ErrTooDeep)
+		}
 		return batch.Violation("body", err)
 	}
 	if len(bytes.TrimSpace(body[d.InputOffset():])) > 0 {

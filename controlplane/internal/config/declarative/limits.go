@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -47,9 +48,13 @@ var (
 	errPieceBytes  = limitErrorf("an entity or value is too large: the limit is %d bytes", maxPieceBytes)
 	errPieceValues = limitErrorf("too many values in one entity or YAML block: the limit is %d", maxPieceValues)
 	errTooDeep     = limitErrorf("nested too deeply: the limit is %d levels", maxDepth)
+	errJSONTooDeep = limitErrorf("nested too deeply: the limit is %d levels", schema.MaxDepth)
 	errExpansion   = limitErrorf("too large once aliases, _plugin_configs and _info are expanded: "+
 		"the limit is %d MiB plus %d times the size of the document", freeExpansion>>20, expansionRatio)
 )
+
+// isLibraryDepthError reports whether the YAML or JSON library has reached its own, higher limit. Neither exports that error.
+func isLibraryDepthError(err error) bool { return strings.Contains(err.Error(), "exceeded max depth") }
 
 // documentSource is a reader that counts the bytes of a document and fails once the request is
 // canceled.
@@ -84,7 +89,7 @@ func (s *valueSize) expandedBytes() int { return s.values*valueBytes + s.text }
 func (s *valueSize) add(v any, depth int) error {
 	s.values++
 	if depth > schema.MaxDepth {
-		return errTooDeep
+		return errJSONTooDeep
 	}
 	switch v := v.(type) {
 	case string:

@@ -96,6 +96,8 @@ func decodePiece(text []byte) (any, error) {
 	switch {
 	case errors.Is(err, schema.ErrTooManyValues):
 		return nil, errPieceValues
+	case errors.Is(err, schema.ErrTooDeep):
+		return nil, errJSONTooDeep
 	case err != nil:
 		return nil, parseError{err}
 	}

@@ -104,8 +104,11 @@ func (sp *splitter) readText(r io.Reader) (schema.Object, error) {
 // parse reads a document as one piece. JSON is tried first because it is many times faster.
 func (sp *splitter) parse(text []byte) (schema.Object, error) {
 	if looksLikeJSON(text) && utf8.Valid(text) {
-		if o, err := schema.DecodeObject(text); err == nil {
+		switch o, err := schema.DecodeObject(text); {
+		case err == nil:
 			return o, nil
+		case errors.Is(err, schema.ErrTooDeep):
+			return nil, errJSONTooDeep
 		}
 	}
 	v, err := newYAMLParser(sp.source).parse(text, 1)

@@ -31,6 +31,9 @@ func (sp *splitter) readJSON(r io.Reader) (schema.Object, error) {
 		}
 	}
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		if isLibraryDepthError(syntax.Err) {
+			return nil, errJSONTooDeep
+		}
 		return nil, parseError{fmt.Errorf("byte %d: %w", syntax.ByteOffset, syntax.Err)}
 	}
 	if !errors.Is(err, io.EOF) {

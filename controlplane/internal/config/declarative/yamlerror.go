@@ -43,6 +43,8 @@ func libraryError(err error, text []byte, offset int) error {
 	}
 	at, message := e.Mark, e.Message
 	switch {
+	case isLibraryDepthError(err):
+		return atLine(offset+at.Line, errTooDeep)
 	case strings.HasPrefix(message, "unknown anchor"): // its name may be the rest of a password
 		message = "unknown anchor referenced; quote a value that starts with *"
 	case at.Line == 0: // encoding errors have a byte offset only
