@@ -77,6 +77,42 @@ func SyncWorkspacePermissions(tx store.WriteTx, changes ...WorkspaceChange) erro
 	return moveRules(tx, moved)
 }
 
+// WorkspaceDependents describes the users, roles, groups and tokens that the deletion of a workspace would
+// delete, or take a permission from.
+func WorkspaceDependents(tx store.Tx, id, name string) (found []string, _ error) {
+	inWorkspace := func(ref RoleRef) bool { return ref.WorkspaceID == id }
+	grants := func(r Rule) bool { return r.Workspace == name && !r.Negative }
+	users, usersErr := readAll[User](tx, KindUsers, id)
+	for _, u := range users {
+		if u.WorkspaceID == id {
+			found = append(found, "user "+u.Name)
+		} else if u.Account != nil && slices.ContainsFunc(u.Account.Roles, inWorkspace) {
+			found = append(found, "the roles of admin "+u.Name)
+		}
+	}
+	roles, rolesErr := readAll[RBACRole](tx, KindRoles, "")
+	for _, role := range roles {
+		if role.WorkspaceID == id {
+			found = append(found, "role "+role.Name)
+		} else if slices.ContainsFunc(role.Rules, grants) {
+			found = append(found, "the rules of role "+role.Name)
+		}
+	}
+	groups, groupsErr := readAll[Group](tx, KindGroups, id)
+	for _, g := range groups {
+		if slices.ContainsFunc(g.Roles, inWorkspace) {
+			found = append(found, "the roles of group "+g.Name)
+		}
+	}
+	tokens, tokensErr := readAll[Token](tx, KindTokens, "")
+	for _, t := range tokens {
+		if t.Workspace == name {
+			found = append(found, "admin token "+t.Name)
+		}
+	}
+	return found, errors.Join(usersErr, rolesErr, groupsErr, tokensErr)
+}
+
 func deleteUsersAndRoles(tx store.WriteTx, workspaceID string) error {
 	for _, kind := range []string{KindUsers, KindRoles} {
 		records, err := scanIndex[Record](tx, kind, workspaceIndex, workspaceID)

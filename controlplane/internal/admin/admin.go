@@ -185,8 +185,9 @@ func New(o Options) (*API, error) {
 	a.declareScopes()
 	a.declareParameters()
 	a.server = rest.NewServer(a.router, rest.Options{
-		Catalog: o.Catalog, Kinds: o.Kinds, Wait: o.Fleet.Wait, DryRun: a.changes.WithoutCommit, Middleware: a.reportProblems, Conns: &a.conns,
-		Tokens: o.Tokens, Logins: o.Logins, EnforceTokens: o.EnforceTokens, TokenHeader: o.TokenHeader, Audit: o.Audit, AllowedOrigins: o.AllowedOrigins,
+		Catalog: o.Catalog, Kinds: o.Kinds, Wait: o.Fleet.Wait, DryRun: a.changes.WithoutCommit, Conns: &a.conns,
+		Middleware: func(h rest.Handler) rest.Handler { return reportSideEffects(a.reportProblems(h)) },
+		Tokens:     o.Tokens, Logins: o.Logins, EnforceTokens: o.EnforceTokens, TokenHeader: o.TokenHeader, Audit: o.Audit, AllowedOrigins: o.AllowedOrigins,
 		ServerHeader: o.Server, HideServer: o.HideServer, HideLatency: o.HideLatency, MaxBody: o.MaxBody, Logger: o.Logger,
 		WaitInProcess: o.WaitInProcess,
 	})

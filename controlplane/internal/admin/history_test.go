@@ -246,7 +246,8 @@ func TestHistoryPermissions(t *testing.T) {
 		{"team editor", "POST", "/history/2/restore", 403},
 		{"team editor", "POST", "/default/history/2/restore", 403},
 		{"team editor", "POST", "/team/history/1/restore", 200},
-		{"editor", "POST", "/history/0/restore", 403}, // it would delete the workspace
+		{"admin", "PUT", "/workspaces/spare", 200},
+		{"editor", "POST", "/history/0/restore", 403}, // it would delete a workspace
 		{"admin", "POST", "/history/0/restore", 200},
 	} {
 		if w := g.send(test.method, test.path, tokens[test.who], ""); w.Code != test.want {

@@ -139,12 +139,13 @@ func TestDeletingWorkspaceRevokesPermissions(t *testing.T) {
 	for token, status := range map[string]int{g.team: 401, "inside": 401, "outside": 403} {
 		g.wantStatus(status, token, "GET /renamed/services")
 	}
-	// The command line can create a token before its workspace exists. A rollback that deletes the
-	// workspace also deletes the token.
+	// The command line can create a token before its workspace exists. Deleting the workspace also
+	// deletes the token.
 	early := g.createToken(access.TokenRequest{Role: access.Editor, Workspace: "later"})
 	g.wantStatus(201, g.root, `POST /workspaces {"name":"later"}`)
 	g.wantStatus(200, early, "GET /later/services")
-	g.wantStatus(200, g.root, "POST /history/0/restore", "PUT /workspaces/later {}")
+	g.wantStatus(204, g.root, "DELETE /workspaces/later")
+	g.wantStatus(200, g.root, "PUT /workspaces/later {}")
 	g.wantStatus(401, early, "GET /later/services")
 }
 

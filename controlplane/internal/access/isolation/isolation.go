@@ -63,6 +63,11 @@ func (s *guardedStore) Load(ctx context.Context, info store.Info, fn func(store.
 	})
 }
 
+// WorkspaceDependents gives the catalog access.WorkspaceDependents.
+func (*guardedStore) WorkspaceDependents(tx store.Tx, id, name string) ([]string, error) {
+	return access.WorkspaceDependents(tx, id, name)
+}
+
 const kindWorkspaces = "workspaces"
 
 type entityKey struct{ kind, id string }

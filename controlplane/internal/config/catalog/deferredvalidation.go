@@ -102,6 +102,7 @@ func (j *deferredValidator) runPending(ctx context.Context, slots chan struct{})
 func (c *Catalog) withDeferredValidation(ctx context.Context, try func(c *Catalog) (store.Position, error)) (store.Position, error) {
 	attempt := *c
 	attempt.validator = new(deferredValidator)
+	attempt.client = c.clientOf(ctx)
 	for {
 		p, err := try(&attempt)
 		if !errors.Is(err, errRetry) {

@@ -2,6 +2,9 @@ package catalog
 
 import (
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -35,19 +38,49 @@ func (r *restorer) restoreWorkspaces() error {
 	return nil
 }
 
-// restoredWorkspace returns the workspace of a workspace_names entry, or nil if it is to be deleted, for
-// which it must be empty.
+// restoredWorkspace returns the workspace of a workspace_names entry, or nil if it is to be deleted.
 func (r *restorer) restoredWorkspace(k *kind, e *restoredEntity) (schema.Object, error) {
-	if e.o == nil {
-		return nil, r.c.scopedToWorkspace(e.ID).clearWorkspace(r.tx, false)
-	}
 	o, err := k.load(r.tx, e.ID)
-	if errors.Is(err, store.ErrNotFound) {
+	missing := errors.Is(err, store.ErrNotFound)
+	switch {
+	case missing && e.o == nil:
+		return nil, nil
+	case missing:
 		return k.schema.Process(schema.Object{"id": e.ID, "name": e.o["name"]}, schema.Insert, nil)
-	}
-	if err != nil {
+	case err != nil:
 		return nil, err
+	case e.o == nil:
+		return r.keptWorkspace(k, o)
 	}
 	o["name"] = e.o["name"]
 	return o, nil
+}
+
+// keptWorkspace decides on a workspace that did not exist at the restored revision. It returns the workspace if
+// its deletion would also delete users, roles or tokens, which no rollback could bring back. Otherwise it
+// returns nil, and the workspace must be empty.
+func (r *restorer) keptWorkspace(k *kind, o schema.Object) (schema.Object, error) {
+	name := schema.GetString(o, "name")
+	dependents, err := r.c.permissions.WorkspaceDependents(r.tx, k.id(o), name)
+	if err != nil {
+		return nil, err
+	}
+	if len(dependents) == 0 {
+		return nil, r.c.scopedToWorkspace(k.id(o)).clearWorkspace(r.tx, false)
+	}
+	needsName := func(e *restoredEntity) bool { return e.o["name"] == name }
+	if slices.ContainsFunc(r.list[r.c.byName[kindWorkspaceNames]], needsName) {
+		return nil, fmt.Errorf("an earlier workspace needs the name %q, and a rollback does not delete %s: rename or delete the workspace first", name, firstFew(dependents))
+	}
+	r.c.client.warn(fmt.Sprintf("keeping workspace %q, because a rollback does not delete %s", name, firstFew(dependents)))
+	return o, r.c.publishWorkspaceName(r.tx, k, o)
+}
+
+// firstFew joins the first items of a list, and counts the others.
+func firstFew(items []string) string {
+	const shown = 5
+	if len(items) <= shown {
+		return strings.Join(items, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(items[:shown], ", "), len(items)-shown)
 }

@@ -68,6 +68,9 @@ type Catalog struct {
 	// validator caches the expensive validations of the current write, which has its own copy of the
 	// Catalog. It is nil outside a write.
 	validator *deferredValidator
+	// client asked for the current write. It is set together with validator.
+	client      client
+	permissions permissionStore
 	// validationSlots is a semaphore that limits concurrent expensive validations across all writes.
 	validationSlots chan struct{}
 }
@@ -88,6 +91,7 @@ func New(ctx context.Context, o Options) (*Catalog, error) {
 	// One slot more than there are CPUs, so that a large document cannot starve other writes.
 	c := &Catalog{o: o, log: o.Logger, validationSlots: make(chan struct{}, runtime.GOMAXPROCS(0)+1)}
 	c.unguarded, c.o.Store = o.Store, &managedGuard{o.Store, c}
+	c.permissions = permissionsOf(o.Store)
 	var err error
 	if c.kinds, c.byName, err = compileKinds(o.Kinds.All()); err != nil {
 		return nil, err
