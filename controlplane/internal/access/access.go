@@ -75,6 +75,8 @@ type Attributes struct {
 	ChildCollection string
 	// Bulk marks an endpoint that covers entities of all kinds, such as /config.
 	Bulk bool
+	// Filtered marks a gateway-wide endpoint that serves nothing of a workspace that the caller is denied.
+	Filtered bool
 	// Unmaskable marks an endpoint whose response may hold secrets that cannot be masked.
 	Unmaskable bool
 }

@@ -36,6 +36,9 @@ func (p *Principal) Allows(u Attributes) bool { return p.Authorize(u) != nil }
 // Authorize returns the grant for a request, or nil if it is denied.
 func (p *Principal) Authorize(u Attributes) *Grant {
 	u.Workspace = cmp.Or(u.Workspace, DefaultWorkspace)
+	if u.Area == Workspaces && len(u.Path) > 1 && p.IsDeniedWorkspace(u.Action, append([]string{u.Path[1]}, u.Aliases...)...) {
+		return nil
+	}
 	g := &Grant{Principal: p, Attributes: u}
 	if !p.allowedByRules(&u, func(r *Rule) bool { return !r.masked }) {
 		if g.Masked = true; u.Unmaskable || !p.allowedByRules(&u, func(*Rule) bool { return true }) {
@@ -57,24 +60,35 @@ func (r *Rule) restrictsBulkAction(a Action) bool {
 	return r.hidesEntities() && (a != Read || slices.Contains(r.Actions, Read))
 }
 
+// IsDeniedWorkspace reports whether a negative rule of the workspace with one of the names forbids an action on
+// the workspace itself. Any endpoint's rule forbids a deletion, which deletes what all endpoints serve.
+func (p *Principal) IsDeniedWorkspace(a Action, names ...string) bool {
+	return slices.ContainsFunc(p.Rules, func(r Rule) bool {
+		applies := r.Negative && slices.Contains(names, r.Workspace) && slices.Contains(r.Actions, a)
+		return applies && (r.Endpoint == Any || a == Delete)
+	})
+}
+
 // allowedByRules reports whether the matching rule with the highest precedence allows the request. It
 // considers only the rules that include accepts. If no rule matches, the request is denied.
 func (p *Principal) allowedByRules(u *Attributes, include func(*Rule) bool) bool {
-	var best *Rule
-	restricted := false
+	best := p.decidingRule(u, include)
+	if best == nil || best.Negative {
+		return false
+	}
+	// Where an endpoint would bypass a negative rule, a wildcard rule is not enough: a rule must name it.
+	return best.firstSegment() != Any || !slices.ContainsFunc(p.Rules, func(r Rule) bool { return include(&r) && r.isBypassedBy(u) })
+}
+
+// decidingRule returns the matching rule with the highest precedence among those that include accepts, or nil.
+func (p *Principal) decidingRule(u *Attributes, include func(*Rule) bool) (best *Rule) {
 	for i := range p.Rules {
 		r := &p.Rules[i]
-		if !include(r) {
-			continue
-		}
-		if r.matches(u) && (best == nil || r.precedence() > best.precedence()) {
+		if include(r) && r.matches(u) && (best == nil || r.precedence() > best.precedence()) {
 			best = r
 		}
-		restricted = restricted || u.Bulk && r.restrictsBulkAction(u.Action) && (r.Workspace == Any || r.Workspace == u.Workspace || u.isGatewayWide())
 	}
-	// A bulk endpoint would bypass negative rules. If any apply, a wildcard rule is not enough: a rule
-	// must name the endpoint.
-	return best != nil && !best.Negative && (!restricted || best.firstSegment() != Any)
+	return best
 }
 
 // HasNegativeRules reports whether the principal has a negative rule. Only negative rules match

@@ -18,6 +18,10 @@ type Rule struct {
 	CreatedAt int64    `json:"created_at"`
 	UpdatedAt int64    `json:"updated_at"`
 
+	// DeletedWorkspaces are the IDs of the deleted workspaces that a negative rule named. If one of them
+	// returns, the rule applies to it under any name.
+	DeletedWorkspaces []string `json:"deleted_workspaces,omitempty"`
+
 	// areas limits a built-in rule to some areas of the API. Zero means all areas.
 	areas areaSet
 	// masked means that the rule does not allow reading secrets.
@@ -72,6 +76,29 @@ func (r *Rule) hidesEntities() bool {
 
 func (u *Attributes) isGatewayWide() bool {
 	return u.Area != Entities && u.Area != RBAC && (u.Area != Information || u.Action != Read)
+}
+
+// servesAllWorkspaces reports whether the endpoint may show or change what belongs to any workspace.
+func (u *Attributes) servesAllWorkspaces() bool {
+	return u.isGatewayWide() && u.Area != Information && u.Area != Workspaces && !u.Filtered
+}
+
+// restrictsOneWorkspace reports whether r denies reading, or action a, on entities of a workspace other than
+// the default one. Gateway-wide endpoints belong to the default one, so its rules match them directly.
+func (r *Rule) restrictsOneWorkspace(a Action) bool {
+	if !r.hidesEntities() || r.Workspace == Any || r.Workspace == DefaultWorkspace {
+		return false
+	}
+	return slices.Contains(r.Actions, Read) || slices.Contains(r.Actions, a)
+}
+
+// isBypassedBy reports whether a request could reach what r denies, although r does not match its path.
+func (r *Rule) isBypassedBy(u *Attributes) bool {
+	if u.servesAllWorkspaces() && r.restrictsOneWorkspace(u.Action) {
+		return true
+	}
+	inScope := r.Workspace == Any || r.Workspace == u.Workspace || u.isGatewayWide()
+	return u.Bulk && inScope && r.restrictsBulkAction(u.Action)
 }
 
 // keyIndex returns the index in Path of the entity's id or name, which is the segment that Aliases
@@ -173,6 +200,9 @@ func (r *Rule) mayOverlap(other *Rule, a Action) bool {
 	if namesConfiguration && r.hidesEntities() && slices.Contains(r.Actions, a) {
 		return true // in any workspace
 	}
+	if r.restrictsOneWorkspace(a) && other.mayServeAllWorkspaces() {
+		return true
+	}
 	sameWorkspace := r.Workspace == Any || other.Workspace == Any || r.Workspace == other.Workspace
 	if r.restrictsBulkAction(a) && other.mayMatchBulkEndpoint() {
 		return sameWorkspace || other.isGatewayEndpointRule()
@@ -186,10 +216,21 @@ func (r *Rule) mayOverlap(other *Rule, a Action) bool {
 	return sameWorkspace && sameRoot && slices.Contains(r.Actions, a)
 }
 
+// mayServeAllWorkspaces reports whether the rule names a gateway-wide endpoint that may reach any workspace.
+func (r *Rule) mayServeAllWorkspaces() bool {
+	if r.Workspace != Any && r.Workspace != DefaultWorkspace {
+		return false
+	}
+	if r.firstSegment() == "debug" { // log levels belong to no workspace
+		return r.mayMatchBulkEndpoint()
+	}
+	return slices.Contains(gatewayRoots, r.firstSegment())
+}
+
 // mayMatchBulkEndpoint reports whether the rule's path could be that of a request with Attributes.Bulk.
 func (r *Rule) mayMatchBulkEndpoint() bool {
 	switch r.firstSegment() {
-	case Any, "config", "history", "rollouts":
+	case Any, "audit", "config", "history", "rollouts":
 		return true
 	case "debug":
 		parts := r.segments()

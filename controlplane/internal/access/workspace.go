@@ -2,6 +2,7 @@ package access
 
 import (
 	"errors"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -51,7 +52,8 @@ type WorkspaceChange struct{ ID, Before, After string }
 
 // SyncWorkspacePermissions must be called in the transaction that makes the changes. It moves permissions
 // to the new name on a rename and removes them on a delete, so that a later workspace of the same name never
-// inherits them. It takes all changes at once, because a name may pass from one workspace to another.
+// inherits them. Negative rules stay, because a rollback can bring the workspace back. It takes all changes at
+// once, because a name may pass from one workspace to another.
 func SyncWorkspacePermissions(tx store.WriteTx, changes ...WorkspaceChange) error {
 	moved := map[string]string{}
 	added := map[string]bool{}
@@ -71,10 +73,10 @@ func SyncWorkspacePermissions(tx store.WriteTx, changes ...WorkspaceChange) erro
 	if len(moved) == 0 && len(added) == 0 {
 		return nil
 	}
-	if err := moveTokens(tx, moved, added); err != nil || len(moved) == 0 {
+	if err := moveTokens(tx, moved, added); err != nil {
 		return err
 	}
-	return moveRules(tx, moved)
+	return moveRules(tx, changes)
 }
 
 // WorkspaceDependents describes the users, roles, groups and tokens that the deletion of a workspace would
@@ -113,17 +115,28 @@ func WorkspaceDependents(tx store.Tx, id, name string) (found []string, _ error)
 	return found, errors.Join(usersErr, rolesErr, groupsErr, tokensErr)
 }
 
+// deleteUsersAndRoles deletes those of a workspace. A role with negative rules stays with its admins and groups,
+// and has no effect unless the workspace returns. moveRules removes its other rules.
 func deleteUsersAndRoles(tx store.WriteTx, workspaceID string) error {
-	for _, kind := range []string{KindUsers, KindRoles} {
-		records, err := scanIndex[Record](tx, kind, workspaceIndex, workspaceID)
-		for _, record := range records {
-			err = errors.Join(err, tx.DeleteLocal(kind, record.ID))
-		}
-		if err != nil {
-			return err
+	users, err := scanIndex[Record](tx, KindUsers, workspaceIndex, workspaceID)
+	for _, user := range users {
+		err = errors.Join(err, tx.DeleteLocal(KindUsers, user.ID))
+	}
+	if err != nil {
+		return err
+	}
+	kept := map[string]bool{}
+	roles, err := scanIndex[RBACRole](tx, KindRoles, workspaceIndex, workspaceID)
+	for _, role := range roles {
+		kept[role.ID] = slices.ContainsFunc(role.Rules, func(r Rule) bool { return r.Negative })
+		if !kept[role.ID] {
+			err = errors.Join(err, tx.DeleteLocal(KindRoles, role.ID))
 		}
 	}
-	return dropRoleRefs(tx, func(ref RoleRef) bool { return ref.WorkspaceID == workspaceID })
+	if err != nil {
+		return err
+	}
+	return dropRoleRefs(tx, func(ref RoleRef) bool { return ref.WorkspaceID == workspaceID && !kept[ref.RoleID] })
 }
 
 func moveTokens(tx store.WriteTx, moved map[string]string, added map[string]bool) error {
@@ -149,23 +162,59 @@ func moveTokens(tx store.WriteTx, moved map[string]string, added map[string]bool
 	return err
 }
 
-func moveRules(tx store.WriteTx, moved map[string]string) error {
+func moveRules(tx store.WriteTx, changes []WorkspaceChange) error {
 	roles, err := readAll[RBACRole](tx, KindRoles, "")
 	for _, role := range roles {
-		changed := false
-		for i := range role.Rules {
-			rule := &role.Rules[i]
-			if after, isMoved := moved[rule.Workspace]; isMoved {
-				if rest, prefixed := strings.CutPrefix(rule.Endpoint, "/"+rule.Workspace+"/"); prefixed {
-					rule.Endpoint = "/" + rest
-				}
-				rule.Workspace, changed = after, true
-			}
+		rules := role.Rules[:0:0]
+		for _, rule := range role.Rules {
+			rules = append(rules, rule.afterChanges(changes)...)
 		}
-		if changed {
-			role.Rules = slices.DeleteFunc(role.Rules, func(r Rule) bool { return r.Workspace == "" })
+		if !reflect.DeepEqual(rules, role.Rules) {
+			role.Rules = rules
 			err = errors.Join(err, role.putAs(tx, KindRoles, role))
 		}
 	}
 	return err
+}
+
+// maxDeletedWorkspaces bounds Rule.DeletedWorkspaces for a name that is created and deleted again and again.
+const maxDeletedWorkspaces = 1000
+
+// afterChanges returns the rules that take the place of r.
+func (r *Rule) afterChanges(changes []WorkspaceChange) []Rule {
+	moved := *r
+	var returned []string
+	for _, c := range changes {
+		switch {
+		case c.Before == c.After:
+		case c.Before == "" && slices.Contains(r.DeletedWorkspaces, c.ID):
+			returned = append(returned, c.After)
+			moved.DeletedWorkspaces = setMember(slices.Clone(moved.DeletedWorkspaces), c.ID, false)
+		case c.Before != r.Workspace:
+		case c.After != "":
+			moved.setWorkspace(c.After)
+		case r.Negative:
+			ids := setMember(slices.Clone(moved.DeletedWorkspaces), c.ID, true)
+			moved.DeletedWorkspaces = ids[max(0, len(ids)-maxDeletedWorkspaces):]
+		default:
+			return nil
+		}
+	}
+	rules := []Rule{moved}
+	for _, name := range returned {
+		if name != moved.Workspace {
+			other := moved
+			other.DeletedWorkspaces = nil
+			other.setWorkspace(name)
+			rules = append(rules, other)
+		}
+	}
+	return rules
+}
+
+func (r *Rule) setWorkspace(name string) {
+	if rest, prefixed := strings.CutPrefix(r.Endpoint, "/"+r.Workspace+"/"); prefixed {
+		r.Endpoint = "/" + rest
+	}
+	r.Workspace = name
 }

@@ -48,3 +48,21 @@ func TestDenialWithAWorkspacePrefixSurvivesARename(t *testing.T) {
 		}
 	}
 }
+
+// The workspace's record stays, as if a rollback had restored it.
+func TestAdminKeepsTheDenialsOfADeletedWorkspace(t *testing.T) {
+	f := newFixture(t)
+	role := f.addRole("team")
+	f.update("team", func(r *access.Realm) error {
+		return r.AddRule(role, &access.Rule{Endpoint: "/consumers", Actions: access.Actions(), Negative: true})
+	})
+	f.ann.SetRole(role, true)
+	f.update("default", f.saveAnn)
+	f.changeWorkspace("team-id", "team", "")
+	f.changeWorkspace("team-id", "", "team")
+	p, err := f.useSession()
+	f.must(err)
+	if len(p.Rules) != 1 || !p.Rules[0].Negative {
+		t.Errorf("got the rules %+v, want only the negative one", p.Rules)
+	}
+}

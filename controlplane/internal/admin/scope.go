@@ -57,23 +57,23 @@ var scopes = map[string]rest.Scope{
 	"/history/*":           {Area: access.Configuration, Bulk: true, PerWorkspace: true},
 	"/clustering/*":        {Area: access.Operations},
 	rest.PathTraffic:       {Area: access.Operations, PerWorkspace: true},
-	"/debug/*":             {Area: access.Operations},
+	"/debug/*":             {Area: access.Operations, Filtered: true},
 	"/debug/requests/*":    {Area: access.Operations, Bulk: true, PerWorkspace: true},
 	"/workspaces/*":        {Area: access.Workspaces},
 	"/admin-tokens/*":      {Area: access.Security},
-	"/audit/*":             {Area: access.Security},
+	"/audit/*":             {Area: access.Security, Bulk: true},
 	"/clustering/tokens/*": {Area: access.Security},
 
-	"/admins/*":        {Area: access.Security},
-	"/groups/*":        {Area: access.Security},
+	"/admins/*":        {Area: access.Security, Filtered: true},
+	"/groups/*":        {Area: access.Security, Filtered: true},
 	"/admins/self/*":   {Area: access.Security, Self: true},
 	"/userinfo":        {Area: access.Security, Self: true},
 	"/admins/register": {Area: access.Security, Anonymous: true},
 	rest.PathAuth:      {Area: access.Security, Anonymous: true},
 
-	pathProblems:              {Area: access.Operations, PerWorkspace: true},
-	rest.PathRouteCollisions:  {Area: access.Operations, PerWorkspace: true},
-	rest.PathUnhealthyTargets: {Area: access.Operations, PerWorkspace: true},
+	pathProblems:              {Area: access.Operations, PerWorkspace: true, Filtered: true},
+	rest.PathRouteCollisions:  {Area: access.Operations, PerWorkspace: true, Filtered: true},
+	rest.PathUnhealthyTargets: {Area: access.Operations, PerWorkspace: true, Filtered: true},
 }
 
 // declareScopes assigns each endpoint its authorization scope. Only super-admins can use an endpoint

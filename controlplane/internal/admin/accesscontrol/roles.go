@@ -152,7 +152,9 @@ func addRule(c *rbacCall, role *access.RBACRole) (rest.Response, error) {
 // handleRule reads, updates or deletes the rule for a workspace and an endpoint.
 func handleRule(c *rbacCall, role *access.RBACRole) (rest.Response, error) {
 	workspace, err := c.realm.WorkspaceName(c.Params[1])
-	if err != nil {
+	if errors.Is(err, access.ErrNoWorkspace) {
+		workspace = c.Params[1] // a negative rule outlasts its workspace
+	} else if err != nil {
 		return rest.Response{}, err
 	}
 	// Clients put either one or two slashes between the workspace and the endpoint, so try both.

@@ -21,8 +21,8 @@ type Scope struct {
 	Anonymous bool
 	// Self means that the endpoint serves only the caller's own user, so every user may call it.
 	Self bool
-	// Bulk and Unmaskable are as in access.Attributes.
-	Bulk, Unmaskable bool
+	// Bulk, Filtered and Unmaskable are as in access.Attributes.
+	Bulk, Filtered, Unmaskable bool
 }
 
 // accessAttributes describes the request for authorization; e is nil for an unknown path.
@@ -33,6 +33,7 @@ func (c *Call) accessAttributes(e *Endpoint) access.Attributes {
 	}
 	s := e.Scope
 	u.Area, u.Bulk, u.Unmaskable, u.Path = s.Area, s.Bulk, s.Unmaskable, SplitPath(e.Pattern)
+	u.Filtered = s.Filtered
 	// Rules match the routed path, regardless of how it was escaped.
 	values := c.Params
 	for i, part := range u.Path {

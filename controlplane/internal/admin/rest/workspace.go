@@ -64,15 +64,19 @@ func (c *Call) resolveWorkspace() error {
 	return err
 }
 
-// Catalog returns the catalog of the path's workspace, with secrets masked if the caller must not see
-// them.
+// Catalog returns the catalog of the path's workspace, without the secrets and names that the caller
+// must not see.
 func (c *Call) Catalog() catalog.API {
 	in := c.server.o.Catalog
 	if c.WorkspaceID != "" {
 		in = in.In(c.WorkspaceID)
 	}
-	if g := c.Caller.Grant; g != nil && g.Masked {
-		return maskedCatalog{in, c.server.o.Kinds}
+	g := c.Caller.Grant
+	if g != nil && g.Masked {
+		in = maskedCatalog{in, c.server.o.Kinds}
+	}
+	if g != nil && g.Principal.HasNegativeRules() {
+		in = restrictedCatalog{in, c}
 	}
 	return in
 }
