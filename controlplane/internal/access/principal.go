@@ -33,6 +33,13 @@ func (p *Principal) Workspaces() []string {
 // Allows reports whether the principal may make a request.
 func (p *Principal) Allows(u Attributes) bool { return p.Authorize(u) != nil }
 
+// Denies reports whether a negative rule decides a request. It is false if the principal merely lacks a grant.
+func (p *Principal) Denies(u Attributes) bool {
+	u.Workspace = cmp.Or(u.Workspace, DefaultWorkspace)
+	r := p.decidingRule(&u, func(*Rule) bool { return true })
+	return r != nil && r.Negative
+}
+
 // Authorize returns the grant for a request, or nil if it is denied.
 func (p *Principal) Authorize(u Attributes) *Grant {
 	u.Workspace = cmp.Or(u.Workspace, DefaultWorkspace)

@@ -2,6 +2,8 @@ package rest
 
 import (
 	"context"
+	"maps"
+	"net/http"
 	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
@@ -17,11 +19,60 @@ type restrictedCatalog struct {
 	c *Call
 }
 
+func (r restrictedCatalog) Get(ctx context.Context, def *entity.Def, key catalog.Key, scope catalog.Scope) (schema.Object, error) {
+	o, err := r.API.Get(ctx, def, key, scope)
+	if err != nil || !r.showsConsumersInPassing(def) {
+		return o, err
+	}
+	return r.c.WithoutDeniedNames(o), nil
+}
+
 func (r restrictedCatalog) List(ctx context.Context, def *entity.Def, o catalog.ListOptions) (catalog.Page, error) {
 	if def.Kind() == KindWorkspaces {
 		return r.listWorkspaces(ctx, def, o)
 	}
-	return r.API.List(ctx, def, o)
+	if !r.showsConsumersInPassing(def) {
+		return r.API.List(ctx, def, o)
+	}
+	readsNames := o.Search != "" || o.NameContains != "" || o.SortBy != ""
+	if readsNames && r.c.isDeniedConsumers(nil) {
+		return catalog.Page{}, NewError(http.StatusForbidden, "your role is denied /consumers, so it cannot search or sort them")
+	}
+	o.JSON = false
+	page, err := r.API.List(ctx, def, o)
+	for i, consumer := range page.Entities {
+		page.Entities[i] = r.c.WithoutDeniedNames(consumer)
+	}
+	return page, err
+}
+
+// showsConsumersInPassing reports whether consumers are read for another endpoint than their own, whose
+// rules have already been checked.
+func (r restrictedCatalog) showsConsumersInPassing(def *entity.Def) bool {
+	return def.Kind() == KindConsumers && r.c.Pattern != "/consumers" && r.c.Pattern != "/consumers/{consumers}"
+}
+
+// WithoutDeniedNames returns a consumer of the path's workspace. Its username and custom_id are null if a
+// negative rule denies the caller /consumers or that consumer.
+func (c *Call) WithoutDeniedNames(consumer schema.Object) schema.Object {
+	if !c.isDeniedConsumers(nil) && !c.isDeniedConsumers(aliasesOf(entity.Consumers, consumer)) {
+		return consumer
+	}
+	consumer = maps.Clone(consumer)
+	consumer["username"] = nil
+	consumer["custom_id"] = nil
+	return consumer
+}
+
+// isDeniedConsumers reports whether a negative rule denies reading the consumer with the aliases, or without
+// any the list.
+func (c *Call) isDeniedConsumers(aliases []string) bool {
+	path := []string{KindConsumers}
+	if len(aliases) > 0 {
+		path = append(path, aliases[0])
+	}
+	g := c.Caller.Grant
+	return g != nil && g.Principal.Denies(access.Attributes{Action: access.Read, Area: access.Entities, Workspace: c.WorkspaceName, Path: path, Aliases: aliases})
 }
 
 // listWorkspaces omits the denied workspaces, unless another rule opens a part of one.

@@ -123,15 +123,16 @@ func parseDay(name, text string, oldest usage.Day) (usage.Day, error) {
 
 // nameRows looks up the consumers, and drops those that the caller may not read. A deleted one has only its ID.
 func nameRows(c *rest.Call, rows []usage.Row) (out []namedRow, err error) {
+	unrestricted := c.RootCatalog().In(c.WorkspaceID) // a rule may know a consumer by a name that the caller must not see
 	for _, row := range rows {
-		consumer, err := c.Catalog().Get(c.Ctx, entity.Consumers, catalog.Key{ID: row.Consumer.String()}, catalog.Scope{})
+		consumer, err := unrestricted.Get(c.Ctx, entity.Consumers, catalog.Key{ID: row.Consumer.String()}, catalog.Scope{})
 		if rest.IsNotFound(err) {
 			consumer = schema.Object{"id": row.Consumer.String()}
 		} else if err != nil {
 			return nil, err
 		}
 		if c.CanReadEntity(c.WorkspaceName, entity.Consumers, consumer, "usage") {
-			out = append(out, namedRow{pick(consumer, "id", "username", "custom_id"), row.Requests})
+			out = append(out, namedRow{pick(c.WithoutDeniedNames(consumer), "id", "username", "custom_id"), row.Requests})
 		}
 	}
 	return out, nil
