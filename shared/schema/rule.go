@@ -20,6 +20,7 @@ const (
 	RuleScheme    = fielddef.RuleScheme
 	RuleConsumer  = fielddef.RuleConsumer
 	RulePreflight = fielddef.RulePreflight
+	RuleDenial    = fielddef.RuleDenial
 )
 
 // Ignored is [fielddef.Ignored].
@@ -30,6 +31,9 @@ func Risk(text string) Rule { return fielddef.Risk(text) }
 
 // RefersTo is [fielddef.RefersTo].
 func RefersTo(paths string, targets ...string) Rule { return fielddef.RefersTo(paths, targets...) }
+
+// DeniesBy is [fielddef.DeniesBy].
+func DeniesBy(paths string, targets ...string) Rule { return fielddef.DeniesBy(paths, targets...) }
 
 // NeedsScheme is [fielddef.NeedsScheme].
 func NeedsScheme(paths string, schemes ...string) Rule {

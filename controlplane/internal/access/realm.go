@@ -77,8 +77,10 @@ func prepareRecord[T any](r *Realm, kind string, record *Record) (*T, error) {
 	record.UpdatedAt = r.d.now().Unix()
 	stored, err := getRecord[T](r.tx, kind, record.ID)
 	switch {
+	case record.WorkspaceID != "" && err == nil:
+		return stored, r.pinRecord(kind, record)
 	case record.WorkspaceID != "":
-		return stored, err
+		return nil, err
 	case err == nil:
 		return nil, ErrIDTaken
 	case !errors.Is(err, ErrNotFound):

@@ -70,6 +70,14 @@ func SyncWorkspacePermissions(tx store.WriteTx, changes ...WorkspaceChange) erro
 			return err
 		}
 	}
+	for _, c := range changes {
+		if isRename := c.Before != "" && c.After != "" && c.Before != c.After; !isRename {
+			continue
+		}
+		if err := PinDenials(tx, "", kindWorkspaces, c.Before, c.ID); err != nil {
+			return err
+		}
+	}
 	if len(moved) == 0 && len(added) == 0 {
 		return nil
 	}

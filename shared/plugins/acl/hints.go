@@ -13,5 +13,7 @@ var Hints = schema.Hints{
 	Rules: []schema.Rule{
 		schema.NeedsConsumer(),
 		layout.ACLGroups("allow deny").Unless("include_consumer_groups").Unless("always_use_authenticated_groups"),
+		schema.DeniesBy("deny", "acls.group"),
+		schema.DeniesBy("deny", "consumer_groups.name").If("include_consumer_groups"),
 	},
 }

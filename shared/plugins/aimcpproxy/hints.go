@@ -28,5 +28,7 @@ var Hints = schema.Hints{
 		schema.Ignored("server.tag").If("mode", "conversion-listener").Because("this mode serves only its own tools"),
 		schema.Ignored("server.tool_prefix").Unless("mode", "passthrough-listener").Because("only a passthrough-listener has a prefix"),
 		schema.Ignored("access_token_claim_field").Unless("acl_attribute_type", byToken),
+		// It has no clauses, because a deny list also matches the names that a listener's config chooses.
+		schema.DeniesBy("default_acl.deny tools.acl.deny", "consumers.username", "consumers.custom_id", "consumer_groups.name"),
 	},
 }

@@ -35,5 +35,8 @@ var matchHints = schema.Hints{
 		schema.RefersTo("values", "consumers.custom_id").If("type", "consumer").If("key", "custom_id"),
 		schema.RefersTo("values", "consumer_groups.id").If("type", "consumer_group").Unless("key", "name"),
 		schema.RefersTo("values", "consumer_groups.name").If("type", "consumer_group").If("key", "name"),
+		schema.DeniesBy("values", "consumers.username").If("type", "consumer").If("key", "username"),
+		schema.DeniesBy("values", "consumers.custom_id").If("type", "consumer").If("key", "custom_id"),
+		schema.DeniesBy("values", "consumer_groups.name").If("type", "consumer_group").If("key", "name"),
 	},
 }

@@ -20,6 +20,7 @@ type Rule struct {
 	// Text is the reason for RuleIgnored, which defaults to When in words, or the consequence for RuleRisk.
 	Text string
 	// Targets are the entity fields, such as "consumers.username", in one of which RuleReference expects a value.
+	// For RuleDenial they are the fields that a value is compared with.
 	Targets []string
 	// Lookalike limits RuleReference to the values that this entity field has instead.
 	Lookalike string
@@ -38,6 +39,7 @@ const (
 	RuleScheme
 	RuleConsumer
 	RulePreflight
+	RuleDenial
 )
 
 // Clause holds while one of Fields has or contains one of the values in Is. If Is is empty, any value will do
@@ -61,6 +63,13 @@ func Risk(text string) Rule { return Rule{Type: RuleRisk, Text: text} }
 // RefersTo declares that fields name entities of one kind, by targets such as "consumers.id".
 func RefersTo(paths string, targets ...string) Rule {
 	return Rule{Type: RuleReference, Fields: strings.Fields(paths), Targets: targets}
+}
+
+// DeniesBy declares that lists of strings deny or limit requests by the names of entities, with targets such as
+// "consumer_groups.name". The control plane keeps such a denial when the entity is renamed. The paths have no
+// wildcards, and the clauses test only members of the same record.
+func DeniesBy(paths string, targets ...string) Rule {
+	return Rule{Type: RuleDenial, Fields: strings.Fields(paths), Targets: targets}
 }
 
 // NeedsScheme declares that URLs work only with one of the schemes.

@@ -68,6 +68,11 @@ func (*guardedStore) WorkspaceDependents(tx store.Tx, id, name string) ([]string
 	return access.WorkspaceDependents(tx, id, name)
 }
 
+// PinDenials gives the catalog access.PinDenials.
+func (*guardedStore) PinDenials(tx store.WriteTx, workspace, collection, name, id string) error {
+	return access.PinDenials(tx, workspace, collection, name, id)
+}
+
 const kindWorkspaces = "workspaces"
 
 type entityKey struct{ kind, id string }

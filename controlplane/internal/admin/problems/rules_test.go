@@ -153,6 +153,9 @@ func TestEveryRuleFiresUntilItIsSatisfied(t *testing.T) {
 					t.Errorf("%s refers to %s, which does not exist", s.name, target)
 				}
 			}
+			if r.Type == schema.RuleDenial { // the catalog applies it; see TestLawDenialSurvivesARename
+				continue
+			}
 			for _, path := range samplePaths(t, s, r) {
 				for broken := -1; broken < len(r.When); broken++ {
 					if got := fires(t, s, r, path, broken); got != (broken < 0) {

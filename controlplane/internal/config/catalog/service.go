@@ -59,7 +59,7 @@ type Options struct {
 type Catalog struct {
 	o   Options
 	log hclog.Logger
-	// unguarded is Options.Store without the managedGuard.
+	// unguarded is Options.Store without the managedGuard and the denialGuard.
 	unguarded store.Store
 	kinds     []*kind // in dependency order
 	byName    map[string]*kind
@@ -90,7 +90,8 @@ func New(ctx context.Context, o Options) (*Catalog, error) {
 	}
 	// One slot more than there are CPUs, so that a large document cannot starve other writes.
 	c := &Catalog{o: o, log: o.Logger, validationSlots: make(chan struct{}, runtime.GOMAXPROCS(0)+1)}
-	c.unguarded, c.o.Store = o.Store, &managedGuard{o.Store, c}
+	c.unguarded = o.Store
+	c.o.Store = &denialGuard{&managedGuard{o.Store, c}, c}
 	c.permissions = permissionsOf(o.Store)
 	var err error
 	if c.kinds, c.byName, err = compileKinds(o.Kinds.All()); err != nil {

@@ -1,0 +1,326 @@
+package catalog
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// denialCheck applies one rule to the changes of a transaction: a request that is denied by a name stays
+// denied when the entity is renamed, and the client is warned of any other change that lifts such a denial.
+//
+// The denial follows the entity, so that a client such as decK can update the plugin in a later request. A
+// document is refused instead, because its next load would undo that.
+type denialCheck struct {
+	c      *Catalog
+	tx     store.WriteTx
+	client client
+	// isDocument means that the transaction is a bulk load, whose changes tx does not show.
+	isDocument bool
+
+	// changes are those of names that a plugin can deny, and byName indexes them.
+	changes []*nameChange
+	byName  map[entityName][]*nameChange
+	// keyChanges are the renames of the names that entities have in paths.
+	keyChanges []*nameChange
+	// taken holds the new names of the renamed entities.
+	taken            map[entityName]bool
+	deletedConsumers map[string]bool
+	// plugins holds the changed plugins by ID. A body is nil if it is absent or has no denials.
+	plugins map[string]pluginChange
+	// declares caches declaresDenials by plugin name.
+	declares map[string]bool
+}
+
+type pluginChange struct {
+	before, after []byte
+	isUpdate      bool
+}
+
+func (c *Catalog) newDenialCheck(ctx context.Context, tx store.WriteTx) *denialCheck {
+	return &denialCheck{
+		c: c, tx: tx, client: c.clientOf(ctx), byName: map[entityName][]*nameChange{}, taken: map[entityName]bool{},
+		deletedConsumers: map[string]bool{}, plugins: map[string]pluginChange{}, declares: map[string]bool{},
+	}
+}
+
+// note records the net change of an entity. It retains no argument.
+func (d *denialCheck) note(kind, id string, before, after []byte) {
+	k := d.c.byName[kind]
+	if k == nil || bytes.Equal(before, after) {
+		return
+	}
+	if kind == kindPlugins {
+		d.plugins[strings.Clone(id)] = pluginChange{d.cloneIfDenies(before), d.cloneIfDenies(after), before != nil && after != nil}
+	}
+	if before == nil {
+		return
+	}
+	if kind == kindConsumers && after == nil {
+		d.deletedConsumers[strings.Clone(id)] = true
+	}
+	for _, change := range nameChangesOf(k, id, before, after) {
+		d.noteName(change)
+	}
+}
+
+func (d *denialCheck) noteName(c *nameChange) {
+	if c.isRename() && c.field == c.k.schema.EndpointKey {
+		d.keyChanges = append(d.keyChanges, c)
+	}
+	// In a document, a deletion may be half of a rename. Elsewhere, only that of a group concerns other entities.
+	isPlainDeletion := c.deleted && !d.isDocument && c.target != targetGroup
+	if targetNouns[c.target] == "" || isPlainDeletion {
+		return
+	}
+	d.changes = append(d.changes, c)
+	d.byName[c.entityName] = append(d.byName[c.entityName], c)
+	if c.isRename() {
+		d.taken[entityName{c.workspace, c.target, c.newName}] = true
+	}
+}
+
+func (d *denialCheck) cloneIfDenies(plugin []byte) []byte {
+	if plugin == nil || !hasCondition(plugin) && !d.declaresDenials(plugin) {
+		return nil
+	}
+	return bytes.Clone(plugin)
+}
+
+func hasCondition(plugin []byte) bool { return bytes.Contains(plugin, []byte(`"condition":"`)) }
+
+func (d *denialCheck) declaresDenials(plugin []byte) bool {
+	name := gjson.GetBytes(plugin, "name").Str
+	declares, known := d.declares[name]
+	if !known {
+		declares = declaresDenials(d.c.byName[kindPlugins].schema.FieldsOf(schema.Object{"name": name}))
+		d.declares[name] = declares
+	}
+	return declares
+}
+
+func (d *denialCheck) run() error {
+	for _, c := range d.keyChanges {
+		if err := d.c.permissions.PinDenials(d.tx, c.workspace, c.k.schema.Collection(), c.name, c.id); err != nil {
+			return err
+		}
+	}
+	affected, err := d.affectedPlugins()
+	if err != nil {
+		return err
+	}
+	for _, id := range slices.Sorted(maps.Keys(affected)) {
+		if err := d.checkPlugin(id, affected[id]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// affectedPlugins returns the plugins that may lose a denial, by ID. Only a change of a name reads them all.
+func (d *denialCheck) affectedPlugins() (map[string]pluginChange, error) {
+	affected := map[string]pluginChange{}
+	for id, p := range d.plugins {
+		mayDropName := p.isUpdate && p.before != nil
+		mayMissRename := p.after != nil && len(d.changes) > 0
+		if mayDropName || mayMissRename {
+			affected[id] = p
+		}
+	}
+	if len(d.changes) == 0 {
+		return affected, nil
+	}
+	mentions := mentionFilter(d.changes)
+	err := d.tx.List(kindPlugins, "", noLimit, func(id string, body []byte) bool {
+		if _, changed := d.plugins[id]; changed || !mentions(body) && !hasCondition(body) {
+			return true
+		}
+		if body = d.cloneIfDenies(body); body != nil {
+			affected[strings.Clone(id)] = pluginChange{body, body, true}
+		}
+		return true
+	})
+	return affected, err
+}
+
+// deniedPlugin is one version of a plugin. It is empty if that has no denials.
+type deniedPlugin struct {
+	o       schema.Object
+	denials []denial
+	// names is the set of names in denials.
+	names map[entityName]bool
+}
+
+func (d *denialCheck) decodePlugin(id string, body []byte) (p deniedPlugin, err error) {
+	if body == nil {
+		return p, nil
+	}
+	k := d.c.byName[kindPlugins]
+	if p.o, err = k.schema.Decode(body); err != nil {
+		return p, fmt.Errorf("read plugin %s: %w", id, err)
+	}
+	p.denials = denialsOf(k, p.o)
+	p.names = map[entityName]bool{}
+	for _, denial := range p.denials {
+		for _, name := range denial.names {
+			p.names[entityName{k.workspace(p.o), denial.target, name}] = true
+		}
+	}
+	return p, nil
+}
+
+func (p *deniedPlugin) isEnforced() bool {
+	return p.o != nil && p.o["enabled"] != false && p.o["log_only"] != true
+}
+
+func (p *deniedPlugin) String() string { return fmt.Sprintf("plugin %v (%v)", p.o["name"], p.o["id"]) }
+
+func (d *denialCheck) checkPlugin(id string, change pluginChange) error {
+	before, err := d.decodePlugin(id, change.before)
+	if err != nil {
+		return err
+	}
+	after, err := d.decodePlugin(id, change.after)
+	if err != nil {
+		return err
+	}
+	if change.isUpdate && before.isEnforced() {
+		if err := d.warnOfDropped(&before, &after); err != nil {
+			return err
+		}
+	}
+	// An old name may have passed to another entity, which the new version of the plugin means to deny.
+	wasDenied := func(c *nameChange) bool {
+		if change.isUpdate {
+			return before.names[c.entityName]
+		}
+		return !d.taken[c.entityName]
+	}
+	var followed *nameChange
+	for _, denial := range after.denials {
+		d.warnOfPattern(&after, denial)
+		for _, c := range d.missedChanges(&after, denial) {
+			if !wasDenied(c) {
+				continue
+			}
+			if !d.canFollow(denial, c) {
+				if err := d.refuseOrWarn(&after, denial, c); err != nil {
+					return err
+				}
+				continue
+			}
+			denial.follow(c.name, c.newName)
+			d.client.warn(fmt.Sprintf("%s: %s names the renamed %s, so it now names %q", &after, denial.path, c, schema.Shorten(c.newName)))
+			followed = c
+		}
+	}
+	if followed == nil {
+		return nil
+	}
+	return d.savePlugin(&after, followed)
+}
+
+// missedChanges returns the changes of entities whose old name a denial has, but not their new one.
+func (d *denialCheck) missedChanges(p *deniedPlugin, denial denial) (missed []*nameChange) {
+	workspace := d.c.byName[kindPlugins].workspace(p.o)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(denial.names))) {
+		for _, c := range d.byName[entityName{workspace, denial.target, name}] {
+			isStillDenied := c.newName != "" && slices.Contains(denial.names, c.newName)
+			if !isStillDenied && !d.deletedConsumers[c.consumer] {
+				missed = append(missed, c)
+			}
+		}
+	}
+	return missed
+}
+
+func (d *denialCheck) canFollow(denial denial, c *nameChange) bool {
+	return !d.isDocument && denial.follow != nil && c.isRename() && c.newName != ""
+}
+
+func (d *denialCheck) refuseOrWarn(p *deniedPlugin, denial denial, c *nameChange) error {
+	place := denial.path + " of " + p.String()
+	switch {
+	case !p.isEnforced():
+	case c.target == targetACLGroup:
+		d.client.warn(fmt.Sprintf("consumer %s leaves the %s, which lifts its denial by %s", c.consumer, c, place))
+	case c.deleted:
+		d.client.warn(fmt.Sprintf("the %s is deleted, so %s does not deny what takes its place under another name", c, place))
+	case d.client.notify == nil: // a file must not keep the gateway from starting
+		d.client.warn(fmt.Sprintf("renaming the %s lifts its denial by %s", c, place))
+	default:
+		return c.refusal(fmt.Sprintf("renaming the %s would lift its denial by %s: add the new name there, or remove the old one", c, place))
+	}
+	return nil
+}
+
+func (c *nameChange) refusal(reason string) error {
+	refused := &Error{Code: CodeSchemaViolation, Name: "schema violation", Message: reason, Fields: schema.Object{c.field: reason}}
+	return &store.EntityError{Kind: c.k.name, ID: c.id, Field: c.field, Err: refused}
+}
+
+func (d *denialCheck) savePlugin(p *deniedPlugin, cause *nameChange) error {
+	k := d.c.byName[kindPlugins]
+	in := schema.Clone(p.o)
+	delete(in, schema.WorkspaceID)
+	if _, err := k.schema.Process(in, schema.DeclareStored, nil); err != nil { // its text may quote a secret
+		return cause.refusal(fmt.Sprintf("%s denies the %s, and would be invalid with the new name: change the plugin first", p, cause))
+	}
+	p.o["updated_at"] = d.c.o.Now().Unix()
+	return k.put(d.tx, p.o)
+}
+
+// warnOfPattern reports a rename that a condition may depend on without spelling out the name.
+func (d *denialCheck) warnOfPattern(p *deniedPlugin, denial denial) {
+	if !denial.isPattern || !p.isEnforced() {
+		return
+	}
+	workspace := d.c.byName[kindPlugins].workspace(p.o)
+	i := slices.IndexFunc(d.changes, func(c *nameChange) bool {
+		return c.isRename() && c.workspace == workspace && c.target == denial.target
+	})
+	if i >= 0 {
+		d.client.warn(fmt.Sprintf("renaming the %s may lift a denial: the condition of %s matches names by a pattern", d.changes[i], p))
+	}
+}
+
+// warnOfDropped reports the entities that an update of a plugin no longer denies.
+func (d *denialCheck) warnOfDropped(before, after *deniedPlugin) error {
+	workspace := d.c.byName[kindPlugins].workspace(before.o)
+	for _, denial := range before.denials {
+		for _, name := range denial.names {
+			old := entityName{workspace, denial.target, name}
+			current, changed := d.currentName(old)
+			isKept := after.names[current] || after.names[old] && changed // missedChanges has the latter
+			if isKept && after.isEnforced() || changed && current.name == "" {
+				continue
+			}
+			exists, err := d.c.isInUse(d.tx, old)
+			if err != nil {
+				return err
+			}
+			if exists || changed {
+				d.client.warn(fmt.Sprintf("%s: %s no longer applies to the %s, which lifts a denial or limit", before, denial.path, current))
+			}
+		}
+	}
+	return nil
+}
+
+// currentName returns what the entity that had a name before the transaction is called now.
+func (d *denialCheck) currentName(n entityName) (_ entityName, changed bool) {
+	changes := d.byName[n]
+	if len(changes) == 0 || n.target == targetACLGroup {
+		return n, false
+	}
+	n.name = changes[0].newName
+	return n, true
+}

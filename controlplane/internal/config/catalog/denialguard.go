@@ -1,0 +1,105 @@
+package catalog
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+)
+
+// denialGuard is a store that keeps a denial by name in force when the named entity is renamed. It judges the
+// net effect of each transaction, so it covers entity writes, batches, documents and rollbacks alike.
+type denialGuard struct {
+	store.Store
+	c *Catalog
+}
+
+// Update implements store.Store.
+func (g *denialGuard) Update(ctx context.Context, info store.Info, fn func(store.WriteTx) error) (store.Position, error) {
+	return g.Store.Update(ctx, info, func(tx store.WriteTx) error {
+		t := &denialTx{WriteTx: tx, c: g.c}
+		if err := fn(t); err != nil || len(t.written) == 0 {
+			return err
+		}
+		check := g.c.newDenialCheck(ctx, tx)
+		for _, w := range t.written {
+			after, err := tx.Get(w.Kind, w.ID)
+			if err != nil && !errors.Is(err, store.ErrNotFound) {
+				return err
+			}
+			check.note(w.Kind, w.ID, w.Before, after)
+		}
+		return check.run()
+	})
+}
+
+// Load implements store.Store.
+func (g *denialGuard) Load(ctx context.Context, info store.Info, fn func(store.BulkTx) error) (store.Position, error) {
+	return g.Store.Load(ctx, info, func(tx store.BulkTx) error {
+		check := g.c.newDenialCheck(ctx, tx)
+		check.isDocument = true
+		return fn(&denialBulkTx{tx, check})
+	})
+}
+
+// denialTx remembers what the entities that a denialCheck reads were before the transaction.
+type denialTx struct {
+	store.WriteTx
+	c       *Catalog
+	written []store.Change
+	seen    map[Ref]bool
+}
+
+func (t *denialTx) Put(kind, id string, body []byte, indexes []store.Index) error {
+	if err := t.remember(kind, id); err != nil {
+		return err
+	}
+	return t.WriteTx.Put(kind, id, body, indexes)
+}
+
+func (t *denialTx) Delete(kind, id string) error {
+	if err := t.remember(kind, id); err != nil {
+		return err
+	}
+	return t.WriteTx.Delete(kind, id)
+}
+
+func (t *denialTx) remember(kind, id string) error {
+	k := t.c.byName[kind]
+	if k == nil || len(k.deniableFields()) == 0 || t.seen[Ref{kind, id}] {
+		return nil
+	}
+	before, err := t.Get(kind, id)
+	if err != nil && !errors.Is(err, store.ErrNotFound) {
+		return fmt.Errorf("read %s %s: %w", kind, id, err)
+	}
+	if t.seen == nil {
+		t.seen = map[Ref]bool{}
+	}
+	id = strings.Clone(id)
+	t.seen[Ref{kind, id}] = true
+	if before != nil || kind == kindPlugins {
+		t.written = append(t.written, store.Change{Kind: kind, ID: id, Before: bytes.Clone(before)})
+	}
+	return nil
+}
+
+type denialBulkTx struct {
+	store.BulkTx
+	check *denialCheck
+}
+
+// Merge runs the check at once, because a dry run never reaches the commit.
+func (t *denialBulkTx) Merge(kinds []string, keep func(kind, id string, body []byte) (bool, error), changed func(kind, id string, before, after []byte) error) error {
+	err := t.BulkTx.Merge(kinds, keep, func(kind, id string, before, after []byte) error {
+		t.check.note(kind, id, before, after)
+		return changed(kind, id, before, after)
+	})
+	if err != nil {
+		return err
+	}
+	return t.check.run()
+}

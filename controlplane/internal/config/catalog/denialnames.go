@@ -1,0 +1,122 @@
+package catalog
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// The entity fields by which a plugin can deny requests.
+const (
+	targetUsername = "consumers.username"
+	targetCustomID = "consumers.custom_id"
+	targetGroup    = "consumer_groups.name"
+	targetRoute    = "routes.name"
+	targetService  = "services.name"
+	// targetACLGroup is a label that consumers share. A change of it moves one consumer, and renames nothing.
+	targetACLGroup = "acls.group"
+)
+
+// targetNouns has the word for each target in messages.
+var targetNouns = map[string]string{
+	targetUsername: "consumer", targetCustomID: "custom_id", targetGroup: "consumer group",
+	targetRoute: "route", targetService: "service", targetACLGroup: "ACL group",
+}
+
+// deniableFields returns the fields by which a plugin or an RBAC rule can name an entity of the kind.
+func (k *kind) deniableFields() []string {
+	switch {
+	case k.name == kindConsumers:
+		return []string{"username", "custom_id"}
+	case k.name == "acls":
+		return []string{"group"}
+	case k.schema.Runtime || k.schema.EndpointKey == "":
+		return nil
+	}
+	return []string{k.schema.EndpointKey}
+}
+
+// entityName is a name in one workspace. target is the kind and the field that hold it.
+type entityName struct{ workspace, target, name string }
+
+func (n entityName) String() string {
+	return fmt.Sprintf("%s %q", targetNouns[n.target], schema.Shorten(n.name))
+}
+
+// nameChange is the loss of a name by an entity.
+type nameChange struct {
+	entityName // the old one
+
+	k         *kind
+	id, field string
+	// newName is "" if the entity is deleted, or has no name now.
+	newName string
+	deleted bool
+	// consumer is the ID of the consumer that the entity belongs to, if any.
+	consumer string
+}
+
+func (c *nameChange) isRename() bool { return !c.deleted && c.target != targetACLGroup }
+
+// nameChangesOf returns the names that a stored entity loses. after is nil for a deletion.
+func nameChangesOf(k *kind, id string, before, after []byte) (changes []*nameChange) {
+	text := func(body []byte, path string) string { return gjson.GetBytes(body, path).Str }
+	for _, field := range k.deniableFields() {
+		old, current := text(before, field), text(after, field)
+		if old == "" || old == current {
+			continue
+		}
+		changes = append(changes, &nameChange{
+			entityName: entityName{text(before, schema.WorkspaceID), k.name + "." + field, old},
+			k:          k, id: strings.Clone(id), field: field, newName: current, deleted: after == nil, consumer: text(before, "consumer.id"),
+		})
+	}
+	return changes
+}
+
+// isInUse reports whether an entity that tx shows has the name.
+func (c *Catalog) isInUse(tx store.Tx, n entityName) (found bool, _ error) {
+	kind, field, _ := strings.Cut(n.target, ".")
+	if c.byName[kind] == nil {
+		return false, nil
+	}
+	if c.byName[kind].findUniqueField(field) != nil {
+		_, err := c.scopedToWorkspace(n.workspace).lookupIDByField(tx, c.byName[kind], field, n.name)
+		return err == nil, withoutNotFound(err)
+	}
+	err := tx.List(kind, "", noLimit, func(_ string, body []byte) bool {
+		found = gjson.GetBytes(body, field).Str == n.name && gjson.GetBytes(body, schema.WorkspaceID).Str == n.workspace
+		return !found
+	})
+	return found, err
+}
+
+func withoutNotFound(err error) error {
+	if errors.Is(err, ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+// mentionFilter returns a cheap test that is true for every body that has one of the old names as a string.
+func mentionFilter(changes []*nameChange) func(body []byte) bool {
+	const maxSearches = 8
+	if len(changes) > maxSearches {
+		return func([]byte) bool { return true }
+	}
+	var quoted [][]byte
+	for _, c := range changes {
+		text, _ := schema.EncodeJSON(c.name) // a string always encodes
+		quoted = append(quoted, text)
+	}
+	return func(body []byte) bool {
+		return slices.ContainsFunc(quoted, func(text []byte) bool { return bytes.Contains(body, text) })
+	}
+}
