@@ -56,7 +56,7 @@ var nameConditions = [][2]string{
 	{"consumers.username", `consumer.username != null && consumer.username in ['a', "OLD"]`},
 	{"consumers.custom_id", `'OLD' == consumer.custom_id`},
 	{"consumer_groups.name", `consumer_group.names != null && "OLD" in consumer_group.names`},
-	{"routes.name", `route.name == "OLD" && service.name != "NEW"`},
+	{"routes.name", `route.name == "OLD" && service.name != "other"`},
 	{"routes.name", `!(route.name != "OLD")`},
 	{"services.name", `service.name == "OLD" || http.path == "/OLD"`},
 }
@@ -134,7 +134,7 @@ func checkRenames(g *tenants, d *namedDenial, workspace, old, fresh string) {
 		return fmt.Sprintf(`{"id":%q,%q:%q%s}`, id, field, name, more)
 	}
 	document := func(name, denied string) string {
-		names := strings.NewReplacer("OLD", denied, "NEW", fresh)
+		names := strings.NewReplacer("OLD", denied)
 		plugin := schema.Object{"id": pluginID, "name": d.plugin, "config": json.RawMessage(names.Replace(d.config))}
 		if d.condition != "" {
 			plugin["condition"] = names.Replace(d.condition)
@@ -162,6 +162,11 @@ func checkRenames(g *tenants, d *namedDenial, workspace, old, fresh string) {
 		"PUT " + path + " " + named(fresh),
 		`POST /batch {"operations":[{"method":"PATCH","path":"` + path + `","body":` + named(fresh) + `}]}`,
 	} {
+		if d.condition != "" {
+			g.wantStatus(400, g.root, request).wantBody("would lift its denial")
+			wantDenied(request)
+			continue
+		}
 		g.wantStatus(200, g.root, request).wantWarning("so it now names")
 		wantDenied(request)
 		if got := g.wantStatus(200, g.root, "POST "+workspace+"/history/"+first+"/restore").warnings(); got != "" {
@@ -274,7 +279,7 @@ func TestRenameThatADenialCannotFollow(t *testing.T) {
 	g.wantStatus(400, g.root, `PATCH /consumers/trial-bob {"username":null}`).wantBody("would lift its denial")
 	g.wantStatus(200, g.root, fmt.Sprintf(stop, `consumer.username.startsWith("trial-bob")`))
 	g.wantStatus(400, g.root, `PATCH /consumers/trial-bob {"username":"bob"}`).wantBody("would lift its denial")
-	g.wantStatus(200, g.root, fmt.Sprintf(stop, `consumer.username.startsWith("trial-")`), `PATCH /consumers/trial-bob {"username":"bob"}`).wantWarning("by a pattern")
+	g.wantStatus(200, g.root, fmt.Sprintf(stop, `consumer.username.startsWith("trial-")`), `PATCH /consumers/trial-bob {"username":"bob"}`).wantWarning("tests such names")
 }
 
 func TestDenialFollowsASwapOfNames(t *testing.T) {

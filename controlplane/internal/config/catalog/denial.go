@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -22,13 +21,15 @@ type denial struct {
 	names  []string
 	// follow makes the plugin treat newName as it treats old. It is nil if that is not possible.
 	follow func(old, newName string)
-	// isPattern means that the place also tests names that it does not spell out.
-	isPattern bool
 }
 
 // denialsOf returns the denials of a plugin. Their follow functions modify it.
-func denialsOf(k *kind, plugin schema.Object) []denial {
-	return append(declaredDenials(k.schema.FieldsOf(plugin), plugin, ""), conditionDenials(plugin)...)
+func (c *Catalog) denialsOf(plugin schema.Object) []denial {
+	found := declaredDenials(c.byName[kindPlugins].schema.FieldsOf(plugin), plugin, "")
+	if c.roleOf(schema.GetString(plugin, "name")) == pdk.RoleOptional {
+		return found
+	}
+	return append(found, conditionDenials(plugin)...)
 }
 
 // declaresDenials reports whether there is a [schema.DeniesBy] rule at any depth of the fields.
@@ -140,86 +141,25 @@ var conditionFields = [][2]string{
 	{"service.name", targetService},
 }
 
-const (
-	literalPattern = `(?:"(?:[^"\\]|\\.)*"|'[^'\\]*')`
-	fieldPattern   = `\b([a-z_]+(?:\.\w+)+)`
-)
+// stringLiteral matches a string in either language of conditions.
+var stringLiteral = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'[^'\\]*'`)
 
-var (
-	stringLiteral = regexp.MustCompile(literalPattern)
-	// conditionToken matches a comparison of a field with whole names, or else a string, so that no comparison
-	// is found inside of one. The group that matches is the field.
-	conditionToken = regexp.MustCompile(
-		fieldPattern + `\s*[=!]=\s*` + literalPattern +
-			`|` + fieldPattern + `\s+in\s*\[(?:\s*` + literalPattern + `\s*,?)*\s*\]` +
-			`|` + literalPattern + `\s*(?:[=!]=|in\s)\s*` + fieldPattern +
-			`|` + literalPattern)
-	// notNull matches the test that precedes a comparison of a nullable field.
-	notNull = regexp.MustCompile(fieldPattern + `\s*[=!]=\s*null\b`)
-)
-
-// comparedField returns the field of a match of conditionToken, or "" for a string.
-func comparedField(token string) string {
-	return strings.Join(conditionToken.FindStringSubmatch(token)[1:], "")
-}
-
-func unquote(literal string) string {
-	if text, err := strconv.Unquote(literal); err == nil {
-		return text
-	}
-	return literal[1 : len(literal)-1]
-}
-
-func literalsIn(text string) (names []string) {
-	for _, literal := range stringLiteral.FindAllString(text, -1) {
-		names = append(names, unquote(literal))
-	}
-	return names
-}
-
-// conditionDenials returns the names by which a condition selects the requests of a plugin that can refuse them.
+// conditionDenials treats each string of a condition as a name, if the condition reads such names. It never
+// edits the condition, and does not tell whether a name selects or exempts requests.
 func conditionDenials(plugin schema.Object) (found []denial) {
 	source := schema.GetString(plugin, fieldCondition)
-	if source == "" || plugins.Bundled().Role(schema.GetString(plugin, "name")) == pdk.RoleOptional {
-		return nil
+	var names []string
+	for _, literal := range stringLiteral.FindAllString(source, -1) {
+		name, err := strconv.Unquote(literal)
+		if err != nil {
+			name = literal[1 : len(literal)-1]
+		}
+		names = append(names, name)
 	}
-	hasNegation := strings.Contains(strings.ReplaceAll(source, "!=", ""), "!")
-	compared := map[string][]string{}
-	rest := conditionToken.ReplaceAllStringFunc(source, func(token string) string {
-		field := comparedField(token)
-		if field == "" {
-			return token
-		}
-		// A name that is exempt from the plugin is no denial: after a rename, the plugin runs.
-		if isExemption := strings.Contains(stringLiteral.ReplaceAllString(token, ""), "!="); !isExemption || hasNegation {
-			compared[field] = append(compared[field], literalsIn(token)...)
-		}
-		return ""
-	})
-	rest = notNull.ReplaceAllString(rest, "")
 	for _, f := range conditionFields {
-		field, target := f[0], f[1]
-		found = append(found, denial{path: fieldCondition, target: target, names: compared[field], follow: func(old, newName string) {
-			plugin[fieldCondition] = renameInCondition(schema.GetString(plugin, fieldCondition), field, old, newName)
-		}})
-		if strings.Contains(rest, field) {
-			found = append(found, denial{path: fieldCondition, target: target, names: literalsIn(rest), isPattern: true})
+		if field, target := f[0], f[1]; strings.Contains(source, field) {
+			found = append(found, denial{path: fieldCondition, target: target, names: names})
 		}
 	}
 	return found
-}
-
-// renameInCondition replaces a name wherever it is compared with the field.
-func renameInCondition(source, field, old, newName string) string {
-	return conditionToken.ReplaceAllStringFunc(source, func(token string) string {
-		if comparedField(token) != field {
-			return token
-		}
-		return stringLiteral.ReplaceAllStringFunc(token, func(literal string) string {
-			if unquote(literal) != old {
-				return literal
-			}
-			return strconv.Quote(newName)
-		})
-	})
 }

@@ -167,7 +167,7 @@ func (d *denialCheck) decodePlugin(id string, body []byte) (p deniedPlugin, err 
 	if p.o, err = k.schema.Decode(body); err != nil {
 		return p, fmt.Errorf("read plugin %s: %w", id, err)
 	}
-	p.denials = denialsOf(k, p.o)
+	p.denials = d.c.denialsOf(p.o)
 	p.names = map[entityName]bool{}
 	for _, denial := range p.denials {
 		for _, name := range denial.names {
@@ -175,10 +175,6 @@ func (d *denialCheck) decodePlugin(id string, body []byte) (p deniedPlugin, err 
 		}
 	}
 	return p, nil
-}
-
-func (p *deniedPlugin) isEnforced() bool {
-	return p.o != nil && p.o["enabled"] != false && p.o["log_only"] != true
 }
 
 func (p *deniedPlugin) String() string { return fmt.Sprintf("plugin %v (%v)", p.o["name"], p.o["id"]) }
@@ -192,7 +188,7 @@ func (d *denialCheck) checkPlugin(id string, change pluginChange) error {
 	if err != nil {
 		return err
 	}
-	if change.isUpdate && before.isEnforced() {
+	if change.isUpdate && isEnforced(before.o) {
 		if err := d.warnOfDropped(&before, &after); err != nil {
 			return err
 		}
@@ -249,7 +245,7 @@ func (d *denialCheck) canFollow(denial denial, c *nameChange) bool {
 func (d *denialCheck) refuseOrWarn(p *deniedPlugin, denial denial, c *nameChange) error {
 	place := denial.path + " of " + p.String()
 	switch {
-	case !p.isEnforced():
+	case !isEnforced(p.o):
 	case c.target == targetACLGroup:
 		d.client.warn(fmt.Sprintf("consumer %s leaves the %s, which lifts its denial by %s", c.consumer, c, place))
 	case c.deleted:
@@ -280,15 +276,15 @@ func (d *denialCheck) savePlugin(p *deniedPlugin, cause *nameChange) error {
 
 // warnOfPattern reports a rename that a condition may depend on without spelling out the name.
 func (d *denialCheck) warnOfPattern(p *deniedPlugin, denial denial) {
-	if !denial.isPattern || !p.isEnforced() {
+	if denial.path != fieldCondition || !isEnforced(p.o) {
 		return
 	}
 	workspace := d.c.byName[kindPlugins].workspace(p.o)
 	i := slices.IndexFunc(d.changes, func(c *nameChange) bool {
-		return c.isRename() && c.workspace == workspace && c.target == denial.target
+		return c.isRename() && c.workspace == workspace && c.target == denial.target && !slices.Contains(denial.names, c.newName)
 	})
 	if i >= 0 {
-		d.client.warn(fmt.Sprintf("renaming the %s may lift a denial: the condition of %s matches names by a pattern", d.changes[i], p))
+		d.client.warn(fmt.Sprintf("renaming the %s may lift a denial: the condition of %s tests such names", d.changes[i], p))
 	}
 }
 
@@ -300,7 +296,7 @@ func (d *denialCheck) warnOfDropped(before, after *deniedPlugin) error {
 			old := entityName{workspace, denial.target, name}
 			current, changed := d.currentName(old)
 			isKept := after.names[current] || after.names[old] && changed // missedChanges has the latter
-			if isKept && after.isEnforced() || changed && current.name == "" {
+			if isKept && isEnforced(after.o) || changed && current.name == "" {
 				continue
 			}
 			exists, err := d.c.isInUse(d.tx, old)

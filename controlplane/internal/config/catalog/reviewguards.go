@@ -55,9 +55,12 @@ func (c *Catalog) roleOf(plugin string) pdk.Role {
 	return c.o.Role(plugin)
 }
 
+func isEnforced(plugin schema.Object) bool {
+	return plugin != nil && plugin["enabled"] != false && plugin["log_only"] != true
+}
+
 func (c *Catalog) isGuard(plugin schema.Object) bool {
-	isEnforced := plugin != nil && plugin["enabled"] != false && plugin["log_only"] != true
-	return isEnforced && c.roleOf(schema.GetString(plugin, "name")) != pdk.RoleOptional
+	return isEnforced(plugin) && c.roleOf(schema.GetString(plugin, "name")) != pdk.RoleOptional
 }
 
 func (r *reviewer) noteGuardChange(ref Ref, before, after []byte) {
@@ -132,27 +135,29 @@ func (r *reviewer) reviewMemberships(ctx context.Context) error {
 		for _, m := range ended {
 			body, _ := tx.Get(entity.ConsumerGroups.Kind(), m.group) // an ACL group has none
 			name := schema.GetString(schema.Peek(body, "name"), "name")
-			if plugin := cmp.Or(guarded[[2]string{m.workspace, m.group}], guarded[[2]string{m.workspace, name}]); plugin != "" {
-				r.warn(m.subject, "ends a group membership, which lifts the denials of the group's plugins")
+			if guarded[[2]string{m.workspace, m.group}] || guarded[[2]string{m.workspace, name}] {
+				r.note(m.subject, "ends a group membership, which lifts the denials of the group's plugins")
 			}
 		}
 		return nil
 	})
 }
 
-// guardedGroups returns the name of a guard for each group that has one, by workspace and the group's name or ID.
-func (c *Catalog) guardedGroups(tx store.Tx) (map[[2]string]string, error) {
+// guardedGroups returns the set of groups that a guard denies or is scoped to, by workspace and name or ID.
+func (c *Catalog) guardedGroups(tx store.Tx) (map[[2]string]bool, error) {
 	k := c.byName[kindPlugins]
-	guarded := map[[2]string]string{}
+	guarded := map[[2]string]bool{}
 	err := tx.List(k.name, "", noLimit, func(_ string, body []byte) bool {
 		o, _ := schema.DecodeObject(body) // an invalid body is no guard
 		if !c.isGuard(o) {
 			return true
 		}
-		for _, group := range append(linkedIDs(schema.Get(o, "config.deny")), refID(o, "consumer_group")) {
-			if group != "" {
-				guarded[[2]string{k.workspace(o), group}] = schema.GetString(o, "name")
-			}
+		groups := []string{refID(o, "consumer_group")}
+		for _, d := range c.denialsOf(o) {
+			groups = append(groups, d.names...)
+		}
+		for _, group := range groups {
+			guarded[[2]string{k.workspace(o), group}] = group != ""
 		}
 		return true
 	})
