@@ -25,12 +25,13 @@ type Plugin struct {
 	// OnlyRefuses declares that the plugin's job is to admit or refuse requests, as a limiter or validator
 	// does. Its configs may then set log_only, unless its role is authentication.
 	OnlyRefuses bool
-	// Caches declares a response cache. Its access phase waits for the plugins that may change the request,
-	// and [Exchange.AppendCaller] then covers their changes to the headers, body and connection. If dynamic
-	// ordering runs the phase earlier, it runs again after a change.
+	// Caches declares a response cache. Its access phase waits for the plugins that may refuse or change the request,
+	// and [Exchange.AppendCaller] then covers their changes to the headers, body and connection. It runs again if
+	// the request changes after a miss.
 	Caches bool
 	// CacheNeutral declares that the plugin changes nothing in a request that the response depends on. Caches
-	// do not wait for it, and ignore the headers that it sets. A hit may skip it, so it must not deny requests.
+	// do not wait for it, and ignore the headers that it sets. A hit may skip its access phase, which must therefore
+	// neither deny requests nor set response headers.
 	CacheNeutral bool
 	// CallsRoutes declares that the plugin passes request headers on to the node's own routes. Their caches then know
 	// which of them earlier plugins have changed.

@@ -9,8 +9,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// cacheLookup schedules the access phase of a request's caches, which waits for the plugins that may change
-// the request. If dynamic ordering runs it earlier, it runs again after a change.
+// cacheLookup schedules the access phase of a request's caches, which waits for the plugins that may refuse
+// or change the request.
 type cacheLookup struct {
 	rc *requestContext
 	// caches are those that the access phase has reached. waiting is set until all of them have run.
@@ -71,35 +71,17 @@ func (l *cacheLookup) postponeCaches() {
 	l.informed = len(l.caches)
 }
 
-// lookUpIfDue runs the waiting caches if they must run before next, the config of the first remaining step,
-// or have nothing left to wait for.
-func (l *cacheLookup) lookUpIfDue(next *plan.Instance, remaining []plan.Step) {
-	ordered := l.precedes(next) && !l.hitWouldSkipGuard(next, remaining)
-	if ordered || !l.mayChangeRequest(remaining) {
-		l.lookUp()
-	}
-}
-
-// hitWouldSkipGuard reports whether a remaining step may refuse the request, and the ordering does not name it.
-// A cache that is ordered before a limiter or validator waits only for authentication and authorization.
-func (l *cacheLookup) hitWouldSkipGuard(next *plan.Instance, steps []plan.Step) bool {
-	for n := range steps {
-		i := l.rc.configOf(&steps[n])
-		if i == nil || i.Phases.Access == nil || l.precedes(i) {
+// mustWait reports whether a hit would skip a plugin that may refuse or change the request, or set a response
+// header. Only a limiter that dynamic ordering puts after the cache may be skipped.
+func (l *cacheLookup) mustWait(remaining []plan.Step) bool {
+	for n := range remaining {
+		i := l.rc.configOf(&remaining[n])
+		if i == nil || i.Phases.Access == nil {
 			continue
 		}
-		p := i.Plugin
-		if authenticates(p) || p.Role == pdk.RoleAuthorization || (p.Role != pdk.RoleOptional && !next.Plugin.OnlyRefuses) {
-			return true
-		}
-	}
-	return false
-}
-
-func (l *cacheLookup) mayChangeRequest(steps []plan.Step) bool {
-	for n := range steps {
-		i := l.rc.configOf(&steps[n])
-		if i != nil && i.Phases.Access != nil && !i.Plugin.CacheNeutral {
+		neutral := i.Plugin.CacheNeutral && i.Condition == nil // a condition separates entries
+		exemptsHits := i.IsLimiter() && l.precedes(i)
+		if !neutral && !exemptsHits {
 			return true
 		}
 	}
@@ -127,11 +109,17 @@ func (l *cacheLookup) lookUp() {
 	l.informed = len(l.caches)
 	rc.changes.readdressed = false
 	x.Cache = nil
+	up := &x.Upstream
+	method, query := up.Method, up.RawQuery
+	up.Method = rc.changes.ignoredMethod.undo(method)
+	up.RawQuery = rc.changes.ignoredQuery.undo(query)
 	for _, cache := range l.caches {
 		if !x.Exited() {
 			rc.runTracedPhase(pdk.TraceAccess, "kong.access.plugin", cache, cache.Phases.Access)
 		}
 	}
+	up.Method = method
+	up.RawQuery = query
 	if wasm := rc.route.Chain.Filters; x.Exited() && rc.plugins[0] == wasm {
 		rc.plugins[0] = withoutFilters(wasm) // a stored response has already passed them
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 )
@@ -103,52 +104,72 @@ func TestEveryLoginWithACacheOrderedBeforeANonce(t *testing.T) {
 func TestHitSkipsOnlyTheLimiterThatOrderingNames(t *testing.T) {
 	t.Parallel()
 	api := testServer(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Type", "text/plain") })
-	for named, want := range map[string]int{"rate-limiting": 200, "*": 200, "pre-function": 429} {
+	const earlier = `"name":"pre-function","config":{"access":["local a = 1"]}`
+	for _, c := range []struct {
+		named, other string
+		want         int
+	}{
+		{"rate-limiting", earlier, 200},
+		{"*", earlier, 200},
+		{"pre-function", earlier, 429},
+		{"rate-limiting", `"name":"retry"`, 200},
+		{"rate-limiting", `"name":"request-termination","config":{"trigger":"X-Deny"}`, 429},
+		{"rate-limiting", `"name":"response-ratelimiting","config":{"limits":{"a":{"year":9}}}`, 429},
+	} {
 		g := newGateway(t, nil)
 		g.serve(g.put("services", 1, `"url":%q`, api), g.put("routes", 1, `"paths":["/"],"service":1`),
-			g.put("plugins", 1, `"name":"proxy-cache","config":{"strategy":"memory"},"ordering":{"before":{"access":[%q]}}`, named),
+			g.put("plugins", 1, `"name":"proxy-cache","config":{"strategy":"memory"},"ordering":{"before":{"access":[%q]}}`, c.named),
 			g.put("plugins", 2, `"name":"rate-limiting","config":{"year":1}`),
-			g.put("plugins", 3, `"name":"pre-function","config":{"access":["local a = 1"]}`))
+			g.put("plugins", 3, "%s", c.other))
 		g.get("/")
-		if got := g.get("/").StatusCode; got != want {
-			t.Errorf("before %s: the second request got %d, want %d", named, got, want)
+		if got := g.get("/").StatusCode; got != c.want {
+			t.Errorf("before %s, with %s: the second request got %d, want %d", c.named, c.other, got, c.want)
 		}
 	}
 }
 
-func TestHitSkipsATerminationThatOrderingNames(t *testing.T) {
+func TestHitSkipsALimiterThatIsOrderedAfterTheGuards(t *testing.T) {
 	t.Parallel()
 	g := newGateway(t, nil)
 	api := testServer(t, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Type", "text/plain") })
 	g.serve(g.put("services", 1, `"url":%q`, api), g.put("routes", 1, `"paths":["/"],"service":1`),
-		g.put("plugins", 1, `"name":"proxy-cache","config":{"strategy":"memory"},"ordering":{"before":{"access":["request-termination"]}}`))
-	g.get("/stored")
-	g.apply(g.put("plugins", 2, `"name":"request-termination"`))
-	for path, want := range map[string]int{"/stored": 200, "/other": 503} {
-		if got := g.get(path).StatusCode; got != want {
-			t.Errorf("GET %s: got %d, want %d", path, got, want)
-		}
+		g.put("plugins", 1, `"name":"proxy-cache","config":{"strategy":"memory"},"ordering":{"before":{"access":["rate-limiting"]}}`),
+		g.put("plugins", 2, `"name":"rate-limiting","config":{"year":1},"ordering":{"after":{"access":["request-termination"]}}`),
+		g.put("plugins", 3, `"name":"request-termination","config":{"trigger":"X-Deny"}`))
+	got := []int{g.get("/").StatusCode, g.get("/").StatusCode, g.get("/", "X-Deny: a").StatusCode, g.get("/other").StatusCode}
+	if want := []int{200, 200, 503, 429}; !slices.Equal(got, want) {
+		t.Errorf("a miss, a hit, a denied hit and another miss got %v, want %v", got, want)
 	}
 }
 
-// What a plugin denies, it also denies when a cache has the response.
+// What a plugin denies, it also denies when a cache has the response, wherever ordering puts that cache.
 func TestEveryDenialSurvivesACache(t *testing.T) {
 	t.Parallel()
 	const cache = `"name":"proxy-cache","config":{"strategy":"memory","request_method":["GET","POST"],"content_type":["*/*"]}`
-	const nonce = `"name":"pre-function","config":{"access":["ngx.req.set_header('X-Random', math.random())"]}`
-	g := newSecureGateway(t)
+	g := newSecureGateway(t, latePlugin(pdk.Phases{Access: func(x *pdk.Exchange) error {
+		x.Request.Header.Set("X-Nonce", x.Text.Int(x.Start.UnixNano()))
+		return nil
+	}}))
+	before := func(name string) string { return fmt.Sprintf(`%s,"ordering":{"before":{"access":[%q]}}`, cache, name) }
 	for _, p := range plugins.All {
-		if p.Name == "response-ratelimiting" { // it counts what the upstream reports, so a hit costs nothing
-			continue
+		limiter := "rate-limiting-advanced"
+		if p.Name == limiter {
+			limiter = "ai-rate-limiting-advanced"
+		}
+		limit := fmt.Sprintf(`"name":%q,"config":%s`, limiter, plugintest.Of(t, limiter).Cases[0].Config)
+		setups := map[string][]string{
+			"unordered":        {cache},
+			"before a nonce":   {before("late"), `"name":"late"`},
+			"before a limiter": {before(limiter), limit},
+		}
+		if plugintest.Of(t, p.Name).Limiter == nil { // naming a limiter exempts hits from it
+			setups["before the plugin"] = []string{before(p.Name)}
+			setups["before all"] = []string{before("*"), limit}
 		}
 		for _, d := range plugintest.Of(t, p.Name).DenialsOrDefault() {
-			t.Run(path.Join(p.Name, d.Variant), func(t *testing.T) { g.in(t).checkDeniedWithWarmCache(t, p.Name, &d, cache) })
-			if p.Name == "pre-function" { // the ordering would name it
-				continue
+			for name, others := range setups {
+				t.Run(path.Join(p.Name, d.Variant, name), func(t *testing.T) { g.in(t).checkDeniedWithWarmCache(t, p.Name, &d, others...) })
 			}
-			t.Run(path.Join(p.Name, d.Variant, "ordered before a nonce"), func(t *testing.T) {
-				g.in(t).checkDeniedWithWarmCache(t, p.Name, &d, cache+`,"ordering":{"before":{"access":["pre-function"]}}`, nonce)
-			})
 		}
 	}
 }
@@ -169,8 +190,10 @@ func (g *secureGateway) checkDeniedWithWarmCache(t *testing.T, name string, d *p
 	denied := userRequest{Request: d.Denied, user: "alice"}
 	g.sendAs(plainHTTP, denied) // fills the cache
 	g.apply(setup.changes(g, scope)...)
-	if d.Repeated {
-		g.sendAs(plainHTTP, denied)
+	if d.Repeated { // a miss uses up the quota, because a hit may be free
+		miss := denied
+		miss.Path = cmp.Or(miss.Path, "/test.Echo/Call") + "?miss"
+		g.sendAs(plainHTTP, miss)
 	}
 	if r := g.sendAs(plainHTTP, denied); r.header.Get("X-Cache-Status") == "Hit" {
 		t.Errorf("the denied request got %s from the cache", r.status)

@@ -28,6 +28,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/dataplane/internal/server"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -68,13 +69,13 @@ type secureGateway struct {
 	serial    *atomic.Int32
 }
 
-func newSecureGateway(t *testing.T) *secureGateway {
+func newSecureGateway(t *testing.T, more ...*pdk.Plugin) *secureGateway {
 	t.Helper()
 	g := &secureGateway{ca: tlstest.Issue(t, tlstest.Options{Name: "ca", CA: true}), arrivals: new(sync.Map), serial: new(atomic.Int32)}
 	g.gateway = newGateway(t, func(o *proxy.Options) {
 		o.TrustedIPs = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
 		o.RealIPHeader = "X-Real-IP"
-	})
+	}, more...)
 	listeners, err := settings.ParseListeners("127.0.0.1:0 ssl http2, 127.0.0.1:0 quic")
 	if err != nil {
 		t.Fatal(err)

@@ -97,8 +97,8 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 		if !rc.conditionMet(inst) {
 			continue
 		}
-		if rc.lookup.waiting {
-			rc.lookup.lookUpIfDue(inst, steps[i:])
+		if rc.lookup.waiting && !rc.lookup.mustWait(steps[i:]) {
+			rc.lookup.lookUp()
 		}
 		rc.selectPlugin(inst)
 		phase := inst.Phases.Access

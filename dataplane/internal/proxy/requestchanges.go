@@ -27,12 +27,31 @@ type requestChanges struct {
 	// readdressed is set if the destination, method or query has changed since the last lookup. Caches read
 	// those themselves.
 	readdressed bool
+	// ignoredMethod and ignoredQuery are changes by plugins that dynamic ordering puts after the cache.
+	ignoredMethod, ignoredQuery ignoredChange
 
 	// The other fields hold the request from before the running phase.
 	oldHeader           pdk.Header
 	oldBody             []byte
 	oldDestination      destination
 	oldMethod, oldQuery string
+}
+
+// ignoredChange is a change of a value that caches do not see.
+type ignoredChange struct{ from, to string }
+
+// add extends the change, or begins another if a plugin that caches do see has changed the value since.
+func (c *ignoredChange) add(from, to string) {
+	c.from = c.undo(from)
+	c.to = to
+}
+
+// undo returns the value before the change, unless it has changed again.
+func (c *ignoredChange) undo(value string) string {
+	if value == c.to {
+		return c.from
+	}
+	return value
 }
 
 type destination struct {
@@ -67,6 +86,8 @@ func (rc *requestContext) recordChanges(i *plan.Instance) {
 	switch {
 	case i.Plugin.Role == pdk.RoleAuthentication: // its changes follow from the caller, whose token may be renewed
 	case rc.lookup.precedes(i): // the operator has asked for the request as it was before this plugin
+		c.ignoredMethod.add(c.oldMethod, x.Upstream.Method)
+		c.ignoredQuery.add(c.oldQuery, x.Upstream.RawQuery)
 	case i.Plugin.CacheNeutral:
 		if i.Condition != nil && !slices.Equal(c.oldHeader.Fields(), x.Request.Header.Fields()) {
 			c.conditional = append(c.conditional, i.Entity.ID)

@@ -59,26 +59,15 @@ func (g *secureGateway) checkChange(t *testing.T, name string, change *plugintes
 		} {
 			serve(g.put("plugins", g.next(), `"name":"cors"`), g.put("plugins", g.next(), `"name":%q,"config":%s,"ordering":%s`, cache.Name, settings, c.ordering))
 			users := []string{c.first, c.second, c.first, c.second}
-			expected := want
-			if strings.Contains(c.ordering, "before") { // a response that is stored for an unchanged request would end the access phase
-				users = []string{"alice", "alice", "bob", "bob"}
-				expected = earlyCacheOutcomes[cmp.Or(change.Cached, "apart")]
-			}
 			got := g.cacheOutcomesOf(users, change.Body)
 			if change.Cached == "never" && !strings.Contains(fmt.Sprint(got), "Hit") {
 				continue
 			}
-			if !slices.Equal(got, expected) {
-				t.Errorf("%s with ordering %s: %s got %q, want %q", cache.Name, c.ordering, users, got, expected)
+			if !slices.Equal(got, want) {
+				t.Errorf("%s with ordering %s: %s got %q, want %q", cache.Name, c.ordering, users, got, want)
 			}
 		}
 	}
-}
-
-// The outcomes of two requests by alice, and then two by bob.
-var earlyCacheOutcomes = map[string][]string{
-	"apart":    {"200 Miss 1", "200 Hit 1", "200 Miss 3", "200 Hit 3"},
-	"together": cacheOutcomes["together"],
 }
 
 // ordering makes a cache disregard the headers of the plugin that it names, but not its choice of upstream.
@@ -87,6 +76,7 @@ func TestCacheOrderedBeforeAChange(t *testing.T) {
 	g := newSecureGateway(t)
 	for code, cached := range map[string]string{
 		"kong.service.request.set_header('X-Nonce', kong.request.get_header('X-Request-Id'))": "together",
+		"kong.service.request.set_raw_query('n=' .. kong.request.get_header('X-Request-Id'))": "together",
 		"kong.service.request.set_path('/' .. kong.request.get_header('X-User'))":             "apart",
 	} {
 		setup := plugintest.Setup{Config: plugintest.JSON(fmt.Sprintf(`{"access":[%q]}`, code))}

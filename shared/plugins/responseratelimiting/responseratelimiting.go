@@ -120,17 +120,19 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	}
 	defer u.Release()
 	h := &x.Response.Header
-	if cached := x.Exited() && x.Source == pdk.SourceUpstream; !cached {
-		p.parseUsage(h, u)
-	}
+	p.parseUsage(h, u)
+	cached := x.Exited() && x.Source == pdk.SourceUpstream // a hit needs quota, but consumes none
 	denied, used := false, false
 	for _, q := range p.quotas {
 		for _, w := range u.Windows[q.start:q.end] {
 			left := w.Max - w.Used()
 			denied, used = denied || w.Amount > 0 && left <= 0, used || w.Amount != 0
 			if !p.HideClientHeaders {
+				if !cached {
+					left -= w.Amount
+				}
 				h.Set(w.LimitHeader, w.Text)
-				h.Set(w.RemainingHeader, counter.Decimal(x, max(0, left-w.Amount)))
+				h.Set(w.RemainingHeader, counter.Decimal(x, max(0, left)))
 			}
 		}
 		if !p.HideClientHeaders {
@@ -143,7 +145,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 		h.Del("Content-Encoding")
 		return x.WithReason("the response needs a quota that is used up").ExitBody(429, "", nil)
 	}
-	if used {
+	if used && !cached {
 		p.store.Add(u) // record the usage now, so that it counts before the client can send its next request
 	}
 	return nil

@@ -48,15 +48,18 @@ func TestSchema(t *testing.T) {
 	}
 }
 
-func TestCacheHitsConsumeNoQuota(t *testing.T) {
+func TestCacheHitsNeedQuotaButConsumeNone(t *testing.T) {
 	cache := pdktest.Build(t, pdktest.Options{Plugin: proxycache.Plugin, Config: `{"strategy":"memory"}`})
-	chain := []*pdktest.Plugin{cache, build(t, `{"limits":{"videos":{"minute":1}}}`)}
-	for i := range 3 {
-		r := pdktest.Run(t, cache.NewExchange(pdktest.Request{}), chain, func(*pdk.Exchange) pdktest.Response {
+	chain := []*pdktest.Plugin{cache, build(t, `{"limits":{"videos":{"year":2}}}`)}
+	for i, step := range []struct {
+		path, remaining string
+		status          int
+	}{{"/a", "1", 200}, {"/a", "1", 200}, {"/a", "1", 200}, {"/b", "0", 200}, {"/a", "0", 429}} {
+		r := pdktest.Run(t, cache.NewExchange(pdktest.Request{Path: step.path}), chain, func(*pdk.Exchange) pdktest.Response {
 			return pdktest.Response{Header: [][2]string{{"Content-Type", "text/plain"}, {"X-Kong-Limit", "videos=1"}}}
 		})
-		if r.Status != 200 || r.Get("X-Kong-Limit") != "" {
-			t.Errorf("request %d: got %d %v", i, r.Status, r.Header)
+		if r.Status != step.status || r.Get("X-RateLimit-Remaining-videos-year") != step.remaining || r.Get("X-Kong-Limit") != "" {
+			t.Errorf("request %d: got %d %v, want %d with %s remaining", i, r.Status, r.Header, step.status, step.remaining)
 		}
 	}
 }

@@ -12,10 +12,11 @@ import (
 
 // Plugin is the retry plugin.
 var Plugin = &pdk.Plugin{
-	Name:   "retry",
-	Role:   pdk.RoleOptional,
-	Schema: pluginSchema,
-	Build:  pdk.Build(build),
+	Name:         "retry",
+	Role:         pdk.RoleOptional,
+	CacheNeutral: true,
+	Schema:       pluginSchema,
+	Build:        pdk.Build(build),
 }
 
 var faults = map[string]pdk.Fault{

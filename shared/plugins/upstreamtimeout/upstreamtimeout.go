@@ -9,7 +9,7 @@ import (
 )
 
 // Plugin is the upstream-timeout plugin.
-var Plugin = &pdk.Plugin{Name: "upstream-timeout", Priority: 400, Role: pdk.RoleOptional, Schema: pluginSchema, Build: pdk.Build(build)}
+var Plugin = &pdk.Plugin{Name: "upstream-timeout", Priority: 400, Role: pdk.RoleOptional, CacheNeutral: true, Schema: pluginSchema, Build: pdk.Build(build)}
 
 var pluginSchema = &schema.Schema{
 	Name: "upstream-timeout",

@@ -32,6 +32,9 @@ type Instance struct {
 	env     *pluginhost.Env
 }
 
+// IsLimiter reports whether the config is that of a rate limiter.
+func (i *Instance) IsLimiter() bool { return i.env != nil && i.env.Limiter() != nil }
+
 // scopeRank is the precedence of a scope. Lower ranks win.
 type scopeRank uint8
 
