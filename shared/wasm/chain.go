@@ -3,6 +3,7 @@ package wasm
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -91,6 +92,43 @@ func NewChain(filters []*Filter) pdk.Phases {
 		}
 	}
 	return p
+}
+
+// SplitHeaderFilter divides the header filter of a chain for a response that is cached. A cache stores the
+// output of shared. own makes the changes that filters asked for in the request phase. They belong to one
+// request, so own runs after the response is captured, and for each hit.
+func SplitHeaderFilter(filters []*Filter) (shared, own func(*pdk.Exchange) error) {
+	c := chain(filters)
+	shared = func(x *pdk.Exchange) error { return c.filterHeaders(x, describesEntry) }
+	return shared, c.applyOwnEdits
+}
+
+// describesEntry reports whether a cache needs a header to read, select or purge its entry.
+func describesEntry(name string) bool {
+	needed := [...]string{"Content-Type", "Content-Encoding", "Vary", "Cache-Tag", "Surrogate-Key"}
+	return slices.ContainsFunc(needed[:], func(n string) bool { return pdk.EqualFold(n, name) })
+}
+
+func (c chain) applyOwnEdits(x *pdk.Exchange) error {
+	r := c.runOf(x)
+	if r == nil {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.failed {
+		r.applyPendingEdits(func(name string) bool { return !describesEntry(name) })
+	}
+	return nil
+}
+
+// applyPendingEdits applies the pending edits of the selected headers.
+func (r *chainRun) applyPendingEdits(selected func(name string) bool) {
+	for _, e := range r.pendingEdits {
+		if selected(e.name) {
+			e.apply(&r.x.Response.Header)
+		}
+	}
 }
 
 func (c chain) runOf(x *pdk.Exchange) *chainRun {
@@ -218,6 +256,11 @@ func (r *chainRun) filterRequestBody(g *filterContext, wasPaused bool) (paused b
 func reserveGuestCopy(x *pdk.Exchange, size int) error { return x.ReserveTemporary(int64(size)) }
 
 func (c chain) headerFilter(x *pdk.Exchange) error {
+	return c.filterHeaders(x, func(string) bool { return true })
+}
+
+// filterHeaders applies the pending edits of the selected headers, and then calls the filters.
+func (c chain) filterHeaders(x *pdk.Exchange, selected func(name string) bool) error {
 	r := c.runOf(x)
 	if r == nil {
 		return nil
@@ -231,9 +274,7 @@ func (c chain) headerFilter(x *pdk.Exchange) error {
 	if r.failed {
 		return nil
 	}
-	for _, e := range r.pendingEdits {
-		e.apply(&x.Response.Header)
-	}
+	r.applyPendingEdits(selected)
 	r.phase = phaseResponse
 	for i := range r.contexts {
 		g := &r.contexts[i]

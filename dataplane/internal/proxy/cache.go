@@ -24,11 +24,6 @@ func (resp *clientResponse) runsBeforeCapture(i *plan.Instance) bool {
 	return i.Phases.SkipsCacheHits || i == resp.rc.route.Chain.Filters
 }
 
-// withoutFilters returns an instance that has only the log phase of i.
-func withoutFilters(i *plan.Instance) *plan.Instance {
-	return &plan.Instance{Plugin: i.Plugin, Entity: i.Entity, Phases: pdk.Phases{Log: i.Phases.Log}}
-}
-
 // prepareCache lets x.Cache prepare the upstream request. If that is sent in the background, x ends with
 // the stored response. A request stays in the foreground if it has state that a copy would lack.
 //
@@ -128,7 +123,7 @@ func (resp *clientResponse) substituteCached(x *pdk.Exchange) {
 	x.Upstream.BufferResponse = false // the stored response has already passed the response phases
 	for n, i := range rc.plugins {
 		if resp.runsBeforeCapture(i) {
-			rc.plugins[n] = withoutFilters(i)
+			rc.plugins[n] = i.Unstored()
 		}
 	}
 	respond()

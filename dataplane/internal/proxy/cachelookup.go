@@ -121,6 +121,6 @@ func (l *cacheLookup) lookUp() {
 	up.Method = method
 	up.RawQuery = query
 	if wasm := rc.route.Chain.Filters; x.Exited() && rc.plugins[0] == wasm {
-		rc.plugins[0] = withoutFilters(wasm) // a stored response has already passed them
+		rc.plugins[0] = wasm.Unstored() // a stored response has already passed them
 	}
 }

@@ -20,8 +20,8 @@ func (resp *clientResponse) runCapturePhases(x *pdk.Exchange) {
 	}
 	for n, i := range rc.plugins {
 		if resp.runsBeforeCapture(i) {
-			rc.plugins[n] = withoutFilters(i)
-			resp.applyFilters(x, i)
+			rc.plugins[n] = i.Unstored()
+			resp.applyFilters(x, i.Stored())
 		}
 	}
 	for _, i := range rc.plugins {

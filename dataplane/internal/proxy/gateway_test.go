@@ -25,6 +25,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
 	"github.com/sluice-gateway/sluice/shared/testkit"
+	"github.com/sluice-gateway/sluice/shared/wasm"
 )
 
 // gateway is a data plane with one listener and no control plane connection.
@@ -45,12 +46,17 @@ func newGateway(t testing.TB, edit func(o *proxy.Options), more ...*pdk.Plugin) 
 
 func newGatewayOn(t testing.TB, l settings.Listener, edit func(o *proxy.Options), more ...*pdk.Plugin) *gateway {
 	t.Helper()
+	return newGatewayWithFilters(t, l, nil, edit, more...)
+}
+
+func newGatewayWithFilters(t testing.TB, l settings.Listener, filters *wasm.Runtime, edit func(o *proxy.Options), more ...*pdk.Plugin) *gateway {
+	t.Helper()
 	registry := plugins.NewRegistry(append(more, plugins.All...))
-	g := &gateway{t: t, plugins: registry, kinds: entity.NewKinds(entity.Options{Plugins: registry.Schema, Extra: registry.Entities()})}
+	g := &gateway{t: t, plugins: registry, kinds: entity.NewKinds(entity.Options{Plugins: registry.Schema, Extra: registry.Entities(), Filters: entity.FilterRules{Names: []string{"probe"}}})}
 	host := pluginhost.New(pluginhost.Options{NodeID: "00000000-0000-4000-8000-00000000000d"})
 	names := balancer.New(balancer.Options{})
 	up := transport.New(transport.Options{Dial: testnet.Dial})
-	g.plans = plan.New(plan.Options{Kinds: g.kinds, Host: host, Balancer: names, Secrets: hexVault{}, Plugin: func(name string) (*pdk.Plugin, bool) {
+	g.plans = plan.New(plan.Options{Kinds: g.kinds, Host: host, Balancer: names, Secrets: hexVault{}, Filters: filters, Plugin: func(name string) (*pdk.Plugin, bool) {
 		p := registry.ByName(name)
 		return p, p != nil
 	}})

@@ -227,7 +227,7 @@ func (rc *requestContext) failInternalError(i *plan.Instance, message string) {
 		return
 	}
 	rc.x.Response.Header.Reset()
-	if rc.route != nil && i == rc.route.Chain.Filters {
+	if rc.route != nil && rc.route.Chain.Filters != nil && i.Plugin == rc.route.Chain.Filters.Plugin {
 		_ = rc.x.FailWithDefault(500, "", rc.p.o.ErrorType) // a failed Wasm filter gets the format of nginx's own errors
 	} else {
 		_ = rc.x.Fail(500, "")

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -30,6 +31,19 @@ type Instance struct {
 	// Secrets is nil unless the config puts a secret on the proxied request.
 	Secrets *SentSecrets
 	env     *pluginhost.Env
+	// stored and unstored are the parts of a Wasm filter chain on a route with a cache.
+	stored, unstored *Instance
+}
+
+// Stored returns the part of an instance whose output a cache stores. It applies only if that runs before the capture.
+func (i *Instance) Stored() *Instance { return cmp.Or(i.stored, i) }
+
+// Unstored returns the rest of such an instance, which runs after the capture and for each hit.
+func (i *Instance) Unstored() *Instance {
+	if i.unstored != nil {
+		return i.unstored
+	}
+	return &Instance{Plugin: i.Plugin, Entity: i.Entity, Phases: pdk.Phases{Log: i.Phases.Log}}
 }
 
 // IsLimiter reports whether the config is that of a rate limiter.

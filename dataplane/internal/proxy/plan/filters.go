@@ -139,7 +139,15 @@ func (p *Plan) withFilters(c *Chain, space, route, service string) *Chain {
 // withWasmFilters returns a copy of the chain with filters. id identifies their route or service in logs.
 func (c *Chain) withWasmFilters(list []*wasm.Filter, id string) *Chain {
 	next := *c
-	next.Filters = &Instance{Plugin: &pdk.Plugin{Name: filterPlugin}, Entity: &entity.Plugin{ID: id, Name: filterPlugin}, Phases: wasm.NewChain(list)}
+	whole := Instance{Plugin: &pdk.Plugin{Name: filterPlugin}, Entity: &entity.Plugin{ID: id, Name: filterPlugin}, Phases: wasm.NewChain(list)}
+	if c.Cached {
+		stored, unstored := whole, whole
+		unstored.Phases = pdk.Phases{Log: whole.Phases.Log}
+		stored.Phases.HeaderFilter, unstored.Phases.HeaderFilter = wasm.SplitHeaderFilter(list)
+		whole.stored = &stored
+		whole.unstored = &unstored
+	}
+	next.Filters = &whole
 	return &next
 }
 
