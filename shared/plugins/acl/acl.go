@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
-	"github.com/sluice-gateway/sluice/shared/internal/x509compat"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -80,17 +79,12 @@ type config struct {
 
 type plugin struct {
 	config
-	logOnly bool
+	deniedDNs dnList
+	logOnly   bool
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
-	p := &plugin{c, pdk.IsLogOnly(env)}
-	// Built with Go 1.27, the mtls-auth of Sluice 0.4.0 wrote DNs in another form, which must stay denied.
-	for _, group := range c.Deny {
-		if dn := x509compat.HexDN(group); dn != group {
-			p.Deny = append(p.Deny, dn)
-		}
-	}
+	p := &plugin{config: c, deniedDNs: parseDNs(c.Deny), logOnly: pdk.IsLogOnly(env)}
 	return pdk.Phases{Access: p.access}, nil
 }
 
@@ -145,7 +139,8 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if len(groups) == 0 && (x.Consumer == nil || len(p.Deny) == 0) {
 		return p.rejectWithoutGroups(x, authenticated || external)
 	}
-	if p.isBlocked(groups) {
+	hasDeniedDN := external && p.deniedDNs.containsAny(x.Groups)
+	if hasDeniedDN || p.isBlocked(groups) {
 		reason := "consumer is in none of the allowed groups"
 		if len(p.Deny) > 0 {
 			reason = "consumer is in a denied group"

@@ -3,11 +3,7 @@ package mtlsauth
 import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
-	"strings"
 	"testing"
-	"unicode/utf8"
-
-	"github.com/sluice-gateway/sluice/shared/internal/x509compat"
 )
 
 // Stored acl groups hold these forms, so they must not depend on the version of Go.
@@ -27,26 +23,4 @@ func TestFormatDN(t *testing.T) {
 			t.Errorf("formatDN(%v) = %s, want %s", attribute, got, want)
 		}
 	}
-}
-
-// A deny list may hold a DN in Go 1.27's form, which must convert to exactly what formatDN writes.
-func FuzzHexDN(f *testing.F) {
-	for _, value := range []string{"PSD", "ü", "#1", " a ", `a\`, `a,1.2.3=b+c`, `"<$1>";`, "a@b"} {
-		f.Add(value)
-	}
-	f.Fuzz(func(t *testing.T, value string) {
-		if value == "" || !utf8.ValidString(value) {
-			return
-		}
-		attribute := func(oid ...int) pkix.AttributeTypeAndValue {
-			return pkix.AttributeTypeAndValue{Type: oid, Value: value}
-		}
-		want := formatDN(pkix.RDNSequence{{attribute(2, 5, 4, 97), attribute(1, 2, 3)}, {attribute(2, 5, 4, 3)}})
-		escaped := strings.TrimPrefix(pkix.Name{CommonName: value}.String(), "CN=")
-		for _, dn := range []string{"CN=" + escaped + ",2.5.4.97=" + escaped + "+1.2.3=" + escaped, want} {
-			if got := x509compat.HexDN(dn); got != want {
-				t.Errorf("HexDN(%q) = %q, want %q", dn, got, want)
-			}
-		}
-	})
 }
