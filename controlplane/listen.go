@@ -11,10 +11,13 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/manager"
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/local"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/identity"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/rpc"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
 	"github.com/sluice-gateway/sluice/shared/version"
@@ -26,9 +29,13 @@ func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
 	if err != nil {
 		return err
 	}
+	workspace, err := c.catalog.Get(ctx, entity.Workspaces, catalog.Key{Value: "default"}, catalog.Scope{})
+	if err != nil {
+		return fmt.Errorf("read default workspace: %w", err)
+	}
 	c.rpc, err = rpc.New(rpc.Options{ //nolint:contextcheck // the server outlives the start
 		Hub: c.hub, Nodes: c.nodes, Requests: c.nodeRequests, Traffic: c.traffic, TLS: withInProcess(c.clusterTLS()), Members: c.members, Audit: c.audit,
-		Usage: c.coordination.usage, QuotaResets: c.quotaResets(), Failures: &c.handshakes,
+		Usage: c.coordination.usage, QuotaResets: c.quotaResets(), Failures: &c.handshakes, DefaultWorkspaceID: schema.GetString(workspace, "id"),
 		Replicated: c.cluster.Shared(), Version: version.Sluice(), Logger: c.log.Named("rpc"),
 	})
 	if err != nil {

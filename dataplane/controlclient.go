@@ -101,6 +101,7 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 	}
 	options.Vocabulary = describeVocabulary(registry)
 	options.QuotaResets = d.quotaResets
+	options.SetDefaultWorkspaceID = rememberDefaultWorkspace(prefix, &d.proxy.DefaultWorkspaceID, d.log)
 	if d.counters != nil {
 		options.Traffic = d.counters
 	}

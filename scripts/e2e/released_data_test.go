@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"archive/zip"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -44,6 +45,36 @@ func TestReleasedData(t *testing.T) {
 			t.Run("backup to bbolt", func(t *testing.T) { d.restore(t, "") })
 		})
 	}
+}
+
+// A store of an earlier release has its own ID for the default workspace.
+func TestLogsHaveTheStoredIDOfTheDefaultWorkspace(t *testing.T) {
+	t.Parallel()
+	d := unpackReleased(t, "plain", "")
+	c := newClusterWithPrefix(t, filepath.Join(d.dir, "cp"), d.settings()...)
+	want := fmt.Sprintf(`"workspace":%q`, c.get("/workspaces/default").field("id"))
+	path := filepath.Join(t.TempDir(), "log")
+	c.must("POST", "/plugins", object{"name": "file-log", "config": object{"path": path, "reopen": true}}, 201)
+	n := c.addNode()
+	awaitEntry := func() {
+		t.Helper()
+		eventually(t, waitTimeout, func() error {
+			n.try("GET", "/base", nil)
+			if entries, _ := os.ReadFile(path); !bytes.Contains(entries, []byte(want)) {
+				return fmt.Errorf("got the log entries %s, want %s", entries, want)
+			}
+			return nil
+		}, n.program)
+	}
+	awaitEntry()
+
+	n.stop()
+	c.control.stop()
+	if err := os.Remove(path); err != nil {
+		t.Fatal(err)
+	}
+	n.start()
+	awaitEntry()
 }
 
 func TestReleasedBackupToPostgres(t *testing.T) {

@@ -15,7 +15,7 @@ func (x *Exchange) Detach() *Exchange {
 		Route: x.Route, Service: x.Service, Consumer: x.Consumer, Credential: x.Credential,
 		ConsumerGroups: slices.Clone(x.ConsumerGroups), Groups: slices.Clone(x.Groups),
 		MatchedPrefix: x.MatchedPrefix, View: x.View, Errors: x.Errors, Workspace: x.Workspace, WorkspaceName: x.WorkspaceName,
-		ID: x.ID, Revision: x.Revision,
+		ID: x.ID, Revision: x.Revision, DefaultWorkspaceID: x.DefaultWorkspaceID,
 		Start: x.Start, AccessDone: x.AccessDone, UpstreamSent: x.UpstreamSent, UpstreamFirst: x.UpstreamFirst, HeaderDone: x.HeaderDone, Done: x.Done,
 		Tries: slices.Clone(x.Tries), Source: x.Source, Waited: x.Waited, Relayed: x.Relayed, exited: x.exited,
 		forwarded: x.forwarded, hasForwarded: x.hasForwarded, caller: x.caller.clone(),
@@ -35,7 +35,7 @@ func (x *Exchange) Detach() *Exchange {
 	cloneStrings(&q.Method, &q.Scheme, &q.Host, &q.RawPath, &q.Path, &q.RawQuery, &q.ReceivedURI, &q.RawHeader, &q.SNI, &q.ForwardedProto, &q.ForwardedHost)
 	cloneStrings(&up.Scheme, &up.Host, &up.HostHeader, &up.Method, &up.Path, &up.RawQuery, &r.Reason)
 	cloneStrings(&d.Credential.ID, &d.Credential.Authority, &d.Credential.ConsumerID, &d.Credential.Key, &d.Credential.Token, &d.Credential.Secret)
-	cloneStrings(&d.MatchedPrefix, &d.Workspace, &d.WorkspaceName, &d.ID)
+	cloneStrings(&d.MatchedPrefix, &d.Workspace, &d.WorkspaceName, &d.DefaultWorkspaceID, &d.ID)
 	f := &d.forwarded
 	cloneStrings(&f.For, &f.Proto, &f.Host, &f.Port, &f.Path, &f.Prefix)
 	for i := range d.Groups {

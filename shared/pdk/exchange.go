@@ -63,6 +63,8 @@ type Exchange struct {
 	// Workspace is the ID of the route's workspace, or "" for the default workspace. WorkspaceName is
 	// its name.
 	Workspace, WorkspaceName string
+	// DefaultWorkspaceID is the ID that the Admin API shows for the default workspace, or "" if the node does not know it.
+	DefaultWorkspaceID string
 
 	// ID is the request ID, as sent in X-Kong-Request-Id: 32 hexadecimal digits.
 	ID string

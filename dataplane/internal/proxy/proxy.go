@@ -104,6 +104,8 @@ type Proxy struct {
 	// refreshes limits the background refreshes of caches. They end with the mirrors.
 	refreshes mirrorPool
 	Counts    Counters
+	// DefaultWorkspaceID is the ID that the Admin API shows for the default workspace, or nil if it is unknown.
+	DefaultWorkspaceID atomic.Pointer[string]
 	// LimitedProxies lets the control plane find limiters behind an untrusted load balancer.
 	LimitedProxies LimitedProxies
 	// Shares divides the requests in flight among services. The routes without one share serviceless.
@@ -303,6 +305,9 @@ func (p *Proxy) beginRequest(x *pdk.Exchange) *requestContext {
 		x.Start = clock.Now()
 	}
 	x.View, x.Revision = rc.plan, rc.plan.Position.Revision
+	if id := p.DefaultWorkspaceID.Load(); id != nil {
+		x.DefaultWorkspaceID = *id
+	}
 	x.ID, x.Errors = p.ids.next(&x.Text), p.o.Errors
 	x.SetBudget(p.o.Memory)
 	p.resolveClient(x)

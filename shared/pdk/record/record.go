@@ -59,9 +59,14 @@ func Source(x *pdk.Exchange) string {
 	return "kong"
 }
 
-// DefaultWorkspaceID is the ID under which the default workspace is created and reported. It is the one
-// that Kong uses without a database.
+// DefaultWorkspaceID is the ID under which the default workspace is created. It is the one that Kong uses
+// without a database. A store that Sluice 0.4.0 or earlier created has another; see [WorkspaceID].
 const DefaultWorkspaceID = "0dc6f45b-8f8d-40d2-a504-473544ee190b"
+
+// WorkspaceID returns the ID that the Admin API shows for the exchange's workspace.
+func WorkspaceID(x *pdk.Exchange) string {
+	return cmp.Or(x.Workspace, x.DefaultWorkspaceID, DefaultWorkspaceID)
+}
 
 // Workspace returns the name of the exchange's workspace, or its ID if the data plane does not know the
 // name yet.
@@ -111,13 +116,11 @@ func Append(b []byte, x *pdk.Exchange) []byte {
 		b = append(b, Source(x)...)
 		b = append(b, '"')
 	}
-	if x.Workspace != "" {
-		b = appendMember(b, `,"workspace":`, x.Workspace)
-		if x.WorkspaceName != "" {
-			b = appendMember(b, `,"workspace_name":`, x.WorkspaceName)
-		}
+	b = appendMember(b, `,"workspace":`, WorkspaceID(x))
+	if x.Workspace == "" {
+		b = append(b, `,"workspace_name":"default"`...)
 	} else {
-		b = append(b, `,"workspace":"`+DefaultWorkspaceID+`","workspace_name":"default"`...)
+		b = appendMember(b, `,"workspace_name":`, x.WorkspaceName)
 	}
 	if x.Revision > 0 {
 		b = append(b, `,"sluice_revision":`...)

@@ -324,7 +324,7 @@ func (p *plugin) serviceOf(x *pdk.Exchange, m *metric) string {
 // workspaceOf returns the workspace's ID if that is configured, and otherwise its name.
 func (p *plugin) workspaceOf(x *pdk.Exchange, m *metric) string {
 	if firstNonEmpty(m.WorkspaceIdentifier, p.WorkspaceDefault) == "workspace_id" {
-		return firstNonEmpty(x.Workspace, record.DefaultWorkspaceID)
+		return record.WorkspaceID(x)
 	}
 	return record.Workspace(x)
 }

@@ -148,6 +148,18 @@ func TestWorkspace(t *testing.T) {
 	}
 }
 
+func TestDefaultWorkspaceOfAnUpgradedStore(t *testing.T) {
+	port, next := startUDPServer(t)
+	p := pdktest.Build(t, pdktest.Options{Plugin: statsd.Plugin, Route: route, Service: service, Config: fmt.Sprintf(
+		`{"host":"127.0.0.1","port":%d,"metrics":[{"name":"status_count_per_workspace","stat_type":"counter","sample_rate":1}]}`, port)})
+	x := newExchange(p, nil)
+	x.DefaultWorkspaceID = "stored"
+	p.Phases.Log(x)
+	if got, want := next(), "kong.service.my_service.workspace.stored.status.201:1|c"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 // Metrics that need a service or a consumer are not sent when the request has neither.
 func TestRequestWithoutServiceOrConsumer(t *testing.T) {
 	port, next := startUDPServer(t)

@@ -57,6 +57,8 @@ type Options struct {
 	Replicated bool
 	// Version is the product version reported to nodes.
 	Version string
+	// DefaultWorkspaceID is the ID that the Admin API shows for the default workspace, for the nodes' logs and metrics.
+	DefaultWorkspaceID string
 	// Logger receives the server's logs; nil discards them.
 	Logger hclog.Logger
 }
@@ -105,7 +107,10 @@ func New(o Options) (*Server, error) {
 	}
 	s.failures = cmp.Or(o.Failures, &handshake.Failures{})
 	s.tls.NextProtos = []string{"h2"}
-	s.sync = &syncService{hub: o.Hub, nodes: o.Nodes, requests: o.Requests, traffic: o.Traffic, members: o.Members, version: o.Version, replicated: o.Replicated, log: o.Logger, watchdog: newWatchdog()}
+	s.sync = &syncService{
+		hub: o.Hub, nodes: o.Nodes, requests: o.Requests, traffic: o.Traffic, members: o.Members, version: o.Version, replicated: o.Replicated,
+		defaultWorkspaceID: o.DefaultWorkspaceID, log: o.Logger, watchdog: newWatchdog(),
+	}
 	s.sync.usage = o.Usage
 	s.sync.quotaResets = o.QuotaResets
 	join := &joinService{members: o.Members, nodes: o.Nodes, audit: o.Audit, log: o.Logger, throttle: access.NewThrottle(nil), slots: make(chan struct{}, maxConcurrentIssues)}

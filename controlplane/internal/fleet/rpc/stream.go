@@ -63,18 +63,19 @@ var errGoodbye = errors.New("the control plane closed the session")
 type syncService struct {
 	configv1.UnimplementedSyncServiceServer
 
-	replicated  bool
-	hub         *hub.Hub
-	nodes       *nodelist.List
-	requests    NodeRequestHandler
-	traffic     Traffic
-	usage       usage.Ledger
-	quotaResets *quotareset.Log
-	members     Members // nil if joining is disabled
-	version     string
-	log         hclog.Logger
-	watchdog    *watchdog
-	work        sync.WaitGroup // receive loops, answer loops and request handlers
+	replicated         bool
+	hub                *hub.Hub
+	nodes              *nodelist.List
+	requests           NodeRequestHandler
+	traffic            Traffic
+	usage              usage.Ledger
+	quotaResets        *quotareset.Log
+	members            Members // nil if joining is disabled
+	version            string
+	defaultWorkspaceID string
+	log                hclog.Logger
+	watchdog           *watchdog
+	work               sync.WaitGroup // receive loops, answer loops and request handlers
 }
 
 // nodeStream is one node's Sync call. The handler's goroutine sends, and a second one receives. A third

@@ -76,6 +76,8 @@ type Options struct {
 	Report func(full bool) []byte
 	// Traffic supplies the metrics that are sent every few seconds; nil sends none.
 	Traffic Traffic
+	// SetDefaultWorkspaceID, if set, is called with the ID that a control plane reports for the default workspace.
+	SetDefaultWorkspaceID func(id string)
 	// QuotaResets, if set, is kept up to date.
 	QuotaResets *usage.Resets
 	// CrashRetryDelay applies when a configuration has crashed the process. A node with nothing else to

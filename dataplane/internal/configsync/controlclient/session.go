@@ -294,6 +294,9 @@ func (s *session) receiveWelcome(cancel context.CancelCauseFunc) (time.Duration,
 	}
 	s.c.updateStatus(func(f *Status) { f.Head, f.initialHead, f.HoldReason = head, head, held })
 	s.c.noteLostStore(w.GetStoreLost())
+	if s.c.o.SetDefaultWorkspaceID != nil {
+		s.c.o.SetDefaultWorkspaceID(w.GetDefaultWorkspaceId())
+	}
 	s.c.log.Info("connected to the control plane", "address", s.c.dialed, "version", w.GetVersion(), "plan", w.GetPlan().String(), "head", head.Revision)
 	interval := time.Duration(w.GetBeatIntervalMs()) * time.Millisecond
 	return min(max(interval, 100*time.Millisecond), time.Minute), nil

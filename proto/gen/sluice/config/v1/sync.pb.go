@@ -1034,9 +1034,12 @@ type Welcome struct {
 	Place uint32 `protobuf:"varint,8,opt,name=place,proto3" json:"place,omitempty"`
 	// With PLAN_HELD, the store has replaced a lost one. The node is not ready until it gets
 	// another configuration, and omits its position from later Hellos.
-	StoreLost     bool `protobuf:"varint,9,opt,name=store_lost,json=storeLost,proto3" json:"store_lost,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	StoreLost bool `protobuf:"varint,9,opt,name=store_lost,json=storeLost,proto3" json:"store_lost,omitempty"`
+	// The ID that the Admin API shows for the default workspace, which is not an entity of the
+	// stream. Empty if the control plane does not report it.
+	DefaultWorkspaceId string `protobuf:"bytes,10,opt,name=default_workspace_id,json=defaultWorkspaceId,proto3" json:"default_workspace_id,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Welcome) Reset() {
@@ -1130,6 +1133,13 @@ func (x *Welcome) GetStoreLost() bool {
 		return x.StoreLost
 	}
 	return false
+}
+
+func (x *Welcome) GetDefaultWorkspaceId() string {
+	if x != nil {
+		return x.DefaultWorkspaceId
+	}
+	return ""
 }
 
 // Frame is a delta from one position to the next.
@@ -3472,7 +3482,7 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1f\n" +
 	"\vschema_hash\x18\x03 \x01(\fR\n" +
-	"schemaHash\"\xac\x03\n" +
+	"schemaHash\"\xde\x03\n" +
 	"\aWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x122\n" +
 	"\x04plan\x18\x02 \x01(\x0e2\x1e.sluice.config.v1.Welcome.PlanR\x04plan\x12.\n" +
@@ -3483,7 +3493,9 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\bfeatures\x18\a \x03(\tR\bfeatures\x12\x14\n" +
 	"\x05place\x18\b \x01(\rR\x05place\x12\x1d\n" +
 	"\n" +
-	"store_lost\x18\t \x01(\bR\tstoreLost\"t\n" +
+	"store_lost\x18\t \x01(\bR\tstoreLost\x120\n" +
+	"\x14default_workspace_id\x18\n" +
+	" \x01(\tR\x12defaultWorkspaceId\"t\n" +
 	"\x04Plan\x12\x14\n" +
 	"\x10PLAN_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fPLAN_UP_TO_DATE\x10\x01\x12\x0e\n" +

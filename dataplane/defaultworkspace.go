@@ -1,0 +1,36 @@
+package dataplane
+
+import (
+	"os"
+	"path/filepath"
+	"sync/atomic"
+
+	"github.com/google/uuid"
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
+)
+
+const defaultWorkspaceFile = ".default_workspace_id"
+
+// rememberDefaultWorkspace sets current to the ID in the prefix, so that logs and metrics keep it if the node
+// restarts while the control plane is down. It returns a function that updates both, unless it gets no UUID.
+func rememberDefaultWorkspace(prefix string, current *atomic.Pointer[string], log hclog.Logger) func(id string) {
+	path := filepath.Join(prefix, defaultWorkspaceFile)
+	saved, _ := os.ReadFile(path) // without it, the node waits for the control plane
+	if id := string(saved); uuid.Validate(id) == nil {
+		current.Store(&id)
+	}
+	return func(id string) {
+		if uuid.Validate(id) != nil {
+			return
+		}
+		old := current.Swap(&id)
+		if old != nil && *old == id {
+			return
+		}
+		if err := atomicfile.Write(path, []byte(id), 0o640); err != nil {
+			log.Warn("cannot save the default workspace's ID: after a restart, logs have it only once the node has connected", "error", err)
+		}
+	}
+}
