@@ -157,7 +157,7 @@ func setConsumerHeaders(h *pdk.Header, c *entity.Consumer) {
 
 func addUnlessEmpty(h *pdk.Header, name, value string) {
 	if value != "" {
-		h.Add(name, value)
+		h.Add(name, HeaderValue(value))
 	}
 }
 

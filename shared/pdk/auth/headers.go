@@ -1,10 +1,31 @@
 package auth
 
 import (
+	"net/url"
 	"strings"
+
+	"golang.org/x/net/http/httpguts"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
+
+// HeaderValue returns a name, such as a username or a group, as the upstream gets it. A name with a control
+// character that no header can have is percent-encoded.
+func HeaderValue(name string) string {
+	if httpguts.ValidHeaderFieldValue(name) {
+		return name
+	}
+	return url.PathEscape(name)
+}
+
+// JoinGroups returns the value of a header that lists groups.
+func JoinGroups(groups []string) string {
+	values := make([]string, len(groups))
+	for i, group := range groups {
+		values[i] = HeaderValue(group)
+	}
+	return strings.Join(values, ", ")
+}
 
 // mayBeIdentityHeader is a cheap prefilter for isIdentityHeader: identity headers start with X-A or
 // X-C.

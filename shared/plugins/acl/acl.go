@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -165,7 +166,7 @@ func (p *plugin) setGroupsHeader(x *pdk.Exchange, header string, groups []string
 		x.Request.Header.Set(header, "") // overwrite any value sent by the client
 		return
 	case 1:
-		x.Request.Header.Set(header, groups[0])
+		x.Request.Header.Set(header, auth.HeaderValue(groups[0]))
 		return
 	}
 	if header == "X-Consumer-Groups" {
@@ -173,14 +174,14 @@ func (p *plugin) setGroupsHeader(x *pdk.Exchange, header string, groups []string
 	}
 	size := 0
 	for _, g := range groups {
-		size += len(g) + 2
+		size += len(auth.HeaderValue(g)) + 2
 	}
 	text := x.Text.Reserve(size)
 	for i, g := range groups {
 		if i > 0 {
 			text = append(text, ", "...)
 		}
-		text = append(text, g...)
+		text = append(text, auth.HeaderValue(g)...)
 	}
 	x.Request.Header.Set(header, x.Text.Commit(text))
 }

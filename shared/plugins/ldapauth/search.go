@@ -8,6 +8,8 @@ import (
 	"unicode"
 
 	"github.com/go-ldap/ldap/v3"
+
+	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 )
 
 // findUser returns the user with the given name and password, from the cache or the server. It returns
@@ -60,7 +62,7 @@ func (a *advancedPlugin) queryUser(username, password string) (*user, error) {
 		name = a.directory.userDN(foldName(username))
 	}
 	return &user{
-		dn: entry.DN, credentialID: a.credentialID(name), groups: groups, groupsHeader: strings.Join(groups, ", "),
+		dn: entry.DN, credentialID: a.credentialID(name), groups: groups, groupsHeader: auth.JoinGroups(groups),
 		authorized: a.inRequiredGroups(groups),
 	}, nil
 }

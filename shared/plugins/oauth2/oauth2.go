@@ -200,7 +200,7 @@ func setOrDel(h *pdk.Header, name, value string) {
 		h.Del(name)
 		return
 	}
-	h.Set(name, value)
+	h.Set(name, auth.HeaderValue(value))
 }
 
 // ttlExpired reports whether an entity's TTL has passed. An expired entity remains visible until the

@@ -166,7 +166,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		x.Groups = v.state.Groups
 	}
 	if len(x.Groups) > 0 {
-		x.Request.Header.Set(headerGroups, strings.Join(x.Groups, ", "))
+		x.Request.Header.Set(headerGroups, auth.JoinGroups(x.Groups))
 	} else {
 		x.Request.Header.Del(headerGroups)
 	}

@@ -183,6 +183,9 @@ func (d *dumper) minimize(e *dumpedEntity) (transformed bool) {
 		}
 	}
 	// An unusable credential is accepted only from an export.
+	if e.kind.newUnsendableField(e.stored, nil) != "" {
+		transformed = true // otherwise a gateway without the entity would refuse it
+	}
 	if path, _ := e.kind.unusableField(e.in, e.stored); path != "" {
 		d.usedIDs[e.kind.id(e.stored)] = true
 		transformed = true

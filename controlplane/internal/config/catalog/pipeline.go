@@ -46,6 +46,7 @@ func (w *entityWrite) run() error {
 		(*entityWrite).validate,
 		(*entityWrite).settleKey,
 		(*entityWrite).checkCredential,
+		(*entityWrite).checkHeaderFields,
 		w.k.hooks.checkName,
 		(*entityWrite).checkNewID,
 		w.k.hooks.checkInput,

@@ -176,6 +176,21 @@ func TestUnusableCredentialsOfAnEarlierReleaseStillLoad(t *testing.T) {
 	wantRefusal(t, err, "key: is empty")
 }
 
+func TestControlCharactersOfAnEarlierReleaseStillLoad(t *testing.T) {
+	g := newGateway(t, nil)
+	const document = formatLine + `consumers: [{username: c, custom_id: "42\r", acls: [{group: "a\n"}]}]`
+	_, err := g.diff(document)
+	wantRefusal(t, err, "custom_id: has a control character")
+
+	_, _, err = g.Load(catalog.ForStartupFile(g.context()), "", g.encode(document), "", false)
+	g.check(err)
+	g.wantWarning("custom_id has a control character")
+	g.wantChanges(document)
+	dump := g.dump(configtest.Options{})
+	g.wantChanges(dump)
+	newGateway(t, nil).wantChanges(dump, "create acls", "create consumers")
+}
+
 func TestNewcomerDoesNotDelayARevocation(t *testing.T) {
 	g := newGateway(t, nil)
 	g.apply(formatLine + "consumers: [{username: alice, tags: [mine], keyauth_credentials: [{key: k}]}]")
