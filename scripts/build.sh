@@ -2,7 +2,7 @@
 # Builds binaries for make build, releases and images. They all use these flags and one PGO profile, because
 # every other combination recompiles all packages.
 #
-#   scripts/build.sh FOLDER NAME...    NAME is sluice, sluice-controlplane, sluice-dataplane, rm or a folder in scripts/e2e/cmd
+#   scripts/build.sh FOLDER NAME...    NAME is sluice, sluice-controlplane, sluice-dataplane or a folder in scripts/e2e/cmd
 #   scripts/build.sh --flags           prints GOFLAGS that share the build cache with these builds
 #
 # VERSION and COMMIT are stamped into the binaries. PGO=off builds without the profile.
@@ -21,7 +21,6 @@ packages=()
 for name in "${@:2}"; do
   case $name in
     sluice) packages+=(./deploy/sluice) ;;
-    rm) packages+=(./deploy/docker/cmd/rm) ;;
     sluice-*) packages+=("./${name#sluice-}/cmd/$name") ;;
     *) packages+=("./scripts/e2e/cmd/$name") ;;
   esac

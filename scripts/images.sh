@@ -92,7 +92,7 @@ LIST
 
 gateway_image() { # gateway_image NAME BINARY PREFIX LIMIT_MB
   local rootfs=$stage/$1/rootfs state=$stage/$1/state
-  mkdir -p "$rootfs"/{etc/ssl/certs,etc/sluice,usr/local/bin}
+  mkdir -p "$rootfs"/{bin,etc/ssl/certs,etc/sluice,usr/local/bin}
   mkdir -m 1777 "$rootfs/tmp"
   # A new volume takes the owner and mode of its mount point. The prefix is writable for any user, because Kong's chart
   # and OpenShift choose their own.
@@ -102,7 +102,7 @@ gateway_image() { # gateway_image NAME BINARY PREFIX LIMIT_MB
   accounts "$rootfs"
   cp "$(authorities)" "$rootfs/etc/ssl/certs/ca-certificates.crt"
   build "$rootfs/usr/local/bin" "$2"
-  build "$rootfs/bin" rm
+  ln -s "../usr/local/bin/$2" "$rootfs/bin/rm" # the binary acts as rm under that name
   add_licenses "$rootfs"
   add_rocks "$rootfs"
   ln -s "$2" "$rootfs/usr/local/bin/kong"

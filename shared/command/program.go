@@ -80,6 +80,9 @@ func (c *Invocation) Arg(i int, fallback string) string {
 // Run executes a command line, given without the binary's name. It prints any error, and returns the
 // exit code.
 func (p *Program) Run(args []string) int {
+	if invokedAsRm() {
+		return p.runRm(args)
+	}
 	err := p.run(context.Background(), args)
 	if err != nil {
 		PrintError(p.Stderr, p.Name, err)

@@ -1,4 +1,4 @@
-package main
+package command
 
 import (
 	"io"
@@ -7,7 +7,11 @@ import (
 	"testing"
 )
 
-func TestRun(t *testing.T) {
+func TestInvokedAsRm(t *testing.T) {
+	args := os.Args
+	t.Cleanup(func() { os.Args = args })
+	os.Args = []string{"/bin/rm"}
+	p := &Program{Name: "sluice", Stdout: io.Discard, Stderr: io.Discard}
 	for _, c := range []struct {
 		args            string
 		fails, removing bool
@@ -25,9 +29,9 @@ func TestRun(t *testing.T) {
 			if err := os.MkdirAll("pids/old", 0o700); err != nil {
 				t.Fatal(err)
 			}
-			err := run(strings.Fields(c.args), io.Discard)
-			if _, gone := os.Stat("pids"); (err != nil) != c.fails || (gone != nil) != c.removing {
-				t.Errorf("error: %v; the directory: %v", err, gone)
+			code := p.Run(strings.Fields(c.args))
+			if _, gone := os.Stat("pids"); (code != 0) != c.fails || (gone != nil) != c.removing {
+				t.Errorf("exit code: %d; the directory: %v", code, gone)
 			}
 		})
 	}

@@ -1,23 +1,28 @@
-// Command rm is a minimal rm for the images, which have no shell tools. The init container of Kong's Helm
-// chart runs `rm -vrf`. It avoids package fmt, to keep the images small.
-package main
+package command
 
 import (
 	"errors"
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 )
 
-func main() {
-	if err := run(os.Args[1:], os.Stdout); err != nil {
-		_, _ = os.Stderr.WriteString("rm: " + err.Error() + "\n")
-		os.Exit(1)
+// invokedAsRm reports whether the binary was started through the images' link /bin/rm. They have no shell tools,
+// and the init container of Kong's Helm chart runs `rm -vrf`.
+func invokedAsRm() bool { return len(os.Args) > 0 && filepath.Base(os.Args[0]) == "rm" }
+
+// runRm is a minimal rm. It returns the exit code.
+func (p *Program) runRm(args []string) int {
+	if err := rm(args, p.Stdout); err != nil {
+		_, _ = io.WriteString(p.Stderr, "rm: "+err.Error()+"\n")
+		return 1
 	}
+	return 0
 }
 
-func run(args []string, out io.Writer) error {
+func rm(args []string, out io.Writer) error {
 	var force, recursive, verbose bool
 	var paths []string
 	for _, arg := range args {
@@ -38,7 +43,7 @@ func run(args []string, out io.Writer) error {
 	}
 	var errs []error
 	for _, path := range paths {
-		err := remove(path, recursive)
+		err := removePath(path, recursive)
 		if err == nil && verbose {
 			_, err = io.WriteString(out, "removed '"+path+"'\n")
 		}
@@ -49,7 +54,7 @@ func run(args []string, out io.Writer) error {
 	return errors.Join(errs...)
 }
 
-func remove(path string, recursive bool) error {
+func removePath(path string, recursive bool) error {
 	info, err := os.Lstat(path)
 	if err != nil {
 		return err
