@@ -84,25 +84,28 @@ func BenchmarkPickOfMany(b *testing.B) {
 func TestMemory(t *testing.T) {
 	testkit.Integration(t)
 	for _, a := range algorithms {
-		b := newBalancer(t, balancer.Options{})
-		heap := func() uint64 {
-			runtime.GC()
-			runtime.GC()
-			var m runtime.MemStats
-			runtime.ReadMemStats(&m)
-			return m.HeapAlloc + m.StackInuse
-		}
-		balancerBefore := heap()
-		all := manyUpstreams(t, b, a)
-		for _, u := range all {
-			pick(t, u, nil, nil)
-		}
-		per := float64(int64(heap())-int64(balancerBefore)) / 10_000
-		t.Logf("%s: %.0f bytes a target", a, per)
-		if per > 2048 {
-			t.Errorf("%s: %.0f bytes a target, want 2048 at most", a, per)
-		}
-		runtime.KeepAlive(all)
+		// A subtest closes its balancer, whose health checks would count towards the next one.
+		t.Run(a, func(t *testing.T) {
+			b := newBalancer(t, balancer.Options{})
+			heap := func() uint64 {
+				runtime.GC()
+				runtime.GC()
+				var m runtime.MemStats
+				runtime.ReadMemStats(&m)
+				return m.HeapAlloc + m.StackInuse
+			}
+			balancerBefore := heap()
+			all := manyUpstreams(t, b, a)
+			for _, u := range all {
+				pick(t, u, nil, nil)
+			}
+			per := float64(int64(heap())-int64(balancerBefore)) / 10_000
+			t.Logf("%s: %.0f bytes a target", a, per)
+			if per > 2048 {
+				t.Errorf("%s: %.0f bytes a target, want 2048 at most", a, per)
+			}
+			runtime.KeepAlive(all)
+		})
 	}
 }
 
