@@ -303,7 +303,7 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 	c.catalog, err = catalog.New(ctx, catalog.Options{
 		Dialect: dialect.Of(c.s.String("kong_version")), OlderRouteWins: entity.Flavor(c.s.String("router_flavor")) == entity.Traditional,
 		Store: writeStore, Kinds: kinds, Hashes: c.hashes, Check: c.pluginCheck.check, RequireTLSVerify: c.s.Bool("tls_certificate_verify"),
-		HashAPIKeys: c.s.Bool("hash_api_keys"), Role: catalog.PluginRoles(registry),
+		HashAPIKeys: c.s.Bool("hash_api_keys"), CanRefuse: catalog.RefusingPlugins(registry),
 		ProtectManaged: c.s.Bool("kubernetes_controller"), GatewayPorts: kubernetes.GatewayPorts(c.s), Logger: c.log.Named("catalog"),
 	})
 	if err != nil {

@@ -30,26 +30,18 @@ func runRollback(ctx context.Context, c *command.Invocation, client *local.Clien
 	if err != nil {
 		return command.UsageError("rollback: %w", err)
 	}
-	target, err := rollbackTarget(ctx, c, a)
-	if err != nil {
-		return err
-	}
-	return a.RollBack(ctx, target)
-}
-
-func rollbackTarget(ctx context.Context, c *command.Invocation, a ops.Apply) (ops.Rollback, error) {
 	alone := false
 	c.Flags.Visit(func(f *flag.Flag) { alone = alone || f.Name == "only" })
 	switch {
 	case alone && len(c.Args) > 0:
-		return ops.Rollback{}, command.UsageError("rollback: give either REVISION or --only")
+		return command.UsageError("rollback: give either REVISION or --only")
 	case !alone && len(c.Args) == 0:
-		return a.LatestChange(ctx)
+		return a.UndoLatest(ctx)
 	}
 	text := c.Arg(0, c.Flag("only"))
 	revision, err := strconv.ParseUint(text, 10, 63)
 	if err != nil {
-		return ops.Rollback{}, command.UsageError("rollback: REVISION: expected a number, not %q", text)
+		return command.UsageError("rollback: REVISION: expected a number, not %q", text)
 	}
-	return ops.Rollback{Revision: revision, Alone: alone}, nil
+	return a.RollBack(ctx, ops.Rollback{Revision: revision, Alone: alone})
 }

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -53,8 +54,39 @@ func TestRollbackKeepsLaterSignUpsAndRevocations(t *testing.T) {
 
 	deploy()
 	c.must("POST", "/consumers", object{"username": "latecomer"}, 201)
+	if out, err := c.tryCommand("rollback", "--yes"); err == nil || !strings.Contains(out, "--skip-consumers") {
+		t.Errorf("rollback after a sign-up printed %q, want a refusal", out)
+	}
 	check(c.mustCommand("rollback", "--skip-consumers", "--yes"))
 
 	expectAllWords(t, c.mustCommand("rollback", fmt.Sprint(good), "--yes"), "! brings back access", "delete consumer newcomer")
 	n.get("/api?apikey=leaked")
+}
+
+func TestRollbackSkipsARepeatedWrite(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.addProtectedAPI()
+	written := c.must("PATCH", "/services/api", object{"port": 1}, 200)["updated_at"]
+	eventually(t, waitTimeout, func() error {
+		if c.must("PATCH", "/services/api", object{"port": 1}, 200)["updated_at"] == written {
+			return errors.New("updated_at is the same")
+		}
+		return nil
+	})
+	c.mustCommand("rollback", "--yes")
+	c.nodes[0].get("/api?apikey=kept")
+}
+
+func TestRollbackStopsAtARollout(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	c.addProtectedAPI()
+	change := object{"method": "PATCH", "path": "/services/api", "body": object{"retries": 1}}
+	id := c.must("POST", "/rollouts", object{"operations": []any{change}, "stages": []any{object{"percent": 50}}}, 201)["id"]
+	if out, err := c.tryCommand("rollback", "--yes"); err == nil || !strings.Contains(out, fmt.Sprint("rollout abort ", id)) {
+		t.Errorf("rollback during a rollout printed %q, want a refusal", out)
+	}
+	c.mustCommand("rollout", "abort", fmt.Sprint(id))
+	expectAllWords(t, c.mustCommand("rollback", "--yes"), "already rolled back", "No changes.")
 }

@@ -25,6 +25,9 @@ type Plugin struct {
 	// OnlyRefuses declares that the plugin's job is to admit or refuse requests, as a limiter or validator
 	// does. Its configs may then set log_only, unless its role is authentication.
 	OnlyRefuses bool
+	// NeverRefuses declares that the plugin denies no request, although its role is not optional: it edits requests, or
+	// takes the place of the upstream. A review then does not warn that removing it lifts a denial.
+	NeverRefuses bool
 	// Caches declares a response cache. Its access phase waits for the plugins that may refuse or change the request,
 	// and [Exchange.AppendCaller] then covers their changes to the headers, body and connection. It runs again if
 	// the request changes after a miss.

@@ -51,7 +51,7 @@ func newAuthServer(t *testing.T, change func(*admin.Options)) *authServer {
 	g.tokens = access.NewDirectory(g.log.Store(), nil)
 	batches := &batch.Store{Store: g.log.Store()}
 	guard := &rollout.Guard{Store: batches}
-	c, err := catalog.New(t.Context(), catalog.Options{Store: isolation.Store(guard, kinds), Kinds: kinds, Role: catalog.PluginRoles(plugins.Bundled())})
+	c, err := catalog.New(t.Context(), catalog.Options{Store: isolation.Store(guard, kinds), Kinds: kinds, CanRefuse: catalog.RefusingPlugins(plugins.Bundled())})
 	if err != nil {
 		t.Fatal(err)
 	}

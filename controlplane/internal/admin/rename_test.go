@@ -103,7 +103,7 @@ func TestLawDenialSurvivesARename(t *testing.T) {
 	fixture := plugintest.NewFixture(t, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 15500}) // no plugin runs
 	cases := slices.Clone(listDenials)
 	for _, p := range plugins.All {
-		if p.Role == pdk.RoleOptional {
+		if p.Role == pdk.RoleOptional || p.NeverRefuses {
 			continue
 		}
 		m := plugintest.Of(t, p.Name)

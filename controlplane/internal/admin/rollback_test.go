@@ -56,10 +56,13 @@ func TestLawRollbackKeepsOrNamesEveryDenial(t *testing.T) {
 		"enabled plugin":   {"PATCH", "/plugins/off", `{"enabled":true}`},
 		"enforced plugin":  {"PATCH", "/plugins/logging", `{"log_only":false}`},
 		"more protocols":   {"PATCH", "/plugins/ban", `{"protocols":["http","https"]}`},
+		"no override":      {"DELETE", "/plugins/override", ""},
+		"guarded service":  {"PATCH", "/routes/open", `{"service":{"name":"s"}}`},
+		"no trigger":       {"PATCH", "/plugins/stop", `{"config":{"trigger":null}}`},
 		"wider scope":      {"PATCH", "/plugins/ban", `{"service":null}`},
 	}
 	for _, p := range plugins.All {
-		if p.Role != pdk.RoleOptional {
+		if p.Role != pdk.RoleOptional && !p.NeverRefuses {
 			config := string(plugintest.Of(t, p.Name).Example)
 			if config == "" {
 				config = "{}"
@@ -76,6 +79,10 @@ func TestLawRollbackKeepsOrNamesEveryDenial(t *testing.T) {
 	s.write("POST", "/services/s/plugins", `{"name":"acl","instance_name":"ban","protocols":["https"],"config":{"deny":["banned"],"include_consumer_groups":true}}`)
 	s.write("POST", "/plugins", `{"name":"key-auth","instance_name":"off","enabled":false}`)
 	s.write("POST", "/plugins", `{"name":"bot-detection","instance_name":"logging","log_only":true}`)
+	s.write("POST", "/services/s/routes", `{"name":"r","paths":["/r"]}`)
+	s.write("POST", "/services/other/routes", `{"name":"open","paths":["/open"]}`)
+	s.write("POST", "/routes/r/plugins", `{"name":"acl","instance_name":"override","config":{"deny":["nobody"]}}`)
+	s.write("POST", "/routes/r/plugins", `{"name":"request-termination","instance_name":"stop","config":{"trigger":"t"}}`)
 	random := rand.New(rand.NewPCG(1, 0))
 	unrelated := [][]string{
 		{"PATCH", "/services/s", `{"read_timeout":1}`}, {"POST", "/upstreams", `{"name":"u"}`},
@@ -149,4 +156,21 @@ func TestChangeWithDependentsIsNotUndoneAlone(t *testing.T) {
 	s.write("POST", fmt.Sprint("/history/", first, "/restore"), `{"alone":true}`)
 	s.do("GET", "/services/s", nil, "").wantBody(`"host":"a"`).wantBody(`"port":80`)
 	s.do("GET", "/history/0/preview?alone=true", nil, "").wantStatus(410)
+}
+
+func TestConsumersPluginFollowsItsRouteThroughARollback(t *testing.T) {
+	s := newServer(t, nil)
+	empty := s.write("POST", "/consumers", `{"username":"suspended"}`)
+	s.write("POST", "/routes", `{"name":"r","paths":["/"]}`)
+	suspended := s.write("POST", "/routes/r/plugins", `{"name":"request-termination","instance_name":"stop","consumer":{"username":"suspended"}}`)
+	s.write("DELETE", "/routes/r", "")
+	s.write("POST", fmt.Sprint("/history/", suspended, "/restore"), `{"skip_consumers":true}`)
+	s.do("GET", "/plugins/stop", nil, "").wantStatus(200)
+	s.write("POST", fmt.Sprint("/history/", empty, "/restore"), `{"skip_consumers":true}`)
+	s.do("GET", "/plugins/stop", nil, "").wantStatus(404)
+
+	s.write("DELETE", "/consumers/suspended", "")
+	s.write("POST", fmt.Sprint("/history/", suspended, "/restore"), `{"skip_consumers":true}`)
+	s.do("GET", "/routes/r", nil, "").wantStatus(200)
+	s.do("GET", "/plugins/stop", nil, "").wantStatus(404)
 }

@@ -13,12 +13,13 @@ import (
 
 // Plugin is the ai-request-transformer plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "ai-request-transformer",
-	Priority: 777,
-	Role:     pdk.RolePolicy,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
-	Partial:  entity.PartialSlot{Type: entity.PartialModel, Path: "config.llm"},
+	Name:         "ai-request-transformer",
+	Priority:     777,
+	Role:         pdk.RolePolicy,
+	NeverRefuses: true,
+	Schema:       pluginSchema,
+	Build:        pdk.Build(build),
+	Partial:      entity.PartialSlot{Type: entity.PartialModel, Path: "config.llm"},
 }
 
 var pluginSchema = &schema.Schema{

@@ -16,12 +16,13 @@ import (
 
 // Plugin is the ai-response-transformer plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "ai-response-transformer",
-	Priority: 768,
-	Role:     pdk.RolePolicy,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
-	Partial:  entity.PartialSlot{Type: entity.PartialModel, Path: "config.llm"},
+	Name:         "ai-response-transformer",
+	Priority:     768,
+	Role:         pdk.RolePolicy,
+	NeverRefuses: true,
+	Schema:       pluginSchema,
+	Build:        pdk.Build(build),
+	Partial:      entity.PartialSlot{Type: entity.PartialModel, Path: "config.llm"},
 }
 
 var pluginSchema = &schema.Schema{

@@ -14,11 +14,12 @@ import (
 
 // Plugin is the aws-lambda plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "aws-lambda",
-	Priority: 750,
-	Role:     pdk.RolePolicy,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
+	Name:         "aws-lambda",
+	Priority:     750,
+	Role:         pdk.RolePolicy,
+	NeverRefuses: true,
+	Schema:       pluginSchema,
+	Build:        pdk.Build(build),
 }
 
 type plugin struct {

@@ -26,11 +26,12 @@ const MaxBody = 16 << 20
 
 // Plugin is the azure-functions plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "azure-functions",
-	Priority: 749,
-	Role:     pdk.RolePolicy,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
+	Name:         "azure-functions",
+	Priority:     749,
+	Role:         pdk.RolePolicy,
+	NeverRefuses: true,
+	Schema:       pluginSchema,
+	Build:        pdk.Build(build),
 }
 
 var pluginSchema = &schema.Schema{

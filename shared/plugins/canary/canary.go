@@ -19,7 +19,7 @@ import (
 )
 
 // Plugin is the canary plugin.
-var Plugin = &pdk.Plugin{Name: "canary", Priority: 20, Role: pdk.RolePolicy, Schema: pluginSchema, Build: pdk.Build(build)}
+var Plugin = &pdk.Plugin{Name: "canary", Priority: 20, Role: pdk.RolePolicy, NeverRefuses: true, Schema: pluginSchema, Build: pdk.Build(build)}
 
 // Values of config.hash.
 const (

@@ -19,12 +19,13 @@ import (
 
 // Plugin is the forward-proxy plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "forward-proxy",
-	Priority: 50,
-	Role:     pdk.RolePolicy,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
-	Offline:  pdk.Offline{Skip: true},
+	Name:         "forward-proxy",
+	Priority:     50,
+	Role:         pdk.RolePolicy,
+	NeverRefuses: true,
+	Schema:       pluginSchema,
+	Build:        pdk.Build(build),
+	Offline:      pdk.Offline{Skip: true},
 }
 
 var xHeaders = []string{"X-Real-IP", "X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-Port"}

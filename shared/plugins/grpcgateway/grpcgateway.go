@@ -12,9 +12,10 @@ import (
 
 // Plugin is the grpc-gateway plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "grpc-gateway",
-	Priority: 998,
-	Role:     pdk.RolePolicy,
+	Name:         "grpc-gateway",
+	Priority:     998,
+	Role:         pdk.RolePolicy,
+	NeverRefuses: true,
 	Schema: &schema.Schema{
 		Name: "grpc-gateway",
 		Fields: []schema.Field{schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...), schema.PluginConfig(

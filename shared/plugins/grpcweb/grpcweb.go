@@ -20,9 +20,10 @@ import (
 
 // Plugin is the grpc-web plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "grpc-web",
-	Priority: 3,
-	Role:     pdk.RolePolicy,
+	Name:         "grpc-web",
+	Priority:     3,
+	Role:         pdk.RolePolicy,
+	NeverRefuses: true,
 	Schema: &schema.Schema{
 		Name: "grpc-web",
 		Fields: []schema.Field{schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...), schema.PluginConfig(

@@ -19,7 +19,7 @@ import (
 )
 
 // Plugin is the mocking plugin.
-var Plugin = &pdk.Plugin{Name: "mocking", Priority: -1, Role: pdk.RolePolicy, Schema: pluginSchema, Build: pdk.Build(build)}
+var Plugin = &pdk.Plugin{Name: "mocking", Priority: -1, Role: pdk.RolePolicy, NeverRefuses: true, Schema: pluginSchema, Build: pdk.Build(build)}
 
 var pluginSchema = &schema.Schema{
 	Name: "mocking",

@@ -16,11 +16,12 @@ import (
 
 // Plugin is the request-transformer plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "request-transformer",
-	Priority: 801,
-	Role:     pdk.RolePolicy,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
+	Name:         "request-transformer",
+	Priority:     801,
+	Role:         pdk.RolePolicy,
+	NeverRefuses: true,
+	Schema:       pluginSchema,
+	Build:        pdk.Build(build),
 }
 
 type stepConfig struct {

@@ -12,12 +12,13 @@ const advancedName = "response-transformer-advanced"
 
 // Advanced is the response-transformer-advanced plugin.
 var Advanced = &pdk.Plugin{
-	Name:      advancedName,
-	Priority:  800,
-	Role:      pdk.RolePolicy,
-	Schema:    advancedSchema(),
-	Build:     pdk.Build(buildAdvanced),
-	LuaFields: []string{"transform.functions"},
+	Name:         advancedName,
+	Priority:     800,
+	Role:         pdk.RolePolicy,
+	NeverRefuses: true,
+	Schema:       advancedSchema(),
+	Build:        pdk.Build(buildAdvanced),
+	LuaFields:    []string{"transform.functions"},
 }
 
 func advancedSchema() *schema.Schema {

@@ -18,11 +18,12 @@ import (
 
 // Plugin is the response-transformer plugin.
 var Plugin = &pdk.Plugin{
-	Name:     "response-transformer",
-	Priority: 800,
-	Role:     pdk.RolePolicy,
-	Schema:   pluginSchema,
-	Build:    pdk.Build(build),
+	Name:         "response-transformer",
+	Priority:     800,
+	Role:         pdk.RolePolicy,
+	NeverRefuses: true,
+	Schema:       pluginSchema,
+	Build:        pdk.Build(build),
 }
 
 const pairPattern = "^[^:]+:.*$"

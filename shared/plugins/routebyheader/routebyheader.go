@@ -7,7 +7,7 @@ import (
 )
 
 // Plugin is the route-by-header plugin.
-var Plugin = &pdk.Plugin{Name: "route-by-header", Priority: 850, Role: pdk.RolePolicy, Schema: pluginSchema, Build: pdk.Build(build)}
+var Plugin = &pdk.Plugin{Name: "route-by-header", Priority: 850, Role: pdk.RolePolicy, NeverRefuses: true, Schema: pluginSchema, Build: pdk.Build(build)}
 
 var pluginSchema = &schema.Schema{
 	Name:   "route-by-header",

@@ -17,7 +17,7 @@ import (
 const pluginName = "route-transformer-advanced"
 
 // Plugin is the route-transformer-advanced plugin.
-var Plugin = &pdk.Plugin{Name: pluginName, Priority: 780, Role: pdk.RolePolicy, Schema: pluginSchema, Build: pdk.Build(build)}
+var Plugin = &pdk.Plugin{Name: pluginName, Priority: 780, Role: pdk.RolePolicy, NeverRefuses: true, Schema: pluginSchema, Build: pdk.Build(build)}
 
 var pluginSchema = &schema.Schema{
 	Name:      pluginName,

@@ -24,6 +24,7 @@ var Plugin = &pdk.Plugin{
 	Name:         "upstream-oauth",
 	Priority:     760,
 	Role:         pdk.RolePolicy,
+	NeverRefuses: true,
 	CacheNeutral: true,
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),

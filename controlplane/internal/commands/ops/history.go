@@ -9,10 +9,12 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/local"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 )
 
 // revisionRow is an entry of /history.
@@ -30,7 +32,18 @@ type revisionRow struct {
 	raw json.RawMessage
 }
 
-func (r *revisionRow) isOperatorChange() bool { return r.OperatorChange == nil || *r.OperatorChange }
+func (r *revisionRow) isOperatorChange() bool {
+	if r.OperatorChange == nil {
+		return !history.IsGatewaySummary(orDash(r.Summary))
+	}
+	return *r.OperatorChange
+}
+
+// isSingleWrite reports whether a revision came from requests for single entities, not from a file or a rollback.
+func (r *revisionRow) isSingleWrite() bool {
+	verb, _, _ := strings.Cut(orDash(r.Summary), " ")
+	return slices.Contains([]string{"insert", "update", "upsert", "delete", "batch"}, verb)
+}
 
 // revisions yields the revisions of the client's workspace that match search, newest first. An error ends them.
 func revisions(ctx context.Context, client *local.Client, search string) iter.Seq2[*revisionRow, error] {

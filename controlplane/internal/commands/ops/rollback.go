@@ -10,13 +10,18 @@ import (
 	"strconv"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
+	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 )
 
 // Rollback is the revision to return to, or with Alone the only one to undo.
 type Rollback struct {
 	Revision uint64
 	Alone    bool
+
+	// summary is that of the revision, if UndoLatest has chosen it.
+	summary string
 }
 
 // rollbackPlan is the preview of a Rollback.
@@ -35,22 +40,61 @@ type rollbackPlan struct {
 	header http.Header
 }
 
-// LatestChange returns the rollback of an operator's latest change in the client's workspace, or in any if it has none.
-func (a Apply) LatestChange(ctx context.Context) (Rollback, error) {
-	for row, err := range revisions(ctx, a.Client, "") {
-		switch {
-		case err != nil:
-			return Rollback{}, err
-		case row.Revision == 0, !row.isOperatorChange(), row.ConsumersOnly && a.SkipConsumers:
-			continue
-		case row.OperatorChange == nil: // such a control plane cannot undo a revision alone
-			return Rollback{Revision: row.Revision - 1}, nil
-		case row.ConsumersOnly:
-			a.say("warning: revision %d changed only consumers; with --skip-consumers, rollback undoes the latest other change", row.Revision)
-		}
-		return Rollback{Revision: row.Revision, Alone: true}, nil
+// UndoLatest undoes an operator's latest change in the client's workspace, or in any if it has none.
+func (a Apply) UndoLatest(ctx context.Context) error {
+	row, err := a.latestChange(ctx)
+	if err != nil {
+		return err
 	}
-	return Rollback{}, errors.New("the history has no change by an operator to roll back")
+	staged, err := a.unfinishedRolloutAfter(ctx, row.Revision)
+	switch {
+	case err != nil:
+		return err
+	case staged != nil && staged.Active():
+		return fmt.Errorf(`the latest change is staged by a rollout: undo it with "rollout abort %s"`, staged.ID)
+	case staged != nil:
+		a.say("The latest change was rollout %s, which is already rolled back.", staged.ID)
+		return a.RollBack(ctx, Rollback{Revision: staged.Revision, Alone: row.OperatorChange != nil})
+	case row.OperatorChange == nil: // such a control plane cannot undo a revision alone
+		return a.RollBack(ctx, Rollback{Revision: row.Revision - 1})
+	case row.ConsumersOnly && row.isSingleWrite():
+		choice := fmt.Sprintf("the latest change, revision %d (%s), may be a sign-up or a revocation: pass --only %[1]d to undo it, "+
+			"or --skip-consumers to undo the latest other change", row.Revision, row.describeChanges())
+		if a.Answers == nil {
+			return errors.New(choice)
+		}
+		a.say("warning: %s", choice)
+	}
+	return a.RollBack(ctx, Rollback{Revision: row.Revision, Alone: true, summary: orDash(row.Summary)})
+}
+
+func (a Apply) latestChange(ctx context.Context) (*revisionRow, error) {
+	for row, err := range revisions(ctx, a.Client, "") {
+		if err != nil {
+			return nil, err
+		}
+		isSkipped := row.ConsumersOnly && a.SkipConsumers
+		if row.Revision > 0 && row.isOperatorChange() && !isSkipped {
+			return row, nil
+		}
+	}
+	return nil, errors.New("the history has no change by an operator to roll back")
+}
+
+// unfinishedRolloutAfter returns the newest rollout if it began after a revision and has not been committed, or else nil.
+func (a Apply) unfinishedRolloutAfter(ctx context.Context, revision uint64) (*rollout.Rollout, error) {
+	var page struct{ Data []*rollout.Rollout }
+	err := a.Client.Call(ctx, http.MethodGet, a.Client.InWorkspace("/rollouts"), nil, &page)
+	if hasStatus(err, http.StatusForbidden, http.StatusNotFound) { // then the caller has started none
+		return nil, nil
+	}
+	if err != nil || len(page.Data) == 0 {
+		return nil, err
+	}
+	if newest := page.Data[0]; newest.FirstRevision > revision && newest.State != rollout.Completed {
+		return newest, nil
+	}
+	return nil, nil
 }
 
 // RollBack is Run with an earlier revision in place of the files.
@@ -61,9 +105,12 @@ func (a Apply) RollBack(ctx context.Context, r Rollback) error {
 	if err != nil {
 		return err
 	}
-	if r.Alone {
+	switch {
+	case r.summary != "":
+		a.say("Undoing revision %d: %s.", r.Revision, rest.HeaderSafe(r.summary))
+	case r.Alone:
 		a.say("Undoing revision %d.", r.Revision)
-	} else {
+	default:
 		a.say("Rolling back from revision %d to %d.", p.Head, r.Revision)
 	}
 	a.reportWarnings(&p.syncPlan, p.header, func(line string) string { return line })
@@ -72,6 +119,9 @@ func (a Apply) RollBack(ctx context.Context, r Rollback) error {
 	}
 	if p.Refusal != "" {
 		return fmt.Errorf("%s; nothing was rolled back", p.Refusal)
+	}
+	if p.Changes == 0 && r.summary != "" {
+		return errors.New(`the latest change cannot be undone: choose a revision from "history"`)
 	}
 	question := applyQuestion
 	first, offered := a.firstAlone(ctx, p)
@@ -137,8 +187,7 @@ func (a Apply) previewRollback(ctx context.Context, r Rollback) (*rollbackPlan, 
 	return p, nil
 }
 
-// completeRows names the workspaces, which a rollback can span. It also counts the changes, because control
-// planes up to 0.5.0 do not.
+// completeRows names the workspaces, which a rollback can span, and counts the changes.
 func (p *rollbackPlan) completeRows() {
 	counts := map[string]int{}
 	for i := range p.Entities {

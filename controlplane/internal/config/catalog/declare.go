@@ -29,6 +29,8 @@ type Declaration struct {
 	InventedIDs map[string]bool
 	// KeepExistingIDs gives a declared ID only to an entity that the store lacks, unless the document depends on it.
 	KeepExistingIDs bool
+	// ForcedIDs are exempt from KeepExistingIDs.
+	ForcedIDs []string
 	// Warn receives the warnings about a valid document, before Entities.Done. It may be nil.
 	Warn func(Warning)
 

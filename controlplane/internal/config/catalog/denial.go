@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -26,7 +25,7 @@ type denial struct {
 // denialsOf returns the denials of a plugin. Their follow functions modify it.
 func (c *Catalog) denialsOf(plugin schema.Object) []denial {
 	found := declaredDenials(c.byName[kindPlugins].schema.FieldsOf(plugin), plugin, "")
-	if c.roleOf(schema.GetString(plugin, "name")) == pdk.RoleOptional {
+	if !c.canRefuse(plugin) {
 		return found
 	}
 	return append(found, conditionDenials(plugin)...)

@@ -83,12 +83,10 @@ func blamedFields(o, messages schema.Object) schema.Object {
 	return out
 }
 
-// PluginRoles returns an Options.Role for a registry.
-func PluginRoles(registry *plugins.Registry) func(string) pdk.Role {
-	return func(name string) pdk.Role {
-		if p := registry.ByName(name); p != nil {
-			return p.Role
-		}
-		return pdk.RoleUndeclared
+// RefusingPlugins returns an Options.CanRefuse for a registry.
+func RefusingPlugins(registry *plugins.Registry) func(string) bool {
+	return func(name string) bool {
+		p := registry.ByName(name)
+		return p == nil || (p.Role != pdk.RoleOptional && !p.NeverRefuses)
 	}
 }

@@ -56,7 +56,7 @@ func (c *Catalog) replaceAll(ctx context.Context, tx store.BulkTx, d *Declaratio
 	r.isStartupFile = ctx.Value(startupKey{}) != nil
 	r.isSoleFile = r.isStartupFile || (d.Sole && !r.keepsStored())
 	if d.KeepExistingIDs && !r.isSoleFile {
-		if err := r.findBindingIDs(ctx, d.Entities); err != nil {
+		if err := r.findBindingIDs(ctx, d); err != nil {
 			return err
 		}
 	}

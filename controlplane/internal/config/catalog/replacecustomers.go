@@ -1,10 +1,13 @@
 package catalog
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -22,6 +25,37 @@ func (m *matcher) customerID(_ int, in schema.Object) string {
 		return ""
 	}
 	return id
+}
+
+// isOtherCustomer reports whether a stored consumer shares only its name with one of a dump: both their IDs
+// and their custom_ids differ.
+func (m *matcher) isOtherCustomer(storedID string, in schema.Object) bool {
+	if m.k.name != kindConsumers || in[fieldCustomID] == nil || !m.isFallbackID(canonicalID(m.k.id(in))) {
+		return false
+	}
+	stored, _ := m.k.load(m.tx, storedID) // it was just looked up
+	return stored[fieldCustomID] != nil && stored[fieldCustomID] != in[fieldCustomID]
+}
+
+// retireDeletedIDs retires the IDs of the consumers whose deletion only the history shows, because an earlier
+// release deleted them.
+func (c *Catalog) retireDeletedIDs(ctx context.Context) error {
+	var retirement consumerdata.Retirement
+	err := c.o.Store.View(ctx, func(tx store.Tx) error {
+		return history.EachRetained(tx, func(set *store.ChangeSet) bool {
+			for _, change := range set.Changes {
+				if change.Kind == kindConsumers && change.Op == store.Delete && !consumerdata.IsRetired(tx, change.ID) {
+					retirement.Add(change.Before)
+				}
+			}
+			return ctx.Err() == nil
+		})
+	})
+	if err != nil || retirement.IsEmpty() {
+		return err
+	}
+	_, err = c.unguarded.Update(ctx, store.Info{Summary: "retire the IDs of deleted consumers"}, retirement.Save)
+	return err
 }
 
 // selectedWith returns the ID of the selected entity that has the same value in a unique field as in, or "".

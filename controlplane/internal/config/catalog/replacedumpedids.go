@@ -9,14 +9,17 @@ import (
 
 // This file implements Declaration.KeepExistingIDs.
 
-// findBindingIDs collects the IDs that the document does not work without: those that an entity mentions
+// findBindingIDs collects the forced IDs, and those that the document does not work without: those that an entity mentions
 // other than in a reference, and those that a password's hash is salted with.
-func (r *replacer) findBindingIDs(ctx context.Context, entities EntitySource) error {
+func (r *replacer) findBindingIDs(ctx context.Context, d *Declaration) error {
 	r.bindingIDs = map[string]bool{}
 	bind := func(id string) { r.bindingIDs[id] = true }
-	for _, name := range entities.Kinds() {
+	for _, id := range d.ForcedIDs {
+		bind(canonicalID(id))
+	}
+	for _, name := range d.Entities.Kinds() {
 		k := r.c.byName[name]
-		err := entities.Each(name, func(_ int, entity []byte) error {
+		err := d.Entities.Each(name, func(_ int, entity []byte) error {
 			in, _ := schema.DecodeObject(entity) // processBatch reports it
 			for field, v := range in {
 				if field != k.pk && !k.followsItsTarget(field) {
@@ -47,7 +50,7 @@ func (r *replacer) isFallbackID(id string) bool {
 
 // warnOfKeptID reports the first entity that does not get its declared ID.
 func (r *replacer) warnOfKeptID(k *kind, p *pendingEntity) {
-	const format = "id: this entity and others that already exist keep their own IDs, because of _info.keep_existing_ids"
+	const format = "id: this entity and others that already exist keep their own IDs, because of _info.keep_existing_ids; to replace one, list its id in _info.force_ids"
 	if r.isFallbackID(canonicalID(k.id(p.given))) && p.stored != nil && !k.statesID(p) && r.warnings.counts[format] == 0 {
 		r.warnings.add(k.origin(p.index), format)
 	}

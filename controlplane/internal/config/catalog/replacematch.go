@@ -131,7 +131,7 @@ func (m *matcher) storedID(_ int, in schema.Object) string {
 			continue
 		}
 		stored, err := m.tx.Lookup(u.index, u.key(m.c.workspace, value))
-		if err == nil && !m.index.hasID(canonicalID(stored)) {
+		if err == nil && !m.index.hasID(canonicalID(stored)) && !m.isOtherCustomer(stored, in) {
 			return canonicalID(stored)
 		}
 		if u.name == m.k.schema.EndpointKey {

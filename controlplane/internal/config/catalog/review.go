@@ -73,8 +73,8 @@ func (r *reviewer) noteWrite(k *kind, s subject, before, after schema.Object) {
 	if r.c.GrantsAccess(k.name) && !k.schema.Runtime && outlivesExpiry(k, before, after) {
 		r.warn(s, "lifts or postpones the credential's expiry; to keep it, give the same expires_at")
 	}
-	if k.name == kindConsumers && before[fieldCustomID] != nil && after[fieldCustomID] != nil && before[fieldCustomID] != after[fieldCustomID] {
-		r.warn(s, "keeps its credentials, quotas and cache entries under the new custom_id; for another customer, delete it first")
+	if k.name == kindConsumers && before[fieldCustomID] != nil && before[fieldCustomID] != after[fieldCustomID] {
+		r.warn(s, "keeps its credentials, quotas and cache entries without its former custom_id; for another customer, delete it first")
 	}
 }
 
@@ -113,9 +113,12 @@ func (r *reviewer) finish(ctx context.Context, warn func(Warning)) (Review, erro
 func (r *reviewer) note(s subject, text string) { r.notes[s.ref] = append(r.notes[s.ref], text) }
 
 // warn is note with a warning, which is seen also if the list of changes is long or cut.
-func (r *reviewer) warn(s subject, text string) {
+func (r *reviewer) warn(s subject, text string) { r.warnOfSort(text, s, text) }
+
+// warnOfSort is warn for a text that varies. Only the first warnings of each sort are kept.
+func (r *reviewer) warnOfSort(sort string, s subject, text string) {
 	r.note(s, text)
-	r.warnings.addOfSort(text, s.warning(text))
+	r.warnings.addOfSort(sort, s.warning(text))
 }
 
 // warning returns a warning that names the entity, by its place in the document if it has one.

@@ -1,58 +1,51 @@
 package catalog
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
-	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// A guard is an enforced plugin that can refuse requests. This file reviews the changes that affect one.
+// A guard is an enforced plugin that can refuse requests. This file reviews the changes of guards.
 
-// reachFields decide which requests of its scope a plugin runs for, and whether it runs early enough.
-var reachFields = []string{"protocols", "condition", "ordering"}
+// verdictFields decide which requests of its scope a guard refuses.
+var verdictFields = []string{"config", "protocols", "condition", "ordering"}
 
-// guard is a guard before or after a change.
+// guardKey is the name and scope of a guard, which outlast a change of its ID.
+type guardKey struct{ workspace, name, route, service, group, consumer string }
+
 type guard struct {
 	subject
 
-	// parents are the entities of its scope.
-	parents       []Ref
-	reach, config nameHash
+	// verdict is a hash of its verdictFields.
+	verdict nameHash
 }
 
-// guardChanges holds the changed guards by their name and scope, which outlast a change of ID.
+// guardChanges collects what a change does to guards, and to what they apply to.
 type guardChanges struct {
-	before, after map[string]guard
-	// deleted holds the deleted entities that others can refer to.
-	deleted map[Ref]bool
+	// before and after hold the changed guards.
+	before, after map[guardKey]guard
+	// created and deleted hold the entities that others can refer to.
+	created, deleted map[Ref]bool
+	routes           routeChanges
 	// memberships holds the group memberships that end.
 	memberships []membership
 }
 
-// membership is a consumer's place in an ACL group or a consumer group.
-type membership struct {
-	subject
-
-	workspace, consumer string
-	// group is the name of an ACL group, or the ID of a consumer group.
-	group string
-}
-
 func newGuardChanges() guardChanges {
-	return guardChanges{before: map[string]guard{}, after: map[string]guard{}, deleted: map[Ref]bool{}}
+	return guardChanges{
+		before: map[guardKey]guard{}, after: map[guardKey]guard{}, created: map[Ref]bool{}, deleted: map[Ref]bool{},
+		routes: routeChanges{created: map[nameHash]routePlace{}, deleted: map[nameHash]routePlace{}},
+	}
 }
 
-func (c *Catalog) roleOf(plugin string) pdk.Role {
-	if c.o.Role == nil {
-		return pdk.RoleUndeclared
-	}
-	return c.o.Role(plugin)
+func (c *Catalog) canRefuse(plugin schema.Object) bool {
+	return c.o.CanRefuse == nil || c.o.CanRefuse(schema.GetString(plugin, "name"))
 }
 
 func isEnforced(plugin schema.Object) bool {
@@ -60,7 +53,40 @@ func isEnforced(plugin schema.Object) bool {
 }
 
 func (c *Catalog) isGuard(plugin schema.Object) bool {
-	return isEnforced(plugin) && c.roleOf(schema.GetString(plugin, "name")) != pdk.RoleOptional
+	return isEnforced(plugin) && c.canRefuse(plugin)
+}
+
+func guardKeyOf(o schema.Object) guardKey {
+	return guardKey{
+		workspace: schema.GetString(o, schema.WorkspaceID), name: schema.GetString(o, "name"),
+		route: refID(o, "route"), service: refID(o, "service"), group: refID(o, "consumer_group"), consumer: refID(o, fieldConsumer),
+	}
+}
+
+// scope returns the entities of the guard's scope, the least specific first. An absent one has no ID.
+func (g guardKey) scope() []Ref {
+	return []Ref{{kindServices, g.service}, {kindRoutes, g.route}, {entity.ConsumerGroups.Kind(), g.group}, {kindConsumers, g.consumer}}
+}
+
+func (g guardKey) isScopedToAny(entities map[Ref]bool) bool {
+	return slices.ContainsFunc(g.scope(), func(ref Ref) bool { return entities[ref] })
+}
+
+// precedence orders the configs of one plugin as data planes do.
+func (g guardKey) precedence() (rank int) {
+	const perEntity = 1 << 4
+	for i, ref := range g.scope() {
+		if ref.ID != "" {
+			rank += perEntity + 1<<i
+		}
+	}
+	return rank
+}
+
+// overlaps reports whether a request can be in the scopes of both guards.
+func (g guardKey) overlaps(other guardKey) bool {
+	agree := func(a, b string) bool { return a == "" || b == "" || a == b }
+	return agree(g.route, other.route) && agree(g.service, other.service) && agree(g.group, other.group) && agree(g.consumer, other.consumer)
 }
 
 func (r *reviewer) noteGuardChange(ref Ref, before, after []byte) {
@@ -70,96 +96,113 @@ func (r *reviewer) noteGuardChange(ref Ref, before, after []byte) {
 	case k.name == kindPlugins:
 		r.addGuard(r.guards.before, k, ref.ID, before)
 		r.addGuard(r.guards.after, k, ref.ID, after)
-	case after == nil && len(k.referrers) > 0:
+	case len(k.referrers) == 0:
+		r.noteMembership(k, ref.ID, before, after)
+	case before == nil:
+		r.guards.created[ref] = true
+	case after == nil:
 		r.guards.deleted[ref] = true
-	case before != nil:
-		if old := membershipOf(k, ref.ID, before); old.group != "" && old != membershipOf(k, ref.ID, after) {
-			r.guards.memberships = append(r.guards.memberships, old)
-		}
+	}
+	if ref.Kind == kindRoutes {
+		r.guards.routes.note(ref.ID, before, after)
 	}
 }
 
-func (r *reviewer) addGuard(guards map[string]guard, k *kind, id string, body []byte) {
+func (r *reviewer) addGuard(guards map[guardKey]guard, k *kind, id string, body []byte) {
 	o, _ := schema.DecodeObject(body) // nil if it is absent
-	if !r.c.isGuard(o) {
-		return
+	if r.c.isGuard(o) {
+		guards[guardKeyOf(o)] = guard{newSubject(k, id, o, Origin{}), hashOf("", keyOfFields(verdictFields, o))}
 	}
-	g := guard{subject: newSubject(k, id, o, Origin{}), reach: hashOf("", keyOfFields(reachFields, o)), config: hashOf("", keyOfFields([]string{"config"}, o))}
-	for _, ref := range k.foreign {
-		if parent := refID(o, ref.field); parent != "" {
-			g.parents = append(g.parents, Ref{ref.target.name, parent})
-		}
-	}
-	guards[k.workspace(o)+keyOfFields(k.tuple, o)] = g
 }
 
-// membershipOf returns the zero value for an absent entity, or one of another kind.
-func membershipOf(k *kind, id string, body []byte) membership {
-	if body == nil || k.schema.Field(fieldConsumer) == nil {
-		return membership{}
-	}
-	o := schema.Peek(body, fieldConsumer, "group", "consumer_group", schema.WorkspaceID)
-	group := cmp.Or(schema.GetString(o, "group"), refID(o, "consumer_group"))
-	return membership{subject{ref: Ref{k.name, id}}, k.workspace(o), refID(o, fieldConsumer), group}
+// storedGuards is what a review needs to know of the guards before the change.
+type storedGuards struct {
+	// byName holds their keys by workspace and plugin name.
+	byName map[[2]string][]guardKey
+	// groups is the set of groups that one denies or is scoped to, by workspace and name or ID.
+	groups map[[2]string]bool
 }
 
-// reviewGuards notes each guard that stops running for, or judges differently, requests that remain.
-func (r *reviewer) reviewGuards(ctx context.Context) error {
-	for _, key := range slices.Sorted(maps.Keys(r.guards.before)) {
-		old := r.guards.before[key]
-		updated, stays := r.guards.after[key]
-		role := r.c.roleOf(old.name)
-		judgesCallers := role == pdk.RoleAuthentication || role == pdk.RoleAuthorization
-		switch {
-		case slices.ContainsFunc(old.parents, func(parent Ref) bool { return r.guards.deleted[parent] }):
-		case !stays:
-			r.warn(old.subject, "is no longer enforced there, which lifts its denials")
-		case old.reach != updated.reach, judgesCallers && old.config != updated.config:
-			r.note(updated.subject, "may admit requests that it denies now")
-		}
-	}
-	return r.reviewMemberships(ctx)
-}
-
-// reviewMemberships notes each consumer that leaves a group which a guard denies, or is scoped to.
-func (r *reviewer) reviewMemberships(ctx context.Context) error {
-	ended := slices.DeleteFunc(r.guards.memberships, func(m membership) bool { return r.guards.deleted[Ref{kindConsumers, m.consumer}] })
-	if len(ended) == 0 {
-		return nil
-	}
-	return r.c.o.Store.View(ctx, func(tx store.Tx) error {
-		guarded, err := r.c.guardedGroups(tx)
-		if err != nil {
-			return err
-		}
-		for _, m := range ended {
-			body, _ := tx.Get(entity.ConsumerGroups.Kind(), m.group) // an ACL group has none
-			name := schema.GetString(schema.Peek(body, "name"), "name")
-			if guarded[[2]string{m.workspace, m.group}] || guarded[[2]string{m.workspace, name}] {
-				r.note(m.subject, "ends a group membership, which lifts the denials of the group's plugins")
-			}
-		}
-		return nil
-	})
-}
-
-// guardedGroups returns the set of groups that a guard denies or is scoped to, by workspace and name or ID.
-func (c *Catalog) guardedGroups(tx store.Tx) (map[[2]string]bool, error) {
-	k := c.byName[kindPlugins]
-	guarded := map[[2]string]bool{}
-	err := tx.List(k.name, "", noLimit, func(_ string, body []byte) bool {
+func (c *Catalog) readGuards(tx store.Tx) (storedGuards, error) {
+	stored := storedGuards{map[[2]string][]guardKey{}, map[[2]string]bool{}}
+	err := tx.List(kindPlugins, "", noLimit, func(_ string, body []byte) bool {
 		o, _ := schema.DecodeObject(body) // an invalid body is no guard
 		if !c.isGuard(o) {
 			return true
 		}
-		groups := []string{refID(o, "consumer_group")}
+		key := guardKeyOf(o)
+		name := [2]string{key.workspace, key.name}
+		stored.byName[name] = append(stored.byName[name], key)
+		groups := []string{key.group}
 		for _, d := range c.denialsOf(o) {
 			groups = append(groups, d.names...)
 		}
 		for _, group := range groups {
-			guarded[[2]string{k.workspace(o), group}] = group != ""
+			stored.groups[[2]string{key.workspace, group}] = group != ""
 		}
 		return true
 	})
-	return guarded, err
+	return stored, err
+}
+
+// reviewGuards notes each guard that stops running for requests that remain, or judges them differently.
+func (r *reviewer) reviewGuards(ctx context.Context) error {
+	g := &r.guards
+	for _, key := range sortedKeysOf(g.before) {
+		updated, stays := g.after[key]
+		switch {
+		case key.isScopedToAny(g.deleted): // reviewRoutes has the requests that remain
+		case !stays:
+			r.warn(g.before[key].subject, "is no longer enforced there, which lifts its denials")
+		case g.before[key].verdict != updated.verdict:
+			r.note(updated.subject, "may admit requests that it refuses now")
+		}
+	}
+	added := slices.DeleteFunc(sortedKeysOf(g.after), func(key guardKey) bool {
+		_, existed := g.before[key]
+		return existed || key.isScopedToAny(g.created)
+	})
+	moves := g.routes.allMoves()
+	if len(added)+len(moves)+len(g.memberships) == 0 {
+		return nil
+	}
+	return r.c.o.Store.View(ctx, func(tx store.Tx) error {
+		stored, err := r.c.readGuards(tx)
+		if err != nil {
+			return err
+		}
+		r.reviewOverrides(tx, stored, added)
+		r.reviewRoutes(stored, moves)
+		r.reviewMemberships(tx, stored)
+		return nil
+	})
+}
+
+// sortedKeysOf returns the keys in the order of the guards' IDs.
+func sortedKeysOf(guards map[guardKey]guard) []guardKey {
+	return slices.SortedFunc(maps.Keys(guards), func(a, b guardKey) int { return strings.Compare(guards[a].ref.ID, guards[b].ref.ID) })
+}
+
+// reviewOverrides notes each added guard that takes precedence over a stored one for some requests.
+func (r *reviewer) reviewOverrides(tx store.Tx, stored storedGuards, added []guardKey) {
+	for _, key := range added {
+		reach := key
+		if key.route != "" && key.service == "" {
+			body, _ := tx.Get(kindRoutes, key.route) // it is not new
+			reach.service = refID(schema.Peek(body, "service"), "service")
+		}
+		overrides := slices.ContainsFunc(stored.byName[[2]string{key.workspace, key.name}], func(other guardKey) bool {
+			return reach.overlaps(other) && other.precedence() < key.precedence() && r.isEnforcedAfter(other, true)
+		})
+		if overrides {
+			r.note(r.guards.after[key].subject, "takes the place of a less specific config, whose denials it lifts")
+		}
+	}
+}
+
+// isEnforcedAfter reports whether a guard exists after the change. isStored says whether it does now.
+func (r *reviewer) isEnforcedAfter(key guardKey, isStored bool) bool {
+	_, changes := r.guards.before[key]
+	_, written := r.guards.after[key]
+	return written || (isStored && !changes)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
-	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -33,8 +32,8 @@ type Options struct {
 	// Check verifies that a data plane could load a plugin entity, given in its stored form. Its error
 	// becomes a violation of the config field. If nil, all plugins are accepted.
 	Check func(plugin schema.Object) error
-	// Role returns the role of a plugin, for reviews. If it is nil, no plugin has declared one.
-	Role func(plugin string) pdk.Role
+	// CanRefuse reports whether a plugin can deny a request. If it is nil, all can.
+	CanRefuse func(plugin string) bool
 	// RequireTLSVerify rejects services with tls_verify = false.
 	RequireTLSVerify bool
 	// OlderRouteWins means that the router breaks ties by created_at.
@@ -126,6 +125,9 @@ func (c *Catalog) kind(def *entity.Def) (*kind, error) {
 func (c *Catalog) Run(ctx context.Context) error {
 	if err := c.warnOfSessionSecrets(ctx); err != nil && ctx.Err() == nil {
 		c.log.Warn("failed to check session secrets", "error", err)
+	}
+	if err := c.retireDeletedIDs(ctx); err != nil && ctx.Err() == nil {
+		c.log.Warn("failed to retire the IDs of deleted consumers", "error", err)
 	}
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()

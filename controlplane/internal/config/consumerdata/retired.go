@@ -35,6 +35,9 @@ func (r *Retirement) Add(body []byte) {
 	}
 }
 
+// IsEmpty reports whether there is nothing to save.
+func (r *Retirement) IsEmpty() bool { return len(r.retired) == 0 }
+
 // Save stores what Add has noted.
 func (r *Retirement) Save(tx store.WriteTx) error {
 	for _, e := range r.retired {
@@ -43,6 +46,12 @@ func (r *Retirement) Save(tx store.WriteTx) error {
 		}
 	}
 	return nil
+}
+
+// IsRetired reports whether an ID has been saved.
+func IsRetired(tx store.Tx, id string) bool {
+	_, err := tx.Get(KindRetiredIDs, id)
+	return err == nil
 }
 
 // WasAnothers reports whether an ID belonged to a deleted consumer that was not the given customer.

@@ -19,8 +19,9 @@ type deckInfo struct {
 	overrides bool
 	// hashedPasswords means that basic-auth passwords are Kong's hashes.
 	hashedPasswords bool
-	// keepExistingIDs is catalog.Declaration.KeepExistingIDs.
+	// keepExistingIDs and forcedIDs are as in catalog.Declaration.
 	keepExistingIDs bool
+	forcedIDs       []string
 }
 
 // lookupKinds are the kinds that decK finds outside a file only through default_lookup_tags.
@@ -30,13 +31,14 @@ var lookupKinds = []string{"consumer_groups", "consumers", "partials", "routes",
 func (f *flattener) readDeckInfo(v any) {
 	// include_plugin_definitions concerns only unsupportedLists.
 	section := f.readInfoRecord(v, docPath{"_info"}, "select_tags", "default_lookup_tags", "defaults", "skip_consumers",
-		"consumer_group_policy_overrides", "skip_hash_for_basic_auth", "include_plugin_definitions", "keep_existing_ids")
+		"consumer_group_policy_overrides", "skip_hash_for_basic_auth", "include_plugin_definitions", "keep_existing_ids", "force_ids")
 	flag := func(name string) bool {
 		return readAs[bool](f, section[name], docPath{"_info", name}, "a boolean")
 	}
 	f.info.overrides = flag("consumer_group_policy_overrides")
 	f.info.hashedPasswords = flag("skip_hash_for_basic_auth")
 	f.info.keepExistingIDs = flag("keep_existing_ids")
+	f.info.forcedIDs = f.readTags(section["force_ids"], docPath{"_info", "force_ids"})
 	f.info.SkipConsumers = flag("skip_consumers")
 	if !f.info.SkipConsumers {
 		f.rejectMisspelled(section, "skip_consumers")

@@ -169,7 +169,7 @@ func (s *Service) parseAndDeclare(ctx context.Context, workspace string, documen
 	declaration := catalog.Declaration{
 		Workspace: f.targetWorkspace(top, workspace), Entities: f, Stored: top["_transform"] == false, Sole: s.o.DBLess,
 		Merge: merge, Selection: selection, Migration: s.keep != nil, InventedIDs: f.inventedIDs, Warn: f.warnOfEntity,
-		KeepExistingIDs: f.info.keepExistingIDs,
+		KeepExistingIDs: f.info.keepExistingIDs, ForcedIDs: f.info.forcedIDs,
 	}
 	if f.errorCount > schema.MaxErrors {
 		return nil, f.buildError(nil, flatten)

@@ -126,8 +126,48 @@ func mergeFiles(ctx context.Context, names []string) (*Files, error) {
 			return nil, fmt.Errorf("%s: %s differs from that of the earlier files; use them separately", source.position(strings.Split(key, ".")), key)
 		}
 	}
+	files.forceWrittenIDs()
 	files.Workspace = schema.GetString(files.merged, "_workspace")
 	return files, files.encode()
+}
+
+// forceWrittenIDs keeps a dump's _info.keep_existing_ids from applying to the IDs in other files.
+func (f *Files) forceWrittenIDs() {
+	const flag = "_info.keep_existing_ids"
+	if schema.Get(f.merged, flag) != true {
+		return
+	}
+	var ids []any
+	for _, source := range f.sources {
+		if schema.Get(source.top, flag) != true {
+			ids = appendIDs(ids, source.top, true)
+		}
+	}
+	if len(ids) > 0 {
+		earlier, _ := schema.Get(f.merged, "_info.force_ids").([]any)
+		f.merged["_info"] = mergeObjects(f.merged["_info"].(schema.Object), schema.Object{"force_ids": slices.Concat(earlier, ids)})
+	}
+}
+
+// appendIDs appends the IDs of the objects in lists, at any depth. Other objects are references or configs.
+func appendIDs(ids []any, v any, inList bool) []any {
+	switch v := v.(type) {
+	case []any:
+		for _, element := range v {
+			ids = appendIDs(ids, element, true)
+		}
+	case schema.Object:
+		if !inList {
+			break
+		}
+		if id := schema.GetString(v, "id"); id != "" {
+			ids = append(ids, id)
+		}
+		for _, name := range sortedKeys(v) {
+			ids = appendIDs(ids, v[name], false)
+		}
+	}
+	return ids
 }
 
 func (f *Files) encode() error {

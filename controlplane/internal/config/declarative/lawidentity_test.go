@@ -1,16 +1,22 @@
 package declarative_test
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative/configtest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
 // consumerIDs returns the consumers' IDs by custom_id.
@@ -82,7 +88,7 @@ func TestOutsideKeyDoesNotGoToANamesake(t *testing.T) {
 
 	_, err = g.diff(fmt.Sprintf(document, "acme", 3))
 	g.check(err)
-	g.wantWarning("under the new custom_id")
+	g.wantWarning("without its former custom_id")
 }
 
 func TestConsumerWithTwoIdentitiesIsRefused(t *testing.T) {
@@ -161,6 +167,69 @@ func TestOldFileThatLiftsAnExpiryWarns(t *testing.T) {
 		g.check(err)
 		if strings.Contains(g.warnings, "expiry") != want {
 			t.Errorf("with %q: warnings = %q", lifting, g.warnings)
+		}
+	}
+}
+
+func TestDumpDoesNotTakeOverAnotherCustomer(t *testing.T) {
+	const document = formatLine + "consumers: [{username: acme, custom_id: '%[1]d', id: 0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a0%[1]d}]"
+	g := newGateway(t, nil)
+	g.apply(fmt.Sprintf(document, 1))
+	dump := g.dump(configtest.Options{})
+	g.apply(fmt.Sprintf(document, 2))
+	g.wantChanges(dump, "create consumers", "delete consumers")
+}
+
+func TestIDsBesideADumpKeepTheirMeaning(t *testing.T) {
+	const consumer = "consumers: [{username: %s, id: 0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a0%d}]"
+	g := newGateway(t, nil)
+	g.apply(formatLine + "consumers: [{username: dumped}, {username: written}]")
+	dir := t.TempDir()
+	g.check(os.WriteFile(filepath.Join(dir, "a.yaml"), fmt.Appendf(nil, formatLine+"_info: {keep_existing_ids: true}\n"+consumer, "dumped", 1), 0o600))
+	g.check(os.WriteFile(filepath.Join(dir, "b.yaml"), fmt.Appendf(nil, formatLine+consumer, "written", 2), 0o600))
+	files, err := declarative.ReadFiles(t.Context(), []string{dir})
+	g.check(err)
+	g.wantChanges(string(files.JSON), "create consumers", "delete consumers")
+	g.wantWarning(`"written": id: replaces its namesake`)
+}
+
+func TestIDThatOnlyTheHistoryKnowsIsRetired(t *testing.T) {
+	const document = formatLine + "consumers: [{username: acme, custom_id: '%d'}]"
+	g := newGateway(t, nil)
+	g.apply(fmt.Sprintf(document, 1))
+	first := g.consumerIDs()["1"]
+	_, err := g.store.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error { return tx.Delete("consumers", first) }) // as 0.5.0 did
+	g.check(err)
+
+	ctx, stop := context.WithCancel(t.Context())
+	var wg sync.WaitGroup
+	wg.Go(func() { _ = g.c.Run(ctx) })
+	testkit.WaitFor(t, "another ID", func() bool {
+		p, err := g.diff(fmt.Sprintf(document, 2))
+		return err == nil && p.Changes[0].ID != first
+	})
+	stop()
+	wg.Wait()
+}
+
+func TestRenameThatDropsAGuardWarns(t *testing.T) {
+	const document = formatLine + "services: [{name: %s, host: h, plugins: [%s], routes: [{name: %s, paths: [/], plugins: [%s]}]}]"
+	const auth = "{name: key-auth}"
+	for _, c := range []struct {
+		before, after []any
+		want          bool
+	}{
+		{[]any{"a", auth, "r", ""}, []any{"b", "", "r", ""}, true},
+		{[]any{"a", auth, "r", ""}, []any{"b", auth, "r", ""}, false},
+		{[]any{"a", "", "r", auth}, []any{"a", "", "s", ""}, true},
+		{[]any{"a", "", "r", auth}, []any{"a", auth, "s", ""}, false},
+	} {
+		g := newGateway(t, nil)
+		g.apply(fmt.Sprintf(document, c.before...))
+		_, err := g.diff(fmt.Sprintf(document, c.after...))
+		g.check(err)
+		if strings.Contains(g.warnings, "no longer pass key-auth") != c.want {
+			t.Errorf("from %q to %q: warnings = %q", c.before, c.after, g.warnings)
 		}
 	}
 }

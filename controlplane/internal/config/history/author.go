@@ -5,6 +5,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/managed"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // Author says who wrote a revision.
@@ -28,11 +29,16 @@ const (
 	UpgradeSummary    = "upgrade of stored passwords"
 )
 
+// IsGatewaySummary reports whether a summary marks a revision as written ByGateway.
+func IsGatewaySummary(summary string) bool {
+	return summary == NodeWritesSummary || summary == ExpirySummary || summary == UpgradeSummary
+}
+
 func authorOf(set *store.ChangeSet) Author {
 	switch {
 	case set.Actor == managed.Actor:
 		return ByKubernetes
-	case slices.Contains([]string{NodeWritesSummary, ExpirySummary, UpgradeSummary}, set.Summary):
+	case IsGatewaySummary(set.Summary):
 		return ByGateway
 	}
 	return ByOperator
@@ -41,6 +47,20 @@ func authorOf(set *store.ChangeSet) Author {
 // isOperatorChange reports whether an operator changed anything that a rollback includes. changes are those
 // of set that the caller sees.
 func (h *History) isOperatorChange(set *store.ChangeSet, changes []store.Change) bool {
-	restorable := slices.ContainsFunc(changes, func(c store.Change) bool { return h.isRestorable(c.Kind, nil) })
+	restorable := slices.ContainsFunc(changes, func(c store.Change) bool {
+		return h.isRestorable(c.Kind, nil) && (!set.Reversible || !isSameEntity(c.Before, c.Body))
+	})
 	return authorOf(set) == ByOperator && (restorable || set.Omitted)
+}
+
+// isSameEntity reports whether two bodies differ at most in updated_at, as after a repeated PUT. Nil means absent.
+func isSameEntity(a, b []byte) bool {
+	if a == nil || b == nil {
+		return a == nil && b == nil
+	}
+	x, _ := schema.DecodeObject(a) // stored bodies are valid
+	y, _ := schema.DecodeObject(b)
+	delete(x, "updated_at")
+	delete(y, "updated_at")
+	return equalJSON(x, y)
 }

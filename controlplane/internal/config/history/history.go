@@ -233,7 +233,7 @@ func (h *History) summarize(c *store.ChangeSet, changes []store.Change) Revision
 		Author: authorOf(c), OperatorChange: h.isOperatorChange(c, changes),
 	}
 	r.ConsumersOnly = r.OperatorChange && !c.Omitted && !slices.ContainsFunc(changes, func(change store.Change) bool {
-		return h.isRestorable(change.Kind, nil) && !h.belongsToConsumers(change.Kind, change.Before, change.Body)
+		return h.isRestorable(change.Kind, nil) && !h.belongsToConsumers(change)
 	})
 	for i := range changes {
 		change := &changes[i]

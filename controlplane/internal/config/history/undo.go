@@ -6,14 +6,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/managed"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 )
 
 // Rollback selects the changes to undo. Tokens, sessions and the Kubernetes controller's entities are never
-// among them, nor is an entity that only expired or had its password's hash upgraded.
+// among them, nor is an entity that only expired, was written again unchanged, or had its password's hash upgraded.
 type Rollback struct {
 	// Revision is the revision to return to, or with Alone the only one to undo.
 	Revision uint64
@@ -82,21 +81,28 @@ func (h *History) Undo(tx store.Tx, r Rollback) (Undo, error) {
 		if old != nil && !h.inWorkspace(key.kind, nil, old, r.Workspace) {
 			old = nil // the ID belonged to another workspace then
 		}
-		if t.writes == t.upkeep || bytes.Equal(now, old) || !h.includes(r, key.kind, now, old) {
+		isUnchanged := t.writes == t.upkeep || bytes.Equal(now, old)
+		if isUnchanged || managed.Is(now) || managed.Is(old) || !h.inWorkspace(key.kind, now, old, r.Workspace) {
 			continue
-		}
-		onlyUpkeepFollowed := t.upkeep > 0 && t.writes == t.upkeep+1
-		if r.Alone && !bytes.Equal(now, t.after) && !onlyUpkeepFollowed {
-			return Undo{}, &DependentError{r.Revision, key.kind, key.id}
 		}
 		change := store.Change{Op: store.Put, Kind: key.kind, ID: key.id, Before: slices.Clone(now), Body: old}
 		if old == nil {
 			change.Op = store.Delete
 		}
 		out.Changes = append(out.Changes, change)
-		out.Revisions = append(out.Revisions, t.revisions...)
+	}
+	if r.SkipConsumers {
+		out.Changes = h.withoutConsumers(tx, out.Changes)
 	}
 	SortChanges(out.Changes)
+	for _, change := range out.Changes {
+		t := trails[entityKey{change.Kind, change.ID}]
+		onlyUpkeepFollowed := t.upkeep > 0 && t.writes == t.upkeep+1
+		if r.Alone && !isSameEntity(change.Before, t.after) && !onlyUpkeepFollowed {
+			return Undo{}, &DependentError{r.Revision, change.Kind, change.ID}
+		}
+		out.Revisions = append(out.Revisions, t.revisions...)
+	}
 	slices.Sort(out.Revisions)
 	out.Revisions = slices.Compact(out.Revisions)
 	return out, nil
@@ -105,18 +111,6 @@ func (h *History) Undo(tx store.Tx, r Rollback) (Undo, error) {
 // SortChanges sorts changes by kind and ID.
 func SortChanges(changes []store.Change) {
 	slices.SortFunc(changes, func(a, b store.Change) int { return compareKeys(a.Kind, b.Kind, a.ID, b.ID) })
-}
-
-// includes reports whether a rollback covers an entity with the given current and earlier bodies.
-func (h *History) includes(r Rollback, kind string, now, old []byte) bool {
-	if managed.Is(now) || managed.Is(old) || !h.inWorkspace(kind, now, old, r.Workspace) {
-		return false
-	}
-	return !r.SkipConsumers || !h.belongsToConsumers(kind, now, old)
-}
-
-func (h *History) belongsToConsumers(kind string, a, b []byte) bool {
-	return consumerdata.IncludesStored(h.o.Kinds, kind, a) || consumerdata.IncludesStored(h.o.Kinds, kind, b)
 }
 
 // readTrails reads the log from the first revision that a rollback undoes.
@@ -150,7 +144,9 @@ func (h *History) readTrails(tx store.Tx, r Rollback) (map[entityKey]*trail, err
 			if trails[key] == nil && isUndone && h.isRestorable(change.Kind, r.Workspace) {
 				trails[key] = &trail{before: slices.Clone(change.Before), after: slices.Clone(change.Body)}
 			}
-			trails[key].add(set, isUndone)
+			if t := trails[key]; t != nil && !isSameEntity(change.Before, change.Body) {
+				t.add(set, isUndone)
+			}
 		}
 	})
 	if err != nil {
@@ -162,11 +158,8 @@ func (h *History) readTrails(tx store.Tx, r Rollback) (map[entityKey]*trail, err
 	return trails, nil
 }
 
-// add counts a change of the entity. It does nothing for a nil trail.
+// add counts a change of the entity.
 func (t *trail) add(set *store.ChangeSet, isUndone bool) {
-	if t == nil {
-		return
-	}
 	t.writes++
 	if set.Summary == ExpirySummary || set.Summary == UpgradeSummary {
 		t.upkeep++

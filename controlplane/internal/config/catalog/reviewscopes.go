@@ -1,0 +1,135 @@
+package catalog
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// This file reviews the changes that take requests out of a guard's scope.
+
+// routePlace is a route with its service.
+type routePlace struct{ workspace, route, name, service string }
+
+// routeMove is a route's requests before and after a change.
+type routeMove struct{ from, to routePlace }
+
+// routeChanges finds the routes that get another service, or whose conditions go to a new route.
+type routeChanges struct {
+	moves []routeMove
+	// created and deleted are keyed by a hash of the workspace and the conditions.
+	created, deleted map[nameHash]routePlace
+}
+
+var routeConditions = strings.Fields(naturalKeys[kindRoutes].fields)
+
+func (c *routeChanges) note(id string, before, after []byte) {
+	from, oldConditions := placeOf(id, before)
+	to, newConditions := placeOf(id, after)
+	switch {
+	case before == nil:
+		c.created[newConditions] = to
+	case after == nil:
+		c.deleted[oldConditions] = from
+	case from.service != to.service:
+		c.moves = append(c.moves, routeMove{from, to})
+	}
+}
+
+func placeOf(id string, route []byte) (_ routePlace, conditions nameHash) {
+	o, _ := schema.DecodeObject(route) // nil if it is absent
+	place := routePlace{schema.GetString(o, schema.WorkspaceID), id, schema.GetString(o, "name"), refID(o, "service")}
+	return place, hashOf(place.workspace, keyOfFields(routeConditions, o))
+}
+
+func (c *routeChanges) allMoves() []routeMove {
+	moves := slices.Clone(c.moves)
+	for conditions, from := range c.deleted {
+		if to, replaced := c.created[conditions]; replaced {
+			moves = append(moves, routeMove{from, to})
+		}
+	}
+	slices.SortFunc(moves, func(a, b routeMove) int { return strings.Compare(a.to.route, b.to.route) })
+	return moves
+}
+
+// guardsAt returns the keys under which a guard like the given one applies to a route.
+func (p routePlace) guardsAt(like guardKey) (keys []guardKey) {
+	for _, scope := range [][2]string{{p.route, p.service}, {p.route, ""}, {"", p.service}, {"", ""}} {
+		like.route = scope[0]
+		like.service = scope[1]
+		keys = append(keys, like)
+	}
+	return keys
+}
+
+// reviewRoutes warns of each route whose requests lose a guard of their former route or service.
+func (r *reviewer) reviewRoutes(stored storedGuards, moves []routeMove) {
+	isStored := map[guardKey]bool{}
+	byParent := map[string][]guardKey{}
+	for _, keys := range stored.byName {
+		for _, key := range keys {
+			isStored[key] = true
+			if parent := cmp.Or(key.route, key.service); parent != "" {
+				byParent[parent] = append(byParent[parent], key)
+			}
+		}
+	}
+	for _, move := range moves {
+		var lost []string
+		for _, key := range slices.Concat(byParent[move.from.route], byParent[move.from.service]) {
+			applied := slices.Contains(move.from.guardsAt(key), key)
+			remains := slices.ContainsFunc(move.to.guardsAt(key), func(other guardKey) bool { return r.isEnforcedAfter(other, isStored[other]) })
+			callerRemains := !r.guards.deleted[Ref{kindConsumers, key.consumer}]
+			if applied && !remains && callerRemains {
+				lost = append(lost, key.name)
+			}
+		}
+		if len(lost) > 0 {
+			slices.Sort(lost)
+			route := subject{ref: Ref{kindRoutes, move.to.route}, name: move.to.name}
+			r.warnOfSort("route", route, "its requests no longer pass "+strings.Join(slices.Compact(lost), ", ")+", which lifts their denials")
+		}
+	}
+}
+
+// membership is a consumer's place in an ACL group or a consumer group.
+type membership struct {
+	subject
+
+	workspace, consumer string
+	// group is the name of an ACL group, or the ID of a consumer group.
+	group string
+}
+
+func (r *reviewer) noteMembership(k *kind, id string, before, after []byte) {
+	if old := membershipOf(k, id, before); old.group != "" && old != membershipOf(k, id, after) {
+		r.guards.memberships = append(r.guards.memberships, old)
+	}
+}
+
+// membershipOf returns the zero value for an absent entity, or one of another kind.
+func membershipOf(k *kind, id string, body []byte) membership {
+	if body == nil || k.schema.Field(fieldConsumer) == nil {
+		return membership{}
+	}
+	o := schema.Peek(body, fieldConsumer, "group", "consumer_group", schema.WorkspaceID)
+	group := cmp.Or(schema.GetString(o, "group"), refID(o, "consumer_group"))
+	return membership{subject{ref: Ref{k.name, id}}, k.workspace(o), refID(o, fieldConsumer), group}
+}
+
+// reviewMemberships notes each consumer that leaves a group which a guard denies, or is scoped to.
+func (r *reviewer) reviewMemberships(tx store.Tx, stored storedGuards) {
+	for _, m := range r.guards.memberships {
+		body, _ := tx.Get(entity.ConsumerGroups.Kind(), m.group) // an ACL group has none
+		name := schema.GetString(schema.Peek(body, "name"), "name")
+		isGuarded := stored.groups[[2]string{m.workspace, m.group}] || stored.groups[[2]string{m.workspace, name}]
+		if isGuarded && !r.guards.deleted[Ref{kindConsumers, m.consumer}] {
+			r.note(m.subject, "ends a group membership, which lifts the denials of the group's plugins")
+		}
+	}
+}
