@@ -67,9 +67,9 @@ func TestRollbackSkipsARepeatedWrite(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.addProtectedAPI()
-	written := c.must("PATCH", "/services/api", object{"port": 1}, 200)["updated_at"]
+	written := c.must("PATCH", "/services/api", object{"port": 1}, 200).number("updated_at")
 	eventually(t, waitTimeout, func() error {
-		if c.must("PATCH", "/services/api", object{"port": 1}, 200)["updated_at"] == written {
+		if c.must("PATCH", "/services/api", object{"port": 1}, 200).number("updated_at") == written {
 			return errors.New("updated_at is the same")
 		}
 		return nil
@@ -83,10 +83,10 @@ func TestRollbackStopsAtARollout(t *testing.T) {
 	c := newCluster(t, 2)
 	c.addProtectedAPI()
 	change := object{"method": "PATCH", "path": "/services/api", "body": object{"retries": 1}}
-	id := c.must("POST", "/rollouts", object{"operations": []any{change}, "stages": []any{object{"percent": 50}}}, 201)["id"]
-	if out, err := c.tryCommand("rollback", "--yes"); err == nil || !strings.Contains(out, fmt.Sprint("rollout abort ", id)) {
+	id := c.must("POST", "/rollouts", object{"operations": []any{change}, "stages": []any{object{"percent": 50}}}, 201).text("id")
+	if out, err := c.tryCommand("rollback", "--yes"); err == nil || !strings.Contains(out, "rollout abort "+id) {
 		t.Errorf("rollback during a rollout printed %q, want a refusal", out)
 	}
-	c.mustCommand("rollout", "abort", fmt.Sprint(id))
+	c.mustCommand("rollout", "abort", id)
 	expectAllWords(t, c.mustCommand("rollback", "--yes"), "already rolled back", "No changes.")
 }
