@@ -67,9 +67,10 @@ func TestRollbackSkipsARepeatedWrite(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.addProtectedAPI()
-	written := c.must("PATCH", "/services/api", object{"port": 1}, 200).number("updated_at")
+	dead := object{"url": "http://127.0.0.1:1"}
+	written := c.must("PUT", "/services/api", dead, 200).number("updated_at")
 	eventually(t, waitTimeout, func() error {
-		if c.must("PATCH", "/services/api", object{"port": 1}, 200).number("updated_at") == written {
+		if c.must("PUT", "/services/api", dead, 200).number("updated_at") == written {
 			return errors.New("updated_at is the same")
 		}
 		return nil

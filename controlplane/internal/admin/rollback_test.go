@@ -58,6 +58,7 @@ func TestLawRollbackKeepsOrNamesEveryDenial(t *testing.T) {
 		"more protocols":   {"PATCH", "/plugins/ban", `{"protocols":["http","https"]}`},
 		"no override":      {"DELETE", "/plugins/override", ""},
 		"guarded service":  {"PATCH", "/routes/open", `{"service":{"name":"s"}}`},
+		"stricter service": {"PATCH", "/routes/lenient", `{"service":{"name":"s"}}`},
 		"no trigger":       {"PATCH", "/plugins/stop", `{"config":{"trigger":null}}`},
 		"wider scope":      {"PATCH", "/plugins/ban", `{"service":null}`},
 	}
@@ -83,10 +84,15 @@ func TestLawRollbackKeepsOrNamesEveryDenial(t *testing.T) {
 	s.write("POST", "/services/other/routes", `{"name":"open","paths":["/open"]}`)
 	s.write("POST", "/routes/r/plugins", `{"name":"acl","instance_name":"override","config":{"deny":["nobody"]}}`)
 	s.write("POST", "/routes/r/plugins", `{"name":"request-termination","instance_name":"stop","config":{"trigger":"t"}}`)
+	s.write("POST", "/services", `{"name":"lax","host":"h"}`)
+	s.write("POST", "/services/lax/routes", `{"name":"lenient","paths":["/lenient"]}`)
+	s.write("POST", "/services/lax/plugins", `{"name":"acl","config":{"deny":["nobody"]}}`)
 	random := rand.New(rand.NewPCG(1, 0))
 	unrelated := [][]string{
-		{"PATCH", "/services/s", `{"read_timeout":1}`}, {"POST", "/upstreams", `{"name":"u"}`},
-		{"POST", "/plugins", `{"name":"correlation-id"}`}, {"POST", "/consumers", `{"username":"d"}`},
+		{"PATCH", "/services/s", `{"read_timeout":1}`},
+		{"POST", "/upstreams", `{"name":"u"}`},
+		{"POST", "/plugins", `{"name":"correlation-id"}`},
+		{"POST", "/consumers", `{"username":"d"}`},
 	}
 	for _, name := range slices.Sorted(maps.Keys(denials)) {
 		start := s.position().Revision
@@ -173,4 +179,22 @@ func TestConsumersPluginFollowsItsRouteThroughARollback(t *testing.T) {
 	s.write("POST", fmt.Sprint("/history/", suspended, "/restore"), `{"skip_consumers":true}`)
 	s.do("GET", "/routes/r", nil, "").wantStatus(200)
 	s.do("GET", "/plugins/stop", nil, "").wantStatus(404)
+}
+
+func TestSkippedConsumersKeepTheirDenials(t *testing.T) {
+	s := newServer(t, nil)
+	s.write("POST", "/consumers", `{"username":"c"}`)
+	s.write("POST", "/consumer_groups", `{"name":"ban"}`)
+	s.write("POST", "/plugins", `{"name":"acl","instance_name":"acl","config":{"deny":["ban"],"include_consumer_groups":true}}`)
+	s.write("POST", "/routes", `{"name":"r","paths":["/"]}`)
+	good := s.write("POST", "/routes/r/plugins", `{"name":"request-termination","instance_name":"exempt","consumer":{"username":"c"},"config":{"trigger":"t"}}`)
+	s.write("DELETE", "/plugins/exempt", "")
+	s.write("DELETE", "/routes/r", "")
+	s.write("PATCH", "/consumer_groups/ban", `{"name":"blocked"}`)
+
+	s.write("POST", fmt.Sprint("/history/", good, "/restore"), `{"skip_consumers":true}`)
+	s.do("GET", "/routes/r", nil, "").wantStatus(200)
+	s.do("GET", "/plugins/exempt", nil, "").wantStatus(404)
+	s.do("GET", "/plugins/acl", nil, "").wantBody(`"deny":["ban"]`)
+	s.do("GET", "/consumer_groups/ban", nil, "").wantStatus(200)
 }

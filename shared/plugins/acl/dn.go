@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -84,9 +85,15 @@ func matchesRDN(a, b *ldap.RelativeDN) bool {
 	return true
 }
 
+// shortTypes has the types that mtls-auth abbreviates, by OpenSSL's long name.
+var shortTypes = map[string]string{
+	"commonName": "CN", "countryName": "C", "localityName": "L", "organizationName": "O", "organizationalUnitName": "OU",
+	"stateOrProvinceName": "ST", "streetAddress": "STREET",
+}
+
 // mayBeSameType lets an OID stand for any named type, because OpenSSL has names for many more than mtls-auth.
 func mayBeSameType(a, b string) bool {
-	return strings.EqualFold(a, b) || isOID(a) != isOID(b)
+	return strings.EqualFold(cmp.Or(shortTypes[a], a), cmp.Or(shortTypes[b], b)) || isOID(a) != isOID(b)
 }
 
 func isOID(attributeType string) bool { return strings.Trim(attributeType, "0123456789.") == "" }

@@ -36,7 +36,7 @@ func TestACLDeniesEverySpellingOfOpenSSL(t *testing.T) {
 		}))
 		clients = append(clients, tlstest.Issue(t, tlstest.Options{Issuer: root, Edit: func(c *x509.Certificate) { c.RawSubject = subject }}))
 	}
-	for _, options := range []string{"", "RFC2253", "RFC2253,-esc_msb", "RFC2253,oid", "oneline", "oneline,-esc_msb", "oneline,-space_eq", "compat"} {
+	for _, options := range []string{"", "RFC2253", "RFC2253,-esc_msb", "RFC2253,oid", "RFC2253,lname", "oneline", "oneline,-esc_msb", "oneline,-space_eq", "compat"} {
 		for n, client := range clients {
 			args := []string{"x509", "-noout", "-subject"}
 			if options != "" {

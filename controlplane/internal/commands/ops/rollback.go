@@ -53,7 +53,7 @@ func (a Apply) UndoLatest(ctx context.Context) error {
 	case staged != nil && staged.Active():
 		return fmt.Errorf(`the latest change is staged by a rollout: undo it with "rollout abort %s"`, staged.ID)
 	case staged != nil:
-		a.say("The latest change was rollout %s, which is already rolled back.", staged.ID)
+		a.say("The latest change was rollout %s, which is already rolled back. To undo the change before it, pass --only %d.", staged.ID, row.Revision)
 		return a.RollBack(ctx, Rollback{Revision: staged.Revision, Alone: row.OperatorChange != nil})
 	case row.OperatorChange == nil: // such a control plane cannot undo a revision alone
 		return a.RollBack(ctx, Rollback{Revision: row.Revision - 1})
@@ -116,6 +116,9 @@ func (a Apply) RollBack(ctx context.Context, r Rollback) error {
 	a.reportWarnings(&p.syncPlan, p.header, func(line string) string { return line })
 	if err := a.show(&p.syncPlan); err != nil {
 		return err
+	}
+	if p.Refusal != "" && r.Alone {
+		return fmt.Errorf("%s; nothing was rolled back: to undo the later changes too, roll back to revision %d", p.Refusal, r.Revision-1)
 	}
 	if p.Refusal != "" {
 		return fmt.Errorf("%s; nothing was rolled back", p.Refusal)

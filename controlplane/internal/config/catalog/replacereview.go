@@ -40,7 +40,11 @@ func (r *replacer) warnOfNewID(k *kind, p *pendingEntity) {
 	}
 	old, err := r.c.lookupIDByField(r.tx, k, k.schema.EndpointKey, name)
 	if err == nil && !r.names[k.name].hasID(old) {
-		r.warnings.add(k.origin(p.index), "id: replaces its namesake %s, whose counters and tokens are lost; to keep them, remove the id, or in a dump set _info.keep_existing_ids", old)
+		advice := "; to keep them, remove the id, or in a dump set _info.keep_existing_ids"
+		if r.bindingIDs != nil {
+			advice = "" // the ID binds in spite of that
+		}
+		r.warnings.add(k.origin(p.index), "id: replaces its namesake %s, whose counters and tokens are lost%s", old, advice)
 	}
 }
 

@@ -206,7 +206,7 @@ func (r *restorer) checkUnreferenced(k *kind, e *restoredEntity) error {
 		}
 		for _, id := range ids {
 			if !f.kind.schema.Runtime {
-				return referencedByError(k.name, f.kind.name)
+				return fmt.Errorf("%w: %s", referencedByError(k.name, f.kind.name), id)
 			}
 			if err := r.c.remove(r.tx, f.kind, id); err != nil && !errors.Is(err, store.ErrNotFound) {
 				return err

@@ -111,20 +111,23 @@ func (r *reviewer) noteGuardChange(ref Ref, before, after []byte) {
 func (r *reviewer) addGuard(guards map[guardKey]guard, k *kind, id string, body []byte) {
 	o, _ := schema.DecodeObject(body) // nil if it is absent
 	if r.c.isGuard(o) {
-		guards[guardKeyOf(o)] = guard{newSubject(k, id, o, Origin{}), hashOf("", keyOfFields(verdictFields, o))}
+		guards[guardKeyOf(o)] = guard{newSubject(k, id, o, Origin{}), verdictOf(o)}
 	}
 }
+
+func verdictOf(plugin schema.Object) nameHash { return hashOf("", keyOfFields(verdictFields, plugin)) }
 
 // storedGuards is what a review needs to know of the guards before the change.
 type storedGuards struct {
 	// byName holds their keys by workspace and plugin name.
-	byName map[[2]string][]guardKey
+	byName   map[[2]string][]guardKey
+	verdicts map[guardKey]nameHash
 	// groups is the set of groups that one denies or is scoped to, by workspace and name or ID.
 	groups map[[2]string]bool
 }
 
 func (c *Catalog) readGuards(tx store.Tx) (storedGuards, error) {
-	stored := storedGuards{map[[2]string][]guardKey{}, map[[2]string]bool{}}
+	stored := storedGuards{map[[2]string][]guardKey{}, map[guardKey]nameHash{}, map[[2]string]bool{}}
 	err := tx.List(kindPlugins, "", noLimit, func(_ string, body []byte) bool {
 		o, _ := schema.DecodeObject(body) // an invalid body is no guard
 		if !c.isGuard(o) {
@@ -133,6 +136,7 @@ func (c *Catalog) readGuards(tx store.Tx) (storedGuards, error) {
 		key := guardKeyOf(o)
 		name := [2]string{key.workspace, key.name}
 		stored.byName[name] = append(stored.byName[name], key)
+		stored.verdicts[key] = verdictOf(o)
 		groups := []string{key.group}
 		for _, d := range c.denialsOf(o) {
 			groups = append(groups, d.names...)
@@ -192,7 +196,11 @@ func (r *reviewer) reviewOverrides(tx store.Tx, stored storedGuards, added []gua
 			reach.service = refID(schema.Peek(body, "service"), "service")
 		}
 		overrides := slices.ContainsFunc(stored.byName[[2]string{key.workspace, key.name}], func(other guardKey) bool {
-			return reach.overlaps(other) && other.precedence() < key.precedence() && r.isEnforcedAfter(other, true)
+			if !reach.overlaps(other) || other.precedence() >= key.precedence() {
+				return false
+			}
+			_, remains := r.verdictAfter(stored, other)
+			return remains
 		})
 		if overrides {
 			r.note(r.guards.after[key].subject, "takes the place of a less specific config, whose denials it lifts")
@@ -200,9 +208,16 @@ func (r *reviewer) reviewOverrides(tx store.Tx, stored storedGuards, added []gua
 	}
 }
 
-// isEnforcedAfter reports whether a guard exists after the change. isStored says whether it does now.
-func (r *reviewer) isEnforcedAfter(key guardKey, isStored bool) bool {
-	_, changes := r.guards.before[key]
-	_, written := r.guards.after[key]
-	return written || (isStored && !changes)
+// verdictAfter returns the verdict of the first of some guards that exists after the change.
+func (r *reviewer) verdictAfter(stored storedGuards, keys ...guardKey) (verdict nameHash, exists bool) {
+	for _, key := range keys {
+		if written, isWritten := r.guards.after[key]; isWritten {
+			return written.verdict, true
+		}
+		_, changes := r.guards.before[key]
+		if verdict, isStored := stored.verdicts[key]; isStored && !changes {
+			return verdict, true
+		}
+	}
+	return verdict, false
 }

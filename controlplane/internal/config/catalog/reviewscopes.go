@@ -57,7 +57,7 @@ func (c *routeChanges) allMoves() []routeMove {
 	return moves
 }
 
-// guardsAt returns the keys under which a guard like the given one applies to a route.
+// guardsAt returns the keys under which a guard like the given one applies to a route, the most specific first.
 func (p routePlace) guardsAt(like guardKey) (keys []guardKey) {
 	for _, scope := range [][2]string{{p.route, p.service}, {p.route, ""}, {"", p.service}, {"", ""}} {
 		like.route = scope[0]
@@ -67,34 +67,49 @@ func (p routePlace) guardsAt(like guardKey) (keys []guardKey) {
 	return keys
 }
 
-// reviewRoutes warns of each route whose requests lose a guard of their former route or service.
+// reviewRoutes reports each route whose requests lose a guard of their former route or service, or get another config of it.
 func (r *reviewer) reviewRoutes(stored storedGuards, moves []routeMove) {
-	isStored := map[guardKey]bool{}
 	byParent := map[string][]guardKey{}
-	for _, keys := range stored.byName {
-		for _, key := range keys {
-			isStored[key] = true
-			if parent := cmp.Or(key.route, key.service); parent != "" {
-				byParent[parent] = append(byParent[parent], key)
-			}
+	for key := range stored.verdicts {
+		if parent := cmp.Or(key.route, key.service); parent != "" {
+			byParent[parent] = append(byParent[parent], key)
 		}
 	}
 	for _, move := range moves {
-		var lost []string
+		var lost, changed []string
 		for _, key := range slices.Concat(byParent[move.from.route], byParent[move.from.service]) {
-			applied := slices.Contains(move.from.guardsAt(key), key)
-			remains := slices.ContainsFunc(move.to.guardsAt(key), func(other guardKey) bool { return r.isEnforcedAfter(other, isStored[other]) })
-			callerRemains := !r.guards.deleted[Ref{kindConsumers, key.consumer}]
-			if applied && !remains && callerRemains {
+			verdict, remains := r.verdictAfter(stored, move.to.guardsAt(key)...)
+			switch {
+			case !stored.decides(key, move.from), r.guards.deleted[Ref{kindConsumers, key.consumer}]:
+			case !remains:
 				lost = append(lost, key.name)
+			case verdict != stored.verdicts[key]:
+				changed = append(changed, key.name)
 			}
 		}
+		route := subject{ref: Ref{kindRoutes, move.to.route}, name: move.to.name}
 		if len(lost) > 0 {
-			slices.Sort(lost)
-			route := subject{ref: Ref{kindRoutes, move.to.route}, name: move.to.name}
-			r.warnOfSort("route", route, "its requests no longer pass "+strings.Join(slices.Compact(lost), ", ")+", which lifts their denials")
+			r.warnOfSort("route", route, "its requests no longer pass "+joinNames(lost)+", which lifts their denials")
+		}
+		if len(changed) > 0 {
+			r.note(route, "its requests get another config of "+joinNames(changed)+", which may admit more")
 		}
 	}
+}
+
+// decides reports whether a guard applies to a route, and no more specific config takes its place.
+func (s storedGuards) decides(key guardKey, at routePlace) bool {
+	for _, candidate := range at.guardsAt(key) {
+		if _, exists := s.verdicts[candidate]; exists {
+			return candidate == key
+		}
+	}
+	return false
+}
+
+func joinNames(names []string) string {
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), ", ")
 }
 
 // membership is a consumer's place in an ACL group or a consumer group.

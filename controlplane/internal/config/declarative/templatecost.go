@@ -65,7 +65,7 @@ func callCost(name string, args []any) int64 {
 		return total + largestNumber*int64(strings.Count(text, "\n"))
 	case "printf":
 		format, _ := args[0].(string)
-		verbs := int64(strings.Count(format, "%"))
+		verbs := int64(strings.Count(strings.ReplaceAll(format, "%%", ""), "%"))
 		starWidths := int64(strings.Count(format, "*")) * largestNumber
 		// Each verb can print any argument, as "%[1]s" does.
 		return total + verbs*(maxScalarText+maxEscapeRatio*longest) + starWidths + literalWidths(format)

@@ -53,14 +53,16 @@ func (h *History) isOperatorChange(set *store.ChangeSet, changes []store.Change)
 	return authorOf(set) == ByOperator && (restorable || set.Omitted)
 }
 
-// isSameEntity reports whether two bodies differ at most in updated_at, as after a repeated PUT. Nil means absent.
+// isSameEntity reports whether two bodies differ at most in their timestamps, as after a repeated PUT. Nil means absent.
 func isSameEntity(a, b []byte) bool {
 	if a == nil || b == nil {
 		return a == nil && b == nil
 	}
 	x, _ := schema.DecodeObject(a) // stored bodies are valid
 	y, _ := schema.DecodeObject(b)
-	delete(x, "updated_at")
-	delete(y, "updated_at")
+	for _, timestamp := range []string{"created_at", "updated_at"} {
+		delete(x, timestamp)
+		delete(y, timestamp)
+	}
 	return equalJSON(x, y)
 }

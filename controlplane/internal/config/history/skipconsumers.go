@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
@@ -12,41 +13,85 @@ func (h *History) belongsToConsumers(c store.Change) bool {
 	return consumerdata.IncludesStored(h.o.Kinds, c.Kind, c.Before) || consumerdata.IncludesStored(h.o.Kinds, c.Kind, c.Body)
 }
 
-// withoutConsumers removes the changes of what belongs to consumers, except those that follow from the others:
-// a consumer's plugin comes back with its route, and is deleted with it.
-func (h *History) withoutConsumers(tx store.Tx, changes []store.Change) []store.Change {
-	others := map[entityKey]store.Change{}
-	for _, c := range changes {
-		if !h.belongsToConsumers(c) {
-			others[entityKey{c.Kind, c.ID}] = c
-		}
-	}
-	return slices.DeleteFunc(changes, func(c store.Change) bool {
-		_, isOther := others[entityKey{c.Kind, c.ID}]
-		return !isOther && !h.followsParent(tx, c, others)
-	})
+// consumerFilter decides which changes of what belongs to consumers follow from the other changes of a rollback.
+type consumerFilter struct {
+	h      *History
+	tx     store.Tx
+	trails map[entityKey]*trail
+	others map[entityKey]store.Change
 }
 
-// followsParent reports whether an entity is deleted or created together with one that it refers to.
-func (h *History) followsParent(tx store.Tx, c store.Change, parents map[entityKey]store.Change) (follows bool) {
-	if c.Before != nil && c.Body != nil {
-		return false
-	}
-	isCreation := c.Before == nil
-	o := h.decodeBody(c.Kind, slices.Concat(c.Before, c.Body)) // the one that exists
-	for _, f := range h.o.Kinds.ByKind(c.Kind).Schema.Fields {
-		id := schema.GetString(o, f.Name+".id")
-		if f.Type != schema.Foreign || id == "" {
-			continue
+// withoutConsumers removes the changes of what belongs to consumers, except those that follow from the others.
+func (h *History) withoutConsumers(tx store.Tx, changes []store.Change, trails map[entityKey]*trail) []store.Change {
+	f := consumerFilter{h, tx, trails, map[entityKey]store.Change{}}
+	for _, c := range changes {
+		if !h.belongsToConsumers(c) {
+			f.others[entityKey{c.Kind, c.ID}] = c
 		}
-		parent, changes := parents[entityKey{f.Reference, id}]
-		_, err := tx.Get(f.Reference, id)
-		switch {
-		case changes && isCreation && parent.Before == nil, changes && !isCreation && parent.Body == nil:
-			follows = true
-		case isCreation && err != nil: // its consumer stays deleted
+	}
+	return slices.DeleteFunc(changes, func(c store.Change) bool { return !f.keeps(c) })
+}
+
+func (f *consumerFilter) keeps(c store.Change) bool {
+	_, isOther := f.others[entityKey{c.Kind, c.ID}]
+	switch {
+	case isOther:
+		return true
+	case c.Before == nil:
+		return f.returnsWithParent(c)
+	case c.Body == nil:
+		return f.losesParent(c)
+	}
+	return f.isRenamedWithPlugin(c)
+}
+
+// returnsWithParent reports whether an entity was deleted with one that comes back, and has all its others.
+func (f *consumerFilter) returnsWithParent(c store.Change) (returns bool) {
+	deletedIn := f.trails[entityKey{c.Kind, c.ID}].deletedIn
+	for _, key := range f.parentsOf(c.Kind, c.Body) {
+		if parent, changes := f.others[key]; changes && parent.Before == nil {
+			returns = returns || f.trails[key].deletedIn == deletedIn
+		} else if _, err := f.tx.Get(key.kind, key.id); err != nil {
 			return false
 		}
 	}
-	return follows
+	return returns
+}
+
+// losesParent reports whether an entity refers to one that is deleted.
+func (f *consumerFilter) losesParent(c store.Change) bool {
+	return slices.ContainsFunc(f.parentsOf(c.Kind, c.Before), func(key entityKey) bool {
+		parent, changes := f.others[key]
+		return changes && parent.Body == nil
+	})
+}
+
+func (f *consumerFilter) parentsOf(kind string, body []byte) (parents []entityKey) {
+	o := f.h.decodeBody(kind, body)
+	fields := f.h.o.Kinds.ByKind(kind).Schema.Fields
+	for i := range fields {
+		if id := schema.GetString(o, fields[i].Name+".id"); fields[i].Type == schema.Foreign && id != "" {
+			parents = append(parents, entityKey{fields[i].Reference, id})
+		}
+	}
+	return parents
+}
+
+// isRenamedWithPlugin reports whether a consumer or group was renamed, and a plugin goes back from the new name to the old.
+func (f *consumerFilter) isRenamedWithPlugin(c store.Change) bool {
+	current := f.h.decodeBody(c.Kind, c.Before)
+	earlier := f.h.decodeBody(c.Kind, c.Body)
+	for _, field := range []string{"name", "username", "custom_id"} {
+		if current[field] == nil || earlier[field] == nil || current[field] == earlier[field] {
+			continue
+		}
+		newName, _ := schema.EncodeJSON(current[field]) // it was decoded from JSON
+		oldName, _ := schema.EncodeJSON(earlier[field])
+		for key, other := range f.others {
+			if key.kind == "plugins" && bytes.Contains(other.Before, newName) && bytes.Contains(other.Body, oldName) {
+				return true
+			}
+		}
+	}
+	return false
 }

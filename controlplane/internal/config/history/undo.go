@@ -53,6 +53,8 @@ type trail struct {
 	revisions []uint64
 	// writes and upkeep count its changes, and those by expiry or upgrade.
 	writes, upkeep int
+	// deletedIn is the revision that last deleted it, or 0.
+	deletedIn uint64
 }
 
 // Preview is Undo in a transaction of its own.
@@ -92,7 +94,7 @@ func (h *History) Undo(tx store.Tx, r Rollback) (Undo, error) {
 		out.Changes = append(out.Changes, change)
 	}
 	if r.SkipConsumers {
-		out.Changes = h.withoutConsumers(tx, out.Changes)
+		out.Changes = h.withoutConsumers(tx, out.Changes, trails)
 	}
 	SortChanges(out.Changes)
 	for _, change := range out.Changes {
@@ -141,11 +143,14 @@ func (h *History) readTrails(tx store.Tx, r Rollback) (map[entityKey]*trail, err
 		for i := range set.Changes {
 			change := &set.Changes[i]
 			key := entityKey{change.Kind, change.ID}
-			if trails[key] == nil && isUndone && h.isRestorable(change.Kind, r.Workspace) {
+			if !h.isRestorable(change.Kind, r.Workspace) || isSameEntity(change.Before, change.Body) {
+				continue
+			}
+			if trails[key] == nil && isUndone {
 				trails[key] = &trail{before: slices.Clone(change.Before), after: slices.Clone(change.Body)}
 			}
-			if t := trails[key]; t != nil && !isSameEntity(change.Before, change.Body) {
-				t.add(set, isUndone)
+			if t := trails[key]; t != nil {
+				t.add(set, change, isUndone)
 			}
 		}
 	})
@@ -159,8 +164,11 @@ func (h *History) readTrails(tx store.Tx, r Rollback) (map[entityKey]*trail, err
 }
 
 // add counts a change of the entity.
-func (t *trail) add(set *store.ChangeSet, isUndone bool) {
+func (t *trail) add(set *store.ChangeSet, change *store.Change, isUndone bool) {
 	t.writes++
+	if change.Op == store.Delete {
+		t.deletedIn = set.To.Revision
+	}
 	if set.Summary == ExpirySummary || set.Summary == UpgradeSummary {
 		t.upkeep++
 	}
