@@ -34,9 +34,9 @@ type breaker struct {
 	generation atomic.Pointer[generation]
 }
 
-// addBreaker installs a breaker in the client of one server.
-func (c *Client) addBreaker(server *redis.Client, name string) *breaker {
-	b := &breaker{client: c, server: server, log: c.log.With("server", name)}
+// addBreaker installs a breaker in the client of one server. Other goroutines can use it at once.
+func (c *Client) addBreaker(server *redis.Client, name string, reloadSlots func(context.Context)) *breaker {
+	b := &breaker{client: c, server: server, reloadSlots: reloadSlots, log: c.log.With("server", name)}
 	b.Interval = probeInterval
 	b.Timeout = probeTimeout
 	b.OnRecovery = b.recovered

@@ -83,7 +83,7 @@ func newClient(c Config, roots *x509.CertPool, log hclog.Logger) *Client {
 		server = redis.NewClient(o.Simple()) //nolint:forbidigo // uses package dial
 	}
 	client.UniversalClient = server
-	client.breaker = client.addBreaker(server, c.name())
+	client.breaker = client.addBreaker(server, c.name(), nil)
 	return client
 }
 
@@ -113,9 +113,8 @@ func (c *Client) newCluster(o *redis.ClusterOptions, redirections *int) *redis.C
 	o.MinRetryBackoff, o.MaxRetryBackoff = 5*time.Millisecond, 20*time.Millisecond
 	cluster := redis.NewClusterClient(o) //nolint:forbidigo // uses package dial
 	cluster.OnNewNode(func(node *redis.Client) {
-		b := c.addBreaker(node, node.Options().Addr)
 		// go-redis reloads slots only after a redirect, which a dead master never sends.
-		b.reloadSlots = cluster.ReloadState
+		c.addBreaker(node, node.Options().Addr, cluster.ReloadState)
 	})
 	return cluster
 }
