@@ -99,8 +99,6 @@ func (a Apply) unfinishedRolloutAfter(ctx context.Context, revision uint64) (*ro
 
 // RollBack is Run with an earlier revision in place of the files.
 func (a Apply) RollBack(ctx context.Context, r Rollback) error {
-	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
-	defer cancel()
 	p, err := a.previewRollback(ctx, r)
 	if err != nil {
 		return err
@@ -153,6 +151,8 @@ func (a Apply) firstAlone(ctx context.Context, p *rollbackPlan) (first Rollback,
 }
 
 func (a Apply) commitRollback(ctx context.Context, p *rollbackPlan) error {
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
 	request := map[string]any{"head": p.Head}
 	for name, on := range map[string]bool{"alone": p.Alone, "skip_consumers": p.SkipConsumers} {
 		if on { // control planes up to 0.5.0 refuse these members
@@ -172,6 +172,8 @@ func (a Apply) commitRollback(ctx context.Context, p *rollbackPlan) error {
 }
 
 func (a Apply) previewRollback(ctx context.Context, r Rollback) (*rollbackPlan, error) {
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
 	query := url.Values{"alone": {strconv.FormatBool(r.Alone)}, "skip_consumers": {strconv.FormatBool(a.SkipConsumers)}}
 	path := a.Client.InWorkspace(fmt.Sprintf("/history/%d/preview?%s", r.Revision, query.Encode()))
 	var body json.RawMessage
