@@ -38,9 +38,13 @@ func (c *Catalog) newReviewer() *reviewer {
 	return &reviewer{c: c, gained: map[grant]subject{}, guards: newGuardChanges(), notes: map[Ref][]string{}}
 }
 
-func newSubject(k *kind, id string, o schema.Object, origin Origin) subject {
-	s := subject{Origin: origin, ref: Ref{k.name, id}, name: schema.GetString(o, "name")}
-	if k.name == kindConsumers {
+// newSubject names only plugins and consumers, because the name of a custom credential may be secret.
+func newSubject(k *kind, id string, o schema.Object) subject {
+	s := subject{ref: Ref{k.name, id}}
+	switch k.name {
+	case kindPlugins:
+		s.name = schema.GetString(o, "name")
+	case kindConsumers:
 		s.name = schema.GetString(o, fieldUsername)
 	}
 	return s
@@ -53,7 +57,7 @@ func (c *Catalog) Review(ctx context.Context, changes []store.Change, warn func(
 		if k := c.byName[change.Kind]; k != nil && change.Body != nil {
 			before, _ := schema.DecodeObject(change.Before) // nil if it is absent
 			after, _ := schema.DecodeObject(change.Body)
-			r.noteWrite(k, newSubject(k, change.ID, after, Origin{}), before, after)
+			r.noteWrite(k, newSubject(k, change.ID, after), before, after)
 		}
 	}
 	for _, change := range changes {

@@ -111,7 +111,7 @@ func (r *reviewer) noteGuardChange(ref Ref, before, after []byte) {
 func (r *reviewer) addGuard(guards map[guardKey]guard, k *kind, id string, body []byte) {
 	o, _ := schema.DecodeObject(body) // nil if it is absent
 	if r.c.isGuard(o) {
-		guards[guardKeyOf(o)] = guard{newSubject(k, id, o, Origin{}), verdictOf(o)}
+		guards[guardKeyOf(o)] = guard{newSubject(k, id, o), verdictOf(o)}
 	}
 }
 
