@@ -16,9 +16,8 @@ func TestDumpHasWhatARestoreNeedsAndNoMore(t *testing.T) {
 	const nameless = `{"services": [{"id": "$ID", "host": "h"}]}`
 	const withID = `{"consumers": [{"id": "$ID", "username": "ann"}]}`
 	const withoutID = `{"consumers": [{"username": "ann"}]}`
-	const mentioned = `{"consumers": [{"id": "$ID", "username": "ann"}, {"username": "eve", "custom_id": "$ID"}]}`
+	const mentioned = `{"consumers": [{"id": "$ID", "username": "ann"}, {"username": "bob", "custom_id": "$ID"}]}`
 	placeholders := strings.NewReplacer("$ID", numberedID(1), "$HASH", strings.Repeat("ab", 32))
-	w := newFixture(t)
 	for _, c := range []struct {
 		name         string
 		options      catalog.DumpOptions
@@ -61,6 +60,7 @@ func TestDumpHasWhatARestoreNeedsAndNoMore(t *testing.T) {
 			want:   `{"consumers": [{"username": "ann", "keyauth_credentials": [{"id": "$ID", "key": "{vault://env/k}"}]}]}`,
 		},
 	} {
+		w := newFixture(t) // a store remembers the IDs of deleted consumers
 		w.load(`{}`)
 		entities := catalog.Objects{}
 		for kind, list := range decodeDump(t, placeholders.Replace(c.stored)) {
