@@ -6,7 +6,7 @@
 // The node always advances to the newest revision: an entity that cannot be built, or that may have
 // crashed the process, is held back individually. An update is rejected only if it does not start at
 // the served position, does not match its root hash, has a lower generation, or comes from another store
-// that lacks some of the node's entities.
+// that lacks some of the node's entities, or from one that the node has left.
 package controlclient
 
 import (
@@ -162,6 +162,9 @@ type Client struct {
 	partialChunks chunkSet
 	// dialed is the address of the current or last session. Run owns it.
 	dialed string
+	// formerAddresses has an address for each of the last sessions, if all of those had a store that the node has
+	// left. Run owns it.
+	formerAddresses []string
 	// replacement is the connection for the next session, or nil.
 	replacement atomic.Pointer[controldial.Conn]
 	// canFailOver reports that there may be other control planes.

@@ -39,7 +39,7 @@ func (c *Client) closeReplacement() {
 }
 
 // dial returns the connection that leaveWhenUnfit found, or else connects to a control plane. The address of
-// the previous session is tried last.
+// the previous session is tried last, as are those of stores that the node has left.
 func (c *Client) dial(ctx context.Context) (*controldial.Conn, error) {
 	if conn := c.replacement.Swap(nil); conn != nil {
 		c.dialed = conn.Address
@@ -56,7 +56,7 @@ func (c *Client) dial(ctx context.Context) (*controldial.Conn, error) {
 		tlsFor = func(string) *tls.Config { return config }
 	}
 	conn, err := controldial.Dial(ctx, controldial.Options{
-		Addresses: c.o.Address, Avoid: c.dialed, TLS: c.announceConfigured(tlsFor), Proxy: c.o.Dial, JoinedName: c.o.JoinedName, Logger: c.log,
+		Addresses: c.o.Address, Avoid: append([]string{c.dialed}, c.formerAddresses...), TLS: c.announceConfigured(tlsFor), Proxy: c.o.Dial, JoinedName: c.o.JoinedName, Logger: c.log,
 		GRPC: []grpc.DialOption{
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxReceive)),
 			grpc.WithReadBufferSize(bufferSize), grpc.WithWriteBufferSize(bufferSize),

@@ -43,6 +43,9 @@ func (c *Client) checkFloor(u *config.Update) error {
 	if u.Source == config.SourceCache && c.o.Guard.FloorUnknown() {
 		return fmt.Errorf("the prefix is or was not writable, so this node may have revoked access after revision %d", u.To.Revision)
 	}
+	if c.hasLeft(u.To.Lineage) {
+		return fmt.Errorf("revision %d is of a store that this node has left", u.To.Revision)
+	}
 	floor := c.o.Guard.Floor()
 	if isOlderRevision(u.To, floor) || u.Source == config.SourceCache && !floor.IsZero() && u.To.Lineage != floor.Lineage {
 		return fmt.Errorf("revision %d predates revision %d, which this node applied and which may have revoked access", u.To.Revision, floor.Revision)
@@ -74,6 +77,9 @@ func (s *session) postponeSnapshot(u *config.Update) bool {
 func (c *Client) updateFloor(before config.Position, u *config.Update, revokes bool) {
 	if c.o.Guard == nil {
 		return
+	}
+	if from := cmp.Or(before, c.o.Guard.Floor()); from.Lineage != u.To.Lineage {
+		c.o.Guard.RecordMove(from, u.To.Lineage)
 	}
 	jumps := !sameHistory(before, u.To) || u.To.Revision < before.Revision
 	if revokes || jumps || c.o.Guard.FloorUnknown() || c.Status().ServesLostStore {

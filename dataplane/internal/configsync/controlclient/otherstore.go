@@ -11,10 +11,12 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/missing"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // A node follows one store. It takes another store's configuration only if an operator confirmed that store,
-// or if it lacks nothing that the node serves.
+// or if it lacks nothing that the node serves. It returns to a store that it has left only after a restore or a
+// forced release there.
 
 // A node that serves entities offers both of these in the TLS handshake, the second followed by its store's
 // lineage. A control plane that has lost its keys learns nothing else from the node.
@@ -23,16 +25,28 @@ const (
 	alpnStore      = "sluice-store/"
 )
 
-// otherStoreField marks the error with which a node keeps to its store.
-const otherStoreField = "lineage"
+// These fields mark the errors with which a node keeps to its store.
+const (
+	otherStoreField  = "lineage"
+	formerStoreField = "former_lineage"
+)
+
+// maxFormerAddresses bounds Client.formerAddresses.
+const maxFormerAddresses = 16
 
 // peerCheckTimeout bounds how long the peers can delay the configuration of a new store.
 const peerCheckTimeout = 5 * time.Second
 
-const otherStoreAdvice = "if that store was lost, stop the control plane and run `restore`, or load the whole configuration; " +
-	"to serve this store as it is, run `nodes release --force`"
+const otherStoreAdvice = "if that store was lost, stop the control plane and run `restore`, load the whole configuration, " +
+	"or run `nodes release` and refill it; to serve this store as it is, run `nodes release --force`"
 
-var errPeerConfig = errors.New("reconnecting to report the configuration from a peer")
+const formerStoreMessage = "this node has left this store for another one, so it may lack later revocations: " +
+	"to return to it, run `nodes release --force` or `restore`"
+
+var (
+	errPeerConfig  = errors.New("reconnecting to report the configuration from a peer")
+	errFormerStore = errors.New("looking for another control plane, because this node has left this one's store")
+)
 
 // confirmation is the part of another store's configuration that a snapshot may replace.
 type confirmation uint8
@@ -51,6 +65,47 @@ func confirmationOf(m *configv1.SnapshotChunk) confirmation {
 		return confirmsDefaultWorkspace
 	}
 	return confirmsAll
+}
+
+// hasLeft reports whether the node has left the store with a lineage.
+func (c *Client) hasLeft(lineage string) bool {
+	if c.o.Guard == nil {
+		return false
+	}
+	_, left := c.o.Guard.LeftAt(lineage)
+	return left
+}
+
+// mayReturn reports whether the node may take a snapshot, as far as the stores that it has left are concerned.
+func (c *Client) mayReturn(to config.Position, forced *configv1.Position) bool {
+	if c.o.Guard == nil {
+		return true
+	}
+	leftAt, left := c.o.Guard.LeftAt(to.Lineage)
+	if !left {
+		return true
+	}
+	if forced == nil { // up to 0.6.0, only a restore or a release raises the generation
+		return to.Generation > leftAt.Generation
+	}
+	return isOlderRevision(leftAt, config.Position{Lineage: to.Lineage, Generation: forced.GetGeneration(), Revision: forced.GetRevision()})
+}
+
+// refuseFormerStore rejects a snapshot of a store that the node has left. The session lasts a while, so that the
+// operator sees why, and then ends, because the node's own control plane may be back.
+func (s *session) refuseFormerStore(ctx context.Context, to config.Position) error {
+	c := s.c
+	if !s.leaving {
+		s.leaving = true
+		stay := retry.Backoff{First: 2 * time.Second, Max: c.o.MaxBackoff, Jitter: 0.25}.Delay(len(c.formerAddresses))
+		c.formerAddresses = append(c.formerAddresses[max(0, len(c.formerAddresses)-maxFormerAddresses+1):], c.dialed)
+		s.work.Go(func() {
+			if retry.Sleep(ctx, stay) && c.Status().Position.Lineage != to.Lineage {
+				c.endSession(errFormerStore)
+			}
+		})
+	}
+	return s.reject(to, c.Status().Position, []config.EntityError{{Field: formerStoreField, Message: formerStoreMessage}})
 }
 
 // checkStore returns an error if the node must keep to its store rather than take a snapshot.
@@ -118,17 +173,16 @@ func (c *Client) noteLostStore(lost bool) {
 
 // controlPlaneHasConfig reports whether the node is connected to a store whose entities it may take.
 func (f *Status) controlPlaneHasConfig() bool {
-	refused := slices.ContainsFunc(f.Reasons, func(e config.EntityError) bool { return e.Field == otherStoreField })
+	refused := slices.ContainsFunc(f.Reasons, func(e config.EntityError) bool { return e.Field == otherStoreField || e.Field == formerStoreField })
 	return f.Connected && f.Head.HasEntities() && !f.headLost && !refused
 }
 
-// reportPeerConfig ends a session that began without a configuration, so that the control plane learns which
-// store the node now serves.
-func (c *Client) reportPeerConfig() {
+// endSession ends the current session, so that the node connects again.
+func (c *Client) endSession(cause error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.cancelSession != nil {
-		c.cancelSession(errPeerConfig)
+		c.cancelSession(cause)
 	}
 }
 

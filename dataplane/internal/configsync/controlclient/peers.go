@@ -80,7 +80,7 @@ func (c *Client) applyFromPeer(ctx context.Context, u config.Update, abort func(
 		return errors.Join(err, reasons[0])
 	}
 	if err == nil {
-		c.reportPeerConfig()
+		c.endSession(errPeerConfig) // the control plane must learn which store the node now serves
 	}
 	return err
 }

@@ -63,6 +63,8 @@ type session struct {
 	postponed *config.Update
 	// replicated reports that the control plane shares its store with others.
 	replicated bool
+	// leaving means that the session will end, because the node has left this control plane's store.
+	leaving bool
 	// persisted is the position on disk that has not been reported yet. It is normally sent with the
 	// next heartbeat, because a report per change would add half to the control plane's cost of that
 	// change.
@@ -286,6 +288,9 @@ func (s *session) receiveWelcome(cancel context.CancelCauseFunc) (time.Duration,
 		s.c.log.Log(level, "the control plane is holding updates; this node keeps its current configuration", "reason", held)
 	}
 	s.c.updateStatus(func(f *Status) { f.Head, f.initialHead, f.HoldReason = head, head, held })
+	if !s.c.hasLeft(head.Lineage) {
+		s.c.formerAddresses = nil
+	}
 	s.c.noteLostStore(w.GetStoreLost())
 	if s.c.o.SetDefaultWorkspaceID != nil {
 		s.c.o.SetDefaultWorkspaceID(w.GetDefaultWorkspaceId())

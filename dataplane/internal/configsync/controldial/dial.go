@@ -40,8 +40,8 @@ type Options struct {
 	// Addresses are host:port, separated by commas, in order of preference. The addresses of one
 	// DNS name are tried in random order.
 	Addresses string
-	// Avoid is the Conn.Address to try last, usually the one that just failed.
-	Avoid string
+	// Avoid has the values of Conn.Address to try last, usually the one that just failed.
+	Avoid []string
 	// TLS returns the configuration for a host of Addresses.
 	TLS func(host string) *tls.Config
 	// JoinedName, if set, replaces the SNI of a joined node. The SNI from TLS is the second choice, because
@@ -102,7 +102,7 @@ func (o *Options) raceEndpoints(ctx context.Context, queue []endpoint) (*Conn, e
 	var failures []string
 	for running := 0; ; {
 		if len(queue) > 0 && ctx.Err() == nil {
-			i := max(0, slices.IndexFunc(queue, func(e endpoint) bool { return e.address == "" || e.address != o.Avoid }))
+			i := max(0, slices.IndexFunc(queue, func(e endpoint) bool { return e.address == "" || !slices.Contains(o.Avoid, e.address) }))
 			e := queue[i]
 			queue = slices.Delete(queue, i, i+1)
 			running++

@@ -118,7 +118,7 @@ func (c *Conn) search(ctx context.Context) *Conn {
 		}
 	}()
 	o := c.o
-	o.Avoid = c.Address
+	o.Avoid = []string{c.Address}
 	for range maxProbes {
 		other, err := Dial(ctx, o)
 		if err != nil {

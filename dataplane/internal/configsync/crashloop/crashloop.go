@@ -11,7 +11,8 @@
 // without them, everything since the last revision that was served for a minute is refused too.
 //
 // The record also holds the floor: the last position that revoked access, below which no later process
-// may start. While the record cannot be written, the floor is unknown to later processes.
+// may start. While the record cannot be written, the floor is unknown to later processes. It lists the stores
+// that the node has left, too.
 //
 // The package knows configurations only by their positions.
 package crashloop
@@ -90,6 +91,8 @@ type record struct {
 	Floor *position `json:"floor,omitempty"`
 	// FloorUnknown is set if a later position may have revoked access while the record was not writable.
 	FloorUnknown bool `json:"floor_unknown,omitempty"`
+	// Left has the last position in each store that the node has left, oldest first.
+	Left []position `json:"left,omitempty"`
 }
 
 type refusedRange struct {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
@@ -29,6 +30,32 @@ func (g *Guard) Floor() config.Position {
 		return config.Position{}
 	}
 	return g.record.Floor.toConfig()
+}
+
+// maxLeft bounds record.Left.
+const maxLeft = 16
+
+// RecordMove records that the node leaves its store at a position, for the store with a lineage. The next
+// RecordRevocation writes it to disk.
+func (g *Guard) RecordMove(from config.Position, lineage string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	left := slices.DeleteFunc(g.record.Left, func(p position) bool { return p.Lineage == from.Lineage || p.Lineage == lineage })
+	if from.HasEntities() {
+		left = append(left, *positionFromConfig(from))
+	}
+	g.record.Left = left[max(0, len(left)-maxLeft):]
+}
+
+// LeftAt returns the position at which the node left the store with a lineage, if it did.
+func (g *Guard) LeftAt(lineage string) (_ config.Position, left bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	i := slices.IndexFunc(g.record.Left, func(p position) bool { return p.Lineage == lineage })
+	if i < 0 {
+		return config.Position{}, false
+	}
+	return g.record.Left[i].toConfig(), true
 }
 
 // FloorUnknown reports whether an earlier process may have revoked access after Floor without being able to

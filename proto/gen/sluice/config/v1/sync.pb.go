@@ -1412,8 +1412,12 @@ type SnapshotChunk struct {
 	Dropped []byte `protobuf:"bytes,11,opt,name=dropped,proto3" json:"dropped,omitempty"`
 	// Limits removal_intended to the default workspace and the entities outside workspaces.
 	DefaultWorkspaceOnly bool `protobuf:"varint,12,opt,name=default_workspace_only,json=defaultWorkspaceOnly,proto3" json:"default_workspace_only,omitempty"`
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// The generation and revision of the store's last restore or forced release, or 0 for none. A node
+	// that has left the store since then rejects the snapshot, with an EntityError whose field is
+	// "former_lineage". It is unset in a delta, and by control planes up to 0.6.0.
+	ForcedAt      *Position `protobuf:"bytes,13,opt,name=forced_at,json=forcedAt,proto3" json:"forced_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SnapshotChunk) Reset() {
@@ -1528,6 +1532,13 @@ func (x *SnapshotChunk) GetDefaultWorkspaceOnly() bool {
 		return x.DefaultWorkspaceOnly
 	}
 	return false
+}
+
+func (x *SnapshotChunk) GetForcedAt() *Position {
+	if x != nil {
+		return x.ForcedAt
+	}
+	return nil
 }
 
 // InventoryQuery asks a node what it has, so that only the differences are sent.
@@ -3735,7 +3746,7 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x0eOP_UNSPECIFIED\x10\x00\x12\n" +
 	"\n" +
 	"\x06OP_PUT\x10\x01\x12\r\n" +
-	"\tOP_DELETE\x10\x02\"\xb7\x03\n" +
+	"\tOP_DELETE\x10\x02\"\xf0\x03\n" +
 	"\rSnapshotChunk\x12*\n" +
 	"\x02to\x18\x01 \x01(\v2\x1a.sluice.config.v1.PositionR\x02to\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x14\n" +
@@ -3750,7 +3761,8 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x04from\x18\n" +
 	" \x01(\v2\x1a.sluice.config.v1.PositionR\x04from\x12\x18\n" +
 	"\adropped\x18\v \x01(\fR\adropped\x124\n" +
-	"\x16default_workspace_only\x18\f \x01(\bR\x14defaultWorkspaceOnly\"*\n" +
+	"\x16default_workspace_only\x18\f \x01(\bR\x14defaultWorkspaceOnly\x127\n" +
+	"\tforced_at\x18\r \x01(\v2\x1a.sluice.config.v1.PositionR\bforcedAt\"*\n" +
 	"\x0eInventoryQuery\x12\x18\n" +
 	"\abuckets\x18\x01 \x03(\rR\abuckets\"\xdb\x01\n" +
 	"\tInventory\x126\n" +
@@ -4026,40 +4038,41 @@ var file_sluice_config_v1_sync_proto_depIdxs = []int32{
 	7,  // 29: sluice.config.v1.SnapshotChunk.to:type_name -> sluice.config.v1.Position
 	13, // 30: sluice.config.v1.SnapshotChunk.changes:type_name -> sluice.config.v1.Change
 	7,  // 31: sluice.config.v1.SnapshotChunk.from:type_name -> sluice.config.v1.Position
-	7,  // 32: sluice.config.v1.Inventory.position:type_name -> sluice.config.v1.Position
-	17, // 33: sluice.config.v1.Inventory.entities:type_name -> sluice.config.v1.BucketEntities
-	7,  // 34: sluice.config.v1.Manifest.to:type_name -> sluice.config.v1.Position
-	19, // 35: sluice.config.v1.Manifest.chunks:type_name -> sluice.config.v1.ManifestChunk
-	2,  // 36: sluice.config.v1.Ack.state:type_name -> sluice.config.v1.Ack.State
-	7,  // 37: sluice.config.v1.Ack.position:type_name -> sluice.config.v1.Position
-	23, // 38: sluice.config.v1.Ack.errors:type_name -> sluice.config.v1.EntityError
-	7,  // 39: sluice.config.v1.Ack.serving:type_name -> sluice.config.v1.Position
-	21, // 40: sluice.config.v1.Ack.held_back:type_name -> sluice.config.v1.HeldBack
-	22, // 41: sluice.config.v1.HeldBack.entities:type_name -> sluice.config.v1.HeldEntity
-	23, // 42: sluice.config.v1.HeldEntity.error:type_name -> sluice.config.v1.EntityError
-	7,  // 43: sluice.config.v1.Beat.position:type_name -> sluice.config.v1.Position
-	26, // 44: sluice.config.v1.Traffic.slices:type_name -> sluice.config.v1.TrafficSlice
-	27, // 45: sluice.config.v1.TrafficSlice.series:type_name -> sluice.config.v1.TrafficSeries
-	33, // 46: sluice.config.v1.Ask.entity_writes:type_name -> sluice.config.v1.EntityWrites
-	35, // 47: sluice.config.v1.Ask.lease_requests:type_name -> sluice.config.v1.LeaseRequests
-	37, // 48: sluice.config.v1.Ask.notices_after:type_name -> sluice.config.v1.NoticeCursor
-	32, // 49: sluice.config.v1.Ask.usage_batch:type_name -> sluice.config.v1.UsageBatch
-	34, // 50: sluice.config.v1.EntityWrites.writes:type_name -> sluice.config.v1.EntityWrite
-	3,  // 51: sluice.config.v1.EntityWrite.op:type_name -> sluice.config.v1.EntityWrite.Op
-	36, // 52: sluice.config.v1.LeaseRequests.requests:type_name -> sluice.config.v1.LeaseRequest
-	37, // 53: sluice.config.v1.CounterNotices.cursor:type_name -> sluice.config.v1.NoticeCursor
-	4,  // 54: sluice.config.v1.Answer.outcome:type_name -> sluice.config.v1.Answer.Outcome
-	7,  // 55: sluice.config.v1.Answer.position:type_name -> sluice.config.v1.Position
-	41, // 56: sluice.config.v1.Answer.grants:type_name -> sluice.config.v1.LeaseGrant
-	38, // 57: sluice.config.v1.Answer.notices:type_name -> sluice.config.v1.CounterNotices
-	40, // 58: sluice.config.v1.Answer.quota_resets:type_name -> sluice.config.v1.QuotaReset
-	5,  // 59: sluice.config.v1.SyncService.Sync:input_type -> sluice.config.v1.SyncRequest
-	6,  // 60: sluice.config.v1.SyncService.Sync:output_type -> sluice.config.v1.SyncResponse
-	60, // [60:61] is the sub-list for method output_type
-	59, // [59:60] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	7,  // 32: sluice.config.v1.SnapshotChunk.forced_at:type_name -> sluice.config.v1.Position
+	7,  // 33: sluice.config.v1.Inventory.position:type_name -> sluice.config.v1.Position
+	17, // 34: sluice.config.v1.Inventory.entities:type_name -> sluice.config.v1.BucketEntities
+	7,  // 35: sluice.config.v1.Manifest.to:type_name -> sluice.config.v1.Position
+	19, // 36: sluice.config.v1.Manifest.chunks:type_name -> sluice.config.v1.ManifestChunk
+	2,  // 37: sluice.config.v1.Ack.state:type_name -> sluice.config.v1.Ack.State
+	7,  // 38: sluice.config.v1.Ack.position:type_name -> sluice.config.v1.Position
+	23, // 39: sluice.config.v1.Ack.errors:type_name -> sluice.config.v1.EntityError
+	7,  // 40: sluice.config.v1.Ack.serving:type_name -> sluice.config.v1.Position
+	21, // 41: sluice.config.v1.Ack.held_back:type_name -> sluice.config.v1.HeldBack
+	22, // 42: sluice.config.v1.HeldBack.entities:type_name -> sluice.config.v1.HeldEntity
+	23, // 43: sluice.config.v1.HeldEntity.error:type_name -> sluice.config.v1.EntityError
+	7,  // 44: sluice.config.v1.Beat.position:type_name -> sluice.config.v1.Position
+	26, // 45: sluice.config.v1.Traffic.slices:type_name -> sluice.config.v1.TrafficSlice
+	27, // 46: sluice.config.v1.TrafficSlice.series:type_name -> sluice.config.v1.TrafficSeries
+	33, // 47: sluice.config.v1.Ask.entity_writes:type_name -> sluice.config.v1.EntityWrites
+	35, // 48: sluice.config.v1.Ask.lease_requests:type_name -> sluice.config.v1.LeaseRequests
+	37, // 49: sluice.config.v1.Ask.notices_after:type_name -> sluice.config.v1.NoticeCursor
+	32, // 50: sluice.config.v1.Ask.usage_batch:type_name -> sluice.config.v1.UsageBatch
+	34, // 51: sluice.config.v1.EntityWrites.writes:type_name -> sluice.config.v1.EntityWrite
+	3,  // 52: sluice.config.v1.EntityWrite.op:type_name -> sluice.config.v1.EntityWrite.Op
+	36, // 53: sluice.config.v1.LeaseRequests.requests:type_name -> sluice.config.v1.LeaseRequest
+	37, // 54: sluice.config.v1.CounterNotices.cursor:type_name -> sluice.config.v1.NoticeCursor
+	4,  // 55: sluice.config.v1.Answer.outcome:type_name -> sluice.config.v1.Answer.Outcome
+	7,  // 56: sluice.config.v1.Answer.position:type_name -> sluice.config.v1.Position
+	41, // 57: sluice.config.v1.Answer.grants:type_name -> sluice.config.v1.LeaseGrant
+	38, // 58: sluice.config.v1.Answer.notices:type_name -> sluice.config.v1.CounterNotices
+	40, // 59: sluice.config.v1.Answer.quota_resets:type_name -> sluice.config.v1.QuotaReset
+	5,  // 60: sluice.config.v1.SyncService.Sync:input_type -> sluice.config.v1.SyncRequest
+	6,  // 61: sluice.config.v1.SyncService.Sync:output_type -> sluice.config.v1.SyncResponse
+	61, // [61:62] is the sub-list for method output_type
+	60, // [60:61] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_sluice_config_v1_sync_proto_init() }
