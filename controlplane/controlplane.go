@@ -45,6 +45,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/rpc"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/standing"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/election"
@@ -98,6 +99,7 @@ type ControlPlane struct {
 	startup       startupFileState
 
 	store        store.Store
+	storeRecord  *standing.Record // nil with database = off
 	batches      *batch.Store
 	guard        *rollout.Guard
 	rollouts     *rollout.Manager
@@ -288,8 +290,11 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 		return nil, nil, err
 	}
 	c.onClose(unlock)
+	if c.storeRecord, err = state.OpenRecord(c.s); err != nil {
+		return nil, nil, err
+	}
 	var created state.NewFiles
-	c.store, created, err = state.OpenOrCreate(ctx, c.s, c.log.Named("store"))
+	c.store, created, err = state.OpenOrCreate(ctx, c.s, c.storeRecord, c.log.Named("store"))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -357,7 +362,10 @@ func (c *ControlPlane) openHub(registry *plugins.Registry) error {
 	if err != nil {
 		return err
 	}
-	source, err := snapshot.New(snapshot.Options{Store: c.store, Encoder: encoder, Kinds: c.catalog.StreamedKinds(), Overlay: c.guard.Overlay, WasStaged: rollout.WasStaged})
+	source, err := snapshot.New(snapshot.Options{
+		Store: c.store, Encoder: encoder, Kinds: c.catalog.StreamedKinds(), Overlay: c.guard.Overlay, WasStaged: rollout.WasStaged,
+		DBLess: c.s.String("database") == "off",
+	})
 	if err != nil {
 		return err
 	}
@@ -369,7 +377,7 @@ func (c *ControlPlane) openHub(registry *plugins.Registry) error {
 		return err
 	}
 	c.hub, err = hub.New(hub.Options{
-		Store: c.store, Source: source, Nodes: c.nodes, Cluster: c.cluster, Skew: c.skew.Checker, AwaitsFirstLoad: c.awaitsFirstLoad,
+		Store: c.store, Record: c.storeRecord, Source: source, Nodes: c.nodes, Cluster: c.cluster, Skew: c.skew.Checker, AwaitsFirstLoad: c.awaitsFirstLoad,
 		Admit: c.admitNode, Stateless: state.Stateless(c.s), Caches: describeCaches(), Logger: c.log.Named("hub"),
 	})
 	if err != nil {
@@ -401,7 +409,10 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		return err
 	}
 	c.collisions = &isolation.Scanner{Store: c.store}
-	c.lostWrites = lostwrites.New(lostwrites.Options{Store: c.store, Fleet: c.fleet(), Kinds: c.catalog.StreamedKinds()})
+	c.lostWrites = lostwrites.New(lostwrites.Options{Store: c.store, Fleet: c.fleet(), Kinds: c.catalog.StreamedKinds(), Logger: c.log.Named("store")})
+	if pg := state.Postgres(c.store); pg != nil {
+		pg.OnLostWrites(c.lostWrites.Witness)
+	}
 	checks := c.configurationChecks(registry)
 	checks.Nodes = c.nodes.Nodes
 	checks.ControlPlanes = c.cluster.Members
@@ -414,7 +425,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 	checks.Kubernetes = c.kubernetesStatus
 	checks.IgnoredStoreOptions = c.ignoredStoreOptions
 	checks.Stateless = state.Stateless(c.s)
-	checks.StoreLost = c.hub.StoreLost
+	checks.StoreIdentity = c.hub.StoreIdentity
 	checks.QuotaEvictedAt = c.quotaEvictedAt
 	c.problems = problems.New(checks)
 	c.admin, err = admin.New(admin.Options{
@@ -427,7 +438,7 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 		Server: "sluice/" + version.Sluice(), AllowedOrigins: c.s.List("admin_gui_url"), MaxBody: zeroAsUnlimited(c.s.Size("nginx_admin_client_max_body_size")),
 		Collisions: c.collisions, Batches: c.batches, Rollouts: c.rollouts, ControlPlanes: c.cluster.Members, Logger: c.log.Named("admin"),
 		Cluster: c.cluster, Proxy: c.proxy.Load, WaitInProcess: c.s.SingleProcess() && c.s.String("worker_consistency") == "strict",
-		WriteWarnings: c.writeWarnings, Release: c.releaseNodes,
+		WriteWarnings: state.StartupFileOf(c.s).WriteWarnings(), FleetWarnings: c.fleetWarnings, Release: c.releaseNodes,
 		Usage: c.usageOptions(), Problems: c.problems, AppendMetrics: func(b []byte) []byte {
 			return c.problems.AppendMetrics(c.appendKubernetesMetrics(c.tls.AppendMetrics(b)))
 		},

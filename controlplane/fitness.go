@@ -7,13 +7,17 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 // fitnessInterval bounds how far the gRPC health service lags behind checkFitness.
 const fitnessInterval = 250 * time.Millisecond
 
-var errStoreLost = errors.New("the store is lost: data planes serve another store's configuration; `sluice status` has the fix")
+var (
+	errStoreLost       = errors.New("the store is lost: " + store.LostAdvice)
+	errStoreUnexpected = errors.New("the store is lost: this control plane has used another one; " + store.UnexpectedAdvice)
+)
 
 // checkFitness returns why this control plane cannot keep data planes current, or nil if it is fit to serve.
 // It decides /status/ready and the gRPC health status, by which nodes fail over. It never waits for PostgreSQL.
@@ -26,8 +30,13 @@ func (c *ControlPlane) checkFitness() error {
 		return fmt.Errorf("heartbeats cannot be written to PostgreSQL: %w", err)
 	}
 	// A DB-less control plane has no store to lose, and waits for POST /config through its load balancer.
-	if c.s.String("database") != "off" && c.hub.StoreLost() {
-		return errStoreLost
+	if c.s.String("database") != "off" {
+		switch id := c.hub.StoreIdentity(); {
+		case id.Unexpected:
+			return errStoreUnexpected
+		case id.Standing == store.Lost:
+			return errStoreLost
+		}
 	}
 	return c.checkElection()
 }

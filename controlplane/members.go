@@ -99,7 +99,6 @@ func (m members) Drain(ctx context.Context, id string, draining bool) error {
 }
 
 func (c *ControlPlane) releaseNodes(ctx context.Context, request release.Request) (release.Result, error) {
-	request.WritesLost = len(c.lostWrites.Report().Writes) > 0
 	return release.Run(ctx, c.store, c.nodes.Statuses(), request)
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -15,7 +16,9 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/standing"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
 // hashMemoFile is the file in the prefix that recognizes the unchanged passwords of declarative_config.
@@ -52,7 +55,12 @@ func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context, open fileOpene
 	defer c.pluginCheck.loadingFile.Store(false)
 	deleted := deletions{}
 	ctx = batch.Observe(ctx, deleted.observe)
-	if err := c.replaceWith(bulk.ForStartupFile(bulk.RememberHashes(ctx)), in, file.Setting+": "); err != nil {
+	err = c.replaceWith(bulk.ForStartupFile(bulk.RememberHashes(ctx)), in, file.Setting+": ")
+	if errors.Is(err, store.ErrUnexpected) { // nodes release needs a running control plane
+		return fmt.Errorf("%s: this control plane has used another store; correct store_url, or delete %s to load the file into this one",
+			file.Setting, filepath.Join(c.s.Path("prefix"), standing.RecordFile))
+	}
+	if err != nil {
 		return err
 	}
 	deleted.log(c.log, file)

@@ -1,15 +1,22 @@
 package controlplane
 
-import "github.com/sluice-gateway/sluice/controlplane/internal/state"
+import (
+	"fmt"
 
-// writeWarnings returns why a write would do more or less than its diff shows.
-func (c *ControlPlane) writeWarnings() []string {
-	warnings := state.StartupFileOf(c.s).WriteWarnings()
-	if c.hub.StoreLost() {
-		warnings = append(warnings, "data planes serve another store's configuration, and drop whatever a whole configuration lacks; see `sluice nodes`")
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
+)
+
+// fleetWarnings returns why a write does not reach the data planes, or does more there than its diff shows.
+func (c *ControlPlane) fleetWarnings() (warnings []string) {
+	if id := c.hub.StoreIdentity(); id.Distrusted() {
+		warnings = append(warnings, "the store is lost: data planes follow it once it lacks nothing that they serve, and drop whatever a whole configuration lacks; see `sluice nodes`")
 	}
-	if c.lostWrites.HoldsNodes() {
-		warnings = append(warnings, "data planes are held because the store has lost writes; this change reaches them after `sluice nodes release`")
+	states := c.nodes.CountStates()
+	if n := states[nodelist.Held]; n > 0 {
+		warnings = append(warnings, fmt.Sprintf("this change does not reach %d held data plane(s) until the store's lost writes are repeated; see `sluice nodes release --dry-run`", n))
+	}
+	if n := states[nodelist.Refused]; n > 0 {
+		warnings = append(warnings, fmt.Sprintf("this change does not reach %d data plane(s) while they refuse the store; see `sluice nodes`", n))
 	}
 	return warnings
 }

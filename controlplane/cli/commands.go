@@ -120,14 +120,15 @@ Requests that still arrive are served. --off, or a restart of the node, makes it
 			return ops.DrainNode(ctx, client, c.Args[0], c.Bool("off"))
 		}),
 		clientCommand(command.Command{
-			Name: "nodes release", Summary: "make held data planes follow the store",
+			Name: "nodes release", Summary: "accept the loss of writes, or open a lost store for refilling",
 			Group: command.GroupCluster,
-			Help: `Nodes are held when the store is older than what they serve, as after the promotion of a lagging standby.
-Released nodes discard the lost writes, including revocations: list them with --dry-run, and repeat them first.
+			Help: `Clears the list of lost writes, as after the promotion of a lagging standby, and makes held nodes follow the store.
+They discard those writes, including revocations: list them with --dry-run, and repeat them first.
+A lost store accepts writes afterward, and stays lost until it lacks nothing that the nodes serve.
 The control plane must be running. Fails if a node does not follow within a minute.`,
 			Flags: func(f *flag.FlagSet) {
 				f.Bool("dry-run", false, "only list the lost writes")
-				f.Bool("force", false, "also replace the configuration of nodes that come from another store, even with an empty one")
+				f.Bool("force", false, "confirm the store as it is: nodes of another store follow it, even if it is empty")
 			},
 		}, func(ctx context.Context, c *command.Invocation, client *local.Client) error {
 			return ops.ReleaseNodes(ctx, client, ops.ReleaseOptions{Force: c.Bool("force"), DryRun: c.Bool("dry-run")}, c.Stdout)

@@ -93,16 +93,14 @@ func TestNodesReleaseAfterCopiedFile(t *testing.T) {
 	c.control.start()
 	c.awaitAdminAPI()
 	c.checkReportedAsStuck(n, "refused", "this store lacks")
-	if out, err := c.tryCommand("nodes", "release"); err == nil || !strings.Contains(out, "--force") {
-		t.Errorf("without --force: %v: %s", err, out)
-	}
+	expectAllWords(t, c.mustCommand("nodes", "release"), "opened the lost store", "--force")
 	n.must("GET", "/one", nil, 401)
 	c.mustCommand("nodes", "release", "--force")
 	n.must("GET", "/one", nil, 404)
 }
 
-// Two control planes have one node each. When a lagging standby is promoted or a dump is restored, the nodes
-// accept the older configuration only after "nodes release".
+// Two control planes have one node each. The nodes follow a lagging standby that is promoted while those run. After
+// a start on a restored dump, they accept the older configuration only after "nodes release".
 func TestNodesFollowAnOlderDatabase(t *testing.T) {
 	t.Parallel()
 	primary := postgrestest.New(t)
@@ -123,18 +121,16 @@ func TestNodesFollowAnOlderDatabase(t *testing.T) {
 	standby.Start(t)
 	standby.Promote(t)
 	for _, c := range planes {
-		for _, n := range nodes {
-			c.awaitState(n, "held")
-		}
-		c.awaitLostWrites("the store has lost", "only the held nodes have it")
+		c.awaitLostWrites("the store has lost it")
 	}
-	a.mustCommand("nodes", "release")
 	for _, n := range nodes {
 		eventually(t, waitTimeout, func() error { return n.try("GET", "/one?apikey=lost", nil).checkStatus(401) }, n.program, a.control, b.control)
 		a.awaitState(n, "applied")
 	}
 	a.checkRevocation("a", nodes...)
 	b.checkRevocation("b", nodes...)
+	a.mustCommand("nodes", "release")
+	b.awaitLostWrites()
 
 	a.control.stop()
 	b.control.stop()

@@ -30,6 +30,14 @@ func (c *cluster) removeFromPrefix(name string) {
 	}
 }
 
+// forgetStore deletes the store of the stopped control plane and its record of that store, but keeps its keys.
+// Only the nodes then know that there was one.
+func (c *cluster) forgetStore() {
+	c.t.Helper()
+	c.removeFromPrefix("sluice.db")
+	c.removeFromPrefix("store.id")
+}
+
 func (c *cluster) readPrefixFile(name string) string {
 	text, _ := os.ReadFile(filepath.Join(c.prefix, name))
 	return strings.TrimSpace(string(text))
@@ -208,6 +216,7 @@ func TestNewNodeBesideLostStore(t *testing.T) {
 		old.stop()
 		c.control.stop()
 		c.removeFromPrefix(name)
+		c.removeFromPrefix("store.id")
 		c.startUntilReady()
 		return c, old, func() {
 			c.control.stop()
@@ -215,29 +224,36 @@ func TestNewNodeBesideLostStore(t *testing.T) {
 			c.startUntilReady()
 		}
 	}
-	for name, lost := range map[string]string{"connected node": "sluice.db", "node with the lost certificate": ""} {
-		t.Run(name, func(t *testing.T) {
-			c, old, restore := lose(t, lost)
-			early := c.addNode() // nothing tells this store from a new one yet
-			old.start()
-			early.awaitLostStoreAdvice()
-			late := c.newNode()
-			late.start()
-			late.awaitLostStoreAdvice()
-			c.control.awaitOutput("run `restore`")
-			old.awaitReady()
-			old.get("/one")
-			restore()
-			for _, n := range []*node{early, late} {
-				if lost == "" { // to read the restored certificate
-					n.kill()
-					n.start()
-				}
-				n.awaitRoute("/one")
-				n.awaitReady()
-			}
-		})
-	}
+	t.Run("connected node", func(t *testing.T) {
+		c, old, restore := lose(t, "sluice.db")
+		early := c.addNode() // nothing tells this store from a new one yet
+		old.start()
+		early.awaitLostStoreAdvice()
+		late := c.newNode()
+		late.start()
+		late.awaitLostStoreAdvice()
+		c.control.awaitOutput("run `restore`")
+		old.awaitReady()
+		old.get("/one")
+		restore()
+		for _, n := range []*node{early, late} {
+			n.awaitRoute("/one")
+			n.awaitReady()
+		}
+	})
+	t.Run("node with the lost certificate", func(t *testing.T) {
+		c, old, restore := lose(t, "")
+		old.start()
+		c.awaitStatusText("whose TLS handshakes fail")
+		c.must("POST", "/consumers", object{"username": "new"}, 201) // anyone can fail a handshake
+		added := c.addNode()
+		old.get("/one")
+		restore()
+		added.kill() // to read the restored certificate
+		added.start()
+		added.awaitRoute("/one")
+		c.awaitState(old, "applied")
+	})
 	t.Run("peer", func(t *testing.T) {
 		address := process.FreeAddress()
 		c, old, restore := lose(t, "sluice.db", "--cluster_peer_listen", address)

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -22,7 +23,22 @@ func (m *modelRun) loseStore() {
 	backup, lost := m.backUpBeforeLostWrites()
 	m.stopControlPlane()
 	m.wipe(m.c.prefix)
-	m.runOnEmptyStore(func() {}, func() { m.restore(backup, lost) })
+	if m.identities.ca != nil {
+		m.runOnEmptyStore(func() {}, func() { m.restore(backup, lost) })
+		return
+	}
+	// Without the keys, no node can prove that the store is lost. Their failed handshakes only raise the problem.
+	defer m.record(ledgerLost{})
+	m.dropDatabase()
+	m.whileNodesKeepServing(func() { m.startBeforeNodes(causeLostStore, func() {}) })
+	m.restore(backup, lost)
+	m.awaitNoProblem(causeLostStore)
+}
+
+func (m *modelRun) dropDatabase() {
+	if m.db != nil {
+		m.db.primary.SQL(m.t, "DROP SCHEMA sluice CASCADE")
+	}
 }
 
 // replaceStore loses the store but not the keys. The operator has an outdated export. It is either loaded as the
@@ -41,6 +57,7 @@ func (m *modelRun) replaceStore() {
 		})
 		return
 	}
+	m.wipe(filepath.Join(m.c.prefix, "store.id")) // with it, the control plane refuses the merge
 	m.runOnEmptyStore(func() {
 		m.logStep("merge the export")
 		m.c.must("POST", "/config?merge=1", export, 200)
@@ -55,9 +72,7 @@ func (m *modelRun) replaceStore() {
 // any node is back, and an autoscaler adds nodes before or after that. Only act may make a node follow the store.
 func (m *modelRun) runOnEmptyStore(fill, act func()) {
 	defer m.record(ledgerLost{})
-	if m.db != nil {
-		m.db.primary.SQL(m.t, "DROP SCHEMA sluice CASCADE")
-	}
+	m.dropDatabase()
 	var alone *node
 	scaleOut := func() {
 		if len(m.nodes) < maxModelNodes {

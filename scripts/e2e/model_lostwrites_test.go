@@ -24,8 +24,8 @@ func (m *modelRun) makeLostWrites(lost lostWrites) {
 	m.syncAndCheckNodes()
 }
 
-// acceptLoss reverts the writes in the model. Call it only for an operator's explicit act: until then, the nodes
-// must keep them.
+// acceptLoss reverts the writes in the model. Call it only for an operator's explicit act, or a failover under a running
+// control plane: until then, the nodes must keep them.
 func (m *modelRun) acceptLoss(lost lostWrites) {
 	m.state = lost.before
 	m.registerExpectedState(m.state)
@@ -53,27 +53,33 @@ func (m *modelRun) restore(backup string, lost lostWrites) {
 }
 
 // failOverToLaggingStandby promotes a standby, and returns the writes that it lacks.
-func (m *modelRun) failOverToLaggingStandby(beforePromotion func()) lostWrites {
+func (m *modelRun) failOverToLaggingStandby(beforePromotion func(lostWrites)) lostWrites {
 	lost := m.prepareLostWrites()
 	m.logStep("the standby stops replicating")
 	m.db.promoteLagging(func() {
 		m.makeLostWrites(lost)
-		beforePromotion()
+		beforePromotion(lost)
 		m.logStep("promote the standby")
 	})
 	return lost
 }
 
-// promoteLagging promotes a lagging standby under a running control plane.
+// promoteLagging promotes a lagging standby under a running control plane. The nodes follow by themselves.
 func (m *modelRun) promoteLagging() {
 	defer m.record(ledgerLost{})
-	m.releaseHeldNodes(m.failOverToLaggingStandby(func() {}))
+	lost := m.failOverToLaggingStandby(m.acceptLoss)
+	m.awaitLostAccess(lost)
+	m.syncAndCheckNodes()
+	if m.rnd.IntN(2) == 0 {
+		m.deleteKeyOf(lost.consumer, m.state.consumers[lost.consumer])
+	}
+	m.release()
 }
 
 // promoteUnnoticed promotes a lagging standby while no control plane runs that could notice the loss.
 func (m *modelRun) promoteUnnoticed() {
 	defer m.record(ledgerLost{})
-	lost := m.failOverToLaggingStandby(m.stopControlPlane)
+	lost := m.failOverToLaggingStandby(func(lostWrites) { m.stopControlPlane() })
 	m.startBeforeNodes(causeLostWrites, func() {})
 	m.releaseHeldNodes(lost)
 }
@@ -97,15 +103,24 @@ func (m *modelRun) releaseHeldNodes(lost lostWrites) {
 		m.checkDenied(n)
 		m.checkAllowed(n)
 	}
-	m.recordAwaited(func() any {
-		return lostAccessAwaited{lost.consumer, string(m.c.try("GET", "/clustering/problems", nil).body)}
-	})
+	m.awaitLostAccess(lost)
 	if m.rnd.IntN(2) == 0 {
 		m.state = lost.before
 		m.deleteKeyOf(lost.consumer, m.state.consumers[lost.consumer])
 	} else {
 		m.acceptLoss(lost)
 	}
+	m.release()
+}
+
+// awaitLostAccess waits until the problem list names the access that the store has brought back.
+func (m *modelRun) awaitLostAccess(lost lostWrites) {
+	m.recordAwaited(func() any {
+		return lostAccessAwaited{lost.consumer, string(m.c.try("GET", "/clustering/problems", nil).body)}
+	})
+}
+
+func (m *modelRun) release() {
 	m.logStep("release the nodes")
 	m.c.mustCommand("nodes", "release")
 	m.deleteKey()

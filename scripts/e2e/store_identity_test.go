@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/postgrestest"
 )
 
 // routeDocument declares a service, and a route /NAME that requires a key.
@@ -24,12 +26,12 @@ func (c *cluster) addGuardedRoute(name string) {
 	c.must("POST", "/routes/"+name+"/plugins", object{"name": "key-auth"}, 201, waitForAll)
 }
 
-// replaceStore restarts the control plane on a new store, which fill writes before the node is back.
+// replaceStore restarts the control plane on a new store and without a record of the old one, which fill writes before the node is back.
 func (c *cluster) replaceStore(n *node, fill func()) {
 	c.t.Helper()
 	n.stop()
 	c.control.stop()
-	c.removeFromPrefix("sluice.db")
+	c.forgetStore()
 	c.startUntilReady()
 	fill()
 	n.start()
@@ -142,6 +144,150 @@ func TestDefaultWorkspaceDoesNotReplaceTheOthers(t *testing.T) {
 	c.replaceStore(n, func() { c.must("POST", "/config", routeDocument("anew", object{}), 201) })
 	c.awaitState(n, "refused")
 	n.must("GET", "/team", nil, 401)
+	c.must("POST", "/config", routeDocument("anew", object{}), 201)
+	added := c.newNode()
+	added.start()
+	added.awaitLostStoreAdvice()
 	c.must("POST", "/config", team, 201)
 	n.awaitRoute("/anew")
+	added.awaitReady()
+	added.must("GET", "/team", nil, 401)
+}
+
+func TestReleaseOpensALostStoreForRefilling(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	n := c.nodes[0]
+	c.addGuardedRoute("shop")
+	c.addGuardedRoute("blog")
+	c.control.stop()
+	c.removeFromPrefix("sluice.db")
+	c.startUntilListening()
+	c.awaitState(n, "refused")
+	added := c.newNode()
+	added.start()
+	expectAllWords(t, c.mustCommand("nodes", "release", "--dry-run"), "would open")
+	c.must("POST", "/consumers", object{"username": "early"}, 503)
+
+	expectAllWords(t, c.mustCommand("nodes", "release"), "opened the lost store")
+	c.addGuardedRoute("shop")
+	c.control.stop()
+	c.startUntilListening()
+	c.must("POST", "/services", object{"name": "blog", "host": "localhost"}, 201)
+	written := c.must("POST", "/services/blog/routes", object{"name": "blog", "paths": []string{"/blog"}}, 201)
+	expectAllWords(t, written.header.Get("X-Sluice-Warning"), "the store is lost")
+	c.awaitStatusText("lacks plugins key-auth")
+	c.awaitVerdict(503, "the store is lost")
+	added.awaitLostStoreAdvice()
+	n.must("GET", "/blog", nil, 401)
+
+	c.must("POST", "/routes/blog/plugins", object{"name": "key-auth"}, 201)
+	c.awaitState(n, "applied")
+	c.awaitVerdict(200, "ready")
+	added.awaitReady()
+	added.must("GET", "/blog", nil, 401)
+}
+
+// No node has to say so: the control planes know that the database had a store.
+func TestControlPlanesNoticeADroppedDatabase(t *testing.T) {
+	t.Parallel()
+	db := postgrestest.New(t)
+	a := newCluster(t, 0, "--store_url", db.URL())
+	a.addGuardedRoute("shop")
+	b := newCluster(t, 0, "--store_url", db.URL())
+	for _, c := range []*cluster{a, b} {
+		c.awaitVerdict(200, "ready")
+		c.control.stop()
+	}
+	db.SQL(t, "DROP SCHEMA sluice CASCADE")
+	a.startUntilListening()
+	a.awaitVerdict(503, "nodes release --force")
+	a.must("DELETE", "/consumers/anyone", nil, 503)
+	added := a.newNode()
+	added.start()
+	added.awaitLostStoreAdvice()
+	fresh := newCluster(t, 0, "--store_url", db.URL())
+	fresh.awaitVerdict(503, "the store is lost")
+
+	fresh.mustCommand("nodes", "release", "--force")
+	b.startUntilListening()
+	for _, c := range []*cluster{a, b, fresh} {
+		c.awaitVerdict(200, "ready")
+	}
+	added.awaitReady()
+}
+
+func TestControlPlaneDistrustsAnotherClustersStore(t *testing.T) {
+	t.Parallel()
+	db := postgrestest.New(t)
+	own, other := db.Database(t), db.Database(t)
+	keys := newCluster(t, 0).copiedCertificateFlags()
+	production := newCluster(t, 0, append(keys, "--store_url", own)...)
+	staging := newCluster(t, 0, append(keys, "--store_url", other)...)
+	n := production.newNodeWithIdentity(append(keys, "--cluster_control_plane", production.clusterAddress))
+	n.start()
+	n.awaitReady()
+	production.addGuardedRoute("shop")
+	open := object{"_format_version": "3.0", "routes": []object{{"name": "shop", "paths": []string{"/shop"}}}}
+	staging.must("POST", "/config", open, 201)
+	restartOn := func(url string) {
+		production.control.stop()
+		production.control.args = append(production.control.args, "--store_url", url)
+		production.startUntilListening()
+	}
+
+	restartOn(other)
+	production.awaitVerdict(503, "store_url")
+	production.awaitState(n, "refused")
+	production.must("POST", "/consumers", object{"username": "c"}, 503)
+	production.must("POST", "/config", routeDocument("shop", object{}), 503)
+	n.must("GET", "/shop", nil, 401)
+	staging.awaitVerdict(200, "ready")
+	staging.must("POST", "/consumers", object{"username": "c"}, 201)
+
+	restartOn(own)
+	production.awaitVerdict(200, "ready")
+	production.awaitState(n, "applied")
+
+	restartOn(other)
+	production.awaitState(n, "refused")
+	production.mustCommand("nodes", "release", "--force")
+	n.must("GET", "/shop", nil, 503)
+	restartOn(other)
+	production.awaitVerdict(200, "ready")
+}
+
+func TestNodeDoesNotReturnToAStoreThatItLeft(t *testing.T) {
+	t.Parallel()
+	blue := newCluster(t, 1)
+	green := newCluster(t, 0, blue.certificateFlags()...)
+	n := blue.nodes[0]
+	document := routeDocument("shop", object{"consumers": []object{{"username": "c", "keyauth_credentials": []object{{"key": "leaked"}}}}})
+	blue.must("POST", "/config", document, 201, waitForAll)
+	green.must("POST", "/config", document, 201)
+	n.stop()
+	n.args = append(n.args, "--cluster_control_plane", green.clusterAddress+","+blue.clusterAddress)
+	n.start()
+	green.awaitState(n, "applied")
+	green.must("DELETE", "/key-auths/leaked", nil, 204, waitForAll)
+
+	green.control.stop()
+	for _, restart := range []func(){func() {}, func() { n.kill(); n.start() }} {
+		restart()
+		n.awaitOutput("has left this store")
+		blue.awaitState(n, "refused")
+		n.must("GET", "/shop?apikey=leaked", nil, 401)
+	}
+	blue.awaitVerdict(200, "ready")
+
+	green.startUntilReady()
+	green.awaitState(n, "applied")
+	green.addGuardedRoute("later")
+	n.awaitRoute("/later")
+
+	green.control.stop()
+	eventually(t, waitTimeout, func() error { // the node is away for a moment each time it looks for green
+		blue.mustCommand("nodes", "release", "--force")
+		return n.try("GET", "/later", nil).checkStatus(404)
+	}, n.program)
 }

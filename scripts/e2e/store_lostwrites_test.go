@@ -29,36 +29,77 @@ func (c *cluster) awaitLostWrites(want ...string) {
 	}, c.control)
 }
 
-func TestLaggingPromotionListsLostWrites(t *testing.T) {
+// The texts of the problems about the writes of loseWrites.
+const (
+	heldProblem       = "it is held"
+	lostRouteChange   = "differs in methods"
+	lostPluginProblem = "plugin ip-restriction on route api"
+)
+
+var lostRestriction = object{"name": "ip-restriction", "config": object{"deny": []string{"192.0.2.1"}}}
+
+// loseWrites promotes a standby that lacks a deletion, a change and an addition. It returns how the list names the
+// deleted key.
+func loseWrites(t *testing.T, beforePromotion func(*cluster)) (c *cluster, key string) {
+	t.Helper()
+	db := newManagedPostgres(t)
+	c = newCluster(t, 1, "--store_url", db.url)
+	c.addProtectedAPI("leaked-secret", "second")
+	key = "keyauth credential " + c.get("/key-auths/leaked-secret").text("id")
+	db.promoteLagging(func() {
+		c.must("POST", "/routes/api/plugins", lostRestriction, 201)
+		c.must("PATCH", "/routes/api", object{"methods": []string{"GET"}}, 200)
+		c.revokeKey("leaked-secret")
+		beforePromotion(c)
+	})
+	return c, key
+}
+
+func TestNodesFollowAFailoverAtOnce(t *testing.T) {
 	t.Parallel()
-	for _, controlPlane := range []string{"running", "stopped"} {
-		t.Run(controlPlane, func(t *testing.T) {
+	c, key := loseWrites(t, func(*cluster) {})
+	c.awaitLostWrites(key, lostRouteChange, lostPluginProblem)
+	c.must("POST", "/consumers/c/key-auth", object{"key": "new"}, 201, waitForAll)
+	awaitEqual(t, "the status with a new key", 200, func() any { return c.nodes[0].try("GET", "/api?apikey=new", nil).status })
+	c.revokeKey("second")
+
+	c.control.stop()
+	c.startUntilReady()
+	c.awaitState(c.nodes[0], "applied")
+	c.awaitLostWrites(key, lostRouteChange, lostPluginProblem)
+	c.revokeKey("leaked-secret")
+	c.must("POST", "/routes/api/plugins", lostRestriction, 201)
+	c.awaitLostWrites(lostRouteChange)
+	expectAllWords(t, c.mustCommand("nodes", "release"), lostRouteChange)
+	c.control.awaitOutput("released despite lost writes")
+	c.awaitLostWrites()
+	c.awaitEqualRootHashes()
+}
+
+func TestStartOnAnOlderCopyHoldsNodes(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(*testing.T, *cluster){
+		"repeated": func(_ *testing.T, c *cluster) {
+			c.must("PATCH", "/routes/api", object{"methods": []string{"GET"}}, 200)
+		},
+		"released": func(t *testing.T, c *cluster) {
+			t.Helper()
+			expectAllWords(t, c.mustCommand("nodes", "release"), lostRouteChange)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			db := newManagedPostgres(t)
-			c := newCluster(t, 1, "--store_url", db.url)
+			c, key := loseWrites(t, func(c *cluster) { c.control.stop() })
 			n := c.nodes[0]
-			c.addProtectedAPI("leaked-secret", "second")
-			key := "keyauth credential " + c.get("/key-auths/leaked-secret").text("id")
-			restriction := object{"name": "ip-restriction", "config": object{"deny": []string{"192.0.2.1"}}}
-			db.promoteLagging(func() {
-				c.must("POST", "/routes/api/plugins", restriction, 201)
-				c.must("PATCH", "/routes/api", object{"methods": []string{"GET"}}, 200)
-				c.revokeKey("leaked-secret")
-				if controlPlane == "stopped" {
-					c.control.stop()
-				}
-			})
-			if controlPlane == "stopped" {
-				c.control.start()
-				c.awaitAdminAPI()
-			}
-			const held, route, plugin = "the store has lost", "differs in methods", "plugin ip-restriction on route api"
-			c.awaitLostWrites(held, key, route, plugin)
-			for i := range 5 {
-				written := c.must("POST", "/consumers/c/key-auth", object{"key": fmt.Sprint("new", i)}, 201)
+			c.startUntilListening()
+			c.must("POST", "/consumers/c/key-auth", object{"key": "early"}, 201)
+			c.awaitLostWrites(heldProblem, key, lostRouteChange, lostPluginProblem)
+			for _, written := range []*response{
+				c.must("POST", "/consumers/c/key-auth", object{"key": "new"}, 201),
+				c.must("DELETE", "/consumers/unknown", nil, 204),
+			} {
 				expectAllWords(t, written.header.Get("X-Sluice-Warning"), "held", "nodes release")
 			}
-			c.awaitLostWrites(held, key, route, plugin)
 
 			out := c.mustCommand("nodes", "release", "--dry-run")
 			for _, want := range []string{key, "(consumer c)", "would release 1 "} {
@@ -66,19 +107,17 @@ func TestLaggingPromotionListsLostWrites(t *testing.T) {
 					t.Errorf("dry run printed %q, want %q and no secret", out, want)
 				}
 			}
-			c.awaitState(n, "held")
-			n.checkDenies("leaked-secret", "new0")
-
 			c.must("DELETE", "/key-auths/leaked-secret", nil, 204)
-			c.must("POST", "/routes/api/plugins", restriction, 201)
-			c.awaitLostWrites(held, route)
-			if out := c.mustCommand("nodes", "release"); !strings.Contains(out, route) {
-				t.Errorf("release printed %q, want %q", out, route)
-			}
-			c.control.awaitOutput("released despite lost writes")
+			c.must("POST", "/routes/api/plugins", lostRestriction, 201)
+			c.awaitLostWrites(heldProblem, lostRouteChange)
+			c.awaitState(n, "held")
+			n.checkDenies("leaked-secret", "new")
+
+			end(t, c)
+			c.awaitState(n, "applied")
 			c.awaitLostWrites()
 			n.checkDenies("leaked-secret")
-			n.get("/api?apikey=new0")
+			n.get("/api?apikey=new")
 			c.revokeKey("second")
 			c.awaitEqualRootHashes()
 		})
@@ -96,8 +135,8 @@ func TestLostWritesOutlastTheHeldNodes(t *testing.T) {
 	c.control.stop()
 	copyFile(t, c.storeFile(), old)
 	c.startUntilReady()
-	const held, key = "the store has lost", "keyauth credential"
-	c.awaitLostWrites(held, key, key)
+	const key = "keyauth credential"
+	c.awaitLostWrites(heldProblem, key, key)
 
 	c.nodes[0].stop()
 	c.awaitLostWrites(key, key)

@@ -81,8 +81,10 @@ type Options struct {
 	Collisions *isolation.Scanner
 	// Problems serves /clustering/problems and checks the writes that go through Batches. It is optional.
 	Problems *problems.Checker
-	// WriteWarnings returns the warnings for every write that changes an entity. It is optional, and needs Problems.
-	WriteWarnings func() []string
+	// WriteWarnings are the warnings for every write that changes an entity. FleetWarnings returns those for every
+	// write, because one that changes nothing in the store may still be missing on a node. Both are optional, and need Problems.
+	WriteWarnings []string
+	FleetWarnings func() []string
 	// Declarative serves /config. If it is nil, /config returns 400.
 	Declarative changes.Declarative
 	// DBLess means that the configuration is always loaded as one document. /status then includes

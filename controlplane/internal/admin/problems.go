@@ -103,8 +103,8 @@ func (a *API) reportProblems(handle rest.Handler) rest.Handler {
 		inBody := dryRun || isImport
 		ctx := c.Ctx // a handler may replace it with one that ends earlier
 		var warnings []string
-		if a.o.WriteWarnings != nil {
-			warnings = a.o.WriteWarnings()
+		if a.o.FleetWarnings != nil {
+			warnings = a.o.FleetWarnings()
 		}
 		wroteEntity := false
 		c.Ctx = batch.Observe(ctx, func(kind, id string, body []byte) {
@@ -116,8 +116,9 @@ func (a *API) reportProblems(handle rest.Handler) rest.Handler {
 			return out, err
 		}
 		if wroteEntity {
-			prependWarnings(c.Writer.Header(), warnings)
+			warnings = slices.Concat(a.o.WriteWarnings, warnings)
 		}
+		prependWarnings(c.Writer.Header(), warnings)
 		found, err := change.Problems(ctx)
 		if err != nil && ctx.Err() == nil { // the write has succeeded anyway
 			a.o.Logger.Warn("cannot check a write for problems", "error", err)

@@ -86,6 +86,6 @@ func renderRelease(c *rest.Call, r release.Result, lost problems.Report) schema.
 	}
 	return schema.Object{
 		"position": nodelist.PositionJSON(r.Position), "released": append([]string{}, r.Released...), "foreign": append([]string{}, r.Foreign...),
-		"confirmed": r.Confirmed, "lost_writes": listed, "incomplete": lost.Incomplete,
+		"confirmed": r.Confirmed, "opened": r.Opened, "lost_writes": listed, "incomplete": lost.Incomplete,
 	}
 }

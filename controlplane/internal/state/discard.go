@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/standing"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
@@ -19,7 +20,8 @@ type NewFiles []string
 
 // OpenOrCreate is Open for a command that may create the store, and must remove it if it then fails.
 // NewFiles is empty for a store that existed, and on PostgreSQL, where others may already use a new one.
-func OpenOrCreate(ctx context.Context, s *settings.Settings, log hclog.Logger) (store.Store, NewFiles, error) {
+// A server passes its record, and a command nil.
+func OpenOrCreate(ctx context.Context, s *settings.Settings, record *standing.Record, log hclog.Logger) (store.Store, NewFiles, error) {
 	if Stateless(s) {
 		opened, err := openScratch(ctx, s, log)
 		return opened, nil, err
@@ -32,7 +34,7 @@ func OpenOrCreate(ctx context.Context, s *settings.Settings, log hclog.Logger) (
 			missing = append(missing, path)
 		}
 	}
-	opened, err := Open(ctx, s, log)
+	opened, err := open(ctx, s, record, log)
 	if err != nil || Shared(s) || !slices.Contains(missing, filepath.Join(prefix, StoreFile)) {
 		return opened, nil, err
 	}

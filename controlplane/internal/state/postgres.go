@@ -21,11 +21,19 @@ func Connector(s *settings.Settings) (*pgpool.Connector, error) {
 
 // Pool returns the connections of a store that Open returned, or nil if it is not in PostgreSQL.
 func Pool(st store.Store) *pgpool.Pool {
+	if pg := Postgres(st); pg != nil {
+		return pg.Pool()
+	}
+	return nil
+}
+
+// Postgres returns the backend of a store that Open returned, or nil if it is not in PostgreSQL.
+func Postgres(st store.Store) *postgres.Store {
 	switch st := st.(type) {
 	case *skew.FormatGuard:
-		return Pool(st.Store)
+		return Postgres(st.Store)
 	case *postgres.Store:
-		return st.Pool()
+		return st
 	}
 	return nil
 }

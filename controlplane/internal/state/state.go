@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/identity"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/standing"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/postgres"
@@ -35,11 +36,17 @@ const (
 
 // Backend selects the store's backend. log may be nil.
 func Backend(s *settings.Settings, log hclog.Logger) (store.Backend, error) {
+	return backendFor(s, nil, log)
+}
+
+// backendFor is Backend for a process that expects the store in record, which may be nil.
+func backendFor(s *settings.Settings, record *standing.Record, log hclog.Logger) (store.Backend, error) {
 	if Stateless(s) {
 		return nil, errStateless
 	}
 	o, err := fileOptions(s, filepath.Join(s.Path("prefix"), StoreFile))
 	o.Logger = log
+	o.ExpectedLineage = record.Lineage
 	url := s.String("store_url")
 	if url == "" || err != nil {
 		return bolt.Backend(o), err
@@ -79,7 +86,11 @@ func fileOptions(s *settings.Settings, path string) (o bolt.Options, err error) 
 
 // Open opens the store, and creates it if there is none. log may be nil.
 func Open(ctx context.Context, s *settings.Settings, log hclog.Logger) (store.Store, error) {
-	backend, err := Backend(s, log)
+	return open(ctx, s, nil, log)
+}
+
+func open(ctx context.Context, s *settings.Settings, record *standing.Record, log hclog.Logger) (store.Store, error) {
+	backend, err := backendFor(s, record, log)
 	if err != nil {
 		return nil, err
 	}
@@ -88,6 +99,15 @@ func Open(ctx context.Context, s *settings.Settings, log hclog.Logger) (store.St
 		return nil, err
 	}
 	return guardFormat(s, opened), nil
+}
+
+// OpenRecord reads which store the control plane in the prefix has used. It returns nil with database = off, where
+// the configuration's source is outside the store.
+func OpenRecord(s *settings.Settings) (*standing.Record, error) {
+	if s.String("database") == "off" {
+		return nil, nil
+	}
+	return standing.OpenRecord(s.Path("prefix"))
 }
 
 // Compact removes deleted data from the file of a store that is not open. It does nothing on PostgreSQL.

@@ -5,6 +5,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"time"
@@ -32,6 +33,24 @@ func (p Position) HasEntities() bool { return p != Position{} && p.Root != empty
 // revisions can be compared.
 func SameHistory(a, b Position) bool {
 	return a.Lineage == b.Lineage && a.Generation == b.Generation
+}
+
+// Compare orders two positions of one lineage by generation, and then by revision.
+func Compare(a, b Position) int {
+	return cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Revision, b.Revision))
+}
+
+// RootAt returns the root hash that a store had at a revision, if that is its head or in its change log.
+func RootAt(tx Tx, revision uint64) (root roothash.Root, known bool) {
+	if head := tx.Position(); revision >= head.Revision {
+		return head.Root, revision == head.Revision
+	}
+	_ = tx.ChangeSets(revision, func(next *ChangeSet) bool { // a compacted log does not have it
+		root = next.From.Root
+		known = true
+		return false
+	})
+	return root, known
 }
 
 // Op is the operation of a Change.
@@ -127,6 +146,8 @@ type Info struct {
 // Tx is a read transaction.
 type Tx interface {
 	Position() Position
+	// ExpectedLineage returns the lineage of the store that this process has used before, or "" if any will do.
+	ExpectedLineage() string
 	// Get returns the body of an entity, or ErrNotFound.
 	Get(kind, id string) ([]byte, error)
 	// Lookup returns the ID that an exclusive (unique) index maps key to, or ErrNotFound. Package

@@ -214,8 +214,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, check: writes_lost}
             exp_annotations:
-              summary: The store has lost writes, and data planes are held
-              description: No change reaches them. List the writes with "sluice nodes release --dry-run", repeat them, and release the nodes.
+              summary: The store has lost writes
+              description: Revoked credentials may work again. List the writes with "sluice nodes release --dry-run", repeat them, and release the rest.
       - {eval_time: 3m, alertname: SluiceWritesLost}
   - name: the store is lost
     interval: 1m
@@ -227,8 +227,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, check: store_lost}
             exp_annotations:
-              summary: The control plane has an empty store in place of its own
-              description: Data planes keep serving; do not restart them, and write nothing. Restore a backup.
+              summary: The control plane has another store in place of its own
+              description: Data planes keep serving; do not restart them. "sluice status" has the cause and the remedy.
   - name: one in ten requests fails
     interval: 1m
     input_series:

@@ -67,8 +67,8 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: The control plane has an empty store in place of its own
-          description: Data planes keep serving; do not restart them, and write nothing. Restore a backup.
+          summary: The control plane has another store in place of its own
+          description: Data planes keep serving; do not restart them. "sluice status" has the cause and the remedy.
       - alert: SluiceQuotaEvicted
         expr: max by (check) (sluice_problems{check="quota_evicted"}) > 0
         labels: {severity: ticket}
@@ -80,8 +80,8 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: The store has lost writes, and data planes are held
-          description: No change reaches them. List the writes with "sluice nodes release --dry-run", repeat them, and release the nodes.
+          summary: The store has lost writes
+          description: Revoked credentials may work again. List the writes with "sluice nodes release --dry-run", repeat them, and release the rest.
       - alert: SluiceStoreNotWritable
         expr: max without (check) (sluice_problems{check="store_unwritable"}) > 0
         for: 1m

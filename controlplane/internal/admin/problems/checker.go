@@ -56,9 +56,9 @@ type Options struct {
 	StoreDir string
 	// IgnoredStoreOptions describes the options of store_url that have no effect.
 	IgnoredStoreOptions []string
-	// Kubernetes and StoreLost may be nil.
-	Kubernetes func() KubernetesStatus
-	StoreLost  func() bool
+	// Kubernetes and StoreIdentity may be nil.
+	Kubernetes    func() KubernetesStatus
+	StoreIdentity func() store.Identity
 	// QuotaEvictedAt returns when the count of a long window was last evicted, or the zero time. It may be nil.
 	QuotaEvictedAt func() time.Time
 }

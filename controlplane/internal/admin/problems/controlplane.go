@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/handshake"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
 // KubernetesStatus is the condition of the Kubernetes controller. The zero value is healthy.
@@ -31,8 +33,8 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 	} else { // heartbeats go through the store's database
 		found = mergeNodes(downControlPlanes(members))
 	}
-	if c.o.StoreLost != nil && c.o.StoreLost() {
-		found = append(found, storeLost.at(self, "its store is new, but data planes serve another store's configuration"))
+	if c.o.StoreIdentity != nil {
+		found = append(found, lostStoreProblems(self, c.o.StoreIdentity(), members)...)
 	}
 	if c.o.QuotaEvictedAt != nil {
 		if at := c.o.QuotaEvictedAt(); time.Since(at) < 24*time.Hour {
@@ -66,6 +68,30 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 		found = append(found, kubernetesRejected.at(self, "it refuses %s", plural(k.Rejected, "Kubernetes object")))
 	}
 	return found
+}
+
+// lostStoreProblems reports a store that is lost, or that nodes which cannot connect claim to be.
+func lostStoreProblems(self Entity, id store.Identity, members []cluster.Member) []*Problem {
+	claimed := slices.ContainsFunc(members, func(m cluster.Member) bool {
+		return m.Up() && slices.ContainsFunc(m.FailedHandshakes, func(f handshake.Failure) bool { return f.OtherStore })
+	})
+	var p *Problem
+	switch {
+	case id.Unexpected:
+		p = storeLost.at(self, "its store is not the one that it has used before")
+		p.Fix = "Correct store_url, or stop the control plane and restore a backup. To serve this store as it is, run: sluice nodes release --force"
+	case id.Standing == store.Lost && id.Goal != 0:
+		p = storeLost.at(self, "its store is being refilled, and no data plane has found it complete")
+		p.Fix = "Write what the reasons in \"sluice nodes\" name. To serve this store as it is, run: sluice nodes release --force"
+	case id.Standing == store.Lost:
+		p = storeLost.at(self, "its store is new, but it or its data planes have used another one")
+	case id.Standing == store.New && claimed:
+		p = storeLost.at(self, "its store is new, but data planes whose TLS handshakes fail serve another store's configuration")
+		p.Fix = "If they belong to this cluster, stop the control plane and restore a backup. Otherwise stop them."
+	default:
+		return nil
+	}
+	return []*Problem{p}
 }
 
 // downControlPlanes reports the members without heartbeats, unless one has started in their place.

@@ -50,6 +50,9 @@ func (q *search) checkLostWrites(r lostwrites.Report) {
 		held = append(held, writesLost.at(Entity{Kind: kindNodes, ID: r.Nodes[i].ID, Name: r.Nodes[i].Hostname}, "%s", message))
 	}
 	q.found = append(q.found, mergeNodes(held)...)
+	if r.Err != nil && len(held) == 0 {
+		q.found = append(q.found, writesLost.at(Entity{Kind: kindControlPlanes}, "the list of the writes that its store has lost is incomplete: %v", r.Err))
+	}
 	for i, w := range r.Writes {
 		def := q.kinds.ByKind(w.Kind)
 		if def == nil {
@@ -74,13 +77,13 @@ func (q *search) lostWrite(def *entity.Def, w lostwrites.Write) *Problem {
 	var p *Problem
 	switch w.Effect {
 	case lostwrites.Returned:
-		p = writesLost.at(e, "only the store has it, so new and released nodes serve it")
+		p = writesLost.at(e, "the store has lost its deletion, so nodes that follow the store serve it")
 		p.Fix = "If it was deleted, delete it again."
 	case lostwrites.Reverted:
-		p = writesLost.at(e, "the held nodes' version differs in %s", strings.Join(w.Fields, ", "))
+		p = writesLost.at(e, "the store has lost a change, so it differs in %s", strings.Join(w.Fields, ", "))
 		p.Fix = "Repeat the change."
 	case lostwrites.Missing:
-		p = writesLost.at(e, "only the held nodes have it, so new and released nodes lack it")
+		p = writesLost.at(e, "the store has lost it, so nodes that follow the store lack it")
 		p.Fix = "Create it again."
 	}
 	if id := text(w.Entity, "consumer.id"); id != "" {

@@ -132,8 +132,12 @@ func Restore(ctx context.Context, s *settings.Settings, file string, o RestoreOp
 	if err != nil && o.KeepIdentity { // otherwise, an unreadable store may be the reason for the restore
 		return fmt.Errorf("restore: --keep-identity: read the current store: %w", err)
 	}
+	record, err := state.OpenRecord(s)
+	if err != nil {
+		return fmt.Errorf("restore: %w", err)
+	}
 	var theirs identity.Snapshot
-	restored, err := backend.Restore(ctx, backup.store, func(tx store.WriteTx) (err error) {
+	restored, err := backend.Restore(ctx, backup.store, store.Replacing(record.Lineage()), func(tx store.WriteTx) (err error) {
 		theirs, err = identity.ReadSnapshot(tx)
 		if err == nil && own.HasKeyOf(theirs) {
 			err = own.writeLedgerKeys(tx)

@@ -200,7 +200,7 @@ func withStore(ctx context.Context, s *settings.Settings, fn func(st, auditedSto
 	if err := os.MkdirAll(s.Path("prefix"), 0o750); err != nil {
 		return err
 	}
-	opened, created, err := state.OpenOrCreate(ctx, s, nil)
+	opened, created, err := state.OpenOrCreate(ctx, s, nil, nil)
 	if errors.Is(err, store.ErrInUse) {
 		return fmt.Errorf("%w, which is unreachable at %s", err, filepath.Join(s.Path("prefix"), local.File))
 	}

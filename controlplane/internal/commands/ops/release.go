@@ -34,6 +34,7 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 		Foreign    []string     `json:"foreign"`
 		LostWrites []lostWrite  `json:"lost_writes"`
 		Confirmed  bool         `json:"confirmed"`
+		Opened     bool         `json:"opened"`
 		Incomplete bool         `json:"incomplete"`
 	}
 	path := "/clustering/release"
@@ -52,6 +53,14 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 	}
 	if result.Confirmed && !o.DryRun {
 		_, _ = fmt.Fprintln(out, "confirmed the store: it takes all writes, and data planes that connect drop whatever it lacks")
+	}
+	if result.Opened {
+		verb := "opened"
+		if o.DryRun {
+			verb = "would open"
+		}
+		_, err = fmt.Fprintln(out, verb+" the lost store for refilling: data planes follow it once it lacks nothing that they serve; --force makes them follow it as it is")
+		return err
 	}
 	switch {
 	case len(result.Released)+len(result.Foreign) == 0:

@@ -34,11 +34,13 @@ type Peer struct {
 type Failure struct {
 	Peer
 	Reason string `json:"reason"`
+	// OtherStore means that the peer says that it serves another store. It has not authenticated, so that proves nothing.
+	OtherStore bool `json:"other_store,omitempty"`
 }
 
 type entry struct {
-	reason string
-	at     time.Time
+	failure Failure
+	at      time.Time
 }
 
 // Failures tracks recent failures. The zero value is ready to use. It is safe for concurrent use.
@@ -50,7 +52,7 @@ type Failures struct {
 
 // Log writes a failure to log, unless it repeats one or exceeds the limit of the last minute.
 func (f *Failures) Log(log hclog.Logger, peer Peer, reason string) {
-	failure := Failure{peer, shorten(reason)}
+	failure := Failure{Peer: peer, Reason: shorten(reason)}
 	if f.claimLogEntry(failure) {
 		log.Warn("TLS handshake failed on cluster_listen", "ip", peer.IP, "error", failure.Reason)
 	}
@@ -71,16 +73,17 @@ func (f *Failures) claimLogEntry(failure Failure) bool {
 }
 
 // Add lists a data plane's failure, if there is room.
-func (f *Failures) Add(peer Peer, reason string) {
+func (f *Failures) Add(failure Failure) {
+	failure.Reason = shorten(failure.Reason)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.expireLocked()
-	delete(f.recent, peer)
+	delete(f.recent, failure.Peer)
 	if f.recent == nil {
 		f.recent = map[Peer]entry{}
 	}
 	if len(f.recent) < maxFailures {
-		f.recent[peer] = entry{shorten(reason), time.Now()}
+		f.recent[failure.Peer] = entry{failure, time.Now()}
 	}
 }
 
@@ -96,8 +99,8 @@ func (f *Failures) List() (list []Failure) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.expireLocked()
-	for peer, e := range f.recent {
-		list = append(list, Failure{peer, e.reason})
+	for _, e := range f.recent {
+		list = append(list, e.failure)
 	}
 	slices.SortFunc(list, func(a, b Failure) int { return cmp.Or(cmp.Compare(a.IP, b.IP), cmp.Compare(a.Reason, b.Reason)) })
 	return list

@@ -19,7 +19,7 @@ func TestFailuresAreBoundedAndExpire(t *testing.T) {
 			for i := range 3 * peers {
 				peer := Peer{IP: fmt.Sprint("192.0.2.", i%peers)}
 				f.Log(log, peer, "refused")
-				f.Add(peer, "refused")
+				f.Add(Failure{Peer: peer, Reason: "refused"})
 			}
 			want := min(peers, maxFailures)
 			if got := strings.Count(out.String(), "\n"); got != want {

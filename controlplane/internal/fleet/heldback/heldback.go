@@ -20,6 +20,19 @@ type Refusal struct {
 	Message string `json:"message"`
 }
 
+// The values of Refusal.Field with which a node rejects a whole store.
+const (
+	// FieldOtherStore means that the store lacks something of the one that the node keeps to.
+	FieldOtherStore = "lineage"
+	// FieldFormerStore means that the node has left the store.
+	FieldFormerStore = "former_lineage"
+)
+
+// IsAboutStore reports whether the node rejects the whole store.
+func (r Refusal) IsAboutStore() bool {
+	return r.Kind == "" && (r.Field == FieldOtherStore || r.Field == FieldFormerStore)
+}
+
 // Describe returns the message, after the entity and field that it is about.
 func (r Refusal) Describe() string {
 	switch {

@@ -29,8 +29,8 @@ func (s *Session) ResolvePosition(revision uint64, root []byte) store.Position {
 // p, only held is updated. The hub takes ownership of held.
 func (s *Session) Applied(p store.Position, took time.Duration, leftOut []heldback.Refusal, held *heldback.List) {
 	h, n := s.hub, s.node
-	if s.adopts(p) {
-		s.reportToKeeper(h.keeper.Adopted)
+	if lineage, adopts := s.adopts(p); adopts {
+		s.reportToKeeper(h.keeper.Adopted, lineage)
 	}
 	if held != nil || len(s.lacks) > 0 {
 		t := s.transitionTo(p)
@@ -97,8 +97,8 @@ func (s *Session) Persisted(p store.Position) {
 // Rejected records that the node rejected position p, and why.
 func (s *Session) Rejected(p, serving store.Position, why []heldback.Refusal) {
 	h := s.hub
-	if from, awaited := s.originOf(p); awaited && refusalHold(from, p, why) == holdOtherStore {
-		s.reportToKeeper(h.keeper.Refused)
+	if from, awaited := s.originOf(p); awaited && showsLoss(from, p, why) {
+		s.reportToKeeper(h.keeper.Refused, from.Lineage)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

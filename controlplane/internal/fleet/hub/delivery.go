@@ -130,7 +130,7 @@ func (s *Session) nextStep(need *snapshot.StepRequest) (*snapshot.Step, error) {
 	isFirst := need.From == store.Position{}
 	unconfigured := isFirst && !s.inProcess && h.o.AwaitsFirstLoad != nil && h.o.AwaitsFirstLoad(step.To.Revision)
 	h.mu.Lock()
-	lost := h.storeLost && !s.vouchesLocked()
+	lost := h.identity.Distrusted() && !s.vouchesLocked()
 	switch {
 	case lost:
 		s.withholdLocked(step.To)
@@ -198,7 +198,8 @@ func (s *Session) Greet() (Greeting, error) {
 	g.Reason = s.node.Reason
 	switch {
 	case s.state.hold == holdStoreLost:
-		g.StoreLost = true
+		ownsStore := h.identity.Unexpected && s.node.Position.Lineage == g.Head.Lineage // it may be right, and this control plane wrong
+		g.StoreLost = !ownsStore
 	case s.state.hold == holdUnconfigured:
 		g.Place = 1 // nodes log a hold without a place as an error
 	case s.state.phase == queued:

@@ -30,6 +30,8 @@ import (
 type Options struct {
 	Store  store.Store
 	Source *snapshot.Source
+	// Record is the one with which Store was opened, or nil.
+	Record *standing.Record
 	// Nodes is the list to which the sessions report. The caller runs it.
 	Nodes *nodelist.List
 	// Cluster carries commands to the nodes of other control planes; nil means that there are no others.
@@ -65,6 +67,8 @@ type Hub struct {
 	purgeLog *purgelog.Follower
 
 	sent sentCounters
+	// identityChanged wakes runMaintenance. Its capacity is 1.
+	identityChanged chan struct{}
 
 	mu            sync.Locker           // the node list's
 	sessions      map[*Session]struct{} // until they are closed
@@ -74,7 +78,7 @@ type Hub struct {
 	slots         transferSlots
 	stopping      bool
 	lastCommandID uint64
-	storeLost     bool
+	identity      store.Identity
 }
 
 // New returns a hub without sessions.
@@ -90,7 +94,7 @@ func New(o Options) (*Hub, error) {
 	}
 	h := &Hub{
 		o: o, log: o.Logger, nodes: o.Nodes, mu: o.Nodes.Locker(), sessions: map[*Session]struct{}{},
-		slots: transferSlots{taken: map[*Session]time.Time{}},
+		slots: transferSlots{taken: map[*Session]time.Time{}}, identityChanged: make(chan struct{}, 1),
 	}
 	h.mu.Lock()
 	h.target = h.nodes.HeadLocked()
@@ -98,7 +102,7 @@ func New(o Options) (*Hub, error) {
 	h.commands = dispatch.New(dispatch.Options{Cluster: o.Cluster, SendHere: h.sendCommand, NodesAt: h.nodesAt})
 	h.causes = &heldback.Finder{Store: o.Store, Skew: o.Skew, Logger: o.Logger}
 	h.purgeLog = &purgelog.Follower{Store: o.Store, OnChange: h.setPurges}
-	h.keeper = standing.New(o.Store, h.setStanding)
+	h.keeper = standing.New(standing.Options{Store: o.Store, Record: o.Record, OnChange: h.setIdentity, Logger: o.Logger})
 	return h, h.purgeLog.Load()
 }
 
@@ -152,8 +156,9 @@ func (h *Hub) runMaintenance(ctx context.Context) {
 		case <-ticker.C:
 			h.o.Source.Trim()
 			h.followPurges()
-			h.observeStanding() //nolint:contextcheck // the keeper bounds its own write
+		case <-h.identityChanged:
 		}
+		h.observeStanding() //nolint:contextcheck // the keeper bounds its own write
 	}
 }
 

@@ -2,50 +2,61 @@ package hub
 
 import (
 	"slices"
+	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/standing"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
-// otherStoreField is the heldback.Refusal.Field with which a node says that it keeps to another store.
-const otherStoreField = "lineage"
+// reofferDelay is the least time between two snapshots for a node that keeps to another store. It compares each
+// with its whole configuration, and a refill has thousands of revisions.
+const reofferDelay = time.Second
 
-// StoreLost reports whether the store has replaced a lost one.
-func (h *Hub) StoreLost() bool { return h.keeper.Lost() }
+// StoreIdentity returns the identity of the store.
+func (h *Hub) StoreIdentity() store.Identity { return h.keeper.Refresh() }
 
-// NoteUnreachableNode records that a node which serves the given store could not complete its TLS handshake,
-// as happens when the cluster's keys were lost with the store. Nodes of 0.5.0 do not name their store.
-func (h *Hub) NoteUnreachableNode(lineage string) {
+// IsOtherStore reports whether a lineage that a configured node names is another store's. Nodes of 0.5.0 name none.
+func (h *Hub) IsOtherStore(lineage string) bool {
 	head, err := h.o.Store.Position()
 	mayBeOurs := lineage == head.Lineage || lineage == "" && head.Revision > 0
-	if err != nil || mayBeOurs {
-		return
-	}
-	if err := h.keeper.Refused(); err != nil {
-		h.log.Debug("cannot mark the store as lost", "error", err) // the node tries again
-	}
+	return err == nil && !mayBeOurs
 }
 
-// setStanding has the nodes reconnect whose hold begins or ends with a new standing, because only a
+// setIdentity has the nodes reconnect whose hold begins or ends with a new identity, because only a
 // greeting tells a node why it is held.
-func (h *Hub) setStanding(standing store.Standing) {
+func (h *Hub) setIdentity(id store.Identity) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.storeLost = standing == store.Lost
-	if h.storeLost {
-		h.log.Error(reasonStoreLost)
+	wasLost := h.identity.Distrusted()
+	h.identity = id
+	lost := id.Distrusted()
+	if lost && !wasLost {
+		h.log.Error(h.lostReasonLocked())
 	}
 	for s := range h.sessions {
 		switch {
-		case h.storeLost && !s.vouchesLocked():
-			s.dismissLocked(reasonStoreLost, 0)
 		case s.state.hold == holdStoreLost:
-			s.dismissLocked("the store is no longer lost", 0)
-		case s.state.hold == holdOtherStore && !h.storeLost:
+			s.dismissLocked("the store's standing has changed", 0)
+		case lost && !s.vouchesLocked():
+			s.dismissLocked(h.lostReasonLocked(), 0)
+		case s.state.hold == holdOtherStore && !lost:
 			s.resumeLocked()
 		}
 	}
+	select {
+	case h.identityChanged <- struct{}{}:
+	default:
+	}
+}
+
+// lostReasonLocked explains why nodes get nothing from a store that is distrusted.
+func (h *Hub) lostReasonLocked() string {
+	if h.identity.Unexpected {
+		return "the control plane has used another store: " + store.UnexpectedAdvice
+	}
+	return "the control plane's store stands in for a lost one: " + store.LostAdvice
 }
 
 // servesOtherStore reports whether a node at position p has entities of another store than head's.
@@ -64,36 +75,47 @@ func (s *Session) ServesOtherStore() bool {
 // lacks nothing. A lost store is offered only to such nodes.
 func (s *Session) vouchesLocked() bool {
 	h, serves := s.hub, s.node.Position
-	if !s.compares || !servesOtherStore(serves, h.nodes.HeadLocked()) {
+	if !s.compares || h.identity.Unexpected || !servesOtherStore(serves, h.nodes.HeadLocked()) {
 		return false
 	}
-	outdated := h.storeLost && h.nodes.RefusedAfterLocked(serves)
-	return !outdated
+	if h.identity.Standing != store.Lost {
+		return true
+	}
+	replaces := h.identity.Replaces
+	stray := len(replaces) > 0 && replaces[0] != serves.Lineage && h.nodes.IsServedLocked(replaces[0])
+	return !stray && !h.nodes.RefusedAfterLocked(serves)
 }
 
-// adopts reports whether an acknowledgment of p shows that the store lacks nothing.
-func (s *Session) adopts(p store.Position) bool {
+// adopts reports whether an acknowledgment of p shows that the store lacks nothing of the node's last one.
+func (s *Session) adopts(p store.Position) (lineage string, adopts bool) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
-	return s.awaitsLocked(p) && s.vouchesLocked()
+	return s.node.Position.Lineage, s.awaitsLocked(p) && s.vouchesLocked()
 }
 
 // refusalHold returns the hold for a node that serves one position and has rejected another.
 func refusalHold(serves, rejected store.Position, why []heldback.Refusal) hold {
-	saysSo := slices.ContainsFunc(why, func(r heldback.Refusal) bool { return r.Kind == "" && r.Field == otherStoreField })
-	if saysSo || servesOtherStore(serves, rejected) {
+	if slices.ContainsFunc(why, heldback.Refusal.IsAboutStore) || servesOtherStore(serves, rejected) {
 		return holdOtherStore
 	}
 	return holdRejected
 }
 
-// observeStanding tells the keeper whether any node serves routes of the store.
+// showsLoss reports whether a node's refusal shows that the store may stand in for the node's own. One that the
+// node has left does not.
+func showsLoss(serves, rejected store.Position, why []heldback.Refusal) bool {
+	left := slices.ContainsFunc(why, func(r heldback.Refusal) bool { return r.Field == heldback.FieldFormerStore })
+	return !left && refusalHold(serves, rejected, why) == holdOtherStore
+}
+
+// observeStanding tells the keeper what the nodes serve.
 func (h *Hub) observeStanding() {
-	if h.keeper.Refresh() != store.New {
+	if h.keeper.Refresh().Standing >= store.InUse {
 		return
 	}
-	if err := h.keeper.Observe(h.o.Now(), h.nodes.ServesRoutes()); err != nil {
-		h.log.Warn("cannot mark the store as in use", "error", err)
+	fleet := standing.Fleet{ServesRoutes: h.nodes.ServesRoutes(), ServesOtherStore: h.nodes.ServesOtherStore()}
+	if err := h.keeper.Observe(h.o.Now(), fleet); err != nil {
+		h.log.Warn("cannot update the store's standing", "error", err)
 	}
 }
 
@@ -104,9 +126,10 @@ func (s *Session) originOf(p store.Position) (from store.Position, awaited bool)
 	return s.node.Position, s.awaitsLocked(p)
 }
 
-// reportToKeeper calls a method of the keeper. If that fails, the node reconnects and is asked again.
-func (s *Session) reportToKeeper(report func() error) {
-	if err := report(); err != nil {
+// reportToKeeper calls a method of the keeper with the lineage of the node's store. If that fails, the node
+// reconnects and is asked again.
+func (s *Session) reportToKeeper(report func(lineage string) error, lineage string) {
+	if err := report(lineage); err != nil {
 		s.hub.mu.Lock()
 		defer s.hub.mu.Unlock()
 		s.dismissLocked(err.Error(), nodelist.BeatInterval)

@@ -2,7 +2,6 @@ package hub_test
 
 import (
 	"context"
-	"errors"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
@@ -43,7 +42,7 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			d, _ := s.Next(ctx, nil)
-			if offered := d.Snapshot != nil; offered == h.StoreLost() {
+			if offered := d.Snapshot != nil; offered == (h.StoreIdentity().Standing == store.Lost) {
 				t.Errorf("snapshot offered = %t, want one only if the store is not lost", offered)
 			}
 			s.Applied(head, 0, nil, nil)
@@ -56,15 +55,21 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 		join(t, h, hub.Hello{Position: head}).Beat([]byte(`{"configuration":{"routes":1}}`))
 	}
 	waits := func(d time.Duration) event { return func(*testing.T, *plane, store.Position) { time.Sleep(d) } }
-	ownHandshake := func(_ *testing.T, h *plane, head store.Position) { h.NoteUnreachableNode(head.Lineage) }
-	otherHandshake := func(_ *testing.T, h *plane, _ store.Position) { h.NoteUnreachableNode("other") }
-	releases := func(force bool, want error) event {
+	releases := func(force bool) event {
 		return func(t *testing.T, h *plane, _ store.Position) {
-			if _, err := release.Run(t.Context(), st, h.Statuses(), release.Request{Force: force}); !errors.Is(err, want) {
-				t.Errorf("Release = %v, want %v", err, want)
+			if _, err := release.Run(t.Context(), st, h.Statuses(), release.Request{Force: force}); err != nil {
+				t.Errorf("release.Run = %v", err)
 			}
 		}
 	}
+	keepsRefusing := func(t *testing.T, h *plane, head store.Position) { offer(t, h, other).Rejected(head, other, nil) }
+	appliesDefault := func(t *testing.T, _ *plane, _ store.Position) {
+		if _, err := st.Update(t.Context(), store.Info{Confirms: store.DefaultConfirmed}, func(store.WriteTx) error { return nil }); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+	}
+	stray := store.Position{Lineage: "stray", Revision: 1, Root: roothash.Root{2}}
 	var none store.Position
 	for name, test := range map[string]struct {
 		events []event
@@ -74,14 +79,18 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 		"late refusal":                        {[]event{applies(none), waits(time.Hour), rejects(other)}, true},
 		"refusal soon after a new node":       {[]event{servesRoutes, waits(50 * time.Second), rejects(other)}, true},
 		"refusal for a peer":                  {[]event{rejects(none, heldback.Refusal{Field: "lineage"})}, true},
-		"handshake of another store's node":   {[]event{otherHandshake}, true},
+		"node that has left this store":       {[]event{rejects(other, heldback.Refusal{Field: heldback.FieldFormerStore})}, false},
+		"default workspace, then a refusal":   {[]event{appliesDefault, keepsRefusing}, true},
+		"default workspace during a refusal":  {[]event{keepsRefusing, appliesDefault, waits(time.Hour)}, true},
+		"default workspace after the nodes":   {[]event{rejects(other), appliesDefault, waits(time.Minute)}, false},
+		"stray node that lacks nothing":       {[]event{keepsRefusing, takesWithoutProof(hub.Hello{Position: stray, ComparesStores: true})}, true},
+		"refill":                              {[]event{rejects(other), releases(false), applies(other)}, false},
 		"refusal after a node of 0.5.0":       {[]event{oldNodeTakesAnything, rejects(other)}, true},
 		"refusal before a node of 0.5.0":      {[]event{rejects(other), oldNodeTakesAnything}, true},
-		"release without force":               {[]event{otherHandshake, releases(false, store.ErrLost)}, true},
-		"release":                             {[]event{otherHandshake, releases(true, nil), otherHandshake}, false},
-		"handshake of its own node":           {[]event{ownHandshake}, false},
+		"release without force":               {[]event{rejects(other), releases(false), waits(time.Hour)}, true},
+		"release":                             {[]event{rejects(other), releases(true), rejects(other)}, false},
 		"crash of a new node":                 {[]event{rejects(none, heldback.Refusal{Message: "crashed"})}, false},
-		"stray nodes at a store in use":       {[]event{servesRoutes, waits(2 * time.Minute), rejects(other), otherHandshake}, false},
+		"stray nodes at a store in use":       {[]event{servesRoutes, waits(2 * time.Minute), rejects(other)}, false},
 		"stale node after a blue/green move":  {[]event{applies(other), rejects(stale)}, false},
 		"stale node before a blue/green move": {[]event{rejects(stale), applies(other)}, false},
 		"stale node that lacks nothing":       {[]event{rejects(other), takesWithoutProof(hub.Hello{Position: stale, ComparesStores: true})}, true},
@@ -94,9 +103,10 @@ func TestWhatMakesAStoreLost(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer func() { _ = st.Close() }()
-				head := (&busyStore{Store: st}).put(t, "partial")
+				(&busyStore{Store: st}).put(t, "partial")
 				h, stop := startHub(t, st)
 				for _, happen := range test.events {
+					head, _ := st.Position()
 					happen(t, h, head)
 				}
 				stop()

@@ -51,16 +51,15 @@ const (
 	holdUnconfigured
 )
 
-const (
-	reasonStoreLost    = "other data planes serve another store's configuration: " + store.LostAdvice
-	reasonUnconfigured = "the control plane has no configuration yet"
-)
+const reasonUnconfigured = "the control plane has no configuration yet"
 
 // state is a phase with its data. The fields of the other phases are zero.
 type state struct {
 	phase phase
 	// onHold
 	hold hold
+	// reofferAt is when a node that has just refused the store may get another snapshot, or zero.
+	reofferAt time.Time
 	// negotiating; next is nil while it is the node's turn
 	transfer  *transfer
 	next      *Delivery
@@ -112,7 +111,7 @@ func (s *Session) needsStepLocked() bool {
 		return false
 	}
 	goal := s.node.DesiredPosition(s.hub.target)
-	if s.rejectsLocked(goal) {
+	if s.rejectsLocked(goal) || s.hub.o.Now().Before(s.state.reofferAt) {
 		return false
 	}
 	return s.node.Position != goal || s.served.needs != 0
@@ -154,10 +153,11 @@ func (s *Session) holdLocked(why hold, reason string) {
 // withholdLocked keeps a position of a lost store from the node. A node of another store is listed as if it had
 // refused that position itself.
 func (s *Session) withholdLocked(p store.Position) {
+	reason := s.hub.lostReasonLocked()
 	if !s.endedLocked() && servesOtherStore(s.node.Position, p) {
-		s.node.RecordRejected(p, []heldback.Refusal{{Field: otherStoreField, Message: reasonStoreLost}})
+		s.node.RecordRejected(p, []heldback.Refusal{{Field: heldback.FieldOtherStore, Message: reason}})
 	}
-	s.holdLocked(holdStoreLost, reasonStoreLost)
+	s.holdLocked(holdStoreLost, reason)
 }
 
 // resumeLocked has a held or queued session look for an update again.
@@ -263,6 +263,10 @@ func (s *Session) rejectLocked(why []heldback.Refusal) {
 	n.RecordRejected(p, why)
 	s.served.needs = 0
 	s.holdLocked(refusalHold(n.Position, p, why), "")
+	if s.state.hold == holdOtherStore {
+		s.state.reofferAt = s.hub.o.Now().Add(reofferDelay)
+		time.AfterFunc(reofferDelay, s.wake)
+	}
 	s.wake() // a later revision may be pending
 }
 

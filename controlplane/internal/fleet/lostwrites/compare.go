@@ -90,8 +90,8 @@ func (v *inventory) read(tx store.Tx, kinds []string, revision uint64) error {
 	return err
 }
 
-// compare returns the entities in which a node differs from the store at revision since.
-func (f *Finder) compare(ctx context.Context, node *nodelist.NodeStatus, since uint64) (*differences, error) {
+// compareNode returns the entities in which a node differs from the store at revision since.
+func (f *Finder) compareNode(ctx context.Context, node *nodelist.NodeStatus, since uint64) (*loss, error) {
 	var sums [roothash.Buckets]uint64
 	if err := f.ask(ctx, node, "bucket-hashes", request{}, &sums); err != nil {
 		return nil, err
@@ -100,7 +100,7 @@ func (f *Finder) compare(ctx context.Context, node *nodelist.NodeStatus, since u
 	if err := f.o.Store.ViewCached(func(tx store.Tx) error { return stored.read(tx, f.o.Kinds, since) }); err != nil {
 		return nil, err
 	}
-	d := newDifferences(since)
+	l := newLoss(node.Position, since)
 	var onlyStored []key
 	for number, bucket := range &stored {
 		byHash := make(map[uint64]key, len(bucket))
@@ -116,11 +116,11 @@ func (f *Finder) compare(ctx context.Context, node *nodelist.NodeStatus, since u
 		if err := f.ask(ctx, node, "compare-bucket", request{Bucket: number, Hashes: slices.Collect(maps.Keys(byHash))}, &r); err != nil {
 			return nil, err
 		}
-		d.truncated = d.truncated || r.TooLarge
+		l.Truncated = l.Truncated || r.TooLarge
 		for _, e := range r.Entities {
 			short, isStored := bucket[key{e.Kind, e.ID}]
 			delete(byHash, short)
-			d.addServed(e, isStored)
+			l.addServed(e, isStored)
 		}
 		for _, short := range r.Unknown {
 			if k, found := byHash[short]; found {
@@ -128,10 +128,10 @@ func (f *Finder) compare(ctx context.Context, node *nodelist.NodeStatus, since u
 			}
 		}
 	}
-	if err := f.o.Store.ViewCached(func(tx store.Tx) error { return d.addReturned(tx, onlyStored) }); err != nil {
+	if err := f.o.Store.ViewCached(func(tx store.Tx) error { return l.addReturned(tx, onlyStored) }); err != nil {
 		return nil, err
 	}
-	return d, nil
+	return l, nil
 }
 
 func (f *Finder) ask(ctx context.Context, node *nodelist.NodeStatus, name string, r request, result any) error {

@@ -42,7 +42,9 @@ func content(o schema.Object) schema.Object {
 	return o
 }
 
-func digest(kind string, o schema.Object) [sha256.Size]byte {
+// digest hashes an entity's content.
+func digest(kind string, body []byte) [sha256.Size]byte {
+	o, _ := schema.DecodeObject(bytes.Clone(body))      // a store has only objects
 	encoded, _ := json.Marshal([]any{kind, content(o)}) // it was decoded from JSON
 	return sha256.Sum256(encoded)
 }

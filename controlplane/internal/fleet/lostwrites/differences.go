@@ -2,114 +2,109 @@ package lostwrites
 
 import (
 	"cmp"
-	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"slices"
-	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
-	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 const (
 	// maxPerGroup bounds the differences of one kind and effect, so that sessions cannot displace keys.
 	maxPerGroup = 1000
-	// maxServedBytes bounds the bodies that are kept of a node's entities.
-	maxServedBytes = 16 << 20
+	// maxServedBytes bounds the bodies that are kept of the lost entities.
+	maxServedBytes = 4 << 20
 )
 
 var errTruncated = errors.New("too many entities differ")
 
-// Effect is what the loss of a write did to an entity.
+// Effect is what the loss of a write did to an entity. The values are stored.
 type Effect int
 
 // Effects, the most dangerous first.
 const (
-	// Returned means that only the store has the entity.
+	// Returned means that the store has lost the entity's deletion.
 	Returned Effect = iota
-	// Reverted means that the store has another version than the nodes.
+	// Reverted means that the store has an earlier version.
 	Reverted
-	// Missing means that only the nodes have the entity.
+	// Missing means that the store has lost the entity.
 	Missing
 )
-
-// Write is a lost write.
-type Write struct {
-	Effect   Effect
-	Kind, ID string
-	// Entity is the store's version, or else the nodes'. It has secrets, and must not be changed.
-	Entity schema.Object
-	// Fields are the top-level fields that differ in a Reverted entity.
-	Fields []string
-}
 
 type group struct {
 	kind   string
 	effect Effect
 }
 
+// difference is an entity in which the store differs from what it had.
 type difference struct {
-	key
-	effect Effect
-	// served is the nodes' version, or nil.
-	served schema.Object
-	// storedID is id, or that of an entity that was created later with the same content.
-	storedID string
+	Kind   string `json:"kind"`
+	ID     string `json:"id"`
+	Effect Effect `json:"effect"`
+	// Body is the lost version, unless the effect is Returned.
+	Body json.RawMessage `json:"body,omitempty"`
+	// Fields are the top-level fields that still differ in a Reverted entity; nil means that this is not known yet.
+	Fields []string `json:"fields,omitempty"`
 }
 
-// differences is the result of one comparison.
-type differences struct {
-	list      []*difference
-	counts    map[group]int
-	size      int
-	truncated bool
-	// missing has the Missing entities by digest. followed is the last revision that was searched for them.
-	missing  map[[sha256.Size]byte]*difference
-	followed uint64
+// loss is the difference between the store and a configuration that it has lost.
+type loss struct {
+	// Served is the position of that configuration.
+	Served store.Position `json:"served"`
+	List   []difference   `json:"list"`
+	// Truncated means that List lacks some.
+	Truncated bool `json:"truncated,omitempty"`
+	// Searched is the last revision of the store that was searched for entities that were created again.
+	Searched uint64 `json:"searched"`
+
+	// These are valid only while the loss is being built.
+	counts map[group]int
+	size   int
 }
 
-func newDifferences(since uint64) *differences {
-	return &differences{counts: map[group]int{}, missing: map[[sha256.Size]byte]*difference{}, followed: since}
+func newLoss(served store.Position, since uint64) *loss {
+	return &loss{Served: served, Searched: since, counts: map[group]int{}}
 }
 
-// add records a difference. It returns nil if there are too many.
-func (d *differences) add(k key, effect Effect) *difference {
-	g := group{k.kind, effect}
-	if d.counts[g] == maxPerGroup {
-		d.truncated = true
-		return nil
-	}
-	d.counts[g]++
-	added := &difference{key: k, effect: effect, storedID: k.id}
-	d.list = append(d.list, added)
-	return added
+// covers reports whether l, which may be nil, has what the held nodes would lose. The first is the newest.
+func (l *loss) covers(held []nodelist.NodeStatus) bool {
+	return len(held) == 0 || l != nil && l.Served == held[0].Position
 }
 
-func (d *differences) addServed(e servedEntity, isStored bool) {
-	size := len(e.Kind) + len(e.ID) + len(e.Body)
-	served, err := schema.DecodeObject(e.Body)
-	if err != nil || d.size+size > maxServedBytes {
-		d.truncated = true
+// isRepaired reports whether there was a loss, of which nothing is left.
+func (l *loss) isRepaired() bool { return l != nil && len(l.List) == 0 && !l.Truncated }
+
+// add records a difference, unless there are too many.
+func (l *loss) add(d difference) {
+	g := group{d.Kind, d.Effect}
+	size := len(d.Kind) + len(d.ID) + len(d.Body)
+	fits := l.counts[g] < maxPerGroup && (d.Body == nil || l.size+size <= maxServedBytes)
+	if !fits {
+		l.Truncated = true
 		return
 	}
-	effect := Missing
+	l.counts[g]++
+	l.size += size
+	l.List = append(l.List, d)
+}
+
+// addServed adds an entity that the store lacks, or has in another version.
+func (l *loss) addServed(e servedEntity, isStored bool) {
+	d := difference{Kind: e.Kind, ID: e.ID, Effect: Missing, Body: e.Body}
 	if isStored {
-		effect = Reverted
+		d.Effect = Reverted
 	}
-	added := d.add(key{e.Kind, e.ID}, effect)
-	if added == nil {
+	if !json.Valid(e.Body) {
+		l.Truncated = true
 		return
 	}
-	added.served = served
-	d.size += size
-	if effect == Missing {
-		d.missing[digest(e.Kind, served)] = added
-	}
+	l.add(d)
 }
 
 // addReturned adds the entities that only the store has. It keeps the oldest, because the newest may
 // have been created after the loss.
-func (d *differences) addReturned(tx store.Tx, keys []key) error {
+func (l *loss) addReturned(tx store.Tx, keys []key) error {
 	created := make(map[key]float64, len(keys))
 	for _, k := range keys {
 		o, err := readEntity(tx, k)
@@ -120,54 +115,29 @@ func (d *differences) addReturned(tx store.Tx, keys []key) error {
 	}
 	slices.SortFunc(keys, func(a, b key) int { return cmp.Compare(created[a], created[b]) })
 	for _, k := range keys {
-		d.add(k, Returned)
+		l.add(difference{Kind: k.kind, ID: k.id, Effect: Returned})
 	}
 	return nil
 }
 
-// remaining returns the differences that the store still has. An error means that there may be more.
-func (d *differences) remaining(tx store.Tx) ([]Write, error) {
-	d.findRecreated(tx)
-	var writes []Write
-	for _, diff := range d.list {
-		stored, err := readEntity(tx, key{diff.kind, diff.storedID})
-		if err != nil {
-			return nil, err
-		}
-		switch {
-		case stored == nil && diff.effect == Missing:
-			writes = append(writes, Write{Effect: Missing, Kind: diff.kind, ID: diff.id, Entity: diff.served})
-		case stored == nil: // deleted after the loss
-		case diff.effect == Returned:
-			writes = append(writes, Write{Effect: Returned, Kind: diff.kind, ID: diff.id, Entity: stored})
-		default:
-			if fields := differingFields(stored, diff.served); len(fields) > 0 {
-				writes = append(writes, Write{Effect: Reverted, Kind: diff.kind, ID: diff.storedID, Entity: stored, Fields: fields})
-			}
+// merge returns the differences of both losses, of which known may be nil. Where both have an entity, the later
+// configuration decides.
+func merge(known, found *loss) *loss {
+	if known == nil {
+		return found
+	}
+	merged := newLoss(found.Served, min(known.Searched, found.Searched))
+	merged.Truncated = known.Truncated || found.Truncated
+	all := slices.Concat(found.List, known.List)
+	if store.Compare(known.Served, found.Served) >= 0 {
+		all = slices.Concat(known.List, found.List)
+	}
+	seen := map[key]bool{}
+	for _, d := range all {
+		if k := (key{d.Kind, d.ID}); !seen[k] {
+			seen[k] = true
+			merged.add(d)
 		}
 	}
-	slices.SortFunc(writes, func(a, b Write) int {
-		return cmp.Or(cmp.Compare(a.Effect, b.Effect), cmp.Compare(createdAt(a.Entity), createdAt(b.Entity)), cmp.Compare(a.ID, b.ID))
-	})
-	if d.truncated {
-		return writes, errTruncated
-	}
-	return writes, nil
-}
-
-// findRecreated searches the new revisions for missing entities, which a repeated POST gives another ID.
-func (d *differences) findRecreated(tx store.Tx) {
-	_ = tx.ChangeSets(d.followed, func(set *store.ChangeSet) bool { // after an error, they stay listed
-		for _, c := range set.Changes {
-			if c.Op == store.Delete || d.counts[group{c.Kind, Missing}] == 0 {
-				continue
-			}
-			o, _ := schema.DecodeObject(c.Body) // nil matches nothing
-			if diff := d.missing[digest(c.Kind, o)]; diff != nil {
-				diff.storedID = strings.Clone(c.ID)
-			}
-		}
-		return true
-	})
-	d.followed = tx.Position().Revision
+	return merged
 }

@@ -1,8 +1,9 @@
-// Package lostwrites finds the writes that a store has lost, as when a lagging standby is promoted.
+// Package lostwrites finds the writes that a store has lost, as when a lagging standby is promoted, and decides
+// when the nodes follow that store.
 //
-// Only the held nodes still have them. A Finder compares one such node with the store once, in the
-// background, and afterward reads only the entities that differed. It keeps the result in memory until the
-// writes are repeated or released, even if all held nodes are replaced.
+// A control plane that sees the loss happen still has the writes in its replica. It lists them, and the nodes
+// follow at once. One that starts on an older copy learns of them from the nodes, which are held until the store
+// lacks nothing. The list is kept in the store until the writes are repeated or released.
 package lostwrites
 
 import (
@@ -15,11 +16,17 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
 const checkInterval = time.Second
+
+// MaxGeneration is the limit for node-reported generations. Higher ones are ignored, so that a faulty node
+// cannot exhaust the store's generation counter.
+const MaxGeneration = 1 << 52
 
 var errPending = errors.New("the comparison with a node has not finished")
 
@@ -34,37 +41,37 @@ type Options struct {
 	Store store.Store
 	Fleet Fleet
 	// Kinds are the streamed kinds.
-	Kinds []string
+	Kinds  []string
+	Logger hclog.Logger
 }
 
 // Finder lists lost writes. It is safe for concurrent use.
 type Finder struct {
-	o Options
-	// refreshing is a semaphore. It guards attempts, which selects the next node to ask.
+	o         Options
+	startedAt time.Time
+	start     store.Position
+	wake      chan struct{} // capacity 1
+
+	// refreshing is a semaphore. It guards attempts, which selects the next node to ask, and settled, the
+	// store's position when the list was last checked against it.
 	refreshing chan struct{}
 	attempts   int
+	settled    store.Position
 
 	mu sync.Mutex
-	// loss is nil while none is known.
-	loss *loss
+	// witnessed has the losses from Witness that are not stored yet.
+	witnessed []*loss
+	// compareErr is why the last comparison with a node failed.
+	compareErr error
 }
 
-// loss is what is known about the held nodes at one position.
-type loss struct {
-	served store.Position
-	// head is the store's position when the loss was noticed.
-	head store.Position
-	// since is a revision of the store. The nodes never had a later one.
-	since uint64
-	// found is nil until a comparison succeeds, and err says why.
-	found *differences
-	err   error
+// New returns a Finder. Call it before the control plane writes any entity.
+func New(o Options) *Finder {
+	start, _ := o.Store.Position() // a closed store has no nodes
+	return &Finder{o: o, startedAt: time.Now(), start: start, wake: make(chan struct{}, 1), refreshing: make(chan struct{}, 1)}
 }
 
-// New returns a Finder.
-func New(o Options) *Finder { return &Finder{o: o, refreshing: make(chan struct{}, 1)} }
-
-// Report describes what a release of the held nodes would undo.
+// Report describes what the store has lost.
 type Report struct {
 	// Nodes are the held nodes of this store, those with the newest revision first.
 	Nodes []nodelist.NodeStatus
@@ -77,70 +84,57 @@ type Report struct {
 // Report returns what is known now. It waits neither for a node nor for the database.
 func (f *Finder) Report() Report {
 	r := Report{Nodes: f.heldNodes()}
+	var l *loss
+	r.Err = f.o.Store.ViewCached(func(tx store.Tx) (err error) {
+		if l, err = readLoss(tx); l != nil {
+			r.Writes, _, err = l.prune(tx)
+		}
+		return err
+	})
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case len(r.Nodes) == 0:
-		r.Writes = f.unsettledLocked()
-	case f.loss == nil || f.loss.served != r.Nodes[0].Position:
-		r.Err = errPending
-	case f.loss.found == nil:
-		r.Err = f.loss.err
-	default:
-		r.Err = f.o.Store.ViewCached(func(tx store.Tx) (err error) {
-			r.Writes, err = f.loss.found.remaining(tx)
-			return err
-		})
+	case r.Err != nil:
+	case !l.covers(r.Nodes):
+		r.Err = cmp.Or(f.compareErr, errPending)
+	case l != nil && l.Truncated:
+		r.Err = errTruncated
 	}
 	return r
 }
 
-// unsettledLocked returns the lost writes of nodes that are no longer held. It forgets the loss once the writes
-// are repeated, a release or restore has raised the generation, or the store has got them back.
-func (f *Finder) unsettledLocked() (writes []Write) {
-	l := f.loss
-	if l == nil {
-		return nil
-	}
-	err := f.o.Store.ViewCached(func(tx store.Tx) (err error) {
-		if l.found != nil && store.SameHistory(tx.Position(), l.head) && !hasPosition(tx, l.served) {
-			writes, err = l.found.remaining(tx)
-		}
-		return err
-	})
-	if len(writes) == 0 && (err == nil || errors.Is(err, errTruncated)) {
-		f.loss = nil
-	}
-	return writes
-}
-
-// hasPosition reports whether p is the store's head or in its change log.
-func hasPosition(tx store.Tx, p store.Position) bool {
-	at := tx.Position()
-	_ = tx.ChangeSets(p.Revision, func(next *store.ChangeSet) bool { // a compacted log does not have it
-		at = next.From
-		return false
-	})
-	return at == p
-}
-
-// HoldsNodes reports whether the last Refresh found held nodes, and some still are.
-func (f *Finder) HoldsNodes() bool {
-	f.mu.Lock()
-	found := f.loss != nil
-	f.mu.Unlock()
-	return found && len(f.heldNodes()) > 0
-}
-
+// heldNodes returns the nodes that have writes which the store lacks. A node that is only ahead of this control
+// plane's replica is held too, but not for long.
 func (f *Finder) heldNodes() []nodelist.NodeStatus {
 	head, _ := f.o.Store.Position() // a closed store has no nodes
 	nodes := slices.DeleteFunc(f.o.Fleet.Statuses(), func(n nodelist.NodeStatus) bool {
-		return n.State != nodelist.Held || n.Position.Lineage != head.Lineage
+		p := n.Position
+		if n.State != nodelist.Held || p.Lineage != head.Lineage || p.Generation < head.Generation {
+			return true
+		}
+		return !n.Forked && store.Compare(p, head) <= 0
 	})
 	slices.SortFunc(nodes, func(a, b nodelist.NodeStatus) int {
-		return cmp.Or(cmp.Compare(b.Position.Generation, a.Position.Generation), cmp.Compare(b.Position.Revision, a.Position.Revision), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(store.Compare(b.Position, a.Position), cmp.Compare(a.ID, b.ID))
 	})
 	return nodes
+}
+
+// Witness notes that the store has changed from before to after, which lacks some of its revisions. It does not
+// write, so the store can call it while it replaces its replica.
+func (f *Finder) Witness(before, after store.Store) {
+	l, err := compareStores(before, after, f.o.Kinds)
+	if err != nil {
+		f.o.Logger.Error("cannot list the lost writes", "error", err)
+		l.Truncated = true
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.witnessed = append(f.witnessed, l)
+	select {
+	case f.wake <- struct{}{}:
+	default:
+	}
 }
 
 // Run calls Refresh periodically until ctx is done.
@@ -152,13 +146,13 @@ func (f *Finder) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-ticker.C:
-			f.Refresh(ctx)
+		case <-f.wake:
 		}
+		f.Refresh(ctx)
 	}
 }
 
-// Refresh compares a held node with the store, unless that was done. After a failure, which Report
-// shows, the next call asks another node.
+// Refresh updates the stored list, and lets nodes follow the store if that is due. The next call repeats what fails.
 func (f *Finder) Refresh(ctx context.Context) {
 	select {
 	case f.refreshing <- struct{}{}:
@@ -166,40 +160,118 @@ func (f *Finder) Refresh(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	nodes := f.heldNodes()
-	if len(nodes) == 0 {
+	err := f.followWitnessed(ctx)
+	if err == nil {
+		err = f.settle(ctx)
+	}
+	if err != nil {
+		f.o.Logger.Debug("cannot update the list of lost writes", "error", err) // the problem list has the cause
+	}
+}
+
+// followWitnessed stores the losses from Witness, and then lets the nodes follow.
+func (f *Finder) followWitnessed(ctx context.Context) error {
+	for {
 		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.unsettledLocked()
-		return
+		queue := f.witnessed
+		f.mu.Unlock()
+		if len(queue) == 0 {
+			return nil
+		}
+		if err := f.save(ctx, queue[0]); err != nil {
+			return err
+		}
+		if err := f.raiseAbove(ctx, queue[0].Served); err != nil {
+			return err
+		}
+		f.mu.Lock()
+		f.witnessed = f.witnessed[1:]
+		f.mu.Unlock()
 	}
+}
+
+// raiseAbove makes the nodes at a position follow the store, unless another control plane has done so.
+func (f *Finder) raiseAbove(ctx context.Context, served store.Position) error {
 	head, err := f.o.Store.Sync(ctx)
-	if err != nil {
-		return // the store's health has the error
+	due := head.Lineage == served.Lineage && head.Generation <= served.Generation && served.Generation < MaxGeneration
+	if err != nil || !due {
+		return err
 	}
-	served := nodes[0].Position
-	l := loss{served: served, head: head, since: head.Revision}
-	if served.Generation == head.Generation {
-		l.since = min(l.since, served.Revision-1) // the nodes' own revision was lost
+	_, err = f.o.Store.RaiseGenerationAbove(served.Generation)
+	return err
+}
+
+// settle adds what held nodes have to the list, and removes the writes that were repeated. Once none is left, it
+// ends the hold.
+func (f *Finder) settle(ctx context.Context) error {
+	held := f.heldNodes()
+	if len(held) > 0 {
+		if _, err := f.o.Store.Sync(ctx); err != nil {
+			return err
+		}
+		held = f.heldNodes()
+	} else if head, err := f.o.Store.Position(); err != nil || head == f.settled {
+		return err
 	}
-	f.mu.Lock()
-	known := f.loss
-	f.mu.Unlock()
-	// A store that went back again needs a new comparison.
-	if known != nil && known.served == served && known.since <= l.since {
-		l = *known
+	l, err := f.prune(ctx)
+	if err == nil && !l.covers(held) {
+		if err = f.compareHeld(ctx, held); err == nil {
+			l, err = f.prune(ctx)
+		}
 	}
-	if l.found != nil {
-		return
+	if err != nil || !l.isRepaired() {
+		return err
 	}
-	nodes = slices.DeleteFunc(nodes, func(n nodelist.NodeStatus) bool { return n.Position != served })
-	node := &nodes[f.attempts%len(nodes)]
+	if len(held) > 0 {
+		if !l.covers(held) || f.awaitsNodes() {
+			return nil
+		}
+		f.o.Logger.Info("the store lacks nothing that the held data planes serve; they follow it again", "nodes", len(held))
+		if err := f.raiseAbove(ctx, l.Served); err != nil {
+			return err
+		}
+	}
+	return f.update(ctx, func(_ store.Tx, stored *loss) (*loss, error) {
+		if stored.isRepaired() {
+			return nil, nil
+		}
+		return stored, nil
+	})
+}
+
+// awaitsNodes reports whether a node that may have later writes can still be on its way back after the start.
+func (f *Finder) awaitsNodes() bool {
+	expected := func(n nodelist.NodeStatus) bool { return n.State == nodelist.Away && !n.Departed }
+	return time.Since(f.startedAt) < nodelist.ReconnectWindow && slices.ContainsFunc(f.o.Fleet.Statuses(), expected)
+}
+
+// compareHeld stores what the newest of the held nodes has. After a failure, the next call asks another node.
+func (f *Finder) compareHeld(ctx context.Context, held []nodelist.NodeStatus) error {
+	served := held[0].Position
+	newest := slices.DeleteFunc(slices.Clone(held), func(n nodelist.NodeStatus) bool { return n.Position != served })
+	node := &newest[f.attempts%len(newest)]
 	f.attempts++
-	l.found, err = f.compare(ctx, node, l.since)
+	l, err := f.compareNode(ctx, node, f.lastSharedRevision(node))
 	if err != nil {
-		l.err = fmt.Errorf("compare with node %s of version %s: %w", node.ID, node.Version, err)
+		err = fmt.Errorf("compare with node %s of version %s: %w", node.ID, node.Version, err)
+	} else {
+		err = f.save(ctx, l)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.loss = &l
+	f.compareErr = err
+	return err
+}
+
+// lastSharedRevision returns a revision of the store after which a held node has applied none.
+func (f *Finder) lastSharedRevision(node *nodelist.NodeStatus) uint64 {
+	head, _ := f.o.Store.Position() // the comparison fails on a closed store
+	revision := head.Revision
+	if node.Position.Generation == head.Generation {
+		revision = min(revision, node.Position.Revision-1) // the node's own revision was lost
+	}
+	if store.SameHistory(f.start, head) && node.AppliedAt.Before(f.startedAt) {
+		revision = min(revision, f.start.Revision)
+	}
+	return revision
 }

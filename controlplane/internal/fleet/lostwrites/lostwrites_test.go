@@ -1,20 +1,26 @@
 package lostwrites
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/shared/roothash"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // bodies holds entities of the kind "k" by ID. In a write, "" deletes one.
@@ -38,8 +44,9 @@ func newFixture(t *testing.T, stored, served bodies) *fixture {
 	}
 	t.Cleanup(func() { _ = s.Close() })
 	f := &fixture{t: t, served: served, onCommand: func(string) error { return nil }}
-	f.Finder = New(Options{Store: s, Fleet: f, Kinds: []string{"k"}})
+	f.Finder = New(Options{Store: s, Fleet: f, Kinds: []string{"k"}, Logger: hclog.NewNullLogger()})
 	f.at = f.write(stored)
+	f.start = f.at
 	f.at.Revision++
 	return f
 }
@@ -64,8 +71,8 @@ func (f *fixture) write(changes bodies) store.Position {
 
 func (f *fixture) Statuses() []nodelist.NodeStatus {
 	return []nodelist.NodeStatus{
-		{Row: nodelist.Row{ID: "a", Position: f.at}, State: nodelist.Held},
-		{Row: nodelist.Row{ID: "b", Position: f.at}, State: nodelist.Held},
+		{Row: nodelist.Row{ID: "a", Position: f.at, Forked: true}, State: nodelist.Held},
+		{Row: nodelist.Row{ID: "b", Position: f.at, Forked: true}, State: nodelist.Held},
 		{Row: nodelist.Row{ID: "foreign", Position: store.Position{Lineage: "other"}}, State: nodelist.Held},
 	}
 }
@@ -113,10 +120,103 @@ func TestOnlyUnrepeatedLostWritesAreListed(t *testing.T) {
 	f.wantWrites(map[string]Effect{"revoked": Returned, "patched": Reverted, "created": Missing})
 
 	f.onCommand = func(string) error { return errors.New("a node was asked again") }
-	f.write(bodies{"revoked": "", "patched": `{"n":2,"updated_at":9}`, "again": `{"id":"again","n":3}`})
+	f.write(bodies{"patched": `{"n":2,"other":1,"updated_at":9}`, "again": `{"id":"again","n":3}`})
+	f.wantWrites(map[string]Effect{"revoked": Returned})
+	f.write(bodies{"patched": `{"n":4}`, "again": ""}) // later changes are no lost writes
+	f.wantWrites(map[string]Effect{"revoked": Returned})
+	f.wantHeld(true)
+	f.write(bodies{"revoked": ""})
 	f.wantWrites(map[string]Effect{})
-	f.write(bodies{"revoked": `{}`, "again": ""})
-	f.wantWrites(map[string]Effect{"revoked": Returned, "created": Missing})
+	f.wantHeld(false)
+}
+
+func (f *fixture) wantHeld(want bool) {
+	f.t.Helper()
+	if got := len(f.Report().Nodes) > 0; got != want {
+		f.t.Errorf("nodes are held = %t, want %t", got, want)
+	}
+}
+
+func TestReferencesFollowARecreatedEntity(t *testing.T) {
+	f := newFixture(t, bodies{"x": `{}`}, bodies{
+		"x": `{}`, "owner": `{"name":"a"}`, "key": `{"key":"k","owner":{"id":"owner"}}`, "expired": `{"` + schema.ExpiresAt + `":1}`,
+	})
+	f.wantWrites(map[string]Effect{"owner": Missing, "key": Missing})
+	f.write(bodies{"new owner": `{"name":"a"}`, "stranger's key": `{"key":"k","owner":{"id":"x"}}`})
+	f.wantWrites(map[string]Effect{"key": Missing})
+	f.write(bodies{"new key": `{"key":"k","owner":{"id":"new owner"}}`})
+	f.wantWrites(map[string]Effect{})
+	f.wantHeld(false)
+}
+
+// The list is exactly what the lost revisions changed, whatever is written after the fork.
+func TestWitnessedLoss(t *testing.T) {
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		content := bodies{}
+		f := newFixture(t, bodies{"first": `{}`}, nil)
+		f.at = store.Position{} // no node is held
+		path := filepath.Join(t.TempDir(), "before")
+		change := func(f *fixture, content bodies, prefix string) {
+			id := fmt.Sprint(prefix, random.IntN(6))
+			body := fmt.Sprintf(`{"n":"%d"}`, random.Int())
+			if content[id] != "" && random.IntN(2) == 0 {
+				body = ""
+			}
+			content[id] = body
+			f.write(bodies{id: body})
+		}
+		for range 8 {
+			change(f, content, "")
+		}
+		before := &fixture{t: t, Finder: &Finder{o: Options{Store: copyStore(t, f.o.Store, path)}}}
+		lost := maps.Clone(content)
+		for range 1 + random.IntN(5) {
+			change(before, lost, "")
+		}
+		later := bodies{}
+		for range random.IntN(8) {
+			change(f, later, "later")
+		}
+		want := map[string]Effect{}
+		for id, body := range lost {
+			switch {
+			case body == content[id]:
+			case body == "":
+				want[id] = Returned
+			case content[id] == "":
+				want[id] = Missing
+			default:
+				want[id] = Reverted
+			}
+		}
+
+		f.Witness(before.o.Store, f.o.Store)
+		f.wantWrites(want)
+		f.Witness(before.o.Store, f.o.Store) // as a second control plane does
+		f.wantWrites(want)
+		served, _ := before.o.Store.Position()
+		if head, _ := f.o.Store.Position(); head.Generation != served.Generation+1 {
+			t.Errorf("seed %d: generation = %d, want %d", seed, head.Generation, served.Generation+1)
+		}
+	}
+}
+
+func copyStore(t *testing.T, from store.Store, path string) store.Store {
+	t.Helper()
+	var backup bytes.Buffer
+	if _, err := from.Backup(t.Context(), &backup); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, backup.Bytes(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s, err := bolt.Open(t.Context(), bolt.Options{Path: path})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = s.Close() })
+	return s
 }
 
 func TestLimitKeepsTheOldestEntities(t *testing.T) {

@@ -1,8 +1,6 @@
 package nodelist
 
 import (
-	"cmp"
-
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -53,21 +51,4 @@ func (l *List) ServesRoutes() bool {
 		}
 	}
 	return false
-}
-
-// RefusedAfterLocked reports whether a listed node, connected or not, refuses this store and serves a later
-// position of p's store than p.
-func (l *List) RefusedAfterLocked(p store.Position) bool {
-	for _, n := range l.nodes {
-		if n.RefusedAt != nil && isLater(n.Position, p) {
-			return true
-		}
-	}
-	return false
-}
-
-// isLater reports whether q is a later position than p of the same store.
-func isLater(q, p store.Position) bool {
-	order := cmp.Or(cmp.Compare(q.Generation, p.Generation), cmp.Compare(q.Revision, p.Revision))
-	return q.Lineage == p.Lineage && order > 0
 }

@@ -102,6 +102,17 @@ func (r *Row) RefusedPosition() store.Position {
 	return *r.RefusedAt
 }
 
+// CountStates returns the number of nodes in each state.
+func (l *List) CountStates() map[State]int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	counts := map[State]int{}
+	for _, n := range l.nodes {
+		counts[l.nodeStateLocked(n)]++
+	}
+	return counts
+}
+
 // nodeStateLocked derives a node's State.
 func (l *List) nodeStateLocked(n *Node) State {
 	switch {

@@ -207,7 +207,7 @@ func (l *List) countAppliedLocked(p store.Position, spec WaitSpec) (r WaitResult
 			continue
 		}
 		q := n.Position
-		ahead := isLater(q, p)
+		ahead := q.Lineage == p.Lineage && store.Compare(q, p) > 0
 		applied := ahead || q.Lineage == p.Lineage && q.Generation == p.Generation && q.Revision == p.Revision
 		if n.Departed || !n.isOnline() && applied {
 			continue

@@ -1,29 +1,23 @@
 // Package release implements "nodes release": an operator's decision that data planes follow the store,
-// although it lacks something that they serve.
+// although it lacks something that they serve, or that a lost store is to be refilled.
 package release
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/lostwrites"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
-
-// maxGeneration is the limit for node-reported generations. A release ignores higher ones, so that a
-// faulty node cannot exhaust the store's generation counter.
-const maxGeneration = 1 << 52
 
 // Request is what an operator asks for.
 type Request struct {
 	Actor string
 	// Force also confirms a store that is lost, or that nodes of another store refuse.
 	Force bool
-	// WritesLost means that lost writes are known, even if no node that has them is connected.
-	WritesLost bool
 	// DryRun returns the result without changing anything.
 	DryRun bool
 }
@@ -38,26 +32,43 @@ type Result struct {
 	Released, Foreign []string
 	// Confirmed means that nodes of any store now follow this one.
 	Confirmed bool
+	// Opened means that a lost store now accepts writes. It stays lost until it lacks nothing that the nodes serve.
+	Opened bool
 }
 
-// Run raises the store's generation if connected nodes have revisions that it lacks, so that they discard
-// those. It reads the store after the caller has listed the nodes: in the other order, a concurrent write
-// could make a node appear to be ahead.
-func Run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, request Request) (r Result, err error) {
-	err = st.View(ctx, func(tx store.Tx) error {
-		r.Position = tx.Position()
-		return store.RefuseIfLost(tx)
-	})
-	lost := errors.Is(err, store.ErrLost)
-	if err != nil && !lost {
+// Run raises the store's generation if nodes have revisions that it lacks, so that they discard those, and
+// forgets the lost writes. It reads the store after the caller has listed the nodes: in the other order, a
+// concurrent write could make a node appear to be ahead.
+func Run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, request Request) (Result, error) {
+	r, err := run(ctx, st, nodes, request)
+	if err != nil {
 		return Result{}, fmt.Errorf("release data planes: %w", err)
 	}
-	generation := r.addNodes(nodes)
-	if lost && !request.Force && len(r.Foreign) == 0 { // no list can show the nodes that would lose their routes
-		return Result{}, store.ErrLost
+	return r, nil
+}
+
+func run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, request Request) (r Result, err error) {
+	var id store.Identity
+	var lost store.Position
+	err = st.View(ctx, func(tx store.Tx) (err error) {
+		r.Position = tx.Position()
+		if lost, err = lostwrites.Position(tx); err != nil {
+			return err
+		}
+		id, err = store.IdentityOf(tx)
+		return err
+	})
+	if err != nil {
+		return r, err
 	}
-	raises := len(r.Released) > 0 || request.WritesLost
-	r.Confirmed = request.Force && (lost || len(r.Foreign) > 0)
+	if id.Unexpected && id.Standing >= store.InUse && !request.Force { // to open it would stop its own cluster
+		return r, store.ErrUnexpected
+	}
+	generation, lineages := r.addNodes(nodes)
+	// The nodes that have the lost writes may be disconnected.
+	raises := len(r.Released) > 0 || lost.Generation >= r.Position.Generation && lost != store.Position{}
+	r.Opened = !request.Force && id.Distrusted()
+	r.Confirmed = request.Force && (id.Distrusted() || len(r.Foreign) > 0)
 	if r.Confirmed {
 		r.Released = append(r.Released, r.Foreign...)
 		r.Foreign = nil
@@ -70,37 +81,78 @@ func Run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 	if raises {
 		// Disconnected nodes may have generations that the store has never seen. As in a restore, the
 		// current Unix time exceeds them.
-		if r.Position, err = st.RaiseGenerationAbove(max(generation, uint64(max(0, time.Now().Unix())))); err != nil {
-			return Result{}, fmt.Errorf("release data planes: %w", err)
+		if _, err = st.RaiseGenerationAbove(max(generation, uint64(max(0, time.Now().Unix())))); err != nil {
+			return r, err
 		}
 	}
-	if r.Confirmed {
-		info := store.Info{Actor: request.Actor, Summary: "release data planes", Confirms: store.Confirmed, ForceRevision: true}
-		if r.Position, err = st.Update(ctx, info, func(store.WriteTx) error { return nil }); err != nil {
-			return Result{}, fmt.Errorf("release data planes: %w", err)
+	info := store.Info{Actor: request.Actor, Summary: "release data planes", ForceRevision: r.Confirmed}
+	r.Position, err = st.Update(ctx, info, func(tx store.WriteTx) error {
+		if err := lostwrites.Forget(tx); err != nil {
+			return err
 		}
-	}
-	return r, nil
+		switch {
+		case r.Confirmed:
+			return confirm(tx, lineages)
+		case r.Opened:
+			return open(tx)
+		}
+		return nil
+	})
+	return r, err
 }
 
-// addNodes lists the connected nodes that do not follow the store, and returns their highest generation.
-func (r *Result) addNodes(nodes []nodelist.NodeStatus) (generation uint64) {
+// confirm makes the store replace the expected one and those with the given lineages. The transaction must create a revision.
+func confirm(tx store.WriteTx, lineages []string) error {
+	id, err := store.IdentityOf(tx)
+	if err != nil {
+		return err
+	}
+	for _, lineage := range lineages {
+		id.AddReplaced(lineage)
+	}
+	if id.Unexpected {
+		id.AddReplaced(tx.ExpectedLineage())
+	}
+	head := tx.Position()
+	id.Standing = store.Confirmed
+	id.ForcedAt = store.Milestone{Generation: head.Generation, Revision: head.Revision + 1}
+	return store.SetIdentity(tx, id)
+}
+
+// open lets a lost store accept writes.
+func open(tx store.WriteTx) error {
+	id, err := store.IdentityOf(tx)
+	if err != nil || !id.Distrusted() || id.Standing >= store.InUse { // it has changed since the release began
+		return err
+	}
+	if id.Unexpected {
+		id.AddReplaced(tx.ExpectedLineage())
+	}
+	id.Standing = store.Lost
+	id.Goal = max(id.Goal, store.InUse)
+	return store.SetIdentity(tx, id)
+}
+
+// addNodes lists the connected nodes that do not follow the store. It returns the highest generation of its own
+// nodes, and the lineages of the others.
+func (r *Result) addNodes(nodes []nodelist.NodeStatus) (generation uint64, lineages []string) {
 	head := r.Position
 	for i := range nodes {
 		n := &nodes[i]
 		p := n.Position
-		laterGeneration := p.Generation > head.Generation && p.Generation < maxGeneration
+		laterGeneration := p.Generation > head.Generation && p.Generation < lostwrites.MaxGeneration
 		hasLostWrites := p.Revision > head.Revision || n.State == nodelist.Held && n.Forked
 		switch {
-		case n.State == nodelist.Away, p == store.Position{}:
+		case n.State == nodelist.Away:
 		case p.Lineage != head.Lineage:
-			if n.State == nodelist.Refused {
+			if n.State == nodelist.Refused && n.KeepsToOtherStore() {
 				r.Foreign = append(r.Foreign, n.ID)
+				lineages = append(lineages, p.Lineage)
 			}
 		case laterGeneration, p.Generation == head.Generation && hasLostWrites:
 			r.Released = append(r.Released, n.ID)
 			generation = max(generation, p.Generation)
 		}
 	}
-	return generation
+	return generation, lineages
 }

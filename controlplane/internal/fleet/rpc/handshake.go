@@ -16,8 +16,7 @@ import (
 // the control plane learns from a node that does not trust its certificate.
 const alpnConfigured = "sluice-configured"
 
-// handshake runs the TLS handshake and reports a failure. It tells the hub if that is with a node that
-// serves a configuration.
+// handshake runs the TLS handshake and reports a failure.
 func (s *Server) handshake(ctx context.Context, raw net.Conn) (*tls.Conn, error) {
 	var peer handshake.Peer
 	peer.IP, _, _ = net.SplitHostPort(raw.RemoteAddr().String()) // a Unix socket has none
@@ -42,33 +41,30 @@ func (s *Server) handshake(ctx context.Context, raw net.Conn) (*tls.Conn, error)
 		}
 		return secure, nil
 	}
-	if configured && !isDisconnect(err) { // a node that races several control planes drops all but one
-		s.sync.hub.NoteUnreachableNode(offeredLineage(offered)) //nolint:contextcheck // a shutdown must not cancel the mark of a lost store
-	}
 	if ctx.Err() == nil {
-		s.reportHandshake(peer, isNode, err)
+		otherStore := configured && s.sync.hub.IsOtherStore(offeredLineage(offered))
+		s.reportHandshake(handshake.Failure{Peer: peer, Reason: err.Error(), OtherStore: otherStore}, isNode, err)
 	}
 	return secure, err
 }
 
 // reportHandshake logs a failed handshake, and lists it if a certificate keeps a data plane out.
-func (s *Server) reportHandshake(peer handshake.Peer, isNode bool, err error) {
-	reason := err.Error()
+func (s *Server) reportHandshake(f handshake.Failure, isNode bool, err error) {
 	switch {
 	case isDisconnect(err) && !isNode: // a balancer's health check
 		return
 	case isDisconnect(err):
-		reason = "the connection closed or timed out"
-	case isAlert(err) && peer.Joined:
-		reason = "the data plane trusts another cluster CA"
-		s.failures.Add(peer, reason)
+		f.Reason = "the connection closed or timed out"
+	case isAlert(err) && f.Joined:
+		f.Reason = "the data plane trusts another cluster CA"
+		s.failures.Add(f)
 	case isAlert(err) && isNode:
-		reason = "the data plane does not trust the control plane's cluster_cert"
-		s.failures.Add(peer, reason)
+		f.Reason = "the data plane does not trust the control plane's cluster_cert"
+		s.failures.Add(f)
 	case errors.Is(err, tlsutil.ErrForeignCertificate), errors.Is(err, tlsutil.ErrCommonName):
-		s.failures.Add(peer, reason)
+		s.failures.Add(f)
 	}
-	s.failures.Log(s.sync.log, peer, reason)
+	s.failures.Log(s.sync.log, f.Peer, f.Reason)
 }
 
 // isAlert reports whether the peer sent a TLS alert, for which crypto/tls has no type.

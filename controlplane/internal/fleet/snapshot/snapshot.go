@@ -58,7 +58,9 @@ type Chunk struct {
 	Index, Count int
 	Part         Part
 	Replaces     Replaces
-	Dropped      []uint64
+	// ForcedAt is store.Succession.ForcedAt.
+	ForcedAt store.Milestone
+	Dropped  []uint64
 }
 
 // Manifest lists the chunks of a snapshot.
@@ -149,6 +151,8 @@ type Options struct {
 	// WasStaged reports whether a rollout may have been active at a revision; nil means never. It is asked only
 	// about nodes without a StepRequest.StableRoot.
 	WasStaged func(tx store.Tx, revision uint64) (bool, error)
+	// DBLess means that the configuration's source is outside the store. Nodes may then always return to it.
+	DBLess bool
 	// ChunkSize is the average size of a chunk's entity bodies in bytes; 0 means 256 KiB.
 	ChunkSize int
 	// Now is the clock; nil means time.Now.

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -22,18 +23,28 @@ type variant struct {
 	replaces Replaces
 	// standing keeps a snapshot from before a confirmation from being sent after it.
 	standing store.Standing
+	forcedAt store.Milestone
 }
 
 // variantFor returns the head, and the variant of its snapshot for a node that serves the given position.
 func (s *Source) variantFor(form Form, serves store.Position) (head store.Position, v variant, err error) {
 	v.form = form &^ (Short | Parts) // these do not affect a snapshot
+	var id store.Identity
 	err = s.o.Store.ViewCached(func(tx store.Tx) error {
 		head = tx.Position()
-		v.standing, err = store.StandingOf(tx)
+		id, err = store.IdentityOf(tx)
 		return err
 	})
 	if err != nil {
 		return head, v, fmt.Errorf("read the store's standing: %w", err)
+	}
+	v.standing = id.Standing
+	if id.Goal == store.DefaultConfirmed { // that confirmation holds although the store is not in use yet
+		v.standing = max(v.standing, id.Goal)
+	}
+	v.forcedAt = id.ForcedAt
+	if s.o.DBLess {
+		v.forcedAt.Generation = math.MaxUint64
 	}
 	switch {
 	case serves.Lineage == head.Lineage, v.standing == store.Confirmed:

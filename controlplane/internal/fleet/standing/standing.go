@@ -1,13 +1,16 @@
 // Package standing settles whether a new store belongs to a new installation or has replaced a lost store.
-// The store itself cannot tell, so the data planes' reactions decide. The result is kept in the store, where
-// all control planes see it; see store.Standing.
+// The store itself cannot tell, so the control plane's Record and the data planes' reactions decide. The result
+// is kept in the store, where all control planes see it; see store.Identity.
 package standing
 
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -20,78 +23,120 @@ const (
 	writeTimeout = 10 * time.Second
 )
 
+// Options configures a Keeper. Only Record may be nil.
+type Options struct {
+	Store store.Store
+	// Record is the source of the store's Tx.ExpectedLineage. The Keeper updates it.
+	Record *Record
+	// OnChange is called with each new identity, in order.
+	OnChange func(store.Identity)
+	Logger   hclog.Logger
+}
+
 // Keeper records what data planes show about a store. It is safe for concurrent use.
 type Keeper struct {
-	store    store.Store
-	onChange func(store.Standing)
+	o Options
 
 	mu          sync.Mutex
-	current     store.Standing
+	current     store.Identity
 	servedSince time.Time
 }
 
-// New returns a Keeper that calls onChange with each new standing, in order.
-func New(st store.Store, onChange func(store.Standing)) *Keeper {
-	return &Keeper{store: st, onChange: onChange}
-}
+// New returns a Keeper.
+func New(o Options) *Keeper { return &Keeper{o: o} }
 
-// Refresh reads the standing, which writes and other control planes change too. If the store cannot be
+// Refresh reads the identity, which writes and other control planes change too. If the store cannot be
 // read, it returns the last known one.
-func (k *Keeper) Refresh() store.Standing {
+func (k *Keeper) Refresh() store.Identity {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	var stored store.Standing
-	err := k.store.ViewCached(func(tx store.Tx) (err error) {
-		stored, err = store.StandingOf(tx)
+	var id store.Identity
+	var head store.Position
+	err := k.o.Store.ViewCached(func(tx store.Tx) (err error) {
+		head = tx.Position()
+		id, err = store.IdentityOf(tx)
 		return err
 	})
-	if err == nil && stored != k.current {
-		k.current = stored
-		k.onChange(stored)
+	if err != nil {
+		return k.current
 	}
-	return k.current
+	if err := k.o.Record.follow(head, &id); err != nil {
+		k.o.Logger.Warn("cannot record the store's ID, so a restart may not notice another store", "error", err)
+	}
+	if !reflect.DeepEqual(id, k.current) {
+		k.current = id
+		k.o.OnChange(id)
+	}
+	return id
 }
 
-// Lost reports whether the store is lost.
-func (k *Keeper) Lost() bool { return k.Refresh() == store.Lost }
-
-// Refused records that a node keeps to another store.
-func (k *Keeper) Refused() error { return k.change(store.New, store.Lost) }
-
-// Adopted records that a node of another store found nothing missing in this one.
-func (k *Keeper) Adopted() error {
-	if err := k.change(store.New, store.InUse); err != nil {
-		return err
-	}
-	return k.change(store.Lost, store.InUse)
+// Refused records that a node keeps to another store. lineage is that store's, or "" if the node does not serve it.
+func (k *Keeper) Refused(lineage string) error {
+	return k.change(func(id *store.Identity) {
+		if id.Standing < store.InUse {
+			id.Standing = store.Lost
+			id.AddReplaced(lineage)
+		}
+	})
 }
 
-// Observe is called periodically with whether any node serves routes of this store.
-func (k *Keeper) Observe(now time.Time, served bool) error {
+// Adopted records that a node of the store with a lineage found nothing missing in this one.
+func (k *Keeper) Adopted(lineage string) error {
+	return k.change(func(id *store.Identity) {
+		if id.Standing < store.InUse {
+			id.Standing = max(store.InUse, id.Goal)
+			id.AddReplaced(lineage)
+		}
+	})
+}
+
+// Fleet is what the nodes currently serve.
+type Fleet struct {
+	// ServesRoutes means that a node serves routes of this store.
+	ServesRoutes bool
+	// ServesOtherStore means that a node serves another store.
+	ServesOtherStore bool
+}
+
+// Observe is called periodically, and after each change of the identity.
+func (k *Keeper) Observe(now time.Time, fleet Fleet) error {
 	k.mu.Lock()
-	if !served || k.servedSince.IsZero() {
+	if !fleet.ServesRoutes || k.servedSince.IsZero() {
 		k.servedSince = now
 	}
-	servedFor := now.Sub(k.servedSince)
+	proven := now.Sub(k.servedSince) >= probation
 	k.mu.Unlock()
-	if servedFor < probation {
-		return nil
-	}
-	return k.change(store.New, store.InUse)
+	return k.change(func(id *store.Identity) {
+		switch {
+		case id.Standing == store.New && proven:
+			id.Standing = max(store.InUse, id.Goal)
+		case id.Standing == store.Lost && id.Goal == store.DefaultConfirmed && !fleet.ServesOtherStore:
+			id.Standing = store.New
+		}
+	})
 }
 
-// change is a compare-and-swap of the stored standing.
-func (k *Keeper) change(from, to store.Standing) error {
-	if k.Refresh() != from {
+// change edits the stored identity. It writes only if that has an effect, and never to an unexpected store.
+func (k *Keeper) change(edit func(*store.Identity)) error {
+	edited := func(id store.Identity) (_ store.Identity, due bool) {
+		before := id
+		edit(&id)
+		return id, !id.Unexpected && (id.Unsaved || !reflect.DeepEqual(id, before))
+	}
+	if _, due := edited(k.Refresh()); !due {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
-	_, err := k.store.Update(ctx, store.Info{Summary: "standing"}, func(tx store.WriteTx) error {
-		if stored, err := store.StandingOf(tx); stored != from {
+	_, err := k.o.Store.Update(ctx, store.Info{Summary: "standing"}, func(tx store.WriteTx) error {
+		stored, err := store.IdentityOf(tx)
+		if err != nil {
 			return err
 		}
-		return store.SetStanding(tx, to)
+		if id, due := edited(stored); due {
+			return store.SetIdentity(tx, id)
+		}
+		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("record the store's standing: %w", err)

@@ -135,11 +135,11 @@ func RestoreAbove(ctx context.Context, backup io.Reader, o Options, floor uint64
 	if err != nil {
 		return fail(err)
 	}
-	if _, err := s.Update(ctx, store.Info{Summary: "restore"}, confirmRestored); err != nil {
-		return fail(err)
-	}
 	p, err := s.RaiseGenerationAbove(max(floor, before.generation, uint64(max(0, time.Now().Unix()))))
 	if err != nil {
+		return fail(err)
+	}
+	if _, err := s.Update(ctx, store.Info{Summary: "restore"}, confirmRestored); err != nil {
 		return fail(err)
 	}
 	if err := s.Close(); err != nil {
@@ -154,11 +154,14 @@ func RestoreAbove(ctx context.Context, backup io.Reader, o Options, floor uint64
 // confirmRestored confirms a restored store, unless the backup was made of a store that was lost or never
 // written: scheduled backups continue during an incident.
 func confirmRestored(tx store.WriteTx) error {
-	standing, err := store.StandingOf(tx)
-	if err != nil || standing == store.Lost || tx.Position().Revision == 0 {
+	head := tx.Position()
+	id, err := store.IdentityOf(tx)
+	if err != nil || id.Standing == store.Lost || head.Revision == 0 {
 		return err
 	}
-	return store.SetStanding(tx, store.Confirmed)
+	id.Standing = store.Confirmed
+	id.ForcedAt = store.Milestone{Generation: head.Generation, Revision: head.Revision}
+	return store.SetIdentity(tx, id)
 }
 
 func writeFileSynced(from io.Reader, path string) error {

@@ -24,6 +24,8 @@ type Options struct {
 	Path string
 	// Lineage is that of a file that is created; "" means a random one.
 	Lineage string
+	// ExpectedLineage implements store.Tx.ExpectedLineage. It may be nil.
+	ExpectedLineage func() string
 	// Key is the 32-byte encryption key; nil disables encryption. A file with a different key, or none,
 	// is rewritten when it is opened.
 	Key []byte
@@ -130,6 +132,7 @@ func (s *Store) ViewCached(fn func(store.Tx) error) error {
 	if err != nil {
 		return err
 	}
+	t.expected = s.o.ExpectedLineage
 	err = t.resultError(fn(t))
 	if s.bytesRead.Add(t.bytesRead) > releaseAfterBytes {
 		s.bytesRead.Store(0)

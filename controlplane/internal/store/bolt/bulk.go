@@ -75,7 +75,7 @@ func (l *bulkTx) planWrites(fn func(store.BulkTx) error) error {
 		return closedError(err)
 	}
 	defer func() { _ = b.Rollback() }()
-	l.writeTx = &writeTx{tx: &tx{b: b, lineage: l.s.lineage, head: *l.s.head.Load(), sealer: l.s.sealer}}
+	l.writeTx = &writeTx{tx: &tx{b: b, lineage: l.s.lineage, expected: l.s.o.ExpectedLineage, head: *l.s.head.Load(), sealer: l.s.sealer}}
 	if err := l.resultError(fn(l)); err != nil {
 		return err
 	}

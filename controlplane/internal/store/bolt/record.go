@@ -75,6 +75,9 @@ func (m Meta) Generation() uint64 {
 	return h.generation
 }
 
+// Lineage returns the store's lineage.
+func (m Meta) Lineage() string { return string(m[string(keyLineage)]) }
+
 // HasKey reports whether the store is encrypted with o.Key, or is unencrypted and o.Key is nil. It
 // returns store.ErrKey if neither o.Key nor o.PreviousKey decrypts the store.
 func (m Meta) HasKey(o Options) (bool, error) {

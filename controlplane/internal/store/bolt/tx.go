@@ -15,10 +15,12 @@ import (
 type tx struct {
 	b       *bbolt.Tx
 	lineage string
-	head    head
-	tables  map[tableKey]*table
-	order   []*table // in creation order
-	sealer  *sealer
+	// expected is Options.ExpectedLineage. It is set in the transactions that callers see.
+	expected func() string
+	head     head
+	tables   map[tableKey]*table
+	order    []*table // in creation order
+	sealer   *sealer
 	// decryptErr is the first decryption error. If it is set, the transaction has returned incorrect
 	// data.
 	decryptErr error
@@ -70,6 +72,13 @@ func (h head) position(lineage string) store.Position {
 }
 
 func (t *tx) Position() store.Position { return t.head.position(t.lineage) }
+
+func (t *tx) ExpectedLineage() string {
+	if t.expected == nil {
+		return ""
+	}
+	return t.expected()
+}
 
 // value returns the encoded entity, whether streamed or local.
 func (t *tx) value(kind, id string) []byte {

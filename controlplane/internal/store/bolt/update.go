@@ -63,7 +63,7 @@ func (s *Store) runRequest(b *bbolt.Tx, r *store.Request, next *head, tree *stor
 	if r.Err = r.Ctx.Err(); r.Err != nil {
 		return false, nil
 	}
-	w := &writeTx{tx: &tx{b: b, lineage: s.lineage, head: *next, sealer: s.sealer}}
+	w := &writeTx{tx: &tx{b: b, lineage: s.lineage, expected: s.o.ExpectedLineage, head: *next, sealer: s.sealer}}
 	func() {
 		defer func() { r.Panicked = recover() }()
 		if r.Err = r.Fn(w); r.Err == nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -26,6 +27,7 @@ func (b *Backend) Restore(ctx context.Context, backup io.Reader, edits ...store.
 		if err != nil {
 			return err
 		}
+		edits := append(slices.Clone(edits), store.Replacing(meta.Lineage()))
 		return b.replaceStore(ctx, conn, func(o bolt.Options) (err error) {
 			p, err = bolt.RestoreAbove(ctx, backup, o, meta.Generation(), edits...)
 			return err

@@ -36,6 +36,8 @@ type Store struct {
 	// of trying again. replicaSem guards both fields.
 	rebuildErr   error
 	rebuildAfter time.Time
+	// witness is the function from OnLostWrites, or nil.
+	witness atomic.Pointer[func(before, after store.Store)]
 
 	queue   store.Queue
 	writeMu sync.Mutex

@@ -172,7 +172,10 @@ func (s *Store) rebuildReplica(ctx context.Context, reason string) error {
 	}
 	before := s.position()
 	if next.lacksPosition(before) {
-		s.b.log.Error("PostgreSQL has lost revisions; data planes that have them are held", "last_seen_revision", before.Revision)
+		s.b.log.Error("PostgreSQL has lost revisions; data planes will follow its current state", "last_seen_revision", before.Revision)
+		if witness := s.witness.Load(); witness != nil {
+			(*witness)(s.replica.Load(), next)
+		}
 	}
 	old := s.replica.Swap(next)
 	s.background.Go(func() { _ = old.Close() }) // waits for its readers
@@ -186,16 +189,18 @@ func (s *Store) rebuildReplica(ctx context.Context, reason string) error {
 // lacksPosition reports whether the previously committed position p is missing from the replica's
 // history. That happens when a lagging standby is promoted.
 func (r *replica) lacksPosition(p store.Position) (lost bool) {
-	_ = r.ViewCached(func(tx store.Tx) error { // ignore ErrCompacted: it does not show that p was lost
+	_ = r.ViewCached(func(tx store.Tx) error { // the replica has just been read
 		now := tx.Position()
-		if now == p || now.Lineage != p.Lineage || now.Generation > p.Generation {
+		if now.Lineage != p.Lineage {
 			return nil
 		}
-		lost = now.Generation < p.Generation || now.Revision <= p.Revision
-		return tx.ChangeSets(p.Revision, func(c *store.ChangeSet) bool {
-			lost = lost || c.From.Root != p.Root
-			return false
-		})
+		root, known := store.RootAt(tx, p.Revision)
+		lost = now.Generation < p.Generation || now.Revision < p.Revision || known && root != p.Root
+		return nil
 	})
 	return lost
 }
+
+// OnLostWrites has witness called when the database has lost revisions, with the replicas from before and after.
+// The store waits for the call, in which it must not be used.
+func (s *Store) OnLostWrites(witness func(before, after store.Store)) { s.witness.Store(&witness) }

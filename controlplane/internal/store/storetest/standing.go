@@ -20,7 +20,7 @@ func testStanding(t *testing.T, s store.Store) {
 		revision uint64
 	}{
 		{"first write", store.Info{}, put, nil, store.New, 1},
-		{"mark", store.Info{}, func(tx store.BulkTx) error { return store.SetStanding(tx, store.Lost) }, nil, store.Lost, 1},
+		{"mark", store.Info{}, func(tx store.BulkTx) error { return store.SetIdentity(tx, store.Identity{Standing: store.Lost}) }, nil, store.Lost, 1},
 		{"put", store.Info{}, put, store.ErrLost, store.Lost, 1},
 		{"delete", store.Info{}, func(tx store.BulkTx) error { return tx.Delete("services", "a") }, store.ErrLost, store.Lost, 1},
 		{"empty revision", store.Info{ForceRevision: true}, nothing, store.ErrLost, store.Lost, 1},
@@ -32,7 +32,8 @@ func testStanding(t *testing.T, s store.Store) {
 			t.Errorf("%s: Load = %v, want %v", step.name, err, step.err)
 		}
 		err := s.View(t.Context(), func(tx store.Tx) error {
-			standing, err := store.StandingOf(tx)
+			id, err := store.IdentityOf(tx)
+			standing := id.Standing
 			if revision := tx.Position().Revision; standing != step.standing || revision != step.revision {
 				t.Errorf("%s: standing %d at revision %d, want %d at %d", step.name, standing, revision, step.standing, step.revision)
 			}
