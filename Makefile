@@ -9,7 +9,7 @@ SHELL := bash
 MAKEFLAGS += --no-builtin-rules --warn-undefined-variables
 
 # The version of untagged builds. The commit hash is appended.
-VERSION ?= 0.6.0-dev
+VERSION ?= 0.7.0-dev
 build    = VERSION='$(VERSION)' PGO='$(PGO)' scripts/build.sh
 build_without_pgo = VERSION='$(VERSION)' PGO=off scripts/build.sh
 # Tests and the builds inside tests use the flags of scripts/build.sh, so that they share its build cache.
@@ -55,9 +55,11 @@ PGO_SECONDS ?= 72
 PGO ?= auto
 # The baseline commit for buf breaking; see scripts/base.sh.
 BASE ?=
-# The releases 0.5.0, 0.4.0 and 0.3.0, whose configurations and exported Go API must keep working.
-LAST_RELEASE ?= bb6b6f51
-RELEASES ?= $(LAST_RELEASE) d03a8ed9 205fee08
+# The releases 0.6.0, 0.5.0, 0.4.0 and 0.3.0, whose configurations and exported Go API must keep working.
+LAST_RELEASE ?= a380bedd
+# Those that the model test and the chart's tests run too.
+RECENT_RELEASES ?= $(LAST_RELEASE) bb6b6f51
+RELEASES ?= $(RECENT_RELEASES) d03a8ed9 205fee08
 # The folders with their binaries, which make upgrade-test builds from git once.
 RELEASE_BIN ?= $(addprefix bin/releases/,$(RELEASES))
 
@@ -213,10 +215,10 @@ bin/releases/%:
 	mv '$@.partial' '$@'
 
 .PHONY: chaos
-chaos: test-binaries bin/releases/$(LAST_RELEASE) ## Inject random faults for CHAOS_TIME, kill -9 KILLS times, and check the history; or run MODEL_SEEDS seeds of the model test
+chaos: test-binaries $(addprefix bin/releases/,$(RECENT_RELEASES)) ## Inject random faults for CHAOS_TIME, kill -9 KILLS times, and check the history; or run MODEL_SEEDS seeds of the model test
 	@tests='TestKilledControlPlane|TestReconnectsDuringSync|TestChaos|TestChaosHighAvailability|TestModel'
 	[ -z "$${MODEL_SEEDS:-}$${MODEL_SEED:-}$${MODEL_STEPS:-}" ] || tests=TestModel
-	CHAOS=$(CHAOS_TIME) KILLS=$(KILLS) FLEET=$(FLEET) MODEL_RELEASE='$(CURDIR)/bin/releases/$(LAST_RELEASE)' E2E_BIN='$(CURDIR)/bin' \
+	CHAOS=$(CHAOS_TIME) KILLS=$(KILLS) FLEET=$(FLEET) MODEL_RELEASE="$$(printf '%s\n' $(foreach r,$(RECENT_RELEASES),'$(CURDIR)/bin/releases/$(r)') | paste -sd: -)" E2E_BIN='$(CURDIR)/bin' \
 		go test -vet=off -count=1 -v -run "^($$tests)\$$" -timeout 24h ./scripts/e2e
 
 .PHONY: conformance
@@ -235,11 +237,13 @@ kubernetes-howto-test: web test-binaries ## Run the commands of the Kubernetes h
 	@KUBERNETES_HOWTOS=1 E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestKubernetesHowTos$$' -timeout 45m ./scripts/e2e
 
 .PHONY: chart-upgrade-test
-chart-upgrade-test: test-binaries ## Fail and undo upgrades of the Helm chart, also from the last release, in sandboxed clusters (needs root)
+chart-upgrade-test: test-binaries ## Fail and undo upgrades of the Helm chart, also from RECENT_RELEASES, in sandboxed clusters (needs root)
 	@source=$$(mktemp -d)
 	trap 'rm -rf "$$source"' EXIT
-	git archive '$(LAST_RELEASE)' deploy/helm deploy/kubernetes/base | tar -xf - -C "$$source"
-	RELEASED_CHART="$$source/deploy/helm/sluice" E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestChart(Upgrades|WithoutAStore)$$' -timeout 45m ./scripts/e2e
+	for release in $(RECENT_RELEASES); do
+	  git archive --prefix="$$release/" "$$release" deploy/helm deploy/kubernetes/base | tar -xf - -C "$$source"
+	done
+	RELEASED_CHARTS="$$source" E2E_BIN='$(CURDIR)/bin' go test -vet=off -count=1 -v -run '^TestChart(Upgrades|UpgradesFromReleases|WithoutAStore)$$' -timeout 75m ./scripts/e2e
 
 .PHONY: race
 race: ## Run the tests of every package and tier with the race detector (needs a C compiler)

@@ -87,9 +87,7 @@ func (r *chartRelease) checkAdminService() {
 }
 
 func TestChartWithoutAStore(t *testing.T) {
-	if os.Getenv("RELEASED_CHART") == "" {
-		t.Skip("make chart-upgrade-test runs it")
-	}
+	releasedCharts(t)
 	const upgrade = "helm upgrade --install sluice " + currentChart + " --wait --timeout=150s --reuse-values --set "
 	install := func(r *chartRelease, values string) (stopTraffic func()) {
 		r.run(upgrade+"controller.enabled=true,%s", values)

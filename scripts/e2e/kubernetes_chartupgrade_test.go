@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 )
@@ -52,15 +53,26 @@ func TestFailedChartUpgradeIsUndone(t *testing.T) {
 	withChartRelease(t, func(r *chartRelease) { r.checkUndone(currentChart, "", badSetting, missingSecret) })
 }
 
-// TestChartUpgrades runs the current binaries in all pods, also in those of the released chart.
-func TestChartUpgrades(t *testing.T) {
-	released := os.Getenv("RELEASED_CHART")
-	if released == "" {
+// releasedCharts returns the folder that has each release's sources, or skips the test.
+func releasedCharts(t *testing.T) string {
+	t.Helper()
+	dir := os.Getenv("RELEASED_CHARTS")
+	if dir == "" {
 		t.Skip("make chart-upgrade-test runs it")
 	}
-	scenario := func(name string, test func(r *chartRelease)) {
+	return dir
+}
+
+// chartScenarios returns a function that runs a subtest in a cluster of its own.
+func chartScenarios(t *testing.T) func(name string, test func(r *chartRelease)) {
+	return func(name string, test func(r *chartRelease)) {
 		t.Run(name, func(t *testing.T) { withChartRelease(t, test) })
 	}
+}
+
+func TestChartUpgrades(t *testing.T) {
+	releasedCharts(t)
+	scenario := chartScenarios(t)
 	scenario("values", func(r *chartRelease) {
 		r.checkUndone(currentChart, "--set controller.enabled=true,dataPlane.settings.request_debug_token=secret",
 			"settings.log_level=loud,cluster.peers=false",
@@ -85,6 +97,27 @@ func TestChartUpgrades(t *testing.T) {
 		defer r.startTraffic()()
 		r.upgrade(currentChart, "--set=settings.{proxy_listen=0.0.0.0:9000,admin_listen=0.0.0.0:9001,cluster_listen=0.0.0.0:9005,status_listen=0.0.0.0:9007,cluster_peer_listen=0.0.0.0:9008}")
 	})
+	scenario("reinstall", func(r *chartRelease) {
+		r.upgrade(currentChart, "--set dataPlane.drainSeconds=0")
+		r.must(r.cluster.UninstallChart(r.t.Context()))
+		r.upgrade(currentChart, "")
+	})
+}
+
+// TestChartUpgradesFromReleases runs the current binaries in all pods, also in those of a released chart.
+func TestChartUpgradesFromReleases(t *testing.T) {
+	dir := releasedCharts(t)
+	releases, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, release := range releases {
+		t.Run(release.Name(), func(t *testing.T) { checkUpgradesFrom(t, filepath.Join(dir, release.Name(), "deploy/helm/sluice")) })
+	}
+}
+
+func checkUpgradesFrom(t *testing.T, released string) {
+	scenario := chartScenarios(t)
 	scenario("dbless", func(r *chartRelease) {
 		const config = `{"_format_version": "3.0", "routes": [{"paths": ["/"], "protocols": ["http"]}], "plugins": [{"name": "request-termination", "config": {"status_code": 200}}]}`
 		r.run("helm install sluice %s --wait --set mode=single,dataPlane.replicas=2 --set-literal 'declarativeConfig=%s'", released, config)
@@ -106,11 +139,6 @@ func TestChartUpgrades(t *testing.T) {
 		for _, chart := range []string{released, currentChart, released} {
 			r.upgrade(chart, "--set mode=single,dataPlane.drainSeconds=1")
 		}
-	})
-	scenario("reinstall", func(r *chartRelease) {
-		r.upgrade(currentChart, "--set dataPlane.drainSeconds=0")
-		r.must(r.cluster.UninstallChart(r.t.Context()))
-		r.upgrade(currentChart, "")
 	})
 	scenario("template", func(r *chartRelease) {
 		r.run("helm template secrets %s --set fullnameOverride=sluice --show-only templates/secrets.yaml | kubectl create -f -", released)

@@ -133,7 +133,7 @@ func (m *modelRun) startBeforeNodes(cause modelCause, meanwhile func()) {
 	m.writeAsAutomation(m.c)
 	meanwhile()
 	m.logStep("let the nodes reconnect")
-	late := func(n *modelNode) bool { return cause == causeLostStore && n.isLastRelease() }
+	late := func(n *modelNode) bool { return cause == causeLostStore && n.isRelease050() }
 	for _, n := range nodes {
 		if !late(n) {
 			n.link.Set(relay.Pass)

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -164,8 +163,8 @@ func TestReleasedLedgerOpens(t *testing.T) {
 
 func TestUpgradeFromReleaseKeepsTheLedgerBothWays(t *testing.T) {
 	release := releaseBinaries(t)
-	if !strings.HasSuffix(release, "bb6b6f51") {
-		t.Skip("needs 0.5.0")
+	if name := filepath.Base(release); name == release030 || name == release040 {
+		t.Skip("needs 0.5.0 or later")
 	}
 	onEitherStore(t, func(t *testing.T, settings []string) {
 		t.Parallel()

@@ -20,7 +20,11 @@ const (
 	release030 = "205fee08"
 	release040 = "d03a8ed9"
 	release050 = "bb6b6f51"
+	release060 = "a380bedd"
 )
+
+// releaseVersions has the name of each release for downgrade --to.
+var releaseVersions = map[string]string{release040: "0.4.0", release050: "0.5.0", release060: "0.6.0"}
 
 // rollback is a release that downgrade leads to, and a plugin's field that needs the format after its own.
 type rollback struct {
@@ -35,12 +39,12 @@ type rollback struct {
 
 var rollbacks = map[string]rollback{
 	release040: {
-		version: "0.4.0", cacheRefusal: "not a base of this format",
+		cacheRefusal: "not a base of this format",
 		plugin: "forward-auth", field: "policy_only", term: "plugins:forward-auth.config.policy_only",
 		required: object{"url": "http://127.0.0.1:1/"}, value: true, harmless: false,
 	},
 	release050: {
-		version: "0.5.0", cacheRefusal: "a newer version wrote it",
+		cacheRefusal: "a newer version wrote it",
 		plugin: "rate-limiting", field: "counted_statuses", term: "plugins:rate-limiting.config.counted_statuses",
 		required: object{"month": 20}, value: []any{"2xx", 404}, harmless: []any{"1xx", "2xx", "3xx", "4xx", "5xx"},
 	},
@@ -64,6 +68,7 @@ func rollbackRelease(t *testing.T) rollback {
 		t.Skip("needs a release that lacks stored features of this version")
 	}
 	r.dir = dir
+	r.version = releaseVersions[filepath.Base(dir)]
 	return r
 }
 
@@ -141,8 +146,8 @@ func TestUpgradeFromReleaseRollsBack(t *testing.T) {
 		revision := c.get("/status").number("sluice", "revision")
 		backup := filepath.Join(t.TempDir(), "backup.db")
 		c.runStoreCommand("", "backup", backup)
-		if to, known := rollbacks[filepath.Base(release)]; known {
-			expectAllWords(t, c.runStoreCommand("", "downgrade", "--to", to.version, "--dry-run"), "can open the store.")
+		if version, known := releaseVersions[filepath.Base(release)]; known {
+			expectAllWords(t, c.runStoreCommand("", "downgrade", "--to", version, "--dry-run"), "can open the store.")
 		}
 		c.control.stop()
 

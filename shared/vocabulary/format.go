@@ -12,6 +12,7 @@ import (
 var releases = [...]struct{ version, commit string }{
 	{"0.4.0", "d03a8ed9"},
 	{"0.5.0", "bb6b6f51"},
+	{"0.6.0", "a380bedd"},
 }
 
 // Format versions of the store, its backups and the disk cache. Data has the lowest one that covers the
@@ -28,15 +29,14 @@ const (
 // above FirstFormat and at most CurrentFormat.
 func ReleaseBefore(format uint32) string { return releases[format-FirstFormat-1].version }
 
-// FormatOf returns the format of a release that cannot read CurrentFormat, such as "0.4.0".
+// FormatOf returns the format of a release, such as "0.4.0". It knows the newest release of each format.
 func FormatOf(release string) (uint32, error) {
 	var known []string
-	for format := FirstFormat; format < CurrentFormat; format++ {
-		name := ReleaseBefore(format + 1)
-		if name == release {
-			return format, nil
+	for i, r := range releases {
+		if r.version == release {
+			return FirstFormat + uint32(i), nil
 		}
-		known = append(known, name)
+		known = append(known, r.version)
 	}
 	return 0, fmt.Errorf("got %q, expected one of %s", release, strings.Join(known, ", "))
 }
