@@ -282,6 +282,9 @@ func TestNodeDoesNotReturnToAStoreThatItLeft(t *testing.T) {
 
 	green.startUntilReady()
 	green.awaitState(n, "applied")
+	if row := fmt.Sprint(green.nodeRow(n)); strings.Contains(row, "has left") {
+		t.Errorf("green lists the node with its refusal of blue: %s", row)
+	}
 	green.addGuardedRoute("later")
 	n.awaitRoute("/later")
 

@@ -13,7 +13,7 @@ import (
 const metaLoss = "lost_writes"
 
 // maxUnsavedRevisions bounds how much of the change log each check of the list reads.
-const maxUnsavedRevisions = 100
+const maxUnsavedRevisions = 1000
 
 // readLoss returns the stored loss, or nil.
 func readLoss(tx store.Tx) (*loss, error) {
@@ -85,7 +85,8 @@ func (f *Finder) prune(ctx context.Context) (l *loss, err error) {
 		if l, err = readLoss(tx); l == nil {
 			return err
 		}
-		behind := head.Revision > l.Searched+maxUnsavedRevisions
+		_, inLog := store.RootAt(tx, l.Searched)
+		behind := !inLog || head.Revision > l.Searched+maxUnsavedRevisions
 		_, changed, err := l.prune(tx)
 		due = changed || behind
 		return err

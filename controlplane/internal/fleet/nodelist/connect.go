@@ -119,7 +119,7 @@ func (n *Node) describe(p *Process, now time.Time) {
 	n.heldBack = p.HeldBack
 	n.LeftOut = nil
 	n.clearRefusal()
-	if p.Refused != (store.Position{}) {
+	if p.Refused != (store.Position{}) && p.Refused.Lineage == n.list.head.Lineage {
 		n.RefusedAt = new(p.Refused)
 		n.Refusals = p.Refusals
 	}

@@ -287,7 +287,13 @@ func (s *session) receiveWelcome(cancel context.CancelCauseFunc) (time.Duration,
 		}
 		s.c.log.Log(level, "the control plane is holding updates; this node keeps its current configuration", "reason", held)
 	}
-	s.c.updateStatus(func(f *Status) { f.Head, f.initialHead, f.HoldReason = head, head, held })
+	s.c.updateStatus(func(f *Status) {
+		f.Head, f.initialHead, f.HoldReason = head, head, held
+		if f.Position.Lineage == head.Lineage && f.Refused.Lineage != head.Lineage { // the node is back at its own store
+			f.Refused = config.Position{}
+			f.Reasons = nil
+		}
+	})
 	if !s.c.hasLeft(head.Lineage) {
 		s.c.formerAddresses = nil
 	}
