@@ -5,6 +5,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/conflict"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -51,6 +52,7 @@ func (w *entityWrite) run() error {
 		(*entityWrite).settleKey,
 		(*entityWrite).checkCredential,
 		(*entityWrite).checkHeaderFields,
+		(*entityWrite).checkRouteSize,
 		w.hooks.checkName,
 		(*entityWrite).checkNewID,
 		w.hooks.checkInput,
@@ -118,6 +120,8 @@ func (w *entityWrite) validate() (err error) {
 	}
 	return nil
 }
+
+func (w *entityWrite) checkRouteSize() error { return validate.RouteSize(w.k, w.out, w.stored) }
 
 // checkNewID rejects a new entity whose ID is in use under another name or in another workspace.
 func (w *entityWrite) checkNewID() error {

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -25,6 +26,9 @@ func (c *Catalog) Prepare(def *entity.Def, in, stored schema.Object) (schema.Obj
 	o, err := c.validator.WithoutDialect().Entity(k, in, schema.Declare, stored)
 	if err != nil {
 		return nil, reject.Mask(c.o.Kinds.Explain(def, in, err), k.Schema, in, stored)
+	}
+	if err := validate.RouteSize(k, o, stored); err != nil {
+		return nil, err
 	}
 	return o, c.validator.SettleKey(k, schema.Declare, in, o, stored)
 }

@@ -204,6 +204,8 @@ type buildState struct {
 	bodiesByKind map[string]map[string]*config.Change
 	// loggedCycles holds the ordering cycles that the build has warned of.
 	loggedCycles []string
+	// draftTooLarge is set if a draft exceeds maxDraftCombinations. Its routers are then not built.
+	draftTooLarge bool
 }
 
 func sortErrors(errs []config.EntityError) {

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -13,6 +14,11 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/shared/entity"
 )
+
+// maxDraftCombinations bounds the memory that a draft takes from a node that serves traffic; see package routesize.
+const maxDraftCombinations = 250_000
+
+var errDraftTooLarge = fmt.Errorf("the routes that change have over %d combinations of hosts, paths and listeners", maxDraftCombinations)
 
 // Draft is the plan that a change would give. It can explain requests, but cannot serve them: it has no
 // balancers or filters, and its changed plugins have no phases.
@@ -50,6 +56,9 @@ func (b *Builder) Draft(ctx context.Context, from *Plan, changes []config.Change
 	services := n.buildServices(p)
 	n.addServicesOfUpstreams(p, services)
 	n.buildRoutes(p, services) //nolint:contextcheck,nolintlint // filters get the context of each request
+	if n.draftTooLarge {
+		return nil, errDraftTooLarge
+	}
 	n.buildPorts(p)
 	p.holds = n.holds.done()
 

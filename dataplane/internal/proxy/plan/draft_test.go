@@ -1,7 +1,9 @@
 package plan_test
 
 import (
+	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -41,4 +43,32 @@ func observeRouting(p *plan.Plan) (seen []any) {
 		}
 	}
 	return seen
+}
+
+func TestDraftOfTooManyCombinationsIsRefused(t *testing.T) {
+	var hosts, paths []string
+	for i := range 300 {
+		hosts = append(hosts, fmt.Sprint("h", i))
+		paths = append(paths, fmt.Sprint("/p", i))
+	}
+	route := func(id string) config.Change {
+		return put("routes", id, object{"protocols": []string{"http"}, "hosts": hosts, "paths": paths, "service": ref("s")})
+	}
+	f := newFixture(t)
+	f.apply(true, put("services", "s", object{"host": "h", "protocol": "http"}), route("a"), route("b"), route("c"))
+	for name, c := range map[string]struct {
+		changes []config.Change
+		refused bool
+	}{
+		"one new route":    {[]config.Change{route("d")}, false},
+		"a global plugin":  {[]config.Change{put("plugins", "p", object{"name": "alpha"})}, false},
+		"three new routes": {[]config.Change{route("d"), route("e"), route("f")}, true},
+		"three deletions":  {[]config.Change{remove("routes", "a"), remove("routes", "b"), remove("routes", "c")}, true},
+		"their service":    {[]config.Change{put("services", "s", object{"host": "h", "protocol": "http", "enabled": false})}, true},
+	} {
+		_, err := f.Draft(t.Context(), f.Current(), c.changes)
+		if (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), "250000 combinations") {
+			t.Errorf("%s: got %v, want refused = %t", name, err, c.refused)
+		}
+	}
 }

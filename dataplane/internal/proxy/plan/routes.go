@@ -57,6 +57,10 @@ func (n *buildState) buildRouting(p *Plan, traffic trafficKind, affected []chang
 		edit.replace(c.id, e)
 		kept = append(kept, serving{e, s})
 	}
+	if n.b.draft && edit.combinations() > maxDraftCombinations {
+		n.draftTooLarge = true
+		return
+	}
 	var errs []router.Error
 	built := make([]*Route, len(kept))
 	runParts(len(kept) >= minChangesForParallelBuild, func() {

@@ -6,6 +6,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/expression/routesize"
 )
 
 // routing holds the routes for one kind of traffic.
@@ -81,6 +82,8 @@ type routingEdit struct {
 	tables map[string]*tableEdit
 	// detached lists the ids of the routes that had listeners before the edit.
 	detached []string
+	// dropped holds the versions of routes that the routers lose.
+	dropped []*entity.Route
 	// added counts the routes given to replace, and size is their maximum number.
 	added, size int
 }
@@ -149,6 +152,9 @@ func (e *routingEdit) replace(id string, next *entity.Route) {
 			e.detached = append(e.detached, id)
 		}
 	}
+	if before != nil && before != next {
+		e.dropped = append(e.dropped, before)
+	}
 	names := tableNames(next)
 	for _, name := range tableNames(before) {
 		t := e.table(name)
@@ -169,12 +175,31 @@ func (e *routingEdit) replace(id string, next *entity.Route) {
 	}
 }
 
+// combinations returns how many entries compile adds to the routers and removes from them. A removal
+// takes memory too, because it copies the nodes of a tree.
+func (e *routingEdit) combinations() (n int) {
+	for _, r := range e.dropped {
+		n += routesize.Of(r).Combinations()
+	}
+	seen := map[*entity.Route]bool{}
+	for _, t := range e.tables {
+		for _, r := range t.put {
+			if !seen[r] {
+				seen[r] = true
+				n += routesize.Of(r).Combinations()
+			}
+		}
+	}
+	return n
+}
+
 // compile updates the routers. If it returns errors, the edit must be discarded.
 func (e *routingEdit) compile() (errs []router.Error) {
+	var shared router.Shared
 	for _, t := range e.tables {
 		if t.router = t.from.router; len(t.put) > 0 || len(t.removed) > 0 {
 			var failed []router.Error
-			t.router, t.slots, failed = t.router.Update(t.put, t.removed)
+			t.router, t.slots, failed = t.router.UpdateShared(t.put, t.removed, &shared)
 			errs = append(errs, failed...)
 		}
 	}

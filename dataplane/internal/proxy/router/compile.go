@@ -196,6 +196,7 @@ func (c *compiler) compileExpression() {
 func (c *compiler) compileClassic() {
 	r := c.route
 	rank := c.rank()
+	sortKeys := c.pathSortKeys()
 	var paths []*entry
 	for i, p := range r.Paths {
 		e := &entry{index: uint16(min(i, 1<<16-1))}
@@ -206,11 +207,11 @@ func (c *compiler) compileClassic() {
 			e.key, e.wholeSegments = path.Text, path.WholeSegments
 		}
 		e.priority = rank.priority(c.flavor, path.Regex, r.RegexPriority, len(path.Text))
-		e.tieBreak = c.pathSortKey(i)
+		e.tieBreak = sortKeys[i]
 		paths = append(paths, e)
 	}
 	if len(paths) == 0 {
-		paths = []*entry{{priority: rank.priority(c.flavor, false, 0, 0), tieBreak: c.pathSortKey(0)}}
+		paths = []*entry{{priority: rank.priority(c.flavor, false, 0, 0), tieBreak: sortKeys[0]}}
 	}
 	switch {
 	case c.isStream():
@@ -266,29 +267,40 @@ var pathGroupNamespace = uuid.MustParse("7f145bf9-0dce-4f91-98eb-debbce4b9f6b")
 // without one (traditional flavor).
 const explicitPortBit = 1 << 63
 
-// pathSortKey returns the tie-breaking key for path i of the route.
-func (c *compiler) pathSortKey(i int) sortKey {
+// pathSortKeys returns the tie-breaking key for each path of the route, or one key if it has no paths.
+func (c *compiler) pathSortKeys() []sortKey {
 	r := c.route
+	count := max(1, len(r.Paths))
 	if c.flavor == entity.Traditional {
-		return sortKey{high: ^uint64(r.CreatedAt) &^ explicitPortBit, low: sortKeyOf(r.ID).high}
+		return slices.Repeat([]sortKey{{high: ^uint64(r.CreatedAt) &^ explicitPortBit, low: sortKeyOf(r.ID).high}}, count)
 	}
-	group, groups := 0, []int{}
-	for j, p := range r.Paths {
-		kind := -1
-		if path := urlpath.ParseRoutePath(p); !path.Regex {
-			kind = len(path.Text)
-		}
-		if !slices.Contains(groups, kind) {
-			groups = append(groups, kind)
-		}
-		if j == i {
-			group = slices.Index(groups, kind) + 1
+	keys := slices.Repeat([]sortKey{sortKeyOf(r.ID)}, count)
+	if count == 1 {
+		return keys
+	}
+	groups := map[int]int{} // numbered from 1, by pathGroup
+	for _, p := range r.Paths {
+		group, next := pathGroup(p), len(groups)+1
+		if groups[group] == 0 {
+			groups[group] = next
 		}
 	}
-	if len(groups) < 2 {
-		return sortKeyOf(r.ID)
+	if len(groups) == 1 {
+		return keys
 	}
-	return sortKeyOf(uuid.NewSHA1(pathGroupNamespace, []byte(r.ID+"#"+strconv.Itoa(group))).String())
+	for i, p := range r.Paths {
+		keys[i] = sortKeyOf(uuid.NewSHA1(pathGroupNamespace, []byte(r.ID+"#"+strconv.Itoa(groups[pathGroup(p)]))).String())
+	}
+	return keys
+}
+
+// pathGroup returns the length of a plain path, or -1 for a regex.
+func pathGroup(routePath string) int {
+	path := urlpath.ParseRoutePath(routePath)
+	if path.Regex {
+		return -1
+	}
+	return len(path.Text)
 }
 
 func parseHost(s string) (kind hostKind, name string, port uint16, ok bool) {

@@ -48,9 +48,6 @@ type endpoint struct {
 	port   int
 }
 
-// isIndexable reports whether the condition has only literal values and can be an index key.
-func (h *headerCondition) isIndexable() bool { return len(h.regexes) == 0 && len(h.values) > 0 }
-
 // matches reports whether q has the port that the entry's host requires, and meets all conditions other
 // than headers.
 func (c *conditions) matches(q *Request, e *entry) bool {

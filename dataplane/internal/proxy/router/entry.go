@@ -190,12 +190,26 @@ func (e *entry) indexKind() indexKind {
 	}
 	switch c := e.route.conditions; {
 	case c == nil:
-	case slices.ContainsFunc(c.headers, func(h headerCondition) bool { return h.isIndexable() }):
+	case slices.ContainsFunc(c.headers, func(h headerCondition) bool { return e.route.mayIndexHeader(&h) }):
 		return indexByHeader
-	case len(c.snis) > 0 && c.plainSNIs:
+	case c.plainSNIs && e.route.mayIndex(c.snis):
 		return indexBySNI
-	case len(c.methods) > 0:
+	case e.route.mayIndex(c.methods):
 		return indexByMethod
 	}
 	return indexNone
+}
+
+// maxIndexFactor bounds the product of a route's entries and index keys: one of the two must not exceed it.
+const maxIndexFactor = 8
+
+// mayIndex reports whether each entry of the route may be stored under each of the keys.
+func (c *compiledRoute) mayIndex(keys []string) bool {
+	entries := len(c.entries) * max(1, len(c.entity.Listeners))
+	return len(keys) > 0 && min(len(keys), entries) <= maxIndexFactor
+}
+
+// mayIndexHeader is mayIndex for a header condition, which must have only literal values.
+func (c *compiledRoute) mayIndexHeader(h *headerCondition) bool {
+	return len(h.regexes) == 0 && c.mayIndex(h.values)
 }

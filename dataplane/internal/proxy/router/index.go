@@ -167,6 +167,9 @@ func (x *index) remove(e *entry, ed *editor) {
 		}
 	case indexByHeader:
 		for _, c := range e.route.conditions.headers {
+			if !e.route.mayIndexHeader(&c) {
+				continue
+			}
 			h := x.header(c.name)
 			for _, v := range c.values {
 				h.values = removeFromMap(h.values, v, e, ed)
@@ -221,7 +224,7 @@ func (x *index) entries() []*entry {
 func (x *index) mostSelectiveHeader(e *entry) *headerCondition {
 	headers, fewest, by := e.route.conditions.headers, -1, 0
 	for i := range headers {
-		if !headers[i].isIndexable() {
+		if !e.route.mayIndexHeader(&headers[i]) {
 			continue
 		}
 		n := 0

@@ -25,6 +25,11 @@ type Error struct {
 // with the same ID. Each error names a route and field that cannot be compiled; t remains usable. Each
 // affected node is copied once per update. slots holds the slots of the routes in put; see Slot.
 func (t *Table) Update(put []*entity.Route, removed []string) (_ *Table, slots []uint32, _ []Error) {
+	return t.UpdateShared(put, removed, &Shared{})
+}
+
+// UpdateShared is Update for one of several tables that get the same routes.
+func (t *Table) UpdateShared(put []*entity.Route, removed []string, shared *Shared) (_ *Table, slots []uint32, _ []Error) {
 	next := editor{
 		flavor: t.flavor, exact: t.exact.Edit(), suffixes: t.suffixes.Edit(), prefixes: t.prefixes.Edit(),
 		any: t.any, routes: t.routes.Edit(), slots: t.slots, free: slices.Clone(t.free), owner: &owner{}, suffixDots: t.suffixDots, prefixDots: t.prefixDots, slashes: t.slashes,
@@ -36,7 +41,7 @@ func (t *Table) Update(put []*entity.Route, removed []string) (_ *Table, slots [
 	for _, id := range removed {
 		next.remove(id)
 	}
-	results := compileAll(next.flavor, put)
+	results := compileAll(next.flavor, put, shared)
 	for i := range results {
 		if err := results[i].err; err != nil {
 			errs = append(errs, *err)
@@ -98,7 +103,7 @@ type compileResult struct {
 const batchSize = 256
 
 // compileAll compiles routes, in parallel when there are many.
-func compileAll(flavor entity.Flavor, routes []*entity.Route) []compileResult {
+func compileAll(flavor entity.Flavor, routes []*entity.Route, shared *Shared) []compileResult {
 	out := make([]compileResult, len(routes))
 	var next atomic.Int64
 	var work sync.WaitGroup
@@ -109,7 +114,7 @@ func compileAll(flavor entity.Flavor, routes []*entity.Route) []compileResult {
 				return
 			}
 			for i := from; i < min(from+batchSize, len(routes)); i++ {
-				out[i].route, out[i].err = compileRoute(flavor, routes[i])
+				out[i] = shared.compile(flavor, routes[i])
 			}
 		}
 	}

@@ -33,7 +33,7 @@ func (r *replacer) review(k *model.Kind, p *pendingEntity) error {
 	r.noteMove(k, p)
 	r.warnOfVariables(k, p)
 	r.warnOfUnseenKey(k, p)
-	return cmp.Or(r.checkSelection(k, p), r.checkCopy(k, p), r.checkCustomer(k, p), r.checkCredential(k, p), r.checkHeaderFields(k, p))
+	return cmp.Or(r.checkSelection(k, p), r.checkCopy(k, p), r.checkCustomer(k, p), r.checkCredential(k, p), r.checkHeaderFields(k, p), r.checkRouteSize(k, p))
 }
 
 // warnOfNewID reports an entity that replaces its namesake.

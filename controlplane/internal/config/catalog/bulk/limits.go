@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
+	"github.com/sluice-gateway/sluice/shared/expression/routesize"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -16,6 +18,10 @@ const (
 	// them all.
 	freeRegexSize  = 2_000_000
 	regexAllowance = 1000
+
+	// Likewise, a document may add freeCombinations to the routers, beyond the combinationAllowance of each route.
+	freeCombinations     = 1_000_000
+	combinationAllowance = 100
 )
 
 // recordRejection records a rejected entity, unless the error list is full.
@@ -40,10 +46,50 @@ func (r *replacer) addRegexSizeToTotal(k *model.Kind, p *pendingEntity) error {
 		return nil
 	}
 	if err == nil {
-		err = &schema.Violation{Fields: schema.Object{"@entity": []any{fmt.Sprintf(
+		err = validate.EntityViolation(fmt.Sprintf(
 			"the regular expressions of the document are too large: the limit is %d instructions plus %d for each entity that has any",
-			freeRegexSize, regexAllowance)}}}
+			freeRegexSize, regexAllowance))
 	}
 	r.recordRejection(k, p.index, p.given, err)
 	return &ReplaceError{Failures: r.failures, Truncated: r.truncated}
+}
+
+// checkRouteSize rejects a route that is too large, alone or with the routes before it. It only warns if the
+// document is what a gateway without routes starts with or is restored from.
+func (r *replacer) checkRouteSize(k *model.Kind, p *pendingEntity) error {
+	if k.Name != model.Routes {
+		return nil
+	}
+	err := validate.RouteSize(k, p.out, p.stored)
+	if err == nil {
+		err = r.addCombinationsToTotal(p)
+	}
+	if err == nil {
+		return nil
+	}
+	isExported := r.op == schema.DeclareStored && p.given[k.PK] != nil && !r.isMigration
+	restoresGateway := (r.isStartupFile || isExported) && !r.mayDelete(k)
+	if !restoresGateway {
+		return err
+	}
+	r.warnings.Add(originAt(k, p.index), "data planes may run out of memory: %v", err)
+	return nil
+}
+
+// addCombinationsToTotal returns an error for the one route with which the document exceeds its limit.
+func (r *replacer) addCombinationsToTotal(p *pendingEntity) error {
+	if r.combinationExcess > freeCombinations {
+		return nil
+	}
+	n := routesize.OfStored(p.out).Combinations()
+	if n <= combinationAllowance {
+		return nil
+	}
+	r.combinationExcess += max(0, n-max(combinationAllowance, routesize.OfStored(p.stored).Combinations()))
+	if r.combinationExcess <= freeCombinations {
+		return nil
+	}
+	return validate.EntityViolation(fmt.Sprintf(
+		"the routes of the document add too many combinations of hosts, paths and listeners: the limit is %d, not counting the first %d of each route",
+		freeCombinations, combinationAllowance))
 }

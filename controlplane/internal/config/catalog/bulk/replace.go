@@ -146,6 +146,8 @@ type replacer struct {
 	// regexExcess is the number of instructions by which the regular expressions seen so far exceed
 	// their per-entity allowance.
 	regexExcess int
+	// combinationExcess is the same for the combinations that the routes seen so far add.
+	combinationExcess int
 	// needsRetry means that some entities must be validated outside the transaction.
 	needsRetry bool
 	// added is the set of kinds for which an entity was added.

@@ -93,6 +93,9 @@ func (v *Validator) Standalone(k *model.Kind, in schema.Object) error {
 	if err != nil {
 		return v.o.Kinds.Explain(k.Def, in, err)
 	}
+	if err := RouteSize(k, o, nil); err != nil {
+		return err
+	}
 	return v.checkLoadable(k, o)
 }
 
