@@ -140,3 +140,39 @@ func TestDryRunsShowImpact(t *testing.T) {
 		}
 	}
 }
+
+func TestImpactShowsUncountedRequests(t *testing.T) {
+	metrics := traffic.New(traffic.Options{})
+	g := newTenants(t, func(o *admin.Options) { o.Traffic = metrics })
+	service := g.wantStatus(200, g.root, `PUT /services/a {"host":"a"}`).id()
+	counted := g.wantStatus(200, g.root, `PUT /services/a/routes/counted {"paths":["/a"]}`).id()
+	g.wantStatus(200, g.root, `PUT /services/a/routes/summed {"paths":["/b"]}`)
+	g.wantStatus(200, g.root, `PUT /services/idle {"host":"b"}`)
+	g.wantStatus(200, g.root, `PUT /services/idle/routes/idle {"paths":["/c"]}`)
+	check := func(request, want string) {
+		t.Helper()
+		var out struct{ Impact impact.Report }
+		g.wantStatus(200, g.root, "POST /batch?dry_run=1 "+batchBody(request)).decode(&out)
+		got := fmt.Sprint(out.Impact.Requests, "+", out.Impact.Uncounted)
+		for _, e := range append(out.Impact.Routes, out.Impact.Services...) {
+			got += fmt.Sprint(", ", e.Name, " ", e.Requests, "+", e.Uncounted)
+		}
+		if got != want {
+			t.Errorf("%s: got %s, want %s", request, got, want)
+		}
+	}
+	metrics.Add("new", "new", []traffic.Slice{{Sequence: 1, Cells: []traffic.Cell{
+		trafficCell(traffic.Key{Service: service, Route: counted}, 1), trafficCell(traffic.Key{Service: service, Route: traffic.Overflow}, 20),
+	}}})
+	check(`DELETE /routes/counted`, "1+0, counted 1+0, a 1+0")
+	check(`DELETE /routes/summed`, "0+20, summed 0+20")
+	check(`POST /routes/summed/plugins {"name":"key-auth"}`, "0+20")
+	check(`DELETE /routes/idle`, "0+0, idle 0+0")
+	check(`PATCH /services/a {"port":1}`, "21+0, counted 1+0, a 21+0")
+
+	// A node of 0.6.0 sums up the routes of all services.
+	metrics.Add("old", "old", []traffic.Slice{{Sequence: 1, Cells: []traffic.Cell{trafficCell(traffic.Key{Route: traffic.Overflow}, 300)}}})
+	check(`PATCH /services/idle {"port":1}`, "0+300, idle 0+300")
+	check(`POST /plugins {"name":"key-auth"}`, "321+0, counted 1+300, a 21+300")
+	check(`POST /team/plugins {"name":"key-auth"}`, "0+0")
+}

@@ -9,6 +9,10 @@ export const count = (n: number, narrow = false): string => (narrow ? short : wh
 /** A count with its noun: 1 request, 2 requests. */
 export const plural = (n: number, noun: string): string => `${count(n)} ${noun}${n === 1 ? '' : 's'}`
 
+/** A number of requests, as a range if up to `uncounted` more were summed up with those of other routes. */
+export const requestRange = (counted: number, uncounted = 0): string =>
+  uncounted ? `${counted ? count(counted) : 'up'} to ${plural(counted + uncounted, 'request')}` : plural(counted, 'request')
+
 /** A limit with its window, which is a name or a number of seconds: 5 per minute, 5 per 90 s. */
 export const rate = (limit: number, window: string): string => `${count(limit)} per ${window}${Number(window) ? ' s' : ''}`
 

@@ -44,6 +44,7 @@ type trafficResponse struct {
 	Nodes        []trafficGroup `json:"nodes"`
 	Unmatched    uint64         `json:"unmatched"`
 	Lost         uint64         `json:"lost"`
+	Uncounted    uint64         `json:"uncounted"`
 }
 
 type trafficTotal struct {
@@ -97,7 +98,7 @@ func (a *api) handleTraffic(c *rest.Call) (rest.Response, error) {
 	out := trafficResponse{
 		Window: r.To - r.From, Step: r.Step, From: r.From, To: r.To, Oldest: r.Oldest, SecondsSince: r.Fine,
 		Filter: schema.Object{"service": rest.OrNull(q.Service), "route": rest.OrNull(q.Route), "node": rest.OrNull(q.Node), "workspace": nil},
-		Times:  r.Times, Total: trafficTotal{r.Total.Stats, r.Total.Points}, Unmatched: r.Unmatched, Lost: r.Lost,
+		Times:  r.Times, Total: trafficTotal{r.Total.Stats, r.Total.Points}, Unmatched: r.Unmatched, Lost: r.Lost, Uncounted: r.Uncounted,
 		By: rest.OrNull(string(q.By)), Services: n.renderGroups(r.Services, traffic.ByService), Routes: n.renderGroups(r.Routes, traffic.ByRoute),
 		Nodes: n.renderGroups(r.Nodes, traffic.ByNode), Groups: n.renderGroups(r.Groups, q.By),
 	}
@@ -137,6 +138,7 @@ func parseTrafficQuery(c *rest.Call) (q traffic.Query, err error) {
 			q.Service, err = resolveID(c, rest.KindServices, text)
 		case "route":
 			q.Route, err = resolveID(c, rest.KindRoutes, text)
+			q.ServiceOfRoute = serviceOfRoute(c, text)
 		case "top":
 			if q.Top, err = strconv.Atoi(text); err != nil || q.Top < 1 {
 				err = rest.NewError(http.StatusBadRequest, "top: expected a number from 1 to "+strconv.Itoa(traffic.MaxTop))
@@ -168,6 +170,16 @@ func resolveID(c *rest.Call, kind, name string) (string, error) {
 	}
 	id, _ := o["id"].(string)
 	return id, nil
+}
+
+// serviceOfRoute returns the id of a route's service, or "" if it has none or cannot be read.
+func serviceOfRoute(c *rest.Call, route string) string {
+	def := c.Kinds().ByKind(rest.KindRoutes)
+	if def == nil {
+		return ""
+	}
+	o, _ := c.FindEntity(def, route)
+	return schema.GetString(o, "service.id")
 }
 
 // trafficNames resolves and caches the names of the entities and nodes in a traffic report.

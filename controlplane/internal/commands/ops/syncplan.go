@@ -112,8 +112,10 @@ func (p *syncPlan) print(out io.Writer) error {
 		add("... and %d more changes", more)
 	}
 	add("%d to create, %d to update, %d to delete.%s", p.Created, p.Updated, p.Deleted, p.notCompared())
-	if p.Impact.Requests > 0 {
-		add("Affects %d requests of the last %d minutes.", p.Impact.Requests, p.Impact.WindowSeconds/60)
+	if i := &p.Impact; i.Uncounted > 0 {
+		add("Affects %d to %d requests of the last %d minutes: not every route is counted separately.", i.Requests, i.Requests+i.Uncounted, i.WindowSeconds/60)
+	} else if i.Requests > 0 {
+		add("Affects %d requests of the last %d minutes.", i.Requests, i.WindowSeconds/60)
 	}
 	for i, route := range p.Impact.Routes {
 		if i < maxImpactRoutes && route.Requests > 0 {

@@ -31,6 +31,8 @@ type Query struct {
 	Delay time.Duration
 	// Node, Service and Route are ids; "" means all.
 	Node, Service, Route string
+	// ServiceOfRoute is the ID of Route's service, or "" if it has none or is unknown.
+	ServiceOfRoute string
 	// Workspace is a workspace ID, or "" for the default workspace; nil means all.
 	Workspace *string
 	By        By
@@ -64,6 +66,9 @@ type Result struct {
 	// Unmatched counts requests without a route. Lost counts requests that nodes counted but could not
 	// report.
 	Unmatched, Lost uint64
+	// Uncounted is the most requests that the query's service or route may have had besides those in Total,
+	// because they were summed up with others.
+	Uncounted uint64
 }
 
 // Group is the traffic of one service, route or node, or the total.
@@ -184,6 +189,7 @@ func (s *Store) Query(q Query) (*Result, error) {
 	v.since = since
 	v.run(parts)
 	v.finish()
+	r.Uncounted = q.uncounted(keys, parts)
 	return r, nil
 }
 

@@ -19,8 +19,8 @@ import (
 )
 
 // Key identifies a series by IDs. Workspace is "" for the default workspace, and Service and Route are
-// "" for requests without one. The route Overflow aggregates the routes of a workspace that exceeded
-// the node's series limit.
+// "" for requests without one. The route Overflow aggregates the routes of a service that exceeded
+// a limit on series. Without a service, it aggregates routes of any services.
 type Key struct{ Workspace, Service, Route string }
 
 // Overflow is the route ID, and if necessary the workspace ID, of traffic that is not counted
@@ -80,10 +80,10 @@ const (
 	fineSeconds     = 360
 	minFineSeconds  = 120
 	retainedMinutes = 62
-	// maxKeys bounds the number of series of all nodes together.
+	// spareKeys is the room for the series of workspaces, and then of nodes, once that for services is used up.
 	// processTTL is how long a node process that stopped reporting is remembered.
 	// maxProcesses bounds the number of remembered processes.
-	maxKeys      = 200_000
+	spareKeys    = 10_000
 	processTTL   = 2 * time.Hour
 	maxProcesses = 20_000
 )
@@ -292,24 +292,40 @@ const (
 	keyBytes    = 300
 )
 
+// maxRouteKeys is the number of series of all nodes together beyond which new routes are counted by service.
+// Their keys take half of the memory, or of the default if that is more.
+func (s *Store) maxRouteKeys() int { return int(max(s.o.MaxBytes, defaultBytes) / 2 / keyBytes) }
+
+// internKeyLocked returns the index of a key, or else of the most specific Overflow key for which there is room.
 func (s *Store) internKeyLocked(k nodeKey) (uint32, bool) {
-	if at, ok := s.keyIndex[k]; ok {
-		return at, true
+	routes := s.maxRouteKeys()
+	services := routes + routes/2
+	byService := Key{Workspace: k.Workspace, Service: k.Service, Route: Overflow}
+	if k.Service == "" {
+		byService = k.Key
 	}
-	if len(s.keys) >= maxKeys {
-		k = nodeKey{k.node, Key{Workspace: Overflow, Route: Overflow}}
+	for _, level := range [...]struct {
+		key   Key
+		limit int
+	}{
+		{k.Key, routes},
+		{byService, services},
+		{Key{Workspace: k.Workspace, Route: Overflow}, services + spareKeys},
+		{Key{Workspace: Overflow, Route: Overflow}, services + 2*spareKeys},
+	} {
+		k.Key = level.key
 		if at, ok := s.keyIndex[k]; ok {
 			return at, true
 		}
-		if len(s.keys) >= maxKeys+10_000 {
-			return 0, false
+		if len(s.keys) < level.limit {
+			at := uint32(len(s.keys))
+			s.keys = append(s.keys, k)
+			s.keyIndex[k] = at
+			s.bytes += keyBytes
+			return at, true
 		}
 	}
-	at := uint32(len(s.keys))
-	s.keys = append(s.keys, k)
-	s.keyIndex[k] = at
-	s.bytes += keyBytes
-	return at, true
+	return 0, false
 }
 
 // rollUpAndExpireLocked rolls up old per-second buckets into minutes, and drops expired minutes.
@@ -364,7 +380,7 @@ func (s *Store) rollUpLocked(before int64) {
 // the oldest minutes.
 func (s *Store) enforceLimitLocked(now int64) {
 	full := s.bytes > s.o.MaxBytes
-	if full || len(s.keys) >= maxKeys {
+	if full || len(s.keys) >= s.maxRouteKeys() {
 		s.sweepKeysLocked()
 	}
 	if !full {

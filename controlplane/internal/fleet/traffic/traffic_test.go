@@ -360,3 +360,47 @@ func TestOldest(t *testing.T) {
 		t.Errorf("everything is there since %d s before the start", began-r.Oldest)
 	}
 }
+
+func TestUncountedRequestsAreNotZero(t *testing.T) {
+	f := newFixture(t, 0)
+	f.send("n1", cell(keyA, 10), cell(traffic.Key{Service: "s1", Route: traffic.Overflow}, 20), cell(traffic.Key{Service: "s3", Route: traffic.Overflow}, 40))
+	f.send("n2", cell(keyB, 100), cell(traffic.Key{Service: "s1", Route: traffic.Overflow}, 200))
+	f.send("old", cell(keyC, 1000), cell(traffic.Key{Workspace: "w", Route: traffic.Overflow}, 2000))
+	f.at = f.at.Add(time.Second)
+	for name, c := range map[string]struct {
+		query              traffic.Query
+		counted, uncounted uint64
+	}{
+		"workspace":                  {traffic.Query{Workspace: new("")}, 370, 0},
+		"service":                    {traffic.Query{Workspace: new(""), Service: "s1"}, 330, 0},
+		"route on one node":          {traffic.Query{Workspace: new(""), Route: "a", ServiceOfRoute: "s1"}, 10, 200},
+		"route on that node":         {traffic.Query{Route: "a", ServiceOfRoute: "s1", Node: "n1"}, 10, 0},
+		"route on no node":           {traffic.Query{Workspace: new(""), Route: "x", ServiceOfRoute: "s3"}, 0, 40},
+		"route of an idle service":   {traffic.Query{Workspace: new(""), Route: "x", ServiceOfRoute: "s4"}, 0, 0},
+		"route with backends":        {traffic.Query{Workspace: new(""), Route: "x"}, 0, 260},
+		"service on a node of 0.6.0": {traffic.Query{Workspace: new("w"), Service: "s2"}, 1000, 2000},
+	} {
+		if r := f.query(c.query); r.Total.Stats.Requests != c.counted || r.Uncounted != c.uncounted {
+			t.Errorf("%s: got %d requests and %d uncounted, want %d and %d", name, r.Total.Stats.Requests, r.Uncounted, c.counted, c.uncounted)
+		}
+	}
+}
+
+// A fleet has more series than fit: 200 nodes with 1,000 routes of 100 services each.
+func TestServicesAreCountedWhenRoutesDoNotFit(t *testing.T) {
+	f := newFixture(t, 0)
+	var cells []traffic.Cell
+	for i := range 1000 {
+		cells = append(cells, cell(traffic.Key{Service: fmt.Sprint("s", i%100), Route: fmt.Sprint("r", i)}, 1))
+	}
+	for node := range 200 {
+		f.send(fmt.Sprint("n", node), cells...)
+	}
+	f.at = f.at.Add(time.Second)
+	if r := f.query(traffic.Query{Service: "s7"}); r.Total.Stats.Requests != 2000 || r.Uncounted != 0 {
+		t.Errorf("a service has %d requests and %d uncounted, want 2000 and 0", r.Total.Stats.Requests, r.Uncounted)
+	}
+	if r := f.query(traffic.Query{Route: "r7", ServiceOfRoute: "s7"}); r.Uncounted == 0 || r.Total.Stats.Requests+r.Uncounted < 200 {
+		t.Errorf("a route has %d requests and %d uncounted, want a range that includes 200", r.Total.Stats.Requests, r.Uncounted)
+	}
+}

@@ -35,9 +35,11 @@ type Report struct {
 	WindowSeconds int `json:"window_seconds"`
 	// Requests is the total number of affected requests. It counts each request once, and includes
 	// routes that are not listed.
-	Requests uint64   `json:"requests"`
-	Routes   []*Entry `json:"routes"`
-	Services []*Entry `json:"services"`
+	Requests uint64 `json:"requests"`
+	// Uncounted is the most further requests that may be affected. Nodes summed them up with other routes' requests.
+	Uncounted uint64   `json:"uncounted,omitempty"`
+	Routes    []*Entry `json:"routes"`
+	Services  []*Entry `json:"services"`
 }
 
 // Entry is the traffic of a route, or of the affected routes of a service.
@@ -46,8 +48,12 @@ type Entry struct {
 	Name      string `json:"name"`
 	Operation string `json:"operation"`
 	Requests  uint64 `json:"requests"`
+	// Uncounted is like Report.Uncounted.
+	Uncounted uint64 `json:"uncounted,omitempty"`
 	// Rate is in requests per second.
 	Rate float64 `json:"rate"`
+
+	workspace string
 }
 
 // IsReportableChange reports whether a change can appear in a report. before is nil for a new entity.
@@ -72,10 +78,14 @@ func Preview(tx store.Tx, metrics *traffic.Store, changes []store.Change, visibl
 		}
 	}
 	requests, now := map[traffic.Key]uint64{}, time.Now()
-	covered := metrics.Each(now.Add(-window), now.Add(time.Second), func(_ string, c *traffic.Cell) {
+	sums := newOverflows(s)
+	covered := metrics.Each(now.Add(-window), now.Add(time.Second), func(node string, c *traffic.Cell) {
+		var n uint64
 		for _, status := range c.Statuses {
-			requests[c.Key] += uint64(status.N)
+			n += uint64(status.N)
 		}
+		requests[c.Key] += n
+		sums.add(node, c.Key, n)
 	})
 	r := &Report{WindowSeconds: int(window.Seconds())}
 	for k, n := range requests {
@@ -86,6 +96,7 @@ func Preview(tx store.Tx, metrics *traffic.Store, changes []store.Change, visibl
 		}
 	}
 	r.Routes, r.Services = busiestEntries(s.routes, covered), busiestEntries(s.services, covered)
+	sums.setUncounted(r)
 	return r, s.err
 }
 
@@ -132,7 +143,7 @@ func (s *scope) addChangedEntity(c *store.Change, body []byte) {
 		return
 	}
 	touch := func(kind, name string) { s.touched[targetKey{kind, e.Workspace, name}] = true }
-	entry := &Entry{ID: c.ID, Name: e.Name, Operation: history.Updated}
+	entry := &Entry{ID: c.ID, Name: e.Name, Operation: history.Updated, workspace: e.Workspace}
 	if c.Body == nil {
 		entry.Operation = history.Deleted
 	}
@@ -166,7 +177,8 @@ func (s *scope) count(entries map[string]*Entry, kind, id string, n uint64) {
 	if e := entries[id]; e != nil {
 		e.Requests += n
 	} else if body := s.read(kind, id); body != nil {
-		entries[id] = &Entry{ID: id, Name: s.decode(body).Name, Operation: affected, Requests: n}
+		stored := s.decode(body)
+		entries[id] = &Entry{ID: id, Name: stored.Name, Operation: affected, Requests: n, workspace: stored.Workspace}
 	}
 }
 

@@ -51,6 +51,8 @@ export interface Traffic {
   nodes: TrafficGroup[]
   unmatched: number
   lost: number
+  /** The most requests that the service or route may have had besides those in `total`. */
+  uncounted?: number
 }
 
 export interface TrafficQuery { window: number, step?: number, service?: string, route?: string, node?: string, top?: number, sort_by?: 'error_rate' }

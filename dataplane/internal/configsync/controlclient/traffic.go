@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/counters"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 )
@@ -24,7 +26,9 @@ const (
 	minTrafficInterval = 500 * time.Millisecond
 	maxTrafficInterval = time.Minute
 	// maxTrafficDeltas limits the deltas in one message; each takes about 150 bytes.
-	maxTrafficDeltas = 1500
+	maxTrafficDeltas = 500
+	// trafficBytesPerSecond paces the messages. The control plane ends a stream that exceeds 1 MiB per second.
+	trafficBytesPerSecond = 768 << 10
 	// maxUnconfirmed is the number of heartbeats without a confirmation after which the control plane
 	// is assumed not to support traffic metrics.
 	maxUnconfirmed = 3
@@ -40,33 +44,51 @@ func (s *session) runTrafficSender(ctx context.Context) {
 			return
 		case <-timer.C:
 		}
-		if s.sendTraffic() != nil {
+		size, err := s.sendTrafficMessage()
+		switch {
+		case err != nil:
 			return
+		case size > 0:
+			timer.Reset(time.Duration(size) * time.Second / trafficBytesPerSecond)
+		default:
+			timer.Reset(s.trafficInterval())
 		}
-		timer.Reset(s.trafficInterval())
 	}
 }
 
-// sendTraffic sends the metrics collected since the last call. Metrics that an earlier session sent
-// without confirmation are sent again; the control plane ignores duplicates.
+// sendTraffic sends at once all metrics that the session has not sent.
 func (s *session) sendTraffic() error {
-	s.trafficMu.Lock()
-	defer s.trafficMu.Unlock()
-	for s.unconfirmed.Load() < maxUnconfirmed {
-		slices := s.c.o.Traffic.Slices(s.sentSequence, maxTrafficDeltas)
-		if len(slices) == 0 {
-			break
-		}
-		err := s.send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Traffic{Traffic: toTraffic(slices, time.Now())}})
-		if errors.Is(err, errTooLarge) {
-			s.c.log.Warn("traffic metrics dropped", "error", err)
-		} else if err != nil {
+	for {
+		size, err := s.sendTrafficMessage()
+		if size == 0 || err != nil {
 			return err
 		}
-		s.sentSequence = slices[len(slices)-1].Sequence
-		s.trafficSent.Store(true)
 	}
-	return nil
+}
+
+// sendTrafficMessage sends the next metrics, and returns their size in bytes, or 0 if there are none. Metrics
+// that an earlier session sent without confirmation are sent again; the control plane ignores duplicates.
+func (s *session) sendTrafficMessage() (size int, err error) {
+	s.trafficMu.Lock()
+	defer s.trafficMu.Unlock()
+	if s.unconfirmed.Load() >= maxUnconfirmed {
+		return 0, nil
+	}
+	slices := s.c.o.Traffic.Slices(s.sentSequence, maxTrafficDeltas)
+	if len(slices) == 0 {
+		return 0, nil
+	}
+	m := &configv1.SyncRequest{Message: &configv1.SyncRequest_Traffic{Traffic: toTraffic(slices, time.Now())}}
+	size = proto.Size(m)
+	err = s.send(m)
+	if errors.Is(err, errTooLarge) {
+		s.c.log.Warn("traffic metrics dropped", "error", err)
+	} else if err != nil {
+		return 0, err
+	}
+	s.sentSequence = slices[len(slices)-1].Sequence
+	s.trafficSent.Store(true)
+	return size, nil
 }
 
 func (s *session) trafficInterval() time.Duration {

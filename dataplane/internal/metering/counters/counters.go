@@ -1,9 +1,9 @@
 // Package counters aggregates per-route request metrics (statuses, bytes, failed attempts and
 // latencies) into short time intervals, called slices, for the control plane. To keep the request path
 // cheap, workers append samples to sharded buffers that stay in the CPU cache. The buffers are
-// aggregated in batches, which amortizes the cache misses of thousands of routes. The package bounds
-// the number of series and retains each interval until the control plane confirms it. It knows nothing
-// about HTTP or the wire format.
+// aggregated in batches, which amortizes the cache misses of thousands of routes. Beyond a number of
+// routes, the package counts by service. It retains each interval until the control plane confirms it, and
+// knows nothing about HTTP or the wire format.
 package counters
 
 import (
@@ -19,13 +19,13 @@ import (
 // without a route or service.
 type Key struct{ Workspace, Service, Route string }
 
-// Overflow is the route id of the series that aggregates routes beyond MaxSeries. It is also the
-// workspace id once too many workspaces overflow.
+// Overflow is the route id of the series that aggregates a service's routes beyond MaxSeries.
 const Overflow = "*"
 
 // Options configures a Set.
 type Options struct {
-	// MaxSeries limits the number of routes with their own series; 0 means 1000.
+	// MaxSeries limits the number of routes with their own series; 0 means 1000. Beyond it, there is
+	// one series for each service, and for each route that has no service.
 	MaxSeries int
 	// Shards is the number of sample buffers; 0 means one per processor, at most 16.
 	Shards int
@@ -45,8 +45,6 @@ const (
 	retireGrace = time.Minute
 	// RefValidity is how long a series returned by Cached may be used.
 	RefValidity = retireGrace / 2
-	// maxOverflowSeries limits the number of workspaces with their own overflow series.
-	maxOverflowSeries = 64
 )
 
 // Set holds a node's counters. It is safe for concurrent use.
@@ -56,13 +54,18 @@ type Set struct {
 	// generation is incremented when a series is retired.
 	generation atomic.Uint32
 
-	mu        sync.Mutex
-	series    map[Key]*Series
-	overflows int
-	retired   []*Series // removed series, still collected for retireGrace
-	since     time.Time // start of the current time interval
+	// intervalMu serializes EndInterval, and guards since. It is locked before mu.
+	intervalMu sync.Mutex
+	since      time.Time // start of the current time interval
 
-	// countsMu guards the counters of all series. It is locked after mu and after a shard's mu.
+	mu     sync.Mutex
+	series map[Key]*Series
+	// routes is the number of series that count towards MaxSeries.
+	routes int
+	// collected holds the series, and those that were removed within retireGrace. Only EndInterval removes any.
+	collected []*Series
+
+	// countsMu guards the counters of all series. It is locked after a shard's mu.
 	countsMu sync.Mutex
 
 	backlog backlog
@@ -115,22 +118,25 @@ func (s *Set) Series(ref *Ref, k Key) *Series {
 }
 
 func (s *Set) addLocked(k Key) *Series {
-	if len(s.series)-s.overflows >= s.o.MaxSeries {
-		k = Key{Workspace: k.Workspace, Route: Overflow}
-		if s.series[k] == nil && s.overflows >= maxOverflowSeries {
-			k.Workspace = Overflow
-		}
+	hasRoom := s.routes < s.o.MaxSeries
+	if !hasRoom && k.Service != "" {
+		k.Route = Overflow
 		if found := s.series[k]; found != nil {
 			return found
 		}
-		s.overflows++
 	}
 	series := &Series{key: k, used: s.o.Now()}
+	if hasRoom {
+		series.counts.dense = new([cells]uint32)
+		series.takesPlace = true
+		s.routes++
+	}
 	s.series[k] = series
+	s.collected = append(s.collected, series)
 	return series
 }
 
-// Run calls Cut every second, or every few seconds if there are many series, until ctx is done.
+// Run calls EndInterval every second, or every few seconds if there are many series, until ctx is done.
 func (s *Set) Run(ctx context.Context) error {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()

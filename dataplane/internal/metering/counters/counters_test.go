@@ -2,6 +2,7 @@ package counters_test
 
 import (
 	"fmt"
+	"reflect"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -135,7 +136,7 @@ func TestBacklogIsBounded(t *testing.T) {
 	}
 }
 
-// Routes beyond MaxSeries are aggregated by workspace until an idle route frees a series.
+// Routes beyond MaxSeries are aggregated by service until an idle route frees a series.
 func TestSeriesOverflow(t *testing.T) {
 	s, c := newSet(counters.Options{MaxSeries: 3})
 	refs := make([]counters.Ref, 6)
@@ -163,7 +164,7 @@ func TestSeriesOverflow(t *testing.T) {
 	hit()
 	want := map[counters.Key]uint64{
 		{Service: "s", Route: "0"}: 1, {Service: "s", Route: "1"}: 1, {Service: "s", Route: "2"}: 1,
-		{Route: counters.Overflow}: 2, {Workspace: "w", Route: counters.Overflow}: 1,
+		{Service: "s", Route: counters.Overflow}: 2, {Workspace: "w", Service: "s", Route: counters.Overflow}: 1,
 	}
 	if diff := cmp.Diff(want, keys()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -177,7 +178,7 @@ func TestSeriesOverflow(t *testing.T) {
 	for i := range 3 {
 		add(s, &refs[i+3], counters.Key{Service: "s", Route: fmt.Sprint(i + 3)}, sample(200, 1))
 	}
-	want = map[counters.Key]uint64{{Service: "s", Route: "3"}: 1, {Route: counters.Overflow}: 2}
+	want = map[counters.Key]uint64{{Service: "s", Route: "3"}: 1, {Service: "s", Route: counters.Overflow}: 2}
 	if diff := cmp.Diff(want, keys()); diff != "" {
 		t.Errorf("after a while (-want +got):\n%s", diff)
 	}
@@ -196,7 +197,7 @@ func TestManyWorkers(t *testing.T) {
 				ref := &refs[i%len(refs)]
 				series := s.Cached(ref)
 				if series == nil {
-					series = s.Series(ref, counters.Key{Route: fmt.Sprint(i % len(refs))})
+					series = s.Series(ref, counters.Key{Service: "s", Route: fmt.Sprint(i % len(refs))})
 				}
 				s.Add(uint32(w), series, &m)
 			}
@@ -328,5 +329,60 @@ func TestDeletedRouteFreesSeries(t *testing.T) {
 	s.EndInterval()
 	if got := s.Slices(0, 10); len(got) != 2 || got[0].Deltas[0].Key != old || got[1].Deltas[0].Key != next {
 		t.Errorf("slices: %+v", got)
+	}
+}
+
+// Every service of a large configuration is counted alike, in slices that fit a message and outlast a slow confirmation.
+func TestEveryServiceIsCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const services, intervals = 20_000, 4
+		s := counters.New(counters.Options{})
+		refs := make([]counters.Ref, services)
+		failed := sample(503, 40)
+		failed.Failure = counters.Truncated
+		for range intervals {
+			for i := range refs {
+				k := counters.Key{Service: fmt.Sprint("s", i), Route: fmt.Sprint("r", i)}
+				for _, m := range []counters.Sample{failed, sample(200, 3), failed} {
+					add(s, &refs[i], k, m)
+				}
+			}
+			s.EndInterval()
+		}
+		want := s.Slices(0, 1)[0].Deltas[0]
+		counted := map[string]int{}
+		for list := s.Slices(0, 500); len(list) > 0; list = s.Slices(list[len(list)-1].Sequence, 500) {
+			for _, slice := range list {
+				if slice.Lost > 0 || len(slice.Deltas) > 500 {
+					t.Fatalf("a slice has %d series and has lost %d requests", len(slice.Deltas), slice.Lost)
+				}
+				for _, d := range slice.Deltas {
+					counted[d.Service]++
+					want.Key = d.Key
+					if !reflect.DeepEqual(d, want) {
+						t.Fatalf("got %+v, want %+v", d, want)
+					}
+				}
+			}
+		}
+		for i := range services {
+			if got := counted[fmt.Sprint("s", i)]; got != intervals {
+				t.Fatalf("service %d is in %d intervals, want %d", i, got, intervals)
+			}
+		}
+	})
+}
+
+// BenchmarkEndInterval measures the work between two pauses, for routes with series of their own.
+func BenchmarkEndInterval(b *testing.B) {
+	s := counters.New(counters.Options{})
+	refs := make([]counters.Ref, 200)
+	for b.Loop() {
+		b.StopTimer()
+		for i := range refs {
+			add(s, &refs[i], counters.Key{Service: "s", Route: fmt.Sprint(i)}, sample(200, 2))
+		}
+		b.StartTimer()
+		s.EndInterval()
 	}
 }

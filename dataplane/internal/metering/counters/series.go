@@ -1,10 +1,6 @@
 package counters
 
-import (
-	"time"
-
-	"github.com/sluice-gateway/sluice/shared/sketch"
-)
+import "time"
 
 // Sample holds the measurements of one request.
 type Sample struct {
@@ -35,56 +31,28 @@ const (
 
 // Series holds the counters of one key.
 type Series struct {
-	// key and used are guarded by Set.mu.
-	key  Key
-	used time.Time
+	key Key
+	// takesPlace is set if the series counts towards Options.MaxSeries.
+	takesPlace bool
+	// retired and used, the time of the last request or of retirement, are guarded by Set.intervalMu.
+	retired bool
+	used    time.Time
 
 	// The counts of the current time interval, guarded by Set.countsMu.
-	requests                 uint64
-	statuses, failures       [statusSlots]uint32
-	in, out, failed          uint64
-	total, upstream, gateway [sketch.Buckets]uint32
+	requests        uint64
+	in, out, failed uint64
+	counts          histograms
 }
 
 // drain moves the counts into d and resets them. It reports false if there were none.
 func (s *Series) drain(d *Delta) bool {
-	if s.requests == 0 && s.failures[TLSFailed] == 0 {
+	if !s.counts.isUsed {
 		return false
 	}
 	d.Key, d.requests, d.In, d.Out, d.Failed = s.key, s.requests, s.in, s.out, s.failed
 	s.requests, s.in, s.out, s.failed = 0, 0, 0, 0
-	d.Statuses, d.Failures = drainStatuses(&s.statuses), drainStatuses(&s.failures)
-	d.Total, d.Upstream, d.Gateway = drainCounts(s.total[:]), drainCounts(s.upstream[:]), drainCounts(s.gateway[:])
+	s.counts.drain(d)
 	return true
-}
-
-func drainStatuses(slots *[statusSlots]uint32) []Count {
-	out := drainCounts(slots[:])
-	for i := range out {
-		out[i].Of = uint32(slotStatus[out[i].Of])
-	}
-	return out
-}
-
-// drainCounts returns the nonzero cells and clears them.
-func drainCounts(cells []uint32) []Count {
-	used := 0
-	for _, n := range cells {
-		if n != 0 {
-			used++
-		}
-	}
-	if used == 0 {
-		return nil
-	}
-	out := make([]Count, 0, used)
-	for i, n := range cells {
-		if n != 0 {
-			out = append(out, Count{uint32(i), n})
-		}
-	}
-	clear(cells)
-	return out
 }
 
 // exactStatuses are counted individually. Other statuses are counted by class.

@@ -21,8 +21,8 @@ type packedSample struct {
 	series                           *Series
 	in, out                          int64
 	failed                           uint16
-	failure                          uint8 // index into Series.failures
-	status, total, upstream, gateway uint8 // indexes into the Series arrays of the same names
+	failure                          uint8 // see failureSlot
+	status, total, upstream, gateway uint8 // indexes into the histograms of the same names
 }
 
 // unmeasuredBucket is the bucket value of a latency that was not measured.
@@ -56,7 +56,7 @@ func (s *Set) Add(worker uint32, series *Series, m *Sample) {
 func (s *Set) AddTLSFailure(series *Series) {
 	s.countsMu.Lock()
 	defer s.countsMu.Unlock()
-	series.failures[TLSFailed]++
+	series.counts.add(failureCells + TLSFailed)
 }
 
 func latencyBucket(d time.Duration) uint8 {
@@ -77,21 +77,21 @@ func (s *Set) flushShard(b *shard) {
 		n := &b.samples[i]
 		c := n.series
 		c.requests++
-		c.statuses[n.status]++
+		c.counts.add(statusCells + uint32(n.status))
 		if n.failure != 0 {
-			c.failures[n.failure]++
+			c.counts.add(failureCells + uint32(n.failure))
 		}
 		c.in += uint64(n.in)
 		c.out += uint64(n.out)
 		c.failed += uint64(n.failed)
 		if n.total != unmeasuredBucket {
-			c.total[n.total]++
+			c.counts.add(totalCells + uint32(n.total))
 		}
 		if n.upstream != unmeasuredBucket {
-			c.upstream[n.upstream]++
+			c.counts.add(upstreamCells + uint32(n.upstream))
 		}
 		if n.gateway != unmeasuredBucket {
-			c.gateway[n.gateway]++
+			c.counts.add(gatewayCells + uint32(n.gateway))
 		}
 	}
 	b.used = 0

@@ -23,7 +23,7 @@ type Delta struct {
 	requests uint64
 }
 
-// Slice holds the counts of one time interval.
+// Slice holds the counts of one time interval, or of some of its series.
 type Slice struct {
 	// Sequence numbers the slices, starting at 1.
 	Sequence uint64
@@ -36,9 +36,14 @@ type Slice struct {
 }
 
 const (
-	// maxSlices and maxDeltas bound the backlog.
-	maxSlices = 300
-	maxDeltas = 8000
+	// maxSlices and maxDeltas bound the backlog, unless minIntervals of every series need more.
+	maxSlices    = 300
+	maxDeltas    = 8000
+	minIntervals = 4
+	// EndInterval pauses for slicePause after sliceSeries series, so that it does not delay requests. It sleeps,
+	// because after runtime.Gosched the scheduler resumes it without polling the network.
+	sliceSeries = 200
+	slicePause  = 100 * time.Microsecond
 )
 
 // backlog holds the time intervals that the control plane has not confirmed, oldest first.
@@ -50,92 +55,93 @@ type backlog struct {
 	lost     uint64
 }
 
-// EndInterval ends the current time interval and queues its counts for the control plane. An interval without
-// counts is discarded.
+// EndInterval ends the current time interval and queues its counts for the control plane, in slices of up to
+// sliceSeries series. A slice without counts is discarded.
 func (s *Set) EndInterval() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.intervalMu.Lock()
+	defer s.intervalMu.Unlock()
 	for _, b := range s.shards {
 		b.mu.Lock()
 		s.flushShard(b)
 		b.mu.Unlock()
 	}
 	now := s.o.Now()
-	out := Slice{End: now, Length: now.Sub(s.since)}
+	length := now.Sub(s.since)
 	s.since = now
-	for _, series := range s.series {
-		if s.drainSeriesLocked(series, &out) {
-			series.used = now
-		} else if now.Sub(series.used) >= idleTimeout || s.isRouteDeleted(series.key) {
-			s.retireSeriesLocked(series, now)
+	s.mu.Lock()
+	all := s.collected
+	s.mu.Unlock()
+	kept := make([]*Series, 0, len(all))
+	for start := 0; start < len(all); start += sliceSeries {
+		if start > 0 {
+			time.Sleep(slicePause)
+		}
+		out := Slice{End: now, Length: length}
+		for _, series := range all[start:min(start+sliceSeries, len(all))] {
+			if s.collect(series, &out) {
+				kept = append(kept, series)
+			}
+		}
+		if len(out.Deltas) > 0 {
+			s.backlog.add(out, len(all))
 		}
 	}
-	kept := s.retired[:0]
-	for _, series := range s.retired {
-		s.drainSeriesLocked(series, &out)
-		if now.Sub(series.used) < retireGrace {
-			kept = append(kept, series)
-		}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	kept = append(kept, s.collected[len(all):]...)
+	s.collected = kept
+}
+
+// collect moves the counts of a series to out, and retires it if it is no longer needed. It reports whether
+// the series must be collected again.
+func (s *Set) collect(series *Series, out *Slice) bool {
+	var d Delta
+	s.countsMu.Lock() // held briefly, because Add may be waiting
+	found := series.drain(&d)
+	s.countsMu.Unlock()
+	if found {
+		out.Deltas = append(out.Deltas, d)
 	}
-	clear(s.retired[len(kept):])
-	s.retired = kept
-	if len(out.Deltas) > 0 {
-		s.backlog.add(out)
+	switch unused := out.End.Sub(series.used); {
+	case series.retired:
+		return unused < retireGrace
+	case found:
+		series.used = out.End
+	case unused >= idleTimeout || s.isRouteDeleted(series.key):
+		s.retire(series, out.End)
 	}
+	return true
 }
 
 func (s *Set) isRouteDeleted(k Key) bool {
 	return s.o.Exists != nil && k.Route != "" && k.Route != Overflow && !s.o.Exists(k)
 }
 
-func (s *Set) drainSeriesLocked(series *Series, out *Slice) bool {
-	var d Delta
-	s.countsMu.Lock() // held briefly, because Add may be waiting
-	found := series.drain(&d)
-	s.countsMu.Unlock()
-	if !found {
-		return false
-	}
-	out.Deltas = append(out.Deltas, d)
-	return true
-}
-
-// retireSeriesLocked removes a series. It also removes the overflow series, so that a route counted there can
-// get its own series.
-func (s *Set) retireSeriesLocked(series *Series, now time.Time) {
-	s.deleteSeriesLocked(series, now)
-	if s.overflows == 0 {
-		return
-	}
-	for k, overflow := range s.series {
-		if k.Route == Overflow {
-			s.deleteSeriesLocked(overflow, now)
-		}
-	}
-}
-
-func (s *Set) deleteSeriesLocked(series *Series, now time.Time) {
-	if s.series[series.key] != series {
-		return
-	}
+// retire removes a series. That invalidates every Ref, so that a route in an Overflow series can take its place.
+func (s *Set) retire(series *Series, now time.Time) {
+	series.retired = true
+	series.used = now
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	delete(s.series, series.key)
-	if series.key.Route == Overflow {
-		s.overflows--
+	if series.takesPlace {
+		s.routes--
 	}
 	s.generation.Add(1)
-	series.used = now
-	s.retired = append(s.retired, series)
 }
 
-func (l *backlog) add(s Slice) {
+// add queues a slice of a Set that has the given number of series.
+func (l *backlog) add(s Slice, series int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.sequence++
 	s.Sequence = l.sequence
 	l.slices = append(l.slices, s)
 	l.deltas += len(s.Deltas)
+	sliceLimit := max(maxSlices, minIntervals*(1+series/sliceSeries))
+	deltaLimit := max(maxDeltas, minIntervals*series)
 	drop := 0
-	for len(l.slices)-drop > 1 && (len(l.slices)-drop > maxSlices || l.deltas > maxDeltas) {
+	for len(l.slices)-drop > 1 && (len(l.slices)-drop > sliceLimit || l.deltas > deltaLimit) {
 		old := &l.slices[drop]
 		l.deltas -= len(old.Deltas)
 		l.lost += old.Lost
@@ -161,7 +167,9 @@ func (s *Set) Slices(after uint64, deltas int) []Slice {
 	var out []Slice
 	for i := range s.backlog.slices {
 		if c := &s.backlog.slices[i]; c.Sequence > after {
-			if deltas -= len(c.Deltas); deltas < 0 && len(out) > 0 {
+			deltas -= len(c.Deltas)
+			isFull := deltas < 0 || len(out) == maxSlices
+			if isFull && len(out) > 0 {
 				break
 			}
 			out = append(out, *c)

@@ -28,6 +28,7 @@ export interface EntityChange {
 export interface Impact {
   window_seconds: number
   requests: number
+  uncounted?: number
   routes: Array<{ id: string, name: string | null, requests: number }> | null
 }
 

@@ -1,7 +1,7 @@
 <script setup lang="ts">
 import { inject } from 'vue'
 import { usePolling } from '@/composables/usePolling'
-import { plural } from '@/format'
+import { plural, requestRange } from '@/format'
 import { impactMinutes, impactOf, selectedPlugin, type ImpactKind } from './impact'
 
 const props = defineProps<{ kind: ImpactKind, name: string }>()
@@ -12,14 +12,15 @@ const { data, error } = usePolling(() => impactOf(props.kind, key), 60_000)
 
 <template>
   <KAlert
-    :appearance="error || data?.requests ? 'warning' : 'info'"
+    :appearance="error || data?.requests || data?.uncounted ? 'warning' : 'info'"
     class="impact"
     data-testid="delete-impact"
   >
     <template v-if="error">Recent traffic is unavailable: {{ error }}</template>
     <template v-else-if="!data">Checking recent traffic…</template>
     <template v-else>
-      {{ subject }} received <b>{{ plural(data.requests, 'request') }}</b> in the last {{ impactMinutes }} minutes.
+      {{ subject }} received <b>{{ requestRange(data.requests, data.uncounted) }}</b> in the last {{ impactMinutes }} minutes.
+      <template v-if="data.uncounted">Not every route is counted separately.</template>
       <ul
         v-if="data.routes.length"
         aria-label="Busiest routes"

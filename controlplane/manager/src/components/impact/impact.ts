@@ -28,6 +28,8 @@ export async function impactOf(kind: ImpactKind, key: string) {
     adminAPI.get<Traffic>('clustering/traffic', { global: false, params: { ...filter, window: impactMinutes * 60, top: shownRoutes } })))
   return {
     requests: results.reduce((sum, r) => sum + r.total.requests, 0),
+    // Several services can be uncounted only in the same sum.
+    uncounted: Math.max(0, ...results.map((r) => r.uncounted ?? 0)),
     routes: results.flatMap((r) => r.routes).sort((a, b) => b.requests - a.requests).slice(0, shownRoutes),
   }
 }

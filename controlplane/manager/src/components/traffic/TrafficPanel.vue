@@ -4,7 +4,7 @@ import { computed } from 'vue'
 import type { Traffic } from '@/api/fleet'
 import TimeChart, { type Series } from '@/components/chart/TimeChart.vue'
 import StatTile from '@/components/StatTile.vue'
-import { bytes, count, errorTone, milliseconds, number, percent, plural } from '@/format'
+import { bytes, count, errorTone, milliseconds, number, percent, plural, requestRange } from '@/format'
 
 const props = defineProps<{
   traffic?: Traffic
@@ -13,7 +13,9 @@ const props = defineProps<{
 }>()
 
 const height = props.compact ? 110 : undefined
-const total = computed(() => props.traffic?.total)
+const uncounted = computed(() => props.traffic?.uncounted ?? 0)
+// Zero requests are unknown, not none, while some are uncounted.
+const total = computed(() => uncounted.value && !props.traffic?.total.requests ? undefined : props.traffic?.total)
 const refused = computed(() => total.value?.requests ? total.value.statuses['4xx'] / total.value.requests : 0)
 // Few 5xx responses are no good sign if nearly all requests are refused.
 const errorTile = computed(() => {
@@ -51,6 +53,14 @@ const latencies = computed<Series[]>(() => {
 </script>
 
 <template>
+  <p
+    v-if="traffic && uncounted"
+    class="sluice-muted"
+    data-testid="traffic-uncounted"
+  >
+    It received {{ requestRange(traffic.total.requests, uncounted) }}. Data planes with many routes do not count each one separately,
+    so {{ total ? 'these metrics are incomplete' : 'it has no metrics of its own' }}.
+  </p>
   <dl
     class="tiles"
     data-testid="overview-tiles"
@@ -76,9 +86,9 @@ const latencies = computed<Series[]>(() => {
       :value="milliseconds(total?.latency.gateway?.p50)"
     />
     <StatTile
-      :about="`${bytes(total?.bytes_in ?? 0)} received`"
+      :about="total ? `${bytes(total.bytes_in)} received` : ''"
       label="Sent to clients"
-      :value="bytes(total?.bytes_out ?? 0)"
+      :value="total ? bytes(total.bytes_out) : '–'"
     />
     <slot />
   </dl>

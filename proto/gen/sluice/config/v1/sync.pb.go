@@ -2376,7 +2376,7 @@ func (x *TrafficSlice) GetSeries() []*TrafficSeries {
 type TrafficSeries struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// IDs; empty for the default workspace, and for requests without a route or service.
-	// The route "*" aggregates the workspace's routes beyond the series limit.
+	// The route "*" aggregates the service's routes beyond the series limit; up to 0.6.0, the workspace's.
 	Workspace string `protobuf:"bytes,1,opt,name=workspace,proto3" json:"workspace,omitempty"`
 	Service   string `protobuf:"bytes,2,opt,name=service,proto3" json:"service,omitempty"`
 	Route     string `protobuf:"bytes,3,opt,name=route,proto3" json:"route,omitempty"`
