@@ -120,10 +120,13 @@ func (d *DataPlane) fallbackLoader(key []byte, previous [][]byte) func() (config
 	if path == "" {
 		return nil
 	}
+	if why := diskcache.WhyOutdated(path); why != "" {
+		d.log.Warn("cluster_fallback_config may accept credentials that were revoked before it was copied; copy and name a node's whole cache directory", "path", path, "reason", why)
+	}
 	return func() (config.Update, error) {
 		u, err := diskcache.ReadFile(path, key, previous...)
 		if err != nil {
-			return u, fmt.Errorf("cluster_fallback_config: expected a .base file from a node's cache directory: %w", err)
+			return u, fmt.Errorf("cluster_fallback_config: expected a complete copy of a node's cache directory: %w", err)
 		}
 		return u, nil
 	}

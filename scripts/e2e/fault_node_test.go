@@ -229,6 +229,7 @@ func TestFallbackConfig(t *testing.T) {
 	n.awaitReady()
 	c.must("POST", "/services/one/routes", form("paths[]", "/two"), 201)
 	n.awaitRoute("/two")
+	c.must("DELETE", "/routes/one", nil, 204, headers{"X-Sluice-Wait", "all"})
 	n.stop()
 	bases, err := filepath.Glob(filepath.Join(n.prefix, "cache", "*.base"))
 	if err != nil || len(bases) == 0 {
@@ -239,7 +240,7 @@ func TestFallbackConfig(t *testing.T) {
 		file  string
 		ready bool
 	}{
-		"good": {bases[len(bases)-1], true}, "none": {filepath.Join(n.prefix, "nothing"), false},
+		"directory": {filepath.Join(n.prefix, "cache"), true}, "base": {bases[len(bases)-1], true}, "none": {filepath.Join(n.prefix, "nothing"), false},
 	} {
 		other := c.newNode("--cluster_fallback_config", test.file)
 		other.start()
@@ -257,6 +258,8 @@ func TestFallbackConfig(t *testing.T) {
 			continue
 		}
 		other.awaitReady()
+		other.must("GET", "/one", nil, 404)
+		other.must("GET", "/two", nil, 200)
 		if f := other.configuration(); f["source"] != "file" {
 			t.Errorf("%s: %v", name, f)
 		}

@@ -463,7 +463,7 @@ func (l *loader) warnAboutKongFallback() {
 	for _, name := range []string{"declarative_config", "declarative_config_string"} {
 		if _, isSet := l.values[name]; isSet {
 			l.named[sluiceEnvPrefix+strings.ToUpper(name)] = true
-			l.warnings = append(l.warnings, "ignored "+name+": a data plane does not load it; to start without a control plane or disk cache, set cluster_fallback_config to a .base file from another node's cache directory")
+			l.warnings = append(l.warnings, "ignored "+name+": a data plane does not load it; to start without a control plane or disk cache, set cluster_fallback_config to a copy of another node's cache directory")
 		}
 	}
 }

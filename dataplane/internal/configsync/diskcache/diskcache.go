@@ -224,21 +224,6 @@ func (c *Cache) Load(exclude func(config.Position) bool) LoadResult {
 	return out
 }
 
-// ReadFile reads a base outside a cache directory, such as one copied from another node.
-func ReadFile(path string, key []byte, previous ...[]byte) (config.Update, error) {
-	all, err := newSealers(append([][]byte{key}, previous...))
-	if err != nil {
-		return config.Update{}, err
-	}
-	state, err := readBase(path, (&Cache{sealer: all[0], previous: all[1:]}).sealerOf(path))
-	if err != nil {
-		return config.Update{}, err
-	}
-	u := state.toUpdate()
-	u.Source = config.SourceFile
-	return u, nil
-}
-
 // reopenLog reopens the log of the newest base for appending after its valid prefix.
 func (c *Cache) reopenLog() {
 	validSize := c.validLogSize
@@ -411,15 +396,21 @@ func (c *Cache) fileSerials(suffix string) []int {
 	if err != nil {
 		return nil
 	}
-	var out []int
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), ".tmp") {
+			_ = os.Remove(filepath.Join(c.dir, e.Name()))
+		}
+	}
+	return serialsOf(entries, suffix)
+}
+
+// serialsOf returns the serial numbers of the entries with a suffix, oldest first.
+func serialsOf(entries []os.DirEntry, suffix string) (out []int) {
 	for _, e := range entries {
 		var serial int
 		name, ok := strings.CutSuffix(e.Name(), suffix)
 		if _, err := fmt.Sscanf(name, "%d", &serial); ok && err == nil {
 			out = append(out, serial)
-		}
-		if strings.HasSuffix(e.Name(), ".tmp") {
-			_ = os.Remove(filepath.Join(c.dir, e.Name()))
 		}
 	}
 	slices.Sort(out)
