@@ -215,9 +215,10 @@ bin/releases/%:
 	mv '$@.partial' '$@'
 
 .PHONY: chaos
-chaos: test-binaries $(addprefix bin/releases/,$(RECENT_RELEASES)) ## Inject random faults for CHAOS_TIME, kill -9 KILLS times, and check the history; or run MODEL_SEEDS seeds of the model test
-	@tests='TestKilledControlPlane|TestReconnectsDuringSync|TestChaos|TestChaosHighAvailability|TestModel'
+chaos: test-binaries $(addprefix bin/releases/,$(RECENT_RELEASES)) ## Inject random faults for CHAOS_TIME, kill -9 KILLS times, and check the history and recovery; or run MODEL_SEEDS seeds of the model test
+	@tests='TestKilledControlPlane|TestReconnectsDuringSync|TestChaos|TestChaosHighAvailability|TestRecovery|TestModel'
 	[ -z "$${MODEL_SEEDS:-}$${MODEL_SEED:-}$${MODEL_STEPS:-}" ] || tests=TestModel
+	[ -z "$${RECOVERY_EVENTS:-}" ] || tests=TestRecovery
 	CHAOS=$(CHAOS_TIME) KILLS=$(KILLS) FLEET=$(FLEET) MODEL_RELEASE="$$(printf '%s\n' $(foreach r,$(RECENT_RELEASES),'$(CURDIR)/bin/releases/$(r)') | paste -sd: -)" E2E_BIN='$(CURDIR)/bin' \
 		go test -vet=off -count=1 -v -run "^($$tests)\$$" -timeout 24h ./scripts/e2e
 
