@@ -141,6 +141,13 @@ func TestUpgradeFromReleaseSharesQuota(t *testing.T) {
 			if got := exhaustLimit(t, n, "/one", who); got != 10 {
 				t.Errorf("admitted %d in the outage, want half of the remaining 19", got)
 			}
+			// Since 0.6.0, an idle node notices the outage too. A used-up share shows when it is over.
+			name := filepath.Base(release)
+			noticesOutage := name != release040 && name != release050
+			probe := headers{"X-Who", "probe " + next}
+			if noticesOutage {
+				exhaustLimit(t, old, "/one", probe)
+			}
 			c.startControlFrom(next)
 			for _, each := range c.nodes {
 				eventually(t, waitTimeout, func() error {
@@ -151,6 +158,9 @@ func TestUpgradeFromReleaseSharesQuota(t *testing.T) {
 				})
 			}
 			eventually(t, waitTimeout, func() error { return n.try("GET", "/one", nil, who).checkStatus(200) })
+			if noticesOutage {
+				eventually(t, waitTimeout, func() error { return old.try("GET", "/one", nil, probe).checkStatus(200) })
+			}
 			if got := exhaustLimit(t, old, "/one", who); got != 8 {
 				t.Errorf("the release's node admitted %d after 22 of 30 requests, want 8", got)
 			}
