@@ -59,7 +59,7 @@ func TestEveryWriteRefusesARouteWithTooManyCombinations(t *testing.T) {
 func TestStoredRouteWithTooManyCombinationsKeepsWorking(t *testing.T) {
 	large := routeOfSize(400, 400)
 	dump := declareRoutes(large)
-	dump.Stored = true
+	dump.KeepExistingIDs = true
 	if _, err := newFixture(t).Declare(t.Context(), dump); err != nil {
 		t.Errorf("a dump on a new gateway: %v", err)
 	}

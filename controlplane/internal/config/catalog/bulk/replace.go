@@ -28,6 +28,7 @@ func (w *Workspace) Replace(ctx context.Context, tx store.BulkTx, d *Declaration
 		listedSNIs: map[string][]string{}, began: time.Now(),
 	}
 	r.isMerge = d.Merge
+	r.isDump = (d.Stored || d.KeepExistingIDs) && !d.Migration
 	r.isStartupFile = IsStartupFile(ctx)
 	r.isSoleFile = r.isStartupFile || (d.Sole && !r.keepsStored())
 	if d.KeepExistingIDs && !r.isSoleFile {
@@ -109,6 +110,8 @@ type replacer struct {
 	began   time.Time
 	// rememberHashes is set by RememberHashes.
 	rememberHashes bool
+	// isDump means that the document says that a gateway exported it.
+	isDump bool
 	// isStartupFile is set by ForStartupFile.
 	isStartupFile bool
 	// isSoleFile means that the document is a startup file, or replaces a DB-less configuration. A new entity's ID
