@@ -236,6 +236,7 @@ func TestRun(t *testing.T) {
 		var wait sync.WaitGroup
 		ctx := t.Context()
 		wait.Go(func() { _ = s.Run(ctx) })
+		t.Cleanup(wait.Wait)
 		refs := make([]counters.Ref, 200)
 		time.Sleep(time.Second / 2) // offset the requests from the ends of the intervals
 		for range 10 {
@@ -376,7 +377,7 @@ func TestEveryServiceIsCounted(t *testing.T) {
 // BenchmarkEndInterval measures the work between two pauses, for routes with series of their own.
 func BenchmarkEndInterval(b *testing.B) {
 	s := counters.New(counters.Options{})
-	refs := make([]counters.Ref, 200)
+	refs := make([]counters.Ref, 100)
 	for b.Loop() {
 		b.StopTimer()
 		for i := range refs {

@@ -40,10 +40,12 @@ const (
 	maxSlices    = 300
 	maxDeltas    = 8000
 	minIntervals = 4
-	// EndInterval pauses for slicePause after sliceSeries series, so that it does not delay requests. It sleeps,
+	// sliceSeries bounds the series of a slice, and so the size of a message.
+	sliceSeries = 250
+	// EndInterval pauses after every pauseSeries series, so that it does not delay requests. It sleeps,
 	// because after runtime.Gosched the scheduler resumes it without polling the network.
-	sliceSeries = 200
-	slicePause  = 100 * time.Microsecond
+	pauseSeries = 100
+	pause       = 100 * time.Microsecond
 )
 
 // backlog holds the time intervals that the control plane has not confirmed, oldest first.
@@ -72,19 +74,21 @@ func (s *Set) EndInterval() {
 	all := s.collected
 	s.mu.Unlock()
 	kept := make([]*Series, 0, len(all))
-	for start := 0; start < len(all); start += sliceSeries {
-		if start > 0 {
-			time.Sleep(slicePause)
+	out := Slice{End: now, Length: length}
+	for i, series := range all {
+		if i > 0 && i%pauseSeries == 0 {
+			time.Sleep(pause)
 		}
-		out := Slice{End: now, Length: length}
-		for _, series := range all[start:min(start+sliceSeries, len(all))] {
-			if s.collect(series, &out) {
-				kept = append(kept, series)
-			}
+		if s.collect(series, &out) {
+			kept = append(kept, series)
 		}
-		if len(out.Deltas) > 0 {
+		if len(out.Deltas) == sliceSeries {
 			s.backlog.add(out, len(all))
+			out.Deltas = nil
 		}
+	}
+	if len(out.Deltas) > 0 {
+		s.backlog.add(out, len(all))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
