@@ -40,12 +40,12 @@ type rollback struct {
 var rollbacks = map[string]rollback{
 	release040: {
 		cacheRefusal: "not a base of this format",
-		plugin: "forward-auth", field: "policy_only", term: "plugins:forward-auth.config.policy_only",
+		plugin:       "forward-auth", field: "policy_only", term: "plugins:forward-auth.config.policy_only",
 		required: object{"url": "http://127.0.0.1:1/"}, value: true, harmless: false,
 	},
 	release050: {
 		cacheRefusal: "a newer version wrote it",
-		plugin: "rate-limiting", field: "counted_statuses", term: "plugins:rate-limiting.config.counted_statuses",
+		plugin:       "rate-limiting", field: "counted_statuses", term: "plugins:rate-limiting.config.counted_statuses",
 		required: object{"month": 20}, value: []any{"2xx", 404}, harmless: []any{"1xx", "2xx", "3xx", "4xx", "5xx"},
 	},
 }
