@@ -100,6 +100,8 @@ type LeaseGrant struct {
 	Recallable bool
 	// Recalling means that the grant is short because of other nodes' allowances, which are being recalled.
 	Recalling bool
+	// Ledger changes whenever the control plane may have lost counts. It is 0 if the control plane cannot tell.
+	Ledger uint64
 }
 
 // NoControl is the [Control] of a host without a control plane. Every call fails with

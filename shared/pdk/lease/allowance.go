@@ -79,8 +79,7 @@ func (c *Counter) handleUsage(id, usage uint64) {
 	known := c.others - c.othersUnused
 	told := excess(usage, c.shown)
 	if c.inFlight || told < known {
-		c.mustRead = true
-		c.listLocked()
+		c.doubtLocked()
 		return
 	}
 	c.others += told - known

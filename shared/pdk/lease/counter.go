@@ -52,6 +52,8 @@ type Counter struct {
 	// epoch is the node's epoch in which held was granted as an allowance, or 0 if it is none.
 	// allowanceLimit is the limit from which that allowance was derived.
 	epoch, allowanceLimit uint64
+	// generation is the node's generation in which the control plane last confirmed a report.
+	generation uint64
 	// takes is the number of requests admitted from leases, in all windows.
 	takes uint64
 	// reported is the value of used that the control plane last received.
@@ -69,12 +71,12 @@ type Counter struct {
 	target uint64
 	// waiters is the number of requests that wait for quota, and waiting the amount that those in a lease call need.
 	waiters, waiting uint64
-	// queued is set while the counter waits to be included in a lease call.
-	// inFlight is set during that call.
+	// queued is set while the counter waits to be included in an urgent call.
+	// inFlight is set during any call.
 	// listed is set while it is in the table's list of changed counters.
 	queued, inFlight, listed bool
 	inDemand                 bool // a request has come since the counter last had to return its quota
-	mustRead                 bool // a notice has left the count in doubt
+	inDoubt                  bool // the counts here and on the control plane may differ
 	recalling                bool // the last grant was short because of other nodes' allowances
 	removed                  bool // the table has dropped the counter
 	denied                   bool // a request was denied in this window

@@ -32,8 +32,10 @@ const (
 	// visits about scanBudget counters and reports about twice batchSize of them.
 	maintenanceInterval = 250 * time.Millisecond
 	scanBudget          = 16 * batchSize
+	// expiryInterval is the time between two searches for the counters of ended windows.
+	expiryInterval = 10 * time.Second
 	// reportInterval is how often a node without notices reports a counter again, in case the control plane
-	// has restarted. It is also the time between two scans of a table.
+	// has restarted.
 	reportInterval = 10 * time.Second
 	// followedReportInterval is the same with notices. It keeps the control plane from forgetting the process.
 	followedReportInterval = 6 * time.Hour
@@ -59,22 +61,19 @@ type Table struct {
 	shards   []shard
 
 	wake    chan struct{}
-	running chan struct{} // a semaphore held by Run; it guards scan and requests
+	running chan struct{} // a semaphore held by Run; it guards the fields up to mu
 	runs    atomic.Int32  // the number of calls of Run, including those that block
-	scan    scan
-	// requests is the memory of the last lease call.
-	requests []pdk.LeaseRequest
+	// urgent sends the queue, and background the reports, so that neither waits for the other.
+	urgent, background sender
+	// reportSize is the number of counters in the next report.
+	reportSize int
+	scan       scan
 
 	mu sync.Mutex
-	// queue holds the counters for the next lease calls, and changed those for the next maintenance runs.
+	// queue holds the counters that need a call at once, and changed those for the next maintenance runs.
 	queue, changed []*Counter
 	// namePrefix and groupPrefix are the arguments of SetGroup.
 	namePrefix, groupPrefix string
-}
-
-type shard struct {
-	mu       sync.Mutex
-	counters map[string]*Counter
 }
 
 // New returns a table that holds up to MaxCounters counters. The caller must call Run.
@@ -90,8 +89,9 @@ func (n *Node) NewTable(id string, control pdk.Control, capacity *eviction.Capac
 	count, _ := capacity.Shards()
 	t := &Table{
 		node: n, id: id, control: control, capacity: capacity, seed: maphash.MakeSeed(), shards: make([]shard, count),
-		running: make(chan struct{}, 1), wake: make(chan struct{}, 1),
+		running: make(chan struct{}, 1), wake: make(chan struct{}, 1), reportSize: maxReportSize / 2,
 	}
+	t.background.reports = true
 	for _, r := range n.file.recordsOf(id) {
 		t.Counter(r.name).restore(r)
 		if r.unsent > 0 {
@@ -134,16 +134,11 @@ func (t *Table) Counter(name string) *Counter {
 		s.counters = map[string]*Counter{}
 	}
 	if _, size := t.capacity.Shards(); len(s.counters) >= size {
-		_, drop := eviction.Select(t.capacity, s.sweepLocked(nil, time.Now()), (*Counter).evictionRank)
-		for _, c := range drop {
-			if evicted := c.evict(); evicted {
-				delete(s.counters, c.name)
-				t.node.file.put(record{table: t.id, name: c.name})
-			}
-		}
+		t.evictLocked(s)
 	}
 	c := &Counter{table: t, name: strings.Clone(name)}
 	s.counters[c.name] = c
+	s.byEnd = append(s.byEnd, ending{counter: c})
 	return c
 }
 
@@ -162,25 +157,6 @@ func (t *Table) groupOf(name string) string {
 		return t.groupPrefix + rest
 	}
 	return ""
-}
-
-// sweep is sweepLocked for a caller that does not hold the lock.
-func (s *shard) sweep(live []*Counter, now time.Time) []*Counter {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.sweepLocked(live, now)
-}
-
-// sweepLocked drops expired counters and appends the others to live.
-func (s *shard) sweepLocked(live []*Counter, now time.Time) []*Counter {
-	for name, c := range s.counters {
-		if c.expire(now.Unix()) {
-			delete(s.counters, name)
-		} else {
-			live = append(live, c)
-		}
-	}
-	return live
 }
 
 // Len returns the number of counters.

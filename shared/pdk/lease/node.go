@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 const (
@@ -44,7 +46,11 @@ type Node struct {
 	// epoch numbers the periods in which the node has missed no notice. It is 0 while the node gets none.
 	// An allowance is valid only in the epoch in which it was granted.
 	epoch atomic.Uint64
-	index counterIndex
+	// generation numbers the periods in which the control plane has lost no count.
+	generation atomic.Uint64
+	// serving is the number of tables that run.
+	serving atomic.Int32
+	index   counterIndex
 	// hasTable is signaled once a table needs notices.
 	hasTable chan struct{}
 
@@ -53,6 +59,11 @@ type Node struct {
 	reconnected time.Time // when the first call since the start or the last failure succeeded
 	responding  bool      // the last call succeeded
 	epochs      uint64    // the last epoch
+	ledger      uint64    // the last pdk.LeaseGrant.Ledger
+	responded   time.Time // when the last response came
+	outageBegan time.Time
+	// roundTrip is how long the last call took that was not a report.
+	roundTrip atomic.Int64
 }
 
 // OpenNode loads the saved state. It logs and skips what it cannot read. The caller must call Close after
@@ -82,26 +93,43 @@ func (n *Node) Close() error {
 // count returns the last known number of nodes.
 func (n *Node) count() uint64 { return uint64(max(1, n.nodes.Load())) }
 
-func (n *Node) reconnectedAt() time.Time {
+// OutageBegan returns since when the node admits requests from its shares, or the zero time if it does not.
+func (n *Node) OutageBegan() time.Time {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.reconnected
+	if !n.offline.Load() || n.serving.Load() == 0 { // without a table, no probe would end the outage
+		return time.Time{}
+	}
+	return n.outageBegan
 }
 
-// markOnline records the response to a call that was sent at the given time.
-func (n *Node) markOnline(sent time.Time, nodes int) {
+func (n *Node) respondedSince(t time.Time) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	return n.responded.After(t)
+}
+
+// markOnline records the response to a call that was sent at the given time, and returns its generation.
+// A control plane that does not name its ledger may have lost counts after any failure.
+func (n *Node) markOnline(sent time.Time, g *pdk.LeaseGrant) (generation uint64) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if g.Ledger != n.ledger || g.Ledger == 0 && !n.responding {
+		n.ledger = g.Ledger
+		n.generation.Add(1)
+	}
 	if !n.responding {
 		n.responding = true
 		n.reconnected = sent
 	}
 	n.offline.Store(false)
 	n.lastCall = sent
-	if nodes > int(n.count()) || sent.Sub(n.reconnected) >= regroupTime {
-		n.nodes.Store(int64(nodes))
-		n.file.putNodes(max(1, nodes))
+	n.responded = time.Now()
+	if g.Nodes > int(n.count()) || sent.Sub(n.reconnected) >= regroupTime {
+		n.nodes.Store(int64(g.Nodes))
+		n.file.putNodes(max(1, g.Nodes))
 	}
+	return n.generation.Load()
 }
 
 func (n *Node) markOffline() {
@@ -113,6 +141,9 @@ func (n *Node) markOffline() {
 
 // startOutageLocked voids the allowances, because the control plane may reclaim them.
 func (n *Node) startOutageLocked() {
+	if !n.offline.Load() {
+		n.outageBegan = time.Now()
+	}
 	n.offline.Store(true)
 	if n.epoch.Load() != 0 {
 		n.epochs++
@@ -124,6 +155,9 @@ func (n *Node) startOutageLocked() {
 func (n *Node) setFollowing(following bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if following && n.ledger == 0 {
+		n.generation.Add(1) // the control plane may have restarted
+	}
 	if following {
 		n.epochs++
 		n.epoch.Store(n.epochs)

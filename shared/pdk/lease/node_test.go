@@ -277,3 +277,32 @@ func TestStoppedTableStartsNoOutage(t *testing.T) {
 		}
 	})
 }
+
+func TestOutageEndsWithItsCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, err := lease.OpenNode(lease.NodeOptions{Path: filepath.Join(t.TempDir(), "state")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = node.Close() }()
+		plane := &fakeControlPlane{nodes: 3, taken: map[string]map[string]uint64{}}
+		table := node.NewTable("table", nodeClient{plane, "n"}, new(eviction.Capacity))
+		ctx, removeConfig := context.WithCancel(t.Context())
+		defer removeConfig()
+		go table.Run(ctx)
+		for i, end := range []func(){func() { plane.setDown(false) }, removeConfig} {
+			plane.setDown(true)
+			began := time.Now()
+			table.Counter(fmt.Sprint(i)).Take(window(3600), 30)
+			time.Sleep(time.Minute)
+			if got := node.OutageBegan(); !got.Equal(began) {
+				t.Errorf("outage %d: OutageBegan() = %v, want %v", i, got, began)
+			}
+			end()
+			time.Sleep(time.Second)
+			if got := node.OutageBegan(); !got.IsZero() {
+				t.Errorf("after outage %d: OutageBegan() = %v, want zero", i, got)
+			}
+		}
+	})
+}

@@ -104,8 +104,8 @@ func pauseAfter(ctx context.Context, err error) {
 
 func (n *Node) deliver(notices *Notices) {
 	var found []*Counter
-	for _, id := range notices.Recalled {
-		found = n.index.appendCounters(found[:0], id)
+	for i := range percpu.Paced(len(notices.Recalled)) {
+		found = n.index.appendCounters(found[:0], notices.Recalled[i])
 		for _, c := range found {
 			c.handleRecall()
 		}

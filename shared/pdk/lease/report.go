@@ -28,7 +28,7 @@ func (c *Counter) waitLocked() (ok bool) {
 	return ok
 }
 
-// queueLocked includes the counter in the next lease call, which starts at once.
+// queueLocked includes the counter in the next urgent call, which starts at once.
 func (c *Counter) queueLocked() {
 	if c.queued || c.removed {
 		return
@@ -39,12 +39,18 @@ func (c *Counter) queueLocked() {
 	}
 }
 
-// listLocked has the table's maintenance call reportIfChanged.
+// listLocked has the table's maintenance call claimReport.
 func (c *Counter) listLocked() {
 	if !c.listed {
 		c.listed = true
 		c.table.list(c)
 	}
+}
+
+// doubtLocked has the counter reported in the background, even if its usage has not changed.
+func (c *Counter) doubtLocked() {
+	c.inDoubt = true
+	c.listLocked()
 }
 
 // reportTakeLocked schedules the report of an admitted request. It starts at once if the held quota runs
@@ -71,7 +77,7 @@ func (c *Counter) nextRequest(now time.Time, epoch uint64) (r pdk.LeaseRequest, 
 	defer c.mu.Unlock()
 	c.queued = false
 	c.inFlight = true
-	c.mustRead = false
+	c.inDoubt = false
 	c.returnedAtCall = c.returned
 	c.dropVoidAllowanceLocked()
 	recallable := epoch != 0 && !c.removed
@@ -123,8 +129,8 @@ func (c *Counter) groupLocked() string {
 	return c.group
 }
 
-// applyGrant handles the response to a request that nextRequest built with the same arguments.
-func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.Time, epoch uint64) {
+// applyGrant handles the response to a request that nextRequest built with the same time and epoch.
+func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.Time, epoch, generation uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer c.finishCallLocked()
@@ -134,6 +140,7 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 	c.held += g.Granted
 	c.target = min(g.Ahead, r.Held+r.Ahead)
 	c.lastSync = sent
+	c.generation = generation
 	c.reported = r.Used
 	c.shown = r.Used + min(g.Granted, r.Waiting)
 	c.acknowledged = r.Used + r.Held + g.Granted
@@ -160,7 +167,8 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 	}
 }
 
-func (c *Counter) handleCallFailure() {
+// handleRefusal ends a call that the control plane would refuse again. The waiting requests use the share.
+func (c *Counter) handleRefusal() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.failures++
@@ -168,13 +176,24 @@ func (c *Counter) handleCallFailure() {
 	c.finishCallLocked()
 }
 
-// skipCall takes the counter off the queue during an outage.
-func (c *Counter) skipCall() {
+// postponeCall leaves a call that failed to a later report. In an outage, the waiting requests use the
+// share. Otherwise they make their own call.
+func (c *Counter) postponeCall(outage bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.queued = false
+	if outage {
+		c.failures++
+		c.queued = false
+	}
+	c.doubtLocked()
 	c.saveOfflineUsageLocked()
 	c.finishCallLocked()
+}
+
+func (c *Counter) hasWaiters() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.waiters > 0
 }
 
 // finishCallLocked wakes the waiting requests, and enqueues the counter again if it was queued during
@@ -190,36 +209,43 @@ func (c *Counter) finishCallLocked() {
 	}
 }
 
-// reportIfChanged queues a listed counter if it has usage to report, quota to return or a count to read.
-// A counter that holds prefetched quota stays listed until it has returned it.
-func (c *Counter) reportIfChanged(now time.Time) {
+// claimReport reports whether a listed counter has usage to report, quota to return or a count to read. The
+// caller must then send it. A counter that holds prefetched quota stays listed until it has returned it.
+func (c *Counter) claimReport(now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.listed = false
 	if c.removed || now.Unix() >= c.window.End {
-		return
+		return false
 	}
 	surplus := c.recorded > 0 && !c.keepsQuotaLocked(now, c.epoch != 0)
-	if c.used != c.shown || surplus || c.mustRead {
-		c.queueLocked()
-	} else if c.recorded > 0 && c.epoch == 0 {
+	due := c.used != c.shown || surplus || c.inDoubt
+	if due && !c.queued && !c.inFlight {
+		c.inFlight = true
+		return true
+	}
+	if due || c.recorded > 0 && c.epoch == 0 {
 		c.listLocked()
 	}
+	return false
 }
 
-// reportIfStale queues the counter if the control plane may have lost its last report, or if the counter
-// may have missed notices. reconnected is when the node last reached the control plane after a failure.
-func (c *Counter) reportIfStale(now, reconnected time.Time) {
+// listIfStale lists the counter if the control plane may have lost its last report, or may have recalled its
+// allowance unheard, and reports whether it did. Any other void allowance is renewed by the next request.
+func (c *Counter) listIfStale(now time.Time, generation uint64, interval time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	interval := reportInterval
-	if c.epoch != 0 {
-		interval = followedReportInterval
+	if c.used+c.shown+c.recorded == 0 || now.Unix() >= c.window.End {
+		return false
 	}
-	stale := c.epoch != c.table.epoch() || c.lastSync.Before(reconnected) || now.Sub(c.lastSync) >= interval
-	if stale && c.used+c.shown+c.recorded > 0 && now.Unix() < c.window.End {
-		c.queueLocked()
+	mayBeLost := c.generation != generation || now.Sub(c.lastSync) >= interval
+	// Recalls begin at half of the limit, and the node may have missed usage too.
+	mayBeRecalled := c.recorded > 0 && !c.followedLocked() && c.usageLocked() >= c.limit/4
+	if !mayBeLost && !mayBeRecalled {
+		return false
 	}
+	c.doubtLocked()
+	return true
 }
 
 // giveUpLocked ends the counter's use on this node. It queues a call that returns its quota and reports its
@@ -252,6 +278,9 @@ func (c *Counter) detach() {
 	if c.used > c.acknowledged {
 		c.saveOfflineUsageLocked()
 	}
+	if c.recorded > 0 || c.used != c.shown {
+		c.doubtLocked() // in case the table runs again
+	}
 }
 
 // evict reports whether the table may drop the counter, and queues its last report. That report precedes
@@ -276,15 +305,15 @@ func (c *Counter) evictionRank() eviction.Rank {
 	return eviction.RankOf(float64(c.others+c.used+c.waiting), float64(c.limit), c.denied, c.window.End, c.lastSync.Unix())
 }
 
-// expire reports whether the table may drop the counter, because the window has ended and no request or
-// lease call is pending.
-func (c *Counter) expire(now int64) bool {
+// expire returns the end of the counter's window, and whether the table may drop the counter, because that
+// has passed and no request or lease call is pending.
+func (c *Counter) expire(now int64) (end int64, expired bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.window.End == 0 || now <= c.window.End || c.isBusyLocked() {
-		return false
+		return c.window.End, false
 	}
 	c.removed = true
 	c.unsubscribeLocked()
-	return true
+	return c.window.End, true
 }

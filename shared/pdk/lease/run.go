@@ -2,14 +2,11 @@ package lease
 
 import (
 	"context"
-	"errors"
-	"iter"
 	"math"
-	"slices"
+	"sync"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // Run sends lease calls to the control plane until ctx is done, and then returns the unused quota. Only
@@ -33,21 +30,26 @@ func (t *Table) Run(ctx context.Context) {
 	}
 }
 
+// serve makes the urgent calls, and has another goroutine do all that can wait.
 func (t *Table) serve(ctx context.Context) {
+	t.node.serving.Add(1)
+	defer t.node.serving.Add(-1)
+	calls := context.WithoutCancel(ctx) // canceling a call on a config change would be mistaken for a control plane outage
 	ticker := time.NewTicker(maintenanceInterval)
 	defer ticker.Stop()
+	var maintenance sync.WaitGroup
+	defer maintenance.Wait()
+	maintenance.Go(func() { t.maintain(ctx) })
 	if ctx.Err() == nil {
-		t.probeIfDue(context.WithoutCancel(ctx))
+		t.probeIfDue(calls)
 	}
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
 		case <-t.wake:
-			t.sendBatch(context.WithoutCancel(ctx)) // canceling the call on a config change would be mistaken for a control plane outage
+			t.sendQueue(calls)
 		case <-ticker.C:
-			t.probeIfDue(context.WithoutCancel(ctx))
-			t.queueChanged(time.Now())
-			t.continueScan(time.Now())
+			t.probeIfDue(calls)
 		}
 	}
 }
@@ -55,34 +57,32 @@ func (t *Table) serve(ctx context.Context) {
 // stop reports the usage and then returns the unused quota, as far as it gets in callTimeout.
 func (t *Table) stop(ctx context.Context) {
 	deadline := time.Now().Add(callTimeout)
-	for batches := t.changedLen()/batchSize + 1; batches > 0 && time.Now().Before(deadline); batches-- {
-		t.queueChanged(time.Now())
-		t.sendBatch(ctx)
+	t.sendQueue(ctx)
+	for left := t.changedLen(); left > 0 && time.Now().Before(deadline); left -= batchSize {
+		t.send(ctx, &t.urgent, t.claimReports(batchSize))
 	}
 	for range 2 { // quota that Undo gave back takes a second call
 		t.settle(ctx, deadline)
 	}
-	for i := range t.shards {
-		for _, c := range t.shards[i].sweep(nil, time.Now()) {
-			c.detach()
-		}
+	for c := range t.all() {
+		c.detach()
 	}
 }
 
 // settle returns all unused quota and reports all usage. It starts no call after the deadline.
 func (t *Table) settle(ctx context.Context, deadline time.Time) {
-	for i := range t.shards {
-		for _, c := range t.shards[i].sweep(nil, time.Now()) {
-			c.settle()
-		}
-		for t.queueLen() >= batchSize && time.Now().Before(deadline) {
-			t.sendBatch(ctx)
-		}
+	for c := range t.all() {
 		if !time.Now().Before(deadline) {
 			return
 		}
+		c.settle()
+		if t.queueLen() >= batchSize {
+			t.sendQueue(ctx)
+		}
 	}
-	t.sendBatch(ctx)
+	for t.queueLen() > 0 && time.Now().Before(deadline) {
+		t.sendQueue(ctx)
+	}
 }
 
 func (t *Table) queueLen() int {
@@ -103,80 +103,15 @@ func (t *Table) list(c *Counter) {
 	t.changed = append(t.changed, c)
 }
 
-// takeBatch removes the oldest counters from a list.
-func takeBatch(list *[]*Counter) []*Counter {
-	n := min(len(*list), batchSize)
+// takeBatch removes up to n of the oldest counters from a list.
+func takeBatch(list *[]*Counter, n int) []*Counter {
+	n = min(len(*list), n)
 	batch := (*list)[:n:n]
 	*list = (*list)[n:]
 	if len(*list) == 0 {
 		*list = nil
 	}
 	return batch
-}
-
-// paced yields a batch with pauses for requests, unless the table is stopping and has a deadline to meet.
-func (t *Table) paced(batch []*Counter) iter.Seq2[int, *Counter] {
-	if t.runs.Load() == 0 {
-		return slices.All(batch)
-	}
-	return func(yield func(int, *Counter) bool) {
-		for i := range percpu.Paced(len(batch)) {
-			if !yield(i, batch[i]) {
-				return
-			}
-		}
-	}
-}
-
-// queueChanged queues the reports of the counters that have been waiting for one the longest.
-func (t *Table) queueChanged(now time.Time) {
-	t.mu.Lock()
-	var batch []*Counter
-	if len(t.queue) < batchSize { // or requests would wait behind reports
-		batch = takeBatch(&t.changed)
-	}
-	t.mu.Unlock()
-	for _, c := range t.paced(batch) {
-		c.reportIfChanged(now)
-	}
-}
-
-// scan is a pass over all shards, which drops expired counters and reports stale ones.
-type scan struct {
-	began time.Time
-	epoch uint64 // the table's when the scan began
-	// next is the shard to visit next, and left the number of shards that remain.
-	next, left int
-	live       []*Counter // reused memory
-}
-
-// continueScan visits the next shards. A scan begins every reportInterval, and after a reconnection.
-func (t *Table) continueScan(now time.Time) {
-	s := &t.scan
-	reconnected := t.node.reconnectedAt()
-	due := s.left == 0 && now.Sub(s.began) >= reportInterval
-	if epoch := t.epoch(); due || epoch != s.epoch || !reconnected.Before(s.began) {
-		s.began = now
-		s.epoch = epoch
-		s.left = len(t.shards)
-	}
-	online := !t.node.offline.Load()
-	visited := 0
-	for range percpu.Paced(s.left) {
-		if visited >= scanBudget || t.queueLen() >= 2*batchSize {
-			return
-		}
-		s.left--
-		s.live = t.shards[s.next].sweep(s.live[:0], now)
-		s.next = (s.next + 1) % len(t.shards)
-		visited += len(s.live)
-		for _, c := range s.live {
-			if online {
-				c.reportIfStale(now, reconnected)
-			}
-		}
-		clear(s.live)
-	}
 }
 
 func (t *Table) enqueue(c *Counter) {
@@ -199,54 +134,18 @@ func (t *Table) skipQueue() {
 	list := t.queue
 	t.queue = nil
 	t.mu.Unlock()
-	for _, c := range list {
-		c.skipCall()
-	}
+	t.postpone(list, true)
 }
 
-// sendBatch sends one batch of the queue to the control plane.
-func (t *Table) sendBatch(ctx context.Context) {
-	if t.node.offline.Load() {
-		t.skipQueue()
-		return
-	}
+// sendQueue sends one batch of the queue to the control plane.
+func (t *Table) sendQueue(ctx context.Context) {
 	t.mu.Lock()
-	list := takeBatch(&t.queue)
+	list := takeBatch(&t.queue, batchSize)
 	if len(t.queue) > 0 {
 		t.wakeSender()
 	}
 	t.mu.Unlock()
-	if len(list) == 0 {
-		return
-	}
-	sent := time.Now()
-	epoch := t.epoch()
-	t.requests = slices.Grow(t.requests[:0], len(list))
-	requests := t.requests[:len(list)]
-	mustFlush := false
-	for i, c := range t.paced(list) {
-		var reportsSaved bool
-		requests[i], reportsSaved = c.nextRequest(sent, epoch)
-		mustFlush = mustFlush || reportsSaved
-	}
-	if mustFlush {
-		t.node.file.flush() // the next process must not report the same usage
-	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	grants, err := t.control.Lease(ctx, requests)
-	if err == nil {
-		t.node.markOnline(sent, grants[0].Nodes)
-	} else if !errors.Is(err, pdk.ErrWriteRefused) { // a refusal says nothing about other tables
-		t.node.markOffline()
-	}
-	for i, c := range t.paced(list) {
-		if err != nil {
-			c.handleCallFailure()
-		} else {
-			c.applyGrant(&requests[i], &grants[i], sent, epoch)
-		}
-	}
+	t.send(ctx, &t.urgent, list)
 }
 
 // probeIfDue reads a counter that nobody uses, to learn the number of nodes and whether the control plane
@@ -269,5 +168,6 @@ func (t *Table) probeIfDue(ctx context.Context) {
 		t.node.handleProbeFailure(ctx.Err() != nil)
 		return
 	}
-	t.node.markOnline(sent, grants[0].Nodes)
+	t.node.roundTrip.Store(int64(time.Since(sent)))
+	t.node.markOnline(sent, &grants[0])
 }

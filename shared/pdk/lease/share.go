@@ -35,6 +35,7 @@ func (c *Counter) takeShareLocked(limit, n uint64) Outcome {
 	c.held = 0
 	c.used += n
 	c.saveOfflineUsageLocked()
+	c.listLocked()
 	return Admitted
 }
 
@@ -85,4 +86,7 @@ func (c *Counter) restore(r record) {
 	c.used = r.unsent
 	c.usedOffline = r.unsent
 	c.inherited = excess(r.overdraft, r.unsent)
+	if c.used > 0 {
+		c.listLocked()
+	}
 }

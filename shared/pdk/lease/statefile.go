@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"sync"
 	"time"
@@ -20,6 +21,9 @@ const (
 	maxRecords = 1 << 16
 	// sweepInterval is the time between two searches for the records of ended windows.
 	sweepInterval = 5 * time.Second
+	// writeStep and sweepStep are how many records the background writes or visits while it holds a lock.
+	writeStep, sweepStep = 16, 1024
+	sweepPause           = 100 * time.Microsecond
 )
 
 // stateFile keeps a node's counters in a file of fixed-size slots. The first holds the version and the
@@ -38,13 +42,14 @@ type stateFile struct {
 	slots        int   // the highest slot in use
 	free         []int // unused slots below it
 	changed      []*entry
+	firstEnd     int64 // no record's window ends earlier
 
-	// writing is held during a flush, and guards the remaining fields.
+	// writing is held while records are written, and guards the remaining fields.
 	writing      sync.Mutex
 	file         *os.File
 	loaded       int64 // the number of bytes that load understood; opening the file cuts off the rest
 	failing      bool
-	batch        []*entry
+	failures     int // the number of writes that failed
 	plain, frame [slotSize]byte
 	slot         [slotSize]byte
 }
@@ -144,6 +149,7 @@ func (f *stateFile) put(r record) {
 	}
 	if e.record != r {
 		e.record = r
+		f.firstEnd = min(f.firstEnd, r.window.End)
 		f.markLocked(e)
 	}
 }
@@ -194,7 +200,7 @@ func (f *stateFile) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-flushes.C:
-			f.flush()
+			f.flushPaced()
 		case now := <-sweeps.C:
 			f.sweep(now.Unix())
 		}
@@ -204,22 +210,44 @@ func (f *stateFile) run(ctx context.Context) {
 // sweep removes the records of ended windows. After a failed write, it has all others written again.
 func (f *stateFile) sweep(now int64) {
 	f.writing.Lock()
-	defer f.writing.Unlock()
-	f.mu.Lock()
-	f.nodesChanged = f.nodesChanged || f.failing
 	retry := f.failing
+	failures := f.failures
+	f.writing.Unlock()
+	f.mu.Lock()
+	f.nodesChanged = f.nodesChanged || retry
+	if retry || f.firstEnd < now {
+		f.sweepLocked(now, retry)
+	}
+	f.mu.Unlock()
+	f.flushPaced()
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	if retry && f.failures == failures {
+		f.failing = false
+		f.log.Info("rate limit counts are saved again", "path", f.path)
+	}
+}
+
+// sweepLocked releases f.mu between its steps. A record that it misses meanwhile is new, and so already marked.
+func (f *stateFile) sweepLocked(now int64, rewrite bool) {
+	f.firstEnd = math.MaxInt64
+	visited := 0
 	for _, entries := range f.tables {
 		for _, e := range entries {
 			if e.window.End < now {
 				f.removeLocked(e)
-			} else if retry {
+			} else {
+				f.firstEnd = min(f.firstEnd, e.window.End)
+			}
+			if rewrite {
 				f.markLocked(e)
 			}
+			visited++
+			if visited%sweepStep == 0 {
+				f.mu.Unlock()
+				time.Sleep(sweepPause)
+				f.mu.Lock()
+			}
 		}
-	}
-	f.mu.Unlock()
-	if err := f.writeChanges(); err == nil && retry {
-		f.failing = false
-		f.log.Info("rate limit counts are saved again", "path", f.path)
 	}
 }

@@ -8,8 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
+	"slices"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // fileVersion starts the payload of the first slot. The number of nodes follows.
@@ -82,22 +86,39 @@ func (f *stateFile) flush() {
 	}
 	f.writing.Lock()
 	defer f.writing.Unlock()
-	_ = f.writeChanges() // it has logged the error
+	f.writeChanges(math.MaxInt)
 }
 
-// writeChanges needs f.writing. It continues after an error, because a full disk still allows overwriting.
-func (f *stateFile) writeChanges() (err error) {
+// flushPaced is flush in small steps, between which requests get the processor and the file.
+func (f *stateFile) flushPaced() {
+	if f == nil {
+		return
+	}
 	f.mu.Lock()
-	f.batch, f.changed = f.changed, f.batch[:0]
+	steps := len(f.changed)/writeStep + 1
+	f.mu.Unlock()
+	for range percpu.Paced(steps) {
+		f.writing.Lock()
+		f.writeChanges(writeStep)
+		f.writing.Unlock()
+	}
+}
+
+// writeChanges writes up to limit of the oldest changes, and needs f.writing. It continues after an error,
+// because a full disk still allows overwriting.
+func (f *stateFile) writeChanges(limit int) {
+	f.mu.Lock()
+	batch := f.changed[:min(limit, len(f.changed))]
 	nodes := f.nodes
 	nodesChanged := f.nodesChanged
 	f.nodesChanged = false
 	f.mu.Unlock()
-	mustOpen := f.file == nil && len(f.batch) > 0
+	var err error
+	mustOpen := f.file == nil && len(batch) > 0
 	if nodesChanged || mustOpen {
 		err = f.writeHeader(nodes)
 	}
-	for _, e := range f.batch {
+	for _, e := range batch {
 		f.mu.Lock()
 		r := e.record
 		e.changed = false
@@ -109,12 +130,17 @@ func (f *stateFile) writeChanges() (err error) {
 			err = cmp.Or(err, f.writeSlot(e.slot, f.encode(&r)))
 		}
 	}
-	clear(f.batch)
-	if err != nil && !f.failing {
+	f.mu.Lock()
+	f.changed = slices.Delete(f.changed, 0, len(batch))
+	f.mu.Unlock()
+	if err == nil {
+		return
+	}
+	f.failures++
+	if !f.failing {
 		f.failing = true
 		f.log.Warn("a restart during a control plane outage would lose rate limit counts", "error", err)
 	}
-	return err
 }
 
 // writeHeader writes the first slot, and opens the file if necessary.

@@ -1,0 +1,91 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/percpu"
+)
+
+// sender makes one lease call at a time.
+type sender struct {
+	// reports means that its calls can wait, so that their failure is no outage.
+	reports bool
+	// requests is the memory of the last call.
+	requests []pdk.LeaseRequest
+}
+
+// send makes one call for the counters, and reports whether it succeeded.
+func (t *Table) send(ctx context.Context, s *sender, list []*Counter) (ok bool) {
+	if t.node.offline.Load() {
+		t.postpone(list, true)
+		return false
+	}
+	if len(list) == 0 {
+		return true
+	}
+	sent := time.Now()
+	epoch := t.epoch()
+	s.requests = slices.Grow(s.requests[:0], len(list))
+	requests := s.requests[:len(list)]
+	mustFlush := false
+	for i, c := range t.paced(list) {
+		var reportsSaved bool
+		requests[i], reportsSaved = c.nextRequest(sent, epoch)
+		mustFlush = mustFlush || reportsSaved
+	}
+	if mustFlush {
+		t.node.file.flushPaced() // the next process must not report the same usage
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	grants, err := t.control.Lease(ctx, requests)
+	if errors.Is(err, pdk.ErrWriteRefused) { // a refusal says nothing about other tables
+		for _, c := range t.paced(list) {
+			c.handleRefusal()
+		}
+		return false
+	}
+	if err != nil {
+		// A request that has waited for a report must not wait again for a control plane that hangs.
+		hangs := ctx.Err() != nil && !t.node.respondedSince(sent)
+		outage := !s.reports || hangs && slices.ContainsFunc(list, (*Counter).hasWaiters)
+		if outage {
+			t.node.markOffline()
+		}
+		t.postpone(list, outage)
+		return false
+	}
+	if !s.reports {
+		t.node.roundTrip.Store(int64(time.Since(sent)))
+	}
+	generation := t.node.markOnline(sent, &grants[0])
+	for i, c := range t.paced(list) {
+		c.applyGrant(&requests[i], &grants[i], sent, epoch, generation)
+	}
+	return true
+}
+
+func (t *Table) postpone(list []*Counter, outage bool) {
+	for _, c := range t.paced(list) {
+		c.postponeCall(outage)
+	}
+}
+
+// paced yields a batch with pauses for requests, unless the table is stopping and has a deadline to meet.
+func (t *Table) paced(batch []*Counter) iter.Seq2[int, *Counter] {
+	if t.runs.Load() == 0 {
+		return slices.All(batch)
+	}
+	return func(yield func(int, *Counter) bool) {
+		for i := range percpu.Paced(len(batch)) {
+			if !yield(i, batch[i]) {
+				return
+			}
+		}
+	}
+}
