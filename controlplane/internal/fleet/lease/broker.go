@@ -83,7 +83,7 @@ func (b *Broker) leaseOnce(ctx context.Context, holder Holder, nodes int, plugin
 		r := &requests[i]
 		out[i] = pdk.LeaseGrant{
 			Granted: g.Granted, Taken: g.Taken, Unused: g.Unused, Ahead: g.Ahead, Nodes: nodes,
-			Recallable: r.Recallable, Recalling: g.Recalling,
+			Recallable: r.Recallable, Recalling: g.Recalling, Ledger: g.Ledger,
 		}
 		notices = appendNotices(notices, plugin, r, g)
 	}

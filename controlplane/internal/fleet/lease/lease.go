@@ -19,6 +19,7 @@ import (
 	"hash"
 	"hash/maphash"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"sync"
@@ -68,6 +69,8 @@ type Grant struct {
 	// Changed means that the request has changed the usage, and Recalled that it has started a recall.
 	// The nodes need a notice of either.
 	Changed, Recalled bool
+	// Ledger is set by LeaseAll. It changes whenever counts may have been lost.
+	Ledger uint64
 }
 
 // Options configures a QuotaTable.
@@ -86,6 +89,7 @@ type QuotaTable struct {
 	capacity eviction.Capacity
 	now      func() time.Time
 	seed     maphash.Seed
+	id       uint64      // random, because a restart loses short windows, and a crash the last second of all
 	unsaved  atomic.Bool // a durable window has changed
 
 	mu     sync.Mutex
@@ -116,6 +120,7 @@ func New(o Options) *QuotaTable {
 		o.Now = time.Now
 	}
 	b := &QuotaTable{capacity: eviction.Capacity{Max: o.Max}, now: o.Now, seed: maphash.MakeSeed(), mac: hmac.New(sha256.New, o.Key), groups: map[digest][]*window{}}
+	b.id = rand.Uint64() | 1
 	count, _ := b.capacity.Shards()
 	b.shards = make([]shard, count)
 	for i := range b.shards {

@@ -54,6 +54,7 @@ func (b *QuotaTable) LeaseAll(_ context.Context, holder Holder, nodes int, reque
 	grants := make([]Grant, len(requests))
 	for i, r := range requests {
 		grants[i] = b.Lease(holder.Process, nodes, r)
+		grants[i].Ledger = b.id
 	}
 	return grants, nil
 }

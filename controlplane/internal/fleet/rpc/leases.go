@@ -30,7 +30,7 @@ func (q *requestDispatcher) lease(ctx context.Context, m *configv1.Ask, list *co
 	for i, g := range grants {
 		a.Grants[i] = &configv1.LeaseGrant{
 			Granted: g.Granted, Taken: g.Taken, Unused: g.Unused, Ahead: g.Ahead, Nodes: uint32(g.Nodes),
-			Recallable: g.Recallable, Recalling: g.Recalling,
+			Recallable: g.Recallable, Recalling: g.Recalling, Ledger: g.Ledger,
 		}
 	}
 	return a

@@ -44,7 +44,7 @@ func (c pluginControl) Lease(ctx context.Context, requests []pdk.LeaseRequest) (
 	for i, g := range a.GetGrants() {
 		out[i] = pdk.LeaseGrant{
 			Granted: g.GetGranted(), Taken: g.GetTaken(), Unused: g.GetUnused(), Ahead: g.GetAhead(), Nodes: max(1, int(g.GetNodes())),
-			Recallable: g.GetRecallable(), Recalling: g.GetRecalling(),
+			Recallable: g.GetRecallable(), Recalling: g.GetRecalling(), Ledger: g.GetLedger(),
 		}
 	}
 	return out, nil

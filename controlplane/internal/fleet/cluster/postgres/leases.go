@@ -6,7 +6,9 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	_ "embed" // the SQL files
+	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -28,9 +30,13 @@ var allowanceSchema string
 
 const (
 	// leaseTimeout matches how long a node waits for a grant.
-	leaseTimeout  = time.Second
-	sweepInterval = 5 * time.Second
-	sweepTimeout  = 30 * time.Second
+	leaseTimeout = time.Second
+	// reportStep bounds the reports in one transaction, and so how long they hold locks that requests need.
+	reportStep = 32
+	// reportPatience is how long a call without waiting requests waits for its turn.
+	reportPatience = leaseTimeout * 3 / 4
+	sweepInterval  = 5 * time.Second
+	sweepTimeout   = 30 * time.Second
 	// sweepBatch bounds the rows that one statement deletes, and so how long it blocks grants.
 	sweepBatch = 20_000
 )
@@ -51,6 +57,10 @@ type Leases struct {
 	o       LeaseOptions
 	pool    *pgpool.Pool
 	evicted atomic.Int64
+	// reporting is a semaphore that leaves half of the connections for leases to waiting requests.
+	reporting chan struct{}
+	// keyID identifies the key, without which the counts mean nothing.
+	keyID uint64
 }
 
 var _ lease.Ledger = (*Leases)(nil)
@@ -62,7 +72,8 @@ func OpenLeases(ctx context.Context, pool *pgpool.Pool, o LeaseOptions) (*Leases
 		return nil, err
 	}
 	o.Max = cmp.Or(o.Max, eviction.DefaultMax)
-	return &Leases{o: o, pool: pool}, nil
+	keyID := binary.BigEndian.Uint64(hmac.New(sha256.New, o.Key).Sum(nil))
+	return &Leases{o: o, pool: pool, reporting: make(chan struct{}, max(1, pool.Size()/2-1)), keyID: keyID}, nil
 }
 
 // Evicted implements lease.Ledger.
@@ -88,8 +99,58 @@ func (l *Leases) Release(ctx context.Context, process string) error {
 	return nil
 }
 
-// LeaseAll implements lease.Ledger.
+// LeaseAll implements lease.Ledger. It commits many reports in several steps, so an error may leave some applied.
 func (l *Leases) LeaseAll(ctx context.Context, holder lease.Holder, nodes int, requests []lease.Request) ([]lease.Grant, error) {
+	deadline := time.Now().Add(leaseTimeout)
+	if len(requests) > reportStep && !slices.ContainsFunc(requests, isWaiting) {
+		patience := time.NewTimer(reportPatience)
+		defer patience.Stop()
+		select {
+		case l.reporting <- struct{}{}:
+			defer func() { <-l.reporting }()
+		case <-patience.C:
+			return nil, fmt.Errorf("lease: %w: too many reports are waiting", store.ErrUnavailable)
+		}
+	}
+	grants := make([]lease.Grant, 0, len(requests))
+	for len(requests) > 0 {
+		if time.Now().After(deadline) { // canceling a statement instead would cost its connection
+			return nil, fmt.Errorf("lease: %w: timed out after %v", store.ErrUnavailable, leaseTimeout)
+		}
+		n := stepLength(requests)
+		step, err := l.leaseStep(ctx, holder, nodes, requests[:n])
+		if err != nil {
+			return nil, fmt.Errorf("lease: %w: %w", store.ErrUnavailable, err)
+		}
+		grants = append(grants, step...)
+		requests = requests[n:]
+	}
+	return grants, nil
+}
+
+func isWaiting(r lease.Request) bool { return r.Waiting > 0 }
+
+// stepLength returns how many of the first requests share a transaction.
+func stepLength(requests []lease.Request) int {
+	reports := 0
+	for i, r := range requests {
+		if !isWaiting(r) {
+			reports++
+		}
+		if reports > reportStep {
+			return i
+		}
+	}
+	return len(requests)
+}
+
+// ledgerID is an SQL expression that changes whenever committed counts may be gone. That takes another run of a
+// server, such as a promoted standby, or another table.
+const ledgerID = `(SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1e6)::bigint
+	+ coalesce(pg_relation_filenode('sluice.cluster_leases')::bigint, 0))`
+
+// leaseStep handles requests in one transaction.
+func (l *Leases) leaseStep(ctx context.Context, holder lease.Holder, nodes int, requests []lease.Request) ([]lease.Grant, error) {
 	var keys, groups [][]byte
 	var ends, quotas, useds, helds, wants, waits []int64
 	var longs, recallables []bool
@@ -110,15 +171,16 @@ func (l *Leases) LeaseAll(ctx context.Context, holder lease.Holder, nodes int, r
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
 	rows, _ := l.pool.Leases.Query(ctx, `
-		SELECT granted, taken, ahead, unused, recalling, changed, recalled
+		SELECT granted, taken, ahead, unused, recalling, changed, recalled, `+ledgerID+`
 		FROM sluice.cluster_lease_v3($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13) ORDER BY ordinal`,
 		holderOf(holder.Process), holder.Sequence, max(1, nodes), keys, groups, ends, longs, quotas, useds, helds, wants, waits, recallables)
 	grants, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (g lease.Grant, err error) {
-		err = row.Scan(&g.Granted, &g.Taken, &g.Ahead, &g.Unused, &g.Recalling, &g.Changed, &g.Recalled)
+		err = row.Scan(&g.Granted, &g.Taken, &g.Ahead, &g.Unused, &g.Recalling, &g.Changed, &g.Recalled, &g.Ledger)
+		g.Ledger ^= l.keyID
 		return g, err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("lease: %w: %w", store.ErrUnavailable, err)
+		return nil, err
 	}
 	for i, r := range requests {
 		if !r.Recallable {

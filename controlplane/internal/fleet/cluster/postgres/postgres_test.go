@@ -187,6 +187,9 @@ func TestLeases(t *testing.T) {
 			})
 			want, _ := book.LeaseAll(t.Context(), lease.Holder{Process: node}, 3, batch)
 			got := ask(t, node, i, batch...)
+			for j := range want {
+				want[j].Ledger = got[j].Ledger // each ledger has its own
+			}
 			if !slices.Equal(got, want) {
 				t.Fatalf("call %d, %+v: got %+v, want %+v", i, batch, got, want)
 			}

@@ -3556,7 +3556,10 @@ type LeaseGrant struct {
 	// What the node holds beyond its waiting requests is an allowance, of at most ahead.
 	Recallable bool `protobuf:"varint,6,opt,name=recallable,proto3" json:"recallable,omitempty"`
 	// The grant is short because of other nodes' allowances, which are being recalled.
-	Recalling     bool `protobuf:"varint,7,opt,name=recalling,proto3" json:"recalling,omitempty"`
+	Recalling bool `protobuf:"varint,7,opt,name=recalling,proto3" json:"recalling,omitempty"`
+	// Changes whenever the control plane may have lost counts; the node then reports all its
+	// counters again. 0 if the control plane cannot tell.
+	Ledger        uint64 `protobuf:"fixed64,8,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3638,6 +3641,13 @@ func (x *LeaseGrant) GetRecalling() bool {
 		return x.Recalling
 	}
 	return false
+}
+
+func (x *LeaseGrant) GetLedger() uint64 {
+	if x != nil {
+		return x.Ledger
+	}
+	return 0
 }
 
 var File_sluice_config_v1_sync_proto protoreflect.FileDescriptor
@@ -3931,7 +3941,7 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\n" +
 	"QuotaReset\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
-	"\bconsumer\x18\x02 \x01(\tR\bconsumer\"\xbe\x01\n" +
+	"\bconsumer\x18\x02 \x01(\tR\bconsumer\"\xd6\x01\n" +
 	"\n" +
 	"LeaseGrant\x12\x18\n" +
 	"\agranted\x18\x01 \x01(\x04R\agranted\x12\x14\n" +
@@ -3942,7 +3952,8 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\n" +
 	"recallable\x18\x06 \x01(\bR\n" +
 	"recallable\x12\x1c\n" +
-	"\trecalling\x18\a \x01(\bR\trecalling2X\n" +
+	"\trecalling\x18\a \x01(\bR\trecalling\x12\x16\n" +
+	"\x06ledger\x18\b \x01(\x06R\x06ledger2X\n" +
 	"\vSyncService\x12I\n" +
 	"\x04Sync\x12\x1d.sluice.config.v1.SyncRequest\x1a\x1e.sluice.config.v1.SyncResponse(\x010\x01BFZDgithub.com/sluice-gateway/sluice/proto/gen/sluice/config/v1;configv1b\x06proto3"
 
