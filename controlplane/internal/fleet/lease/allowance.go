@@ -7,6 +7,7 @@ import (
 	"time"
 
 	client "github.com/sluice-gateway/sluice/shared/pdk/lease"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // recallFactor starts a recall when others' allowances are that many times the free quota. Allowances
@@ -67,7 +68,7 @@ func (b *QuotaTable) reclaimLocked(family []*window, limit uint64, now time.Time
 // Release implements Ledger. It never fails.
 func (b *QuotaTable) Release(_ context.Context, process string) error {
 	holder := maphash.String(b.seed, process)
-	for i := range b.shards {
+	for i := range percpu.Paced(len(b.shards)) {
 		b.releaseInShard(&b.shards[i], holder)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/shared/atomicfile"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 type (
@@ -88,7 +89,7 @@ func (j *Journal) Export(ctx context.Context, fn func([]Saved) error) error {
 
 // eachShard calls fn with the windows of each shard that has any.
 func (j *Journal) eachShard(fn func([]Saved) error) error {
-	for shard := range j.o.Table.shards {
+	for shard := range percpu.Paced(len(j.o.Table.shards)) {
 		j.mu.Lock()
 		windows := j.o.Table.checkpoint(shard, true)
 		if len(windows) > 0 {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 const (
@@ -180,7 +182,7 @@ func (j *Journal) compact() error {
 func (j *Journal) appendWindows(all bool) (first uint64, size int, err error) {
 	record := j.record[:0]
 	last := len(j.o.Table.shards) - 1
-	for shard := range last + 1 {
+	for shard := range percpu.Paced(last + 1) {
 		if record, err = appendLines(record, j.o.Table.checkpoint(shard, all)); err != nil {
 			return 0, 0, err
 		}
