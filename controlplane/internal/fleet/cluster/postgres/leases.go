@@ -28,6 +28,9 @@ var leaseSchema string
 //go:embed allowances.sql
 var allowanceSchema string
 
+//go:embed recall.sql
+var recallFunction string
+
 const (
 	// leaseTimeout matches how long a node waits for a grant.
 	leaseTimeout = time.Second
@@ -67,9 +70,14 @@ var _ lease.Ledger = (*Leases)(nil)
 
 // OpenLeases creates or upgrades the table.
 func OpenLeases(ctx context.Context, pool *pgpool.Pool, o LeaseOptions) (*Leases, error) {
-	err := createMissing(ctx, pool, "sluice.cluster_stopped_holders", strings.Replace(leaseSchema, "CREATE INDEX", "CREATE INDEX IF NOT EXISTS", 1)+allowanceSchema)
+	err := createMissing(ctx, pool, "sluice.cluster_stopped_holders", strings.Replace(leaseSchema, "CREATE INDEX", "CREATE INDEX IF NOT EXISTS", 1)+allowanceSchema+recallFunction)
 	if err != nil {
 		return nil, err
+	}
+	// The function of 0.6.0 has the same results, so a role that does not own it can do without the new one.
+	err = defineIf(ctx, pool, `EXISTS (SELECT FROM pg_proc WHERE oid = to_regproc('sluice.cluster_recall') AND prosrc LIKE '%OR group_key = own_group%')`, recallFunction)
+	if err != nil {
+		o.Logger.Warn("could not replace the function sluice.cluster_recall with a faster one", "error", err)
 	}
 	o.Max = cmp.Or(o.Max, eviction.DefaultMax)
 	keyID := binary.BigEndian.Uint64(hmac.New(sha256.New, o.Key).Sum(nil))

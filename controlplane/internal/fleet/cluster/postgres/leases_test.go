@@ -80,3 +80,30 @@ func TestRequestPassesStuckReports(t *testing.T) {
 		return err == nil && grants[0].Taken == 2
 	})
 }
+
+// A connection keeps the query plans that it made while the table was small.
+func TestRecallReadsOnlyItsOwnRows(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	server := database(t)
+	openLeases(t, server, "")
+	server.SQL(t, `CREATE OR REPLACE FUNCTION sluice.cluster_recall(own_key bytea, own_group bytea, own_holder text, own_quota bigint, clock_ms bigint, mark boolean)
+		RETURNS boolean LANGUAGE plpgsql SET enable_seqscan = off AS $$ BEGIN
+			PERFORM key, shares FROM sluice.cluster_leases WHERE key = own_key OR group_key = own_group ORDER BY key FOR UPDATE SKIP LOCKED;
+			RETURN false;
+		END $$`) // the query of 0.6.0
+	openLeases(t, server, "")
+	tx, err := openPool(t, server.URL()).Slow.Begin(t.Context())
+	check(t, err)
+	defer func() { check(t, tx.Rollback(t.Context())) }()
+	_, err = tx.Exec(t.Context(), `SET LOCAL plan_cache_mode = force_generic_plan;
+		SELECT sluice.cluster_recall('a', 'g', '', 1, 1, false);
+		INSERT INTO sluice.cluster_leases (key, group_key, window_end) SELECT int4send(i), int4send(i), 0 FROM generate_series(1, 1000) i;
+		SELECT sluice.cluster_recall(int4send(1), int4send(1), '', 1, 1, false)`)
+	check(t, err)
+	var read int
+	check(t, tx.QueryRow(t.Context(), "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relname = 'cluster_leases'").Scan(&read))
+	if read > 10 {
+		t.Errorf("a recall read %d rows, want only those of its group", read)
+	}
+}

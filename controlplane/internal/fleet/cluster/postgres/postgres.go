@@ -53,15 +53,21 @@ func Open(ctx context.Context, pool *pgpool.Pool) (*Backend, error) {
 
 // createMissing runs the ddl statements if the named table or index does not exist.
 func createMissing(ctx context.Context, pool *pgpool.Pool, table, ddl string) error {
-	_, err := pool.Slow.Exec(ctx, fmt.Sprintf(`DO $ddl$ BEGIN
-		SET LOCAL lock_timeout = 0;
-		PERFORM pg_advisory_xact_lock(%d, %d);
-		IF NOT EXISTS (SELECT FROM pg_class WHERE relnamespace::regnamespace || '.' || relname = '%s') THEN %s END IF;
-	END $ddl$`, lockClass, schemaLock, table, ddl))
-	if err != nil {
+	missing := fmt.Sprintf("NOT EXISTS (SELECT FROM pg_class WHERE relnamespace::regnamespace || '.' || relname = '%s')", table)
+	if err := defineIf(ctx, pool, missing, ddl); err != nil {
 		return fmt.Errorf("create table %s: %w", table, err)
 	}
 	return nil
+}
+
+// defineIf runs the ddl statements if an SQL condition holds, on one control plane at a time.
+func defineIf(ctx context.Context, pool *pgpool.Pool, condition, ddl string) error {
+	_, err := pool.Slow.Exec(ctx, fmt.Sprintf(`DO $ddl$ BEGIN
+		SET LOCAL lock_timeout = 0;
+		PERFORM pg_advisory_xact_lock(%d, %d);
+		IF %s THEN %s END IF;
+	END $ddl$`, lockClass, schemaLock, condition, ddl))
+	return err
 }
 
 // transient returns a batch whose commit waits for neither the disk nor a standby, which coordination data
