@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/diagnose"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
+	"github.com/sluice-gateway/sluice/shared/pdk/lease"
 	"github.com/sluice-gateway/sluice/shared/retry"
 	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
@@ -40,6 +41,8 @@ type statusReporter struct {
 	certificates func() []tls.Certificate
 	// cacheError returns the error of the disk cache or the prefix. It may be nil.
 	cacheError func() string
+	// leases tells whether cluster limits use outage shares. It may be nil.
+	leases *lease.Node
 	// tls returns the state of the TLS settings.
 	tls func() []tlssource.Status
 	// cacheDir is the directory of the disk cache.
@@ -63,6 +66,11 @@ func (r *statusReporter) report(force bool) []byte {
 	}
 	if r.cacheError != nil {
 		fields["cache_error"] = r.cacheError()
+	}
+	if r.leases != nil {
+		if began := r.leases.OutageBegan(); !began.IsZero() {
+			fields["outage_shares_since"] = began.Unix()
+		}
 	}
 	if r.limited != nil {
 		fields["limited_proxies"] = r.limited.List()

@@ -74,6 +74,19 @@ tests:
               summary: Rate limits cannot count in 1 Redis server(s)
               description: They pass every request, count per node or respond with 500. Run sluice status for the server and its reply.
       - {eval_time: 7m, alertname: SluiceLimitNotEnforced}
+  - name: a node uses outage shares, until its calls succeed
+    interval: 1m
+    input_series:
+      - {series: 'sluice_problems{instance="c", check="outage_shares"}', values: 1x5 0x5}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: SluiceOutageShares
+        exp_alerts:
+          - exp_labels: {severity: ticket, check: outage_shares}
+            exp_annotations:
+              summary: Data planes cannot lease quota from the control plane
+              description: Their cluster limits admit only a share, so they may refuse clients that have quota left. Run sluice status for the nodes.
+      - {eval_time: 7m, alertname: SluiceOutageShares}
   - name: a certificate expires, and a mistake is corrected in time
     interval: 1m
     input_series:

@@ -42,6 +42,9 @@ func nodeProblems(n *nodelist.NodeInfo) (found []*Problem) {
 	if n.Report.CacheError != "" {
 		found = append(found, diskUnwritable.at(node, "its configuration would not survive a restart: %s", n.Report.CacheError))
 	}
+	if since := n.Report.OutageSharesSince; since != 0 {
+		found = append(found, outageShares.at(node, "it cannot lease quota since %s, so its cluster limits admit only its share", formatTime(time.Unix(since, 0))))
+	}
 	switch n.State {
 	case nodelist.Applied, nodelist.Away:
 	case nodelist.Syncing:

@@ -66,7 +66,7 @@ func drainedFleet(connected []*nodelist.NodeInfo) (found []*Problem) {
 }
 
 // mergedByCheck are the checks whose messages differ between nodes only in times and file names.
-var mergedByCheck = []check{nodeDisconnected, nodeLagging, diskUnwritable}
+var mergedByCheck = []check{nodeDisconnected, nodeLagging, diskUnwritable, outageShares}
 
 // mergeNodes turns what several nodes share into one problem of the first of them.
 func mergeNodes(found []*Problem) (merged []*Problem) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 )
 
 func TestOnlyNodesOfSilentControlPlanesAreUnknown(t *testing.T) {
@@ -24,5 +25,18 @@ func TestOnlyNodesOfSilentControlPlanesAreUnknown(t *testing.T) {
 		if got := disconnectedNodes([]*nodelist.NodeInfo{n}, members); len(got) != 1 || check(got[0].Check) != test.want {
 			t.Errorf("node of %q, silent for %v: got %v, want %s", test.controlPlane, test.silence, got, test.want)
 		}
+	}
+}
+
+func TestOutageSharesAreOneProblemWhileNodesReportThem(t *testing.T) {
+	t.Parallel()
+	var found []*Problem
+	for _, report := range []string{`{"outage_shares_since":100}`, `{}`, `{"outage_shares_since":200}`} {
+		n := &nodelist.NodeInfo{State: nodelist.Applied}
+		n.Report = nodereport.Parse([]byte(report))
+		found = append(found, nodeProblems(n)...)
+	}
+	if got := mergeNodes(found); len(got) != 1 || check(got[0].Check) != outageShares || len(got[0].Nodes) != 2 {
+		t.Errorf("got %v, want %s for two nodes", got, outageShares)
 	}
 }

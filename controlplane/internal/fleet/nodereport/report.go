@@ -32,6 +32,8 @@ type Report struct {
 	SSLCertExpiry int64 `json:"ssl_cert_expiry,omitempty"`
 	// CacheError is why the node's configuration would not survive a restart, or "".
 	CacheError string `json:"cache_error,omitempty"`
+	// OutageSharesSince is when the node's cluster limits began to use outage shares, in Unix seconds, or 0.
+	OutageSharesSince int64 `json:"outage_shares_since,omitempty"`
 }
 
 // LimitedProxy is a peer that forwarded a client's address in vain, and got 429 from the plugin with the ID Plugin.

@@ -255,6 +255,13 @@ groups:
         annotations:
           summary: Rate limits cannot count in {{ $value }} Redis server(s)
           description: They pass every request, count per node or respond with 500. Run sluice status for the server and its reply.
+      - alert: SluiceOutageShares
+        expr: max by (check) (sluice_problems{check="outage_shares"}) > 0
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: Data planes cannot lease quota from the control plane
+          description: Their cluster limits admit only a share, so they may refuse clients that have quota left. Run sluice status for the nodes.
       - alert: SluiceCertificateExpiry
         expr: max by (check) (sluice_problems{check=~"certificate_.*"}) > 0
         for: 5m
