@@ -55,7 +55,7 @@ func parseOptions(args []string) (o options, err error) {
 	flags.StringVar(&o.only, "case", "", "run only these rows and their baselines: ids separated by commas")
 	flags.IntVar(&o.rowSeconds, "each", 0, "seconds of full load per row and round; 0 derives it from -seconds")
 	flags.Float64Var(&o.rate, "rate", 2000, "requests per second at which p99 is measured; 0 skips that")
-	flags.Float64Var(&o.tailRate, "tail-rate", 0, "requests per second of the tail table; 0 is a third of what nginx serves")
+	flags.Float64Var(&o.tailRate, "tail-rate", 0, "requests per second of the tail table; 0 is a sixth of what nginx serves")
 	flags.BoolVar(&o.markdown, "markdown", false, "also print the table for docs/production/performance.md")
 	flags.StringVar(&o.profile, "profile", "", "existing directory for each row's profiles; needs a data plane built with -tags profile")
 	flags.StringVar(&o.tables, "tables", "", "what to measure, separated by commas: "+strings.Join(tableNames(), ", ")+" (default: all but the last three; with -case, requests)")

@@ -60,7 +60,8 @@ func haproxyBeside(base testCase) testCase {
 	return testCase{id: strings.Replace(base.id, "nginx", "haproxy", 1), proxy: haproxy, shape: base.shape, keys: base.keys}
 }
 
-// compareTails loads the cases in turn, by default at a third of the capacity of the first.
+// compareTails loads the cases in turn, by default at a sixth of the capacity of the first. At a third, the
+// rows with plugins would nearly saturate their core, and measure its queue. startRows has used each key once.
 func (s *stack) compareTails(ctx context.Context, cases []testCase, o options) ([]*tailRow, error) {
 	clients, err := s.startRows(ctx, cases, o)
 	if err != nil {
@@ -73,7 +74,7 @@ func (s *stack) compareTails(ctx context.Context, cases []testCase, o options) (
 		if err != nil {
 			return nil, err
 		}
-		rate = float64(len(unpaced)) / capacityLength.Seconds() / 3
+		rate = float64(len(unpaced)) / capacityLength.Seconds() / 6
 	}
 	rows := make([]*tailRow, len(cases))
 	for i, c := range cases {
