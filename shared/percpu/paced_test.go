@@ -2,6 +2,7 @@ package percpu
 
 import (
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,6 +21,27 @@ func TestPacedPausesAfterEachTimeSlice(t *testing.T) {
 		}
 		if want := []int{2, 4, 6}; !slices.Equal(pausedBefore, want) {
 			t.Errorf("paused before %v, want %v", pausedBefore, want)
+		}
+	})
+}
+
+func TestPauseUnlockedReleasesTheLockOnlyDuringAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		var pacer Pacer
+		mu.Lock()
+		pacer.PauseUnlocked(&mu)
+		time.Sleep(timeSlice) // plays the work
+		go pacer.PauseUnlocked(&mu)
+		synctest.Wait()
+		if !mu.TryLock() {
+			t.Fatal("the lock is held during the pause")
+		}
+		mu.Unlock()
+		time.Sleep(minPause)
+		synctest.Wait()
+		if mu.TryLock() {
+			t.Error("the lock is free after the pause")
 		}
 	})
 }
