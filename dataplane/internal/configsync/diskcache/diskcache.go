@@ -311,7 +311,7 @@ func (c *Cache) Sync() error {
 	if c.log == nil {
 		return nil
 	}
-	if err := c.log.Sync(); err != nil {
+	if err := atomicfile.Sync(c.log); err != nil {
 		_ = c.closeLog()
 		return fmt.Errorf("sync disk cache: %w", err)
 	}
@@ -356,7 +356,7 @@ func (c *Cache) saveBase(p config.Position, changes []config.Change) error {
 		return fmt.Errorf("create disk cache log: %w", err)
 	}
 	if _, err = f.WriteString(c.sealer.logMagic()); err == nil {
-		err = f.Sync()
+		err = atomicfile.Sync(f)
 	}
 	if err != nil {
 		_ = f.Close()
@@ -378,8 +378,8 @@ func (c *Cache) saveBase(p config.Position, changes []config.Change) error {
 
 // removeGeneration deletes the base and log of a generation.
 func (c *Cache) removeGeneration(serial int) {
-	_ = os.Remove(c.path(serial, "base"))
-	_ = os.Remove(c.path(serial, "log"))
+	_ = atomicfile.Remove(c.path(serial, "base"))
+	_ = atomicfile.Remove(c.path(serial, "log"))
 }
 
 func (c *Cache) path(serial int, kind string) string {

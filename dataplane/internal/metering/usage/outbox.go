@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/percpu"
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
@@ -233,7 +234,7 @@ func (o *Outbox) seal(b *Batch) {
 func (o *Outbox) dropFirst() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	_ = os.Remove(o.path(o.queue[0])) // a file that stays is sent again, and ignored
+	_ = atomicfile.Remove(o.path(o.queue[0])) // a file that stays is sent again, and ignored
 	o.size -= o.queue[0].len()
 	delivered.Put(o.queue[0])
 	o.queue = slices.Delete(o.queue, 0, 1)
