@@ -37,6 +37,8 @@ type saver struct {
 	// progress is signalled after tried changes.
 	tried    atomic.Uint64
 	progress chan struct{}
+	// awaited is the sequence number of the last update that revokes access.
+	awaited atomic.Uint64
 	// overdue is the sequence number of the last update for which await timed out. Only the session
 	// uses it.
 	overdue uint64
@@ -65,8 +67,15 @@ const saveRetryInterval = 15 * time.Second
 const syncInterval = time.Second
 
 func newSaver(cache *diskcache.Cache, log hclog.Logger, snapshot func() (pendingSave, []config.Change)) *saver {
-	return &saver{cache: cache, log: log, snapshot: snapshot, signal: make(chan struct{}, 1), progress: make(chan struct{}, 1)}
+	s := &saver{cache: cache, log: log, snapshot: snapshot, signal: make(chan struct{}, 1), progress: make(chan struct{}, 1)}
+	if cache != nil {
+		cache.PaceWhile(s.canWait)
+	}
+	return s
 }
+
+// canWait reports whether no revocation waits for the disk.
+func (s *saver) canWait() bool { return s.awaited.Load() <= s.tried.Load() }
 
 // onSaved registers fn to be called with each position that reaches the disk, starting at once with the
 // latest. nil removes the callback. fn must not block.
@@ -119,6 +128,7 @@ const maxSaveWait = time.Second
 // awaitSaved waits until a queued update would survive a process crash. After a timeout, it does not wait
 // again until the disk has caught up.
 func (s *saver) awaitSaved(ctx context.Context, sequence uint64) {
+	s.awaited.Store(sequence)
 	if s.cache == nil || s.tried.Load() < s.overdue {
 		return
 	}

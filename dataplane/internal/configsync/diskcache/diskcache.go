@@ -40,6 +40,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/shared/atomicfile"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
@@ -65,6 +66,8 @@ type Cache struct {
 	// rekeyErr is the error from re-encrypting those files, or nil.
 	previous []*sealer
 	rekeyErr error
+	// canWait is the argument of PaceWhile, or nil.
+	canWait func() bool
 
 	mu       sync.Mutex
 	serial   int
@@ -213,7 +216,7 @@ func (c *Cache) Load(exclude func(config.Position) bool) LoadResult {
 		c.position = state.position
 		c.format = state.format
 		c.newUses = newUses{}
-		if need := c.newUses.apply(out.Update.Changes); need.Format > c.format {
+		if need := c.newUses.apply(out.Update.Changes, noPause); need.Format > c.format {
 			_ = c.raise(need) // an older release wrote the cache; after an error it can still read it, as before
 		}
 		if serial == c.serial && from == c.sealer && reader == c.sealer { // otherwise the next Save writes a new base and log
@@ -280,10 +283,10 @@ func (c *Cache) Save(u config.Update, snapshot func() (config.Position, []config
 	}
 	isNewGeneration := u.To.Generation > c.position.Generation
 	neededBefore := c.newUses.highest()
-	need := c.newUses.apply(u.Changes)
+	need := c.newUses.apply(u.Changes, noPause)
 	canLowerFormat := c.newUses.highest() < neededBefore
 	if c.logSize > c.logLimit || canLowerFormat || isNewGeneration {
-		err := c.saveBase(snapshot())
+		err := c.compact(snapshot())
 		if !errors.Is(err, syscall.ENOSPC) || c.log == nil {
 			return err
 		}
@@ -318,13 +321,32 @@ func (c *Cache) Sync() error {
 	return nil
 }
 
+// PaceWhile makes compactions pause for requests while canWait reports true. Call it before the first Save.
+func (c *Cache) PaceWhile(canWait func() bool) { c.canWait = canWait }
+
+// compact is saveBase for a cache whose files are intact, so that only the newest updates wait for it.
+func (c *Cache) compact(p config.Position, changes []config.Change) error {
+	var pacer percpu.Pacer
+	return c.replaceBase(p, changes, func() {
+		if c.canWait != nil && c.canWait() {
+			pacer.Pause()
+		}
+	})
+}
+
+func noPause() {}
+
 func (c *Cache) saveBase(p config.Position, changes []config.Change) error {
+	return c.replaceBase(p, changes, noPause)
+}
+
+func (c *Cache) replaceBase(p config.Position, changes []config.Change, pause func()) error {
 	c.validLogSize = 0
 	if err := os.MkdirAll(c.dir, 0o700); err != nil {
 		return fmt.Errorf("write disk cache: %w", err)
 	}
 	uses := newUses{}
-	need := uses.apply(changes)
+	need := uses.apply(changes, pause)
 	keep := maxBases
 	if c.mayHoldConvertedKeys(p, changes) {
 		keep = 1
@@ -334,13 +356,13 @@ func (c *Cache) saveBase(p config.Position, changes []config.Change) error {
 	}
 	serial := c.serial + 1
 	final := c.path(serial, "base")
-	size, err := writeBase(final, p, changes, c.sealer, need.Format)
+	size, err := writeBase(final, p, changes, c.sealer, need.Format, pause)
 	for _, old := range c.serials() {
 		if !errors.Is(err, syscall.ENOSPC) || c.log == nil || old >= c.serial {
 			break // never delete the base file of the current log: it holds the configuration served last
 		}
 		c.removeGeneration(old)
-		size, err = writeBase(final, p, changes, c.sealer, need.Format)
+		size, err = writeBase(final, p, changes, c.sealer, need.Format, pause)
 	}
 	if err != nil {
 		return fmt.Errorf("write disk cache: %w", err)
@@ -443,15 +465,15 @@ func readRecord(buffer []byte, r io.Reader) ([]byte, error) {
 	return payload, nil
 }
 
-func writeBase(path string, p config.Position, changes []config.Change, s *sealer, format uint32) (size int64, err error) {
+func writeBase(path string, p config.Position, changes []config.Change, s *sealer, format uint32, pause func()) (size int64, err error) {
 	err = atomicfile.WriteFunc(path, 0o600, func(w io.Writer) error {
-		size, err = encodeBase(w, p, changes, s, format)
+		size, err = encodeBase(w, p, changes, s, format, pause)
 		return err
 	})
 	return size, err
 }
 
-func encodeBase(f io.Writer, p config.Position, changes []config.Change, s *sealer, format uint32) (size int64, err error) {
+func encodeBase(f io.Writer, p config.Position, changes []config.Change, s *sealer, format uint32, pause func()) (size int64, err error) {
 	w := bufio.NewWriterSize(f, chunkSize)
 	magic := s.baseMagic()
 	write := func(b []byte) error {
@@ -468,6 +490,7 @@ func encodeBase(f io.Writer, p config.Position, changes []config.Change, s *seal
 	}
 	var part, record []byte
 	for i, c := range changes {
+		pause()
 		part = appendChange(part, c)
 		if len(part) >= chunkSize || i == len(changes)-1 {
 			record = s.sealRecordInto(record, magic, part)

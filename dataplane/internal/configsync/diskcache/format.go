@@ -72,10 +72,11 @@ type newUses map[uint32]map[entityKey]bool
 // maxNewUses bounds the entities of one format in newUses.
 const maxNewUses = 10_000
 
-// apply updates the sets, and returns the most that any of the changes needs.
-func (u newUses) apply(changes []config.Change) (most vocabulary.Need) {
+// apply updates the sets, and returns the most that any of the changes needs. It calls pause before each.
+func (u newUses) apply(changes []config.Change, pause func()) (most vocabulary.Need) {
 	d := detector()
 	for i := range changes {
+		pause()
 		c := &changes[i]
 		key := entityKey{c.Kind, c.ID}
 		for _, entities := range u {

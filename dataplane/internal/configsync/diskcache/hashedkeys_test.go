@@ -14,7 +14,7 @@ func TestManyHashedKeysRaiseTheFormatInBoundedMemory(t *testing.T) {
 		changes[i] = config.Change{Op: config.Put, Kind: "keyauth_credentials", ID: strconv.Itoa(i), Body: []byte(`{"key_hash":"0"}`)}
 	}
 	uses := newUses{}
-	if need := uses.apply(changes); need.Format <= vocabulary.FirstFormat || len(uses[need.Format]) > maxNewUses {
+	if need := uses.apply(changes, noPause); need.Format <= vocabulary.FirstFormat || len(uses[need.Format]) > maxNewUses {
 		t.Errorf("got format %d and %d entries, want a raised format and at most %d", need.Format, len(uses[need.Format]), maxNewUses)
 	}
 }
