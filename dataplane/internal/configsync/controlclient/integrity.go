@@ -24,6 +24,8 @@ const (
 	// maxDebt limits how much of an overrun is deducted from later time slices. A very long overrun
 	// usually means that the process was paused, for example with its container, and used no CPU.
 	maxDebt = time.Second
+	// stepEntities is the number of built entities that are inspected without a chance to pause.
+	stepEntities = 64
 )
 
 // checkBudget tracks the time available to the integrity check. An overrun is deducted from the next
@@ -50,6 +52,9 @@ func (p *checkBudget) charge(d time.Duration) {
 	p.remaining = max(p.remaining-d, -maxDebt)
 	p.used += d
 }
+
+// checkCursor is where the integrity check continues. An update may move an entity past it, until the next pass.
+type checkCursor struct{ bucket, entry int }
 
 // Integrity holds the results of the node's in-memory integrity checks.
 type Integrity struct {
@@ -82,7 +87,7 @@ func (c *Client) runIntegrityChecks(ctx context.Context) {
 	ticker := time.NewTicker(sliceTime)
 	defer ticker.Stop()
 	scratch := roothash.New()
-	next := 0
+	var next checkCursor
 	var budget checkBudget
 	for {
 		select {
@@ -94,15 +99,14 @@ func (c *Client) runIntegrityChecks(ctx context.Context) {
 			c.o.Guard.Check()
 		}
 		budget.startSlice(cpuTime())
-		for range percpu.Paced(int(roothash.Buckets*sliceTime/passTime) + 1) {
-			if budget.remaining <= 0 {
-				break
-			}
+		var pacer percpu.Pacer
+		for buckets := int(roothash.Buckets*sliceTime/passTime) + 1; buckets > 0 && budget.remaining > 0; {
+			pacer.Pause()
 			if c.waiting.Load() > 0 || !c.applyMu.TryLock() {
 				break // updates have priority
 			}
 			began := time.Now()
-			needsRepair, done := c.checkBucket(ctx, next, scratch)
+			needsRepair, done := c.checkBucket(ctx, &next, scratch)
 			at := c.state.position
 			c.applyMu.Unlock()
 			budget.charge(time.Since(began))
@@ -110,23 +114,33 @@ func (c *Client) runIntegrityChecks(ctx context.Context) {
 				c.requestRepair(at)
 			}
 			if !done {
-				break
+				continue
 			}
-			if next++; next == roothash.Buckets {
-				next = 0
+			buckets--
+			next = checkCursor{bucket: (next.bucket + 1) % roothash.Buckets}
+			if next.bucket == 0 {
 				c.updateStatus(func(f *Status) { f.Integrity.Passes++ })
 			}
 		}
 	}
 }
 
-// checkBucket verifies one bucket. It reports whether the control plane must repair it, and whether the
-// check finished; it stops early if an update is waiting. The caller must hold c.applyMu.
-func (c *Client) checkBucket(ctx context.Context, number int, scratch *roothash.Tree) (needsRepair, done bool) {
-	b := c.state.buckets[number]
+// checkBucket takes one step in the cursor's bucket. It reports whether the control plane must repair the
+// bucket, and whether its check is finished. The caller must hold c.applyMu.
+func (c *Client) checkBucket(ctx context.Context, next *checkCursor, scratch *roothash.Tree) (needsRepair, done bool) {
 	if c.state.position.IsZero() {
 		return false, true
 	}
+	if next.entry == 0 {
+		if needsRepair := c.checkBytes(next.bucket, scratch); needsRepair {
+			return true, true
+		}
+	}
+	return false, c.checkBuilt(ctx, next)
+}
+
+// checkBytes compares the bytes of a bucket's entities with their hashes.
+func (c *Client) checkBytes(number int, scratch *roothash.Tree) (needsRepair bool) {
 	before := c.state.position
 	corrupted, intact := c.state.verifyBucket(number, scratch)
 	if len(corrupted) > 0 || !intact {
@@ -145,38 +159,43 @@ func (c *Client) checkBucket(ctx context.Context, number int, scratch *roothash.
 				f.Position = at
 				f.Integrity.requested += len(corrupted)
 			})
-			return true, true
+			return true
 		}
 	}
+	return false
+}
+
+// checkBuilt inspects the next built entities, and reports whether they were the last of their bucket. It
+// stops early if an update is waiting.
+func (c *Client) checkBuilt(ctx context.Context, next *checkCursor) (done bool) {
 	inspector, ok := c.o.Applier.(config.Inspector)
 	if !ok {
-		return false, true
+		return true
 	}
+	entries := c.state.buckets[next.bucket].entries
+	end := min(next.entry+stepEntities, len(entries))
 	var rebuild []config.Change
-	done = true
-	for _, e := range b.entries {
-		if c.waiting.Load() > 0 {
-			done = false
-			break
-		}
+	for ; next.entry < end && c.waiting.Load() == 0; next.entry++ {
+		e := entries[next.entry]
 		k := e.key()
 		if err := inspector.Inspect(k.kind, k.id); err != nil {
 			c.recordCorruption(k, err.Error())
 			rebuild = append(rebuild, e.change())
 		}
 	}
+	done = next.entry >= len(entries)
 	if len(rebuild) == 0 {
-		return false, done
+		return done
 	}
-	u := config.Update{From: before, To: c.state.position, Changes: rebuild, Source: c.Status().Source}
+	u := config.Update{From: c.state.position, To: c.state.position, Changes: rebuild, Source: c.Status().Source}
 	reasons, err := c.build(ctx, u)
 	if err != nil {
 		c.log.Error("failed to rebuild entities corrupted in memory", "error", err, "reason", firstReason(reasons))
-		return false, done
+		return done
 	}
 	c.log.Info("rebuilt entities corrupted in memory", "entities", len(rebuild))
 	c.updateStatus(func(f *Status) { f.Integrity.Repaired += len(rebuild) })
-	return false, done
+	return done
 }
 
 func (c *Client) recordCorruption(k key, reason string) {

@@ -226,6 +226,34 @@ func TestCorruptedBuildIsRebuilt(t *testing.T) {
 	})
 }
 
+// TestIntegrityCheckCoversALargeBucket checks that the steps in which a bucket is checked skip no entity.
+func TestIntegrityCheckCoversALargeBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all := entities{}
+		for i := 0; len(all) < 150; i++ {
+			if id := fmt.Sprintf("%06d", i); roothash.BucketOf("services", id) == 7 {
+				all[id] = "one"
+			}
+		}
+		c, a := newFakeControlPlane(t), &inspectingApplier{flipped: map[string]bool{}}
+		cl := c.startWith(a, nil)
+		s := c.acceptNode(time.Minute)
+		s.snapshot(1, all, false)
+		s.ack(configv1.Ack_STATE_APPLIED)
+		a.mu.Lock()
+		for id := range all {
+			a.flipped[id] = true
+		}
+		a.mu.Unlock()
+		testkit.Eventually(t, func() error {
+			if got := cl.Status().Integrity; got.Found != len(all) || got.Repaired != len(all) {
+				return fmt.Errorf("got %+v, want %d found and repaired", got, len(all))
+			}
+			return nil
+		})
+	})
+}
+
 // blockingInspector is an applier whose Inspect blocks until the test releases it.
 type blockingInspector struct {
 	applier
