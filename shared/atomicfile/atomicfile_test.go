@@ -10,6 +10,26 @@ import (
 	"time"
 )
 
+func TestErrorsAreThoseOfPackageOS(t *testing.T) {
+	dir := t.TempDir()
+	missing := filepath.Join(dir, "missing")
+	other := filepath.Join(dir, "other")
+	reader, pipe, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = errors.Join(reader.Close(), pipe.Close()) }()
+	for name, tt := range map[string]struct{ got, want error }{
+		"Rename": {Rename(missing, other), os.Rename(missing, other)},
+		"Remove": {Remove(missing), os.Remove(missing)},
+		"Sync":   {Sync(pipe), pipe.Sync()},
+	} {
+		if tt.got == nil || tt.got.Error() != tt.want.Error() || !errors.Is(tt.got, errors.Unwrap(tt.want)) {
+			t.Errorf("%s: error = %v, want %v", name, tt.got, tt.want)
+		}
+	}
+}
+
 func TestSecondWrite(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
