@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/server/status"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/procmetrics"
 )
@@ -46,7 +47,9 @@ func (d *DataPlane) targetHealth() []status.Target {
 		return nil
 	}
 	var out []status.Target
+	var pacer percpu.Pacer
 	for _, u := range p.Upstreams() {
+		pacer.Pause()
 		health := u.Health().Targets
 		for _, t := range u.Targets {
 			h := health[t.Entity.ID]

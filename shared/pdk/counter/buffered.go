@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // bufferedStore is a write-behind cache of counts in Redis. It decides locally while its counts are
@@ -175,8 +176,10 @@ func (s *bufferedStore) sync(context.Context) {
 	var inFlight sync.WaitGroup
 	defer inFlight.Wait()
 	sent := 0
+	var pacer percpu.Pacer
 	for i := range s.table.shards {
 		for e := range s.table.shards[i].all { //nolint:contextcheck // pipelines have the Redis timeout
+			pacer.Pause()
 			if e.pendingSyncs.Load() <= 0 {
 				continue
 			}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/eviction"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // sweepInterval is how often expired entries are dropped.
@@ -119,12 +120,16 @@ func (s *shard) all(yield func(*entry) bool) {
 	}
 }
 
-// liveEntries returns the entries that have a count in an unexpired window. It also includes entries
-// used in the last second or waiting for Redis, because a request may be about to count in them.
+// isLive reports whether the entry has a count in an unexpired window. It is also true for an entry that was
+// used in the last second or waits for Redis, because a request may be about to count in it.
+func (e *entry) isLive(now int64) bool {
+	return e.lastUsed.Load() >= now-1 || e.waiting.Load() > 0 || e.evictionRank(now) != (eviction.Rank{})
+}
+
 func (s *shard) liveEntries(now int64) []*entry {
 	var list []*entry
 	for e := range s.all {
-		if e.lastUsed.Load() >= now-1 || e.waiting.Load() > 0 || e.evictionRank(now) != (eviction.Rank{}) {
+		if e.isLive(now) {
 			list = append(list, e)
 		}
 	}
@@ -137,14 +142,25 @@ func (t *table) sweep(now int64) {
 	if interval := now / int64(sweepInterval/time.Second); t.lastSweep.Swap(interval) == interval {
 		return
 	}
+	var pacer percpu.Pacer
 	for i := range t.shards {
 		s := &t.shards[i]
-		s.mu.Lock()
-		if live := s.liveEntries(now); len(live) < s.n {
-			s.rebuildLocked(live)
+		if s.hasExpired(now, &pacer) {
+			s.mu.Lock()
+			s.rebuildLocked(s.liveEntries(now))
+			s.mu.Unlock()
 		}
-		s.mu.Unlock()
 	}
+}
+
+func (s *shard) hasExpired(now int64, pacer *percpu.Pacer) bool {
+	for e := range s.all {
+		pacer.Pause()
+		if !e.isLive(now) {
+			return true
+		}
+	}
+	return false
 }
 
 // Len returns the number of keys.

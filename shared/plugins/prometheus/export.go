@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // appendMetrics appends the node's series in the Prometheus text format.
@@ -29,30 +30,34 @@ type exportedRoute struct {
 }
 
 func (s *seriesSet) append(b []byte) []byte {
+	pacer := new(percpu.Pacer)
 	var all []exportedRoute
 	for key, r := range *s.routes.Load() {
+		pacer.Pause()
 		labels := pdk.AppendLabel(pdk.AppendLabel(nil, "service", key.service), "route", key.route)
 		all = append(all, exportedRoute{key, r, string(labels), string(pdk.AppendLabel([]byte{','}, "workspace", key.workspace)[1:])})
 	}
 	slices.SortFunc(all, func(a, b exportedRoute) int {
+		pacer.Pause()
 		return cmp.Or(cmp.Compare(a.service, b.service), cmp.Compare(a.route, b.route), cmp.Compare(a.workspace, b.workspace))
 	})
 	var requests, streams []exportedRoute
 	for _, r := range all {
+		pacer.Pause()
 		if r.stream {
 			streams = append(streams, r)
 		} else {
 			requests = append(requests, r)
 		}
 	}
-	b = appendStatuses(b, requests, "kong_http_requests_total", "Requests by service, route, status, response source and consumer.")
-	b = appendStatuses(b, streams, "kong_stream_sessions_total", "Streams by service, route, status and source.")
-	b = appendBandwidth(b, all)
-	b = appendLatency(b, all, "kong_kong_latency_ms", "Gateway latency before the upstream call, in milliseconds.", func(l *latencies) *histogram { return &l.kong })
-	b = appendLatency(b, requests, "kong_upstream_latency_ms", "Upstream latency, in milliseconds.", func(l *latencies) *histogram { return &l.upstream })
-	b = appendLatency(b, requests, "kong_request_latency_ms", "Milliseconds from the first byte of a request to the last one of the response.", func(l *latencies) *histogram { return &l.request })
-	b = appendLatency(b, streams, "kong_session_duration_ms", "Milliseconds that streams were open.", func(l *latencies) *histogram { return &l.request })
-	b = appendMCP(b, requests)
+	b = appendStatuses(b, pacer, requests, "kong_http_requests_total", "Requests by service, route, status, response source and consumer.")
+	b = appendStatuses(b, pacer, streams, "kong_stream_sessions_total", "Streams by service, route, status and source.")
+	b = appendBandwidth(b, pacer, all)
+	b = appendLatency(b, pacer, all, "kong_kong_latency_ms", "Gateway latency before the upstream call, in milliseconds.", func(l *latencies) *histogram { return &l.kong })
+	b = appendLatency(b, pacer, requests, "kong_upstream_latency_ms", "Upstream latency, in milliseconds.", func(l *latencies) *histogram { return &l.upstream })
+	b = appendLatency(b, pacer, requests, "kong_request_latency_ms", "Milliseconds from the first byte of a request to the last one of the response.", func(l *latencies) *histogram { return &l.request })
+	b = appendLatency(b, pacer, streams, "kong_session_duration_ms", "Milliseconds that streams were open.", func(l *latencies) *histogram { return &l.request })
+	b = appendMCP(b, pacer, requests)
 	b = s.appendSeriesUsage(s.appendModels(b))
 	b = pdk.AppendMetric(b, "kong_nginx_metric_errors_total", "counter", "Measurements that were not counted because there are too many series.")
 	b = append(b, "kong_nginx_metric_errors_total "...)
@@ -69,14 +74,25 @@ func (s *seriesSet) appendSeriesUsage(b []byte) []byte {
 	return fmt.Appendf(pdk.AppendMetric(b, name+"_limit", "gauge", "Maximum series of the prometheus plugin."), "%s_limit %d\n", name, s.max)
 }
 
-func appendStatuses(b []byte, all []exportedRoute, name, help string) []byte {
+func sortedKeys[V any](m map[string]V, pacer *percpu.Pacer) []string {
+	pacer.Pause()
+	return slices.SortedFunc(maps.Keys(m), func(a, b string) int {
+		pacer.Pause()
+		return cmp.Compare(a, b)
+	})
+}
+
+func appendStatuses(b []byte, pacer *percpu.Pacer, all []exportedRoute, name, help string) []byte {
 	wroteHeader := false
 	for _, r := range all {
+		pacer.Pause()
 		codes := *r.codes.Load()
 		keys := slices.SortedFunc(maps.Keys(codes), func(a, b codeKey) int {
+			pacer.Pause()
 			return cmp.Or(cmp.Compare(a.code, b.code), cmp.Compare(a.consumer, b.consumer))
 		})
 		for _, key := range keys {
+			pacer.Pause()
 			if !wroteHeader {
 				b = pdk.AppendMetric(b, name, "counter", help)
 				wroteHeader = true
@@ -99,11 +115,12 @@ func appendStatuses(b []byte, all []exportedRoute, name, help string) []byte {
 	return b
 }
 
-func appendBandwidth(b []byte, all []exportedRoute) []byte {
+func appendBandwidth(b []byte, pacer *percpu.Pacer, all []exportedRoute) []byte {
 	wroteHeader := false
 	for _, r := range all {
 		byConsumer := *r.traffic.Load()
-		for _, consumer := range slices.Sorted(maps.Keys(byConsumer)) {
+		for _, consumer := range sortedKeys(byConsumer, pacer) {
+			pacer.Pause()
 			if !wroteHeader {
 				b = pdk.AppendMetric(b, "kong_bandwidth_bytes", "counter", "Bytes of requests (ingress) and responses (egress).")
 				wroteHeader = true
@@ -123,9 +140,10 @@ func appendBandwidth(b []byte, all []exportedRoute) []byte {
 	return b
 }
 
-func appendLatency(b []byte, all []exportedRoute, name, help string, pick func(l *latencies) *histogram) []byte {
+func appendLatency(b []byte, pacer *percpu.Pacer, all []exportedRoute, name, help string, pick func(l *latencies) *histogram) []byte {
 	wroteHeader := false
 	for _, r := range all {
+		pacer.Pause()
 		l := r.latencies.Load()
 		if l == nil {
 			continue

@@ -2,11 +2,11 @@ package prometheus
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"sync/atomic"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 var sizeBuckets = []int64{256, 1 << 10, 4 << 10, 16 << 10, 64 << 10, 256 << 10, 1 << 20, 4 << 20}
@@ -97,27 +97,29 @@ func (l *byLabels[V]) find(s *seriesSet, x *pdk.Exchange, r *routeMetrics, label
 	return &v
 }
 
-func appendMCP(b []byte, routes []exportedRoute) []byte {
+func appendMCP(b []byte, pacer *percpu.Pacer, routes []exportedRoute) []byte {
 	if !slices.ContainsFunc(routes, func(r exportedRoute) bool { return r.mcp.load() != nil }) {
 		return b
 	}
-	b = appendMCPHistograms(b, routes, "kong_ai_mcp_latency_ms", "MCP latency, in milliseconds.", func(m *mcpMetrics) *histogram { return &m.latency })
-	b = appendMCPHistograms(b, routes, "kong_ai_mcp_response_body_size_bytes", "Size of MCP responses.", func(m *mcpMetrics) *histogram { return &m.size })
+	b = appendMCPHistograms(b, pacer, routes, "kong_ai_mcp_latency_ms", "MCP latency, in milliseconds.", func(m *mcpMetrics) *histogram { return &m.latency })
+	b = appendMCPHistograms(b, pacer, routes, "kong_ai_mcp_response_body_size_bytes", "Size of MCP responses.", func(m *mcpMetrics) *histogram { return &m.size })
 	b = pdk.AppendMetric(b, "kong_ai_mcp_error_total", "counter", "MCP errors by type.")
 	for _, r := range routes {
 		all := r.mcpErrors.load()
-		for _, labels := range slices.Sorted(maps.Keys(all)) {
+		for _, labels := range sortedKeys(all, pacer) {
+			pacer.Pause()
 			b = fmt.Appendf(b, "kong_ai_mcp_error_total{%s%s,%s} %d\n", r.labels, r.workspaceLabel, labels, all[labels].total())
 		}
 	}
 	return b
 }
 
-func appendMCPHistograms(b []byte, routes []exportedRoute, name, help string, pick func(*mcpMetrics) *histogram) []byte {
+func appendMCPHistograms(b []byte, pacer *percpu.Pacer, routes []exportedRoute, name, help string, pick func(*mcpMetrics) *histogram) []byte {
 	b = pdk.AppendMetric(b, name, "histogram", help)
 	for _, r := range routes {
 		all := r.mcp.load()
-		for _, labels := range slices.Sorted(maps.Keys(all)) {
+		for _, labels := range sortedKeys(all, pacer) {
+			pacer.Pause()
 			b = appendHistogram(b, name, r.labels+r.workspaceLabel+","+labels, pick(all[labels]))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 const (
@@ -59,6 +60,9 @@ func hasConsumer(view pdk.View, username string) bool {
 // Prune removes the series of routes, services, consumers and workspaces that were deleted or renamed.
 // The data plane calls it periodically.
 func (s *seriesSet) Prune() {
+	if !s.hasDeletedEntities() {
+		return
+	}
 	s.mu.Lock()
 	before := s.series
 	s.pruneLocked(time.Time{})
@@ -67,6 +71,45 @@ func (s *seriesSet) Prune() {
 	if removed >= freeMemoryThreshold {
 		debug.FreeOSMemory() // an idle node would otherwise not run the garbage collector for two minutes
 	}
+}
+
+// hasDeletedEntities reports whether there is anything to prune. Unlike pruning, it can pause for requests:
+// if it takes an entity that is added meanwhile for deleted, pruning finds that it is not.
+func (s *seriesSet) hasDeletedEntities() bool {
+	views := s.workspaces()
+	if views == nil {
+		return false
+	}
+	var pacer percpu.Pacer
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for key, r := range *s.routes.Load() {
+		pacer.PauseUnlocked(&s.mu)
+		view := views[key.workspace]
+		if r.configured && !hasRoute(view, key) {
+			return true
+		}
+		for name := range r.consumers {
+			pacer.PauseUnlocked(&s.mu)
+			if !hasConsumer(view, name) {
+				return true
+			}
+		}
+	}
+	for key := range *s.byModel.Load() {
+		if views[key.workspace] == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// workspaces returns nil if the node's configuration is not available.
+func (s *seriesSet) workspaces() map[string]pdk.View {
+	if s.config == nil {
+		return nil
+	}
+	return s.config.Workspaces()
 }
 
 // pruneIfFullLocked prunes the set if n more series would exceed the limit and pruning is likely to
@@ -87,10 +130,7 @@ func (s *seriesSet) pruneIfFullLocked(x *pdk.Exchange, n int) {
 // pruneLocked removes the series of deleted entities, and of routes that were never configured and have
 // been unused since idleSince.
 func (s *seriesSet) pruneLocked(idleSince time.Time) {
-	var views map[string]pdk.View
-	if s.config != nil {
-		views = s.config.Workspaces()
-	}
+	views := s.workspaces()
 	deleteWhere(&s.routes, func(key routeKey, r *routeMetrics) bool {
 		view := views[key.workspace]
 		if r.configured && views == nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 const (
@@ -212,9 +213,21 @@ func (m *memory) sweep(now time.Time) {
 	if now.UnixNano()-last < int64(sweepInterval) || !m.swept.CompareAndSwap(last, now.UnixNano()) {
 		return
 	}
-	m.dropMatching(m.shards[:], func(e *entry) bool { return e.firstUnexpired(now) == nil })
+	var pacer percpu.Pacer
+	for i := range m.shards {
+		s := &m.shards[i]
+		s.mu.Lock()
+		for _, e := range s.entries {
+			if e.firstUnexpired(now) == nil {
+				m.dropLocked(s, e)
+			}
+			pacer.PauseUnlocked(&s.mu) // last, because a request may replace e meanwhile
+		}
+		s.mu.Unlock()
+	}
 }
 
+// dropMatching does not pause, because a purge must not miss an entry that is replaced meanwhile.
 func (m *memory) dropMatching(in []shard, match func(e *entry) bool) (dropped bool) {
 	for i := range in {
 		s := &in[i]

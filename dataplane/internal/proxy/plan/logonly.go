@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // IsLogOnly reports whether the config only records what it would refuse. i may be nil.
@@ -33,7 +34,9 @@ func indexesOf(configs []*Instance) []*scopeIndex {
 func (p *Plan) AppendLogOnlyMetrics(b []byte) []byte {
 	const name = "sluice_dataplane_log_only_refusals_total"
 	start := len(b)
+	var pacer percpu.Pacer
 	for id, i := range p.instances.All {
+		pacer.Pause()
 		if !i.IsLogOnly() {
 			continue
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/expression"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // Plan is a compiled configuration, ready to serve requests.
@@ -216,10 +217,12 @@ func (p *Plan) Upstreams() []*balancer.Upstream {
 	return out
 }
 
-// Configs returns the enabled configs of a plugin.
+// Configs returns the enabled configs of a plugin. It pauses for requests, so they must not call it.
 func (p *Plan) Configs(plugin string) []*entity.Plugin {
 	var out []*entity.Plugin
+	var pacer percpu.Pacer
 	p.instances.All(func(_ string, i *Instance) bool {
+		pacer.Pause()
 		if i.Plugin.Name == plugin {
 			out = append(out, i.Entity)
 		}

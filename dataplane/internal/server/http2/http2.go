@@ -25,6 +25,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/budget"
 	"github.com/sluice-gateway/sluice/shared/connlimit"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // Handler responds to requests.
@@ -243,7 +244,9 @@ func (e *Engine) sweep() {
 	for {
 		select {
 		case now := <-ticker.C:
+			var pacer percpu.Pacer
 			for _, c := range e.openConns() {
+				pacer.Pause()
 				c.Sweep(now, l)
 			}
 			e.goAwayIdle()

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
 
@@ -22,13 +23,15 @@ func (h *Handler) serveMetrics(w http.ResponseWriter, _ *http.Request) {
 // Metrics renders the node's metrics, under Kong's names where they exist, followed by the plugins'
 // metrics.
 func (h *Handler) Metrics() []byte {
-	b := h.appendNodeMetrics(nil)
+	last := h.metricsSize.Load()
+	b := h.appendNodeMetrics(make([]byte, 0, last+last/16)) // growing would copy megabytes without a pause
 	if h.o.Targets != nil {
 		b = appendTargets(b, h.o.Targets())
 	}
 	if h.o.Metrics != nil {
 		b = h.o.Metrics(b)
 	}
+	h.metricsSize.Store(int64(len(b)))
 	return b
 }
 
@@ -117,7 +120,7 @@ var healthStates = [...]string{"healthchecks_off", "healthy", "unhealthy", "dns_
 // appendTargets appends one sample per target and state: 1 for the current state, 0 for the others.
 func appendTargets(b []byte, targets []Target) []byte {
 	const name = "kong_upstream_target_health"
-	for i := range targets {
+	for i := range percpu.Paced(len(targets)) {
 		t := &targets[i]
 		if i == 0 {
 			b = pdk.AppendMetric(b, name, "gauge", "Target health: 1 for the current state, 0 for the others.")

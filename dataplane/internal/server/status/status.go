@@ -114,6 +114,8 @@ type Handler struct {
 	mux      *http.ServeMux
 	started  time.Time
 	draining atomic.Bool
+	// metricsSize is the length of the last result of Metrics.
+	metricsSize atomic.Int64
 }
 
 // New returns a Handler.

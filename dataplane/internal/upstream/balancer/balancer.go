@@ -21,6 +21,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/shared/percpu"
 	"github.com/sluice-gateway/sluice/shared/resolver"
 )
 
@@ -122,7 +123,9 @@ func (b *Balancer) deleteUnusedState(now time.Time) {
 		all = append(all, g)
 	}
 	b.mu.Unlock()
+	var pacer percpu.Pacer
 	for _, g := range all {
+		pacer.Pause()
 		if !g.sweep(now) {
 			continue
 		}

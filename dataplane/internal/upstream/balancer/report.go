@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // Report is the target health summary that a node pushes to the control plane.
@@ -37,7 +39,9 @@ func (b *Balancer) Report(limit int) Report {
 	}
 	b.mu.Unlock()
 	now := time.Now().UnixNano()
+	var pacer percpu.Pacer
 	for _, g := range groups {
+		pacer.Pause()
 		u := g.newestVersion()
 		if u == nil {
 			continue

@@ -23,6 +23,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/budget"
 	"github.com/sluice-gateway/sluice/shared/connlimit"
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // EndpointKey identifies a connection pool.
@@ -244,8 +245,8 @@ func (t *Transport) sweep() {
 				all = append(all, e)
 			}
 			t.mu.Unlock()
-			for _, e := range all {
-				e.sweep(now, interval)
+			for i := range percpu.Paced(len(all)) {
+				all[i].sweep(now, interval)
 			}
 			clear(all)
 		}
