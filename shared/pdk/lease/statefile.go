@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 const (
@@ -21,9 +23,8 @@ const (
 	maxRecords = 1 << 16
 	// sweepInterval is the time between two searches for the records of ended windows.
 	sweepInterval = 5 * time.Second
-	// writeStep and sweepStep are how many records the background writes or visits while it holds a lock.
-	writeStep, sweepStep = 16, 1024
-	sweepPause           = 100 * time.Microsecond
+	// writeStep is how many records the background writes while it holds a lock.
+	writeStep = 16
 )
 
 // stateFile keeps a node's counters in a file of fixed-size slots. The first holds the version and the
@@ -231,7 +232,7 @@ func (f *stateFile) sweep(now int64) {
 // sweepLocked releases f.mu between its steps. A record that it misses meanwhile is new, and so already marked.
 func (f *stateFile) sweepLocked(now int64, rewrite bool) {
 	f.firstEnd = math.MaxInt64
-	visited := 0
+	var pacer percpu.Pacer
 	for _, entries := range f.tables {
 		for _, e := range entries {
 			if e.window.End < now {
@@ -242,12 +243,7 @@ func (f *stateFile) sweepLocked(now int64, rewrite bool) {
 			if rewrite {
 				f.markLocked(e)
 			}
-			visited++
-			if visited%sweepStep == 0 {
-				f.mu.Unlock()
-				time.Sleep(sweepPause)
-				f.mu.Lock()
-			}
+			pacer.PauseUnlocked(&f.mu)
 		}
 	}
 }
