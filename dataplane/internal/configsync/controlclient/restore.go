@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // Restore serves the newest configuration in the disk cache, or else the fallback. If neither is
@@ -177,9 +178,15 @@ func (c *Client) recordServed(u config.Update, skipped []config.EntityError) {
 	})
 }
 
-// snapshot returns the whole served configuration, for saving.
+// snapshot returns the whole served configuration, for saving. It pauses for requests while no update waits.
 func (c *Client) snapshot() (pendingSave, []config.Change) {
 	c.lockForApply()
 	defer c.applyMu.Unlock()
-	return pendingSave{config.Update{To: c.state.position}, c.state.sequence}, c.state.all()
+	var pacer percpu.Pacer
+	entities := c.state.allWithPauses(func() {
+		if c.waiting.Load() == 0 && c.saver.canWait() {
+			pacer.Pause()
+		}
+	})
+	return pendingSave{config.Update{To: c.state.position}, c.state.sequence}, entities
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
 // Count is one counter. Of is the status or histogram bucket, and N is how often it occurred.
@@ -42,10 +44,6 @@ const (
 	minIntervals = 4
 	// sliceSeries bounds the series of a slice, and so the size of a message.
 	sliceSeries = 250
-	// EndInterval pauses after every pauseSeries series, so that it does not delay requests. It sleeps,
-	// because after runtime.Gosched the scheduler resumes it without polling the network.
-	pauseSeries = 100
-	pause       = 100 * time.Microsecond
 )
 
 // backlog holds the time intervals that the control plane has not confirmed, oldest first.
@@ -75,10 +73,9 @@ func (s *Set) EndInterval() {
 	s.mu.Unlock()
 	kept := make([]*Series, 0, len(all))
 	out := Slice{End: now, Length: length}
-	for i, series := range all {
-		if i > 0 && i%pauseSeries == 0 {
-			time.Sleep(pause)
-		}
+	var pacer percpu.Pacer
+	for _, series := range all {
+		pacer.Pause()
 		if s.collect(series, &out) {
 			kept = append(kept, series)
 		}
