@@ -46,7 +46,7 @@ type Node struct {
 	// epoch numbers the periods in which the node has missed no notice. It is 0 while the node gets none.
 	// An allowance is valid only in the epoch in which it was granted.
 	epoch atomic.Uint64
-	// generation numbers the periods in which the control plane has lost no count.
+	// generation numbers the periods in which the control plane has lost no count, and the node has missed few.
 	generation atomic.Uint64
 	// serving is the number of tables that run.
 	serving atomic.Int32

@@ -60,6 +60,10 @@ func CounterID(plugin, name string, w Window) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
+// maxNoticeGap is how long a node may miss notices without reading all its counters again. Its shares in the next
+// outage come from those.
+const maxNoticeGap = 15 * time.Second
+
 // Follow receives notices until ctx is done, and then gives up the node's allowances. The tables made by
 // NewPluginTable hold allowances only while it does. Stop them first, so that they report their usage.
 func (n *Node) Follow(ctx context.Context, source NoticeSource) {
@@ -69,6 +73,7 @@ func (n *Node) Follow(ctx context.Context, source NoticeSource) {
 		return
 	}
 	var cursor Cursor
+	heard := time.Now()
 	for ctx.Err() == nil {
 		notices, err := source.NoticesAfter(ctx, cursor)
 		if err != nil {
@@ -78,8 +83,12 @@ func (n *Node) Follow(ctx context.Context, source NoticeSource) {
 			continue
 		}
 		if notices.Gap {
+			if time.Since(heard) > maxNoticeGap {
+				n.generation.Add(1)
+			}
 			n.setFollowing(true)
 		}
+		heard = time.Now()
 		cursor = notices.Cursor
 		n.deliver(&notices)
 	}

@@ -80,10 +80,12 @@ func TestReportRepeatsOnlyWhatTheLedgerMayLack(t *testing.T) {
 		name                  string
 		state                 int32
 		losesCounts, unnamed  bool
+		longer                time.Duration
 		wantLeast, wantAtMost int64
 	}{
 		{name: "restart", state: planeDown, wantLeast: 10, wantAtMost: 10},
 		{name: "freeze", state: planeHung, wantLeast: 10, wantAtMost: 11},
+		{name: "long absence", state: planeDown, longer: time.Minute, wantLeast: customers, wantAtMost: customers + 10},
 		{name: "restart that loses counts", state: planeDown, losesCounts: true, wantLeast: customers, wantAtMost: customers + 10},
 		{name: "loss without a failed call", state: planeUp, losesCounts: true, wantLeast: customers, wantAtMost: customers + 20},
 		{name: "older control plane", state: planeDown, losesCounts: true, unnamed: true, wantLeast: customers, wantAtMost: 2 * customers},
@@ -92,7 +94,7 @@ func TestReportRepeatsOnlyWhatTheLedgerMayLack(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, d := newCustomers(t, test.unnamed)
 				s.state.Store(test.state)
-				time.Sleep(7 * time.Second)
+				time.Sleep(7*time.Second + test.longer)
 				for i := range 10 {
 					s.nodes[0].table.Counter(strconv.Itoa(i)).Take(s.window, customerLimit)
 				}
