@@ -2,6 +2,7 @@ package catalog_test
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -58,7 +59,9 @@ func TestEveryWriteRefusesARouteWithTooManyCombinations(t *testing.T) {
 
 func TestStoredRouteWithTooManyCombinationsKeepsWorking(t *testing.T) {
 	large := routeOfSize(400, 400)
-	dump := declareRoutes(large)
+	withoutID := maps.Clone(large)
+	delete(withoutID, "id")
+	dump := declareRoutes(withoutID)
 	dump.KeepExistingIDs = true
 	if _, err := newFixture(t).Declare(t.Context(), dump); err != nil {
 		t.Errorf("a dump on a new gateway: %v", err)

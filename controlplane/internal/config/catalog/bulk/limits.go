@@ -67,8 +67,7 @@ func (r *replacer) checkRouteSize(k *model.Kind, p *pendingEntity) error {
 	if err == nil {
 		return nil
 	}
-	isExported := r.isDump && p.given[k.PK] != nil
-	restoresGateway := (r.isStartupFile || isExported) && !r.mayDelete(k)
+	restoresGateway := (r.isStartupFile || r.isDump) && !r.mayDelete(k)
 	if !restoresGateway {
 		return err
 	}
