@@ -99,7 +99,7 @@ type ControlPlane struct {
 	startup       startupFileState
 
 	store        store.Store
-	storeRecord  *standing.Record // nil with database = off
+	storeRecord  *standing.Record // nil with database = off, and in a command
 	batches      *batch.Store
 	guard        *rollout.Guard
 	rollouts     *rollout.Manager
@@ -217,6 +217,9 @@ func (c *ControlPlane) open(ctx context.Context) error {
 	if err := c.awaitDatabase(ctx, c.s.Duration("store_startup_wait")); err != nil {
 		return err
 	}
+	if c.storeRecord, err = state.OpenRecord(c.s); err != nil {
+		return err
+	}
 	registry, writeStore, err := c.openCatalog(ctx)
 	if err != nil {
 		return err
@@ -290,9 +293,6 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 		return nil, nil, err
 	}
 	c.onClose(unlock)
-	if c.storeRecord, err = state.OpenRecord(c.s); err != nil {
-		return nil, nil, err
-	}
 	var created state.NewFiles
 	c.store, created, err = state.OpenOrCreate(ctx, c.s, c.storeRecord, c.log.Named("store"))
 	if err != nil {
@@ -364,7 +364,7 @@ func (c *ControlPlane) openHub(registry *plugins.Registry) error {
 	}
 	source, err := snapshot.New(snapshot.Options{
 		Store: c.store, Encoder: encoder, Kinds: c.catalog.StreamedKinds(), Overlay: c.guard.Overlay, WasStaged: rollout.WasStaged,
-		DBLess: c.s.String("database") == "off",
+		Declared: c.s.String("database") == "off" || state.StartupFileOf(c.s).Role == state.FileOverwrites,
 	})
 	if err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 // fleetWarnings returns why a write does not reach the data planes, or does more there than its diff shows.
 func (c *ControlPlane) fleetWarnings() (warnings []string) {
 	if id := c.hub.StoreIdentity(); id.Distrusted() {
-		warnings = append(warnings, "the store is lost: data planes follow it once it lacks nothing that they serve, and drop whatever a whole configuration lacks; see `sluice nodes`")
+		warnings = append(warnings, "the store is lost, so no data plane gets this change yet; if it is a whole configuration, they drop whatever it lacks; see `sluice nodes`")
 	}
 	states := c.nodes.CountStates()
 	if n := states[nodelist.Held]; n > 0 {

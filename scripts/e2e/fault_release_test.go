@@ -121,7 +121,7 @@ func TestNodesFollowAnOlderDatabase(t *testing.T) {
 	standby.Start(t)
 	standby.Promote(t)
 	for _, c := range planes {
-		c.awaitLostWrites("the store has lost it")
+		c.awaitLostWrites("lost its creation")
 	}
 	for _, n := range nodes {
 		eventually(t, waitTimeout, func() error { return n.try("GET", "/one?apikey=lost", nil).checkStatus(401) }, n.program, a.control, b.control)

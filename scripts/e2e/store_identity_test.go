@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -288,9 +289,28 @@ func TestNodeDoesNotReturnToAStoreThatItLeft(t *testing.T) {
 	green.addGuardedRoute("later")
 	n.awaitRoute("/later")
 
+	blue.mustCommand("nodes", "release", "--force")
 	green.control.stop()
-	eventually(t, waitTimeout, func() error { // the node is away for a moment each time it looks for green
-		blue.mustCommand("nodes", "release", "--force")
-		return n.try("GET", "/later", nil).checkStatus(404)
-	}, n.program)
+	eventually(t, waitTimeout, func() error { return n.try("GET", "/later", nil).checkStatus(404) }, n.program)
+}
+
+// The control plane with the new prefix cannot name the store that its file replaces, but the nodes can.
+func TestConfirmationHoldsForAControlPlaneThatWasDown(t *testing.T) {
+	t.Parallel()
+	db := postgrestest.New(t)
+	const file = `{"_format_version": "3.0", "routes": [{"name": "shop", "paths": ["/shop"]}]}`
+	settings := append(newCluster(t, 0).copiedCertificateFlags(), "--store_url", db.URL(), "--declarative_config_string", file)
+	a, b := newCluster(t, 0, settings...), newCluster(t, 0, settings...)
+	n := a.newNodeWithIdentity(slices.Concat(settings[:4], []string{"--cluster_control_plane", a.clusterAddress}))
+	n.start()
+	n.awaitReady()
+	for _, c := range []*cluster{a, b} {
+		c.awaitVerdict(200, "ready")
+		c.control.stop()
+	}
+	db.SQL(t, "DROP SCHEMA sluice CASCADE")
+	a.removeFromPrefix("")
+	a.startUntilReady()
+	a.awaitState(n, "applied")
+	b.startUntilReady()
 }

@@ -81,10 +81,10 @@ func lostStoreProblems(self Entity, id store.Identity, members []cluster.Member)
 		p = storeLost.at(self, "its store is not the one that it has used before")
 		p.Fix = "Correct store_url, or stop the control plane and restore a backup. To serve this store as it is, run: sluice nodes release --force"
 	case id.Standing == store.Lost && id.Goal != 0:
-		p = storeLost.at(self, "its store is being refilled, and no data plane has found it complete")
-		p.Fix = "Write what the reasons in \"sluice nodes\" name. To serve this store as it is, run: sluice nodes release --force"
+		p = storeLost.at(self, "its store stands in for a lost one, and no data plane has found it complete")
+		p.Fix = "Write what the reasons in \"sluice nodes\" name. If no node has the lost configuration, or to serve this store as it is, run: sluice nodes release --force"
 	case id.Standing == store.Lost:
-		p = storeLost.at(self, "its store is new, but it or its data planes have used another one")
+		p = storeLost.at(self, "its store is new, but this control plane or its data planes have used another one")
 	case id.Standing == store.New && claimed:
 		p = storeLost.at(self, "its store is new, but data planes whose TLS handshakes fail serve another store's configuration")
 		p.Fix = "If they belong to this cluster, stop the control plane and restore a backup. Otherwise stop them."

@@ -83,7 +83,7 @@ func (q *search) lostWrite(def *entity.Def, w lostwrites.Write) *Problem {
 		p = writesLost.at(e, "the store has lost a change, so it differs in %s", strings.Join(w.Fields, ", "))
 		p.Fix = "Repeat the change."
 	case lostwrites.Missing:
-		p = writesLost.at(e, "the store has lost it, so nodes that follow the store lack it")
+		p = writesLost.at(e, "the store has lost its creation, so nodes that follow the store lack it")
 		p.Fix = "Create it again."
 	}
 	if id := text(w.Entity, "consumer.id"); id != "" {

@@ -55,12 +55,10 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 		_, _ = fmt.Fprintln(out, "confirmed the store: it takes all writes, and data planes that connect drop whatever it lacks")
 	}
 	if result.Opened {
-		verb := "opened"
-		if o.DryRun {
-			verb = "would open"
-		}
-		_, err = fmt.Fprintln(out, verb+" the lost store for refilling: data planes follow it once it lacks nothing that they serve; --force makes them follow it as it is")
-		return err
+		return printOpened(out, o.DryRun, len(result.Foreign))
+	}
+	if o.Force && !o.DryRun {
+		_, _ = fmt.Fprintln(out, "data planes that have left this store may return, and then lose the revocations made elsewhere")
 	}
 	switch {
 	case len(result.Released)+len(result.Foreign) == 0:
@@ -74,8 +72,21 @@ func ReleaseNodes(ctx context.Context, client *local.Client, o ReleaseOptions, o
 		_, err = fmt.Fprintf(out, "released %d data plane(s) to revision %d\n", len(result.Released), result.Position.Revision)
 	}
 	if len(result.Foreign) > 0 {
-		return fmt.Errorf("not released, because they serve another store's configuration: %s; --force replaces it with this store's", strings.Join(result.Foreign, ", "))
+		return fmt.Errorf("not released, because they serve another store's configuration: %s; --force replaces it with this store's, which may lack revocations", strings.Join(result.Foreign, ", "))
 	}
+	return err
+}
+
+func printOpened(out io.Writer, dryRun bool, waiting int) error {
+	text := "opened"
+	if dryRun {
+		text = "would open"
+	}
+	text += " the lost store for refilling: data planes follow it once it lacks nothing that they serve; --force makes them follow it as it is"
+	if waiting == 0 {
+		text += "\nno connected data plane serves the lost configuration: unless one returns, end the refill with --force"
+	}
+	_, err := fmt.Fprintln(out, text)
 	return err
 }
 

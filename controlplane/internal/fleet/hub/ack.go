@@ -30,7 +30,7 @@ func (s *Session) ResolvePosition(revision uint64, root []byte) store.Position {
 func (s *Session) Applied(p store.Position, took time.Duration, leftOut []heldback.Refusal, held *heldback.List) {
 	h, n := s.hub, s.node
 	if lineage, adopts := s.adopts(p); adopts {
-		s.reportToKeeper(h.keeper.Adopted, lineage)
+		s.retryUnlessKept(h.keeper.Adopted(lineage))
 	}
 	if held != nil || len(s.lacks) > 0 {
 		t := s.transitionTo(p)
@@ -98,7 +98,7 @@ func (s *Session) Persisted(p store.Position) {
 func (s *Session) Rejected(p, serving store.Position, why []heldback.Refusal) {
 	h := s.hub
 	if from, awaited := s.originOf(p); awaited && showsLoss(from, p, why) {
-		s.reportToKeeper(h.keeper.Refused, from.Lineage)
+		s.retryUnlessKept(h.keeper.Refused(from.Lineage, h.isFollowed()))
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

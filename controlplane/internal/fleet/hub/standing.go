@@ -56,6 +56,9 @@ func (h *Hub) lostReasonLocked() string {
 	if h.identity.Unexpected {
 		return "the control plane has used another store: " + store.UnexpectedAdvice
 	}
+	if h.identity.Goal != 0 {
+		return "the control plane's store stands in for a lost one, and lacks what other data planes serve: write that, run `restore`, or run `nodes release --force` to serve it as it is"
+	}
 	return "the control plane's store stands in for a lost one: " + store.LostAdvice
 }
 
@@ -126,10 +129,16 @@ func (s *Session) originOf(p store.Position) (from store.Position, awaited bool)
 	return s.node.Position, s.awaitsLocked(p)
 }
 
-// reportToKeeper calls a method of the keeper with the lineage of the node's store. If that fails, the node
-// reconnects and is asked again.
-func (s *Session) reportToKeeper(report func(lineage string) error, lineage string) {
-	if err := report(lineage); err != nil {
+// isFollowed reports whether a connected node serves this store.
+func (h *Hub) isFollowed() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.nodes.IsServedLocked(h.nodes.HeadLocked().Lineage)
+}
+
+// retryUnlessKept takes the result of a report to the keeper. After an error, the node reconnects and is asked again.
+func (s *Session) retryUnlessKept(err error) {
+	if err != nil {
 		s.hub.mu.Lock()
 		defer s.hub.mu.Unlock()
 		s.dismissLocked(err.Error(), nodelist.BeatInterval)

@@ -16,7 +16,8 @@ import (
 // Request is what an operator asks for.
 type Request struct {
 	Actor string
-	// Force also confirms a store that is lost, or that nodes of another store refuse.
+	// Force also confirms a store that is lost, or that nodes of another store refuse. It always lets the nodes
+	// return that have left the store.
 	Force bool
 	// DryRun returns the result without changing anything.
 	DryRun bool
@@ -61,7 +62,8 @@ func run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 	if err != nil {
 		return r, err
 	}
-	if id.Unexpected && id.Standing >= store.InUse && !request.Force { // to open it would stop its own cluster
+	mayServeOthers := id.Unexpected && max(id.Standing, id.Goal) >= store.InUse
+	if mayServeOthers && !request.Force { // to open it would stop that cluster
 		return r, store.ErrUnexpected
 	}
 	generation, lineages := r.addNodes(nodes)
@@ -85,14 +87,14 @@ func run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 			return r, err
 		}
 	}
-	info := store.Info{Actor: request.Actor, Summary: "release data planes", ForceRevision: r.Confirmed}
+	info := store.Info{Actor: request.Actor, Summary: "release data planes", ForceRevision: request.Force}
 	r.Position, err = st.Update(ctx, info, func(tx store.WriteTx) error {
 		if err := lostwrites.Forget(tx); err != nil {
 			return err
 		}
 		switch {
-		case r.Confirmed:
-			return confirm(tx, lineages)
+		case request.Force:
+			return force(tx, r.Confirmed, lineages)
 		case r.Opened:
 			return open(tx)
 		}
@@ -101,11 +103,17 @@ func run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 	return r, err
 }
 
-// confirm makes the store replace the expected one and those with the given lineages. The transaction must create a revision.
-func confirm(tx store.WriteTx, lineages []string) error {
+// force lets nodes return to the store. If it confirms, the store replaces the expected one and those with the given
+// lineages. The transaction must create a revision.
+func force(tx store.WriteTx, confirms bool, lineages []string) error {
 	id, err := store.IdentityOf(tx)
 	if err != nil {
 		return err
+	}
+	head := tx.Position()
+	id.ForcedAt = store.Milestone{Generation: head.Generation, Revision: head.Revision + 1}
+	if !confirms {
+		return store.SetIdentity(tx, id)
 	}
 	for _, lineage := range lineages {
 		id.AddReplaced(lineage)
@@ -113,9 +121,7 @@ func confirm(tx store.WriteTx, lineages []string) error {
 	if id.Unexpected {
 		id.AddReplaced(tx.ExpectedLineage())
 	}
-	head := tx.Position()
 	id.Standing = store.Confirmed
-	id.ForcedAt = store.Milestone{Generation: head.Generation, Revision: head.Revision + 1}
 	return store.SetIdentity(tx, id)
 }
 

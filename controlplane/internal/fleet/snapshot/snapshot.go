@@ -151,8 +151,8 @@ type Options struct {
 	// WasStaged reports whether a rollout may have been active at a revision; nil means never. It is asked only
 	// about nodes without a StepRequest.StableRoot.
 	WasStaged func(tx store.Tx, revision uint64) (bool, error)
-	// DBLess means that the configuration's source is outside the store. Nodes may then always return to it.
-	DBLess bool
+	// Declared means that the configuration's source is outside the store, such as a file. Nodes may then always return to it.
+	Declared bool
 	// ChunkSize is the average size of a chunk's entity bodies in bytes; 0 means 256 KiB.
 	ChunkSize int
 	// Now is the clock; nil means time.Now.

@@ -43,7 +43,7 @@ func (s *Source) variantFor(form Form, serves store.Position) (head store.Positi
 		v.standing = max(v.standing, id.Goal)
 	}
 	v.forcedAt = id.ForcedAt
-	if s.o.DBLess {
+	if s.o.Declared {
 		v.forcedAt.Generation = math.MaxUint64
 	}
 	switch {

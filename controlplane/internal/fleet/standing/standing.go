@@ -71,22 +71,25 @@ func (k *Keeper) Refresh() store.Identity {
 }
 
 // Refused records that a node keeps to another store. lineage is that store's, or "" if the node does not serve it.
-func (k *Keeper) Refused(lineage string) error {
+// followed means that another node serves this store.
+func (k *Keeper) Refused(lineage string, followed bool) error {
 	return k.change(func(id *store.Identity) {
-		if id.Standing < store.InUse {
+		// An operator has applied its configuration, it serves, and nothing else suggests a loss.
+		innocent := followed && id.Goal == store.DefaultConfirmed && len(id.Replaces) == 0
+		if id.Standing < store.InUse && !innocent {
 			id.Standing = store.Lost
 			id.AddReplaced(lineage)
 		}
 	})
 }
 
-// Adopted records that a node of the store with a lineage found nothing missing in this one.
+// Adopted records that a node of the store with a lineage has moved to this one, which is confirmed or lacks nothing.
 func (k *Keeper) Adopted(lineage string) error {
 	return k.change(func(id *store.Identity) {
 		if id.Standing < store.InUse {
 			id.Standing = max(store.InUse, id.Goal)
-			id.AddReplaced(lineage)
 		}
+		id.AddReplaced(lineage)
 	})
 }
 

@@ -38,7 +38,7 @@ const maxFormerAddresses = 16
 const peerCheckTimeout = 5 * time.Second
 
 const otherStoreAdvice = "if that store was lost, stop the control plane and run `restore`, load the whole configuration, " +
-	"or run `nodes release` and refill it; to serve this store as it is, run `nodes release --force`"
+	"or refill it, which `nodes release` allows; to serve this store as it is, run `nodes release --force`"
 
 const formerStoreMessage = "this node has left this store for another one, so it may lack later revocations: " +
 	"to return to it, run `nodes release --force` or `restore`"
@@ -77,7 +77,7 @@ func (c *Client) hasLeft(lineage string) bool {
 }
 
 // mayReturn reports whether the node may take a snapshot, as far as the stores that it has left are concerned.
-func (c *Client) mayReturn(to config.Position, forced *configv1.Position) bool {
+func (c *Client) mayReturn(to config.Position, m *configv1.SnapshotChunk) bool {
 	if c.o.Guard == nil {
 		return true
 	}
@@ -85,8 +85,9 @@ func (c *Client) mayReturn(to config.Position, forced *configv1.Position) bool {
 	if !left {
 		return true
 	}
-	if forced == nil { // up to 0.6.0, only a restore or a release raises the generation
-		return to.Generation > leftAt.Generation
+	forced := m.GetForcedAt()
+	if forced == nil { // control planes up to 0.6.0 do not say when their store was confirmed
+		return confirmationOf(m) == confirmsAll
 	}
 	return isOlderRevision(leftAt, config.Position{Lineage: to.Lineage, Generation: forced.GetGeneration(), Revision: forced.GetRevision()})
 }

@@ -106,7 +106,7 @@ func (s *session) handleChunk(ctx context.Context, m *configv1.SnapshotChunk) er
 	}
 	memory.EndLoadStage(count)
 	u.Changes = slices.Concat(parts...)
-	if !s.c.mayReturn(u.To, m.GetForcedAt()) {
+	if !s.c.mayReturn(u.To, m) {
 		return s.refuseFormerStore(ctx, u.To)
 	}
 	if err := s.c.checkStore(ctx, &u, confirmationOf(m)); err != nil {
