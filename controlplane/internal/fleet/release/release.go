@@ -16,7 +16,7 @@ import (
 // Request is what an operator asks for.
 type Request struct {
 	Actor string
-	// Force also confirms a store that is lost, or that nodes of another store refuse. It always lets the nodes
+	// Force also confirms a store that is lost, or that nodes of another store refuse. It lets the listed nodes
 	// return that have left the store.
 	Force bool
 	// DryRun returns the result without changing anything.
@@ -87,13 +87,15 @@ func run(ctx context.Context, st store.Store, nodes []nodelist.NodeStatus, reque
 			return r, err
 		}
 	}
-	info := store.Info{Actor: request.Actor, Summary: "release data planes", ForceRevision: request.Force}
+	mayHaveLeft := func(n nodelist.NodeStatus) bool { return n.State == nodelist.Away }
+	forces := r.Confirmed || request.Force && slices.ContainsFunc(nodes, mayHaveLeft)
+	info := store.Info{Actor: request.Actor, Summary: "release data planes", ForceRevision: forces}
 	r.Position, err = st.Update(ctx, info, func(tx store.WriteTx) error {
 		if err := lostwrites.Forget(tx); err != nil {
 			return err
 		}
 		switch {
-		case request.Force:
+		case forces:
 			return force(tx, r.Confirmed, lineages)
 		case r.Opened:
 			return open(tx)
