@@ -207,7 +207,7 @@ func TestStateFileIsBounded(t *testing.T) {
 			for i := range 70_000 {
 				table.Counter(fmt.Sprint("client", i)).Take(window(10), 10)
 			}
-			time.Sleep(20 * time.Second)
+			time.Sleep(19 * time.Second) // the table stops before it has dropped those counters
 			drain(table)
 		})
 		saved := readFile(t, o.Path)

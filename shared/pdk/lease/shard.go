@@ -76,11 +76,12 @@ func (t *Table) evictLocked(s *shard) {
 	s.byEnd = slices.DeleteFunc(s.byEnd, func(e ending) bool { return s.counters[e.counter.name] == nil })
 }
 
-// all yields the table's counters, with pauses for requests between the shards.
+// all drops the counters of ended windows and yields the others, with pauses for requests between the shards.
 func (t *Table) all() iter.Seq[*Counter] {
 	return func(yield func(*Counter) bool) {
 		var list []*Counter
 		for i := range percpu.Paced(len(t.shards)) {
+			t.shards[i].expire(time.Now())
 			list = t.shards[i].appendCounters(list[:0])
 			for _, c := range list {
 				if !yield(c) {
