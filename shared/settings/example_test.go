@@ -54,8 +54,10 @@ func TestExample(t *testing.T) {
 					t.Errorf("%s is not set by its own line", k.Name)
 				}
 			}
-			if w := changed.Warnings(); len(w) > 0 {
-				t.Error(w)
+			for _, w := range changed.Warnings() {
+				if !strings.Contains(w, "that have no effect here: pg_database") { // use_kong_database is off
+					t.Error(w)
+				}
 			}
 		})
 	}

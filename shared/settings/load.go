@@ -71,6 +71,8 @@ type Settings struct {
 	pinned []string
 	// foreground is set by nginx_daemon = off.
 	foreground bool
+	// unusedDatabase is the result of UnusedDatabase.
+	unusedDatabase string
 }
 
 // Load reads, merges and validates the settings. It returns ErrHelp, ErrVersion, an *Error with every
@@ -107,6 +109,7 @@ func load(o Options, running *Settings) (*loader, error) {
 	for _, f := range flags.values {
 		l.set(f.name, f.text, "flag --"+f.name)
 	}
+	l.selectDatabase()
 	l.fallBackToKongPrefix(imageStateDir)
 	for _, k := range Keys(l.plane) {
 		if running != nil && (k.Kind == Listeners || k.Name == "prefix") {
@@ -212,6 +215,9 @@ func (l *loader) readText(path string, text []byte) {
 		switch l.ownerOf(line.key) {
 		case thisPlane, otherPlane:
 			l.setInFile(line.key, line.text, source)
+			if isKongDatabaseKey(line.key) {
+				ignored[line.key] = line.key // unless selectDatabase uses it
+			}
 		case kongOnly:
 			l.setInFile(line.key, line.text, source)
 			ignored[line.key] = line.key
@@ -281,6 +287,9 @@ func (l *loader) readEnviron() {
 		inFile, isFile := strings.CutSuffix(key, "_file")
 		if isFile && l.SecretVariable(strings.TrimSuffix(name, "_FILE")) {
 			l.mounted = append(l.mounted, text)
+		}
+		if isKongDatabaseKey(inFile) && !isLinkAddress(text) {
+			ignored[inFile] = name // unless selectDatabase uses it
 		}
 		switch {
 		case !strict && (isOwn(key) || isOwn(inFile)):

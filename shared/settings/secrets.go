@@ -11,7 +11,7 @@ import (
 
 var (
 	// kongSecrets are secret settings that Sluice ignores but a migrated environment may still have.
-	kongSecrets = []string{"pg_password", "pg_ro_password", "license_data", "admin_gui_ssl_cert_key", "status_ssl_cert_key"}
+	kongSecrets = []string{"pg_ro_password", "license_data", "admin_gui_ssl_cert_key", "status_ssl_cert_key"}
 	// prefixSecrets are the files and directories in a plane's prefix that hold secrets.
 	prefixSecrets = []string{
 		".request_debug_token", "admin.token*", "cache", "cluster-ca.key", "cluster-identity.*", "cluster.key", "sluice.db*", "ssl/default*.key", "ssl/admin-default*.key", "tmp",

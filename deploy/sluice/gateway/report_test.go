@@ -11,7 +11,7 @@ func TestValidationReportsJSON(t *testing.T) {
 	valid := tempFile(t, "valid.yml", oneRoute)
 	odd := tempFile(t, "odd.yml", "_format_version: '3.0'\nservices: [{name: q, url: 'http://h/?a=b'}]")
 	invalid := tempFile(t, "invalid.yml", "_format_version: '3.0'\nservices: [{host: h, port: -1}]")
-	conf := tempFile(t, "kong.conf", "pg_host = db")
+	conf := tempFile(t, "kong.conf", "db_cache_ttl = 0")
 	for _, test := range []struct{ line, warning, failure string }{
 		{line: "check --json " + conf, warning: "ignored settings in " + conf},
 		{line: "check --json --log_level loud", failure: "settings: log_level"},
