@@ -3,6 +3,7 @@ package pgpool
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"time"
@@ -35,6 +36,8 @@ type Connector struct {
 	config *pgxpool.Config
 	// ignored describes the options that have no effect.
 	ignored []string
+	// roots replaces the URL's CAs unless it is nil.
+	roots *x509.CertPool
 }
 
 // NewConnector checks a URL. It does not connect. A timeout of 0 means DefaultTimeout.
@@ -49,6 +52,10 @@ func NewConnector(url string, timeout time.Duration) (*Connector, error) {
 	}
 	return c, c.sizePool()
 }
+
+// Trust makes the connector verify servers against roots, if the URL verifies them. Call it before the first
+// connection.
+func (c *Connector) Trust(roots *x509.CertPool) { c.roots = roots }
 
 // String names the hosts and the database, without credentials.
 func (c *Connector) String() string { return describeDatabase(&c.config.ConnConfig.Config) }
@@ -73,21 +80,45 @@ func (c *Connector) ConnectToRead(ctx context.Context) (*pgx.Conn, error) {
 	if !errors.Is(err, errReadOnly) {
 		return conn, err
 	}
-	config, err := parseURL(c.url)
+	config, err := c.freshConfig()
 	if err != nil {
 		return nil, err
 	}
-	return c.connectChecked(ctx, config.ConnConfig)
+	return c.connectChecked(ctx, config)
 }
 
-// writableConfig returns the configuration for one new connection.
-func (c *Connector) writableConfig() (*pgx.ConnConfig, error) {
-	config, err := parseURL(c.url)
+// ConnectForeign opens a connection to read another program's tables in one transaction. It accepts servers that
+// cannot hold a store: old ones, standbys, and those behind a pooler in transaction mode.
+func (c *Connector) ConnectForeign(ctx context.Context) (*pgx.Conn, error) {
+	config, err := c.freshConfig()
 	if err != nil {
 		return nil, err
 	}
-	config.ConnConfig.ValidateConnect = checkWritable
-	return config.ConnConfig, nil
+	config.DefaultQueryExecMode = pgx.QueryExecModeExec
+	return pgx.ConnectConfig(ctx, config)
+}
+
+// freshConfig returns the configuration for one new connection.
+func (c *Connector) freshConfig() (*pgx.ConnConfig, error) {
+	parsed, err := parseURL(c.url)
+	if err != nil {
+		return nil, err
+	}
+	config := parsed.ConnConfig
+	if c.roots != nil && config.TLSConfig != nil {
+		config.TLSConfig.RootCAs = c.roots
+	}
+	return config, nil
+}
+
+// writableConfig is freshConfig for a server that accepts writes.
+func (c *Connector) writableConfig() (*pgx.ConnConfig, error) {
+	config, err := c.freshConfig()
+	if err != nil {
+		return nil, err
+	}
+	config.ValidateConnect = checkWritable
+	return config, nil
 }
 
 func (c *Connector) connectChecked(ctx context.Context, config *pgx.ConnConfig) (*pgx.Conn, error) {
@@ -95,7 +126,10 @@ func (c *Connector) connectChecked(ctx context.Context, config *pgx.ConnConfig) 
 	if err != nil {
 		return nil, err
 	}
-	err = c.checkSessionPooling(ctx, conn.PgConn(), &config.Config) // first, so that SessionSQL does not reach a pooler's other clients
+	err = checkVersion(conn.PgConn().ParameterStatus("server_version"))
+	if err == nil {
+		err = c.checkSessionPooling(ctx, conn.PgConn(), &config.Config) // so that SessionSQL does not reach a pooler's other clients
+	}
 	if err == nil {
 		err = c.exec(ctx, conn, SessionSQL)
 	}
@@ -104,6 +138,20 @@ func (c *Connector) connectChecked(ctx context.Context, config *pgx.ConnConfig) 
 		return nil, err
 	}
 	return conn, nil
+}
+
+// oldestVersion is the first version of PostgreSQL that has every setting, table option and kind of trigger that
+// the store uses.
+const oldestVersion = 12
+
+// checkVersion refuses a server that says it is too old.
+func checkVersion(version string) error {
+	var major int
+	if _, err := fmt.Sscanf(version, "%d", &major); err == nil && major < oldestVersion {
+		return fmt.Errorf("the server's version is %s, but the store needs %d or later; use a newer server, and copy Kong's "+
+			"configuration from this one with: sluice migrate --from postgres://USER@HOST/DATABASE", version, oldestVersion)
+	}
+	return nil
 }
 
 func (c *Connector) exec(ctx context.Context, conn *pgx.Conn, sql string) error {

@@ -3,6 +3,7 @@ package postgres
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
@@ -20,6 +21,8 @@ import (
 type Options struct {
 	// URL is the PostgreSQL connection URL; see pgpool.Connector.
 	URL string
+	// Roots replaces the CAs of the URL unless it is nil.
+	Roots *x509.CertPool
 	// Replica holds the encryption keys, history limits and logger. Its Path is the directory for
 	// temporary files. If that directory is missing or not writable, the system's temporary directory
 	// is used.
@@ -48,6 +51,7 @@ func New(o Options) (*Backend, error) {
 	if err != nil {
 		return nil, err
 	}
+	connector.Trust(o.Roots)
 	o.Timeout = cmp.Or(o.Timeout, pgpool.DefaultTimeout)
 	log := cmp.Or(o.Replica.Logger, hclog.NewNullLogger())
 	o.Replica.Logger = nil // the replica's log messages would name temporary files and confuse operators

@@ -15,9 +15,10 @@ import (
 
 // SQLSTATE codes.
 const (
-	lockNotAvailable   = "55P03" // lock_timeout
-	duplicateStatement = "42P05"
-	unknownStatement   = "26000"
+	lockNotAvailable      = "55P03" // lock_timeout
+	duplicateStatement    = "42P05"
+	insufficientPrivilege = "42501"
+	unknownStatement      = "26000"
 )
 
 var (

@@ -36,6 +36,40 @@ func (b *Backend) Restore(ctx context.Context, backup io.Reader, edits ...store.
 	return p, err
 }
 
+// Create creates the store unless there is one, and reports whether it did. The store starts as the backup that
+// seed writes, or empty if seed writes nothing. Other processes wait for seed, and its error leaves nothing behind.
+func (b *Backend) Create(ctx context.Context, seed func(backup io.Writer) error) (created bool, err error) {
+	err = b.withConn(ctx, "create", b.connector.Connect, func(conn *pgx.Conn) error {
+		if exists, err := hasSchema(ctx, conn); exists || err != nil {
+			return err
+		}
+		if meta, err := lockSchema(ctx, conn); meta != nil || err != nil {
+			return err
+		}
+		created = true
+		return b.createStore(ctx, conn, seed)
+	})
+	return created && err == nil, err
+}
+
+// createStore fills the tables that lockSchema has created.
+func (b *Backend) createStore(ctx context.Context, conn *pgx.Conn, seed func(backup io.Writer) error) error {
+	b.log.Info("creating a new store", "database", b.String())
+	return b.replaceStore(ctx, conn, func(o bolt.Options) error {
+		f, err := os.OpenFile(o.Path, os.O_WRONLY, 0)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(seed(f), f.Close()); err != nil {
+			return err
+		}
+		if info, err := os.Stat(o.Path); err != nil || info.Size() > 0 {
+			return err
+		}
+		return os.Remove(o.Path)
+	})
+}
+
 // createOrReencrypt creates the store if there is none, and re-encrypts it if the key has changed.
 func (b *Backend) createOrReencrypt(ctx context.Context, conn *pgx.Conn) error {
 	meta, err := existingMeta(ctx, conn)
@@ -51,8 +85,7 @@ func (b *Backend) createOrReencrypt(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	if meta == nil {
-		b.log.Info("creating a new store", "database", b.String())
-		return b.replaceStore(ctx, conn, func(o bolt.Options) error { return os.Remove(o.Path) })
+		return b.createStore(ctx, conn, func(io.Writer) error { return nil })
 	}
 	if ready, err := meta.HasKey(b.o.Replica); err != nil || ready {
 		return err

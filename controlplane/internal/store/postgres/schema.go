@@ -58,6 +58,14 @@ func createSchema(ctx context.Context, conn *pgx.Conn) error {
 	if err == nil {
 		_, err = conn.Exec(ctx, schemaSQL)
 	}
+	if sqlState(err) == insufficientPrivilege {
+		remedy := "CREATE SCHEMA sluice AUTHORIZATION "
+		if exists {
+			remedy = "GRANT USAGE, CREATE ON SCHEMA sluice TO "
+		}
+		role := pgx.Identifier{conn.Config().User}.Sanitize()
+		return fmt.Errorf("create schema sluice: %w; as the owner of this database, run: %s%s", err, remedy, role)
+	}
 	if err != nil {
 		return fmt.Errorf("create schema sluice: %w", err)
 	}
