@@ -27,7 +27,7 @@ func (c *ControlPlane) awaitDatabase(ctx context.Context, limit time.Duration) e
 		log.Warn("store_url: " + option)
 	}
 	if err := connector.Await(ctx, limit, log); err != nil {
-		return fmt.Errorf("store_url: open store %s: %w", connector, err)
+		return fmt.Errorf("%s: open store %s: %w", state.DatabaseSetting(c.s), connector, err)
 	}
 	return nil
 }
@@ -42,19 +42,19 @@ func (c *ControlPlane) openCoordination(ctx context.Context) (out coordination, 
 	}
 	backend, err := clusterpg.Open(ctx, c.pool)
 	if err != nil {
-		return out, fmt.Errorf("store_url: %w", err)
+		return out, fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}
 	leases, err := clusterpg.OpenLeases(ctx, c.pool, clusterpg.LeaseOptions{Max: c.s.Int("rate_limiting_max_keys"), Key: out.key, Logger: c.log.Named("lease")})
 	if err != nil {
-		return out, fmt.Errorf("store_url: %w", err)
+		return out, fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}
 	ledger, err := clusterpg.OpenUsage(ctx, c.pool)
 	if err != nil {
-		return out, fmt.Errorf("store_url: %w", err)
+		return out, fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}
 	out.ledger = state.Ledger{Usage: ledger, Windows: ledger.Windows()}
 	if out.leases, err = leases.Adopting(ctx); err != nil {
-		return out, fmt.Errorf("store_url: %w", err)
+		return out, fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}
 	out.backend, out.jobs = backend, append(out.jobs, leases.Run)
 	return out, nil

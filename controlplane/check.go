@@ -50,7 +50,13 @@ func rehearse(ctx context.Context, o Options, inspect func(*ControlPlane) error)
 	c := newWithDefaults(o)
 	databaseErr := c.checkDatabase(ctx)
 	return errors.Join(databaseErr, command.Rehearse(c.s.Without("store_url"), c.log, func(s *settings.Settings) error {
-		if databaseErr == nil && !state.Stateless(c.s) {
+		switch {
+		case databaseErr != nil, state.Stateless(c.s):
+		case c.s.UsesKongDatabase() && state.Require(ctx, c.s) != nil:
+			if err := c.rehearseKongCopy(ctx, s.Path("prefix")); err != nil {
+				return err
+			}
+		default:
 			c.copyStore(ctx, s.Path("prefix"))
 		}
 		errorLog, err := OpenErrorLog(s, io.Discard) //nolint:contextcheck // a syslog connection has its own timeout
@@ -96,7 +102,7 @@ func (c *ControlPlane) checkDatabase(ctx context.Context) error {
 		return err
 	}
 	if _, err := backend.Exists(ctx); err != nil {
-		return fmt.Errorf("store_url: %w", err)
+		return fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}
 	return nil
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/node"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
+	"github.com/sluice-gateway/sluice/controlplane/internal/commands/migrate/kongdb"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
@@ -134,6 +135,7 @@ type ControlPlane struct {
 	pool         *pgpool.Pool // the store's connections; nil without PostgreSQL
 	// ignoredStoreOptions describes the options of store_url that have no effect.
 	ignoredStoreOptions []string
+	kongWatcher         *kongdb.Watcher // nil without use_kong_database
 
 	adminListeners, statusListeners, managerListeners []listen.HTTP
 	clusterListeners                                  []net.Listener
@@ -293,6 +295,9 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 		return nil, nil, err
 	}
 	c.onClose(unlock)
+	if err := c.copyKongDatabase(ctx); err != nil {
+		return nil, nil, err
+	}
 	var created state.NewFiles
 	c.store, created, err = state.OpenOrCreate(ctx, c.s, c.storeRecord, c.log.Named("store"))
 	if err != nil {
@@ -321,6 +326,9 @@ func (c *ControlPlane) openCatalog(ctx context.Context) (*plugins.Registry, stor
 	})
 	enabled.ExplainMissing(kinds)
 	c.kinds = kinds
+	if err := c.openKongWatcher(ctx); err != nil {
+		return nil, nil, err
+	}
 	c.skew.Checker = skew.NewChecker(kinds, enabled)
 	key, err := c.s.AESKey("store_encryption_key")
 	if err != nil {
@@ -427,6 +435,9 @@ func (c *ControlPlane) openAdmin(kinds *entity.Kinds, registry *plugins.Registry
 	checks.Stateless = state.Stateless(c.s)
 	checks.StoreIdentity = c.hub.StoreIdentity
 	checks.QuotaEvictedAt = c.quotaEvictedAt
+	if c.kongWatcher != nil {
+		checks.KongDifference = c.kongWatcher.Difference
+	}
 	c.problems = problems.New(checks)
 	c.admin, err = admin.New(admin.Options{
 		HideServer: !has("server_tokens", "server"), HideLatency: !has("latency_tokens", "x-kong-admin-latency"),
@@ -481,6 +492,9 @@ func (c *ControlPlane) Run(ctx context.Context) error {
 	group.Add(lifecycle.Func("fitness", c.publishFitness))     //nolint:contextcheck // same reason as above
 	if c.kubernetes != nil {
 		group.Add(lifecycle.Func("kubernetes controller", c.kubernetes.Run)) //nolint:contextcheck // same reason as above
+	}
+	if c.kongWatcher != nil {
+		group.Add(lifecycle.Func("watcher of Kong's tables", c.kongWatcher.Run)) //nolint:contextcheck // same reason as above
 	}
 	if c.s.Bool(watchSetting) {
 		group.Add(lifecycle.Func("file watcher", c.watchStartupFile)) //nolint:contextcheck // same reason as above

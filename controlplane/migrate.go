@@ -7,16 +7,23 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/migrate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/ops"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
 // Migration describes the source of a migration from Kong.
 type Migration = migrate.Options
 
 // Migrate reports what would not carry over from Kong, then copies its configuration in one
-// revision. The control plane may be running or stopped.
+// revision for each workspace. The control plane may be running or stopped.
 func Migrate(ctx context.Context, o Options, m Migration) error {
 	if m.Kubernetes {
 		return o.checkKubernetes(ctx, m)
+	}
+	if o.Settings.UsesKongDatabase() && !m.DryRun {
+		// A new store gets this copy in place of the automatic one, which may be impossible.
+		if created, err := o.createStore(ctx, m); created || err != nil {
+			return err
+		}
 	}
 	return migrate.Run(ctx, o.Settings, m, o.migrateOffline)
 }
@@ -32,14 +39,18 @@ func (o Options) migrateOffline(ctx context.Context, dryRun bool, use func(*migr
 		open = o.withEmptyCatalog
 	}
 	return open(ctx, func(c *ControlPlane) error {
-		return use(&migrate.Target{Declarative: c.declarative, Problems: c.problems, Kinds: c.kinds, Settings: original})
+		return use(c.migrationTarget(original))
 	})
+}
+
+func (c *ControlPlane) migrationTarget(s *settings.Settings) *migrate.Target {
+	return &migrate.Target{Declarative: c.declarative, Problems: c.problems, Kinds: c.kinds, Store: c.store, Settings: s}
 }
 
 // localHandler serves the socket through which commands reach a running control plane.
 func (c *ControlPlane) localHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", ops.Handler(c.admin.Local(), c.store, c.exportLedger, c.kinds, c.log))
-	mux.Handle(migrate.Path, &migrate.Target{Declarative: c.declarative, Problems: c.problems, Kinds: c.kinds, Settings: c.s})
+	c.migrationTarget(c.s).Register(mux)
 	return mux
 }

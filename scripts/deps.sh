@@ -69,6 +69,17 @@ for pair in "${forge[@]}"; do
   fi
 done
 
+# Kong's own Compose file names PostgreSQL 9.5, from which migrate must read. It stays out of PATH.
+prefix=/opt/sluice-deps/postgresql-9.5
+if [ ! -x "$prefix/bin/initdb" ] && [ "$(id -u)" = 0 ] && command -v micromamba >/dev/null 2>&1; then
+  echo "installing PostgreSQL 9.5" >&2
+  micromamba create -q -y -p "$prefix" -c conda-forge postgresql=9.5 >&2 || true
+fi
+if [ ! -x "$prefix/bin/initdb" ]; then
+  echo "missing: PostgreSQL 9.5 - install the conda-forge package postgresql=9.5 in $prefix" >&2
+  [ "${CI:-}" != true ] || exit 1
+fi
+
 # Only make mcp-test needs Node.js 22, so it is installed on request and stays out of PATH.
 prefix=/opt/sluice-deps/nodejs
 if [ "${1:-}" = --node22 ] && ! PATH="$prefix/bin:$PATH" node -e 'process.exit(parseInt(process.versions.node) < 22 ? 1 : 0)' 2>/dev/null; then

@@ -80,7 +80,7 @@ and creates the store if there is none. With database = off, the configuration c
 		purgeCommand,
 		o.migrateCommand(),
 		o.hashKeysCommand(),
-		command.MigrationsCommand(),
+		o.migrationsCommand(),
 		genCertCommand,
 		rotateCommand,
 		statusCommand,

@@ -25,13 +25,18 @@ Reports the plugins, fields, settings and Lua modules that would not carry over.
 is copied and the exit code is 3. Otherwise all entities are merged into the configuration in one
 revision. Kong is only read. The control plane may be running or stopped.
 
+Example: migrate --from postgres://kong@db/kong
+
+Copies every workspace from Kong's database, in one revision each. PGPASSWORD may have the password.
+With use_kong_database, --from defaults to that database. To copy it a second time, pass --replace.
+
 Example: migrate --kubernetes --ingress_class nginx [--from manifests/]
 
 Reports how the Kubernetes controller would serve each object of kubectl's current cluster, or of a
 file or folder. It changes nothing. The exit code is 3 if an object would be refused. It prints the
 Helm values that replace the old controller, and lists whatever else depends on that controller.`,
 		Flags: func(f *flag.FlagSet) {
-			f.Var(new(repeatedFlag), "from", "`SOURCE`: the URL of Kong's Admin API, a declarative file or folder, or - for standard input")
+			f.Var(new(repeatedFlag), "from", "`SOURCE`: the URL of Kong's Admin API or database, a declarative file or folder, or - for standard input")
 			f.Var(f.Lookup("from").Value, "f", "alias for --from `SOURCE`")
 			f.Var(f.Lookup("from").Value, "file", "alias for --from `SOURCE`")
 			f.Bool("kubernetes", false, "check a cluster, or the manifests in --from")
@@ -43,8 +48,11 @@ Helm values that replace the old controller, and lists whatever else depends on 
 			f.Bool("all-errors", false, "list each error instead of grouping them by cause")
 			f.String("output", "", "write the configuration to a new `FILE` instead of copying it")
 			f.Var(new(repeatedFlag), "skip-plugins", "comma-separated `NAMES` of plugins to leave out")
+			f.Var(new(repeatedFlag), "skip-tables", "comma-separated `NAMES` of tables in Kong's database that cannot be copied, to leave out")
+			f.Bool("replace", false, "delete the entities that Kong's database lacks, and so discard the changes made in Sluice")
+			f.Bool("mark-copied", false, "copy nothing, and accept that the store differs from Kong's database")
 			f.String("kong-version", "", "`VERSION` of Kong that a file is from; from 3.15 on, its plugin conditions are CEL")
-			f.String("workspace", "", "`NAME` of the workspace to read (default: default)")
+			f.String("workspace", "", "`NAME` of the workspace to read (default: default, or all in a database)")
 			f.Var(new(repeatedFlag), "header", "request header for Kong, as `NAME:VALUE`; repeatable")
 			f.String("ca-cert", "", "PEM `FILE` that verifies Kong's certificate")
 		},
@@ -62,10 +70,13 @@ func (r *repeatedFlag) Set(text string) error {
 	return nil
 }
 
+func splitNames(list string) []string { return strings.Fields(strings.ReplaceAll(list, ",", " ")) }
+
 func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 	m := controlplane.Migration{
 		From: c.Flag("from"), Header: http.Header{}, CACert: c.Flag("ca-cert"), Workspace: c.Flag("workspace"), KongVersion: c.Flag("kong-version"),
-		SkipPlugins: strings.Fields(strings.ReplaceAll(c.Flag("skip-plugins"), ",", " ")), AllErrors: c.Bool("all-errors"),
+		SkipPlugins: splitNames(c.Flag("skip-plugins")), SkipTables: splitNames(c.Flag("skip-tables")),
+		Replace: c.Bool("replace"), MarkCopied: c.Bool("mark-copied"), AllErrors: c.Bool("all-errors"),
 		DryRun: c.Bool("dry-run") || c.Flag("output") != "", Output: c.Flag("output"), Report: c.Stdout, Progress: c.Stderr,
 		Kubernetes: c.Bool("kubernetes"), JSON: c.Bool("json"), Values: c.Flag("values"), TakeoverValues: c.Flag("takeover-values"),
 		GatewayClass: c.Flag("gateway-class"),
@@ -77,6 +88,7 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 		}
 		m.Header.Add(name, strings.TrimSpace(value))
 	}
+	fromDatabase := m.IsDatabase() && !m.Kubernetes
 	switch {
 	case m.Kubernetes && m.IsURL():
 		return command.UsageError("migrate: --kubernetes takes a file or folder in --from; name a cluster with --kubeconfig")
@@ -90,9 +102,15 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 		return command.UsageError("migrate: --gateway-class requires --kubernetes")
 	case m.JSON && !m.Kubernetes:
 		return command.UsageError("migrate: --json requires --kubernetes")
-	case m.From == "" && !m.Kubernetes:
-		return command.UsageError("migrate: --from is required: the URL of Kong's Admin API, or a declarative file")
-	case !m.IsURL() && (m.Workspace != "" || m.CACert != "" || len(m.Header) > 0):
+	case m.From == "" && !m.Kubernetes && !c.Settings.UsesKongDatabase():
+		return command.UsageError("migrate: --from is required: the URL of Kong's Admin API or database, or a declarative file")
+	case !fromDatabase && (m.Replace || m.MarkCopied || len(m.SkipTables) > 0):
+		return command.UsageError("migrate: --replace, --mark-copied and --skip-tables require Kong's database as the source")
+	case fromDatabase && (m.CACert != "" || len(m.Header) > 0 || m.KongVersion != ""):
+		return command.UsageError("migrate: --header, --ca-cert and --kong-version cannot be used with a database; its URL takes sslrootcert")
+	case m.MarkCopied && (m.Replace || m.DryRun || m.Workspace != "" || len(m.SkipPlugins)+len(m.SkipTables) > 0):
+		return command.UsageError("migrate: --mark-copied takes no other flag than --from")
+	case !m.IsURL() && !fromDatabase && (m.Workspace != "" || m.CACert != "" || len(m.Header) > 0):
 		return command.UsageError("migrate: --workspace, --header and --ca-cert require a URL in --from")
 	case m.Output != "" && len(m.SkipPlugins) > 0:
 		return command.UsageError("migrate: --output writes the configuration unchanged and cannot be used with --skip-plugins")
@@ -107,7 +125,7 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal kills the process if a read is blocked
 	if err := controlplane.Migrate(ctx, o.controlPlaneOptions(c), m); err != nil {
-		if !m.Kubernetes {
+		if !m.Kubernetes && !fromDatabase {
 			err = command.DeclarativeFile.Explain(err, m.From)
 		}
 		return fmt.Errorf("migrate: %w", err)

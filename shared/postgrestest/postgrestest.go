@@ -5,6 +5,7 @@ package postgrestest
 import (
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -22,6 +23,22 @@ func New(t testing.TB) *Server {
 	t.Helper()
 	testkit.Needs(t, "PostgreSQL")
 	s, err := Launch("fsync = off")
+	Require(t, err)
+	t.Cleanup(s.Close)
+	return s
+}
+
+// oldBin is where make deps installs PostgreSQL 9.5.
+const oldBin = "/opt/sluice-deps/postgresql-9.5/bin"
+
+// NewOld is New for PostgreSQL 9.5, on which Kong runs and the store does not.
+func NewOld(t testing.TB) *Server {
+	t.Helper()
+	testkit.Needs(t, "PostgreSQL")
+	if _, err := os.Stat(oldBin); err != nil {
+		testkit.Missing(t, "PostgreSQL 9.5; see make deps")
+	}
+	s, err := launch(oldBin, "md5", []string{"fsync = off"})
 	Require(t, err)
 	t.Cleanup(s.Close)
 	return s
@@ -77,7 +94,7 @@ func (s *Server) Start(t testing.TB) {
 // Standby starts a synchronous standby. From then on, commits on s wait for it.
 func (s *Server) Standby(t testing.TB) *Server {
 	t.Helper()
-	standby, err := allocateServer()
+	standby, err := allocateServer(s.bin)
 	Require(t, err)
 	t.Cleanup(standby.Close)
 	_, err = standby.run("pg_basebackup", "-d", s.URL(), "-D", "data", "--write-recovery-conf", "--checkpoint=fast", "--no-sync")

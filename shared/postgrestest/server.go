@@ -41,11 +41,20 @@ type Server struct {
 
 // Launch creates and starts a server with extra lines for postgresql.conf. The caller closes it.
 func Launch(settings ...string) (*Server, error) {
-	s, err := allocateServer()
+	bin, err := findBinDir()
 	if err != nil {
 		return nil, err
 	}
-	if err = s.initialize(settings); err == nil {
+	return launch(bin, "scram-sha-256", settings)
+}
+
+// launch is Launch with the programs in bin, and an authentication method that their version has.
+func launch(bin, auth string, settings []string) (*Server, error) {
+	s, err := allocateServer(bin)
+	if err != nil {
+		return nil, err
+	}
+	if err = s.initialize(auth, settings); err == nil {
 		err = s.start()
 	}
 	if err != nil {
@@ -79,11 +88,8 @@ func (s *Server) stop(signal syscall.Signal) {
 	}
 }
 
-func allocateServer() (s *Server, err error) {
-	s = &Server{}
-	if s.bin, err = findBinDir(); err != nil {
-		return nil, err
-	}
+func allocateServer(bin string) (s *Server, err error) {
+	s = &Server{bin: bin}
 	port, reservation, err := testkit.ReservePort(firstPort, portCount)
 	if err != nil {
 		return nil, err
@@ -111,11 +117,11 @@ func findBinDir() (string, error) {
 	return filepath.Dir(path), nil
 }
 
-func (s *Server) initialize(settings []string) error {
+func (s *Server) initialize(auth string, settings []string) error {
 	if err := os.WriteFile(filepath.Join(s.dir, "password"), []byte(Password), 0o644); err != nil {
 		return err
 	}
-	if _, err := s.run("initdb", "-D", "data", "-U", role, "--pwfile=password", "--auth=scram-sha-256", "--encoding=UTF8", "--no-locale", "--no-sync"); err != nil {
+	if _, err := s.run("initdb", "-D", "data", "-U", role, "--pwfile=password", "--auth="+auth, "--encoding=UTF8", "--no-locale", "-N"); err != nil {
 		return err
 	}
 	conf := append([]string{"listen_addresses = '127.0.0.1'", "unix_socket_directories = ''", "wal_retrieve_retry_interval = 100ms"}, settings...)

@@ -47,17 +47,20 @@ func backendFor(s *settings.Settings, record *standing.Record, log hclog.Logger)
 	o, err := fileOptions(s, filepath.Join(s.Path("prefix"), StoreFile))
 	o.Logger = log
 	o.ExpectedLineage = record.Lineage
-	url := s.String("store_url")
-	if url == "" || err != nil {
+	if !Shared(s) || err != nil {
 		return bolt.Backend(o), err
 	}
 	if _, err := os.Stat(o.Path); err == nil && log != nil {
-		log.Warn("store_url is set, so the store file is not used; backup and restore move its contents", "path", o.Path)
+		log.Warn(DatabaseSetting(s)+" is set, so the store file is not used; backup and restore move its contents", "path", o.Path)
 	}
 	o.Path = s.Path("prefix")
-	backend, err := postgres.New(postgres.Options{URL: url, Replica: o})
+	roots, err := databaseRoots(s)
 	if err != nil {
-		return nil, fmt.Errorf("store_url: %w", err)
+		return nil, err
+	}
+	backend, err := postgres.New(postgres.Options{URL: s.String("store_url"), Roots: roots, Replica: o})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", DatabaseSetting(s), err)
 	}
 	return backend, nil
 }
@@ -84,7 +87,7 @@ func fileOptions(s *settings.Settings, path string) (o bolt.Options, err error) 
 	return o, err
 }
 
-// Open opens the store, and creates it if there is none. log may be nil.
+// Open opens the store, and creates it if there is none, except in Kong's database. log may be nil.
 func Open(ctx context.Context, s *settings.Settings, log hclog.Logger) (store.Store, error) {
 	return open(ctx, s, nil, log)
 }
@@ -93,6 +96,11 @@ func open(ctx context.Context, s *settings.Settings, record *standing.Record, lo
 	backend, err := backendFor(s, record, log)
 	if err != nil {
 		return nil, err
+	}
+	if s.UsesKongDatabase() { // only Create copies Kong's configuration
+		if err := Require(ctx, s); err != nil {
+			return nil, err
+		}
 	}
 	opened, err := backend.Open(ctx)
 	if err != nil {
@@ -128,7 +136,10 @@ func Require(ctx context.Context, s *settings.Settings) error {
 	if exists, err := backend.Exists(ctx); exists || err != nil {
 		return err
 	}
-	if s.String("store_url") != "" {
+	if s.UsesKongDatabase() {
+		return fmt.Errorf("use_kong_database: there is no store in %s yet: start the gateway, which creates it", backend)
+	}
+	if Shared(s) {
 		return fmt.Errorf("store_url: there is no store in %s", backend)
 	}
 	return fmt.Errorf("there is no store %s: set --prefix to the control plane's prefix", backend)

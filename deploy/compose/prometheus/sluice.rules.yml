@@ -82,6 +82,13 @@ groups:
         annotations:
           summary: The store has lost writes
           description: Revoked credentials may work again. List the writes with "sluice nodes release --dry-run", repeat them, and release the rest.
+      - alert: SluiceKongChanged
+        expr: max by (check) (sluice_problems{check="kong_changed"}) > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: Kong's tables have changes that the store has not copied
+          description: Credentials that were revoked through Kong may still work. "sluice status" names the tables and the remedy.
       - alert: SluiceStoreNotWritable
         expr: max without (check) (sluice_problems{check="store_unwritable"}) > 0
         for: 1m

@@ -56,6 +56,8 @@ type Options struct {
 	StoreDir string
 	// IgnoredStoreOptions describes the options of store_url that have no effect.
 	IgnoredStoreOptions []string
+	// KongDifference says how Kong's tables differ from the store's copy of them, or returns "". It may be nil.
+	KongDifference func() string
 	// Kubernetes and StoreIdentity may be nil.
 	Kubernetes    func() KubernetesStatus
 	StoreIdentity func() store.Identity

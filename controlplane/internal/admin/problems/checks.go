@@ -47,6 +47,8 @@ const (
 	diskUnwritable      check = "disk_unwritable"
 	storeUnwritable     check = "store_unwritable"
 	ignoredStoreOption  check = "ignored_store_option"
+	storeIsLocal        check = "store_is_local"
+	kongChanged         check = "kong_changed"
 	storeLost           check = "store_lost"
 	controlPlaneDown    check = "control_plane_down"
 	writesLost          check = "writes_lost"
@@ -101,6 +103,8 @@ var checks = map[check]struct{ severity, title, fix string }{
 	diskUnwritable:      {Error, "Node cannot save its configuration", "Free space in its prefix, or make it writable. Do not restart it while the control plane is down."},
 	storeUnwritable:     {Error, "Store not writable", "Free space in the prefix, or restore the connection to a writable PostgreSQL. After a disk error, restart the control plane."},
 	ignoredStoreOption:  {Warning, "Ignored store option", "Remove the option from store_url, and restart the control plane."},
+	storeIsLocal:        {Warning, "Store is not in PostgreSQL", "Set that, or remove the ignored settings. Then restart the control plane."},
+	kongChanged:         {Error, "Kong has changes that were not copied", KongChangedFix},
 	storeLost:           {Error, "Store lost", "Stop the control plane and restore a backup, or apply the whole configuration. To refill the store with single writes, first run: sluice nodes release. To serve this store as it is, run: sluice nodes release --force"},
 	controlPlaneDown:    {Warning, "Control plane down", "Check that it runs and can reach PostgreSQL."},
 	writesLost:          {Error, "Writes lost", "Repeat the lost writes, above all revocations. To accept the loss of the others, run: sluice nodes release"},
@@ -110,6 +114,10 @@ var checks = map[check]struct{ severity, title, fix string }{
 	needsStore:          {Warning, "Lost in a takeover", "Configure it to keep no state in the control plane, or use the chart's mode hybrid or ha."},
 	quotaEvicted:        {Error, "Quota counts lost", "Raise rate_limiting_max_keys on the control planes above the number of clients with a daily or longer limit."},
 }
+
+// KongChangedFix names the acts that end a difference between Kong's tables and the store's copy of them.
+const KongChangedFix = "Stop Kong. To copy again, which discards the changes made in Sluice, run: sluice migrate --replace. " +
+	"To keep the store as it is, repeat Kong's changes, above all revocations, and run: sluice migrate --mark-copied"
 
 // allowTag, followed by the name of a check, is a tag that turns the check off for an entity.
 const allowTag = "allow-"

@@ -44,6 +44,14 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 	if len(c.o.IgnoredStoreOptions) > 0 {
 		found = append(found, ignoredStoreOption.at(self, "in its store_url, %s", strings.Join(c.o.IgnoredStoreOptions, "; ")))
 	}
+	if c.o.Settings != nil && c.o.Settings.UnusedDatabase() != "" {
+		found = append(found, storeIsLocal.at(self, "it has %s", c.o.Settings.UnusedDatabase()))
+	}
+	if c.o.KongDifference != nil {
+		if difference := c.o.KongDifference(); difference != "" {
+			found = append(found, kongChanged.at(self, "%s", difference))
+		}
+	}
 	if c.o.OverwrittenBy != nil {
 		if setting := c.o.OverwrittenBy(); setting != "" {
 			found = append(found, startUndoesWrites.at(self, "it has accepted writes, but each start replaces a workspace with %s", setting))

@@ -10,7 +10,7 @@ import (
 const shownPerCause = 3
 
 // entityError splits a line into the entity, such as kong.yml:7: routes[0].plugins[1] "jq", and the cause.
-var entityError = regexp.MustCompile(`^((?:.+?: )??\w+\[\d+\]\S*(?: "(?:[^"\\]|\\.)*")?): (.+)$`)
+var entityError = regexp.MustCompile(`^((?:.+?: )??\w+\[[\w-]+\]\S*(?: "(?:[^"\\]|\\.)*")?): (.+)$`)
 
 // groupByCause merges the lines that have the same cause, and puts the most frequent cause first.
 func groupByCause(lines []string) (grouped []string) {

@@ -80,7 +80,11 @@ func readKong(ctx context.Context, o Options, collections []collection) (from so
 		document[kind] = list
 	}
 	from.configuration, from.warnings = node.Configuration, append(d.notCopiedWarnings(ctx, workspace), d.conditions.warnings...)
-	from.document, err = json.MarshalIndent(document, "", " ")
+	text, err := json.MarshalIndent(document, "", " ")
+	if err != nil {
+		return from, err
+	}
+	err = from.add(text, nil)
 	return from, err
 }
 

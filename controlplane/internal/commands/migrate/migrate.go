@@ -1,16 +1,14 @@
-// Package migrate copies a Kong configuration, from its Admin API or a declarative file, into a control
+// Package migrate copies a Kong configuration, from its Admin API, its database or a declarative file, into a control
 // plane. It first reports what cannot be migrated. It never silently drops a rejected entity, because a
 // route without its authentication plugin would be unprotected.
 package migrate
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"net/http"
 	"slices"
@@ -19,7 +17,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/verdict"
-	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
@@ -42,18 +39,25 @@ var errTooLarge = errors.New("the configuration is larger than 1 GiB")
 
 // Options configures a migration.
 type Options struct {
-	// From is the URL of Kong's Admin API, a declarative file or folder, or "-" for standard input.
+	// From is the URL of Kong's Admin API or database, a declarative file or folder, or "-" for standard input.
+	// "" means the database of use_kong_database.
 	From string
 	// Header is sent with every request to Kong.
 	Header http.Header
 	// CACert is a PEM file that verifies Kong's certificate; "" means the system CAs.
 	CACert string
-	// Workspace is the workspace to read from Kong; "" means the default one.
+	// Workspace is the workspace to read from Kong; "" means the default one, or all those in a database.
 	Workspace string
 	// KongVersion is the Kong version that a file was written for, or "" if unknown.
 	KongVersion string
 	// SkipPlugins names plugins whose entities are left out.
 	SkipPlugins []string
+	// SkipTables names the tables of Kong's database whose rows cannot be copied, and may be left behind.
+	SkipTables []string
+	// Replace deletes the entities that Kong's database lacks, in the workspaces that it has or had.
+	Replace bool
+	// MarkCopied copies nothing, and records the state of Kong's database as copied.
+	MarkCopied bool
 	// AllErrors lists each error, instead of grouping them by cause.
 	AllErrors bool
 	// DryRun stops after the report.
@@ -72,55 +76,148 @@ type Options struct {
 	Report, Progress io.Writer
 }
 
-// IsURL reports whether the source is an Admin API.
+// IsURL reports whether the source is an Admin API or a database.
 func (o *Options) IsURL() bool { return strings.Contains(o.From, "://") }
 
-// source holds the data read from Kong.
-type source struct {
-	document []byte
-	warnings []string
-	// version is Kong's version; "" for a file.
-	version string
-	// configuration is the "configuration" member of Kong's response to GET /. It is nil for a file.
-	configuration map[string]any
+// IsDatabase reports whether the source is Kong's database.
+func (o *Options) IsDatabase() bool {
+	return o.From == "" || strings.HasPrefix(o.From, "postgres://") || strings.HasPrefix(o.From, "postgresql://")
 }
 
 // Run migrates into the running control plane that the settings describe. If none is running, it calls
 // the offline function to open the store directly.
 func Run(ctx context.Context, s *settings.Settings, o Options, offline Opener) error {
-	dest := destination{offline: offline}
+	m := migration{Options: o, settings: s, dest: destination{offline: offline}, warnings: s.Warnings()}
 	var err error
-	if dest.client, err = local.Dial(ctx, s.Path("prefix")); err == nil {
-		defer dest.client.Close()
+	if m.dest.client, err = local.Dial(ctx, s.Path("prefix")); err == nil {
+		defer m.dest.client.Close()
 	} else if !errors.Is(err, local.ErrNotRunning) {
 		return err
 	}
-	from, in, err := readSource(ctx, o, dest)
-	if err != nil {
+	return m.run(ctx)
+}
+
+// Into is Run for a Target that is already open. Its report omits the warnings about the settings.
+func Into(ctx context.Context, t *Target, o Options) error {
+	opened := func(_ context.Context, _ bool, use func(*Target) error) error { return use(t) }
+	m := migration{Options: o, settings: t.Settings, dest: destination{offline: opened}}
+	return m.run(ctx)
+}
+
+// migration is one run.
+type migration struct {
+	Options
+
+	settings *settings.Settings
+	dest     destination
+	warnings []string
+}
+
+func (m *migration) run(ctx context.Context) error {
+	from, err := m.readSource(ctx)
+	defer from.close()
+	if err != nil || from.isSettled {
 		return err
 	}
-	defer in.Close()
-	if err := o.writeOutput(in); err != nil {
+	if err := m.writeOutput(from.documents); err != nil {
 		return fmt.Errorf("--output: %w", err)
 	}
-	verdict.PrintLine(o.Progress, "Checking the configuration")
-	r := request{DryRun: true, SkipPlugins: o.SkipPlugins, LuaModules: settingText(from.configuration["untrusted_lua_sandbox_requires"])}
-	r.KongVersion = cmp.Or(from.version, o.KongVersion)
-	checked, err := dest.apply(ctx, r, in)
+	verdict.PrintLine(m.Progress, "Checking the configuration")
+	r := request{
+		DryRun: true, Replace: m.Replace, SkipPlugins: m.SkipPlugins, KongVersion: cmp.Or(from.version, m.KongVersion),
+		FromTables: m.IsDatabase(), LuaModules: settingText(from.configuration["untrusted_lua_sandbox_requires"]),
+	}
+	checked, err := m.applyAll(ctx, r, from.documents)
 	if err != nil {
 		return err
 	}
-	checked.Locate(ctx, in)
+	checked.Errors = append(from.errors, checked.Errors...)
+	if err := m.report(&from, &checked); err != nil {
+		return err
+	}
+	switch {
+	case len(checked.Errors) > 0 && m.Output != "":
+		return blockedError("fix the errors above in " + m.Output + " before you load it")
+	case len(checked.Errors) > 0:
+		return ErrBlocked
+	case m.DryRun && m.Replace:
+		verdict.PrintLine(m.Report, "Dry run: would create %d, update %d and delete %d entities. Nothing was copied.", checked.Created, checked.Updated, checked.Deleted)
+		return nil
+	case m.DryRun:
+		verdict.PrintLine(m.Report, "Dry run: would create %d and update %d entities. Nothing was copied.", checked.Created, checked.Updated)
+		return nil
+	case checked.DBLess:
+		return errDBLess
+	}
+	verdict.PrintLine(m.Progress, "Copying %d entities", checked.Created+checked.Updated)
+	r.DryRun = false
+	return m.copy(ctx, r, &from)
+}
+
+// copy writes the documents that have passed the check.
+func (m *migration) copy(ctx context.Context, r request, from *source) error {
+	done, err := m.applyAll(ctx, r, from.documents)
+	if err != nil {
+		return err
+	}
+	if len(done.Errors) > 0 { // the destination changed after the check, or two workspaces conflict
+		m.printErrors(done.Errors)
+		if done.Created+done.Updated+done.Deleted > 0 {
+			return blockedError("only the workspaces before that one were copied; fix the errors above, and run the command again")
+		}
+		return ErrBlocked
+	}
+	if from.record != nil {
+		if err := m.dest.saveRecord(ctx, *from.record); err != nil {
+			return err
+		}
+	}
+	deleted := ""
+	if m.Replace {
+		deleted = fmt.Sprintf(" %d deleted,", done.Deleted)
+	}
+	verdict.PrintLine(m.Report, "Migrated: %d created, %d updated,%s revision %d.", done.Created, done.Updated, deleted, done.Revision)
+	return nil
+}
+
+// applyAll adds up the results of the documents. Except in a dry run, it stops at the first that is refused.
+func (m *migration) applyAll(ctx context.Context, r request, documents []document) (result, error) {
+	sum := result{Counts: map[string]int{}}
+	for _, d := range documents {
+		one, err := m.dest.apply(ctx, r, d.Input)
+		if err != nil {
+			return sum, err
+		}
+		sum.Errors = append(sum.Errors, d.locate(ctx, one.Errors)...)
+		sum.Warnings = append(sum.Warnings, d.locate(ctx, one.Warnings)...)
+		sum.Problems = append(sum.Problems, one.Problems...)
+		sum.Created += one.Created
+		sum.Updated += one.Updated
+		sum.Deleted += one.Deleted
+		sum.Revision = max(sum.Revision, one.Revision)
+		sum.DBLess = one.DBLess
+		for kind, n := range one.Counts {
+			sum.Counts[kind] += n
+		}
+		if len(one.Errors) > 0 && !r.DryRun {
+			break
+		}
+	}
+	return sum, nil
+}
+
+// report prints the result of the check. It turns the problems that prevent a copy into errors.
+func (m *migration) report(from *source, checked *result) error {
 	unsupported, changed, err := compareSettings(from.configuration)
 	if err != nil {
 		return err
 	}
-	if checked.DBLess && o.DryRun && o.Output == "" {
+	if checked.DBLess && m.DryRun && m.Output == "" {
 		checked.Warnings = append(checked.Warnings, errDBLess.Error())
 	}
-	verdict.PrintLine(o.Report, "Found: %s", formatCounts(checked.Counts))
-	printSection(o.Report, "Settings to set on Sluice (settings are not copied)", changed)
-	printSection(o.Report, "Warnings", slices.Concat(from.warnings, unsupported, s.Warnings(), checked.Warnings))
+	verdict.PrintLine(m.Report, "Found: %s", formatCounts(checked.Counts))
+	printSection(m.Report, "Settings to set on Sluice (settings are not copied)", changed)
+	printSection(m.Report, "Warnings", slices.Concat(from.warnings, unsupported, m.warnings, checked.Warnings))
 	var found []string
 	for _, p := range checked.Problems {
 		if p.Check == problems.LuaModule { // its requests would get 500
@@ -129,59 +226,19 @@ func Run(ctx context.Context, s *settings.Settings, o Options, offline Opener) e
 			found = append(found, p.Text)
 		}
 	}
-	printSection(o.Report, "Problems", found)
-	o.printErrors(checked.Errors)
-	switch {
-	case len(checked.Errors) > 0 && o.Output != "":
-		return blockedError("fix the errors above in " + o.Output + " before you load it")
-	case len(checked.Errors) > 0:
-		return ErrBlocked
-	case o.DryRun:
-		verdict.PrintLine(o.Report, "Dry run: would create %d and update %d entities. Nothing was copied.", checked.Created, checked.Updated)
-		return nil
-	case checked.DBLess:
-		return errDBLess
-	}
-	verdict.PrintLine(o.Progress, "Copying %d entities", checked.Created+checked.Updated)
-	r.DryRun = false
-	done, err := dest.apply(ctx, r, in)
-	if err != nil {
-		return err
-	}
-	if len(done.Errors) > 0 { // the destination changed after the check
-		o.printErrors(in.Locate(ctx, done.Errors...))
-		return ErrBlocked
-	}
-	verdict.PrintLine(o.Report, "Migrated: %d created, %d updated, revision %d.", done.Created, done.Updated, done.Revision)
+	printSection(m.Report, "Problems", found)
+	m.printErrors(checked.Errors)
 	return nil
 }
 
-func readSource(ctx context.Context, o Options, dest destination) (from source, in *declarative.Input, err error) {
-	if !o.IsURL() {
-		in, err = declarative.Open(ctx, []string{o.From})
-		if errors.Is(err, fs.ErrNotExist) {
-			err = fmt.Errorf("--from: expected a file, a folder or an http(s) URL: %w", err)
-		}
-		return from, in, err
-	}
-	collections, err := dest.collections(ctx)
-	if err != nil {
-		return from, nil, err
-	}
-	from, err = readKong(ctx, o, collections)
-	if err != nil {
-		return from, nil, err
-	}
-	in, err = declarative.NewInput("", bytes.NewReader(declarative.EscapeTemplates(from.document)))
-	from.document = nil
-	return from, in, err
-}
-
-func (o *Options) writeOutput(in *declarative.Input) error {
-	if o.Output == "" {
+func (o *Options) writeOutput(documents []document) error {
+	if o.Output == "" || len(documents) == 0 {
 		return nil
 	}
-	text, err := in.Unexpanded()
+	if len(documents) > 1 {
+		return errors.New("a file holds one workspace, and Kong has several; name one with --workspace")
+	}
+	text, err := documents[0].Unexpanded()
 	if err != nil {
 		return err
 	}

@@ -74,6 +74,8 @@ func isGeneratedSetting(name string, values map[string]string) bool {
 		return values["ssl_cipher_suite"] != "custom" || values[name] == values["ssl_protocols"]
 	case name == "ssl_ciphers":
 		return values["ssl_cipher_suite"] != "custom"
+	case strings.HasPrefix(name, "pg_"): // a copy through the Admin API does not use Kong's database
+		return true
 	case name == "cluster_listen":
 		return values["role"] != "control_plane"
 	}

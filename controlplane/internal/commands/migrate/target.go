@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -35,6 +36,7 @@ type Target struct {
 	Declarative *declarative.Service
 	Problems    *problems.Checker
 	Kinds       *entity.Kinds
+	Store       store.Store
 	Settings    *settings.Settings
 }
 
@@ -44,17 +46,21 @@ type Opener func(ctx context.Context, dryRun bool, use func(*Target) error) erro
 
 type request struct {
 	DryRun      bool
+	Replace     bool
 	SkipPlugins []string
 	// LuaModules is the source's untrusted_lua_sandbox_requires.
 	LuaModules string
 	// KongVersion is the source's version, or "" if unknown.
 	KongVersion string
+	// FromTables means that the plugins' configs may have staleFields.
+	FromTables bool
 }
 
 type result struct {
 	verdict.Verdict
 
-	Counts map[string]int
+	Deleted int
+	Counts  map[string]int
 	// DBLess means that the destination accepts only complete declarative files.
 	DBLess bool
 }
@@ -77,16 +83,22 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 	adapted := conditionAdapter{version: r.KongVersion}
 	ctx = audit.WithRequest(ctx, &audit.Request{UserName: "command line", Path: "migrate"})
 	hasKeysets := false
-	m := declarative.Migration{DryRun: r.DryRun, Keep: func(kind string, o schema.Object) bool {
+	var encrypted []string
+	stale := staleFields{}
+	m := declarative.Migration{DryRun: r.DryRun, Replace: r.Replace, Keep: func(kind string, o schema.Object) bool {
 		if name, _ := o["name"].(string); kind == "plugins" {
 			if slices.Contains(r.SkipPlugins, name) {
 				skipped[name]++
 				return false
 			}
+			if r.FromTables {
+				stale.dropFromPlugin(t.Kinds.ByKind(kind).Schema, o)
+			}
 			hasKeysets = hasKeysets || name == "jwt-signer"
 			used.add(name, o, t.Problems.LuaChunks(o))
 			adapted.adaptDeclared(o)
 		}
+		encrypted = append(encrypted, keyringErrors(kind, o)...)
 		out.Counts[kind]++
 		return true
 	}}
@@ -96,7 +108,9 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 	}
 	var err error
 	out.Verdict, err = verdict.Of(bulk.WithOrigins(ctx), document, change, func(ctx context.Context, document io.Reader) (bulk.DeclareResult, error) {
-		return t.Declarative.Migrate(ctx, document, m)
+		done, err := t.Declarative.Migrate(ctx, document, m)
+		out.Deleted = done.Deleted
+		return done, err
 	})
 	if err != nil {
 		return out, err
@@ -105,6 +119,7 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 		out.Warnings = append(out.Warnings, keysetsWarning)
 	}
 	out.Warnings = append(out.Warnings, adapted.warnings...)
+	out.Warnings = append(out.Warnings, stale.warnings()...)
 	out.Warnings = append(out.Warnings, state.StartupFileOf(t.Settings).WriteWarnings()...)
 	if t.Settings.String("admin_gui_auth") != "" {
 		out.Warnings = append(out.Warnings, adminsWarning)
@@ -115,17 +130,32 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 	if !r.DryRun {
 		return out, nil
 	}
+	out.Errors = append(encrypted, out.Errors...)
 	err = used.check(t, &out)
 	return out, err
 }
 
-// ServeHTTP implements http.Handler. GET lists the entity collections. POST runs a migration; its body
-// is the JSON options followed by the document.
-func (t *Target) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.Method == http.MethodGet {
-		_ = json.NewEncoder(w).Encode(t.collections())
+// Register adds the Target's endpoints to mux.
+func (t *Target) Register(mux *http.ServeMux) {
+	mux.HandleFunc("GET "+Path, func(w http.ResponseWriter, _ *http.Request) { respond(w, t.collections(), nil) })
+	mux.HandleFunc("POST "+Path, t.serveApply)
+	mux.HandleFunc("GET "+recordPath, func(w http.ResponseWriter, r *http.Request) {
+		state, err := t.copyState(r.Context())
+		respond(w, state, err)
+	})
+	mux.HandleFunc("PUT "+recordPath, t.serveSaveRecord)
+}
+
+func respond(w http.ResponseWriter, body any, err error) {
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
+	_ = json.NewEncoder(w).Encode(body)
+}
+
+// serveApply runs a migration. The request's body is the JSON options followed by the document.
+func (t *Target) serveApply(w http.ResponseWriter, r *http.Request) {
 	var in request
 	decoder := json.NewDecoder(r.Body)
 	if err := decoder.Decode(&in); err != nil {
@@ -134,11 +164,7 @@ func (t *Target) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	out, err := t.apply(r.Context(), in, io.MultiReader(decoder.Buffered(), r.Body))
 	_, _ = io.Copy(io.Discard, r.Body) // after a syntax error, the client is still sending
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	_ = json.NewEncoder(w).Encode(out)
+	respond(w, out, err)
 }
 
 // destination calls a Target through the local socket. If client is nil, it opens the store directly

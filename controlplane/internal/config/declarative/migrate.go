@@ -12,6 +12,8 @@ import (
 type Migration struct {
 	// DryRun validates without writing.
 	DryRun bool
+	// Replace deletes the workspace's entities that the document lacks.
+	Replace bool
 	// Keep is called for every entity, without its children. Returning false omits the entity.
 	Keep func(kind string, entity schema.Object) bool
 }
@@ -24,7 +26,7 @@ func (s *Service) Migrate(ctx context.Context, document io.Reader, m Migration) 
 	}
 	filtered := *s
 	filtered.keep = m.Keep
-	_, err = filtered.parseAndDeclare(ctx, "", document, !s.o.DBLess, false, func(d bulk.Declaration) (err error) {
+	_, err = filtered.parseAndDeclare(ctx, "", document, !s.o.DBLess && !m.Replace, false, func(d bulk.Declaration) (err error) {
 		if !m.DryRun {
 			out, err = s.o.Catalog.Declare(ctx, d)
 			return err

@@ -1,0 +1,111 @@
+package kongdb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// ErrNoKong means that the schema has no tables of Kong.
+var ErrNoKong = errors.New("there are no tables of Kong")
+
+// A row's text, and so its hash, depends on the time zone and the date style. With row_security off, a policy that
+// would hide rows is an error.
+const beginSnapshot = `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
+	SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO'; SET LOCAL row_security = off;
+	SET LOCAL statement_timeout = 0; SET LOCAL enable_seqscan = on`
+
+// snapshot is a read-only transaction on the schema that has Kong's tables.
+type snapshot struct {
+	tx     pgx.Tx
+	schema string
+	tables map[string]*table
+}
+
+type table struct {
+	name string
+	// sql is the quoted name with its schema.
+	sql      string
+	readable bool
+	// columns, and their types as in pg_type.
+	columns, types []string
+}
+
+// inSnapshot calls read with the tables in a schema, where "" means the user's current one. It returns ErrNoKong
+// if they are not Kong's.
+func inSnapshot(ctx context.Context, conn *pgx.Conn, schema string, read func(*snapshot) error) error {
+	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginSnapshot}, func(tx pgx.Tx) error {
+		resolved, err := resolveSchema(ctx, tx, schema)
+		if err != nil {
+			return err
+		}
+		s := &snapshot{tx: tx, schema: resolved, tables: map[string]*table{}}
+		if err := s.listTables(ctx); err != nil {
+			return err
+		}
+		isAncient := s.tables["schema_migrations"].has("migrations") && s.tables["plugins"].has("api_id") // before Kong 1.0
+		if !s.tables["schema_meta"].has("subsystem") && !isAncient {
+			return fmt.Errorf("%w in the schema %s", ErrNoKong, s.schema)
+		}
+		return read(s)
+	})
+}
+
+// resolveSchema replaces "" with the user's current schema.
+func resolveSchema(ctx context.Context, tx pgx.Tx, schema string) (string, error) {
+	if schema != "" {
+		return schema, nil
+	}
+	// For a user named sluice, the store's schema comes first.
+	err := tx.QueryRow(ctx, "SELECT coalesce((array_remove(current_schemas(false), 'sluice'))[1]::text, 'public')").Scan(&schema)
+	return schema, err
+}
+
+// listTables reads PostgreSQL's catalog, which also has the tables that the user may not read.
+func (s *snapshot) listTables(ctx context.Context) error {
+	rows, _ := s.tx.Query(ctx, `SELECT c.relname::text, has_table_privilege(c.oid, 'SELECT'),
+			array_agg(a.attname::text ORDER BY a.attnum), array_agg(y.typname::text ORDER BY a.attnum)
+		FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute a ON a.attrelid = c.oid JOIN pg_type y ON y.oid = a.atttypid
+		WHERE n.nspname = $1::text AND c.relkind IN ('r', 'p') AND a.attnum > 0 AND NOT a.attisdropped GROUP BY c.oid, c.relname`, s.schema)
+	tables, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (*table, error) {
+		t := &table{}
+		err := row.Scan(&t.name, &t.readable, &t.columns, &t.types)
+		return t, err
+	})
+	for _, t := range tables {
+		t.sql = pgx.Identifier{s.schema, t.name}.Sanitize()
+		s.tables[t.name] = t
+	}
+	return err
+}
+
+// has reports whether the table exists and has a column.
+func (t *table) has(column string) bool { return t != nil && slices.Contains(t.columns, column) }
+
+// expires reports whether the rows have a time of expiry.
+func (t *table) expires() bool {
+	i := slices.Index(t.columns, "ttl")
+	return i >= 0 && isTime(t.types[i])
+}
+
+func isTime(columnType string) bool { return columnType == "timestamp" || columnType == "timestamptz" }
+
+// hasRows reports whether a table is not empty.
+func (s *snapshot) hasRows(ctx context.Context, t *table) (found bool, err error) {
+	if err := s.tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+t.sql+")").Scan(&found); err != nil {
+		return false, fmt.Errorf("read table %s: %w", t.name, err)
+	}
+	return found, nil
+}
+
+// Exists reports whether a schema has Kong's tables. "" means the user's current schema.
+func Exists(ctx context.Context, conn *pgx.Conn, schema string) (bool, error) {
+	err := inSnapshot(ctx, conn, schema, func(*snapshot) error { return nil })
+	if errors.Is(err, ErrNoKong) {
+		return false, nil
+	}
+	return err == nil, err
+}

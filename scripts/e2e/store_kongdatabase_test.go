@@ -1,0 +1,317 @@
+package e2e
+
+import (
+	"encoding/base64"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/shared/postgrestest"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlstest"
+)
+
+// The IDs in rows.sql.
+const (
+	kongAlice   = "'00000000-0000-4000-8000-00000000a11c'"
+	kongService = "'00000000-0000-4000-8000-000000000001'"
+)
+
+// kongDatabase is a PostgreSQL server with the tables of a Kong.
+type kongDatabase struct {
+	*postgrestest.Server
+	t *testing.T
+}
+
+// newKongDatabase fills the schema public of a server, and then runs more statements.
+func newKongDatabase(t *testing.T, server *postgrestest.Server, more ...string) kongDatabase {
+	t.Helper()
+	db := kongDatabase{server, t}
+	for _, name := range []string{"schema.sql", "rows.sql"} {
+		text, err := os.ReadFile(filepath.Join("../../controlplane/internal/commands/migrate/kongdb/testdata", name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		db.run("SET search_path = public;\n" + string(text))
+	}
+	host, port, _ := net.SplitHostPort(newEcho(t, "app").Listener.Addr().String())
+	db.run(fmt.Sprintf("UPDATE services SET host = '%s', port = %s", host, port))
+	db.run(more...)
+	return db
+}
+
+// run runs statements on Kong's schema. The test's user is named sluice, so it would otherwise prefer the store's.
+func (db kongDatabase) run(statements ...string) string {
+	db.t.Helper()
+	return db.SQL(db.t, "SET search_path = public; "+strings.Join(statements, "; "))
+}
+
+// gateway returns a gateway with the settings of Kong's image, and use_kong_database.
+func (db kongDatabase) gateway(env ...string) *gateway {
+	_, port, _ := net.SplitHostPort(db.Address())
+	return newGateway(db.t, append([]string{
+		"SLUICE_USE_KONG_DATABASE=on", "KONG_PG_PORT=" + port, "KONG_PG_DATABASE=postgres", "KONG_PG_USER=sluice", "KONG_PG_PASSWORD=" + postgrestest.Password,
+	}, env...)...)
+}
+
+// contents returns every row outside the store's schema.
+func (db kongDatabase) contents() string {
+	return db.run("SELECT schema_to_xml('public', true, false, '')")
+}
+
+func (db kongDatabase) hasStore() bool {
+	return db.run("SELECT to_regclass('sluice.schema_version') IS NOT NULL") == "t"
+}
+
+func (g *gateway) awaitKey(key string, status int) {
+	g.t.Helper()
+	eventually(g.t, waitTimeout, func() error { return g.proxy.try("GET", "/keyed?apikey="+key, nil).checkStatus(status) }, g.program)
+}
+
+// awaitProblem waits until the problem list has a text, or lacks it.
+func (g *gateway) awaitProblem(text string, want bool) {
+	g.t.Helper()
+	eventually(g.t, waitTimeout, func() error {
+		if list := string(g.admin.get("/clustering/problems").body); strings.Contains(list, text) != want {
+			return fmt.Errorf("problems have %q = %v, want %v: %s", text, !want, want, list)
+		}
+		return nil
+	}, g.program)
+}
+
+func TestKongDatabaseIsCopiedOnce(t *testing.T) {
+	t.Parallel()
+	db := newKongDatabase(t, postgrestest.New(t),
+		"INSERT INTO keyauth_credentials (consumer_id, key, ttl) VALUES ("+kongAlice+", 'expired', now() - interval '1 s'), ("+kongAlice+", 'expiring', now() + interval '1 h')",
+		"INSERT INTO consumers (username) VALUES ('${{ env \"DECK_X\" }}')",
+		`UPDATE plugins SET config = config || '{"removed_long_ago": null}'`,
+		"INSERT INTO sm_vaults (prefix, name, config) VALUES ('mine', 'env', '{}')",
+		"CREATE TABLE orders AS SELECT 1 AS n", "CREATE TABLE listeners AS SELECT 1 AS n",
+	)
+	before := db.contents()
+	a, b := db.gateway(), db.gateway()
+	for _, line := range []string{"list", "bootstrap", "up && kong migrations finish"} {
+		a.expect("kong migrations "+line, 0)
+	}
+	a.expect("migrate --dry-run", 0, "would create 11", "listeners, orders", "key-auth.removed_long_ago")
+	a.expect("check", 0)
+	a.expect("token create", 1, "there is no store")
+	if db.hasStore() {
+		t.Fatal("a command has created the store, want the gateway to")
+	}
+
+	a.start()
+	b.start()
+	for _, g := range []*gateway{a, b} {
+		g.awaitKey("alice-key", 200)
+		g.awaitKey("expiring", 200)
+		g.awaitKey("expired", 401)
+		g.proxy.must("GET", "/basic", nil, 200, headers{"Authorization", "Basic " + base64.StdEncoding.EncodeToString([]byte("alice:wonderland"))})
+		g.proxy.must("GET", "/basic", nil, 401)
+	}
+	if ttl := a.admin.get("/key-auths/expiring").number("ttl"); ttl < 1800 || ttl > 3600 {
+		t.Errorf("the ttl of a key that had an hour left is %v", ttl)
+	}
+	wantSubset(t, "alice", a.admin.get("/consumers/alice").json(), map[string]any{"custom_id": "42", "created_at": 1714979289.0})
+	a.admin.get("/vaults/mine")
+
+	a.admin.must("DELETE", "/consumers/alice/key-auth/alice-key", nil, 204)
+	b.awaitKey("alice-key", 401)
+	a.expect("migrate", 0, "has not changed")
+	a.stop()
+	b.stop()
+	if log := a.proc.Output() + b.proc.Output(); strings.Count(log, "Migrated:") != 1 || strings.Contains(log, postgrestest.Password) {
+		t.Errorf("want one copy and no password in the logs:\n%s", log)
+	}
+
+	replaced := db.gateway().startAndWait()
+	replaced.awaitKey("expiring", 200)
+	replaced.awaitKey("alice-key", 401)
+	replaced.awaitProblem("kong_changed", false)
+	if after := db.contents(); after != before {
+		t.Errorf("Kong's tables have changed from\n%s\nto\n%s", before, after)
+	}
+}
+
+func TestKongDatabaseWrittenAfterTheCopy(t *testing.T) {
+	t.Parallel()
+	db := newKongDatabase(t, postgrestest.New(t))
+	g := db.gateway().startAndWait()
+	g.awaitKey("alice-key", 200)
+
+	db.run("UPDATE keyauth_credentials SET key = 'rotated'", "INSERT INTO oauth2_tokens (access_token, ttl) VALUES ('t', now())", "DELETE FROM cluster_events")
+	g.awaitProblem("these tables differ: keyauth_credentials\"", true)
+	g.awaitOutput("migrate --replace")
+	g.awaitKey("alice-key", 200)
+	g.expect("migrate", 3, "--replace", "--mark-copied")
+	g.admin.must("POST", "/consumers", object{"username": "trial"}, 201)
+	g.expect("migrate --replace --dry-run", 0, "update 1 and delete 1")
+	g.expect("migrate --replace", 0, "1 deleted")
+	g.awaitKey("alice-key", 401)
+	g.awaitKey("rotated", 200)
+	g.awaitProblem("kong_changed", false)
+
+	db.run("TRUNCATE basicauth_credentials")
+	g.awaitProblem("basicauth_credentials", true)
+	g.expect("migrate --mark-copied", 0)
+	g.awaitProblem("kong_changed", false)
+	g.admin.get("/basic-auths/alice")
+
+	db.run("DELETE FROM consumers")
+	g.awaitProblem("kong_changed", true)
+	db.run("DROP SCHEMA public CASCADE")
+	g.awaitProblem("kong_changed", false)
+}
+
+// enterpriseTables adds an admin, whose key must not become a client's.
+const enterpriseTables = `CREATE TABLE rbac_role_endpoints AS SELECT 1 AS n; CREATE TABLE admins AS SELECT 'root' AS username; CREATE TABLE event_hooks (n int);
+	ALTER TABLE consumers ADD type integer NOT NULL DEFAULT 0;
+	WITH admin AS (INSERT INTO consumers (username, type) VALUES ('root', 2) RETURNING id) INSERT INTO keyauth_credentials (consumer_id, key) SELECT id, 'admin-key' FROM admin`
+
+func TestKongDatabaseThatCannotBeCopied(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.New(t)
+	for _, c := range []struct{ sql, want, remedy string }{
+		{"INSERT INTO plugins (name, config) VALUES ('home-made', '{}')", `"home-made"`, "--skip-plugins home-made"},
+		{enterpriseTables, "table admins", "--skip-tables admins"},
+		{"UPDATE basicauth_credentials SET password = '$ke$1$-id-secret'", "000000000032]: password: encrypted by Kong's keyring", ""},
+		{`INSERT INTO plugins (name, config) VALUES ('session', '{"secret": "$ke$1$-id-secret"}')`, "config.secret: encrypted", ""},
+		{`UPDATE plugins SET config = config || '{"only_from": []}'`, `000000000021] "key-auth"`, ""},
+		{"UPDATE schema_meta SET pending = '{005_390_to_3100}' WHERE subsystem = 'key-auth'", "kong migrations finish", ""},
+		{"UPDATE schema_meta SET last_executed = '014_230_to_270', executed = '{014_230_to_270}'", "Kong 2.7", ""},
+		{"DROP TABLE schema_meta; CREATE TABLE schema_migrations (id text, migrations text[]); ALTER TABLE plugins ADD api_id uuid", "older than Kong 1.1", ""},
+		{"UPDATE routes SET ws_id = " + kongAlice, "which does not exist", ""},
+	} {
+		server.SQL(t, "DROP SCHEMA IF EXISTS public, sluice CASCADE; CREATE SCHEMA public")
+		db := newKongDatabase(t, server, c.sql)
+		g := db.gateway()
+		if out := g.expect("start", 1, c.want); strings.Contains(out, "id-secret") {
+			t.Errorf("the error has a secret:\n%s", out)
+		}
+		g.expect("check", 1, c.want)
+		g.expect("config db_import "+saveText(t, filepath.Join(t.TempDir(), "kong.yml"), "_format_version: '3.0'"), 1, c.want)
+		if _, err := os.Stat(filepath.Join(g.prefix, "sluice.db")); db.hasStore() || err == nil {
+			t.Errorf("%s: a store was left behind", c.sql)
+		}
+		if c.remedy != "" {
+			g.expect("migrate "+c.remedy, 0, "Migrated: 8 created")
+			g.startAndWait()
+			g.awaitKey("alice-key", 200)
+			g.awaitKey("admin-key", 401)
+			g.stop()
+		}
+	}
+}
+
+func TestKongDatabaseKeepsWorkspacesApart(t *testing.T) {
+	t.Parallel()
+	const team, ca, bob = "'00000000-0000-4000-8000-000000007ea0'", "'00000000-0000-4000-8000-0000000000ca'", "'00000000-0000-4000-8000-000000000b0b'"
+	db := newKongDatabase(t, postgrestest.New(t),
+		"INSERT INTO workspaces (id, name) VALUES ("+team+", 'team')",
+		"INSERT INTO ca_certificates (id, cert) VALUES ("+ca+", '"+tlstest.Issue(t, tlstest.Options{CA: true}).PEM+"')",
+		"INSERT INTO services (name, protocol, host, ca_certificates, ws_id) VALUES ('app', 'https', 'team.test', ARRAY["+ca+"::uuid], "+team+")",
+		"INSERT INTO consumers (id, username, ws_id) VALUES ("+bob+", 'alice', "+team+")",
+		"INSERT INTO keyauth_credentials (consumer_id, key, ws_id) VALUES ("+bob+", 'team-key', "+team+")",
+		"CREATE TABLE consumer_groups AS SELECT "+team+"::uuid AS id, 'gold'::text AS name, "+team+"::uuid AS ws_id",
+		"CREATE TABLE consumer_group_consumers AS SELECT "+team+"::uuid AS consumer_group_id, "+bob+"::uuid AS consumer_id, now()::timestamp AS created_at",
+	)
+	g := db.gateway().startAndWait()
+	g.awaitKey("alice-key", 200)
+	g.awaitKey("team-key", 401)
+	wantSubset(t, "the team's service", g.admin.get("/team/services/app").text("host"), "team.test")
+	wantSubset(t, "members", len(g.admin.get("/team/consumer_groups/gold/consumers").list("data")), 1)
+	g.expect("migrate --replace", 0, "0 deleted")
+
+	db.run("DROP TABLE consumer_groups, consumer_group_consumers", "DELETE FROM consumers WHERE ws_id = "+team, "DELETE FROM services WHERE ws_id = "+team, "DELETE FROM workspaces WHERE id = "+team)
+	g.expect("migrate --replace", 0)
+	g.admin.must("GET", "/team/services/app", nil, 404)
+	g.admin.get("/ca_certificates/" + strings.Trim(ca, "'"))
+}
+
+func TestKongDatabaseStartsEmpty(t *testing.T) {
+	t.Parallel()
+	db := kongDatabase{postgrestest.New(t), t}
+	db.run("CREATE ROLE \"we/ird\" LOGIN PASSWORD 'p@ss:/ +%#?'")
+	g := db.gateway("KONG_PG_USER=we/ird", "KONG_PG_PASSWORD=p@ss:/ +%#?")
+	g.expect("migrations list", 3, "needs bootstrapping")
+	g.expect("migrations up", 0)
+	const grant = `CREATE SCHEMA sluice AUTHORIZATION "we/ird"`
+	g.expect("migrations bootstrap", 1, grant)
+	db.run(grant)
+	g.expect("migrations list", 3)
+	g.expect("migrations bootstrap", 0, "created")
+	g.expect("migrations bootstrap", 0)
+	g.expect("migrations list", 0)
+	g.expect("config db_import "+saveText(t, filepath.Join(t.TempDir(), "kong.yml"), "_format_version: '3.0'\nconsumers: [{username: seeded}]"), 0)
+
+	other := db.gateway().startAndWait()
+	other.admin.get("/consumers/seeded")
+
+	unreachable := db.gateway("KONG_PG_PORT="+strings.Split(process.FreeAddress(), ":")[1], "SLUICE_STORE_STARTUP_WAIT=1")
+	unreachable.expect("start", 1, "still unavailable")
+	unreachable.expect("migrations list", 1, "still unavailable")
+}
+
+func TestKongDatabaseHoldsOneStore(t *testing.T) {
+	t.Parallel()
+	db := newKongDatabase(t, postgrestest.New(t))
+	db.run("ALTER SCHEMA public RENAME TO staging", "CREATE SCHEMA public")
+	g := db.gateway("KONG_PG_SCHEMA=staging").startAndWait()
+	g.awaitKey("alice-key", 200)
+	db.gateway("KONG_PG_SCHEMA=production").expect("start", 1, "belongs to the Kong in the schema staging")
+}
+
+func TestKongDatabaseVerifiesTLS(t *testing.T) {
+	t.Parallel()
+	db := newKongDatabase(t, postgrestest.New(t))
+	db.gateway("KONG_PG_SSL=on").expect("migrations list", 0)
+	db.gateway("KONG_PG_SSL=on", "KONG_PG_SSL_REQUIRED=on").expect("migrations list", 1, "TLS")
+
+	ca := tlstest.Issue(t, tlstest.Options{Name: "ca", CA: true})
+	leaf := tlstest.Issue(t, tlstest.Options{Hosts: []string{"127.0.0.1"}, Issuer: ca})
+	db.run(fmt.Sprintf("COPY (SELECT unnest(string_to_array('%s', E'\\n'))) TO PROGRAM 'umask 077; tee server.key >server.crt'", leaf.PEM+leaf.KeyPEM))
+	db.SQL(t, "ALTER SYSTEM SET ssl = on")
+	db.Stop()
+	db.Start(t)
+	db.gateway("KONG_PG_SSL=on", "KONG_PG_SSL_VERIFY=on").expect("migrations list", 1, "certificate")
+	db.gateway("KONG_PG_SSL=on", "KONG_PG_SSL_VERIFY=on", "KONG_LUA_SSL_TRUSTED_CERTIFICATE=system,"+saveText(t, filepath.Join(t.TempDir(), "ca.pem"), ca.PEM)).
+		startAndWait().awaitKey("alice-key", 200)
+}
+
+func TestKongDatabaseOnAnOldServerIsCopiedByHand(t *testing.T) {
+	t.Parallel()
+	old := newKongDatabase(t, postgrestest.NewOld(t),
+		"UPDATE schema_meta SET last_executed = '015_270_to_280', executed = '{015_270_to_280}'",
+		`INSERT INTO routes (name, service_id, paths) VALUES ('regex', `+kongService+`, '{"/v\\d+$"}')`,
+		`INSERT INTO plugins (name, config) VALUES ('pre-function', '{"functions": [], "access": ["return"]}')`,
+	)
+	old.gateway().expect("start", 1, "version is 9.5", "12 or later", "migrate --from")
+	wrong := strings.Replace(old.URL(), postgrestest.Password, "wrong-password", 1)
+	newer := kongDatabase{postgrestest.New(t), t}
+	for _, g := range []*gateway{newGateway(t), newGateway(t).startAndWait(), newer.gateway()} {
+		if out := g.expect("migrate --from "+wrong, 1, "authentication failed"); strings.Contains(out, "wrong-password") {
+			t.Errorf("the error has the password:\n%s", out)
+		}
+		g.expect("migrate --dry-run --from "+old.URL(), 0, "would create 10")
+		g.expect("migrate --from "+old.URL(), 0, "Migrated: 10 created")
+		g.expect("migrate --from "+old.URL(), 0, "has not changed")
+		if g.proc == nil {
+			g.startAndWait()
+		}
+		g.awaitKey("alice-key", 200)
+		g.await("/v2", 200)
+		g.awaitProblem("kong_changed", false)
+	}
+}
+
+func TestUnusedDatabaseIsAProblem(t *testing.T) {
+	t.Parallel()
+	for variable, remedy := range map[string]string{"KONG_PG_HOST=db": "use_kong_database", "KONG_STORE_URL=postgres://db/kong": "SLUICE_STORE_URL"} {
+		g := newGateway(t, variable).startAndWait()
+		g.awaitOutput(remedy)
+		expectAllWords(t, string(g.admin.get("/clustering/problems").body), "store_is_local", remedy, g.prefix)
+	}
+}
