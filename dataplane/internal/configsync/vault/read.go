@@ -115,9 +115,9 @@ func applyOptions(c *entity.VaultConfig, options map[string]string) error {
 	return nil
 }
 
-// jsonField extracts a field from a secret that is a JSON object.
+// jsonField extracts a field from a secret that is a JSON object. A number or boolean keeps its exact text.
 func jsonField(value, key string) (string, error) {
-	var fields map[string]any
+	var fields map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(value), &fields); err != nil {
 		return "", errors.New("could not get subfield value: unable to json decode value")
 	}
@@ -125,9 +125,13 @@ func jsonField(value, key string) (string, error) {
 	if !ok {
 		return "", fmt.Errorf("could not get subfield value: subfield %s not found in JSON secret", key)
 	}
-	text, ok := field.(string)
-	if !ok {
+	switch field[0] {
+	case '{', '[', 'n':
 		return "", fmt.Errorf("could not get subfield value: unexpected value in JSON secret for subfield %s", key)
+	case '"':
+		var text string
+		err := json.Unmarshal(field, &text)
+		return text, err
 	}
-	return text, nil
+	return string(field), nil
 }

@@ -44,7 +44,7 @@ func (r *fixture) write(t *testing.T, name, content string) {
 
 func TestGet(t *testing.T) {
 	r := newFixture(t)
-	r.env["MY_SECRET"], r.env["KV_DB"], r.env["MY_SECRET_PREVIOUS"], r.env["B64"] = "s1", `{"user":"joe","n":1}`, "s0", "aGk="
+	r.env["MY_SECRET"], r.env["KV_DB"], r.env["MY_SECRET_PREVIOUS"], r.env["B64"] = "s1", `{"user":"joe","n":[1]}`, "s0", "aGk="
 	r.write(t, "plain", "from file\n")
 	r.write(t, "db/password", "deep")
 	r.write(t, "json", `{"key":"of json"}`)
