@@ -1,5 +1,5 @@
 // Package amazon signs AWS requests for plugins with Signature Version 4. Credentials come from the
-// plugin config or the host's default chain, optionally followed by assuming a role.
+// plugin config or the host, optionally followed by assuming a role.
 package amazon
 
 import (
@@ -78,8 +78,8 @@ func New(o Options) *Account {
 	case o.ID != nil && o.Secret != nil:
 		a.provider = credentials.NewStaticCredentialsProvider(*o.ID, *o.Secret, "")
 	case o.Proxy != nil && hasWebIdentity():
-		// The default chain would call STS without the proxy.
-		a.provider = newCachedProvider(webIdentityProvider(o.Region, o.Proxy))
+		// The host's provider would call STS without the proxy.
+		a.provider = newCachedProvider(webIdentityProvider(stsClient(o.Region, "", o.Proxy, aws.AnonymousCredentials{})))
 	}
 	if o.Role != nil {
 		client := stsClient(o.Region, o.Endpoint, o.Proxy, a.provider)
@@ -145,8 +145,7 @@ func hasWebIdentity() bool {
 
 // webIdentityProvider returns a provider that exchanges a web identity token, such as a Kubernetes service
 // account token, for role credentials.
-func webIdentityProvider(region string, proxy *url.URL) aws.CredentialsProvider {
-	client := stsClient(region, "", proxy, aws.AnonymousCredentials{})
+func webIdentityProvider(client *sts.Client) aws.CredentialsProvider {
 	file := stscreds.IdentityTokenFile(os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE"))
 	return stscreds.NewWebIdentityRoleProvider(client, os.Getenv("AWS_ROLE_ARN"), file, func(o *stscreds.WebIdentityRoleOptions) {
 		o.RoleSessionName = cmp.Or(os.Getenv("AWS_ROLE_SESSION_NAME"), "sluice")

@@ -27,7 +27,7 @@ func configField() schema.Field {
 		schema.Field{Name: "timeout", Type: schema.Number, Required: true, Default: 60000}.
 			Described("Timeout in milliseconds, applied separately to connecting, the response headers and the body."),
 		schema.Field{Name: "keepalive", Type: schema.Number, Required: true, Default: 60000}.Described("Idle connection timeout, in milliseconds."),
-		secret("aws_key").ReachingWhen(schema.ReachEnvironment, usesNodeCredentials).Described("Access key ID. Defaults to the first credentials found on the data plane: environment, "+
+		secret("aws_key").ReachingWhen(schema.ReachEnvironment, usesNodeCredentials).Described("Access key ID. Defaults to the first source that is configured on the data plane: environment, "+
 			"shared files, container, web identity or instance."),
 		secret("aws_secret").Described("Secret access key of aws_key."),
 		secret("aws_assume_role_arn").Described("IAM role to assume before invoking the function."),
