@@ -62,8 +62,9 @@ func declared(record node) (rules []*activeRule, leaves []node) {
 // assign returns the value of f with v at a path. Each container gets one element.
 func assign(f *schema.Field, old any, path string, v any) any {
 	members, _ := old.(schema.Object)
+	_, isList := v.([]any)
 	switch {
-	case path == "" && (v == nil || elementField(f) == f):
+	case path == "" && (v == nil || isList || elementField(f) == f):
 		return v
 	case f.Elements != nil:
 		list, _ := old.([]any)
@@ -102,6 +103,7 @@ func fires(t *testing.T, s subject, r *activeRule, path string, broken int) bool
 	root := s.root()
 	root.field = withOnly(*root.field, "", r)
 	root.value = assign(root.field, nil, path, "X-Real-IP:X-Real-IP") // no entity, usable URL or editable header
+	lists := map[string][]any{}                                       // several clauses can be about one list
 	for i, c := range r.When {
 		for _, name := range c.Fields {
 			f := fieldAt(root.field, r.record.pathOf(name))
@@ -112,7 +114,12 @@ func fires(t *testing.T, s subject, r *activeRule, path string, broken int) bool
 			if len(enum) > 0 && slices.ContainsFunc(c.Is, func(v string) bool { return !slices.Contains(enum, v) }) {
 				t.Errorf("%s: %s accepts %q, but a rule expects %q", s.name, name, enum, c.Is)
 			}
-			assign(root.field, root.value, r.record.pathOf(name), valueFor(c, f, i != broken))
+			value := valueFor(c, f, i != broken)
+			if f.Elements != nil && len(c.Is) > 0 {
+				lists[name] = append(lists[name], value)
+				value = lists[name]
+			}
+			assign(root.field, root.value, r.record.pathOf(name), value)
 		}
 	}
 	w := ruleWalk{summary: &summary{}, entity: root}
