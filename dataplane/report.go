@@ -19,6 +19,8 @@ import (
 const (
 	// maxUnhealthyTargets limits the unhealthy targets listed in a report.
 	maxUnhealthyTargets = 500
+	// maxCertificates bounds the certificates from vaults in a report.
+	maxCertificates = 100
 	// maxWaiting bounds the groups of waiting requests in a report.
 	maxWaiting = 300
 	// resendInterval is the number of heartbeats after which an unchanged report is sent again.
@@ -60,6 +62,9 @@ func (r *statusReporter) report(force bool) []byte {
 		"dependencies":  retry.Statuses(),
 		"tls_settings":  r.tls(),
 		"configuration": map[string]any{"entities": p.EntityCount(), "routes": p.RouteCount(), "disk_bytes": dirSize(r.cacheDir)},
+	}
+	if expiring := p.ExpiringVaultCertificates(maxCertificates); len(expiring) > 0 {
+		fields["vault_certificates"] = expiring
 	}
 	if r.draining != nil && r.draining() {
 		fields["draining"] = true

@@ -41,6 +41,8 @@ type Plugin struct {
 	OldestWins bool
 	// CertificateTag marks the certificates and SNIs that the plugin writes. A sync leaves them alone.
 	CertificateTag string
+	// CertificatePolicy is set by a plugin that serves the certificates in its own entities; see [Entity.Certificate].
+	CertificatePolicy func(plugin schema.Object) CertificatePolicy
 	// IsQuotable reports whether an error may quote a value of a secret field.
 	IsQuotable func(value string) bool
 	// Audit logs weaknesses of the plugin's stored entities when a control plane starts. It gets the ID and

@@ -30,6 +30,8 @@ type Entity struct {
 	Password Password
 	// APIKey is nil unless the setting hash_api_keys applies to the kind.
 	APIKey *APIKey
+	// Certificate returns what an entity says about a certificate that its plugin serves, or the zero value.
+	Certificate func(o schema.Object) Certificate
 }
 
 // Password describes a secret that is stored as a slow, salted hash. Each function may be nil for false.

@@ -31,27 +31,48 @@ func StatusOf(setting string, c *x509.Certificate) Status {
 	return Status{Setting: setting, Subject: cmp.Or(c.Subject.CommonName, cmp.Or(c.DNSNames...)), NotBefore: c.NotBefore.Unix(), NotAfter: c.NotAfter.Unix()}
 }
 
+// MostUrgent returns the status of the certificate that needs attention first, or the zero value for an empty list.
+func MostUrgent(setting string, list []*x509.Certificate, now time.Time) (worst Status) {
+	for i, c := range list {
+		if s := StatusOf(setting, c); i == 0 || s.isMoreUrgent(worst, now) {
+			worst = s
+		}
+	}
+	return worst
+}
+
 // Invalid reports whether the certificate has expired, or is not valid yet.
 func (s Status) Invalid(now time.Time) bool {
 	return s.NotAfter != 0 && (now.After(time.Unix(s.NotAfter, 0)) || now.Unix() < s.NotBefore)
 }
 
-// isExpiring allows for short lifetimes: cert-manager and most ACME clients renew when a third is left.
-func (s Status) isExpiring(now time.Time) bool {
-	end := time.Unix(s.NotAfter, 0)
-	notice := min(maxNotice, end.Sub(time.Unix(s.NotBefore, 0))/4)
-	return s.NotAfter != 0 && end.Sub(now) < notice
+// Lifetime returns how long the certificate is valid in total.
+func (s Status) Lifetime() time.Duration {
+	return time.Unix(s.NotAfter, 0).Sub(time.Unix(s.NotBefore, 0))
 }
 
+// Notice returns how long before its expiry [Status.Warning] reports the certificate. It allows for short
+// lifetimes: cert-manager and most ACME clients renew when a third is left.
+func (s Status) Notice() time.Duration { return min(maxNotice, s.Lifetime()/4) }
+
+func (s Status) expiresWithin(now time.Time, notice time.Duration) bool {
+	return s.NotAfter != 0 && time.Unix(s.NotAfter, 0).Sub(now) < notice
+}
+
+func (s Status) isExpiring(now time.Time) bool { return s.expiresWithin(now, s.Notice()) }
+
 // Warning describes a certificate that is invalid or about to expire. Otherwise it returns "".
-func (s Status) Warning(now time.Time) string {
+func (s Status) Warning(now time.Time) string { return s.WarningWithin(now, s.Notice()) }
+
+// WarningWithin is Warning with another notice.
+func (s Status) WarningWithin(now time.Time, notice time.Duration) string {
 	format := func(t int64) string { return time.Unix(t, 0).UTC().Format("2006-01-02 15:04 MST") }
 	switch {
 	case s.Invalid(now) && now.Unix() < s.NotBefore:
 		return s.Setting + " is not valid before " + format(s.NotBefore)
 	case s.Invalid(now):
 		return s.Setting + " expired on " + format(s.NotAfter)
-	case s.isExpiring(now):
+	case s.expiresWithin(now, notice):
 		return s.Setting + " expires on " + format(s.NotAfter)
 	}
 	return ""

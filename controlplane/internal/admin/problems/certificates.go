@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
 // expiryNotice is how long before its expiry a certificate is reported.
@@ -15,9 +16,8 @@ const expiryNotice = 21 * 24 * time.Hour
 
 // validity is the period in which a certificate can be used.
 type validity struct {
-	name        string
-	from, until time.Time
-	notice      time.Duration
+	status tlssource.Status
+	notice time.Duration
 	// dnsNames are the hosts for which it can be used; see dnsNamesOf.
 	dnsNames [][]string
 }
@@ -29,9 +29,9 @@ func validityOf(o schema.Object) *validity {
 	for _, field := range []string{"cert", "cert_alt"} {
 		chain, _ := pemdata.ParseCertificates(text(o, field)) // validation has refused malformed ones
 		for _, c := range chain {
-			if v == nil || c.NotAfter.Before(v.until) {
+			if v == nil || c.NotAfter.Unix() < v.status.NotAfter {
 				name := cmp.Or(c.Subject.CommonName, cmp.Or(c.DNSNames...), field)
-				v = &validity{name: name, from: c.NotBefore, until: c.NotAfter, notice: expiryNotice}
+				v = &validity{status: tlssource.StatusOf(name, c), notice: expiryNotice}
 			}
 		}
 	}
@@ -39,22 +39,28 @@ func validityOf(o schema.Object) *validity {
 		return nil
 	}
 	v.dnsNames = dnsNamesOf(o)
-	// ACME and cert-manager renew late in a lifetime that can be shorter than the notice.
-	renewed := slices.ContainsFunc(texts(o["tags"]), func(tag string) bool { return strings.HasPrefix(tag, "managed-by") })
-	if renewed {
-		v.notice = min(expiryNotice, v.until.Sub(v.from)/10)
+	if isManaged(o) {
+		v.notice = managedNotice(v.status)
 	}
 	return v
 }
 
-func (v *validity) findings(now time.Time) []finding {
-	switch {
-	case now.After(v.until):
-		return []finding{{certificateExpired, v.name + " expired on " + formatTime(v.until)}}
-	case now.Before(v.from):
-		return []finding{{certificateExpired, v.name + " is not valid before " + formatTime(v.from)}}
-	case v.until.Sub(now) < v.notice:
-		return []finding{{certificateExpiring, v.name + " expires on " + formatTime(v.until)}}
+// isManaged reports whether a tool renews a certificate entity.
+func isManaged(o schema.Object) bool {
+	return slices.ContainsFunc(texts(o["tags"]), func(tag string) bool { return strings.HasPrefix(tag, "managed-by") })
+}
+
+// managedNotice allows for ACME and cert-manager, which renew late in a lifetime that can be shorter than the notice.
+func managedNotice(s tlssource.Status) time.Duration { return min(expiryNotice, s.Lifetime()/10) }
+
+// checkExpiry is the check of every certificate, whatever its source. The findings call it s.Setting.
+func checkExpiry(s tlssource.Status, notice time.Duration) []finding {
+	now := time.Now()
+	switch warning := s.WarningWithin(now, notice); {
+	case s.Invalid(now):
+		return []finding{{certificateExpired, warning}}
+	case warning != "":
+		return []finding{{certificateExpiring, warning}}
 	}
 	return nil
 }

@@ -103,6 +103,7 @@ func (c *Checker) List(ctx context.Context) (Report, error) {
 	var r Report
 	err = c.view(ctx, math.MaxInt, func(q *search) {
 		q.checkAll()
+		q.checkObtainedCertificates()
 		q.checkCollisions(collisions)
 		q.checkLostWrites(lost)
 		q.checkTraffic(statuses)

@@ -8,6 +8,7 @@ type check string
 const (
 	certificateExpired  check = "certificate_expired"
 	certificateExpiring check = "certificate_expiring"
+	certificateRenewal  check = "certificate_renewal_failing"
 	uncoveredSNI        check = "uncovered_sni"
 	noAuthentication    check = "no_authentication"
 	lateAuthentication  check = "late_authentication"
@@ -62,6 +63,7 @@ const (
 var checks = map[check]struct{ severity, title, fix string }{
 	certificateExpired:  {Error, "Invalid certificate", "Replace it with a current certificate, or delete it."},
 	certificateExpiring: {Warning, "Expiring certificate", "Renew it, or find out why its automatic renewal fails."},
+	certificateRenewal:  {Warning, "Certificate renewal fails", "Correct the cause. Retries are up to a day apart; for an earlier one, edit the plugin or ask it to renew."},
 	uncoveredSNI:        {Warning, "Certificate for another name", "Use a certificate that has this name as a subject alternative name, or correct the SNI."},
 	noAuthentication:    {Warning, "No authentication", "Add an authentication plugin, such as key-auth, to the route or service."},
 	lateAuthentication:  {Warning, "Plugin runs too early", "Scope it to a route or service instead of a consumer, or change the order with the field ordering."},

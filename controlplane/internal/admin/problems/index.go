@@ -23,6 +23,8 @@ const (
 	optionsAt                   // routes that match OPTIONS, by workspace, host and path prefix
 	preflightOn                 // plugins that answer preflight requests, by scope
 	snisOf                      // SNIs by certificate
+	obtainedIn                  // the certificates that plugins obtain, by kind
+	issuers                     // those plugins
 )
 
 var seed = maphash.MakeSeed()

@@ -24,6 +24,8 @@ type summary struct {
 	references []reference
 	groups     []group
 	validity   *validity
+	obtained   *obtained
+	source     *certificateSource
 	sni        *serverName
 	// upstream is the group of the upstream that a service's host would name.
 	upstream group
@@ -66,7 +68,10 @@ func isChecked(kind string, body []byte) bool {
 // inspect returns the summary and the decoded form of a stored entity, or nil if no check applies to it.
 func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 	def := c.o.Kinds.ByKind(r.kind)
-	if def == nil || def.Schema.Runtime || !isChecked(r.kind, body) {
+	if def != nil && def.Schema.Runtime {
+		return inspectObtained(ref{def.Kind(), r.id}, body)
+	}
+	if def == nil || !isChecked(r.kind, body) {
 		return nil, nil
 	}
 	o, err := schema.DecodeObject(body)
@@ -100,6 +105,7 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 		s.inspectPlugin(o, c.o.Plugins.ByName(text(o, "name")))
 		s.inspectTenancy(def.Schema, o, c.o.EnforceRBAC)
 		c.inspectLua(s, o)
+		s.inspectCertificateSource(c.o.Plugins.Declared(text(o, "name")), o)
 	case kindSNIs:
 		s.inspectSNI(o)
 	case kindCertificates, kindCACertificates:

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -73,7 +72,7 @@ func (q *search) findingsOf(s *summary) []finding {
 	}
 	list := slices.Concat(s.findings, q.threatsTo(s), q.brokenReferences(s))
 	if s.validity != nil {
-		list = append(list, s.validity.findings(time.Now())...)
+		list = append(list, checkExpiry(s.validity.status, s.validity.notice)...)
 	}
 	if q.index == nil || len(q.index.groups[s.upstream]) > 0 { // an upstream's targets have their own ports
 		list = slices.DeleteFunc(list, func(f finding) bool { return f.check == wrongPort })

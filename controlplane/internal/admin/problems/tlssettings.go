@@ -2,7 +2,6 @@ package problems
 
 import (
 	"cmp"
-	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
@@ -42,13 +41,9 @@ func memberTLSProblems(members []cluster.Member) (found []*Problem) {
 }
 
 func tlsProblems(e Entity, statuses ...tlssource.Status) (found []*Problem) {
-	now := time.Now()
 	for _, s := range statuses {
-		switch warning := s.Warning(now); {
-		case s.Invalid(now):
-			found = append(found, certificateExpired.at(e, "%s", warning))
-		case warning != "":
-			found = append(found, certificateExpiring.at(e, "%s", warning))
+		for _, f := range checkExpiry(s, s.Notice()) {
+			found = append(found, f.check.at(e, "%s", f.message))
 		}
 		if s.Error != "" {
 			found = append(found, certificateExpiring.at(e, "a changed file is not in use: %s", s.Error))

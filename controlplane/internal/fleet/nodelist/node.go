@@ -146,6 +146,7 @@ func (n *Node) RecordReport(r *nodereport.Report) {
 	n.report.OutageSharesSince = r.OutageSharesSince
 	n.report.LimitedProxies = r.LimitedProxies
 	n.report.SSLCertExpiry = r.SSLCertExpiry
+	n.report.VaultCertificates = r.VaultCertificates
 	n.report.TLSSettings = r.TLSSettings
 	for _, t := range r.TLSSettings {
 		if t.Setting == "cluster_cert" && t.NotAfter != 0 { // the connection outlives a renewal

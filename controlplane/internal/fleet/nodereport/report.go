@@ -28,6 +28,8 @@ type Report struct {
 	LimitedProxies []LimitedProxy `json:"limited_proxies,omitempty"`
 	// TLSSettings is the state of the settings that name certificates.
 	TLSSettings []tlssource.Status `json:"tls_settings,omitempty"`
+	// VaultCertificates lists the invalid and expiring certificates that refer to a vault. Setting is the entity's ID.
+	VaultCertificates []tlssource.Status `json:"vault_certificates,omitempty"`
 	// SSLCertExpiry is when the first certificate of ssl_cert expires, in Unix seconds, or 0.
 	SSLCertExpiry int64 `json:"ssl_cert_expiry,omitempty"`
 	// CacheError is why the node's configuration would not survive a restart, or "".
@@ -111,6 +113,7 @@ const (
 	maxDetail           = 256
 	maxLimitedProxies   = 16
 	maxTLSSettings      = 32
+	maxCertificates     = 100
 	maxWaiting          = 300
 )
 
@@ -139,13 +142,8 @@ func Parse(b []byte) (r Report) {
 			*s = strings.ToValidUTF8((*s)[:min(len(*s), maxDetail)], "")
 		}
 	}
-	r.TLSSettings = slices.Clone(r.TLSSettings[:min(len(r.TLSSettings), maxTLSSettings)])
-	for i := range r.TLSSettings {
-		t := &r.TLSSettings[i]
-		for _, s := range []*string{&t.Setting, &t.Subject, &t.Error} {
-			*s = strings.ToValidUTF8((*s)[:min(len(*s), maxDetail)], "")
-		}
-	}
+	r.TLSSettings = truncateStatuses(r.TLSSettings, maxTLSSettings)
+	r.VaultCertificates = truncateStatuses(r.VaultCertificates, maxCertificates)
 	out := r.Balancer
 	if out == nil {
 		return r
@@ -160,10 +158,24 @@ func Parse(b []byte) (r Report) {
 	return r
 }
 
+func truncateStatuses(list []tlssource.Status, limit int) []tlssource.Status {
+	list = slices.Clone(list[:min(len(list), limit)])
+	for i := range list {
+		t := &list[i]
+		for _, s := range []*string{&t.Setting, &t.Subject, &t.Error} {
+			*s = strings.ToValidUTF8((*s)[:min(len(*s), maxDetail)], "")
+		}
+	}
+	return list
+}
+
 // Size estimates the size in bytes of the report's lists.
 func (f *Report) Size() (size int) {
 	for _, d := range f.Dependencies {
 		size += 100 + len(d.Kind) + len(d.Name) + len(d.Cause) + len(d.Reply)
+	}
+	for _, c := range f.VaultCertificates {
+		size += 100 + len(c.Setting) + len(c.Subject) + len(c.Error)
 	}
 	if f.Balancer == nil {
 		return size

@@ -1,17 +1,22 @@
 package plan
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pemdata"
 	"github.com/sluice-gateway/sluice/shared/tlsutil"
+	"github.com/sluice-gateway/sluice/shared/tlsutil/tlssource"
 )
 
 // keyPairs is a parsed certificates entity. It is immutable.
@@ -20,6 +25,8 @@ type keyPairs struct {
 	// pair.
 	server []*tls.Certificate
 	client *balancer.ClientCertificate
+	// fromVault is the validity of the certificates if the entity refers to a vault, and otherwise zero.
+	fromVault tlssource.Status
 }
 
 // Certificate returns the server certificate for a handshake. It tries the exact SNI, a leading
@@ -49,6 +56,21 @@ func (p *Plan) Certificate(hello *tls.ClientHelloInfo) *tls.Certificate {
 		return pairs.server[0]
 	}
 	return nil
+}
+
+// ExpiringVaultCertificates returns up to limit invalid or expiring certificates that the control plane cannot
+// read, the first to expire first. Their Setting is the entity's ID.
+func (p *Plan) ExpiringVaultCertificates(limit int) (list []tlssource.Status) {
+	now := time.Now()
+	for _, pairs := range p.keyPairs.All {
+		if pairs.fromVault.NotAfter != 0 && pairs.fromVault.Warning(now) != "" {
+			list = append(list, pairs.fromVault)
+		}
+	}
+	slices.SortFunc(list, func(a, b tlssource.Status) int {
+		return cmp.Or(cmp.Compare(a.NotAfter, b.NotAfter), cmp.Compare(a.Setting, b.Setting))
+	})
+	return list[:min(len(list), limit)]
 }
 
 // clientCertificate returns a certificate to present to upstreams.
@@ -94,9 +116,10 @@ func (n *buildState) buildCertificates(p *Plan) {
 // keyPairsOrPrevious returns the key pairs of a certificate, those of its last good version, or nil.
 func (n *buildState) keyPairsOrPrevious(p *Plan, e *entity.Certificate) *keyPairs {
 	var pairs *keyPairs
-	why := n.withSecrets["certificates/"+e.ID].unresolvedFailure()
+	secrets := n.withSecrets["certificates/"+e.ID]
+	why := secrets.unresolvedFailure()
 	if why == nil {
-		if pairs, why = parseKeyPairs(e); why == nil {
+		if pairs, why = parseKeyPairs(e, secrets != nil); why == nil {
 			return pairs
 		}
 	}
@@ -110,14 +133,14 @@ func (n *buildState) keyPairsOrPrevious(p *Plan, e *entity.Certificate) *keyPair
 		return nil
 	}
 	if rotated, _ := current.(*entity.Certificate); rotated != nil {
-		if pairs, why = parseKeyPairs(rotated); why == nil {
+		if pairs, why = parseKeyPairs(rotated, true); why == nil {
 			return pairs
 		}
 	}
 	return old
 }
 
-func parseKeyPairs(e *entity.Certificate) (*keyPairs, *failure) {
+func parseKeyPairs(e *entity.Certificate, fromVault bool) (*keyPairs, *failure) {
 	pair, err := pemdata.KeyPair(e.Cert, e.Key)
 	if err != nil {
 		return nil, &failure{field: "cert", message: err.Error()}
@@ -132,5 +155,11 @@ func parseKeyPairs(e *entity.Certificate) (*keyPairs, *failure) {
 		pairs.server = append(pairs.server, &alt)
 	}
 	pairs.server = append(pairs.server, &pair)
+	if fromVault {
+		chain, _ := pemdata.ParseCertificates(e.Cert)
+		alt, _ := pemdata.ParseCertificates(e.CertAlt)
+		all := slices.Concat(chain, alt, []*x509.Certificate{pair.Leaf}) // a malformed issuer must not hide the leaf
+		pairs.fromVault = tlssource.MostUrgent(e.ID, all, time.Now())
+	}
 	return pairs, nil
 }
