@@ -7,16 +7,18 @@
 // while it is down. For a host without a certificate they request one and serve the default certificate
 // meanwhile.
 //
-// Storage keys (all but challenges, cert_key and wanted are in the configured backend only):
+// Storage keys (challenges, wanted, failure and start_over are entities; the others are in the configured backend):
 //
 //	<token>#http-01                challenge response
-//	kong_acme:cert_key:<host>      {"cert", "key"} in PEM; also in the configured backend
+//	kong_acme:cert_key:<host>      {"cert", "key"} in PEM; also an entity
 //	kong_acme:account:<uri>:<...>  {"key"} in PEM
 //	kong_acme:renew_config:<host>  {"host", "expire_at"}: a certificate to renew
 //	kong_acme:fail_backoff:<host>  Unix time of the next allowed attempt
 //	kong_acme:update_lock:<host>   an order is in progress
 //	sluice_acme:wanted:<host>      a data plane has requested the certificate
 //	sluice_acme:retry_after:<...>  Unix time from a CA's Retry-After, by CA and host
+//	sluice_acme:failure:<host>     the failed attempts since the last certificate, and their growing wait
+//	sluice_acme:start_over         a token that changes when the operator ends those waits
 //	sluice_acme:adopted            the CA of the certificates that do not record one
 package acme
 
@@ -49,6 +51,8 @@ const (
 	lockPrefix        = "kong_acme:update_lock:"
 	certRequestPrefix = "sluice_acme:wanted:"
 	retryAfterPrefix  = "sluice_acme:retry_after:"
+	failurePrefix     = "sluice_acme:failure:"
+	startOverKey      = "sluice_acme:start_over"
 	adoptedKey        = "sluice_acme:adopted"
 	challengeSuffix   = "#http-01"
 )
@@ -83,7 +87,7 @@ var Plugin = &pdk.Plugin{
 	Command:    handleCommand,
 	Partial:    entity.PartialSlot{Type: entity.PartialRedisCE, Path: "config.storage_config.redis"},
 	Offline:    pdk.Offline{Skip: true},
-	Traits:     trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, CertificateTag: managedTag},
+	Traits:     trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, CertificateTag: managedTag, CertificatePolicy: certificatePolicy},
 }
 
 type config struct {
@@ -102,6 +106,9 @@ type config struct {
 	StorageConfig        storageOptions `json:"storage_config"`
 	PreferredChain       string         `json:"preferred_chain"`
 	EnableIPv4CommonName bool           `json:"enable_ipv4_common_name"`
+
+	// unresolved is the config as the control plane stores it. It is empty on a data plane.
+	unresolved string
 }
 
 type accountKey struct {

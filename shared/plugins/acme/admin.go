@@ -92,6 +92,7 @@ func handleCreate(ctx context.Context, fleet pdk.Fleet, _ map[string]string, r *
 		}
 		return messageResponse(http.StatusOK, "sanity test for host %s passed", host)
 	}
+	j.byOperator = true
 	if err := j.issueWithLock(ctx, host, nil); err != nil && !errors.Is(err, errLocked) {
 		return messageResponse(http.StatusInternalServerError, "failed to update certificate: %v", err)
 	}
@@ -133,6 +134,9 @@ func (j *job) probeHost(ctx context.Context, host string) error {
 
 // handleRenew triggers a renewal check of all certificates in the background.
 func handleRenew(ctx context.Context, fleet pdk.Fleet, _ map[string]string, _ *http.Request) (int, any, error) {
+	if err := startOver(ctx, fleet); err != nil {
+		return 0, nil, err
+	}
 	err := entityStorage{fleet}.add(ctx, renewNowKey, "now", time.Second)
 	if err != nil && !errors.Is(err, errExists) {
 		return 0, nil, err

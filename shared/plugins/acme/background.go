@@ -56,7 +56,14 @@ func (b *background) followConfig(ctx context.Context) time.Duration {
 	pause := min(max(time.Since(began)*configPollFactor, minConfigPoll), maxConfigPoll)
 	switch {
 	case errors.Is(err, errNotConfigured):
+		if b.issuer == nil {
+			break
+		}
 		b.stopIssuer()
+		// Disabling the plugin is an edit that its config does not show.
+		if err := startOver(ctx, b.fleet); err != nil {
+			b.fleet.Logger().Warn("cannot end the waits after failed orders", "error", err)
+		}
 	case err != nil:
 		b.fleet.Logger().Debug("cannot read the config", "error", err) // the store reports its own outage
 		return minConfigPoll

@@ -33,6 +33,14 @@ func (j *job) backoffEnd(ctx context.Context, host string) (time.Time, error) {
 			reason = pause.reason
 		}
 	}
+	f, err := j.currentFailure(ctx, host)
+	if err != nil {
+		return end, err
+	}
+	if f.RetryAt > end.Unix() {
+		end = time.Unix(f.RetryAt, 0)
+		reason = "the wait doubles with each failure"
+	}
 	if wait := end.Unix() - time.Now().Unix(); wait > 0 {
 		return end, fmt.Errorf("please try again in %d seconds for host %s %w; %s", wait, host, errBackoff, reason)
 	}
@@ -41,16 +49,24 @@ func (j *job) backoffEnd(ctx context.Context, host string) (time.Time, error) {
 
 // startBackoff stores the pauses after a failed order, and returns the longest. A rate limit pauses only
 // host, because CAs have limits per domain.
-func (j *job) startBackoff(ctx context.Context, host string, last outcome) time.Duration {
+func (j *job) startBackoff(ctx context.Context, host string, previous *keyPair, last outcome, cause error) time.Duration {
 	key := j.retryAfterKey(host)
 	if last.status == http.StatusServiceUnavailable {
 		key = j.retryAfterKey("")
 	}
-	configured := time.Duration(j.FailBackoffMinutes * float64(time.Minute))
+	configured := j.failBackoff()
 	requested := time.Until(last.retryAt.Add(time.Second)) // stored times are rounded down
 	j.storePause(ctx, backoffPrefix+host, configured)
 	j.storePause(ctx, key, requested)
-	return max(configured, requested)
+	wait, err := j.recordFailedOrder(ctx, host, previous, max(configured, requested), cause)
+	if err != nil {
+		j.log.Warn("failed to record the failed order; the wait does not grow", "host", host, "error", err)
+	}
+	return wait
+}
+
+func (c *config) failBackoff() time.Duration {
+	return time.Duration(c.FailBackoffMinutes * float64(time.Minute))
 }
 
 func (j *job) storePause(ctx context.Context, key string, pause time.Duration) {

@@ -128,8 +128,12 @@ func (s *issuer) trackCertificates(ctx context.Context) {
 			s.fleet.Logger().Warn("cannot list the certificates to renew; retrying", "error", err)
 			timer.Reset(errorBackoff.Delay(failures))
 			failures++
+			if failures >= lastingErrors {
+				s.recordLastingError(ctx, "", err)
+			}
 			continue
 		}
+		_ = clearFailure(ctx, s.fleet, "") // the next listing does it again
 		failures = 0
 		forced = false
 		timer.Reset(listInterval)

@@ -38,6 +38,8 @@ type job struct {
 	storage storage
 	log     hclog.Logger
 	health  *retry.Health // of the CA; nil for the Admin API, whose caller gets the error
+	// byOperator means that an order does not wait for, or add to, the earlier failures of its host.
+	byOperator bool
 }
 
 // errLocked means that another order for the host is running or has just finished.
@@ -98,6 +100,7 @@ func findConfig(ctx context.Context, fleet pdk.Fleet, includeDisabled bool) (jso
 // resolveConfig decodes a config and resolves its vault references.
 func resolveConfig(ctx context.Context, fleet pdk.Fleet, raw json.RawMessage) (*config, error) {
 	var stored, c config
+	unresolved := string(raw)
 	_ = json.Unmarshal(raw, &stored) // errors are reported below
 	if strings.Contains(string(raw), "{vault://") {
 		var err error
@@ -114,6 +117,7 @@ func resolveConfig(ctx context.Context, fleet pdk.Fleet, raw json.RawMessage) (*
 	stored.EABHMACKey = c.EABHMACKey
 	stored.Storage = c.Storage // it belongs with its options
 	stored.StorageConfig = c.StorageConfig
+	stored.unresolved = unresolved
 	return &stored, nil
 }
 
@@ -157,7 +161,7 @@ func (j *job) issueWithLock(ctx context.Context, host string, previous *keyPair)
 		return nil
 	}
 	if ctx.Err() == nil {
-		pause := j.startBackoff(cleanupCtx, host, ca.transport.last)
+		pause := j.startBackoff(cleanupCtx, host, previous, ca.transport.last, err)
 		ca.report(j.health, pause)
 	}
 	if err := j.storage.remove(cleanupCtx, lockPrefix+host); err != nil {
@@ -203,6 +207,7 @@ func (j *job) finishOrder(ctx context.Context, host string, p *keyPair) error {
 		return err
 	}
 	j.log.Info("certificate issued", "host", host)
+	_ = clearFailure(ctx, j.fleet, host) // the host's renewer does it again
 	hold := min(max(time.Until(leaf.NotAfter)/4, time.Second), lockHoldAfterIssue)
 	if err := j.storage.set(ctx, lockPrefix+host, "placeholder", hold); err != nil {
 		j.log.Warn("failed to release the host's lock; it will expire", "host", host, "error", err)

@@ -73,10 +73,21 @@ func (r *renewer) run(ctx context.Context) {
 			if wait <= 0 {
 				wait = errorBackoff.Delay(failures)
 				failures++
+				if failures >= lastingErrors && r.isOverdue(err) {
+					r.issuer.recordLastingError(ctx, r.host, err)
+				}
 			}
 		}
 		timer.Reset(min(wait, rereadInterval))
 	}
+}
+
+// isOverdue reports whether err keeps a certificate that is due from being ordered.
+func (r *renewer) isOverdue(err error) bool {
+	if errors.Is(err, errLocked) || r.cert.leaf == nil {
+		return false
+	}
+	return time.Now().After(r.dueTime(r.issuer.config.Load()))
 }
 
 // check renews the certificate if it is due, and returns the time of the next check. A forced check, by
@@ -95,6 +106,9 @@ func (r *renewer) check(ctx context.Context, forced bool) (time.Time, error) {
 		r.queryCA(ctx, c)
 	}
 	if due := r.dueTime(c); time.Now().Before(due) {
+		if r.cert.failedQueries == 0 { // otherwise the CA may want it renewed
+			_ = clearFailure(ctx, s.fleet, r.host) // the next check does it again
+		}
 		return earliest(due, r.cert.nextQuery), nil
 	}
 	if !forced && time.Now().Before(s.reconnectBy) {

@@ -24,11 +24,14 @@ func (c *config) threshold() time.Duration {
 
 // renewalTime returns when a certificate is renewed unless the CA suggests an earlier time.
 func (c *config) renewalTime(leaf *x509.Certificate) time.Time {
-	lifetime := leaf.NotAfter.Sub(leaf.NotBefore)
+	return leaf.NotAfter.Add(-c.renewBefore(leaf.NotAfter.Sub(leaf.NotBefore)))
+}
+
+func (c *config) renewBefore(lifetime time.Duration) time.Duration {
 	if c.threshold() > lifetime-day { // it would be due on its first day
-		return leaf.NotAfter.Add(-lifetime / 3)
+		return lifetime / 3
 	}
-	return leaf.NotAfter.Add(-max(c.threshold(), time.Hour))
+	return max(c.threshold(), time.Hour)
 }
 
 // timeInWindow spreads certificates over their ARI windows. Every leader picks the same time.

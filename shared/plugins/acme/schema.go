@@ -37,7 +37,7 @@ var pluginSchema = schema.Describe(acmeDescriptions, &schema.Schema{
 				Described("Renew a certificate this many days before it expires."),
 			schema.ArrayOf(schema.WildcardHost()).Named("domains").Described("Domains to issue certificates for. *.example.com allows all subdomains."),
 			schema.Field{Name: "allow_any_domain", Type: schema.Boolean, Default: false}.Described("Issue a certificate for any domain that a client requests."),
-			schema.Field{Name: "fail_backoff_minutes", Type: schema.Number, Default: 5}.Described("Minutes to wait before retrying a failed domain."),
+			schema.Field{Name: "fail_backoff_minutes", Type: schema.Number, Default: 5}.Described("Minutes to wait before retrying a failed domain. The wait doubles with each failure, up to a day."),
 			schema.OneOf("kong", "shm", "redis", "consul", "vault").Named("storage").Defaults("shm").
 				Described("Storage for accounts and certificates. kong is the control plane's store; shm is not supported."),
 			storageConfig(),
@@ -168,5 +168,5 @@ var Storage = &entity.Def{
 			schema.CreatedAt(),
 		},
 	}),
-	Traits: trait.Entity{Additive: true},
+	Traits: trait.Entity{Additive: true, Certificate: certificateOf},
 }

@@ -1,0 +1,161 @@
+package acme
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sluice-gateway/sluice/shared/mask"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/retry"
+)
+
+const (
+	// lastingOrders is the number of failed orders in a row that is a problem. So is one with a longer wait than lastingWait.
+	lastingOrders = 3
+	lastingWait   = time.Hour
+	// lastingErrors is that number for the errors that errorBackoff spaces. They take about five minutes.
+	lastingErrors = 10
+	// maxCauseLength bounds the characters of the error in a failure.
+	maxCauseLength = 400
+)
+
+// failure records the attempts for a host since its last certificate. It is in the control plane's store
+// whatever the storage, which may be the cause, so all control planes share it.
+type failure struct {
+	// Orders is the number of failed orders in Epoch; see [job.epoch].
+	Orders int    `json:"orders"`
+	Epoch  string `json:"epoch"`
+	// RetryAt is the end of the growing wait in Unix seconds, or 0.
+	RetryAt int64  `json:"retry_at"`
+	Cause   string `json:"cause"`
+	// Lasting makes the failure a problem. It ends only with a certificate, not with the epoch.
+	Lasting bool `json:"lasting"`
+}
+
+// loadFailure returns the failure of a host, or of all hosts if it is "". It is zero if there is none.
+func loadFailure(ctx context.Context, fleet pdk.Records, host string) (f failure, err error) {
+	text, err := entityStorage{fleet}.get(ctx, failurePrefix+host)
+	_ = json.Unmarshal([]byte(text), &f) // a damaged record must not stop renewals
+	return f, err
+}
+
+func saveFailure(ctx context.Context, fleet pdk.Records, host string, f failure, ttl time.Duration) error {
+	body, err := json.Marshal(f)
+	if err != nil {
+		return err
+	}
+	return entityStorage{fleet}.set(ctx, failurePrefix+host, string(body), ttl)
+}
+
+func clearFailure(ctx context.Context, fleet pdk.Records, host string) error {
+	return entityStorage{fleet}.remove(ctx, failurePrefix+host)
+}
+
+// startOver ends the growing waits of all hosts.
+func startOver(ctx context.Context, fleet pdk.Records) error {
+	err := entityStorage{fleet}.set(ctx, startOverKey, rand.Text(), 0)
+	if errors.Is(err, pdk.ErrWriteConflict) { // a concurrent call has done it
+		return nil
+	}
+	return err
+}
+
+// epoch changes with an edit of the config and with startOver. A restart or a rotated secret keeps it.
+func (j *job) epoch(ctx context.Context) (string, error) {
+	token, err := entityStorage{j.fleet}.get(ctx, startOverKey)
+	sum := sha256.Sum256([]byte(token + j.unresolved))
+	return hex.EncodeToString(sum[:4]), err // too short to confirm a guess of the config's secrets
+}
+
+// currentFailure returns the failure of a host, without the orders and the wait of an earlier epoch.
+func (j *job) currentFailure(ctx context.Context, host string) (failure, error) {
+	f, err := loadFailure(ctx, j.fleet, host)
+	if err != nil {
+		return f, err
+	}
+	epoch, err := j.epoch(ctx)
+	if f.Epoch != epoch || j.byOperator {
+		f = failure{Epoch: epoch, Cause: f.Cause, Lasting: f.Lasting}
+	}
+	return f, err
+}
+
+// recordFailedOrder counts a failed order, after which the CA or the config requires the wait least. It
+// returns the grown wait. previous is the certificate that the order would have replaced, or nil.
+func (j *job) recordFailedOrder(ctx context.Context, host string, previous *keyPair, least time.Duration, cause error) (time.Duration, error) {
+	f, err := j.currentFailure(ctx, host)
+	if err != nil {
+		return least, err
+	}
+	f.Orders++
+	f.Cause = j.describe(cause)
+	wait := least
+	if grown := j.grownWait(f.Orders, previous); grown > 0 {
+		f.RetryAt = time.Now().Add(grown).Unix()
+		wait = max(wait, grown)
+	}
+	memory := time.Hour
+	if previous != nil || j.isExpected(ctx, host) {
+		memory = day
+		f.Lasting = f.Lasting || f.Orders >= lastingOrders || wait > lastingWait
+	}
+	return wait, saveFailure(ctx, j.fleet, host, f, wait+memory)
+}
+
+// isExpected reports whether a host is listed by name or has a certificate. Clients choose the other names, so
+// their failures are no problem, and are forgotten sooner.
+func (j *job) isExpected(ctx context.Context, host string) bool {
+	if slices.ContainsFunc(j.Domains, func(d string) bool { return pdk.EqualFold(d, host) }) {
+		return true
+	}
+	served, _ := entityStorage{j.fleet}.get(ctx, pairPrefix+host) // the storage may have lost it
+	return served != ""
+}
+
+// grownWait is an exponential backoff from fail_backoff_minutes to a day. It is 0 after the first order.
+func (c *config) grownWait(orders int, previous *keyPair) time.Duration {
+	if orders < 2 {
+		return 0
+	}
+	wait := retry.Backoff{First: min(max(c.failBackoff(), time.Second), day), Max: day}.Delay(orders - 1)
+	if previous == nil {
+		return wait
+	}
+	// A CA that is back in time must get another order before the certificate expires.
+	if leaf, err := previous.leaf(); err == nil && time.Until(leaf.NotAfter) > c.failBackoff() {
+		return min(wait, time.Until(leaf.NotAfter)/2)
+	}
+	return wait
+}
+
+// recordLastingError makes a problem of an error that keeps a host, or all if it is "", from being ordered.
+func (s *issuer) recordLastingError(ctx context.Context, host string, cause error) {
+	f, err := loadFailure(ctx, s.fleet, host)
+	if err == nil && !f.Lasting {
+		f.Lasting = true
+		f.Cause = s.config.Load().describe(cause)
+		err = saveFailure(ctx, s.fleet, host, f, day)
+	}
+	if err != nil && ctx.Err() == nil {
+		s.fleet.Logger().Warn("cannot record a failed renewal for the problem list", "host", host, "error", err)
+	}
+}
+
+// describe returns an error as one line without the config's secrets. c may be nil.
+func (c *config) describe(err error) string {
+	text := err.Error()
+	if c != nil {
+		o := &c.StorageConfig
+		secrets := mask.Secrets{}.With(c.AccountEmail, c.EABKID, c.EABHMACKey, o.Consul.Token, o.Vault.Token, o.Redis.Password, o.Redis.SentinelPassword)
+		text = secrets.Redact(text)
+	}
+	return fmt.Sprintf("%.*s", maxCauseLength, strings.Join(strings.Fields(text), " "))
+}

@@ -1,0 +1,38 @@
+package acme
+
+import (
+	"encoding/json"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/internal/trait"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// certificateOf tells the control plane's problem list what an acme_storage entity holds. Data planes serve
+// these entities whatever the storage.
+func certificateOf(o schema.Object) trait.Certificate {
+	key, _ := o["key"].(string)
+	value, _ := o["value"].(string)
+	if host, ok := strings.CutPrefix(key, pairPrefix); ok {
+		if p, err := decodePair(value); err == nil {
+			return trait.Certificate{Host: host, Chain: p.Cert}
+		}
+	}
+	var f failure
+	host, ok := strings.CutPrefix(key, failurePrefix)
+	if !ok || json.Unmarshal([]byte(value), &f) != nil || !f.Lasting {
+		return trait.Certificate{}
+	}
+	if host == "" {
+		return trait.Certificate{Failure: "it cannot renew any certificate: " + f.Cause}
+	}
+	return trait.Certificate{Host: host, Failure: "it keeps failing to get a certificate for " + host + ": " + f.Cause}
+}
+
+func certificatePolicy(plugin schema.Object) trait.CertificatePolicy {
+	c := new(config)
+	if body, err := schema.EncodeJSON(plugin["config"]); err == nil {
+		_ = json.Unmarshal(body, c) // the config is valid
+	}
+	return trait.CertificatePolicy{Serves: c.allowsHost, RenewBefore: c.renewBefore}
+}
