@@ -120,6 +120,18 @@ func snippetOutcome(r response) string {
 // startSnippetNginx serves each of snippetCases on a host, and returns the address.
 func startSnippetNginx(t *testing.T, backend string) string {
 	t.Helper()
+	return startNginx(t, func(address net.Addr) (servers string) {
+		for i, c := range snippetCases {
+			servers += fmt.Sprintf(`server { listen %s; server_name case%d.test; %s location / { %s proxy_pass %s; }
+				location /private/ { auth_basic x; auth_basic_user_file none; } }`, address, i, c[0], c[1], backend)
+		}
+		return servers
+	})
+}
+
+// startNginx runs the server blocks for an address, and returns that address.
+func startNginx(t *testing.T, servers func(address net.Addr) string) string {
+	t.Helper()
 	program := testkit.Program(t, "nginx")
 	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
@@ -133,10 +145,7 @@ func startSnippetNginx(t *testing.T, backend string) string {
 	defer func() { _ = socket.Close() }()
 	config := []byte(`daemon off; user root; pid nginx.pid; error_log stderr crit; events {} http { access_log off; port_in_redirect off;
 		client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;`)
-	for i, c := range snippetCases {
-		config = fmt.Appendf(config, `server { listen %s; server_name case%d.test; %s location / { %s proxy_pass %s; }
-			location /private/ { auth_basic x; auth_basic_user_file none; } }`, listener.Addr(), i, c[0], c[1], backend)
-	}
+	config = append(config, servers(listener.Addr())...)
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "nginx.conf"), append(config, '}'), 0o600); err != nil {
 		t.Fatal(err)

@@ -2,6 +2,7 @@ package routefilter
 
 import (
 	"cmp"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -21,6 +22,8 @@ func (l List) RewriteRedirects(x *pdk.Exchange) {
 		switch f := &fields[i]; {
 		case pdk.EqualFold(f.Name, "Location"):
 			f.Value = clientLocation(x, f.Value)
+		case pdk.EqualFold(f.Name, "Refresh"):
+			f.Value = clientRefresh(x, f.Value)
 		case pdk.EqualFold(f.Name, "Set-Cookie"):
 			f.Value = clientCookie(x, f.Value)
 		}
@@ -31,20 +34,19 @@ func (l List) RewriteRedirects(x *pdk.Exchange) {
 // and port that it used. Relative paths and the URLs of other servers stay.
 func clientLocation(x *pdk.Exchange, location string) string {
 	path, query := cutBefore(location, "?#")
-	origin := ""
 	scheme, rest, isURL := strings.Cut(path, "//")
 	secure := pdk.EqualFold(scheme, "https:")
+	asksForHTTPS := false
 	if isURL && (secure || scheme == "" || pdk.EqualFold(scheme, "http:")) {
 		authority, after := cutBefore(rest, "/")
 		name, port := expression.SplitHost(authority)
 		if !isOwnServer(x, name, port) {
 			return location
 		}
-		asksForHTTPS := secure && x.Request.ForwardedProto != "https" && x.Upstream.Scheme != "https"
-		if asksForHTTPS { // a path alone would loop
-			origin = x.Text.Concat("https://", x.Request.ForwardedHost)
-		}
 		path = cmp.Or(after, "/")
+		if secure && x.Request.ForwardedProto != "https" {
+			asksForHTTPS = x.Upstream.Scheme != "https" || isPublicHTTPS(x, name, port) || repeatsRequest(x, path, query)
+		}
 	}
 	if !strings.HasPrefix(path, "/") {
 		return location
@@ -53,7 +55,47 @@ func clientLocation(x *pdk.Exchange, location string) string {
 	if strings.IndexAny(path[1:], "/\\\t") == 0 { // a browser could read what follows as a host
 		return location
 	}
-	return x.Text.Concat(origin, path, query)
+	if asksForHTTPS { // a path alone would loop
+		return x.Text.Concat("https://", x.Request.ForwardedHost, path, query)
+	}
+	return x.Text.Concat(path, query)
+}
+
+// isPublicHTTPS reports whether an HTTPS URL names the client's host on the default port, and so not the upstream.
+func isPublicHTTPS(x *pdk.Exchange, name string, port int) bool {
+	clientName, _ := expression.SplitHost(x.Request.Host)
+	return (port == 0 || port == 443) && pdk.EqualFold(name, clientName) && !pdk.EqualFold(name, x.Upstream.Host)
+}
+
+// repeatsRequest reports whether a redirect has the client send the same request again, so that only the scheme can
+// be its point. A redirect after a POST, or one that sets a cookie, changes the request.
+func repeatsRequest(x *pdk.Exchange, path, query string) bool {
+	sameURL := path == x.Upstream.Path && strings.TrimPrefix(query, "?") == x.Upstream.RawQuery
+	if !sameURL || x.Response.Header.Get("Set-Cookie") != "" {
+		return false
+	}
+	switch x.Response.Status {
+	case http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
+		return true
+	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther:
+		return x.Upstream.Method == http.MethodGet || x.Upstream.Method == http.MethodHead
+	}
+	return false
+}
+
+// clientRefresh maps the URL of a Refresh value, such as "5; url=/a". As in browsers, "url=" and quotes are optional.
+func clientRefresh(x *pdk.Exchange, refresh string) string {
+	_, target := cutBefore(refresh, ";,")
+	target = strings.TrimLeft(target, ";, \t")
+	if name, value, found := strings.Cut(target, "="); found && pdk.EqualFold(strings.TrimSpace(name), "url") {
+		target = strings.TrimLeft(value, " \t")
+	}
+	start := len(refresh) - len(target)
+	if strings.IndexAny(target, `'"`) == 0 {
+		start++
+		target, _ = cutBefore(target[1:], target[:1])
+	}
+	return x.Text.Concat(refresh[:start], clientLocation(x, target), refresh[start+len(target):])
 }
 
 // isOwnServer reports whether both the name and the port, if any, were used to reach the upstream. Servers mix

@@ -31,6 +31,10 @@ func TestRewriteRedirects(t *testing.T) {
 		{"/a", "/base/a", location, "/base", "/"},
 		{"/a", "/base/a", location, "/base//other.test", same},
 		{"/a", "/a", location, `http://backend:3000/\other.test`, same},
+		{"/app/a", "/a", "Refresh", "1,URL = 'http://backend:3000' b", "1,URL = '/app/' b"},
+		{"/app/a", "/a", "Refresh", "1; /b?url=/c", "1; /app/b?url=/c"},
+		{"/app/a", "/a", "Refresh", `1; url="`, same},
+		{"/app/a", "/a", "Refresh", "1", same},
 		{"/app/a", "/a", cookie, "path=/a;path=/b; Secure", "path=/a; Path=/app/b; Secure"},
 		{"/app/a", "/a", cookie, "__Host-a=1; Path=/;", same},
 		{"/a", "/base/a", cookie, "a=1; Path=/base", "a=1; Path=/"},
@@ -62,6 +66,30 @@ func TestRedirectToTheGatewayStaysWithoutPreserveHost(t *testing.T) {
 	}
 }
 
+// An HTTPS upstream may redirect to the same URL for another reason than the client's scheme.
+func TestRedirectToTheSameURL(t *testing.T) {
+	for _, c := range []struct {
+		method       string
+		status       int
+		cookie, want string
+	}{
+		{"GET", 301, "", "https://site.test/app/a"},
+		{"POST", 308, "", "https://site.test/app/a"},
+		{"POST", 303, "", "/app/a"},
+		{"GET", 302, "a=1", "/app/a"},
+		{"PUT", 201, "", "/app/a"},
+	} {
+		x := &pdk.Exchange{}
+		x.Request = pdk.Request{Path: "/app/a", Host: "site.test", ForwardedHost: "site.test", ForwardedProto: "http"}
+		x.Upstream = pdk.Upstream{Method: c.method, Path: "/a", Scheme: "https", Host: "backend", Port: 443}
+		x.Response.Status = c.status
+		x.Response.Header.Set("Set-Cookie", c.cookie)
+		if got := clientLocation(x, "https://backend/a"); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
 func TestRewriteRedirectsDoesNotAllocate(t *testing.T) {
 	x := &pdk.Exchange{}
 	allocations := testing.AllocsPerRun(100, func() {
@@ -69,6 +97,7 @@ func TestRewriteRedirectsDoesNotAllocate(t *testing.T) {
 		x.Request.Path = "/app/a"
 		x.Upstream = pdk.Upstream{Path: "/a", Host: "backend"}
 		clientLocation(x, "http://backend/b")
+		clientRefresh(x, "0; url=/b")
 		clientCookie(x, "a=1; Path=/b")
 	})
 	if allocations > 0 {
