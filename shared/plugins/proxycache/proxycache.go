@@ -225,6 +225,11 @@ func (p *plugin) lookUpAgain(x *pdk.Exchange, earlier requestState, d *directive
 
 // lookUp serves the response at an address, or prepares to store it. url is zero unless it is already known.
 func (p *plugin) lookUp(x *pdk.Exchange, a cacheAddress, url key, d *directives) error {
+	if x.Request.OpensTunnel() { // not in bypass, because a later plugin may add or remove the headers
+		x.Note("bypass: the request is an upgrade")
+		p.newState(x, statusBypass)
+		return nil
+	}
 	if p.CacheControl && p.Strategy == strategyRedis && url == (key{}) {
 		url = p.urlOf(x) // a hit in memory does not need it
 	}
