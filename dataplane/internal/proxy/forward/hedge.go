@@ -68,7 +68,7 @@ func (u *Call) tryHedged(x *pdk.Exchange, policy *pdk.RetryPolicy) (fault *trans
 	for done := 0; done < len(attempts); {
 		select {
 		case <-timer.C:
-			u.skip.Add(attempts[0].peer)
+			u.skip.AddPending(attempts[0].peer)
 			if policy.Allow == nil || policy.Allow() {
 				_ = start() // if there is no other target, keep waiting for the first
 			}

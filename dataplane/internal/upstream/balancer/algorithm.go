@@ -99,6 +99,9 @@ func gcd(a, b uint64) uint64 {
 
 // nextRoundRobin returns the next address by weighted round robin.
 func (u *Upstream) nextRoundRobin(l *pickTable, skip *Skip) *address {
+	if l.isFallback { // the cursor advances with each earlier try, which could always give the same address
+		return u.drawUntried(l, skip, time.Now().UnixNano())
+	}
 	at := u.group.cursor.Add(1) - 1
 	a := l.nthAddress(at)
 	if skip.n == 0 && !l.ramping {

@@ -2,7 +2,6 @@ package balancer
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
@@ -22,6 +21,8 @@ type Peer struct {
 	addr *address
 	// names resolves Host. It is set only for a host that is not an upstream.
 	names *resolver.Resolver
+	// records is the number of tries after which a name that is resolved per request counts as tried; 0 means never.
+	records int32
 }
 
 // Start counts a request to the peer as in flight. Call Done when the response has ended or the attempt
@@ -72,24 +73,6 @@ func (p *Peer) ObserveFailure(took time.Duration, now time.Time) {
 func (p *Peer) ObserveCanceled(took time.Duration, now time.Time) {
 	if p.isScored() && float64(took) > p.addr.state.score.latency(now.UnixNano()) {
 		p.ObserveFailure(took, now)
-	}
-}
-
-// Skip is the set of addresses that a request has tried. The zero value is empty.
-type Skip struct {
-	tried [16]*addressState
-	n     int
-}
-
-func (s *Skip) has(st *addressState) bool {
-	return slices.Contains(s.tried[:s.n], st)
-}
-
-// Add excludes the peer's address from further picks.
-func (s *Skip) Add(p Peer) {
-	if p.addr != nil && s.n < len(s.tried) && !p.addr.dynamic && !s.has(p.addr.state) {
-		s.tried[s.n] = p.addr.state
-		s.n++
 	}
 }
 

@@ -2,6 +2,7 @@ package balancer
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -20,6 +21,10 @@ type pickTable struct {
 	// all lists the addresses with a nonzero weight.
 	// usable lists the addresses that can receive requests now.
 	all, usable []*address
+	// next has the addresses that a retry moves to once it has tried all of usable, or is nil. isFallback is set in
+	// such a table.
+	next       *pickTable
+	isFallback bool
 	// unresolved is set if a target's DNS name has not been resolved yet.
 	unresolved bool
 	// shortage is the error of a DNS lookup that failed because the node ran out of resources, such as
@@ -69,7 +74,9 @@ func (u *Upstream) rebuildPickTable() *pickTable {
 	if len(l.usable) == 0 {
 		l.noPeer = u.noPeerError(u.whyUnusable(l, now.UnixNano()))
 	}
-	u.prepareAlgorithm(l)
+	for t := l; t != nil; t = t.next {
+		u.prepareAlgorithm(t)
+	}
 	u.current.Store(l)
 	return l
 }
@@ -163,7 +170,8 @@ const (
 )
 
 // selectUsable chooses the usable addresses. It prefers targets in the node's zone while at least half
-// of their weight is available, then all primary targets, then failover targets.
+// of their weight is available, then all primary targets, then failover targets. The remaining tiers become
+// the fallbacks of l.
 func (u *Upstream) selectUsable(l *pickTable, now int64) {
 	tiers := make([]preferenceTier, len(l.all))
 	var count [failover + 1]int
@@ -209,12 +217,24 @@ func (u *Upstream) selectUsable(l *pickTable, now int64) {
 		l.usable = l.all
 		return
 	}
-	l.usable = make([]*address, 0, n)
-	for i, a := range l.all { // keep the order of the targets
-		if tiers[i] >= from && tiers[i] <= to {
-			l.usable = append(l.usable, a)
+	l.usable = addressesIn(l.all, tiers, from, to)
+	last := l
+	for tier := to + 1; tier <= failover; tier++ {
+		if count[tier] > 0 {
+			last.next = &pickTable{usable: addressesIn(l.all, tiers, tier, tier), ramping: l.ramping, isFallback: true}
+			last = last.next
 		}
 	}
+}
+
+// addressesIn returns the addresses of a range of tiers, in the order of the targets.
+func addressesIn(all []*address, tiers []preferenceTier, from, to preferenceTier) (list []*address) {
+	for i, a := range all {
+		if tiers[i] >= from && tiers[i] <= to {
+			list = append(list, a)
+		}
+	}
+	return list
 }
 
 // isAddressUsable reports whether an address can receive requests. If the address is ejected or in slow start,
@@ -253,6 +273,11 @@ func (u *Upstream) prepareAlgorithm(l *pickTable) {
 	switch u.algorithm {
 	case stickySessions:
 		l.cookies = u.stickyCookies(l.usable)
+		fallthrough
+	case roundRobin:
+		if l.isFallback {
+			return
+		}
 		l.wheel = buildRoundRobinWheel(l.usable)
 	case hashing:
 		l.scores = make([]rendezvousInput, len(l.usable))
@@ -260,8 +285,6 @@ func (u *Upstream) prepareAlgorithm(l *pickTable) {
 			l.scores[i] = rendezvousInput{a.hash, 1 / float64(a.weight)}
 		}
 		return
-	case roundRobin:
-		l.wheel = buildRoundRobinWheel(l.usable)
 	case leastConnections, peakEWMA:
 		if len(l.usable) <= maxFullScan {
 			return
@@ -275,6 +298,24 @@ func (u *Upstream) prepareAlgorithm(l *pickTable) {
 			l.sums[i] = sum
 		}
 	}
+}
+
+// firstUntried returns the first of l and its fallbacks that has an untried address, or nil.
+func (l *pickTable) firstUntried(skip *Skip) *pickTable {
+	for l != nil && l.allTried(skip) {
+		l = l.next
+	}
+	return l
+}
+
+// holding returns the one of l and its fallbacks that has an address, or else l.
+func (l *pickTable) holding(a *address) *pickTable {
+	for t := l; t != nil; t = t.next {
+		if slices.Contains(t.usable, a) {
+			return t
+		}
+	}
+	return l
 }
 
 // allTried reports whether every usable address has been tried.

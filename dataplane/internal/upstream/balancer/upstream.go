@@ -146,8 +146,9 @@ func (b *Balancer) inZone(u *entity.Upstream, t *entity.Target) bool {
 
 func secondsToDuration(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// Pick chooses a peer. Once all addresses have been tried, it starts over. As in Kong, the latency
-// algorithm fails instead if there are several addresses, unless the exchange has its own retry policy.
+// Pick chooses a peer. Once the preferred addresses have been tried, it moves to other zones, then to the failover
+// targets, and then starts over. As in Kong, the latency algorithm fails instead if there are 2 to 16 preferred
+// addresses, unless the exchange has its own retry policy.
 func (u *Upstream) Pick(ctx context.Context, x *pdk.Exchange, skip *Skip) (Peer, error) {
 	l := u.table()
 	if len(l.usable) == 0 && l.unresolved {
@@ -156,16 +157,36 @@ func (u *Upstream) Pick(ctx context.Context, x *pdk.Exchange, skip *Skip) (Peer,
 	if len(l.usable) == 0 {
 		return Peer{}, cmp.Or(l.shortage, l.noPeer)
 	}
-	if skip.n > 0 && l.allTried(skip) {
-		several := len(l.usable) > 1 && skip.n > 1 // SRV records can share an address
-		if u.algorithm == peakEWMA && several && x.Retry == nil {
-			return Peer{}, u.noPeerError("every target was tried")
-		}
-		skip.n = 0
+	if skip.pending != nil && l.next != nil {
+		return u.pickHedge(ctx, l, x, skip)
 	}
-	a := u.chooseAddress(l, x, skip)
+	if skip.n > 0 {
+		several := len(l.usable) > 1 && skip.n > 1 // SRV records can share an address
+		isSmall := len(l.usable) <= len(skip.tried)
+		switch untried := l.firstUntried(skip); {
+		case untried != nil:
+			l = untried
+		case u.algorithm == peakEWMA && several && isSmall && x.Retry == nil:
+			return Peer{}, u.noPeerError("every target was tried")
+		default:
+			*skip = Skip{}
+		}
+	}
+	return u.peerAt(ctx, l, u.chooseAddress(l, x, skip))
+}
+
+// pickHedge chooses a peer beside one that is only slow, which is no reason to move to a fallback.
+func (u *Upstream) pickHedge(ctx context.Context, l *pickTable, x *pdk.Exchange, skip *Skip) (Peer, error) {
+	l = l.holding(skip.pending)
+	if l.allTried(skip) {
+		skip = new(Skip)
+	}
+	return u.peerAt(ctx, l, u.chooseAddress(l, x, skip))
+}
+
+func (u *Upstream) peerAt(ctx context.Context, l *pickTable, a *address) (Peer, error) {
 	if a.dynamic {
-		return u.resolvePeer(ctx, a)
+		return u.resolvePeer(ctx, a, l.next != nil || l.isFallback)
 	}
 	return Peer{Address: a.text, Host: a.host, Port: a.port, view: u, addr: a}, nil
 }
@@ -205,7 +226,7 @@ func (u *Upstream) resolveTargets(ctx context.Context) *pickTable {
 }
 
 // resolvePeer returns a peer for an address whose name is resolved per request.
-func (u *Upstream) resolvePeer(ctx context.Context, a *address) (Peer, error) {
+func (u *Upstream) resolvePeer(ctx context.Context, a *address, hasFallback bool) (Peer, error) {
 	answer, err := u.group.b.o.Resolver.Lookup(ctx, a.target.Host)
 	if err != nil {
 		u.group.invalidate()
@@ -214,11 +235,16 @@ func (u *Upstream) resolvePeer(ctx context.Context, a *address) (Peer, error) {
 	if err := a.target.checkAnswer(answer); err != nil {
 		return Peer{}, u.noPeerError(a.target.Host + ": " + err.Error())
 	}
-	to, host := answer.Endpoints(a.target.Port).Next(), a.target.Host
+	endpoints := answer.Endpoints(a.target.Port)
+	to, host := endpoints.Next(), a.target.Host
 	if to.Target != "" && u.Entity.UseSRVName {
 		host = to.Target
 	}
-	return Peer{Address: to.Address, Host: host, Port: int(to.Port), view: u, addr: a}, nil
+	peer := Peer{Address: to.Address, Host: host, Port: int(to.Port), view: u, addr: a}
+	if hasFallback {
+		peer.records = int32(len(endpoints.List))
+	}
+	return peer, nil
 }
 
 // SplitTarget splits host:port; the port is 8000 when there is none.
