@@ -271,7 +271,7 @@ func (c *ControlPlane) open(ctx context.Context) error {
 	if err := c.checkAdminListeners(); err != nil {
 		return err
 	}
-	if err := c.listen(ctx, prefix); err != nil {
+	if err := c.listen(ctx, prefix, registry); err != nil {
 		return err
 	}
 	if err := c.listenWebhook(); err != nil { //nolint:contextcheck // opening a socket does not block

@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/serverblock/listen"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -24,7 +25,7 @@ import (
 )
 
 // listen opens all listeners.
-func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
+func (c *ControlPlane) listen(ctx context.Context, prefix string, registry *plugins.Registry) error {
 	err := c.followClusterIdentity(ctx, prefix)
 	if err != nil {
 		return err
@@ -36,7 +37,7 @@ func (c *ControlPlane) listen(ctx context.Context, prefix string) error {
 	c.rpc, err = rpc.New(rpc.Options{ //nolint:contextcheck // the server outlives the start
 		Hub: c.hub, Nodes: c.nodes, Requests: c.nodeRequests, Traffic: c.traffic, TLS: withInProcess(c.clusterTLS()), Members: c.members, Audit: c.audit,
 		Usage: c.coordination.ledger.Usage, QuotaResets: c.quotaResets(), Failures: &c.handshakes, DefaultWorkspaceID: schema.GetString(workspace, "id"),
-		Replicated: c.cluster.Shared() || state.Stateless(c.s), Version: version.Sluice(), Logger: c.log.Named("rpc"),
+		Replicated: c.cluster.Shared() || state.Stateless(c.s), Version: version.Sluice(), Plugins: registry.Ordered(), Logger: c.log.Named("rpc"),
 	})
 	if err != nil {
 		return err

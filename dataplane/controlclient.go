@@ -100,6 +100,7 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 		}).report, Logger: d.log.Named("controlclient"),
 	}
 	options.Vocabulary = describeVocabulary(registry)
+	options.AnnounceRoles = d.plans.AnnounceRoles
 	options.QuotaResets = d.quotaResets
 	options.SetDefaultWorkspaceID = rememberDefaultWorkspace(prefix, &d.proxy.DefaultWorkspaceID, d.log)
 	if d.counters != nil {

@@ -52,14 +52,14 @@ func TestCustomPlugin(t *testing.T) {
 	t.Parallel()
 	c := newClusterWithBinaries(t, runGoPluginTutorial(t), 1)
 	c.addService("greeted", newEcho(t, "up").URL, "/greeted")
-	// A node without the plugin keeps serving and reports that the plugin is missing.
+	// A node without the plugin reports that it is missing, and obeys its role.
 	plain := c.newNode()
 	plain.dir = ""
 	plain.start()
 	plain.awaitReady()
 	r := c.must("POST", "/plugins", form("name", "hello"), 201, headers{"X-Sluice-Wait", "all"})
 	c.checkRefusal(r, plain)
-	plain.get("/greeted")
+	plain.must("GET", "/greeted", nil, 503)
 	if got := c.nodes[0].get("/greeted", headers{"X-Name", "Ada"}).header.Get("X-Hello"); got != "Hello, Ada!" {
 		t.Errorf("X-Hello = %q, want a greeting for Ada", got)
 	}

@@ -41,7 +41,7 @@ func (c *cluster) checkRefusal(written *response, n *node) {
 	if reasons := written.header.Get("X-Sluice-Refused-Reasons"); !strings.Contains(reasons, written.text("id")) {
 		c.t.Errorf("X-Sluice-Refused-Reasons is %q", reasons)
 	}
-	if held := c.awaitOneHeldBack(n, "hello", "omitted", "does not have the plugin"); fmt.Sprint(held["revision"]) != written.header.Get("X-Sluice-Revision") {
+	if held := c.awaitOneHeldBack(n, "hello", "blocking", "does not have the plugin"); fmt.Sprint(held["revision"]) != written.header.Get("X-Sluice-Revision") {
 		c.t.Errorf("the node holds back %v", held)
 	}
 }

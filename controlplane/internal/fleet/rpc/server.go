@@ -29,6 +29,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // Options configures a Server.
@@ -59,6 +60,8 @@ type Options struct {
 	Version string
 	// DefaultWorkspaceID is the ID that the Admin API shows for the default workspace, for the nodes' logs and metrics.
 	DefaultWorkspaceID string
+	// Plugins are those of this control plane. Nodes get their roles.
+	Plugins []*pdk.Plugin
 	// Logger receives the server's logs; nil discards them.
 	Logger hclog.Logger
 }
@@ -112,6 +115,7 @@ func New(o Options) (*Server, error) {
 		hub: o.Hub, nodes: o.Nodes, requests: o.Requests, traffic: o.Traffic, members: o.Members, version: o.Version, replicated: o.Replicated,
 		defaultWorkspaceID: o.DefaultWorkspaceID, log: o.Logger, watchdog: newWatchdog(),
 	}
+	s.sync.pluginRoles = rolesOf(o.Plugins)
 	s.sync.usage = o.Usage
 	s.sync.quotaResets = o.QuotaResets
 	join := &joinService{members: o.Members, nodes: o.Nodes, audit: o.Audit, log: o.Logger, throttle: access.NewThrottle(nil), slots: make(chan struct{}, maxConcurrentIssues)}

@@ -73,6 +73,7 @@ type syncService struct {
 	members            Members // nil if joining is disabled
 	version            string
 	defaultWorkspaceID string
+	pluginRoles        map[string]configv1.PluginRole
 	log                hclog.Logger
 	watchdog           *watchdog
 	work               sync.WaitGroup // receive loops, answer loops and request handlers

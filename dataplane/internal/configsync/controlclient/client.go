@@ -29,6 +29,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/diskcache"
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/usage"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // Plugin is a plugin that the node can run.
@@ -80,6 +81,8 @@ type Options struct {
 	Traffic Traffic
 	// SetDefaultWorkspaceID, if set, is called with the ID that a control plane reports for the default workspace.
 	SetDefaultWorkspaceID func(id string)
+	// AnnounceRoles, if set, is called with the roles of a control plane's plugins, before any of its updates.
+	AnnounceRoles func(ctx context.Context, roles map[string]pdk.Role) error
 	// QuotaResets, if set, is kept up to date.
 	QuotaResets *usage.Resets
 	// CrashRetryDelay applies when a configuration has crashed the process. A node with nothing else to

@@ -133,7 +133,7 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 	if err := s.sendHello(); err != nil {
 		return false, 0, s.cancelCauseOr(ctx, err)
 	}
-	interval, err := s.receiveWelcome(cancel)
+	interval, err := s.receiveWelcome(ctx, cancel)
 	if err != nil {
 		return false, 0, s.cancelCauseOr(ctx, err)
 	}
@@ -254,7 +254,7 @@ func (s *session) sendHello() error {
 }
 
 // receiveWelcome receives the control plane's first message and returns the heartbeat interval.
-func (s *session) receiveWelcome(cancel context.CancelCauseFunc) (time.Duration, error) {
+func (s *session) receiveWelcome(ctx context.Context, cancel context.CancelCauseFunc) (time.Duration, error) {
 	timer := time.AfterFunc(welcomeTimeout, func() { cancel(status.Error(codes.DeadlineExceeded, "no welcome")) })
 	defer timer.Stop()
 	m, err := s.stream.Recv()
@@ -300,6 +300,9 @@ func (s *session) receiveWelcome(cancel context.CancelCauseFunc) (time.Duration,
 	s.c.noteLostStore(w.GetStoreLost())
 	if s.c.o.SetDefaultWorkspaceID != nil {
 		s.c.o.SetDefaultWorkspaceID(w.GetDefaultWorkspaceId())
+	}
+	if err := s.announceRoles(ctx, w.GetPluginRoles()); err != nil {
+		return 0, err
 	}
 	s.c.log.Info("connected to the control plane", "address", s.c.dialed, "version", w.GetVersion(), "plan", w.GetPlan().String(), "head", head.Revision)
 	interval := time.Duration(w.GetBeatIntervalMs()) * time.Millisecond

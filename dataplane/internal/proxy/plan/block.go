@@ -91,18 +91,18 @@ func newRefusal(name string, e *entity.Plugin, message, reason string) *Instance
 func (n *buildState) markPluginMissing(h *heldEntry, e *entity.Plugin, wasInForce bool) {
 	key := h.Kind + "/" + h.ID
 	logOnly := e.LogOnly
+	role := pdk.RoleUndeclared
+	if h.Kind == "plugins" {
+		role = n.b.roleOfConfig(e)
+	}
 	// Copy only the name, scope and protocols: a blocker ignores dynamic ordering. Its ID is the key of
 	// the held-back entity.
 	e = &entity.Plugin{ID: key, Name: e.Name, Route: e.Route, Service: e.Service, Consumer: e.Consumer, ConsumerGroup: e.ConsumerGroup, Protocols: e.Protocols}
-	m := &missingPlugin{key: key, entity: e, space: h.Workspace, required: wasInForce || n.old.RouteCount() == 0}
+	m := &missingPlugin{key: key, entity: e, space: h.Workspace, role: role, required: wasInForce || n.old.RouteCount() == 0}
 	if old := n.old.holds.get(key); old != nil && old.missing != nil {
 		m.required = m.required || old.missing.required
 	}
-	if h.Kind == "plugins" {
-		m.role = n.b.roleOf(e.Name)
-	}
-	if logOnly && m.role != pdk.RoleAuthentication {
-		m.role = pdk.RoleOptional
+	if logOnly && m.role == pdk.RoleOptional {
 		e.Name = entity.StepName(e.Name, true)
 	}
 	if m.role == pdk.RoleOptional {

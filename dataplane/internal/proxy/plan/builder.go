@@ -64,7 +64,9 @@ type Builder struct {
 	schemas map[string]*tableSchema
 	current atomic.Pointer[Plan]
 	held    atomic.Pointer[heldReport]
-	dryRun  bool
+	// announcedRoles holds the roles that control planes have sent, by plugin, or nil.
+	announcedRoles atomic.Pointer[map[string]pdk.Role]
+	dryRun         bool
 	// draft is set in the builder of a Draft, which has no certificates and builds no plugin.
 	draft bool
 	// mu serializes builds.

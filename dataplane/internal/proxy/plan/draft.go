@@ -39,6 +39,7 @@ func (b *Builder) Draft(ctx context.Context, from *Plan, changes []config.Change
 		b:   &Builder{options: o, log: hclog.NewNullLogger(), schemas: b.schemas, draft: true},
 		old: from, from: from, holds: from.holds.edit(), changes: map[string][]change{}, spaces: map[string]map[string]string{},
 	}
+	n.b.announcedRoles.Store(b.announcedRoles.Load())
 	n.bodies = n.changesToBuild(config.Update{Changes: changes}, nil)
 	if err := n.decode(ctx, n.bodies); err != nil {
 		return nil, err

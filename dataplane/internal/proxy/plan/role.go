@@ -1,18 +1,64 @@
 package plan
 
 import (
+	"cmp"
+	"context"
+	"maps"
 	"slices"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 )
 
-// roleOf returns the role of a plugin. A bundled plugin has its role even if this node does not enable it.
+// roleOf returns the role of a plugin. A bundled plugin has its role even if this node does not enable it. The
+// control plane's declaration counts unless the node's own denies requests.
 func (b *Builder) roleOf(name string) pdk.Role {
+	own := plugins.Bundled().Role(name)
 	if p, ok := b.options.Plugin(name); ok {
-		return p.Role
+		own = p.Role
 	}
-	return plugins.Bundled().Role(name)
+	announced := b.announcedRoles.Load()
+	denies := own != pdk.RoleUndeclared && own != pdk.RoleOptional
+	if denies || announced == nil {
+		return own
+	}
+	return cmp.Or((*announced)[name], own)
+}
+
+// AnnounceRoles records the roles of a control plane's plugins, by name, and applies them to the configs that are
+// missing now. Other plugins keep their roles, because that control plane may be older or lack them.
+func (b *Builder) AnnounceRoles(ctx context.Context, roles map[string]pdk.Role) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	all := map[string]pdk.Role{}
+	if old := b.announcedRoles.Load(); old != nil {
+		maps.Copy(all, *old)
+	}
+	maps.Copy(all, roles)
+	b.announcedRoles.Store(&all)
+
+	p := b.Current()
+	var changes []config.Change
+	for _, h := range p.holds.unbuilt.All {
+		if h.Kind != "plugins" || h.missing == nil {
+			continue
+		}
+		if b.roleOfConfig(getEntity[entity.Plugin](p, h.Kind, h.ID)) != h.missing.role {
+			changes = append(changes, h.change)
+		}
+	}
+	return b.rebuild(ctx, changes)
+}
+
+// roleOfConfig is roleOf, except that a log-only config protects nothing.
+func (b *Builder) roleOfConfig(e *entity.Plugin) pdk.Role {
+	role := b.roleOf(e.Name)
+	if e.LogOnly && role != pdk.RoleAuthentication {
+		return pdk.RoleOptional
+	}
+	return role
 }
 
 // accessControlPriority is the priority of acl. By Kong's convention, custom authentication and

@@ -56,3 +56,50 @@ func TestMissingPolicyOfAConsumerDeniesOnlyThatConsumer(t *testing.T) {
 		n.expect(map[string]string{"/a alice": "503", "/a bob": "h auth:1", "/b": "h"}, "x blocking")
 	})
 }
+
+// A plugin that the node lacks has the role that a control plane has announced, before or after its config arrived.
+func TestAnnouncedRoles(t *testing.T) {
+	denied := map[string]string{"/b": "503", "/new": "503"}
+	for role, want := range map[pdk.Role]map[string]string{
+		pdk.RoleAuthentication: denied,
+		pdk.RoleAuthorization:  denied,
+		pdk.RolePolicy:         denied,
+		pdk.RoleOptional:       {"/b": "h", "/new": "h"},
+		pdk.RoleUndeclared:     {"/b": "h", "/new": "503"},
+	} {
+		for at := range 2 {
+			runWithDeltasAndSnapshots(t, func(t *testing.T, n *node) {
+				announce := func(roles map[string]pdk.Role) {
+					if err := n.AnnounceRoles(t.Context(), roles); err != nil {
+						t.Fatal(err)
+					}
+				}
+				if at == 0 {
+					announce(map[string]pdk.Role{"custom": role})
+				}
+				n.write(plugin("x", "custom", ""), routeTo("new"))
+				if at == 1 {
+					announce(map[string]pdk.Role{"custom": role})
+				}
+				announce(map[string]pdk.Role{"other": pdk.RolePolicy}) // from a control plane without the plugin
+				for request, response := range want {
+					if got := n.get(request); got != response {
+						t.Errorf("role %d, announced at step %d: %s got %q, want %q", role, at, request, got, response)
+					}
+				}
+				n.write(remove("plugins", "x"))
+				n.expect(map[string]string{"/b": "h", "/new": "h"})
+			})
+		}
+	}
+}
+
+func TestStricterOfOwnAndAnnouncedRoleCounts(t *testing.T) {
+	runWithDeltasAndSnapshots(t, func(t *testing.T, n *node) {
+		if err := n.AnnounceRoles(t.Context(), map[string]pdk.Role{"guard": pdk.RoleOptional, "cache": pdk.RolePolicy}); err != nil {
+			t.Fatal(err)
+		}
+		n.write(plugin("x", "guard", "bad", "route", "a"), plugin("y", "cache", "bad", "route", "b"))
+		n.expect(map[string]string{"/a": "503", "/b": "503"}, "x blocking", "y blocking")
+	})
+}

@@ -29,6 +29,63 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// PluginRole is what a plugin declares that it does for a route. A node treats an unknown
+// role as a policy.
+type PluginRole int32
+
+const (
+	PluginRole_PLUGIN_ROLE_UNSPECIFIED    PluginRole = 0
+	PluginRole_PLUGIN_ROLE_AUTHENTICATION PluginRole = 1
+	PluginRole_PLUGIN_ROLE_AUTHORIZATION  PluginRole = 2
+	PluginRole_PLUGIN_ROLE_POLICY         PluginRole = 3
+	PluginRole_PLUGIN_ROLE_OPTIONAL       PluginRole = 4
+)
+
+// Enum value maps for PluginRole.
+var (
+	PluginRole_name = map[int32]string{
+		0: "PLUGIN_ROLE_UNSPECIFIED",
+		1: "PLUGIN_ROLE_AUTHENTICATION",
+		2: "PLUGIN_ROLE_AUTHORIZATION",
+		3: "PLUGIN_ROLE_POLICY",
+		4: "PLUGIN_ROLE_OPTIONAL",
+	}
+	PluginRole_value = map[string]int32{
+		"PLUGIN_ROLE_UNSPECIFIED":    0,
+		"PLUGIN_ROLE_AUTHENTICATION": 1,
+		"PLUGIN_ROLE_AUTHORIZATION":  2,
+		"PLUGIN_ROLE_POLICY":         3,
+		"PLUGIN_ROLE_OPTIONAL":       4,
+	}
+)
+
+func (x PluginRole) Enum() *PluginRole {
+	p := new(PluginRole)
+	*p = x
+	return p
+}
+
+func (x PluginRole) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (PluginRole) Descriptor() protoreflect.EnumDescriptor {
+	return file_sluice_config_v1_sync_proto_enumTypes[0].Descriptor()
+}
+
+func (PluginRole) Type() protoreflect.EnumType {
+	return &file_sluice_config_v1_sync_proto_enumTypes[0]
+}
+
+func (x PluginRole) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use PluginRole.Descriptor instead.
+func (PluginRole) EnumDescriptor() ([]byte, []int) {
+	return file_sluice_config_v1_sync_proto_rawDescGZIP(), []int{0}
+}
+
 // Plan is how the node gets from its position to the head.
 type Welcome_Plan int32
 
@@ -77,11 +134,11 @@ func (x Welcome_Plan) String() string {
 }
 
 func (Welcome_Plan) Descriptor() protoreflect.EnumDescriptor {
-	return file_sluice_config_v1_sync_proto_enumTypes[0].Descriptor()
+	return file_sluice_config_v1_sync_proto_enumTypes[1].Descriptor()
 }
 
 func (Welcome_Plan) Type() protoreflect.EnumType {
-	return &file_sluice_config_v1_sync_proto_enumTypes[0]
+	return &file_sluice_config_v1_sync_proto_enumTypes[1]
 }
 
 func (x Welcome_Plan) Number() protoreflect.EnumNumber {
@@ -127,11 +184,11 @@ func (x Change_Op) String() string {
 }
 
 func (Change_Op) Descriptor() protoreflect.EnumDescriptor {
-	return file_sluice_config_v1_sync_proto_enumTypes[1].Descriptor()
+	return file_sluice_config_v1_sync_proto_enumTypes[2].Descriptor()
 }
 
 func (Change_Op) Type() protoreflect.EnumType {
-	return &file_sluice_config_v1_sync_proto_enumTypes[1]
+	return &file_sluice_config_v1_sync_proto_enumTypes[2]
 }
 
 func (x Change_Op) Number() protoreflect.EnumNumber {
@@ -188,11 +245,11 @@ func (x Ack_State) String() string {
 }
 
 func (Ack_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_sluice_config_v1_sync_proto_enumTypes[2].Descriptor()
+	return file_sluice_config_v1_sync_proto_enumTypes[3].Descriptor()
 }
 
 func (Ack_State) Type() protoreflect.EnumType {
-	return &file_sluice_config_v1_sync_proto_enumTypes[2]
+	return &file_sluice_config_v1_sync_proto_enumTypes[3]
 }
 
 func (x Ack_State) Number() protoreflect.EnumNumber {
@@ -244,11 +301,11 @@ func (x EntityWrite_Op) String() string {
 }
 
 func (EntityWrite_Op) Descriptor() protoreflect.EnumDescriptor {
-	return file_sluice_config_v1_sync_proto_enumTypes[3].Descriptor()
+	return file_sluice_config_v1_sync_proto_enumTypes[4].Descriptor()
 }
 
 func (EntityWrite_Op) Type() protoreflect.EnumType {
-	return &file_sluice_config_v1_sync_proto_enumTypes[3]
+	return &file_sluice_config_v1_sync_proto_enumTypes[4]
 }
 
 func (x EntityWrite_Op) Number() protoreflect.EnumNumber {
@@ -315,11 +372,11 @@ func (x Answer_Outcome) String() string {
 }
 
 func (Answer_Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_sluice_config_v1_sync_proto_enumTypes[4].Descriptor()
+	return file_sluice_config_v1_sync_proto_enumTypes[5].Descriptor()
 }
 
 func (Answer_Outcome) Type() protoreflect.EnumType {
-	return &file_sluice_config_v1_sync_proto_enumTypes[4]
+	return &file_sluice_config_v1_sync_proto_enumTypes[5]
 }
 
 func (x Answer_Outcome) Number() protoreflect.EnumNumber {
@@ -1038,8 +1095,11 @@ type Welcome struct {
 	// The ID that the Admin API shows for the default workspace, which is not an entity of the
 	// stream. Empty if the control plane does not report it.
 	DefaultWorkspaceId string `protobuf:"bytes,10,opt,name=default_workspace_id,json=defaultWorkspaceId,proto3" json:"default_workspace_id,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// The role of each plugin that the control plane has, by name, for a node that cannot build
+	// one. Control planes up to 0.6.0 send none.
+	PluginRoles   map[string]PluginRole `protobuf:"bytes,11,rep,name=plugin_roles,json=pluginRoles,proto3" json:"plugin_roles,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value,enum=sluice.config.v1.PluginRole"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Welcome) Reset() {
@@ -1140,6 +1200,13 @@ func (x *Welcome) GetDefaultWorkspaceId() string {
 		return x.DefaultWorkspaceId
 	}
 	return ""
+}
+
+func (x *Welcome) GetPluginRoles() map[string]PluginRole {
+	if x != nil {
+		return x.PluginRoles
+	}
+	return nil
 }
 
 // Frame is a delta from one position to the next.
@@ -3710,7 +3777,7 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1f\n" +
 	"\vschema_hash\x18\x03 \x01(\fR\n" +
-	"schemaHash\"\xde\x03\n" +
+	"schemaHash\"\x8b\x05\n" +
 	"\aWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x122\n" +
 	"\x04plan\x18\x02 \x01(\x0e2\x1e.sluice.config.v1.Welcome.PlanR\x04plan\x12.\n" +
@@ -3723,7 +3790,11 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\n" +
 	"store_lost\x18\t \x01(\bR\tstoreLost\x120\n" +
 	"\x14default_workspace_id\x18\n" +
-	" \x01(\tR\x12defaultWorkspaceId\"t\n" +
+	" \x01(\tR\x12defaultWorkspaceId\x12M\n" +
+	"\fplugin_roles\x18\v \x03(\v2*.sluice.config.v1.Welcome.PluginRolesEntryR\vpluginRoles\x1a\\\n" +
+	"\x10PluginRolesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x122\n" +
+	"\x05value\x18\x02 \x01(\x0e2\x1c.sluice.config.v1.PluginRoleR\x05value:\x028\x01\"t\n" +
 	"\x04Plan\x12\x14\n" +
 	"\x10PLAN_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fPLAN_UP_TO_DATE\x10\x01\x12\x0e\n" +
@@ -3953,7 +4024,14 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"recallable\x18\x06 \x01(\bR\n" +
 	"recallable\x12\x1c\n" +
 	"\trecalling\x18\a \x01(\bR\trecalling\x12\x16\n" +
-	"\x06ledger\x18\b \x01(\x06R\x06ledger2X\n" +
+	"\x06ledger\x18\b \x01(\x06R\x06ledger*\x9a\x01\n" +
+	"\n" +
+	"PluginRole\x12\x1b\n" +
+	"\x17PLUGIN_ROLE_UNSPECIFIED\x10\x00\x12\x1e\n" +
+	"\x1aPLUGIN_ROLE_AUTHENTICATION\x10\x01\x12\x1d\n" +
+	"\x19PLUGIN_ROLE_AUTHORIZATION\x10\x02\x12\x16\n" +
+	"\x12PLUGIN_ROLE_POLICY\x10\x03\x12\x18\n" +
+	"\x14PLUGIN_ROLE_OPTIONAL\x10\x042X\n" +
 	"\vSyncService\x12I\n" +
 	"\x04Sync\x12\x1d.sluice.config.v1.SyncRequest\x1a\x1e.sluice.config.v1.SyncResponse(\x010\x01BFZDgithub.com/sluice-gateway/sluice/proto/gen/sluice/config/v1;configv1b\x06proto3"
 
@@ -3969,121 +4047,125 @@ func file_sluice_config_v1_sync_proto_rawDescGZIP() []byte {
 	return file_sluice_config_v1_sync_proto_rawDescData
 }
 
-var file_sluice_config_v1_sync_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_sluice_config_v1_sync_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_sluice_config_v1_sync_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
+var file_sluice_config_v1_sync_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_sluice_config_v1_sync_proto_goTypes = []any{
-	(Welcome_Plan)(0),      // 0: sluice.config.v1.Welcome.Plan
-	(Change_Op)(0),         // 1: sluice.config.v1.Change.Op
-	(Ack_State)(0),         // 2: sluice.config.v1.Ack.State
-	(EntityWrite_Op)(0),    // 3: sluice.config.v1.EntityWrite.Op
-	(Answer_Outcome)(0),    // 4: sluice.config.v1.Answer.Outcome
-	(*SyncRequest)(nil),    // 5: sluice.config.v1.SyncRequest
-	(*SyncResponse)(nil),   // 6: sluice.config.v1.SyncResponse
-	(*Position)(nil),       // 7: sluice.config.v1.Position
-	(*Hello)(nil),          // 8: sluice.config.v1.Hello
-	(*Plugin)(nil),         // 9: sluice.config.v1.Plugin
-	(*Welcome)(nil),        // 10: sluice.config.v1.Welcome
-	(*Frame)(nil),          // 11: sluice.config.v1.Frame
-	(*ChangeList)(nil),     // 12: sluice.config.v1.ChangeList
-	(*Change)(nil),         // 13: sluice.config.v1.Change
-	(*SnapshotChunk)(nil),  // 14: sluice.config.v1.SnapshotChunk
-	(*InventoryQuery)(nil), // 15: sluice.config.v1.InventoryQuery
-	(*Inventory)(nil),      // 16: sluice.config.v1.Inventory
-	(*BucketEntities)(nil), // 17: sluice.config.v1.BucketEntities
-	(*Manifest)(nil),       // 18: sluice.config.v1.Manifest
-	(*ManifestChunk)(nil),  // 19: sluice.config.v1.ManifestChunk
-	(*Ack)(nil),            // 20: sluice.config.v1.Ack
-	(*HeldBack)(nil),       // 21: sluice.config.v1.HeldBack
-	(*HeldEntity)(nil),     // 22: sluice.config.v1.HeldEntity
-	(*EntityError)(nil),    // 23: sluice.config.v1.EntityError
-	(*Beat)(nil),           // 24: sluice.config.v1.Beat
-	(*Traffic)(nil),        // 25: sluice.config.v1.Traffic
-	(*TrafficSlice)(nil),   // 26: sluice.config.v1.TrafficSlice
-	(*TrafficSeries)(nil),  // 27: sluice.config.v1.TrafficSeries
-	(*Command)(nil),        // 28: sluice.config.v1.Command
-	(*CommandResult)(nil),  // 29: sluice.config.v1.CommandResult
-	(*Goodbye)(nil),        // 30: sluice.config.v1.Goodbye
-	(*Ask)(nil),            // 31: sluice.config.v1.Ask
-	(*UsageBatch)(nil),     // 32: sluice.config.v1.UsageBatch
-	(*EntityWrites)(nil),   // 33: sluice.config.v1.EntityWrites
-	(*EntityWrite)(nil),    // 34: sluice.config.v1.EntityWrite
-	(*LeaseRequests)(nil),  // 35: sluice.config.v1.LeaseRequests
-	(*LeaseRequest)(nil),   // 36: sluice.config.v1.LeaseRequest
-	(*NoticeCursor)(nil),   // 37: sluice.config.v1.NoticeCursor
-	(*CounterNotices)(nil), // 38: sluice.config.v1.CounterNotices
-	(*Answer)(nil),         // 39: sluice.config.v1.Answer
-	(*QuotaReset)(nil),     // 40: sluice.config.v1.QuotaReset
-	(*LeaseGrant)(nil),     // 41: sluice.config.v1.LeaseGrant
-	nil,                    // 42: sluice.config.v1.Hello.LabelsEntry
+	(PluginRole)(0),        // 0: sluice.config.v1.PluginRole
+	(Welcome_Plan)(0),      // 1: sluice.config.v1.Welcome.Plan
+	(Change_Op)(0),         // 2: sluice.config.v1.Change.Op
+	(Ack_State)(0),         // 3: sluice.config.v1.Ack.State
+	(EntityWrite_Op)(0),    // 4: sluice.config.v1.EntityWrite.Op
+	(Answer_Outcome)(0),    // 5: sluice.config.v1.Answer.Outcome
+	(*SyncRequest)(nil),    // 6: sluice.config.v1.SyncRequest
+	(*SyncResponse)(nil),   // 7: sluice.config.v1.SyncResponse
+	(*Position)(nil),       // 8: sluice.config.v1.Position
+	(*Hello)(nil),          // 9: sluice.config.v1.Hello
+	(*Plugin)(nil),         // 10: sluice.config.v1.Plugin
+	(*Welcome)(nil),        // 11: sluice.config.v1.Welcome
+	(*Frame)(nil),          // 12: sluice.config.v1.Frame
+	(*ChangeList)(nil),     // 13: sluice.config.v1.ChangeList
+	(*Change)(nil),         // 14: sluice.config.v1.Change
+	(*SnapshotChunk)(nil),  // 15: sluice.config.v1.SnapshotChunk
+	(*InventoryQuery)(nil), // 16: sluice.config.v1.InventoryQuery
+	(*Inventory)(nil),      // 17: sluice.config.v1.Inventory
+	(*BucketEntities)(nil), // 18: sluice.config.v1.BucketEntities
+	(*Manifest)(nil),       // 19: sluice.config.v1.Manifest
+	(*ManifestChunk)(nil),  // 20: sluice.config.v1.ManifestChunk
+	(*Ack)(nil),            // 21: sluice.config.v1.Ack
+	(*HeldBack)(nil),       // 22: sluice.config.v1.HeldBack
+	(*HeldEntity)(nil),     // 23: sluice.config.v1.HeldEntity
+	(*EntityError)(nil),    // 24: sluice.config.v1.EntityError
+	(*Beat)(nil),           // 25: sluice.config.v1.Beat
+	(*Traffic)(nil),        // 26: sluice.config.v1.Traffic
+	(*TrafficSlice)(nil),   // 27: sluice.config.v1.TrafficSlice
+	(*TrafficSeries)(nil),  // 28: sluice.config.v1.TrafficSeries
+	(*Command)(nil),        // 29: sluice.config.v1.Command
+	(*CommandResult)(nil),  // 30: sluice.config.v1.CommandResult
+	(*Goodbye)(nil),        // 31: sluice.config.v1.Goodbye
+	(*Ask)(nil),            // 32: sluice.config.v1.Ask
+	(*UsageBatch)(nil),     // 33: sluice.config.v1.UsageBatch
+	(*EntityWrites)(nil),   // 34: sluice.config.v1.EntityWrites
+	(*EntityWrite)(nil),    // 35: sluice.config.v1.EntityWrite
+	(*LeaseRequests)(nil),  // 36: sluice.config.v1.LeaseRequests
+	(*LeaseRequest)(nil),   // 37: sluice.config.v1.LeaseRequest
+	(*NoticeCursor)(nil),   // 38: sluice.config.v1.NoticeCursor
+	(*CounterNotices)(nil), // 39: sluice.config.v1.CounterNotices
+	(*Answer)(nil),         // 40: sluice.config.v1.Answer
+	(*QuotaReset)(nil),     // 41: sluice.config.v1.QuotaReset
+	(*LeaseGrant)(nil),     // 42: sluice.config.v1.LeaseGrant
+	nil,                    // 43: sluice.config.v1.Hello.LabelsEntry
+	nil,                    // 44: sluice.config.v1.Welcome.PluginRolesEntry
 }
 var file_sluice_config_v1_sync_proto_depIdxs = []int32{
-	8,  // 0: sluice.config.v1.SyncRequest.hello:type_name -> sluice.config.v1.Hello
-	20, // 1: sluice.config.v1.SyncRequest.ack:type_name -> sluice.config.v1.Ack
-	24, // 2: sluice.config.v1.SyncRequest.beat:type_name -> sluice.config.v1.Beat
-	29, // 3: sluice.config.v1.SyncRequest.command_result:type_name -> sluice.config.v1.CommandResult
-	31, // 4: sluice.config.v1.SyncRequest.ask:type_name -> sluice.config.v1.Ask
-	16, // 5: sluice.config.v1.SyncRequest.inventory:type_name -> sluice.config.v1.Inventory
-	25, // 6: sluice.config.v1.SyncRequest.traffic:type_name -> sluice.config.v1.Traffic
-	10, // 7: sluice.config.v1.SyncResponse.welcome:type_name -> sluice.config.v1.Welcome
-	11, // 8: sluice.config.v1.SyncResponse.frame:type_name -> sluice.config.v1.Frame
-	14, // 9: sluice.config.v1.SyncResponse.snapshot_chunk:type_name -> sluice.config.v1.SnapshotChunk
-	24, // 10: sluice.config.v1.SyncResponse.beat:type_name -> sluice.config.v1.Beat
-	28, // 11: sluice.config.v1.SyncResponse.command:type_name -> sluice.config.v1.Command
-	30, // 12: sluice.config.v1.SyncResponse.goodbye:type_name -> sluice.config.v1.Goodbye
-	39, // 13: sluice.config.v1.SyncResponse.answer:type_name -> sluice.config.v1.Answer
-	15, // 14: sluice.config.v1.SyncResponse.inventory_query:type_name -> sluice.config.v1.InventoryQuery
-	18, // 15: sluice.config.v1.SyncResponse.manifest:type_name -> sluice.config.v1.Manifest
-	9,  // 16: sluice.config.v1.Hello.plugins:type_name -> sluice.config.v1.Plugin
-	42, // 17: sluice.config.v1.Hello.labels:type_name -> sluice.config.v1.Hello.LabelsEntry
-	7,  // 18: sluice.config.v1.Hello.position:type_name -> sluice.config.v1.Position
-	7,  // 19: sluice.config.v1.Hello.refused:type_name -> sluice.config.v1.Position
-	23, // 20: sluice.config.v1.Hello.refusals:type_name -> sluice.config.v1.EntityError
-	21, // 21: sluice.config.v1.Hello.held_back:type_name -> sluice.config.v1.HeldBack
-	0,  // 22: sluice.config.v1.Welcome.plan:type_name -> sluice.config.v1.Welcome.Plan
-	7,  // 23: sluice.config.v1.Welcome.head:type_name -> sluice.config.v1.Position
-	7,  // 24: sluice.config.v1.Frame.from:type_name -> sluice.config.v1.Position
-	7,  // 25: sluice.config.v1.Frame.to:type_name -> sluice.config.v1.Position
-	13, // 26: sluice.config.v1.Frame.changes:type_name -> sluice.config.v1.Change
-	13, // 27: sluice.config.v1.ChangeList.changes:type_name -> sluice.config.v1.Change
-	1,  // 28: sluice.config.v1.Change.op:type_name -> sluice.config.v1.Change.Op
-	7,  // 29: sluice.config.v1.SnapshotChunk.to:type_name -> sluice.config.v1.Position
-	13, // 30: sluice.config.v1.SnapshotChunk.changes:type_name -> sluice.config.v1.Change
-	7,  // 31: sluice.config.v1.SnapshotChunk.from:type_name -> sluice.config.v1.Position
-	7,  // 32: sluice.config.v1.SnapshotChunk.forced_at:type_name -> sluice.config.v1.Position
-	7,  // 33: sluice.config.v1.Inventory.position:type_name -> sluice.config.v1.Position
-	17, // 34: sluice.config.v1.Inventory.entities:type_name -> sluice.config.v1.BucketEntities
-	7,  // 35: sluice.config.v1.Manifest.to:type_name -> sluice.config.v1.Position
-	19, // 36: sluice.config.v1.Manifest.chunks:type_name -> sluice.config.v1.ManifestChunk
-	2,  // 37: sluice.config.v1.Ack.state:type_name -> sluice.config.v1.Ack.State
-	7,  // 38: sluice.config.v1.Ack.position:type_name -> sluice.config.v1.Position
-	23, // 39: sluice.config.v1.Ack.errors:type_name -> sluice.config.v1.EntityError
-	7,  // 40: sluice.config.v1.Ack.serving:type_name -> sluice.config.v1.Position
-	21, // 41: sluice.config.v1.Ack.held_back:type_name -> sluice.config.v1.HeldBack
-	22, // 42: sluice.config.v1.HeldBack.entities:type_name -> sluice.config.v1.HeldEntity
-	23, // 43: sluice.config.v1.HeldEntity.error:type_name -> sluice.config.v1.EntityError
-	7,  // 44: sluice.config.v1.Beat.position:type_name -> sluice.config.v1.Position
-	26, // 45: sluice.config.v1.Traffic.slices:type_name -> sluice.config.v1.TrafficSlice
-	27, // 46: sluice.config.v1.TrafficSlice.series:type_name -> sluice.config.v1.TrafficSeries
-	33, // 47: sluice.config.v1.Ask.entity_writes:type_name -> sluice.config.v1.EntityWrites
-	35, // 48: sluice.config.v1.Ask.lease_requests:type_name -> sluice.config.v1.LeaseRequests
-	37, // 49: sluice.config.v1.Ask.notices_after:type_name -> sluice.config.v1.NoticeCursor
-	32, // 50: sluice.config.v1.Ask.usage_batch:type_name -> sluice.config.v1.UsageBatch
-	34, // 51: sluice.config.v1.EntityWrites.writes:type_name -> sluice.config.v1.EntityWrite
-	3,  // 52: sluice.config.v1.EntityWrite.op:type_name -> sluice.config.v1.EntityWrite.Op
-	36, // 53: sluice.config.v1.LeaseRequests.requests:type_name -> sluice.config.v1.LeaseRequest
-	37, // 54: sluice.config.v1.CounterNotices.cursor:type_name -> sluice.config.v1.NoticeCursor
-	4,  // 55: sluice.config.v1.Answer.outcome:type_name -> sluice.config.v1.Answer.Outcome
-	7,  // 56: sluice.config.v1.Answer.position:type_name -> sluice.config.v1.Position
-	41, // 57: sluice.config.v1.Answer.grants:type_name -> sluice.config.v1.LeaseGrant
-	38, // 58: sluice.config.v1.Answer.notices:type_name -> sluice.config.v1.CounterNotices
-	40, // 59: sluice.config.v1.Answer.quota_resets:type_name -> sluice.config.v1.QuotaReset
-	5,  // 60: sluice.config.v1.SyncService.Sync:input_type -> sluice.config.v1.SyncRequest
-	6,  // 61: sluice.config.v1.SyncService.Sync:output_type -> sluice.config.v1.SyncResponse
-	61, // [61:62] is the sub-list for method output_type
-	60, // [60:61] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	9,  // 0: sluice.config.v1.SyncRequest.hello:type_name -> sluice.config.v1.Hello
+	21, // 1: sluice.config.v1.SyncRequest.ack:type_name -> sluice.config.v1.Ack
+	25, // 2: sluice.config.v1.SyncRequest.beat:type_name -> sluice.config.v1.Beat
+	30, // 3: sluice.config.v1.SyncRequest.command_result:type_name -> sluice.config.v1.CommandResult
+	32, // 4: sluice.config.v1.SyncRequest.ask:type_name -> sluice.config.v1.Ask
+	17, // 5: sluice.config.v1.SyncRequest.inventory:type_name -> sluice.config.v1.Inventory
+	26, // 6: sluice.config.v1.SyncRequest.traffic:type_name -> sluice.config.v1.Traffic
+	11, // 7: sluice.config.v1.SyncResponse.welcome:type_name -> sluice.config.v1.Welcome
+	12, // 8: sluice.config.v1.SyncResponse.frame:type_name -> sluice.config.v1.Frame
+	15, // 9: sluice.config.v1.SyncResponse.snapshot_chunk:type_name -> sluice.config.v1.SnapshotChunk
+	25, // 10: sluice.config.v1.SyncResponse.beat:type_name -> sluice.config.v1.Beat
+	29, // 11: sluice.config.v1.SyncResponse.command:type_name -> sluice.config.v1.Command
+	31, // 12: sluice.config.v1.SyncResponse.goodbye:type_name -> sluice.config.v1.Goodbye
+	40, // 13: sluice.config.v1.SyncResponse.answer:type_name -> sluice.config.v1.Answer
+	16, // 14: sluice.config.v1.SyncResponse.inventory_query:type_name -> sluice.config.v1.InventoryQuery
+	19, // 15: sluice.config.v1.SyncResponse.manifest:type_name -> sluice.config.v1.Manifest
+	10, // 16: sluice.config.v1.Hello.plugins:type_name -> sluice.config.v1.Plugin
+	43, // 17: sluice.config.v1.Hello.labels:type_name -> sluice.config.v1.Hello.LabelsEntry
+	8,  // 18: sluice.config.v1.Hello.position:type_name -> sluice.config.v1.Position
+	8,  // 19: sluice.config.v1.Hello.refused:type_name -> sluice.config.v1.Position
+	24, // 20: sluice.config.v1.Hello.refusals:type_name -> sluice.config.v1.EntityError
+	22, // 21: sluice.config.v1.Hello.held_back:type_name -> sluice.config.v1.HeldBack
+	1,  // 22: sluice.config.v1.Welcome.plan:type_name -> sluice.config.v1.Welcome.Plan
+	8,  // 23: sluice.config.v1.Welcome.head:type_name -> sluice.config.v1.Position
+	44, // 24: sluice.config.v1.Welcome.plugin_roles:type_name -> sluice.config.v1.Welcome.PluginRolesEntry
+	8,  // 25: sluice.config.v1.Frame.from:type_name -> sluice.config.v1.Position
+	8,  // 26: sluice.config.v1.Frame.to:type_name -> sluice.config.v1.Position
+	14, // 27: sluice.config.v1.Frame.changes:type_name -> sluice.config.v1.Change
+	14, // 28: sluice.config.v1.ChangeList.changes:type_name -> sluice.config.v1.Change
+	2,  // 29: sluice.config.v1.Change.op:type_name -> sluice.config.v1.Change.Op
+	8,  // 30: sluice.config.v1.SnapshotChunk.to:type_name -> sluice.config.v1.Position
+	14, // 31: sluice.config.v1.SnapshotChunk.changes:type_name -> sluice.config.v1.Change
+	8,  // 32: sluice.config.v1.SnapshotChunk.from:type_name -> sluice.config.v1.Position
+	8,  // 33: sluice.config.v1.SnapshotChunk.forced_at:type_name -> sluice.config.v1.Position
+	8,  // 34: sluice.config.v1.Inventory.position:type_name -> sluice.config.v1.Position
+	18, // 35: sluice.config.v1.Inventory.entities:type_name -> sluice.config.v1.BucketEntities
+	8,  // 36: sluice.config.v1.Manifest.to:type_name -> sluice.config.v1.Position
+	20, // 37: sluice.config.v1.Manifest.chunks:type_name -> sluice.config.v1.ManifestChunk
+	3,  // 38: sluice.config.v1.Ack.state:type_name -> sluice.config.v1.Ack.State
+	8,  // 39: sluice.config.v1.Ack.position:type_name -> sluice.config.v1.Position
+	24, // 40: sluice.config.v1.Ack.errors:type_name -> sluice.config.v1.EntityError
+	8,  // 41: sluice.config.v1.Ack.serving:type_name -> sluice.config.v1.Position
+	22, // 42: sluice.config.v1.Ack.held_back:type_name -> sluice.config.v1.HeldBack
+	23, // 43: sluice.config.v1.HeldBack.entities:type_name -> sluice.config.v1.HeldEntity
+	24, // 44: sluice.config.v1.HeldEntity.error:type_name -> sluice.config.v1.EntityError
+	8,  // 45: sluice.config.v1.Beat.position:type_name -> sluice.config.v1.Position
+	27, // 46: sluice.config.v1.Traffic.slices:type_name -> sluice.config.v1.TrafficSlice
+	28, // 47: sluice.config.v1.TrafficSlice.series:type_name -> sluice.config.v1.TrafficSeries
+	34, // 48: sluice.config.v1.Ask.entity_writes:type_name -> sluice.config.v1.EntityWrites
+	36, // 49: sluice.config.v1.Ask.lease_requests:type_name -> sluice.config.v1.LeaseRequests
+	38, // 50: sluice.config.v1.Ask.notices_after:type_name -> sluice.config.v1.NoticeCursor
+	33, // 51: sluice.config.v1.Ask.usage_batch:type_name -> sluice.config.v1.UsageBatch
+	35, // 52: sluice.config.v1.EntityWrites.writes:type_name -> sluice.config.v1.EntityWrite
+	4,  // 53: sluice.config.v1.EntityWrite.op:type_name -> sluice.config.v1.EntityWrite.Op
+	37, // 54: sluice.config.v1.LeaseRequests.requests:type_name -> sluice.config.v1.LeaseRequest
+	38, // 55: sluice.config.v1.CounterNotices.cursor:type_name -> sluice.config.v1.NoticeCursor
+	5,  // 56: sluice.config.v1.Answer.outcome:type_name -> sluice.config.v1.Answer.Outcome
+	8,  // 57: sluice.config.v1.Answer.position:type_name -> sluice.config.v1.Position
+	42, // 58: sluice.config.v1.Answer.grants:type_name -> sluice.config.v1.LeaseGrant
+	39, // 59: sluice.config.v1.Answer.notices:type_name -> sluice.config.v1.CounterNotices
+	41, // 60: sluice.config.v1.Answer.quota_resets:type_name -> sluice.config.v1.QuotaReset
+	0,  // 61: sluice.config.v1.Welcome.PluginRolesEntry.value:type_name -> sluice.config.v1.PluginRole
+	6,  // 62: sluice.config.v1.SyncService.Sync:input_type -> sluice.config.v1.SyncRequest
+	7,  // 63: sluice.config.v1.SyncService.Sync:output_type -> sluice.config.v1.SyncResponse
+	63, // [63:64] is the sub-list for method output_type
+	62, // [62:63] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_sluice_config_v1_sync_proto_init() }
@@ -4124,8 +4206,8 @@ func file_sluice_config_v1_sync_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_sluice_config_v1_sync_proto_rawDesc), len(file_sluice_config_v1_sync_proto_rawDesc)),
-			NumEnums:      5,
-			NumMessages:   38,
+			NumEnums:      6,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
