@@ -60,6 +60,7 @@ func TestProblemsOfDocuments(t *testing.T) {
 		{plugins(limit + `,"route":"a"},{"name":"key-auth","enabled":false}`), "no_authentication"},
 		{plugins(limit + `,"service":"s"},{"name":"key-auth","route":"b"}`), ""},
 		{plugins(`{"name":"zipkin","consumer":"c"},{"name":"key-auth"}`), "late_authentication"},
+		{plugins(limit + `},{"name":"key-auth","ordering":{"after":{"access":["rate-limiting"]}}}`), ""},
 		{plugins(`{"name":"acl","route":"a","config":{"allow":["g"]}}`), "no_authentication"},
 		{plugins(log + `"http://h","headers":{"A":"s3cr3t {vault://env/x}"}}}`), "literal_vault_reference"},
 		{plugins(log + `"{vault://env/x}","headers":{"A":"{vault://env/x}"}}}`), ""},

@@ -53,6 +53,9 @@ func (rc *requestContext) runWasmAccess(f *plan.Instance) {
 func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 	for i := range steps {
 		inst := rc.lineage.ConfigOf(rc.x, &steps[i])
+		if steps[i].Visit != plan.OnlyVisit {
+			inst = rc.visit(&steps[i], inst)
+		}
 		if inst == nil || (inst.WebSocketOnly && !rc.route.WebSocket) {
 			continue
 		}
@@ -63,10 +66,10 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 			rc.runCaches()
 		}
 		rc.selectPlugin(inst)
-		phase := inst.Phases.Access
-		if rc.stream {
-			phase = inst.Phases.Preread
+		if inst.Phases.Rewrite != nil && steps[i].Visit != plan.LateVisit {
+			inst.InheritSlots(rc.x)
 		}
+		phase := rc.accessPhaseOf(inst)
 		if rc.traced {
 			rc.observer.Select(rc.x, inst, phase != nil)
 		}
@@ -86,6 +89,14 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 		}
 		rc.recheckAfter(inst)
 	}
+}
+
+// accessPhaseOf returns a config's access phase, or its preread phase for a stream. It may be nil.
+func (rc *requestContext) accessPhaseOf(i *plan.Instance) func(*pdk.Exchange) error {
+	if rc.stream {
+		return i.Phases.Preread
+	}
+	return i.Phases.Access
 }
 
 // runAccess runs a plugin's access or preread phase. It skips the wrappers that have nothing to do, whose frames

@@ -88,3 +88,20 @@ func TestRefundsDoNotAllocate(t *testing.T) {
 		t.Errorf("%v allocations a request, want 0", got)
 	}
 }
+
+func TestLateVisitDoesNotAllocate(t *testing.T) {
+	const limit = `"name":"rate-limiting","config":{"year":1000000},%s`
+	g := newGateway(t, nil)
+	g.serve(
+		g.put("services", 1, `"url":%q`, zeroAllocUpstream(t)), g.put("routes", 1, `"paths":["/"],"service":1`),
+		g.put("consumers", 1, `"username":"guest"`), g.put("plugins", 1, `"name":"key-auth","config":{"anonymous":"guest"}`),
+		g.put("plugins", 2, limit, beforeLogin), g.put("plugins", 3, limit, `"consumer":{"id":"`+numberedID(1)+`"}`),
+	)
+	once := g.keepAliveClient()
+	for range 100 {
+		once()
+	}
+	if got := testing.AllocsPerRun(500, once); got > 0 {
+		t.Errorf("%v allocations a request, want 0", got)
+	}
+}

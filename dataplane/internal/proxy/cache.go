@@ -23,7 +23,10 @@ func (rc *requestContext) postponeCaches() {
 // cachesMustWait reports whether the caches must wait for one of the remaining steps, or for Wasm filters.
 func (rc *requestContext) cachesMustWait(remaining []plan.Step) bool {
 	for n := range remaining {
-		if rc.lookup.MustWaitFor(rc.lineage.ConfigOf(rc.x, &remaining[n])) {
+		step := &remaining[n]
+		config := rc.lineage.ConfigOf(rc.x, step)
+		alreadyVisited := step.Visit == plan.LateVisit && config == rc.early.Of(step)
+		if !alreadyVisited && rc.lookup.MustWaitFor(config) {
 			return true
 		}
 	}

@@ -32,6 +32,8 @@ type requestContext struct {
 	traffic traffic.Tracker
 	// plugins are the plugin instances selected for this request.
 	plugins []*plan.Instance
+	// early holds the configs that dynamic ordering has run ahead of their priority.
+	early plan.EarlyChoices
 	// authFailures are the reasons why the request is anonymous.
 	authFailures diagnose.AuthFailures
 	// rechecks are those that plugins asked for with RecheckOnChange.
@@ -169,6 +171,7 @@ func (p *Proxy) endRequest(rc *requestContext) {
 	rc.lineage.Reset()
 	clear(rc.plugins)
 	rc.plugins = rc.plugins[:0]
+	rc.early.Reset()
 	rc.search.Reset()
 	rc.lookup.Reset()
 	rc.requestState = requestState{}

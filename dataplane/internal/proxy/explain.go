@@ -62,11 +62,23 @@ func (p *Proxy) explain(in *plan.Plan, q *explain.Request, withNearest bool) (*e
 
 // explainPlugins adds the plugins of a chain to out. It returns an error only if a plugin's condition
 // exceeded an evaluation limit. Other condition errors may not occur in a real request, where earlier
-// plugins have run.
+// plugins have run. As in such a request, the consumer is unknown until a plugin has authenticated it.
 func (rc *requestContext) explainPlugins(chain *plan.Chain, routed *explain.Routed, out *explain.Explanation) (limitErr error) {
-	webSocket := out.Matched && !rc.x.Exited() && rc.route.WebSocket
+	x := rc.x
+	hasRoute := out.Matched && !x.Exited()
+	webSocket := hasRoute && rc.route.WebSocket
+	consumer, groups := x.Consumer, x.ConsumerGroups
+	defer func() { x.Consumer, x.ConsumerGroups = consumer, groups }()
+	login := chain.FirstLogin()
 	for i := range chain.Steps {
-		inst := chain.Steps[i].For(rc.x.Consumer, rc.x.ConsumerGroups)
+		x.Consumer, x.ConsumerGroups = nil, nil
+		if hasRoute && i > login && !chain.Steps[i].BeforeLogin {
+			x.Consumer, x.ConsumerGroups = consumer, groups
+		}
+		inst := chain.Steps[i].For(x.Consumer, x.ConsumerGroups)
+		if chain.Steps[i].Visit != plan.OnlyVisit {
+			inst = rc.visit(&chain.Steps[i], inst)
+		}
 		if inst == nil || (inst.WebSocketOnly && !webSocket) {
 			continue
 		}

@@ -41,11 +41,34 @@ type Identity struct {
 // Key returns the request's counter key for an identifier. It falls back to the client address if the
 // request has no such identity. The key is valid until the exchange ends.
 func (id *Identity) Key(x *pdk.Exchange, identifier string) string {
+	var key string
 	if kind, value := id.identifierValue(x, identifier); value != "" {
-		return id.AfterReset(x, identifier, prefixedKey(x, kind, value))
+		key = prefixedKey(x, kind, value)
+	} else {
+		identifier = "ip"
+		key = x.Text.Commit(x.Request.Client.Addr().Unmap().AppendTo(append(x.Text.Reserve(48), kindAddress...)))
 	}
-	address := x.Request.Client.Addr().Unmap().AppendTo(append(x.Text.Reserve(48), kindAddress...))
-	return id.AfterReset(x, "ip", x.Text.Commit(address))
+	if mayBeCounted(x, identifier) {
+		key = Join(x, "repeat", key)
+	}
+	return id.AfterReset(x, identifier, key)
+}
+
+// RepeatHost is the additional interface of a pdk.Host that can run two configs of a plugin for one request.
+type RepeatHost interface {
+	// RepeatsPlugin reports whether another config of the running plugin came before the caller was identified.
+	RepeatsPlugin() bool
+}
+
+// mayBeCounted reports whether an earlier config may have counted the request under the same key. Configs can
+// share counters, so the request would then count twice.
+func mayBeCounted(x *pdk.Exchange, identifier string) bool {
+	byCaller := identifier == "consumer" || identifier == "credential" || identifier == "consumer-group"
+	if byCaller && !x.CallerAnonymous() {
+		return false
+	}
+	h, ok := x.Host().(RepeatHost)
+	return ok && h.RepeatsPlugin()
 }
 
 // AfterReset versions a key that only one consumer uses with that consumer's last quota reset. A reset thus

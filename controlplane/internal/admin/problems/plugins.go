@@ -16,6 +16,10 @@ type position struct {
 	// priority of a plugin whose order is unknown is the value that raises no problem.
 	priority int
 	ordering *entity.Ordering
+	// builtIn is the plugin's own priority, if it is known.
+	builtIn int
+	// perConsumer is set for a consumer's or group's config, which also follows each plugin of a higher priority.
+	perConsumer bool
 }
 
 // inspectPlugin runs after applyRules. It takes a nil p for a plugin that is no longer enabled.
@@ -30,6 +34,11 @@ func (s *summary) inspectPlugin(o schema.Object, p *pdk.Plugin) {
 		s.position.priority = math.MinInt
 	default:
 		s.position.priority = math.MaxInt
+	}
+	s.position.perConsumer = perConsumer
+	s.position.builtIn = s.position.priority
+	if p != nil {
+		s.position.builtIn = p.Priority
 	}
 	if o["ordering"] != nil && !perConsumer {
 		s.position.ordering = &entity.Ordering{
@@ -47,6 +56,9 @@ func (s *summary) inspectPlugin(o schema.Object, p *pdk.Plugin) {
 
 // precedes reports whether p runs before other, if no third plugin moves them.
 func (p position) precedes(other position) bool {
+	if other.perConsumer && p.builtIn > other.builtIn {
+		return true
+	}
 	pair := []position{p, other}
 	slices.SortStableFunc(pair, func(a, b position) int { return cmp.Compare(b.priority, a.priority) })
 	order, cycle := entity.Order([]string{pair[0].name, pair[1].name}, func(i int) *entity.Ordering { return pair[i].ordering })

@@ -21,6 +21,8 @@ type Lookup struct {
 	// caches are those that the access phase has reached. waiting is set until all of them have run.
 	caches  []*plan.Instance
 	waiting bool
+	// begun is set once a cache has run.
+	begun bool
 	// informed is the number of caches that have run, or have been told that they wait.
 	informed int
 	// digest is that of the request's changes at the last lookup.
@@ -39,6 +41,7 @@ func (l *Lookup) Reset() {
 	clear(l.caches)
 	l.caches = l.caches[:0]
 	l.waiting = false
+	l.begun = false
 	l.informed = 0
 	l.digest = [sha256.Size]byte{}
 }
@@ -64,6 +67,21 @@ func (l *Lookup) Add(cache *plan.Instance) {
 	l.used = true
 	l.caches = append(l.caches, cache)
 	l.waiting = true
+}
+
+// Remove undoes Add. It reports false if the caches have already run.
+func (l *Lookup) Remove(cache *plan.Instance) bool {
+	if l.begun {
+		return false
+	}
+	if at := slices.Index(l.caches, cache); at >= 0 {
+		l.caches = slices.Delete(l.caches, at, at+1)
+		l.waiting = len(l.caches) > 0
+		if at < l.informed {
+			l.informed--
+		}
+	}
+	return true
 }
 
 // HasCaches reports whether the access phase has reached a cache.
@@ -112,6 +130,7 @@ func (l *Lookup) Begin(x *pdk.Exchange, pending Pending) []*plan.Instance {
 		return nil
 	}
 	l.digest = digest
+	l.begun = true
 	l.waiting = false
 	l.informed = len(l.caches)
 	l.changes.readdressed = false

@@ -6,6 +6,7 @@ package explain
 import (
 	"encoding/json"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -193,11 +194,19 @@ func (out *Explanation) AddPlugin(r *Routed, inst *plan.Instance) *PluginStep {
 	step := pluginStep(inst)
 	if out.Matched && !r.Exchange.Exited() {
 		for _, wider := range r.Plan.Overridden(r.Route, inst) {
-			step.Replaces = append(step.Replaces, pluginStep(wider).Scope)
+			ranEarlier := slices.ContainsFunc(out.Plugins, func(s PluginStep) bool { return s.ID == wider.Entity.ID })
+			if !ranEarlier {
+				step.Replaces = append(step.Replaces, pluginStep(wider).Scope)
+			}
 		}
 	}
 	out.Plugins = append(out.Plugins, step)
 	return &out.Plugins[len(out.Plugins)-1]
+}
+
+// RemovePlugin undoes AddPlugin.
+func (out *Explanation) RemovePlugin(inst *plan.Instance) {
+	out.Plugins = slices.DeleteFunc(out.Plugins, func(s PluginStep) bool { return s.ID == inst.Entity.ID })
 }
 
 // AddOutcome adds the upstream, or the response that the gateway would give instead. limitErr is the error of a

@@ -94,6 +94,9 @@ type Step struct {
 	// omitted selects the configs of an optional plugin that this node cannot build, or is nil. A wider
 	// config does not stand in for one of them, because it may log or cache what that one leaves out.
 	omitted *Step
+	Visit   Visit
+	// BeforeLogin is set if an authentication plugin runs between this early visit and the late one.
+	BeforeLogin bool
 }
 
 // For returns the config that applies to a consumer and its groups, or nil. consumer may be nil. If
@@ -175,7 +178,7 @@ func (c *Chain) Has(plugin string) bool {
 // ConsumerPlugins returns the names of the steps that have configs for certain consumers or groups.
 func (c *Chain) ConsumerPlugins() (names []string) {
 	for i := range c.Steps {
-		if c.Steps[i].dependsOnConsumer() {
+		if c.Steps[i].dependsOnConsumer() && c.Steps[i].Visit != LateVisit {
 			names = append(names, c.Steps[i].name)
 		}
 	}

@@ -25,11 +25,8 @@ func (c *Chain) applyOrdering() {
 	if cycle != nil || slices.IsSorted(order) {
 		return
 	}
-	steps := make([]Step, len(order))
-	for i, from := range order {
-		steps[i] = c.Steps[from]
-	}
-	c.Steps, c.Ordered = steps, true
+	c.Steps = withLateVisits(c.Steps, order)
+	c.Ordered = true
 }
 
 func (s *Step) ordering() *entity.Ordering {

@@ -40,7 +40,8 @@ func (n *buildState) buildPlugins(p *Plan) {
 	for traffic := range numTrafficKinds {
 		p.indexScopes(traffic)
 	}
-	p.Global, p.GlobalStreams = *resolveChain(p.scopes[requests], "", ""), *resolveChain(p.scopes[streams], "", "")
+	p.Global = resolveChain(p.scopes[requests], "", "").withoutLateVisits()
+	p.GlobalStreams = resolveChain(p.scopes[streams], "", "").withoutLateVisits()
 	p.Handshakes, p.Rewrites = nil, nil
 	for _, s := range p.Global.Steps {
 		if s.Base != nil && s.Base.Phases.Certificate != nil {

@@ -74,15 +74,20 @@ func controlsAccess(p *pdk.Plugin) bool {
 
 // omitting returns a chain in which a plugin does not run where one of its missing configs would.
 func (c *Chain) omitting(missing Step) *Chain {
-	at := slices.IndexFunc(c.Steps, func(s Step) bool { return s.name == missing.name })
-	if at < 0 {
+	if !c.Has(missing.name) {
 		return c
 	}
 	next := *c
 	next.Steps = slices.Clone(c.Steps)
-	next.Steps[at].omitted = &missing
-	if missing.Base != nil && !c.overrides(missing.Base.Entity) {
-		next.Steps[at].Base = nil
+	for i := range next.Steps {
+		s := &next.Steps[i]
+		if s.name != missing.name {
+			continue
+		}
+		s.omitted = &missing
+		if missing.Base != nil && !c.overrides(missing.Base.Entity) {
+			s.Base = nil
+		}
 	}
 	return &next
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lua"
 	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -42,11 +41,11 @@ type Env struct {
 
 	usesLua atomic.Bool
 	limiter *counter.Limiter // set during Build
+	slots   []slotPair       // likewise
 
-	mu             sync.Mutex
-	dropped        bool
-	used           []*sharedState
-	slotsAllocated int
+	mu      sync.Mutex
+	dropped bool
+	used    []*sharedState
 }
 
 var _ interface {
@@ -99,23 +98,6 @@ func (e *Env) Control() pdk.Control {
 		return pdk.NoControl{}
 	}
 	return e.host.options.Control(e.plugin)
-}
-
-// Slot implements pdk.Env. All configs of a chain step share their slots, because only one of them runs per
-// request.
-func (e *Env) Slot() int {
-	h := e.host
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	key := slotKey{entity.StepName(e.plugin, e.scope.LogOnly), e.slotsAllocated}
-	e.slotsAllocated++
-	slot, ok := h.slots[key]
-	if !ok {
-		slot = h.nextSlot
-		h.nextSlot++
-		h.slots[key] = slot
-	}
-	return slot
 }
 
 // Go implements pdk.Env.

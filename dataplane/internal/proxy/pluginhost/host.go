@@ -68,16 +68,10 @@ type Host struct {
 	nodes      map[string]*node
 	slots      map[slotKey]int
 	capacities map[string]*eviction.Capacity // by plugin
-	nextSlot   int
 	closing    bool
 	work       sync.WaitGroup
 	ctx        context.Context //nolint:containedctx // bounds background work, ended by Close
 	stop       context.CancelFunc
-}
-
-type slotKey struct {
-	plugin string
-	index  int
 }
 
 // New returns a Host. Call Close to stop its background work.

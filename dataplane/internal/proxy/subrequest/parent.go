@@ -12,7 +12,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
-	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // parentRequest is what a subrequest knows of the request that caused it. It shares no memory with that request.
@@ -107,20 +106,11 @@ func leavesNamespace(from, to *entity.Route) bool {
 // parent's caller, because a config with an anonymous consumer lets every authenticated request pass.
 func AuthenticationSteps(steps []plan.Step) int {
 	for i := range slices.Backward(steps) {
-		if base := steps[i].Base; base != nil && authenticates(base.Plugin) {
+		if steps[i].Authenticates() {
 			return i + 1
 		}
 	}
 	return 0
-}
-
-// authenticates also recognizes a plugin that was written for Kong, and so declares no role.
-func authenticates(p *pdk.Plugin) bool {
-	if p.Role != pdk.RoleUndeclared || p.Schema == nil {
-		return p.Role == pdk.RoleAuthentication
-	}
-	config := p.Schema.Field("config")
-	return config != nil && slices.ContainsFunc(config.Fields, func(f schema.Field) bool { return f.Name == "anonymous" })
 }
 
 // InheritCaller gives a subrequest its parent's caller, unless its route has identified one.

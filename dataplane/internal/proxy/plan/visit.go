@@ -1,0 +1,119 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// Visit says which of its plugin's steps a step is. Dynamic ordering may put a plugin ahead of the one that
+// identifies the consumer, so a plugin that it moves forward gets a second step for consumers' and groups' configs.
+type Visit uint8
+
+const (
+	// OnlyVisit is the step of a plugin that has no other.
+	OnlyVisit Visit = iota
+	// EarlyVisit is the step at the position that dynamic ordering gives.
+	EarlyVisit
+	// LateVisit follows all the steps that have a higher priority. It runs only if it selects another config.
+	LateVisit
+)
+
+// withLateVisits returns steps, which are sorted by priority, in the given order.
+func withLateVisits(steps []Step, order []int) []Step {
+	out := make([]Step, 0, len(order))
+	late := map[int][]Step{} // by the position in order that they follow
+	for at, from := range order {
+		s := steps[from]
+		last := at
+		for later := at + 1; later < len(order); later++ {
+			if order[later] < from && s.dependsOnConsumer() {
+				last = later
+				s.BeforeLogin = s.BeforeLogin || steps[order[later]].Authenticates()
+			}
+		}
+		if last > at {
+			s.Visit = EarlyVisit
+			again := steps[from]
+			again.Visit = LateVisit
+			late[last] = append(late[last], again)
+		}
+		out = append(out, s)
+		out = append(out, late[at]...)
+	}
+	return out
+}
+
+// withoutLateVisits is for the chain of requests that have no route, and so no consumer.
+func (c *Chain) withoutLateVisits() Chain {
+	out := *c
+	out.Steps = slices.DeleteFunc(slices.Clone(c.Steps), func(s Step) bool { return s.Visit == LateVisit })
+	return out
+}
+
+// Authenticates also recognizes a plugin that was written for Kong, and so declares no role.
+func (s *Step) Authenticates() bool {
+	if s.Base == nil {
+		return false
+	}
+	p := s.Base.Plugin
+	if p.Role != pdk.RoleUndeclared || p.Schema == nil {
+		return p.Role == pdk.RoleAuthentication
+	}
+	config := p.Schema.Field("config")
+	return config != nil && slices.ContainsFunc(config.Fields, func(f schema.Field) bool { return f.Name == "anonymous" })
+}
+
+// FirstLogin returns the index of the first step that authenticates, or else of the first whose plugin does not say
+// whether it does. It returns -1 if there is neither.
+func (c *Chain) FirstLogin() int {
+	if at := slices.IndexFunc(c.Steps, func(s Step) bool { return s.Authenticates() }); at >= 0 {
+		return at
+	}
+	return slices.IndexFunc(c.Steps, func(s Step) bool {
+		return s.Base != nil && s.name != blockerPlugin && s.Base.Plugin.Role == pdk.RoleUndeclared
+	})
+}
+
+// EarlyChoices holds what the early visits of one request have selected. It can be reused.
+type EarlyChoices struct{ list []earlyChoice }
+
+type earlyChoice struct {
+	step   string
+	config *Instance
+}
+
+// Reset prepares e for the next request.
+func (e *EarlyChoices) Reset() {
+	clear(e.list)
+	e.list = e.list[:0]
+}
+
+// Choose returns and records the config of an early visit, given that of the caller. An anonymous consumer does not
+// count while a later plugin may still identify the caller.
+func (e *EarlyChoices) Choose(x *pdk.Exchange, s *Step, config *Instance) *Instance {
+	if s.BeforeLogin && x.CallerAnonymous() {
+		config = s.Base
+	}
+	e.list = append(e.list, earlyChoice{s.name, config})
+	return config
+}
+
+// Of returns the config that preceded a late visit, or nil.
+func (e *EarlyChoices) Of(late *Step) *Instance {
+	for _, c := range e.list {
+		if c.step == late.name {
+			return c.config
+		}
+	}
+	return nil
+}
+
+// SharesSlotsWith reports whether two configs of a plugin would overwrite each other's state in one request.
+func (i *Instance) SharesSlotsWith(other *Instance) bool {
+	return i.env != nil && other.env != nil && i.env.SharesSlotsWith(other.env)
+}
+
+// InheritSlots gives a consumer's or group's config the state that the global config's rewrite phase has left.
+func (i *Instance) InheritSlots(x *pdk.Exchange) { i.env.InheritSlots(x) }

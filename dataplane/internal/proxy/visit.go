@@ -1,0 +1,65 @@
+package proxy
+
+import (
+	"slices"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
+)
+
+// visit returns the config to select at one of the two steps of a plugin that dynamic ordering has moved, or nil.
+// config is that of the caller. See plan.Visit.
+//
+//go:noinline
+func (rc *requestContext) visit(step *plan.Step, config *plan.Instance) *plan.Instance {
+	if step.Visit == plan.EarlyVisit {
+		return rc.early.Choose(rc.x, step, config)
+	}
+	early := rc.early.Of(step)
+	if config == early {
+		return nil
+	}
+	rc.deselectUnlessStarted(early)
+	if config != nil && slices.Contains(rc.plugins, early) && early.SharesSlotsWith(config) {
+		return nil // a second login has replaced a consumer whose own config has already run
+	}
+	return config
+}
+
+// deselectUnlessStarted drops a config that has not seen the request: one without an access phase, or a cache that
+// waits. Any other keeps its later phases.
+func (rc *requestContext) deselectUnlessStarted(i *plan.Instance) {
+	at := slices.Index(rc.plugins, i)
+	if at < 0 {
+		return
+	}
+	started := rc.accessPhaseOf(i) != nil
+	if i.Plugin.Caches {
+		started = !rc.lookup.Remove(i)
+	}
+	if started {
+		return
+	}
+	rc.plugins = slices.Delete(rc.plugins, at, at+1)
+	if at < rc.accessed {
+		rc.accessed--
+	}
+	if rc.traced {
+		rc.observer.Skip(i, "the consumer has another config")
+	}
+	if rc.explanation != nil {
+		rc.explanation.RemovePlugin(i)
+	}
+}
+
+// RepeatsPlugin implements counter.RepeatHost.
+func (host *pluginHost) RepeatsPlugin() bool {
+	rc := host.rc
+	if rc.route == nil || !rc.route.Chain.Ordered || len(rc.plugins) == 0 {
+		return false
+	}
+	last := len(rc.plugins) - 1
+	running := rc.plugins[last]
+	return slices.ContainsFunc(rc.plugins[:last], func(i *plan.Instance) bool {
+		return i.Plugin == running.Plugin && i.IsLogOnly() == running.IsLogOnly()
+	})
+}
