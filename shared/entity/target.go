@@ -16,7 +16,7 @@ type Target struct {
 	Tags      []string `json:"tags"`
 	CreatedAt float64  `json:"created_at"`
 	UpdatedAt float64  `json:"updated_at"`
-	// Failover targets receive requests only while no regular target is available.
+	// Failover targets receive requests only while no regular target is available, or all have been tried.
 	Failover bool `json:"failover"`
 }
 
@@ -39,7 +39,7 @@ var Targets = &Def{
 			{Name: "target", Type: schema.String, Visibility: schema.Public, Required: true, Check: checkTarget, CheckName: "target"},
 			{Name: "weight", Type: schema.Integer, Default: 100, Between: []float64{0, 65535}},
 			schema.Tags(),
-			extraField(schema.Field{Name: "failover", Type: schema.Boolean, Default: false}, "Use this target only while no regular target is available."),
+			extraField(schema.Field{Name: "failover", Type: schema.Boolean, Default: false}, "Use this target only while no regular target is available, or once a request has tried them all."),
 		},
 		Transform: func(o schema.Object) error {
 			s, _ := o["target"].(string)
