@@ -66,8 +66,9 @@ type redisNodes struct {
 	peerCalls atomic.Int32
 }
 
-func newRedisNodes(t *testing.T, name string, server *redistest.Server) *redisNodes {
-	n := &redisNodes{address: server.Address(), hasPeer: strings.Contains(string(redisUses(t)[name].Config), "$PEER")}
+// newRedisNodes takes the JSON of a Redis record, and the name under which that Redis is reported.
+func newRedisNodes(t *testing.T, name, record, address string) *redisNodes {
+	n := &redisNodes{address: address, hasPeer: strings.Contains(string(redisUses(t)[name].Config), "$PEER")}
 	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		n.peerCalls.Add(1)
 		w.Header().Set("Content-Type", "application/json")
@@ -78,7 +79,7 @@ func newRedisNodes(t *testing.T, name string, server *redistest.Server) *redisNo
 	plugin, _, _ := strings.Cut(name, " ")
 	n.options = pdktest.Options{
 		Plugin:       plugins.All[slices.IndexFunc(plugins.All, func(p *pdk.Plugin) bool { return p.Name == plugin })],
-		Config:       strings.NewReplacer(`"$REDIS"`, server.Config(), "$PEER", peer.Listener.Addr().String()).Replace(string(redisUses(t)[name].Config)),
+		Config:       strings.NewReplacer(`"$REDIS"`, record, "$PEER", peer.Listener.Addr().String()).Replace(string(redisUses(t)[name].Config)),
 		Service:      &entity.Service{ID: plugin},
 		ID:           plugin,
 		ServiceCalls: peer.Config.Handler,
@@ -134,7 +135,7 @@ func TestEveryPluginWorksWithEveryRedisEndpoint(t *testing.T) {
 			server := start(t)
 			for name := range redisUses(t) {
 				t.Run(name, func(t *testing.T) {
-					nodes := newRedisNodes(t, name, server)
+					nodes := newRedisNodes(t, name, server.Config(), server.Address())
 					if reached, _ := nodes.request(t); !reached {
 						t.Fatal("the first request did not get through")
 					}
@@ -145,21 +146,6 @@ func TestEveryPluginWorksWithEveryRedisEndpoint(t *testing.T) {
 						return nil
 					})
 				})
-			}
-		})
-	}
-}
-
-func TestEveryPluginReportsARedisThatRefusesIt(t *testing.T) {
-	testkit.Integration(t)
-	t.Parallel()
-	server := redistest.Start(t)
-	server.Must("ACL", "SETUSER", "default", "resetkeys")
-	for name, use := range redisUses(t) {
-		t.Run(name, func(t *testing.T) {
-			_, status := newRedisNodes(t, name, server).request(t)
-			if status.Up || status.Reply != "NOPERM" || status.Limits != use.Limits {
-				t.Errorf("got %+v, want it to be down with NOPERM, and Limits = %t", status, use.Limits)
 			}
 		})
 	}

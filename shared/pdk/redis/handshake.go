@@ -14,7 +14,7 @@ import (
 // closes a connection on HELLO, and go-redis has no option to omit it.
 type handshake struct{}
 
-// handshakeError is the refusal of AUTH or SELECT. It is no redis.Error, because no command can succeed.
+// handshakeError is the refusal of AUTH, SELECT or SENTINEL. It is no redis.Error, because no command can succeed.
 type handshakeError struct{ command, reply string }
 
 func (e *handshakeError) Error() string { return e.command + ": " + e.reply }

@@ -139,7 +139,7 @@ func (r *refusals) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pro
 var (
 	replyCode = regexp.MustCompile(`^[A-Z]{2,20}\b`)
 	// configCodes are the replies that ask for another config or ACL.
-	configCodes = []string{"AUTH", "CROSSSLOT", "MOVED", "NOAUTH", "NOPERM", "SCAN", "SELECT", "WRONGPASS"}
+	configCodes = []string{"AUTH", "CROSSSLOT", "MOVED", "NOAUTH", "NOPERM", "SCAN", "SELECT", "SENTINEL", "WRONGPASS"}
 )
 
 // Classify returns a command's error, which must not be nil, as a [retry.Health] should report it.

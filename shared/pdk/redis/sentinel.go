@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -38,7 +39,7 @@ func (d dialer) hedged(dial redis.DialHook) redis.DialHook {
 			defer cancel()
 			conn, err := dial(ctx, network, address)
 			if err != nil {
-				failed <- err
+				failed <- asSentinelError(err)
 				return
 			}
 			offer(conn)
@@ -62,6 +63,18 @@ func (d dialer) hedged(dial redis.DialHook) redis.DialHook {
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// asSentinelError keeps a Sentinel's reply from passing for the master's. A Sentinel replies nil for a name that
+// it does not monitor, which would otherwise mean that the master is up and lacks the key.
+func asSentinelError(err error) error {
+	if errors.Is(err, redis.Nil) {
+		return &handshakeError{"SENTINEL", "sentinel_master is not a name that the Sentinels monitor"}
+	}
+	if _, isReply := errors.AsType[redis.Error](err); isReply {
+		return &handshakeError{"SENTINEL", err.Error()}
+	}
+	return err
 }
 
 // dialMaster connects to the master that one Sentinel names.
