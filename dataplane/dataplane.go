@@ -108,6 +108,7 @@ type DataPlane struct {
 	meter           *usage.Meter  // likewise
 	quotaResets     *usage.Resets
 	leases          *lease.Node
+	sharedRedis     sharedRedisWatch
 	status          *status.Handler
 	statusListeners []listen.HTTP
 	// statusGuard applies the nginx directives of status_listen.
@@ -280,6 +281,7 @@ func (d *DataPlane) Run(ctx context.Context) error {
 	group.Add(lifecycle.Func("memory", d.reclaimMemory))             //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("memory monitor", d.watchMemory))       //nolint:contextcheck // same reason as above
 	group.Add(lifecycle.Func("TLS settings", d.tls.Run))             //nolint:contextcheck // same reason as above
+	group.Add(lifecycle.Func("shared Redis", d.sharedRedis.run))     //nolint:contextcheck // same reason as above
 	if d.auth.issued != nil {
 		group.Add(lifecycle.Func("identity", d.auth.issued.Run)) //nolint:contextcheck // actors are stopped by Interrupt, in order
 	}

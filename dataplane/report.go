@@ -45,6 +45,8 @@ type statusReporter struct {
 	cacheError func() string
 	// leases tells whether cluster limits use outage shares. It may be nil.
 	leases *lease.Node
+	// sharedRedis may be nil.
+	sharedRedis *sharedRedisWatch
 	// tls returns the state of the TLS settings.
 	tls func() []tlssource.Status
 	// cacheDir is the directory of the disk cache.
@@ -76,6 +78,9 @@ func (r *statusReporter) report(force bool) []byte {
 		if began := r.leases.OutageBegan(); !began.IsZero() {
 			fields["outage_shares_since"] = began.Unix()
 		}
+	}
+	if r.sharedRedis != nil {
+		fields["shared_redis"] = r.sharedRedis.list()
 	}
 	if r.limited != nil {
 		fields["limited_proxies"] = r.limited.List()

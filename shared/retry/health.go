@@ -58,7 +58,7 @@ var registry = struct {
 // NewHealth returns the Health of a dependency of a kind such as "redis" or "acme". The name is public;
 // see [ServerName].
 func NewHealth(kind, name string) *Health {
-	return &Health{status: Status{Kind: kind, Name: publicName(name)}}
+	return &Health{status: Status{Kind: kind, Name: PublicName(name)}}
 }
 
 // Report records the outcome of a call. The server is up after nil or a [Rejected] call, and a [Local]

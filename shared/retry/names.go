@@ -33,7 +33,8 @@ func Conceal(reference, value string) {
 	concealed.Store(reference, ServerName(value))
 }
 
-func publicName(name string) string {
+// PublicName returns the name under which [NewHealth] lists a server.
+func PublicName(name string) string {
 	host, port, err := net.SplitHostPort(name)
 	public := "" // the greatest match, so that all nodes choose the same
 	for reference, secret := range concealed.Range {

@@ -74,6 +74,19 @@ tests:
               summary: Rate limits cannot count in 1 Redis server(s)
               description: They pass every request, count per node or respond with 500. Run sluice status for the server and its reply.
       - {eval_time: 7m, alertname: SluiceLimitNotEnforced}
+  - name: a cache shares the Redis of rate limits, until it is moved
+    interval: 1m
+    input_series:
+      - {series: 'sluice_problems{instance="c", check="shared_redis"}', values: 1x7 0x5}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: SluiceSharedRedis
+        exp_alerts:
+          - exp_labels: {severity: ticket, check: shared_redis}
+            exp_annotations:
+              summary: A cache shares 1 Redis server(s) with rate limits
+              description: Cached responses can evict the counters of quotas. Move the cache to another server.
+      - {eval_time: 9m, alertname: SluiceSharedRedis}
   - name: a node uses outage shares, until its calls succeed
     interval: 1m
     input_series:

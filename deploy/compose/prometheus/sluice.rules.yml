@@ -262,6 +262,13 @@ groups:
         annotations:
           summary: Rate limits cannot count in {{ $value }} Redis server(s)
           description: They pass every request, count per node or respond with 500. Run sluice status for the server and its reply.
+      - alert: SluiceSharedRedis
+        expr: max by (check) (sluice_problems{check="shared_redis"}) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: A cache shares {{ $value }} Redis server(s) with rate limits
+          description: Cached responses can evict the counters of quotas. Move the cache to another server.
       - alert: SluiceOutageShares
         expr: max by (check) (sluice_problems{check="outage_shares"}) > 0
         for: 2m

@@ -29,7 +29,7 @@ func (c *Client) JoinsKeys(ctx context.Context) bool {
 }
 
 func (b *breaker) askHello(ctx context.Context, g *generation) error {
-	err := sendOnce(ctx, b.connectionOptions(), redis.NewCmd(ctx, "hello", 2))
+	err := sendOnce(ctx, b.client.connectionOptions(b.server), redis.NewCmd(ctx, "hello", 2))
 	switch {
 	case err == nil:
 		g.keyspace.CompareAndSwap(keyspaceUnknown, keyspaceWhole)

@@ -22,7 +22,7 @@ func (b *breaker) probe(ctx context.Context) error {
 	}
 	needed := b.isMaster(ctx)
 	// This is a write without an effect. PING would succeed at a proxy, or while writes are paused.
-	err := sendOnce(ctx, b.connectionOptions(), redis.NewCmd(ctx, "persist", "sluice:probe"))
+	err := sendOnce(ctx, b.client.connectionOptions(b.server), redis.NewCmd(ctx, "persist", "sluice:probe"))
 	if !isServerUnavailable(err) {
 		return nil
 	}
@@ -36,14 +36,14 @@ func (b *breaker) probe(ctx context.Context) error {
 	return err
 }
 
-// connectionOptions returns the options for a connection to the server outside its pool.
-func (b *breaker) connectionOptions() *redis.Options {
-	server := b.server.Options()
-	o := b.client.dialer.options().Simple()
+// connectionOptions returns the options for a connection to a server outside its pool.
+func (c *Client) connectionOptions(pool *redis.Client) *redis.Options {
+	server := pool.Options()
+	o := c.dialer.options().Simple()
 	o.Addr = server.Addr
 	o.DB = server.DB
 	o.CredentialsProviderContext = server.CredentialsProviderContext
-	o.Dialer = b.client.dialer.hedged(server.Dialer)
+	o.Dialer = c.dialer.hedged(server.Dialer)
 	return o
 }
 

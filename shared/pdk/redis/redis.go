@@ -153,6 +153,8 @@ func (c Client) Close() error {
 	if c.breakers == nil {
 		return err
 	}
+	limiterClients.remove(&c)
+	cacheClients.remove(&c)
 	c.outage.Stop()
 	c.refusals.close()
 	for key := range c.breakers.Range {

@@ -46,7 +46,10 @@ func IsCommandRefused(err error) bool {
 }
 
 // CountsLimits declares that rate limits count through the client, which its failures then report.
-func (c *Client) CountsLimits() { c.refusals.limits.Store(true) }
+func (c *Client) CountsLimits() {
+	c.refusals.limits.Store(true)
+	limiterClients.add(c)
+}
 
 // ReportUnsent reports the server as down because a script call had to be dropped, such as from a full queue.
 func (c *Client) ReportUnsent(err error) { c.refusals.fail(scriptName, err) }

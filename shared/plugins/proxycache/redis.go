@@ -42,6 +42,7 @@ func openRedis(env pdk.Env, c *redis.Config, maxEntry int64) (*redisStore, error
 		return nil, err
 	}
 	client := redis.Shared(env, c)
+	client.CachesResponses()
 	s, _ := env.Shared(name, func() any { return &redisStore{client: client, pluginID: env.PluginID(), maxEntry: maxEntry} }).(*redisStore)
 	s.users.Add(1)
 	env.Go(func(ctx context.Context) {

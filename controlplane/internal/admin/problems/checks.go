@@ -38,6 +38,7 @@ const (
 	handshakeFailed     check = "handshake_failed"
 	dependencyDown      check = "dependency_down"
 	limitNotEnforced    check = "limit_not_enforced"
+	sharedRedis         check = "shared_redis"
 	outageShares        check = "outage_shares"
 	heldBack            check = "held_back"
 	nodeDisconnected    check = "node_disconnected"
@@ -95,6 +96,7 @@ var checks = map[check]struct{ severity, title, fix string }{
 	handshakeFailed:     {Warning, "TLS handshake fails", "Give both planes the same cluster_cert. In pki mode, check cluster_ca_cert, cluster_server_name and the allowed common names."},
 	dependencyDown:      {Error, "Dependency down", "If the server does not respond, start it or correct its address. If it replies with an error, correct the credentials, or what the reply names. The node's log has the error."},
 	limitNotEnforced:    {Error, "Rate limit not enforced", "Make that Redis accept the counts. The node's log has the error."},
+	sharedRedis:         {Warning, "Cache shares the rate limits' Redis", "Move the cache to another Redis server. Another database of the same server is not enough."},
 	outageShares:        {Warning, "Quotas on outage shares", "Check the load of the control planes and of PostgreSQL, and the node's link to them."},
 	heldBack:            {Warning, "Held back", "Correct the entity, or give the data planes what it needs."},
 	nodeDisconnected:    {Warning, "Disconnected node", "Check that it runs and can reach cluster_listen. If it is gone for good, run: sluice nodes forget ID"},

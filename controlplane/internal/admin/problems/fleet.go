@@ -34,6 +34,7 @@ func (q *search) checkFleet(nodes []*nodelist.NodeInfo, members []cluster.Member
 	q.checkTargets(connected)
 	q.checkHeldBack(connected)
 	q.checkDependencies(connected, members)
+	q.found = append(q.found, sharedRedisProblems(connected)...)
 	q.checkSharedLimits(connected)
 }
 

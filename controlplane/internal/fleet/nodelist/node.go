@@ -143,6 +143,7 @@ func (n *Node) RecordReport(r *nodereport.Report) {
 	n.report.Waiting = r.Waiting
 	n.report.CacheError = r.CacheError
 	n.report.Dependencies = r.Dependencies
+	n.report.SharedRedis = r.SharedRedis
 	n.report.OutageSharesSince = r.OutageSharesSince
 	n.report.LimitedProxies = r.LimitedProxies
 	n.report.SSLCertExpiry = r.SSLCertExpiry

@@ -24,6 +24,8 @@ type Report struct {
 	Waiting *WaitingReport `json:"waiting,omitempty"`
 	// Dependencies lists the servers that the node's plugins and vaults have called.
 	Dependencies []retry.Status `json:"dependencies,omitempty"`
+	// SharedRedis lists the Redis servers with a memory limit that hold both a cache and rate limits.
+	SharedRedis []SharedRedis `json:"shared_redis,omitempty"`
 	// LimitedProxies lists the untrusted proxies that recently reached a rate limit.
 	LimitedProxies []LimitedProxy `json:"limited_proxies,omitempty"`
 	// TLSSettings is the state of the settings that name certificates.
@@ -36,6 +38,12 @@ type Report struct {
 	CacheError string `json:"cache_error,omitempty"`
 	// OutageSharesSince is when the node's cluster limits began to use outage shares, in Unix seconds, or 0.
 	OutageSharesSince int64 `json:"outage_shares_since,omitempty"`
+}
+
+// SharedRedis is a server, named as in Dependencies, with its maxmemory-policy.
+type SharedRedis struct {
+	Name   string `json:"name"`
+	Policy string `json:"policy,omitempty"`
 }
 
 // LimitedProxy is a peer that forwarded a client's address in vain, and got 429 from the plugin with the ID Plugin.
@@ -112,6 +120,7 @@ const (
 	maxUnhealthyTargets = 1000
 	maxDetail           = 256
 	maxLimitedProxies   = 16
+	maxSharedRedis      = 16
 	maxTLSSettings      = 32
 	maxCertificates     = 100
 	maxWaiting          = 300
@@ -135,6 +144,8 @@ func Parse(b []byte) (r Report) {
 	}
 	r.LimitedProxies = slices.DeleteFunc(r.LimitedProxies, func(l LimitedProxy) bool { return len(l.Plugin)+len(l.Address.Zone()) > maxDetail })
 	r.LimitedProxies = slices.Clone(r.LimitedProxies[:min(len(r.LimitedProxies), maxLimitedProxies)])
+	r.SharedRedis = slices.DeleteFunc(r.SharedRedis, func(s SharedRedis) bool { return len(s.Name)+len(s.Policy) > 2*maxDetail })
+	r.SharedRedis = slices.Clone(r.SharedRedis[:min(len(r.SharedRedis), maxSharedRedis)])
 	r.Dependencies = slices.Clone(r.Dependencies[:min(len(r.Dependencies), retry.MaxStatuses)])
 	for i := range r.Dependencies {
 		d := &r.Dependencies[i]
