@@ -2,6 +2,8 @@ package e2e
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -70,4 +72,35 @@ func TestHeldBackEntityOnAllControlPlanes(t *testing.T) {
 	if row := a.nodeRow(lacking); row["sync_status"] != "normal" || row["held_back_total"] != 0.0 || row["reason"] != nil {
 		t.Errorf("after the deletion: %v", row)
 	}
+}
+
+// The node lacks cors, so each route that has it responds with 503.
+func TestRepeatedApplyFindsItsRouteAmongManyHeldBack(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 0)
+	n := c.addNode("--plugins", "key-auth")
+	c.awaitState(n, "applied")
+	apply := func(team string, routes int, plugins string) (string, error) {
+		text := fmt.Sprintf("_format_version: '3.0'\n_info: {select_tags: [%s]}\nroutes:\n", team)
+		for i := range routes {
+			text += fmt.Sprintf("- {name: %s%d, paths: [/%[1]s%[2]d], plugins: [%s]}\n", team, i, plugins)
+		}
+		path := filepath.Join(t.TempDir(), "kong.yaml")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return c.tryCommand("apply", "--yes", path)
+	}
+	for range 2 {
+		if out, err := apply("early", 1, "{name: cors}"); err == nil || !strings.Contains(out, `"name":"cors"`) {
+			t.Errorf("a held-back route: got %v and:\n%s", err, out)
+		}
+		if out, err := apply("many", 150, "{name: cors}"); err == nil {
+			t.Errorf("many held-back routes: got no error and:\n%s", out)
+		}
+		if out, err := apply("healthy", 1, ""); err != nil {
+			t.Errorf("another team's route: got %v and:\n%s", err, out)
+		}
+	}
+	n.must("GET", "/early0", nil, 503)
 }

@@ -353,7 +353,7 @@ func (c *Controller) sync(ctx context.Context, r *reporter) error {
 // fleet returns what the data planes serve, by unit.
 func (c *Controller) fleet() fleet {
 	a := c.o.Acknowledged()
-	f := fleet{connected: a.Nodes > 0, revision: a.Revision, heldBack: map[string]string{}}
+	f := fleet{connected: a.Nodes > 0, revision: a.Revision, heldBack: map[string]string{}, incomplete: a.Incomplete}
 	var mark func(u *graph.Unit, message string)
 	mark = func(u *graph.Unit, message string) {
 		if _, marked := f.heldBack[u.Name]; !marked {

@@ -26,6 +26,8 @@ type fleet struct {
 	revision  uint64
 	// heldBack maps the units with an entity that is held back to the reason.
 	heldBack map[string]string
+	// incomplete means that any other unit may have one too.
+	incomplete bool
 }
 
 // setFleet queues the statuses that a change of the data planes affects.
@@ -36,12 +38,12 @@ func (r *reporter) setFleet(f fleet) {
 	if f.revision = max(f.revision, old.revision); !f.connected { // a node that joins does not undo an acknowledgment
 		f.revision = 0
 	}
-	if r.fleet = f; old.connected != f.connected {
+	if r.fleet = f; old.connected != f.connected || (f.incomplete && !old.incomplete) {
 		r.fleetSince = time.Now()
 	}
 	affected := maps.Keys(r.waiting)
 	switch {
-	case old.connected != f.connected || !maps.Equal(old.heldBack, f.heldBack):
+	case old.connected != f.connected, old.incomplete != f.incomplete, !maps.Equal(old.heldBack, f.heldBack):
 		affected = maps.Keys(r.wanted)
 	case old.revision == f.revision:
 		return
@@ -83,6 +85,10 @@ func (r *reporter) planStatus(t task, object metav1.Object) (updates []statusUpd
 		case r.fleet.revision < report.revision:
 			update.progress.Message, update.uncertain, waited = "waiting for the data planes to apply the configuration", true, min(time.Since(report.at), time.Since(r.fleetSince))
 			r.waiting[t] = struct{}{}
+		case r.fleet.incomplete:
+			update.progress.Message = "a data plane holds back more entities than it can list; see GET /clustering/data-planes"
+			update.uncertain = true
+			waited = time.Since(r.fleetSince)
 		default:
 			update.progress.Programmed = true
 		}

@@ -35,6 +35,8 @@ func TestProgrammedFollowsTheDataPlanes(t *testing.T) {
 		{"a node is back but not yet verified", []fleet{current, {}, {connected: true}}, ackPatience, "True", ""},
 		{"no node", []fleet{current, {}}, ackGrace, "True", "False"},
 		{"held back", []fleet{{connected: true, revision: needed, heldBack: map[string]string{"unit": "held"}}}, 0, "True", "False"},
+		{"a node has yet to complete its list", []fleet{current, {connected: true, revision: needed, incomplete: true}}, ackPatience, "True", ""},
+		{"perhaps held back", []fleet{current, {connected: true, revision: needed, incomplete: true}}, ackGrace, "True", "False"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -47,6 +47,9 @@ func nodeProblems(n *nodelist.NodeInfo) (found []*Problem) {
 	if since := n.Report.OutageSharesSince; since != 0 {
 		found = append(found, outageShares.at(node, "it cannot lease quota since %s, so its cluster limits admit only its share", formatTime(time.Unix(since, 0))))
 	}
+	if more := n.HeldBack.Unlisted(); more > 0 {
+		found = append(found, heldBack.at(node, "it holds back %d more entities than it can list, whose requests may get 503", more).errorIf(true))
+	}
 	switch n.State {
 	case nodelist.Applied, nodelist.Away:
 	case nodelist.Syncing:

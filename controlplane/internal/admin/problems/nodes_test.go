@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 )
@@ -38,5 +39,17 @@ func TestOutageSharesAreOneProblemWhileNodesReportThem(t *testing.T) {
 	}
 	if got := mergeNodes(found); len(got) != 1 || check(got[0].Check) != outageShares || len(got[0].Nodes) != 2 {
 		t.Errorf("got %v, want %s for two nodes", got, outageShares)
+	}
+}
+
+func TestUnlistedHeldBackEntitiesAreAnError(t *testing.T) {
+	t.Parallel()
+	n := &nodelist.NodeInfo{State: nodelist.Applied, HeldBack: heldback.List{Entities: make([]heldback.Entity, 2), Total: 2}}
+	if got := nodeProblems(n); len(got) != 0 {
+		t.Errorf("with a whole list: got %v, want no problem of the node", got)
+	}
+	n.HeldBack.Total++
+	if got := nodeProblems(n); len(got) != 1 || check(got[0].Check) != heldBack || got[0].Severity != Error {
+		t.Errorf("with a truncated list: got %v, want the error %s", got, heldBack)
 	}
 }

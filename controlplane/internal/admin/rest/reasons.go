@@ -33,7 +33,8 @@ func (c *Call) reasonsHeader(reasons []heldback.Entity) string {
 	all, list := c.CanReadDataPlanes(), ""
 	for i := range reasons {
 		e := &reasons[i]
-		if !all && (!e.Written || e.Workspace != c.WorkspaceID) {
+		isOwn := e.Written && e.Workspace == c.WorkspaceID
+		if !all && !isOwn && e.Outcome != heldback.OutcomeUnknown {
 			continue
 		}
 		var item strings.Builder

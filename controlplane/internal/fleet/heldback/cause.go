@@ -52,19 +52,32 @@ type Finder struct {
 
 // Complete adds the entities that the node does not support, and the causes of all. It reads the store.
 func (f *Finder) Complete(held *List, lacks skew.Lacks, t *Transition) *List {
+	if listed := held.Listed(); held.Unlisted() > 0 && len(listed) > 0 {
+		held.UnlistedUpTo = min(listed[len(listed)-1].Revision, t.To.Revision) // nodes list the newest first
+	}
 	held = f.addUnsupported(held, lacks, t)
-	f.findCauses(held, t)
+	if !store.SameHistory(t.From, t.To) {
+		t.HeldBefore = nil
+	}
+	before := t.HeldBefore.byKey()
+	var followed, surfaced []*Entity
+	for i := range held.Listed() {
+		e := &held.Entities[i]
+		e.Revision = min(e.Revision, t.To.Revision)
+		if before[e.key()] == nil && t.HeldBefore.MayOmit(e.Revision) {
+			surfaced = append(surfaced, e)
+		} else {
+			followed = append(followed, e)
+		}
+	}
+	f.findCauses(followed, before, t)
+	// An entity that the previous list omitted may be from any revision, as if the node had just connected.
+	f.findCauses(surfaced, nil, &Transition{To: t.To, Rollout: t.Rollout})
 	return held
 }
 
 // findCauses fills in, for each held-back entity, the revisions that caused it.
-func (f *Finder) findCauses(held *List, t *Transition) {
-	if held == nil {
-		return
-	}
-	if !store.SameHistory(t.From, t.To) {
-		t.HeldBefore = nil
-	}
+func (f *Finder) findCauses(held []*Entity, before map[snapshot.Key]*Entity, t *Transition) {
 	// exact means that the node's previous position is known. Otherwise the node connected with this
 	// position or received it as its first, and may have been holding entities back since any revision.
 	exact := t.Streamed && store.SameHistory(t.From, t.To) && t.From.Revision <= t.To.Revision
@@ -73,18 +86,14 @@ func (f *Finder) findCauses(held *List, t *Transition) {
 		after = max(after, t.From.Revision)
 	}
 	var keys []snapshot.Key
-	for i := range held.Entities {
-		e := &held.Entities[i]
-		if e.Revision = min(e.Revision, t.To.Revision); e.Revision > after || t.LeavesRollout {
+	for _, e := range held {
+		if e.Revision > after || t.LeavesRollout {
 			keys = append(keys, e.key())
 		}
 	}
 	log := f.lookups.findEntityWrites(f.Store, after, t.To, keys)
-	// If the node's list was truncated, the omitted entities may come from any revision in the update.
-	overflow := len(keys) == len(held.Entities) && held.Total-len(held.Entities) > t.HeldBefore.Count()-len(t.HeldBefore.Listed())
-	for i := range held.Entities {
-		e := &held.Entities[i]
-		old, written, related := t.HeldBefore.find(e.key()), log.written[e.key()], log.related[e.key()]
+	for _, e := range held {
+		old, written, related := before[e.key()], log.written[e.key()], log.related[e.key()]
 		if old != nil {
 			e.Causes, e.Written, e.Rollout = old.Causes, old.Written, old.Rollout
 		}
@@ -94,7 +103,7 @@ func (f *Finder) findCauses(held *List, t *Transition) {
 			e.Rollout = t.Rollout.ID
 		}
 		fresh := exact && e.Revision > after
-		if fresh && (overflow || byRollout || !log.complete && len(written) == 0) { // the change log cannot identify the cause
+		if fresh && (byRollout || !log.complete && len(written) == 0) { // the change log cannot identify the cause
 			e.addCauses(revisionsBetween(after, e.Revision), false)
 		} else if fresh && len(written) == 0 {
 			e.addCauses(related, false)

@@ -59,6 +59,15 @@ const (
 	OutcomeRejected = "rejected"
 	// OutcomeUnsupported means that the node ignores the entity or some of its fields.
 	OutcomeUnsupported = "unsupported"
+	// OutcomeUnknown is that of UnlistedEntities.
+	OutcomeUnknown = "unknown"
+)
+
+const (
+	// MaxListed bounds the entities that a List has from a node's report, and again the unsupported ones.
+	MaxListed = 1000
+	// maxShown bounds the entities that a response gives for one purpose.
+	maxShown = 32
 )
 
 // List has the entities that a node cannot build at the position that it serves. A nil pointer
@@ -68,6 +77,8 @@ type List struct {
 	// Total is the full count.
 	Entities []Entity `json:"entities"`
 	Total    int      `json:"total"`
+	// UnlistedUpTo is the latest Revision that an omitted entity can have. Finder sets it.
+	UnlistedUpTo uint64 `json:"unlisted_up_to,omitempty"`
 }
 
 // Entity is an entity whose current version is not in effect on a node.
@@ -108,40 +119,51 @@ func (b *List) Count() int {
 	return b.Total
 }
 
-func (b *List) find(key snapshot.Key) *Entity {
-	for i := range b.Listed() {
-		if b.Entities[i].key() == key {
-			return &b.Entities[i]
-		}
-	}
-	return nil
+// Unlisted returns the number of entities that the list omits. Nothing is known of them, so an entity that is
+// not listed counts as applied only if this is 0.
+func (b *List) Unlisted() int { return b.Count() - len(b.Listed()) }
+
+// MayOmit reports whether the list may omit an entity that is held back because of a revision or a later one.
+func (b *List) MayOmit(revision uint64) bool { return b.Unlisted() > 0 && revision <= b.UnlistedUpTo }
+
+// UnlistedEntities stands for the entities that a list omits, where one of them may decide a result.
+var UnlistedEntities = Entity{
+	Refusal: Refusal{Message: "the node holds back more entities than it can list, and they may be affected; correct the listed ones first"},
+	Outcome: OutcomeUnknown,
 }
 
-// CausedBy returns the held-back entities that keep the given revision from taking full effect.
-func (b *List) CausedBy(revision uint64) (out []Entity) {
+func (b *List) byKey() map[snapshot.Key]*Entity {
+	index := make(map[snapshot.Key]*Entity, len(b.Listed()))
 	for i := range b.Listed() {
-		if slices.Contains(b.Entities[i].Causes, revision) {
+		index[b.Entities[i].key()] = &b.Entities[i]
+	}
+	return index
+}
+
+// Matching returns the first entities that match. If none does and an omitted one might, it returns UnlistedEntities.
+func (b *List) Matching(matches func(*Entity) bool, mayOmit bool) (out []Entity) {
+	for i := range b.Listed() {
+		if len(out) < maxShown && matches(&b.Entities[i]) {
 			out = append(out, b.Entities[i])
 		}
 	}
+	if len(out) == 0 && mayOmit {
+		return []Entity{UnlistedEntities}
+	}
 	return out
 }
 
-// OfWrite returns the held-back entities that make a write count as not applied. A truncated list cannot
-// clear a scope, so the revision's entities then count too.
-func (b *List) OfWrite(revision uint64, scope Scope) (out []Entity) {
+// CausedBy returns held-back entities that keep the given revision from taking full effect.
+func (b *List) CausedBy(revision uint64) []Entity {
+	return b.Matching(func(e *Entity) bool { return slices.Contains(e.Causes, revision) }, b.MayOmit(revision))
+}
+
+// OfWrite returns held-back entities that make a write count as not applied.
+func (b *List) OfWrite(revision uint64, scope Scope) []Entity {
 	if scope == nil || !scope.Unchanged() {
 		return b.CausedBy(revision)
 	}
-	for i := range b.Listed() {
-		if e := &b.Entities[i]; scope.Includes(e.Kind, e.ID) {
-			out = append(out, *e)
-		}
-	}
-	if len(out) == 0 && b.Count() > len(b.Listed()) {
-		return b.CausedBy(revision)
-	}
-	return out
+	return b.Matching(func(e *Entity) bool { return scope.Includes(e.Kind, e.ID) }, b.Unlisted() > 0)
 }
 
 // Size estimates the list's memory use in bytes.
@@ -153,17 +175,28 @@ func (b *List) Size() (size int) {
 	return size
 }
 
-// Render returns the held_back field of /clustering/data-planes.
+// Render returns the held_back field of /clustering/data-planes. Blocking and unsupported entities each have
+// a limit of their own, so that the others do not hide them.
 func (b *List) Render() []map[string]any {
-	out := make([]map[string]any, len(b.Listed()))
-	for i := range out {
+	out := []map[string]any{}
+	shown := map[string]int{}
+	for i := range b.Listed() {
 		e := &b.Entities[i]
-		out[i] = map[string]any{"kind": e.Kind, "id": e.ID, "message": e.Message, "outcome": e.Outcome, "revision": e.Revision}
+		class := ""
+		if e.Outcome == OutcomeBlocking || e.Outcome == OutcomeUnsupported {
+			class = e.Outcome
+		}
+		if shown[class] == maxShown {
+			continue
+		}
+		shown[class]++
+		row := map[string]any{"kind": e.Kind, "id": e.ID, "message": e.Message, "outcome": e.Outcome, "revision": e.Revision}
 		for name, value := range map[string]string{"name": e.Name, "field": e.Field, "workspace": e.Workspace} {
 			if value != "" {
-				out[i][name] = value
+				row[name] = value
 			}
 		}
+		out = append(out, row)
 	}
 	return out
 }

@@ -9,9 +9,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 )
 
-// maxUnsupported bounds the entities that addUnsupported lists for a node.
-const maxUnsupported = 32
-
 // addUnsupported adds the entities that a node misapplies unknowingly to those that it holds back.
 func (f *Finder) addUnsupported(held *List, lacks skew.Lacks, t *Transition) *List {
 	if len(lacks) == 0 || t.To.Revision == 0 {
@@ -30,19 +27,24 @@ func (f *Finder) addUnsupported(held *List, lacks skew.Lacks, t *Transition) *Li
 		}
 		slices.SortFunc(staged, func(a, b skew.StoredUse) int { return cmp.Compare(a.ID, b.ID) })
 	}
-	limit := len(held.Listed()) + maxUnsupported
+	limit := len(held.Listed()) + MaxListed
+	listed := held.byKey()
 	for _, use := range slices.Concat(staged, stored) {
-		if use.Since > t.To.Revision || held.find(snapshot.Key{Kind: use.Kind, ID: use.ID}) != nil {
+		if use.Since > t.To.Revision || listed[snapshot.Key{Kind: use.Kind, ID: use.ID}] != nil {
 			continue
 		}
 		if held == nil {
 			held = &List{}
 		}
 		held.Total++
-		if len(held.Entities) < limit {
-			why := Refusal{Kind: use.Kind, ID: use.ID, Name: use.Name, Message: "this node does not support " + strings.Join(use.Terms, ", ")}
-			held.Entities = append(held.Entities, Entity{Refusal: why, Revision: use.Revision, Outcome: OutcomeUnsupported, Workspace: use.Workspace})
+		if len(held.Entities) == limit {
+			held.UnlistedUpTo = max(held.UnlistedUpTo, min(use.Revision, t.To.Revision))
+			continue
 		}
+		why := Refusal{Kind: use.Kind, ID: use.ID, Name: use.Name, Message: "this node does not support " + strings.Join(use.Terms, ", ")}
+		e := Entity{Refusal: why, Revision: use.Revision, Outcome: OutcomeUnsupported, Workspace: use.Workspace}
+		held.Entities = append(held.Entities, e)
+		listed[e.key()] = &e
 	}
 	return held
 }

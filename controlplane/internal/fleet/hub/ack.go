@@ -72,7 +72,7 @@ func (s *Session) transitionTo(p store.Position) *heldback.Transition {
 	if !s.expectsLocked(p) {
 		return nil
 	}
-	t := &heldback.Transition{From: s.node.Position, To: p, HeldBefore: s.node.HeldBack(), Streamed: true}
+	t := &heldback.Transition{From: s.node.Position, To: p, HeldBefore: s.node.HeldBack(), Streamed: true, Rollout: s.served.overlay}
 	if s.awaitsLocked(p) {
 		t.Rollout = s.state.sent.overlay
 		t.EntersRollout = t.Rollout != nil && s.served.overlay == nil

@@ -179,6 +179,7 @@ func TestRolloutIsBlamedOnlyForItsOwnEntities(t *testing.T) {
 	for _, c := range []struct {
 		name                 string
 		before, entry, later []string
+		unlisted             int
 		want                 string
 	}{
 		{name: "held before", before: []string{"x"}},
@@ -186,6 +187,8 @@ func TestRolloutIsBlamedOnlyForItsOwnEntities(t *testing.T) {
 		{name: "held before and changed", before: []string{"changed"}, want: "changed"},
 		{name: "broken by the change", entry: []string{"x"}, want: "x"},
 		{name: "unrelated write during the rollout", later: []string{"later"}},
+		{name: "unlisted and older than the rollout", before: []string{"x"}, unlisted: 1},
+		{name: "unlisted and perhaps the rollout's", later: []string{"later"}, unlisted: 1, want: "unlisted"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withSynctestHub(t, func(t *testing.T, _ *plane, st *busyStore) {
@@ -210,6 +213,7 @@ func TestRolloutIsBlamedOnlyForItsOwnEntities(t *testing.T) {
 					if b.Total = len(b.Entities); b.Total == 0 {
 						return nil
 					}
+					b.Total += c.unlisted
 					return b
 				}
 				s, err := h.Connect(hub.Hello{NodeID: "n", Position: first, HeldBack: report(c.before)})
@@ -223,6 +227,9 @@ func TestRolloutIsBlamedOnlyForItsOwnEntities(t *testing.T) {
 				status := h.Statuses()[0]
 				var got []string
 				for _, why := range status.Refusals {
+					if why == heldback.UnlistedEntities.Refusal {
+						why.ID = "unlisted"
+					}
 					got = append(got, why.ID)
 				}
 				if strings.Join(got, " ") != c.want || (status.RefusedAt != nil) != (c.want != "") || status.State != nodelist.Applied {

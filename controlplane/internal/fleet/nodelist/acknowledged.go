@@ -13,6 +13,8 @@ type Acknowledgment struct {
 	Revision uint64
 	// HeldBack maps the IDs of the entities that any of them holds back to the reason.
 	HeldBack map[string]heldback.Refusal
+	// Incomplete means that one of them holds back entities that HeldBack lacks.
+	Incomplete bool
 }
 
 // Acknowledged returns what the nodes of all control planes serve.
@@ -28,6 +30,7 @@ func (l *List) Acknowledged() Acknowledgment {
 		if a.Revision = min(a.Revision, n.Position.Revision); !n.status().Verified || !store.SameHistory(n.Position, l.head) {
 			a.Revision = 0
 		}
+		a.Incomplete = a.Incomplete || n.heldBack.Unlisted() > 0
 		for _, e := range n.heldBack.Listed() {
 			if a.HeldBack == nil {
 				a.HeldBack = map[string]heldback.Refusal{}

@@ -37,13 +37,12 @@ func (l *List) Statuses() []NodeStatus {
 
 // heldByRolloutLocked returns the errors of the entities that a node holds back because of the active
 // rollout.
-func (l *List) heldByRolloutLocked(n *Node) (why []heldback.Refusal) {
-	for i := range n.heldBack.Listed() {
-		if e := &n.heldBack.Entities[i]; l.staged.Includes(n.ID) && e.Rollout == l.staged.ID {
-			why = append(why, e.Refusal)
-		}
+func (l *List) heldByRolloutLocked(n *Node) []heldback.Refusal {
+	if !l.staged.Includes(n.ID) {
+		return nil
 	}
-	return why
+	byRollout := func(e *heldback.Entity) bool { return e.Rollout == l.staged.ID }
+	return heldback.RefusalsOf(n.heldBack.Matching(byRollout, n.heldBack.MayOmit(l.staged.Since)))
 }
 
 // DesiredPosition returns the position that the node should serve: the staged position if the node

@@ -118,7 +118,12 @@ func decodeHeldBack(m *configv1.HeldBack) *heldback.List {
 		return nil
 	}
 	out := &heldback.List{Total: max(len(list), int(min(m.GetTotal(), math.MaxInt32)))}
-	for _, held := range list[:min(len(list), maxHeldBack)] {
+	size := 0
+	for _, held := range list[:min(len(list), heldback.MaxListed)] {
+		size += min(proto.Size(held), maxHeldEntityBytes)
+		if size > maxHeldBytes {
+			break
+		}
 		e := held.GetError()
 		out.Entities = append(out.Entities, heldback.Entity{
 			Refusal: heldback.Refusal{

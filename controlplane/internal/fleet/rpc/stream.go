@@ -32,8 +32,10 @@ const (
 	maxText          = 256
 	maxLabels        = 64
 	maxErrors        = 100
-	// maxHeldBack bounds the held-back entities kept per node.
-	maxHeldBack = 32
+	// maxHeldBytes bounds the encoded size of the held-back entities kept per node.
+	maxHeldBytes = 256 << 10
+	// maxHeldEntityBytes is the most text that is kept of one: six fields and a message.
+	maxHeldEntityBytes = 10 * maxText
 	// maxHello is the maximum size of a hello message in bytes. It is many times the size of a hello
 	// that lists a hundred plugins and the node's rejections.
 	maxHello = 256 << 10

@@ -27,8 +27,12 @@ type Held struct {
 	Workspace string
 }
 
-// MaxHeld bounds the entities that a HeldBack lists.
-const MaxHeld = 100
+const (
+	// MaxHeld bounds the entities that a HeldBack lists.
+	MaxHeld = 1000
+	// MaxHeldShown bounds those that a node logs and shows in its status.
+	MaxHeldShown = 100
+)
 
 // HeldBack describes everything that a node holds back. It is immutable.
 type HeldBack struct {

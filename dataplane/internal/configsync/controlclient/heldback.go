@@ -3,14 +3,18 @@ package controlclient
 import (
 	"context"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 )
 
 const (
 	featureHeldBack = "held-back"
-	// maxHeld bounds the entities in a HeldBack message.
-	maxHeld = 32
+	// maxHelloHeld bounds the held-back entities in a Hello, which must stay small. An ack lists the others.
+	maxHelloHeld = 32
+	// maxHeldBytes bounds the size of those in an ack.
+	maxHeldBytes = 256 << 10
 )
 
 // heldBack returns what the applier holds back, and a channel that is closed when that changes.
@@ -22,15 +26,22 @@ func (c *Client) heldBack() (*config.HeldBack, <-chan struct{}) {
 	return nil, nil
 }
 
-func heldToProto(h *config.HeldBack) *configv1.HeldBack {
+// heldToProto lists the newest entities, up to limit.
+func heldToProto(h *config.HeldBack, limit int) *configv1.HeldBack {
 	if h == nil || h.Total == 0 {
 		return nil
 	}
 	out := &configv1.HeldBack{Total: uint32(h.Total)}
-	for _, e := range h.Entities[:min(len(h.Entities), maxHeld)] {
-		out.Entities = append(out.Entities, &configv1.HeldEntity{
+	size := 0
+	for _, e := range h.Entities[:min(len(h.Entities), limit)] {
+		listed := &configv1.HeldEntity{
 			Error: helloErrors([]config.EntityError{e.EntityError})[0], Revision: e.Revision, Outcome: string(e.Outcome), Workspace: truncate(e.Workspace),
-		})
+		}
+		size += proto.Size(listed)
+		if size > maxHeldBytes {
+			break
+		}
+		out.Entities = append(out.Entities, listed)
 	}
 	return out
 }
@@ -40,9 +51,9 @@ func heldToProto(h *config.HeldBack) *configv1.HeldBack {
 func (s *session) acknowledgeApplied(p config.Position, skipped []config.EntityError, applyUS uint64) error {
 	held, _ := s.c.heldBack()
 	s.acked, s.ackedHeld = p, held
-	a := &configv1.Ack{State: configv1.Ack_STATE_APPLIED, ApplyUs: applyUS, Errors: errorsToProto(skipped), HeldBack: heldToProto(held)}
+	a := &configv1.Ack{State: configv1.Ack_STATE_APPLIED, ApplyUs: applyUS, Errors: errorsToProto(skipped), HeldBack: heldToProto(held, config.MaxHeld)}
 	if !s.supportsHeldBack { // report held-back entities to an older control plane as skipped, which also fails a rollout
-		for _, e := range a.GetHeldBack().GetEntities() {
+		for _, e := range heldToProto(held, maxHelloHeld).GetEntities() {
 			a.Errors = append(a.Errors, e.GetError())
 		}
 	}

@@ -54,7 +54,7 @@ func TestHeldBackIsReported(t *testing.T) {
 		s := c.acceptNode(time.Second)
 		s.snapshot(1, manyEntities(1), false)
 		ack := s.ack(configv1.Ack_STATE_APPLIED)
-		if h := ack.GetHeldBack(); h.GetTotal() != 50 || len(h.GetEntities()) != 32 || h.GetEntities()[0].GetOutcome() != "previous" || len(ack.GetErrors()) != 0 {
+		if h := ack.GetHeldBack(); h.GetTotal() != 50 || len(h.GetEntities()) != 50 || h.GetEntities()[0].GetOutcome() != "previous" || len(ack.GetErrors()) != 0 {
 			t.Errorf("ack %v", ack)
 		}
 		a.hold(0)
@@ -71,6 +71,25 @@ func TestHeldBackIsReported(t *testing.T) {
 		s.snapshot(2, manyEntities(2), false)
 		if ack := s.ack(configv1.Ack_STATE_APPLIED); len(ack.GetErrors()) != 1 || ack.GetErrors()[0].GetId() != "p" {
 			t.Errorf("an older control plane gets %v", ack)
+		}
+	})
+}
+
+func TestAckCompletesTheHeldBackListOfAHello(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, a := newFakeControlPlane(t), &holder{}
+		c.features = []string{"held-back"}
+		a.hold(config.MaxHeld)
+		c.startWith(a, nil)
+		s := c.acceptNode(time.Second)
+		s.snapshot(1, manyEntities(1), false)
+		s.ack(configv1.Ack_STATE_APPLIED)
+		s.end <- errors.New("cut off")
+		s = c.acceptNode(time.Second)
+		inHello := len(s.hello.GetHeldBack().GetEntities())
+		inAck := len(s.ack(configv1.Ack_STATE_APPLIED).GetHeldBack().GetEntities())
+		if inHello != 32 || inAck != config.MaxHeld {
+			t.Errorf("got %d entities in the hello and %d in the ack, want 32 and %d", inHello, inAck, config.MaxHeld)
 		}
 	})
 }

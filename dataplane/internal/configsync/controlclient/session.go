@@ -239,13 +239,17 @@ func (s *session) sendHello() error {
 	if stable, err := s.c.stablePosition(); err == nil {
 		stableRoot = stable.Root[:]
 	}
-	s.ackedHeld, _ = s.c.heldBack()
+	held, _ := s.c.heldBack()
 	s.c.applyMu.Unlock()
+	s.ackedHeld = held
+	if held != nil && len(held.Entities) > maxHelloHeld && at == s.acked {
+		s.ackedHeld = nil // so that watchHeldBack sends the whole list
+	}
 	h := &configv1.Hello{
 		NodeId: o.NodeID, BootId: o.BootID, Hostname: o.Hostname, Version: o.Version,
 		ProtocolMin: protocolVersion, ProtocolMax: protocolVersion, Labels: o.Labels, Vocabulary: o.Vocabulary,
 		Position: positionToProto(at), Features: supportedFeatures(), Source: f.Source.String(), Refused: positionToProto(f.Refused), Refusals: helloErrors(f.Reasons),
-		HeldBack: heldToProto(s.ackedHeld), StableRoot: stableRoot,
+		HeldBack: heldToProto(held, maxHelloHeld), StableRoot: stableRoot,
 	}
 	for _, p := range o.Plugins {
 		h.Plugins = append(h.Plugins, &configv1.Plugin{Name: p.Name, Version: p.Version, SchemaHash: p.SchemaHash})

@@ -47,13 +47,13 @@ func (b *Builder) reportHeldBack(old, p *Plan) {
 	}
 	list, unready := p.HeldBack()
 	last := b.held.Load()
-	for i := range list[:min(len(list), config.MaxHeld)] {
+	for i := range list[:min(len(list), config.MaxHeldShown)] {
 		e := &list[i]
 		if !slices.ContainsFunc(last.Entities, func(was config.Held) bool { return was.Revision == e.Revision && was.EntityError == e.EntityError }) {
 			b.log.Error("entity held back", "kind", e.Kind, "id", e.ID, "name", e.Name, "field", e.Field, "reason", e.Message, "outcome", string(e.Outcome))
 		}
 	}
-	for _, e := range last.Entities {
+	for _, e := range last.Entities[:min(len(last.Entities), config.MaxHeldShown)] {
 		if _, blocked := p.holds.blocked.Get(e.ID); !p.holds.has(e.Kind+"/"+e.ID) && (!blocked || e.Kind != "routes") {
 			b.log.Info("entity no longer held back", "kind", e.Kind, "id", e.ID, "name", e.Name)
 		}

@@ -256,6 +256,7 @@ func errorsJSON(errs []config.EntityError) []map[string]string {
 }
 
 func heldBackJSON(held []config.Held) []map[string]any {
+	held = held[:min(len(held), config.MaxHeldShown)]
 	out := make([]map[string]any, 0, len(held))
 	for _, e := range held {
 		out = append(out, map[string]any{

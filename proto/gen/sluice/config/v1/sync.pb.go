@@ -2022,7 +2022,7 @@ func (x *Ack) GetHeldBack() *HeldBack {
 // HeldBack lists the entities of a node's position that the node cannot build.
 type HeldBack struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The 32 that were held back most recently, newest first.
+	// Those held back most recently, newest first: up to 32 in a Hello, and 1000 or 256 KiB in an Ack.
 	Entities []*HeldEntity `protobuf:"bytes,1,rep,name=entities,proto3" json:"entities,omitempty"`
 	// The number of all held-back entities.
 	Total         uint32 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
