@@ -334,10 +334,17 @@ func TestUsageObeysWorkspacesAndRoles(t *testing.T) {
 
 	c.must("POST", "/team/rbac/users", object{"name": "narrow", "user_token": "narrow"}, 201, root)
 	c.must("POST", "/team/rbac/roles", object{"name": "only-alice"}, 201, root)
-	for _, endpoint := range []string{"/usage", "/consumers/" + id + "/usage"} {
+	allow := func(endpoint string) {
 		c.must("POST", "/team/rbac/roles/only-alice/endpoints", object{"endpoint": endpoint, "workspace": "team", "actions": "read"}, 201, root)
 	}
+	allow("/usage")
 	c.must("POST", "/team/rbac/users/narrow/roles", object{"roles": "only-alice"}, 201, root)
+	for _, format := range []string{"--size=5", "--csv", "--json"} {
+		if out := c.mustCommand("usage", "--admin-url", c.base, "--admin-token", "narrow", "--workspace", "team", format); !strings.Contains(out, id) || strings.Contains(out, "alice") {
+			t.Errorf("with only /usage and %s: got %q, want Alice's ID without her name", format, out)
+		}
+	}
+	allow("/consumers/" + id + "/usage")
 	expectAllWords(t, listed("/team/usage", headers{"Kong-Admin-Token", "narrow"}), "map[alice:2]")
 
 	next := c.get("/team/usage?size=1", team).text("next")

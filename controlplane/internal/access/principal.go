@@ -40,6 +40,20 @@ func (p *Principal) Denies(u Attributes) bool {
 	return r != nil && r.Negative
 }
 
+// HasGrantBelow reports whether a positive rule names u's path with some key, or Any, as its second segment.
+func (p *Principal) HasGrantBelow(u Attributes) bool {
+	u.Workspace = cmp.Or(u.Workspace, DefaultWorkspace)
+	u.Path = slices.Clone(u.Path)
+	return slices.ContainsFunc(p.Rules, func(r Rule) bool {
+		parts := r.segments()
+		if r.Negative || len(parts) != len(u.Path) {
+			return false
+		}
+		u.Path[1] = parts[1]
+		return r.matches(&u)
+	})
+}
+
 // Authorize returns the grant for a request, or nil if it is denied.
 func (p *Principal) Authorize(u Attributes) *Grant {
 	u.Workspace = cmp.Or(u.Workspace, DefaultWorkspace)

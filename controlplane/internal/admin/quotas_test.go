@@ -58,6 +58,7 @@ func TestQuotasOfSeveralConsumers(t *testing.T) {
 	deny := func(endpoint string) string { return `"endpoint":"` + endpoint + `","actions":"read","negative":true` }
 	g.wantStatus(200, g.createUser("no-bob", allowAllRule, deny("/consumers"), deny("/consumers/bob/usage")), all).wantBody(alice).wantAbsent(bob)
 	g.wantStatus(200, g.createUser("no-group", allowAllRule, deny("/consumer_groups/gold-plan")), all).wantBody(`"remaining":7`).wantAbsent("gold-plan")
+	g.wantStatus(200, g.createUser("only-quotas", `"endpoint":"/usage/quotas","actions":"read"`), all).wantBody(alice).wantBody(bob).wantAbsent("gold-plan")
 
 	fifty := "?consumers=" + alice + strings.Repeat(","+bob, 49)
 	g.wantStatus(200, g.root, "GET /usage/quotas"+fifty)

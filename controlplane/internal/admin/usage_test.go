@@ -41,3 +41,51 @@ func TestNoEndpointNamesDeniedConsumers(t *testing.T) {
 	billing := g.createUser("billing", `"endpoint":"/usage","actions":"read"`, `"endpoint":"/consumers/*/usage","actions":"read"`, deny("/services"))
 	g.wantStatus(200, billing, "GET /usage").wantBody("private-name").wantBody("private-id")
 }
+
+func TestUsageHasEveryRowAndOnlyReadableNames(t *testing.T) {
+	alice, bob := uuid.New(), uuid.New()
+	g := newTenants(t, withUsage(t, alice, bob))
+	g.wantStatus(200, g.root, "PUT /consumers/"+alice.String()+` {"username":"alice","custom_id":"alice-7"}`)
+	g.wantStatus(200, g.root, "PUT /consumers/"+bob.String()+` {"username":"robert"}`)
+	g.wantStatus(201, g.root, `POST /workspaces {"name":"elsewhere"}`)
+	allow := func(endpoint string) string { return `"endpoint":"` + endpoint + `","actions":"read"` }
+	deny := func(endpoint string) string { return allow(endpoint) + `,"negative":true` }
+	for role, test := range map[string]struct {
+		rules []string
+		want  string
+	}{
+		"only-usage":      {nil, "A B"},
+		"reads-consumers": {[]string{allow("/consumers/*")}, "A alice B robert"},
+		"reads-bob":       {[]string{allow("/consumers/" + bob.String())}, "A B robert"},
+		"reads-all-usage": {[]string{allow("/consumers/*/usage")}, "A alice B robert"},
+		"picks-alice":     {[]string{allow("/consumers/" + alice.String() + "/usage")}, "A alice"},
+		"picks-elsewhere": {[]string{allow("/consumers/x/usage") + `,"workspace":"elsewhere"`}, "A B"},
+		"reads-elsewhere": {[]string{allow("/consumers/*") + `,"workspace":"elsewhere"`}, "A B"},
+		"resets-alice":    {[]string{`"endpoint":"/consumers/alice/usage","actions":"delete"`}, "A B"},
+		"denied-bob":      {[]string{deny("/consumers/robert/usage")}, "A"},
+		"denied-all":      {[]string{deny("/consumers/*/usage")}, ""},
+	} {
+		g.createUser(role, append(test.rules, allow("/usage"))...)
+		for _, request := range [][2]string{{"/usage", "application/json"}, {"/usage", "text/csv"}, {"/default/usage?size=5", "text/csv"}} {
+			r := httptest.NewRequestWithContext(t.Context(), "GET", request[0], strings.NewReader(""))
+			r.Header.Set("Kong-Admin-Token", role)
+			r.Header.Set("Accept", request[1])
+			w := httptest.NewRecorder()
+			g.api.ServeHTTP(w, r)
+			body := strings.NewReplacer(alice.String(), "<A>", bob.String(), "<B>").Replace(w.Body.String())
+			var shown []string
+			for _, text := range []string{"<A>", "alice", "<B>", "robert"} {
+				if strings.Contains(body, text) {
+					shown = append(shown, strings.Trim(text, "<>"))
+				}
+			}
+			if got := strings.Join(shown, " "); w.Code != 200 || got != test.want {
+				t.Errorf("%s gets %d with %q from %v, want 200 with %q", role, w.Code, got, request, test.want)
+			}
+		}
+	}
+	g.wantStatus(403, "only-usage", "GET /elsewhere/usage", "GET /consumers/alice/usage", "GET /consumers/nobody/usage")
+	g.wantStatus(400, "only-usage", "GET /usage?username=alice", "GET /usage?consumer=alice", "GET /usage?search=alice")
+	g.wantStatus(204, g.root, "DELETE /consumers/robert")
+	g.wantStatus(200, "only-usage", "GET /usage").wantBody(bob.String()).wantAbsent("robert")
+}

@@ -75,6 +75,20 @@ func (c *Call) isDeniedConsumers(aliases []string) bool {
 	return g != nil && g.Principal.Denies(access.Attributes{Action: access.Read, Area: access.Entities, Workspace: c.WorkspaceName, Path: path, Aliases: aliases})
 }
 
+// IsDeniedEntity reports whether a negative rule denies reading the path below an entity of the path's workspace.
+func (c *Call) IsDeniedEntity(def *entity.Def, o schema.Object, below string) bool {
+	g := c.Caller.Grant
+	path := []string{def.Schema.Collection(), schema.GetString(o, "id"), below}
+	return g != nil && g.Principal.Denies(access.Attributes{Action: access.Read, Area: access.Entities, Workspace: c.WorkspaceName, Path: path, Aliases: aliasesOf(def, o)})
+}
+
+// HasGrantBelow reports whether a rule of the caller names that path, for one entity or for all.
+func (c *Call) HasGrantBelow(def *entity.Def, below string) bool {
+	g := c.Caller.Grant
+	path := []string{def.Schema.Collection(), access.Any, below}
+	return g != nil && g.Principal.HasGrantBelow(access.Attributes{Action: access.Read, Area: access.Entities, Workspace: c.WorkspaceName, Path: path})
+}
+
 // listWorkspaces omits the denied workspaces, unless another rule opens a part of one.
 func (r restrictedCatalog) listWorkspaces(ctx context.Context, def *entity.Def, o catalog.ListOptions) (catalog.Page, error) {
 	p := r.c.Caller.Grant.Principal

@@ -13,7 +13,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
-	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -122,9 +121,7 @@ func (a *api) readRows(ctx context.Context, q usage.Query) ([]usage.Row, error) 
 // nameRows looks up the consumers' names, and drops the rows that the caller may not read. It reads the store
 // itself, because a rule may know a consumer by a name that the caller must not see.
 func (a *api) nameRows(c *rest.Call, rows []usage.Row) (out []namedRow, err error) {
-	canRead := func(consumer schema.Object) bool {
-		return c.CanReadEntity(c.WorkspaceName, entity.Consumers, consumer, "usage")
-	}
+	visible := visibilityOf(c)
 	err = a.o.Store.View(c.Ctx, func(tx store.Tx) error {
 		out = nil
 		for _, row := range rows {
@@ -134,12 +131,12 @@ func (a *api) nameRows(c *rest.Call, rows []usage.Row) (out []namedRow, err erro
 				return err
 			}
 			// A deleted consumer's name may be another's now, so a rule with that name denies but never allows.
-			if names.DeletedAt != 0 && !canRead(schema.Object{"id": id}) {
+			if names.DeletedAt != 0 && !visible.showsCounts(schema.Object{"id": id}) {
 				continue
 			}
 			consumer := schema.Object{"id": id, "username": rest.OrNull(names.Username), "custom_id": rest.OrNull(names.CustomID)}
-			if canRead(consumer) {
-				out = append(out, namedRow{c.WithoutDeniedNames(consumer), row.Requests})
+			if visible.showsCounts(consumer) {
+				out = append(out, namedRow{visible.withVisibleNames(consumer), row.Requests})
 			}
 		}
 		return nil

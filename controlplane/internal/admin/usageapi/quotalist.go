@@ -31,6 +31,7 @@ func (a *api) listQuotas(c *rest.Call) (rest.Response, error) {
 		return rest.Response{}, err
 	}
 	unrestricted := c.RootCatalog().In(c.WorkspaceID) // a rule may know a consumer by a name that the caller must not see
+	visible := visibilityOf(c)
 	var reads []*quotaRead
 	for _, id := range ids {
 		consumer, err := unrestricted.Get(c.Ctx, entity.Consumers, catalog.Key{ID: id}, catalog.Scope{})
@@ -40,7 +41,7 @@ func (a *api) listQuotas(c *rest.Call) (rest.Response, error) {
 		if err != nil {
 			return rest.Response{}, err
 		}
-		if !c.CanReadEntity(c.WorkspaceName, entity.Consumers, consumer, "usage") {
+		if !visible.showsCounts(consumer) {
 			continue
 		}
 		credentials, err := listCredentials(c, consumer)

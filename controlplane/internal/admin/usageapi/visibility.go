@@ -1,0 +1,38 @@
+package usageapi
+
+import (
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/schema"
+)
+
+// belowConsumer is the last segment of PathConsumer.
+const belowConsumer = "usage"
+
+// visibility decides which consumers a list shows to a caller who may read the list.
+type visibility struct {
+	c *rest.Call
+	// narrowed means that the caller's rules pick consumers by granting their PathConsumer.
+	narrowed bool
+}
+
+func visibilityOf(c *rest.Call) visibility {
+	return visibility{c: c, narrowed: c.HasGrantBelow(entity.Consumers, belowConsumer)}
+}
+
+// showsCounts reports whether a consumer is listed.
+func (v visibility) showsCounts(consumer schema.Object) bool {
+	if v.narrowed {
+		return v.c.CanReadEntity(v.c.WorkspaceName, entity.Consumers, consumer, belowConsumer)
+	}
+	return !v.c.IsDeniedEntity(entity.Consumers, consumer, belowConsumer)
+}
+
+// withVisibleNames returns a consumer, without its names unless the caller may read them at its own endpoints.
+func (v visibility) withVisibleNames(consumer schema.Object) schema.Object {
+	workspace := v.c.WorkspaceName
+	if v.c.CanReadEntity(workspace, entity.Consumers, consumer, belowConsumer) || v.c.CanReadEntity(workspace, entity.Consumers, consumer) {
+		return v.c.WithoutDeniedNames(consumer)
+	}
+	return schema.Object{"id": consumer["id"], "username": nil, "custom_id": nil}
+}
