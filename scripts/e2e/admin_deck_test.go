@@ -240,14 +240,52 @@ keys:
   jwk: '{"kty":"OKP","kid":"kid-1","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}'
 `
 
+// moreKindsDocument adds to allKindsDocument what a dump has to rearrange for decK.
+const moreKindsDocument = `{"_format_version": "3.0",
+"services": [{"name": "graph", "host": "graph.test", "tags": ["shared"], "degraphql_routes": [{"uri": "/me", "query": "{ me { id } }"}],
+  "routes": [{"name": "guest", "paths": ["/guest"], "tags": ["team"]}]}],
+"upstreams": [{"name": "secure", "client_certificate": "00000001-0000-4000-8000-000000000002"}],
+"consumer_groups": [{"name": "silver", "plugins": [{"name": "request-termination", "enabled": false}]}],
+"consumers": [{"custom_id": "18", "groups": ["silver"], "mtls_auth_credentials": [
+  {"subject_name": "any.test"}, {"subject_name": "one.test", "ca_certificate": "00000001-0000-4000-8000-000000000001"}]}]}`
+
+func TestDeckReadsEveryDump(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 0)
+	d := newDeck(t, c.base)
+	d.sync(allKinds(t))
+	if got := d.sync(string(c.get("/config/sync").body)); got != (syncCounts{}) {
+		t.Errorf("a sync of the dump is not empty: %+v", got)
+	}
+
+	path := filepath.Join(t.TempDir(), "kong.yaml")
+	if err := os.WriteFile(path, []byte(moreKindsDocument), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.mustCommand("config", "db_import", path)
+	for _, flags := range [][]string{nil, {"--json"}, {"--select-tag", "team"}, {"--select-tag", "shared", "--no-ids"}} {
+		dumped := filepath.Join(t.TempDir(), "dump.yaml")
+		c.mustCommand(append([]string{"dump", dumped}, flags...)...)
+		if _, err := file.GetContentFromFiles([]string{dumped}, false); err != nil {
+			t.Errorf("decK refuses the dump with %q: %v", flags, err)
+		}
+		c.mustCommand("diff", "--exit-code", dumped)
+	}
+}
+
+// allKinds returns allKindsDocument with certificates.
+func allKinds(t *testing.T) string {
+	cert, key := selfSignedPEMPair(t, "one.example")
+	authority := tlstest.Issue(t, tlstest.Options{Name: "authority", CA: true})
+	return strings.NewReplacer("CERT", indentPEM(cert), "KEY", indentPEM(key), "AUTHORITY", indentPEM(authority.PEM)).Replace(allKindsDocument)
+}
+
 // TestDeck drives a control plane as decK does: sync, an empty second sync, dump, sync of
 // the dump, selection by tags, reset.
 func TestDeck(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
-	cert, key := selfSignedPEMPair(t, "one.example")
-	authority := tlstest.Issue(t, tlstest.Options{Name: "authority", CA: true})
-	content := strings.NewReplacer("CERT", indentPEM(cert), "KEY", indentPEM(key), "AUTHORITY", indentPEM(authority.PEM)).Replace(allKindsDocument)
+	content := allKinds(t)
 
 	d := newDeck(t, c.base)
 	first := d.sync(content)

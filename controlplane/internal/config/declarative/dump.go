@@ -11,13 +11,14 @@ import (
 )
 
 // Dump returns the smallest document that restores a selection of a workspace ("" for the default one).
-// It sets o.Lookup and o.Warn itself. ctx must come from bulk.WithSync.
+// It sets o.KindsWithID, o.Lookup and o.Warn itself. ctx must come from bulk.WithSync.
 func (s *Service) Dump(ctx context.Context, workspace string, o bulk.DumpOptions) (schema.Object, error) {
 	id, name, err := s.o.Catalog.Workspace(ctx, cmp.Or(workspace, defaultWorkspace))
 	if err != nil {
 		return nil, fmt.Errorf("workspace %s: %w", workspace, err)
 	}
 	o.Warn = func(w review.Warning) { s.warn(ctx, w.Message) }
+	o.KindsWithID = kindsWithDeckID
 	o.Lookup = map[string][]string{}
 	for _, kind := range lookupKinds {
 		o.Lookup[kind] = nil
@@ -27,6 +28,7 @@ func (s *Service) Dump(ctx context.Context, workspace string, o bulk.DumpOptions
 		return nil, err
 	}
 	document := dump.Entities
+	shapeForDeck(document)
 	document["_format_version"] = versions[len(versions)-1]
 	if dump.Stored {
 		document["_transform"] = false
@@ -39,10 +41,10 @@ func (s *Service) Dump(ctx context.Context, workspace string, o bulk.DumpOptions
 		info["select_tags"] = o.Tags
 	}
 	if o.SkipConsumers {
-		info["skip_consumers"] = true // without it, applying the dump would delete them all
+		info["skip_consumers"] = true // without it, applying the dump would delete them all; so would decK, which refuses the field
 	}
 	if dump.KeepExistingIDs {
-		info["keep_existing_ids"] = true
+		document["_plugin_configs"] = schema.Object{dumpMark: schema.Object{"keep_existing_ids": true}}
 	}
 	lookup := schema.Object{}
 	for kind, tags := range dump.Selection.Lookup {

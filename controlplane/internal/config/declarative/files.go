@@ -333,6 +333,7 @@ func (s *sourceFile) parse(ctx context.Context, codec *spool.Codec) (err error) 
 	if version, unquoted := s.top["_format_version"].(float64); unquoted {
 		s.top["_format_version"] = fmt.Sprintf("%.1f", version)
 	}
+	liftDumpMark(s.top)
 	return decodeLists(s.top)
 }
 

@@ -73,6 +73,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 	}
 	f.configs, _ = top["_plugin_configs"].(schema.Object)
 	f.transform = top["_transform"]
+	liftDumpMark(top)
 	f.readDeckInfo(top["_info"])
 	f.readTeams()
 	f.readPartialLinks(top[keyPartialLinks])

@@ -2,6 +2,8 @@ package declarative_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -33,6 +35,19 @@ func (g *gateway) dumpWith(o configtest.Options, how bulk.DumpOptions) string {
 	return string(text)
 }
 
+// withoutMembershipIDs keys each membership by its consumer and group, which are all that decK's format has of it.
+func withoutMembershipIDs(entities map[string]schema.Object) map[string]schema.Object {
+	out := map[string]schema.Object{}
+	for key, e := range entities {
+		if strings.HasPrefix(key, "consumer_group_consumers ") {
+			key = fmt.Sprint(e["consumer"], e["consumer_group"])
+			delete(e, "id")
+		}
+		out[key] = e
+	}
+	return out
+}
+
 func TestLawDumpRestoresTheSameGateway(t *testing.T) {
 	ignoreAge := cmpopts.IgnoreMapEntries(func(name string, _ any) bool { return name == "created_at" })
 	forEachSeed(t, func(t *testing.T, g *gateway, o configtest.Options) {
@@ -47,7 +62,7 @@ func TestLawDumpRestoresTheSameGateway(t *testing.T) {
 		for _, d := range dialect.All() {
 			restored := newGateway(t, d)
 			restored.apply(dump)
-			if diff := cmp.Diff(g.entities(), restored.entities(), ignoreAge); diff != "" {
+			if diff := cmp.Diff(withoutMembershipIDs(g.entities()), withoutMembershipIDs(restored.entities()), ignoreAge); diff != "" {
 				t.Errorf("restored under %s (-original +restored):\n%.3000s", d.Version(), diff)
 			}
 			g.restart(catalog.Options{Dialect: d})
@@ -112,4 +127,35 @@ routes: [{name: r, paths: [/], created_at: 7, plugins: [{name: cors}]}]`)
 			t.Errorf("want the creation times %s and no ID in:\n%s", want, dump)
 		}
 	}
+}
+
+func TestDumpKeepsExistingIDsHoweverItTravels(t *testing.T) {
+	const document = formatLine + "consumers: [{username: c, id: 0b9f1c52-6f0e-4c57-9d55-3f1f4f3f7a0%d}]\n"
+	staging := newGateway(t, nil)
+	staging.apply(fmt.Sprintf(document, 1))
+	dump := staging.dump(configtest.Options{})
+	if strings.Contains(dump, "_info") {
+		t.Errorf("got _info, whose unknown fields decK refuses, in:\n%s", dump)
+	}
+	object, err := staging.Dump(bulk.WithSync(staging.context(), &bulk.Sync{}), "", bulk.DumpOptions{})
+	staging.check(err)
+	asJSON, err := schema.EncodeJSON(object)
+	staging.check(err)
+	released := fmt.Sprintf(document, 1) + "_info: {keep_existing_ids: true}"
+
+	production := newGateway(t, nil)
+	production.apply(fmt.Sprintf(document, 2))
+	for _, text := range []string{dump, string(asJSON), released} {
+		production.wantChanges(text)
+		dir := t.TempDir()
+		production.check(os.WriteFile(filepath.Join(dir, "dump.yaml"), []byte(text), 0o600))
+		production.check(os.WriteFile(filepath.Join(dir, "more.yaml"), []byte("_plugin_configs: {own: {}}"), 0o600))
+		files, err := declarative.ReadFiles(t.Context(), []string{dir})
+		production.check(err)
+		production.wantChanges(string(files.JSON))
+		if schema.Get(schema.Peek(files.JSON, "_info"), "_info.keep_existing_ids") != true {
+			t.Errorf("got %s, want the spelling that a control plane of 0.6.0 reads", files.JSON)
+		}
+	}
+	production.wantChanges(dump+"_info: {keep_existing_ids: false}", "create consumers", "delete consumers")
 }

@@ -15,9 +15,9 @@
 - in: controlplane/internal/config/dialect/
   why: It translates the configs of other versions of Kong.
 - in: controlplane/internal/config/declarative/
-  names: [acls, basicauth_credentials, consumer_group_plugins, graphql_ratelimiting_cost_decorations, jwt_secrets,
-    oauth2_authorization_codes, sessions, plugins/basicauth]
-  why: It reads the lists and password hashes in the dumps of Kong and decK.
+  names: [acls, basicauth_credentials, consumer_group_plugins, degraphql_routes, graphql_ratelimiting_cost_decorations, jwt_secrets,
+    mtls_auth_credentials, oauth2_authorization_codes, oauth2_credentials, sessions, plugins/basicauth]
+  why: It reads and writes the lists and password hashes in the dumps of Kong and decK.
 - in: controlplane/internal/access/login/
   names: [basic-auth, ldap-auth-advanced, openid-connect, session, plugins/ldapauth, plugins/openidconnect, plugins/session]
   why: Kong's admin_gui_auth and admin_gui_session_conf settings hold the names and configs of these plugins.

@@ -30,6 +30,8 @@ type DumpOptions struct {
 
 	// NoIDs keeps only the IDs that the document needs, so that another gateway can keep its own.
 	NoIDs bool
+	// KindsWithID lists the kinds whose entities have their IDs even if a restore would derive them, unless NoIDs is set.
+	KindsWithID []string
 	// Warn receives what a restore from the dump would lack. It may be nil.
 	Warn func(review.Warning)
 }
@@ -76,7 +78,8 @@ func (w *Workspace) Dump(ctx context.Context, o DumpOptions) (*Dump, error) {
 	d.warnings.SendTo(o.Warn)
 	d.keepDecisiveAges()
 	for ref, e := range d.entities {
-		if !d.needsID(ref.ID, e) {
+		wanted := !o.NoIDs && slices.Contains(o.KindsWithID, ref.Kind)
+		if !wanted && !d.needsID(ref.ID, e) {
 			delete(e.in, "id")
 		} else if !d.usedIDs[ref.ID] && e.isFoundWithoutID() {
 			out.KeepExistingIDs = true

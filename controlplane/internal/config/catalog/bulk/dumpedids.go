@@ -51,7 +51,7 @@ func (r *replacer) isFallbackID(id string) bool {
 
 // warnOfKeptID reports the first entity that does not get its declared ID.
 func (r *replacer) warnOfKeptID(k *model.Kind, p *pendingEntity) {
-	const format = "id: this entity and others that already exist keep their own IDs, because of _info.keep_existing_ids; to replace one, list its id in _info.force_ids"
+	const format = "id: this entity and others that already exist keep their own IDs, because of keep_existing_ids; to replace one, list its id in _info.force_ids"
 	if r.isFallbackID(model.CanonicalID(k.ID(p.given))) && p.stored != nil && !statesID(k, p) && !r.warnings.Has(format) {
 		r.warnings.Add(originAt(k, p.index), format)
 	}
