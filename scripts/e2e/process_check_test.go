@@ -83,6 +83,35 @@ func TestReloadReportsErrors(t *testing.T) {
 	g.admin.must("GET", "/consumers/al", nil, 404)
 }
 
+func TestReloadNamesTheSettingsThatItDoesNotApply(t *testing.T) {
+	t.Parallel()
+	g := newKong(t, "KONG_DATABASE=off")
+	g.script(`echo '_format_version: "3.0"' | tee old.yml >new.yml
+		echo 'log_level = warn' | tee kong.conf >copy.conf
+		echo 'password = hunter2' >other.conf
+		KONG_DECLARATIVE_CONFIG=old.yml kong start -c kong.conf --log_level info`)
+	for _, line := range []string{
+		"kong reload",
+		"kong reload -c kong.conf",
+		"kong reload -c copy.conf",
+		`env -i ./kong reload -p "$KONG_PREFIX"`,
+		`KONG_DECLARATIVE_CONFIG="$(pwd -P)/old.yml" SLUICE_ADMIN_TOKEN=mine kong reload`,
+	} {
+		expectAllWords(t, g.script(line), "has reloaded")
+	}
+	for line, want := range map[string]string{
+		"KONG_DECLARATIVE_CONFIG=new.yml kong reload": "declarative_config (environment KONG_DECLARATIVE_CONFIG)",
+		"kong reload -c other.conf":                   "password (other.conf:1)",
+		"kong reload --proxy_listen off":              "proxy_listen (flag --proxy_listen)",
+	} {
+		out := g.script(line + " || echo status $?")
+		expectAllWords(t, out, want, "restart", "status 1")
+		if strings.Contains(out, "has reloaded") || strings.Contains(out, "hunter2") {
+			t.Errorf("%s claims success or prints a secret:\n%s", line, out)
+		}
+	}
+}
+
 func TestCommandsExpandTemplates(t *testing.T) {
 	t.Parallel()
 	file := saveText(t, filepath.Join(t.TempDir(), "kong.yml"), "_format_version: '3.0'\nconsumers:\n- username: jo\n  custom_id: '${{ env \"DECK_ID\" }}'\n")

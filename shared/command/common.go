@@ -62,7 +62,8 @@ func ReloadCommand(lock, summary string) Command {
 	return Command{
 		Name: "reload", Summary: summary,
 		Group: GroupProcess, SuggestFor: []string{"restart"},
-		Run: func(ctx context.Context, c *Invocation) error { return c.target(lock).reload(ctx, c.Stdout) },
+		Help: "The process rereads its own settings. The command fails if its flags, environment or -c FILE give other values.",
+		Run:  func(ctx context.Context, c *Invocation) error { return c.target(lock).reload(ctx, c.Sources, c.Stdout) },
 	}
 }
 

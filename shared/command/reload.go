@@ -32,6 +32,8 @@ type reloadResult struct {
 	Done    bool      `json:"done"`
 	Errors  []string  `json:"errors"`
 	Skipped []string  `json:"skipped,omitempty"`
+	// Settings is nil if the process is an older version, or cannot read its settings.
+	Settings *settings.Digest `json:"settings,omitempty"`
 }
 
 func resultFile(prefix string, pid int) string {
@@ -101,6 +103,7 @@ func (r *Reloader) run() {
 		r.systemd.reloading()
 		err = errors.Join((*reload)(), r.checkSettingsUnchanged())
 		result.Skipped = r.skipped
+		result.Settings, _ = settings.NewDigest(r.planes...) // checkSettingsUnchanged has reported any error
 		r.systemd.ready()
 	}
 	for _, part := range result.Skipped {
@@ -143,10 +146,11 @@ func (r *Reloader) writeResult(result reloadResult) error {
 
 // Reload sends SIGHUP to the program that runs with a prefix, and waits for the result.
 func Reload(prefix, program string, out io.Writer) error {
-	return target{prefix: prefix, lock: program, name: program}.reload(context.Background(), out)
+	return target{prefix: prefix, lock: program, name: program}.reload(context.Background(), settings.Options{}, out)
 }
 
-func (t target) reload(ctx context.Context, out io.Writer) error {
+// reload is Reload for a command whose own settings come from sources.
+func (t target) reload(ctx context.Context, sources settings.Options, out io.Writer) error {
 	sent := time.Now()
 	process, err := t.running()
 	if err == nil {
@@ -170,10 +174,24 @@ func (t target) reload(ctx context.Context, out io.Writer) error {
 			deadline = time.Now().Add(confirmTimeout)
 		case result.Began.Before(sent):
 		default:
+			result.Errors = append(result.Errors, errorLines(result.checkCommandSettings(sources))...)
 			return result.report(out, t.name)
 		}
 	}
 	return fmt.Errorf("reload: %s did not report a result; see its log (it may be an older version, or unable to write to %s)", t.name, t.prefix)
+}
+
+// checkCommandSettings returns an error if the command has other settings than the process. Kong applies
+// those, but a process of Sluice reads only the sources that it was started with.
+func (r reloadResult) checkCommandSettings(sources settings.Options) error {
+	if r.Settings == nil {
+		return nil
+	}
+	different, err := r.Settings.Differences(sources)
+	if err != nil || len(different) == 0 {
+		return err
+	}
+	return fmt.Errorf("the process keeps the settings that it was started with; restart it to apply this command's: %s", strings.Join(different, ", "))
 }
 
 // report prints the outcome of the named program's reload, and returns its errors.

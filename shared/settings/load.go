@@ -92,22 +92,8 @@ func load(o Options, running *Settings) (*loader, error) {
 		panic("settings: Load needs one plane")
 	}
 	l := newLoader(o)
-	flags, err := l.readFlags(o.Args)
-	if err != nil {
+	if err := l.readSources(running); err != nil {
 		return nil, err
-	}
-	switch {
-	case running == nil:
-		err = l.readFiles(flags.conf, o.Files)
-	case running.file != "":
-		err = l.readFile(running.file)
-	}
-	if err != nil {
-		return nil, err
-	}
-	l.readEnviron()
-	for _, f := range flags.values {
-		l.set(f.name, f.text, "flag --"+f.name)
 	}
 	l.selectDatabase()
 	l.fallBackToKongPrefix(imageStateDir)
@@ -128,6 +114,28 @@ func load(o Options, running *Settings) (*loader, error) {
 	return l, nil
 }
 
+// readSources reads the file, the environment and the flags. The file is that of running, unless it is nil.
+func (l *loader) readSources(running *Settings) error {
+	flags, err := l.readFlags(l.options.Args)
+	if err != nil {
+		return err
+	}
+	switch {
+	case running == nil:
+		err = l.readFiles(flags.conf, l.options.Files)
+	case running.file != "":
+		err = l.readFile(running.file)
+	}
+	if err != nil {
+		return err
+	}
+	l.readEnviron()
+	for _, f := range flags.values {
+		l.set(f.name, f.text, "flag --"+f.name)
+	}
+	return nil
+}
+
 // loader builds Settings.
 type loader struct {
 	Settings
@@ -136,6 +144,7 @@ type loader struct {
 	problems         []Problem
 	findings         []Finding
 	groups           []ignoredGroup
+	assignments      []assignment
 	// ignored is the value of ignore_settings.
 	ignored []string
 	// skipped holds the settings that were skipped because ignore_settings lists them.
@@ -359,7 +368,11 @@ func matchCase(name, like string) string {
 // set records a value. Empty text restores the default, as does NONE for Kong's settings.
 func (l *loader) set(name, text, source string) {
 	text = strings.TrimSpace(strings.ReplaceAll(text, `\#`, "#"))
-	if k := lookupKey(BothPlanes, name); text == "" || text == "NONE" && (k == nil || !k.Own) {
+	if k := lookupKey(BothPlanes, name); text == "NONE" && (k == nil || !k.Own) {
+		text = ""
+	}
+	l.assignments = append(l.assignments, assignment{value{text: text, source: source}, name})
+	if text == "" {
 		delete(l.values, name)
 		return
 	}

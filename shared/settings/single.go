@@ -17,16 +17,8 @@ var singleProcessDefaults = map[string]string{
 func Peek(o Options) (role string, args []string, err error) {
 	o.Plane, o.SingleProcess = BothPlanes, false
 	l := newLoader(o)
-	flags, err := l.readFlags(o.Args)
-	if err != nil {
+	if err := l.readSources(nil); err != nil {
 		return "", nil, err
-	}
-	if err := l.readFiles(flags.conf, o.Files); err != nil {
-		return "", nil, err
-	}
-	l.readEnviron()
-	for _, f := range flags.values {
-		l.set(f.name, f.text, "flag --"+f.name)
 	}
 	v, key := l.values["role"], singleProcessRoleKey()
 	if role, err = resolveEnvReference(v.text, o.Environ); err == nil && role != "" {
