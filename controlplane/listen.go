@@ -64,6 +64,17 @@ func (c *ControlPlane) listen(ctx context.Context, prefix string, registry *plug
 		limiter := newConnLimiter(group.server)
 		for _, l := range c.s.Listeners(group.key) {
 			listener, err := c.guards[group.server].Listen(l)
+			optional := group.server == settings.GUIServer && !c.s.IsSet(group.key)
+			if err != nil && optional {
+				c.log.Warn("the web UI cannot listen on a default address; set admin_gui_listen", "error", err)
+				if l.IP == "0.0.0.0" { // the port may be in use on another address only
+					l = settings.DefaultGUIListener()
+					listener, err = c.guards[group.server].Listen(l)
+				}
+			}
+			if err != nil && optional {
+				continue
+			}
 			if err != nil {
 				return fmt.Errorf("%s: %w", group.key, err)
 			}

@@ -92,7 +92,7 @@ var keys = appendDirectiveKeys(addBlockAliases(append([]Key{
 
 	// Listeners.
 	{Name: "admin_listen", Kind: Listeners, Default: "127.0.0.1:8001", Planes: ControlPlane, Description: "Listen addresses of the Admin API."},
-	{Name: "admin_gui_listen", Kind: Listeners, Default: "127.0.0.1:8002", Planes: ControlPlane, Description: "Listen addresses of the web UI."},
+	{Name: "admin_gui_listen", Kind: Listeners, Default: "127.0.0.1:8002", Planes: ControlPlane, Description: "Listen addresses of the web UI. If unset, it also listens on the hosts of the plain HTTP addresses in admin_listen."},
 	{Name: "cluster_listen", Kind: Listeners, Default: "0.0.0.0:8005", Planes: ControlPlane, Description: "Listen addresses for data plane connections, which always use mTLS."},
 	{Name: "status_listen", Kind: Listeners, Default: "127.0.0.1:8006", Planes: ControlPlane, Description: "Listen addresses for /status, /status/ready and /metrics."},
 	{Name: "status_listen", Kind: Listeners, Default: "127.0.0.1:8007", Planes: DataPlane, Description: "Listen addresses for /status, /status/ready and /metrics."},

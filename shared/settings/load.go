@@ -100,7 +100,9 @@ func load(o Options, running *Settings) (*loader, error) {
 	for _, k := range Keys(l.plane) {
 		if running != nil && (k.Kind == Listeners || k.Name == "prefix") {
 			old := running.values[k.Name]
-			if l.rawText(k.Name) != old.text && old.source != "override" {
+			_, isSet := l.values[k.Name]
+			staysUnset := !isSet && old.source == "default"
+			if l.rawText(k.Name) != old.text && old.source != "override" && !staysUnset {
 				l.pinned = append(l.pinned, k.Name)
 			}
 			l.values[k.Name] = old
@@ -110,6 +112,9 @@ func load(o Options, running *Settings) (*loader, error) {
 	l.parseAndValidate()
 	if len(l.problems) > 0 {
 		return nil, &Error{Problems: l.problems}
+	}
+	if running == nil {
+		l.followAdminHosts()
 	}
 	return l, nil
 }

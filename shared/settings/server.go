@@ -193,6 +193,11 @@ func (s *Settings) Server(server Server) *ServerBlock {
 	if server == ProxyServer {
 		b.RealIP.Header, b.RealIP.Recursive = s.String("real_ip_header"), s.Bool("real_ip_recursive")
 	}
+	if server == GUIServer && s.guiFollowsAdmin() { // nobody asked for these addresses, so they admit no further clients
+		admin := s.Server(AdminServer)
+		b.Access = admin.Access
+		b.RealIP = admin.RealIP
+	}
 	// As in Kong, the cipher suite's TLS versions override those of the outer block.
 	if versions, ok := suiteVersions[s.String("ssl_cipher_suite")]; ok && slices.Contains([]string{"", "http", "stream"}, from["ssl_protocols"]) {
 		b.MinTLS, b.MaxTLS = versions[0], versions[1]
