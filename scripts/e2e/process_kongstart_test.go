@@ -61,6 +61,25 @@ func TestKongStartDetaches(t *testing.T) {
 	g.admin.must("GET", "/consumers/alice", nil, 200)
 }
 
+func TestKongReadsAnyFileAsKongDoes(t *testing.T) {
+	t.Parallel()
+	g := newKong(t)
+	g.script("echo 'my_plugin_url = x' >cp.conf; ln -s \"$(readlink kong)\" sluice")
+	for _, line := range []string{"kong check cp.conf", "sluice kong check cp.conf", "kong start -c cp.conf; kong reload -c cp.conf"} {
+		expectAllWords(t, g.script(line), "no effect here: my_plugin_url")
+	}
+	expectAllWords(t, g.script("! sluice check cp.conf"), "unknown setting my_plugin_url")
+}
+
+func TestKongPrepareAndNginxTemplate(t *testing.T) {
+	t.Parallel()
+	g := newKong(t)
+	g.expect("prepare --log_level loud", 1, "log_level")
+	g.script(`kong prepare -p "$KONG_PREFIX" --vv; test -d "$KONG_PREFIX"`)
+	g.expect("start --nginx-conf custom.template", 1, "--nginx-conf", "nginx_http_include", "ignore_settings")
+	g.script("SLUICE_IGNORE_SETTINGS=nginx_conf kong start --nginx-conf custom.template; kong reload")
+}
+
 func TestKongStartReportsAFailure(t *testing.T) {
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")

@@ -58,17 +58,29 @@ func Warnings(planes ...*settings.Settings) (all []string) {
 	return all
 }
 
-// ignoredKongFileWarning returns a warning if the settings are read from /etc/sluice although
-// /etc/kong/kong.conf exists.
+// ignoredKongFileWarning returns a warning if one of Kong's default files exists, although the settings are read
+// from /etc/sluice or from no file.
 func ignoredKongFileWarning(file string) []string {
+	if file == "" {
+		if _, err := os.Stat(settings.SecondKongFile); err != nil {
+			return nil
+		}
+		return []string{fmt.Sprintf("%s is not read, because this program is not named kong; to use it, pass -c %[1]s", settings.SecondKongFile)}
+	}
 	dir := filepath.Dir(file)
 	if filepath.Base(dir) != "sluice" {
 		return nil
 	}
-	path := filepath.Join(dir, "..", "kong", "kong.conf")
-	kongInfo, err := os.Stat(path)
-	if ours, _ := os.Stat(file); errors.Is(err, os.ErrNotExist) || os.SameFile(kongInfo, ours) {
-		return nil
+	for _, name := range []string{"kong/kong.conf", "kong.conf"} {
+		path := filepath.Join(dir, "..", name)
+		kongInfo, err := os.Stat(path)
+		if errors.Is(err, os.ErrNotExist) {
+			continue
+		}
+		if ours, _ := os.Stat(file); os.SameFile(kongInfo, ours) {
+			return nil
+		}
+		return []string{fmt.Sprintf("%s is not read, because %s is; to use it instead, run: ln -sf %[1]s %[2]s", path, file)}
 	}
-	return []string{fmt.Sprintf("%s is not read, because %s is; to use it instead, run: ln -sf %[1]s %[2]s", path, file)}
+	return nil
 }

@@ -30,7 +30,7 @@ Flags:
 
 Run "%s config" to list all settings. Their precedence, from lowest to highest:
 defaults, the settings file, KONG_<SETTING>, SLUICE_<SETTING>, flags.
-`, strings.Join(settings.DefaultFiles, ", then "), program)
+`, strings.Join(settings.Options{AsKong: invokedAs("kong")}.DefaultFiles(), ", then "), program)
 	return b.String()
 }
 

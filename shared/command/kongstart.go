@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"slices"
 
@@ -41,6 +42,25 @@ func (p *Program) useKongStart() {
 	restart.Summary = "stop the running process, if any, and start"
 	restart.SuggestFor = nil
 	p.Replace(start, restart)
+}
+
+// prepareCommand returns Kong's "prepare", which scripts run before a start.
+func prepareCommand() Command {
+	return Command{
+		Name: "prepare", Summary: "validate the settings and create the prefix, as a start also does", NoSettings: true,
+		Group: GroupMigration,
+		Run: func(_ context.Context, c *Invocation) error {
+			planes, err := c.loadPlanes()
+			if err != nil {
+				return err
+			}
+			prefix := planes[0].Path("prefix")
+			if err := os.MkdirAll(prefix, 0o750); err != nil {
+				return fmt.Errorf("prepare: %w", err)
+			}
+			return printLine(c.Stdout, prefix+` is prepared; it has no nginx.conf, so run "kong start" instead of nginx`)
+		},
+	}
 }
 
 // isMainProcess reports whether a container or a systemd unit would end with this process.

@@ -92,6 +92,9 @@ func (p *Program) Run(args []string) int {
 	if invokedAs("kong") {
 		p.useKongStart()
 	}
+	if standsInForKong(args) {
+		p.Replace(prepareCommand())
+	}
 	err := p.run(context.Background(), args)
 	if err != nil {
 		PrintError(p.Stderr, p.Name, err)
@@ -101,6 +104,12 @@ func (p *Program) Run(args []string) int {
 
 // invokedAs reports whether the binary, or the link through which it was started, has a name.
 func invokedAs(name string) bool { return len(os.Args) > 0 && filepath.Base(os.Args[0]) == name }
+
+// standsInForKong reports whether a command line was written for Kong. In an image whose entrypoint is
+// sluice, the name kong is the first argument.
+func standsInForKong(args []string) bool {
+	return invokedAs("kong") || len(args) > 0 && args[0] == "kong"
+}
 
 func (p *Program) run(ctx context.Context, args []string) error {
 	if len(args) > 0 && args[0] == completeCommand {
@@ -158,7 +167,10 @@ func (c *Invocation) execute(ctx context.Context, found *Command) (err error) {
 // SourcesFor returns the sources of the settings for a command line.
 func (p *Program) SourcesFor(args []string) settings.Options {
 	args, _ = CheckArgs(args)
-	o := settings.Options{Plane: p.Plane, SingleProcess: p.SingleProcess, Args: args, Environ: os.Environ(), Pass: []string{"help", "h"}}
+	o := settings.Options{
+		Plane: p.Plane, SingleProcess: p.SingleProcess, AsKong: standsInForKong(args),
+		Args: args, Environ: os.Environ(), Pass: []string{"help", "h"},
+	}
 	for _, c := range p.Commands {
 		o.Pass = append(o.Pass, c.settingStyleFlags()...)
 	}

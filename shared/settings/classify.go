@@ -32,8 +32,9 @@ type Finding struct {
 }
 
 const (
-	unsupported = "not supported by Sluice"
-	mayRestrict = unsupported + ", and it may restrict access or verify a peer"
+	unsupported  = "not supported by Sluice"
+	mayRestrict  = unsupported + ", and it may restrict access or verify a peer"
+	templateHint = "there is no nginx to run a template, so move the directives that you added to it into nginx_http_include or nginx_proxy_include, and remove the flag"
 )
 
 // Review classifies a Kong node's settings as both planes would at startup. values maps setting names
@@ -70,6 +71,9 @@ func (l *loader) classifyUnimplementedSettings() {
 	l.readDirectives()
 	l.readDaemon()
 	l.classifyLoginSettings()
+	if l.hasTemplate {
+		l.addFinding(templateFlag, templateFlag, "flag --nginx-conf", Restricts, unsupportedMessage(Restricts, templateHint))
+	}
 	for _, s := range stricterValues {
 		if text := l.resolvedText(s.name); slices.Contains(s.values, text) && lookupKey(l.plane, s.name) != nil {
 			source := l.values[s.name].source

@@ -37,6 +37,13 @@ func (l *loader) readFlags(args []string) (flagSet, error) {
 			}
 			continue
 		}
+		if name == templateFlag && takesTemplateFlag(l.args) {
+			l.hasTemplate = true
+			if !inline {
+				i++
+			}
+			continue
+		}
 		if name == "watch" && takesWatchFlag(l.args) {
 			name = "declarative_config_watch"
 		}
@@ -94,10 +101,22 @@ func startsFlag(word, dashes string) bool {
 
 // takesWatchFlag reports whether --watch stands for declarative_config_watch in a command.
 func takesWatchFlag(args []string) bool {
+	return isCommand(args, "start", "restart", "docker-start", "check")
+}
+
+// templateFlag is Kong's --nginx-conf, which names a template of the whole nginx configuration.
+const templateFlag = "nginx_conf"
+
+func takesTemplateFlag(args []string) bool {
+	return isCommand(args, "start", "restart", "docker-start", "check", "prepare", "reload")
+}
+
+// isCommand reports whether args begin with one of the named commands.
+func isCommand(args []string, names ...string) bool {
 	if len(args) > 0 && args[0] == "kong" {
 		args = args[1:]
 	}
-	return len(args) > 0 && slices.Contains([]string{"start", "restart", "docker-start", "check"}, args[0])
+	return len(args) > 0 && slices.Contains(names, args[0])
 }
 
 // isIgnoredKongFlag recognizes flags of Kong's commands that are common in scripts and container files

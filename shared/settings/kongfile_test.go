@@ -48,6 +48,33 @@ func TestOnlyKongsFilesMayHaveUnknownKeys(t *testing.T) {
 	}
 }
 
+func TestOnlyKongTriesItsSecondDefaultFile(t *testing.T) {
+	for asKong, want := range map[bool]string{
+		false: "/etc/sluice/sluice.conf /etc/kong/kong.conf",
+		true:  "/etc/sluice/sluice.conf /etc/kong/kong.conf /etc/kong.conf",
+	} {
+		if got := strings.Join(settings.Options{AsKong: asKong}.DefaultFiles(), " "); got != want {
+			t.Errorf("AsKong = %t: the default files are %s, want %s", asKong, got, want)
+		}
+	}
+}
+
+func TestNginxTemplateIsRefusedUnlessIgnored(t *testing.T) {
+	for _, command := range []string{"start", "kong restart", "kong docker-start", "check", "prepare", "reload"} {
+		for _, flag := range []string{" --nginx-conf custom.template", " --nginx-conf=custom.template"} {
+			args := strings.Fields(command + flag)
+			_, err := load(t, settings.DataPlane, nil, args...)
+			if err == nil || !strings.Contains(err.Error(), "nginx_http_include") || !strings.Contains(err.Error(), "add nginx_conf to ignore_settings") {
+				t.Errorf("%v: Load returned %v, want both remedies", args, err)
+			}
+			s := mustLoad(t, settings.DataPlane, []string{"SLUICE_IGNORE_SETTINGS=nginx_conf"}, args...)
+			if got := strings.Join(s.Args(), " "); got != command || len(s.Warnings()) != 1 {
+				t.Errorf("%v: got the command %q and warnings %q, want %q and one warning", args, got, s.Warnings(), command)
+			}
+		}
+	}
+}
+
 func TestHyphenInAKeyIsAnUnderscore(t *testing.T) {
 	path := writeSettingsFile(t, "log-level = warn\npluginserver_names = my-go\npluginserver_my-go_query_cmd = my-go -dump\n"+
 		"nginx_proxy_auth-basic = on\nignore_settings = nginx_proxy_auth-basic")

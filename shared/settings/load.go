@@ -21,6 +21,9 @@ var (
 // lets Sluice use an existing Kong installation's file.
 var DefaultFiles = []string{"/etc/sluice/sluice.conf", "/etc/kong/kong.conf"}
 
+// SecondKongFile is where Kong looks after /etc/kong/kong.conf.
+const SecondKongFile = "/etc/kong.conf"
+
 // Options specifies the sources of the settings.
 type Options struct {
 	// Plane is ControlPlane or DataPlane.
@@ -37,6 +40,20 @@ type Options struct {
 	// SingleProcess means that both planes run in this process: the other plane's settings are
 	// accepted, and some defaults differ.
 	SingleProcess bool
+	// AsKong means that the program stands in for Kong's: any file may have unknown keys, and
+	// SecondKongFile follows DefaultFiles.
+	AsKong bool
+}
+
+// DefaultFiles returns the files to try if no --conf is given.
+func (o Options) DefaultFiles() []string {
+	switch {
+	case o.Files != nil:
+		return o.Files
+	case o.AsKong:
+		return append(slices.Clip(DefaultFiles), SecondKongFile)
+	}
+	return DefaultFiles
 }
 
 // value is a setting's text and its source.
@@ -127,7 +144,7 @@ func (l *loader) readSources(running *Settings) error {
 	}
 	switch {
 	case running == nil:
-		err = l.readFiles(flags.conf, l.options.Files)
+		err = l.readFiles(flags.conf)
 	case running.file != "":
 		err = l.readFile(running.file)
 	}
@@ -150,6 +167,8 @@ type loader struct {
 	findings         []Finding
 	groups           []ignoredGroup
 	assignments      []assignment
+	// hasTemplate is set by the flag --nginx-conf.
+	hasTemplate bool
 	// ignored is the value of ignore_settings.
 	ignored []string
 	// skipped holds the settings that were skipped because ignore_settings lists them.
@@ -177,14 +196,11 @@ func (l *loader) addProblem(key, source, format string, args ...any) {
 	l.problems = append(l.problems, Problem{Key: key, Source: source, Message: fmt.Sprintf(format, args...)})
 }
 
-func (l *loader) readFiles(conf string, defaults []string) error {
+func (l *loader) readFiles(conf string) error {
 	if conf != "" {
 		return l.readFile(conf)
 	}
-	if defaults == nil {
-		defaults = DefaultFiles
-	}
-	for _, path := range defaults {
+	for _, path := range l.options.DefaultFiles() {
 		err := l.readFile(path)
 		if err == nil || !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -216,7 +232,7 @@ func (l *loader) readFile(path string) error {
 func (l *loader) readText(path string, text []byte) {
 	l.file = path
 	ignored := l.addIgnoredGroup("settings in " + path)
-	strict := !isKongFile(path)
+	strict := !l.options.AsKong && !isKongFile(path)
 	lines, bad := parseFile(string(text))
 	for _, line := range bad {
 		if l.ownerOf(line.key) == unknownOwner {
