@@ -4,6 +4,7 @@
 # mount namespaces that disappear with it.
 #
 # If no engine can run, it prints the reason and succeeds, unless CI=true and Docker is not installed.
+# DEMO_ONLY=kong builds and tests only the image sluice/kong.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 PATH="$PATH:/usr/sbin:/sbin"
@@ -250,15 +251,28 @@ find_compose() {
   fi
 }
 
+# kong_image tests sluice/kong.
+kong_image() {
+  say "the replacement for Kong's image"
+  scripts/kong-image-test.sh "sluice/kong:$DEMO_TAG"
+  scripts/kong-chart-test.sh "sluice/kong:$DEMO_TAG"
+}
+
 # demo also runs as a separate process.
 demo() {
+  if [ "${DEMO_ONLY:-}" = kong ]; then
+    VERSION=$DEMO_TAG scripts/images.sh sluice
+    kong_image
+    return
+  fi
   VERSION=$DEMO_NEXT_TAG scripts/images.sh controlplane dataplane demo
   VERSION=$DEMO_TAG scripts/images.sh
-  for image in {sluice,controlplane,dataplane}:"$DEMO_TAG" "sluice:$DEMO_TAG-shell"; do check_image "sluice/$image"; done
+  for image in {sluice,kong,controlplane,dataplane}:"$DEMO_TAG" "sluice:$DEMO_TAG-shell"; do check_image "sluice/$image"; done
   say 'images are built; a single DB-less container'
   single_container
   say "the pod of Kong's chart with the image changed"
   scripts/kong-chart-test.sh "sluice/sluice:$DEMO_TAG"
+  kong_image
   say 'a deployment of Kong with the names of the images changed'
   kong_file
   say 'a quick start with Docker'

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Builds the images sluice/sluice (also with a shell, as VERSION-shell), sluice/controlplane, sluice/dataplane and
-# sluice/demo with plain `docker build`, pulling nothing. Arguments select a subset: sluice, controlplane ...
+# Builds the images sluice/sluice (also with a shell, as VERSION-shell and as sluice/kong), sluice/controlplane,
+# sluice/dataplane and sluice/demo with plain `docker build`, pulling nothing. Arguments select a subset: sluice,
+# controlplane ...
 #
 # VERSION is stamped into the binaries and used as a tag, in addition to "latest". PLATFORM is linux/amd64 or
 # linux/arm64 (default: this machine's). REPOSITORY is the part of the image names before the slash (default: sluice).
@@ -115,14 +116,14 @@ gateway_image() { # gateway_image NAME BINARY PREFIX LIMIT_MB
   make_image "$1" '' "$4" Dockerfile "$stage/$1" --build-arg "PLANE=$3"
 }
 
-# shell_image LIMIT_MB takes static binaries from this machine, or from BUSYBOX and BASH_STATIC.
-shell_image() {
+# shell_images LIMIT_MB takes static binaries from this machine, or from BUSYBOX and BASH_STATIC.
+shell_images() {
   local rootfs=$stage/shell/rootfs busybox=${BUSYBOX:-} bash=${BASH_STATIC:-} name
   if [ "linux/$arch" = "$(go env GOHOSTOS)/$(go env GOHOSTARCH)" ]; then
     busybox=${busybox:-$(command -v busybox || true)} bash=${bash:-$(command -v bash-static || true)}
   fi
   if [ -z "$busybox" ] || [ -z "$bash" ] || ldd "$busybox" >/dev/null 2>&1; then
-    echo "images: skipping the shell variant: install busybox-static and bash-static, or set BUSYBOX and BASH_STATIC to static linux/$arch binaries" >&2
+    echo "images: skipping the shell variant and $repository/kong: install busybox-static and bash-static, or set BUSYBOX and BASH_STATIC to static linux/$arch binaries" >&2
     [ "${CI:-}" != true ]
     return
   fi
@@ -147,6 +148,16 @@ shell_image() {
   install -m 755 deploy/docker/entrypoint.sh "$rootfs/docker-entrypoint.sh"
   ln -s docker-entrypoint.sh "$rootfs/entrypoint.sh"
   make_image sluice -shell "$1" shell.Dockerfile "$stage/shell" --build-arg "BASE=$repository/sluice:$version"
+  kong_image "$1"
+}
+
+kong_image() { # kong_image LIMIT_MB
+  local rootfs=$stage/kong/rootfs
+  mkdir -p "$rootfs" "$stage/kong/state"
+  install -m 755 deploy/docker/kong-entrypoint.sh "$rootfs/docker-entrypoint.sh"
+  install -m 755 deploy/docker/entrypoint.sh "$rootfs/sluice-entrypoint.sh"
+  ln -s /var/lib/sluice/gateway/logs "$stage/kong/state/logs"
+  make_image kong '' "$1" kong.Dockerfile "$stage/kong" --build-arg "BASE=$repository/sluice:$version-shell"
 }
 
 # The size limits are up to 10% above the measured sizes, to catch a heavy new dependency.
@@ -154,7 +165,7 @@ for image in "${images[@]}"; do
   case $image in
     sluice)
       gateway_image sluice sluice gateway 102
-      shell_image 106
+      shell_images 106
       ;;
     controlplane) gateway_image controlplane sluice-controlplane controlplane 92 ;;
     dataplane) gateway_image dataplane sluice-dataplane dataplane 63 ;;
@@ -165,7 +176,7 @@ for image in "${images[@]}"; do
       make_image demo '' 20 demo.Dockerfile "$stage/demo"
       ;;
     *)
-      echo "images: unknown image $image: expected sluice, controlplane, dataplane or demo" >&2
+      echo "images: unknown image $image: expected sluice (which includes kong), controlplane, dataplane or demo" >&2
       exit 2
       ;;
   esac

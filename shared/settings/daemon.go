@@ -6,8 +6,12 @@ var daemonSettings = []string{"nginx_daemon", "nginx_main_daemon"}
 // readDaemon reads daemonSettings. One that is neither on nor off is reported as ignored.
 func (l *loader) readDaemon() {
 	for _, name := range daemonSettings {
-		if on, err := parseBool(l.resolvedText(name)); err == nil {
+		text := l.resolvedText(name)
+		on, err := parseBool(text)
+		if err == nil {
 			l.foreground = !on
+		}
+		if err == nil || text == "" { // an image can empty a variable of its base, but not remove it
 			l.named[name] = true
 		}
 	}
