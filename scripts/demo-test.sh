@@ -256,6 +256,9 @@ kong_image() {
   say "the replacement for Kong's image"
   scripts/kong-image-test.sh "sluice/kong:$DEMO_TAG"
   scripts/kong-chart-test.sh "sluice/kong:$DEMO_TAG"
+  say 'a Kong on PostgreSQL with the name of the image changed'
+  KONG_PROXY_PORT=$(free_port) KONG_ADMIN_PORT=$(free_port) KONG_GUI_PORT=$(free_port) scripts/kong-postgres-test.sh "${COMPOSE[@]}"
+  nothing_left sluice-kong-postgres-test
 }
 
 # demo also runs as a separate process.

@@ -41,9 +41,10 @@ func TestComposeV1(t *testing.T) {
 	program := testkit.Program(t, "docker-compose")
 	t.Setenv("STORE_PASSWORD", "example")
 	for dir, files := range map[string][]string{
-		".":    {"-f", "docker-compose.yml"},
-		"ha":   {"-f", "docker-compose.yml"},
-		"kong": {"-f", "docker-compose.yml", "-f", "sluice.yml"},
+		".":             {"-f", "docker-compose.yml"},
+		"ha":            {"-f", "docker-compose.yml"},
+		"kong":          {"-f", "docker-compose.yml", "-f", "sluice.yml"},
+		"kong-postgres": {"-f", "docker-compose.yml", "-f", "sluice.yml"},
 	} {
 		command := exec.CommandContext(t.Context(), program, append(files, "config", "--quiet")...)
 		command.Dir = dir
@@ -68,7 +69,7 @@ func serviceEnviron(s types.ServiceConfig) []string {
 func checkSettings(t *testing.T, s types.ServiceConfig) *settings.Settings {
 	t.Helper()
 	plane := settings.DataPlane
-	if strings.HasPrefix(s.Image, "sluice/controlplane:") {
+	if strings.HasPrefix(s.Image, "sluice/controlplane:") || strings.HasPrefix(s.Image, "sluice/kong:") {
 		plane = settings.ControlPlane
 	}
 	loaded, err := settings.Load(settings.Options{Plane: plane, Environ: serviceEnviron(s), Files: []string{}})
@@ -137,7 +138,15 @@ func TestDemoComposeFile(t *testing.T) {
 
 // Moving a Kong deployment to Sluice changes only the image names.
 func TestKongComposeOverride(t *testing.T) {
-	before, after := loadProject(t, "kong", "docker-compose.yml"), loadProject(t, "kong", "docker-compose.yml", "sluice.yml")
+	for dir, images := range map[string]int{"kong": 4, "kong-postgres": 3} {
+		t.Run(dir, func(t *testing.T) { checkOverride(t, dir, images) })
+	}
+}
+
+// checkOverride checks that sluice.yml in dir changes a number of images, and nothing else.
+func checkOverride(t *testing.T, dir string, images int) {
+	t.Helper()
+	before, after := loadProject(t, dir, "docker-compose.yml"), loadProject(t, dir, "docker-compose.yml", "sluice.yml")
 	changed := 0
 	for name, s := range after.Services {
 		old := before.Services[name]
@@ -153,14 +162,14 @@ func TestKongComposeOverride(t *testing.T) {
 			t.Errorf("%s: more changed than its image: %s", name, diff)
 		}
 	}
-	if changed != 4 || len(after.Services) != len(before.Services) {
+	if changed != images || len(after.Services) != len(before.Services) {
 		t.Errorf("%d images changed", changed)
 	}
-	text, err := os.ReadFile("kong/sluice.yml")
+	text, err := os.ReadFile(dir + "/sluice.yml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if other := regexp.MustCompile(`(?m)^(#.*|services:|  [a-z-]+:|    image: sluice/(controlplane|dataplane):\S+)?\n`).ReplaceAll(text, nil); len(other) > 0 {
-		t.Errorf("kong/sluice.yml changes more than names of images: %s", other)
+	if other := regexp.MustCompile(`(?m)^(#.*|services:|  [a-z-]+:|    image: sluice/(controlplane|dataplane|kong):\S+)?\n`).ReplaceAll(text, nil); len(other) > 0 {
+		t.Errorf("sluice.yml changes more than names of images: %s", other)
 	}
 }
