@@ -45,8 +45,8 @@ func TestKongComposeSettingsKeepTheStore(t *testing.T) {
 		g.expect("kong reload", 0, "skipped "+setting+": it is ignored")
 		g.admin.must("GET", "/consumers/declared", nil, 404)
 		g.expect("check", 0, "ignored "+setting+":")
-		if listed := g.admin.get("/clustering/problems").list("data"); len(listed) > 0 {
-			t.Errorf("problems = %v, want none", listed)
+		if listed := g.admin.get("/clustering/problems").list("data"); len(listed) != 1 || listed[0]["check"] != "store_is_local" {
+			t.Errorf("problems = %v, want only that pg_host is not used", listed)
 		}
 		g.stop()
 		expectAllWords(t, g.proc.Output(), "ignored "+setting+":")
