@@ -14,6 +14,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/explain"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
@@ -237,6 +238,10 @@ func TestGroupQuotaBesideAnEarlyLimit(t *testing.T) {
 		}
 		if want := []int{200, 200, 429, 200, 401, 429}; !slices.Equal(got, want) {
 			t.Errorf("by %s: got %v, want %v", by, got, want)
+		}
+		quotas, err := g.plans.Current().Quotas(t.Context(), plan.QuotaQuery{Consumer: setupUsers["alice"], Nodes: 1})
+		if err != nil || len(quotas) != 2 || len(quotas[0].Replaces) > 0 {
+			t.Errorf("by %s: Quotas() = %+v, %v, want both limits, of which neither replaces the other", by, quotas, err)
 		}
 	}
 }

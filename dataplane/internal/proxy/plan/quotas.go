@@ -49,6 +49,12 @@ func (p *Plan) Quotas(ctx context.Context, q QuotaQuery) (out []LimiterQuotas, e
 	}
 	x.ConsumerGroups = p.ConsumerGroups(q.Consumer)
 	configs := p.limitersOf(q, x.ConsumerGroups)
+	early := p.configsBeforeLogin(configs)
+	// canReplace reports whether two configs compete. One that is log-only never displaces one that enforces.
+	canReplace := func(higher, lower *Instance) bool {
+		runsAnyway := early[lower] && isPerConsumer(higher)
+		return higher.Plugin == lower.Plugin && (!higher.IsLogOnly() || lower.IsLogOnly()) && !runsAnyway
+	}
 	var running []*Instance
 	for n, i := range configs {
 		if err := ctx.Err(); err != nil {
@@ -106,9 +112,29 @@ func (p *Plan) limitersOf(q QuotaQuery, groups []*entity.ConsumerGroup) (configs
 	return configs
 }
 
-// canReplace reports whether two configs compete. One that is log-only never displaces one that enforces.
-func canReplace(higher, lower *Instance) bool {
-	return higher.Plugin == lower.Plugin && (!higher.IsLogOnly() || lower.IsLogOnly())
+func isPerConsumer(i *Instance) bool {
+	at := scopeOf(i.Entity)
+	return at.consumer != "" || at.group != ""
+}
+
+// configsBeforeLogin returns the general configs that some route runs before it knows the consumer. It looks only if
+// one of limiters could replace them.
+func (p *Plan) configsBeforeLogin(limiters []*Instance) map[*Instance]bool {
+	if !slices.ContainsFunc(limiters, isPerConsumer) {
+		return nil
+	}
+	found := map[*Instance]bool{}
+	for r := range p.routing[requests].all {
+		if !r.Chain.Ordered {
+			continue
+		}
+		for i := range r.Chain.Steps {
+			if s := &r.Chain.Steps[i]; s.BeforeLogin {
+				found[s.Base] = true
+			}
+		}
+	}
+	return found
 }
 
 // covers reports whether the routes of one config include all those of another.

@@ -49,6 +49,25 @@ func (r *routing) listenerTable(l *Listener) *routeTable {
 // count returns the number of routes.
 func (r *routing) count() int { return r.router.Len() + r.attached.Len() }
 
+// all yields every route.
+func (r *routing) all(yield func(*Route) bool) {
+	for _, page := range r.routes.pages {
+		if page == nil {
+			continue
+		}
+		for _, route := range page {
+			if route != nil && !yield(route) {
+				return
+			}
+		}
+	}
+	for _, route := range r.attached.All {
+		if !yield(route) {
+			return
+		}
+	}
+}
+
 // route returns the route with the given id, or nil if no router has it.
 func (r *routing) route(id string) *Route {
 	if slot, ok := r.router.Slot(id); ok {
