@@ -59,6 +59,7 @@ func TestUsageHasEveryRowAndOnlyReadableNames(t *testing.T) {
 		"reads-bob":       {[]string{allow("/consumers/" + bob.String())}, "A B robert"},
 		"reads-all-usage": {[]string{allow("/consumers/*/usage")}, "A alice B robert"},
 		"picks-alice":     {[]string{allow("/consumers/" + alice.String() + "/usage")}, "A alice"},
+		"picks-by-name":   {[]string{allow("/consumers/robert/usage")}, "B robert"},
 		"picks-elsewhere": {[]string{allow("/consumers/x/usage") + `,"workspace":"elsewhere"`}, "A B"},
 		"reads-elsewhere": {[]string{allow("/consumers/*") + `,"workspace":"elsewhere"`}, "A B"},
 		"resets-alice":    {[]string{`"endpoint":"/consumers/alice/usage","actions":"delete"`}, "A B"},
@@ -88,4 +89,5 @@ func TestUsageHasEveryRowAndOnlyReadableNames(t *testing.T) {
 	g.wantStatus(400, "only-usage", "GET /usage?username=alice", "GET /usage?consumer=alice", "GET /usage?search=alice")
 	g.wantStatus(204, g.root, "DELETE /consumers/robert")
 	g.wantStatus(200, "only-usage", "GET /usage").wantBody(bob.String()).wantAbsent("robert")
+	g.wantStatus(200, "picks-by-name", "GET /usage").wantAbsent(bob.String()) // the name may be another's now
 }

@@ -37,11 +37,20 @@ func (c *Call) FindEntity(def *entity.Def, name string) (schema.Object, error) {
 
 // CanReadEntity reports whether the caller may read an entity of a workspace, or the path below it.
 func (c *Call) CanReadEntity(workspace string, def *entity.Def, o schema.Object, below ...string) bool {
+	return c.canReadAt(workspace, def, o, schema.GetString(o, "id"), below)
+}
+
+// CanReadEntityByName is CanReadEntity for the path that has the entity's name in place of its ID.
+func (c *Call) CanReadEntityByName(workspace string, def *entity.Def, o schema.Object, below ...string) bool {
+	name := schema.GetString(o, def.Schema.EndpointKey)
+	return name != "" && !IsUUID(name) && c.canReadAt(workspace, def, o, name, below)
+}
+
+func (c *Call) canReadAt(workspace string, def *entity.Def, o schema.Object, key string, below []string) bool {
 	g := c.Caller.Grant
-	id, _ := o["id"].(string)
 	return g == nil || g.Principal.Allows(access.Attributes{
 		Action: access.Read, Area: access.Entities, Workspace: workspace,
-		Path: append([]string{def.Schema.Collection(), id}, below...), Aliases: aliasesOf(def, o),
+		Path: append([]string{def.Schema.Collection(), key}, below...), Aliases: aliasesOf(def, o),
 	})
 }
 

@@ -23,16 +23,21 @@ func visibilityOf(c *rest.Call) visibility {
 // showsCounts reports whether a consumer is listed.
 func (v visibility) showsCounts(consumer schema.Object) bool {
 	if v.narrowed {
-		return v.c.CanReadEntity(v.c.WorkspaceName, entity.Consumers, consumer, belowConsumer)
+		return v.canRead(consumer, belowConsumer)
 	}
 	return !v.c.IsDeniedEntity(entity.Consumers, consumer, belowConsumer)
 }
 
 // withVisibleNames returns a consumer, without its names unless the caller may read them at its own endpoints.
 func (v visibility) withVisibleNames(consumer schema.Object) schema.Object {
-	workspace := v.c.WorkspaceName
-	if v.c.CanReadEntity(workspace, entity.Consumers, consumer, belowConsumer) || v.c.CanReadEntity(workspace, entity.Consumers, consumer) {
+	if v.canRead(consumer, belowConsumer) || v.canRead(consumer) {
 		return v.c.WithoutDeniedNames(consumer)
 	}
 	return schema.Object{"id": consumer["id"], "username": nil, "custom_id": nil}
+}
+
+// canRead reports whether the caller may read a consumer, or the path below it, by its ID or by its username.
+func (v visibility) canRead(consumer schema.Object, below ...string) bool {
+	workspace := v.c.WorkspaceName
+	return v.c.CanReadEntity(workspace, entity.Consumers, consumer, below...) || v.c.CanReadEntityByName(workspace, entity.Consumers, consumer, below...)
 }
