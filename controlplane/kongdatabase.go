@@ -28,11 +28,22 @@ func (c *ControlPlane) copyKongDatabase(ctx context.Context) error {
 	return nil
 }
 
-// backUpKong writes the backup of a store that has Kong's configuration, or nothing if there are no tables of Kong.
+// backUpKong writes the backup of a store that has Kong's configuration, or nothing if the store must start empty.
 func (c *ControlPlane) backUpKong(ctx context.Context, backup io.Writer) error {
 	log := c.log.Named("store")
+	if err := state.RequireNoLocalStore(ctx, c.s); err != nil {
+		return err
+	}
+	record, err := state.OpenRecord(c.s)
+	if err != nil {
+		return err
+	}
+	if record.Lineage() != "" { // Kong's tables lack its revocations; the empty store will count as lost
+		log.Warn("Kong's configuration is not copied, because this control plane has used another store", "to_copy_it", "sluice migrate --replace")
+		return nil
+	}
 	var report strings.Builder
-	err := c.o.migrateToBackup(ctx, Migration{Report: &report, Progress: io.Discard}, backup)
+	err = c.o.migrateToBackup(ctx, Migration{Report: &report, Progress: io.Discard}, backup)
 	switch {
 	case errors.Is(err, kongdb.ErrNoKong):
 		log.Warn("the store starts empty", "reason", err)
@@ -94,7 +105,7 @@ func (c *ControlPlane) openKongWatcher(ctx context.Context) error {
 	c.kongWatcher = &kongdb.Watcher{
 		Store: c.store, Pool: c.pool, Schema: c.s.String("pg_schema"), Kinds: migrate.KindNames(c.kinds), Logger: c.log.Named("store"),
 	}
-	return c.kongWatcher.CheckOwner(ctx)
+	return c.kongWatcher.ClaimStore(ctx)
 }
 
 // IsBootstrapped reports whether the database of use_kong_database has a store or Kong's tables. It waits for the
@@ -132,5 +143,5 @@ func Bootstrap(ctx context.Context, o Options) (created bool, err error) {
 	if done, err := IsBootstrapped(ctx, o); done || err != nil {
 		return false, err
 	}
-	return state.Create(ctx, o.Settings, nil, func(io.Writer) error { return nil })
+	return state.Create(ctx, o.Settings, nil, func(io.Writer) error { return state.RequireNoLocalStore(ctx, o.Settings) })
 }

@@ -96,6 +96,8 @@ func (o Options) runMigrate(ctx context.Context, c *command.Invocation) error {
 		return command.UsageError("migrate: --kubernetes cannot be used with --output, --kong-version or --skip-plugins")
 	case !m.Kubernetes && (m.Values != "" || m.TakeoverValues != ""):
 		return command.UsageError("migrate: --values and --takeover-values require --kubernetes")
+	case !m.IsURL() && strings.Contains(m.From, "password="): // other errors would quote it
+		return command.UsageError("migrate: --from: expected a database as postgres://USER@HOST/DATABASE")
 	case strings.Contains(m.From, "\n"):
 		return command.UsageError("migrate: --from and -f take one source; put several files in a folder")
 	case m.GatewayClass != "" && !m.Kubernetes:

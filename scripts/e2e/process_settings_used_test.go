@@ -61,6 +61,7 @@ func TestEverySettingIsRead(t *testing.T) {
 		// Shared code reads settings for the planes that call it.
 		for call, from := range map[string][]string{
 			".ClusterIdentity(":      {"shared/tlsutil/tlssource/parse.go"},
+			"settings.Load(":         {"shared/settings/kongdatabase.go"},
 			"resolver.Start(":        {"shared/resolver/settings.go"},
 			"serverblock.NewPolicy(": {"shared/serverblock", "shared/settings/server.go", "shared/settings/classify.go"},
 		} {

@@ -138,18 +138,23 @@ func TestKongDatabaseIsCopiedOnce(t *testing.T) {
 
 func TestKongDatabaseWrittenAfterTheCopy(t *testing.T) {
 	t.Parallel()
-	db := newKongDatabase(t, postgrestest.New(t))
+	db := newKongDatabase(t, postgrestest.New(t),
+		"INSERT INTO oauth2_credentials (id, consumer_id, name, client_id, client_secret) VALUES ("+kongAlice+", "+kongAlice+", 'app', 'id', 'secret')",
+		"INSERT INTO oauth2_tokens (credential_id, access_token, token_type, expires_in, created_at, ttl) VALUES ("+kongAlice+", 'revoked', 'bearer', 3600, now(), now() + interval '1 h')",
+	)
 	g := db.gateway().startAndWait()
 	g.awaitKey("alice-key", 200)
+	g.admin.get("/oauth2_tokens/revoked")
 
-	db.run("UPDATE keyauth_credentials SET key = 'rotated'", "INSERT INTO oauth2_tokens (access_token, ttl) VALUES ('t', now())", "DELETE FROM cluster_events")
+	db.run("UPDATE keyauth_credentials SET key = 'rotated'", "DELETE FROM oauth2_tokens", "DELETE FROM cluster_events")
 	g.awaitProblem("these tables differ: keyauth_credentials\"", true)
 	g.awaitOutput("migrate --replace")
 	g.awaitKey("alice-key", 200)
 	g.expect("migrate", 3, "--replace", "--mark-copied")
 	g.admin.must("POST", "/consumers", object{"username": "trial"}, 201)
-	g.expect("migrate --replace --dry-run", 0, "update 1 and delete 1")
-	g.expect("migrate --replace", 0, "1 deleted")
+	g.expect("migrate --replace --dry-run", 0, "update 1 and delete 2")
+	g.expect("migrate --replace", 0, "2 deleted")
+	g.admin.must("GET", "/oauth2_tokens/revoked", nil, 404)
 	g.awaitKey("alice-key", 401)
 	g.awaitKey("rotated", 200)
 	g.awaitProblem("kong_changed", false)
@@ -259,9 +264,79 @@ func TestKongDatabaseHoldsOneStore(t *testing.T) {
 	t.Parallel()
 	db := newKongDatabase(t, postgrestest.New(t))
 	db.run("ALTER SCHEMA public RENAME TO staging", "CREATE SCHEMA public")
+	db.gateway().expect("migrations bootstrap", 1, "the schema staging has them")
+	db.gateway("KONG_PG_SCHEMA=stagin").expect("start", 1, "the schema staging has them")
 	g := db.gateway("KONG_PG_SCHEMA=staging").startAndWait()
 	g.awaitKey("alice-key", 200)
-	db.gateway("KONG_PG_SCHEMA=production").expect("start", 1, "belongs to the Kong in the schema staging")
+	db.gateway("KONG_PG_SCHEMA=production").expect("start", 1, "belongs to the installation in the schema staging")
+	g.stop()
+
+	db.run("DROP SCHEMA sluice, staging CASCADE")
+	db.gateway("KONG_PG_SCHEMA=first").startAndWait()
+	db.gateway("KONG_PG_SCHEMA=second").expect("start", 1, "belongs to the installation in the schema first")
+}
+
+func TestKongDatabaseNeverReplacesAStoreByItself(t *testing.T) {
+	t.Parallel()
+	db := newKongDatabase(t, postgrestest.New(t))
+	g := db.gateway("SLUICE_USE_KONG_DATABASE=off")
+	g.expect("migrate --from "+db.URL(), 0)
+	g.startAndWait()
+	g.admin.must("POST", "/consumers/alice/key-auth", object{"key": "new-key"}, 201)
+	g.admin.must("DELETE", "/consumers/alice/key-auth/alice-key", nil, 204)
+	g.stop()
+	backup := filepath.Join(t.TempDir(), "backup.db")
+	g.expect("backup "+backup, 0)
+
+	g.env = append(g.env, "SLUICE_USE_KONG_DATABASE=on")
+	g.expect("start", 1, "sluice.db has a configuration", "restore")
+	g.expect("restore "+backup, 0)
+	g.startAndWait()
+	g.awaitKey("new-key", 200)
+	g.awaitKey("alice-key", 401)
+	g.stop()
+
+	db.run("DROP SCHEMA sluice CASCADE")
+	if err := os.Remove(filepath.Join(g.prefix, "sluice.db")); err != nil {
+		t.Fatal(err)
+	}
+	g.start()
+	g.awaitKey("new-key", 200)
+	g.awaitOutput("control plane started")
+	g.awaitProblem("store_lost", true)
+	g.awaitKey("alice-key", 401)
+	g.expect("migrate --replace", 0)
+	g.awaitOutput("has used another store")
+	g.admin.get("/key-auths/alice-key")
+}
+
+func TestKongDatabaseOfAnOldKongIsMarkedAsCopied(t *testing.T) {
+	t.Parallel()
+	db := newKongDatabase(t, postgrestest.New(t), "UPDATE schema_meta SET last_executed = '014_230_to_270', executed = '{}'")
+	g := db.gateway()
+	g.expect("migrate --from "+saveText(t, filepath.Join(t.TempDir(), "kong.yml"), "_format_version: '3.0'\nconsumers: [{username: alice}]"), 0)
+	g.startAndWait()
+	g.awaitProblem("has not copied", true)
+	g.expect("migrate --mark-copied", 0)
+	db.run("DELETE FROM basicauth_credentials")
+	g.awaitProblem("these tables differ: basicauth_credentials\"", true)
+}
+
+func TestKongDatabaseWithTheEntitiesOfALuaPlugin(t *testing.T) {
+	t.Parallel()
+	db := newKongDatabase(t, postgrestest.New(t),
+		"CREATE TABLE badges AS SELECT "+kongService+"::uuid AS id, "+kongAlice+"::uuid AS consumer_id, "+kongService+"::uuid AS tenant_id")
+	dir := t.TempDir()
+	folder := filepath.Join(dir, "kong/plugins/badge")
+	if err := os.MkdirAll(folder, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	saveText(t, filepath.Join(folder, "handler.lua"), `return {PRIORITY = 1, VERSION = "1"}`)
+	saveText(t, filepath.Join(folder, "schema.lua"), `return {name = "badge", fields = {{config = {type = "record", fields = {}}}}}`)
+	saveText(t, filepath.Join(folder, "daos.lua"), `return {{name = "badges", primary_key = {"id"}, fields = {
+		{id = require("kong.db.schema.typedefs").uuid}, {consumer = {type = "foreign", reference = "consumers"}}, {tenant_id = {type = "string", uuid = true}}}}}`)
+	g := db.gateway("KONG_PLUGINS=bundled,badge", "KONG_LUA_PACKAGE_PATH="+dir+"/?.lua").startAndWait()
+	wantSubset(t, "badges", g.admin.get("/consumers/alice/badges").field("data"), []any{map[string]any{"tenant_id": strings.Trim(kongService, "'")}})
 }
 
 func TestKongDatabaseVerifiesTLS(t *testing.T) {

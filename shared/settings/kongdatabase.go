@@ -115,7 +115,7 @@ func (l *loader) kongSSLMode() string {
 // warnOfUnusedDatabase reports the settings that were meant to move the store out of its local file.
 func (l *loader) warnOfUnusedDatabase() {
 	var names []string
-	remedy := "to store it there, and copy Kong's configuration if the database has any, set use_kong_database = on (SLUICE_USE_KONG_DATABASE=on)"
+	remedy := "to store it there, set use_kong_database = on (SLUICE_USE_KONG_DATABASE=on)"
 	for _, group := range l.groups {
 		for key, shown := range group.names {
 			switch {

@@ -3,12 +3,14 @@ package state
 import (
 	"context"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/standing"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/pgpool"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/postgres"
@@ -71,4 +73,27 @@ func Postgres(st store.Store) *postgres.Store {
 		return st
 	}
 	return nil
+}
+
+// RequireNoLocalStore returns an error if the prefix has a store file with a configuration, which a new store in Kong's
+// database would silently replace.
+func RequireNoLocalStore(ctx context.Context, s *settings.Settings) error {
+	local := s.Without("store_url")
+	backend, err := Backend(local, nil)
+	if err != nil {
+		return err
+	}
+	if exists, err := backend.Exists(ctx); !exists || err != nil {
+		return err
+	}
+	opened, err := backend.Open(ctx)
+	if err != nil {
+		return err
+	}
+	head, err := opened.Position()
+	if err := errors.Join(err, opened.Close()); err != nil || !head.HasEntities() {
+		return err
+	}
+	return fmt.Errorf("%s has a configuration; to keep it, run \"backup\" without use_kong_database and then \"restore\" with it; "+
+		"to start over from Kong's tables, delete that file and any %s beside it", backend, standing.RecordFile)
 }

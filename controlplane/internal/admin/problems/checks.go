@@ -107,7 +107,7 @@ var checks = map[check]struct{ severity, title, fix string }{
 	diskUnwritable:      {Error, "Node cannot save its configuration", "Free space in its prefix, or make it writable. Do not restart it while the control plane is down."},
 	storeUnwritable:     {Error, "Store not writable", "Free space in the prefix, or restore the connection to a writable PostgreSQL. After a disk error, restart the control plane."},
 	ignoredStoreOption:  {Warning, "Ignored store option", "Remove the option from store_url, and restart the control plane."},
-	storeIsLocal:        {Warning, "Store is not in PostgreSQL", "Set that, or remove the ignored settings. Then restart the control plane."},
+	storeIsLocal:        {Warning, "Store is not in PostgreSQL", "Remove the ignored settings, or set that and move the store there with backup and restore."},
 	kongChanged:         {Error, "Kong has changes that were not copied", KongChangedFix},
 	storeLost:           {Error, "Store lost", "Stop the control plane and restore a backup, or apply the whole configuration. To refill the store with single writes, first run: sluice nodes release. To serve this store as it is, run: sluice nodes release --force"},
 	controlPlaneDown:    {Warning, "Control plane down", "Check that it runs and can reach PostgreSQL."},

@@ -29,9 +29,6 @@ func (m *migration) readDatabase(ctx context.Context) (from source, err error) {
 	if from.version == "3.14" { // a lower bound, and 3.15 reads conditions differently
 		from.version = ""
 	}
-	if len(kong.Documents) == 0 {
-		return from, nil
-	}
 	wasCopied := stored.Record.ID != "" && stored.Record.ID == kong.Record.ID
 	copiesTwice := wasCopied && !m.Replace && m.Output == ""
 	switch {
@@ -42,9 +39,11 @@ func (m *migration) readDatabase(ctx context.Context) (from source, err error) {
 		}
 		verdict.PrintLine(m.Report, "Marked Kong's tables as copied. Nothing was copied.")
 		return from, nil
+	case len(kong.Documents) == 0:
+		return from, nil
 	case copiesTwice && maps.Equal(stored.Record.Hashes, kong.Record.Hashes):
 		from.isSettled = true
-		verdict.PrintLine(m.Report, "Kong has not changed since it was copied. Nothing was copied; --replace copies it again.")
+		verdict.PrintLine(m.Report, "Apart from rows that expire, Kong has not changed since it was copied. Nothing was copied; --replace copies it again.")
 		return from, nil
 	case copiesTwice:
 		return from, blockedError("Kong has changed since it was copied: pass --replace to discard the changes made in Sluice and copy again, " +
@@ -84,7 +83,7 @@ func (m *migration) readTables(ctx context.Context, kinds kongdb.Kinds) (*kongdb
 		return nil, fmt.Errorf("read %s: %w", connector, err)
 	}
 	kong.Record.Database = connector.String()
-	kong.Record.CopiedAt = time.Now().UTC().Truncate(time.Second)
+	kong.Record.CopiedAt = time.Now().UTC()
 	return kong, nil
 }
 

@@ -20,12 +20,17 @@ type copyState struct {
 }
 
 // KindNames sorts the kinds by whether a document can have them.
-func KindNames(kinds *entity.Kinds) (names kongdb.Kinds) {
+func KindNames(kinds *entity.Kinds) kongdb.Kinds {
+	names := kongdb.Kinds{Fields: map[string][]string{}}
 	for _, def := range kinds.All() {
+		kind := def.Kind()
 		if def.Hidden || def.Schema.NotExported {
-			names.Internal = append(names.Internal, def.Kind())
-		} else {
-			names.Declarable = append(names.Declarable, def.Kind())
+			names.Internal = append(names.Internal, kind)
+			continue
+		}
+		names.Declarable = append(names.Declarable, kind)
+		for i := range def.Schema.Fields {
+			names.Fields[kind] = append(names.Fields[kind], def.Schema.Fields[i].Name)
 		}
 	}
 	return names

@@ -66,7 +66,7 @@ func (s *snapshot) readDocuments(ctx context.Context, v version, o Options) (doc
 	size := 0
 	for _, t := range s.tablesIn(configuration, o.Kinds) {
 		var workspace, entity string
-		rows, _ := s.tx.Query(ctx, s.selectEntities(t))
+		rows, _ := s.tx.Query(ctx, s.selectEntities(t, o.Kinds.Fields[kindOf(t.name)]))
 		_, err := pgx.ForEachRow(rows, []any{&id, &workspace, &entity}, func() error {
 			owners := []*Document{byID[workspace]}
 			if t.name == sharedTable {
@@ -94,8 +94,9 @@ func (s *snapshot) readDocuments(ctx context.Context, v version, o Options) (doc
 
 func (s *snapshot) sqlName(table string) string { return pgx.Identifier{s.schema, table}.Sanitize() }
 
-// selectEntities returns the query for the ID, the workspace's ID and the declarative form of each row.
-func (s *snapshot) selectEntities(t *table) string {
+// selectEntities returns the query for the ID, the workspace's ID and the declarative form of each row. known has
+// the names of the kind's fields.
+func (s *snapshot) selectEntities(t *table, known []string) string {
 	id := "''"
 	if t.has("id") {
 		id = "coalesce(r.id::text, '')"
@@ -110,11 +111,11 @@ func (s *snapshot) selectEntities(t *table) string {
 	// Only the columns that are NULL are omitted. A null within a config is a value.
 	return fmt.Sprintf(`SELECT %s, coalesce(%s::text, ''),
 		(SELECT jsonb_object_agg(name, value) FROM (VALUES %s) fields (name, value) WHERE value <> 'null')::text
-		FROM %s r WHERE %s ORDER BY 1`, id, s.workspaceOf(t), strings.Join(t.fields(), ", "), t.sql, strings.Join(conditions, " AND "))
+		FROM %s r WHERE %s ORDER BY 1`, id, s.workspaceOf(t), strings.Join(t.fields(known), ", "), t.sql, strings.Join(conditions, " AND "))
 }
 
 // fields returns an SQL row of name and JSON value for each column that is a field.
-func (t *table) fields() (fields []string) {
+func (t *table) fields(known []string) (fields []string) {
 	for i, name := range t.columns {
 		column := "r." + pgx.Identifier{name}.Sanitize()
 		value := column
@@ -126,7 +127,7 @@ func (t *table) fields() (fields []string) {
 			value = "ceil(extract(epoch FROM " + column + " - now()))::bigint" // rounded up, since 0 means forever
 		case isTime(t.types[i]):
 			value = "floor(extract(epoch FROM " + column + "))::bigint"
-		case endsInID && t.types[i] == "uuid":
+		case endsInID && t.types[i] == "uuid" && !slices.Contains(known, name):
 			name = reference
 		}
 		fields = append(fields, fmt.Sprintf("(%s, to_jsonb(%s))", quoteLiteral(name), value))

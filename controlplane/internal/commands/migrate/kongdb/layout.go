@@ -1,6 +1,7 @@
 package kongdb
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,7 +39,7 @@ type table struct {
 // if they are not Kong's.
 func inSnapshot(ctx context.Context, conn *pgx.Conn, schema string, read func(*snapshot) error) error {
 	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginSnapshot}, func(tx pgx.Tx) error {
-		resolved, err := resolveSchema(ctx, tx, schema)
+		resolved, err := resolveSchema(ctx, conn, schema)
 		if err != nil {
 			return err
 		}
@@ -55,12 +56,12 @@ func inSnapshot(ctx context.Context, conn *pgx.Conn, schema string, read func(*s
 }
 
 // resolveSchema replaces "" with the user's current schema.
-func resolveSchema(ctx context.Context, tx pgx.Tx, schema string) (string, error) {
+func resolveSchema(ctx context.Context, conn *pgx.Conn, schema string) (string, error) {
 	if schema != "" {
 		return schema, nil
 	}
 	// For a user named sluice, the store's schema comes first.
-	err := tx.QueryRow(ctx, "SELECT coalesce((array_remove(current_schemas(false), 'sluice'))[1]::text, 'public')").Scan(&schema)
+	err := conn.QueryRow(ctx, "SELECT coalesce((array_remove(current_schemas(false), 'sluice'))[1]::text, 'public')").Scan(&schema)
 	return schema, err
 }
 
@@ -104,8 +105,24 @@ func (s *snapshot) hasRows(ctx context.Context, t *table) (found bool, err error
 // Exists reports whether a schema has Kong's tables. "" means the user's current schema.
 func Exists(ctx context.Context, conn *pgx.Conn, schema string) (bool, error) {
 	err := inSnapshot(ctx, conn, schema, func(*snapshot) error { return nil })
+	err = explainNoKong(ctx, conn, err)
 	if errors.Is(err, ErrNoKong) {
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// explainNoKong replaces ErrNoKong with another error if Kong's tables are in another schema. An empty store
+// would take the place of their copy.
+func explainNoKong(ctx context.Context, conn *pgx.Conn, cause error) error {
+	if !errors.Is(cause, ErrNoKong) {
+		return cause
+	}
+	var other string
+	err := conn.QueryRow(ctx, `SELECT coalesce(min(n.nspname::text), '') FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+		JOIN pg_attribute a ON a.attrelid = c.oid WHERE c.relname = 'schema_meta' AND a.attname = 'subsystem'`).Scan(&other)
+	if err != nil || other == "" {
+		return cmp.Or(err, cause)
+	}
+	return fmt.Errorf("%s, but the schema %s has them; name that in pg_schema or in the URL's search_path, or use another database", cause.Error(), other)
 }

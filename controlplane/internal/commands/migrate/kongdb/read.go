@@ -30,7 +30,7 @@ type Configuration struct {
 	Errors, Warnings []string
 }
 
-// Read reads Kong's configuration from one snapshot. It returns ErrNoKong if there is none.
+// Read reads Kong's configuration from one snapshot. It returns ErrNoKong if the database has none.
 func Read(ctx context.Context, conn *pgx.Conn, o Options) (*Configuration, error) {
 	c := &Configuration{}
 	err := inSnapshot(ctx, conn, o.Schema, func(s *snapshot) error {
@@ -38,14 +38,14 @@ func Read(ctx context.Context, conn *pgx.Conn, o Options) (*Configuration, error
 		if err != nil {
 			return err
 		}
-		if refusal != "" {
-			c.Errors = []string{refusal}
-			return nil
-		}
 		if c.Record, err = s.record(ctx, o.Kinds); err != nil {
 			return err
 		}
 		c.Record.Version = v.String()
+		if refusal != "" {
+			c.Errors = []string{refusal}
+			return nil
+		}
 		if err := c.reportUncopied(ctx, s, o); err != nil {
 			return err
 		}
@@ -57,7 +57,7 @@ func Read(ctx context.Context, conn *pgx.Conn, o Options) (*Configuration, error
 		}
 		return nil
 	})
-	return c, err
+	return c, explainNoKong(ctx, conn, err)
 }
 
 // reportUncopied names the tables that have rows which no document has.

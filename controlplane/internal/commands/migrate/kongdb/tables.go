@@ -10,6 +10,8 @@ import (
 type Kinds struct {
 	// Declarable kinds can be in a document. Internal are the others.
 	Declarable, Internal []string
+	// Fields has the names of each declarable kind's fields.
+	Fields map[string][]string
 }
 
 // role says what becomes of a table's rows.

@@ -49,33 +49,56 @@ type observation struct {
 	// writes changes when the server counts a write to the tables, or truncates, creates or drops one.
 	writes int64
 	at     time.Time
+	// copiedAt is that of the store's record before the check. A newer record needs a newer observation.
+	copiedAt time.Time
 }
 
-// CheckOwner returns an error if the store is the copy of another Kong in the same database. Two installations
-// that differ only in pg_schema must not end up with one configuration.
-func (w *Watcher) CheckOwner(ctx context.Context) error {
-	copied, err := w.copied()
-	if err != nil || copied.ID == "" {
-		return err
-	}
-	return w.Pool.Slow.Do(ctx, func(conn *pgx.Conn) error {
-		err := inSnapshot(ctx, conn, copied.Schema, func(s *snapshot) error {
-			id, err := s.installationID(ctx)
-			if err != nil || id != copied.ID {
-				return err
-			}
-			own, err := resolveSchema(ctx, s.tx, w.Schema)
-			if err != nil || own == s.schema {
-				return err
-			}
-			return fmt.Errorf("pg_schema: the store in this database belongs to the Kong in the schema %s, not %s; "+
-				"a database holds one store, so give this installation another database", s.schema, own)
-		})
-		if errors.Is(err, ErrNoKong) {
-			return nil
-		}
+// ClaimStore records the schema in a store that has copied no Kong. It returns an error if the store belongs to
+// another schema: two installations that differ only in pg_schema must not end up with one configuration.
+func (w *Watcher) ClaimStore(ctx context.Context) error {
+	var own string
+	err := w.Pool.Slow.Do(ctx, func(conn *pgx.Conn) (err error) {
+		own, err = resolveSchema(ctx, conn, w.Schema)
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	owner, err := w.copied()
+	if err == nil && owner.Schema == "" {
+		_, err = w.Store.Update(ctx, store.Info{}, func(tx store.WriteTx) (err error) {
+			if owner, err = LoadRecord(tx); err != nil || owner.Schema != "" {
+				return err
+			}
+			owner.Schema = own
+			return SaveRecord(tx, owner)
+		})
+	}
+	if err != nil || owner.Schema == own {
+		return err
+	}
+	if owner.ID != "" { // the copy may be from another database
+		if isHere, err := w.hasKong(ctx, &owner); err != nil || !isHere {
+			return err
+		}
+	}
+	return fmt.Errorf("pg_schema: the store in this database belongs to the installation in the schema %s, not %s; "+
+		"a database holds one store, so correct pg_schema or use another database", owner.Schema, own)
+}
+
+// hasKong reports whether the Kong of a record is in this database.
+func (w *Watcher) hasKong(ctx context.Context, r *Record) (bool, error) {
+	var id string
+	err := w.Pool.Slow.Do(ctx, func(conn *pgx.Conn) error {
+		return inSnapshot(ctx, conn, r.Schema, func(s *snapshot) (err error) {
+			id, err = s.installationID(ctx)
+			return err
+		})
+	})
+	if errors.Is(err, ErrNoKong) {
+		return false, nil
+	}
+	return id == r.ID, err
 }
 
 func (w *Watcher) copied() (r Record, err error) {
@@ -90,7 +113,7 @@ func (w *Watcher) copied() (r Record, err error) {
 func (w *Watcher) Difference() string {
 	current := w.current.Load()
 	copied, err := w.copied()
-	if current == nil || !current.hasKong || err != nil {
+	if current == nil || !current.hasKong || err != nil || !copied.CopiedAt.Equal(current.copiedAt) {
 		return ""
 	}
 	all := maps.Clone(current.record.Hashes)
@@ -141,15 +164,21 @@ func (w *Watcher) Run(ctx context.Context) error {
 func (w *Watcher) check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
+	copied, err := w.copied()
+	if err != nil {
+		return err
+	}
 	return w.Pool.Slow.Do(ctx, func(conn *pgx.Conn) error {
-		next := &observation{at: time.Now()}
+		next := &observation{at: time.Now(), copiedAt: copied.CopiedAt}
 		// In its own transaction, so that the snapshot has every write that was counted.
 		err := conn.QueryRow(ctx, `SELECT coalesce(sum(pg_stat_get_tuples_inserted(oid) + pg_stat_get_tuples_updated(oid) + pg_stat_get_tuples_deleted(oid)
 			+ pg_relation_filenode(oid)::bigint), 0)::bigint FROM pg_class WHERE relname = ANY ($1::name[]) AND relkind = 'r'`, w.tableNames()).Scan(&next.writes)
 		if err != nil {
 			return err
 		}
-		if last := w.current.Load(); last != nil && last.writes == next.writes && time.Since(last.at) < rehashInterval {
+		last := w.current.Load()
+		isUnchanged := last != nil && last.writes == next.writes && last.copiedAt.Equal(next.copiedAt)
+		if isUnchanged && time.Since(last.at) < rehashInterval {
 			return nil
 		}
 		err = inSnapshot(ctx, conn, w.Schema, func(s *snapshot) (err error) {

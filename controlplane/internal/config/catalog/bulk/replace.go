@@ -220,7 +220,8 @@ func (r *replacer) isRetained(k *model.Kind, id string, body []byte) bool {
 	if r.w.ProtectManaged && managed.Is(body) {
 		return true
 	}
-	if !k.Schema.Runtime {
+	isInSource := r.isMigration && !k.Schema.NotExported // such as an OAuth token that Kong has revoked
+	if !k.Schema.Runtime || isInSource {
 		return false
 	}
 	o, err := k.Schema.Decode(body)
