@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/migrate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/migrate/kongdb"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 )
 
 // copyKongDatabase creates the store from Kong's tables, if use_kong_database applies and there is no store.
@@ -74,7 +74,7 @@ func (c *ControlPlane) rehearseKongCopy(ctx context.Context, prefix string) erro
 	if backup.Len() == 0 {
 		return nil
 	}
-	return os.WriteFile(filepath.Join(prefix, state.StoreFile), backup.Bytes(), 0o600)
+	return atomicfile.Write(filepath.Join(prefix, state.StoreFile), backup.Bytes(), 0o600)
 }
 
 // createStore creates the store in Kong's database with the result of a migration, unless it exists.

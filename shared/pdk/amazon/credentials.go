@@ -57,7 +57,7 @@ func newHostCredentials(region string, requireIMDSv2 bool) *cachedProvider {
 	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
 		h.platform = failing(errors.New("web identity: AWS_ROLE_ARN is not set"))
 	case off == "" || off == "false":
-		h.platform = named("instance", ec2rolecreds.New(func(o *ec2rolecreds.Options) { o.Client = h.metadata })) //nolint:forbidigo // uses a client from package dial
+		h.platform = named("instance", ec2rolecreds.New(func(o *ec2rolecreds.Options) { o.Client = h.metadata }))
 	default:
 		h.platform = failing(errors.New("none found on this host"))
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -117,9 +118,9 @@ func TestConfiguredSourceIsTheOnlySource(t *testing.T) {
 			h := newHost(t)
 			h.write("config", "[default]\nregion = us-east-2\n")
 			first := sources[0]
-			for i := len(sources) - 1; i >= 0; i-- {
+			for i, source := range slices.Backward(sources) {
 				if set&(1<<i) != 0 {
-					first = sources[i]
+					first = source
 					first.configure(h)
 				}
 			}
