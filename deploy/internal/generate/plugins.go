@@ -32,7 +32,7 @@ Each page lists the fields under ` + "`config`" + `, an example for a declarativ
 
 - *required*: has no default, and must be set whenever its parent is.
 - *vault*: accepts a [vault reference](../how-to/vaults.md).
-- *secret*: a password or key, which forms hide. Other strings are also [masked](../../SECURITY.md#masking) unless they are public.
+- *secret*: a password or key, which forms hide. Other strings are also [masked](../security/secrets.md#masking) unless they are public.
 - *extra*: not in Kong 3.9, so responses and dumps omit it until you set it.
 
 | Plugin | Priority | Purpose | Fields not or only partly supported |

@@ -1,4 +1,4 @@
-// Package isolation keeps a caller's writes inside its workspace, as SECURITY.md describes. It
+// Package isolation keeps a caller's writes inside its workspace, as docs/security/tenants.md describes. It
 // wraps the store and checks the net effect of each transaction, so the same rules hold for
 // every write path: single entities, nested endpoints, /config and rollbacks. It does not
 // validate entities or authorize endpoints.
