@@ -1,5 +1,5 @@
 example: {remove: {headers: [X-Powered-By], json: [internal_id]}}
-failure: With `remove` or `replace` rules for the body, one that [cannot be edited](../traffic/bodies.md#transformers) causes a 502.
+failure: With `remove` or `replace` rules for the body, one that [cannot be edited](../traffic/bodies.md#bodies-that-cannot-be-edited) causes a 502.
 reach_reviewed: true
 cases:
   - config: {remove: {json: [a]}}
