@@ -187,7 +187,7 @@ func TestKongDatabaseThatCannotBeCopied(t *testing.T) {
 		{`UPDATE plugins SET config = config || '{"only_from": []}'`, `000000000021] "key-auth"`, ""},
 		{"UPDATE schema_meta SET pending = '{005_390_to_3100}' WHERE subsystem = 'key-auth'", "kong migrations finish", ""},
 		{"UPDATE schema_meta SET last_executed = '014_230_to_270', executed = '{014_230_to_270}'", "Kong 2.7", ""},
-		{"DROP TABLE schema_meta; CREATE TABLE schema_migrations (id text, migrations text[]); ALTER TABLE plugins ADD api_id uuid", "older than Kong 1.1", ""},
+		{"DROP TABLE schema_meta, workspaces", "older than Kong 1.1", ""},
 		{"UPDATE routes SET ws_id = " + kongAlice, "which does not exist", ""},
 	} {
 		server.SQL(t, "DROP SCHEMA IF EXISTS public, sluice CASCADE; CREATE SCHEMA public")

@@ -149,7 +149,7 @@ func checkVersion(version string) error {
 	var major int
 	if _, err := fmt.Sscanf(version, "%d", &major); err == nil && major < oldestVersion {
 		return fmt.Errorf("the server's version is %s, but the store needs %d or later; use a newer server, and copy Kong's "+
-			"configuration from this one with: sluice migrate --from postgres://USER@HOST/DATABASE", version, oldestVersion)
+			"configuration from this one with: PGPASSWORD=... sluice migrate --from postgres://USER@HOST/DATABASE", version, oldestVersion)
 	}
 	return nil
 }

@@ -47,8 +47,8 @@ func inSnapshot(ctx context.Context, conn *pgx.Conn, schema string, read func(*s
 		if err := s.listTables(ctx); err != nil {
 			return err
 		}
-		isAncient := s.tables["schema_migrations"].has("migrations") && s.tables["plugins"].has("api_id") // before Kong 1.0
-		if !s.tables["schema_meta"].has("subsystem") && !isAncient {
+		hasEntities := s.tables["consumers"].has("custom_id") && s.tables["plugins"].has("consumer_id") // Kong 0.x has no schema_meta
+		if !s.tables["schema_meta"].has("subsystem") && !hasEntities {
 			return fmt.Errorf("%w in the schema %s", ErrNoKong, s.schema)
 		}
 		return read(s)

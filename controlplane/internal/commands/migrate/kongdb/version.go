@@ -49,7 +49,8 @@ func (s *snapshot) readVersion(ctx context.Context) (v version, refusal string, 
 	case v == version{}:
 		refusal = `Kong's tables are incomplete, or older than Kong 1.1; with the image of Kong 2.8 or later, run "kong migrations up" and "kong migrations finish"`
 	case v.before(oldestVersion):
-		refusal = fmt.Sprintf("the tables are those of Kong %s; upgrade Kong to %s or later, or copy from its Admin API with: sluice migrate --from http://HOST:8001", v, oldestVersion)
+		refusal = fmt.Sprintf("the tables are those of Kong %s; upgrade Kong to %s or later, "+
+			`or copy from its Admin API with "sluice migrate --from http://HOST:8001", and then run "sluice migrate --mark-copied"`, v, oldestVersion)
 	}
 	return v, refusal, nil
 }
