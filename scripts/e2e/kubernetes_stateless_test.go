@@ -3,6 +3,7 @@ package e2e
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -48,6 +49,12 @@ func newSharedCertificate(t *testing.T) (flags []string) {
 }
 
 func (k *kubeFixture) startStateless(settings ...string) *statelessPlane {
+	k.t.Helper()
+	return k.startStatelessFrom("", settings...)
+}
+
+// startStatelessFrom takes the binary from dir, or the current one for "".
+func (k *kubeFixture) startStatelessFrom(dir string, settings ...string) *statelessPlane {
 	t := k.t
 	t.Helper()
 	link, err := relay.New(strings.TrimPrefix(k.URL, "https://"))
@@ -55,7 +62,7 @@ func (k *kubeFixture) startStateless(settings ...string) *statelessPlane {
 	t.Cleanup(func() { _ = link.Close() })
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	k.must(os.WriteFile(kubeconfig, []byte(strings.Replace(readDoc(t, k.Kubeconfig), k.URL, "https://"+link.Address(), 1)), 0o600))
-	c := prepareCluster(t, "", t.TempDir(), slices.Concat(statelessFlags(), settings, []string{"--kubeconfig", kubeconfig, "--kubernetes_trusted_namespaces=default"})...)
+	c := prepareCluster(t, dir, t.TempDir(), slices.Concat(statelessFlags(), settings, []string{"--kubeconfig", kubeconfig, "--kubernetes_trusted_namespaces=default"})...)
 	c.control.start()
 	return &statelessPlane{c, link, &client{t: t, base: c.status}}
 }
@@ -209,5 +216,45 @@ func TestStatelessSettings(t *testing.T) {
 		if err := checkContains(out, "kubernetes_lease: requires "+want); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// A rolling upgrade or rollback passes the Lease between versions, whether the leader releases it or falls silent.
+func TestUpgradeFromReleaseSharesTheLease(t *testing.T) {
+	release := releaseBinaries(t)
+	if exec.CommandContext(t.Context(), filepath.Join(release, "sluice-controlplane"), "check", "--prefix", t.TempDir(), "--kubernetes_lease=").Run() != nil {
+		t.Skip("the release has no kubernetes_lease")
+	}
+	k := newKubeFixture(t)
+	certificate := newSharedCertificate(t)
+	var generation float64
+	awaitNextTerm := func(p *statelessPlane) {
+		t.Helper()
+		p.awaitStatus("/metrics", "\nsluice_controlplane_leader 1")
+		p.awaitReady()
+		next := p.probe.must("GET", "/status", nil, 200).number("sluice", "generation")
+		if next <= generation {
+			t.Fatalf("generation %.0f follows %.0f, want a higher one", next, generation)
+		}
+		generation = next
+	}
+	leader := k.startStatelessFrom(release, certificate...)
+	awaitNextTerm(leader)
+	standby := k.startStateless(certificate...)
+	for _, releases := range []bool{true, true, false, false} {
+		standby.awaitReady()
+		standby.awaitStatus("/metrics", "\nsluice_controlplane_leader 0")
+		standby.must("GET", "/routes", nil, 200, statelessToken) // through the leader's address in the Lease
+		if releases {
+			leader.control.stop()
+			awaitNextTerm(standby)
+		} else {
+			leader.link.Set(relay.Stall)
+			awaitNextTerm(standby)
+			leader.link.Set(relay.Pass)
+			leader.awaitDeposed()
+		}
+		leader.control.start()
+		leader, standby = standby, leader
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/go-logr/logr"
 	"github.com/hashicorp/go-hclog"
 	coordinationv1 "k8s.io/api/coordination/v1"
 )
@@ -74,7 +73,7 @@ func (c *candidate) eligible() error {
 func (c *candidate) serves() bool { return c.term.Load() > 0 && !c.finished.Load() && c.Stale() == nil }
 
 func (s *server) start(t *testing.T, name string) *candidate {
-	ctx, stop := context.WithCancel(logr.NewContext(t.Context(), logr.Discard()))
+	ctx, stop := context.WithCancel(t.Context())
 	c := &candidate{server: s, stop: stop}
 	c.Elector = New(Options{Lock: c, Identity: name, Address: name, Eligible: c.eligible, Logger: hclog.NewNullLogger()})
 	var running sync.WaitGroup
@@ -103,7 +102,7 @@ func TestTakeover(t *testing.T) {
 		"stop":         {fault: func(l, _ *candidate) { l.stop() }, wait: interval, standby: true},
 		"partition":    {fault: func(l, _ *candidate) { l.cutOff.Store(true) }, wait: expiry, standby: true},
 		"unfit leader": {fault: func(l, _ *candidate) { l.unfit.Store(true) }, wait: expiry, standby: true},
-		"healed partition": {wait: 3 * interval, standby: true, deposed: true, fault: func(l, _ *candidate) {
+		"healed partition": {wait: interval, standby: true, deposed: true, fault: func(l, _ *candidate) {
 			l.cutOff.Store(true)
 			time.Sleep(expiry)
 			l.cutOff.Store(false)
