@@ -135,6 +135,45 @@ func TestGoogleSecretManager(t *testing.T) {
 	m.open(t, "gcp", config, map[string]string{"GCP_SERVICE_ACCOUNT": "key"}).expect(t, "{vault://my/db}", "error: GCP_SERVICE_ACCOUNT does not hold")
 }
 
+// The responses have the members that Google documents for versions.access and for errors.
+func TestGoogleSecretManagerResponses(t *testing.T) {
+	const version = `{"name":"projects/1234/secrets/db/versions/7","payload":%s}`
+	const failure = `{"error":{"code":%d,"message":%q,"status":%q,"details":[{"@type":"type.googleapis.com/google.rpc.ErrorInfo"}]}}`
+	refusal := func(code int, status, message string) string { return fmt.Sprintf(failure, code, message, status) }
+	for name, test := range map[string]struct {
+		status     int
+		body, want string
+	}{
+		"checksum":        {200, fmt.Sprintf(version, `{"data":"MTIzNDU2Nzg5","dataCrc32c":"3808858755"}`), "123456789"},
+		"zero checksum":   {200, fmt.Sprintf(version, `{"data":"MTIzNDU2Nzg5","dataCrc32c":"0"}`), "error: checksum"},
+		"largest secret":  {200, fmt.Sprintf(version, `{"data":"`+strings.Repeat("YWFh", 21845)+`YQ=="}`), strings.Repeat("a", 64<<10)},
+		"no payload":      {200, `{}`, "error: no value found"},
+		"web page":        {200, `<html>`, "error: not a version of a secret"},
+		"redirect":        {302, ``, "error: status 302: Found"},
+		"destroyed":       {400, refusal(400, "FAILED_PRECONDITION", "Secret Version is in DESTROYED state."), "error: status 400: Secret Version"},
+		"refused token":   {401, refusal(401, "UNAUTHENTICATED", "Request had invalid authentication credentials."), "error: status 401: Request had"},
+		"missing":         {404, refusal(404, "NOT_FOUND", "Secret not found or has no versions."), "error: no value found"},
+		"quota":           {429, refusal(429, "RESOURCE_EXHAUSTED", "Quota exceeded."), "error: status 429: Quota exceeded."},
+		"outage":          {503, refusal(503, "UNAVAILABLE", "The service is currently unavailable."), "error: status 503: The service"},
+		"proxy's failure": {502, `<html>`, "error: status 502: Bad Gateway"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newCloudMock(t)
+			var calls atomic.Int32
+			m.HandleFunc("/computeMetadata/", func(w http.ResponseWriter, _ *http.Request) { m.issue(w, true, `"expires_in":3599`) })
+			m.HandleFunc("GET /private/v1/projects/example.com:p/secrets/db/versions/latest:access", func(w http.ResponseWriter, r *http.Request) {
+				calls.Add(1)
+				w.Header().Set("Location", r.URL.Path)
+				respond(w, test.status, "%s", test.body)
+			})
+			m.open(t, "gcp", fields{"project_id": "example.com:p", "endpoint_url": m.url + "/private/"}, nil).expect(t, "{vault://my/db}", test.want)
+			if got := calls.Load(); got != 1 {
+				t.Errorf("%d calls, want 1", got)
+			}
+		})
+	}
+}
+
 func TestAzureKeyVault(t *testing.T) {
 	const resource = "https://vault.azure.net"
 	m := newCloudMock(t)

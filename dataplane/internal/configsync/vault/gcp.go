@@ -7,27 +7,28 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"net/http"
+	"net/url"
 	"regexp"
 	"strconv"
 	"strings"
 
-	secretmanager "cloud.google.com/go/secretmanager/apiv1"
-	"cloud.google.com/go/secretmanager/apiv1/secretmanagerpb"
 	"golang.org/x/oauth2"
-	"google.golang.org/api/googleapi"
-	"google.golang.org/api/option"
 
-	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/googleauth"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// gcp reads from Google Cloud Secret Manager.
+// maxGCPResponse bounds a response, in bytes. A secret has at most 64 KiB.
+const maxGCPResponse = 1 << 20
+
+// gcp reads from Google Cloud Secret Manager through its REST API.
 type gcp struct {
-	vaults  *Vaults
-	project string
-	client  *secretmanager.Client
+	vaults   *Vaults
+	project  string
+	endpoint *url.URL
+	client   *http.Client
 	// tokenClient always verifies certificates, because it sends the node's credentials.
 	tokenClient *http.Client
 	token       *oauth2.Token
@@ -42,20 +43,24 @@ func newGCP(v *Vaults, config []byte) (backend, error) {
 	if err := json.Unmarshal(config, &c); err != nil {
 		return nil, err
 	}
-	endpoint := strings.TrimSuffix(cmp.Or(c.Endpoint, "https://secretmanager.googleapis.com"), "/")
-	g := &gcp{vaults: v, project: c.Project, tokenClient: v.cloudClient(true)}
-	authorized := dial.NewClient(&oauth2.Transport{Source: g, Base: v.cloudClient(c.Verify).Transport}, 0) //nolint:forbidigo // wraps a transport from package dial
-	authorized.CheckRedirect = g.tokenClient.CheckRedirect                                                 // a redirect must not get the token
-	var err error
-	if g.client, err = secretmanager.NewRESTClient(context.Background(), option.WithEndpoint(endpoint), option.WithHTTPClient(authorized)); err != nil {
+	endpoint, err := url.Parse(strings.TrimSuffix(cmp.Or(c.Endpoint, "https://secretmanager.googleapis.com"), "/"))
+	if err != nil {
 		return nil, err
 	}
-	g.client.CallOptions.AccessSecretVersion = nil // the cache retries after neg_ttl
-	return g, nil
+	return &gcp{vaults: v, project: c.Project, endpoint: endpoint, client: v.cloudClient(c.Verify), tokenClient: v.cloudClient(true)}, nil
 }
 
-// Token implements oauth2.TokenSource with the token that access got.
-func (g *gcp) Token() (*oauth2.Token, error) { return g.token, nil }
+// gcpPayload is the API's SecretPayload.
+type gcpPayload struct {
+	Data []byte `json:"data"`
+	// Checksum is the CRC-32C of Data, or "". The API sends 64-bit integers as strings.
+	Checksum json.Number `json:"dataCrc32c"`
+}
+
+func (p *gcpPayload) isDamaged() bool {
+	sum := crc32.Checksum(p.Data, crc32.MakeTable(crc32.Castagnoli))
+	return p.Checksum != "" && p.Checksum.String() != strconv.FormatUint(uint64(sum), 10)
+}
 
 var gcpSecretName = regexp.MustCompile(`^[\w-]+$`)
 
@@ -73,14 +78,14 @@ func (g *gcp) read(ctx context.Context, r schema.Reference, _ []byte) (string, e
 		return "", err
 	case p == nil:
 		return "", ErrNotFound
-	case p.DataCrc32C != nil && p.GetDataCrc32C() != int64(crc32.Checksum(p.GetData(), crc32.MakeTable(crc32.Castagnoli))):
+	case p.isDamaged():
 		return "", errors.New("the secret does not match its checksum")
 	}
-	return string(p.GetData()), nil
+	return string(p.Data), nil
 }
 
 // access reads a version of a secret. It replaces a cached token that the API refuses.
-func (g *gcp) access(ctx context.Context, name string) (*secretmanagerpb.SecretPayload, error) {
+func (g *gcp) access(ctx context.Context, name string) (*gcpPayload, error) {
 	cached := g.token.Valid()
 	if !cached {
 		token, err := g.vaults.googleToken(context.WithValue(ctx, oauth2.HTTPClient, g.tokenClient))
@@ -92,17 +97,44 @@ func (g *gcp) access(ctx context.Context, name string) (*secretmanagerpb.SecretP
 		}
 		g.token = token
 	}
-	response, err := g.client.AccessSecretVersion(ctx, &secretmanagerpb.AccessSecretVersionRequest{Name: name})
-	refusal, ok := errors.AsType[*googleapi.Error](err)
-	if !ok {
-		return response.GetPayload(), err
+	status, body, err := g.get(ctx, "/v1/"+name+":access")
+	if err != nil {
+		return nil, err
 	}
-	if refusal.Code == http.StatusUnauthorized {
-		if g.token = nil; cached {
+	if status == http.StatusUnauthorized {
+		g.token = nil
+		if cached {
 			return g.access(ctx, name)
 		}
 	}
-	return nil, apiError("Secret Manager", refusal.Code, []byte(refusal.Body))
+	if status >= http.StatusMultipleChoices {
+		return nil, apiError("Secret Manager", status, body)
+	}
+	var version struct {
+		Payload *gcpPayload `json:"payload"`
+	}
+	if err := json.Unmarshal(body, &version); err != nil { // the error may quote the secret
+		return nil, errors.New("read from Secret Manager: the response is not a version of a secret")
+	}
+	return version.Payload, nil
+}
+
+// get calls the API once, because the cache retries after neg_ttl.
+func (g *gcp) get(ctx context.Context, path string) (status int, body []byte, err error) {
+	address := *g.endpoint
+	address.Path += path
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address.String(), nil)
+	if err != nil {
+		return 0, nil, err
+	}
+	g.token.SetAuthHeader(request)
+	response, err := g.client.Do(request)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer func() { _ = response.Body.Close() }() // read-only
+	body, err = io.ReadAll(io.LimitReader(response.Body, maxGCPResponse))
+	return response.StatusCode, body, err
 }
 
 // googleToken gets an access token with the first of these that exists: the key in GCP_SERVICE_ACCOUNT,
