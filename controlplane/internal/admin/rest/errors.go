@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
@@ -29,6 +30,23 @@ func NewError(status int, text string) error { return ResponseError{MessageRespo
 
 // ErrNotFound is the generic 404.
 var ErrNotFound = NewError(http.StatusNotFound, "Not found")
+
+// ErrNoWorkspace is what a client gets for a path whose workspace does not exist.
+var ErrNoWorkspace = errors.New("the workspace does not exist")
+
+// The message for ErrNoWorkspace, around the workspace's name. As in Kong, the response has no code.
+const (
+	noWorkspaceStart = "Workspace '"
+	noWorkspaceEnd   = "' not found"
+)
+
+// DecodeError returns the error that a response stands for, or nil if clients need only its status.
+func DecodeError(status int, message string) error {
+	if status == http.StatusNotFound && strings.HasPrefix(message, noWorkspaceStart) && strings.HasSuffix(message, noWorkspaceEnd) {
+		return ErrNoWorkspace
+	}
+	return nil
+}
 
 // errorResponse converts an error to a response and logs unexpected errors.
 func (s *Server) errorResponse(r *http.Request, err error) Response {

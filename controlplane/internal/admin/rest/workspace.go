@@ -59,7 +59,7 @@ func (c *Call) resolveWorkspace() error {
 	id, name, err := c.server.o.Catalog.Workspace(c.Ctx, c.WorkspacePrefix)
 	if errors.Is(err, reject.ErrNotFound) {
 		c.WorkspaceName = c.WorkspacePrefix
-		return NewError(http.StatusNotFound, "Workspace '"+c.WorkspacePrefix+"' not found")
+		return NewError(http.StatusNotFound, noWorkspaceStart+c.WorkspacePrefix+noWorkspaceEnd)
 	}
 	c.WorkspaceID, c.WorkspaceName = id, name
 	return err

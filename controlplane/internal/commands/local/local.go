@@ -19,6 +19,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/shared/dial"
 )
 
@@ -153,19 +154,30 @@ type ResponseError struct {
 }
 
 func (a *ResponseError) Error() string {
-	var body struct {
-		Message string `json:"message"`
-	}
 	if a.Status == http.StatusUnauthorized && a.sentToken {
 		return "the Admin API returned 401: the token is wrong, expired or revoked; pass a valid token in SLUICE_ADMIN_TOKEN or --admin-token"
 	}
 	if a.Status == http.StatusUnauthorized {
 		return "the Admin API returned 401: pass a valid token in SLUICE_ADMIN_TOKEN or --admin-token"
 	}
-	if json.Unmarshal(a.Body, &body) == nil && body.Message != "" {
-		return body.Message
+	if message := a.message(); message != "" {
+		return message
 	}
 	return fmt.Sprintf("the control plane returned %d: %.1000s", a.Status, a.Body)
+}
+
+// Unwrap returns the error that the response stands for, such as rest.ErrNoWorkspace, or nil.
+func (a *ResponseError) Unwrap() error { return rest.DecodeError(a.Status, a.message()) }
+
+// message returns the body's message, or "".
+func (a *ResponseError) message() string {
+	var body struct {
+		Message string `json:"message"`
+	}
+	if json.Unmarshal(a.Body, &body) != nil {
+		return ""
+	}
+	return body.Message
 }
 
 const maxResponseSize = 512 << 20

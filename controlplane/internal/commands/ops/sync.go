@@ -12,7 +12,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -126,7 +125,7 @@ var errNoSkip = errors.New("skipping consumers needs a newer control plane")
 var errNoSync = errors.New("the server has no " + rest.PathSync + ": check --admin-url, or upgrade the control plane")
 
 func explainMissingSync(err error) error {
-	if hasStatus(err, http.StatusNotFound) && !strings.HasPrefix(err.Error(), "Workspace") {
+	if hasStatus(err, http.StatusNotFound) && !errors.Is(err, rest.ErrNoWorkspace) {
 		return errNoSync
 	}
 	return err
