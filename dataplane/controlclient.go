@@ -195,7 +195,7 @@ func (d *DataPlane) runNodeCommand(name string, arguments json.RawMessage) (any,
 	case "log-level":
 		return map[string]any{"level": a.Level}, d.logLevel.Set(a.Level, time.Duration(a.Seconds*float64(time.Second)))
 	default:
-		return nil, fmt.Errorf("unknown node command %s", name)
+		return nil, fmt.Errorf("unknown node command %s", name) // control planes decode this text
 	}
 	if !a.On && d.server.Stopping() {
 		return nil, errors.New("the node is shutting down")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -174,17 +175,18 @@ func (s *requestSearch) add(reply *pdk.NodeReply, limit int) error {
 	return nil
 }
 
-// describeNodeError compares texts, because errors lose their identity between processes.
+// describeNodeError says why a node's requests are missing.
 func describeNodeError(err error) string {
-	switch text := err.Error(); {
-	case strings.Contains(text, "unknown node command trace"):
+	unknown, isUnknown := errors.AsType[*dispatch.UnknownCommandError](err)
+	switch {
+	case isUnknown && unknown.Name != "requests":
 		return "its version is too old to trace requests"
-	case strings.Contains(text, "unknown node command"):
+	case isUnknown:
 		return "its version is too old to keep recent requests"
-	case strings.HasSuffix(text, context.DeadlineExceeded.Error()):
+	case errors.Is(err, context.DeadlineExceeded):
 		return "no response within " + requestsTimeout.String()
 	default:
-		return text
+		return err.Error()
 	}
 }
 

@@ -3,7 +3,6 @@ package clustering
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strconv"
 	"testing"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/health"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -67,7 +67,7 @@ func TestSearchOfLargeFleetIsExactAndBounded(t *testing.T) {
 func TestSearchNamesMissingNodes(t *testing.T) {
 	f := &requestFleet{
 		replies: []pdk.NodeReply{
-			{NodeID: "old", Err: errors.New("unknown node command requests")},
+			{NodeID: "old", Err: dispatch.DecodeError("unknown node command requests")},
 			{NodeID: "slow", Err: fmt.Errorf("no response from the node: %w", context.DeadlineExceeded)},
 			{NodeID: "broken", Result: []byte(`{"data":[null]}`)},
 			{NodeID: "full", Result: []byte(`{"data":[{"started_at":1}],"truncated":true}`)},

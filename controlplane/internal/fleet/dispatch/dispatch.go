@@ -4,7 +4,6 @@ package dispatch
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -99,7 +98,7 @@ func (d *Dispatcher) Forward(ctx context.Context, peer string, r Request) []pdk.
 	for i, f := range forwarded {
 		replies[i] = pdk.NodeReply{NodeID: f.NodeID, Hostname: f.Hostname, Result: f.Result}
 		if f.Error != "" {
-			replies[i].Err = errors.New(f.Error)
+			replies[i].Err = DecodeError(f.Error)
 		}
 	}
 	return replies

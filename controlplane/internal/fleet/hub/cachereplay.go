@@ -1,7 +1,7 @@
 package hub
 
 import (
-	"strings"
+	"errors"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
@@ -93,7 +93,7 @@ func (s *Session) replayLocked(commands []dispatch.Request, done func()) {
 	s.queueCommandLocked(commands[0]).onReply = func(err error) {
 		s.replaying = false
 		switch {
-		case s.endedLocked(), err != nil && strings.Contains(err.Error(), "the node is busy"):
+		case s.endedLocked(), errors.Is(err, dispatch.ErrBusy):
 		case len(commands) > 1:
 			s.replayLocked(commands[1:], done)
 		default:

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -61,7 +62,7 @@ func (n *cachingNode) handle(s *hub.Session, d *hub.Delivery) {
 	switch {
 	case d.Command != nil && n.refusals > 0:
 		n.refusals--
-		s.CompleteCommand(d.Command.ID, nil, errors.New("the node is busy with other commands"))
+		s.CompleteCommand(d.Command.ID, nil, dispatch.ErrBusy)
 		return
 	case d.Command != nil:
 		maps.DeleteFunc(n.cache, func(key string, _ bool) bool { return d.Command.Arguments == nil || string(d.Command.Arguments) == key })

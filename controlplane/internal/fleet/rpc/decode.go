@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
@@ -31,7 +32,7 @@ func handleMessage(session *hub.Session, m *configv1.SyncRequest) error {
 		r := m.GetCommandResult()
 		var err error
 		if r.GetError() != "" {
-			err = errors.New(r.GetError())
+			err = dispatch.DecodeError(r.GetError())
 		}
 		session.CompleteCommand(r.GetId(), json.RawMessage(r.GetResult()), err)
 	case m.GetAck() != nil:

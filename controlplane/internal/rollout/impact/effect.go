@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -108,7 +108,7 @@ func Effect(ctx context.Context, fleet Fleet, d Draft) (json.RawMessage, error) 
 			return nil, fmt.Errorf("no data plane responded within %v", effectTimeout)
 		}
 	}
-	if strings.Contains(err.Error(), "unknown router command") {
+	if errors.As(err, new(*dispatch.UnknownCommandError)) {
 		return nil, errors.New("it needs a newer data plane")
 	}
 	return nil, fmt.Errorf("the data plane failed: %w", err)

@@ -3,12 +3,12 @@ package impact
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -35,7 +35,7 @@ func (f fleetOf) Nodes() (nodes []*nodelist.NodeInfo) {
 func (fleetOf) Command(ctx context.Context, node, _, name string, arguments any) (json.RawMessage, error) {
 	switch node {
 	case "old":
-		return nil, errors.New("unknown router command " + name)
+		return nil, &dispatch.UnknownCommandError{Target: "router", Name: name}
 	case "hung":
 		<-ctx.Done()
 		return nil, ctx.Err()

@@ -379,7 +379,7 @@ func (s *session) handleCommand(ctx context.Context, m *configv1.Command) {
 	select {
 	case s.slots <- struct{}{}:
 	default:
-		response.Error = "the node is busy with other commands"
+		response.Error = "the node is busy with other commands" // control planes decode this text
 		s.sendResult(response)
 		return
 	}
