@@ -208,9 +208,9 @@ func (c *checker) collect(u *graph.Unit) {
 		}
 		switch checked := c.objects[e.Object]; {
 		case c.fromFiles && e.Reason == "NoEndpoints":
-		case slices.Contains(checked.keys, ignoredKey(e)):
+		case slices.Contains(checked.keys, e.Key):
 		case e.Reason == "TuningKey":
-			checked.Tuning = append(checked.Tuning, cmp.Or(ignoredKey(e), e.Message))
+			checked.Tuning = append(checked.Tuning, cmp.Or(e.Key, e.Message))
 		case e.Reason == "IgnoredRateLimit":
 			checked.note(Different, e.Message, "replace it with limit-rps, limit-rpm or a rate limiting plugin")
 			c.result.Warnings = append(c.result.Warnings, "a rate limit of "+e.Object.String()+" would be lost")

@@ -115,13 +115,3 @@ func (c *checker) reportInstallation() {
 		}
 	}
 }
-
-// ignoredKey returns the key of a ConfigMap that an Event calls ignored, or "".
-func ignoredKey(e graph.Event) string {
-	rest, found := strings.CutPrefix(e.Message, "key ")
-	if !found || (e.Reason != "IgnoredKey" && e.Reason != "TuningKey") {
-		return ""
-	}
-	key, _, _ := strings.Cut(rest, " ")
-	return strings.TrimSuffix(key, ":")
-}

@@ -31,6 +31,8 @@ type Entity struct {
 type Event struct {
 	Object          Ref
 	Reason, Message string
+	// Key is the key of a ConfigMap that the Event calls ignored, or "".
+	Key string
 }
 
 // Progress tells whether the data planes serve a unit's entities.
@@ -140,7 +142,13 @@ func (v *View) Rejection() error {
 
 // Warn records a Warning Event for an object.
 func (v *View) Warn(object Ref, reason, format string, arguments ...any) {
-	v.output.Events = append(v.output.Events, Event{object, reason, OneLine(fmt.Sprintf(format, arguments...))})
+	v.WarnKey(object, "", reason, format, arguments...)
+}
+
+// WarnKey is Warn with an Event.Key.
+func (v *View) WarnKey(object Ref, key, reason, format string, arguments ...any) {
+	message := OneLine(fmt.Sprintf(format, arguments...))
+	v.output.Events = append(v.output.Events, Event{Object: object, Reason: reason, Message: message, Key: key})
 }
 
 // UnitName returns the name of the running unit.

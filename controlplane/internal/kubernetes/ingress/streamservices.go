@@ -47,7 +47,7 @@ func addStreamServices(v *graph.View, object *corev1.ConfigMap, protocol string)
 			v.Warn(s.ref, "NotServed", "key %s: sending the PROXY protocol to one Service is not supported", key)
 			continue
 		case protocol == "tcp" && parts[4] != "":
-			v.Warn(s.ref, "IgnoredKey", "key %s: PROXY has no effect here; give the port the flag proxy_protocol in stream_listen", key)
+			v.WarnKey(s.ref, key, "IgnoredKey", "key %s: PROXY has no effect here; give the port the flag proxy_protocol in stream_listen", key)
 		}
 		s.add(v, int(port), "", backend.Ref{
 			Service: graph.Name{Namespace: parts[1], Name: parts[2]}, Port: intstr.Parse(parts[3]),

@@ -137,17 +137,19 @@ func (r *reader) ignore(name, reason string) { r.report(lostBehavior, name, reas
 // report is ignore with an Event whose reason tells what is lost.
 func (r *reader) report(lost loss, name, why string) {
 	reason := "IgnoredKey"
+	key := r.configMapKey(name)
 	switch {
 	case slices.Contains(r.inherited, name):
 		return
 	case lost == lostLimit:
 		reason = "IgnoredRateLimit"
+		key = "" // a lost limit is always reported
 	case !r.readsConfigMap():
 		reason = "IgnoredAnnotation"
 	case lost == lostTuning:
 		reason = "TuningKey"
 	}
-	r.v.Warn(r.ref(), reason, "%s is ignored: %s", r.describe(name), why)
+	r.v.WarnKey(r.ref(), key, reason, "%s is ignored: %s", r.describe(name), why)
 }
 
 // ref returns the object that is being read.

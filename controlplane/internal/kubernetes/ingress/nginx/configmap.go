@@ -70,10 +70,18 @@ func (r *reader) describe(name string) string {
 	if !r.readsConfigMap() {
 		return "annotation " + Prefix + name
 	}
-	if strings.HasPrefix(name, "auth-") {
-		name = "global-" + name
+	return fmt.Sprintf("key %s of ConfigMap %s", r.configMapKey(name), r.v.Config().NginxConfigMap)
+}
+
+// configMapKey returns the key that stands for an annotation, or "" if an Ingress is being read.
+func (r *reader) configMapKey(name string) string {
+	switch {
+	case !r.readsConfigMap():
+		return ""
+	case strings.HasPrefix(name, "auth-"):
+		return "global-" + name
 	}
-	return fmt.Sprintf("key %s of ConfigMap %s", name, r.v.Config().NginxConfigMap)
+	return name
 }
 
 func readGlobals(v *graph.View, data map[string]string) globals {

@@ -21,7 +21,7 @@ func (e exemption) covers(path string) bool {
 func (r *reader) exemption(key string) exemption {
 	e := exemption(r.list(key, challengePrefix))
 	if !e.covers(challengePrefix + "/") {
-		r.v.Warn(r.ref(), "IgnoredKey", "%s applies, but ACME challenges are exempt although it does not list them", r.describe(key))
+		r.v.WarnKey(r.ref(), r.configMapKey(key), "IgnoredKey", "%s applies, but ACME challenges are exempt although it does not list them", r.describe(key))
 	}
 	return slices.DeleteFunc(e, func(prefix string) bool { return prefix == challengePrefix })
 }
