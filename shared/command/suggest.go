@@ -56,7 +56,7 @@ func unknownFlags(err error) []settings.Problem {
 	if !ok {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(invalid.Problems), func(p settings.Problem) bool { return !strings.HasPrefix(p.Message, "unknown") })
+	return slices.DeleteFunc(slices.Clone(invalid.Problems), func(p settings.Problem) bool { return !p.Unknown })
 }
 
 // misplacedFlag returns a command's flag that settings.Split has refused, or "". It refuses those only
@@ -77,7 +77,7 @@ func (c *Command) explainFlagError(err error) error {
 	var errs []error
 	for _, problem := range unknownFlags(err) {
 		name := strings.ReplaceAll(problem.Key, "_", "-")
-		nearSetting := len(name) > shortName && strings.Contains(problem.Message, "did you mean")
+		nearSetting := len(name) > shortName && problem.Nearest != ""
 		if !nearSetting || c.flagHint(name) != "" {
 			errs = append(errs, c.unknownFlag(problem.Key, withDashes(name)))
 		}

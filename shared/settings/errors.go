@@ -9,6 +9,9 @@ type Problem struct {
 	// Source is a file and line, "environment NAME", "flag --name" or "default".
 	Source  string
 	Message string
+	// Unknown is set if no setting has the name Key. Nearest is then a setting with a similar name, or "".
+	Unknown bool
+	Nearest string
 }
 
 func (p Problem) String() string {

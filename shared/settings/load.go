@@ -373,10 +373,11 @@ func (l *loader) addIgnoredGroup(sourceName string) map[string]string {
 
 func (l *loader) reportUnknownSetting(key, source, shown string) {
 	message := "unknown setting " + shown
-	if near := nearestKeyName(l.plane, key); near != "" {
+	near := nearestKeyName(l.plane, key)
+	if near != "" {
 		message += "; did you mean " + strings.TrimSuffix(shown, shown[len(shown)-len(key):]) + matchCase(near, shown) + "?"
 	}
-	l.addProblem(key, source, "%s", message)
+	l.problems = append(l.problems, Problem{Key: key, Source: source, Message: message, Unknown: true, Nearest: near})
 }
 
 func matchCase(name, like string) string {
