@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
+	"github.com/sluice-gateway/sluice/dataplane/internal/wire/h2"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -55,7 +56,7 @@ func RootCause(err error) string {
 	}
 	text := err.Error()
 	switch {
-	case strings.HasSuffix(text, "i/o timeout"), strings.HasPrefix(text, TimedOut), errors.Is(err, context.DeadlineExceeded):
+	case strings.HasSuffix(text, "i/o timeout"), errors.As(err, new(h2.TimeoutError)), errors.Is(err, context.DeadlineExceeded):
 		return TimedOut
 	case strings.HasSuffix(text, "EOF"):
 		return "the connection was closed"

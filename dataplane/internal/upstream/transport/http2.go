@@ -96,7 +96,7 @@ func (h *http2Client) getConn(c *Call) (cn *h2.Conn, reused bool, fault *Error) 
 		case <-ctx.Done():
 			return nil, false, &Error{Kind: ErrConnect, Err: ctx.Err()}
 		case <-timedOut:
-			return nil, false, &Error{Kind: ErrConnectTimeout, Err: errors.New("timed out waiting for a connection")}
+			return nil, false, &Error{Kind: ErrConnectTimeout, Err: h2.TimeoutError("timed out waiting for a connection")}
 		}
 	}
 }

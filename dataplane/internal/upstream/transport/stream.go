@@ -29,10 +29,10 @@ type stream struct {
 }
 
 var (
-	errReadTimeout  = errors.New("timed out reading from upstream")
-	errWriteTimeout = errors.New("timed out sending the request to upstream")
-	errRefusedLate  = errors.New("upstream refused the stream after an interim response")
-	errConnClosed   = errors.New("upstream closed the connection")
+	errReadTimeout  error = h2.TimeoutError("timed out reading from upstream")
+	errWriteTimeout error = h2.TimeoutError("timed out sending the request to upstream")
+	errRefusedLate        = errors.New("upstream refused the stream after an interim response")
+	errConnClosed         = errors.New("upstream closed the connection")
 )
 
 // maxSyncBodyBytes is the largest body that is sent without a separate goroutine. It is smaller than the

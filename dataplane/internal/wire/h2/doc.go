@@ -53,9 +53,9 @@ var (
 	// ErrUnsent means that the peer did not process the stream, so the request can be retried.
 	ErrUnsent = errors.New("peer refused the stream")
 	// ErrTimeout means that no data arrived in time.
-	ErrTimeout = errors.New("timed out reading from peer")
+	ErrTimeout error = TimeoutError("timed out reading from peer")
 	// ErrStalled means that the peer did not open its flow-control window in time.
-	ErrStalled = errors.New("timed out writing to peer")
+	ErrStalled error = TimeoutError("timed out writing to peer")
 	// ErrTooLarge means that the response headers exceed the limit.
 	ErrTooLarge = errors.New("response headers are too large")
 	// ErrMalformed means that the request body does not match its Content-Length.
@@ -67,3 +67,8 @@ var (
 func protocolErrorf(format string, arguments ...any) *ConnError {
 	return &ConnError{ProtocolError, fmt.Sprintf(format, arguments...)}
 }
+
+// TimeoutError is a wait on a connection or stream that timed out.
+type TimeoutError string
+
+func (e TimeoutError) Error() string { return string(e) }
