@@ -164,10 +164,10 @@ kong_image() { # kong_image LIMIT_MB
 for image in "${images[@]}"; do
   case $image in
     sluice)
-      gateway_image sluice sluice gateway 102
-      shell_images 106
+      gateway_image sluice sluice gateway 93
+      shell_images 98
       ;;
-    controlplane) gateway_image controlplane sluice-controlplane controlplane 92 ;;
+    controlplane) gateway_image controlplane sluice-controlplane controlplane 84 ;;
     dataplane) gateway_image dataplane sluice-dataplane dataplane 63 ;;
     demo)
       accounts "$stage/demo/rootfs"
