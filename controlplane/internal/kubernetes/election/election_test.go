@@ -184,3 +184,15 @@ func TestOnlyTheLatestTermServes(t *testing.T) {
 		}
 	})
 }
+
+// A write may succeed although its response is lost. The process then finds its own name in the Lease.
+func TestOwnLeaseIsTakenAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &server{writes: 1}
+		s.lease.ResourceVersion = "1"
+		s.lease.Spec = coordinationv1.LeaseSpec{HolderIdentity: new("a"), LeaseDurationSeconds: new(int32(8))}
+		if c := s.start(t, "a"); !c.serves() || c.Leader() != "a" {
+			t.Errorf("serves = %t and Leader() = %q, want true and a", c.serves(), c.Leader())
+		}
+	})
+}
