@@ -206,6 +206,9 @@ func TestUpstreamTLSSettingsAreRenewed(t *testing.T) {
 func tlsFileSettings(plane settings.Plane) (names []string) {
 	aboutTLS := regexp.MustCompile(`(cert|certificate|key|ca|crl)(_file)?$`)
 	for _, k := range settings.Keys(plane) {
+		if strings.HasPrefix(k.Name, "pg_") { // as with store_url, each connection reads these files; see TestKongDatabaseVerifiesTLS
+			continue
+		}
 		namesFile := k.Kind == settings.Path || k.Kind == settings.Directive
 		if k.Kind == settings.PEM || k.Kind == settings.PEMs || namesFile && aboutTLS.MatchString(k.Name) {
 			names = append(names, k.Name)

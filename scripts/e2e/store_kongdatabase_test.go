@@ -347,13 +347,38 @@ func TestKongDatabaseVerifiesTLS(t *testing.T) {
 
 	ca := tlstest.Issue(t, tlstest.Options{Name: "ca", CA: true})
 	leaf := tlstest.Issue(t, tlstest.Options{Hosts: []string{"127.0.0.1"}, Issuer: ca})
-	db.run(fmt.Sprintf("COPY (SELECT unnest(string_to_array('%s', E'\\n'))) TO PROGRAM 'umask 077; tee server.key >server.crt'", leaf.PEM+leaf.KeyPEM))
+	saveOnServer := func(name, text string) {
+		db.run(fmt.Sprintf("COPY (SELECT unnest(string_to_array('%s', E'\\n'))) TO PROGRAM 'umask 077; cat >%s'", text, name))
+	}
+	saveOnServer("server.crt", leaf.PEM)
+	saveOnServer("server.key", leaf.KeyPEM)
+	saveOnServer("ca.crt", ca.PEM)
+	saveOnServer("pg_hba.conf", "hostssl all all all scram-sha-256 clientcert=verify-ca\nhostnossl all all all scram-sha-256")
 	db.SQL(t, "ALTER SYSTEM SET ssl = on")
+	db.SQL(t, "ALTER SYSTEM SET ssl_ca_file = 'ca.crt'")
 	db.Stop()
 	db.Start(t)
-	db.gateway("KONG_PG_SSL=on", "KONG_PG_SSL_VERIFY=on").expect("migrations list", 1, "certificate")
-	db.gateway("KONG_PG_SSL=on", "KONG_PG_SSL_VERIFY=on", "KONG_LUA_SSL_TRUSTED_CERTIFICATE=system,"+saveText(t, filepath.Join(t.TempDir(), "ca.pem"), ca.PEM)).
-		startAndWait().awaitKey("alice-key", 200)
+
+	dir := t.TempDir()
+	renew := func(issuer *tlstest.Certificate) {
+		client := tlstest.Issue(t, tlstest.Options{Name: "sluice", Issuer: issuer})
+		saveText(t, filepath.Join(dir, "client.crt"), client.PEM)
+		saveText(t, filepath.Join(dir, "client.key"), client.KeyPEM)
+	}
+	env := []string{"KONG_PG_SSL=on", "KONG_PG_SSL_VERIFY=on", "KONG_PG_SSL_CERT=" + dir + "/client.crt", "KONG_PG_SSL_CERT_KEY=" + dir + "/client.key"}
+	renew(ca)
+	db.gateway(env...).expect("migrations list", 1, "unknown authority")
+	g := db.gateway(append(env, "KONG_LUA_SSL_TRUSTED_CERTIFICATE=system,"+saveText(t, filepath.Join(dir, "ca.pem"), ca.PEM))...).startAndWait()
+	g.awaitKey("alice-key", 200)
+
+	// The running gateway reads the client certificate for each connection.
+	renew(nil)
+	db.Stop()
+	db.Start(t)
+	g.awaitProblem("store_unwritable", true)
+	g.admin.must("POST", "/consumers", object{"username": "bob"}, 503)
+	renew(ca)
+	eventually(t, waitTimeout, func() error { return g.admin.try("PUT", "/consumers/bob", object{}).checkStatus(200) }, g.program)
 }
 
 func TestKongDatabaseOnAnOldServerIsCopiedByHand(t *testing.T) {
