@@ -128,6 +128,15 @@ func (l *phaseLog) add(text ...any) {
 	l.phases = append(l.phases, fmt.Sprint(text...))
 }
 
+// take returns the phases since the last call.
+func (l *phaseLog) take() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	phases := l.phases
+	l.phases = nil
+	return phases
+}
+
 func (l *phaseLog) plugins() []*pdk.Plugin {
 	type options struct{ Name, Phase string }
 	fields := schema.PluginConfig(schema.Field{Name: "name", Type: schema.String}, schema.Field{Name: "phase", Type: schema.String})
@@ -193,10 +202,10 @@ func TestPhasesOfGeneralAndConsumerConfigs(t *testing.T) {
 		"state from a rewrite": {[]string{login, witness("all", "rewrite", noMembers), witness("alice", "rewrite", alice)}, "alice", "all header:alice=all log:alice"},
 	} {
 		g.serveForAlice(upstream, nil, append(c.configs, `"name":"last"`)...)
-		log.phases = nil
 		g.get("/", "Apikey: "+c.key)
 		<-log.logged
-		if got := strings.Join(log.phases, " "); got != c.want {
+		phases := log.take()
+		if got := strings.Join(phases, " "); got != c.want {
 			t.Errorf("%s: ran %q, want %q", name, got, c.want)
 		}
 		if c.key == "none" {
@@ -216,7 +225,7 @@ func TestPhasesOfGeneralAndConsumerConfigs(t *testing.T) {
 				t.Errorf("%s: explain says that %s replaces %v, want both to run", name, p.Config, p.Replaces)
 			}
 		}
-		ran := slices.DeleteFunc(log.phases, func(phase string) bool { return !strings.HasPrefix(phase, "log:") })
+		ran := slices.DeleteFunc(phases, func(phase string) bool { return !strings.HasPrefix(phase, "log:") })
 		if !slices.Equal(explained, ran) {
 			t.Errorf("%s: explain lists %q, want %q", name, explained, ran)
 		}
