@@ -19,6 +19,11 @@ func Migrate(ctx context.Context, o Options, m Migration) error {
 	if m.Kubernetes {
 		return o.checkKubernetes(ctx, m)
 	}
+	if m.MarkCopied { // a new store would be empty, and no problem would say so
+		if err := state.Require(ctx, o.Settings); err != nil {
+			return err
+		}
+	}
 	if o.Settings.UsesKongDatabase() && !m.DryRun {
 		// A new store gets this copy in place of the automatic one, which may be impossible.
 		if created, err := o.createStore(ctx, m); created || err != nil {
