@@ -42,7 +42,7 @@ func TestExample(t *testing.T) {
 					active.WriteString(line[1:])
 				}
 			}
-			changed := load(active.String())
+			changed := load(strings.Replace(active.String(), "use_kong_database = off", "use_kong_database = on", 1)) // or pg_* are ignored
 			for _, k := range settings.Keys(plane) {
 				if !strings.Contains(text, "\n#"+k.Name+" =") {
 					t.Errorf("%s is missing", k.Name)
@@ -54,10 +54,8 @@ func TestExample(t *testing.T) {
 					t.Errorf("%s is not set by its own line", k.Name)
 				}
 			}
-			for _, w := range changed.Warnings() {
-				if !strings.Contains(w, "that have no effect here: pg_database") { // use_kong_database is off
-					t.Error(w)
-				}
+			if w := changed.Warnings(); len(w) > 0 {
+				t.Error(w)
 			}
 		})
 	}
